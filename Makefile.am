@@ -8,9 +8,6 @@ AM_CFLAGS = -std=gnu11 -pthread $(WARN_CFLAGS) $(HARD_CFLAGS) $(SAN_CFLAGS) $(CO
 AM_LDFLAGS = -pthread $(HARD_LDFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
 
 bin_PROGRAMS =
-noinst_LIBRARIES =
-# built where a test needs them
-EXTRA_LIBRARIES =
 check_PROGRAMS =
 check_SCRIPTS =
 dist_check_SCRIPTS =
@@ -84,6 +81,7 @@ AM_TESTS_ENVIRONMENT = \
 	TOP_SRCDIR='$(abs_top_srcdir)'; export TOP_SRCDIR; \
 	TOP_BUILDDIR='$(abs_top_builddir)'; export TOP_BUILDDIR; \
 	COPSE='$(abs_top_builddir)/src/copse$(EXEEXT)'; export COPSE; \
+	PYTHONPATH='$(abs_top_srcdir)/tests' PYTHONDONTWRITEBYTECODE=1; export PYTHONPATH PYTHONDONTWRITEBYTECODE; \
 	COPSE_SANITIZE='@enable_sanitize@'; export COPSE_SANITIZE; \
 	CK_DEFAULT_TIMEOUT=60; export CK_DEFAULT_TIMEOUT; \
 	CK_TIMEOUT_MULTIPLIER=10; export CK_TIMEOUT_MULTIPLIER;
@@ -95,34 +93,6 @@ AM_TESTS_ENVIRONMENT += \
 	TSAN_OPTIONS="halt_on_error=1:second_deadlock_stack=1:$${TSAN_OPTIONS-}"; export TSAN_OPTIONS;
 endif
 
-# One fragment a floor; each knows only the floors below it. A single Makefile sees all dependencies. Each floor is a
-# static library: a unit test that links only the lower floors fails to link when one of them calls upwards.
-include src/base/local.mk
-include src/proto/local.mk
-include src/store/local.mk
-include src/codec/local.mk
-include src/auth/local.mk
-include src/watch/local.mk
-include src/disk/local.mk
-include src/tls/local.mk
-include src/consensus/local.mk
-include src/wire/local.mk
-include src/membership/local.mk
-include src/recovery/local.mk
-include src/etcd/local.mk
-include src/state/local.mk
-include src/engine/local.mk
-include src/api/local.mk
-include src/httpd/local.mk
-include src/http/local.mk
-include src/peer/local.mk
-include src/proxy/local.mk
-include src/discovery/local.mk
-include src/serve/local.mk
-include src/admin/local.mk
-include src/httpc/local.mk
-include src/copytree/local.mk
-include src/ctl/local.mk
 include src/local.mk
 include tests/local.mk
 include bench/local.mk
@@ -130,7 +100,7 @@ include bench/local.mk
 # The compiler notes beside each object what it has read. Automake would do so too, with five more processes for each. An
 # object without such a note is compiled again.
 DEPENDENCY_CPPFLAGS = -MD -MP
-source_folders = src/ src/*/ tests/*/ tests/*/*/
+source_folders = src/ src/*/ src/*/*/ tests/*/ tests/*/*/ tests/*/*/*/
 compiled = $(wildcard $(patsubst %,%*.$(OBJEXT),$(source_folders)))
 noted = $(wildcard $(patsubst %,%*.d,$(source_folders)))
 -include $(filter $(compiled:.$(OBJEXT)=.d),$(noted))

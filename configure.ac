@@ -1,6 +1,6 @@
 AC_PREREQ([2.71])
 AC_INIT([copse], [0.1.0], [], [copse])
-AC_CONFIG_SRCDIR([src/store/op.h])
+AC_CONFIG_SRCDIR([src/data/store/op.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIR([m4])
 AM_INIT_AUTOMAKE([1.16 foreign subdir-objects no-dependencies no-dist-gzip dist-xz -Wall -Wno-portability])
@@ -12,9 +12,6 @@ COPSE_BUILD_KINDS
 AC_PROG_CC
 AC_DEFINE([_GNU_SOURCE], [1], [Let libc declare all that it has.])
 AM_PROG_AR
-: ${ARFLAGS=cr}
-AC_SUBST([ARFLAGS])
-AC_PROG_RANLIB
 AC_SYS_LARGEFILE
 PKG_PROG_PKG_CONFIG
 

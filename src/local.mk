@@ -1,30 +1,55 @@
-bin_PROGRAMS += %D%/copse
-%C%_copse_SOURCES = %D%/main.c
-%C%_copse_LDADD = \
-	%D%/admin/libadmin.a \
-	%D%/etcd/libetcd.a \
-	%D%/serve/libserve.a \
-	%D%/discovery/libdiscovery.a \
-	%D%/proxy/libproxy.a \
-	%D%/http/libhttp.a \
-	%D%/peer/libpeer.a \
-	%D%/httpd/libhttpd.a \
-	%D%/api/libapi.a \
-	%D%/engine/libengine.a \
-	%D%/state/libstate.a \
-	%D%/recovery/librecovery.a \
-	%D%/membership/libmembership.a \
-	%D%/wire/libwire.a \
-	%D%/consensus/libconsensus.a \
-	%D%/watch/libwatch.a \
-	%D%/codec/libcodec.a \
-	%D%/auth/libauth.a \
-	%D%/disk/libdisk.a \
-	%D%/tls/libtls.a \
-	%D%/store/libstore.a \
-	%D%/ctl/libctl.a \
-	%D%/copytree/libcopytree.a \
-	%D%/httpc/libhttpc.a \
-	%D%/proto/libproto.a \
-	%D%/base/libbase.a \
-	$(MHD_LIBS) $(URING_LIBS) $(RAFT_LIBS) $(JANSSON_LIBS) $(CURL_LIBS) $(GNUTLS_LIBS) $(YAML_LIBS) $(CRYPT_LIBS)
+# Each group is one static library of all C files in its folders, so a new file or folder needs no line here.
+# GROUP_ARCHIVES is what a program needs to use a group. A unit test fails to link if its group calls one above it.
+BASE_ARCHIVES = src/libbase.a
+DATA_ARCHIVES = src/libdata.a $(BASE_ARCHIVES)
+STORAGE_ARCHIVES = src/libstorage.a $(DATA_ARCHIVES)
+CLUSTER_ARCHIVES = src/libcluster.a $(STORAGE_ARCHIVES)
+API_ARCHIVES = src/libapi.a $(CLUSTER_ARCHIVES)
+NET_ARCHIVES = src/libnet.a $(BASE_ARCHIVES)
+SERVER_ARCHIVES = src/libserver.a src/libnet.a $(API_ARCHIVES)
+CLI_ARCHIVES = src/libcli.a $(CLUSTER_ARCHIVES)
+# A program gets only those that it calls.
+LIBS = @LIBS@ -Wl,--as-needed $(MHD_LIBS) $(URING_LIBS) $(RAFT_LIBS) $(JANSSON_LIBS) $(CURL_LIBS) $(GNUTLS_LIBS) $(YAML_LIBS) $(CRYPT_LIBS)
+
+bin_PROGRAMS += src/copse
+src_copse_SOURCES = src/main.c
+src_copse_LDADD = src/libcli.a $(SERVER_ARCHIVES)
+
+groups = base data storage cluster api net server cli
+# $(call files_in,FOLDER,PATTERN): the files in src/FOLDER and in its subfolders.
+files_in = $(patsubst $(srcdir)/%,%,$(sort $(wildcard $(srcdir)/src/$1/$2 $(srcdir)/src/$1/*/$2)))
+EXTRA_DIST += $(call files_in,*,*.[ch]) $(call files_in,*,*.def) $(call files_in,*,*.md)
+
+# $(call library,NAME,FOLDER,SUFFIX): src/libNAME.a has an object with that suffix for each C file. It also depends on the
+# source folders, so that it loses the object of a removed file.
+objects_in = $(patsubst %.c,%$2.$(OBJEXT),$(call files_in,$1,*.c))
+folders_in = $(sort $(dir $(call files_in,$1,*.c)))
+library = $(eval src/lib$1.a: $(call objects_in,$2,$3) $(addprefix $(abs_srcdir)/,$(call folders_in,$2))) \
+	$(eval $(call objects_in,$2,$3): | $(addsuffix .dirstamp,$(call folders_in,$2)))
+libraries = $(foreach group,$(groups),$(call library,$(group),$(group))) \
+	$(call library,consensus_switches,cluster/consensus,-switches) $(call library,store_small,data/store,-small)
+# Automake lets make expand this only as a part of a rule.
+.PHONY: $(libraries)
+src/lib%.a:
+	@rm -f $@
+	$(AM_V_GEN)$(AR) qcs $@ $(filter %.$(OBJEXT),$^)
+src/%/.dirstamp:
+	@$(MKDIR_P) $(@D) && : >$@
+CLEANFILES += src/*.a src/*/*.$(OBJEXT) src/*/*/*.$(OBJEXT)
+DISTCLEANFILES = src/*/.dirstamp src/*/*/.dirstamp
+
+# For tests that switch single workarounds of libraft off.
+src/%-switches.$(OBJEXT): src/%.c
+	$(AM_V_CC)$(COMPILE) -DCONSENSUS_SWITCHES -c -o $@ $<
+
+# For tests: small pages, so that they split and merge all the time; low limits; and a hook between the steps of a pin.
+# What includes headers of the store needs the same switches.
+STORE_SMALL = -DSTORE_FANOUT=4 -DSTORE_PIN_PAUSE -DLIMIT_LEASE_KEYS=5 -DLIMIT_TXN_ANSWER_BYTES=30
+src/%-small.$(OBJEXT): src/%.c
+	$(AM_V_CC)$(COMPILE) $(STORE_SMALL) -c -o $@ $<
+
+# The page at /ui/, as it is served.
+UI_FILES = $(call files_in,api/ui/page,*)
+EXTRA_DIST += $(UI_FILES)
+src/api/ui/ui.$(OBJEXT): $(UI_FILES)
+src/api/ui/ui.$(OBJEXT): AM_CPPFLAGS += -DUI_DIR='"$(abs_top_srcdir)/src/api/ui/page/"'

@@ -1,9 +1,9 @@
 /* copse: a member when called without a command, a client with most of them. A link named etcd is
  * the server, etcdctl the client. */
-#include "admin/admin.h"
-#include "ctl/ctl.h"
-#include "serve/serve.h"
-#include "serve/version.h"
+#include "cli/admin/admin.h"
+#include "cli/ctl.h"
+#include "server/serve/serve.h"
+#include "server/serve/version.h"
 
 #include <errno.h>
 #include <fcntl.h>

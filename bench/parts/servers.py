@@ -7,7 +7,7 @@ CLK = os.sysconf("SC_CLK_TCK")
 NOW = time.monotonic
 LIBC = ctypes.CDLL(None)
 COPSE = os.path.join(os.path.dirname(HERE), "src")
-SOCKETS = ["-I" + COPSE] + [os.path.join(COPSE, name) for name in ("httpd/socket_batch.c", "base/mem.c", "base/check.c")]
+SOCKETS = ["-I" + COPSE] + [os.path.join(COPSE, name) for name in ("net/httpd/socket_batch.c", "base/mem.c", "base/check.c")]
 if shutil.which("pkg-config") and subprocess.run(["pkg-config", "--exists", "liburing"]).returncode == 0:
     SOCKETS += ["-DHAVE_LIBURING", "-luring"]
 

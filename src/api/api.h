@@ -2,11 +2,11 @@
  * every call names the worker's reader slot. */
 #pragma once
 
-#include "api/request.h"
-#include "api/watch_spec.h"
-#include "auth/guard.h"
-#include "engine/engine.h"
-#include "engine/status.h"
+#include "api/common/request.h"
+#include "api/common/watch_spec.h"
+#include "cluster/engine/engine.h"
+#include "cluster/engine/status.h"
+#include "data/auth/guard.h"
 
 struct api {
     struct engine *engine;
@@ -33,7 +33,7 @@ enum api_outcome {
     API_REPLY,   /* reply is filled in */
     API_PROPOSE, /* proposal is filled in: suspend, engine_propose, then api_proposal_reply */
     API_READ,    /* read is filled in: suspend, engine_read, then api_read_reply */
-    API_WATCH,   /* watch is filled in: http/watch_stream.h, then api_watch_head */
+    API_WATCH,   /* watch is filled in: api/watch/watch_stream.h, then api_watch_head */
     API_SECRET,  /* secret is filled in: suspend, guard_ask, then api_handle again with it */
     API_STREAM,  /* a large listing (HEAD too) or a backup: reply is the head, listing gives the
                     body piece by piece */

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "api/api.h"
+#include "api/common/view.h"
 #include "api/target.h"
-#include "api/view.h"
-#include "auth/grant.h"
+#include "data/auth/grant.h"
 
 struct api_call {
     struct api *api;

@@ -1,6 +1,6 @@
 #include "api/target.h"
 
-#include "proto/url.h"
+#include "base/proto/url.h"
 
 /* "http://host/path" as a proxy would send it: only the path counts. */
 static struct span without_authority(struct span raw)

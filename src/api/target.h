@@ -2,7 +2,7 @@
  * ServeMux. Pure. */
 #pragma once
 
-#include "api/request.h"
+#include "api/common/request.h"
 
 enum target_kind {
     TARGET_CLEAN,    /* go on */

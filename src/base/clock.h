@@ -54,7 +54,7 @@ static inline bool clock_is_synced(const struct clock *c)
     return c->is_synced != NULL && c->is_synced(c->ctx);
 }
 
-/* What a member writes down of the cluster's time (state/cluster_time.h), for its next start. */
+/* What a member writes down of the cluster's time (cluster/state/cluster_time.h), for its next start. */
 struct time_note {
     uint64_t boot_id;  /* of the machine, as clock_boot_id */
     int64_t offset_ns; /* cluster time minus time since that boot */

@@ -1,4 +1,4 @@
-/* linelog: two buffers go back and forth, as in disk/wal.c. Nothing is fsynced: these logs are for
+/* linelog: two buffers go back and forth, as in storage/disk/wal.c. Nothing is fsynced: these logs are for
  * people, and a machine that dies may take the last second with it. */
 #include "base/linelog.h"
 

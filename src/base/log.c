@@ -2,7 +2,7 @@
 #include "base/log.h"
 
 #include "base/clock.h"
-#include "base/jsonw.h"
+#include "base/json/jsonw.h"
 
 #include <errno.h>
 #include <fcntl.h>

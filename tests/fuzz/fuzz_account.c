@@ -1,13 +1,13 @@
 /* Bodies of requests for users and roles, one a line behind a letter that says which, applied one
  * after the other: what is read is within its limits, each change survives the log and a snapshot,
  * and what is shown is JSON. */
-#include "api/account_body.h"
-#include "api/account_render.h"
-#include "base/gojson.h"
-#include "codec/command.h"
-#include "codec/lines.h"
+#include "api/accounts/account_body.h"
+#include "api/accounts/account_render.h"
+#include "base/json/gojson.h"
+#include "data/codec/command.h"
+#include "data/codec/lines.h"
 #include "fuzz.h"
-#include "proto/limits.h"
+#include "base/proto/limits.h"
 
 static void check_json(struct buf *b)
 {

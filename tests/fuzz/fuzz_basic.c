@@ -1,6 +1,6 @@
 /* An Authorization header: whatever is taken for user and password is what base64 says, and the
  * same header again gives the same. */
-#include "auth/basic.h"
+#include "data/auth/basic.h"
 #include "fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)

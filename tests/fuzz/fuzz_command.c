@@ -1,6 +1,6 @@
 /* Bytes of the log: whatever decodes encodes to the same bytes, and can be applied and rendered. */
-#include "codec/command.h"
-#include "codec/render.h"
+#include "data/codec/command.h"
+#include "data/codec/render.h"
 #include "fuzz.h"
 
 static void check_within(struct span part, struct span whole)

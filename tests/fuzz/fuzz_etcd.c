@@ -1,9 +1,9 @@
 /* What etcd has written, by its first byte: J: a snapshot's JSON; L: a file of the log; R: requests
  * and other data of entries, each behind a byte that is its length. Whatever is taken is a sound
  * store. */
-#include "base/gojson.h"
-#include "etcd/log_files.h"
-#include "etcd/replay.h"
+#include "base/json/gojson.h"
+#include "storage/etcd/log_files.h"
+#include "storage/etcd/replay.h"
 #include "fuzz.h"
 
 #define NOW INT64_C(1790000000000000000)

@@ -3,8 +3,8 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "fuzz.h"
-#include "proto/limits.h"
-#include "wire/frame.h"
+#include "base/proto/limits.h"
+#include "cluster/wire/frame.h"
 
 #include <endian.h>
 

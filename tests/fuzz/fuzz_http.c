@@ -35,7 +35,7 @@
 #define TICK_NS    (NS_PER_S * 10)
 #define HEAD_BYTES LIMIT_HEAD_BYTES_MIN
 #define PROBE_TEXT "GET /version HTTP/1.1\r\nHost: probe\r\n\r\n"
-/* A name that is not plain (httpd/plain_head.h): libmicrohttpd keeps the connection. */
+/* A name that is not plain (net/httpd/plain_head.h): libmicrohttpd keeps the connection. */
 #define UNUSUAL_TEXT "GET /version HTTP/1.1\r\nHost: h\r\nNot_plain: 1\r\n\r\n"
 
 struct client {

@@ -1,7 +1,7 @@
 /* JSON from clients: what passes the check can be walked, passed over and written again. */
-#include "base/gojson.h"
-#include "base/gojson_walk.h"
-#include "base/jsonw.h"
+#include "base/json/gojson.h"
+#include "base/json/gojson_walk.h"
+#include "base/json/jsonw.h"
 #include "fuzz.h"
 
 #include <stdlib.h>

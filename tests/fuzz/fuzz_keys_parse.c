@@ -1,10 +1,10 @@
 /* A request for /v2/keys: a letter for the method, a line with the Content-Type, a line with the
  * query, the body. */
-#include "api/keys_parse.h"
+#include "api/keys/keys_parse.h"
 
 #include "base/num.h"
 #include "fuzz.h"
-#include "proto/url.h"
+#include "base/proto/url.h"
 
 static enum v2_method method_of(uint8_t letter)
 {

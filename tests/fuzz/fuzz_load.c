@@ -1,7 +1,7 @@
 /* Bytes of a snapshot: whatever loads is a sound store and gives the same bytes again. Lines
  * without an end get the right one, so that sums and checksum need not be guessed; lines with one
  * must also be right by themselves. The length tells in which pieces they come. */
-#include "codec/load.h"
+#include "data/codec/load.h"
 #include "fuzz.h"
 
 static void check_same(const struct load_result *r, struct span want)

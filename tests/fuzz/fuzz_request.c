@@ -3,9 +3,9 @@
  * body up to a byte 0x1e. */
 #include "../unit/api/fake_engine.h"
 
-#include "base/gojson.h"
+#include "base/json/gojson.h"
 #include "fuzz.h"
-#include "store/read.h"
+#include "data/store/read.h"
 
 #define REQUESTS_MAX 64
 #define FORM_TYPE    "application/x-www-form-urlencoded"

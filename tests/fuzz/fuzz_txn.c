@@ -1,7 +1,7 @@
 /* The JSON of a transaction, or one as it stands in the log: what can be read can be written to the
  * log, and comes back as the same bytes. */
-#include "api/txn_body.h"
-#include "codec/txn.h"
+#include "api/keys/txn_body.h"
+#include "data/codec/txn.h"
 #include "fuzz.h"
 
 #include <stdlib.h>

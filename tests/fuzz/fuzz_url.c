@@ -1,8 +1,8 @@
 /* Request targets, queries and forms: laws that hold for all bytes. */
-#include "base/jsonw.h"
+#include "base/json/jsonw.h"
 #include "base/num.h"
 #include "fuzz.h"
-#include "proto/url.h"
+#include "base/proto/url.h"
 
 /* What is escaped comes back; what unescapes does not grow, and a refusal leaves the output alone.
  */

@@ -1,8 +1,8 @@
 #include "http_engine.h"
 
-#include "codec/command.h"
-#include "codec/render.h"
-#include "store/read.h"
+#include "data/codec/command.h"
+#include "data/codec/render.h"
+#include "data/store/read.h"
 
 #define EXISTED_SLOT   63
 #define HISTORY_EVENTS 8 /* few: so that watches come too late for it */

@@ -5,7 +5,7 @@
 
 #include "../unit/api/fake_engine.h"
 
-#include "http/http_server.h"
+#include "server/clients/http_server.h"
 
 #include <pthread.h>
 

@@ -44,61 +44,57 @@ endif
 
 %C%_fuzz_account_SOURCES = %D%/fuzz_account.c $(FUZZ_SOURCES)
 %C%_fuzz_account_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_account_LDADD = src/api/libapi.a src/codec/libcodec.a src/auth/libauth.a src/store/libstore.a src/proto/libproto.a \
-	src/base/libbase.a $(CRYPT_LIBS)
+%C%_fuzz_account_LDADD = $(API_ARCHIVES)
 
 %C%_fuzz_basic_SOURCES = %D%/fuzz_basic.c $(FUZZ_SOURCES)
 %C%_fuzz_basic_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_basic_LDADD = src/auth/libauth.a src/base/libbase.a $(CRYPT_LIBS)
+%C%_fuzz_basic_LDADD = $(DATA_ARCHIVES)
 
 %C%_fuzz_command_SOURCES = %D%/fuzz_command.c $(FUZZ_SOURCES)
 %C%_fuzz_command_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_command_LDADD = src/codec/libcodec.a src/store/libstore.a src/proto/libproto.a src/base/libbase.a
+%C%_fuzz_command_LDADD = $(DATA_ARCHIVES)
 
 %C%_fuzz_http_SOURCES = %D%/fuzz_http.c $(FUZZ_SOURCES) \
 	%D%/http_engine.c %D%/http_engine.h \
 	%D%/http_oracle.c %D%/http_oracle.h \
 	tests/unit/api/fake_engine.c tests/unit/api/fake_engine.h
 %C%_fuzz_http_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_http_LDADD = src/http/libhttp.a src/httpd/libhttpd.a src/tls/libtls.a src/api/libapi.a src/engine/libengine.a src/state/libstate.a src/recovery/librecovery.a src/membership/libmembership.a src/wire/libwire.a src/consensus/libconsensus.a src/watch/libwatch.a src/codec/libcodec.a src/auth/libauth.a src/store/libstore.a \
-	src/proto/libproto.a src/base/libbase.a $(MHD_LIBS) $(URING_LIBS) $(GNUTLS_LIBS) $(CRYPT_LIBS)
+%C%_fuzz_http_LDADD = $(SERVER_ARCHIVES)
 
 %C%_fuzz_etcd_SOURCES = %D%/fuzz_etcd.c $(FUZZ_SOURCES)
 %C%_fuzz_etcd_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_etcd_LDADD = src/etcd/libetcd.a src/watch/libwatch.a src/codec/libcodec.a src/disk/libdisk.a src/store/libstore.a src/proto/libproto.a \
-	src/base/libbase.a
+%C%_fuzz_etcd_LDADD = $(STORAGE_ARCHIVES)
 
 %C%_fuzz_frame_SOURCES = %D%/fuzz_frame.c $(FUZZ_SOURCES)
 %C%_fuzz_frame_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_frame_LDADD = src/engine/libengine.a src/state/libstate.a src/recovery/librecovery.a src/membership/libmembership.a src/wire/libwire.a src/consensus/libconsensus.a src/base/libbase.a
+%C%_fuzz_frame_LDADD = $(CLUSTER_ARCHIVES)
 
 %C%_fuzz_json_SOURCES = %D%/fuzz_json.c $(FUZZ_SOURCES)
 %C%_fuzz_json_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_json_LDADD = src/base/libbase.a
+%C%_fuzz_json_LDADD = $(BASE_ARCHIVES)
 
 %C%_fuzz_keys_parse_SOURCES = %D%/fuzz_keys_parse.c $(FUZZ_SOURCES)
 %C%_fuzz_keys_parse_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_keys_parse_LDADD = src/api/libapi.a src/proto/libproto.a src/base/libbase.a
+%C%_fuzz_keys_parse_LDADD = $(API_ARCHIVES)
 
 %C%_fuzz_load_SOURCES = %D%/fuzz_load.c $(FUZZ_SOURCES)
 %C%_fuzz_load_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_load_LDADD = src/codec/libcodec.a src/store/libstore.a src/proto/libproto.a src/base/libbase.a
+%C%_fuzz_load_LDADD = $(DATA_ARCHIVES)
 
 %C%_fuzz_request_SOURCES = %D%/fuzz_request.c $(FUZZ_SOURCES) \
 	tests/unit/api/fake_engine.c tests/unit/api/fake_engine.h \
 	tests/unit/api/fake_submit.c
 %C%_fuzz_request_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_request_LDADD = src/api/libapi.a src/engine/libengine.a src/state/libstate.a src/recovery/librecovery.a src/membership/libmembership.a src/wire/libwire.a src/consensus/libconsensus.a src/codec/libcodec.a src/auth/libauth.a src/store/libstore.a \
-	src/proto/libproto.a src/base/libbase.a $(GNUTLS_LIBS) $(CRYPT_LIBS)
+%C%_fuzz_request_LDADD = $(API_ARCHIVES)
 
 %C%_fuzz_tree_line_SOURCES = %D%/fuzz_tree_line.c $(FUZZ_SOURCES)
 %C%_fuzz_tree_line_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_tree_line_LDADD = src/copytree/libcopytree.a src/proto/libproto.a src/base/libbase.a
+%C%_fuzz_tree_line_LDADD = $(CLI_ARCHIVES)
 
 %C%_fuzz_txn_SOURCES = %D%/fuzz_txn.c $(FUZZ_SOURCES)
 %C%_fuzz_txn_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_txn_LDADD = src/api/libapi.a src/codec/libcodec.a src/store/libstore.a src/proto/libproto.a src/base/libbase.a
+%C%_fuzz_txn_LDADD = $(API_ARCHIVES)
 
 %C%_fuzz_url_SOURCES = %D%/fuzz_url.c $(FUZZ_SOURCES)
 %C%_fuzz_url_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_url_LDADD = src/proto/libproto.a src/base/libbase.a
+%C%_fuzz_url_LDADD = $(BASE_ARCHIVES)

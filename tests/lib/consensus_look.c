@@ -1,6 +1,6 @@
 #include "consensus_look.h"
 
-#include "consensus/consensus_priv.h"
+#include "cluster/consensus/consensus_priv.h"
 
 uint64_t consensus_applied_index(const struct consensus *c)
 {

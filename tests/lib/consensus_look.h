@@ -1,8 +1,8 @@
 /* consensus_look: what tests see of consensus, and the product does not need. */
 #pragma once
 
-#include "consensus/consensus.h"
-#include "consensus/peer_message.h"
+#include "cluster/consensus/consensus.h"
+#include "cluster/consensus/peer_message.h"
 
 uint64_t consensus_applied_index(const struct consensus *c);
 uint64_t consensus_first_index(const struct consensus *c); /* oldest entry still kept */

@@ -3,7 +3,7 @@
  * dirty sectors over. Directory entries are durable only after sync_dir of theirs. Any thread. */
 #pragma once
 
-#include "disk/diskio.h"
+#include "storage/disk/diskio.h"
 
 #include <stdbool.h>
 

@@ -1,7 +1,7 @@
 /* own_tls: TLS for the server of a test, with a new key and a certificate signed by itself. */
 #pragma once
 
-#include "tls/tls.h"
+#include "net/tls/tls.h"
 
 #include <stdbool.h>
 

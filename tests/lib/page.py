@@ -21,7 +21,7 @@ import signal
 import subprocess
 import time
 
-from ports import free_port
+from lib.ports import free_port
 
 FORMS = [
     (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)", "TIME"),

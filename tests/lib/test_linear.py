@@ -5,9 +5,7 @@ import os
 import random
 import sys
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-sys.dont_write_bytecode = True
-from linear import Op, is_linearizable  # noqa: E402
+from lib.linear import Op, is_linearizable
 
 W, R, S, X = "write", "read", "swap", "refused"
 ROWS = [

@@ -1,8 +1,8 @@
 #include "blocks.h"
 
-#include "store/bag.h"
-#include "store/page.h"
-#include "store/version.h"
+#include "data/store/bag.h"
+#include "data/store/page.h"
+#include "data/store/version.h"
 
 #include <stdlib.h>
 

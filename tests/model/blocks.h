@@ -1,7 +1,7 @@
 /* blocks: which blocks of memory given versions of the tree hold, each counted once. */
 #pragma once
 
-#include "store/store.h"
+#include "data/store/store.h"
 
 struct block {
     uintptr_t at;

@@ -11,16 +11,16 @@ REDUCED_TESTS += %D%/model_store %D%/model_store_narrow %D%/model_txn
 REDUCED_BINARIES += %D%/model_store %D%/model_store_narrow %D%/model_txn
 
 %C%_model_store_SOURCES = %D%/model_store.c $(model_twin)
-%C%_model_store_LDADD = src/store/libstore.a src/proto/libproto.a src/base/libbase.a
+%C%_model_store_LDADD = $(DATA_ARCHIVES)
 
 %C%_model_store_narrow_SOURCES = %D%/model_store.c $(model_twin)
 %C%_model_store_narrow_CPPFLAGS = $(AM_CPPFLAGS) $(STORE_SMALL)
-%C%_model_store_narrow_LDADD = src/store/libstore_small.a src/proto/libproto.a src/base/libbase.a
+%C%_model_store_narrow_LDADD = src/libstore_small.a $(DATA_ARCHIVES)
 
 %C%_model_txn_SOURCES = %D%/model_txn.c $(model_twin)
 %C%_model_txn_CPPFLAGS = $(AM_CPPFLAGS) $(STORE_SMALL)
-%C%_model_txn_LDADD = src/store/libstore_small.a src/proto/libproto.a src/base/libbase.a
+%C%_model_txn_LDADD = src/libstore_small.a $(DATA_ARCHIVES)
 
 %C%_stress_store_SOURCES = %D%/stress_store.c
 %C%_stress_store_CPPFLAGS = $(AM_CPPFLAGS) $(STORE_SMALL)
-%C%_stress_store_LDADD = src/store/libstore_small.a src/proto/libproto.a src/base/libbase.a
+%C%_stress_store_LDADD = src/libstore_small.a $(DATA_ARCHIVES)

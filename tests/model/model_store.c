@@ -4,8 +4,8 @@
  *
  *   SEED=n   that seed alone      SEEDS=n   so many seeds */
 #include "blocks.h"
-#include "store/read.h"
-#include "store/store_priv.h"
+#include "data/store/read.h"
+#include "data/store/store_priv.h"
 #include "twin.h"
 
 #include <inttypes.h>

@@ -3,10 +3,10 @@
  * way all the time; so are the limits.
  *
  *   SEED=n   that seed alone      SEEDS=n   so many seeds */
-#include "store/leases.h"
-#include "store/read.h"
-#include "store/store_priv.h"
-#include "store/txn.h"
+#include "data/store/leases.h"
+#include "data/store/read.h"
+#include "data/store/store_priv.h"
+#include "data/store/txn.h"
 #include "twin.h"
 
 #include <inttypes.h>

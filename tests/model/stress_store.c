@@ -5,8 +5,8 @@
  *
  *   BATCHES=n   so many batches */
 #include "base/num.h"
-#include "store/read.h"
-#include "store/store_priv.h"
+#include "data/store/read.h"
+#include "data/store/store_priv.h"
 
 #include <inttypes.h>
 #include <pthread.h>

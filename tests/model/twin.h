@@ -2,7 +2,7 @@
  * etcd's store.go. The store must agree with it in every answer and every node. */
 #pragma once
 
-#include "store/store.h"
+#include "data/store/store.h"
 
 #define KEY_BYTES   127
 #define VALUE_BYTES 23

@@ -18,13 +18,13 @@
  *   engines_planted  mistakes, to see them found */
 #pragma once
 
-#include "codec/render.h"
+#include "data/codec/render.h"
 #include "consensus_look.h"
-#include "disk/wal.h"
-#include "engine/parts_priv.h"
+#include "cluster/engine/parts_priv.h"
+#include "storage/disk/wal.h"
 #include "faultio.h"
-#include "wire/frame.h"
-#include "wire/transport.h"
+#include "cluster/wire/frame.h"
+#include "cluster/wire/transport.h"
 
 #include <setjmp.h>
 #include <stdbool.h>

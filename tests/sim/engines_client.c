@@ -2,8 +2,8 @@
 #include "engines.h"
 
 #include "base/mem.h"
-#include "codec/command.h"
-#include "store/read.h"
+#include "data/codec/command.h"
+#include "data/store/read.h"
 
 #include <stdio.h>
 #include <stdlib.h>

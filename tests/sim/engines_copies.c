@@ -4,7 +4,7 @@
  * that it knows is more than a cluster can bear. */
 #include "engines.h"
 
-#include "consensus/consensus_priv.h"
+#include "cluster/consensus/consensus_priv.h"
 
 #define TOLD_WITHIN (3 * SECOND)
 

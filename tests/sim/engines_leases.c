@@ -9,9 +9,9 @@
 #include "engines.h"
 
 #include "base/mem.h"
-#include "codec/command.h"
-#include "codec/txn.h"
-#include "store/leases.h"
+#include "data/codec/command.h"
+#include "data/codec/txn.h"
+#include "data/store/leases.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "engines.h"
 
 #include "base/mem.h"
-#include "consensus/consensus_priv.h"
+#include "cluster/consensus/consensus_priv.h"
 
 #include <string.h>
 

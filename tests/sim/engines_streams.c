@@ -1,11 +1,11 @@
 /* Streams of /v2/watch: clients that keep a copy by the table in doc/api.md. At each sync line the
  * copy must be what was committed up to its index, though the clients are slow, leave at any line
- * and go on at another member. What http/client_watch.c does for a stream is done here, too. */
+ * and go on at another member. What server/clients/client_watch.c does for a stream is done here, too. */
 #include "engines.h"
 
-#include "api/shared_pin.h"
-#include "http/watch_lines.h"
-#include "http/watch_stream.h"
+#include "api/watch/shared_pin.h"
+#include "api/watch/watch_lines.h"
+#include "api/watch/watch_stream.h"
 
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #include "engines.h"
 
 #include "base/mem.h"
-#include "store/lease_list.h"
-#include "store/read.h"
+#include "data/store/lease_list.h"
+#include "data/store/read.h"
 
 #include <stdio.h>
 #include <stdlib.h>

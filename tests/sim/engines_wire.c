@@ -4,7 +4,7 @@
 #include "engines.h"
 
 #include "base/mem.h"
-#include "disk/snapfile.h"
+#include "storage/disk/snapfile.h"
 
 #include <string.h>
 

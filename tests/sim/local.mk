@@ -19,7 +19,7 @@ PLAIN_TESTS += %D%/guards.test
 	tests/lib/consensus_look.c tests/lib/consensus_look.h
 %C%_sim_consensus_CPPFLAGS = $(AM_CPPFLAGS) -DCONSENSUS_SWITCHES
 %C%_sim_consensus_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=raft_step
-%C%_sim_consensus_LDADD = src/consensus/libconsensus_switches.a src/base/libbase.a $(RAFT_LIBS)
+%C%_sim_consensus_LDADD = src/libconsensus_switches.a $(CLUSTER_ARCHIVES)
 
 EXTRA_DIST += tools/simulate
 
@@ -55,8 +55,4 @@ PLAIN_TESTS += %D%/planted.test
 	-Wl,--wrap=consensus_receive,--wrap=consensus_transfer,--wrap=hub_restore \
 	-Wl,--wrap=consensus_forget,--wrap=consensus_snapshot_owed \
 	-Wl,--wrap=wal_append,--wrap=render_event,--wrap=cluster_time_now,--wrap=cluster_time_start,--wrap=cluster_time_skip
-%C%_sim_engines_LDADD = \
-	src/http/libhttp.a src/api/libapi.a src/auth/libauth.a \
-	src/engine/libengine.a src/state/libstate.a src/recovery/librecovery.a src/membership/libmembership.a src/wire/libwire.a src/consensus/libconsensus.a src/watch/libwatch.a src/codec/libcodec.a src/disk/libdisk.a \
-	src/store/libstore.a src/proto/libproto.a src/base/libbase.a \
-	$(RAFT_LIBS) $(GNUTLS_LIBS) $(CRYPT_LIBS) -lm
+%C%_sim_engines_LDADD = $(SERVER_ARCHIVES) -lm

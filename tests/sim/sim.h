@@ -7,8 +7,8 @@
 #pragma once
 
 #include "base/check.h"
-#include "consensus/consensus.h"
-#include "consensus/peer_message.h"
+#include "cluster/consensus/consensus.h"
+#include "cluster/consensus/peer_message.h"
 #include "consensus_look.h"
 
 #include <setjmp.h>

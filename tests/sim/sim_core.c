@@ -2,7 +2,7 @@
  * this raft_step before the real one (--wrap). */
 #include "sim.h"
 
-#include "consensus/consensus_priv.h"
+#include "cluster/consensus/consensus_priv.h"
 
 void check_pending_change(const struct consensus *c)
 {

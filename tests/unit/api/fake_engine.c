@@ -1,8 +1,8 @@
 #include "fake_engine.h"
 
-#include "codec/command.h"
-#include "codec/dump.h"
-#include "codec/render.h"
+#include "data/codec/command.h"
+#include "data/codec/dump.h"
+#include "data/codec/render.h"
 
 /* One that has not started, one that has, one that was. */
 static void fill(struct member_table *t)

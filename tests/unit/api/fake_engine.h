@@ -3,8 +3,8 @@
 #pragma once
 
 #include "api/api.h"
-#include "disk/wal.h"
-#include "membership/member_table.h"
+#include "cluster/membership/member_table.h"
+#include "storage/disk/wal.h"
 
 #include <pthread.h>
 

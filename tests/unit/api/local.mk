@@ -18,6 +18,5 @@ TESTS += %D%/test_api
 	%D%/test_stats.c \
 	%D%/test_txn_body.c \
 	%D%/test_values.c
-%C%_test_api_LDADD = src/api/libapi.a src/engine/libengine.a src/state/libstate.a src/recovery/librecovery.a src/membership/libmembership.a src/wire/libwire.a src/consensus/libconsensus.a src/codec/libcodec.a src/auth/libauth.a src/store/libstore.a src/proto/libproto.a \
-	src/base/libbase.a $(GNUTLS_LIBS) $(CRYPT_LIBS) $(CHECK_LIBS)
+%C%_test_api_LDADD = $(API_ARCHIVES) $(CHECK_LIBS)
 endif

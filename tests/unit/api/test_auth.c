@@ -3,8 +3,8 @@
 #include "test_api.h"
 
 #include "base/mem.h"
-#include "codec/command.h"
-#include "store/account.h"
+#include "data/codec/command.h"
+#include "data/store/account.h"
 
 #include <pthread.h>
 

@@ -2,9 +2,9 @@
 #include "test_api.h"
 
 #include "base/mem.h"
-#include "codec/load.h"
-#include "store/account.h"
-#include "store/read.h"
+#include "data/codec/load.h"
+#include "data/store/account.h"
+#include "data/store/read.h"
 
 static const struct api_request backup = {.method = V2_M_GET, .target = SPAN("/v2/backup")};
 

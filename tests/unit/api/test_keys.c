@@ -2,8 +2,8 @@
 #include "test_api.h"
 
 #include "api/route.h"
-#include "codec/command.h"
-#include "proto/limits.h"
+#include "base/proto/limits.h"
+#include "data/codec/command.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* keys_parse by tables: what is refused and with which words; what the rest means. */
 #include "test_api.h"
 
-#include "api/keys_parse.h"
-#include "proto/limits.h"
+#include "api/keys/keys_parse.h"
+#include "base/proto/limits.h"
 
 #include <stdio.h>
 

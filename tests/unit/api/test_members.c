@@ -1,7 +1,7 @@
 /* /v2/members and /v2/machines. The messages are those of etcd 3.4.23. */
 #include "test_api.h"
 
-#include "base/jsonw.h"
+#include "base/json/jsonw.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* Each row was asked of etcd 3.4.23. */
 #include "test_api.h"
 
-#include "api/mime.h"
+#include "api/common/mime.h"
 
 #define NO_TYPE   "mime: no media type"
 #define NO_SLASH  "mime: expected slash after first token"

@@ -1,7 +1,7 @@
 /* /new: its two writes, and what is answered when one of them fails. */
 #include "test_api.h"
 
-#include "store/read.h"
+#include "data/store/read.h"
 
 #define PREFIX "http://a:1/v2/keys/_etcd/registry/"
 #define DIGITS 32

@@ -3,7 +3,7 @@
 #include "test_api.h"
 
 #include "api/target.h"
-#include "proto/url.h"
+#include "base/proto/url.h"
 
 #define NOT_FOUND "404 page not found\n"
 #define WRONG     "Method Not Allowed\n"

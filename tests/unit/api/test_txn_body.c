@@ -1,7 +1,7 @@
 /* The JSON of POST /v2/txn: what it means, and each way to be refused. */
 #include "test_api.h"
 
-#include "api/txn_body.h"
+#include "api/keys/txn_body.h"
 #include "base/mem.h"
 
 static const struct {

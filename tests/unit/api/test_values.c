@@ -1,7 +1,7 @@
 /* What /v2/keys has beyond v2: values as they are, conditions in headers, parts of listings. */
 #include "test_api.h"
 
-#include "api/etag.h"
+#include "api/keys/etag.h"
 
 #include <stdio.h>
 

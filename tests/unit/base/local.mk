@@ -17,5 +17,5 @@ TESTS += %D%/test_base
 	%D%/test_metric.c \
 	%D%/test_num.c \
 	%D%/test_progress_line.c
-%C%_test_base_LDADD = src/base/libbase.a $(CHECK_LIBS)
+%C%_test_base_LDADD = $(BASE_ARCHIVES) $(CHECK_LIBS)
 endif

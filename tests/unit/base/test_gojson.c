@@ -1,6 +1,6 @@
 /* What Go says about text that is not JSON. */
-#include "base/gojson.h"
-#include "base/gojson_walk.h"
+#include "base/json/gojson.h"
+#include "base/json/gojson_walk.h"
 #include "test_base.h"
 
 static const struct {

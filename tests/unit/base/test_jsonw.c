@@ -1,4 +1,4 @@
-#include "base/jsonw.h"
+#include "base/json/jsonw.h"
 
 #include "base/check.h"
 #include "base/clock.h"

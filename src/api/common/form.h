@@ -1,0 +1,60 @@
+/* form: the parameters of a request for /v2/keys or /v2/leases, out of the body's form and the
+ * query. Pure. Takes what Go's Request.ParseForm takes. */
+#pragma once
+
+#include "api/common/request.h"
+
+#define FORM_NAMES(X)                                                                              \
+    X(PREV_INDEX, "prevIndex")                                                                     \
+    X(WAIT_INDEX, "waitIndex")                                                                     \
+    X(RECURSIVE, "recursive")                                                                      \
+    X(SORTED, "sorted")                                                                            \
+    X(WAIT, "wait")                                                                                \
+    X(DIR, "dir")                                                                                  \
+    X(QUORUM, "quorum")                                                                            \
+    X(STREAM, "stream")                                                                            \
+    X(PREV_VALUE, "prevValue")                                                                     \
+    X(NO_VALUE, "noValueOnSuccess")                                                                \
+    X(TTL, "ttl")                                                                                  \
+    X(PREV_EXIST, "prevExist")                                                                     \
+    X(REFRESH, "refresh")                                                                          \
+    X(VALUE, "value")                                                                              \
+    X(RAW, "raw") /* the first that v2 does not have */                                            \
+    X(KEYS, "keys")                                                                                \
+    X(DEPTH, "depth")                                                                              \
+    X(LIMIT, "limit")                                                                              \
+    X(AFTER, "after")                                                                              \
+    X(HIDDEN, "hidden")                                                                            \
+    X(MIN_INDEX, "minIndex")                                                                       \
+    X(TIMEOUT, "timeout")                                                                          \
+    X(CREATED_INDEX, "createdIndex")                                                               \
+    X(INCR, "incr")
+
+enum form_name {
+#define X(name, text) FORM_##name,
+    FORM_NAMES(X)
+#undef X
+        FORM_COUNT
+};
+
+/* The first value of each name, body before query; ptr NULL: the name did not come. */
+struct form {
+    struct span value[FORM_COUNT];
+    bool body_is_value; /* the query of a PUT asks for raw: no pairs were looked for in the body */
+    bool extended;      /* there is a name that v2 does not have */
+};
+
+extern const struct span form_text[FORM_COUNT];
+
+/* False when it cannot be read; CAUSE then has Go's words. The spans borrow from RQ and QUERY and
+ * from SCRATCH, which must not be written any more. */
+bool form_read(const struct api_request *rq, struct span query, struct form *out,
+               struct buf *scratch, struct buf *cause);
+
+/* A name alone, as in "?raw", is true as well. False when the value is neither. */
+bool form_flag(struct span value, bool *out);
+
+static inline bool form_has(const struct form *f, enum form_name name)
+{
+    return f->value[name].ptr != NULL;
+}

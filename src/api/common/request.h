@@ -1,0 +1,80 @@
+/* request and reply as values: what http hands to api and gets back. No sockets, no libmicrohttpd.
+ */
+#pragma once
+
+#include "base/buf.h"
+#include "base/proto/v2.h"
+#include "base/span.h"
+#include "data/store/event.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct secret; /* data/auth/guard.h */
+
+/* What the engine took along for a request that had to wait for it. */
+struct api_taken {
+    void (*free)(struct api_taken *t);
+};
+
+struct api_request {
+    enum v2_method method;
+    struct span target;                  /* as sent: path and query, still encoded */
+    struct span content_type;            /* value of the header; ptr NULL when absent */
+    struct span authorization;           /* the first such header's value; ptr NULL when absent */
+    struct span if_match, if_none_match; /* the same; "," when there were several */
+    bool takes_events;                   /* it accepts server-sent events */
+    struct span last_event_id;           /* value of that header; ptr NULL when absent */
+    struct span cert_user; /* common name of the client's certificate, where that counts as user;
+                              ptr NULL: none */
+    struct span address;   /* where it comes from: bytes that stand for one client */
+    struct span body;
+    const struct secret *secret; /* what the request had to wait for, done; NULL: nothing yet */
+    bool confirmed;              /* what is read here is as new as the request asks */
+    struct api_taken *taken;     /* what came with the confirmation; NULL: nothing */
+    bool body_too_large;         /* more than LIMIT_FORM_BYTES came; body is empty */
+    bool foreign;                /* a web page sends it that is neither this server's nor allowed by
+                                    --cors */
+};
+
+enum api_type {
+    API_TYPE_NONE,
+    API_TYPE_JSON,
+    API_TYPE_JSON_UTF8,
+    API_TYPE_NDJSON,
+    API_TYPE_EVENTS, /* server-sent */
+    API_TYPE_TEXT,
+    API_TYPE_TEXT_NOSNIFF,
+    API_TYPE_VALUE, /* bytes of strangers: no browser may take them for a page */
+    API_TYPE_HTML,
+    API_TYPE_METRICS,
+    API_TYPE_PAGE, /* files of the page at /ui/, from here on */
+    API_TYPE_PAGE_STYLE,
+    API_TYPE_PAGE_SCRIPT,
+    API_TYPE_PAGE_IMAGE
+};
+
+/* A reply that is complete. Exactly one of body, event, fixed carries the bytes. */
+struct api_reply {
+    int status;
+    enum api_type type;
+    bool changed;    /* a write, done or refused, whatever the method */
+    bool cluster_id; /* X-Etcd-Cluster-Id */
+    bool has_etcd_index, has_raft;
+    uint64_t etcd_index, raft_index, raft_term;
+    bool has_etag;
+    uint64_t etag;
+    const char *allow;   /* Allow, or NULL; static */
+    const char *warning; /* Warning, or NULL; static */
+    bool retry_after;    /* Retry-After: a second */
+    bool live;           /* its body grows: no proxy may hold it back */
+    struct buf location; /* Location when len > 0 */
+    struct buf body;     /* owned */
+    struct event *event; /* its JSON is the body; one reference */
+    /* What was done, where no event is the body; for the audit log; owned, one reference each. */
+    struct event **results;
+    unsigned n_results;
+    struct span fixed;   /* static bytes */
+};
+
+void api_reply_fini(struct api_reply *r);

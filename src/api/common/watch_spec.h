@@ -1,0 +1,23 @@
+/* watch_spec: what a client wants to hear of: a watch on /v2/keys, or the stream of /v2/watch. */
+#pragma once
+
+#include "api/common/right.h"
+#include "data/watch/hub.h"
+
+struct watch_spec {
+    struct watcher *watchers; /* each owns its path */
+    struct right *rights;     /* what the client was let in for, one a watcher */
+    unsigned n_watchers;
+    uint64_t after;      /* the client has all events up to it; WATCH_FROM_NOW: it wants none */
+    bool stream;         /* more than one event */
+    bool follows;        /* /v2/watch: reset, state, sync, and errors as lines */
+    bool state;          /* follows: begins with the state */
+    uint64_t state_from; /* of this index or a later one */
+    bool framed;         /* follows: as server-sent events */
+    bool has_timeout;
+    uint32_t timeout_s;
+};
+
+/* KEY may be empty or end with a slash. The right of the new watcher is for api_admit_watch. */
+void watch_spec_add(struct watch_spec *w, struct span key, bool recursive);
+void watch_spec_fini(struct watch_spec *w);

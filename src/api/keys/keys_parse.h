@@ -1,0 +1,38 @@
+/* keys_parse: a request for /v2/keys as an operation, a read or a watch; or the first v2 error in
+ * v2's order of checks. Pure. */
+#pragma once
+
+#include "api/common/request.h"
+#include "data/codec/render.h"
+#include "data/store/op.h"
+
+enum keys_kind { KEYS_READ, KEYS_WATCH, KEYS_WRITE };
+
+struct keys_request {
+    enum keys_kind kind;
+    struct span path; /* clean, absolute, no trailing slash; borrows from KEY_PATH */
+    bool recursive, sorted, quorum, stream;
+    uint64_t wait_index;
+    bool has_min_index, has_timeout;
+    uint64_t min_index; /* KEYS_READ: how new the state must be */
+    uint64_t timeout_s; /* KEYS_READ: how long that may take; KEYS_WATCH: how long it waits */
+    struct render_scope scope; /* KEYS_READ: what is shown of a directory */
+    bool increments;           /* a number is added: all that PATCH is for */
+    bool raw;           /* plain bytes instead of JSON; of a write, op.value is the whole body */
+    bool tagged;        /* the reply has an ETag */
+    bool has_known;     /* KEYS_READ: the client has the version */
+    uint64_t known;     /* with this tag */
+    struct store_op op; /* KEYS_WRITE */
+    enum v2_code code;  /* V2_OK or the refusal, then cause is set */
+    struct buf cause;
+    struct buf
+        scratch; /* decoded bytes: the other spans point into it, into the request or the query */
+};
+
+/* The key that a clean path names: "/" for none, and no slash at the end. */
+struct span keys_without_slash(struct span path);
+/* KEY_PATH: the decoded path behind /v2/keys, already clean. OUT is zeroed first; keys_request_fini
+ * frees it. */
+enum v2_code keys_parse(const struct api_request *rq, struct span key_path, struct span query,
+                        struct keys_request *out);
+void keys_request_fini(struct keys_request *k);

@@ -1,0 +1,183 @@
+/* leases: /v2/leases. Keys that stay only while a client renews them. */
+#include "api/common/form.h"
+#include "api/common/identity.h"
+#include "api/keys/keys_parse.h"
+#include "api/route.h"
+
+#include "base/json/jsonw.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/proto/limits.h"
+#include "data/codec/command.h"
+#include "data/store/lease_list.h"
+#include "data/store/read.h"
+
+/* ---- the list ---- */
+
+struct taken_leases {
+    struct api_taken taken;
+    struct engine *engine;
+    struct lease_list list;
+};
+
+static void free_taken(struct api_taken *t)
+{
+    struct taken_leases *l = CP_CONTAINER_OF(t, struct taken_leases, taken);
+    lease_list_fini(&l->list);
+    mem_free(l);
+}
+
+static void take_list(struct quorum_read *r)
+{
+    struct taken_leases *l = CP_CONTAINER_OF(r->reader, struct taken_leases, taken);
+    engine_leases(l->engine, &l->list);
+}
+
+/* The tree does not have them. */
+static void ask_engine(struct engine *e, struct api_result *out)
+{
+    struct taken_leases *l = mem_zalloc(sizeof *l);
+    l->taken.free = free_taken;
+    l->engine = e;
+    out->read = mem_zalloc(sizeof *out->read);
+    out->read->confirmed = take_list;
+    out->read->reader = &l->taken;
+    out->outcome = API_READ;
+}
+
+/* Whether the node that CREATED made is still there, and the caller may read it. */
+static bool is_shown(const struct version *v, const struct identity *who, struct span key,
+                     uint64_t created)
+{
+    const struct node *n;
+    struct node_view view;
+    size_t cause_len;
+    if (read_find(v, key, &n, &cause_len) != V2_OK)
+        return false;
+    node_view(n, &view);
+    return view.created == created &&
+           identity_may(who, &(struct grant_ask){.need = GRANT_READ, .key = key});
+}
+
+static void add_lease(struct buf *b, const struct lease_view *l, const struct version *v,
+                      const struct identity *who)
+{
+    struct span rest = l->bound;
+    struct lease_bound bound;
+    bool any = false;
+    buf_lit(b, "{\"key\":");
+    jsonw_str(b, l->key);
+    buf_lit(b, ",\"createdIndex\":");
+    buf_u64(b, l->created);
+    buf_lit(b, ",\"ttl\":");
+    buf_u64(b, l->ttl_s);
+    buf_lit(b, ",\"keys\":[");
+    while (lease_next_bound(&rest, &bound)) {
+        if (!is_shown(v, who, bound.key, bound.created))
+            continue;
+        if (any)
+            buf_char(b, ',');
+        any = true;
+        jsonw_str(b, bound.key);
+    }
+    buf_lit(b, "]}");
+}
+
+static void show_list(const struct api_call *call, const struct identity *who,
+                      struct api_result *out)
+{
+    struct taken_leases *l = CP_CONTAINER_OF(call->rq->taken, struct taken_leases, taken);
+    const struct version *v = view_version(call->view);
+    struct buf *b = &out->reply.body;
+    bool any = false;
+    lease_list_sort(&l->list);
+    buf_lit(b, "{\"leases\":[");
+    for (uint32_t i = 0; i < l->list.n; i++) {
+        struct lease_view lease = lease_list_get(&l->list, i);
+        if (!is_shown(v, who, lease.key, lease.created))
+            continue;
+        if (any)
+            buf_char(b, ',');
+        any = true;
+        add_lease(b, &lease, v, who);
+    }
+    buf_lit(b, "]}\n");
+    out->reply.status = 200;
+    out->reply.type = API_TYPE_JSON;
+    out->reply.cluster_id = out->reply.has_etcd_index = true;
+    out->reply.etcd_index = version_index(v);
+}
+
+static void list(const struct api_call *call, struct api_result *out)
+{
+    struct identity who;
+    if (!identity_find(call, &who, out))
+        return;
+    if (call->rq->taken == NULL)
+        ask_engine(call->api->engine, out);
+    else
+        show_list(call, &who, out);
+    identity_end(&who);
+}
+
+/* ---- one lease ---- */
+
+static bool refuse(struct api_reply *reply, enum form_name name, const char *what)
+{
+    struct buf cause = {0};
+    buf_printf(&cause, "\"%s\" must be %s", form_text[name].ptr, what);
+    api_error(reply, V2_INVALID_FIELD, buf_as_span(&cause), 0);
+    buf_fini(&cause);
+    return false;
+}
+
+/* What the form says of OP. */
+static bool read_fields(const struct form *f, struct lease_op *op, struct api_reply *reply)
+{
+    uint64_t ttl_s = 0;
+    if (op->verb != LEASE_CREATE)
+        return (num_u64(f->value[FORM_CREATED_INDEX], &op->created) && op->created > 0) ||
+               refuse(reply, FORM_CREATED_INDEX,
+                      op->verb == LEASE_RENEW
+                          ? "the number of the lease: see the answer that created it"
+                          : "the number of the lease, in the URL: a DELETE has no other fields");
+    if (!num_u64(f->value[FORM_TTL], &ttl_s) || ttl_s == 0 || ttl_s > LIMIT_LEASE_TTL_S)
+        return refuse(reply, FORM_TTL, "a number of seconds from 1 to 86400");
+    op->ttl_s = (uint32_t)ttl_s;
+    op->value = f->value[FORM_VALUE];
+    return true;
+}
+
+static void change(const struct api_call *call, enum lease_verb verb, struct api_result *out)
+{
+    struct command c = {.kind = COMMAND_LEASE,
+                        .lease = {.verb = verb, .key = keys_without_slash(call->path)}};
+    struct buf scratch = {0}, cause = {0};
+    struct form form;
+    if (!form_read(call->rq, call->query, &form, &scratch, &cause))
+        api_error(&out->reply, V2_INVALID_FORM, buf_as_span(&cause), 0);
+    else if (read_fields(&form, &c.lease, &out->reply) &&
+             api_admit(call, &(struct grant_ask){.need = GRANT_WRITE, .key = call->path}, out))
+        (void)api_propose(out, &c);
+    buf_fini(&scratch);
+    buf_fini(&cause);
+}
+
+void leases_handle(const struct api_call *call, struct api_result *out)
+{
+    enum v2_method method = call->rq->method;
+    if (api_refuse_foreign(call, out) || keys_refuse_too_deep(call, out))
+        return;
+    if (method == V2_M_GET && call->path.len > 1) {
+        api_fixed(&out->reply, 405, API_TYPE_TEXT_NOSNIFF, SPAN("Method Not Allowed\n"));
+        out->reply.allow = "POST,PUT,DELETE";
+    } else if (method == V2_M_GET) {
+        list(call, out);
+    } else {
+        change(call,
+               method == V2_M_POST  ? LEASE_CREATE
+               : method == V2_M_PUT ? LEASE_RENEW
+                                    : LEASE_END,
+               out);
+    }
+}

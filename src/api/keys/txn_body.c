@@ -1,0 +1,320 @@
+#include "api/keys/txn_body.h"
+
+#include "base/json/gojson.h"
+#include "base/json/gojson_walk.h"
+#include "base/json/jsonw.h"
+#include "base/proto/url.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+enum field {
+    FIELD_KEY,
+    FIELD_VALUE,
+    FIELD_CREATED,
+    FIELD_MODIFIED,
+    FIELD_EXISTS,
+    FIELD_ACTION,
+    FIELD_TTL,
+    FIELD_DIR,
+    FIELD_RECURSIVE,
+    FIELD_LEASE,
+    FIELDS
+};
+
+#define BIT(name) (1u << FIELD_##name)
+#define CONDITION (BIT(VALUE) | BIT(CREATED) | BIT(MODIFIED) | BIT(EXISTS))
+#define CONTENT   (BIT(VALUE) | BIT(TTL) | BIT(DIR))
+
+static const struct {
+    const char *name;
+    enum gojson_kind kind;
+} fields[FIELDS] = {
+    [FIELD_KEY] = {"key", GOJSON_STRING},
+    [FIELD_VALUE] = {"value", GOJSON_STRING},
+    [FIELD_CREATED] = {"createdIndex", GOJSON_NUMBER},
+    [FIELD_MODIFIED] = {"modifiedIndex", GOJSON_NUMBER},
+    [FIELD_EXISTS] = {"exists", GOJSON_BOOL},
+    [FIELD_ACTION] = {"action", GOJSON_STRING},
+    [FIELD_TTL] = {"ttl", GOJSON_NUMBER},
+    [FIELD_DIR] = {"dir", GOJSON_BOOL},
+    [FIELD_RECURSIVE] = {"recursive", GOJSON_BOOL},
+    [FIELD_LEASE] = {"lease", GOJSON_STRING},
+};
+
+static const struct {
+    const char *name;
+    enum op_verb verb;
+    enum op_exist exist;
+    unsigned may; /* fields beside action and key */
+} actions[] = {
+    {"set", OP_PUT, OP_EXIST_ANY, CONTENT | BIT(LEASE)},
+    {"create", OP_PUT, OP_EXIST_NO, CONTENT | BIT(LEASE)},
+    {"update", OP_PUT, OP_EXIST_YES, CONTENT},
+    {"delete", OP_DELETE, OP_EXIST_ANY, BIT(DIR) | BIT(RECURSIVE)},
+    {"get", OP_GET, OP_EXIST_ANY, 0},
+};
+
+/* One object of a list. */
+struct item {
+    unsigned has; /* bits of fields */
+    union {
+        struct span text;
+        uint64_t number;
+        bool flag;
+    } field[FIELDS];
+};
+
+struct reading {
+    struct txn_body *out;
+    struct gojson_walk walk;
+    struct buf name;  /* of the member that was read last */
+    const char *list; /* where it is, for causes */
+    unsigned at;
+};
+
+/* Always false. The cause begins with the place. */
+CP_PRINTF(2, 3) static bool refuse(struct reading *r, const char *fmt, ...)
+{
+    char text[128];
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    r->out->code = V2_INVALID_FIELD;
+    if (r->list != NULL)
+        buf_printf(&r->out->cause, "%s[%u]: ", r->list, r->at);
+    buf_span(&r->out->cause, span_of(text));
+    return false;
+}
+
+/* The same about what the client has sent, of which the beginning is shown. */
+static bool refuse_text(struct reading *r, const char *what, struct span text)
+{
+    (void)refuse(r, "%s \"", what);
+    buf_span(&r->out->cause, span_make(text.ptr, text.len < 256 ? text.len : 256));
+    buf_char(&r->out->cause, '"');
+    return false;
+}
+
+static bool expect(struct reading *r, enum gojson_kind kind, const char *name)
+{
+    enum gojson_kind found = gojson_kind(&r->walk);
+    return found == kind || refuse(r, "\"%s\" must be %s %s, not %s", name,
+                                   kind == GOJSON_ARRAY || kind == GOJSON_OBJECT ? "an" : "a",
+                                   gojson_kind_name(kind), gojson_kind_name(found));
+}
+
+static struct span read_text(struct reading *r)
+{
+    size_t from = r->out->text.len;
+    gojson_string(&r->walk, &r->out->text);
+    return span_from(buf_as_span(&r->out->text), from);
+}
+
+static bool read_field(struct reading *r, struct item *item, enum field f)
+{
+    if ((item->has & 1u << f) != 0)
+        return refuse(r, "\"%s\" stands there twice", fields[f].name);
+    item->has |= 1u << f;
+    if (!expect(r, fields[f].kind, fields[f].name))
+        return false;
+    if (fields[f].kind == GOJSON_STRING) {
+        item->field[f].text = read_text(r);
+    } else if (fields[f].kind == GOJSON_BOOL) {
+        item->field[f].flag = r->walk.rest.ptr[0] == 't';
+        gojson_skip(&r->walk);
+    } else if (!gojson_u64(&r->walk, &item->field[f].number)) {
+        return refuse(r, "\"%s\" must be a whole number of 64 bits, not negative", fields[f].name);
+    }
+    return true;
+}
+
+static enum field find_field(struct span name, unsigned may)
+{
+    unsigned f = 0;
+    while (f < FIELDS && ((may & 1u << f) == 0 || !span_eq(name, span_of(fields[f].name))))
+        f++;
+    return (enum field)f;
+}
+
+static bool is_key(struct span key)
+{
+    struct buf clean = {0};
+    size_t names = 0;
+    bool is_clean = key.len > 0 && key.ptr[0] == '/' && url_clean_path(&clean, key) &&
+                    (key.len == 1 || key.ptr[key.len - 1] != '/');
+    buf_fini(&clean);
+    for (size_t i = 0; i < key.len; i++)
+        names += key.ptr[i] == '/';
+    return is_clean && key.len <= LIMIT_PATH_BYTES && names <= LIMIT_PATH_DEPTH;
+}
+
+static bool check_key(struct reading *r, const struct item *item, enum field f)
+{
+    return (item->has & 1u << f) == 0 || is_key(item->field[f].text) ||
+           refuse_text(r, "not a key, such as \"/a/b\":", item->field[f].text);
+}
+
+static bool read_item(struct reading *r, unsigned may, struct item *item)
+{
+    *item = (struct item){0};
+    if (gojson_kind(&r->walk) != GOJSON_OBJECT)
+        return refuse(r, "must be an object");
+    gojson_enter(&r->walk);
+    while (gojson_next_member(&r->walk, &r->name)) {
+        enum field f = find_field(buf_as_span(&r->name), may);
+        if (f == FIELDS)
+            return refuse_text(r, "unknown field", buf_as_span(&r->name));
+        if (!read_field(r, item, f))
+            return false;
+    }
+    if ((item->has & BIT(KEY)) == 0)
+        return refuse(r, "\"key\" is missing");
+    return check_key(r, item, FIELD_KEY) && check_key(r, item, FIELD_LEASE);
+}
+
+static bool read_condition(struct reading *r, struct txn_condition *out)
+{
+    struct item item;
+    if (!read_item(r, BIT(KEY) | CONDITION, &item))
+        return false;
+    if ((item.has & CONDITION) == 0)
+        return refuse(r, "says nothing of the key: give value, createdIndex, modifiedIndex or "
+                         "exists");
+    *out = (struct txn_condition){
+        .key = item.field[FIELD_KEY].text,
+        .asks = ((item.has & BIT(EXISTS)) != 0 ? TXN_EXISTS : 0u) |
+                ((item.has & BIT(VALUE)) != 0 ? TXN_VALUE : 0u) |
+                ((item.has & BIT(CREATED)) != 0 ? TXN_CREATED : 0u) |
+                ((item.has & BIT(MODIFIED)) != 0 ? TXN_MODIFIED : 0u),
+        .exists = item.field[FIELD_EXISTS].flag,
+        .value = item.field[FIELD_VALUE].text,
+        .created = item.field[FIELD_CREATED].number,
+        .modified = item.field[FIELD_MODIFIED].number,
+    };
+    return true;
+}
+
+static bool read_operation(struct reading *r, struct txn_op *out)
+{
+    struct item item;
+    size_t a = 0;
+    if (!read_item(r, BIT(ACTION) | BIT(KEY) | CONTENT | BIT(RECURSIVE) | BIT(LEASE), &item))
+        return false;
+    if ((item.has & BIT(ACTION)) == 0)
+        return refuse(r, "\"action\" is missing");
+    struct span action = item.field[FIELD_ACTION].text;
+    while (a < CP_COUNT(actions) && !span_eq(action, span_of(actions[a].name)))
+        a++;
+    if (a == CP_COUNT(actions))
+        return refuse_text(r, "unknown action", action);
+    unsigned odd = item.has & ~(actions[a].may | BIT(ACTION) | BIT(KEY));
+    if (odd != 0)
+        return refuse(r, "\"%s\" cannot be used with \"%s\"", fields[__builtin_ctz(odd)].name,
+                      actions[a].name);
+    *out = (struct txn_op){
+        .op = {.verb = actions[a].verb,
+               .exist = actions[a].exist,
+               .flags = (item.field[FIELD_DIR].flag ? (uint32_t)OP_DIR : 0u) |
+                        (item.field[FIELD_RECURSIVE].flag ? (uint32_t)OP_RECURSIVE : 0u) |
+                        ((item.has & BIT(TTL)) != 0 ? (uint32_t)OP_HAS_TTL : 0u),
+               .ttl_s = item.field[FIELD_TTL].number,
+               .path = item.field[FIELD_KEY].text,
+               .value = item.field[FIELD_VALUE].text},
+        .lease = item.field[FIELD_LEASE].text,
+    };
+    return true;
+}
+
+static bool begin_list(struct reading *r, const char *name)
+{
+    r->list = NULL;
+    if (!expect(r, GOJSON_ARRAY, name))
+        return false;
+    gojson_enter(&r->walk);
+    r->list = name;
+    return true;
+}
+
+static bool read_conditions(struct reading *r)
+{
+    struct txn *t = &r->out->txn;
+    if (!begin_list(r, "if"))
+        return false;
+    for (r->at = 0; gojson_next_item(&r->walk); r->at++) {
+        if (r->at == LIMIT_TXN_CONDITIONS)
+            return refuse(r, "more than %d conditions", LIMIT_TXN_CONDITIONS);
+        if (!read_condition(r, &t->condition[r->at]))
+            return false;
+    }
+    t->n_conditions = r->at;
+    return true;
+}
+
+static bool read_list(struct reading *r, const char *name, struct txn_list *l)
+{
+    if (!begin_list(r, name))
+        return false;
+    for (r->at = 0; gojson_next_item(&r->walk); r->at++) {
+        if (r->at == LIMIT_TXN_OPS)
+            return refuse(r, "more than %d operations", LIMIT_TXN_OPS);
+        if (!read_operation(r, &l->op[r->at]))
+            return false;
+    }
+    l->n = r->at;
+    return txn_keys_apart(l, &r->at) ||
+           refuse(r, "its key is, or contains, another key of the list");
+}
+
+static bool read_lists(struct reading *r)
+{
+    static const char *const names[] = {"if", "then", "else"};
+    bool seen[CP_COUNT(names)] = {false};
+    struct txn *t = &r->out->txn;
+    if (gojson_kind(&r->walk) != GOJSON_OBJECT)
+        return refuse(r, "must be an object with \"if\", \"then\" and \"else\"");
+    gojson_enter(&r->walk);
+    while (gojson_next_member(&r->walk, &r->name)) {
+        size_t i = 0;
+        r->list = NULL;
+        while (i < CP_COUNT(names) && !span_eq(buf_as_span(&r->name), span_of(names[i])))
+            i++;
+        if (i == CP_COUNT(names))
+            return refuse_text(r, "unknown field", buf_as_span(&r->name));
+        if (seen[i])
+            return refuse(r, "\"%s\" stands there twice", names[i]);
+        seen[i] = true;
+        if (i == 0 ? !read_conditions(r)
+                   : !read_list(r, names[i], i == 1 ? &t->then : &t->otherwise))
+            return false;
+    }
+    t->has_otherwise = seen[2];
+    return true;
+}
+
+enum v2_code txn_body_read(struct span body, struct txn_body *out)
+{
+    struct reading r = {.out = out, .walk = {body}};
+    struct txn *t = &out->txn;
+    t->n_conditions = t->then.n = t->otherwise.n = 0;
+    t->has_otherwise = false;
+    out->text = out->cause = (struct buf){0};
+    out->code = V2_OK;
+    if (!jsonw_is_utf8(body)) {
+        buf_lit(&out->cause, "the body is not UTF-8");
+        return out->code = V2_INVALID_FORM;
+    }
+    if (!gojson_check(body, &out->cause))
+        return out->code = V2_INVALID_FORM;
+    buf_reserve(&out->text, body.len); /* it never moves: decoded text is no longer than encoded */
+    (void)read_lists(&r);
+    buf_fini(&r.name);
+    return out->code;
+}
+
+void txn_body_fini(struct txn_body *b)
+{
+    buf_fini(&b->text);
+    buf_fini(&b->cause);
+}

@@ -1,0 +1,17 @@
+/* txn_body: the JSON of POST /v2/txn as a transaction. Unlike v2's forms it is read strictly: a
+ * misspelt condition must not be passed over. Pure. */
+#pragma once
+
+#include "base/buf.h"
+#include "data/store/txn.h"
+
+struct txn_body {
+    struct txn txn;
+    struct buf text;   /* what the spans of txn borrow */
+    enum v2_code code; /* V2_OK, INVALID_FORM or INVALID_FIELD, then with a cause */
+    struct buf cause;
+};
+
+/* txn_body_fini frees OUT in any case. */
+enum v2_code txn_body_read(struct span body, struct txn_body *out);
+void txn_body_fini(struct txn_body *b);

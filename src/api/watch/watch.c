@@ -1,0 +1,184 @@
+/* watch: GET /v2/watch, from its parameters to a watch_spec. */
+#include "api/route.h"
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/proto/limits.h"
+#include "base/proto/url.h"
+#include "data/store/read.h"
+
+struct watch_request {
+    struct watch_spec *spec;
+    struct buf text;                    /* decoded; it never moves */
+    struct span keys[LIMIT_WATCH_KEYS]; /* as they were sent, which counts for rights */
+    bool hidden, quorum, has_min_index;
+    uint64_t since, min_index, timeout_s;
+    struct api_reply *reply; /* of the first error */
+};
+
+static bool refuse(struct watch_request *w, enum v2_code code, const char *cause)
+{
+    api_error(w->reply, code, span_of(cause), 0);
+    return false;
+}
+
+/* As /v2/keys would take it behind its own path, without a redirect. */
+static bool is_key(struct span key)
+{
+    size_t names = 0;
+    if (key.len == 0 || key.ptr[0] != '/' || key.len > LIMIT_PATH_BYTES)
+        return false;
+    for (size_t i = 0; i + 1 < key.len; i++) {
+        if (key.ptr[i] != '/')
+            continue;
+        struct span rest = span_from(key, i + 1);
+        const char *slash = memchr(rest.ptr, '/', rest.len);
+        size_t len = slash != NULL ? (size_t)(slash - rest.ptr) : rest.len;
+        struct span name = span_make(rest.ptr, len);
+        if (len == 0 || span_eq(name, SPAN(".")) || span_eq(name, SPAN("..")))
+            return false;
+        names++;
+    }
+    return names <= LIMIT_PATH_DEPTH;
+}
+
+static bool take_key(struct watch_request *w, struct span key, bool recursive)
+{
+    if (!is_key(key))
+        return refuse(w, V2_INVALID_FIELD, "\"key\" and \"tree\" take paths, as in /a/b");
+    if (w->spec->n_watchers == LIMIT_WATCH_KEYS)
+        return refuse(w, V2_INVALID_FIELD, "too many of \"key\" and \"tree\"");
+    w->keys[w->spec->n_watchers] = key;
+    watch_spec_add(w->spec, key, recursive);
+    return true;
+}
+
+static bool take_since(struct watch_request *w, struct span value)
+{
+    if (span_eq(value, SPAN("now"))) {
+        w->since = WATCH_FROM_NOW;
+        return true;
+    }
+    return (num_u64(value, &w->since) && w->since < WATCH_FROM_NOW) ||
+           refuse(w, V2_INDEX_NAN, "invalid value for \"since\"");
+}
+
+static bool take_flag(struct watch_request *w, struct span value, bool *out)
+{
+    *out = true;
+    return value.len == 0 || num_bool(value, out) ||
+           refuse(w, V2_INVALID_FIELD, "invalid value for \"hidden\" or \"quorum\"");
+}
+
+static bool take_timeout(struct watch_request *w, struct span value)
+{
+    w->spec->has_timeout = true;
+    if (!num_u64(value, &w->timeout_s))
+        return refuse(w, V2_TIMEOUT_NAN, "invalid value for \"timeout\"");
+    return w->timeout_s <= LIMIT_READ_TIMEOUT_S ||
+           refuse(w, V2_INVALID_FIELD, "invalid value for \"timeout\"");
+}
+
+static bool take_pair(struct watch_request *w, struct span name, struct span value)
+{
+    if (span_eq(name, SPAN("key")))
+        return take_key(w, value, false);
+    if (span_eq(name, SPAN("tree")))
+        return take_key(w, value, true);
+    if (span_eq(name, SPAN("since")))
+        return take_since(w, value);
+    if (span_eq(name, SPAN("timeout")))
+        return take_timeout(w, value);
+    if (span_eq(name, SPAN("hidden")))
+        return take_flag(w, value, &w->hidden);
+    if (span_eq(name, SPAN("quorum")))
+        return take_flag(w, value, &w->quorum);
+    if (span_eq(name, SPAN("minIndex"))) {
+        w->has_min_index = true;
+        return num_u64(value, &w->min_index) ||
+               refuse(w, V2_INDEX_NAN, "invalid value for \"minIndex\"");
+    }
+    return true;
+}
+
+static bool parse(struct watch_request *w, const struct api_call *call)
+{
+    struct span query = call->query, bad, last = call->rq->last_event_id;
+    buf_reserve(&w->text, query.len + 1);
+    for (struct url_pair pair; url_next_pair(&query, &pair);) {
+        size_t name = w->text.len, value;
+        if (!url_unescape(&w->text, pair.name, URL_QUERY, &bad))
+            return refuse(w, V2_INVALID_FORM, "invalid URL escape");
+        value = w->text.len;
+        if (!url_unescape(&w->text, pair.value, URL_QUERY, &bad))
+            return refuse(w, V2_INVALID_FORM, "invalid URL escape");
+        if (!take_pair(w, span_make(w->text.ptr + name, value - name),
+                       span_from(buf_as_span(&w->text), value)))
+            return false;
+    }
+    if (w->spec->n_watchers == 0)
+        return refuse(w, V2_INVALID_FIELD, "\"key\" or \"tree\" is missing");
+    return last.len == 0 || take_since(w, last);
+}
+
+static bool admit(const struct watch_request *w, const struct api_call *call,
+                  struct api_result *out)
+{
+    struct watch_spec *spec = w->spec;
+    for (unsigned i = 0; i < spec->n_watchers; i++) {
+        struct grant_ask ask = {
+            .need = GRANT_READ, .key = w->keys[i], .recursive = spec->watchers[i].recursive};
+        if (!api_admit_watch(call, &ask, &spec->rights[i], out))
+            return false;
+    }
+    return true;
+}
+
+/* Whether the engine has to be asked for a newer index first; OUT then says for which. This member
+ * may be behind the one that the client heard of SINCE from. `quorum` and `minIndex` count whatever
+ * SINCE is: any stream may have to send the state. */
+static bool waits(const struct watch_request *w, const struct api_call *call,
+                  struct api_result *out)
+{
+    uint64_t index = version_index(view_version(call->view));
+    bool ahead = w->since != WATCH_FROM_NOW && w->since > index;
+    bool quorum = w->quorum || (call->api->quorum_reads && !w->has_min_index);
+    if (call->rq->confirmed)
+        return false;
+    bool asks = (ahead || quorum) && !engine_decides_alone(call->api->engine);
+    if (!asks && w->min_index <= index)
+        return false;
+    out->read = mem_zalloc(sizeof *out->read);
+    out->read->any_state = !asks;
+    out->read->min_index = w->min_index;
+    out->outcome = API_READ;
+    return true;
+}
+
+static void finish(const struct watch_request *w, const struct api_call *call,
+                   struct api_result *out)
+{
+    struct watch_spec *spec = w->spec;
+    uint64_t index = version_index(view_version(call->view));
+    spec->stream = spec->follows = true;
+    spec->framed = call->rq->takes_events;
+    spec->timeout_s = (uint32_t)w->timeout_s;
+    spec->after = w->since;
+    /* An index that nobody has belongs to data that was lost. */
+    spec->state = w->since == 0 || (w->since != WATCH_FROM_NOW && w->since > index);
+    if (w->quorum || w->has_min_index || call->api->quorum_reads)
+        spec->state_from = index;
+    for (unsigned i = 0; i < spec->n_watchers; i++)
+        spec->watchers[i].hidden = w->hidden;
+    out->outcome = API_WATCH;
+}
+
+void watch_handle(const struct api_call *call, struct api_result *out)
+{
+    struct watch_request w = {.spec = &out->watch, .reply = &out->reply};
+    if (parse(&w, call) && admit(&w, call, out) && !waits(&w, call, out))
+        finish(&w, call, out);
+    else
+        watch_spec_fini(&out->watch);
+    buf_fini(&w.text);
+}

@@ -1,0 +1,102 @@
+#include "api/watch/watch_lines.h"
+
+#include "api/api.h"
+#include "base/buf.h"
+
+static struct event *line_of(enum v2_action action, uint64_t index, struct buf *text)
+{
+    struct event *line = event_new(action, index, SPAN(""), buf_as_span(text));
+
+    buf_fini(text);
+    return line;
+}
+
+/* JSON ends with a newline. */
+static struct event *frame(enum v2_action action, uint64_t index, bool has_id, struct span json)
+{
+    struct buf text = {0};
+
+    buf_reserve(&text, json.len + 40);
+    if (has_id) {
+        buf_lit(&text, "id: ");
+        buf_u64(&text, index);
+        buf_char(&text, '\n');
+    }
+    buf_lit(&text, "data: ");
+    buf_span(&text, json);
+    buf_char(&text, '\n');
+    return line_of(action, index, &text);
+}
+
+struct event *watch_line_text(struct span text)
+{
+    return event_new(V2_GET, 0, SPAN(""), text);
+}
+
+static struct event *index_line(const char *action, uint64_t index, bool framed)
+{
+    struct buf json = {0};
+
+    buf_lit(&json, "{\"action\":\"");
+    buf_span(&json, span_of(action));
+    buf_lit(&json, "\",\"index\":");
+    buf_u64(&json, index);
+    buf_lit(&json, "}\n");
+    if (!framed)
+        return line_of(V2_GET, index, &json);
+
+    struct event *line = frame(V2_GET, index, true, buf_as_span(&json));
+
+    buf_fini(&json);
+    return line;
+}
+
+struct event *watch_line_reset(bool framed)
+{
+    return index_line("reset", 0, framed);
+}
+
+struct event *watch_line_sync(uint64_t index, bool framed)
+{
+    return index_line("sync", index, framed);
+}
+
+struct event *watch_line_error(enum v2_code code, const char *cause, bool framed)
+{
+    struct api_reply r = {0};
+
+    api_error(&r, code, span_of(cause), 0);
+
+    struct event *line = framed ? frame(V2_GET, 0, false, buf_as_span(&r.body))
+                                : watch_line_text(buf_as_span(&r.body));
+
+    api_reply_fini(&r);
+    return line;
+}
+
+struct event *watch_line_event(struct event *e, bool framed)
+{
+    if (!framed)
+        return e;
+
+    struct event *line = frame(e->action, e->index, true, event_json(e));
+
+    event_unref(e);
+    return line;
+}
+
+struct event *watch_line_end(void)
+{
+    return watch_line_text(SPAN(""));
+}
+
+void watch_lines_frame_reply(struct api_reply *reply)
+{
+    struct event *line = frame(V2_GET, 0, false, buf_as_span(&reply->body));
+
+    api_reply_fini(reply);
+    reply->status = 200;
+    reply->type = API_TYPE_EVENTS;
+    reply->live = reply->cluster_id = true;
+    reply->event = line;
+}

@@ -1,0 +1,54 @@
+#include "api/watch/watch_queue.h"
+
+#include "base/check.h"
+#include "base/mem.h"
+
+void watch_queue_init(struct watch_queue *q)
+{
+    *q = (struct watch_queue){.cap = CP_COUNT(q->small)};
+    q->ring = q->small;
+}
+
+void watch_queue_fini(struct watch_queue *q)
+{
+    watch_queue_drop(q, 0);
+    if (q->ring != q->small)
+        mem_free(q->ring);
+    watch_queue_init(q);
+}
+
+static void grow(struct watch_queue *q)
+{
+    struct event **ring = mem_alloc(2 * q->cap * sizeof(struct event *));
+
+    for (unsigned i = 0; i < q->n; i++)
+        ring[i] = watch_queue_at(q, i);
+    if (q->ring != q->small)
+        mem_free(q->ring);
+    q->ring = ring;
+    q->first = 0;
+    q->cap *= 2;
+}
+
+void watch_queue_add(struct watch_queue *q, struct event *line)
+{
+    if (q->n == q->cap)
+        grow(q);
+    q->ring[(q->first + q->n++) & (q->cap - 1)] = line;
+}
+
+struct event *watch_queue_take(struct watch_queue *q)
+{
+    struct event *line = q->ring[q->first];
+
+    CP_ASSERT(q->n > 0);
+    q->first = (q->first + 1) & (q->cap - 1);
+    q->n--;
+    return line;
+}
+
+void watch_queue_drop(struct watch_queue *q, unsigned keep)
+{
+    while (q->n > keep)
+        event_unref(watch_queue_at(q, --q->n));
+}

@@ -1,0 +1,20 @@
+/* watch_state: the nodes that a watch begins with, one line each: every node that one of its
+ * watchers covers, once, in path order, a directory before what is in it. Reads one version, which
+ * the caller keeps pinned. */
+#pragma once
+
+#include "data/codec/render.h"
+#include "data/store/read.h"
+#include "data/watch/hub.h"
+
+struct buf;
+struct watch_state;
+
+/* Borrows the watchers of S. FRAMED: as server-sent events. */
+struct watch_state *watch_state_new(const struct version *v, const struct subscription *s,
+                                    struct render_time time, bool framed);
+/* Appends lines until MAX bytes were appended, and to the end of the line it is at then; true when
+ * there may be more, even if nothing was appended. */
+bool watch_state_more(struct watch_state *s, struct buf *b, size_t max);
+/* NULL is fine. */
+void watch_state_free(struct watch_state *s);

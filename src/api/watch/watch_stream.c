@@ -1,0 +1,339 @@
+#include "api/watch/watch_stream.h"
+
+#include "api/watch/watch_lines.h"
+#include "api/watch/watch_state.h"
+#include "data/store/read.h"
+
+#define PIECE_BYTES  65536 /* of the state, in one line */
+#define STEPS_A_PASS 8     /* blocks looked at, or pieces made, before others have their turn */
+
+void watch_stream_init(struct watch_stream *s, struct watch_spec *spec, struct engine *engine,
+                       struct shared_pins *pins, unsigned slot)
+{
+    s->spec = *spec;
+    *spec = (struct watch_spec){0};
+    s->engine = engine;
+    s->pins = pins;
+    s->slot = slot;
+    watch_queue_init(&s->queue);
+    s->at = s->spec.after;
+    s->phase = s->spec.state ? WATCH_RESET : WATCH_CATCH_UP;
+    s->reset = s->spec.state && s->at > 0 ? RESET_UNKNOWN : RESET_NONE;
+    s->watch.subscription = (struct subscription){.watchers = s->spec.watchers,
+                                                  .n_watchers = s->spec.n_watchers,
+                                                  .stream = s->spec.stream,
+                                                  .any_removal = s->spec.follows};
+}
+
+static void free_state(struct watch_stream *s)
+{
+    watch_state_free(s->state);
+    s->state = NULL;
+    if (s->pin != NULL)
+        shared_pin_release(s->pins, engine_store(s->engine), s->pin);
+    s->pin = NULL;
+}
+
+void watch_stream_stop(struct watch_stream *s)
+{
+    free_state(s);
+    watch_queue_fini(&s->queue);
+    s->phase = WATCH_ENDED;
+}
+
+void watch_stream_fini(struct watch_stream *s)
+{
+    CP_ASSERT(s->phase == WATCH_ENDED && s->queue.n == 0);
+    watch_spec_fini(&s->spec);
+}
+
+/* ---- ends ---- */
+
+static void end(struct watch_stream *s)
+{
+    free_state(s);
+    watch_queue_add(&s->queue, watch_line_end());
+    s->phase = WATCH_ENDED;
+}
+
+/* CAUSE: static. */
+static void fail(struct watch_stream *s, enum v2_code code, const char *cause)
+{
+    s->head.code = code;
+    s->head.cause = cause;
+    if (s->spec.follows)
+        watch_queue_add(&s->queue, watch_line_error(code, cause, s->spec.framed));
+    end(s);
+}
+
+void watch_stream_end(struct watch_stream *s, uint64_t index)
+{
+    if (s->phase == WATCH_ENDED)
+        return;
+    if (s->phase == WATCH_LIVE && s->spec.follows && s->synced < (index > s->at ? index : s->at))
+        watch_stream_sync(s, index);
+    end(s);
+}
+
+void watch_stream_revoke(struct watch_stream *s, bool in_part)
+{
+    if (s->head.code == V2_UNAUTHORIZED)
+        return;
+    if (s->phase == WATCH_ENDED &&
+        (s->queue.n <= in_part || watch_line_is_end(watch_queue_at(&s->queue, in_part))))
+        return; /* nothing else waits */
+    watch_queue_drop(&s->queue, in_part);
+    fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
+}
+
+/* The reply begins now. */
+static void note_head(struct watch_stream *s)
+{
+    struct store *store = engine_store(s->engine);
+
+    if (s->head.etcd_index != 0)
+        return;
+    s->head.raft_index = engine_raft_index(s->engine);
+    s->head.raft_term = engine_raft_term(s->engine);
+    s->head.etcd_index = version_index(store_pin(store, s->slot));
+    store_unpin(store, s->slot);
+}
+
+/* Events behind s->at are gone. */
+static void lose(struct watch_stream *s, uint64_t oldest)
+{
+    note_head(s);
+    s->head.code = V2_EVENT_INDEX_CLEARED;
+    s->head.oldest = oldest;
+    s->broken = !s->spec.follows;
+    if (s->spec.follows)
+        s->reset = s->fell_back != RESET_NONE ? s->fell_back : RESET_OLD;
+    s->phase = s->spec.follows ? WATCH_RESET : WATCH_ENDED;
+}
+
+/* ---- the state ---- */
+
+static bool is_allowed(const struct watch_stream *s, const struct accounts *a)
+{
+    for (unsigned i = 0; i < s->spec.n_watchers; i++)
+        if (!right_holds(&s->spec.rights[i], a))
+            return false;
+    return true;
+}
+
+static void read_state(struct watch_stream *s, const struct version *v)
+{
+    s->state =
+        watch_state_new(v, &s->watch.subscription, engine_render_time(s->engine), s->spec.framed);
+}
+
+static void end_state(struct watch_stream *s, uint64_t index)
+{
+    free_state(s);
+    watch_queue_add(&s->queue, watch_line_sync(index, s->spec.framed));
+    s->at = s->synced = index;
+    s->phase = WATCH_CATCH_UP;
+}
+
+static void add_text(struct watch_stream *s, struct buf *text)
+{
+    if (text->len > 0)
+        watch_queue_add(&s->queue, watch_line_text(buf_as_span(text)));
+    buf_fini(text);
+}
+
+/* Keeps a version that others may have kept earlier in this second, but none so old that the events
+ * behind it are gone. */
+static struct shared_pin *keep_version(struct watch_stream *s, uint64_t now_s)
+{
+    struct store *store = engine_store(s->engine);
+    uint64_t least = s->spec.state_from, oldest;
+    struct event_block *none = engine_past(s->engine, WATCH_FROM_NOW - 1, &oldest);
+
+    CP_ASSERT(none == NULL);
+    if (least + 1 < oldest)
+        least = oldest - 1;
+    return shared_pin_take(s->pins, store, s->slot, now_s, least);
+}
+
+/* A small state needs no version for longer than this call. */
+static void begin_state(struct watch_stream *s, uint64_t now_s)
+{
+    struct store *store = engine_store(s->engine);
+    const struct version *v = store_pin(store, s->slot);
+    uint64_t index = version_index(v);
+    bool allowed = is_allowed(s, version_accounts(v));
+    struct buf text = {0};
+
+    read_state(s, v);
+
+    bool large = watch_state_more(s->state, &text, PIECE_BYTES);
+
+    store_unpin(store, s->slot);
+    free_state(s);
+    if (large)
+        s->pin = keep_version(s, now_s);
+    if (!allowed || (large && s->pin == NULL)) {
+        buf_fini(&text);
+        if (allowed)
+            fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+        else
+            fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
+        return;
+    }
+    s->head.code = V2_OK;
+    watch_queue_add(&s->queue, watch_line_reset(s->spec.framed));
+    if (large) {
+        buf_fini(&text);
+        read_state(s, s->pin->version);
+        s->phase = WATCH_STATE;
+    } else {
+        add_text(s, &text);
+        end_state(s, index);
+    }
+}
+
+static void add_piece(struct watch_stream *s)
+{
+    struct buf text = {0};
+    bool more = watch_state_more(s->state, &text, PIECE_BYTES);
+
+    add_text(s, &text);
+    if (!more)
+        end_state(s, version_index(s->pin->version));
+}
+
+/* ---- events ---- */
+
+static void add_event(struct watch_stream *s, struct event *event)
+{
+    s->at = event->index;
+    s->synced = 0;
+    watch_queue_add(&s->queue, watch_line_event(event, s->spec.framed));
+    if (!s->spec.stream)
+        s->phase = WATCH_ENDED;
+}
+
+/* The next block of the past. False: there is none, or s->at is lost. */
+static bool read_block(struct watch_stream *s)
+{
+    uint64_t oldest;
+    struct event_block *b = engine_past(s->engine, s->at, &oldest);
+
+    if (b == NULL) {
+        if (s->at + 1 < oldest)
+            lose(s, oldest);
+        return false;
+    }
+    for (unsigned i = event_block_behind(b, s->at); i < b->n && s->phase != WATCH_ENDED; i++)
+        if (hub_matches(&s->watch.subscription, b->events[i]))
+            add_event(s, event_ref(b->events[i]));
+    if (s->phase != WATCH_ENDED)
+        s->at = b->events[b->n - 1]->index;
+    event_block_unref(b);
+    return true;
+}
+
+enum watch_need watch_stream_next(struct watch_stream *s, uint64_t now_s)
+{
+    for (unsigned step = 0; s->queue.n == 0; step++) {
+        if (step == STEPS_A_PASS)
+            return WATCH_HAS_WORK;
+        switch (s->phase) {
+        case WATCH_RESET:
+            begin_state(s, now_s);
+            break;
+        case WATCH_STATE:
+            add_piece(s);
+            break;
+        case WATCH_CATCH_UP:
+            if (s->at != WATCH_FROM_NOW && (read_block(s) || s->phase != WATCH_CATCH_UP))
+                break;
+            s->phase = WATCH_ASKED;
+            return WATCH_ASKS;
+        case WATCH_ASKED:
+        case WATCH_LIVE:
+        case WATCH_ENDED:
+            return WATCH_WAITS;
+        }
+    }
+    note_head(s);
+    return WATCH_HAS_LINES;
+}
+
+void watch_stream_not_asked(struct watch_stream *s)
+{
+    s->phase = WATCH_CATCH_UP;
+}
+
+void watch_stream_opened(struct watch_stream *s)
+{
+    const struct watch *w = &s->watch;
+
+    if (s->phase != WATCH_ASKED)
+        return;
+    if (s->head.etcd_index == 0) {
+        s->head.etcd_index = w->etcd_index;
+        s->head.raft_index = w->raft_index;
+        s->head.raft_term = w->raft_term;
+    }
+    if (w->code == V2_RAFT_INTERNAL) {
+        fail(s, w->code, "etcdserver: no leader");
+        return;
+    }
+    if (w->code != V2_OK) {
+        lose(s, w->oldest);
+        return;
+    }
+    s->phase = WATCH_LIVE;
+    s->fell_back = RESET_NONE;
+    if (s->at == WATCH_FROM_NOW)
+        s->at = w->etcd_index;
+    /* Blocks that became full since the stream has read the last one. */
+    while (s->phase == WATCH_LIVE && s->at < w->past && read_block(s))
+        continue;
+}
+
+void watch_stream_event(struct watch_stream *s, struct event *event)
+{
+    if (s->phase == WATCH_LIVE)
+        add_event(s, event);
+    else
+        event_unref(event);
+}
+
+void watch_stream_ended(struct watch_stream *s)
+{
+    if (s->phase != WATCH_LIVE)
+        return;
+    if (s->watch.why_ended == V2_EVENT_INDEX_CLEARED && s->spec.follows) {
+        s->phase = WATCH_CATCH_UP; /* which finds out */
+        s->fell_back = RESET_SNAPSHOT;
+    } else if (s->spec.follows) {
+        fail(s, V2_RAFT_INTERNAL, "etcdserver: no leader");
+    } else {
+        end(s);
+    }
+}
+
+/* ---- the client ---- */
+
+void watch_stream_fall_back(struct watch_stream *s, bool in_part)
+{
+    CP_ASSERT(s->phase == WATCH_LIVE && s->spec.stream);
+    if (s->queue.n > in_part) {
+        const struct event *first = watch_queue_at(&s->queue, in_part);
+
+        /* A sync line may have the index of the event before it, which was sent. */
+        s->at = first->action == V2_GET ? first->index : first->index - 1;
+    }
+    watch_queue_drop(&s->queue, in_part);
+    s->phase = WATCH_CATCH_UP;
+    s->fell_back = RESET_SLOW;
+}
+
+void watch_stream_sync(struct watch_stream *s, uint64_t index)
+{
+    s->synced = s->at = index > s->at ? index : s->at;
+    watch_queue_add(&s->queue, watch_line_sync(s->at, s->spec.framed));
+}

@@ -1,0 +1,93 @@
+/* watch_stream: what a watch tells its client, in order, whatever carries it there.
+ *
+ *     RESET ─► STATE ─► CATCH_UP ─► ASKED ─► LIVE ─► ENDED
+ *       ▲      pieces    blocks of   of the   events that
+ *       │      of a      the         engine   the engine
+ *       │      pinned    history              pushes
+ *       │      version     │ ▲                  │
+ *       └── events lost ◄──┘ └── slow client ◄──┘
+ *
+ * A watch on /v2/keys has no RESET and STATE; it begins with CATCH_UP (waitIndex) or with ASKED.
+ *
+ * All of it runs on the worker's thread. It makes the next lines only when the client has taken
+ * those before, so in RESET, STATE and CATCH_UP the client sets the pace. In LIVE the engine does:
+ * a queue that a client does not take is dropped, and CATCH_UP goes on behind the last event that
+ * was sent.
+ *
+ * Other threads share two things. Full blocks of the history never change. `watch` belongs to the
+ * engine from engine_watch until closed(), or until a long poll has its event, and what it reports
+ * comes by mail. When the engine takes the stream, it says in the same turn up to which index the
+ * full blocks reach, and pushes all events behind that: none is lost and none comes twice. */
+#pragma once
+
+#include "api/api.h"
+#include "api/watch/shared_pin.h"
+#include "api/watch/watch_queue.h"
+
+/* Why a client gets the state again although it had one. */
+enum watch_reset_reason {
+    RESET_NONE,
+    RESET_OLD,      /* it was away for too long */
+    RESET_SLOW,     /* it took nothing for too long */
+    RESET_SNAPSHOT, /* the leader's snapshot did not meet the history */
+    RESET_UNKNOWN,  /* nobody has had its index */
+    RESET_REASONS
+};
+
+#define WATCH_TOO_MANY "etcdserver: too many requests"
+
+enum watch_phase { WATCH_RESET, WATCH_STATE, WATCH_CATCH_UP, WATCH_ASKED, WATCH_LIVE, WATCH_ENDED };
+
+/* What a stream needs to go on. */
+enum watch_need {
+    WATCH_HAS_LINES, /* the client has to take them */
+    WATCH_HAS_WORK,  /* watch_stream_next again, after others had their turn */
+    WATCH_ASKS,      /* engine_watch; the stream is ASKED */
+    WATCH_WAITS,     /* nothing: something will happen */
+};
+
+struct watch_stream {
+    struct watch watch;
+    /* Fixed. */
+    struct watch_spec spec;
+    struct engine *engine;
+    struct shared_pins *pins;
+    unsigned slot; /* at the store: the worker's */
+
+    enum watch_phase phase;
+    uint64_t at;     /* all events up to it were queued */
+    uint64_t synced; /* the client was told so up to this index, and of no event since */
+    struct watch_queue queue;
+    struct watch_state *state; /* STATE, with its version */
+    struct shared_pin *pin;
+    enum watch_reset_reason fell_back; /* CATCH_UP: why it is not live any more */
+    enum watch_reset_reason reset;     /* for who counts them, and clears it */
+    struct watch_head head;            /* how it began, or why it ended */
+    bool broken;                       /* ENDED without a last line: events are lost */
+};
+
+/* Takes SPEC. */
+void watch_stream_init(struct watch_stream *s, struct watch_spec *spec, struct engine *engine,
+                       struct shared_pins *pins, unsigned slot);
+/* Frees all but what the engine may still use; then comes watch_stream_fini. */
+void watch_stream_stop(struct watch_stream *s);
+void watch_stream_fini(struct watch_stream *s);
+
+/* With an empty queue. NOW_S: monotonic. */
+enum watch_need watch_stream_next(struct watch_stream *s, uint64_t now_s);
+/* The engine could not be asked: back to CATCH_UP. */
+void watch_stream_not_asked(struct watch_stream *s);
+
+/* What the engine reported. */
+void watch_stream_opened(struct watch_stream *s);
+void watch_stream_event(struct watch_stream *s, struct event *event); /* takes EVENT */
+void watch_stream_ended(struct watch_stream *s);
+
+/* LIVE: drops what the client does not take, but not a line that was sent in part. */
+void watch_stream_fall_back(struct watch_stream *s, bool in_part);
+/* LIVE: all events up to INDEX were queued. */
+void watch_stream_sync(struct watch_stream *s, uint64_t index);
+/* Queues the end, behind a sync line where that can be. */
+void watch_stream_end(struct watch_stream *s, uint64_t index);
+/* The client may not read it any more: drops the queue as watch_stream_fall_back, and ends. */
+void watch_stream_revoke(struct watch_stream *s, bool in_part);

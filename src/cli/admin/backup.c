@@ -1,0 +1,122 @@
+/* backup: the state of a data directory without the identity of its member. Options, silence and
+ * exit status are those of `etcdctl backup`. */
+#include "base/hash.h"
+#include "base/log.h"
+#include "cli/admin/command.h"
+#include "cli/admin/copy_datadir.h"
+#include "cli/admin/source.h"
+#include "cli/admin/target.h"
+#include "cluster/membership/etcd_ids.h"
+#include "storage/disk/datadir.h"
+
+static void on_damaged(void *ctx, const struct err *e)
+{
+    progress_line_clear(ctx);
+    log_warn("backup.snapshot_damaged", LOG_S("error", e->text),
+             LOG_S("effect", "the one before it and the log are tried"));
+}
+
+static const char *or_here(const char *dir)
+{
+    return dir != NULL ? dir : ".";
+}
+
+/* From the directory FROM, or, if it is empty, what was read already: LOADED. */
+static int copy(const struct words *w, const struct datadir *from, struct load_result *loaded,
+                struct progress_line *line, struct copy_info *info, struct err *e)
+{
+    struct target to;
+    int rv =
+        target_begin(&to, or_here(words_get(w, "backup-dir")), words_get(w, "backup-wal-dir"), e);
+    if (rv == 0) {
+        const char *wal = words_get(w, "wal-dir");
+        struct founder self = {.id = rand_u64() | 1, .name = SPAN("")};
+        struct copy_conf conf = {.io = &diskio_system,
+                                 .from_wal = wal != NULL ? wal : from->wal,
+                                 .from_snap = from->snap,
+                                 .loaded = loaded,
+                                 .to_wal = to.wal,
+                                 .to_snap = to.snap,
+                                 .member_id = self.id,
+                                 .n_founders = 1,
+                                 .founders = &self,
+                                 .damaged = on_damaged,
+                                 .ctx = line,
+                                 .progress = line};
+        conf.cluster_id = etcd_cluster_id(&conf.member_id, 1);
+        rv = copy_state(&conf, info, e);
+        progress_line_clear(line);
+    }
+    if (rv == 0)
+        return target_commit(&to, e);
+    target_abort(&to);
+    return rv;
+}
+
+static int back_up(const struct words *w, struct copy_info *info, struct err *e)
+{
+    struct progress_line line;
+    struct source source = {.command = "backup",
+                            .path = or_here(words_get(w, "data-dir")),
+                            .wal_dir = words_get(w, "wal-dir"),
+                            .salvage = words_get(w, "salvage") != NULL,
+                            .line = &line};
+    struct load_result loaded = {.store = NULL};
+    struct datadir from = {.n_locks = 0};
+    enum source_kind kind;
+    long holder;
+    if (words_get(w, "with-v3") != NULL)
+        return err_set(e, ERR_USAGE, "--with-v3: copse has no v3 data");
+    progress_line_begin(&line, source.command);
+    progress_line_part(&line, 0, COPY_READ_PERCENT);
+    int rv = source_find(&source, &kind, e);
+    if (rv != 0)
+        return rv;
+    if (kind == SOURCE_ETCD)
+        rv = source_read_etcd(&source, false, &loaded, e);
+    else
+        rv = datadir_look(&from, source.path, &holder, e);
+    if (rv == 0)
+        rv = copy(w, &from, kind == SOURCE_ETCD ? &loaded : NULL, &line, info, e);
+    load_result_fini(&loaded);
+    datadir_close(&from);
+    return rv;
+}
+
+static int run(const struct words *w, struct err *e)
+{
+    struct copy_info info;
+    int rv = back_up(w, &info, e);
+    if (rv != 0) {
+        log_error("backup.failed", LOG_S("error", e->text));
+        e->code = rv;
+        return ADMIN_FAILED;
+    }
+    log_info("backup.done", LOG_S("dir", or_here(words_get(w, "backup-dir"))),
+             LOG_U("snapshot", info.snapshot_index), LOG_U("last", info.last_index));
+    return 0;
+}
+
+static const struct word_option options[] = {
+    {"data-dir", "DIR", "what to back up (default: here)"},
+    {"wal-dir", "DIR", "its log, where that is not in DIR/member/wal"},
+    {"salvage", NULL, "of a damaged etcd log, take what is before the damage"},
+    {"backup-dir", "DIR", "where to; empty or new (default: here)"},
+    {"backup-wal-dir", "DIR", "where the log goes to, where not below the former"},
+    {"with-v3", NULL, "refused: there is no v3 data"},
+    {.name = NULL},
+};
+
+const struct admin_command admin_backup = {
+    .name = "backup",
+    .usage = "backup --data-dir DIR --backup-dir DIR [options]",
+    .text = "copy the state of a data directory, without its identity",
+    .more = "May be run while a member works on the directory: the copy then holds at least all\n"
+            "writes that were acknowledged when it began. copse restore makes a data directory of\n"
+            "it. The directory may also be one of etcd 2.x or 3.0 to 3.5: stop etcd first. Exit\n"
+            "status: 0, or 1.",
+    .options = options,
+    .arguments = 0,
+    .usage_status = ADMIN_FAILED,
+    .run = run,
+};

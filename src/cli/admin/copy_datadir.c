@@ -1,0 +1,340 @@
+#include "cli/admin/copy_datadir.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/proto/index_gap.h"
+#include "cluster/recovery/log_entries.h"
+#include "cluster/recovery/read_snapshot_file.h"
+#include "cluster/state/state_machine.h"
+#include "data/codec/dump.h"
+#include "data/store/read.h"
+#include "storage/disk/wal.h"
+
+#include <endian.h>
+#include <errno.h>
+
+#define PIECE_BYTES     ((size_t)1 << 20) /* rendered before it is written */
+#define NODE_LINE_BYTES 64                /* about, beside name and value: the path and numbers */
+
+/* What is done, of the time that a copy takes: the snapshot is read; then the log, which is applied
+ * up to COPY_READ_PERCENT. */
+#define SNAPSHOT_PERCENT 40
+#define LOG_PERCENT      60
+
+struct copying {
+    const struct copy_conf *conf;
+    struct copy_info *info;
+    struct state_machine *state;
+    struct log_entries log;
+    struct snapshot_mark mark; /* of what is written */
+};
+
+static void take(struct copying *c, struct load_result *r)
+{
+    c->log.end.base_index = c->info->snapshot_index = r->head.raft_index;
+    c->log.end.base_term = r->head.raft_term;
+    c->log.last_stamp_ns = r->head.time_ns;
+    state_machine_restore(c->state, r, &c->mark);
+}
+
+static void on_progress(const void *ctx, uint64_t done, uint64_t all)
+{
+    const struct copy_conf *conf = ctx;
+    if (conf->progress != NULL)
+        progress_line_update(conf->progress, done, all);
+}
+
+/* From now on progress is between these percentages of the whole. */
+static void begin_part(const struct copy_conf *conf, unsigned from, unsigned to)
+{
+    if (conf->progress != NULL)
+        progress_line_part(conf->progress, from, to);
+}
+
+static int adopt(struct copying *c, const char *path, const struct snapfile_id *id, struct err *e)
+{
+    struct load_result r;
+    uint64_t bytes;
+    struct snapload what = {
+        .io = c->conf->io, .path = path, .id = id, .progress = on_progress, .ctx = c->conf};
+    int rv = snapshot_file_load(&what, &r, &bytes, e);
+    if (rv == 0)
+        take(c, &r);
+    load_result_fini(&r);
+    return rv;
+}
+
+/* The newest good one, if there are any. */
+static int adopt_newest(struct copying *c, struct err *e)
+{
+    const struct copy_conf *conf = c->conf;
+    struct snapfile_list list = {0};
+    bool found = false;
+    int rv = snapfile_find(conf->io, conf->from_snap, &list, e);
+    for (size_t i = 0; rv == 0 && !found && i < list.n; i++) {
+        char *path = snapfile_path(conf->from_snap, list.v[i]);
+        rv = adopt(c, path, &list.v[i], e);
+        mem_free(path);
+        found = rv == 0;
+        /* Gone: purged since the names were read. The log tells whether one before it will do. */
+        if (rv != ERR_CORRUPT && rv != -ENOENT)
+            continue;
+        if (conf->damaged != NULL)
+            conf->damaged(conf->ctx, e);
+        rv = 0;
+    }
+    snapfile_list_fini(&list);
+    return rv;
+}
+
+static int on_record(void *ctx, const struct wal_place *place, const struct wal_record *r,
+                     struct err *e)
+{
+    struct copying *c = ctx;
+    (void)place;
+    return log_entries_add(&c->log, r, e);
+}
+
+static void on_segment(void *ctx, const struct wal_segment *s)
+{
+    const struct copying *c = ctx;
+    on_progress(c->conf, s->done, s->all);
+}
+
+static int gather_log(struct copying *c, struct err *e)
+{
+    struct wal_look look = {.dir = c->conf->from_wal,
+                            .io = c->conf->io,
+                            .record = on_record,
+                            .segment = on_segment,
+                            .ctx = c};
+    struct wal_info info;
+    int rv = wal_look(&look, &info, e);
+    if (rv == 0 && info.fresh)
+        rv = err_set(e, -ENOENT, "there is no log in %s", c->conf->from_wal);
+    return rv;
+}
+
+static uint64_t zero(void *ctx CP_UNUSED)
+{
+    return 0;
+}
+
+static int64_t wall_zero(void *ctx CP_UNUSED)
+{
+    return 0;
+}
+
+/* The copy ends at its last stamp. How long ago that is, the clock of the next start decides. */
+static const struct clock no_clock = {
+    .mono_ns = zero, .wall_ns = wall_zero, .boot_ns = zero, .boot_id = zero};
+
+/* Every entry, acknowledged or not. */
+static void apply_log(struct copying *c)
+{
+    log_entries_cut(&c->log,
+                    (size_t)(log_after_snapshot_last(&c->log.end) - c->log.end.base_index));
+    cluster_time_start(c->state->time, &no_clock,
+                       &(struct time_found){.stamp_ns = c->log.last_stamp_ns});
+    for (size_t i = 0; i < c->log.n; i++) {
+        const struct log_entry *entry = &c->log.entries[i];
+        struct command command;
+        int rv = 0;
+        if (entry->type == ENTRY_COMMAND)
+            rv = command_decode(blob_span(entry->payload), &command, NULL);
+        CP_ASSERT(rv == 0); /* log_entries_add has read it */
+        state_machine_apply(c->state, c->log.end.base_index + 1 + i, entry, &command, NULL);
+        on_progress(c->conf, i + 1, c->log.n);
+    }
+    if (c->conf->raise_index)
+        state_machine_raise(c->state, INDEX_GAP);
+    state_machine_publish(c->state);
+    c->info->entries = c->log.n;
+}
+
+/* The members of the new cluster in place of those of the old one. Its configuration is as old as
+ * the last entry. */
+static void replace_members(struct copying *c)
+{
+    struct member_table *t = &c->state->members.table;
+    uint32_t level = t->level;
+    member_table_fini(t);
+    t->level = level > 0 ? level : FEATURE_LEVEL_FIRST; /* none: from etcd */
+    c->mark = (struct snapshot_mark){
+        .index = c->state->index, .term = c->state->term, .members_index = c->state->index};
+    for (unsigned i = 0; i < c->conf->n_founders; i++) {
+        const struct founder *f = &c->conf->founders[i];
+        struct command add = {.kind = COMMAND_MEMBER_ADD,
+                              .stamp_ns = c->log.last_stamp_ns,
+                              .member = {.id = f->id, .name = f->name}};
+        unsigned indexes;
+        for (unsigned k = 0; k < f->n_peer_urls; k++)
+            add.member.peer_urls[add.member.n_peer_urls++] = f->peer_urls[k];
+        enum member_outcome outcome = member_apply(t, &add, &indexes);
+        CP_ASSERT(outcome == MEMBER_DONE);
+        c->mark.members.m[i].id = f->id;
+        c->mark.members.m[i].role = MEMBER_VOTER;
+    }
+    c->mark.members.n = c->conf->n_founders;
+}
+
+/* The same bytes on any machine. */
+static uint64_t hash_numbers(uint64_t hash, uint64_t a, uint64_t b, uint64_t c)
+{
+    const uint64_t key[2] = {hash, 0}, numbers[] = {htole64(a), htole64(b), htole64(c)};
+    return hash_keyed(key, span_make(numbers, sizeof(numbers)));
+}
+
+static uint64_t hash_span(uint64_t hash, struct span s)
+{
+    const uint64_t key[2] = {hash, s.len};
+    return hash_keyed(key, s);
+}
+
+/* As deep as paths may be: LIMIT_PATH_DEPTH. */
+static uint64_t hash_below(uint64_t hash, const struct node *dir)
+{
+    struct read_cursor c;
+    const struct node *n;
+    read_children(&c, dir);
+    while ((n = read_next(&c)) != NULL) {
+        struct node_view v;
+        node_view(n, &v);
+        hash = hash_span(hash_numbers(hash, v.created, v.modified, v.dir), node_name(n));
+        hash = v.dir ? hash_numbers(hash_below(hash, n), 0, 0, 0) : hash_span(hash, v.value);
+    }
+    return hash;
+}
+
+static int write_lines(const struct copying *c, struct dump *dump, struct snapfile_id id,
+                       struct err *e)
+{
+    const struct copy_conf *conf = c->conf;
+    struct store_stats stats;
+    store_stats(c->state->store, &stats);
+    uint64_t all = stats.value_bytes + (stats.files + stats.dirs) * NODE_LINE_BYTES + 1;
+    struct snapfile_writer *w = NULL;
+    struct buf piece = {0};
+    bool more = true;
+    int rv = snapfile_begin(&w, conf->io, conf->to_snap, id, e);
+    begin_part(conf, COPY_READ_PERCENT, 100);
+    while (rv == 0 && more) {
+        buf_clear(&piece);
+        more = dump_more(dump, &piece, PIECE_BYTES);
+        rv = snapfile_write(w, piece.ptr, piece.len, e);
+        on_progress(conf, snapfile_written(w), all);
+    }
+    if (rv == 0)
+        rv = snapfile_commit(&w, e);
+    snapfile_abort(&w);
+    buf_fini(&piece);
+    return rv;
+}
+
+static int write_snapshot(struct copying *c, struct err *e)
+{
+    const struct version *v;
+    int pin;
+    struct dump *dump = state_machine_dump(c->state, &c->mark, &v, &pin);
+    c->info->index = version_index(v);
+    c->info->hash =
+        hash_below(hash_numbers(version_index(v), c->mark.index, c->mark.term, 0), version_root(v));
+    int rv =
+        write_lines(c, dump, (struct snapfile_id){.index = c->mark.index, .term = c->mark.term}, e);
+    dump_free(dump);
+    store_pin_release(c->state->store, pin);
+    return rv;
+}
+
+static void on_durable(void *ctx, uint64_t lsn)
+{
+    (void)ctx;
+    (void)lsn;
+}
+
+static void on_space(void *ctx, int trouble)
+{
+    (void)ctx;
+    (void)trouble;
+}
+
+/* It begins behind the snapshot. */
+static int write_log(struct copying *c, struct err *e)
+{
+    struct wal_conf conf = {.dir = c->conf->to_wal,
+                            .io = c->conf->io,
+                            .cluster_id = c->conf->cluster_id,
+                            .member_id = c->conf->member_id,
+                            .durable = on_durable,
+                            .space = on_space,
+                            .ctx = c};
+    struct wal_record state = {.type = WAL_STATE};
+    struct wal_record mark = {.type = WAL_MARK};
+    struct wal_info info;
+    struct wal *wal;
+    int rv = wal_open(&wal, &conf, &info, e);
+    if (rv != 0)
+        return rv;
+    if (!info.fresh)
+        rv = err_set(e, ERR_USAGE, "there is a log in %s already", conf.dir);
+    state.state.term = c->log.end.term > c->mark.term ? c->log.end.term : c->mark.term;
+    mark.mark.index = c->mark.index;
+    mark.mark.term = c->mark.term;
+    if (rv == 0) {
+        (void)wal_append(wal, &state);
+        (void)wal_append(wal, &mark);
+        rv = wal_sync_start(wal);
+        if (rv < 0)
+            err_sys(e, -rv, "write the log in %s", conf.dir);
+    }
+    wal_close(wal);
+    return rv;
+}
+
+/* A data directory: snapshots, if there are any, and the log behind them. */
+static int read_datadir(struct copying *c, struct err *e)
+{
+    const struct copy_conf *conf = c->conf;
+    int rv = 0;
+    begin_part(conf, 0, SNAPSHOT_PERCENT);
+    if (conf->from_snap != NULL)
+        rv = adopt_newest(c, e);
+    begin_part(conf, SNAPSHOT_PERCENT, LOG_PERCENT);
+    if (rv == 0)
+        rv = gather_log(c, e);
+    begin_part(conf, LOG_PERCENT, COPY_READ_PERCENT);
+    return rv;
+}
+
+static int copy(struct copying *c, struct err *e)
+{
+    int rv = 0;
+    if (c->conf->loaded != NULL)
+        take(c, c->conf->loaded);
+    else if (c->conf->snapshot != NULL)
+        rv = adopt(c, c->conf->snapshot, NULL, e);
+    else
+        rv = read_datadir(c, e);
+    if (rv != 0)
+        return rv;
+    apply_log(c);
+    if (c->state->index == 0)
+        return err_set(e, -ENOENT, "there is nothing in %s yet", c->conf->from_wal);
+    replace_members(c);
+    rv = write_snapshot(c, e);
+    return rv == 0 ? write_log(c, e) : rv;
+}
+
+int copy_state(const struct copy_conf *conf, struct copy_info *info, struct err *e)
+{
+    struct cluster_time time = {.at_ns = 0};
+    struct copying c = {.conf = conf, .info = info, .state = mem_zalloc(sizeof(*c.state))};
+    *info = (struct copy_info){0};
+    state_machine_init(c.state, conf->cluster_id, &time, LIMIT_HISTORY_EVENTS, LIMIT_HISTORY_BYTES);
+    int rv = copy(&c, e);
+    info->last_index = c.state->index;
+    log_entries_fini(&c.log);
+    state_machine_fini(c.state);
+    mem_free(c.state);
+    return rv;
+}

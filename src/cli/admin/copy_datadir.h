@@ -1,0 +1,43 @@
+/* copy_datadir: what a data directory holds, read without changing it, and put into a new one as
+ * the state of a member of a new cluster: one snapshot, and a log that begins behind it. The log
+ * is not copied: its entries name the old members, and adding members takes store indexes, which
+ * would not fit a cluster of another size. Any thread. */
+#pragma once
+
+#include "base/err.h"
+#include "base/progress_line.h"
+#include "cluster/membership/initial_cluster.h"
+#include "data/codec/load.h"
+#include "storage/disk/diskio.h"
+
+#define COPY_READ_PERCENT 80 /* of the time, reading takes about so much; then PROGRESS goes on */
+
+struct copy_conf {
+    const struct diskio *io;
+    /* From: a log, and snapshots if there are any; or one snapshot alone; or what was read. */
+    const char *from_wal, *from_snap; /* directories, or NULL */
+    const char *snapshot;             /* file, or NULL */
+    struct load_result *loaded;       /* its store is taken; or NULL */
+    /* To: empty directories. */
+    const char *to_wal, *to_snap;
+    uint64_t cluster_id, member_id; /* the new ones */
+    bool raise_index;               /* by INDEX_GAP: state_machine_raise */
+    /* All members of the new cluster; for each of them the same is to be copied. */
+    unsigned n_founders;
+    const struct founder *founders;
+    /* A snapshot was damaged; the one before it is tried. May be NULL. */
+    void (*damaged)(void *ctx, const struct err *e);
+    void *ctx;
+    struct progress_line *progress; /* NULL: nobody is told */
+};
+
+struct copy_info {
+    uint64_t snapshot_index; /* 0: none */
+    uint64_t last_index, entries;
+    uint64_t index; /* of the key space */
+    uint64_t hash;  /* of what was copied: its place in the log, and all nodes */
+};
+
+/* All is durable on 0, except the names of TO's directories themselves. Every entry is taken,
+ * acknowledged or not. After a failure what is in TO is of no use. */
+int copy_state(const struct copy_conf *conf, struct copy_info *info, struct err *e) CP_MUST_CHECK;

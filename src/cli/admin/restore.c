@@ -1,0 +1,209 @@
+/* restore: a new data directory from a backup, from another data directory, of etcd too, or from
+ * one snapshot. */
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/proto/peer_url.h"
+#include "cli/admin/command.h"
+#include "cli/admin/copy_datadir.h"
+#include "cli/admin/source.h"
+#include "cli/admin/target.h"
+#include "cluster/membership/initial_cluster.h"
+#include "data/codec/command.h"
+#include "storage/disk/datadir.h"
+#include "storage/disk/restore_id.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static const char *text_or(const struct words *w, const char *name, const char *fallback)
+{
+    const char *text = words_get(w, name);
+    return text != NULL && text[0] != '\0' ? text : fallback;
+}
+
+/* Who the new member is, and the others. */
+struct identity {
+    struct initial_cluster initial;
+    const struct founder *self;
+};
+
+static int take_urls(const char *text, struct span *urls, unsigned *n, struct err *e)
+{
+    struct span rest = span_of(text);
+    struct buf why = {0};
+    int rv = 0;
+    for (*n = 0; rv == 0 && rest.len > 0; (*n)++) {
+        const char *comma = memchr(rest.ptr, ',', rest.len);
+        size_t len = comma != NULL ? (size_t)(comma - rest.ptr) : rest.len;
+        if (*n == COMMAND_MEMBER_URLS)
+            rv = err_set(e, ERR_USAGE, "--initial-advertise-peer-urls: more than %d",
+                         COMMAND_MEMBER_URLS);
+        else if (!peer_url_check(span_make(rest.ptr, len), &why))
+            rv = err_set(e, ERR_USAGE, "--initial-advertise-peer-urls: %s", buf_cstr(&why));
+        else
+            urls[*n] = peer_url_trim(span_make(rest.ptr, len));
+        rest = span_from(rest, len + (comma != NULL));
+    }
+    buf_fini(&why);
+    return rv;
+}
+
+static int identify(const struct words *w, struct identity *id, struct err *e)
+{
+    const char *urls_text = text_or(w, "initial-advertise-peer-urls", "http://localhost:2380");
+    const char *name = text_or(w, "name", "default"),
+               *cluster = text_or(w, "initial-cluster", NULL);
+    struct span token = span_of(text_or(w, "initial-cluster-token", "etcd-cluster"));
+    struct span urls[COMMAND_MEMBER_URLS];
+    struct buf alone = {0};
+    unsigned n;
+    int rv = take_urls(urls_text, urls, &n, e);
+    for (unsigned i = 0; rv == 0 && cluster == NULL && i < n; i++)
+        buf_printf(&alone, "%s%s=%.*s", i > 0 ? "," : "", name, (int)urls[i].len, urls[i].ptr);
+    if (rv == 0 && cluster == NULL)
+        cluster = buf_cstr(&alone);
+    if (rv == 0)
+        rv = initial_cluster_parse(&id->initial, cluster, token, "initial-cluster", e);
+    if (rv == 0)
+        rv = initial_cluster_self(&id->initial, cluster, span_of(name), urls, n, &id->self, e);
+    buf_fini(&alone);
+    return rv;
+}
+
+static void on_damaged(void *ctx, const struct err *e)
+{
+    progress_line_clear(ctx);
+    fprintf(stderr, "copse: restore: %s; the snapshot before it and the log are tried\n", e->text);
+}
+
+/* FROM is empty where there is a snapshot only, or what was read already: LOADED. */
+static int copy(const struct words *w, const struct datadir *from, struct load_result *loaded,
+                const struct identity *id, const char *dir, struct progress_line *line,
+                struct copy_info *info, struct err *e)
+{
+    struct target to;
+    int rv = target_begin(&to, dir, NULL, e);
+    if (rv == 0) {
+        struct copy_conf conf = {.io = &diskio_system,
+                                 .from_wal = text_or(w, "wal-dir", from->wal),
+                                 .from_snap = from->snap,
+                                 .snapshot = from->path == NULL ? w->argument : NULL,
+                                 .loaded = loaded,
+                                 .to_wal = to.wal,
+                                 .to_snap = to.snap,
+                                 .member_id = id->self->id,
+                                 .cluster_id = id->initial.cluster_id,
+                                 .raise_index =
+                                     loaded == NULL && words_get(w, "keep-index") == NULL,
+                                 .n_founders = id->initial.n,
+                                 .founders = id->initial.founders,
+                                 .damaged = on_damaged,
+                                 .ctx = line,
+                                 .progress = line};
+        rv = copy_state(&conf, info, e);
+        progress_line_clear(line);
+    }
+    if (rv == 0)
+        rv = restore_id_write(to.data.path, info->hash, e);
+    if (rv == 0)
+        return target_commit(&to, e);
+    target_abort(&to);
+    return rv;
+}
+
+static int restore_etcd(const struct words *w, const struct source *source,
+                        const struct identity *id, const char *dir, struct copy_info *info,
+                        struct err *e)
+{
+    struct datadir none = {.n_locks = 0};
+    struct load_result loaded;
+    /* Two members have not always applied the same entries: each would restore other data. */
+    if (id->initial.n > 1)
+        return err_set(e, ERR_FOREIGN,
+                       "%s is the directory of one member; run copse backup --data-dir %s "
+                       "--backup-dir NEW once, then restore NEW on every machine",
+                       w->argument, w->argument);
+    int rv = source_read_etcd(source, true, &loaded, e);
+    if (rv == 0)
+        rv = copy(w, &none, &loaded, id, dir, source->line, info, e);
+    load_result_fini(&loaded);
+    return rv;
+}
+
+static int restore(const struct words *w, const struct identity *id, const char *dir,
+                   struct copy_info *info, struct err *e)
+{
+    struct progress_line line;
+    struct source source = {.command = "restore",
+                            .path = w->argument,
+                            .wal_dir = text_or(w, "wal-dir", NULL),
+                            .salvage = words_get(w, "salvage") != NULL,
+                            .line = &line};
+    struct datadir from = {.n_locks = 0};
+    enum source_kind kind;
+    long holder;
+    progress_line_begin(&line, source.command);
+    progress_line_part(&line, 0, COPY_READ_PERCENT);
+    int rv = source_find(&source, &kind, e);
+    if (rv == 0 && kind == SOURCE_ETCD)
+        return restore_etcd(w, &source, id, dir, info, e);
+    if (rv == 0 && kind == SOURCE_COPSE)
+        rv = datadir_look(&from, w->argument, &holder, e);
+    if (rv != 0)
+        return rv;
+    rv = copy(w, &from, NULL, id, dir, &line, info, e);
+    datadir_close(&from);
+    return rv;
+}
+
+static int run(const struct words *w, struct err *e)
+{
+    struct identity id = {.self = NULL};
+    struct copy_info info;
+    struct buf dir = {0};
+    int rv = w->argument != NULL ? identify(w, &id, e)
+                                 : err_set(e, ERR_USAGE, "from which backup or snapshot?");
+    if (rv == 0) {
+        buf_printf(&dir, "%s.copse", text_or(w, "name", "default"));
+        rv = restore(w, &id, text_or(w, "data-dir", buf_cstr(&dir)), &info, e);
+    }
+    if (rv == 0)
+        printf("restored up to entry %" PRIu64 " into %s: member %" PRIx64 " of cluster %" PRIx64
+               "\n",
+               info.last_index, text_or(w, "data-dir", buf_cstr(&dir)), id.self->id,
+               id.initial.cluster_id);
+    else if (rv != ERR_USAGE)
+        fprintf(stderr, "copse: restore: %s\n", e->text);
+    buf_fini(&dir);
+    initial_cluster_fini(&id.initial);
+    return rv == 0 ? 0 : ADMIN_FAILED;
+}
+
+static const struct word_option options[] = {
+    {"data-dir", "DIR", "where to; empty or new (default: NAME.copse)"},
+    {"wal-dir", "DIR", "log of the backup, where that is apart"},
+    {"keep-index", NULL, "for data that lost nothing: clients continue with their indexes"},
+    {"salvage", NULL, "of a damaged etcd log, take what is before the damage"},
+    {"name", "NAME", "of the new member (default: default)"},
+    {"initial-cluster", "NAME=URL,...", "all members of the new cluster (default: this one)"},
+    {"initial-cluster-token", "TOKEN", "of the new cluster (default: etcd-cluster)"},
+    {"initial-advertise-peer-urls", "URLS", "of the new member (default: http://localhost:2380)"},
+    {.name = NULL},
+};
+
+const struct admin_command admin_restore = {
+    .name = "restore",
+    .usage = "restore [options] BACKUP-DIR|ETCD-DIR|SNAPSHOT --data-dir DIR",
+    .text = "make a new data directory from a backup, a snapshot or etcd's data",
+    .more =
+        "For a cluster of several, run it once for each member, from the same backup, with the\n"
+        "same --initial-cluster and token and its own name and URLs. Start the server on it with\n"
+        "the same. ETCD-DIR is the data directory of etcd 2.x or 3.0 to 3.5: stop etcd first. It\n"
+        "is only read. Indexes grow by 100000000, except those of etcd: so clients that have seen "
+        "later\n"
+        "changes read everything anew. Exit status: 0, 1 it failed, 2 wrong words.",
+    .options = options,
+    .arguments = 1,
+    .usage_status = ADMIN_USAGE,
+    .run = run,
+};

@@ -1,0 +1,115 @@
+#include "cli/admin/source.h"
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "storage/disk/etcd_dir.h"
+#include "storage/etcd/read_dir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- what it is ---- */
+
+/* Data directories are open to their owner only. */
+static int refuse_locked(const char *path, const struct stat *owner, struct err *e)
+{
+    const struct passwd *user = owner->st_uid != 0 ? getpwuid(owner->st_uid) : NULL;
+    err_sys(e, EACCES, "open %s", path);
+    err_add(e, "; run this as root");
+    if (user != NULL) {
+        err_add(e, " or as ");
+        err_add(e, user->pw_name);
+        err_add(e, "'s user");
+    }
+    return e->code;
+}
+
+static int check_open(const char *dir, const char *below, struct err *e)
+{
+    struct buf path = {0};
+    struct stat st;
+    int rv = 0;
+    buf_printf(&path, "%s%s", dir, below);
+    int fd = open(buf_cstr(&path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0)
+        close(fd);
+    else if (errno == EACCES && stat(dir, &st) == 0)
+        rv = refuse_locked(buf_cstr(&path), &st, e);
+    buf_fini(&path);
+    return rv;
+}
+
+int source_find(const struct source *s, enum source_kind *kind, struct err *e)
+{
+    struct stat st;
+    int rv = stat(s->path, &st) < 0 ? err_sys(e, errno, "open %s", s->path) : 0;
+    *kind = SOURCE_FILE;
+    if (rv == 0 && S_ISDIR(st.st_mode)) {
+        rv = check_open(s->path, "/member", e);
+        if (rv == 0)
+            rv = check_open(s->path, "/member/wal", e);
+        *kind = rv == 0 && etcd_dir_is(s->path, s->wal_dir) ? SOURCE_ETCD : SOURCE_COPSE;
+    }
+    if (rv == 0 && s->salvage && *kind != SOURCE_ETCD)
+        rv = err_set(e, ERR_USAGE, "--salvage is only for directories of etcd");
+    return rv;
+}
+
+/* ---- etcd's ---- */
+
+static void on_note(void *ctx, const char *text)
+{
+    const struct source *s = ctx;
+    progress_line_clear(s->line);
+    fprintf(stderr, "copse: %s: %s\n", s->command, text);
+}
+
+static void on_progress(void *ctx, uint64_t done, uint64_t all)
+{
+    const struct source *s = ctx;
+    progress_line_update(s->line, done, all);
+}
+
+static void print_count(uint64_t n, const char *one, const char *many)
+{
+    printf("%" PRIu64 " %s, ", n, n == 1 ? one : many);
+}
+
+static void print_summary(const struct load_result *r, const struct etcd_info *info)
+{
+    struct store_stats stats;
+    store_stats(r->store, &stats);
+    printf("etcd%s%s member %" PRIx64 ": log up to entry %" PRIu64 ", term %" PRIu64 "\n",
+           info->version[0] != '\0' ? " " : "", info->version, info->member_id, info->last_index,
+           info->last_term);
+    print_count(stats.files, "key", "keys");
+    print_count(stats.dirs, "directory", "directories");
+    print_count(info->users, "user", "users");
+    print_count(info->roles, "role", "roles");
+    printf("index %" PRIu64 ", events since %" PRIu64 "\n", r->head.index, r->head.history_oldest);
+}
+
+int source_read_etcd(const struct source *s, bool summary, struct load_result *out, struct err *e)
+{
+    struct source self = *s;
+    struct etcd_info info;
+    struct etcd_conf conf = {.dir = s->path,
+                             .wal_dir = s->wal_dir,
+                             .salvage = s->salvage,
+                             .now_ns = clock_wall_ns(&clock_system),
+                             .note = on_note,
+                             .progress = on_progress,
+                             .ctx = &self};
+    int rv = etcd_read_dir(&conf, out, &info, e);
+    progress_line_clear(s->line);
+    if (rv == 0 && summary)
+        print_summary(out, &info);
+    if (rv == 0 && info.in_use)
+        on_note(conf.ctx, "etcd is running: later writes are missing; stop it and run this again");
+    return rv;
+}

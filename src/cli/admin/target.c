@@ -1,0 +1,208 @@
+#include "cli/admin/target.h"
+
+#include "base/mem.h"
+#include "storage/disk/datadir.h"
+#include "storage/disk/diskio.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define DATA_PART "member.part"
+#define LOG_PART  "log.part"
+#define WALK_FDS  8
+
+/* ---- one part ---- */
+
+struct looking {
+    const char *part; /* may be there */
+    char *found;
+};
+
+/* The root of a file system of its own counts as empty. */
+static int on_name(void *arg, const char *name)
+{
+    struct looking *l = arg;
+    if (l->found == NULL && strcmp(name, "lost+found") != 0 && strcmp(name, l->part) != 0)
+        l->found = mem_strdup(name);
+    return 0;
+}
+
+static int must_be_empty(const char *dir, const char *part, struct err *e)
+{
+    struct looking l = {.part = part};
+    int rv = diskio_system.list(NULL, dir, on_name, &l);
+    if (rv == -ENOENT)
+        rv = 0;
+    else if (rv < 0)
+        err_sys(e, -rv, "list %s", dir);
+    else if (l.found != NULL)
+        rv = err_set(e, ERR_USAGE, "%s is not empty: there is %s in it; give an empty or a new one",
+                     dir, l.found);
+    mem_free(l.found);
+    return rv;
+}
+
+static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+    (void)st;
+    (void)type;
+    bool keep = at->level == 0 || (at->level == 1 && strcmp(path + at->base, "lock") == 0);
+    return keep ? 0 : remove(path);
+}
+
+/* All but the lock. */
+static int empty_part(const struct target_part *p)
+{
+    return nftw(p->path, remove_one, WALK_FDS, FTW_DEPTH | FTW_PHYS) < 0 ? -errno : 0;
+}
+
+static int lock_part(struct target_part *p, struct err *e)
+{
+    char *lock = datadir_join(p->path, "lock");
+    p->lock_fd = open(lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int rv = p->lock_fd < 0 ? err_sys(e, errno, "open %s", lock) : 0;
+    if (rv == 0 && flock(p->lock_fd, LOCK_EX | LOCK_NB) < 0) {
+        rv = errno == EWOULDBLOCK ? err_set(e, ERR_LOCKED,
+                                            "%s: another backup or restore is writing there; wait "
+                                            "for it, or give another directory",
+                                            p->path)
+                                  : err_sys(e, errno, "lock %s", lock);
+        close(p->lock_fd);
+    }
+    mem_free(lock);
+    return rv;
+}
+
+static int begin_part(struct target_part *p, const char *dir, const char *name, struct err *e)
+{
+    int rv = must_be_empty(dir, name, e);
+    p->path = datadir_join(dir, name);
+    if (rv == 0)
+        rv = datadir_make(p->path, e);
+    if (rv == 0)
+        rv = lock_part(p, e);
+    p->begun = rv == 0;
+    if (rv == 0 && (rv = empty_part(p)) < 0)
+        err_sys(e, -rv, "remove what is left in %s", p->path);
+    return rv;
+}
+
+static void remove_lock(const char *dir)
+{
+    char *lock = datadir_join(dir, "lock");
+    (void)unlink(lock); /* one that is left over means nothing */
+    mem_free(lock);
+}
+
+static void end_part(struct target_part *p)
+{
+    if (p->begun)
+        close(p->lock_fd);
+    mem_free(p->path);
+}
+
+static void abort_part(struct target_part *p)
+{
+    if (p->begun) {
+        (void)empty_part(p); /* the next run tries again */
+        remove_lock(p->path);
+        (void)rmdir(p->path);
+    }
+    end_part(p);
+}
+
+/* ---- all of it ---- */
+
+int target_begin(struct target *t, const char *dir, const char *log, struct err *e)
+{
+    *t = (struct target){.dir = mem_strdup(dir), .log = log != NULL ? mem_strdup(log) : NULL};
+    int rv = begin_part(&t->data, dir, DATA_PART, e);
+    if (rv == 0 && log != NULL)
+        rv = begin_part(&t->apart, log, LOG_PART, e);
+    t->snap = datadir_join(t->data.path, "snap");
+    t->wal = rv == 0 && log != NULL ? mem_strdup(t->apart.path) : datadir_join(t->data.path, "wal");
+    if (rv == 0)
+        rv = datadir_make(t->snap, e);
+    return rv == 0 ? datadir_make(t->wal, e) : rv;
+}
+
+static void target_fini(struct target *t)
+{
+    mem_free(t->dir);
+    mem_free(t->log);
+    mem_free(t->wal);
+    mem_free(t->snap);
+    *t = (struct target){.dir = NULL};
+}
+
+void target_abort(struct target *t)
+{
+    abort_part(&t->apart);
+    abort_part(&t->data);
+    target_fini(t);
+}
+
+struct moving {
+    const char *from, *to;
+};
+
+static int move_one(void *arg, const char *name)
+{
+    const struct moving *m = arg;
+    if (strcmp(name, "lock") == 0 || strcmp(name, "lost+found") == 0 || strcmp(name, LOG_PART) == 0)
+        return 0;
+    char *from = datadir_join(m->from, name), *to = datadir_join(m->to, name);
+    int rv = diskio_system.rename(NULL, from, to);
+    mem_free(from);
+    mem_free(to);
+    return rv;
+}
+
+/* The files of a log; there is nothing else in either directory. */
+static int move_log(const char *from, const char *to, struct err *e)
+{
+    struct moving m = {from, to};
+    int rv = diskio_system.list(NULL, from, move_one, &m);
+    if (rv == 0)
+        rv = diskio_system.sync_dir(NULL, to);
+    return rv < 0 ? err_sys(e, -rv, "move the log to %s", to) : 0;
+}
+
+/* With the lock in it, so that nobody takes it for left over at any moment. */
+static int rename_data(struct target *t, struct err *e)
+{
+    char *member = datadir_join(t->dir, "member");
+    int rv = diskio_system.rename(NULL, t->data.path, member);
+    if (rv == 0)
+        remove_lock(member);
+    else
+        err_sys(e, -rv, "rename %s", t->data.path);
+    mem_free(member);
+    return rv;
+}
+
+/* The log has made its own names durable, the snapshot too, and datadir_make the directories. */
+int target_commit(struct target *t, struct err *e)
+{
+    int rv = t->log != NULL ? move_log(t->wal, t->log, e) : 0;
+    if (rv == 0)
+        rv = rename_data(t, e);
+    if (rv < 0) {
+        if (t->log != NULL)
+            (void)move_log(t->log, t->wal, NULL); /* where it is removed */
+        target_abort(t);
+        return rv;
+    }
+    rv = diskio_system.sync_dir(NULL, t->dir);
+    if (rv < 0)
+        err_sys(e, -rv, "sync directory %s", t->dir);
+    abort_part(&t->apart); /* it is empty */
+    end_part(&t->data);
+    target_fini(t);
+    return rv;
+}

@@ -1,0 +1,60 @@
+/* client: requests to a cluster: endpoints in turn until one answers, redirects, time limits, debug
+ * lines. */
+#pragma once
+
+#include "base/span.h"
+#include "cli/common/endpoints.h"
+#include "cli/httpc/fail.h"
+#include "cli/httpc/http.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct client {
+    struct endpoints endpoints;
+    size_t pinned; /* the endpoint that answered last */
+    struct http *http;
+    bool debug;
+    int64_t header_timeout_ns; /* of each exchange; 0 or less: none */
+    bool is_patient;           /* responses may take long: no time limit while the server lives */
+    char *user, *password;     /* or NULL */
+    bool has_deadline;
+    uint64_t deadline_ns;
+};
+
+struct client_request {
+    const char *method;
+    struct span path;  /* decoded, behind the endpoint; cleaned before it is sent */
+    bool keep_slash;   /* a slash at the end stays */
+    const char *query; /* encoded, without `?`; or NULL */
+    const char *body;  /* or NULL */
+    size_t body_bytes;
+    const char *content_type; /* of the body */
+    bool bare_failure;        /* a failure is told without saying that the cluster is unavailable */
+    bool wait;  /* the answer may take for ever: no time limit while the server lives. Cut after its
+                   head was there, it fails with BEGUN: who waits knows best from where to go on */
+    bool lines; /* see http_call */
+};
+
+/* Starts the time limit of a command: from now on requests fail TIMEOUT_NS later. */
+void client_start_clock(struct client *c, int64_t timeout_ns);
+void client_stop_clock(struct client *c);
+
+/* 0 with OUT filled (any status but 5xx), or ERR_NET with F set (cleared first). What is no GET is
+ * sent a second time only where the first cannot have had an effect; a message says so when that is
+ * not known. */
+int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
+              struct fail *f) CP_MUST_CHECK;
+
+/* The next request begins with another endpoint than the last one. */
+void client_turn(struct client *c);
+
+/* Appends the URL of R's path and query at the endpoint TO. */
+void client_add_url(struct buf *url, const struct endpoint *to, const struct client_request *r);
+/* With --debug: prints CALL as a command line of curl. */
+void client_show_call(const struct client *c, const struct http_call *call);
+
+/* Asks for the members and takes their client URLs for endpoints. */
+int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;
+
+void client_fini(struct client *c);

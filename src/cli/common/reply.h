@@ -1,0 +1,50 @@
+/* reply: what is inside an answer: JSON, or the words why it is not; a node of the key API. */
+#pragma once
+
+#include "base/check.h"
+#include "base/span.h"
+#include "cli/httpc/fail.h"
+#include "cli/httpc/http.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Gives the value in *ROOT (json_decref), or ERR_MALFORMED with Go's message in F. */
+int reply_json(const struct http_reply *r, json_t **root, struct fail *f) CP_MUST_CHECK;
+/* ERR_NET, with the `message` member of the body in F, or why it cannot be read. */
+int reply_message(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
+/* Appends what an answer that is a failure gives as its reason; nothing if it is no JSON. */
+void reply_reason(const struct http_reply *r, struct buf *out);
+/* ERR_MALFORMED: the response is not one of the key API. */
+int reply_invalid_json(struct fail *f) CP_MUST_CHECK;
+/* ERR_NET: "unexpected status code N". */
+int reply_unexpected(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
+
+/* 0 for a success; ERR_NET or ERR_MALFORMED with the error of the key API in F. */
+int reply_check(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
+
+/* An event of the key API. */
+struct event_reply {
+    json_t *root;
+    const char *action;
+    const json_t *node, *prev_node; /* in root; prev_node may be NULL */
+    uint64_t index;                 /* X-Etcd-Index; 0 when absent */
+};
+
+/* Takes an answer of the key API apart. 0, or an error with F set. *EMPTY tells an empty body of a
+ * success, which is an error as well except to a watch; OUT->index is set then, if it is there. */
+int reply_event(const struct http_reply *r, struct event_reply *out, bool *empty,
+                struct fail *f) CP_MUST_CHECK;
+/* A line of GET /v2/watch: 0, or the error that it is. NODE is NULL in a line that is no event. */
+int reply_line(struct span line, struct event_reply *out, struct fail *f) CP_MUST_CHECK;
+/* The event of a transaction's first operation. */
+int reply_first_result(const struct http_reply *r, struct event_reply *out,
+                       struct fail *f) CP_MUST_CHECK;
+void event_reply_fini(struct event_reply *e);
+
+/* "" for what is no string. */
+const char *json_text(const json_t *value);
+struct span node_text(const json_t *node, const char *name); /* empty when absent */
+uint64_t node_number(const json_t *node, const char *name);  /* 0 when absent */
+bool node_is_dir(const json_t *node);

@@ -1,0 +1,141 @@
+/* export: directories of a server as lines of tree_line.h. */
+#include "base/mem.h"
+#include "base/progress_line.h"
+#include "base/proto/url.h"
+#include "cli/commands.h"
+#include "cli/common/fetch_tree.h"
+#include "cli/copy/leases.h"
+#include "cli/tree/key_path.h"
+#include "cli/tree/listing.h"
+#include "cli/tree/tree_line.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define PIECE_BYTES ((size_t)64 << 10)
+
+struct exporter {
+    struct session *session;
+    struct leases leases;
+    struct buf out;
+    uint64_t lines;
+    struct progress_line progress;
+    bool shows_progress; /* not between lines on a terminal */
+};
+
+static void write_out(struct exporter *x)
+{
+    if (x->out.len > 0)
+        fwrite(x->out.ptr, 1, x->out.len, stdout);
+    buf_clear(&x->out);
+}
+
+static void add_node(struct exporter *x, const struct listing_node *n)
+{
+    struct tree_line l = {.kind = n->dir ? TREE_DIR : TREE_FILE, .key = n->key, .value = n->value};
+    uint64_t ttl_s = leases_ttl_s(&x->leases, n->key);
+
+    if (ttl_s > 0)
+        l.life = (struct lifetime){.kind = LIFE_FOR, .time = (int64_t)ttl_s};
+    else if (n->has_expiration)
+        l.life = (struct lifetime){.kind = LIFE_UNTIL, .time = n->expires_ns};
+    /* Other directories come back with what is in them. */
+    if (n->key.len == 0 || (n->dir && !n->empty && l.life.kind == LIFE_UNLIMITED))
+        return;
+    if (n->damaged_key || n->damaged_value) {
+        progress_line_clear(&x->progress);
+        fprintf(stderr, "left out, not UTF-8: %.*s\n", (int)n->key.len, n->key.ptr);
+        l = (struct tree_line){.kind = TREE_OMITTED, .key = n->key};
+    } else {
+        x->lines++;
+    }
+    tree_line_write(&x->out, &l);
+    if (x->out.len >= PIECE_BYTES)
+        write_out(x);
+}
+
+static enum exit_status export_dir(struct exporter *x, struct span dir)
+{
+    struct http_reply reply = {0};
+    struct fail f = {0};
+    struct listing nodes;
+    struct listing_node node;
+    int rc = fetch_tree(&x->session->client, dir, &reply, &nodes, &f);
+    enum exit_status status = rc == 0 ? EXIT_FINE : session_fail(&f, EXIT_SERVER);
+    bool is_dir = false;
+
+    while (rc == 0 && listing_next(&nodes, &node)) {
+        is_dir = is_dir || node.dir;
+        add_node(x, &node);
+        if (x->shows_progress)
+            progress_line_update(&x->progress, reply.body.len - nodes.walk.rest.len,
+                                 reply.body.len);
+    }
+    if (is_dir)
+        tree_line_write(&x->out, &(struct tree_line){.kind = TREE_EXPORTED, .key = dir});
+    write_out(x);
+    listing_fini(&nodes);
+    http_reply_fini(&reply);
+    fail_fini(&f);
+    return status;
+}
+
+/* Clean keys of the arguments, an array for free_dirs. False: a key would be written twice. */
+static bool take_dirs(const struct opts *o, struct buf *dirs, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const char *word = o->args_count > 0 ? o->args[i] : "/";
+
+        (void)url_clean_path(&dirs[i], span_of(word));
+        if (dirs[i].len > 1 && dirs[i].ptr[dirs[i].len - 1] == '/')
+            dirs[i].len--;
+    }
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < count; k++) {
+            if (i != k && key_path_is_listed(buf_as_span(&dirs[i]), buf_as_span(&dirs[k]))) {
+                fprintf(stderr, "%s is in %s already: name only one of them\n", buf_cstr(&dirs[i]),
+                        buf_cstr(&dirs[k]));
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static enum exit_status export_dirs(struct exporter *x, const struct buf *dirs, size_t count)
+{
+    struct fail f = {0};
+    enum exit_status status = fetch_tree_open(x->session);
+
+    progress_line_begin(&x->progress, "export");
+    x->shows_progress = isatty(STDOUT_FILENO) == 0;
+    if (status == EXIT_FINE && leases_fetch(&x->session->client, &x->leases, &f) != 0)
+        status = session_fail(&f, EXIT_SERVER);
+    for (size_t i = 0; i < count && status == EXIT_FINE; i++)
+        status = export_dir(x, buf_as_span(&dirs[i]));
+    progress_line_clear(&x->progress);
+    if (status == EXIT_FINE)
+        fprintf(stderr,
+                "%s: export: %llu line%s; hidden keys (_name) only where named; no users, roles or "
+                "indexes\n",
+                x->session->program, (unsigned long long)x->lines, x->lines == 1 ? "" : "s");
+    fail_fini(&f);
+    return status;
+}
+
+enum exit_status export_run(struct session *s, const struct opts *o)
+{
+    struct exporter x = {.session = s};
+    size_t count = o->args_count > 0 ? o->args_count : 1;
+    struct buf *dirs = mem_zalloc(count * sizeof(*dirs));
+    enum exit_status status = EXIT_ARGUMENTS;
+
+    if (take_dirs(o, dirs, count))
+        status = export_dirs(&x, dirs, count);
+    for (size_t i = 0; i < count; i++)
+        buf_fini(&dirs[i]);
+    mem_free(dirs);
+    leases_fini(&x.leases);
+    buf_fini(&x.out);
+    return status;
+}

@@ -1,0 +1,133 @@
+/* import: writes the lines of an input to a server, as far as it does not have them. */
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/proto/v2.h"
+#include "cli/commands.h"
+#include "cli/common/fetch_tree.h"
+#include "cli/copy/import_send.h"
+#include "cli/tree/import_plan.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static enum exit_status refuse(struct buf *why)
+{
+    fprintf(stderr, "%s; nothing was written\n", buf_cstr(why));
+    buf_fini(why);
+    return EXIT_ARGUMENTS;
+}
+
+static enum exit_status read_input(struct tree_input *in, const struct opts *o)
+{
+    const char *name = o->args_count > 0 ? o->args[0] : "-";
+    bool is_file = strcmp(name, "-") != 0;
+    struct buf why = {0};
+
+    if (o->args_count > 1) {
+        buf_lit(&why, "import takes one file");
+        return refuse(&why);
+    }
+
+    int fd = is_file ? open(name, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
+
+    if (fd < 0) {
+        buf_printf(&why, "open %s: %s", name, strerror(errno));
+        return refuse(&why);
+    }
+
+    int rc = tree_input_read(in, fd, clock_wall_ns(&clock_system), &why);
+
+    if (is_file)
+        close(fd);
+    if (rc == 0 && opts_flag(o, "delete") && in->exported_count == 0) {
+        buf_lit(&why, "--delete needs an input of copse export that is complete: its last line is "
+                      "such as {\"exported\":\"/\"}");
+        rc = -EINVAL;
+    }
+    return rc == 0 ? EXIT_FINE : refuse(&why);
+}
+
+/* Compares with what the server has in DIR. */
+static enum exit_status compare(struct session *s, struct import_plan *p, struct span dir)
+{
+    struct http_reply reply = {0};
+    struct fail f = {0};
+    struct listing nodes;
+    struct listing_node node;
+    struct buf why = {0};
+    enum exit_status status = EXIT_FINE;
+
+    if (fetch_tree(&s->client, dir, &reply, &nodes, &f) == 0) {
+        while (status == EXIT_FINE && listing_next(&nodes, &node)) {
+            if (import_plan_node(p, &node, &why) != 0)
+                status = refuse(&why);
+        }
+    } else if (f.code != V2_KEY_NOT_FOUND) {
+        status = session_fail(&f, EXIT_SERVER);
+    }
+    listing_fini(&nodes);
+    http_reply_fini(&reply);
+    fail_fini(&f);
+    return status;
+}
+
+static enum exit_status make_plan(struct session *s, struct import_plan *p)
+{
+    struct span *dirs = NULL;
+    size_t count = import_plan_listings(p, &dirs);
+    enum exit_status status = EXIT_FINE;
+
+    for (size_t i = 0; i < count && status == EXIT_FINE; i++)
+        status = compare(s, p, dirs[i]);
+    mem_free(dirs);
+    import_plan_end(p);
+    return status;
+}
+
+static enum exit_status send(struct session *s, struct import_plan *p)
+{
+    const struct tree_input *in = p->in;
+    struct import_counts n;
+    struct fail f = {0};
+    uint64_t same = p->unchanged + in->expired;
+    int rc = import_send(&s->client, p, &n, &f);
+
+    if (rc != 0)
+        buf_printf(&f.text, "; %llu of %llu lines done; run it again after the fix",
+                   (unsigned long long)(same + n.lines),
+                   (unsigned long long)(in->count + in->expired));
+    else
+        printf("%llu written, %llu refreshed, %llu deleted, %llu unchanged, %llu expired\n",
+               (unsigned long long)n.written, (unsigned long long)n.refreshed,
+               (unsigned long long)n.deleted, (unsigned long long)p->unchanged,
+               (unsigned long long)(in->expired + n.expired));
+
+    enum exit_status status =
+        rc == 0 ? EXIT_FINE : session_fail(&f, f.connection ? EXIT_CONNECTION : EXIT_SERVER);
+
+    fail_fini(&f);
+    return status;
+}
+
+enum exit_status import_run(struct session *s, const struct opts *o)
+{
+    struct tree_input in = {0};
+    struct import_plan plan;
+    enum exit_status status = read_input(&in, o);
+
+    import_plan_begin(&plan, &in, opts_flag(o, "delete"));
+    if (status == EXIT_FINE)
+        status = fetch_tree_open(s);
+    if (status == EXIT_FINE)
+        status = make_plan(s, &plan);
+    if (status == EXIT_FINE) {
+        fprintf(stderr, "%s", buf_cstr(&plan.notes));
+        status = send(s, &plan);
+    }
+    import_plan_fini(&plan);
+    tree_input_fini(&in);
+    return status;
+}

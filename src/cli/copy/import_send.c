@@ -1,0 +1,297 @@
+#include "cli/copy/import_send.h"
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/progress_line.h"
+#include "base/proto/v2.h"
+#include "cli/common/key_request.h"
+#include "cli/common/reply.h"
+#include "cli/httpc/http_many.h"
+
+#include <stdio.h>
+
+#define CONNECTIONS_MAX 256 /* writes that arrive together share a disk write */
+/* Of values under way. Servers refuse requests when all bodies together are too large. */
+#define SENT_BYTES_MAX ((size_t)16 << 20)
+/* No key is written when its directory is about to expire. The write could come after that, and
+ * create the directory anew, without an expiration. */
+#define DIR_EXPIRY_MARGIN_NS (2 * NS_PER_S)
+
+#define SHOWN_BYTES 200 /* of a response that is no JSON */
+
+struct sender {
+    struct client *client;
+    struct http_many *many;
+    struct import_counts *counts;
+    struct progress_line progress;
+    size_t done, all;                           /* steps */
+    size_t sent_bytes;                          /* of steps that are under way */
+    struct plan_step *retries[CONNECTIONS_MAX]; /* refused with 503 */
+    size_t retry_count;
+    int rc; /* of the first failure, after which no step begins */
+    struct fail *fail;
+};
+
+/* ---- a request ---- */
+
+static void add_ttl(struct buf *form, int64_t expires_ns)
+{
+    int64_t left_ns = expires_ns - clock_wall_ns(&clock_system);
+
+    if (expires_ns == NEVER_EXPIRES)
+        return;
+    pair_number(form, "ttl", left_ns > 0 ? (uint64_t)((left_ns + NS_PER_S - 1) / NS_PER_S) : 1);
+}
+
+/* Adds the parameters: of a deletion for the URL, of other steps for the form. */
+static void add_pairs(const struct plan_step *s, struct buf *pairs)
+{
+    int64_t expires_ns = s->entry != NULL ? s->entry->expires_ns : NEVER_EXPIRES;
+
+    switch (s->action) {
+    case PLAN_SET:
+        pair_value(pairs, tree_entry_value(s->entry));
+        add_ttl(pairs, expires_ns);
+        break;
+    case PLAN_REFRESH:
+        pair_bool(pairs, "refresh", true);
+        pair_bool(pairs, "prevExist", true);
+        add_ttl(pairs, expires_ns);
+        break;
+    case PLAN_SET_DIR_TIME:
+        pair_bool(pairs, "prevExist", true);
+        pair_bool(pairs, "dir", true);
+        add_ttl(pairs, expires_ns);
+        break;
+    case PLAN_MAKE_DIR:
+        pair_bool(pairs, "dir", true);
+        add_ttl(pairs, expires_ns);
+        break;
+    case PLAN_DELETE_FILE:
+        pair_number(pairs, "prevIndex", s->modified);
+        return;
+    case PLAN_DELETE_DIR:
+        pair_bool(pairs, "dir", true);
+        return;
+    }
+    pair_bool(pairs, "noValueOnSuccess", true);
+}
+
+static void begin(struct sender *s, struct plan_step *step)
+{
+    struct client *c = s->client;
+    struct http_exchange *exchange = http_many_idle(s->many);
+    const struct endpoint *to = &c->endpoints.items[c->pinned];
+    bool deletes = step->action == PLAN_DELETE_FILE || step->action == PLAN_DELETE_DIR;
+    struct buf path = {0};
+
+    buf_clear(&exchange->url);
+    buf_clear(&exchange->body);
+    add_pairs(step, &exchange->body);
+    buf_lit(&path, "/v2/keys");
+    buf_span(&path, plan_step_key(step));
+    client_add_url(&exchange->url, to,
+                   &(struct client_request){.path = buf_as_span(&path),
+                                            .query = deletes ? buf_cstr(&exchange->body) : NULL});
+    buf_fini(&path);
+    exchange->user = step;
+    exchange->call = (struct http_call){
+        .method = deletes ? "DELETE" : "PUT",
+        .url = buf_cstr(&exchange->url),
+        .endpoint = to->text,
+        .changes = true,
+        .keeps_connection = true,
+        .patience_ns = c->header_timeout_ns > 0 ? (uint64_t)c->header_timeout_ns : 0,
+        .user = c->user,
+        .password = c->password};
+    if (!deletes) {
+        exchange->call.body = exchange->body.ptr;
+        exchange->call.body_bytes = exchange->body.len;
+        exchange->call.content_type = "application/x-www-form-urlencoded";
+    }
+    client_show_call(c, &exchange->call);
+    http_many_begin(s->many, exchange);
+}
+
+/* ---- its response ---- */
+
+static void count(struct sender *s, const struct plan_step *step)
+{
+    struct import_counts *n = s->counts;
+
+    if (step->action == PLAN_SET || step->action == PLAN_MAKE_DIR)
+        n->written++;
+    else if (step->action == PLAN_REFRESH || step->action == PLAN_SET_DIR_TIME)
+        n->refreshed++;
+    else
+        n->deleted++;
+    n->lines += step->entry != NULL;
+}
+
+/* Another action may do if the key has changed since it was listed. */
+static bool choose_other_action(struct plan_step *step, int code)
+{
+    if (step->action == PLAN_MAKE_DIR && code == V2_NOT_FILE)
+        step->action = PLAN_SET_DIR_TIME;
+    else if (step->action == PLAN_REFRESH && code == V2_KEY_NOT_FOUND)
+        step->action = PLAN_SET;
+    else
+        return false;
+    return true;
+}
+
+/* Whether a deletion may fail with CODE. Prints the key if it stays. */
+static bool accept_failed_deletion(struct sender *s, const struct plan_step *step, int code)
+{
+    struct span key = plan_step_key(step);
+    const char *why = code == V2_DIR_NOT_EMPTY ? "not empty; keys that begin with _ are not listed"
+                                               : "it was changed meanwhile";
+
+    if (step->entry != NULL)
+        return false;
+    if (code == V2_KEY_NOT_FOUND)
+        return true;
+    if (code != V2_DIR_NOT_EMPTY && code != V2_TEST_FAILED && code != V2_NOT_FILE)
+        return false;
+    progress_line_clear(&s->progress);
+    fprintf(stderr, "not deleted: %.*s: %s\n", (int)key.len, key.ptr, why);
+    return true;
+}
+
+/* Describes a response without an error code of the key API, such as that of a proxy. */
+static void describe_status(const struct http_reply *reply, struct fail *f)
+{
+    struct span text = buf_as_span(&reply->body);
+    const char *newline = text.len > 0 ? memchr(text.ptr, '\n', text.len) : NULL;
+
+    if (f->code != 0)
+        return;
+    fail_clear(f);
+    buf_printf(&f->text, "the server answers with status %d", reply->status);
+    if (newline != NULL)
+        text.len = (size_t)(newline - text.ptr);
+    if (text.len > 0 && text.len <= SHOWN_BYTES)
+        buf_printf(&f->text, ": %.*s", (int)text.len, text.ptr);
+}
+
+static void fail_with(struct sender *s, const struct plan_step *step, int rc, struct fail *f)
+{
+    struct span key = plan_step_key(step);
+
+    if (s->rc != 0)
+        return;
+    s->rc = rc;
+    s->fail->connection = f->connection;
+    if (step->entry != NULL)
+        buf_printf(&s->fail->text, "line %u: ", step->entry->line);
+    else
+        buf_printf(&s->fail->text, "%.*s: ", (int)key.len, key.ptr);
+    buf_span(&s->fail->text, buf_as_span(&f->text));
+}
+
+static size_t value_bytes(const struct plan_step *step)
+{
+    return step->entry != NULL ? step->entry->value_bytes : 0;
+}
+
+static void finish(struct sender *s, struct http_exchange *exchange)
+{
+    struct plan_step *step = exchange->user;
+    struct event_reply e;
+    bool empty;
+
+    if (exchange->rc == 0 && (exchange->reply.status == 200 || exchange->reply.status == 201)) {
+        count(s, step);
+    } else if (exchange->rc != 0) {
+        fail_with(s, step, exchange->rc, &exchange->fail);
+    } else if (exchange->reply.status == 503 && http_many_retire(s->many, exchange)) {
+        s->retries[s->retry_count++] = step; /* the server allows fewer connections */
+        return;
+    } else {
+        int rc = reply_event(&exchange->reply, &e, &empty, &exchange->fail);
+
+        describe_status(&exchange->reply, &exchange->fail);
+        if (s->rc == 0 && choose_other_action(step, exchange->fail.code)) {
+            begin(s, step);
+            return;
+        }
+        if (!accept_failed_deletion(s, step, exchange->fail.code))
+            fail_with(s, step, rc, &exchange->fail);
+    }
+    s->done++;
+    s->sent_bytes -= value_bytes(step);
+    progress_line_update(&s->progress, s->done, s->all);
+}
+
+static void begin_retries(struct sender *s)
+{
+    while (s->rc == 0 && s->retry_count > 0 && http_many_idle(s->many) != NULL)
+        begin(s, s->retries[--s->retry_count]);
+}
+
+/* Waits until all steps that have begun are done. */
+static void drain(struct sender *s)
+{
+    struct http_exchange *exchange;
+
+    begin_retries(s);
+    while ((exchange = http_many_wait(s->many)) != NULL) {
+        finish(s, exchange);
+        begin_retries(s);
+    }
+}
+
+static bool has_room(const struct sender *s, const struct plan_step *step)
+{
+    return http_many_idle(s->many) != NULL &&
+           (s->sent_bytes == 0 || s->sent_bytes + value_bytes(step) <= SENT_BYTES_MAX);
+}
+
+static bool is_about_to_expire(const struct plan_step *step)
+{
+    return step->entry != NULL &&
+           step->entry->dir_expires_ns < clock_wall_ns(&clock_system) + DIR_EXPIRY_MARGIN_NS;
+}
+
+static void send_list(struct sender *s, const struct plan_list *l)
+{
+    for (size_t i = 0; i < l->count && s->rc == 0; i++) {
+        if (i > 0 && l->steps[i].rank != l->steps[i - 1].rank)
+            drain(s);
+        begin_retries(s);
+        while (s->rc == 0 && !has_room(s, &l->steps[i])) {
+            finish(s, http_many_wait(s->many));
+            begin_retries(s);
+        }
+        if (s->rc != 0)
+            break;
+        if (is_about_to_expire(&l->steps[i])) {
+            s->counts->expired++;
+            s->counts->lines++;
+            s->done++;
+        } else {
+            s->sent_bytes += value_bytes(&l->steps[i]);
+            begin(s, &l->steps[i]);
+        }
+    }
+    drain(s);
+}
+
+int import_send(struct client *c, struct import_plan *p, struct import_counts *counts,
+                struct fail *f)
+{
+    struct sender s = {.client = c, .counts = counts, .fail = f};
+
+    *counts = (struct import_counts){0};
+    for (size_t i = 0; i < PLAN_LISTS; i++)
+        s.all += p->lists[i].count;
+    if (s.all == 0)
+        return 0;
+    s.many = http_many_new(c->http, s.all < CONNECTIONS_MAX ? (unsigned)s.all : CONNECTIONS_MAX);
+    progress_line_begin(&s.progress, "import");
+    for (size_t i = 0; i < PLAN_LISTS && s.rc == 0; i++)
+        send_list(&s, &p->lists[i]);
+    progress_line_clear(&s.progress);
+    http_many_free(s.many);
+    return s.rc;
+}

@@ -1,0 +1,381 @@
+/* ctl: from the words to the command. */
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/spelling.h"
+#include "cli/commands.h"
+#include "cli/common/fence.h"
+#include "cli/common/print.h"
+#include "cli/ctl.h"
+#include "cli/help.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define BACKUP_WORDS_MAX 16
+#define BEFORE           ": it stands before the command"
+
+static bool is_help(const char *word)
+{
+    return strcmp(word, "help") == 0 || strcmp(word, "h") == 0;
+}
+
+/* It is in the help, where the reference has it, but another one's to run. */
+static bool is_backup(const struct ctl_command *c)
+{
+    return c->run == backup_run;
+}
+
+bool ctl_knows(const char *word)
+{
+    return commands_find(commands, commands_count, word) != NULL;
+}
+
+void ctl_list_commands(FILE *out)
+{
+    int width = 0;
+
+    for (size_t i = 0; i < commands_count; i++) {
+        int n = (int)strlen(commands[i].name);
+
+        width = n > width ? n : width;
+    }
+    for (size_t i = 0; i < commands_count; i++) {
+        if (!is_backup(&commands[i]))
+            fprintf(out, "  %-*s  %s\n", width, commands[i].name, commands[i].text);
+    }
+}
+
+void ctl_list_options(FILE *out)
+{
+    struct buf text = {0};
+
+    help_global_options(&text);
+    fputs(buf_cstr(&text), out);
+    buf_fini(&text);
+}
+
+/* Words the option takes with it, itself included; 0 if it is none of ours. */
+static size_t option_words(const char *word)
+{
+    const char *name = word + (word[1] == '-' ? 2 : 1);
+    size_t n = strcspn(name, "=");
+
+    for (size_t i = 0; i < commands_options_count; i++) {
+        const struct opt_def *def = &commands_options[i];
+
+        if ((strlen(def->name) == n && strncmp(def->name, name, n) == 0) ||
+            (def->alias != NULL && strlen(def->alias) == n && strncmp(def->alias, name, n) == 0))
+            return def->kind == OPT_BOOL || name[n] == '=' ? 1 : 2;
+    }
+    return 0;
+}
+
+bool ctl_claims(int argc, char **argv)
+{
+    size_t i = 1, count = argc > 0 ? (size_t)argc : 0;
+
+    while (i < count && argv[i][0] == '-' && argv[i][1] != '\0') {
+        if (strcmp(argv[i], "--") == 0) {
+            i++;
+            break;
+        }
+
+        size_t taken = option_words(argv[i]);
+
+        if (taken == 0)
+            return false;
+        i += taken;
+    }
+    if (i >= count)
+        return false;
+    if (i > 1) /* a word behind options of ours is a command, be it an unknown one */
+        return true;
+    return ctl_knows(argv[i]) || (is_help(argv[i]) && i + 1 < count && ctl_knows(argv[i + 1]));
+}
+
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash != NULL ? slash + 1 : path;
+}
+
+static int show(struct buf *text)
+{
+    print_out(text);
+    buf_fini(text);
+    return EXIT_FINE;
+}
+
+/* What people type for a command of ROWS, from other programs or by a slip; NULL: no idea. */
+static const char *meant(const struct ctl_command *rows, size_t count, const char *word)
+{
+    static const char *const synonyms[][2] = {
+        {"put", "set"},
+        {"read", "get"},
+        {"cat", "get"},
+        {"create", "mk"},
+        {"create", "add"},
+        {"new", "add"},
+        {"list", "ls"},
+        {"ls", "list"},
+        {"dir", "ls"},
+        {"delete", "rm"},
+        {"delete", "remove"},
+        {"del", "rm"},
+        {"rm", "remove"},
+        {"remove", "rm"},
+        {"show", "get"},
+        {"password", "passwd"},
+        {"health", "cluster-health"},
+        {"status", "cluster-health"},
+    };
+    const char *nearest = NULL;
+    unsigned least = SPELLING_BYTES;
+
+    for (size_t i = 0; i < CP_COUNT(synonyms); i++) {
+        if (strcmp(synonyms[i][0], word) == 0 && commands_find(rows, count, synonyms[i][1]) != NULL)
+            return synonyms[i][1];
+    }
+    for (size_t i = 0; i < count; i++) {
+        unsigned distance = spelling_distance(span_of(word), span_of(rows[i].name));
+
+        if (distance < least) {
+            least = distance;
+            nearest = rows[i].name;
+        }
+    }
+    return spelling_is_near(span_of(word), least) ? nearest : NULL;
+}
+
+static int no_topic(const struct ctl_command *rows, size_t count, const char *topic)
+{
+    const char *other = meant(rows, count, topic);
+
+    fprintf(stderr, "No help topic for '%s'", topic);
+    fprintf(stderr, other != NULL ? "; did you mean %s?\n" : "\n", other);
+    return EXIT_UNKNOWN;
+}
+
+/* `Incorrect Usage: WHY` and the help behind it; SEPARATOR is ": " or ". ". */
+static int wrong_usage(const struct buf *why, const char *separator, struct buf *help)
+{
+    struct buf text = {0};
+
+    buf_printf(&text, "Incorrect Usage%s", separator);
+    buf_span(&text, buf_as_span(why));
+    buf_lit(&text, "\n\n");
+    buf_span(&text, buf_as_span(help));
+    buf_fini(help);
+    show(&text);
+    fprintf(stderr, "%.*s\n", (int)why->len, why->ptr);
+    return EXIT_ARGUMENTS;
+}
+
+/* An argument that is one too many, and looks like an option: a misspelt one, which must not be
+ * passed over. NULL: none. */
+static const char *stray_option(const struct ctl_command *c, const struct opts *o)
+{
+    for (size_t i = 0; o->args_count > c->takes && i < o->args_count && i < o->dashes_at; i++) {
+        if (o->args[i][0] == '-' && o->args[i][1] != '\0')
+            return o->args[i];
+    }
+    return NULL;
+}
+
+/* Passes the words on to whoever knows data directories. */
+enum exit_status backup_run(struct session *s, const struct opts *o)
+{
+    static const char *const options[][2] = {
+        {"data-dir", "--data-dir"},
+        {"wal-dir", "--wal-dir"},
+        {"backup-dir", "--backup-dir"},
+        {"backup-wal-dir", "--backup-wal-dir"},
+    };
+    const char *words[BACKUP_WORDS_MAX] = {s->program, "backup"};
+    int n = 2;
+
+    if (s->backup == NULL)
+        return session_refuse("backup works on a data directory, which this program cannot read");
+    for (size_t i = 0; i < CP_COUNT(options); i++) {
+        const char *value = opts_text(o, options[i][0]);
+
+        if (value[0] == '\0')
+            continue;
+        words[n++] = options[i][1];
+        words[n++] = value;
+    }
+    if (opts_flag(o, "with-v3"))
+        words[n++] = "--with-v3";
+    CP_ASSERT(n < BACKUP_WORDS_MAX);
+    return (enum exit_status)s->backup(n, (char **)(uintptr_t)words);
+}
+
+/* WHY an option was refused: adds where one of ours belongs. */
+static void add_place(struct buf *why)
+{
+    static const char unknown[] = "flag provided but not defined: ";
+
+    if (span_starts(buf_as_span(why), SPAN(unknown)) &&
+        option_words(buf_cstr(why) + strlen(unknown)) > 0)
+        buf_lit(why, BEFORE);
+}
+
+static int run_command(struct session *s, const struct ctl_command *group,
+                       const struct ctl_command *c, char **words, size_t count)
+{
+    struct opts o;
+    struct buf why = {0}, help = {0};
+    const char *stray = NULL;
+    int status;
+    int rc = opts_parse(&o, c->defs, c->defs_count, OPTS_ANYWHERE, words, count, &why);
+
+    if (rc == 0 && !o.help && (stray = stray_option(c, &o)) != NULL)
+        buf_printf(&why, "%s is no option of this command%s", stray,
+                   option_words(stray) > 0 ? BEFORE : "");
+    if (rc != 0)
+        add_place(&why);
+    if (rc != 0 || stray != NULL) {
+        help_command(&help, s->program, group, c);
+        status = wrong_usage(&why, ": ", &help);
+    } else if (o.help) {
+        help_command(&help, s->program, group, c);
+        status = show(&help);
+    } else if (c->is_no_transaction && fence_is_set()) {
+        fprintf(stderr,
+                "Error:  %s cannot depend on COPSE_FENCE: it is no transaction. Unset COPSE_FENCE "
+                "to do it whether the lock is held or not.\n",
+                group != NULL ? group->name : c->name);
+        status = EXIT_ARGUMENTS;
+    } else {
+        s->group = group != NULL ? group->name : "";
+        s->command = c->name;
+        status = (int)c->run(s, &o);
+        fflush(stdout);
+    }
+    buf_fini(&why);
+    opts_fini(&o);
+    return status;
+}
+
+static int help_in_group(struct session *s, const struct ctl_command *group, const struct opts *o)
+{
+    struct buf help = {0};
+
+    if (o->args_count < 2) {
+        help_group(&help, s->program, group, true);
+        return show(&help);
+    }
+
+    const struct ctl_command *c = commands_find(group->subs, group->subs_count, o->args[1]);
+
+    if (c == NULL)
+        return no_topic(group->subs, group->subs_count, o->args[1]);
+    help_command(&help, s->program, group, c);
+    return show(&help);
+}
+
+static int run_group(struct session *s, const struct ctl_command *group, char **words, size_t count)
+{
+    struct opts o;
+    struct buf why = {0}, help = {0};
+    int status;
+
+    if (opts_parse(&o, NULL, 0, OPTS_LEADING, words, count, &why) != 0) {
+        help_group(&help, s->program, group, false);
+        status = wrong_usage(&why, ". ", &help);
+    } else if (o.help || o.args_count == 0) {
+        help_group(&help, s->program, group, false);
+        status = show(&help);
+    } else if (is_help(o.args[0])) {
+        status = help_in_group(s, group, &o);
+    } else {
+        const struct ctl_command *c = commands_find(group->subs, group->subs_count, o.args[0]);
+        size_t skip = count - o.args_count + 1;
+
+        status = c != NULL ? run_command(s, group, c, words + skip, count - skip)
+                           : no_topic(group->subs, group->subs_count, o.args[0]);
+    }
+    buf_fini(&why);
+    opts_fini(&o);
+    return status;
+}
+
+static int help_in_program(struct session *s, const struct opts *o)
+{
+    struct buf help = {0};
+
+    if (o->args_count < 2) {
+        help_program(&help, s->program);
+        return show(&help);
+    }
+
+    const struct ctl_command *c = commands_find(commands, commands_count, o->args[1]);
+
+    if (c == NULL)
+        return no_topic(commands, commands_count, o->args[1]);
+    if (c->subs != NULL)
+        help_group_short(&help, s->program, c);
+    else
+        help_command(&help, s->program, NULL, c);
+    return show(&help);
+}
+
+/* COUNT words, the first of which O->args[0] stands for the command. */
+static int dispatch(struct session *s, const struct opts *o, char **words, size_t count)
+{
+    struct buf help = {0};
+
+    if (o->help || o->args_count == 0) {
+        help_program(&help, s->program);
+        return show(&help);
+    }
+    if (is_help(o->args[0]))
+        return help_in_program(s, o);
+
+    const struct ctl_command *c = commands_find(commands, commands_count, o->args[0]);
+    size_t skip = count - o->args_count + 1;
+
+    if (c == NULL)
+        return no_topic(commands, commands_count, o->args[0]);
+    if (c->subs != NULL)
+        return run_group(s, c, words + skip, count - skip);
+    return run_command(s, NULL, c, words + skip, count - skip);
+}
+
+/* A value that went into a full disk must not look as if it had been read. */
+static int check_output(const struct session *s, int status)
+{
+    if (status != EXIT_FINE || (fflush(stdout) == 0 && !ferror(stdout)))
+        return status;
+    fprintf(stderr, "%s: the output could not be written\n", s->program);
+    return EXIT_ARGUMENTS;
+}
+
+int ctl_main(int argc, char **argv, int (*backup)(int argc, char **argv))
+{
+    struct opts global;
+    struct session s = {
+        .program = base_name(argc > 0 ? argv[0] : "copse"), .global = &global, .backup = backup};
+    struct buf why = {0}, help = {0};
+    size_t count = argc > 1 ? (size_t)argc - 1 : 0;
+    int status;
+
+    if (opts_parse(&global, commands_options, commands_options_count, OPTS_LEADING, argv + 1, count,
+                   &why) != 0) {
+        help_program(&help, s.program);
+        status = wrong_usage(&why, ". ", &help);
+    } else if (global.version) {
+        /* Scripts read the number behind these very words, whatever the program is called. */
+        printf("etcdctl version: " PACKAGE_VERSION "\nAPI version: 2\n");
+        status = EXIT_FINE;
+    } else {
+        s.output = opts_text(&global, "output");
+        status = dispatch(&s, &global, argv + 1, count);
+    }
+    status = check_output(&s, status);
+    session_close(&s);
+    buf_fini(&why);
+    opts_fini(&global);
+    return status;
+}

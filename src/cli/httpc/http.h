@@ -1,0 +1,63 @@
+/* http: one HTTP exchange with one server over libcurl; its failures in the words of Go's net
+ * package. Connections are kept open from one exchange to the next. */
+#pragma once
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "cli/httpc/fail.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct http;
+
+struct http_tls {
+    const char *cert_file, *key_file, *ca_file; /* "" for none; kept until http_free */
+    const char *server_name; /* that certificates must name; "": the host of the URL */
+};
+
+struct http_call {
+    const char *method;
+    const char *url;
+    const char *endpoint; /* as messages name it */
+    const char *body;     /* or NULL for none */
+    size_t body_bytes;
+    const char *content_type; /* of the body */
+    bool changes;             /* sent once at most */
+    bool lines;               /* a response of JSON lines is read by http_next_line */
+    bool keeps_connection;    /* CHANGES: may use an open connection. If the server closes that
+                                 one, nobody knows whether the request took effect */
+    const char *user;         /* or NULL; with password, sent as Basic authentication */
+    const char *password;
+    bool has_header_deadline, has_deadline; /* times in ns of clock_system's monotonic clock */
+    uint64_t header_deadline_ns, deadline_ns;
+    uint64_t patience_ns; /* 0, or for a response that may take for ever: a server that is silent is
+                             checked (http_check.c), for the first time after so long */
+};
+
+struct http_reply {
+    int status;
+    bool open; /* of a call for LINES: they are to come */
+    struct buf body;
+    struct buf cluster_id, etcd_index; /* X-Etcd-…; empty when absent */
+    struct buf etag;
+    struct buf location;
+    struct buf warning; /* the header, as it came */
+};
+
+struct http *http_new(const struct http_tls *tls);
+/* Ends the process with SIGPIPE, as a write would, when nobody reads standard output any more while
+ * an exchange waits. */
+void http_end_with_reader(struct http *h);
+void http_free(struct http *h);
+/* 0, or ERR_NET with F set; OUT (zeroed or used before) is emptied first and to be finished by the
+ * caller. An OUT that is OPEN stays where it is until http_close. */
+int http_do(struct http *h, const struct http_call *call, struct http_reply *out,
+            struct fail *f) CP_MUST_CHECK;
+/* Waits for the next line of the response that is open, until DEADLINE_NS. 0 with *LINE, which is
+ * valid until the next call and has no newline; or ERR_NET with F set: nothing more comes. */
+int http_next_line(struct http *h, uint64_t deadline_ns, struct span *line,
+                   struct fail *f) CP_MUST_CHECK;
+/* Does not read the rest. No call may be made before this one. */
+void http_close(struct http *h);
+void http_reply_fini(struct http_reply *r);

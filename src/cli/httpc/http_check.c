@@ -1,0 +1,56 @@
+/* http_check: a server that is frozen, or whose machine hangs, keeps its connections open. So one
+ * that owes us a response is asked for its version now and then, over a new connection. */
+#include "base/clock.h"
+#include "base/err.h"
+#include "cli/httpc/http_priv.h"
+
+#include <string.h>
+
+/* Both in terms of the time that a server has for the head of a response. */
+#define SILENCE 15
+#define ANSWER  3
+
+#define PATIENCE_MAX_NS (3600 * (uint64_t)NS_PER_S)
+
+static uint64_t patience_ns(const struct http_call *call)
+{
+    return call->patience_ns < PATIENCE_MAX_NS ? call->patience_ns : PATIENCE_MAX_NS;
+}
+
+uint64_t http_silence_ns(const struct http_call *call)
+{
+    return SILENCE * patience_ns(call);
+}
+
+bool http_answers(const struct http_tls *tls, const struct http_call *call)
+{
+    const char *host = strstr(call->url, "://") + 3;
+    struct buf url = {0};
+
+    buf_printf(&url, "%.*s/version", (int)(host + strcspn(host, "/?") - call->url), call->url);
+
+    const struct http_call question = {
+        .method = "GET",
+        .url = buf_cstr(&url),
+        .endpoint = call->endpoint,
+        .has_deadline = true,
+        .deadline_ns = clock_mono_ns(&clock_system) + ANSWER * patience_ns(call),
+    };
+    struct http *h = http_new(tls);
+    struct http_reply reply = {0};
+    struct fail f = {0};
+    bool answers = http_do(h, &question, &reply, &f) == 0;
+
+    http_reply_fini(&reply);
+    fail_fini(&f);
+    http_free(h);
+    buf_fini(&url);
+    return answers;
+}
+
+int http_fail_silent(const struct http_call *call, struct fail *f)
+{
+    buf_printf(&f->text, "client: endpoint %s no longer answers", call->endpoint);
+    f->sent = true;
+    return ERR_NET;
+}

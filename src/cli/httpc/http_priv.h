@@ -1,0 +1,48 @@
+/* http_priv: begin and end of an exchange. The caller runs the transfer between them. */
+#pragma once
+
+#include "cli/httpc/http.h"
+
+#include <curl/curl.h>
+
+/* Notices a server that vanished while we wait for its response, for which there may be no limit.
+ */
+#define KEEPALIVE_S 30
+
+struct http {
+    CURL *easy;
+    CURLM *multi;
+    struct http_tls tls;
+    bool ends_with_reader;
+    char dialled[80];            /* first address tried in this exchange */
+    char words[CURL_ERROR_SIZE]; /* libcurl's own, on the last failure */
+    bool headers_done;
+    bool sends;        /* libcurl has begun to send the request */
+    bool lines;        /* the call is for lines */
+    bool heard;        /* something has come since CHECK_NS was set */
+    uint64_t check_ns; /* when to check a server that is silent */
+    size_t read;       /* bytes of the body that were given as lines */
+    struct http_reply *reply;
+    struct curl_slist *headers, *connect_to;
+};
+
+/* A handle whose descriptors are closed in programs that we start. */
+CURLM *http_multi_new(void);
+/* Whether LINE of a head is the field NAME, and its value without blanks around it. */
+bool http_field(struct span line, const char *name, struct span *value);
+
+/* Gives CALL to libcurl; what CALL points to stays until http_end. OUT as in http_do. */
+void http_begin(struct http *h, const struct http_call *call, struct http_reply *out);
+/* The transfer ended with RESULT, which http_explain takes apart. */
+void http_end(struct http *h);
+/* ERR_NET, and in F why RESULT is a failure. Before http_end. */
+int http_explain(struct http *h, const struct http_call *call, CURLcode result,
+                 struct fail *f) CP_MUST_CHECK;
+/* How long the server of CALL may be silent before it is checked. */
+uint64_t http_silence_ns(const struct http_call *call);
+/* Whether the server of CALL still answers anything. */
+bool http_answers(const struct http_tls *tls, const struct http_call *call);
+/* Sets F for a server that does not. Returns ERR_NET. */
+int http_fail_silent(const struct http_call *call, struct fail *f);
+/* Whether the server may have got all of the request. */
+bool http_is_sent(const struct http *h, const struct http_call *call, CURLcode result);

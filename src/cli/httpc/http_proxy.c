@@ -1,0 +1,87 @@
+#include "cli/httpc/http_proxy.h"
+
+#include <curl/curl.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+/* Whether the URL's host is this machine: proxies are not asked then, whatever the environment
+ * says. */
+static bool is_loopback(const char *url)
+{
+    const char *at = strstr(url, "://");
+    const char *host = at != NULL ? at + 3 : url;
+
+    return strncmp(host, "127.", 4) == 0 || strncmp(host, "[::1]", 5) == 0 ||
+           (strncmp(host, "localhost", 9) == 0 &&
+            (host[9] == ':' || host[9] == '/' || host[9] == '\0'));
+}
+
+static const char *variable(const char *name, const char *other)
+{
+    const char *text = getenv(name);
+
+    if (text == NULL || text[0] == '\0')
+        text = getenv(other);
+    return text != NULL ? text : "";
+}
+
+/* Whether ENTRY, of LEN bytes, is HOST:PORT and names this host, or with a dot in front or not, a
+ * domain above it. */
+static bool names_port(const char *entry, size_t len, const char *host, const char *port)
+{
+    size_t port_len = strlen(port), host_len = strlen(host);
+
+    if (len <= port_len + 1 || entry[len - port_len - 1] != ':' ||
+        memcmp(entry + len - port_len, port, port_len) != 0)
+        return false;
+    len -= port_len + 1;
+
+    bool below = entry[0] == '.';
+
+    if (host_len < len || strncasecmp(host + host_len - len, entry, len) != 0)
+        return false;
+    return below || host_len == len || host[host_len - len - 1] == '.';
+}
+
+/* Whether an exception with a port holds for URL: libcurl knows only those without. */
+static bool is_excepted(const char *url)
+{
+    static const char separators[] = ", ";
+    CURLU *u = curl_url();
+    char *host = NULL, *port = NULL;
+    bool found = false;
+
+    if (u != NULL && curl_url_set(u, CURLUPART_URL, url, 0) == CURLUE_OK &&
+        curl_url_get(u, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
+        curl_url_get(u, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK) {
+        for (const char *at = http_proxy_exceptions(); *at != '\0' && !found;) {
+            size_t len = strcspn(at, separators);
+
+            found = names_port(at, len, host, port);
+            at += len;
+            at += strspn(at, separators);
+        }
+    }
+    curl_free(host);
+    curl_free(port);
+    curl_url_cleanup(u);
+    return found;
+}
+
+/* Not as libcurl does: no ALL_PROXY, and HTTP_PROXY counts, unless it may be a header of a request
+ * that this is a CGI program for. */
+const char *http_proxy_for(const char *url)
+{
+    if (is_loopback(url) || is_excepted(url))
+        return "";
+    if (strncasecmp(url, "https:", 6) == 0)
+        return variable("HTTPS_PROXY", "https_proxy");
+    return variable(getenv("REQUEST_METHOD") == NULL ? "HTTP_PROXY" : "http_proxy", "http_proxy");
+}
+
+const char *http_proxy_exceptions(void)
+{
+    return variable("NO_PROXY", "no_proxy");
+}

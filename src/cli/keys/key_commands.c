@@ -1,0 +1,296 @@
+/* key_commands: get, ls, and all that change a key or a directory. */
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/file.h"
+#include "base/num.h"
+#include "base/proto/limits.h"
+#include "cli/commands.h"
+#include "cli/common/key_request.h"
+#include "cli/common/print.h"
+#include "cli/keys/key_transaction.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static const struct key_change {
+    const char *command, *method;
+    enum { ANY, MUST_NOT_EXIST, MUST_EXIST } existence;
+    bool has_value, is_dir;
+} changes[] = {
+    {"set", "PUT", .has_value = true},
+    {"update", "PUT", MUST_EXIST, .has_value = true},
+    {"mk", "PUT", MUST_NOT_EXIST, .has_value = true},
+    {"setdir", "PUT", .is_dir = true},
+    {"updatedir", "PUT", MUST_EXIST, .is_dir = true},
+    {"mkdir", "PUT", MUST_NOT_EXIST, .is_dir = true},
+    {.command = "rm", .method = "DELETE"},
+    {"rmdir", "DELETE", .is_dir = true},
+};
+
+static const struct key_change *find_change(const char *command)
+{
+    const struct key_change *c = changes;
+
+    while (strcmp(c->command, command) != 0)
+        c++;
+    return c;
+}
+
+/* Sends the request and finishes it. EXIT_FINE with OUT filled, or a status, the error printed. */
+static enum exit_status ask(struct session *s, struct key_request *r, struct event_reply *out)
+{
+    struct fail f = {0};
+    bool empty;
+    int rc = key_request_send(s, r, out, &empty, &f);
+    enum exit_status status = rc == 0 ? EXIT_FINE : session_fail(&f, EXIT_SERVER);
+
+    key_request_fini(r);
+    fail_fini(&f);
+    return status;
+}
+
+/* The value behind the key, or standard input to its end. */
+static enum exit_status read_value(const struct opts *o, struct buf *value)
+{
+    if (o->args_count > 1) {
+        buf_printf(value, "%s", o->args[1]);
+        return EXIT_FINE;
+    }
+
+    int rc = file_read_fd(STDIN_FILENO, SIZE_MAX, value);
+
+    if (rc != 0)
+        return session_fail_text(strerror(-rc), EXIT_ARGUMENTS);
+    return value->len > 0 ? EXIT_FINE : session_fail_text("value required", EXIT_ARGUMENTS);
+}
+
+/* quirk: nothing and 0 mean "do not compare"; a negative index goes out as 2^64 less (swap). */
+static void add_conditions(const struct key_change *c, const struct opts *o, struct buf *query)
+{
+    bool removes = strcmp(c->method, "DELETE") == 0;
+    int64_t index = opts_int(o, removes ? "with-index" : "swap-with-index");
+    const char *value = opts_text(o, removes ? "with-value" : "swap-with-value");
+
+    if (c->is_dir || opts_flag(o, "dir"))
+        pair_bool(query, "dir", true);
+    if (c->existence != ANY && !opts_flag(o, "in-order"))
+        pair_bool(query, "prevExist", c->existence == MUST_EXIST);
+    if (index != 0)
+        pair_number(query, "prevIndex", (uint64_t)index);
+    if (value[0] != '\0')
+        pair_text(query, "prevValue", span_of(value));
+    if (opts_flag(o, "recursive"))
+        pair_bool(query, "recursive", true);
+}
+
+/* Sends the change as a request of the key API. */
+static enum exit_status change_key(struct session *s, const struct opts *o,
+                                   const struct key_change *c, const char *key, struct span value,
+                                   struct event_reply *out)
+{
+    bool removes = strcmp(c->method, "DELETE") == 0, in_order = opts_flag(o, "in-order");
+    struct key_request r = {
+        .method = in_order ? "POST" : c->method,
+        .key = key,
+        .has_form = !removes,
+        .bare_failure = removes || (c->existence == MUST_NOT_EXIST && !in_order),
+    };
+
+    add_conditions(c, o, &r.query);
+    if (opts_int(o, "ttl") > 0)
+        pair_number(&r.form, "ttl", (uint64_t)opts_int(o, "ttl"));
+    if (c->has_value)
+        pair_value(&r.form, value);
+    return ask(s, &r, out);
+}
+
+enum exit_status key_change_run(struct session *s, const struct opts *o)
+{
+    const struct key_change *c = find_change(s->command);
+    const char *key;
+    struct buf value = {0};
+    struct event_reply e;
+    enum exit_status status = key_begin(s, o, &key);
+
+    if (status == EXIT_FINE && c->has_value)
+        status = read_value(o, &value);
+    if (status == EXIT_FINE && key_transaction_is_needed(o))
+        status = key_transaction_send(s, o, key, c->has_value ? &value : NULL, &e);
+    else if (status == EXIT_FINE)
+        status = change_key(s, o, c, key, buf_as_span(&value), &e);
+    buf_fini(&value);
+    if (status != EXIT_FINE)
+        return status;
+    if (c->has_value || strcmp(s->output, "simple") != 0 ||
+        (strcmp(c->method, "DELETE") == 0 && !node_is_dir(e.node)))
+        print_show_event(&e, s->output);
+    event_reply_fini(&e);
+    return EXIT_FINE;
+}
+
+/* A server that does not know incr answers 405. */
+static int take_sum(const struct http_reply *reply, struct event_reply *out, struct fail *f)
+{
+    bool empty;
+
+    if (reply->status != 405)
+        return reply_event(reply, out, &empty, f);
+    buf_lit(&f->text, "the server does not support incr: a newer version of copse does");
+    return ERR_NET;
+}
+
+enum exit_status incr_run(struct session *s, const struct opts *o)
+{
+    struct key_request r = {.method = "PATCH", .has_form = true};
+    struct http_reply reply = {0};
+    struct event_reply e;
+    struct fail f = {0};
+    const char *by = o->args_count > 1 ? o->args[1] : "1";
+    enum exit_status status;
+    int64_t number;
+
+    if (!num_i64(span_of(by), &number)) {
+        buf_printf(&f.text, "not a whole number: %s", by);
+        status = session_fail(&f, EXIT_ARGUMENTS);
+        fail_fini(&f);
+        return status;
+    }
+    status = key_begin(s, o, &r.key);
+    if (status != EXIT_FINE)
+        return status;
+    pair_text(&r.form, "incr", span_of(by));
+    if (opts_int(o, "ttl") > 0)
+        pair_number(&r.form, "ttl", (uint64_t)opts_int(o, "ttl"));
+
+    int rc = key_request_exchange(s, &r, &reply, &f);
+
+    if (rc == 0)
+        rc = take_sum(&reply, &e, &f);
+    if (rc != 0) {
+        status = session_fail(&f, EXIT_SERVER);
+    } else {
+        print_show_event(&e, s->output);
+        event_reply_fini(&e);
+    }
+    key_request_fini(&r);
+    http_reply_fini(&reply);
+    fail_fini(&f);
+    return status;
+}
+
+/* What get and ls ask for. A server that waits for an index gives up first, as it can say why. */
+static struct key_request read_request(const struct session *s, const struct opts *o,
+                                       const char *key)
+{
+    struct key_request r = {.method = "GET", .key = key};
+    bool waits = opts_get(o, "min-index")->set;
+    int64_t timeout_ns = s->client.header_timeout_ns;
+    uint64_t patience_s = timeout_ns > 0 ? (uint64_t)((timeout_ns - 1) / NS_PER_S) : UINT64_MAX;
+
+    if (waits)
+        buf_printf(&r.query, "minIndex=%lld", (long long)opts_int(o, "min-index"));
+    pair_bool(&r.query, "quorum", opts_flag(o, "quorum"));
+    if (opts_flag(o, "raw"))
+        pair_bool(&r.query, "raw", true);
+    pair_bool(&r.query, "recursive", opts_flag(o, "recursive"));
+    pair_bool(&r.query, "sorted", opts_flag(o, "sort"));
+    if (waits && patience_s <= LIMIT_READ_TIMEOUT_S)
+        pair_number(&r.query, "timeout", patience_s);
+    return r;
+}
+
+static enum exit_status read_node(struct session *s, const struct opts *o, const char *key,
+                                  struct event_reply *out)
+{
+    struct key_request r = read_request(s, o, key);
+
+    return ask(s, &r, out);
+}
+
+/* The value as it is. A server that does not know raw sends JSON, and no tag. */
+static int take_value(struct http_reply *reply, struct fail *f)
+{
+    struct event_reply e;
+    bool empty;
+
+    if (reply->status == 200 && reply->etag.len > 0)
+        return 0;
+
+    int rc = reply_event(reply, &e, &empty, f);
+
+    if (rc != 0)
+        return rc;
+    event_reply_fini(&e);
+    buf_lit(&f->text, "the server does not support --raw: ask another member, or leave it out");
+    return ERR_NET;
+}
+
+static enum exit_status get_raw(struct session *s, const struct opts *o, const char *key)
+{
+    struct key_request r = read_request(s, o, key);
+    struct http_reply reply = {0};
+    struct fail f = {0};
+    enum exit_status status = EXIT_FINE;
+    int rc = key_request_exchange(s, &r, &reply, &f);
+
+    if (rc == 0)
+        rc = take_value(&reply, &f);
+    if (rc != 0)
+        status = session_fail(&f, EXIT_SERVER);
+    else
+        print_out(&reply.body);
+    key_request_fini(&r);
+    http_reply_fini(&reply);
+    fail_fini(&f);
+    return status;
+}
+
+enum exit_status get_run(struct session *s, const struct opts *o)
+{
+    const char *key;
+    struct event_reply e;
+    enum exit_status status = key_begin(s, o, &key);
+
+    if (status == EXIT_FINE && opts_flag(o, "raw"))
+        return get_raw(s, o, key);
+    if (status == EXIT_FINE)
+        status = read_node(s, o, key, &e);
+    if (status != EXIT_FINE)
+        return status;
+    if (node_is_dir(e.node)) {
+        struct span name = node_text(e.node, "key");
+
+        fprintf(stderr, "%.*s: is a directory\n", (int)name.len, name.ptr);
+        status = EXIT_ARGUMENTS;
+    } else {
+        print_show_event(&e, s->output);
+    }
+    event_reply_fini(&e);
+    return status;
+}
+
+enum exit_status ls_run(struct session *s, const struct opts *o)
+{
+    struct event_reply e;
+    enum exit_status status = session_open(s, true);
+
+    if (status != EXIT_FINE)
+        return status;
+    session_start_clock(s);
+    status = read_node(s, o, o->args_count > 0 ? o->args[0] : "/", &e);
+    if (status != EXIT_FINE)
+        return status;
+    if (strcmp(s->output, "simple") == 0) {
+        struct print_marks marks = {.slash = opts_flag(o, "p"), .colour = print_may_colour()};
+        struct buf text = {0};
+
+        print_listing(&text, e.node, marks);
+        print_out(&text);
+        buf_fini(&text);
+    } else {
+        print_show_event(&e, s->output);
+    }
+    event_reply_fini(&e);
+    return EXIT_FINE;
+}

@@ -1,0 +1,236 @@
+/* lease: see lease.h. */
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/proto/v2.h"
+#include "cli/common/key_request.h"
+#include "cli/common/reply.h"
+#include "cli/httpc/http_many.h"
+#include "cli/lock/lease.h"
+
+#include <string.h>
+#include <time.h>
+
+#define ATTEMPTS  6 /* one each sixth of the time to live */
+#define NOT_FOUND 404
+#define SYNC_EACH 10 /* renewals */
+
+struct lease_attempt {
+    bool is_running;
+    uint64_t sent_ns;
+};
+
+uint64_t lease_clock_ns(void)
+{
+    struct timespec t;
+
+    CP_ASSERT(clock_gettime(CLOCK_BOOTTIME, &t) == 0);
+    return (uint64_t)t.tv_sec * (uint64_t)NS_PER_S + (uint64_t)t.tv_nsec;
+}
+
+/* Reads the event of a response. 0, or an error with F set. */
+static int take_event(const struct http_reply *reply, struct event_reply *e, struct fail *f)
+{
+    bool empty;
+
+    if (reply->status == NOT_FOUND && (reply->body.len == 0 || reply->body.ptr[0] != '{')) {
+        buf_lit(&f->text, "the server has no leases: it is etcd, or a copse that is too old");
+        f->final = true;
+        return ERR_NET;
+    }
+    return reply_event(reply, e, &empty, f);
+}
+
+static int ask(struct lease *l, const struct client_request *like, struct event_reply *e,
+               struct fail *f)
+{
+    struct client_request r = *like;
+    struct http_reply reply = {0};
+    struct buf path = {0};
+
+    buf_printf(&path, "/v2/leases%s", l->key.ptr[0] == '/' ? "" : "/");
+    buf_span(&path, buf_as_span(&l->key));
+    r.path = buf_as_span(&path);
+
+    int rc = client_do(l->client, &r, &reply, f);
+
+    if (rc == 0)
+        rc = take_event(&reply, e, f);
+    http_reply_fini(&reply);
+    buf_fini(&path);
+    return rc;
+}
+
+int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s, const char *value,
+               struct fail *f)
+{
+    struct buf form = {0};
+    struct event_reply e;
+
+    *l = (struct lease){.client = c, .ttl_s = ttl_s};
+    buf_printf(&l->key, "%s", key[0] != '\0' ? key : "/");
+    pair_number(&form, "ttl", (uint64_t)ttl_s);
+    pair_text(&form, "value", span_of(value));
+
+    int rc = ask(l,
+                 &(struct client_request){.method = "POST",
+                                          .body = form.ptr,
+                                          .body_bytes = form.len,
+                                          .content_type = "application/x-www-form-urlencoded"},
+                 &e, f);
+
+    buf_fini(&form);
+    if (rc != 0) {
+        lease_fini(l);
+        return rc;
+    }
+    buf_clear(&l->key);
+    buf_span(&l->key, node_text(e.node, "key"));
+    l->created_index = node_number(e.node, "createdIndex");
+    event_reply_fini(&e);
+    pair_number(&l->form, "createdIndex", l->created_index);
+    l->many = http_many_new_servers(c->http, ATTEMPTS);
+    l->attempts = mem_zalloc(ATTEMPTS * sizeof(*l->attempts));
+    return 0;
+}
+
+void lease_renew(struct lease *l)
+{
+    struct client *c = l->client;
+    struct http_exchange *exchange = http_many_idle(l->many);
+    const struct endpoint *to = &c->endpoints.items[c->pinned];
+    struct lease_attempt *attempt = l->attempts;
+    struct buf path = {0};
+
+    if (exchange == NULL)
+        return;
+    while (attempt->is_running)
+        attempt++;
+    *attempt = (struct lease_attempt){.is_running = true, .sent_ns = lease_clock_ns()};
+    buf_lit(&path, "/v2/leases");
+    buf_span(&path, buf_as_span(&l->key));
+    buf_clear(&exchange->url);
+    client_add_url(&exchange->url, to, &(struct client_request){.path = buf_as_span(&path)});
+    buf_fini(&path);
+    exchange->user = attempt;
+    /* Renewals may be repeated: they need no care about being sent once. */
+    exchange->call = (struct http_call){
+        .method = "PUT",
+        .url = buf_cstr(&exchange->url),
+        .endpoint = to->text,
+        .body = l->form.ptr,
+        .body_bytes = l->form.len,
+        .content_type = "application/x-www-form-urlencoded",
+        .user = c->user,
+        .password = c->password,
+        .has_deadline = true,
+        .deadline_ns = clock_mono_ns(&clock_system) + (uint64_t)(l->ttl_s * NS_PER_S),
+    };
+    client_show_call(c, &exchange->call);
+    http_many_begin(l->many, exchange);
+    c->pinned = (c->pinned + 1) % c->endpoints.count;
+}
+
+bool lease_has_other(const struct lease *l)
+{
+    return l->failed < l->client->endpoints.count;
+}
+
+/* Whether the server says that the lease is gone. */
+static bool is_gone(int code)
+{
+    return code == V2_KEY_NOT_FOUND || code == V2_TEST_FAILED || code == V2_NOT_A_LEASE;
+}
+
+static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
+{
+    struct fail *f = &exchange->fail;
+    struct event_reply e;
+
+    if (exchange->rc == 0 && take_event(&exchange->reply, &e, f) == 0) {
+        event_reply_fini(&e);
+        l->failed = 0;
+        l->renewed++;
+        return LEASE_RENEWED;
+    }
+    buf_clear(&l->why);
+    buf_span(&l->why, buf_as_span(&f->text));
+    l->failed++;
+    return is_gone(f->code) ? LEASE_REFUSED : LEASE_FAILED;
+}
+
+/* The server that has answered is asked first the next time. */
+static void pin(struct client *c, const char *endpoint)
+{
+    for (size_t i = 0; i < c->endpoints.count; i++) {
+        if (c->endpoints.items[i].text == endpoint)
+            c->pinned = i;
+    }
+}
+
+enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count, uint64_t *sent_ns)
+{
+    struct http_exchange *exchange = http_many_poll(l->many, fds, count);
+
+    if (exchange == NULL)
+        return LEASE_NOTHING;
+
+    struct lease_attempt *attempt = exchange->user;
+    enum lease_outcome outcome = judge(l, exchange);
+
+    attempt->is_running = false;
+    *sent_ns = attempt->sent_ns;
+    if (outcome == LEASE_RENEWED)
+        pin(l->client, exchange->call.endpoint);
+    return outcome;
+}
+
+void lease_follow_members(struct lease *l)
+{
+    struct fail f = {0};
+
+    if (l->renewed % SYNC_EACH != 0)
+        return;
+    for (size_t i = 0; i < ATTEMPTS; i++) {
+        if (l->attempts[i].is_running) /* it refers to an endpoint */
+            return;
+    }
+    client_start_clock(l->client, l->ttl_s * NS_PER_S / ATTEMPTS);
+    if (client_sync(l->client, &f) != 0)
+        client_turn(l->client); /* the next renewal goes to another one that is known */
+    fail_fini(&f);
+}
+
+int lease_give_back(struct lease *l, struct fail *f)
+{
+    struct client *c = l->client;
+    struct event_reply e;
+    int rc = 0;
+
+    for (size_t i = 0; i < c->endpoints.count; i++) {
+        rc = ask(l, &(struct client_request){.method = "DELETE", .query = buf_cstr(&l->form)}, &e,
+                 f);
+        if (rc == 0) {
+            event_reply_fini(&e);
+            return 0;
+        }
+        if (is_gone(f->code) && i > 0) { /* by an attempt without a response */
+            fail_clear(f);
+            return 0;
+        }
+        if (f->code != 0 || f->final)
+            break;
+        c->pinned = (c->pinned + 1) % c->endpoints.count;
+    }
+    return rc;
+}
+
+void lease_fini(struct lease *l)
+{
+    http_many_free(l->many);
+    mem_free(l->attempts);
+    buf_fini(&l->key);
+    buf_fini(&l->why);
+    buf_fini(&l->form);
+    *l = (struct lease){0};
+}

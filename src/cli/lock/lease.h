@@ -1,0 +1,47 @@
+/* lease: one lease of a server, `/v2/leases/KEY`: taken, renewed through several servers at a time,
+ * given back. */
+#pragma once
+
+#include "cli/common/client.h"
+
+struct lease {
+    struct client *client;
+    struct buf key;         /* as the server writes it */
+    uint64_t created_index; /* the fencing number */
+    int64_t ttl_s;
+    /* of renewals */
+    struct http_many *many;
+    struct lease_attempt *attempts;
+    size_t failed;   /* attempts since the last success */
+    size_t renewed;  /* successes */
+    struct buf why;  /* of the last failure */
+    struct buf form; /* of every renewal */
+};
+
+enum lease_outcome {
+    LEASE_NOTHING, /* a descriptor may be readable */
+    LEASE_RENEWED,
+    LEASE_FAILED,  /* nobody knows whether the lease was renewed */
+    LEASE_REFUSED, /* the lease is gone */
+};
+
+/* Time in ns that also passes while the machine sleeps. */
+uint64_t lease_clock_ns(void);
+
+/* Creates KEY with VALUE. 0 with L filled (lease_fini), or an error with F set: V2_NODE_EXIST is in
+ * F->code if another client has it. */
+int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s, const char *value,
+               struct fail *f) CP_MUST_CHECK;
+/* Sends a renewal to the next server. */
+void lease_renew(struct lease *l);
+/* Whether there is a server that has not failed since the last success. */
+bool lease_has_other(const struct lease *l);
+/* Waits for the outcome of a renewal, or until one of the descriptors is readable. *SENT_NS: when
+ * it was sent. */
+enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count, uint64_t *sent_ns);
+/* After a success: asks now and then for the members, which may all be replaced while a lease is
+ * held. Takes a sixth of the time to live at most. */
+void lease_follow_members(struct lease *l);
+/* Deletes the key, if it still is this lease. */
+int lease_give_back(struct lease *l, struct fail *f);
+void lease_fini(struct lease *l);

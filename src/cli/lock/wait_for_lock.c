@@ -1,0 +1,168 @@
+/* wait_for_lock: see wait_for_lock.h. */
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/proto/v2.h"
+#include "cli/common/key_request.h"
+#include "cli/lock/wait_for_lock.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define PAUSE_MS   500
+#define WAIT_MAX_S INT64_C(1000000000) /* longer waits would overflow, and never end anyway */
+/* Then the lock is worth a try even without an event: the cluster may have lost its data. */
+#define TRY_AGAIN_NS (60 * (uint64_t)NS_PER_S)
+
+struct waiting {
+    struct session *session;
+    const char *key;
+    bool has_end, synced, told;
+    uint64_t end_ns; /* of clock_system's monotonic clock */
+    int64_t ttl_ns;
+};
+
+static int64_t left_ns(const struct waiting *w)
+{
+    return (int64_t)(w->end_ns - clock_mono_ns(&clock_system));
+}
+
+static bool is_over(const struct waiting *w)
+{
+    return w->has_end && left_ns(w) <= 0;
+}
+
+static void pause_a_moment(const struct waiting *w)
+{
+    int64_t ns = PAUSE_MS * NS_PER_MS;
+
+    if (w->has_end && left_ns(w) < ns)
+        ns = left_ns(w) > 0 ? left_ns(w) : 0;
+
+    struct timespec left = {.tv_sec = ns / NS_PER_S, .tv_nsec = (long)(ns % NS_PER_S)};
+
+    while (nanosleep(&left, &left) != 0)
+        continue;
+}
+
+/* Tells once that no server can be asked, if there is time to wait for one, and lets another one be
+ * the next. */
+static void outlast(struct waiting *w, struct fail *f)
+{
+    struct client *c = &w->session->client;
+    const char *why = buf_cstr(&f->text);
+
+    if (!w->told && !is_over(w))
+        fprintf(stderr, "Waiting for the cluster:  %.*s\n", (int)strcspn(why, "\n"), why);
+    w->told = true;
+    client_turn(c);
+    pause_a_moment(w);
+}
+
+/* Finds all members, for renewals. False: no server answers. */
+static bool sync_members(struct waiting *w, struct fail *f)
+{
+    if (!w->synced && !opts_flag(w->session->global, "no-sync"))
+        w->synced = client_sync(&w->session->client, f) == 0 || !f->connection || f->no_endpoints;
+    else
+        w->synced = true;
+    return w->synced;
+}
+
+/* Waits until the key, which was there at INDEX, has gone; or until it is worth a try. */
+static void wait_for_end(struct waiting *w, uint64_t index)
+{
+    struct client *c = &w->session->client;
+    uint64_t again_ns = clock_mono_ns(&clock_system) + TRY_AGAIN_NS;
+    bool gone = false;
+
+    for (uint64_t next = index + 1; !gone && !is_over(w);) {
+        struct key_request r = {.method = "GET", .key = w->key, .wait = true};
+        struct event_reply e;
+        struct fail f = {0};
+        bool empty = false;
+
+        client_start_clock(c, w->has_end && left_ns(w) < w->ttl_ns ? left_ns(w) : w->ttl_ns);
+        pair_bool(&r.query, "wait", true);
+        pair_number(&r.query, "waitIndex", next);
+        if (key_request_send(w->session, &r, &e, &empty, &f) == 0) {
+            gone = strcmp(e.action, "delete") == 0 || strcmp(e.action, "expire") == 0 ||
+                   strcmp(e.action, "compareAndDelete") == 0;
+            next = node_number(e.node, "modifiedIndex") + 1;
+            w->told = false;
+            event_reply_fini(&e);
+        } else if (f.final) {
+            /* The time limit. A member that is cut off never tells that the lock is free; the next
+             * one knows what has happened since. */
+            client_turn(c);
+            gone = clock_mono_ns(&clock_system) >= again_ns;
+        } else {
+            gone = true;
+            if (!empty && !f.begun && f.code != V2_EVENT_INDEX_CLEARED)
+                outlast(w, &f);
+        }
+        key_request_fini(&r);
+        fail_fini(&f);
+    }
+}
+
+/* A lock that took long to get is given back: its time may be over before the first renewal. */
+static bool is_fresh(struct lease *l, uint64_t sent_ns)
+{
+    struct fail f = {0};
+
+    if (lease_clock_ns() - sent_ns < (uint64_t)(l->ttl_s * NS_PER_S / 3))
+        return true;
+    (void)lease_give_back(l, &f);
+    fail_fini(&f);
+    lease_fini(l);
+    return false;
+}
+
+static enum exit_status give_up(const struct waiting *w, int64_t wait_s, const struct fail *f)
+{
+    if (f->text.len > 0 && f->code == 0)
+        return session_fail(f, EXIT_LOCK_BUSY);
+    if (wait_s > 0)
+        fprintf(stderr, "Error:  the lock %s was not free within %lld s\n", w->key,
+                (long long)wait_s);
+    return EXIT_LOCK_BUSY;
+}
+
+enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct lease *l,
+                               uint64_t *sent_ns)
+{
+    int64_t wait_s = opts_int(o, "wait");
+    struct waiting w = {.session = s,
+                        .key = o->args[0],
+                        .has_end = opts_get(o, "wait")->set,
+                        .ttl_ns = opts_int(o, "ttl") * NS_PER_S};
+    struct fail f = {0};
+    enum exit_status status = EXIT_LOCK_BUSY;
+
+    w.end_ns = clock_mono_ns(&clock_system) +
+               (uint64_t)((wait_s < WAIT_MAX_S ? wait_s : WAIT_MAX_S) * NS_PER_S);
+    do {
+        fail_clear(&f);
+        session_start_clock(s);
+        if (!sync_members(&w, &f)) {
+            outlast(&w, &f);
+            continue;
+        }
+        *sent_ns = lease_clock_ns();
+        if (lease_take(l, &s->client, w.key, opts_int(o, "ttl"), opts_text(o, "value"), &f) == 0) {
+            if (is_fresh(l, *sent_ns))
+                status = EXIT_FINE;
+        } else if (f.code == V2_NODE_EXIST) {
+            wait_for_end(&w, f.index);
+        } else if (f.code != 0 || (f.final && !f.connection)) {
+            status = session_fail(&f, EXIT_SERVER);
+        } else {
+            outlast(&w, &f);
+        }
+    } while (status == EXIT_LOCK_BUSY && !is_over(&w));
+    if (status == EXIT_LOCK_BUSY)
+        status = give_up(&w, wait_s, &f);
+    fail_fini(&f);
+    return status;
+}

@@ -1,0 +1,388 @@
+/* account_commands: user, role and auth, over the auth API. */
+#include "base/json/jsonw.h"
+#include "base/mem.h"
+#include "base/proto/url.h"
+#include "cli/commands.h"
+#include "cli/common/password.h"
+#include "cli/common/reply.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- requests ---- */
+
+enum answer {
+    CHANGED, /* 200 or 201 */
+    VALUE,   /* 200 */
+    ROLES,   /* 200; a refusal is not read (quirk: auth on) */
+};
+
+static enum exit_status begin(struct session *s, const struct opts *o, size_t args,
+                              const char *wrong)
+{
+    enum exit_status status = session_begin(s, o, args, wrong);
+
+    if (status == EXIT_FINE)
+        session_show_endpoints(s); /* quirk: a second time (debug) */
+    return status;
+}
+
+/* METHOD on /v2/auth/KIND[/NAME], with a JSON body or NULL. 0, or an error with F set. *ROOT is
+ * given unless ANSWER is CHANGED; ROOT may be NULL. */
+static int ask(struct session *s, const char *method, const char *kind, const char *name,
+               const struct buf *body, enum answer answer, json_t **root, struct fail *f)
+{
+    struct buf path = {0};
+    struct http_reply reply = {0};
+    json_t *value = NULL;
+
+    buf_printf(&path, "/v2/auth/%s%s%s", kind, name != NULL ? "/" : "", name != NULL ? name : "");
+
+    struct client_request r = {
+        .method = method,
+        .path = buf_as_span(&path),
+        .body = body != NULL ? body->ptr : NULL,
+        .body_bytes = body != NULL ? body->len : 0,
+        .content_type = "application/json",
+    };
+    int rc = client_do(&s->client, &r, &reply, f);
+
+    if (rc == 0 && reply.status != 200 && !(reply.status == 201 && answer == CHANGED))
+        rc = answer == ROLES ? reply_unexpected(&reply, f) : reply_message(&reply, f);
+    else if (rc == 0 && answer != CHANGED)
+        rc = reply_json(&reply, &value, f);
+    if (root != NULL)
+        *root = value;
+    else
+        json_decref(value);
+    http_reply_fini(&reply);
+    buf_fini(&path);
+    return rc;
+}
+
+/* Ends a command: what was done on out when RC is 0, else the failure on err. Finishes F. */
+static enum exit_status end(int rc, struct fail *f, const char *before, const char *name,
+                            const char *after)
+{
+    enum exit_status status = EXIT_FINE;
+
+    if (rc != 0)
+        status = session_fail_bare(f);
+    else
+        printf("%s%s%s\n", before, name, after);
+    fail_fini(f);
+    return status;
+}
+
+/* ---- what users and roles have in common ---- */
+
+static int compare_texts(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* The texts in an array, sorted by bytes (json_decref): strings, or the member NAME of objects. */
+static json_t *sorted(const json_t *array, const char *name)
+{
+    size_t count = json_array_size(array), n = 0;
+    const char **texts = mem_zalloc((count + 1) * sizeof(*texts));
+    json_t *out = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        const json_t *one = json_array_get(array, i);
+        const char *text =
+            json_string_value(json_is_object(one) ? json_object_get(one, name) : one);
+
+        if (text != NULL)
+            texts[n++] = text;
+    }
+    qsort(texts, n, sizeof(*texts), compare_texts);
+    for (size_t i = 0; i < n; i++)
+        json_array_append_new(out, json_string(texts[i]));
+    mem_free(texts);
+    return out;
+}
+
+/* Each on a line of its own, with BEFORE in front. */
+static void print_sorted(const json_t *array, const char *name, const char *before)
+{
+    json_t *texts = sorted(array, name);
+
+    for (size_t i = 0; i < json_array_size(texts); i++)
+        printf("%s%s\n", before, json_string_value(json_array_get(texts, i)));
+    json_decref(texts);
+}
+
+static void print_user(const json_t *user, const char *asked)
+{
+    (void)asked;
+    json_t *roles = sorted(json_object_get(user, "roles"), "role");
+    size_t count = json_array_size(roles);
+    struct span name = node_text(user, "user");
+
+    printf("User: %.*s\nRoles: ", (int)name.len, name.ptr);
+    /* quirk: as many blanks as roles in front, then the names with one blank between (users and
+     * roles). */
+    for (size_t i = 0; i < count; i++)
+        printf(" ");
+    for (size_t i = 0; i < count; i++)
+        printf("%s%s", i > 0 ? " " : "", json_string_value(json_array_get(roles, i)));
+    printf("\n");
+    json_decref(roles);
+}
+
+static void print_role(const json_t *role, const char *asked)
+{
+    const json_t *kv = json_object_get(json_object_get(role, "permissions"), "kv");
+
+    printf("Role: %s\nKV Read:\n", asked);
+    print_sorted(json_object_get(kv, "read"), "", "\t");
+    printf("KV Write:\n");
+    print_sorted(json_object_get(kv, "write"), "", "\t");
+}
+
+static const struct kind {
+    const char *path, *member, *title, *wrong_count;
+    enum answer list;
+    void (*print)(const json_t *one, const char *asked);
+} users = {"users", "user", "User ", "Please provide a username", VALUE, print_user},
+  roles = {"roles", "role", "Role ", "Please provide a role name", ROLES, print_role};
+
+static const struct kind *kind_of(const struct session *s)
+{
+    return strcmp(s->group, "user") == 0 ? &users : &roles;
+}
+
+enum exit_status account_list_run(struct session *s, const struct opts *o)
+{
+    const struct kind *kind = kind_of(s);
+    struct fail f = {0};
+    json_t *root = NULL;
+    enum exit_status status = begin(s, o, 0, "No arguments accepted");
+
+    if (status != EXIT_FINE)
+        return status;
+    if (ask(s, "GET", kind->path, NULL, NULL, kind->list, &root, &f) != 0)
+        status = session_fail_bare(&f);
+    else
+        print_sorted(json_object_get(root, kind->path), kind->member, "");
+    json_decref(root);
+    fail_fini(&f);
+    return status;
+}
+
+enum exit_status account_get_run(struct session *s, const struct opts *o)
+{
+    const struct kind *kind = kind_of(s);
+    struct fail f = {0};
+    json_t *root = NULL;
+    enum exit_status status = begin(s, o, 1, kind->wrong_count);
+
+    if (status != EXIT_FINE)
+        return status;
+    if (ask(s, "GET", kind->path, o->args[0], NULL, VALUE, &root, &f) != 0)
+        status = session_fail_bare(&f);
+    else
+        kind->print(root, o->args[0]);
+    json_decref(root);
+    fail_fini(&f);
+    return status;
+}
+
+enum exit_status account_remove_run(struct session *s, const struct opts *o)
+{
+    const struct kind *kind = kind_of(s);
+    struct fail f = {0};
+    enum exit_status status = begin(s, o, 1, kind->wrong_count);
+
+    if (status != EXIT_FINE)
+        return status;
+
+    int rc = ask(s, "DELETE", kind->path, o->args[0], NULL, CHANGED, NULL, &f);
+
+    return end(rc, &f, kind->title, o->args[0], " removed");
+}
+
+/* ---- users ---- */
+
+/* {"user":"U","password":"P","roles":null, without the closing brace; no password: no such member
+ */
+static void add_user(struct buf *body, const char *name, const char *password)
+{
+    buf_lit(body, "{\"user\":");
+    jsonw_str(body, span_of(name));
+    if (password[0] != '\0') {
+        buf_lit(body, ",\"password\":");
+        jsonw_str(body, span_of(password));
+    }
+    buf_lit(body, ",\"roles\":null");
+}
+
+/* add and passwd. quirk: of a user that is not there the latter makes one and fails with an empty
+ * message, since the answer is 201 and not 200 (users and roles). */
+enum exit_status user_password_run(struct session *s, const struct opts *o)
+{
+    bool adds = strcmp(s->command, "add") == 0;
+    struct fail f = {0};
+    struct buf body = {0};
+    enum exit_status status = begin(s, o, 1, users.wrong_count);
+
+    if (status != EXIT_FINE)
+        return status;
+
+    char *name = mem_strdup(o->args[0]);
+    char *colon = adds ? strchr(name, ':') : NULL;
+    char *password = colon != NULL ? mem_strdup(colon + 1) : password_ask("New password: ");
+
+    if (colon != NULL)
+        *colon = '\0';
+    add_user(&body, name, password);
+    buf_char(&body, '}');
+
+    int rc = ask(s, "PUT", "users", name, &body, adds ? CHANGED : VALUE, NULL, &f);
+
+    status =
+        adds ? end(rc, &f, "User ", name, " created") : end(rc, &f, "Password updated", "", "");
+    buf_fini(&body);
+    mem_free(name);
+    mem_free(password);
+    return status;
+}
+
+/* grant and revoke, which the body names as the command line does. */
+enum exit_status user_roles_run(struct session *s, const struct opts *o)
+{
+    const struct opt_value *names = opts_get(o, "roles");
+    struct fail f = {0};
+    struct buf body = {0};
+
+    if (names->items_count == 0)
+        return session_refuse("No roles specified; please use `--roles`");
+
+    enum exit_status status = begin(s, o, 1, users.wrong_count);
+
+    if (status != EXIT_FINE)
+        return status;
+    add_user(&body, o->args[0], "");
+    buf_printf(&body, ",\"%s\":[", s->command);
+    for (size_t i = 0; i < names->items_count; i++) {
+        if (i > 0)
+            buf_char(&body, ',');
+        jsonw_str(&body, span_of(names->items[i]));
+    }
+    buf_lit(&body, "]}");
+
+    int rc = ask(s, "PUT", "users", o->args[0], &body, VALUE, NULL, &f);
+
+    buf_fini(&body);
+    return end(rc, &f, "User ", o->args[0], " updated");
+}
+
+/* ---- roles ---- */
+
+static void add_role(struct buf *body, const char *name)
+{
+    buf_lit(body, "{\"role\":");
+    jsonw_str(body, span_of(name));
+    buf_lit(body, ",\"permissions\":{\"kv\":{\"read\":null,\"write\":null}}");
+}
+
+enum exit_status role_add_run(struct session *s, const struct opts *o)
+{
+    struct fail f = {0};
+    struct buf body = {0};
+    enum exit_status status = begin(s, o, 1, roles.wrong_count);
+
+    if (status != EXIT_FINE)
+        return status;
+    if (ask(s, "GET", "roles", o->args[0], NULL, VALUE, NULL, &f) == 0) {
+        fprintf(stderr, "Role %s already exists\n", o->args[0]);
+        return EXIT_ARGUMENTS;
+    }
+    fail_clear(&f);
+    add_role(&body, o->args[0]);
+    buf_char(&body, '}');
+
+    int rc = ask(s, "PUT", "roles", o->args[0], &body, CHANGED, NULL, &f);
+
+    buf_fini(&body);
+    return end(rc, &f, "Role ", o->args[0], " created");
+}
+
+/* A path in the form it must be given in, or a refusal. */
+static enum exit_status check_path(const char *path)
+{
+    struct buf clean = {0};
+
+    if (path[0] == '\0')
+        return session_refuse("No path specified; please use `--path`");
+
+    bool same = url_clean_path(&clean, span_of(path));
+
+    if (!same)
+        fprintf(stderr, "Not canonical path; please use `--path=%s`\n", buf_cstr(&clean));
+    buf_fini(&clean);
+    return same ? EXIT_FINE : EXIT_ARGUMENTS;
+}
+
+static void add_paths(struct buf *body, const char *member, const char *path, bool granted)
+{
+    buf_printf(body, "\"%s\":", member);
+    if (!granted) {
+        buf_lit(body, "null");
+        return;
+    }
+    buf_char(body, '[');
+    jsonw_str(body, span_of(path));
+    buf_char(body, ']');
+}
+
+/* grant and revoke */
+enum exit_status role_paths_run(struct session *s, const struct opts *o)
+{
+    const char *path = opts_text(o, "path");
+    bool read = opts_flag(o, "read"), write = opts_flag(o, "write"),
+         both = opts_flag(o, "readwrite");
+    struct fail f = {0};
+    struct buf body = {0};
+    enum exit_status status = check_path(path);
+
+    if (status != EXIT_FINE)
+        return status;
+    if (read + write + both != 1)
+        return session_refuse("Please specify exactly one of --read, --write or --readwrite");
+    status = begin(s, o, 1, roles.wrong_count);
+    if (status != EXIT_FINE)
+        return status;
+
+    int rc = ask(s, "GET", "roles", o->args[0], NULL, VALUE, NULL, &f);
+
+    if (rc == 0) {
+        add_role(&body, o->args[0]);
+        buf_printf(&body, ",\"%s\":{\"kv\":{", s->command);
+        add_paths(&body, "read", path, read || both);
+        buf_char(&body, ',');
+        add_paths(&body, "write", path, write || both);
+        buf_lit(&body, "}}}");
+        rc = ask(s, "PUT", "roles", o->args[0], &body, VALUE, NULL, &f);
+    }
+    buf_fini(&body);
+    return end(rc, &f, "Role ", o->args[0], " updated");
+}
+
+/* ---- auth ---- */
+
+enum exit_status auth_switch_run(struct session *s, const struct opts *o)
+{
+    bool on = strcmp(s->command, "enable") == 0;
+    struct fail f = {0};
+    enum exit_status status = begin(s, o, 0, "No arguments accepted");
+
+    if (status != EXIT_FINE)
+        return status;
+
+    int rc = ask(s, on ? "PUT" : "DELETE", "enable", NULL, NULL, CHANGED, NULL, &f);
+
+    return end(rc, &f, "Authentication ", on ? "Enabled" : "Disabled", "");
+}

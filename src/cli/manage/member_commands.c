@@ -1,0 +1,222 @@
+/* member_commands: who belongs to the cluster. */
+#include "base/err.h"
+#include "base/json/jsonw.h"
+#include "base/mem.h"
+#include "base/proto/peer_url.h"
+#include "cli/commands.h"
+#include "cli/common/go_text.h"
+#include "cli/common/members.h"
+#include "cli/common/reply.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define DOCUMENT                                                                                   \
+    "https://github.com/etcd-io/etcd/blob/master/Documentation/"                                   \
+    "runtime-configuration.md#remove-a-member"
+
+static void print_member(const json_t *m, const char *leader_id)
+{
+    const char *id = member_text(m, "id"), *name = member_text(m, "name");
+    struct buf line = {0};
+
+    if (name[0] == '\0')
+        buf_printf(&line, "%s[unstarted]: peerURLs=", id);
+    else
+        buf_printf(&line, "%s: name=%s peerURLs=", id, name);
+    member_add_urls(&line, m, "peerURLs", ",");
+    if (name[0] != '\0') {
+        buf_lit(&line, " clientURLs=");
+        member_add_urls(&line, m, "clientURLs", ",");
+        buf_printf(&line, " isLeader=%s", strcmp(id, leader_id) == 0 ? "true" : "false");
+    }
+    printf("%s\n", buf_cstr(&line));
+    buf_fini(&line);
+}
+
+enum exit_status member_list_run(struct session *s, const struct opts *o)
+{
+    json_t *members = NULL, *leader = NULL, *m;
+    struct fail f = {0};
+    size_t i;
+    enum exit_status status = session_begin(s, o, 0, "No arguments accepted");
+
+    if (status != EXIT_FINE)
+        return status;
+    if (members_list(&s->client, &members, &f) != 0) {
+        status = session_fail_bare(&f);
+    } else if (members_ask(&s->client, "GET", "leader", NULL, &leader, &f) != 0) {
+        fprintf(stderr, "Failed to get leader:  ");
+        status = session_fail_bare(&f);
+    } else {
+        json_array_foreach(members, i, m) print_member(m, member_text(leader, "id"));
+    }
+    json_decref(members);
+    json_decref(leader);
+    fail_fini(&f);
+    return status;
+}
+
+static int compare_spans(const void *a, const void *b)
+{
+    return span_cmp(*(const struct span *)a, *(const struct span *)b);
+}
+
+/* Appends the URLs of LIST, which are COUNT, as a sorted JSON array. */
+static int add_urls(struct buf *out, const char *list, size_t count, struct buf *why)
+{
+    struct span *urls = mem_zalloc(count * sizeof(*urls));
+    int rc = 0;
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        size_t n = count == 1 ? strlen(list) : strcspn(list, ",");
+
+        urls[i] = peer_url_trim((struct span){list, n});
+        rc = peer_url_check(urls[i], why) ? 0 : ERR_USAGE;
+        list += list[n] == ',' ? n + 1 : n;
+    }
+    if (rc == 0) {
+        qsort(urls, count, sizeof(*urls), compare_spans);
+        for (size_t i = 0; i < count; i++) {
+            buf_char(out, i == 0 ? '[' : ',');
+            jsonw_str(out, urls[i]);
+        }
+        buf_char(out, ']');
+    }
+    mem_free(urls);
+    return rc;
+}
+
+static void print_addition(const json_t *members, const char *id, const char *name)
+{
+    struct buf cluster = {0}, line = {0};
+    json_t *m, *url;
+    size_t i, k;
+
+    json_array_foreach(members, i, m)
+    {
+        bool is_new = strcmp(member_text(m, "id"), id) == 0;
+
+        json_array_foreach(json_object_get(m, "peerURLs"), k, url)
+            buf_printf(&cluster, "%s%s=%s", cluster.len > 0 ? "," : "",
+                       is_new ? name : member_text(m, "name"), json_text(url));
+    }
+    buf_lit(&line, "\nETCD_NAME=");
+    text_quote(&line, span_of(name));
+    buf_lit(&line, "\nETCD_INITIAL_CLUSTER=");
+    text_quote(&line, buf_as_span(&cluster));
+    buf_lit(&line, "\nETCD_INITIAL_CLUSTER_STATE=\"existing\"\n");
+    fputs(buf_cstr(&line), stdout);
+    buf_fini(&cluster);
+    buf_fini(&line);
+}
+
+enum exit_status member_add_run(struct session *s, const struct opts *o)
+{
+    json_t *added = NULL, *all = NULL;
+    struct buf urls = {0};
+    struct fail f = {0};
+    enum exit_status status = session_begin(s, o, 2, "Provide a name and a single member peerURL");
+
+    if (status != EXIT_FINE)
+        return status;
+
+    int rc = add_urls(&urls, o->args[1], 1, &f.text);
+
+    if (rc == 0)
+        rc = members_ask(&s->client, "POST", NULL, buf_cstr(&urls), &added, &f);
+
+    const char *id = member_text(added, "id");
+
+    if (rc == 0) {
+        printf("Added member named %s with ID %s to cluster\n", o->args[0], id);
+        rc = members_list(&s->client, &all, &f);
+    }
+    if (rc == 0)
+        print_addition(all, id, o->args[0]);
+    else
+        status = session_fail_bare(&f);
+    json_decref(added);
+    json_decref(all);
+    buf_fini(&urls);
+    fail_fini(&f);
+    return status;
+}
+
+/* Whether ID is one of them; tells who gives a name instead what to type. */
+static bool find_member(const struct session *s, const json_t *members, const char *id)
+{
+    bool found = false;
+    json_t *m;
+    size_t i;
+
+    json_array_foreach(members, i, m)
+    {
+        const char *name = member_text(m, "name");
+
+        found = found || strcmp(member_text(m, "id"), id) == 0;
+        if (strcmp(name, id) == 0)
+            fprintf(stderr,
+                    "Found a member named %s; if this is correct, please use its ID, eg:\n"
+                    "\t%s member remove %s\n"
+                    "For more details, read the documentation at " DOCUMENT "\n\n",
+                    name, s->program, member_text(m, "id"));
+    }
+    return found;
+}
+
+enum exit_status member_remove_run(struct session *s, const struct opts *o)
+{
+    json_t *members = NULL;
+    struct fail f = {0};
+    enum exit_status status = session_begin(s, o, 1, "Provide a single member ID");
+
+    if (status != EXIT_FINE)
+        return status;
+
+    const char *id = o->args[0];
+
+    if (members_list(&s->client, &members, &f) != 0) {
+        fprintf(stderr, "Error while verifying ID against known members: ");
+        status = session_fail_bare(&f);
+    } else if (!find_member(s, members, id)) {
+        fprintf(stderr, "Couldn't find a member in the cluster with an ID of %s.\n", id);
+        status = EXIT_ARGUMENTS;
+    } else if (members_ask(&s->client, "DELETE", id, NULL, NULL, &f) != 0) {
+        fprintf(stderr, "Received an error trying to remove member %s: ", id);
+        status = session_fail_bare(&f);
+    } else {
+        printf("Removed member %s from cluster\n", id);
+    }
+    json_decref(members);
+    fail_fini(&f);
+    return status;
+}
+
+enum exit_status member_update_run(struct session *s, const struct opts *o)
+{
+    struct buf urls = {0};
+    struct fail f = {0};
+    size_t count = 1;
+    enum exit_status status = session_begin(s, o, 2,
+                                            "Provide an ID and a list of comma separated peerURL "
+                                            "(0xabcd http://example.com,http://example1.com)");
+
+    if (status != EXIT_FINE)
+        return status;
+    for (const char *p = strchr(o->args[1], ','); p != NULL; p = strchr(p + 1, ','))
+        count++;
+
+    int rc = add_urls(&urls, o->args[1], count, &f.text);
+
+    if (rc == 0)
+        rc = members_ask(&s->client, "PUT", o->args[0], buf_cstr(&urls), NULL, &f);
+    if (rc == 0)
+        printf("Updated member with ID %s in cluster\n", o->args[0]);
+    else
+        status = session_fail_bare(&f);
+    buf_fini(&urls);
+    fail_fini(&f);
+    return status;
+}

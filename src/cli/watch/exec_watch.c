@@ -1,0 +1,171 @@
+/* exec_watch: a program run for each change. */
+#include "base/mem.h"
+#include "cli/commands.h"
+#include "cli/watch/children.h"
+#include "cli/watch/index_file.h"
+#include "cli/watch/watch.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define VARIABLES 4
+
+/* What to watch and what to run: the key stands alone before `--`, or it is the last argument.
+ * Gives a list ended by NULL, in O. */
+static char **divide(const struct opts *o, const char **key)
+{
+    bool first = o->dashes_at == 1;
+    size_t key_at = first ? 0 : o->args_count - 1;
+
+    *key = o->args[key_at];
+    o->args[key_at] = NULL;
+    return (char **)(uintptr_t)(o->args + first);
+}
+
+static char *variable(const char *name, struct span value)
+{
+    struct buf b = {0};
+
+    buf_printf(&b, "%s=", name);
+    buf_span(&b, value);
+    (void)buf_cstr(&b);
+    return b.ptr;
+}
+
+static bool is_ours(const char *entry)
+{
+    return strncmp(entry, "ETCD_WATCH_", strlen("ETCD_WATCH_")) == 0;
+}
+
+/* Gives a copy of the environment with the change in it; the last VARIABLES entries are owned. */
+static char **environment(const struct event_reply *e, size_t *owned_from)
+{
+    size_t n = 0, kept = 0;
+    char index[24];
+
+    while (environ[n] != NULL)
+        n++;
+
+    char **env = mem_zalloc((n + VARIABLES + 1) * sizeof(*env));
+
+    for (size_t i = 0; i < n; i++) {
+        if (!is_ours(environ[i]))
+            env[kept++] = environ[i];
+    }
+    *owned_from = kept;
+    snprintf(index, sizeof(index), "%llu",
+             (unsigned long long)node_number(e->node, "modifiedIndex"));
+    env[kept++] = variable("ETCD_WATCH_ACTION", span_of(e->action));
+    env[kept++] = variable("ETCD_WATCH_MODIFIED_INDEX", span_of(index));
+    env[kept++] = variable("ETCD_WATCH_KEY", node_text(e->node, "key"));
+    env[kept++] = variable("ETCD_WATCH_VALUE", node_text(e->node, "value"));
+    return env;
+}
+
+static enum exit_status cannot_start(const char *program, int errnum)
+{
+    char words[128];
+
+    if (strchr(program, '/') == NULL) {
+        fprintf(stderr, "exec: \"%s\": executable file not found in $PATH", program);
+        return EXIT_ARGUMENTS;
+    }
+    snprintf(words, sizeof(words), "%s", strerror(errnum));
+    words[0] = (char)tolower((unsigned char)words[0]);
+    fprintf(stderr, "fork/exec %s: %s", program, words);
+    return EXIT_ARGUMENTS;
+}
+
+/* WAITS: until it has ended; its exit status is ours if it is not 0. */
+static enum exit_status start(struct children *programs, char **command,
+                              const struct event_reply *e, bool waits)
+{
+    size_t owned_from;
+    char **env = environment(e, &owned_from);
+    int status = 0, errnum = waits ? children_run(programs, command, env, &status)
+                                   : children_start(programs, command, env);
+
+    for (size_t i = 0; i < VARIABLES; i++)
+        mem_free(env[owned_from + i]);
+    mem_free(env);
+    if (errnum != 0)
+        return cannot_start(command[0], errnum);
+    return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+/* INDEX_FILE: or NULL. */
+static enum exit_status run_for_each(struct session *s, struct waiter *w, struct children *programs,
+                                     char **command, const char *index_file)
+{
+    for (;;) {
+        struct event_reply e;
+        enum exit_status status = wait_next(s, w, &e);
+
+        if (status != EXIT_FINE)
+            return status;
+        if (node_is_dir(e.node)) {
+            struct span key = node_text(e.node, "key");
+
+            fprintf(stderr, "Ignored dir %.*s change\n", (int)key.len, key.ptr);
+        } else if (e.node != NULL) {
+            status = start(programs, command, &e, index_file != NULL);
+        }
+        event_reply_fini(&e);
+        if (status != EXIT_FINE)
+            return status;
+        if (index_file != NULL && !w->in_state &&
+            !index_file_write(index_file, w->next_index - 1, buf_as_span(&w->cluster_id)))
+            return EXIT_ARGUMENTS;
+    }
+}
+
+/* Where the run before this one has come to. Without any, the state comes first. */
+static bool resume(struct waiter *w, const char *index_file)
+{
+    uint64_t index;
+
+    if (!index_file_read(index_file, &index, &w->cluster_id))
+        return false;
+    w->resumes = true;
+    w->next_index = index + 1;
+    return true;
+}
+
+enum exit_status exec_watch_run(struct session *s, const struct opts *o)
+{
+    struct waiter w = {.recursive = opts_flag(o, "recursive"),
+                       .forever = true,
+                       .next_index = wait_first_index(opts_int(o, "after-index"))};
+    const char *index_file = opts_get(o, "index-file")->text;
+    enum exit_status status;
+
+    if (index_file != NULL && opts_int(o, "after-index") != 0)
+        return session_refuse("--after-index and --index-file exclude each other");
+    if (o->dashes_at != SIZE_MAX && o->dashes_at > 1) {
+        fprintf(stderr, "\"%s\" is one too many: only options and the key stand before `--`\n",
+                o->args[1]);
+        return EXIT_ARGUMENTS;
+    }
+    status = session_open(s, true);
+    if (status != EXIT_FINE)
+        return status;
+    if (o->args_count < 2)
+        return session_fail_text("key and command to exec required", EXIT_ARGUMENTS);
+
+    if (index_file != NULL && !resume(&w, index_file)) {
+        wait_end(s, &w);
+        return EXIT_ARGUMENTS;
+    }
+
+    char **command = divide(o, &w.key);
+    struct children *programs = children_new();
+
+    status = run_for_each(s, &w, programs, command, index_file);
+    children_free(programs);
+    wait_end(s, &w);
+    return status;
+}

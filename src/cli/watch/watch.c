@@ -1,0 +1,320 @@
+/* watch: see watch.h; the command that prints changes. */
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/proto/index_gap.h"
+#include "base/proto/v2.h"
+#include "cli/commands.h"
+#include "cli/common/key_request.h"
+#include "cli/common/print.h"
+#include "cli/watch/watch.h"
+
+#include <stdio.h>
+#include <sys/random.h>
+#include <time.h>
+
+/* Pause before the next attempt: twice as long each time, between these. */
+#define PAUSE_MIN_MS 100
+#define PAUSE_MAX_MS 5000
+
+/* What an outage has seen so far. */
+struct outage {
+    unsigned pause_ms;
+    size_t cuts;
+    bool told;
+};
+
+uint64_t wait_first_index(int64_t after_index)
+{
+    /* quirk: 0 is "no index", not "all of history"; -1 comes to the same (watch history). */
+    return after_index == 0 ? 0 : (uint64_t)after_index + 1;
+}
+
+static int wait_once(struct session *s, struct waiter *w, struct event_reply *out, bool *empty,
+                     struct fail *f)
+{
+    struct key_request r = {.method = "GET", .key = w->key, .wait = true};
+
+    pair_bool(&r.query, "recursive", w->recursive);
+    pair_bool(&r.query, "wait", true);
+    pair_number(&r.query, "waitIndex", w->next_index);
+
+    int rc = key_request_send(s, &r, out, empty, f);
+
+    key_request_fini(&r);
+    if (rc == 0)
+        w->next_index = node_number(out->node, "modifiedIndex") + 1;
+    return rc;
+}
+
+/* ---- one connection for all changes ---- */
+
+static void tell_lost(const struct waiter *w)
+{
+    fprintf(stderr,
+            "changes of %s after index %llu are no longer known: %s shown as they are now\n",
+            w->key, (unsigned long long)w->next_index - 1,
+            w->was_restored ? "all keys are" : "keys that were changed since are");
+}
+
+/* The state comes. Cut within, the next stream begins where this one did: by then it may have the
+ * changes themselves. */
+static void begin_state(struct waiter *w)
+{
+    if (!w->in_state && w->next_index > 1)
+        tell_lost(w);
+    if (w->was_restored) /* a key that was not changed since may be older than what we know */
+        w->next_index = 1;
+    w->in_state = true;
+}
+
+static bool is_other_cluster(struct waiter *w)
+{
+    struct span id = buf_as_span(&w->stream.reply.cluster_id);
+    bool other = w->cluster_id.len > 0 && !span_eq(id, buf_as_span(&w->cluster_id));
+
+    buf_clear(&w->cluster_id);
+    buf_span(&w->cluster_id, id);
+    return other;
+}
+
+/* Whether the server, at INDEX, may have lost data that we know. Then it is behind us, or ahead by
+ * INDEX_GAP less what was lost. */
+static bool has_older_data(const struct waiter *w, uint64_t index)
+{
+    return w->next_index > 0 &&
+           (index + 1 < w->next_index || index - (w->next_index - 1) > INDEX_GAP / 2);
+}
+
+/* 0 with a stream that is open, unless no member has one. For W that resumes, it always is. */
+static int open_stream(struct session *s, struct waiter *w, struct fail *f)
+{
+    char since[24] = "now";
+
+    if (w->next_index > 0)
+        snprintf(since, sizeof(since), "%llu", (unsigned long long)w->next_index - 1);
+
+    int rc = change_stream_open(s, &w->stream, w->key, w->recursive, since, f);
+
+    if (rc == 0 && !w->stream.open && w->resumes)
+        rc = change_stream_poll(s, &w->stream, w->key, w->recursive, w->next_index - 1, f);
+    w->was_restored = has_older_data(w, w->stream.index);
+    if (rc != 0 || !w->stream.open || !is_other_cluster(w))
+        return rc;
+    w->next_index = 1; /* all that it has is new */
+    change_stream_close(s, &w->stream);
+    return open_stream(s, w, f);
+}
+
+/* Whether the caller is to hear of E. */
+static bool is_news(const struct waiter *w, enum line_kind kind, const struct event_reply *e)
+{
+    uint64_t index = node_number(e->node, "modifiedIndex");
+
+    if (kind == LINE_STATE)
+        return !node_is_dir(e->node) && index >= w->next_index;
+    return kind == LINE_CHANGE || w->resumes;
+}
+
+/* What LINE says of how far we are. */
+static void note_line(struct waiter *w, const struct change_line *line)
+{
+    w->connected = true;
+    if (line->kind == LINE_STATE)
+        return;
+    w->next_index = 1 + (line->kind == LINE_SYNC ? node_number(line->event.root, "index")
+                                                 : node_number(line->event.node, "modifiedIndex"));
+    w->in_state = w->was_restored = false;
+}
+
+/* The next change of an open stream. *TOO_OLD: the history does not reach back to where we were
+ * told to begin. */
+static int read_stream(struct session *s, struct waiter *w, struct event_reply *out, bool *too_old,
+                       struct fail *f)
+{
+    for (;;) {
+        struct change_line line;
+        uint64_t index = w->next_index > 0 ? w->next_index - 1 : 0;
+        int rc = change_stream_next(s, &w->stream, &line, f);
+
+        if (rc != 0)
+            return rc;
+        if (line.kind == LINE_RESET) {
+            *too_old = !w->connected && !w->resumes;
+            if (!*too_old)
+                begin_state(w);
+        } else {
+            bool news = is_news(w, line.kind, &line.event);
+
+            note_line(w, &line);
+            if (news) {
+                *out = line.event;
+                out->index = index > w->stream.index ? index : w->stream.index;
+                return 0;
+            }
+        }
+        event_reply_fini(&line.event);
+        if (*too_old)
+            return 0;
+    }
+}
+
+static int next_of_stream(struct session *s, struct waiter *w, struct event_reply *out, bool *empty,
+                          struct fail *f)
+{
+    bool too_old = false;
+    int rc = w->stream.open ? 0 : open_stream(s, w, f);
+
+    if (rc != 0)
+        return rc;
+    w->classic = !w->stream.open;
+    if (!w->classic)
+        rc = read_stream(s, w, out, &too_old, f);
+    if (!w->classic && !too_old)
+        return rc;
+    /* A classic wait says what v2 says to an old index, and waits for one that is yet to come. */
+    w->in_state = false;
+    change_stream_close(s, &w->stream);
+    return wait_once(s, w, out, empty, f);
+}
+
+/* ---- until there is a change ---- */
+
+/* Nothing came of a wait that began at INDEX. One from now on has its place from here on. One from
+ * history keeps its own: the change that was cut off may lie before INDEX. */
+static void note_begin(struct waiter *w, uint64_t index)
+{
+    w->connected = true;
+    if (w->next_index == 0 && index > 0)
+        w->next_index = index + 1;
+}
+
+/* The server's own time limit: up to the index of the answer there was no change. */
+static void note_empty(struct waiter *w, uint64_t index)
+{
+    w->connected = true;
+    if (index > 0 && index >= w->next_index)
+        w->next_index = index + 1;
+}
+
+/* Half of the pause is by chance: clients of a server that comes back are not to come at once. */
+static void pause_before_next(struct outage *o)
+{
+    unsigned random = 0, half = o->pause_ms / 2;
+
+    if (getrandom(&random, sizeof(random), 0) != (ssize_t)sizeof(random))
+        random = 0;
+
+    unsigned ms = half + random % (half + 1);
+    struct timespec left = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * (long)NS_PER_MS};
+
+    while (nanosleep(&left, &left) != 0)
+        continue;
+    o->pause_ms = o->pause_ms * 2 < PAUSE_MAX_MS ? o->pause_ms * 2 : PAUSE_MAX_MS;
+}
+
+/* Whether to try again after a failure of the network. */
+static bool outlast(const struct session *s, const struct waiter *w, struct outage *o,
+                    const struct fail *f)
+{
+    if (f->begun && !w->forever)
+        return ++o->cuts < s->client.endpoints.count;
+    if (!w->connected || !w->forever)
+        return false;
+    if (f->begun) {
+        o->pause_ms = PAUSE_MIN_MS;
+        o->told = false;
+    } else if (!o->told) {
+        fflush(stdout);
+        fprintf(stderr, "Waiting for the cluster to come back:  %.*s", (int)f->text.len,
+                f->text.ptr);
+        o->told = true;
+    }
+    pause_before_next(o);
+    return true;
+}
+
+static bool is_history_lost(const struct waiter *w, const struct fail *f)
+{
+    return f->code == V2_EVENT_INDEX_CLEARED && w->connected && f->index >= w->next_index;
+}
+
+enum exit_status wait_next(struct session *s, struct waiter *w, struct event_reply *out)
+{
+    struct outage outage = {.pause_ms = PAUSE_MIN_MS};
+    struct fail f = {0};
+    enum exit_status status = EXIT_FINE;
+
+    for (;;) {
+        bool empty = false;
+        int rc = w->forever && !w->classic ? next_of_stream(s, w, out, &empty, &f)
+                                           : wait_once(s, w, out, &empty, &f);
+
+        if (rc == 0)
+            break;
+        if (empty) {
+            note_empty(w, out->index);
+            continue;
+        }
+        if (f.begun)
+            note_begin(w, f.index);
+        if (is_history_lost(w, &f)) {
+            fprintf(stderr, "changes of %s from index %llu to %llu are no longer known\n", w->key,
+                    (unsigned long long)w->next_index, (unsigned long long)f.index);
+            w->next_index = f.index + 1;
+            continue;
+        }
+        if (rc == ERR_NET && f.code == 0 && outlast(s, w, &outage, &f))
+            continue;
+        status = session_fail(&f, EXIT_SERVER);
+        break;
+    }
+    fail_fini(&f);
+    w->connected = w->connected || status == EXIT_FINE;
+    return status;
+}
+
+void wait_end(struct session *s, struct waiter *w)
+{
+    change_stream_close(s, &w->stream);
+    buf_fini(&w->cluster_id);
+}
+
+static void show_change(const struct session *s, const struct event_reply *e, bool recursive)
+{
+    if (recursive) {
+        struct buf line = {0};
+
+        buf_printf(&line, "[%s] ", e->action);
+        buf_span(&line, node_text(e->node, "key"));
+        buf_char(&line, '\n');
+        print_out(&line);
+        buf_fini(&line);
+    }
+    print_show_event(e, s->output);
+}
+
+enum exit_status watch_run(struct session *s, const struct opts *o)
+{
+    struct waiter w = {.recursive = opts_flag(o, "recursive"),
+                       .forever = opts_flag(o, "forever"),
+                       .next_index = wait_first_index(opts_int(o, "after-index"))};
+    enum exit_status status = key_begin(s, o, &w.key);
+
+    client_stop_clock(&s->client);
+    session_end_at_interrupt();
+    if (status == EXIT_FINE)
+        http_end_with_reader(s->client.http);
+    for (bool shown = false; status == EXIT_FINE && (w.forever || !shown) && !ferror(stdout);) {
+        struct event_reply e;
+
+        status = wait_next(s, &w, &e);
+        if (status != EXIT_FINE)
+            break;
+        shown = !node_is_dir(e.node);
+        if (shown)
+            show_change(s, &e, w.recursive);
+        event_reply_fini(&e);
+    }
+    wait_end(s, &w);
+    return status;
+}

@@ -1,0 +1,31 @@
+/* watch: one change after the other, without a gap: each wait starts behind the change before, also
+ * when the connection was lost between the two. */
+#pragma once
+
+#include "cli/common/change_stream.h"
+
+struct waiter {
+    const char *key;
+    bool recursive;
+    bool forever;        /* a server that is gone is waited for, once it was there */
+    uint64_t next_index; /* 0: from now on */
+    bool connected;      /* a server has taken a wait before */
+    /* Forever: all changes come over one connection. */
+    struct change_stream stream;
+    bool classic;          /* no: the server has no such route */
+    bool in_state;         /* the state comes; keys changed before next_index are known */
+    bool was_restored;     /* the server's data may be older than next_index */
+    bool resumes;          /* next_index is of an earlier run: see wait_next */
+    struct buf cluster_id; /* that next_index is of; empty: of any */
+};
+
+/* The first index to wait for, from --after-index. */
+uint64_t wait_first_index(int64_t after_index);
+
+/* Waits for the next change. EXIT_FINE with OUT filled, or EXIT_SERVER, the error printed. When the
+ * history no longer reaches a wait that was connected before, says so on err and goes on with the
+ * keys that were changed since, as they are now: action `get`. For one that resumes, OUT->node is
+ * also NULL, when all up to next_index was seen. */
+enum exit_status wait_next(struct session *s, struct waiter *w,
+                           struct event_reply *out) CP_MUST_CHECK;
+void wait_end(struct session *s, struct waiter *w);

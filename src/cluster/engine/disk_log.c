@@ -1,0 +1,114 @@
+#include "cluster/engine/disk_log.h"
+
+#include "cluster/engine/engine.h"
+#include "cluster/recovery/log_entries.h"
+#include "cluster/recovery/read_progress.h"
+#include "data/codec/command.h"
+#include "storage/disk/advice.h"
+
+/* ---- opening ---- */
+
+#define RECORDS_A_LOOK 1024 /* at the clock */
+
+struct log_reading {
+    struct log_entries *entries;
+    struct progress progress;
+    uint64_t records, bytes; /* payloads */
+};
+
+/* Log thread. */
+static void on_durable(void *ctx, uint64_t lsn)
+{
+    struct disk_log *log = ctx;
+    (void)lsn;
+    log->on_durable(log);
+}
+
+/* Log thread. */
+static void on_space(void *ctx, int trouble)
+{
+    const struct disk_log *log = ctx;
+    atomic_store(&log->env->log_trouble, trouble);
+    mailbox_wake(log->env->box);
+}
+
+static int on_record(void *ctx, const struct wal_record *rec, struct err *err)
+{
+    struct log_reading *r = ((struct disk_log *)ctx)->reading;
+    if (rec->type == WAL_ENTRY)
+        r->bytes += rec->entry.payload.len;
+    if (++r->records % RECORDS_A_LOOK == 0)
+        (void)progress_note(&r->progress, r->bytes, 0);
+    return log_entries_add(r->entries, rec, err);
+}
+
+int disk_log_open(struct disk_log *log, const struct engine_conf *conf, struct log_entries *r,
+                  struct wal_info *info, struct err *err)
+{
+    struct log_reading reading = {.entries = r};
+    struct wal_conf wal = {.dir = log->dir,
+                           .io = conf->io,
+                           .segment_bytes = conf->segment_bytes,
+                           .stepped = conf->stepped,
+                           .cluster_id = conf->cluster_id,
+                           .member_id = conf->member_id,
+                           .replay = on_record,
+                           .durable = on_durable,
+                           .space = on_space,
+                           .ctx = log};
+    progress_begin(&reading.progress, conf->clock, log->dir);
+    log->reading = &reading;
+    int rv = wal_open(&log->env->wal, &wal, info, err);
+    log->reading = NULL;
+    return rv;
+}
+
+/* ---- writing ---- */
+
+uint64_t disk_log_state(void *ctx, uint64_t term, uint64_t vote)
+{
+    struct disk_log *log = ctx;
+    struct wal_record r = {.type = WAL_STATE, .state = {.term = term, .vote = vote}};
+    return log->last_lsn = wal_append(log->env->wal, &r);
+}
+
+uint64_t disk_log_entries(void *ctx, uint64_t first, const struct log_entry *entries, unsigned n)
+{
+    struct disk_log *log = ctx;
+    for (unsigned i = 0; i < n; i++) {
+        struct wal_record r = {.type = WAL_ENTRY,
+                               .entry = {.index = first + i,
+                                         .term = entries[i].term,
+                                         .kind = (uint8_t)entries[i].type,
+                                         .payload = blob_span(entries[i].payload)}};
+        log->last_lsn = wal_append(log->env->wal, &r);
+        log->payload_bytes += entries[i].payload->len;
+        if (entries[i].type == ENTRY_COMMAND)
+            cluster_time_logged(log->env->time, command_stamp_of(entries[i].payload));
+    }
+    return log->last_lsn;
+}
+
+uint64_t disk_log_mark(void *ctx, uint64_t index, uint64_t term)
+{
+    struct disk_log *log = ctx;
+    struct wal_record r = {.type = WAL_MARK, .mark = {.index = index, .term = term}};
+    return log->last_lsn = wal_append(log->env->wal, &r);
+}
+
+int disk_log_sync(void *ctx, struct err *err)
+{
+    const struct disk_log *log = ctx;
+    int rv = 0;
+    if (err == NULL)
+        wal_sync(log->env->wal);
+    else
+        rv = wal_sync_start(log->env->wal);
+    /* Nobody else hears of the term and the first entry of a member alone, and whatever follows
+     * them in the log is durable after them: so it can start on a full disk. */
+    if (rv == 0 || log->may_lack_room)
+        return 0;
+    (void)err_sys(err, -rv, "%s is full, and what every start writes finds no room", log->dir);
+    disk_advise(err);
+    return rv;
+}

@@ -1,0 +1,499 @@
+/* engine: the turn. Everything that waits is taken at once; writes go to consensus as one batch and
+ * to the log thread at once; what is committed is applied, published, announced and answered, in
+ * this order; then the engine sleeps until mail, durability or a deadline wakes it. One fdatasync
+ * therefore covers all requests that came during the previous one. */
+#include "cluster/engine/parts_priv.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/engine/expiry.h"
+#include "cluster/engine/startup.h"
+
+#define RECLAIM_BUDGET 500 /* items freed a turn while requests wait */
+#define NS_NEVER       UINT64_MAX
+
+#define CAUSE_STOPPED   "etcdserver: server stopped"
+#define CAUSE_NO_LEADER "etcdserver: no leader"
+
+/* ---- mail ---- */
+
+static void take_proposal(struct engine *e, struct proposal *p)
+{
+    int trouble = atomic_load(&e->env.log_trouble);
+    if (atomic_load(&e->env.stopping))
+        writes_fail(&e->writes, p, CAUSE_STOPPED);
+    else if (trouble != 0)
+        writes_fail_no_room(&e->writes, p, trouble);
+    else if (feature_level_hold(&e->feature_level, p))
+        return;
+    else if (renewals_hold(&e->renewals, p))
+        return;
+    else if (p->objection != NULL)
+        postponed_writes_add(&e->writes, p);
+    else
+        writes_add(&e->writes, p);
+}
+
+static void take_frame(struct engine *e, struct frame *f)
+{
+    peer_messages_taken(&e->peer_messages, f);
+    if (f->to == e->env.self && f->from != e->env.self) {
+        switch (f->type) {
+        case FRAME_MESSAGE:
+            peer_messages_receive(&e->peer_messages, f);
+            break;
+        case FRAME_FORWARD:
+            writes_receive(&e->writes, f);
+            break;
+        case FRAME_REFUSED:
+            writes_refused(&e->writes, f);
+            break;
+        case FRAME_READ:
+        case FRAME_READ_INDEX:
+        case FRAME_CONFIRM:
+        case FRAME_CONFIRMED:
+            quorum_reads_receive(&e->quorum_reads, f);
+            break;
+        }
+    }
+    frame_free(f);
+}
+
+static void take_lost_peer(struct engine *e, struct lost_peer *l)
+{
+    consensus_lost(e->env.consensus, l->id, e->env.now_ms);
+    mem_free(l);
+}
+
+static void take_peer_level(struct engine *e, struct peer_level *l)
+{
+    feature_level_said(&e->feature_level, l->id, l->level);
+    mem_free(l);
+}
+
+/* A snapshot of the leader becomes the state. */
+static void take_install(struct engine *e, struct mail *mail)
+{
+    struct install_job *j = install_ended(&e->install, mail);
+    if (j == NULL)
+        return;
+    writes_unsure(&e->writes);
+    state_machine_replace(&e->state, &j->loaded, watches_lose);
+    snapshot_installed(&e->snapshots, &j->mark, j->bytes);
+    log_info("install.done", LOG_U("index", j->mark.index), LOG_U("bytes", j->bytes));
+    install_free(j);
+    consensus_installed(e->env.consensus, e->env.now_ms);
+}
+
+static void take_mail(struct engine *e)
+{
+    for (struct mail *next, *mail = mailbox_take(&e->box); mail != NULL; mail = next) {
+        next = mail->next;
+        switch (mail->kind) {
+        case MAIL_PROPOSAL:
+            take_proposal(e, CP_CONTAINER_OF(mail, struct proposal, mail));
+            break;
+        case MAIL_READ:
+            quorum_reads_add(&e->quorum_reads, CP_CONTAINER_OF(mail, struct quorum_read, mail));
+            break;
+        case MAIL_FRAME:
+            take_frame(e, CP_CONTAINER_OF(mail, struct frame, mail));
+            break;
+        case MAIL_REFUSAL:
+            (void)env_send(&e->env, CP_CONTAINER_OF(mail, struct frame, mail));
+            break;
+        case MAIL_LOST:
+            take_lost_peer(e, CP_CONTAINER_OF(mail, struct lost_peer, mail));
+            break;
+        case MAIL_LEVEL:
+            take_peer_level(e, CP_CONTAINER_OF(mail, struct peer_level, mail));
+            break;
+        case MAIL_SNAPSHOT:
+            snapshot_ended(&e->snapshots, mail);
+            break;
+        case MAIL_INSTALL:
+            if (e->borrowed) { /* it waits for the disk */
+                mail->next = NULL;
+                mailbox_post_chain(&e->box, mail);
+            } else {
+                take_install(e, mail);
+            }
+            break;
+        default:
+            watches_add(&e->watches, mail);
+        }
+    }
+}
+
+/* ---- the turn ---- */
+
+/* Nobody knows for how long what this member shows will be old. */
+static void end_stale_reads(struct engine *e)
+{
+    watches_end(e->state.hub);
+    quorum_reads_fail(&e->quorum_reads, CAUSE_NO_LEADER);
+}
+
+/* Whether this member decides alone is told in the turn of the change that ends it: nobody else can
+ * be elected before that change has left the turn, and an answer that was begun before is of the
+ * time before. */
+static void publish_state(struct engine *e)
+{
+    bool alone = consensus_sole_voter(e->env.consensus) && consensus_settled(e->env.consensus);
+    if (atomic_load_explicit(&e->env.alone, memory_order_relaxed) != alone)
+        atomic_store(&e->env.alone, alone);
+    atomic_store_explicit(&e->published.raft_index, consensus_commit_index(e->env.consensus),
+                          memory_order_relaxed);
+    state_machine_publish(&e->state);
+}
+
+static void leave_if_removed(struct engine *e)
+{
+    enum membership_exit exit = membership_sync_exit(&e->membership_sync);
+    if (exit == MEMBERSHIP_ASK)
+        peer_addresses_reconnect(&e->peer_addresses);
+    if (exit != MEMBERSHIP_LEAVE)
+        return;
+    writes_answer_own_removal(&e->writes);
+    log_warn("member.removed", LOG_X("member", e->env.self),
+             LOG_S("reason", "this member has been permanently removed from the cluster"),
+             LOG_S("do", "remove its data directory; to come back: copse member add NAME URL, and "
+                         "start with an empty one"),
+             LOG_S("dir", e->conf.dir->path));
+    if (e->conf.removed != NULL)
+        e->conf.removed(e->conf.ctx);
+}
+
+/* Frees some of what nobody needs any more. */
+static void reclaim(struct engine *e)
+{
+    consensus_forget(e->env.consensus, e->conf.forget_entries, e->env.now_ms);
+    bool more = store_reclaim(e->state.store, RECLAIM_BUDGET);
+    e->reclaiming = consensus_reclaim(e->env.consensus, RECLAIM_BUDGET) || more;
+    engine_publish_store(e);
+}
+
+static struct watch_begin begin_of_watches(struct engine *e)
+{
+    return (struct watch_begin){.etcd_index = store_index(e->state.store),
+                                .raft_index = metric_get(&e->published.raft_index),
+                                .raft_term = metric_get(&e->published.raft_term),
+                                .leaderless = e->leadership.leaderless,
+                                .last_turn = atomic_load(&e->env.stopping)};
+}
+
+static void serve_watches(struct engine *e)
+{
+    struct watch_begin now = begin_of_watches(e);
+    unsigned begun = watches_serve(&e->watches, e->state.hub, &now);
+    metric_count(&e->published.figures[FIGURE_WATCH_REQUESTS], begun);
+}
+
+/* What every turn does, on whichever thread. FOLLOWS_LOG: applies what the log has made durable,
+ * which may be much. */
+static void turn(struct engine *e, bool follows_log)
+{
+    const struct engine_env *env = &e->env;
+    env_begin_turn(&e->env);
+    clock_steps_turn(&e->clock_steps);
+    take_mail(e);
+
+    /* All writes that came go into the log, or to the leader, as one batch. */
+    renewals_turn(&e->renewals);
+    expiry_turn(env, &e->state, &e->writes);
+    announcement_turn(&e->announcement);
+    postponed_writes_turn(&e->writes);
+    feature_level_turn(&e->feature_level);
+    writes_submit(&e->writes, e->state.term);
+
+    /* Consensus hears what is durable, and applies what is committed: consensus_ops.c. */
+    if (follows_log)
+        consensus_durable(env->consensus, wal_durable(env->wal), env->now_ms);
+    if (env->now_ms >= consensus_deadline_ms(env->consensus))
+        consensus_tick(env->consensus, env->now_ms);
+    install_turn(&e->install);
+    membership_sync_turn(&e->membership_sync);
+    if (!leadership_turn(&e->leadership, e->log.last_lsn))
+        end_stale_reads(e);
+    consensus_announce(env->consensus);
+    peer_addresses_turn(&e->peer_addresses);
+    quorum_reads_turn(&e->quorum_reads);
+    wal_flush(env->wal);
+
+    /* Publish first, then answer: whoever gets an answer can read what it wrote. */
+    writes_fail_overdue(&e->writes);
+    publish_state(e);
+    writes_answer(&e->writes);
+    quorum_reads_finish(&e->quorum_reads, e->state.index, store_index(e->state.store));
+    serve_watches(e);
+    engine_publish(e);
+    if (e->conf.turn_end != NULL)
+        e->conf.turn_end(e->conf.ctx, store_index(e->state.store));
+
+    leave_if_removed(e);
+    snapshot_turn(&e->snapshots);
+}
+
+void engine_step(struct engine *e)
+{
+    turn(e, true);
+    time_notes_turn(&e->time_notes); /* writes a file: not for a borrowed turn */
+    reclaim(e);
+}
+
+bool engine_take_turn(struct engine *e, bool follows_log)
+{
+    if (!atomic_load_explicit(&e->published.calm, memory_order_relaxed) || !turns_borrow(&e->turns))
+        return false;
+    e->borrowed = true;
+    turn(e, follows_log);
+    reclaim(e);
+    e->borrowed = false;
+    turns_give_back(&e->turns, engine_deadline_ns(e));
+    return true;
+}
+
+/* ---- between two turns ---- */
+
+bool engine_watch_at_once(struct engine *e, struct watch *w, struct event **first)
+{
+    if (!turns_hold(&e->turns))
+        return false;
+    struct watch_begin now = begin_of_watches(e);
+    bool begun = watches_begin_quietly(e->state.hub, &now, w, first);
+    if (begun) {
+        metric_count(&e->published.figures[FIGURE_WATCH_REQUESTS], 1);
+        engine_publish_watchers(e);
+    }
+    turns_release(&e->turns);
+    return begun;
+}
+
+static uint64_t earlier(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+uint64_t engine_deadline_ns(struct engine *e)
+{
+    if (e->reclaiming || e->watches.first != NULL)
+        return 0;
+    uint64_t ms = consensus_deadline_ms(e->env.consensus);
+    ms = earlier(ms, writes_deadline_ms(&e->writes));
+    ms = earlier(ms, postponed_writes_deadline_ms(&e->writes));
+    ms = earlier(ms, feature_level_deadline_ms(&e->feature_level));
+    ms = earlier(ms, clock_steps_deadline_ms(&e->clock_steps));
+    ms = earlier(ms, quorum_reads_deadline_ms(&e->quorum_reads));
+    ms = earlier(ms, announcement_deadline_ms(&e->announcement));
+    ms = earlier(ms, install_deadline_ms(&e->install));
+    ms = earlier(ms, membership_sync_deadline_ms(&e->membership_sync));
+    ms = earlier(ms, leadership_deadline_ms(&e->leadership));
+    uint64_t ns = ms < NS_NEVER / (uint64_t)NS_PER_MS ? ms * (uint64_t)NS_PER_MS : NS_NEVER;
+    ns = earlier(ns, writes_overdue_ns(&e->writes));
+    ns = earlier(ns, renewals_deadline_ns(&e->renewals));
+    return earlier(ns, expiry_deadline_ns(&e->env, &e->state, &e->writes));
+}
+
+/* ---- the end ---- */
+
+/* What has come since the last turn: frames, and the jobs that were stopped. */
+static void drop_mail(struct engine *e)
+{
+    for (struct mail *next, *mail = mailbox_take(&e->box); mail != NULL; mail = next) {
+        next = mail->next;
+        switch (mail->kind) {
+        case MAIL_FRAME:
+        case MAIL_REFUSAL:
+            frame_free(CP_CONTAINER_OF(mail, struct frame, mail));
+            break;
+        case MAIL_LOST:
+            mem_free(CP_CONTAINER_OF(mail, struct lost_peer, mail));
+            break;
+        case MAIL_LEVEL:
+            mem_free(CP_CONTAINER_OF(mail, struct peer_level, mail));
+            break;
+        case MAIL_SNAPSHOT:
+            snapshot_drop(mail);
+            break;
+        case MAIL_INSTALL:
+            install_free(CP_CONTAINER_OF(mail, struct install_job, job.mail));
+            break;
+        default:
+            break;
+        }
+    }
+}
+
+/* The last turn. */
+static void engine_end(struct engine *e)
+{
+    engine_step(e);
+    snapshot_stop(&e->snapshots);
+    install_stop(&e->install);
+    drop_mail(e);
+    feature_level_fail(&e->feature_level, CAUSE_STOPPED);
+    writes_fail_all(&e->writes, CAUSE_STOPPED);
+    writes_answer(&e->writes);
+    quorum_reads_fail(&e->quorum_reads, CAUSE_STOPPED);
+    if (e->conf.turn_end != NULL)
+        e->conf.turn_end(e->conf.ctx, store_index(e->state.store));
+}
+
+static void *engine_main(void *arg)
+{
+    struct engine *e = arg;
+    turns_begin(&e->turns);
+    while (!atomic_load(&e->env.stopping)) {
+        engine_step(e);
+        turns_sleep(&e->turns, engine_deadline_ns(e));
+    }
+    engine_end(e);
+    turns_end(&e->turns);
+    return NULL;
+}
+
+/* ---- start and stop ---- */
+
+/* Log thread. With nothing more to write it runs the turn itself. */
+static void on_durable(struct disk_log *log)
+{
+    struct engine *e = CP_CONTAINER_OF(log, struct engine, log);
+    if (wal_pending(e->env.wal) > 0 || !engine_take_turn(e, true))
+        mailbox_wake(&e->box);
+}
+
+static void engine_free(struct engine *e)
+{
+    time_notes_close(&e->time_notes);
+    if (e->env.wal != NULL)
+        wal_close(e->env.wal);
+    if (e->env.consensus != NULL)
+        consensus_free(e->env.consensus);
+    state_machine_fini(&e->state);
+    writes_fini(&e->writes);
+    leadership_fini(&e->leadership);
+    peer_messages_fini(&e->peer_messages);
+    pthread_mutex_destroy(&e->published.pins.lock);
+    turns_fini(&e->turns);
+    mailbox_fini(&e->box);
+    mem_free(e);
+}
+
+/* Connects the parts. */
+static struct engine *engine_new(const struct engine_conf *conf, struct err *err)
+{
+    struct engine *e = mem_zalloc(sizeof(*e));
+    struct engine_env *env = &e->env;
+    CP_ASSERT(conf->member_id != 0 && conf->cluster_id != 0);
+    int rv = mailbox_init(&e->box, LIMIT_ENGINE_MAIL);
+    if (rv != 0) {
+        mem_free(e);
+        (void)err_sys(err, -rv, "create the engine's mailbox");
+        return NULL;
+    }
+    turns_init(&e->turns, &e->box, conf->clock);
+    e->conf = *conf;
+    if (e->conf.snapshot_trailing == 0)
+        e->conf.snapshot_trailing = ENGINE_TRAILING;
+    if (e->conf.forget_entries == 0)
+        e->conf.forget_entries = ENGINE_FORGET;
+    *env = (struct engine_env){.self = conf->member_id,
+                               .cluster_id = conf->cluster_id,
+                               .clock = conf->clock,
+                               .wire = conf->wire,
+                               .heartbeat_ms = conf->heartbeat_ms,
+                               .election_ms = conf->election_ms,
+                               .box = &e->box,
+                               .time = &e->time};
+    e->jobs = (struct job_runner){.box = &e->box, .stepped = conf->stepped};
+    e->log = (struct disk_log){.env = env, .dir = conf->dir->wal, .on_durable = on_durable};
+    state_machine_init(&e->state, env->cluster_id, &e->time, conf->history_events,
+                       conf->history_bytes);
+    e->snapshots = (struct snapshotter){
+        .env = env, .conf = &e->conf, .log = &e->log, .state = &e->state, .jobs = &e->jobs};
+    e->install = (struct install){.env = env, .conf = &e->conf, .jobs = &e->jobs};
+    e->time_notes = (struct time_notes){.env = env, .conf = &e->conf, .state = &e->state};
+    writes_init(&e->writes, env);
+    feature_level_init(&e->feature_level, env, &e->state, &e->writes);
+    renewals_init(&e->renewals, env, &e->state, &e->writes);
+    e->clock_steps = (struct clock_steps){
+        .env = env, .state = &e->state, .level = &e->feature_level, .writes = &e->writes};
+    quorum_reads_init(&e->quorum_reads, env);
+    e->announcement = (struct announcement){
+        .env = env, .conf = &e->conf, .members = &e->state.members.table, .writes = &e->writes};
+    e->membership_sync = (struct membership_sync){.env = env, .members = &e->state.members};
+    leadership_init(&e->leadership, env);
+    e->peer_addresses =
+        (struct peer_addresses){.env = env, .conf = &e->conf, .members = &e->state.members};
+    peer_messages_init(&e->peer_messages, env);
+    e->published.start_ns = clock_wall_ns(conf->clock);
+    pthread_mutex_init(&e->published.pins.lock, NULL);
+    return e;
+}
+
+/* A member alone can serve at once; the others take part first. */
+static int first_turn(struct engine *e, bool fresh, struct err *err)
+{
+    env_begin_turn(&e->env);
+    if (!fresh)
+        e->peer_messages.votes_ms = e->env.now_ms + e->env.election_ms;
+    announcement_turn(&e->announcement);
+    writes_submit(&e->writes, e->state.term);
+    if (consensus_role(e->env.consensus) == CONSENSUS_LEADER) {
+        int rv = disk_log_sync(&e->log, err);
+        if (rv != 0)
+            return rv;
+        /* or counts as such */
+        consensus_durable(e->env.consensus, e->log.last_lsn, e->env.now_ms);
+        publish_state(e);
+    }
+    engine_publish(e);
+    return 0;
+}
+
+int engine_start(struct engine **out, const struct engine_conf *conf, struct err *err)
+{
+    struct engine *e = engine_new(conf, err);
+    if (e == NULL)
+        return err->code;
+    const struct startup startup = {.conf = &e->conf,
+                                    .env = &e->env,
+                                    .log = &e->log,
+                                    .state = &e->state,
+                                    .snapshots = &e->snapshots,
+                                    .notes = &e->time_notes,
+                                    .ops = &engine_consensus_ops};
+    bool fresh;
+    int rv = startup_run(&startup, &fresh, err);
+    if (rv == 0)
+        rv = first_turn(e, fresh, err);
+    if (rv == 0 && !conf->stepped) {
+        rv = pthread_create(&e->thread, NULL, engine_main, e);
+        if (rv != 0)
+            rv = err_thread(err, rv, "the engine thread");
+    }
+    if (rv != 0) {
+        engine_free(e);
+        return rv;
+    }
+    *out = e;
+    return 0;
+}
+
+void engine_halt(struct engine *e)
+{
+    atomic_store(&e->env.stopping, true);
+    mailbox_wake(&e->box);
+    if (e->conf.stepped)
+        engine_end(e);
+    else
+        pthread_join(e->thread, NULL);
+    wal_close(e->env.wal);
+    e->env.wal = NULL;
+}
+
+void engine_stop(struct engine *e)
+{
+    engine_halt(e);
+    engine_free(e);
+}

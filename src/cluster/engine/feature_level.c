@@ -1,0 +1,211 @@
+#include "cluster/engine/feature_level.h"
+
+#include "base/log.h"
+#include "cluster/engine/env.h"
+#include "cluster/engine/writes.h"
+#include "cluster/state/state_machine.h"
+
+#include <inttypes.h>
+
+/* For members that have not called yet. Less than clients wait for an answer. */
+#define HOLD_NS  (1500 * (uint64_t)NS_PER_MS)
+#define LOOK_MS  20
+#define RETRY_MS 100
+
+void feature_level_init(struct feature_level *l, const struct engine_env *env,
+                        const struct state_machine *state, struct writes *writes)
+{
+    *l = (struct feature_level){.env = env, .state = state, .writes = writes};
+    l->held_end = &l->held;
+    feature_level_said(l, env->self, FEATURE_LEVEL);
+}
+
+static uint32_t cluster_level(const struct feature_level *l)
+{
+    return l->state->members.table.level;
+}
+
+/* ---- what others know ---- */
+
+static uint32_t level_of(const struct feature_level *l, uint64_t id)
+{
+    for (unsigned i = 0; i < l->n_said; i++)
+        if (l->said[i].id == id)
+            return l->said[i].level;
+    return 0;
+}
+
+void feature_level_said(struct feature_level *l, uint64_t peer, uint32_t level)
+{
+    unsigned i = 0;
+    while (i < l->n_said && l->said[i].id != peer)
+        i++;
+    if (i == CP_COUNT(l->said)) /* members come and go: take the place of one that has gone */
+        for (i = 1; i < CP_COUNT(l->said) - 1; i++)
+            if (member_find(&l->state->members.table, l->said[i].id) == NULL)
+                break;
+    if (i == l->n_said)
+        l->n_said++;
+    l->said[i].id = peer;
+    l->said[i].level = level;
+    if (level < cluster_level(l))
+        log_warn("member.too_old", LOG_X("member", peer), LOG_U("level", level),
+                 LOG_U("needed", cluster_level(l)),
+                 LOG_S("effect", "it stops when it gets what it does not know"),
+                 LOG_S("do", "start a newer version of copse there"));
+}
+
+struct laggard {
+    uint64_t id;    /* 0: every member knows the newest level */
+    uint32_t level; /* 0: it has not called yet */
+};
+
+static void compare(const struct feature_level *l, uint64_t id, struct laggard *worst)
+{
+    uint32_t level = level_of(l, id);
+    bool worse = worst->id == 0 || (level != 0 && worst->level == 0);
+    if (level < FEATURE_LEVEL && worse)
+        *worst = (struct laggard){.id = id, .level = level};
+}
+
+/* Members, and those that still get the log. One that is known to be too old comes first. */
+static struct laggard find_laggard(const struct feature_level *l)
+{
+    const struct member_table *t = &l->state->members.table;
+    struct consensus_members now;
+    struct laggard worst = {.id = 0};
+    consensus_members(l->env->consensus, &now);
+    for (unsigned i = 0; i < t->n; i++)
+        compare(l, t->m[i].id, &worst);
+    for (unsigned i = 0; i < now.n; i++)
+        compare(l, now.m[i].id, &worst);
+    return worst;
+}
+
+/* ---- commands ---- */
+
+static void hold(struct feature_level *l, struct proposal *p)
+{
+    p->mail.next = NULL;
+    *l->held_end = &p->mail;
+    l->held_end = &p->mail.next;
+}
+
+/* Level 1 is what every program knows, also before the cluster has any. */
+bool feature_level_hold(struct feature_level *l, struct proposal *p)
+{
+    uint32_t level = command_level(p->command);
+    if (level <= 1 || level <= cluster_level(l))
+        return false;
+    hold(l, p);
+    return true;
+}
+
+bool feature_level_reached(struct feature_level *l, uint32_t level)
+{
+    bool reached = level <= cluster_level(l);
+    l->wanted = l->wanted || !reached;
+    return reached;
+}
+
+static void refuse(const struct feature_level *l, struct proposal *p, uint64_t id)
+{
+    const struct member *m = member_find(&l->state->members.table, id);
+    struct command_member info = {.id = id};
+    if (m != NULL)
+        member_read(m->info, &info);
+    writes_fail(l->writes, p, "");
+    p->code = V2_NOT_SUPPORTED;
+    p->etcd_index = store_index(l->state->store);
+    if (info.name.len > 0)
+        buf_span(&p->cause, info.name);
+    else
+        buf_printf(&p->cause, "%" PRIx64, id);
+}
+
+/* P may have come after this turn began. */
+static bool has_waited(const struct feature_level *l, const struct proposal *p, uint64_t ns)
+{
+    return l->env->now_ns + env_write_timeout_ns(l->env) >= p->deadline_ns + ns;
+}
+
+/* Answers P, or gives it to the writes; false: it has to wait on. */
+static bool settle(const struct feature_level *l, struct proposal *p, const struct laggard *laggard)
+{
+    bool led = consensus_leader(l->env->consensus) != 0;
+    if (command_level(p->command) <= cluster_level(l))
+        writes_add(l->writes, p);
+    else if (laggard->id != 0 && (laggard->level != 0 || (led && has_waited(l, p, HOLD_NS))))
+        refuse(l, p, laggard->id);
+    else if (has_waited(l, p, env_write_timeout_ns(l->env)))
+        writes_fail(l->writes, p, CAUSE_TIMEOUT);
+    else
+        return false;
+    return true;
+}
+
+static void log_raise(bool for_clock)
+{
+    if (for_clock)
+        log_warn(
+            "level.raise", LOG_U("level", FEATURE_LEVEL),
+            LOG_S("reason", "keys have a TTL, and their expiration is more than a minute off the "
+                            "clock"),
+            LOG_S("effect", "it follows the clock; older versions of copse cannot use the data "
+                            "any more"),
+            LOG_S("do", "nothing, unless you want to go back to an older version: then export "
+                        "the keys, and import them into a new cluster"));
+    else
+        log_info("level.raise", LOG_U("level", FEATURE_LEVEL),
+                 LOG_S("reason", "a request needs it, and every member knows it"),
+                 LOG_S("effect", "older versions of copse cannot use the data any more"));
+}
+
+/* Any member may ask for it: what is not said by the leader is sent to it, and the leader, who may
+ * have heard of another member that is too old, decides (writes_receive). */
+static void raise_level(struct feature_level *l, bool for_clock)
+{
+    const struct command c = {.kind = COMMAND_LEVEL, .level = FEATURE_LEVEL};
+    uint64_t leader = consensus_leader(l->env->consensus);
+    if (cluster_level(l) == 0 || leader == 0 || l->env->now_ms < l->retry_ms)
+        return;
+    if (leader == l->env->self && !l->told)
+        log_raise(for_clock);
+    l->told = l->told || leader == l->env->self;
+    writes_add_own(l->writes, command_encode(&c));
+    l->retry_ms = l->env->now_ms + RETRY_MS;
+}
+
+void feature_level_turn(struct feature_level *l)
+{
+    bool requested = l->held != NULL || l->writes->level_asked;
+    struct mail *mail = l->held;
+    if (!requested && !l->wanted)
+        return;
+    struct laggard laggard = find_laggard(l);
+    l->wanted = l->writes->level_asked = false;
+    l->held = NULL;
+    l->held_end = &l->held;
+    while (mail != NULL) {
+        struct proposal *p = CP_CONTAINER_OF(mail, struct proposal, mail);
+        mail = mail->next;
+        if (!settle(l, p, &laggard))
+            hold(l, p);
+    }
+    if (cluster_level(l) < FEATURE_LEVEL && laggard.id == 0)
+        raise_level(l, !requested);
+}
+
+uint64_t feature_level_deadline_ms(const struct feature_level *l)
+{
+    return l->held != NULL ? l->env->now_ms + LOOK_MS : UINT64_MAX;
+}
+
+void feature_level_fail(struct feature_level *l, const char *cause)
+{
+    while (l->held != NULL) {
+        struct proposal *p = CP_CONTAINER_OF(l->held, struct proposal, mail);
+        l->held = l->held->next;
+        writes_fail(l->writes, p, cause);
+    }
+}

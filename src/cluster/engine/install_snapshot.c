@@ -1,0 +1,123 @@
+#include "cluster/engine/install_snapshot.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/engine/engine.h"
+#include "cluster/engine/env.h"
+#include "cluster/engine/snapshot.h"
+#include "cluster/recovery/read_snapshot_file.h"
+#include "storage/disk/advice.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#define RETRY_MS 1000
+
+static struct snapfile_id id_of(const struct install_job *j)
+{
+    return (struct snapfile_id){.index = j->mark.index, .term = j->mark.term};
+}
+
+/* Beside the engine. */
+static void run(struct job *job)
+{
+    struct install_job *j = CP_CONTAINER_OF(job, struct install_job, job);
+    const struct engine_conf *conf = j->install->conf;
+    struct snapfile_id id = id_of(j);
+    char *path = snapfile_path(conf->dir->snap, id);
+    struct snapload what = {
+        .io = conf->io, .path = path, .id = &id, .stop = &j->install->env->stopping};
+    j->rv = snapshot_file_load(&what, &j->loaded, &j->bytes, &j->err);
+    if (j->rv == 0 && j->loaded.head.cluster_id != conf->cluster_id)
+        j->rv = err_set(&j->err, ERR_FOREIGN, "%s: of another cluster", path);
+    if (j->rv == 0)
+        snapshot_purge(conf);
+    mem_free(path);
+}
+
+/* Consensus has given up its log for it: there is no way back but a new start, which goes on from
+ * the snapshot and the log of before. */
+CP_NORETURN static void give_up(const struct install_job *j)
+{
+    const struct engine_conf *conf = j->install->conf;
+    struct err err;
+    log_error("install.failed", LOG_S("error", j->err.text),
+              LOG_S("do", "start the member again: it asks for another snapshot"));
+    if (j->rv == ERR_CORRUPT && snapfile_set_aside(conf->io, conf->dir->snap, id_of(j), &err) != 0)
+        log_error("install.not_set_aside", LOG_S("error", err.text));
+    _exit(EXIT_FAILURE);
+}
+
+/* No thread, no descriptor, an error of the disk: that may pass, and the file is durable. */
+static void try_later(struct install *i)
+{
+    disk_advise(&i->job->err);
+    log_seldom(LOG_WARN, "install.delayed", LOG_S("error", i->job->err.text),
+               LOG_S("effect", "until it is loaded, this member stays behind; copse tries again"));
+    i->retry_ms = i->env->now_ms + RETRY_MS;
+}
+
+static void start(struct install *i)
+{
+    struct install_job *j = i->job;
+    i->retry_ms = UINT64_MAX;
+    int rv = job_start(i->jobs, &j->job);
+    if (rv != 0) { /* else j->rv is the thread's by now */
+        j->rv = err_thread(&j->err, -rv, "a thread to load a snapshot");
+        try_later(i);
+    }
+}
+
+void install_begin(struct install *i, const struct snapshot_mark *mark)
+{
+    struct install_job *j = mem_zalloc(sizeof(*j));
+    CP_ASSERT(i->job == NULL);
+    j->job = (struct job){.mail = {.kind = MAIL_INSTALL}, .run = run};
+    j->install = i;
+    j->mark = *mark;
+    i->job = j;
+    start(i);
+}
+
+void install_turn(struct install *i)
+{
+    if (i->env->now_ms >= install_deadline_ms(i))
+        start(i);
+}
+
+uint64_t install_deadline_ms(const struct install *i)
+{
+    return i->job != NULL ? i->retry_ms : UINT64_MAX;
+}
+
+struct install_job *install_ended(struct install *i, struct mail *mail)
+{
+    struct install_job *j = CP_CONTAINER_OF(mail, struct install_job, job.mail);
+    job_join(&j->job);
+    if (j->rv != 0 && j->rv != ERR_STOPPED) {
+        if (!err_is_system(j->rv))
+            give_up(j);
+        try_later(i);
+        return NULL;
+    }
+    i->job = NULL;
+    if (j->rv == 0)
+        return j;
+    install_free(j);
+    return NULL;
+}
+
+void install_free(struct install_job *j)
+{
+    load_result_fini(&j->loaded);
+    mem_free(j);
+}
+
+void install_stop(struct install *i)
+{
+    if (i->job != NULL && i->retry_ms != UINT64_MAX)
+        install_free(i->job); /* not started: no mail will come */
+    else if (i->job != NULL)
+        job_join(&i->job->job);
+    i->job = NULL;
+}

@@ -1,0 +1,323 @@
+/* interface: the engine as other threads see it: engine.h and status.h. They leave work in its
+ * mailbox and never wait for it; what they may know it publishes at the end of each turn. */
+#include "cluster/engine/parts_priv.h"
+
+#include "base/mem.h"
+#include "data/store/lease_list.h"
+
+/* ---- work for the engine ---- */
+
+bool engine_propose(struct engine *e, struct proposal **p)
+{
+    CP_ASSERT((*p)->command != NULL && (*p)->done != NULL);
+    (*p)->mail.kind = MAIL_PROPOSAL;
+    (*p)->deadline_ns = clock_mono_ns(e->conf.clock) + env_write_timeout_ns(&e->env);
+
+    bool is_large = (*p)->command->len > TURNS_MAIL_BYTES; /* wakes the engine's thread */
+    if (!(is_large ? mailbox_post : mailbox_leave)(&e->box, &(*p)->mail))
+        return false;
+    *p = NULL;
+    return true;
+}
+
+bool engine_watch(struct engine *e, struct watch *w)
+{
+    CP_ASSERT(w->opened != NULL && w->ended != NULL && w->closed != NULL &&
+              w->subscription.push != NULL);
+    w->mail.kind = MAIL_WATCH;
+    return mailbox_leave(&e->box, &w->mail);
+}
+
+void engine_unwatch(struct engine *e, struct watch *w)
+{
+    w->mail.kind = MAIL_UNWATCH;
+    w->mail.next = NULL;
+    mailbox_post_chain(&e->box, &w->mail);
+}
+
+struct event_block *engine_past(struct engine *e, uint64_t after, uint64_t *oldest)
+{
+    return hub_past(e->state.hub, after, oldest);
+}
+
+bool engine_read(struct engine *e, struct quorum_read *r)
+{
+    CP_ASSERT(r->done != NULL);
+    r->mail.kind = MAIL_READ;
+    r->deadline_ns =
+        clock_mono_ns(e->conf.clock) +
+        (r->has_timeout ? r->timeout_s * (uint64_t)NS_PER_S : env_write_timeout_ns(&e->env));
+    return mailbox_leave(&e->box, &r->mail);
+}
+
+void engine_ring(struct engine *e)
+{
+    if (!mailbox_sleeps_over(&e->box, TURNS_MAIL) || !engine_take_turn(e, false))
+        mailbox_ring(&e->box);
+}
+
+void engine_poke(struct engine *e)
+{
+    mailbox_wake(&e->box);
+}
+
+void engine_receive(struct engine *e, struct frame *f)
+{
+    peer_messages_leave(&e->peer_messages, f);
+    engine_ring(e);
+}
+
+void engine_lost(struct engine *e, uint64_t peer)
+{
+    struct lost_peer *l = mem_zalloc(sizeof(*l));
+    l->mail.kind = MAIL_LOST;
+    l->id = peer;
+    if (!mailbox_post(&e->box, &l->mail))
+        mem_free(l); /* an election timeout tells the same */
+}
+
+void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level)
+{
+    struct peer_level *l = mem_zalloc(sizeof(*l));
+    l->mail.kind = MAIL_LEVEL;
+    l->id = peer;
+    l->level = level;
+    mailbox_post_chain(&e->box, &l->mail);
+}
+
+void engine_removed(struct engine *e)
+{
+    atomic_store(&e->membership_sync.told, true);
+    mailbox_wake(&e->box);
+}
+
+void engine_hand_over(struct engine *e)
+{
+    leadership_step_down(&e->leadership);
+    mailbox_wake(&e->box);
+    leadership_wait(&e->leadership);
+}
+
+bool engine_dump(struct engine *e, struct engine_dump *out)
+{
+    struct snapshot_mark mark;
+    if (!consensus_applied_mark(e->env.consensus, &mark) || mark.index != e->state.index ||
+        e->state.changed)
+        return false;
+    out->dump = state_machine_dump(&e->state, &mark, &out->version, &out->pin);
+    return out->dump != NULL;
+}
+
+void engine_leases(struct engine *e, struct lease_list *out)
+{
+    lease_list_take(out, store_leases(e->state.store));
+}
+
+/* ---- what a request needs ---- */
+
+struct store *engine_store(struct engine *e)
+{
+    return e->state.store;
+}
+
+uint64_t engine_raft_index(const struct engine *e)
+{
+    return metric_get(&e->published.raft_index);
+}
+
+uint64_t engine_raft_term(const struct engine *e)
+{
+    return metric_get(&e->published.raft_term);
+}
+
+uint64_t engine_cluster_id(const struct engine *e)
+{
+    return e->env.cluster_id;
+}
+
+uint64_t engine_member_id(const struct engine *e)
+{
+    return e->env.self;
+}
+
+bool engine_has_leader(const struct engine *e)
+{
+    return atomic_load_explicit(&e->published.has_leader, memory_order_relaxed);
+}
+
+bool engine_decides_alone(const struct engine *e)
+{
+    return atomic_load(&e->env.alone);
+}
+
+int64_t engine_now_ns(const struct engine *e)
+{
+    return cluster_time_peek(&e->time);
+}
+
+int64_t engine_wall_offset_ns(const struct engine *e)
+{
+    return cluster_time_wall_offset(&e->time);
+}
+
+/* ---- members ---- */
+
+void engine_status(struct engine *e, struct engine_status *out)
+{
+    *out = (struct engine_status){.name = blob_copy(e->conf.name),
+                                  .member_id = e->env.self,
+                                  .cluster_id = e->env.cluster_id,
+                                  .start_ns = e->published.start_ns};
+    out->leader_id = leadership_leader(&e->leadership, &out->leader_since_ns);
+    out->leading = out->leader_id == e->env.self;
+}
+
+unsigned engine_members(struct engine *e, struct member_ref out[LIMIT_MEMBERS])
+{
+    return known_members_list(&e->state.members, out);
+}
+
+bool engine_was_removed(struct engine *e, uint64_t id)
+{
+    return known_members_was_removed(&e->state.members, id);
+}
+
+void engine_traffic(struct engine *e, struct engine_traffic *out)
+{
+    peer_stats_rates(&e->peer_messages.stats, out);
+}
+
+unsigned engine_followers(struct engine *e, struct follower_status out[LIMIT_MEMBERS])
+{
+    struct member_ref members[LIMIT_MEMBERS];
+    int64_t since_ns;
+    if (leadership_leader(&e->leadership, &since_ns) != e->env.self)
+        return 0;
+    unsigned n = 0, all = known_members_list(&e->state.members, members);
+    for (unsigned i = 0; i < all; i++) {
+        if (members[i].id != e->env.self)
+            out[n++] = peer_stats_follower(&e->peer_messages.stats, members[i].id);
+        blob_unref(members[i].published);
+    }
+    return n;
+}
+
+/* ---- figures ---- */
+
+uint64_t engine_count(const struct engine *e, enum engine_counter which)
+{
+    return metric_get(&e->state.counters[which]);
+}
+
+void engine_count_get(struct engine *e, unsigned slot, bool found)
+{
+    metric_count(found ? &e->published.gets[slot].found : &e->published.gets[slot].missing, 1);
+}
+
+void engine_count_gets(const struct engine *e, uint64_t *found, uint64_t *missing)
+{
+    *found = *missing = 0;
+    for (unsigned i = 0; i < STORE_SLOTS; i++) {
+        *found += metric_get(&e->published.gets[i].found);
+        *missing += metric_get(&e->published.gets[i].missing);
+    }
+}
+
+#define LOOK_MS 100 /* between two looks at who has pinned what */
+
+static void set(struct engine *e, enum engine_figure which, uint64_t value)
+{
+    atomic_store_explicit(&e->published.figures[which], value, memory_order_relaxed);
+}
+
+/* Returns for how long the oldest pin has been behind, as far as anybody has looked. */
+static uint64_t look_at_pins(struct engine *e, uint64_t now_ms)
+{
+    struct pin_watch *w = &e->published.pins;
+    uint64_t oldest, age_ms = 0;
+    if (!store_oldest_pin(e->state.store, &oldest))
+        oldest = UINT64_MAX;
+    pthread_mutex_lock(&w->lock);
+    if (oldest != w->oldest) {
+        w->oldest = oldest;
+        w->since_ms = now_ms;
+    }
+    if (oldest != UINT64_MAX && now_ms > w->since_ms)
+        age_ms = now_ms - w->since_ms;
+    pthread_mutex_unlock(&w->lock);
+    return age_ms;
+}
+
+void engine_publish_store(struct engine *e)
+{
+    struct store_stats s;
+    store_stats(e->state.store, &s);
+    set(e, FIGURE_FILES, s.files);
+    set(e, FIGURE_DIRS, s.dirs);
+    set(e, FIGURE_VALUE_BYTES, s.value_bytes);
+    set(e, FIGURE_MEMORY_BYTES, s.memory_bytes);
+    set(e, FIGURE_DEAD_ITEMS, s.dead_items);
+    set(e, FIGURE_LEASES, s.leases);
+}
+
+static void publish_quorum(struct engine *e)
+{
+    struct consensus_members now;
+    unsigned voters = 0;
+    consensus_members(e->env.consensus, &now);
+    for (unsigned i = 0; i < now.n; i++)
+        voters += now.m[i].role == MEMBER_VOTER;
+    set(e, FIGURE_VOTERS, voters);
+    set(e, FIGURE_STANDBYS, now.n - voters);
+}
+
+/* Never while the disk is behind, so that a borrowed turn does not have to wait for the log. */
+static void publish_calm(struct engine *e)
+{
+    bool calm = e->writes.waiting.waits <= TURNS_WRITES && e->writes.answered <= TURNS_WRITES &&
+                e->log.last_lsn <= wal_durable(e->env.wal) + TURNS_WRITES &&
+                wal_pending(e->env.wal) < WAL_PENDING_BYTES / 2;
+    atomic_store_explicit(&e->published.calm, calm, memory_order_relaxed);
+}
+
+void engine_publish_watchers(struct engine *e)
+{
+    atomic_store_explicit(&e->state.counters[COUNT_WATCHERS], hub_watchers(e->state.hub),
+                          memory_order_relaxed);
+}
+
+void engine_publish(struct engine *e)
+{
+    engine_publish_store(e);
+    publish_quorum(e);
+    metric_count(&e->published.figures[FIGURE_TURNS], 1);
+    engine_publish_watchers(e);
+    set(e, FIGURE_COMMITTED, consensus_commit_index(e->env.consensus));
+    set(e, FIGURE_APPLIED, e->state.index);
+    set(e, FIGURE_FAILED, e->writes.failed);
+    set(e, FIGURE_PENDING, e->writes.waiting.waits);
+    publish_calm(e);
+    set(e, FIGURE_LEADER_CHANGES, e->leadership.elections);
+    set(e, FIGURE_IS_LEADER, consensus_role(e->env.consensus) == CONSENSUS_LEADER);
+    set(e, FIGURE_SNAPSHOT_INDEX, e->snapshots.newest.index);
+    set(e, FIGURE_SNAPSHOT_BYTES, e->snapshots.bytes);
+    set(e, FIGURE_SNAPSHOT_FAILED, e->snapshots.failed);
+    set(e, FIGURE_HISTORY_MS, hub_history_ms(e->state.hub, e->env.now_ms));
+    set(e, FIGURE_SNAPSHOT_RUNNING, e->snapshots.job != NULL);
+    uint64_t now_ms = e->env.now_ms;
+    if (now_ms - e->published.looked_ms < LOOK_MS)
+        return;
+    e->published.looked_ms = now_ms;
+    (void)look_at_pins(e, now_ms);
+}
+
+void engine_figures(struct engine *e, struct engine_figures *out)
+{
+    for (unsigned i = 0; i < ENGINE_FIGURES; i++)
+        out->now[i] = metric_get(&e->published.figures[i]);
+    out->queue = atomic_load_explicit(&e->box.count, memory_order_relaxed);
+    out->oldest_pin_ms = look_at_pins(e, clock_mono_ns(e->conf.clock) / NS_PER_MS);
+    out->log_full = atomic_load_explicit(&e->env.log_trouble, memory_order_relaxed) != 0;
+    out->snapshot = &e->snapshots.duration;
+    out->log = wal_figures(e->env.wal);
+}

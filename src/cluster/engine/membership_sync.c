@@ -1,0 +1,158 @@
+#include "cluster/engine/membership_sync.h"
+
+#include "base/log.h"
+#include "cluster/engine/env.h"
+#include "cluster/state/known_members.h"
+
+#define RETRY_MS 20
+
+static bool is_in(const struct consensus_members *is, uint64_t id)
+{
+    for (unsigned i = 0; i < is->n; i++)
+        if (is->m[i].id == id)
+            return true;
+    return false;
+}
+
+void membership_sync_want(struct membership_sync *s)
+{
+    s->wanted = true;
+    s->retry_ms = 0;
+}
+
+static bool change(struct membership_sync *s, const struct consensus_members *to, const char *what,
+                   uint64_t id)
+{
+    uint64_t index;
+    if (consensus_change(s->env->consensus, to, s->env->now_ms, &index) != 0)
+        return false;
+    log_info("members.change", LOG_S("what", what), LOG_X("member", id), LOG_U("index", index));
+    return true;
+}
+
+static bool remove_one(struct membership_sync *s, const struct consensus_members *is)
+{
+    for (unsigned i = 0; i < is->n; i++) {
+        uint64_t id = is->m[i].id;
+        if (id == s->env->self || member_find(&s->members->table, id) != NULL)
+            continue;
+        struct consensus_members to = *is;
+        to.m[i] = to.m[--to.n];
+        if (change(s, &to, "remove", id))
+            return true;
+    }
+    return false;
+}
+
+static bool add_one(struct membership_sync *s, const struct consensus_members *is)
+{
+    for (unsigned i = 0; i < s->members->table.n && is->n < LIMIT_MEMBERS; i++) {
+        uint64_t id = s->members->table.m[i].id;
+        if (is_in(is, id))
+            continue;
+        struct consensus_members to = *is;
+        to.m[to.n].id = id;
+        to.m[to.n++].role = MEMBER_STANDBY;
+        if (change(s, &to, "add", id))
+            return true;
+    }
+    return false;
+}
+
+static bool promote_one(struct membership_sync *s, const struct consensus_members *is)
+{
+    for (unsigned i = 0; i < is->n; i++) {
+        if (is->m[i].role == MEMBER_VOTER || member_find(&s->members->table, is->m[i].id) == NULL)
+            continue;
+        struct consensus_members to = *is;
+        to.m[i].role = MEMBER_VOTER;
+        if (change(s, &to, "promote", is->m[i].id))
+            return true;
+    }
+    return false;
+}
+
+/* A voter that stays; 0: none. */
+static uint64_t find_heir(const struct membership_sync *s, const struct consensus_members *is)
+{
+    for (unsigned i = 0; i < is->n; i++)
+        if (is->m[i].id != s->env->self && is->m[i].role == MEMBER_VOTER &&
+            member_find(&s->members->table, is->m[i].id) != NULL)
+            return is->m[i].id;
+    return 0;
+}
+
+static bool fits(const struct membership_sync *s, const struct consensus_members *is)
+{
+    bool same = is->n == s->members->table.n;
+    for (unsigned i = 0; same && i < is->n; i++)
+        same =
+            is->m[i].role == MEMBER_VOTER && member_find(&s->members->table, is->m[i].id) != NULL;
+    return same;
+}
+
+void membership_sync_turn(struct membership_sync *s)
+{
+    struct consensus_members is;
+    if (s->changes != s->members->changes) {
+        s->changes = s->members->changes;
+        membership_sync_want(s);
+    }
+    if (s->env->wire == NULL || !s->wanted ||
+        consensus_role(s->env->consensus) != CONSENSUS_LEADER || s->env->now_ms < s->retry_ms)
+        return;
+    s->retry_ms = s->env->now_ms + RETRY_MS;
+    consensus_members(s->env->consensus, &is);
+    s->wanted = !fits(s, &is);
+    if (!s->wanted || remove_one(s, &is) || add_one(s, &is) || promote_one(s, &is))
+        return;
+    uint64_t heir = member_find(&s->members->table, s->env->self) == NULL ? find_heir(s, &is) : 0;
+    if (heir != 0 && consensus_transfer(s->env->consensus, heir, s->env->now_ms) == 0)
+        log_info("members.hand_over", LOG_X("to", heir),
+                 LOG_S("reason", "this member was removed"));
+}
+
+/* The others may need this member's vote until they have agreed without it: while it leads it hands
+ * over, and those that are there still become voters first; afterwards it stays until the change of
+ * the configuration reaches it, or a member says that it is out. */
+static bool can_go(const struct membership_sync *s)
+{
+    struct consensus_members is;
+    consensus_members(s->env->consensus, &is);
+    if (atomic_load(&s->told) || !is_in(&is, s->env->self))
+        return true;
+    if (consensus_role(s->env->consensus) == CONSENSUS_LEADER)
+        return s->members->table.n == 0;
+    return false;
+}
+
+enum membership_exit membership_sync_exit(struct membership_sync *s)
+{
+    uint64_t now = s->env->now_ms;
+    bool removed =
+        s->members->table.n_removed > 0 && member_was_removed(&s->members->table, s->env->self);
+    if (s->left || (!removed && !atomic_load(&s->told)))
+        return MEMBERSHIP_STAY;
+    if (can_go(s)) {
+        s->left = true;
+        return MEMBERSHIP_LEAVE;
+    }
+    if (s->env->wire == NULL || now < s->ask_ms)
+        return MEMBERSHIP_STAY;
+    bool ask = s->ask_ms != 0 && consensus_leader(s->env->consensus) == 0;
+    s->ask_ms = now + 2 * (uint64_t)s->env->election_ms;
+    return ask ? MEMBERSHIP_ASK : MEMBERSHIP_STAY;
+}
+
+uint64_t membership_sync_deadline_ms(const struct membership_sync *s)
+{
+    uint64_t due = UINT64_MAX;
+    if (s->env->wire == NULL)
+        return due;
+    bool changed = s->changes != s->members->changes;
+    if ((s->wanted || changed) && consensus_role(s->env->consensus) == CONSENSUS_LEADER)
+        due = changed ? 0 : s->retry_ms;
+    if (s->ask_ms != 0 && !s->left && s->ask_ms < due)
+        due = s->ask_ms;
+    return due;
+}

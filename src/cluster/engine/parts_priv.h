@@ -1,0 +1,103 @@
+/* The engine is put together from these parts; each owns its state and is reached by its functions.
+ * Three files know them all: engine.c gives them their turns, consensus_ops.c passes on what
+ * consensus decides, and interface.c is what other threads call. The simulation of clusters looks
+ * in, too. */
+#pragma once
+
+#include "cluster/engine/announce_member.h"
+#include "cluster/engine/background_job.h"
+#include "cluster/engine/clock_steps.h"
+#include "cluster/engine/disk_log.h"
+#include "cluster/engine/engine.h"
+#include "cluster/engine/env.h"
+#include "cluster/engine/feature_level.h"
+#include "cluster/engine/install_snapshot.h"
+#include "cluster/engine/leadership.h"
+#include "cluster/engine/membership_sync.h"
+#include "cluster/engine/peer_addresses.h"
+#include "cluster/engine/peer_messages.h"
+#include "cluster/engine/quorum_reads.h"
+#include "cluster/engine/renewals.h"
+#include "cluster/engine/snapshot.h"
+#include "cluster/engine/status.h"
+#include "cluster/engine/time_notes.h"
+#include "cluster/engine/turns.h"
+#include "cluster/engine/watches.h"
+#include "cluster/engine/writes.h"
+#include "cluster/state/state_machine.h"
+
+/* What other threads read without a lock, unless said; the engine thread writes. */
+struct published {
+    int64_t start_ns; /* wall clock; fixed after start */
+    _Atomic uint64_t raft_index, raft_term;
+    atomic_bool has_leader;
+    atomic_bool calm; /* few writes are under way: others may borrow turns */
+    _Atomic uint64_t figures[ENGINE_FIGURES];
+    struct {
+        _Atomic uint64_t found, missing;
+        char apart[48];  /* a cache line each */
+    } gets[STORE_SLOTS]; /* the reader thread of each slot writes */
+    uint64_t looked_ms;  /* engine thread only: when it last looked for the oldest pin */
+    struct pin_watch {
+        pthread_mutex_t lock; /* any thread writes under it */
+        uint64_t oldest;      /* pin that is behind the newest version; UINT64_MAX: none */
+        uint64_t since_ms;
+    } pins;
+};
+
+/* Posted when nobody listens any more where a member was. */
+struct lost_peer {
+    struct mail mail;
+    uint64_t id;
+};
+
+/* Posted when a peer has opened a stream. */
+struct peer_level {
+    struct mail mail;
+    uint64_t id;
+    uint32_t level;
+};
+
+struct engine {
+    struct engine_conf conf; /* fixed after start */
+    struct engine_env env;
+    struct mailbox box;
+    struct turns turns;
+    struct cluster_time time;
+    struct time_notes time_notes;
+    struct job_runner jobs;
+    struct disk_log log; /* what consensus has for its ctx */
+    struct state_machine state;
+    struct snapshotter snapshots;
+    struct install install;
+    struct writes writes;
+    struct feature_level feature_level;
+    struct renewals renewals;
+    struct clock_steps clock_steps;
+    struct quorum_reads quorum_reads;
+    struct announcement announcement;
+    struct membership_sync membership_sync;
+    struct leadership leadership;
+    struct peer_addresses peer_addresses;
+    struct peer_messages peer_messages;
+    struct watches watches;
+    struct published published; /* for other threads: interface.c */
+    bool reclaiming;            /* there is more memory to free */
+    bool borrowed;              /* the turn is not on the engine's own thread */
+    pthread_t thread;
+};
+
+/* consensus_ops.c */
+extern const struct consensus_ops engine_consensus_ops;
+
+/* engine.c: a turn on the calling thread, if none is under way. False: the engine's own thread has
+ * to take it, and is not woken. FOLLOWS_LOG: applies what the log has made durable meanwhile, else
+ * the turn stays short. */
+bool engine_take_turn(struct engine *e, bool follows_log) CP_MUST_CHECK;
+
+/* interface.c: once a turn, before its answers leave: who has one finds itself counted. */
+void engine_publish(struct engine *e);
+/* Once more, after memory was freed. */
+void engine_publish_store(struct engine *e);
+/* Once more, after a watch has begun. */
+void engine_publish_watchers(struct engine *e);

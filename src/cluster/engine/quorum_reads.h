@@ -1,0 +1,59 @@
+/* quorum_reads: quorum reads, many at a time. The leader notes its commit index, once an entry of
+ * its own term is committed, and asks the voters whether they still follow it in this term; when a
+ * majority says so, no later leader can have committed anything before the question, and all reads
+ * that were waiting when it was asked may run as soon as that index is applied where they are.
+ * Other members ask the leader for the index. Nothing is written. Source: raft dissertation 6.4.
+ * Reads that wait for an index of the store, which the client has seen elsewhere, are kept here
+ * too. Engine thread only. */
+#pragma once
+
+#include "base/mailbox.h"
+#include "base/proto/limits.h"
+#include "cluster/wire/frame.h"
+
+struct engine_env;
+struct quorum_read; /* engine.h */
+
+/* Oldest first. */
+struct read_queue {
+    struct mail *first, **last;
+};
+
+/* Another member that waits for an index. */
+struct read_asker {
+    uint64_t id, session, number;
+};
+
+struct quorum_reads {
+    const struct engine_env *env;
+    struct read_queue fresh;  /* no index is asked for yet */
+    struct read_queue asked;  /* the index is on its way */
+    struct read_queue ready;  /* each waits until its index is applied */
+    struct read_queue behind; /* each waits until the store has its min_index */
+    uint64_t next_index;      /* the smallest min_index in behind, or less */
+    uint64_t look_ns;         /* not before this can a read be overdue or abandoned */
+    uint64_t session, number; /* of the newest question to the leader, or the newest round */
+    uint64_t term, leader;    /* in which, and whom it was put to */
+    uint64_t again_ms;        /* not before this is a question put again */
+    /* Leader. */
+    bool round; /* one is under way, for what is in asked and for the askers */
+    uint64_t round_index;
+    unsigned n_confirmed, n_askers, n_next;
+    uint64_t confirmed[LIMIT_MEMBERS];       /* ids */
+    struct read_asker askers[LIMIT_MEMBERS]; /* one a member */
+    struct read_asker next[LIMIT_MEMBERS];   /* of the next round */
+};
+
+void quorum_reads_init(struct quorum_reads *q, const struct engine_env *env);
+/* Takes R until its done(). */
+void quorum_reads_add(struct quorum_reads *q, struct quorum_read *r);
+/* FRAME_READ, FRAME_READ_INDEX, FRAME_CONFIRM, FRAME_CONFIRMED. */
+void quorum_reads_receive(struct quorum_reads *q, const struct frame *f);
+/* Asks for what is not asked for yet, or again. */
+void quorum_reads_turn(struct quorum_reads *q);
+/* After the publish: gives back what may run, and what is overdue or abandoned. */
+void quorum_reads_finish(struct quorum_reads *q, uint64_t applied_index, uint64_t store_index);
+/* Gives all back with an error. */
+void quorum_reads_fail(struct quorum_reads *q, const char *cause);
+/* When there is something to do by time, monotonic ms; UINT64_MAX: never. */
+uint64_t quorum_reads_deadline_ms(const struct quorum_reads *q);

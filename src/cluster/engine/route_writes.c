@@ -1,0 +1,411 @@
+/* A command that was sent in a term stands in the log before the first entry of a later term, or
+ * never will: the leader takes forwarded commands only in the term that their sender had in mind,
+ * and terms in a log do not fall. So once such an entry is applied here, what has not been is lost
+ * for certain, and may be sent once more. */
+#include "cluster/engine/writes.h"
+
+#include "base/hash.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/engine/disk_backpressure.h"
+#include "cluster/engine/env.h"
+
+#define SUBMIT_MAX 8192 /* entries in one submit */
+#define RETRY_MS   20
+
+#define CAUSE_BUSY "etcdserver: too many requests"
+
+void writes_init(struct writes *w, const struct engine_env *env)
+{
+    *w = (struct writes){.env = env, .forwarding.session = rand_u64()};
+    w->answers_end = &w->answers;
+    pending_writes_init(&w->waiting, rand_u64() >> 1);
+}
+
+void writes_fini(struct writes *w)
+{
+    pending_writes_fini(&w->waiting);
+    for (size_t i = 0; i < w->batch.n; i++)
+        blob_unref(w->batch.entries[i].payload);
+    mem_free(w->batch.entries);
+    mem_free(w->batch.tickets);
+}
+
+/* ---- the batch ---- */
+
+static void push(struct writes *w, struct blob *command, const struct ticket *t)
+{
+    struct batch *b = &w->batch;
+    if (b->n == b->cap) {
+        b->cap = b->cap > 0 ? b->cap * 2 : 256;
+        b->entries = mem_realloc(b->entries, b->cap * sizeof(*b->entries));
+        b->tickets = mem_realloc(b->tickets, b->cap * sizeof(*b->tickets));
+    }
+    b->entries[b->n] = (struct log_entry){.type = ENTRY_COMMAND, .payload = command};
+    b->tickets[b->n++] = *t;
+}
+
+/* Alone, nothing is lost or refused that could be sent again; nor when others come to vote, who
+ * have what is in the log by then. */
+static bool is_alone(const struct writes *w)
+{
+    return atomic_load_explicit(&w->env->alone, memory_order_relaxed);
+}
+
+void writes_add(struct writes *w, struct proposal *p)
+{
+    struct blob *command = p->command;
+    if (w->batch.n >= LIMIT_ENGINE_MAIL) {
+        writes_fail(w, p, CAUSE_BUSY);
+        return;
+    }
+    struct ticket t = {.origin = w->env->self, .request = pending_writes_add(&w->waiting, p)};
+    command_address(command, t.origin, t.request);
+    p->command = is_alone(w) ? NULL : blob_ref(command);
+    p->term = 0;
+    push(w, command, &t);
+}
+
+void writes_add_own(struct writes *w, struct blob *command)
+{
+    struct ticket t = {.request = pending_writes_add(&w->waiting, NULL)};
+    command_address(command, w->env->self, t.request);
+    push(w, command, &t);
+}
+
+/* Once more, in bytes of its own: those sent before may be in a log or on a wire. */
+static void add_again(struct writes *w, struct proposal *p, uint64_t request)
+{
+    struct ticket t = {.origin = w->env->self, .request = request};
+    struct blob *command = blob_copy(blob_span(p->command));
+    blob_unref(p->command);
+    p->command = blob_ref(command);
+    p->term = 0;
+    push(w, command, &t);
+}
+
+/* Drops what nobody waits for any more, and with OWN false what nobody ever did; and all of the
+ * first FROM entries. */
+static void keep(struct writes *w, size_t from, bool own)
+{
+    struct batch *b = &w->batch;
+    size_t n = 0;
+    for (size_t i = 0; i < b->n; i++) {
+        const struct ticket *t = &b->tickets[i];
+        bool stays = t->origin == w->env->self ? pending_writes_get(&w->waiting, t->request) != NULL
+                                               : t->origin == 0 && own;
+        if (t->origin == 0 && !stays)
+            w->expiring = false; /* it may have been that */
+        if (i >= from && stays) {
+            b->entries[n] = b->entries[i];
+            b->tickets[n++] = *t;
+        } else {
+            blob_unref(b->entries[i].payload);
+        }
+    }
+    b->n = n;
+}
+
+/* ---- refusals to other members ---- */
+
+static void refuse(struct writes *w, const struct ticket *t, uint64_t *requests, unsigned n)
+{
+    struct frame *f = frame_new(FRAME_REFUSED, w->env->self, t->origin);
+    f->refused.session = t->session;
+    f->refused.number = t->number;
+    f->refused.n = n;
+    f->refused.requests = requests;
+    if (!w->env->wire->send(w->env->wire->ctx, t->origin, &f))
+        frame_free(f); /* they hear nothing, and their clients time out */
+}
+
+/* Refuses what others have sent among the first N of the batch, a frame of theirs at a time. */
+static void refuse_foreign(struct writes *w, size_t n)
+{
+    const struct ticket *t = w->batch.tickets;
+    for (size_t i = 0, k; i < n; i = k) {
+        for (k = i + 1; k < n && t[k].origin == t[i].origin && t[k].number == t[i].number;)
+            k++;
+        if (t[i].origin == 0 || t[i].origin == w->env->self)
+            continue;
+        uint64_t *requests = mem_alloc((k - i) * sizeof(*requests));
+        for (size_t j = i; j < k; j++)
+            requests[j - i] = t[j].request;
+        refuse(w, &t[i], requests, (unsigned)(k - i));
+    }
+}
+
+/* ---- as leader ---- */
+
+/* The first N are in the log. */
+static void submitted(struct writes *w, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        const struct ticket *t = &w->batch.tickets[i];
+        struct proposal *p =
+            t->origin == w->env->self ? pending_writes_get(&w->waiting, t->request) : NULL;
+        if (p != NULL && p->command != NULL) {
+            p->term = w->batch.entries[i].term;
+            p->number = 0;
+        }
+    }
+}
+
+/* The first N were refused for good. */
+static void fail(struct writes *w, size_t n, const char *cause)
+{
+    for (size_t i = 0; i < n; i++) {
+        const struct ticket *t = &w->batch.tickets[i];
+        struct proposal *p =
+            t->origin == w->env->self ? pending_writes_take(&w->waiting, t->request) : NULL;
+        if (p != NULL)
+            writes_fail(w, p, cause);
+    }
+}
+
+/* The term may have moved since a frame came in. */
+static void drop_other_terms(struct writes *w)
+{
+    struct batch *b = &w->batch;
+    uint64_t term = consensus_term(w->env->consensus);
+    size_t n = 0;
+    for (size_t i = 0; i < b->n; i++) {
+        struct ticket *t = &b->tickets[i];
+        if (t->origin != 0 && t->origin != w->env->self && t->term != term) {
+            uint64_t *request = mem_dup(&t->request, sizeof(*request));
+            refuse(w, t, request, 1);
+            blob_unref(b->entries[i].payload);
+            continue;
+        }
+        b->entries[n] = b->entries[i];
+        b->tickets[n++] = *t;
+    }
+    b->n = n;
+}
+
+/* True when all of it is settled. */
+static bool submit(struct writes *w)
+{
+    struct batch *b = &w->batch;
+    bool alone = is_alone(w);
+    if (!alone)
+        drop_other_terms(w);
+    while (b->n > 0) {
+        int64_t stamp_ns = cluster_time_now(w->env->time);
+        size_t n = disk_backpressure_fits(w->env, b->entries,
+                                          b->n < SUBMIT_MAX ? (unsigned)b->n : SUBMIT_MAX);
+        if (n == 0)
+            return false;
+        for (size_t i = 0; i < n; i++)
+            command_stamp(b->entries[i].payload, stamp_ns);
+        uint64_t first;
+        int rv =
+            consensus_submit(w->env->consensus, b->entries, (unsigned)n, w->env->now_ms, &first);
+        if (rv == ERR_NOT_LEADER || rv == ERR_BUSY)
+            return false;
+        if (rv != 0) {
+            refuse_foreign(w, n);
+            fail(w, n, err_text(rv));
+            w->expiring = false;
+        } else if (!alone) {
+            submitted(w, n);
+        }
+        for (size_t i = 0; i < n; i++)
+            blob_unref(b->entries[i].payload);
+        b->n -= n;
+        memmove(b->entries, b->entries + n, b->n * sizeof(*b->entries));
+        memmove(b->tickets, b->tickets + n, b->n * sizeof(*b->tickets));
+    }
+    return true;
+}
+
+/* ---- as follower ---- */
+
+/* Sends entries FROM to TO of the batch; false: certainly not sent. */
+static bool send_forward(struct writes *w, uint64_t leader, size_t from, size_t to)
+{
+    const struct batch *b = &w->batch;
+    struct frame *f = frame_new(FRAME_FORWARD, w->env->self, leader);
+    f->forward.session = w->forwarding.session;
+    f->forward.number = ++w->forwarding.number;
+    f->forward.term = consensus_term(w->env->consensus);
+    f->forward.n = (unsigned)(to - from);
+    f->forward.commands = mem_alloc((to - from) * sizeof(*f->forward.commands));
+    for (size_t i = from; i < to; i++)
+        f->forward.commands[i - from] = blob_ref(b->entries[i].payload);
+    if (!w->env->wire->send(w->env->wire->ctx, leader, &f)) {
+        frame_free(f);
+        return false;
+    }
+    for (size_t i = from; i < to; i++) {
+        struct proposal *p = pending_writes_get(&w->waiting, b->tickets[i].request);
+        if (p != NULL && p->command != NULL) {
+            p->term = consensus_term(w->env->consensus);
+            p->number = w->forwarding.number;
+        }
+    }
+    return true;
+}
+
+static void forward_all(struct writes *w, uint64_t leader)
+{
+    const struct batch *b = &w->batch;
+    keep(w, 0, true);
+    for (size_t from = 0, to; from < b->n; from = to) {
+        size_t bytes = b->entries[from].payload->len;
+        for (to = from + 1; to < b->n && bytes + b->entries[to].payload->len <= LIMIT_APPEND_BYTES;
+             to++)
+            bytes += b->entries[to].payload->len;
+        if (!send_forward(w, leader, from, to)) {
+            keep(w, from, false);
+            return;
+        }
+    }
+    keep(w, b->n, false);
+}
+
+/* ---- what comes in ---- */
+
+/* Remembers the frame; false when it was seen before. */
+static bool is_new(struct forwarding *w, const struct frame *f)
+{
+    unsigned i = 0;
+    while (i < w->n_seen && w->seen[i].from != f->from)
+        i++;
+    if (i == w->n_seen) {
+        if (i == LIMIT_MEMBERS)
+            i = 0; /* members come and go: a place is lost, not safety, for a stream never repeats
+                    */
+        else
+            w->n_seen++;
+        w->seen[i].from = f->from;
+        w->seen[i].session = f->forward.session;
+        w->seen[i].number = 0;
+    }
+    if (w->seen[i].session != f->forward.session) {
+        w->seen[i].session = f->forward.session;
+        w->seen[i].number = 0;
+    }
+    if (f->forward.number <= w->seen[i].number)
+        return false;
+    w->seen[i].number = f->forward.number;
+    return true;
+}
+
+void writes_receive(struct writes *w, struct frame *f)
+{
+    struct ticket t = {.origin = f->from,
+                       .session = f->forward.session,
+                       .number = f->forward.number,
+                       .term = f->forward.term};
+    if (!is_new(&w->forwarding, f))
+        return;
+    size_t before = w->batch.n;
+    for (unsigned i = 0; i < f->forward.n; i++) {
+        struct command c;
+        if (command_decode(blob_span(f->forward.commands[i]), &c, NULL) != 0 ||
+            c.origin != f->from) {
+            log_warn("forward.malformed", LOG_X("from", f->from));
+            continue;
+        }
+        if (c.kind == COMMAND_LEVEL && c.level > 1) {
+            w->level_asked = true; /* the leader decides: feature_level.c */
+            continue;
+        }
+        t.request = c.request;
+        push(w, f->forward.commands[i], &t);
+        f->forward.commands[i] = NULL;
+    }
+    if (consensus_role(w->env->consensus) == CONSENSUS_LEADER &&
+        consensus_term(w->env->consensus) == t.term && w->batch.n <= LIMIT_ENGINE_MAIL &&
+        atomic_load(&w->env->log_trouble) == 0)
+        return;
+    size_t n = w->batch.n - before;
+    uint64_t *requests = mem_alloc((n + 1) * sizeof(*requests));
+    for (size_t i = 0; i < n; i++) {
+        requests[i] = w->batch.tickets[before + i].request;
+        blob_unref(w->batch.entries[before + i].payload);
+    }
+    w->batch.n = before;
+    refuse(w, &t, requests, (unsigned)n);
+}
+
+struct frame *writes_refusal(const struct frame *f)
+{
+    struct frame *refusal = frame_new(FRAME_REFUSED, f->to, f->from);
+    struct frame_refused *r = &refusal->refused;
+    r->session = f->forward.session;
+    r->number = f->forward.number;
+    r->requests = mem_alloc((f->forward.n + 1) * sizeof(*r->requests));
+    for (unsigned i = 0; i < f->forward.n; i++) {
+        struct command c;
+        if (command_decode(blob_span(f->forward.commands[i]), &c, NULL) == 0)
+            r->requests[r->n++] = c.request;
+    }
+    return refusal;
+}
+
+void writes_refused(struct writes *w, const struct frame *f)
+{
+    if (f->refused.session != w->forwarding.session)
+        return;
+    for (unsigned i = 0; i < f->refused.n; i++) {
+        uint64_t request = f->refused.requests[i];
+        struct proposal *p = pending_writes_get(&w->waiting, request);
+        if (p != NULL && p->term != 0 && p->number == f->refused.number)
+            add_again(w, p, request);
+    }
+    w->forwarding.retry_ms = w->env->now_ms + RETRY_MS;
+}
+
+/* ---- the turn ---- */
+
+static void send_lost_again(struct writes *w, uint64_t applied_term)
+{
+    w->forwarding.lost = false;
+    for (uint64_t r = w->waiting.oldest; r != w->waiting.next; r++) {
+        struct proposal *p = pending_writes_get(&w->waiting, r);
+        if (p != NULL && p->term != 0 && p->term < applied_term)
+            add_again(w, p, r);
+    }
+}
+
+void writes_submit(struct writes *w, uint64_t applied_term)
+{
+    uint64_t leader = consensus_leader(w->env->consensus), now = w->env->now_ms;
+    if (w->forwarding.lost)
+        send_lost_again(w, applied_term);
+    if (w->batch.n == 0)
+        return;
+    if (leader == w->env->self && submit(w))
+        return;
+    refuse_foreign(w, w->batch.n);
+    if (now >= w->forwarding.retry_ms && leader != 0 && leader != w->env->self)
+        forward_all(w, leader);
+    else
+        keep(w, 0, false);
+    if (w->batch.n > 0 && now >= w->forwarding.retry_ms)
+        w->forwarding.retry_ms = now + RETRY_MS;
+}
+
+void writes_look_again(struct writes *w)
+{
+    w->forwarding.retry_ms = 0;
+    w->forwarding.lost = true;
+}
+
+void writes_unsure(struct writes *w)
+{
+    for (uint64_t r = w->waiting.oldest; r != w->waiting.next; r++) {
+        struct proposal *p = pending_writes_get(&w->waiting, r);
+        if (p != NULL && p->term != 0)
+            p->term = UINT64_MAX;
+    }
+}
+
+uint64_t writes_deadline_ms(const struct writes *w)
+{
+    if (w->batch.n == 0 || consensus_leader(w->env->consensus) == 0)
+        return UINT64_MAX;
+    return w->forwarding.retry_ms;
+}

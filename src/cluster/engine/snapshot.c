@@ -1,0 +1,246 @@
+#include "cluster/engine/snapshot.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/engine/disk_log.h"
+#include "cluster/engine/engine.h"
+#include "cluster/engine/env.h"
+#include "cluster/recovery/read_snapshot_file.h"
+#include "cluster/state/state_machine.h"
+#include "data/codec/dump.h"
+#include "data/codec/load.h"
+#include "storage/disk/snapfile.h"
+
+#define PIECE_BYTES   ((size_t)128 << 10) /* rendered before it is written */
+#define RETRY_MS      10000
+#define SNAPSHOT_NICE 10 /* requests come first */
+
+struct snapshot_job {
+    struct job job;
+    const struct engine_conf *conf;
+    uint64_t begun_ns;  /* monotonic */
+    uint64_t log_bytes; /* payload_bytes of the log then */
+    struct snapshot_mark mark;
+    struct dump *dump; /* run(), until it ends */
+    int pin;
+    bool owed;        /* somebody waits for it */
+    atomic_bool stop; /* engine sets: break off; the writer of the file looks at it */
+    /* written by run(), read after it ended */
+    int rv;
+    struct err err;
+    uint64_t bytes;
+};
+
+/* ---- at start ---- */
+
+static int restore_one(struct snapshotter *s, struct snapfile_id id, int64_t *time_ns,
+                       struct err *err)
+{
+    const struct engine_conf *conf = s->conf;
+    struct load_result r;
+    uint64_t bytes;
+    char *path = snapfile_path(conf->dir->snap, id);
+    struct snapload what = {.io = conf->io, .path = path, .id = &id};
+    int rv = snapshot_file_load(&what, &r, &bytes, err);
+    mem_free(path);
+    if (rv != 0)
+        return rv;
+    if (r.head.cluster_id != conf->cluster_id) {
+        rv = err_set(
+            err, ERR_FOREIGN,
+            "the snapshots in %s belong to cluster %llx, not to %llx: give another --data-dir, or "
+            "the peer URLs and token this directory was made with",
+            conf->dir->snap, (unsigned long long)r.head.cluster_id,
+            (unsigned long long)conf->cluster_id);
+    } else {
+        state_machine_restore(s->state, &r, &s->newest);
+        s->bytes = bytes;
+        *time_ns = r.head.time_ns;
+    }
+    load_result_fini(&r);
+    return rv;
+}
+
+int snapshot_restore(struct snapshotter *s, int64_t *time_ns, struct err *err)
+{
+    const struct diskio *io = s->conf->io;
+    const char *dir = s->conf->dir->snap;
+    struct snapfile_list list = {0};
+    bool found = false;
+    int rv = snapfile_clean(io, dir, err);
+    if (rv == 0)
+        rv = snapfile_find(io, dir, &list, err);
+    for (size_t i = 0; rv == 0 && !found && i < list.n; i++) {
+        rv = restore_one(s, list.v[i], time_ns, err);
+        found = rv == 0;
+        if (found && i + 1 < list.n)
+            s->before = list.v[i + 1].index;
+        if (rv != ERR_CORRUPT)
+            continue;
+        log_warn("snapshot.damaged", LOG_S("error", err->text),
+                 LOG_S("effect", "set aside; the one before it and the log are tried"));
+        rv = snapfile_set_aside(io, dir, list.v[i], err);
+    }
+    snapfile_list_fini(&list);
+    return rv;
+}
+
+/* ---- beside the engine ---- */
+
+static int write_pieces(struct snapshot_job *j, struct snapfile_writer *w)
+{
+    struct buf piece = {0};
+    int rv = 0;
+    bool more = true;
+    while (rv == 0 && more) {
+        buf_clear(&piece);
+        more = dump_more(j->dump, &piece, PIECE_BYTES);
+        rv = snapfile_write(w, piece.ptr, piece.len, &j->err);
+    }
+    buf_fini(&piece);
+    j->bytes = snapfile_written(w);
+    return rv;
+}
+
+void snapshot_purge(const struct engine_conf *conf)
+{
+    struct err err;
+    if (snapfile_purge(conf->io, conf->dir->snap, SNAPFILE_KEPT, &err) != 0)
+        log_warn("snapshot.not_purged", LOG_S("error", err.text));
+}
+
+static int write_snapshot(struct snapshot_job *j)
+{
+    const struct engine_conf *conf = j->conf;
+    struct snapfile_writer *w = NULL;
+    struct snapfile_id id = {.index = j->mark.index, .term = j->mark.term};
+    int rv = snapfile_begin(&w, conf->io, conf->dir->snap, id, &j->err);
+    if (rv == 0) {
+        snapfile_stop_by(w, &j->stop);
+        if (!j->owed)
+            snapfile_be_gentle(w);
+        rv = write_pieces(j, w);
+    }
+    if (rv == 0)
+        rv = snapfile_commit(&w, &j->err);
+    snapfile_abort(&w);
+    if (rv == 0)
+        snapshot_purge(conf);
+    return rv;
+}
+
+static void run(struct job *job)
+{
+    struct snapshot_job *j = CP_CONTAINER_OF(job, struct snapshot_job, job);
+    j->rv = write_snapshot(j);
+    dump_free(j->dump);
+    j->dump = NULL;
+}
+
+/* ---- the engine ---- */
+
+static bool due(const struct snapshotter *s)
+{
+    return s->job == NULL && s->env->now_ms >= s->retry_ms &&
+           (consensus_snapshot_owed(s->env->consensus) ||
+            (s->state->index - s->newest.index >= s->conf->snapshot_count &&
+             s->log->payload_bytes - s->log_bytes >= s->bytes / 2));
+}
+
+/* One that takes its time, and may be of too long ago, makes way for the one that is owed. */
+static void make_way(struct snapshotter *s)
+{
+    if (s->job != NULL && !s->job->owed && consensus_snapshot_owed(s->env->consensus))
+        atomic_store(&s->job->stop, true);
+}
+
+void snapshot_turn(struct snapshotter *s)
+{
+    struct snapshot_mark mark;
+    const struct version *v;
+    int pin;
+    make_way(s);
+    if (!due(s) || !consensus_snapshot_begin(s->env->consensus, &mark))
+        return;
+    struct dump *dump = state_machine_dump(s->state, &mark, &v, &pin);
+    if (dump == NULL) /* the next turn tries again */
+        return;
+    struct snapshot_job *j = mem_zalloc(sizeof(*j));
+    *j = (struct snapshot_job){
+        .job = {.mail.kind = MAIL_SNAPSHOT, .run = run, .nice = SNAPSHOT_NICE},
+        .conf = s->conf,
+        .begun_ns = clock_mono_ns(s->env->clock),
+        .log_bytes = s->log->payload_bytes,
+        .mark = mark,
+        .dump = dump,
+        .pin = pin,
+        .owed = consensus_snapshot_owed(s->env->consensus)};
+    int rv = job_start(s->jobs, &j->job);
+    if (rv != 0) {
+        log_warn("snapshot.no_thread", LOG_S("error", err_text(rv)));
+        dump_free(dump);
+        store_pin_release(s->state->store, pin);
+        mem_free(j);
+        s->retry_ms = s->env->now_ms + RETRY_MS;
+        return;
+    }
+    s->job = j;
+}
+
+static void job_end(struct snapshotter *s)
+{
+    job_join(&s->job->job);
+    store_pin_release(s->state->store, s->job->pin);
+    s->job = NULL;
+}
+
+/* The log stays until the snapshot before this one, in case this one turns out bad. */
+static void set_newest(struct snapshotter *s, const struct snapshot_mark *mark, uint64_t bytes,
+                       uint64_t log_bytes)
+{
+    s->before = s->newest.index;
+    s->newest = *mark;
+    s->bytes = bytes;
+    s->log_bytes = log_bytes;
+}
+
+void snapshot_installed(struct snapshotter *s, const struct snapshot_mark *mark, uint64_t bytes)
+{
+    set_newest(s, mark, bytes, s->log->payload_bytes);
+}
+
+void snapshot_ended(struct snapshotter *s, struct mail *mail)
+{
+    struct snapshot_job *j = CP_CONTAINER_OF(mail, struct snapshot_job, job.mail);
+    job_end(s);
+    if (j->rv == ERR_STOPPED) {
+        log_info("snapshot.superseded", LOG_U("index", j->mark.index));
+    } else if (j->rv != 0) {
+        log_warn("snapshot.failed", LOG_S("error", j->err.text),
+                 LOG_S("effect", "the log is kept; the next try comes by itself"));
+        s->retry_ms = s->env->now_ms + RETRY_MS;
+        s->failed++;
+    } else if (!consensus_snapshot_done(s->env->consensus, &j->mark, s->conf->snapshot_trailing,
+                                        s->env->now_ms)) {
+        log_info("snapshot.overtaken", LOG_U("index", j->mark.index));
+    } else {
+        set_newest(s, &j->mark, j->bytes, j->log_bytes);
+        histogram_note(&s->duration, clock_mono_ns(s->env->clock) - j->begun_ns);
+        wal_purge(s->env->wal, s->before);
+        log_info("snapshot.taken", LOG_U("index", s->newest.index), LOG_U("bytes", s->bytes));
+    }
+    mem_free(j);
+}
+
+void snapshot_stop(struct snapshotter *s)
+{
+    if (s->job == NULL)
+        return;
+    atomic_store(&s->job->stop, true);
+    job_end(s);
+}
+
+void snapshot_drop(struct mail *mail)
+{
+    mem_free(CP_CONTAINER_OF(mail, struct snapshot_job, job.mail));
+}

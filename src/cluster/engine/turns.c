@@ -1,0 +1,82 @@
+#include "cluster/engine/turns.h"
+
+#include <errno.h>
+#include <poll.h>
+
+void turns_init(struct turns *t, struct mailbox *box, const struct clock *clock)
+{
+    *t = (struct turns){.box = box, .clock = clock};
+    pthread_mutex_init(&t->lock, NULL);
+}
+
+void turns_fini(struct turns *t)
+{
+    pthread_mutex_destroy(&t->lock);
+}
+
+void turns_begin(struct turns *t)
+{
+    pthread_mutex_lock(&t->lock);
+    t->open = true;
+}
+
+void turns_end(struct turns *t)
+{
+    t->open = false;
+    pthread_mutex_unlock(&t->lock);
+}
+
+/* What is no mail, such as progress of the log, wakes by the eventfd itself, so it is never slept
+ * over. */
+void turns_sleep(struct turns *t, uint64_t deadline_ns)
+{
+    if (deadline_ns == 0 || !mailbox_sleep_begin(t->box))
+        return;
+    uint64_t now = clock_mono_ns(t->clock);
+    uint64_t wait = deadline_ns > now ? deadline_ns - now : 0;
+    struct pollfd pfd = {.fd = t->box->wake_fd, .events = POLLIN};
+    struct timespec ts = {.tv_sec = (time_t)(wait / (uint64_t)NS_PER_S),
+                          .tv_nsec = (long)(wait % (uint64_t)NS_PER_S)};
+    t->wake_ns = deadline_ns;
+    pthread_mutex_unlock(&t->lock);
+    if (wait > 0 && ppoll(&pfd, 1, deadline_ns == UINT64_MAX ? NULL : &ts, NULL) < 0 &&
+        errno != EINTR)
+        check_failed(__FILE__, __LINE__, "ppoll on the mailbox");
+    mailbox_sleep_end(t->box);
+    pthread_mutex_lock(&t->lock);
+}
+
+bool turns_borrow(struct turns *t)
+{
+    if (pthread_mutex_trylock(&t->lock) != 0)
+        return false;
+    if (t->open) {
+        atomic_store(&t->box->asleep, false); /* mail that comes now wakes nobody */
+        return true;
+    }
+    pthread_mutex_unlock(&t->lock);
+    return false;
+}
+
+void turns_give_back(struct turns *t, uint64_t deadline_ns)
+{
+    bool wakes = deadline_ns < t->wake_ns || !mailbox_sleep_begin(t->box);
+    pthread_mutex_unlock(&t->lock);
+    if (wakes)
+        mailbox_wake(t->box);
+}
+
+bool turns_hold(struct turns *t)
+{
+    if (pthread_mutex_trylock(&t->lock) != 0)
+        return false;
+    if (t->open)
+        return true;
+    pthread_mutex_unlock(&t->lock);
+    return false;
+}
+
+void turns_release(struct turns *t)
+{
+    pthread_mutex_unlock(&t->lock);
+}

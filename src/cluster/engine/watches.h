@@ -1,0 +1,32 @@
+/* watches: those that begin and end. One that begins looks at the newest block of the history in
+ * that turn, so that nothing is lost between the past, which its owner reads, and the present. That
+ * takes time, so there are LIMIT_WATCHES_A_TURN at most; the others wait. Engine thread only. */
+#pragma once
+
+#include "base/mailbox.h"
+#include "data/watch/hub.h"
+
+/* MAIL_WATCH and MAIL_UNWATCH, oldest first. */
+struct watch;
+struct watches {
+    struct mail *first, *last;
+};
+
+/* What a watch that begins now is told. */
+struct watch_begin {
+    uint64_t etcd_index, raft_index, raft_term;
+    bool leaderless; /* there has been no leader for long: it is refused */
+    bool last_turn;  /* nobody may wait for the next one */
+};
+
+/* Keeps MAIL until this turn has published its changes. */
+void watches_add(struct watches *w, struct mail *mail);
+/* Returns how many have begun. */
+unsigned watches_serve(struct watches *w, struct hub *hub, const struct watch_begin *now);
+/* Between two turns: as engine_watch_at_once. */
+bool watches_begin_quietly(struct hub *hub, const struct watch_begin *now, struct watch *w,
+                           struct event **first);
+/* There has been no leader for long: ends all. */
+void watches_end(struct hub *hub);
+/* Ends S: events that it should have seen are lost. */
+void watches_lose(struct subscription *s);

@@ -1,0 +1,29 @@
+/* log_entries: the entries of a log, as they stand at its end: what a later record replaced is
+ * gone. */
+#pragma once
+
+#include "cluster/consensus/log_entry.h"
+#include "cluster/recovery/log_after_snapshot.h"
+
+#include <stddef.h>
+
+#define LOG_WHAT_TO_DO                                                                             \
+    "restore this member from a backup, or remove it from the cluster and add it again with an "   \
+    "empty data directory"
+
+/* What the log holds, gathered while it is read. */
+struct log_entries {
+    struct log_after_snapshot end;
+    struct log_entry *entries; /* those behind the snapshot */
+    size_t n, cap;
+    int64_t last_stamp_ns;
+    int64_t wall_offset_ns; /* as the newest command about it says */
+};
+
+/* Refuses what this program does not know, before anything is applied. */
+int log_entries_add(struct log_entries *r, const struct wal_record *rec,
+                    struct err *err) CP_MUST_CHECK;
+/* Drops all but the first KEEP entries. */
+void log_entries_cut(struct log_entries *r, size_t keep);
+/* Frees the entries. */
+void log_entries_fini(struct log_entries *r);

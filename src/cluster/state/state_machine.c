@@ -1,0 +1,395 @@
+#include "cluster/state/state_machine.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "cluster/state/proposal.h"
+#include "data/codec/render.h"
+#include "data/codec/txn.h"
+#include "data/store/account.h"
+#include "data/store/read.h"
+
+/* Did a node stand at PATH, below the directory that EVENT removed? The hub asks. */
+static bool existed(void *ctx, const struct event *event, struct span path)
+{
+    struct state_machine *s = ctx;
+    const struct node *node;
+    size_t cause_len;
+    (void)event;
+    const struct version *before = store_pin(s->store, ENGINE_SLOT);
+    bool stood = read_find(before, path, &node, &cause_len) == V2_OK;
+    store_unpin(s->store, ENGINE_SLOT);
+    return stood;
+}
+
+void state_machine_init(struct state_machine *s, uint64_t cluster_id, struct cluster_time *time,
+                        size_t history_events, size_t history_bytes)
+{
+    s->cluster_id = cluster_id;
+    s->time = time;
+    s->store = store_new();
+    s->hub = hub_new(history_events, history_bytes, existed, s);
+    known_members_init(&s->members);
+}
+
+void state_machine_fini(struct state_machine *s)
+{
+    while (s->events_n > 0) /* of a start that was given up */
+        event_unref(s->events[--s->events_n]);
+    mem_free(s->events);
+    hub_free(s->hub);
+    store_free(s->store);
+    known_members_fini(&s->members);
+}
+
+/* ---- publishing ---- */
+
+/* The hub is told before the version changes, so that it can ask what stood below a deleted
+ * directory. What it pushes is passed on at the end of the turn: a watcher can read what it is
+ * told. */
+void state_machine_publish(struct state_machine *s)
+{
+    if (!s->changed)
+        return;
+    hub_publish(s->hub, s->events, s->events_n);
+    while (s->events_n > 0)
+        event_unref(s->events[--s->events_n]);
+    store_publish(s->store);
+    hub_show(s->hub);
+    s->changed = false;
+}
+
+static struct render_time time_at(const struct state_machine *s, int64_t stamp_ns)
+{
+    return (struct render_time){stamp_ns, s->clocks.wall_ns};
+}
+
+/* Renders what was done, and keeps the event until the changes are published. P, if someone waits,
+ * gets the event as its answer. The result is used up. */
+static void add_event(struct state_machine *s, const struct store_result *r, int64_t stamp_ns,
+                      struct proposal *p)
+{
+    struct event *event = render_event(r, time_at(s, stamp_ns));
+    if (r->node.expires_ns != 0)
+        cluster_time_gave_ttl(s->time, stamp_ns);
+    if (p != NULL)
+        p->event = event_ref(event);
+    if (s->events_n == s->events_cap) {
+        s->events_cap = s->events_cap > 0 ? 2 * s->events_cap : EVENTS_MAX;
+        s->events = mem_realloc(s->events, s->events_cap * sizeof(struct event *));
+    }
+    s->events[s->events_n++] = event;
+    s->changed = true;
+}
+
+/* Members, accounts and the cluster's level cost store indexes: etcd keeps them in the same tree.
+ * Only for entries that have no events: those of earlier entries come before these indexes. */
+static void burn(struct state_machine *s, unsigned indexes)
+{
+    if (indexes == 0)
+        return;
+    state_machine_publish(s);
+    hub_skip(s->hub, store_raise(s->store, indexes));
+    s->changed = true;
+}
+
+/* ---- commands ---- */
+
+static void count_op(struct state_machine *s, enum v2_action action, bool ok)
+{
+    static const enum engine_counter of_action[] = {
+        [V2_SET] = COUNT_SET_OK,       [V2_CREATE] = COUNT_CREATE_OK,
+        [V2_UPDATE] = COUNT_UPDATE_OK, [V2_COMPARE_AND_SWAP] = COUNT_CAS_OK,
+        [V2_DELETE] = COUNT_DELETE_OK, [V2_COMPARE_AND_DELETE] = COUNT_CAD_OK,
+    };
+    CP_ASSERT(action > V2_GET && action < V2_EXPIRE);
+    metric_count(&s->counters[of_action[action] + (ok ? 0 : 1)], 1);
+}
+
+static void answer(struct proposal *p, const struct store_result *r)
+{
+    if (p == NULL)
+        return;
+    p->code = r->code;
+    p->etcd_index = r->index;
+    if (r->code != V2_OK)
+        buf_span(&p->cause, r->cause);
+}
+
+static void apply_op(struct state_machine *s, const struct command *c, struct proposal *p)
+{
+    struct store_result r;
+    enum v2_code code = store_apply(s->store, &c->op, c->stamp_ns, &r);
+    count_op(s, r.action, code == V2_OK);
+    answer(p, &r);
+    if (code == V2_OK && p != NULL && c->op.verb == OP_INCR)
+        (void)num_i64(r.node.value, &p->sum);
+    if (code == V2_OK)
+        add_event(s, &r, c->stamp_ns, p);
+}
+
+/* All keys of a lease that ends, its own last. Gives their number, at least 1. */
+static uint32_t end_lease(struct state_machine *s, struct lease *l, enum v2_action action,
+                          int64_t stamp_ns)
+{
+    enum engine_counter counter = action == V2_EXPIRE ? COUNT_EXPIRE : COUNT_DELETE_OK;
+    struct store_result r;
+    uint32_t n = 0;
+    while (store_end_lease(s->store, l, action, &r)) {
+        metric_count(&s->counters[counter], 1);
+        add_event(s, &r, stamp_ns, NULL);
+        n++;
+    }
+    return n > 0 ? n : 1;
+}
+
+/* Which leases are due is decided here, not by who proposed it: an old leader does no harm. */
+static void apply_expire(struct state_machine *s, const struct command *c)
+{
+    struct store_result r;
+    struct lease *l;
+    uint32_t n = 0;
+    for (; n < c->expire_max && store_expire_next(s->store, c->stamp_ns, &r); n++) {
+        metric_count(&s->counters[COUNT_EXPIRE], 1);
+        add_event(s, &r, c->stamp_ns, NULL);
+    }
+    while (n < c->expire_max && (l = store_due_lease(s->store, s->clocks.lease_ns)) != NULL) {
+        metric_count(&s->counters[COUNT_LEASE_EXPIRED], 1);
+        n += end_lease(s, l, V2_EXPIRE, c->stamp_ns);
+    }
+}
+
+int64_t state_machine_next_expiry(const struct state_machine *s)
+{
+    int64_t keys = store_next_expiry(s->store);
+    uint64_t end_ns = store_next_lease_end(s->store), now_ns = s->clocks.lease_ns;
+    if (end_ns == UINT64_MAX)
+        return keys;
+    int64_t leases = s->clocks.last_stamp_ns + (end_ns > now_ns ? (int64_t)(end_ns - now_ns) : 0);
+    return leases < keys ? leases : keys;
+}
+
+static void do_lease(struct state_machine *s, const struct command *c, struct proposal *p)
+{
+    struct store_result r;
+    uint64_t clock_ns = s->clocks.lease_ns;
+    switch (c->lease.verb) {
+    case LEASE_CREATE:
+        store_create_lease(s->store, &c->lease, c->stamp_ns, clock_ns, &r);
+        add_event(s, &r, c->stamp_ns, p);
+        metric_count(&s->counters[COUNT_LEASE_CREATED], 1);
+        break;
+    case LEASE_RENEW:
+        store_renew_lease(s->store, &c->lease, clock_ns, &r);
+        if (p != NULL)
+            p->event = render_event(&r, time_at(s, c->stamp_ns));
+        metric_count(&s->counters[COUNT_LEASE_RENEWED], 1);
+        break;
+    case LEASE_END: /* done: its own key was the last one */
+        if (p != NULL)
+            p->event = event_ref(s->events[s->events_n - 1]);
+        metric_count(&s->counters[COUNT_LEASE_ENDED], 1);
+        break;
+    }
+}
+
+static void apply_lease(struct state_machine *s, const struct command *c, struct proposal *p)
+{
+    struct store_result r;
+    struct lease *ends;
+    enum v2_code code = store_judge_lease(s->store, &c->lease, &ends, &r);
+    if (c->lease.verb == LEASE_CREATE)
+        count_op(s, V2_CREATE, code == V2_OK);
+    answer(p, &r);
+    if (ends != NULL)
+        end_lease(s, ends, c->lease.verb == LEASE_END ? V2_DELETE : V2_EXPIRE, c->stamp_ns);
+    if (code == V2_OK)
+        do_lease(s, c, p);
+    if (p != NULL)
+        p->etcd_index = store_index(s->store);
+}
+
+/* A read has no event of its own: it is rendered for the answer only. */
+static void apply_txn_op(struct state_machine *s, const struct txn_op *op, int64_t stamp_ns,
+                         struct proposal *p)
+{
+    struct store_result r;
+    struct event *result = NULL;
+    store_apply_txn_op(s->store, op, stamp_ns, &r);
+    if (r.action != V2_GET) {
+        count_op(s, r.action, true);
+        add_event(s, &r, stamp_ns, NULL);
+        result = event_ref(s->events[s->events_n - 1]);
+    } else if (p != NULL) {
+        result = render_event(&r, time_at(s, stamp_ns));
+    }
+    if (p != NULL)
+        p->txn.results[p->txn.n++] = result;
+    else
+        event_unref(result);
+}
+
+static void apply_txn(struct state_machine *s, const struct command *c, struct proposal *p)
+{
+    struct txn t;
+    const struct txn_list *list;
+    struct store_result r;
+    bool good = txn_unpack(c->txn, &t);
+    CP_ASSERT(good); /* the decoder has read it */
+    enum v2_code code = store_judge_txn(s->store, &t, &list, &r);
+    metric_count(&s->counters[code != V2_OK     ? COUNT_TXN_REFUSED
+                              : list == &t.then ? COUNT_TXN_THEN
+                                                : COUNT_TXN_ELSE],
+                 1);
+    answer(p, &r);
+    if (code != V2_OK)
+        return;
+    if (p != NULL) {
+        p->txn.succeeded = list == &t.then;
+        p->txn.results = mem_alloc(list->n * sizeof *p->txn.results);
+    }
+    for (unsigned i = 0; i < list->n; i++)
+        apply_txn_op(s, &list->op[i], c->stamp_ns, p);
+    if (p != NULL)
+        p->etcd_index = store_index(s->store);
+}
+
+static void apply_member(struct state_machine *s, const struct command *c, struct proposal *p)
+{
+    bool copying = s->consensus == NULL;
+    struct consensus_members now = {.n = 0};
+    unsigned indexes;
+    if (!copying)
+        consensus_members(s->consensus, &now);
+    enum member_outcome outcome = known_members_apply(&s->members, c, &now, &indexes);
+    burn(s, indexes);
+    if (outcome == MEMBER_DONE && c->kind != COMMAND_MEMBER && !copying)
+        log_info("member.changed", LOG_S("by", member_command_name(c->kind)),
+                 LOG_X("member", c->member.id), LOG_U("members", s->members.table.n));
+    if (p == NULL)
+        return;
+    p->code = V2_OK;
+    p->etcd_index = store_index(s->store);
+    p->member.outcome = (int)outcome;
+    p->member.id = c->member.id;
+    if (c->kind == COMMAND_MEMBER_ADD && outcome == MEMBER_DONE)
+        p->member.info = blob_ref(member_find(&s->members.table, c->member.id)->info);
+}
+
+static void apply_account(struct state_machine *s, const struct command *c, struct proposal *p)
+{
+    struct account_result r;
+    account_apply(store_accounts(s->store), &c->account, &r);
+    burn(s, r.indexes);
+    if (r.after != NULL)
+        store_set_accounts(s->store, r.after);
+    if (p == NULL)
+        return;
+    p->code = V2_OK;
+    p->etcd_index = store_index(s->store);
+    p->account.code = (int)r.code;
+    p->account.after = accounts_ref(store_accounts(s->store));
+    buf_span(&p->account.what, r.what);
+}
+
+/* An entry with a lower level may have been proposed before the level rose. */
+static void apply_level(struct state_machine *s, const struct command *c)
+{
+    uint32_t *level = &s->members.table.level;
+    if (c->level <= 1)
+        burn(s, 1);
+    if (c->level > *level)
+        *level = c->level;
+}
+
+void state_machine_raise(struct state_machine *s, uint64_t by)
+{
+    state_machine_publish(s);
+    hub_reset(s->hub, store_raise(s->store, by));
+    s->changed = true;
+}
+
+static void apply_change(struct state_machine *s, const struct log_entry *entry)
+{
+    struct consensus_members now;
+    unsigned voters = 0;
+    int rv = consensus_members_decode(blob_span(entry->payload), &now);
+    CP_ASSERT(rv == 0); /* consensus itself has read it */
+    burn(s, known_members_configure(&s->members, &now));
+    for (unsigned i = 0; i < now.n; i++)
+        voters += now.m[i].role == MEMBER_VOTER;
+    if (s->consensus != NULL) /* not while a log is copied */
+        log_info("members.quorum", LOG_U("voters", voters), LOG_U("standbys", now.n - voters));
+}
+
+/* Leases run on the difference of stamps within a term, so they stand still without a leader, and
+ * wrong wall clocks do not matter. */
+static void run_clocks(struct state_machine *s, int64_t stamp_ns)
+{
+    struct dump_clocks *k = &s->clocks;
+    if (s->members.table.level < 2)
+        return;
+    if (k->last_term == s->term && stamp_ns > k->last_stamp_ns)
+        k->lease_ns += (uint64_t)stamp_ns - (uint64_t)k->last_stamp_ns;
+    k->last_stamp_ns = stamp_ns;
+    k->last_term = s->term;
+}
+
+static void apply_command(struct state_machine *s, const struct command *c, struct proposal *p)
+{
+    cluster_time_saw(s->time, c->stamp_ns);
+    run_clocks(s, c->stamp_ns);
+    switch (c->kind) {
+    case COMMAND_STORE:
+        apply_op(s, c, p);
+        break;
+    case COMMAND_EXPIRE:
+        apply_expire(s, c);
+        break;
+    case COMMAND_MEMBER:
+    case COMMAND_MEMBER_ADD:
+    case COMMAND_MEMBER_REMOVE:
+    case COMMAND_MEMBER_UPDATE:
+        apply_member(s, c, p);
+        break;
+    case COMMAND_LEVEL:
+        apply_level(s, c);
+        break;
+    case COMMAND_ACCOUNT:
+        apply_account(s, c, p);
+        break;
+    case COMMAND_TXN:
+        apply_txn(s, c, p);
+        break;
+    case COMMAND_LEASE:
+        apply_lease(s, c, p);
+        break;
+    case COMMAND_RAISE:
+        state_machine_raise(s, c->raise_by);
+        break;
+    case COMMAND_CLOCK:
+        s->clocks.wall_ns = c->wall_offset_ns;
+        cluster_time_set_wall_offset(s->time, c->wall_offset_ns);
+        break;
+    }
+}
+
+void state_machine_apply(struct state_machine *s, uint64_t index, const struct log_entry *entry,
+                         const struct command *c, struct proposal *p)
+{
+    CP_ASSERT(index == s->index + 1);
+    /* Here and never within an entry: readers and watchers see all of it, or nothing. */
+    if (s->events_n >= EVENTS_MAX)
+        state_machine_publish(s);
+    s->index = index;
+    s->term = entry->term;
+    if (p != NULL) {
+        p->raft_index = index;
+        p->raft_term = entry->term;
+    }
+    if (entry->type == ENTRY_CHANGE)
+        apply_change(s, entry);
+    else if (entry->type == ENTRY_COMMAND)
+        apply_command(s, c, p);
+    known_members_applied(&s->members, index);
+}

@@ -1,0 +1,29 @@
+#include "data/codec/load_node.h"
+
+/* A node's numbers, behind its path. */
+static bool read_numbers(struct line *line, struct bulk_node *n)
+{
+    uint64_t version = 1;
+
+    if (!line_text(line, ",\"c\":") || !line_u64(line, &n->created) ||
+        !line_text(line, ",\"m\":") || !line_u64(line, &n->modified))
+        return false;
+    if (line_opt(line, ",\"n\":") &&
+        (!line_u64(line, &version) || version == 1 || version > UINT32_MAX))
+        return line_fault(line, "a number of changes from 2 on, of 32 bits");
+    if (line_opt(line, ",\"x\":") && (!line_i64(line, &n->expires_ns) || n->expires_ns == 0))
+        return line_fault(line, "a time");
+    n->version = (uint32_t)version;
+    return true;
+}
+
+bool load_node(struct line *l, struct buf *path, struct buf *value, struct bulk_node *out)
+{
+    *out = (struct bulk_node){.dir = line_opt(l, "{\"dir")};
+    if (!(out->dir || line_text(l, "{\"file")) || !line_bytes(l, path, &out->path) ||
+        !read_numbers(l, out))
+        return false;
+    if (out->dir)
+        return line_text(l, ",\"t\":") && line_u64(l, &out->tree) && line_text(l, "}");
+    return line_text(l, ",\"v") && line_bytes(l, value, &out->value) && line_text(l, "}");
+}

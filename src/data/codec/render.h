@@ -1,0 +1,54 @@
+/* render: events, nodes and errors as v2's JSON, byte for byte as etcd 3.4 writes them, each ending
+ * in one newline. */
+#pragma once
+
+#include "base/buf.h"
+#include "data/store/event.h"
+#include "data/store/read.h"
+#include "data/store/store.h"
+
+/* What `ttl` and `expiration` are computed from. Nodes hold their expiry in the cluster's time. */
+struct render_time {
+    int64_t now_ns;         /* the cluster's time */
+    int64_t wall_offset_ns; /* wall clock minus the cluster's time */
+};
+
+/* Appends the JSON of what an operation did. */
+void render_result(struct buf *b, const struct store_result *r, struct render_time time);
+/* Gives the event of a successful result, rendered. */
+struct event *render_event(const struct store_result *r, struct render_time time);
+/* {"action":"set"} and the like, for noValueOnSuccess. */
+void render_action(struct buf *b, enum v2_action action);
+/* {"errorCode":…,"message":…,"cause":…,"index":…}. */
+void render_error(struct buf *b, enum v2_code code, struct span cause, uint64_t index);
+
+/* The answer of a GET, in pieces: {"action":"get","node":{…}}. Keys are sorted anyway. The version
+ * stays pinned until the last piece. */
+struct render_get;
+
+#define RENDER_ALL UINT32_MAX
+
+/* What is shown of a directory. */
+struct render_scope {
+    uint32_t depth;    /* how many levels below it: 1 in v2, or RENDER_ALL */
+    bool hidden;       /* names that begin with _, too */
+    bool keys;         /* no values */
+    bool lines;        /* keys alone, one a line, escaped; a directory ends with '/' */
+    bool counts;       /* a directory that is not opened says how many files are below it */
+    uint64_t limit;    /* children of the top at most; 0: all */
+    struct span after; /* only children of the top behind this name; empty: all; borrowed until
+                          the first piece is rendered */
+};
+
+/* Borrows NODE and what its version holds; copies PATH. */
+struct render_get *render_get_new(const struct node *node, struct span path,
+                                  const struct render_scope *scope, struct render_time time);
+/* Appends at least one byte (as lines: unless there is none left) and goes on until MAX bytes were
+ * appended, and to the end of the node that it is at then; true when more is left. Not to be called
+ * again after false. */
+bool render_get_more(struct render_get *g, struct buf *b, size_t max);
+void render_get_free(struct render_get *g);
+/* The whole answer for a node alone, without what is in it (no state needed, nothing allocated but
+ * B). */
+void render_get_node(struct buf *b, const struct node *node, struct span path,
+                     struct render_time time);

@@ -1,0 +1,188 @@
+/* render: the answer of a GET. A listing is a walk that can stop between any two nodes: one open
+ * level for each directory on the way from the top to the current node, on a stack of our own, as
+ * its depth is for users to choose. A level writes its "nodes" only when it meets the first child
+ * that shows. */
+#include "data/codec/render.h"
+
+#include "base/mem.h"
+#include "base/proto/url.h"
+#include "data/codec/render_priv.h"
+#include "data/store/path.h"
+
+struct level {
+    struct read_cursor cursor;
+    uint64_t modified, created;
+    size_t key_len;   /* of the directory, in render_get.key */
+    bool has_visible; /* a child was written */
+};
+
+struct render_get {
+    const struct node *top;
+    struct render_scope scope;
+    uint64_t left; /* children of the top that may still come */
+    bool started;
+    struct render_time time;
+    struct buf key; /* of the current node; empty for the root */
+    struct level *levels;
+    size_t n_levels, cap_levels;
+};
+
+struct render_get *render_get_new(const struct node *node, struct span path,
+                                  const struct render_scope *scope, struct render_time time)
+{
+    struct render_get *g = mem_zalloc(sizeof(*g));
+
+    g->top = node;
+    g->scope = *scope;
+    g->left = scope->limit > 0 ? scope->limit : UINT64_MAX;
+    g->time = time;
+    if (!span_eq(path, SPAN("/")))
+        buf_span(&g->key, path);
+    return g;
+}
+
+void render_get_free(struct render_get *g)
+{
+    if (g == NULL)
+        return;
+    buf_fini(&g->key);
+    mem_free(g->levels);
+    mem_free(g);
+}
+
+static void push_level(struct render_get *g, const struct node *dir, const struct node_view *view)
+{
+    if (g->n_levels == g->cap_levels) {
+        g->cap_levels = g->cap_levels > 0 ? 2 * g->cap_levels : 4;
+        g->levels = mem_realloc(g->levels, g->cap_levels * sizeof(*g->levels));
+    }
+
+    struct level *l = &g->levels[g->n_levels++];
+
+    l->modified = view->modified;
+    l->created = view->created;
+    l->key_len = g->key.len;
+    l->has_visible = false;
+    if (g->n_levels == 1 && g->scope.after.len > 0)
+        read_children_after(&l->cursor, dir, g->scope.after);
+    else
+        read_children(&l->cursor, dir);
+}
+
+static void add_line(struct render_get *g, struct buf *b, bool dir)
+{
+    url_escape_key(b, buf_as_span(&g->key));
+    if (dir)
+        buf_char(b, '/');
+    buf_char(b, '\n');
+}
+
+/* Writes the node named by g->key; a directory stays open, for its children, when its level is
+ * shown. */
+static void add_node(struct render_get *g, struct buf *b, const struct node *n)
+{
+    struct node_view view;
+
+    node_view(n, &view);
+
+    bool open = view.dir && g->n_levels < g->scope.depth;
+
+    if (!g->scope.lines)
+        render_node_head(b, buf_as_span(&g->key), &view, !g->scope.keys, g->time);
+    else if (n != g->top || !view.dir)
+        add_line(g, b, view.dir);
+    if (open) {
+        push_level(g, n, &view);
+        return;
+    }
+    if (g->scope.lines)
+        return;
+    if (view.dir && g->scope.counts) {
+        buf_lit(b, ",\"count\":");
+        buf_u64(b, node_file_count(n));
+    }
+    render_node_tail(b, view.modified, view.created);
+}
+
+/* The next child that the listing shows. */
+static const struct node *next_visible(struct render_get *g, struct read_cursor *c)
+{
+    const struct node *n;
+
+    if (g->n_levels == 1 && g->left == 0)
+        return NULL;
+    while ((n = read_next(c)) != NULL) {
+        if (!g->scope.hidden && path_hidden(node_name(n)))
+            continue;
+        if (g->n_levels == 1)
+            g->left--;
+        return n;
+    }
+    return NULL;
+}
+
+static void end_level(struct render_get *g, struct buf *b)
+{
+    const struct level *l = &g->levels[--g->n_levels];
+
+    if (g->scope.lines)
+        return;
+    if (l->has_visible)
+        buf_char(b, ']');
+    render_node_tail(b, l->modified, l->created);
+}
+
+/* One child, or the end of the directory. */
+static void step(struct render_get *g, struct buf *b)
+{
+    struct level *l = &g->levels[g->n_levels - 1];
+    const struct node *child = next_visible(g, &l->cursor);
+
+    g->key.len = l->key_len;
+    if (child == NULL) {
+        end_level(g, b);
+        return;
+    }
+    if (!g->scope.lines && l->has_visible)
+        buf_char(b, ',');
+    else if (!g->scope.lines)
+        buf_lit(b, ",\"nodes\":[");
+    l->has_visible = true;
+    buf_char(&g->key, '/');
+    buf_span(&g->key, node_name(child));
+    add_node(g, b, child);
+}
+
+bool render_get_more(struct render_get *g, struct buf *b, size_t max)
+{
+    size_t before = b->len;
+
+    CP_ASSERT(!g->started || g->n_levels > 0);
+    if (!g->started) {
+        g->started = true;
+        if (!g->scope.lines)
+            buf_lit(b, "{\"action\":\"get\",\"node\":");
+        add_node(g, b, g->top);
+    }
+    while (g->n_levels > 0) {
+        if (b->len > before && b->len - before >= max)
+            return true;
+        step(g, b);
+    }
+    if (!g->scope.lines)
+        buf_lit(b, "}\n");
+    return false;
+}
+
+void render_get_node(struct buf *b, const struct node *node, struct span path,
+                     struct render_time time)
+{
+    struct node_view view;
+
+    node_view(node, &view);
+    buf_reserve(b, 192 + path.len + view.value.len);
+    buf_lit(b, "{\"action\":\"get\",\"node\":");
+    render_node_head(b, path, &view, true, time);
+    render_node_tail(b, view.modified, view.created);
+    buf_lit(b, "}\n");
+}

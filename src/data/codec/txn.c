@@ -1,0 +1,131 @@
+#include "data/codec/txn.h"
+
+#include "base/reader.h"
+#include "data/store/path.h"
+
+#define ASKS_KNOWN  (TXN_EXISTS | TXN_VALUE | TXN_CREATED | TXN_MODIFIED)
+#define FLAGS_KNOWN (OP_DIR | OP_RECURSIVE | OP_HAS_TTL)
+
+_Static_assert(LIMIT_TXN_OPS <= UINT8_MAX && LIMIT_TXN_CONDITIONS <= UINT8_MAX, "counts are u8");
+
+/* ---- writing ---- */
+
+static void add_uint(struct buf *b, uint64_t v, size_t bytes)
+{
+    CP_ASSERT(bytes == 8 || v >> 8 * bytes == 0);
+    v = htole64(v);
+    buf_add(b, &v, bytes);
+}
+
+static void add_condition(struct buf *b, const struct txn_condition *c)
+{
+    add_uint(b, c->asks, 1);
+    add_uint(b, c->exists, 1);
+    add_uint(b, c->created, 8);
+    add_uint(b, c->modified, 8);
+    add_uint(b, c->key.len, 4);
+    add_uint(b, c->value.len, 4);
+    buf_span(b, c->key);
+    buf_span(b, c->value);
+}
+
+static void add_list(struct buf *b, const struct txn_list *l)
+{
+    for (unsigned i = 0; i < l->n; i++) {
+        const struct store_op *op = &l->op[i].op;
+        add_uint(b, op->verb, 1);
+        add_uint(b, op->exist, 1);
+        add_uint(b, op->flags, 2);
+        add_uint(b, op->ttl_s, 8);
+        add_uint(b, op->path.len, 4);
+        add_uint(b, op->value.len, 4);
+        add_uint(b, l->op[i].lease.len, 4);
+        buf_span(b, op->path);
+        buf_span(b, op->value);
+        buf_span(b, l->op[i].lease);
+    }
+}
+
+void txn_pack(struct buf *out, const struct txn *t)
+{
+    add_uint(out, t->n_conditions, 1);
+    add_uint(out, t->then.n, 1);
+    add_uint(out, t->otherwise.n, 1);
+    add_uint(out, t->has_otherwise, 1);
+    for (unsigned i = 0; i < t->n_conditions; i++)
+        add_condition(out, &t->condition[i]);
+    add_list(out, &t->then);
+    add_list(out, &t->otherwise);
+}
+
+/* ---- reading ---- */
+
+static bool get_condition(struct reader *r, struct txn_condition *c)
+{
+    c->asks = (unsigned)reader_uint(r, 1);
+    uint64_t exists = reader_uint(r, 1);
+    c->created = reader_uint(r, 8);
+    c->modified = reader_uint(r, 8);
+    size_t key_len = reader_uint(r, 4), value_len = reader_uint(r, 4);
+    c->exists = exists != 0;
+    c->key = reader_span(r, key_len);
+    c->value = reader_span(r, value_len);
+    return !r->short_of && exists <= 1 && (c->asks & ~(unsigned)ASKS_KNOWN) == 0 &&
+           path_is_clean(c->key);
+}
+
+static bool get_op(struct reader *r, struct txn_op *out)
+{
+    uint64_t verb = reader_uint(r, 1), exist = reader_uint(r, 1);
+    uint32_t flags = (uint32_t)reader_uint(r, 2);
+    uint64_t ttl_s = reader_uint(r, 8);
+    size_t path_len = reader_uint(r, 4), value_len = reader_uint(r, 4);
+    size_t lease_len = reader_uint(r, 4);
+    *out = (struct txn_op){.op = {.verb = (enum op_verb)verb,
+                                  .exist = (enum op_exist)exist,
+                                  .flags = flags,
+                                  .ttl_s = ttl_s,
+                                  .path = reader_span(r, path_len),
+                                  .value = reader_span(r, value_len)}};
+    out->lease = reader_span(r, lease_len);
+    bool is_put = verb == OP_PUT && exist <= OP_EXIST_NO;
+    bool makes_node = is_put && exist != OP_EXIST_YES;
+    return !r->short_of && (flags & ~(uint32_t)FLAGS_KNOWN) == 0 &&
+           (is_put || ((verb == OP_DELETE || verb == OP_GET) && exist == OP_EXIST_ANY)) &&
+           path_is_clean(out->op.path) &&
+           (lease_len == 0 || (makes_node && path_is_clean(out->lease)));
+}
+
+static bool get_list(struct reader *r, unsigned n, struct txn_list *out)
+{
+    unsigned at;
+    if (n > LIMIT_TXN_OPS)
+        return false;
+    for (out->n = 0; out->n < n; out->n++)
+        if (!get_op(r, &out->op[out->n]))
+            return false;
+    return txn_keys_apart(out, &at);
+}
+
+bool txn_unpack(struct span packed, struct txn *out)
+{
+    struct reader r = {.rest = packed};
+    uint64_t n_conditions = reader_uint(&r, 1);
+    uint64_t n_then = reader_uint(&r, 1), n_otherwise = reader_uint(&r, 1);
+    uint64_t has_otherwise = reader_uint(&r, 1);
+    if (r.short_of || n_conditions > LIMIT_TXN_CONDITIONS || has_otherwise > 1 ||
+        (has_otherwise == 0 && n_otherwise > 0))
+        return false;
+    out->has_otherwise = has_otherwise != 0;
+    for (out->n_conditions = 0; out->n_conditions < n_conditions; out->n_conditions++)
+        if (!get_condition(&r, &out->condition[out->n_conditions]))
+            return false;
+    return get_list(&r, (unsigned)n_then, &out->then) &&
+           get_list(&r, (unsigned)n_otherwise, &out->otherwise) && r.rest.len == 0;
+}
+
+bool txn_is_good(struct span packed)
+{
+    struct txn t;
+    return txn_unpack(packed, &t);
+}

@@ -1,0 +1,15 @@
+/* What the files of this folder know of the store. */
+#pragma once
+
+#include "base/buf.h"
+#include "data/store/draft.h"
+#include "data/store/lease_table.h"
+#include "data/store/pins.h"
+#include "data/store/store.h"
+
+struct store {
+    struct draft draft;
+    struct pins pins;
+    struct lease_table leases;
+    struct buf path, cause; /* what the last result shows */
+};

@@ -1,0 +1,52 @@
+/* txn: several operations at once, if conditions hold. A key that a list writes neither is nor
+ * contains another key of that list. So no operation can make a later one impossible, all are
+ * judged before the first change, and nothing ever has to be undone. */
+#pragma once
+
+#include "base/proto/limits.h"
+#include "data/store/store.h"
+
+enum txn_asks {
+    TXN_EXISTS = 1u << 0,
+    TXN_VALUE = 1u << 1,
+    TXN_CREATED = 1u << 2,
+    TXN_MODIFIED = 1u << 3,
+};
+
+/* All that is asked for must be equal. */
+struct txn_condition {
+    struct span key;
+    unsigned asks; /* enum txn_asks */
+    bool exists;
+    struct span value;
+    uint64_t created, modified;
+};
+
+struct txn_op {
+    struct store_op op; /* PUT, DELETE or GET, without conditions of its own */
+    struct span lease;  /* the key of the lease that the new node is bound to; empty: none */
+};
+
+struct txn_list {
+    unsigned n;
+    struct txn_op op[LIMIT_TXN_OPS];
+};
+
+struct txn {
+    unsigned n_conditions;
+    struct txn_condition condition[LIMIT_TXN_CONDITIONS];
+    struct txn_list then, otherwise;
+    bool has_otherwise; /* else a condition that fails is an error */
+};
+
+/* Whether no key that L writes is or contains another one of L. If not, *AT is an operation that
+ * writes such a key. */
+bool txn_keys_apart(const struct txn_list *l, unsigned *at);
+
+/* Tests the conditions, and then whether each operation of *LIST, the one that they choose, can be
+ * done. V2_OK, or the refusal with its cause in OUT. Changes nothing. */
+enum v2_code store_judge_txn(struct store *s, const struct txn *t, const struct txn_list **list,
+                             struct store_result *out);
+/* Does the next operation of a list that was judged so. */
+void store_apply_txn_op(struct store *s, const struct txn_op *op, int64_t now_ns,
+                        struct store_result *out);

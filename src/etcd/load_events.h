@@ -1,9 +1,0 @@
-/* load_events: the event history in a snapshot's JSON. */
-#pragma once
-
-#include "base/gojson_walk.h"
-#include "watch/history.h"
-
-/* WALK is at the array of events, and then behind it. OUT keeps nothing yet; its last index is that
- * of the snapshot, and stays. */
-void load_events(struct gojson_walk *walk, struct history *out);

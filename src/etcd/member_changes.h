@@ -1,9 +1,0 @@
-/* member_changes: etcd keeps its members in the store, so changes of them take indexes. */
-#pragma once
-
-#include "etcd/etcd_store.h"
-
-/* CHANGE is what an entry of that type holds. False: it is none that etcd writes. */
-bool member_change_replay(struct etcd_store *s, struct span change);
-/* PATH is what a member says about itself after it was removed, which etcd ignores. */
-bool member_was_removed_before(struct etcd_store *s, struct span path);

@@ -1,0 +1,194 @@
+/* accept: new connections. Worker 0 takes them in batches and deals them round, so that each worker
+ * gets its share whatever the number of addresses. */
+#include "base/mem.h"
+#include "net/httpd/httpd_priv.h"
+
+#include <errno.h>
+#include <linux/filter.h>
+#include <netinet/tcp.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#define BATCH        64
+#define PAUSE_MS     100
+#define BATCHES_LAST 1024 /* more than can wait */
+/* A client that has the answer to its SYN believes to be connected; its next packet makes it so. */
+#define HANDSHAKE_MS 20
+
+#define TCP_FLAGS 13 /* offset in the header */
+#define FLAG_SYN  0x02
+#define FLAG_ACK  0x10
+
+/* 0 or -errno. */
+static int watch(struct listener *l, int op, uint32_t events)
+{
+    struct epoll_event ev = {.events = events, .data.ptr = &l->event};
+
+    return epoll_ctl(l->server->workers[0]->epoll_fd, op, l->fd, &ev) < 0 ? -errno : 0;
+}
+
+static void unwatch(struct listener *l)
+{
+    if (l->watched)
+        (void)watch(l, EPOLL_CTL_DEL, 0);
+    l->watched = false;
+}
+
+/* The listeners stay in the epoll set: to watch them again needs no memory, and cannot fail. */
+static void set_events(struct httpd *h, uint32_t events)
+{
+    for (unsigned i = 0; i < h->conf.n_listen; i++)
+        CP_ASSERT(!h->listeners[i].watched || watch(&h->listeners[i], EPOLL_CTL_MOD, events) == 0);
+}
+
+static void pause_accepting(struct httpd *h)
+{
+    set_events(h, 0);
+    h->accept_next_ms = clock_mono_ms() + PAUSE_MS;
+}
+
+int accept_resume(struct httpd *h)
+{
+    if (h->accept_next_ms == 0)
+        return -1;
+
+    uint64_t now = clock_mono_ms();
+
+    if (now < h->accept_next_ms)
+        return (int)(h->accept_next_ms - now);
+    h->accept_next_ms = 0;
+    set_events(h, EPOLLIN);
+    return -1;
+}
+
+static void refuse(struct httpd *h, int fd, bool tls)
+{
+    atomic_fetch_add_explicit(&h->refused, 1, memory_order_relaxed);
+    h->conf.service->on_refused(h->conf.ctx, fd, tls);
+    close(fd);
+}
+
+static void deal(struct httpd *h, struct accepted *s)
+{
+    struct httpd_worker *to = h->workers[h->next_worker++ % h->conf.workers];
+
+    atomic_fetch_add(&h->connections, 1);
+    if (mailbox_post(&to->mailbox, &s->mail))
+        return;
+    atomic_fetch_sub(&h->connections, 1);
+    refuse(h, s->fd, s->tls);
+    mem_free(s);
+}
+
+/* True: there may be more. */
+static bool accept_some(struct listener *l)
+{
+    struct httpd *h = l->server;
+
+    for (unsigned i = 0; i < BATCH; i++) {
+        struct sockaddr_storage from;
+        socklen_t len = sizeof(from);
+        int fd = accept4(l->fd, (struct sockaddr *)&from, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+
+        if (fd < 0) {
+            if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+                log_warn(h->accept_event, LOG_S("text", strerror(errno)));
+                pause_accepting(h);
+                return false;
+            }
+            if (errno == EAGAIN)
+                return false;
+            continue; /* that one client has gone */
+        }
+        if (atomic_load_explicit(&h->connections, memory_order_relaxed) >=
+                h->conf.connections_max ||
+            fd >= h->descriptors_max) {
+            refuse(h, fd, l->tls);
+            continue;
+        }
+
+        struct accepted *s = mem_zalloc(sizeof(*s));
+
+        s->fd = fd;
+        s->tls = l->tls;
+        s->len = len;
+        s->from = from;
+        deal(h, s);
+    }
+    return true;
+}
+
+static void on_listener(struct httpd_event *e, uint32_t events)
+{
+    (void)events;
+    (void)accept_some(CP_CONTAINER_OF(e, struct listener, event));
+}
+
+int accept_begin(struct httpd *h, struct err *e)
+{
+    int on = 1, rc = 0;
+
+    for (unsigned i = 0; i < h->conf.n_listen && rc == 0; i++) {
+        struct listener *l = &h->listeners[i];
+
+        l->event.ready = on_listener;
+        /* Connections inherit it. Handshakes, streams and large responses leave in several pieces:
+         * none must wait for the client to acknowledge the one before, which takes it 40 ms. Fails
+         * for sockets that are not TCP's. */
+        (void)setsockopt(l->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+        rc = watch(l, EPOLL_CTL_ADD, EPOLLIN);
+        l->watched = rc == 0;
+    }
+    return rc < 0 ? err_sys(e, -rc, "%s: epoll", h->conf.name) : 0;
+}
+
+void accept_drain(struct httpd *h)
+{
+    for (unsigned i = 0; i < h->conf.n_listen; i++) {
+        if (h->listeners[i].kept || !h->conf.answers_last)
+            unwatch(&h->listeners[i]);
+    }
+}
+
+/* Closing a listening socket resets who waits there. So the kernel drops the first packet of those
+ * who come now; they send it again a second later, and find the next server or none. */
+static void shut(int fd)
+{
+    struct sock_filter code[] = {
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, TCP_FLAGS),
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, FLAG_SYN | FLAG_ACK),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, FLAG_SYN, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+        BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+    };
+    struct sock_fprog filter = {.len = CP_COUNT(code), .filter = code};
+
+    /* Without it, there is a gap of microseconds. */
+    (void)setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
+}
+
+bool accept_end(struct httpd *h)
+{
+    uint64_t now_ms = clock_mono_ms();
+
+    if (!h->conf.answers_last)
+        return true;
+    for (unsigned i = 0; h->shut_ms == 0 && i < h->conf.n_listen; i++) {
+        if (!h->listeners[i].kept)
+            shut(h->listeners[i].fd);
+    }
+    if (h->shut_ms == 0)
+        h->shut_ms = now_ms;
+    if (now_ms - h->shut_ms < HANDSHAKE_MS)
+        return false;
+    for (unsigned i = 0; i < h->conf.n_listen; i++) {
+        for (unsigned n = 0; n < BATCHES_LAST && !h->listeners[i].kept; n++) {
+            if (!accept_some(&h->listeners[i]))
+                break;
+        }
+        unwatch(&h->listeners[i]);
+    }
+    h->accept_next_ms = 0;
+    return true;
+}

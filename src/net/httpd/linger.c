@@ -1,0 +1,70 @@
+#include "base/mem.h"
+#include "net/httpd/httpd_priv.h"
+
+#include <errno.h>
+#include <sys/epoll.h>
+
+#define READS_MAX 16 /* in one pass, of a client that sends on and on */
+
+struct lingering {
+    struct httpd_event event;
+    struct httpd_worker *worker;
+    struct list place; /* in lingering of the worker */
+    int fd;
+    uint64_t since_s;
+};
+
+static void end(struct lingering *g)
+{
+    list_del(&g->place);
+    g->worker->n_lingering--;
+    httpd_close_socket(g->worker, g->fd);
+    mem_free(g);
+}
+
+static void on_input(struct httpd_event *e, uint32_t events)
+{
+    struct lingering *g = CP_CONTAINER_OF(e, struct lingering, event);
+    char rest[16384];
+    ssize_t n = 1;
+
+    (void)events;
+    for (unsigned i = 0; i < READS_MAX && n > 0; i++)
+        n = recv(g->fd, rest, sizeof(rest), MSG_DONTWAIT);
+    if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
+        end(g);
+}
+
+void linger_begin(struct httpd_worker *w, int fd)
+{
+    struct lingering *g = mem_alloc(sizeof(*g));
+    struct epoll_event ev = {.events = EPOLLIN | EPOLLRDHUP, .data.ptr = &g->event};
+
+    g->event.ready = on_input;
+    g->worker = w;
+    g->fd = fd;
+    g->since_s = w->now_s;
+    list_init(&g->place);
+    list_add_tail(&w->lingering, &g->place);
+    w->n_lingering++;
+    if (shutdown(fd, SHUT_WR) < 0 || epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, fd, &ev) < 0)
+        end(g);
+}
+
+static struct lingering *oldest(const struct httpd_worker *w)
+{
+    return CP_CONTAINER_OF(w->lingering.next, struct lingering, place);
+}
+
+void linger_cut(struct httpd_worker *w)
+{
+    while (w->n_lingering > LIMIT_LINGERING ||
+           (w->n_lingering > 0 && w->now_s - oldest(w)->since_s > LIMIT_LINGER_S))
+        end(oldest(w));
+}
+
+void linger_end(struct httpd_worker *w)
+{
+    while (w->n_lingering > 0)
+        end(oldest(w));
+}

@@ -1,0 +1,390 @@
+/* worker_loop: the workers' threads and their loop. */
+#include "base/descriptors.h"
+#include "base/mem.h"
+#include "base/thread.h"
+#include "net/httpd/httpd_priv.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <time.h>
+#include <unistd.h>
+
+#define LOOK_MS  1000 /* how often time-outs are looked at */
+#define DRAIN_MS 20   /* the same while draining */
+#define STUCK_MS (2 * LIMIT_DEADLINE_MS)
+
+/* Messages of libmicrohttpd about this machine or this program. All others are about what a client
+ * sent, or that it left: anybody can cause them. */
+static const char *const warnings[] = {
+    "Application used",
+    "Attempted to",
+    "Call to epoll",
+    "Error allocating",
+    "Failed to init",
+    "Failed to set ALPN",
+    "Failed to setup",
+    "Failed to start",
+    "WARNING",
+    "rong status code",
+    NULL,
+};
+
+static enum phase phase_of(const struct httpd *h)
+{
+    return (enum phase)atomic_load_explicit(&h->phase, memory_order_acquire);
+}
+
+/* ---- a pass ---- */
+
+static int wait_ms(struct httpd_worker *w)
+{
+    int wait = daemons_wait_ms(w), pause = w->number == 0 ? accept_resume(w->server) : -1;
+
+    if (!list_empty(&w->tls_ready) || !list_empty(&w->direct_ready))
+        return 0;
+    if (w->n_sockets > 0 && (wait < 0 || wait > LOOK_MS))
+        wait = LOOK_MS;
+    if (w->draining && (wait < 0 || wait > DRAIN_MS))
+        wait = DRAIN_MS;
+    return pause >= 0 && (wait < 0 || wait > pause) ? pause : wait;
+}
+
+static void look_at_clock(struct httpd_worker *w)
+{
+    const struct httpd *h = w->server;
+    struct timespec t = {0};
+    uint64_t now_s;
+
+    if (h->conf.clock != NULL) {
+        now_s = clock_mono_ns(h->conf.clock) / NS_PER_S;
+    } else {
+        clock_gettime(CLOCK_MONOTONIC_COARSE, &t);
+        now_s = (uint64_t)t.tv_sec;
+    }
+    if (now_s == w->now_s)
+        return;
+    w->now_s = now_s;
+    LIST_FOREACH (at, &w->conns) {
+        struct httpd_conn *c = CP_CONTAINER_OF(at, struct httpd_conn, place);
+
+        direct_cut_slow(c);
+        library_refusal_look(c);
+        h->conf.service->on_second(c);
+    }
+    tls_cut_slow(w);
+}
+
+static void raise_phase(struct httpd *h, enum phase to)
+{
+    atomic_store_explicit(&h->phase, to, memory_order_release);
+    for (unsigned i = 0; i < h->conf.workers && h->workers[i] != NULL; i++)
+        mailbox_wake(&h->workers[i]->mailbox);
+}
+
+static void follow_phase(struct httpd_worker *w)
+{
+    struct httpd *h = w->server;
+
+    if (phase_of(h) == PHASE_OPEN)
+        return;
+    if (!w->draining) {
+        w->draining = true;
+        if (w->number == 0)
+            accept_drain(h);
+        if (!h->conf.answers_last)
+            tls_end(w);
+        linger_end(w);
+    }
+    if (w->number == 0 && phase_of(h) == PHASE_STOP && accept_end(h))
+        raise_phase(h, PHASE_CLOSED);
+}
+
+static void take_socket(struct httpd_worker *w, struct accepted *s)
+{
+    bool closes = w->draining && !w->server->conf.answers_last;
+
+    w->n_sockets++;
+    if (s->tls && !closes) {
+        tls_accept(w, s);
+        return;
+    }
+    if (closes)
+        httpd_close_socket(w, s->fd);
+    else if (w->server->conf.direct)
+        direct_begin(w, s->fd, (const struct sockaddr *)&s->from, s->len);
+    else
+        conn_begin(&w->daemons[0], conn_new(w, s->fd), (const struct sockaddr *)&s->from, s->len);
+    mem_free(s);
+}
+
+static void take_mail(struct httpd_worker *w)
+{
+    struct mail *m = mailbox_take(&w->mailbox), *first = NULL, **last = &first;
+
+    while (m != NULL) {
+        struct mail *next = m->next;
+
+        if (m->kind == 0) {
+            take_socket(w, CP_CONTAINER_OF(m, struct accepted, mail));
+        } else {
+            *last = m;
+            last = &m->next;
+        }
+        m = next;
+    }
+    *last = NULL;
+    if (first != NULL)
+        w->server->conf.service->on_mail(w, first);
+}
+
+static void on_mail_event(struct httpd_event *e, uint32_t events)
+{
+    (void)events;
+    mailbox_sleep_end(&CP_CONTAINER_OF(e, struct httpd_worker, mail_came)->mailbox);
+}
+
+static void pass(struct httpd_worker *w)
+{
+    const struct httpd_service *service = w->server->conf.service;
+    struct epoll_event ev[EVENTS_A_PASS];
+    int wait = wait_ms(w);
+
+    if (wait != 0 && !mailbox_sleep_begin(&w->mailbox))
+        wait = 0;
+
+    int n = epoll_wait(w->epoll_fd, ev, EVENTS_A_PASS, wait);
+
+    /* As mailbox_sleep_end, without the read of an eventfd that may hold nothing. */
+    atomic_store(&w->mailbox.asleep, false);
+    for (int i = 0; i < n; i++) {
+        struct httpd_event *e = direct_event_owner(w, ev[i].data);
+
+        e->ready(e, ev[i].events);
+    }
+    follow_phase(w);
+    look_at_clock(w);
+    if (service->on_pass != NULL)
+        service->on_pass(w);
+    take_mail(w);
+    direct_run(w);
+    if (service->on_served != NULL)
+        service->on_served(w);
+    daemons_run(w);
+    linger_cut(w);
+}
+
+/* ---- the thread ---- */
+
+/* Is there something to be answered before the end? */
+static bool has_work(const struct httpd_worker *w)
+{
+    if (w->awaited > 0 || !w->server->conf.answers_last)
+        return w->awaited > 0;
+    LIST_FOREACH (at, &w->conns) {
+        if (httpd_is_new(CP_CONTAINER_OF(at, struct httpd_conn, place)))
+            return true;
+    }
+    return tls_has_new(w);
+}
+
+static void *worker_main(void *worker)
+{
+    struct httpd_worker *w = worker;
+    const struct httpd *h = w->server;
+    uint64_t stopped_ns = 0;
+    bool closed = false; /* before the last pass: it has taken all connections */
+
+    if (h->conf.direct)
+        direct_init(w);
+    while (!closed || has_work(w)) {
+        closed = phase_of(h) == PHASE_CLOSED;
+        pass(w);
+        if (phase_of(h) < PHASE_STOP)
+            continue;
+        if (stopped_ns == 0)
+            stopped_ns = clock_mono_ns(&clock_system);
+        if (clock_mono_ns(&clock_system) - stopped_ns > STUCK_MS * (uint64_t)NS_PER_MS)
+            break;
+    }
+    if (w->awaited > 0) {
+        log_error(h->stuck_event, LOG_U("worker", w->number), LOG_U("awaited", w->awaited));
+        return w; /* other threads may still call back: nothing of this worker can be freed */
+    }
+    tls_end(w);
+    if (h->conf.service->on_pass != NULL)
+        h->conf.service->on_pass(w);
+    /* What the last mail resumed is still in libmicrohttpd's list of suspended connections, which
+     * must be empty. */
+    daemons_run(w);
+    direct_run(w);
+    direct_end_all(w);
+    daemons_stop(w);
+    return NULL;
+}
+
+static int worker_new(struct httpd *h, unsigned number, struct err *e)
+{
+    struct httpd_worker *w = mem_zalloc(h->conf.service->worker_bytes);
+    int rc = mailbox_init(&w->mailbox, LIMIT_ENGINE_MAIL);
+
+    if (rc < 0) {
+        mem_free(w);
+        return err_sys(e, -rc, "%s: eventfd", h->conf.name);
+    }
+    h->workers[number] = w;
+    w->server = h;
+    w->ctx = h->conf.ctx;
+    w->number = number;
+    w->epoll_fd = -1;
+    w->mail_came.ready = on_mail_event;
+    w->n_daemons = h->conf.tls != NULL ? 1 + h->conf.tls_daemons : 1;
+    w->daemons = mem_zalloc(w->n_daemons * sizeof(w->daemons[0]));
+    list_init(&w->conns);
+    list_init(&w->spare_conns);
+    list_init(&w->tls_accepted);
+    list_init(&w->tls_ready);
+    list_init(&w->handshakes);
+    list_init(&w->lingering);
+    list_init(&w->direct_ready);
+    return 0;
+}
+
+static void worker_free(struct httpd_worker *w)
+{
+    struct mail *m = mailbox_take(&w->mailbox);
+
+    while (m != NULL) {
+        struct accepted *s = CP_CONTAINER_OF(m, struct accepted, mail);
+
+        CP_ASSERT(m->kind == 0); /* all else has been waited for */
+        m = m->next;
+        close(s->fd);
+        mem_free(s);
+    }
+    daemons_stop(w);
+    conns_free(w);
+    if (w->epoll_fd >= 0)
+        close(w->epoll_fd);
+    mailbox_fini(&w->mailbox);
+    buf_fini(&w->headers);
+    direct_fini(w);
+    mem_free(w->daemons);
+    mem_free(w);
+}
+
+static int worker_prepare(struct httpd_worker *w, struct err *e)
+{
+    struct epoll_event ev = {.events = EPOLLIN, .data.ptr = &w->mail_came};
+
+    w->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    if (w->epoll_fd < 0 || epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, w->mailbox.wake_fd, &ev) < 0)
+        return err_sys(e, errno, "%s: epoll", w->server->conf.name);
+    return daemons_start(w, e);
+}
+
+static int worker_start(struct httpd_worker *w, struct err *e)
+{
+    char name[16];
+
+    snprintf(name, sizeof(name), "%s %u", w->server->conf.name, w->number);
+    return thread_start(&w->thread, name, worker_main, w, e);
+}
+
+/* ---- the server ---- */
+
+int httpd_new(struct httpd **out, const struct httpd_conf *conf, struct err *e)
+{
+    struct httpd *h = mem_zalloc(sizeof(*h));
+    int rc = 0;
+
+    h->conf = *conf;
+    snprintf(h->accept_event, sizeof(h->accept_event), "%s.accept", conf->name);
+    snprintf(h->stuck_event, sizeof(h->stuck_event), "%s.stuck", conf->name);
+    snprintf(h->library_event, sizeof(h->library_event), "%s.library", conf->name);
+    h->library = (struct log_library){.event = h->library_event, .warnings = warnings};
+    h->listeners = mem_zalloc((conf->n_listen + 1) * sizeof(h->listeners[0]));
+    for (unsigned i = 0; i < conf->n_listen; i++)
+        h->listeners[i] =
+            (struct listener){.server = h,
+                              .fd = conf->listen_fds[i],
+                              .tls = conf->listen_tls != NULL && conf->listen_tls[i],
+                              .kept = conf->listen_kept != NULL && conf->listen_kept[i]};
+    h->workers = mem_zalloc(conf->workers * sizeof(struct httpd_worker *));
+    for (unsigned i = 0; i < conf->workers && rc == 0; i++)
+        rc = worker_new(h, i, e);
+    if (rc != 0)
+        httpd_free(h);
+    else
+        *out = h;
+    return rc;
+}
+
+struct httpd_worker *httpd_worker(struct httpd *h, unsigned i)
+{
+    return h->workers[i];
+}
+
+int httpd_start(struct httpd *h, struct err *e)
+{
+    unsigned running = 0;
+    int rc = 0;
+
+    for (unsigned i = 0; i < h->conf.workers && rc == 0; i++)
+        rc = worker_prepare(h->workers[i], e);
+    h->descriptors_max = (int)descriptors_max(h->conf.descriptors_kept);
+    if (rc == 0)
+        rc = accept_begin(h, e);
+    while (rc == 0 && running < h->conf.workers) {
+        rc = worker_start(h->workers[running], e);
+        running += rc == 0;
+    }
+    h->started = rc == 0;
+    if (rc != 0) {
+        raise_phase(h, PHASE_STOP);
+        for (unsigned i = 0; i < running; i++)
+            pthread_join(h->workers[i]->thread, NULL);
+    }
+    return rc;
+}
+
+void httpd_drain(struct httpd *h)
+{
+    raise_phase(h, PHASE_DRAIN);
+}
+
+bool httpd_stop(struct httpd *h)
+{
+    bool stuck = false;
+
+    if (h->started) {
+        raise_phase(h, PHASE_STOP);
+        for (unsigned i = 0; i < h->conf.workers; i++) {
+            void *left;
+
+            pthread_join(h->workers[i]->thread, &left);
+            stuck = stuck || left != NULL;
+        }
+    }
+    return !stuck;
+}
+
+void httpd_free(struct httpd *h)
+{
+    if (h == NULL)
+        return;
+    for (unsigned i = 0; i < h->conf.workers && h->workers[i] != NULL; i++)
+        worker_free(h->workers[i]);
+    mem_free(h->workers);
+    mem_free(h->listeners);
+    mem_free(h);
+}
+
+void httpd_stats(struct httpd *h, struct httpd_stats *out)
+{
+    out->connections = atomic_load_explicit(&h->connections, memory_order_relaxed);
+    out->refused = atomic_load_explicit(&h->refused, memory_order_relaxed);
+    out->handshakes = atomic_load_explicit(&h->handshakes, memory_order_relaxed);
+    out->handshakes_failed = atomic_load_explicit(&h->handshakes_failed, memory_order_relaxed);
+}

@@ -1,0 +1,210 @@
+/* http_server: start, drain and stop. */
+#include "base/log.h"
+#include "base/mem.h"
+#include "server/clients/host.h"
+#include "server/clients/reply.h"
+#include "server/clients/request.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+/* A resume walks all suspended connections of its daemon, and a watch over TLS stays suspended
+ * there: with 5000 of them in one daemon a write took 0.6 ms more. */
+#define TLS_DAEMONS 8
+
+static void refuse(void *server, int fd, bool tls)
+{
+    static const char response[] = "HTTP/1.1 503 Service Unavailable\r\n"
+                                   "Content-Type: text/plain; charset=utf-8\r\n"
+                                   "Connection: close\r\n"
+                                   "Content-Length: 21\r\n"
+                                   "\r\n"
+                                   "too many connections\n";
+    static const char alert[] = {21, 3, 3, 0, 2, 2, 80}; /* fatal, internal_error */
+    char request[1024];
+
+    (void)server;
+    /* What has come of the request is read off: closing with unread bytes would reset the
+     * connection over our answer. */
+    (void)!recv(fd, request, sizeof(request), MSG_DONTWAIT);
+    (void)!send(fd, tls ? alert : response, tls ? sizeof(alert) : sizeof(response) - 1,
+                MSG_DONTWAIT | MSG_NOSIGNAL);
+    shutdown(fd, SHUT_WR);
+}
+
+static void on_overlong(struct httpd_conn *conn, int status)
+{
+    (void)reply_overlong(CP_CONTAINER_OF(conn, struct request, conn), status);
+}
+
+static const struct httpd_service service = {
+    .worker_bytes = sizeof(struct worker),
+    .conn_bytes = sizeof(struct request),
+    .on_head = request_on_head,
+    .on_body = request_on_body,
+    .on_end = request_on_end,
+    .on_done = request_on_done,
+    .on_close = request_on_close,
+    .on_hangup = request_on_hangup,
+    .on_second = request_on_second,
+    .on_overlong = on_overlong,
+    .on_pass = worker_on_pass,
+    .on_mail = worker_on_mail,
+    .on_served = worker_on_served,
+    .on_refused = refuse,
+};
+
+static unsigned count_workers(unsigned asked)
+{
+    long n = asked > 0 ? (long)asked : sysconf(_SC_NPROCESSORS_ONLN);
+
+    if (asked == 0 && n < 2)
+        n = 2;
+    return n > WORKERS_MAX ? WORKERS_MAX : (unsigned)n;
+}
+
+int http_server_new(struct http_server **out, const struct http_server_conf *conf, struct err *e)
+{
+    unsigned n = count_workers(conf->workers);
+    struct http_server *s = mem_zalloc(sizeof(*s));
+    pthread_condattr_t attr;
+    int rc;
+
+    s->conf = *conf;
+    s->api = conf->api;
+    if (s->conf.connections_max == 0)
+        s->conf.connections_max = LIMIT_CONNECTIONS;
+    if (s->conf.bodies_bytes == 0)
+        s->conf.bodies_bytes = LIMIT_BODIES_BYTES;
+    /* with less memory, smaller ones as well */
+    s->small_bytes = s->conf.bodies_bytes / (LIMIT_BODIES_BYTES / LIMIT_BODY_SMALL_BYTES);
+    if (s->conf.head_bytes == 0)
+        s->conf.head_bytes = LIMIT_HEAD_BYTES;
+    if (s->conf.watchers_max == 0)
+        s->conf.watchers_max = s->conf.connections_max;
+    if (s->conf.idle_timeout_s == 0)
+        s->conf.idle_timeout_s = LIMIT_IDLE_S;
+    if (host_allowed(conf->host_names, SPAN("")))
+        s->conf.host_names = NULL; /* every name is */
+    shared_pins_init(&s->shared_pins);
+    pthread_mutex_init(&s->lock, NULL);
+    pthread_condattr_init(&attr);
+    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+    pthread_cond_init(&s->settle, &attr);
+    pthread_condattr_destroy(&attr);
+
+    struct httpd_conf httpd = {.service = &service,
+                               .ctx = s,
+                               .name = "http",
+                               .workers = n,
+                               .listen_fds = conf->listen_fds,
+                               .listen_tls = conf->listen_tls,
+                               .listen_kept = conf->listen_kept,
+                               .n_listen = conf->n_listen,
+                               .tls = conf->tls,
+                               .tls_daemons = TLS_DAEMONS,
+                               .connections_max = s->conf.connections_max,
+                               .descriptors_kept = conf->descriptors_kept,
+                               .idle_timeout_s = s->conf.idle_timeout_s,
+                               .buffer_bytes = (size_t)s->conf.head_bytes + LIMIT_HEAD_ROOM,
+                               .head_bytes = s->conf.head_bytes,
+                               .own_date = true,
+                               .answers_last = true,
+                               .direct = true};
+
+    rc = httpd_new(&s->httpd, &httpd, e);
+    if (rc != 0) {
+        http_server_stop(s);
+        return rc;
+    }
+    for (; s->n_workers < n; s->n_workers++) {
+        struct httpd_worker *w = httpd_worker(s->httpd, s->n_workers);
+
+        s->workers[s->n_workers] = CP_CONTAINER_OF(w, struct worker, loop);
+        worker_init(s->workers[s->n_workers], s);
+    }
+    *out = s;
+    return 0;
+}
+
+int http_server_start(struct http_server *s, struct api *api, struct err *e)
+{
+    CP_ASSERT(!s->started);
+    s->api = api;
+    snprintf(s->cluster_id, sizeof(s->cluster_id), "%" PRIx64, engine_cluster_id(api->engine));
+
+    int rc = httpd_start(s->httpd, e);
+
+    s->started = rc == 0;
+    return rc;
+}
+
+/* Waits until each worker is at least as far as STEP, at most until UNTIL (NULL: it cannot take
+ * long). */
+static bool wait_settled(struct http_server *s, enum settled step, const struct timespec *until)
+{
+    int rc = 0;
+
+    pthread_mutex_lock(&s->lock);
+    while (s->n_settled[step] < s->n_workers && rc == 0)
+        rc = until != NULL ? pthread_cond_timedwait(&s->settle, &s->lock, until)
+                           : pthread_cond_wait(&s->settle, &s->lock);
+    pthread_mutex_unlock(&s->lock);
+    return rc == 0;
+}
+
+void http_server_drain(struct http_server *s, unsigned grace_ms)
+{
+    struct timespec until;
+
+    if (!s->started || s->draining)
+        return;
+    s->draining = true;
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += grace_ms / 1000;
+    until.tv_nsec += (long)(grace_ms % 1000) * NS_PER_MS;
+    if (until.tv_nsec >= NS_PER_S) {
+        until.tv_sec++;
+        until.tv_nsec -= NS_PER_S;
+    }
+    httpd_drain(s->httpd);
+    if (wait_settled(s, SETTLED_ALL, &until))
+        return;
+    log_warn("http.drain", LOG_S("text", "the grace is over, some requests are still under way"));
+    atomic_store(&s->cut, true);
+    (void)wait_settled(s, SETTLED_CUT, NULL);
+}
+
+void http_server_stop(struct http_server *s)
+{
+    if (s->httpd != NULL && !httpd_stop(s->httpd))
+        return; /* the engine may still call back */
+    for (unsigned i = 0; i < s->n_workers; i++)
+        worker_fini(s->workers[i]);
+    httpd_free(s->httpd);
+    pthread_cond_destroy(&s->settle);
+    pthread_mutex_destroy(&s->lock);
+    shared_pins_fini(&s->shared_pins);
+    mem_free(s);
+}
+
+void http_server_stats(struct http_server *s, struct http_server_stats *out)
+{
+    struct httpd_stats h;
+
+    httpd_stats(s->httpd, &h);
+    out->connections = h.connections;
+    out->refused = h.refused;
+    out->handshakes = h.handshakes;
+    out->handshakes_failed = h.handshakes_failed;
+    out->watches = atomic_load_explicit(&s->watches, memory_order_relaxed);
+    out->watch_sockets = atomic_load_explicit(&s->watch_sockets, memory_order_relaxed);
+    out->overflows = atomic_load_explicit(&s->overflows, memory_order_relaxed);
+}
+
+const char *http_server_library_version(void)
+{
+    return MHD_get_version();
+}

@@ -1,0 +1,299 @@
+/* incoming_request: requests at the peer URLs. Who may speak is decided in the first call, before
+ * any of the body is read: a peer waits for "100 Continue", which libmicrohttpd sends when that
+ * call leaves the request open. Streams feed frames to the engine as they come. */
+#include "server/peer/incoming_request.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/metric.h"
+#include "cluster/engine/engine.h"
+#include "server/peer/protocol.h"
+#include "server/peer/stream_sender.h"
+
+#include <inttypes.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#define REASON_BYTES 160
+
+static struct incoming_request *of(struct httpd_conn *conn)
+{
+    return CP_CONTAINER_OF(conn, struct incoming_request, conn);
+}
+
+void incoming_request_stay(struct incoming_request *v, unsigned silence_s)
+{
+    v->stays = true;
+    (void)MHD_set_connection_option(v->conn.mhd, MHD_CONNECTION_OPTION_TIMEOUT, silence_s);
+}
+
+/* ---- refusals ---- */
+
+enum MHD_Result incoming_request_reply(struct incoming_request *v, unsigned status,
+                                       const char *text)
+{
+    struct MHD_Response *r = MHD_create_response_from_buffer(strlen(text), (void *)(uintptr_t)text,
+                                                             MHD_RESPMEM_MUST_COPY);
+    enum MHD_Result rc;
+
+    (void)MHD_add_response_header(r, "Content-Type", "text/plain; charset=utf-8");
+    (void)MHD_add_response_header(r, "X-Content-Type-Options", "nosniff");
+    rc = MHD_queue_response(v->conn.mhd, status, r);
+    MHD_destroy_response(r);
+    return rc;
+}
+
+static void address_of(const struct incoming_request *v, char *out, size_t n)
+{
+    const struct sockaddr *from = httpd_client_address(&v->conn);
+    socklen_t len = from != NULL && from->sa_family == AF_INET6 ? sizeof(struct sockaddr_in6)
+                                                                : sizeof(struct sockaddr_in);
+
+    if (from == NULL || getnameinfo(from, len, out, (socklen_t)n, NULL, 0, NI_NUMERICHOST) != 0)
+        snprintf(out, n, "unknown");
+}
+
+CP_PRINTF(3, 4)
+static enum MHD_Result refuse(struct incoming_request *v, unsigned status, const char *fmt, ...)
+{
+    char reason[REASON_BYTES], from[80];
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(reason, sizeof(reason), fmt, args);
+    va_end(args);
+    address_of(v, from, sizeof(from));
+    log_seldom(LOG_WARN, "peer.stranger", LOG_S("address", from), LOG_U("status", status),
+               LOG_S("reason", reason));
+    return incoming_request_reply(v, status, reason);
+}
+
+bool incoming_request_number(const struct incoming_request *v, const char *name, uint64_t *out)
+{
+    const char *text = MHD_lookup_connection_value(v->conn.mhd, MHD_HEADER_KIND, name);
+    char *end;
+
+    if (text == NULL || strlen(text) > 16 || strspn(text, "0123456789abcdef") != strlen(text))
+        return false;
+    *out = strtoull(text, &end, 16);
+    return end != text;
+}
+
+/* Who speaks, and to whom: MHD_YES with *FROM, or the reply in *RC. */
+static bool check_caller(struct incoming_request *v, uint64_t *from, enum MHD_Result *rc)
+{
+    const struct peer_conf *conf = server_of(v)->conf;
+    uint64_t wire, cluster, to, restore_id;
+
+    if (!incoming_request_number(v, PROTOCOL_H_WIRE, &wire) ||
+        !incoming_request_number(v, PROTOCOL_H_CLUSTER, &cluster) ||
+        !incoming_request_number(v, PROTOCOL_H_FROM, from) ||
+        !incoming_request_number(v, PROTOCOL_H_TO, &to))
+        *rc = refuse(v, 412, "headers of a copse member expected");
+    else if (wire != PROTOCOL_VERSION)
+        *rc = refuse(v, 412, "version %d of the peer protocol expected, not %" PRIu64,
+                     PROTOCOL_VERSION, wire);
+    else if (cluster != conf->cluster_id)
+        *rc =
+            refuse(v, 412, "cluster %" PRIx64 " expected, not %" PRIx64, conf->cluster_id, cluster);
+    else if (to != conf->member_id)
+        *rc = refuse(v, 412, "this is member %" PRIx64 ", not %" PRIx64, conf->member_id, to);
+    else if (*from == conf->member_id)
+        *rc = refuse(v, 412,
+                     "member %" PRIx64 " is this one; two processes run with the same identity",
+                     *from);
+    else if (conf->restore_id != 0 && incoming_request_number(v, PROTOCOL_H_RESTORE, &restore_id) &&
+             restore_id != conf->restore_id)
+        *rc = refuse(v, 412,
+                     "members %" PRIx64 " and %" PRIx64 " were restored from different backups; "
+                     "restore all from the same one",
+                     *from, conf->member_id);
+    else if (conf->is_removed != NULL && conf->is_removed(conf->ctx, *from))
+        *rc = refuse(v, 410, "member %" PRIx64 " was removed from the cluster", *from);
+    else
+        return true;
+    return false;
+}
+
+/* ---- streams ---- */
+
+static struct sender *sender_of(struct peer_server *g, uint64_t id)
+{
+    struct sender *spare = NULL;
+
+    for (unsigned i = 0; i < g->n_senders; i++) {
+        if (g->senders[i].id == id)
+            return &g->senders[i];
+        if (g->senders[i].request == NULL)
+            spare = &g->senders[i];
+    }
+    if (g->n_senders < LIMIT_PEER_SENDERS)
+        spare = &g->senders[g->n_senders++];
+    if (spare != NULL)
+        *spare = (struct sender){.id = id};
+    return spare;
+}
+
+/* A member that was removed hears of the leader no more and asks for votes; its stream was opened
+ * when it still belonged here. The next one it opens is answered 410. */
+static bool must_be_told(const struct peer_server *g, const struct frame *f)
+{
+    return f->type == FRAME_MESSAGE && f->message->type == PEER_VOTE &&
+           g->conf->is_removed != NULL && g->conf->is_removed(g->conf->ctx, f->from);
+}
+
+static void give(void *ctx, struct frame *f)
+{
+    struct peer_server *g = ctx;
+
+    if (!must_be_told(g, f)) {
+        engine_receive(g->api->engine, f);
+        return;
+    }
+
+    const struct sender *sender = sender_of(g, f->from);
+
+    if (sender != NULL && sender->request != NULL)
+        (void)shutdown(sender->request->conn.fd, SHUT_RDWR);
+    frame_free(f);
+}
+
+static enum MHD_Result stream_begin(struct incoming_request *v, uint64_t from)
+{
+    uint64_t session, number, level;
+    struct sender *s;
+
+    if (!incoming_request_number(v, PROTOCOL_H_SESSION, &session) ||
+        !incoming_request_number(v, PROTOCOL_H_NUMBER, &number))
+        return refuse(v, 412, "headers of a copse stream expected");
+    s = sender_of(server_of(v), from);
+    if (s == NULL)
+        return refuse(v, 503, "too many senders");
+    if (s->session == session && s->number >= number)
+        return refuse(v, 409, "a newer stream of this member is here already");
+    if (s->request != NULL) {
+        /* What it still holds would come behind newer frames. */
+        s->request->dead = true;
+        shutdown(s->request->conn.fd, SHUT_RDWR);
+    }
+    s->session = session;
+    s->number = number;
+    s->request = v;
+    v->sender = s;
+    if (!incoming_request_number(v, PROTOCOL_H_LEVEL, &level) || level > UINT32_MAX)
+        level = 1;
+    engine_peer_level(server_of(v)->api->engine, from, (uint32_t)level);
+    atomic_fetch_add(&server_of(v)->inbound->streams, 1);
+    v->reader = (struct frame_reader){
+        .from = from, .to = server_of(v)->conf->member_id, .give = give, .ctx = server_of(v)};
+    incoming_request_stay(v, 0);
+    log_debug("peer.stream", LOG_X("from", from), LOG_U("number", number));
+    return MHD_YES;
+}
+
+static void count(struct inbound *in, uint64_t from, size_t bytes)
+{
+    for (unsigned i = 0; i < CP_COUNT(in->from); i++) {
+        uint64_t id = metric_get(&in->from[i].id);
+
+        if (id == 0)
+            atomic_store_explicit(&in->from[i].id, from, memory_order_relaxed);
+        if (id == 0 || id == from) {
+            metric_count(&in->from[i].bytes, bytes);
+            return;
+        }
+    }
+}
+
+static enum MHD_Result stream_take(struct incoming_request *v, struct span bytes)
+{
+    struct err e = {.code = 0};
+
+    if (v->dead)
+        return MHD_NO;
+    count(server_of(v)->inbound, v->reader.from, bytes.len);
+    if (frame_reader_feed(&v->reader, bytes, &e) == 0)
+        return MHD_YES;
+    log_warn("peer.stream_broken", LOG_X("from", v->reader.from), LOG_S("reason", e.text));
+    return MHD_NO;
+}
+
+static enum MHD_Result stream_end(struct incoming_request *v)
+{
+    if (frame_reader_is_partial(&v->reader))
+        log_warn("peer.stream_broken", LOG_X("from", v->reader.from),
+                 LOG_S("reason", "it ended within a frame"));
+    return incoming_request_reply(v, 200, "");
+}
+
+/* ---- requests ---- */
+
+enum MHD_Result incoming_request_on_head(struct httpd_conn *conn, const char *method,
+                                         const char *version)
+{
+    struct incoming_request *v = of(conn);
+    struct span target = buf_as_span(&conn->target);
+    const char *query = target.len > 0 ? memchr(target.ptr, '?', target.len) : NULL;
+    enum MHD_Result rc = MHD_NO;
+    uint64_t from;
+
+    (void)version;
+    v->path = query != NULL ? span_make(target.ptr, (size_t)(query - target.ptr)) : target;
+    v->is_get = strcmp(method, "GET") == 0;
+
+    bool stream = span_eq(v->path, SPAN(PROTOCOL_STREAM));
+
+    if ((!stream && !span_eq(v->path, SPAN(PROTOCOL_SNAPSHOT))) || strcmp(method, "POST") != 0)
+        return MHD_YES;
+    if (!check_caller(v, &from, &rc))
+        return rc;
+    return stream ? stream_begin(v, from) : snapshot_receiver_begin(v, from);
+}
+
+enum MHD_Result incoming_request_on_body(struct httpd_conn *conn, struct span bytes)
+{
+    struct incoming_request *v = of(conn);
+
+    if (v->sender != NULL)
+        return stream_take(v, bytes);
+    return v->snapshot != NULL ? snapshot_receiver_take(v, bytes) : MHD_YES;
+}
+
+enum MHD_Result incoming_request_on_end(struct httpd_conn *conn)
+{
+    struct incoming_request *v = of(conn);
+
+    if (v->sender != NULL)
+        return stream_end(v);
+    return v->snapshot != NULL ? snapshot_receiver_end(v) : incoming_request_page(v);
+}
+
+void incoming_request_on_done(struct httpd_conn *conn)
+{
+    struct incoming_request *v = of(conn);
+    struct peer_server *g = server_of(v);
+
+    if (v->snapshot != NULL)
+        snapshot_receiver_leave(v);
+    if (v->sender != NULL)
+        atomic_fetch_sub(&g->inbound->streams, 1);
+    if (v->sender != NULL && v->sender->request == v) {
+        v->sender->request = NULL;
+        if (!conn->worker->draining)
+            stream_sender_probe(g->streams, v->sender->id);
+    }
+    frame_reader_fini(&v->reader);
+    v->sender = NULL;
+    v->stays = v->dead = false;
+}
+
+/* However it trickles: what is neither a stream nor a snapshot has so long for its request. */
+void incoming_request_on_second(struct httpd_conn *conn)
+{
+    if (!of(conn)->stays && conn->worker->now_s - conn->since_s >= LIMIT_PEER_HEAD_S)
+        shutdown(conn->fd, SHUT_RDWR);
+}

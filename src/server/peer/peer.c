@@ -1,0 +1,314 @@
+/* peer: the server and the sender for other members, and the engine's side of the wire. */
+#include "server/peer/peer.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/metric.h"
+#include "base/proto/limits.h"
+#include "server/peer/peer_server.h"
+#include "server/peer/snapshot_sender.h"
+#include "server/peer/stream_sender.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+
+struct peer {
+    /* Fixed after peer_new. */
+    struct peer_conf conf;
+    int *listen_fds;
+    bool *listen_tls;
+    struct wire wire;
+    struct stream_sender *streams;
+    struct snapshot_sender *snapshots;
+    struct peer_server *server; /* from peer_open to peer_close */
+    struct inbound inbound;
+    pthread_mutex_t lock;
+    /* The engine thread writes, under the lock; others read under it. */
+    unsigned n_links;
+    struct peer_link *links[WIRE_PEERS];
+    /* Guarded by lock: the engine is there from peer_open to peer_close. */
+    struct engine *engine;
+};
+
+/* ---- engine thread ---- */
+
+static struct peer_link *find(struct peer *p, uint64_t id)
+{
+    for (unsigned i = 0; i < p->n_links; i++)
+        if (p->links[i]->id == id)
+            return p->links[i];
+    return NULL;
+}
+
+static const struct wire_peer *find_peer(const struct wire_peer *peers, unsigned n, uint64_t id)
+{
+    for (unsigned i = 0; i < n; i++)
+        if (peers[i].id == id)
+            return &peers[i];
+    return NULL;
+}
+
+static void drop_link(struct peer *p, unsigned i)
+{
+    struct peer_link *l = p->links[i];
+
+    stream_sender_drop(p->streams, l);
+    peer_link_unref(l);
+    p->links[i] = p->links[--p->n_links];
+}
+
+static void on_peers(void *ctx, const struct wire_peer *peers, unsigned n)
+{
+    struct peer *p = ctx;
+
+    CP_ASSERT(n <= WIRE_PEERS);
+    pthread_mutex_lock(&p->lock);
+    for (unsigned i = p->n_links; i-- > 0;) {
+        const struct wire_peer *peer = find_peer(peers, n, p->links[i]->id);
+
+        if (peer == NULL || !peer_link_has_urls(p->links[i], peer))
+            drop_link(p, i);
+    }
+    for (unsigned i = 0; i < n; i++) {
+        CP_ASSERT(peers[i].id != p->conf.member_id);
+        if (find(p, peers[i].id) != NULL)
+            continue;
+        p->links[p->n_links] = peer_link_new(&peers[i]);
+        stream_sender_add(p->streams, p->links[p->n_links++]);
+    }
+    pthread_mutex_unlock(&p->lock);
+}
+
+static bool on_send(void *ctx, uint64_t to, struct frame **f)
+{
+    struct peer *p = ctx;
+    struct peer_link *l = find(p, to);
+    size_t waiting, bytes;
+
+    if (l == NULL || !atomic_load_explicit(&l->up, memory_order_acquire))
+        return false;
+    bytes = frame_bytes(*f);
+    waiting = atomic_load_explicit(&l->waiting, memory_order_relaxed);
+    if (bytes > LIMIT_FRAME_BYTES || waiting + bytes > LIMIT_PEER_QUEUE_BYTES)
+        return false;
+    return stream_sender_send(p->streams, l, f);
+}
+
+static bool on_send_snapshot(void *ctx, uint64_t to, struct frame **f, uint64_t index,
+                             uint64_t term)
+{
+    struct peer *p = ctx;
+    struct peer_link *l = find(p, to);
+
+    if (l == NULL || l->n_urls == 0 || atomic_exchange(&l->uploading, true))
+        return false;
+    const struct sent_snapshot s = {index, term, (*f)->message->term};
+
+    /* Consensus repeats its wish until the peer has loaded the snapshot. */
+    if (peer_link_has_snapshot(l, &s, clock_mono_ms())) {
+        atomic_store(&l->uploading, false);
+        return false;
+    }
+    snapshot_sender_begin(p->snapshots, l, f, (struct snapfile_id){.index = index, .term = term});
+    return true;
+}
+
+/* ---- any thread ---- */
+
+uint64_t peer_connected_ns(struct peer *p, uint64_t id)
+{
+    uint64_t now = clock_mono_ns(&clock_system), since = now;
+
+    pthread_mutex_lock(&p->lock);
+    struct peer_link *l = find(p, id);
+    if (l != NULL && atomic_load_explicit(&l->up, memory_order_acquire))
+        since = atomic_load_explicit(&l->up_ns, memory_order_relaxed);
+    pthread_mutex_unlock(&p->lock);
+    return since < now ? now - since : 0;
+}
+
+#define CALLED_WITHIN_NS (3 * (uint64_t)NS_PER_S) /* by whoever is there */
+
+bool peer_is_not_called(struct peer *p)
+{
+    uint64_t now = clock_mono_ns(&clock_system);
+    bool reaches = false;
+
+    pthread_mutex_lock(&p->lock);
+    for (unsigned i = 0; i < p->n_links; i++)
+        reaches = reaches || (atomic_load_explicit(&p->links[i]->up, memory_order_acquire) &&
+                              atomic_load_explicit(&p->links[i]->up_ns, memory_order_relaxed) +
+                                      CALLED_WITHIN_NS <=
+                                  now);
+    pthread_mutex_unlock(&p->lock);
+    return reaches && atomic_load(&p->inbound.streams) == 0;
+}
+
+/* The figures of a link. */
+struct sample {
+    uint64_t id, sent_bytes, downs;
+    bool up;
+};
+
+static unsigned look(struct peer *p, struct sample out[WIRE_PEERS])
+{
+    pthread_mutex_lock(&p->lock);
+    unsigned n = p->n_links;
+    for (unsigned i = 0; i < n; i++)
+        out[i] = (struct sample){.id = p->links[i]->id,
+                                 .sent_bytes = metric_get(&p->links[i]->sent_bytes),
+                                 .downs = metric_get(&p->links[i]->downs),
+                                 .up = atomic_load(&p->links[i]->up)};
+    pthread_mutex_unlock(&p->lock);
+    return n;
+}
+
+#define BOTH_LABELS_BYTES 96
+static const char *both_labels(const struct peer *p, char label[BOTH_LABELS_BYTES], uint64_t id)
+{
+    snprintf(label, BOTH_LABELS_BYTES, "Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"",
+             p->conf.member_id, id);
+    return label;
+}
+
+void peer_metrics(struct peer *p, struct buf *out)
+{
+    struct sample s[WIRE_PEERS];
+    unsigned n = look(p, s);
+    char both[BOTH_LABELS_BYTES], label[METRIC_LABEL_BYTES];
+
+    if (n == 0)
+        return;
+    metric_head(out, "etcd_network_active_peers", "gauge",
+                "The current number of active peer connections.");
+    for (unsigned i = 0; i < n; i++)
+        metric_u64(out, "etcd_network_active_peers", both_labels(p, both, s[i].id), s[i].up);
+    metric_head(out, "etcd_network_disconnected_peers_total", "counter",
+                "The total number of disconnected peers.");
+    for (unsigned i = 0; i < n; i++)
+        metric_u64(out, "etcd_network_disconnected_peers_total", both_labels(p, both, s[i].id),
+                   s[i].downs);
+    metric_head(out, "etcd_network_peer_sent_bytes_total", "counter",
+                "The total number of bytes sent to peers, snapshots excepted.");
+    for (unsigned i = 0; i < n; i++)
+        metric_u64(out, "etcd_network_peer_sent_bytes_total", metric_label_id(label, "To", s[i].id),
+                   s[i].sent_bytes);
+    metric_head(out, "etcd_network_peer_received_bytes_total", "counter",
+                "The total number of bytes received from peers, snapshots excepted.");
+    for (unsigned i = 0; i < CP_COUNT(p->inbound.from); i++) {
+        uint64_t id = metric_get(&p->inbound.from[i].id);
+
+        if (id != 0)
+            metric_u64(out, "etcd_network_peer_received_bytes_total",
+                       metric_label_id(label, "From", id), metric_get(&p->inbound.from[i].bytes));
+    }
+}
+
+/* ---- start and stop ---- */
+
+static void on_removed(void *ctx, uint64_t by)
+{
+    struct peer *p = ctx;
+
+    log_warn("peer.removed", LOG_X("says", by),
+             LOG_S("text", "this member was removed from the cluster"));
+    pthread_mutex_lock(&p->lock);
+    if (p->engine != NULL)
+        engine_removed(p->engine);
+    pthread_mutex_unlock(&p->lock);
+}
+
+static void on_lost(void *ctx, uint64_t id)
+{
+    struct peer *p = ctx;
+
+    pthread_mutex_lock(&p->lock);
+    if (p->engine != NULL)
+        engine_lost(p->engine, id);
+    pthread_mutex_unlock(&p->lock);
+}
+
+int peer_new(struct peer **out, const struct peer_conf *conf, struct err *e)
+{
+    struct peer *p = mem_zalloc(sizeof(*p));
+    struct caller by = {.cluster_id = conf->cluster_id,
+                        .member_id = conf->member_id,
+                        .restore_id = conf->restore_id,
+                        .trust = &p->conf.trust};
+    struct stream_sender_conf streams = {
+        .by = by, .removed = on_removed, .lost = on_lost, .ctx = p};
+    struct snapshot_sender_conf snapshots = {.by = by, .snap_dir = conf->snap_dir, .io = conf->io};
+    int rc;
+
+    p->conf = *conf;
+    p->listen_fds = mem_dup(conf->listen_fds, conf->n_listen * sizeof(int));
+    p->conf.listen_fds = p->listen_fds;
+    p->listen_tls = mem_zalloc(conf->n_listen * sizeof(bool) + 1);
+    if (conf->listen_tls != NULL)
+        memcpy(p->listen_tls, conf->listen_tls, conf->n_listen * sizeof(bool));
+    p->conf.listen_tls = p->listen_tls;
+    p->wire = (struct wire){
+        .peers = on_peers, .send = on_send, .send_snapshot = on_send_snapshot, .ctx = p};
+    pthread_mutex_init(&p->lock, NULL);
+    outgoing_requests_init();
+    rc = outgoing_request_check(&conf->trust, e);
+    if (rc == 0)
+        rc = stream_sender_start(&p->streams, &streams, e);
+    if (rc == 0)
+        rc = snapshot_sender_start(&p->snapshots, &snapshots, e);
+    if (rc != 0) {
+        peer_free(p);
+        return rc;
+    }
+    *out = p;
+    return 0;
+}
+
+const struct wire *peer_wire(struct peer *p)
+{
+    return &p->wire;
+}
+
+static void set_engine(struct peer *p, struct engine *e)
+{
+    pthread_mutex_lock(&p->lock);
+    p->engine = e;
+    pthread_mutex_unlock(&p->lock);
+}
+
+int peer_open(struct peer *p, struct api *api, struct err *e)
+{
+    CP_ASSERT(p->server == NULL);
+
+    int rc = peer_server_start(&p->server, &p->conf, api, p->streams, &p->inbound, e);
+
+    if (rc == 0)
+        set_engine(p, api->engine);
+    return rc;
+}
+
+void peer_close(struct peer *p)
+{
+    peer_server_stop(p->server);
+    p->server = NULL;
+    set_engine(p, NULL);
+}
+
+void peer_free(struct peer *p)
+{
+    if (p == NULL)
+        return;
+    CP_ASSERT(p->server == NULL);
+    snapshot_sender_stop(p->snapshots);
+    stream_sender_stop(p->streams);
+    while (p->n_links > 0)
+        peer_link_unref(p->links[--p->n_links]);
+    outgoing_requests_fini();
+    pthread_mutex_destroy(&p->lock);
+    mem_free(p->listen_fds);
+    mem_free(p->listen_tls);
+    mem_free(p);
+}

@@ -1,0 +1,57 @@
+/* peer: the other members, over HTTP. To each goes one long POST that carries frames, and one of
+ * its own for a snapshot; what they send comes in through a server on the peer URLs, which also
+ * answers /members and /version as etcd does there. Gives the engine its wire.
+ *
+ * Threads: stream_sender, snapshot_sender, peer_server, and snapshot_writer for those that come in.
+ */
+#pragma once
+
+#include "api/api.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "cluster/wire/transport.h"
+#include "net/tls/tls.h"
+#include "server/peer/trust.h"
+#include "storage/disk/diskio.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct peer;
+
+struct peer_conf {
+    uint64_t cluster_id, member_id;
+    uint64_t restore_id;    /* storage/disk/restore_id.h; 0: none */
+    const int *listen_fds;  /* copied; stay the caller's to close */
+    const bool *listen_tls; /* which of them speak TLS, copied; NULL: none */
+    unsigned n_listen;
+    struct tls *tls;         /* for those; borrowed until peer_free */
+    struct peer_trust trust; /* for calls to https URLs; the strings stay the caller's */
+    const char *snap_dir;    /* where snapshots lie and come to lie; stays the caller's */
+    const struct diskio *io;
+    const struct clock *clock; /* for the time-outs of strangers */
+    /* Peer server's thread: was ID a member that is removed for good? It is told 410. NULL: nobody
+     * was. */
+    bool (*is_removed)(void *ctx, uint64_t id);
+    void *ctx;
+};
+
+/* The way out works from here on: made before the engine, which gets peer_wire. */
+int peer_new(struct peer **out, const struct peer_conf *conf, struct err *e) CP_MUST_CHECK;
+/* Valid until peer_free. */
+const struct wire *peer_wire(struct peer *p);
+/* For how long frames to member ID have found a way; 0: they do not. Any thread. */
+uint64_t peer_connected_ns(struct peer *p, uint64_t id);
+/* Others have taken this member's calls for some seconds, and none of them calls it: they do not
+ * find it at its peer URLs. Any thread. */
+bool peer_is_not_called(struct peer *p);
+/* What /metrics tells of the way to the others and back; nothing when there are none. Any thread.
+ */
+void peer_metrics(struct peer *p, struct buf *out);
+/* The way in: from now on frames go to api's engine. */
+int peer_open(struct peer *p, struct api *api, struct err *e) CP_MUST_CHECK;
+/* Nothing comes in any more, and the engine is not used again; before engine_stop. What the engine
+ * still sends goes out. */
+void peer_close(struct peer *p);
+/* After engine_stop. NULL is fine. */
+void peer_free(struct peer *p);

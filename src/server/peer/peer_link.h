@@ -1,0 +1,72 @@
+/* peer_link: the way to one peer. The engine thread asks whether it is up and how much waits in it,
+ * the stream sender owns the stream; counted, since a snapshot on its way holds it too. */
+#pragma once
+
+#include "base/list.h"
+#include "cluster/wire/transport.h"
+#include "server/peer/outgoing_request.h"
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* A snapshot, as it is sent in a term of the leader. */
+struct sent_snapshot {
+    uint64_t index, term, leader_term;
+};
+
+struct peer_link {
+    /* Fixed. */
+    uint64_t id;
+    unsigned n_urls;
+    char *urls[COMMAND_MEMBER_URLS]; /* owned */
+    /* Atomic. */
+    atomic_uint refs;
+    atomic_bool up;         /* stream_sender sets: the peer takes frames */
+    _Atomic uint64_t up_ns; /* stream_sender sets: since when, monotonic */
+    atomic_size_t waiting;  /* bytes: engine adds, stream_sender takes off once libcurl has them */
+    _Atomic uint64_t sent_bytes,
+        downs;             /* stream_sender raises; downs: streams that were up and ended */
+    atomic_bool uploading; /* a snapshot is on its way; engine sets, snapshot_sender clears */
+    /* Belongs to who has set uploading. */
+    struct sent_snapshot delivered;         /* the last one that has arrived */
+    uint64_t delivered_ms, delivered_downs; /* when, monotonic, and how many downs there were */
+    /* Sender's thread only. */
+    struct list place;
+    struct mail mail; /* stream_sender.c */
+    bool active;
+    struct outgoing_request request;
+    uint64_t stream;            /* its number, from 1 */
+    struct mail *first, **last; /* frames, oldest first */
+    struct buf out;             /* encoded */
+    size_t out_at;              /* of them libcurl has so many */
+    bool starved;               /* libcurl waits to be told that there is more */
+    unsigned url;               /* to be tried next */
+    unsigned tried;             /* URLs in a row without success */
+    unsigned refused;           /* of these, since the last rest: where nobody listens */
+    uint64_t retry_ms, backoff_ms;
+    bool hung; /* the peer has closed its side */
+    bool told; /* that it is down */
+};
+
+/* Copies the URLs. One reference. */
+struct peer_link *peer_link_new(const struct wire_peer *peer);
+struct peer_link *peer_link_ref(struct peer_link *l);
+/* NULL is fine. */
+void peer_link_unref(struct peer_link *l);
+bool peer_link_has_urls(const struct peer_link *l, const struct wire_peer *peer);
+
+/* With uploading set: S has arrived. */
+void peer_link_delivered(struct peer_link *l, const struct sent_snapshot *s, uint64_t now_ms);
+/* With uploading set: has S arrived, so that the peer is loading it? Not for ever: its message may
+ * have been lost there. */
+bool peer_link_has_snapshot(const struct peer_link *l, const struct sent_snapshot *s,
+                            uint64_t now_ms);
+
+/* Sender's thread only. Takes F. */
+void peer_link_queue(struct peer_link *l, struct frame *f);
+bool peer_link_is_idle(const struct peer_link *l);
+/* Drops what waits. */
+void peer_link_clear(struct peer_link *l);
+/* outgoing_request_read of the stream; CTX is the link. */
+size_t peer_link_read(void *link, char *bytes, size_t n);

@@ -1,0 +1,228 @@
+/* libcurl's sockets have an epoll set of their own, which is one descriptor for the worker's loop:
+ * so there is nothing to free for a socket that closes while events of it are handled. */
+#include "server/proxy/calls.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+
+#include <errno.h>
+#include <sys/epoll.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#define EVENTS     64
+#define IDLE_MAX   64L   /* connections that are kept for reads */
+#define CONNECT_MS 1000L /* then the next member is asked */
+
+struct calls {
+    struct httpd_event ready;
+    CURLM *multi;
+    int epoll_fd, timer_fd;
+    const struct addresses *self;
+};
+
+/* ---- the loop ---- */
+
+static int on_socket(CURL *easy, curl_socket_t fd, int what, void *ctx, void *of_socket)
+{
+    const struct calls *s = ctx;
+    struct epoll_event ev = {.data.fd = fd};
+
+    (void)easy;
+    (void)of_socket;
+    if (what == CURL_POLL_REMOVE) {
+        (void)epoll_ctl(s->epoll_fd, EPOLL_CTL_DEL, fd, NULL);
+        return 0;
+    }
+    if (what == CURL_POLL_IN || what == CURL_POLL_INOUT)
+        ev.events |= EPOLLIN;
+    if (what == CURL_POLL_OUT || what == CURL_POLL_INOUT)
+        ev.events |= EPOLLOUT;
+    if (epoll_ctl(s->epoll_fd, EPOLL_CTL_MOD, fd, &ev) < 0 &&
+        epoll_ctl(s->epoll_fd, EPOLL_CTL_ADD, fd, &ev) < 0)
+        return -1;
+    return 0;
+}
+
+static int on_timer(CURLM *multi, long ms, void *ctx)
+{
+    const struct calls *s = ctx;
+    struct itimerspec in = {.it_value = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000}};
+
+    (void)multi;
+    if (ms < 0)
+        in.it_value = (struct timespec){0};
+    else if (ms == 0)
+        in.it_value.tv_nsec = 1;
+    return timerfd_settime(s->timer_fd, 0, &in, NULL);
+}
+
+static void tell_finished(struct calls *s)
+{
+    int left;
+
+    for (CURLMsg *m; (m = curl_multi_info_read(s->multi, &left)) != NULL;) {
+        CURLcode rc = m->data.result;
+        struct call *c;
+
+        curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &c);
+        c->done(c, rc);
+    }
+}
+
+static void on_ready(struct httpd_event *e, uint32_t events)
+{
+    struct calls *s = CP_CONTAINER_OF(e, struct calls, ready);
+    struct epoll_event ev[EVENTS];
+    int n = epoll_wait(s->epoll_fd, ev, EVENTS, 0), running;
+
+    (void)events;
+    for (int i = 0; i < n; i++) {
+        int fd = ev[i].data.fd, what = 0;
+        uint64_t times;
+
+        if (fd == s->timer_fd) {
+            (void)!read(fd, &times, sizeof(times));
+            (void)curl_multi_socket_action(s->multi, CURL_SOCKET_TIMEOUT, 0, &running);
+            continue;
+        }
+        what |= (ev[i].events & EPOLLIN) != 0 ? CURL_CSELECT_IN : 0;
+        what |= (ev[i].events & EPOLLOUT) != 0 ? CURL_CSELECT_OUT : 0;
+        what |= (ev[i].events & (EPOLLERR | EPOLLHUP)) != 0 ? CURL_CSELECT_ERR : 0;
+        (void)curl_multi_socket_action(s->multi, fd, what, &running);
+    }
+    tell_finished(s);
+}
+
+int calls_new(struct calls **out, const struct addresses *self, struct err *e)
+{
+    struct calls *s = mem_zalloc(sizeof(*s));
+    struct epoll_event ev = {.events = EPOLLIN};
+
+    outgoing_requests_init();
+    s->self = self;
+    s->ready.ready = on_ready;
+    s->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    s->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+    ev.data.fd = s->timer_fd;
+    s->multi = curl_multi_init();
+    CP_ASSERT(s->multi != NULL);
+    if (s->epoll_fd < 0 || s->timer_fd < 0 ||
+        epoll_ctl(s->epoll_fd, EPOLL_CTL_ADD, s->timer_fd, &ev) < 0) {
+        int rc = err_sys(e, errno, "proxy: epoll");
+
+        calls_free(s);
+        return rc;
+    }
+    curl_multi_setopt(s->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
+    curl_multi_setopt(s->multi, CURLMOPT_SOCKETDATA, s);
+    curl_multi_setopt(s->multi, CURLMOPT_TIMERFUNCTION, on_timer);
+    curl_multi_setopt(s->multi, CURLMOPT_TIMERDATA, s);
+    curl_multi_setopt(s->multi, CURLMOPT_MAXCONNECTS, IDLE_MAX);
+    *out = s;
+    return 0;
+}
+
+int calls_attach(struct calls *s, struct httpd_worker *w)
+{
+    return httpd_watch_own(w, s->epoll_fd, &s->ready, EPOLLIN);
+}
+
+void calls_free(struct calls *s)
+{
+    if (s == NULL)
+        return;
+    curl_multi_cleanup(s->multi);
+    if (s->epoll_fd >= 0)
+        close(s->epoll_fd);
+    if (s->timer_fd >= 0)
+        close(s->timer_fd);
+    outgoing_requests_fini();
+    mem_free(s);
+}
+
+/* ---- a call ---- */
+
+static curl_socket_t open_socket(void *ctx, curlsocktype purpose, struct curl_sockaddr *to)
+{
+    const struct addresses *self = ctx;
+    const struct linger none = {.l_onoff = 1, .l_linger = 0};
+
+    (void)purpose;
+    if (addresses_lead_to(self, &to->addr)) {
+        log_seldom(LOG_WARN, "proxy.calls_itself",
+                   LOG_S("reason", "a member advertises an address of this proxy"),
+                   LOG_S("do", "correct --advertise-client-urls of that member"));
+        return CURL_SOCKET_BAD;
+    }
+
+    int fd = socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+
+    /* Each write has its own connection. Closed in the usual way, each would block a port for a
+     * minute. */
+    if (fd >= 0)
+        (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &none, sizeof(none));
+    return fd;
+}
+
+void call_init(struct call *c, const struct peer_trust *trust, const char *url, const char *path)
+{
+    c->headers = NULL;
+    c->easy = outgoing_easy_new(trust, url, path, c->words, &c->check, &c->files);
+    curl_easy_setopt(c->easy, CURLOPT_PRIVATE, c);
+    curl_easy_setopt(c->easy, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
+}
+
+void call_header(struct call *c, const char *line)
+{
+    struct curl_slist *longer = curl_slist_append(c->headers, line);
+
+    CP_ASSERT(longer != NULL);
+    c->headers = longer;
+}
+
+void call_begin(struct calls *s, struct call *c)
+{
+    curl_easy_setopt(c->easy, CURLOPT_HTTPHEADER, c->headers);
+    curl_easy_setopt(c->easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
+    curl_easy_setopt(c->easy, CURLOPT_OPENSOCKETDATA, s->self);
+    CP_ASSERT(curl_multi_add_handle(s->multi, c->easy) == CURLM_OK);
+}
+
+void call_end(struct calls *s, struct call *c)
+{
+    if (c->easy == NULL)
+        return;
+    (void)curl_multi_remove_handle(s->multi, c->easy);
+    curl_easy_cleanup(c->easy);
+    curl_slist_free_all(c->headers);
+    if (c->files != NULL)
+        tls_let_go(c->files);
+    c->easy = NULL;
+    c->headers = NULL;
+    c->files = NULL;
+}
+
+bool call_was_not_sent(CURLcode rc)
+{
+    switch (rc) {
+    case CURLE_COULDNT_RESOLVE_HOST:
+    case CURLE_COULDNT_CONNECT:
+    case CURLE_OPERATION_TIMEDOUT: /* only connecting has a limit */
+    case CURLE_SSL_CONNECT_ERROR:
+    case CURLE_SSL_CERTPROBLEM:
+    case CURLE_SSL_CACERT_BADFILE:
+    case CURLE_PEER_FAILED_VERIFICATION:
+    case CURLE_ABORTED_BY_CALLBACK: /* certificate_check */
+        return true;
+    default:
+        return false;
+    }
+}
+
+const char *call_reason(const struct call *c, CURLcode rc)
+{
+    if (c->check.refusal.code != 0)
+        return c->check.refusal.text;
+    return c->words[0] != '\0' ? c->words : curl_easy_strerror(rc);
+}

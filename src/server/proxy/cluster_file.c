@@ -1,0 +1,97 @@
+#include "server/proxy/cluster_file.h"
+
+#include "base/file.h"
+#include "base/json/gojson.h"
+#include "base/json/gojson_walk.h"
+#include "base/json/jsonw.h"
+#include "storage/disk/datadir.h"
+#include "storage/disk/diskio.h"
+#include "storage/disk/small_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#define BYTES_MAX 1048576
+
+int cluster_file_write(const char *data_dir, const struct span *urls, unsigned n, struct err *e)
+{
+    struct buf text = {0}, dir = {0}, from = {0}, to = {0};
+
+    buf_lit(&text, "{\"PeerURLs\":[");
+    for (unsigned i = 0; i < n; i++) {
+        if (i > 0)
+            buf_char(&text, ',');
+        jsonw_str(&text, urls[i]);
+    }
+    buf_lit(&text, "]}\n");
+    buf_printf(&dir, "%s/proxy", data_dir);
+    buf_printf(&from, "%s/cluster.new", buf_cstr(&dir));
+    buf_printf(&to, "%s/cluster", buf_cstr(&dir));
+
+    int rc = datadir_make(buf_cstr(&dir), e);
+
+    if (rc == 0)
+        rc = small_file_write(buf_cstr(&dir), "cluster.new", buf_as_span(&text), e);
+    if (rc == 0 && rename(buf_cstr(&from), buf_cstr(&to)) < 0)
+        rc = err_sys(e, errno, "rename %s", buf_cstr(&from));
+    if (rc == 0) {
+        rc = diskio_system.sync_dir(NULL, buf_cstr(&dir));
+        if (rc < 0)
+            (void)err_sys(e, -rc, "sync %s", buf_cstr(&dir));
+    }
+    buf_fini(&text);
+    buf_fini(&dir);
+    buf_fini(&from);
+    buf_fini(&to);
+    return rc;
+}
+
+static bool parse(struct span text, struct buf *out)
+{
+    struct gojson_walk w = {text};
+    struct buf name = {0};
+    unsigned n = 0;
+    bool ok = gojson_check(text, &name) && gojson_kind(&w) == GOJSON_OBJECT;
+
+    if (ok)
+        gojson_enter(&w);
+    while (ok && gojson_next_member(&w, &name)) {
+        if (!span_eq(buf_as_span(&name), SPAN("PeerURLs")) || gojson_kind(&w) != GOJSON_ARRAY) {
+            gojson_skip(&w);
+            continue;
+        }
+        gojson_enter(&w);
+        while (ok && gojson_next_item(&w)) {
+            ok = gojson_kind(&w) == GOJSON_STRING;
+            if (!ok)
+                break;
+            if (n++ > 0)
+                buf_char(out, ',');
+            gojson_string(&w, out);
+        }
+    }
+    buf_fini(&name);
+    return ok && n > 0;
+}
+
+int cluster_file_read(const char *data_dir, struct buf *out, struct err *e)
+{
+    struct buf path = {0}, text = {0};
+
+    buf_printf(&path, "%s/proxy/cluster", data_dir);
+
+    int rc = file_read(buf_cstr(&path), BYTES_MAX, &text);
+
+    if (rc == -ENOENT || rc == -ENOTDIR)
+        rc = ERR_NOT_FOUND;
+    else if (rc < 0)
+        (void)err_sys(e, -rc, "read %s", buf_cstr(&path));
+    else if (!parse(buf_as_span(&text), out))
+        rc = err_set(e, ERR_CORRUPT,
+                     "%s has no {\"PeerURLs\":[…]}: remove the file, and start with "
+                     "--initial-cluster",
+                     buf_cstr(&path));
+    buf_fini(&path);
+    buf_fini(&text);
+    return rc;
+}

@@ -1,0 +1,69 @@
+#include "server/proxy/endpoints.h"
+
+#include "base/hash.h"
+#include "base/json/jsonw.h"
+#include "base/mem.h"
+
+struct endpoints *endpoints_new(const struct span *urls, unsigned n)
+{
+    struct endpoints *s = mem_zalloc(sizeof(*s) + n * sizeof(s->all[0]));
+
+    s->refs = 1;
+    for (; s->n < n; s->n++) {
+        unsigned at = (unsigned)(rand_u64() % (s->n + 1));
+        struct buf url = {0};
+
+        buf_span(&url, urls[s->n]);
+        s->all[s->n] = s->all[at];
+        s->all[at] = (struct endpoint){.url = mem_strdup(buf_cstr(&url))};
+        buf_fini(&url);
+    }
+    return s;
+}
+
+struct endpoints *endpoints_ref(struct endpoints *s)
+{
+    s->refs++;
+    return s;
+}
+
+void endpoints_unref(struct endpoints *s)
+{
+    if (s == NULL || --s->refs > 0)
+        return;
+    for (unsigned i = 0; i < s->n; i++)
+        mem_free(s->all[i].url);
+    mem_free(s);
+}
+
+bool endpoints_are(const struct endpoints *s, const struct span *urls, unsigned n)
+{
+    bool all = n == s->n;
+
+    for (unsigned i = 0; i < s->n && all; i++) {
+        all = false;
+        for (unsigned k = 0; k < n && !all; k++)
+            all = span_eq(urls[k], span_of(s->all[i].url));
+    }
+    return all;
+}
+
+unsigned endpoints_next(const struct endpoints *s, unsigned at, uint64_t now_s)
+{
+    while (at < s->n && s->all[at].back_s > now_s)
+        at++;
+    return at;
+}
+
+void endpoints_json(const struct endpoints *s, uint64_t now_s, struct buf *out)
+{
+    const char *before = "";
+
+    buf_lit(out, "{\"endpoints\":[");
+    for (unsigned i = 0; (i = endpoints_next(s, i, now_s)) < s->n; i++) {
+        buf_span(out, span_of(before));
+        jsonw_str(out, span_of(s->all[i].url));
+        before = ",";
+    }
+    buf_lit(out, "]}\n");
+}

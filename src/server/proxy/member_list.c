@@ -1,0 +1,215 @@
+#include "server/proxy/member_list.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/membership/remote_members.h"
+#include "server/proxy/cluster_file.h"
+
+#include <errno.h>
+#include <sys/epoll.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#define ASK_MS  2000L /* for the whole answer */
+#define AGAIN_S 30
+#define SOON_S  1 /* while there is no endpoint */
+
+struct asking {
+    struct call call;
+    struct member_list *list;
+    struct buf body;
+};
+
+struct member_list {
+    struct httpd_event timer;
+    struct member_list_conf conf;
+    int timer_fd;
+    struct endpoints *endpoints, *peers; /* peers: their URLs */
+    struct asking *asked;                /* one for each of peers, during a round */
+    unsigned n_asked, under_way;
+    bool saved; /* the file has the URLs of peers */
+};
+
+/* ---- a round: all are asked at once, and the first answer counts ---- */
+
+static void round_end(struct member_list *l)
+{
+    struct itimerspec in = {.it_value.tv_sec = l->endpoints->n > 0 ? AGAIN_S : SOON_S};
+
+    for (unsigned i = 0; i < l->n_asked; i++) {
+        call_end(l->conf.calls, &l->asked[i].call);
+        buf_fini(&l->asked[i].body);
+    }
+    mem_free(l->asked);
+    l->asked = NULL;
+    l->under_way = 0;
+    (void)timerfd_settime(l->timer_fd, 0, &in, NULL);
+    if (l->conf.asked != NULL)
+        l->conf.asked(l->conf.ctx);
+    l->conf.asked = NULL;
+}
+
+static void take_peers(struct member_list *l, const struct span *urls, unsigned n)
+{
+    struct err e;
+
+    if (n == 0 || (l->saved && endpoints_are(l->peers, urls, n)))
+        return;
+    endpoints_unref(l->peers);
+    l->peers = endpoints_new(urls, n);
+    l->saved = cluster_file_write(l->conf.data_dir, urls, n, &e) == 0;
+    if (!l->saved)
+        log_warn("proxy.cluster_not_saved", LOG_S("error", e.text));
+}
+
+static void take_clients(struct member_list *l, const struct span *urls, unsigned n)
+{
+    struct buf text = {0};
+
+    if (endpoints_are(l->endpoints, urls, n))
+        return;
+    endpoints_unref(l->endpoints);
+    l->endpoints = endpoints_new(urls, n);
+    for (unsigned i = 0; i < n; i++) {
+        buf_span(&text, urls[i]);
+        if (i + 1 < n)
+            buf_char(&text, ',');
+    }
+    log_info("proxy.endpoints", LOG_S("urls", buf_cstr(&text)));
+    buf_fini(&text);
+}
+
+/* Members may have URLs in common, by mistake: each counts once. */
+static void add_urls(struct span *to, unsigned *n, const struct span *urls, unsigned more)
+{
+    for (unsigned i = 0; i < more; i++) {
+        bool known = false;
+
+        for (unsigned k = 0; k < *n; k++)
+            known = known || span_eq(to[k], urls[i]);
+        if (!known && urls[i].len > 0)
+            to[(*n)++] = urls[i];
+    }
+}
+
+static void take_roster(struct member_list *l, const struct remote_members *r)
+{
+    size_t most = LIMIT_MEMBERS * COMMAND_MEMBER_URLS;
+    struct span *clients = mem_alloc(2 * most * sizeof(*clients)), *peers = clients + most;
+    unsigned n_clients = 0, n_peers = 0;
+
+    for (unsigned i = 0; i < r->n; i++) {
+        add_urls(clients, &n_clients, r->m[i].client_urls, r->m[i].n_client_urls);
+        add_urls(peers, &n_peers, r->m[i].peer_urls, r->m[i].n_peer_urls);
+    }
+    take_clients(l, clients, n_clients);
+    take_peers(l, peers, n_peers);
+    round_end(l);
+    mem_free(clients);
+}
+
+static void on_done(struct call *c, CURLcode rc)
+{
+    struct asking *a = CP_CONTAINER_OF(c, struct asking, call);
+    struct member_list *l = a->list;
+    struct remote_members *r = mem_zalloc(sizeof(*r));
+    struct err e = {.code = 0};
+    long status = 0;
+
+    curl_easy_getinfo(c->easy, CURLINFO_RESPONSE_CODE, &status);
+    l->under_way--;
+    if (rc == CURLE_OK && status == 200 &&
+        remote_members_parse(r, buf_as_span(&a->body), outgoing_cluster_id(c->easy), &e) == 0 &&
+        r->n > 0) {
+        take_roster(l, r);
+    } else {
+        log_seldom(LOG_WARN, "proxy.no_member_list", LOG_S("url", l->peers->all[a - l->asked].url),
+                   LOG_I("status", status),
+                   LOG_S("error", rc != CURLE_OK ? call_reason(c, rc) : e.text));
+        if (l->under_way == 0)
+            round_end(l);
+    }
+    remote_members_fini(r);
+    mem_free(r);
+}
+
+static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
+{
+    struct asking *a = ctx;
+
+    if (a->body.len + size * n > ROSTER_BYTES_MAX)
+        return 0;
+    buf_add(&a->body, bytes, size * n);
+    return size * n;
+}
+
+static void round_begin(struct member_list *l)
+{
+    l->asked = mem_zalloc((l->peers->n + 1) * sizeof(l->asked[0]));
+    l->n_asked = l->under_way = l->peers->n;
+    for (unsigned i = 0; i < l->n_asked; i++) {
+        struct asking *a = &l->asked[i];
+
+        a->list = l;
+        a->call.done = on_done;
+        call_init(&a->call, l->conf.trust, l->peers->all[i].url, "/members");
+        curl_easy_setopt(a->call.easy, CURLOPT_TIMEOUT_MS, ASK_MS);
+        curl_easy_setopt(a->call.easy, CURLOPT_WRITEFUNCTION, on_body);
+        curl_easy_setopt(a->call.easy, CURLOPT_WRITEDATA, a);
+        call_begin(l->conf.calls, &a->call);
+    }
+}
+
+/* ---- again and again ---- */
+
+static void on_timer(struct httpd_event *e, uint32_t events)
+{
+    struct member_list *l = CP_CONTAINER_OF(e, struct member_list, timer);
+    uint64_t times;
+
+    (void)events;
+    if (read(l->timer_fd, &times, sizeof(times)) > 0 && l->asked == NULL)
+        round_begin(l);
+}
+
+int member_list_new(struct member_list **out, const struct member_list_conf *conf,
+                    const struct span *peer_urls, unsigned n, struct err *e)
+{
+    struct member_list *l = mem_zalloc(sizeof(*l));
+
+    l->conf = *conf;
+    l->timer.ready = on_timer;
+    l->endpoints = endpoints_new(NULL, 0);
+    l->peers = endpoints_new(peer_urls, n);
+    l->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+    *out = l;
+    return l->timer_fd < 0 ? err_sys(e, errno, "proxy: timer") : 0;
+}
+
+int member_list_start(struct member_list *l, struct httpd_worker *w)
+{
+    int rc = httpd_watch_own(w, l->timer_fd, &l->timer, EPOLLIN);
+
+    if (rc == 0)
+        round_begin(l);
+    return rc;
+}
+
+void member_list_free(struct member_list *l)
+{
+    if (l == NULL)
+        return;
+    l->conf.asked = NULL;
+    if (l->asked != NULL)
+        round_end(l);
+    endpoints_unref(l->endpoints);
+    endpoints_unref(l->peers);
+    if (l->timer_fd >= 0)
+        close(l->timer_fd);
+    mem_free(l);
+}
+
+struct endpoints *member_list_endpoints(struct member_list *l)
+{
+    return l->endpoints;
+}

@@ -1,0 +1,168 @@
+#include "server/proxy/proxy.h"
+
+#include "base/descriptors.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/proto/limits.h"
+#include "server/proxy/exchange.h"
+#include "server/proxy/proxy_priv.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#define DRAIN_MS 700 /* for what is under way when the proxy stops */
+
+static void on_asked(void *ctx)
+{
+    struct proxy *p = ctx;
+
+    p->has_asked = true;
+    LIST_FOREACH (at, &httpd_worker(p->httpd, 0)->conns) {
+        httpd_resume(CP_CONTAINER_OF(at, struct httpd_conn, place));
+    }
+    sem_post(&p->asked);
+}
+
+/* The first mail only wakes the worker: what has to happen in its thread begins here. */
+static void on_mail(struct httpd_worker *w, struct mail *first)
+{
+    struct proxy *p = w->ctx;
+
+    mem_free(first);
+
+    int rc = calls_attach(p->calls, w);
+
+    if (rc == 0)
+        rc = member_list_start(p->members, w);
+    if (rc != 0) {
+        log_error("proxy.start", LOG_S("error", err_text(rc)));
+        on_asked(p);
+    }
+}
+
+static void on_pass(struct httpd_worker *w)
+{
+    struct proxy *p = w->ctx;
+
+    uint64_t now_ns = w->draining ? clock_mono_ns(&clock_system) : 0;
+
+    if (w->draining && p->drain_ns == 0) {
+        p->drain_ns = now_ns + DRAIN_MS * (uint64_t)NS_PER_MS;
+        LIST_FOREACH_SAFE (at, tmp, &w->conns) {
+            exchange_drain(CP_CONTAINER_OF(at, struct exchange, conn.place));
+        }
+    } else if (w->draining && now_ns >= p->drain_ns) {
+        LIST_FOREACH_SAFE (at, tmp, &w->conns) {
+            exchange_cut(CP_CONTAINER_OF(at, struct exchange, conn.place));
+        }
+    }
+}
+
+static void on_refused(void *ctx, int fd, bool tls)
+{
+    static const char text[] =
+        "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\n"
+        "Content-Length: 45\r\nConnection: close\r\n\r\n"
+        "{\"message\":\"httpproxy: too many connections\"}";
+
+    (void)ctx;
+    log_seldom(LOG_WARN, "proxy.crowded", LOG_S("effect", "new connections get 503"));
+    if (!tls)
+        (void)!write(fd, text, sizeof(text) - 1);
+}
+
+static const struct httpd_service service = {
+    .worker_bytes = sizeof(struct httpd_worker),
+    .conn_bytes = sizeof(struct exchange),
+    .on_head = exchange_on_head,
+    .on_body = exchange_on_body,
+    .on_end = exchange_on_end,
+    .on_done = exchange_on_done,
+    .on_hangup = exchange_on_hangup,
+    .on_second = exchange_on_second,
+    .on_pass = on_pass,
+    .on_mail = on_mail,
+    .on_refused = on_refused,
+};
+
+/* Each client may need a connection to a member. */
+static unsigned clients_max(const struct proxy_conf *conf)
+{
+    unsigned files = descriptors_max(0);
+    unsigned fit =
+        files > 2 * DESCRIPTORS_NOT_CLIENTS ? (files - DESCRIPTORS_NOT_CLIENTS) / 2 : files / 4;
+
+    return fit < conf->connections_max ? fit : conf->connections_max;
+}
+
+static int prepare(struct proxy *p, struct err *e)
+{
+    const struct proxy_conf *conf = &p->conf;
+    struct member_list_conf members = {
+        .trust = &p->conf.to_peers, .data_dir = conf->data_dir, .asked = on_asked, .ctx = p};
+    struct httpd_conf httpd = {.service = &service,
+                               .ctx = p,
+                               .name = "proxy",
+                               .workers = 1,
+                               .listen_fds = conf->listen_fds,
+                               .listen_tls = conf->listen_tls,
+                               .listen_kept = conf->listen_kept,
+                               .n_listen = conf->n_listen,
+                               .tls = conf->tls,
+                               .tls_daemons = 1,
+                               .connections_max = clients_max(conf),
+                               .descriptors_kept = DESCRIPTORS_NOT_CLIENTS,
+                               .idle_timeout_s = conf->idle_timeout_s,
+                               .answers_last = true,
+                               .buffer_bytes = (size_t)conf->head_bytes + LIMIT_HEAD_ROOM,
+                               .head_bytes = conf->head_bytes};
+    int rc = calls_new(&p->calls, &p->own, e);
+
+    members.calls = p->calls;
+    if (rc == 0)
+        rc = member_list_new(&p->members, &members, conf->peer_urls, conf->n_peer_urls, e);
+    return rc == 0 ? httpd_new(&p->httpd, &httpd, e) : rc;
+}
+
+static void proxy_free(struct proxy *p)
+{
+    httpd_free(p->httpd);
+    member_list_free(p->members);
+    calls_free(p->calls);
+    sem_destroy(&p->asked);
+    mem_free(p);
+}
+
+int proxy_start(struct proxy **out, const struct proxy_conf *conf, struct err *e)
+{
+    struct proxy *p = mem_zalloc(sizeof(*p));
+    struct mail *begin = mem_zalloc(sizeof(*begin));
+
+    begin->kind = 1;
+    p->conf = *conf;
+    sem_init(&p->asked, 0, 0);
+    addresses_take(&p->own, conf->listen_fds, conf->n_listen);
+    addresses_take(&p->metrics, conf->metrics_fds, conf->n_metrics);
+
+    int rc = prepare(p, e);
+
+    if (rc == 0)
+        rc = httpd_start(p->httpd, e);
+    if (rc != 0) {
+        mem_free(begin);
+        proxy_free(p);
+        return rc;
+    }
+    mailbox_post_chain(&httpd_worker(p->httpd, 0)->mailbox, begin);
+    while (sem_wait(&p->asked) < 0 && errno == EINTR)
+        ;
+    *out = p;
+    return 0;
+}
+
+void proxy_stop(struct proxy *p)
+{
+    httpd_drain(p->httpd);
+    if (httpd_stop(p->httpd))
+        proxy_free(p);
+}

@@ -1,0 +1,24 @@
+/* proxy_priv: what the files of this folder share. */
+#pragma once
+
+#include "server/proxy/addresses.h"
+#include "server/proxy/calls.h"
+#include "server/proxy/member_list.h"
+#include "server/proxy/proxy.h"
+
+#include <semaphore.h>
+
+struct proxy {
+    /* Fixed once the thread runs. */
+    struct proxy_conf conf;
+    struct addresses own, metrics;
+    struct httpd *httpd;
+    sem_t asked; /* the first round of the member list is over */
+    /* The worker only. */
+    struct calls *calls;
+    struct member_list *members;
+    bool has_asked;    /* the members, at least once; requests wait for it */
+    size_t bodies;     /* bytes of requests that are kept */
+    uint64_t drain_ns; /* when what is still under way is cut off; 0: the proxy does not stop */
+    uint64_t requests, failures;
+};

@@ -1,0 +1,34 @@
+/* bootstrap: which member of which cluster this is: what its log says, or else what the flags and
+ * the members that run already say. Everything that is wrong is refused here, before anything is
+ * written. */
+#pragma once
+
+#include "cluster/membership/initial_cluster.h"
+#include "cluster/membership/remote_members.h"
+#include "server/peer/trust.h"
+#include "server/serve/options.h"
+
+struct bootstrap {
+    uint64_t cluster_id, member_id;
+    /* For engine_conf; point into what is kept here. */
+    bool joins;
+    struct peer_trust trust; /* into the options */
+    unsigned n_founders;
+    const struct founder *founders;
+    /* Owned. */
+    struct initial_cluster initial;
+    struct remote_members remote;
+    struct founder members[LIMIT_MEMBERS]; /* of the remote */
+};
+
+/* May ask other members, for some seconds. ERR_USAGE, ERR_FOREIGN, ERR_NET and what is wrong with
+ * the log. B is to be freed on failure too. */
+int bootstrap_begin(struct bootstrap *b, const struct options *o, struct err *e) CP_MUST_CHECK;
+/* The part of it that asks nobody: the data directory, and the flags where they count. */
+int bootstrap_check(const struct options *o, struct err *e) CP_MUST_CHECK;
+/* Does the log say who this is? Then neither flags nor discovery do. */
+int bootstrap_is_member(const char *data_dir, bool *is, struct err *e) CP_MUST_CHECK;
+/* This member as the only one: NAME=URL,... */
+void bootstrap_alone(const struct options *o, struct buf *out);
+/* After engine_stop. */
+void bootstrap_end(struct bootstrap *b);

@@ -1,0 +1,299 @@
+#include "server/serve/discover.h"
+
+#include "base/env.h"
+#include "base/log.h"
+#include "cluster/membership/initial_cluster.h"
+#include "server/discovery/claim.h"
+#include "server/discovery/discovery.h"
+#include "server/discovery/dns_members.h"
+#include "server/discovery/http_calls.h"
+#include "server/proxy/cluster_file.h"
+#include "server/serve/bootstrap.h"
+#include "server/serve/listeners.h"
+#include "server/serve/preflight.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+/* ---- what the calls need ---- */
+
+struct caller {
+    struct http_calls http;
+    const struct systemd *systemd;
+};
+
+static int ask(void *ctx, const struct discovery_request *rq, struct discovery_reply *out,
+               struct err *e)
+{
+    struct caller *c = ctx;
+    return http_calls_ask(&c->http, rq, out, e);
+}
+
+static void sleep_s(void *ctx, unsigned seconds)
+{
+    (void)ctx;
+    struct timespec ts = {.tv_sec = (time_t)seconds};
+    (void)nanosleep(&ts, NULL);
+}
+
+/* The service manager would end a start that takes long. */
+static void tell(void *ctx, const char *status)
+{
+    const struct caller *c = ctx;
+    systemd_tell(c->systemd, "EXTEND_TIMEOUT_USEC=%u000000\nSTATUS=%.300s", 2 * DISCOVERY_TELL_S,
+                 status);
+}
+
+/* ---- by URL ---- */
+
+/* The peer URLs of MEMBERS, which --FLAG gave. */
+static int take_peer_urls(const char *members, const char *flag, struct buf *out, struct err *e)
+{
+    struct initial_cluster f;
+    int rv = initial_cluster_parse(&f, members, SPAN(""), flag, e);
+    if (rv != 0)
+        return rv;
+    for (unsigned i = 0; i < f.n; i++)
+        for (unsigned k = 0; k < f.founders[i].n_peer_urls; k++) {
+            if (out->len > 0)
+                buf_char(out, ',');
+            buf_span(out, f.founders[i].peer_urls[k]);
+        }
+    initial_cluster_fini(&f);
+    return 0;
+}
+
+/* The cluster is complete without this member. */
+static int cluster_is_full(const struct options *o, const char *members, struct buf *proxied,
+                           struct err *e)
+{
+    log_info("discovery.full", LOG_S("then", o->discovery_fallback), LOG_S("cluster", members));
+    if (strcmp(o->discovery_fallback, "proxy") == 0)
+        return take_peer_urls(members, "discovery", proxied, e);
+    return err_set(e, ERR_USAGE,
+                   "--discovery: the cluster already has all its members. To make this one a "
+                   "member too: copse member add %s URL, and start with what that prints",
+                   o->name);
+}
+
+/* This member's entry: VALUE, and the id that its peer URLs and TOKEN make. */
+static int introduce(const struct options *o, struct span token, struct buf *value, uint64_t *id,
+                     struct err *e)
+{
+    struct initial_cluster f;
+    const struct founder *self;
+    bootstrap_alone(o, value);
+    int rv = initial_cluster_parse(&f, buf_cstr(value), token, "name", e);
+    if (rv != 0)
+        return rv;
+    rv = initial_cluster_self(&f, buf_cstr(value), span_of(o->name), o->advertise_peer.text,
+                              o->advertise_peer.n, &self, e);
+    if (rv == 0)
+        *id = self->id;
+    initial_cluster_fini(&f);
+    return rv;
+}
+
+static int take_members(struct options *o, const char *token, struct buf *members, struct err *e)
+{
+    struct initial_cluster f;
+    int rv = initial_cluster_parse(&f, buf_cstr(members), span_of(token), "discovery", e);
+    if (rv != 0)
+        return rv;
+    initial_cluster_fini(&f);
+    return options_take_cluster(o, buf_cstr(members), token, NULL, e);
+}
+
+static int by_url(struct options *o, const struct discovery_calls *calls, struct buf *members,
+                  struct buf *proxied, struct err *e)
+{
+    const char *token = strrchr(o->discovery, '/') + 1;
+    enum discovery_outcome outcome;
+    struct buf value = {0};
+    char id[17];
+    uint64_t number;
+    int rv = introduce(o, span_of(token), &value, &number, e);
+    if (rv == 0) {
+        snprintf(id, sizeof(id), "%" PRIx64, number);
+        struct discovery d = {.calls = calls,
+                              .token = span_of(token),
+                              .id = span_of(id),
+                              .value = buf_as_span(&value),
+                              .data_dir = o->data_dir};
+        http_calls_begin();
+        rv = discovery_run(&d, &outcome, members, e);
+        http_calls_end();
+    }
+    buf_fini(&value);
+    if (rv != 0)
+        return rv;
+    return outcome == DISCOVERY_FULL ? cluster_is_full(o, buf_cstr(members), proxied, e)
+                                     : take_members(o, token, members, e);
+}
+
+/* The same for who registers nothing, and waits until the others have. */
+static int observe_by_url(const struct options *o, const struct discovery_calls *calls,
+                          struct buf *members, struct err *e)
+{
+    enum discovery_outcome outcome;
+    struct discovery d = {
+        .calls = calls, .token = span_of(strrchr(o->discovery, '/') + 1), .data_dir = o->data_dir};
+    http_calls_begin();
+    int rv = discovery_run(&d, &outcome, members, e);
+    http_calls_end();
+    return rv;
+}
+
+/* ---- by DNS ---- */
+
+static int by_dns(struct options *o, const struct discovery_calls *calls, struct buf *members,
+                  struct err *e)
+{
+    struct dns_own_url urls[OPTIONS_URLS];
+    struct dns_self self = {.name = span_of(o->name), .n_urls = o->advertise_peer.n, .urls = urls};
+    struct buf own = {0};
+    for (unsigned i = 0; i < self.n_urls; i++)
+        urls[i] = (struct dns_own_url){.tls = o->advertise_peer.tls[i],
+                                       .host = o->advertise_peer.host[i],
+                                       .port = o->advertise_peer.port[i]};
+    int rv = dns_members_find(o->discovery_srv, &self, calls, members, &own, e);
+    if (rv == 0)
+        rv = options_take_cluster(o, buf_cstr(members), NULL, buf_cstr(&own), e);
+    buf_fini(&own);
+    return rv;
+}
+
+static int observe_by_dns(const struct options *o, const struct discovery_calls *calls,
+                          struct buf *members, struct err *e)
+{
+    const struct dns_self self = {.n_urls = 0};
+    struct buf own = {0};
+    int rv = dns_members_find(o->discovery_srv, &self, calls, members, &own, e);
+    buf_fini(&own);
+    return rv;
+}
+
+/* ---- the start ---- */
+
+static bool is_asked_for(const struct options *o)
+{
+    return o->discovery[0] != '\0' || o->discovery_srv[0] != '\0';
+}
+
+static int check_proxied(const struct options *o, struct err *e)
+{
+    return is_asked_for(o) || o->initial_cluster[0] != '\0'
+               ? 0
+               : err_set(e, ERR_USAGE,
+                         "--proxy needs the members of the cluster: give --initial-cluster, "
+                         "--discovery or --discovery-srv");
+}
+
+int discover_check(const struct options *o, struct err *e)
+{
+    if (strcmp(o->proxy, "off") != 0) {
+        struct buf known = {0};
+        struct err ignored;
+        int rv = cluster_file_read(o->data_dir, &known, &ignored);
+        buf_fini(&known);
+        return rv == 0 ? 0 : check_proxied(o, e);
+    }
+    if (!is_asked_for(o))
+        return 0;
+    if (strcmp(o->initial_cluster_state, "new") != 0)
+        return err_set(e, ERR_USAGE,
+                       "--initial-cluster-state=existing joins a cluster that runs already; "
+                       "discovery is for new ones: give --initial-cluster instead");
+    if (!OPTIONS_GIVEN(o, initial_advertise_peer_urls))
+        return err_set(e, ERR_USAGE,
+                       "discovery needs --initial-advertise-peer-urls: where the other members "
+                       "reach this one");
+    return 0;
+}
+
+void discover_end(const struct options *o)
+{
+    struct err e;
+    if (claim_drop(o->data_dir, &e) != 0)
+        log_warn("discovery.claim_left", LOG_S("error", e.text), LOG_S("do", "remove the file"));
+}
+
+/* A member that has registered and does not start is missing in the cluster. */
+static int could_start(const struct options *o, const struct activated *given, struct err *e)
+{
+    const struct activated none = {.n = 0};
+    struct listeners trial = {.clients.n = 0};
+    int rv = preflight(o, e);
+    if (rv != 0 || given->n > 0)
+        return rv;
+    rv = listeners_open(&trial, o, &none, e);
+    if (rv == 0)
+        listeners_close(&trial);
+    return rv;
+}
+
+/* --proxy: who is it for? */
+static int find_proxied(const struct options *o, const struct discovery_calls *calls,
+                        struct buf *proxied, struct err *e)
+{
+    struct buf members = {0};
+    const char *flag = "initial-cluster";
+    int rv = 0;
+    if (o->discovery[0] != '\0') {
+        flag = "discovery";
+        rv = observe_by_url(o, calls, &members, e);
+    } else if (o->discovery_srv[0] != '\0') {
+        flag = "discovery-srv";
+        rv = observe_by_dns(o, calls, &members, e);
+    } else {
+        rv = check_proxied(o, e);
+        buf_span(&members, span_of(o->initial_cluster));
+    }
+    if (rv == 0)
+        rv = take_peer_urls(buf_cstr(&members), flag, proxied, e);
+    buf_fini(&members);
+    return rv;
+}
+
+static int find_members(struct options *o, const struct discovery_calls *calls,
+                        const struct activated *given, struct buf *proxied, struct err *e)
+{
+    struct buf members = {0};
+    int rv = could_start(o, given, e);
+    if (rv == 0)
+        rv = o->discovery[0] != '\0' ? by_url(o, calls, &members, proxied, e)
+                                     : by_dns(o, calls, &members, e);
+    if (rv == 0 && proxied->len == 0)
+        log_info("discovery.complete", LOG_S("cluster", o->initial_cluster));
+    buf_fini(&members);
+    return rv;
+}
+
+int discover_members(struct options *o, const struct systemd *systemd,
+                     const struct activated *given, struct buf *proxied, struct err *e)
+{
+    struct caller c = {.http = {.url = o->discovery, .ca_file = env_text("SSL_CERT_FILE")},
+                       .systemd = systemd};
+    const struct discovery_calls calls = {.ask = ask, .sleep_s = sleep_s, .tell = tell, .ctx = &c};
+    bool is_member, wants_proxy = strcmp(o->proxy, "off") != 0;
+    int rv = bootstrap_is_member(o->data_dir, &is_member, e);
+    if (rv != 0)
+        return rv;
+    rv = cluster_file_read(o->data_dir, proxied, e);
+    if (rv == 0 && is_member)
+        return err_set(e, ERR_USAGE,
+                       "%s holds both a member and a proxy. Remove %s/proxy to go on as the "
+                       "member, or give another --data-dir",
+                       o->data_dir, o->data_dir);
+    if (rv != ERR_NOT_FOUND)
+        return rv;
+    if (is_member && (is_asked_for(o) || wants_proxy))
+        log_warn(wants_proxy ? "proxy.no_effect" : "discovery.no_effect", LOG_S("dir", o->data_dir),
+                 LOG_S("reason", "it holds a member, which knows its cluster"));
+    if (is_member || o->force_new_cluster)
+        return 0;
+    if (wants_proxy)
+        return find_proxied(o, &calls, proxied, e);
+    return is_asked_for(o) ? find_members(o, &calls, given, proxied, e) : 0;
+}

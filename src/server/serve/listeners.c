@@ -1,0 +1,267 @@
+#include "server/serve/listeners.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define PLANNED_MAX (3 * OPTIONS_URLS + SYSTEMD_SOCKETS)
+
+enum use { FOR_CLIENTS, FOR_PEERS, FOR_METRICS };
+
+/* A URL, or a socket that the service manager gave. */
+struct planned {
+    enum use use;
+    bool tls, given;
+    struct listen_at at;
+    struct span url;
+    unsigned n;
+    struct listen_address addresses[LISTEN_ADDRESSES];
+    bool served[LISTEN_ADDRESSES]; /* by another one */
+};
+
+struct plan {
+    unsigned n;
+    struct planned planned[PLANNED_MAX];
+    bool peers_wanted; /* something was said of peers */
+    bool reuse_port;
+};
+
+/* ---- who wants which address ---- */
+
+static int plan_urls(struct plan *p, enum use use, const char *flag, const struct url_list *urls,
+                     struct err *e)
+{
+    for (unsigned i = 0; i < urls->n; i++) {
+        struct planned *to = &p->planned[p->n];
+        to->use = use;
+        to->tls = urls->tls[i];
+        to->at = (struct listen_at){urls->host[i], urls->port[i], flag, p->reuse_port};
+        to->url = urls->text[i];
+        int n = listen_resolve(&to->at, to->addresses, LISTEN_ADDRESSES, e);
+        if (n < 0)
+            return n;
+        to->n = (unsigned)n;
+        p->n++;
+    }
+    return 0;
+}
+
+/* A socket of the kind that serves IPv4 as well has two addresses here. */
+static void plan_given(struct plan *p, int fd, enum use use, bool tls)
+{
+    struct planned *to = &p->planned[p->n++];
+    struct listen_address *a = to->addresses;
+    int only_v6 = 1;
+    socklen_t len = sizeof(only_v6);
+    *to = (struct planned){.use = use, .tls = tls, .given = true};
+    a->len = sizeof(a->at);
+    if (getsockname(fd, (struct sockaddr *)&a->at, &a->len) < 0 ||
+        (a->at.ss_family != AF_INET && a->at.ss_family != AF_INET6))
+        return;
+    to->n = 1;
+    if (a->at.ss_family == AF_INET6 && listen_is_wildcard(a) &&
+        getsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only_v6, &len) == 0 && only_v6 == 0) {
+        struct sockaddr_in v4 = {
+            .sin_family = AF_INET,
+            .sin_port = ((const struct sockaddr_in6 *)(const void *)&a->at)->sin6_port,
+        };
+        memcpy(&a[1].at, &v4, sizeof(v4));
+        to->n = 2;
+    }
+}
+
+/* ---- who meets whom ---- */
+
+static bool same_host(const struct listen_address *a, const struct listen_address *b)
+{
+    const struct sockaddr_in *a4 = (const void *)&a->at, *b4 = (const void *)&b->at;
+    const struct sockaddr_in6 *a6 = (const void *)&a->at, *b6 = (const void *)&b->at;
+    if (a->at.ss_family == AF_INET)
+        return a4->sin_addr.s_addr == b4->sin_addr.s_addr;
+    return IN6_ARE_ADDR_EQUAL(&a6->sin6_addr, &b6->sin6_addr) &&
+           a6->sin6_scope_id == b6->sin6_scope_id;
+}
+
+/* Port 0 is another one each time. */
+static bool meet(const struct listen_address *a, const struct listen_address *b)
+{
+    return a->at.ss_family == b->at.ss_family && listen_port(a) == listen_port(b) &&
+           listen_port(a) != 0 &&
+           (same_host(a, b) || listen_is_wildcard(a) || listen_is_wildcard(b));
+}
+
+/* Would a socket for A's I-th address serve whoever connects to B's J-th one? */
+static bool serves(const struct planned *a, unsigned i, const struct planned *b, unsigned j)
+{
+    return !b->given && a->tls == b->tls &&
+           (a->use == b->use || (a->use == FOR_CLIENTS && b->use == FOR_METRICS)) &&
+           (listen_is_wildcard(&a->addresses[i]) || same_host(&a->addresses[i], &b->addresses[j]));
+}
+
+static void name(const struct planned *p, char out[], size_t size)
+{
+    if (p->given)
+        snprintf(out, size, "a socket of the service manager (LISTEN_FDS)");
+    else
+        snprintf(out, size, "--%s %.*s", p->at.flag, (int)p->url.len, p->url.ptr);
+}
+
+static int refuse(const struct planned *a, const struct planned *b, struct err *e)
+{
+    char first[160], second[160];
+    name(a, first, sizeof(first));
+    name(b, second, sizeof(second));
+    return err_set(e, ERR_USAGE,
+                   "%s and %s are one address, which cannot serve both: choose another port for "
+                   "one of them",
+                   first, second);
+}
+
+static void warn_of_peers(const char *reason)
+{
+    log_warn("peer.not_listening", LOG_S("reason", reason),
+             LOG_S("effect", "no member can be added to this one"));
+}
+
+/* One of two addresses that meet gives way, or both are refused. */
+static int settle(const struct plan *p, struct planned *a, unsigned i, struct planned *b,
+                  unsigned j, struct err *e)
+{
+    if (b->addresses[j].along || serves(a, i, b, j)) {
+        b->served[j] = true;
+    } else if (a->addresses[i].along || serves(b, j, a, i)) {
+        a->served[i] = true;
+    } else if (!p->peers_wanted && (a->use == FOR_PEERS) != (b->use == FOR_PEERS)) {
+        (void)refuse(a, b, e);
+        warn_of_peers(e->text);
+        *(a->use == FOR_PEERS ? &a->served[i] : &b->served[j]) = true;
+    } else {
+        return refuse(a, b, e);
+    }
+    return 0;
+}
+
+static int settle_pair(const struct plan *p, struct planned *a, struct planned *b, struct err *e)
+{
+    int rv = 0;
+    for (unsigned i = 0; i < a->n; i++)
+        for (unsigned j = 0; rv == 0 && j < b->n; j++)
+            if (!a->served[i] && !b->served[j] && meet(&a->addresses[i], &b->addresses[j]))
+                rv = settle(p, a, i, b, j, e);
+    return rv;
+}
+
+static int settle_all(struct plan *p, struct err *e)
+{
+    int rv = 0;
+    for (unsigned b = 1; b < p->n; b++)
+        for (unsigned a = 0; rv == 0 && a < b; a++)
+            rv = settle_pair(p, &p->planned[a], &p->planned[b], e);
+    return rv;
+}
+
+/* ---- sockets ---- */
+
+static void add(struct listen_set *to, int fd, bool tls, bool given)
+{
+    to->tls[to->n] = tls;
+    to->given[to->n] = given;
+    to->fds[to->n++] = fd;
+}
+
+static int open_planned(const struct plan *p, struct planned *u, struct listen_set *to,
+                        struct err *e)
+{
+    int fds[LISTEN_ADDRESSES];
+    unsigned left = 0;
+    for (unsigned i = 0; i < u->n; i++)
+        if (!u->served[i])
+            u->addresses[left++] = u->addresses[i];
+    if (u->given || left == 0)
+        return 0;
+    int n = listen_open_at(&u->at, u->addresses, left, fds, e);
+    if (n == -EADDRINUSE && u->use == FOR_PEERS && !p->peers_wanted) {
+        warn_of_peers(e->text);
+        return 0;
+    }
+    for (int i = 0; i < n; i++)
+        add(to, fds[i], u->tls, false);
+    return n < 0 ? n : 0;
+}
+
+/* Gives whether there are any for clients. */
+static bool take_given(struct plan *p, struct listeners *l, const struct options *o,
+                       const struct activated *given)
+{
+    for (unsigned i = 0; i < given->n; i++) {
+        bool metrics = given->sockets[i].use == ACTIVATED_METRICS;
+        bool tls = !metrics && o->listen_client.tls[0];
+        add(metrics ? &l->metrics : &l->clients, given->sockets[i].fd, tls, true);
+        plan_given(p, given->sockets[i].fd, metrics ? FOR_METRICS : FOR_CLIENTS, tls);
+    }
+    if (l->clients.n > 0)
+        log_info("server.sockets_given", LOG_U("sockets", l->clients.n),
+                 LOG_S("instead_of", o->listen_client_urls));
+    return l->clients.n > 0;
+}
+
+static int make_plan(struct plan *p, struct listeners *l, const struct options *o,
+                     const struct activated *given, struct err *e)
+{
+    int rv = 0;
+    p->reuse_port = o->socket_reuse_port;
+    /* A cluster of one that nobody told of peers: its peer port is open as etcd's is, but a second
+     * one on the same machine, with client URLs of its own, starts as well. */
+    p->peers_wanted = OPTIONS_GIVEN(o, listen_peer_urls) ||
+                      OPTIONS_GIVEN(o, initial_advertise_peer_urls) ||
+                      OPTIONS_GIVEN(o, initial_cluster);
+    if (!take_given(p, l, o, given))
+        rv = plan_urls(p, FOR_CLIENTS, "listen-client-urls", &o->listen_client, e);
+    if (rv == 0)
+        rv = plan_urls(p, FOR_PEERS, "listen-peer-urls", &o->listen_peer, e);
+    if (rv == 0)
+        rv = plan_urls(p, FOR_METRICS, "listen-metrics-urls", &o->listen_metrics, e);
+    return rv == 0 ? settle_all(p, e) : rv;
+}
+
+int listeners_open(struct listeners *l, const struct options *o, const struct activated *given,
+                   struct err *e)
+{
+    struct plan *p = mem_zalloc(sizeof(*p));
+    struct listen_set *to[] = {
+        [FOR_CLIENTS] = &l->clients, [FOR_PEERS] = &l->peers, [FOR_METRICS] = &l->metrics};
+    int rv = make_plan(p, l, o, given, e);
+    for (unsigned i = 0; rv == 0 && i < p->n; i++)
+        rv = open_planned(p, &p->planned[i], to[p->planned[i].use], e);
+    mem_free(p);
+    if (rv != 0)
+        listeners_close(l);
+    return rv;
+}
+
+int listeners_check(const struct options *o, struct err *e)
+{
+    struct plan *p = mem_zalloc(sizeof(*p));
+    struct listeners none = {.clients.n = 0};
+    const struct activated nothing = {.n = 0};
+    int rv = make_plan(p, &none, o, &nothing, e);
+    mem_free(p);
+    return rv;
+}
+
+static void close_set(struct listen_set *s)
+{
+    while (s->n > 0)
+        close(s->fds[--s->n]);
+}
+
+void listeners_close(struct listeners *l)
+{
+    close_set(&l->clients);
+    close_set(&l->peers);
+    close_set(&l->metrics);
+}

@@ -1,0 +1,31 @@
+/* listeners: the sockets that clients, members and scrapers connect to. They are planned together
+ * before the first is opened: an address that is given twice is one socket, and two that cannot
+ * both be served are refused by name. */
+#pragma once
+
+#include "base/listen.h"
+#include "server/serve/options.h"
+#include "server/serve/systemd.h"
+
+#define LISTENERS_MAX (OPTIONS_URLS * LISTEN_ADDRESSES + SYSTEMD_SOCKETS)
+
+struct listen_set {
+    unsigned n;
+    int fds[LISTENERS_MAX];
+    bool tls[LISTENERS_MAX];
+    bool given[LISTENERS_MAX]; /* by the service manager, which keeps it open */
+};
+
+struct listeners {
+    struct listen_set clients, peers;
+    struct listen_set metrics; /* none where the sockets for clients serve them, too */
+};
+
+/* Takes the sockets that the service manager has opened; those for clients stand for
+ * --listen-client-urls. A default peer address that cannot be had is no reason not to start, as
+ * long as nothing was said of peers: one line of the log. */
+int listeners_open(struct listeners *l, const struct options *o, const struct activated *given,
+                   struct err *e) CP_MUST_CHECK;
+/* Names that nobody knows, and addresses that meet; opens nothing. */
+int listeners_check(const struct options *o, struct err *e) CP_MUST_CHECK;
+void listeners_close(struct listeners *l);

@@ -1,0 +1,97 @@
+/* metrics: the second HTTP server has one thread of its own, so that a scrape is answered whatever
+ * clients do. Its api never pins, writes or watches, so it needs no reader slot and no turns. */
+#include "server/serve/metrics.h"
+
+#include "base/descriptors.h"
+#include "base/metric.h"
+#include "server/serve/peers.h"
+#include "server/serve/process.h"
+#include "server/serve/version.h"
+
+#define CONNECTIONS_MAX 64
+#define DRAIN_MS        100
+
+static void add_expiry(const struct secure *s, struct buf *out)
+{
+    static const char name[] = "copse_tls_certificate_expiry_timestamp_seconds";
+    if (s->clients == NULL && s->peers == NULL)
+        return;
+    metric_head(out, name, "gauge",
+                "When the first certificate in the file of a side expires, since 1970.");
+    if (s->clients != NULL)
+        metric_u64(out, name, "side=\"client\"", (uint64_t)tls_not_after(s->clients));
+    if (s->peers != NULL)
+        metric_u64(out, name, "side=\"peer\"", (uint64_t)tls_not_after(s->peers));
+}
+
+void metrics_add_process(void *secure, struct buf *out)
+{
+    metric_head(out, "copse_build_info", "gauge", "The version of copse that runs.");
+    metric_u64(out, "copse_build_info", "version=\"" COPSE_VERSION "\"", 1);
+    process_metrics(out);
+    add_expiry(secure, out);
+}
+
+void metrics_add(void *metrics, struct buf *out)
+{
+    struct metrics *m = metrics;
+    metrics_add_process((void *)(uintptr_t)m->secure, out);
+    http_server_metrics(m->clients, out);
+    peer_metrics(m->peer, out);
+    if (m->logs->access == NULL && m->logs->audit == NULL)
+        return;
+    metric_head(out, "copse_log_dropped_total", "counter",
+                "Lines of a log that its disk did not keep up with.");
+    if (m->logs->access != NULL)
+        metric_u64(out, "copse_log_dropped_total", "log=\"access\"",
+                   linelog_dropped(m->logs->access));
+    if (m->logs->audit != NULL)
+        metric_u64(out, "copse_log_dropped_total", "log=\"audit\"",
+                   linelog_dropped(m->logs->audit));
+}
+
+int metrics_start(struct metrics *m, const struct metrics_conf *conf, struct err *err)
+{
+    const struct options *o = conf->options;
+    m->logs = conf->logs;
+    m->peer = conf->peer;
+    m->secure = conf->secure;
+    if (conf->sockets->n == 0)
+        return 0;
+    struct http_server_conf dc = {.workers = 1,
+                                  .listen_fds = conf->sockets->fds,
+                                  .listen_tls = conf->sockets->tls,
+                                  .listen_kept = conf->sockets->given,
+                                  .tls = conf->secure->clients,
+                                  .n_listen = conf->sockets->n,
+                                  .connections_max = CONNECTIONS_MAX,
+                                  .descriptors_kept = DESCRIPTORS_FOR_FILES,
+                                  .head_bytes = o->head_bytes,
+                                  .idle_timeout_s = o->idle_timeout_s};
+    int rv = http_server_new(&m->server, &dc, err);
+    if (rv != 0)
+        return rv;
+    m->api = (struct api){.engine = conf->engine,
+                          .guard = conf->guard,
+                          .health_only = true,
+                          .not_called = peers_not_called,
+                          .peers = conf->peer,
+                          .listen_peer_urls = conf->options->listen_peer_urls,
+                          .metrics = metrics_add,
+                          .metrics_ctx = m};
+    rv = http_server_start(m->server, &m->api, err);
+    if (rv == 0)
+        return 0;
+    http_server_stop(m->server);
+    m->server = NULL;
+    return rv;
+}
+
+void metrics_stop(struct metrics *m)
+{
+    if (m->server == NULL)
+        return;
+    http_server_drain(m->server, DRAIN_MS);
+    http_server_stop(m->server);
+    m->server = NULL;
+}

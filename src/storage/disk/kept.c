@@ -1,0 +1,109 @@
+#include "storage/disk/kept.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "storage/disk/advice.h"
+
+#include <errno.h>
+
+void kept_init(struct kept *k)
+{
+    *k = (struct kept){0};
+    pthread_mutex_init(&k->lock, NULL);
+    pthread_mutex_init(&k->dir_sync, NULL);
+}
+
+void kept_fini(struct kept *k)
+{
+    mem_free(k->v);
+    pthread_mutex_destroy(&k->dir_sync);
+    pthread_mutex_destroy(&k->lock);
+}
+
+void kept_add(struct kept *k, uint64_t sequence, uint64_t first_index)
+{
+    pthread_mutex_lock(&k->lock);
+    if (k->n == k->cap) {
+        k->cap = k->cap * 2 + 16;
+        k->v = mem_realloc(k->v, k->cap * sizeof(*k->v));
+    }
+    CP_ASSERT(k->n == 0 || k->v[k->n - 1].sequence + 1 == sequence);
+    k->v[k->n++] = (struct kept_segment){sequence, first_index};
+    pthread_mutex_unlock(&k->lock);
+}
+
+int kept_publish(struct kept *k, const struct diskio *io, const char *dir, struct segment *s,
+                 uint64_t first_index)
+{
+    pthread_mutex_lock(&k->dir_sync);
+    int rv = segment_publish(io, dir, s, first_index);
+    pthread_mutex_unlock(&k->dir_sync);
+    if (rv == 0)
+        kept_add(k, s->sequence, first_index);
+    return rv;
+}
+
+/* The oldest, if it can go. Only the one behind it is asked: after entries were replaced a later
+ * segment may begin with a lower index than an earlier one, and then the earlier has to wait. For
+ * a removal may end after any of them, and then its successor's head is what the log begins with.
+ */
+static bool oldest(struct kept *k, uint64_t index, struct kept_segment *out)
+{
+    pthread_mutex_lock(&k->lock);
+    bool can_go = k->n > 1 && k->v[1].first_index - 1 <= index;
+    if (can_go)
+        *out = k->v[0];
+    pthread_mutex_unlock(&k->lock);
+    return can_go;
+}
+
+static void drop_oldest(struct kept *k)
+{
+    pthread_mutex_lock(&k->lock);
+    memmove(k->v, k->v + 1, --k->n * sizeof(*k->v));
+    pthread_mutex_unlock(&k->lock);
+}
+
+/* Logs a failure when it begins, not with every try. */
+static void log_failure(struct kept *k, const char *path, int rv)
+{
+    if (rv != k->purge_trouble)
+        log_warn("wal.not_purged", LOG_S("file", path), LOG_S("reason", err_text(rv)),
+                 LOG_S("effect", "it takes room, nothing is lost; copse tries again"),
+                 LOG_S("do", disk_advice_for_log(rv)));
+    k->purge_trouble = rv;
+}
+
+static int remove_segment(struct kept *k, const struct diskio *io, const char *dir,
+                          const struct kept_segment *s)
+{
+    char *path = segment_path(dir, s->sequence, s->first_index);
+    int rv = io->unlink(io->ctx, path);
+    if (rv == -ENOENT)
+        rv = 0; /* removed by hand, or by a try whose sync failed */
+    if (rv == 0) {
+        pthread_mutex_lock(&k->dir_sync);
+        rv = io->sync_dir(io->ctx, dir);
+        pthread_mutex_unlock(&k->dir_sync);
+    }
+    if (rv < 0)
+        log_failure(k, path, rv);
+    mem_free(path);
+    return rv;
+}
+
+int kept_purge(struct kept *k, const struct diskio *io, const char *dir, uint64_t index,
+               size_t *removed)
+{
+    struct kept_segment s;
+    *removed = 0;
+    while (oldest(k, index, &s)) {
+        int rv = remove_segment(k, io, dir, &s);
+        if (rv < 0)
+            return rv;
+        drop_oldest(k);
+        (*removed)++;
+    }
+    k->purge_trouble = 0;
+    return 0;
+}

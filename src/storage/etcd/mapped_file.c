@@ -1,0 +1,87 @@
+#include "storage/etcd/mapped_file.h"
+
+#include "base/mem.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdint.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PIECE_BYTES ((size_t)1 << 20)
+
+static size_t used_of(const char *bytes, size_t n)
+{
+    if (bytes[0] == 0 && memcmp(bytes, bytes + 1, n - 1) == 0)
+        return 0;
+    while (bytes[n - 1] == 0)
+        n--;
+    return n;
+}
+
+/* Gives where the last byte ends that is not zero. 0 or -errno. */
+static int read_through(int fd, size_t *used)
+{
+    char *piece = mem_alloc(PIECE_BYTES);
+    size_t at = 0;
+    ssize_t n;
+    *used = 0;
+    while ((n = read(fd, piece, PIECE_BYTES)) != 0) {
+        if (n < 0 && errno != EINTR)
+            break;
+        size_t in_piece = n > 0 ? used_of(piece, (size_t)n) : 0;
+        if (in_piece > 0)
+            *used = at + in_piece;
+        at += n > 0 ? (size_t)n : 0;
+    }
+    int rv = n < 0 ? -errno : 0;
+    mem_free(piece);
+    return rv;
+}
+
+static int map(struct mapped_file *f, int fd)
+{
+    struct stat st;
+    size_t used;
+    if (fstat(fd, &st) < 0)
+        return -errno;
+    int rv = read_through(fd, &used);
+    if (rv < 0 || st.st_size == 0)
+        return rv;
+    void *at = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+    if (at == MAP_FAILED)
+        return -errno;
+    f->bytes = span_make(at, (size_t)st.st_size);
+    f->used = used < f->bytes.len ? used : f->bytes.len; /* it may be growing */
+    return 0;
+}
+
+int mapped_file_open(struct mapped_file *f, const char *path, struct err *e)
+{
+    *f = (struct mapped_file){.bytes = {"", 0}};
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        int rv = err_sys(e, errno, "open %s", path);
+        if (rv == -EACCES)
+            err_add(e, "; run this as root or as etcd's user");
+        return rv;
+    }
+    int rv = map(f, fd);
+    close(fd);
+    return rv < 0 ? err_sys(e, -rv, "read %s", path) : 0;
+}
+
+void mapped_file_passed(const struct mapped_file *f, const char *at)
+{
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), n = (size_t)(at - f->bytes.ptr) / page * page;
+    if (n > 0)
+        (void)madvise((void *)(uintptr_t)f->bytes.ptr, n, MADV_DONTNEED);
+}
+
+void mapped_file_close(struct mapped_file *f)
+{
+    if (f->bytes.len > 0)
+        munmap((void *)(uintptr_t)f->bytes.ptr, f->bytes.len);
+    *f = (struct mapped_file){.bytes = {"", 0}};
+}

@@ -1,0 +1,177 @@
+#include "storage/etcd/member_changes.h"
+
+#include "base/json/gojson.h"
+#include "base/json/gojson_walk.h"
+#include "data/store/read.h"
+#include "storage/etcd/protobuf.h"
+#include "storage/etcd/replay.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define MEMBERS         "/0/members"
+#define REMOVED         "/0/removed_members"
+#define ATTRIBUTES      "/attributes"
+#define RAFT_ATTRIBUTES "/raftAttributes"
+#define PATH_MAX_BYTES  64
+
+enum change_type { CHANGE_ADD = 0, CHANGE_REMOVE = 1, CHANGE_UPDATE = 2, CHANGE_ADD_LEARNER = 3 };
+
+/* The newest version, also of what has not been published. */
+static const struct version *look(struct etcd_store *s)
+{
+    store_publish(s->system);
+    return store_pin(s->system, 0);
+}
+
+static const struct node *find(const struct version *v, struct span path)
+{
+    const struct node *n;
+    size_t cause_len;
+    return read_find(v, path, &n, &cause_len) == V2_OK ? n : NULL;
+}
+
+static bool exists(struct etcd_store *s, const char *path)
+{
+    bool found = find(look(s), span_of(path)) != NULL;
+    store_unpin(s->system, 0);
+    return found;
+}
+
+bool member_was_removed_before(struct etcd_store *s, struct span path)
+{
+    char member[PATH_MAX_BYTES];
+    if (!span_starts(path, SPAN(MEMBERS "/")) || path.len >= sizeof(member) ||
+        path.len < sizeof(ATTRIBUTES) ||
+        !span_eq(span_from(path, path.len - (sizeof(ATTRIBUTES) - 1)), SPAN(ATTRIBUTES)))
+        return false;
+    memcpy(member, path.ptr, path.len);
+    member[path.len - (sizeof(ATTRIBUTES) - 1)] = '\0';
+    return !exists(s, member);
+}
+
+/* ---- peer URLs ---- */
+
+struct peers {
+    struct gojson_walk urls; /* behind "peerURLs": */
+    bool has_urls, promotes;
+};
+
+static bool read_peers(struct span json, struct peers *out)
+{
+    struct buf name = {0};
+    *out = (struct peers){.promotes = false};
+    bool valid = gojson_check(json, &name);
+    struct gojson_walk walk = {json};
+    if (valid && gojson_kind(&walk) == GOJSON_OBJECT) {
+        gojson_enter(&walk);
+        while (gojson_next_member(&walk, &name)) {
+            if (span_eq(buf_as_span(&name), SPAN("peerURLs")) &&
+                gojson_kind(&walk) == GOJSON_ARRAY) {
+                out->urls = walk;
+                out->has_urls = true;
+            } else if (span_eq(buf_as_span(&name), SPAN("isPromote"))) {
+                out->promotes = gojson_kind(&walk) == GOJSON_BOOL && walk.rest.ptr[0] == 't';
+            }
+            gojson_skip(&walk);
+        }
+    }
+    buf_fini(&name);
+    return valid;
+}
+
+/* The next URL as it stands in the JSON: all of them were written by the same encoder. */
+static bool next_url(struct gojson_walk *urls, struct span *out)
+{
+    if (!gojson_next_item(urls))
+        return false;
+    (void)gojson_kind(urls); /* passes blanks */
+    *out = urls->rest;
+    gojson_skip(urls);
+    out->len -= urls->rest.len;
+    return true;
+}
+
+static bool share_url(const struct peers *a, const struct peers *b)
+{
+    struct span x, y;
+    if (!a->has_urls || !b->has_urls)
+        return false;
+    struct gojson_walk outer = a->urls;
+    gojson_enter(&outer);
+    while (next_url(&outer, &x)) {
+        struct gojson_walk inner = b->urls;
+        gojson_enter(&inner);
+        while (next_url(&inner, &y))
+            if (span_eq(x, y))
+                return true;
+    }
+    return false;
+}
+
+/* Whether a member other than ID has one of the URLs. */
+static bool is_taken(struct etcd_store *s, const char *id, const struct peers *peers)
+{
+    const struct version *v = look(s);
+    const struct node *members = find(v, SPAN(MEMBERS)), *n;
+    struct read_cursor cursor;
+    struct buf path = {0};
+    bool taken = false;
+    if (members != NULL)
+        read_children(&cursor, members);
+    while (members != NULL && !taken && (n = read_next(&cursor)) != NULL) {
+        struct node_view view;
+        struct peers other;
+        buf_clear(&path);
+        buf_lit(&path, MEMBERS "/");
+        buf_span(&path, node_name(n));
+        buf_lit(&path, RAFT_ATTRIBUTES);
+        n = span_eq(node_name(n), span_of(id)) ? NULL : find(v, buf_as_span(&path));
+        if (n == NULL)
+            continue;
+        node_view(n, &view);
+        taken = !view.dir && read_peers(view.value, &other) && share_url(peers, &other);
+    }
+    buf_fini(&path);
+    store_unpin(s->system, 0);
+    return taken;
+}
+
+/* ---- changes ---- */
+
+static void put(struct etcd_store *s, const char *path, struct span value, enum op_exist exist)
+{
+    struct store_op op = {.verb = OP_PUT, .exist = exist, .path = span_of(path), .value = value};
+    (void)replay_op(s, op, 0, 0);
+}
+
+bool member_change_replay(struct etcd_store *s, struct span change)
+{
+    enum { TYPE = 2, ID = 3, MEMBER = 4 };
+    struct protobuf m;
+    struct peers peers = {.promotes = false};
+    char id[17], member[PATH_MAX_BYTES], removed[PATH_MAX_BYTES], attributes[PATH_MAX_BYTES];
+    if (!protobuf_read(change, &m) ||
+        (m.bytes[MEMBER].len > 0 && !read_peers(m.bytes[MEMBER], &peers)))
+        return false;
+    snprintf(id, sizeof(id), "%" PRIx64, m.number[ID]);
+    snprintf(member, sizeof(member), MEMBERS "/%s", id);
+    snprintf(removed, sizeof(removed), REMOVED "/%s", id);
+    snprintf(attributes, sizeof(attributes), MEMBERS "/%s" RAFT_ATTRIBUTES, id);
+    enum change_type type = (enum change_type)m.number[TYPE];
+    bool known = exists(s, member);
+    bool wants_known = type == CHANGE_REMOVE || type == CHANGE_UPDATE || peers.promotes;
+    if (exists(s, removed) || known != wants_known)
+        return true; /* refused, though it is in the log */
+    if (type == CHANGE_REMOVE) {
+        struct store_op op = {
+            .verb = OP_DELETE, .flags = OP_DIR | OP_RECURSIVE, .path = span_of(member)};
+        (void)replay_op(s, op, 0, 0);
+        put(s, removed, SPAN(""), OP_EXIST_NO);
+    } else if (peers.promotes) {
+        replay_burn(s); /* the member keeps its URLs, which the change does not name */
+    } else if (!is_taken(s, id, &peers)) {
+        put(s, attributes, m.bytes[MEMBER], known ? OP_EXIST_YES : OP_EXIST_NO);
+    }
+    return true;
+}

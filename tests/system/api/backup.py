@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+"""GET /v2/backup: a server restored from it is the same again, also when it was asked for under load; a cut file is refused."""
+import http.client
+import json
+import os
+import re
+import sys
+import tempfile
+import threading
+
+from lib.harness import PATIENCE_S, Server, run, wait_for
+from lib import forks
+
+COPSE = os.environ.get("COPSE")
+WRITERS = 4
+WRITES = 400  # before the backup is asked for, and again while it is sent
+
+
+def backup(server):
+    """Status, headers and body."""
+    conn = http.client.HTTPConnection("127.0.0.1", server.port, timeout=PATIENCE_S)
+    try:
+        conn.request("GET", "/v2/backup")
+        answer = conn.getresponse()
+        return answer.status, answer.headers, answer.read()
+    finally:
+        conn.close()
+
+
+def restore(text, folder):
+    path = os.path.join(folder, "backup.jsonl")
+    with open(path, "wb") as f:
+        f.write(text)
+    return forks.run([COPSE, "restore", "--keep-index", path, "--data-dir", os.path.join(folder, "data")], timeout=PATIENCE_S)
+
+
+def again(text, folder):
+    """A server that was restored from TEXT."""
+    done = restore(text, folder)
+    assert done.returncode == 0, done
+    return Server("--data-dir", os.path.join(folder, "data"))
+
+
+def shown(server):
+    """The whole tree with all its indexes; what is left of times to live is no part of it."""
+    body = server.ask("GET", "/v2/keys/?recursive=true&sorted=true")[1] + server.ask("GET", "/v2/keys/_hidden?recursive=true")[1]
+    return re.sub(rb'"ttl":\d+', b"", body)
+
+
+def gives_the_same_server_again():
+    with Server() as a, tempfile.TemporaryDirectory(prefix="copse-test-") as folder:
+        for n in range(50):
+            a.put("/app/%d" % n, "%%C3%%A4%d" % n)
+        a.put("/_hidden/x")
+        a.put("/bytes", "%FF%00")
+        a.ask("PUT", "/v2/keys/brief", "dir=true&ttl=5000")
+        a.ask("PUT", "/v2/keys/brief/t", "value=v&ttl=4000")
+        a.ask("DELETE", "/v2/keys/app/7")
+        since = a.index()
+        status, headers, text = backup(a)
+        assert (status, headers["Content-Type"]) == (200, "application/x-ndjson"), (status, headers.items())
+        assert int(headers["X-Etcd-Index"]) == since, headers.items()
+        with again(text, folder) as b:
+            assert shown(a) == shown(b)
+            past = "/v2/keys/app/7?wait=true&waitIndex=5"
+            assert a.ask("GET", past) == b.ask("GET", past), "the history is another one"
+
+
+def holds_what_was_acknowledged():
+    acknowledged, stop = [], threading.Event()
+
+    def write(server, number):
+        conn = http.client.HTTPConnection("127.0.0.1", server.port, timeout=PATIENCE_S)
+        n = 0
+        while not stop.is_set():
+            key = "/w%d/%d" % (number, n)
+            conn.request("PUT", "/v2/keys" + key, "value=" + "v" * 500, {"Content-Type": "application/x-www-form-urlencoded"})
+            answer = conn.getresponse()
+            answer.read()
+            assert answer.status == 201, answer.status
+            acknowledged.append(key)
+            n += 1
+        conn.close()
+
+    with Server() as a, tempfile.TemporaryDirectory(prefix="copse-test-") as folder:
+        writers = [threading.Thread(target=write, args=(a, n)) for n in range(WRITERS)]
+        for w in writers:
+            w.start()
+        try:
+            wait_for(lambda: len(acknowledged) > WRITES, "writes")
+            before = list(acknowledged)
+            status, _, text = backup(a)
+            wait_for(lambda: len(acknowledged) > len(before) + WRITES, "writes beside the backup")
+        finally:
+            stop.set()
+            for w in writers:
+                w.join()
+        assert status == 200, status
+        with again(text, folder) as b:
+            found = b.ask("GET", "/v2/keys/?recursive=true")[1].decode()
+            missing = [key for key in before if '"%s"' % key not in found]
+            assert not missing, "acknowledged, and not in the backup: %s" % missing
+
+
+def cut_file_is_refused():
+    with Server() as a:
+        for n in range(20):
+            a.put("/%d" % n)
+        text = backup(a)[2]
+    lines = text.splitlines(keepends=True)
+    for cut in (b"", text[:-1], text[:len(text) // 2], b"".join(lines[:-1]), b"".join(lines[:5] + lines[6:])):
+        with tempfile.TemporaryDirectory(prefix="copse-test-") as folder:
+            done = restore(cut, folder)
+            assert done.returncode == 1, (cut[-100:], done)
+
+
+def refusals():
+    user = json.dumps({"user": "root", "password": "r"})
+    with Server() as s:
+        assert s.ask("PUT", "/v2/auth/users/root", user)[0] == 201
+        status, _, body = backup(s)
+        assert (status, json.loads(body)["message"][:27]) == (403, "users exist and auth is off"), (status, body)
+        assert s.ask("PUT", "/v2/auth/enable")[0] == 200
+        assert backup(s)[0] == 401
+        status, body = s.ask("GET", "/v2/backup", headers={"Authorization": "Basic cm9vdDpy"})
+        assert status == 200 and b'{"end":' in body, status
+        assert s.ask("PUT", "/v2/backup", "")[0] == 405
+
+
+if __name__ == "__main__":
+    sys.exit(run([gives_the_same_server_again, holds_what_was_acknowledged, cut_file_is_refused, refusals], sys.argv[1:]))

@@ -1,0 +1,397 @@
+#!/usr/bin/env python3
+"""`export` and `import`: trees copied between copse and etcd, in both directions; an import that is killed, refused or cut; and
+what --delete must leave alone."""
+import http.server
+import json
+import os
+import random
+import shutil
+import subprocess
+import sys
+import tempfile
+import threading
+from urllib.parse import quote, urlencode, urlsplit
+
+from lib.harness import PATIENCE_S, Server, run, wait_for
+from lib import forks
+from lib.plain_program import plain_program
+
+COPSE = os.environ.get("COPSE")
+NAMES = ["a", "b", "a-b", "x y", "é", "<&>", "%41", "\\u00fc", "\"", "1"]
+VALUES = ["", "1", "two\nlines", "é\u2028\U0001f600", "<&>\"\\", "\x01\x7f", "\ufffd", "v" * 3000]
+
+
+class Etcd(Server):
+    program = ("etcd", "--enable-v2", "--name", "default")
+
+
+def kinds():
+    """Pairs of servers to copy between."""
+    if shutil.which("etcd") is None:
+        print("no etcd here: only copse is tried")
+        return [(Server, Server)]
+    return [(Server, Server), (Etcd, Server), (Server, Etcd)]
+
+
+def client(server, *words, text=None, status=0, env=None):
+    """Output and messages of a command."""
+    url = server if isinstance(server, str) else "http://127.0.0.1:%d" % server.port
+    done = forks.run([COPSE, "--no-sync", "--endpoints", url] + list(words), env, input=text, timeout=PATIENCE_S)
+    assert done.returncode == status, (words, done.returncode, done.stdout[-500:], done.stderr[-1000:])
+    return done.stdout, done.stderr
+
+
+def exported(server, *dirs):
+    return client(server, "export", *dirs)[0]
+
+
+def counts(line):
+    """{"written": 3, ...} of the summary."""
+    return {name: int(number) for number, name in (part.split() for part in line.strip().split(", "))}
+
+
+def put(server, key, **form):
+    status, body = server.ask("PUT", "/v2/keys" + quote(key), urlencode(form))
+    assert status in (200, 201), (key, form, status, body)
+
+
+def fill(server, rng, keys, names):
+    """A random tree; where a name is taken by the other kind, the write is refused."""
+    for _ in range(keys):
+        key = "".join("/" + rng.choice(names) for _ in range(rng.randint(1, 4)))
+        form = {"dir": "true"} if rng.random() < 0.2 else {"value": rng.choice(VALUES)}
+        if rng.random() < 0.2:
+            form["ttl"] = rng.randint(1000, 9000)
+        server.ask("PUT", "/v2/keys" + quote(key), urlencode(form))
+
+
+def shown(server):
+    """All keys that listings show: value, kind, and whether they expire."""
+    found, waiting = {}, [json.loads(server.ask("GET", "/v2/keys/?recursive=true")[1])["node"]]
+    while waiting:
+        node = waiting.pop()
+        waiting += node.get("nodes", [])
+        found[node.get("key", "/")] = (node.get("value"), node.get("dir"), "expiration" in node)
+    return found
+
+
+def random_trees():
+    for seed, (kind, other) in enumerate(kinds()):
+        rng = random.Random(seed)
+        with kind() as a, other() as b:
+            for _ in range(3):
+                fill(a, rng, 60, NAMES + ["_h"])
+                fill(b, rng, 40, NAMES)
+                text = exported(a)
+                client(b, "import", "--delete", text=text)
+                got, wanted = shown(b), shown(a)
+                assert got == wanted, (seed, sorted(set(got.items()) ^ set(wanted.items()), key=str))
+                again = counts(client(b, "import", "--delete", text=text)[0])
+                assert (again["written"], again["refreshed"], again["deleted"]) == (0, 0, 0), again
+
+
+def hidden_directories_are_named():
+    with Server() as a, Server() as b:
+        put(a, "/app/_secret/x", value="1")
+        put(a, "/app/y", value="2")
+        text = exported(a, "/app", "/app/_secret")
+        assert [json.loads(line) for line in text.splitlines()] == [
+            {"key": "/app/y", "value": "2"}, {"exported": "/app"},
+            {"key": "/app/_secret/x", "value": "1"}, {"exported": "/app/_secret"}], text
+        assert client(b, "import", text=text)[0].startswith("2 written")
+        assert exported(b, "/app", "app/_secret/") == text
+        assert "name only one of them" in client(a, "export", "/app", "/", status=1)[1]
+        assert "Key not found" in client(a, "export", "/none", status=4)[1]
+
+
+def bytes_are_left_out():
+    for kind, _ in kinds()[:2]:
+        with kind() as a, Server() as b:
+            a.put("/bytes", "%FF")
+            a.put("/d/%FFname")
+            a.put("/text")
+            for s in (a, b):
+                s.put("/d/kept")
+            b.put("/bytes", "own")
+            text, messages = client(a, "export")
+            assert "left out, not UTF-8: /bytes\n" in messages and '{"key":"/bytes","omitted":true}' in text, (messages, text)
+            client(b, "import", "--delete", text=text)
+            assert shown(b)["/bytes"][0] == "own"
+
+
+def only_the_rest_is_written():
+    with Server() as a, Server() as b:
+        for n in range(20):
+            put(a, "/k%d" % n, value=n)
+        put(a, "/brief", value="v", ttl=1000)
+        put(a, "/d", dir="true", ttl=1000)
+        put(a, "/d/x", value="v")
+        first = counts(client(b, "import", text=exported(a))[0])
+        assert first == {"written": 23, "refreshed": 0, "deleted": 0, "unchanged": 0, "expired": 0}, first
+        put(a, "/k1", value="new")
+        put(a, "/brief", ttl=5000, refresh="true", prevExist="true")
+        put(a, "/d", dir="true", prevExist="true")
+        a.ask("DELETE", "/v2/keys/k2")
+        lines = exported(a)
+        later = counts(client(b, "import", "--delete", text=lines)[0])
+        assert later == {"written": 1, "refreshed": 2, "deleted": 1, "unchanged": 19, "expired": 0}, later
+        assert shown(a) == shown(b)
+        old = '{"key":"/old","value":"","expiration":"2001-01-01T00:00:00Z"}\n'
+        assert counts(client(b, "import", text=old)[0])["expired"] == 1
+
+
+def killed_half_way():
+    """What an import leaves behind is no obstacle to the next one."""
+    keys = 3000
+    text = "".join('{"key":"/d%d/k%d","value":"%s"}\n' % (n % 50, n, "v" * 100) for n in range(keys)) + '{"exported":"/"}\n'
+    with Server() as b, tempfile.TemporaryFile() as f:
+        put(b, "/old", value="1")
+        f.write(text.encode())
+        f.seek(0)
+        importer = subprocess.Popen([COPSE, "--endpoints", "http://127.0.0.1:%d" % b.port, "import", "--delete"], stdin=f,
+                                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        wait_for(lambda: len(shown(b)) > 10, "the first keys")
+        importer.kill()
+        importer.wait()
+        got = counts(client(b, "import", "--delete", text=text)[0])
+        assert got["written"] + got["unchanged"] == keys, got
+        assert got["unchanged"] > 0 and len(shown(b)) == keys + 51, got
+
+
+def bad_input_changes_nothing():
+    """Each message says which line, and that nothing was written."""
+    good = '{"key":"/new","value":"1"}\n'
+    with Server() as b:
+        put(b, "/a", value="1")
+        put(b, "/d/x", value="1")
+        before = b.index()
+        for words, text, message in (
+                ((), good + '{"key":"/b","value":"1",}', "line 2: invalid character '}'"),
+                ((), good + '{"key":"/b","val', "line 2: unexpected end of JSON input"),
+                ((), good + '{"key":"/b","valu":"1"}', 'line 2: unknown member "valu"'),
+                ((), good + good, "line 2: /new is already on line 1"),
+                ((), good + '{"key":"/d","value":"1"}', "line 2: on the server /d is a directory; delete it, or use --delete"),
+                ((), good + '{"key":"/a/b","value":"1"}', "line 2: on the server /a is a file"),
+                (("--delete",), "", "--delete needs an input of copse export that is complete"),
+                (("--delete",), good, "--delete needs an input of copse export that is complete"),
+                (("/no/such/file",), "", "open /no/such/file: No such file or directory")):
+            _, messages = client(b, "import", *words, text=text, status=1)
+            assert message in messages and messages.endswith("; nothing was written\n"), messages
+        assert b.index() == before
+
+
+def delete_stays_within():
+    """Only what a complete listing shows to be gone is deleted, and nothing that somebody has just written."""
+    with Server() as a, Server() as b:
+        put(a, "/app/x", value="1")
+        for key in "/app/x", "/app/old/y", "/app/_hidden/z", "/app/dir/_z", "/other":
+            put(b, key, value="1")
+        out, messages = client(b, "import", "--delete", text=exported(a, "/app"))
+        assert counts(out)["deleted"] == 2, out
+        assert messages == "not deleted: /app/dir: not empty; keys that begin with _ are not listed\n", messages
+        assert b.ask("GET", "/v2/keys/app/_hidden/z")[0] == 200 and b.ask("GET", "/v2/keys/other")[0] == 200
+
+
+def refused_by_the_server():
+    with Server() as b:
+        lines = ['{"key":"/k%d","value":"1"}\n' % n for n in range(300)]
+        lines[17] = '{"key":"/%s","value":"1"}\n' % ("x" * 17000)
+        _, messages = client(b, "import", text="".join(lines) + '{"exported":"/"}', status=4)
+        assert "Error:  line 18: the server answers with status 414: " in messages and " of 300 lines done; run it again after the fix\n" in messages, messages
+        user = json.dumps({"user": "root", "password": "r"})
+        assert b.ask("PUT", "/v2/auth/users/root", user)[0] == 201 and b.ask("PUT", "/v2/auth/enable")[0] == 200
+        b.ask("PUT", "/v2/auth/roles/guest", json.dumps({"role": "guest", "revoke": {"kv": {"read": [], "write": ["/*"]}}}),
+              {"Authorization": "Basic cm9vdDpy"})
+        _, messages = client(b, "import", text='{"key":"/denied","value":"1"}\n', status=4)
+        assert "line 1: 110: The request requires user authentication" in messages, messages
+        client("http://127.0.0.1:%d" % b.port, "--username", "root:r", "import", text='{"key":"/denied","value":"1"}\n')
+
+
+def few_connections():
+    """A server that refuses most of them gets its keys over the others."""
+    text = "".join('{"key":"/k%d","value":"1"}\n' % n for n in range(2000))
+    with Server("--max-connections", "20") as b:
+        assert client(b, "import", text=text)[0].startswith("2000 written")
+
+
+def rights_to_one_directory():
+    """They suffice to copy it."""
+    root = {"Authorization": "Basic cm9vdDpy"}
+    for kind in {a for a, _ in kinds()}:
+        with kind() as s:
+            put(s, "/app/x", value="1")
+            put(s, "/motd", value="hi")
+            assert exported(s, "/motd") == '{"key":"/motd","value":"hi"}\n'
+            s.ask("PUT", "/v2/auth/users/root", json.dumps({"user": "root", "password": "r"}))
+            s.ask("PUT", "/v2/auth/roles/app", json.dumps({"role": "app", "permissions": {"kv": {"read": ["/app/*"], "write": ["/app/*"]}}}))
+            s.ask("PUT", "/v2/auth/users/al", json.dumps({"user": "al", "password": "p", "roles": ["app"]}))
+            assert s.ask("PUT", "/v2/auth/enable", "")[0] == 200
+            assert s.ask("DELETE", "/v2/auth/roles/guest", headers=root)[0] == 200
+            text = client(s, "--username", "al:p", "export", "/app")[0]
+            assert text == '{"key":"/app/x","value":"1"}\n{"exported":"/app"}\n', text
+            text = '{"key":"/app/y","value":"2"}\n' + text
+            assert client(s, "--username", "al:p", "import", "--delete", text=text)[0].startswith("1 written")
+            assert "110: " in client(s, "--username", "al:p", "export", status=4)[1]
+
+
+# ---- servers that are none
+
+
+class Mock(http.server.ThreadingHTTPServer):
+    """Answers with PAGES, by path; changes are counted, and after CHANGES of them the connection is closed without an answer."""
+    daemon_threads = True
+    request_queue_size = 1024  # all connections are made at once
+
+    def __init__(self, pages, changes=0):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = "http://127.0.0.1:%d" % self.server_port
+        self.pages, self.changes, self.seen = pages, changes, []
+        self.raw = None  # what a change gets instead
+        self.raw_closes, self.reads = True, True  # whether the connection ends then; whether the body is read before
+        self.lock = threading.Lock()
+        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def log_message(self, *_):  # pylint: disable=arguments-differ
+        pass
+
+    def send(self, status, body):
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def do_GET(self):
+        status, body = self.server.pages.get(urlsplit(self.path).path.rstrip("/"), (404, "404 page not found\n"))
+        self.send(status, json.dumps(body) if not isinstance(body, str) else body)
+
+    def do_PUT(self):
+        if self.server.reads:
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        with self.server.lock:
+            self.server.seen.append(self.path)
+            lost = len(self.server.seen) > self.server.changes
+        if self.server.raw is not None:
+            for at in range(0, len(self.server.raw), 7):
+                self.wfile.write(self.server.raw[at:at + 7])
+                self.wfile.flush()
+            self.close_connection = self.server.raw_closes
+        elif lost:
+            self.close_connection = True
+        else:
+            self.send(201, '{"action":"set","node":{}}')
+
+
+MISSING = 404, {"errorCode": 100, "message": "Key not found", "cause": "/", "index": 1}
+
+
+def no_write_is_sent_twice():
+    """Kept connections end without an answer: nobody knows whether the write was made. Also through a proxy, where libcurl has
+    the connections."""
+    text = "".join('{"key":"/k%d","value":"1"}\n' % n for n in range(1000))
+    for by_proxy in False, True:
+        with Mock({"/v2/keys": MISSING}, changes=500) as mock:
+            url = "http://behind.invalid:2379" if by_proxy else mock.url
+            _, messages = client(url, "import", text=text, status=4, env=dict(os.environ, HTTP_PROXY=mock.url))
+            assert "closed the connection without an answer" in messages and " of 1000 lines done; " in messages, messages
+            assert len(mock.seen) > 500 and len(set(mock.seen)) == len(mock.seen), sorted(mock.seen)[:20]
+            assert by_proxy == mock.seen[0].startswith(url), mock.seen[0]
+
+
+def odd_responses():
+    """Each is sent to one write, in pieces. The second value: what the client says to it; None: it is fine."""
+    done = b'{"action":"set"}'
+    chunks = b"HTTP/1.1 201 Created\r\ntransfer-encoding: Chunked\r\n\r\n"
+    for response, message in (
+            (b"HTTP/1.1 201 Created\r\nContent-Length: 16\r\n\r\n" + done, None),
+            (b"HTTP/1.0 200 OK\r\n\r\n" + done, None),
+            (b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 16\r\n\r\n" + done, None),
+            (chunks + b"6\r\n{\"acti\r\nA;x=y\r\non\":\"set\"}\r\n0\r\n\r\n", None),
+            (chunks + b"6\r\n{\"acti\r\nA\r\non\":\"set\"}\r\n0\r\n\r\n", None),
+            (b"HTTP/1.1 201 Created\r\nContent-Length: 17\r\n\r\n" + done, "closed the connection without an answer"),
+            (chunks + b"6\r\n{\"acti", "closed the connection without an answer"),
+            (chunks + b"-1\r\n", "does not speak HTTP"),
+            (chunks + b"\r\n", "does not speak HTTP"),
+            (b"HTTP/1.1 \r\n\r\n", "does not speak HTTP"),
+            (b"HTTP/1.1 200 OK\r\nContent-Length: x\r\n\r\n", "does not speak HTTP"),
+            (b"SSH-2.0-x\r\n\r\n", "does not speak HTTP"),
+            (b"HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n", "status 500"),
+            (b"HTTP/1.1 413 x\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlarge", "status 413"),
+            (b"", "closed the connection without an answer")):
+        with Mock({"/v2/keys/k": MISSING}, changes=1) as mock:
+            mock.raw = response
+            out, messages = client(mock.url, "import", text='{"key":"/k","value":"1"}\n', status=4 if message else 0)
+            assert (message or "") in messages and (message or out.startswith("1 written")), (response, out, messages)
+            assert len(mock.seen) == 1, mock.seen
+
+
+def response_without_a_body():
+    """It is complete although the connection stays open."""
+    with Mock({"/v2/keys/k": MISSING}) as mock:
+        mock.raw, mock.raw_closes = b"HTTP/1.1 204 No Content\r\n\r\n", False
+        assert "status 204" in client(mock.url, "import", text='{"key":"/k","value":"1"}\n', status=4)[1]
+
+
+def refused_before_it_was_sent():
+    """A server may answer, and close the connection, without reading a large value."""
+    with Mock({"/v2/keys/k": MISSING}) as mock:
+        mock.raw, mock.reads = b"HTTP/1.1 413 x\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlarge", False
+        _, messages = client(mock.url, "import", text='{"key":"/k","value":"%s"}\n' % ("v" * 8000000), status=4)
+        assert "status 413: large" in messages, messages
+
+
+def no_key_api():
+    """An empty copy of it would pass for a backup."""
+    with Mock({"/v2/keys": (200, {"status": "up"})}) as mock:
+        for command in "export", "import":
+            out, messages = client(mock.url, command, text='{"key":"/k","value":"1"}\n', status=4)
+            assert out == "" and "not valid etcd cluster endpoint" in messages and not mock.seen, messages
+
+
+def keys_with_leases():
+    """They get the time that the lease is granted for. A cluster whose members are not all new has no leases."""
+    tree = 200, {"node": {"dir": True, "nodes": [{"key": "/web1", "value": "", "modifiedIndex": 1},
+                                                 {"key": "/web2", "value": "", "modifiedIndex": 2},
+                                                 {"key": "/x", "value": "", "modifiedIndex": 3}]}}
+    leases = 200, {"leases": [{"key": "/web2", "createdIndex": 2, "ttl": 30, "keys": ["/x"]}]}
+    with Mock({"/v2/keys": tree, "/v2/leases": leases}) as mock:
+        lines = [json.loads(line) for line in exported(mock.url).splitlines()]
+        assert [line.get("ttl") for line in lines] == [None, 30, 30, None], lines
+        mock.pages["/v2/leases"] = 503, {"errorCode": 601, "message": "x", "cause": "m2", "index": 0}
+        assert "ttl" not in exported(mock.url)
+        mock.pages["/v2/leases"] = 401, "{}"
+        client(mock.url, "export", status=4)
+
+
+def slow_listings_are_waited_for():
+    """As long as the server says its version meanwhile."""
+    asked = threading.Event()
+
+    class Slow(Handler):
+        def do_GET(self):
+            if self.path == "/version":
+                asked.set()
+            elif self.path.startswith("/v2/keys"):
+                asked.wait(PATIENCE_S)
+            super().do_GET()
+
+    tree = 200, {"node": {"dir": True, "nodes": [{"key": "/x", "value": "1", "modifiedIndex": 1}]}}
+    with Mock({"/v2/keys": tree, "/version": (200, "{}")}) as mock:
+        mock.RequestHandlerClass = Slow
+        assert '"/x"' in client(mock.url, "--timeout", "2s", "--total-timeout", "2s", "export")[0]
+    assert asked.is_set()
+
+
+if __name__ == "__main__":
+    Server.program = (plain_program(), "serve")
+    sys.exit(run([random_trees, hidden_directories_are_named, bytes_are_left_out, only_the_rest_is_written, killed_half_way,
+                  bad_input_changes_nothing, delete_stays_within, refused_by_the_server, few_connections, rights_to_one_directory,
+                  no_write_is_sent_twice, odd_responses, response_without_a_body, refused_before_it_was_sent, no_key_api,
+                  keys_with_leases, slow_listings_are_waited_for], sys.argv[1:]))

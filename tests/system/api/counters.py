@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+"""PATCH on /v2/keys: numbers that many clients add to. $COPSE is the program. Standard library only.
+
+  counters.py [NAME ...]    all tests, or those named
+"""
+import json
+import socket
+import sys
+
+from lib.harness import PATIENCE_S, Server, run
+from values import Client
+
+FORM = [("Content-Type", "application/x-www-form-urlencoded")]
+CLIENTS, EACH = 64, 100
+
+
+def answers(sock, count):
+    """The numbers in COUNT raw responses."""
+    reader, found = sock.makefile("rb"), []
+    for _ in range(count):
+        status, length = reader.readline(), 0
+        assert status.split()[1] in (b"200", b"201"), status
+        for line in iter(reader.readline, b"\r\n"):
+            if line.startswith(b"Content-Length:"):
+                length = int(line.split()[1])
+        found.append(int(reader.read(length)))
+    return found
+
+
+def no_addition_is_lost():
+    """Each client gets another number every time, and all of them together all numbers."""
+    request = b"PATCH /v2/keys/n?raw&incr=1 HTTP/1.1\r\nHost: a\r\n\r\n"
+    with Server() as server:
+        socks = [socket.create_connection(("127.0.0.1", server.port), PATIENCE_S) for _ in range(CLIENTS)]
+        found = []
+        for _ in range(EACH):
+            for sock in socks:
+                sock.sendall(request)
+            for sock in socks:
+                found += answers(sock, 1)
+        for sock in socks:
+            sock.close()
+        assert sorted(found) == list(range(1, CLIENTS * EACH + 1)), (len(found), len(set(found)), max(found))
+
+
+def numbers_as_they_come():
+    big = 2 ** 63 - 1
+    rows = [  # value before, number added, value after or the error
+        (None, "5", "5"), (None, "-5", "-5"), ("5", "-7", "-2"), ("007", "1", "8"), ("+3", "%2B1", "4"), ("-0", "0", "0"),
+        (str(big - 1), "1", str(big)), (str(big), "1", 600), (str(-big - 1), "-1", 600), (str(-big - 1), str(big), "-1"),
+        ("", "1", 600), ("x", "1", 600), ("1 ", "1", 600), ("1.0", "1", 600), (str(big + 1), "-1", 600),
+        ("1", "", 209), ("1", "x", 209), ("1", "+1", 209), ("1", str(big + 1), 209), ("1", "1&incr=2", "2"),
+    ]
+    with Server() as server, Client(server) as client:
+        for before, by, after in rows:
+            client.ask("DELETE", "/n")
+            if before is not None:
+                assert client.ask("PUT", "/n?raw", before.encode())[0] == 201
+            status, _, body = client.ask("PATCH", "/n", b"incr=" + by.encode(), FORM)
+            answer = json.loads(body)
+            if isinstance(after, int):
+                assert (status, answer["errorCode"]) == ({600: 409, 209: 400}[after], after), (before, by, body)
+                assert before is None or client.ask("GET", "/n?raw")[2] == before.encode()
+            else:
+                assert (status, answer["node"]["value"]) == (201 if before is None else 200, after), (before, by, body)
+                assert answer["action"] == ("create" if before is None else "update")
+
+
+def time_to_live_stays():
+    with Server() as server, Client(server) as client:
+        def patch(form):
+            return json.loads(client.ask("PATCH", "/n", form, FORM)[2])["node"]
+        assert "ttl" not in patch(b"incr=1")
+        first = patch(b"incr=1&ttl=1000")
+        second = patch(b"incr=1")
+        assert first["expiration"] == second["expiration"] and second["createdIndex"] < first["modifiedIndex"]
+        assert patch(b"incr=1&ttl=2000")["expiration"] > first["expiration"]
+
+
+def what_patch_refuses():
+    rows = [
+        ("/n", b"incr=1&value=2", (), 400, 209), ("/n", b"incr=1&prevExist=true", (), 400, 209),
+        ("/n", b"incr=1&prevValue=1", (), 400, 209), ("/n", b"incr=1&dir=true", (), 400, 209),
+        ("/n", b"incr=1", [("If-Match", "*")], 400, 209), ("/n", b"incr=1&ttl=x", (), 400, 202),
+        ("/d", b"incr=1", (), 403, 102), ("/n/x", b"incr=1", (), 400, 104), ("/", b"incr=1", (), 400, 107),
+        ("/n", b"", (), 405, None), ("/n", b"value=1", (), 405, None), ("/n?raw", None, (), 405, None),
+        ("/n", b"%zz", (), 405, None), ("/" + "n/" * 2000, b"", (), 405, None), ("/" + "n/" * 2000, b"incr=1", (), 414, None),
+    ]
+    with Server() as server, Client(server) as client:
+        assert client.ask("PATCH", "/n", b"incr=1", FORM)[0] == 201
+        assert client.ask("PUT", "/d?dir=true", b"")[0] == 201
+        for path, form, headers, status, code in rows:
+            got, headers_out, body = client.ask("PATCH", path, form, FORM + list(headers))
+            assert got == status, (path[:20], form, got, body)
+            assert code is None or json.loads(body)["errorCode"] == code, (path, form, body)
+            if status == 405:
+                assert (headers_out["Allow"], body) == ("HEAD,GET,PUT,POST,DELETE", b"Method Not Allowed\n"), headers_out.items()
+        for method in "GET", "PUT", "POST", "DELETE":  # an old client would store an empty value
+            assert client.ask(method, "/n?incr=1", b"")[0] == 400, method
+        assert client.ask("GET", "/n?raw")[2] == b"1"
+
+
+def a_page_may_ask_for_it():
+    """A browser asks before it sends a PATCH."""
+    with Server("--cors", "http://page") as server, Client(server) as client:
+        ask = [("Origin", "http://page"), ("Access-Control-Request-Method", "PATCH")]
+        status, headers, _ = client.ask("OPTIONS", "/n", None, ask)
+        assert status == 200 and "PATCH" in headers["Access-Control-Allow-Methods"].split(", "), headers.items()
+        status, headers, _ = client.ask("PATCH", "/n", b"incr=1", FORM + [("Origin", "http://page")])
+        assert (status, headers["Access-Control-Allow-Origin"]) == (201, "http://page"), headers.items()
+
+
+if __name__ == "__main__":
+    sys.exit(run([no_addition_is_lost, numbers_as_they_come, time_to_live_stays, what_patch_refuses, a_page_may_ask_for_it],
+                 sys.argv[1:]))

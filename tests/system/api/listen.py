@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""Addresses to listen on: both families behind a wildcard, and URLs that meet."""
+import os
+import shutil
+import socket
+import sys
+
+from lib.harness import PATIENCE_S, Server, free_port, head_of, run
+
+
+def has_ipv6():
+    try:
+        with socket.socket(socket.AF_INET6) as s:
+            s.bind(("::1", 0))
+        return True
+    except OSError:
+        return False
+
+
+def answers(port, host):
+    """Does a server there say who it is?"""
+    try:
+        with socket.create_connection((host, port), PATIENCE_S) as s:
+            s.sendall(b"GET /health HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
+            return head_of(s)[0] == 200
+    except ConnectionRefusedError:
+        return False
+
+
+def started(port, *flags):
+    """FLAGS: P stands for PORT."""
+    words = [f.replace("P/", "%d" % port) for f in flags]
+    s = Server("--listen-client-urls", words[0], *words[1:])
+    s.port = port
+    return s
+
+
+def log_of(server):
+    server.log.seek(0)
+    return server.log.read().decode()
+
+
+def a_wildcard_is_both_families():
+    for urls in "http://0.0.0.0:P/", "http://[::]:P/", "http://0.0.0.0:P/,http://[::]:P/", "http://[::]:P/,http://127.0.0.1:P/":
+        if not has_ipv6() and "," in urls:
+            continue
+        with started(free_port(), urls) as s:
+            assert answers(s.port, "127.0.0.1"), urls
+            assert not has_ipv6() or answers(s.port, "::1"), urls
+            assert "listen.one_family" not in log_of(s)
+
+
+def the_other_family_may_be_taken():
+    if not has_ipv6():
+        return
+    with socket.socket(socket.AF_INET6) as other:
+        other.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
+        port = free_port()
+        other.bind(("::", port))
+        other.listen()
+        with started(port, "http://0.0.0.0:P/") as s:
+            assert answers(port, "127.0.0.1")
+            assert "listen.one_family host=0.0.0.0 port=%d not=IPv6" % port in log_of(s), log_of(s)
+
+
+def the_same_address_twice_is_one():
+    one = "http://127.0.0.1:P/"
+    for flags in ((one + "," + one,), ("http://0.0.0.0:P/," + one,), (one + ",http://0.0.0.0:P/",),
+                  (one, "--listen-metrics-urls", one), ("http://0.0.0.0:P/", "--listen-metrics-urls", one)):
+        with started(free_port(), *flags) as s:
+            assert answers(s.port, "127.0.0.1"), flags
+            assert s.ask("GET", "/metrics")[0] == 200, flags
+            s.put("/a")
+    peer = "http://127.0.0.1:%d" % free_port()
+    with Server("--listen-peer-urls", peer + "," + peer) as s:
+        s.put("/a")
+
+
+def what_cannot_work_is_named():
+    one = "http://127.0.0.1:P/"
+    for flags in ((one, "--listen-peer-urls", "http://0.0.0.0:P/"), (one, "--listen-metrics-urls", "http://0.0.0.0:P/"),
+                  (one, "--listen-peer-urls", one)):
+        s = started(free_port(), *flags)
+        code = s.process.wait(PATIENCE_S)
+        words, port = log_of(s), str(s.port)
+        urls = [f.replace("P/", port) for f in (flags[0], flags[2])]
+        assert code == 2, (code, words)
+        want = {"--listen-client-urls " + urls[0], flags[1] + " " + urls[1]}
+        said = words.split("copse: ")[-1].split(" are one address")[0].split(" and ")
+        assert set(said) == want, words
+        s.log.close()
+        shutil.rmtree(s.dir)
+
+
+if __name__ == "__main__":
+    sys.exit(run([a_wildcard_is_both_families, the_other_family_may_be_taken, the_same_address_twice_is_one,
+                  what_cannot_work_is_named], sys.argv[1:]))

@@ -1,0 +1,66 @@
+#!/usr/bin/env python3
+"""What all clients together may keep in the memory of the server (doc/limits.md). Sanitizers would need a GiB for this. $COPSE is the
+program. Standard library only.
+
+  memory.py [NAME ...]    all tests, or those named
+"""
+import contextlib
+import os
+import socket
+import sys
+
+from lib.harness import Server, answer_of, head_of, run, wait_for
+from limits import FORM, FORM_TYPE, error, same
+
+
+def bodies_together():
+    """What all clients send at a time has a bound: the one beyond it is told, and others are served."""
+    together, small, each = 268435456, 65536, FORM - 1000
+    with Server() as s, contextlib.ExitStack() as stack:
+        head = b"PUT /v2/keys/b HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n" % FORM + FORM_TYPE + b"\r\nvalue="
+        clients, piece = [], b"v" * (each - len("value="))
+        for _ in range(together // each):
+            c = stack.enter_context(s.connect())
+            c.sendall(head + piece)
+            clients.append(c)
+        last = stack.enter_context(s.connect())
+        last.sendall(head + piece)
+        last.sendall(b"v" * 1000)
+        same(s.ask("PUT", "/v2/keys/small", "value=" + "v" * (small - len("value=")))[0], 201, "a small one")
+        status, _, body = answer_of(last)
+        same((status, error(body)), (503, (300, "etcdserver: too many requests")), "one beyond")
+        clients[0].sendall(b"v" * 1000)
+        assert head_of(clients[0])[0] in (200, 201), "within"
+        for c in clients:
+            c.close()
+        wait_for(lambda: s.ask("PUT", "/v2/keys/b", "value=" + "v" * each)[0] == 200, "room again")
+
+
+def replies_together():
+    """What is kept for clients that do not read has the same bound. That they are cut is in slow.py."""
+    together, each = 268435456, 3000000
+    with Server() as s, contextlib.ExitStack() as stack:
+        s.put("/escaped", "\x01" * each)  # six bytes of JSON each
+        clients = []
+        for _ in range(together // (6 * each)):
+            c = stack.enter_context(s.connect(receive_bytes=4096))
+            c.sendall(b"GET /v2/keys/escaped HTTP/1.1\r\nHost: a\r\n\r\n")
+            same(c.recv(12, socket.MSG_WAITALL), b"HTTP/1.1 200", "within")
+            clients.append(c)
+        status, body = s.ask("GET", "/v2/keys/escaped")
+        same((status, error(body)), (503, (300, "etcdserver: too many requests")), "one beyond")
+        same(s.ask("GET", "/v2/keys/nothing")[0], 404, "a small one")
+        for c in clients:
+            c.close()
+        wait_for(lambda: s.ask("GET", "/v2/keys/escaped")[0] == 200, "room again")
+        # that clients go away while they are answered is nothing to warn of
+        for _ in range(20):
+            with s.connect() as c:
+                c.sendall(b"GET /v2/keys/escaped HTTP/1.1\r\nHost: a\r\n\r\n")
+                c.recv(100000)
+        wait_for(lambda: s.ask("GET", "/v2/keys/escaped")[0] == 200, "room again")
+        same(b"http.library" in os.pread(s.log.fileno(), 1 << 20, 0), False, "in the log")
+
+
+if __name__ == "__main__":
+    sys.exit(run([bodies_together, replies_together], sys.argv[1:]))

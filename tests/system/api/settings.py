@@ -1,0 +1,221 @@
+#!/usr/bin/env python3
+"""settings.py [TEST...] - the settings with which etcd 2.3, 3.4 and 3.5 start: copse starts with them too, and those that mean
+something here do what they say. Needs no network."""
+import os
+import re
+import resource
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+
+from lib.harness import PATIENCE_S, Server, free_port, run, wait_for
+
+NOBODY = 65534
+
+# A settings file of etcd 3.5 with every section and every kind of value.
+ETCD_FILE = """
+name: 'default'
+wal-dir:
+quota-backend-bytes: 0
+max-snapshots: 5
+cors:
+discovery-fallback: 'proxy'
+proxy: 'off'
+initial-cluster-token: 'etcd-cluster'
+enable-grpc-gateway: true
+experimental-snapshot-catch-up-entries: 5000
+client-transport-security:
+  cert-file:
+  client-cert-file:
+  client-cert-auth: false
+  allowed-cn:
+  allowed-hostname:
+  auto-tls: false
+peer-transport-security:
+  key-file:
+  client-key-file:
+  allowed-cn:
+  trusted-ca-file:
+  max-wals: 7
+socket-options:
+  reuse-port: false
+  reuse-address: true
+self-signed-cert-validity: 1
+log-level: debug
+logger: zap
+log-outputs: [stderr]
+auto-compaction-retention: "1"
+"""
+
+
+def log_of(server):
+    server.log.seek(0)
+    return server.log.read().decode()
+
+
+def serve(*words, env=None):
+    """A start that is refused, or an option that ends at once."""
+    return subprocess.run([os.environ["COPSE"], "serve", *words], env=dict(os.environ, **(env or {})), stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+
+
+def flags_of_etcd_are_taken():
+    with Server("--experimental-enable-lease-checkpoint-persist", "--unsafe-no-fsync", "--socket-reuse-address",
+                "--v2-deprecation=write-only", "--client-cert-file=x", env=dict(os.environ, ETCD_RAFT_READ_TIMEOUT="5s", ETCD_DATA_DRI="x")) as s:
+        wait_for(lambda: "server.serving" in log_of(s), "the end of the start")
+        assert 'variable=ETCD_DATA_DRI reason="no flag has this name; did you mean --data-dir?"' in log_of(s), log_of(s)
+        told = re.findall(r"option\.no_effect flag=(\S+) reason=", log_of(s))
+        assert sorted(told) == ["client-cert-file", "experimental-enable-lease-checkpoint-persist", "raft-read-timeout",
+                                "socket-reuse-address", "unsafe-no-fsync", "v2-deprecation"], told
+
+
+def files_of_etcd_are_taken():
+    with tempfile.TemporaryDirectory() as top:
+        path = os.path.join(top, "etcd.yaml")
+        with open(path, "w") as f:
+            f.write(ETCD_FILE)
+        with Server("--config-file", path) as s:
+            wait_for(lambda: "server.serving" in log_of(s), "the end of the start")
+            assert "flag=max-wals reason=\"it stands in a section" in log_of(s), log_of(s)
+
+
+def clients_are_served_at_http_urls():
+    port = free_port()
+    with Server("--listen-client-http-urls", "http://127.0.0.1:%d" % port) as s:
+        s.put("/a", "1")
+        s.port = port
+        assert s.ask("GET", "/v2/keys/a")[0] == 200
+
+
+def ports_are_shared():
+    port = free_port()
+    with socket.socket() as other:
+        other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+        other.bind(("127.0.0.1", port))
+        url = ["--listen-client-urls", "http://127.0.0.1:%d" % port]
+        others = ["--advertise-client-urls", "http://127.0.0.1:%d" % free_port()]
+        with tempfile.TemporaryDirectory() as top:
+            done = serve("--data-dir", top + "/d", *others, *url)
+            assert done.returncode == 1 and "Address already in use" in done.stderr, done
+        s = Server(*url, "--socket-reuse-port")
+        s.port = port
+        with s:
+            s.put("/a")
+
+
+def large_logs_are_set_aside():
+    with tempfile.TemporaryDirectory() as top:
+        log = os.path.join(top, "copse.log")
+        old = [os.path.join(top, "copse-2020-01-0%dT00-00-00.000.log" % day) for day in (1, 2, 3)]
+        for path in old + [os.path.join(top, "copse-mine.log")]:
+            open(path, "w").close()
+        with open(log, "w") as f:
+            f.truncate(1 << 20)
+        with Server("--log-outputs", "stderr," + log, "--enable-log-rotation", "--log-rotation-config-json",
+                    '{"maxsize": 1, "maxbackups": 2, "compress": false}') as s:
+            wait_for(lambda: len(os.listdir(top)) == 4 and os.path.exists(log), "the old file to be set aside")
+            s.process.send_signal(1)
+            wait_for(lambda: "server.reread" in open(log).read(), "a line in the new file")
+            wait_for(lambda: "server.reread" in log_of(s), "the line on standard error")
+        left = sorted(os.listdir(top))
+        assert left[0] == os.path.basename(old[2]) and left[2:] == ["copse-mine.log", "copse.log"], left
+        assert os.path.getsize(os.path.join(top, left[1])) >= 1 << 20, left
+
+
+# How the logs of etcd 3.x and of 2.3 begin.
+ETCD_LOGS = [bytes.fromhex("0400000000000084 0804100000000000 2000000000000000"), bytes.fromhex("0400000000000000 080410001f000000")]
+
+
+def make_etcd_dir(path, head):
+    os.makedirs(os.path.join(path, "member", "wal"))
+    with open(os.path.join(path, "member", "wal", "%016x-%016x.wal" % (0, 0)), "wb") as f:
+        f.write(head)
+
+
+def directories_of_etcd_are_named():
+    with tempfile.TemporaryDirectory() as top:
+        for i, head in enumerate(ETCD_LOGS):
+            old = os.path.join(top, "old%d.etcd" % i)
+            make_etcd_dir(old, head)
+            for words in (["serve", "--data-dir", old], ["serve", "--data-dir", old, "--wal-dir", top + "/w"], ["dump", old]):
+                done = subprocess.run([os.environ["COPSE"], *words], capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+                advice = "%s belongs to etcd; run copse restore %s --data-dir NEW\n" % (old, old)
+                assert done.returncode == 1 and advice in done.stderr, (words, done)
+                assert "damaged" not in done.stdout + done.stderr, (words, done)
+            assert sorted(os.listdir(top)) == ["old%d.etcd" % j for j in range(i + 1)]
+        # Its log is elsewhere.
+        apart = os.path.join(top, "apart.etcd")
+        os.makedirs(os.path.join(apart, "member", "snap"))
+        open(os.path.join(apart, "member", "snap", "db"), "w").close()
+        done = serve("--data-dir", apart)
+        assert done.returncode == 1 and "belongs to etcd" in done.stderr, done
+
+
+def a_start_beside_data_of_etcd_says_so():
+    with tempfile.TemporaryDirectory() as top:
+        make_etcd_dir(os.path.join(top, "default.etcd"), ETCD_LOGS[0])
+        for told in 1, 0:  # the second start has data of its own
+            with Server("--data-dir", os.path.join(top, "default.copse")) as s:
+                wait_for(lambda s=s: "server.serving" in log_of(s), "the end of the start")
+                assert log_of(s).count("datadir.etcd_beside etcd=%s/default.etcd" % top) == told, log_of(s)
+
+
+def print_config_refuses_what_a_start_refuses():
+    with tempfile.TemporaryDirectory() as top:
+        data = ["--data-dir", top + "/d"]
+        link = os.path.join(top, "link")
+        os.symlink("/absent/place", link)
+        url = ["--advertise-client-urls", "https://a:1", "--listen-client-urls", "https://127.0.0.1:%d" % free_port()]
+        twice = "http://127.0.0.1:%d" % free_port()
+        for flags, reason in ((["--log-level", "loud"], "it is one of debug"),
+                              (["--initial-cluster", "a=http://b:1"], "couldn't find local name"),
+                              ([*url, "--cert-file", "/absent/c", "--key-file", "/absent/k"], "open /absent/"),
+                              (["--peer-client-cert-file", "/absent/c", "--peer-client-key-file", "/absent/k"], "open /absent/"),
+                              (["--access-log", "/absent/log"], "open /absent/log: No such file"),
+                              (["--force-new-cluster"], "there is none in"),
+                              (["--listen-metrics-urls", "http://no.such.host.invalid:1"], "--listen-metrics-urls takes addresses"),
+                              (["--listen-peer-urls", twice, "--listen-metrics-urls", twice],
+                               "which cannot serve both"),
+                              (["--data-dir", link], "it is a link that leads nowhere")):
+            start = serve(*data, *flags)
+            done = serve(*data, *flags, "--print-config")
+            assert reason in start.stderr and reason in done.stderr, (flags, start, done)
+            assert start.returncode == done.returncode != 0 and done.stdout == "", (flags, start, done)
+        shutil.rmtree(top + "/d", ignore_errors=True)
+        done = serve(*data, "--name", "m", "--print-config")
+        assert done.returncode == 0 and "\nname: m\n" in done.stdout and os.listdir(top) == ["link"], done
+
+
+def a_full_device_is_told():
+    for flag in "--version", "--help", "--print-config":
+        with open("/dev/full", "w") as full:
+            done = subprocess.run([os.environ["COPSE"], "serve", flag], stdout=full, stderr=subprocess.PIPE, text=True,
+                                  timeout=PATIENCE_S, check=False)
+        assert done.returncode == 1 and "the output could not be written" in done.stderr, done
+
+
+def few_threads(top):
+    """Run in the child: root is not held to the limit."""
+    resource.setrlimit(resource.RLIMIT_NPROC, (1, 1))
+    if os.getuid() == 0:
+        os.chown(top, NOBODY, NOBODY)
+        os.setgid(NOBODY)
+        os.setuid(NOBODY)
+
+
+def a_limit_of_threads_is_named():
+    if os.environ.get("COPSE_SANITIZE", "no") != "no":
+        return  # it has threads of its own
+    with tempfile.TemporaryDirectory() as top, open(os.environ["COPSE"], "rb") as program:
+        # The sources may be where only root can look.
+        done = subprocess.run(["/proc/self/fd/%d" % program.fileno(), "serve", "--data-dir", top + "/d"], capture_output=True, text=True,
+                              pass_fds=[program.fileno()], preexec_fn=lambda: few_threads(top), timeout=PATIENCE_S, check=False)
+        assert done.returncode == 1 and "Resource temporarily unavailable; raise the limit of threads: ulimit -u" in done.stderr, done
+
+
+if __name__ == "__main__":
+    sys.exit(run([flags_of_etcd_are_taken, files_of_etcd_are_taken, clients_are_served_at_http_urls, ports_are_shared,
+                  large_logs_are_set_aside, directories_of_etcd_are_named, a_start_beside_data_of_etcd_says_so,
+                  print_config_refuses_what_a_start_refuses, a_full_device_is_told, a_limit_of_threads_is_named], sys.argv[1:]))

@@ -1,0 +1,283 @@
+#!/usr/bin/env python3
+"""Transactions and leases over HTTP: /v2/txn and /v2/leases. $COPSE is the program. Standard library only.
+
+  txn.py [NAME ...]    all tests, or those named
+"""
+import base64
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+
+from lib.harness import Server, run, wait_for
+
+MIB = 1 << 20
+
+
+def txn(server, **body):
+    """POST /v2/txn; `if_` and `else_` stand for the names that Python keeps for itself."""
+    status, answer = server.ask("POST", "/v2/txn", json.dumps({k.rstrip("_"): v for k, v in body.items()}))
+    return status, json.loads(answer)
+
+
+def write(key, value="", **more):
+    return dict(action="set", key=key, value=value, **more)
+
+
+def lease(server, method, key, **fields):
+    form = "&".join("%s=%s" % pair for pair in fields.items())
+    query, body = ("?" + form, None) if method == "DELETE" else ("", form)
+    status, answer = server.ask(method, "/v2/leases" + key + query, body)
+    return status, json.loads(answer)
+
+
+def take(server, key, ttl=600, **fields):
+    """Gives the number of the new lease."""
+    status, answer = lease(server, "POST", key, ttl=ttl, **fields)
+    assert status == 201, (status, answer)
+    return answer["node"]["createdIndex"]
+
+
+def leases(server):
+    status, answer = server.ask("GET", "/v2/leases")
+    assert status == 200, (status, answer)
+    return json.loads(answer)["leases"]
+
+
+def exists(server, key):
+    return server.ask("GET", "/v2/keys" + key)[0] == 200
+
+
+def expect_error(got, status, code, cause):
+    assert (got[0], got[1].get("errorCode"), got[1].get("cause", "")) == (status, code, cause), got
+
+
+def all_or_nothing():
+    with Server() as server:
+        server.put("/a", "1")
+        before = server.index()
+        got = txn(server, then=[write("/b"), dict(action="create", key="/a"), write("/c")])
+        expect_error(got, 412, 105, "/a")
+        assert server.index() == before and not exists(server, "/b")
+        status, got = txn(server, if_=[{"key": "/a", "value": "1", "exists": True}],
+                          then=[write("/b", "x"), dict(action="get", key="/a")])
+        assert status == 200 and got["succeeded"], got
+        assert [r["action"] for r in got["results"]] == ["set", "get"], got
+        assert got["results"][0]["node"]["modifiedIndex"] == before + 1 == server.index(), got
+        expect_error(txn(server, if_=[{"key": "/a", "value": "2"}]), 412, 101, "/a [2 != 1]")
+        expect_error(txn(server, if_=[{"key": "/no", "createdIndex": 4}]), 412, 101, "/no [4 != ]")
+        expect_error(txn(server, if_=[{"key": "/no", "exists": True}]), 412, 101, "/no [true != false]")
+        got = txn(server, if_=[{"key": "/a", "value": "2"}], then=[write("/d")], else_=[])
+        assert got == (200, {"succeeded": False, "results": []}) and not exists(server, "/d"), got
+
+
+def events_come_as_if_written_one_by_one():
+    with Server() as server:
+        first = server.index() + 1
+        assert txn(server, then=[write("/a/1"), write("/a/2", ttl=600), write("/b")])[0] == 200
+        for i, key in enumerate(("/a/1", "/a/2", "/b")):
+            status, body = server.ask("GET", "/v2/keys/?wait=true&recursive=true&waitIndex=%d" % (first + i))
+            event = json.loads(body)
+            assert status == 200 and event["action"] == "set" and event["node"]["key"] == key, event
+
+
+def bad_requests():
+    with Server() as server:
+        status, body = server.ask("POST", "/v2/txn", "{")
+        expect_error((status, json.loads(body)), 400, 210, "unexpected end of JSON input")
+        expect_error(txn(server, then=[dict(action="sett", key="/a")]), 400, 209, 'then[0]: unknown action "sett"')
+        expect_error(txn(server, then=[write("/a")] * 2), 400, 209,
+                     "then[0]: its key is, or contains, another key of the list")
+        assert server.ask("POST", "/v2/txn", b" " * (10 * MIB + 1))[0] == 400
+        assert server.ask("GET", "/v2/txn")[0] == 405
+        assert server.ask("GET", "/v2/leases/a")[0] == 405
+        for ttl in ("", "0", "86401", "x"):
+            assert lease(server, "POST", "/a", ttl=ttl)[1]["errorCode"] == 209, ttl
+        assert lease(server, "PUT", "/a")[1]["errorCode"] == 209
+        status, body = server.ask("DELETE", "/v2/leases/a", "createdIndex=5")
+        assert status == 400 and "in the URL" in json.loads(body)["cause"], body
+        expect_error(lease(server, "POST", "/", ttl=1), 400, 107, "/")
+
+
+def who_has_a_lease():
+    with Server() as server:
+        first = take(server, "/l", value="me")
+        expect_error(lease(server, "POST", "/l", ttl=5), 412, 105, "/l")
+        status, got = lease(server, "PUT", "/l", createdIndex=first)
+        assert status == 200 and got["action"] == "renew" and got["node"]["value"] == "me", got
+        assert server.ask("PUT", "/v2/keys/l", "value=new&prevExist=true")[0] == 200  # keeps the number
+        assert lease(server, "PUT", "/l", createdIndex=first)[1]["node"]["value"] == "new"
+        status, got = lease(server, "DELETE", "/l", createdIndex=first)
+        assert status == 200 and got["action"] == "delete" and got["node"]["key"] == "/l", got
+        expect_error(lease(server, "PUT", "/l", createdIndex=first), 404, 100, "/l")
+        second = take(server, "/l")
+        expect_error(lease(server, "PUT", "/l", createdIndex=first), 412, 101, "/l [%d != %d]" % (first, second))
+        expect_error(lease(server, "DELETE", "/l", createdIndex=first), 412, 101, "/l [%d != %d]" % (first, second))
+        server.put("/l")  # a plain write: an ordinary key remains
+        expect_error(lease(server, "PUT", "/l", createdIndex=second), 400, 602, "/l")
+        assert leases(server) == []
+
+
+def bound_keys():
+    with Server() as server:
+        number = take(server, "/host")
+        assert txn(server, then=[write("/a", lease="/host"), write("/b", lease="/host"),
+                                 dict(action="create", key="/d", dir=True, lease="/host")])[0] == 200
+        server.put("/d/below")
+        server.put("/b")  # replaced: it stays
+        assert leases(server) == [{"key": "/host", "createdIndex": number, "ttl": 600, "keys": ["/a", "/d"]}]
+        last = server.index()
+        status, got = lease(server, "DELETE", "/host", createdIndex=number)
+        assert status == 200 and got["node"]["modifiedIndex"] == last + 3, got  # its own key goes last
+        assert [exists(server, key) for key in ("/a", "/b", "/d/below", "/host")] == [False, True, False, False]
+        expect_error(txn(server, then=[write("/a", lease="/host")]), 404, 100, "/host")
+        expect_error(txn(server, then=[write("/a", lease="/b")]), 400, 602, "/b")
+
+
+def key_of_a_lease_is_deleted():
+    """What is bound goes with the next lease of that key."""
+    with Server() as server:
+        take(server, "/l")
+        assert txn(server, then=[write("/a", lease="/l")])[0] == 200
+        assert server.ask("DELETE", "/v2/keys/l")[0] == 200
+        assert exists(server, "/a") and leases(server) == []
+        last = server.index()
+        assert take(server, "/l") == last + 2
+        assert not exists(server, "/a")
+        event = json.loads(server.ask("GET", "/v2/keys/a?wait=true&waitIndex=%d" % (last + 1))[1])
+        assert event["action"] == "expire", event
+
+
+def limits():
+    with Server() as server:
+        take(server, "/l")
+        for i in range(0, 500, 125):
+            assert txn(server, then=[write("/k%d" % j, lease="/l") for j in range(i, i + 125)])[0] == 200
+        expect_error(txn(server, then=[write("/one-more", lease="/l")]), 403, 603, "/l")
+        assert txn(server, then=[write("/k0", "again", lease="/l")])[0] == 200
+        assert server.ask("DELETE", "/v2/keys/k7")[0] == 200
+        assert txn(server, then=[write("/one-more", lease="/l")])[0] == 200
+        server.put("/big", "x" * (9 * MIB))
+        reads = [dict(action="get", key="/big")] * 8
+        expect_error(txn(server, then=reads), 413, 604, "")
+        assert txn(server, then=reads[:1])[0] == 200
+
+
+def leases_end():
+    """Not before their time is up. How soon after that, the clocks of a busy machine decide."""
+    with Server() as server:
+        def bind():
+            begin, number = time.monotonic(), take(server, "/l", ttl=1)
+            status, answer = txn(server, then=[write("/a", lease="/l")])
+            return status == 200 and (begin, number, answer["results"][0]["node"]["modifiedIndex"])
+
+        begin, number, last = wait_for(bind, "each lease ends before a key is bound")
+        event = json.loads(server.ask("GET", "/v2/keys/l?wait=true&waitIndex=%d" % (last + 1))[1])
+        assert time.monotonic() - begin >= 1, "too early"
+        assert event["action"] == "expire" and event["node"]["createdIndex"] == number, event
+        assert event["node"]["modifiedIndex"] == last + 2 and not exists(server, "/a"), event
+
+
+def pages_of_others():
+    with Server("--cors", "http://friend") as server:
+        own = "http://127.0.0.1:%d" % server.port
+        for path, body in (("/v2/txn", "{}"), ("/v2/leases/l", "ttl=5")):
+            for origin, allowed in ((own, True), ("http://friend", True), ("http://evil", False), ("null", False)):
+                headers = {"Origin": origin, "Content-Type": "application/x-www-form-urlencoded"}
+                status = server.ask("POST", path, body, headers)[0]
+                assert (status != 403) == allowed, (path, origin, status)
+        assert server.ask("GET", "/v2/leases", None, {"Origin": "http://evil"})[0] == 200
+
+
+def rights():
+    """Reading for conditions and `get`, writing for all else, in both lists."""
+    with Server() as server:
+        def account(path, **body):
+            status, answer = server.ask("PUT", "/v2/auth" + path, json.dumps(body), root)
+            assert status in (200, 201), (path, status, answer)
+
+        def as_user(method, path, body=None):
+            return server.ask(method, path, body, user)
+
+        root, user = ({"Authorization": "Basic " + base64.b64encode(who).decode(),
+                       "Content-Type": "application/x-www-form-urlencoded"} for who in (b"root:r", b"u:p"))
+        account("/users/root", user="root", password="r")
+        account("/roles/some", role="some",
+                permissions={"kv": {"read": ["/r/*", "/w/*"], "write": ["/w/*"]}})
+        account("/users/u", user="u", password="p", roles=["some"])
+        account("/enable")
+        account("/roles/guest", role="guest", revoke={"kv": {"read": ["/*"], "write": ["/*"]}})
+        assert server.ask("POST", "/v2/leases/x/l", "ttl=600", root)[0] == 201
+        assert as_user("POST", "/v2/leases/w/l", "ttl=600")[0] == 201
+        assert as_user("POST", "/v2/leases/r/l", "ttl=600")[0] == 401
+        shown = json.loads(as_user("GET", "/v2/leases")[1])["leases"]
+        assert [one["key"] for one in shown] == ["/w/l"], shown
+        assert server.ask("GET", "/v2/leases", None, {"Authorization": "Basic " + base64.b64encode(b"u:no").decode()})[0] == 401
+        w, r, x = (dict(action="set", key="/%s/k" % d) for d in "wrx")
+        for body, allowed in ((dict(then=[w]), True),
+                              (dict(then=[r]), False),
+                              (dict([("if", [{"key": "/r/a", "exists": True}]), ("else", [w])]), True),
+                              (dict([("if", [{"key": "/x/a", "exists": True}]), ("else", [w])]), False),
+                              (dict([("then", [w]), ("else", [x])]), False),
+                              (dict(then=[dict(action="get", key="/w/k")]), True),
+                              (dict(then=[dict(action="get", key="/x/k")]), False),
+                              (dict(then=[dict(w, lease="/w/l")]), True),
+                              (dict(then=[dict(w, lease="/x/l")]), False)):
+            status = as_user("POST", "/v2/txn", json.dumps(body))[0]
+            assert (status != 401) == allowed, (body, status)
+
+
+def audited():
+    """One line for each key that is written."""
+    with tempfile.TemporaryDirectory() as top, \
+            Server("--audit-log", os.path.join(top, "audit"), "--log-format", "json") as server:
+        def lines():
+            with open(os.path.join(top, "audit"), encoding="utf-8") as f:
+                return [json.loads(line) for line in f if line.endswith("\n")]
+
+        number = take(server, "/l")
+        assert txn(server, then=[write("/a"), dict(action="get", key="/l"), write("/b")])[0] == 200
+        assert txn(server, if_=[{"key": "/a", "exists": False}], then=[write("/c")])[0] == 412
+        assert lease(server, "DELETE", "/l", createdIndex=number)[0] == 200
+        wait_for(lambda: len(lines()) == 5, "five lines")
+        got = [(e["path"], e.get("key"), e.get("action"), e["outcome"]) for e in lines()]
+        assert got == [("/v2/leases/l", "/l", "create", "done"), ("/v2/txn", "/a", "set", "done"),
+                       ("/v2/txn", "/b", "set", "done"), ("/v2/txn", None, None, "refused"),
+                       ("/v2/leases/l", "/l", "delete", "done")], got
+
+
+class Restarted(Server):
+    """A member that is killed, and started again on its data."""
+
+    def again(self):
+        self.process.send_signal(signal.SIGKILL)
+        self.process.wait()
+        self.process = subprocess.Popen(self.process.args, stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log)
+        wait_for(self.is_ready, "the server did not start again")
+
+
+def killed():
+    """Leases and what is bound to them come back, from the log and from snapshots."""
+    with Restarted("--snapshot-count", "20") as server:
+        want = []
+        for i in range(30):
+            number = take(server, "/l%d" % i)
+            assert txn(server, if_=[{"key": "/l%d" % i, "createdIndex": number}],
+                       then=[write("/k%d" % i, lease="/l%d" % i)])[0] == 200
+            want.append({"key": "/l%d" % i, "createdIndex": number, "ttl": 600, "keys": ["/k%d" % i]})
+            if i % 10 == 5:
+                server.again()
+                assert leases(server) == want, (leases(server), want)
+        server.again()
+        for one in want:
+            assert lease(server, "PUT", one["key"], createdIndex=one["createdIndex"])[0] == 200
+        assert lease(server, "DELETE", "/l3", createdIndex=want[3]["createdIndex"])[0] == 200
+        assert not exists(server, "/k3")
+
+
+if __name__ == "__main__":
+    sys.exit(run((all_or_nothing, events_come_as_if_written_one_by_one, bad_requests, who_has_a_lease, bound_keys,
+                  key_of_a_lease_is_deleted, limits, leases_end, pages_of_others, rights, audited, killed), sys.argv[1:]))

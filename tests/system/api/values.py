@@ -1,0 +1,223 @@
+#!/usr/bin/env python3
+"""What /v2/keys has beyond v2, over HTTP: values as they are, conditions in headers, parts of listings. $COPSE is the
+program. Standard library only.
+
+  values.py [NAME ...]    all tests, or those named
+"""
+import http.client
+import json
+import os
+import random
+import subprocess
+import sys
+import threading
+from urllib.parse import quote
+
+from lib.harness import PATIENCE_S, Server, run
+
+MIB = 1 << 20
+SIZES = (0, 1, 2048, 2049, 65536, 65537, MIB + 1, 10 * MIB)  # at the edges of how replies are sent
+
+
+class Client:
+    """One connection; ask() gives status, headers and body."""
+
+    def __init__(self, server):
+        self.conn = http.client.HTTPConnection("127.0.0.1", server.port, timeout=PATIENCE_S)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.conn.close()
+
+    def ask(self, method, path, body=None, headers=(), **how):
+        self.conn.putrequest(method, "/v2/keys" + path, skip_accept_encoding=True)
+        for name, value in headers:
+            self.conn.putheader(name, value)
+        if how.get("chunked"):
+            self.conn.putheader("Transfer-Encoding", "chunked")
+            self.conn.endheaders([body], encode_chunked=True)
+        else:
+            if body is not None:
+                self.conn.putheader("Content-Length", str(len(body)))
+            self.conn.endheaders(body)
+        answer = self.conn.getresponse()
+        return answer.status, answer.headers, answer.read()
+
+
+def values_go_up_and_down():
+    seed = random.randrange(1 << 32)
+    bytes_of = random.Random(seed).randbytes
+    with Server() as server, Client(server) as client:
+        for size in SIZES:
+            value = bytes_of(size)
+            status, headers, body = client.ask("PUT", "/v?raw", value, chunked=size % 2)
+            assert status in (200, 201) and not body, (seed, size, status, body[:200])
+            tag = headers["ETag"]
+            assert tag == '"%s"' % headers["X-Etcd-Index"], (seed, size, tag)
+            status, headers, body = client.ask("GET", "/v?raw")
+            assert status == 200 and body == value, (seed, size, status, len(body))
+            assert headers["ETag"] == tag and headers["Content-Length"] == str(size), (seed, size, headers.items())
+            assert headers["Content-Type"] == "text/plain; charset=utf-8", headers.items()
+            assert headers["X-Content-Type-Options"] == "nosniff", headers.items()
+            assert headers["Content-Security-Policy"] == "sandbox", headers.items()
+            status, headers, body = client.ask("HEAD", "/v?raw")
+            assert (status, headers["Content-Length"], body) == (200, str(size), b""), (seed, size, headers.items())
+        status, _, body = client.ask("PUT", "/v?raw", bytes_of(10 * MIB + 1))
+        assert status == 400 and b'"errorCode":210' in body, (status, body[:200])
+
+
+def the_client_stores_large_files():
+    """It sends a form, in which most bytes of a binary file could take three."""
+    value = "é%&+;= \n\0".encode() * 400_000
+    with Server() as server, Client(server) as client:
+        patience = "%ds" % PATIENCE_S
+        subprocess.run([os.environ["COPSE"], "--timeout", patience, "--total-timeout", patience, "--endpoints",
+                        "http://127.0.0.1:%d" % server.port, "set", "/v"], input=value, stdout=subprocess.DEVNULL, check=True)
+        assert client.ask("GET", "/v?raw")[2] == value
+
+
+def headers_arrive():
+    """What they mean is tested with the API alone."""
+    with Server() as server, Client(server) as client:
+        assert client.ask("PUT", "/a?raw", b"1", [("If-None-Match", "*")])[0] == 201
+        assert client.ask("PUT", "/a?raw", b"2", [("if-none-match", "*")])[0] == 412
+        tag = client.ask("GET", "/a?raw")[1]["ETag"]
+        status, headers, body = client.ask("GET", "/a?raw", None, [("If-None-Match", tag)])
+        assert (status, headers["ETag"], body) == (304, tag, b""), (status, headers.items(), body)
+        assert "Content-Length" not in headers, headers.items()  # a cache would take it for that of the value
+        assert client.ask("PUT", "/a?raw", b"3", [("If-Match", tag), ("If-Match", tag)])[0] == 400  # a list
+        assert client.ask("PUT", "/a?raw", b"3", [("If-Match", tag)])[0] == 200
+        assert client.ask("PUT", "/a?raw", b"4", [("If-Match", tag)])[0] == 412
+        assert client.ask("GET", "/a?raw")[2] == b"3"  # the headers of a request do not stay for the next
+
+
+def pages_can_read_tags():
+    """A browser shows a page of another origin only the headers that it is told to."""
+    expose, origin = "Access-Control-Expose-Headers", [("Origin", "http://page")]
+    with Server("--cors", "http://page") as server, Client(server) as client:
+        headers = client.ask("PUT", "/a?raw", b"1", origin)[1]
+        assert "ETag" in headers[expose].split(", "), headers.items()
+        assert client.ask("GET", "/a", None, origin + [("If-None-Match", '"1"')])[1][expose] == headers[expose]
+        assert expose not in client.ask("GET", "/a", None, origin)[1]  # as in v2
+        assert expose not in client.ask("GET", "/a?raw")[1]
+
+
+NAMES = ["a", "b", "b+", "b&", "c d", "é", "_h", "_", "zz", "zz0"]
+
+
+def grow(server, rnd):
+    """A random tree of some hundred keys, and a directory that is larger than a piece of a reply."""
+    with Client(server) as client:
+        def put(path, value=b""):
+            status = client.ask("PUT", quote(path) + "?raw", value)[0]
+            assert status in (200, 201, 400, 403), status  # a file stands in the way, or a directory there
+        for _ in range(300):
+            put("/" + "/".join(rnd.choice(NAMES) for _ in range(rnd.randrange(1, 5))), b"v" * rnd.randrange(9))
+        for i in range(700):
+            put("/%s%d" % (rnd.choice(["wide/_x", "wide/x", "wide/"]), i), b"w" * 100)
+        client.ask("PUT", "/empty?dir=true", b"")
+
+
+def files_below(node):
+    return sum(files_below(n) if n.get("dir") else 1 for n in node.get("nodes", []))
+
+
+def part_of(node, depth, keys, hidden, after, limit, counts):
+    """What a listing should be, out of the whole tree."""
+    part = {k: v for k, v in node.items() if k != "nodes" and not (keys and k == "value")}
+    if not node.get("dir"):
+        return part
+    if depth == 0:
+        return dict(part, count=files_below(node)) if counts else part
+    nodes = [n for n in node.get("nodes", []) if hidden or not n["key"].rsplit("/", 1)[1].startswith("_")]
+    nodes = [n for n in nodes if n["key"].encode() > after.encode()][:limit]
+    if nodes:
+        part["nodes"] = [part_of(n, depth - 1, keys, hidden, "", None, counts) for n in nodes]
+    return part
+
+
+def lines_of(node):
+    """The same as lines; the server escapes less of a path than Python."""
+    for n in node.get("nodes", []):
+        yield quote(n["key"], safe="/$,:@") + ("/" if n.get("dir") else "")
+        yield from lines_of(n)
+
+
+def all_nodes(node):
+    yield node
+    for n in node.get("nodes", []):
+        yield from all_nodes(n)
+
+
+def listings_are_parts_of_the_tree():
+    seed = random.randrange(1 << 32)
+    rnd = random.Random(seed)
+    with Server() as server:
+        grow(server, rnd)
+        with Client(server) as client:
+            whole = json.loads(client.ask("GET", "/?recursive=true&hidden")[2])["node"]
+            nodes = list(all_nodes(whole))
+            assert len(nodes) > 500, len(nodes)
+            dirs = [n for n in nodes if n.get("dir")]
+            for _ in range(600):
+                node = rnd.choice(nodes if rnd.random() < 0.1 else dirs)
+                path, query = node.get("key", ""), []
+                depth, after, limit = rnd.choice([None, 0, 1, 2, 3, 1024]), "", None
+                keys, hidden, raw = (rnd.random() < 0.4 for _ in range(3))
+                query += ["depth=%d" % depth] if depth is not None else []
+                query += ["keys"] if keys else []
+                query += ["hidden=true"] if hidden else []
+                if depth in (None, 0, 1) and rnd.random() < 0.7:
+                    limit = rnd.choice([1, 2, 3, 50, 10 ** 6])
+                    children = [n["key"] for n in node.get("nodes", [])] + [path + "/b0", path + "/~"]
+                    after = rnd.choice([""] + children)
+                    query += ["limit=%d" % limit, "after=" + quote(after, safe="/")]
+                wanted = part_of(node, 1 if depth is None else depth, keys, hidden, after, limit, depth is not None)
+                if keys and raw:
+                    query.append("raw")
+                    wanted = "".join(x + "\n" for x in lines_of({"nodes": [wanted]} if not node.get("dir") else wanted))
+                got = client.ask("GET", quote(path or "/") + "?" + "&".join(query))[2].decode()
+                if not (keys and raw):
+                    got = json.loads(got)["node"]
+                assert got == wanted, (seed, path, query, got, wanted)
+
+
+def pages_while_others_write():
+    """A key that exists all the time is on exactly one page, and pages are in order."""
+    with Server() as server, Client(server) as client:
+        stays = ["/p/%04d" % i for i in range(0, 2000, 2)]
+        for key in stays:
+            client.ask("PUT", key + "?raw", b"")
+        ended = threading.Event()
+
+        def write():
+            rnd = random.Random(1)
+            with Client(server) as other:
+                while not ended.is_set():
+                    key = "/p/%04d" % rnd.randrange(1, 2000, 2)
+                    other.ask(rnd.choice(["PUT", "DELETE"]), key, b"")
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        try:
+            for limit in (1, 7, 100, 999):
+                seen, after = [], ""
+                while True:
+                    page = client.ask("GET", "/p?keys&raw&limit=%d&after=%s" % (limit, after))[2].decode().split()
+                    seen += page
+                    if len(page) < limit:
+                        break
+                    after = page[-1]
+                assert seen == sorted(set(seen)), limit
+                assert set(stays) <= set(seen), (limit, set(stays) - set(seen))
+        finally:
+            ended.set()
+            writer.join()
+
+
+if __name__ == "__main__":
+    tests = [values_go_up_and_down, the_client_stores_large_files, headers_arrive, pages_can_read_tags,
+             listings_are_parts_of_the_tree, pages_while_others_write]
+    sys.exit(run(tests, sys.argv[1:]))

@@ -1,0 +1,253 @@
+#!/usr/bin/env python3
+"""Wall clocks that are wrong and are set while servers run: a key lives as long as its TTL says, and `expiration` is that of
+the corrected clock.
+
+  COPSE=src/copse clocks.py [NAME ...]
+
+The servers run under libfaketime, which changes their wall clock alone, and a library that says whether it is synchronized.
+Skipped where libfaketime is not installed. It does not go together with the sanitizers, which want to be loaded first.
+Standard library only.
+"""
+import calendar
+import glob
+import json
+import os
+import subprocess
+import sys
+import time
+
+from lib import group
+from lib.group import Group, wait_for
+
+LIBRARY = (glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") + [None])[0]
+HOUR = 3600
+TTL = 1000
+ERROR_S = 3  # of seconds that are rounded, and of a clock that is looked at once a second
+
+# What the kernel says of its clock: it is synchronized as long as there is the file $SYNCED.
+ADJTIMEX = r'''
+#include <stdlib.h>
+#include <sys/timex.h>
+#include <unistd.h>
+int adjtimex(struct timex *t)
+{
+    t->maxerror = access(getenv("SYNCED"), F_OK) == 0 ? 1000 : 16000000;
+    return 0;
+}
+'''
+
+
+class Member(group.Member):
+    """Its wall clock is off by what its clock file says."""
+    off = 0
+
+    def __init__(self, top, name):
+        super().__init__(top, name)
+        self.clock = os.path.join(top, name + ".clock")
+        self.synced = os.path.join(top, name + ".synced")
+        self.library = os.path.join(top, "adjtimex.so")
+        if not os.path.exists(self.library):
+            subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.library], input=ADJTIMEX.encode(), check=True)
+
+    def set_clock(self, off):
+        """As a whole: the server reads the file at any time."""
+        with open(self.clock + ".new", "w", encoding="ascii") as f:
+            f.write("%+d\n" % off)
+        os.rename(self.clock + ".new", self.clock)
+
+    def synchronize(self, on=True):
+        if on:
+            open(self.synced, "wb").close()
+        elif os.path.exists(self.synced):
+            os.remove(self.synced)
+
+    def reboot(self):
+        """While the server is stopped: its note of the time is of another boot then, and NTP has not set the clock."""
+        assert self.process is None
+        with open(os.path.join(self.data, "member", "time"), "r+b") as f:
+            f.write(b"%016x" % 1)
+        self.synchronize(False)
+
+    def start(self, cluster, *flags):
+        assert self.process is None
+        env = dict(os.environ, LD_PRELOAD=LIBRARY + ":" + self.library, SYNCED=self.synced,
+                   FAKETIME_TIMESTAMP_FILE=self.clock, FAKETIME_NO_CACHE="1", FAKETIME_DONT_FAKE_MONOTONIC="1")
+        with open(self.log_path, "ab") as log:
+            self.process = subprocess.Popen([self.program] + self.words(cluster, flags), stdin=subprocess.DEVNULL,
+                                            stdout=log, stderr=log, env=env)
+
+    def kill(self):
+        """The library would have removed these at an orderly end."""
+        pid = self.process.pid
+        super().kill()
+        for name in "faketime_shm_%d", "sem.faketime_sem_%d":
+            if os.path.exists("/dev/shm/" + name % pid):
+                os.remove("/dev/shm/" + name % pid)
+
+
+class Lease:
+    """A key with a TTL, and what must be true of it."""
+
+    def __init__(self, member, key, ttl=TTL):
+        self.key, self.ttl = key, ttl
+        self.earliest = time.monotonic()
+        status, _, text = member.ask("PUT", "/v2/keys" + key, "value=x&ttl=%d" % ttl)
+        self.latest = time.monotonic()
+        assert status in (200, 201), text
+        assert "expiration" in json.loads(text)["node"], text
+
+    def check_ttl(self, member):
+        """What has passed since the key was set, and no more, is gone of its TTL. Gives the node."""
+        def ask():
+            begin = time.monotonic()
+            node = member.node(self.key)
+            return node and (node, begin - self.latest, time.monotonic() - self.earliest)
+        node, passed_least, passed_most = wait_for(ask, "%s has lost %s" % (member.name, self.key))
+        assert self.ttl - passed_most - ERROR_S <= node["ttl"] <= self.ttl - passed_least + ERROR_S, node
+        return node
+
+    def check(self, member):
+        """Also by the true wall clock, as soon as the server has seen that its own was set."""
+        def right():
+            node = self.check_ttl(member)
+            shown = calendar.timegm(time.strptime(node["expiration"][:19], "%Y-%m-%dT%H:%M:%S"))
+            return abs(shown - node["ttl"] - time.time()) <= ERROR_S
+        wait_for(right, "%s does not show the right expiration" % member.name)
+
+
+def group_of(n, off):
+    g = Group(n, member=Member)
+    for m in g.all:
+        m.set_clock(off)
+    return g
+
+
+def restart(g, m):
+    assert m.stop() == 0
+    g.start(m)
+
+
+def one_corrected(off):
+    """Started with a wrong clock that is corrected seconds later, and restarted before and after."""
+    with group_of(1, off) as g:
+        g.start()
+        m = g.all[0]
+        before = Lease(m, "/before")
+        restart(g, m)
+        before.check_ttl(m)
+        m.set_clock(0)
+        before.check(m)
+        after = Lease(m, "/after")
+        for _ in range(2):
+            before.check(m)
+            after.check(m)
+            m.kill()
+            g.start(m)
+        short = Lease(m, "/short", 1)
+        wait_for(lambda: m.node(short.key) is None, "a key that outlives its TTL")
+
+
+def test_never_set():
+    one_corrected(-int(time.time()) + 100)
+
+
+def test_slow():
+    one_corrected(-2 * HOUR)
+
+
+def test_fast():
+    one_corrected(2 * HOUR)
+
+
+def test_restarted_with_a_wrong_clock():
+    with group_of(1, 0) as g:
+        g.start()
+        m = g.all[0]
+        lease = Lease(m, "/k")
+        for off in 2 * HOUR, -2 * HOUR, 0:
+            assert m.stop() == 0
+            m.set_clock(off)
+            g.start(m)
+            lease.check_ttl(m)
+        lease.check(m)
+
+
+def test_rolling_restart():
+    """All clocks are corrected one after the other, and so are the members restarted; each leads once."""
+    with group_of(3, 2 * HOUR) as g:
+        g.start()
+        lease = Lease(g.all[0], "/k")
+        for m in g.all:
+            m.set_clock(0)
+        for m in g.all:
+            restart(g, m)
+            lease.check(m)
+        for m in g.all:
+            lease.check(m)
+
+
+def test_clocks_that_differ():
+    """Whoever leads shows its own clock; no TTL changes."""
+    with group_of(3, 0) as g:
+        for i, m in enumerate(g.all):
+            m.set_clock(i * HOUR)
+        g.start()
+        lease = Lease(g.all[0], "/k")
+        for _ in range(3):
+            leader = g.leader()
+            restart(g, leader)
+            for m in g.all:
+                lease.check_ttl(m)
+
+
+def off_for_a_night(n, synced_first):
+    """All machines: what was to expire meanwhile has, and an older program could still use the data."""
+    with group_of(n, 0) as g:
+        for m in g.all:
+            m.synchronize()
+        g.start()
+        gone, stays = Lease(g.all[0], "/gone", 4 * HOUR), Lease(g.all[0], "/stays", 12 * HOUR)
+        for m in g.all:
+            m.has("/stays", "x")
+        for m in g.all:
+            assert m.stop() == 0
+        for m in g.all:
+            m.reboot()
+            m.set_clock(8 * HOUR)
+            m.synchronize(synced_first)
+        g.start()
+        if not synced_first:
+            gone.check_ttl(g.all[0])
+            for m in g.all:
+                m.synchronize()
+        stays.ttl -= 8 * HOUR
+        for m in g.all:
+            wait_for(lambda m=m: m.node("/gone") is None, "a key outlives its TTL by a night")
+            stays.check_ttl(m)
+            assert "level.raise" not in m.log()
+
+
+def test_off_for_a_night():
+    off_for_a_night(1, True)
+
+
+def test_off_for_a_night_and_synchronized_later():
+    off_for_a_night(1, False)
+
+
+def test_all_members_off_for_a_night():
+    off_for_a_night(3, False)
+
+
+def main():
+    if LIBRARY is None:
+        print("skipped: libfaketime is not installed")
+        return 77
+    if os.environ.get("COPSE_SANITIZE", "no") != "no":
+        print("skipped: libfaketime does not go together with the sanitizers")
+        return 77
+    return group.run([f for name, f in sorted(globals().items()) if name.startswith("test_")], sys.argv[1:])
+
+
+if __name__ == "__main__":
+    sys.exit(main())

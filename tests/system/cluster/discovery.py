@@ -1,0 +1,424 @@
+#!/usr/bin/env python3
+"""Members that find each other through a token, and the server that keeps it.
+
+  COPSE=src/copse discovery.py [NAME ...]
+
+What needs a real etcd, or etcd-discovery, is skipped without one.
+"""
+import http.client
+import http.server
+import json
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import urllib.parse
+
+from lib import group
+from lib import harness
+from lib.group import Group, Member, wait_for
+
+RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "discovery.jsonl")
+
+
+def ask(url, method="GET", form=None):
+    """Status, index, text."""
+    at = urllib.parse.urlsplit(url)
+    connection = http.client.HTTPConnection(at.netloc, timeout=harness.PATIENCE_S)
+    try:
+        connection.request(method, url[url.index(at.netloc) + len(at.netloc):], form,
+                           {"Content-Type": "application/x-www-form-urlencoded"} if form else {})
+        answer = connection.getresponse()
+        return answer.status, answer.getheader("X-Etcd-Index"), answer.read().decode()
+    finally:
+        connection.close()
+
+
+def service():
+    """A group of one member."""
+    return Group(1)
+
+
+def new_token(client, size):
+    status, _, url = ask("%s/new?size=%d" % (client, size))
+    assert status == 200, (status, url)
+    return url
+
+
+def registered(url):
+    """The ids below the token, in no order."""
+    return [node["key"].rpartition("/")[2] for node in json.loads(ask(url)[2])["node"].get("nodes", [])]
+
+
+def names_at(client):
+    """Of the members that a server knows; None while it does not answer."""
+    try:
+        return sorted(m["name"] for m in json.loads(ask(client + "/v2/members")[2]).get("members", []))
+    except (OSError, ValueError, http.client.HTTPException):
+        return None
+
+
+# ---- the service
+
+def in_order(answer):
+    """Directories come unsorted."""
+    answer = json.loads(answer)
+    answer.get("node", {}).get("nodes", []).sort(key=lambda node: node["key"])
+    return answer
+
+
+def replay(client, line):
+    method, path = line["request"].split()
+    status, index, answer = ask(client + path, method, line.get("form"))
+    assert (status, index) == (line["status"], str(line["index"])), (line, status, index)
+    assert in_order(answer) == in_order(line["answer"]), (line, answer)
+
+
+def test_recorded_members():
+    """What five members of etcd asked a service of etcd, and what it answered."""
+    wrong, waits = [], []
+
+    def beside(client, line):
+        try:
+            replay(client, line)
+        except Exception as e:  # pylint: disable=broad-except  # told by the thread that waits for this one
+            wrong.append(e)
+    with harness.Server() as server, open(RECORDED, encoding="utf-8") as lines:
+        client = "http://127.0.0.1:%d" % server.port
+        for line in map(json.loads, lines):
+            if not line.get("waits"):
+                replay(client, line)
+                continue
+            watchers = server.watchers()
+            waits.append(threading.Thread(target=beside, args=(client, line)))
+            waits[-1].start()
+            wait_for(lambda n=watchers: server.watchers() > n, "the watch does not begin")
+        for thread in waits:
+            thread.join()
+    assert not wrong and waits, wrong
+
+
+class Etcd(Member):
+    """A process of the real thing."""
+    program = shutil.which("etcd")
+    by = "--discovery"
+
+    def words(self, cluster, flags):
+        words = super().words(cluster, flags)[1:]
+        words[words.index("--initial-cluster")] = self.by
+        return ["--enable-v2"] + words
+
+    def start(self, cluster, *flags):
+        for name in [name for name in os.environ if name.startswith("ETCD")]:
+            del os.environ[name]
+        super().start(cluster, *flags)
+
+    def stop(self):
+        code = super().stop()
+        return 0 if code == -signal.SIGTERM else code
+
+
+def test_members_of_etcd():
+    """Three found a cluster, a fourth becomes their proxy."""
+    if not Etcd.program:
+        print("skipped: no etcd")
+        return
+    with service() as s, Group(4, member=Etcd) as g:
+        s.start()
+        url = new_token(s.all[0].client, 3)
+        for i, m in enumerate(g.all):
+            m.start(url)
+            wait_for(lambda n=min(i + 1, 3): len(registered(url)) == n, "no member registers")
+        wait_for(lambda: names_at(g.all[3].client) == ["m1", "m2", "m3"], "the members found no cluster")
+
+
+# ---- members of copse
+
+class Seeker(Member):
+    """Its initial cluster is the URL of a token, or what else it finds the others BY."""
+    by = "--discovery"
+
+    def words(self, cluster, flags):
+        words = super().words(cluster, flags)
+        words[words.index("--initial-cluster")] = self.by
+        return words
+
+    def start(self, cluster, *flags, **variables):
+        with open(self.log_path, "ab") as log:
+            self.process = subprocess.Popen([self.program] + self.words(cluster, flags), env=dict(os.environ, **variables),
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def logs(self, text):
+        wait_for(lambda: text in self.log(), "%s does not log %s: %s" % (self.name, text, self.log()))
+
+
+def seekers(n):
+    return Group(n, member=Seeker)
+
+
+def register(url, *members):
+    """Starts them, one after the other."""
+    for m in members:
+        before = len(registered(url))
+        m.start(url)
+        wait_for(lambda n=before: len(registered(url)) == n + 1, "%s does not register" % m.name)
+
+
+def are_a_cluster(members):
+    for m in members:
+        wait_for(m.is_healthy, "%s finds no leader" % m.name)
+        wait_for(lambda m=m: names_at(m.client) == sorted(x.name for x in members), "%s misses members" % m.name)
+
+
+def test_three_of_four():
+    """Those who come first found the cluster, and start again; the last one is told what to do."""
+    with service() as s, seekers(4) as g:
+        s.start()
+        url = new_token(s.all[0].client, 3)
+        register(url, *g.all[:3])
+        are_a_cluster(g.all[:3])
+        late = g.all[3]
+        late.start(url, "--discovery-fallback", "exit")
+        assert late.ended() == 2 and "all its members. To make this one" in late.log(), late.log()
+        assert not os.path.exists(late.data), os.listdir(late.data)
+        assert [os.listdir(m.data) for m in g.all[:3]] == [["member"]] * 3
+        for m in g.all[:3]:
+            assert m.stop() == 0
+            m.start(url)
+        are_a_cluster(g.all[:3])
+        g.all[0].logs("discovery.no_effect")
+
+
+def test_six_at_once():
+    """Three places, and whoever looks may see one that is taken a moment later."""
+    with service() as s, seekers(6) as g:
+        s.start()
+        url = new_token(s.all[0].client, 3)
+        for m in g.all:
+            m.start(url, "--discovery-fallback", "exit")
+        wait_for(lambda: sum(m.process.poll() is not None for m in g.all) == 3, "more or fewer than three are left over")
+        late = [m for m in g.all if m.process.poll() is not None]
+        are_a_cluster([m for m in g.all if m not in late])
+        for m in late:
+            assert m.ended() == 2 and "already has all its members" in m.log(), m.log()
+            m.start(url, "--discovery-fallback", "exit")
+            assert m.ended() == 2 and "already has all its members" in m.log().rpartition("discovery.full")[2], m.log()
+
+
+def test_killed_while_waiting():
+    """A member that has registered goes on after a restart, unless its data is lost."""
+    with service() as s, seekers(3) as g:
+        s.start()
+        url = new_token(s.all[0].client, 3)
+        register(url, *g.all[:2])
+        for m in g.all[:2]:
+            m.logs("registered=m1")
+            m.kill()
+        shutil.rmtree(g.all[1].data)
+        g.all[1].start(url)
+        assert g.all[1].ended() == 2 and "is registered already, and not from " + g.all[1].data in g.all[1].log(), g.all[1].log()
+        assert ask(url + "/" + [x for x in registered(url) if x in g.all[1].log()][0], "DELETE")[0] == 200
+        g.all[0].start(url)
+        register(url, *g.all[1:])
+        are_a_cluster(g.all)
+
+
+def test_what_cannot_start_takes_no_place():
+    with service() as s, seekers(2) as g:
+        s.start()
+        url = new_token(s.all[0].client, 2)
+        m = g.all[0]
+        with socket.socket() as other:
+            other.bind(("127.0.0.1", 0))
+            other.listen()
+            m.start(url, "--listen-metrics-urls", "http://127.0.0.1:%d" % other.getsockname()[1])
+            assert m.ended() == 1 and "Address already in use" in m.log(), m.log()
+        m.start(url, "--peer-client-cert-file", "/absent/c", "--peer-client-key-file", "/absent/k")
+        assert m.ended() != 0 and "open /absent/" in m.log(), m.log()
+        m.start(url, "--initial-cluster-state", "existing")
+        assert m.ended() == 2 and "discovery is for new ones" in m.log(), m.log()
+        assert not registered(url)
+        register(url, *g.all)
+        are_a_cluster(g.all)
+
+
+def test_the_service_has_accounts():
+    """Guests need a right, and its absence is told."""
+    with service() as s, seekers(1) as g:
+        s.start()
+        client, m = s.all[0].client, g.all[0]
+        url = new_token(client, 1)
+        user = ["--endpoints", client, "--username", "root:r"]
+        for words in (["user", "add", "root:r"], ["auth", "enable"], ["role", "revoke", "guest", "--path", "/*", "--readwrite"]):
+            code, text = group.copse(*user, *words)
+            assert code == 0, text
+        assert ask(client + "/new")[0] == 401
+        m.start(url)
+        assert m.ended() == 2 and "copse role grant guest --path '/_etcd/registry/*' --readwrite" in m.log(), m.log()
+        code, text = group.copse(*user, "role", "grant", "guest", "--path", "/_etcd/registry/*", "--readwrite")
+        assert code == 0, text
+        m.start(new_token(client, 1))
+        are_a_cluster([m])
+
+
+class StrangeService(http.server.ThreadingHTTPServer):
+    """Has places for one member. Its lists have LIST_BYTES, and it loses the answer to the first PUT."""
+    daemon_threads = True
+
+    def __init__(self, list_bytes):
+        super().__init__(("127.0.0.1", 0), StrangeAnswer)
+        self.url = "http://127.0.0.1:%d/t" % self.server_port
+        self.list_bytes, self.puts, self.entries = list_bytes, [], {}
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+
+class StrangeAnswer(http.server.BaseHTTPRequestHandler):
+    def log_message(self, *_):  # pylint: disable=arguments-differ
+        pass
+
+    def answer(self, status, node):
+        body = json.dumps({"action": "get", "node": node}).encode()
+        if "nodes" in node:
+            body = body.ljust(self.server.list_bytes)
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(body)))
+        self.send_header("X-Etcd-Index", "7")
+        self.end_headers()
+        self.wfile.write(body)
+
+    def do_GET(self):  # pylint: disable=invalid-name
+        if "_config/size" in self.path:
+            self.answer(200, {"key": "/t/_config/size", "value": "1"})
+        else:
+            self.answer(200, {"key": "/t", "dir": True, "nodes": [{"key": k, "value": v, "createdIndex": 7} for k, v in self.server.entries.items()]})
+
+    def do_PUT(self):  # pylint: disable=invalid-name
+        value = urllib.parse.parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())["value"][0]
+        path = self.path.partition("?")[0]
+        self.server.puts.append(path)
+        known = path in self.server.entries
+        self.server.entries[path] = value
+        if known:
+            self.answer(412, {})
+        self.close_connection = True
+
+
+def test_a_strange_service():
+    """A PUT without an answer is not sent again by itself; a list may have a megabyte."""
+    with seekers(1) as g:
+        m = g.all[0]
+        with StrangeService((1 << 20) + 1) as s:
+            m.start(s.url)
+            m.logs('discovery.retry reason="the answer has more than 1048576 bytes"')
+            assert m.stop() == 0 and not s.puts
+            s.shutdown()
+        with StrangeService(1 << 20) as s:
+            m.start(s.url)
+            are_a_cluster([m])
+            assert len(s.puts) == 2 and "discovery.retry" in m.log(), (s.puts, m.log())
+            s.shutdown()
+
+
+def test_over_tls():
+    """With the authority that SSL_CERT_FILE names, and without it."""
+    if not shutil.which("openssl"):
+        print("skipped: no openssl")
+        return
+    with seekers(2) as g:
+        s, m = g.all
+        certificates = os.path.join(g.top, "certificates")
+        tool = os.path.join(os.environ.get("TOP_SRCDIR", os.path.join(os.path.dirname(RECORDED), "..", "..", "..")), "tools", "dev-certs")
+        subprocess.run([tool, certificates], env=dict(os.environ, DEV_CERTS="server=s"), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=True)
+        s.by, over_tls = "--initial-cluster", "https://127.0.0.1:%d" % harness.free_port()
+        s.start("%s=%s" % (s.name, s.peer), "--listen-client-urls", s.client + "," + over_tls, "--cert-file", certificates + "/server.pem",
+                "--key-file", certificates + "/server-key.pem")
+        wait_for(s.is_healthy, "the service does not start")
+        url = new_token(s.client, 1).replace(s.client, over_tls)
+        m.start(url)
+        m.logs("discovery.retry reason=")
+        assert m.stop() == 0 and not registered(url.replace(over_tls, s.client))
+        m.start(url, SSL_CERT_FILE=certificates + "/ca.pem")
+        are_a_cluster([m])
+
+
+def test_the_service_goes_away():
+    """And comes back without an entry, which its member makes again."""
+    with service() as s, seekers(3) as g:
+        s.start()
+        url = new_token(s.all[0].client, 3)
+        register(url, *g.all[:2])
+        g.all[0].logs("registered=m1,m2")
+        assert s.all[0].stop() == 0
+        g.all[0].logs("discovery.retry reason=")
+        s.start()
+        lost = registered(url)[0]
+        assert ask(url + "/" + lost, "DELETE")[0] == 200
+        wait_for(lambda: lost in registered(url), "the member does not register again")
+        g.all[2].start(url)
+        are_a_cluster(g.all)
+
+
+def test_the_manager_is_told():
+    """A start that waits is not taken for one that hangs, and ends at once when it is to."""
+    with service() as s, seekers(1) as g, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        s.start()
+        path = os.path.join(g.top, "notify")
+        manager.bind(path)
+        manager.settimeout(harness.PATIENCE_S)
+        m, told = g.all[0], ""
+        m.start(new_token(s.all[0].client, 2), NOTIFY_SOCKET=path)
+        while "1 of 2 members have registered: m1" not in told:
+            told = manager.recv(4096).decode()
+        assert told.startswith("EXTEND_TIMEOUT_USEC=240000000\nSTATUS="), told
+        assert m.stop() == 0
+
+
+def test_a_token_on_etcd():
+    if not Etcd.program:
+        print("skipped: no etcd")
+        return
+    with Group(1, member=Etcd) as s, seekers(3) as g:
+        s.all[0].by = "--initial-cluster"
+        s.start()
+        url = s.all[0].client + "/v2/keys/any/where/t"
+        assert ask(url + "/_config/size", "PUT", "value=3")[0] == 201
+        register(url, *g.all)
+        are_a_cluster(g.all)
+
+
+def listens(address):
+    host, port = address.split(":")
+    with socket.socket() as s:
+        return s.connect_ex((host, int(port))) == 0
+
+
+def test_a_token_of_etcd_discovery():
+    """Debian's package, in front of copse. It reads its settings in /etc only, so it gets one of its own."""
+    program = shutil.which("discovery.etcd.io")
+    if not program or subprocess.run(["unshare", "-Urm", "true"], stderr=subprocess.DEVNULL, check=False).returncode != 0:
+        print("skipped: no etcd-discovery, or no way to give it settings")
+        return
+    with service() as s, seekers(3) as g:
+        s.start()
+        own, settings = "127.0.0.1:%d" % harness.free_port(), os.path.join(s.top, "settings")
+        with open(settings, "w", encoding="ascii") as f:
+            f.write("[server]\nprefix_url=http://%s\nweb_service_address=%s\n[etcd]\nendpoint_location=%s\n" % (own, own, s.all[0].client))
+        steps = 'mount -t tmpfs none /etc && mkdir /etc/etcd-discovery && cp "$1" /etc/etcd-discovery/etcd-discovery.conf && exec "$2"'
+        with subprocess.Popen(["unshare", "-Urm", "sh", "-c", steps, "sh", settings, program], stdin=subprocess.DEVNULL,
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+            try:
+                wait_for(lambda: process.poll() is not None or listens(own), "etcd-discovery does not start")
+                register(new_token("http://" + own, 3), *g.all)
+                are_a_cluster(g.all)
+            finally:
+                process.terminate()
+
+
+if __name__ == "__main__":
+    sys.exit(group.run([test_recorded_members, test_members_of_etcd, test_three_of_four, test_six_at_once, test_killed_while_waiting,
+                        test_what_cannot_start_takes_no_place, test_the_service_has_accounts, test_a_strange_service, test_over_tls,
+                        test_the_service_goes_away, test_the_manager_is_told, test_a_token_on_etcd,
+                        test_a_token_of_etcd_discovery], sys.argv[1:]))

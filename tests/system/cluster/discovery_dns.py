@@ -1,0 +1,90 @@
+#!/usr/bin/env python3
+"""Members that find each other in the DNS.
+
+  COPSE=src/copse discovery_dns.py [NAME ...]
+
+In a network of its own, with a name server on port 53; skipped where none can be made.
+"""
+import os
+import shutil
+import sys
+import tempfile
+
+from lib import group
+from discovery import Seeker, seekers
+from lib.group import wait_for
+from lib.own_network import NameServer, own_network
+
+
+def port_of(m):
+    return int(m.peer.rpartition(":")[2])
+
+
+def start(names, members, domain):
+    """With a record for each of them: m1.DOMAIN and so on, all at 127.0.0.1."""
+    names.records["_etcd-server._tcp." + domain] = [(port_of(m), "%s.%s" % (m.name, domain)) for m in members]
+    for m in members:
+        m.by = "--discovery-srv"
+        m.start(domain)
+
+
+def test_three_members(names):
+    """The ids come from the records, not from the addresses that the flags have. One host is not known yet, and still counts."""
+    with seekers(3) as g:
+        names.missing.add("m3.one.test")
+        start(names, g.all, "one.test")
+        assert g.all[2].ended() == 2 and "this member is not among those of one.test" in g.all[2].log(), g.all[2].log()
+        for m in g.all[:2]:
+            wait_for(m.is_healthy, "%s finds no leader" % m.name)
+        names.missing.clear()
+        g.all[2].start("one.test")
+        for m in g.all:
+            wait_for(lambda m=m: sorted((x["name"], x["peerURLs"]) for x in m.members()) ==
+                     [(x.name, ["http://%s.one.test:%d" % (x.name, port_of(x))]) for x in g.all], "%s misses members" % m.name)
+        for m in g.all:
+            assert m.stop() == 0
+            m.start("one.test")
+        for m in g.all:
+            wait_for(m.is_healthy, "%s finds no leader" % m.name)
+        proxy = Seeker(g.top, "proxy")
+        g.all.append(proxy)
+        proxy.by = "--discovery-srv"
+        proxy.start("one.test", "--proxy", "on")
+        wait_for(lambda: len(proxy.members()) == 3 if proxy.try_ask("GET", "/v2/members")[0] == 200 else False, "the proxy finds no member")
+
+
+def test_no_records(names):
+    with seekers(1) as g:
+        m = g.all[0]
+        m.by = "--discovery-srv"
+        m.start("two.test")
+        assert m.ended() == 2 and "neither _etcd-server-ssl._tcp.two.test nor _etcd-server._tcp.two.test has SRV records" in m.log(), m.log()
+        names.records["_etcd-server._tcp.two.test"] = [(1, "other.two.test")]
+        m.start("two.test")
+        assert m.ended() == 2 and "not among those of two.test: 0=http://other.two.test:1." in m.log(), m.log()
+
+
+def test_no_answer(names):
+    """The network may come up later than the member."""
+    with seekers(1) as g:
+        names.unwell = True
+        start(names, g.all, "three.test")
+        g.all[0].logs("discovery.retry reason=")
+        names.unwell = False
+        wait_for(g.all[0].is_healthy, "the member does not start")
+
+
+def main():
+    scratch = tempfile.mkdtemp(prefix="copse-discovery-dns-")
+    try:
+        if not own_network(scratch):
+            print("skipped: no network of its own")
+            return 77
+        # one after the other: they share the name server
+        return group.run([test_three_members, test_no_records, test_no_answer], sys.argv[1:], jobs=1, args=[NameServer()])
+    finally:
+        shutil.rmtree(scratch)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

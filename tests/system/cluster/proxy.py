@@ -1,0 +1,565 @@
+#!/usr/bin/env python3
+"""A proxy, which passes requests on to the members of a cluster.
+
+  COPSE=src/copse proxy.py [NAME ...]
+
+What needs a real etcd is skipped without one.
+"""
+import json
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import threading
+import urllib.parse
+
+from lib import group
+from lib import harness
+from discovery import Etcd, Seeker, ask, listens, new_token, registered
+from lib.group import Group, Member, wait_for
+from lib.plain_program import plain_program
+from lib.ports import refusing_port
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+RECORDED = os.path.join(HERE, "proxy.jsonl")
+KINDS = ["head", "methods", "form", "multipart", "chunked", "expect-100", "big-value", "post", "watch-two", "stream"]
+
+
+class Proxy(Member):
+    """CLUSTER is what --initial-cluster takes."""
+    mode = "on"
+
+    def words(self, cluster, flags):
+        return ["serve", "--data-dir", self.data, "--listen-client-urls", self.client, "--proxy", self.mode,
+                "--initial-cluster", cluster] + list(flags)
+
+    def serves(self):
+        wait_for(lambda: self.try_ask("GET", "/v2/config/local/proxy")[0] == 200, "the proxy does not serve")
+
+    def endpoints(self):
+        return sorted(json.loads(self.ask("GET", "/v2/config/local/proxy")[2])["endpoints"])
+
+    def knows(self, members):
+        wait_for(lambda: self.endpoints() == sorted(m.client for m in members), "the proxy does not know the members")
+
+
+def proxy_of(g, *flags, mode="on"):
+    """A proxy of the group's members, which ends with them."""
+    p = Proxy(g.top, "proxy%d" % len(g.all))
+    p.mode = mode
+    p.start(g.cluster(), *flags)
+    g.all.append(p)
+    p.serves()
+    return p
+
+
+# ---- what members answer, and how it gets through
+
+def test_requests_of_each_kind():
+    """Some of what was recorded of the keys of etcd; proxy_corpus.py has all of it."""
+    with Group(1) as g:
+        g.all[0].name = "default"
+        g.start()
+        p = proxy_of(g)
+        replay(p.client, *(w for c in KINDS for w in ("--case", c)))
+
+
+class FakeMember:
+    """Peer URL and client URL in one. ANSWER gets the socket and the bytes of a request, which are kept in GOT; the connection
+    is closed behind it."""
+
+    def __init__(self, answer, urls=()):
+        self.answer, self.got, self.urls = answer, [], list(urls)
+        self.listener = socket.create_server(("127.0.0.1", 0), backlog=100)
+        self.url = "http://127.0.0.1:%d" % self.listener.getsockname()[1]
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+    def serve(self):
+        while True:
+            try:
+                connection = self.listener.accept()[0]
+            except OSError:
+                return
+            threading.Thread(target=self.work, args=(connection,), daemon=True).start()
+
+    def work(self, connection):
+        with connection:
+            request = b""
+            while b"\r\n\r\n" not in request:
+                more = connection.recv(65536)
+                if not more:
+                    return
+                request += more
+            head, _, body = request.partition(b"\r\n\r\n")
+            length = [int(line.split(b":")[1]) for line in head.split(b"\r\n") if line.lower().startswith(b"content-length:")]
+            while length and len(body) < length[0]:
+                body += connection.recv(65536)
+            if request.startswith(b"GET /members "):
+                text = json.dumps([{"id": 7, "name": "m", "peerURLs": [self.url], "clientURLs": self.urls or [self.url]}])
+                connection.sendall(b"HTTP/1.1 200 OK\r\nX-Etcd-Cluster-Id: 5\r\nContent-Length: %d\r\n\r\n%s" % (len(text), text.encode()))
+                return
+            self.got.append(head + b"\r\n\r\n" + body)
+            self.answer(connection, self.got[-1])
+
+
+def fronted(top, fake, mode="on"):
+    """A proxy of the fake member, in a group's directory."""
+    p = Proxy(top, "proxy")
+    p.mode = mode
+    p.start("m=" + fake.url)
+    p.serves()
+    return p
+
+
+def raw(client, request):
+    """All that comes until the server closes the connection."""
+    at = urllib.parse.urlsplit(client)
+    with socket.create_connection((at.hostname, at.port), timeout=harness.PATIENCE_S) as s:
+        s.sendall(request)
+        s.shutdown(socket.SHUT_WR)
+        return b"".join(iter(lambda: s.recv(65536), b""))
+
+
+def parts(text, without):
+    """First line, headers in order of their names, body."""
+    head, _, body = text.partition("\r\n\r\n")
+    first, *headers = head.split("\r\n")
+    return first, sorted(h for h in headers if h.split(":")[0] not in without), body
+
+
+def test_recorded_heads():
+    """What a member got through a proxy of etcd, and what the client got."""
+    reply = (b"HTTP/1.1 207 Multi-Status\r\nContent-Type: text/x\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\nX-Etcd-Index: 7\r\nX-Gone: 1\r\n"
+             b"X-Stays: 1\r\nConnection: X-Gone\r\nKeep-Alive: 3\r\nContent-Length: 8\r\n\r\n{\"ok\":1}")
+    for case in map(json.loads, open(RECORDED, encoding="utf-8")):
+        fails = case["case"] in ("all members fail", "none left")
+        with Group(0) as g, FakeMember(lambda c, _: None if fails else c.sendall(reply)) as fake:
+            p = fronted(g.top, fake, "readonly" if case["case"].startswith("readonly") else "on")
+            g.all.append(p)
+            if case["case"] == "none left":
+                raw(p.client, case["sent"].encode())
+            answer = raw(p.client, case["sent"].encode()).decode()
+            expected = case["answer"].replace("http://127.0.0.1:3002", fake.url)
+            # A port may have more or fewer digits than the recorded one, and Go's server tells no length to HEAD.
+            lost = ("Date", "Connection") + (("Content-Length",) if case["case"] in ("own path", "readonly, HEAD") else ())
+            assert parts(answer, lost) == parts(expected, lost), (case["case"], answer)
+            assert "Date: " in answer, answer
+            got = [parts(x.decode(), ("Host",) if "HTTP/1.0" in case["sent"] else ()) for x in fake.got]
+            if "member_got" in case:  # Go's client adds two headers of its own
+                assert got == [parts(case["member_got"], ("Accept-Encoding",) + (("Host", "User-Agent") if "HTTP/1.0" in case["sent"] else ()))], got
+            else:
+                assert fails or not got, got
+
+
+# ---- members that fail
+
+def test_a_write_is_sent_once():
+    """Even if the member took it and said nothing; a read goes to the next one."""
+    def silent(*_):
+        pass
+
+    def answers(connection, _):
+        connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+    with Group(0) as g, FakeMember(silent) as bad, FakeMember(answers) as good:
+        bad.urls = [bad.url]
+        p = fronted(g.top, bad)
+        g.all.append(p)
+        status, _, text = p.ask("POST", "/v2/keys/q", "value=1")
+        assert (status, json.loads(text)["message"]) == (502, "httpproxy: no answer from %s; the write may have been done" % bad.url), text
+        assert len(bad.got) == 1, bad.got
+        assert p.ask("GET", "/v2/keys/q")[::2] == (503, '{"message":"httpproxy: zero endpoints currently available"}')
+        assert p.stop() == 0
+        shutil.rmtree(p.data)
+        both = FakeMember(silent, [bad.url, good.url])
+        with both:
+            for _ in range(5):  # the order is random
+                p.start("m=" + both.url)
+                p.serves()
+                assert p.endpoints() == sorted(both.urls)
+                assert p.ask("GET", "/v2/keys/q")[::2] == (200, "ok")
+                assert p.stop() == 0
+
+
+def test_a_write_has_its_own_connection():
+    """libcurl repeats a request when a connection that was used before breaks."""
+    def stays(connection, request):
+        if request.startswith(b"GET"):
+            connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+            fake.got.append(connection.recv(65536))
+    with Group(0) as g, FakeMember(stays) as fake:
+        p = fronted(g.top, fake)
+        g.all.append(p)
+        assert p.ask("GET", "/v2/keys/q")[::2] == (200, "ok")
+        assert p.ask("POST", "/v2/keys/q", "value=1")[0] == 502
+        assert len([x for x in fake.got if x.startswith(b"POST")]) == 1, fake.got
+
+
+class PoorProxy(Proxy):
+    program = "prlimit"
+
+    def words(self, cluster, flags):
+        return ["--nofile=400", os.environ["COPSE"]] + super().words(cluster, flags)
+
+
+def test_few_descriptors():
+    """Whoever is let in finds a member."""
+    with Group(1) as g:
+        g.start()
+        p = PoorProxy(g.top, "proxy")
+        p.start(g.cluster())
+        g.all.append(p)
+        p.serves()
+        at = urllib.parse.urlsplit(p.client)
+        clients = [socket.create_connection((at.hostname, at.port), timeout=harness.PATIENCE_S) for _ in range(300)]
+        got = {}
+        for s in clients:
+            try:
+                s.sendall(b"GET /v2/keys/a?wait=true HTTP/1.1\r\nHost: x\r\n\r\n")
+                first = s.recv(12)
+            except ConnectionError:  # refused before it asked
+                first = b"HTTP/1.1 503"
+            got[first] = got.get(first, 0) + 1
+        assert sorted(got) == [b"HTTP/1.1 200", b"HTTP/1.1 503"] and "proxy.no_answer" not in p.log(), (got, p.log())
+        for s in clients:
+            s.close()
+
+
+def test_a_list_with_the_proxy_in_it():
+    """It does not call itself, by whatever address."""
+    with Group(1) as g:
+        g.start()
+        p = Proxy(g.top, "proxy")
+        port = p.client.rpartition(":")[2]
+        own = ["http://127.0.0.1:" + port, "http://localhost:" + port, "http://127.0.0.2:" + port]
+        with FakeMember(lambda *_: None, own) as fake:
+            p.client = "http://0.0.0.0:" + port
+            p.start("m=" + fake.url)
+            p.client = own[0]
+            g.all.append(p)
+            p.serves()
+            status, _, text = p.ask("GET", "/v2/keys/")
+            assert (status, json.loads(text)["message"]) == (502, "httpproxy: unable to get response from 3 endpoint(s)"), text
+            assert p.log().count("proxy.calls_itself") == 1, p.log()
+            fake.urls = own + [g.all[0].client]
+
+
+def count(client, directory):
+    status, _, text = ask(client + "/v2/keys" + directory + "?quorum=true")
+    return len(json.loads(text)["node"].get("nodes", [])) if status == 200 else None
+
+
+def test_members_killed_under_load():
+    """Each POST that was answered is there once, and one without an answer at most once."""
+    with Group(3, *group.FAST) as g:
+        g.start()
+        members = g.all[:]
+        p = proxy_of(g)
+        p.knows(members)
+        statuses, stop = [], threading.Event()
+
+        def post():
+            while not stop.is_set():
+                statuses.append(p.ask("POST", "/v2/keys/q", "value=1")[0])
+        threads = [threading.Thread(target=post) for _ in range(4)]
+        for t in threads:
+            t.start()
+        for m in members:
+            done = statuses.count(201)
+            wait_for(lambda n=done: statuses.count(201) > n + 20, "no write is answered")
+            m.kill()
+            done = statuses.count(201)
+            wait_for(lambda n=done: statuses.count(201) > n + 20, "no write is answered without %s" % m.name)
+            m.start(g.cluster(), *g.flags)
+            wait_for(m.is_healthy, "%s does not come back" % m.name)
+        stop.set()
+        for t in threads:
+            t.join()
+        unsure = len(statuses) - statuses.count(201) - statuses.count(503)
+        there = wait_for(lambda: count(members[0].client, "/q"), "no entries")
+        assert statuses.count(201) <= there <= statuses.count(201) + unsure, (there, {s: statuses.count(s) for s in set(statuses)})
+
+
+# ---- bodies that flow
+
+def open_stream(client, path):
+    at = urllib.parse.urlsplit(client)
+    s = socket.create_connection((at.hostname, at.port), timeout=harness.PATIENCE_S)
+    s.sendall(b"GET %s HTTP/1.1\r\nHost: x\r\n\r\n" % path.encode())
+    return s
+
+
+def read_to(s, end):
+    got = b""
+    while not got.endswith(end):
+        more = s.recv(65536)
+        assert more, got
+        got += more
+    return got
+
+
+def test_many_streams():
+    """Each gets each event before the next one is written, and a proper end when the member goes."""
+    with Group(1) as g:
+        g.start()
+        m = g.all[0]
+        p = proxy_of(g)
+        streams = [open_stream(p.client, "/v2/keys/s?wait=true&stream=true&recursive=true") for _ in range(300)]
+        for s in streams:
+            assert b"200 OK" in read_to(s, b"\r\n\r\n")
+        for i in range(3):
+            m.put("/s/%d" % i, str(i))
+            for s in streams:
+                event = read_to(s, b"}\n\r\n")
+                assert b'"value":"%d"' % i in event and event.count(b"\n") == 3, event
+        waiting = open_stream(p.client, "/v2/keys/s?wait=true")
+        read_to(waiting, b"\r\n\r\n")
+        following = open_stream(p.client, "/v2/watch?key=/s&since=now")
+        read_to(following, b"}\n\r\n")
+        m.kill()
+        for s in streams + [waiting, following]:
+            assert read_to(s, b"0\r\n\r\n") == b"0\r\n\r\n"
+            s.close()
+        g.start(m)
+
+
+def test_a_client_that_leaves():
+    """Takes its watch at the member with it."""
+    with Group(1) as g:
+        g.start()
+        p = proxy_of(g)
+        s = open_stream(p.client, "/v2/keys/s?wait=true")
+        read_to(s, b"\r\n\r\n")
+
+        def watchers():
+            return json.loads(g.all[0].ask("GET", "/v2/stats/store")[2])["watchers"]
+        assert watchers() == 1
+        s.close()
+        wait_for(lambda: watchers() == 0, "the watch goes on")
+
+
+def test_a_client_that_does_not_read():
+    """The member has to wait for it, others have not; then all of it comes."""
+    size, paused = 50 << 20, threading.Event()
+
+    def large(connection, request):
+        if b"/small" in request:
+            connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+            return
+        connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % size)
+        left, piece = size, b"x" * 65536
+        connection.settimeout(1)
+        while left:
+            try:
+                left -= connection.send(piece[:left])
+            except socket.timeout:
+                paused.set()
+    with Group(0) as g, FakeMember(large) as fake:
+        p = fronted(g.top, fake)
+        g.all.append(p)
+        s = open_stream(p.client, "/v2/keys/large")
+        assert paused.wait(harness.PATIENCE_S), "the proxy takes all that the member has"
+        assert p.ask("GET", "/small")[::2] == (200, "ok")
+        with s, s.makefile("rb") as answer:
+            while answer.readline() != b"\r\n":
+                pass
+            left = size
+            while left:
+                piece = answer.read(min(left, 1 << 20))
+                assert piece, left
+                left -= len(piece)
+
+
+# ---- who becomes a proxy
+
+def test_six_for_three_places():
+    """Three found the cluster, three are its proxies; all start again as what they were."""
+    with Group(1) as service, Group(6, member=Seeker) as g:
+        service.start()
+        url = new_token(service.all[0].client, 3)
+
+        def proxies():
+            return [m for m in g.all if os.path.exists(os.path.join(m.data, "proxy", "cluster"))]
+        for m in g.all:
+            m.start(url)
+        wait_for(lambda: len(proxies()) == 3, "there are not three proxies")
+        late = proxies()
+        for again in False, True:
+            for m in g.all if again else []:
+                assert m.stop() == 0
+                m.start(url)
+            for m in g.all:
+                m.put("/by", m.name)
+                assert len(m.members()) == 3
+            assert proxies() == late
+            assert all(os.listdir(m.data) == (["proxy"] if m in late else ["member"]) for m in g.all), [os.listdir(m.data) for m in g.all]
+
+
+def test_a_proxy_looks_on():
+    """It takes no place in the cluster that it waits for."""
+    with Group(1) as service, Group(1, member=Seeker) as g:
+        service.start()
+        url = new_token(service.all[0].client, 1)
+        p = Seeker(g.top, "proxy")
+        g.all.append(p)
+        p.start(url, "--proxy", "on")
+        p.logs("discovery.waiting size=1")
+        assert not registered(url)
+        g.all[0].start(url)
+        p.put("/a", "1")
+        assert len(registered(url)) == 1 and g.all[0].get("/a") == "1"
+
+
+def test_the_directory_decides():
+    with Group(1) as g:
+        g.start()
+        m = g.all[0]
+        m.put("/a", "1")
+        p = proxy_of(g)
+        p.has("/a", "1")
+        assert p.stop() == 0
+        with open(os.path.join(p.data, "proxy", "cluster"), encoding="ascii") as f:
+            assert json.load(f) == {"PeerURLs": [m.peer]}
+        p.mode = "off"
+        p.start("nobody=http://127.0.0.1:%d" % refusing_port(), "--advertise-client-urls", p.client)
+        p.serves()
+        p.has("/a", "1")
+        assert p.stop() == 0
+        assert m.stop() == 0
+        m.start(g.cluster(), "--proxy", "on")
+        m.has("/a", "1")
+        assert "proxy.no_effect" in m.log()
+        assert m.stop() == 0
+        shutil.copytree(os.path.join(p.data, "proxy"), os.path.join(m.data, "proxy"))
+        m.start(g.cluster())
+        assert m.ended() == 2 and "holds both a member and a proxy" in m.log(), m.log()
+        code, text = group.copse("serve", "--data-dir", p.data, "--proxy", "on", "--print-config")
+        assert code == 0, text
+        p.data += ".new"
+        p.mode = "on"
+        p.start("")
+        assert p.ended() == 2 and "--proxy needs the members" in p.log(), p.log()
+
+
+def test_large_bodies():
+    """A member refuses one that is too large in its own words."""
+    with Group(1) as g:
+        g.start()
+        p = proxy_of(g)
+        most = (10 << 20) - len("value=")
+        assert p.ask("PUT", "/v2/keys/a", "value=" + "x" * most)[0] == 201
+        asked = [m.ask("PUT", "/v2/keys/a", "value=" + "x" * (most + 1)) for m in (g.all[0], p)]
+        assert asked[0][::2] == asked[1][::2] and asked[1][0] == 400, asked[1][::2]
+        answer = raw(p.client, b"PUT /v2/keys/a HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999\r\n\r\n")
+        assert b" 413 " in answer and b"request body too large" in answer, answer
+
+
+def test_readonly():
+    with Group(1) as g:
+        g.start()
+        g.all[0].put("/a", "1")
+        p = proxy_of(g, mode="readonly")
+        p.has("/a", "1")
+        for method in "PUT", "POST", "DELETE", "HEAD", "OPTIONS":
+            assert p.ask(method, "/v2/keys/a")[::2] == (501, ""), method
+
+
+def test_pages_of_its_own():
+    with Group(1) as g:
+        g.start()
+        metrics = "http://127.0.0.1:%d" % harness.free_port()
+        p = proxy_of(g, "--listen-metrics-urls", metrics, "--cors", "*")
+        assert p.log().count("option.no_effect flag=cors") == 1 == p.log().count("option.no_effect"), p.log()
+        for client in p.client, metrics:
+            assert ask(client + "/livez")[::2] == (200, "ok\n")
+            assert "copse_proxy_endpoints 1\n" in ask(client + "/metrics")[2]
+            assert ask(client + "/health")[::2] == (200, '{"health":"true"}')
+        assert ask(metrics + "/v2/keys/")[0] == 404
+
+
+def over_tls(member):
+    """Member and proxies with certificates for clients and for peers; a proxy without them gets nowhere."""
+    if not shutil.which("openssl") or not member.program:
+        print("skipped: no openssl, or no etcd")
+        return
+    with Group(1, member=member) as g:
+        certificates = os.path.join(g.top, "certificates")
+        tool = os.path.join(os.environ.get("TOP_SRCDIR", os.path.join(HERE, "..", "..", "..")), "tools", "dev-certs")
+        subprocess.run([tool, certificates], env=dict(os.environ, DEV_CERTS="server=s"), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=True)
+        own = certificates + "/server.pem", certificates + "/server-key.pem", certificates + "/ca.pem"
+        peer = ["--peer-cert-file", own[0], "--peer-key-file", own[1], "--peer-trusted-ca-file", own[2]]
+        client = ["--cert-file", own[0], "--key-file", own[1], "--trusted-ca-file", own[2]]
+        m = g.all[0]
+        m.by = "--initial-cluster"
+        m.peer = m.peer.replace("http:", "https:")
+        plain = m.client
+        m.client = "https" + plain[4:]
+        m.start(g.cluster(), *peer, *client)
+        wait_for(lambda: listens(plain[len("http://"):]), "the member does not start")
+        for i, flags in enumerate((peer + client, peer, [])):
+            p = Proxy(g.top, "proxy%d" % i)
+            p.start(g.cluster(), *flags)
+            g.all.append(p)
+            p.serves()
+            if flags:
+                wait_for(p.endpoints, "the proxy does not find the member")
+                p.put("/a", str(i))
+                assert p.get("/a") == str(i)
+            else:
+                assert p.ask("GET", "/v2/keys/")[0] == 503 and "proxy.no_member_list" in p.log(), p.log()
+
+
+def test_over_tls():
+    over_tls(Member)
+
+
+# ---- with the real thing
+
+class EtcdProxy(Etcd):
+    def words(self, cluster, flags):
+        return ["--data-dir", self.data, "--listen-client-urls", self.client, "--proxy", "on", "--initial-cluster", cluster]
+
+
+def replay(client, *flags):
+    r = subprocess.run([sys.executable, os.path.join(HERE, "..", "api", "replay.py"), "--url", client, "--quick"] + list(flags),
+                       stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+    assert r.returncode == 0, r.stdout.decode("utf-8", "replace")[-3000:]
+
+
+def test_over_tls_to_etcd():
+    over_tls(Etcd)
+
+
+def test_etcd_in_front():
+    if not Etcd.program:
+        print("skipped: no etcd")
+        return
+    with Group(1) as g:
+        g.start()
+        p = EtcdProxy(g.top, "etcd")
+        g.all.append(p)
+        p.start(g.cluster())
+        wait_for(lambda: p.try_ask("GET", "/v2/keys/")[0] == 200, "etcd finds no member")
+        p.put("/a", "1")
+        g.all[0].has("/a", "1")
+        wait_for(lambda: os.path.exists(os.path.join(p.data, "proxy", "cluster")), "etcd does not keep the members")
+        assert p.stop() == 0
+        successor = Proxy(g.top, "copse")
+        g.all.append(successor)
+        successor.data, successor.mode = p.data, "off"
+        successor.start("", "--advertise-client-urls", successor.client)
+        successor.serves()
+        successor.has("/a", "1")
+
+
+if __name__ == "__main__":
+    Proxy.program = Seeker.program = Member.program
+    Member.program = plain_program()
+    sys.exit(group.run([f for n, f in sorted(globals().items()) if n.startswith("test_")], sys.argv[1:], jobs=3))

@@ -1,0 +1,151 @@
+#!/usr/bin/env python3
+"""How new a read is, in clusters of real processes: minIndex and --quorum-reads.
+
+  COPSE=src/copse reads.py [NAME ...]
+
+Standard library only.
+"""
+import os
+import signal
+import socket
+import subprocess
+import sys
+import threading
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+from lib import group
+from faults import Cluster, call
+from lib.harness import wait_for
+
+
+def get(port, query, out):
+    """Status and value, or the error's cause, into OUT."""
+    status, body = call(port, "GET", "/v2/keys/k?" + query, timeout=120)
+    out.append((status, body["node"]["value"] if status == 200 else body["cause"]))
+
+
+def a_paused_member_answers_when_it_has_the_index():
+    with Cluster(3) as c:
+        leader = c.leader()
+        paused = next(m for m in c.members if m is not leader)
+        call(leader.port, "PUT", "/v2/keys/k", {"value": "old"})
+        wait_for(lambda: paused.ask("/v2/keys/k"), "the key on each member")
+        paused.signal(signal.SIGSTOP)
+        index = call(leader.port, "PUT", "/v2/keys/k", {"value": "new"})[1]["node"]["modifiedIndex"]
+        answers = []
+        client = threading.Thread(target=get, args=(paused.port, "timeout=60&minIndex=%d" % index, answers))
+        client.start()
+        paused.signal(signal.SIGCONT)
+        client.join()
+        assert answers == [(200, "new")], answers
+
+
+def cut_off(c, member):
+    member.proxy.cut()
+    for m in c.members:
+        m.proxy.cut(member.id())
+
+
+def heal(c):
+    for m in c.members:
+        m.proxy.heal()
+
+
+def a_member_without_the_index_does_not_answer():
+    with Cluster(3, proxied=True) as c:
+        leader = c.leader()
+        lonely = next(m for m in c.members if m is not leader)
+        there = call(leader.port, "PUT", "/v2/keys/k", {"value": "old"})[1]["node"]["modifiedIndex"]
+        wait_for(lambda: lonely.ask("/v2/keys/k"), "the key on each member")
+        cut_off(c, lonely)
+        index = call(leader.port, "PUT", "/v2/keys/k", {"value": "new"})[1]["node"]["modifiedIndex"]
+        answers = []
+        get(lonely.port, "minIndex=%d" % there, answers)
+        get(lonely.port, "timeout=0&minIndex=%d" % index, answers)
+        assert answers == [(200, "old"), (500, "etcdserver: request timed out")], answers
+        heal(c)
+        wait_for(lambda: call(lonely.port, "GET", "/v2/keys/k?minIndex=%d" % index)[0] == 200, "the index")
+
+
+def a_leader_that_was_just_cut_off_does_not_answer():
+    with Cluster(3, proxied=True, flags=["--quorum-reads"]) as c:
+        old = c.leader()
+        others = [m for m in c.members if m is not old]
+        call(old.port, "PUT", "/v2/keys/k", {"value": "old"})
+        answers = []
+        get(old.port, "quorum=false", answers)
+        assert answers == [(200, "old")], answers
+        cut_off(c, old)
+        answers = []
+        clients = [threading.Thread(target=get, args=(old.port, query, answers)) for query in ("", "quorum=false", "recursive=true")]
+        for client in clients:  # it still takes itself for the leader
+            client.start()
+        new = c.leader(others)
+        wait_for(lambda: call(new.port, "PUT", "/v2/keys/k", {"value": "new"})[0] in (200, 201), "a write without it")
+        get(old.port, "", answers)
+        for client in clients:
+            client.join()
+        assert len(answers) == 4 and all(status == 500 for status, _ in answers), answers
+        get(old.port, "minIndex=0", answers)  # asks for any state
+        assert answers[-1] == (200, "old"), answers
+        heal(c)
+        wait_for(lambda: call(old.port, "GET", "/v2/keys/k")[0] == 200, "an answer after the cut")
+        get(old.port, "", answers)
+        assert answers[-1] == (200, "new"), answers
+
+
+def sockets_of(member):
+    fds = "/proc/%d/fd" % member.process.pid
+    count = 0
+    for fd in os.listdir(fds):
+        try:
+            count += os.readlink(os.path.join(fds, fd)).startswith("socket:")
+        except FileNotFoundError:
+            pass  # closed meanwhile
+    return count
+
+
+def who_leaves_or_stops_waits_no_longer():
+    """A read may wait for a day: neither its connection nor the end of the server may."""
+    with group.Group(1) as g:
+        g.start()
+        member = g.all[0]
+        request = "GET /v2/keys/?minIndex=999999&timeout=86400 HTTP/1.1\r\nHost: a\r\n\r\n".encode()
+        address = ("127.0.0.1", int(member.client.rsplit(":", 1)[1]))
+        before = sockets_of(member)
+        for _ in range(20):
+            with socket.create_connection(address) as s:
+                s.sendall(request)
+        wait_for(lambda: sockets_of(member) <= before, "the connections of clients that have left")
+        with socket.create_connection(address) as s:
+            s.sendall(request)
+            assert member.stop() == 0
+
+
+def a_watch_from_an_index_that_does_not_exist_is_reset():
+    """The member asks the leader first whether it is only behind."""
+    with group.Group(3) as g:
+        g.start()
+        for member in g.all:
+            status, _, text = member.ask("GET", "/v2/watch?tree=/&since=999999&timeout=0")
+            assert status == 200 and text.startswith('{"action":"reset","index":0}\n'), (member.name, status, text)
+
+
+def requests_with_quorum_reads():
+    """Some of what was recorded from etcd, asked of a member that does not lead; corpora.py has all of it."""
+    with group.Group(3, "--quorum-reads") as g:
+        g.start()
+        leader = wait_for(g.all[0].leader, "there is no leader")
+        member = next(m for m in g.all if m.own_id() != leader)
+        replay = [sys.executable, os.path.join(HERE, "..", "api", "replay.py"), "--url", member.client]
+        cases = [w for c in ("set-get", "cas-value", "sorted", "watch-actions") for w in ("--case", c)]
+        r = subprocess.run(replay + cases, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        assert r.returncode == 0, r.stdout.decode("utf-8", "replace")[-4000:]
+
+
+if __name__ == "__main__":
+    if "COPSE" not in os.environ:
+        sys.exit("COPSE names no program")
+    sys.exit(group.run([a_paused_member_answers_when_it_has_the_index, a_member_without_the_index_does_not_answer,
+                        a_leader_that_was_just_cut_off_does_not_answer, who_leaves_or_stops_waits_no_longer,
+                        a_watch_from_an_index_that_does_not_exist_is_reset, requests_with_quorum_reads], sys.argv[1:], 2))

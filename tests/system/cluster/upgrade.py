@@ -1,0 +1,111 @@
+#!/usr/bin/env python3
+"""A cluster of a released program becomes one of this program, member by member, while clients write; and back again.
+
+  COPSE=src/copse TOP_SRCDIR=.. TOP_BUILDDIR=. upgrade.py
+
+Skipped where git does not have the released commit, as in an unpacked tarball.
+"""
+import http.client
+import json
+import os
+import sys
+import threading
+
+from clocks import Lease
+from lib.group import Group, run, wait_for
+from lib.released_program import released_program
+
+RELEASED = "5a1ec76"
+
+
+class Writer(threading.Thread):
+    """Appends its own values to /queue, through one member after the other."""
+
+    def __init__(self, members, name):
+        super().__init__()
+        self.members, self.prefix = members, name
+        self.acknowledged, self.uncertain = [], []
+        self.enough = False
+        self.start()
+
+    def run(self):
+        n = 0
+        while not self.enough:
+            value = "%s-%d" % (self.prefix, n)
+            n += 1
+            try:
+                status = self.members[n % len(self.members)].ask("POST", "/v2/keys/queue", "value=" + value)[0]
+            except ConnectionRefusedError:
+                continue  # this member is away: nothing was sent
+            except (OSError, http.client.HTTPException):
+                status = 0
+            (self.acknowledged if status == 201 else self.uncertain).append(value)
+
+
+def check_queue(member, writers):
+    nodes = json.loads(member.ask("GET", "/v2/keys/queue?quorum=true")[2])["node"]["nodes"]
+    found = [n["value"] for n in nodes]
+    assert len(found) == len(set(found)), "%s has a value twice" % member.name
+    for w in writers:
+        missing = set(w.acknowledged) - set(found)
+        assert w.acknowledged and not missing, "%s lacks %d acknowledged values, such as %s" % (member.name, len(missing), missing.pop())
+    strange = set(found) - {v for w in writers for v in w.acknowledged + w.uncertain}
+    assert not strange, strange
+
+
+def test_one_member_at_a_time(old):
+    with Group(3) as g:
+        for m in g.all:
+            m.program = old
+        g.start()
+        lease = Lease(g.all[0], "/lease")
+        writers = [Writer(g.all, "w%d" % i) for i in range(3)]
+        try:
+            new = os.environ["COPSE"]
+            for m, program in [(m, new) for m in g.all] + [(g.all[0], old), (g.all[0], new)]:
+                before = [len(w.acknowledged) for w in writers]
+                wait_for(lambda before=before: all(len(w.acknowledged) > n for w, n in zip(writers, before)), "no write is taken")
+                assert m.stop() == 0, m.log()[-2000:]
+                m.program = program
+                g.start(m)
+                for other in g.all:
+                    lease.check_ttl(other)
+        finally:
+            for w in writers:
+                w.enough = True
+            for w in writers:
+                w.join()
+        for m in g.all:
+            check_queue(m, writers)
+        print("%d writes were acknowledged, %d had no clear answer" %
+              tuple(sum(len(x) for x in lists) for lists in zip(*((w.acknowledged, w.uncertain) for w in writers))))
+
+
+def test_single_member_and_back(old):
+    """The older program goes on with a data directory in which this one has noted the time."""
+    with Group(1) as g:
+        m, new = g.all[0], os.environ["COPSE"]
+        leases = []
+        for n, program in enumerate([old, new, old, new]):
+            m.program = program
+            g.start(m)
+            leases.append(Lease(m, "/lease%d" % n))
+            for lease in leases:
+                lease.check_ttl(m)
+            short = Lease(m, "/short", 1)
+            wait_for(lambda short=short: m.node(short.key) is None, "a key outlives its TTL")
+            assert m.stop() == 0, m.log()[-2000:]
+            assert program == old or os.path.exists(os.path.join(m.data, "member", "time"))
+        assert "level.raise" not in m.log()
+
+
+def main():
+    old = released_program(RELEASED)
+    if old is None:
+        print("skipped: git does not have commit " + RELEASED)
+        return 77
+    return run([test_one_member_at_a_time, test_single_member_and_back], sys.argv[1:], args=[old])
+
+
+if __name__ == "__main__":
+    sys.exit(main())

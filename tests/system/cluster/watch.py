@@ -1,0 +1,164 @@
+#!/usr/bin/env python3
+"""/v2/watch with three members. Some are killed now and then: copies that clients keep are the tree at each sync. And what a
+member says that has no leader."""
+import http.client
+import json
+import math
+import os
+import random
+import sys
+import threading
+import time
+
+from lib import group
+from lib.group import wait_for
+from lib.harness import PATIENCE_S
+from lib.watch_copy import WatchCopy, compare
+
+NAMES = ["a", "b", "_h", "c/d", "c/e", "c/_i/j", "f/g/h"]
+WATCHED = [[("tree", "/w")], [("key", "/w/1/a"), ("tree", "/w/2")], [("tree", "/w"), ("tree", "/w/1/_h"), ("key", "/w/2/c/_i/j")],
+           [("tree", "/w/1/c"), ("tree", "/w/1"), ("key", "/w/3/b")], [("tree", "/w/3/f/g")], [("key", "/w/1/_h")]]
+
+
+def port_of(member):
+    return int(member.client.rsplit(":", 1)[1])
+
+
+class Writer(threading.Thread):
+    def __init__(self, members, seed):
+        super().__init__(daemon=True)
+        self.members, self.random, self.stops, self.written = members, random.Random(seed), False, {}
+        self.most = math.inf  # writes, until somebody says otherwise
+
+    def write(self):
+        r = self.random
+        key = "/w/%d/%s" % (r.randint(1, 3), r.choice(NAMES))
+        if r.random() < 0.1:
+            method, path, body = "DELETE", key.rsplit("/", 1)[0] + "?recursive=true", None
+        elif r.random() < 0.2:
+            method, path, body = "DELETE", key, None
+        else:
+            method, path, body = "PUT", key, "value=" + "v" * r.choice([1, 10, 3000]) + str(r.random())
+        status, _, text = r.choice(self.members).ask(method, "/v2/keys" + path, body)
+        if status in (200, 201):
+            event = json.loads(text)
+            self.written[event["node"]["modifiedIndex"]] = event
+
+    def run(self):
+        while not self.stops:
+            if len(self.written) >= self.most:
+                time.sleep(0.01)
+                continue
+            try:
+                self.write()
+                time.sleep(self.random.random() * 0.01)
+            except (OSError, http.client.HTTPException):
+                time.sleep(0.05)
+
+
+def all_events(member, since):
+    lines = [json.loads(line) for line in member.ask("GET", "/v2/watch?tree=/w&hidden&timeout=0&since=%d" % since)[2].splitlines()]
+    assert lines[0]["action"] != "reset", "this member should have the whole history"
+    return {line["node"]["modifiedIndex"]: line for line in lines[:-1]}
+
+
+def stay_away(copies, g, alive):
+    """Until more has happened than all but the first member remember: from those the copies get the state again."""
+    for copy in copies:
+        copy.goes_on.clear()
+    wait_for(lambda: all(copy.failure or copy.rests.is_set() for copy in copies), "all copies are away")
+    last, resets = max(m.index() for m in g.all), [copy.resets for copy in copies]
+    wait_for(lambda: min(m.index() for m in g.all) > last + 100, "writes go on")
+    alive.remove(g.all[0])
+    for copy in copies:
+        copy.goes_on.set()
+    wait_for(lambda: all(copy.failure or copy.resets > n for copy, n in zip(copies, resets)), "the state is sent again")
+    alive.append(g.all[0])
+
+
+def copies_are_the_tree():
+    """Only the first member has a long history: at the others, whoever was away for long gets the state again."""
+    with group.Group(3) as g:
+        flags = {m: ["--snapshot-count", "300", "--history-events", "100000" if m is g.all[0] else "60"] for m in g.all}
+        for m in g.all:
+            m.start(g.cluster(), *flags[m])
+        for m in g.all:
+            wait_for(m.is_healthy, "%s finds no leader" % m.name)
+        begin = g.all[0].index()
+        alive = list(g.all)
+        copies = [WatchCopy(paths, lambda: [port_of(m) for m in alive], seed, seed >= len(WATCHED))
+                  for seed, paths in enumerate(2 * WATCHED)]
+        writers = [Writer(g.all, seed) for seed in range(4)]
+        for thread in copies + writers:
+            thread.start()
+        for m in g.all[1], g.all[0], g.all[2]:
+            seen = [len(w.written) for w in writers]
+            wait_for(lambda: all(len(w.written) > n + 50 for w, n in zip(writers, seen)), "writes go on")
+            for w in writers:  # it has to catch up from the log: a snapshot of the others would shorten its history
+                w.most = len(w.written) + 200
+            alive.remove(m)
+            m.kill()
+            m.start(g.cluster(), *flags[m])
+            wait_for(m.is_healthy, "%s comes back" % m.name)
+            last = max(max(w.written) for w in writers)
+            wait_for(lambda: m.index() >= last, "%s catches up" % m.name)  # pylint: disable=cell-var-from-loop
+            alive.append(m)
+            for w in writers:
+                w.most = math.inf
+        stay_away(copies, g, alive)
+        wait_for(lambda: any(copy.failure for copy in copies) or sum(len(copy.syncs) for copy in copies) > 50, "enough syncs")
+        for w in writers:
+            w.stops = True
+            w.join()
+        last = max(max(w.written) for w in writers)
+        wait_for(lambda: all(m.index() >= last for m in g.all), "all members have everything")
+        for copy in copies:
+            copy.end()
+        events = all_events(g.all[0], begin)
+        for w in writers:
+            for index, event in w.written.items():
+                assert events[index]["node"] == event["node"], (event, events[index])
+        compare(copies, events)
+
+
+def watch(member, query, headers=None):
+    conn = http.client.HTTPConnection("127.0.0.1", port_of(member), timeout=PATIENCE_S)
+    conn.request("GET", "/v2/watch?" + query, headers=headers or {})
+    return conn.getresponse()
+
+
+def without_a_leader():
+    """Open streams end with an error as their last line, so that the client tries another member. New ones get it, too."""
+    with group.Group(3, "--history-events", "1") as g:
+        g.start()
+        g.all[0].put("/b", "x")
+        g.all[0].put("/a", "x")
+        left = g.all[2]
+        left.has("/a", "x")
+        framed = {"Accept": "text/event-stream"}
+        streams = [watch(left, "key=/a&since=now"), watch(left, "key=/a", framed)]
+        assert json.loads(streams[0].readline())["action"] == "sync"
+        for m in g.all[:2]:
+            m.kill()
+        lines = [stream.read().decode().strip().split("\n")[-1] for stream in streams]
+        assert lines[1] == "data: " + lines[0], lines
+        assert json.loads(lines[0])["errorCode"] == 300 and "no leader" in lines[0], lines
+        index = left.index()
+        for query in ("since=now", "since=%d" % index, "since=%d" % (index + 1), "quorum=true", "since=1&quorum=true"):
+            query += "&key=/a"
+            answer = watch(left, query)
+            text = answer.read().decode()
+            assert answer.status == 500 and json.loads(text)["errorCode"] == 300, (query, answer.status, text)
+            answer = watch(left, query, framed)
+            text = answer.read().decode()
+            assert answer.status == 200 and json.loads(text[len("data: "):])["errorCode"] == 300, (query, answer.status, text)
+        for m in g.all[:2]:
+            m.start(g.cluster())
+        wait_for(left.is_healthy, "there is a leader again")
+        stream = watch(left, "key=/a&since=%d" % index)
+        g.all[0].put("/a", "y")
+        assert json.loads(stream.readline())["node"]["value"] == "y"
+
+
+if __name__ == "__main__":
+    sys.exit(group.run([copies_are_the_tree, without_a_leader], sys.argv[1:]))

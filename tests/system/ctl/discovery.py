@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""Servers that the client finds in the DNS, the certificates they must have, and proxies of the environment. In a network of its
+own, with a name server on port 53; skipped where none can be made. Standard library and openssl; the client is $COPSE, or
+src/copse. With ETCDCTL=PROGRAM that one instead, to see that the expectations are its own."""
+import os
+import shutil
+import ssl
+import subprocess
+import sys
+import tempfile
+
+from writes import Mock
+
+TOP = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
+from lib.own_network import NameServer, own_network
+
+CLIENT = os.environ.get("ETCDCTL") or os.path.abspath(os.environ.get("COPSE", "src/copse"))
+
+
+class TlsMock(Mock):
+    def __init__(self, scratch, name):
+        super().__init__()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain("%s/%s/server.pem" % (scratch, name), "%s/%s/server-key.pem" % (scratch, name))
+        self.socket = context.wrap_socket(self.socket, server_side=True)
+        self.url = self.url.replace("http:", "https:")
+
+    def handle_error(self, request, client_address):
+        pass  # a client that does not like the certificate
+
+
+def run(*words, **variables):
+    env = {k: v for k, v in os.environ.items() if not k.startswith(("COPSE_", "ETCDCTL_")) and "proxy" not in k.lower()}
+    env.update(variables, ETCDCTL_API="2")
+    return subprocess.run([CLIENT, "--timeout", "180s", "--total-timeout", "180s", *words], env=env, stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True, timeout=200, check=False)
+
+
+def certificates(scratch):
+    """Of one authority: `domain` is for example.test, `host` for m1.example.test."""
+    for name, host in ("domain", "example.test"), ("host", "m1.example.test"):
+        directory = os.path.join(scratch, name)
+        if name == "host":
+            shutil.copytree(os.path.join(scratch, "domain"), directory, ignore=shutil.ignore_patterns("server*"))
+        done = subprocess.run([os.path.join(TOP, "tools", "dev-certs"), directory, host], env=dict(os.environ, DEV_CERTS="server=s"),
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stdout + done.stderr
+    return os.path.join(scratch, "domain", "ca.pem")
+
+
+def discovered_over_tls(scratch, names):
+    """The certificate has to be for the domain, or with --insecure-discovery for the host."""
+    authority = certificates(scratch)
+    for name, options, good in (("domain", [], True), ("host", [], False), ("host", ["--insecure-discovery"], True),
+                                ("domain", ["--insecure-discovery"], False)):
+        with TlsMock(scratch, name) as server:
+            names.records = {"_etcd-client-ssl._tcp.example.test": [(server.server_port, "m1.example.test")]}
+            got = run("--no-sync", "--ca-file", authority, "--discovery-srv", "example.test", *options, "get", "/k")
+            assert (got.returncode == 0 and got.stdout == "v\n") == good, (name, options, got)
+            wanted = "m1.example.test" if options else "example.test"
+            assert good or ("x509: certificate is valid for " in got.stderr and wanted in got.stderr), got
+            if good:  # what the member publishes is held against the same name
+                got = run("--ca-file", authority, "--discovery-srv", "example.test", *options, "get", "/k")
+                assert (got.returncode, got.stdout) == (0, "v\n"), (name, options, got)
+            got = run("--no-sync", "--ca-file", authority, "--endpoints", "https://m1.example.test.:%d" % server.server_port, "get", "/k")
+            assert (got.returncode == 0) == (name == "host"), (name, got)
+
+
+def proxies(*_):
+    """The proxy answers as a server does, and sees whole URLs."""
+    with Mock() as proxy, Mock() as server:
+        for variables, asked in (({"http_proxy": proxy.url}, True), ({"HTTP_PROXY": proxy.url}, True), ({"ALL_PROXY": proxy.url}, False),
+                                 ({"all_proxy": proxy.url}, False), ({"HTTPS_PROXY": proxy.url}, False),
+                                 ({"HTTP_PROXY": proxy.url, "http_proxy": "http://127.0.0.1:1"}, True),
+                                 ({"HTTP_PROXY": proxy.url, "NO_PROXY": "example.test"}, False),
+                                 ({"HTTP_PROXY": proxy.url, "NO_PROXY": "a.test:1, example.test:%d" % server.server_port}, False),
+                                 ({"HTTP_PROXY": proxy.url, "NO_PROXY": ".m1.example.test:%d" % server.server_port}, True),
+                                 ({"HTTP_PROXY": proxy.url, "NO_PROXY": "example.test:1"}, True)):
+            del proxy.gets[:], server.gets[:]
+            got = run("--no-sync", "--endpoints", "http://m1.example.test:%d" % server.server_port, "get", "/k", **variables)
+            assert (got.returncode, got.stdout) == (0, "v\n"), (variables, got)
+            assert (len(proxy.gets), len(server.gets)) == (int(asked), int(not asked)), (variables, proxy.gets, server.gets)
+
+
+def main():
+    if not os.access(CLIENT, os.X_OK) or not shutil.which("openssl"):
+        print("skipped: %s and openssl are needed" % CLIENT)
+        return 77
+    scratch = tempfile.mkdtemp(prefix="copse-ctl-discovery-")
+    try:
+        if not own_network(scratch):
+            print("skipped: no network of its own")
+            return 77
+        names = NameServer()
+        for case in discovered_over_tls, proxies:
+            case(scratch, names)
+            print("ok   %s" % case.__name__)
+    finally:
+        shutil.rmtree(scratch)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,18 @@
+# the client as a black box: on a terminal, and against the server built beside it
+SINGLE_THREADED_BINARIES += %D%/ctl_only
+%C%_ctl_only_SOURCES = %D%/ctl_only.c
+%C%_ctl_only_LDADD = $(CLI_ARCHIVES)
+
+# the program for many short runs
+SINGLE_THREADED_BINARIES += tests/lib/fork_server
+REDUCED_BINARIES += tests/lib/fork_server
+tests_lib_fork_server_SOURCES = src/main.c tests/lib/fork_server.c
+tests_lib_fork_server_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=main
+tests_lib_fork_server_LDADD = $(src_copse_LDADD)
+EXTRA_DIST += tests/lib/forks.py
+
+dist_check_SCRIPTS += %D%/discovery.py %D%/frozen.py %D%/links %D%/lock.py %D%/old_members.py %D%/options.py %D%/replay.py %D%/resume.py %D%/terminal.py %D%/writes.py
+PLAIN_TESTS += %D%/options.py
+SINGLE_THREADED_TESTS += %D%/discovery.py %D%/frozen.py %D%/links %D%/lock.py %D%/old_members.py %D%/replay.py %D%/resume.py %D%/terminal.py %D%/writes.py
+REDUCED_TESTS += %D%/replay.py
+EXTRA_DIST += %D%/ctl.jsonl %D%/deviations.json

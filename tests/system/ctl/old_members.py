@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""exec-watch --index-file beside members without GET /v2/watch, as in a cluster that is being upgraded. Standard library only;
+client and server are $COPSE, or src/copse."""
+import http.client
+import http.server
+import os
+import sys
+import tempfile
+import threading
+
+import resume
+from system.ctl.replay import Failure
+
+
+class OldMember:
+    """Passes GET requests on to the server, except for the route it does not have."""
+
+    def __init__(self, address):
+        asked = self.asked = []
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def log_message(self, *_):  # pylint: disable=arguments-differ
+                pass
+
+            def do_GET(self):
+                asked.append(self.path)
+                if self.path.startswith("/v2/watch"):
+                    self.send_error(404)
+                    return
+                connection = http.client.HTTPConnection(*address)
+                connection.request("GET", self.path)
+                response = connection.getresponse()
+                self.send_response(response.status)
+                for name, value in response.getheaders():
+                    if name.startswith("X-Etcd-"):
+                        self.send_header(name, value)
+                self.end_headers()
+                self.wfile.flush()
+                try:
+                    self.wfile.write(response.read())
+                except BrokenPipeError:
+                    pass  # the client was ended while it waited
+                connection.close()
+
+        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.url = "http://127.0.0.1:%d" % self.server.server_port
+        threading.Thread(target=self.server.serve_forever, args=(0.01,), daemon=True).start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.server.shutdown()
+        self.server.socket.close()
+
+
+def words_for(path, last):
+    return ["exec-watch", "--recursive", "/d", "--index-file", path, "--", "sh", "-c",
+            "echo $ETCD_WATCH_ACTION $ETCD_WATCH_VALUE; [ $ETCD_WATCH_VALUE != $0 ]", last]
+
+
+def only_old_ones():
+    """The state comes first, then each change; after a pause those that were missed, or the state if the history is too short."""
+    with resume.Bench("--history-events", "10") as b, OldMember(b.api.address) as old, tempfile.TemporaryDirectory() as scratch:
+        path = os.path.join(scratch, "index")
+
+        def expect(last, *lines):
+            got = b.client([old.url], *words_for(path, last)).finish()
+            if got[:2] != (1, "".join(line + "\n" for line in lines).encode()):
+                raise Failure("seen: %r, wanted: %r" % (got, lines))
+
+        b.set("/d/a", "one")
+        b.set("/d/e/b", "two")
+        client = b.client([old.url], *words_for(path, "three"))
+        client.await_lines(2, 0)
+        resume.wait_until(lambda: "wait=true" in old.asked[-1], "a wait")
+        b.set("/d/a", "three")
+        got = client.finish()
+        if got != (1, b"get one\nget two\nset three\n", b""):
+            raise Failure("seen: %r" % (got,))
+        b.set("/d/a", "four", "five")
+        expect("five", "set three", "set four", "set five")
+        b.set("/d/a", *map(str, range(20)))
+        expect("19", "get 19")
+
+
+def another_member():
+    with resume.Bench() as b, OldMember(b.api.address) as old, tempfile.TemporaryDirectory() as scratch:
+        b.set("/d/a", "one")
+        for n in range(5):  # the first endpoint is chosen at random
+            got = b.client([old.url, b.server.url], *words_for(os.path.join(scratch, str(n)), "one")).finish()
+            if got != (1, b"get one\n", b""):
+                raise Failure("seen: %r" % (got,))
+        if not all(path.startswith("/v2/watch") for path in old.asked):
+            raise Failure("asked: %r" % old.asked)
+
+
+CASES = [
+    ("only old members", only_old_ones),
+    ("another member is newer", another_member),
+]
+
+if __name__ == "__main__":
+    sys.exit(resume.main(CASES))

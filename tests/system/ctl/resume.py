@@ -1,0 +1,497 @@
+#!/usr/bin/env python3
+"""Watches that lose their connection: no change is missed, or it is said that some were. Also what becomes of the
+programs that exec-watch runs, of who asks a server that hangs for its health, and of output that nobody takes. Standard library only; client and server are $COPSE, or src/copse."""
+import http.server
+import json
+import os
+import select
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from urllib.parse import parse_qs, urlencode, urlsplit
+
+from system.ctl.replay import Api, Failure, PATIENCE_S, PATIENT, Running, plain_program, started
+
+COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
+WAITING = b"Waiting for the cluster to come back:"
+LOST = b"are no longer known"
+
+
+def wait_until(condition, what):
+    end = time.monotonic() + PATIENCE_S
+    while not condition():
+        time.sleep(0.02)
+        if time.monotonic() > end:
+            raise Failure("not seen: " + what)
+
+
+class Link:
+    """Passes connections on to the server as long as it is up. Down, it refuses them, and its port stays its own."""
+
+    def __init__(self, address):
+        self.target, self.up, self.frozen = address, True, False
+        self.socket = socket.socket()
+        self.socket.bind(("127.0.0.1", 0))
+        self.socket.listen()
+        self.url = "http://127.0.0.1:%d" % self.socket.getsockname()[1]
+        self.pairs, self.watches = [], 0
+        self.changed = threading.Condition()
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        while True:
+            try:
+                client, _ = self.socket.accept()
+            except OSError:
+                return
+            with self.changed:
+                if not self.up:
+                    client.close()
+                    continue
+                server = socket.create_connection(self.target)
+                self.pairs.append((client, server))
+            threading.Thread(target=self.pass_on, args=(client, server), daemon=True).start()
+
+    def pass_on(self, client, server):
+        asked = False
+        try:
+            while True:
+                for s in select.select([client, server], [], [])[0]:
+                    data = s.recv(65536)
+                    if not data:
+                        return
+                    if self.frozen:
+                        continue
+                    asked = asked or (s is client and (b"wait=true" in data or b"/v2/watch?" in data))
+                    (server if s is client else client).sendall(data)
+                    if asked and s is server:
+                        with self.changed:
+                            self.watches += 1
+                            self.changed.notify_all()
+                        asked = False
+        except (OSError, ValueError):
+            return
+        finally:
+            for s in (client, server):
+                s.close()
+
+    def cut(self):
+        """All connections break; new ones are closed at once until mend."""
+        with self.changed:
+            self.up = False
+            pairs, self.pairs = self.pairs, []
+        for pair in pairs:
+            for s in pair:
+                try:
+                    s.shutdown(socket.SHUT_RDWR)
+                except OSError:
+                    pass
+
+    def mend(self):
+        with self.changed:
+            self.up = True
+
+    def await_watches(self, count, *others):
+        """Until that many watches have been taken by the server, here and at the others."""
+        wait_until(lambda: self.watches + sum(o.watches for o in others) >= count, "a watch at the server")
+
+    def close(self):
+        self.socket.close()
+        self.cut()
+
+
+class Bench:
+    """A server, links to it, a client that is ended when the test is over."""
+
+    def __init__(self, *flags):
+        self.server = started(plain_program(COPSE), *flags)
+        if self.server is None:
+            raise Failure("no server")
+        self.api = Api(self.server.url)
+        self.links, self.clients = [], []
+        self.scratch = tempfile.mkdtemp(prefix="copse-ctl-resume-")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for client in self.clients:
+            client.kill()
+        for link in self.links:
+            link.close()
+        self.server.stop()
+        os.rmdir(self.scratch)
+
+    def link(self):
+        self.links.append(Link(self.api.address))
+        return self.links[-1]
+
+    def client(self, endpoints, *words):
+        env = {k: v for k, v in os.environ.items() if not k.startswith(("ETCDCTL_", "COPSE_"))}
+        client = Running([COPSE, "--no-sync", "--endpoints", ",".join(endpoints)] + list(words), env, self.scratch, None)
+        self.clients.append(client)
+        return client
+
+    def set(self, key, *values):
+        for value in values:
+            self.api.ask("PUT", "/v2/keys" + key, urlencode({"value": value}))
+
+
+def await_text(client, name, text):
+    with client.grown:
+        client.grown.wait_for(lambda: text in client.text[name] or client.process.poll() is not None, PATIENCE_S)
+
+
+def expect(client, out, err=b"", status=0, sig=signal.SIGINT):
+    """Waits for OUT, signals, compares everything."""
+    client.await_lines(out.count(b"\n"), 0)
+    client.process.send_signal(sig)
+    got = client.finish()
+    if got[0] != status or got[1] != out or (err not in got[2] if err else got[2] != b""):
+        raise Failure("seen: %r\nwanted: %r" % (got, (status, out, err)))
+
+
+def cut_between_changes():
+    with Bench() as b:
+        link = b.link()
+        client = b.client([link.url], "watch", "--forever", "/k")
+        link.await_watches(1)
+        b.set("/k", "one")
+        client.await_lines(1, 0)
+        link.cut()
+        b.set("/other", "x")
+        b.set("/k", "two", "three")
+        await_text(client, "err", WAITING)
+        link.mend()
+        link.await_watches(2)
+        b.set("/k", "four")
+        expect(client, b"one\ntwo\nthree\nfour\n", WAITING)
+
+
+def cut_before_the_first_change():
+    with Bench() as b:
+        link = b.link()
+        b.set("/d/k", "before")
+        client = b.client([link.url], "watch", "--forever", "--recursive", "/d")
+        link.await_watches(1)
+        link.cut()
+        b.set("/d/k", "one", "two")
+        await_text(client, "err", WAITING)
+        link.mend()
+        expect(client, b"[set] /d/k\none\n[set] /d/k\ntwo\n", WAITING)
+
+
+def other_endpoint():
+    with Bench() as b:
+        links = [b.link(), b.link()]
+        client = b.client([link.url for link in links], "watch", "--forever", "/k")
+        links[0].await_watches(1, links[1])
+        used = links[0] if links[0].watches > 0 else links[1]
+        with used.changed:
+            used.up = False
+        b.set("/other", "x")
+        used.cut()
+        b.set("/k", "one", "two")
+        expect(client, b"one\ntwo\n")
+
+
+def other_endpoint_once():
+    """A watch for one change resumes as well, where there is another endpoint."""
+    with Bench() as b:
+        links = [b.link(), b.link()]
+        client = b.client([link.url for link in links], "watch", "/k")
+        links[0].await_watches(1, links[1])
+        used = links[0] if links[0].watches > 0 else links[1]
+        used.cut()
+        b.set("/k", "one")
+        got = client.finish()
+        if got != (0, b"one\n", b""):
+            raise Failure("seen: %r" % (got,))
+
+
+def only_endpoint_once():
+    """A watch for one change ends with 4 where there is none, as the reference does."""
+    with Bench() as b:
+        link = b.link()
+        client = b.client([link.url], "watch", "/k")
+        link.await_watches(1)
+        link.cut()
+        got = client.finish()
+        if got[:2] != (4, b"") or not got[2].startswith(b"Error:  client: etcd cluster is unavailable"):
+            raise Failure("seen: %r" % (got,))
+
+
+def history_does_not_reach():
+    with Bench("--history-events", "10") as b:
+        link = b.link()
+        client = b.client([link.url], "watch", "--forever", "/k")
+        link.await_watches(1)
+        b.set("/k", "one")
+        client.await_lines(1, 0)
+        link.cut()
+        b.set("/k", "missed", "state")
+        b.set("/other", *map(str, range(20)))
+        await_text(client, "err", WAITING)
+        link.mend()
+        client.await_lines(2, 0)
+        b.set("/k", "two")
+        expect(client, b"one\nstate\ntwo\n", LOST)
+
+
+class Scripted(http.server.BaseHTTPRequestHandler):
+    """Gives each stream the next of SCRIPT: the server's index, and lines. Then it is cut off, but not the last one."""
+    script, since, complete = [], [], None
+
+    def log_message(self, *_):  # pylint: disable=arguments-differ
+        pass
+
+    def do_GET(self):
+        self.since.append(parse_qs(urlsplit(self.path).query)["since"][0])
+        index, lines = self.script.pop(0)
+        self.send_response(200)
+        for name, value in ("Content-Type", "application/x-ndjson"), ("X-Etcd-Cluster-Id", "c"), ("X-Etcd-Index", index):
+            self.send_header(name, str(value))
+        self.end_headers()
+        self.wfile.write("".join(json.dumps(line) + "\n" for line in lines).encode())
+        if not self.script:
+            self.complete.wait()
+
+
+def cut_in_the_state():
+    """The next stream begins at the same index, as the server may have the changes by then, but not at one that was lost. Then
+    older keys are shown as well, also when a restored server has raised its index."""
+    gap = 100000000
+
+    def state(index):
+        node = {"key": "/k", "value": str(index), "modifiedIndex": index, "createdIndex": index}
+        return [{"action": "reset", "index": 0}, {"action": "get", "node": node}]
+
+    def sync(index):
+        return [{"action": "sync", "index": index}]
+
+    for script, since, out in (
+            ([(10, sync(10)), (30, state(20)), (30, state(20) + sync(30)), (30, sync(31))], ["now", "10", "10", "30"], b"20\n20\n"),
+            ([(99, sync(99)), (50, state(7)), (50, state(7) + sync(50)), (50, sync(51))], ["now", "99", "0", "50"], b"7\n7\n"),
+            ([(99, sync(99)), (gap + 90, state(7) + sync(gap + 90)), (gap + 90, sync(gap + 90))], ["now", "99", str(gap + 90)], b"7\n")):
+        handler = type("Handler", (Scripted,), {"script": script, "since": [], "complete": threading.Event()})
+        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server, tempfile.TemporaryDirectory() as scratch:
+            threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+            url = "http://127.0.0.1:%d" % server.server_port
+            client = Running([COPSE, "--no-sync", "--endpoints", url, "watch", "--forever", "/k"], {}, scratch, None)
+            end = time.monotonic() + PATIENCE_S
+            while script and time.monotonic() < end:
+                time.sleep(0.01)
+            client.process.send_signal(signal.SIGINT)
+            got = client.finish()
+            handler.complete.set()
+            server.shutdown()
+        if handler.since != since or got[1] != out or got[2].count(LOST) != 1:
+            raise Failure("asked for %r, seen: %r" % (handler.since, got))
+
+
+def server_restarted():
+    with Bench() as b:
+        client = b.client([b.server.url], "watch", "--forever", "/k", "--after-index", str(b.api.index()))
+        b.set("/k", "one")
+        client.await_lines(1, 0)
+        b.server.kill()
+        await_text(client, "err", WAITING)
+        b.server.start()
+        if not b.server.wait():
+            raise Failure("the server does not come back")
+        b.set("/k", "two")
+        expect(client, b"one\ntwo\n", WAITING)
+
+
+def exec_watch_resumes():
+    with Bench() as b:
+        link = b.link()
+        client = b.client([link.url], "exec-watch", "sh", "-c", "echo $ETCD_WATCH_ACTION $ETCD_WATCH_VALUE", "/k")
+        link.await_watches(1)
+        link.cut()
+        b.set("/k", "one")
+        await_text(client, "err", WAITING)
+        link.mend()
+        client.await_lines(1, 0)
+        link.await_watches(2)
+        b.set("/k", "two")
+        expect(client, b"set one\nset two\n", WAITING)
+
+
+def index_file():
+    """Each change is handled at least once, in order: where a run has failed the next one begins."""
+    with Bench() as b, tempfile.TemporaryDirectory(prefix="copse-ctl-index-") as scratch:
+        path = os.path.join(scratch, "index")
+        words = ["exec-watch", "--recursive", "/d", "--index-file", path, "--", "sh", "-c",
+                 "echo $ETCD_WATCH_ACTION $ETCD_WATCH_VALUE; [ $ETCD_WATCH_VALUE != $0 ]"]
+        b.set("/d/a", "one")
+        b.set("/d/b", "two")
+        got = b.client([b.server.url], *words, "two").finish()
+        if got != (1, b"get one\nget two\n", b"") or os.path.exists(path):
+            raise Failure("the state: %r" % (got,))
+        client = b.client([b.server.url], *words, "never")  # all of the state comes again
+        client.await_lines(2, 0)
+        b.set("/d/a", "three", "four", "five")
+        client.await_lines(5, 0)
+        client.process.kill()
+        client.finish()
+        b.set("/d/a", "six")
+        got = b.client([b.server.url], *words, "six").finish()
+        if got not in ((1, b"set six\n", b""), (1, b"set five\nset six\n", b"")):  # five may not have been noted
+            raise Failure("after SIGKILL: %r" % (got,))
+
+
+def index_file_of_another():
+    with Bench() as b, tempfile.TemporaryDirectory(prefix="copse-ctl-index-") as scratch:
+        path = os.path.join(scratch, "index")
+        b.set("/k", "one")
+        words = "exec-watch", "--index-file", path, "/k", "--", "sh", "-c", "echo $ETCD_WATCH_ACTION; exit 9"
+        for text, wanted in (("9999 0123456789abcdef\n", (9, b"get\n", b"")), ("9999 \n", (1, b"", b"is no index file of exec-watch")),
+                             ("99", (1, b"", b"is no index file of exec-watch")), ("9" * 99, (1, b"", b"is no index file of exec-watch"))):
+            with open(path, "w", encoding="ascii") as f:
+                f.write(text)
+            got = b.client([b.server.url], *words).finish()
+            if got[:2] != wanted[:2] or wanted[2] not in got[2]:
+                raise Failure("%r: %r" % (text, got))
+
+
+def children_of(pid):
+    """State of each."""
+    found = {}
+    for task in os.listdir("/proc/%d/task" % pid):
+        with open("/proc/%d/task/%s/children" % (pid, task), encoding="ascii") as f:
+            for child in f.read().split():
+                try:
+                    with open("/proc/%s/stat" % child, encoding="latin-1") as stat:
+                        found[child] = stat.read().rpartition(")")[2].split()[0]
+                except OSError:
+                    pass
+    return found
+
+
+def programs_are_reaped():
+    with Bench() as b:
+        link = b.link()
+        client = b.client([link.url], "exec-watch", "sh", "-c", "echo $ETCD_WATCH_VALUE", "/k")
+        link.await_watches(1)
+        for n in range(1, 11):
+            b.set("/k", str(n))
+            client.await_lines(n, 0)
+        end = time.monotonic() + PATIENCE_S
+        while children_of(client.process.pid):
+            if time.monotonic() > end:
+                raise Failure("left: %r" % children_of(client.process.pid))
+            time.sleep(0.01)
+        expect(client, b"".join(b"%d\n" % n for n in range(1, 11)))
+
+
+def signal_is_passed_on(sig, status):
+    with Bench() as b:
+        link = b.link()
+        name = sig.name[3:]
+        program = "trap 'echo got %s; exit' %s; echo ready; while :; do sleep 0.05; done" % (name, name)
+        client = b.client([link.url], "exec-watch", "sh", "-c", program, "/k")
+        link.await_watches(1)
+        b.set("/k", "one", "two")
+        client.await_lines(2, 0)
+        client.process.send_signal(sig)
+        got = client.finish()  # to the end of its output, which the programs share
+        if got[0] != status or sorted(got[1].splitlines()) != 2 * [b"got %s" % name.encode()] + 2 * [b"ready"] or got[2] != b"":
+            raise Failure("seen: %r" % (got,))
+
+
+def member_that_hangs():
+    with socket.socket() as silent:
+        silent.bind(("127.0.0.1", 0))
+        silent.listen()
+        url = "http://127.0.0.1:%d" % silent.getsockname()[1]
+        with Bench("--advertise-client-urls", url) as b:
+            client = b.client([b.server.url], "--timeout", "3s", "cluster-health")  # enough for the one that answers
+            got = client.finish()
+    name = b"member 8e9e05c52164694d"
+    wanted = b"failed to check the health of %s on U: Get \"U/health\": client: endpoint U exceeded header timeout\n" % name
+    wanted += b"%s is unreachable: [U] are all unreachable\ncluster is unavailable\n" % name
+    if got != (5, wanted.replace(b"U", url.encode()), b""):
+        raise Failure("seen: %r" % (got,))
+
+
+def output_that_is_lost():
+    with Bench() as b, open("/dev/full", "wb") as full:
+        b.set("/k", "one")
+        for words in ("get", "/k"), ("ls", "/"), ("watch", "--forever", "--after-index", "1", "/k"), ("cluster-health", "--forever"):
+            got = subprocess.run([COPSE, *PATIENT, "--endpoints", b.server.url] + list(words), stdout=full, stderr=subprocess.PIPE,
+                                 timeout=PATIENCE_S, check=False)
+            if (got.returncode, got.stderr) != (1, b"copse: the output could not be written\n"):
+                raise Failure("%s: %r" % (words[0], got))
+
+
+def reader_has_gone():
+    """As in `copse watch --forever /k | head -1`: a watch ends without waiting for a change that nobody will read."""
+    with Bench() as b:
+        for words in ("--forever", "/k"), ("/k",):
+            link = b.link()
+            client = subprocess.Popen([COPSE, "--no-sync", "--endpoints", link.url, "watch", *words], stdout=subprocess.PIPE)
+            link.await_watches(1)
+            client.stdout.close()
+            try:
+                status = client.wait(PATIENCE_S)
+            finally:
+                client.kill()
+            if status != -signal.SIGPIPE:
+                raise Failure("%r: status %d" % (words, status))
+
+
+CASES = [
+    ("cut between two changes", cut_between_changes),
+    ("cut before the first change", cut_before_the_first_change),
+    ("another endpoint takes over", other_endpoint),
+    ("another endpoint takes over a watch for one change", other_endpoint_once),
+    ("a watch for one change with one endpoint", only_endpoint_once),
+    ("the history does not reach", history_does_not_reach),
+    ("cut in the state", cut_in_the_state),
+    ("the server is killed and comes back", server_restarted),
+    ("exec-watch resumes", exec_watch_resumes),
+    ("exec-watch keeps how far it has come", index_file),
+    ("exec-watch with the index of another cluster, or of none", index_file_of_another),
+    ("exec-watch reaps its programs", programs_are_reaped),
+    ("exec-watch passes SIGTERM on", lambda: signal_is_passed_on(signal.SIGTERM, -signal.SIGTERM)),
+    ("exec-watch passes SIGHUP on", lambda: signal_is_passed_on(signal.SIGHUP, -signal.SIGHUP)),
+    ("a member that hangs is not well", member_that_hangs),
+    ("output that is lost is told of", output_that_is_lost),
+    ("a reader that has gone", reader_has_gone),
+    ("exec-watch passes SIGINT on", lambda: signal_is_passed_on(signal.SIGINT, 0)),
+]
+
+
+def run(name, case, failed):
+    try:
+        case()
+    except Exception as failure:  # pylint: disable=broad-except  # whatever it is, the case has not passed
+        failed.append(name)
+        print("FAIL %s: %r" % (name, failure))
+
+
+def main(cases):
+    # Whoever runs the tests may ignore these (a job in the background, nohup), which programs would inherit.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    if not os.access(COPSE, os.X_OK):
+        print("no program at " + COPSE)
+        return 77
+    failed = []
+    jobs = [threading.Thread(target=run, args=(name, case, failed)) for name, case in cases]
+    for at in range(0, len(jobs), 4):
+        for job in jobs[at:at + 4]:
+            job.start()
+        for job in jobs[at:at + 4]:
+            job.join()
+    print("%d passed, %d failed" % (len(cases) - len(failed), len(failed)))
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(CASES))

@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+"""The example scripts beside members that are frozen: they accept connections and never answer. Each script turns to another
+member. Standard library only; client and server are $COPSE, or src/copse."""
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+EXAMPLES = os.path.join(HERE, "..", "..", "..", "examples")
+from system.ctl import resume
+from system.ctl.replay import PATIENCE_S
+
+# A client with little patience, which uses no other endpoints than those it is given.
+CLIENT = """#!/bin/sh
+exec %s --no-sync --timeout 400ms "$@"
+"""
+
+
+class Script:
+    """One example, which uses some endpoints."""
+
+    def __init__(self, urls, *words):
+        self.scratch = tempfile.TemporaryDirectory(prefix="copse-frozen-")
+        client = self.path("client")
+        with open(client, "w", encoding="utf-8") as f:
+            f.write(CLIENT % resume.COPSE)
+        os.chmod(client, 0o700)
+        env = dict(os.environ, COPSE=client, COPSE_URL=",".join(urls), COPSE_ENDPOINTS=",".join(urls), TTL="4", RUNS="1",
+                   TMPDIR=self.scratch.name)
+        words = [word.replace("URLS", ",".join(urls)) for word in words]
+        with open(self.path("err"), "w", encoding="utf-8") as err:
+            self.process = subprocess.Popen([os.path.join(EXAMPLES, words[0]), *words[1:]], env=env, cwd=self.scratch.name,
+                                            stdout=subprocess.DEVNULL, stderr=err, start_new_session=True)
+
+    def path(self, name):
+        return os.path.join(self.scratch.name, name)
+
+    def text(self, name):
+        try:
+            with open(self.path(name), encoding="utf-8") as f:
+                return f.read()
+        except FileNotFoundError:
+            return ""
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.terminate()
+        try:
+            self.process.wait(PATIENCE_S)
+        finally:
+            try:
+                os.killpg(self.process.pid, signal.SIGKILL)
+            except ProcessLookupError:
+                pass
+            self.scratch.cleanup()
+
+    def expect(self, wanted):
+        resume.wait_until(lambda: self.text("out").strip() == wanted, "%r in %r" % (wanted, self.process.args))
+
+
+def frozen_from_the_start(*words):
+    """Endpoints are tried in random order: with three frozen ones the first is seldom the good one."""
+    with resume.Bench() as b:
+        links = [b.link() for _ in range(3)]
+        for link in links:
+            link.frozen = True
+        b.set("/k", "done")
+        b.set("/services/s/a", "done")
+        b.set("/queue/1", "done")
+        with Script([link.url for link in links] + [b.server.url], *words) as script:
+            script.expect("done")
+
+
+def frozen_while_it_waits(key, *words):
+    with resume.Bench() as b:
+        links = [b.link(), b.link()]
+        b.set(key, "one")
+        with Script([link.url for link in links], *words) as script:
+            script.expect("one")
+            links[0].await_watches(1, links[1])
+            next(link for link in links if link.watches).frozen = True
+            b.set(key, "two")
+            script.expect("two")
+
+
+def no_other_member(*words):
+    """It says so."""
+    with resume.Bench() as b:
+        link = b.link()
+        link.frozen = True
+        with Script([link.url], *words) as script:
+            resume.wait_until(lambda: link.url in script.text("err"), "a message of " + words[0])
+
+
+def case(function, *words):
+    return words[0] + ": " + function.__name__.replace("_", " "), lambda: function(*words)
+
+
+RELOAD = "config-reload", "/k", "out", "true"
+PRINT = "sh", "-c", "printf done >out"
+UPSTREAMS = "nginx-upstreams", "s", "conf", "sh", "-c", "sed -n 's/^ *server \\(.*\\);/\\1/p' conf | tr -d '\\n' >out"
+
+CASES = [
+    case(frozen_from_the_start, *RELOAD),
+    case(frozen_from_the_start, *UPSTREAMS),
+    case(frozen_from_the_start, "leader", "l", "me", *PRINT),
+    case(frozen_from_the_start, "lock", "l", *PRINT),
+    case(frozen_from_the_start, "scheduler", "s", "1", *PRINT),
+    case(frozen_from_the_start, "work-queue", "URLS", "work", "sh", "-c", "printf $0 >out"),
+    case(no_other_member, *RELOAD),
+    case(no_other_member, *UPSTREAMS),
+    case(no_other_member, "leader", "l", "me", *PRINT),
+    case(no_other_member, "lock", "l", *PRINT),
+    case(no_other_member, "scheduler", "s", "1", *PRINT),
+    case(no_other_member, "work-queue", "URLS", "work", "true"),
+    (RELOAD[0] + ": frozen while it waits", lambda: frozen_while_it_waits("/k", *RELOAD)),
+    (UPSTREAMS[0] + ": frozen while it waits", lambda: frozen_while_it_waits("/services/s/a", *UPSTREAMS)),
+]
+
+if __name__ == "__main__":
+    sys.exit(resume.main(CASES))

@@ -1,0 +1,362 @@
+#!/usr/bin/env python3
+"""The page at /ui/ in Debian's headless Chromium; skipped where there is none. $COPSE is the program. Standard library only.
+
+  page.py [NAME ...]        all tests, or those named
+  page.py --picture FILE    makes the picture of the README
+"""
+import json
+import random
+import socket
+import sys
+import threading
+
+from tab import Tab, fill, go, main, put (first: it says where the others are)
+from browser import CTRL
+from lib.harness import Server, wait_for
+
+
+def screens_fit():
+    """All screens, light and dark, wide and narrow: nothing is wider than the window."""
+    with Server() as server:
+        fill(server)
+        with Tab(server, "#/services/web/web1") as page:
+            for width, dark in ((1200, False), (1200, True), (390, False), (390, True)):
+                page.look(width, 700, dark)
+                for at, text in (("/services/web/web1", "10.0.0.1:80"), ("/services/web", "3 keys"), ("members", "One member."),
+                                 ("metrics", "99th percentile"), ("new", "New key"), ("/", "services/")):
+                    go(page, at)
+                    page.wait_text(text)
+                    assert page.run("document.documentElement.scrollWidth") == width, (at, width)
+
+
+def rows_follow_the_server():
+    with Server() as server:
+        with Tab(server) as page:
+            page.wait_text("No keys yet")
+            put(server, "/a/b/c", "1")
+            page.wait_text("a/")
+            page.click(".dir")
+            page.wait_text("b/")
+            put(server, "/a/_hidden", "1")
+            page.wait("!!document.querySelector('.secret')")
+
+            def is_refreshed():
+                put(server, "/a/late", "second", ttl=1)
+                page.wait_text("second")
+                return server.ask("PUT", "/v2/keys/a/late", "refresh=true&ttl=300")[0] == 200  # no event
+            wait_for(is_refreshed, "each key expires before it is refreshed")
+            page.wait("[...document.querySelectorAll('.row .ttl')].some(e => parseInt(e.textContent) > 20)")
+            server.ask("DELETE", "/v2/keys/a?recursive=true")
+            page.wait_text("No keys yet")
+
+
+def keyboard_does_everything():
+    with Server() as server:
+        fill(server)
+        with Tab(server) as page:
+            page.wait_text("services/")
+            for key, at in (("ArrowDown", "#/app"), ("ArrowRight", "#/app"), ("ArrowDown", "#/app/_owner"),
+                            ("ArrowDown", "#/app/config")):
+                page.press(key)
+                page.wait("location.hash === %r && !!document.getElementById(%r)?.ariaSelected" % (at, at[1:]))
+                page.wait("!%r.includes('Right') || !!document.getElementById('/app/config')" % key)
+            page.wait_text('"host": "10.0.0.7"')
+            page.press("Enter")
+            page.wait("document.activeElement.tagName === 'TEXTAREA'")
+            page.run("document.activeElement.select()")
+            page.type("changed")
+            page.press("Enter", CTRL)
+            page.wait("document.querySelector('pre')?.textContent === 'changed'")
+            assert json.loads(server.ask("GET", "/v2/keys/app/config")[1])["node"]["value"] == "changed"
+            page.press("n")
+            page.wait("document.activeElement.value === '/app/'")
+            page.type("/new")  # the server leaves out one of the two slashes
+            page.press("Tab")
+            page.type("first\nsecond")
+            page.press("Enter", CTRL)
+            page.wait("location.hash === '#/app/new' && document.querySelector('pre')?.textContent === 'first\\nsecond'")
+            page.press("Delete")
+            page.wait("!!document.querySelector('dialog')")
+            page.press("Enter")
+            page.wait("!document.querySelector('dialog')")
+            page.wait_text("There is no such key any more.")
+            page.press("/")
+            page.type("moTD")
+            page.wait("document.querySelectorAll('.row').length === 2")
+            page.press("Escape")
+            page.wait("document.querySelectorAll('.row').length > 2")
+            page.press("2")
+            page.wait_text("One member.")
+
+
+def nothing_is_overwritten_unseen():
+    with Server() as server:
+        put(server, "/k", "old", ttl=100)
+        with Tab(server, "#/k") as one, Tab(server, "#/k") as two:
+            for page, text in (one, " one"), (two, " two"):
+                page.click("button.main")
+                page.wait("document.activeElement.tagName === 'TEXTAREA'")
+                page.type(text)
+            server.ask("PUT", "/v2/keys/k", "refresh=true&ttl=200")  # another index, but nothing to see
+            one.press("Enter", CTRL)
+            one.wait("document.querySelector('pre')?.textContent === 'old one'")
+            two.press("Enter", CTRL)
+            two.wait_text("Somebody changed this key")
+            assert two.run("[document.querySelector('pre').textContent, document.querySelector('textarea').value]") == \
+                ["old one", "old two"]
+            node = json.loads(server.ask("GET", "/v2/keys/k")[1])["node"]
+            assert node["value"] == "old one" and 100 < node["ttl"] <= 200, node
+            two.press("Enter", CTRL)
+            two.wait("document.querySelector('pre')?.textContent === 'old two'")
+            two.click("button.main")
+            server.ask("DELETE", "/v2/keys/k")
+            two.wait("document.activeElement.tagName === 'TEXTAREA'")
+            two.press("Enter", CTRL)
+            two.wait_text("Saving now creates it again.")
+            long = "x" * 100001
+            put(server, "/k", long)
+            two.press("Enter", CTRL)
+            two.wait_text("There is such a key.")
+            put(server, "/k", long + "more")  # behind what the page shows
+            two.press("Enter", CTRL)
+            two.wait_text("Somebody changed this key")
+            assert json.loads(server.ask("GET", "/v2/keys/k")[1])["node"]["value"] == long + "more"
+            two.press("Enter", CTRL)
+            two.wait("document.querySelector('pre')?.textContent === 'old two'")
+
+
+def directories_are_deleted_by_name():
+    with Server() as server:
+        fill(server)
+        with Tab(server, "#/services", width=390) as page:  # narrow: below the tree
+            page.click("button.danger")
+            page.wait_text("This deletes 4 keys.")
+            page.press("Enter")
+            page.wait_text("This is not services.")
+            page.type("services")
+            page.press("Enter")
+            page.wait_text("There is no such key any more.")
+        assert server.ask("GET", "/v2/keys/services")[0] == 404
+
+
+def values_are_only_text():
+    """What somebody stores cannot run in the page, and what is no text cannot be damaged."""
+    attack = "<img src=x onerror=\"document.title='attacked'\">"
+    with Server() as server:
+        put(server, "/" + attack.replace("/", ""), attack)
+        put(server, "/deep", "[" * 4000 + "]" * 4000)
+        put(server, "/number", '{"n": 12345678901234567890, "s": "a, b"}')
+        server.ask("PUT", "/v2/keys/binary?raw", bytes(range(256)))
+        server.ask("PUT", "/v2/keys/long?raw", b"0123456789abcde\n" * (10 << 16))
+        with Tab(server) as page:
+            page.wait_text(attack)
+            page.click(".row")
+            page.wait("document.querySelector('pre')?.textContent === " + json.dumps(attack))
+            assert not page.run("!!document.querySelector('main img') || document.title === 'attacked'")
+            go(page, "/number")
+            page.wait_text('  "n": 12345678901234567890,\n  "s": "a, b"\n')
+            go(page, "/deep")
+            page.wait("document.querySelector('pre')?.textContent === '['.repeat(4000) + ']'.repeat(4000)")
+            go(page, "/binary")
+            page.wait_text("256 bytes")
+            assert "Edit" not in page.run("document.querySelector('#panel .line').textContent")
+            go(page, "/long")
+            page.wait_text("10,485,760 bytes")
+            assert page.run("document.querySelector('pre').textContent.length") == 100000
+            assert "Edit" not in page.run("document.querySelector('#panel .line').textContent")
+
+
+def write_many(server, requests, connections=256):
+    """Each connection is a pipeline."""
+    mark = b"HTTP/1.1 "
+
+    def work(mine):
+        with socket.create_connection(("127.0.0.1", server.port)) as s:
+            sender = threading.Thread(target=s.sendall, args=("".join(mine).encode(),))
+            sender.start()
+            left, end = len(mine), b""
+            while left > 0:
+                data = s.recv(65536)
+                assert data, "the server closed a connection"
+                left -= (end + data).count(mark)
+                end = (end + data)[1 - len(mark):]
+            sender.join()
+    threads = [threading.Thread(target=work, args=(requests[i::connections],)) for i in range(connections)]
+    for t in threads:
+        t.start()
+    for t in threads:
+        t.join()
+
+
+def request(method, key, value=""):
+    body = "value=" + value
+    return "%s /v2/keys%s?noValueOnSuccess=true HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\n" \
+        "Content-Length: %d\r\n\r\n%s" % (method, key, len(body), body)
+
+
+def many_keys_and_writes():
+    with Server() as server:
+        write_many(server, [request("PUT", "/many/%06d" % i, str(i)) for i in range(20000)])
+        with Tab(server, "#/many") as page:
+            page.wait_text("20,000 keys")
+            page.press("ArrowRight")
+            page.wait_text("000010")
+            assert page.run("document.querySelectorAll('.row').length") < 100
+            for known in (1000, 2000, 4000):
+                page.run("document.getElementById('tree').scrollTop = 1e9")
+                page.click("button.row")
+                page.wait("document.getElementById('rows').clientHeight >= 28 * %d" % known)
+            go(page, "/many/017777")
+            page.wait("document.querySelector('pre')?.textContent === '17777'")
+            write_many(server, [request("PUT", "/many/%06d" % (i % 3000), "x%d" % i) for i in range(10000)])
+            put(server, "/many/017777", "last")
+            page.wait("document.querySelector('pre').textContent === 'last'")
+
+
+KNOWN = """import('./tree.js').then(({top}) => {
+    const values = node => !node.isDir ? node.value : !node.children ? null
+        : Object.fromEntries([...node.children].map(([name, n]) => [name, values(n)]));
+    return JSON.stringify(values(top)); })"""
+
+
+def values(node):
+    """Of an answer, as KNOWN gives them."""
+    return {n["key"].split("/")[-1]: values(n) for n in node.get("nodes", [])} if node.get("dir") else node["value"]
+
+
+def is_same(known, true):
+    """None: the page has not read that directory."""
+    if not isinstance(known, dict) or not isinstance(true, dict):
+        return known in (None, true)
+    return known.keys() == true.keys() and all(is_same(known[name], true[name]) for name in true)
+
+
+def tree_matches_after_races():
+    """Directories are read, again and again, while others write and delete what is in them."""
+    seed = random.randrange(1 << 32)
+    rng = random.Random(seed)
+    print("seed", seed)
+
+    with Server() as server:
+        for i in range(16):
+            put(server, "/d%d/e%d/first" % (i % 4, i // 4), "1")
+        with Tab(server) as page:
+            page.wait_text("d3/")
+            page.run("""import('./tree.js').then(async tree => {
+                const {top, readDirectory} = tree;
+                window.reading = true;
+                const readAll = async dir => {
+                    await readDirectory(dir).catch(() => {});
+                    await Promise.all([...dir.children?.values() ?? []].filter(n => n.isDir).flatMap(n => [readAll(n), readAll(n)]));
+                };
+                (async () => { while (window.reading) await readAll(top); window.reading = null; })();
+            })""")
+            for i in range(400):
+                key = "/d%d/e%d" % (rng.randrange(4), rng.randrange(4))
+                if rng.random() < 0.1:
+                    server.ask("DELETE", "/v2/keys%s?recursive=true" % key)
+                else:
+                    put(server, "%s/k%d" % (key, rng.randrange(4)), str(i))
+            page.run("window.reading = false")
+            page.wait("window.reading === null")
+            true = values(json.loads(server.ask("GET", "/v2/keys/?recursive=true")[1])["node"])
+            wait_for(lambda: is_same(json.loads(page.run(KNOWN)), true), "the page knows the same tree as the server")
+
+
+def filter_finds_what_was_not_read():
+    with Server() as server:
+        fill(server)
+        write_many(server, [request("PUT", "/many/%d/item-%d" % (i, i), "x") for i in range(101)], 8)
+        with Tab(server) as page:
+            page.wait_text("services/")
+            page.press("/")
+            page.type("web1")
+            page.wait("[...document.querySelectorAll('.row .name')].map(e => e.textContent).join() === 'services/,web/,web1'")
+            assert not page.run("!!document.querySelector('.more')")
+            page.press("Escape")
+            page.wait("document.querySelectorAll('.row').length === 4")  # nothing stays open
+            page.press("/")
+            page.type("item-")
+            page.wait("!!document.querySelector('.more')", "it says that there are more")
+
+
+def arrows_reach_every_key():
+    """Also after a click on something else, behind a first page, and far down."""
+    deep = "/z" + "/deep" * 40
+    with Server() as server:
+        write_many(server, [request("PUT", "/many/%06d" % i, "x") for i in range(501)], 8)
+        put(server, deep, "1")
+        with Tab(server, "#/many/000499", width=1000) as page:
+            page.wait("!!document.querySelector('[aria-selected=true]')")
+            page.click("nav [aria-current]")
+            go(page, "/many/000499")
+            page.wait_text("created")
+            page.press("ArrowDown")
+            page.wait_text("000500")
+            page.press("ArrowDown")
+            page.wait("location.hash === '#/many/000500'")
+            page.press("ArrowDown")
+            page.wait("location.hash === '#/z'")
+            for key, at in (("Home", "/many"), ("End", "/z"), ("PageUp", "/many/000..."), ("PageDown", "/z"), ("Home", "/many"),
+                            ("PageDown", "/many/0000.."), ("PageUp", "/many")):
+                page.press(key)
+                page.wait("/^#%s$/.test(location.hash)" % at.replace("/", "\\/"), "%s after %s" % (at, key))
+            page.press("End")
+            page.press("Enter")
+            page.wait_text("deep/")
+            go(page, deep)
+            page.wait("document.querySelector('[aria-selected=true] .name')?.clientWidth > 30", "a name at level 41 is readable")
+
+
+def text_has_contrast():
+    """4.9 to 1 or more, wherever there is text."""
+    contrast = """(() => {
+        const part = v => v <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4;
+        const light = colour => {
+            const [r, g, b] = colour.match(/[\\d.]+/g).map(v => part(v / 255));
+            return 0.2126 * r + 0.7152 * g + 0.0722 * b + 0.05;
+        };
+        const behind = e => {
+            const colour = getComputedStyle(e).backgroundColor;
+            return colour.endsWith(', 0)') ? behind(e.parentElement) : colour;
+        };
+        const hasText = e => e.checkVisibility() && [...e.childNodes].some(n => n.nodeType === 3 && n.data.trim());
+        const all = [...document.querySelectorAll('body *')].filter(hasText).map(e => {
+            const ratio = light(getComputedStyle(e).color) / light(behind(e));
+            return [Math.max(ratio, 1 / ratio), e.className, e.textContent.slice(0, 20)];
+        });
+        return all.sort((a, b) => a[0] - b[0])[0];
+    })()"""
+    with Server() as server:
+        fill(server)
+        with Tab(server) as page:
+            for dark in False, True:
+                page.look(dark=dark)
+                for at, text in (("/services/web/web1", "expires in"), ("/app/_owner", "ops"), ("members", "One member."),
+                                 ("metrics", "99th")):
+                    go(page, at)
+                    page.wait_text(text)
+                    page.wait("!document.getAnimations().length")
+                    least = page.run(contrast)
+                    assert least[0] >= 4.9, (at, dark, least)
+
+
+def make_picture():
+    with Server() as server:
+        fill(server)
+        with Tab(server, "#/services/web/web1", width=900, height=480) as page:
+            page.wait_text("web3")
+            go(page, "/app/config")
+            page.wait_text('"export"')
+            page.wait("!document.getElementById('live').hidden && !document.getAnimations().length")
+            page.picture(sys.argv[2])
+
+
+TESTS = [screens_fit, rows_follow_the_server, keyboard_does_everything, nothing_is_overwritten_unseen,
+         directories_are_deleted_by_name, values_are_only_text, many_keys_and_writes, tree_matches_after_races,
+         filter_finds_what_was_not_read, arrows_reach_every_key, text_has_contrast]
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["--picture"]:
+        sys.exit(main([make_picture]))
+    sys.exit(main(TESTS, sys.argv[1:]))

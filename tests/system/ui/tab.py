@@ -1,0 +1,62 @@
+"""A tab with the page of a server, and keys to look at. Standard library only."""
+import json
+import os
+import sys
+import urllib.parse
+
+from browser import Browser, find_program
+from lib.group import harness (which also says where it is)
+
+CONFIG = '{"db":{"host":"10.0.0.7","pool":20},"features":["search","export"],"debug":false}'
+KEYS = {"/app/config": CONFIG, "/app/motd": "Maintenance on Sunday, 06:00 to 07:00 UTC", "/app/version": "8",
+        "/locks/deploy": "build-7", "/services/db/primary": "10.0.0.7:5432", "/services/web/web1": "10.0.0.1:80",
+        "/services/web/web2": "10.0.0.2:80", "/services/web/web3": "10.0.0.3:80", "/app/_owner": "ops"}
+BROWSER = None  # one for all tests
+
+
+def put(server, key, value, **more):
+    form = urllib.parse.urlencode({"value": value, **more})
+    status, body = server.ask("PUT", "/v2/keys" + urllib.parse.quote(key), form)
+    assert status in (200, 201), (key, status, body[:200])
+    return json.loads(body)["node"]
+
+
+def fill(server):
+    for key, value in KEYS.items():
+        put(server, key, value, **({"ttl": 300 + 7 * int(key[-1])} if "web/" in key else {}))
+
+
+class Tab:
+    """A page of SERVER, which must be without faults at the end. EXPECTED: words of those that belong to the test."""
+
+    def __init__(self, server, at="#/", expected=("status of 4",), **look):
+        self.expected = expected
+        self.address = "http://127.0.0.1:%d/ui/" % server.port
+        self.page = BROWSER.open(self.address + at, **look)
+
+    def __enter__(self):
+        return self.page
+
+    def __exit__(self, kind, *_):
+        page = self.page
+        page.close()
+        if kind is None:
+            faults = [f for f in page.faults if not any(words in f for words in self.expected)]
+            assert not faults, faults
+            own = self.address[:-len("ui/")]
+            strange = [a for a in page.addresses if not a.startswith((own, "blob:" + own))]
+            assert not strange, strange
+
+
+def go(page, at):
+    page.run("location.hash = " + json.dumps(at))
+
+
+def main(tests, names=()):
+    """Runs the tests with one browser for all."""
+    global BROWSER
+    if not find_program():
+        print("skipped: there is no chromium-headless-shell here; Debian has it")
+        return 77
+    with Browser() as BROWSER:
+        return harness.run(tests, names)

@@ -1,0 +1,189 @@
+#!/usr/bin/env python3
+"""The page at /ui/ when servers fail, users may not do everything, or nobody looks at it. Runs in Debian's headless Chromium;
+skipped where there is none. $COPSE is the program. Standard library only.
+
+  trouble.py [NAME ...]     all tests, or those named
+"""
+import base64
+import json
+import shutil
+import subprocess
+import sys
+
+from tab import Tab, fill, go, main, put (first: it says where the others are)
+from lib.group import Group
+from lib.harness import Server, wait_for
+
+HIDE = """Object.defineProperty(document, 'hidden', {get: () => window.isHidden, configurable: true});
+    window.isHidden = true; document.dispatchEvent(new Event('visibilitychange'))"""
+SHOW = "window.isHidden = false; document.dispatchEvent(new Event('visibilitychange'))"
+
+
+def background_tabs_are_silent():
+    """Browsers allow six connections to a server."""
+    with Server() as server:
+        put(server, "/k", "1")
+        tabs = []
+        for _ in range(10):
+            tabs.append(Tab(server))
+            tab = tabs[-1]
+            tab.page.wait_text("Choose a key")
+            tab.page.run(HIDE)
+        wait_for(lambda: server.watchers() == 0, "no stream stays open")
+        put(server, "/k2", "2")
+        tabs[0].page.run(SHOW)
+        tabs[0].page.wait_text("k2")
+        for tab in tabs:
+            tab.__exit__(None)
+
+
+def failures_are_shown():
+    with Group(3) as group:
+        group.start()
+        leader = group.leader()
+        m, other = [m for m in group.all if m is not leader]
+        m.port = int(m.client.split(":")[-1])
+        m.put("/k", "1")
+        with Tab(m, "#members", expected=("Failed to load", "Failed to fetch", "network error")) as page:
+            page.wait_text("Only the leader knows")
+            assert page.run("document.querySelector('#member-hint a').href") == leader.client + "/ui/#members"
+            go(page, "/k")
+            page.wait("document.querySelector('pre')?.textContent === '1'")
+            leader.kill()
+            other.kill()
+            page.wait_text("The cluster has no leader.")
+            page.wait("document.getElementById('keys').getBoundingClientRect().bottom"
+                      " <= document.getElementById('bar').getBoundingClientRect().top", "the message covers nothing")
+            m.kill()
+            page.wait_text("No answer from this server.")
+            group.start()
+            m.put("/k", "2")
+            page.wait("document.querySelector('pre')?.textContent === '2' && !document.getElementById('bar').textContent")
+
+
+def sign_in(page, user, password):
+    page.type(user)
+    page.press("Tab")
+    page.type(password)
+    page.press("Enter")
+
+
+def users_sign_in_without_a_leader():
+    with Group(3, "--auth-guest=closed") as group:
+        group.start()
+        m, *others = group.all
+        m.port = int(m.client.split(":")[-1])
+        m.put("/a/b", "1")
+        for path, body in ("users/root", '{"user": "root", "password": "pw"}'), ("enable", ""):
+            wait_for(lambda path=path, body=body: m.ask("PUT", "/v2/auth/" + path, body, json_body=True)[0] in (200, 201), path)
+        for other in others:
+            other.kill()
+        with Tab(m, expected=("status of 4", "status of 5")) as page:
+            page.wait_text("This server wants to know who you are.")
+            sign_in(page, "root", "pw")
+            page.wait_text("a/")
+
+
+def users_see_what_they_may():
+    root = {"Authorization": "Basic " + base64.b64encode(b"root:pw").decode()}
+    with Server("--auth-guest=closed") as server:
+        fill(server)
+        put(server, "/apple/pie", "x")
+        for path, body in (("users/root", {"user": "root", "password": "pw"}),
+                           ("roles/r", {"role": "r", "permissions": {
+                               "kv": {"read": ["/app/*", "/apple/*", "/services/*"], "write": []}}}),
+                           ("users/alice", {"user": "alice", "password": "päss", "roles": ["r"]}), ("enable", None)):
+            status, answer = server.ask("PUT", "/v2/auth/" + path, body and json.dumps(body), root)
+            assert status in (200, 201), (path, status, answer)
+        with Tab(server) as page:
+            page.wait_text("This server wants to know who you are.")
+            assert page.run("document.querySelectorAll('dialog').length") == 1
+            page.press("Escape")
+            page.wait_text("guests may not read /.")
+            page.press("Escape")
+            page.wait("!document.querySelector('dialog')")
+            page.click("#who")
+            sign_in(page, "alice", "wrong")
+            page.wait_text("Wrong user or password.")
+            page.run("document.querySelector('[type=password]').select()")
+            page.type("päss")
+            page.press("Enter")
+            page.wait_text("alice may not read /.")
+            page.type("app/")
+            page.press("Enter")
+            page.wait_text("_owner")
+            for at, text in ("/apple", "pie"), ("/services", "web/"), ("/app", "_owner"):
+                go(page, at)
+                page.wait_text(text)
+            page.click("#rows > :nth-child(2)")
+            page.wait_text('"host": "10.0.0.7"')
+            go(page, "/app/motd/")
+            page.wait("document.querySelector('pre')?.textContent.startsWith('Maintenance')")
+            go(page, "/app/config")
+            page.wait_text('"host": "10.0.0.7"')
+            page.click("button.danger")
+            page.wait("!!document.querySelector('dialog')")
+            page.press("Enter")
+            page.wait_text("alice may not do this.")
+            sign_in(page, "root", "pw")
+            page.wait_text("There is no such key any more.")
+            assert not page.run("document.cookie + JSON.stringify({...localStorage, ...sessionStorage})").strip("{}")
+
+
+def hidden_tabs_ask_nothing():
+    """Though the time of what they show is over."""
+    with Server() as server:
+        fill(server)
+        with Tab(server, "#/app/late") as page:
+            page.wait_text("Members")
+            put(server, "/app/late", "x", ttl=2)
+            page.wait_text("expires in")
+            page.run(HIDE)
+            wait_for(lambda: server.ask("GET", "/v2/keys/app/late")[0] == 404, "the key expires")
+            page.run("""(async () => { window.ticks = 0; setInterval(() => { window.ticks++; }, 1000); })()""")
+            known = len(page.addresses)
+            page.wait("window.ticks >= 3")
+            assert page.addresses[known:] == [], page.addresses[known:]
+            page.run(SHOW)
+            page.wait_text("There is no such key any more.")
+
+
+def refreshed_keys_count_on_out_of_sight():
+    with Server() as server:
+        for i in range(100):
+            put(server, "/k%02d" % i, "x")
+
+        with Tab(server, "#/k99") as page:
+            page.wait_text("created")
+
+            def is_refreshed():
+                put(server, "/k99", "x", ttl=2)
+                page.wait_text("expires in")
+                page.run("document.getElementById('tree').scrollTop = 0")
+                return server.ask("PUT", "/v2/keys/k99", "refresh=true&ttl=300")[0] == 200  # no event
+            wait_for(is_refreshed, "the key expires before it is refreshed")
+            page.wait("parseInt(document.querySelector('#panel .ttl')?.textContent.match(/\\d+/)) > 20")
+
+
+def other_data_replaces_what_is_shown():
+    """A server that begins anew has smaller indexes than the page has seen."""
+    with Server() as server:
+        fill(server)
+        put(server, "/app/version", "9")
+        with Tab(server, "#/app/version", expected=("Failed to load", "Failed to fetch", "network error")) as page:
+            page.wait("document.querySelector('pre')?.textContent === '9'")
+            server.process.terminate()
+            server.process.wait()
+            shutil.rmtree(server.dir + "/data")
+            server.process = subprocess.Popen(server.process.args, stdin=subprocess.DEVNULL, stdout=server.log, stderr=server.log)
+            wait_for(server.is_ready, "the server starts")
+            put(server, "/app/version", "new")
+            page.wait("document.querySelector('pre')?.textContent === 'new'")
+            page.wait("[...document.querySelectorAll('.row .name')].map(e => e.textContent).join() === 'app/,version'")
+
+
+TESTS = [background_tabs_are_silent, hidden_tabs_ask_nothing, refreshed_keys_count_on_out_of_sight, failures_are_shown,
+         other_data_replaces_what_is_shown, users_sign_in_without_a_leader, users_see_what_they_may]
+
+if __name__ == "__main__":
+    sys.exit(main(TESTS, sys.argv[1:]))

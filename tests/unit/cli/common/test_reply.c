@@ -1,0 +1,35 @@
+/* The reason that a response gives for a failure. */
+#include "cli/common/reply.h"
+#include "test_ctl.h"
+
+static const struct {
+    const char *body, *reason;
+} rows[] = {
+    {"{\"errorCode\":300,\"message\":\"Raft Internal Error\",\"cause\":\"timed out\"}",
+     "timed out"},
+    {"{\"message\":\"Internal Server Error\"}", "Internal Server Error"},
+    {"{\"errorCode\":601,\"message\":\"Not every member supports this\",\"cause\":\"m2\"}",
+     "Not every member supports this: m2"},
+    {"no JSON", ""},
+};
+
+START_TEST(reason)
+{
+    struct http_reply reply = {0};
+    struct buf text = {0};
+
+    buf_printf(&reply.body, "%s", rows[_i].body);
+    reply_reason(&reply, &text);
+    ck_assert_str_eq(buf_cstr(&text), rows[_i].reason);
+    buf_fini(&text);
+    http_reply_fini(&reply);
+}
+END_TEST
+
+TCase *reply_case(void)
+{
+    TCase *c = tcase_create("reply");
+
+    tcase_add_loop_test(c, reason, 0, (int)CP_COUNT(rows));
+    return c;
+}

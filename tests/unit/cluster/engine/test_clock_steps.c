@@ -1,0 +1,264 @@
+/* clock_steps: a wall clock that is set changes what is shown, not when keys expire; and an older
+ * program can go on with the data unless that is impossible. */
+#include "engine_rig.h"
+
+#include "base/log.h"
+#include "cluster/engine/parts_priv.h"
+#include "data/codec/command.h"
+#include "data/store/leases.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define S     NS_PER_S
+#define HOUR  (3600 * S)
+#define BEGIN (INT64_C(1800000000) * S)
+
+static void turns(void)
+{
+    do
+        engine_step(fx.engine);
+    while (wal_step(fx.engine->env.wal) || job_step(&fx.engine->jobs) || fx.engine->reclaiming);
+    engine_step(fx.engine);
+}
+
+static void pass(int64_t ns)
+{
+    fx_fake.mono += (uint64_t)ns;
+    fx_fake.wall += ns;
+    turns();
+}
+
+static void put(const char *path, uint64_t ttl_s)
+{
+    struct store_op op = fx_put(path, "x");
+    op.flags = ttl_s > 0 ? OP_HAS_TTL : 0;
+    op.ttl_s = ttl_s;
+    fx_propose(op);
+    turns();
+    ck_assert_uint_eq(fx.n_done, 1);
+    ck_assert_int_eq(fx.done[0]->code, V2_OK);
+    fx_free_done();
+}
+
+static void setup(void)
+{
+    static const struct wire wire = {.peers = fx_ignore_peers};
+    char note[96];
+    fx_fake = (struct fx_clock){.mono = 5 * S, .wall = BEGIN, .boot_id = 1};
+    fx_setup_stepped(&wire);
+    snprintf(note, sizeof(note), "%s/member/time", fx.path);
+    fx_stop();
+    ck_assert_int_eq(unlink(note), 0); /* of the real time */
+    fx.snapshot_count = 20;
+    fx_start_on(&fx_fake_clock);
+    turns();
+}
+
+static const struct {
+    const char *name;
+    int64_t step_ns;
+    bool has_ttl;     /* there is a key with one */
+    bool other_use;   /* the cluster had reached the level before */
+    uint32_t level;   /* afterwards */
+    int64_t moved_ns; /* the cluster's time */
+    int64_t offset_ns;
+} rows[] = {
+    {"2 h ahead", 2 * HOUR, true, false, 2, 0, 2 * HOUR},
+    {"2 h back", -2 * HOUR, true, false, 2, 0, -2 * HOUR},
+    {"ahead, and nothing can expire", 2 * HOUR, false, false, 1, 2 * HOUR, 0},
+    {"back, and nothing can expire", -2 * HOUR, false, false, 1, 0, 0},
+    {"as NTP does every day", 30 * S, true, false, 1, 0, 0},
+    {"the same, where it costs nothing", 30 * S, true, true, 2, 0, 30 * S},
+    {"ahead, and there may be leases", 2 * HOUR, false, true, 2, 0, 2 * HOUR},
+    {"as the kernel does", S / 2, true, true, 2, 0, 0},
+    {"to 1970", -BEGIN, true, true, 2, 0, 0},
+};
+
+START_TEST(steps)
+{
+    struct engine *e = fx.engine;
+    if (rows[_i].other_use)
+        while (!feature_level_reached(&e->feature_level, 2))
+            pass(S / 10);
+    put("/k", rows[_i].has_ttl ? 1000 : 0);
+    int64_t before_ns = engine_now_ns(e);
+    fx_fake.wall += rows[_i].step_ns;
+    for (int i = 0; i < 30; i++)
+        pass(S / 10);
+    int64_t moved_ns = engine_now_ns(e) - before_ns - 3 * S;
+    int64_t offset_ns = engine_wall_offset_ns(e);
+    const char *name = rows[_i].name;
+    ck_assert_msg(e->state.members.table.level == rows[_i].level, "%s: level %u", name,
+                  e->state.members.table.level);
+    ck_assert_msg(llabs(moved_ns - rows[_i].moved_ns) < S / 100, "%s: moved by %lld ns", name,
+                  (long long)moved_ns);
+    ck_assert_msg(llabs(offset_ns - rows[_i].offset_ns) < S / 100, "%s: shown %lld ns ahead", name,
+                  (long long)offset_ns);
+}
+END_TEST
+
+/* Nobody has asked for that, so the log says what it means, and what can be done. */
+START_TEST(closing_the_way_back_is_told)
+{
+    char line[1024];
+    bool told = false;
+    FILE *log = tmpfile();
+    int before = log_set_fd(fileno(log));
+    put("/k", 1000);
+    fx_fake.wall += 2 * HOUR;
+    for (int i = 0; i < 30; i++)
+        pass(S / 10);
+    (void)log_set_fd(before);
+    rewind(log);
+    while (!told && fgets(line, sizeof(line), log) != NULL)
+        told = strstr(line, "warn level.raise") != NULL && strstr(line, "off the clock") != NULL &&
+               strstr(line, "export the keys") != NULL;
+    ck_assert(told);
+    fclose(log);
+}
+END_TEST
+
+/* Writes without a TTL are no reason for the entry, also while they are on their way. */
+START_TEST(first_ttl_after_a_step)
+{
+    struct engine *e = fx.engine;
+    int64_t step_ns = _i == 0 ? -2 * HOUR : 2 * HOUR;
+    fx_fake.wall += step_ns;
+    for (int i = 0; i < 10; i++)
+        put("/k", 0);
+    pass(3 * S);
+    ck_assert_uint_eq(e->state.members.table.level, 1);
+    put("/k", 1000);
+    for (int i = 0; i < 10; i++)
+        pass(S / 10);
+    ck_assert_uint_eq(e->state.members.table.level, step_ns < 0 ? 2 : 1);
+    ck_assert_int_eq(engine_wall_offset_ns(e), step_ns < 0 ? step_ns : 0);
+}
+END_TEST
+
+enum { NEVER, BEFORE, AFTER }; /* the start */
+
+/* A machine is off for 8 h. Its clock tells that for certain when it is synchronized. */
+static const struct {
+    const char *name;
+    bool has_ttl;
+    int synced;     /* since when */
+    bool gives_ttl; /* a key gets one before the clock is synchronized */
+    bool was_synced;
+    uint32_t level; /* afterwards */
+    bool counts;    /* the night */
+} nights[] = {
+    {"nothing can expire", false, NEVER, false, false, 1, true},
+    {"no NTP", true, NEVER, false, false, 2, false},
+    {"synchronized at the start", true, BEFORE, false, true, 1, true},
+    {"synchronized later", true, AFTER, false, true, 1, true},
+    {"synchronized too late", true, AFTER, true, true, 2, false},
+    {"NTP is new", true, BEFORE, false, false, 2, false},
+    {"NTP is gone", true, NEVER, false, true, 2, false},
+};
+
+START_TEST(after_a_night)
+{
+    const char *name = nights[_i].name;
+    fx_fake.synced = nights[_i].was_synced;
+    put("/k", nights[_i].has_ttl ? 100000 : 0);
+    int64_t before_ns = engine_now_ns(fx.engine);
+    fx_stop();
+    fx_fake = (struct fx_clock){.mono = 5 * S,
+                                .wall = fx_fake.wall + 8 * HOUR,
+                                .boot_id = 2,
+                                .synced = nights[_i].synced == BEFORE};
+    fx_start_on(&fx_fake_clock);
+    for (int i = 0; i < 10; i++)
+        pass(S / 10);
+    if (nights[_i].gives_ttl)
+        put("/new", 1000);
+    fx_fake.synced = nights[_i].synced != NEVER;
+    pass(nights[_i].synced == NEVER ? 16 * 60 * S : 0);
+    for (int i = 0; i < 30; i++)
+        pass(S / 10);
+    struct render_time time = engine_render_time(fx.engine);
+    int64_t passed_ns = fx_fake.wall - BEGIN - (nights[_i].counts ? 0 : 8 * HOUR);
+    ck_assert_msg(fx.engine->state.members.table.level == nights[_i].level, "%s: level %u", name,
+                  fx.engine->state.members.table.level);
+    ck_assert_msg(time.now_ns - before_ns == passed_ns, "%s: the time is off by %lld s", name,
+                  (long long)((time.now_ns - before_ns - passed_ns) / S));
+    ck_assert_msg(time.now_ns + time.wall_offset_ns == fx_fake.wall, "%s: shown wrong", name);
+}
+END_TEST
+
+/* Leases end by the time in which there was a leader. */
+START_TEST(leases_outlive_a_night)
+{
+    fx_fake.synced = true;
+    while (!feature_level_reached(&fx.engine->feature_level, 2))
+        pass(S / 10);
+    fx_propose_command(&(struct command){
+        .kind = COMMAND_LEASE, .lease = {.verb = LEASE_CREATE, .key = SPAN("/lock"), .ttl_s = 60}});
+    turns();
+    fx_free_done();
+    fx_stop();
+    fx_fake = (struct fx_clock){.mono = 5 * S, .wall = fx_fake.wall + 8 * HOUR, .boot_id = 2};
+    fx_start_on(&fx_fake_clock);
+    pass(S);
+    fx_fake.synced = true;
+    for (int i = 0; i < 30; i++)
+        pass(S / 10);
+    ck_assert_uint_ne(store_next_lease_end(fx.engine->state.store), UINT64_MAX);
+    pass(120 * S);
+    ck_assert_uint_eq(store_next_lease_end(fx.engine->state.store), UINT64_MAX);
+}
+END_TEST
+
+/* The engine sleeps while nothing happens, but what can be seen must be right. */
+START_TEST(clock_is_looked_at)
+{
+    struct engine *e = fx.engine;
+    uint64_t second_ns = (uint64_t)(S + NS_PER_MS);
+    ck_assert_uint_eq(clock_steps_deadline_ms(&e->clock_steps), UINT64_MAX);
+    put("/k", 1000);
+    ck_assert_uint_le(engine_deadline_ns(e), fx_fake.mono + second_ns);
+}
+END_TEST
+
+/* A step that is known keeps its effect over a snapshot and a restart. */
+START_TEST(offset_is_state)
+{
+    put("/k", 1000);
+    fx_fake.wall += 2 * HOUR;
+    for (int i = 0; i < 30; i++)
+        pass(S / 10);
+    int64_t now_ns = engine_now_ns(fx.engine);
+    ck_assert_int_eq(engine_wall_offset_ns(fx.engine), 2 * HOUR);
+    for (int i = 0; i < 40; i++)
+        put("/many", 0);
+    ck_assert_uint_gt(fx_files("snap", ".jsonl"), 0);
+    fx_stop();
+    fx_fake.mono += 7 * (uint64_t)S;
+    fx_fake.wall += 7 * S;
+    fx_start_on(&fx_fake_clock);
+    turns();
+    ck_assert_int_eq(engine_wall_offset_ns(fx.engine), 2 * HOUR);
+    ck_assert_int_eq(engine_now_ns(fx.engine), now_ns + 7 * S);
+}
+END_TEST
+
+Suite *clock_steps_suite(void)
+{
+    Suite *s = suite_create("clock_steps");
+    TCase *tc = tcase_create("clock_steps");
+    tcase_add_checked_fixture(tc, setup, fx_teardown);
+    tcase_set_timeout(tc, 60);
+    tcase_add_loop_test(tc, steps, 0, CP_COUNT(rows));
+    tcase_add_test(tc, closing_the_way_back_is_told);
+    tcase_add_loop_test(tc, first_ttl_after_a_step, 0, 2);
+    tcase_add_loop_test(tc, after_a_night, 0, CP_COUNT(nights));
+    tcase_add_test(tc, leases_outlive_a_night);
+    tcase_add_test(tc, clock_is_looked_at);
+    tcase_add_test(tc, offset_is_state);
+    suite_add_tcase(s, tc);
+    return s;
+}

@@ -1,0 +1,99 @@
+/* The cluster's feature level: it rises with the first use, when every member knows it. */
+#include "trio.h"
+
+#include "cluster/engine/status.h"
+#include "cluster/membership/member_table.h"
+
+static struct proposal *increment(unsigned i, const char *path, const char *by)
+{
+    const struct command c = {.kind = COMMAND_STORE,
+                              .op = {.verb = OP_INCR, .path = span_of(path), .value = span_of(by)}};
+    struct proposal *p = trio_propose(i, &c);
+    trio_wait(p);
+    return p;
+}
+
+static void check_increment(unsigned i, const char *by, const char *sum)
+{
+    struct proposal *p = increment(i, "/n", by);
+    ck_assert_msg(p->code == V2_OK, "%d %s", p->code, buf_cstr(&p->cause));
+    trio_free(p);
+    for (unsigned k = 0; k < trio.n; k++)
+        trio_await(k, "/n", sum);
+}
+
+START_TEST(first_use_on_any_member)
+{
+    unsigned first = (trio_leader() + (unsigned)_i) % 3;
+    check_increment(first, "5", "5");
+    check_increment((first + 1) % 3, "-7", "-2");
+    check_increment((first + 2) % 3, "1", "-1");
+}
+END_TEST
+
+static void one(void)
+{
+    memset(&trio, 0, sizeof(trio));
+    trio_setup(1);
+}
+
+/* The index that an event gets is that of etcd: the level costs none. Alone, for members that
+ * publish themselves take indexes, too. */
+START_TEST(the_step_costs_no_index)
+{
+    struct proposal *a = trio_put(0, "/a", "1"), *b = increment(0, "/n", "1");
+    ck_assert_int_eq(a->code, V2_OK);
+    ck_assert_int_eq(b->code, V2_OK);
+    ck_assert_uint_eq(b->etcd_index, a->etcd_index + 1);
+    trio_free(a);
+    trio_free(b);
+}
+END_TEST
+
+/* Until member I knows the name of all. */
+static void await_names(unsigned i)
+{
+    unsigned named;
+    do {
+        struct member_ref m[LIMIT_MEMBERS];
+        unsigned n = engine_members(trio.m[i].engine, m);
+        named = 0;
+        for (unsigned k = 0; k < n; k++) {
+            struct command_member info;
+            member_read(m[k].published, &info);
+            named += info.name.len > 0;
+            blob_unref(m[k].published);
+        }
+        trio_pause();
+    } while (named < trio.n);
+}
+
+START_TEST(an_old_member_keeps_it_down)
+{
+    unsigned leader = trio_leader();
+    unsigned old = (leader + (unsigned)_i) % 3;
+    for (unsigned k = 0; k < 3; k++) {
+        if (k == old)
+            continue;
+        trio_say_level(old, 1);
+        await_names(k);
+        struct proposal *p = increment(k, "/n", "1");
+        ck_assert_int_eq(p->code, V2_NOT_SUPPORTED);
+        ck_assert_str_eq(buf_cstr(&p->cause), "one of them");
+        trio_free(p);
+    }
+    trio_put_well((old + 1) % 3, "/a", "1");
+    trio_say_level(old, 2);
+    check_increment(leader, "1", "1");
+}
+END_TEST
+
+Suite *cluster_level_suite(void)
+{
+    Suite *s = suite_create("cluster_level");
+    TCase *t = trio_case(s, "three", trio_three);
+    tcase_add_loop_test(t, first_use_on_any_member, 0, 3);
+    tcase_add_loop_test(t, an_old_member_keeps_it_down, 0, 3);
+    tcase_add_test(trio_case(s, "one", one), the_step_costs_no_index);
+    return s;
+}

@@ -1,0 +1,230 @@
+/* cluster_time: it runs on whatever a wall clock does, also over restarts. */
+#include "engine_rig.h"
+
+#include "cluster/state/cluster_time.h"
+
+#define S     NS_PER_S
+#define HOUR  (3600 * S)
+#define BEGIN (INT64_C(1800000000) * S) /* a moment of 2027 */
+
+static const struct time_found nothing;
+static const struct time_found until_begin = {.stamp_ns = BEGIN};
+
+static void set_clock(int64_t boot_ns, int64_t wall_ns)
+{
+    fx_fake.mono = (uint64_t)boot_ns;
+    fx_fake.wall = wall_ns;
+    fx_fake.boot_id = 1;
+    fx_fake.synced = false;
+}
+
+/* Both clocks go on. */
+static void pass(int64_t ns)
+{
+    fx_fake.mono += (uint64_t)ns;
+    fx_fake.wall += ns;
+}
+
+static void start_as_leader(struct cluster_time *t, const struct time_found *found)
+{
+    *t = (struct cluster_time){.at_ns = 0};
+    cluster_time_start(t, &fx_fake_clock, found);
+    cluster_time_lead(t, true);
+}
+
+START_TEST(steps_do_not_move_the_time)
+{
+    static const int64_t steps[] = {2 * HOUR, -2 * HOUR, -BEGIN, BEGIN, 61 * S, -122 * S};
+    struct cluster_time t;
+    set_clock(5 * S, BEGIN);
+    start_as_leader(&t, &nothing);
+    for (size_t i = 0; i < CP_COUNT(steps); i++) {
+        fx_fake.wall += steps[i];
+        int64_t before_ns = cluster_time_now(&t);
+        pass(1000 * S);
+        ck_assert_int_eq(cluster_time_now(&t), before_ns + 1000 * S);
+        ck_assert_int_eq(cluster_time_peek(&t), before_ns + 1000 * S);
+    }
+}
+END_TEST
+
+/* What NTP does all the time is made up for, so slowly that no TTL notices. */
+START_TEST(small_differences_vanish)
+{
+    struct cluster_time t;
+    for (int sign = -1; sign <= 1; sign += 2) {
+        set_clock(5 * S, BEGIN);
+        start_as_leader(&t, &nothing);
+        fx_fake.wall += sign * S;
+        pass(1000 * S);
+        ck_assert_int_eq(cluster_time_now(&t), BEGIN + 1000 * S + sign * S / 2);
+        pass(1001 * S);
+        ck_assert_int_eq(cluster_time_wall_lead(&t), 0);
+    }
+}
+END_TEST
+
+START_TEST(shown_time_follows_the_wall_clock)
+{
+    struct cluster_time t;
+    set_clock(5 * S, BEGIN);
+    start_as_leader(&t, &nothing);
+    fx_fake.wall += 2 * HOUR;
+    ck_assert_int_eq(cluster_time_wall_lead(&t), 2 * HOUR);
+    cluster_time_set_wall_offset(&t, 2 * HOUR);
+    ck_assert_int_eq(cluster_time_wall_lead(&t), 0);
+    ck_assert_int_eq(cluster_time_now(&t), BEGIN);
+    fx_fake.wall = 100 * S; /* 1970: not a clock to follow */
+    ck_assert_int_eq(cluster_time_wall_lead(&t), 0);
+}
+END_TEST
+
+/* A wall clock that was never set begins in 1970. v2 takes expirations before 2000 for none. */
+START_TEST(begins_after_the_year_2000)
+{
+    struct cluster_time t;
+    set_clock(5 * S, 5 * S);
+    start_as_leader(&t, &nothing);
+    ck_assert_int_gt(cluster_time_now(&t), STORE_YEAR_2000_NS);
+    fx_fake.wall = BEGIN;
+    ck_assert_int_eq(cluster_time_now(&t) + cluster_time_wall_lead(&t), BEGIN);
+}
+END_TEST
+
+/* How the time goes on at a start. The last run ended at BEGIN, 100 s after a boot. */
+static const struct {
+    const char *name;
+    uint64_t boot_id; /* the last run had 1 */
+    int64_t boot_ns, wall_ns, wall_offset_ns;
+    bool noted;
+    int64_t want_ns;
+} starts[] = {
+    {"same boot", 1, 130 * S, BEGIN + 30 * S, 0, true, BEGIN + 30 * S},
+    {"same boot, clock 2 h slow", 1, 130 * S, BEGIN - 2 * HOUR, 0, true, BEGIN + 30 * S},
+    {"same boot, clock 2 h fast", 1, 130 * S, BEGIN + 2 * HOUR, 0, true, BEGIN + 30 * S},
+    {"same boot, clock corrected before", 1, 130 * S, BEGIN + 2 * HOUR, 2 * HOUR, true,
+     BEGIN + 30 * S},
+    {"reboot", 2, 20 * S, BEGIN + 90 * S, 0, true, BEGIN + 90 * S},
+    {"reboot, clock corrected before", 2, 20 * S, BEGIN + 2 * HOUR + 90 * S, 2 * HOUR, true,
+     BEGIN + 90 * S},
+    {"reboot, clock 2 h slow", 2, 20 * S, BEGIN - 2 * HOUR, 0, true, BEGIN},
+    {"reboot, clock 2 h fast", 2, 20 * S, BEGIN + 2 * HOUR, 0, true, BEGIN},
+    {"reboot in 1970", 2, 20 * S, 20 * S, 0, true, BEGIN},
+    {"data of an older program", 2, 20 * S, BEGIN + 2 * HOUR, 0, false, BEGIN + 2 * HOUR},
+    {"data of an older program, clock slow", 1, 130 * S, BEGIN - HOUR, 0, false, BEGIN},
+};
+
+START_TEST(goes_on_after_a_restart)
+{
+    struct cluster_time t;
+    struct time_found found = {.stamp_ns = BEGIN - 50 * S,
+                               .wall_offset_ns = starts[_i].wall_offset_ns};
+    if (starts[_i].noted)
+        found.note = (struct time_note){1, BEGIN - 100 * S, BEGIN, false};
+    else
+        found.stamp_ns = BEGIN;
+    set_clock(starts[_i].boot_ns, starts[_i].wall_ns);
+    fx_fake.boot_id = starts[_i].boot_id;
+    start_as_leader(&t, &found);
+    ck_assert_msg(cluster_time_now(&t) == starts[_i].want_ns, "%s: %lld s off", starts[_i].name,
+                  (long long)((cluster_time_now(&t) - starts[_i].want_ns) / S));
+}
+END_TEST
+
+/* Before a night without power and after it, the clock was synchronized or not. */
+START_TEST(a_night_counts_when_it_is_certain)
+{
+    bool confirmed = (_i & 1) != 0, synced = (_i & 2) != 0;
+    struct cluster_time t;
+    struct time_found found = {.note = {1, BEGIN - 100 * S, BEGIN, confirmed}};
+    set_clock(20 * S, BEGIN + 8 * HOUR);
+    fx_fake.boot_id = 2;
+    fx_fake.synced = synced;
+    start_as_leader(&t, &found);
+    ck_assert_int_eq(cluster_time_now(&t), confirmed && synced ? BEGIN + 8 * HOUR : BEGIN);
+    ck_assert_int_eq(cluster_time_awaits_sync(&t), confirmed && !synced);
+    cluster_time_gave_ttl(&t, BEGIN + 1);
+    ck_assert(!cluster_time_awaits_sync(&t));
+}
+END_TEST
+
+START_TEST(notes_lead_to_the_same_time)
+{
+    struct cluster_time t;
+    set_clock(5 * S, BEGIN);
+    start_as_leader(&t, &nothing);
+    pass(40 * S);
+    (void)cluster_time_now(&t);
+    struct time_found found = {.note = cluster_time_note(&t)};
+    ck_assert_int_eq(found.note.at_ns, BEGIN + 40 * S);
+    pass(500 * S);
+    start_as_leader(&t, &found);
+    ck_assert_int_eq(cluster_time_now(&t), BEGIN + 540 * S);
+}
+END_TEST
+
+START_TEST(time_comes_from_the_leader)
+{
+    struct cluster_time t = {.at_ns = 0};
+    set_clock(5 * S, BEGIN - HOUR);
+    cluster_time_start(&t, &fx_fake_clock, &until_begin); /* of an entry that was replaced */
+    ck_assert_int_eq(cluster_time_now(&t), BEGIN);
+    ck_assert_int_eq(cluster_time_known(&t), 0);
+    cluster_time_hear(&t, 0, true); /* who guesses itself says nothing */
+    ck_assert_int_eq(cluster_time_known(&t), 0);
+    cluster_time_hear(&t, 2000 * S, false); /* a voter that knows will do */
+    ck_assert_int_eq(cluster_time_known(&t), 2000 * S);
+    cluster_time_hear(&t, 7000 * S, false); /* but only once */
+    cluster_time_hear(&t, 2001 * S, true);
+    ck_assert_int_eq(cluster_time_now(&t), 2001 * S);
+    cluster_time_hear(&t, 2000 * S, true); /* back, where it was ahead of the leader */
+    ck_assert_int_eq(cluster_time_now(&t), 2000 * S);
+    cluster_time_saw(&t, 2000 * S + 1); /* but not behind a stamp */
+    cluster_time_hear(&t, 1990 * S, true);
+    ck_assert_int_eq(cluster_time_now(&t), 2000 * S + 1);
+    cluster_time_hear(&t, 2000 * S, true);
+    fx_fake.mono += 3 * (uint64_t)S;
+    ck_assert_int_eq(cluster_time_now(&t), 2003 * S);
+}
+END_TEST
+
+START_TEST(time_goes_on_when_leaders_change)
+{
+    struct cluster_time t = {.at_ns = 0};
+    set_clock(5 * S, BEGIN);
+    cluster_time_start(&t, &fx_fake_clock, &nothing);
+    cluster_time_hear(&t, 2003 * S, true);
+    cluster_time_lead(&t, true);
+    fx_fake.mono += (uint64_t)S;
+    ck_assert_int_eq(cluster_time_now(&t), 2004 * S);
+    cluster_time_hear(&t, 8000 * S, true);
+    cluster_time_logged(&t, 2500 * S); /* of somebody's entry that is not committed */
+    ck_assert_int_eq(cluster_time_now(&t), 2004 * S);
+    cluster_time_lead(&t, false);
+    fx_fake.mono += (uint64_t)S;
+    ck_assert_int_eq(cluster_time_now(&t), 2005 * S);
+    cluster_time_lead(&t, true); /* no stamp of a log is lower than the one before it */
+    ck_assert_int_eq(cluster_time_now(&t), 2500 * S);
+    cluster_time_saw(&t, 3000 * S);
+    ck_assert_int_eq(cluster_time_peek(&t), 3000 * S);
+    cluster_time_saw(&t, 1);
+    ck_assert_int_eq(cluster_time_now(&t), 3000 * S);
+}
+END_TEST
+
+Suite *cluster_time_suite(void)
+{
+    Suite *s = suite_create("cluster_time");
+    TCase *tc = tcase_create("cluster_time");
+    tcase_add_test(tc, steps_do_not_move_the_time);
+    tcase_add_test(tc, small_differences_vanish);
+    tcase_add_test(tc, shown_time_follows_the_wall_clock);
+    tcase_add_test(tc, begins_after_the_year_2000);
+    tcase_add_loop_test(tc, goes_on_after_a_restart, 0, CP_COUNT(starts));
+    tcase_add_loop_test(tc, a_night_counts_when_it_is_certain, 0, 4);
+    tcase_add_test(tc, notes_lead_to_the_same_time);
+    tcase_add_test(tc, time_comes_from_the_leader);
+    tcase_add_test(tc, time_goes_on_when_leaders_change);
+    suite_add_tcase(s, tc);
+    return s;
+}

@@ -1,0 +1,57 @@
+/* engine: its waiting requests and what it says while it reads, each alone. */
+#include "engine_rig.h"
+
+#include "cluster/engine/pending_writes.h"
+#include "cluster/recovery/read_progress.h"
+
+START_TEST(waiting_finds_by_number)
+{
+    struct pending_writes w;
+    static struct proposal p[5000];
+    pending_writes_init(&w, UINT64_MAX - 100); /* numbers may wrap */
+    for (unsigned i = 0; i < 5000; i++) {
+        p[i].deadline_ns = i;
+        ck_assert_uint_eq(pending_writes_add(&w, &p[i]), UINT64_MAX - 100 + i);
+    }
+    ck_assert_ptr_null(pending_writes_take(&w, UINT64_MAX - 101));
+    ck_assert_ptr_null(pending_writes_take(&w, UINT64_MAX - 100 + 5000));
+    ck_assert_ptr_eq(pending_writes_take(&w, UINT64_MAX - 100 + 3000), &p[3000]);
+    ck_assert_ptr_null(pending_writes_take(&w, UINT64_MAX - 100 + 3000));
+    ck_assert_ptr_eq(pending_writes_expired(&w, 1), &p[0]);
+    ck_assert_ptr_eq(pending_writes_expired(&w, 1), &p[1]);
+    ck_assert_ptr_null(pending_writes_expired(&w, 1));
+    ck_assert_uint_eq(pending_writes_deadline_ns(&w), 2);
+    for (unsigned i = 2; i < 5000; i++)
+        if (i != 3000)
+            ck_assert_ptr_eq(pending_writes_expired(&w, UINT64_MAX - 1), &p[i]);
+    ck_assert_uint_eq(pending_writes_deadline_ns(&w), UINT64_MAX);
+    pending_writes_fini(&w);
+}
+END_TEST
+
+START_TEST(progress_is_told_once_a_second)
+{
+    struct progress p;
+    fx_fake.mono = 5 * (uint64_t)NS_PER_S;
+    progress_begin(&p, &fx_fake_clock, "a file");
+    ck_assert(!progress_note(&p, 0, 10));
+    fx_fake.mono += PROGRESS_NS - 1;
+    ck_assert(!progress_note(&p, 5, 10));
+    fx_fake.mono++;
+    ck_assert(progress_note(&p, 5, 10));
+    ck_assert(!progress_note(&p, 6, 10));
+    fx_fake.mono += 3 * PROGRESS_NS;
+    ck_assert(progress_note(&p, 1000, 0));
+    ck_assert(!progress_note(&p, 1001, 0));
+}
+END_TEST
+
+Suite *engine_parts_suite(void)
+{
+    Suite *s = suite_create("engine parts");
+    TCase *t = tcase_create("parts");
+    tcase_add_test(t, waiting_finds_by_number);
+    tcase_add_test(t, progress_is_told_once_a_second);
+    suite_add_tcase(s, t);
+    return s;
+}

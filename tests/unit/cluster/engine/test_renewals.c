@@ -1,0 +1,157 @@
+/* renewals of leases: those that come together share one write of the log, and none comes too late
+ * because of that. */
+#include "engine_rig.h"
+
+#include "base/mem.h"
+#include "cluster/engine/parts_priv.h"
+#include "data/codec/command.h"
+
+#define MS       (uint64_t) NS_PER_MS
+#define TTL_S    30
+#define GATHERED (100 * MS)
+
+static unsigned answers;
+static uint64_t number; /* of the lease */
+
+static void on_done(struct proposal *p)
+{
+    answers++;
+    if (!atomic_load(&fx.engine->env.stopping))
+        ck_assert_int_eq(p->code, V2_OK);
+    if (p->code == V2_OK)
+        number = p->event->index;
+    event_unref(p->event);
+    buf_fini(&p->cause);
+    mem_free(p);
+}
+
+static void leave(struct command c)
+{
+    struct proposal *p = mem_zalloc(sizeof(*p));
+    p->command = command_encode(&c);
+    p->done = on_done;
+    ck_assert(engine_propose(fx.engine, &p));
+}
+
+static void leave_lease(enum lease_verb verb)
+{
+    struct lease_op op = {.verb = verb, .key = SPAN("/l")};
+    if (verb == LEASE_CREATE)
+        op.ttl_s = TTL_S;
+    else
+        op.created = number;
+    leave((struct command){.kind = COMMAND_LEASE, .lease = op});
+}
+
+/* A turn, and how many entries it has brought into the log. */
+static uint64_t turn_after(uint64_t ns)
+{
+    uint64_t before = consensus_last_index(fx.engine->env.consensus);
+    fx_fake.mono += ns;
+    engine_step(fx.engine);
+    return consensus_last_index(fx.engine->env.consensus) - before;
+}
+
+static void await_answers(unsigned n)
+{
+    while (answers < n) {
+        (void)wal_step(fx.engine->env.wal);
+        (void)turn_after(0);
+    }
+}
+
+static void setup(void)
+{
+    fx_setup_clocked();
+    answers = 0;
+    leave_lease(LEASE_CREATE);
+    await_answers(1);
+    fx_fake.mono += TTL_S / 3 * (uint64_t)NS_PER_S;
+}
+
+START_TEST(the_first_one_goes_at_once)
+{
+    leave_lease(LEASE_RENEW);
+    ck_assert_uint_eq(turn_after(0), 1);
+    await_answers(2);
+}
+END_TEST
+
+START_TEST(those_behind_it_go_together)
+{
+    leave_lease(LEASE_RENEW);
+    ck_assert_uint_eq(turn_after(0), 1);
+    uint64_t due = fx_fake.mono + GATHERED;
+    for (unsigned i = 0; i < 9; i++) {
+        leave_lease(LEASE_RENEW);
+        ck_assert_uint_eq(turn_after(10 * MS), 0);
+    }
+    ck_assert_uint_le(engine_deadline_ns(fx.engine), due);
+    ck_assert_uint_eq(turn_after(10 * MS), 9);
+    await_answers(11);
+}
+END_TEST
+
+START_TEST(many_do_not_wait)
+{
+    leave_lease(LEASE_RENEW);
+    ck_assert_uint_eq(turn_after(0), 1);
+    for (unsigned i = 0; i < 16; i++)
+        leave_lease(LEASE_RENEW);
+    ck_assert_uint_eq(turn_after(0), 16);
+    await_answers(18);
+}
+END_TEST
+
+START_TEST(they_go_with_another_write)
+{
+    leave_lease(LEASE_RENEW);
+    ck_assert_uint_eq(turn_after(0), 1);
+    leave_lease(LEASE_RENEW);
+    ck_assert_uint_eq(turn_after(MS), 0);
+    leave((struct command){.kind = COMMAND_STORE, .op = fx_put("/a", "1")});
+    ck_assert_uint_eq(turn_after(MS), 2);
+    await_answers(4);
+}
+END_TEST
+
+START_TEST(a_late_one_does_not_wait)
+{
+    leave_lease(LEASE_RENEW);
+    ck_assert_uint_eq(turn_after(0), 1);
+    await_answers(2);
+    fx_fake.mono += TTL_S / 2 * (uint64_t)NS_PER_S;
+    leave_lease(LEASE_RENEW);
+    ck_assert_uint_eq(turn_after(0), 1);
+    leave_lease(LEASE_RENEW);
+    ck_assert_uint_eq(turn_after(0), 1);
+    await_answers(4);
+}
+END_TEST
+
+START_TEST(they_are_answered_when_the_engine_stops)
+{
+    leave_lease(LEASE_RENEW);
+    (void)turn_after(0);
+    leave_lease(LEASE_RENEW);
+    ck_assert_uint_eq(turn_after(0), 0);
+    fx_stop();
+    ck_assert_uint_eq(answers, 3);
+    fx_start_on(&fx_fake_clock);
+}
+END_TEST
+
+Suite *renewals_suite(void)
+{
+    Suite *s = suite_create("renewals");
+    TCase *t = tcase_create("renewals");
+    tcase_add_checked_fixture(t, setup, fx_teardown);
+    tcase_add_test(t, the_first_one_goes_at_once);
+    tcase_add_test(t, those_behind_it_go_together);
+    tcase_add_test(t, many_do_not_wait);
+    tcase_add_test(t, they_go_with_another_write);
+    tcase_add_test(t, a_late_one_does_not_wait);
+    tcase_add_test(t, they_are_answered_when_the_engine_stops);
+    suite_add_tcase(s, t);
+    return s;
+}

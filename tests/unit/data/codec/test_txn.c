@@ -1,0 +1,102 @@
+/* Transactions as bytes. */
+#include "base/mem.h"
+#include "data/codec/txn.h"
+#include "test_codec.h"
+
+static void fill(struct txn *t)
+{
+    t->n_conditions = 2;
+    t->condition[0] =
+        (struct txn_condition){.key = S("/a"), .asks = TXN_VALUE | TXN_CREATED, .value = S("\0x")};
+    t->condition[0].created = UINT64_MAX;
+    t->condition[1] = (struct txn_condition){
+        .key = S("/"), .asks = TXN_EXISTS | TXN_MODIFIED, .exists = true, .modified = 7};
+    t->then.n = 2;
+    t->then.op[0] = (struct txn_op){.op = {.verb = OP_PUT,
+                                           .exist = OP_EXIST_NO,
+                                           .flags = OP_HAS_TTL,
+                                           .ttl_s = 5,
+                                           .path = S("/b"),
+                                           .value = S("v")},
+                                    .lease = S("/l")};
+    t->then.op[1] = (struct txn_op){.op = {.verb = OP_GET, .path = S("/a")}};
+    t->otherwise.n = 1;
+    t->otherwise.op[0] =
+        (struct txn_op){.op = {.verb = OP_DELETE, .flags = OP_RECURSIVE, .path = S("/c")}};
+    t->has_otherwise = true;
+}
+
+static bool unpack_copy(struct span packed, struct txn *out)
+{
+    char *copy = mem_dup(packed.ptr, packed.len);
+    bool good = txn_unpack(span_make(copy, packed.len), out);
+    struct buf again = {0};
+    if (good) {
+        txn_pack(&again, out);
+        ck_assert_span_eq(buf_as_span(&again), packed, "packed again");
+    }
+    buf_fini(&again);
+    mem_free(copy);
+    return good;
+}
+
+START_TEST(same_again)
+{
+    struct txn *t = mem_zalloc(sizeof *t), *got = mem_alloc(sizeof *got);
+    struct buf packed = {0};
+    fill(t);
+    txn_pack(&packed, t);
+    ck_assert(txn_unpack(buf_as_span(&packed), got));
+    ck_assert_span_eq(got->condition[0].value, t->condition[0].value, "value");
+    ck_assert_uint_eq(got->condition[1].modified, 7);
+    ck_assert_span_eq(got->then.op[0].lease, t->then.op[0].lease, "lease");
+    ck_assert_uint_eq(got->then.op[0].op.ttl_s, 5);
+    ck_assert_int_eq(got->then.op[1].op.verb, OP_GET);
+    ck_assert(got->has_otherwise && got->otherwise.op[0].op.flags == OP_RECURSIVE);
+    buf_fini(&packed);
+    mem_free(t);
+    mem_free(got);
+}
+END_TEST
+
+/* Whatever can be read is written to the same bytes. */
+START_TEST(damaged)
+{
+    struct txn *t = mem_zalloc(sizeof *t);
+    struct buf packed = {0};
+    fill(t);
+    txn_pack(&packed, t);
+    for (size_t n = 0; n < packed.len; n++)
+        ck_assert(!unpack_copy(span_make(packed.ptr, n), t));
+    for (size_t bit = 0; bit < 8 * packed.len; bit++) {
+        packed.ptr[bit / 8] = (char)(packed.ptr[bit / 8] ^ 1 << bit % 8);
+        (void)unpack_copy(buf_as_span(&packed), t);
+        packed.ptr[bit / 8] = (char)(packed.ptr[bit / 8] ^ 1 << bit % 8);
+    }
+    buf_fini(&packed);
+    mem_free(t);
+}
+END_TEST
+
+/* Applying would fail in the middle. */
+START_TEST(keys_in_each_other)
+{
+    struct txn *t = mem_zalloc(sizeof *t);
+    struct buf packed = {0};
+    fill(t);
+    t->then.op[1].op.path = SPAN("/b/c");
+    txn_pack(&packed, t);
+    ck_assert(!txn_is_good(buf_as_span(&packed)));
+    buf_fini(&packed);
+    mem_free(t);
+}
+END_TEST
+
+TCase *txn_case(void)
+{
+    TCase *tc = tcase_create("txn");
+    tcase_add_test(tc, same_again);
+    tcase_add_test(tc, damaged);
+    tcase_add_test(tc, keys_in_each_other);
+    return tc;
+}

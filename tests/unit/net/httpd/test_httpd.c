@@ -1,0 +1,567 @@
+/* httpd: a service that answers with what its callbacks saw, driven through sockets. Most tests run
+ * with direct connections and without. */
+#include "base/listen.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "net/httpd/httpd.h"
+
+#include "test_httpd.h"
+
+#include <netinet/in.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+/* ---- the service ---- */
+
+struct request {
+    struct httpd_conn conn;
+    struct buf seen; /* a letter for each callback, with what it got */
+    bool resumed;
+    struct httpd_event taken;
+    int fd;
+};
+
+/* One test at a time. */
+static struct fixture {
+    struct httpd *httpd;
+    struct mail mail;
+    _Atomic(struct request *) waiting; /* for the mail */
+    struct mail pause;                 /* the worker stands still from this mail on … */
+    atomic_bool paused, go_on;         /* … until the test lets it */
+    _Atomic uint64_t ahead_ns;         /* of the system's clock */
+    atomic_uint seconds;               /* calls of on_second */
+    atomic_uint done, closed, refused;
+    int listen_fd;
+    uint16_t port;
+} f;
+
+static struct request *of(struct httpd_conn *c)
+{
+    return CP_CONTAINER_OF(c, struct request, conn);
+}
+
+static enum MHD_Result respond(struct request *r)
+{
+    struct httpd_response head = {.status = 200,
+                                  .headers = httpd_headers(&r->conn),
+                                  .ends = strstr(buf_cstr(&r->conn.target), "ends") != NULL};
+    struct span body = buf_as_span(&r->seen);
+
+    buf_lit(head.headers, "Who: test\r\n");
+    if (strcmp(buf_cstr(&r->conn.target), "/unchanged") == 0) {
+        buf_clear(&r->seen);
+        head.status = 304;
+        return httpd_respond(&r->conn, &head, SPAN(""), NULL, NULL);
+    }
+    r->seen = (struct buf){0};
+    return httpd_respond(&r->conn, &head, body, mem_free, (void *)(uintptr_t)body.ptr);
+}
+
+static enum MHD_Result on_head(struct httpd_conn *c, const char *method, const char *version)
+{
+    buf_printf(&of(c)->seen, "head %s %s %s;", method, buf_cstr(&c->target), version);
+    return MHD_YES;
+}
+
+static enum MHD_Result on_body(struct httpd_conn *c, struct span bytes)
+{
+    buf_lit(&of(c)->seen, "body ");
+    buf_span(&of(c)->seen, bytes);
+    buf_lit(&of(c)->seen, ";");
+    return MHD_YES;
+}
+
+/* The socket can be written to: answers by hand, and gives it back. */
+static void on_taken(struct httpd_event *e, uint32_t events)
+{
+    static const char text[] = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\ntaken";
+    struct request *r = CP_CONTAINER_OF(e, struct request, taken);
+    struct httpd_worker *w = httpd_worker(f.httpd, 0);
+
+    ck_assert((events & EPOLLOUT) != 0);
+    ck_assert_int_eq(send(r->fd, text, sizeof(text) - 1, MSG_NOSIGNAL), sizeof(text) - 1);
+    httpd_return_socket(w, r->fd, (events & EPOLLIN) != 0);
+    free(r);
+}
+
+static enum MHD_Result on_end(struct httpd_conn *c)
+{
+    struct request *r = of(c);
+
+    if (strcmp(buf_cstr(&c->target), "/take") == 0) {
+        struct request *taken = calloc(1, sizeof(*taken));
+
+        taken->taken.ready = on_taken;
+        taken->fd = httpd_take_socket(c, &taken->taken);
+        ck_assert_int_ge(taken->fd, 0);
+        ck_assert_int_eq(httpd_report_again(c->worker, taken->fd), 0);
+        return MHD_NO;
+    }
+    if (span_starts(buf_as_span(&c->target), SPAN("/wait")) && !r->resumed) {
+        httpd_suspend(c);
+        c->worker->awaited++;
+        atomic_store(&f.waiting, r);
+        return MHD_YES;
+    }
+    buf_lit(&r->seen, "end");
+    return respond(r);
+}
+
+static void on_done(struct httpd_conn *c)
+{
+    buf_clear(&of(c)->seen);
+    of(c)->resumed = false;
+    atomic_fetch_add(&f.done, 1);
+}
+
+static void on_close(struct httpd_conn *c)
+{
+    buf_fini(&of(c)->seen);
+    atomic_fetch_add(&f.closed, 1);
+}
+
+static void on_second(struct httpd_conn *c)
+{
+    (void)c;
+    atomic_fetch_add(&f.seconds, 1);
+}
+
+static uint64_t mono_ns(void *ctx)
+{
+    (void)ctx;
+    return clock_mono_ns(&clock_system) + atomic_load(&f.ahead_ns);
+}
+
+static const struct clock test_clock = {.mono_ns = mono_ns};
+
+/* With a connection that is there. */
+static void pass_a_second(void)
+{
+    unsigned before = atomic_load(&f.seconds);
+
+    atomic_fetch_add(&f.ahead_ns, (uint64_t)NS_PER_S);
+    mailbox_wake(&httpd_worker(f.httpd, 0)->mailbox);
+    while (atomic_load(&f.seconds) == before)
+        usleep(1000);
+}
+
+static void on_mail(struct httpd_worker *w, struct mail *first)
+{
+    struct request *r = atomic_load(&f.waiting);
+
+    if (first == &f.pause) {
+        atomic_store(&f.paused, true);
+        while (!atomic_load(&f.go_on))
+            usleep(1000);
+        return;
+    }
+    ck_assert_uint_eq(first->kind, 1);
+    w->awaited--;
+    buf_lit(&r->seen, "mail;");
+    r->resumed = true;
+    httpd_resume(&r->conn);
+}
+
+static void on_refused(void *ctx, int fd, bool tls)
+{
+    (void)fd;
+    (void)tls;
+    ck_assert_ptr_eq(ctx, &f);
+    atomic_fetch_add(&f.refused, 1);
+}
+
+static const struct httpd_service service = {
+    .worker_bytes = sizeof(struct httpd_worker),
+    .conn_bytes = sizeof(struct request),
+    .on_head = on_head,
+    .on_body = on_body,
+    .on_end = on_end,
+    .on_done = on_done,
+    .on_close = on_close,
+    .on_second = on_second,
+    .on_mail = on_mail,
+    .on_refused = on_refused,
+};
+
+/* ---- the client ---- */
+
+static void start(bool direct, size_t buffer_bytes)
+{
+    struct sockaddr_in at;
+    socklen_t len = sizeof(at);
+    struct err e = {0};
+
+    f = (struct fixture){.mail.kind = 1, .pause.kind = 2};
+    ck_assert_msg(
+        listen_open(&(struct listen_at){"127.0.0.1", "0", "test", false}, &f.listen_fd, 1, &e) == 1,
+        "%s", e.text);
+    ck_assert_int_eq(getsockname(f.listen_fd, (struct sockaddr *)&at, &len), 0);
+    f.port = at.sin_port;
+
+    struct httpd_conf conf = {.service = &service,
+                              .ctx = &f,
+                              .name = "test",
+                              .workers = 1,
+                              .listen_fds = &f.listen_fd,
+                              .n_listen = 1,
+                              .connections_max = 2,
+                              .idle_timeout_s = 60,
+                              .buffer_bytes = buffer_bytes,
+                              .direct = direct,
+                              .clock = &test_clock};
+
+    ck_assert_msg(httpd_new(&f.httpd, &conf, &e) == 0, "%s", e.text);
+    ck_assert_msg(httpd_start(f.httpd, &e) == 0, "%s", e.text);
+}
+
+static void setup(void)
+{
+    start(true, 8192);
+}
+
+static void setup_library(void)
+{
+    start(false, 8192);
+}
+
+/* libmicrohttpd gets no memory for a connection. */
+static void setup_without_memory(void)
+{
+    start(true, SIZE_MAX / 4);
+}
+
+/* Then malloc gives NULL under the sanitizers, too. */
+#define RETURN_NULL "allocator_may_return_null=1"
+const char *__asan_default_options(void);
+const char *__tsan_default_options(void);
+
+const char *__asan_default_options(void)
+{
+    return RETURN_NULL;
+}
+
+const char *__tsan_default_options(void)
+{
+    return RETURN_NULL;
+}
+
+static void teardown(void)
+{
+    if (f.httpd != NULL)
+        ck_assert(httpd_stop(f.httpd));
+    httpd_free(f.httpd);
+    close(f.listen_fd);
+}
+
+static int dial(void)
+{
+    struct timeval patience = {.tv_sec = 30};
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = f.port};
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)), 0);
+    ck_assert_int_eq(connect(fd, (struct sockaddr *)&at, sizeof(at)), 0);
+    return fd;
+}
+
+static void say(int fd, const char *text)
+{
+    ck_assert_int_eq(send(fd, text, strlen(text), MSG_NOSIGNAL), (ssize_t)strlen(text));
+}
+
+/* The next response ends with BODY. */
+static void hear(int fd, const char *body)
+{
+    char text[8192];
+    size_t n = 0, len = strlen(body);
+
+    while (n < len || memcmp(text + n - len, body, len) != 0) {
+        ck_assert_uint_lt(n, sizeof(text) - 1);
+        ck_assert_msg(recv(fd, text + n, 1, 0) == 1, "%s expected, not %.*s", body, (int)n, text);
+        n++;
+    }
+    ck_assert(memcmp(text, "HTTP/1.1 200", 12) == 0);
+}
+
+/* ---- tests ---- */
+
+START_TEST(a_request_meets_its_callbacks)
+{
+    int fd = dial();
+
+    say(fd, "POST /a%20b?x=1&y HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello");
+    hear(fd, "head POST /a%20b?x=1&y HTTP/1.1;body hello;end");
+    say(fd, "GET /next HTTP/1.1\r\nHost: x\r\n\r\n");
+    hear(fd, "head GET /next HTTP/1.1;end");
+    close(fd);
+}
+END_TEST
+
+START_TEST(a_suspended_request_goes_on_after_mail)
+{
+    int fd = dial();
+
+    say(fd, "GET /wait HTTP/1.1\r\nHost: x\r\n\r\n");
+    while (atomic_load(&f.waiting) == NULL)
+        usleep(1000);
+    ck_assert(mailbox_post(&httpd_worker(f.httpd, 0)->mailbox, &f.mail));
+    hear(fd, "head GET /wait HTTP/1.1;mail;end");
+    close(fd);
+}
+END_TEST
+
+static void *stop(void *unused)
+{
+    (void)unused;
+    ck_assert(httpd_stop(f.httpd));
+    return NULL;
+}
+
+START_TEST(stopping_waits_for_the_mail)
+{
+    pthread_t thread;
+    int fd = dial();
+
+    say(fd, "GET /wait HTTP/1.1\r\nHost: x\r\n\r\n");
+    while (atomic_load(&f.waiting) == NULL)
+        usleep(1000);
+    ck_assert_int_eq(pthread_create(&thread, NULL, stop, NULL), 0);
+    ck_assert(mailbox_post(&httpd_worker(f.httpd, 0)->mailbox, &f.mail));
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    ck_assert_uint_eq(atomic_load(&f.done), 1);
+    httpd_free(f.httpd);
+    f.httpd = NULL;
+    close(fd);
+}
+END_TEST
+
+START_TEST(a_socket_can_be_taken_and_given_back)
+{
+    int fd = dial();
+
+    say(fd, "GET /take HTTP/1.1\r\nHost: x\r\n\r\n");
+    hear(fd, "taken");
+    say(fd, "GET /next HTTP/1.1\r\nHost: x\r\n\r\n");
+    hear(fd, "head GET /next HTTP/1.1;end");
+    say(fd, "GET /take HTTP/1.1\r\nHost: x\r\n\r\n");
+    hear(fd, "taken");
+    close(fd);
+}
+END_TEST
+
+START_TEST(one_connection_too_many_is_refused)
+{
+    int fds[2] = {dial(), dial()}, third;
+    char byte;
+
+    for (unsigned i = 0; i < 2; i++) {
+        say(fds[i], "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+        hear(fds[i], "end");
+    }
+    third = dial();
+    ck_assert_int_eq(recv(third, &byte, 1, 0), 0);
+    ck_assert_uint_eq(atomic_load(&f.refused), 1);
+    close(third);
+    for (unsigned i = 0; i < 2; i++)
+        close(fds[i]);
+}
+END_TEST
+
+struct said {
+    int fd;
+    struct span text;
+};
+
+static void *say_all(void *said)
+{
+    const struct said *s = said;
+
+    for (size_t at = 0; at < s->text.len;) {
+        ssize_t n = send(s->fd, s->text.ptr + at, s->text.len - at, MSG_NOSIGNAL);
+
+        ck_assert_int_gt(n, 0);
+        at += (size_t)n;
+    }
+    return NULL;
+}
+
+/* More than the server looks at in one go; each is answered, in order. */
+START_TEST(requests_that_come_together)
+{
+    char line[64];
+    struct buf all = {0};
+    int fd = dial();
+
+    for (unsigned i = 0; i < 1000; i++)
+        buf_printf(&all, "GET /%u HTTP/1.1\r\nHost: x\r\n\r\n", i);
+    for (unsigned size = 4035; size < 4055; size++) /* at the end of the first look */
+        buf_printf(&all, "POST /p HTTP/1.1\r\nHost: x\r\nContent-Length: %u\r\n\r\n%0*u", size,
+                   (int)size, size);
+
+    pthread_t thread;
+    struct said said = {fd, buf_as_span(&all)};
+    ck_assert_int_eq(pthread_create(&thread, NULL, say_all, &said), 0);
+    for (unsigned i = 0; i < 1000; i++) {
+        snprintf(line, sizeof(line), "head GET /%u HTTP/1.1;end", i);
+        hear(fd, line);
+    }
+    for (unsigned size = 4035; size < 4055; size++) {
+        snprintf(line, sizeof(line), "%u;end", size);
+        hear(fd, line);
+    }
+    pthread_join(thread, NULL);
+    buf_fini(&all);
+    close(fd);
+}
+END_TEST
+
+START_TEST(what_the_library_refuses_is_closed)
+{
+    int fd = dial();
+    char byte;
+
+    say(fd, "GET / HTTP/1.0\r\n\r\n");
+    ck_assert_int_le(recv(fd, &byte, 1, 0), 0); /* with a reset: nobody has read the request */
+    while (atomic_load(&f.closed) == 0)
+        usleep(1000);
+    close(fd);
+}
+END_TEST
+
+/* A length would be that of the body which the client has. Older versions of libmicrohttpd write
+ * one.
+ */
+START_TEST(an_unchanged_body_has_no_length)
+{
+    char text[1024] = {0};
+    int fd = dial();
+
+    say(fd, "GET /unchanged HTTP/1.1\r\nHost: a\r\n\r\n");
+    for (size_t n = 0; n < sizeof(text) - 1 && strstr(text, "\r\n\r\n") == NULL; n++)
+        ck_assert_int_eq(recv(fd, text + n, 1, 0), 1);
+    ck_assert_msg(strncmp(text, "HTTP/1.1 304", 12) == 0, "%s", text);
+    if (_i == 0 || MHD_VERSION >= 0x00097701)
+        ck_assert_msg(strstr(text, "Content-Length") == NULL, "%s", text);
+    say(fd, "GET /next HTTP/1.1\r\nHost: x\r\n\r\n");
+    hear(fd, "head GET /next HTTP/1.1;end");
+    close(fd);
+}
+END_TEST
+
+/* As text, not as the page of libmicrohttpd. */
+static void hear_refusal(int fd)
+{
+    char text[1024] = {0};
+
+    for (size_t n = 0; n < sizeof(text) - 1 && recv(fd, text + n, 1, 0) == 1;)
+        n++;
+    ck_assert_msg(strstr(text, "\r\n\r\n505 HTTP Version Not Supported") != NULL, "%s", text);
+    close(fd);
+}
+
+/* libmicrohttpd does not say whom it refuses. */
+START_TEST(unreadable_requests_that_come_together)
+{
+    int fds[] = {dial(), dial()};
+
+    ck_assert(mailbox_post(&httpd_worker(f.httpd, 0)->mailbox, &f.pause));
+    while (!atomic_load(&f.paused))
+        usleep(1000);
+    for (unsigned i = 0; i < CP_COUNT(fds); i++)
+        say(fds[i], "GET / HTTP/3.0\r\nHost: a\r\n\r\n");
+    atomic_store(&f.go_on, true);
+    for (unsigned i = 0; i < CP_COUNT(fds); i++)
+        hear_refusal(fds[i]);
+}
+END_TEST
+
+START_TEST(an_unreadable_request_beside_half_a_request)
+{
+    int slow = dial(), fd = dial();
+
+    say(slow, "GET /slow HTTP/1.1\r\nHost");
+    for (unsigned i = 0; i < 4; i++) /* libmicrohttpd gets it after one or two */
+        pass_a_second();
+    say(fd, "GET / HTTP/3.0\r\nHost: a\r\n\r\n");
+    hear_refusal(fd);
+    say(slow, ": a\r\n\r\n");
+    hear(slow, "head GET /slow HTTP/1.1;end");
+    close(slow);
+}
+END_TEST
+
+/* One line says so, whoever ends the connection. */
+START_TEST(a_last_response_says_once_that_it_is_the_last)
+{
+    char text[1024] = {0};
+    int fd = dial();
+
+    say(fd, "GET /wait?ends HTTP/1.1\r\nHost: x\r\n\r\n");
+    while (atomic_load(&f.waiting) == NULL)
+        usleep(1000);
+    httpd_drain(f.httpd);
+    ck_assert(mailbox_post(&httpd_worker(f.httpd, 0)->mailbox, &f.mail));
+    for (size_t n = 0; n < sizeof(text) - 1 && recv(fd, text + n, 1, 0) == 1;)
+        n++;
+
+    const char *first = strstr(text, "Connection: close\r\n");
+
+    ck_assert_msg(first != NULL && strstr(first + 1, "Connection: close") == NULL, "%s", text);
+    close(fd);
+}
+END_TEST
+
+static TCase *both_ways(const char *name, void (*begin)(void))
+{
+    int way = begin == setup ? 0 : 1;
+    TCase *t = tcase_create(name);
+
+    tcase_set_timeout(t, 120);
+    tcase_add_checked_fixture(t, begin, teardown);
+    tcase_add_test(t, a_request_meets_its_callbacks);
+    tcase_add_test(t, a_suspended_request_goes_on_after_mail);
+    tcase_add_test(t, stopping_waits_for_the_mail);
+    tcase_add_test(t, one_connection_too_many_is_refused);
+    tcase_add_test(t, requests_that_come_together);
+    tcase_add_loop_test(t, an_unchanged_body_has_no_length, way, way + 1);
+    tcase_add_test(t, unreadable_requests_that_come_together);
+    tcase_add_test(t, an_unreadable_request_beside_half_a_request);
+    tcase_add_test(t, a_last_response_says_once_that_it_is_the_last);
+    return t;
+}
+
+int main(void)
+{
+    Suite *s = suite_create("httpd");
+    TCase *direct = both_ways("direct", setup);
+
+    log_set_level(LOG_ERROR);
+    tcase_add_test(direct, a_socket_can_be_taken_and_given_back);
+    suite_add_tcase(s, direct);
+
+    TCase *poor = tcase_create("poor");
+
+    tcase_add_checked_fixture(poor, setup_without_memory, teardown);
+    tcase_add_test(poor, what_the_library_refuses_is_closed);
+    suite_add_tcase(s, poor);
+    suite_add_tcase(s, both_ways("library", setup_library));
+    suite_add_tcase(s, plain_head_case());
+    suite_add_tcase(s, stop_case());
+    suite_add_tcase(s, socket_batch_case("socket_batch_plain", false));
+    suite_add_tcase(s, socket_batch_case("socket_batch", true)); /* last: it may interrupt others */
+
+    SRunner *r = srunner_create(s);
+
+    srunner_run_all(r, CK_NORMAL);
+
+    int failed = srunner_ntests_failed(r);
+
+    srunner_free(r);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}

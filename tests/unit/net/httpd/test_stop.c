@@ -1,0 +1,238 @@
+/* httpd: a stop waits for the request of a client that has just connected, and for nobody who stays
+ * silent. The clock moves only when a test says so. */
+#include "base/listen.h"
+#include "net/httpd/httpd.h"
+
+#include "own_tls.h"
+#include "test_httpd.h"
+
+#include <errno.h>
+#include <gnutls/gnutls.h>
+#include <netinet/in.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define PASSES_MAX 100 /* a worker that waits for a client takes 50 in a second */
+
+static struct {
+    struct httpd *httpd;
+    struct tls *tls;
+    int listen_fd;
+    struct sockaddr_in at;
+    _Atomic uint64_t mono_ns;
+    atomic_uint sockets, handshakes; /* as the worker has them */
+    atomic_uint passes;
+} f;
+
+static uint64_t mono_ns(void *ctx)
+{
+    (void)ctx;
+    return atomic_load(&f.mono_ns);
+}
+
+static const struct clock fake_clock = {.mono_ns = mono_ns};
+
+static enum MHD_Result on_head(struct httpd_conn *c, const char *method, const char *version)
+{
+    (void)c;
+    (void)method;
+    (void)version;
+    return MHD_YES;
+}
+
+static enum MHD_Result on_end(struct httpd_conn *c)
+{
+    struct httpd_response head = {.status = 200, .headers = httpd_headers(c)};
+
+    return httpd_respond(c, &head, SPAN("late"), NULL, NULL);
+}
+
+static void on_conn(struct httpd_conn *c)
+{
+    (void)c;
+}
+
+static void on_pass(struct httpd_worker *w)
+{
+    atomic_store(&f.sockets, w->n_sockets);
+    atomic_store(&f.handshakes, w->n_handshakes);
+    atomic_fetch_add(&f.passes, 1);
+}
+
+static void on_mail(struct httpd_worker *w, struct mail *first)
+{
+    (void)w;
+    (void)first;
+}
+
+static const struct httpd_service service = {
+    .worker_bytes = sizeof(struct httpd_worker),
+    .conn_bytes = sizeof(struct httpd_conn),
+    .on_head = on_head,
+    .on_end = on_end,
+    .on_done = on_conn,
+    .on_second = on_conn,
+    .on_pass = on_pass,
+    .on_mail = on_mail,
+};
+
+static void start(bool tls)
+{
+    socklen_t len = sizeof(f.at);
+    struct err e = {0};
+
+    atomic_store(&f.sockets, 0);
+    atomic_store(&f.handshakes, 0);
+    atomic_store(&f.mono_ns, 1000 * (uint64_t)NS_PER_S);
+    f.tls = tls ? own_tls(false) : NULL;
+    ck_assert_int_eq(
+        listen_open(&(struct listen_at){"127.0.0.1", "0", "test", false}, &f.listen_fd, 1, &e), 1);
+    ck_assert_int_eq(getsockname(f.listen_fd, (struct sockaddr *)&f.at, &len), 0);
+
+    struct httpd_conf conf = {.service = &service,
+                              .name = "test",
+                              .workers = 1,
+                              .listen_fds = &f.listen_fd,
+                              .listen_tls = &tls,
+                              .n_listen = 1,
+                              .answers_last = true,
+                              .tls = f.tls,
+                              .tls_daemons = 1,
+                              .connections_max = 2,
+                              .idle_timeout_s = 3600,
+                              .buffer_bytes = 8192,
+                              .direct = true,
+                              .clock = &fake_clock};
+
+    ck_assert_msg(httpd_new(&f.httpd, &conf, &e) == 0, "%s", e.text);
+    ck_assert_msg(httpd_start(f.httpd, &e) == 0, "%s", e.text);
+}
+
+static int dial(void)
+{
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    ck_assert_int_eq(connect(fd, (struct sockaddr *)&f.at, sizeof(f.at)), 0);
+    return fd;
+}
+
+/* Until the worker counts one of them. */
+static void wait_for(atomic_uint *count)
+{
+    while (atomic_load(count) != 1) {
+        mailbox_wake(&httpd_worker(f.httpd, 0)->mailbox);
+        usleep(1000);
+    }
+}
+
+static void end(int fd)
+{
+    httpd_free(f.httpd);
+    if (f.tls != NULL)
+        tls_free(f.tls);
+    close(f.listen_fd);
+    close(fd);
+}
+
+static void stop_without_waiting(int fd)
+{
+    atomic_fetch_add(&f.mono_ns, 300 * (uint64_t)NS_PER_MS);
+
+    unsigned before = atomic_load(&f.passes);
+
+    ck_assert(httpd_stop(f.httpd));
+    ck_assert_uint_lt(atomic_load(&f.passes) - before, PASSES_MAX);
+    end(fd);
+}
+
+START_TEST(not_for_a_silent_client)
+{
+    start(_i == 1);
+
+    int fd = dial();
+
+    wait_for(&f.sockets);
+    stop_without_waiting(fd);
+}
+END_TEST
+
+/* Nothing that the server says gets through to the client. */
+static ssize_t hear_nothing(gnutls_transport_ptr_t session, void *bytes, size_t n)
+{
+    (void)bytes;
+    (void)n;
+    gnutls_transport_set_errno(session, EAGAIN);
+    return -1;
+}
+
+static ssize_t speak(gnutls_transport_ptr_t session, const void *bytes, size_t n)
+{
+    return send(*(int *)gnutls_session_get_ptr(session), bytes, n, MSG_NOSIGNAL);
+}
+
+START_TEST(not_for_a_handshake_that_does_not_go_on)
+{
+    gnutls_certificate_credentials_t none;
+    gnutls_session_t session;
+
+    start(true);
+
+    int fd = dial();
+
+    ck_assert_int_eq(gnutls_init(&session, GNUTLS_CLIENT | GNUTLS_NONBLOCK), 0);
+    ck_assert_int_eq(gnutls_set_default_priority(session), 0);
+    ck_assert_int_eq(gnutls_certificate_allocate_credentials(&none), 0);
+    ck_assert_int_eq(gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, none), 0);
+    gnutls_session_set_ptr(session, &fd);
+    gnutls_transport_set_ptr(session, session);
+    gnutls_transport_set_pull_function(session, hear_nothing);
+    gnutls_transport_set_push_function(session, speak);
+    ck_assert_int_eq(gnutls_handshake(session), GNUTLS_E_AGAIN);
+    wait_for(&f.handshakes);
+    stop_without_waiting(fd);
+    gnutls_deinit(session);
+    gnutls_certificate_free_credentials(none);
+}
+END_TEST
+
+static void *stop(void *unused)
+{
+    (void)unused;
+    ck_assert(httpd_stop(f.httpd));
+    return NULL;
+}
+
+START_TEST(for_a_client_that_has_just_connected)
+{
+    static const char request[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
+    char response[1024] = {0};
+    pthread_t thread;
+
+    start(false);
+
+    int fd = dial();
+
+    wait_for(&f.sockets);
+    ck_assert_int_eq(pthread_create(&thread, NULL, stop, NULL), 0);
+    ck_assert_int_eq(send(fd, request, sizeof(request) - 1, MSG_NOSIGNAL), sizeof(request) - 1);
+    for (size_t n = 0; n < sizeof(response) - 1 && recv(fd, response + n, 1, 0) == 1;)
+        n++;
+    ck_assert_msg(strstr(response, "late") != NULL, "%s", response);
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    end(fd);
+}
+END_TEST
+
+TCase *stop_case(void)
+{
+    TCase *t = tcase_create("stop");
+
+    tcase_set_timeout(t, 120);
+    tcase_add_loop_test(t, not_for_a_silent_client, 0, 2);
+    tcase_add_test(t, not_for_a_handshake_that_does_not_go_on);
+    tcase_add_test(t, for_a_client_that_has_just_connected);
+    return t;
+}

@@ -1,0 +1,553 @@
+/* What a watch tells its client, whatever happens in between: random writes, turns of an engine and
+ * passes of a worker, in any order, and a client that keeps a copy as doc/api.md says. At each sync
+ * the copy must be the tree at that index. SEED= repeats a run. */
+#include "api/watch/watch_lines.h"
+#include "api/watch/watch_stream.h"
+
+#include "base/mem.h"
+#include "cluster/engine/watches.h"
+#include "data/codec/render.h"
+#include "data/store/path.h"
+
+#include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* One thread, which a sanitizer slows down tenfold: it sees the same code, fewer times. */
+#if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
+#define STEPS 4000
+#define SEEDS 6 /* of each kind of watch, with a long and a short history */
+#else
+#define STEPS 12000
+#define SEEDS 12
+#endif
+#define INDEXES  (8 * STEPS)
+#define MAIL_MAX 20000
+
+static const char *const names[] = {"/a",     "/b/c",   "/b/_h", "/b/_h/i",
+                                    "/b/d/e", "/b/d/f", "/g/h",  "/_z"};
+#define KEYS (sizeof names / sizeof *names)
+
+/* Index of the last change of each key; 0: it is not there. */
+struct tree {
+    uint64_t modified[KEYS];
+};
+
+enum what { OPENED, EVENT, ENDED, CLOSED };
+
+struct post {
+    enum what what;
+    struct event *event;
+};
+
+struct engine {
+    struct store *store;
+    struct hub *hub;
+    struct watches watches;
+    struct post out[MAIL_MAX], box[MAIL_MAX]; /* of this turn; for the worker */
+    size_t n_out, n_box;
+    uint64_t told;
+    struct tree now, at[INDEXES];
+    unsigned state;
+    bool reads_told_late; /* the fault that must be found */
+};
+
+struct client {
+    struct engine *engine;
+    struct shared_pins pins;
+    struct watch_stream stream;
+    bool held, opened, leaving, fresh;
+    uint64_t complete;
+    struct tree copy;
+    uint64_t index; /* it remembers */
+    unsigned syncs, resets, wrong;
+    bool synced, failed, over; /* the last line was a sync or an error; the body has ended */
+    bool was_live;             /* when it was told to end */
+    unsigned ends, errors;
+    unsigned kind; /* of what it watches */
+};
+
+static unsigned draw(struct engine *e, unsigned n)
+{
+    e->state = e->state * 1103515245u + 12345u;
+    return (e->state >> 8) % n;
+}
+
+/* ---- what the stream needs of api and engine ---- */
+
+struct event_block *engine_past(struct engine *e, uint64_t after, uint64_t *oldest)
+{
+    return hub_past(e->hub, after, oldest);
+}
+
+struct store *engine_store(struct engine *e)
+{
+    return e->store;
+}
+
+/* ---- the engine ---- */
+
+static void post(struct engine *e, enum what what, struct event *event)
+{
+    ck_assert_uint_lt(e->n_out, MAIL_MAX);
+    e->out[e->n_out++] = (struct post){what, event};
+}
+
+static struct engine *engine_of(struct watch *w)
+{
+    return ((struct client *)w->owner)->engine;
+}
+
+static void on_push(struct subscription *s, struct event *event)
+{
+    post(engine_of(CP_CONTAINER_OF(s, struct watch, subscription)), EVENT, event_ref(event));
+}
+
+static void on_opened(struct watch *w)
+{
+    post(engine_of(w), OPENED, NULL);
+}
+
+static void on_ended(struct watch *w)
+{
+    post(engine_of(w), ENDED, NULL);
+}
+
+static void on_closed(struct watch *w)
+{
+    post(engine_of(w), CLOSED, NULL);
+}
+
+/* One change; NULL when it is refused. */
+static struct event *write_one(struct engine *e)
+{
+    unsigned key = draw(e, KEYS), kind = draw(e, 8);
+    struct span path = span_of(names[key]);
+    struct store_op op = {.verb = OP_PUT, .path = path, .value = SPAN("v")};
+    if (kind < 2)
+        op = (struct store_op){.verb = OP_DELETE,
+                               .flags = OP_RECURSIVE,
+                               .path = kind == 0 || path.len == 2 ? path : path_parent(path)};
+    struct store_result r;
+    if (store_apply(e->store, &op, 1, &r) != V2_OK)
+        return NULL;
+    for (unsigned i = 0; i < KEYS; i++)
+        if (kind < 2 &&
+            (span_eq(span_of(names[i]), r.path) || path_below(span_of(names[i]), r.path)))
+            e->now.modified[i] = 0;
+    if (kind >= 2)
+        e->now.modified[key] = r.index;
+    ck_assert_uint_lt(r.index, INDEXES);
+    e->at[r.index] = e->now;
+    return render_event(&r, (struct render_time){1, 0});
+}
+
+/* A snapshot of the leader: the tree goes on, and nobody knows how. */
+static void install(struct engine *e)
+{
+    for (unsigned i = 0; i < 5; i++)
+        event_unref(write_one(e));
+    hub_end(e->hub, store_index(e->store) + 1, watches_lose);
+    hub_reset(e->hub, store_index(e->store));
+    store_publish(e->store);
+    hub_show(e->hub);
+}
+
+static void turn(struct engine *e)
+{
+    struct event *events[600] = {NULL};
+    size_t n = 0;
+    for (unsigned tries = draw(e, 100) == 0 ? 600 : draw(e, 4); tries > 0; tries--) {
+        events[n] = write_one(e);
+        n += events[n] != NULL;
+    }
+    hub_publish(e->hub, events, n);
+    while (n > 0)
+        event_unref(events[--n]);
+    store_publish(e->store);
+    hub_show(e->hub);
+    if (draw(e, 200) == 0)
+        install(e);
+    struct watch_begin now = {.etcd_index = store_index(e->store)};
+    now.leaderless = draw(e, 100) == 0;
+    if (now.leaderless)
+        watches_end(e->hub);
+    (void)watches_serve(&e->watches, e->hub, &now);
+    memcpy(e->box + e->n_box, e->out, e->n_out * sizeof(struct post));
+    e->n_box += e->n_out;
+    e->n_out = 0;
+    e->told = now.etcd_index;
+}
+
+/* ---- the client ---- */
+
+static bool is_watched(const struct client *c, unsigned key)
+{
+    for (unsigned i = 0; i < c->stream.spec.n_watchers; i++)
+        if (watcher_covers(&c->stream.spec.watchers[i], span_of(names[key])))
+            return true;
+    return false;
+}
+
+static void take_sync(struct client *c, uint64_t index)
+{
+    ck_assert_uint_ge(index, c->index);
+    c->index = index;
+    c->syncs++;
+    for (unsigned i = 0; i < KEYS; i++) {
+        uint64_t want = is_watched(c, i) ? c->engine->at[index].modified[i] : 0;
+        if (c->copy.modified[i] != want && c->wrong++ == 0 && !c->engine->reads_told_late)
+            fprintf(stderr, "%s at %lu: %lu instead of %lu\n", names[i], (unsigned long)index,
+                    (unsigned long)c->copy.modified[i], (unsigned long)want);
+    }
+}
+
+static void take_event(struct client *c, const struct event *e)
+{
+    struct span path = event_path(e);
+    if (e->index <= c->index && c->engine->reads_told_late) {
+        c->wrong++;
+        return;
+    }
+    ck_assert_uint_gt(e->index, c->index);
+    c->index = e->index;
+    for (unsigned i = 0; i < KEYS; i++) {
+        struct span name = span_of(names[i]);
+        if (e->action == V2_DELETE && (span_eq(name, path) || path_below(name, path)))
+            c->copy.modified[i] = 0;
+        else if (e->action != V2_DELETE && span_eq(name, path))
+            c->copy.modified[i] = e->index;
+    }
+}
+
+static void take_node(struct client *c, const char *line)
+{
+    for (unsigned i = 0; i < KEYS; i++) {
+        char key[64];
+        snprintf(key, sizeof key, "\"key\":\"%s\",\"value\"", names[i]);
+        if (strstr(line, key) != NULL)
+            c->copy.modified[i] = strtoull(strstr(line, "modifiedIndex\":") + 15, NULL, 10);
+    }
+}
+
+/* An end without an error says up to where the copy is complete, if the stream was live. */
+static void take_end(struct client *c)
+{
+    ck_assert(c->failed || c->synced || !c->was_live);
+    c->over = true;
+    c->ends++;
+    c->errors += c->failed;
+}
+
+static void take_line(struct client *c, struct event *line)
+{
+    char text[4096], *rest = text;
+    ck_assert(!c->over && (!c->failed || watch_line_is_end(line)));
+    if (watch_line_is_end(line)) {
+        take_end(c);
+        return;
+    }
+    c->synced = false;
+    if (line->path_len > 0) {
+        take_event(c, line);
+        return;
+    }
+    ck_assert_uint_lt(line->json_len, sizeof text);
+    memcpy(text, event_json(line).ptr, line->json_len);
+    text[line->json_len] = '\0';
+    for (char *one; (one = strsep(&rest, "\n")) != NULL && *one != '\0';) {
+        if (strncmp(one, "{\"action\":\"get\"", 15) == 0) {
+            take_node(c, one);
+        } else if (strncmp(one, "{\"action\":\"sync\"", 16) == 0) {
+            take_sync(c, strtoull(strstr(one, "index\":") + 7, NULL, 10));
+            c->synced = true;
+        } else if (one[0] != '{') { /* as in stubs.c */
+            c->failed = true;
+        } else {
+            ck_assert_str_eq(one, "{\"action\":\"reset\",\"index\":0}");
+            c->copy = (struct tree){{0}};
+            c->index = 0;
+            c->resets++;
+        }
+    }
+}
+
+static void begin(struct client *c)
+{
+    struct watch_spec spec = {
+        .stream = true, .follows = true, .after = c->index, .state = c->index == 0};
+    if (c->kind % 3 == 0) {
+        watch_spec_add(&spec, SPAN("/"), true);
+    } else {
+        watch_spec_add(&spec, SPAN("/b/d"), true);
+        watch_spec_add(&spec, SPAN("/b/_h/i"), false);
+        watch_spec_add(&spec, c->kind % 3 == 1 ? SPAN("/b") : SPAN("/a"), c->kind % 3 == 1);
+    }
+    watch_stream_init(&c->stream, &spec, c->engine, &c->pins, 0);
+    c->stream.watch.owner = c;
+    c->stream.watch.subscription.push = on_push;
+    c->stream.watch.opened = on_opened;
+    c->stream.watch.ended = on_ended;
+    c->stream.watch.closed = on_closed;
+    c->synced = c->failed = c->over = c->was_live = false;
+}
+
+static void leave_unless_live(struct client *c)
+{
+    if (!c->held || !c->opened || c->leaving || c->stream.phase == WATCH_LIVE ||
+        c->stream.phase == WATCH_ASKED)
+        return;
+    c->leaving = true;
+    c->stream.watch.mail.kind = MAIL_UNWATCH;
+    watches_add(&c->engine->watches, &c->stream.watch.mail);
+}
+
+static void take_post(struct client *c, struct post *p)
+{
+    switch (p->what) {
+    case OPENED:
+        c->opened = true;
+        c->held = c->stream.watch.code == V2_OK;
+        watch_stream_opened(&c->stream);
+        c->fresh = c->stream.phase == WATCH_LIVE;
+        break;
+    case EVENT:
+        watch_stream_event(&c->stream, p->event);
+        break;
+    case ENDED:
+        watch_stream_ended(&c->stream);
+        break;
+    case CLOSED:
+        c->held = c->leaving = false;
+        break;
+    }
+    leave_unless_live(c);
+}
+
+static void ask(struct client *c)
+{
+    if (c->held) {
+        watch_stream_not_asked(&c->stream);
+        return;
+    }
+    c->held = true;
+    c->opened = false;
+    c->stream.watch.subscription.after = c->stream.at;
+    c->stream.watch.mail.kind = MAIL_WATCH;
+    watches_add(&c->engine->watches, &c->stream.watch.mail);
+}
+
+static void pass(struct client *c)
+{
+    struct engine *e = c->engine;
+    uint64_t told = e->told;
+    size_t n = e->n_box;
+    if (draw(e, 2) == 0)
+        turn(e); /* meanwhile: its mail is for the next pass */
+    if (e->reads_told_late)
+        told = e->told;
+    for (size_t i = 0; i < n; i++)
+        take_post(c, &e->box[i]);
+    memmove(e->box, e->box + n, (e->n_box - n) * sizeof(struct post));
+    e->n_box -= n;
+    c->complete = told;
+    if (c->fresh && c->stream.phase == WATCH_LIVE && c->stream.at < c->stream.watch.etcd_index)
+        c->stream.at = c->stream.watch.etcd_index;
+    c->fresh = false;
+
+    for (unsigned lines = draw(e, 8); lines > 0 && c->stream.queue.n > 0; lines--) {
+        struct event *line = watch_queue_take(&c->stream.queue);
+        take_line(c, line);
+        event_unref(line);
+    }
+    if (c->stream.phase == WATCH_LIVE && c->stream.queue.n > 5 && draw(e, 3) == 0) {
+        watch_stream_fall_back(&c->stream, draw(e, 2) == 0);
+        leave_unless_live(c);
+    } else if (c->stream.queue.n == 0 && c->stream.phase == WATCH_LIVE && draw(e, 2) == 0) {
+        watch_stream_sync(&c->stream, c->complete);
+    } else if (c->stream.queue.n == 0 && watch_stream_next(&c->stream, draw(e, 3)) == WATCH_ASKS) {
+        ask(c);
+    }
+}
+
+/* The server stops, a time-out has passed, or a right is revoked. */
+static void end_or_revoke(struct client *c)
+{
+    c->was_live = c->stream.phase == WATCH_LIVE;
+    if (draw(c->engine, 2) == 0)
+        watch_stream_end(&c->stream, c->complete);
+    else
+        watch_stream_revoke(&c->stream, c->stream.queue.n > 0 && draw(c->engine, 2) == 0);
+    leave_unless_live(c);
+}
+
+/* Cut off at any time; what the engine still has comes back first. */
+static void cut(struct client *c)
+{
+    watch_stream_stop(&c->stream);
+    while (c->held) {
+        leave_unless_live(c);
+        turn(c->engine);
+        for (size_t i = 0; i < c->engine->n_box; i++)
+            take_post(c, &c->engine->box[i]);
+        c->engine->n_box = 0;
+    }
+    watch_stream_stop(&c->stream);
+    watch_stream_fini(&c->stream);
+}
+
+/* Whoever follows a tree is told of each removal above, whatever stood there. */
+static bool never_existed(void *ctx, const struct event *e, struct span path)
+{
+    (void)ctx;
+    (void)e;
+    (void)path;
+    return false;
+}
+
+static unsigned run(unsigned seed, bool reads_told_late)
+{
+    struct engine *e = mem_zalloc(sizeof *e);
+    struct client *c = mem_zalloc(sizeof *c);
+    *e = (struct engine){.state = seed, .reads_told_late = reads_told_late};
+    e->store = store_new();
+    e->hub = hub_new(seed % 2 == 0 ? 20 : 700, 0, never_existed, NULL);
+    c->engine = e;
+    c->kind = seed;
+    shared_pins_init(&c->pins);
+    turn(e);
+    begin(c);
+    for (unsigned i = 0; i < STEPS && store_index(e->store) < INDEXES - 2000; i++) {
+        if (draw(e, 2) == 0)
+            turn(e);
+        else
+            pass(c);
+        if (draw(e, 200) == 0)
+            end_or_revoke(c);
+        if (c->over || draw(e, 300) == 0) {
+            cut(c);
+            begin(c);
+        }
+    }
+    cut(c);
+    ck_assert_uint_gt(c->syncs, 100);
+    ck_assert_uint_gt(c->resets, 3);
+    ck_assert_uint_gt(c->errors, 3);
+    ck_assert_uint_gt(c->ends, c->errors + 3);
+    unsigned wrong = c->wrong;
+    shared_pins_fini(&c->pins);
+    hub_free(e->hub);
+    store_free(e->store);
+    mem_free(e);
+    mem_free(c);
+    return wrong;
+}
+
+START_TEST(copy_is_the_tree_at_each_sync)
+{
+    const char *env = getenv("SEED");
+    unsigned seed = env != NULL ? (unsigned)strtoul(env, NULL, 10) : 100 + (unsigned)_i;
+    ck_assert_msg(run(seed, false) == 0, "seed %u", seed);
+}
+END_TEST
+
+/* Who reads it behind the mail tells of events that are not there yet. */
+START_TEST(an_index_that_is_read_too_late_is_found)
+{
+    ck_assert_uint_gt(run(7, true), 0);
+}
+END_TEST
+
+static void put(struct engine *e, struct span path, struct span value)
+{
+    const struct store_op op = {.verb = OP_PUT, .path = path, .value = value};
+    struct store_result r;
+    ck_assert_int_eq(store_apply(e->store, &op, 1, &r), V2_OK);
+    struct event *event = render_event(&r, (struct render_time){1, 0});
+    hub_publish(e->hub, &event, 1);
+    event_unref(event);
+    store_publish(e->store);
+    hub_show(e->hub);
+}
+
+/* Else the state would come for nothing, and once more. */
+START_TEST(a_shared_state_is_no_older_than_the_history)
+{
+    static char value[100000]; /* so much is not sent at once */
+    struct engine *e = mem_zalloc(sizeof *e);
+    struct client *c = mem_zalloc(sizeof *c);
+    c->engine = e;
+    e->store = store_new();
+    e->hub = hub_new(20, 0, never_existed, NULL);
+    shared_pins_init(&c->pins);
+    memset(value, 'v', sizeof value);
+    put(e, SPAN("/a"), span_make(value, sizeof value));
+    struct shared_pin *old = shared_pin_take(&c->pins, e->store, 0, 5, 0);
+    for (unsigned i = 0; i < 30; i++)
+        put(e, SPAN("/b/c"), SPAN("v"));
+    begin(c);
+    uint64_t index = 0;
+    while (c->stream.phase != WATCH_CATCH_UP || c->stream.queue.n > 0) {
+        if (c->stream.queue.n == 0)
+            ck_assert_int_eq(watch_stream_next(&c->stream, 5), WATCH_HAS_LINES);
+        struct event *line = watch_queue_take(&c->stream.queue);
+        index = line->index;
+        event_unref(line);
+    }
+    ck_assert_uint_eq(index, store_index(e->store));
+    watch_stream_stop(&c->stream);
+    watch_stream_fini(&c->stream);
+    shared_pin_release(&c->pins, e->store, old);
+    shared_pins_fini(&c->pins);
+    hub_free(e->hub);
+    store_free(e->store);
+    mem_free(e);
+    mem_free(c);
+}
+END_TEST
+
+/* A wait on /v2/keys for one event, which brings the end of the body with it. */
+START_TEST(a_revoked_wait)
+{
+    struct engine *e = mem_zalloc(sizeof *e);
+    struct shared_pins pins;
+    e->store = store_new();
+    e->hub = hub_new(20, 0, never_existed, NULL);
+    shared_pins_init(&pins);
+    for (unsigned i = 0; i <= EVENT_BLOCK; i++) /* a full block is past */
+        put(e, SPAN("/a"), SPAN("v"));
+    for (unsigned in_part = 0; in_part < 2; in_part++) {
+        struct watch_spec spec = {.after = store_index(e->store) - 2};
+        struct watch_stream s = {0};
+        watch_spec_add(&spec, SPAN("/a"), false);
+        watch_stream_init(&s, &spec, e, &pins, 0);
+        ck_assert_int_eq(watch_stream_next(&s, 0), WATCH_HAS_LINES);
+        watch_stream_revoke(&s, in_part != 0);
+        ck_assert_uint_eq(s.queue.n, 1);
+        ck_assert_uint_eq(watch_line_is_end(watch_queue_at(&s.queue, 0)), in_part == 0);
+        watch_stream_stop(&s);
+        watch_stream_fini(&s);
+    }
+    shared_pins_fini(&pins);
+    hub_free(e->hub);
+    store_free(e->store);
+    mem_free(e);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *s = suite_create("stream");
+    TCase *t = tcase_create("stream");
+    tcase_set_timeout(t, 120);
+    tcase_add_loop_test(t, copy_is_the_tree_at_each_sync, 0, SEEDS);
+    tcase_add_test(t, an_index_that_is_read_too_late_is_found);
+    tcase_add_test(t, a_shared_state_is_no_older_than_the_history);
+    tcase_add_test(t, a_revoked_wait);
+    suite_add_tcase(s, t);
+    SRunner *r = srunner_create(s);
+    srunner_run_all(r, CK_ENV);
+    int failed = srunner_ntests_failed(r);
+    srunner_free(r);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
