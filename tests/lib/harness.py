@@ -9,7 +9,9 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
+import traceback
 
 from lib.ports import free_port
 
@@ -206,17 +208,34 @@ def open_watch(server, path, query="wait=true&stream=true", **how):
     return s
 
 
-def run(tests, names):
-    """Runs the functions of TESTS (all, or those named); gives the exit code."""
-    failed = 0
-    for test in tests:
-        if names and test.__name__ not in names:
-            continue
-        begin = time.monotonic()
-        try:
-            test()
-            print("ok   %s (%.1f s)" % (test.__name__, time.monotonic() - begin), flush=True)
-        except (AssertionError, OSError, http.client.HTTPException) as e:
-            failed += 1
-            print("FAIL %s: %s" % (test.__name__, e or repr(e)), flush=True)
-    return 1 if failed else 0
+def run(tests, names, jobs=1, args=()):
+    """Calls the functions of TESTS (all, or those named) with ARGS, JOBS of them side by side; prints "N
+    passed, N failed" and gives the exit code."""
+    if os.environ.get("COPSE_SANITIZE", "no") != "no":
+        jobs = (jobs + 1) // 2  # with many slow members at a time, none finds the time to become leader
+    left = [t for t in reversed(tests) if not names or t.__name__ in names]
+    passed, failed = [], []
+
+    def work():
+        while True:
+            try:
+                test = left.pop()
+            except IndexError:
+                return
+            begin = time.monotonic()
+            try:
+                test(*args)
+                passed.append(test)
+                sys.stdout.write("ok   %s (%.1f s)\n" % (test.__name__, time.monotonic() - begin))
+            except Exception as e:  # pylint: disable=broad-except  # whatever it is, this has not passed
+                failed.append(test)
+                sys.stdout.write("%sFAIL %s: %s\n" % (traceback.format_exc(), test.__name__, e or repr(e)))
+            sys.stdout.flush()
+    threads = [threading.Thread(target=work) for _ in range(jobs - 1)]
+    for t in threads:
+        t.start()
+    work()
+    for t in threads:
+        t.join()
+    print("%d passed, %d failed" % (len(passed), len(failed)))
+    return 1 if failed or not passed else 0

@@ -4,7 +4,7 @@ is no Chromium. $COPSE is the program. Standard library only."""
 import json
 import sys
 
-import tab (first: it says where the others are)
+import tab
 from lib import group
 
 SCRIPT = """window.lines = []

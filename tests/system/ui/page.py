@@ -10,7 +10,7 @@ import socket
 import sys
 import threading
 
-from tab import Tab, fill, go, main, put (first: it says where the others are)
+from tab import Tab, fill, go, main, put
 from browser import CTRL
 from lib.harness import Server, wait_for
 

@@ -5,7 +5,7 @@ import sys
 import urllib.parse
 
 from browser import Browser, find_program
-from lib.group import harness (which also says where it is)
+from lib.group import harness
 
 CONFIG = '{"db":{"host":"10.0.0.7","pool":20},"features":["search","export"],"debug":false}'
 KEYS = {"/app/config": CONFIG, "/app/motd": "Maintenance on Sunday, 06:00 to 07:00 UTC", "/app/version": "8",

@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import sys
 
-from tab import Tab, fill, go, main, put (first: it says where the others are)
+from tab import Tab, fill, go, main, put
 from lib.group import Group
 from lib.harness import Server, wait_for
 

@@ -1,0 +1,1 @@
+"""What the Python tests share: a client, a member, a cluster, and ways to make them fail. Standard library only."""
