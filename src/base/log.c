@@ -15,6 +15,8 @@
 #include <unistd.h>
 
 #define READER_WAIT_MS 200 /* for a pipe to be read, before lines are left out */
+#define NAMES          256 /* of members, present and removed */
+#define NAME_BYTES     128 /* a longer one is cut */
 
 static atomic_int least_level = LOG_INFO;
 static atomic_int line_format = LOG_TEXT;
@@ -131,6 +133,52 @@ static void add_text(struct buf *b, struct span text)
         add_quoted(b, text);
 }
 
+/* ---- names of members ---- */
+
+static struct {
+    pthread_mutex_t lock;
+    unsigned added; /* when the table is full, the oldest name is replaced */
+    struct member_name {
+        uint64_t id;
+        char text[NAME_BYTES];
+    } table[NAMES];
+} names = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+static struct member_name *find_name_locked(uint64_t id)
+{
+    for (unsigned i = 0; i < NAMES && i < names.added; i++)
+        if (names.table[i].id == id)
+            return &names.table[i];
+    return NULL;
+}
+
+void log_name_member(uint64_t id, struct span name)
+{
+    if (name.len == 0)
+        return;
+    pthread_mutex_lock(&names.lock);
+    struct member_name *known = find_name_locked(id);
+    if (known == NULL)
+        known = &names.table[names.added++ % NAMES];
+    *known = (struct member_name){.id = id};
+    memcpy(known->text, name.ptr, name.len < NAME_BYTES ? name.len : NAME_BYTES - 1);
+    pthread_mutex_unlock(&names.lock);
+}
+
+static void add_name(struct buf *b, uint64_t id, bool json)
+{
+    pthread_mutex_lock(&names.lock);
+    const struct member_name *known = find_name_locked(id);
+    if (known != NULL && json) {
+        buf_lit(b, ",\"name\":");
+        jsonw_str(b, span_of(known->text));
+    } else if (known != NULL) {
+        buf_lit(b, " name=");
+        add_text(b, span_of(known->text));
+    }
+    pthread_mutex_unlock(&names.lock);
+}
+
 /* ---- both ---- */
 
 static struct span string_of(const struct log_pair *pair)
@@ -157,7 +205,10 @@ static void add_value(struct buf *b, const struct log_pair *pair, bool json)
         buf_i64(b, (int64_t)pair->num);
         break;
     case LOG_T_HEX:
+    case LOG_T_MEMBER:
         buf_printf(b, json ? "\"%llx\"" : "%llx", (unsigned long long)pair->num);
+        if (pair->type == LOG_T_MEMBER)
+            add_name(b, pair->num, json);
         break;
     }
 }

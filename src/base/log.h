@@ -24,7 +24,7 @@ enum log_format {
 
 struct log_pair {
     const char *key; /* NULL ends the list */
-    enum { LOG_T_STR, LOG_T_SPAN, LOG_T_U64, LOG_T_I64, LOG_T_HEX } type;
+    enum { LOG_T_STR, LOG_T_SPAN, LOG_T_U64, LOG_T_I64, LOG_T_HEX, LOG_T_MEMBER } type;
     const char *str;
     uint64_t num; /* LOG_T_SPAN: length */
 };
@@ -36,6 +36,8 @@ struct log_pair {
 #define LOG_I(k, v)                                                                                \
     ((struct log_pair){.key = (k), .type = LOG_T_I64, .num = (uint64_t)(int64_t)(v)})
 #define LOG_X(k, v) ((struct log_pair){.key = (k), .type = LOG_T_HEX, .num = (uint64_t)(v)})
+/* The id of a member, followed by name=NAME if log_name_member has told it. Once in a line. */
+#define LOG_MEMBER(k, id) ((struct log_pair){.key = (k), .type = LOG_T_MEMBER, .num = (id)})
 
 /* One for each place in the code. */
 struct log_site {
@@ -47,6 +49,8 @@ struct log_site {
 
 void log_event(struct log_site *site, enum log_level level, const char *event,
                const struct log_pair *pairs);
+/* Copies the name that LOG_MEMBER shows for ID. */
+void log_name_member(uint64_t id, struct span name);
 void log_set_level(enum log_level level);
 enum log_level log_level(void);
 void log_set_format(enum log_format format);
