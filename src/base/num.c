@@ -52,3 +52,29 @@ bool num_bool(struct span s, bool *out)
     }
     return false;
 }
+
+/* Removes LETTER, in either case, from the end of S if it is there. */
+static bool cut_letter(struct span *s, char letter)
+{
+    bool found = s->len > 0 && (s->ptr[s->len - 1] | 0x20) == letter;
+
+    s->len -= found;
+    return found;
+}
+
+bool num_size(struct span s, uint64_t *out)
+{
+    static const char units[] = "kmgt";
+    unsigned shift = 0;
+    uint64_t v;
+
+    (void)cut_letter(&s, 'b');
+    bool needs_unit = cut_letter(&s, 'i');
+    for (unsigned i = 0; shift == 0 && units[i] != '\0'; i++)
+        if (cut_letter(&s, units[i]))
+            shift = 10 * (i + 1);
+    if ((needs_unit && shift == 0) || !num_u64(s, &v) || v > UINT64_MAX >> shift)
+        return false;
+    *out = v << shift;
+    return true;
+}

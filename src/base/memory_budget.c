@@ -1,0 +1,29 @@
+/* Data may take four fifths of the limit less a fixed reserve, and at least a quarter. */
+#include "base/memory_budget.h"
+
+#include "base/num.h"
+
+#define RESERVE_BYTES (56 * MIB)
+
+void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes)
+{
+    *budget = (struct memory_budget){.limit_bytes = limit_bytes,
+                                     .spare_bytes = memory_spare(limit_bytes, 0)};
+}
+
+uint64_t memory_data_limit(uint64_t limit_bytes)
+{
+    return num_max(num_excess(limit_bytes / 5 * 4, RESERVE_BYTES), limit_bytes / 4);
+}
+
+uint64_t memory_spare(uint64_t limit_bytes, uint64_t data_bytes)
+{
+    return limit_bytes - num_min(MEMORY_PROGRAM_BYTES, limit_bytes / 2) -
+           num_min(data_bytes, memory_data_limit(limit_bytes));
+}
+
+uint64_t memory_needed(uint64_t data_bytes)
+{
+    uint64_t bytes = num_min(((data_bytes + RESERVE_BYTES) / 4 + 1) * 5, data_bytes * 4);
+    return num_max((bytes / MIB + 1) * MIB, MEMORY_LIMIT_MIN);
+}

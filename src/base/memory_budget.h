@@ -1,0 +1,62 @@
+/* Memory budget: how a member divides --max-memory.
+ *
+ *     | program | data, up to memory_data_limit() | spare |
+ *
+ * Everything else that grows is bounded by a share of the spare memory. So buffers are generous
+ * while there is little data, and shrink as it grows. Any thread; a NULL budget has no limit. */
+#pragma once
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define MIB                  (UINT64_C(1) << 20)
+#define MEMORY_LIMIT_MIN     (64 * MIB)
+#define MEMORY_PROGRAM_BYTES (16 * MIB) /* code, libraries and stacks */
+#define MEMORY_WARN_PERCENT  80         /* of the data limit */
+
+/* The value is the divisor of the spare memory. */
+enum memory_share {
+    SHARE_BODIES = 6,     /* of requests and responses */
+    SHARE_EVENTS = 10,    /* kept for waitIndex */
+    SHARE_LOG = 10,       /* entries between two snapshots; three times as much may be cached */
+    SHARE_PINNED = 8,     /* old versions, beyond the data limit */
+    SHARE_WATCHERS = 16,  /* events queued for watchers that do not read */
+    SHARE_PEER = 16,      /* one queue of frames */
+    SHARE_UNAPPLIED = 48, /* entries on their way, each of which is copied several times */
+};
+
+struct memory_budget {
+    uint64_t limit_bytes;
+    _Atomic uint64_t spare_bytes; /* the engine writes */
+    atomic_bool wants_pins_back;  /* the engine writes */
+    atomic_bool exhausted;        /* the thread that measures the process writes */
+};
+
+void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes);
+/* The memory that is spare beside DATA_BYTES. Never less than at the data limit. */
+uint64_t memory_spare(uint64_t limit_bytes, uint64_t data_bytes);
+/* The most data that a member with this limit accepts. */
+uint64_t memory_data_limit(uint64_t limit_bytes);
+/* The reverse: a limit that accepts DATA_BYTES, in whole MiB. */
+uint64_t memory_needed(uint64_t data_bytes);
+
+static inline size_t memory_share(const struct memory_budget *budget, enum memory_share share)
+{
+    if (budget == NULL)
+        return SIZE_MAX;
+    return (size_t)(atomic_load_explicit(&budget->spare_bytes, memory_order_relaxed) / share);
+}
+
+/* True while responses that pin a version must be cut. */
+static inline bool memory_wants_pins_back(const struct memory_budget *budget)
+{
+    return budget != NULL && atomic_load_explicit(&budget->wants_pins_back, memory_order_relaxed);
+}
+
+/* True while the process is about to reach its limit, whatever the shares say. */
+static inline bool memory_is_exhausted(const struct memory_budget *budget)
+{
+    return budget != NULL && atomic_load_explicit(&budget->exhausted, memory_order_relaxed);
+}
