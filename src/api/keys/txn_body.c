@@ -1,5 +1,6 @@
 #include "api/keys/txn_body.h"
 
+#include "base/base64.h"
 #include "base/json/gojson.h"
 #include "base/json/gojson_walk.h"
 #include "base/json/jsonw.h"
@@ -11,6 +12,7 @@
 enum field {
     FIELD_KEY,
     FIELD_VALUE,
+    FIELD_VALUE64,
     FIELD_CREATED,
     FIELD_MODIFIED,
     FIELD_EXISTS,
@@ -23,8 +25,8 @@ enum field {
 };
 
 #define BIT(name) (1u << FIELD_##name)
-#define CONDITION (BIT(VALUE) | BIT(CREATED) | BIT(MODIFIED) | BIT(EXISTS))
-#define CONTENT   (BIT(VALUE) | BIT(TTL) | BIT(DIR))
+#define CONDITION (BIT(VALUE) | BIT(VALUE64) | BIT(CREATED) | BIT(MODIFIED) | BIT(EXISTS))
+#define CONTENT   (BIT(VALUE) | BIT(VALUE64) | BIT(TTL) | BIT(DIR))
 
 static const struct {
     const char *name;
@@ -32,6 +34,7 @@ static const struct {
 } fields[FIELDS] = {
     [FIELD_KEY] = {"key", GOJSON_STRING},
     [FIELD_VALUE] = {"value", GOJSON_STRING},
+    [FIELD_VALUE64] = {"value64", GOJSON_STRING},
     [FIELD_CREATED] = {"createdIndex", GOJSON_NUMBER},
     [FIELD_MODIFIED] = {"modifiedIndex", GOJSON_NUMBER},
     [FIELD_EXISTS] = {"exists", GOJSON_BOOL},
@@ -112,6 +115,17 @@ static struct span read_text(struct reading *r)
     return span_from(buf_as_span(&r->out->text), from);
 }
 
+static bool read_base64(struct reading *r, struct span *out)
+{
+    struct buf encoded = {0};
+    size_t from = r->out->text.len;
+    gojson_string(&r->walk, &encoded);
+    bool valid = base64_decode(&r->out->text, buf_as_span(&encoded), BASE64_LENIENT);
+    buf_fini(&encoded);
+    *out = span_from(buf_as_span(&r->out->text), from);
+    return valid || refuse(r, "\"value64\" must be base64 with padding");
+}
+
 static bool read_field(struct reading *r, struct item *item, enum field f)
 {
     if ((item->has & 1u << f) != 0)
@@ -119,6 +133,10 @@ static bool read_field(struct reading *r, struct item *item, enum field f)
     item->has |= 1u << f;
     if (!expect(r, fields[f].kind, fields[f].name))
         return false;
+    if ((item->has & BIT(VALUE)) != 0 && (item->has & BIT(VALUE64)) != 0)
+        return refuse(r, "give \"value\" or \"value64\", not both");
+    if (f == FIELD_VALUE64)
+        return read_base64(r, &item->field[FIELD_VALUE].text);
     if (fields[f].kind == GOJSON_STRING) {
         item->field[f].text = read_text(r);
     } else if (fields[f].kind == GOJSON_BOOL) {
@@ -185,7 +203,7 @@ static bool read_condition(struct reading *r, struct txn_condition *out)
     *out = (struct txn_condition){
         .key = item.field[FIELD_KEY].text,
         .asks = ((item.has & BIT(EXISTS)) != 0 ? TXN_EXISTS : 0u) |
-                ((item.has & BIT(VALUE)) != 0 ? TXN_VALUE : 0u) |
+                ((item.has & (BIT(VALUE) | BIT(VALUE64))) != 0 ? TXN_VALUE : 0u) |
                 ((item.has & BIT(CREATED)) != 0 ? TXN_CREATED : 0u) |
                 ((item.has & BIT(MODIFIED)) != 0 ? TXN_MODIFIED : 0u),
         .exists = item.field[FIELD_EXISTS].flag,
@@ -295,6 +313,9 @@ static bool read_lists(struct reading *r)
 
 enum v2_code txn_body_read(struct span body, struct txn_body *out)
 {
+    const struct span byte_order_mark = SPAN("\xef\xbb\xbf");
+    if (span_starts(body, byte_order_mark))
+        body = span_from(body, byte_order_mark.len);
     struct reading r = {.out = out, .walk = {body}};
     struct txn *t = &out->txn;
     t->n_conditions = t->then.n = t->otherwise.n = 0;
