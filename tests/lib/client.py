@@ -54,6 +54,10 @@ class Client:
     def port(self):
         return self.address[1]
 
+    @port.setter
+    def port(self, port):
+        self.url = "http://127.0.0.1:%d" % port
+
     def connection(self, timeout=PATIENCE_S):
         if self.tls_context:
             return http.client.HTTPSConnection(*self.address, timeout=timeout, context=self.tls_context)

@@ -48,7 +48,7 @@ class Member(Client):
 
     def __enter__(self):
         try:
-            return self.start()
+            return self.wait_healthy() if self.process else self.start()
         except AssertionError:
             self.__exit__(AssertionError)
             raise

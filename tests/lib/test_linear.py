@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """linear.py on histories whose answer is known, and on random ones: of a true register all pass, and those of a broken one
 are found. [SEED]"""
-import os
 import random
 import sys
 

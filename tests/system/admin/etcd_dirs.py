@@ -11,9 +11,11 @@ import sys
 import tempfile
 from urllib.parse import quote
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-from lib.harness import PATIENCE_S, Server, run
 from lib import forks
+from lib.harness import PATIENCE_S, run
+from lib.member import Member
+
+HERE = os.path.dirname(os.path.abspath(__file__))
 
 DATA = os.path.join(HERE, "etcd")
 ROOT = "root:root secret"
@@ -97,7 +99,7 @@ def check(name, source, top):
     assert index == want["index"][0]["index"], out
     assert (keys, dirs) == tuple(sum(("dir" in n) == is_dir for n in want["key"]) for is_dir in (False, True)), out
     assert copse("verify", new).stdout.endswith("\nsound\n")
-    with Server("--data-dir", new) as s:
+    with Member("--data-dir", new) as s:
         assert index_of(s) == index + 1
         check_keys(s, want["key"])
         check_events(s, want)
@@ -137,7 +139,7 @@ def a_cluster():
         want = answers("cluster-3.4")
         new = os.path.join(top, "new")
         copse("restore", backup, "--keep-index", "--data-dir", new)
-        with Server("--data-dir", new) as s:
+        with Member("--data-dir", new) as s:
             check_keys(s, want["key"])
             check_events(s, want)
 

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """etcd_replaced.py - a running etcd 3.4 with accounts is stopped, and copse goes on with its data at the same URL. Clients that write
 and watch all the time miss nothing but the break. Skipped where there is no etcd."""
-import base64
 import http.client
 import json
 import os
@@ -14,16 +13,14 @@ import threading
 from urllib.parse import quote
 
 from etcd_dirs import ask, copse, without_ttl
-from lib.harness import PATIENCE_S, Server, run, wait_for
+
+from lib.harness import PATIENCE_S, run, wait_for
+from lib.member import Etcd, Member
 
 ROOT, ANN = "root:top secret", "ann:a secret"
 
 
-class Etcd(Server):
-    program = ("etcd", "--enable-v2", "--name", "default", "--snapshot-count", "20")
-
-
-class Client(threading.Thread):
+class Repeater(threading.Thread):
     """Does STEP, again after whatever fails, until it gives True."""
 
     def __init__(self, server, step):
@@ -32,8 +29,7 @@ class Client(threading.Thread):
         self.start()
 
     def ask(self, method, path, body=None):
-        headers = {"Authorization": "Basic " + base64.b64encode(ANN.encode()).decode(), "Content-Type": "application/x-www-form-urlencoded"}
-        status, text = self.server.ask(method, path, body, headers)
+        status, text = self.server.ask(method, path, body, user=ANN)
         return status, json.loads(text)
 
     def run(self):
@@ -86,14 +82,14 @@ def clients_go_on():
                 after[0] = event["node"]["modifiedIndex"] + 1
             return seen and last[0] is not None and seen[-1] == last[0] - 1
 
-        with Etcd("--data-dir", old) as etcd:
+        with Etcd("--data-dir", old, "--snapshot-count", "20") as etcd:
             add_accounts(etcd)
             after[0] = int(json.loads(etcd.ask("PUT", "/v2/keys/")[1])["index"]) + 1
-            clients = [Client(etcd, write), Client(etcd, watch)]
+            clients = [Repeater(etcd, write), Repeater(etcd, watch)]
             wait_for(lambda: len(acknowledged) > 30, "the first writes")
         copse("restore", old, "--data-dir", new)
         url = "http://127.0.0.1:%d" % etcd.port
-        server = Server("--data-dir", new, "--listen-client-urls", url, "--advertise-client-urls", url)
+        server = Member("--data-dir", new, "--listen-client-urls", url, "--advertise-client-urls", url)
         server.port = etcd.port
         with server:
             before = len(acknowledged)
@@ -157,9 +153,7 @@ def any_writes_come_over():
     draw = random.Random(seed)
     with tempfile.TemporaryDirectory() as top:
         old, new = os.path.join(top, "old"), os.path.join(top, "new")
-        etcd = Etcd("--data-dir", old, "--snapshot-count", str(draw.choice([30, 100, 1000])))
-        try:
-            wait_for(etcd.is_ready, "the start of etcd")
+        with Etcd("--data-dir", old, "--snapshot-count", str(draw.choice([30, 100, 1000]))) as etcd:
             for _ in range(400):
                 method, path, body = random_write(draw)
                 etcd.ask(method, path, body)
@@ -167,13 +161,9 @@ def any_writes_come_over():
             index = etcd.put("/last")  # an event for whoever waits for one that is not hidden
             want["/last"] = json.loads(etcd.ask("GET", "/v2/keys/last")[1])["node"]
             events = [event_at(etcd, "/", i) for i in range(max(index - 50, 1), index + 1)]
-        finally:
-            etcd.process.kill()
-            etcd.process.wait()
-            etcd.log.close()
-            shutil.rmtree(etcd.dir)
+            etcd.kill()
         copse("restore", old, "--data-dir", new)
-        with Server("--data-dir", new) as s:
+        with Member("--data-dir", new) as s:
             assert s.index() == index + 1, (seed, s.index(), index)
             got = tree_of(s)
             assert got == want, (seed, [(got.get(k), want.get(k)) for k in {*got, *want} if got.get(k) != want.get(k)])

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """GET /v2/backup: a server restored from it is the same again, also when it was asked for under load; a cut file is refused."""
-import http.client
 import json
 import os
 import re
@@ -8,23 +7,13 @@ import sys
 import tempfile
 import threading
 
-from lib.harness import PATIENCE_S, Server, run, wait_for
 from lib import forks
+from lib.harness import PATIENCE_S, run, wait_for
+from lib.member import Member
 
 COPSE = os.environ.get("COPSE")
 WRITERS = 4
 WRITES = 400  # before the backup is asked for, and again while it is sent
-
-
-def backup(server):
-    """Status, headers and body."""
-    conn = http.client.HTTPConnection("127.0.0.1", server.port, timeout=PATIENCE_S)
-    try:
-        conn.request("GET", "/v2/backup")
-        answer = conn.getresponse()
-        return answer.status, answer.headers, answer.read()
-    finally:
-        conn.close()
 
 
 def restore(text, folder):
@@ -38,7 +27,7 @@ def again(text, folder):
     """A server that was restored from TEXT."""
     done = restore(text, folder)
     assert done.returncode == 0, done
-    return Server("--data-dir", os.path.join(folder, "data"))
+    return Member("--data-dir", os.path.join(folder, "data"))
 
 
 def shown(server):
@@ -48,7 +37,7 @@ def shown(server):
 
 
 def gives_the_same_server_again():
-    with Server() as a, tempfile.TemporaryDirectory(prefix="copse-test-") as folder:
+    with Member() as a, tempfile.TemporaryDirectory(prefix="copse-test-") as folder:
         for n in range(50):
             a.put("/app/%d" % n, "%%C3%%A4%d" % n)
         a.put("/_hidden/x")
@@ -57,10 +46,10 @@ def gives_the_same_server_again():
         a.ask("PUT", "/v2/keys/brief/t", "value=v&ttl=4000")
         a.ask("DELETE", "/v2/keys/app/7")
         since = a.index()
-        status, headers, text = backup(a)
-        assert (status, headers["Content-Type"]) == (200, "application/x-ndjson"), (status, headers.items())
-        assert int(headers["X-Etcd-Index"]) == since, headers.items()
-        with again(text, folder) as b:
+        response = a.ask("GET", "/v2/backup")
+        assert (response.status, response.headers["Content-Type"]) == (200, "application/x-ndjson"), (response.status, response.headers.items())
+        assert int(response.headers["X-Etcd-Index"]) == since, response.headers.items()
+        with again(response.body, folder) as b:
             assert shown(a) == shown(b)
             past = "/v2/keys/app/7?wait=true&waitIndex=5"
             assert a.ask("GET", past) == b.ask("GET", past), "the history is another one"
@@ -70,7 +59,7 @@ def holds_what_was_acknowledged():
     acknowledged, stop = [], threading.Event()
 
     def write(server, number):
-        conn = http.client.HTTPConnection("127.0.0.1", server.port, timeout=PATIENCE_S)
+        conn = server.connection()
         n = 0
         while not stop.is_set():
             key = "/w%d/%d" % (number, n)
@@ -82,31 +71,31 @@ def holds_what_was_acknowledged():
             n += 1
         conn.close()
 
-    with Server() as a, tempfile.TemporaryDirectory(prefix="copse-test-") as folder:
+    with Member() as a, tempfile.TemporaryDirectory(prefix="copse-test-") as folder:
         writers = [threading.Thread(target=write, args=(a, n)) for n in range(WRITERS)]
         for w in writers:
             w.start()
         try:
             wait_for(lambda: len(acknowledged) > WRITES, "writes")
             before = list(acknowledged)
-            status, _, text = backup(a)
+            response = a.ask("GET", "/v2/backup")
             wait_for(lambda: len(acknowledged) > len(before) + WRITES, "writes beside the backup")
         finally:
             stop.set()
             for w in writers:
                 w.join()
-        assert status == 200, status
-        with again(text, folder) as b:
+        assert response.status == 200, response.status
+        with again(response.body, folder) as b:
             found = b.ask("GET", "/v2/keys/?recursive=true")[1].decode()
             missing = [key for key in before if '"%s"' % key not in found]
             assert not missing, "acknowledged, and not in the backup: %s" % missing
 
 
 def cut_file_is_refused():
-    with Server() as a:
+    with Member() as a:
         for n in range(20):
             a.put("/%d" % n)
-        text = backup(a)[2]
+        text = a.ask("GET", "/v2/backup").body
     lines = text.splitlines(keepends=True)
     for cut in (b"", text[:-1], text[:len(text) // 2], b"".join(lines[:-1]), b"".join(lines[:5] + lines[6:])):
         with tempfile.TemporaryDirectory(prefix="copse-test-") as folder:
@@ -116,12 +105,12 @@ def cut_file_is_refused():
 
 def refusals():
     user = json.dumps({"user": "root", "password": "r"})
-    with Server() as s:
+    with Member() as s:
         assert s.ask("PUT", "/v2/auth/users/root", user)[0] == 201
-        status, _, body = backup(s)
-        assert (status, json.loads(body)["message"][:27]) == (403, "users exist and auth is off"), (status, body)
+        response = s.ask("GET", "/v2/backup")
+        assert (response.status, response.json["message"][:27]) == (403, "users exist and auth is off"), (response.status, response.body)
         assert s.ask("PUT", "/v2/auth/enable")[0] == 200
-        assert backup(s)[0] == 401
+        assert s.ask("GET", "/v2/backup")[0] == 401
         status, body = s.ask("GET", "/v2/backup", headers={"Authorization": "Basic cm9vdDpy"})
         assert status == 200 and b'{"end":' in body, status
         assert s.ask("PUT", "/v2/backup", "")[0] == 405

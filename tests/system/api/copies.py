@@ -12,8 +12,9 @@ import tempfile
 import threading
 from urllib.parse import quote, urlencode, urlsplit
 
-from lib.harness import PATIENCE_S, Server, run, wait_for
 from lib import forks
+from lib.harness import PATIENCE_S, run, wait_for
+from lib.member import Etcd, Member
 from lib.plain_program import plain_program
 
 COPSE = os.environ.get("COPSE")
@@ -21,16 +22,12 @@ NAMES = ["a", "b", "a-b", "x y", "é", "<&>", "%41", "\\u00fc", "\"", "1"]
 VALUES = ["", "1", "two\nlines", "é\u2028\U0001f600", "<&>\"\\", "\x01\x7f", "\ufffd", "v" * 3000]
 
 
-class Etcd(Server):
-    program = ("etcd", "--enable-v2", "--name", "default")
-
-
 def kinds():
     """Pairs of servers to copy between."""
     if shutil.which("etcd") is None:
         print("no etcd here: only copse is tried")
-        return [(Server, Server)]
-    return [(Server, Server), (Etcd, Server), (Server, Etcd)]
+        return [(Member, Member)]
+    return [(Member, Member), (Etcd, Member), (Member, Etcd)]
 
 
 def client(server, *words, text=None, status=0, env=None):
@@ -91,7 +88,7 @@ def random_trees():
 
 
 def hidden_directories_are_named():
-    with Server() as a, Server() as b:
+    with Member() as a, Member() as b:
         put(a, "/app/_secret/x", value="1")
         put(a, "/app/y", value="2")
         text = exported(a, "/app", "/app/_secret")
@@ -106,7 +103,7 @@ def hidden_directories_are_named():
 
 def bytes_are_left_out():
     for kind, _ in kinds()[:2]:
-        with kind() as a, Server() as b:
+        with kind() as a, Member() as b:
             a.put("/bytes", "%FF")
             a.put("/d/%FFname")
             a.put("/text")
@@ -120,7 +117,7 @@ def bytes_are_left_out():
 
 
 def only_the_rest_is_written():
-    with Server() as a, Server() as b:
+    with Member() as a, Member() as b:
         for n in range(20):
             put(a, "/k%d" % n, value=n)
         put(a, "/brief", value="v", ttl=1000)
@@ -144,7 +141,7 @@ def killed_half_way():
     """What an import leaves behind is no obstacle to the next one."""
     keys = 3000
     text = "".join('{"key":"/d%d/k%d","value":"%s"}\n' % (n % 50, n, "v" * 100) for n in range(keys)) + '{"exported":"/"}\n'
-    with Server() as b, tempfile.TemporaryFile() as f:
+    with Member() as b, tempfile.TemporaryFile() as f:
         put(b, "/old", value="1")
         f.write(text.encode())
         f.seek(0)
@@ -161,7 +158,7 @@ def killed_half_way():
 def bad_input_changes_nothing():
     """Each message says which line, and that nothing was written."""
     good = '{"key":"/new","value":"1"}\n'
-    with Server() as b:
+    with Member() as b:
         put(b, "/a", value="1")
         put(b, "/d/x", value="1")
         before = b.index()
@@ -182,7 +179,7 @@ def bad_input_changes_nothing():
 
 def delete_stays_within():
     """Only what a complete listing shows to be gone is deleted, and nothing that somebody has just written."""
-    with Server() as a, Server() as b:
+    with Member() as a, Member() as b:
         put(a, "/app/x", value="1")
         for key in "/app/x", "/app/old/y", "/app/_hidden/z", "/app/dir/_z", "/other":
             put(b, key, value="1")
@@ -193,7 +190,7 @@ def delete_stays_within():
 
 
 def refused_by_the_server():
-    with Server() as b:
+    with Member() as b:
         lines = ['{"key":"/k%d","value":"1"}\n' % n for n in range(300)]
         lines[17] = '{"key":"/%s","value":"1"}\n' % ("x" * 17000)
         _, messages = client(b, "import", text="".join(lines) + '{"exported":"/"}', status=4)
@@ -210,7 +207,7 @@ def refused_by_the_server():
 def few_connections():
     """A server that refuses most of them gets its keys over the others."""
     text = "".join('{"key":"/k%d","value":"1"}\n' % n for n in range(2000))
-    with Server("--max-connections", "20") as b:
+    with Member("--max-connections", "20") as b:
         assert client(b, "import", text=text)[0].startswith("2000 written")
 
 
@@ -390,7 +387,7 @@ def slow_listings_are_waited_for():
 
 
 if __name__ == "__main__":
-    Server.program = (plain_program(), "serve")
+    Member.program = plain_program()
     sys.exit(run([random_trees, hidden_directories_are_named, bytes_are_left_out, only_the_rest_is_written, killed_half_way,
                   bad_input_changes_nothing, delete_stays_within, refused_by_the_server, few_connections, rights_to_one_directory,
                   no_write_is_sent_twice, odd_responses, response_without_a_body, refused_before_it_was_sent, no_key_api,

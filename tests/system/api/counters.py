@@ -3,12 +3,13 @@
 
   counters.py [NAME ...]    all tests, or those named
 """
-import json
 import socket
 import sys
 
-from lib.harness import PATIENCE_S, Server, run
-from values import Client
+from values import Keys
+
+from lib.harness import PATIENCE_S, run
+from lib.member import Member
 
 FORM = [("Content-Type", "application/x-www-form-urlencoded")]
 CLIENTS, EACH = 64, 100
@@ -30,7 +31,7 @@ def answers(sock, count):
 def no_addition_is_lost():
     """Each client gets another number every time, and all of them together all numbers."""
     request = b"PATCH /v2/keys/n?raw&incr=1 HTTP/1.1\r\nHost: a\r\n\r\n"
-    with Server() as server:
+    with Member() as server:
         socks = [socket.create_connection(("127.0.0.1", server.port), PATIENCE_S) for _ in range(CLIENTS)]
         found = []
         for _ in range(EACH):
@@ -51,25 +52,25 @@ def numbers_as_they_come():
         ("", "1", 600), ("x", "1", 600), ("1 ", "1", 600), ("1.0", "1", 600), (str(big + 1), "-1", 600),
         ("1", "", 209), ("1", "x", 209), ("1", "+1", 209), ("1", str(big + 1), 209), ("1", "1&incr=2", "2"),
     ]
-    with Server() as server, Client(server) as client:
+    with Member() as server, Keys(server) as client:
         for before, by, after in rows:
             client.ask("DELETE", "/n")
             if before is not None:
                 assert client.ask("PUT", "/n?raw", before.encode())[0] == 201
-            status, _, body = client.ask("PATCH", "/n", b"incr=" + by.encode(), FORM)
-            answer = json.loads(body)
+            response = client.ask("PATCH", "/n", b"incr=" + by.encode(), FORM)
+            answer = response.json
             if isinstance(after, int):
-                assert (status, answer["errorCode"]) == ({600: 409, 209: 400}[after], after), (before, by, body)
-                assert before is None or client.ask("GET", "/n?raw")[2] == before.encode()
+                assert (response.status, answer["errorCode"]) == ({600: 409, 209: 400}[after], after), (before, by, response.body)
+                assert before is None or client.ask("GET", "/n?raw").body == before.encode()
             else:
-                assert (status, answer["node"]["value"]) == (201 if before is None else 200, after), (before, by, body)
+                assert (response.status, answer["node"]["value"]) == (201 if before is None else 200, after), (before, by, response.body)
                 assert answer["action"] == ("create" if before is None else "update")
 
 
 def time_to_live_stays():
-    with Server() as server, Client(server) as client:
+    with Member() as server, Keys(server) as client:
         def patch(form):
-            return json.loads(client.ask("PATCH", "/n", form, FORM)[2])["node"]
+            return client.ask("PATCH", "/n", form, FORM).json["node"]
         assert "ttl" not in patch(b"incr=1")
         first = patch(b"incr=1&ttl=1000")
         second = patch(b"incr=1")
@@ -86,28 +87,28 @@ def what_patch_refuses():
         ("/n", b"", (), 405, None), ("/n", b"value=1", (), 405, None), ("/n?raw", None, (), 405, None),
         ("/n", b"%zz", (), 405, None), ("/" + "n/" * 2000, b"", (), 405, None), ("/" + "n/" * 2000, b"incr=1", (), 414, None),
     ]
-    with Server() as server, Client(server) as client:
+    with Member() as server, Keys(server) as client:
         assert client.ask("PATCH", "/n", b"incr=1", FORM)[0] == 201
         assert client.ask("PUT", "/d?dir=true", b"")[0] == 201
         for path, form, headers, status, code in rows:
-            got, headers_out, body = client.ask("PATCH", path, form, FORM + list(headers))
-            assert got == status, (path[:20], form, got, body)
-            assert code is None or json.loads(body)["errorCode"] == code, (path, form, body)
+            response = client.ask("PATCH", path, form, FORM + list(headers))
+            assert response.status == status, (path[:20], form, response.status, response.body)
+            assert code is None or response.json["errorCode"] == code, (path, form, response.body)
             if status == 405:
-                assert (headers_out["Allow"], body) == ("HEAD,GET,PUT,POST,DELETE", b"Method Not Allowed\n"), headers_out.items()
+                assert (response.headers["Allow"], response.body) == ("HEAD,GET,PUT,POST,DELETE", b"Method Not Allowed\n"), response.headers.items()
         for method in "GET", "PUT", "POST", "DELETE":  # an old client would store an empty value
             assert client.ask(method, "/n?incr=1", b"")[0] == 400, method
-        assert client.ask("GET", "/n?raw")[2] == b"1"
+        assert client.ask("GET", "/n?raw").body == b"1"
 
 
 def a_page_may_ask_for_it():
     """A browser asks before it sends a PATCH."""
-    with Server("--cors", "http://page") as server, Client(server) as client:
+    with Member("--cors", "http://page") as server, Keys(server) as client:
         ask = [("Origin", "http://page"), ("Access-Control-Request-Method", "PATCH")]
-        status, headers, _ = client.ask("OPTIONS", "/n", None, ask)
-        assert status == 200 and "PATCH" in headers["Access-Control-Allow-Methods"].split(", "), headers.items()
-        status, headers, _ = client.ask("PATCH", "/n", b"incr=1", FORM + [("Origin", "http://page")])
-        assert (status, headers["Access-Control-Allow-Origin"]) == (201, "http://page"), headers.items()
+        response = client.ask("OPTIONS", "/n", None, ask)
+        assert response.status == 200 and "PATCH" in response.headers["Access-Control-Allow-Methods"].split(", "), response.headers.items()
+        response = client.ask("PATCH", "/n", b"incr=1", FORM + [("Origin", "http://page")])
+        assert (response.status, response.headers["Access-Control-Allow-Origin"]) == (201, "http://page"), response.headers.items()
 
 
 if __name__ == "__main__":

@@ -9,22 +9,20 @@ generated: streams from a past index, and past events whose match etcd decides b
 name. Standard library only. Ends with "N passed, N failed", one a seed.
 """
 import argparse
-import http.client
 import json
 import os
 import random
 import re
 import select
-import shlex
 import shutil
 import socket
 import subprocess
 import sys
-import tempfile
 import time
 from urllib.parse import quote, urlencode
 
-from lib.ports import free_port
+from lib.client import Client, ERRORS
+from lib.member import Etcd, Member
 
 HEADERS = ("Content-Type", "X-Etcd-Index", "Allow", "Location")
 NAMES = ["a", "b", "c", "dd", "d", "_h", "x y", "é", "1", "%2e"]
@@ -36,64 +34,14 @@ PATIENCE_S = 180.0
 SHOWN_STEPS, SHOWN_CHARS = 60, 1500   # of a difference
 
 
-class Server:
-    """One server process and a connection to it."""
-
-    def __init__(self, command):
-        self.dir = tempfile.mkdtemp(prefix="copse-diff-")
-        self.port = free_port()
-        url, peer = "http://127.0.0.1:%d" % self.port, "http://127.0.0.1:%d" % free_port()
-        flags = ["--name", "n", "--data-dir", self.dir + "/data", "--listen-client-urls", url,
-                 "--advertise-client-urls", url, "--listen-peer-urls", peer,
-                 "--initial-advertise-peer-urls", peer, "--initial-cluster", "n=" + peer]
-        with open(self.dir + "/log", "wb") as log:
-            self.process = subprocess.Popen(shlex.split(command) + flags, stdout=log, stderr=log)
-        self.conn = None
-        self.wait()
-
-    def wait(self):
-        end = time.monotonic() + PATIENCE_S
-        while time.monotonic() < end:
-            try:
-                if self.request({"method": "GET", "path": "/v2/keys/"})[0] == 200:
-                    return
-            except OSError:
-                if self.process.poll() is not None:
-                    break
-                time.sleep(0.02)
-        raise SystemExit("server did not start: " + open(self.dir + "/log").read()[-800:])
-
-    def request(self, rq):
-        for attempt in (0, 1):   # a kept connection may have been closed by the server meanwhile
-            if self.conn is None:
-                self.conn = http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE_S)
-            try:
-                headers = {"Content-Type": rq["type"]} if rq.get("type") else {}
-                self.conn.request(rq["method"], rq["path"], rq.get("body"), headers)
-                r = self.conn.getresponse()
-                data = r.read()
-                if r.will_close:
-                    self.close()
-                return r.status, {h: r.headers.get(h) for h in HEADERS}, data
-            except (http.client.HTTPException, ConnectionError):
-                self.close()
-                if attempt:
-                    raise
-
-    def close(self):
-        if self.conn is not None:
-            self.conn.close()
-        self.conn = None
-
-    def stop(self):
-        self.close()
-        self.process.terminate()
-        try:
-            self.process.wait(PATIENCE_S)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-        shutil.rmtree(self.dir, ignore_errors=True)
+def request(server, rq):
+    def ask():
+        return server.ask(rq["method"], rq["path"], rq.get("body"), {"Content-Type": rq["type"]} if rq.get("type") else {})
+    try:
+        response = ask()
+    except ERRORS:  # a kept connection may have been closed by the server meanwhile
+        response = ask()
+    return response.status, {h: response.headers.get(h) for h in HEADERS}, response.body
 
 
 class Watch:
@@ -289,11 +237,11 @@ class Pair:
         """Empties both trees; notes where their indexes stand."""
         self.base, self.watches, self.index = [], [], 0
         for s in self.servers:
-            listing = json.loads(s.request({"method": "GET", "path": "/v2/keys/"})[2])
+            listing = json.loads(request(s, {"method": "GET", "path": "/v2/keys/"})[2])
             keys = [n["key"] for n in listing["node"].get("nodes", [])] + ["/_h"]
             for k in keys:
-                s.request({"method": "DELETE", "path": "/v2/keys" + quote(k) + "?recursive=true"})
-            _, h, _ = s.request({"method": "GET", "path": "/v2/keys/"})
+                request(s, {"method": "DELETE", "path": "/v2/keys" + quote(k) + "?recursive=true"})
+            _, h, _ = request(s, {"method": "GET", "path": "/v2/keys/"})
             self.base.append(int(h["X-Etcd-Index"]))
 
     def step(self, rq):
@@ -310,7 +258,7 @@ class Pair:
             if rq.get("watch"):
                 answers.append(Watch(s, mine["path"]))
             else:
-                answers.append(answer_shape(s.request(mine), base, rq))
+                answers.append(answer_shape(request(s, mine), base, rq))
         if not rq.get("watch"):
             self.index = max(self.index, answers[0][1].get("X-Etcd-Index") or 0) if answers[0][0] < 500 else self.index
             return None if answers[0] == answers[1] else answers
@@ -423,31 +371,27 @@ def run_seed(pair, seed, requests):
 
 def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--copse", default=os.environ.get("COPSE", "src/copse") + " serve")
-    p.add_argument("--etcd", default="etcd --enable-v2")
+    p.add_argument("--copse", default=os.environ.get("COPSE", "src/copse"))
+    p.add_argument("--etcd", default="etcd")
     p.add_argument("--seeds", default="1-2")
     p.add_argument("--requests", type=int, default=1000)
     a = p.parse_args()
-    if not shutil.which(shlex.split(a.etcd)[0]):
+    if not shutil.which(a.etcd):
         print("skipped: no etcd on this machine, nothing to compare with")
         sys.exit(77)
-    version = subprocess.run([shlex.split(a.etcd)[0], "--version"], stdout=subprocess.PIPE).stdout
+    version = subprocess.run([a.etcd, "--version"], stdout=subprocess.PIPE).stdout
     if b"etcd Version: 3.4." not in version:
         print("skipped: the contract is that of etcd 3.4, this is another")
         sys.exit(77)
     first, _, last = a.seeds.partition("-")
-    servers, ok, bad = [], 0, 0
-    try:
-        servers = [Server(a.copse), Server(a.etcd)]
-        pair = Pair(servers)
+    ok, bad = 0, 0
+    with Member(program=a.copse) as ours, Etcd(program=a.etcd) as theirs:
+        pair = Pair([Client(s.url, keep=True) for s in (ours, theirs)])
         for seed in range(int(first), int(last or first) + 1):
             if run_seed(pair, seed, a.requests):
                 ok += 1
             else:
                 bad += 1
-    finally:
-        for s in servers:
-            s.stop()
     print("%d passed, %d failed" % (ok, bad))
     sys.exit(1 if bad else 0)
 

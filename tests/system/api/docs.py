@@ -11,8 +11,10 @@ import subprocess
 import sys
 import tempfile
 
-from lib.harness import PATIENCE_S, Server, run
 from lib import page
+from lib.client import Client
+from lib.harness import PATIENCE_S, run
+from lib.member import Member
 
 TOP = os.environ["TOP_SRCDIR"]
 DOCUMENTS = sorted(glob.glob(os.path.join(TOP, "doc", "*.md"))) + [os.path.join(TOP, n) for n in ("README.md", "CONTRIBUTING.md")]
@@ -111,8 +113,8 @@ def run_page(path):
         cwd = stack.enter_context(tempfile.TemporaryDirectory(prefix="copse-page-"))
         known = {}
         if OWN_SERVERS not in text:
-            s = stack.enter_context(Server())
-            known = {2379: s.port, 2380: s.peer_port}
+            s = stack.enter_context(Member())
+            known = {2379: s.port, 2380: Client(s.peer).port}
         os.mkdir(os.path.join(cwd, ".bin"))
         os.symlink(os.environ["COPSE"], os.path.join(cwd, ".bin", "copse"))
         for folder in "examples", "tools", "contrib":

@@ -10,7 +10,8 @@ import socket
 import subprocess
 import sys
 
-from lib.harness import Server, run
+from lib.harness import run
+from lib.member import Member
 
 HOST = b"Host: a\r\n"
 FORM = b"Content-Type: application/x-www-form-urlencoded\r\n"
@@ -62,7 +63,7 @@ def check(server, table, wanted, last=LAST):
 
 
 def targets():
-    with Server() as s:
+    with Member() as s:
         s.put("/a")
         check(s, [(t, get(t)) for t in (
             b"/v2/keys/a\x01b", b"/v2/keys/a\x7f", b"/v2/keys/a\tb", b"/v2/keys/a b", b"/v2/keys/a%", b"/v2/keys/a%zz",
@@ -78,7 +79,7 @@ def targets():
 
 
 def methods():
-    with Server() as s:
+    with Member() as s:
         for method in b"get", b"FOO", b"PATCH", b"TRACE", b"PRI", b"M" * 2000:
             check(s, [(method[:8], get(b"/v2/keys/", method=method)), (method[:8], get(b"/version", method=method))], [405, 200])
         check(s, [("G@T", get(b"/version", method=b"G@T"))], [400])
@@ -91,7 +92,7 @@ def methods():
 
 
 def hosts_and_headers():
-    with Server() as s:
+    with Member() as s:
         for reason, headers in ((b": missing required Host header", (b"", b"X: Host\r\n")),
                                 (b": too many Host headers", (HOST + HOST, HOST + b"hOST: b\r\n")),
                                 (b": malformed Host header", (b"Host: a b\r\n", b"Host: a/b\r\n", b"Host: \xc3\xa4\r\n", b"Host: a\x01\r\n")),
@@ -109,7 +110,7 @@ def hosts_and_headers():
 
 
 def connections_that_end():
-    with Server() as s:
+    with Member() as s:
         for h in b"close", b"x, Close", b"keep-alive\r\nConnection: close":
             check(s, [(h, get(b"/version", HOST + b"Connection: " + h + b"\r\n"))], [200])
         for h in b"keep-alive", b"Upgrade, HTTP2-Settings\r\nUpgrade: h2c", b"Upgrade\r\nUpgrade: websocket", b"x":
@@ -125,7 +126,7 @@ def where_a_body_ends():
     """What one side takes for a body must not be a request to the other."""
     chunks = b"7\r\nvalue=1\r\n0\r\n\r\n"
     chunked = b"Transfer-Encoding: chunked\r\n"
-    with Server() as s:
+    with Member() as s:
         s.put("/f")
         check(s, [("both", put(b"Content-Length: 5\r\n" + chunked, chunks)), ("both, turned", put(chunked + b"Content-Length: 5\r\n", chunks))],
               [200] if NEWER else [200, 200])
@@ -150,7 +151,7 @@ def where_a_body_ends():
 
 
 def expectations():
-    with Server() as s:
+    with Member() as s:
         s.put("/f")
         check(s, [("continue", put(b"Content-Length: 7\r\nExpect: 100-Continue\r\n", b"value=1"))],
               [200, 200] if NEWER else [100, 200, 200])  # who has sent the body already need not be told to
@@ -160,7 +161,7 @@ def expectations():
 
 
 def half_closed():
-    with Server() as s:
+    with Member() as s:
         s.put("/f")
         assert statuses(answers(s, get(b"/version"), half=True)) == [200]
         assert statuses(answers(s, put(b"Content-Length: 7\r\n", b"value=1"), half=True)) == [200]
@@ -177,7 +178,7 @@ def answers_before_what_is_malformed():
         "a length": put(b"Content-Length: x\r\n"), "a chunk": put(b"Transfer-Encoding: chunked\r\n", b"zz\r\n"),
         "a coding": put(b"Transfer-Encoding: gzip\r\n"), "a large body": put(b"Content-Length: 70000000\r\n"),
     }
-    with Server() as s:
+    with Member() as s:
         s.put("/large", "v" * 3000000)
         s.put("/f")
         first = {"get": get(b"/v2/keys/large"), "write": put(b"Content-Length: 7\r\n", b"value=1"),

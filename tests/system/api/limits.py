@@ -5,7 +5,6 @@ program. Standard library only.
   limits.py [NAME ...]    all tests, or those named
 """
 import contextlib
-import http.client
 import json
 import os
 import resource
@@ -15,7 +14,8 @@ import subprocess
 import sys
 import tempfile
 
-from lib.harness import PATIENCE_S, Server, answer_of, ended, head_of, open_watch, read_until, run, wait_for
+from lib.harness import PATIENCE_S, answer_of, ended, head_of, open_watch, read_until, run, wait_for
+from lib.member import Member
 
 HEAD, HEADER_COST = 16384, 80
 PATH, DEPTH, PARAMS = 16384, 1024, 4096
@@ -63,7 +63,7 @@ def headers_head(size, count):
 
 def heads():
     for flags, limit in ([], HEAD), (["--max-head-bytes", "2048"], 2048), (["--max-head-bytes", "1048576"], 1048576):
-        with Server(*flags) as s:
+        with Member(*flags) as s:
             at = 404 if limit - len("/v2/keys") < PATH else 414  # no such key, or longer than a key can be
             same(answer_to(s, target_head(limit)), at, "target at %d" % limit)
             same(answer_to(s, target_head(limit + 1)), 431, "target beyond %d" % limit)
@@ -77,7 +77,7 @@ def heads():
 
 def too_long_says_what_to_do():
     """Just beyond the limit, and so long that libmicrohttpd would refuse it with a page of its own."""
-    with Server() as s, contextlib.ExitStack() as stack:
+    with Member() as s, contextlib.ExitStack() as stack:
         for i in range(5):  # others on the same worker, and one in the middle of its head
             c = stack.enter_context(s.connect())
             c.sendall(b"PUT /v2/keys/a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nv\r\n0\r\n\r\n")
@@ -104,7 +104,7 @@ def too_long_says_what_to_do():
 
 
 def heads_never_meet_silence():
-    with Server() as s:
+    with Member() as s:
         for size in range(HEAD - 700, HEAD + 2200, 61):
             want = 404 if size <= HEAD else 431
             got = answer_to(s, target_head(size))
@@ -114,7 +114,7 @@ def heads_never_meet_silence():
 
 
 def a_long_target_that_is_redirected():
-    with Server() as s:
+    with Member() as s:
         for n in 1000, 5000, 8000, HEAD - 200:
             for byte in b"k", b"\xc3":
                 got = answer_to(s, b"GET //v2/keys/" + byte * n + b" HTTP/1.1\r\nHost: a\r\n\r\n")
@@ -125,7 +125,7 @@ def a_long_target_that_is_redirected():
 
 
 def keys():
-    with Server("--max-head-bytes", "65536") as s:
+    with Member("--max-head-bytes", "65536") as s:
         longest = "/" + "k" * (PATH - 1)
         same(s.ask("PUT", "/v2/keys" + longest, "value=x")[0], 201, "path at the limit")
         same(s.ask("PUT", "/v2/keys" + longest + "k", "value=x"),
@@ -149,7 +149,7 @@ def keys():
 
 
 def parameters():
-    with Server("--max-head-bytes", "65536") as s:
+    with Member("--max-head-bytes", "65536") as s:
         path = "/v2/keys/p"
         same(s.ask("PUT", path, "a=b&" * (PARAMS - 1) + "value=v")[0], 201, "form at the limit")
         status, body = s.ask("PUT", path, "a=b&" * PARAMS + "value=v")
@@ -163,7 +163,7 @@ def parameters():
 
 
 def bodies():
-    with Server() as s:
+    with Member() as s:
         path, name = "/v2/keys/b", len("value=")
         status, body = s.ask("PUT", path, "value=" + "v" * (FORM - name))
         same(status, 201, "form at the limit")
@@ -208,7 +208,7 @@ def replies_in_little_memory():
         prefix = ("unshare", "--map-root-user", "--mount", "sh", "-c", 'mount --bind "$0" /sys/fs/cgroup && exec "$@"', d)
         if subprocess.run(prefix + ("true",), capture_output=True).returncode != 0:
             return  # may not make one look like that
-        with Server(prefix=prefix) as s, s.connect(receive_bytes=4096) as first:
+        with Member(prefix=prefix) as s, s.connect(receive_bytes=4096) as first:
             s.put("/escaped", "\x01" * 3000000)  # six bytes of JSON each
             first.sendall(b"GET /v2/keys/escaped HTTP/1.1\r\nHost: a\r\n\r\n")
             same(first.recv(12, socket.MSG_WAITALL), b"HTTP/1.1 200", "the first")
@@ -223,7 +223,7 @@ def replies_in_little_memory():
 
 def connections():
     count = 20
-    with Server("--max-connections", str(count)) as s:
+    with Member("--max-connections", str(count)) as s:
         open_ones = []
         # the connection that asked whether the server was ready may still be counted
         while len(open_ones) < count:
@@ -241,7 +241,7 @@ def connections():
             c.sendall(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
             same(answer_of(c)[0], 200, "those within the limit")
         open_ones.pop().close()
-        wait_for(lambda: s.is_ready(), "a place that was freed can be taken")
+        wait_for(lambda: s.is_healthy(), "a place that was freed can be taken")
         for c in open_ones:
             c.close()
 
@@ -251,8 +251,8 @@ def few_descriptors():
     for limit in 64, 110:
         def limit_files():
             resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
-        with Server(preexec_fn=limit_files) as s:
-            writer = http.client.HTTPConnection("127.0.0.1", s.port, timeout=PATIENCE_S)
+        with Member(preexec_fn=limit_files) as s:
+            writer = s.connection()
             writer.connect()
             idle = [s.connect() for _ in range(limit + 40)]
             assert select.select(idle, [], [], PATIENCE_S)[0], "nobody is refused"
@@ -261,8 +261,7 @@ def few_descriptors():
                 answer = writer.getresponse()
                 same(answer.status in (200, 201), True, answer.read()[:200])
                 answer.read()
-            s.log.seek(0)
-            assert b"server.few_descriptors limit=%d" % limit in s.log.read()
+            assert "server.few_descriptors limit=%d" % limit in s.log()
             for c in idle + [writer]:
                 c.close()
 
@@ -270,8 +269,8 @@ def few_descriptors():
 def connections_that_watch():
     """A watch keeps its place among the connections, whatever becomes of its socket, and gives it back once."""
     count = 8
-    with Server("--max-connections", str(count)) as s:
-        wait_for(lambda: s.descriptors() and s.is_ready(), "ready")
+    with Member("--max-connections", str(count)) as s:
+        wait_for(lambda: s.descriptors() and s.is_healthy(), "ready")
         writer = s.connect()
 
         def write():
@@ -308,7 +307,7 @@ def connections_that_watch():
 
 def watchers():
     count = 5
-    with Server("--max-watchers", str(count)) as s:
+    with Member("--max-watchers", str(count)) as s:
         open_ones = [open_watch(s, "/w") for _ in range(count)]
         for c in open_ones:
             same(head_of(c)[0], 200, "within the limit")
@@ -340,7 +339,7 @@ def watchers():
 def watches_at_once():
     """Many ask at one moment, of all workers: no more get one than may."""
     count = 20
-    with Server("--max-watchers", str(count)) as s:
+    with Member("--max-watchers", str(count)) as s:
         clients = [s.connect() for _ in range(10 * count)]
         for c in clients:
             c.sendall(b"GET /v2/keys/w?wait=true&stream=true HTTP/1.1\r\nHost: a\r\n\r\n")
@@ -357,11 +356,11 @@ def history():
         status, body = s.ask("GET", "/v2/keys/h?wait=true&waitIndex=%d" % index)
         return error(body)[0] if status == 400 else json.loads(body)["node"]["modifiedIndex"]
 
-    with Server("--history-events", "10") as s:
+    with Member("--history-events", "10") as s:
         last = [s.put("/h") for _ in range(12)][-1]
         same(first_of(s, last - 9), last - 9, "as many events as are kept")
         same(first_of(s, last - 10), 401, "one more")
-    with Server("--history-bytes", "4096") as s:
+    with Member("--history-bytes", "4096") as s:
         first = s.put("/h", "v" * 1000)
         second = s.put("/h", "v" * 1000)
         same(first_of(s, first), first, "both fit")
@@ -371,7 +370,7 @@ def history():
         huge = s.put("/h", "v" * 10000)
         same(first_of(s, second), 401)
         same(first_of(s, huge), huge, "the newest is kept, however large")
-    with Server("--history-bytes", "0") as s:
+    with Member("--history-bytes", "0") as s:
         first = s.put("/h", "v" * 100000)
         for _ in range(99):
             s.put("/h", "v" * 100000)

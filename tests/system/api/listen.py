@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Addresses to listen on: both families behind a wildcard, and URLs that meet."""
-import os
 import shutil
 import socket
 import sys
 
-from lib.harness import PATIENCE_S, Server, free_port, head_of, run
+from lib.harness import PATIENCE_S, head_of, run
+from lib.member import Member
+from lib.ports import free_port
 
 
 def has_ipv6():
@@ -30,14 +31,9 @@ def answers(port, host):
 def started(port, *flags):
     """FLAGS: P stands for PORT."""
     words = [f.replace("P/", "%d" % port) for f in flags]
-    s = Server("--listen-client-urls", words[0], *words[1:])
+    s = Member("--listen-client-urls", words[0], *words[1:]).launch()
     s.port = port
     return s
-
-
-def log_of(server):
-    server.log.seek(0)
-    return server.log.read().decode()
 
 
 def a_wildcard_is_both_families():
@@ -47,7 +43,7 @@ def a_wildcard_is_both_families():
         with started(free_port(), urls) as s:
             assert answers(s.port, "127.0.0.1"), urls
             assert not has_ipv6() or answers(s.port, "::1"), urls
-            assert "listen.one_family" not in log_of(s)
+            assert "listen.one_family" not in s.log()
 
 
 def the_other_family_may_be_taken():
@@ -60,7 +56,7 @@ def the_other_family_may_be_taken():
         other.listen()
         with started(port, "http://0.0.0.0:P/") as s:
             assert answers(port, "127.0.0.1")
-            assert "listen.one_family host=0.0.0.0 port=%d not=IPv6" % port in log_of(s), log_of(s)
+            assert "listen.one_family host=0.0.0.0 port=%d not=IPv6" % port in s.log(), s.log()
 
 
 def the_same_address_twice_is_one():
@@ -72,7 +68,7 @@ def the_same_address_twice_is_one():
             assert s.ask("GET", "/metrics")[0] == 200, flags
             s.put("/a")
     peer = "http://127.0.0.1:%d" % free_port()
-    with Server("--listen-peer-urls", peer + "," + peer) as s:
+    with Member("--listen-peer-urls", peer + "," + peer) as s:
         s.put("/a")
 
 
@@ -82,13 +78,12 @@ def what_cannot_work_is_named():
                   (one, "--listen-peer-urls", one)):
         s = started(free_port(), *flags)
         code = s.process.wait(PATIENCE_S)
-        words, port = log_of(s), str(s.port)
+        words, port = s.log(), str(s.port)
         urls = [f.replace("P/", port) for f in (flags[0], flags[2])]
         assert code == 2, (code, words)
         want = {"--listen-client-urls " + urls[0], flags[1] + " " + urls[1]}
         said = words.split("copse: ")[-1].split(" are one address")[0].split(" and ")
         assert set(said) == want, words
-        s.log.close()
         shutil.rmtree(s.dir)
 
 

@@ -18,12 +18,11 @@ SINGLE_THREADED_TESTS += %D%/txn.py
 dist_check_SCRIPTS += %D%/limits.py %D%/memory.py %D%/slow.py %D%/edges.py
 SINGLE_THREADED_TESTS += %D%/limits.py %D%/slow.py %D%/edges.py
 PLAIN_TESTS += %D%/memory.py
-EXTRA_DIST += tests/lib/harness.py tests/lib/plain_program.py tests/lib/quick_passwords.py
 
 # the main job on real input, and a member's life
 dist_check_SCRIPTS += %D%/life %D%/publish %D%/queue
 PLAIN_TESTS += %D%/life %D%/publish %D%/queue
-EXTRA_DIST += %D%/life.py %D%/publish.py tests/lib/server.sh tests/lib/ports.py
+EXTRA_DIST += %D%/life.py %D%/publish.py
 # backup over HTTP, and the server that comes of it
 dist_check_SCRIPTS += %D%/backup.py
 TESTS += %D%/backup.py
@@ -57,4 +56,3 @@ TESTS += %D%/auth.py
 # documents and examples say what is
 dist_check_SCRIPTS += %D%/docs.py
 PLAIN_TESTS += %D%/docs.py
-EXTRA_DIST += tests/lib/page.py

@@ -5,18 +5,19 @@ program. Standard library only.
   memory.py [NAME ...]    all tests, or those named
 """
 import contextlib
-import os
 import socket
 import sys
 
-from lib.harness import Server, answer_of, head_of, run, wait_for
 from limits import FORM, FORM_TYPE, error, same
+
+from lib.harness import answer_of, head_of, run, wait_for
+from lib.member import Member
 
 
 def bodies_together():
     """What all clients send at a time has a bound: the one beyond it is told, and others are served."""
     together, small, each = 268435456, 65536, FORM - 1000
-    with Server() as s, contextlib.ExitStack() as stack:
+    with Member() as s, contextlib.ExitStack() as stack:
         head = b"PUT /v2/keys/b HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n" % FORM + FORM_TYPE + b"\r\nvalue="
         clients, piece = [], b"v" * (each - len("value="))
         for _ in range(together // each):
@@ -39,7 +40,7 @@ def bodies_together():
 def replies_together():
     """What is kept for clients that do not read has the same bound. That they are cut is in slow.py."""
     together, each = 268435456, 3000000
-    with Server() as s, contextlib.ExitStack() as stack:
+    with Member() as s, contextlib.ExitStack() as stack:
         s.put("/escaped", "\x01" * each)  # six bytes of JSON each
         clients = []
         for _ in range(together // (6 * each)):
@@ -59,7 +60,7 @@ def replies_together():
                 c.sendall(b"GET /v2/keys/escaped HTTP/1.1\r\nHost: a\r\n\r\n")
                 c.recv(100000)
         wait_for(lambda: s.ask("GET", "/v2/keys/escaped")[0] == 200, "room again")
-        same(b"http.library" in os.pread(s.log.fileno(), 1 << 20, 0), False, "in the log")
+        same("http.library" in s.log(), False, "in the log")
 
 
 if __name__ == "__main__":

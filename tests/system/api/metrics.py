@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """/metrics, /livez, /readyz, --listen-metrics-urls: form and figures; and that the alerts and the
 dashboard of contrib/ speak of nothing that is not there."""
-import http.client
 import json
 import os
 import re
@@ -10,7 +9,9 @@ import subprocess
 import sys
 import time
 
-from lib.harness import PATIENCE_S, Server, free_port, open_watch, run, wait_for
+from lib.harness import open_watch, run, wait_for
+from lib.member import Member
+from lib.ports import free_port
 
 CONTRIB = os.path.join(os.environ["TOP_SRCDIR"], "contrib")
 SAMPLE = re.compile(r'^([a-z_]+)(?:\{([A-Za-z_]+="[^"\\]*"(?:,[A-Za-z_]+="[^"\\]*")*)\})? ([0-9.]+)$')
@@ -46,7 +47,7 @@ def scrape(server):
 
 
 def figures_follow_requests():
-    with Server() as s:
+    with Member() as s:
         before = scrape(s)
         s.put("/a")
         s.put("/b")
@@ -81,7 +82,7 @@ def figures_follow_requests():
 
 
 def refused_hosts_are_named():
-    with Server("--host-whitelist", "127.0.0.1") as s:
+    with Member("--host-whitelist", "127.0.0.1") as s:
         assert s.ask("GET", "/v2/keys/", headers={"Host": "evil.example"})[0] == 421
         assert s.ask("GET", "/v2/keys/")[0] == 200
         after = scrape(s)
@@ -90,7 +91,7 @@ def refused_hosts_are_named():
 
 
 def watches_are_counted():
-    with Server() as s:
+    with Member() as s:
         w = open_watch(s, "/w")
         wait_for(lambda: scrape(s)["etcd_debugging_store_watchers", None] == 1, "a watch that is counted")
         m = scrape(s)
@@ -102,7 +103,7 @@ def watches_are_counted():
 
 
 def well():
-    with Server() as s:
+    with Member() as s:
         assert s.ask("GET", "/livez") == (200, b"ok\n")
         assert s.ask("GET", "/readyz") == (200, b"ok\n")
         assert s.ask("GET", "/readyz?verbose") == (
@@ -114,23 +115,18 @@ def well():
 
 
 def load_balancers_may_ask_with_head():
-    with Server() as s:
+    with Member() as s:
         for path in "/health", "/livez", "/readyz", "/readyz?verbose":
             answers = []
             for method in "GET", "HEAD":
-                conn = http.client.HTTPConnection("127.0.0.1", s.port, timeout=PATIENCE_S)
-                conn.request(method, path)
-                answer = conn.getresponse()
-                headers = {k: v for k, v in answer.getheaders() if k != "Date"}
-                answers.append((answer.status, headers))
-                assert method == "GET" or answer.read() == b"", path
-                conn.close()
+                response = s.ask(method, path)
+                answers.append((response.status, {k: v for k, v in response.headers.items() if k != "Date"}))
             assert answers[0] == answers[1], answers
 
 
 def own_address():
     port = free_port()
-    with Server("--listen-metrics-urls", "http://127.0.0.1:%d" % port) as s:
+    with Member("--listen-metrics-urls", "http://127.0.0.1:%d" % port) as s:
         clients = s.port
         s.port = port
         for path in ("/metrics", "/health", "/livez", "/readyz"):
@@ -146,7 +142,7 @@ def own_address():
 
 
 def contrib_names_what_is_there():
-    with Server() as s:
+    with Member() as s:
         s.ask("GET", "/v2/keys/none")
         body = s.ask("GET", "/metrics")[1].decode()
         samples, types = parse(body)

@@ -29,22 +29,21 @@ leaves it to libmicrohttpd.
 """
 import argparse
 import base64
+import contextlib
 import http.client
 import json
 import os
 import re
 import shutil
-import signal
 import socket
-import subprocess
 import sys
-import tempfile
 import threading
 import time
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote
 
 from lib import quick_passwords
-from lib.ports import free_port
+from lib.client import Client
+from lib.member import Member
 
 INDEXES = ("modifiedIndex", "createdIndex", "index")
 HEADERS = ("Content-Type", "X-Etcd-Index", "X-Etcd-Cluster-Id", "X-Raft-Index", "X-Raft-Term", "Allow", "Location")
@@ -74,13 +73,12 @@ class Answer:
         self.status, self.headers, self.data = status, headers, data
 
 
-class Client:
+class Player:
     def __init__(self, url, unusual=False):
-        parts = urlsplit(url)
-        self.address, self.unusual = (parts.hostname, parts.port), unusual
+        self.server, self.unusual = Client(url), unusual
 
     def connect(self, timeout=PATIENCE_S):
-        conn = http.client.HTTPConnection(*self.address, timeout=timeout)
+        conn = self.server.connection(timeout)
         if self.unusual:
             conn.request("GET", "/version", headers={"Not_plain": "1"})
             conn.getresponse().read()
@@ -156,7 +154,7 @@ class Watch(threading.Thread):
         self.step, self.data, self.error, self.ended = step, b"", None, False
         self.head, self.finished = None, threading.Event()
         self.conn = client.connect()
-        Client.send(self.conn, step, base)
+        Player.send(self.conn, step, base)
         self.sock = self.conn.sock
         self.answer = self.conn.getresponse()
 
@@ -319,54 +317,6 @@ class Run:
             self.check(n, step, watch.result)
 
 
-class Server:
-    def __init__(self, program):
-        self.dir = tempfile.mkdtemp(prefix="copse-replay-")
-        self.log = open(os.path.join(self.dir, "log"), "w+b")
-        client, peer = ("http://127.0.0.1:%d" % free_port() for _ in range(2))
-        self.url = client
-        self.process = subprocess.Popen(
-            [program, "serve", "--data-dir", os.path.join(self.dir, "data"),
-             "--listen-client-urls", client, "--advertise-client-urls", client,
-             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-             "--initial-cluster", "default=" + peer],
-            stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log)
-
-    def await_ready(self, patience_s=PATIENCE_S):
-        end = time.monotonic() + patience_s
-        while time.monotonic() < end:
-            if self.process.poll() is not None:
-                break
-            try:
-                if Client(self.url).ask({"method": "GET", "path": "/health"}).status == 200:
-                    return
-            except (OSError, http.client.HTTPException):
-                pass
-            time.sleep(0.02)
-        self.log.seek(0)
-        sys.stderr.write(self.log.read().decode("utf-8", "replace"))
-        raise SystemExit("the server did not start")
-
-    def stop(self):
-        """Gives what went wrong at the end, or None."""
-        early = self.process.poll()
-        if early is None:
-            self.process.send_signal(signal.SIGTERM)
-            try:
-                self.process.wait(PATIENCE_S)
-            except subprocess.TimeoutExpired:
-                self.process.kill()
-                self.process.wait()
-        code = self.process.returncode
-        self.log.seek(0)
-        text = self.log.read().decode("utf-8", "replace")
-        self.log.close()
-        shutil.rmtree(self.dir)
-        if early is not None or code not in (0, -signal.SIGTERM):
-            return "the server %s with status %d:\n%s" % ("died" if early is not None else "ended", code, text[-6000:])
-        return None
-
-
 def fades(case):
     """Whether a key of it has a TTL."""
     return any("ttl=" in step.get("path", "") + json.dumps(step.get("body", "")) for step in case["steps"])
@@ -378,7 +328,7 @@ def work(url, cases, lock, results, args):
             if not cases:
                 return
             case = cases.pop(0)
-        client = Client(url, case.get("unusual"))
+        client = Player(url, case.get("unusual"))
         begin = time.monotonic()
         for _ in range(TRIES):
             run = Run(client, case, "ours" if args.etcd else "deviates")
@@ -434,23 +384,16 @@ def main():
         cases += [dict(c, name=c["name"] + ", unusual", unusual=True) for c in few]
     cases.sort(key=lambda c: -sum(s.get("sleep", 0) for s in c["steps"]))  # the long ones first
 
-    complaints = []
     if args.url:
         results = replay([args.url], cases, args)
     else:
         quick_passwords.use()
-        servers = [Server(args.server) for _ in range(max(1, min(args.jobs, len(cases))))]
-        try:
-            for s in servers:
-                s.await_ready()
+        with contextlib.ExitStack() as stack:
+            servers = [stack.enter_context(Member(program=args.server)) for _ in range(max(1, min(args.jobs, len(cases))))]
             results = replay([s.url for s in servers], cases, args)
-        finally:
-            complaints = [c for c in [s.stop() for s in servers] if c]
-    for c in complaints:
-        print(c)
     failed = sum(1 for _, wrong in results if wrong)
     print("%d passed, %d failed" % (len(results) - failed, failed))
-    return 1 if failed or complaints or not results else 0
+    return 1 if failed or not results else 0
 
 
 if __name__ == "__main__":

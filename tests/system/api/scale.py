@@ -5,7 +5,6 @@ printed, never judged; $COPSE is the program. Standard library only.
   scale.py [--full] [NAME ...]    all tests, or those named; --full for the figures (a few minutes)
 """
 import calendar
-import http.client
 import os
 import re
 import resource
@@ -13,7 +12,8 @@ import sys
 import threading
 import time
 
-from lib.harness import PATIENCE_S, Server, head_of, open_watch, read_until, run, wait_for
+from lib.harness import PATIENCE_S, head_of, open_watch, read_until, run, wait_for
+from lib.member import Member
 
 FULL = "--full" in sys.argv[1:]
 SANITIZED = os.environ.get("COPSE_SANITIZE", "no") != "no"
@@ -48,7 +48,7 @@ def memory_of(server, opened, before):
 def watchers_cut():
     """Watchers opened and cut: descriptors and memory return, again and again."""
     count = descriptors_for(5000 if FULL else 2000)
-    with Server() as s:
+    with Member() as s:
         s.put("/idle/0")
         bare = s.descriptors()
         peaks = []
@@ -73,7 +73,7 @@ class Writer(threading.Thread):
 
     def __init__(self, server, path, value="x", pause_s=0):
         super().__init__(daemon=True)
-        self.conn = http.client.HTTPConnection("127.0.0.1", server.port, timeout=PATIENCE_S)
+        self.conn = server.connection()
         self.path, self.body = "/v2/keys" + path, "value=" + value
         self.stop, self.slowest, self.count, self.wrong, self.index = threading.Event(), 0, 0, None, 0
         self.indexes, self.pause_s = [], pause_s
@@ -132,7 +132,7 @@ def rate(server, seconds):
 def idle_watchers():
     """Memory of an idle watcher; writes go on beside all of them, and each still hears."""
     seconds = 4 if FULL else 0.1
-    with Server() as s:
+    with Member() as s:
         s.put("/idle/0")
         alone = rate(s, seconds)
         before = s.resident_kib()
@@ -156,7 +156,7 @@ def keys_due_together():
     """Keys that are due in the same second: each goes with one event, nothing else stands still."""
     count = 100000 if FULL else 3000
     ttl = 25 if FULL else 3
-    with Server("--history-events", "300000") as s:
+    with Member("--history-events", "300000") as s:
         watch = open_watch(s, "/due", "wait=true&stream=true&recursive=true", patience_s=PATIENCE_S * 3)
         assert head_of(watch)[0] == 200
         heard = {}
@@ -256,7 +256,7 @@ def storm():
     of their key reaches each of them exactly once, in order, by long poll and by stream."""
     writes = 10000 if FULL else 100  # of each writer, at least
     keys, polls_a_key = 4, 8 if FULL else 6
-    with Server("--history-events", "100000") as s:
+    with Member("--history-events", "100000") as s:
         start = [s.put("/storm/%d" % k) for k in range(keys)]
         writers = [Writer(s, "/storm/%d" % (i % keys)) for i in range(2 * keys)]
         pollers = []
@@ -309,7 +309,7 @@ class Poller(threading.Thread):
         try:
             while not self.stop.is_set():
                 if conn is None:
-                    conn = http.client.HTTPConnection("127.0.0.1", self.server.port, timeout=PATIENCE_S)
+                    conn = self.server.connection()
                 path = "/v2/keys/storm" + ("?recursive=true" if self.kind == "dir" else "/%d?" % self.key)
                 path += "&wait=true&waitIndex=%d" % self.since + ("&stream=true" if self.kind == "stream" else "")
                 conn.request("GET", path)

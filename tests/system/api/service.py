@@ -18,8 +18,9 @@ import tempfile
 import threading
 import time
 
-from lib.harness import PATIENCE_S, Server, head_of, open_watch, run, wait_for
 from lib import forks
+from lib.harness import PATIENCE_S, head_of, open_watch, run, wait_for
+from lib.member import Member
 
 
 class Load:
@@ -34,7 +35,7 @@ class Load:
         wait_for(lambda: len(self.acknowledged) > 20, "the load to begin")
 
     def write(self, who):
-        conn = http.client.HTTPConnection("127.0.0.1", self.server.port, timeout=PATIENCE_S)
+        conn = self.server.connection()
         n = 0
         try:
             while not self.done:
@@ -84,15 +85,10 @@ class Manager:
         shutil.rmtree(self.dir)
 
 
-def log_of(server):
-    server.log.seek(0)
-    return server.log.read().decode()
-
-
 def ready_when_serving():
     for abstract in False, True:
         m = Manager(abstract)
-        with Server(env=m.env) as s:
+        with Member(env=m.env) as s:
             m.hear("^READY=1$")
             assert s.ask("GET", "/health")[0] == 200  # no waiting in between
             m.hear("^STATUS=serving as leader, index [0-9]+$")
@@ -103,7 +99,7 @@ def ready_when_serving():
 def watchdog_is_fed():
     m = Manager()
     m.env["WATCHDOG_USEC"] = "300000"
-    with Server(env=m.env):
+    with Member(env=m.env):
         for _ in range(3):
             m.hear("^WATCHDOG=1$")
     m.close()
@@ -111,7 +107,7 @@ def watchdog_is_fed():
 
 def a_failed_start_is_told():
     m = Manager()
-    with Server() as s:
+    with Member() as s:
         data = os.path.join(s.dir, "data")
         done = subprocess.run([os.environ["COPSE"], "serve", "--data-dir", data], env=m.env,
                               capture_output=True, text=True, timeout=PATIENCE_S)
@@ -128,7 +124,7 @@ def a_start_is_given_up():
         os.mkfifo(os.path.join(snap, "%016x-%016x.jsonl" % (1, 1)))
         for sig in signal.SIGTERM, signal.SIGINT:
             m = Manager()
-            s = Server("--data-dir", top, env=m.env)
+            s = Member("--data-dir", top, env=m.env).launch()
 
             def has_lock():
                 try:
@@ -144,22 +140,21 @@ def a_start_is_given_up():
                 s.process.kill()
                 s.process.wait()
             m.hear("^STOPPING=1$")
-            words = log_of(s)
+            words = s.log()
             assert "server.stopping signal=%s " % sig.name in words and "server.stopped" in words, words
             assert "server.serving" not in words, words
-            s.log.close()
             shutil.rmtree(s.dir)
             m.close()
         os.remove(os.path.join(snap, "%016x-%016x.jsonl" % (1, 1)))
-        with Server("--data-dir", top) as s:
+        with Member("--data-dir", top) as s:
             s.put("/a", "1")
 
 
 def quiet_without_a_manager():
-    with Server() as s:
-        assert "systemd" not in log_of(s)
-    with Server(env=dict(os.environ, NOTIFY_SOCKET="/nonexistent/socket")) as s:
-        wait_for(lambda: "systemd.deaf" in log_of(s), "a word about it")
+    with Member() as s:
+        assert "systemd" not in s.log()
+    with Member(env=dict(os.environ, NOTIFY_SOCKET="/nonexistent/socket")) as s:
+        wait_for(lambda: "systemd.deaf" in s.log(), "a word about it")
 
 
 AS_THE_MANAGER = """
@@ -176,7 +171,7 @@ def handed_over(names, *sockets):
     """A server that gets SOCKETS as descriptors 3, 4, …, as the manager does it. Meanwhile they have numbers beyond those."""
     numbers = [fcntl.fcntl(s.fileno(), fcntl.F_DUPFD, 3 + len(sockets)) for s in sockets]
     prefix = [sys.executable, "-c", AS_THE_MANAGER, str(len(sockets)), names] + [str(n) for n in numbers]
-    return Server(prefix=prefix, pass_fds=numbers), numbers
+    return Member(prefix=prefix, pass_fds=numbers).launch(), numbers
 
 
 def listening():
@@ -192,7 +187,7 @@ def sockets_are_taken():
     server.port = clients.getsockname()[1]
     with server as s:
         s.put("/a")
-        assert "server.sockets_given" in log_of(s)
+        assert "server.sockets_given" in s.log()
         s.port = metrics.getsockname()[1]
         assert s.ask("GET", "/metrics")[0] == 200
         assert s.ask("GET", "/v2/keys/a")[0] == 404
@@ -235,14 +230,14 @@ def forbid_to_ask_for_the_clock():
 
 def a_strict_unit_goes_on_working():
     if platform.machine() == "x86_64":  # the numbers of system calls are its own
-        with Server(preexec_fn=forbid_to_ask_for_the_clock) as s:
+        with Member(preexec_fn=forbid_to_ask_for_the_clock) as s:
             assert s.ask("PUT", "/v2/keys/a", "value=1&ttl=100")[0] == 201
 
 
 def audit_names_what_the_response_leaves_out():
     with tempfile.TemporaryDirectory() as d:
         path = os.path.join(d, "audit")
-        with Server("--audit-log", path, "--log-format", "json") as s:
+        with Member("--audit-log", path, "--log-format", "json") as s:
             for method, target in (("PUT", "/a?raw"), ("PUT", "/a?value=1&noValueOnSuccess=true"), ("PATCH", "/a?incr=1&raw")):
                 assert s.ask(method, "/v2/keys" + target)[0] in (200, 201), target
 
@@ -257,7 +252,7 @@ def audit_names_what_the_response_leaves_out():
 def logs_move():
     with tempfile.TemporaryDirectory() as d:
         access, audit, own = (os.path.join(d, n) for n in ("access", "audit", "own"))
-        with Server("--access-log", access, "--audit-log", audit, "--log-outputs", own,
+        with Member("--access-log", access, "--audit-log", audit, "--log-outputs", own,
                     "--log-format", "json") as s:
             s.put("/a", "secret")
             s.ask("PUT", "/v2/keys/a?prevExist=false&value=secret")
@@ -308,7 +303,7 @@ def a_pipe_that_nobody_reads():
         fcntl.fcntl(pipe, 1031, 4096)  # F_SETPIPE_SZ
         for where in '>"$0"', '>"$0" 2>&1':
             prefix = ("sh", "-c", 'exec "$@" ' + where, path)
-            with Server("--access-log", "/dev/stdout", prefix=prefix) as s:
+            with Member("--access-log", "/dev/stdout", prefix=prefix) as s:
                 for _ in range(200):
                     s.put("/a")
         os.close(pipe)
@@ -318,7 +313,7 @@ def logs_move_under_load():
     """Each write is one line of the audit log, in whichever file, but for those that are counted as dropped."""
     with tempfile.TemporaryDirectory() as d:
         audit, own = os.path.join(d, "audit"), os.path.join(d, "own")
-        with Server("--audit-log", audit, "--log-outputs", own, "--log-format", "json") as s:
+        with Member("--audit-log", audit, "--log-outputs", own, "--log-format", "json") as s:
             load = Load(s)
             for turn in range(10):
                 for path in audit, own:
@@ -345,7 +340,7 @@ def logs_move_under_load():
 
 def stop_under_load_loses_nothing():
     """What was acknowledged is there afterwards; nobody who waits, sends slowly or reads nothing holds it up."""
-    with Server() as s:
+    with Member() as s:
         s.put("/w")
         hangers = [open_watch(s, "/load", "wait=true&stream=true&recursive=true") for _ in range(8)]
         hangers += [open_watch(s, "/none", "wait=true"), s.connect(), s.connect()]
@@ -360,8 +355,7 @@ def stop_under_load_loses_nothing():
         for h in hangers:
             h.close()
         print("     %d writes acknowledged, gone after %.2f s" % (len(load.acknowledged), took))
-        s.process = subprocess.Popen(s.process.args, stdin=subprocess.DEVNULL, stdout=s.log, stderr=s.log)
-        wait_for(s.is_ready, "the server to start again")
+        s.start()
         nodes = json.loads(s.ask("GET", "/v2/keys/load")[1])["node"]["nodes"]
         there = {n["key"]: n["value"] for n in nodes}
         lost = {k: v for k, v in load.acknowledged.items() if there.get(k) != v}
@@ -391,7 +385,7 @@ def handed_over_sockets_lose_nobody():
 
 
 def standard_streams_may_be_closed():
-    with Server(prefix=("sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh")) as s:
+    with Member(prefix=("sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh")) as s:
         s.put("/a")
         with open(os.path.join(s.dir, "data", "member", "lock")) as lock:
             assert lock.read() == "%d\n" % s.process.pid, "something else was written into the lock file"
@@ -401,17 +395,17 @@ def standard_streams_may_be_closed():
 def settings_without_effect_are_told():
     env = dict(os.environ, ETCD_MAX_WALS="5", ETCD_NOSUCH="1", COPSE_ENDPOINTS="http://x:1", COPSE_FENCE="/lock@1")
     env.pop("COPSE_SANITIZE", None)
-    with Server("--pre-vote", env=env) as s:
-        wait_for(lambda: "server.serving" in log_of(s), "the end of the start")
-        lines = [line for line in log_of(s).splitlines() if " warn option." in line]
-        assert len(lines) == 3 + ("listen-peer-urls" in log_of(s)), lines
+    with Member("--pre-vote", env=env) as s:
+        wait_for(lambda: "server.serving" in s.log(), "the end of the start")
+        lines = [line for line in s.log().splitlines() if " warn option." in line]
+        assert len(lines) == 3 + ("listen-peer-urls" in s.log()), lines
         for flag in "max-wals", "pre-vote":
             assert any("option.no_effect flag=%s reason=" % flag in line for line in lines), lines
         assert any("option.unknown variable=ETCD_NOSUCH" in line for line in lines), lines
 
 
 def only_known_names_are_answered():
-    with Server("--host-whitelist", "a.example,127.0.0.1") as s:
+    with Member("--host-whitelist", "a.example,127.0.0.1") as s:
         assert s.ask("GET", "/version", headers={"Host": "a.example:1"})[0] == 200
         status, body = s.ask("PUT", "/v2/keys/a", "value=x", {"Host": "evil.example"})
         assert status == 421 and b'--host-whitelist "evil.example"' in body, (status, body)
@@ -422,16 +416,9 @@ def the_log_may_stand_apart():
     def tool(*words):
         return forks.run([os.environ["COPSE"]] + list(words), timeout=PATIENCE_S)
 
-    def again(top, data, *flags):
-        """Starts it once more on what is there; gives its words when it refuses."""
-        s = Server("--data-dir", data, *flags)
-        shutil.rmtree(s.dir)
-        s.dir = tempfile.mkdtemp(dir=top)
-        return s
-
     with tempfile.TemporaryDirectory() as top:
         data, wal, other = (os.path.join(top, n) for n in ("data", "disk/wal", "other"))
-        with again(top, data, "--wal-dir", wal) as s:
+        with Member("--data-dir", data, "--wal-dir", wal) as s:
             s.put("/a", "1")
             assert os.readlink(os.path.join(data, "member", "wal")) == os.path.realpath(wal)
             assert sorted(n[-4:] for n in os.listdir(wal))[-2:] == [".wal", "lock"], os.listdir(wal)
@@ -446,7 +433,7 @@ def the_log_may_stand_apart():
         assert tool("verify", data).returncode == 0
         assert '"/a"' in tool("dump", data).stdout
         assert tool("backup", "--data-dir", data, "--backup-dir", os.path.join(top, "copy")).returncode == 0
-        with again(top, data) as s:
+        with Member("--data-dir", data) as s:
             assert s.ask("GET", "/v2/keys/a")[0] == 200
         # Another place is not taken for it.
         done = tool("serve", "--data-dir", data, "--wal-dir", os.path.join(top, "new"))
@@ -461,7 +448,7 @@ def the_log_may_stand_apart():
             os.makedirs(wal, exist_ok=True)
         os.rmdir(wal)
         os.rename(wal + ".away", wal)
-        with again(top, data, "--wal-dir", wal) as s:
+        with Member("--data-dir", data, "--wal-dir", wal) as s:
             assert s.ask("GET", "/v2/keys/a")[0] == 200
 
 

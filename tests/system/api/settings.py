@@ -10,7 +10,9 @@ import subprocess
 import sys
 import tempfile
 
-from lib.harness import PATIENCE_S, Server, free_port, run, wait_for
+from lib.harness import PATIENCE_S, run, wait_for
+from lib.member import Member
+from lib.ports import free_port
 
 NOBODY = 65534
 
@@ -50,11 +52,6 @@ auto-compaction-retention: "1"
 """
 
 
-def log_of(server):
-    server.log.seek(0)
-    return server.log.read().decode()
-
-
 def serve(*words, env=None):
     """A start that is refused, or an option that ends at once."""
     return subprocess.run([os.environ["COPSE"], "serve", *words], env=dict(os.environ, **(env or {})), stdin=subprocess.DEVNULL,
@@ -62,11 +59,11 @@ def serve(*words, env=None):
 
 
 def flags_of_etcd_are_taken():
-    with Server("--experimental-enable-lease-checkpoint-persist", "--unsafe-no-fsync", "--socket-reuse-address",
+    with Member("--experimental-enable-lease-checkpoint-persist", "--unsafe-no-fsync", "--socket-reuse-address",
                 "--v2-deprecation=write-only", "--client-cert-file=x", env=dict(os.environ, ETCD_RAFT_READ_TIMEOUT="5s", ETCD_DATA_DRI="x")) as s:
-        wait_for(lambda: "server.serving" in log_of(s), "the end of the start")
-        assert 'variable=ETCD_DATA_DRI reason="no flag has this name; did you mean --data-dir?"' in log_of(s), log_of(s)
-        told = re.findall(r"option\.no_effect flag=(\S+) reason=", log_of(s))
+        wait_for(lambda: "server.serving" in s.log(), "the end of the start")
+        assert 'variable=ETCD_DATA_DRI reason="no flag has this name; did you mean --data-dir?"' in s.log(), s.log()
+        told = re.findall(r"option\.no_effect flag=(\S+) reason=", s.log())
         assert sorted(told) == ["client-cert-file", "experimental-enable-lease-checkpoint-persist", "raft-read-timeout",
                                 "socket-reuse-address", "unsafe-no-fsync", "v2-deprecation"], told
 
@@ -76,14 +73,14 @@ def files_of_etcd_are_taken():
         path = os.path.join(top, "etcd.yaml")
         with open(path, "w") as f:
             f.write(ETCD_FILE)
-        with Server("--config-file", path) as s:
-            wait_for(lambda: "server.serving" in log_of(s), "the end of the start")
-            assert "flag=max-wals reason=\"it stands in a section" in log_of(s), log_of(s)
+        with Member("--config-file", path) as s:
+            wait_for(lambda: "server.serving" in s.log(), "the end of the start")
+            assert "flag=max-wals reason=\"it stands in a section" in s.log(), s.log()
 
 
 def clients_are_served_at_http_urls():
     port = free_port()
-    with Server("--listen-client-http-urls", "http://127.0.0.1:%d" % port) as s:
+    with Member("--listen-client-http-urls", "http://127.0.0.1:%d" % port) as s:
         s.put("/a", "1")
         s.port = port
         assert s.ask("GET", "/v2/keys/a")[0] == 200
@@ -99,7 +96,7 @@ def ports_are_shared():
         with tempfile.TemporaryDirectory() as top:
             done = serve("--data-dir", top + "/d", *others, *url)
             assert done.returncode == 1 and "Address already in use" in done.stderr, done
-        s = Server(*url, "--socket-reuse-port")
+        s = Member(*url, "--socket-reuse-port")
         s.port = port
         with s:
             s.put("/a")
@@ -113,12 +110,12 @@ def large_logs_are_set_aside():
             open(path, "w").close()
         with open(log, "w") as f:
             f.truncate(1 << 20)
-        with Server("--log-outputs", "stderr," + log, "--enable-log-rotation", "--log-rotation-config-json",
+        with Member("--log-outputs", "stderr," + log, "--enable-log-rotation", "--log-rotation-config-json",
                     '{"maxsize": 1, "maxbackups": 2, "compress": false}') as s:
             wait_for(lambda: len(os.listdir(top)) == 4 and os.path.exists(log), "the old file to be set aside")
             s.process.send_signal(1)
             wait_for(lambda: "server.reread" in open(log).read(), "a line in the new file")
-            wait_for(lambda: "server.reread" in log_of(s), "the line on standard error")
+            wait_for(lambda: "server.reread" in s.log(), "the line on standard error")
         left = sorted(os.listdir(top))
         assert left[0] == os.path.basename(old[2]) and left[2:] == ["copse-mine.log", "copse.log"], left
         assert os.path.getsize(os.path.join(top, left[1])) >= 1 << 20, left
@@ -157,9 +154,9 @@ def a_start_beside_data_of_etcd_says_so():
     with tempfile.TemporaryDirectory() as top:
         make_etcd_dir(os.path.join(top, "default.etcd"), ETCD_LOGS[0])
         for told in 1, 0:  # the second start has data of its own
-            with Server("--data-dir", os.path.join(top, "default.copse")) as s:
-                wait_for(lambda s=s: "server.serving" in log_of(s), "the end of the start")
-                assert log_of(s).count("datadir.etcd_beside etcd=%s/default.etcd" % top) == told, log_of(s)
+            with Member("--data-dir", os.path.join(top, "default.copse")) as s:
+                wait_for(lambda s=s: "server.serving" in s.log(), "the end of the start")
+                assert s.log().count("datadir.etcd_beside etcd=%s/default.etcd" % top) == told, s.log()
 
 
 def print_config_refuses_what_a_start_refuses():

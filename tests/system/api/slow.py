@@ -11,7 +11,8 @@ import sys
 import threading
 import time
 
-from lib.harness import Server, ended, head_of, open_watch, read_until, run, wait_for
+from lib.harness import ended, head_of, open_watch, read_until, run, wait_for
+from lib.member import Member
 
 FORM_TYPE = b"Content-Type: application/x-www-form-urlencoded\r\n"
 
@@ -62,7 +63,7 @@ def trickle(connections, patience_s=60):
 
 
 def slow_requests():
-    with Server("--idle-timeout", "2") as s:
+    with Member("--idle-timeout", "2") as s:
         others = Others(s)
         others.start()
         put = b"PUT /v2/keys/slow HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n" + FORM_TYPE + b"\r\nvalue="
@@ -114,7 +115,7 @@ def slow_requests():
 
 def halves_with_an_end():
     """A request that is not whole, and the end of the input with it: nobody waits for the rest."""
-    with Server("--idle-timeout", "3600") as s:
+    with Member("--idle-timeout", "3600") as s:
         s.put("/a")
         before = s.descriptors()
         put = b"PUT /v2/keys/half HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n" + FORM_TYPE + b"\r\nvalue="
@@ -148,7 +149,7 @@ def halves_with_an_end():
 
 def slow_readers():
     """A large listing, a large value and a watch whose clients stop reading, and a listing and a value that are read in drops."""
-    with Server("--idle-timeout", "1") as s:
+    with Member("--idle-timeout", "1") as s:
         for i in range(24):
             s.put("/large/%d" % i, "v" * 1000000)
         s.put("/value", "v" * 10000000)
@@ -228,7 +229,7 @@ class Reader(threading.Thread):
 def stuck_watches():
     """Fewer events than a watch may have undelivered, and then silence: the client that reads nothing is cut, the one
     that has read all is not."""
-    with Server("--idle-timeout", "2") as s:
+    with Member("--idle-timeout", "2") as s:
         before = s.descriptors()
         for query in "wait=true&stream=true", "wait=true":
             deaf = open_watch(s, "/deaf", query, receive_bytes=4096)

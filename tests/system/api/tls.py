@@ -15,9 +15,12 @@ import sys
 import tempfile
 import threading
 
-from lib.harness import PATIENCE_S, Server, answer_of, ended, free_port, head_of, read_until, run, wait_for
-from lib import forks
 from tls_server import TlsServer, ca, certs, hello, here, make, remove_certificates
+
+from lib import forks
+from lib.harness import PATIENCE_S, answer_of, ended, head_of, read_until, run, wait_for
+from lib.member import Member
+from lib.ports import free_port
 
 
 def is_refused(answer):
@@ -38,7 +41,7 @@ def copse(*args):
 
 def s_client(server, *args):
     """What openssl says to a handshake without more."""
-    done = subprocess.run(["openssl", "s_client", "-connect", "127.0.0.1:%d" % server.tls_port, *args],
+    done = subprocess.run(["env", "OPENSSL_CONF=/dev/null", "openssl", "s_client", "-connect", "127.0.0.1:%d" % server.tls_port, *args],
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
     return done.stdout.decode("utf-8", "replace")
 
@@ -431,11 +434,11 @@ def certificate_of_its_own():
     directory = tempfile.mkdtemp(dir=here)
     port, serials, peer = free_port(), [], "http://127.0.0.1:%d" % free_port()
     for days in ("first", "second"):
-        s = Server("--data-dir", os.path.join(directory, "data"), "--auto-tls", "--listen-client-urls",
+        s = Member("--data-dir", os.path.join(directory, "data"), "--auto-tls", "--listen-client-urls",
                    "https://127.0.0.1:%d" % port, "--initial-advertise-peer-urls", peer, "--initial-cluster",
                    "default=" + peer)
         cert = os.path.join(directory, "data", "fixtures", "client", "cert.pem")
-        s.is_ready = lambda cert=cert: os.path.exists(cert) and curl(
+        s.is_healthy = lambda cert=cert: os.path.exists(cert) and curl(
             "--cacert", cert, "https://localhost:%d/health" % port)[0] == 0
         with s:
             assert curl("--cacert", cert, "https://127.0.0.1:%d/version" % port)[0] == 0, days

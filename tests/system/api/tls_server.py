@@ -7,7 +7,9 @@ import ssl
 import subprocess
 import tempfile
 
-from lib.harness import PATIENCE_S, Server, free_port, head_of
+from lib.harness import PATIENCE_S, head_of
+from lib.member import Member
+from lib.ports import free_port
 
 TOOL = os.path.join(os.environ.get("TOP_SRCDIR", os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")),
                     "tools", "dev-certs")
@@ -39,7 +41,7 @@ def ca(authority="ours"):
     return os.path.join(here, authority, "ca.pem")
 
 
-class TlsServer(Server):
+class TlsServer(Member):
     """Serves http on port and https on tls_port."""
 
     def __init__(self, *flags, server=None):
@@ -85,8 +87,7 @@ class TlsServer(Server):
         return int(metrics.partition("\ncopse_http_connections ")[2].split()[0])
 
     def lines(self, event):
-        self.log.flush()
-        with open(self.log.name, encoding="utf-8", errors="replace") as f:
+        with open(self.log_path, encoding="utf-8", errors="replace") as f:
             return [line for line in f if " %s " % event in line]
 
 

@@ -6,13 +6,12 @@
 import base64
 import json
 import os
-import signal
-import subprocess
 import sys
 import tempfile
 import time
 
-from lib.harness import Server, run, wait_for
+from lib.harness import run, wait_for
+from lib.member import Member
 
 MIB = 1 << 20
 
@@ -56,7 +55,7 @@ def expect_error(got, status, code, cause):
 
 
 def all_or_nothing():
-    with Server() as server:
+    with Member() as server:
         server.put("/a", "1")
         before = server.index()
         got = txn(server, then=[write("/b"), dict(action="create", key="/a"), write("/c")])
@@ -75,7 +74,7 @@ def all_or_nothing():
 
 
 def events_come_as_if_written_one_by_one():
-    with Server() as server:
+    with Member() as server:
         first = server.index() + 1
         assert txn(server, then=[write("/a/1"), write("/a/2", ttl=600), write("/b")])[0] == 200
         for i, key in enumerate(("/a/1", "/a/2", "/b")):
@@ -85,7 +84,7 @@ def events_come_as_if_written_one_by_one():
 
 
 def bad_requests():
-    with Server() as server:
+    with Member() as server:
         status, body = server.ask("POST", "/v2/txn", "{")
         expect_error((status, json.loads(body)), 400, 210, "unexpected end of JSON input")
         expect_error(txn(server, then=[dict(action="sett", key="/a")]), 400, 209, 'then[0]: unknown action "sett"')
@@ -103,7 +102,7 @@ def bad_requests():
 
 
 def who_has_a_lease():
-    with Server() as server:
+    with Member() as server:
         first = take(server, "/l", value="me")
         expect_error(lease(server, "POST", "/l", ttl=5), 412, 105, "/l")
         status, got = lease(server, "PUT", "/l", createdIndex=first)
@@ -122,7 +121,7 @@ def who_has_a_lease():
 
 
 def bound_keys():
-    with Server() as server:
+    with Member() as server:
         number = take(server, "/host")
         assert txn(server, then=[write("/a", lease="/host"), write("/b", lease="/host"),
                                  dict(action="create", key="/d", dir=True, lease="/host")])[0] == 200
@@ -139,7 +138,7 @@ def bound_keys():
 
 def key_of_a_lease_is_deleted():
     """What is bound goes with the next lease of that key."""
-    with Server() as server:
+    with Member() as server:
         take(server, "/l")
         assert txn(server, then=[write("/a", lease="/l")])[0] == 200
         assert server.ask("DELETE", "/v2/keys/l")[0] == 200
@@ -152,7 +151,7 @@ def key_of_a_lease_is_deleted():
 
 
 def limits():
-    with Server() as server:
+    with Member() as server:
         take(server, "/l")
         for i in range(0, 500, 125):
             assert txn(server, then=[write("/k%d" % j, lease="/l") for j in range(i, i + 125)])[0] == 200
@@ -168,7 +167,7 @@ def limits():
 
 def leases_end():
     """Not before their time is up. How soon after that, the clocks of a busy machine decide."""
-    with Server() as server:
+    with Member() as server:
         def bind():
             begin, number = time.monotonic(), take(server, "/l", ttl=1)
             status, answer = txn(server, then=[write("/a", lease="/l")])
@@ -182,7 +181,7 @@ def leases_end():
 
 
 def pages_of_others():
-    with Server("--cors", "http://friend") as server:
+    with Member("--cors", "http://friend") as server:
         own = "http://127.0.0.1:%d" % server.port
         for path, body in (("/v2/txn", "{}"), ("/v2/leases/l", "ttl=5")):
             for origin, allowed in ((own, True), ("http://friend", True), ("http://evil", False), ("null", False)):
@@ -194,7 +193,7 @@ def pages_of_others():
 
 def rights():
     """Reading for conditions and `get`, writing for all else, in both lists."""
-    with Server() as server:
+    with Member() as server:
         def account(path, **body):
             status, answer = server.ask("PUT", "/v2/auth" + path, json.dumps(body), root)
             assert status in (200, 201), (path, status, answer)
@@ -233,7 +232,7 @@ def rights():
 def audited():
     """One line for each key that is written."""
     with tempfile.TemporaryDirectory() as top, \
-            Server("--audit-log", os.path.join(top, "audit"), "--log-format", "json") as server:
+            Member("--audit-log", os.path.join(top, "audit"), "--log-format", "json") as server:
         def lines():
             with open(os.path.join(top, "audit"), encoding="utf-8") as f:
                 return [json.loads(line) for line in f if line.endswith("\n")]
@@ -249,19 +248,9 @@ def audited():
                        ("/v2/leases/l", "/l", "delete", "done")], got
 
 
-class Restarted(Server):
-    """A member that is killed, and started again on its data."""
-
-    def again(self):
-        self.process.send_signal(signal.SIGKILL)
-        self.process.wait()
-        self.process = subprocess.Popen(self.process.args, stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log)
-        wait_for(self.is_ready, "the server did not start again")
-
-
 def killed():
     """Leases and what is bound to them come back, from the log and from snapshots."""
-    with Restarted("--snapshot-count", "20") as server:
+    with Member("--snapshot-count", "20") as server:
         want = []
         for i in range(30):
             number = take(server, "/l%d" % i)
@@ -269,9 +258,11 @@ def killed():
                        then=[write("/k%d" % i, lease="/l%d" % i)])[0] == 200
             want.append({"key": "/l%d" % i, "createdIndex": number, "ttl": 600, "keys": ["/k%d" % i]})
             if i % 10 == 5:
-                server.again()
+                server.kill()
+                server.start()
                 assert leases(server) == want, (leases(server), want)
-        server.again()
+        server.kill()
+        server.start()
         for one in want:
             assert lease(server, "PUT", one["key"], createdIndex=one["createdIndex"])[0] == 200
         assert lease(server, "DELETE", "/l3", createdIndex=want[3]["createdIndex"])[0] == 200

@@ -13,95 +13,83 @@ import sys
 import threading
 from urllib.parse import quote
 
-from lib.harness import PATIENCE_S, Server, run
+from lib.client import Client
+from lib.harness import PATIENCE_S, run
+from lib.member import Member
 
 MIB = 1 << 20
 SIZES = (0, 1, 2048, 2049, 65536, 65537, MIB + 1, 10 * MIB)  # at the edges of how replies are sent
 
 
-class Client:
-    """One connection; ask() gives status, headers and body."""
+class Keys(Client):
+    """One connection to /v2/keys. HEADERS are pairs, so a name may be there twice."""
 
     def __init__(self, server):
-        self.conn = http.client.HTTPConnection("127.0.0.1", server.port, timeout=PATIENCE_S)
+        super().__init__(server.url, keep=True)
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.conn.close()
-
-    def ask(self, method, path, body=None, headers=(), **how):
-        self.conn.putrequest(method, "/v2/keys" + path, skip_accept_encoding=True)
+    def ask(self, method, path, body=None, headers=(), chunked=False):
+        fields = http.client.HTTPMessage()
         for name, value in headers:
-            self.conn.putheader(name, value)
-        if how.get("chunked"):
-            self.conn.putheader("Transfer-Encoding", "chunked")
-            self.conn.endheaders([body], encode_chunked=True)
-        else:
-            if body is not None:
-                self.conn.putheader("Content-Length", str(len(body)))
-            self.conn.endheaders(body)
-        answer = self.conn.getresponse()
-        return answer.status, answer.headers, answer.read()
+            fields[name] = value
+        return super().ask(method, "/v2/keys" + path, iter([body]) if chunked else body, fields)
 
 
 def values_go_up_and_down():
     seed = random.randrange(1 << 32)
     bytes_of = random.Random(seed).randbytes
-    with Server() as server, Client(server) as client:
+    with Member() as server, Keys(server) as client:
         for size in SIZES:
             value = bytes_of(size)
-            status, headers, body = client.ask("PUT", "/v?raw", value, chunked=size % 2)
-            assert status in (200, 201) and not body, (seed, size, status, body[:200])
-            tag = headers["ETag"]
-            assert tag == '"%s"' % headers["X-Etcd-Index"], (seed, size, tag)
-            status, headers, body = client.ask("GET", "/v?raw")
-            assert status == 200 and body == value, (seed, size, status, len(body))
-            assert headers["ETag"] == tag and headers["Content-Length"] == str(size), (seed, size, headers.items())
-            assert headers["Content-Type"] == "text/plain; charset=utf-8", headers.items()
-            assert headers["X-Content-Type-Options"] == "nosniff", headers.items()
-            assert headers["Content-Security-Policy"] == "sandbox", headers.items()
-            status, headers, body = client.ask("HEAD", "/v?raw")
-            assert (status, headers["Content-Length"], body) == (200, str(size), b""), (seed, size, headers.items())
-        status, _, body = client.ask("PUT", "/v?raw", bytes_of(10 * MIB + 1))
-        assert status == 400 and b'"errorCode":210' in body, (status, body[:200])
+            response = client.ask("PUT", "/v?raw", value, chunked=size % 2)
+            assert response.status in (200, 201) and not response.body, (seed, size, response.status, response.body[:200])
+            tag = response.headers["ETag"]
+            assert tag == '"%s"' % response.headers["X-Etcd-Index"], (seed, size, tag)
+            response = client.ask("GET", "/v?raw")
+            assert response.status == 200 and response.body == value, (seed, size, response.status, len(response.body))
+            assert response.headers["ETag"] == tag and response.headers["Content-Length"] == str(size), (seed, size, response.headers.items())
+            assert response.headers["Content-Type"] == "text/plain; charset=utf-8", response.headers.items()
+            assert response.headers["X-Content-Type-Options"] == "nosniff", response.headers.items()
+            assert response.headers["Content-Security-Policy"] == "sandbox", response.headers.items()
+            response = client.ask("HEAD", "/v?raw")
+            assert (response.status, response.headers["Content-Length"], response.body) == (200, str(size), b""), (seed, size, response.headers.items())
+        response = client.ask("PUT", "/v?raw", bytes_of(10 * MIB + 1))
+        assert response.status == 400 and b'"errorCode":210' in response.body, (response.status, response.body[:200])
 
 
 def the_client_stores_large_files():
     """It sends a form, in which most bytes of a binary file could take three."""
     value = "é%&+;= \n\0".encode() * 400_000
-    with Server() as server, Client(server) as client:
+    with Member() as server, Keys(server) as client:
         patience = "%ds" % PATIENCE_S
         subprocess.run([os.environ["COPSE"], "--timeout", patience, "--total-timeout", patience, "--endpoints",
                         "http://127.0.0.1:%d" % server.port, "set", "/v"], input=value, stdout=subprocess.DEVNULL, check=True)
-        assert client.ask("GET", "/v?raw")[2] == value
+        assert client.ask("GET", "/v?raw").body == value
 
 
 def headers_arrive():
     """What they mean is tested with the API alone."""
-    with Server() as server, Client(server) as client:
+    with Member() as server, Keys(server) as client:
         assert client.ask("PUT", "/a?raw", b"1", [("If-None-Match", "*")])[0] == 201
         assert client.ask("PUT", "/a?raw", b"2", [("if-none-match", "*")])[0] == 412
-        tag = client.ask("GET", "/a?raw")[1]["ETag"]
-        status, headers, body = client.ask("GET", "/a?raw", None, [("If-None-Match", tag)])
-        assert (status, headers["ETag"], body) == (304, tag, b""), (status, headers.items(), body)
-        assert "Content-Length" not in headers, headers.items()  # a cache would take it for that of the value
+        tag = client.ask("GET", "/a?raw").headers["ETag"]
+        response = client.ask("GET", "/a?raw", None, [("If-None-Match", tag)])
+        assert (response.status, response.headers["ETag"], response.body) == (304, tag, b""), (response.status, response.headers.items(), response.body)
+        assert "Content-Length" not in response.headers, response.headers.items()  # a cache would take it for that of the value
         assert client.ask("PUT", "/a?raw", b"3", [("If-Match", tag), ("If-Match", tag)])[0] == 400  # a list
         assert client.ask("PUT", "/a?raw", b"3", [("If-Match", tag)])[0] == 200
         assert client.ask("PUT", "/a?raw", b"4", [("If-Match", tag)])[0] == 412
-        assert client.ask("GET", "/a?raw")[2] == b"3"  # the headers of a request do not stay for the next
+        assert client.ask("GET", "/a?raw").body == b"3"  # the headers of a request do not stay for the next
 
 
 def pages_can_read_tags():
     """A browser shows a page of another origin only the headers that it is told to."""
     expose, origin = "Access-Control-Expose-Headers", [("Origin", "http://page")]
-    with Server("--cors", "http://page") as server, Client(server) as client:
-        headers = client.ask("PUT", "/a?raw", b"1", origin)[1]
+    with Member("--cors", "http://page") as server, Keys(server) as client:
+        headers = client.ask("PUT", "/a?raw", b"1", origin).headers
         assert "ETag" in headers[expose].split(", "), headers.items()
-        assert client.ask("GET", "/a", None, origin + [("If-None-Match", '"1"')])[1][expose] == headers[expose]
-        assert expose not in client.ask("GET", "/a", None, origin)[1]  # as in v2
-        assert expose not in client.ask("GET", "/a?raw")[1]
+        assert client.ask("GET", "/a", None, origin + [("If-None-Match", '"1"')]).headers[expose] == headers[expose]
+        assert expose not in client.ask("GET", "/a", None, origin).headers  # as in v2
+        assert expose not in client.ask("GET", "/a?raw").headers
 
 
 NAMES = ["a", "b", "b+", "b&", "c d", "é", "_h", "_", "zz", "zz0"]
@@ -109,7 +97,7 @@ NAMES = ["a", "b", "b+", "b&", "c d", "é", "_h", "_", "zz", "zz0"]
 
 def grow(server, rnd):
     """A random tree of some hundred keys, and a directory that is larger than a piece of a reply."""
-    with Client(server) as client:
+    with Keys(server) as client:
         def put(path, value=b""):
             status = client.ask("PUT", quote(path) + "?raw", value)[0]
             assert status in (200, 201, 400, 403), status  # a file stands in the way, or a directory there
@@ -154,10 +142,10 @@ def all_nodes(node):
 def listings_are_parts_of_the_tree():
     seed = random.randrange(1 << 32)
     rnd = random.Random(seed)
-    with Server() as server:
+    with Member() as server:
         grow(server, rnd)
-        with Client(server) as client:
-            whole = json.loads(client.ask("GET", "/?recursive=true&hidden")[2])["node"]
+        with Keys(server) as client:
+            whole = client.ask("GET", "/?recursive=true&hidden").json["node"]
             nodes = list(all_nodes(whole))
             assert len(nodes) > 500, len(nodes)
             dirs = [n for n in nodes if n.get("dir")]
@@ -178,7 +166,7 @@ def listings_are_parts_of_the_tree():
                 if keys and raw:
                     query.append("raw")
                     wanted = "".join(x + "\n" for x in lines_of({"nodes": [wanted]} if not node.get("dir") else wanted))
-                got = client.ask("GET", quote(path or "/") + "?" + "&".join(query))[2].decode()
+                got = client.ask("GET", quote(path or "/") + "?" + "&".join(query)).body.decode()
                 if not (keys and raw):
                     got = json.loads(got)["node"]
                 assert got == wanted, (seed, path, query, got, wanted)
@@ -186,7 +174,7 @@ def listings_are_parts_of_the_tree():
 
 def pages_while_others_write():
     """A key that exists all the time is on exactly one page, and pages are in order."""
-    with Server() as server, Client(server) as client:
+    with Member() as server, Keys(server) as client:
         stays = ["/p/%04d" % i for i in range(0, 2000, 2)]
         for key in stays:
             client.ask("PUT", key + "?raw", b"")
@@ -194,7 +182,7 @@ def pages_while_others_write():
 
         def write():
             rnd = random.Random(1)
-            with Client(server) as other:
+            with Keys(server) as other:
                 while not ended.is_set():
                     key = "/p/%04d" % rnd.randrange(1, 2000, 2)
                     other.ask(rnd.choice(["PUT", "DELETE"]), key, b"")
@@ -205,7 +193,7 @@ def pages_while_others_write():
             for limit in (1, 7, 100, 999):
                 seen, after = [], ""
                 while True:
-                    page = client.ask("GET", "/p?keys&raw&limit=%d&after=%s" % (limit, after))[2].decode().split()
+                    page = client.ask("GET", "/p?keys&raw&limit=%d&after=%s" % (limit, after)).body.decode().split()
                     seen += page
                     if len(page) < limit:
                         break

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """GET /v2/watch on one member: what it sends to the byte, where it continues, whom it refuses, and slow clients."""
 import base64
-import http.client
 import json
 import os
 import re
@@ -11,7 +10,8 @@ import sys
 import threading
 import time
 
-from lib.harness import PATIENCE_S, Server, run, wait_for
+from lib.harness import run, wait_for
+from lib.member import Member
 
 BIG = 6000000  # bytes; more than the buffers of two sockets take while the client does not read
 EVENTS = {"Accept": "text/event-stream"}
@@ -27,7 +27,7 @@ class Stream:
     """An open watch. SOCK: its connection, if it is a special one. MEANWHILE is called before the answer is awaited."""
 
     def __init__(self, server, query, headers=None, sock=None, meanwhile=None):
-        self.conn = http.client.HTTPConnection("127.0.0.1", server.port, timeout=PATIENCE_S)
+        self.conn = server.connection()
         self.conn.sock = self.sock = sock
         self.conn.request("GET", "/v2/watch?" + query, headers=headers or {})
         if meanwhile:
@@ -105,7 +105,7 @@ def resets(server):
 
 def server_sent_events():
     """Each line has the index to remember, but none of the state, and Last-Event-ID wins over the URL."""
-    with Server() as s:
+    with Member() as s:
         first = s.put("/e/a", "1")
         state = ('id: 0\ndata: {"action":"reset","index":0}\n\n'
                  'data: {"action":"get","node":{"key":"/e/a","value":"1","modifiedIndex":%d,"createdIndex":%d}}\n\n'
@@ -130,7 +130,7 @@ def server_sent_events():
 
 
 def where_it_continues():
-    with Server("--history-events", "5") as s:
+    with Member("--history-events", "5") as s:
         old = s.put("/c/a")
         s.put("/c/_h/b")
         now = s.put("/c/d/e")
@@ -158,7 +158,7 @@ def where_it_continues():
         timed = Stream(s, "key=/c/a&since=now&timeout=1")
         same([x["action"] for x in timed.rest()], ["sync"], "timeout: one sync line says it all")
         timed.close()
-        classic = http.client.HTTPConnection("127.0.0.1", s.port, timeout=PATIENCE_S)
+        classic = s.connection()
         classic.request("GET", "/v2/keys/c?wait=true&timeout=1")
         same(classic.getresponse().read(), b"", "a classic wait ends empty")
         classic.close()
@@ -166,7 +166,7 @@ def where_it_continues():
 
 def refusals():
     """Every one before the stream starts."""
-    with Server("--max-watchers", "1") as s:
+    with Member("--max-watchers", "1") as s:
         for query, code, message in (
                 ("", 209, "Invalid field"), ("since=now", 209, "Invalid field"), (HUNDRED + "&tree=/a", 209, "Invalid field"),
                 ("key=a", 209, "Invalid field"), ("key=", 209, "Invalid field"), ("tree=/a/../b", 209, "Invalid field"),
@@ -203,7 +203,7 @@ def basic(user):
 
 def rights():
     """A slash at the end counts, as on /v2/keys. A right that is revoked while events wait ends the stream without them."""
-    with Server() as s:
+    with Member() as s:
         s.put("/app/a")
         s.put("/other")
 
@@ -240,7 +240,7 @@ def rights():
         event, error = map(json.loads, (begun + slow.answer.read()).splitlines())
         same((len(event["node"]["value"]), error["errorCode"]), (BIG, 110))
         same(idle.rest()[-1]["errorCode"], 110)
-        with open(s.log.name, encoding="utf-8") as log:
+        with open(s.log_path, encoding="utf-8") as log:
             same(sum(map(int, re.findall(r"watch\.revoked.*watches=(\d+)", log.read()))), 2, "how many were ended")
         slow.close()
         idle.close()
@@ -248,7 +248,7 @@ def rights():
 
 def time_outs():
     """None ends early, at whatever moment it begins, while the server is woken by others."""
-    with Server() as s:
+    with Member() as s:
         took = []
 
         def watch(path):
@@ -287,13 +287,13 @@ def slow_client(s, connect):
 
 
 def slow_clients():
-    with Server(*LONG_HISTORY) as s:
+    with Member(*LONG_HISTORY) as s:
         slow_client(s, lambda: s.connect(receive_bytes=4096))
 
 
 def cut_in_the_state():
     """A slow client that asked for changes only gets the state when the history has moved on. Cut within, it starts anew."""
-    with Server("--history-events", "10") as s:
+    with Member("--history-events", "10") as s:
         for i in range(20):
             s.put("/large/%02d" % i, "v" * 10000)
         slow = Stream(s, "tree=/large&since=now", EVENTS, s.connect(receive_bytes=4096))
@@ -362,7 +362,7 @@ def over_tls():
 
 def shutdown():
     """The last line says up to where all was sent. The change of just before may be behind that."""
-    with Server() as s:
+    with Member() as s:
         streams = [Stream(s, "tree=/s&since=now"), Stream(s, "tree=/s", EVENTS)]
         first = s.put("/s/first")
         for stream in streams:  # from then on the engine tells it of each change

@@ -10,14 +10,15 @@ Standard library only.
 """
 import calendar
 import glob
-import json
 import os
 import subprocess
 import sys
 import time
 
-from lib import group
-from lib.group import Group, wait_for
+from lib import harness
+from lib.cluster import Cluster
+from lib.harness import wait_for
+from lib.member import Member
 
 LIBRARY = (glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") + [None])[0]
 HOUR = 3600
@@ -37,12 +38,12 @@ int adjtimex(struct timex *t)
 '''
 
 
-class Member(group.Member):
+class WithClock(Member):
     """Its wall clock is off by what its clock file says."""
     off = 0
 
-    def __init__(self, top, name):
-        super().__init__(top, name)
+    def __init__(self, *flags, top, name):
+        super().__init__(*flags, top=top, name=name)
         self.clock = os.path.join(top, name + ".clock")
         self.synced = os.path.join(top, name + ".synced")
         self.library = os.path.join(top, "adjtimex.so")
@@ -68,13 +69,9 @@ class Member(group.Member):
             f.write(b"%016x" % 1)
         self.synchronize(False)
 
-    def start(self, cluster, *flags):
-        assert self.process is None
-        env = dict(os.environ, LD_PRELOAD=LIBRARY + ":" + self.library, SYNCED=self.synced,
-                   FAKETIME_TIMESTAMP_FILE=self.clock, FAKETIME_NO_CACHE="1", FAKETIME_DONT_FAKE_MONOTONIC="1")
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen([self.program] + self.words(cluster, flags), stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, env=env)
+    def launch(self, cluster=None, *flags):
+        return super().launch(cluster, *flags, LD_PRELOAD=LIBRARY + ":" + self.library, SYNCED=self.synced,
+                              FAKETIME_TIMESTAMP_FILE=self.clock, FAKETIME_NO_CACHE="1", FAKETIME_DONT_FAKE_MONOTONIC="1")
 
     def kill(self):
         """The library would have removed these at an orderly end."""
@@ -91,10 +88,10 @@ class Lease:
     def __init__(self, member, key, ttl=TTL):
         self.key, self.ttl = key, ttl
         self.earliest = time.monotonic()
-        status, _, text = member.ask("PUT", "/v2/keys" + key, "value=x&ttl=%d" % ttl)
+        response = member.ask("PUT", "/v2/keys" + key, "value=x&ttl=%d" % ttl)
         self.latest = time.monotonic()
-        assert status in (200, 201), text
-        assert "expiration" in json.loads(text)["node"], text
+        assert response.status in (200, 201), response.text
+        assert "expiration" in response.json["node"], response.text
 
     def check_ttl(self, member):
         """What has passed since the key was set, and no more, is gone of its TTL. Gives the node."""
@@ -116,7 +113,7 @@ class Lease:
 
 
 def group_of(n, off):
-    g = Group(n, member=Member)
+    g = Cluster(n, member=WithClock)
     for m in g.all:
         m.set_clock(off)
     return g
@@ -246,7 +243,7 @@ def main():
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
         print("skipped: libfaketime does not go together with the sanitizers")
         return 77
-    return group.run([f for name, f in sorted(globals().items()) if name.startswith("test_")], sys.argv[1:])
+    return harness.run([f for name, f in sorted(globals().items()) if name.startswith("test_")], sys.argv[1:], jobs=4)
 
 
 if __name__ == "__main__":

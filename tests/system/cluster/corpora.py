@@ -11,30 +11,20 @@ where there is one. --etcd: a cluster of etcd 3.4 and its etcdctl, to prove the 
 import argparse
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
 import threading
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-from lib import group
 from lib import quick_passwords
+from lib.cluster import Cluster
+from lib.harness import wait_for
+from lib.member import Etcd, Member
+
+HERE = os.path.dirname(os.path.abspath(__file__))
 
 # Of the command line: where it matters that there are several members.
 QUICK = ["mk", "watch history", "members and health", "auth on"]
-
-
-class Etcd(group.Member):
-    program = "etcd"
-
-    def words(self, cluster, flags):
-        return ["--enable-v2"] + super().words(cluster, flags)[1:]
-
-    def stop(self):
-        """It ends itself with the signal, when all is done."""
-        code = super().stop()
-        return 0 if code == -signal.SIGTERM else code
 
 
 def requests(members, url, ctl, args):
@@ -49,7 +39,7 @@ def requests_with_quorum_reads(members, url, ctl, args):
 
 def commands(members, url, ctl, args):
     return [os.path.join(HERE, "..", "ctl", "replay.py"), "--url", url, "--members",
-            ",".join(m.client for m in members if m.client != url), "--ctl", ctl] + \
+            ",".join(m.url for m in members if m.url != url), "--ctl", ctl] + \
         (["--reference"] if args.etcd else []) + ([] if args.full else [w for c in QUICK for w in ("--case", c)])
 
 
@@ -61,13 +51,13 @@ def play(words_of, ctl, args, failed):
     """All that is asked for, on a cluster of its own."""
     try:
         flags = ["--quorum-reads"] if words_of is requests_with_quorum_reads else []
-        with group.Group(3, *flags, member=Etcd if args.etcd else group.Member) as g:
+        with Cluster(3, *flags, member=Etcd if args.etcd else Member) as g:
             g.all[0].name = "default"  # the name of a member that is given none, which a case counts on
             g.start()
-            leader = group.wait_for(g.all[0].leader, "there is no leader")
+            leader = wait_for(g.all[0].leader, "there is no leader")
             others = [m for m in g.all if m.own_id() != leader]
             for m in g.all if args.full else others[:1]:
-                r = subprocess.run([sys.executable] + words_of(g.all, m.client, ctl, args), stdin=subprocess.DEVNULL,
+                r = subprocess.run([sys.executable] + words_of(g.all, m.url, ctl, args), stdin=subprocess.DEVNULL,
                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
                 text = r.stdout.decode("utf-8", "replace")
                 print("%s through %s:\n%s" % (words_of.__name__, "a member that does not lead" if m in others else "the leader",

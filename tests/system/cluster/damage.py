@@ -20,6 +20,8 @@ import tempfile
 
 import recovery
 
+from lib import harness
+
 KEYS = 60
 FLAGS = ["--snapshot-count", "20"]
 WAL, SNAP = "data/member/wal", "data/member/snap"
@@ -39,7 +41,7 @@ def crc32c(data, crc=0):
 
 def values(member):
     have = {}
-    recovery.flatten(member.ask("GET", "/v2/keys/?recursive=true")[1]["node"], have)
+    recovery.flatten(member.ask("GET", "/v2/keys/?recursive=true").json["node"], have)
     return have
 
 
@@ -133,14 +135,14 @@ class Base:
     def __init__(self, top, size, snapshots=2, flags=()):
         self.top = top
         os.mkdir(top)
-        member = recovery.Member(top, (FLAGS if snapshots else []) + list(flags))
+        member = recovery.Lone(top, (FLAGS if snapshots else []) + list(flags))
         member.start()
         for i in range(KEYS):
             assert member.ask("PUT", "/v2/keys/%s%d" % ("d/" if i % 7 == 0 else "", i), "value=v%d" % i + "x" * size)[0] == 201
 
         def two():
             return len(self.files(SNAP)) == snapshots or member.ask("PUT", "/v2/keys/more", "value=" + "y" * size) and None
-        recovery.harness.wait_for(two, "there are no two snapshots")
+        harness.wait_for(two, "there are no two snapshots")
         for i in range(3):
             member.ask("PUT", "/v2/keys/last", "value=%d" % i)
         self.expected = values(member)
@@ -271,14 +273,13 @@ def others(base, foreign):
 
 def judge(base, top, may, texts):
     """What is wrong, or None; and whether it was a refusal."""
-    member = recovery.Member(top, FLAGS)
+    member = recovery.Lone(top, FLAGS)
     try:
         member.start()
     except AssertionError as e:
         member.process.kill()
         code = member.process.wait()
         said = member.tail()
-        member.log.close()
         if may in ("sound", "torn") or code != 1 or os.path.join(top, "data") not in said or not STEPS.search(said):
             return "%s; %s" % (e, said), True
         return next(("does not say %r: %s" % (t, said) for t in texts if t not in said), None), True
@@ -306,19 +307,18 @@ def one(base, damage, may, texts):
 
 def two_processes(base):
     """The second is refused and names the first, which goes on."""
-    first, second = recovery.Member(base.top, FLAGS), recovery.Member(base.top, FLAGS)
-    first.start()
+    first, second = recovery.Lone(base.top, FLAGS), recovery.Lone(base.top, FLAGS)
+    pid = first.start().process.pid
     try:
         second.start()
         return "a second one started on the same directory"
     except AssertionError:
         second.process.wait()
-        second.log.close()
     said = second.tail()
     status = first.ask("PUT", "/v2/keys/after", "value=1")[0]
     if first.stop() != 0 or status != 201:
         return "the first does not go on"
-    if second.process.returncode != 1 or "in use by process %d; stop that one" % first.process.pid not in said:
+    if second.process.returncode != 1 or "in use by process %d; stop that one" % pid not in said:
         return said
     return None
 

@@ -10,53 +10,46 @@ import http.server
 import json
 import os
 import shutil
-import signal
 import socket
 import subprocess
 import sys
 import threading
 import urllib.parse
 
-from lib import group
 from lib import harness
-from lib.group import Group, Member, wait_for
+from lib.client import Client
+from lib.cluster import Cluster
+from lib.harness import wait_for
+from lib.member import Etcd, Member, copse
+from lib.ports import free_port
 
 RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "discovery.jsonl")
 
 
 def ask(url, method="GET", form=None):
-    """Status, index, text."""
-    at = urllib.parse.urlsplit(url)
-    connection = http.client.HTTPConnection(at.netloc, timeout=harness.PATIENCE_S)
-    try:
-        connection.request(method, url[url.index(at.netloc) + len(at.netloc):], form,
-                           {"Content-Type": "application/x-www-form-urlencoded"} if form else {})
-        answer = connection.getresponse()
-        return answer.status, answer.getheader("X-Etcd-Index"), answer.read().decode()
-    finally:
-        connection.close()
+    return Client(url).ask(method, "/" + url.split("/", 3)[3], form)
 
 
 def service():
     """A group of one member."""
-    return Group(1)
+    return Cluster(1)
 
 
 def new_token(client, size):
-    status, _, url = ask("%s/new?size=%d" % (client, size))
-    assert status == 200, (status, url)
-    return url
+    response = ask("%s/new?size=%d" % (client, size))
+    assert response.status == 200, (response.status, response.text)
+    return response.text
 
 
 def registered(url):
     """The ids below the token, in no order."""
-    return [node["key"].rpartition("/")[2] for node in json.loads(ask(url)[2])["node"].get("nodes", [])]
+    return [node["key"].rpartition("/")[2] for node in ask(url).json["node"].get("nodes", [])]
 
 
 def names_at(client):
     """Of the members that a server knows; None while it does not answer."""
     try:
-        return sorted(m["name"] for m in json.loads(ask(client + "/v2/members")[2]).get("members", []))
+        return sorted(m["name"] for m in ask(client + "/v2/members").json.get("members", []))
     except (OSError, ValueError, http.client.HTTPException):
         return None
 
@@ -72,7 +65,8 @@ def in_order(answer):
 
 def replay(client, line):
     method, path = line["request"].split()
-    status, index, answer = ask(client + path, method, line.get("form"))
+    response = ask(client + path, method, line.get("form"))
+    status, index, answer = response.status, response.headers["X-Etcd-Index"], response.text
     assert (status, index) == (line["status"], str(line["index"])), (line, status, index)
     assert in_order(answer) == in_order(line["answer"]), (line, answer)
 
@@ -86,7 +80,7 @@ def test_recorded_members():
             replay(client, line)
         except Exception as e:  # pylint: disable=broad-except  # told by the thread that waits for this one
             wrong.append(e)
-    with harness.Server() as server, open(RECORDED, encoding="utf-8") as lines:
+    with Member() as server, open(RECORDED, encoding="utf-8") as lines:
         client = "http://127.0.0.1:%d" % server.port
         for line in map(json.loads, lines):
             if not line.get("waits"):
@@ -101,93 +95,61 @@ def test_recorded_members():
     assert not wrong and waits, wrong
 
 
-class Etcd(Member):
-    """A process of the real thing."""
-    program = shutil.which("etcd")
-    by = "--discovery"
-
-    def words(self, cluster, flags):
-        words = super().words(cluster, flags)[1:]
-        words[words.index("--initial-cluster")] = self.by
-        return ["--enable-v2"] + words
-
-    def start(self, cluster, *flags):
-        for name in [name for name in os.environ if name.startswith("ETCD")]:
-            del os.environ[name]
-        super().start(cluster, *flags)
-
-    def stop(self):
-        code = super().stop()
-        return 0 if code == -signal.SIGTERM else code
-
-
 def test_members_of_etcd():
     """Three found a cluster, a fourth becomes their proxy."""
     if not Etcd.program:
         print("skipped: no etcd")
         return
-    with service() as s, Group(4, member=Etcd) as g:
+    with service() as s, Cluster(4, member=Etcd) as g:
         s.start()
-        url = new_token(s.all[0].client, 3)
+        url = new_token(s.all[0].url, 3)
         for i, m in enumerate(g.all):
-            m.start(url)
+            m.cluster_flag = "--discovery"
+            m.launch(url)
             wait_for(lambda n=min(i + 1, 3): len(registered(url)) == n, "no member registers")
-        wait_for(lambda: names_at(g.all[3].client) == ["m1", "m2", "m3"], "the members found no cluster")
+        wait_for(lambda: names_at(g.all[3].url) == ["m1", "m2", "m3"], "the members found no cluster")
 
 
 # ---- members of copse
 
 class Seeker(Member):
-    """Its initial cluster is the URL of a token, or what else it finds the others BY."""
-    by = "--discovery"
-
-    def words(self, cluster, flags):
-        words = super().words(cluster, flags)
-        words[words.index("--initial-cluster")] = self.by
-        return words
-
-    def start(self, cluster, *flags, **variables):
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen([self.program] + self.words(cluster, flags), env=dict(os.environ, **variables),
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def logs(self, text):
-        wait_for(lambda: text in self.log(), "%s does not log %s: %s" % (self.name, text, self.log()))
+    """Its initial cluster is the URL of a token."""
+    cluster_flag = "--discovery"
 
 
 def seekers(n):
-    return Group(n, member=Seeker)
+    return Cluster(n, member=Seeker)
 
 
 def register(url, *members):
     """Starts them, one after the other."""
     for m in members:
         before = len(registered(url))
-        m.start(url)
+        m.launch(url)
         wait_for(lambda n=before: len(registered(url)) == n + 1, "%s does not register" % m.name)
 
 
 def are_a_cluster(members):
     for m in members:
         wait_for(m.is_healthy, "%s finds no leader" % m.name)
-        wait_for(lambda m=m: names_at(m.client) == sorted(x.name for x in members), "%s misses members" % m.name)
+        wait_for(lambda m=m: names_at(m.url) == sorted(x.name for x in members), "%s misses members" % m.name)
 
 
 def test_three_of_four():
     """Those who come first found the cluster, and start again; the last one is told what to do."""
     with service() as s, seekers(4) as g:
         s.start()
-        url = new_token(s.all[0].client, 3)
+        url = new_token(s.all[0].url, 3)
         register(url, *g.all[:3])
         are_a_cluster(g.all[:3])
         late = g.all[3]
-        late.start(url, "--discovery-fallback", "exit")
+        late.launch(url, "--discovery-fallback", "exit")
         assert late.ended() == 2 and "all its members. To make this one" in late.log(), late.log()
         assert not os.path.exists(late.data), os.listdir(late.data)
         assert [os.listdir(m.data) for m in g.all[:3]] == [["member"]] * 3
         for m in g.all[:3]:
             assert m.stop() == 0
-            m.start(url)
+            m.launch(url)
         are_a_cluster(g.all[:3])
         g.all[0].logs("discovery.no_effect")
 
@@ -196,15 +158,15 @@ def test_six_at_once():
     """Three places, and whoever looks may see one that is taken a moment later."""
     with service() as s, seekers(6) as g:
         s.start()
-        url = new_token(s.all[0].client, 3)
+        url = new_token(s.all[0].url, 3)
         for m in g.all:
-            m.start(url, "--discovery-fallback", "exit")
+            m.launch(url, "--discovery-fallback", "exit")
         wait_for(lambda: sum(m.process.poll() is not None for m in g.all) == 3, "more or fewer than three are left over")
         late = [m for m in g.all if m.process.poll() is not None]
         are_a_cluster([m for m in g.all if m not in late])
         for m in late:
             assert m.ended() == 2 and "already has all its members" in m.log(), m.log()
-            m.start(url, "--discovery-fallback", "exit")
+            m.launch(url, "--discovery-fallback", "exit")
             assert m.ended() == 2 and "already has all its members" in m.log().rpartition("discovery.full")[2], m.log()
 
 
@@ -212,16 +174,16 @@ def test_killed_while_waiting():
     """A member that has registered goes on after a restart, unless its data is lost."""
     with service() as s, seekers(3) as g:
         s.start()
-        url = new_token(s.all[0].client, 3)
+        url = new_token(s.all[0].url, 3)
         register(url, *g.all[:2])
         for m in g.all[:2]:
             m.logs("registered=m1")
             m.kill()
         shutil.rmtree(g.all[1].data)
-        g.all[1].start(url)
+        g.all[1].launch(url)
         assert g.all[1].ended() == 2 and "is registered already, and not from " + g.all[1].data in g.all[1].log(), g.all[1].log()
         assert ask(url + "/" + [x for x in registered(url) if x in g.all[1].log()][0], "DELETE")[0] == 200
-        g.all[0].start(url)
+        g.all[0].launch(url)
         register(url, *g.all[1:])
         are_a_cluster(g.all)
 
@@ -229,16 +191,16 @@ def test_killed_while_waiting():
 def test_what_cannot_start_takes_no_place():
     with service() as s, seekers(2) as g:
         s.start()
-        url = new_token(s.all[0].client, 2)
+        url = new_token(s.all[0].url, 2)
         m = g.all[0]
         with socket.socket() as other:
             other.bind(("127.0.0.1", 0))
             other.listen()
-            m.start(url, "--listen-metrics-urls", "http://127.0.0.1:%d" % other.getsockname()[1])
+            m.launch(url, "--listen-metrics-urls", "http://127.0.0.1:%d" % other.getsockname()[1])
             assert m.ended() == 1 and "Address already in use" in m.log(), m.log()
-        m.start(url, "--peer-client-cert-file", "/absent/c", "--peer-client-key-file", "/absent/k")
+        m.launch(url, "--peer-client-cert-file", "/absent/c", "--peer-client-key-file", "/absent/k")
         assert m.ended() != 0 and "open /absent/" in m.log(), m.log()
-        m.start(url, "--initial-cluster-state", "existing")
+        m.launch(url, "--initial-cluster-state", "existing")
         assert m.ended() == 2 and "discovery is for new ones" in m.log(), m.log()
         assert not registered(url)
         register(url, *g.all)
@@ -249,18 +211,18 @@ def test_the_service_has_accounts():
     """Guests need a right, and its absence is told."""
     with service() as s, seekers(1) as g:
         s.start()
-        client, m = s.all[0].client, g.all[0]
+        client, m = s.all[0].url, g.all[0]
         url = new_token(client, 1)
         user = ["--endpoints", client, "--username", "root:r"]
         for words in (["user", "add", "root:r"], ["auth", "enable"], ["role", "revoke", "guest", "--path", "/*", "--readwrite"]):
-            code, text = group.copse(*user, *words)
+            code, text = copse(*user, *words)
             assert code == 0, text
         assert ask(client + "/new")[0] == 401
-        m.start(url)
+        m.launch(url)
         assert m.ended() == 2 and "copse role grant guest --path '/_etcd/registry/*' --readwrite" in m.log(), m.log()
-        code, text = group.copse(*user, "role", "grant", "guest", "--path", "/_etcd/registry/*", "--readwrite")
+        code, text = copse(*user, "role", "grant", "guest", "--path", "/_etcd/registry/*", "--readwrite")
         assert code == 0, text
-        m.start(new_token(client, 1))
+        m.launch(new_token(client, 1))
         are_a_cluster([m])
 
 
@@ -311,12 +273,12 @@ def test_a_strange_service():
     with seekers(1) as g:
         m = g.all[0]
         with StrangeService((1 << 20) + 1) as s:
-            m.start(s.url)
+            m.launch(s.url)
             m.logs('discovery.retry reason="the answer has more than 1048576 bytes"')
             assert m.stop() == 0 and not s.puts
             s.shutdown()
         with StrangeService(1 << 20) as s:
-            m.start(s.url)
+            m.launch(s.url)
             are_a_cluster([m])
             assert len(s.puts) == 2 and "discovery.retry" in m.log(), (s.puts, m.log())
             s.shutdown()
@@ -332,15 +294,15 @@ def test_over_tls():
         certificates = os.path.join(g.top, "certificates")
         tool = os.path.join(os.environ.get("TOP_SRCDIR", os.path.join(os.path.dirname(RECORDED), "..", "..", "..")), "tools", "dev-certs")
         subprocess.run([tool, certificates], env=dict(os.environ, DEV_CERTS="server=s"), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=True)
-        s.by, over_tls = "--initial-cluster", "https://127.0.0.1:%d" % harness.free_port()
-        s.start("%s=%s" % (s.name, s.peer), "--listen-client-urls", s.client + "," + over_tls, "--cert-file", certificates + "/server.pem",
+        s.cluster_flag, over_tls = "--initial-cluster", "https://127.0.0.1:%d" % free_port()
+        s.launch("%s=%s" % (s.name, s.peer), "--listen-client-urls", s.url + "," + over_tls, "--cert-file", certificates + "/server.pem",
                 "--key-file", certificates + "/server-key.pem")
         wait_for(s.is_healthy, "the service does not start")
-        url = new_token(s.client, 1).replace(s.client, over_tls)
-        m.start(url)
+        url = new_token(s.url, 1).replace(s.url, over_tls)
+        m.launch(url)
         m.logs("discovery.retry reason=")
-        assert m.stop() == 0 and not registered(url.replace(over_tls, s.client))
-        m.start(url, SSL_CERT_FILE=certificates + "/ca.pem")
+        assert m.stop() == 0 and not registered(url.replace(over_tls, s.url))
+        m.launch(url, SSL_CERT_FILE=certificates + "/ca.pem")
         are_a_cluster([m])
 
 
@@ -348,7 +310,7 @@ def test_the_service_goes_away():
     """And comes back without an entry, which its member makes again."""
     with service() as s, seekers(3) as g:
         s.start()
-        url = new_token(s.all[0].client, 3)
+        url = new_token(s.all[0].url, 3)
         register(url, *g.all[:2])
         g.all[0].logs("registered=m1,m2")
         assert s.all[0].stop() == 0
@@ -357,7 +319,7 @@ def test_the_service_goes_away():
         lost = registered(url)[0]
         assert ask(url + "/" + lost, "DELETE")[0] == 200
         wait_for(lambda: lost in registered(url), "the member does not register again")
-        g.all[2].start(url)
+        g.all[2].launch(url)
         are_a_cluster(g.all)
 
 
@@ -369,7 +331,7 @@ def test_the_manager_is_told():
         manager.bind(path)
         manager.settimeout(harness.PATIENCE_S)
         m, told = g.all[0], ""
-        m.start(new_token(s.all[0].client, 2), NOTIFY_SOCKET=path)
+        m.launch(new_token(s.all[0].url, 2), NOTIFY_SOCKET=path)
         while "1 of 2 members have registered: m1" not in told:
             told = manager.recv(4096).decode()
         assert told.startswith("EXTEND_TIMEOUT_USEC=240000000\nSTATUS="), told
@@ -380,10 +342,9 @@ def test_a_token_on_etcd():
     if not Etcd.program:
         print("skipped: no etcd")
         return
-    with Group(1, member=Etcd) as s, seekers(3) as g:
-        s.all[0].by = "--initial-cluster"
+    with Cluster(1, member=Etcd) as s, seekers(3) as g:
         s.start()
-        url = s.all[0].client + "/v2/keys/any/where/t"
+        url = s.all[0].url + "/v2/keys/any/where/t"
         assert ask(url + "/_config/size", "PUT", "value=3")[0] == 201
         register(url, *g.all)
         are_a_cluster(g.all)
@@ -403,9 +364,9 @@ def test_a_token_of_etcd_discovery():
         return
     with service() as s, seekers(3) as g:
         s.start()
-        own, settings = "127.0.0.1:%d" % harness.free_port(), os.path.join(s.top, "settings")
+        own, settings = "127.0.0.1:%d" % free_port(), os.path.join(s.top, "settings")
         with open(settings, "w", encoding="ascii") as f:
-            f.write("[server]\nprefix_url=http://%s\nweb_service_address=%s\n[etcd]\nendpoint_location=%s\n" % (own, own, s.all[0].client))
+            f.write("[server]\nprefix_url=http://%s\nweb_service_address=%s\n[etcd]\nendpoint_location=%s\n" % (own, own, s.all[0].url))
         steps = 'mount -t tmpfs none /etc && mkdir /etc/etcd-discovery && cp "$1" /etc/etcd-discovery/etcd-discovery.conf && exec "$2"'
         with subprocess.Popen(["unshare", "-Urm", "sh", "-c", steps, "sh", settings, program], stdin=subprocess.DEVNULL,
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
@@ -418,7 +379,7 @@ def test_a_token_of_etcd_discovery():
 
 
 if __name__ == "__main__":
-    sys.exit(group.run([test_recorded_members, test_members_of_etcd, test_three_of_four, test_six_at_once, test_killed_while_waiting,
+    sys.exit(harness.run([test_recorded_members, test_members_of_etcd, test_three_of_four, test_six_at_once, test_killed_while_waiting,
                         test_what_cannot_start_takes_no_place, test_the_service_has_accounts, test_a_strange_service, test_over_tls,
                         test_the_service_goes_away, test_the_manager_is_told, test_a_token_on_etcd,
-                        test_a_token_of_etcd_discovery], sys.argv[1:]))
+                        test_a_token_of_etcd_discovery], sys.argv[1:], jobs=4))

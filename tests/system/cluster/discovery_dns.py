@@ -5,14 +5,15 @@
 
 In a network of its own, with a name server on port 53; skipped where none can be made.
 """
-import os
 import shutil
 import sys
 import tempfile
 
-from lib import group
 from discovery import Seeker, seekers
-from lib.group import wait_for
+
+from lib import harness
+from lib.cluster import FAST
+from lib.harness import wait_for
 from lib.own_network import NameServer, own_network
 
 
@@ -24,8 +25,8 @@ def start(names, members, domain):
     """With a record for each of them: m1.DOMAIN and so on, all at 127.0.0.1."""
     names.records["_etcd-server._tcp." + domain] = [(port_of(m), "%s.%s" % (m.name, domain)) for m in members]
     for m in members:
-        m.by = "--discovery-srv"
-        m.start(domain)
+        m.cluster_flag = "--discovery-srv"
+        m.launch(domain)
 
 
 def test_three_members(names):
@@ -37,30 +38,30 @@ def test_three_members(names):
         for m in g.all[:2]:
             wait_for(m.is_healthy, "%s finds no leader" % m.name)
         names.missing.clear()
-        g.all[2].start("one.test")
+        g.all[2].launch("one.test")
         for m in g.all:
             wait_for(lambda m=m: sorted((x["name"], x["peerURLs"]) for x in m.members()) ==
                      [(x.name, ["http://%s.one.test:%d" % (x.name, port_of(x))]) for x in g.all], "%s misses members" % m.name)
         for m in g.all:
             assert m.stop() == 0
-            m.start("one.test")
+            m.launch("one.test")
         for m in g.all:
             wait_for(m.is_healthy, "%s finds no leader" % m.name)
-        proxy = Seeker(g.top, "proxy")
+        proxy = Seeker(*FAST, top=g.top, name="proxy")
         g.all.append(proxy)
-        proxy.by = "--discovery-srv"
-        proxy.start("one.test", "--proxy", "on")
+        proxy.cluster_flag = "--discovery-srv"
+        proxy.launch("one.test", "--proxy", "on")
         wait_for(lambda: len(proxy.members()) == 3 if proxy.try_ask("GET", "/v2/members")[0] == 200 else False, "the proxy finds no member")
 
 
 def test_no_records(names):
     with seekers(1) as g:
         m = g.all[0]
-        m.by = "--discovery-srv"
-        m.start("two.test")
+        m.cluster_flag = "--discovery-srv"
+        m.launch("two.test")
         assert m.ended() == 2 and "neither _etcd-server-ssl._tcp.two.test nor _etcd-server._tcp.two.test has SRV records" in m.log(), m.log()
         names.records["_etcd-server._tcp.two.test"] = [(1, "other.two.test")]
-        m.start("two.test")
+        m.launch("two.test")
         assert m.ended() == 2 and "not among those of two.test: 0=http://other.two.test:1." in m.log(), m.log()
 
 
@@ -81,7 +82,7 @@ def main():
             print("skipped: no network of its own")
             return 77
         # one after the other: they share the name server
-        return group.run([test_three_members, test_no_records, test_no_answer], sys.argv[1:], jobs=1, args=[NameServer()])
+        return harness.run([test_three_members, test_no_records, test_no_answer], sys.argv[1:], jobs=1, args=[NameServer()])
     finally:
         shutil.rmtree(scratch)
 

@@ -8,9 +8,9 @@ there, and every register's history linearizable (tests/lib/linear.py).
 test alone. Prints the seed and "N passed, N failed". Standard library only.
 """
 import argparse
+import contextlib
 import glob
 import http.client
-import json
 import os
 import random
 import shutil
@@ -23,13 +23,16 @@ import threading
 import time
 import urllib.parse
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-from lib import group
-from lib.group import FAST
+from lib import harness
+from lib.client import Client, JSON
+from lib.cluster import Cluster, FAST
 from lib.harness import wait_for
 from lib.linear import Op, is_linearizable
+from lib.member import Member
 from lib.ports import free_port
 from lib.proxy import Proxy
+
+HERE = os.path.dirname(os.path.abspath(__file__))
 
 USUAL = ["--heartbeat-interval", "100", "--election-timeout", "1000"]
 REGISTERS = 4
@@ -38,155 +41,65 @@ CLIENTS = 4
 
 def call(port, method, path, form=None, timeout=20):
     """(status, JSON or None); FORM: fields, or a text, which is JSON. Raises OSError and http.client.HTTPException."""
-    c = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
-    try:
-        kind = "application/json" if isinstance(form, str) else "application/x-www-form-urlencoded"
-        body = urllib.parse.urlencode(form) if isinstance(form, dict) else form
-        c.request(method, path, body, {"Content-Type": kind} if body else {})
-        r = c.getresponse()
-        text = r.read()
-        return r.status, json.loads(text) if text[:1] in (b"{", b"[") else None
-    finally:
-        c.close()
+    body, headers = (urllib.parse.urlencode(form), None) if isinstance(form, dict) else (form, form and JSON)
+    response = Client("http://127.0.0.1:%d" % port).ask(method, path, body, headers, timeout=timeout)
+    return response.status, response.json
 
 
-class Member:
-    def __init__(self, cluster, i, proxied):
-        self.cluster, self.name, self.program = cluster, "m%d" % i, os.environ["COPSE"]
-        self.joins = []  # flags of one that is added to the cluster
-        self.port, self.peer_port = free_port(), free_port()
-        self.url_port = free_port() if proxied else self.peer_port
-        self.proxy = Proxy(self.url_port, self.peer_port) if proxied else None
-        self.dir = os.path.join(cluster.dir, self.name)
-        os.mkdir(self.dir)
-        self.process = None
+class Separable(Member):
+    """The others reach it through self.proxy, which can cut them off."""
 
-    def peer(self):
-        return "http://127.0.0.1:%d" % self.url_port
+    def __init__(self, *flags, **how):
+        outside, inside = free_port(), free_port()
+        super().__init__(*flags, "--listen-peer-urls", "http://127.0.0.1:%d" % inside, **how)
+        self.peer, self.proxy = "http://127.0.0.1:%d" % outside, Proxy(outside, inside)
 
-    def start(self):
-        client, peer = "http://127.0.0.1:%d" % self.port, self.peer()
-        with open(os.path.join(self.dir, "log"), "ab") as log:
-            self.process = subprocess.Popen(
-                [self.program, "serve", "--name", self.name, "--data-dir", os.path.join(self.dir, "data"),
-                 "--listen-client-urls", client, "--advertise-client-urls", client,
-                 "--listen-peer-urls", "http://127.0.0.1:%d" % self.peer_port, "--initial-advertise-peer-urls", peer,
-                 "--initial-cluster", self.cluster.initial()] + self.cluster.flags + self.joins,
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        code = self.process.wait(60)
-        assert code == 0, "%s ended with %d" % (self.name, code)
-
-    def signal(self, number):
-        self.process.send_signal(number)
-
-    def is_running(self):
-        return self.process is not None and self.process.poll() is None
-
-    def ask(self, path, timeout=2):
+    def __exit__(self, *what):
         try:
-            status, body = call(self.port, "GET", path, timeout=timeout)
-            return body if status == 200 else None
-        except (OSError, http.client.HTTPException, ValueError):
-            return None
-
-    def log(self):
-        with open(os.path.join(self.dir, "log"), encoding="utf-8", errors="replace") as f:
-            return f.read()
-
-    def leads(self):
-        body = self.ask("/v2/stats/self", 1)
-        return body is not None and body.get("state") == "StateLeader"
-
-    def id(self):
-        return wait_for(lambda: self.ask("/v2/stats/self"), "its id")["id"]
+            super().__exit__(*what)
+        finally:
+            self.proxy.stop()
 
 
-class Cluster:
-    def __init__(self, n, proxied=False, flags=()):
-        self.dir = tempfile.mkdtemp(prefix="copse-faults-")
-        self.flags = FAST + list(flags)
-        self.named = n
-        self.members = [Member(self, i + 1, proxied) for i in range(n)]
+@contextlib.contextmanager
+def running(n, proxied=False, flags=()):
+    """A cluster that takes writes."""
+    with Cluster(n, *flags, member=Separable if proxied else Member) as cluster:
+        cluster.launch()
+        wait_ready(cluster)
+        yield cluster
+        for m in cluster.running():
+            m.kill()
 
-    def initial(self):
-        return ",".join("%s=%s" % (m.name, m.peer()) for m in self.members)
 
-    def replace(self, dead):
-        """Another member in the place of one that will not come back, as it is done by hand."""
-        id_of_dead = dead.id()
-        dead.kill()
-        shutil.rmtree(os.path.join(dead.dir, "data"))
-        self.members.remove(dead)
-        self.named += 1
-        new = Member(self, self.named, False)
-        new.joins = ["--initial-cluster-state", "existing"]
-        for method, path, body, good in (("DELETE", "/v2/members/" + id_of_dead, None, 204),
-                                         ("POST", "/v2/members", json.dumps({"peerURLs": [new.peer()]}), 201)):
-            wait_for(lambda m=method, p=path, b=body, g=good: self.changes(m, p, b, g), method + " of a member")
-        self.members.append(new)
-        new.start()
-        # Until it votes another loss would be one too many.
-        added, votes = "by=add member=" + new.id(), "members.quorum voters=%d standbys=0" % len(self.members)
-        wait_for(lambda: all(votes in m.log().rpartition(added)[2] for m in self.members if m is not new), new.name + " as a voter")
-        return new
+def wait_ready(cluster):
+    """Every running member takes writes."""
+    for m in cluster.running():
+        m.insist("/ready", m.name)
 
-    def changes(self, method, path, body, good):
-        """False while nobody leads who could do it, or the answer was lost; a removal may have been done before."""
-        try:
-            status, _ = call(self.members[0].port, method, path, body)
-        except (OSError, http.client.HTTPException):
-            return False
-        return status == good or method == "DELETE" and status == 410 or method == "POST" and status == 409
 
-    def __enter__(self):
-        for m in self.members:
-            m.start()
-        self.wait_ready()
-        return self
+def wait_same(cluster):
+    """All members come to the same state. Gives it."""
+    def same():
+        states = [m.read("/v2/keys/r?recursive=true&sorted=true") for m in cluster.running()]
+        return states[0] if states and all(s == states[0] for s in states) else None
+    return wait_for(same, "the same state everywhere")
 
-    def __exit__(self, kind, *_):
-        for m in self.members:
-            if m.is_running():
-                m.signal(signal.SIGCONT)
-                m.kill()
-            if m.proxy:
-                m.proxy.stop()
-        if kind is not None:
-            for m in self.members:
-                with open(os.path.join(m.dir, "log"), errors="replace") as f:
-                    print("---- %s (%d)\n%s" % (m.name, m.port, "".join(f.readlines()[-25:])), file=sys.stderr)
-        shutil.rmtree(self.dir, ignore_errors=True)
 
-    def wait_ready(self):
-        """Every running member takes writes."""
-        for m in self.members:
-            if m.is_running():
-                wait_for(lambda m=m: self.writes(m), "a write through " + m.name)
-
-    @staticmethod
-    def writes(m):
-        assert m.is_running(), m.name + " has ended"
-        try:
-            return call(m.port, "PUT", "/v2/keys/ready", {"value": m.name})[0] in (200, 201)
-        except (OSError, http.client.HTTPException):
-            return False
-
-    def leader(self, among=None):
-        return wait_for(lambda: next((m for m in among or self.members if m.is_running() and m.leads()), None), "a leader")
-
-    def wait_same(self):
-        """All members come to the same state. Gives it."""
-        def same():
-            states = [m.ask("/v2/keys/r?recursive=true&sorted=true", 10) for m in self.members if m.is_running()]
-            return states[0] if states and states[0] and all(s == states[0] for s in states) else None
-        return wait_for(same, "the same state everywhere")
+def replace_member(cluster, dead):
+    """Another member in the place of one that will not come back, as it is done by hand."""
+    id_of_dead = dead.own_id()
+    dead.kill()
+    cluster.all.remove(dead)
+    new, through = cluster.more(), cluster.all[0]
+    # After a lost response, the change may be done already.
+    wait_for(lambda: through.try_ask("DELETE", "/v2/members/" + id_of_dead).status in (204, 410), "the removal of a member")
+    wait_for(lambda: through.try_ask("POST", "/v2/members", {"peerURLs": [new.peer]}).status in (201, 409), "a new member")
+    new.flags += ["--initial-cluster-state", "existing"]
+    cluster.launch(new)
+    # Until it votes another loss would be one too many.
+    added, votes = "by=add member=" + new.own_id(), "members.quorum voters=%d standbys=0" % len(cluster.all)
+    wait_for(lambda: all(votes in m.log().rpartition(added)[2] for m in cluster.all if m is not new), new.name + " as a voter")
 
 
 class Load:
@@ -200,7 +113,7 @@ class Load:
         self.newest = 0  # when the newest of the acknowledged writes began
         self.kept = []  # keys of their own that were acknowledged
         self.ended = False
-        self.targets = list(cluster.members)
+        self.targets = list(cluster.all)
         self.threads = [threading.Thread(target=self._client, args=(i,), daemon=True) for i in range(CLIENTS)]
 
     def __enter__(self):
@@ -295,12 +208,12 @@ class Load:
 
     def check(self):
         """After the end: what is there now belongs to the histories as a last read."""
-        for m in self.cluster.members:
+        for m in self.cluster.all:
             if m.is_running():  # quorum: what others were told may still be on its way to this one
-                there = wait_for(lambda m=m: m.ask("/v2/keys/kept?quorum=true", 60), "what is kept")["node"]["nodes"]
+                there = wait_for(lambda m=m: m.read("/v2/keys/kept?quorum=true"), "what is kept")["node"]["nodes"]
                 lost = set(self.kept) - {n["value"] for n in there}
                 assert not lost, "%s has lost %d of %d, seed %d: %s" % (m.name, len(lost), len(self.kept), self.seed, sorted(lost)[:9])
-        state = self.cluster.wait_same()
+        state = wait_same(self.cluster)
         now = {n["key"].rsplit("/", 1)[1]: n["value"] for n in state["node"].get("nodes", ())}
         at = time.monotonic()
         for register, ops in sorted(self.ops.items()):
@@ -312,7 +225,7 @@ class Load:
 def under_load(cluster, seed, disturb, *args):
     with Load(cluster, seed) as load:
         disturb(cluster, load, *args)
-        cluster.wait_ready()
+        wait_ready(cluster)
         load.wait_writes(20)
     load.check()
     return load
@@ -322,7 +235,7 @@ def under_load(cluster, seed, disturb, *args):
 
 def leader_first(cluster):
     leader = cluster.leader()
-    return [leader] + [m for m in cluster.members if m is not leader]
+    return [leader] + [m for m in cluster.all if m is not leader]
 
 
 def kill(cluster, load, times, which):
@@ -333,8 +246,8 @@ def kill(cluster, load, times, which):
             m.kill()
         load.wait_writes(20)
         for m in gone:
-            m.start()
-        cluster.wait_ready()
+            cluster.launch(m)
+        wait_ready(cluster)
 
 
 def freeze_leader(cluster, load, times):
@@ -345,16 +258,16 @@ def freeze_leader(cluster, load, times):
         cluster.leader(others)
         load.wait_writes(20)
         leader.signal(signal.SIGCONT)
-        load.targets = cluster.members
+        load.targets = cluster.all
         load.wait_writes(20)
 
 
 def heal(cluster, load):
     """All hear each other again, and all are asked."""
-    load.targets = cluster.members
-    for m in cluster.members:
+    load.targets = cluster.all
+    for m in cluster.all:
         m.proxy.heal()
-    cluster.wait_ready()
+    wait_ready(cluster)
 
 
 def cut_leader(cluster, load, times):
@@ -362,7 +275,7 @@ def cut_leader(cluster, load, times):
         leader, *others = leader_first(cluster)
         leader.proxy.cut()
         for m in others:
-            m.proxy.cut(leader.id())
+            m.proxy.cut(leader.own_id())
         cluster.leader(others)
         load.targets = others
         load.wait_writes(20)
@@ -373,7 +286,7 @@ def cut_one_way(cluster, load, times):
     """The leader is not heard by one member, but hears it."""
     for _ in range(times):
         leader, deaf, *others = leader_first(cluster)
-        deaf.proxy.cut(leader.id())
+        deaf.proxy.cut(leader.own_id())
         load.targets = [leader] + others
         load.wait_writes(50)
         heal(cluster, load)
@@ -384,7 +297,7 @@ def cut_in_two(cluster, load, times):
     for _ in range(times):
         members = leader_first(cluster)
         few, many = members[:2], members[2:]
-        ids = {m: m.id() for m in members}
+        ids = {m: m.own_id() for m in members}
         for here, there in ((few, many), (many, few)):
             for m in here:
                 m.proxy.cut(*(ids[x] for x in there))
@@ -397,72 +310,72 @@ def cut_in_two(cluster, load, times):
 def upgrade(cluster, load, times):
     """Each is stopped and comes back as another file of the program, as a package leaves it."""
     for i in range(times):
-        program = os.path.join(cluster.dir, "copse-%d" % i)
+        program = os.path.join(cluster.top, "copse-%d" % i)
         shutil.copy(os.environ["COPSE"], program)
-        for m in cluster.members:
-            m.stop()
+        for m in cluster.all:
+            assert m.stop() == 0
             m.program = program
             load.wait_writes(5)
-            m.start()
-            cluster.wait_ready()
+            cluster.launch(m)
+            wait_ready(cluster)
 
 
 def replace(cluster, load, times):
     """Every member is lost and another takes its place, the leader first."""
     for _ in range(times):
-        old = sorted(cluster.members, key=lambda m: not m.leads())
+        old = sorted(cluster.all, key=lambda m: not m.leads())
         for m in old:
-            load.targets = [x for x in cluster.members if x is not m]
-            cluster.replace(m)
-            load.targets = list(cluster.members)
+            load.targets = [x for x in cluster.all if x is not m]
+            replace_member(cluster, m)
+            load.targets = list(cluster.all)
             load.wait_writes(20)
-            cluster.wait_ready()
+            wait_ready(cluster)
 
 
 # ---- tests ----
 
 def leaders_are_killed(seed, full):
-    with Cluster(3) as c:
+    with running(3) as c:
         under_load(c, seed, kill, 5 if full else 1, slice(1))
 
 
 def followers_are_killed(seed, full):
-    with Cluster(3) as c:
+    with running(3) as c:
         under_load(c, seed, kill, 5 if full else 1, slice(1, 2))
 
 
 def a_leader_is_frozen(seed, full):
-    with Cluster(3) as c:
+    with running(3) as c:
         under_load(c, seed, freeze_leader, 5 if full else 1)
 
 
 def a_leader_is_cut_off(seed, full):
-    with Cluster(3, proxied=True) as c:
+    with running(3, proxied=True) as c:
         under_load(c, seed, cut_leader, 5 if full else 1)
 
 
 def one_direction_is_cut(seed, full):
-    with Cluster(3, proxied=True) as c:
+    with running(3, proxied=True) as c:
         under_load(c, seed, cut_one_way, 5 if full else 1)
 
 
 def upgrades_roll(seed, full):
-    with Cluster(3) as c:
+    with running(3) as c:
         under_load(c, seed, upgrade, 3 if full else 1)
 
 
 def members_are_replaced(seed, full):
-    with Cluster(3, flags=["--strict-reconfig-check=false"]) as c:
+    with running(3, flags=["--strict-reconfig-check=false"]) as c:
         under_load(c, seed, replace, 1)
 
 
 def five_are_cut_in_two(seed, full):
-    with Cluster(5, proxied=True) as c:
+    with running(5, proxied=True) as c:
         under_load(c, seed, cut_in_two, 3 if full else 1)
 
 
 def two_of_five_are_killed(seed, full):
-    with Cluster(5) as c:
+    with running(5) as c:
         under_load(c, seed, kill, 3 if full else 1, slice(2))
 
 
@@ -474,58 +387,42 @@ def a_lagging_member_gets_a_snapshot(seed, full):
         for i in range(600):
             assert call(leader.port, "PUT", "/v2/keys/fill/%d" % (i % 50), {"value": "x" * 1000})[0] in (200, 201)
         load.wait_writes(20)
-        late.start()
-        cluster.wait_ready()
+        cluster.launch(late)
+        wait_ready(cluster)
 
-    with Cluster(3, flags=["--snapshot-count", "100"]) as c:
+    with running(3, flags=["--snapshot-count", "100"]) as c:
         under_load(c, seed, disturb)
 
 
 def any_order_of_start_and_stop(seed, full):
     draw = random.Random(seed)
-    cluster = Cluster(3)
-    for m in cluster.members[:1]:  # alone: it waits
-        m.start()
-    wait_for(lambda: cluster.members[0].ask("/version"), "a lonely member that answers")
-    assert cluster.members[0].ask("/health") is None
-    with cluster_of(cluster, cluster.members[1:]):
-        assert call(cluster.members[0].port, "PUT", "/v2/keys/r/a", {"value": "1"})[0] == 201
+    with Cluster(3) as cluster:
+        cluster.launch(cluster.all[0])  # alone: it waits
+        wait_for(lambda: cluster.all[0].read("/version"), "a lonely member that answers")
+        assert not cluster.all[0].is_healthy()
+        cluster.launch(*cluster.all[1:])
+        wait_ready(cluster)
+        assert call(cluster.all[0].port, "PUT", "/v2/keys/r/a", {"value": "1"})[0] == 201
         for _ in range(3 if full else 1):
-            order = draw.sample(cluster.members, 3)
+            order = draw.sample(cluster.all, 3)
             for m in order:
-                m.stop()
+                assert m.stop() == 0
             for m in draw.sample(order, 3):
-                m.start()
-            cluster.wait_ready()
-            assert cluster.wait_same()["node"]["nodes"][0]["value"] == "1"
-
-
-class cluster_of:
-    """Starts the rest, and ends all."""
-
-    def __init__(self, cluster, rest):
-        self.cluster, self.rest = cluster, rest
-
-    def __enter__(self):
-        for m in self.rest:
-            m.start()
-        self.cluster.wait_ready()
-
-    def __exit__(self, *what):
-        self.cluster.__exit__(*what)
+                cluster.launch(m)
+            wait_ready(cluster)
+            assert wait_same(cluster)["node"]["nodes"][0]["value"] == "1"
 
 
 def without_quorum_nothing_is_written(seed, full):
-    with Cluster(3) as c:
-        call(c.members[0].port, "PUT", "/v2/keys/r/a", {"value": "1"})
-        for m in c.members[1:]:
+    with running(3) as c:
+        call(c.all[0].port, "PUT", "/v2/keys/r/a", {"value": "1"})
+        for m in c.all[1:]:
             m.kill()
-        status, body = call(c.members[0].port, "PUT", "/v2/keys/r/a", {"value": "2"}, timeout=60)
+        status, body = call(c.all[0].port, "PUT", "/v2/keys/r/a", {"value": "2"}, timeout=60)
         assert (status, body["errorCode"]) == (500, 300), (status, body)
-        assert call(c.members[0].port, "GET", "/v2/keys/r/a")[1]["node"]["value"] == "1"
-        for m in c.members[1:]:
-            m.start()
-        c.wait_ready()
+        assert call(c.all[0].port, "GET", "/v2/keys/r/a")[1]["node"]["value"] == "1"
+        c.launch(*c.all[1:])
+        wait_ready(c)
 
 
 def the_tool_for_three_members(seed, full):
@@ -591,10 +488,10 @@ def time_to_write_again(seed, full):
             leader = cluster.leader()
             leader.kill()
             times.append(1000 * load.time_to_write())
-            leader.start()
-            cluster.wait_ready()
+            cluster.launch(leader)
+            wait_ready(cluster)
 
-    with Cluster(3, flags=USUAL) as c:
+    with running(3, flags=USUAL) as c:
         load = under_load(c, seed, disturb)
     print("first acknowledged write after 20 kills of the leader, ms: median %.0f, best %.0f, worst %.0f; %d writes acknowledged, "
           "none lost" % (statistics.median(times), min(times), max(times), load.written))
@@ -624,7 +521,7 @@ def main():
     print("seed", args.seed)
     # Some side by side, since they mostly wait; figures want to be alone.
     quick = QUICK if os.environ.get("COPSE_SANITIZE", "no") == "no" else UNDER_LOAD
-    return group.run(QUICK + SLOW if args.full or args.names else quick, args.names, 1 if args.full else 3,
+    return harness.run(QUICK + SLOW if args.full or args.names else quick, args.names, 1 if args.full else 3,
                      (args.seed, args.full))
 
 

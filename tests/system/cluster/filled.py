@@ -6,14 +6,15 @@ it once there is room. Nothing acknowledged is lost.
 
 As full.py: where no small file systems can be mounted, the test is skipped with the reason. Standard library only."""
 import http.client
-import json
 import os
 import sys
 import threading
 
 import full
-from lib import group
-from lib.group import wait_for
+
+from lib.cluster import Cluster
+from lib.harness import wait_for
+from lib.member import copse
 
 
 class Writer(threading.Thread):
@@ -30,13 +31,13 @@ class Writer(threading.Thread):
             while not self.ended:
                 i += 1
                 key, value = "/w%d/%d" % (self.number, i), "%d." % i + "x" * 300
-                status, _, text = self.member.ask("PUT", "/v2/keys" + key, "value=" + value)
-                if status == 201:
+                response = self.member.ask("PUT", "/v2/keys" + key, "value=" + value)
+                if response.status == 201:
                     self.known[key] = value
-                elif status == 500 and json.loads(text)["errorCode"] == 300:
-                    self.refusals.append(json.loads(text)["cause"])
+                elif response.status == 500 and response.json["errorCode"] == 300:
+                    self.refusals.append(response.json["cause"])
                 else:
-                    self.wrong = "%s: %s" % (status, text)
+                    self.wrong = "%s: %s" % (response.status, response.text)
                     return
         except (OSError, http.client.HTTPException, ValueError) as e:
             self.wrong = repr(e)
@@ -50,7 +51,7 @@ class Writer(threading.Thread):
 
 def tree(member):
     found = {}
-    full.recovery.flatten(json.loads(member.ask("GET", "/v2/keys/?recursive=true")[2])["node"], found)
+    full.recovery.flatten(member.ask("GET", "/v2/keys/?recursive=true").json["node"], found)
     return found
 
 
@@ -71,7 +72,7 @@ def fill(g, victim, writers, filler):
 
 
 def inside(top):
-    with group.Group(3) as g:
+    with Cluster(3) as g:
         for i, m in enumerate(g.all):
             m.data = os.path.join(top, str(i + 1), "data")
         g.start()
@@ -97,7 +98,7 @@ def inside(top):
                 return [k for k, v in known.items() if have.get(k) != v]
             wait_for(lambda lost=lost: not lost(), "%s has lost some of %d" % (m.name, len(known)))
             assert m.stop() == 0
-            assert group.copse("verify", m.data)[0] == 0
+            assert copse("verify", m.data)[0] == 0
     print("%d values acknowledged around full disks, none lost; refused %d: %s" % (len(known), len(refusals), sorted(set(refusals))))
     return 0
 

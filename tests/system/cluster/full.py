@@ -13,7 +13,8 @@ import tempfile
 import threading
 
 import recovery
-from recovery import harness
+
+from lib import harness
 
 ROOM_MIB = 48  # for the data, of which the log takes 5 at first and 16 soon
 INSIDE = "COPSE_TEST_INSIDE"
@@ -76,15 +77,15 @@ class Writer(threading.Thread):
             i = 0
             while self.refusal is None:
                 key, value = "/w%d/%d" % (self.number, i), "%d-" % i + "x" * self.size
-                status, answer, _ = self.member.ask("PUT", "/v2/keys" + key, "value=" + value)
-                if status == 201:
+                response = self.member.ask("PUT", "/v2/keys" + key, "value=" + value)
+                if response.status == 201:
                     self.known[key] = value
-                elif status == 500 and answer["errorCode"] == 300:
-                    self.refusal = answer["cause"]
+                elif response.status == 500 and response.json["errorCode"] == 300:
+                    self.refusal = response.json["cause"]
                     if "may still take effect" in self.refusal:
                         self.open[key] = value
                 else:
-                    self.wrong = "%s: %s" % (status, answer)
+                    self.wrong = "%s: %s" % (response.status, response.json)
                     return
                 i += 1
         except Exception as e:
@@ -109,17 +110,17 @@ def round_of(member, filler, keep, size, known, maybe):
     assert all(have.get(k) == v for k, v in known.items()), "an acknowledged value cannot be read"
     assert member.ask("GET", "/health")[0] == 200
     past = member.ask("GET", "/v2/keys/watched?wait=true&waitIndex=1")
-    assert past[0] == 200 and past[1]["action"] in ("create", "set"), past
+    assert past[0] == 200 and past.json["action"] in ("create", "set"), past
     assert member.ask("DELETE", "/v2/keys/watched")[0] == 500, "a deletion is a write"
-    status, answer, _ = member.ask("PUT", "/v2/keys/watched?prevExist=true", "value=refused")
-    assert (status, answer["errorCode"]) == (500, 300), answer
+    response = member.ask("PUT", "/v2/keys/watched?prevExist=true", "value=refused")
+    assert (response.status, response.json["errorCode"]) == (500, 300), response.json
     waiting = member.watch("/watched")
     filler.give()
 
     def taken():
-        status, answer, _ = member.ask("PUT", "/v2/keys/watched", "value=again")
-        assert status == 200 or "no room" in answer["cause"], answer
-        return status == 200
+        response = member.ask("PUT", "/v2/keys/watched", "value=again")
+        assert response.status == 200 or "no room" in response.json["cause"], response.json
+        return response.status == 200
     harness.wait_for(taken, "there is room, and writes are still refused")
     for w in (watch, waiting):
         line = w.readline()
@@ -129,14 +130,14 @@ def round_of(member, filler, keep, size, known, maybe):
 
 def tree(member):
     have = {}
-    recovery.flatten(member.ask("GET", "/v2/keys/?recursive=true")[1]["node"], have)
+    recovery.flatten(member.ask("GET", "/v2/keys/?recursive=true").json["node"], have)
     return have
 
 
-class Member(recovery.Member):
+class Watched(recovery.Lone):
     def watch(self, key):
         """A stream that has begun."""
-        s = harness.socket.create_connection(("127.0.0.1", self.port), timeout=harness.PATIENCE_S)
+        s = self.connect()
         s.sendall(("GET /v2/keys%s?wait=true&stream=true HTTP/1.1\r\nHost: a\r\n\r\n" % key).encode())
         f = s.makefile("rb")
         s.close()
@@ -167,7 +168,7 @@ def check(member, known, maybe):
 
 def inside(top):
     filler, known, maybe = Filler(top), {}, {}
-    member = Member(top, ["--snapshot-count", "1000000"])
+    member = Watched(top, ["--snapshot-count", "1000000"])
     member.start()
     try:
         assert member.ask("PUT", "/v2/keys/watched", "value=1")[0] == 201
@@ -186,7 +187,7 @@ def inside(top):
         print("FAIL: %s; %s" % (e, member.tail()))
         return 1
     finally:
-        if member.process.poll() is None:
+        if member.is_running():
             member.kill()
     print("%d values acknowledged around a full disk, %d left open, all as they should be" % (len(known), len(maybe)))
     return 0

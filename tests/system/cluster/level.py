@@ -6,13 +6,13 @@
 Skipped where git does not have the released commit, as in an unpacked tarball.
 """
 import http.client
-import json
 import os
 import re
 import sys
 import threading
 
-from lib.group import Group, run, wait_for
+from lib.cluster import Cluster
+from lib.harness import run, wait_for
 from lib.released_program import released_program
 
 RELEASED = "5a1ec76"
@@ -21,9 +21,9 @@ NEW = os.environ.get("COPSE")
 
 def increment(member, by=1):
     """Status, and the sum or the name of the member that is in the way."""
-    status, _, text = member.ask("PATCH", "/v2/keys/n", "incr=%d" % by)
-    answer = json.loads(text) if text[:1] == "{" else {}
-    return status, int(answer["node"]["value"]) if status < 300 else answer.get("cause")
+    response = member.ask("PATCH", "/v2/keys/n", "incr=%d" % by)
+    answer = response.json if response.text[:1] == "{" else {}
+    return response.status, int(answer["node"]["value"]) if response.status < 300 else answer.get("cause")
 
 
 def start_known(g, *members):
@@ -41,12 +41,12 @@ def replace(g, member, program):
 
 
 def an_upgrade_can_be_undone_until_the_first_use(old):
-    with Group(3) as g:
+    with Cluster(3) as g:
         a, b, c = g.all
         for m in g.all:
             m.program = old
         g.start()
-        a.put("/k", "old")
+        a.insist("/k", "old")
         replace(g, a, NEW)
         replace(g, b, NEW)
         assert {increment(m) for m in (a, b)} == {(503, "m3")}
@@ -54,7 +54,7 @@ def an_upgrade_can_be_undone_until_the_first_use(old):
         replace(g, c, NEW)
         replace(g, a, old)  # nobody has used anything new
         assert {increment(m) for m in (b, c)} == {(503, "m1")}
-        a.put("/k", "new")
+        a.insist("/k", "new")
         replace(g, a, NEW)
         assert [increment(m) for m in g.all] == [(201, 1), (200, 2), (200, 3)]
         for m in g.all:
@@ -63,7 +63,7 @@ def an_upgrade_can_be_undone_until_the_first_use(old):
         # From now on the released program cannot go on with the data, and says so instead of having other data.
         assert b.stop() == 0
         b.program = old
-        b.start(g.cluster(), *g.flags)
+        b.launch(g.initial(), *g.flags)
         assert b.ended() == 1
         assert "written by a later version" in b.log(), b.log()[-2000:]
         b.program = NEW
@@ -73,13 +73,13 @@ def an_upgrade_can_be_undone_until_the_first_use(old):
 
 def a_member_comes_back_as_an_old_program(old):
     """It was away when the level rose. It must not go on with data that it does not know, and loses nothing."""
-    with Group(3) as g:
+    with Cluster(3) as g:
         start_known(g)
         late = g.all[2]
         assert late.stop() == 0
         assert increment(g.all[0]) == (201, 1)
         late.program = old
-        late.start(g.cluster(), *g.flags)
+        late.launch(g.initial(), *g.flags)
         assert late.ended() == 1
         assert "written by a later version" in late.log(), late.log()[-2000:]
         for m in g.all[:2]:
@@ -92,24 +92,21 @@ def a_member_comes_back_as_an_old_program(old):
 def a_raw_upload_can_be_safe(old):
     """An old member would store an empty value; it refuses what has no type."""
     for program, status in (old, 400), (NEW, 201):
-        with Group(1) as g:
+        with Cluster(1) as g:
             g.all[0].program = program
             g.start()
-            conn = http.client.HTTPConnection(g.all[0].client[len("http://"):])
-            conn.request("PUT", "/v2/keys/k?raw", b"value", {"Content-Type": "/"})
-            assert conn.getresponse().status == status, program
-            conn.close()
+            assert g.all[0].ask("PUT", "/v2/keys/k?raw", b"value", {"Content-Type": "/"}).status == status, program
             assert g.all[0].get("/k") == (None if program == old else "value")
 
 
 def an_old_member_gets_a_snapshot_of_a_new_leader(old):
-    with Group(3, "--snapshot-count", "50") as g:
+    with Cluster(3, "--snapshot-count", "50") as g:
         late = g.all[2]
         late.program = old
         g.start()
         assert late.stop() == 0
         for i in range(200):
-            g.all[0].put("/k%d" % (i % 7), "x" * 100 + str(i))
+            g.all[0].insist("/k%d" % (i % 7), "x" * 100 + str(i))
         for m in g.all[:2]:
             wait_for(lambda m=m: "snapshot.taken" in m.log(), "no snapshot")
             assert m.stop() == 0  # a member keeps the log behind its newest snapshot at a start
@@ -122,7 +119,7 @@ def an_old_member_gets_a_snapshot_of_a_new_leader(old):
 
 def no_addition_is_lost_while_the_level_rises(old):
     """Clients begin before all members are new, and the leader stops when the level has just risen."""
-    with Group(3) as g:
+    with Cluster(3) as g:
         g.all[2].program = old
         g.start()
         known, open_ends, enough = [], [], threading.Event()
@@ -130,13 +127,13 @@ def no_addition_is_lost_while_the_level_rises(old):
         def add(n):
             while not enough.is_set():
                 try:
-                    status, _, text = g.all[n % 3].ask("PATCH", "/v2/keys/n?raw", "incr=1")
+                    status, body = g.all[n % 3].ask("PATCH", "/v2/keys/n?raw", "incr=1")
                 except ConnectionRefusedError:
                     continue  # this member is away: nothing was sent
                 except (OSError, http.client.HTTPException):
                     status = 0
                 if status in (200, 201):
-                    known.append(int(text))
+                    known.append(int(body))
                 elif status not in (405, 503):
                     open_ends.append(status)
         clients = [threading.Thread(target=add, args=(n,)) for n in range(6)]
@@ -153,7 +150,7 @@ def no_addition_is_lost_while_the_level_rises(old):
             enough.set()
             for client in clients:
                 client.join()
-        total = int(json.loads(g.all[0].ask("GET", "/v2/keys/n?quorum=true")[2])["node"]["value"])
+        total = int(g.all[0].ask("GET", "/v2/keys/n?quorum=true").json["node"]["value"])
         assert len(set(known)) == len(known), "a number was given twice"
         assert len(known) <= total <= len(known) + len(open_ends), (len(known), total, len(open_ends))
 

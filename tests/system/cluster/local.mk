@@ -27,13 +27,11 @@ REDUCED_TESTS += %D%/damage.py %D%/storage.py
 # sanitizers how members change
 dist_check_SCRIPTS += %D%/members.py
 PLAIN_TESTS += %D%/members.py
-EXTRA_DIST += tests/lib/group.py
 
 # clusters of real processes under load, and the checker of their histories
 dist_check_SCRIPTS += %D%/faults.py tests/lib/test_linear.py
 LOAD_TESTS += %D%/faults.py
 PLAIN_TESTS += tests/lib/test_linear.py
-EXTRA_DIST += tests/lib/linear.py tests/lib/proxy.py
 
 # transactions and locks while members are killed; faults.py shows the thread sanitizer the same threads
 dist_check_SCRIPTS += %D%/txn.py
@@ -56,7 +54,7 @@ PLAIN_TESTS += %D%/tls.py
 dist_check_SCRIPTS += %D%/discovery.py %D%/discovery_dns.py
 SINGLE_THREADED_TESTS += %D%/discovery_dns.py
 PLAIN_TESTS += %D%/discovery.py
-EXTRA_DIST += %D%/discovery.jsonl tests/lib/own_network.py
+EXTRA_DIST += %D%/discovery.jsonl
 
 # what passes requests on to members
 dist_check_SCRIPTS += %D%/proxy.py %D%/proxy_corpus.py
@@ -75,9 +73,8 @@ PLAIN_TESTS += %D%/filled.py
 # what a released program wrote, and a cluster that is upgraded from it
 dist_check_SCRIPTS += %D%/level.py %D%/released_data.py %D%/upgrade.py
 PLAIN_TESTS += %D%/level.py %D%/released_data.py %D%/upgrade.py
-EXTRA_DIST += %D%/released tests/lib/released_program.py
+EXTRA_DIST += %D%/released
 
 # copies that clients of /v2/watch keep
 dist_check_SCRIPTS += %D%/watch.py
 LOAD_TESTS += %D%/watch.py
-EXTRA_DIST += tests/lib/watch_copy.py

@@ -16,13 +16,16 @@ import sys
 import threading
 import urllib.request
 
-from lib import group
-from lib.group import Group, copse, wait_for
+from lib import harness
+from lib.client import JSON
+from lib.cluster import Cluster, FAST
+from lib.harness import wait_for
+from lib.member import Member, copse
 from lib.ports import refusing_port
 
 
 def ctl(member, *words):
-    return copse("--endpoints", member.client, *words)
+    return copse("--endpoints", member.url, *words)
 
 
 def is_voter_everywhere(g, members):
@@ -50,20 +53,20 @@ def speaks_of_peers(member, others):
 
     for other in others:
         def told():
-            text = member.ask("GET", "/metrics")[2]
+            text = member.ask("GET", "/metrics").text
             return (sample(text, "etcd_network_active_peers", member.own_id(), other.own_id()) == 1 and
                     sample(text, "etcd_network_peer_sent_bytes_total", other.own_id()) > 0 and
                     sample(text, "etcd_network_peer_received_bytes_total", other.own_id()) > 0)
         wait_for(told, "metrics do not speak of " + other.name)
     if shutil.which("promtool"):
-        subprocess.run(["promtool", "check", "metrics"], input=member.ask("GET", "/metrics")[2], text=True, check=True)
+        subprocess.run(["promtool", "check", "metrics"], input=member.ask("GET", "/metrics").text, text=True, check=True)
 
 
 def test_founded():
     """Three that start one after the other; ids, names and indexes are those of etcd; each serves, and takes commands."""
-    with Group(3) as g:
+    with Cluster(3) as g:
         a, b, c = g.all
-        a.start(g.cluster(), *g.flags)
+        a.launch(g.initial(), *g.flags)
         # nothing is committed yet, and all are known, to clients and to members
         wait_for(lambda: a.try_ask("GET", "/version")[0] == 200, "it does not answer alone")
         founders = sorted((m.name, [m.peer], []) for m in g.all)
@@ -71,7 +74,7 @@ def test_founded():
         with urllib.request.urlopen(a.peer + "/members", timeout=60) as answer:
             told = json.load(answer)
         assert sorted((m["name"], m["peerURLs"], m.get("clientURLs", [])) for m in told) == founders, told
-        b.start(g.cluster(), *g.flags)
+        b.launch(g.initial(), *g.flags)
         wait_for(a.is_healthy, "two of three find no leader")
         # known before it has ever run
         wait_for(lambda: [(m["peerURLs"], m["clientURLs"]) for m in a.members() if m["name"] == "m3"] == [([c.peer], [])],
@@ -80,7 +83,7 @@ def test_founded():
         is_voter_everywhere(g, g.all)
         wait_for(lambda: a.index() == 3 + announced(a) >= 7, "an index for each founder, one for each announcement")
         for m in g.all:
-            m.put("/by-" + m.name, m.name)
+            m.insist("/by-" + m.name, m.name)
         for m in g.all:
             for x in g.all:
                 m.has("/by-" + x.name, x.name)
@@ -88,13 +91,13 @@ def test_founded():
             assert code == 0 and text.count("isLeader=true") == 1 and text.count("clientURLs=http") == 3, text
             code, text = ctl(m, "cluster-health")
             assert code == 0 and "cluster is healthy" in text, text
-            assert m.ask("GET", "/v2/machines")[2] == ", ".join(sorted(x.client for x in g.all))
+            assert m.ask("GET", "/v2/machines").text == ", ".join(sorted(x.url for x in g.all))
         leads = wait_for(lambda: next((m for m in g.all if m.leader() == m.own_id()), None), "no leader")
         speaks_of_peers(leads, [m for m in g.all if m is not leads])
         # flags do not count any more: the directory says who this is
         id_of_a = a.own_id()
         assert a.stop() == 0
-        a.start("other=http://127.0.0.1:1", "--initial-cluster-token", "other", *g.flags)
+        a.launch("other=http://127.0.0.1:1", "--initial-cluster-token", "other", *g.flags)
         wait_for(a.is_healthy, "no leader after a restart")
         assert a.own_id() == id_of_a
         a.has("/by-m3", "m3")
@@ -102,26 +105,26 @@ def test_founded():
         for m in g.all:
             assert m.stop() == 0
         for m in g.all:
-            m.start("%s=%s" % (m.name, m.peer), *g.flags)
+            m.launch("%s=%s" % (m.name, m.peer), *g.flags)
         for m in g.all:
             m.has("/by-m3", "m3")
-        a.put("/again", "yes")
+        a.insist("/again", "yes")
 
 
 def test_counted():
     """/v2/stats of leader and followers: who they are from the start on, what they answered and what was not sent, and rates
     as long as there is traffic."""
-    with Group(3) as g:
+    with Cluster(3) as g:
         a, b, c = g.all
         for m in (a, b):
-            m.start(g.cluster(), *g.flags)
+            m.launch(g.initial(), *g.flags)
         leader_id = wait_for(a.leader, "two of three find no leader")
         leader, other = (a, b) if a.own_id() == leader_id else (b, a)
         id_of_c = [m["id"] for m in a.members() if m["name"] == "m3"][0]
 
         def stats(m, which):
-            status, _, text = m.ask("GET", "/v2/stats/" + which)
-            return status, json.loads(text)
+            response = m.ask("GET", "/v2/stats/" + which)
+            return response.status, response.json
 
         def follower(member_id):
             return stats(leader, "leader")[1]["followers"][member_id]
@@ -134,7 +137,7 @@ def test_counted():
         before = {m: stats(m, "self")[1] for m in g.all}
         success = follower(other.own_id())["counts"]["success"]
         for i in range(20):
-            leader.put("/k/%d" % i, "v" * 100)
+            leader.insist("/k/%d" % i, "v" * 100)
         # an answer is counted for each, and its time taken
         for m in (other, c):
             m.has("/k/19", "v" * 100)
@@ -148,7 +151,7 @@ def test_counted():
         assert stats(leader, "self")[1]["recvAppendRequestCnt"] == before[leader]["recvAppendRequestCnt"]
 
         def has_rates(m, way):
-            leader.put("/rate", "v")
+            leader.insist("/rate", "v")
             now = stats(m, "self")[1]
             return now.get(way + "PkgRate", 0) > 0 and now.get(way + "BandwidthRate", 0) > 0
         wait_for(lambda: has_rates(leader, "send"), "the leader tells no rate")
@@ -174,12 +177,12 @@ def refused(member, cluster, *flags):
 
 
 def test_mistakes():
-    with Group(2) as g:
+    with Cluster(2) as g:
         a, b = g.all
-        x = group.Member(g.top, "x")
-        text = refused(x, g.cluster())
+        x = Member(*FAST, top=g.top, name="x")
+        text = refused(x, g.initial())
         assert 'couldn\'t find local name "x" in the initial cluster configuration' in text, text
-        text = refused(x, g.cluster() + ",x=http://127.0.0.1:1")
+        text = refused(x, g.initial() + ",x=http://127.0.0.1:1")
         assert "has x=http://127.0.0.1:1 but missing from --initial-advertise-peer-urls=" + x.peer in text, text
         text = refused(x, "x=%s,y=%s" % (x.peer, x.peer))
         assert "has duplicate url" in text, text
@@ -192,7 +195,7 @@ def test_mistakes():
 
         g.start()
         is_voter_everywhere(g, g.all)
-        both = g.cluster() + ",x=" + x.peer
+        both = g.initial() + ",x=" + x.peer
         text = refused(x, both, "--initial-cluster-state", "existing")
         assert "x has not been added to cluster" in text and "copse member add x " + x.peer in text, text
         text = refused(x, both)
@@ -201,19 +204,19 @@ def test_mistakes():
         assert b.stop() == 0
         kept = b.data + ".kept"
         shutil.move(b.data, kept)
-        text = refused(b, g.cluster())
+        text = refused(b, g.initial())
         assert "has already been bootstrapped" in text and "copse member remove" in text, text
-        text = refused(b, g.cluster(), "--initial-cluster-token", "other")
+        text = refused(b, g.initial(), "--initial-cluster-token", "other")
         assert "belongs to cluster" in text and "--initial-cluster-token" in text, text
-        text = refused(b, g.cluster(), "--initial-cluster-state", "existing")
+        text = refused(b, g.initial(), "--initial-cluster-state", "existing")
         assert "has already been bootstrapped" in text, text
         # the directory of another cluster
         shutil.move(kept, b.data)
-        other = group.Member(g.top, "other")
-        other.start("other=" + other.peer, *g.flags)
+        other = Member(*FAST, top=g.top, name="other")
+        other.launch("other=" + other.peer, *g.flags)
         wait_for(other.is_healthy, "a member alone does not start")
         assert other.stop() == 0
-        words = other.words(g.cluster() + ",other=" + other.peer, [])
+        words = other.words(g.initial() + ",other=" + other.peer, [])
         code, text = copse(*words)
         assert code == 1 and "give another --data-dir" in text, text
         g.start(b)
@@ -221,10 +224,10 @@ def test_mistakes():
 
 def test_killed_while_it_joins():
     """What one that joins has of the log names none but members who have gone since: started again, it asks those of today."""
-    with Group(1) as g:
+    with Cluster(1) as g:
         a = g.all[0]
         g.start()
-        writers = [threading.Thread(target=lambda n=n: [a.put("/k/%d-%d" % (n, i), "v") for i in range(750)]) for n in range(4)]
+        writers = [threading.Thread(target=lambda n=n: [a.insist("/k/%d-%d" % (n, i), "v") for i in range(750)]) for n in range(4)]
         for w in writers:
             w.start()
         for w in writers:
@@ -233,7 +236,7 @@ def test_killed_while_it_joins():
         code, text = ctl(a, "member", "add", b.name, b.peer)
         assert code == 0, text
         joins = ["--initial-cluster-state", "existing"] + g.flags
-        b.start("%s=%s,%s=%s" % (a.name, a.peer, b.name, b.peer), *joins)
+        b.launch("%s=%s,%s=%s" % (a.name, a.peer, b.name, b.peer), *joins)
         wait_for(lambda: "members.quorum voters=2" in b.log(), "it is not promoted")
         code, text = ctl(b, "member", "remove", a.own_id())
         assert code == 0 and a.ended() == 0, text
@@ -241,20 +244,20 @@ def test_killed_while_it_joins():
         code, text = ctl(b, "member", "add", c.name, c.peer)
         assert code == 0, text
         words = "%s=%s,%s=%s" % (b.name, b.peer, c.name, c.peer)
-        c.start(words, *joins)
+        c.launch(words, *joins)
         wait_for(lambda: c.try_ask("GET", "/v2/keys/k")[0] == 200, "it is sent nothing")
         c.kill()  # with the first of many entries, most likely
-        c.start(words, *joins)
+        c.launch(words, *joins)
         c.has("/k/3-749", "v")
 
 
 def test_grown_and_shrunk():
     """One becomes three by members that are added while it works; they are removed again, the leader too."""
-    with Group(1) as g:
+    with Cluster(1) as g:
         a = g.all[0]
         g.start()
         for i in range(50):
-            a.put("/k/%d" % i, "v%d" % i)
+            a.insist("/k/%d" % i, "v%d" % i)
         index, before = a.index(), announced(a)
         b, c = g.more(), g.more()
         g.add(a, b)
@@ -266,15 +269,15 @@ def test_grown_and_shrunk():
         wait_for(lambda: all("members.quorum voters=3" in m.log() for m in g.all), "not all were promoted")
         # any one may fail now
         a.kill()
-        b.put("/alive", "yes")
+        b.insist("/alive", "yes")
         g.start(a)
         a.has("/alive", "yes")
         # errors, to the byte
         # (with a URL more: the same one in the second it was added in makes the same id, and another error)
-        status, _, text = a.ask("POST", "/v2/members", json.dumps({"peerURLs": [b.peer, "http://127.0.0.1:1"]}), True)
-        assert (status, text) == (409, '{"message":"membership: peerURL exists"}'), (status, text)
-        status, _, text = a.ask("DELETE", "/v2/members/123")
-        assert (status, text) == (404, '{"message":"No such member: 123"}'), (status, text)
+        response = a.ask("POST", "/v2/members", json.dumps({"peerURLs": [b.peer, "http://127.0.0.1:1"]}), JSON)
+        assert (response.status, response.text) == (409, '{"message":"membership: peerURL exists"}'), (response.status, response.text)
+        response = a.ask("DELETE", "/v2/members/123")
+        assert (response.status, response.text) == (404, '{"message":"No such member: 123"}'), (response.status, response.text)
         # the leader goes
         leader = wait_for(a.leader, "there is no leader")
         gone = [m for m in g.all if m.own_id() == leader][0]
@@ -287,17 +290,17 @@ def test_grown_and_shrunk():
         assert "permanently removed" in gone.log()
         wait_for(lambda: left[0].leader() not in (None, leader), "no new leader")
         assert left[0].index() == before + 2, "a removal costs two indexes"
-        status, _, text = left[0].ask("DELETE", "/v2/members/" + leader)
-        assert (status, text) == (410, '{"message":"Member permanently removed: %s"}' % leader), (status, text)
+        response = left[0].ask("DELETE", "/v2/members/" + leader)
+        assert (response.status, response.text) == (410, '{"message":"Member permanently removed: %s"}' % leader), (response.status, response.text)
         # it cannot come back with what it has
-        gone.start(g.cluster(), *g.flags)
+        gone.launch(g.initial(), *g.flags)
         assert gone.ended() == 0
         # and one more: the last goes on alone
         last, second = left
         code, text = ctl(last, "--no-sync", "member", "remove", second.own_id())
         assert code == 0, text
         assert second.ended() == 0
-        last.put("/alone", "yes")
+        last.insist("/alone", "yes")
         assert len(last.members()) == 1
         # removed ids and the table survive
         assert last.stop() == 0
@@ -307,64 +310,64 @@ def test_grown_and_shrunk():
 
 def test_moved():
     """A member that is moved with its directory to another address keeps its id."""
-    with Group(3) as g:
+    with Cluster(3) as g:
         g.start()
         a, b, c = g.all
         is_voter_everywhere(g, g.all)
-        a.put("/before", "1")
+        a.insist("/before", "1")
         id_of_c = c.own_id()
         assert c.stop() == 0
-        there = group.Member(g.top, "m3-moved")
+        there = Member(*FAST, top=g.top, name="m3-moved")
         shutil.copytree(c.data, there.data)
         there.name = "m3"
         # nobody was told: it says so itself
-        there.start("m3=" + there.peer, *g.flags)
+        there.launch("m3=" + there.peer, *g.flags)
         says = "know it as %s, it listens on %s. Tell them where they can reach it: copse member update %s URL" % (
             c.peer, there.peer, id_of_c)
-        wait_for(lambda: says in there.try_ask("GET", "/readyz?verbose")[2], "it does not say where it is looked for")
+        wait_for(lambda: says in there.try_ask("GET", "/readyz?verbose").text, "it does not say where it is looked for")
         assert there.stop() == 0
         code, text = ctl(a, "member", "update", id_of_c, there.peer)
         assert code == 0 and "Updated member with ID %s in cluster" % id_of_c in text, text
         shutil.rmtree(c.data)
         g.all[2] = there
         # its old flags: the new URL is the table's
-        there.start("m3=" + c.peer, "--initial-advertise-peer-urls", c.peer, *g.flags)
+        there.launch("m3=" + c.peer, "--initial-advertise-peer-urls", c.peer, *g.flags)
         wait_for(there.is_healthy, "the moved one finds no leader")
         there.has("/before", "1")
         assert there.own_id() == id_of_c
         wait_for(lambda: [m["peerURLs"] for m in a.members() if m["id"] == id_of_c] == [[there.peer]], "the URL is not the new one")
         a.kill()
-        there.put("/after", "2")  # needs the moved one's vote
+        there.insist("/after", "2")  # needs the moved one's vote
         g.start(a)
         wait_for(lambda: [(m["peerURLs"], m["clientURLs"]) for m in a.members() if m["id"] == id_of_c] ==
-                 [([there.peer], [there.client])], "the table has forgotten the new URL")
+                 [([there.peer], [there.url])], "the table has forgotten the new URL")
 
 
 def test_disaster():
     """Two of three are lost: the survivor goes on alone, and grows again."""
-    with Group(3) as g:
+    with Cluster(3) as g:
         g.start()
         a, b, c = g.all
         is_voter_everywhere(g, g.all)
         for i in range(20):
-            b.put("/k/%d" % i, "v%d" % i)
+            b.insist("/k/%d" % i, "v%d" % i)
         c.has("/k/19", "v19")
         before = {m["name"]: m["id"] for m in c.members()}
         index = c.index()
         for m in g.all:
             m.kill()
-        c.start(g.cluster(), "--force-new-cluster", *g.flags)
+        c.launch(g.initial(), "--force-new-cluster", *g.flags)
         wait_for(c.is_healthy, "the survivor does not lead")
         c.has("/k/19", "v19")
         # The others may have had more, which clients have seen: they read everything anew.
         assert c.index() >= index + 100000000
-        status, _, text = c.ask("GET", "/v2/keys/k?recursive=true&wait=true&waitIndex=%d" % (index + 1))
-        assert status == 400 and json.loads(text)["errorCode"] == 401, text
+        response = c.ask("GET", "/v2/keys/k?recursive=true&wait=true&waitIndex=%d" % (index + 1))
+        assert response.status == 400 and response.json["errorCode"] == 401, response.text
         assert [m["id"] for m in c.members()] == [before["m3"]], c.members()
         assert c.ask("DELETE", "/v2/members/" + before["m1"])[0] == 410
-        c.put("/alone", "yes")
+        c.insist("/alone", "yes")
         assert c.stop() == 0
-        c.start(g.cluster(), *g.flags)  # without the flag
+        c.launch(g.initial(), *g.flags)  # without the flag
         wait_for(c.is_healthy, "the survivor does not start again")
         c.has("/alone", "yes")
         shutil.rmtree(a.data)
@@ -372,27 +375,27 @@ def test_disaster():
         a.has("/k/0", "v0")
         a.has("/alone", "yes")
         # one of those that were lost is found again: it is told that it does not belong
-        b.start(g.cluster(), *g.flags)
+        b.launch(g.initial(), *g.flags)
         assert b.ended() == 0, b.log()
-        c.put("/end", "yes")
+        c.insist("/end", "yes")
         a.has("/end", "yes")
 
 
 def test_restored():
     """A backup becomes a new cluster of three, whose members agree on everything."""
-    with Group(1) as old:
+    with Cluster(1) as old:
         old.start()
         m = old.all[0]
         for i in range(30):
-            m.put("/k/%d" % i, "v%d" % i)
-        m.put("/k/0", "last")
+            m.insist("/k/%d" % i, "v%d" % i)
+        m.insist("/k/0", "last")
         index = m.index()
         backup = os.path.join(old.top, "backup")
         code, text = copse("backup", "--data-dir", m.data, "--backup-dir", backup)
         assert code == 0, text
-        with Group(3) as g:
+        with Cluster(3) as g:
             for n in g.all:
-                code, text = copse("restore", backup, "--data-dir", n.data, "--name", n.name, "--initial-cluster", g.cluster(),
+                code, text = copse("restore", backup, "--data-dir", n.data, "--name", n.name, "--initial-cluster", g.initial(),
                                    "--initial-cluster-token", "new", "--initial-advertise-peer-urls", n.peer)
                 assert code == 0, text
                 assert copse("verify", n.data)[0] == 0
@@ -402,43 +405,43 @@ def test_restored():
             is_voter_everywhere(g, g.all)
             for n in g.all:
                 n.has("/k/0", "last")
-                node = json.loads(n.ask("GET", "/v2/keys/k/29")[2])["node"]
-                assert node == json.loads(m.ask("GET", "/v2/keys/k/29")[2])["node"], node
+                node = n.ask("GET", "/v2/keys/k/29").json["node"]
+                assert node == m.ask("GET", "/v2/keys/k/29").json["node"], node
             wait_for(lambda: g.all[0].index() == index + 100000000 + announced(g.all[0]) - before, "an index for each announcement")
-            g.all[1].put("/new", "yes")
+            g.all[1].insist("/new", "yes")
             g.all[2].has("/new", "yes")
-            assert g.all[0].ask("GET", "/v2/members")[1]["X-Etcd-Cluster-Id"] != m.ask("GET", "/v2/members")[1]["X-Etcd-Cluster-Id"]
+            assert g.all[0].ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"] != m.ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"]
             # one of another backup, of the same length, does not come in
             other = g.all[2]
             assert other.stop() == 0
             shutil.rmtree(other.data)
-            m.put("/k/0", "later")
+            m.insist("/k/0", "later")
             code, text = copse("backup", "--data-dir", m.data, "--backup-dir", backup + "2")
             assert code == 0, text
-            code, text = copse("restore", backup + "2", "--data-dir", other.data, "--name", other.name, "--initial-cluster", g.cluster(),
+            code, text = copse("restore", backup + "2", "--data-dir", other.data, "--name", other.name, "--initial-cluster", g.initial(),
                                "--initial-cluster-token", "new", "--initial-advertise-peer-urls", other.peer)
             assert code == 0, text
-            other.start(g.cluster(), *g.flags)
+            other.launch(g.initial(), *g.flags)
             wait_for(lambda: "restored from different backups" in other.log(), "it is not refused")
             assert not other.is_healthy() and other.get("/new") is None
-            g.all[0].put("/goes-on", "yes")
+            g.all[0].insist("/goes-on", "yes")
 
 
 def test_older_copy():
     """A member that is started from an older copy of its data ends, and says why; one whose copy is not older goes on."""
-    with Group(3) as g:
+    with Cluster(3) as g:
         g.start()
         is_voter_everywhere(g, g.all)
         leader = wait_for(g.all[0].leader, "there is no leader")
         a = [m for m in g.all if m.own_id() == leader][0]
         b = [m for m in g.all if m is not a][0]
-        a.put("/a", "1")
+        a.insist("/a", "1")
         b.has("/a", "1")
         older = b.data + ".older"
         b.kill()
         shutil.copytree(b.data, older)
         g.start(b)
-        a.put("/b", "2")
+        a.insist("/b", "2")
         b.has("/b", "2")
         newest = b.data + ".newest"
 
@@ -459,7 +462,7 @@ def test_older_copy():
             acknowledges what the copy made before lacks."""
             shutil.rmtree(b.data)
             shutil.copytree(older, b.data)
-            b.start(g.cluster(), *g.flags)
+            b.launch(g.initial(), *g.flags)
             wait_for(lambda: b.process.poll() is not None or is_up_to_date(), "it goes on with what it has")
             if b.process.poll() is None:
                 kill_and_keep()
@@ -471,14 +474,14 @@ def test_older_copy():
         # it was behind honestly
         shutil.rmtree(b.data)
         shutil.copytree(newest, b.data)
-        a.put("/c", "3")
+        a.insist("/c", "3")
         g.start(b)
         b.has("/c", "3")
 
 
 def test_strict():
     """With the check that is on by default, what could cost the quorum is refused."""
-    with Group(2, "--strict-reconfig-check") as g:
+    with Cluster(2, "--strict-reconfig-check") as g:
         a, b = g.all
         g.start()
         is_voter_everywhere(g, g.all)
@@ -487,16 +490,16 @@ def test_strict():
         id_of_b = b.own_id()
         b.kill()
         # one of two is away: the other cannot be sure of anything; and nobody could commit it
-        status, _, text = a.ask("POST", "/v2/members", body, True)
-        assert (status, text) == (500, '{"message":"unhealthy cluster: a member is not connected (--strict-reconfig-check)"}'), (status, text)
+        response = a.ask("POST", "/v2/members", body, JSON)
+        assert (response.status, response.text) == (500, '{"message":"unhealthy cluster: a member is not connected (--strict-reconfig-check)"}'), (response.status, response.text)
         code, text = ctl(a, "--no-sync", "member", "add", "c", new)
         assert code == 1 and "answers: unhealthy cluster: a member is not connected" in text, text
         assert "not connected" in a.log(), a.log()
         g.start(b)
         # after 5 s with each other it is allowed
-        wait_for(lambda: a.ask("POST", "/v2/members", body, True)[0] == 201, "a healthy cluster takes no member")
+        wait_for(lambda: a.ask("POST", "/v2/members", body, JSON)[0] == 201, "a healthy cluster takes no member")
         # one that has not started: no other may come, it may go again
-        assert a.ask("POST", "/v2/members", json.dumps({"peerURLs": [another]}), True)[0] == 500
+        assert a.ask("POST", "/v2/members", json.dumps({"peerURLs": [another]}), JSON)[0] == 500
         id_of_new = [m["id"] for m in a.members() if m["name"] == ""][0]
         assert a.ask("DELETE", "/v2/members/" + id_of_new)[0] == 204
         assert [m["id"] for m in a.members() if m["id"] == id_of_b]
@@ -505,31 +508,31 @@ def test_strict():
 def test_forgotten():
     """A member alone keeps little of its log in memory: those who come get a snapshot, which nobody had made before; also when
     it is killed meanwhile."""
-    with Group(1) as g:
+    with Cluster(1) as g:
         a = g.all[0]
         g.start()
         for i in range(12):
-            a.put("/large/%d" % i, "%d" % i * (512 << 10))
+            a.insist("/large/%d" % i, "%d" % i * (512 << 10))
         assert "snapshot.taken" not in a.log()
         a.kill()
         g.start(a)
-        a.put("/small", "1")
+        a.insist("/small", "1")
         b, c = g.more(), g.more()
         g.add(a, b)
         is_voter_everywhere(g, [a, b])
         assert a.log().count("snapshot.taken") == 1 and b.log().count("install.done") == 1, a.log() + b.log()
-        b.put("/small", "2")
+        b.insist("/small", "2")
         code, text = ctl(a, "member", "add", c.name, c.peer)
         assert code == 0, text
         a.kill()
         g.start(a)
-        a.put("/small", "3")
-        c.start(text.split("ETCD_INITIAL_CLUSTER=\"")[1].split("\"")[0], "--initial-cluster-state", "existing", *g.flags)
+        a.insist("/small", "3")
+        c.launch(text.split("ETCD_INITIAL_CLUSTER=\"")[1].split("\"")[0], "--initial-cluster-state", "existing", *g.flags)
         wait_for(c.is_healthy, "m3 finds no leader")
         is_voter_everywhere(g, g.all)
         for m in g.all:
             m.has("/small", "3")
-        trees = [json.loads(m.ask("GET", "/v2/keys/?recursive=true&sorted=true")[2]) for m in g.all]
+        trees = [m.ask("GET", "/v2/keys/?recursive=true&sorted=true").json for m in g.all]
         assert trees[0] == trees[1] == trees[2] and len(trees[0]["node"]["nodes"]) == 2
         assert trees[0]["node"]["nodes"][0]["nodes"][1]["value"] == "1" * (512 << 10), "a value is not what it was"
         assert sum(m.log().count("snapshot.taken") for m in g.all) <= 2, "snapshots are made again and again"
@@ -541,4 +544,4 @@ TESTS = [test_forgotten, test_killed_while_it_joins, test_grown_and_shrunk, test
 if __name__ == "__main__":
     if not os.access(os.environ.get("COPSE", ""), os.X_OK):
         sys.exit("COPSE names no program")
-    sys.exit(group.run(TESTS, sys.argv[1:]))
+    sys.exit(harness.run(TESTS, sys.argv[1:], jobs=4))

@@ -14,41 +14,25 @@ import sys
 import threading
 import urllib.parse
 
-from lib import group
+from discovery import Seeker, ask, listens, new_token, registered
+
 from lib import harness
-from discovery import Etcd, Seeker, ask, listens, new_token, registered
-from lib.group import Group, Member, wait_for
+from lib.cluster import Cluster, FAST
+from lib.harness import wait_for
+from lib.member import Etcd, Member, Proxy, copse
 from lib.plain_program import plain_program
-from lib.ports import refusing_port
+from lib.ports import free_port, refusing_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 RECORDED = os.path.join(HERE, "proxy.jsonl")
 KINDS = ["head", "methods", "form", "multipart", "chunked", "expect-100", "big-value", "post", "watch-two", "stream"]
 
 
-class Proxy(Member):
-    """CLUSTER is what --initial-cluster takes."""
-    mode = "on"
-
-    def words(self, cluster, flags):
-        return ["serve", "--data-dir", self.data, "--listen-client-urls", self.client, "--proxy", self.mode,
-                "--initial-cluster", cluster] + list(flags)
-
-    def serves(self):
-        wait_for(lambda: self.try_ask("GET", "/v2/config/local/proxy")[0] == 200, "the proxy does not serve")
-
-    def endpoints(self):
-        return sorted(json.loads(self.ask("GET", "/v2/config/local/proxy")[2])["endpoints"])
-
-    def knows(self, members):
-        wait_for(lambda: self.endpoints() == sorted(m.client for m in members), "the proxy does not know the members")
-
-
 def proxy_of(g, *flags, mode="on"):
     """A proxy of the group's members, which ends with them."""
-    p = Proxy(g.top, "proxy%d" % len(g.all))
+    p = Proxy(top=g.top, name="proxy%d" % len(g.all))
     p.mode = mode
-    p.start(g.cluster(), *flags)
+    p.launch(g.initial(), *flags)
     g.all.append(p)
     p.serves()
     return p
@@ -58,11 +42,11 @@ def proxy_of(g, *flags, mode="on"):
 
 def test_requests_of_each_kind():
     """Some of what was recorded of the keys of etcd; proxy_corpus.py has all of it."""
-    with Group(1) as g:
+    with Cluster(1) as g:
         g.all[0].name = "default"
         g.start()
         p = proxy_of(g)
-        replay(p.client, *(w for c in KINDS for w in ("--case", c)))
+        replay(p.url, *(w for c in KINDS for w in ("--case", c)))
 
 
 class FakeMember:
@@ -112,9 +96,9 @@ class FakeMember:
 
 def fronted(top, fake, mode="on"):
     """A proxy of the fake member, in a group's directory."""
-    p = Proxy(top, "proxy")
+    p = Proxy(top=top, name="proxy")
     p.mode = mode
-    p.start("m=" + fake.url)
+    p.launch("m=" + fake.url)
     p.serves()
     return p
 
@@ -141,12 +125,12 @@ def test_recorded_heads():
              b"X-Stays: 1\r\nConnection: X-Gone\r\nKeep-Alive: 3\r\nContent-Length: 8\r\n\r\n{\"ok\":1}")
     for case in map(json.loads, open(RECORDED, encoding="utf-8")):
         fails = case["case"] in ("all members fail", "none left")
-        with Group(0) as g, FakeMember(lambda c, _: None if fails else c.sendall(reply)) as fake:
+        with Cluster(0) as g, FakeMember(lambda c, _: None if fails else c.sendall(reply)) as fake:
             p = fronted(g.top, fake, "readonly" if case["case"].startswith("readonly") else "on")
             g.all.append(p)
             if case["case"] == "none left":
-                raw(p.client, case["sent"].encode())
-            answer = raw(p.client, case["sent"].encode()).decode()
+                raw(p.url, case["sent"].encode())
+            answer = raw(p.url, case["sent"].encode()).decode()
             expected = case["answer"].replace("http://127.0.0.1:3002", fake.url)
             # A port may have more or fewer digits than the recorded one, and Go's server tells no length to HEAD.
             lost = ("Date", "Connection") + (("Content-Length",) if case["case"] in ("own path", "readonly, HEAD") else ())
@@ -168,23 +152,23 @@ def test_a_write_is_sent_once():
 
     def answers(connection, _):
         connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
-    with Group(0) as g, FakeMember(silent) as bad, FakeMember(answers) as good:
+    with Cluster(0) as g, FakeMember(silent) as bad, FakeMember(answers) as good:
         bad.urls = [bad.url]
         p = fronted(g.top, bad)
         g.all.append(p)
-        status, _, text = p.ask("POST", "/v2/keys/q", "value=1")
-        assert (status, json.loads(text)["message"]) == (502, "httpproxy: no answer from %s; the write may have been done" % bad.url), text
+        response = p.ask("POST", "/v2/keys/q", "value=1")
+        assert (response.status, response.json["message"]) == (502, "httpproxy: no answer from %s; the write may have been done" % bad.url), response.text
         assert len(bad.got) == 1, bad.got
-        assert p.ask("GET", "/v2/keys/q")[::2] == (503, '{"message":"httpproxy: zero endpoints currently available"}')
+        assert p.ask("GET", "/v2/keys/q") == (503, b'{"message":"httpproxy: zero endpoints currently available"}')
         assert p.stop() == 0
         shutil.rmtree(p.data)
         both = FakeMember(silent, [bad.url, good.url])
         with both:
             for _ in range(5):  # the order is random
-                p.start("m=" + both.url)
+                p.launch("m=" + both.url)
                 p.serves()
                 assert p.endpoints() == sorted(both.urls)
-                assert p.ask("GET", "/v2/keys/q")[::2] == (200, "ok")
+                assert p.ask("GET", "/v2/keys/q") == (200, b"ok")
                 assert p.stop() == 0
 
 
@@ -194,30 +178,23 @@ def test_a_write_has_its_own_connection():
         if request.startswith(b"GET"):
             connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
             fake.got.append(connection.recv(65536))
-    with Group(0) as g, FakeMember(stays) as fake:
+    with Cluster(0) as g, FakeMember(stays) as fake:
         p = fronted(g.top, fake)
         g.all.append(p)
-        assert p.ask("GET", "/v2/keys/q")[::2] == (200, "ok")
+        assert p.ask("GET", "/v2/keys/q") == (200, b"ok")
         assert p.ask("POST", "/v2/keys/q", "value=1")[0] == 502
         assert len([x for x in fake.got if x.startswith(b"POST")]) == 1, fake.got
 
 
-class PoorProxy(Proxy):
-    program = "prlimit"
-
-    def words(self, cluster, flags):
-        return ["--nofile=400", os.environ["COPSE"]] + super().words(cluster, flags)
-
-
 def test_few_descriptors():
     """Whoever is let in finds a member."""
-    with Group(1) as g:
+    with Cluster(1) as g:
         g.start()
-        p = PoorProxy(g.top, "proxy")
-        p.start(g.cluster())
+        p = Proxy(top=g.top, name="proxy", prefix=["prlimit", "--nofile=400"])
+        p.launch(g.initial())
         g.all.append(p)
         p.serves()
-        at = urllib.parse.urlsplit(p.client)
+        at = urllib.parse.urlsplit(p.url)
         clients = [socket.create_connection((at.hostname, at.port), timeout=harness.PATIENCE_S) for _ in range(300)]
         got = {}
         for s in clients:
@@ -234,31 +211,31 @@ def test_few_descriptors():
 
 def test_a_list_with_the_proxy_in_it():
     """It does not call itself, by whatever address."""
-    with Group(1) as g:
+    with Cluster(1) as g:
         g.start()
-        p = Proxy(g.top, "proxy")
-        port = p.client.rpartition(":")[2]
+        p = Proxy(top=g.top, name="proxy")
+        port = p.url.rpartition(":")[2]
         own = ["http://127.0.0.1:" + port, "http://localhost:" + port, "http://127.0.0.2:" + port]
         with FakeMember(lambda *_: None, own) as fake:
-            p.client = "http://0.0.0.0:" + port
-            p.start("m=" + fake.url)
-            p.client = own[0]
+            p.url = "http://0.0.0.0:" + port
+            p.launch("m=" + fake.url)
+            p.url = own[0]
             g.all.append(p)
             p.serves()
-            status, _, text = p.ask("GET", "/v2/keys/")
-            assert (status, json.loads(text)["message"]) == (502, "httpproxy: unable to get response from 3 endpoint(s)"), text
+            response = p.ask("GET", "/v2/keys/")
+            assert (response.status, response.json["message"]) == (502, "httpproxy: unable to get response from 3 endpoint(s)"), response.text
             assert p.log().count("proxy.calls_itself") == 1, p.log()
-            fake.urls = own + [g.all[0].client]
+            fake.urls = own + [g.all[0].url]
 
 
 def count(client, directory):
-    status, _, text = ask(client + "/v2/keys" + directory + "?quorum=true")
-    return len(json.loads(text)["node"].get("nodes", [])) if status == 200 else None
+    response = ask(client + "/v2/keys" + directory + "?quorum=true")
+    return len(response.json["node"].get("nodes", [])) if response.status == 200 else None
 
 
 def test_members_killed_under_load():
     """Each POST that was answered is there once, and one without an answer at most once."""
-    with Group(3, *group.FAST) as g:
+    with Cluster(3, *FAST) as g:
         g.start()
         members = g.all[:]
         p = proxy_of(g)
@@ -277,13 +254,13 @@ def test_members_killed_under_load():
             m.kill()
             done = statuses.count(201)
             wait_for(lambda n=done: statuses.count(201) > n + 20, "no write is answered without %s" % m.name)
-            m.start(g.cluster(), *g.flags)
+            m.launch(g.initial(), *g.flags)
             wait_for(m.is_healthy, "%s does not come back" % m.name)
         stop.set()
         for t in threads:
             t.join()
         unsure = len(statuses) - statuses.count(201) - statuses.count(503)
-        there = wait_for(lambda: count(members[0].client, "/q"), "no entries")
+        there = wait_for(lambda: count(members[0].url, "/q"), "no entries")
         assert statuses.count(201) <= there <= statuses.count(201) + unsure, (there, {s: statuses.count(s) for s in set(statuses)})
 
 
@@ -307,21 +284,21 @@ def read_to(s, end):
 
 def test_many_streams():
     """Each gets each event before the next one is written, and a proper end when the member goes."""
-    with Group(1) as g:
+    with Cluster(1) as g:
         g.start()
         m = g.all[0]
         p = proxy_of(g)
-        streams = [open_stream(p.client, "/v2/keys/s?wait=true&stream=true&recursive=true") for _ in range(300)]
+        streams = [open_stream(p.url, "/v2/keys/s?wait=true&stream=true&recursive=true") for _ in range(300)]
         for s in streams:
             assert b"200 OK" in read_to(s, b"\r\n\r\n")
         for i in range(3):
-            m.put("/s/%d" % i, str(i))
+            m.insist("/s/%d" % i, str(i))
             for s in streams:
                 event = read_to(s, b"}\n\r\n")
                 assert b'"value":"%d"' % i in event and event.count(b"\n") == 3, event
-        waiting = open_stream(p.client, "/v2/keys/s?wait=true")
+        waiting = open_stream(p.url, "/v2/keys/s?wait=true")
         read_to(waiting, b"\r\n\r\n")
-        following = open_stream(p.client, "/v2/watch?key=/s&since=now")
+        following = open_stream(p.url, "/v2/watch?key=/s&since=now")
         read_to(following, b"}\n\r\n")
         m.kill()
         for s in streams + [waiting, following]:
@@ -332,14 +309,14 @@ def test_many_streams():
 
 def test_a_client_that_leaves():
     """Takes its watch at the member with it."""
-    with Group(1) as g:
+    with Cluster(1) as g:
         g.start()
         p = proxy_of(g)
-        s = open_stream(p.client, "/v2/keys/s?wait=true")
+        s = open_stream(p.url, "/v2/keys/s?wait=true")
         read_to(s, b"\r\n\r\n")
 
         def watchers():
-            return json.loads(g.all[0].ask("GET", "/v2/stats/store")[2])["watchers"]
+            return g.all[0].ask("GET", "/v2/stats/store").json["watchers"]
         assert watchers() == 1
         s.close()
         wait_for(lambda: watchers() == 0, "the watch goes on")
@@ -361,12 +338,12 @@ def test_a_client_that_does_not_read():
                 left -= connection.send(piece[:left])
             except socket.timeout:
                 paused.set()
-    with Group(0) as g, FakeMember(large) as fake:
+    with Cluster(0) as g, FakeMember(large) as fake:
         p = fronted(g.top, fake)
         g.all.append(p)
-        s = open_stream(p.client, "/v2/keys/large")
+        s = open_stream(p.url, "/v2/keys/large")
         assert paused.wait(harness.PATIENCE_S), "the proxy takes all that the member has"
-        assert p.ask("GET", "/small")[::2] == (200, "ok")
+        assert p.ask("GET", "/small") == (200, b"ok")
         with s, s.makefile("rb") as answer:
             while answer.readline() != b"\r\n":
                 pass
@@ -381,22 +358,22 @@ def test_a_client_that_does_not_read():
 
 def test_six_for_three_places():
     """Three found the cluster, three are its proxies; all start again as what they were."""
-    with Group(1) as service, Group(6, member=Seeker) as g:
+    with Cluster(1) as service, Cluster(6, member=Seeker) as g:
         service.start()
-        url = new_token(service.all[0].client, 3)
+        url = new_token(service.all[0].url, 3)
 
         def proxies():
             return [m for m in g.all if os.path.exists(os.path.join(m.data, "proxy", "cluster"))]
         for m in g.all:
-            m.start(url)
+            m.launch(url)
         wait_for(lambda: len(proxies()) == 3, "there are not three proxies")
         late = proxies()
         for again in False, True:
             for m in g.all if again else []:
                 assert m.stop() == 0
-                m.start(url)
+                m.launch(url)
             for m in g.all:
-                m.put("/by", m.name)
+                m.insist("/by", m.name)
                 assert len(m.members()) == 3
             assert proxies() == late
             assert all(os.listdir(m.data) == (["proxy"] if m in late else ["member"]) for m in g.all), [os.listdir(m.data) for m in g.all]
@@ -404,83 +381,83 @@ def test_six_for_three_places():
 
 def test_a_proxy_looks_on():
     """It takes no place in the cluster that it waits for."""
-    with Group(1) as service, Group(1, member=Seeker) as g:
+    with Cluster(1) as service, Cluster(1, member=Seeker) as g:
         service.start()
-        url = new_token(service.all[0].client, 1)
-        p = Seeker(g.top, "proxy")
+        url = new_token(service.all[0].url, 1)
+        p = Seeker(*FAST, top=g.top, name="proxy")
         g.all.append(p)
-        p.start(url, "--proxy", "on")
+        p.launch(url, "--proxy", "on")
         p.logs("discovery.waiting size=1")
         assert not registered(url)
-        g.all[0].start(url)
-        p.put("/a", "1")
+        g.all[0].launch(url)
+        p.insist("/a", "1")
         assert len(registered(url)) == 1 and g.all[0].get("/a") == "1"
 
 
 def test_the_directory_decides():
-    with Group(1) as g:
+    with Cluster(1) as g:
         g.start()
         m = g.all[0]
-        m.put("/a", "1")
+        m.insist("/a", "1")
         p = proxy_of(g)
         p.has("/a", "1")
         assert p.stop() == 0
         with open(os.path.join(p.data, "proxy", "cluster"), encoding="ascii") as f:
             assert json.load(f) == {"PeerURLs": [m.peer]}
         p.mode = "off"
-        p.start("nobody=http://127.0.0.1:%d" % refusing_port(), "--advertise-client-urls", p.client)
+        p.launch("nobody=http://127.0.0.1:%d" % refusing_port(), "--advertise-client-urls", p.url)
         p.serves()
         p.has("/a", "1")
         assert p.stop() == 0
         assert m.stop() == 0
-        m.start(g.cluster(), "--proxy", "on")
+        m.launch(g.initial(), "--proxy", "on")
         m.has("/a", "1")
         assert "proxy.no_effect" in m.log()
         assert m.stop() == 0
         shutil.copytree(os.path.join(p.data, "proxy"), os.path.join(m.data, "proxy"))
-        m.start(g.cluster())
+        m.launch(g.initial())
         assert m.ended() == 2 and "holds both a member and a proxy" in m.log(), m.log()
-        code, text = group.copse("serve", "--data-dir", p.data, "--proxy", "on", "--print-config")
+        code, text = copse("serve", "--data-dir", p.data, "--proxy", "on", "--print-config")
         assert code == 0, text
         p.data += ".new"
         p.mode = "on"
-        p.start("")
+        p.launch("")
         assert p.ended() == 2 and "--proxy needs the members" in p.log(), p.log()
 
 
 def test_large_bodies():
     """A member refuses one that is too large in its own words."""
-    with Group(1) as g:
+    with Cluster(1) as g:
         g.start()
         p = proxy_of(g)
         most = (10 << 20) - len("value=")
         assert p.ask("PUT", "/v2/keys/a", "value=" + "x" * most)[0] == 201
         asked = [m.ask("PUT", "/v2/keys/a", "value=" + "x" * (most + 1)) for m in (g.all[0], p)]
-        assert asked[0][::2] == asked[1][::2] and asked[1][0] == 400, asked[1][::2]
-        answer = raw(p.client, b"PUT /v2/keys/a HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999\r\n\r\n")
+        assert asked[0] == asked[1] and asked[1][0] == 400, asked[1]
+        answer = raw(p.url, b"PUT /v2/keys/a HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999\r\n\r\n")
         assert b" 413 " in answer and b"request body too large" in answer, answer
 
 
 def test_readonly():
-    with Group(1) as g:
+    with Cluster(1) as g:
         g.start()
-        g.all[0].put("/a", "1")
+        g.all[0].insist("/a", "1")
         p = proxy_of(g, mode="readonly")
         p.has("/a", "1")
         for method in "PUT", "POST", "DELETE", "HEAD", "OPTIONS":
-            assert p.ask(method, "/v2/keys/a")[::2] == (501, ""), method
+            assert p.ask(method, "/v2/keys/a") == (501, b""), method
 
 
 def test_pages_of_its_own():
-    with Group(1) as g:
+    with Cluster(1) as g:
         g.start()
-        metrics = "http://127.0.0.1:%d" % harness.free_port()
+        metrics = "http://127.0.0.1:%d" % free_port()
         p = proxy_of(g, "--listen-metrics-urls", metrics, "--cors", "*")
         assert p.log().count("option.no_effect flag=cors") == 1 == p.log().count("option.no_effect"), p.log()
-        for client in p.client, metrics:
-            assert ask(client + "/livez")[::2] == (200, "ok\n")
-            assert "copse_proxy_endpoints 1\n" in ask(client + "/metrics")[2]
-            assert ask(client + "/health")[::2] == (200, '{"health":"true"}')
+        for client in p.url, metrics:
+            assert ask(client + "/livez") == (200, b"ok\n")
+            assert "copse_proxy_endpoints 1\n" in ask(client + "/metrics").text
+            assert ask(client + "/health") == (200, b'{"health":"true"}')
         assert ask(metrics + "/v2/keys/")[0] == 404
 
 
@@ -489,7 +466,7 @@ def over_tls(member):
     if not shutil.which("openssl") or not member.program:
         print("skipped: no openssl, or no etcd")
         return
-    with Group(1, member=member) as g:
+    with Cluster(1, member=member) as g:
         certificates = os.path.join(g.top, "certificates")
         tool = os.path.join(os.environ.get("TOP_SRCDIR", os.path.join(HERE, "..", "..", "..")), "tools", "dev-certs")
         subprocess.run([tool, certificates], env=dict(os.environ, DEV_CERTS="server=s"), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=True)
@@ -497,20 +474,19 @@ def over_tls(member):
         peer = ["--peer-cert-file", own[0], "--peer-key-file", own[1], "--peer-trusted-ca-file", own[2]]
         client = ["--cert-file", own[0], "--key-file", own[1], "--trusted-ca-file", own[2]]
         m = g.all[0]
-        m.by = "--initial-cluster"
         m.peer = m.peer.replace("http:", "https:")
-        plain = m.client
-        m.client = "https" + plain[4:]
-        m.start(g.cluster(), *peer, *client)
+        plain = m.url
+        m.url = "https" + plain[4:]
+        m.launch(g.initial(), *peer, *client)
         wait_for(lambda: listens(plain[len("http://"):]), "the member does not start")
         for i, flags in enumerate((peer + client, peer, [])):
-            p = Proxy(g.top, "proxy%d" % i)
-            p.start(g.cluster(), *flags)
+            p = Proxy(top=g.top, name="proxy%d" % i)
+            p.launch(g.initial(), *flags)
             g.all.append(p)
             p.serves()
             if flags:
                 wait_for(p.endpoints, "the proxy does not find the member")
-                p.put("/a", str(i))
+                p.insist("/a", str(i))
                 assert p.get("/a") == str(i)
             else:
                 assert p.ask("GET", "/v2/keys/")[0] == 503 and "proxy.no_member_list" in p.log(), p.log()
@@ -522,9 +498,8 @@ def test_over_tls():
 
 # ---- with the real thing
 
-class EtcdProxy(Etcd):
-    def words(self, cluster, flags):
-        return ["--data-dir", self.data, "--listen-client-urls", self.client, "--proxy", "on", "--initial-cluster", cluster]
+class EtcdProxy(Etcd, Proxy):
+    command = []
 
 
 def replay(client, *flags):
@@ -541,20 +516,20 @@ def test_etcd_in_front():
     if not Etcd.program:
         print("skipped: no etcd")
         return
-    with Group(1) as g:
+    with Cluster(1) as g:
         g.start()
-        p = EtcdProxy(g.top, "etcd")
+        p = EtcdProxy(top=g.top, name="etcd")
         g.all.append(p)
-        p.start(g.cluster())
+        p.launch(g.initial())
         wait_for(lambda: p.try_ask("GET", "/v2/keys/")[0] == 200, "etcd finds no member")
-        p.put("/a", "1")
+        p.insist("/a", "1")
         g.all[0].has("/a", "1")
         wait_for(lambda: os.path.exists(os.path.join(p.data, "proxy", "cluster")), "etcd does not keep the members")
         assert p.stop() == 0
-        successor = Proxy(g.top, "copse")
+        successor = Proxy(top=g.top, name="copse")
         g.all.append(successor)
         successor.data, successor.mode = p.data, "off"
-        successor.start("", "--advertise-client-urls", successor.client)
+        successor.launch("", "--advertise-client-urls", successor.url)
         successor.serves()
         successor.has("/a", "1")
 
@@ -562,4 +537,4 @@ def test_etcd_in_front():
 if __name__ == "__main__":
     Proxy.program = Seeker.program = Member.program
     Member.program = plain_program()
-    sys.exit(group.run([f for n, f in sorted(globals().items()) if n.startswith("test_")], sys.argv[1:], jobs=3))
+    sys.exit(harness.run([f for n, f in sorted(globals().items()) if n.startswith("test_")], sys.argv[1:], jobs=3))

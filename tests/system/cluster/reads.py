@@ -13,8 +13,9 @@ import sys
 import threading
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-from lib import group
-from faults import Cluster, call
+from faults import call, running
+from lib import harness
+from lib.cluster import Cluster
 from lib.harness import wait_for
 
 
@@ -25,11 +26,11 @@ def get(port, query, out):
 
 
 def a_paused_member_answers_when_it_has_the_index():
-    with Cluster(3) as c:
+    with running(3) as c:
         leader = c.leader()
-        paused = next(m for m in c.members if m is not leader)
+        paused = next(m for m in c.all if m is not leader)
         call(leader.port, "PUT", "/v2/keys/k", {"value": "old"})
-        wait_for(lambda: paused.ask("/v2/keys/k"), "the key on each member")
+        wait_for(lambda: paused.read("/v2/keys/k"), "the key on each member")
         paused.signal(signal.SIGSTOP)
         index = call(leader.port, "PUT", "/v2/keys/k", {"value": "new"})[1]["node"]["modifiedIndex"]
         answers = []
@@ -42,21 +43,21 @@ def a_paused_member_answers_when_it_has_the_index():
 
 def cut_off(c, member):
     member.proxy.cut()
-    for m in c.members:
-        m.proxy.cut(member.id())
+    for m in c.all:
+        m.proxy.cut(member.own_id())
 
 
 def heal(c):
-    for m in c.members:
+    for m in c.all:
         m.proxy.heal()
 
 
 def a_member_without_the_index_does_not_answer():
-    with Cluster(3, proxied=True) as c:
+    with running(3, proxied=True) as c:
         leader = c.leader()
-        lonely = next(m for m in c.members if m is not leader)
+        lonely = next(m for m in c.all if m is not leader)
         there = call(leader.port, "PUT", "/v2/keys/k", {"value": "old"})[1]["node"]["modifiedIndex"]
-        wait_for(lambda: lonely.ask("/v2/keys/k"), "the key on each member")
+        wait_for(lambda: lonely.read("/v2/keys/k"), "the key on each member")
         cut_off(c, lonely)
         index = call(leader.port, "PUT", "/v2/keys/k", {"value": "new"})[1]["node"]["modifiedIndex"]
         answers = []
@@ -68,9 +69,9 @@ def a_member_without_the_index_does_not_answer():
 
 
 def a_leader_that_was_just_cut_off_does_not_answer():
-    with Cluster(3, proxied=True, flags=["--quorum-reads"]) as c:
+    with running(3, proxied=True, flags=["--quorum-reads"]) as c:
         old = c.leader()
-        others = [m for m in c.members if m is not old]
+        others = [m for m in c.all if m is not old]
         call(old.port, "PUT", "/v2/keys/k", {"value": "old"})
         answers = []
         get(old.port, "quorum=false", answers)
@@ -107,11 +108,11 @@ def sockets_of(member):
 
 def who_leaves_or_stops_waits_no_longer():
     """A read may wait for a day: neither its connection nor the end of the server may."""
-    with group.Group(1) as g:
+    with Cluster(1) as g:
         g.start()
         member = g.all[0]
         request = "GET /v2/keys/?minIndex=999999&timeout=86400 HTTP/1.1\r\nHost: a\r\n\r\n".encode()
-        address = ("127.0.0.1", int(member.client.rsplit(":", 1)[1]))
+        address = ("127.0.0.1", int(member.url.rsplit(":", 1)[1]))
         before = sockets_of(member)
         for _ in range(20):
             with socket.create_connection(address) as s:
@@ -124,20 +125,20 @@ def who_leaves_or_stops_waits_no_longer():
 
 def a_watch_from_an_index_that_does_not_exist_is_reset():
     """The member asks the leader first whether it is only behind."""
-    with group.Group(3) as g:
+    with Cluster(3) as g:
         g.start()
         for member in g.all:
-            status, _, text = member.ask("GET", "/v2/watch?tree=/&since=999999&timeout=0")
-            assert status == 200 and text.startswith('{"action":"reset","index":0}\n'), (member.name, status, text)
+            response = member.ask("GET", "/v2/watch?tree=/&since=999999&timeout=0")
+            assert response.status == 200 and response.text.startswith('{"action":"reset","index":0}\n'), (member.name, response.status, response.text)
 
 
 def requests_with_quorum_reads():
     """Some of what was recorded from etcd, asked of a member that does not lead; corpora.py has all of it."""
-    with group.Group(3, "--quorum-reads") as g:
+    with Cluster(3, "--quorum-reads") as g:
         g.start()
         leader = wait_for(g.all[0].leader, "there is no leader")
         member = next(m for m in g.all if m.own_id() != leader)
-        replay = [sys.executable, os.path.join(HERE, "..", "api", "replay.py"), "--url", member.client]
+        replay = [sys.executable, os.path.join(HERE, "..", "api", "replay.py"), "--url", member.url]
         cases = [w for c in ("set-get", "cas-value", "sorted", "watch-actions") for w in ("--case", c)]
         r = subprocess.run(replay + cases, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         assert r.returncode == 0, r.stdout.decode("utf-8", "replace")[-4000:]
@@ -146,6 +147,6 @@ def requests_with_quorum_reads():
 if __name__ == "__main__":
     if "COPSE" not in os.environ:
         sys.exit("COPSE names no program")
-    sys.exit(group.run([a_paused_member_answers_when_it_has_the_index, a_member_without_the_index_does_not_answer,
+    sys.exit(harness.run([a_paused_member_answers_when_it_has_the_index, a_member_without_the_index_does_not_answer,
                         a_leader_that_was_just_cut_off_does_not_answer, who_leaves_or_stops_waits_no_longer,
                         a_watch_from_an_index_that_does_not_exist_is_reset, requests_with_quorum_reads], sys.argv[1:], 2))

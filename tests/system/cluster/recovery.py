@@ -14,15 +14,13 @@ import http.client
 import json
 import os
 import random
-import signal
-import subprocess
 import sys
 import tempfile
 import threading
 import time
 import shutil
 
-from lib import harness
+from lib.member import Member
 
 WRITERS = 8
 KEYS = 20
@@ -30,54 +28,18 @@ FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 GONE = None
 
 
-class Member:
-    """A server on a directory that outlives it."""
+class Lone(Member):
+    """Advertises the same URLs whatever its ports are, so it can use a copy of another's directory."""
 
     def __init__(self, top, flags):
-        self.top, self.flags, self.process, self.port = top, flags, None, None
+        super().__init__(*flags, top=top)
 
-    def start(self):
-        self.port = harness.free_port()
-        url = "http://127.0.0.1:%d" % self.port
-        self.log = open(os.path.join(self.top, "log"), "ab")
-        self.process = subprocess.Popen(
-            [os.environ["COPSE"], "serve", "--data-dir", os.path.join(self.top, "data"),
-             "--listen-client-urls", url, "--advertise-client-urls", "http://127.0.0.1:1",
-             "--listen-peer-urls", "http://127.0.0.1:%d" % harness.free_port()] + self.flags,
-            stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log)
-        harness.wait_for(self.ready, "the member did not start")
-
-    def ready(self):
-        if self.process.poll() is not None:
-            raise AssertionError("the member ended with %d: %s" % (self.process.returncode, self.tail()))
-        try:
-            return self.ask("GET", "/health")[0] == 200
-        except (OSError, http.client.HTTPException):
-            return False
+    def words(self, cluster, flags):
+        return ["serve", "--data-dir", self.data, "--listen-client-urls", self.url, "--advertise-client-urls", "http://127.0.0.1:1",
+                "--listen-peer-urls", self.peer] + self.flags
 
     def tail(self):
-        with open(os.path.join(self.top, "log"), "rb") as f:
-            return f.read()[-1500:].decode("utf-8", "replace")
-
-    def ask(self, method, path, body=None):
-        conn = http.client.HTTPConnection("127.0.0.1", self.port, timeout=180)
-        try:
-            conn.request(method, path, body, FORM if body is not None else {})
-            r = conn.getresponse()
-            return r.status, json.loads(r.read() or b"null"), dict(r.getheaders())
-        finally:
-            conn.close()
-
-    def kill(self):
-        self.process.send_signal(signal.SIGKILL)
-        self.process.wait()
-        self.log.close()
-
-    def stop(self):
-        self.process.terminate()
-        code = self.process.wait()
-        self.log.close()
-        return code
+        return self.log()[-1500:]
 
 
 class Writer(threading.Thread):
@@ -105,7 +67,7 @@ class Writer(threading.Thread):
         return key, "PUT", "/v2/keys" + key, "value=" + value, value
 
     def run(self):
-        conn = http.client.HTTPConnection("127.0.0.1", self.member.port, timeout=180)
+        conn = self.member.connection()
         try:
             while True:
                 self.open = self.change()
@@ -143,7 +105,7 @@ def flatten(node, out):
 def compare(member, writers):
     """Holds the tree against what the writers know; settles what was on its way. Gives what is wrong."""
     have = {}
-    flatten(member.ask("GET", "/v2/keys/?recursive=true")[1]["node"], have)
+    flatten(member.ask("GET", "/v2/keys/?recursive=true").json["node"], have)
     wrong = []
     for w in writers:
         key, _, _, _, value = w.open or ("", "", "", "", "")
@@ -173,7 +135,7 @@ def main():
     r = random.Random(a.seed)
     print("SEED=%d" % a.seed)
     top = tempfile.mkdtemp(prefix="copse-recovery-")
-    member = Member(top, flags)
+    member = Lone(top, flags)
     known, queues = [{} for _ in range(WRITERS)], [{} for _ in range(WRITERS)]
     passed = failed = acked = cycle = 0
     last_index, end = 0, time.monotonic() + a.seconds
@@ -190,7 +152,7 @@ def main():
                 w.join()
             member.start()
             wrong = [w.error for w in writers if w.error] + compare(member, writers)
-            index = int(member.ask("GET", "/v2/keys/")[2]["X-Etcd-Index"])
+            index = member.index()
             if index < max([last_index] + [w.index for w in writers]):
                 wrong.append("the index fell to %d" % index)
             last_index = index
@@ -201,7 +163,7 @@ def main():
             for line in wrong[:10]:
                 print("cycle %d (seed %d): %s" % (cycle, a.seed, line))
     finally:
-        if member.process and member.process.poll() is None:
+        if member.is_running():
             member.kill()
         if failed:
             print(member.tail())

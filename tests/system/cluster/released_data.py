@@ -6,9 +6,7 @@
 released/COMMIT.tar.xz has a single member (`one`) and three (`m1` to `m3`), the flags they ran with, and what they answered.
 The cluster runs at the addresses that its members know, in a network of its own; skipped where none can be made.
 """
-import base64
 import glob
-import http.client
 import json
 import os
 import shutil
@@ -16,58 +14,37 @@ import subprocess
 import sys
 import tempfile
 
-from lib import group
-from lib.group import wait_for
-from lib.harness import PATIENCE_S
+from lib import harness
+from lib.harness import wait_for
+from lib.member import Member
 from lib.own_network import own_network
+from lib.ports import free_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROUTES = ["/v2/keys/?recursive=true&sorted=true", "/v2/keys/_hidden?recursive=true&sorted=true",
           "/v2/keys/queue?recursive=true&sorted=true", "/v2/members"]
 
 
-class Member:
+class Released(Member):
     """With the flags it had; OTHERS win."""
 
     def __init__(self, top, name, others=()):
+        super().__init__(top=top, name=name)
         with open(os.path.join(top, name + ".flags"), encoding="ascii") as f:
             words = f.read().split()
-        self.flags = dict(zip(words[::2], words[1::2]))
-        self.flags.update({"--data-dir": os.path.join(top, name)}, **dict(others))
-        self.log_path = os.path.join(top, name + ".log")
-        self.address = self.flags["--listen-client-urls"][len("http://"):]
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen([os.environ["COPSE"], "serve"] + [w for pair in self.flags.items() for w in pair],
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.flags = {**dict(zip(words[::2], words[1::2])), "--data-dir": self.data, **dict(others)}
+        self.url = self.flags["--listen-client-urls"]
 
     def __enter__(self):
-        return self
+        return self.launch()
 
-    def __exit__(self, kind, *_):
-        self.process.terminate()
-        code = self.process.wait(PATIENCE_S)
-        with open(self.log_path, encoding="utf-8", errors="replace") as f:
-            log = f.read()
-        if kind is not None:
-            sys.stderr.write(log[-3000:])
-        assert code == 0 or kind is not None, log
+    def words(self, cluster, flags):
+        return self.command + [word for pair in self.flags.items() for word in pair]
 
-    def get(self, path, user=None):
+    def timeless(self, path, user=None):
         """Status and JSON, without the time that is left to keys."""
-        assert self.process.poll() is None, "the server ended; see " + self.log_path
-        conn = http.client.HTTPConnection(self.address, timeout=PATIENCE_S)
-        try:
-            conn.request("GET", path, headers={} if user is None else
-                         {"Authorization": "Basic " + base64.b64encode(user.encode()).decode()})
-            answer = conn.getresponse()
-            return answer.status, json.loads(answer.read(), object_hook=lambda o: {k: v for k, v in o.items() if k != "ttl"})
-        except OSError:
-            return 0, None
-        finally:
-            conn.close()
-
-    def is_healthy(self):
-        return self.get("/health")[0] == 200
+        status, body = self.ask("GET", path, user=user)
+        return status, json.loads(body, object_hook=lambda o: {k: v for k, v in o.items() if k != "ttl"})
 
 
 def answers(top, name):
@@ -85,35 +62,35 @@ def answers(top, name):
 
 def check_answers(member, expected, routes=ROUTES):
     for route, answer in zip(routes, expected):
-        got = member.get(route, "root:rootpw")
+        got = member.timeless(route, "root:rootpw")
         if route == "/v2/members":
             got[1]["members"].sort(key=lambda m: m["id"])
             answer["members"].sort(key=lambda m: m["id"])
         assert got == (200, answer), "%s differs: %s" % (route, str(got)[:2000])
     event = expected[-1]
     index = event["node"]["modifiedIndex"]
-    assert member.get("/v2/keys%s?wait=true&waitIndex=%d" % (event["node"]["key"], index), "root:rootpw") == (200, event)
+    assert member.timeless("/v2/keys%s?wait=true&waitIndex=%d" % (event["node"]["key"], index), "root:rootpw") == (200, event)
 
 
 def test_one(top):
     """At new addresses, as its ports may be taken."""
-    client, peer = ("http://127.0.0.1:%d" % group.harness.free_port() for _ in range(2))
-    with Member(top, "one", {"--listen-client-urls": client, "--advertise-client-urls": client,
+    client, peer = ("http://127.0.0.1:%d" % free_port() for _ in range(2))
+    with Released(top, "one", {"--listen-client-urls": client, "--advertise-client-urls": client,
                              "--listen-peer-urls": peer}) as m:
         wait_for(m.is_healthy, "the member is not healthy")
         expected = answers(top, "one")
         expected[ROUTES.index("/v2/members")]["members"][0]["clientURLs"] = [client]
-        wait_for(lambda: m.get("/v2/members")[1] == expected[ROUTES.index("/v2/members")], "the new client URL is not known")
+        wait_for(lambda: m.timeless("/v2/members")[1] == expected[ROUTES.index("/v2/members")], "the new client URL is not known")
         check_answers(m, expected)
-        assert m.get("/v2/auth/enable") == (200, {"enabled": True})
-        assert m.get("/v2/keys/cfg/0/key-100", "ann:annpw")[0] == 200
-        assert m.get("/v2/keys/queue", "ann:annpw")[0] == 401
-        assert m.get("/v2/keys/cfg/0/key-100", "ann:wrong")[0] == 401
+        assert m.timeless("/v2/auth/enable") == (200, {"enabled": True})
+        assert m.timeless("/v2/keys/cfg/0/key-100", "ann:annpw")[0] == 200
+        assert m.timeless("/v2/keys/queue", "ann:annpw")[0] == 401
+        assert m.timeless("/v2/keys/cfg/0/key-100", "ann:wrong")[0] == 401
 
 
 def test_three(top):
     expected = answers(top, "three")
-    with Member(top, "m1") as a, Member(top, "m2") as b, Member(top, "m3") as c:
+    with Released(top, "m1") as a, Released(top, "m2") as b, Released(top, "m3") as c:
         for m in a, b, c:
             wait_for(m.is_healthy, "%s is not healthy" % m.flags["--name"])
         for m in a, b, c:
@@ -132,7 +109,7 @@ def main():
             top = os.path.join(scratch, os.path.basename(archive))
             os.mkdir(top)
             subprocess.run(["tar", "-xJf", archive, "-C", top], check=True)
-            status |= group.run(tests, sys.argv[1:], args=[top])
+            status |= harness.run(tests, sys.argv[1:], jobs=4, args=[top])
         return status
     finally:
         shutil.rmtree(scratch)

@@ -9,7 +9,6 @@ Each test has a directory of its own. Prints the seed and "N passed, N failed". 
 import argparse
 import base64
 import hashlib
-import http.client
 import json
 import os
 import random
@@ -22,7 +21,8 @@ import threading
 import urllib.parse
 
 import recovery
-from lib import forks
+
+from lib import forks, harness
 from lib.ports import refusing_port
 
 ODD = {"empty": b"", "quotes": b'"\\/\n\t\x01', "wide": "\u00fc\u2028\U0001f600".encode(), "broken": b"\xff\xfe\xc3",
@@ -80,7 +80,7 @@ class Case:
         os.symlink(self.path(data), os.path.join(home, "data"))
         if not os.path.isdir(self.path(data)):
             os.makedirs(self.path(data))
-        m = recovery.Member(home, list(flags) or ["--snapshot-count", "20"])
+        m = recovery.Lone(home, list(flags) or ["--snapshot-count", "20"])
         self.members.append(m)
         m.start()
         return m
@@ -98,7 +98,7 @@ class Case:
         def two():
             assert put(m, "/more", b"v" * size) in (200, 201)
             return len(self.files("snap")) == 2
-        recovery.harness.wait_for(two, "there are no two snapshots")
+        harness.wait_for(two, "there are no two snapshots")
         m.stop()
         self.last = records(self.path("data"))[-1]["index"]
         return self.path("data")
@@ -109,7 +109,7 @@ class Case:
 
     def end(self):
         for m in self.members:
-            if m.process.poll() is None:
+            if m.is_running():
                 m.kill()
         shutil.rmtree(self.top, ignore_errors=True)
 
@@ -126,7 +126,7 @@ def nodes(m):
         for n in node.get("nodes", []):
             strip(n)
         return node
-    return strip(m.ask("GET", "/v2/keys/?recursive=true&sorted=true")[1]["node"])
+    return strip(m.ask("GET", "/v2/keys/?recursive=true&sorted=true").json["node"])
 
 
 def records(data, *flags):
@@ -328,7 +328,7 @@ def test_live(c):
             out = expect(["verify", c.path("data")], 0, "live: process %d" % m.process.pid)
             assert out.endswith("sound\n"), out
             expect(["dump", "--log", "--from", "5", "--to", "9", c.path("data")], 0)
-            index = int(m.ask("GET", "/v2/keys/")[2]["X-Etcd-Index"])
+            index = m.index()
             b = c.path("b%d" % i)
             expect(["backup", "--data-dir", c.path("data"), "--backup-dir", b], 0)
             found = re.search(r"to (\d+) from the log", expect(["verify", b], 0)) or \
@@ -344,7 +344,7 @@ def test_live(c):
     assert nodes(n)["nodes"], "nothing is there"
     n.stop()
     assert m.stop() == 0, m.tail()
-    assert "error" not in open(os.path.join(m.top, "log")).read()
+    assert "error" not in m.log()
 
 
 # ---- what comes through ----
@@ -359,10 +359,10 @@ def test_values(c):
     assert m.ask("PUT", "/v2/keys/dir?dir=true", "")[0] == 201
     assert m.ask("POST", "/v2/keys/dir", "value=1")[0] == 201
     assert put(m, "/gone", b"x") == 201
-    assert m.ask("DELETE", "/v2/keys/gone?prevIndex=%d" % m.ask("GET", "/v2/keys/gone")[1]["node"]["modifiedIndex"])[0] == 200
+    assert m.ask("DELETE", "/v2/keys/gone?prevIndex=%d" % m.ask("GET", "/v2/keys/gone").json["node"]["modifiedIndex"])[0] == 200
     assert m.ask("PATCH", "/v2/keys/n", "incr=-5")[0] == 201
     want = nodes(m)
-    index = int(m.ask("GET", "/v2/keys/")[2]["X-Etcd-Index"])
+    index = m.index()
     m.stop()
     lines = records(c.path("data"), "--log")
     assert [e["level"] for e in lines if e.get("command") == "level"] == [1, 2]
@@ -387,10 +387,10 @@ def test_values(c):
     flags = ["--name", "m7", "--initial-cluster-token", "other", "--initial-advertise-peer-urls", peers]
     n = c.member("new", *flags)
     assert nodes(n) == want, "the restored tree differs"
-    assert int(n.ask("GET", "/v2/keys/")[2]["X-Etcd-Index"]) == index + 1
-    members = n.ask("GET", "/v2/members")[1]["members"]
+    assert n.index() == index + 1
+    members = n.ask("GET", "/v2/members").json["members"]
     assert len(members) == 1 and members[0]["name"] == "m7" and members[0]["peerURLs"] == peers.split(","), members
-    assert n.ask("GET", "/v2/keys/gone?wait=true&waitIndex=%d" % (index - 1))[1]["action"] in ("create", "compareAndDelete")
+    assert n.ask("GET", "/v2/keys/gone?wait=true&waitIndex=%d" % (index - 1)).json["action"] in ("create", "compareAndDelete")
     assert put(n, "/after", b"1") == 201
     n.stop()
     n.start()
@@ -406,7 +406,7 @@ def test_snapshot_restore(c):
     c.fill(m, 45)
     for name, value in ODD.items():
         assert put(m, "/odd/" + name, value) == 201
-    recovery.harness.wait_for(lambda: c.files("snap"), "there is no snapshot")
+    harness.wait_for(lambda: c.files("snap"), "there is no snapshot")
     m.stop()
     lines = records(c.path("data"), "--snapshot")
     assert {e["file"] for e in lines} == {os.path.basename(f) for f in c.files("snap")}
@@ -420,11 +420,11 @@ def test_snapshot_restore(c):
     expect(["restore", c.path("renamed.jsonl"), "--data-dir", c.path("new")], 0)
     head = [e["snapshot"] for e in lines if e["file"] == newest][0]
     n = c.member("new")
-    assert int(n.ask("GET", "/v2/keys/")[2]["X-Etcd-Index"]) in (head["index"] + GAP, head["index"] + GAP + 1)
+    assert n.index() in (head["index"] + GAP, head["index"] + GAP + 1)
     # Who has seen changes behind the snapshot reads everything anew.
-    status, answer, _ = n.ask("GET", "/v2/keys/k?wait=true&recursive=true&waitIndex=%d" % (head["index"] + 5))
-    assert (status, answer["errorCode"]) == (400, 401), answer
-    assert len(n.ask("GET", "/v2/keys/k")[1]["node"]["nodes"]) > 0
+    response = n.ask("GET", "/v2/keys/k?wait=true&recursive=true&waitIndex=%d" % (head["index"] + 5))
+    assert (response.status, response.json["errorCode"]) == (400, 401), response.json
+    assert len(n.ask("GET", "/v2/keys/k").json["node"]["nodes"]) > 0
     c.fill(n, 30)
     n.kill()
     n.start()
@@ -436,23 +436,12 @@ def test_snapshot_restore(c):
 
 
 def ask_as(m, user, method, path, body=None):
-    """Status and answer, with a password, or without one."""
-    headers = {"Authorization": "Basic " + base64.b64encode(user.encode()).decode()} if user else {}
-    conn = http.client.HTTPConnection("127.0.0.1", m.port, timeout=180)
-    try:
-        text = json.dumps(body) if isinstance(body, dict) else body
-        if text is not None:
-            headers["Content-Type"] = "application/json" if text is not body else "application/x-www-form-urlencoded"
-        conn.request(method, path, text, headers)
-        r = conn.getresponse()
-        return r.status, r.read()
-    finally:
-        conn.close()
+    return m.ask(method, path, body, user=user)
 
 
 def check_accounts(m):
     """As test_accounts made them."""
-    assert len(m.ask("GET", "/v2/members")[1]["members"]) == 1, "a member of the old cluster is in the new one"
+    assert len(m.ask("GET", "/v2/members").json["members"]) == 1, "a member of the old cluster is in the new one"
     assert ask_as(m, None, "GET", "/v2/keys/k/1")[0] == 401
     assert ask_as(m, "ann:wrong", "GET", "/v2/keys/k/1")[0] == 401
     assert ask_as(m, "ann:a secret", "GET", "/v2/keys/k/1")[0] == 200
@@ -481,7 +470,7 @@ def test_accounts(c):
     def snapshot():
         assert ask_as(m, "root:top", "PUT", "/v2/keys/k/0", "value=x")[0] == 200
         return len(c.files("snap")) == 2
-    recovery.harness.wait_for(snapshot, "there are no two snapshots")
+    harness.wait_for(snapshot, "there are no two snapshots")
     m.stop()
     expect(["backup", "--data-dir", c.path("data"), "--backup-dir", c.path("b-snap")], 0)
     shutil.copy(c.files("snap")[-1], c.path("alone.jsonl"))
@@ -502,7 +491,7 @@ def test_identity(c):
     assert ids[0] not in text and ids[1] not in text, "the snapshot still names the old member"
     # As in etcd's guide for disasters: a member that is started right on the backup is a cluster of one.
     n = c.member("b", "--force-new-cluster")
-    assert new[0] == n.ask("GET", "/v2/members")[1]["members"][0]["id"]
+    assert new[0] == n.ask("GET", "/v2/members").json["members"][0]["id"]
     n.stop()
 
 

@@ -12,8 +12,9 @@ import subprocess
 import sys
 import tempfile
 
-from lib import group
-from lib.group import Group, wait_for
+from lib import harness
+from lib.cluster import Cluster
+from lib.harness import wait_for
 
 TOOL = os.path.join(os.environ.get("TOP_SRCDIR", os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")),
                     "tools", "dev-certs")
@@ -33,7 +34,7 @@ def flags(directory, name="peer"):
 
 
 def group_of(n, *peer_flags):
-    g = Group(n, *peer_flags)
+    g = Cluster(n, *peer_flags)
     for m in g.all:
         secure(m)
     return g
@@ -46,7 +47,7 @@ def secure(m):
 
 def each_writes(members):
     for m in members:
-        m.put("/by-" + m.name, m.name)
+        m.insist("/by-" + m.name, m.name)
     for m in members:
         for x in members:
             m.has("/by-" + x.name, x.name)
@@ -61,7 +62,7 @@ def test_with_an_authority():
         g.add(g.all[0], d)
         each_writes(g.all)
         assert g.all[1].stop() == 0
-        g.all[0].put("/meanwhile", "1")
+        g.all[0].insist("/meanwhile", "1")
         g.start(g.all[1])
         g.all[1].has("/meanwhile", "1")
 
@@ -102,8 +103,8 @@ def test_strangers():
     """Another authority, another common name, none at all: such a founder finds no leader, and the others go on."""
     with group_of(3, *flags("ours"), "--peer-cert-allowed-cn", "copse-peer") as g:
         a, b, c = g.all
-        a.start(g.cluster(), *g.flags)
-        b.start(g.cluster(), *g.flags)
+        a.launch(g.initial(), *g.flags)
+        b.launch(g.initial(), *g.flags)
         wait_for(a.is_healthy, "two of three find no leader")
         # With a good certificate on its port and another for its calls, it hears the leader, who does not hear it.
         caller = flags("ours") + for_calls("others", "peer")
@@ -111,13 +112,13 @@ def test_strangers():
                     ["--peer-trusted-ca-file", os.path.join(here, "ours", "ca.pem"),
                      "--peer-auto-tls"]):
             before = refusals(g.all)
-            c.start(g.cluster(), *odd)
+            c.launch(g.initial(), *odd)
             wait_for(lambda before=before: refusals(g.all) > before, "nobody is refused")
             if odd is caller:
                 wait_for(c.is_healthy, "it does not hear the leader")
             else:
                 assert not c.is_healthy()
-            a.put("/goes-on", "1")
+            a.insist("/goes-on", "1")
             c.kill()
             shutil.rmtree(c.data, ignore_errors=True)
         g.start(c)
@@ -140,14 +141,14 @@ def test_revoked():
     """A revoked certificate is refused by who is called and by who calls, also when the list is overdue."""
     with group_of(3, *flags("ours"), "--peer-crl-file", revocation_list(), "--log-level", "debug") as g:
         a, b, c = g.all
-        a.start(g.cluster(), *g.flags)
-        b.start(g.cluster(), *g.flags)
+        a.launch(g.initial(), *g.flags)
+        b.launch(g.initial(), *g.flags)
         wait_for(a.is_healthy, "two of three find no leader")
-        c.start(g.cluster(), *flags("ours", "revoked"))
+        c.launch(g.initial(), *flags("ours", "revoked"))
         wait_for(lambda: "tls.refused" in a.log() + b.log(), "its calls are not refused")
         wait_for(lambda: "certificate is revoked" in a.log() + b.log(), "it is called")
         assert not c.is_healthy()
-        a.put("/goes-on", "1")
+        a.insist("/goes-on", "1")
         c.kill()
         shutil.rmtree(c.data, ignore_errors=True)
         g.start(c)
@@ -198,9 +199,9 @@ def test_broken_files():
         shutil.copy(os.path.join(here, "ours", name), own)
     with group_of(3, *flags("ours")) as g:
         a, b, c = g.all
-        a.start(g.cluster(), *flags(os.path.basename(own)))
+        a.launch(g.initial(), *flags(os.path.basename(own)))
         for m in b, c:
-            m.start(g.cluster(), *g.flags)
+            m.launch(g.initial(), *g.flags)
         for m in g.all:
             wait_for(m.is_healthy, "no leader")
         for name in ("peer-key.pem", "peer.pem", "ca.pem"):
@@ -224,6 +225,6 @@ if __name__ == "__main__":
     try:
         make("ours", "peer=copse-peer client=root revoked=copse-peer")
         make("others", "peer=copse-peer")
-        sys.exit(group.run(TESTS, sys.argv[1:], jobs=2))
+        sys.exit(harness.run(TESTS, sys.argv[1:], jobs=2))
     finally:
         shutil.rmtree(here)

@@ -13,8 +13,9 @@ import sys
 import threading
 import time
 
-from faults import Cluster, Load, call
-from lib.harness import wait_for
+from faults import Load, call, running, wait_ready
+
+from lib.harness import run, wait_for
 from lib.linear import Op
 
 KILLS = 4
@@ -35,11 +36,11 @@ def ask(m, method, path, body=None):
 
 def kill_some(cluster, load):
     for i in range(KILLS):
-        m = cluster.leader() if i % 2 == 0 else random.Random("%d %d" % (load.seed, i)).choice(cluster.members)
+        m = cluster.leader() if i % 2 == 0 else random.Random("%d %d" % (load.seed, i)).choice(cluster.all)
         m.kill()
         load.wait_writes(15)
-        m.start()
-        cluster.wait_ready()
+        cluster.launch(m)
+        wait_ready(cluster)
 
 
 class Pairs(Load):
@@ -75,13 +76,13 @@ class Pairs(Load):
 
 def pairs_are_linearizable(seed):
     """As one register each: the checker knows no others."""
-    with Cluster(3) as cluster:
+    with running(3) as cluster:
         load = Pairs(cluster, seed)
         with load:
             kill_some(cluster, load)
             load.wait_writes(20)
         load.check()
-        state = cluster.members[0].ask("/v2/keys/?recursive=true&quorum=true", 60)
+        state = cluster.all[0].read("/v2/keys/?recursive=true&quorum=true")
         r, s = ({n["key"][3:]: n["value"] for n in top["nodes"]} for top in state["node"]["nodes"] if top["key"] in ("/r", "/s"))
         assert r == s, (seed, r, s)
 
@@ -111,7 +112,7 @@ class Holders:
     def _run(self, i):
         draw = random.Random("%d %d" % (self.seed, i))
         while not self.ended:
-            answer = ask(draw.choice(self.cluster.members), "POST", "/v2/leases/lock", {"ttl": LOCK_TTL_S, "value": i})
+            answer = ask(draw.choice(self.cluster.all), "POST", "/v2/leases/lock", {"ttl": LOCK_TTL_S, "value": i})
             if answer and answer[0] == 201:
                 self._hold(draw, answer[1]["node"]["createdIndex"])
             time.sleep(draw.random() * 0.05)
@@ -122,7 +123,7 @@ class Holders:
                            "then": [{"action": "set", "key": "/fenced", "value": str(number)},
                                     {"action": "set", "key": "/bound/x", "value": str(number), "lease": "/lock"}]})
         for _ in range(draw.randrange(3, 12)):
-            m = draw.choice(self.cluster.members)
+            m = draw.choice(self.cluster.all)
             answer = ask(m, "POST", "/v2/txn", text)
             if answer and answer[0] == 200:
                 self.written += 1
@@ -131,27 +132,25 @@ class Holders:
             if draw.randrange(20) == 0:
                 time.sleep(2 * LOCK_TTL_S)
             ask(m, "PUT", "/v2/leases/lock", {"createdIndex": number})
-        ask(draw.choice(self.cluster.members), "DELETE", "/v2/leases/lock?createdIndex=%d" % number)
+        ask(draw.choice(self.cluster.all), "DELETE", "/v2/leases/lock?createdIndex=%d" % number)
 
 
 def events_of(m, last):
     """All up to index LAST, from the history."""
-    conn = http.client.HTTPConnection("127.0.0.1", m.port, timeout=60)
-    conn.request("GET", "/v2/keys/?wait=true&stream=true&recursive=true&waitIndex=1")
-    answer = conn.getresponse()
+    answer = m.stream("/v2/keys/?wait=true&stream=true&recursive=true&waitIndex=1")
     event = {"node": {"modifiedIndex": 0}}
     while event["node"]["modifiedIndex"] < last:
         event = json.loads(answer.readline())
         yield event
-    conn.close()
+    answer.close()
 
 
 def nobody_writes_without_the_lock(seed):
-    with Cluster(3, flags=["--history-events", "1000000"]) as cluster:
+    with running(3, flags=["--history-events", "1000000"]) as cluster:
         with Holders(cluster, seed) as load:
             kill_some(cluster, load)
-        cluster.wait_ready()
-        m = cluster.members[0]
+        wait_ready(cluster)
+        m = cluster.all[0]
         status, written = call(m.port, "PUT", "/v2/keys/last", {"value": "x"})
         assert status in (200, 201), written
         holder, bound = None, False
@@ -174,5 +173,4 @@ if __name__ == "__main__":
     parser.add_argument("names", nargs="*")
     chosen = parser.parse_args()
     print("seed %d" % chosen.seed)
-    from lib.group import run
     sys.exit(run(TESTS, chosen.names, 1, (chosen.seed,)))

@@ -6,13 +6,14 @@
 Skipped where git does not have the released commit, as in an unpacked tarball.
 """
 import http.client
-import json
 import os
 import sys
 import threading
 
 from clocks import Lease
-from lib.group import Group, run, wait_for
+
+from lib.cluster import Cluster
+from lib.harness import run, wait_for
 from lib.released_program import released_program
 
 RELEASED = "5a1ec76"
@@ -43,7 +44,7 @@ class Writer(threading.Thread):
 
 
 def check_queue(member, writers):
-    nodes = json.loads(member.ask("GET", "/v2/keys/queue?quorum=true")[2])["node"]["nodes"]
+    nodes = member.ask("GET", "/v2/keys/queue?quorum=true").json["node"]["nodes"]
     found = [n["value"] for n in nodes]
     assert len(found) == len(set(found)), "%s has a value twice" % member.name
     for w in writers:
@@ -54,7 +55,7 @@ def check_queue(member, writers):
 
 
 def test_one_member_at_a_time(old):
-    with Group(3) as g:
+    with Cluster(3) as g:
         for m in g.all:
             m.program = old
         g.start()
@@ -83,7 +84,7 @@ def test_one_member_at_a_time(old):
 
 def test_single_member_and_back(old):
     """The older program goes on with a data directory in which this one has noted the time."""
-    with Group(1) as g:
+    with Cluster(1) as g:
         m, new = g.all[0], os.environ["COPSE"]
         leases = []
         for n, program in enumerate([old, new, old, new]):
@@ -104,7 +105,7 @@ def main():
     if old is None:
         print("skipped: git does not have commit " + RELEASED)
         return 77
-    return run([test_one_member_at_a_time, test_single_member_and_back], sys.argv[1:], args=[old])
+    return run([test_one_member_at_a_time, test_single_member_and_back], sys.argv[1:], jobs=4, args=[old])
 
 
 if __name__ == "__main__":

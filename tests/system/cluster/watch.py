@@ -4,15 +4,14 @@ member says that has no leader."""
 import http.client
 import json
 import math
-import os
 import random
 import sys
 import threading
 import time
 
-from lib import group
-from lib.group import wait_for
-from lib.harness import PATIENCE_S
+from lib import harness
+from lib.cluster import Cluster
+from lib.harness import wait_for
 from lib.watch_copy import WatchCopy, compare
 
 NAMES = ["a", "b", "_h", "c/d", "c/e", "c/_i/j", "f/g/h"]
@@ -21,7 +20,7 @@ WATCHED = [[("tree", "/w")], [("key", "/w/1/a"), ("tree", "/w/2")], [("tree", "/
 
 
 def port_of(member):
-    return int(member.client.rsplit(":", 1)[1])
+    return int(member.url.rsplit(":", 1)[1])
 
 
 class Writer(threading.Thread):
@@ -39,9 +38,9 @@ class Writer(threading.Thread):
             method, path, body = "DELETE", key, None
         else:
             method, path, body = "PUT", key, "value=" + "v" * r.choice([1, 10, 3000]) + str(r.random())
-        status, _, text = r.choice(self.members).ask(method, "/v2/keys" + path, body)
-        if status in (200, 201):
-            event = json.loads(text)
+        response = r.choice(self.members).ask(method, "/v2/keys" + path, body)
+        if response.status in (200, 201):
+            event = response.json
             self.written[event["node"]["modifiedIndex"]] = event
 
     def run(self):
@@ -57,7 +56,7 @@ class Writer(threading.Thread):
 
 
 def all_events(member, since):
-    lines = [json.loads(line) for line in member.ask("GET", "/v2/watch?tree=/w&hidden&timeout=0&since=%d" % since)[2].splitlines()]
+    lines = [json.loads(line) for line in member.ask("GET", "/v2/watch?tree=/w&hidden&timeout=0&since=%d" % since).text.splitlines()]
     assert lines[0]["action"] != "reset", "this member should have the whole history"
     return {line["node"]["modifiedIndex"]: line for line in lines[:-1]}
 
@@ -78,10 +77,10 @@ def stay_away(copies, g, alive):
 
 def copies_are_the_tree():
     """Only the first member has a long history: at the others, whoever was away for long gets the state again."""
-    with group.Group(3) as g:
+    with Cluster(3) as g:
         flags = {m: ["--snapshot-count", "300", "--history-events", "100000" if m is g.all[0] else "60"] for m in g.all}
         for m in g.all:
-            m.start(g.cluster(), *flags[m])
+            m.launch(g.initial(), *flags[m])
         for m in g.all:
             wait_for(m.is_healthy, "%s finds no leader" % m.name)
         begin = g.all[0].index()
@@ -98,7 +97,7 @@ def copies_are_the_tree():
                 w.most = len(w.written) + 200
             alive.remove(m)
             m.kill()
-            m.start(g.cluster(), *flags[m])
+            m.launch(g.initial(), *flags[m])
             wait_for(m.is_healthy, "%s comes back" % m.name)
             last = max(max(w.written) for w in writers)
             wait_for(lambda: m.index() >= last, "%s catches up" % m.name)  # pylint: disable=cell-var-from-loop
@@ -122,17 +121,15 @@ def copies_are_the_tree():
 
 
 def watch(member, query, headers=None):
-    conn = http.client.HTTPConnection("127.0.0.1", port_of(member), timeout=PATIENCE_S)
-    conn.request("GET", "/v2/watch?" + query, headers=headers or {})
-    return conn.getresponse()
+    return member.stream("/v2/watch?" + query, headers)
 
 
 def without_a_leader():
     """Open streams end with an error as their last line, so that the client tries another member. New ones get it, too."""
-    with group.Group(3, "--history-events", "1") as g:
+    with Cluster(3, "--history-events", "1") as g:
         g.start()
-        g.all[0].put("/b", "x")
-        g.all[0].put("/a", "x")
+        g.all[0].insist("/b", "x")
+        g.all[0].insist("/a", "x")
         left = g.all[2]
         left.has("/a", "x")
         framed = {"Accept": "text/event-stream"}
@@ -153,12 +150,12 @@ def without_a_leader():
             text = answer.read().decode()
             assert answer.status == 200 and json.loads(text[len("data: "):])["errorCode"] == 300, (query, answer.status, text)
         for m in g.all[:2]:
-            m.start(g.cluster())
+            m.launch(g.initial())
         wait_for(left.is_healthy, "there is a leader again")
         stream = watch(left, "key=/a&since=%d" % index)
-        g.all[0].put("/a", "y")
+        g.all[0].insist("/a", "y")
         assert json.loads(stream.readline())["node"]["value"] == "y"
 
 
 if __name__ == "__main__":
-    sys.exit(group.run([copies_are_the_tree, without_a_leader], sys.argv[1:]))
+    sys.exit(harness.run([copies_are_the_tree, without_a_leader], sys.argv[1:], jobs=4))

@@ -9,7 +9,6 @@ REDUCED_BINARIES += tests/lib/fork_server
 tests_lib_fork_server_SOURCES = src/main.c tests/lib/fork_server.c
 tests_lib_fork_server_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=main
 tests_lib_fork_server_LDADD = $(src_copse_LDADD)
-EXTRA_DIST += tests/lib/forks.py
 
 dist_check_SCRIPTS += %D%/discovery.py %D%/frozen.py %D%/links %D%/lock.py %D%/old_members.py %D%/options.py %D%/replay.py %D%/resume.py %D%/terminal.py %D%/writes.py
 PLAIN_TESTS += %D%/options.py

@@ -15,9 +15,11 @@ import threading
 
 from system.ctl.replay import PATIENT, Running
 
-from lib import group
+from lib import harness
+from lib.cluster import Cluster
 from lib.forks import environment
 from lib.harness import wait_for
+from lib.member import Member
 from lib.plain_program import plain_program
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
@@ -88,14 +90,14 @@ class Bench:
     """A cluster with a link to each member, and clients that use only those."""
 
     def __init__(self, members=1):
-        self.group = group.Group(members)
+        self.group = Cluster(members)
         self.clients = []
 
     def __enter__(self):
         self.group.__enter__()
         try:
             self.group.start()
-            self.links = [Link(m.client) for m in self.group.all]
+            self.links = [Link(m.url) for m in self.group.all]
         except BaseException:
             self.group.__exit__(*sys.exc_info())
             raise
@@ -133,8 +135,8 @@ class Bench:
 
     def created(self):
         """The createdIndex of the lock, or None."""
-        status, _, text = self.member.ask("GET", "/v2/keys/lock")
-        return json.loads(text)["node"]["createdIndex"] if status == 200 else None
+        response = self.member.ask("GET", "/v2/keys/lock")
+        return response.json["node"]["createdIndex"] if response.status == 200 else None
 
     def await_renewals(self, count):
         before = sum(link.renewals for link in self.links)
@@ -185,10 +187,10 @@ def waits_at_another_member():
     """One that is cut off never says that the lock is free. Whoever waits there asks the next one, without trying to take the lock."""
     with Bench() as b:
         def stats():
-            return json.loads(b.member.ask("GET", "/v2/stats/store")[2])
+            return b.member.ask("GET", "/v2/stats/store").json
 
-        b.links.append(Link(b.member.client))
-        number = json.loads(b.member.ask("POST", "/v2/leases/lock", "ttl=600")[2])["node"]["createdIndex"]
+        b.links.append(Link(b.member.url))
+        number = b.member.ask("POST", "/v2/leases/lock", "ttl=600").json["node"]["createdIndex"]
         client = b.client("lock", "--ttl", str(SHORT), "/lock", "--", "echo", "done")
         wait_for(lambda: stats()["watchers"] == 1, "one that waits")
         used, other = sorted(b.links, key=lambda link: not link.pairs)
@@ -209,7 +211,7 @@ def members_are_replaced():
             b.group.start()
 
         def is_followed():
-            first, second = Link(b.member.client), Link(b.member.client)
+            first, second = Link(b.member.url), Link(b.member.url)
             b.links += [first, second]
             advertise(first)
             env = dict(os.environ, COPSE_ENDPOINTS=first.url)
@@ -284,7 +286,7 @@ def lock_is_overwritten():
     """A plain key has taken its place: the client does not take that away."""
     with Bench() as b:
         client, pid = b.holder(LONG)
-        b.member.put("/lock", "mine")
+        b.member.insist("/lock", "mine")
         lost(client, pid, b"/lock")
         assert b.member.get("/lock") == "mine"
 
@@ -497,5 +499,5 @@ if __name__ == "__main__":
     # Whoever runs the tests may ignore these (a job in the background, nohup), which programs would inherit.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGHUP, signal.SIG_DFL)
-    group.Member.program = plain_program()
-    sys.exit(group.run(TESTS, sys.argv[1:], jobs=12))  # they wait for renewals
+    Member.program = plain_program()
+    sys.exit(harness.run(TESTS, sys.argv[1:], jobs=12))  # they wait for renewals

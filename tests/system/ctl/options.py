@@ -9,7 +9,9 @@ import subprocess
 import sys
 import tempfile
 
-from system.ctl.replay import DEAD, Api, forks, started
+from system.ctl.replay import DEAD, Api, forks
+
+from lib.member import Member
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 SOURCE = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
@@ -233,13 +235,8 @@ def main():
     finally:
         shutil.rmtree(links)
     if shutil.which("bash"):
-        server = started(COPSE)
-        if server is None:
-            return 1
-        try:
+        with Member(program=COPSE) as server:
             try_bash(count, server.url)
-        finally:
-            server.stop()
     print("%d passed, %d failed" % (count.passed, count.failed))
     return 1 if count.failed else 0
 

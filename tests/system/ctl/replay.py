@@ -55,10 +55,11 @@ import threading
 import time
 from urllib.parse import quote, urlsplit
 
-from lib import forks
-from lib import quick_passwords
+from lib import forks, quick_passwords
+from lib.client import Client, ERRORS
+from lib.member import Member
 from lib.plain_program import plain_program
-from lib.ports import free_port, refusing_port
+from lib.ports import refusing_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 DEAD_PORT = refusing_port()
@@ -91,38 +92,21 @@ class Failure(Exception):
     pass
 
 
-class Api:
+class Api(Client):
     """Requests of our own to the server under test."""
 
     def __init__(self, url):
-        self.url = url.rstrip("/")
-        parts = urlsplit(self.url)
-        self.hostport = parts.netloc
-        self.address = parts.hostname, parts.port
-        self.conn = None
+        super().__init__(url, keep=True)
+        self.hostport = urlsplit(url).netloc
 
-    def ask(self, method, path, form=None, headers=None):
-        sent = dict(headers or {})
-        if form is not None:
-            sent.update(FORM)
-        for attempt in (1, 2):  # a kept connection may have been closed
-            try:
-                if self.conn is None:
-                    self.conn = http.client.HTTPConnection(*self.address, timeout=PATIENCE_S)
-                self.conn.request(method, path, form, sent)
-                answer = self.conn.getresponse()
-                return answer.status, answer.headers, answer.read()
-            except (OSError, http.client.HTTPException):
-                self.conn.close()
-                self.conn = None
-                if attempt == 2:
-                    raise
-
-    def index(self):
-        return int(self.ask("GET", "/v2/keys/")[1]["X-Etcd-Index"])
+    def ask(self, *request, **how):
+        try:
+            return super().ask(*request, **how)
+        except ERRORS:  # a kept connection may have been closed
+            return super().ask(*request, **how)
 
     def applied(self):
-        return self.ask("GET", "/v2/keys/")[1]["X-Raft-Index"]
+        return self.ask("GET", "/v2/keys/").headers["X-Raft-Index"]
 
     def has(self):
         """Which halves the server has."""
@@ -135,10 +119,10 @@ class Api:
         if "auth" in has:
             self.ask("DELETE", "/v2/auth/enable", headers=ROOT)
             for kind, name in (("users", "user"), ("roles", "role")):
-                listed = json.loads(self.ask("GET", "/v2/auth/" + kind)[2]).get(kind) or []
+                listed = self.ask("GET", "/v2/auth/" + kind).json.get(kind) or []
                 for one in listed:
                     self.ask("DELETE", "/v2/auth/%s/%s" % (kind, quote(one[name])))
-        nodes = json.loads(self.ask("GET", "/v2/keys/")[2])["node"].get("nodes") or []
+        nodes = self.ask("GET", "/v2/keys/").json["node"].get("nodes") or []
         for node in nodes:
             if node["key"].startswith("/rc"):
                 self.ask("DELETE", "/v2/keys%s?recursive=true" % quote(node["key"]))
@@ -529,49 +513,6 @@ class Player:
         return passed, failed, left_out
 
 
-class Server:
-    """A member of our own, on free ports, with a directory of its own."""
-
-    def __init__(self, program, *flags):
-        self.program, self.flags = program, list(flags)
-        self.dir = tempfile.mkdtemp(prefix="copse-ctl-server-")
-        self.url = "http://127.0.0.1:%d" % free_port()
-        self.start()
-
-    def start(self):
-        with open(self.dir + "/log", "ab") as log:
-            self.process = subprocess.Popen([self.program, "serve", "--data-dir", self.dir + "/data", "--listen-client-urls", self.url,
-                                             "--advertise-client-urls", self.url] + self.flags,
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
-    def wait(self):
-        end = time.monotonic() + PATIENCE_S
-        while time.monotonic() < end and self.process.poll() is None:
-            try:
-                if Api(self.url).ask("GET", "/version")[0] == 200:
-                    return True
-            except (OSError, http.client.HTTPException):
-                time.sleep(0.02)
-        with open(self.dir + "/log", encoding="utf-8", errors="replace") as log:
-            print("the server does not answer:\n" + log.read())
-        return False
-
-    def stop(self):
-        """True after a clean end."""
-        self.process.terminate()
-        try:
-            status = self.process.wait(PATIENCE_S)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            status = self.process.wait()
-        shutil.rmtree(self.dir, ignore_errors=True)
-        return status == 0
-
-
 def recorded(name):
     """The text of a file. Where it was recorded, nobody listened on ports 1 and 9; here that is sure of DEAD_PORT only."""
     with open(os.path.join(HERE, name), encoding="utf-8") as f:
@@ -638,28 +579,14 @@ def play_all(left, ctl, url, tally, verbose, others=()):
         player.close()
 
 
-def started(program, *flags):
-    """A server that answers, or None; another process may take the free port before it does, hence three attempts."""
-    for _ in range(3):
-        server = Server(program, *flags)
-        if server.wait():
-            return server
-        server.stop()
-    return None
-
-
 def play_on_own(left, ctl, program, tally, verbose):
     """As play_all, on a server of its own."""
-    server = started(plain_program(program))
-    if server is None:
-        tally.add(0, 1, 0)
-        return
     try:
-        play_all(left, ctl, server.url, tally, verbose)
-    finally:
-        if not server.stop():
-            print("FAIL the server did not end well")
-            tally.add(0, 1, 0)
+        with Member(program=plain_program(program)) as server:
+            play_all(left, ctl, server.url, tally, verbose)
+    except AssertionError as e:
+        print("FAIL", e)
+        tally.add(0, 1, 0)
 
 
 def main():

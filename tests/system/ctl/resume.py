@@ -14,7 +14,9 @@ import threading
 import time
 from urllib.parse import parse_qs, urlencode, urlsplit
 
-from system.ctl.replay import Api, Failure, PATIENCE_S, PATIENT, Running, plain_program, started
+from system.ctl.replay import Api, Failure, PATIENCE_S, PATIENT, Running, plain_program
+
+from lib.member import Member
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 WAITING = b"Waiting for the cluster to come back:"
@@ -108,9 +110,7 @@ class Bench:
     """A server, links to it, a client that is ended when the test is over."""
 
     def __init__(self, *flags):
-        self.server = started(plain_program(COPSE), *flags)
-        if self.server is None:
-            raise Failure("no server")
+        self.server = Member(*flags, program=plain_program(COPSE)).start()
         self.api = Api(self.server.url)
         self.links, self.clients = [], []
         self.scratch = tempfile.mkdtemp(prefix="copse-ctl-resume-")
@@ -123,7 +123,7 @@ class Bench:
             client.kill()
         for link in self.links:
             link.close()
-        self.server.stop()
+        self.server.__exit__()
         os.rmdir(self.scratch)
 
     def link(self):
@@ -301,8 +301,6 @@ def server_restarted():
         b.server.kill()
         await_text(client, "err", WAITING)
         b.server.start()
-        if not b.server.wait():
-            raise Failure("the server does not come back")
         b.set("/k", "two")
         expect(client, b"one\ntwo\n", WAITING)
 
@@ -412,7 +410,7 @@ def member_that_hangs():
         with Bench("--advertise-client-urls", url) as b:
             client = b.client([b.server.url], "--timeout", "3s", "cluster-health")  # enough for the one that answers
             got = client.finish()
-    name = b"member 8e9e05c52164694d"
+            name = b"member " + b.server.own_id().encode()
     wanted = b"failed to check the health of %s on U: Get \"U/health\": client: endpoint U exceeded header timeout\n" % name
     wanted += b"%s is unreachable: [U] are all unreachable\ncluster is unavailable\n" % name
     if got != (5, wanted.replace(b"U", url.encode()), b""):

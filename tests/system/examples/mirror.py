@@ -11,9 +11,13 @@ import tempfile
 import threading
 import urllib.parse
 
+from lib import harness
+from lib.client import ERRORS
+from lib.cluster import Cluster
+from lib.harness import wait_for
+from lib.ports import free_port
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-from lib import group
-from lib.group import wait_for
 
 PROGRAM = os.path.join(os.environ.get("TOP_SRCDIR") or os.path.join(HERE, "..", "..", ".."), "examples", "mirror")
 NAMES = ["a", "b", "a/c", "a/c/d", "b/e", "f g/ü", "a.new", "h/i/j"]  # files here, directories there
@@ -21,7 +25,7 @@ NAMES = ["a", "b", "a/c", "a/c/d", "b/e", "f g/ü", "a.new", "h/i/j"]  # files h
 
 def tree(member, top="/t"):
     """Value by name, None for a directory."""
-    nodes, found = [json.loads(member.ask("GET", "/v2/keys%s?recursive=true" % top)[2])["node"]], {}
+    nodes, found = [member.ask("GET", "/v2/keys%s?recursive=true" % top).json["node"]], {}
     while nodes:
         node = nodes.pop()
         found[node["key"][len(top) + 1:]] = None if node.get("dir") else node["value"]
@@ -66,7 +70,7 @@ class Writer(threading.Thread):
                                                      [("DELETE", "?recursive=true", None)] * 2)
             try:
                 self.done += self.member.ask(method, key + query, body)[0] in (200, 201)
-            except (OSError, group.http.client.HTTPException):
+            except ERRORS:
                 pass  # it was killed
 
 
@@ -80,29 +84,29 @@ def once(copy, *urls):
 
 
 def both_are_killed():
-    with group.Group(1) as g, tempfile.TemporaryDirectory() as scratch:
+    with Cluster(1) as g, tempfile.TemporaryDirectory() as scratch:
         server, copy = g.all[0], os.path.join(scratch, "copy")
         flags = ["--history-events", "50"]
-        server.start(g.cluster(), *flags)
+        server.launch(g.initial(), *flags)
         wait_for(server.is_healthy, "the server answers")
         server.ask("PUT", "/v2/keys/t/a", "value=0")
         writer = Writer(server)
         writer.start()
-        mirror = start(copy, server.client)
+        mirror = start(copy, server.url)
         try:
             for turn in range(8):
                 done = writer.done
                 wait_for(lambda: writer.done > done + 30 and stored_index(copy) >= 0, "changes go on")
                 if turn % 2:
                     server.kill()
-                    server.start(g.cluster(), *flags)
+                    server.launch(g.initial(), *flags)
                     wait_for(server.is_healthy, "the server comes back")
                 else:
                     mirror.kill()
                     mirror.wait()
                     if turn % 4:
                         wait_for(lambda: writer.done > done + 100, "more changes than the history has")
-                    mirror = start(copy, server.client)
+                    mirror = start(copy, server.url)
             writer.stops.set()
             writer.join()
             wait_for(lambda: files(copy) == tree(server), "the directory is the tree")
@@ -113,30 +117,30 @@ def both_are_killed():
             mirror.kill()
             mirror.wait()
         server.ask("PUT", "/v2/keys/t/late/x", "value=1")
-        assert once(copy, server.client) == (0, "")
+        assert once(copy, server.url) == (0, "")
         assert files(copy) == tree(server)
         server.ask("DELETE", "/v2/keys/t/late?recursive=true")
         for n in range(60):  # more than the history has
             server.ask("PUT", "/v2/keys/busy", "value=%d" % n)
-        assert once(copy, server.client) == (0, "")
+        assert once(copy, server.url) == (0, "")
         assert files(copy) == tree(server)
 
 
 def nothing_outside_is_touched():
-    with group.Group(1) as g, tempfile.TemporaryDirectory() as scratch:
+    with Cluster(1) as g, tempfile.TemporaryDirectory() as scratch:
         server, copy, outside = g.all[0], os.path.join(scratch, "copy"), os.path.join(scratch, "outside")
-        server.start(g.cluster())
+        server.launch(g.initial())
         wait_for(server.is_healthy, "the server answers")
         os.mkdir(outside)
         with open(os.path.join(outside, "x"), "w", encoding="utf-8") as f:
             f.write("mine")
-        code, text = once(outside, server.client)
+        code, text = once(outside, server.url)
         assert code == 1 and "not from mirror" in text, text
-        code, text = once(os.path.join(outside, "x"), server.client)
+        code, text = once(os.path.join(outside, "x"), server.url)
         assert code == 1 and text.startswith("mirror: cannot use"), text
         for key in "d/x", "e/x", "f", "n" * 300, "nul%00", "%2e%2e/%2e%2e/t/up", "l/" * 55 + "x":
             server.ask("PUT", "/v2/keys/t/" + key, "value=1")
-        code, text = once(copy, "http://127.0.0.1:%d" % group.harness.free_port(), server.client)
+        code, text = once(copy, "http://127.0.0.1:%d" % free_port(), server.url)
         assert code == 0 and "n" * 300 in text, text
         want = files(copy)
         assert want["d/x"] == want["e/x"] == want["f"] == "1", want
@@ -149,28 +153,28 @@ def nothing_outside_is_touched():
         server.ask("PUT", "/v2/keys/t/d/x", "value=2")
         server.ask("PUT", "/v2/keys/t/f", "value=2")
         server.ask("DELETE", "/v2/keys/t/e?recursive=true")
-        assert once(copy, server.client)[0] == 0
+        assert once(copy, server.url)[0] == 0
         assert files(outside) == {"x": "mine"}
         assert files(copy)["d/x"] == files(copy)["f"] == "2" and not os.path.lexists(os.path.join(copy, "e"))
         server.ask("DELETE", "/v2/keys/t?recursive=true")
-        assert once(copy, server.client)[0] == 0 and files(copy) == {}
+        assert once(copy, server.url)[0] == 0 and files(copy) == {}
 
 
 def without_a_leader():
     """What one member still has may be old: nobody gets it for a new copy."""
-    with group.Group(3) as g, tempfile.TemporaryDirectory() as scratch:
+    with Cluster(3) as g, tempfile.TemporaryDirectory() as scratch:
         g.start()
         left, copy = g.all[2], os.path.join(scratch, "copy")
-        left.put("/t/a", "1")
-        with subprocess.Popen([sys.executable, PROGRAM, "/t", copy, left.client], stderr=subprocess.PIPE) as mirror:
+        left.insist("/t/a", "1")
+        with subprocess.Popen([sys.executable, PROGRAM, "/t", copy, left.url], stderr=subprocess.PIPE) as mirror:
             wait_for(lambda: files(copy) == {"a": "1"}, "the directory is the tree")
             for m in g.all[:2]:
                 m.kill()
-            code, text = once(copy + "2", left.client)
+            code, text = once(copy + "2", left.url)
             assert code == 1 and "etcdserver: " in text and files(copy + "2") == {}, (code, text)
             assert b"etcdserver: " in mirror.stderr.readline()
             mirror.kill()
 
 
 if __name__ == "__main__":
-    sys.exit(group.run([both_are_killed, nothing_outside_is_touched, without_a_leader], sys.argv[1:]))
+    sys.exit(harness.run([both_are_killed, nothing_outside_is_touched, without_a_leader], sys.argv[1:], jobs=4))

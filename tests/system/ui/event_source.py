@@ -5,7 +5,8 @@ import json
 import sys
 
 import tab
-from lib import group
+
+from lib.cluster import Cluster
 
 SCRIPT = """window.lines = []
             new EventSource("/v2/watch?tree=/s&since=now").onmessage = e => lines.push([+e.lastEventId, JSON.parse(e.data)]); 0"""
@@ -13,22 +14,22 @@ SCRIPT = """window.lines = []
 
 def it_continues():
     """Without a leader it gets errors, which must not stop it; then its member is killed. No event is missed or comes again."""
-    with group.Group(3) as g:
+    with Cluster(3) as g:
         g.start()
         own, others = g.all[0], g.all[1:]
-        page = tab.BROWSER.open(own.client + "/ui/")
+        page = tab.BROWSER.open(own.url + "/ui/")
         page.run(SCRIPT)
         page.wait("lines.length")
-        own.put("/s/a", "1")
+        own.insist("/s/a", "1")
         page.wait("lines.some(x => x[1].node)")
         for m in others:
             m.kill()
         page.wait("lines.filter(x => x[1].errorCode == 300).length > 1")
         g.start(*others)
-        own.put("/s/b", "2")
+        own.insist("/s/b", "2")
         page.wait("lines.some(x => x[1].node && x[1].node.key == '/s/b')")
         own.kill()
-        others[0].put("/s/c", "3")
+        others[0].insist("/s/c", "3")
         g.start(own)
         page.wait("lines.some(x => x[1].node && x[1].node.key == '/s/c')")
         lines = json.loads(page.run("JSON.stringify(lines)"))

@@ -3,12 +3,12 @@
 
   files.py [NAME ...]    all tests, or those named
 """
-import http.client
 import os
 import re
 import sys
 
-from lib.harness import PATIENCE_S, Server, run
+from lib.harness import run
+from lib.member import Member
 
 SOURCE = os.path.join(os.environ["TOP_SRCDIR"], "src", "api", "ui", "page")
 TYPES = {".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8",
@@ -19,42 +19,33 @@ POLICY = {"default-src 'none'", "script-src 'self'", "style-src 'self'", "img-sr
 BYTES_MAX = 40 * 1024
 
 
-def ask(server, method, path):
-    conn = http.client.HTTPConnection("127.0.0.1", server.port, timeout=PATIENCE_S)
-    conn.request(method, path)
-    answer = conn.getresponse()
-    body = answer.read()
-    conn.close()
-    return answer.status, answer.headers, body
-
-
 def source(name):
     with open(os.path.join(SOURCE, name), "rb") as f:
         return f.read()
 
 
 def files_are_served_as_they_are():
-    with Server() as server:
+    with Member() as server:
         for name in os.listdir(SOURCE):
             path = "/ui/" + name.replace("index.html", "")
-            status, headers, body = ask(server, "GET", path)
-            assert (status, body) == (200, source(name)), (path, status)
-            assert headers["Content-Type"] == TYPES[os.path.splitext(name)[1]], (path, headers["Content-Type"])
-            assert set(headers["Content-Security-Policy"].split("; ")) == POLICY, headers["Content-Security-Policy"]
-            assert headers["X-Content-Type-Options"] == "nosniff", headers.items()
-            assert headers["Referrer-Policy"] == "no-referrer", headers.items()
-            assert headers["Cache-Control"] == "no-cache", headers.items()
-            status, head, body = ask(server, "HEAD", path)
-            assert (status, head["Content-Length"], body) == (200, headers["Content-Length"], b""), head.items()
+            response = server.ask("GET", path)
+            assert (response.status, response.body) == (200, source(name)), (path, response.status)
+            assert response.headers["Content-Type"] == TYPES[os.path.splitext(name)[1]], (path, response.headers["Content-Type"])
+            assert set(response.headers["Content-Security-Policy"].split("; ")) == POLICY, response.headers["Content-Security-Policy"]
+            assert response.headers["X-Content-Type-Options"] == "nosniff", response.headers.items()
+            assert response.headers["Referrer-Policy"] == "no-referrer", response.headers.items()
+            assert response.headers["Cache-Control"] == "no-cache", response.headers.items()
+            response = server.ask("HEAD", path)
+            assert (response.status, response.headers["Content-Length"], response.body) == (200, response.headers["Content-Length"], b""), response.headers.items()
 
 
 def other_requests_are_refused():
-    with Server() as server:
-        status, headers, _ = ask(server, "GET", "/ui")
-        assert (status, headers["Location"]) == (301, "ui/"), (status, headers.items())  # relative, for proxies
-        assert ask(server, "GET", "/ui/none")[0] == 404
-        assert ask(server, "PUT", "/ui/")[0] == 405
-        assert "Content-Security-Policy" not in ask(server, "GET", "/version")[1]
+    with Member() as server:
+        response = server.ask("GET", "/ui")
+        assert (response.status, response.headers["Location"]) == (301, "ui/"), (response.status, response.headers.items())  # relative, for proxies
+        assert server.ask("GET", "/ui/none")[0] == 404
+        assert server.ask("PUT", "/ui/")[0] == 405
+        assert "Content-Security-Policy" not in server.ask("GET", "/version").headers
 
 
 def files_are_small():

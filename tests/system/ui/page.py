@@ -12,12 +12,14 @@ import threading
 
 from tab import Tab, fill, go, main, put
 from browser import CTRL
-from lib.harness import Server, wait_for
+
+from lib.harness import wait_for
+from lib.member import Member
 
 
 def screens_fit():
     """All screens, light and dark, wide and narrow: nothing is wider than the window."""
-    with Server() as server:
+    with Member() as server:
         fill(server)
         with Tab(server, "#/services/web/web1") as page:
             for width, dark in ((1200, False), (1200, True), (390, False), (390, True)):
@@ -30,7 +32,7 @@ def screens_fit():
 
 
 def rows_follow_the_server():
-    with Server() as server:
+    with Member() as server:
         with Tab(server) as page:
             page.wait_text("No keys yet")
             put(server, "/a/b/c", "1")
@@ -51,7 +53,7 @@ def rows_follow_the_server():
 
 
 def keyboard_does_everything():
-    with Server() as server:
+    with Member() as server:
         fill(server)
         with Tab(server) as page:
             page.wait_text("services/")
@@ -90,7 +92,7 @@ def keyboard_does_everything():
 
 
 def nothing_is_overwritten_unseen():
-    with Server() as server:
+    with Member() as server:
         put(server, "/k", "old", ttl=100)
         with Tab(server, "#/k") as one, Tab(server, "#/k") as two:
             for page, text in (one, " one"), (two, " two"):
@@ -126,7 +128,7 @@ def nothing_is_overwritten_unseen():
 
 
 def directories_are_deleted_by_name():
-    with Server() as server:
+    with Member() as server:
         fill(server)
         with Tab(server, "#/services", width=390) as page:  # narrow: below the tree
             page.click("button.danger")
@@ -142,7 +144,7 @@ def directories_are_deleted_by_name():
 def values_are_only_text():
     """What somebody stores cannot run in the page, and what is no text cannot be damaged."""
     attack = "<img src=x onerror=\"document.title='attacked'\">"
-    with Server() as server:
+    with Member() as server:
         put(server, "/" + attack.replace("/", ""), attack)
         put(server, "/deep", "[" * 4000 + "]" * 4000)
         put(server, "/number", '{"n": 12345678901234567890, "s": "a, b"}')
@@ -195,7 +197,7 @@ def request(method, key, value=""):
 
 
 def many_keys_and_writes():
-    with Server() as server:
+    with Member() as server:
         write_many(server, [request("PUT", "/many/%06d" % i, str(i)) for i in range(20000)])
         with Tab(server, "#/many") as page:
             page.wait_text("20,000 keys")
@@ -237,7 +239,7 @@ def tree_matches_after_races():
     rng = random.Random(seed)
     print("seed", seed)
 
-    with Server() as server:
+    with Member() as server:
         for i in range(16):
             put(server, "/d%d/e%d/first" % (i % 4, i // 4), "1")
         with Tab(server) as page:
@@ -264,7 +266,7 @@ def tree_matches_after_races():
 
 
 def filter_finds_what_was_not_read():
-    with Server() as server:
+    with Member() as server:
         fill(server)
         write_many(server, [request("PUT", "/many/%d/item-%d" % (i, i), "x") for i in range(101)], 8)
         with Tab(server) as page:
@@ -283,7 +285,7 @@ def filter_finds_what_was_not_read():
 def arrows_reach_every_key():
     """Also after a click on something else, behind a first page, and far down."""
     deep = "/z" + "/deep" * 40
-    with Server() as server:
+    with Member() as server:
         write_many(server, [request("PUT", "/many/%06d" % i, "x") for i in range(501)], 8)
         put(server, deep, "1")
         with Tab(server, "#/many/000499", width=1000) as page:
@@ -327,7 +329,7 @@ def text_has_contrast():
         });
         return all.sort((a, b) => a[0] - b[0])[0];
     })()"""
-    with Server() as server:
+    with Member() as server:
         fill(server)
         with Tab(server) as page:
             for dark in False, True:
@@ -342,7 +344,7 @@ def text_has_contrast():
 
 
 def make_picture():
-    with Server() as server:
+    with Member() as server:
         fill(server)
         with Tab(server, "#/services/web/web1", width=900, height=480) as page:
             page.wait_text("web3")

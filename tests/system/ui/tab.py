@@ -1,11 +1,10 @@
 """A tab with the page of a server, and keys to look at. Standard library only."""
 import json
-import os
-import sys
 import urllib.parse
 
 from browser import Browser, find_program
-from lib.group import harness
+
+from lib import harness
 
 CONFIG = '{"db":{"host":"10.0.0.7","pool":20},"features":["search","export"],"debug":false}'
 KEYS = {"/app/config": CONFIG, "/app/motd": "Maintenance on Sunday, 06:00 to 07:00 UTC", "/app/version": "8",

@@ -7,12 +7,14 @@ skipped where there is none. $COPSE is the program. Standard library only.
 import base64
 import json
 import shutil
-import subprocess
 import sys
 
 from tab import Tab, fill, go, main, put
-from lib.group import Group
-from lib.harness import Server, wait_for
+
+from lib.client import JSON
+from lib.cluster import Cluster
+from lib.harness import wait_for
+from lib.member import Member
 
 HIDE = """Object.defineProperty(document, 'hidden', {get: () => window.isHidden, configurable: true});
     window.isHidden = true; document.dispatchEvent(new Event('visibilitychange'))"""
@@ -21,7 +23,7 @@ SHOW = "window.isHidden = false; document.dispatchEvent(new Event('visibilitycha
 
 def background_tabs_are_silent():
     """Browsers allow six connections to a server."""
-    with Server() as server:
+    with Member() as server:
         put(server, "/k", "1")
         tabs = []
         for _ in range(10):
@@ -38,15 +40,14 @@ def background_tabs_are_silent():
 
 
 def failures_are_shown():
-    with Group(3) as group:
+    with Cluster(3) as group:
         group.start()
         leader = group.leader()
         m, other = [m for m in group.all if m is not leader]
-        m.port = int(m.client.split(":")[-1])
-        m.put("/k", "1")
+        m.insist("/k", "1")
         with Tab(m, "#members", expected=("Failed to load", "Failed to fetch", "network error")) as page:
             page.wait_text("Only the leader knows")
-            assert page.run("document.querySelector('#member-hint a').href") == leader.client + "/ui/#members"
+            assert page.run("document.querySelector('#member-hint a').href") == leader.url + "/ui/#members"
             go(page, "/k")
             page.wait("document.querySelector('pre')?.textContent === '1'")
             leader.kill()
@@ -57,7 +58,7 @@ def failures_are_shown():
             m.kill()
             page.wait_text("No answer from this server.")
             group.start()
-            m.put("/k", "2")
+            m.insist("/k", "2")
             page.wait("document.querySelector('pre')?.textContent === '2' && !document.getElementById('bar').textContent")
 
 
@@ -69,13 +70,12 @@ def sign_in(page, user, password):
 
 
 def users_sign_in_without_a_leader():
-    with Group(3, "--auth-guest=closed") as group:
+    with Cluster(3, "--auth-guest=closed") as group:
         group.start()
         m, *others = group.all
-        m.port = int(m.client.split(":")[-1])
-        m.put("/a/b", "1")
+        m.insist("/a/b", "1")
         for path, body in ("users/root", '{"user": "root", "password": "pw"}'), ("enable", ""):
-            wait_for(lambda path=path, body=body: m.ask("PUT", "/v2/auth/" + path, body, json_body=True)[0] in (200, 201), path)
+            wait_for(lambda path=path, body=body: m.ask("PUT", "/v2/auth/" + path, body, JSON)[0] in (200, 201), path)
         for other in others:
             other.kill()
         with Tab(m, expected=("status of 4", "status of 5")) as page:
@@ -86,7 +86,7 @@ def users_sign_in_without_a_leader():
 
 def users_see_what_they_may():
     root = {"Authorization": "Basic " + base64.b64encode(b"root:pw").decode()}
-    with Server("--auth-guest=closed") as server:
+    with Member("--auth-guest=closed") as server:
         fill(server)
         put(server, "/apple/pie", "x")
         for path, body in (("users/root", {"user": "root", "password": "pw"}),
@@ -132,7 +132,7 @@ def users_see_what_they_may():
 
 def hidden_tabs_ask_nothing():
     """Though the time of what they show is over."""
-    with Server() as server:
+    with Member() as server:
         fill(server)
         with Tab(server, "#/app/late") as page:
             page.wait_text("Members")
@@ -149,7 +149,7 @@ def hidden_tabs_ask_nothing():
 
 
 def refreshed_keys_count_on_out_of_sight():
-    with Server() as server:
+    with Member() as server:
         for i in range(100):
             put(server, "/k%02d" % i, "x")
 
@@ -167,16 +167,14 @@ def refreshed_keys_count_on_out_of_sight():
 
 def other_data_replaces_what_is_shown():
     """A server that begins anew has smaller indexes than the page has seen."""
-    with Server() as server:
+    with Member() as server:
         fill(server)
         put(server, "/app/version", "9")
         with Tab(server, "#/app/version", expected=("Failed to load", "Failed to fetch", "network error")) as page:
             page.wait("document.querySelector('pre')?.textContent === '9'")
-            server.process.terminate()
-            server.process.wait()
-            shutil.rmtree(server.dir + "/data")
-            server.process = subprocess.Popen(server.process.args, stdin=subprocess.DEVNULL, stdout=server.log, stderr=server.log)
-            wait_for(server.is_ready, "the server starts")
+            server.stop()
+            shutil.rmtree(server.data)
+            server.start()
             put(server, "/app/version", "new")
             page.wait("document.querySelector('pre')?.textContent === 'new'")
             page.wait("[...document.querySelectorAll('.row .name')].map(e => e.textContent).join() === 'app/,version'")
