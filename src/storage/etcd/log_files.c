@@ -94,8 +94,10 @@ static int take_entry(struct log_files *log, struct span data, struct err *e)
         return err_set(e, ERR_CORRUPT, "an entry after %" PRIu64 " cannot be read",
                        last_index(log));
     uint64_t index = m.number[3];
-    if (index <= log->base)
+    if (index <= log->base) {
+        log->n = 0;
         return 0;
+    }
     if (index > last_index(log) + 1)
         return err_set(e, ERR_CORRUPT, "entry %" PRIu64 " is missing", last_index(log) + 1);
     log->n = (size_t)(index - log->base - 1);
@@ -217,6 +219,13 @@ int log_files_read(struct log_files *log, const char *dir, uint64_t base,
     file_names_fini(&names);
     buf_fini(&path);
     return rv;
+}
+
+void log_files_drop_outdated(struct log_files *log, uint64_t base_term)
+{
+    struct protobuf first;
+    if (log->n > 0 && protobuf_read(log->entries[0], &first) && first.number[2] < base_term)
+        log->n = 0;
 }
 
 void log_files_close(struct log_files *log)

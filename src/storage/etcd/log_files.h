@@ -25,5 +25,8 @@ int log_files_read(struct log_files *log, const char *dir, uint64_t base,
  * for messages. The error only says what is wrong. */
 int log_files_take(struct log_files *log, const struct mapped_file *file, const char *path,
                    bool is_last, const struct etcd_conf *conf, struct err *e) CP_MUST_CHECK;
+/* Drops all entries if they begin with a term before that of the snapshot. They were never
+ * committed: a leader has replaced them by sending the snapshot. */
+void log_files_drop_outdated(struct log_files *log, uint64_t base_term);
 /* A zeroed one is fine. */
 void log_files_close(struct log_files *log);

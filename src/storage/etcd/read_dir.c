@@ -92,6 +92,7 @@ static int read_log(struct reading *r, struct err *e)
     else
         buf_printf(&dir, "%s/member/wal", r->conf->dir);
     int rv = log_files_read(&r->log, buf_cstr(&dir), r->last_index, r->conf, e);
+    log_files_drop_outdated(&r->log, r->last_term);
     buf_fini(&dir);
     return rv;
 }

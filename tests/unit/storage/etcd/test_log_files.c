@@ -9,6 +9,7 @@ struct fixture {
     struct log_files log;
     struct etcd_conf conf;
     struct err e;
+    uint32_t crc;
     size_t end[8]; /* of the first records */
 };
 
@@ -16,11 +17,10 @@ struct fixture {
 static void setup(struct fixture *f)
 {
     *f = (struct fixture){.conf = {.note = take_note}};
-    uint32_t crc = 0;
-    message_record(&f->file, &crc, 4, SPAN(""));
+    message_record(&f->file, &f->crc, 4, SPAN(""));
     f->end[0] = f->file.len;
     for (uint64_t i = 1; i <= 5; i++) {
-        message_entry(&f->file, &crc, i, "PUT", "/1/a", "value");
+        message_entry(&f->file, &f->crc, i, "PUT", "/1/a", "value");
         f->end[i] = f->file.len;
     }
 }
@@ -77,6 +77,32 @@ START_TEST(later_entries_replace)
     ck_assert(protobuf_read(f.log.entries[2], &last));
     ck_assert(memmem(last.bytes[4].ptr, last.bytes[4].len, "/1/b", 4) != NULL);
     buf_fini(&next);
+    teardown(&f);
+}
+END_TEST
+
+START_TEST(entry_within_the_snapshot_replaces_later_ones)
+{
+    struct fixture f;
+    setup(&f);
+    f.log.base = 2;
+    message_entry(&f.file, &f.crc, 2, "PUT", "/1/b", "other");
+    ck_assert_int_eq(take(&f, true), 0);
+    ck_assert_uint_eq(f.log.n, 0);
+    teardown(&f);
+}
+END_TEST
+
+START_TEST(snapshot_of_a_later_term_replaces_entries)
+{
+    struct fixture f;
+    setup(&f);
+    f.log.base = 2;
+    ck_assert_int_eq(take(&f, true), 0);
+    log_files_drop_outdated(&f.log, 1);
+    ck_assert_uint_eq(f.log.n, 3);
+    log_files_drop_outdated(&f.log, 2);
+    ck_assert_uint_eq(f.log.n, 0);
     teardown(&f);
 }
 END_TEST
@@ -159,6 +185,8 @@ TCase *log_case(void)
     TCase *tc = tcase_create("log");
     tcase_add_test(tc, whole);
     tcase_add_test(tc, later_entries_replace);
+    tcase_add_test(tc, entry_within_the_snapshot_replaces_later_ones);
+    tcase_add_test(tc, snapshot_of_a_later_term_replaces_entries);
     tcase_add_test(tc, missing_entry);
     tcase_add_test(tc, cut);
     tcase_add_test(tc, zeroed_in_the_middle);
