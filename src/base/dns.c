@@ -82,7 +82,8 @@ static int read_answer(struct reader r, struct dns_service **out, unsigned *n)
         *out = mem_realloc(*out, (*n + 1) * sizeof(**out));
         if (!read_record(&r, &is_service, &(*out)[*n]))
             return ERR_MALFORMED;
-        *n += is_service;
+        /* The target "." says that there is no such service (RFC 2782). */
+        *n += is_service && (*out)[*n].host[0] != '\0';
     }
     return *n > 0 ? 0 : ERR_NOT_FOUND;
 }
@@ -92,7 +93,7 @@ int dns_services(const char *name, struct dns_service **out, unsigned *n)
     unsigned char answer[ANSWER_BYTES];
     *out = NULL;
     *n = 0;
-    int bytes = res_query(name, ns_c_in, ns_t_srv, answer, sizeof(answer));
+    int bytes = res_search(name, ns_c_in, ns_t_srv, answer, sizeof(answer));
     if (bytes < 0)
         return h_errno == HOST_NOT_FOUND || h_errno == NO_DATA ? ERR_NOT_FOUND : ERR_NET;
     int rv = read_answer((struct reader){answer, answer + bytes, answer}, out, n);

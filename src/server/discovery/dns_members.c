@@ -1,6 +1,7 @@
 #include "server/discovery/dns_members.h"
 
 #include "base/dns.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "server/discovery/retry.h"
@@ -133,13 +134,20 @@ static int look_up(struct finding *f, const struct kind *kind, const char *domai
 /* One try; ERR_NET: the DNS has no answer now. */
 static int find(struct finding *f, const char *domain, struct err *e)
 {
-    int rv = 0;
-    for (unsigned i = 0; rv == 0 && i < CP_COUNT(kinds); i++)
-        rv = look_up(f, &kinds[i], domain, e);
-    if (rv != 0 || f->own_urls->len > 0)
-        return rv;
-    if (f->members->len > 0 && f->self->n_urls == 0)
+    int with_tls = look_up(f, &kinds[0], domain, e);
+    int rv = look_up(f, &kinds[1], domain, e);
+    /* The name server may have come up just now, and all members must find the same records. */
+    if (with_tls != 0 && rv == 0)
+        rv = look_up(f, &kinds[0], domain, e);
+    bool found = f->own_urls->len > 0 || (f->members->len > 0 && f->self->n_urls == 0);
+    /* Some name servers refuse every name that they do not know. */
+    if (found && rv != 0)
+        log_warn("discovery.srv_skipped", LOG_S("reason", e->text),
+                 LOG_S("do", "nothing, unless that name should have records"));
+    if (found)
         return 0;
+    if (rv != 0)
+        return rv;
     if (f->members->len == 0)
         return err_set(e, ERR_USAGE,
                        "--discovery-srv: there are no members in the DNS: neither %s.%s nor %s.%s "
