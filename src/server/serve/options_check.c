@@ -85,13 +85,15 @@ static int parse_url(struct url_list *list, struct span given, const char *flag,
     return 0;
 }
 
-static int parse_urls(struct url_list *list, const char *text, const char *flag, struct err *e)
+static int parse_urls(struct url_list *list, char *text, const char *flag, struct err *e)
 {
     struct span rest = span_of(text);
     int rv = rest.len == 0 ? err_set(e, ERR_USAGE, "--%s must not be empty", flag) : 0;
     for (bool more = true; rv == 0 && more;) {
         more = memchr(rest.ptr, ',', rest.len) != NULL; /* behind the last one, too */
-        rv = parse_url(list, cut(&rest, ','), flag, e);
+        struct span url = cut(&rest, ',');
+        peer_url_fold(text + (url.ptr - text), url.len);
+        rv = parse_url(list, url, flag, e);
     }
     return rv;
 }
@@ -173,6 +175,7 @@ static int check_discovery_url(char *url, struct err *e)
     struct span rest = span_of(url);
     while (rest.len > 0 && rest.ptr[rest.len - 1] == '/')
         url[--rest.len] = '\0';
+    peer_url_fold(url, rest.len);
     bool good = strpbrk(url, "?# \t\r\n") == NULL &&
                 (span_starts(rest, SPAN("http://")) || span_starts(rest, SPAN("https://")));
     if (good) {
