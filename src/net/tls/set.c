@@ -58,6 +58,25 @@ static int refuse(struct err *e, const char *path, int code)
     return err_set(e, ERR_MALFORMED, "%s: %s", path, gnutls_strerror(code));
 }
 
+/* GnuTLS has the same words for all usual mistakes. `pem` is the content of the file. */
+static int refuse_key(struct err *e, const char *path, const char *pem, int code)
+{
+    if (strstr(pem, "BEGIN ENCRYPTED") != NULL || strstr(pem, "4,ENCRYPTED") != NULL)
+        return err_set(e, ERR_MALFORMED,
+                       "%s: the key is encrypted; decrypt it with: openssl pkey -in %s -out NEW",
+                       path, path);
+    if (strstr(pem, "PRIVATE KEY-----") != NULL)
+        return refuse(e, path, code);
+
+    const char *found = "found no private key in PEM format";
+
+    if (pem[0] == '\0')
+        found = "the file is empty";
+    else if (strstr(pem, "BEGIN CERTIFICATE-----") != NULL)
+        found = "found a certificate rather than a key";
+    return err_set(e, ERR_MALFORMED, "%s: %s; give the file with the private key", path, found);
+}
+
 /* When the first of the chain expires. */
 static int read_expiry(struct tls_set *s, const char *path, const gnutls_datum_t *pem,
                        struct err *e)
@@ -66,6 +85,11 @@ static int read_expiry(struct tls_set *s, const char *path, const gnutls_datum_t
     unsigned n = CHAIN_MAX;
     int rc = gnutls_x509_crt_list_import(chain, &n, pem, GNUTLS_X509_FMT_PEM, 0);
 
+    if (rc < 0 && strstr((const char *)pem->data, "BEGIN CERTIFICATE-----") == NULL &&
+        strstr((const char *)pem->data, "PRIVATE KEY-----") != NULL)
+        return err_set(e, ERR_MALFORMED,
+                       "%s: found a key rather than a certificate; are the two files swapped?",
+                       path);
     if (rc < 0)
         return refuse(e, path, rc);
     s->not_after = INT64_MAX;
@@ -98,7 +122,7 @@ static int read_identity(struct tls_set *s, const struct tls_conf *conf, struct 
         rc = err_set(e, ERR_MALFORMED, "tls: the key in %s is not that of the certificate in %s",
                      conf->key_file, conf->cert_file);
     else if (rc < 0)
-        rc = refuse(e, conf->key_file, rc);
+        rc = refuse_key(e, conf->key_file, (const char *)key.data, rc);
     else
         rc = 0;
     if (rc == 0) {
