@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/proto/index_gap.h"
+#include "cli/admin/wrong_source.h"
 #include "cluster/recovery/log_entries.h"
 #include "cluster/recovery/read_snapshot_file.h"
 #include "cluster/state/state_machine.h"
@@ -60,6 +61,8 @@ static int adopt(struct copying *c, const char *path, const struct snapfile_id *
     int rv = snapshot_file_load(&what, &r, &bytes, e);
     if (rv == 0)
         take(c, &r);
+    else
+        wrong_source_explain_edit(path, e);
     load_result_fini(&r);
     return rv;
 }

@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "cli/admin/wrong_source.h"
 #include "storage/disk/etcd_dir.h"
 #include "storage/etcd/read_dir.h"
 
@@ -49,6 +50,8 @@ int source_find(const struct source *s, enum source_kind *kind, struct err *e)
     struct stat st;
     int rv = stat(s->path, &st) < 0 ? err_sys(e, errno, "open %s", s->path) : 0;
     *kind = SOURCE_FILE;
+    if (rv == 0)
+        rv = wrong_source_refuse_part(s->path, e);
     if (rv == 0 && S_ISDIR(st.st_mode)) {
         rv = check_open(s->path, "/member", e);
         if (rv == 0)

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "cli/admin/command.h"
 #include "cli/admin/source.h"
+#include "cli/admin/wrong_source.h"
 #include "cluster/recovery/log_after_snapshot.h"
 #include "cluster/recovery/read_snapshot_file.h"
 #include "storage/disk/datadir.h"
@@ -65,7 +66,9 @@ static int verify_snapshots(struct verifying *v, const struct source *source, co
         progress_line_clear(source->line);
         if (bad == 0)
             print_snapshot(path, &r, bytes);
-        else if (bad != -ENOENT || !v->live) /* a live member has purged it meanwhile */
+        else
+            wrong_source_explain_edit(path, e);
+        if (bad != 0 && (bad != -ENOENT || !v->live)) /* a live member has purged it meanwhile */
             complain(v, e);
         if (bad == 0 && !found) {
             found = true;
@@ -168,6 +171,8 @@ static int verify_file(struct verifying *v, const struct source *source, struct 
     progress_line_clear(source->line);
     if (rv == 0)
         print_snapshot(source->path, &r, bytes);
+    else
+        wrong_source_explain_edit(source->path, e);
     load_result_fini(&r);
     if (rv != ERR_CORRUPT)
         return rv;
