@@ -126,7 +126,7 @@ AC_DEFUN([COPSE_LIBRARIES], [
   COPSE_LIBRARY([RAFT], [raft >= 0.22.1 raft < 0.23],
     [libraft-dev of Debian 13, or of bookworm-backports on Debian 12])
   COPSE_LIBRARY([JANSSON], [jansson >= 2.13], [libjansson-dev])
-  COPSE_LIBRARY([CURL], [libcurl >= 7.85], [libcurl4-gnutls-dev])
+  COPSE_LIBRARY([CURL], [libcurl >= 7.87], [libcurl4-gnutls-dev])
   COPSE_LIBRARY([GNUTLS], [gnutls >= 3.7], [libgnutls28-dev])
   COPSE_LIBRARY([CRYPT], [libxcrypt >= 4.4], [libcrypt-dev])
   COPSE_LIBRARY([YAML], [yaml-0.1 >= 0.2], [libyaml-dev])

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
+#include <strings.h>
 
 struct span {
     const char *ptr;
@@ -46,4 +47,19 @@ static inline bool span_starts(struct span s, struct span prefix)
 static inline struct span span_from(struct span s, size_t from)
 {
     return (struct span){from > 0 ? s.ptr + from : s.ptr, s.len - from};
+}
+
+/* Returns the bytes before the first `separator`, or all. `*rest` becomes what follows it. */
+static inline struct span span_cut(struct span *rest, char separator)
+{
+    const char *at = rest->len > 0 ? memchr(rest->ptr, separator, rest->len) : NULL;
+    struct span part = {rest->ptr, at != NULL ? (size_t)(at - rest->ptr) : rest->len};
+    *rest = span_from(*rest, part.len + (at != NULL));
+    return part;
+}
+
+/* Ignores the case of ASCII letters. */
+static inline bool span_eq_nocase(struct span s, const char *word)
+{
+    return s.len == strlen(word) && (s.len == 0 || strncasecmp(s.ptr, word, s.len) == 0);
 }

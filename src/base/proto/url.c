@@ -144,3 +144,16 @@ bool url_clean_path(struct buf *out, struct span s)
         buf_char(out, '/');
     return span_eq(span_from(buf_as_span(out), start), s);
 }
+
+struct span url_without_authority(struct span raw)
+{
+    for (size_t i = 0; i + 3 <= raw.len && raw.ptr[i] != '/' && raw.ptr[i] != '?'; i++) {
+        if (memcmp(raw.ptr + i, "://", 3) != 0)
+            continue;
+        raw = span_from(raw, i + 3);
+        while (raw.len > 0 && raw.ptr[0] != '/' && raw.ptr[0] != '?')
+            raw = span_from(raw, 1);
+        return raw;
+    }
+    return raw;
+}

@@ -25,6 +25,9 @@ struct url_pair {
 };
 bool url_next_pair(struct span *rest, struct url_pair *pair);
 
+/* A request target without the "http://host" that requests to proxies begin with. */
+struct span url_without_authority(struct span raw);
+
 /* Go's path.Clean with a kept trailing slash, as ServeMux does: appends the clean form of the
  * decoded path; returns true when it equals S. */
 bool url_clean_path(struct buf *out, struct span s);

@@ -126,6 +126,8 @@ CURL *outgoing_easy_new(const struct peer_trust *trust, const char *url, const c
     curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(e, CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
+    /* Else ending a call waits for its name look-up, and all other calls with it. */
+    curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);
     /* Peers are where their URLs say, whatever the environment has for others. */
     curl_easy_setopt(e, CURLOPT_PROXY, "");
     /* A member may come back at another address. */

@@ -42,6 +42,7 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
 
     if (x->pieces.len > 0 && x->pieces.len + size * n > BUFFER_BYTES) {
         x->paused = true;
+        httpd_resume(&x->conn); /* it may be waiting for the end of a line */
         return CURL_WRITEFUNC_PAUSE;
     }
     buf_add(&x->pieces, bytes, size * n);

@@ -21,25 +21,32 @@ static struct proxy *proxy_of(const struct exchange *x)
     return x->conn.worker->ctx;
 }
 
-struct span exchange_path(const struct exchange *x)
+static bool waits_for_key(struct span query)
 {
-    struct span s = buf_as_span(&x->conn.target);
-    const char *query = s.len > 0 ? memchr(s.ptr, '?', s.len) : NULL;
-
-    return query != NULL ? span_make(s.ptr, (size_t)(query - s.ptr)) : s;
-}
-
-static bool waits_for_key(const struct exchange *x)
-{
-    struct span path = exchange_path(x), query = span_from(buf_as_span(&x->conn.target), path.len);
-
-    if (query.len > 0)
-        query = span_from(query, 1);
     for (struct url_pair pair; url_next_pair(&query, &pair);) {
         if (span_eq(pair.name, SPAN("wait")) && span_eq(pair.value, SPAN("true")))
-            return x->is_read;
+            return true;
     }
     return false;
+}
+
+bool exchange_is_for(const struct exchange *x, const char *path)
+{
+    return span_eq(buf_as_span(&x->path), span_of(path));
+}
+
+/* Reads the target as a member does, so that no other spelling hides a write. */
+static void classify(struct exchange *x, const char *method)
+{
+    struct span query = url_without_authority(buf_as_span(&x->conn.target)), bad;
+
+    (void)url_unescape(&x->path, span_cut(&query, '?'), URL_PATH, &bad); /* the member refuses it */
+    x->is_read = (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) &&
+                 !exchange_is_for(x, "/new");
+    x->event_a_chunk = x->is_read && waits_for_key(query);
+    x->is_watch = x->event_a_chunk || exchange_is_for(x, "/v2/watch");
+    x->is_event_source =
+        x->is_read && exchange_is_for(x, "/v2/watch") && request_head_accepts_events(&x->conn);
 }
 
 /* ---- the request ---- */
@@ -50,9 +57,7 @@ enum MHD_Result exchange_on_head(struct httpd_conn *c, const char *method, const
 
     x->state = EXCHANGE_TAKING;
     x->method = mem_strdup(method);
-    x->is_read = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
-    x->event_a_chunk = waits_for_key(x);
-    x->is_watch = x->event_a_chunk || span_eq(exchange_path(x), SPAN("/v2/watch"));
+    classify(x, method);
     x->http10 = strcmp(version, "HTTP/1.0") == 0;
     proxy_of(x)->requests++;
 
@@ -211,6 +216,7 @@ void exchange_on_done(struct httpd_conn *c)
     c->worker->awaited -= x->awaited;
     p->bodies -= x->body.len;
     mem_free(x->method);
+    buf_fini(&x->path);
     buf_fini(&x->body);
     buf_fini(&x->head);
     buf_fini(&x->pieces);

@@ -18,8 +18,9 @@ struct exchange {
     enum exchange_state state;
 
     /* The request. */
-    char *method; /* owned */
-    bool http10, is_read, is_watch;
+    char *method;    /* owned */
+    struct buf path; /* decoded */
+    bool http10, is_read, is_watch, is_event_source;
     bool event_a_chunk; /* some clients of /v2/keys take a chunk for a document */
     struct buf body;
     bool crowded_out;   /* there was no room for it */
@@ -41,8 +42,7 @@ struct exchange {
     char last;   /* byte that the client got; 0: none */
 };
 
-/* Of the request, without the query. */
-struct span exchange_path(const struct exchange *x);
+bool exchange_is_for(const struct exchange *x, const char *path);
 
 /* Callbacks of struct httpd_service. */
 enum MHD_Result exchange_on_head(struct httpd_conn *c, const char *method, const char *version);

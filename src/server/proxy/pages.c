@@ -41,12 +41,18 @@ enum MHD_Result page_message(struct exchange *x, unsigned status, const char *fm
     va_start(args, fmt);
     (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-    buf_lit(&b, "{\"message\":");
+
+    /* An EventSource gives up after any other status. It ignores a comment, and reconnects. */
+    bool comment = x->is_event_source && status > 501;
+
+    buf_printf(&b, "%s{\"message\":", comment ? ": " : "");
     jsonw_str(&b, span_of(text));
     buf_char(&b, '}');
 
     enum MHD_Result rc = page_send(
-        x, &(struct page){.status = status, .type = "application/json", .text = buf_as_span(&b)});
+        x, &(struct page){.status = comment ? 200 : status,
+                          .type = comment ? "text/event-stream" : "application/json",
+                          .text = buf_as_span(&b)});
 
     buf_fini(&b);
     return rc;
@@ -100,17 +106,16 @@ static bool came_for_metrics(const struct exchange *x, const struct proxy *p)
 bool page_own(struct exchange *x, enum MHD_Result *rc)
 {
     struct proxy *p = x->conn.worker->ctx;
-    struct span path = exchange_path(x);
-    bool reads = strcmp(x->method, "GET") == 0;
-    bool metrics = span_eq(path, SPAN("/metrics")), livez = span_eq(path, SPAN("/livez"));
+    bool reads = x->is_read && strcmp(x->method, "GET") == 0;
+    bool metrics = exchange_is_for(x, "/metrics"), livez = exchange_is_for(x, "/livez");
 
-    if (came_for_metrics(x, p) && !metrics && !livez && !span_eq(path, SPAN("/health")) &&
-        !span_eq(path, SPAN("/readyz")))
+    if (came_for_metrics(x, p) && !metrics && !livez && !exchange_is_for(x, "/health") &&
+        !exchange_is_for(x, "/readyz"))
         *rc = page_send(
             x, &(struct page){.status = 404, .type = TEXT, .text = SPAN("404 page not found\n")});
     else if (p->conf.readonly && !reads)
         *rc = page_send(x, &(struct page){.status = 501, .text = SPAN("")});
-    else if (!metrics && !livez && !span_eq(path, SPAN("/v2/config/local/proxy")))
+    else if (!metrics && !livez && !exchange_is_for(x, "/v2/config/local/proxy"))
         return false;
     else if (!reads)
         *rc = page_send(x, &(struct page){.status = 405,

@@ -68,6 +68,13 @@ uint64_t request_head_length(struct httpd_conn *c)
     return length;
 }
 
+bool request_head_accepts_events(struct httpd_conn *c)
+{
+    const char *types = MHD_lookup_connection_value(c->mhd, MHD_HEADER_KIND, "Accept");
+
+    return types != NULL && strstr(types, "text/event-stream") != NULL;
+}
+
 struct forwarding {
     struct call *call;
     struct buf for_whom; /* X-Forwarded-For */

@@ -10,5 +10,6 @@ bool request_head_is_hop(struct span name);
 bool request_head_is_clean(struct httpd_conn *c);
 /* Bytes of the body, as far as the head tells. */
 uint64_t request_head_length(struct httpd_conn *c);
+bool request_head_accepts_events(struct httpd_conn *c);
 /* Gives the client's headers to CALL. */
 void request_head_forward(struct httpd_conn *c, struct call *call);
