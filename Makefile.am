@@ -60,8 +60,8 @@ TESTS += $(LOAD_TESTS)
 endif
 # What ./bootstrap check runs in the plain build: there the others would show what they show under the address sanitizer.
 PLAIN_SUITE = $(REDUCED_TESTS) $(LOAD_TESTS) $(PLAIN_TESTS)
-EXTRA_DIST = bootstrap .ci/run .clang-format .editorconfig LICENSE \
-	tools/layers tools/sizes tools/build-deb tools/coverage tools/dev-certs tools/dev-cluster tools/try-minimal tools/try-container \
+EXTRA_DIST = bootstrap .ci/run .clang-format .clang-tidy .eslintrc.json .editorconfig LICENSE \
+	tools/layers tools/lint tools/sizes tools/build-deb tools/coverage tools/dev-certs tools/dev-cluster tools/try-minimal tools/try-container \
 	tools/try-package tools/run-unit tools/minimal.sh contrib/container/Containerfile contrib/container/Containerfile.dockerignore \
 	contrib/container/make-root tests/driver tests/run-suite tests/run-summary tests/suites.mk \
 	contrib/prometheus/copse.rules.yml contrib/grafana/copse.json \
@@ -120,12 +120,12 @@ AM_TEST_LOG_DRIVER_FLAGS = $(AM_LOG_DRIVER_FLAGS)
 
 # --- comforts -----------------------------------------------------------------------------------
 
-sources = find src tests -name '*.[ch]'
-
 format format-check:
-	@test -n '$(CLANG_FORMAT)' || { echo 'clang-format is not installed'; exit 1; }
 	@case $@ in format) how=-i ;; *) how='--dry-run -Werror' ;; esac; \
-	  cd $(srcdir) && $(sources) | xargs $(CLANG_FORMAT) $$how
+	  cd $(srcdir) && tools/lint --list | grep '\.[ch]$$' | xargs -r clang-format-19 $$how
+
+lint:
+	@BUILD='$(abs_top_builddir)' $(srcdir)/tools/lint
 
 layers:
 	@$(srcdir)/tools/layers $(srcdir)/src
@@ -163,4 +163,4 @@ clean-local:
 	find $(wildcard src tests) -name '*.d' -exec rm -f {} +
 	rm -rf fuzz tests/released
 
-.PHONY: compile-again format format-check layers sizes coverage fuzz
+.PHONY: compile-again format format-check lint layers sizes coverage fuzz

@@ -8,7 +8,10 @@
 run = $(dir $(lastword $(MAKEFILE_LIST)))run-suite
 
 SUITES = address plain thread
-all: $(SUITES)
+all: $(SUITES) lint
+
+lint:
+	+@if $(MAKE) -s -C '$(BUILD)' lint >&2; then echo '1 0'; else echo '0 1 make lint'; fi >>'$(TALLY)'
 
 # What the address sanitizer's build does not show as well, or all where there is none. First the program as users get it,
 # since TEST_CFLAGS are for the tests alone.
@@ -21,4 +24,4 @@ address:
 thread:
 	+@$(THREAD_WRAPPER) $(run) 'thread sanitizer' '$(BUILD)/tsan' '$(TALLY)'
 
-.PHONY: all $(SUITES)
+.PHONY: all lint $(SUITES)
