@@ -72,3 +72,16 @@ uint64_t memory_limit(const char *root)
         fclose(f);
     return least;
 }
+
+uint64_t memory_resident(void)
+{
+    uint64_t pages;
+    FILE *f = fopen("/proc/self/statm", "re");
+
+    if (f == NULL)
+        return 0;
+    if (fscanf(f, "%*u %" SCNu64, &pages) != 1)
+        pages = 0;
+    fclose(f);
+    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
+}

@@ -3,7 +3,8 @@
 
 #include "base/num.h"
 
-#define RESERVE_BYTES (56 * MIB)
+#define RESERVE_BYTES   (56 * MIB)
+#define CEILING_PERCENT 95
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes)
 {
@@ -26,4 +27,12 @@ uint64_t memory_needed(uint64_t data_bytes)
 {
     uint64_t bytes = num_min(((data_bytes + RESERVE_BYTES) / 4 + 1) * 5, data_bytes * 4);
     return num_max((bytes / MIB + 1) * MIB, MEMORY_LIMIT_MIN);
+}
+
+uint64_t memory_ceiling(const struct memory_budget *budget)
+{
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+    budget = NULL; /* most of the resident memory is the sanitizer's */
+#endif
+    return budget != NULL ? budget->limit_bytes / 100 * CEILING_PERCENT : UINT64_MAX;
 }

@@ -41,6 +41,8 @@ uint64_t memory_spare(uint64_t limit_bytes, uint64_t data_bytes);
 uint64_t memory_data_limit(uint64_t limit_bytes);
 /* The reverse: a limit that accepts DATA_BYTES, in whole MiB. */
 uint64_t memory_needed(uint64_t data_bytes);
+/* The resident size above which memory is exhausted. */
+uint64_t memory_ceiling(const struct memory_budget *budget);
 
 static inline size_t memory_share(const struct memory_budget *budget, enum memory_share share)
 {

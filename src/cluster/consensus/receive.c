@@ -69,7 +69,7 @@ static void receive_append(struct consensus *c, struct raft_message *q,
                            const struct peer_message *m)
 {
     if (!append_valid(m)) {
-        log_warn("consensus.malformed_append", LOG_X("from", m->from));
+        log_warn("consensus.malformed_append", LOG_MEMBER("from", m->from));
         return;
     }
     guard_two_leaders(c, m);
@@ -100,7 +100,7 @@ static void receive_snapshot(struct consensus *c, struct raft_message *q,
     const struct snapshot_mark *mark = m->snapshot.mark;
     if (mark->index == 0 || mark->term == 0 || mark->term > m->term ||
         mark->members_index > mark->index || !members_valid(&mark->members)) {
-        log_warn("consensus.malformed_snapshot", LOG_X("from", m->from));
+        log_warn("consensus.malformed_snapshot", LOG_MEMBER("from", m->from));
         return;
     }
     guard_two_leaders(c, m);
@@ -169,7 +169,7 @@ static void remind(struct consensus *c, uint64_t from,
         result->term != raft_current_term(&c->raft) ||
         raft_match_index(&c->raft, from, &match) != 0 || result->last_log_index >= match)
         return;
-    log_seldom(LOG_WARN, "consensus.follower_outdated", LOG_X("member", from),
+    log_seldom(LOG_WARN, "consensus.follower_outdated", LOG_MEMBER("member", from),
                LOG_U("acknowledged", match), LOG_U("has", result->last_log_index),
                LOG_S("reason", "it was started from an older copy of its data"),
                LOG_S("do", "stop it, and put its newest data back or replace it"));

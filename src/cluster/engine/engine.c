@@ -38,7 +38,11 @@ static void take_frame(struct engine *e, struct frame *f)
 {
     peer_messages_taken(&e->peer_messages, f);
     if (f->to == e->env.self && f->from != e->env.self) {
+        member_reports_heard(&e->reports, f);
         switch (f->type) {
+        case FRAME_REPORT:
+        case FRAME_NO_MEMORY:
+            break;
         case FRAME_MESSAGE:
             peer_messages_receive(&e->peer_messages, f);
             break;
@@ -67,7 +71,9 @@ static void take_lost_peer(struct engine *e, struct lost_peer *l)
 
 static void take_peer_level(struct engine *e, struct peer_level *l)
 {
-    feature_level_said(&e->feature_level, l->id, l->level);
+    member_reports_stream(&e->reports, l->id, l->level);
+    if (l->level != 0)
+        feature_level_said(&e->feature_level, l->id, l->level);
     mem_free(l);
 }
 
@@ -155,7 +161,7 @@ static void leave_if_removed(struct engine *e)
     if (exit != MEMBERSHIP_LEAVE)
         return;
     writes_answer_own_removal(&e->writes);
-    log_warn("member.removed", LOG_X("member", e->env.self),
+    log_warn("member.removed", LOG_MEMBER("member", e->env.self),
              LOG_S("reason", "this member has been permanently removed from the cluster"),
              LOG_S("do", "remove its data directory; to come back: copse member add NAME URL, and "
                          "start with an empty one"),
@@ -288,6 +294,7 @@ uint64_t engine_deadline_ns(struct engine *e)
     ms = earlier(ms, install_deadline_ms(&e->install));
     ms = earlier(ms, membership_sync_deadline_ms(&e->membership_sync));
     ms = earlier(ms, leadership_deadline_ms(&e->leadership));
+    ms = earlier(ms, e->reports.due_ms);
     uint64_t ns = ms < NS_NEVER / (uint64_t)NS_PER_MS ? ms * (uint64_t)NS_PER_MS : NS_NEVER;
     ns = earlier(ns, writes_overdue_ns(&e->writes));
     ns = earlier(ns, renewals_deadline_ns(&e->renewals));
@@ -372,6 +379,7 @@ static void engine_free(struct engine *e)
     state_machine_fini(&e->state);
     writes_fini(&e->writes);
     leadership_fini(&e->leadership);
+    member_reports_fini(&e->reports);
     peer_messages_fini(&e->peer_messages);
     pthread_mutex_destroy(&e->published.pins.lock);
     turns_fini(&e->turns);
@@ -404,7 +412,8 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
                                .heartbeat_ms = conf->heartbeat_ms,
                                .election_ms = conf->election_ms,
                                .box = &e->box,
-                               .time = &e->time};
+                               .time = &e->time,
+                               .memory = conf->memory};
     e->jobs = (struct job_runner){.box = &e->box, .stepped = conf->stepped};
     e->log = (struct disk_log){.env = env, .dir = conf->dir->wal, .on_durable = on_durable};
     state_machine_init(&e->state, env->cluster_id, &e->time, conf->history_events,
@@ -422,10 +431,14 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
     e->announcement = (struct announcement){
         .env = env, .conf = &e->conf, .members = &e->state.members.table, .writes = &e->writes};
     e->membership_sync = (struct membership_sync){.env = env, .members = &e->state.members};
-    leadership_init(&e->leadership, env);
+    leadership_init(&e->leadership, env, &e->reports);
     e->peer_addresses =
         (struct peer_addresses){.env = env, .conf = &e->conf, .members = &e->state.members};
     peer_messages_init(&e->peer_messages, env);
+    member_reports_init(&e->reports, env, &e->state.members);
+    for (unsigned i = 0; i < conf->n_founders; i++)
+        log_name_member(conf->founders[i].id, conf->founders[i].name);
+    log_name_member(env->self, conf->name);
     e->published.start_ns = clock_wall_ns(conf->clock);
     pthread_mutex_init(&e->published.pins.lock, NULL);
     return e;

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mailbox.h"
+#include "base/memory_budget.h"
 #include "cluster/membership/initial_cluster.h"
 #include "cluster/state/proposal.h"
 #include "data/codec/render.h"
@@ -54,6 +55,8 @@ struct engine_conf {
                                    0: ENGINE_FORGET */
     uint64_t segment_bytes;     /* of the log; 0: as storage/disk/wal.h says */
     size_t history_events, history_bytes; /* bytes 0: no bound */
+    struct memory_budget *memory;         /* NULL: no limit, and no reports to other members */
+    const char *version;                  /* of the program, for those reports */
     const struct clock *clock;
     const struct diskio *io;
     /* Engine thread, once a turn, after all done() and watch callbacks of the turn: pass on what
@@ -189,6 +192,8 @@ void engine_lost(struct engine *e, uint64_t peer);
 /* PEER has opened a stream, and knows the feature levels up to LEVEL. Before what the stream
  * brings. Any thread. */
 void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level);
+/* The stream that PEER opened last has ended. Any thread. */
+void engine_peer_closed(struct engine *e, uint64_t peer);
 /* A peer says that this member was removed. Any thread. */
 void engine_removed(struct engine *e);
 

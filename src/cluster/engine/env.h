@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/mailbox.h"
+#include "base/memory_budget.h"
 #include "cluster/consensus/consensus.h"
 #include "cluster/state/cluster_time.h"
 #include "cluster/wire/transport.h"
@@ -22,6 +23,7 @@ struct engine_env {
     struct consensus *consensus; /* NULL while a log is only copied */
     struct wal *wal;
     struct cluster_time *time;
+    struct memory_budget *memory; /* NULL: no limit */
     atomic_int log_trouble; /* log thread writes: why the log has no room, or 0 */
     atomic_bool alone;      /* this member decides alone; the engine writes, any thread reads */
     atomic_bool stopping;   /* any thread writes: no turn follows but the last */

@@ -17,6 +17,7 @@ struct install {
     struct job_runner *jobs;
     struct install_job *job; /* under way, or NULL */
     uint64_t retry_ms;       /* of the job: when to start it again; UINT64_MAX: it runs */
+    atomic_bool unloaded;    /* any thread reads: the tree is gone, or about to go */
 };
 
 /* What was loaded. */

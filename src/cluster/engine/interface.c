@@ -3,7 +3,10 @@
 #include "cluster/engine/parts_priv.h"
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "data/store/lease_list.h"
+
+#include <stdio.h>
 
 /* ---- work for the engine ---- */
 
@@ -85,6 +88,11 @@ void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level)
     mailbox_post_chain(&e->box, &l->mail);
 }
 
+void engine_peer_closed(struct engine *e, uint64_t peer)
+{
+    engine_peer_level(e, peer, 0);
+}
+
 void engine_removed(struct engine *e)
 {
     atomic_store(&e->membership_sync.told, true);
@@ -145,6 +153,17 @@ bool engine_has_leader(const struct engine *e)
     return atomic_load_explicit(&e->published.has_leader, memory_order_relaxed);
 }
 
+bool engine_has_quorum(struct engine *e)
+{
+    int64_t since_ns;
+    return member_reports_have_quorum(&e->reports, leadership_leader(&e->leadership, &since_ns));
+}
+
+bool engine_is_loading(const struct engine *e)
+{
+    return atomic_load(&e->install.unloaded);
+}
+
 bool engine_decides_alone(const struct engine *e)
 {
     return atomic_load(&e->env.alone);
@@ -180,6 +199,45 @@ unsigned engine_members(struct engine *e, struct member_ref out[LIMIT_MEMBERS])
 bool engine_was_removed(struct engine *e, uint64_t id)
 {
     return known_members_was_removed(&e->state.members, id);
+}
+
+void engine_measured(struct engine *e, uint64_t memory_bytes, uint64_t disk_free_bytes,
+                     int64_t certificate_end_s)
+{
+    atomic_store(&e->published.resident_bytes, memory_bytes);
+    atomic_store(&e->published.disk_free_bytes, disk_free_bytes);
+    atomic_store(&e->published.certificate_end_s, certificate_end_s);
+}
+
+static struct member_report own_report(const struct engine *e)
+{
+    const struct published *p = &e->published;
+    struct member_report r = {.applied_index = metric_get(&p->figures[FIGURE_APPLIED]),
+                              .memory_bytes = metric_get(&p->resident_bytes),
+                              .data_bytes = metric_get(&p->figures[FIGURE_DATA_BYTES]),
+                              .disk_free_bytes = metric_get(&p->disk_free_bytes),
+                              .certificate_end_s = atomic_load(&p->certificate_end_s),
+                              .log_full = atomic_load(&e->env.log_trouble) != 0,
+                              .memory_exhausted = memory_is_exhausted(e->env.memory)};
+    if (e->env.memory != NULL) {
+        snprintf(r.version, sizeof(r.version), "%s", e->conf.version);
+        r.memory_limit_bytes = e->env.memory->limit_bytes;
+        r.data_limit_bytes = memory_data_limit(r.memory_limit_bytes);
+    }
+    return r;
+}
+
+void engine_member_status(struct engine *e, uint64_t id, struct member_status *out)
+{
+    *out = (struct member_status){.has_report = id == e->env.self && e->env.memory != NULL};
+    if (id == e->env.self)
+        out->report = own_report(e);
+    member_reports_status(&e->reports, id, out);
+    if (!engine_has_quorum(e)) /* others may have gone on without those that this member hears */
+        out->lag = REPORT_UNKNOWN;
+    else if (out->older && metric_get(&e->published.figures[FIGURE_IS_LEADER]))
+        out->lag = num_excess(engine_raft_index(e),
+                              peer_stats_follower(&e->peer_messages.stats, id).match);
 }
 
 void engine_traffic(struct engine *e, struct engine_traffic *out)
@@ -256,6 +314,7 @@ void engine_publish_store(struct engine *e)
     set(e, FIGURE_DIRS, s.dirs);
     set(e, FIGURE_VALUE_BYTES, s.value_bytes);
     set(e, FIGURE_MEMORY_BYTES, s.memory_bytes);
+    set(e, FIGURE_DATA_BYTES, s.memory_bytes);
     set(e, FIGURE_DEAD_ITEMS, s.dead_items);
     set(e, FIGURE_LEASES, s.leases);
 }
@@ -304,6 +363,10 @@ void engine_publish(struct engine *e)
     set(e, FIGURE_SNAPSHOT_FAILED, e->snapshots.failed);
     set(e, FIGURE_HISTORY_MS, hub_history_ms(e->state.hub, e->env.now_ms));
     set(e, FIGURE_SNAPSHOT_RUNNING, e->snapshots.job != NULL);
+    if (member_reports_due(&e->reports)) {
+        struct member_report own = own_report(e);
+        member_reports_send(&e->reports, &own);
+    }
     uint64_t now_ms = e->env.now_ms;
     if (now_ms - e->published.looked_ms < LOOK_MS)
         return;

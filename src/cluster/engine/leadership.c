@@ -1,9 +1,10 @@
 #include "cluster/engine/leadership.h"
 
 #include "base/log.h"
-#include "cluster/engine/env.h"
+#include "cluster/engine/member_reports.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <time.h>
 
 #define RETRY_MS 20
@@ -11,10 +12,11 @@
 #define REST_MS         30000
 #define NO_ROOM_REST_MS 5000
 
-void leadership_init(struct leadership *l, const struct engine_env *env)
+void leadership_init(struct leadership *l, const struct engine_env *env,
+                     struct member_reports *reports)
 {
     pthread_condattr_t monotonic;
-    *l = (struct leadership){.env = env};
+    *l = (struct leadership){.env = env, .reports = reports};
     pthread_mutex_init(&l->lock, NULL);
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
@@ -152,8 +154,12 @@ static void miss_leader(struct leadership *l, uint64_t now)
     if (l->leaderless || now - l->lost_ms < leaderless_timeout_ms(l))
         return;
     l->leaderless = true;
-    log_warn("leader.missed",
-             LOG_S("effect", "watches are ended, reads may be old until there is one"));
+    char reason[64];
+    unsigned voters, up = member_reports_voters_up(l->reports, &voters);
+    snprintf(reason, sizeof(reason), "%u of %u members reachable", up, voters);
+    log_warn("leader.missed", LOG_S("reason", reason),
+             LOG_S("effect", "writes fail, watches end, reads may be old"),
+             LOG_S("do", "start the other members, or check the network between them"));
 }
 
 bool leadership_turn(struct leadership *l, uint64_t appended)

@@ -8,9 +8,11 @@
 #include <stdint.h>
 
 struct engine_env;
+struct member_reports;
 
 struct leadership {
     const struct engine_env *env;
+    struct member_reports *reports;
     atomic_bool stopping; /* any thread sets: this member shall not lead any more */
     pthread_mutex_t lock;
     pthread_cond_t changed; /* monotonic */
@@ -28,7 +30,8 @@ struct leadership {
     bool leaderless;    /* there has been none for longer than leaderless_timeout_ms() */
 };
 
-void leadership_init(struct leadership *l, const struct engine_env *env);
+void leadership_init(struct leadership *l, const struct engine_env *env,
+                     struct member_reports *reports);
 void leadership_fini(struct leadership *l);
 /* From consensus: LEADER leads; 0: nobody. */
 void leadership_follow(struct leadership *l, uint64_t leader);

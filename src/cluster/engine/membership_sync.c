@@ -26,7 +26,7 @@ static bool change(struct membership_sync *s, const struct consensus_members *to
     uint64_t index;
     if (consensus_change(s->env->consensus, to, s->env->now_ms, &index) != 0)
         return false;
-    log_info("members.change", LOG_S("what", what), LOG_X("member", id), LOG_U("index", index));
+    log_info("members.change", LOG_S("what", what), LOG_MEMBER("member", id), LOG_U("index", index));
     return true;
 }
 
@@ -108,7 +108,7 @@ void membership_sync_turn(struct membership_sync *s)
         return;
     uint64_t heir = member_find(&s->members->table, s->env->self) == NULL ? find_heir(s, &is) : 0;
     if (heir != 0 && consensus_transfer(s->env->consensus, heir, s->env->now_ms) == 0)
-        log_info("members.hand_over", LOG_X("to", heir),
+        log_info("members.hand_over", LOG_MEMBER("to", heir),
                  LOG_S("reason", "this member was removed"));
 }
 

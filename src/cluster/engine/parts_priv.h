@@ -13,6 +13,7 @@
 #include "cluster/engine/feature_level.h"
 #include "cluster/engine/install_snapshot.h"
 #include "cluster/engine/leadership.h"
+#include "cluster/engine/member_reports.h"
 #include "cluster/engine/membership_sync.h"
 #include "cluster/engine/peer_addresses.h"
 #include "cluster/engine/peer_messages.h"
@@ -32,6 +33,8 @@ struct published {
     _Atomic uint64_t raft_index, raft_term;
     atomic_bool has_leader;
     atomic_bool calm; /* few writes are under way: others may borrow turns */
+    _Atomic uint64_t resident_bytes, disk_free_bytes; /* engine_measured writes these three */
+    _Atomic int64_t certificate_end_s;
     _Atomic uint64_t figures[ENGINE_FIGURES];
     struct {
         _Atomic uint64_t found, missing;
@@ -51,7 +54,7 @@ struct lost_peer {
     uint64_t id;
 };
 
-/* Posted when a peer has opened a stream. */
+/* Posted when a peer has opened a stream, and with level 0 when that has ended. */
 struct peer_level {
     struct mail mail;
     uint64_t id;
@@ -80,6 +83,7 @@ struct engine {
     struct leadership leadership;
     struct peer_addresses peer_addresses;
     struct peer_messages peer_messages;
+    struct member_reports reports;
     struct watches watches;
     struct published published; /* for other threads: interface.c */
     bool reclaiming;            /* there is more memory to free */

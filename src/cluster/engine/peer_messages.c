@@ -106,7 +106,7 @@ void peer_messages_taken(struct peer_messages *p, const struct frame *f)
 static void shed(struct peer_messages *p, struct frame *f)
 {
     struct frame *refusal = f->type == FRAME_FORWARD ? writes_refusal(f) : NULL;
-    log_seldom(LOG_WARN, "peer.frame_dropped", LOG_X("from", f->from),
+    log_seldom(LOG_WARN, "peer.frame_dropped", LOG_MEMBER("from", f->from),
                LOG_U("bytes", frame_bytes(f)),
                LOG_S("reason", "more waits for the engine than it may"));
     frame_free(f);

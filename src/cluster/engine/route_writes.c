@@ -305,7 +305,7 @@ void writes_receive(struct writes *w, struct frame *f)
         struct command c;
         if (command_decode(blob_span(f->forward.commands[i]), &c, NULL) != 0 ||
             c.origin != f->from) {
-            log_warn("forward.malformed", LOG_X("from", f->from));
+            log_warn("forward.malformed", LOG_MEMBER("from", f->from));
             continue;
         }
         if (c.kind == COMMAND_LEVEL && c.level > 1) {

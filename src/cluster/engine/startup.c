@@ -64,7 +64,7 @@ static int found_cluster(const struct startup *s, struct log_entries *r, struct 
         return rv;
     r->end.term = 1;
     r->end.entries = r->n;
-    log_info("member.founded", LOG_X("member", conf->member_id), LOG_X("cluster", conf->cluster_id),
+    log_info("member.founded", LOG_MEMBER("member", conf->member_id), LOG_X("cluster", conf->cluster_id),
              LOG_U("members", conf->n_founders), LOG_S("dir", conf->dir->path));
     return 0;
 }

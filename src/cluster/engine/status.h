@@ -2,7 +2,9 @@
  * unless said. */
 #pragma once
 
+#include "base/memory_budget.h"
 #include "cluster/state/state_machine.h"
+#include "cluster/wire/member_report.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -29,6 +31,7 @@ enum engine_figure {
     FIGURE_DIRS,
     FIGURE_VALUE_BYTES,  /* values and names */
     FIGURE_MEMORY_BYTES, /* of all versions */
+    FIGURE_DATA_BYTES,   /* what counts towards the data limit */
     FIGURE_DEAD_ITEMS,
     FIGURE_LEASES,
     FIGURE_WATCH_REQUESTS,   /* since the start */
@@ -68,6 +71,32 @@ void engine_status(struct engine *e, struct engine_status *out);
 unsigned engine_members(struct engine *e, struct member_ref out[LIMIT_MEMBERS]);
 /* Was ID a member, and is it removed for good, so that nobody waits for it any more? */
 bool engine_was_removed(struct engine *e, uint64_t id);
+
+enum member_reach {
+    MEMBER_REACH_UNKNOWN, /* for two seconds after this member has started, or learnt of it */
+    MEMBER_UP,
+    MEMBER_UNREACHABLE,
+};
+
+/* A member as this one sees it. */
+struct member_status {
+    enum member_reach reach;
+    int64_t since_ns; /* wall clock; not before the start of this member */
+    bool standby;     /* it has no vote yet */
+    bool older;       /* it runs a version that sends no reports */
+    uint64_t lag;     /* in log entries, or REPORT_UNKNOWN */
+    bool has_report;  /* false: everything in the report is unknown */
+    struct member_report report;
+};
+void engine_member_status(struct engine *e, uint64_t id, struct member_status *out);
+/* What the server has measured, for this member's own report. */
+void engine_measured(struct engine *e, uint64_t memory_bytes, uint64_t disk_free_bytes,
+                     int64_t certificate_end_s);
+/* A leader is known, and neither it nor half of the voters have closed their connections. */
+bool engine_has_quorum(struct engine *e);
+/* True while the tree is freed to make room for the leader's snapshot. Ask after store_pin, and do
+ * not look at any node if it is true. */
+bool engine_is_loading(const struct engine *e);
 
 /* Appends between members, as etcd counts them. */
 struct traffic_figures {

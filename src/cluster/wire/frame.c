@@ -15,6 +15,8 @@ struct frame *frame_new(enum frame_type type, uint64_t from, uint64_t to)
     f->type = type;
     f->from = from;
     f->to = to;
+    if (type == FRAME_REPORT)
+        f->report = mem_zalloc(sizeof(*f->report));
     return f;
 }
 
@@ -31,6 +33,8 @@ void frame_free(struct frame *f)
     }
     if (f->type == FRAME_REFUSED)
         mem_free(f->refused.requests);
+    if (f->type == FRAME_REPORT)
+        mem_free(f->report);
     mem_free(f);
 }
 
@@ -82,6 +86,10 @@ size_t frame_bytes(const struct frame *f)
         return n + 16;
     case FRAME_READ_INDEX:
         return n + 28;
+    case FRAME_REPORT:
+        return n + REPORT_VERSION_BYTES + 60;
+    case FRAME_NO_MEMORY:
+        return n + 56;
     }
     CP_NEVER("a frame of no type");
 }
@@ -158,6 +166,30 @@ static void put_message(char **at, const struct peer_message *m)
     }
 }
 
+static void put_report(char **at, const struct member_report *r)
+{
+    *at = mempcpy(*at, r->version, REPORT_VERSION_BYTES);
+    put_u64(at, r->applied_index);
+    put_u64(at, r->memory_bytes);
+    put_u64(at, r->memory_limit_bytes);
+    put_u64(at, r->data_bytes);
+    put_u64(at, r->data_limit_bytes);
+    put_u64(at, r->disk_free_bytes);
+    put_u64(at, (uint64_t)r->certificate_end_s);
+    put_small(at, (r->log_full ? FLAG_LOG_FULL : 0) | (r->memory_exhausted ? FLAG_EXHAUSTED : 0));
+}
+
+static void put_no_memory(char **at, const struct frame_no_memory *m)
+{
+    put_u64(at, m->session);
+    put_u64(at, m->request);
+    put_u64(at, m->shortage.member);
+    put_u64(at, m->shortage.memory_limit_bytes);
+    put_u64(at, m->shortage.data_bytes);
+    put_u64(at, m->shortage.data_limit_bytes);
+    put_u64(at, m->shortage.needed_bytes);
+}
+
 static void put_body(char **at, const struct frame *f)
 {
     put_u32(at, (size_t)f->type | FRAME_FORMAT << 8);
@@ -198,6 +230,12 @@ static void put_body(char **at, const struct frame *f)
     case FRAME_CONFIRMED:
         put_u64(at, f->confirm.term);
         put_u64(at, f->confirm.number);
+        break;
+    case FRAME_REPORT:
+        put_report(at, f->report);
+        break;
+    case FRAME_NO_MEMORY:
+        put_no_memory(at, &f->no_memory);
         break;
     }
 }

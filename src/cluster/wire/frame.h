@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mailbox.h"
 #include "cluster/consensus/peer_message.h"
+#include "cluster/wire/member_report.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -24,6 +25,9 @@ enum frame_type {
     FRAME_READ_INDEX,  /* leader to follower: the answer */
     FRAME_CONFIRM,     /* leader to voter: do you still follow me in this term? */
     FRAME_CONFIRMED,   /* voter to leader: I do */
+    /* Only to members that know feature level 3: */
+    FRAME_REPORT,    /* any member to any other */
+    FRAME_NO_MEMORY, /* leader to follower: this write is refused for good */
 };
 
 /* Commands are encoded and addressed (data/codec/command.h): their origin is the sender of the frame. */
@@ -41,6 +45,11 @@ struct frame_refused {
     uint64_t session, number; /* of the frame that they came in */
     unsigned n;
     uint64_t *requests; /* owned; numbers of the origin */
+};
+
+struct frame_no_memory {
+    uint64_t session, request;
+    struct memory_shortage shortage;
 };
 
 struct frame_read {
@@ -68,6 +77,8 @@ struct frame {
         struct frame_read read;
         struct frame_read_index read_index;
         struct frame_confirm confirm; /* FRAME_CONFIRM and FRAME_CONFIRMED */
+        struct member_report *report; /* owned; frame_new allocates it */
+        struct frame_no_memory no_memory;
     };
 };
 

@@ -150,6 +150,40 @@ static void get_refused(struct reader *r, struct frame_refused *out)
         out->requests[i] = reader_uint(r, 8);
 }
 
+static void get_report(struct reader *r, struct member_report *out)
+{
+    struct span version = reader_span(r, REPORT_VERSION_BYTES);
+
+    if (r->short_of)
+        return;
+    memcpy(out->version, version.ptr, REPORT_VERSION_BYTES);
+    if (out->version[REPORT_VERSION_BYTES - 1] != '\0')
+        r->wrong = true;
+    out->applied_index = reader_uint(r, 8);
+    out->memory_bytes = reader_uint(r, 8);
+    out->memory_limit_bytes = reader_uint(r, 8);
+    out->data_bytes = reader_uint(r, 8);
+    out->data_limit_bytes = reader_uint(r, 8);
+    out->disk_free_bytes = reader_uint(r, 8);
+    out->certificate_end_s = (int64_t)reader_uint(r, 8);
+
+    unsigned flags = get_small(r, 0, FLAG_LOG_FULL | FLAG_EXHAUSTED);
+
+    out->log_full = (flags & FLAG_LOG_FULL) != 0;
+    out->memory_exhausted = (flags & FLAG_EXHAUSTED) != 0;
+}
+
+static void get_no_memory(struct reader *r, struct frame_no_memory *out)
+{
+    out->session = reader_uint(r, 8);
+    out->request = reader_uint(r, 8);
+    out->shortage.member = reader_uint(r, 8);
+    out->shortage.memory_limit_bytes = reader_uint(r, 8);
+    out->shortage.data_bytes = reader_uint(r, 8);
+    out->shortage.data_limit_bytes = reader_uint(r, 8);
+    out->shortage.needed_bytes = reader_uint(r, 8);
+}
+
 /* False: something in it is of a later version. */
 static bool get_body(struct reader *r, struct frame *f)
 {
@@ -177,6 +211,12 @@ static bool get_body(struct reader *r, struct frame *f)
     case FRAME_CONFIRMED:
         f->confirm.term = reader_uint(r, 8);
         f->confirm.number = reader_uint(r, 8);
+        return true;
+    case FRAME_REPORT:
+        get_report(r, f->report);
+        return true;
+    case FRAME_NO_MEMORY:
+        get_no_memory(r, &f->no_memory);
         return true;
     }
     return false;
@@ -220,7 +260,7 @@ int frame_decode(struct span bytes, struct frame **out, struct err *e)
     uint64_t format = reader_uint(&r, 1);
 
     /* Before anything else is believed: a later version may have changed all that follows. */
-    if (type < FRAME_MESSAGE || type > FRAME_CONFIRMED || format != FRAME_FORMAT)
+    if (type < FRAME_MESSAGE || type > FRAME_NO_MEMORY || format != FRAME_FORMAT)
         return err_set(e, ERR_VERSION, "frame of type %u, format %u: sent by a later version",
                        (unsigned)type, (unsigned)format);
     if (reader_uint(&r, 2) != 0)

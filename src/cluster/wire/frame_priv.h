@@ -10,3 +10,6 @@
 #define FLAG_DISRUPT  1u
 #define FLAG_PRE_VOTE 2u
 #define FLAG_GRANTED  1u
+
+#define FLAG_LOG_FULL  1u
+#define FLAG_EXHAUSTED 2u

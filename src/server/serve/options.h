@@ -39,6 +39,7 @@ struct options {
     char *initial_cluster, *initial_cluster_state, *initial_cluster_token;
     char *discovery, *discovery_srv, *discovery_fallback;
     char *proxy;
+    char *max_memory;
     char *auth_guest;
     char *config_file, *cipher_suites, *tls_min_version, *tls_max_version;
     struct options_tls client_tls, peer_tls;

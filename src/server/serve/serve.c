@@ -3,7 +3,7 @@
 #include "api/api.h"
 #include "base/descriptors.h"
 #include "base/log.h"
-#include "base/memory.h"
+#include "base/num.h"
 #include "base/proto/limits.h"
 #include "cluster/engine/engine.h"
 #include "server/clients/http_server.h"
@@ -17,6 +17,7 @@
 #include "server/serve/peers.h"
 #include "server/serve/preflight.h"
 #include "server/serve/proxy_start.h"
+#include "server/serve/resources.h"
 #include "server/serve/secure.h"
 #include "server/serve/systemd.h"
 #include "server/serve/version.h"
@@ -25,7 +26,6 @@
 #include "storage/disk/waldir.h"
 
 #include <errno.h>
-#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,6 +41,7 @@ struct server {
     struct datadir dir;
     struct bootstrap bootstrap;
     struct clock clock;
+    struct resources resources;
     struct engine *engine;
     struct api api;
     struct guard *guard;
@@ -57,14 +58,6 @@ struct server {
     uint64_t turns;      /* of the engine, when the watchdog was last told */
 };
 
-/* glibc keeps small freed blocks apart and joins them all at once when a larger one is freed: after
- * a mass delete that stops the engine for 150 ms (1.9 ms without such lists; no cost was seen
- * elsewhere). */
-static void settle_heap(void)
-{
-    (void)mallopt(M_MXFAST, 0);
-}
-
 /* Each connection is a descriptor. */
 static void warn_of_few_descriptors(unsigned limit)
 {
@@ -76,15 +69,10 @@ static void warn_of_few_descriptors(unsigned limit)
 }
 
 /* Slow readers must not fill the memory: the replies that are kept for them get a quarter of it. */
-static size_t bodies_bytes(void)
+static size_t bodies_bytes(const struct server *s)
 {
-    uint64_t memory = memory_limit(""), most = memory / 4;
-    if (most >= LIMIT_BODIES_BYTES)
-        return LIMIT_BODIES_BYTES;
-    if (most < LIMIT_FORM_BYTES)
-        most = LIMIT_FORM_BYTES;
-    log_info("server.little_memory", LOG_U("bytes", memory), LOG_U("for_bodies", most));
-    return (size_t)most;
+    return num_min(num_max(s->resources.memory.limit_bytes / 4, LIMIT_FORM_BYTES),
+                   LIMIT_BODIES_BYTES);
 }
 
 /* The signals that mean something to the server wait for sigwait; threads made later inherit the
@@ -144,6 +132,8 @@ static int start_engine(struct server *s, struct err *e)
                                .snapshot_count = o->snapshot_count,
                                .history_events = o->history_events,
                                .history_bytes = o->history_bytes,
+                               .memory = &s->resources.memory,
+                               .version = COPSE_VERSION,
                                .clock = &s->clock,
                                .io = &diskio_system,
                                .turn_end = on_turn_end,
@@ -154,7 +144,7 @@ static int start_engine(struct server *s, struct err *e)
 
 static int start_proxy(struct server *s, const struct buf *peer_urls, struct err *e)
 {
-    int rv = proxy_start_from(&s->proxy, &s->options, &s->activated, peer_urls, bodies_bytes(),
+    int rv = proxy_start_from(&s->proxy, &s->options, &s->activated, peer_urls, bodies_bytes(s),
                               &s->secure, &s->listeners, e);
     if (rv == 0) {
         discover_end(&s->options);
@@ -203,9 +193,10 @@ static int server_start(struct server *s, struct err *e)
         rv = listeners_open(&s->listeners, o, &s->activated, e);
     if (rv != 0)
         goto close_sockets;
-    size_t bodies = bodies_bytes();
+    size_t bodies = bodies_bytes(s);
     struct http_server_conf conf = {.workers = o->workers,
                                     .bodies_bytes = bodies,
+                                    .memory = &s->resources.memory,
                                     .listen_fds = s->listeners.clients.fds,
                                     .listen_tls = s->listeners.clients.tls,
                                     .listen_kept = s->listeners.clients.given,
@@ -227,6 +218,7 @@ static int server_start(struct server *s, struct err *e)
     rv = start_engine(s, e);
     if (rv != 0)
         goto stop_http;
+    (void)resources_measure(&s->resources, s->engine, &s->dir, &s->secure);
     discover_end(o);
     early_end(&s->early); /* whoever is let in from here on is not cut off */
     s->metrics.clients = s->http;
@@ -323,13 +315,13 @@ static void tell_manager(struct server *s)
     engine_poke(s->engine); /* for the next time */
 }
 
-/* Nanoseconds until something is to be looked at; 0: never. */
+/* Nanoseconds until something is to be looked at. */
 static uint64_t next_look_ns(const struct server *s)
 {
     uint64_t ns = secure_has_files(&s->secure) ? SECURE_LOOK_S * (uint64_t)NS_PER_S : 0;
     if (s->logs.rotates)
         ns = LOGS_LOOK_S * (uint64_t)NS_PER_S;
-    if (s->systemd.fd >= 0 && ns == 0)
+    if (ns == 0)
         ns = STATUS_S * (uint64_t)NS_PER_S;
     if (s->systemd.watchdog_ns > 0 && s->systemd.watchdog_ns / 3 < ns)
         ns = s->systemd.watchdog_ns / 3;
@@ -339,14 +331,21 @@ static uint64_t next_look_ns(const struct server *s)
 /* Until a signal comes that ends the server; SIGHUP has the files read and opened again. */
 static int next_end(struct server *s, const sigset_t *set)
 {
-    uint64_t ns = next_look_ns(s);
-    const struct timespec look = {.tv_sec = (time_t)(ns / (uint64_t)NS_PER_S),
-                                  .tv_nsec = (long)(ns % (uint64_t)NS_PER_S)};
+    uint64_t look_ns = next_look_ns(s), looked_ns = clock_mono_ns(&s->clock);
+    tell_manager(s);
     for (;;) {
-        tell_manager(s);
-        int sig = sigtimedwait(set, NULL, ns > 0 ? &look : NULL);
+        uint64_t ns = num_excess(look_ns, clock_mono_ns(&s->clock) - looked_ns);
+        if (s->engine != NULL)
+            ns = num_min(ns, resources_measure(&s->resources, s->engine, &s->dir, &s->secure));
+        const struct timespec wait = {.tv_sec = (time_t)(ns / (uint64_t)NS_PER_S),
+                                      .tv_nsec = (long)(ns % (uint64_t)NS_PER_S)};
+        int sig = sigtimedwait(set, NULL, &wait);
         if (sig == SIGTERM || sig == SIGINT)
             return sig;
+        if (sig != SIGHUP && clock_mono_ns(&s->clock) - looked_ns < look_ns)
+            continue;
+        looked_ns = clock_mono_ns(&s->clock);
+        tell_manager(s);
         secure_refresh(&s->secure, sig == SIGHUP);
         logs_rotate(&s->logs);
         if (sig != SIGHUP)
@@ -370,16 +369,18 @@ static void wait_for_end(struct server *s, const sigset_t *set)
 static int run(struct server *s, struct err *e)
 {
     sigset_t ends;
-    settle_heap();
     unsigned descriptors = descriptors_raise();
     s->clock = clock_system;
     if (!clock_may_ask_sync())
         s->clock.is_synced = NULL;
     block_signals(&ends);
-    int rv = logs_start(&s->logs, &s->options, e);
+    int rv = resources_start(&s->resources, &s->options, e);
+    if (rv == 0)
+        rv = logs_start(&s->logs, &s->options, e);
     if (rv != 0)
         return rv;
     warn_of_few_descriptors(descriptors);
+    resources_warn(&s->resources);
     systemd_start(&s->systemd);
     systemd_tell(&s->systemd, "STATUS=reading log and snapshots");
     rv = systemd_sockets(&s->activated, e);
@@ -419,7 +420,10 @@ static int print_config(struct options *o, struct err *e)
     CP_ASSERT(f != NULL);
     options_print(o, f);
     CP_ASSERT(fclose(f) == 0);
+    struct resources resources;
     int rv = options_check(o, e);
+    if (rv == 0)
+        rv = resources_start(&resources, o, e);
     if (rv == 0)
         rv = preflight(o, e);
     if (rv == 0)

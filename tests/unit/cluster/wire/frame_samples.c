@@ -164,6 +164,23 @@ static struct frame *a_confirmed(void)
     return f;
 }
 
+static struct frame *a_report(void)
+{
+    static const struct member_report report = {"1.2.3", 1, 2, 3, 4, 5, 6, -7, false, true};
+    struct frame *f = frame_new(FRAME_REPORT, FROM, TO);
+
+    memcpy(f->report, &report, sizeof(report));
+    return f;
+}
+
+static struct frame *a_no_memory(void)
+{
+    struct frame *f = frame_new(FRAME_NO_MEMORY, FROM, TO);
+
+    f->no_memory = (struct frame_no_memory){1, 2, {3, 4, 5, 6, 7}};
+    return f;
+}
+
 const struct frame_sample frame_samples[FRAME_SAMPLES] = {
     {"vote", sample_vote},
     {"pre-vote", a_pre_vote},
@@ -180,6 +197,8 @@ const struct frame_sample frame_samples[FRAME_SAMPLES] = {
     {"read index", sample_read_index},
     {"confirm", sample_confirm},
     {"confirmed", a_confirmed},
+    {"report", a_report},
+    {"no memory", a_no_memory},
 };
 
 _Static_assert(CP_COUNT(frame_samples) == FRAME_SAMPLES, "all of them");
@@ -278,6 +297,12 @@ void sample_check_same(const struct frame *a, const struct frame *b)
     case FRAME_CONFIRMED:
         ck_assert_uint_eq(a->confirm.term, b->confirm.term);
         ck_assert_uint_eq(a->confirm.number, b->confirm.number);
+        break;
+    case FRAME_REPORT:
+        ck_assert_mem_eq(a->report, b->report, sizeof(*a->report));
+        break;
+    case FRAME_NO_MEMORY:
+        ck_assert_mem_eq(&a->no_memory, &b->no_memory, sizeof(a->no_memory));
         break;
     }
 }

@@ -6,7 +6,7 @@
 #define SAMPLE_FROM UINT64_C(0x8e9e05c52164694d)
 #define SAMPLE_TO   UINT64_C(0x91bc3c398fb3c146)
 
-enum { FRAME_SAMPLES = 15 };
+enum { FRAME_SAMPLES = 17 };
 
 struct frame_sample {
     const char *name;

@@ -135,7 +135,7 @@ static const struct {
     int want;
 } changes[] = {
     {"type 0", sample_read, TYPE_AT, 0, ERR_VERSION},
-    {"type beyond the last", sample_read, TYPE_AT, FRAME_CONFIRMED + 1, ERR_VERSION},
+    {"type beyond the last", sample_read, TYPE_AT, FRAME_NO_MEMORY + 1, ERR_VERSION},
     {"format 0", sample_read, FORMAT_AT, 0, ERR_VERSION},
     {"later format", sample_read, FORMAT_AT, FRAME_FORMAT + 1, ERR_VERSION},
     {"reserved in use", sample_read, TYPE_AT + 2, 1, ERR_MALFORMED},

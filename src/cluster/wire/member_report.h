@@ -1,0 +1,28 @@
+/* What a member tells the others about itself. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define REPORT_UNKNOWN       UINT64_MAX
+#define REPORT_VERSION_BYTES 32
+
+struct member_report {
+    char version[REPORT_VERSION_BYTES]; /* of copse; ends with NUL */
+    uint64_t applied_index;
+    uint64_t memory_bytes; /* resident, or REPORT_UNKNOWN */
+    uint64_t memory_limit_bytes;
+    uint64_t data_bytes;
+    uint64_t data_limit_bytes; /* writes that would grow the data beyond it are refused */
+    uint64_t disk_free_bytes;  /* or REPORT_UNKNOWN */
+    int64_t certificate_end_s; /* the earliest, since 1970; 0 without TLS */
+    bool log_full;
+    bool memory_exhausted; /* the data must not grow, even below its limit */
+};
+
+/* Why a write was refused: the figures of the member with the least room. */
+struct memory_shortage {
+    uint64_t member, memory_limit_bytes;
+    uint64_t data_bytes, data_limit_bytes;
+    uint64_t needed_bytes; /* by the write */
+};

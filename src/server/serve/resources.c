@@ -1,0 +1,118 @@
+#include "server/serve/resources.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/memory.h"
+#include "base/num.h"
+#include "cluster/engine/engine.h"
+#include "cluster/engine/status.h"
+
+#include <malloc.h>
+#include <sys/resource.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define OTHER_THREADS      12         /* beside the workers, at most */
+#define LIBRARY_BYTES      (64 * MIB) /* of address space */
+#define SMALL_LIMIT_BYTES  (512 * MIB)
+#define MAPPED_BLOCK_BYTES (256 * 1024)
+#define TRIM_PERCENT       80
+#define REST_PER_TRIM      20 /* trimming blocks other threads: a twentieth of the time at most */
+
+/* What ulimit -d and -v leave for the heap. They count whole stacks, used or not. */
+static uint64_t rlimit_bytes(unsigned workers)
+{
+    struct rlimit limit;
+    uint64_t bytes = UINT64_MAX, stack_bytes = 2 * MIB;
+    if (getrlimit(RLIMIT_DATA, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+        bytes = limit.rlim_cur;
+    if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+        bytes = num_min(bytes, num_excess(limit.rlim_cur, LIBRARY_BYTES));
+    if (getrlimit(RLIMIT_STACK, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+        stack_bytes = limit.rlim_cur;
+    uint64_t threads = workers > 0 ? workers : (uint64_t)sysconf(_SC_NPROCESSORS_ONLN);
+    return num_max(num_excess(bytes, (threads + OTHER_THREADS) * stack_bytes), bytes / 4);
+}
+
+/* If glibc refuses a setting, its default still works. */
+static void tune_heap(uint64_t limit_bytes, bool has_rlimit)
+{
+    /* glibc keeps small freed blocks apart and joins them all at once when a larger one is freed.
+     * After a mass delete that stops the engine for 150 ms, instead of 1.9 ms. */
+    (void)mallopt(M_MXFAST, 0);
+    /* Free memory in one arena is of no use to another, and resource limits go on counting it. */
+    if (has_rlimit)
+        (void)mallopt(M_ARENA_MAX, 1);
+    /* A small limit can be reached between two measurements: return large blocks at once. */
+    if (limit_bytes <= SMALL_LIMIT_BYTES)
+        (void)mallopt(M_MMAP_THRESHOLD, MAPPED_BLOCK_BYTES);
+}
+
+int resources_start(struct resources *r, const struct options *o, struct err *e)
+{
+    uint64_t system_bytes = memory_limit(""), process_bytes = rlimit_bytes(o->workers);
+    uint64_t bytes = r->allowed_bytes = num_min(system_bytes, process_bytes);
+    if (o->max_memory[0] != '\0' &&
+        (!num_size(span_of(o->max_memory), &bytes) || bytes < MEMORY_LIMIT_MIN))
+        return err_set(e, ERR_USAGE,
+                       "invalid value \"%s\" for --max-memory: it takes a size of at least %uM, "
+                       "such as 512M or 4G",
+                       o->max_memory, (unsigned)(MEMORY_LIMIT_MIN / MIB));
+    memory_budget_init(&r->memory, bytes);
+    tune_heap(bytes, process_bytes < system_bytes);
+    return 0;
+}
+
+void resources_warn(const struct resources *r)
+{
+    if (r->memory.limit_bytes > r->allowed_bytes)
+        log_warn("memory.limit_too_high", LOG_U("limit_bytes", r->memory.limit_bytes),
+                 LOG_U("allowed_bytes", r->allowed_bytes),
+                 LOG_S("effect", "the system may end copse before it refuses writes"),
+                 LOG_S("do", "lower --max-memory, or leave it out"));
+}
+
+static uint64_t disk_free_bytes(const char *path)
+{
+    struct statvfs fs;
+    return statvfs(path, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : REPORT_UNKNOWN;
+}
+
+static int64_t certificate_end_s(const struct secure *secure)
+{
+    struct tls *const all[] = {secure->clients, secure->peers, secure->calls};
+    int64_t end_s = 0;
+    for (size_t i = 0; i < CP_COUNT(all); i++)
+        if (all[i] != NULL && (end_s == 0 || tls_not_after(all[i]) < end_s))
+            end_s = tls_not_after(all[i]);
+    return end_s;
+}
+
+/* The budget does not see connections, or holes in the heap. The resident size does. */
+static uint64_t measure_memory(struct resources *r)
+{
+    uint64_t bytes = memory_resident(), now_ns = clock_mono_ns(&clock_system);
+    if (bytes > r->memory.limit_bytes / 100 * TRIM_PERCENT && now_ns >= r->trim_ns) {
+        mem_trim();
+        r->trim_ns = now_ns + (clock_mono_ns(&clock_system) - now_ns) * REST_PER_TRIM;
+        bytes = memory_resident();
+    }
+    bool exhausted = bytes > memory_ceiling(&r->memory);
+    atomic_store(&r->memory.exhausted, exhausted);
+    if (exhausted)
+        log_seldom(LOG_WARN, "memory.exhausted", LOG_U("resident_bytes", bytes),
+                   LOG_U("limit_bytes", r->memory.limit_bytes),
+                   LOG_S("effect", "writes that add data are refused"),
+                   LOG_S("do", "delete keys, close connections, or raise --max-memory"));
+    return bytes;
+}
+
+uint64_t resources_measure(struct resources *r, struct engine *engine, const struct datadir *dir,
+                           const struct secure *secure)
+{
+    uint64_t resident_bytes = measure_memory(r);
+    engine_measured(engine, resident_bytes > 0 ? resident_bytes : REPORT_UNKNOWN,
+                    num_min(disk_free_bytes(dir->wal), disk_free_bytes(dir->snap)),
+                    certificate_end_s(secure));
+    return resident_bytes > r->memory.limit_bytes / 3 ? NS_PER_S / 10 : NS_PER_S;
+}
