@@ -8,9 +8,6 @@ struct http_calls {
     const char *ca_file; /* authorities for https; "": the system's */
 };
 
-/* Around all calls. */
-void http_calls_begin(void);
-void http_calls_end(void);
 /* discovery_calls.ask; CTX: the struct http_calls. */
 int http_calls_ask(void *ctx, const struct discovery_request *rq, struct discovery_reply *out,
                    struct err *e) CP_MUST_CHECK;

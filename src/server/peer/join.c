@@ -1,7 +1,7 @@
 #include "server/peer/join.h"
 
 #include "base/thread.h"
-#include "server/peer/outgoing_request.h"
+#include "net/call/call.h"
 
 struct asking {
     const struct founder *who;
@@ -13,21 +13,23 @@ struct asking {
 
 static int ask_url(struct span url, const struct peer_trust *trust, struct join_answer *a)
 {
-    struct buf text = {0}, body = {0};
-    uint64_t cluster_id;
-    long status;
-    buf_span(&text, url);
-    int rv = outgoing_request_get(trust, buf_cstr(&text), "/members", JOIN_ASK_MS,
-                                  ROSTER_BYTES_MAX + 1, &status, &cluster_id, &body, &a->err);
-    if (rv == 0 && status != 200)
-        rv = err_set(&a->err, ERR_NET, "status %ld", status);
-    if (rv == 0)
-        rv = remote_members_parse(&a->remote, buf_as_span(&body), cluster_id, &a->err);
-    if (rv == ERR_MALFORMED || (rv != 0 && status != 0))
-        err_wrap(&a->err, "%s/members", buf_cstr(&text));
+    struct buf page = {0};
+    struct call c;
+    int rv;
+    buf_printf(&page, "%.*s/members", (int)url.len, url.ptr);
+    call_init(&c, trust, buf_cstr(&page), "", ROSTER_BYTES_MAX);
+    if (!call_run(&c, JOIN_ASK_MS))
+        rv = err_set(&a->err, ERR_NET, "%s", call_error(&c));
+    else if (call_status(&c) != 200)
+        rv = err_set(&a->err, ERR_NET, "status %d", call_status(&c));
+    else
+        rv = remote_members_parse(&a->remote, buf_as_span(&c.body),
+                                  call_header_number(&c, "X-Etcd-Cluster-Id", 16), &a->err);
+    if (rv != 0)
+        err_wrap(&a->err, "%s", buf_cstr(&page));
     a->from = url;
-    buf_fini(&text);
-    buf_fini(&body);
+    call_fini(&c);
+    buf_fini(&page);
     return rv;
 }
 
@@ -47,7 +49,6 @@ void join_ask(const struct founder *const *who, unsigned n, const struct peer_tr
 {
     struct asking asked[LIMIT_MEMBERS];
     CP_ASSERT(n <= LIMIT_MEMBERS);
-    outgoing_requests_init();
     for (unsigned i = 0; i < n; i++) {
         out[i].rv = ERR_NET;
         asked[i] = (struct asking){.who = who[i], .trust = trust, .answer = &out[i]};
@@ -56,5 +57,4 @@ void join_ask(const struct founder *const *who, unsigned n, const struct peer_tr
     for (unsigned i = 0; i < n; i++)
         if (asked[i].started)
             pthread_join(asked[i].thread, NULL);
-    outgoing_requests_fini();
 }

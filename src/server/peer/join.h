@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cluster/membership/remote_members.h"
-#include "server/peer/trust.h"
+#include "net/call/trust.h"
 
 struct join_answer {
     int rv; /* 0: remote is filled in (remote_members_fini); else err says why not */

@@ -253,8 +253,7 @@ int peer_new(struct peer **out, const struct peer_conf *conf, struct err *e)
     p->wire = (struct wire){
         .peers = on_peers, .send = on_send, .send_snapshot = on_send_snapshot, .ctx = p};
     pthread_mutex_init(&p->lock, NULL);
-    outgoing_requests_init();
-    rc = outgoing_request_check(&conf->trust, e);
+    rc = call_check_trust(&conf->trust, e);
     if (rc == 0)
         rc = stream_sender_start(&p->streams, &streams, e);
     if (rc == 0)
@@ -306,7 +305,6 @@ void peer_free(struct peer *p)
     stream_sender_stop(p->streams);
     while (p->n_links > 0)
         peer_link_unref(p->links[--p->n_links]);
-    outgoing_requests_fini();
     pthread_mutex_destroy(&p->lock);
     mem_free(p->listen_fds);
     mem_free(p->listen_tls);

@@ -10,8 +10,8 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "cluster/wire/transport.h"
+#include "net/call/trust.h"
 #include "net/tls/tls.h"
-#include "server/peer/trust.h"
 #include "storage/disk/diskio.h"
 
 #include <stdbool.h>

@@ -3,8 +3,8 @@
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/call/call.h"
 #include "server/peer/incoming_request.h"
-#include "server/peer/outgoing_request.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -14,7 +14,7 @@
 static void set_keepalive(int fd)
 {
     int on = 1, idle_s = 5, each_s = 2, times = 3;
-    unsigned silence_ms = REQUEST_SILENCE_MS;
+    unsigned silence_ms = CALL_SILENCE_MS;
 
     (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
     (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));

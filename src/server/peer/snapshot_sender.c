@@ -97,19 +97,12 @@ static void begin_request(struct snapshot_sender *u, struct job *j)
     outgoing_request_header(&j->request, PROTOCOL_H_BYTES, j->size);
     outgoing_request_body(&j->request, (int64_t)(j->head.len + j->size + PROTOCOL_CRC_BYTES),
                           job_read, j);
-    CP_ASSERT(curl_multi_add_handle(u->multi, j->request.easy) == CURLM_OK);
+    call_start(&j->request.call, u->multi);
 }
 
-static void hang_up(struct snapshot_sender *u, struct job *j)
+static void job_free(struct job *j)
 {
-    if (j->request.easy != NULL)
-        (void)curl_multi_remove_handle(u->multi, j->request.easy);
-    outgoing_request_fini(&j->request);
-}
-
-static void job_free(struct snapshot_sender *u, struct job *j)
-{
-    hang_up(u, j);
+    call_fini(&j->request.call);
     list_del(&j->place);
     if (j->reader != NULL)
         snapfile_close(j->reader);
@@ -120,11 +113,11 @@ static void job_free(struct snapshot_sender *u, struct job *j)
     mem_free(j);
 }
 
-static void fail(struct snapshot_sender *u, struct job *j, const char *reason)
+static void fail(struct job *j, const char *reason)
 {
     log_warn("snapshot.not_sent", LOG_X("peer", j->link->id), LOG_U("index", j->id.index),
              LOG_S("reason", reason));
-    job_free(u, j);
+    job_free(j);
 }
 
 static void begin(struct snapshot_sender *u, struct job *j)
@@ -132,7 +125,7 @@ static void begin(struct snapshot_sender *u, struct job *j)
     list_add_tail(&u->jobs, &j->place);
     if (snapfile_open(&j->reader, u->conf.io, u->conf.snap_dir, j->id, &j->err) != 0) {
         j->reader = NULL;
-        fail(u, j, j->err.text);
+        fail(j, j->err.text);
         return;
     }
     j->size = snapfile_bytes(j->reader);
@@ -143,39 +136,25 @@ static void begin(struct snapshot_sender *u, struct job *j)
     begin_request(u, j);
 }
 
-static void end(struct snapshot_sender *u, struct job *j, CURLcode rc)
+static void end(struct snapshot_sender *u, struct job *j)
 {
-    long status = outgoing_request_status(&j->request);
+    int status = call_status(&j->request.call);
 
-    if (rc == CURLE_OK && status == 204) {
+    if (j->request.call.result == CURLE_OK && status == 204) {
         log_info("snapshot.sent", LOG_X("peer", j->link->id), LOG_U("index", j->id.index),
                  LOG_U("bytes", j->size), LOG_U("ms", clock_mono_ms() - j->start_ms));
         peer_link_delivered(
             j->link, &(struct sent_snapshot){j->id.index, j->id.term, j->frame->message->term},
             clock_mono_ms());
-        job_free(u, j);
+        job_free(j);
     } else if (j->err.code != 0) {
-        fail(u, j, j->err.text);
+        fail(j, j->err.text);
     } else if (status == 0 && !j->request.accepted && j->url + 1 < j->link->n_urls) {
-        hang_up(u, j);
+        call_fini(&j->request.call);
         j->url++;
         begin_request(u, j);
     } else {
-        fail(u, j, outgoing_request_reason(&j->request, rc));
-    }
-}
-
-static void take_ends(struct snapshot_sender *u)
-{
-    CURLMsg *m;
-    int left;
-
-    while ((m = curl_multi_info_read(u->multi, &left)) != NULL) {
-        CURLcode rc = m->data.result;
-        void *ptr = NULL;
-
-        curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &ptr);
-        end(u, CP_CONTAINER_OF(ptr, struct job, request), rc);
+        fail(j, outgoing_request_reason(&j->request));
     }
 }
 
@@ -188,8 +167,8 @@ static void drop_lost(struct snapshot_sender *u)
     LIST_FOREACH_SAFE (at, next, &u->jobs) {
         struct job *j = CP_CONTAINER_OF(at, struct job, place);
 
-        if (j->sent > 0 && !atomic_load(&j->link->up) && now > j->moved_ms + REQUEST_SILENCE_MS)
-            fail(u, j, "the peer is out of reach");
+        if (j->sent > 0 && !atomic_load(&j->link->up) && now > j->moved_ms + CALL_SILENCE_MS)
+            fail(j, "the peer is out of reach");
     }
 }
 
@@ -213,7 +192,8 @@ static void *snapshot_sender_main(void *sender)
     while (!atomic_load(&u->stop)) {
         take_mail(u);
         (void)curl_multi_perform(u->multi, &running);
-        take_ends(u);
+        for (struct call *c; (c = call_next_ended(u->multi)) != NULL;)
+            end(u, CP_CONTAINER_OF(c, struct job, request.call));
         drop_lost(u);
         if (mailbox_sleep_begin(&u->mailbox)) {
             struct curl_waitfd mail = {.fd = u->mailbox.wake_fd, .events = CURL_WAIT_POLLIN};
@@ -224,7 +204,7 @@ static void *snapshot_sender_main(void *sender)
     }
     take_mail(u);
     while (!list_empty(&u->jobs))
-        job_free(u, CP_CONTAINER_OF(u->jobs.next, struct job, place));
+        job_free(CP_CONTAINER_OF(u->jobs.next, struct job, place));
     return NULL;
 }
 
@@ -241,8 +221,7 @@ int snapshot_sender_start(struct snapshot_sender **out, const struct snapshot_se
         mem_free(u);
         return err_sys(e, -rc, "peer: eventfd");
     }
-    u->multi = curl_multi_init();
-    CP_ASSERT(u->multi != NULL);
+    u->multi = call_multi_new();
     rc = thread_start(&u->thread, "snapshot-sender", snapshot_sender_main, u, e);
     if (rc != 0) {
         curl_multi_cleanup(u->multi);

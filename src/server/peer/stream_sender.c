@@ -78,18 +78,15 @@ static void begin_request(struct stream_sender *n, struct peer_link *l)
     outgoing_request_body(&l->request, -1, peer_link_read, l);
     l->starved = l->hung = false;
     l->active = true;
-    CP_ASSERT(curl_multi_add_handle(n->multi, l->request.easy) == CURLM_OK);
+    call_start(&l->request.call, n->multi);
 }
 
-static void hang_up(struct stream_sender *n, struct peer_link *l)
+static void hang_up(struct peer_link *l)
 {
     if (atomic_exchange_explicit(&l->up, false, memory_order_acq_rel))
         metric_count(&l->downs, 1);
-    if (l->active) {
-        (void)curl_multi_remove_handle(n->multi, l->request.easy);
-        outgoing_request_fini(&l->request);
-        l->active = false;
-    }
+    call_fini(&l->request.call);
+    l->active = false;
     peer_link_clear(l);
 }
 
@@ -138,11 +135,12 @@ static void plan_retry(struct stream_sender *n, struct peer_link *l, bool was_up
     l->retry_ms += l->backoff_ms;
 }
 
-static void end_of_stream(struct stream_sender *n, struct peer_link *l, CURLcode rc)
+static void end_of_stream(struct stream_sender *n, struct peer_link *l)
 {
     bool was_up = atomic_load_explicit(&l->up, memory_order_relaxed);
-    long status = outgoing_request_status(&l->request);
-    const char *reason = outgoing_request_reason(&l->request, rc);
+    CURLcode rc = l->request.call.result;
+    int status = call_status(&l->request.call);
+    const char *reason = outgoing_request_reason(&l->request);
 
     if (status == 410) {
         tell_down(l, "peer.removed_us", reason);
@@ -153,23 +151,10 @@ static void end_of_stream(struct stream_sender *n, struct peer_link *l, CURLcode
         tell_down(l, was_up ? "peer.down" : "peer.unreachable", reason);
     }
     l->told = true;
-    hang_up(n, l);
+    hang_up(l);
     plan_retry(n, l, was_up && status == 0, rc == CURLE_COULDNT_CONNECT);
     if (status != 0)
         l->retry_ms = n->now_ms + REFUSED_MS;
-}
-
-static void take_ends(struct stream_sender *n)
-{
-    CURLMsg *m;
-    int left;
-
-    while ((m = curl_multi_info_read(n->multi, &left)) != NULL) {
-        void *ptr = NULL;
-
-        curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &ptr);
-        end_of_stream(n, CP_CONTAINER_OF(ptr, struct peer_link, request), m->data.result);
-    }
 }
 
 /* libcurl may close a socket long after the stream on it has ended: from 8.9 on it waits for the
@@ -186,7 +171,7 @@ static void take_hangups(struct stream_sender *n)
         for (int i = 0; i < found; i++)
             l->hung = l->hung || ev[i].data.u64 == l->stream;
         if (l->hung && l->active)
-            end_of_stream(n, l, CURLE_OK);
+            end_of_stream(n, l);
     }
 }
 
@@ -205,9 +190,9 @@ static void take_frame(struct stream_sender *n, struct frame *f)
         peer_link_clear(l);
 }
 
-static void take_drop(struct stream_sender *n, struct peer_link *l)
+static void take_drop(struct peer_link *l)
 {
-    hang_up(n, l);
+    hang_up(l);
     list_del(&l->place);
     peer_link_unref(l);
 }
@@ -220,9 +205,9 @@ static void take_probe(struct stream_sender *n, uint64_t id)
 
     if (l == NULL || !atomic_load_explicit(&l->up, memory_order_relaxed))
         return;
-    tell_down(l, "peer.down", "its own stream has ended");
+    tell_down(l, "peer.down", "it closed the connection");
     l->told = true;
-    hang_up(n, l);
+    hang_up(l);
     plan_retry(n, l, true, false);
 }
 
@@ -243,7 +228,7 @@ static void take_mail(struct stream_sender *n)
         case SENDER_DROP: {
             struct drop *d = CP_CONTAINER_OF(m, struct drop, mail);
 
-            take_drop(n, d->link);
+            take_drop(d->link);
             mem_free(d);
             break;
         }
@@ -274,7 +259,7 @@ static void attend(struct stream_sender *n)
 
         if (l->starved && l->first != NULL) {
             l->starved = false;
-            (void)curl_easy_pause(l->request.easy, CURLPAUSE_CONT);
+            (void)curl_easy_pause(l->request.call.easy, CURLPAUSE_CONT);
         }
         if (wants_stream(l) && n->now_ms >= l->retry_ms)
             begin_request(n, l);
@@ -314,7 +299,8 @@ static void turn(struct stream_sender *n, int wait_max_ms)
     attend(n);
     (void)curl_multi_perform(n->multi, &running);
     look_for_answers(n);
-    take_ends(n);
+    for (struct call *c; (c = call_next_ended(n->multi)) != NULL;)
+        end_of_stream(n, CP_CONTAINER_OF(c, struct peer_link, request.call));
     take_hangups(n);
     wait = wait_ms(n);
     if (wait > wait_max_ms)
@@ -350,7 +336,7 @@ static void *stream_sender_main(void *sender)
     while (!is_idle(n) && clock_mono_ms() < until_ms);
     turn(n, 1); /* libcurl has it all: a last push */
     while (!list_empty(&n->links))
-        take_drop(n, CP_CONTAINER_OF(n->links.next, struct peer_link, place));
+        take_drop(CP_CONTAINER_OF(n->links.next, struct peer_link, place));
     return NULL;
 }
 
@@ -369,9 +355,7 @@ static int prepare(struct stream_sender *n, struct err *e)
     n->hangups = epoll_create1(EPOLL_CLOEXEC);
     if (n->hangups < 0)
         return err_sys(e, errno, "peer: epoll");
-    n->multi = curl_multi_init();
-    if (n->multi == NULL)
-        return err_set(e, -ENOMEM, "peer: libcurl does not start");
+    n->multi = call_multi_new();
     return 0;
 }
 

@@ -50,8 +50,9 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
     return size * n;
 }
 
-static void on_done(struct call *c, CURLcode rc)
+static void on_done(struct call *c)
 {
+    CURLcode rc = c->result;
     struct exchange *x = CP_CONTAINER_OF(c, struct exchange, call);
 
     if (!x->head_is_whole) {
@@ -63,16 +64,16 @@ static void on_done(struct call *c, CURLcode rc)
     httpd_resume(&x->conn);
 }
 
-void answer_begin(struct exchange *x)
+void answer_begin(struct exchange *x, struct calls *calls)
 {
     CURL *easy = x->call.easy;
 
-    x->call.done = on_done;
     buf_clear(&x->head);
     curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
     curl_easy_setopt(easy, CURLOPT_HEADERDATA, x);
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, x);
+    calls_begin(calls, &x->call, on_done);
 }
 
 /* ---- to the client ---- */

@@ -57,19 +57,6 @@ static int on_timer(CURLM *multi, long ms, void *ctx)
     return timerfd_settime(s->timer_fd, 0, &in, NULL);
 }
 
-static void tell_finished(struct calls *s)
-{
-    int left;
-
-    for (CURLMsg *m; (m = curl_multi_info_read(s->multi, &left)) != NULL;) {
-        CURLcode rc = m->data.result;
-        struct call *c;
-
-        curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &c);
-        c->done(c, rc);
-    }
-}
-
 static void on_ready(struct httpd_event *e, uint32_t events)
 {
     struct calls *s = CP_CONTAINER_OF(e, struct calls, ready);
@@ -91,7 +78,8 @@ static void on_ready(struct httpd_event *e, uint32_t events)
         what |= (ev[i].events & (EPOLLERR | EPOLLHUP)) != 0 ? CURL_CSELECT_ERR : 0;
         (void)curl_multi_socket_action(s->multi, fd, what, &running);
     }
-    tell_finished(s);
+    for (struct call *c; (c = call_next_ended(s->multi)) != NULL;)
+        c->on_end(c);
 }
 
 int calls_new(struct calls **out, const struct addresses *self, struct err *e)
@@ -99,14 +87,12 @@ int calls_new(struct calls **out, const struct addresses *self, struct err *e)
     struct calls *s = mem_zalloc(sizeof(*s));
     struct epoll_event ev = {.events = EPOLLIN};
 
-    outgoing_requests_init();
     s->self = self;
     s->ready.ready = on_ready;
     s->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     s->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
     ev.data.fd = s->timer_fd;
-    s->multi = curl_multi_init();
-    CP_ASSERT(s->multi != NULL);
+    s->multi = call_multi_new();
     if (s->epoll_fd < 0 || s->timer_fd < 0 ||
         epoll_ctl(s->epoll_fd, EPOLL_CTL_ADD, s->timer_fd, &ev) < 0) {
         int rc = err_sys(e, errno, "proxy: epoll");
@@ -137,7 +123,6 @@ void calls_free(struct calls *s)
         close(s->epoll_fd);
     if (s->timer_fd >= 0)
         close(s->timer_fd);
-    outgoing_requests_fini();
     mem_free(s);
 }
 
@@ -165,42 +150,13 @@ static curl_socket_t open_socket(void *ctx, curlsocktype purpose, struct curl_so
     return fd;
 }
 
-void call_init(struct call *c, const struct peer_trust *trust, const char *url, const char *path)
+void calls_begin(struct calls *s, struct call *c, void (*done)(struct call *c))
 {
-    c->headers = NULL;
-    c->easy = outgoing_easy_new(trust, url, path, c->words, &c->check, &c->files);
-    curl_easy_setopt(c->easy, CURLOPT_PRIVATE, c);
+    c->on_end = done;
     curl_easy_setopt(c->easy, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
-}
-
-void call_header(struct call *c, const char *line)
-{
-    struct curl_slist *longer = curl_slist_append(c->headers, line);
-
-    CP_ASSERT(longer != NULL);
-    c->headers = longer;
-}
-
-void call_begin(struct calls *s, struct call *c)
-{
-    curl_easy_setopt(c->easy, CURLOPT_HTTPHEADER, c->headers);
     curl_easy_setopt(c->easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
     curl_easy_setopt(c->easy, CURLOPT_OPENSOCKETDATA, s->self);
-    CP_ASSERT(curl_multi_add_handle(s->multi, c->easy) == CURLM_OK);
-}
-
-void call_end(struct calls *s, struct call *c)
-{
-    if (c->easy == NULL)
-        return;
-    (void)curl_multi_remove_handle(s->multi, c->easy);
-    curl_easy_cleanup(c->easy);
-    curl_slist_free_all(c->headers);
-    if (c->files != NULL)
-        tls_let_go(c->files);
-    c->easy = NULL;
-    c->headers = NULL;
-    c->files = NULL;
+    call_start(c, s->multi);
 }
 
 bool call_was_not_sent(CURLcode rc)
@@ -218,11 +174,4 @@ bool call_was_not_sent(CURLcode rc)
     default:
         return false;
     }
-}
-
-const char *call_reason(const struct call *c, CURLcode rc)
-{
-    if (c->check.refusal.code != 0)
-        return c->check.refusal.text;
-    return c->words[0] != '\0' ? c->words : curl_easy_strerror(rc);
 }

@@ -126,10 +126,9 @@ static bool call_next(struct exchange *x)
     if (x->at == x->endpoints->n)
         return false;
     x->tried++;
-    call_init(&x->call, &p->conf.to_clients, x->endpoints->all[x->at].url, "");
+    call_init(&x->call, &p->conf.to_clients, x->endpoints->all[x->at].url, "", 0);
     set_request(x);
-    answer_begin(x);
-    call_begin(p->calls, &x->call);
+    answer_begin(x, p->calls);
     return true;
 }
 
@@ -140,10 +139,10 @@ void exchange_failed(struct exchange *x, CURLcode rc)
     bool again = x->is_read || call_was_not_sent(rc);
 
     log_seldom(LOG_WARN, "proxy.no_answer", LOG_S("url", at->url),
-               LOG_S("reason", call_reason(&x->call, rc)));
+               LOG_S("reason", call_error(&x->call)));
     p->failures++;
     at->back_s = x->conn.worker->now_s + ENDPOINT_LEFT_OUT_S;
-    call_end(p->calls, &x->call);
+    call_fini(&x->call);
     if (again) {
         x->at++;
         if (call_next(x))
@@ -211,7 +210,7 @@ void exchange_on_done(struct httpd_conn *c)
     struct exchange *x = of(c);
     struct proxy *p = proxy_of(x);
 
-    call_end(p->calls, &x->call);
+    call_fini(&x->call);
     endpoints_unref(x->endpoints);
     c->worker->awaited -= x->awaited;
     p->bodies -= x->body.len;
@@ -226,7 +225,7 @@ void exchange_on_done(struct httpd_conn *c)
 /* Ends the call; the client gets no more than it has. */
 static void leave(struct exchange *x)
 {
-    call_end(proxy_of(x)->calls, &x->call);
+    call_fini(&x->call);
     x->ended = true;
     x->outcome = CURLE_ABORTED_BY_CALLBACK;
     if (x->state != EXCHANGE_SENDING)

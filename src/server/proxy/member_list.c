@@ -17,7 +17,6 @@
 struct asking {
     struct call call;
     struct member_list *list;
-    struct buf body;
 };
 
 struct member_list {
@@ -36,10 +35,8 @@ static void round_end(struct member_list *l)
 {
     struct itimerspec in = {.it_value.tv_sec = l->endpoints->n > 0 ? AGAIN_S : SOON_S};
 
-    for (unsigned i = 0; i < l->n_asked; i++) {
-        call_end(l->conf.calls, &l->asked[i].call);
-        buf_fini(&l->asked[i].body);
-    }
+    for (unsigned i = 0; i < l->n_asked; i++)
+        call_fini(&l->asked[i].call);
     mem_free(l->asked);
     l->asked = NULL;
     l->under_way = 0;
@@ -108,39 +105,27 @@ static void take_roster(struct member_list *l, const struct remote_members *r)
     mem_free(clients);
 }
 
-static void on_done(struct call *c, CURLcode rc)
+static void on_done(struct call *c)
 {
     struct asking *a = CP_CONTAINER_OF(c, struct asking, call);
     struct member_list *l = a->list;
     struct remote_members *r = mem_zalloc(sizeof(*r));
     struct err e = {.code = 0};
-    long status = 0;
+    uint64_t cluster_id = call_header_number(c, "X-Etcd-Cluster-Id", 16);
 
-    curl_easy_getinfo(c->easy, CURLINFO_RESPONSE_CODE, &status);
     l->under_way--;
-    if (rc == CURLE_OK && status == 200 &&
-        remote_members_parse(r, buf_as_span(&a->body), outgoing_cluster_id(c->easy), &e) == 0 &&
-        r->n > 0) {
+    if (c->result == CURLE_OK && call_status(c) == 200 &&
+        remote_members_parse(r, buf_as_span(&c->body), cluster_id, &e) == 0) {
         take_roster(l, r);
     } else {
         log_seldom(LOG_WARN, "proxy.no_member_list", LOG_S("url", l->peers->all[a - l->asked].url),
-                   LOG_I("status", status),
-                   LOG_S("error", rc != CURLE_OK ? call_reason(c, rc) : e.text));
+                   LOG_I("status", call_status(c)),
+                   LOG_S("error", c->result != CURLE_OK ? call_error(c) : e.text));
         if (l->under_way == 0)
             round_end(l);
     }
     remote_members_fini(r);
     mem_free(r);
-}
-
-static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
-{
-    struct asking *a = ctx;
-
-    if (a->body.len + size * n > ROSTER_BYTES_MAX)
-        return 0;
-    buf_add(&a->body, bytes, size * n);
-    return size * n;
 }
 
 static void round_begin(struct member_list *l)
@@ -151,12 +136,9 @@ static void round_begin(struct member_list *l)
         struct asking *a = &l->asked[i];
 
         a->list = l;
-        a->call.done = on_done;
-        call_init(&a->call, l->conf.trust, l->peers->all[i].url, "/members");
+        call_init(&a->call, l->conf.trust, l->peers->all[i].url, "/members", ROSTER_BYTES_MAX);
         curl_easy_setopt(a->call.easy, CURLOPT_TIMEOUT_MS, ASK_MS);
-        curl_easy_setopt(a->call.easy, CURLOPT_WRITEFUNCTION, on_body);
-        curl_easy_setopt(a->call.easy, CURLOPT_WRITEDATA, a);
-        call_begin(l->conf.calls, &a->call);
+        calls_begin(l->conf.calls, &a->call, on_done);
     }
 }
 

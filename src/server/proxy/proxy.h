@@ -13,8 +13,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "net/call/trust.h"
 #include "net/tls/tls.h"
-#include "server/peer/trust.h"
 
 struct proxy;
 

@@ -84,17 +84,10 @@ struct forwarding {
 /* libcurl sends a header without value only if a semicolon takes the place of the colon. */
 static void add(struct call *call, struct span name, struct span value)
 {
-    struct buf line = {0};
-
-    buf_span(&line, name);
-    if (value.len > 0) {
-        buf_lit(&line, ": ");
-        buf_span(&line, value);
-    } else {
-        buf_char(&line, ';');
-    }
-    call_header(call, buf_cstr(&line));
-    buf_fini(&line);
+    if (value.len > 0)
+        call_header(call, "%.*s: %.*s", (int)name.len, name.ptr, (int)value.len, value.ptr);
+    else
+        call_header(call, "%.*s;", (int)name.len, name.ptr);
 }
 
 static bool is(struct span name, const char *word)

@@ -121,9 +121,7 @@ static int by_url(struct options *o, const struct discovery_calls *calls, struct
                               .id = span_of(id),
                               .value = buf_as_span(&value),
                               .data_dir = o->data_dir};
-        http_calls_begin();
         rv = discovery_run(&d, &outcome, members, e);
-        http_calls_end();
     }
     buf_fini(&value);
     if (rv != 0)
@@ -139,10 +137,7 @@ static int observe_by_url(const struct options *o, const struct discovery_calls 
     enum discovery_outcome outcome;
     struct discovery d = {
         .calls = calls, .token = span_of(strrchr(o->discovery, '/') + 1), .data_dir = o->data_dir};
-    http_calls_begin();
-    int rv = discovery_run(&d, &outcome, members, e);
-    http_calls_end();
-    return rv;
+    return discovery_run(&d, &outcome, members, e);
 }
 
 /* ---- by DNS ---- */

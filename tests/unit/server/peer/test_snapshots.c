@@ -294,7 +294,7 @@ static int stand_still(void *ctx, int fd, const void *bytes, size_t n, uint64_t 
     bool *stood = ctx;
 
     if (!*stood)
-        pause_ms(REQUEST_SILENCE_MS + REQUEST_SILENCE_MS / 2);
+        pause_ms(CALL_SILENCE_MS + CALL_SILENCE_MS / 2);
     *stood = true;
     return diskio_system.pwrite(diskio_system.ctx, fd, bytes, n, at);
 }

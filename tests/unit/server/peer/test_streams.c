@@ -183,7 +183,7 @@ START_TEST(a_stuck_peer_costs_no_more_than_its_queue)
                                 {.id = 3, .n_urls = 1, .urls = {span_of(url)}}};
 
     node_tell(&a, peers, 2);
-    /* A stream that is stuck for REQUEST_SILENCE_MS ends, which also refuses frames: then fill the
+    /* A stream that is stuck for CALL_SILENCE_MS ends, which also refuses frames: then fill the
      * next one. */
     do
         open_stuck_stream(&a, 3, listener, &fd);

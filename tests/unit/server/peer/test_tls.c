@@ -1,8 +1,7 @@
 /* TLS between members: who is believed to be one, by those who call and by those who are called. */
+#include "net/call/call.h"
 #include "node.h"
 #include "test_peer.h"
-
-#include "server/peer/outgoing_request.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,16 +63,15 @@ static struct peer_trust trust(const struct files *own, const char *ca)
 /* Status of a page of N, or 0 when the call failed. */
 static long call(const struct node *n, const struct peer_trust *t, const char *host)
 {
-    struct buf page = {0};
-    uint64_t cluster;
-    long status = 0;
+    struct call c;
     char url[64];
-    struct err e;
 
     snprintf(url, sizeof(url), "https://%s:%s", host, n->port);
-    if (outgoing_request_get(t, url, "/version", CALL_MS, 4096, &status, &cluster, &page, &e) != 0)
-        status = 0;
-    buf_fini(&page);
+    call_init(&c, t, url, "/version", 4096);
+
+    long status = call_run(&c, CALL_MS) ? call_status(&c) : 0;
+
+    call_fini(&c);
     return status;
 }
 

@@ -1,4 +1,4 @@
-#include "server/peer/certificate_check.h"
+#include "net/call/certificate_check.h"
 
 #include "base/buf.h"
 #include "net/tls/tls.h"

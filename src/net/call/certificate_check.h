@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/err.h"
-#include "server/peer/trust.h"
+#include "net/call/trust.h"
 
 #include <curl/curl.h>
 

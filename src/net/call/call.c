@@ -1,0 +1,221 @@
+#include "net/call/call.h"
+
+#include "net/tls/tls.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#define KEEPALIVE_IDLE_S     5L
+#define KEEPALIVE_INTERVAL_S 2L
+
+static void start_library(void)
+{
+    CP_ASSERT(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+}
+
+/* The library is never shut down: its resolver threads may outlive their calls. */
+static void need_library(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    pthread_once(&once, start_library);
+}
+
+static bool is_set(const char *s)
+{
+    return s != NULL && s[0] != '\0';
+}
+
+int call_check_trust(const struct peer_trust *trust, struct err *e)
+{
+    need_library();
+
+    const char *tls = curl_version_info(CURLVERSION_NOW)->ssl_version;
+
+    if ((!is_set(trust->allowed_cn) && !is_set(trust->crl_file)) || certificate_check_is_possible())
+        return 0;
+    return err_set(e, ERR_VERSION,
+                   "--peer-cert-allowed-cn and --peer-crl-file need a libcurl with GnuTLS or "
+                   "OpenSSL, not with %s",
+                   tls != NULL ? tls : "no TLS");
+}
+
+/* libcurl with GnuTLS takes only names of files, which it opens for each call. With `t.tls` it gets
+ * copies that are known to be good, so a file that is being replaced does no harm. */
+static void set_trust(struct call *c, struct peer_trust t)
+{
+    CURL *e = c->easy;
+    long oldest = t.only_tls13 ? CURL_SSLVERSION_TLSv1_3 : CURL_SSLVERSION_TLSv1_2;
+    long newest = t.only_tls12 ? CURL_SSLVERSION_MAX_TLSv1_2 : CURL_SSLVERSION_MAX_NONE;
+
+    curl_easy_setopt(e, CURLOPT_SSLVERSION, oldest | newest);
+    if (t.tls != NULL) {
+        c->files = tls_hold(t.tls);
+        t.cert_file = tls_path(c->files, TLS_CERT);
+        t.key_file = tls_path(c->files, TLS_KEY);
+        t.ca_file = tls_path(c->files, TLS_CA);
+        t.crl_file = tls_path(c->files, TLS_CRL);
+    }
+    if (is_set(t.cert_file)) {
+        curl_easy_setopt(e, CURLOPT_SSLCERT, t.cert_file);
+        curl_easy_setopt(e, CURLOPT_SSLKEY, t.key_file);
+    }
+    if (is_set(t.ca_file)) {
+        curl_easy_setopt(e, CURLOPT_CAINFO, t.ca_file);
+        curl_easy_setopt(e, CURLOPT_CAPATH, NULL); /* else those of the system would do, too */
+    }
+    certificate_check_init(&c->check, e, &t);
+    if (t.anybody) {
+        /* libcurl would read the authorities of the system for each call. */
+        curl_easy_setopt(e, CURLOPT_CAINFO, NULL);
+        curl_easy_setopt(e, CURLOPT_CAPATH, NULL);
+        curl_easy_setopt(e, CURLOPT_SSL_VERIFYPEER, 0L);
+        curl_easy_setopt(e, CURLOPT_SSL_VERIFYHOST, 0L);
+    }
+}
+
+/* The kernel alone would need minutes to notice a cut cable. */
+static int on_socket(void *ctx CP_UNUSED, curl_socket_t fd, curlsocktype purpose CP_UNUSED)
+{
+    unsigned silence_ms = CALL_SILENCE_MS;
+
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof(silence_ms));
+    return CURL_SOCKOPT_OK;
+}
+
+static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
+{
+    struct call *c = ctx;
+    size_t room = c->body_bytes_max - c->body.len;
+    size_t taken = size * n < room ? size * n : room;
+
+    buf_add(&c->body, bytes, taken);
+    return taken;
+}
+
+void call_init(struct call *c, const struct peer_trust *trust, const char *url, const char *path,
+               size_t body_bytes_max)
+{
+    need_library();
+
+    CURL *e = curl_easy_init();
+    struct buf whole = {0};
+
+    CP_ASSERT(e != NULL);
+    *c = (struct call){.easy = e, .body_bytes_max = body_bytes_max};
+    buf_printf(&whole, "%s%s", url, path);
+    curl_easy_setopt(e, CURLOPT_URL, buf_cstr(&whole));
+    buf_fini(&whole);
+    curl_easy_setopt(e, CURLOPT_PRIVATE, c);
+    curl_easy_setopt(e, CURLOPT_ERRORBUFFER, c->error);
+    curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, "http,https");
+    curl_easy_setopt(e, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
+    /* Else ending a call waits for its name look-up, and all other calls with it. */
+    curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);
+    /* Ignore http_proxy and the like. */
+    curl_easy_setopt(e, CURLOPT_PROXY, "");
+    /* A member may come back at another address. */
+    curl_easy_setopt(e, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
+    curl_easy_setopt(e, CURLOPT_FRESH_CONNECT, 1L);
+    curl_easy_setopt(e, CURLOPT_FORBID_REUSE, 1L);
+    curl_easy_setopt(e, CURLOPT_TCP_NODELAY, 1L);
+    curl_easy_setopt(e, CURLOPT_TCP_KEEPALIVE, 1L);
+    curl_easy_setopt(e, CURLOPT_TCP_KEEPIDLE, KEEPALIVE_IDLE_S);
+    curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
+    curl_easy_setopt(e, CURLOPT_SOCKOPTFUNCTION, on_socket);
+    curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);
+    curl_easy_setopt(e, CURLOPT_WRITEDATA, c);
+    if (strncasecmp(url, "https:", 6) == 0)
+        set_trust(c, *trust);
+}
+
+void call_header(struct call *c, const char *fmt, ...)
+{
+    char *line;
+    va_list args;
+
+    va_start(args, fmt);
+    int length = vasprintf(&line, fmt, args);
+    va_end(args);
+    CP_ASSERT(length >= 0);
+    c->headers = curl_slist_append(c->headers, line);
+    CP_ASSERT(c->headers != NULL);
+    free(line);
+    curl_easy_setopt(c->easy, CURLOPT_HTTPHEADER, c->headers);
+}
+
+void call_fini(struct call *c)
+{
+    if (c->multi != NULL)
+        (void)curl_multi_remove_handle(c->multi, c->easy);
+    curl_easy_cleanup(c->easy);
+    curl_slist_free_all(c->headers);
+    buf_fini(&c->body);
+    if (c->files != NULL)
+        tls_let_go(c->files);
+    *c = (struct call){.easy = NULL};
+}
+
+bool call_run(struct call *c, long timeout_ms)
+{
+    curl_easy_setopt(c->easy, CURLOPT_TIMEOUT_MS, timeout_ms);
+    c->result = curl_easy_perform(c->easy);
+    return c->result == CURLE_OK;
+}
+
+CURLM *call_multi_new(void)
+{
+    need_library();
+
+    CURLM *multi = curl_multi_init();
+
+    CP_ASSERT(multi != NULL);
+    return multi;
+}
+
+void call_start(struct call *c, CURLM *multi)
+{
+    c->multi = multi;
+    CP_ASSERT(curl_multi_add_handle(multi, c->easy) == CURLM_OK);
+}
+
+struct call *call_next_ended(CURLM *multi)
+{
+    int left;
+    const CURLMsg *message = curl_multi_info_read(multi, &left);
+    struct call *c;
+
+    if (message == NULL)
+        return NULL;
+    curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &c);
+    c->result = message->data.result;
+    return c;
+}
+
+int call_status(const struct call *c)
+{
+    long status = 0;
+
+    curl_easy_getinfo(c->easy, CURLINFO_RESPONSE_CODE, &status);
+    return status >= 200 ? (int)status : 0;
+}
+
+uint64_t call_header_number(const struct call *c, const char *name, int base)
+{
+    struct curl_header *header;
+
+    if (curl_easy_header(c->easy, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
+        return 0;
+    return strtoull(header->value, NULL, base);
+}
+
+const char *call_error(const struct call *c)
+{
+    if (c->check.refusal.code != 0)
+        return c->check.refusal.text;
+    return c->error[0] != '\0' ? c->error : curl_easy_strerror(c->result);
+}

@@ -1,0 +1,58 @@
+/* One HTTP request of the server to another server, with libcurl.
+ *
+ *     call_init ─► more options of `easy` ─► call_run ──────────────────────► call_fini
+ *                                        └─► call_start ─► call_next_ended ─┘
+ *
+ * Callers set their own time limits and run their own loops. A call has a new connection, so
+ * libcurl never sends it twice. Ending a call never waits, not even for a name look-up. */
+#pragma once
+
+#include "base/buf.h"
+#include "net/call/certificate_check.h"
+
+/* A connection ends when sent bytes stay unacknowledged for this long. */
+#define CALL_SILENCE_MS 5000
+
+/* Must not move between call_init and call_fini. */
+struct call {
+    CURL *easy;      /* NULL: not in use */
+    CURLcode result; /* once it has ended */
+    struct buf body; /* of the response, unless the caller sets CURLOPT_WRITEFUNCTION */
+    void (*on_end)(struct call *c); /* for a loop that has calls of several kinds */
+
+    /* Private. */
+    size_t body_bytes_max;
+    CURLM *multi;
+    struct curl_slist *headers;
+    struct tls_set *files;
+    struct certificate_check check;
+    char error[CURL_ERROR_SIZE];
+};
+
+/* Returns ERR_VERSION if this libcurl cannot do the checks that `trust` asks for. */
+int call_check_trust(const struct peer_trust *trust, struct err *e) CP_MUST_CHECK;
+
+/* Prepares a GET of `url` followed by `path`. The strings of `trust` must outlive the call. A
+ * longer body is cut at `body_bytes_max`, and the call fails with CURLE_WRITE_ERROR. */
+void call_init(struct call *c, const struct peer_trust *trust, const char *url, const char *path,
+               size_t body_bytes_max);
+/* Adds a header line, as CURLOPT_HTTPHEADER takes it. */
+void call_header(struct call *c, const char *fmt, ...) CP_PRINTF(2, 3);
+/* Ends the call if it is under way, and zeroes it. A zeroed one is fine. Not in its callbacks. */
+void call_fini(struct call *c);
+
+/* Waits for the whole response. Returns false if it did not come. */
+bool call_run(struct call *c, long timeout_ms) CP_MUST_CHECK;
+
+/* For calls that run side by side. Free it with curl_multi_cleanup, after all of them. */
+CURLM *call_multi_new(void);
+void call_start(struct call *c, CURLM *multi);
+/* Returns each call once after it has ended; NULL if there are no more. */
+struct call *call_next_ended(CURLM *multi);
+
+/* The final status of the response; 0 if none has come. */
+int call_status(const struct call *c);
+/* A header of the response as a number; 0 if it is missing. */
+uint64_t call_header_number(const struct call *c, const char *name, int base);
+/* Why the call failed. Valid until call_fini. */
+const char *call_error(const struct call *c);
