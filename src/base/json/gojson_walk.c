@@ -180,13 +180,18 @@ void gojson_string(struct gojson_walk *w, struct buf *out)
     pass(w, 1);
 }
 
-bool gojson_u64(struct gojson_walk *w, uint64_t *out)
+struct span gojson_raw(struct gojson_walk *w)
 {
     pass_blanks(w);
     struct span text = w->rest;
     gojson_skip(w);
     text.len -= w->rest.len;
-    return num_u64(text, out);
+    return text;
+}
+
+bool gojson_u64(struct gojson_walk *w, uint64_t *out)
+{
+    return num_u64(gojson_raw(w), out);
 }
 
 void gojson_enter(struct gojson_walk *w)
@@ -198,6 +203,8 @@ void gojson_enter(struct gojson_walk *w)
 
 bool gojson_next_item(struct gojson_walk *w)
 {
+    if (w->rest.ptr == NULL)
+        return false;
     pass_blanks(w);
     bool more = ahead(w) != ']' && ahead(w) != '}';
     if (!more || ahead(w) == ',')

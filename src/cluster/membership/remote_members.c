@@ -1,80 +1,44 @@
 #include "cluster/membership/remote_members.h"
 
-#include "base/json/gojson.h"
-#include "base/json/gojson_walk.h"
+#include "base/json/gojson_object.h"
 
 #include <inttypes.h>
 
 /* ---- reading ---- */
 
-/* The bytes never move: there is room for all of the text, three times for what is not UTF-8. */
-static bool read_string(struct gojson_walk *w, struct buf *bytes, struct span *out)
-{
-    size_t from = bytes->len;
-    if (gojson_kind(w) != GOJSON_STRING)
-        return false;
-    gojson_string(w, bytes);
-    *out = span_make(bytes->ptr + from, bytes->len - from);
-    return true;
-}
-
 static bool read_urls(struct gojson_walk *w, struct buf *bytes, struct span *urls, unsigned *n)
 {
-    if (gojson_kind(w) == GOJSON_NULL) {
-        gojson_skip(w);
-        return true;
-    }
-    if (gojson_kind(w) != GOJSON_ARRAY)
-        return false;
-    gojson_enter(w);
-    while (gojson_next_item(w)) {
-        if (*n == COMMAND_MEMBER_URLS || !read_string(w, bytes, &urls[*n]))
+    for (; gojson_next_item(w); (*n)++)
+        if (*n == COMMAND_MEMBER_URLS ||
+            !gojson_read(w, (struct gojson_field){.text = &urls[*n]}, bytes))
             return false;
-        (*n)++;
-    }
     return true;
 }
 
-static bool read_member(struct gojson_walk *w, struct remote_members *r, struct buf *name)
+static bool read_member(struct gojson_walk *w, struct buf *bytes, struct command_member *m)
 {
-    if (r->n == LIMIT_MEMBERS || gojson_kind(w) != GOJSON_OBJECT)
-        return false;
-    struct command_member *m = &r->m[r->n];
+    struct gojson_walk peers = {0}, clients = {0};
+    const struct gojson_field fields[] = {{"id", .number = &m->id},
+                                          {"name", .text = &m->name},
+                                          {"peerURLs", .list = &peers},
+                                          {"clientURLs", .list = &clients},
+                                          {0}};
     *m = (struct command_member){.name = SPAN("")};
-    bool ok = true;
-    gojson_enter(w);
-    while (ok && gojson_next_member(w, name)) {
-        if (span_eq(buf_as_span(name), SPAN("id")))
-            ok = gojson_u64(w, &m->id);
-        else if (span_eq(buf_as_span(name), SPAN("name")))
-            ok = read_string(w, &r->bytes, &m->name);
-        else if (span_eq(buf_as_span(name), SPAN("peerURLs")))
-            ok = read_urls(w, &r->bytes, m->peer_urls, &m->n_peer_urls);
-        else if (span_eq(buf_as_span(name), SPAN("clientURLs")))
-            ok = read_urls(w, &r->bytes, m->client_urls, &m->n_client_urls);
-        else
-            gojson_skip(w);
-    }
-    r->n += ok && m->id != 0;
-    return ok && m->id != 0;
+    return gojson_read(w, (struct gojson_field){.object = fields}, bytes) && m->id != 0 &&
+           read_urls(&peers, bytes, m->peer_urls, &m->n_peer_urls) &&
+           read_urls(&clients, bytes, m->client_urls, &m->n_client_urls);
 }
 
 int remote_members_parse(struct remote_members *r, struct span body, uint64_t cluster_id,
                          struct err *e)
 {
-    struct gojson_walk w = {body};
-    struct buf name = {0};
+    struct gojson_walk members;
     *r = (struct remote_members){.cluster_id = cluster_id};
-    bool ok = body.len <= ROSTER_BYTES_MAX && gojson_check(body, &name) &&
-              gojson_kind(&w) == GOJSON_ARRAY;
-    if (ok) {
-        buf_reserve(&r->bytes, 3 * body.len + 1);
-        gojson_enter(&w);
-        while (ok && gojson_next_item(&w))
-            ok = read_member(&w, r, &name);
-    }
+    bool ok = body.len <= ROSTER_BYTES_MAX &&
+              gojson_parse(body, (struct gojson_field){.list = &members}, &r->bytes);
+    while (ok && gojson_next_item(&members))
+        ok = r->n < LIMIT_MEMBERS && read_member(&members, &r->bytes, &r->m[r->n++]);
     ok = ok && r->n > 0 && cluster_id != 0;
-    buf_fini(&name);
     if (!ok)
         remote_members_fini(r);
     return ok ? 0 : err_set(e, ERR_MALFORMED, "that is no list of members");

@@ -1,23 +1,11 @@
 #include "server/discovery/registrants.h"
 
-#include "base/json/gojson.h"
-#include "base/json/gojson_walk.h"
+#include "base/json/gojson_object.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
 
 #include <stdlib.h>
-
-/* The bytes never move: there is room for all of the text, three times for what is not UTF-8. */
-static bool read_string(struct gojson_walk *w, struct buf *text, struct span *out)
-{
-    size_t from = text->len;
-    if (gojson_kind(w) != GOJSON_STRING)
-        return false;
-    gojson_string(w, text);
-    *out = span_make(text->ptr + from, text->len - from);
-    return true;
-}
 
 static struct span last_name(struct span key)
 {
@@ -27,45 +15,18 @@ static struct span last_name(struct span key)
     return span_from(key, at);
 }
 
-static bool read_nodes(struct gojson_walk *w, struct registrants *r);
-
-/* OUT->value.ptr is NULL for a directory. Looks below it only with NODES_TOO. */
-static bool read_node(struct gojson_walk *w, struct registrants *r, bool nodes_too,
-                      struct registrant *out)
-{
-    struct buf name = {0};
-    *out = (struct registrant){.created = 0};
-    bool good = gojson_kind(w) == GOJSON_OBJECT;
-    if (good)
-        gojson_enter(w);
-    while (good && gojson_next_member(w, &name)) {
-        if (span_eq(buf_as_span(&name), SPAN("key"))) {
-            good = read_string(w, &r->text, &out->id);
-            out->id = last_name(out->id);
-        } else if (span_eq(buf_as_span(&name), SPAN("value"))) {
-            good = read_string(w, &r->text, &out->value);
-        } else if (span_eq(buf_as_span(&name), SPAN("createdIndex"))) {
-            good = gojson_u64(w, &out->created);
-        } else if (nodes_too && span_eq(buf_as_span(&name), SPAN("nodes"))) {
-            good = read_nodes(w, r);
-        } else {
-            gojson_skip(w);
-        }
-    }
-    buf_fini(&name);
-    return good;
-}
-
-/* Those whose names begin with '_' are settings. */
+/* Skips directories, and settings: their names begin with '_'. */
 static bool read_nodes(struct gojson_walk *w, struct registrants *r)
 {
-    if (gojson_kind(w) != GOJSON_ARRAY)
-        return false;
-    gojson_enter(w);
     while (gojson_next_item(w)) {
-        struct registrant one;
-        if (!read_node(w, r, false, &one))
+        struct registrant one = {.created = 0};
+        const struct gojson_field fields[] = {{"key", .text = &one.id},
+                                              {"value", .text = &one.value},
+                                              {"createdIndex", .number = &one.created},
+                                              {0}};
+        if (!gojson_read(w, (struct gojson_field){.object = fields}, &r->text))
             return false;
+        one.id = last_name(one.id);
         if (one.value.ptr == NULL || span_starts(one.id, SPAN("_")))
             continue;
         r->all = mem_realloc(r->all, (r->n + 1) * sizeof(*r->all));
@@ -75,23 +36,14 @@ static bool read_nodes(struct gojson_walk *w, struct registrants *r)
 }
 
 /* Reads {"node":NODE,...}; what is below NODE goes into R. */
-static bool read_answer(struct registrants *r, struct span body, struct registrant *node)
+static bool read_answer(struct registrants *r, struct span body, struct span *value)
 {
-    struct gojson_walk w = {body};
-    struct buf name = {0};
-    bool found = false, good = gojson_check(body, &name) && gojson_kind(&w) == GOJSON_OBJECT;
-    if (good) {
-        buf_reserve(&r->text, 3 * body.len + 1);
-        gojson_enter(&w);
-    }
-    while (good && gojson_next_member(&w, &name)) {
-        if (!found && span_eq(buf_as_span(&name), SPAN("node")))
-            good = found = read_node(&w, r, true, node);
-        else
-            gojson_skip(&w);
-    }
-    buf_fini(&name);
-    return good && found;
+    struct gojson_walk nodes = {0};
+    bool found = false;
+    const struct gojson_field node[] = {{"value", .text = value}, {"nodes", .list = &nodes}, {0}};
+    const struct gojson_field answer[] = {{"node", .object = node, .given = &found}, {0}};
+    return gojson_parse(body, (struct gojson_field){.object = answer}, &r->text) && found &&
+           read_nodes(&nodes, r);
 }
 
 static int by_creation(const void *a, const void *b)
@@ -102,9 +54,9 @@ static int by_creation(const void *a, const void *b)
 
 int registrants_parse(struct registrants *r, struct span body, struct err *e)
 {
-    struct registrant directory;
+    struct span value;
     *r = (struct registrants){.n = 0};
-    if (!read_answer(r, body, &directory)) {
+    if (!read_answer(r, body, &value)) {
         registrants_fini(r);
         return err_set(e, ERR_USAGE, "--discovery: the answer is no directory of the v2 API");
     }
@@ -123,10 +75,10 @@ void registrants_fini(struct registrants *r)
 int registrants_parse_size(struct span body, unsigned *size, struct err *e)
 {
     struct registrants r = {.n = 0};
-    struct registrant file;
+    struct span value = SPAN("");
     uint64_t number;
-    bool good = read_answer(&r, body, &file) && file.value.ptr != NULL &&
-                num_u64(file.value, &number) && number > 0 && number <= LIMIT_MEMBERS;
+    bool good = read_answer(&r, body, &value) && num_u64(value, &number) && number > 0 &&
+                number <= LIMIT_MEMBERS;
     registrants_fini(&r);
     if (!good)
         return err_set(e, ERR_USAGE,

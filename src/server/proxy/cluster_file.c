@@ -1,8 +1,7 @@
 #include "server/proxy/cluster_file.h"
 
 #include "base/file.h"
-#include "base/json/gojson.h"
-#include "base/json/gojson_walk.h"
+#include "base/json/gojson_object.h"
 #include "base/json/jsonw.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
@@ -48,29 +47,20 @@ int cluster_file_write(const char *data_dir, const struct span *urls, unsigned n
 
 static bool parse(struct span text, struct buf *out)
 {
-    struct gojson_walk w = {text};
-    struct buf name = {0};
+    struct gojson_walk urls = {0};
+    const struct gojson_field fields[] = {{"PeerURLs", .list = &urls}, {0}};
+    struct buf strings = {0};
     unsigned n = 0;
-    bool ok = gojson_check(text, &name) && gojson_kind(&w) == GOJSON_OBJECT;
+    bool ok = gojson_parse(text, (struct gojson_field){.object = fields}, &strings);
 
-    if (ok)
-        gojson_enter(&w);
-    while (ok && gojson_next_member(&w, &name)) {
-        if (!span_eq(buf_as_span(&name), SPAN("PeerURLs")) || gojson_kind(&w) != GOJSON_ARRAY) {
-            gojson_skip(&w);
-            continue;
-        }
-        gojson_enter(&w);
-        while (ok && gojson_next_item(&w)) {
-            ok = gojson_kind(&w) == GOJSON_STRING;
-            if (!ok)
-                break;
-            if (n++ > 0)
-                buf_char(out, ',');
-            gojson_string(&w, out);
-        }
+    while (ok && gojson_next_item(&urls)) {
+        if (n++ > 0)
+            buf_char(out, ',');
+        ok = gojson_kind(&urls) == GOJSON_STRING;
+        if (ok)
+            gojson_string(&urls, out);
     }
-    buf_fini(&name);
+    buf_fini(&strings);
     return ok && n > 0;
 }
 

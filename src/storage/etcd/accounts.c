@@ -1,126 +1,59 @@
 #include "storage/etcd/accounts.h"
 
-#include "base/json/gojson.h"
-#include "base/json/gojson_walk.h"
+#include "base/json/gojson_object.h"
 #include "base/proto/limits.h"
 #include "data/store/read.h"
 
 /* A list of JSON as copse has it. */
 struct list {
+    struct gojson_walk json; /* zeroed: null */
     struct buf packed;
     struct texts texts;
 };
 
-struct reading {
-    struct gojson_walk walk;
-    struct buf name, text;
-};
-
-static void take_list(struct reading *r, struct list *out)
+static bool pack(struct list *list, struct buf *strings, size_t bytes_max)
 {
-    out->texts = (struct texts){.null = gojson_kind(&r->walk) != GOJSON_ARRAY};
-    buf_clear(&out->packed);
-    if (out->texts.null) {
-        gojson_skip(&r->walk);
-        return;
+    list->texts.null = list->json.rest.ptr == NULL;
+    for (struct span text; gojson_next_item(&list->json); list->texts.n++) {
+        if (!gojson_read(&list->json, (struct gojson_field){.text = &text}, strings))
+            return false;
+        texts_pack(&list->packed, text);
     }
-    gojson_enter(&r->walk);
-    while (gojson_next_item(&r->walk)) {
-        if (gojson_kind(&r->walk) != GOJSON_STRING) {
-            gojson_skip(&r->walk);
-            continue;
-        }
-        buf_clear(&r->text);
-        gojson_string(&r->walk, &r->text);
-        texts_pack(&out->packed, buf_as_span(&r->text));
-        out->texts.n++;
-    }
-    out->texts.packed = buf_as_span(&out->packed);
-}
-
-/* Steps into VALUE; false: it is no object. */
-static bool begin(struct reading *r, struct span value)
-{
-    struct buf why = {0};
-    bool valid = gojson_check(value, &why);
-    buf_fini(&why);
-    r->walk = (struct gojson_walk){value};
-    if (!valid || gojson_kind(&r->walk) != GOJSON_OBJECT)
-        return false;
-    gojson_enter(&r->walk);
-    return true;
-}
-
-static void end(struct reading *r)
-{
-    buf_fini(&r->name);
-    buf_fini(&r->text);
+    list->texts.packed = buf_as_span(&list->packed);
+    return texts_good(&list->texts, bytes_max);
 }
 
 static bool add_user(struct accounts *a, struct span name, struct span value)
 {
-    struct reading r = {.name = {0}};
-    struct buf hash = {0};
-    struct list roles = {.texts = {.null = true}};
-    bool ok = begin(&r, value);
-    while (ok && gojson_next_member(&r.walk, &r.name)) {
-        struct span member = buf_as_span(&r.name);
-        if (span_eq(member, SPAN("password")) && gojson_kind(&r.walk) == GOJSON_STRING) {
-            buf_clear(&hash);
-            gojson_string(&r.walk, &hash);
-        } else if (span_eq(member, SPAN("roles"))) {
-            take_list(&r, &roles);
-        } else {
-            gojson_skip(&r.walk);
-        }
-    }
-    ok = ok && name.len <= LIMIT_ACCOUNT_NAME && hash.len <= LIMIT_HASH_BYTES &&
-         texts_good(&roles.texts, LIMIT_ACCOUNT_NAME) &&
-         accounts_add_user(a, name, buf_as_span(&hash), roles.texts);
+    struct buf strings = {0};
+    struct span hash = {0};
+    struct list roles = {0};
+    const struct gojson_field user[] = {
+        {"password", .text = &hash}, {"roles", .list = &roles.json}, {0}};
+    bool ok = gojson_parse(value, (struct gojson_field){.object = user}, &strings) &&
+              name.len <= LIMIT_ACCOUNT_NAME && hash.len <= LIMIT_HASH_BYTES &&
+              pack(&roles, &strings, LIMIT_ACCOUNT_NAME) &&
+              accounts_add_user(a, name, hash, roles.texts);
     buf_fini(&roles.packed);
-    buf_fini(&hash);
-    end(&r);
+    buf_fini(&strings);
     return ok;
-}
-
-/* {"kv":{"read":[…],"write":[…]}} */
-static void take_permissions(struct reading *r, struct list *read, struct list *write)
-{
-    if (gojson_kind(&r->walk) != GOJSON_OBJECT) {
-        gojson_skip(&r->walk);
-        return;
-    }
-    gojson_enter(&r->walk);
-    while (gojson_next_member(&r->walk, &r->name)) {
-        struct span member = buf_as_span(&r->name);
-        if (span_eq(member, SPAN("kv")))
-            take_permissions(r, read, write);
-        else if (span_eq(member, SPAN("read")))
-            take_list(r, read);
-        else if (span_eq(member, SPAN("write")))
-            take_list(r, write);
-        else
-            gojson_skip(&r->walk);
-    }
 }
 
 static bool add_role(struct accounts *a, struct span name, struct span value)
 {
-    struct reading r = {.name = {0}};
-    struct list read = {.texts = {.null = true}}, write = {.texts = {.null = true}};
-    bool ok = begin(&r, value);
-    while (ok && gojson_next_member(&r.walk, &r.name)) {
-        if (span_eq(buf_as_span(&r.name), SPAN("permissions")))
-            take_permissions(&r, &read, &write);
-        else
-            gojson_skip(&r.walk);
-    }
-    ok = ok && name.len <= LIMIT_ACCOUNT_NAME && texts_good(&read.texts, LIMIT_PATTERN_BYTES) &&
-         texts_good(&write.texts, LIMIT_PATTERN_BYTES) &&
-         accounts_add_role(a, name, read.texts, write.texts);
+    struct buf strings = {0};
+    struct list read = {0}, write = {0};
+    const struct gojson_field kv[] = {
+        {"read", .list = &read.json}, {"write", .list = &write.json}, {0}};
+    const struct gojson_field permissions[] = {{"kv", .object = kv}, {0}};
+    const struct gojson_field role[] = {{"permissions", .object = permissions}, {0}};
+    bool ok = gojson_parse(value, (struct gojson_field){.object = role}, &strings) &&
+              name.len <= LIMIT_ACCOUNT_NAME && pack(&read, &strings, LIMIT_PATTERN_BYTES) &&
+              pack(&write, &strings, LIMIT_PATTERN_BYTES) &&
+              accounts_add_role(a, name, read.texts, write.texts);
     buf_fini(&read.packed);
     buf_fini(&write.packed);
-    end(&r);
+    buf_fini(&strings);
     return ok;
 }
 

@@ -1,7 +1,6 @@
 #include "storage/etcd/member_changes.h"
 
-#include "base/json/gojson.h"
-#include "base/json/gojson_walk.h"
+#include "base/json/gojson_object.h"
 #include "data/store/read.h"
 #include "storage/etcd/protobuf.h"
 #include "storage/etcd/replay.h"
@@ -53,57 +52,28 @@ bool member_was_removed_before(struct etcd_store *s, struct span path)
 /* ---- peer URLs ---- */
 
 struct peers {
-    struct gojson_walk urls; /* behind "peerURLs": */
-    bool has_urls, promotes;
+    struct gojson_walk urls;
+    bool promotes;
 };
 
 static bool read_peers(struct span json, struct peers *out)
 {
-    struct buf name = {0};
+    const struct gojson_field fields[] = {
+        {"peerURLs", .list = &out->urls}, {"isPromote", .flag = &out->promotes}, {0}};
+    struct buf strings = {0};
     *out = (struct peers){.promotes = false};
-    bool valid = gojson_check(json, &name);
-    struct gojson_walk walk = {json};
-    if (valid && gojson_kind(&walk) == GOJSON_OBJECT) {
-        gojson_enter(&walk);
-        while (gojson_next_member(&walk, &name)) {
-            if (span_eq(buf_as_span(&name), SPAN("peerURLs")) &&
-                gojson_kind(&walk) == GOJSON_ARRAY) {
-                out->urls = walk;
-                out->has_urls = true;
-            } else if (span_eq(buf_as_span(&name), SPAN("isPromote"))) {
-                out->promotes = gojson_kind(&walk) == GOJSON_BOOL && walk.rest.ptr[0] == 't';
-            }
-            gojson_skip(&walk);
-        }
-    }
-    buf_fini(&name);
+    bool valid = gojson_parse(json, (struct gojson_field){.object = fields}, &strings);
+    buf_fini(&strings);
     return valid;
 }
 
-/* The next URL as it stands in the JSON: all of them were written by the same encoder. */
-static bool next_url(struct gojson_walk *urls, struct span *out)
-{
-    if (!gojson_next_item(urls))
-        return false;
-    (void)gojson_kind(urls); /* passes blanks */
-    *out = urls->rest;
-    gojson_skip(urls);
-    out->len -= urls->rest.len;
-    return true;
-}
-
+/* Compares URLs as they stand in the JSON: all of them were written by the same encoder. */
 static bool share_url(const struct peers *a, const struct peers *b)
 {
-    struct span x, y;
-    if (!a->has_urls || !b->has_urls)
-        return false;
-    struct gojson_walk outer = a->urls;
-    gojson_enter(&outer);
-    while (next_url(&outer, &x)) {
-        struct gojson_walk inner = b->urls;
-        gojson_enter(&inner);
-        while (next_url(&inner, &y))
-            if (span_eq(x, y))
+    for (struct gojson_walk outer = a->urls; gojson_next_item(&outer);) {
+        struct span url = gojson_raw(&outer);
+        for (struct gojson_walk inner = b->urls; gojson_next_item(&inner);)
+            if (span_eq(url, gojson_raw(&inner)))
                 return true;
     }
     return false;
