@@ -1,5 +1,6 @@
 #include "cli/admin/words.h"
 
+#include "base/flags.h"
 #include "base/num.h"
 
 #include <string.h>
@@ -13,13 +14,9 @@ static size_t find(const struct word_option *options, struct span name)
     return i;
 }
 
-/* The option at argv[*I]; its value may be the next word. */
-static int take_option(struct words *w, char **argv, int argc, int *i, struct err *e)
+static int take_option(struct words *w, struct flags *f, struct err *e)
 {
-    const char *word = argv[*i];
-    const char *name = word + (word[1] == '-' ? 2 : 1);
-    const char *equals = strchr(name, '=');
-    struct span s = {name, equals != NULL ? (size_t)(equals - name) : strlen(name)};
+    struct span s = f->name;
     if (span_eq(s, SPAN("help")) || span_eq(s, SPAN("h"))) {
         w->help = true;
         return 0;
@@ -29,35 +26,34 @@ static int take_option(struct words *w, char **argv, int argc, int *i, struct er
         return err_set(e, ERR_USAGE, "there is no option --%.*s", (int)s.len, s.ptr);
     if (w->options[at].value == NULL) {
         bool on = true;
-        if (equals != NULL && !num_bool(span_of(equals + 1), &on))
+        if (f->value != NULL && !num_bool(span_of(f->value), &on))
             return err_set(e, ERR_USAGE, "--%s takes true or false", w->options[at].name);
         w->values[at] = on ? "true" : NULL;
         return 0;
     }
-    if (equals == NULL && *i + 1 == argc)
+    if (!flags_take_value(f))
         return err_set(e, ERR_USAGE, "--%s wants a value: %s", w->options[at].name,
                        w->options[at].value);
-    w->values[at] = equals != NULL ? equals + 1 : argv[++*i];
+    w->values[at] = f->value;
     return 0;
 }
 
 int words_parse(struct words *w, const struct word_option *options, int arguments, char **argv,
                 int argc, struct err *e)
 {
-    bool over = false;
     int given = 0;
     *w = (struct words){.options = options};
-    for (int i = 0; i < argc; i++) {
-        if (!over && strcmp(argv[i], "--") == 0) {
-            over = true;
-        } else if (!over && argv[i][0] == '-' && argv[i][1] != '\0') {
-            int rv = take_option(w, argv, argc, &i, e);
+    for (struct flags f = {.next = argv, .end = argv + argc}; flags_next(&f);) {
+        if (f.kind == FLAGS_DASHES)
+            continue;
+        if (f.kind == FLAGS_FLAG) {
+            int rv = take_option(w, &f, e);
             if (rv != 0)
                 return rv;
         } else if (given++ < arguments) {
-            w->argument = argv[i];
+            w->argument = f.word;
         } else {
-            return err_set(e, ERR_USAGE, "what is \"%s\" for? There is one word too many", argv[i]);
+            return err_set(e, ERR_USAGE, "what is \"%s\" for? There is one word too many", f.word);
         }
     }
     return 0;

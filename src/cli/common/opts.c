@@ -1,5 +1,6 @@
 /* opts: see opts.h. */
 #include "base/err.h"
+#include "base/flags.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "cli/common/go_text.h"
@@ -9,30 +10,6 @@
 
 static const struct opt_def help_def = {.name = "help", .alias = "h", .kind = OPT_BOOL};
 static const struct opt_def version_def = {.name = "version", .alias = "v", .kind = OPT_BOOL};
-
-/* A word that looks like an option, taken apart. */
-struct option_word {
-    struct span name;
-    const char *value; /* behind `=`, or NULL */
-    bool bad;          /* `-=x`, `---x` */
-};
-
-static bool looks_like_option(const char *word)
-{
-    return word[0] == '-' && word[1] != '\0';
-}
-
-static struct option_word take_apart(const char *word)
-{
-    const char *name = word + (word[1] == '-' ? 2 : 1);
-    const char *equals = strchr(name, '=');
-
-    return (struct option_word){
-        .name = {name, equals != NULL ? (size_t)(equals - name) : strlen(name)},
-        .value = equals != NULL ? equals + 1 : NULL,
-        .bad = *name == '-' || *name == '=' || *name == '\0',
-    };
-}
 
 static bool is_named(const struct opt_def *def, struct span name)
 {
@@ -137,43 +114,31 @@ int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, en
     *o = (struct opts){.defs = defs, .count = defs_count, .dashes_at = SIZE_MAX};
     o->args = mem_zalloc((count + 1) * sizeof(*o->args));
     set_fallbacks(o);
-
-    bool options_over = false;
-
-    for (size_t i = 0; i < count; i++) {
-        if (!options_over && strcmp(words[i], "--") == 0) {
-            options_over = true;
+    for (struct flags f = {.next = words, .end = words + count}; flags_next(&f);) {
+        if (f.kind == FLAGS_DASHES) {
             o->dashes_at = o->args_count;
             continue;
         }
-        if (options_over || !looks_like_option(words[i])) {
-            o->args[o->args_count++] = words[i];
-            options_over = options_over || place == OPTS_LEADING;
-            continue;
-        }
 
-        struct option_word word = take_apart(words[i]);
-        const struct opt_def *def = word.bad ? NULL : find_def(o, place, word.name);
+        const struct opt_def *def = f.kind == FLAGS_FLAG ? find_def(o, place, f.name) : NULL;
 
-        if (def == NULL && o->args_count > 0) {
-            o->args[o->args_count++] = words[i];
+        if (f.kind == FLAGS_ARGUMENT || (def == NULL && o->args_count > 0)) {
+            o->args[o->args_count++] = f.word;
+            f.only_arguments = f.only_arguments || place == OPTS_LEADING;
             continue;
         }
         if (def == NULL) {
-            if (word.bad)
-                buf_printf(why, "bad flag syntax: %s", words[i]);
+            if (f.name.len == 0 || f.name.ptr[0] == '-')
+                buf_printf(why, "bad flag syntax: %s", f.word);
             else
-                buf_printf(why, "flag provided but not defined: -%.*s", (int)word.name.len,
-                           word.name.ptr);
+                buf_printf(why, "flag provided but not defined: -%.*s", (int)f.name.len,
+                           f.name.ptr);
             return ERR_USAGE;
         }
-        if (def->kind != OPT_BOOL && word.value == NULL) {
-            if (i + 1 == count)
-                return no_value(o, def, word.name, why);
-            word.value = words[++i];
-        }
+        if (def->kind != OPT_BOOL && !flags_take_value(&f))
+            return no_value(o, def, f.name, why);
 
-        int rc = set_value(o, def, word.name, word.value, why);
+        int rc = set_value(o, def, f.name, f.value, why);
 
         if (rc != 0)
             return rc;

@@ -2,6 +2,7 @@
 #include "server/serve/options_priv.h"
 
 #include "base/env.h"
+#include "base/flags.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -154,25 +155,18 @@ static int unknown_flag(struct span flag, struct err *e)
 /* Both one dash and two, "--f=v" and "--f v"; a bool takes a value only with "=". */
 static int read_flags(struct options *o, int argc, char **argv, struct err *e)
 {
-    for (int i = 1; i < argc; i++) {
-        const char *word = argv[i];
-        if (word[0] != '-' || word[1] == '\0')
+    for (struct flags f = {.next = argv + 1, .end = argv + argc}; flags_next(&f);) {
+        if (f.kind == FLAGS_ARGUMENT)
             return err_set(e, ERR_USAGE,
-                           "'%s' is not a valid flag; copse help lists flags and commands", word);
-        const char *name = word + (word[1] == '-' ? 2 : 1);
-        const char *eq = strchr(name, '=');
-        struct span flag = span_make(name, eq != NULL ? (size_t)(eq - name) : strlen(name));
-        const struct option_def *d = options_find(flag);
+                           "'%s' is not a valid flag; copse help lists flags and commands", f.word);
+        const struct option_def *d = options_find(f.name);
         if (d == NULL)
-            return unknown_flag(flag, e);
-        const char *value = eq != NULL ? eq + 1 : d->type == OPTION_BOOL ? "true" : argv[i + 1];
-        if (value == NULL)
+            return unknown_flag(f.name, e);
+        if (d->type != OPTION_BOOL && !flags_take_value(&f))
             return err_set(e, ERR_USAGE, "flag needs an argument: -%s", d->flag);
-        if (eq == NULL && d->type != OPTION_BOOL)
-            i++;
         char spoken[VARIABLE_BYTES];
         snprintf(spoken, sizeof(spoken), "--%s", d->flag);
-        int rv = options_set(o, d, value, FROM_FLAG, spoken, e);
+        int rv = options_set(o, d, f.value != NULL ? f.value : "true", FROM_FLAG, spoken, e);
         if (rv != 0)
             return rv;
     }
