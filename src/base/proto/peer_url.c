@@ -1,6 +1,7 @@
 #include "base/proto/peer_url.h"
 
 #include "base/hex.h"
+#include "base/text_quote.h"
 
 enum part { PART_USER, PART_HOST, PART_ZONE, PART_PATH }; /* what may stand, or be escaped, in it */
 
@@ -53,33 +54,14 @@ static struct span head_of(struct span s, size_t n)
 
 /* ---- messages ---- */
 
-/* strconv.Quote, for what is printable outside of ASCII. */
-static void quote(struct buf *b, struct span s)
-{
-    static const char letters[] = "abtnvfr"; /* of the bytes 7 to 13 */
-    buf_char(b, '"');
-    for (size_t i = 0; i < s.len; i++) {
-        unsigned char c = (unsigned char)s.ptr[i];
-        if (c == '"' || c == '\\')
-            buf_printf(b, "\\%c", c);
-        else if (c >= 7 && c <= 13)
-            buf_printf(b, "\\%c", letters[c - 7]);
-        else if (c < 0x20 || c == 0x7f)
-            buf_printf(b, "\\x%02x", c);
-        else
-            buf_char(b, (char)c);
-    }
-    buf_char(b, '"');
-}
-
 /* False: `parse "URL": BEFORE"WHAT"AFTER`; WHAT may be missing. */
 static bool fail(const struct check *c, const char *before, struct span what, const char *after)
 {
     buf_lit(c->why, "parse ");
-    quote(c->why, c->text);
+    text_quote(c->why, c->text);
     buf_printf(c->why, ": %s", before);
     if (what.len > 0)
-        quote(c->why, what);
+        text_quote(c->why, what);
     buf_span(c->why, span_of(after));
     return false;
 }
@@ -246,14 +228,6 @@ static bool has_port(struct span host)
     return first_of(outer, '[') == outer.len && first_of(outer, ']') == outer.len;
 }
 
-static bool equal_fold(struct span a, const char *word)
-{
-    size_t i = 0;
-    while (i < a.len && word[i] != '\0' && lower(a.ptr[i]) == word[i])
-        i++;
-    return i == a.len && word[i] == '\0';
-}
-
 struct span peer_url_trim(struct span s)
 {
     while (s.len > 0 && is_one_of(s.ptr[0], " \t\n\v\f\r"))
@@ -277,7 +251,7 @@ bool peer_url_check(struct span s, struct buf *why)
         return false;
     bool known = false;
     for (size_t i = 0; i < CP_COUNT(schemes); i++)
-        known = known || equal_fold(parts.scheme, schemes[i]);
+        known = known || span_eq_nocase(parts.scheme, schemes[i]);
     if (!known)
         return refuse(&c, url, "URL scheme must be http, https, unix, or unixs");
     if (!has_port(parts.host))

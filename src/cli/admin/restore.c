@@ -33,16 +33,14 @@ static int take_urls(const char *text, struct span *urls, unsigned *n, struct er
     struct buf why = {0};
     int rv = 0;
     for (*n = 0; rv == 0 && rest.len > 0; (*n)++) {
-        const char *comma = memchr(rest.ptr, ',', rest.len);
-        size_t len = comma != NULL ? (size_t)(comma - rest.ptr) : rest.len;
+        struct span url = span_cut(&rest, ',');
         if (*n == COMMAND_MEMBER_URLS)
             rv = err_set(e, ERR_USAGE, "--initial-advertise-peer-urls: more than %d",
                          COMMAND_MEMBER_URLS);
-        else if (!peer_url_check(span_make(rest.ptr, len), &why))
+        else if (!peer_url_check(url, &why))
             rv = err_set(e, ERR_USAGE, "--initial-advertise-peer-urls: %s", buf_cstr(&why));
         else
-            urls[*n] = peer_url_trim(span_make(rest.ptr, len));
-        rest = span_from(rest, len + (comma != NULL));
+            urls[*n] = peer_url_trim(url);
     }
     buf_fini(&why);
     return rv;

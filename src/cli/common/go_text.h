@@ -2,14 +2,11 @@
  * Pure. */
 #pragma once
 
-#include "base/buf.h"
 #include "base/span.h"
+#include "base/text_quote.h"
 
 #include <stdbool.h>
 #include <stdint.h>
-
-/* Appends S in double quotes as fmt's %q does. */
-void text_quote(struct buf *out, struct span s);
 
 enum text_number { TEXT_OK, TEXT_SYNTAX, TEXT_RANGE };
 

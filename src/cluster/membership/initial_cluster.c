@@ -12,15 +12,6 @@ struct item {
     struct span name, url;
 };
 
-/* Cuts S at the first SEP; gives the part before it, S becomes the rest. */
-static struct span cut(struct span *s, char sep)
-{
-    const char *at = s->len > 0 ? memchr(s->ptr, sep, s->len) : NULL;
-    struct span part = {s->ptr, at != NULL ? (size_t)(at - s->ptr) : s->len};
-    *s = at != NULL ? span_from(*s, part.len + 1) : span_from(*s, s->len);
-    return part;
-}
-
 static int by_name_and_url(const void *a, const void *b)
 {
     const struct item *x = a, *y = b;
@@ -32,7 +23,7 @@ static int take_item(struct span text, struct item *out, const char *flag, struc
 {
     struct buf why = {0};
     out->url = text;
-    out->name = peer_url_trim(cut(&out->url, '='));
+    out->name = peer_url_trim(span_cut(&out->url, '='));
     out->url = peer_url_trim(out->url);
     int rv = 0;
     if (!peer_url_check(out->url, &why))
@@ -50,7 +41,7 @@ static int take_items(char *bytes, const char *flag, struct item **out, size_t *
     int rv = 0;
     *n = 0;
     while (rv == 0 && text.len > 0) {
-        struct span item = cut(&text, ',');
+        struct span item = span_cut(&text, ',');
         if (item.len == 0)
             continue;
         items = mem_realloc(items, (*n + 1) * sizeof(*items));

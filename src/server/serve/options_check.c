@@ -14,15 +14,6 @@
 #define SNAPSHOT_COUNT  10000
 #define ELECTION_MS_MAX 50000
 
-/* Cuts S at the first SEP; gives the part before it, S becomes the rest. */
-static struct span cut(struct span *s, char sep)
-{
-    const char *at = s->len > 0 ? memchr(s->ptr, sep, s->len) : NULL;
-    struct span part = {s->ptr, at != NULL ? (size_t)(at - s->ptr) : s->len};
-    *s = at != NULL ? span_from(*s, part.len + 1) : span_from(*s, s->len);
-    return part;
-}
-
 static char *copy(struct span s)
 {
     char *c = mem_alloc(s.len + 1);
@@ -91,7 +82,7 @@ static int parse_urls(struct url_list *list, char *text, const char *flag, struc
     int rv = rest.len == 0 ? err_set(e, ERR_USAGE, "--%s must not be empty", flag) : 0;
     for (bool more = true; rv == 0 && more;) {
         more = memchr(rest.ptr, ',', rest.len) != NULL; /* behind the last one, too */
-        struct span url = cut(&rest, ',');
+        struct span url = span_cut(&rest, ',');
         peer_url_fold(text + (url.ptr - text), url.len);
         rv = parse_url(list, url, flag, e);
     }

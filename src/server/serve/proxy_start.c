@@ -25,12 +25,8 @@ static unsigned split(const struct buf *text, struct span *out)
 {
     struct span rest = buf_as_span(text);
     unsigned n = 0;
-    while (rest.len > 0) {
-        const char *comma = memchr(rest.ptr, ',', rest.len);
-        size_t len = comma != NULL ? (size_t)(comma - rest.ptr) : rest.len;
-        out[n++] = span_make(rest.ptr, len);
-        rest = span_from(rest, comma != NULL ? len + 1 : len);
-    }
+    while (rest.len > 0)
+        out[n++] = span_cut(&rest, ',');
     return n;
 }
 
