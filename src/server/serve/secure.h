@@ -3,7 +3,7 @@
 #pragma once
 
 #include "net/tls/tls.h"
-#include "server/peer/trust.h"
+#include "net/call/trust.h"
 #include "server/serve/options.h"
 
 #define SECURE_LOOK_S 1 /* how often the files are looked at */
