@@ -191,7 +191,7 @@ static enum MHD_Result stream_begin(struct incoming_request *v, uint64_t from)
     v->reader = (struct frame_reader){
         .from = from, .to = server_of(v)->conf->member_id, .give = give, .ctx = server_of(v)};
     incoming_request_stay(v, 0);
-    log_debug("peer.stream", LOG_X("from", from), LOG_U("number", number));
+    log_debug("peer.stream", LOG_MEMBER("from", from), LOG_U("number", number));
     return MHD_YES;
 }
 
@@ -218,14 +218,14 @@ static enum MHD_Result stream_take(struct incoming_request *v, struct span bytes
     count(server_of(v)->inbound, v->reader.from, bytes.len);
     if (frame_reader_feed(&v->reader, bytes, &e) == 0)
         return MHD_YES;
-    log_warn("peer.stream_broken", LOG_X("from", v->reader.from), LOG_S("reason", e.text));
+    log_warn("peer.stream_broken", LOG_MEMBER("from", v->reader.from), LOG_S("reason", e.text));
     return MHD_NO;
 }
 
 static enum MHD_Result stream_end(struct incoming_request *v)
 {
     if (frame_reader_is_partial(&v->reader))
-        log_warn("peer.stream_broken", LOG_X("from", v->reader.from),
+        log_warn("peer.stream_broken", LOG_MEMBER("from", v->reader.from),
                  LOG_S("reason", "it ended within a frame"));
     return incoming_request_reply(v, 200, "");
 }

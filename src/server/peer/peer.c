@@ -213,7 +213,7 @@ static void on_removed(void *ctx, uint64_t by)
 {
     struct peer *p = ctx;
 
-    log_warn("peer.removed", LOG_X("says", by),
+    log_warn("peer.removed", LOG_MEMBER("says", by),
              LOG_S("text", "this member was removed from the cluster"));
     pthread_mutex_lock(&p->lock);
     if (p->engine != NULL)

@@ -55,7 +55,7 @@ static void give_up(struct snapshot_receiver *a, const char *reason)
     snapshot_writer_post(server_of(a->request)->writer, p);
     a->ended = true;
     if (a->rc == 0)
-        log_warn("snapshot.not_received", LOG_X("from", a->in.from), LOG_U("index", a->in.id.index),
+        log_warn("snapshot.not_received", LOG_MEMBER("from", a->in.from), LOG_U("index", a->in.id.index),
                  LOG_S("reason", reason));
 }
 
@@ -94,7 +94,7 @@ enum MHD_Result snapshot_receiver_begin(struct incoming_request *v, uint64_t fro
     a->request = v;
     v->snapshot = g->snapshot = a;
     v->conn.worker->awaited++;
-    log_info("snapshot.receiving", LOG_X("from", from), LOG_U("index", index),
+    log_info("snapshot.receiving", LOG_MEMBER("from", from), LOG_U("index", index),
              LOG_U("bytes", bytes));
     incoming_request_stay(v, STALL_S);
     return post(v, PIECE_BEGIN, (struct span){"", 0}) ? MHD_YES : MHD_NO;
@@ -233,7 +233,7 @@ void snapshot_receiver_credit(struct peer_server *g, struct piece *p)
     a->waiting -= p->n;
     if (p->rc != 0 && a->rc == 0) {
         a->rc = p->rc;
-        log_error("snapshot.not_received", LOG_X("from", a->in.from),
+        log_error("snapshot.not_received", LOG_MEMBER("from", a->in.from),
                   LOG_U("index", a->in.id.index), LOG_S("reason", a->in.err.text));
     }
     mem_free(p);

@@ -115,7 +115,7 @@ static void job_free(struct job *j)
 
 static void fail(struct job *j, const char *reason)
 {
-    log_warn("snapshot.not_sent", LOG_X("peer", j->link->id), LOG_U("index", j->id.index),
+    log_warn("snapshot.not_sent", LOG_MEMBER("peer", j->link->id), LOG_U("index", j->id.index),
              LOG_S("reason", reason));
     job_free(j);
 }
@@ -131,7 +131,7 @@ static void begin(struct snapshot_sender *u, struct job *j)
     j->size = snapfile_bytes(j->reader);
     frame_encode(j->frame, &j->head);
     j->start_ms = clock_mono_ms();
-    log_info("snapshot.sending", LOG_X("peer", j->link->id), LOG_U("index", j->id.index),
+    log_info("snapshot.sending", LOG_MEMBER("peer", j->link->id), LOG_U("index", j->id.index),
              LOG_U("bytes", j->size));
     begin_request(u, j);
 }
@@ -141,7 +141,7 @@ static void end(struct snapshot_sender *u, struct job *j)
     int status = call_status(&j->request.call);
 
     if (j->request.call.result == CURLE_OK && status == 204) {
-        log_info("snapshot.sent", LOG_X("peer", j->link->id), LOG_U("index", j->id.index),
+        log_info("snapshot.sent", LOG_MEMBER("peer", j->link->id), LOG_U("index", j->id.index),
                  LOG_U("bytes", j->size), LOG_U("ms", clock_mono_ms() - j->start_ms));
         peer_link_delivered(
             j->link, &(struct sent_snapshot){j->id.index, j->id.term, j->frame->message->term},

@@ -30,7 +30,7 @@ static int finish(struct snapshot_writer *d, struct incoming *in)
     rc = snapfile_commit(&in->writer, &in->err);
     if (rc != 0)
         return rc;
-    log_info("snapshot.received", LOG_X("from", in->from), LOG_U("index", in->id.index),
+    log_info("snapshot.received", LOG_MEMBER("from", in->from), LOG_U("index", in->id.index),
              LOG_U("bytes", in->size));
     engine_receive(d->conf.engine, in->frame);
     in->frame = NULL;

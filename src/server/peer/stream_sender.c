@@ -98,7 +98,7 @@ static void note_up(struct stream_sender *n, struct peer_link *l)
      * libcurl notices its end when it next sends. */
     if (epoll_ctl(n->hangups, EPOLL_CTL_ADD, outgoing_request_socket(&l->request), &ev) < 0)
         l->hung = errno == EBADF;
-    log_info("peer.up", LOG_X("peer", l->id), LOG_S("url", l->urls[l->url]));
+    log_info("peer.up", LOG_MEMBER("peer", l->id), LOG_S("url", l->urls[l->url]));
     l->told = false;
     l->tried = l->refused = 0;
     l->backoff_ms = 0;
@@ -111,7 +111,7 @@ static void tell_down(struct peer_link *l, const char *event, const char *reason
 {
     enum log_level level = l->told ? LOG_DEBUG : LOG_WARN;
 
-    log_at(level, event, LOG_X("peer", l->id), LOG_S("url", l->urls[l->url]),
+    log_at(level, event, LOG_MEMBER("peer", l->id), LOG_S("url", l->urls[l->url]),
            LOG_S("reason", reason));
 }
 
