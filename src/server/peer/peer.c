@@ -94,6 +94,10 @@ static bool on_send(void *ctx, uint64_t to, struct frame **f)
     waiting = atomic_load_explicit(&l->waiting, memory_order_relaxed);
     if (bytes > LIMIT_FRAME_BYTES || waiting + bytes > LIMIT_PEER_QUEUE_BYTES)
         return false;
+    /* Neither heartbeats nor a single large entry may be held up for ever. */
+    if (waiting > LIMIT_SMALL_FRAME && bytes > LIMIT_SMALL_FRAME &&
+        waiting + bytes > memory_share(p->conf.memory, SHARE_PEER))
+        return false;
     return stream_sender_send(p->streams, l, f);
 }
 

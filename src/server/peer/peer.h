@@ -9,6 +9,7 @@
 #include "api/api.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/memory_budget.h"
 #include "cluster/wire/transport.h"
 #include "net/call/trust.h"
 #include "net/tls/tls.h"
@@ -29,6 +30,7 @@ struct peer_conf {
     struct peer_trust trust; /* for calls to https URLs; the strings stay the caller's */
     const char *snap_dir;    /* where snapshots lie and come to lie; stays the caller's */
     const struct diskio *io;
+    const struct memory_budget *memory; /* NULL: no limit */
     const struct clock *clock; /* for the time-outs of strangers */
     /* Peer server's thread: was ID a member that is removed for good? It is told 410. NULL: nobody
      * was. */

@@ -24,6 +24,7 @@ int peers_start(struct peers *p, const struct datadir *dir, const struct secure 
                              .trust = secure->trust,
                              .snap_dir = dir->snap,
                              .io = &diskio_system,
+                             .memory = p->memory,
                              .clock = &clock_system,
                              .is_removed = is_removed,
                              .ctx = p};

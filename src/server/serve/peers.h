@@ -7,6 +7,7 @@
 #include "storage/disk/datadir.h"
 
 struct peers {
+    const struct memory_budget *memory; /* set before peers_start */
     struct peer *peer;
     struct engine *engine; /* once it runs */
 };
