@@ -283,6 +283,7 @@ void incoming_request_on_done(struct httpd_conn *conn)
         atomic_fetch_sub(&g->inbound->streams, 1);
     if (v->sender != NULL && v->sender->request == v) {
         v->sender->request = NULL;
+        engine_peer_closed(g->api->engine, v->sender->id);
         if (!conn->worker->draining)
             stream_sender_probe(g->streams, v->sender->id);
     }

@@ -44,6 +44,11 @@ void engine_lost(struct engine *e, uint64_t peer)
     pthread_mutex_unlock(&e->lock);
 }
 
+void engine_peer_closed(struct engine *e, uint64_t peer)
+{
+    e->closed = peer;
+}
+
 void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level)
 {
     pthread_mutex_lock(&e->lock);

@@ -15,6 +15,7 @@ struct engine {
     pthread_cond_t more;
     struct mail *first, **last; /* frames */
     unsigned n, removed;
+    _Atomic uint64_t closed;
     uint64_t lost;     /* the last one */
     uint64_t level_of; /* who opened the last stream, */
     uint32_t level;    /* and what it said */
