@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "cluster/engine/expiry.h"
 #include "cluster/engine/startup.h"
 
@@ -77,20 +78,6 @@ static void take_peer_level(struct engine *e, struct peer_level *l)
     mem_free(l);
 }
 
-/* A snapshot of the leader becomes the state. */
-static void take_install(struct engine *e, struct mail *mail)
-{
-    struct install_job *j = install_ended(&e->install, mail);
-    if (j == NULL)
-        return;
-    writes_unsure(&e->writes);
-    state_machine_replace(&e->state, &j->loaded, watches_lose);
-    snapshot_installed(&e->snapshots, &j->mark, j->bytes);
-    log_info("install.done", LOG_U("index", j->mark.index), LOG_U("bytes", j->bytes));
-    install_free(j);
-    consensus_installed(e->env.consensus, e->env.now_ms);
-}
-
 static void take_mail(struct engine *e)
 {
     for (struct mail *next, *mail = mailbox_take(&e->box); mail != NULL; mail = next) {
@@ -118,12 +105,7 @@ static void take_mail(struct engine *e)
             snapshot_ended(&e->snapshots, mail);
             break;
         case MAIL_INSTALL:
-            if (e->borrowed) { /* it waits for the disk */
-                mail->next = NULL;
-                mailbox_post_chain(&e->box, mail);
-            } else {
-                take_install(e, mail);
-            }
+            install_ended(&e->install);
             break;
         default:
             watches_add(&e->watches, mail);
@@ -217,7 +199,6 @@ static void turn(struct engine *e, bool follows_log)
         consensus_durable(env->consensus, wal_durable(env->wal), env->now_ms);
     if (env->now_ms >= consensus_deadline_ms(env->consensus))
         consensus_tick(env->consensus, env->now_ms);
-    install_turn(&e->install);
     membership_sync_turn(&e->membership_sync);
     if (!leadership_turn(&e->leadership, e->log.last_lsn))
         end_stale_reads(e);
@@ -238,25 +219,47 @@ static void turn(struct engine *e, bool follows_log)
 
     leave_if_removed(e);
     snapshot_turn(&e->snapshots);
+    uint64_t writes = num_max(e->writes.waiting.waits, e->writes.answered);
+    turns_note_load(&e->turns, num_max(writes, num_excess(e->log.last_lsn, wal_durable(env->wal))),
+                    wal_pending(env->wal));
 }
 
+/* A snapshot of the leader becomes the state, once it is loaded. */
+static void install_snapshot(struct engine *e)
+{
+    env_begin_turn(&e->env);
+    struct install_job *j = install_step(&e->install);
+    if (j == NULL)
+        return;
+    writes_unsure(&e->writes);
+    state_machine_replace(&e->state, &j->loaded, watches_lose);
+    snapshot_installed(&e->snapshots, &j->mark, j->bytes);
+    log_info("install.done", LOG_U("index", j->mark.index), LOG_U("bytes", j->bytes));
+    install_finish(&e->install);
+    consensus_installed(e->env.consensus, e->env.now_ms);
+}
+
+/* A turn, and what a borrowed one leaves out because it waits for the disk. */
 void engine_step(struct engine *e)
 {
+    if (e->install.job != NULL)
+        install_snapshot(e);
     turn(e, true);
-    time_notes_turn(&e->time_notes); /* writes a file: not for a borrowed turn */
+    time_notes_turn(&e->time_notes);
     reclaim(e);
 }
 
-bool engine_take_turn(struct engine *e, bool follows_log)
+static void borrowed_turn(struct engine *e, bool follows_log)
 {
-    if (!atomic_load_explicit(&e->published.calm, memory_order_relaxed) || !turns_borrow(&e->turns))
-        return false;
-    e->borrowed = true;
     turn(e, follows_log);
     reclaim(e);
-    e->borrowed = false;
     turns_give_back(&e->turns, engine_deadline_ns(e));
-    return true;
+}
+
+void engine_ring(struct engine *e)
+{
+    if (turns_borrow_for_mail(&e->turns))
+        borrowed_turn(e, false);
 }
 
 /* ---- between two turns ---- */
@@ -275,30 +278,25 @@ bool engine_watch_at_once(struct engine *e, struct watch *w, struct event **firs
     return begun;
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 uint64_t engine_deadline_ns(struct engine *e)
 {
     if (e->reclaiming || e->watches.first != NULL)
         return 0;
     uint64_t ms = consensus_deadline_ms(e->env.consensus);
-    ms = earlier(ms, writes_deadline_ms(&e->writes));
-    ms = earlier(ms, postponed_writes_deadline_ms(&e->writes));
-    ms = earlier(ms, feature_level_deadline_ms(&e->feature_level));
-    ms = earlier(ms, clock_steps_deadline_ms(&e->clock_steps));
-    ms = earlier(ms, quorum_reads_deadline_ms(&e->quorum_reads));
-    ms = earlier(ms, announcement_deadline_ms(&e->announcement));
-    ms = earlier(ms, install_deadline_ms(&e->install));
-    ms = earlier(ms, membership_sync_deadline_ms(&e->membership_sync));
-    ms = earlier(ms, leadership_deadline_ms(&e->leadership));
-    ms = earlier(ms, e->reports.due_ms);
+    ms = num_min(ms, writes_deadline_ms(&e->writes));
+    ms = num_min(ms, postponed_writes_deadline_ms(&e->writes));
+    ms = num_min(ms, feature_level_deadline_ms(&e->feature_level));
+    ms = num_min(ms, clock_steps_deadline_ms(&e->clock_steps));
+    ms = num_min(ms, quorum_reads_deadline_ms(&e->quorum_reads));
+    ms = num_min(ms, announcement_deadline_ms(&e->announcement));
+    ms = num_min(ms, install_deadline_ms(&e->install));
+    ms = num_min(ms, membership_sync_deadline_ms(&e->membership_sync));
+    ms = num_min(ms, leadership_deadline_ms(&e->leadership));
+    ms = num_min(ms, e->reports.due_ms);
     uint64_t ns = ms < NS_NEVER / (uint64_t)NS_PER_MS ? ms * (uint64_t)NS_PER_MS : NS_NEVER;
-    ns = earlier(ns, writes_overdue_ns(&e->writes));
-    ns = earlier(ns, renewals_deadline_ns(&e->renewals));
-    return earlier(ns, expiry_deadline_ns(&e->env, &e->state, &e->writes));
+    ns = num_min(ns, writes_overdue_ns(&e->writes));
+    ns = num_min(ns, renewals_deadline_ns(&e->renewals));
+    return num_min(ns, expiry_deadline_ns(&e->env, &e->state, &e->writes));
 }
 
 /* ---- the end ---- */
@@ -322,9 +320,6 @@ static void drop_mail(struct engine *e)
         case MAIL_SNAPSHOT:
             snapshot_drop(mail);
             break;
-        case MAIL_INSTALL:
-            install_free(CP_CONTAINER_OF(mail, struct install_job, job.mail));
-            break;
         default:
             break;
         }
@@ -338,6 +333,7 @@ static void engine_end(struct engine *e)
     snapshot_stop(&e->snapshots);
     install_stop(&e->install);
     drop_mail(e);
+    install_finish(&e->install);
     feature_level_fail(&e->feature_level, CAUSE_STOPPED);
     writes_fail_all(&e->writes, CAUSE_STOPPED);
     writes_answer(&e->writes);
@@ -365,8 +361,8 @@ static void *engine_main(void *arg)
 static void on_durable(struct disk_log *log)
 {
     struct engine *e = CP_CONTAINER_OF(log, struct engine, log);
-    if (wal_pending(e->env.wal) > 0 || !engine_take_turn(e, true))
-        mailbox_wake(&e->box);
+    if (turns_borrow_for_log(&e->turns, wal_pending(e->env.wal)))
+        borrowed_turn(e, true);
 }
 
 static void engine_free(struct engine *e)

@@ -76,13 +76,16 @@ void install_begin(struct install *i, const struct snapshot_mark *mark)
     j->install = i;
     j->mark = *mark;
     i->job = j;
-    start(i);
+    i->retry_ms = 0;
 }
 
-void install_turn(struct install *i)
+struct install_job *install_step(struct install *i)
 {
-    if (i->env->now_ms >= install_deadline_ms(i))
+    if (i->job->is_loaded)
+        return i->job;
+    if (i->env->now_ms >= i->retry_ms)
         start(i);
+    return NULL;
 }
 
 uint64_t install_deadline_ms(const struct install *i)
@@ -90,34 +93,29 @@ uint64_t install_deadline_ms(const struct install *i)
     return i->job != NULL ? i->retry_ms : UINT64_MAX;
 }
 
-struct install_job *install_ended(struct install *i, struct mail *mail)
+void install_ended(struct install *i)
 {
-    struct install_job *j = CP_CONTAINER_OF(mail, struct install_job, job.mail);
+    struct install_job *j = i->job;
     job_join(&j->job);
-    if (j->rv != 0 && j->rv != ERR_STOPPED) {
-        if (!err_is_system(j->rv))
-            give_up(j);
-        try_later(i);
-        return NULL;
-    }
-    i->job = NULL;
-    if (j->rv == 0)
-        return j;
-    install_free(j);
-    return NULL;
-}
-
-void install_free(struct install_job *j)
-{
-    load_result_fini(&j->loaded);
-    mem_free(j);
+    i->retry_ms = 0;
+    j->is_loaded = j->rv == 0;
+    if (j->rv == 0 || j->rv == ERR_STOPPED)
+        return;
+    if (!err_is_system(j->rv))
+        give_up(j);
+    try_later(i);
 }
 
 void install_stop(struct install *i)
 {
-    if (i->job != NULL && i->retry_ms != UINT64_MAX)
-        install_free(i->job); /* not started: no mail will come */
-    else if (i->job != NULL)
+    if (i->job != NULL && i->retry_ms == UINT64_MAX)
         job_join(&i->job->job);
+}
+
+void install_finish(struct install *i)
+{
+    if (i->job != NULL)
+        load_result_fini(&i->job->loaded);
+    mem_free(i->job);
     i->job = NULL;
 }

@@ -16,7 +16,7 @@ struct install {
     const struct engine_conf *conf;
     struct job_runner *jobs;
     struct install_job *job; /* under way, or NULL */
-    uint64_t retry_ms;       /* of the job: when to start it again; UINT64_MAX: it runs */
+    uint64_t retry_ms;       /* of the job: when its next step is due; UINT64_MAX: it runs */
     atomic_bool unloaded;    /* any thread reads: the tree is gone, or about to go */
 };
 
@@ -25,6 +25,7 @@ struct install_job {
     struct job job;
     const struct install *install;
     struct snapshot_mark mark;
+    bool is_loaded;
     /* written by the job, read after it ended */
     struct load_result loaded;
     uint64_t bytes;
@@ -34,13 +35,13 @@ struct install_job {
 
 /* From consensus: MARK is to be installed. */
 void install_begin(struct install *i, const struct snapshot_mark *mark);
-/* Starts the job again when it is time, after an error that may have passed. */
-void install_turn(struct install *i);
+/* The mail of the job came. */
+void install_ended(struct install *i);
+/* While there is a job: starts it when it is time, again after an error that may pass. Returns it
+ * once it has loaded the snapshot; call install_finish then. */
+struct install_job *install_step(struct install *i);
 uint64_t install_deadline_ms(const struct install *i);
-/* The mail of the job came. Returns what was loaded (install_free); NULL: it is tried again, or the
- * engine stops, and the next start finds the file. */
-struct install_job *install_ended(struct install *i, struct mail *mail);
-void install_free(struct install_job *j);
-/* At the end of the engine, which the job has seen: waits for it; its mail may still be in the box.
- */
+/* At the end of the engine, which the job has seen: waits for it. The next start finds the file. */
 void install_stop(struct install *i);
+/* Frees the job, if there is one. Its mail must have been taken. */
+void install_finish(struct install *i);

@@ -15,9 +15,7 @@ bool engine_propose(struct engine *e, struct proposal **p)
     CP_ASSERT((*p)->command != NULL && (*p)->done != NULL);
     (*p)->mail.kind = MAIL_PROPOSAL;
     (*p)->deadline_ns = clock_mono_ns(e->conf.clock) + env_write_timeout_ns(&e->env);
-
-    bool is_large = (*p)->command->len > TURNS_MAIL_BYTES; /* wakes the engine's thread */
-    if (!(is_large ? mailbox_post : mailbox_leave)(&e->box, &(*p)->mail))
+    if (!turns_post_write(&e->turns, &(*p)->mail, (*p)->command->len))
         return false;
     *p = NULL;
     return true;
@@ -51,12 +49,6 @@ bool engine_read(struct engine *e, struct quorum_read *r)
         clock_mono_ns(e->conf.clock) +
         (r->has_timeout ? r->timeout_s * (uint64_t)NS_PER_S : env_write_timeout_ns(&e->env));
     return mailbox_leave(&e->box, &r->mail);
-}
-
-void engine_ring(struct engine *e)
-{
-    if (!mailbox_sleeps_over(&e->box, TURNS_MAIL) || !engine_take_turn(e, false))
-        mailbox_ring(&e->box);
 }
 
 void engine_poke(struct engine *e)
@@ -330,15 +322,6 @@ static void publish_quorum(struct engine *e)
     set(e, FIGURE_STANDBYS, now.n - voters);
 }
 
-/* Never while the disk is behind, so that a borrowed turn does not have to wait for the log. */
-static void publish_calm(struct engine *e)
-{
-    bool calm = e->writes.waiting.waits <= TURNS_WRITES && e->writes.answered <= TURNS_WRITES &&
-                e->log.last_lsn <= wal_durable(e->env.wal) + TURNS_WRITES &&
-                wal_pending(e->env.wal) < WAL_PENDING_BYTES / 2;
-    atomic_store_explicit(&e->published.calm, calm, memory_order_relaxed);
-}
-
 void engine_publish_watchers(struct engine *e)
 {
     atomic_store_explicit(&e->state.counters[COUNT_WATCHERS], hub_watchers(e->state.hub),
@@ -355,7 +338,6 @@ void engine_publish(struct engine *e)
     set(e, FIGURE_APPLIED, e->state.index);
     set(e, FIGURE_FAILED, e->writes.failed);
     set(e, FIGURE_PENDING, e->writes.waiting.waits);
-    publish_calm(e);
     set(e, FIGURE_LEADER_CHANGES, e->leadership.elections);
     set(e, FIGURE_IS_LEADER, consensus_role(e->env.consensus) == CONSENSUS_LEADER);
     set(e, FIGURE_SNAPSHOT_INDEX, e->snapshots.newest.index);

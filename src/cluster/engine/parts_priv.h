@@ -32,7 +32,6 @@ struct published {
     int64_t start_ns; /* wall clock; fixed after start */
     _Atomic uint64_t raft_index, raft_term;
     atomic_bool has_leader;
-    atomic_bool calm; /* few writes are under way: others may borrow turns */
     _Atomic uint64_t resident_bytes, disk_free_bytes; /* engine_measured writes these three */
     _Atomic int64_t certificate_end_s;
     _Atomic uint64_t figures[ENGINE_FIGURES];
@@ -87,17 +86,11 @@ struct engine {
     struct watches watches;
     struct published published; /* for other threads: interface.c */
     bool reclaiming;            /* there is more memory to free */
-    bool borrowed;              /* the turn is not on the engine's own thread */
     pthread_t thread;
 };
 
 /* consensus_ops.c */
 extern const struct consensus_ops engine_consensus_ops;
-
-/* engine.c: a turn on the calling thread, if none is under way. False: the engine's own thread has
- * to take it, and is not woken. FOLLOWS_LOG: applies what the log has made durable meanwhile, else
- * the turn stays short. */
-bool engine_take_turn(struct engine *e, bool follows_log) CP_MUST_CHECK;
 
 /* interface.c: once a turn, before its answers leave: who has one finds itself counted. */
 void engine_publish(struct engine *e);

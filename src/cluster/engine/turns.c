@@ -1,5 +1,7 @@
 #include "cluster/engine/turns.h"
 
+#include "storage/disk/wal.h"
+
 #include <errno.h>
 #include <poll.h>
 
@@ -46,15 +48,44 @@ void turns_sleep(struct turns *t, uint64_t deadline_ns)
     pthread_mutex_lock(&t->lock);
 }
 
-bool turns_borrow(struct turns *t)
+/* Never calm while the disk is behind, so that a borrowed turn does not wait for the log. */
+void turns_note_load(struct turns *t, uint64_t writes, size_t log_bytes)
 {
-    if (pthread_mutex_trylock(&t->lock) != 0)
+    bool calm = writes <= TURNS_WRITES && log_bytes < WAL_PENDING_BYTES / 2;
+    atomic_store_explicit(&t->calm, calm, memory_order_relaxed);
+}
+
+bool turns_post_write(struct turns *t, struct mail *mail, size_t bytes)
+{
+    return bytes > TURNS_MAIL_BYTES ? mailbox_post(t->box, mail) : mailbox_leave(t->box, mail);
+}
+
+static bool borrow(struct turns *t)
+{
+    if (!atomic_load_explicit(&t->calm, memory_order_relaxed) ||
+        pthread_mutex_trylock(&t->lock) != 0)
         return false;
     if (t->open) {
         atomic_store(&t->box->asleep, false); /* mail that comes now wakes nobody */
         return true;
     }
     pthread_mutex_unlock(&t->lock);
+    return false;
+}
+
+bool turns_borrow_for_mail(struct turns *t)
+{
+    if (mailbox_sleeps_over(t->box, TURNS_MAIL) && borrow(t))
+        return true;
+    mailbox_ring(t->box);
+    return false;
+}
+
+bool turns_borrow_for_log(struct turns *t, size_t log_bytes)
+{
+    if (log_bytes == 0 && borrow(t))
+        return true;
+    mailbox_wake(t->box);
     return false;
 }
 

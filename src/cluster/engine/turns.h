@@ -16,6 +16,7 @@
 struct turns {
     struct mailbox *box; /* fixed: the engine's */
     const struct clock *clock;
+    atomic_bool calm;     /* few writes are under way */
     pthread_mutex_t lock; /* held during a turn */
     /* Guarded by lock. */
     bool open;        /* turns may be borrowed */
@@ -31,9 +32,15 @@ void turns_end(struct turns *t);
 /* Sleeps until mail comes, or DEADLINE_NS (monotonic; UINT64_MAX: never; 0: not at all). */
 void turns_sleep(struct turns *t, uint64_t deadline_ns);
 
-/* Any other thread, which never waits here. True: the next turn is the caller's, up to
- * turns_give_back. */
-bool turns_borrow(struct turns *t) CP_MUST_CHECK;
+/* In every turn: how many writes are under way, and the bytes that wait for the log thread. */
+void turns_note_load(struct turns *t, uint64_t writes, size_t log_bytes);
+/* Any thread: posts a write of that size. False if the mailbox is full. */
+bool turns_post_write(struct turns *t, struct mail *mail, size_t bytes) CP_MUST_CHECK;
+
+/* For a thread that has left mail, and for the log thread after a sync. Neither waits here.
+ * True: the next turn is the caller's, up to turns_give_back. False: the engine's thread takes it. */
+bool turns_borrow_for_mail(struct turns *t) CP_MUST_CHECK;
+bool turns_borrow_for_log(struct turns *t, size_t log_bytes) CP_MUST_CHECK;
 /* DEADLINE_NS: when the next turn is due, as for turns_sleep. */
 void turns_give_back(struct turns *t, uint64_t deadline_ns);
 

@@ -236,12 +236,11 @@ START_TEST(stop_breaks_an_install_off)
     struct snapshot_mark mark = e->snapshots.newest;
     uint64_t applied = e->state.index;
     install_begin(&e->install, &mark);
+    engine_step(e);
     atomic_store(&e->env.stopping, true);
     ck_assert(job_step(&e->jobs));
     engine_step(e); /* the last turn may hear of it */
-    ck_assert_ptr_null(e->install.job);
     ck_assert_uint_eq(e->state.index, applied);
-    install_begin(&e->install, &mark);
     fx_stop(); /* or not */
     start();
     ck_assert_uint_eq(fx.engine->snapshots.newest.index, mark.index);
@@ -256,6 +255,7 @@ START_TEST(install_is_tried_again)
     struct snapshot_mark mark = e->snapshots.newest;
     disk.no_descriptors = true;
     install_begin(&e->install, &mark);
+    engine_step(e);
     ck_assert(job_step(&e->jobs));
     engine_step(e);
     ck_assert(!job_step(&e->jobs));
@@ -264,10 +264,9 @@ START_TEST(install_is_tried_again)
     fx_fake.mono += NS_PER_S;
     engine_step(e);
     ck_assert(job_step(&e->jobs));
-    ck_assert_int_eq(e->install.job->rv, 0);
-    /* Consensus, which did not ask for it, is not told. */
-    install_free(CP_CONTAINER_OF(mailbox_take(&e->box), struct install_job, job.mail));
-    e->install.job = NULL;
+    engine_step(e);
+    ck_assert(e->install.job->is_loaded);
+    install_finish(&e->install); /* consensus, which did not ask for it, is not told */
 }
 END_TEST
 
@@ -278,6 +277,7 @@ START_TEST(stop_drops_an_install_that_waits)
     struct snapshot_mark mark = e->snapshots.newest;
     disk.no_descriptors = true;
     install_begin(&e->install, &mark);
+    engine_step(e);
     ck_assert(job_step(&e->jobs));
     engine_step(e);
     fx_stop();

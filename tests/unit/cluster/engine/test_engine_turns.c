@@ -177,22 +177,6 @@ START_TEST(nobody_waits_for_the_disk)
 }
 END_TEST
 
-/* ---- a snapshot that was received ---- */
-
-/* Loading it waits for the disk. What came behind it is not left with it. */
-START_TEST(a_borrowed_turn_leaves_a_snapshot)
-{
-    struct mail install = {.kind = MAIL_INSTALL};
-    ck_assert(mailbox_post(&fx.engine->box, &install));
-    engine_lost(fx.engine, 7);
-    fx.engine->borrowed = true;
-    engine_step(fx.engine);
-    fx.engine->borrowed = false;
-    ck_assert_ptr_eq(mailbox_take(&fx.engine->box), &install);
-    ck_assert_ptr_null(install.next);
-}
-END_TEST
-
 Suite *engine_turns_suite(void)
 {
     Suite *s = suite_create("engine turns");
@@ -204,10 +188,6 @@ Suite *engine_turns_suite(void)
     tcase_add_test(t, the_log_thread_answers_writes);
     tcase_add_test(t, a_large_write_is_left_to_the_engine);
     tcase_add_test(t, nobody_waits_for_the_disk);
-    suite_add_tcase(s, t);
-    t = tcase_create("left");
-    tcase_add_checked_fixture(t, fx_setup_clocked, fx_teardown);
-    tcase_add_test(t, a_borrowed_turn_leaves_a_snapshot);
     suite_add_tcase(s, t);
     return s;
 }
