@@ -5,7 +5,7 @@
 
 #include "cluster/membership/initial_cluster.h"
 #include "cluster/membership/remote_members.h"
-#include "server/peer/trust.h"
+#include "net/call/trust.h"
 #include "server/serve/options.h"
 
 struct bootstrap {

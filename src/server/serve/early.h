@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/err.h"
-#include "server/serve/systemd.h"
+#include "base/systemd.h"
 
 #include <pthread.h>
 #include <stdbool.h>

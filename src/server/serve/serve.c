@@ -19,7 +19,7 @@
 #include "server/serve/proxy_start.h"
 #include "server/serve/resources.h"
 #include "server/serve/secure.h"
-#include "server/serve/systemd.h"
+#include "base/systemd.h"
 #include "server/serve/version.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/etcd_dir.h"

@@ -1,4 +1,4 @@
-#include "server/serve/systemd.h"
+#include "base/systemd.h"
 
 #include "base/listen.h"
 #include "base/log.h"

@@ -1,3 +1,0 @@
-#pragma once
-
-#include "net/call/trust.h"
