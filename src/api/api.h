@@ -31,7 +31,7 @@ struct api {
 
 enum api_outcome {
     API_REPLY,   /* reply is filled in */
-    API_PROPOSE, /* proposal is filled in: suspend, engine_propose, then api_proposal_reply */
+    API_PROPOSE, /* proposal is filled in: suspend, engine_propose, then api_write_reply */
     API_READ,    /* read is filled in: suspend, engine_read, then api_read_reply */
     API_WATCH,   /* watch is filled in: api/watch/watch_stream.h, then api_watch_head */
     API_SECRET,  /* secret is filled in: suspend, guard_ask, then api_handle again with it */
@@ -58,7 +58,7 @@ struct api_result {
     enum api_outcome outcome;
     enum api_counted counted;
     struct api_reply reply;
-    struct proposal *proposal; /* API_PROPOSE: given, without owner and done; from mem_zalloc */
+    struct proposal *proposal; /* API_PROPOSE: given, without owner and done */
     struct quorum_read *read;  /* API_READ: given, without owner and done; from mem_zalloc */
     struct secret *secret;     /* API_SECRET: given, without owner and done */
     bool no_value;             /* noValueOnSuccess: to be kept until api_proposal_reply */
@@ -69,6 +69,7 @@ struct api_result {
 /* SLOT: the worker's reader slot. OUT is zeroed first. */
 void api_handle(struct api *a, unsigned slot, const struct api_request *rq, struct api_result *out);
 /* The reply to a completed write; frees the proposal. */
+void api_write_reply(struct proposal **p, struct api_reply *out);
 void api_proposal_reply(struct api *a, struct proposal **p, bool no_value, struct api_reply *out);
 /* Who is in the cluster, as a member answers GET /members on its peer port (application/json). */
 void api_members_for_peers(struct engine *e, struct buf *b);

@@ -1,70 +1,33 @@
 /* route: method and path to a handler, and what is answered before any: OPTIONS, broken and unclean
  * paths, 404, 405. */
 #include "api/route.h"
+#include "api/accounts/accounts.h"
+#include "api/common/admit.h"
+#include "api/common/reply.h"
+#include "api/keys/keys.h"
+#include "api/members/members.h"
+#include "api/operations/operations.h"
+#include "api/target.h"
+#include "api/watch/watch.h"
+#include "base/mem.h"
 
-#define METHOD(m)  (1u << V2_M_##m)
-#define ANY_METHOD (~0u)
-
-struct route {
-    const char *path;
-    bool below; /* also what lies below it */
-    unsigned methods;
-    const char *allow;
-    enum grant_need reads, writes; /* what GET and HEAD, and the other methods demand */
-    bool asks;                     /* the handler asks itself, once it knows what for */
-    api_handler *handle;
+static const struct api_route ui_routes[] = {
+    {"/ui", ui_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD | ROUTE_BELOW, "GET,HEAD"},
+    {0},
 };
 
-static const struct route routes[] = {
-    {"/v2/keys", true,
-     METHOD(HEAD) | METHOD(GET) | METHOD(PUT) | METHOD(POST) | METHOD(DELETE) | METHOD(PATCH),
-     KEYS_ALLOW, GRANT_READ, GRANT_WRITE, true, keys_handle},
-    {"/v2/txn", false, METHOD(POST), "POST", GRANT_NEVER, GRANT_WRITE, true, txn_handle},
-    {"/v2/leases", true, METHOD(GET) | METHOD(POST) | METHOD(PUT) | METHOD(DELETE),
-     "GET,POST,PUT,DELETE", GRANT_READ, GRANT_WRITE, true, leases_handle},
-    {"/v2/watch", false, METHOD(GET), "GET", GRANT_READ, GRANT_NEVER, true, watch_handle},
-    {"/v2/members", true, METHOD(GET) | METHOD(POST) | METHOD(DELETE) | METHOD(PUT),
-     "GET,POST,DELETE,PUT", GRANT_OPEN, GRANT_ROOT, false, members_handle},
-    {"/v2/machines", false, METHOD(GET) | METHOD(HEAD), "GET,HEAD", GRANT_OPEN, GRANT_NEVER, false,
-     machines_handle},
-    {"/v2/stats/self", false, METHOD(GET), "GET", GRANT_OPEN, GRANT_NEVER, false,
-     stats_self_handle},
-    {"/v2/stats/store", false, METHOD(GET), "GET", GRANT_OPEN, GRANT_NEVER, false,
-     stats_store_handle},
-    {"/v2/stats/leader", false, METHOD(GET), "GET", GRANT_OPEN, GRANT_NEVER, false,
-     stats_leader_handle},
-    {"/v2/auth/enable", false, METHOD(GET) | METHOD(PUT) | METHOD(DELETE), "GET,PUT,DELETE",
-     GRANT_OPEN, GRANT_ROOT, false, auth_enable_handle},
-    {"/v2/auth/users", true, ANY_METHOD, NULL, GRANT_ROOT, GRANT_ROOT, true, auth_users_handle},
-    {"/v2/auth/roles", true, ANY_METHOD, NULL, GRANT_ROOT, GRANT_ROOT, true, auth_roles_handle},
-    {"/v2/backup", false, METHOD(GET), "GET", GRANT_ROOT, GRANT_NEVER, false, backup_handle},
-    {"/new", false, METHOD(GET) | METHOD(PUT) | METHOD(POST), "GET,PUT,POST", GRANT_WRITE,
-     GRANT_WRITE, true, new_token_handle},
-    {"/version", false, METHOD(GET), "GET", GRANT_OPEN, GRANT_NEVER, false, version_handle},
-    {"/debug/vars", false, METHOD(GET), "GET", GRANT_OPEN, GRANT_NEVER, false, vars_handle},
-    {"/ui", true, METHOD(GET) | METHOD(HEAD), "GET,HEAD", GRANT_OPEN, GRANT_NEVER, false,
-     ui_handle},
-    {"/config/local/log", false, METHOD(PUT), "PUT", GRANT_NEVER, GRANT_ROOT, false,
-     log_level_handle},
-    /* from here on, also where nothing but health is told */
-    {"/health", false, METHOD(GET) | METHOD(HEAD), "GET,HEAD", GRANT_OPEN, GRANT_NEVER, false,
-     health_handle},
-    {"/livez", false, METHOD(GET) | METHOD(HEAD), "GET,HEAD", GRANT_OPEN, GRANT_NEVER, false,
-     livez_handle},
-    {"/readyz", false, METHOD(GET) | METHOD(HEAD), "GET,HEAD", GRANT_OPEN, GRANT_NEVER, false,
-     readyz_handle},
-    {"/metrics", false, METHOD(GET), "GET", GRANT_OPEN, GRANT_NEVER, false, metrics_handle},
+/* Searched in this order: the busiest come first. */
+static const struct api_route *const features[] = {
+    keys_routes, watch_routes, members_routes, accounts_routes, operations_routes, ui_routes,
 };
 
-#define HEALTH_ROUTES 4
-
-static bool leads_to(const struct route *r, struct span path, struct span *rest)
+static bool leads_to(const struct api_route *r, struct span path, struct span *rest)
 {
     struct span pattern = span_of(r->path);
     if (!span_starts(path, pattern))
         return false;
     *rest = span_from(path, pattern.len);
-    return rest->len == 0 || (r->below && rest->ptr[0] == '/');
+    return rest->len == 0 || ((r->flags & ROUTE_BELOW) != 0 && rest->ptr[0] == '/');
 }
 
 static void redirect(const struct api_request *rq, const struct target *t, struct api_reply *reply)
@@ -78,28 +41,31 @@ static void redirect(const struct api_request *rq, const struct target *t, struc
         target_page(&reply->body, buf_as_span(&t->location));
 }
 
-static bool admits(const struct route *r, const struct api_call *call, struct api_result *out)
+static const struct api_route *find_route(struct span path, struct span *rest)
 {
-    bool reads = call->rq->method == V2_M_GET || call->rq->method == V2_M_HEAD;
-    return api_admit(call, &(struct grant_ask){.need = reads ? r->reads : r->writes}, out);
+    for (size_t i = 0; i < CP_COUNT(features); i++)
+        for (const struct api_route *r = features[i]; r->path != NULL; r++)
+            if (leads_to(r, path, rest))
+                return r;
+    return NULL;
 }
 
-static void dispatch(const struct api_call *call, struct api_result *out)
+static bool admits(const struct api_route *r, const struct api_call *call, struct api_result *out)
 {
-    struct api_call inner = *call;
-    size_t first = call->api->health_only ? CP_COUNT(routes) - HEALTH_ROUTES : 0;
-    for (size_t i = first; i < CP_COUNT(routes); i++) {
-        const struct route *r = &routes[i];
-        if (!leads_to(r, call->path, &inner.path))
-            continue;
-        if ((r->methods & (1u << call->rq->method)) == 0) {
-            api_not_allowed(&out->reply, r->allow);
-        } else if (r->asks || admits(r, &inner, out)) {
-            r->handle(&inner, out);
-        }
-        return;
-    }
-    api_fixed(&out->reply, 404, API_TYPE_TEXT_NOSNIFF, SPAN("404 page not found\n"));
+    bool reads = call->rq->method == V2_M_GET || call->rq->method == V2_M_HEAD;
+    return r->access == ACCESS_BY_HANDLER || (r->access == ACCESS_PUBLIC && reads) ||
+           api_admit(call, &(struct grant_ask){.need = GRANT_ROOT}, out);
+}
+
+static void dispatch(struct api_call *call, struct api_result *out)
+{
+    const struct api_route *r = find_route(call->path, &call->path);
+    if (r == NULL || (call->api->health_only && (r->flags & ROUTE_HEALTH) == 0))
+        api_fixed(&out->reply, 404, API_TYPE_TEXT_NOSNIFF, SPAN("404 page not found\n"));
+    else if ((r->flags & (1u << call->rq->method)) == 0)
+        api_not_allowed(&out->reply, r->allow);
+    else if (admits(r, call, out))
+        r->handle(call, out);
 }
 
 void api_handle(struct api *a, unsigned slot, const struct api_request *rq, struct api_result *out)
@@ -127,4 +93,31 @@ void api_handle(struct api *a, unsigned slot, const struct api_request *rq, stru
     }
     }
     target_fini(&t);
+}
+
+void api_read_reply(struct api *a, unsigned slot, const struct api_request *rq,
+                    struct quorum_read **r, struct api_result *out)
+{
+    struct quorum_read *done = *r; /* R may be in OUT */
+    *r = NULL;
+    struct api_request confirmed = *rq;
+    confirmed.confirmed = true;
+    confirmed.taken = done->reader;
+    *out = (struct api_result){.outcome = API_REPLY};
+    if (done->code == V2_OK)
+        api_handle(a, slot, &confirmed, out);
+    else
+        api_error(&out->reply, done->code, buf_as_span(&done->cause), 0);
+    api_read_forget(&done);
+}
+
+void api_read_forget(struct quorum_read **r)
+{
+    struct quorum_read *done = *r;
+    *r = NULL;
+    struct api_taken *taken = done->reader;
+    if (taken != NULL)
+        taken->free(taken);
+    buf_fini(&done->cause);
+    mem_free(done);
 }

@@ -4,8 +4,8 @@
 #include "../unit/api/fake_engine.h"
 
 #include "base/json/gojson.h"
-#include "fuzz.h"
 #include "data/store/read.h"
+#include "fuzz.h"
 
 #define REQUESTS_MAX 64
 #define FORM_TYPE    "application/x-www-form-urlencoded"
@@ -81,7 +81,7 @@ static void send(struct api *a, struct span text)
         CP_NEVER("a read that was confirmed");
     case API_PROPOSE:
         fake_engine_apply(a->engine, out.proposal);
-        api_proposal_reply(a, &out.proposal, out.no_value, &out.reply);
+        api_write_reply(&out.proposal, &out.reply);
         break;
     case API_WATCH:
         for (unsigned i = 0; i < out.watch.n_watchers; i++)

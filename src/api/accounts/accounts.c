@@ -1,7 +1,10 @@
 /* accounts: /v2/auth: users, roles, and whether they count. */
+#include "api/accounts/accounts.h"
 #include "api/accounts/account_body.h"
 #include "api/accounts/account_render.h"
-#include "api/accounts/accounts.h"
+#include "api/common/admit.h"
+#include "api/common/reply.h"
+#include "api/common/write.h"
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -111,14 +114,17 @@ static void show_role(const struct api_call *call, struct span name, struct api_
 
 /* ---- changing ---- */
 
-static void propose(const struct account_op *op, struct api_result *out)
+static api_write_replier accounts_reply;
+
+static void propose(const struct api_call *call, const struct account_op *op,
+                    struct api_result *out)
 {
     struct command c = {.kind = COMMAND_ACCOUNT, .account = *op};
-    struct proposal *p = api_propose(out, &c);
-    if (p == NULL)
+    struct api_write *write = api_propose(call, &c, accounts_reply, out);
+    if (write == NULL)
         return;
-    p->account.verb = (int)op->verb;
-    buf_span(&p->account.name, op->name);
+    write->variant = op->verb;
+    buf_span(&write->text, op->name);
 }
 
 static bool read_body(const struct api_call *call, bool is_role, struct span name,
@@ -177,7 +183,7 @@ static void put_user(const struct api_call *call, struct span name, struct api_r
         if ((op.list[USER_GRANT].n > 0 || op.list[USER_REVOKE].n > 0) && op.list[USER_ROLES].n > 0)
             refuse(&out->reply, 400, "User JSON contains both roles and grant/revoke");
         else if (take_hash(call, &body, &op, out))
-            propose(&op, out);
+            propose(call, &op, out);
     }
     account_body_fini(&body);
 }
@@ -194,15 +200,9 @@ static void put_role(const struct api_call *call, struct span name, struct api_r
         if (update && (op.list[ROLE_READ].n > 0 || op.list[ROLE_WRITE].n > 0))
             refuse(&out->reply, 400, "Role JSON contains both permissions and grant/revoke");
         else
-            propose(&op, out);
+            propose(call, &op, out);
     }
     account_body_fini(&body);
-}
-
-static void method_not_allowed(const char *allow, struct api_reply *reply)
-{
-    api_fixed(reply, 405, API_TYPE_TEXT_NOSNIFF, SPAN("Method Not Allowed\n"));
-    reply->allow = allow;
 }
 
 static const struct grant_ask root_only = {.need = GRANT_ROOT};
@@ -221,15 +221,15 @@ static bool enter(const struct api_call *call, struct span *name, struct api_res
         return false;
     }
     if (name->len == 0 && method != V2_M_GET)
-        method_not_allowed("GET", &out->reply);
+        api_not_allowed(&out->reply, "GET");
     else if (method != V2_M_GET && method != V2_M_PUT && method != V2_M_DELETE)
-        method_not_allowed("GET,PUT,DELETE", &out->reply);
+        api_not_allowed(&out->reply, "GET,PUT,DELETE");
     else
         return api_admit(call, &root_only, out);
     return false;
 }
 
-void auth_users_handle(const struct api_call *call, struct api_result *out)
+static void auth_users_handle(const struct api_call *call, struct api_result *out)
 {
     struct span name;
     if (!enter(call, &name, out))
@@ -243,10 +243,10 @@ void auth_users_handle(const struct api_call *call, struct api_result *out)
     else if (call->rq->method == V2_M_PUT)
         put_user(call, name, out);
     else
-        propose(&(struct account_op){.verb = ACCOUNT_DELETE_USER, .name = name}, out);
+        propose(call, &(struct account_op){.verb = ACCOUNT_DELETE_USER, .name = name}, out);
 }
 
-void auth_roles_handle(const struct api_call *call, struct api_result *out)
+static void auth_roles_handle(const struct api_call *call, struct api_result *out)
 {
     struct span name;
     if (!enter(call, &name, out))
@@ -260,10 +260,10 @@ void auth_roles_handle(const struct api_call *call, struct api_result *out)
     else if (call->rq->method == V2_M_PUT)
         put_role(call, name, out);
     else
-        propose(&(struct account_op){.verb = ACCOUNT_DELETE_ROLE, .name = name}, out);
+        propose(call, &(struct account_op){.verb = ACCOUNT_DELETE_ROLE, .name = name}, out);
 }
 
-void auth_enable_handle(const struct api_call *call, struct api_result *out)
+static void auth_enable_handle(const struct api_call *call, struct api_result *out)
 {
     if (call->rq->method == V2_M_GET) {
         bool enabled = accounts_enabled(accounts_of(call));
@@ -271,20 +271,22 @@ void auth_enable_handle(const struct api_call *call, struct api_result *out)
         buf_span(&out->reply.body,
                  enabled ? SPAN("{\"enabled\":true}\n") : SPAN("{\"enabled\":false}\n"));
     } else if (call->rq->method == V2_M_PUT) {
-        propose(&(struct account_op){.verb = ACCOUNT_ENABLE, .guest_open = call->api->guest_open},
+        propose(call,
+                &(struct account_op){.verb = ACCOUNT_ENABLE, .guest_open = call->api->guest_open},
                 out);
     } else {
-        propose(&(struct account_op){.verb = ACCOUNT_DISABLE}, out);
+        propose(call, &(struct account_op){.verb = ACCOUNT_DISABLE}, out);
     }
 }
 
 /* ---- what became of a change ---- */
 
 /* WHAT stands where the text has a %. */
-static void refused(const struct proposal *p, struct api_reply *reply)
+static void refused(const struct api_write *write, struct api_reply *reply)
 {
-    bool role = p->account.verb == ACCOUNT_PUT_ROLE || p->account.verb == ACCOUNT_DELETE_ROLE;
-    struct span name = buf_as_span(&p->account.name), what = buf_as_span(&p->account.what);
+    const struct proposal *p = &write->proposal;
+    bool role = write->variant == ACCOUNT_PUT_ROLE || write->variant == ACCOUNT_DELETE_ROLE;
+    struct span name = buf_as_span(&write->text), what = buf_as_span(&p->account.what);
     const char *kind = role ? "auth: Role " : "auth: User ";
     switch ((enum account_code)p->account.code) {
     case ACCOUNT_NO_PASSWORD:
@@ -295,9 +297,9 @@ static void refused(const struct proposal *p, struct api_reply *reply)
         break;
     case ACCOUNT_UNKNOWN:
         say(reply, 404, kind, name,
-            p->account.verb == ACCOUNT_DELETE_USER   ? " does not exist"
-            : p->account.verb == ACCOUNT_DELETE_ROLE ? " doesn't exist."
-                                                     : " does not exist.");
+            write->variant == ACCOUNT_DELETE_USER   ? " does not exist"
+            : write->variant == ACCOUNT_DELETE_ROLE ? " doesn't exist."
+                                                    : " does not exist.");
         break;
     case ACCOUNT_UNCHANGED:
         refuse(reply, 400,
@@ -334,8 +336,8 @@ static void refused(const struct proposal *p, struct api_reply *reply)
         break;
     case ACCOUNT_ALREADY:
         refuse(reply, 409,
-               p->account.verb == ACCOUNT_ENABLE ? "auth: already enabled"
-                                                 : "auth: already disabled");
+               write->variant == ACCOUNT_ENABLE ? "auth: already enabled"
+                                                : "auth: already disabled");
         break;
     case ACCOUNT_TOO_MANY:
         refuse(reply, 400,
@@ -358,43 +360,55 @@ static void warn_of_guest(const struct proposal *p, struct api_reply *reply)
              LOG_S("do", "revoke it from the role guest, or start with --auth-guest=closed"));
 }
 
-static void done(const struct proposal *p, struct api_reply *reply)
+static void done(const struct api_write *write, struct api_reply *reply)
 {
+    const struct proposal *p = &write->proposal;
     static const char *const verbs[] = {
         [ACCOUNT_PUT_USER] = "put user", [ACCOUNT_DELETE_USER] = "delete user",
         [ACCOUNT_PUT_ROLE] = "put role", [ACCOUNT_DELETE_ROLE] = "delete role",
         [ACCOUNT_ENABLE] = "enable",     [ACCOUNT_DISABLE] = "disable",
     };
-    struct span name = buf_as_span(&p->account.name);
+    struct span name = buf_as_span(&write->text);
     const struct user *u = accounts_user(p->account.after, name);
     const struct role *r = accounts_role(p->account.after, name);
     begin_json(reply);
     if (p->account.code == ACCOUNT_CREATED)
         reply->status = 201;
-    if (p->account.verb == ACCOUNT_PUT_USER)
+    if (write->variant == ACCOUNT_PUT_USER)
         account_render_user(&reply->body, name, u->roles);
-    if (p->account.verb == ACCOUNT_PUT_ROLE)
+    if (write->variant == ACCOUNT_PUT_ROLE)
         account_render_role(&reply->body, name, r->read, r->write);
     if (reply->body.len > 0)
         buf_char(&reply->body, '\n');
-    if (p->account.verb == ACCOUNT_ENABLE)
+    if (write->variant == ACCOUNT_ENABLE)
         warn_of_guest(p, reply);
     struct buf text = {0};
     buf_span(&text, name);
-    log_info("auth.changed", LOG_S("by", verbs[p->account.verb]), LOG_S("name", buf_cstr(&text)));
+    log_info("auth.changed", LOG_S("by", verbs[write->variant]), LOG_S("name", buf_cstr(&text)));
     buf_fini(&text);
 }
 
-void accounts_reply(struct proposal *p, struct api_reply *reply)
+/* The variant of WRITE is the verb, and its text the name of the user or role. */
+static void accounts_reply(struct api_write *write, struct api_reply *reply)
 {
+    struct proposal *p = &write->proposal;
     bool good = p->account.code == ACCOUNT_DONE || p->account.code == ACCOUNT_CREATED;
-    if (p->code != V2_OK) /* quirk: whatever it was, etcd does not say */
+    if (p->code == V2_NO_MEMORY)
+        say(reply, v2_status(p->code), "Not enough memory: ", buf_as_span(&p->cause), "");
+    else if (p->code != V2_OK) /* quirk: whatever it was, etcd does not say */
         refuse(reply, 500, "Internal Server Error");
     else if (good)
-        done(p, reply);
+        done(write, reply);
     else
-        refused(p, reply);
+        refused(write, reply);
     accounts_unref(p->account.after);
-    buf_fini(&p->account.name);
     buf_fini(&p->account.what);
 }
+
+const struct api_route accounts_routes[] = {
+    {"/v2/auth/enable", auth_enable_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_PUT | ROUTE_DELETE,
+     "GET,PUT,DELETE"},
+    {"/v2/auth/users", auth_users_handle, ACCESS_BY_HANDLER, ROUTE_ANY_METHOD | ROUTE_BELOW, NULL},
+    {"/v2/auth/roles", auth_roles_handle, ACCESS_BY_HANDLER, ROUTE_ANY_METHOD | ROUTE_BELOW, NULL},
+    {0},
+};

@@ -1,7 +1,6 @@
-/* accounts: what became of a change of users or roles. */
+/* Users, roles, and the switch that turns them on. */
 #pragma once
 
-#include "api/route.h"
+#include "api/common/call.h"
 
-/* Frees what the proposal has of accounts. */
-void accounts_reply(struct proposal *p, struct api_reply *reply);
+extern const struct api_route accounts_routes[];

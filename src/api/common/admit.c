@@ -1,7 +1,7 @@
 /* admit: who is calling, and whether they may. A password that was not proven before makes the
  * request wait for the guard; then it is handled anew. */
-#include "api/common/identity.h"
-#include "api/route.h"
+#include "api/common/admit.h"
+#include "api/common/reply.h"
 
 #include "base/log.h"
 #include "data/auth/basic.h"
@@ -60,8 +60,9 @@ static void tell_wrong(const struct claiming *c, bool known)
 
 static enum claim settle(struct claiming *c, bool is_user)
 {
-    c->caller.kind = is_user ? CALLER_USER : CALLER_NOBODY;
-    c->caller.user = c->user;
+    const struct user *u = is_user ? accounts_user(c->accounts, c->user) : NULL;
+    if (u != NULL)
+        c->caller = (struct caller){.kind = CALLER_USER, .user = u->name};
     return CLAIM_SETTLED;
 }
 
@@ -136,91 +137,57 @@ static void prove(const struct claiming *c, const struct grant_ask *ask, struct 
     out->outcome = API_SECRET;
 }
 
-/* What the caller was let in for, while there are accounts or there are none. */
-static void keep_right(const struct claiming *c, const struct grant_ask *ask, struct right *out)
+/* Sets the caller of the view. A refusal has the form that goes with ASK. */
+static bool identify(const struct api_call *call, const struct grant_ask *ask,
+                     struct api_result *out)
 {
-    const struct api_request *rq = c->call->rq;
-    if (rq->authorization.len == 0)
-        right_set(out, ask, RIGHT_OF_SILENCE, rq->cert_user, SPAN(""));
-    else if (c->caller.kind == CALLER_USER)
-        right_set(out, ask, RIGHT_OF_PASSWORD, c->user, hash_of(c));
-    else
-        right_set(out, ask, RIGHT_OF_NOBODY, SPAN(""), SPAN(""));
+    const struct accounts *accounts = version_accounts(view_version(call->view));
+    if (!accounts_enabled(accounts) || call->view->caller.kind != CALLER_NOBODY)
+        return true;
+    struct claiming c = {.call = call, .accounts = accounts};
+    if (look(&c) == CLAIM_OPEN)
+        prove(&c, ask, out);
+    else if (c.caller.kind == CALLER_NOBODY)
+        refuse(ask, SPAN(REFUSED), &out->reply);
+    basic_wipe(&c.text);
+    call->view->caller = c.caller;
+    return c.caller.kind != CALLER_NOBODY;
 }
 
-static bool admit(const struct api_call *call, const struct grant_ask *ask, struct right *right,
-                  struct api_result *out)
+bool api_identify(const struct api_call *call, struct api_result *out)
 {
-    struct claiming c = {.call = call};
-    if (ask->need == GRANT_OPEN) /* whoever calls, and whatever the accounts are */
-        return grant_allows(NULL, &c.caller, ask);
-    enum claim claim = CLAIM_SETTLED;
-    c.accounts = version_accounts(view_version(call->view));
-    if (accounts_enabled(c.accounts))
-        claim = look(&c);
-    bool may = claim == CLAIM_SETTLED && grant_allows(c.accounts, &c.caller, ask);
-    if (claim == CLAIM_OPEN)
-        prove(&c, ask, out);
-    else if (!may)
-        refuse(ask, SPAN(REFUSED), &out->reply);
-    else if (right != NULL)
-        keep_right(&c, ask, right);
-    basic_wipe(&c.text);
-    return may;
+    return identify(call, &(struct grant_ask){.need = GRANT_READ}, out);
+}
+
+bool api_may(const struct api_call *call, const struct grant_ask *ask)
+{
+    return grant_allows(version_accounts(view_version(call->view)), &call->view->caller, ask);
 }
 
 bool api_admit(const struct api_call *call, const struct grant_ask *ask, struct api_result *out)
 {
-    return admit(call, ask, NULL, out);
+    if (!identify(call, ask, out))
+        return false;
+    bool may = api_may(call, ask);
+    if (!may)
+        refuse(ask, SPAN(REFUSED), &out->reply);
+    return may;
 }
 
 bool api_admit_watch(const struct api_call *call, const struct grant_ask *ask, struct right *right,
                      struct api_result *out)
 {
-    return admit(call, ask, right, out);
-}
-
-/* ---- more than one right ---- */
-
-/* Errors have the form of /v2/keys. */
-static const struct grant_ask keys_form = {.need = GRANT_READ};
-
-bool identity_find(const struct api_call *call, struct identity *who, struct api_result *out)
-{
-    struct claiming c = {.call = call, .accounts = version_accounts(view_version(call->view))};
-    *who = (struct identity){.accounts = c.accounts};
-    if (!accounts_enabled(c.accounts))
-        return true;
-    enum claim claim = look(&c);
-    if (claim == CLAIM_SETTLED && c.caller.kind != CALLER_NOBODY) {
-        who->caller = c.caller;
-        who->text = c.text;
-        return true;
-    }
-    if (claim == CLAIM_OPEN)
-        prove(&c, &keys_form, out);
+    if (!api_admit(call, ask, out))
+        return false;
+    const struct accounts *accounts = version_accounts(view_version(call->view));
+    struct caller who = call->view->caller;
+    if (call->rq->authorization.len == 0)
+        right_set(right, ask, RIGHT_OF_SILENCE, call->rq->cert_user, SPAN(""));
+    else if (who.kind == CALLER_USER)
+        right_set(right, ask, RIGHT_OF_PASSWORD, who.user, accounts_user(accounts, who.user)->hash);
     else
-        refuse(&keys_form, SPAN(REFUSED), &out->reply);
-    basic_wipe(&c.text);
-    return false;
-}
-
-bool identity_may(const struct identity *who, const struct grant_ask *ask)
-{
-    return grant_allows(who->accounts, &who->caller, ask);
-}
-
-bool identity_admit(const struct identity *who, const struct grant_ask *ask, struct api_result *out)
-{
-    bool may = identity_may(who, ask);
-    if (!may)
-        refuse(&keys_form, SPAN(REFUSED), &out->reply);
-    return may;
-}
-
-void identity_end(struct identity *who)
-{
-    basic_wipe(&who->text);
+        right_set(right, ask, RIGHT_OF_NOBODY, SPAN(""), SPAN(""));
+    return true;
 }
 
 bool api_accounts_changed(struct api *a, unsigned slot, const struct accounts **seen)

@@ -1,6 +1,6 @@
 /* listing: an answer too large for one buffer, or a backup, rendered piece by piece from a version
  * that stays pinned. */
-#include "api/route.h"
+#include "api/common/listing.h"
 
 #include "base/mem.h"
 #include "data/codec/dump.h"

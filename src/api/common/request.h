@@ -2,6 +2,7 @@
  */
 #pragma once
 
+#include "base/blob.h"
 #include "base/buf.h"
 #include "base/proto/v2.h"
 #include "base/span.h"
@@ -54,7 +55,7 @@ enum api_type {
     API_TYPE_PAGE_IMAGE
 };
 
-/* A reply that is complete. Exactly one of body, event, fixed carries the bytes. */
+/* A reply that is complete. Exactly one of body, shared, event, fixed carries the bytes. */
 struct api_reply {
     int status;
     enum api_type type;
@@ -62,19 +63,21 @@ struct api_reply {
     bool cluster_id; /* X-Etcd-Cluster-Id */
     bool has_etcd_index, has_raft;
     uint64_t etcd_index, raft_index, raft_term;
-    bool has_etag;
+    bool has_etag, has_at;
     uint64_t etag;
+    uint64_t at;         /* X-Copse-At */
     const char *allow;   /* Allow, or NULL; static */
     const char *warning; /* Warning, or NULL; static */
     bool retry_after;    /* Retry-After: a second */
     bool live;           /* its body grows: no proxy may hold it back */
     struct buf location; /* Location when len > 0 */
     struct buf body;     /* owned */
+    struct blob *shared; /* a body that other replies have too; one reference */
     struct event *event; /* its JSON is the body; one reference */
     /* What was done, where no event is the body; for the audit log; owned, one reference each. */
     struct event **results;
     unsigned n_results;
-    struct span fixed;   /* static bytes */
+    struct span fixed; /* static bytes */
 };
 
 void api_reply_fini(struct api_reply *r);

@@ -4,12 +4,14 @@
 #pragma once
 
 #include "cluster/engine/engine.h"
+#include "data/auth/grant.h"
 
 struct view {
     struct engine *engine;
     unsigned slot;                  /* the worker's reader slot */
     const struct version *version;  /* NULL: not pinned */
     uint64_t raft_index, raft_term; /* never newer than the version */
+    struct caller caller;           /* once admitted, with accounts on; borrows from the version */
 };
 
 /* Pins the newest version at the first call, and gives the same one from then on. */

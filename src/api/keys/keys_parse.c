@@ -1,15 +1,28 @@
-#include "api/keys/keys_draft.h"
+#include "api/keys/keys_parse.h"
 
+#include "api/common/call.h"
+#include "api/common/etag.h"
+#include "api/common/form.h"
 #include "base/num.h"
 
-bool keys_refuse(struct keys_request *k, enum v2_code code, const char *cause)
+/* What the checks gather besides the request itself. */
+struct keys_draft {
+    struct keys_request *k;
+    enum v2_method method;
+    struct form form;
+    bool wait, dir, no_value, refresh, has_ttl, has_prev_exist, prev_exist;
+    uint64_t prev_index, ttl_s;
+};
+
+/* Like every check below, returns false once the request is refused. */
+static bool refuse(struct keys_request *k, enum v2_code code, const char *cause)
 {
     k->code = code;
     buf_span(&k->cause, span_of(cause));
     return false;
 }
 
-bool keys_refuse_value(struct keys_request *k, enum v2_code code, enum form_name name)
+static bool refuse_value(struct keys_request *k, enum v2_code code, enum form_name name)
 {
     struct span text = form_text[name];
     k->code = code;
@@ -17,25 +30,25 @@ bool keys_refuse_value(struct keys_request *k, enum v2_code code, enum form_name
     return false;
 }
 
-bool keys_read_u64(struct keys_draft *d, enum form_name name, enum v2_code code, uint64_t *out)
+static bool read_u64(struct keys_draft *d, enum form_name name, enum v2_code code, uint64_t *out)
 {
     if (form_has(&d->form, name) && !num_u64(d->form.value[name], out))
-        return keys_refuse_value(d->k, code, name);
+        return refuse_value(d->k, code, name);
     return true;
 }
 
 static bool read_bool(struct keys_draft *d, enum form_name name, bool *out)
 {
     if (form_has(&d->form, name) && !num_bool(d->form.value[name], out))
-        return keys_refuse_value(d->k, V2_INVALID_FIELD, name);
+        return refuse_value(d->k, V2_INVALID_FIELD, name);
     return true;
 }
 
 static bool read_indexes_and_flags(struct keys_draft *d)
 {
     struct keys_request *k = d->k;
-    return keys_read_u64(d, FORM_PREV_INDEX, V2_INDEX_NAN, &d->prev_index) &&
-           keys_read_u64(d, FORM_WAIT_INDEX, V2_INDEX_NAN, &k->wait_index) &&
+    return read_u64(d, FORM_PREV_INDEX, V2_INDEX_NAN, &d->prev_index) &&
+           read_u64(d, FORM_WAIT_INDEX, V2_INDEX_NAN, &k->wait_index) &&
            read_bool(d, FORM_RECURSIVE, &k->recursive) && read_bool(d, FORM_SORTED, &k->sorted) &&
            read_bool(d, FORM_WAIT, &d->wait) && read_bool(d, FORM_DIR, &d->dir) &&
            read_bool(d, FORM_QUORUM, &k->quorum) && read_bool(d, FORM_STREAM, &k->stream);
@@ -45,26 +58,195 @@ static bool read_conditions(struct keys_draft *d)
 {
     struct form *f = &d->form;
     if (d->wait && d->method != V2_M_GET)
-        return keys_refuse(d->k, V2_INVALID_FIELD, "\"wait\" can only be used with GET requests");
+        return refuse(d->k, V2_INVALID_FIELD, "\"wait\" can only be used with GET requests");
     if (form_has(f, FORM_PREV_VALUE) && f->value[FORM_PREV_VALUE].len == 0)
-        return keys_refuse(d->k, V2_PREV_VALUE_REQUIRED, "\"prevValue\" cannot be empty");
+        return refuse(d->k, V2_PREV_VALUE_REQUIRED, "\"prevValue\" cannot be empty");
     if (!read_bool(d, FORM_NO_VALUE, &d->no_value))
         return false;
     d->has_ttl = f->value[FORM_TTL].len > 0; /* quirk: an empty ttl is none (dup-params) */
-    if (d->has_ttl && !keys_read_u64(d, FORM_TTL, V2_TTL_NAN, &d->ttl_s))
+    if (d->has_ttl && !read_u64(d, FORM_TTL, V2_TTL_NAN, &d->ttl_s))
         return false;
     d->has_prev_exist = form_has(f, FORM_PREV_EXIST);
     /* quirk: these two names stand without quotes in the cause (bool-errors) */
     if (d->has_prev_exist && !num_bool(f->value[FORM_PREV_EXIST], &d->prev_exist))
-        return keys_refuse(d->k, V2_INVALID_FIELD, "invalid value for prevExist");
+        return refuse(d->k, V2_INVALID_FIELD, "invalid value for prevExist");
     if (form_has(f, FORM_REFRESH) && !num_bool(f->value[FORM_REFRESH], &d->refresh))
-        return keys_refuse(d->k, V2_INVALID_FIELD, "invalid value for refresh");
+        return refuse(d->k, V2_INVALID_FIELD, "invalid value for refresh");
     if (d->refresh && f->value[FORM_VALUE].len > 0)
-        return keys_refuse(d->k, V2_REFRESH_VALUE, "A value was provided on a refresh");
+        return refuse(d->k, V2_REFRESH_VALUE, "A value was provided on a refresh");
     if (d->refresh && !d->has_ttl)
-        return keys_refuse(d->k, V2_REFRESH_TTL_REQUIRED, "No TTL value set");
+        return refuse(d->k, V2_REFRESH_TTL_REQUIRED, "No TTL value set");
     return true;
 }
+
+/* ---- what v2 does not have ---- */
+
+static bool read_flag(struct keys_draft *d, enum form_name name, bool *out)
+{
+    if (form_has(&d->form, name) && !form_flag(d->form.value[name], out))
+        return refuse_value(d->k, V2_INVALID_FIELD, name);
+    return true;
+}
+
+/* A raw PUT has nothing but bytes: what else says what is written would be ignored. */
+static bool read_raw(struct keys_draft *d, const struct api_request *rq)
+{
+    const struct form *f = &d->form;
+    struct keys_request *k = d->k;
+    if (!read_flag(d, FORM_RAW, &k->raw))
+        return false;
+    if (!k->raw)
+        return true;
+    k->tagged = true;
+    if (d->wait || d->method == V2_M_POST || d->method == V2_M_DELETE)
+        return refuse(
+            k, V2_INVALID_FIELD,
+            "\"raw\" can only be used with GET, HEAD, PUT and PATCH, and not with \"wait\"");
+    if (d->method != V2_M_PUT)
+        return true;
+    if (!f->body_is_value)
+        return refuse(k, V2_INVALID_FIELD, "\"raw\" of a PUT must be in the query");
+    if (form_has(f, FORM_VALUE) || form_has(f, FORM_DIR) || form_has(f, FORM_REFRESH))
+        return refuse(k, V2_INVALID_FIELD,
+                      "the body of a raw PUT is the value: leave out \"value\", \"dir\" and "
+                      "\"refresh\"");
+    if (rq->body_too_large)
+        return refuse(k, V2_INVALID_FORM, "http: POST too large");
+    d->form.value[FORM_VALUE] = rq->body;
+    return true;
+}
+
+/* The name of a child of the directory that is read: a page begins behind it. */
+static bool read_after(struct keys_draft *d)
+{
+    struct keys_request *k = d->k;
+    struct span key = d->form.value[FORM_AFTER];
+    if (key.len == 0) /* the first page */
+        return true;
+    if (key.len > 1 && key.ptr[key.len - 1] == '/') /* as raw listings show a directory */
+        key.len--;
+    size_t dir = k->path.len > 1 ? k->path.len : 0;
+    bool below =
+        key.len > dir + 1 && key.ptr[dir] == '/' && (dir == 0 || span_starts(key, k->path));
+    if (!below || memchr(key.ptr + dir + 1, '/', key.len - dir - 1) != NULL)
+        return refuse(k, V2_INVALID_FIELD, "\"after\" must be a key in the directory that is read");
+    k->scope.after = span_from(key, dir + 1);
+    return true;
+}
+
+static bool read_scope(struct keys_draft *d)
+{
+    const struct form *f = &d->form;
+    struct render_scope *s = &d->k->scope;
+    uint64_t depth = s->depth;
+    if (!read_u64(d, FORM_DEPTH, V2_INVALID_FIELD, &depth) ||
+        !read_u64(d, FORM_LIMIT, V2_INVALID_FIELD, &s->limit) ||
+        !read_flag(d, FORM_KEYS, &s->keys) || !read_flag(d, FORM_HIDDEN, &s->hidden))
+        return false;
+    s->counts = form_has(f, FORM_DEPTH);
+    if (s->counts && depth > LIMIT_PATH_DEPTH)
+        return refuse_value(d->k, V2_INVALID_FIELD, FORM_DEPTH);
+    s->depth = (uint32_t)depth;
+    s->lines = s->keys && d->k->raw;
+    if (form_has(f, FORM_LIMIT) && s->limit == 0)
+        return refuse_value(d->k, V2_INVALID_FIELD, FORM_LIMIT);
+    if ((form_has(f, FORM_LIMIT) || form_has(f, FORM_AFTER)) && s->depth > 1)
+        return refuse(d->k, V2_INVALID_FIELD,
+                      "\"limit\" and \"after\" can only be used with one level");
+    return read_after(d);
+}
+
+static bool read_timeout(struct keys_draft *d)
+{
+    struct keys_request *k = d->k;
+    k->has_timeout = form_has(&d->form, FORM_TIMEOUT);
+    return read_u64(d, FORM_TIMEOUT, V2_TIMEOUT_NAN, &k->timeout_s) &&
+           (k->timeout_s <= LIMIT_READ_TIMEOUT_S ||
+            refuse_value(k, V2_INVALID_FIELD, FORM_TIMEOUT));
+}
+
+static bool read_min_index(struct keys_draft *d)
+{
+    d->k->has_min_index = form_has(&d->form, FORM_MIN_INDEX);
+    return read_u64(d, FORM_MIN_INDEX, V2_INDEX_NAN, &d->k->min_index);
+}
+
+static bool read_increment(struct keys_draft *d, const struct api_request *rq)
+{
+    static const enum form_name allowed[] = {FORM_INCR, FORM_TTL, FORM_RAW};
+    const struct form *f = &d->form;
+    int64_t by;
+    unsigned others = 0;
+    if (d->method != V2_M_PATCH)
+        return refuse(d->k, V2_INVALID_FIELD, "\"incr\" can only be used with PATCH");
+    for (unsigned i = 0; i < FORM_COUNT; i++)
+        others += form_has(f, (enum form_name)i);
+    for (unsigned i = 0; i < CP_COUNT(allowed); i++)
+        others -= form_has(f, allowed[i]);
+    if (others > 0 || rq->if_match.ptr != NULL || rq->if_none_match.ptr != NULL)
+        return refuse(d->k, V2_INVALID_FIELD,
+                      "\"incr\" can only be used with \"ttl\" and \"raw\", without a condition");
+    return num_i64(f->value[FORM_INCR], &by) || refuse_value(d->k, V2_INVALID_FIELD, FORM_INCR);
+}
+
+static bool read_extensions(struct keys_draft *d, const struct api_request *rq)
+{
+    bool reads = d->method == V2_M_GET || d->method == V2_M_HEAD;
+    bool watches = d->wait && !d->k->quorum;
+    if (form_has(&d->form, FORM_INCR) && !read_increment(d, rq))
+        return false;
+    return read_raw(d, rq) && (!reads || watches || (read_scope(d) && read_min_index(d))) &&
+           (!reads || read_timeout(d));
+}
+
+static bool has_condition(const struct form *f)
+{
+    return form_has(f, FORM_PREV_INDEX) || form_has(f, FORM_PREV_VALUE) ||
+           form_has(f, FORM_PREV_EXIST);
+}
+
+/* If-Match and If-None-Match of a write, as the parameters that they stand for. A condition that is
+ * not understood is refused: without it the write would be another one. */
+static bool read_write_tags(struct keys_draft *d, const struct api_request *rq)
+{
+    uint64_t match_index, none_index;
+    enum etag_kind match = etag_parse(rq->if_match, &match_index);
+    enum etag_kind none = etag_parse(rq->if_none_match, &none_index);
+    if (match != ETAG_ABSENT && none != ETAG_ABSENT)
+        return refuse(d->k, V2_INVALID_FIELD, "If-Match and If-None-Match exclude each other");
+    if (has_condition(&d->form))
+        return refuse(d->k, V2_INVALID_FIELD,
+                      "conditions can be headers or parameters, but not both");
+    if (d->method == V2_M_PUT && (match == ETAG_ANY || none == ETAG_ANY)) {
+        d->has_prev_exist = true;
+        d->prev_exist = match == ETAG_ANY;
+        return true;
+    }
+    if (none != ETAG_ABSENT)
+        return refuse(d->k, V2_INVALID_FIELD,
+                      "If-None-Match of a write can only be *, and only of a PUT");
+    if (d->method == V2_M_POST || match == ETAG_ANY || match == ETAG_UNKNOWN)
+        return refuse(d->k, V2_INVALID_FIELD,
+                      "If-Match takes one tag, as in \"12\", with PUT or DELETE; or * with PUT");
+    if (match == ETAG_EMPTY || match_index == 0) /* prevIndex=0 would be no condition */
+        return refuse(d->k, V2_TEST_FAILED, "no version has this tag");
+    d->prev_index = match_index;
+    return true;
+}
+
+static bool read_tags(struct keys_draft *d, const struct api_request *rq)
+{
+    struct keys_request *k = d->k;
+    if (rq->if_match.ptr == NULL && rq->if_none_match.ptr == NULL)
+        return true;
+    k->tagged = true;
+    if (rq->method != V2_M_GET && rq->method != V2_M_HEAD)
+        return read_write_tags(d, rq);
+    k->has_known = etag_parse(rq->if_none_match, &k->known) == ETAG_INDEX;
+    return true;
+}
+
+/* ---- the operation ---- */
 
 static void set_condition(const struct keys_draft *d, struct store_op *op)
 {
@@ -113,20 +295,11 @@ static void make_op(const struct keys_draft *d, struct store_op *op)
     }
 }
 
-struct span keys_without_slash(struct span path)
-{
-    if (path.len == 0)
-        return SPAN("/");
-    if (path.len > 1 && path.ptr[path.len - 1] == '/')
-        path.len--;
-    return path;
-}
-
 enum v2_code keys_parse(const struct api_request *rq, struct span key_path, struct span query,
                         struct keys_request *out)
 {
     struct keys_draft d = {.k = out, .method = rq->method};
-    *out = (struct keys_request){.path = keys_without_slash(key_path)};
+    *out = (struct keys_request){.path = api_key_of(key_path)};
 
     bool readable = form_read(rq, query, &d.form, &out->scratch, &out->cause);
     out->increments = form_has(&d.form, FORM_INCR);
@@ -135,8 +308,7 @@ enum v2_code keys_parse(const struct api_request *rq, struct span key_path, stru
     if (!read_indexes_and_flags(&d))
         return out->code;
     out->scope.depth = out->recursive ? RENDER_ALL : 1;
-    if ((d.form.extended && !keys_read_extensions(&d, rq)) || !read_conditions(&d) ||
-        !keys_read_tags(&d, rq))
+    if ((d.form.extended && !read_extensions(&d, rq)) || !read_conditions(&d) || !read_tags(&d, rq))
         return out->code;
 
     if (rq->method == V2_M_GET || rq->method == V2_M_HEAD) {

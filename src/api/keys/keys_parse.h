@@ -29,8 +29,6 @@ struct keys_request {
         scratch; /* decoded bytes: the other spans point into it, into the request or the query */
 };
 
-/* The key that a clean path names: "/" for none, and no slash at the end. */
-struct span keys_without_slash(struct span path);
 /* KEY_PATH: the decoded path behind /v2/keys, already clean. OUT is zeroed first; keys_request_fini
  * frees it. */
 enum v2_code keys_parse(const struct api_request *rq, struct span key_path, struct span query,

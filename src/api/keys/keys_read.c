@@ -1,18 +1,12 @@
 #include "api/keys/keys_read.h"
 
+#include "api/common/listing.h"
+#include "api/common/reply.h"
 #include "base/proto/limits.h"
 #include "data/codec/render.h"
 #include "data/store/read.h"
 
 #define WHOLE_BYTES_MAX 65536 /* larger listings leave in pieces */
-
-static void refuse_listing(struct api_reply *reply)
-{
-    api_reply_fini(reply);
-    api_error(reply, V2_RAFT_INTERNAL, SPAN("etcdserver: too many requests"), 0);
-    reply->status = 503;
-    reply->retry_after = true;
-}
 
 static void list(const struct api_call *call, const struct node *node, const struct keys_request *k,
                  struct api_result *out)
@@ -35,7 +29,7 @@ static void list(const struct api_call *call, const struct node *node, const str
         more = render_get_more(g, body, WHOLE_BYTES_MAX);
     render_get_free(g);
     if (more)
-        refuse_listing(&out->reply);
+        api_try_later(&out->reply, "etcdserver: too many requests");
 }
 
 /* What the client gets unless it has it already. */

@@ -6,7 +6,7 @@
  *   a directory, or keys   a listing: one walk (render_get), as JSON or with raw as lines */
 #pragma once
 
+#include "api/common/call.h"
 #include "api/keys/keys_parse.h"
-#include "api/route.h"
 
 void keys_read(const struct api_call *call, const struct keys_request *k, struct api_result *out);

@@ -1,8 +1,9 @@
 /* leases: /v2/leases. Keys that stay only while a client renews them. */
+#include "api/common/admit.h"
 #include "api/common/form.h"
-#include "api/common/identity.h"
-#include "api/keys/keys_parse.h"
-#include "api/route.h"
+#include "api/common/reply.h"
+#include "api/keys/keys.h"
+#include "api/keys/keys_write.h"
 
 #include "base/json/jsonw.h"
 #include "base/mem.h"
@@ -46,21 +47,19 @@ static void ask_engine(struct engine *e, struct api_result *out)
 }
 
 /* Whether the node that CREATED made is still there, and the caller may read it. */
-static bool is_shown(const struct version *v, const struct identity *who, struct span key,
-                     uint64_t created)
+static bool is_shown(const struct api_call *call, struct span key, uint64_t created)
 {
     const struct node *n;
     struct node_view view;
     size_t cause_len;
-    if (read_find(v, key, &n, &cause_len) != V2_OK)
+    if (read_find(view_version(call->view), key, &n, &cause_len) != V2_OK)
         return false;
     node_view(n, &view);
     return view.created == created &&
-           identity_may(who, &(struct grant_ask){.need = GRANT_READ, .key = key});
+           api_may(call, &(struct grant_ask){.need = GRANT_READ, .key = key});
 }
 
-static void add_lease(struct buf *b, const struct lease_view *l, const struct version *v,
-                      const struct identity *who)
+static void add_lease(struct buf *b, const struct lease_view *l, const struct api_call *call)
 {
     struct span rest = l->bound;
     struct lease_bound bound;
@@ -73,7 +72,7 @@ static void add_lease(struct buf *b, const struct lease_view *l, const struct ve
     buf_u64(b, l->ttl_s);
     buf_lit(b, ",\"keys\":[");
     while (lease_next_bound(&rest, &bound)) {
-        if (!is_shown(v, who, bound.key, bound.created))
+        if (!is_shown(call, bound.key, bound.created))
             continue;
         if (any)
             buf_char(b, ',');
@@ -83,8 +82,7 @@ static void add_lease(struct buf *b, const struct lease_view *l, const struct ve
     buf_lit(b, "]}");
 }
 
-static void show_list(const struct api_call *call, const struct identity *who,
-                      struct api_result *out)
+static void show_list(const struct api_call *call, struct api_result *out)
 {
     struct taken_leases *l = CP_CONTAINER_OF(call->rq->taken, struct taken_leases, taken);
     const struct version *v = view_version(call->view);
@@ -94,12 +92,12 @@ static void show_list(const struct api_call *call, const struct identity *who,
     buf_lit(b, "{\"leases\":[");
     for (uint32_t i = 0; i < l->list.n; i++) {
         struct lease_view lease = lease_list_get(&l->list, i);
-        if (!is_shown(v, who, lease.key, lease.created))
+        if (!is_shown(call, lease.key, lease.created))
             continue;
         if (any)
             buf_char(b, ',');
         any = true;
-        add_lease(b, &lease, v, who);
+        add_lease(b, &lease, call);
     }
     buf_lit(b, "]}\n");
     out->reply.status = 200;
@@ -110,14 +108,12 @@ static void show_list(const struct api_call *call, const struct identity *who,
 
 static void list(const struct api_call *call, struct api_result *out)
 {
-    struct identity who;
-    if (!identity_find(call, &who, out))
+    if (!api_identify(call, out))
         return;
     if (call->rq->taken == NULL)
         ask_engine(call->api->engine, out);
     else
-        show_list(call, &who, out);
-    identity_end(&who);
+        show_list(call, out);
 }
 
 /* ---- one lease ---- */
@@ -151,14 +147,14 @@ static bool read_fields(const struct form *f, struct lease_op *op, struct api_re
 static void change(const struct api_call *call, enum lease_verb verb, struct api_result *out)
 {
     struct command c = {.kind = COMMAND_LEASE,
-                        .lease = {.verb = verb, .key = keys_without_slash(call->path)}};
+                        .lease = {.verb = verb, .key = api_key_of(call->path)}};
     struct buf scratch = {0}, cause = {0};
     struct form form;
     if (!form_read(call->rq, call->query, &form, &scratch, &cause))
         api_error(&out->reply, V2_INVALID_FORM, buf_as_span(&cause), 0);
     else if (read_fields(&form, &c.lease, &out->reply) &&
              api_admit(call, &(struct grant_ask){.need = GRANT_WRITE, .key = call->path}, out))
-        (void)api_propose(out, &c);
+        (void)api_propose(call, &c, keys_write_reply, out);
     buf_fini(&scratch);
     buf_fini(&cause);
 }
@@ -166,11 +162,10 @@ static void change(const struct api_call *call, enum lease_verb verb, struct api
 void leases_handle(const struct api_call *call, struct api_result *out)
 {
     enum v2_method method = call->rq->method;
-    if (api_refuse_foreign(call, out) || keys_refuse_too_deep(call, out))
+    if (api_refuse_foreign(call, out) || api_refuse_long_key(call, out))
         return;
     if (method == V2_M_GET && call->path.len > 1) {
-        api_fixed(&out->reply, 405, API_TYPE_TEXT_NOSNIFF, SPAN("Method Not Allowed\n"));
-        out->reply.allow = "POST,PUT,DELETE";
+        api_not_allowed(&out->reply, "POST,PUT,DELETE");
     } else if (method == V2_M_GET) {
         list(call, out);
     } else {

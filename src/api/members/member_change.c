@@ -1,6 +1,9 @@
 /* member_change: a request to add, move or remove a member: judged as v2 does, proposed, answered.
  */
+#include "api/common/reply.h"
 #include "api/common/roll.h"
+#include "api/common/write.h"
+#include "api/members/members.h"
 
 #include "base/clock.h"
 #include "base/hex.h"
@@ -220,6 +223,11 @@ static const char *cannot_remove(const struct api *a, const struct roll *t, uint
     return h.connected < 1 + h.n / 2 ? "unhealthy cluster: the others are too few" STRICT : NULL;
 }
 
+static enum command_kind kind_of(const struct proposal *p)
+{
+    return (enum command_kind)CP_CONTAINER_OF(p, const struct api_write, proposal)->variant;
+}
+
 /* Engine thread. Members that are just coming back are waited for. */
 static const char *objection(const struct proposal *p)
 {
@@ -227,12 +235,64 @@ static const char *objection(const struct proposal *p)
     struct roll t;
     roll_read(&t, a->engine);
     const char *why =
-        p->kind == COMMAND_MEMBER_ADD ? cannot_add(a, &t) : cannot_remove(a, &t, p->member.id);
+        kind_of(p) == COMMAND_MEMBER_ADD ? cannot_add(a, &t) : cannot_remove(a, &t, p->member.id);
     roll_fini(&t);
     return why;
 }
 
 /* ---- on its way, and back ---- */
+
+static void say_id(struct api_reply *reply, int status, const char *text, uint64_t id)
+{
+    struct buf b = {0};
+    buf_printf(&b, "%s: %" PRIx64, text, id);
+    api_message(reply, status, buf_as_span(&b));
+    buf_fini(&b);
+}
+
+static void done(const struct proposal *p, struct api_reply *reply)
+{
+    struct roll_row row;
+    if (kind_of(p) != COMMAND_MEMBER_ADD) {
+        reply->status = 204;
+        return;
+    }
+    roll_row_read(&row, p->member.id, p->member.info);
+    reply->status = 201;
+    reply->type = API_TYPE_JSON;
+    roll_render(&reply->body, &row);
+    buf_char(&reply->body, '\n');
+}
+
+static void refused(const struct proposal *p, struct api_reply *reply)
+{
+    enum member_outcome why = (enum member_outcome)p->member.outcome;
+    if (p->code != V2_OK)
+        log_warn("members.refused", LOG_S("change", member_command_name(kind_of(p))),
+                 LOG_SPAN("reason", buf_as_span(&p->cause)));
+    if (p->code == V2_OK && why == MEMBER_URL_EXISTS)
+        api_message(reply, 409, SPAN("membership: peerURL exists"));
+    else if (p->code == V2_OK && why == MEMBER_EXISTS)
+        api_message(reply, 409, SPAN("membership: ID exists"));
+    else if (p->code == V2_OK && why == MEMBER_UNKNOWN)
+        say_id(reply, 404, "No such member", p->member.id);
+    else if (p->code == V2_OK && why == MEMBER_GONE && kind_of(p) == COMMAND_MEMBER_REMOVE)
+        say_id(reply, 410, "Member permanently removed", p->member.id);
+    else if (p->cause.len > 0)
+        api_message(reply, 500, buf_as_span(&p->cause));
+    else /* quirk: a removed member's new URLs */
+        api_message(reply, 500, SPAN("Internal Server Error"));
+}
+
+static void member_change_reply(struct api_write *write, struct api_reply *reply)
+{
+    const struct proposal *p = &write->proposal;
+    if (p->code == V2_OK && p->member.outcome == MEMBER_DONE)
+        done(p, reply);
+    else
+        refused(p, reply);
+    reply->cluster_id = true;
+}
 
 static void propose(const struct api_call *call, struct change *c, struct api_result *out)
 {
@@ -249,64 +309,15 @@ static void propose(const struct api_call *call, struct change *c, struct api_re
     if (call->rq->method == V2_M_POST)
         m->id = etcd_member_id(m->peer_urls, m->n_peer_urls, SPAN(""),
                                engine_now_ns(call->api->engine) / NS_PER_S);
-    struct proposal *p = api_propose(out, &command);
-    if (p == NULL || !call->api->strict_reconfig || command.kind == COMMAND_MEMBER_UPDATE)
+    struct api_write *write = api_propose(call, &command, member_change_reply, out);
+    if (write == NULL)
         return;
-    p->objection = objection;
-    p->judge = call->api;
-    p->member.id = c->id;
-}
-
-static void say_id(struct api_reply *reply, int status, const char *text, uint64_t id)
-{
-    struct buf b = {0};
-    buf_printf(&b, "%s: %" PRIx64, text, id);
-    api_message(reply, status, buf_as_span(&b));
-    buf_fini(&b);
-}
-
-static void done(const struct proposal *p, struct api_reply *reply)
-{
-    struct roll_row row;
-    if (p->kind != COMMAND_MEMBER_ADD) {
-        reply->status = 204;
+    write->variant = command.kind;
+    if (!call->api->strict_reconfig || command.kind == COMMAND_MEMBER_UPDATE)
         return;
-    }
-    roll_row_read(&row, p->member.id, p->member.info);
-    reply->status = 201;
-    reply->type = API_TYPE_JSON;
-    roll_render(&reply->body, &row);
-    buf_char(&reply->body, '\n');
-}
-
-static void refused(const struct proposal *p, struct api_reply *reply)
-{
-    enum member_outcome why = (enum member_outcome)p->member.outcome;
-    if (p->code != V2_OK)
-        log_warn("members.refused",
-                 LOG_S("change", member_command_name((enum command_kind)p->kind)),
-                 LOG_SPAN("reason", buf_as_span(&p->cause)));
-    if (p->code == V2_OK && why == MEMBER_URL_EXISTS)
-        api_message(reply, 409, SPAN("membership: peerURL exists"));
-    else if (p->code == V2_OK && why == MEMBER_EXISTS)
-        api_message(reply, 409, SPAN("membership: ID exists"));
-    else if (p->code == V2_OK && why == MEMBER_UNKNOWN)
-        say_id(reply, 404, "No such member", p->member.id);
-    else if (p->code == V2_OK && why == MEMBER_GONE && p->kind == COMMAND_MEMBER_REMOVE)
-        say_id(reply, 410, "Member permanently removed", p->member.id);
-    else if (p->cause.len > 0)
-        api_message(reply, 500, buf_as_span(&p->cause));
-    else /* quirk: a removed member's new URLs */
-        api_message(reply, 500, SPAN("Internal Server Error"));
-}
-
-void member_change_reply(const struct proposal *p, struct api_reply *reply)
-{
-    if (p->code == V2_OK && p->member.outcome == MEMBER_DONE)
-        done(p, reply);
-    else
-        refused(p, reply);
-    reply->cluster_id = true;
+    write->proposal.objection = objection;
+    write->proposal.judge = call->api;
+    write->proposal.member.id = c->id;
 }
 
 void member_change(const struct api_call *call, struct span name, struct api_result *out)

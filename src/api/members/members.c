@@ -1,5 +1,7 @@
 /* members: /v2/members and /v2/machines: who is in the cluster, for clients and for other members.
  */
+#include "api/members/members.h"
+#include "api/common/reply.h"
 #include "api/common/roll.h"
 
 #include "base/json/jsonw.h"
@@ -42,7 +44,7 @@ static void show_leader(const struct roll *t, struct engine *e, struct api_reply
     buf_char(&reply->body, '\n');
 }
 
-void members_handle(const struct api_call *call, struct api_result *out)
+static void members_handle(const struct api_call *call, struct api_result *out)
 {
     struct api_reply *reply = &out->reply;
     struct span name = span_starts(call->path, SPAN("/")) ? span_from(call->path, 1) : call->path;
@@ -92,7 +94,7 @@ void api_members_for_peers(struct engine *e, struct buf *b)
     roll_fini(&t);
 }
 
-void machines_handle(const struct api_call *call, struct api_result *out)
+static void machines_handle(const struct api_call *call, struct api_result *out)
 {
     struct roll t;
     struct span urls[LIMIT_MEMBERS * COMMAND_MEMBER_URLS];
@@ -111,3 +113,12 @@ void machines_handle(const struct api_call *call, struct api_result *out)
     }
     roll_fini(&t);
 }
+
+const struct api_route members_routes[] = {
+    {"/v2/members", members_handle, ACCESS_PUBLIC,
+     ROUTE_GET | ROUTE_POST | ROUTE_DELETE | ROUTE_PUT | ROUTE_BELOW, "GET,POST,DELETE,PUT"},
+    {"/v2/machines", machines_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD, "GET,HEAD"},
+    {"/new", new_token_handle, ACCESS_BY_HANDLER, ROUTE_GET | ROUTE_PUT | ROUTE_POST,
+     "GET,PUT,POST"},
+    {0},
+};

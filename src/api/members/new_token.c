@@ -1,10 +1,12 @@
-/* A request has one write on its way. /new needs two: the directory, which expires, and the size of
+/* /new makes a token: a directory below which the members of a new cluster find each other.
+ * A request has one write on its way. /new needs two: the directory, which expires, and the size of
  * the cluster in it. The first goes straight to the engine; the second, the request's own, objects
  * until the first is done. So a token without a size may be left behind, but none that stays. */
-#include "api/members/new_token.h"
-
+#include "api/common/admit.h"
 #include "api/common/mime.h"
-#include "api/route.h"
+#include "api/common/reply.h"
+#include "api/common/write.h"
+#include "api/members/members.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -76,18 +78,40 @@ static const char *objection(const struct proposal *p)
     return atomic_load(&t->directory) == DIRECTORY_MADE ? NULL : "etcdserver: request timed out";
 }
 
+static void directory_reply(struct api_write *write, struct api_reply *out)
+{
+    (void)api_write_begin_reply(write, out); /* only a refusal is passed on */
+}
+
+static void size_reply(struct api_write *write, struct api_reply *out)
+{
+    struct new_token *t = write->proposal.judge;
+    if (write->proposal.code == V2_OK) {
+        out->status = 200;
+        out->type = API_TYPE_TEXT;
+        buf_span(&out->body, buf_as_span(&t->url));
+    } else if (atomic_load(&t->directory) == DIRECTORY_FAILED) {
+        *out = t->refusal;
+        t->refusal = (struct api_reply){0};
+    } else {
+        (void)api_write_begin_reply(write, out);
+    }
+    out->changed = true;
+    release(t);
+}
+
 /* Engine thread. */
 static void on_directory(struct proposal *p)
 {
     struct new_token *t = p->owner;
     bool made = p->code == V2_OK;
-    api_proposal_reply(NULL, &p, true, &t->refusal);
+    api_write_reply(&p, &t->refusal);
     atomic_store(&t->directory, made ? DIRECTORY_MADE : DIRECTORY_FAILED);
     release(t);
 }
 
 /* False: too many writes wait. */
-static bool make_directory(struct engine *engine, struct new_token *t, struct span path)
+static bool make_directory(const struct api_call *call, struct new_token *t, struct span path)
 {
     struct command c = {.kind = COMMAND_STORE,
                         .op = {.verb = OP_PUT,
@@ -96,19 +120,21 @@ static bool make_directory(struct engine *engine, struct new_token *t, struct sp
                                .ttl_s = TTL_S,
                                .path = path}};
     struct api_result first = {.outcome = API_REPLY};
-    struct proposal *p = api_propose(&first, &c);
-    CP_ASSERT(p != NULL);
+    struct api_write *write = api_propose(call, &c, directory_reply, &first);
+    CP_ASSERT(write != NULL);
+    struct proposal *p = &write->proposal;
     p->owner = t;
     p->done = on_directory;
-    if (engine_propose(engine, &p))
+    if (engine_propose(call->api->engine, &p))
         return true;
     p->code = V2_RAFT_INTERNAL;
-    api_proposal_reply(NULL, &p, true, &first.reply);
+    api_write_reply(&p, &first.reply);
     api_reply_fini(&first.reply);
     return false;
 }
 
-static void write_size(struct new_token *t, struct buf *path, uint64_t size, struct api_result *out)
+static void write_size(const struct api_call *call, struct new_token *t, struct buf *path,
+                       uint64_t size, struct api_result *out)
 {
     struct buf value = {0};
     buf_lit(path, "/_config/size");
@@ -116,10 +142,10 @@ static void write_size(struct new_token *t, struct buf *path, uint64_t size, str
     struct command c = {
         .kind = COMMAND_STORE,
         .op = {.verb = OP_PUT, .path = buf_as_span(path), .value = buf_as_span(&value)}};
-    struct proposal *p = api_propose(out, &c);
-    CP_ASSERT(p != NULL);
-    p->objection = objection;
-    p->judge = t;
+    struct api_write *write = api_propose(call, &c, size_reply, out);
+    CP_ASSERT(write != NULL);
+    write->proposal.objection = objection;
+    write->proposal.judge = t;
     buf_fini(&value);
 }
 
@@ -131,32 +157,13 @@ static void make(const struct api_call *call, struct buf *path, uint64_t size,
     buf_span(&t->url, call->api->client_url);
     buf_lit(&t->url, "/v2/keys");
     buf_span(&t->url, buf_as_span(path));
-    if (make_directory(call->api->engine, t, buf_as_span(path))) {
-        write_size(t, path, size, out);
+    if (make_directory(call, t, buf_as_span(path))) {
+        write_size(call, t, path, size, out);
         return;
     }
     atomic_store(&t->holders, 1);
     release(t);
-    api_error(&out->reply, V2_RAFT_INTERNAL, SPAN("etcdserver: too many requests"), 0);
-    out->reply.status = 503;
-    out->reply.retry_after = true;
-}
-
-void new_token_reply(struct new_token *t, struct api_reply *out)
-{
-    if (out->status < 400) {
-        api_reply_fini(out);
-        out->status = 200;
-        out->type = API_TYPE_TEXT;
-        out->body = t->url;
-        t->url = (struct buf){0};
-    } else if (atomic_load(&t->directory) == DIRECTORY_FAILED) {
-        api_reply_fini(out);
-        *out = t->refusal;
-        t->refusal = (struct api_reply){0};
-    }
-    out->changed = true;
-    release(t);
+    api_try_later(&out->reply, "etcdserver: too many requests");
 }
 
 void new_token_handle(const struct api_call *call, struct api_result *out)

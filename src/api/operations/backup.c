@@ -1,7 +1,9 @@
 /* backup: GET /v2/backup, a snapshot of the newest state. Only the engine knows all that belongs to
  * one: it makes the dump as soon as a quorum read may run, so that the dump holds every write that
  * was acknowledged before. */
-#include "api/route.h"
+#include "api/common/listing.h"
+#include "api/common/reply.h"
+#include "api/operations/operations.h"
 
 #include "base/mem.h"
 #include "data/codec/dump.h"

@@ -1,6 +1,7 @@
 /* debug: /debug/vars and /config/local/log: what etcd shows and lets change for whoever looks for a
  * fault. */
-#include "api/route.h"
+#include "api/common/reply.h"
+#include "api/operations/operations.h"
 
 #include "base/file.h"
 #include "base/json/gojson.h"

@@ -1,8 +1,9 @@
 /* health: is this member well? /health as etcd has it; /livez (would a restart help?) and /readyz
  * (should requests come here?) as etcd 3.5 and Kubernetes have them, with ?verbose and ?exclude=.
  */
+#include "api/common/reply.h"
 #include "api/common/roll.h"
-#include "api/route.h"
+#include "api/operations/operations.h"
 
 #include "base/proto/url.h"
 

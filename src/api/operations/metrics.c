@@ -1,6 +1,6 @@
 /* metrics: /metrics in the text form of Prometheus: what the engine, the log and the tree tell,
  * under etcd's names where the meaning is the same, else as copse_*. */
-#include "api/route.h"
+#include "api/operations/operations.h"
 
 #include "api/operations/server.h"
 #include "base/metric.h"

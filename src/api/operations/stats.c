@@ -1,5 +1,6 @@
 /* stats: /v2/stats: what a member has counted, and who it follows. */
-#include "api/route.h"
+#include "api/common/reply.h"
+#include "api/operations/operations.h"
 
 #include "base/clock.h"
 #include "base/json/jsonw.h"

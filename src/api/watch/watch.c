@@ -1,7 +1,7 @@
 /* watch: GET /v2/watch, from its parameters to a watch_spec. */
-#include "api/route.h"
+#include "api/watch/watch.h"
 
-#include "base/mem.h"
+#include "api/common/admit.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/url.h"
@@ -143,16 +143,7 @@ static bool waits(const struct watch_request *w, const struct api_call *call,
     uint64_t index = version_index(view_version(call->view));
     bool ahead = w->since != WATCH_FROM_NOW && w->since > index;
     bool quorum = w->quorum || (call->api->quorum_reads && !w->has_min_index);
-    if (call->rq->confirmed)
-        return false;
-    bool asks = (ahead || quorum) && !engine_decides_alone(call->api->engine);
-    if (!asks && w->min_index <= index)
-        return false;
-    out->read = mem_zalloc(sizeof *out->read);
-    out->read->any_state = !asks;
-    out->read->min_index = w->min_index;
-    out->outcome = API_READ;
-    return true;
+    return api_waits(call, ahead || quorum, w->min_index, out);
 }
 
 static void finish(const struct watch_request *w, const struct api_call *call,
@@ -173,7 +164,7 @@ static void finish(const struct watch_request *w, const struct api_call *call,
     out->outcome = API_WATCH;
 }
 
-void watch_handle(const struct api_call *call, struct api_result *out)
+static void watch_handle(const struct api_call *call, struct api_result *out)
 {
     struct watch_request w = {.spec = &out->watch, .reply = &out->reply};
     if (parse(&w, call) && admit(&w, call, out) && !waits(&w, call, out))
@@ -182,3 +173,8 @@ void watch_handle(const struct api_call *call, struct api_result *out)
         watch_spec_fini(&out->watch);
     buf_fini(&w.text);
 }
+
+const struct api_route watch_routes[] = {
+    {"/v2/watch", watch_handle, ACCESS_BY_HANDLER, ROUTE_GET, "GET"},
+    {0},
+};

@@ -23,6 +23,9 @@ extern struct engine engine;
 extern struct api api;
 void api_setup(void);
 void api_teardown(void);
+/* Handles a request that needs no wait, or is a write. */
+struct api_reply reply_to(const struct api_request *rq);
+struct span body_of(const struct api_reply *r);
 
 #define FORM_TYPE "application/x-www-form-urlencoded"
 

@@ -2,8 +2,6 @@
  * say beyond the recorded cases. */
 #include "test_api.h"
 
-#include "base/mem.h"
-#include "data/codec/command.h"
 #include "data/store/account.h"
 
 #include <pthread.h>
@@ -14,17 +12,12 @@
 
 static void apply(struct account_op op)
 {
-    struct command c = {.kind = COMMAND_ACCOUNT, .account = op};
-    struct proposal *p = mem_zalloc(sizeof(*p));
-    p->command = command_encode(&c);
-    p->kind = COMMAND_ACCOUNT;
-    p->account.verb = (int)op.verb;
-    buf_span(&p->account.name, op.name);
-    fake_engine_apply(&engine, p);
-    struct api_reply r;
-    api_proposal_reply(&api, &p, false, &r);
-    ck_assert_msg(r.status < 300, "setting up: %d", r.status);
-    api_reply_fini(&r);
+    struct account_result r;
+    account_apply(store_accounts(engine.store), &op, &r);
+    ck_assert_ptr_nonnull(r.after);
+    (void)store_burn(engine.store);
+    store_set_accounts(engine.store, r.after);
+    store_publish(engine.store);
 }
 
 static struct texts texts(struct buf *packed, const char *text)
@@ -120,7 +113,7 @@ static int ask(struct api_request rq, struct buf *body)
     secret_free(secret);
     if (out.outcome == API_PROPOSE) {
         fake_engine_apply(&engine, out.proposal);
-        api_proposal_reply(&api, &out.proposal, out.no_value, &out.reply);
+        api_write_reply(&out.proposal, &out.reply);
     } else if (out.outcome == API_WATCH) {
         watch_spec_fini(&out.watch);
         return 200;
@@ -280,16 +273,10 @@ END_TEST
 
 static void set_key(const char *value)
 {
-    struct command c = {
-        .kind = COMMAND_STORE,
-        .op = {.verb = OP_PUT, .path = SPAN("/a/x"), .value = span_of(value)},
-    };
-    struct proposal *p = mem_zalloc(sizeof(*p));
-    p->command = command_encode(&c);
-    fake_engine_apply(&engine, p);
-    struct api_reply r;
-    api_proposal_reply(&api, &p, false, &r);
-    api_reply_fini(&r);
+    struct store_op op = {.verb = OP_PUT, .path = SPAN("/a/x"), .value = span_of(value)};
+    struct store_result r;
+    ck_assert_int_eq(store_apply(engine.store, &op, engine.now_ns, &r), V2_OK);
+    store_publish(engine.store);
 }
 
 static void revoke_then_write(void)
@@ -376,7 +363,7 @@ START_TEST(enabling_warns_of_an_open_guest)
         struct api_result out;
         api_handle(&api, 0, &rq, &out);
         fake_engine_apply(&engine, out.proposal);
-        api_proposal_reply(&api, &out.proposal, false, &out.reply);
+        api_write_reply(&out.proposal, &out.reply);
         ck_assert_int_eq(out.reply.status, 200);
         ck_assert_uint_eq(out.reply.body.len, 0);
         ck_assert((out.reply.warning != NULL) == open[i]);

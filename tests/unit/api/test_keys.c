@@ -1,7 +1,7 @@
 /* /v2/keys from request to reply: the real store behind a fake engine. */
 #include "test_api.h"
 
-#include "api/route.h"
+#include "api/common/write.h"
 #include "base/proto/limits.h"
 #include "data/codec/command.h"
 
@@ -18,24 +18,13 @@ static void handle(enum v2_method method, const char *target, const char *body,
     api_handle(&api, 3, &rq, out);
 }
 
-static struct span body_of(const struct api_reply *r)
-{
-    return r->event != NULL ? event_json(r->event) : buf_as_span(&r->body);
-}
-
 /* Sends a request and, when it is a write, what follows; the reply as "status headers body". */
 static struct api_reply answer(enum v2_method method, const char *target, const char *body)
 {
-    struct api_result out;
-    handle(method, target, body, &out);
-    if (out.outcome == API_PROPOSE) {
-        fake_engine_apply(&engine, out.proposal);
-        api_proposal_reply(&api, &out.proposal, out.no_value, &out.reply);
-        ck_assert_ptr_null(out.proposal);
-    } else {
-        ck_assert_int_eq(out.outcome, API_REPLY);
-    }
-    return out.reply;
+    return reply_to(&(struct api_request){.method = method,
+                                          .target = span_of(target),
+                                          .content_type = SPAN(FORM_TYPE),
+                                          .body = span_of(body)});
 }
 
 static void expect(enum v2_method method, const char *target, const char *body, int status,
@@ -166,7 +155,7 @@ START_TEST(refused_by_consensus)
     out.proposal->code = V2_RAFT_INTERNAL;
     out.proposal->etcd_index = 17;
     buf_lit(&out.proposal->cause, "etcdserver: request timed out");
-    api_proposal_reply(&api, &out.proposal, out.no_value, &out.reply);
+    api_write_reply(&out.proposal, &out.reply);
     ck_assert_int_eq(out.reply.status, 500);
     ck_assert(out.reply.has_etcd_index && out.reply.etcd_index == 0 && !out.reply.has_raft);
     same_text("timeout", body_of(&out.reply),
@@ -324,19 +313,13 @@ START_TEST(what_no_member_could_read_is_refused)
 {
     struct command c = {.kind = COMMAND_STORE, .op = {.verb = OP_PUT, .path = SPAN("/a//b")}};
     struct api_result out = {0};
+    struct view view = {.engine = &engine};
 
-    ck_assert_ptr_null(api_propose(&out, &c));
+    ck_assert_ptr_null(api_propose(&(struct api_call){.api = &api, .view = &view}, &c, NULL, &out));
+    view_end(&view);
     ck_assert_int_eq(out.outcome, API_REPLY);
     ck_assert_int_eq(out.reply.status, 500);
     same_text("body", buf_as_span(&out.reply.body), "{\"message\":\"Internal Server Error\"}");
-    api_reply_fini(&out.reply);
-
-    c.op.path = SPAN("/a/b");
-    struct proposal *p = api_propose(&out, &c);
-    ck_assert_ptr_nonnull(p);
-    fake_engine_apply(&engine, p);
-    api_proposal_reply(&api, &p, false, &out.reply);
-    ck_assert_int_eq(out.reply.status, 201);
     api_reply_fini(&out.reply);
 }
 END_TEST

@@ -24,22 +24,11 @@ static struct api_reply ask(enum v2_method method, const char *target, const cha
                             const char *body)
 {
     struct api_request rq = {.method = method, .target = span_of(target)};
-    struct api_result out;
     if (type != NULL)
         rq.content_type = span_of(type);
     if (body != NULL)
         rq.body = span_of(body);
-    api_handle(&api, 0, &rq, &out);
-    if (out.outcome == API_PROPOSE) {
-        fake_engine_apply(&engine, out.proposal);
-        api_proposal_reply(&api, &out.proposal, out.no_value, &out.reply);
-    }
-    return out.reply;
-}
-
-static struct span body_of(const struct api_reply *r)
-{
-    return r->fixed.ptr != NULL ? r->fixed : buf_as_span(&r->body);
+    return reply_to(&rq);
 }
 
 static const struct {

@@ -19,13 +19,7 @@ static struct api_reply ask(enum v2_method method, const char *target, const cha
                              .target = span_of(target),
                              .content_type = SPAN(FORM_TYPE),
                              .body = span_of(form)};
-    struct api_result out;
-    api_handle(&api, 0, &rq, &out);
-    if (out.outcome == API_PROPOSE) {
-        fake_engine_apply(&engine, out.proposal);
-        api_proposal_reply(&api, &out.proposal, out.no_value, &out.reply);
-    }
-    return out.reply;
+    return reply_to(&rq);
 }
 
 /* The node at PATH below the token that R names. */
@@ -124,7 +118,7 @@ START_TEST(no_size)
     ck_assert_int_eq(out.outcome, API_PROPOSE);
     out.proposal->code = V2_RAFT_INTERNAL;
     buf_lit(&out.proposal->cause, "etcdserver: server stopped");
-    api_proposal_reply(&api, &out.proposal, out.no_value, &out.reply);
+    api_write_reply(&out.proposal, &out.reply);
     ck_assert_int_eq(out.reply.status, 500);
     api_reply_fini(&out.reply);
 }

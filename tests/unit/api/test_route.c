@@ -70,11 +70,6 @@ static const struct {
      "{\"etcdserver\":\"3.4.23\",\"etcdcluster\":\"3.4.0\"}", "", NULL},
 };
 
-static struct span body_of(const struct api_reply *r)
-{
-    return r->fixed.ptr != NULL ? r->fixed : buf_as_span(&r->body);
-}
-
 START_TEST(routes)
 {
     struct engine e;

@@ -25,7 +25,7 @@ static void ask(enum v2_method method, const char *target)
     api_handle(&api, 0, &rq, &out);
     if (out.outcome == API_PROPOSE) {
         fake_engine_apply(&engine, out.proposal);
-        api_proposal_reply(&api, &out.proposal, out.no_value, &out.reply);
+        api_write_reply(&out.proposal, &out.reply);
     }
     watch_spec_fini(&out.watch);
     api_reply_fini(&out.reply);

@@ -1,24 +1,16 @@
 /* What /v2/keys has beyond v2: values as they are, conditions in headers, parts of listings. */
 #include "test_api.h"
 
-#include "api/keys/etag.h"
+#include "api/common/etag.h"
 
 #include <stdio.h>
 
 /* Sends RQ, and what follows when it is a write. */
 static struct api_reply answer(struct api_request rq)
 {
-    struct api_result out;
     if (rq.content_type.ptr == NULL)
         rq.content_type = SPAN(FORM_TYPE);
-    api_handle(&api, 3, &rq, &out);
-    if (out.outcome == API_PROPOSE) {
-        fake_engine_apply(&engine, out.proposal);
-        api_proposal_reply(&api, &out.proposal, out.no_value, &out.reply);
-    } else {
-        ck_assert_int_eq(out.outcome, API_REPLY);
-    }
-    return out.reply;
+    return reply_to(&rq);
 }
 
 static void put(const char *target, const char *body)

@@ -1,4 +1,4 @@
-#include "api/keys/etag.h"
+#include "api/common/etag.h"
 
 #include "base/num.h"
 

@@ -1,0 +1,14 @@
+/* Who is calling, and whether they may. The caller is identified once, and kept in the view.
+ * Where a function with `out` returns false, `out` has a refusal, or a password to check first. */
+#pragma once
+
+#include "api/common/call.h"
+
+bool api_admit(const struct api_call *call, const struct grant_ask *ask, struct api_result *out);
+/* The same for a watch: sets `right`. */
+bool api_admit_watch(const struct api_call *call, const struct grant_ask *ask, struct right *right,
+                     struct api_result *out);
+/* Admits all but those with wrong credentials. */
+bool api_identify(const struct api_call *call, struct api_result *out);
+/* Whether a caller who was admitted has this right, too. */
+bool api_may(const struct api_call *call, const struct grant_ask *ask);

@@ -1,0 +1,52 @@
+#include "api/common/call.h"
+
+#include "api/common/reply.h"
+#include "base/mem.h"
+#include "data/store/read.h"
+
+bool api_waits(const struct api_call *call, bool quorum, uint64_t min_index, struct api_result *out)
+{
+    if (call->rq->confirmed)
+        return false;
+    quorum = quorum && !engine_decides_alone(call->api->engine);
+    if (!quorum && min_index <= version_index(view_version(call->view)))
+        return false;
+    out->read = mem_zalloc(sizeof *out->read);
+    out->read->any_state = !quorum;
+    out->read->min_index = min_index;
+    out->outcome = API_READ;
+    return true;
+}
+
+struct span api_key_of(struct span path)
+{
+    if (path.len == 0)
+        return SPAN("/");
+    if (path.len > 1 && path.ptr[path.len - 1] == '/')
+        path.len--;
+    return path;
+}
+
+bool api_refuse_long_key(const struct api_call *call, struct api_result *out)
+{
+    size_t names = 0;
+    for (size_t i = 0; i + 1 < call->path.len; i++)
+        names += call->path.ptr[i] == '/';
+    if (call->path.len <= LIMIT_PATH_BYTES && names <= LIMIT_PATH_DEPTH)
+        return false;
+    out->reply.status = 414;
+    out->reply.type = API_TYPE_TEXT_NOSNIFF;
+    buf_printf(&out->reply.body, "Request URI Too Long: a key may have %d bytes and %d names\n",
+               LIMIT_PATH_BYTES, LIMIT_PATH_DEPTH);
+    return true;
+}
+
+/* Other methods are asked for first by browsers, and --cors answers that. */
+bool api_refuse_foreign(const struct api_call *call, struct api_result *out)
+{
+    bool refused = call->rq->foreign && call->rq->method == V2_M_POST;
+    if (refused)
+        api_message(&out->reply, 403,
+                    SPAN("a web page of another origin may not write here: allow it with --cors"));
+    return refused;
+}

@@ -1,0 +1,59 @@
+/* What a feature of the API is built from. A feature is a folder that exports a table of routes;
+ * api/route.c lists these tables. A handler admits the caller (admit.h), and then replies
+ * (reply.h), proposes a write (write.h), or waits for the engine and is called again. */
+#pragma once
+
+#include "api/api.h"
+#include "api/common/view.h"
+#include "data/auth/grant.h"
+
+struct api_call {
+    struct api *api;
+    const struct api_request *rq;
+    struct view *view;
+    struct span path; /* decoded and clean: what follows the route's path */
+    struct span query;
+};
+
+typedef void api_handler(const struct api_call *call, struct api_result *out);
+
+enum api_route_flags {
+    /* Bits 0 to 7 are methods. */
+    ROUTE_GET = 1u << V2_M_GET,
+    ROUTE_HEAD = 1u << V2_M_HEAD,
+    ROUTE_PUT = 1u << V2_M_PUT,
+    ROUTE_POST = 1u << V2_M_POST,
+    ROUTE_DELETE = 1u << V2_M_DELETE,
+    ROUTE_PATCH = 1u << V2_M_PATCH,
+    ROUTE_ANY_METHOD = 0xff,
+    ROUTE_BELOW = 1u << 8,  /* also matches the paths below its own */
+    ROUTE_HEALTH = 1u << 9, /* also served with api.health_only */
+};
+
+enum api_access {
+    ACCESS_ROOT,
+    ACCESS_PUBLIC,     /* everybody may read, and root may write */
+    ACCESS_BY_HANDLER, /* depends on the request: the handler calls api_admit */
+};
+
+/* A table ends with a route without a path. */
+struct api_route {
+    const char *path;
+    api_handler *handle;
+    enum api_access access;
+    unsigned flags;
+    const char *allow; /* the Allow header of a 405 */
+};
+
+/* Makes the request wait until the view is linearizable, if `quorum` is set, and has reached
+ * `min_index`. Returns false if there is nothing to wait for. Otherwise out->read is set. */
+bool api_waits(const struct api_call *call, bool quorum, uint64_t min_index,
+               struct api_result *out);
+
+/* The key that a clean path names: "/" for an empty one, and no slash at the end. */
+struct span api_key_of(struct span path);
+
+/* These return true if they have refused the request. */
+bool api_refuse_long_key(const struct api_call *call, struct api_result *out);
+/* A POST from a page of another site. */
+bool api_refuse_foreign(const struct api_call *call, struct api_result *out);

@@ -1,0 +1,10 @@
+/* A body that is rendered piece by piece, from a version that stays pinned. */
+#pragma once
+
+#include "api/common/call.h"
+
+/* Takes the pin of the view, `g`, and `first`, which `g` has rendered already. Returns NULL and
+ * takes nothing if too many versions are pinned. */
+struct api_listing *listing_new(struct view *view, struct render_get *g, struct buf *first);
+/* Takes the dump and its pin. */
+struct api_listing *listing_of_dump(struct store *s, const struct engine_dump *d);

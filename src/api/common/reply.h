@@ -1,0 +1,15 @@
+/* Replies that several features give. api_error is in api/api.h. */
+#pragma once
+
+#include "api/api.h"
+
+/* `text` and `allow` are static. */
+void api_fixed(struct api_reply *out, int status, enum api_type type, struct span text);
+void api_not_allowed(struct api_reply *out, const char *allow);
+/* An error outside of /v2/keys: {"message":"TEXT"}. */
+void api_message(struct api_reply *out, int status, struct span text);
+/* Replaces `out` by error 300 with status 503 and Retry-After. */
+void api_try_later(struct api_reply *out, const char *cause);
+/* The head of a JSON reply with status 200. */
+void api_success(struct api_reply *out, uint64_t etcd_index, uint64_t raft_index,
+                 uint64_t raft_term);

@@ -1,0 +1,27 @@
+/* A write on its way through the engine. It carries the function that will build its reply. */
+#pragma once
+
+#include "api/common/call.h"
+#include "data/codec/command.h"
+
+struct api_write;
+
+/* Called once, whatever the outcome. The request and the engine may be gone by then. */
+typedef void api_write_replier(struct api_write *write, struct api_reply *out);
+
+struct api_write {
+    struct proposal proposal;
+    api_write_replier *reply;
+    /* What the feature remembers of the request. Freed with the write. */
+    unsigned variant;
+    struct buf text;
+};
+
+/* Makes the command the result of the call. Returns NULL, with a reply, if no member could read
+ * the command from the log. */
+struct api_write *api_propose(const struct api_call *call, struct command *c,
+                              api_write_replier *reply, struct api_result *out);
+
+/* Begins the reply in the form of /v2/keys, and hands it the results of a transaction. Returns
+ * false if the write failed: then the reply is complete. */
+bool api_write_begin_reply(struct api_write *write, struct api_reply *out);

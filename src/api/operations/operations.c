@@ -1,0 +1,26 @@
+#include "api/operations/operations.h"
+#include "api/common/reply.h"
+#include "api/operations/server.h"
+
+static void version_handle(const struct api_call *call, struct api_result *out)
+{
+    (void)call;
+    api_fixed(
+        &out->reply, 200, API_TYPE_JSON,
+        SPAN("{\"etcdserver\":\"" COMPAT_SERVER "\",\"etcdcluster\":\"" COMPAT_CLUSTER "\"}"));
+}
+
+const struct api_route operations_routes[] = {
+    {"/v2/stats/self", stats_self_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
+    {"/v2/stats/store", stats_store_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
+    {"/v2/stats/leader", stats_leader_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
+    {"/v2/backup", backup_handle, ACCESS_ROOT, ROUTE_GET, "GET"},
+    {"/version", version_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
+    {"/debug/vars", vars_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
+    {"/config/local/log", log_level_handle, ACCESS_ROOT, ROUTE_PUT, "PUT"},
+    {"/health", health_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD | ROUTE_HEALTH, "GET,HEAD"},
+    {"/livez", livez_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD | ROUTE_HEALTH, "GET,HEAD"},
+    {"/readyz", readyz_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD | ROUTE_HEALTH, "GET,HEAD"},
+    {"/metrics", metrics_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEALTH, "GET"},
+    {0},
+};
