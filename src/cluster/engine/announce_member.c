@@ -22,6 +22,10 @@ void announcement_turn(struct announcement *a)
     uint64_t now = a->env->now_ms;
     if (a->known || consensus_leader(a->env->consensus) == 0 || now < a->again_ms)
         return;
+    /* A member that was removed is missing from the table, too. It has nothing left to say. */
+    a->known = member_was_removed(a->members, a->env->self);
+    if (a->known)
+        return;
     struct command self = publish_self(a);
     struct command level = {.kind = COMMAND_LEVEL, .level = FEATURE_LEVEL_FIRST};
     bool published = member_has(a->members, &self.member);

@@ -287,6 +287,20 @@ START_TEST(stop_drops_an_install_that_waits)
 }
 END_TEST
 
+/* A member looks again after an election timeout. A second announcement would cost an index. */
+START_TEST(removed_member_does_not_announce_itself)
+{
+    struct engine *e = fx.engine;
+    struct member_table table = {.level = FEATURE_LEVEL_FIRST};
+    struct announcement a = {
+        .env = &e->env, .conf = &e->conf, .members = &table, .writes = &e->writes};
+    ck_assert(member_forbid(&table, e->env.self));
+    announcement_turn(&a);
+    ck_assert_uint_eq(e->writes.batch.n, 0);
+    member_table_fini(&table);
+}
+END_TEST
+
 /* So long ago that the time that is left does not fit into 64 bits: due at once. */
 START_TEST(expiry_of_long_ago_is_due)
 {
@@ -367,6 +381,7 @@ Suite *engine_steps_suite(void)
     tcase_add_test(t, stop_breaks_an_install_off);
     tcase_add_test(t, install_is_tried_again);
     tcase_add_test(t, stop_drops_an_install_that_waits);
+    tcase_add_test(t, removed_member_does_not_announce_itself);
     tcase_add_test(t, expiry_of_long_ago_is_due);
     if (!UNDER_THREAD_SANITIZER) /* many large entries, and no thread of the engine */
         tcase_add_test(t, log_that_is_behind_says_so_seldom);
