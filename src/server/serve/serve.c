@@ -110,6 +110,7 @@ static int start_engine(struct server *s, struct err *e)
 {
     const struct options *o = &s->options;
     const struct bootstrap *b = &s->bootstrap;
+    s->peers.memory = &s->resources.memory;
     int rv = peers_start(&s->peers, &s->dir, &s->secure, &s->listeners.peers, b->cluster_id,
                          b->member_id, e);
     if (rv != 0)
