@@ -98,11 +98,11 @@ static int run(const struct words *w, struct err *e)
 }
 
 static const struct word_option options[] = {
-    {"data-dir", "DIR", "what to back up (default: here)"},
-    {"wal-dir", "DIR", "its log, where that is not in DIR/member/wal"},
-    {"salvage", NULL, "of a damaged etcd log, take what is before the damage"},
-    {"backup-dir", "DIR", "where to; empty or new (default: here)"},
-    {"backup-wal-dir", "DIR", "where the log goes to, where not below the former"},
+    {"data-dir", "DIR", "data directory to copy (default: .)"},
+    {"wal-dir", "DIR", "directory of the log (default: member/wal in the data directory)"},
+    {"salvage", NULL, "read a damaged etcd log up to the damage"},
+    {"backup-dir", "DIR", "directory for the copy; empty or new (default: .)"},
+    {"backup-wal-dir", "DIR", "directory for the log (default: BACKUP-DIR/member/wal)"},
     {"with-v3", NULL, "refused: there is no v3 data"},
     {.name = NULL},
 };
@@ -113,8 +113,8 @@ const struct admin_command admin_backup = {
     .text = "copy the state of a data directory, without its identity",
     .more = "May be run while a member works on the directory: the copy then holds at least all\n"
             "writes that were acknowledged when it began. copse restore makes a data directory of\n"
-            "it. The directory may also be one of etcd 2.x or 3.0 to 3.5: stop etcd first. Exit\n"
-            "status: 0, or 1.",
+            "it. The directory may also be one of etcd 2.x or 3.0 to 3.5: stop etcd first.\n"
+            "Exit status: 0 success, 1 failure or invalid arguments.",
     .options = options,
     .arguments = 0,
     .usage_status = ADMIN_FAILED,

@@ -159,8 +159,9 @@ static int run(const struct words *w, struct err *e)
     struct identity id = {.self = NULL};
     struct copy_info info;
     struct buf dir = {0};
-    int rv = w->argument != NULL ? identify(w, &id, e)
-                                 : err_set(e, ERR_USAGE, "from which backup or snapshot?");
+    int rv = w->argument != NULL
+                 ? identify(w, &id, e)
+                 : err_set(e, ERR_USAGE, "name the backup, snapshot or directory to restore");
     if (rv == 0) {
         buf_printf(&dir, "%s.copse", text_or(w, "name", "default"));
         rv = restore(w, &id, text_or(w, "data-dir", buf_cstr(&dir)), &info, e);
@@ -178,14 +179,14 @@ static int run(const struct words *w, struct err *e)
 }
 
 static const struct word_option options[] = {
-    {"data-dir", "DIR", "where to; empty or new (default: NAME.copse)"},
-    {"wal-dir", "DIR", "log of the backup, where that is apart"},
-    {"keep-index", NULL, "for data that lost nothing: clients continue with their indexes"},
-    {"salvage", NULL, "of a damaged etcd log, take what is before the damage"},
-    {"name", "NAME", "of the new member (default: default)"},
+    {"data-dir", "DIR", "directory to make; empty or new (default: NAME.copse)"},
+    {"wal-dir", "DIR", "log of the backup (default: BACKUP-DIR/member/wal)"},
+    {"keep-index", NULL, "keep the index; only if the backup has the newest data"},
+    {"salvage", NULL, "read a damaged etcd log up to the damage"},
+    {"name", "NAME", "name of the new member (default: default)"},
     {"initial-cluster", "NAME=URL,...", "all members of the new cluster (default: this one)"},
-    {"initial-cluster-token", "TOKEN", "of the new cluster (default: etcd-cluster)"},
-    {"initial-advertise-peer-urls", "URLS", "of the new member (default: http://localhost:2380)"},
+    {"initial-cluster-token", "TOKEN", "token of the new cluster (default: etcd-cluster)"},
+    {"initial-advertise-peer-urls", "URLS", "peer URLs (default: http://localhost:2380)"},
     {.name = NULL},
 };
 
@@ -194,12 +195,12 @@ const struct admin_command admin_restore = {
     .usage = "restore [options] BACKUP-DIR|ETCD-DIR|SNAPSHOT --data-dir DIR",
     .text = "make a new data directory from a backup, a snapshot or etcd's data",
     .more =
-        "For a cluster of several, run it once for each member, from the same backup, with the\n"
-        "same --initial-cluster and token and its own name and URLs. Start the server on it with\n"
-        "the same. ETCD-DIR is the data directory of etcd 2.x or 3.0 to 3.5: stop etcd first. It\n"
-        "is only read. Indexes grow by 100000000, except those of etcd: so clients that have seen "
-        "later\n"
-        "changes read everything anew. Exit status: 0, 1 it failed, 2 wrong words.",
+        "For a cluster, run it for each member with its own name and URLs. Use the same backup,\n"
+        "--initial-cluster and token for all. Start each server with the flags of its restore.\n"
+        "ETCD-DIR is the data directory of etcd 2.x or 3.0 to 3.5. Stop etcd first.\n"
+        "The index grows by 100000000, so that clients that have seen later changes read\n"
+        "everything again. The index of etcd's data stays.\n"
+        "Exit status: 0 success, 1 failure, 2 invalid arguments.",
     .options = options,
     .arguments = 1,
     .usage_status = ADMIN_USAGE,

@@ -41,8 +41,9 @@ static int must_be_empty(const char *dir, const char *part, struct err *e)
     else if (rv < 0)
         err_sys(e, -rv, "list %s", dir);
     else if (l.found != NULL)
-        rv = err_set(e, ERR_USAGE, "%s is not empty: there is %s in it; give an empty or a new one",
-                     dir, l.found);
+        rv = err_set(e, ERR_USAGE,
+                     "%s is not empty: there is %s in it; give an empty or new directory", dir,
+                     l.found);
     mem_free(l.found);
     return rv;
 }

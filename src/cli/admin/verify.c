@@ -231,7 +231,7 @@ static int run(const struct words *w, struct err *e)
                             .line = &line};
     enum source_kind kind;
     if (w->argument == NULL) {
-        err_set(e, ERR_USAGE, "which directory or snapshot?");
+        err_set(e, ERR_USAGE, "name the directory or snapshot to verify");
         return ADMIN_USAGE;
     }
     progress_line_begin(&line, source.command);
@@ -249,8 +249,8 @@ static int run(const struct words *w, struct err *e)
 }
 
 static const struct word_option options[] = {
-    {"wal-dir", "DIR", "its log, where that is not in DIR/member/wal"},
-    {"salvage", NULL, "of a damaged etcd log, take what is before the damage"},
+    {"wal-dir", "DIR", "directory of the log (default: member/wal in the data directory)"},
+    {"salvage", NULL, "read a damaged etcd log up to the damage"},
     {.name = NULL},
 };
 
@@ -260,7 +260,8 @@ const struct admin_command admin_verify = {
     .text = "read all of a data directory and say whether it is sound",
     .more =
         "DIR may also be one of etcd 2.x or 3.0 to 3.5. Changes nothing, and may be run while a\n"
-        "member works on DIR. Exit status: 0 sound, 1 damaged or not readable, 2 wrong words.",
+        "member works on DIR.\n"
+        "Exit status: 0 sound, 1 damaged or not readable, 2 invalid arguments.",
     .options = options,
     .arguments = 1,
     .usage_status = ADMIN_USAGE,

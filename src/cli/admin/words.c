@@ -32,7 +32,7 @@ static int take_option(struct words *w, struct flags *f, struct err *e)
         return 0;
     }
     if (!flags_take_value(f))
-        return err_set(e, ERR_USAGE, "--%s wants a value: %s", w->options[at].name,
+        return err_set(e, ERR_USAGE, "--%s needs a value: %s", w->options[at].name,
                        w->options[at].value);
     w->values[at] = f->value;
     return 0;
@@ -53,7 +53,7 @@ int words_parse(struct words *w, const struct word_option *options, int argument
         } else if (given++ < arguments) {
             w->argument = f.word;
         } else {
-            return err_set(e, ERR_USAGE, "what is \"%s\" for? There is one word too many", f.word);
+            return err_set(e, ERR_USAGE, "unexpected argument \"%s\"", f.word);
         }
     }
     return 0;

@@ -63,10 +63,10 @@ static const struct command_member *find_id(const struct remote_members *r, uint
 static int bootstrapped(uint64_t id, struct span name, struct err *e)
 {
     return err_set(e, ERR_FOREIGN,
-                   "member %" PRIx64 " has already been bootstrapped, and its data directory is "
-                   "empty: what it promised the others is lost. Bring its data back; or on another "
-                   "member: copse member remove %" PRIx64 ", then copse member add %.*s URL, and "
-                   "start here with what that prints",
+                   "member %" PRIx64 " has already been bootstrapped, but its data directory is "
+                   "empty: it has lost its data and could vote twice. Put its data back; or on "
+                   "another member: copse member remove %" PRIx64 ", then copse member add %.*s "
+                   "URL, and start here with what that prints",
                    id, id, (int)name.len, name.ptr);
 }
 

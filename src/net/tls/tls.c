@@ -88,10 +88,12 @@ static void warn_of_expiry(struct tls *t)
     unsigned now = soon(left_s);
 
     if (now > t->warned && now == 3)
-        log_error("tls.expired", LOG_S("side", t->conf.side), LOG_S("file", t->conf.cert_file));
+        log_error("tls.expired", LOG_S("side", t->conf.side), LOG_S("file", t->conf.cert_file),
+                  LOG_S("do", "replace the certificate; no restart is needed"));
     else if (now > t->warned)
         log_warn("tls.expires", LOG_S("side", t->conf.side), LOG_S("file", t->conf.cert_file),
-                 LOG_I("days", left_s / DAY_S));
+                 LOG_I("days", left_s / DAY_S),
+                 LOG_S("do", "replace the certificate; no restart is needed"));
     t->warned = now;
 }
 
@@ -129,7 +131,8 @@ void tls_refresh(struct tls *t, bool anyway)
         } else if (anyway || strcmp(t->trouble, e.text) != 0) {
             memcpy(t->trouble, e.text, sizeof(t->trouble));
             log_error("tls.reload", LOG_S("side", t->conf.side), LOG_S("error", e.text),
-                      LOG_S("text", "the files read before stay in use"));
+                      LOG_S("text", "the files read before stay in use"),
+                      LOG_S("do", "correct that file"));
         }
     }
     warn_of_expiry(t);

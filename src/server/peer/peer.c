@@ -218,7 +218,8 @@ static void on_removed(void *ctx, uint64_t by)
     struct peer *p = ctx;
 
     log_warn("peer.removed", LOG_MEMBER("says", by),
-             LOG_S("text", "this member was removed from the cluster"));
+             LOG_S("text", "this member was removed from the cluster"),
+             LOG_S("do", "to join again: copse member add, and an empty data directory"));
     pthread_mutex_lock(&p->lock);
     if (p->engine != NULL)
         engine_removed(p->engine);

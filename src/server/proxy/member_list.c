@@ -56,7 +56,8 @@ static void take_peers(struct member_list *l, const struct span *urls, unsigned 
     l->peers = endpoints_new(urls, n);
     l->saved = cluster_file_write(l->conf.data_dir, urls, n, &e) == 0;
     if (!l->saved)
-        log_warn("proxy.cluster_not_saved", LOG_S("error", e.text));
+        log_warn("proxy.cluster_not_saved", LOG_S("error", e.text),
+                 LOG_S("do", "make --data-dir writable"));
 }
 
 static void take_clients(struct member_list *l, const struct span *urls, unsigned n)
@@ -120,7 +121,8 @@ static void on_done(struct call *c)
     } else {
         log_seldom(LOG_WARN, "proxy.no_member_list", LOG_S("url", l->peers->all[a - l->asked].url),
                    LOG_I("status", call_status(c)),
-                   LOG_S("error", c->result != CURLE_OK ? call_error(c) : e.text));
+                   LOG_S("error", c->result != CURLE_OK ? call_error(c) : e.text),
+                   LOG_S("do", "check that this member runs and its peer URL is reachable"));
         if (l->under_way == 0)
             round_end(l);
     }

@@ -129,7 +129,8 @@ static void warn_of_side(const struct options_tls *t, const struct url_list *url
                  plain->ptr);
         if (is_set(t->ca_file))
             log_warn("tls.plain_url", LOG_S("url", reason),
-                     LOG_S("text", "nobody is asked for a certificate here"));
+                     LOG_S("text", "this URL accepts connections without a certificate"),
+                     LOG_S("do", "remove it, or let only trusted hosts reach it"));
         return;
     }
     snprintf(reason, sizeof(reason), "the scheme of %.*s is http: it has no TLS",
