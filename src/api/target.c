@@ -2,20 +2,6 @@
 
 #include "base/proto/url.h"
 
-/* "http://host/path" as a proxy would send it: only the path counts. */
-static struct span without_authority(struct span raw)
-{
-    for (size_t i = 0; i + 3 <= raw.len && raw.ptr[i] != '/' && raw.ptr[i] != '?'; i++) {
-        if (memcmp(raw.ptr + i, "://", 3) != 0)
-            continue;
-        raw = span_from(raw, i + 3);
-        while (raw.len > 0 && raw.ptr[0] != '/' && raw.ptr[0] != '?')
-            raw = span_from(raw, 1);
-        return raw;
-    }
-    return raw;
-}
-
 static void split(struct span raw, struct span *path, struct span *query)
 {
     const char *mark = raw.len > 0 ? memchr(raw.ptr, '?', raw.len) : NULL;
@@ -47,7 +33,7 @@ enum target_kind target_parse(struct span raw, struct target *out)
 {
     struct span path, bad;
     *out = (struct target){0};
-    struct span local = without_authority(raw);
+    struct span local = url_without_authority(raw);
     split(local, &path, &out->query);
     /* behind an authority the path may be empty: the cleaning makes it "/" */
     if (path.len > 0 ? path.ptr[0] != '/' : local.len == raw.len)

@@ -10,14 +10,6 @@
 #define REQUESTS_MAX 64
 #define FORM_TYPE    "application/x-www-form-urlencoded"
 
-static struct span take_until(struct span *rest, char c)
-{
-    const char *end = rest->len > 0 ? memchr(rest->ptr, c, rest->len) : NULL;
-    struct span part = {rest->ptr, end != NULL ? (size_t)(end - rest->ptr) : rest->len};
-    *rest = span_from(*rest, end != NULL ? part.len + 1 : part.len);
-    return part;
-}
-
 static enum v2_method method_of(char letter)
 {
     static const enum v2_method methods[] = {V2_M_GET,    V2_M_HEAD,    V2_M_PUT,   V2_M_POST,
@@ -62,8 +54,8 @@ static void send(struct api *a, struct span text)
 {
     struct api_request rq = {.method = method_of(text.len > 0 ? text.ptr[0] : 'G')};
     struct span rest = span_from(text, text.len > 0 ? 1 : 0);
-    rq.target = take_until(&rest, '\n');
-    rq.content_type = take_until(&rest, '\n');
+    rq.target = span_cut(&rest, '\n');
+    rq.content_type = span_cut(&rest, '\n');
     if (span_eq(rq.content_type, SPAN("f"))) /* spares the fuzzer the long word */
         rq.content_type = SPAN(FORM_TYPE);
     else if (span_eq(rq.content_type, SPAN("j")))
@@ -113,7 +105,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
     e.shared = true;
     struct api a = {.engine = &e};
     for (unsigned i = 0; rest.len > 0 && i < REQUESTS_MAX; i++)
-        send(&a, take_until(&rest, 0x1e));
+        send(&a, span_cut(&rest, 0x1e));
     store_check(e.store);
     fake_engine_fini(&e);
     return 0;

@@ -2,6 +2,7 @@
 
 #include "api/common/reply.h"
 #include "base/mem.h"
+#include "base/proto/url.h"
 #include "data/store/read.h"
 
 bool api_waits(const struct api_call *call, bool quorum, uint64_t min_index, struct api_result *out)
@@ -27,12 +28,26 @@ struct span api_key_of(struct span path)
     return path;
 }
 
-bool api_refuse_long_key(const struct api_call *call, struct api_result *out)
+static bool within_limits(struct span path)
 {
     size_t names = 0;
-    for (size_t i = 0; i + 1 < call->path.len; i++)
-        names += call->path.ptr[i] == '/';
-    if (call->path.len <= LIMIT_PATH_BYTES && names <= LIMIT_PATH_DEPTH)
+    for (size_t i = 0; i + 1 < path.len; i++)
+        names += path.ptr[i] == '/';
+    return path.len <= LIMIT_PATH_BYTES && names <= LIMIT_PATH_DEPTH;
+}
+
+bool api_is_clean_path(struct span path)
+{
+    struct buf cleaned = {0};
+    bool clean =
+        span_starts(path, SPAN("/")) && within_limits(path) && url_clean_path(&cleaned, path);
+    buf_fini(&cleaned);
+    return clean;
+}
+
+bool api_refuse_long_key(const struct api_call *call, struct api_result *out)
+{
+    if (within_limits(call->path))
         return false;
     out->reply.status = 414;
     out->reply.type = API_TYPE_TEXT_NOSNIFF;

@@ -52,6 +52,8 @@ bool api_waits(const struct api_call *call, bool quorum, uint64_t min_index,
 
 /* The key that a clean path names: "/" for an empty one, and no slash at the end. */
 struct span api_key_of(struct span path);
+/* Whether /v2/keys would take this path without a redirect or a 414. */
+bool api_is_clean_path(struct span path);
 
 /* These return true if they have refused the request. */
 bool api_refuse_long_key(const struct api_call *call, struct api_result *out);

@@ -4,44 +4,13 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/url.h"
+#include "base/text_quote.h"
 
 const struct span form_text[FORM_COUNT] = {
 #define X(name, text) SPAN(text),
     FORM_NAMES(X)
 #undef X
 };
-
-/* The bytes that Go's strconv.Quote would show otherwise; a name cut off by an escape is three
- * bytes at most, so runes above U+07FF cannot occur. */
-static void quote(struct buf *b, struct span s)
-{
-    static const char plain[] = "abfnrtv", escaped[] = "\a\b\f\n\r\t\v";
-    buf_char(b, '"');
-    for (size_t i = 0; i < s.len; i++) {
-        unsigned char c = (unsigned char)s.ptr[i];
-        unsigned char next = i + 1 < s.len ? (unsigned char)s.ptr[i + 1] : 0;
-        const char *at = c != 0 ? strchr(escaped, (char)c) : NULL;
-        if (c == '"' || c == '\\') {
-            buf_char(b, '\\');
-            buf_char(b, (char)c);
-        } else if (at != NULL) {
-            buf_char(b, '\\');
-            buf_char(b, plain[at - escaped]);
-        } else if (c >= 0x20 && c < 0x7f) {
-            buf_char(b, (char)c);
-        } else if (c >= 0xc2 && c <= 0xdf && (next & 0xc0) == 0x80) {
-            unsigned rune = (c & 0x1fu) << 6 | (next & 0x3fu);
-            if (rune <= 0xa0 || rune == 0xad)
-                buf_printf(b, "\\u%04x", rune);
-            else
-                buf_add(b, s.ptr + i, 2);
-            i++;
-        } else {
-            buf_printf(b, "\\x%02x", c);
-        }
-    }
-    buf_char(b, '"');
-}
 
 /* Where the pairs of one request go. */
 struct reading {
@@ -122,7 +91,7 @@ static bool read_pairs(struct reading *r, struct span pairs, struct buf *cause)
     }
     if (r->bad.ptr != NULL) {
         buf_lit(cause, "invalid URL escape ");
-        quote(cause, r->bad);
+        text_quote(cause, r->bad);
         return false;
     }
     return true;

@@ -1,10 +1,10 @@
 #include "api/keys/txn_body.h"
 
+#include "api/common/call.h"
 #include "base/base64.h"
 #include "base/json/gojson.h"
 #include "base/json/gojson_walk.h"
 #include "base/json/jsonw.h"
-#include "base/proto/url.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -156,22 +156,12 @@ static enum field find_field(struct span name, unsigned may)
     return (enum field)f;
 }
 
-static bool is_key(struct span key)
-{
-    struct buf clean = {0};
-    size_t names = 0;
-    bool is_clean = key.len > 0 && key.ptr[0] == '/' && url_clean_path(&clean, key) &&
-                    (key.len == 1 || key.ptr[key.len - 1] != '/');
-    buf_fini(&clean);
-    for (size_t i = 0; i < key.len; i++)
-        names += key.ptr[i] == '/';
-    return is_clean && key.len <= LIMIT_PATH_BYTES && names <= LIMIT_PATH_DEPTH;
-}
-
 static bool check_key(struct reading *r, const struct item *item, enum field f)
 {
-    return (item->has & 1u << f) == 0 || is_key(item->field[f].text) ||
-           refuse_text(r, "not a key, such as \"/a/b\":", item->field[f].text);
+    struct span key = item->field[f].text;
+    return (item->has & 1u << f) == 0 ||
+           (api_is_clean_path(key) && span_eq(api_key_of(key), key)) ||
+           refuse_text(r, "not a key, such as \"/a/b\":", key);
 }
 
 static bool read_item(struct reading *r, unsigned may, struct item *item)

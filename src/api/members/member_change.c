@@ -121,15 +121,6 @@ static void read_urls(struct gojson_walk *w, struct change *c, struct buf *why)
     }
 }
 
-static bool is_peer_urls(struct span name)
-{
-    static const char folded[] = "peerurls";
-    bool same = name.len == sizeof(folded) - 1;
-    for (size_t i = 0; same && i < name.len; i++)
-        same = (name.ptr[i] | 0x20) == folded[i];
-    return same;
-}
-
 /* False: WHY has Go's or etcd's words. */
 static bool read_body(struct span body, struct change *c, struct buf *why)
 {
@@ -141,7 +132,7 @@ static bool read_body(struct span body, struct change *c, struct buf *why)
     if (kind == GOJSON_OBJECT) {
         gojson_enter(&w);
         while (gojson_next_member(&w, &name)) {
-            if (is_peer_urls(buf_as_span(&name)))
+            if (span_eq_nocase(buf_as_span(&name), "peerURLs"))
                 read_urls(&w, c, why);
             else
                 gojson_skip(&w);

@@ -85,9 +85,7 @@ static void parse(struct span query, struct asked *a)
 {
     *a = (struct asked){.verbose = false};
     while (query.len > 0) {
-        const char *amp = memchr(query.ptr, '&', query.len);
-        struct span part = {query.ptr, amp != NULL ? (size_t)(amp - query.ptr) : query.len};
-        query = span_from(query, amp != NULL ? part.len + 1 : part.len);
+        struct span part = span_cut(&query, '&');
         if (span_eq(part, SPAN("verbose")) || span_starts(part, SPAN("verbose=")))
             a->verbose = true;
         if (!span_starts(part, SPAN("exclude=")))

@@ -2,6 +2,7 @@
 #include "api/watch/watch.h"
 
 #include "api/common/admit.h"
+#include "api/common/form.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/url.h"
@@ -22,29 +23,9 @@ static bool refuse(struct watch_request *w, enum v2_code code, const char *cause
     return false;
 }
 
-/* As /v2/keys would take it behind its own path, without a redirect. */
-static bool is_key(struct span key)
-{
-    size_t names = 0;
-    if (key.len == 0 || key.ptr[0] != '/' || key.len > LIMIT_PATH_BYTES)
-        return false;
-    for (size_t i = 0; i + 1 < key.len; i++) {
-        if (key.ptr[i] != '/')
-            continue;
-        struct span rest = span_from(key, i + 1);
-        const char *slash = memchr(rest.ptr, '/', rest.len);
-        size_t len = slash != NULL ? (size_t)(slash - rest.ptr) : rest.len;
-        struct span name = span_make(rest.ptr, len);
-        if (len == 0 || span_eq(name, SPAN(".")) || span_eq(name, SPAN("..")))
-            return false;
-        names++;
-    }
-    return names <= LIMIT_PATH_DEPTH;
-}
-
 static bool take_key(struct watch_request *w, struct span key, bool recursive)
 {
-    if (!is_key(key))
+    if (!api_is_clean_path(key))
         return refuse(w, V2_INVALID_FIELD, "\"key\" and \"tree\" take paths, as in /a/b");
     if (w->spec->n_watchers == LIMIT_WATCH_KEYS)
         return refuse(w, V2_INVALID_FIELD, "too many of \"key\" and \"tree\"");
@@ -65,8 +46,7 @@ static bool take_since(struct watch_request *w, struct span value)
 
 static bool take_flag(struct watch_request *w, struct span value, bool *out)
 {
-    *out = true;
-    return value.len == 0 || num_bool(value, out) ||
+    return form_flag(value, out) ||
            refuse(w, V2_INVALID_FIELD, "invalid value for \"hidden\" or \"quorum\"");
 }
 

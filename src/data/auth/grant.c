@@ -57,7 +57,7 @@ bool grant_allows(const struct accounts *a, const struct caller *c, const struct
 {
     if (ask->need == GRANT_NEVER)
         return false;
-    if (ask->need == GRANT_OPEN || !accounts_enabled(a))
+    if (!accounts_enabled(a))
         return true;
     if (c->kind == CALLER_USER) {
         const struct user *u = accounts_user(a, c->user);

@@ -7,7 +7,6 @@
 /* What is asked for. */
 enum grant_need {
     GRANT_NEVER, /* nobody has said what it needs */
-    GRANT_OPEN,  /* everybody may */
     GRANT_ROOT,  /* who has the role root */
     GRANT_READ,  /* whose role has a pattern for reading the key */
     GRANT_WRITE,

@@ -298,7 +298,6 @@ START_TEST(nothing_said_is_refused)
     ck_assert(!grant_allows(NULL, &nobody, &(struct grant_ask){.need = GRANT_NEVER}));
     ck_assert(!grant_allows(NULL, &nobody, &(struct grant_ask){.key = SPAN("/")}));
     ck_assert(grant_allows(NULL, &nobody, &(struct grant_ask){.need = GRANT_ROOT}));
-    ck_assert(grant_allows(NULL, &nobody, &(struct grant_ask){.need = GRANT_OPEN}));
 }
 END_TEST
 
