@@ -52,7 +52,8 @@ void systemd_start(struct systemd *s)
         return;
     s->fd = connect_to(path);
     if (s->fd < 0)
-        log_warn("systemd.deaf", LOG_S("socket", path), LOG_S("effect", "it is told nothing"));
+        log_warn("systemd.deaf", LOG_S("socket", path),
+                 LOG_S("effect", "cannot notify systemd; the start may time out"));
     else if (number_of("WATCHDOG_USEC", &us) && us > 0 &&
              (!number_of("WATCHDOG_PID", &pid) || pid == (uint64_t)getpid()))
         s->watchdog_ns = us * 1000;

@@ -20,7 +20,7 @@ unsigned disk_backpressure_fits(const struct engine_env *env, const struct log_e
     if (i < n)
         log_seldom(LOG_WARN, "wal.behind", LOG_U("bytes", bytes),
                    LOG_S("effect", "new writes wait until the disk has taken those before them"),
-                   LOG_S("do", "look after the disk, if this goes on"));
+                   LOG_S("do", "if this goes on, check the disk with dmesg and iostat"));
     return i;
 }
 

@@ -108,7 +108,8 @@ int disk_log_sync(void *ctx, struct err *err)
      * them in the log is durable after them: so it can start on a full disk. */
     if (rv == 0 || log->may_lack_room)
         return 0;
-    (void)err_sys(err, -rv, "%s is full, and what every start writes finds no room", log->dir);
+    (void)err_sys(err, -rv, "%s is full. The start needs up to %u MiB", log->dir,
+                  (unsigned)(WAL_SEGMENT_BYTES / MIB));
     disk_advise(err);
     return rv;
 }

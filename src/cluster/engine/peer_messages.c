@@ -108,7 +108,7 @@ static void shed(struct peer_messages *p, struct frame *f)
     struct frame *refusal = f->type == FRAME_FORWARD ? writes_refusal(f) : NULL;
     log_seldom(LOG_WARN, "peer.frame_dropped", LOG_MEMBER("from", f->from),
                LOG_U("bytes", frame_bytes(f)),
-               LOG_S("reason", "more waits for the engine than it may"));
+               LOG_S("reason", "the receive queue is full"));
     frame_free(f);
     if (refusal == NULL)
         return;

@@ -53,7 +53,7 @@ static int check_places(const struct options *o, struct err *e)
     struct places p = find_places(o->log_outputs);
     struct log_rotation ignored;
     if (p.n_files > 1)
-        return err_set(e, ERR_USAGE, "--log-outputs=%s: one file is all there may be",
+        return err_set(e, ERR_USAGE, "--log-outputs=%s: accepts one file only",
                        o->log_outputs);
     if (!o->log_rotation)
         return 0;

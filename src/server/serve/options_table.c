@@ -174,7 +174,7 @@ const struct option_def options_table[] = {
     {GROUP_LIMITS, "max-watchers", OPTION_UINT, AT(watchers_max), "0", "N",
      "most watches at a time; 0 means as many as connections", NULL},
     {GROUP_LIMITS, "max-head-bytes", OPTION_UINT, AT(head_bytes), TEXT(LIMIT_HEAD_BYTES), "N",
-     "largest request line and headers in bytes; every connection needs this much memory", NULL},
+     "largest request line and headers together, in bytes", NULL},
     {GROUP_LIMITS, "idle-timeout", OPTION_UINT, AT(idle_timeout_s), TEXT(LIMIT_IDLE_S), "SECONDS",
      "close connections that are idle for this long", NULL},
 

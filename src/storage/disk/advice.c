@@ -13,15 +13,15 @@ static const struct {
 } advices[] = {
     {EROFS, "mount the file system for writing; if the kernel made it read-only, its log says why; "
             "a unit of systemd needs ReadWritePaths= for it"},
-    {ENOSPC, "make room on this file system"},
+    {ENOSPC, "free some space on this file system"},
     {EDQUOT, "raise the quota, or make room"},
     {EIO, "look into the kernel's log, and put the data directory on a sound disk"},
     {EACCES, "give the user that copse runs as this directory and all in it"},
     {EPERM, "give the user that copse runs as this directory and all in it"},
     {EMFILE, "raise the limit of open files (ulimit -n, LimitNOFILE=)"},
     {ENFILE, "the whole system has too many open files: raise fs.file-max"},
-    {EISDIR, "something that is not of copse stands there: move it away"},
-    {ENOTDIR, "something that is not of copse stands there: move it away, or give another "
+    {EISDIR, "a foreign file is in the way: move it away"},
+    {ENOTDIR, "a foreign file is in the way: move it away, or give another "
               "--data-dir"},
 };
 
@@ -36,7 +36,7 @@ const char *disk_advice(int code)
 const char *disk_advice_for_log(int code)
 {
     const char *advice = disk_advice(code);
-    return advice != NULL ? advice : "look after the disk";
+    return advice != NULL ? advice : "check the disk with dmesg";
 }
 
 bool disk_is_full(int code)

@@ -23,7 +23,7 @@ void datadir_close(struct datadir *d);
  * *HOLDER: the process that has it in use, -1 when it is not known which, 0: none. */
 int datadir_look(struct datadir *d, const char *path, long *holder, struct err *e) CP_MUST_CHECK;
 /* Makes PATH and what is missing above it, mode 0700, durably. */
-#define DATADIR_DANGLING "it is a link that leads nowhere; make what it leads to, or mount its disk"
+#define DATADIR_DANGLING "the target of this link does not exist; create it, or mount its disk"
 int datadir_make(const char *path, struct err *e) CP_MUST_CHECK;
 /* DIR/NAME, owned by the caller. */
 char *datadir_join(const char *dir, const char *name);

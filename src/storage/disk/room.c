@@ -22,7 +22,7 @@ static void log_change(const struct room *r, int trouble, uint64_t bytes)
 {
     if (trouble != 0)
         log_error("wal.no_room", LOG_S("dir", r->dir), LOG_S("reason", err_text(trouble)),
-                  LOG_U("bytes", bytes), LOG_S("effect", "writes are refused, reads go on"),
+                  LOG_U("needs_bytes", bytes), LOG_S("effect", "writes are refused, reads go on"),
                   LOG_S("do", disk_advice_for_log(trouble)));
     else
         log_info("wal.room_again", LOG_S("dir", r->dir));

@@ -56,7 +56,7 @@ int waldir_check(const char *wal, struct err *e)
     if (!is_link(wal) || stat(wal, &st) == 0)
         return 0;
     return err_set(e, -ENOENT,
-                   "the log is apart, and what %s leads to is not there: is its disk mounted?",
+                   "the log directory %s links to a missing directory: is its disk mounted?",
                    wal);
 }
 
@@ -170,7 +170,7 @@ static int check_mounted(const char *member, const char *wal, struct err *e)
     int rv = look(wal, &c, e);
     if (rv == 0 && !c.segments)
         rv = err_set(e, ERR_USAGE,
-                     "the log is apart, and where %s leads to it is no more: is its disk mounted?",
+                     "the log directory %s links to a place without a log: is its disk mounted?",
                      wal);
     return rv;
 }

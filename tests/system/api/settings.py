@@ -175,7 +175,7 @@ def print_config_refuses_what_a_start_refuses():
                               (["--listen-metrics-urls", "http://no.such.host.invalid:1"], "--listen-metrics-urls takes addresses"),
                               (["--listen-peer-urls", twice, "--listen-metrics-urls", twice],
                                "which cannot serve both"),
-                              (["--data-dir", link], "it is a link that leads nowhere")):
+                              (["--data-dir", link], "the target of this link does not exist")):
             start = serve(*data, *flags)
             done = serve(*data, *flags, "--print-config")
             assert reason in start.stderr and reason in done.stderr, (flags, start, done)

@@ -62,7 +62,7 @@ static void teardown(void)
 START_TEST(no_room)
 {
     static const int errnums[] = {ENOSPC, EROFS, EIO};
-    static const char *const words[] = {"No space left on device; make room on this file system",
+    static const char *const words[] = {"No space left on device; free some space on this file system",
                                         "Read-only file system; mount the file system for writing",
                                         "Input/output error; look into the kernel's log"};
     static char large[8000];

@@ -127,7 +127,7 @@ START_TEST(log_elsewhere)
     settled("x");
     make("rm -r d && touch f");
     refused("f", -ENOTDIR, "there is a file of that name");
-    refused("f", -ENOTDIR, "; something that is not of copse stands there: move it away");
+    refused("f", -ENOTDIR, "; a foreign file is in the way: move it away");
 }
 END_TEST
 
@@ -154,8 +154,8 @@ START_TEST(not_mounted)
     ck_assert_int_eq(datadir_look(&d, "d", &holder, &e), -ENOENT);
     ck_assert_msg(strstr(e.text, "is its disk mounted?") != NULL, "%s", e.text);
     make("mkdir x");
-    refused("", ERR_USAGE, "it is no more: is its disk mounted?");
-    refused("x", ERR_USAGE, "it is no more: is its disk mounted?");
+    refused("", ERR_USAGE, "without a log: is its disk mounted?");
+    refused("x", ERR_USAGE, "without a log: is its disk mounted?");
     make("touch x/" SEGMENT); /* made by hand, before there were locks */
     settled("");
 }
