@@ -1,6 +1,5 @@
 /* A stream as bytes: what is no frame ends it, frames come in any pieces, the newest stream counts.
  */
-#include "node.h"
 #include "test_peer.h"
 
 #include "base/proto/limits.h"
@@ -12,11 +11,11 @@
 static const char stream_head[] =
     "Expect: 100-continue\r\nX-Copse-Session: 1\r\nX-Copse-Number: 1\r\n";
 
-static int raw_stream(struct node *b)
+static int raw_stream(void)
 {
-    int fd = raw_dial(b);
+    int fd = raw_dial(&b);
 
-    raw_post(fd, b, STREAM, 1, -1, stream_head);
+    raw_post(fd, &b, STREAM, 1, -1, stream_head);
     ck_assert_int_eq(raw_status(fd), 100);
     return fd;
 }
@@ -32,36 +31,36 @@ static struct buf bytes_of(struct frame *f)
 
 static struct buf damaged(void)
 {
-    struct buf b = bytes_of(frame_numbered(1, 2, 2));
+    struct buf out = bytes_of(frame_numbered(1, 2, 2));
 
-    b.ptr[b.len - 1] ^= 1;
-    return b;
+    out.ptr[out.len - 1] ^= 1;
+    return out;
 }
 
 static struct buf garbage(void)
 {
-    struct buf b = {0};
+    struct buf out = {0};
 
     for (unsigned i = 0; i < 1000; i++)
-        buf_char(&b, (char)(i % 7));
-    return b;
+        buf_char(&out, (char)(i % 7));
+    return out;
 }
 
 static struct buf oversize(void)
 {
-    struct buf b = {0};
+    struct buf out = {0};
 
-    buf_lit(&b, "\xff\xff\xff\x7f");
-    return b;
+    buf_lit(&out, "\xff\xff\xff\x7f");
+    return out;
 }
 
 static struct buf one_too_many(void)
 {
     uint32_t n = LIMIT_FRAME_BYTES - FRAME_HEAD_BYTES + 1;
-    struct buf b = {0};
+    struct buf out = {0};
 
-    buf_add(&b, &n, sizeof(n));
-    return b;
+    buf_add(&out, &n, sizeof(n));
+    return out;
 }
 
 static struct buf from_another(void)
@@ -98,13 +97,11 @@ static const struct {
 /* What came before is delivered, the stream ends, the server stays. */
 START_TEST(nonsense_ends_the_stream)
 {
-    struct node b;
     struct buf good, bad = nonsense[_i].make();
     int fd;
 
-    node_init(&b, 2);
     node_open(&b);
-    fd = raw_stream(&b);
+    fd = raw_stream();
     good = bytes_of(frame_numbered(1, 2, 1));
     raw_chunk(fd, good.ptr, good.len);
     raw_chunk(fd, bad.ptr, bad.len);
@@ -114,20 +111,17 @@ START_TEST(nonsense_ends_the_stream)
     ck_assert_msg(node_count(&b) == 0, "%s", nonsense[_i].name);
     buf_fini(&good);
     buf_fini(&bad);
-    node_fini(&b);
 }
 END_TEST
 
 /* Every way to cut two frames into two pieces. */
 START_TEST(frames_may_be_cut_anywhere)
 {
-    struct node b;
     struct buf two = bytes_of(frame_numbered(1, 2, 0));
     int fd;
 
-    node_init(&b, 2);
     node_open(&b);
-    fd = raw_stream(&b);
+    fd = raw_stream();
     frame_encode(&(struct frame){.type = FRAME_READ, .from = 1, .to = 2, .read.number = 1}, &two);
     for (size_t at = 1; at < two.len; at++) {
         raw_chunk(fd, two.ptr, at);
@@ -138,19 +132,16 @@ START_TEST(frames_may_be_cut_anywhere)
     ck_assert_int_eq(raw_status(fd), 200);
     close(fd);
     buf_fini(&two);
-    node_fini(&b);
 }
 END_TEST
 
 START_TEST(a_newer_stream_takes_the_place)
 {
-    struct node b;
     struct buf f = bytes_of(frame_numbered(1, 2, 1));
     int old, new, late;
 
-    node_init(&b, 2);
     node_open(&b);
-    old = raw_stream(&b);
+    old = raw_stream();
     raw_chunk(old, f.ptr, f.len - 5);
     new = raw_dial(&b);
     raw_post(new, &b, STREAM, 1, -1,
@@ -166,15 +157,13 @@ START_TEST(a_newer_stream_takes_the_place)
     ck_assert_uint_eq(node_count(&b), 0);
     close(new);
     buf_fini(&f);
-    node_fini(&b);
 }
 END_TEST
 
 TCase *tcase_bytes(void)
 {
-    TCase *t = tcase_create("bytes");
+    TCase *t = tcase_with_nodes("bytes");
 
-    tcase_set_timeout(t, 300);
     tcase_add_loop_test(t, nonsense_ends_the_stream, 0, CP_COUNT(nonsense));
     tcase_add_test(t, frames_may_be_cut_anywhere);
     tcase_add_test(t, a_newer_stream_takes_the_place);

@@ -1,5 +1,4 @@
 /* Names of peers, which may mean another address after a while. */
-#include "node.h"
 #include "test_peer.h"
 
 #include <arpa/inet.h>
@@ -48,7 +47,6 @@ static int listen_at(uint32_t address, in_port_t *port)
 
 START_TEST(each_dial_looks_the_name_up)
 {
-    struct node a;
     struct pollfd at[2] = {{.fd = -1, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
     in_port_t port;
     char url[64];
@@ -60,14 +58,12 @@ START_TEST(each_dial_looks_the_name_up)
         at[1].fd = listen_at(INADDR_LOOPBACK + 1, &port);
     }
     snprintf(url, sizeof(url), "http://" MOVING ":%u", ntohs(port));
-    node_init(&a, 1);
     node_tell(&a, &(struct wire_peer){.id = 2, .n_urls = 1, .urls = {span_of(url)}}, 1);
     for (unsigned i = 0; i < 2; i++) {
         ck_assert_int_eq(poll(at, 2, -1), 1);
         ck_assert_msg(at[i].revents == POLLIN, "call %u went to the wrong address", i + 1);
         close(accept(at[i].fd, NULL, NULL));
     }
-    node_fini(&a);
     close(at[0].fd);
     close(at[1].fd);
 }
@@ -75,9 +71,8 @@ END_TEST
 
 TCase *tcase_names(void)
 {
-    TCase *t = tcase_create("names");
+    TCase *t = tcase_with_nodes("names");
 
-    tcase_set_timeout(t, 300);
     tcase_add_test(t, each_dial_looks_the_name_up);
     return t;
 }

@@ -1,5 +1,4 @@
 /* What the peer port answers to everybody, to the byte as etcd 3.4 does (dates aside). */
-#include "node.h"
 #include "test_peer.h"
 
 #include <sys/socket.h>
@@ -28,14 +27,12 @@ static const struct {
 
 START_TEST(pages_are_as_in_etcd)
 {
-    struct node n;
     struct buf rq = {0};
     char *reply;
     int fd;
 
-    node_init(&n, 2);
-    node_open(&n);
-    fd = raw_dial(&n);
+    node_open(&b);
+    fd = raw_dial(&b);
     buf_printf(&rq, "%s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", rows[_i].request);
     raw_send(fd, rq.ptr, rq.len);
     reply = raw_rest(fd);
@@ -46,35 +43,30 @@ START_TEST(pages_are_as_in_etcd)
     close(fd);
     mem_free(reply);
     buf_fini(&rq);
-    node_fini(&n);
 }
 END_TEST
 
 START_TEST(one_connection_asks_again)
 {
-    struct node n;
     static const char rq[] = "GET /version HTTP/1.1\r\nHost: x\r\n\r\n";
     char body[18];
     int fd;
 
-    node_init(&n, 2);
-    node_open(&n);
-    fd = raw_dial(&n);
+    node_open(&b);
+    fd = raw_dial(&b);
     for (unsigned i = 0; i < 3; i++) {
         raw_send(fd, rq, sizeof(rq) - 1);
         ck_assert_int_eq(raw_status(fd), 200);
         ck_assert_int_eq(recv(fd, body, sizeof(body), MSG_WAITALL), sizeof(body));
     }
     close(fd);
-    node_fini(&n);
 }
 END_TEST
 
 TCase *tcase_pages(void)
 {
-    TCase *t = tcase_create("pages");
+    TCase *t = tcase_with_nodes("pages");
 
-    tcase_set_timeout(t, 120);
     tcase_add_loop_test(t, pages_are_as_in_etcd, 0, CP_COUNT(rows));
     tcase_add_test(t, one_connection_asks_again);
     return t;

@@ -3,6 +3,29 @@
 #include <signal.h>
 #include <stdlib.h>
 
+struct node a, b;
+
+static void setup(void)
+{
+    node_init(&a, 1);
+    node_init(&b, 2);
+}
+
+static void teardown(void)
+{
+    node_fini(&a);
+    node_fini(&b);
+}
+
+TCase *tcase_with_nodes(const char *name)
+{
+    TCase *t = tcase_create(name);
+
+    tcase_set_timeout(t, 300);
+    tcase_add_checked_fixture(t, setup, teardown);
+    return t;
+}
+
 int main(void)
 {
     Suite *s = suite_create("peer");

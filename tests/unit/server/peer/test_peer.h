@@ -1,6 +1,10 @@
 #pragma once
 
-#include <check.h>
+#include "node.h"
+
+/* Members 1 and 2, new for each test of a tcase_with_nodes. They listen, and are not open yet. */
+extern struct node a, b;
+TCase *tcase_with_nodes(const char *name);
 
 TCase *tcase_streams(void);
 TCase *tcase_bytes(void);

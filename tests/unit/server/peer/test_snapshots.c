@@ -1,6 +1,5 @@
 /* Snapshots between members: file to file, byte for byte, in bounded memory, and what happens when
  * one breaks off. */
-#include "node.h"
 #include "test_peer.h"
 
 #include "base/crc32c.h"
@@ -89,11 +88,11 @@ static struct frame *message(uint64_t from, uint64_t to, struct snapfile_id id)
     return f;
 }
 
-static void send_it(struct node *a, uint64_t to, struct snapfile_id id)
+static void send_it(struct snapfile_id id)
 {
-    struct frame *f = message(a->id, to, id);
+    struct frame *f = message(a.id, b.id, id);
 
-    while (!a->wire->send_snapshot(a->wire->ctx, to, &f, id.index, id.term))
+    while (!a.wire->send_snapshot(a.wire->ctx, b.id, &f, id.index, id.term))
         pause_ms(1);
     ck_assert_ptr_null(f);
 }
@@ -125,41 +124,33 @@ static long resident_max(void)
 START_TEST(a_file_arrives_before_its_message)
 {
     static const uint64_t sizes[] = {0, 1, PIECE, 1000001, LARGE};
-    struct node a, b;
     struct snapfile_id id = {.index = 100, .term = 7};
     long before;
 
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&b);
     node_meet(&a, &b);
     for (size_t i = 0; i < CP_COUNT(sizes); i++) {
         id.index++;
         write_snapshot(&a, id, sizes[i]);
         before = resident_max();
-        send_it(&a, 2, id);
+        send_it(id);
         check_message(&b, id);
         check_snapshot(&b, id, sizes[i]);
         ck_assert_int_lt(resident_max() - before, LARGE / 1024 / 2);
         ck_assert_uint_eq(count_files(&b), i + 1);
     }
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
 /* While one is running a second is refused; afterwards it is taken. Frames overtake it. */
 START_TEST(one_at_a_time)
 {
-    struct node a, b;
     struct snapfile_id id = {.index = 5, .term = 1};
     struct frame *f;
 
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_meet(&a, &b); /* it has no server yet: the snapshot waits for it */
     write_snapshot(&a, id, PIECE);
-    send_it(&a, 2, id);
+    send_it(id);
     f = message(1, 2, id);
     ck_assert(!a.wire->send_snapshot(a.wire->ctx, 2, &f, id.index, id.term));
     frame_free(f);
@@ -167,11 +158,9 @@ START_TEST(one_at_a_time)
     check_message(&b, id);
     id.index++;
     write_snapshot(&a, id, PIECE);
-    send_it(&a, 2, id);
+    send_it(id);
     check_message(&b, id);
     node_reach(&a, &b, 1);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
@@ -200,36 +189,28 @@ END_TEST
 /* What cannot be sent is told in the log; the next one is. */
 START_TEST(a_missing_file_is_no_harm)
 {
-    struct node a, b;
     struct snapfile_id id = {.index = 5, .term = 1};
 
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&b);
     node_meet(&a, &b);
-    send_it(&a, 2, id);
+    send_it(id);
     write_snapshot(&a, (struct snapfile_id){6, 1}, PIECE);
-    send_it(&a, 2, (struct snapfile_id){6, 1});
+    send_it((struct snapfile_id){6, 1});
     check_message(&b, (struct snapfile_id){6, 1});
     ck_assert_uint_eq(node_count(&b), 0);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
 /* The receiver's process ends in the middle, and the sender's. */
 START_TEST(the_end_of_either_side_leaves_nothing)
 {
-    struct node a, b;
     struct snapfile_id id = {.index = 5, .term = 1};
 
-    node_init(&a, 1);
-    node_init(&b, 2);
     write_snapshot(&a, id, LARGE);
     for (unsigned i = 0; i < 2; i++) {
         node_open(&b);
         node_meet(&a, &b);
-        send_it(&a, 2, id);
+        send_it(id);
         while (count_files(&b) == 0)
             pause_ms(1);
         node_close(i == 0 ? &b : &a);
@@ -243,8 +224,6 @@ START_TEST(the_end_of_either_side_leaves_nothing)
             break;
         }
     }
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
@@ -260,31 +239,26 @@ static int no_room(void *ctx, int fd, const void *bytes, size_t n, uint64_t at)
 
 START_TEST(a_full_disk_is_no_harm)
 {
-    struct node a, b;
     struct snapfile_id id = {.index = 5, .term = 1};
     struct diskio full = diskio_system;
 
     full.pwrite = no_room;
-    node_init(&a, 1);
-    node_init(&b, 2);
     b.io = &full;
     node_close(&b);
     node_open(&b);
     node_meet(&a, &b);
     write_snapshot(&a, id, LARGE);
-    send_it(&a, 2, id);
+    send_it(id);
     /* It is over once another may begin. */
-    send_it(&a, 2, id);
+    send_it(id);
     node_reach(&a, &b, 1);
     b.io = &diskio_system;
     node_close(&b);
     node_open(&b);
     ck_assert_uint_eq(count_files(&b), 0);
-    send_it(&a, 2, id);
+    send_it(id);
     check_message(&b, id);
     check_snapshot(&b, id, LARGE);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
@@ -301,25 +275,21 @@ static int stand_still(void *ctx, int fd, const void *bytes, size_t n, uint64_t 
 
 START_TEST(a_slow_disk_is_waited_for)
 {
-    struct node a, b;
     struct snapfile_id id = {.index = 5, .term = 1};
-    struct diskio slow = diskio_system;
-    bool stood = false;
+    static struct diskio slow; /* outlives the test, as B does */
+    static bool stood;
 
+    slow = diskio_system;
     slow.ctx = &stood;
     slow.pwrite = stand_still;
-    node_init(&a, 1);
-    node_init(&b, 2);
     b.io = &slow;
     node_close(&b);
     node_open(&b);
     node_meet(&a, &b);
     write_snapshot(&a, id, LARGE);
-    send_it(&a, 2, id);
+    send_it(id);
     check_message(&b, id);
     check_snapshot(&b, id, LARGE);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
@@ -352,21 +322,17 @@ static int accept_post(const struct node *n, const char *path)
 /* Its stream is gone, and it takes nothing more. */
 START_TEST(a_lost_receiver_is_given_up)
 {
-    struct node a, b;
     struct snapfile_id id = {.index = 5, .term = 1};
 
-    node_init(&a, 1);
-    node_init(&b, 2); /* without a server: the test takes the connections */
+    /* B has no server: the test takes the connections */
     write_snapshot(&a, id, LARGE);
     node_meet(&a, &b);
-    send_it(&a, 2, id);
+    send_it(id);
 
     int fd = accept_post(&b, SNAPSHOT);
 
-    send_it(&a, 2, id); /* taken once the first is over */
+    send_it(id); /* taken once the first is over */
     close(fd);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
@@ -387,56 +353,55 @@ static void upload_init(struct snapshot_sender *u, struct snapfile_id id)
     u->crc = crc32c(0, u->body, sizeof(u->body));
 }
 
-static int begin(struct node *b, const struct snapshot_sender *u, uint64_t index, uint64_t bytes)
+static int begin(const struct snapshot_sender *u, uint64_t index, uint64_t bytes)
 {
     char more[200];
-    int fd = raw_dial(b);
+    int fd = raw_dial(&b);
 
     snprintf(more, sizeof(more),
              "X-Copse-Index: %" PRIx64 "\r\nX-Copse-Term: 1\r\nX-Copse-Bytes: %" PRIx64 "\r\n",
              index, bytes);
-    raw_post(fd, b, SNAPSHOT, 1, (int64_t)(u->head.len + bytes + 4), more);
+    raw_post(fd, &b, SNAPSHOT, 1, (int64_t)(u->head.len + bytes + 4), more);
     return fd;
+}
+
+/* Sends all, and returns the status. */
+static int finish(int fd, const struct snapshot_sender *u)
+{
+    raw_send(fd, u->head.ptr, u->head.len);
+    raw_send(fd, u->body, sizeof(u->body));
+    raw_send(fd, &u->crc, 4);
+
+    int status = raw_status(fd);
+
+    close(fd);
+    return status;
 }
 
 /* A byte at a time; then each part damaged, and cut off. */
 START_TEST(only_what_is_whole_is_kept)
 {
-    struct node b;
     struct snapshot_sender u;
     struct snapfile_id id = {.index = 9, .term = 1};
     int fd;
 
-    node_init(&b, 2);
     node_open(&b);
     upload_init(&u, id);
 
     u.crc ^= 1;
-    fd = begin(&b, &u, 9, sizeof(u.body));
-    raw_send(fd, u.head.ptr, u.head.len);
-    raw_send(fd, u.body, sizeof(u.body));
-    raw_send(fd, &u.crc, 4);
-    ck_assert_int_eq(raw_status(fd), 500);
-    close(fd);
+    fd = begin(&u, 9, sizeof(u.body));
+    ck_assert_int_eq(finish(fd, &u), 500);
     u.crc ^= 1;
 
-    fd = begin(&b, &u, 10, sizeof(u.body)); /* another index than the message has */
-    raw_send(fd, u.head.ptr, u.head.len);
-    raw_send(fd, u.body, sizeof(u.body));
-    raw_send(fd, &u.crc, 4);
-    ck_assert_int_eq(raw_status(fd), 400);
-    close(fd);
+    fd = begin(&u, 10, sizeof(u.body)); /* another index than the message has */
+    ck_assert_int_eq(finish(fd, &u), 400);
 
     u.head.ptr[u.head.len - 1] ^= 1;
-    fd = begin(&b, &u, 9, sizeof(u.body));
-    raw_send(fd, u.head.ptr, u.head.len);
-    raw_send(fd, u.body, sizeof(u.body));
-    raw_send(fd, &u.crc, 4);
-    ck_assert_int_eq(raw_status(fd), 400);
-    close(fd);
+    fd = begin(&u, 9, sizeof(u.body));
+    ck_assert_int_eq(finish(fd, &u), 400);
     u.head.ptr[u.head.len - 1] ^= 1;
 
-    fd = begin(&b, &u, 9, sizeof(u.body));
+    fd = begin(&u, 9, sizeof(u.body));
     raw_send(fd, u.head.ptr, u.head.len);
     raw_send(fd, u.body, 50);
     while (count_files(&b) == 0) /* else it may come behind the next, and take its place */
@@ -446,7 +411,7 @@ START_TEST(only_what_is_whole_is_kept)
         pause_ms(1);
     ck_assert_uint_eq(node_count(&b), 0);
 
-    fd = begin(&b, &u, 9, sizeof(u.body));
+    fd = begin(&u, 9, sizeof(u.body));
     for (size_t i = 0; i < u.head.len; i++)
         raw_send(fd, u.head.ptr + i, 1);
     for (size_t i = 0; i < sizeof(u.body); i++)
@@ -458,64 +423,52 @@ START_TEST(only_what_is_whole_is_kept)
     check_message(&b, id);
     ck_assert_uint_eq(count_files(&b), 1);
     buf_fini(&u.head);
-    node_fini(&b);
 }
 END_TEST
 
 /* Also when it is the same one: its sender tries again before the end of the first was noticed. */
 START_TEST(the_newest_goes_on)
 {
-    struct node b;
     struct snapshot_sender u;
     int old, new;
 
-    node_init(&b, 2);
     node_open(&b);
     upload_init(&u, (struct snapfile_id){.index = 9, .term = 1});
-    old = begin(&b, &u, 9, sizeof(u.body));
+    old = begin(&u, 9, sizeof(u.body));
     raw_send(old, u.head.ptr, u.head.len);
     while (count_files(&b) == 0)
         pause_ms(1);
-    new = begin(&b, &u, 9, sizeof(u.body));
+    new = begin(&u, 9, sizeof(u.body));
     raw_wait_end(old);
-    raw_send(new, u.head.ptr, u.head.len);
-    raw_send(new, u.body, sizeof(u.body));
-    raw_send(new, &u.crc, 4);
-    ck_assert_int_eq(raw_status(new), 204);
-    close(new);
+    ck_assert_int_eq(finish(new, &u), 204);
     check_message(&b, (struct snapfile_id){9, 1});
     buf_fini(&u.head);
-    node_fini(&b);
 }
 END_TEST
 
 START_TEST(there_is_a_largest)
 {
-    struct node b;
     struct snapshot_sender u;
     int fd;
 
-    node_init(&b, 2);
     node_open(&b);
     upload_init(&u, (struct snapfile_id){.index = 9, .term = 1});
-    fd = begin(&b, &u, 9, LIMIT_SNAPSHOT_BYTES + 1);
+    fd = begin(&u, 9, LIMIT_SNAPSHOT_BYTES + 1);
     ck_assert_int_eq(raw_status(fd), 413);
     close(fd);
-    fd = begin(&b, &u, 9, LIMIT_SNAPSHOT_BYTES); /* may begin */
+    fd = begin(&u, 9, LIMIT_SNAPSHOT_BYTES); /* may begin */
     raw_send(fd, u.head.ptr, u.head.len);
     while (count_files(&b) == 0)
         pause_ms(1);
     close(fd);
     buf_fini(&u.head);
-    node_fini(&b);
 }
 END_TEST
 
 TCase *tcase_snapshots(void)
 {
-    TCase *t = tcase_create("snapshots");
+    TCase *t = tcase_with_nodes("snapshots");
 
-    tcase_set_timeout(t, 300);
     tcase_add_test(t, a_file_arrives_before_its_message);
     tcase_add_test(t, one_at_a_time);
     tcase_add_test(t, a_delivered_one_is_not_repeated);

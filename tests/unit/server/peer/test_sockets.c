@@ -1,6 +1,5 @@
 /* Sockets that libcurl closes later than the streams on them end, as it does over TLS from 8.9 on.
  * Here a duplicate keeps them open, with any version. */
-#include "node.h"
 #include "test_peer.h"
 
 #include <dlfcn.h>
@@ -59,10 +58,6 @@ static void close_kept(void)
 /* A dials anew because B's stream to it ends; B then hangs up the old one. */
 START_TEST(the_end_of_an_old_stream_leaves_the_new_one)
 {
-    struct node a, b;
-
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&a);
     node_open(&b);
     node_meet(&b, &a);
@@ -79,18 +74,12 @@ START_TEST(the_end_of_an_old_stream_leaves_the_new_one)
     }
     ck_assert_uint_eq(atomic_load(&keeper()->n), 2);
     close_kept();
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
 /* For the sanitizer: the event of its socket comes when the line is gone. */
 START_TEST(a_dropped_peer_may_hang_up_late)
 {
-    struct node a, b;
-
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&b);
     atomic_store(&keeper()->on, true);
     node_meet(&a, &b);
@@ -101,16 +90,13 @@ START_TEST(a_dropped_peer_may_hang_up_late)
     node_meet(&a, &b);
     node_reach(&a, &b, 2);
     close_kept();
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
 TCase *tcase_sockets(void)
 {
-    TCase *t = tcase_create("sockets");
+    TCase *t = tcase_with_nodes("sockets");
 
-    tcase_set_timeout(t, 300);
     tcase_add_test(t, the_end_of_an_old_stream_leaves_the_new_one);
     tcase_add_test(t, a_dropped_peer_may_hang_up_late);
     return t;

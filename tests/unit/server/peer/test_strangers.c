@@ -1,5 +1,4 @@
 /* Who is not let in at the peer port, and how many may knock for how long. */
-#include "node.h"
 #include "test_peer.h"
 
 #include "base/proto/limits.h"
@@ -12,6 +11,9 @@
 
 #define STREAM      "/copse/v1/stream"
 #define GET_VERSION "GET /version HTTP/1.1\r\nHost: x\r\n\r\n"
+#define HEAD(wire, cluster, from, to)                                                              \
+    "X-Copse-Wire: " #wire "\r\nX-Copse-Cluster: " #cluster "\r\nX-Copse-From: " #from             \
+    "\r\nX-Copse-To: " #to "\r\n"
 
 static const struct {
     const char *name, *headers;
@@ -19,51 +21,27 @@ static const struct {
     const char *word; /* in the answer */
 } strangers[] = {
     {"none of ours", "", 412, "headers of a copse member expected"},
-    {"later version",
-     "X-Copse-Wire: 2\r\nX-Copse-Cluster: cdf818194e3a8c32\r\nX-Copse-From: 1\r\nX-Copse-To: "
-     "2\r\n",
-     412, "version 1 of the peer protocol expected, not 2"},
-    {"other cluster",
-     "X-Copse-Wire: 1\r\nX-Copse-Cluster: abc\r\nX-Copse-From: 1\r\nX-Copse-To: 2\r\n", 412,
-     "cluster cdf818194e3a8c32 expected, not abc"},
-    {"other member",
-     "X-Copse-Wire: 1\r\nX-Copse-Cluster: cdf818194e3a8c32\r\nX-Copse-From: 1\r\nX-Copse-To: "
-     "3\r\n",
-     412, "this is member 2, not 3"},
-    {"same member",
-     "X-Copse-Wire: 1\r\nX-Copse-Cluster: cdf818194e3a8c32\r\nX-Copse-From: 2\r\nX-Copse-To: "
-     "2\r\n",
-     412, "two processes run with the same identity"},
-    {"no number",
-     "X-Copse-Wire: 1\r\nX-Copse-Cluster: cdf818194e3a8c32\r\nX-Copse-From: x\r\nX-Copse-To: "
-     "2\r\n",
-     412, "headers of a copse member expected"},
-    {"too long a number",
-     "X-Copse-Wire: 1\r\nX-Copse-Cluster: 00cdf818194e3a8c32\r\nX-Copse-From: 1\r\nX-Copse-To: "
-     "2\r\n",
-     412, "headers of a copse member expected"},
-    {"no session",
-     "X-Copse-Wire: 1\r\nX-Copse-Cluster: cdf818194e3a8c32\r\nX-Copse-From: 1\r\nX-Copse-To: "
-     "2\r\n",
-     412, "headers of a copse stream expected"},
-    {"another backup",
-     "X-Copse-Wire: 1\r\nX-Copse-Cluster: cdf818194e3a8c32\r\nX-Copse-From: 1\r\nX-Copse-To: "
-     "2\r\nX-Copse-Restore: 8\r\n",
-     412, "members 1 and 2 were restored from different backups"},
-    {"removed",
-     "X-Copse-Wire: 1\r\nX-Copse-Cluster: cdf818194e3a8c32\r\nX-Copse-From: 5\r\nX-Copse-To: "
-     "2\r\n",
-     410, "member 5 was removed"},
+    {"later version", HEAD(2, cdf818194e3a8c32, 1, 2), 412,
+     "version 1 of the peer protocol expected, not 2"},
+    {"other cluster", HEAD(1, abc, 1, 2), 412, "cluster cdf818194e3a8c32 expected, not abc"},
+    {"other member", HEAD(1, cdf818194e3a8c32, 1, 3), 412, "this is member 2, not 3"},
+    {"same member", HEAD(1, cdf818194e3a8c32, 2, 2), 412,
+     "two processes run with the same identity"},
+    {"no number", HEAD(1, cdf818194e3a8c32, x, 2), 412, "headers of a copse member expected"},
+    {"too long a number", HEAD(1, 00cdf818194e3a8c32, 1, 2), 412,
+     "headers of a copse member expected"},
+    {"no session", HEAD(1, cdf818194e3a8c32, 1, 2), 412, "headers of a copse stream expected"},
+    {"another backup", HEAD(1, cdf818194e3a8c32, 1, 2) "X-Copse-Restore: 8\r\n", 412,
+     "members 1 and 2 were restored from different backups"},
+    {"removed", HEAD(1, cdf818194e3a8c32, 5, 2), 410, "member 5 was removed"},
 };
 
 START_TEST(strangers_are_told_why)
 {
-    struct node b;
     struct buf rq = {0};
     char status[16], *reply;
     int fd;
 
-    node_init(&b, 2);
     b.gone = 5;
     node_open(&b);
     fd = raw_dial(&b);
@@ -77,16 +55,11 @@ START_TEST(strangers_are_told_why)
     close(fd);
     mem_free(reply);
     buf_fini(&rq);
-    node_fini(&b);
 }
 END_TEST
 
 START_TEST(another_cluster_gets_no_stream)
 {
-    struct node a, b;
-
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_close(&b);
     b.cluster_id = 7;
     node_close(&b);
@@ -97,8 +70,6 @@ START_TEST(another_cluster_gets_no_stream)
         ck_assert(!node_offer(&a, 2, i));
         pause_ms(1);
     }
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
@@ -162,11 +133,9 @@ enum { BEGIN_MS = 50000, PATIENCE_MS = LIMIT_PEER_HEAD_S * 1000 };
  * stream stays, and so does who begins again after an answer. */
 START_TEST(strangers_have_limited_time)
 {
-    struct node b;
     int silent, trickles, body, stream, again;
 
     fake.mono = (uint64_t)BEGIN_MS * NS_PER_MS;
-    node_init(&b, 2);
     b.clock = &fake_clock;
     node_close(&b);
     node_open(&b);
@@ -198,16 +167,13 @@ START_TEST(strangers_have_limited_time)
     raw_wait_end(again);
     ck_assert(is_open(stream));
     close(stream);
-    node_fini(&b);
 }
 END_TEST
 
 START_TEST(a_crowd_is_kept_out)
 {
-    struct node b;
     int fds[LIMIT_PEER_CONNECTIONS + 1];
 
-    node_init(&b, 2);
     node_open(&b);
     for (unsigned i = 0; i < LIMIT_PEER_CONNECTIONS; i++) {
         fds[i] = raw_dial(&b);
@@ -226,15 +192,13 @@ START_TEST(a_crowd_is_kept_out)
         status = raw_status(fd);
         close(fd);
     }
-    node_fini(&b);
 }
 END_TEST
 
 TCase *tcase_strangers(void)
 {
-    TCase *t = tcase_create("strangers");
+    TCase *t = tcase_with_nodes("strangers");
 
-    tcase_set_timeout(t, 300);
     tcase_add_loop_test(t, strangers_are_told_why, 0, CP_COUNT(strangers));
     tcase_add_test(t, another_cluster_gets_no_stream);
     tcase_add_test(t, strangers_have_limited_time);

@@ -1,5 +1,5 @@
 /* Streams between members: order, each once, bounds, breaks. */
-#include "node.h"
+#include "cluster/membership/member_table.h"
 #include "shortage.h"
 #include "test_peer.h"
 
@@ -16,10 +16,6 @@
 
 START_TEST(all_come_in_order_and_once)
 {
-    struct node a, b;
-
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&a);
     node_open(&b);
     node_meet(&a, &b);
@@ -27,8 +23,6 @@ START_TEST(all_come_in_order_and_once)
         node_send(&a, 2, frame_numbered(1, 2, i));
     node_take_run(&b, 1, 0, 20000);
     ck_assert_uint_eq(node_count(&b), 0);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
@@ -62,10 +56,7 @@ END_TEST
 START_TEST(a_frame_of_any_size_passes)
 {
     static const size_t sizes[] = {28, 1000, 65536, 131072, 1048576, LIMIT_ENTRY_BYTES};
-    struct node a, b;
 
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&b);
     node_meet(&a, &b);
     for (size_t i = 0; i < CP_COUNT(sizes); i++)
@@ -79,19 +70,14 @@ START_TEST(a_frame_of_any_size_passes)
         frame_free(want);
         frame_free(got);
     }
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
 /* One that cannot be sent stays with the caller, and the stream goes on. */
 START_TEST(a_frame_too_large_is_refused)
 {
-    struct node a, b;
     struct frame *f = frame_sized(1, 2, LIMIT_FRAME_BYTES);
 
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&b);
     node_meet(&a, &b);
     node_reach(&a, &b, 1);
@@ -99,24 +85,19 @@ START_TEST(a_frame_too_large_is_refused)
     ck_assert_ptr_nonnull(f);
     frame_free(f);
     node_reach(&a, &b, 2);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
 START_TEST(nothing_is_taken_for_nobody)
 {
-    struct node a;
     struct frame *f = frame_numbered(1, 2, 1);
     struct wire_peer homeless = {.id = 2};
 
-    node_init(&a, 1);
     ck_assert(!a.wire->send(a.wire->ctx, 2, &f));
     node_tell(&a, &homeless, 1);
     ck_assert(!a.wire->send(a.wire->ctx, 2, &f));
     ck_assert(!a.wire->send_snapshot(a.wire->ctx, 2, &f, 1, 1));
     frame_free(f);
-    node_fini(&a);
 }
 END_TEST
 
@@ -164,15 +145,12 @@ static size_t send_until_refused(struct node *from, uint64_t to)
 START_TEST(a_stuck_peer_costs_no_more_than_its_queue)
 {
     struct listen_at at = {"127.0.0.1", "0", "listen-peer-urls", false};
-    struct node a, b;
     struct sockaddr_in addr;
     socklen_t len = sizeof(addr);
     char url[40];
     struct err e;
     int listener, fd = -1, room = 65536;
 
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&b);
     ck_assert_int_eq(listen_open(&at, &listener, 1, &e), 1);
     setsockopt(listener, SOL_SOCKET, SO_RCVBUF, &room, sizeof(room));
@@ -192,17 +170,11 @@ START_TEST(a_stuck_peer_costs_no_more_than_its_queue)
         node_reach(&a, &b, i);
     close(fd);
     close(listener);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
 START_TEST(a_peer_that_comes_back_is_found)
 {
-    struct node a, b;
-
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&b);
     node_meet(&a, &b);
     for (uint64_t life = 0; life < 3; life++) {
@@ -216,18 +188,12 @@ START_TEST(a_peer_that_comes_back_is_found)
         node_open(&b);
     }
     node_reach(&a, &b, 100);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
 /* Without any frame to it: its own stream ends, and nobody listens any more. */
 START_TEST(a_peer_that_is_gone_is_told)
 {
-    struct node a, b;
-
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&a);
     node_open(&b);
     node_meet(&a, &b);
@@ -236,22 +202,20 @@ START_TEST(a_peer_that_is_gone_is_told)
     node_reach(&b, &a, 1);
     node_fini(&b);
     node_wait_lost(&a, 2);
-    node_fini(&a);
+    while (a.engine.closed != 2)
+        pause_ms(1);
+    node_init(&b, 2);
 }
 END_TEST
 
 /* Before anything comes on its stream; without the header a peer is a program of level 1. */
 START_TEST(a_stream_says_the_feature_level)
 {
-    struct node a, b;
-
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&b);
     node_meet(&a, &b);
     node_reach(&a, &b, 1);
     ck_assert_uint_eq(b.engine.level_of, 1);
-    ck_assert_uint_eq(b.engine.level, 2);
+    ck_assert_uint_eq(b.engine.level, FEATURE_LEVEL);
 
     int fd = raw_dial(&b);
 
@@ -259,35 +223,25 @@ START_TEST(a_stream_says_the_feature_level)
     node_wait_level(&b, 3);
     ck_assert_uint_eq(b.engine.level, 1);
     close(fd);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
 START_TEST(a_sender_that_comes_back_is_heard)
 {
-    struct node a, b;
-
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_open(&b);
     for (uint64_t life = 0; life < 3; life++) {
         node_meet(&a, &b);
         node_reach(&a, &b, life);
         node_close(&a);
     }
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
 /* The first URL answers nobody, the second is right. */
 START_TEST(all_urls_are_tried)
 {
-    struct node a, b, none;
+    struct node none;
 
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_init(&none, 3);
     close(none.fd);
     node_open(&b);
@@ -297,8 +251,6 @@ START_TEST(all_urls_are_tried)
     node_tell(&a, &peer, 1);
     node_reach(&a, &b, 1);
     none.fd = dup(b.fd);
-    node_fini(&a);
-    node_fini(&b);
     node_fini(&none);
 }
 END_TEST
@@ -307,11 +259,9 @@ END_TEST
  * nothing any more. */
 START_TEST(the_list_of_peers_can_change)
 {
-    struct node a, b, c;
+    struct node c;
     struct frame *f = frame_numbered(1, 2, 9);
 
-    node_init(&a, 1);
-    node_init(&b, 2);
     node_init(&c, 2); /* where 2 moves to */
     node_open(&b);
     node_open(&c);
@@ -327,26 +277,18 @@ START_TEST(the_list_of_peers_can_change)
     ck_assert(!a.wire->send(a.wire->ctx, 2, &f));
     frame_free(f);
     ck_assert_uint_eq(node_count(&b), 0);
-    node_fini(&a);
-    node_fini(&b);
     node_fini(&c);
 }
 END_TEST
 
 START_TEST(a_removed_member_learns_it)
 {
-    struct node a, b;
-
-    node_init(&a, 1);
-    node_init(&b, 2);
     b.gone = 1;
     node_open(&a);
     node_open(&b);
     node_meet(&a, &b);
     node_wait_removed(&a);
     ck_assert_uint_eq(node_count(&b), 0);
-    node_fini(&a);
-    node_fini(&b);
 }
 END_TEST
 
@@ -375,10 +317,7 @@ static void limit_descriptors(rlim_t n, rlim_t *before)
 /* With each number of descriptors that is too small. */
 START_TEST(without_descriptors_it_does_not_start)
 {
-    struct node b;
     int rc = -1;
-
-    node_init(&b, 2);
 
     struct peer_conf conf = {.cluster_id = CLUSTER,
                              .member_id = 3,
@@ -408,35 +347,30 @@ START_TEST(without_descriptors_it_does_not_start)
         ck_assert(spare > 0 || rc != 0);
     }
     limit_descriptors(all, NULL);
-    node_fini(&b);
 }
 END_TEST
 
 START_TEST(a_lack_of_descriptors_passes)
 {
     static const char request[] = "GET /version HTTP/1.1\r\nHost: x\r\n\r\n";
-    struct node n;
 
-    node_init(&n, 1);
-    node_open(&n);
+    node_open(&b);
     shortage_begin(2);
 
-    int fd = raw_dial(&n);
+    int fd = raw_dial(&b);
 
     raw_send(fd, request, sizeof(request) - 1);
     ck_assert_int_eq(raw_status(fd), 200);
     ck_assert_uint_eq(shortage_left(), 0);
     shortage_end();
     close(fd);
-    node_fini(&n);
 }
 END_TEST
 
 TCase *tcase_streams(void)
 {
-    TCase *t = tcase_create("streams");
+    TCase *t = tcase_with_nodes("streams");
 
-    tcase_set_timeout(t, 300);
     tcase_add_test(t, all_come_in_order_and_once);
     tcase_add_test(t, three_speak_with_each_other);
     tcase_add_test(t, a_frame_of_any_size_passes);

@@ -1,6 +1,5 @@
 /* TLS between members: who is believed to be one, by those who call and by those who are called. */
 #include "net/call/call.h"
-#include "node.h"
 #include "test_peer.h"
 
 #include <stdio.h>
@@ -34,11 +33,25 @@ static void files_remove(struct files *f)
     rmdir(f->dir);
 }
 
-static struct tls *open_tls(const struct files *own, const char *ca, const char *cn)
+static struct files own, other;
+
+static void setup(void)
+{
+    files_make(&own, "127.0.0.1");
+    files_make(&other, "127.0.0.1");
+}
+
+static void teardown(void)
+{
+    files_remove(&own);
+    files_remove(&other);
+}
+
+static struct tls *open_tls(const struct files *f, const char *ca, const char *cn)
 {
     struct tls_conf conf = {.side = "peer",
-                            .cert_file = own->cert,
-                            .key_file = own->key,
+                            .cert_file = f->cert,
+                            .key_file = f->key,
                             .ca_file = ca,
                             .crl_file = "",
                             .allowed_cn = cn,
@@ -53,10 +66,10 @@ static struct tls *open_tls(const struct files *own, const char *ca, const char 
     return tls;
 }
 
-static struct peer_trust trust(const struct files *own, const char *ca)
+static struct peer_trust trust(const struct files *f, const char *ca)
 {
-    return (struct peer_trust){.cert_file = own != NULL ? own->cert : NULL,
-                               .key_file = own != NULL ? own->key : NULL,
+    return (struct peer_trust){.cert_file = f != NULL ? f->cert : NULL,
+                               .key_file = f != NULL ? f->key : NULL,
                                .ca_file = ca};
 }
 
@@ -77,14 +90,8 @@ static long call(const struct node *n, const struct peer_trust *t, const char *h
 
 START_TEST(members_speak_over_tls)
 {
-    struct files fa, fb;
-    struct node a, b;
-
-    files_make(&fa, "127.0.0.1");
-    files_make(&fb, "127.0.0.1");
-
-    struct tls *ta = open_tls(&fa, fb.cert, ""), *tb = open_tls(&fb, fa.cert, "");
-    struct peer_trust from_a = trust(&fa, fb.cert), from_b = trust(&fb, fa.cert);
+    struct tls *ta = open_tls(&own, other.cert, ""), *tb = open_tls(&other, own.cert, "");
+    struct peer_trust from_a = trust(&own, other.cert), from_b = trust(&other, own.cert);
 
     node_init_tls(&a, 1, ta, &from_a);
     node_init_tls(&b, 2, tb, &from_b);
@@ -96,33 +103,20 @@ START_TEST(members_speak_over_tls)
         node_send(&a, 2, frame_numbered(1, 2, i));
         node_send(&b, 1, frame_numbered(2, 1, i));
     }
-    for (uint64_t i = 0; i < 2000; i++) {
-        struct frame *to_a = node_take(&a), *to_b = node_take(&b);
-
-        ck_assert_uint_eq(to_a->read.number, i);
-        ck_assert_uint_eq(to_b->read.number, i);
-        frame_free(to_a);
-        frame_free(to_b);
-    }
+    node_take_run(&a, 2, 0, 2000);
+    node_take_run(&b, 1, 0, 2000);
     node_send(&a, 2, frame_sized(1, 2, 3000000));
     frame_free(node_take(&b));
     node_fini(&a);
     node_fini(&b);
     tls_free(ta);
     tls_free(tb);
-    files_remove(&fa);
-    files_remove(&fb);
 }
 END_TEST
 
 START_TEST(strangers_are_refused)
 {
-    struct files own, other, elsewhere;
     struct node n;
-
-    files_make(&own, "127.0.0.1");
-    files_make(&other, "127.0.0.1");
-    files_make(&elsewhere, "b.example");
 
     struct tls *tls = open_tls(&own, other.cert, "");
     const struct peer_trust good = trust(&other, own.cert), nobody = trust(NULL, own.cert),
@@ -155,19 +149,12 @@ START_TEST(strangers_are_refused)
     ck_assert_int_eq(call(&n, &good, "127.0.0.1"), 0);
     node_fini(&n);
     tls_free(tls);
-    files_remove(&own);
-    files_remove(&other);
-    files_remove(&elsewhere);
 }
 END_TEST
 
 START_TEST(new_files_are_for_new_calls)
 {
-    struct files own, other;
     struct node n;
-
-    files_make(&own, "127.0.0.1");
-    files_make(&other, "127.0.0.1");
 
     struct tls *tls = open_tls(&own, "", "");
     const struct peer_trust to_own = trust(NULL, own.cert), to_other = trust(NULL, other.cert);
@@ -194,19 +181,14 @@ START_TEST(new_files_are_for_new_calls)
     node_fini(&n);
     tls_free(tls);
     unlink(kept);
-    files_remove(&own);
-    files_remove(&other);
 }
 END_TEST
 
 START_TEST(stalled_handshakes_hold_nobody_up)
 {
     static const char begun[] = "\x16\x03\x01\x02";
-    struct files own;
     struct node n;
     int fds[16];
-
-    files_make(&own, "127.0.0.1");
 
     struct tls *tls = open_tls(&own, "", "");
     const struct peer_trust good = trust(NULL, own.cert);
@@ -222,17 +204,13 @@ START_TEST(stalled_handshakes_hold_nobody_up)
     for (unsigned i = 0; i < CP_COUNT(fds); i++)
         raw_wait_end(fds[i]);
     tls_free(tls);
-    files_remove(&own);
 }
 END_TEST
 
 START_TEST(plain_http_is_told_of_tls)
 {
-    struct files own;
     struct node n;
     int fd;
-
-    files_make(&own, "127.0.0.1");
 
     struct tls *tls = open_tls(&own, "", "");
 
@@ -244,7 +222,6 @@ START_TEST(plain_http_is_told_of_tls)
     close(fd);
     node_fini(&n);
     tls_free(tls);
-    files_remove(&own);
 }
 END_TEST
 
@@ -253,6 +230,7 @@ TCase *tcase_tls(void)
     TCase *t = tcase_create("tls");
 
     tcase_set_timeout(t, 300);
+    tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, members_speak_over_tls);
     tcase_add_test(t, strangers_are_refused);
     tcase_add_test(t, new_files_are_for_new_calls);
