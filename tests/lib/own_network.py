@@ -46,6 +46,7 @@ class NameServer(threading.Thread):
         super().__init__(daemon=True)
         self.records = {}
         self.missing = set()
+        self.refused = set()
         self.unwell = False
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind(("127.0.0.1", 53))
@@ -69,6 +70,8 @@ class NameServer(threading.Thread):
             code = 3 if name in self.missing or name.startswith("_") and name not in self.records else 0
             if self.unwell:
                 code, data = 2, []
+            if name in self.refused:
+                code, data = 5, []
             head = query[:2] + struct.pack("!HHHHH", 0x8580 | code, 1, len(data), 0, 0)
             answers = b"".join(b"\xc0\x0c" + struct.pack("!HHIH", kind, 1, 1, len(d)) + d for d in data)
             self.socket.sendto(head + query[12:end] + answers, sender)

@@ -2,8 +2,8 @@
  * start of a member. */
 #pragma once
 
+#include "base/systemd.h"
 #include "server/serve/options.h"
-#include "server/serve/systemd.h"
 
 /* Is this server a member or a proxy? A member: PROXIED stays empty, and O gets the cluster, if
  * that is to be found. A proxy: PROXIED gets the peer URLs of the members, comma-separated. The

@@ -6,6 +6,7 @@
 In a network of its own, with a name server on port 53; skipped where none can be made.
 """
 import shutil
+import subprocess
 import sys
 import tempfile
 
@@ -14,6 +15,7 @@ from discovery import Seeker, seekers
 from lib import harness
 from lib.cluster import FAST
 from lib.harness import wait_for
+from lib.member import PATIENT, environment
 from lib.own_network import NameServer, own_network
 
 
@@ -75,6 +77,21 @@ def test_no_answer(names):
         wait_for(g.all[0].is_healthy, "the member does not start")
 
 
+def test_search_list_refusal_and_no_service(names):
+    """Server and client complete a short domain, go on when only the -ssl name is refused, and skip the target "."."""
+    with seekers(1) as g:
+        m = g.all[0]
+        for service, port in ("server", port_of(m)), ("client", m.port):
+            names.records["_etcd-%s._tcp.four.test" % service] = [(0, "."), (port, "m1.four.test")]
+            names.refused.add("_etcd-%s-ssl._tcp.four" % service)
+        m.cluster_flag = "--discovery-srv"
+        m.launch("four", LOCALDOMAIN="test").wait_healthy()
+        assert len(m.members()) == 1 and "discovery.srv_skipped" in m.log(), m.log()
+        done = subprocess.run([m.program, *PATIENT, "--debug", "--no-sync", "--discovery-srv", "four", "--insecure-discovery", "ls"],
+                              env=environment(LOCALDOMAIN="test", no_proxy="*", NO_PROXY="*"), capture_output=True, text=True, check=False)
+        assert done.returncode == 0 and "Cluster-Endpoints: http://m1.four.test.:%d\n" % m.port in done.stderr, done
+
+
 def main():
     scratch = tempfile.mkdtemp(prefix="copse-discovery-dns-")
     try:
@@ -82,7 +99,7 @@ def main():
             print("skipped: no network of its own")
             return 77
         # one after the other: they share the name server
-        return harness.run([test_three_members, test_no_records, test_no_answer], sys.argv[1:], jobs=1, args=[NameServer()])
+        return harness.run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=1, args=[NameServer()])
     finally:
         shutil.rmtree(scratch)
 

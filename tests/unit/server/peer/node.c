@@ -121,6 +121,7 @@ static void begin(struct node *n)
                              .trust = n->trust,
                              .snap_dir = n->dir,
                              .io = n->io,
+                             .memory = n->memory,
                              .clock = n->clock,
                              .is_removed = was_removed,
                              .ctx = n};

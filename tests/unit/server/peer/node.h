@@ -29,6 +29,7 @@ struct node {
     struct tls *tls; /* the port speaks TLS */
     struct peer_trust trust;
     const struct diskio *io;
+    const struct memory_budget *memory;
     const struct clock *clock; /* of the server */
     uint64_t gone;             /* the id that was removed */
     struct engine engine;

@@ -12,6 +12,9 @@
 #include <unistd.h>
 
 #define MOVING "moving.test"
+#define STUCK  "stuck.test"
+
+static atomic_uint stuck_lookups;
 
 /* Takes the place of libc's, for libcurl too: MOVING is at 127.0.0.1 the first time somebody asks,
  * then at 127.0.0.2. Each test is a process of its own. */
@@ -25,6 +28,11 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     memcpy(&libc, &found, sizeof(libc));
     if (name != NULL && strcmp(name, MOVING) == 0)
         name = atomic_fetch_add(&asked, 1) == 0 ? "127.0.0.1" : "127.0.0.2";
+    if (name != NULL && strcmp(name, STUCK) == 0) {
+        stuck_lookups++;
+        for (;;)
+            pause();
+    }
     return libc(name, service, hints, out);
 }
 
@@ -69,10 +77,25 @@ START_TEST(each_dial_looks_the_name_up)
 }
 END_TEST
 
+/* Neither when the call times out, nor when the member stops. */
+START_TEST(a_look_up_that_hangs_blocks_nothing)
+{
+    const struct wire_peer peers[] = {{.id = 2, .n_urls = 1, .urls = {span_of(b.url)}},
+                                      {.id = 3, .n_urls = 1, .urls = {SPAN("http://" STUCK ":1")}}};
+
+    node_open(&b);
+    node_tell(&a, peers, 2);
+    while (stuck_lookups < 2)
+        pause_ms(10);
+    node_reach(&a, &b, 1);
+}
+END_TEST
+
 TCase *tcase_names(void)
 {
     TCase *t = tcase_with_nodes("names");
 
     tcase_add_test(t, each_dial_looks_the_name_up);
+    tcase_add_test(t, a_look_up_that_hangs_blocks_nothing);
     return t;
 }

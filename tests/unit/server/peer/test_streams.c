@@ -150,7 +150,11 @@ START_TEST(a_stuck_peer_costs_no_more_than_its_queue)
     char url[40];
     struct err e;
     int listener, fd = -1, room = 65536;
+    static const struct memory_budget little = {.spare_bytes = 4 * MIB * SHARE_PEER};
+    size_t sent, queue_bytes = _i == 0 ? LIMIT_PEER_QUEUE_BYTES : 4 * MIB;
 
+    a.memory = _i == 0 ? NULL : &little;
+    node_close(&a);
     node_open(&b);
     ck_assert_int_eq(listen_open(&at, &listener, 1, &e), 1);
     setsockopt(listener, SOL_SOCKET, SO_RCVBUF, &room, sizeof(room));
@@ -165,7 +169,8 @@ START_TEST(a_stuck_peer_costs_no_more_than_its_queue)
      * next one. */
     do
         open_stuck_stream(&a, 3, listener, &fd);
-    while (send_until_refused(&a, 3) <= LIMIT_PEER_QUEUE_BYTES / 2);
+    while ((sent = send_until_refused(&a, 3)) <= queue_bytes / 2);
+    ck_assert_uint_le(sent, queue_bytes + 24 * MIB); /* the sockets hold some */
     for (unsigned i = 0; i < 100; i++)
         node_reach(&a, &b, i);
     close(fd);
@@ -376,7 +381,7 @@ TCase *tcase_streams(void)
     tcase_add_test(t, a_frame_of_any_size_passes);
     tcase_add_test(t, a_frame_too_large_is_refused);
     tcase_add_test(t, nothing_is_taken_for_nobody);
-    tcase_add_test(t, a_stuck_peer_costs_no_more_than_its_queue);
+    tcase_add_loop_test(t, a_stuck_peer_costs_no_more_than_its_queue, 0, 2);
     tcase_add_test(t, a_peer_that_comes_back_is_found);
     tcase_add_test(t, a_peer_that_is_gone_is_told);
     tcase_add_test(t, a_stream_says_the_feature_level);

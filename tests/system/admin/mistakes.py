@@ -1,0 +1,67 @@
+#!/usr/bin/env python3
+"""mistakes.py [TEST...] - the wrong file, or one that an editor has changed: the message names the cause."""
+import pathlib
+import shutil
+import sys
+import tempfile
+
+from etcd_dirs import unpack
+
+from lib.harness import run
+from lib.member import Member, copse, free_url
+
+
+def assert_refused(source, top, cause):
+    target = pathlib.Path(top, "restored")
+    for words in ["verify", str(source)], ["restore", str(source), "--data-dir", str(target)]:
+        status, text = copse(*words)
+        assert status == 1 and cause in text, (words, cause, text)
+    assert not list(target.glob("*"))
+
+
+def test_edited_backup():
+    with Member() as m:
+        m.put("/a", "%7D%0D%0A%20%0A%0A")
+        saved = m.ask("GET", "/v2/backup").body
+        path = pathlib.Path(m.dir, "backup.snap")
+        for cause, edited in (("byte order mark", b"\xef\xbb\xbf" + saved),
+                              ("UTF-16", b"\xff\xfe" + saved.decode().encode("utf-16-le")),
+                              ("CRLF", saved.replace(b"\n", b"\r\n")),
+                              ("blank lines", saved + b"\n"),
+                              ("blank lines", b"\n" + saved),
+                              ("spaces at the end", saved.replace(b"\n", b" \n", 2)),
+                              ("last line end is missing", saved[:-1]),
+                              ("checksum", saved.replace(b'"/a"', b'"/b"'))):
+            path.write_bytes(edited)
+            assert_refused(path, m.dir, cause)
+        path.write_bytes(saved)
+        assert copse("verify", str(path))[0] == 0
+
+
+def test_part_of_a_directory_of_etcd():
+    with tempfile.TemporaryDirectory() as top:
+        data = pathlib.Path(unpack("snapshots-3.4", top)).resolve()
+        for pattern in "member", "member/snap", "member/wal", "member/snap/db", "member/snap/*.snap", "member/wal/*.wal":
+            assert_refused(next(data.glob(pattern)), top, "give %s instead" % data)
+        assert_refused(shutil.copy(data / "member/snap/db", top), top, "give etcd's data directory")
+
+
+def test_wrong_key_file():
+    https = free_url().replace("http:", "HTTPS:")
+    with Member("--listen-peer-urls", https, "--peer-auto-tls") as m:
+        assert m.stop() == 0
+        certificate, key = (next(pathlib.Path(m.data).rglob(name)) for name in ("cert.pem", "key.pem"))
+        given = pathlib.Path(m.dir, "given.pem")
+        encrypted = "-----BEGIN ENCRYPTED PRIVATE KEY-----\nMAA=\n-----END ENCRYPTED PRIVATE KEY-----\n"
+        for cause, cert_file, content in (("the file is empty", certificate, ""),
+                                          ("a certificate rather than a key", certificate, certificate.read_text()),
+                                          ("the key is encrypted", certificate, encrypted),
+                                          ("no private key in PEM format", certificate, "hello"),
+                                          ("swapped", key, certificate.read_text())):
+            given.write_text(content)
+            m.launch(None, "--peer-cert-file", str(cert_file), "--peer-key-file", str(given))
+            assert m.ended() != 0 and cause in m.log(), m.log()
+
+
+if __name__ == "__main__":
+    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:]))
