@@ -60,12 +60,15 @@ static bool admits(const struct api_route *r, const struct api_call *call, struc
 static void dispatch(struct api_call *call, struct api_result *out)
 {
     const struct api_route *r = find_route(call->path, &call->path);
-    if (r == NULL || (call->api->health_only && (r->flags & ROUTE_HEALTH) == 0))
+    if (r == NULL || (call->api->health_only && (r->flags & ROUTE_HEALTH) == 0)) {
         api_fixed(&out->reply, 404, API_TYPE_TEXT_NOSNIFF, SPAN("404 page not found\n"));
-    else if ((r->flags & (1u << call->rq->method)) == 0)
+    } else if ((r->flags & (1u << call->rq->method)) == 0) {
         api_not_allowed(&out->reply, r->allow);
-    else if (admits(r, call, out))
+    } else if (admits(r, call, out)) {
         r->handle(call, out);
+        if ((r->flags & ROUTE_COUNTED) != 0 && out->outcome != API_SECRET)
+            out->counted = api_counted_as(call->rq->method);
+    }
 }
 
 void api_handle(struct api *a, unsigned slot, const struct api_request *rq, struct api_result *out)

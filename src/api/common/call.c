@@ -65,3 +65,22 @@ bool api_refuse_foreign(const struct api_call *call, struct api_result *out)
                     SPAN("a web page of another origin may not write here: allow it with --cors"));
     return refused;
 }
+
+bool api_refuse_loading(const struct api_call *call, struct api_result *out)
+{
+    (void)view_version(call->view); /* the engine's answer holds only for an earlier pin */
+    bool loading = engine_is_loading(call->api->engine);
+    if (loading)
+        api_try_later(&out->reply, "this member is loading a snapshot: try another one");
+    return loading;
+}
+
+enum api_counted api_counted_as(enum v2_method method)
+{
+    static const enum api_counted as[] = {
+        [V2_M_GET] = COUNTED_GET,   [V2_M_HEAD] = COUNTED_HEAD,     [V2_M_PUT] = COUNTED_PUT,
+        [V2_M_POST] = COUNTED_POST, [V2_M_DELETE] = COUNTED_DELETE, [V2_M_PATCH] = COUNTED_PATCH,
+    };
+    CP_ASSERT(method < CP_COUNT(as));
+    return as[method];
+}

@@ -26,8 +26,9 @@ enum api_route_flags {
     ROUTE_DELETE = 1u << V2_M_DELETE,
     ROUTE_PATCH = 1u << V2_M_PATCH,
     ROUTE_ANY_METHOD = 0xff,
-    ROUTE_BELOW = 1u << 8,  /* also matches the paths below its own */
-    ROUTE_HEALTH = 1u << 9, /* also served with api.health_only */
+    ROUTE_BELOW = 1u << 8,    /* also matches the paths below its own */
+    ROUTE_HEALTH = 1u << 9,   /* also served with api.health_only */
+    ROUTE_COUNTED = 1u << 10, /* counted by method in etcd's metrics of requests */
 };
 
 enum api_access {
@@ -59,3 +60,8 @@ bool api_is_clean_path(struct span path);
 bool api_refuse_long_key(const struct api_call *call, struct api_result *out);
 /* A POST from a page of another site. */
 bool api_refuse_foreign(const struct api_call *call, struct api_result *out);
+/* The view has no tree, because the member is replacing it by a snapshot. */
+bool api_refuse_loading(const struct api_call *call, struct api_result *out);
+
+/* For the metrics of requests that read or write keys. */
+enum api_counted api_counted_as(enum v2_method method);

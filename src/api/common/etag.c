@@ -18,3 +18,21 @@ enum etag_kind etag_parse(struct span header, uint64_t *index)
     bool padded = tag.len > 1 && tag.ptr[0] == '0'; /* "012" is another tag than "12" */
     return !padded && num_u64(tag, index) ? ETAG_INDEX : ETAG_UNKNOWN;
 }
+
+bool etag_matches(struct span header, const uint64_t *tag)
+{
+    size_t from = 0;
+    bool quoted = false;
+    for (size_t i = 0; i <= header.len; i++) {
+        char c = i < header.len ? header.ptr[i] : ',';
+        quoted = quoted != (c == '"');
+        if (quoted || (c != ',' && c != ' ' && c != '\t'))
+            continue;
+        uint64_t index = 0;
+        enum etag_kind kind = etag_parse(span_from(span_make(header.ptr, i), from), &index);
+        if (kind == ETAG_ANY || (kind == ETAG_INDEX && tag != NULL && index == *tag))
+            return true;
+        from = i + 1;
+    }
+    return false;
+}

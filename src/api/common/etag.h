@@ -16,3 +16,5 @@ enum etag_kind {
 
 /* HEADER: its value; ptr NULL: absent. Sets *INDEX with ETAG_INDEX. */
 enum etag_kind etag_parse(struct span header, uint64_t *index);
+/* Whether HEADER, a list of tags or *, matches a node with this tag. TAG NULL: it has none. */
+bool etag_matches(struct span header, const uint64_t *tag);

@@ -17,7 +17,7 @@ struct reading {
     struct form *form;
     struct buf *scratch;
     size_t room; /* no decoding of the whole request takes more */
-    size_t pairs;
+    size_t pairs, taken;
     bool semicolon;
     struct span bad; /* the first bad escape; ptr NULL: none */
 };
@@ -70,6 +70,7 @@ static void take_pair(struct reading *r, struct url_pair pair)
         r->scratch->len = kept;
     } else {
         r->form->value[which] = value;
+        r->taken++;
         r->form->extended = r->form->extended || which >= FORM_RAW;
     }
 }
@@ -140,5 +141,7 @@ bool form_read(const struct api_request *rq, struct span query, struct form *out
     *out = (struct form){.body_is_value = rq->method == V2_M_PUT && asks_for_raw(query)};
     if (has_body && !out->body_is_value && !read_body(&r, rq, cause))
         return false;
+    out->body_ignored =
+        has_body && !out->body_is_value && r.taken == 0 && (rq->body.len > 0 || rq->body_too_large);
     return read_pairs(&r, query, cause);
 }

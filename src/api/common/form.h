@@ -41,6 +41,7 @@ enum form_name {
 struct form {
     struct span value[FORM_COUNT];
     bool body_is_value; /* the query of a PUT asks for raw: no pairs were looked for in the body */
+    bool body_ignored;  /* there was a body, but none of these names in it */
     bool extended;      /* there is a name that v2 does not have */
 };
 

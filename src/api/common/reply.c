@@ -75,7 +75,7 @@ bool api_watch_head(const struct watch_head *w, const struct watch_spec *spec,
     *out = (struct api_reply){0};
     if (w->code == V2_OK) {
         api_success(out, w->etcd_index, w->raft_index, w->raft_term);
-        out->live = spec->follows;
+        out->live = spec->stream;
         if (spec->follows)
             out->type = spec->framed ? API_TYPE_EVENTS : API_TYPE_NDJSON;
         return true;

@@ -7,6 +7,7 @@ void right_set(struct right *r, const struct grant_ask *ask, enum right_claim cl
 {
     r->claim = claim;
     r->recursive = ask->recursive;
+    r->as_etcd = ask->as_etcd;
     r->key_bytes = (uint32_t)ask->key.len;
     r->user_bytes = (uint32_t)user.len;
     buf_clear(&r->text);
@@ -38,7 +39,9 @@ static struct caller caller_of(const struct right *r, const struct accounts *a)
 bool right_holds(const struct right *r, const struct accounts *a)
 {
     struct caller c = caller_of(r, a);
-    struct grant_ask ask = {
-        .need = GRANT_READ, .key = span_make(r->text.ptr, r->key_bytes), .recursive = r->recursive};
+    struct grant_ask ask = {.need = GRANT_READ,
+                            .key = span_make(r->text.ptr, r->key_bytes),
+                            .recursive = r->recursive,
+                            .as_etcd = r->as_etcd};
     return grant_allows(a, &c, &ask);
 }

@@ -21,7 +21,7 @@ struct right {
     struct buf text; /* key, user, and the hash of the proven password */
     uint32_t key_bytes, user_bytes;
     enum right_claim claim;
-    bool recursive;
+    bool recursive, as_etcd;
 };
 
 /* USER and HASH may be empty. */

@@ -27,16 +27,6 @@ static void watch(const struct keys_request *k, struct api_result *out)
     out->outcome = API_WATCH;
 }
 
-static enum api_counted counted_as(enum v2_method method, bool quorum)
-{
-    static const enum api_counted as[] = {
-        [V2_M_GET] = COUNTED_GET,   [V2_M_HEAD] = COUNTED_HEAD,     [V2_M_PUT] = COUNTED_PUT,
-        [V2_M_POST] = COUNTED_POST, [V2_M_DELETE] = COUNTED_DELETE, [V2_M_PATCH] = COUNTED_PATCH,
-    };
-    CP_ASSERT(method < CP_COUNT(as));
-    return method == V2_M_GET && quorum ? COUNTED_QGET : as[method];
-}
-
 /* Whether the read has to wait for the engine; OUT then says for what. */
 static bool waits(const struct api_call *call, const struct keys_request *k, struct api_result *out)
 {
@@ -55,7 +45,8 @@ static bool admit(const struct api_call *call, const struct keys_request *k, str
 {
     struct grant_ask ask = {.need = k->kind == KEYS_WRITE ? GRANT_WRITE : GRANT_READ,
                             .key = call->path,
-                            .recursive = k->recursive || k->scope.depth > 1 || k->scope.hidden};
+                            .recursive = k->recursive || k->scope.depth > 1 || k->scope.hidden,
+                            .as_etcd = k->recursive && !k->scope.hidden};
     return k->kind == KEYS_WATCH ? admit_watch(call, k, &ask, out) : api_admit(call, &ask, out);
 }
 
@@ -72,7 +63,8 @@ static void keys_handle(const struct api_call *call, struct api_result *out)
     }
     bool admitted = parsed && admit(call, &k, out);
     if (admitted)
-        out->counted = counted_as(call->rq->method, k.quorum);
+        out->counted = call->rq->method == V2_M_GET && k.quorum ? COUNTED_QGET
+                                                                : api_counted_as(call->rq->method);
     if (!parsed)
         api_error(&out->reply, k.code, buf_as_span(&k.cause), 0);
     else if (!admitted)
@@ -81,7 +73,7 @@ static void keys_handle(const struct api_call *call, struct api_result *out)
         keys_write(call, &k, out);
     else if (k.kind == KEYS_WATCH)
         watch(&k, out);
-    else if (!waits(call, &k, out))
+    else if (!waits(call, &k, out) && !api_refuse_loading(call, out))
         keys_read(call, &k, out);
     keys_request_fini(&k);
 }
@@ -90,8 +82,9 @@ const struct api_route keys_routes[] = {
     {"/v2/keys", keys_handle, ACCESS_BY_HANDLER,
      ROUTE_HEAD | ROUTE_GET | ROUTE_PUT | ROUTE_POST | ROUTE_DELETE | ROUTE_PATCH | ROUTE_BELOW,
      KEYS_ALLOW},
-    {"/v2/txn", txn_handle, ACCESS_BY_HANDLER, ROUTE_POST, "POST"},
+    {"/v2/txn", txn_handle, ACCESS_BY_HANDLER, ROUTE_POST | ROUTE_COUNTED, "POST"},
     {"/v2/leases", leases_handle, ACCESS_BY_HANDLER,
-     ROUTE_GET | ROUTE_POST | ROUTE_PUT | ROUTE_DELETE | ROUTE_BELOW, "GET,POST,PUT,DELETE"},
+     ROUTE_GET | ROUTE_POST | ROUTE_PUT | ROUTE_DELETE | ROUTE_BELOW | ROUTE_COUNTED,
+     "GET,POST,PUT,DELETE"},
     {0},
 };

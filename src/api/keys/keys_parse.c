@@ -240,10 +240,7 @@ static bool read_tags(struct keys_draft *d, const struct api_request *rq)
     if (rq->if_match.ptr == NULL && rq->if_none_match.ptr == NULL)
         return true;
     k->tagged = true;
-    if (rq->method != V2_M_GET && rq->method != V2_M_HEAD)
-        return read_write_tags(d, rq);
-    k->has_known = etag_parse(rq->if_none_match, &k->known) == ETAG_INDEX;
-    return true;
+    return rq->method == V2_M_GET || rq->method == V2_M_HEAD || read_write_tags(d, rq);
 }
 
 /* ---- the operation ---- */
@@ -318,6 +315,7 @@ enum v2_code keys_parse(const struct api_request *rq, struct span key_path, stru
     }
     out->kind = KEYS_WRITE;
     make_op(&d, &out->op);
+    out->body_ignored = d.form.body_ignored && out->op.value.ptr == NULL && !d.dir && !d.refresh;
     return V2_OK;
 }
 

@@ -20,8 +20,7 @@ struct keys_request {
     bool increments;           /* a number is added: all that PATCH is for */
     bool raw;           /* plain bytes instead of JSON; of a write, op.value is the whole body */
     bool tagged;        /* the reply has an ETag */
-    bool has_known;     /* KEYS_READ: the client has the version */
-    uint64_t known;     /* with this tag */
+    bool body_ignored;  /* KEYS_WRITE: the value is empty though there was a body */
     struct store_op op; /* KEYS_WRITE */
     enum v2_code code;  /* V2_OK or the refusal, then cause is set */
     struct buf cause;

@@ -1,5 +1,6 @@
 #include "api/keys/keys_read.h"
 
+#include "api/common/etag.h"
 #include "api/common/listing.h"
 #include "api/common/reply.h"
 #include "base/proto/limits.h"
@@ -64,15 +65,17 @@ void keys_read(const struct api_call *call, const struct keys_request *k, struct
         api_error(reply, V2_NOT_FILE, k->path, version_index(v));
         return;
     }
-    reply->status = 200;
-    reply->cluster_id = reply->has_etcd_index = reply->has_raft = true;
-    reply->etcd_index = version_index(v);
-    reply->raft_index = call->view->raft_index;
-    reply->raft_term = call->view->raft_term;
+    uint64_t tag = k->tagged ? node_tree_index(node) : 0;
+    if (call->rq->if_match.ptr != NULL && !etag_matches(call->rq->if_match, &tag)) {
+        api_error(reply, V2_TEST_FAILED, SPAN("If-Match does not name the current ETag"),
+                  version_index(v));
+        return;
+    }
+    api_success(reply, version_index(v), call->view->raft_index, call->view->raft_term);
+    reply->type = API_TYPE_NONE;
     reply->has_etag = k->tagged;
-    if (k->tagged)
-        reply->etag = node_tree_index(node);
-    if (k->has_known && k->known == reply->etag)
+    reply->etag = tag;
+    if (k->tagged && etag_matches(call->rq->if_none_match, &tag))
         reply->status = 304;
     else
         show(call, node, &view, k, out);

@@ -1,6 +1,10 @@
 #include "api/keys/keys_write.h"
 
+#include "base/log.h"
 #include "base/mem.h"
+
+#define BODY_IGNORED "the body was ignored, and an empty value was stored"
+#define USE_RAW      "PUT with ?raw to store the body, or send a form with value=TEXT"
 
 /* Bits of api_write.variant. */
 enum {
@@ -8,6 +12,7 @@ enum {
     REPLY_NO_BODY = 1u << 1,
     REPLY_SUM = 1u << 2,
     REPLY_NO_VALUE = 1u << 3,
+    REPLY_BODY_IGNORED = 1u << 4,
 };
 
 void keys_write_reply(struct api_write *write, struct api_reply *out)
@@ -18,6 +23,11 @@ void keys_write_reply(struct api_write *write, struct api_reply *out)
     write->proposal.event = NULL;
     if (e->action == V2_CREATE || (e->action == V2_SET && !e->replaced))
         out->status = 201;
+    if ((write->variant & REPLY_BODY_IGNORED) != 0) {
+        out->warning = "299 copse \"" BODY_IGNORED ": " USE_RAW "\"";
+        log_seldom(LOG_WARN, "request.body_ignored", LOG_SPAN("key", event_path(e)),
+                   LOG_S("effect", BODY_IGNORED), LOG_S("do", USE_RAW));
+    }
     out->has_etag = (write->variant & REPLY_ETAG) != 0;
     out->etag = e->index;
     if ((write->variant & REPLY_NO_BODY) != 0) {
@@ -41,6 +51,8 @@ void keys_write(const struct api_call *call, const struct keys_request *k, struc
     struct api_write *write = api_propose(call, &c, keys_write_reply, out);
     if (write == NULL || k->op.verb == OP_DELETE)
         return;
+    if (k->body_ignored)
+        write->variant |= REPLY_BODY_IGNORED;
     if (k->tagged)
         write->variant |= REPLY_ETAG;
     if (k->raw)

@@ -112,7 +112,7 @@ static void list(const struct api_call *call, struct api_result *out)
         return;
     if (call->rq->taken == NULL)
         ask_engine(call->api->engine, out);
-    else
+    else if (!api_refuse_loading(call, out))
         show_list(call, out);
 }
 

@@ -11,7 +11,7 @@
 
 void health_handle(const struct api_call *call, struct api_result *out)
 {
-    if (engine_has_leader(call->api->engine))
+    if (engine_has_quorum(call->api->engine) && !engine_is_loading(call->api->engine))
         api_fixed(&out->reply, 200, API_TYPE_TEXT, SPAN("{\"health\":\"true\"}"));
     else
         api_fixed(&out->reply, 503, API_TYPE_TEXT_NOSNIFF, SPAN("{\"health\":\"false\"}\n"));
@@ -55,7 +55,9 @@ static const char *say_not_called(const struct api *a, struct buf *words)
 static const char *leader(const struct api *a, const struct engine_figures *f, struct buf *words)
 {
     (void)f;
-    if (engine_has_leader(a->engine))
+    if (engine_is_loading(a->engine))
+        return "this member is loading the leader's snapshot";
+    if (engine_has_quorum(a->engine))
         return NULL;
     if (a->not_called != NULL && a->not_called(a->peers))
         return say_not_called(a, words);

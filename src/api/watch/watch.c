@@ -147,7 +147,8 @@ static void finish(const struct watch_request *w, const struct api_call *call,
 static void watch_handle(const struct api_call *call, struct api_result *out)
 {
     struct watch_request w = {.spec = &out->watch, .reply = &out->reply};
-    if (parse(&w, call) && admit(&w, call, out) && !waits(&w, call, out))
+    if (parse(&w, call) && admit(&w, call, out) && !waits(&w, call, out) &&
+        !api_refuse_loading(call, out))
         finish(&w, call, out);
     else
         watch_spec_fini(&out->watch);

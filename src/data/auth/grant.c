@@ -28,8 +28,8 @@ static bool guest_allows(const struct accounts *a, const struct grant_ask *ask)
     const struct role *guest = accounts_role(a, ACCOUNT_GUEST);
     struct grant_ask plain = *ask;
 
-    /* quirk: a guest is asked for no more than the key, recursive or not (auth-keys-guest) */
-    plain.recursive = false;
+    /* quirk: etcd asks a guest for no more than the key, recursive or not (auth-keys-guest) */
+    plain.recursive = ask->recursive && !ask->as_etcd;
     return guest != NULL && role_allows(guest, &plain);
 }
 

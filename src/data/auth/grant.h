@@ -15,7 +15,8 @@ enum grant_need {
 struct grant_ask {
     enum grant_need need;
     struct span key; /* READ, WRITE: as the request names it; the root without slash is empty */
-    bool recursive;
+    bool recursive;  /* needs a pattern with a star */
+    bool as_etcd;    /* it asks for no more than recursive=true gives in etcd */
 };
 
 enum caller_kind {

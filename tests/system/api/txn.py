@@ -83,6 +83,12 @@ def events_come_as_if_written_one_by_one():
             assert status == 200 and event["action"] == "set" and event["node"]["key"] == key, event
 
 
+def body_as_editors_save_it():
+    with Member() as server:
+        body = '\ufeff\r\n{"then": [ \r\n\r\n{"action": "set", "key": "/a", "value": "1"}]}  \r\n\r\n'
+        assert server.ask("POST", "/v2/txn", body).status == 200 and server.get("/a") == "1"
+
+
 def bad_requests():
     with Member() as server:
         status, body = server.ask("POST", "/v2/txn", "{")
@@ -271,4 +277,5 @@ def killed():
 
 if __name__ == "__main__":
     sys.exit(run((all_or_nothing, events_come_as_if_written_one_by_one, bad_requests, who_has_a_lease, bound_keys,
-                  key_of_a_lease_is_deleted, limits, leases_end, pages_of_others, rights, audited, killed), sys.argv[1:]))
+                  key_of_a_lease_is_deleted, limits, leases_end, pages_of_others, rights, audited, killed,
+                  body_as_editors_save_it), sys.argv[1:]))

@@ -205,7 +205,19 @@ def pages_while_others_write():
             writer.join()
 
 
+def an_ignored_body_gets_a_warning():
+    with Member() as server:
+        for body in ({"port": 80}, '{"port":80}'):  # curl --json, and curl -d
+            server.put("/k", "old")
+            response = server.ask("PUT", "/v2/keys/k", body)
+            assert response.status == 200 and server.get("/k") == "" and "?raw" in response.headers["Warning"], response
+        server.logs("request.body_ignored")
+        for path, body in (("k", "value="), ("k", "ttl=600"), ("k", None), ("k?raw", {}), ("k?value=1", {}), ("d?dir=true", {})):
+            response = server.ask("PUT", "/v2/keys/" + path, body)
+            assert response.status < 300 and "Warning" not in response.headers, (path, body)
+
+
 if __name__ == "__main__":
     tests = [values_go_up_and_down, the_client_stores_large_files, headers_arrive, pages_can_read_tags,
-             listings_are_parts_of_the_tree, pages_while_others_write]
+             listings_are_parts_of_the_tree, pages_while_others_write, an_ignored_body_gets_a_warning]
     sys.exit(run(tests, sys.argv[1:]))

@@ -114,6 +114,16 @@ bool engine_has_leader(const struct engine *e)
     return e->leader;
 }
 
+bool engine_has_quorum(struct engine *e)
+{
+    return e->leader;
+}
+
+bool engine_is_loading(const struct engine *e)
+{
+    return e->loading;
+}
+
 void engine_figures(struct engine *e, struct engine_figures *out)
 {
     *out =

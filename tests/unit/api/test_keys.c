@@ -147,6 +147,43 @@ START_TEST(quorum_read_without_a_quorum)
 }
 END_TEST
 
+START_TEST(lack_of_memory_is_507_on_every_route)
+{
+    static const struct {
+        enum v2_method method;
+        const char *target, *body;
+    } writes[] = {
+        {V2_M_PUT, "/v2/keys/a", "value=1"},
+        {V2_M_POST, "/v2/txn", "{}"},
+        {V2_M_POST, "/v2/leases/a", "ttl=5"},
+        {V2_M_PUT, "/v2/auth/roles/r", "{\"role\":\"r\"}"},
+        {V2_M_POST, "/new", ""},
+    };
+    for (size_t i = 0; i < CP_COUNT(writes); i++) {
+        struct api_result out;
+        handle(writes[i].method, writes[i].target, writes[i].body, &out);
+        out.proposal->code = V2_NO_MEMORY;
+        buf_lit(&out.proposal->cause, "delete keys");
+        api_write_reply(&out.proposal, &out.reply);
+        ck_assert_int_eq(out.reply.status, 507);
+        ck_assert_ptr_nonnull(strstr(buf_cstr(&out.reply.body), "delete keys"));
+        api_reply_fini(&out.reply);
+    }
+}
+END_TEST
+
+START_TEST(nothing_is_read_while_a_snapshot_loads)
+{
+    static const char *const targets[] = {"/v2/keys/", "/v2/watch?tree=/", "/health", "/readyz"};
+    engine.loading = true;
+    for (size_t i = 0; i < CP_COUNT(targets); i++) {
+        struct api_reply r = answer(V2_M_GET, targets[i], "");
+        ck_assert_int_eq(r.status, 503);
+        api_reply_fini(&r);
+    }
+}
+END_TEST
+
 START_TEST(refused_by_consensus)
 {
     struct api_result out;
@@ -349,6 +386,8 @@ Suite *keys_suite(void)
     tcase_add_checked_fixture(t, api_setup, api_teardown);
     tcase_add_test(t, writes_and_reads);
     tcase_add_test(t, no_value);
+    tcase_add_test(t, lack_of_memory_is_507_on_every_route);
+    tcase_add_test(t, nothing_is_read_while_a_snapshot_loads);
     tcase_add_test(t, errors);
     tcase_add_test(t, refused_by_consensus);
     tcase_add_test(t, quorum_read_is_confirmed);

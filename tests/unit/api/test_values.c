@@ -181,18 +181,26 @@ START_TEST(reads_only_what_is_new)
         "\"modifiedIndex\":2,\"createdIndex\":2}}\n";
     struct api_request rq = {.method = V2_M_GET, .target = SPAN("/v2/keys/a")};
     make_tree();
-    static const char *const others[] = {"\"1\"", "\"\"", "2", "*", "\"2\", \"3\""};
+    static const char *const others[] = {"\"1\"", "\"\"", "2", "\"a,*,b\"", "\"1\", \"3\""};
     for (size_t i = 0; i < CP_COUNT(others); i++) {
         rq.if_none_match = span_of(others[i]);
         expect(rq, a);
     }
-    rq.if_none_match = SPAN("\"2\"");
-    expect(rq, "304 \"2\" ");
+    static const char *const current[] = {"\"2\"", "*", "\"2\", \"3\"", "\"x,y\",\tW/\"2\""};
+    for (size_t i = 0; i < CP_COUNT(current); i++) {
+        rq.if_none_match = span_of(current[i]);
+        expect(rq, "304 \"2\" ");
+    }
     rq.method = V2_M_HEAD;
     expect(rq, "304 \"2\" ");
     rq = (struct api_request){
         .method = V2_M_GET, .target = SPAN("/v2/keys/a"), .if_match = SPAN("\"1\"")};
-    expect(rq, a);
+    expect(rq, "412 {\"errorCode\":101,\"message\":\"Compare failed\","
+               "\"cause\":\"If-Match does not name the current ETag\",\"index\":3}\n");
+    for (size_t i = 0; i < CP_COUNT(current); i++) {
+        rq.if_match = span_of(current[i]);
+        expect(rq, a);
+    }
 }
 END_TEST
 

@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+"""Every route that shows or changes keys, with every kind of caller and pattern. tests/unit/api/test_auth.c has the other routes."""
+import sys
+
+from lib.client import Client
+from lib.harness import run
+from lib.member import Member
+
+# Patterns for reading and for writing. Users have them, and so does the role guest, one after the other.
+RIGHTS = {
+    "none": ([], []),
+    "exact": (["/pub"], ["/pub"]),
+    "slash": (["/pub/"], ["/pub/"]),
+    "below": (["/pub/*"], ["/pub/*"]),
+    "reader": (["/pub*"], []),
+    "writer": ([], ["/pub*"]),
+    "all": (["/pub*"], ["/pub*"]),
+}
+
+
+def unchosen(**operation):
+    """Rights are needed for a list that does not run, too."""
+    return {"else": [operation]}
+
+
+# Who is admitted, besides root. "guest-" marks etcd's quirk: a guest needs no star for recursive=true.
+REQUESTS = [
+    ("GET", "/v2/keys/pub", None, "exact reader all"),
+    ("GET", "/v2/keys/pub/", None, "slash below reader all"),
+    ("HEAD", "/v2/keys/pub/deep/_token?raw", None, "below reader all"),
+    ("GET", "/v2/keys/pub?recursive=true", None, "guest-exact reader all"),
+    ("GET", "/v2/keys/pub?recursive=true&wait=true&timeout=0", None, "guest-exact reader all"),
+    ("GET", "/v2/keys/pub?recursive=true&hidden", None, "reader all"),
+    ("GET", "/v2/keys/pub?depth=9", None, "reader all"),
+    ("GET", "/v2/keys/pub?depth=9&hidden", None, "reader all"),
+    ("GET", "/v2/keys/pub/?hidden&keys&raw", None, "below reader all"),
+    ("PUT", "/v2/keys/pub/new", "value=1", "below writer all"),
+    ("PATCH", "/v2/keys/pub/count", "incr=1", "below writer all"),
+    ("POST", "/v2/keys/pub", "value=1", "exact writer all"),
+    ("DELETE", "/v2/keys/pub?recursive=true&prevIndex=1", None, "guest-exact writer all"),
+    ("GET", "/v2/watch?key=/pub&hidden&timeout=0", None, "exact reader all"),
+    ("GET", "/v2/watch?tree=/pub&timeout=0", None, "reader all"),
+    ("GET", "/v2/watch?tree=/pub&hidden&timeout=0", None, "reader all"),
+    ("GET", "/v2/watch?tree=/pub/&hidden&timeout=0", None, "below reader all"),
+    ("GET", "/v2/watch?tree=/pub/&key=/other&timeout=0", None, ""),
+    ("POST", "/v2/txn", unchosen(action="delete", key="/pub", recursive=True), "writer all"),
+    ("POST", "/v2/txn", unchosen(action="delete", key="/pub", dir=True), "exact writer all"),
+    ("POST", "/v2/txn", unchosen(action="get", key="/pub/deep/_token"), "below reader all"),
+    ("POST", "/v2/txn", unchosen(action="set", key="/pub/k", lease="/other"), ""),
+    ("POST", "/v2/txn", {"if": [{"key": "/pub", "exists": True}]}, "exact reader all"),
+    ("POST", "/v2/leases/pub/lease", "ttl=600", "below writer all"),
+    ("PUT", "/v2/leases/pub/lease", "createdIndex=1", "below writer all"),
+    ("DELETE", "/v2/leases/pub/lease?createdIndex=1", None, "below writer all"),
+    ("GET", "/v2/leases", None, " ".join(RIGHTS)),
+    ("GET", "/v2/backup", None, ""),
+    ("GET", "/new", None, ""),
+]
+
+
+def check(client, *names):
+    for method, path, body, admitted in REQUESTS:
+        response = client.ask(method, path, body)
+        allowed = any(name in ["root", *admitted.split()] for name in names)
+        assert response.status in ((200, 201, 403, 412) if allowed else (401,)), (names, method, path, body, response)
+        assert b"secret" not in response.body or names[0] in ("root", "below", "reader", "all"), (names, path, response)
+
+
+def every_route_and_caller():
+    with Member() as server:
+        server.put("/pub/deep/_token", "secret")
+        server.enable_accounts(**RIGHTS)
+        check(server, "root")
+        for name, (read, write) in RIGHTS.items():
+            check(Client(server.url, "%s:%spw" % (name, name)), name)
+            role = {"role": "guest", "permissions": {"kv": {"read": read, "write": write}}}
+            assert server.ask("DELETE", "/v2/auth/roles/guest").status == 200
+            assert server.ask("PUT", "/v2/auth/roles/guest", role).status == 201
+            check(Client(server.url), name, "guest-" + name)
+        check(Client(server.url, "no colon"), "malformed")
+
+
+if __name__ == "__main__":
+    sys.exit(run([every_route_and_caller], sys.argv[1:]))
