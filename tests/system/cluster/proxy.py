@@ -5,6 +5,7 @@
 
 What needs a real etcd is skipped without one.
 """
+import contextlib
 import json
 import os
 import shutil
@@ -12,7 +13,6 @@ import socket
 import subprocess
 import sys
 import threading
-import urllib.parse
 
 from discovery import Seeker, ask, listens, new_token, registered
 
@@ -94,19 +94,16 @@ class FakeMember:
             self.answer(connection, self.got[-1])
 
 
-def fronted(top, fake, mode="on"):
-    """A proxy of the fake member, in a group's directory."""
-    p = Proxy(top=top, name="proxy")
-    p.mode = mode
-    p.launch("m=" + fake.url)
-    p.serves()
-    return p
+@contextlib.contextmanager
+def fronted(answer, *flags, mode="on"):
+    """A proxy, and the FakeMember behind it."""
+    with Cluster(0) as g, FakeMember(answer) as fake:
+        yield proxy_of(g, "--initial-cluster", "m=" + fake.url, *flags, mode=mode), fake
 
 
-def raw(client, request):
+def raw(server, request):
     """All that comes until the server closes the connection."""
-    at = urllib.parse.urlsplit(client)
-    with socket.create_connection((at.hostname, at.port), timeout=harness.PATIENCE_S) as s:
+    with server.connect() as s:
         s.sendall(request)
         s.shutdown(socket.SHUT_WR)
         return b"".join(iter(lambda: s.recv(65536), b""))
@@ -125,12 +122,11 @@ def test_recorded_heads():
              b"X-Stays: 1\r\nConnection: X-Gone\r\nKeep-Alive: 3\r\nContent-Length: 8\r\n\r\n{\"ok\":1}")
     for case in map(json.loads, open(RECORDED, encoding="utf-8")):
         fails = case["case"] in ("all members fail", "none left")
-        with Cluster(0) as g, FakeMember(lambda c, _: None if fails else c.sendall(reply)) as fake:
-            p = fronted(g.top, fake, "readonly" if case["case"].startswith("readonly") else "on")
-            g.all.append(p)
+        mode = "readonly" if case["case"].startswith("readonly") else "on"
+        with fronted(lambda c, _: None if fails else c.sendall(reply), mode=mode) as (p, fake):
             if case["case"] == "none left":
-                raw(p.url, case["sent"].encode())
-            answer = raw(p.url, case["sent"].encode()).decode()
+                raw(p, case["sent"].encode())
+            answer = raw(p, case["sent"].encode()).decode()
             expected = case["answer"].replace("http://127.0.0.1:3002", fake.url)
             # A port may have more or fewer digits than the recorded one, and Go's server tells no length to HEAD.
             lost = ("Date", "Connection") + (("Content-Length",) if case["case"] in ("own path", "readonly, HEAD") else ())
@@ -152,10 +148,7 @@ def test_a_write_is_sent_once():
 
     def answers(connection, _):
         connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
-    with Cluster(0) as g, FakeMember(silent) as bad, FakeMember(answers) as good:
-        bad.urls = [bad.url]
-        p = fronted(g.top, bad)
-        g.all.append(p)
+    with fronted(silent) as (p, bad), FakeMember(answers) as good:
         response = p.ask("POST", "/v2/keys/q", "value=1")
         assert (response.status, response.json["message"]) == (502, "httpproxy: no answer from %s; the write may have been done" % bad.url), response.text
         assert len(bad.got) == 1, bad.got
@@ -178,9 +171,7 @@ def test_a_write_has_its_own_connection():
         if request.startswith(b"GET"):
             connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
             fake.got.append(connection.recv(65536))
-    with Cluster(0) as g, FakeMember(stays) as fake:
-        p = fronted(g.top, fake)
-        g.all.append(p)
+    with fronted(stays) as (p, fake):
         assert p.ask("GET", "/v2/keys/q") == (200, b"ok")
         assert p.ask("POST", "/v2/keys/q", "value=1")[0] == 502
         assert len([x for x in fake.got if x.startswith(b"POST")]) == 1, fake.got
@@ -194,8 +185,7 @@ def test_few_descriptors():
         p.launch(g.initial())
         g.all.append(p)
         p.serves()
-        at = urllib.parse.urlsplit(p.url)
-        clients = [socket.create_connection((at.hostname, at.port), timeout=harness.PATIENCE_S) for _ in range(300)]
+        clients = [p.connect() for _ in range(300)]
         got = {}
         for s in clients:
             try:
@@ -266,9 +256,8 @@ def test_members_killed_under_load():
 
 # ---- bodies that flow
 
-def open_stream(client, path):
-    at = urllib.parse.urlsplit(client)
-    s = socket.create_connection((at.hostname, at.port), timeout=harness.PATIENCE_S)
+def open_stream(server, path, **how):
+    s = server.connect(**how)
     s.sendall(b"GET %s HTTP/1.1\r\nHost: x\r\n\r\n" % path.encode())
     return s
 
@@ -288,7 +277,7 @@ def test_many_streams():
         g.start()
         m = g.all[0]
         p = proxy_of(g)
-        streams = [open_stream(p.url, "/v2/keys/s?wait=true&stream=true&recursive=true") for _ in range(300)]
+        streams = [open_stream(p, "/v2/keys/s?wait=true&stream=true&recursive=true") for _ in range(300)]
         for s in streams:
             assert b"200 OK" in read_to(s, b"\r\n\r\n")
         for i in range(3):
@@ -296,9 +285,9 @@ def test_many_streams():
             for s in streams:
                 event = read_to(s, b"}\n\r\n")
                 assert b'"value":"%d"' % i in event and event.count(b"\n") == 3, event
-        waiting = open_stream(p.url, "/v2/keys/s?wait=true")
+        waiting = open_stream(p, "/v2/keys/s?wait=true")
         read_to(waiting, b"\r\n\r\n")
-        following = open_stream(p.url, "/v2/watch?key=/s&since=now")
+        following = open_stream(p, "/v2/watch?key=/s&since=now")
         read_to(following, b"}\n\r\n")
         m.kill()
         for s in streams + [waiting, following]:
@@ -312,7 +301,7 @@ def test_a_client_that_leaves():
     with Cluster(1) as g:
         g.start()
         p = proxy_of(g)
-        s = open_stream(p.url, "/v2/keys/s?wait=true")
+        s = open_stream(p, "/v2/keys/s?wait=true")
         read_to(s, b"\r\n\r\n")
 
         def watchers():
@@ -338,10 +327,8 @@ def test_a_client_that_does_not_read():
                 left -= connection.send(piece[:left])
             except socket.timeout:
                 paused.set()
-    with Cluster(0) as g, FakeMember(large) as fake:
-        p = fronted(g.top, fake)
-        g.all.append(p)
-        s = open_stream(p.url, "/v2/keys/large")
+    with fronted(large) as (p, fake):
+        s = open_stream(p, "/v2/keys/large")
         assert paused.wait(harness.PATIENCE_S), "the proxy takes all that the member has"
         assert p.ask("GET", "/small") == (200, b"ok")
         with s, s.makefile("rb") as answer:
@@ -434,7 +421,7 @@ def test_large_bodies():
         assert p.ask("PUT", "/v2/keys/a", "value=" + "x" * most)[0] == 201
         asked = [m.ask("PUT", "/v2/keys/a", "value=" + "x" * (most + 1)) for m in (g.all[0], p)]
         assert asked[0] == asked[1] and asked[1][0] == 400, asked[1]
-        answer = raw(p.url, b"PUT /v2/keys/a HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999\r\n\r\n")
+        answer = raw(p, b"PUT /v2/keys/a HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999\r\n\r\n")
         assert b" 413 " in answer and b"request body too large" in answer, answer
 
 

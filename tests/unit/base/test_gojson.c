@@ -1,6 +1,6 @@
 /* What Go says about text that is not JSON. */
 #include "base/json/gojson.h"
-#include "base/json/gojson_walk.h"
+#include "base/json/gojson_object.h"
 #include "test_base.h"
 
 static const struct {
@@ -127,12 +127,38 @@ START_TEST(walk)
 }
 END_TEST
 
+START_TEST(object_by_table)
+{
+    struct buf strings = {0};
+    struct gojson_walk list = {0};
+    struct span text = {0}, item;
+    uint64_t number = 7;
+    bool flag = false;
+    const struct gojson_field inner[] = {{"n", .number = &number}, {"f", .flag = &flag}, {0}};
+    const struct gojson_field fields[] = {
+        {"t", .text = &text}, {"l", .list = &list}, {"o", .object = inner}, {0}};
+    const struct gojson_field all = {.object = fields};
+
+    ck_assert(gojson_parse(SPAN("{\"x\":{\"t\":1},\"l\":null,\"o\":{\"n\":null}}"), all, &strings));
+    ck_assert(number == 7 && text.ptr == NULL && !gojson_next_item(&list));
+    ck_assert(!gojson_parse(SPAN("{\"t\":[],\"o\":{\"n\":8,\"f\":true}}"), all, &strings));
+    ck_assert(number == 8 && flag);
+    ck_assert(gojson_parse(SPAN("{\"l\":[\"\xff\"],\"t\":\"a\"}"), all, &strings));
+    ck_assert(gojson_next_item(&list));
+    ck_assert(gojson_read(&list, (struct gojson_field){.text = &item}, &strings));
+    ck_assert(span_eq(text, SPAN("a")) && span_eq(item, SPAN("\xef\xbf\xbd")));
+    ck_assert(!gojson_next_item(&list));
+    buf_fini(&strings);
+}
+END_TEST
+
 TCase *gojson_case(void)
 {
     TCase *tc = tcase_create("gojson");
 
     tcase_add_loop_test(tc, message, 0, sizeof(rows) / sizeof(rows[0]));
     tcase_add_test(tc, deep);
+    tcase_add_test(tc, object_by_table);
     tcase_add_loop_test(tc, walk, 0, sizeof(walks) / sizeof(walks[0]));
     return tc;
 }

@@ -197,62 +197,60 @@ static const struct row rows[] = {
     {"no fallback",
      {"--discovery-srv=x", "--discovery-fallback=none"},
      "invalid value \"none\" for --discovery-fallback: proxy, or exit"},
+    {"no file", {"--config-file", "/nonexistent/x"}, "--config-file /nonexistent/x: No such file"},
     {"0.4", {"--addr", "a:1"}, "use --advertise-client-urls"},
 };
 
-static int read_row(struct options *o, const struct row *row, struct err *e)
+static struct options o;
+
+static void teardown(void)
+{
+    options_fini(&o);
+}
+
+/* Reads the row into O, and checks the result. */
+static void read_row(const struct row *row)
 {
     char *argv[ARGS_MAX + 2] = {(char *)"copse"};
+    struct err e = {0};
     int argc = 1;
     for (; row->args[argc - 1] != NULL; argc++)
         argv[argc] = (char *)row->args[argc - 1];
-    return options_read(o, argc, argv, e);
-}
-
-START_TEST(flags)
-{
-    const struct row *row = &rows[_i];
-    struct options o;
-    struct err e = {0};
-    int rv = read_row(&o, row, &e);
+    options_fini(&o);
+    int rv = options_read(&o, argc, argv, &e);
     if (row->error == NULL)
         ck_assert_msg(rv == 0, "%s: refused: %s", row->name, e.text);
     else
         ck_assert_msg(rv == ERR_USAGE && strstr(e.text, row->error) != NULL, "%s: %d %s", row->name,
                       rv, e.text);
-    options_fini(&o);
+}
+
+START_TEST(flags)
+{
+    read_row(&rows[_i]);
 }
 END_TEST
 
 START_TEST(environment)
 {
     static const struct row none = {"", {NULL}, NULL}, flag = {"", {"--name=f"}, NULL};
-    struct options o;
-    struct err e;
     setenv("ETCD_NAME", "from-etcd", 1);
-    ck_assert_int_eq(read_row(&o, &none, &e), 0);
+    read_row(&none);
     ck_assert_str_eq(o.name, "from-etcd");
     ck_assert_str_eq(o.data_dir, "from-etcd.copse");
-    options_fini(&o);
     setenv("COPSE_NAME", "from-copse", 1);
-    ck_assert_int_eq(read_row(&o, &none, &e), 0);
+    read_row(&none);
     ck_assert_str_eq(o.name, "from-copse");
-    options_fini(&o);
-    ck_assert_int_eq(read_row(&o, &flag, &e), 0);
+    read_row(&flag);
     ck_assert_str_eq(o.name, "f");
-    options_fini(&o);
     setenv("COPSE_NAME", "", 1); /* empty counts as unset */
-    ck_assert_int_eq(read_row(&o, &none, &e), 0);
+    read_row(&none);
     ck_assert_str_eq(o.name, "from-etcd");
-    options_fini(&o);
     setenv("ETCD_HEARTBEAT_INTERVAL", "x", 1);
-    ck_assert_int_eq(read_row(&o, &none, &e), ERR_USAGE);
-    ck_assert_msg(strstr(e.text, "ETCD_HEARTBEAT_INTERVAL") != NULL, "%s", e.text);
-    options_fini(&o);
+    read_row(&(struct row){"", {NULL}, "ETCD_HEARTBEAT_INTERVAL"});
     setenv("ETCD_HEARTBEAT_INTERVAL", "50\r", 1); /* of a file with the line ends of Windows */
-    ck_assert_int_eq(read_row(&o, &none, &e), 0);
+    read_row(&none);
     ck_assert_uint_eq(o.heartbeat_ms, 50);
-    options_fini(&o);
     unsetenv("ETCD_NAME"); /* tests may share one process */
     unsetenv("COPSE_NAME");
     unsetenv("ETCD_HEARTBEAT_INTERVAL");
@@ -263,20 +261,14 @@ END_TEST
 START_TEST(environment_of_etcd_only)
 {
     static const struct row none = {"", {NULL}, NULL};
-    struct options o;
-    struct err e;
     setenv("COPSE_PEERS", "a:1", 1); /* the client's */
     setenv("COPSE_DISCOVERY_SRV", "a", 1);
     setenv("COPSE_HELP", "true", 1);
-    ck_assert_int_eq(read_row(&o, &none, &e), 0);
+    read_row(&none);
     ck_assert(!o.help);
     ck_assert_str_eq(o.discovery_srv, "");
-    options_fini(&o);
     setenv("ETCD_DISCOVERY_PROXY", "x", 1);
-    ck_assert_int_eq(read_row(&o, &none, &e), ERR_USAGE);
-    ck_assert_msg(strstr(e.text, "ETCD_DISCOVERY_PROXY=x is not supported: members") != NULL, "%s",
-                  e.text);
-    options_fini(&o);
+    read_row(&(struct row){"", {NULL}, "ETCD_DISCOVERY_PROXY=x is not supported: members"});
     unsetenv("COPSE_PEERS");
     unsetenv("COPSE_DISCOVERY_SRV");
     unsetenv("COPSE_HELP");
@@ -333,22 +325,17 @@ static void write_file(char *path, const char *text, size_t n)
     ck_assert(fd >= 0 && write(fd, text, n) == (ssize_t)n && close(fd) == 0);
 }
 
+static void read_file(const char *name, struct span text, const char *error)
+{
+    char path[] = "/tmp/copse-options-XXXXXX";
+    write_file(path, text.ptr, text.len);
+    read_row(&(struct row){name, {"--config-file", path}, error});
+    unlink(path);
+}
+
 START_TEST(config_files)
 {
-    const struct file_row *row = &files[_i];
-    char path[] = "/tmp/copse-options-XXXXXX";
-    struct options o;
-    struct err e = {0};
-    write_file(path, row->text, strlen(row->text));
-    const struct row args = {"", {"--config-file", path}, NULL};
-    int rv = read_row(&o, &args, &e);
-    unlink(path);
-    if (row->error == NULL)
-        ck_assert_msg(rv == 0, "%s: refused: %s", row->text, e.text);
-    else
-        ck_assert_msg(rv == ERR_USAGE && strstr(e.text, row->error) != NULL, "%s: %d %s", row->text,
-                      rv, e.text);
-    options_fini(&o);
+    read_file(files[_i].text, span_of(files[_i].text), files[_i].error);
 }
 END_TEST
 
@@ -356,25 +343,9 @@ START_TEST(config_file_at_its_limit)
 {
     char *text = malloc(LIMIT_CONFIG_BYTES + 1);
     memset(text, '#', LIMIT_CONFIG_BYTES + 1);
-    for (size_t n = LIMIT_CONFIG_BYTES; n <= LIMIT_CONFIG_BYTES + 1; n++) {
-        char path[] = "/tmp/copse-options-XXXXXX";
-        struct options o;
-        struct err e = {0};
-        write_file(path, text, n);
-        const struct row args = {"", {"--config-file", path}, NULL};
-        int rv = read_row(&o, &args, &e);
-        unlink(path);
-        ck_assert_msg((rv == 0) == (n == LIMIT_CONFIG_BYTES), "%s", e.text);
-        options_fini(&o);
-    }
+    read_file("at the limit", span_make(text, LIMIT_CONFIG_BYTES), NULL);
+    read_file("beyond it", span_make(text, LIMIT_CONFIG_BYTES + 1), "/tmp/copse-options-");
     free(text);
-    struct options o;
-    struct err e = {0};
-    static const struct row gone = {"", {"--config-file", "/nonexistent/x"}, NULL};
-    ck_assert_int_eq(read_row(&o, &gone, &e), ERR_USAGE);
-    ck_assert_msg(strstr(e.text, "--config-file /nonexistent/x: No such file") != NULL, "%s",
-                  e.text);
-    options_fini(&o);
 }
 END_TEST
 
@@ -384,34 +355,27 @@ START_TEST(precedence)
     char path[] = "/tmp/copse-options-XXXXXX";
     static const char text[] = "name: file\nlisten-client-urls: ['http://a:1', 'http://b:2']\n"
                                "advertise-client-urls: http://a:1\n";
-    struct options o;
-    struct err e = {0};
     write_file(path, text, sizeof(text) - 1);
     const struct row file = {"", {"--config-file", path}, NULL},
                      flag = {"", {"--config-file", path, "--name", "flag"}, NULL};
-    ck_assert_int_eq(read_row(&o, &file, &e), 0);
+    read_row(&file);
     ck_assert_str_eq(o.name, "file");
     ck_assert_str_eq(o.listen_client_urls, "http://a:1,http://b:2");
     ck_assert(OPTIONS_GIVEN(&o, listen_client_urls) && !OPTIONS_GIVEN(&o, cors));
-    options_fini(&o);
     setenv("ETCD_NAME", "etcd", 1);
-    ck_assert_int_eq(read_row(&o, &file, &e), 0);
+    read_row(&file);
     ck_assert_str_eq(o.name, "etcd");
-    options_fini(&o);
     setenv("COPSE_NAME", "copse", 1);
-    ck_assert_int_eq(read_row(&o, &file, &e), 0);
+    read_row(&file);
     ck_assert_str_eq(o.name, "copse");
-    options_fini(&o);
-    ck_assert_int_eq(read_row(&o, &flag, &e), 0);
+    read_row(&flag);
     ck_assert_str_eq(o.name, "flag");
-    options_fini(&o);
     setenv("COPSE_CONFIG_FILE", path, 1);
     static const struct row none = {"", {NULL}, NULL};
     unsetenv("ETCD_NAME");
     unsetenv("COPSE_NAME");
-    ck_assert_int_eq(read_row(&o, &none, &e), 0);
+    read_row(&none);
     ck_assert_str_eq(o.name, "file");
-    options_fini(&o);
     unsetenv("COPSE_CONFIG_FILE");
     unlink(path);
 }
@@ -419,16 +383,8 @@ END_TEST
 
 START_TEST(bools_of_yaml)
 {
-    char path[] = "/tmp/copse-options-XXXXXX";
-    static const char text[] = "debug: yes\nstrict-reconfig-check: off\n";
-    struct options o;
-    struct err e = {0};
-    write_file(path, text, sizeof(text) - 1);
-    const struct row file = {"", {"--config-file", path}, NULL};
-    ck_assert_int_eq(read_row(&o, &file, &e), 0);
+    read_file("", SPAN("debug: yes\nstrict-reconfig-check: off\n"), NULL);
     ck_assert(o.debug && !o.strict_reconfig);
-    options_fini(&o);
-    unlink(path);
 }
 END_TEST
 
@@ -438,16 +394,13 @@ START_TEST(urls_taken_apart)
         "",
         {"--advertise-client-urls", "http://[::1]:23, http://h:24 , http://[fe80::1%25eth0]:25"},
         NULL};
-    struct options o;
-    struct err e;
-    ck_assert_int_eq(read_row(&o, &row, &e), 0);
+    read_row(&row);
     ck_assert_uint_eq(o.advertise_client.n, 3);
     ck_assert_str_eq(o.advertise_client.host[2], "fe80::1%eth0");
     ck_assert_str_eq(o.advertise_client.host[0], "::1");
     ck_assert_str_eq(o.advertise_client.port[0], "23");
     ck_assert_str_eq(o.advertise_client.host[1], "h");
     ck_assert(span_eq(o.advertise_client.text[1], SPAN("http://h:24")));
-    options_fini(&o);
 }
 END_TEST
 
@@ -455,6 +408,7 @@ int main(void)
 {
     Suite *s = suite_create("serve");
     TCase *t = tcase_create("options");
+    tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_loop_test(t, flags, 0, (int)(sizeof(rows) / sizeof(rows[0])));
     tcase_add_test(t, environment);
     tcase_add_test(t, environment_of_etcd_only);
