@@ -35,12 +35,13 @@ struct render_scope {
     bool keys;         /* no values */
     bool lines;        /* keys alone, one a line, escaped; a directory ends with '/' */
     bool counts;       /* a directory that is not opened says how many files are below it */
+    bool no_ttl;       /* for the past: expiration, but no time left */
     uint64_t limit;    /* children of the top at most; 0: all */
-    struct span after; /* only children of the top behind this name; empty: all; borrowed until
-                          the first piece is rendered */
+    /* Only children of the top with a name after, before, or that begins with this. Empty: all. */
+    struct span after, before, prefix;
 };
 
-/* Borrows NODE and what its version holds; copies PATH. */
+/* Borrows NODE and what its version holds; copies PATH and SCOPE. */
 struct render_get *render_get_new(const struct node *node, struct span path,
                                   const struct render_scope *scope, struct render_time time);
 /* Appends at least one byte (as lines: unless there is none left) and goes on until MAX bytes were

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/proto/url.h"
+#include "base/put.h"
 #include "data/codec/render_priv.h"
 #include "data/store/path.h"
 
@@ -25,15 +26,28 @@ struct render_get {
     struct buf key; /* of the current node; empty for the root */
     struct level *levels;
     size_t n_levels, cap_levels;
+    char names[]; /* of the scope */
 };
+
+static struct span copy_name(char **at, struct span name)
+{
+    struct span copy = span_make(*at, name.len);
+    put_span(at, name);
+    return copy;
+}
 
 struct render_get *render_get_new(const struct node *node, struct span path,
                                   const struct render_scope *scope, struct render_time time)
 {
-    struct render_get *g = mem_zalloc(sizeof(*g));
+    struct render_get *g =
+        mem_zalloc(sizeof(*g) + scope->after.len + scope->before.len + scope->prefix.len);
+    char *at = g->names;
 
     g->top = node;
     g->scope = *scope;
+    g->scope.after = copy_name(&at, scope->after);
+    g->scope.before = copy_name(&at, scope->before);
+    g->scope.prefix = copy_name(&at, scope->prefix);
     g->left = scope->limit > 0 ? scope->limit : UINT64_MAX;
     g->time = time;
     if (!span_eq(path, SPAN("/")))
@@ -63,7 +77,9 @@ static void push_level(struct render_get *g, const struct node *dir, const struc
     l->created = view->created;
     l->key_len = g->key.len;
     l->has_visible = false;
-    if (g->n_levels == 1 && g->scope.after.len > 0)
+    if (g->n_levels == 1 && span_cmp(g->scope.prefix, g->scope.after) > 0)
+        read_children_from(&l->cursor, dir, g->scope.prefix);
+    else if (g->n_levels == 1 && g->scope.after.len > 0)
         read_children_after(&l->cursor, dir, g->scope.after);
     else
         read_children(&l->cursor, dir);
@@ -86,6 +102,8 @@ static void add_node(struct render_get *g, struct buf *b, const struct node *n)
     node_view(n, &view);
 
     bool open = view.dir && g->n_levels < g->scope.depth;
+    if (g->scope.no_ttl)
+        g->time.now_ns = view.expires_ns; /* a ttl of 0 is left out */
 
     if (!g->scope.lines)
         render_node_head(b, buf_as_span(&g->key), &view, !g->scope.keys, g->time);
@@ -104,6 +122,12 @@ static void add_node(struct render_get *g, struct buf *b, const struct node *n)
     render_node_tail(b, view.modified, view.created);
 }
 
+static bool is_past_range(const struct render_scope *scope, struct span name)
+{
+    return !span_starts(name, scope->prefix) ||
+           (scope->before.len > 0 && span_cmp(name, scope->before) >= 0);
+}
+
 /* The next child that the listing shows. */
 static const struct node *next_visible(struct render_get *g, struct read_cursor *c)
 {
@@ -112,6 +136,8 @@ static const struct node *next_visible(struct render_get *g, struct read_cursor 
     if (g->n_levels == 1 && g->left == 0)
         return NULL;
     while ((n = read_next(c)) != NULL) {
+        if (g->n_levels == 1 && is_past_range(&g->scope, node_name(n)))
+            return NULL;
         if (!g->scope.hidden && path_hidden(node_name(n)))
             continue;
         if (g->n_levels == 1)

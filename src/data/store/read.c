@@ -109,7 +109,7 @@ void read_children(struct read_cursor *c, const struct node *dir)
     go_down(c, 0);
 }
 
-void read_children_after(struct read_cursor *c, const struct node *dir, struct span name)
+bool read_children_from(struct read_cursor *c, const struct node *dir, struct span name)
 {
     struct way w;
     tree_seek(&w, node_is_dir(dir) ? node_body(dir)->kids : NULL, name);
@@ -118,8 +118,13 @@ void read_children_after(struct read_cursor *c, const struct node *dir, struct s
         c->page[l] = w.step[l].page;
         c->at[l] = w.step[l].at;
     }
-    if (w.hit)
-        c->at[w.height - 1]++;
+    return w.hit;
+}
+
+void read_children_after(struct read_cursor *c, const struct node *dir, struct span name)
+{
+    if (read_children_from(c, dir, name))
+        c->at[c->height - 1]++;
 }
 
 const struct node *read_next(struct read_cursor *c)

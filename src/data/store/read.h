@@ -37,5 +37,7 @@ struct read_cursor {
 void read_children(struct read_cursor *c, const struct node *dir);
 /* The same from the first child behind NAME on, whether there is one of that name or not. */
 void read_children_after(struct read_cursor *c, const struct node *dir, struct span name);
+/* The same, but a child of that name comes first. Returns whether there is one. */
+bool read_children_from(struct read_cursor *c, const struct node *dir, struct span name);
 /* The next child, or NULL. */
 const struct node *read_next(struct read_cursor *c);
