@@ -11,10 +11,11 @@ static void check_again(const struct txn *t)
     static struct txn got;
     struct buf once = {0}, twice = {0};
 
-    txn_pack(&once, t);
-    CP_ASSERT(txn_unpack(buf_as_span(&once), &got));
+    enum command_kind kind = txn_pack(&once, t);
+    CP_ASSERT(txn_unpack(kind, buf_as_span(&once), &got));
     txn_pack(&twice, &got);
     CP_ASSERT(span_eq(buf_as_span(&once), buf_as_span(&twice)));
+    txn_fini(&got);
     buf_fini(&once);
     buf_fini(&twice);
 }
@@ -33,8 +34,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
     else
         CP_ASSERT(body.cause.len > 0);
     txn_body_fini(&body);
-    if (txn_unpack(span_make(text, n), &packed))
+    if (txn_unpack(COMMAND_TXN, span_make(text, n), &packed) ||
+        txn_unpack(COMMAND_LARGE_TXN, span_make(text, n), &packed)) {
         check_again(&packed);
+        txn_fini(&packed);
+    }
     free(text);
     return 0;
 }

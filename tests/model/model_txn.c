@@ -190,12 +190,23 @@ static void compare_leases(struct model *m)
 
 /* ---- transactions ---- */
 
+static uint64_t naive_tree_index(const struct twin *t, const struct key *key)
+{
+    if (key->len == 1)
+        return t->tree;
+    const struct twin_node *n = twin_find(t, key);
+    if (n == NULL)
+        return 0;
+    return n->dir ? n->tree : n->modified;
+}
+
 static void draw_condition(struct model *m, struct txn_condition *c, struct key *key)
 {
     *key = draw_key(m);
     const struct twin_node *n = key->len > 1 ? twin_find(m->naive.tree, key) : NULL;
     bool right = draw(m, 10) > 0;
-    *c = (struct txn_condition){.key = key_span(key), .asks = 1 + (unsigned)draw(m, 15)};
+    *c = (struct txn_condition){.key = key_span(key), .asks = 1 + (unsigned)draw(m, 31)};
+    c->tree = draw(m, 4) > 0 ? naive_tree_index(m->naive.tree, key) : draw(m, 20);
     c->exists = (n != NULL || key->len == 1) == right;
     c->value = right && n != NULL ? span_make(n->value, n->value_len) : draw_value(m);
     c->created = right && n != NULL ? n->created : draw(m, 20);
@@ -209,7 +220,9 @@ static bool naive_holds(const struct naive *t, const struct txn_condition *c)
     const struct twin_node *n = key.len > 1 ? twin_find(t->tree, &key) : &root;
     if ((c->asks & TXN_EXISTS) != 0 && c->exists != (n != NULL))
         return false;
-    if ((c->asks & ~(unsigned)TXN_EXISTS) == 0)
+    if ((c->asks & TXN_TREE) != 0 && c->tree != naive_tree_index(t->tree, &key))
+        return false;
+    if ((c->asks & ~(unsigned)(TXN_EXISTS | TXN_TREE)) == 0)
         return true;
     if (n == NULL)
         return false;
@@ -260,13 +273,21 @@ static bool is_or_contains(struct span a, struct span b)
     return span_eq(a, b) || key_is_below(&other, &key);
 }
 
+static bool refills(const struct txn_list *l, unsigned first, unsigned second)
+{
+    const struct store_op *a = &l->op[first].op, *b = &l->op[second].op;
+    return first < second && a->verb == OP_DELETE && b->verb == OP_PUT &&
+           b->exist != OP_EXIST_YES && is_or_contains(a->path, b->path);
+}
+
 /* The rule as it is written, pair by pair. */
 static bool keys_apart(const struct txn_list *l)
 {
     for (unsigned i = 0; i < l->n; i++) {
         struct span key = l->op[i].op.path;
         for (unsigned j = 0; l->op[i].op.verb != OP_GET && j < l->n; j++)
-            if ((j != i && is_or_contains(key, l->op[j].op.path)) ||
+            if ((j != i && is_or_contains(key, l->op[j].op.path) && !refills(l, i, j) &&
+                 !refills(l, j, i)) ||
                 (l->op[j].lease.len > 0 && is_or_contains(key, l->op[j].lease)))
                 return false;
     }
@@ -277,9 +298,9 @@ static void draw_list(struct model *m, struct txn_list *l, struct drawn_list *d)
 {
     for (;;) {
         unsigned at;
-        l->n = (unsigned)draw(m, OPS + 1);
-        for (unsigned i = 0; i < l->n; i++)
-            draw_op(m, &l->op[i], &d->key[i], &d->lease[i]);
+        l->n = 0;
+        for (unsigned i = 0, n = (unsigned)draw(m, OPS + 1); i < n; i++)
+            draw_op(m, txn_list_add(l), &d->key[i], &d->lease[i]);
         bool apart = txn_keys_apart(l, &at);
         REQUIRE(m, apart == keys_apart(l));
         if (apart)
@@ -404,6 +425,7 @@ static void do_transaction(struct model *m)
         store_apply_txn_op(m->store, &list->op[i], NOW, &r);
         compare_result(m, &r, &naive[i]);
     }
+    txn_fini(&t);
 }
 
 /* ---- leases ---- */

@@ -172,11 +172,12 @@ static struct blob *encode_write(const struct holder *h, struct span key)
     snprintf(bound, sizeof bound, "/b/%u/%u", h->lock, (unsigned)sim_below(BOUND));
     t.n_conditions = 1;
     t.condition[0] = (struct txn_condition){.key = key, .asks = TXN_CREATED, .created = h->number};
-    t.then.n = 2;
-    t.then.op[0] =
+    *txn_list_add(&t.then) =
         (struct txn_op){.op = {.verb = OP_PUT, .path = span_of(fence), .value = span_of(value)}};
-    t.then.op[1] = (struct txn_op){.op = {.verb = OP_PUT, .path = span_of(bound)}, .lease = key};
+    *txn_list_add(&t.then) =
+        (struct txn_op){.op = {.verb = OP_PUT, .path = span_of(bound)}, .lease = key};
     txn_pack(&packed, &t);
+    txn_fini(&t);
     struct blob *b =
         command_encode(&(struct command){.kind = COMMAND_TXN, .txn = buf_as_span(&packed)});
     buf_fini(&packed);

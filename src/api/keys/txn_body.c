@@ -267,10 +267,9 @@ static bool read_list(struct reading *r, const char *name, struct txn_list *l)
     for (r->at = 0; gojson_next_item(&r->walk); r->at++) {
         if (r->at == LIMIT_TXN_OPS)
             return refuse(r, "more than %d operations", LIMIT_TXN_OPS);
-        if (!read_operation(r, &l->op[r->at]))
+        if (!read_operation(r, txn_list_add(l)))
             return false;
     }
-    l->n = r->at;
     return txn_keys_apart(l, &r->at) ||
            refuse(r, "its key is, or contains, another key of the list");
 }
@@ -308,7 +307,8 @@ enum v2_code txn_body_read(struct span body, struct txn_body *out)
         body = span_from(body, byte_order_mark.len);
     struct reading r = {.out = out, .walk = {body}};
     struct txn *t = &out->txn;
-    t->n_conditions = t->then.n = t->otherwise.n = 0;
+    t->n_conditions = 0;
+    t->then = t->otherwise = (struct txn_list){0};
     t->has_otherwise = false;
     out->text = out->cause = (struct buf){0};
     out->code = V2_OK;
@@ -326,6 +326,7 @@ enum v2_code txn_body_read(struct span body, struct txn_body *out)
 
 void txn_body_fini(struct txn_body *b)
 {
+    txn_fini(&b->txn);
     buf_fini(&b->text);
     buf_fini(&b->cause);
 }

@@ -93,6 +93,8 @@ static void put_condition(struct buf *b, const struct txn_condition *c)
         put_u64(b, "createdIndex", c->created);
     if ((c->asks & TXN_MODIFIED) != 0)
         put_u64(b, "modifiedIndex", c->modified);
+    if ((c->asks & TXN_TREE) != 0)
+        put_u64(b, "treeIndex", c->tree);
 }
 
 /* What begins at FROM begins with the comma of its first member: that becomes its brace. */
@@ -118,10 +120,10 @@ static void put_txn_list(struct buf *b, const char *name, const struct txn_list 
     buf_char(b, ']');
 }
 
-static void put_txn(struct buf *b, struct span packed)
+static void put_txn(struct buf *b, const struct command *c)
 {
     struct txn t;
-    if (!txn_unpack(packed, &t)) /* the decoder has read it */
+    if (!txn_unpack(c->kind, c->txn, &t)) /* the decoder has read it */
         return;
     key(b, "if");
     buf_char(b, '[');
@@ -136,6 +138,7 @@ static void put_txn(struct buf *b, struct span packed)
     put_txn_list(b, "then", &t.then);
     if (t.has_otherwise)
         put_txn_list(b, "else", &t.otherwise);
+    txn_fini(&t);
 }
 
 static void put_list(struct buf *b, const char *name, const struct span *v, unsigned n)
@@ -202,6 +205,7 @@ static void put_command(struct buf *b, const struct command *c)
                                         [COMMAND_MEMBER_UPDATE] = "memberUpdate",
                                         [COMMAND_ACCOUNT] = "account",
                                         [COMMAND_TXN] = "transaction",
+                                        [COMMAND_LARGE_TXN] = "transaction",
                                         [COMMAND_LEASE] = "lease",
                                         [COMMAND_RAISE] = "raiseIndex",
                                         [COMMAND_CLOCK] = "clock"};
@@ -237,7 +241,8 @@ static void put_command(struct buf *b, const struct command *c)
         put_account(b, &c->account);
         break;
     case COMMAND_TXN:
-        put_txn(b, c->txn);
+    case COMMAND_LARGE_TXN:
+        put_txn(b, c);
         break;
     case COMMAND_LEASE:
         put_lease(b, &c->lease);

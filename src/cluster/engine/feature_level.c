@@ -56,29 +56,30 @@ void feature_level_said(struct feature_level *l, uint64_t peer, uint32_t level)
 }
 
 struct laggard {
-    uint64_t id;    /* 0: every member knows the newest level */
+    uint64_t id;    /* 0: every member knows the level */
     uint32_t level; /* 0: it has not called yet */
 };
 
-static void compare(const struct feature_level *l, uint64_t id, struct laggard *worst)
+static void compare(const struct feature_level *l, uint64_t id, uint32_t needed,
+                    struct laggard *worst)
 {
     uint32_t level = level_of(l, id);
     bool worse = worst->id == 0 || (level != 0 && worst->level == 0);
-    if (level < FEATURE_LEVEL && worse)
+    if (level < needed && worse)
         *worst = (struct laggard){.id = id, .level = level};
 }
 
 /* Members, and those that still get the log. One that is known to be too old comes first. */
-static struct laggard find_laggard(const struct feature_level *l)
+static struct laggard find_laggard(const struct feature_level *l, uint32_t needed)
 {
     const struct member_table *t = &l->state->members.table;
     struct consensus_members now;
     struct laggard worst = {.id = 0};
     consensus_members(l->env->consensus, &now);
     for (unsigned i = 0; i < t->n; i++)
-        compare(l, t->m[i].id, &worst);
+        compare(l, t->m[i].id, needed, &worst);
     for (unsigned i = 0; i < now.n; i++)
-        compare(l, now.m[i].id, &worst);
+        compare(l, now.m[i].id, needed, &worst);
     return worst;
 }
 
@@ -104,7 +105,8 @@ bool feature_level_hold(struct feature_level *l, struct proposal *p)
 bool feature_level_reached(struct feature_level *l, uint32_t level)
 {
     bool reached = level <= cluster_level(l);
-    l->wanted = l->wanted || !reached;
+    if (!reached)
+        l->wanted = level;
     return reached;
 }
 
@@ -130,13 +132,14 @@ static bool has_waited(const struct feature_level *l, const struct proposal *p, 
 }
 
 /* Answers P, or gives it to the writes; false: it has to wait on. */
-static bool settle(const struct feature_level *l, struct proposal *p, const struct laggard *laggard)
+static bool settle(const struct feature_level *l, struct proposal *p)
 {
+    struct laggard laggard = find_laggard(l, command_level(p->command));
     bool led = consensus_leader(l->env->consensus) != 0;
     if (command_level(p->command) <= cluster_level(l))
         writes_add(l->writes, p);
-    else if (laggard->id != 0 && (laggard->level != 0 || (led && has_waited(l, p, HOLD_NS))))
-        refuse(l, p, laggard->id);
+    else if (laggard.id != 0 && (laggard.level != 0 || (led && has_waited(l, p, HOLD_NS))))
+        refuse(l, p, laggard.id);
     else if (has_waited(l, p, env_write_timeout_ns(l->env)))
         writes_fail(l->writes, p, CAUSE_TIMEOUT);
     else
@@ -144,11 +147,11 @@ static bool settle(const struct feature_level *l, struct proposal *p, const stru
     return true;
 }
 
-static void log_raise(bool for_clock)
+static void log_raise(uint32_t level, bool for_clock)
 {
     if (for_clock)
         log_warn(
-            "level.raise", LOG_U("level", FEATURE_LEVEL),
+            "level.raise", LOG_U("level", level),
             LOG_S("reason", "keys have a TTL, and their expiration is more than a minute off the "
                             "clock"),
             LOG_S("effect", "it follows the clock; older versions of copse cannot use the data "
@@ -156,44 +159,58 @@ static void log_raise(bool for_clock)
             LOG_S("do", "nothing, unless you want to go back to an older version: then export "
                         "the keys, and import them into a new cluster"));
     else
-        log_info("level.raise", LOG_U("level", FEATURE_LEVEL),
+        log_info("level.raise", LOG_U("level", level),
                  LOG_S("reason", "a request needs it, and every member knows it"),
                  LOG_S("effect", "older versions of copse cannot use the data any more"));
 }
 
 /* Any member may ask for it: what is not said by the leader is sent to it, and the leader, who may
  * have heard of another member that is too old, decides (writes_receive). */
-static void raise_level(struct feature_level *l, bool for_clock)
+static void raise_level(struct feature_level *l, uint32_t level, bool for_clock)
 {
-    const struct command c = {.kind = COMMAND_LEVEL, .level = FEATURE_LEVEL};
+    const struct command c = {.kind = COMMAND_LEVEL, .level = level};
     uint64_t leader = consensus_leader(l->env->consensus);
-    if (cluster_level(l) == 0 || leader == 0 || l->env->now_ms < l->retry_ms)
+    if (cluster_level(l) == 0 || leader == 0 ||
+        (level == l->proposed && l->env->now_ms < l->retry_ms))
         return;
-    if (leader == l->env->self && !l->told)
-        log_raise(for_clock);
-    l->told = l->told || leader == l->env->self;
+    if (leader == l->env->self && l->told < level) {
+        log_raise(level, for_clock);
+        l->told = level;
+    }
+    l->proposed = level;
     writes_add_own(l->writes, command_encode(&c));
     l->retry_ms = l->env->now_ms + RETRY_MS;
 }
 
+static bool can_raise(const struct feature_level *l, uint32_t level)
+{
+    return level > cluster_level(l) && find_laggard(l, level).id == 0;
+}
+
+/* Raises no further than a command needs: each level closes the way back to another version. */
 void feature_level_turn(struct feature_level *l)
 {
-    bool requested = l->held != NULL || l->writes->level_asked;
     struct mail *mail = l->held;
-    if (!requested && !l->wanted)
+    if (mail == NULL && l->writes->level_asked == 0 && l->wanted == 0)
         return;
-    struct laggard laggard = find_laggard(l);
-    l->wanted = l->writes->level_asked = false;
+    uint32_t requested = can_raise(l, l->writes->level_asked) ? l->writes->level_asked : 0;
     l->held = NULL;
     l->held_end = &l->held;
     while (mail != NULL) {
         struct proposal *p = CP_CONTAINER_OF(mail, struct proposal, mail);
         mail = mail->next;
-        if (!settle(l, p, &laggard))
-            hold(l, p);
+        if (settle(l, p))
+            continue;
+        hold(l, p);
+        uint32_t level = command_level(p->command);
+        if (level > requested && can_raise(l, level))
+            requested = level;
     }
-    if (cluster_level(l) < FEATURE_LEVEL && laggard.id == 0)
-        raise_level(l, !requested);
+    if (requested != 0)
+        raise_level(l, requested, false);
+    else if (can_raise(l, l->wanted))
+        raise_level(l, l->wanted, true);
+    l->wanted = l->writes->level_asked = 0;
 }
 
 uint64_t feature_level_deadline_ms(const struct feature_level *l)

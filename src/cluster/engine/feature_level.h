@@ -26,9 +26,10 @@ struct feature_level {
     } said[WIRE_PEERS + 1]; /* by this member, and by each peer when it last opened a stream */
     unsigned n_said;
     struct mail *held, **held_end; /* proposals, oldest first */
-    bool wanted;                   /* for the clock, in this turn */
+    uint32_t wanted;               /* the level for the clock, in this turn; 0: none */
     uint64_t retry_ms;             /* not before this is the level proposed again */
-    bool told;                     /* that this member raises it */
+    uint32_t proposed;             /* the level that this member proposed last */
+    uint32_t told;                 /* the highest level whose raise it has logged */
 };
 
 void feature_level_init(struct feature_level *l, const struct engine_env *env,

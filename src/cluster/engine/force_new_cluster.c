@@ -42,12 +42,12 @@ static void append(struct log_entries *log, uint64_t term, enum entry_type type,
  * nobody else has to know it. */
 static void append_raise(struct log_entries *log, uint64_t term)
 {
+    struct blob *raise = command_encode(&(struct command){
+        .kind = COMMAND_RAISE, .stamp_ns = log->last_stamp_ns, .raise_by = INDEX_GAP});
     const struct command level = {
-        .kind = COMMAND_LEVEL, .stamp_ns = log->last_stamp_ns, .level = FEATURE_LEVEL};
-    const struct command raise = {
-        .kind = COMMAND_RAISE, .stamp_ns = log->last_stamp_ns, .raise_by = INDEX_GAP};
+        .kind = COMMAND_LEVEL, .stamp_ns = log->last_stamp_ns, .level = command_level(raise)};
     append(log, term, ENTRY_COMMAND, command_encode(&level));
-    append(log, term, ENTRY_COMMAND, command_encode(&raise));
+    append(log, term, ENTRY_COMMAND, raise);
 }
 
 /* All of T but this member. */

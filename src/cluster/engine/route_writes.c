@@ -309,7 +309,7 @@ void writes_receive(struct writes *w, struct frame *f)
             continue;
         }
         if (c.kind == COMMAND_LEVEL && c.level > 1) {
-            w->level_asked = true; /* the leader decides: feature_level.c */
+            w->level_asked = c.level; /* the leader decides: feature_level.c */
             continue;
         }
         t.request = c.request;

@@ -48,7 +48,7 @@ struct writes {
     size_t answered;                     /* in the last turn that had answers */
     uint64_t failed;                     /* since the start */
     bool expiring;                       /* an expire entry is in the log and not yet applied */
-    bool level_asked;                    /* another member needs a newer feature level */
+    uint32_t level_asked;                /* the feature level that another member needs; 0: none */
 };
 
 void writes_init(struct writes *w, const struct engine_env *env);

@@ -229,29 +229,36 @@ static void apply_txn_op(struct state_machine *s, const struct txn_op *op, int64
         event_unref(result);
 }
 
-static void apply_txn(struct state_machine *s, const struct command *c, struct proposal *p)
+static void run_txn(struct state_machine *s, const struct txn *t, int64_t stamp_ns,
+                    struct proposal *p)
 {
-    struct txn t;
     const struct txn_list *list;
     struct store_result r;
-    bool good = txn_unpack(c->txn, &t);
-    CP_ASSERT(good); /* the decoder has read it */
-    enum v2_code code = store_judge_txn(s->store, &t, &list, &r);
-    metric_count(&s->counters[code != V2_OK     ? COUNT_TXN_REFUSED
-                              : list == &t.then ? COUNT_TXN_THEN
-                                                : COUNT_TXN_ELSE],
+    enum v2_code code = store_judge_txn(s->store, t, &list, &r);
+    metric_count(&s->counters[code != V2_OK      ? COUNT_TXN_REFUSED
+                              : list == &t->then ? COUNT_TXN_THEN
+                                                 : COUNT_TXN_ELSE],
                  1);
     answer(p, &r);
     if (code != V2_OK)
         return;
     if (p != NULL) {
-        p->txn.succeeded = list == &t.then;
+        p->txn.succeeded = list == &t->then;
         p->txn.results = mem_alloc(list->n * sizeof *p->txn.results);
     }
     for (unsigned i = 0; i < list->n; i++)
-        apply_txn_op(s, &list->op[i], c->stamp_ns, p);
+        apply_txn_op(s, &list->op[i], stamp_ns, p);
     if (p != NULL)
         p->etcd_index = store_index(s->store);
+}
+
+static void apply_txn(struct state_machine *s, const struct command *c, struct proposal *p)
+{
+    struct txn t;
+    bool good = txn_unpack(c->kind, c->txn, &t);
+    CP_ASSERT(good); /* the decoder has read it */
+    run_txn(s, &t, c->stamp_ns, p);
+    txn_fini(&t);
 }
 
 static void apply_member(struct state_machine *s, const struct command *c, struct proposal *p)
@@ -359,6 +366,7 @@ static void apply_command(struct state_machine *s, const struct command *c, stru
         apply_account(s, c, p);
         break;
     case COMMAND_TXN:
+    case COMMAND_LARGE_TXN:
         apply_txn(s, c, p);
         break;
     case COMMAND_LEASE:

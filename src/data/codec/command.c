@@ -30,11 +30,20 @@ _Static_assert(REQUEST_AT + 8 == COMMAND_HEAD_BYTES, "the head ends with the req
 #define OP_FLAGS_KNOWN                                                                             \
     (OP_DIR | OP_RECURSIVE | OP_REFRESH | OP_HAS_PREV_VALUE | OP_HAS_TTL | OP_NO_VALUE)
 
+static unsigned first_format_of(enum command_kind kind)
+{
+    if (kind >= COMMAND_LARGE_TXN)
+        return 3;
+    return kind >= COMMAND_TXN ? 2 : 1;
+}
+
 static unsigned oldest_format(const struct command *c)
 {
-    bool needs_2 = c->kind > COMMAND_ACCOUNT || (c->kind == COMMAND_LEVEL && c->level > 1) ||
-                   (c->kind == COMMAND_STORE && c->op.verb == OP_INCR);
-    return needs_2 ? 2 : 1;
+    if (c->kind == COMMAND_LEVEL && c->level > 1)
+        return c->level < COMMAND_FORMAT ? c->level : COMMAND_FORMAT;
+    if (c->kind == COMMAND_STORE && c->op.verb == OP_INCR)
+        return 2;
+    return first_format_of(c->kind);
 }
 
 static size_t body_bytes(const struct command *c)
@@ -65,6 +74,7 @@ static size_t body_bytes(const struct command *c)
         return n;
     }
     case COMMAND_TXN:
+    case COMMAND_LARGE_TXN:
         return c->txn.len;
     case COMMAND_LEASE:
         return LEASE_FIXED_BYTES + c->lease.key.len + c->lease.value.len;
@@ -170,6 +180,7 @@ struct blob *command_encode(const struct command *c)
         put_account(&at, &c->account);
         break;
     case COMMAND_TXN:
+    case COMMAND_LARGE_TXN:
         put_span(&at, c->txn);
         break;
     case COMMAND_LEASE:
@@ -351,8 +362,9 @@ static bool get_body(struct reader *r, struct command *out)
     case COMMAND_ACCOUNT:
         return get_account(r, &out->account);
     case COMMAND_TXN:
+    case COMMAND_LARGE_TXN:
         out->txn = reader_span(r, r->rest.len);
-        return txn_is_good(out->txn);
+        return txn_is_good(out->kind, out->txn);
     case COMMAND_LEASE:
         return get_lease(r, &out->lease);
     case COMMAND_RAISE:
@@ -367,9 +379,8 @@ static bool get_body(struct reader *r, struct command *out)
 
 static bool is_known(uint64_t kind, uint64_t format)
 {
-    return (kind >= COMMAND_STORE && kind <= COMMAND_ACCOUNT && format >= 1 &&
-            format <= COMMAND_FORMAT) ||
-           (kind >= COMMAND_TXN && kind <= COMMAND_CLOCK && format == COMMAND_FORMAT);
+    return kind >= COMMAND_STORE && kind <= COMMAND_LARGE_TXN &&
+           format >= first_format_of((enum command_kind)kind) && format <= COMMAND_FORMAT;
 }
 
 int command_decode(struct span bytes, struct command *out, struct err *e)

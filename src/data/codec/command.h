@@ -3,8 +3,8 @@
  * then the kind's body. A member that meets a kind or format it does not know stops; it never
  * skips: the trees of the members would differ.
  *
- * Formats 1 and 2 have the same layout. A command has format 2 if it needs feature level 2
- * (cluster/engine/feature_level.h), so that programs that only know level 1 stop at it. */
+ * The format is the feature level that the command needs (cluster/engine/feature_level.h), so that
+ * programs that do not know that level stop at it. */
 #pragma once
 
 #include "base/blob.h"
@@ -30,9 +30,11 @@ enum command_kind {
     COMMAND_LEASE = 10, /* one lease_op */
     COMMAND_RAISE = 11, /* raise the store index, and empty the history */
     COMMAND_CLOCK = 12, /* the wall clock was set: how expiration times are shown from now on */
+    /* Level 3. */
+    COMMAND_LARGE_TXN = 13, /* a transaction that COMMAND_TXN cannot hold */
 };
 
-#define COMMAND_FORMAT      2 /* the newest */
+#define COMMAND_FORMAT      3 /* the newest */
 #define COMMAND_HEAD_BYTES  28
 #define COMMAND_RAISE_MAX   UINT32_MAX
 #define COMMAND_MEMBER_URLS 16 /* URLs of each kind a member may have */
@@ -56,7 +58,7 @@ struct command {
         struct command_member member; /* MEMBER, MEMBER_ADD, MEMBER_REMOVE, MEMBER_UPDATE */
         uint32_t level;               /* LEVEL */
         struct account_op account;    /* ACCOUNT */
-        struct span txn;              /* TXN, packed */
+        struct span txn;              /* TXN, LARGE_TXN: packed */
         struct lease_op lease;        /* LEASE */
         uint64_t raise_by;            /* RAISE */
         int64_t wall_offset_ns;       /* CLOCK: wall clock minus the cluster's time */

@@ -29,6 +29,7 @@
  * new format number; older formats are read as well. 1  no "removed", no role none 2  no accounts
  *   3  no clocks, no leases; refresh events. Still written for a cluster below feature level 2: its
  * members may be programs that read nothing newer
+ *   4  still written at feature level 2, for the same reason
  */
 #pragma once
 
@@ -39,7 +40,7 @@
 #include "data/store/lease_list.h"
 #include "data/store/read.h"
 
-#define DUMP_FORMAT   4  /* the newest */
+#define DUMP_FORMAT   5  /* the newest */
 #define DUMP_COUNTERS 32 /* at most */
 #define DUMP_MEMBERS                                                                               \
     (2 * LIMIT_MEMBERS) /* those that are, and those still in the configuration                    \
@@ -69,7 +70,7 @@ struct dump_head {
     int64_t time_ns;                              /* the cluster's */
     uint64_t history_oldest; /* oldest index that the history keeps, events or not; at most
                                 index + 1 */
-    uint32_t level;          /* cluster feature level; 2: the snapshot has format 4 */
+    uint32_t level;          /* cluster feature level; decides the format */
     struct dump_clocks clocks;
     unsigned n_counters, n_members;
     uint64_t counters[DUMP_COUNTERS];

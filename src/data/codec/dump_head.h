@@ -8,7 +8,9 @@
 /* The format in which a snapshot of a cluster at LEVEL is written. */
 static inline unsigned dump_format(uint32_t level)
 {
-    return level < 2 ? 3 : DUMP_FORMAT;
+    if (level < 2)
+        return 3;
+    return level == 2 ? 4 : DUMP_FORMAT;
 }
 void dump_write_head(struct buf *b, const struct dump_head *head);
 void dump_write_member(struct buf *b, const struct dump_member *m);

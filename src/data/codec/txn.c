@@ -3,10 +3,33 @@
 #include "base/reader.h"
 #include "data/store/path.h"
 
-#define ASKS_KNOWN  (TXN_EXISTS | TXN_VALUE | TXN_CREATED | TXN_MODIFIED)
+#define ASKS_KNOWN  (TXN_EXISTS | TXN_VALUE | TXN_CREATED | TXN_MODIFIED | TXN_TREE)
 #define FLAGS_KNOWN (OP_DIR | OP_RECURSIVE | OP_HAS_TTL)
 
-_Static_assert(LIMIT_TXN_OPS <= UINT8_MAX && LIMIT_TXN_CONDITIONS <= UINT8_MAX, "counts are u8");
+#define SMALL_OPS_MAX 128 /* in a list of COMMAND_TXN; older programs refuse more */
+
+_Static_assert(TXN_OPS_MAX <= UINT16_MAX && LIMIT_TXN_CONDITIONS <= UINT8_MAX, "the counts fit");
+
+static bool is_small(const struct txn_list *l)
+{
+    for (unsigned i = 0; i < l->n; i++)
+        if (i == SMALL_OPS_MAX || l->op[i].after_delete)
+            return false;
+    return true;
+}
+
+static enum command_kind kind_of(const struct txn *t)
+{
+    for (unsigned i = 0; i < t->n_conditions; i++)
+        if ((t->condition[i].asks & TXN_TREE) != 0)
+            return COMMAND_LARGE_TXN;
+    return is_small(&t->then) && is_small(&t->otherwise) ? COMMAND_TXN : COMMAND_LARGE_TXN;
+}
+
+static size_t count_bytes(enum command_kind kind)
+{
+    return kind == COMMAND_LARGE_TXN ? 2 : 1;
+}
 
 /* ---- writing ---- */
 
@@ -27,6 +50,8 @@ static void add_condition(struct buf *b, const struct txn_condition *c)
     add_uint(b, c->value.len, 4);
     buf_span(b, c->key);
     buf_span(b, c->value);
+    if ((c->asks & TXN_TREE) != 0)
+        add_uint(b, c->tree, 8);
 }
 
 static void add_list(struct buf *b, const struct txn_list *l)
@@ -46,16 +71,18 @@ static void add_list(struct buf *b, const struct txn_list *l)
     }
 }
 
-void txn_pack(struct buf *out, const struct txn *t)
+enum command_kind txn_pack(struct buf *out, const struct txn *t)
 {
+    enum command_kind kind = kind_of(t);
     add_uint(out, t->n_conditions, 1);
-    add_uint(out, t->then.n, 1);
-    add_uint(out, t->otherwise.n, 1);
+    add_uint(out, t->then.n, count_bytes(kind));
+    add_uint(out, t->otherwise.n, count_bytes(kind));
     add_uint(out, t->has_otherwise, 1);
     for (unsigned i = 0; i < t->n_conditions; i++)
         add_condition(out, &t->condition[i]);
     add_list(out, &t->then);
     add_list(out, &t->otherwise);
+    return kind;
 }
 
 /* ---- reading ---- */
@@ -70,6 +97,7 @@ static bool get_condition(struct reader *r, struct txn_condition *c)
     c->exists = exists != 0;
     c->key = reader_span(r, key_len);
     c->value = reader_span(r, value_len);
+    c->tree = (c->asks & TXN_TREE) != 0 ? reader_uint(r, 8) : 0;
     return !r->short_of && exists <= 1 && (c->asks & ~(unsigned)ASKS_KNOWN) == 0 &&
            path_is_clean(c->key);
 }
@@ -99,19 +127,20 @@ static bool get_op(struct reader *r, struct txn_op *out)
 static bool get_list(struct reader *r, unsigned n, struct txn_list *out)
 {
     unsigned at;
-    if (n > LIMIT_TXN_OPS)
+    if (n > TXN_OPS_MAX)
         return false;
-    for (out->n = 0; out->n < n; out->n++)
-        if (!get_op(r, &out->op[out->n]))
+    while (out->n < n)
+        if (!get_op(r, txn_list_add(out)))
             return false;
     return txn_keys_apart(out, &at);
 }
 
-bool txn_unpack(struct span packed, struct txn *out)
+static bool get_txn(enum command_kind kind, struct span packed, struct txn *out)
 {
     struct reader r = {.rest = packed};
     uint64_t n_conditions = reader_uint(&r, 1);
-    uint64_t n_then = reader_uint(&r, 1), n_otherwise = reader_uint(&r, 1);
+    uint64_t n_then = reader_uint(&r, count_bytes(kind));
+    uint64_t n_otherwise = reader_uint(&r, count_bytes(kind));
     uint64_t has_otherwise = reader_uint(&r, 1);
     if (r.short_of || n_conditions > LIMIT_TXN_CONDITIONS || has_otherwise > 1 ||
         (has_otherwise == 0 && n_otherwise > 0))
@@ -124,8 +153,20 @@ bool txn_unpack(struct span packed, struct txn *out)
            get_list(&r, (unsigned)n_otherwise, &out->otherwise) && r.rest.len == 0;
 }
 
-bool txn_is_good(struct span packed)
+bool txn_unpack(enum command_kind kind, struct span packed, struct txn *out)
+{
+    out->then = out->otherwise = (struct txn_list){0};
+    if (get_txn(kind, packed, out) && kind_of(out) == kind)
+        return true;
+    txn_fini(out);
+    return false;
+}
+
+bool txn_is_good(enum command_kind kind, struct span packed)
 {
     struct txn t;
-    return txn_unpack(packed, &t);
+    if (!txn_unpack(kind, packed, &t))
+        return false;
+    txn_fini(&t);
+    return true;
 }

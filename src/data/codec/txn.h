@@ -3,14 +3,20 @@
  *   of each condition: asks u8, exists u8, created u64, modified u64, lengths of key and value u32,
  *   key, value
  *   of each operation: verb u8, exist u8, flags u16, ttl_s u64, lengths of path, value and lease
- *   u32, path, value, lease */
+ *   u32, path, value, lease
+ * In COMMAND_LARGE_TXN the numbers of operations are u16, and a condition that asks for TXN_TREE
+ * ends with that index, u64. */
 #pragma once
 
 #include "base/buf.h"
+#include "data/codec/command.h"
 #include "data/store/txn.h"
 
-void txn_pack(struct buf *out, const struct txn *t);
-/* False: PACKED is no transaction that could be applied. OUT borrows from it. */
-bool txn_unpack(struct span packed, struct txn *out);
+/* Returns the kind of command that the bytes are for: COMMAND_LARGE_TXN only if T has a tree index,
+ * an overlap, or more than 128 operations in a list. */
+enum command_kind txn_pack(struct buf *out, const struct txn *t);
+/* False: PACKED is no transaction that could be applied. Otherwise OUT borrows from it, and needs
+ * txn_fini. */
+bool txn_unpack(enum command_kind kind, struct span packed, struct txn *out);
 /* The same, for whoever does not need it. */
-bool txn_is_good(struct span packed);
+bool txn_is_good(enum command_kind kind, struct span packed);

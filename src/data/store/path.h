@@ -18,6 +18,10 @@ struct span path_parent(struct span path);
 struct span path_name(struct span path);
 /* PATH lies below DIR, not at it; by names, not by bytes: "/dd" is not below "/d". */
 bool path_below(struct span path, struct span dir);
+/* PATH is DIR, or lies below it. */
+bool path_within(struct span path, struct span dir);
+/* Orders by components, so that all that is below a path comes right after it. */
+int path_cmp(struct span a, struct span b);
 /* A name that listings and recursive watchers skip. */
 bool path_hidden(struct span name);
 /* Absolute, no empty component, no slash at the end, not too long. */

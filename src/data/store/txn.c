@@ -2,10 +2,32 @@
 
 #include "data/store/edit.h"
 #include "data/store/leases.h"
+#include "data/store/path.h"
+#include "data/store/read.h"
 #include "data/store/store_priv.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
+
+void txn_fini(struct txn *t)
+{
+    mem_free(t->then.op);
+    mem_free(t->otherwise.op);
+    t->then = t->otherwise = (struct txn_list){0};
+    t->n_conditions = 0;
+    t->has_otherwise = false;
+}
+
+struct txn_op *txn_list_add(struct txn_list *l)
+{
+    CP_ASSERT(l->n < TXN_OPS_MAX);
+    if (l->n == l->room) {
+        l->room = l->room > 0 ? 2 * l->room : 4;
+        l->op = mem_realloc(l->op, l->room * sizeof *l->op);
+    }
+    l->op[l->n] = (struct txn_op){0};
+    return &l->op[l->n++];
+}
 
 /* ---- keys of one list ---- */
 
@@ -15,47 +37,62 @@ struct named_key {
     unsigned at; /* in the list */
 };
 
-/* By components: what a key contains comes right behind it. Of equal keys the written one is first.
- */
+/* Of equal keys the written ones are first, in the order of the list. */
 static int by_path(const void *a, const void *b)
 {
     const struct named_key *x = a, *y = b;
-    size_t n = x->key.len < y->key.len ? x->key.len : y->key.len, i = 0;
-    while (i < n && x->key.ptr[i] == y->key.ptr[i])
-        i++;
-    if (i == n)
-        return x->key.len != y->key.len ? (x->key.len > y->key.len) - (x->key.len < y->key.len)
-                                        : y->is_written - x->is_written;
-    if (x->key.ptr[i] == '/' || y->key.ptr[i] == '/')
-        return x->key.ptr[i] == '/' ? -1 : 1;
-    return (unsigned char)x->key.ptr[i] - (unsigned char)y->key.ptr[i];
+    int order = path_cmp(x->key, y->key);
+    if (order != 0)
+        return order;
+    if (x->is_written != y->is_written)
+        return x->is_written ? -1 : 1;
+    return (x->at > y->at) - (x->at < y->at);
 }
 
-static bool is_or_contains(struct span key, struct span other)
+/* Returns a written key that overlaps another in a forbidden way, or NULL. KEYS are sorted. */
+static const struct named_key *find_overlap(struct txn_list *l, const struct named_key *keys,
+                                            unsigned n)
 {
-    return span_starts(other, key) &&
-           (other.len == key.len || key.len == 1 || other.ptr[key.len] == '/');
+    const struct named_key *deleted = NULL, *put = NULL; /* the last of each */
+    for (const struct named_key *k = keys; k < keys + n; k++) {
+        struct txn_op *op = &l->op[k->at];
+        if (put != NULL && path_within(k->key, put->key))
+            return put;
+        if (deleted != NULL && path_within(k->key, deleted->key)) {
+            bool makes_node =
+                k->is_written && op->op.verb == OP_PUT && op->op.exist != OP_EXIST_YES;
+            if (!makes_node || k->at < deleted->at)
+                return deleted;
+            op->after_delete = true;
+        }
+        if (k->is_written && op->op.verb == OP_DELETE)
+            deleted = k;
+        else if (k->is_written)
+            put = k;
+    }
+    return NULL;
 }
 
-bool txn_keys_apart(const struct txn_list *l, unsigned *at)
+bool txn_keys_apart(struct txn_list *l, unsigned *at)
 {
-    struct named_key keys[2 * LIMIT_TXN_OPS];
+    if (l->n == 0)
+        return true;
+    struct named_key *keys = mem_alloc(2 * sizeof *keys * l->n);
     unsigned n = 0;
     for (unsigned i = 0; i < l->n; i++) {
-        const struct txn_op *op = &l->op[i];
+        struct txn_op *op = &l->op[i];
+        op->after_delete = false;
         keys[n++] = (struct named_key){op->op.path, op->op.verb != OP_GET, i};
         if (op->lease.len > 0)
             keys[n++] = (struct named_key){op->lease, false, i};
     }
-    if (n > 1)
-        qsort(keys, n, sizeof keys[0], by_path);
-    for (unsigned i = 0; i + 1 < n; i++) {
-        if (keys[i].is_written && is_or_contains(keys[i].key, keys[i + 1].key)) {
-            *at = keys[i].at;
-            return false;
-        }
-    }
-    return true;
+    qsort(keys, n, sizeof *keys, by_path);
+    const struct named_key *overlap = find_overlap(l, keys, n);
+    bool apart = overlap == NULL;
+    if (!apart)
+        *at = overlap->at;
+    mem_free(keys);
+    return apart;
 }
 
 /* ---- conditions ---- */
@@ -71,6 +108,7 @@ static void add_number(struct buf *b, bool there, uint64_t v)
 static bool differs(struct buf *b, const struct txn_condition *c, const struct node *n)
 {
     bool there = n != NULL;
+    uint64_t tree = there ? node_tree_index(n) : 0;
     struct span value = there && !node_is_dir(n) ? node_value(n) : SPAN("");
     if ((c->asks & TXN_EXISTS) != 0 && c->exists != there) {
         buf_span(b, c->exists ? SPAN("true != false") : SPAN("false != true"));
@@ -85,6 +123,8 @@ static bool differs(struct buf *b, const struct txn_condition *c, const struct n
     } else if ((c->asks & TXN_MODIFIED) != 0 && (!there || n->modified != c->modified)) {
         buf_printf(b, "%" PRIu64 " != ", c->modified);
         add_number(b, there, there ? n->modified : 0);
+    } else if ((c->asks & TXN_TREE) != 0 && tree != c->tree) {
+        buf_printf(b, "%" PRIu64 " != %" PRIu64, c->tree, tree);
     } else {
         return false;
     }
@@ -117,9 +157,10 @@ static bool conditions_hold(struct store *s, const struct txn *t)
 static enum v2_code judge_lease(struct store *s, const struct txn_list *l, unsigned first,
                                 struct store_result *out)
 {
-    struct span lease = l->op[first].lease, keys[LIMIT_TXN_OPS];
+    struct span lease = l->op[first].lease;
+    struct span keys[LIMIT_LEASE_KEYS + 1]; /* one too many is enough for the refusal */
     unsigned n = 0;
-    for (unsigned i = 0; i < l->n; i++) {
+    for (unsigned i = 0; i < l->n && n < CP_COUNT(keys); i++) {
         if (l->op[i].lease.len == 0 || !span_eq(l->op[i].lease, lease))
             continue;
         if (i < first)
@@ -133,7 +174,8 @@ static enum v2_code judge_list(struct store *s, const struct txn_list *l, struct
 {
     uint64_t shown = 0;
     for (unsigned i = 0; i < l->n; i++) {
-        enum v2_code code = store_judge(s, &l->op[i].op, out);
+        out->has_prev = false;
+        enum v2_code code = l->op[i].after_delete ? V2_OK : store_judge(s, &l->op[i].op, out);
         if (code == V2_OK && l->op[i].lease.len > 0)
             code = judge_lease(s, l, i, out);
         if (code != V2_OK)

@@ -1,16 +1,23 @@
 /* txn: several operations at once, if conditions hold. A key that a list writes neither is nor
  * contains another key of that list. So no operation can make a later one impossible, all are
- * judged before the first change, and nothing ever has to be undone. */
+ * judged before the first change, and nothing ever has to be undone.
+ *
+ * One overlap is allowed, so that a value can become a directory and the reverse: a delete, and
+ * later in the list set or create at or below its key. These cannot fail if the delete does not. */
 #pragma once
 
 #include "base/proto/limits.h"
 #include "data/store/store.h"
+
+/* Operations of each of the two lists. */
+#define TXN_OPS_MAX 4096
 
 enum txn_asks {
     TXN_EXISTS = 1u << 0,
     TXN_VALUE = 1u << 1,
     TXN_CREATED = 1u << 2,
     TXN_MODIFIED = 1u << 3,
+    TXN_TREE = 1u << 4,
 };
 
 /* All that is asked for must be equal. */
@@ -20,18 +27,21 @@ struct txn_condition {
     bool exists;
     struct span value;
     uint64_t created, modified;
+    uint64_t tree; /* as node_tree_index; 0 matches a missing key */
 };
 
 struct txn_op {
     struct store_op op; /* PUT, DELETE or GET, without conditions of its own */
     struct span lease;  /* the key of the lease that the new node is bound to; empty: none */
+    bool after_delete;  /* the allowed overlap; set by txn_keys_apart */
 };
 
 struct txn_list {
-    unsigned n;
-    struct txn_op op[LIMIT_TXN_OPS];
+    unsigned n, room;
+    struct txn_op *op;
 };
 
+/* Starts zeroed. Spans are borrowed. */
 struct txn {
     unsigned n_conditions;
     struct txn_condition condition[LIMIT_TXN_CONDITIONS];
@@ -39,9 +49,14 @@ struct txn {
     bool has_otherwise; /* else a condition that fails is an error */
 };
 
-/* Whether no key that L writes is or contains another one of L. If not, *AT is an operation that
- * writes such a key. */
-bool txn_keys_apart(const struct txn_list *l, unsigned *at);
+/* Frees the lists and leaves T empty. */
+void txn_fini(struct txn *t);
+/* Appends a zeroed operation, which may move at the next call. L has fewer than TXN_OPS_MAX. */
+struct txn_op *txn_list_add(struct txn_list *l);
+
+/* Checks that the keys of L overlap only as allowed, and marks those that do. If not, *AT is an
+ * operation that writes a key which is or contains another. Call it when the list is complete. */
+bool txn_keys_apart(struct txn_list *l, unsigned *at);
 
 /* Tests the conditions, and then whether each operation of *LIST, the one that they choose, can be
  * done. V2_OK, or the refusal with its cause in OUT. Changes nothing. */

@@ -130,13 +130,14 @@ static enum v2_code set_together(struct machine *m, unsigned n, const char *leas
 {
     struct txn *t = mem_zalloc(sizeof *t);
     struct buf packed = {0};
-    char keys[LIMIT_TXN_OPS][16];
-    for (t->then.n = 0; t->then.n < n; t->then.n++) {
-        snprintf(keys[t->then.n], sizeof keys[0], "/t%u", t->then.n);
-        t->then.op[t->then.n] = (struct txn_op){
-            .op = {.verb = OP_PUT, .path = span_of(keys[t->then.n])}, .lease = span_of(lease)};
+    char keys[128][16];
+    for (unsigned i = 0; i < n; i++) {
+        snprintf(keys[i], sizeof keys[0], "/t%u", i);
+        *txn_list_add(&t->then) = (struct txn_op){.op = {.verb = OP_PUT, .path = span_of(keys[i])},
+                                                  .lease = span_of(lease)};
     }
     txn_pack(&packed, t);
+    txn_fini(t);
     enum v2_code code = apply(m, 1, (double)now_ns / (double)S,
                               (struct command){.kind = COMMAND_TXN, .txn = buf_as_span(&packed)});
     buf_fini(&packed);

@@ -139,6 +139,7 @@ START_TEST(round_trip)
         ck_assert_span_eq(got.lease.value, want->lease.value, "value");
         break;
     case COMMAND_TXN:
+    case COMMAND_LARGE_TXN:
         ck_assert_span_eq(got.txn, want->txn, "transaction");
         break;
     case COMMAND_RAISE:
@@ -239,8 +240,9 @@ START_TEST(format_2_for_what_needs_level_2)
     const struct {
         const struct command *c;
         unsigned format;
-    } want[] = {{&rows[0], 1},  {&level_1, 1},  {&rows[4], 2}, {&rows[10], 1},
-                {&rows[12], 2}, {&rows[13], 2}, {&rows[14], 2}};
+    } want[] = {{&rows[0], 1},  {&level_1, 1},  {&rows[4], COMMAND_FORMAT},
+                {&rows[10], 1}, {&rows[12], 2}, {&rows[13], 2},
+                {&rows[14], 2}};
 
     for (size_t i = 0; i < CP_COUNT(want); i++) {
         struct blob *b = command_encode(want[i].c);
@@ -249,7 +251,7 @@ START_TEST(format_2_for_what_needs_level_2)
         ck_assert_uint_eq(command_level(b), want[i].format);
         b->data[1] = 1;
         ck_assert_int_eq(command_decode(blob_span(b), &got, NULL) == 0, want[i].format == 1);
-        b->data[1] = 2;
+        b->data[1] = COMMAND_FORMAT;
         ck_assert_int_eq(command_decode(blob_span(b), &got, NULL), 0);
         ck_assert_uint_eq(got.format, 2);
         blob_unref(b);
@@ -281,7 +283,7 @@ static const struct {
     int want;
 } patch_rows[] = {
     {"no kind", 0, 0, 0, ERR_VERSION},
-    {"later kind", 0, 0, COMMAND_CLOCK + 1, ERR_VERSION},
+    {"later kind", 0, 0, COMMAND_LARGE_TXN + 1, ERR_VERSION},
     {"kind of level 2 in format 1", 0, 0, COMMAND_RAISE, ERR_VERSION},
     {"last kind", 0, 0, 255, ERR_VERSION},
     {"no format", 0, 1, 0, ERR_VERSION},

@@ -11,28 +11,27 @@ static void fill(struct txn *t)
     t->condition[0].created = UINT64_MAX;
     t->condition[1] = (struct txn_condition){
         .key = S("/"), .asks = TXN_EXISTS | TXN_MODIFIED, .exists = true, .modified = 7};
-    t->then.n = 2;
-    t->then.op[0] = (struct txn_op){.op = {.verb = OP_PUT,
-                                           .exist = OP_EXIST_NO,
-                                           .flags = OP_HAS_TTL,
-                                           .ttl_s = 5,
-                                           .path = S("/b"),
-                                           .value = S("v")},
-                                    .lease = S("/l")};
-    t->then.op[1] = (struct txn_op){.op = {.verb = OP_GET, .path = S("/a")}};
-    t->otherwise.n = 1;
-    t->otherwise.op[0] =
+    *txn_list_add(&t->then) = (struct txn_op){.op = {.verb = OP_PUT,
+                                                     .exist = OP_EXIST_NO,
+                                                     .flags = OP_HAS_TTL,
+                                                     .ttl_s = 5,
+                                                     .path = S("/b"),
+                                                     .value = S("v")},
+                                              .lease = S("/l")};
+    *txn_list_add(&t->then) = (struct txn_op){.op = {.verb = OP_GET, .path = S("/a")}};
+    *txn_list_add(&t->otherwise) =
         (struct txn_op){.op = {.verb = OP_DELETE, .flags = OP_RECURSIVE, .path = S("/c")}};
     t->has_otherwise = true;
 }
 
-static bool unpack_copy(struct span packed, struct txn *out)
+static bool unpack_copy(enum command_kind kind, struct span packed, struct txn *out)
 {
     char *copy = mem_dup(packed.ptr, packed.len);
-    bool good = txn_unpack(span_make(copy, packed.len), out);
+    bool good = txn_unpack(kind, span_make(copy, packed.len), out);
     struct buf again = {0};
     if (good) {
         txn_pack(&again, out);
+        txn_fini(out);
         ck_assert_span_eq(buf_as_span(&again), packed, "packed again");
     }
     buf_fini(&again);
@@ -46,7 +45,7 @@ START_TEST(same_again)
     struct buf packed = {0};
     fill(t);
     txn_pack(&packed, t);
-    ck_assert(txn_unpack(buf_as_span(&packed), got));
+    ck_assert(txn_unpack(COMMAND_TXN, buf_as_span(&packed), got));
     ck_assert_span_eq(got->condition[0].value, t->condition[0].value, "value");
     ck_assert_uint_eq(got->condition[1].modified, 7);
     ck_assert_span_eq(got->then.op[0].lease, t->then.op[0].lease, "lease");
@@ -54,7 +53,9 @@ START_TEST(same_again)
     ck_assert_int_eq(got->then.op[1].op.verb, OP_GET);
     ck_assert(got->has_otherwise && got->otherwise.op[0].op.flags == OP_RECURSIVE);
     buf_fini(&packed);
+    txn_fini(t);
     mem_free(t);
+    txn_fini(got);
     mem_free(got);
 }
 END_TEST
@@ -65,15 +66,20 @@ START_TEST(damaged)
     struct txn *t = mem_zalloc(sizeof *t);
     struct buf packed = {0};
     fill(t);
-    txn_pack(&packed, t);
+    if (_i == 1)
+        t->condition[0].asks |= TXN_TREE;
+    enum command_kind kind = txn_pack(&packed, t);
+    ck_assert_int_eq(kind, _i == 1 ? COMMAND_LARGE_TXN : COMMAND_TXN);
+    txn_fini(t);
     for (size_t n = 0; n < packed.len; n++)
-        ck_assert(!unpack_copy(span_make(packed.ptr, n), t));
+        ck_assert(!unpack_copy(kind, span_make(packed.ptr, n), t));
     for (size_t bit = 0; bit < 8 * packed.len; bit++) {
         packed.ptr[bit / 8] = (char)(packed.ptr[bit / 8] ^ 1 << bit % 8);
-        (void)unpack_copy(buf_as_span(&packed), t);
+        (void)unpack_copy(kind, buf_as_span(&packed), t);
         packed.ptr[bit / 8] = (char)(packed.ptr[bit / 8] ^ 1 << bit % 8);
     }
     buf_fini(&packed);
+    txn_fini(t);
     mem_free(t);
 }
 END_TEST
@@ -86,9 +92,41 @@ START_TEST(keys_in_each_other)
     fill(t);
     t->then.op[1].op.path = SPAN("/b/c");
     txn_pack(&packed, t);
-    ck_assert(!txn_is_good(buf_as_span(&packed)));
+    ck_assert(!txn_is_good(COMMAND_TXN, buf_as_span(&packed)));
     buf_fini(&packed);
+    txn_fini(t);
     mem_free(t);
+}
+END_TEST
+
+static enum command_kind kind_after_round_trip(const struct txn *t)
+{
+    struct buf packed = {0};
+    struct txn got;
+    enum command_kind kind = txn_pack(&packed, t);
+    ck_assert(unpack_copy(kind, buf_as_span(&packed), &got));
+    buf_fini(&packed);
+    return kind;
+}
+
+START_TEST(large_only_if_older_programs_would_refuse_it)
+{
+    struct txn t = {0};
+    unsigned at;
+    txn_list_add(&t.then)->op = (struct store_op){.verb = OP_DELETE, .path = S("/a")};
+    txn_list_add(&t.then)->op = (struct store_op){.verb = OP_PUT, .path = S("/a/b")};
+    ck_assert(txn_keys_apart(&t.then, &at));
+    ck_assert_int_eq(kind_after_round_trip(&t), COMMAND_LARGE_TXN);
+    txn_fini(&t);
+
+    for (unsigned n = 1; n <= TXN_OPS_MAX; n++) {
+        txn_list_add(&t.then)->op = (struct store_op){.verb = OP_GET, .path = S("/a")};
+        if (n == 128)
+            ck_assert_int_eq(kind_after_round_trip(&t), COMMAND_TXN);
+        if (n == 129 || n == TXN_OPS_MAX)
+            ck_assert_int_eq(kind_after_round_trip(&t), COMMAND_LARGE_TXN);
+    }
+    txn_fini(&t);
 }
 END_TEST
 
@@ -96,7 +134,8 @@ TCase *txn_case(void)
 {
     TCase *tc = tcase_create("txn");
     tcase_add_test(tc, same_again);
-    tcase_add_test(tc, damaged);
+    tcase_add_loop_test(tc, damaged, 0, 2);
+    tcase_add_test(tc, large_only_if_older_programs_would_refuse_it);
     tcase_add_test(tc, keys_in_each_other);
     return tc;
 }
