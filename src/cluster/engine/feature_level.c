@@ -49,7 +49,7 @@ void feature_level_said(struct feature_level *l, uint64_t peer, uint32_t level)
     l->said[i].id = peer;
     l->said[i].level = level;
     if (level < cluster_level(l))
-        log_warn("member.too_old", LOG_X("member", peer), LOG_U("level", level),
+        log_warn("member.too_old", LOG_MEMBER("member", peer), LOG_U("level", level),
                  LOG_U("needed", cluster_level(l)),
                  LOG_S("effect", "it stops when it gets what it does not know"),
                  LOG_S("do", "start a newer version of copse there"));

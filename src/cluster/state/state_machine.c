@@ -9,6 +9,9 @@
 #include "data/store/account.h"
 #include "data/store/read.h"
 
+/* Unpublished events keep their values twice, and the replaced nodes too. */
+#define UNPUBLISHED_BYTES_MAX ((size_t)1 << 20)
+
 /* Did a node stand at PATH, below the directory that EVENT removed? The hub asks. */
 static bool existed(void *ctx, const struct event *event, struct span path)
 {
@@ -54,6 +57,7 @@ void state_machine_publish(struct state_machine *s)
     hub_publish(s->hub, s->events, s->events_n);
     while (s->events_n > 0)
         event_unref(s->events[--s->events_n]);
+    s->events_bytes = 0;
     store_publish(s->store);
     hub_show(s->hub);
     s->changed = false;
@@ -79,6 +83,7 @@ static void add_event(struct state_machine *s, const struct store_result *r, int
         s->events = mem_realloc(s->events, s->events_cap * sizeof(struct event *));
     }
     s->events[s->events_n++] = event;
+    s->events_bytes += event->json_len;
     s->changed = true;
 }
 
@@ -148,10 +153,16 @@ static void apply_expire(struct state_machine *s, const struct command *c)
 {
     struct store_result r;
     struct lease *l;
+    size_t bytes = 0;
     uint32_t n = 0;
     for (; n < c->expire_max && store_expire_next(s->store, c->stamp_ns, &r); n++) {
         metric_count(&s->counters[COUNT_EXPIRE], 1);
         add_event(s, &r, c->stamp_ns, NULL);
+        bytes += r.prev.value.len;
+        if (bytes >= UNPUBLISHED_BYTES_MAX) { /* keys need not expire together */
+            state_machine_publish(s);
+            bytes = 0;
+        }
     }
     while (n < c->expire_max && (l = store_due_lease(s->store, s->clocks.lease_ns)) != NULL) {
         metric_count(&s->counters[COUNT_LEASE_EXPIRED], 1);
@@ -261,6 +272,12 @@ static void apply_txn(struct state_machine *s, const struct command *c, struct p
     txn_fini(&t);
 }
 
+/* False while a log is replayed or copied. */
+static bool is_news(const struct state_machine *s)
+{
+    return s->consensus != NULL && s->index > s->replayed_index;
+}
+
 static void apply_member(struct state_machine *s, const struct command *c, struct proposal *p)
 {
     bool copying = s->consensus == NULL;
@@ -270,9 +287,9 @@ static void apply_member(struct state_machine *s, const struct command *c, struc
         consensus_members(s->consensus, &now);
     enum member_outcome outcome = known_members_apply(&s->members, c, &now, &indexes);
     burn(s, indexes);
-    if (outcome == MEMBER_DONE && c->kind != COMMAND_MEMBER && !copying)
+    if (outcome == MEMBER_DONE && c->kind != COMMAND_MEMBER && is_news(s))
         log_info("member.changed", LOG_S("by", member_command_name(c->kind)),
-                 LOG_X("member", c->member.id), LOG_U("members", s->members.table.n));
+                 LOG_MEMBER("member", c->member.id), LOG_U("members", s->members.table.n));
     if (p == NULL)
         return;
     p->code = V2_OK;
@@ -325,7 +342,7 @@ static void apply_change(struct state_machine *s, const struct log_entry *entry)
     burn(s, known_members_configure(&s->members, &now));
     for (unsigned i = 0; i < now.n; i++)
         voters += now.m[i].role == MEMBER_VOTER;
-    if (s->consensus != NULL) /* not while a log is copied */
+    if (is_news(s))
         log_info("members.quorum", LOG_U("voters", voters), LOG_U("standbys", now.n - voters));
 }
 
@@ -386,8 +403,8 @@ void state_machine_apply(struct state_machine *s, uint64_t index, const struct l
                          const struct command *c, struct proposal *p)
 {
     CP_ASSERT(index == s->index + 1);
-    /* Here and never within an entry: readers and watchers see all of it, or nothing. */
-    if (s->events_n >= EVENTS_MAX)
+    /* Never within a transaction: readers and watchers see all of it, or nothing. */
+    if (s->events_n >= EVENTS_MAX || s->events_bytes >= UNPUBLISHED_BYTES_MAX)
         state_machine_publish(s);
     s->index = index;
     s->term = entry->term;

@@ -65,10 +65,12 @@ struct state_machine {
     struct known_members members;
     struct dump_clocks clocks;
     uint64_t index, term;               /* of the last entry applied */
+    uint64_t
+        replayed_index; /* entries up to this one are from before the start: not logged again */
     _Atomic uint64_t counters[COUNT_N]; /* any thread reads, relaxed */
     /* Applied and not published yet: */
     bool changed;
-    size_t events_n, events_cap;
+    size_t events_n, events_cap, events_bytes;
     struct event **events; /* one reference each */
 };
 
@@ -90,6 +92,9 @@ void state_machine_publish(struct state_machine *s);
  * never late: a lease is due later if there was no leader for a while. */
 int64_t state_machine_next_expiry(const struct state_machine *s);
 
+/* About how much store_stats.data_bytes would grow if C were applied now. Changes nothing. */
+uint64_t state_machine_growth(struct state_machine *s, const struct command *c);
+
 /* ---- state_snapshot.c ---- */
 
 /* What a snapshot at MARK holds, when all that was applied is published. *V: the version that it
@@ -103,3 +108,6 @@ void state_machine_restore(struct state_machine *s, struct load_result *r,
  * called for each watch that waits for events that are missing. */
 void state_machine_replace(struct state_machine *s, struct load_result *r,
                            void (*ended)(struct subscription *s));
+
+/* Frees the keys ahead of state_machine_replace, on the terms of store_unload. */
+bool state_machine_unload(struct state_machine *s);

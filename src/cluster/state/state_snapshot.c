@@ -130,11 +130,18 @@ static void pass_events(struct state_machine *s, const struct load_result *r,
         hub_skip(s->hub, head->index);
 }
 
+bool state_machine_unload(struct state_machine *s)
+{
+    state_machine_publish(s);
+    return store_unload(s->store);
+}
+
 void state_machine_replace(struct state_machine *s, struct load_result *r,
                            void (*ended)(struct subscription *s))
 {
     state_machine_publish(s);
-    if (r->head.index != store_index(s->store)) { /* equal indexes are equal trees */
+    /* equal indexes are equal trees */
+    if (r->head.index != store_index(s->store) || store_is_unloaded(s->store)) {
         pass_events(s, r, ended);
         store_take_over(s->store, r->store);
         r->store = NULL;

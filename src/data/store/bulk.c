@@ -1,5 +1,6 @@
 #include "data/store/bulk.h"
 
+#include "data/store/footprint.h"
 #include "data/store/outline.h"
 #include "data/store/store_priv.h"
 #include "data/store/tree.h"
@@ -198,6 +199,7 @@ void bulk_accounts(struct bulk *b, const struct accounts *a)
 {
     CP_ASSERT(b->store->draft.accounts == NULL);
     b->store->draft.accounts = a;
+    b->store->accounts_bytes = footprint_of_accounts(a);
 }
 
 struct store *bulk_finish(struct bulk *b)

@@ -240,6 +240,25 @@ bool pins_reclaim(struct pins *p, struct draft *d, unsigned budget)
     }
 }
 
+void pins_overwrite(struct pins *p, struct draft *d)
+{
+    struct version *v = atomic_load(&p->front->now);
+    CP_ASSERT(v->index == d->index);
+    v->root = d->root;
+    struct bag_item item;
+    while (bag_pop(&d->dropped, &item))
+        bag_push(&p->work, item);
+    while (pins_reclaim(p, d, UINT32_MAX)) {
+    }
+}
+
+bool pins_any(struct pins *p)
+{
+    struct held h;
+    held_scan(&h, p);
+    return h.count > 0;
+}
+
 size_t pins_waiting(const struct pins *p)
 {
     size_t n = p->work.count;

@@ -62,6 +62,10 @@ void pins_discard(struct pins *p, struct draft *d);
 
 /* Makes the draft the newest version, unless nothing has changed. */
 void pins_publish(struct pins *p, struct draft *d);
+/* Points the newest version at the draft, whose index is the same, and frees all that the draft has
+ * dropped. No reader may be using any of that. */
+void pins_overwrite(struct pins *p, struct draft *d);
+bool pins_any(struct pins *p);
 /* Frees at most BUDGET items; true when more could be freed now. */
 bool pins_reclaim(struct pins *p, struct draft *d, unsigned budget);
 /* The number of the version that what waits was born in. */

@@ -6,8 +6,10 @@
 
 #include <stdint.h>
 
+#define POOL_OVERHEAD_BYTES 16 /* what malloc adds to a block, on average */
+
 struct pool {
-    uint64_t live_bytes;
+    uint64_t live_bytes, blocks;
     uint64_t place_bytes; /* apart, for places are shared and no walk can count them */
 };
 
@@ -15,6 +17,7 @@ struct pool {
 static inline void *pool_get(struct pool *p, size_t n)
 {
     p->live_bytes += n;
+    p->blocks++;
     return mem_alloc(n);
 }
 
@@ -22,5 +25,6 @@ static inline void pool_put(struct pool *p, void *block, size_t n)
 {
     CP_ASSERT(p->live_bytes >= n);
     p->live_bytes -= n;
+    p->blocks--;
     mem_free(block);
 }

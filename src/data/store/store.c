@@ -1,3 +1,4 @@
+#include "data/store/footprint.h"
 #include "data/store/store_priv.h"
 
 #define PUBLISH_BUDGET 500 /* items freed with each publish: some 50 us */
@@ -39,23 +40,51 @@ void store_take_leases(struct store *s, struct lease_table *from)
     *from = (struct lease_table){0};
 }
 
+bool store_unload(struct store *s)
+{
+    struct draft *d = &s->draft;
+    CP_ASSERT(d->base == d->index);
+    if (pins_any(&s->pins))
+        return false;
+    draft_bury(d);
+    draft_drop_tree(d, d->root);
+    d->root = node_new(&d->pool, &(struct node_spec){.dir = true, .version = 1});
+    timers_fini(&d->timers, &d->pool);
+    d->timers = (struct timers){0};
+    lease_table_fini(&s->leases);
+    pins_overwrite(&s->pins, d);
+    s->unloaded = true;
+    return true;
+}
+
+bool store_is_unloaded(const struct store *s)
+{
+    return s->unloaded;
+}
+
 void store_take_over(struct store *s, struct store *from)
 {
     struct draft *d = &s->draft, *f = &from->draft;
     draft_bury(d);
     CP_ASSERT(d->base == d->index && d->dropped.count == 0);
     CP_ASSERT(f->base == f->index && f->dropped.count == 0 && f->grave == NULL);
-    CP_ASSERT(f->index > d->index);
+    bool same_index = f->index == d->index;
+    CP_ASSERT(f->index > d->index || (same_index && s->unloaded));
+    s->unloaded = false;
     d->index = f->index;
     draft_drop_tree(d, d->root);
     d->root = f->root;
     timers_fini(&d->timers, &d->pool);
     d->timers = f->timers;
-    accounts_unref(d->accounts);
-    d->accounts = f->accounts;
+    if (same_index)
+        pins_overwrite(&s->pins, d);
+    else
+        store_set_accounts(s, accounts_ref(f->accounts));
+    accounts_unref(f->accounts);
     store_take_leases(s, &from->leases);
     pins_discard(&from->pins, f);
     d->pool.live_bytes += f->pool.live_bytes;
+    d->pool.blocks += f->pool.blocks;
     d->pool.place_bytes += f->pool.place_bytes;
     buf_fini(&from->path);
     buf_fini(&from->cause);
@@ -94,6 +123,7 @@ void store_set_accounts(struct store *s, const struct accounts *a)
     CP_ASSERT(s->draft.index > s->draft.base);
     accounts_unref(s->draft.accounts);
     s->draft.accounts = a;
+    s->accounts_bytes = footprint_of_accounts(a);
 }
 
 void store_publish(struct store *s)
@@ -145,7 +175,9 @@ void store_stats(const struct store *s, struct store_stats *out)
         .dirs = root->dirs,
         .value_bytes = root->bytes,
         .memory_bytes = s->draft.pool.live_bytes + s->draft.pool.place_bytes +
-                        timers_bytes(&s->draft.timers) + s->leases.bytes,
+                        timers_bytes(&s->draft.timers) + s->leases.bytes + s->accounts_bytes +
+                        (s->draft.pool.blocks + s->leases.n) * POOL_OVERHEAD_BYTES,
+        .data_bytes = footprint_of_store(s),
         .leases = s->leases.n,
         .dead_items = pins_waiting(&s->pins) + s->draft.dropped.count,
     };

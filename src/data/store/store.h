@@ -33,8 +33,13 @@ struct store *store_new(void);
 void store_free(struct store *s);
 /* Makes what FROM holds the open version of S, for the next publish, and frees FROM. All that S had
  * is dropped, but readers keep what they have pinned. S has no unpublished changes; FROM is fresh
- * from bulk_finish, and its index is beyond that of S. */
+ * from bulk_finish, and its index is beyond that of S, or equal if S is unloaded. */
 void store_take_over(struct store *s, struct store *from);
+/* Frees all keys and kept changes of the published version, to make room for a snapshot. Until
+ * store_take_over nothing may be applied, and readers may only use the index and the accounts.
+ * Returns false, and does nothing, while a version is pinned. */
+bool store_unload(struct store *s);
+bool store_is_unloaded(const struct store *s);
 /* The leases of the open version. */
 struct lease_table *store_leases(struct store *s);
 /* Takes all of FROM in place of what S has. */
@@ -121,7 +126,8 @@ bool store_oldest_pin(const struct store *s, uint64_t *index);
 struct store_stats {
     uint64_t files, dirs;  /* the root is not counted */
     uint64_t value_bytes;  /* values and names */
-    uint64_t memory_bytes; /* of all versions, timers and leases, without the allocator's own */
+    uint64_t memory_bytes; /* all that the store holds, with the allocator's share */
+    uint64_t data_bytes;   /* the part that the open version needs: see footprint.h */
     uint64_t leases;
     uint64_t dead_items; /* waiting to be freed */
 };

@@ -11,5 +11,7 @@ struct store {
     struct draft draft;
     struct pins pins;
     struct lease_table leases;
-    struct buf path, cause; /* what the last result shows */
+    uint64_t accounts_bytes; /* their footprint */
+    bool unloaded;           /* see store_unload */
+    struct buf path, cause;  /* what the last result shows */
 };

@@ -1,0 +1,49 @@
+/* state_growth: how much memory a command would add, for a leader that is short of it. */
+#include "cluster/state/state_machine.h"
+
+#include "data/codec/txn.h"
+#include "data/store/footprint.h"
+
+static int64_t list_growth(struct store *store, const struct txn_list *list)
+{
+    int64_t bytes = 0;
+    for (unsigned i = 0; i < list->n; i++) {
+        const struct txn_op *op = &list->op[i];
+        bytes +=
+            op->after_delete ? footprint_of_new_node(&op->op, 1) : footprint_of_op(store, &op->op);
+    }
+    return bytes;
+}
+
+/* Commands that are not applied yet may still change which list is chosen. */
+static int64_t txn_growth(struct store *store, const struct command *c)
+{
+    struct txn t;
+    bool good = txn_unpack(c->kind, c->txn, &t);
+    CP_ASSERT(good); /* the decoder has read it */
+    int64_t then = list_growth(store, &t.then), otherwise = list_growth(store, &t.otherwise);
+    txn_fini(&t);
+    return then > otherwise ? then : otherwise;
+}
+
+static int64_t lease_growth(struct store *store, const struct lease_op *op)
+{
+    const struct store_op create = {
+        .verb = OP_PUT, .exist = OP_EXIST_NO, .path = op->key, .value = op->value};
+    int64_t bytes = op->verb == LEASE_CREATE ? footprint_of_op(store, &create) : 0;
+    return bytes > 0 ? bytes + (int64_t)(sizeof(struct lease) + op->key.len) : 0;
+}
+
+uint64_t state_machine_growth(struct state_machine *s, const struct command *c)
+{
+    int64_t bytes = 0;
+    if (c->kind == COMMAND_STORE)
+        bytes = footprint_of_op(s->store, &c->op);
+    else if (c->kind == COMMAND_TXN || c->kind == COMMAND_LARGE_TXN)
+        bytes = txn_growth(s->store, c);
+    else if (c->kind == COMMAND_LEASE)
+        bytes = lease_growth(s->store, &c->lease);
+    else if (c->kind == COMMAND_ACCOUNT)
+        return footprint_of_account_op(s->store, &c->account);
+    return bytes > 0 ? (uint64_t)bytes : 0;
+}

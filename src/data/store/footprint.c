@@ -1,0 +1,84 @@
+#include "data/store/footprint.h"
+
+#include "data/store/edit.h"
+#include "data/store/store_priv.h"
+
+#define ENTRY_BYTES 18 /* a node's share of the pages of its directory */
+#define FILE_BYTES  (offsetof(struct node, text) + POOL_OVERHEAD_BYTES + ENTRY_BYTES)
+#define DIR_BYTES   (FILE_BYTES + sizeof(struct node_body) + 64) /* with its first page */
+#define TIMER_BYTES                                                                                \
+    (sizeof(struct node_timer) + sizeof(struct timer_record) + sizeof(struct timer_entry))
+#define LEASE_BYTES   (POOL_OVERHEAD_BYTES + 2 * sizeof(struct lease *))
+#define ACCOUNT_BYTES (sizeof(struct role) + POOL_OVERHEAD_BYTES + sizeof(struct role *))
+
+static uint64_t tree_bytes(const struct node *n)
+{
+    if (!node_is_dir(n))
+        return FILE_BYTES + n->name_len + n->value_len;
+    const struct node_body *below = node_body(n);
+    return below->files * FILE_BYTES + (below->dirs + 1) * DIR_BYTES + below->bytes + n->name_len;
+}
+
+uint64_t footprint_of_store(const struct store *s)
+{
+    const struct draft *d = &s->draft;
+    return tree_bytes(d->root) + d->timers.count * TIMER_BYTES + d->pool.place_bytes +
+           s->leases.bytes + s->leases.n * LEASE_BYTES + s->accounts_bytes;
+}
+
+uint64_t footprint_of_accounts(const struct accounts *a)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; a != NULL && i < a->n_users; i++) {
+        const struct user *u = a->users[i];
+        bytes += ACCOUNT_BYTES + u->name.len + u->hash.len + u->roles.packed.len;
+    }
+    for (uint32_t i = 0; a != NULL && i < a->n_roles; i++) {
+        const struct role *r = a->roles[i];
+        bytes += ACCOUNT_BYTES + r->name.len + r->read.packed.len + r->write.packed.len;
+    }
+    return bytes;
+}
+
+int64_t footprint_of_new_node(const struct store_op *op, size_t missing_from)
+{
+    uint64_t bytes = (op->flags & OP_DIR) != 0 ? DIR_BYTES : FILE_BYTES + op->value.len;
+    for (size_t i = missing_from; i < op->path.len; i++)
+        bytes += op->path.ptr[i] == '/' ? DIR_BYTES : 1;
+    return (int64_t)bytes;
+}
+
+int64_t footprint_of_op(struct store *s, const struct store_op *op)
+{
+    struct store_result r;
+    if (op->verb == OP_GET || store_judge(s, op, &r) != V2_OK)
+        return 0;
+    struct node *old;
+    size_t missing;
+    if (edit_find(s->draft.root, r.path, &old, &missing) != V2_OK) {
+        struct store_op named = *op;
+        named.path = r.path; /* a POST has its name now */
+        while (r.path.ptr[missing - 1] != '/')
+            missing--;
+        return footprint_of_new_node(&named, missing);
+    }
+    if (op->verb == OP_DELETE)
+        return -(int64_t)tree_bytes(old);
+    if (op->verb == OP_INCR || (op->flags & OP_REFRESH) != 0 || node_is_dir(old))
+        return 0;
+    return footprint_of_new_node(op, op->path.len - old->name_len) - (int64_t)tree_bytes(old);
+}
+
+uint64_t footprint_of_account_op(const struct store *s, const struct account_op *op)
+{
+    const struct accounts *a = store_accounts(s);
+    bool is_user = op->verb == ACCOUNT_PUT_USER;
+    if (!is_user && op->verb != ACCOUNT_PUT_ROLE)
+        return 0;
+    bool exists = is_user ? accounts_user(a, op->name) != NULL : accounts_role(a, op->name) != NULL;
+    uint64_t bytes = exists ? 0 : ACCOUNT_BYTES + op->name.len + op->hash.len;
+    unsigned adding_lists = is_user ? USER_REVOKE : ROLE_REVOKE_READ;
+    for (unsigned i = 0; i < adding_lists; i++)
+        bytes += op->list[i].packed.len;
+    return bytes;
+}
