@@ -6,6 +6,33 @@
 
 #define EXPIRE_MAX 500 /* nodes one command may remove: 2 to 3 ms of the engine */
 
+/* The lease clock only counts the time between two commands of one term. So while there are leases,
+ * an idle leader writes a command when its term begins, and again at intervals. The end of a term
+ * then loses one interval at most. A lease lasts 9/8 of its ttl on that clock, and must end within
+ * 5/4. That leaves 1/12 of the ttl for its first term, and 1/32 of the length of each later one. */
+#define TICKS_PER_TTL  12
+#define TICKS_PER_TERM 32
+#define TICK_MIN_NS    (50 * NS_PER_MS)
+
+static int64_t next_tick(const struct engine_env *env, const struct state_machine *state,
+                         const struct writes *writes)
+{
+    int64_t ttl_ns = lease_table_shortest_ttl_s(store_leases(state->store)) * NS_PER_S;
+    if (ttl_ns == 0 || writes->batch.n > 0 || state->index < consensus_last_index(env->consensus))
+        return STORE_NEVER;
+    if (state->clocks.last_term != consensus_term(env->consensus))
+        return 0;
+    int64_t interval_ns = (state->clocks.last_stamp_ns - state->term_began_ns) / TICKS_PER_TERM;
+    if (interval_ns > ttl_ns / TICKS_PER_TTL)
+        interval_ns = ttl_ns / TICKS_PER_TTL;
+    return state->clocks.last_stamp_ns + (interval_ns > TICK_MIN_NS ? interval_ns : TICK_MIN_NS);
+}
+
+static int64_t earlier(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
 uint64_t expiry_deadline_ns(const struct engine_env *env, const struct state_machine *state,
                             const struct writes *writes)
 {
@@ -13,6 +40,7 @@ uint64_t expiry_deadline_ns(const struct engine_env *env, const struct state_mac
     if (writes->expiring || expiry == STORE_NEVER ||
         consensus_role(env->consensus) != CONSENSUS_LEADER)
         return UINT64_MAX;
+    expiry = earlier(expiry, next_tick(env, state, writes));
     int64_t now = cluster_time_now(env->time);
     uint64_t due = 0;
     if (expiry > now)

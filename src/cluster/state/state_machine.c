@@ -347,7 +347,7 @@ static void apply_change(struct state_machine *s, const struct log_entry *entry)
 }
 
 /* Leases run on the difference of stamps within a term, so they stand still without a leader, and
- * wrong wall clocks do not matter. */
+ * wrong wall clocks do not matter. An idle leader supplies stamps: cluster/engine/expiry.c. */
 static void run_clocks(struct state_machine *s, int64_t stamp_ns)
 {
     struct dump_clocks *k = &s->clocks;
@@ -355,6 +355,8 @@ static void run_clocks(struct state_machine *s, int64_t stamp_ns)
         return;
     if (k->last_term == s->term && stamp_ns > k->last_stamp_ns)
         k->lease_ns += (uint64_t)stamp_ns - (uint64_t)k->last_stamp_ns;
+    if (k->last_term != s->term)
+        s->term_began_ns = stamp_ns;
     k->last_stamp_ns = stamp_ns;
     k->last_term = s->term;
 }

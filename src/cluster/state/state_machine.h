@@ -64,7 +64,8 @@ struct state_machine {
     struct hub *hub;
     struct known_members members;
     struct dump_clocks clocks;
-    uint64_t index, term;               /* of the last entry applied */
+    int64_t term_began_ns; /* stamp of the first command of the term; not in snapshots */
+    uint64_t index, term;  /* of the last entry applied */
     uint64_t
         replayed_index; /* entries up to this one are from before the start: not logged again */
     _Atomic uint64_t counters[COUNT_N]; /* any thread reads, relaxed */

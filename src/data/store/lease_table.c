@@ -68,8 +68,22 @@ struct lease *lease_table_find(const struct lease_table *t, struct span key)
 
 /* ---- leases ---- */
 
+static int highest_bit(uint32_t ttl_s)
+{
+    return 31 - __builtin_clz(ttl_s | 1);
+}
+
+uint32_t lease_table_shortest_ttl_s(const struct lease_table *t)
+{
+    for (unsigned bit = 0; t->n > 0 && bit < CP_COUNT(t->by_ttl); bit++)
+        if (t->by_ttl[bit] > 0)
+            return UINT32_C(1) << bit;
+    return 0;
+}
+
 static void lease_free(struct lease_table *t, struct lease *l)
 {
+    t->by_ttl[highest_bit(l->ttl_s)]--;
     t->bytes -= sizeof *l + l->key_len + l->bound.cap;
     buf_fini(&l->bound);
     mem_free(l);
@@ -99,6 +113,7 @@ struct lease *lease_table_add(struct lease_table *t, struct span key, uint64_t c
     memcpy(l->key, key.ptr, key.len);
     *head = l;
     t->bytes += sizeof *l + key.len;
+    t->by_ttl[highest_bit(ttl_s)]++;
     t->n++;
     settle(t, t->n - 1, l);
     return l;

@@ -33,6 +33,7 @@ struct lease_table {
     struct lease **buckets;
     uint32_t n, room; /* of the heap; there are as many buckets */
     uint64_t bytes;
+    uint32_t by_ttl[32]; /* how many leases have a ttl whose highest bit is this one */
 };
 
 static inline struct span lease_key(const struct lease *l)
@@ -49,6 +50,8 @@ struct lease *lease_table_add(struct lease_table *t, struct span key, uint64_t c
 void lease_table_renew(struct lease_table *t, struct lease *l, uint64_t end_ns);
 /* Frees L. */
 void lease_table_remove(struct lease_table *t, struct lease *l);
+/* The shortest ttl, rounded down to a power of two; 0 without leases. */
+uint32_t lease_table_shortest_ttl_s(const struct lease_table *t);
 /* The lease that ends first; NULL: there is none. */
 static inline struct lease *lease_table_first(const struct lease_table *t)
 {

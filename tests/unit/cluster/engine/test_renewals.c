@@ -141,6 +141,32 @@ START_TEST(they_are_answered_when_the_engine_stops)
 }
 END_TEST
 
+/* Nobody writes, and the member restarts again and again. */
+START_TEST(a_lease_ends_in_time_despite_restarts)
+{
+    static const uint64_t term_ms[] = {25000, 9000, 1700};
+    char value[8];
+    uint64_t led_ms = 0;
+    leave_lease(LEASE_RENEW);
+    await_answers(2);
+    while (fx_get("/l", value, sizeof value)) {
+        ck_assert_uint_lt(led_ms, TTL_S * 1250);
+        led_ms += 100;
+        (void)turn_after(100 * MS);
+        if (led_ms % term_ms[_i] == 0) {
+            fx_stop();
+            fx_fake.mono += 60000 * MS; /* time without a leader does not count */
+            fx_start_on(&fx_fake_clock);
+        }
+        do {
+            (void)wal_step(fx.engine->env.wal);
+            (void)turn_after(0);
+        } while (fx.engine->state.index < consensus_last_index(fx.engine->env.consensus));
+    }
+    ck_assert_uint_ge(led_ms, TTL_S * 1000);
+}
+END_TEST
+
 Suite *renewals_suite(void)
 {
     Suite *s = suite_create("renewals");
@@ -152,6 +178,7 @@ Suite *renewals_suite(void)
     tcase_add_test(t, they_go_with_another_write);
     tcase_add_test(t, a_late_one_does_not_wait);
     tcase_add_test(t, they_are_answered_when_the_engine_stops);
+    tcase_add_loop_test(t, a_lease_ends_in_time_despite_restarts, 0, 3);
     suite_add_tcase(s, t);
     return s;
 }
