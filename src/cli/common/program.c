@@ -1,182 +1,217 @@
-/* program: see program.h. */
+/* Runs other programs: see program.h. */
 #include "cli/common/program.h"
+
+#include "base/clock.h"
+#include "cli/common/descendants.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
-#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-static void set_foreground(const struct program *p, pid_t group)
-{
-    (void)tcsetpgrp(p->terminal, group); /* SIGTTOU is blocked */
-}
+enum { STATUS_CANNOT_RUN = 126, STATUS_NOT_FOUND = 127, STATUS_SIGNAL = 128 };
 
-static bool are_in_foreground(const struct program *p)
-{
-    return p->terminal >= 0 && tcgetpgrp(p->terminal) == getpgrp();
-}
+/* ---- signals ---- */
 
-static void block_signals(struct program *p)
+static void add_unless_ignored(sigset_t *set, int sig)
 {
-    static const int passed_on[] = {SIGTERM, SIGINT, SIGHUP, SIGTSTP};
     struct sigaction action;
-    sigset_t read, blocked;
 
-    sigemptyset(&read);
-    sigaddset(&read, SIGCHLD);
-    for (size_t i = 0; i < CP_COUNT(passed_on); i++) {
-        /* Who started us with these ignored (nohup) wants them to be. */
-        if (sigaction(passed_on[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
-            sigaddset(&read, passed_on[i]);
-    }
-    blocked = read;
-    sigaddset(&blocked, SIGTTOU);
-    signal(SIGCHLD, SIG_DFL); /* ignored, it would hide how the command ends */
-    sigprocmask(SIG_BLOCK, &blocked, &p->mask_before);
-    p->signals = signalfd(-1, &read, SFD_CLOEXEC | SFD_NONBLOCK);
-    CP_ASSERT(p->signals >= 0);
+    if (sigaction(sig, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+        sigaddset(set, sig);
 }
 
-/* In the new process. Writes errno to REPORT if COMMAND cannot be started. */
-static void run(const struct program *p, char **command, pid_t parent, int report)
+void program_fatal_signals(sigset_t *out)
 {
-    setpgid(0, 0);
-    if (p->has_terminal)
-        set_foreground(p, getpid());
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent)
-        _exit(EXIT_FAILURE);
-    signal(SIGPIPE, SIG_DFL);
-    sigprocmask(SIG_SETMASK, &p->mask_before, NULL);
-    execvp(command[0], command);
+    static const int fatal[] = {SIGHUP,  SIGINT,  SIGQUIT,   SIGABRT, SIGUSR1,
+                                SIGUSR2, SIGPIPE, SIGALRM,   SIGTERM, SIGXCPU,
+                                SIGXFSZ, SIGPROF, SIGVTALRM, SIGIO,   SIGPWR};
 
-    int errnum = errno;
+    sigemptyset(out);
+    for (size_t i = 0; i < CP_COUNT(fatal); i++)
+        add_unless_ignored(out, fatal[i]);
+    for (int sig = SIGRTMIN; sig <= SIGRTMAX; sig++)
+        add_unless_ignored(out, sig);
+}
+
+static void set_fatal_action(struct sigaction action)
+{
+    program_fatal_signals(&action.sa_mask);
+    for (int sig = 1; sig <= SIGRTMAX; sig++) {
+        if (sigismember(&action.sa_mask, sig) == 1)
+            sigaction(sig, &action, NULL);
+    }
+}
+
+void program_die_of(int sig)
+{
+    sigset_t one;
+
+    sigemptyset(&one);
+    sigaddset(&one, sig);
+    signal(sig, SIG_DFL);
+    sigprocmask(SIG_UNBLOCK, &one, NULL);
+    raise(sig);
+    _exit(STATUS_SIGNAL + sig); /* process 1 of a container survives its own signal */
+}
+
+static void end_programs(int sig, const siginfo_t *info)
+{
+    bool is_of_terminal = sig == SIGINT || sig == SIGQUIT || sig == SIGHUP;
+    struct descendants all = {.of = getpid(), .insists = sig == SIGINT || sig == SIGQUIT};
+    siginfo_t child;
+
+    if (waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) != 0)
+        return;
+    if (is_of_terminal && info->si_code == SI_KERNEL)
+        all.signalled_group = getpgrp();
+    descendants_signal(&all, is_of_terminal ? sig : SIGTERM);
+}
+
+static void on_fatal_signal(int sig, siginfo_t *info, CP_UNUSED void *context)
+{
+    end_programs(sig, info);
+    program_die_of(sig);
+}
+
+static void on_interrupt(int sig, siginfo_t *info, CP_UNUSED void *context)
+{
+    end_programs(sig, info);
+    _exit(EXIT_SUCCESS);
+}
+
+void program_supervise(bool interrupt_succeeds)
+{
+    const struct sigaction interrupt = {.sa_sigaction = on_interrupt, .sa_flags = SA_SIGINFO};
+
+    signal(SIGCHLD, SIG_IGN); /* the kernel reaps */
+    set_fatal_action((struct sigaction){.sa_sigaction = on_fatal_signal, .sa_flags = SA_SIGINFO});
+    if (interrupt_succeeds)
+        sigaction(SIGINT, &interrupt, NULL);
+}
+
+/* ---- starting ---- */
+
+int program_exec(const struct program *p)
+{
+    int input = p->input == PROGRAM_NO_INPUT ? open("/dev/null", O_RDONLY | O_CLOEXEC) : p->input;
+    sigset_t none;
+
+    if (input < 0 || (input > 0 && dup2(input, STDIN_FILENO) < 0) ||
+        (p->output > 0 && dup2(p->output, STDOUT_FILENO) < 0))
+        return errno;
+    set_fatal_action((struct sigaction){.sa_handler = SIG_DFL});
+    signal(SIGPIPE, SIG_DFL);
+    signal(SIGCHLD, SIG_DFL);
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    execvpe(p->command[0], (char *const *)(uintptr_t)p->command,
+            p->environment != NULL ? p->environment : environ);
+    return errno;
+}
+
+/* In the new process. Writes an errno to `report` if the program cannot start. */
+CP_NORETURN static void become(const struct program *p, pid_t parent, int report)
+{
+    if (p->has_own_group) {
+        setpgid(0, 0);
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+    } else if (!descendants_are_visible()) {
+        prctl(PR_SET_PDEATHSIG, SIGTERM); /* end_programs would not find it */
+    }
+    if (p->terminal > 0)
+        (void)tcsetpgrp(p->terminal, getpid());
+
+    int errnum = getppid() == parent ? program_exec(p) : ESRCH;
 
     while (write(report, &errnum, sizeof(errnum)) < 0 && errno == EINTR)
         continue;
     _exit(EXIT_FAILURE);
 }
 
-int program_start(struct program *p, char **command)
+int program_start(const struct program *p, pid_t *pid)
 {
-    int report[2], errnum = 0;
     pid_t parent = getpid();
+    sigset_t all, before;
+    int report[2];
 
-    *p = (struct program){.terminal = open("/dev/tty", O_RDWR | O_CLOEXEC)};
-    block_signals(p);
-    /* In a pipeline the other programs may need the terminal: the command gets it on demand. */
-    p->has_terminal =
-        are_in_foreground(p) && isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0;
-    prctl(PR_SET_CHILD_SUBREAPER, 1); /* to see the end of the whole process group */
+    *pid = -1;
     if (pipe2(report, O_CLOEXEC) != 0)
         return errno;
-    p->pid = fork();
-    if (p->pid == 0)
-        run(p, command, parent, report[1]);
-    if (p->pid < 0)
-        errnum = errno;
-    else
-        setpgid(p->pid, p->pid); /* whoever is first: signals may follow at once */
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, &before); /* our handlers must not run in the child */
+    *pid = fork();
+    if (*pid == 0)
+        become(p, parent, report[1]);
+
+    int errnum = *pid < 0 ? errno : 0;
+
+    sigprocmask(SIG_SETMASK, &before, NULL);
     close(report[1]);
-    while (p->pid > 0 && read(report[0], &errnum, sizeof(errnum)) < 0 && errno == EINTR)
+    while (read(report[0], &errnum, sizeof(errnum)) < 0 && errno == EINTR)
         continue;
     close(report[0]);
     return errnum;
 }
 
-/* Stops us, and on a terminal the rest of our process group, as Ctrl-Z would have done. */
-static void stop_with_command(struct program *p)
+int program_explain(const char *name, int errnum)
 {
-    sigset_t stop;
-
-    sigemptyset(&stop);
-    sigaddset(&stop, SIGTSTP);
-    if (p->has_terminal)
-        set_foreground(p, getpgrp());
-    sigprocmask(SIG_UNBLOCK, &stop, NULL);
-    kill(p->terminal >= 0 ? 0 : getpid(), SIGTSTP);
-    sigprocmask(SIG_BLOCK, &stop, NULL);
-    if (p->has_terminal && are_in_foreground(p))
-        set_foreground(p, p->pid);
+    fprintf(stderr, "Error:  run %s: %s\n", name, strerror(errnum));
+    return errnum == ENOENT ? STATUS_NOT_FOUND : STATUS_CANNOT_RUN;
 }
 
-static void on_stop(struct program *p, int sig)
-{
-    bool wants_terminal = sig == SIGTTIN || sig == SIGTTOU;
+/* ---- waiting ---- */
 
-    if (sig == SIGSTOP)
-        return;
-    if (wants_terminal && are_in_foreground(p)) {
-        p->has_terminal = true;
-        set_foreground(p, p->pid);
-    } else {
-        stop_with_command(p);
+static int wait_for(pid_t pid, const sigset_t *signals, int64_t timeout_ns, int *status)
+{
+    uint64_t end_ns = clock_mono_ns(&clock_system) + (uint64_t)timeout_ns;
+    pid_t ended;
+
+    while ((ended = waitpid(pid, status, WNOHANG)) == 0) {
+        int64_t left_ns = (int64_t)(end_ns - clock_mono_ns(&clock_system));
+        const struct timespec left = {.tv_sec = left_ns / NS_PER_S, .tv_nsec = left_ns % NS_PER_S};
+
+        if (timeout_ns > 0 && left_ns <= 0) {
+            (void)kill(-pid, SIGSTOP); /* or a shell would go on with its next command */
+            descendants_signal(&(struct descendants){.of = pid}, SIGKILL);
+            (void)kill(-pid, SIGKILL);
+            (void)kill(pid, SIGKILL);
+            return ETIMEDOUT;
+        }
+
+        int sig = sigtimedwait(signals, NULL, timeout_ns > 0 ? &left : NULL);
+
+        if (sig > 0 && sig != SIGCHLD) {
+            raise(sig);
+            return EINTR;
+        }
     }
-    kill(-p->pid, SIGCONT);
+    return ended < 0 ? errno : 0;
 }
 
-static void reap(struct program *p)
+int program_run(const struct program *p, int64_t timeout_ns, int *status)
 {
-    int status;
+    sighandler_t on_child = signal(SIGCHLD, SIG_DFL);
+    sigset_t signals, before;
     pid_t pid;
 
-    while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
-        if (pid != p->pid)
-            continue;
-        if (WIFSTOPPED(status)) {
-            on_stop(p, WSTOPSIG(status));
-            continue;
-        }
-        p->has_ended = true;
-        p->status = status;
-        p->is_ending = p->is_ending || WIFSIGNALED(status);
-    }
-}
+    sigprocmask(SIG_BLOCK, NULL, &before);
+    program_fatal_signals(&signals);
+    sigandset(&signals, &signals, &before);
+    sigaddset(&signals, SIGCHLD);
+    sigprocmask(SIG_BLOCK, &signals, NULL);
 
-void program_read_signals(struct program *p)
-{
-    struct signalfd_siginfo info;
+    int errnum = program_start(p, &pid);
 
-    while (read(p->signals, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
-        if (info.ssi_signo == SIGCHLD)
-            reap(p);
-        else if (info.ssi_signo == SIGTSTP)
-            kill(-p->pid, SIGTSTP);
-        else
-            program_end(p, (int)info.ssi_signo);
-    }
-}
-
-static bool has_group(const struct program *p)
-{
-    siginfo_t info;
-
-    return waitid(P_PGID, (id_t)p->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
-}
-
-void program_end(struct program *p, int sig)
-{
-    p->is_ending = true;
-    if (!has_group(p)) /* its number may be another one's by now */
-        return;
-    kill(-p->pid, sig);
-    kill(-p->pid, SIGCONT);
-}
-
-bool program_is_over(const struct program *p)
-{
-    return p->has_ended && (!p->is_ending || !has_group(p));
-}
-
-void program_fini(struct program *p)
-{
-    if (p->has_terminal)
-        set_foreground(p, getpgrp());
-    if (p->terminal >= 0)
-        close(p->terminal);
-    close(p->signals);
-    sigprocmask(SIG_SETMASK, &p->mask_before, NULL);
+    if (errnum == 0)
+        errnum = wait_for(pid, &signals, timeout_ns, status);
+    signal(SIGCHLD, on_child);
+    while (waitpid(-1, NULL, WNOHANG) > 0) /* others that ended while the kernel did not reap */
+        continue;
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    return errnum;
 }

@@ -1,33 +1,42 @@
-/* program: a command that runs in a process group of its own, in the foreground of the terminal if
- * we are there, and dies with us. Its signals and ours are read from one descriptor. One at a time;
- * for a process with one thread. */
+/* Runs other programs, for all commands of the client.
+ *
+ * A command that mostly waits for the server calls program_supervise once. After that, programs
+ * need no attention: none stays a zombie, and a signal that ends us ends them, too. A command with
+ * an event loop instead reads the signals of program_fatal_signals itself. */
 #pragma once
 
 #include "base/check.h"
 
 #include <signal.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
+#define PROGRAM_NO_INPUT (-1)
+
 struct program {
-    pid_t pid;         /* of the command and its process group */
-    int signals;       /* readable: call program_read_signals */
-    int terminal;      /* or -1 */
-    bool has_terminal; /* the process group is in the foreground */
-    bool is_ending;    /* a signal has been sent to end it, or has ended it */
-    bool has_ended;    /* the command itself */
-    int status;        /* then, as waitpid gives it */
-    sigset_t mask_before;
+    const char *const *command; /* ends with NULL; the first word is looked up in our PATH */
+    char *const *environment;   /* NULL: ours */
+    int input, output;          /* descriptors for standard input and output; 0: ours */
+    bool has_own_group;         /* leads a new process group, and is killed if we die */
+    int terminal;               /* that group takes over this terminal; 0: none */
 };
 
-/* Starts COMMAND, which ends with NULL; the program is looked for in $PATH. 0, or errno. Finish P
- * in both cases. */
-int program_start(struct program *p, char **command) CP_MUST_CHECK;
-/* Passes SIGTERM, SIGINT and SIGHUP on to the process group. Ctrl-Z stops the process group and
- * then us; with us it continues. */
-void program_read_signals(struct program *p);
-/* Sends SIG to the process group. */
-void program_end(struct program *p, int sig);
-/* Whether the command has ended and, if that was by a signal, its whole process group. */
-bool program_is_over(const struct program *p);
-void program_fini(struct program *p);
+/* Returns 0, or the errno that says why the program cannot start. */
+int program_start(const struct program *p, pid_t *pid) CP_MUST_CHECK;
+/* Also waits for the `status`, which is that of waitpid. Returns ETIMEDOUT if the program was
+ * killed with its group and descendants after `timeout_ns` (0: never). Returns EINTR if a fatal
+ * signal arrives that the caller has blocked; the signal stays pending. */
+int program_run(const struct program *p, int64_t timeout_ns, int *status) CP_MUST_CHECK;
+/* Replaces this process. Returns an errno if that fails. */
+int program_exec(const struct program *p) CP_MUST_CHECK;
+/* Prints why `name` did not start. Returns the status that sh gives: 126 or 127. */
+int program_explain(const char *name, int errnum);
+
+/* The signals that would end this process and can be caught. Ignored ones (nohup) are left out. */
+void program_fatal_signals(sigset_t *out);
+/* From now on a fatal signal first goes to the running programs and their descendants. With
+ * `interrupt_succeeds`, the exit status after SIGINT is 0. */
+void program_supervise(bool interrupt_succeeds);
+/* Ends this process by `sig`, so that a loop in the calling shell stops at Ctrl-C. */
+CP_NORETURN void program_die_of(int sig);

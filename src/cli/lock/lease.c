@@ -1,4 +1,5 @@
 /* lease: see lease.h. */
+#include "cli/lock/lease.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -6,13 +7,14 @@
 #include "cli/common/key_request.h"
 #include "cli/common/reply.h"
 #include "cli/httpc/http_many.h"
-#include "cli/lock/lease.h"
 
+#include <poll.h>
 #include <string.h>
 #include <time.h>
 
 #define ATTEMPTS  6 /* one each sixth of the time to live */
 #define NOT_FOUND 404
+#define RETRY_MS  200
 #define SYNC_EACH 10 /* renewals */
 
 struct lease_attempt {
@@ -201,13 +203,17 @@ void lease_follow_members(struct lease *l)
     fail_fini(&f);
 }
 
-int lease_give_back(struct lease *l, struct fail *f)
+int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct fail *f)
 {
     struct client *c = l->client;
     struct event_reply e;
+    uint64_t end_ns = lease_clock_ns() + (uint64_t)(retry_s * NS_PER_S);
     int rc = 0;
 
-    for (size_t i = 0; i < c->endpoints.count; i++) {
+    for (size_t i = 0; i < c->endpoints.count || lease_clock_ns() < end_ns; i++) {
+        if (i >= c->endpoints.count)
+            (void)poll(NULL, 0, RETRY_MS);
+        client_start_clock(c, timeout_ns);
         rc = ask(l, &(struct client_request){.method = "DELETE", .query = buf_cstr(&l->form)}, &e,
                  f);
         if (rc == 0) {
@@ -218,11 +224,28 @@ int lease_give_back(struct lease *l, struct fail *f)
             fail_clear(f);
             return 0;
         }
-        if (f->code != 0 || f->final)
+        if (f->code != 0 || (f->final && (!f->connection || lease_clock_ns() >= end_ns)))
             break;
         c->pinned = (c->pinned + 1) % c->endpoints.count;
     }
     return rc;
+}
+
+/* Renews with a number that no lease has. The list of all leases would cost much more. */
+bool lease_is_other_key(struct client *c, const char *key)
+{
+    const struct client_request renewal = {.method = "PUT",
+                                           .query = "createdIndex=18446744073709551615"};
+    struct lease l = {.client = c};
+    struct event_reply e;
+    struct fail f = {0};
+
+    buf_printf(&l.key, "/%s", key);
+    if (ask(&l, &renewal, &e, &f) == 0)
+        event_reply_fini(&e);
+    lease_fini(&l);
+    fail_fini(&f);
+    return f.code == V2_NOT_A_LEASE;
 }
 
 void lease_fini(struct lease *l)

@@ -42,6 +42,9 @@ enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count, uin
 /* After a success: asks now and then for the members, which may all be replaced while a lease is
  * held. Takes a sixth of the time to live at most. */
 void lease_follow_members(struct lease *l);
-/* Deletes the key, if it still is this lease. */
-int lease_give_back(struct lease *l, struct fail *f);
+/* Deletes the key, if it still is this lease. Asks each server, with `timeout_ns` for a request,
+ * and goes on for `retry_s` while none answers. */
+int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct fail *f);
+/* True if the server says that `key` exists and is no lease. */
+bool lease_is_other_key(struct client *c, const char *key);
 void lease_fini(struct lease *l);

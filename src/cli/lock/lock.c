@@ -7,10 +7,11 @@
 #include "cli/common/fence.h"
 #include "cli/common/program.h"
 #include "cli/lock/lease.h"
+#include "cli/lock/lock_job.h"
 #include "cli/lock/lock_timing.h"
 #include "cli/lock/wait_for_lock.h"
 
-#include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,16 +22,18 @@
 
 #define USAGE "copse lock [--ttl S] [--wait S] [--value V] KEY -- COMMAND..."
 
-enum { CANNOT_RUN = 126, NOT_FOUND = 127 };
+/* How long a server that restarts is waited for at the end, if the lock lasts that long. */
+#define GIVE_BACK_MAX_S 60
 
 /* ---- while the command runs ---- */
 
 struct holder {
     struct lease *lease;
     struct lock_timing timing;
-    struct program program;
+    struct lock_job job;
     int timer;
-    bool no_sync, refused, lost;
+    bool no_sync, debug, refused, lost;
+    struct buf why_lost; /* printed when the job is over: standard error may block */
 };
 
 static void set_timer(const struct holder *h)
@@ -51,29 +54,31 @@ static void lose(struct holder *h, int sig)
     struct buf *why = &h->lease->why;
 
     if (!h->lost)
-        fprintf(stderr, "Error:  lost the lock %s: %s%s%s; the command is ended\n",
-                buf_cstr(&h->lease->key), h->refused ? "" : "no renewal in time",
-                h->refused || why->len == 0 ? "" : ": ", buf_cstr(why));
+        buf_printf(&h->why_lost, "%s%s%s", h->refused ? "" : "no renewal in time",
+                   h->refused || why->len == 0 ? "" : ": ", buf_cstr(why));
     h->lost = true;
-    program_end(&h->program, sig);
+    lock_job_end(&h->job, sig);
 }
 
 static void do_duties(struct holder *h)
 {
     enum lock_duty duty;
+    struct pollfd errors = {.fd = STDERR_FILENO, .events = POLLOUT};
 
+    h->lease->client->debug = h->debug && poll(&errors, 1, 0) == 1;
     while ((duty = lock_timing_duty(&h->timing, lease_clock_ns())) != LOCK_WAIT) {
         if (duty == LOCK_RENEW)
             lease_renew(h->lease);
         else
             lose(h, duty == LOCK_KILL ? SIGKILL : SIGTERM);
     }
+    lock_job_continue(&h->job);
     set_timer(h);
 }
 
 static void wait_for_events(struct holder *h)
 {
-    const int fds[] = {h->program.signals, h->timer};
+    const int fds[] = {h->job.signals, h->timer};
     uint64_t sent_ns = 0;
 
     switch (lease_wait(h->lease, fds, CP_COUNT(fds), &sent_ns)) {
@@ -92,32 +97,27 @@ static void wait_for_events(struct holder *h)
     case LEASE_NOTHING:
         break;
     }
-    program_read_signals(&h->program);
+    lock_job_read_signals(&h->job);
 }
 
 /* 0, or errno if the command could not be started. */
-static int hold(struct holder *h, char **command)
+static int hold(struct holder *h, const char *const *command)
 {
-    int errnum = program_start(&h->program, command);
+    int errnum = lock_job_start(&h->job, command);
 
     h->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
     CP_ASSERT(h->timer >= 0);
-    while (errnum == 0 && !program_is_over(&h->program)) {
+    while (errnum == 0 && !lock_job_is_over(&h->job)) {
         do_duties(h);
         wait_for_events(h);
     }
     close(h->timer);
-    program_fini(&h->program);
+    signal(SIGPIPE, SIG_IGN); /* a closed standard error must not change the exit status */
+    lock_job_fini(&h->job);
     return errnum;
 }
 
 /* ---- before and after ---- */
-
-static enum exit_status cannot_start(const char *program, int errnum)
-{
-    fprintf(stderr, "Error:  run %s: %s\n", program, strerror(errnum));
-    return (enum exit_status)(errnum == ENOENT ? NOT_FOUND : CANNOT_RUN);
-}
 
 /* The status of the command. One that a signal has ended ends us in the same way, so that a loop of
  * a shell stops at Ctrl-C. */
@@ -129,19 +129,15 @@ static enum exit_status end_as(int status)
         return (enum exit_status)WEXITSTATUS(status);
     fflush(stdout);
     (void)setrlimit(RLIMIT_CORE, &none); /* the core is the command's */
-    signal(WTERMSIG(status), SIG_DFL);
-    raise(WTERMSIG(status));
-    return (enum exit_status)(128 + WTERMSIG(status));
+    program_die_of(WTERMSIG(status));
 }
 
 /* Whether the lock was held to the end. */
 static bool give_back(struct session *s, struct lease *l, bool lost)
 {
     struct fail f = {0};
-
-    session_start_clock(s);
-
-    int rc = lease_give_back(l, &f);
+    int64_t retry_s = l->ttl_s < GIVE_BACK_MAX_S ? l->ttl_s : GIVE_BACK_MAX_S;
+    int rc = lease_give_back(l, opts_int(s->global, "total-timeout"), lost ? 0 : retry_s, &f);
     const char *why = buf_cstr(&f.text);
 
     if (rc != 0 && !lost && f.code != 0)
@@ -160,9 +156,10 @@ static bool give_back(struct session *s, struct lease *l, bool lost)
 }
 
 static enum exit_status run_with(struct session *s, struct lease *l, uint64_t sent_ns,
-                                 char **command)
+                                 const char *const *command)
 {
-    struct holder h = {.lease = l, .no_sync = opts_flag(s->global, "no-sync")};
+    struct holder h = {
+        .lease = l, .no_sync = opts_flag(s->global, "no-sync"), .debug = s->client.debug};
 
     lock_timing_begin(&h.timing, l->ttl_s, sent_ns);
     fence_add(buf_as_span(&l->key), l->created_index);
@@ -170,9 +167,13 @@ static enum exit_status run_with(struct session *s, struct lease *l, uint64_t se
     int errnum = hold(&h, command);
     bool held = give_back(s, l, h.lost);
 
+    if (h.lost)
+        fprintf(stderr, "Error:  lost the lock %s: %s; the command is ended\n", buf_cstr(&l->key),
+                buf_cstr(&h.why_lost));
+    buf_fini(&h.why_lost);
     if (errnum != 0)
-        return cannot_start(command[0], errnum);
-    return held ? end_as(h.program.status) : EXIT_LOCK_LOST;
+        return (enum exit_status)program_explain(command[0], errnum);
+    return held ? end_as(h.job.status) : EXIT_LOCK_LOST;
 }
 
 static enum exit_status check_arguments(const struct opts *o)
@@ -205,7 +206,7 @@ enum exit_status lock_run(struct session *s, const struct opts *o)
     if (status == EXIT_FINE)
         status = wait_for_lock(s, o, &l, &sent_ns);
     if (status == EXIT_FINE)
-        status = run_with(s, &l, sent_ns, (char **)(uintptr_t)(o->args + 1));
+        status = run_with(s, &l, sent_ns, o->args + 1);
     lease_fini(&l);
     return status;
 }

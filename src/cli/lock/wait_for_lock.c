@@ -1,9 +1,9 @@
 /* wait_for_lock: see wait_for_lock.h. */
+#include "cli/lock/wait_for_lock.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/proto/v2.h"
 #include "cli/common/key_request.h"
-#include "cli/lock/wait_for_lock.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +18,8 @@ struct waiting {
     struct session *session;
     const char *key;
     bool has_end, synced, told;
-    uint64_t end_ns; /* of clock_system's monotonic clock */
+    bool examined, explained; /* the key that is in the way */
+    uint64_t end_ns;          /* of clock_system's monotonic clock */
     int64_t ttl_ns;
 };
 
@@ -69,6 +70,29 @@ static bool sync_members(struct waiting *w, struct fail *f)
     return w->synced;
 }
 
+/* Warns once if the key will never go by itself. Waiting goes on: people set such a key to hold
+ * jobs back. */
+static void explain_obstacle(struct waiting *w)
+{
+    const struct key_request request = {.method = "GET", .key = w->key};
+    struct event_reply e;
+    struct fail f = {0};
+    bool empty;
+
+    w->examined = true;
+    session_start_clock(w->session);
+    if (w->explained || !lease_is_other_key(&w->session->client, w->key))
+        return;
+    if (key_request_send(w->session, &request, &e, &empty, &f) == 0) {
+        w->explained = node_is_dir(e.node) || node_text(e.node, "expiration").len == 0;
+        if (w->explained)
+            fprintf(stderr, "Warning: %s is %s, not a lock. Remove it, or choose another key.\n",
+                    w->key, node_is_dir(e.node) ? "a directory" : "an ordinary key without a ttl");
+        event_reply_fini(&e);
+    }
+    fail_fini(&f);
+}
+
 /* Waits until the key, which was there at INDEX, has gone; or until it is worth a try. */
 static void wait_for_end(struct waiting *w, uint64_t index)
 {
@@ -90,12 +114,15 @@ static void wait_for_end(struct waiting *w, uint64_t index)
                    strcmp(e.action, "compareAndDelete") == 0;
             next = node_number(e.node, "modifiedIndex") + 1;
             w->told = false;
+            if (strcmp(e.action, "set") == 0) /* replaces a lease */
+                explain_obstacle(w);
             event_reply_fini(&e);
         } else if (f.final) {
             /* The time limit. A member that is cut off never tells that the lock is free; the next
              * one knows what has happened since. */
             client_turn(c);
             gone = clock_mono_ns(&clock_system) >= again_ns;
+            w->examined = !gone;
         } else {
             gone = true;
             if (!empty && !f.begun && f.code != V2_EVENT_INDEX_CLEARED)
@@ -107,13 +134,13 @@ static void wait_for_end(struct waiting *w, uint64_t index)
 }
 
 /* A lock that took long to get is given back: its time may be over before the first renewal. */
-static bool is_fresh(struct lease *l, uint64_t sent_ns)
+static bool is_fresh(const struct session *s, struct lease *l, uint64_t sent_ns)
 {
     struct fail f = {0};
 
     if (lease_clock_ns() - sent_ns < (uint64_t)(l->ttl_s * NS_PER_S / 3))
         return true;
-    (void)lease_give_back(l, &f);
+    (void)lease_give_back(l, opts_int(s->global, "total-timeout"), 0, &f);
     fail_fini(&f);
     lease_fini(l);
     return false;
@@ -151,9 +178,11 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
         }
         *sent_ns = lease_clock_ns();
         if (lease_take(l, &s->client, w.key, opts_int(o, "ttl"), opts_text(o, "value"), &f) == 0) {
-            if (is_fresh(l, *sent_ns))
+            if (is_fresh(s, l, *sent_ns))
                 status = EXIT_FINE;
         } else if (f.code == V2_NODE_EXIST) {
+            if (!w.examined)
+                explain_obstacle(&w);
             wait_for_end(&w, f.index);
         } else if (f.code != 0 || (f.final && !f.connection)) {
             status = session_fail(&f, EXIT_SERVER);

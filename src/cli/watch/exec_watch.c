@@ -1,11 +1,13 @@
 /* exec_watch: a program run for each change. */
 #include "base/mem.h"
 #include "cli/commands.h"
-#include "cli/watch/children.h"
+#include "cli/common/go_text.h"
+#include "cli/common/program.h"
 #include "cli/watch/index_file.h"
 #include "cli/watch/watch.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,14 +18,14 @@
 
 /* What to watch and what to run: the key stands alone before `--`, or it is the last argument.
  * Gives a list ended by NULL, in O. */
-static char **divide(const struct opts *o, const char **key)
+static const char **divide(const struct opts *o, const char **key)
 {
     bool first = o->dashes_at == 1;
     size_t key_at = first ? 0 : o->args_count - 1;
 
     *key = o->args[key_at];
     o->args[key_at] = NULL;
-    return (char **)(uintptr_t)(o->args + first);
+    return o->args + first;
 }
 
 static char *variable(const char *name, struct span value)
@@ -70,7 +72,7 @@ static enum exit_status cannot_start(const char *program, int errnum)
 {
     char words[128];
 
-    if (strchr(program, '/') == NULL) {
+    if (strchr(program, '/') == NULL && (errnum == ENOENT || errnum == EACCES)) {
         fprintf(stderr, "exec: \"%s\": executable file not found in $PATH", program);
         return EXIT_ARGUMENTS;
     }
@@ -80,15 +82,41 @@ static enum exit_status cannot_start(const char *program, int errnum)
     return EXIT_ARGUMENTS;
 }
 
+static int launch(const char **command, char **env, bool waits, int *status)
+{
+    const struct program program = {
+        .command = command, .environment = env, .input = PROGRAM_NO_INPUT};
+    pid_t pid;
+
+    return waits ? program_run(&program, 0, status) : program_start(&program, &pid);
+}
+
+static void warn_of_value(const struct event_reply *e, const char *problem)
+{
+    struct buf key = {0};
+
+    text_quote(&key, node_text(e->node, "key"));
+    fprintf(stderr, "Warning: the value of %s %s. Read it with `copse get`.\n", buf_cstr(&key),
+            problem);
+    buf_fini(&key);
+}
+
 /* WAITS: until it has ended; its exit status is ours if it is not 0. */
-static enum exit_status start(struct children *programs, char **command,
-                              const struct event_reply *e, bool waits)
+static enum exit_status start(const char **command, const struct event_reply *e, bool waits)
 {
     size_t owned_from;
     char **env = environment(e, &owned_from);
-    int status = 0, errnum = waits ? children_run(programs, command, env, &status)
-                                   : children_start(programs, command, env);
+    char **value = &env[owned_from + VARIABLES - 1];
+    int status = 0, errnum = launch(command, env, waits, &status);
 
+    if (errnum == E2BIG) {
+        warn_of_value(e, "is too large for a variable: ETCD_WATCH_VALUE is not set");
+        mem_free(*value);
+        *value = NULL;
+        errnum = launch(command, env, waits, &status);
+    } else if (strlen(strchr(*value, '=') + 1) < node_text(e->node, "value").len) {
+        warn_of_value(e, "contains a NUL: ETCD_WATCH_VALUE ends there");
+    }
     for (size_t i = 0; i < VARIABLES; i++)
         mem_free(env[owned_from + i]);
     mem_free(env);
@@ -98,8 +126,8 @@ static enum exit_status start(struct children *programs, char **command,
 }
 
 /* INDEX_FILE: or NULL. */
-static enum exit_status run_for_each(struct session *s, struct waiter *w, struct children *programs,
-                                     char **command, const char *index_file)
+static enum exit_status run_for_each(struct session *s, struct waiter *w, const char **command,
+                                     const char *index_file)
 {
     for (;;) {
         struct event_reply e;
@@ -112,7 +140,7 @@ static enum exit_status run_for_each(struct session *s, struct waiter *w, struct
 
             fprintf(stderr, "Ignored dir %.*s change\n", (int)key.len, key.ptr);
         } else if (e.node != NULL) {
-            status = start(programs, command, &e, index_file != NULL);
+            status = start(command, &e, index_file != NULL);
         }
         event_reply_fini(&e);
         if (status != EXIT_FINE)
@@ -161,11 +189,10 @@ enum exit_status exec_watch_run(struct session *s, const struct opts *o)
         return EXIT_ARGUMENTS;
     }
 
-    char **command = divide(o, &w.key);
-    struct children *programs = children_new();
+    const char **command = divide(o, &w.key);
 
-    status = run_for_each(s, &w, programs, command, index_file);
-    children_free(programs);
+    program_supervise(true);
+    status = run_for_each(s, &w, command, index_file);
     wait_end(s, &w);
     return status;
 }

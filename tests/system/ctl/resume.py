@@ -391,7 +391,7 @@ def signal_is_passed_on(sig, status):
     with Bench() as b:
         link = b.link()
         name = sig.name[3:]
-        program = "trap 'echo got %s; exit' %s; echo ready; while :; do sleep 0.05; done" % (name, name)
+        program = "trap 'echo got %s; exit' %s; echo ready; while :; do sleep 0.05; done 2>&-" % (name, name)
         client = b.client([link.url], "exec-watch", "sh", "-c", program, "/k")
         link.await_watches(1)
         b.set("/k", "one", "two")

@@ -1,0 +1,22 @@
+/* Signals the children of a process, their children and so on, whatever their process group or
+ * session. Finds them in /proc. Safe in a signal handler. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+#define DESCENDANTS_ALL (-1)
+
+struct descendants {
+    pid_t of;
+    pid_t except_group;    /* leaves out the members of this process group; 0: none */
+    pid_t signalled_group; /* has the signal already; 0: none, DESCENDANTS_ALL: every group */
+    bool insists; /* a process that ignores the signal gets SIGTERM. Shells start background
+                     commands with SIGINT and SIGQUIT ignored */
+};
+
+/* False without a /proc of our PID namespace. Then no process is found. */
+bool descendants_are_visible(void);
+/* Returns the number of processes. Signal 0 only counts them. */
+size_t descendants_signal(const struct descendants *which, int sig);

@@ -1,0 +1,213 @@
+/* We adopt the orphans of the job. So all its processes stay our descendants, and the end of the
+ * last one wakes us. */
+#include "cli/lock/lock_job.h"
+
+#include "cli/common/descendants.h"
+#include "cli/common/program.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+static bool has_child(idtype_t kind, pid_t id)
+{
+    siginfo_t info;
+
+    return waitid(kind, (id_t)id, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
+}
+
+/* Inherited children, such as the tee of `2> >(tee log)`, are in our own process group. */
+static struct descendants processes_outside(pid_t group)
+{
+    return (struct descendants){
+        .of = getpid(), .except_group = getpgrp(), .signalled_group = group};
+}
+
+/* The process group gets the signal in one step, which no fork escapes. That needs no /proc. */
+static void signal_all(const struct lock_job *job, int sig)
+{
+    bool has_group = has_child(P_PGID, job->pid); /* otherwise its number may be reused */
+    const struct descendants others = processes_outside(has_group ? job->pid : 0);
+
+    /* The group comes first, or a shell would take the end of one step for the start of the next.
+     */
+    if (has_group)
+        (void)kill(-job->pid, sig);
+    descendants_signal(&others, sig);
+}
+
+void lock_job_continue(struct lock_job *job)
+{
+    if (job->is_stopped)
+        signal_all(job, SIGCONT);
+    job->is_stopped = false;
+}
+
+void lock_job_end(struct lock_job *job, int sig)
+{
+    job->is_signalled = true;
+    if (job->end_signal != SIGKILL)
+        job->end_signal = sig;
+    signal_all(job, sig);
+    job->is_stopped = true; /* perhaps, and then it could not handle the signal */
+}
+
+/* ---- the terminal ---- */
+
+static void set_foreground(const struct lock_job *job, pid_t group)
+{
+    (void)tcsetpgrp(job->terminal, group); /* SIGTTOU is blocked */
+}
+
+static bool are_in_foreground(const struct lock_job *job)
+{
+    return job->terminal >= 0 && tcgetpgrp(job->terminal) == getpgrp();
+}
+
+/* Stops us, and on a terminal the rest of our process group, as Ctrl-Z would have done. */
+static void stop_with_job(struct lock_job *job)
+{
+    sigset_t stop;
+
+    signal_all(job, SIGSTOP);
+    job->is_stopped = true;
+    sigemptyset(&stop);
+    sigaddset(&stop, SIGTSTP);
+    if (job->has_terminal)
+        set_foreground(job, getpgrp());
+    sigprocmask(SIG_UNBLOCK, &stop, NULL);
+    (void)kill(job->terminal >= 0 ? 0 : getpid(), SIGTSTP);
+    sigprocmask(SIG_BLOCK, &stop, NULL);
+    if (job->has_terminal && are_in_foreground(job))
+        set_foreground(job, job->pid);
+}
+
+/* ---- events ---- */
+
+static void on_command_stopped(struct lock_job *job, int sig)
+{
+    if ((sig == SIGTTIN || sig == SIGTTOU) && are_in_foreground(job)) {
+        job->has_terminal = job->is_stopped = true;
+        set_foreground(job, job->pid);
+    } else if (sig != SIGSTOP) {
+        stop_with_job(job);
+    }
+}
+
+/* Ends what the command leaves behind, without a second signal to processes that clean up. */
+static void on_command_ended(struct lock_job *job, int status)
+{
+    int sig = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+    struct descendants rest = processes_outside(DESCENDANTS_ALL);
+
+    job->has_ended = true;
+    job->status = status;
+    job->is_signalled = job->is_signalled || sig != 0;
+    if (!job->is_signalled)
+        return;
+    if (job->end_signal == 0 && job->has_terminal && (sig == SIGINT || sig == SIGQUIT)) {
+        job->end_signal = sig;
+        rest.signalled_group = job->pid; /* by the terminal */
+    } else if (job->end_signal == 0) {
+        lock_job_end(job, sig == SIGHUP ? SIGHUP : SIGTERM);
+    }
+    rest.insists = true;
+    descendants_signal(&rest, job->end_signal);
+}
+
+static void reap(struct lock_job *job)
+{
+    int status;
+    pid_t pid;
+
+    while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+        if (pid != job->pid || job->has_ended)
+            continue;
+        if (WIFSTOPPED(status))
+            on_command_stopped(job, WSTOPSIG(status));
+        else
+            on_command_ended(job, status);
+    }
+    if (job->end_signal == SIGKILL) /* a process may have forked just before it died */
+        signal_all(job, SIGKILL);
+}
+
+void lock_job_read_signals(struct lock_job *job)
+{
+    struct signalfd_siginfo info;
+
+    while (read(job->signals, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
+        int sig = (int)info.ssi_signo;
+
+        if ((pid_t)info.ssi_pid == getpid()) /* SIGPIPE from a write of ours */
+            continue;
+        if (sig == SIGCHLD) {
+            reap(job);
+        } else if (sig == SIGTERM || sig == SIGINT || sig == SIGQUIT) {
+            lock_job_end(job, sig);
+        } else if (job->has_ended) {
+            continue;
+        } else if (sig == SIGTSTP || sig == SIGTTIN) {
+            (void)kill(-job->pid, SIGTSTP);
+        } else {
+            job->is_signalled = true;
+            (void)kill(job->pid, sig);
+        }
+    }
+}
+
+/* ---- start and end ---- */
+
+int lock_job_start(struct lock_job *job, const char *const *command)
+{
+    sigset_t handled, blocked;
+
+    *job = (struct lock_job){.terminal = open("/dev/tty", O_RDWR | O_CLOEXEC),
+                             .had_children = has_child(P_ALL, 0)};
+    program_fatal_signals(&handled);
+    sigaddset(&handled, SIGCHLD);
+    sigaddset(&handled, SIGTSTP);
+    sigaddset(&handled, SIGTTIN);
+    blocked = handled;
+    sigaddset(&blocked, SIGTTOU);
+    signal(SIGCHLD, SIG_DFL); /* ignored, it would hide how the command ends */
+    sigprocmask(SIG_BLOCK, &blocked, &job->mask_before);
+    job->signals = signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (job->signals < 0)
+        return errno;
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    /* In a pipeline the other programs may need the terminal: the command gets it on demand. */
+    job->has_terminal =
+        are_in_foreground(job) && isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0;
+
+    const struct program program = {.command = command,
+                                    .has_own_group = true,
+                                    .terminal = job->has_terminal ? job->terminal : 0};
+
+    return program_start(&program, &job->pid);
+}
+
+bool lock_job_is_over(const struct lock_job *job)
+{
+    const struct descendants all = processes_outside(0);
+
+    if (!job->has_ended || !job->is_signalled)
+        return job->has_ended;
+    if (!job->had_children)
+        return !has_child(P_ALL, 0);
+    return !has_child(P_PGID, job->pid) && descendants_signal(&all, 0) == 0;
+}
+
+void lock_job_fini(struct lock_job *job)
+{
+    if (job->has_terminal)
+        set_foreground(job, getpgrp());
+    if (job->terminal >= 0)
+        close(job->terminal);
+    if (job->signals >= 0)
+        close(job->signals);
+    sigprocmask(SIG_SETMASK, &job->mask_before, NULL);
+}

@@ -1,0 +1,181 @@
+#!/usr/bin/env python3
+"""The programs that `lock` and `exec-watch` run: signals, descendants, and what is in their way."""
+import contextlib
+import os
+import re
+import resource
+import signal
+import subprocess
+import sys
+
+from lib.background import Background, state_of
+from lib.harness import run, wait_for
+from lib.member import Member
+from lib.plain_program import plain_program
+
+WORKER = "sh -c 'echo pid $$; exec sleep 600'"
+# In the background, in another session, and in another process group.
+FAMILY = f"{WORKER} & setsid {WORKER} & timeout 600 {WORKER}; true"
+
+
+def lock(m, command, ttl_s=600, **how):
+    return Background(m.ctl_words("lock", "--ttl", str(ttl_s), "/l", "--", "sh", "-c", command), **how)
+
+
+def workers(client, count=3):
+    client.says("pid ", count)
+    pids = [int(pid) for pid in re.findall(r"pid (\d+)", client.text())]
+    for pid in pids:
+        wait_for(lambda: os.readlink("/proc/%d/exe" % pid).endswith("sleep"), "the worker does not start")
+    return pids
+
+
+def await_state(pids, state):
+    wait_for(lambda: all(state_of(pid) == state for pid in pids), "processes are not in state " + state)
+
+
+def lost_lock_ends_all_descendants():
+    with Member() as m, lock(m, f"(trap '' TERM; setsid {WORKER} &); {FAMILY}", 12) as client:
+        pids = workers(client, 4)
+        m.ask("DELETE", "/v2/keys/l")
+        assert client.ended() == 76 and {state_of(pid) for pid in pids} == {"Z"}
+
+
+def fatal_signals_end_the_whole_job():
+    with Member() as m:
+        for sig in signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGUSR1, signal.SIGPIPE, signal.SIGRTMIN:
+            with lock(m, FAMILY) as client:
+                pids = workers(client)
+                client.send_signal(sig)
+                assert client.ended() == -sig and {state_of(pid) for pid in pids} == {"Z"}, sig
+            assert m.node("/l") is None
+
+
+def reload_signals_spare_the_workers():
+    with Member() as m, lock(m, f"trap 'echo reload' HUP USR1 USR2; {WORKER} & while :; do sleep 0.1; done") as client:
+        pid, = workers(client, 1)
+        for count, sig in enumerate((signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2), 1):
+            client.send_signal(sig)
+            client.says("reload", count)
+        assert state_of(pid) != "Z" and m.node("/l")
+
+
+def inherited_children_are_no_part_of_the_job():
+    with Member() as m:
+        words = m.ctl_words("lock", "--ttl", "600", "/l", "--", "sh", "-c", "kill -9 $$")
+        with Background(["sh", "-c", 'sleep 600 & echo pid $!; exec "$@"', "sh", *words]) as client:
+            assert client.ended() == -signal.SIGKILL
+            pid, = workers(client, 1)
+            os.kill(pid, signal.SIGKILL)
+
+
+def job_is_ended_with_stderr_full_and_then_closed():
+    reader, writer = os.pipe()
+    os.set_blocking(writer, False)
+    with contextlib.suppress(BlockingIOError):
+        while True:
+            os.write(writer, bytes(4096))
+    os.set_blocking(writer, True)
+    with Member() as m, lock(m, FAMILY, 12, stderr=writer) as client:
+        os.close(writer)
+        pids = workers(client)
+        m.ask("DELETE", "/v2/keys/l")
+        await_state(pids, "Z")
+        os.close(reader)
+        assert client.ended() == 76
+
+
+def stopped_job_does_not_go_on_after_the_ttl():
+    command = f"trap '' TERM; trap 'echo continued' CONT; setsid {WORKER} & wait"
+    # Its own session, so that no terminal is involved. The shell keeps its process group from being an orphan, which would not stop.
+    with Member() as m:
+        words = m.ctl_words("lock", "--ttl", "8", "/l", "--", "sh", "-c", "echo lock $PPID; " + command)
+        with Background(["bash", "-c", 'set -m; "$@" & set +m; read -r', "bash", *words], stdin=subprocess.PIPE,
+                        start_new_session=True) as shell, shell.stdin:
+            pids = workers(shell, 1)
+            holder = int(re.search(r"lock (\d+)", shell.text()).group(1))
+            os.kill(holder, signal.SIGTSTP)
+            await_state(pids + [holder], "T")
+            wait_for(lambda: m.node("/l") is None, "the lock does not expire")
+            os.kill(holder, signal.SIGCONT)
+            shell.says("lost the lock")
+            assert "continued\n" not in shell.text() and state_of(pids[0]) == "Z"
+
+
+def key_in_the_way_is_named():
+    with Member() as m:
+        m.put("/d/key")
+        m.put("/expires", "x&ttl=600")
+        for key, said in ("/d", "/d is a directory"), ("/d/key", "/d/key is an ordinary key without a ttl"):
+            assert said in m.ctl("lock", "--wait", "0", key, "--", "true", status=75).stderr
+        assert m.ctl("lock", "--wait", "0", "/expires", "--", "true", status=75).stderr == ""
+        m.ask("POST", "/v2/leases/l", "ttl=600")
+        with lock(m, "exit 7") as client:
+            wait_for(m.watchers, "the client does not wait")
+            m.put("/l")
+            client.says("/l is an ordinary key")
+            m.ask("DELETE", "/v2/keys/l")
+            assert client.ended() == 7
+
+
+def lock_is_given_back_after_a_restart():
+    with Member() as m:
+        with Background(m.ctl_words("--debug", "lock", "--ttl", "600", "/l", "--", "sh", "-c", "echo started; cat"),
+                        stdin=subprocess.PIPE) as client:
+            client.says("started")
+            m.stop()
+            client.stdin.close()
+            client.says("DELETE", 2)
+            m.start()
+            assert client.ended() == 0 and m.node("/l") is None
+
+
+def exec_watch_leaves_no_descendants():
+    with Member() as m:
+        m.put("/before")
+        after = ["--after-index", str(m.put("/k") - 1)]
+        for sig, status, options in ((signal.SIGINT, 0, after), (signal.SIGUSR1, -signal.SIGUSR1, after),
+                                     (signal.SIGTERM, -signal.SIGTERM, ["--index-file", m.dir + "/index"])):
+            with Background(m.ctl_words("exec-watch", *options, "/k", "--", "sh", "-c", FAMILY)) as client:
+                pids = workers(client)
+                client.send_signal(sig)
+                assert client.ended() == status
+                await_state(pids, "Z")
+
+
+def large_value_is_left_out():
+    most = 32 * resource.getpagesize() - len("ETCD_WATCH_VALUE=\0")
+    with Member() as m:
+        for name, value in ("a", "x" * most), ("b", "x" * (most + 1)), ("c", "end"):
+            m.put("/d/" + name, value)
+        done = m.ctl("exec-watch", "-r", "--index-file", m.dir + "/index", "/d", "--", "sh", "-c",
+                     'echo ${ETCD_WATCH_VALUE+set} ${#ETCD_WATCH_VALUE}; [ $ETCD_WATCH_KEY != /d/c ]', status=1)
+        assert done.stdout == "set %d\n0\nset 3\n" % most and '"/d/b" is too large' in done.stderr, done
+
+
+def index_file_saved_by_an_editor():
+    with Member() as m:
+        index = m.put("/k")
+        line = "%d %s" % (index, m.ask("DELETE", "/v2/keys/k").headers["X-Etcd-Cluster-Id"])
+        m.put("/k")
+        for text, out in ((line + "\r\n", "delete\n"), ("\ufeff\n" + line + " \t\n\n", "delete\n"), (line, "delete\n"),
+                          (line + " x\n", ""), (line + "\n" + line, "")):
+            with open(m.dir + "/index", "wb") as f:
+                f.write(text.encode())
+            done = m.ctl("exec-watch", "--index-file", f.name, "/k", "--", "sh", "-c", "echo $ETCD_WATCH_ACTION; false", status=1)
+            assert done.stdout == out and (out or "is no index file" in done.stderr), (text, done)
+
+
+TESTS = [stopped_job_does_not_go_on_after_the_ttl, lost_lock_ends_all_descendants, job_is_ended_with_stderr_full_and_then_closed,
+         fatal_signals_end_the_whole_job, reload_signals_spare_the_workers, inherited_children_are_no_part_of_the_job,
+         key_in_the_way_is_named, lock_is_given_back_after_a_restart, exec_watch_leaves_no_descendants, large_value_is_left_out,
+         index_file_saved_by_an_editor]
+
+if __name__ == "__main__":
+    # Whoever runs the tests may ignore these, which programs would inherit.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    for ignored in signal.SIGHUP, signal.SIGQUIT, signal.SIGTSTP:
+        signal.signal(ignored, signal.SIG_DFL)
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    Member.program = plain_program()
+    sys.exit(run(TESTS, sys.argv[1:], jobs=8))
