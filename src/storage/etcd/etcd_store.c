@@ -42,6 +42,19 @@ bool etcd_store_key_path(struct span path, struct span *key)
     return true;
 }
 
+bool etcd_store_find(struct etcd_store *s, struct span path, struct node_view *out)
+{
+    struct store *store = etcd_store_key_path(path, &path) ? s->keys : s->system;
+    const struct node *n;
+    size_t cause_len;
+    store_publish(store);
+    bool found = read_find(store_pin(store, 0), path, &n, &cause_len) == V2_OK;
+    if (found)
+        node_view(n, out);
+    store_unpin(store, 0);
+    return found;
+}
+
 bool etcd_store_path_too_long(struct span path)
 {
     struct span key = path;

@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "data/store/read.h"
 #include "data/store/store.h"
 #include "data/watch/history.h"
 #include "storage/etcd/name_list.h"
@@ -32,6 +33,9 @@ void etcd_store_free(struct etcd_store *s);
 
 /* The path of a key: "/a" for "/1/a", "/" for "/1". False: PATH is not below /1. */
 bool etcd_store_key_path(struct span path, struct span *key);
+
+/* The node at PATH of etcd's store, as it is now; valid until the next change. False: none. */
+bool etcd_store_find(struct etcd_store *s, struct span path, struct node_view *out);
 
 /* PATH, of etcd's store, is longer or deeper than copse's limits. */
 bool etcd_store_path_too_long(struct span path);

@@ -32,9 +32,8 @@ static const struct node *find(const struct version *v, struct span path)
 
 static bool exists(struct etcd_store *s, const char *path)
 {
-    bool found = find(look(s), span_of(path)) != NULL;
-    store_unpin(s->system, 0);
-    return found;
+    struct node_view view;
+    return etcd_store_find(s, span_of(path), &view);
 }
 
 bool member_was_removed_before(struct etcd_store *s, struct span path)

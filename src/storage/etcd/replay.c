@@ -87,6 +87,16 @@ static bool read_verb(struct span method, enum op_verb *out)
     return false;
 }
 
+/* quirk: etcd 3.5 logs the update of a directory, and then fails it (update_of_a_directory). */
+static bool failed_in_3_5(struct etcd_store *s, const struct store_op *op)
+{
+    struct node_view version, node;
+    return op->verb == OP_PUT && op->exist == OP_EXIST_YES &&
+           etcd_store_find(s, SPAN("/0/version"), &version) &&
+           span_starts(version.value, SPAN("3.5.")) && etcd_store_find(s, op->path, &node) &&
+           node.dir;
+}
+
 static void replay_write(struct etcd_store *s, const struct protobuf *r, enum op_verb verb,
                          int64_t now_ns)
 {
@@ -104,7 +114,7 @@ static void replay_write(struct etcd_store *s, const struct protobuf *r, enum op
     if (path.len > 1 && path.ptr[path.len - 1] == '/')
         path.len--;
     op.path = buf_as_span(&path);
-    if (!member_was_removed_before(s, op.path))
+    if (!member_was_removed_before(s, op.path) && !failed_in_3_5(s, &op))
         (void)replay_op(s, op, (int64_t)r->number[EXPIRATION_NS], now_ns);
     buf_fini(&path);
 }

@@ -135,7 +135,7 @@ def the_directory_above():
         data = unpack("backup-3.4", top)
         message = "no member/wal in %s; did you mean %s?\n" % (top, data)
         assert message in restore(top, status=1) and message in copse("verify", top, status=1).stderr
-        assert "there is no member/wal in it" in restore(os.path.join(data, "member", "snap"), status=1)
+        assert "there is no member/wal in it" in restore(tempfile.mkdtemp(dir=top), status=1)
 
 
 def a_log_elsewhere():

@@ -60,7 +60,7 @@ def etcdctl(server, *words, user=ROOT):
 
 def clients_go_on():
     if shutil.which("etcd") is None or shutil.which("etcdctl") is None:
-        print("no etcd here: left out")
+        print("skipped: no etcd")
         return
     with tempfile.TemporaryDirectory() as top:
         old, new = os.path.join(top, "old"), os.path.join(top, "new")
@@ -147,7 +147,7 @@ def event_at(server, key, index):
 def any_writes_come_over():
     """From the log and from snapshots, after kill -9: the same nodes, index and events."""
     if shutil.which("etcd") is None:
-        print("no etcd here: left out")
+        print("skipped: no etcd")
         return
     seed = random.randrange(10**6)
     draw = random.Random(seed)

@@ -27,6 +27,9 @@ def test_in_front_of_etcd():
     with Cluster(1, member=Etcd) as g:
         g.all[0].name = "default"
         g.start()
+        if not g.all[0].read("/version")["etcdserver"].startswith("3.4."):
+            print("skipped: the responses were recorded from etcd 3.4")
+            return
         p = proxy_of(g)
         p.knows(g.all[:1])
         replay(p.url, "--etcd", "--few")

@@ -49,6 +49,24 @@ START_TEST(expiry)
 }
 END_TEST
 
+START_TEST(update_of_a_directory)
+{
+    struct etcd_store *s = etcd_store_new();
+    const struct store_op version = {
+        .verb = OP_PUT, .path = SPAN("/0/version"), .value = span_of(_i == 0 ? "3.4.0" : "3.5.0")};
+    struct buf update = {0};
+    ck_assert(replay_op(s, version, 0, NOW));
+    write(s, "PUT", SPAN("/1/d/a"), 0);
+    message_bytes(&update, 2, SPAN("PUT"));
+    message_bytes(&update, 3, SPAN("/1/d"));
+    message_number(&update, 8, 1); /* prevExist */
+    ck_assert_int_eq(replay(s, 0, &update), 0);
+    ck_assert_uint_eq(store_index(s->keys), _i == 0 ? 3 : 2);
+    buf_fini(&update);
+    etcd_store_free(s);
+}
+END_TEST
+
 /* A key that copse cannot have still takes its index. */
 START_TEST(long_key)
 {
@@ -127,6 +145,7 @@ TCase *replay_case(void)
 {
     TCase *tc = tcase_create("replay");
     tcase_add_test(tc, expiry);
+    tcase_add_loop_test(tc, update_of_a_directory, 0, 2);
     tcase_add_test(tc, long_key);
     tcase_add_test(tc, members);
     tcase_add_test(tc, not_etcds);
