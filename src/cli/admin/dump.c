@@ -196,9 +196,9 @@ const struct admin_command admin_dump = {
     .usage = "dump [options] DIR",
     .text = "log and snapshots of a data directory as lines of JSON",
     .more =
-        "Changes nothing, and may be run while a member works on DIR. Exit status: 0, 1 damaged\n"
-        "or not readable (of the log, what stands before the damage is written; of a damaged\n"
-        "snapshot nothing), 2 wrong words.",
+        "Changes nothing, and may be run while a member works on DIR. A damaged log is written up\n"
+        "to the damage, a damaged snapshot not at all.\n"
+        "Exit status: 0 success, 1 failure (damaged or not readable), 2 invalid arguments.",
     .options = options,
     .arguments = 1,
     .usage_status = ADMIN_USAGE,

@@ -82,6 +82,20 @@ static void put_lease(struct buf *b, const struct lease_op *op)
     }
 }
 
+static void put_history(struct buf *b, const struct past_op *op)
+{
+    static const char *const verbs[] = {
+        [PAST_KEEP] = "keep", [PAST_OFF] = "off", [PAST_COMPACT] = "compact"};
+    put_word(b, "verb", verbs[op->verb]);
+    put_bytes(b, "key", op->key);
+    if (op->age_s != 0)
+        put_u64(b, "age", op->age_s);
+    if (op->bytes != 0)
+        put_u64(b, "maxBytes", op->bytes);
+    if (op->verb == PAST_COMPACT)
+        put_u64(b, "before", op->before);
+}
+
 static void put_condition(struct buf *b, const struct txn_condition *c)
 {
     put_bytes(b, "key", c->key);
@@ -207,6 +221,7 @@ static void put_command(struct buf *b, const struct command *c)
                                         [COMMAND_TXN] = "transaction",
                                         [COMMAND_LARGE_TXN] = "transaction",
                                         [COMMAND_LEASE] = "lease",
+                                        [COMMAND_HISTORY] = "history",
                                         [COMMAND_RAISE] = "raiseIndex",
                                         [COMMAND_CLOCK] = "clock"};
     put_word(b, "command", kinds[c->kind]);
@@ -216,6 +231,8 @@ static void put_command(struct buf *b, const struct command *c)
     jsonw_time(b, c->stamp_ns);
     put_hex(b, "origin", c->origin);
     put_u64(b, "request", c->request);
+    if (c->user.len > 0)
+        put_bytes(b, "by", c->user);
     switch (c->kind) {
     case COMMAND_STORE:
         put_op(b, &c->op);
@@ -246,6 +263,9 @@ static void put_command(struct buf *b, const struct command *c)
         break;
     case COMMAND_LEASE:
         put_lease(b, &c->lease);
+        break;
+    case COMMAND_HISTORY:
+        put_history(b, &c->history);
         break;
     case COMMAND_RAISE:
         put_u64(b, "by", c->raise_by);

@@ -36,7 +36,7 @@ static int64_t earlier(int64_t a, int64_t b)
 uint64_t expiry_deadline_ns(const struct engine_env *env, const struct state_machine *state,
                             const struct writes *writes)
 {
-    int64_t expiry = state_machine_next_expiry(state);
+    int64_t expiry = earlier(state_machine_next_expiry(state), past_rules_next_trim(state->store));
     if (writes->expiring || expiry == STORE_NEVER ||
         consensus_role(env->consensus) != CONSENSUS_LEADER)
         return UINT64_MAX;

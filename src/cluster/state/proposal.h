@@ -47,6 +47,10 @@ struct proposal {
         unsigned n;
         struct event **results; /* gives one reference each, and the array */
     } txn;
+    struct { /* V2_OK of a command about a history rule; `event` has the rule as JSON */
+        bool created;
+        uint64_t tree_bytes; /* what the rule would need to keep the removal of its directory */
+    } history;
     /* Engine thread: gives the proposal back. */
     void (*done)(struct proposal *p);
 };

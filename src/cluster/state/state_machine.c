@@ -5,8 +5,10 @@
 #include "base/num.h"
 #include "cluster/state/proposal.h"
 #include "data/codec/render.h"
+#include "data/codec/render_past.h"
 #include "data/codec/txn.h"
 #include "data/store/account.h"
+#include "data/store/past_keep.h"
 #include "data/store/read.h"
 
 /* Unpublished events keep their values twice, and the replaced nodes too. */
@@ -98,6 +100,34 @@ static void burn(struct state_machine *s, unsigned indexes)
     s->changed = true;
 }
 
+/* False while a log is replayed or copied. */
+static bool is_news(const struct state_machine *s)
+{
+    return s->consensus != NULL && s->index > s->replayed_index;
+}
+
+static int64_t wall_time(const struct state_machine *s, int64_t stamp_ns)
+{
+    return (int64_t)((uint64_t)stamp_ns + (uint64_t)s->clocks.wall_ns);
+}
+
+/* Kept history shows all changes up to end_changes as one transaction. */
+static void begin_changes(struct state_machine *s, const struct command *c)
+{
+    past_keep_begin(s->store,
+                    &(struct past_entry){c->stamp_ns, wall_time(s, c->stamp_ns), c->user});
+}
+
+static void end_changes(struct state_machine *s)
+{
+    const struct past_rule *emptied = past_keep_end(s->store);
+    if (emptied != NULL && is_news(s))
+        log_seldom(LOG_WARN, "history.change_too_large", LOG_SPAN("key", past_rule_key(emptied)),
+                   LOG_U("bytes", emptied->bytes), LOG_U("oldest", emptied->oldest),
+                   LOG_S("effect", "this change and all before it cannot be undone"),
+                   LOG_S("do", "allow more with copse history --keep AGE --max-bytes N"));
+}
+
 /* ---- commands ---- */
 
 static void count_op(struct state_machine *s, enum v2_action action, bool ok)
@@ -155,12 +185,19 @@ static void apply_expire(struct state_machine *s, const struct command *c)
     struct lease *l;
     size_t bytes = 0;
     uint32_t n = 0;
+    if (past_rules_trim_is_due(s->store, c->stamp_ns)) {
+        burn(s, 1);
+        past_rules_trim(s->store, c->stamp_ns, wall_time(s, c->stamp_ns));
+        begin_changes(s, c);
+    }
     for (; n < c->expire_max && store_expire_next(s->store, c->stamp_ns, &r); n++) {
         metric_count(&s->counters[COUNT_EXPIRE], 1);
         add_event(s, &r, c->stamp_ns, NULL);
         bytes += r.prev.value.len;
         if (bytes >= UNPUBLISHED_BYTES_MAX) { /* keys need not expire together */
+            end_changes(s);
             state_machine_publish(s);
+            begin_changes(s, c);
             bytes = 0;
         }
     }
@@ -272,12 +309,6 @@ static void apply_txn(struct state_machine *s, const struct command *c, struct p
     txn_fini(&t);
 }
 
-/* False while a log is replayed or copied. */
-static bool is_news(const struct state_machine *s)
-{
-    return s->consensus != NULL && s->index > s->replayed_index;
-}
-
 static void apply_member(struct state_machine *s, const struct command *c, struct proposal *p)
 {
     bool copying = s->consensus == NULL;
@@ -316,6 +347,36 @@ static void apply_account(struct state_machine *s, const struct command *c, stru
     buf_span(&p->account.what, r.what);
 }
 
+/* Answers with the rule of KEY as it is now, if there is one. */
+static void answer_rule(const struct state_machine *s, struct span key, struct proposal *p)
+{
+    const struct past_rule *rule = past_rule_of(past_rules(s->store), key);
+    if (p == NULL || rule == NULL)
+        return;
+    struct buf json = {0};
+    render_past_rule(&json, rule, true);
+    buf_char(&json, '\n');
+    p->etcd_index = store_index(s->store);
+    p->event = event_new(V2_GET, p->etcd_index, key, buf_as_span(&json));
+    p->history.created = rule->oldest == p->etcd_index;
+    p->history.tree_bytes = past_keep_removal_size(s->store, key);
+    buf_fini(&json);
+}
+
+static void apply_history(struct state_machine *s, const struct command *c, struct proposal *p)
+{
+    struct store_result r;
+    enum v2_code code = past_rules_judge(s->store, &c->history, &r);
+    answer(p, &r);
+    if (code != V2_OK)
+        return;
+    burn(s, 1);
+    if (c->history.verb == PAST_OFF)
+        answer_rule(s, c->history.key, p);
+    past_rules_apply(s->store, &c->history, wall_time(s, c->stamp_ns));
+    answer_rule(s, c->history.key, p);
+}
+
 /* An entry with a lower level may have been proposed before the level rose. */
 static void apply_level(struct state_machine *s, const struct command *c)
 {
@@ -326,11 +387,18 @@ static void apply_level(struct state_machine *s, const struct command *c)
         *level = c->level;
 }
 
-void state_machine_raise(struct state_machine *s, uint64_t by)
+static void raise_index(struct state_machine *s, uint64_t by, int64_t stamp_ns)
 {
+    uint64_t from = store_index(s->store);
     state_machine_publish(s);
     hub_reset(s->hub, store_raise(s->store, by));
+    past_rules_open_gap(s->store, from, wall_time(s, stamp_ns));
     s->changed = true;
+}
+
+void state_machine_raise(struct state_machine *s, uint64_t by)
+{
+    raise_index(s, by, cluster_time_now(s->time));
 }
 
 static void apply_change(struct state_machine *s, const struct log_entry *entry)
@@ -365,6 +433,7 @@ static void apply_command(struct state_machine *s, const struct command *c, stru
 {
     cluster_time_saw(s->time, c->stamp_ns);
     run_clocks(s, c->stamp_ns);
+    begin_changes(s, c);
     switch (c->kind) {
     case COMMAND_STORE:
         apply_op(s, c, p);
@@ -392,13 +461,17 @@ static void apply_command(struct state_machine *s, const struct command *c, stru
         apply_lease(s, c, p);
         break;
     case COMMAND_RAISE:
-        state_machine_raise(s, c->raise_by);
+        raise_index(s, c->raise_by, c->stamp_ns);
+        break;
+    case COMMAND_HISTORY:
+        apply_history(s, c, p);
         break;
     case COMMAND_CLOCK:
         s->clocks.wall_ns = c->wall_offset_ns;
         cluster_time_set_wall_offset(s->time, c->wall_offset_ns);
         break;
     }
+    end_changes(s);
 }
 
 void state_machine_apply(struct state_machine *s, uint64_t index, const struct log_entry *entry,

@@ -22,6 +22,7 @@
 
 #define LEASE_FIXED_BYTES 24 /* verb u8, reserved u24, ttl_s u32, created u64, two lengths u32 */
 
+#define HISTORY_FIXED_BYTES 29 /* verb u8, age_s, bytes, before, length of the key u32 */
 #define ACCOUNT_FIXED_BYTES                                                                        \
     60 /* verb u8, open u8, nulls u8, reserved u8, two lengths u32; of six lists: n, length u32 */
 
@@ -32,6 +33,8 @@ _Static_assert(REQUEST_AT + 8 == COMMAND_HEAD_BYTES, "the head ends with the req
 
 static unsigned first_format_of(enum command_kind kind)
 {
+    if (kind >= COMMAND_HISTORY)
+        return 4;
     if (kind >= COMMAND_LARGE_TXN)
         return 3;
     return kind >= COMMAND_TXN ? 2 : 1;
@@ -39,6 +42,8 @@ static unsigned first_format_of(enum command_kind kind)
 
 static unsigned oldest_format(const struct command *c)
 {
+    if (c->user.len > 0)
+        return 4;
     if (c->kind == COMMAND_LEVEL && c->level > 1)
         return c->level < COMMAND_FORMAT ? c->level : COMMAND_FORMAT;
     if (c->kind == COMMAND_STORE && c->op.verb == OP_INCR)
@@ -78,6 +83,8 @@ static size_t body_bytes(const struct command *c)
         return c->txn.len;
     case COMMAND_LEASE:
         return LEASE_FIXED_BYTES + c->lease.key.len + c->lease.value.len;
+    case COMMAND_HISTORY:
+        return HISTORY_FIXED_BYTES + c->history.key.len;
     case COMMAND_RAISE:
     case COMMAND_CLOCK:
         return 8;
@@ -148,15 +155,25 @@ static void put_lease(char **at, const struct lease_op *op)
     put_counted(at, op->value);
 }
 
+static void put_history(char **at, const struct past_op *op)
+{
+    put_u8(at, op->verb);
+    put_u64(at, op->age_s);
+    put_u64(at, op->bytes);
+    put_u64(at, op->before);
+    put_counted(at, op->key);
+}
+
 struct blob *command_encode(const struct command *c)
 {
-    struct blob *b = blob_new(COMMAND_HEAD_BYTES + body_bytes(c));
+    struct blob *b = blob_new(COMMAND_HEAD_BYTES + body_bytes(c) + c->user.len);
     char *at = b->data;
 
     CP_ASSERT(c->format == 0 || c->format >= oldest_format(c));
     put_u8(&at, c->kind);
     put_u8(&at, c->format != 0 ? c->format : oldest_format(c));
-    put_u16(&at, 0);
+    CP_ASSERT(c->user.len <= UINT16_MAX);
+    put_u16(&at, (uint16_t)c->user.len);
     put_u64(&at, (uint64_t)c->stamp_ns);
     put_u64(&at, c->origin);
     put_u64(&at, c->request);
@@ -186,6 +203,9 @@ struct blob *command_encode(const struct command *c)
     case COMMAND_LEASE:
         put_lease(&at, &c->lease);
         break;
+    case COMMAND_HISTORY:
+        put_history(&at, &c->history);
+        break;
     case COMMAND_RAISE:
         put_u64(&at, c->raise_by);
         break;
@@ -193,6 +213,7 @@ struct blob *command_encode(const struct command *c)
         put_u64(&at, (uint64_t)c->wall_offset_ns);
         break;
     }
+    put_span(&at, c->user);
     CP_ASSERT(at == b->data + b->len);
     return b;
 }
@@ -281,6 +302,28 @@ static bool get_lease(struct reader *r, struct lease_op *op)
            op->ttl_s <= LIMIT_LEASE_TTL_S && path_is_clean(op->key);
 }
 
+static bool get_history(struct reader *r, struct past_op *op)
+{
+    uint64_t verb = reader_uint(r, 1);
+    op->verb = (enum past_verb)verb;
+    op->age_s = reader_uint(r, 8);
+    op->bytes = reader_uint(r, 8);
+    op->before = reader_uint(r, 8);
+    op->key = get_counted(r);
+    return verb >= PAST_KEEP && verb <= PAST_COMPACT && op->age_s <= PAST_AGE_S_MAX &&
+           op->bytes <= PAST_BYTES_MAX && path_is_clean(op->key);
+}
+
+/* Takes the user off the end, so that the body begins at the same place in every format. */
+static bool get_user(struct reader *r, size_t len, struct span *user)
+{
+    if (len > LIMIT_ACCOUNT_NAME || len > r->rest.len)
+        return false;
+    r->rest.len -= len;
+    *user = span_make(r->rest.ptr + r->rest.len, len);
+    return true;
+}
+
 static bool get_member(struct reader *r, struct command_member *m)
 {
     m->id = reader_uint(r, 8);
@@ -367,6 +410,8 @@ static bool get_body(struct reader *r, struct command *out)
         return txn_is_good(out->kind, out->txn);
     case COMMAND_LEASE:
         return get_lease(r, &out->lease);
+    case COMMAND_HISTORY:
+        return get_history(r, &out->history);
     case COMMAND_RAISE:
         out->raise_by = reader_uint(r, 8);
         return out->raise_by <= COMMAND_RAISE_MAX;
@@ -379,7 +424,7 @@ static bool get_body(struct reader *r, struct command *out)
 
 static bool is_known(uint64_t kind, uint64_t format)
 {
-    return kind >= COMMAND_STORE && kind <= COMMAND_LARGE_TXN &&
+    return kind >= COMMAND_STORE && kind <= COMMAND_HISTORY &&
            format >= first_format_of((enum command_kind)kind) && format <= COMMAND_FORMAT;
 }
 
@@ -401,14 +446,14 @@ int command_decode(struct span bytes, struct command *out, struct err *e)
         return err_set(e, ERR_MALFORMED, "command of %zu bytes, more than %d", bytes.len,
                        LIMIT_ENTRY_BYTES);
 
-    uint64_t reserved = reader_uint(&r, 2);
+    size_t user_len = reader_uint(&r, 2);
 
     out->kind = (enum command_kind)kind;
     out->format = (unsigned)format;
     out->stamp_ns = (int64_t)reader_uint(&r, 8);
     out->origin = reader_uint(&r, 8);
     out->request = reader_uint(&r, 8);
-    if (!get_body(&r, out) || reserved != 0 || format < oldest_format(out))
+    if (!get_user(&r, user_len, &out->user) || !get_body(&r, out) || format < oldest_format(out))
         return err_set(e, ERR_MALFORMED, "command of kind %u: a field has an impossible value",
                        (unsigned)kind);
     if (r.short_of)

@@ -1,7 +1,7 @@
 /* command: what a log entry of type ENTRY_COMMAND holds, as bytes.
- * Layout, little endian: kind u8, format u8, reserved u16 (0), stamp i64, origin u64, request u64,
- * then the kind's body. A member that meets a kind or format it does not know stops; it never
- * skips: the trees of the members would differ.
+ * Layout, little endian: kind u8, format u8, length of the user u16 (0 below format 4), stamp i64,
+ * origin u64, request u64, the kind's body, and the user. A member that meets a kind or format it
+ * does not know stops; it never skips: the trees of the members would differ.
  *
  * The format is the feature level that the command needs (cluster/engine/feature_level.h), so that
  * programs that do not know that level stop at it. */
@@ -12,6 +12,7 @@
 #include "data/store/account.h"
 #include "data/store/leases.h"
 #include "data/store/op.h"
+#include "data/store/past_rules.h"
 
 #include <stdint.h>
 
@@ -32,9 +33,11 @@ enum command_kind {
     COMMAND_CLOCK = 12, /* the wall clock was set: how expiration times are shown from now on */
     /* Level 3. */
     COMMAND_LARGE_TXN = 13, /* a transaction that COMMAND_TXN cannot hold */
+    /* Level 4. */
+    COMMAND_HISTORY = 14, /* one past_op; costs one store index */
 };
 
-#define COMMAND_FORMAT      3 /* the newest */
+#define COMMAND_FORMAT      4 /* the newest */
 #define COMMAND_HEAD_BYTES  28
 #define COMMAND_RAISE_MAX   UINT32_MAX
 #define COMMAND_MEMBER_URLS 16 /* URLs of each kind a member may have */
@@ -52,6 +55,7 @@ struct command {
     int64_t stamp_ns; /* the cluster's time, set by the leader when it submits */
     uint64_t origin;  /* member that took the request */
     uint64_t request; /* its number there */
+    struct span user; /* who asked for it, for kept history; needs level 4 unless empty */
     union {
         struct store_op op;           /* STORE */
         uint32_t expire_max;          /* EXPIRE */
@@ -60,6 +64,7 @@ struct command {
         struct account_op account;    /* ACCOUNT */
         struct span txn;              /* TXN, LARGE_TXN: packed */
         struct lease_op lease;        /* LEASE */
+        struct past_op history;       /* HISTORY */
         uint64_t raise_by;            /* RAISE */
         int64_t wall_offset_ns;       /* CLOCK: wall clock minus the cluster's time */
     };

@@ -5,13 +5,10 @@
 #include "data/codec/dump_accounts.h"
 #include "data/codec/dump_head.h"
 #include "data/codec/dump_leases.h"
+#include "data/codec/dump_node.h"
+#include "data/codec/dump_past.h"
 #include "data/store/node.h"
-
-/* A directory on the way to the node written last. */
-struct level {
-    struct read_cursor cursor;
-    size_t path_len;
-};
+#include "data/store/walk.h"
 
 struct dump {
     const struct node *root;
@@ -23,9 +20,8 @@ struct dump {
     struct event_list history;
     struct event_cursor event;                                   /* the next one */
     enum { DUMPING_HEAD, DUMPING_ACCOUNTS, DUMPING_NODES } part; /* nodes, and all behind them */
-    struct buf path; /* of the node written last; empty: the root */
-    struct level *levels;
-    size_t n_levels, cap_levels;
+    struct walk nodes;
+    struct dump_past past;
     struct lines_sums sums;
 };
 
@@ -36,6 +32,8 @@ struct dump *dump_new(const struct dump_head *head, const struct version *v,
 
     CP_ASSERT(head->n_counters <= DUMP_COUNTERS && head->n_members <= DUMP_MEMBERS);
     d->root = version_root(v);
+    walk_begin(&d->nodes, d->root, SPAN("/"));
+    d->past.past = version_past(v);
     d->accounts = version_accounts(v);
     d->head = *head;
     d->head.index = version_index(v);
@@ -66,57 +64,15 @@ void dump_free(struct dump *d)
     mem_free(d->head.removed);
     lease_list_fini(&d->leases);
     event_list_fini(&d->history);
-    mem_free(d->levels);
-    buf_fini(&d->path);
+    walk_fini(&d->nodes);
+    dump_past_fini(&d->past);
     mem_free(d);
 }
 
-static void open_dir(struct dump *d, const struct node *dir)
+static void add_node(struct dump *d, struct buf *b, struct span path, const struct node *n)
 {
-    if (d->n_levels == d->cap_levels) {
-        d->cap_levels = d->cap_levels > 0 ? 2 * d->cap_levels : 4;
-        d->levels = mem_realloc(d->levels, d->cap_levels * sizeof(*d->levels));
-    }
-
-    struct level *l = &d->levels[d->n_levels++];
-
-    l->path_len = d->path.len;
-    read_children(&l->cursor, dir);
-}
-
-/* The node at d->path, and what comes next to it below: its children. */
-static void add_node(struct dump *d, struct buf *b, const struct node *n)
-{
-    bool dir = node_is_dir(n);
-
-    buf_reserve(b, 128 + d->path.len + n->value_len);
-    if (dir)
-        buf_lit(b, "{\"dir");
-    else
-        buf_lit(b, "{\"file");
-    lines_bytes(b, d->path.len > 0 ? buf_as_span(&d->path) : SPAN("/"));
-    buf_lit(b, ",\"c\":");
-    buf_u64(b, n->created);
-    buf_lit(b, ",\"m\":");
-    buf_u64(b, n->modified);
-    if (n->version != 1) {
-        buf_lit(b, ",\"n\":");
-        buf_u64(b, n->version);
-    }
-    if (node_is_timed(n)) {
-        buf_lit(b, ",\"x\":");
-        buf_i64(b, node_expires_ns(n));
-    }
-    if (dir) {
-        buf_lit(b, ",\"t\":");
-        buf_u64(b, node_body(n)->tree);
-        open_dir(d, n);
-    } else {
-        buf_lit(b, ",\"v");
-        lines_bytes(b, node_value(n));
-        d->sums.files++;
-    }
-    buf_lit(b, "}\n");
+    dump_write_node(b, path, n);
+    buf_char(b, '\n');
     d->sums.lines++;
     d->sums.bytes += n->name_len + (uint64_t)n->value_len;
 }
@@ -124,23 +80,12 @@ static void add_node(struct dump *d, struct buf *b, const struct node *n)
 /* The next node; false when there is none. */
 static bool step_node(struct dump *d, struct buf *b)
 {
-    const struct node *n = NULL;
-
-    while (d->n_levels > 0) {
-        struct level *l = &d->levels[d->n_levels - 1];
-
-        d->path.len = l->path_len;
-        n = read_next(&l->cursor);
-        if (n != NULL)
-            break;
-        d->n_levels--;
-    }
+    const struct node *n = walk_next(&d->nodes);
     if (n == NULL)
         return false;
-    buf_char(&d->path, '/');
-    buf_span(&d->path, node_key(n));
     d->sums.dirs += node_is_dir(n);
-    add_node(d, b, n);
+    d->sums.files += !node_is_dir(n);
+    add_node(d, b, buf_as_span(&d->nodes.path), n);
     return true;
 }
 
@@ -200,7 +145,7 @@ static void step_account(struct dump *d, struct buf *b)
         d->sums.lines++;
     } else {
         d->part = DUMPING_NODES;
-        add_node(d, b, d->root);
+        add_node(d, b, SPAN("/"), d->root);
     }
 }
 
@@ -215,7 +160,7 @@ static bool step(struct dump *d, struct buf *b)
         step_account(d, b);
         return true;
     }
-    if (d->n_levels > 0 && step_node(d, b))
+    if (step_node(d, b))
         return true;
     if (d->leases_done < d->leases.n) {
         if (d->leases_done == 0)
@@ -225,6 +170,10 @@ static bool step(struct dump *d, struct buf *b)
         return true;
     }
 
+    if (dump_past_line(&d->past, b)) {
+        d->sums.lines++;
+        return true;
+    }
     const struct event *e;
 
     do

@@ -19,6 +19,7 @@
  *   {"lease":"/l","c":…,"ttl":…,"end":…,"keys":[{"key":"/f","c":…}]}
  *                                   in the order of c, the index that created its key; end: on the
  *                                   lease clock; keys that go with it
+ *   {"rule":"/app",…}               kept history, from feature level 4 on: see dump_past.h
  *   {"event":…,"action":"set","dir":true,"refresh":true,"replaced":true,"path":"…","json":{…}}
  *                                   true ones only; the JSON as it was rendered
  *   {"end":…,"files":…,"dirs":…,"bytes":…,"events":…,"crc32c":"…"}
@@ -29,7 +30,7 @@
  * new format number; older formats are read as well. 1  no "removed", no role none 2  no accounts
  *   3  no clocks, no leases; refresh events. Still written for a cluster below feature level 2: its
  * members may be programs that read nothing newer
- *   4  still written at feature level 2, for the same reason
+ *   4  no kept history. Still written at feature level 2, for the same reason
  */
 #pragma once
 

@@ -284,3 +284,22 @@ bool line_action(struct line *line, enum v2_action *out)
     }
     return line_fault(line, "the name of an action");
 }
+
+bool line_object(struct line *l, struct buf *scratch, struct span *out)
+{
+    if (line_opt(l, "64\":"))
+        return line_base64(l, scratch, out) &&
+               (!lines_is_object(*out) || line_fault(l, "JSON, which is not written as base64"));
+    if (!line_text(l, "\":"))
+        return false;
+    size_t len = (size_t)(l->end - l->at); /* up to the end, but for the line's own brace */
+    buf_clear(scratch);
+    if (len > 0)
+        buf_add(scratch, l->at, len - 1);
+    buf_char(scratch, '\n');
+    *out = buf_as_span(scratch);
+    if (!lines_is_object(*out))
+        return line_fault(l, "an object");
+    l->at = l->end - 1;
+    return true;
+}

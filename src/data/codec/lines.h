@@ -29,6 +29,7 @@ struct lines_sums {
     uint64_t bytes;       /* of names and values */
     uint64_t events;
     uint32_t crc; /* CRC32C of all bytes before it */
+    uint64_t rules, changes; /* of kept history: counted when loading, but not in that line */
 };
 void lines_end(struct buf *b, const struct lines_sums *s);
 
@@ -58,4 +59,6 @@ bool line_hex(struct line *l, unsigned digits, uint64_t *out);
 bool line_string(struct line *l, struct buf *scratch, struct span *out);
 bool line_base64(struct line *l, struct buf *scratch, struct span *out);
 bool line_bytes(struct line *l, struct buf *scratch, struct span *out);
+/* The JSON of an event, which is the last member of its line. OUT has the newline too. */
+bool line_object(struct line *l, struct buf *scratch, struct span *out);
 bool line_fault(struct line *l, const char *want);

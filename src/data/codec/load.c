@@ -5,7 +5,9 @@
 #include "data/codec/dump_accounts.h"
 #include "data/codec/dump_head.h"
 #include "data/codec/dump_leases.h"
-#include "data/codec/load_node.h"
+#include "data/codec/dump_node.h"
+#include "data/codec/load_past.h"
+#include "data/store/leases.h"
 #include "data/store/outline.h"
 
 #include <inttypes.h>
@@ -21,6 +23,7 @@ enum part {
     PART_ROLES,
     PART_NODES,
     PART_LEASES,
+    PART_PAST,
     PART_EVENTS,
     PART_END
 };
@@ -38,6 +41,7 @@ struct load {
     struct accounts *accounts;
     struct lease_table leases; /* check: too, since no two may have the same key */
     uint64_t last_lease;
+    struct load_past *past; /* NULL until the first rule */
     struct load_result got; /* all but the store */
     size_t cap_events;
     unsigned configured;    /* members with a role */
@@ -53,10 +57,7 @@ struct load *load_new(void)
 
 struct load *load_new_check(void)
 {
-    struct load *l = load_new();
-
-    l->check = true;
-    return l;
+    return mem_dup(&(struct load){.check = true}, sizeof(struct load));
 }
 
 void load_result_fini(struct load_result *r)
@@ -79,6 +80,7 @@ void load_free(struct load *l)
     outline_fini(&l->outline);
     accounts_unref(l->accounts);
     lease_table_fini(&l->leases);
+    load_past_free(l->past);
     load_result_fini(&l->got);
     buf_fini(&l->carry);
     buf_fini(&l->path);
@@ -247,26 +249,14 @@ static int read_lease(struct load *l, struct line *line, struct err *e)
                : misread(l, line, start, e);
 }
 
-/* The rendered JSON, newline included. */
-static bool read_json(struct load *l, struct line *line, struct span *out)
+static int read_past(struct load *l, struct line *line, struct err *e)
 {
-    if (line_opt(line, "64\":"))
-        return line_base64(line, &l->bytes, out) &&
-               (!lines_is_object(*out) || line_fault(line, "JSON, which is not written as base64"));
-    if (!line_text(line, "\":"))
-        return false;
-
-    size_t len = (size_t)(line->end - line->at); /* up to the end, but for the line's own brace */
-
-    buf_clear(&l->bytes);
-    if (len > 0)
-        buf_add(&l->bytes, line->at, len - 1);
-    buf_char(&l->bytes, '\n');
-    *out = buf_as_span(&l->bytes);
-    if (!lines_is_object(*out))
-        return line_fault(line, "an object");
-    line->at = line->end - 1;
-    return true;
+    const char *start = line->at;
+    if (l->format < 5 || l->got.head.level < 4)
+        return corrupt(e, "kept history at a feature level that has none");
+    if (l->past == NULL)
+        l->past = load_past_new(l->got.head.index, l->check);
+    return load_past_line(l->past, line, &l->sums) ? 0 : misread(l, line, start, e);
 }
 
 static void keep_event(struct load *l, struct event *event)
@@ -293,7 +283,7 @@ static int read_event(struct load *l, struct line *line, struct err *e)
     head.refresh = ok && l->format < 4 && line_opt(line, ",\"refresh\":true");
     head.replaced = ok && line_opt(line, ",\"replaced\":true");
     ok = ok && line_text(line, ",\"path") && line_bytes(line, &l->path, &path) &&
-         line_text(line, ",\"json") && read_json(l, line, &json) && line_text(line, "}");
+         line_text(line, ",\"json") && line_object(line, &l->bytes, &json) && line_text(line, "}");
     if (!ok)
         return misread(l, line, start, e);
 
@@ -372,6 +362,11 @@ static const struct {
     {{"{\"file", 6}, PART_NODES, true, read_node},
     {{"{\"dir", 5}, PART_NODES, true, read_node},
     {{"{\"lease", 7}, PART_LEASES, true, read_lease},
+    {{"{\"change\":", 10}, PART_PAST, true, read_past},
+    {{"{\"wrote\":", 9}, PART_PAST, true, read_past},
+    {{"{\"was\":", 7}, PART_PAST, true, read_past},
+    {{"{\"rule", 6}, PART_PAST, true, read_past},
+    {{"{\"gap\":", 7}, PART_PAST, true, read_past},
     {{"{\"event\":", 9}, PART_EVENTS, true, read_event},
     {{"{\"member\":", 10}, PART_MEMBERS, true, read_member},
     {{"{\"removed\":", 11}, PART_REMOVED, true, read_removed},
@@ -394,6 +389,8 @@ static int read_line(struct load *l, struct line *line, struct err *e)
             continue;
         if (kinds[i].part < l->part || (kinds[i].part == l->part && !kinds[i].many))
             return corrupt(e, "this kind of line does not stand here");
+        if (l->part == PART_PAST && kinds[i].part > PART_PAST && !load_past_end(l->past, line))
+            return misread(l, line, line->at, e);
         l->part = kinds[i].part;
 
         int rv = kinds[i].read(l, line, e);
@@ -483,6 +480,9 @@ int load_finish(struct load *l, struct load_result *out, struct err *e)
         if (l->got.store != NULL) {
             l->bulk = NULL;
             store_take_leases(l->got.store, &l->leases);
+            store_mark_leased(l->got.store);
+            if (l->past != NULL)
+                load_past_give(l->past, l->got.store);
         }
     }
     if (l->failed == 0 && (l->check ? l->outline.depth == 0 : l->got.store == NULL))

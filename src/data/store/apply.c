@@ -239,6 +239,7 @@ static void run_put(struct store *s, const struct plan *p, struct store_result *
     struct node_spec spec = {
         .name = path_name(p->path),
         .dir = dir,
+        .tied = !fresh && node_is_tied(old),
         .created = fresh ? d->index : old->created,
         .modified = d->index,
         .version = fresh ? 1 : old->version + (old->version < UINT32_MAX),
@@ -254,9 +255,12 @@ static void run_put(struct store *s, const struct plan *p, struct store_result *
         out->has_prev = true;
     }
     struct edit e = {p->path, &spec, old, p->cause_len, refresh};
-    node_view(edit_put(d, &e), &out->node);
+    const struct node *n = edit_put(d, &e);
+    node_view(n, &out->node);
     out->node.modified = d->index;
     out->refresh = refresh;
+    if (d->past != NULL)
+        past_keep_put(s, out, n, old, p->cause_len);
 }
 
 static void run_increment(struct store *s, const struct plan *p, struct store_result *out)
@@ -281,6 +285,8 @@ static void remove_node(struct store *s, struct span path, struct node *n, struc
     out->has_prev = true;
     out->node =
         (struct node_view){.dir = out->prev.dir, .created = n->created, .modified = d->index};
+    if (d->past != NULL)
+        past_keep_removal(s, out);
     edit_remove(d, path, n);
 }
 

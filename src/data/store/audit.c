@@ -1,5 +1,6 @@
 /* audit: store_check, every invariant of the open version and of the memory around it. For tests.
  */
+#include "data/store/past_edit.h"
 #include "data/store/store_priv.h"
 #include "data/store/tree.h"
 
@@ -111,6 +112,9 @@ static void measure(struct audit *a, struct bag_item item)
     case BAG_VERSION:
         a->bytes += sizeof(struct version);
         break;
+    case BAG_BLOCK:
+        a->bytes += ((const struct pool_block *)what)->bytes;
+        break;
     case BAG_PAGE:
         a->bytes += page_size(what);
         break;
@@ -158,7 +162,7 @@ static void check_memory(struct audit *a)
     struct bag_item item;
     while (bag_pop(&a->pending, &item))
         measure(a, item);
-    CP_ASSERT(a->bytes == s->draft.pool.live_bytes);
+    CP_ASSERT(a->bytes + past_edit_audit(s->draft.past) == s->draft.pool.live_bytes);
 }
 
 void store_check(const struct store *s)

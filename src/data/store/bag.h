@@ -12,6 +12,7 @@ enum bag_kind {
     BAG_VERSION, /* a published version's head */
     BAG_TREE,    /* a node with all below it */
     BAG_PAGES,   /* a page with all below it */
+    BAG_BLOCK,   /* begins with a struct pool_block */
 };
 
 struct bag_item {

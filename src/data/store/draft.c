@@ -2,6 +2,21 @@
 
 #include "base/check.h"
 
+void *draft_new_block(struct draft *d, size_t bytes)
+{
+    struct pool_block *block = pool_get(&d->pool, bytes);
+    *block = (struct pool_block){.born = d->index, .bytes = bytes};
+    return block;
+}
+
+void draft_drop_block(struct draft *d, struct pool_block *block)
+{
+    if (draft_private(d, block->born))
+        pool_put(&d->pool, block, block->bytes);
+    else
+        bag_push(&d->dropped, bag_item(block, BAG_BLOCK, d->index));
+}
+
 void draft_drop_page(struct draft *d, struct page *p)
 {
     if (draft_private(d, p->born))

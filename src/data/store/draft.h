@@ -17,6 +17,7 @@ struct draft {
     uint64_t base;                   /* index of the last published version */
     uint64_t index;                  /* of the last change */
     const struct accounts *accounts; /* one reference; may be NULL */
+    struct past *past;               /* may be NULL */
 };
 
 static inline bool draft_private(const struct draft *d, uint64_t born)
@@ -24,6 +25,9 @@ static inline bool draft_private(const struct draft *d, uint64_t born)
     return born > d->base;
 }
 
+/* Returns BYTES of private memory that begin with a struct pool_block. The rest is not set. */
+void *draft_new_block(struct draft *d, size_t bytes);
+void draft_drop_block(struct draft *d, struct pool_block *block);
 void draft_drop_page(struct draft *d, struct page *p);
 /* The block alone, not what is below it. */
 void draft_drop_node(struct draft *d, struct node *n);

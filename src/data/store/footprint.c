@@ -11,6 +11,8 @@
 #define LEASE_BYTES   (POOL_OVERHEAD_BYTES + 2 * sizeof(struct lease *))
 #define ACCOUNT_BYTES (sizeof(struct role) + POOL_OVERHEAD_BYTES + sizeof(struct role *))
 
+#define HEARTBEAT_BYTES_MAX 4096
+
 static uint64_t tree_bytes(const struct node *n)
 {
     if (!node_is_dir(n))
@@ -23,7 +25,8 @@ uint64_t footprint_of_store(const struct store *s)
 {
     const struct draft *d = &s->draft;
     return tree_bytes(d->root) + d->timers.count * TIMER_BYTES + d->pool.place_bytes +
-           s->leases.bytes + s->leases.n * LEASE_BYTES + s->accounts_bytes;
+           s->leases.bytes + s->leases.n * LEASE_BYTES + s->accounts_bytes +
+           (d->past != NULL ? d->past->used : 0);
 }
 
 uint64_t footprint_of_accounts(const struct accounts *a)
@@ -48,6 +51,20 @@ int64_t footprint_of_new_node(const struct store_op *op, size_t missing_from)
     return (int64_t)bytes;
 }
 
+/* What the history grows by when OP replaces OLD, which may be NULL. Heartbeats count as nothing,
+ * so that a full cluster does not end services: the size of their rule bounds them. */
+static int64_t kept_bytes(const struct store *s, const struct store_op *op, const struct node *old)
+{
+    const struct past_rule *rule = past_rule_of(s->draft.past, op->path);
+    if (rule == NULL ||
+        (old != NULL && node_is_temporary(old) && old->value_len <= HEARTBEAT_BYTES_MAX))
+        return 0;
+    uint64_t bytes = op->path.len + PAST_NODE_BYTES + op->value.len;
+    if (old != NULL)
+        bytes += PAST_NODE_BYTES + old->value_len;
+    return rule->used + bytes <= rule->bytes ? (int64_t)bytes : 0; /* a full rule drops as much */
+}
+
 int64_t footprint_of_op(struct store *s, const struct store_op *op)
 {
     struct store_result r;
@@ -60,13 +77,16 @@ int64_t footprint_of_op(struct store *s, const struct store_op *op)
         named.path = r.path; /* a POST has its name now */
         while (r.path.ptr[missing - 1] != '/')
             missing--;
-        return footprint_of_new_node(&named, missing);
+        return footprint_of_new_node(&named, missing) + kept_bytes(s, &named, NULL);
     }
     if (op->verb == OP_DELETE)
-        return -(int64_t)tree_bytes(old);
-    if (op->verb == OP_INCR || (op->flags & OP_REFRESH) != 0 || node_is_dir(old))
+        return past_rule_of(s->draft.past, op->path) != NULL ? 0 : -(int64_t)tree_bytes(old);
+    if ((op->flags & OP_REFRESH) != 0)
         return 0;
-    return footprint_of_new_node(op, op->path.len - old->name_len) - (int64_t)tree_bytes(old);
+    int64_t bytes = kept_bytes(s, op, old);
+    if (op->verb != OP_INCR && !node_is_dir(old))
+        bytes += footprint_of_new_node(op, op->path.len - old->name_len) - (int64_t)tree_bytes(old);
+    return bytes;
 }
 
 uint64_t footprint_of_account_op(const struct store *s, const struct account_op *op)

@@ -12,11 +12,19 @@ uint64_t lease_end_ns(uint32_t ttl_s, uint64_t clock_ns)
 }
 
 /* NULL: nothing stands there. */
-static const struct node *node_at(const struct store *s, struct span path)
+static struct node *node_at(const struct store *s, struct span path)
 {
     struct node *n;
     size_t cause_len;
     return edit_find(s->draft.root, path, &n, &cause_len) == V2_OK ? n : NULL;
+}
+
+/* No reader can see the node yet. */
+static void mark(struct store *s, struct span key, uint64_t created)
+{
+    struct node *n = node_at(s, key);
+    if (n != NULL && n->created == created)
+        n->flags |= NODE_TIED;
 }
 
 static enum v2_code refuse(struct store_result *out, enum v2_code code, struct span cause)
@@ -72,6 +80,7 @@ void store_create_lease(struct store *s, const struct lease_op *op, int64_t now_
         .verb = OP_PUT, .exist = OP_EXIST_NO, .path = op->key, .value = op->value};
     enum v2_code code = store_apply(s, &create, now_ns, out);
     CP_ASSERT(code == V2_OK);
+    mark(s, op->key, out->index);
     lease_table_add(&s->leases, op->key, out->index, op->ttl_s, lease_end_ns(op->ttl_s, clock_ns));
 }
 
@@ -157,6 +166,18 @@ enum v2_code store_judge_binding(struct store *s, struct span key, const struct 
 void store_bind(struct store *s, struct span key, const struct store_result *r)
 {
     struct lease *l = lease_table_find(&s->leases, key);
+    mark(s, r->path, r->node.created);
     lease_unbind(l, r->path);
     lease_bind(&s->leases, l, &(struct lease_bound){.key = r->path, .created = r->node.created});
+}
+
+void store_mark_leased(struct store *s)
+{
+    for (uint32_t i = 0; i < s->leases.n; i++) {
+        const struct lease *l = s->leases.heap[i];
+        struct span rest = buf_as_span(&l->bound);
+        mark(s, lease_key(l), l->created);
+        for (struct lease_bound b; lease_next_bound(&rest, &b);)
+            mark(s, b.key, b.created);
+    }
 }

@@ -54,3 +54,6 @@ enum v2_code store_judge_binding(struct store *s, struct span key, const struct 
                                  unsigned n, struct store_result *out);
 /* Binds the node that R has made. */
 void store_bind(struct store *s, struct span key, const struct store_result *r);
+
+/* Sets NODE_TIED from the leases, in a store that was just loaded and has no readers yet. */
+void store_mark_leased(struct store *s);

@@ -23,20 +23,40 @@ size_t node_size(const struct node *n)
     return node_bytes(n->flags, n->name_len, n->value_len);
 }
 
-struct node *node_new(struct pool *pool, const struct node_spec *spec)
+static uint8_t flags_of(const struct node_spec *spec)
+{
+    return (uint8_t)((spec->dir ? NODE_DIR : 0) | (spec->expires_ns != 0 ? NODE_TIMED : 0) |
+                     (spec->tied ? NODE_TIED : 0));
+}
+
+size_t node_spec_size(const struct node_spec *spec)
+{
+    return node_bytes(flags_of(spec), spec->name.len, spec->value.len);
+}
+
+struct node_spec node_spec_of(const struct node *n)
+{
+    return (struct node_spec){.name = node_key(n),
+                              .value = node_value(n),
+                              .dir = node_is_dir(n),
+                              .tied = node_is_tied(n),
+                              .created = n->created,
+                              .modified = n->modified,
+                              .version = n->version,
+                              .expires_ns = node_expires_ns(n)};
+}
+
+void node_init(struct node *n, const struct node_spec *spec)
 {
     CP_ASSERT(spec->name.len <= UINT16_MAX);
     CP_ASSERT(spec->value.len <= UINT32_MAX);
     CP_ASSERT(!spec->dir || spec->value.len == 0);
-    uint8_t flags =
-        (uint8_t)((spec->dir ? NODE_DIR : 0) | (spec->expires_ns != 0 ? NODE_TIMED : 0));
-    struct node *n = pool_get(pool, node_bytes(flags, spec->name.len, spec->value.len));
     n->created = spec->created;
     n->modified = spec->modified;
     n->value_len = (uint32_t)spec->value.len;
     n->version = spec->version;
     n->name_len = (uint16_t)spec->name.len;
-    n->flags = flags;
+    n->flags = flags_of(spec);
     n->spare = 0;
     if (node_is_timed(n))
         *node_timer(n) = (struct node_timer){.expires_ns = spec->expires_ns};
@@ -47,6 +67,12 @@ struct node *node_new(struct pool *pool, const struct node_spec *spec)
         memcpy(text + spec->name.len, spec->value.ptr, spec->value.len);
     if (spec->dir)
         *node_body(n) = (struct node_body){.born = spec->created};
+}
+
+struct node *node_new(struct pool *pool, const struct node_spec *spec)
+{
+    struct node *n = pool_get(pool, node_spec_size(spec));
+    node_init(n, spec);
     return n;
 }
 

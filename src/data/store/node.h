@@ -20,6 +20,8 @@ struct place;
 enum node_flags {
     NODE_DIR = 1u << 0,
     NODE_TIMED = 1u << 1, /* a struct node_timer stands before the name */
+    NODE_TIED =
+        1u << 2, /* a lease, or bound to one; of a kept copy also: below a temporary directory */
 };
 
 struct node {
@@ -52,7 +54,7 @@ struct node_body {
 /* What a new node is to be. Spans are borrowed. */
 struct node_spec {
     struct span name, value;
-    bool dir;
+    bool dir, tied;
     uint64_t created, modified;
     uint32_t version;
     int64_t expires_ns; /* 0: permanent */
@@ -66,6 +68,16 @@ static inline bool node_is_dir(const struct node *n)
 static inline bool node_is_timed(const struct node *n)
 {
     return (n->flags & NODE_TIMED) != 0;
+}
+
+static inline bool node_is_tied(const struct node *n)
+{
+    return (n->flags & NODE_TIED) != 0;
+}
+
+static inline bool node_is_temporary(const struct node *n)
+{
+    return node_is_timed(n) || node_is_tied(n);
 }
 
 static inline size_t node_name_at(const struct node *n)
@@ -108,6 +120,11 @@ static inline uint64_t node_born(const struct node *n)
 size_t node_size(const struct node *n);
 /* Gives a node; a directory's body is empty but for born, which is CREATED. */
 struct node *node_new(struct pool *pool, const struct node_spec *spec);
+/* The same in node_spec_size bytes of the caller's, aligned to 8. */
+void node_init(struct node *n, const struct node_spec *spec);
+size_t node_spec_size(const struct node_spec *spec);
+/* Borrows from N. */
+struct node_spec node_spec_of(const struct node *n);
 /* Gives a copy of the whole block; a directory's children stay shared. */
 struct node *node_copy(struct pool *pool, const struct node *n);
 /* Frees the block alone. */

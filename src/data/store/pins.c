@@ -11,6 +11,9 @@ __attribute__((weak)) void store_pin_pause(void)
 
 #define ALL_SLOTS (STORE_SLOTS + STORE_LONG_PINS)
 
+/* Of what a compaction drops, a publish frees so much. The rest waits for pins_reclaim. */
+#define BLOCKS_AT_ONCE 16384
+
 /* The pins of one moment. */
 struct held {
     uint64_t pin[ALL_SLOTS];
@@ -58,7 +61,7 @@ void pins_init(struct pins *p, struct draft *d)
     for (unsigned i = 0; i < ALL_SLOTS; i++)
         atomic_init(&p->slot[i].at, PIN_NONE);
     struct version *v = pool_get(&d->pool, sizeof *v);
-    *v = (struct version){d->index, d->root, accounts_ref(d->accounts)};
+    *v = (struct version){d->index, d->root, accounts_ref(d->accounts), d->past};
     d->base = d->index;
     atomic_init(&p->front->begun, d->index);
     atomic_init(&p->front->now, v);
@@ -110,6 +113,8 @@ uint64_t pins_item_born(struct bag_item item)
         return ((const struct page *)what)->born;
     case BAG_VERSION:
         return ((const struct version *)what)->index;
+    case BAG_BLOCK:
+        return ((const struct pool_block *)what)->born;
     case BAG_NODE:
     case BAG_TREE:
         break;
@@ -146,6 +151,9 @@ static void take_apart(struct pins *p, struct draft *d, struct bag_item item)
         break;
     case BAG_PAGE:
         page_free(&d->pool, what);
+        break;
+    case BAG_BLOCK:
+        pool_put(&d->pool, what, ((struct pool_block *)what)->bytes);
         break;
     case BAG_NODE:
         draft_free_node(d, what);
@@ -189,7 +197,7 @@ void pins_publish(struct pins *p, struct draft *d)
         return; /* two versions of one number could not be told apart */
     }
     struct version *v = pool_get(&d->pool, sizeof *v);
-    *v = (struct version){d->index, d->root, accounts_ref(d->accounts)};
+    *v = (struct version){d->index, d->root, accounts_ref(d->accounts), d->past};
     atomic_store(&p->front->begun, v->index);
     atomic_store(&p->front->now, v);
     atomic_store(&p->front->done, v->index);
@@ -200,7 +208,8 @@ void pins_publish(struct pins *p, struct draft *d)
     held_scan(&h, p);
     struct bag_item item;
     while (bag_pop(&d->dropped, &item)) {
-        if (bag_kind(item) == BAG_TREE)
+        if (bag_kind(item) == BAG_TREE ||
+            (bag_kind(item) == BAG_BLOCK && d->dropped.count > BLOCKS_AT_ONCE))
             bag_push(&p->work, item);
         else
             settle(p, d, &h, item);
@@ -245,6 +254,7 @@ void pins_overwrite(struct pins *p, struct draft *d)
     struct version *v = atomic_load(&p->front->now);
     CP_ASSERT(v->index == d->index);
     v->root = d->root;
+    v->past = d->past;
     struct bag_item item;
     while (bag_pop(&d->dropped, &item))
         bag_push(&p->work, item);

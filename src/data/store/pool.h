@@ -13,12 +13,24 @@ struct pool {
     uint64_t place_bytes; /* apart, for places are shared and no walk can count them */
 };
 
-/* Gives N bytes, aligned to 16 (pool_put); never NULL. */
-static inline void *pool_get(struct pool *p, size_t n)
+/* The head of a block that versions share, and that is neither node nor page. */
+struct pool_block {
+    uint64_t born;
+    size_t bytes;
+};
+
+/* Counts BLOCK, N bytes from mem_alloc, as the pool's. Returns it. */
+static inline void *pool_adopt(struct pool *p, void *block, size_t n)
 {
     p->live_bytes += n;
     p->blocks++;
-    return mem_alloc(n);
+    return block;
+}
+
+/* Gives N bytes, aligned to 16 (pool_put); never NULL. */
+static inline void *pool_get(struct pool *p, size_t n)
+{
+    return pool_adopt(p, mem_alloc(n), n);
 }
 
 static inline void pool_put(struct pool *p, void *block, size_t n)

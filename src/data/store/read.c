@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "data/store/edit.h"
+#include "data/store/path.h"
 #include "data/store/tree.h"
 #include "data/store/version.h"
 
@@ -30,6 +31,19 @@ enum v2_code read_find(const struct version *v, struct span path, const struct n
     if (code == V2_OK)
         *out = found;
     return code;
+}
+
+bool read_is_below_temporary(const struct node *root, struct span path)
+{
+    const struct node *dir = root;
+    for (struct span name; path_next(&path, &name) && path.len > 0;) {
+        dir = tree_find(node_body(dir)->kids, name);
+        if (dir == NULL || !node_is_dir(dir))
+            return false;
+        if (node_is_temporary(dir))
+            return true;
+    }
+    return false;
 }
 
 struct span node_name(const struct node *n)

@@ -18,6 +18,9 @@ const struct accounts *version_accounts(const struct version *v);
 enum v2_code read_find(const struct version *v, struct span path, const struct node **out,
                        size_t *cause_len);
 
+/* Whether a directory above PATH has a ttl or is bound to a lease. PATH need not exist. */
+bool read_is_below_temporary(const struct node *root, struct span path);
+
 struct span node_name(const struct node *n);
 void node_view(const struct node *n, struct node_view *out);
 /* The index of the last change to a node, or to anything below it; refreshes do not count. */

@@ -1,4 +1,6 @@
 #include "data/store/footprint.h"
+#include "data/store/past_edit.h"
+#include "data/store/past_rules.h"
 #include "data/store/store_priv.h"
 
 #define PUBLISH_BUDGET 500 /* items freed with each publish: some 50 us */
@@ -17,12 +19,14 @@ void store_free(struct store *s)
     if (s == NULL)
         return;
     draft_bury(&s->draft);
+    past_edit_clear(&s->draft);
     pins_fini(&s->pins, &s->draft);
     timers_fini(&s->draft.timers, &s->draft.pool);
     lease_table_fini(&s->leases);
     accounts_unref(s->draft.accounts);
     CP_ASSERT(s->draft.pool.live_bytes == 0);
     CP_ASSERT(s->draft.pool.place_bytes == 0);
+    buf_fini(&s->keeper.scratch);
     buf_fini(&s->path);
     buf_fini(&s->cause);
     mem_free(s);
@@ -40,6 +44,17 @@ void store_take_leases(struct store *s, struct lease_table *from)
     *from = (struct lease_table){0};
 }
 
+void store_take_past(struct store *s, struct draft *from)
+{
+    CP_ASSERT(s->draft.past == NULL);
+    s->draft.past = from->past;
+    s->draft.pool.live_bytes += from->pool.live_bytes;
+    s->draft.pool.blocks += from->pool.blocks;
+    *from = (struct draft){0};
+    pins_overwrite(&s->pins, &s->draft);
+    past_rules_schedule(s);
+}
+
 bool store_unload(struct store *s)
 {
     struct draft *d = &s->draft;
@@ -51,6 +66,10 @@ bool store_unload(struct store *s)
     d->root = node_new(&d->pool, &(struct node_spec){.dir = true, .version = 1});
     timers_fini(&d->timers, &d->pool);
     d->timers = (struct timers){0};
+    if (d->past != NULL) { /* an empty table stays, so that writes still carry their user */
+        past_edit_clear(d);
+        past_edit_own(d);
+    }
     lease_table_fini(&s->leases);
     pins_overwrite(&s->pins, d);
     s->unloaded = true;
@@ -76,6 +95,9 @@ void store_take_over(struct store *s, struct store *from)
     d->root = f->root;
     timers_fini(&d->timers, &d->pool);
     d->timers = f->timers;
+    past_edit_clear(d);
+    d->past = f->past;
+    past_rules_schedule(s);
     if (same_index)
         pins_overwrite(&s->pins, d);
     else
@@ -178,6 +200,7 @@ void store_stats(const struct store *s, struct store_stats *out)
                         timers_bytes(&s->draft.timers) + s->leases.bytes + s->accounts_bytes +
                         (s->draft.pool.blocks + s->leases.n) * POOL_OVERHEAD_BYTES,
         .data_bytes = footprint_of_store(s),
+        .history_bytes = s->draft.past != NULL ? s->draft.past->used : 0,
         .leases = s->leases.n,
         .dead_items = pins_waiting(&s->pins) + s->draft.dropped.count,
     };

@@ -18,6 +18,7 @@
 
 struct accounts;    /* see account.h */
 struct lease_table; /* see leases.h */
+struct draft;       /* see draft.h */
 struct store;
 struct version; /* see read.h */
 
@@ -44,6 +45,8 @@ bool store_is_unloaded(const struct store *s);
 struct lease_table *store_leases(struct store *s);
 /* Takes all of FROM in place of what S has. */
 void store_take_leases(struct store *s, struct lease_table *from);
+/* Takes the rules of FROM, which holds nothing else. S is fresh from bulk_finish. */
+void store_take_past(struct store *s, struct draft *from);
 
 /* A node as an event shows it. Borrowed from the store, see store_apply. */
 struct node_view {
@@ -128,6 +131,7 @@ struct store_stats {
     uint64_t value_bytes;  /* values and names */
     uint64_t memory_bytes; /* all that the store holds, with the allocator's share */
     uint64_t data_bytes;   /* the part that the open version needs: see footprint.h */
+    uint64_t history_bytes; /* used by all rules of past.h */
     uint64_t leases;
     uint64_t dead_items; /* waiting to be freed */
 };

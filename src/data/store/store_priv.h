@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "data/store/draft.h"
 #include "data/store/lease_table.h"
+#include "data/store/past_keep.h"
 #include "data/store/pins.h"
 #include "data/store/store.h"
 
@@ -11,6 +12,7 @@ struct store {
     struct draft draft;
     struct pins pins;
     struct lease_table leases;
+    struct past_keeper keeper;
     uint64_t accounts_bytes; /* their footprint */
     bool unloaded;           /* see store_unload */
     struct buf path, cause;  /* what the last result shows */

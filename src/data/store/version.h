@@ -10,4 +10,5 @@ struct version {
     uint64_t index;
     struct node *root;
     const struct accounts *accounts; /* one reference; may be NULL */
+    const struct past *_Atomic past; /* may be NULL; atomic for pins_overwrite */
 };

@@ -63,6 +63,9 @@ static const struct command rows[] = {
     /* What a request wants gone stands in its URL: any bytes (auth-name-no-text). */
     {.kind = COMMAND_ACCOUNT, .account = {.verb = ACCOUNT_DELETE_ROLE, .name = S("he\xe3=1")}},
     {.kind = COMMAND_ACCOUNT, .account = {.verb = ACCOUNT_DELETE_USER, .name = S("\xff")}},
+    {.kind = COMMAND_HISTORY,
+     .user = S("ann"),
+     .history = {.verb = PAST_KEEP, .key = S("/"), .age_s = PAST_AGE_S_MAX, .bytes = 1}},
 };
 
 static void check_same_op(const struct store_op *a, const struct store_op *b)
@@ -141,6 +144,12 @@ START_TEST(round_trip)
     case COMMAND_TXN:
     case COMMAND_LARGE_TXN:
         ck_assert_span_eq(got.txn, want->txn, "transaction");
+        break;
+    case COMMAND_HISTORY:
+        ck_assert_span_eq(got.user, want->user, "user");
+        ck_assert_span_eq(got.history.key, want->history.key, "key");
+        ck_assert_uint_eq(got.history.age_s, want->history.age_s);
+        ck_assert_uint_eq(got.history.bytes, want->history.bytes);
         break;
     case COMMAND_RAISE:
         ck_assert_uint_eq(got.raise_by, want->raise_by);
@@ -283,7 +292,7 @@ static const struct {
     int want;
 } patch_rows[] = {
     {"no kind", 0, 0, 0, ERR_VERSION},
-    {"later kind", 0, 0, COMMAND_LARGE_TXN + 1, ERR_VERSION},
+    {"later kind", 0, 0, COMMAND_HISTORY + 1, ERR_VERSION},
     {"kind of level 2 in format 1", 0, 0, COMMAND_RAISE, ERR_VERSION},
     {"last kind", 0, 0, 255, ERR_VERSION},
     {"no format", 0, 1, 0, ERR_VERSION},

@@ -1,4 +1,37 @@
-#include "data/codec/load_node.h"
+#include "data/codec/dump_node.h"
+
+#include "data/store/node.h"
+
+void dump_write_node(struct buf *b, struct span path, const struct node *n)
+{
+    bool dir = node_is_dir(n);
+    buf_reserve(b, 128 + path.len + n->value_len);
+    if (dir)
+        buf_lit(b, "{\"dir");
+    else
+        buf_lit(b, "{\"file");
+    lines_bytes(b, path);
+    buf_lit(b, ",\"c\":");
+    buf_u64(b, n->created);
+    buf_lit(b, ",\"m\":");
+    buf_u64(b, n->modified);
+    if (n->version != 1) {
+        buf_lit(b, ",\"n\":");
+        buf_u64(b, n->version);
+    }
+    if (node_is_timed(n)) {
+        buf_lit(b, ",\"x\":");
+        buf_i64(b, node_expires_ns(n));
+    }
+    if (dir) {
+        buf_lit(b, ",\"t\":");
+        buf_u64(b, node_body(n)->tree);
+    } else {
+        buf_lit(b, ",\"v");
+        lines_bytes(b, node_value(n));
+    }
+    buf_char(b, '}');
+}
 
 /* A node's numbers, behind its path. */
 static bool read_numbers(struct line *line, struct bulk_node *n)

@@ -1,9 +1,13 @@
-/* load_node: the line of a node in a snapshot. For load.c. */
+/* dump_node: a node in a snapshot, both ways. */
 #pragma once
 
 #include "data/codec/lines.h"
 #include "data/store/bulk.h"
 
+struct node;
+
+/* Appends the object, without a newline. */
+void dump_write_node(struct buf *b, struct span path, const struct node *n);
 /* The spans of OUT borrow from the line, or from PATH and VALUE, which are written anew. False with
  * L->want set. */
 bool load_node(struct line *l, struct buf *path, struct buf *value, struct bulk_node *out);

@@ -1,0 +1,75 @@
+#include "data/codec/dump_past.h"
+
+#include "data/codec/dump_node.h"
+
+#include <inttypes.h>
+
+static void write_rule(struct buf *b, const struct past_rule *rule)
+{
+    buf_lit(b, "{\"rule");
+    lines_bytes(b, past_rule_key(rule));
+    buf_printf(b,
+               ",\"age\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"oldest\":%" PRIu64 ",\"time\":%" PRId64
+               "}\n",
+               rule->age_s, rule->bytes, rule->oldest, rule->oldest_ns);
+}
+
+static void write_change(struct buf *b, const struct past_change *c)
+{
+    buf_printf(b,
+               "{\"change\":%" PRIu64 ",\"txn\":%" PRIu64 ",\"last\":%" PRIu64 ",\"stamp\":%" PRId64
+               ",\"time\":%" PRId64 ",\"top\":%" PRIu32 ",\"action\":\"%s\",\"key",
+               c->index, c->txn_first, c->txn_last, c->stamp_ns, c->wall_ns, c->top_len,
+               v2_action_name((enum v2_action)c->action));
+    lines_bytes(b, past_change_path(c));
+    buf_lit(b, ",\"by");
+    lines_bytes(b, past_change_user(c));
+    buf_lit(b, "}\n");
+}
+
+static void write_gap(struct buf *b, const struct past_gap *gap)
+{
+    buf_printf(
+        b, "{\"gap\":%" PRIu64 ",\"to\":%" PRIu64 ",\"time\":%" PRId64 ",\"until\":%" PRId64 "}\n",
+        gap->from, gap->to, gap->from_ns, gap->to_ns);
+}
+
+static bool write_next_node(struct dump_past *d, struct buf *b)
+{
+    const struct node *n = d->written != NULL ? d->written : past_copies_next(&d->copies);
+    if (n == NULL)
+        return false;
+    buf_span(b, d->written != NULL ? SPAN("{\"wrote\":") : SPAN("{\"was\":"));
+    dump_write_node(b, buf_as_span(&d->copies.path), n);
+    buf_span(b, node_is_tied(n) ? SPAN(",\"tied\":true}\n") : SPAN("}\n"));
+    d->written = NULL;
+    return true;
+}
+
+bool dump_past_line(struct dump_past *d, struct buf *b)
+{
+    if (d->past == NULL)
+        return false;
+    if (write_next_node(d, b))
+        return true;
+    const struct past_rule *rule = d->rules_done > 0 ? d->past->rules[d->rules_done - 1] : NULL;
+    if (rule != NULL && d->changes_done < rule->n_changes) {
+        const struct past_change *c = rule->changes[d->changes_done++];
+        write_change(b, c);
+        d->written = past_change_written(c);
+        past_copies_begin(&d->copies, c);
+    } else if (d->rules_done < d->past->n_rules) {
+        write_rule(b, d->past->rules[d->rules_done++]);
+        d->changes_done = 0;
+    } else if (d->gaps_done < d->past->n_gaps) {
+        write_gap(b, &d->past->gaps[d->gaps_done++]);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+void dump_past_fini(struct dump_past *d)
+{
+    buf_fini(&d->copies.path);
+}

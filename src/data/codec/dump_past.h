@@ -1,0 +1,26 @@
+/* dump_past: writes the lines of a snapshot that hold kept history. load_past.h reads them.
+ *
+ *   {"rule":"/app","age":…,"bytes":…,"oldest":…,"time":…}
+ *       in path order, each followed by its changes; time: the oldest readable wall time
+ *   {"change":…,"txn":…,"last":…,"stamp":…,"time":…,"top":…,"action":"set","key":"…","by":"…"}
+ *       the fields of struct past_change; oldest first, each followed by its nodes
+ *   {"wrote":{"file":…}}             unless it is a removal
+ *   {"was":{"file":…},"tied":true}   each node that it replaced or removed; tied only if true
+ *   {"gap":…,"to":…,"time":…,"until":…}
+ *       after all rules: the fields of struct past_gap */
+#pragma once
+
+#include "data/store/past.h"
+
+/* Starts zeroed but for `past`, which may be NULL. */
+struct dump_past {
+    const struct past *past;
+    unsigned rules_done, gaps_done;
+    size_t changes_done;        /* of the last rule */
+    const struct node *written; /* of the last change, if its line is next */
+    struct past_copies copies;
+};
+
+/* Appends one line. Returns false if none is left. */
+bool dump_past_line(struct dump_past *d, struct buf *b);
+void dump_past_fini(struct dump_past *d);

@@ -1,0 +1,233 @@
+#include "data/codec/load_past.h"
+
+#include "base/proto/limits.h"
+#include "data/codec/dump_node.h"
+#include "data/store/past_edit.h"
+#include "data/store/path.h"
+
+struct load_past {
+    struct draft draft; /* holds nothing but the rules */
+    bool check_only;
+    const struct past_rule *rule;        /* the last one; NULL once gaps have begun */
+    uint64_t used;                       /* by its changes */
+    uint64_t index, txn_first, txn_last; /* of its last change */
+
+    struct buf change; /* being built; empty if there is none */
+    uint64_t n_nodes;
+    struct buf last_path; /* of its last node */
+    bool last_is_dir;
+
+    struct buf path, bytes; /* strings of the current line */
+};
+
+struct load_past *load_past_new(uint64_t index, bool check_only)
+{
+    struct load_past *p = mem_zalloc(sizeof *p);
+    p->draft.index = index;
+    p->check_only = check_only;
+    return p;
+}
+
+void load_past_free(struct load_past *p)
+{
+    if (p == NULL)
+        return;
+    past_edit_clear(&p->draft);
+    buf_fini(&p->change);
+    buf_fini(&p->last_path);
+    buf_fini(&p->path);
+    buf_fini(&p->bytes);
+    mem_free(p);
+}
+
+void load_past_give(struct load_past *p, struct store *s)
+{
+    store_take_past(s, &p->draft);
+}
+
+static bool read_u64(struct line *l, const char *name, uint64_t *out)
+{
+    return line_text(l, name) && line_u64(l, out);
+}
+
+static bool read_time(struct line *l, const char *name, int64_t *out)
+{
+    return line_text(l, name) && line_i64(l, out);
+}
+
+/* Not path_is_clean: a POST can make a key that is longer than a request may name. */
+static bool is_key(struct span path)
+{
+    if (path.len < 2 || path.ptr[0] != '/' || path.ptr[path.len - 1] == '/')
+        return false;
+    for (struct span name; path_next(&path, &name);)
+        if (name.len == 0 || name.len > UINT16_MAX)
+            return false;
+    return true;
+}
+
+static bool read_rule(struct load_past *p, struct line *l)
+{
+    struct span key;
+    uint64_t age_s, bytes, oldest;
+    int64_t oldest_ns;
+    if (!line_bytes(l, &p->path, &key) || !read_u64(l, ",\"age\":", &age_s) ||
+        !read_u64(l, ",\"bytes\":", &bytes) || !read_u64(l, ",\"oldest\":", &oldest) ||
+        !read_time(l, ",\"time\":", &oldest_ns))
+        return false;
+    const struct past *past = p->draft.past;
+    unsigned at;
+    if (!path_is_clean(key) || past_rules_near(past, key, &at) > 0 ||
+        (past != NULL && (at < past->n_rules || past->n_gaps > 0)))
+        return line_fault(l, "a rule in path order, and not below another");
+    if (at == PAST_RULES_MAX || age_s == 0 || age_s > PAST_AGE_S_MAX || bytes == 0 ||
+        bytes > PAST_BYTES_MAX || oldest == 0 || oldest > p->draft.index)
+        return line_fault(l, "a rule within the limits");
+
+    struct past_rule *rule = past_edit_add_rule(&p->draft, at, key);
+    rule->age_s = age_s;
+    rule->bytes = bytes;
+    rule->oldest = oldest;
+    rule->oldest_ns = oldest_ns;
+    p->rule = rule;
+    p->used = 0;
+    p->index = p->txn_first = p->txn_last = oldest;
+    return line_text(l, "}");
+}
+
+static bool is_in_order(const struct load_past *p, const struct past_change *c)
+{
+    bool same_txn = c->txn_first == p->txn_first && c->txn_last == p->txn_last;
+    return (same_txn || c->txn_first > p->txn_last) && c->index > p->index &&
+           c->txn_first <= c->index && c->index <= c->txn_last && c->txn_last <= p->draft.index;
+}
+
+static bool is_within_rule(const struct past_rule *rule, struct span path, uint64_t top_len)
+{
+    struct span top = span_make(path.ptr, top_len);
+    return rule != NULL && is_key(path) && top_len > 1 && top_len <= path.len &&
+           path_within(path, top) && path_within(top, past_rule_key(rule));
+}
+
+static bool read_change(struct load_past *p, struct line *l)
+{
+    struct past_change c = {0};
+    enum v2_action action;
+    struct span path, user;
+    uint64_t top_len;
+    if (!read_u64(l, "{\"change\":", &c.index) || !read_u64(l, ",\"txn\":", &c.txn_first) ||
+        !read_u64(l, ",\"last\":", &c.txn_last) || !read_time(l, ",\"stamp\":", &c.stamp_ns) ||
+        !read_time(l, ",\"time\":", &c.wall_ns) || !read_u64(l, ",\"top\":", &top_len) ||
+        !line_text(l, ",\"action\":\"") || !line_action(l, &action) || !line_text(l, ",\"key") ||
+        !line_bytes(l, &p->path, &path) || !line_text(l, ",\"by") ||
+        !line_bytes(l, &p->bytes, &user))
+        return false;
+    if (action == V2_GET || user.len > LIMIT_ACCOUNT_NAME ||
+        !is_within_rule(p->rule, path, top_len))
+        return line_fault(l, "a change of a key within the last rule");
+    if (!is_in_order(p, &c))
+        return line_fault(l, "a change in the order of indexes");
+
+    c.action = (uint8_t)action;
+    c.top_len = (uint32_t)top_len;
+    past_change_begin(&p->change, &c, path, user);
+    p->index = c.index;
+    p->txn_first = c.txn_first;
+    p->txn_last = c.txn_last;
+    p->n_nodes = 0;
+    return line_text(l, "}");
+}
+
+/* Whether a node at PATH can be the next one of the change C. */
+static bool is_next_node(const struct load_past *p, const struct past_change *c, struct span path,
+                         bool written)
+{
+    uint64_t n_written = past_change_removes(c) ? 0 : 1;
+    if (written != (p->n_nodes < n_written) || (!written && c->top_len != c->path_len))
+        return false;
+    if (p->n_nodes <= n_written)
+        return span_eq(path, past_change_path(c));
+    if (!past_change_removes(c) || !is_key(path) || !path_below(path, past_change_path(c)))
+        return false;
+    struct span last = buf_as_span(&p->last_path);
+    return path_cmp(last, path) < 0 &&
+           path_within(p->last_is_dir ? last : path_parent(last), path_parent(path));
+}
+
+static bool read_node(struct load_past *p, struct line *l, bool written)
+{
+    struct bulk_node n;
+    if (!load_node(l, &p->path, &p->bytes, &n))
+        return false;
+    const struct past_change *c = (const void *)p->change.ptr;
+    if (p->change.len == 0 || !is_next_node(p, c, n.path, written))
+        return line_fault(l, "the next node of a change");
+    if (n.created > n.modified || n.modified > c->index || n.version == 0 || n.tree != 0)
+        return line_fault(l, "a node with indexes up to that of its change");
+
+    const struct node_spec spec = {.name = path_name(n.path),
+                                   .value = n.value,
+                                   .dir = n.dir,
+                                   .tied = line_opt(l, ",\"tied\":true"),
+                                   .created = n.created,
+                                   .modified = n.modified,
+                                   .version = n.version,
+                                   .expires_ns = n.expires_ns};
+    size_t len = p->change.len;
+    past_change_add(&p->change, n.path.len, &spec);
+    if (p->check_only)
+        p->change.len = len;
+    p->n_nodes++;
+    p->last_is_dir = n.dir;
+    buf_clear(&p->last_path);
+    buf_span(&p->last_path, n.path);
+    return line_text(l, "}");
+}
+
+static bool read_gap(struct load_past *p, struct line *l)
+{
+    const struct past *past = p->draft.past;
+    struct past_gap gap;
+    if (!line_u64(l, &gap.from) || !read_u64(l, ",\"to\":", &gap.to) ||
+        !read_time(l, ",\"time\":", &gap.from_ns) || !read_time(l, ",\"until\":", &gap.to_ns))
+        return false;
+    if (past == NULL || gap.from >= gap.to || gap.to > p->draft.index ||
+        (past->n_gaps > 0 && gap.from < past->gaps[past->n_gaps - 1].to))
+        return line_fault(l, "a gap after the rules, in the order of indexes");
+    past_edit_add_gap(&p->draft, &gap);
+    p->rule = NULL;
+    return line_text(l, "}");
+}
+
+/* Completes the change that is being built, if any. */
+bool load_past_end(struct load_past *p, struct line *l)
+{
+    if (p->change.len == 0)
+        return true;
+    if (p->n_nodes == 0)
+        return line_fault(l, "a node of the last change");
+    struct past_change *c = past_change_finish(&p->change, &p->draft.pool);
+    p->used += c->size;
+    if (p->check_only)
+        draft_drop_block(&p->draft, &c->block);
+    else
+        past_edit_append(&p->draft, p->draft.past->n_rules - 1, c);
+    return p->used <= p->rule->bytes || line_fault(l, "no more changes than their rule allows");
+}
+
+bool load_past_line(struct load_past *p, struct line *l, struct lines_sums *sums)
+{
+    bool written = line_opt(l, "{\"wrote\":");
+    if (written || line_opt(l, "{\"was\":"))
+        return read_node(p, l, written);
+    if (!load_past_end(p, l))
+        return false;
+    if (line_opt(l, "{\"gap\":"))
+        return read_gap(p, l);
+    if (line_opt(l, "{\"rule")) {
+        sums->rules++;
+        return read_rule(p, l);
+    }
+    sums->changes++;
+    return read_change(p, l);
+}

@@ -1,0 +1,20 @@
+/* load_past: reads the lines of dump_past.h, and refuses what no store could have kept. For load.c.
+ */
+#pragma once
+
+#include "data/codec/lines.h"
+#include "data/store/store.h"
+
+struct load_past;
+
+/* INDEX is the snapshot's. With CHECK_ONLY, changes take no memory. */
+struct load_past *load_past_new(uint64_t index, bool check_only);
+/* NULL is fine. */
+void load_past_free(struct load_past *p);
+
+/* These return false with L->want set. Call the second at the first line of another kind. */
+bool load_past_line(struct load_past *p, struct line *l, struct lines_sums *sums);
+bool load_past_end(struct load_past *p, struct line *l);
+
+/* Moves the rules to S, which is fresh from bulk_finish. */
+void load_past_give(struct load_past *p, struct store *s);

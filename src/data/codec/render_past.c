@@ -1,0 +1,93 @@
+#include "data/codec/render_past.h"
+
+#include "base/json/jsonw.h"
+#include "data/codec/render_priv.h"
+#include "data/store/past_list.h"
+#include "data/store/path.h"
+
+#include <inttypes.h>
+
+void render_past_rule(struct buf *b, const struct past_rule *rule, bool with_used)
+{
+    buf_lit(b, "{\"key\":");
+    jsonw_str(b, past_rule_key(rule));
+    buf_printf(b, ",\"age\":%" PRIu64 ",\"bytes\":%" PRIu64, rule->age_s, rule->bytes);
+    if (with_used)
+        buf_printf(b, ",\"used\":%" PRIu64, rule->used);
+    buf_printf(b, ",\"oldest\":%" PRIu64 "}", rule->oldest);
+}
+
+/* The nodes look as they did in the event. */
+static void add_nodes(struct buf *b, const struct past_item *item, bool values)
+{
+    const struct past_change *c = item->change;
+    const struct render_time time = {c->stamp_ns,
+                                     (int64_t)((uint64_t)c->wall_ns - (uint64_t)c->stamp_ns)};
+    bool removes = past_change_removes(c);
+    struct node_view view;
+    node_view(removes ? item->replaced : past_change_written(c), &view);
+    if (removes)
+        view.expires_ns = 0;
+    buf_lit(b, ",\"node\":");
+    render_node_head(b, item->path, &view, values && !removes, time);
+    render_node_tail(b, c->index, view.created);
+    if (item->replaced == NULL)
+        return;
+    node_view(item->replaced, &view);
+    buf_lit(b, ",\"prevNode\":");
+    render_node_head(b, item->path, &view, values, time);
+    render_node_tail(b, view.modified, view.created);
+}
+
+static void add_change(struct buf *b, const struct past_item *item,
+                       const struct render_past_scope *scope)
+{
+    const struct past_change *c = item->change;
+    buf_printf(b, "{\"action\":\"%s\"", v2_action_name((enum v2_action)c->action));
+    add_nodes(b, item, !scope->keys);
+    buf_lit(b, ",\"time\":");
+    jsonw_time(b, c->wall_ns);
+    if (scope->users && c->user_len > 0) {
+        buf_lit(b, ",\"user\":");
+        jsonw_str(b, past_change_user(c));
+    }
+    buf_printf(b, ",\"txn\":%" PRIu64, c->txn_first);
+    if (past_change_removes(c) && node_is_dir(item->replaced))
+        buf_printf(b, ",\"count\":%" PRIu64, item->files);
+    buf_char(b, '}');
+}
+
+static bool is_hidden_below(struct span path, struct span key)
+{
+    struct span rest = span_from(path, key.len), name;
+    while (path_next(&rest, &name))
+        if (path_hidden(name))
+            return true;
+    return false;
+}
+
+bool render_past_changes(struct buf *b, const struct version *v, struct span key,
+                         const struct render_past_scope *scope)
+{
+    struct past_list list;
+    struct past_item item;
+    size_t start = b->len;
+    uint64_t n = 0, last_index = 0;
+    bool more;
+    past_list_begin(&list, version_past(v), key, scope->before);
+    buf_char(b, '[');
+    while ((more = past_list_next(&list, &item))) {
+        if (!scope->hidden && is_hidden_below(item.path, key))
+            continue;
+        bool full = n >= scope->limit || (n > 0 && b->len - start >= scope->bytes_max);
+        if (full && item.change->index != last_index)
+            break;
+        if (n++ > 0)
+            buf_char(b, ',');
+        add_change(b, &item, scope);
+        last_index = item.change->index;
+    }
+    buf_char(b, ']');
+    past_list_fini(&list);
+    return more;
+}

@@ -1,0 +1,21 @@
+/* render_past: rules and kept changes as the JSON of /v2/history. */
+#pragma once
+
+#include "data/store/past.h"
+
+/* Appends {"key":…,"age":…,"bytes":…,"used":…,"oldest":…}. */
+void render_past_rule(struct buf *b, const struct past_rule *rule, bool with_used);
+
+struct render_past_scope {
+    uint64_t before;  /* only changes with a lower index; UINT64_MAX: all */
+    uint64_t limit;   /* the list ends after so many changes, */
+    size_t bytes_max; /* or after the change that makes it this long */
+    bool hidden;      /* also names below the key that begin with _ */
+    bool keys;        /* no values */
+    bool users;
+};
+
+/* Appends the JSON list of the changes at or below KEY, newest first. Returns true if there are
+ * older ones. The list never ends between two changes with one index, so paging loses none. */
+bool render_past_changes(struct buf *b, const struct version *v, struct span key,
+                         const struct render_past_scope *scope);

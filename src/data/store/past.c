@@ -1,0 +1,145 @@
+#include "data/store/past.h"
+
+#include "data/store/past_list.h"
+#include "data/store/path.h"
+#include "data/store/version.h"
+
+#include <inttypes.h>
+
+const struct past *version_past(const struct version *v)
+{
+    return v->past;
+}
+
+unsigned past_rules_near(const struct past *past, struct span key, unsigned *first)
+{
+    unsigned n = past != NULL ? past->n_rules : 0;
+    unsigned low = 0, high = n;
+    while (low < high) {
+        unsigned middle = low + (high - low) / 2;
+        if (path_cmp(past_rule_key(past->rules[middle]), key) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low > 0 && path_within(key, past_rule_key(past->rules[low - 1]))) {
+        *first = low - 1;
+        return 1;
+    }
+    while (high < n && path_below(past_rule_key(past->rules[high]), key))
+        high++;
+    *first = low;
+    return high - low;
+}
+
+const struct past_rule *past_rule_of(const struct past *past, struct span key)
+{
+    unsigned at;
+    if (past_rules_near(past, key, &at) == 0 || past->rules[at]->key_len > key.len)
+        return NULL;
+    return past->rules[at];
+}
+
+size_t past_changes_until(const struct past_rule *rule, uint64_t index)
+{
+    size_t low = 0, high = rule->n_changes;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (rule->changes[middle]->txn_last <= index)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+uint64_t past_whole_index(const struct past_rule *rule, uint64_t index)
+{
+    size_t next = past_changes_until(rule, index);
+    if (next < rule->n_changes && rule->changes[next]->txn_first <= index)
+        return rule->changes[next]->txn_first - 1;
+    return index;
+}
+
+const struct past_gap *past_gap_at(const struct past *past, uint64_t index)
+{
+    for (unsigned i = 0; i < past->n_gaps; i++)
+        if (past->gaps[i].from < index && index < past->gaps[i].to)
+            return &past->gaps[i];
+    return NULL;
+}
+
+static enum v2_code refuse_too_old(const struct past_rule *rule, struct buf *cause)
+{
+    buf_lit(cause, "the history of ");
+    buf_span(cause, past_rule_key(rule));
+    buf_printf(cause, " begins at index %" PRIu64, rule->oldest);
+    return V2_EVENT_INDEX_CLEARED;
+}
+
+static enum v2_code refuse_gap(const struct past_gap *gap, struct buf *cause)
+{
+    buf_printf(cause,
+               "the data was restored: nothing is known between index %" PRIu64 " and %" PRIu64,
+               gap->from, gap->to);
+    return V2_EVENT_INDEX_CLEARED;
+}
+
+static enum v2_code resolve_time(const struct version *v, const struct past_rule *rule,
+                                 int64_t wall_ns, uint64_t *index, struct buf *cause)
+{
+    const struct past *past = v->past;
+    if (wall_ns < rule->oldest_ns)
+        return refuse_too_old(rule, cause);
+    for (unsigned i = 0; i < past->n_gaps; i++)
+        if (past->gaps[i].from_ns < wall_ns && wall_ns < past->gaps[i].to_ns)
+            return refuse_gap(&past->gaps[i], cause);
+    /* No binary search: the wall clock may have been set back. */
+    size_t next = 0;
+    while (next < rule->n_changes && rule->changes[next]->wall_ns <= wall_ns)
+        next++;
+    *index = next < rule->n_changes ? rule->changes[next]->txn_first - 1 : v->index;
+    return V2_OK;
+}
+
+static enum v2_code resolve_newest(const struct past *past, struct span key, uint64_t *index,
+                                   struct buf *cause)
+{
+    struct past_list list;
+    struct past_item newest;
+    past_list_begin(&list, past, key, UINT64_MAX);
+    bool found = past_list_next(&list, &newest);
+    past_list_fini(&list);
+    if (!found) {
+        buf_lit(cause, "nothing to undo: the history has no change of ");
+        buf_span(cause, key);
+        return V2_EVENT_INDEX_CLEARED;
+    }
+    *index = newest.change->txn_first - 1;
+    return V2_OK;
+}
+
+enum v2_code past_resolve(const struct version *v, struct span key, const struct past_when *when,
+                          uint64_t *index, struct buf *cause)
+{
+    const struct past_rule *rule = past_rule_of(v->past, key);
+    if (rule == NULL) {
+        buf_span(cause, key);
+        buf_lit(
+            cause,
+            ": to keep it from now on, use `copse history --keep 30d DIR` or PUT /v2/history/DIR");
+        return V2_NO_HISTORY;
+    }
+    if (when->kind == PAST_AT_TIME)
+        return resolve_time(v, rule, when->wall_ns, index, cause);
+    if (when->kind == PAST_BEFORE_NEWEST)
+        return resolve_newest(v->past, key, index, cause);
+    CP_ASSERT(when->index <= v->index);
+    if (when->index < rule->oldest)
+        return refuse_too_old(rule, cause);
+    const struct past_gap *gap = past_gap_at(v->past, when->index);
+    if (gap != NULL)
+        return refuse_gap(gap, cause);
+    *index = past_whole_index(rule, when->index);
+    return V2_OK;
+}

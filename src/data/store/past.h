@@ -1,0 +1,83 @@
+/* past: the history that directories keep, as readers see it. (The events for watchers are another
+ * thing: data/watch/history.h.)
+ *
+ *   version ─► past ─► rules, by path ─► changes, oldest first ─► copies of what each replaced
+ *
+ * All of it is immutable once published, and the pin of the version keeps it, like the tree.
+ * past_rules.h and past_keep.h write it. past_tree.h undoes changes to show an earlier state,
+ * past_list.h lists them, and rollback.h plans the way back. Any thread that holds the pin. */
+#pragma once
+
+#include "base/buf.h"
+#include "data/store/past_change.h"
+
+#define PAST_RULES_MAX     1000
+#define PAST_AGE_S_DEFAULT (UINT64_C(30) * 86400)
+#define PAST_AGE_S_MAX     (UINT64_C(36500) * 86400)
+#define PAST_BYTES_DEFAULT (UINT64_C(64) << 20)
+#define PAST_BYTES_MAX     (UINT64_C(1) << 40)
+
+struct past_rule {
+    struct pool_block block;
+    uint64_t age_s, bytes; /* the limits */
+    uint64_t used;         /* of `bytes` */
+    uint64_t oldest;       /* every state from this index on can be read */
+    int64_t oldest_ns;     /* and from this wall time on */
+    struct past_change **changes;
+    size_t n_changes;
+    struct past_slots *slots; /* writer only: the array that `changes` points into */
+    uint32_t key_len;
+    char key[];
+};
+
+/* What a restore has jumped over. Nothing is known about the indexes and wall times in between. */
+struct past_gap {
+    uint64_t from, to;
+    int64_t from_ns, to_ns; /* to_ns is PAST_GAP_OPEN until the restored cluster has run */
+};
+#define PAST_GAP_OPEN INT64_MAX
+
+/* NULL stands for a past without rules. */
+struct past {
+    struct pool_block block;
+    uint64_t used; /* by all rules */
+    unsigned n_rules, n_gaps;
+    struct past_rule **rules; /* in the order of path_cmp; none is below another */
+    struct past_gap gaps[];
+};
+
+static inline struct span past_rule_key(const struct past_rule *rule)
+{
+    return span_make(rule->key, rule->key_len);
+}
+
+/* NULL if no directory keeps its history. Otherwise commands should carry their user. */
+const struct past *version_past(const struct version *v);
+
+/* Counts the rules at, above or below KEY. They begin at past->rules[*FIRST]. Without any, *FIRST
+ * is where a rule for KEY belongs. */
+unsigned past_rules_near(const struct past *past, struct span key, unsigned *first);
+/* The rule at or above KEY, or NULL. */
+const struct past_rule *past_rule_of(const struct past *past, struct span key);
+/* Counts the changes of RULE whose transactions were complete at INDEX. */
+size_t past_changes_until(const struct past_rule *rule, uint64_t index);
+/* INDEX, or the index before the transaction that it lies inside. */
+uint64_t past_whole_index(const struct past_rule *rule, uint64_t index);
+
+/* The gap that INDEX lies in, or NULL. */
+const struct past_gap *past_gap_at(const struct past *past, uint64_t index);
+
+struct past_when {
+    enum {
+        PAST_AT_INDEX,
+        PAST_AT_TIME,
+        PAST_BEFORE_NEWEST, /* before the newest write or transaction at or below the key */
+    } kind;
+    uint64_t index;  /* at most that of the version: wait for a later one first */
+    int64_t wall_ns; /* since 1970 */
+};
+
+/* Finds the index that WHEN means for KEY. Returns V2_OK, or V2_NO_HISTORY or
+ * V2_EVENT_INDEX_CLEARED with a text for the client appended to CAUSE. */
+enum v2_code past_resolve(const struct version *v, struct span key, const struct past_when *when,
+                          uint64_t *index, struct buf *cause);

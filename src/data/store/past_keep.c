@@ -1,0 +1,139 @@
+#include "data/store/past_keep.h"
+
+#include "data/store/edit.h"
+#include "data/store/past_edit.h"
+#include "data/store/past_rules.h"
+#include "data/store/read.h"
+#include "data/store/store_priv.h"
+#include "data/store/walk.h"
+
+void past_keep_begin(struct store *s, const struct past_entry *entry)
+{
+    s->keeper.entry = *entry;
+    s->keeper.first_index = s->draft.index + 1;
+    s->keeper.from_rule = PAST_RULES_MAX;
+    s->keeper.to_rule = 0;
+}
+
+const struct past_rule *past_keep_end(struct store *s)
+{
+    struct draft *d = &s->draft;
+    const struct past_rule *emptied = NULL;
+    for (unsigned at = s->keeper.from_rule; at < s->keeper.to_rule; at++) {
+        const struct past_rule *rule = d->past->rules[at];
+        size_t i = rule->n_changes;
+        while (i > 0 && rule->changes[i - 1]->index >= s->keeper.first_index)
+            rule->changes[--i]->txn_last = d->index;
+        if (i == rule->n_changes)
+            continue;
+        rule = past_rules_fit(s, at);
+        if (rule->n_changes == 0)
+            emptied = rule;
+    }
+    return emptied;
+}
+
+static void begin_change(struct store *s, enum v2_action action, struct span path, size_t top_len)
+{
+    struct past_keeper *k = &s->keeper;
+    const struct past_change head = {.stamp_ns = k->entry.stamp_ns,
+                                     .wall_ns = k->entry.wall_ns,
+                                     .index = s->draft.index,
+                                     .txn_first = k->first_index,
+                                     .top_len = (uint32_t)top_len,
+                                     .action = (uint8_t)action};
+    past_change_begin(&k->scratch, &head, path, k->entry.user);
+}
+
+static void add_copy(struct store *s, size_t path_len, const struct node *n, bool tied)
+{
+    struct node_spec spec = node_spec_of(n);
+    spec.tied = spec.tied || tied;
+    past_change_add(&s->keeper.scratch, path_len, &spec);
+}
+
+/* Directories above a rule have no history. So the copy has to tell a rollback if one of them was
+ * temporary. */
+static void add_replaced(struct store *s, const struct past_rule *rule, size_t path_len,
+                         const struct node *n)
+{
+    add_copy(s, path_len, n, read_is_below_temporary(s->draft.root, past_rule_key(rule)));
+}
+
+static void append(struct store *s, unsigned at, struct past_change *c)
+{
+    past_edit_append(&s->draft, at, c);
+    if (s->keeper.from_rule > at)
+        s->keeper.from_rule = at;
+    if (s->keeper.to_rule <= at)
+        s->keeper.to_rule = at + 1;
+}
+
+void past_keep_put(struct store *s, const struct store_result *r, const struct node *n,
+                   const struct node *old, size_t top_len)
+{
+    unsigned at;
+    if (r->refresh && node_is_timed(n) == node_is_timed(old) && node_is_dir(n) == node_is_dir(old))
+        return;
+    if (past_rules_near(s->draft.past, r->path, &at) == 0)
+        return;
+    const struct past_rule *rule = s->draft.past->rules[at];
+    if (rule->key_len > r->path.len)
+        return; /* a write changes nothing below its key */
+    if (old != NULL)
+        top_len = r->path.len;
+    begin_change(s, r->action, r->path, top_len > rule->key_len ? top_len : rule->key_len);
+    add_copy(s, r->path.len, n, false);
+    if (old != NULL)
+        add_replaced(s, rule, r->path.len, old);
+    append(s, at, past_change_finish(&s->keeper.scratch, &s->draft.pool));
+}
+
+static uint64_t size_below(const struct node *n)
+{
+    if (!node_is_dir(n))
+        return 0;
+    const struct node_body *below = node_body(n);
+    return (below->files + below->dirs) * PAST_NODE_BYTES + below->bytes;
+}
+
+uint64_t past_keep_removal_size(const struct store *s, struct span path)
+{
+    struct node *n;
+    size_t missing;
+    if (edit_find(s->draft.root, path, &n, &missing) != V2_OK)
+        return 0;
+    return path.len + PAST_NODE_BYTES + n->name_len + n->value_len + size_below(n);
+}
+
+static void keep_removal(struct store *s, unsigned at, const struct store_result *r)
+{
+    const struct past_rule *rule = s->draft.past->rules[at];
+    struct span path = rule->key_len > r->path.len ? past_rule_key(rule) : r->path;
+    struct node *top;
+    size_t missing;
+    if (edit_find(s->draft.root, path, &top, &missing) != V2_OK)
+        return;
+    begin_change(s, r->action, path, path.len);
+    add_replaced(s, rule, path.len, top);
+    bool fits = size_below(top) <= rule->bytes;
+    if (fits && node_is_dir(top)) {
+        struct walk walk;
+        walk_begin(&walk, top, path);
+        for (const struct node *n; (n = walk_next(&walk)) != NULL;)
+            add_copy(s, walk.path.len, n, false);
+        walk_fini(&walk);
+    }
+    struct past_change *c = past_change_finish(&s->keeper.scratch, &s->draft.pool);
+    if (!fits)
+        c->size += size_below(top); /* so past_keep_end drops it before anybody sees it */
+    append(s, at, c);
+}
+
+void past_keep_removal(struct store *s, const struct store_result *r)
+{
+    unsigned first;
+    unsigned n = past_rules_near(s->draft.past, r->path, &first);
+    for (unsigned at = first; at < first + n; at++)
+        keep_removal(s, at, r);
+}

@@ -1,0 +1,27 @@
+/* past_list: the kept changes at or below a key, newest first, merged over all rules. */
+#pragma once
+
+#include "data/store/past.h"
+
+struct past_list {
+    const struct past *past;
+    struct span key;
+    unsigned first_rule, n_rules;
+    size_t *left; /* of each rule, the number of changes still to come */
+    struct past_copies copies;
+};
+
+/* The removal of a directory above the key is clipped to the key. */
+struct past_item {
+    const struct past_change *change;
+    struct span path;
+    const struct node *replaced; /* NULL: the key was new */
+    uint64_t files;              /* below a removed directory */
+};
+
+/* Only changes with an index below BEFORE. Borrows KEY. */
+void past_list_begin(struct past_list *l, const struct past *past, struct span key,
+                     uint64_t before);
+/* Returns false at the end. */
+bool past_list_next(struct past_list *l, struct past_item *out);
+void past_list_fini(struct past_list *l);

@@ -1,0 +1,191 @@
+#include "data/store/rollback.h"
+
+#include "data/store/past_tree.h"
+#include "data/store/path.h"
+#include "data/store/walk.h"
+
+/* The children of a directory in one of the two states. */
+struct side {
+    struct read_cursor cursor;
+    const struct node *next;
+};
+
+struct level {
+    struct side then, now;
+    size_t path_len;
+};
+
+struct planner {
+    struct rollback *out;
+    struct buf path; /* of the nodes that are compared; empty for the root */
+    struct level *levels;
+    size_t depth, room;
+    uint64_t sent_bytes, replaced_bytes; /* a transaction limits both */
+};
+
+/* Adds OP for the current path, where NOW stands. The first one always fits: it was written once.
+ */
+static void add_op(struct planner *p, struct store_op op, const struct node *now)
+{
+    struct rollback *out = p->out;
+    struct txn_list *list = &out->txn.then;
+    if (op.verb == OP_DELETE)
+        out->deleted++;
+    else
+        out->written++;
+    p->sent_bytes += p->path.len + op.value.len;
+    p->replaced_bytes += now != NULL ? now->value_len : 0;
+    bool too_large = p->sent_bytes > LIMIT_FORM_BYTES || p->replaced_bytes > LIMIT_TXN_ANSWER_BYTES;
+    if (list->n == TXN_OPS_MAX || (list->n > 0 && too_large)) {
+        out->complete = false;
+        return;
+    }
+    op.path.len = p->path.len; /* the pointer is set when `paths` has stopped growing */
+    buf_span(&out->paths, buf_as_span(&p->path));
+    txn_list_add(list)->op = op;
+}
+
+static void open_side(struct side *side, const struct node *dir)
+{
+    side->next = NULL;
+    if (dir == NULL)
+        return;
+    read_children(&side->cursor, dir);
+    side->next = read_next(&side->cursor);
+}
+
+static void descend(struct planner *p, const struct node *then, const struct node *now)
+{
+    if (p->depth == p->room) {
+        p->room = p->room > 0 ? 2 * p->room : 4;
+        p->levels = mem_realloc(p->levels, p->room * sizeof *p->levels);
+    }
+    struct level *level = &p->levels[p->depth++];
+    level->path_len = p->path.len;
+    open_side(&level->then, then);
+    open_side(&level->now, now);
+}
+
+static bool holds_temporary(const struct node *dir)
+{
+    struct walk walk;
+    const struct node *n;
+    walk_begin(&walk, dir, SPAN("/"));
+    do
+        n = walk_next(&walk);
+    while (n != NULL && !node_is_temporary(n));
+    walk_fini(&walk);
+    return n != NULL;
+}
+
+/* True only if that is clear without a look into directories. */
+static bool is_same(const struct node *then, const struct node *now)
+{
+    if (then == NULL || now == NULL || node_is_dir(then) || node_is_dir(now))
+        return then == now;
+    return then == now || (node_is_temporary(then) == node_is_temporary(now) &&
+                           span_eq(node_value(then), node_value(now)));
+}
+
+/* Either node may be NULL. */
+static void compare(struct planner *p, const struct node *then, const struct node *now)
+{
+    if (is_same(then, now))
+        return;
+    if ((then != NULL && node_is_temporary(then)) || (now != NULL && node_is_temporary(now))) {
+        p->out->left_alone++;
+        return;
+    }
+    if (now != NULL && (then == NULL || node_is_dir(then) != node_is_dir(now))) {
+        if (node_is_dir(now) && holds_temporary(now)) {
+            descend(p, NULL, now);
+            return;
+        }
+        uint32_t flags = node_is_dir(now) ? OP_DIR | OP_RECURSIVE : 0;
+        add_op(p, (struct store_op){.verb = OP_DELETE, .flags = flags}, now);
+        now = NULL;
+    }
+    if (then == NULL)
+        return;
+    if (!node_is_dir(then))
+        add_op(p, (struct store_op){.verb = OP_PUT, .value = node_value(then)}, now);
+    else if (now == NULL && node_child_count(then) == 0)
+        add_op(p, (struct store_op){.verb = OP_PUT, .flags = OP_DIR}, NULL);
+    else
+        descend(p, then, now);
+}
+
+/* Returns the next child if it has that name, or NULL. */
+static const struct node *take(struct side *side, struct span name)
+{
+    const struct node *n = side->next;
+    if (n == NULL || node_cmp(name, n) != 0)
+        return NULL;
+    side->next = read_next(&side->cursor);
+    return n;
+}
+
+static void compare_trees(struct rollback *out, struct span key, const struct node *then,
+                          const struct node *now)
+{
+    struct planner p = {.out = out};
+    if (!path_is_root(key))
+        buf_span(&p.path, key);
+    compare(&p, then, now);
+    while (p.depth > 0) {
+        struct level *level = &p.levels[p.depth - 1];
+        const struct node *first = level->then.next, *other = level->now.next;
+        if (first == NULL || (other != NULL && node_cmp(node_key(other), first) < 0))
+            first = other;
+        if (first == NULL) {
+            p.depth--;
+            continue;
+        }
+        struct span name = node_key(first);
+        p.path.len = level->path_len;
+        buf_char(&p.path, '/');
+        buf_span(&p.path, name);
+        compare(&p, take(&level->then, name), take(&level->now, name));
+    }
+    buf_fini(&p.path);
+    mem_free(p.levels);
+}
+
+static void finish_txn(struct rollback *r, struct span key, const struct node *now)
+{
+    struct txn *t = &r->txn;
+    t->condition[t->n_conditions++] = (struct txn_condition){
+        .key = key, .asks = TXN_TREE, .tree = now != NULL ? node_tree_index(now) : 0};
+    const char *path = r->paths.ptr;
+    for (unsigned i = 0; i < t->then.n; i++) {
+        t->then.op[i].op.path.ptr = path;
+        path += t->then.op[i].op.path.len;
+    }
+    unsigned at;
+    bool apart = txn_keys_apart(&t->then, &at);
+    CP_ASSERT(apart);
+}
+
+void rollback_plan(struct rollback *out, const struct version *v, struct span key, uint64_t index)
+{
+    struct past_tree *past = past_tree_new(v, key, index);
+    const struct node *then, *now;
+    size_t missing;
+    if (past_tree_find(past, key, &then, &missing) != V2_OK)
+        then = NULL;
+    if (read_find(v, key, &now, &missing) != V2_OK)
+        now = NULL;
+    *out = (struct rollback){.complete = true};
+    if (past_tree_is_below_temporary(past, key) || read_is_below_temporary(version_root(v), key))
+        out->left_alone = !is_same(then, now);
+    else
+        compare_trees(out, key, then, now);
+    finish_txn(out, key, now);
+    past_tree_free(past); /* values are in the version or in its changes */
+}
+
+void rollback_fini(struct rollback *r)
+{
+    txn_fini(&r->txn);
+    buf_fini(&r->paths);
+}

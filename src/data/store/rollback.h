@@ -1,0 +1,22 @@
+/* rollback: plans the transaction that makes a key equal to what it was, hidden keys included.
+ * It must neither revive nor end a service or a lock. So it leaves alone what is temporary now or
+ * was then, and the directories that hold it. For a reader with a pinned version. */
+#pragma once
+
+#include "data/store/past.h"
+#include "data/store/txn.h"
+
+struct rollback {
+    /* Has the condition treeIndex. If not `complete`, it has the first operations, as many as fit:
+     * apply it and plan again. Without operations there is nothing to write. */
+    struct txn txn;
+    bool complete;
+    /* Of the whole rollback, complete or not: */
+    uint64_t written, deleted; /* operations */
+    uint64_t left_alone;       /* temporary keys that differ; a directory counts once */
+    struct buf paths;          /* of the operations */
+};
+
+/* INDEX is from past_resolve for the same version and key. OUT borrows from KEY and from V. */
+void rollback_plan(struct rollback *out, const struct version *v, struct span key, uint64_t index);
+void rollback_fini(struct rollback *r);
