@@ -31,10 +31,10 @@ struct api {
 
 enum api_outcome {
     API_REPLY,   /* reply is filled in */
-    API_PROPOSE, /* proposal is filled in: suspend, engine_propose, then api_write_reply */
-    API_READ,    /* read is filled in: suspend, engine_read, then api_read_reply */
+    API_PROPOSE, /* proposal is filled in: engine_propose, then api_write_reply */
+    API_READ,    /* read is filled in: engine_read, then api_read_reply */
     API_WATCH,   /* watch is filled in: api/watch/watch_stream.h, then api_watch_head */
-    API_SECRET,  /* secret is filled in: suspend, guard_ask, then api_handle again with it */
+    API_SECRET,  /* secret is filled in: guard_ask, then api_handle again with it */
     API_STREAM,  /* a large listing (HEAD too) or a backup: reply is the head, listing gives the
                     body piece by piece */
 };
@@ -61,7 +61,6 @@ struct api_result {
     struct proposal *proposal; /* API_PROPOSE: given, without owner and done */
     struct quorum_read *read;  /* API_READ: given, without owner and done; from mem_zalloc */
     struct secret *secret;     /* API_SECRET: given, without owner and done */
-    bool no_value;             /* noValueOnSuccess: to be kept until api_proposal_reply */
     struct watch_spec watch;   /* API_WATCH: given */
     struct api_listing *listing;
 };
@@ -70,7 +69,6 @@ struct api_result {
 void api_handle(struct api *a, unsigned slot, const struct api_request *rq, struct api_result *out);
 /* The reply to a completed write; frees the proposal. */
 void api_write_reply(struct proposal **p, struct api_reply *out);
-void api_proposal_reply(struct api *a, struct proposal **p, bool no_value, struct api_reply *out);
 /* Who is in the cluster, as a member answers GET /members on its peer port (application/json). */
 void api_members_for_peers(struct engine *e, struct buf *b);
 /* What RQ, the request as it was handled before, comes to now; frees the read. */

@@ -320,7 +320,7 @@ static bool is_empty(struct scene *s)
     struct http_server_stats stats;
 
     http_server_stats(s->server, &stats);
-    return stats.connections == 0 && stats.watches == 0 && stats.watch_sockets == 0;
+    return stats.connections == 0 && stats.watches == 0;
 }
 
 /* The script is over: every answer; then each client ends, first politely. An end that comes in one

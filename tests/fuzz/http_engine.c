@@ -218,26 +218,6 @@ bool engine_watch(struct engine *base, struct watch *w)
     return taken;
 }
 
-bool engine_watch_at_once(struct engine *base, struct watch *w, struct event **first)
-{
-    struct http_engine *e = of(base);
-    uint64_t after = w->subscription.after;
-
-    pthread_mutex_lock(&e->lock);
-
-    bool begun = e->busy == 0 && e->asked++ % 2 == 0;
-
-    if (begun) {
-        look_at_history(e, w);
-        begun = w->code == V2_OK && w->subscription.after >= w->past &&
-                hub_subscribe_quietly(e->hub, &w->subscription, first);
-    }
-    if (!begun)
-        w->subscription.after = after;
-    pthread_mutex_unlock(&e->lock);
-    return begun;
-}
-
 struct event_block *engine_past(struct engine *base, uint64_t after, uint64_t *oldest)
 {
     return hub_past(of(base)->hub, after, oldest);

@@ -18,7 +18,6 @@ struct http_engine {
     unsigned busy; /* so many more proposals and watches are refused */
     struct mail *first, **last;
     unsigned proposals; /* not yet given back */
-    unsigned asked;     /* for watches: every other one begins at once */
 };
 
 void http_engine_init(struct http_engine *e);

@@ -118,7 +118,7 @@ static void on_push(struct subscription *s, struct event *event)
         return;
     /* Some fall back often, others seldom. */
     if (c->stream.phase == WATCH_LIVE && c->stream.queue.n >= 4U << 2 * c->n)
-        watch_stream_fall_back(&c->stream, sim_hash(event->index, SPAN("")) % 2 == 0);
+        watch_stream_fall_back(&c->stream);
     watch_stream_event(&c->stream, event_ref(event));
 }
 

@@ -69,10 +69,3 @@ void api_write_reply(struct proposal **p, struct api_reply *out)
     buf_fini(&write->text);
     mem_free(write);
 }
-
-void api_proposal_reply(struct api *a, struct proposal **p, bool no_value, struct api_reply *out)
-{
-    (void)a;
-    (void)no_value;
-    api_write_reply(p, out);
-}

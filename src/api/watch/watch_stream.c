@@ -56,8 +56,7 @@ static void end(struct watch_stream *s)
     s->phase = WATCH_ENDED;
 }
 
-/* CAUSE: static. */
-static void fail(struct watch_stream *s, enum v2_code code, const char *cause)
+void watch_stream_fail(struct watch_stream *s, enum v2_code code, const char *cause)
 {
     s->head.code = code;
     s->head.cause = cause;
@@ -75,15 +74,15 @@ void watch_stream_end(struct watch_stream *s, uint64_t index)
     end(s);
 }
 
-void watch_stream_revoke(struct watch_stream *s, bool in_part)
+void watch_stream_revoke(struct watch_stream *s)
 {
     if (s->head.code == V2_UNAUTHORIZED)
         return;
     if (s->phase == WATCH_ENDED &&
-        (s->queue.n <= in_part || watch_line_is_end(watch_queue_at(&s->queue, in_part))))
+        (s->queue.n == 0 || watch_line_is_end(watch_queue_at(&s->queue, 0))))
         return; /* nothing else waits */
-    watch_queue_drop(&s->queue, in_part);
-    fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
+    watch_queue_drop(&s->queue, 0);
+    watch_stream_fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
 }
 
 /* The reply begins now. */
@@ -113,7 +112,7 @@ static void lose(struct watch_stream *s, uint64_t oldest)
 
 /* ---- the state ---- */
 
-static bool is_allowed(const struct watch_stream *s, const struct accounts *a)
+bool watch_stream_is_allowed(const struct watch_stream *s, const struct accounts *a)
 {
     for (unsigned i = 0; i < s->spec.n_watchers; i++)
         if (!right_holds(&s->spec.rights[i], a))
@@ -162,7 +161,7 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
     struct store *store = engine_store(s->engine);
     const struct version *v = store_pin(store, s->slot);
     uint64_t index = version_index(v);
-    bool allowed = is_allowed(s, version_accounts(v));
+    bool allowed = watch_stream_is_allowed(s, version_accounts(v));
     struct buf text = {0};
 
     read_state(s, v);
@@ -176,9 +175,9 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
     if (!allowed || (large && s->pin == NULL)) {
         buf_fini(&text);
         if (allowed)
-            fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+            watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
         else
-            fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
+            watch_stream_fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
         return;
     }
     s->head.code = V2_OK;
@@ -278,7 +277,7 @@ void watch_stream_opened(struct watch_stream *s)
         s->head.raft_term = w->raft_term;
     }
     if (w->code == V2_RAFT_INTERNAL) {
-        fail(s, w->code, "etcdserver: no leader");
+        watch_stream_fail(s, w->code, "etcdserver: no leader");
         return;
     }
     if (w->code != V2_OK) {
@@ -310,7 +309,7 @@ void watch_stream_ended(struct watch_stream *s)
         s->phase = WATCH_CATCH_UP; /* which finds out */
         s->fell_back = RESET_SNAPSHOT;
     } else if (s->spec.follows) {
-        fail(s, V2_RAFT_INTERNAL, "etcdserver: no leader");
+        watch_stream_fail(s, V2_RAFT_INTERNAL, "etcdserver: no leader");
     } else {
         end(s);
     }
@@ -318,16 +317,16 @@ void watch_stream_ended(struct watch_stream *s)
 
 /* ---- the client ---- */
 
-void watch_stream_fall_back(struct watch_stream *s, bool in_part)
+void watch_stream_fall_back(struct watch_stream *s)
 {
     CP_ASSERT(s->phase == WATCH_LIVE && s->spec.stream);
-    if (s->queue.n > in_part) {
-        const struct event *first = watch_queue_at(&s->queue, in_part);
+    if (s->queue.n > 0) {
+        const struct event *first = watch_queue_at(&s->queue, 0);
 
         /* A sync line may have the index of the event before it, which was sent. */
         s->at = first->action == V2_GET ? first->index : first->index - 1;
     }
-    watch_queue_drop(&s->queue, in_part);
+    watch_queue_drop(&s->queue, 0);
     s->phase = WATCH_CATCH_UP;
     s->fell_back = RESET_SLOW;
 }

@@ -83,11 +83,14 @@ void watch_stream_opened(struct watch_stream *s);
 void watch_stream_event(struct watch_stream *s, struct event *event); /* takes EVENT */
 void watch_stream_ended(struct watch_stream *s);
 
-/* LIVE: drops what the client does not take, but not a line that was sent in part. */
-void watch_stream_fall_back(struct watch_stream *s, bool in_part);
+/* LIVE: drops what the client does not take. */
+void watch_stream_fall_back(struct watch_stream *s);
 /* LIVE: all events up to INDEX were queued. */
 void watch_stream_sync(struct watch_stream *s, uint64_t index);
 /* Queues the end, behind a sync line where that can be. */
 void watch_stream_end(struct watch_stream *s, uint64_t index);
+/* Ends it with an error. CAUSE: static. */
+void watch_stream_fail(struct watch_stream *s, enum v2_code code, const char *cause);
+bool watch_stream_is_allowed(const struct watch_stream *s, const struct accounts *a);
 /* The client may not read it any more: drops the queue as watch_stream_fall_back, and ends. */
-void watch_stream_revoke(struct watch_stream *s, bool in_part);
+void watch_stream_revoke(struct watch_stream *s);

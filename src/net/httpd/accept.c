@@ -62,22 +62,42 @@ int accept_resume(struct httpd *h)
     return -1;
 }
 
-static void refuse(struct httpd *h, int fd, bool tls)
+static void refuse(struct httpd *h, int fd, bool plain)
 {
+    static const char alert[] = {21, 3, 3, 0, 2, 2, 80}; /* fatal, internal_error */
+    const char *text = h->conf.crowded_response;
+    char request[1024];
+
     atomic_fetch_add_explicit(&h->refused, 1, memory_order_relaxed);
-    h->conf.service->on_refused(h->conf.ctx, fd, tls);
+    if (h->conf.service->on_refused != NULL)
+        h->conf.service->on_refused(h->conf.ctx);
+    if (text != NULL) {
+        /* Closing with unread bytes would reset the connection over our answer. */
+        (void)!recv(fd, request, sizeof(request), MSG_DONTWAIT);
+        (void)!send(fd, plain ? text : alert, plain ? strlen(text) : sizeof(alert),
+                    MSG_DONTWAIT | MSG_NOSIGNAL);
+        shutdown(fd, SHUT_WR);
+    }
     close(fd);
+}
+
+static bool is_full(const struct httpd *h)
+{
+    unsigned n = atomic_load_explicit(&h->connections, memory_order_relaxed);
+
+    return n >= h->conf.connections_max ||
+           (h->conf.service->is_full != NULL && h->conf.service->is_full(h->conf.ctx, n));
 }
 
 static void deal(struct httpd *h, struct accepted *s)
 {
-    struct httpd_worker *to = h->workers[h->next_worker++ % h->conf.workers];
+    struct loop *to = h->workers[h->next_worker++ % h->conf.workers];
 
     atomic_fetch_add(&h->connections, 1);
-    if (mailbox_post(&to->mailbox, &s->mail))
+    if (mailbox_post(&to->pub.mailbox, &s->mail))
         return;
     atomic_fetch_sub(&h->connections, 1);
-    refuse(h, s->fd, s->tls);
+    refuse(h, s->fd, s->plain);
     mem_free(s);
 }
 
@@ -87,9 +107,9 @@ static bool accept_some(struct listener *l)
     struct httpd *h = l->server;
 
     for (unsigned i = 0; i < BATCH; i++) {
-        struct sockaddr_storage from;
+        union address from = {0};
         socklen_t len = sizeof(from);
-        int fd = accept4(l->fd, (struct sockaddr *)&from, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int fd = accept4(l->fd, &from.any, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
         if (fd < 0) {
             if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
@@ -101,10 +121,8 @@ static bool accept_some(struct listener *l)
                 return false;
             continue; /* that one client has gone */
         }
-        if (atomic_load_explicit(&h->connections, memory_order_relaxed) >=
-                h->conf.connections_max ||
-            fd >= h->descriptors_max) {
-            refuse(h, fd, l->tls);
+        if (is_full(h) || fd >= h->descriptors_max) {
+            refuse(h, fd, l->plain);
             continue;
         }
 
@@ -112,7 +130,7 @@ static bool accept_some(struct listener *l)
 
         s->fd = fd;
         s->tls = l->tls;
-        s->len = len;
+        s->plain = l->plain;
         s->from = from;
         deal(h, s);
     }

@@ -12,10 +12,20 @@
 #define TOGETHER     32   /* connections that are served together */
 #define LOOK_BYTES   4096 /* looked at first: a look costs what it copies */
 #define DISCARDS_MAX 16
+#define TURN_BYTES   524288 /* sent to one client before others have their turn */
 
-static const struct httpd_service *service_of(const struct httpd_conn *c)
+/* What becomes of a connection after a step. */
+enum direct_next {
+    GO_ON,
+    WAIT,      /* for input, for room in the socket, or for the service */
+    HAND_OVER, /* to libmicrohttpd */
+    END
+};
+
+static void wake(struct conn *c)
 {
-    return c->worker->server->conf.service;
+    if (list_empty(&c->direct.ready))
+        list_add_tail(&c->loop->direct_ready, &c->direct.ready);
 }
 
 /* ---- requests ---- */
@@ -27,7 +37,7 @@ static struct span input_of(const struct socket_call *look)
 }
 
 /* Does INPUT begin with a whole plain request? */
-static enum direct_next look_at(struct httpd_conn *c, struct span input, struct plain_head *h)
+static enum direct_next look_at(struct conn *c, struct span input, struct plain_head *h)
 {
     size_t head = plain_head_length(input);
 
@@ -35,22 +45,22 @@ static enum direct_next look_at(struct httpd_conn *c, struct span input, struct 
         buf_clear(&c->head);
         buf_add(&c->head, input.ptr, head);
         if (!plain_head_parse(buf_as_span(&c->head), h) ||
-            head + h->body_bytes > DIRECT_INPUT_BYTES)
+            head + h->head.body_bytes > DIRECT_INPUT_BYTES)
             return HAND_OVER;
-        if (head + h->body_bytes <= input.len)
+        if (head + h->head.body_bytes <= input.len)
             return GO_ON;
     }
     return WAIT;
 }
 
-static enum direct_next look_for_request(struct httpd_conn *c, struct socket_call *look,
+static enum direct_next look_for_request(struct conn *c, struct socket_call *look,
                                          struct plain_head *h)
 {
     enum direct_next next;
 
     for (;;) {
         if (look->result == -EAGAIN) {
-            c->input_came = c->partial = false;
+            c->direct.input_came = c->direct.partial = false;
             return WAIT;
         }
         if (look->result <= 0)
@@ -60,9 +70,9 @@ static enum direct_next look_for_request(struct httpd_conn *c, struct socket_cal
             break;
         if (look->len == DIRECT_INPUT_BYTES)
             return HAND_OVER;
-        look->bytes = c->worker->input;
+        look->bytes = c->loop->input;
         look->len = DIRECT_INPUT_BYTES;
-        socket_batch_run(c->worker->sockets, look, 1);
+        socket_batch_run(c->loop->sockets, look, 1);
     }
     if (next == GO_ON) {
         size_t seen = input_of(look).len;
@@ -70,332 +80,287 @@ static enum direct_next look_for_request(struct httpd_conn *c, struct socket_cal
         /* There may be more behind it. A part of the next request must not stay: it keeps the
          * kernel's buffer of all that came with it, and the socket may have no room for the rest.
          */
-        c->partial = c->head.len + h->body_bytes < seen || seen == look->len;
+        c->direct.partial = c->head.len + h->head.body_bytes < seen || seen == look->len;
     }
     if (next != WAIT)
         return next;
     /* Many clients send head and body one after the other: it may come in two parts. */
-    if (c->partial || c->input_ended)
+    if (c->direct.partial || c->pub.input_ended)
         return HAND_OVER;
-    c->partial = true;
-    c->input_came = false;
+    c->direct.partial = c->watched; /* else epoll will report this part once more */
+    c->direct.input_came = false;
     return WAIT;
 }
 
-/* Returns false if the service leaves it to libmicrohttpd. */
-static bool offer_head(struct httpd_conn *c, const struct plain_head *h)
-{
-    char method[PLAIN_METHOD_BYTES + 1] = {0};
-
-    memcpy(method, h->method.ptr, h->method.len);
-    c->is_head = span_eq(h->method, SPAN("HEAD"));
-    buf_clear(&c->target);
-    buf_span(&c->target, h->target);
-    c->plain = h;
-
-    bool taken = service_of(c)->on_head(c, method, MHD_HTTP_VERSION_1_1) == MHD_YES;
-
-    c->plain = NULL;
-    return taken;
-}
-
 /* Takes the request out of the socket. False: the connection is broken. */
-static bool consume(struct httpd_conn *c)
+static bool consume(struct conn *c)
 {
-    while (c->unread_bytes > 0) {
-        ssize_t n = recv(c->fd, c->worker->input, c->unread_bytes, MSG_DONTWAIT);
+    while (c->direct.unread_bytes > 0) {
+        ssize_t n = recv(c->pub.fd, c->loop->input, c->direct.unread_bytes, MSG_DONTWAIT);
 
         if (n <= 0)
             return false;
-        c->unread_bytes -= (size_t)n;
+        c->direct.unread_bytes -= (size_t)n;
     }
     return true;
 }
 
-static enum direct_next take_request(struct httpd_conn *c, struct socket_call *look)
+static enum direct_next take_request(struct conn *c, struct socket_call *look)
 {
     struct plain_head h;
     enum direct_next next = look_for_request(c, look, &h);
 
     if (next != GO_ON)
         return next;
-    if (!offer_head(c, &h))
-        return HAND_OVER;
-    c->stage = HTTPD_BODY;
-    c->body_bytes = h.body_bytes;
-    c->unread_bytes = c->head.len + h.body_bytes;
-    c->input_came = c->partial || c->input_ended;
-    if (h.body_bytes > 0 && service_of(c)->on_body(c, span_make(input_of(look).ptr + c->head.len,
-                                                                h.body_bytes)) != MHD_YES)
-        return END;
-    c->stage = HTTPD_WHOLE;
+    c->pub.since_s = c->loop->pub.now_s;
+    c->closes = c->direct.last_request = h.is_last;
+    c->direct.unread_bytes = c->head.len + h.head.body_bytes;
+    c->direct.input_came = c->direct.partial || c->pub.input_ended;
+    conn_take_head(c, &h.head);
+    if (!c->aborted && !c->skips_body && h.head.body_bytes > 0)
+        conn_take_body(c, span_make(input_of(look).ptr + c->head.len, h.head.body_bytes));
+    if (!c->aborted)
+        conn_take_end(c);
     return GO_ON;
 }
 
-static enum direct_next answer(struct httpd_conn *c)
+/* Does for one request what can be done without waiting. LOOK: into the socket of C, if there may
+ * be a request. GO_ON: there is a response to send. */
+static enum direct_next serve(struct conn *c, struct socket_call *look)
 {
-    if (service_of(c)->on_end(c) != MHD_YES)
+    enum direct_next next = look->len > 0 && !c->aborted ? take_request(c, look) : GO_ON;
+
+    if (c->aborted)
         return END;
-    return c->responding ? GO_ON : WAIT;
+    if (next != GO_ON)
+        return next;
+    if (!response_has_unsent(c))
+        return WAIT;
+    list_del(&c->direct.ready); /* the response has woken it */
+    direct_response_fill(c);
+    return GO_ON;
 }
 
-/* Does for one request what can be done without waiting. LOOK: into the socket of C, if there may
- * be a request. */
-static enum direct_next serve(struct httpd_conn *c, struct socket_call *look)
+/* SENT: what the first send gave. GO_ON: the socket has all that the service has given. */
+static enum direct_next send_rest(struct conn *c, ssize_t sent)
 {
-    enum direct_next next = GO_ON;
-
-    if (c->broken)
-        return END;
-    if (c->stage == HTTPD_IDLE)
-        next = look->len > 0 ? take_request(c, look) : WAIT;
-    else if (c->input_ended && service_of(c)->on_hangup != NULL)
-        (void)service_of(c)->on_hangup(c);
-    if (c->suspended)
-        return WAIT;
-    return next == GO_ON && !c->responding ? answer(c) : next;
+    for (uint64_t before = c->sent_bytes; sent >= 0; sent = direct_response_send(c)) {
+        if (direct_response_sent(c, (size_t)sent) && c->next != HTTPD_MORE)
+            return GO_ON;
+        if (sent == 0 || c->sent_bytes - before > TURN_BYTES) {
+            wake(c);
+            return WAIT;
+        }
+        direct_response_fill(c);
+    }
+    return sent == -EAGAIN || sent == -ENOBUFS || sent == -EINTR ? WAIT : END;
 }
 
 /* Sends what is left of the response, and ends the request behind it. */
-static enum direct_next finish(struct httpd_conn *c)
+static enum direct_next finish(struct conn *c, ssize_t sent)
 {
-    enum direct_next next = direct_send_rest(c);
+    enum direct_next next = send_rest(c, sent);
 
     if (next != GO_ON)
         return next;
-    if (!consume(c))
+    c->idle = c->next == HTTPD_WAIT;
+    if (c->idle)
+        return WAIT;
+    if (c->next == HTTPD_ABORT || c->closes || !consume(c))
         return END;
-    c->responding = false;
     conn_request_done(c);
-    if (c->input_came)
-        direct_queue(c);
-    return c->ends ? END : WAIT;
+    if (c->direct.input_came)
+        wake(c);
+    return WAIT;
 }
 
 /* ---- connections ---- */
 
-void direct_init(struct httpd_worker *w)
+void direct_init(struct loop *w)
 {
     w->sockets = socket_batch_new();
     w->looks = mem_alloc(TOGETHER * LOOK_BYTES);
     w->input = mem_alloc(DIRECT_INPUT_BYTES);
 }
 
-void direct_fini(struct httpd_worker *w)
+void direct_fini(struct loop *w)
 {
     socket_batch_free(w->sockets);
     mem_free(w->looks);
     mem_free(w->input);
-    mem_free(w->owners);
-    buf_fini(&w->output);
-}
-
-void direct_queue(struct httpd_conn *c)
-{
-    if (list_empty(&c->ready))
-        list_add_tail(&c->worker->direct_ready, &c->ready);
+    while (w->n_spare_outputs > 0)
+        buf_fini(&w->spare_outputs[--w->n_spare_outputs]);
 }
 
 static void on_event(struct httpd_event *e, uint32_t events)
 {
-    struct httpd_conn *c = CP_CONTAINER_OF(e, struct httpd_conn, hangup);
+    struct conn *c = CP_CONTAINER_OF(e, struct conn, event);
 
-    c->input_came = c->input_came || (events & ~(uint32_t)EPOLLOUT) != 0;
-    c->input_ended = c->input_ended || (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
-    direct_queue(c);
+    c->direct.input_came = c->direct.input_came || (events & ~(uint32_t)EPOLLOUT) != 0;
+    if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0)
+        conn_input_ended(c);
+    wake(c);
 }
 
-/* The epoll set has the number of the socket, not its owner: so the owner can change without a
- * system call. An odd value is such a number, any other the address of an event. */
-static epoll_data_t data_of(int fd)
+/* Done as late as possible: a connection for one request may never need it. */
+static bool watch(struct conn *c)
 {
-    return (epoll_data_t){.u64 = (uint64_t)fd << 1 | 1};
+    return c->watched || conn_watch(c, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET);
 }
 
-struct httpd_event *direct_event_owner(const struct httpd_worker *w, epoll_data_t data)
+static void respond(struct conn *c, const struct httpd_response *r, uint64_t length)
 {
-    return (data.u64 & 1) != 0 ? w->owners[data.u64 >> 1] : data.ptr;
+    direct_response_begin(c, r, length);
+    wake(c);
 }
 
-static void set_owner(struct httpd_worker *w, int fd, struct httpd_event *e)
+static void tick(struct conn *c)
 {
-    if ((size_t)fd >= w->n_owners) {
-        w->n_owners = 2 * (size_t)fd + 1;
-        w->owners = mem_realloc(w->owners, w->n_owners * sizeof(struct httpd_event *));
-    }
-    w->owners[fd] = e;
-}
-
-static int watch_socket(struct httpd_worker *w, int fd, int op)
-{
-    struct epoll_event ev = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
-                             .data = data_of(fd)};
-
-    return epoll_ctl(w->epoll_fd, op, fd, &ev) < 0 ? -errno : 0;
-}
-
-static struct httpd_conn *begin(struct httpd_worker *w, int fd)
-{
-    struct httpd_conn *c = conn_new(w, fd);
-
-    c->direct = true;
-    c->hangup.ready = on_event;
-    list_add_tail(&w->conns, &c->place);
-    set_owner(w, fd, &c->hangup);
-    c->watched = true;
-    return c;
-}
-
-void direct_begin(struct httpd_worker *w, int fd, const struct sockaddr *from, socklen_t len)
-{
-    struct httpd_conn *c = begin(w, fd);
-
-    memcpy(&c->from, from, len < sizeof(c->from) ? len : sizeof(c->from));
-    c->watched = watch_socket(w, fd, EPOLL_CTL_ADD) == 0;
-    if (!c->watched) { /* out of memory */
-        c->broken = true;
-        direct_queue(c);
+    (void)watch(c); /* a request that waits long must notice that its client leaves */
+    if (c->pub.stage == HTTPD_IDLE && c->direct.partial) {
+        c->direct.input_came = true; /* libmicrohttpd gets it, and makes room in the socket */
+        wake(c);
+    } else if (response_has_unsent(c)) {
+        wake(c); /* if the kernel had no memory, no event tells that it has some again */
     }
 }
 
-/* Few requests need it, so a socket that comes back from the service is not asked before. */
-const struct sockaddr *direct_client_address(const struct httpd_conn *c)
+void direct_begin(struct conn *c)
 {
-    struct sockaddr *from = (struct sockaddr *)&c->worker->client_address;
-    socklen_t len = sizeof(c->worker->client_address);
+    static const struct conn_ops ops = {.respond = respond, .wake = wake, .tick = tick};
 
-    if (c->from.any.sa_family != AF_UNSPEC)
-        return &c->from.any;
-    return getpeername(c->fd, from, &len) == 0 ? from : NULL;
-}
-
-static socklen_t address_bytes(const struct sockaddr *from)
-{
-    switch (from->sa_family) {
-    case AF_INET:
-        return sizeof(struct sockaddr_in);
-    case AF_INET6:
-        return sizeof(struct sockaddr_in6);
-    default:
-        return sizeof(sa_family_t);
+    if (!c->loop->server->conf.direct) {
+        library_begin(&c->loop->daemons[0], c);
+        return;
     }
+    c->ops = &ops;
+    c->event.ready = on_event;
+    c->direct.input_came = true;
+    list_init(&c->direct.ready);
+    list_add_tail(&c->loop->pub.conns, &c->pub.place);
+    wake(c);
 }
 
-/* The service has not taken the request, all of which is still in the socket. */
-static void hand_over(struct httpd_conn *c)
+/* The service has not seen the request, all of which is still in the socket. */
+static void hand_over(struct conn *c)
 {
-    const struct sockaddr *from = direct_client_address(c);
-
-    if (from == NULL) /* the client has gone */
-        from = &c->from.any;
     conn_unwatch(c);
     buf_fini(&c->head);
-    buf_fini(&c->target);
-    buf_fini(&c->unsent);
-    c->direct = false;
-    c->read_before = conn_input_read(c);
-    list_del(&c->place);
-    conn_begin(&c->worker->daemons[0], c, from, address_bytes(from));
+    list_del(&c->direct.ready);
+    list_del(&c->pub.place);
+    library_begin(&c->loop->daemons[0], c);
 }
 
 /* Closing a socket with unread input would take the last answer from the client. */
-static void discard_input(const struct httpd_conn *c)
+static void discard_input(const struct conn *c)
 {
     for (unsigned i = 0; i < DISCARDS_MAX; i++) {
-        if (recv(c->fd, c->worker->input, DIRECT_INPUT_BYTES, MSG_DONTWAIT) <= 0)
+        if (recv(c->pub.fd, c->loop->input, DIRECT_INPUT_BYTES, MSG_DONTWAIT) <= 0)
             return;
     }
 }
 
-static void end(struct httpd_conn *c)
+/* A client that has announced its last request sends no more. If it does, a short response has
+ * left before the reset. */
+static bool must_linger(const struct conn *c)
 {
-    struct httpd_worker *w = c->worker;
-    int fd = c->fd;
+    if (c->direct.last_request && !c->direct.partial && !c->lingers && c->sent_bytes <= LOOK_BYTES)
+        return false;
+    return conn_would_reset(c);
+}
 
-    if (!c->taken)
-        (void)consume(c);
+static void end(struct conn *c)
+{
+    struct loop *w = c->loop;
 
-    bool taken = c->taken, lingers = !taken && !w->draining && conn_would_reset(c);
-
-    c->suspended = false;
-    if (c->stage != HTTPD_IDLE)
+    (void)consume(c);
+    if (c->pub.stage != HTTPD_IDLE)
         conn_request_done(c);
-    if (service_of(c)->on_close != NULL)
-        service_of(c)->on_close(c);
-    if (lingers)
-        conn_unwatch(c);
-    else if (!taken && w->draining)
+    if (w->pub.draining)
         discard_input(c);
-    c->watched = false; /* a closed socket leaves the set by itself */
-    buf_fini(&c->head);
-    buf_fini(&c->unsent);
-    list_del(&c->ready);
-    conn_release(c);
-    if (lingers)
-        linger_begin(w, fd);
-    else if (!taken)
-        httpd_close_socket(w, fd);
+    if (!w->pub.draining && must_linger(c)) {
+        conn_unwatch(c);
+        linger_begin(w, c->pub.fd);
+    } else {
+        if (c->closes)
+            shutdown(c->pub.fd, SHUT_WR); /* sends what MSG_MORE has held back */
+        socket_close(w, c->pub.fd);
+    }
+    buf_fini(&c->direct.output);
+    list_del(&c->direct.ready);
+    conn_free(c);
+}
+
+static void follow(struct conn *c, enum direct_next next)
+{
+    if (next == HAND_OVER)
+        hand_over(c);
+    else if (next == END || (c->pub.stage != HTTPD_WAITING && !watch(c)))
+        end(c);
 }
 
 /* Sends the responses of CONNS, and takes the requests that they answer out of the sockets. */
-static void transfer(struct httpd_worker *w, struct httpd_conn *const *conns, unsigned n)
+static void transfer(struct loop *w, struct conn *const *conns, unsigned n)
 {
     struct socket_call calls[2 * TOGETHER];
+    unsigned n_calls = n;
 
     for (unsigned i = 0; i < n; i++) {
-        const struct httpd_conn *c = conns[i];
+        const struct conn *c = conns[i];
 
-        calls[2 * i] = (struct socket_call){.fd = c->fd,
-                                            .sends = true,
-                                            .bytes = w->output.ptr + c->output_at,
-                                            .len = c->output_bytes};
-        calls[2 * i + 1] = (struct socket_call){
-            .fd = c->fd, .bytes = w->input, .len = c->responding ? c->unread_bytes : 0};
+        /* The last bytes of a connection share a packet with its end. */
+        calls[i] = (struct socket_call){.fd = c->pub.fd,
+                                        .sends = true,
+                                        .flags = c->closes && c->next == HTTPD_END ? MSG_MORE : 0,
+                                        .bytes = c->direct.output.ptr,
+                                        .len = c->piece.span.len == 0 ? c->direct.output.len : 0};
+        if (c->direct.unread_bytes > 0)
+            calls[n_calls++] = (struct socket_call){
+                .fd = c->pub.fd, .bytes = w->input, .len = c->direct.unread_bytes};
     }
-    socket_batch_run(w->sockets, calls, 2 * n);
-    for (unsigned i = 0; i < n; i++) {
-        if (calls[2 * i].len > 0)
-            direct_output_sent(conns[i], calls[2 * i].result);
-        if (calls[2 * i + 1].result > 0)
-            conns[i]->unread_bytes -= (size_t)calls[2 * i + 1].result;
+    socket_batch_run(w->sockets, calls, n_calls);
+    for (unsigned i = 0, read = n; i < n; i++) {
+        struct conn *c = conns[i];
+        ssize_t taken = c->direct.unread_bytes > 0 ? calls[read++].result : 0;
+        ssize_t sent = c->piece.span.len > 0 ? direct_response_send(c) : calls[i].result;
+
+        if (taken > 0)
+            c->direct.unread_bytes -= (size_t)taken;
+        follow(c, c->aborted ? END : finish(c, sent));
     }
 }
 
 /* Serves the first ones of QUEUE. */
-static void serve_together(struct httpd_worker *w, struct list *queue)
+static void serve_together(struct loop *w, struct list *queue)
 {
-    struct httpd_conn *conns[TOGETHER];
+    struct conn *conns[TOGETHER];
     struct socket_call looks[TOGETHER];
-    enum direct_next next[TOGETHER];
-    unsigned n = 0;
+    unsigned n = 0, n_responding = 0;
 
     for (; n < TOGETHER && !list_empty(queue); n++) {
-        struct httpd_conn *c = CP_CONTAINER_OF(queue->next, struct httpd_conn, ready);
-        bool may_ask = c->stage == HTTPD_IDLE && c->input_came && !c->broken;
+        struct conn *c = CP_CONTAINER_OF(queue->next, struct conn, direct.ready);
+        bool may_ask = c->pub.stage == HTTPD_IDLE && c->direct.input_came;
 
-        list_del(&c->ready);
+        list_del(&c->direct.ready);
         conns[n] = c;
-        looks[n] = (struct socket_call){.fd = c->fd,
+        looks[n] = (struct socket_call){.fd = c->pub.fd,
                                         .flags = MSG_PEEK,
                                         .bytes = w->looks + n * LOOK_BYTES,
                                         .len = may_ask ? LOOK_BYTES : 0};
     }
     socket_batch_run(w->sockets, looks, n);
-    buf_clear(&w->output);
-    for (unsigned i = 0; i < n; i++)
-        next[i] = serve(conns[i], &looks[i]);
-    transfer(w, conns, n);
     for (unsigned i = 0; i < n; i++) {
-        if (next[i] == GO_ON)
-            next[i] = finish(conns[i]);
-        if (next[i] == HAND_OVER)
-            hand_over(conns[i]);
-        else if (next[i] == END)
-            end(conns[i]);
+        enum direct_next next = serve(conns[i], &looks[i]);
+
+        if (next == GO_ON)
+            conns[n_responding++] = conns[i];
+        else
+            follow(conns[i], next);
     }
+    transfer(w, conns, n_responding);
 }
 
-void direct_run(struct httpd_worker *w)
+void direct_run(struct loop *w)
 {
     struct list now;
 
@@ -405,55 +370,4 @@ void direct_run(struct httpd_worker *w)
     list_del(&w->direct_ready);
     while (!list_empty(&now))
         serve_together(w, &now);
-}
-
-void direct_cut_slow(struct httpd_conn *c)
-{
-    const struct httpd_worker *w = c->worker;
-
-    if (c->unsent.len > 0 && w->now_s - c->moved_s > w->server->conf.idle_timeout_s)
-        shutdown(c->fd, SHUT_RDWR);
-    if (c->direct && c->stage == HTTPD_IDLE && c->partial) {
-        c->input_came = true; /* libmicrohttpd gets it, and makes room in the socket */
-        direct_queue(c);
-    }
-}
-
-void direct_end_all(struct httpd_worker *w)
-{
-    LIST_FOREACH_SAFE (at, tmp, &w->conns) {
-        struct httpd_conn *c = CP_CONTAINER_OF(at, struct httpd_conn, place);
-
-        if (c->direct)
-            end(c);
-    }
-}
-
-/* ---- sockets that the service takes ---- */
-
-int httpd_take_socket(struct httpd_conn *c, struct httpd_event *e)
-{
-    struct httpd_worker *w = c->worker;
-
-    if (!c->direct || w->draining || !consume(c))
-        return -1;
-    /* What C was told of, but has not looked at, E has to hear, too. */
-    if ((c->input_came || c->input_ended) && httpd_report_again(w, c->fd) < 0)
-        return -1;
-    set_owner(w, c->fd, e);
-    c->taken = true;
-    return c->fd;
-}
-
-int httpd_report_again(struct httpd_worker *w, int fd)
-{
-    return watch_socket(w, fd, EPOLL_CTL_MOD);
-}
-
-void httpd_return_socket(struct httpd_worker *w, int fd, bool has_input)
-{
-    if (w->draining || (has_input && httpd_report_again(w, fd) < 0))
-        httpd_close_socket(w, fd);
-    else
-        (void)begin(w, fd);
 }

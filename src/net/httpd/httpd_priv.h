@@ -1,27 +1,27 @@
 /* httpd_priv: what the files of this folder share.
  *
- * One file owns a socket at a time, and closes it or hands it on:
+ * A connection is of one of two kinds, behind struct conn_ops. One file owns its socket at a time:
  *
- *     accept ─► tls ──────► conn (libmicrohttpd) ─► linger ─► closed
- *        └─(plain)─► direct ─►┘                        ▲
- *                     │  ▲ └───────────────────────────┘
- *                     ▼  │
- *                 the service ────────────────────────────► closed
+ *     accept ─► tls_accept ─► mhd_connection ─┐
+ *        │          ▼              ▲          ├─► linger ─► closed
+ *        └─► direct_connection ────┴──────────┘
  *
- * libmicrohttpd closes its descriptor itself. Who takes a socket from it gets a new descriptor, and
- * owns the socket as soon as the other one is closed. */
+ * Both kinds report to connection.c and response.c, which alone tell the service of requests. */
 #pragma once
 
 #include "base/log.h"
 #include "base/proto/limits.h"
 #include "net/httpd/httpd.h"
 
+#include <netinet/in.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <sys/epoll.h>
 
 #define EVENTS_A_PASS      64
 #define DIRECT_INPUT_BYTES 65536 /* a plain request is not larger */
 #define CONN_KEEP_BYTES    1024  /* a buffer up to this size stays with an idle connection */
+#define SPARE_OUTPUTS      64
 
 enum phase {
     PHASE_OPEN,
@@ -34,7 +34,7 @@ struct listener {
     struct httpd_event event;
     struct httpd *server;
     int fd;
-    bool tls, kept;
+    bool plain, tls, kept;
     bool watched; /* it is in the epoll set of worker 0 */
 };
 
@@ -42,7 +42,7 @@ struct httpd {
     /* Fixed once the threads run. */
     struct httpd_conf conf;
     struct listener *listeners;
-    struct httpd_worker **workers;
+    struct loop **workers;
     int descriptors_max; /* a connection's is below */
     bool started;
     char accept_event[24], library_event[24], stuck_event[24];
@@ -62,7 +62,7 @@ struct httpd {
 /* One libmicrohttpd daemon. */
 struct httpd_daemon {
     struct httpd_event event;
-    struct httpd_worker *worker;
+    struct loop *worker;
     struct MHD_Daemon *mhd;
     struct list coming; /* connections that it has not begun with */
     unsigned n_conns;   /* those included */
@@ -71,22 +71,129 @@ struct httpd_daemon {
     bool due;   /* its descriptor is ready */
 };
 
-/* A client's socket that libmicrohttpd does not have yet. */
+/* A worker. */
+struct loop {
+    struct httpd *server;
+    const struct httpd_service *service;
+    pthread_t thread;
+    int epoll_fd;
+    struct httpd_event mail_came;
+    unsigned passes;    /* begun so far */
+    unsigned n_sockets; /* of clients */
+    struct buf headers; /* of the response that is made */
+    struct buf date;    /* the header's line */
+    time_t date_s;
+    struct list tls_accepted; /* sockets whose first message is not whole */
+    struct list tls_ready;    /* and those whose is */
+    struct list handshakes;   /* connections, the oldest first */
+    struct list lingering;    /* sockets, the oldest first */
+    unsigned n_tls_accepted, n_handshakes, n_lingering;
+
+    /* libmicrohttpd. */
+    struct httpd_daemon *daemons; /* the first speaks plain HTTP, the others TLS */
+    unsigned n_daemons, next_tls;
+    uint64_t searched_s; /* library_refusal.c */
+    unsigned searched;   /* connections, in that second */
+
+    /* Direct connections, which are served many at a time. */
+    struct list direct_ready; /* those that have something to do */
+    struct socket_batch *sockets;
+    char *looks; /* a few KiB of input from each */
+    char *input; /* all input of one */
+    struct buf spare_outputs[SPARE_OUTPUTS];
+    unsigned n_spare_outputs;
+
+    struct httpd_worker pub; /* last: the service continues it */
+};
+
+union address {
+    struct sockaddr any;
+    struct sockaddr_in v4;
+    struct sockaddr_in6 v6;
+};
+
+struct direct_conn {
+    struct list ready;   /* in the worker's direct_ready */
+    struct buf output;   /* leaves before the piece; has memory only while it has bytes */
+    size_t unread_bytes; /* the request stays in the socket until it is answered */
+    bool input_came;     /* since the socket was found empty */
+    bool partial;        /* the socket is handed over unless it has a whole request */
+    bool last_request;   /* as the client has said */
+};
+
+struct library_conn {
+    struct MHD_Connection *mhd;
+    struct httpd_daemon *daemon;
+    struct list handshake;         /* in the worker's until it is done */
+    struct MHD_Response *response; /* held until libmicrohttpd asks for it */
+    uint64_t read_before;          /* for earlier requests: bytes, or with TLS records */
+    uint64_t read_seen;            /* all that was read, at the last look of library_refusal.c */
+    uintptr_t target_end;          /* in libmicrohttpd's buffer, only to be compared */
+    unsigned status;               /* of the response */
+    bool suspended;
+    bool whole; /* the request is */
+};
+
+struct conn {
+    const struct conn_ops *ops;
+    struct loop *loop;
+    struct httpd_event event;
+    union {
+        struct direct_conn direct;
+        struct library_conn library;
+    };
+    uint64_t came_ms; /* when the client connected, or was done with its handshake */
+    union address from;
+    bool watched;     /* the socket is in the epoll set */
+    bool had_request; /* one has ended */
+    bool closes;      /* after this response */
+    bool aborted;     /* it closes now */
+    bool lingers;     /* the client may still be sending then: see linger.c */
+
+    /* The request. */
+    bool http10, is_head, skips_body, paused;
+    struct buf head; /* the text that the service has spans of */
+
+    /* The response. A whole body is a stream of one piece. */
+    struct httpd_bytes piece; /* what is left of it */
+    uint64_t sent_bytes;
+    enum httpd_next next;
+    unsigned asked_pass; /* in which the stream last had room, or was woken */
+    bool chunked, live;
+    bool idle; /* all is sent, and the stream waits for the service */
+
+    struct httpd_conn pub; /* last: the service continues it */
+};
+
+struct conn_ops {
+    /* Begins to send the response. LENGTH may be HTTPD_LENGTH_UNKNOWN. */
+    void (*respond)(struct conn *c, const struct httpd_response *r, uint64_t length);
+    /* Looks at C in this pass or the next one. */
+    void (*wake)(struct conn *c);
+    /* Once a second. */
+    void (*tick)(struct conn *c);
+};
+
+static inline struct conn *conn_of(struct httpd_conn *pub)
+{
+    return CP_CONTAINER_OF(pub, struct conn, pub);
+}
+
+/* A client's socket that is no connection yet. */
 struct accepted {
     struct mail mail;
     int fd;
-    bool tls;
-    socklen_t len;
-    struct sockaddr_storage from;
-    /* tls.c */
+    bool plain, tls; /* what its client may speak */
+    union address from;
+    /* tls_accept.c */
     struct httpd_event event;
-    struct httpd_worker *worker;
+    struct loop *worker;
     struct list place;
     uint64_t since_s, came_ms; /* when it was put there */
 };
 
 /* Of the clock that now_s is of, but at this moment. */
-static inline uint64_t worker_now_ms(const struct httpd_worker *w)
+static inline uint64_t worker_now_ms(const struct loop *w)
 {
     const struct clock *clock = w->server->conf.clock;
 
@@ -103,127 +210,115 @@ bool accept_end(struct httpd *h);
 /* Begins again after a pause; gives the milliseconds until then, -1: there is no pause. */
 int accept_resume(struct httpd *h);
 
-/* daemon.c */
-int daemons_start(struct httpd_worker *w, struct err *e) CP_MUST_CHECK;
+/* mhd_daemon.c */
+int daemons_start(struct loop *w, struct err *e) CP_MUST_CHECK;
 /* None of their connections may be suspended: libmicrohttpd would abort. */
-void daemons_stop(struct httpd_worker *w);
+void daemons_stop(struct loop *w);
 /* Lets them serve what is ready. */
-void daemons_run(struct httpd_worker *w);
+void daemons_run(struct loop *w);
 /* Until one of them has something to do; -1: only after an event. */
-int daemons_wait_ms(const struct httpd_worker *w);
+int daemons_wait_ms(const struct loop *w);
 
 /* library_refusal.c. FMT and ARGS: what libmicrohttpd logs about a connection of D. */
 void library_refusal_find(struct httpd_daemon *d, const char *fmt, va_list args) CP_PRINTF(2, 0);
-/* Once a second: whoever sends no more after this is not refused. */
-void library_refusal_look(struct httpd_conn *c);
 
-/* conn.c */
+/* connection.c */
 
-/* A new connection, in no list. */
-struct httpd_conn *conn_new(struct httpd_worker *w, int fd);
-/* Hands C to D. libmicrohttpd may begin with it at once, or not before it runs the next time. */
-void conn_begin(struct httpd_daemon *d, struct httpd_conn *c, const struct sockaddr *from,
-                socklen_t len);
-/* D has run, and closed those that it has not begun with. */
-void conns_forget_refused(struct httpd_daemon *d);
-/* For MHD_OPTION_NOTIFY_CONNECTION. */
-void conn_on_connection(void *daemon, struct MHD_Connection *mhd, void **context,
-                        enum MHD_ConnectionNotificationCode what);
-/* EVENTS of the socket of C, which is not watched yet, lead to on_hangup. False: out of memory. */
-bool conn_watch(struct httpd_conn *c, uint32_t events);
+/* A new connection of no kind yet, in no list. */
+struct conn *conn_new(struct loop *w, int fd, const union address *from);
+/* Leaves the socket to the caller. */
+void conn_free(struct conn *c);
+/* EVENTS of the socket, which is not watched yet, lead to c->event. False: out of memory. */
+bool conn_watch(struct conn *c, uint32_t events);
 /* Fine when it is not watched. */
-void conn_unwatch(struct httpd_conn *c);
-void conns_free(struct httpd_worker *w);
-/* What libmicrohttpd has read of C: bytes, or with TLS records. */
-uint64_t conn_input_read(const struct httpd_conn *c);
-/* Has the present request a body in chunks? */
-bool conn_is_chunked(const struct httpd_conn *c);
-/* C is not used any more; its socket is closed, or somebody else's. */
-void conn_release(struct httpd_conn *c);
-/* A request and its response are over. */
-void conn_request_done(struct httpd_conn *c);
+void conn_unwatch(struct conn *c);
+/* The steps of a request. After each, C may be aborted. */
+void conn_take_head(struct conn *c, struct httpd_head *head);
+void conn_take_body(struct conn *c, struct span bytes);
+void conn_take_end(struct conn *c);
+void conn_request_done(struct conn *c);
+/* The client sends no more. */
+void conn_input_ended(struct conn *c);
+/* Reads no more. What has come is still answered, then the connection ends. */
+void conn_end_input(struct conn *c);
+/* Once a second: ends what takes too long. */
+void conn_tick(struct conn *c);
 /* Somebody who came at CAME_MS has just come. */
-bool conn_is_new_since(const struct httpd_worker *w, uint64_t came_ms);
+bool conn_is_new_since(const struct loop *w, uint64_t came_ms);
+/* C has just come, and its first request is still under way, or on its way. */
+bool conn_is_new(const struct conn *c);
 /* Closing now might take answers from the client that it has not read yet. */
-bool conn_would_reset(const struct httpd_conn *c);
+bool conn_would_reset(const struct conn *c);
+
+/* response.c */
+
+void response_add_head(struct buf *out, const struct conn *c, const struct httpd_response *r,
+                       uint64_t length);
+/* Asks the service for c->piece and c->next. */
+void response_ask_piece(struct conn *c);
+void response_release_piece(struct conn *c);
+
+static inline bool response_has_unsent(const struct conn *c)
+{
+    return c->pub.stage == HTTPD_RESPONDING && !c->idle;
+}
+
+/* mhd_connection.c */
+
+extern const struct conn_ops library_ops;
+/* Hands C to D. libmicrohttpd may begin with it at once, or not before it runs the next time. */
+void library_begin(struct httpd_daemon *d, struct conn *c);
+/* Ends the oldest until fewer than MOST are left, and none that began before SINCE_S. */
+void library_cut_handshakes(struct loop *w, unsigned most, uint64_t since_s);
 
 /* direct_connection.c: ordinary requests over plain HTTP, at half the cost. What lies in the socket
  * is looked at, and read only if it is a whole plain request (plain_head.h). Else the socket goes
  * to libmicrohttpd as it is, and stays there. */
 
 /* On the worker's thread. */
-void direct_init(struct httpd_worker *w);
+void direct_init(struct loop *w);
 /* When that has ended. Fine without direct_init. */
-void direct_fini(struct httpd_worker *w);
-/* Takes FD, which is in no epoll set. */
-void direct_begin(struct httpd_worker *w, int fd, const struct sockaddr *from, socklen_t len);
+void direct_fini(struct loop *w);
+/* Takes C, a new connection without TLS. libmicrohttpd gets it unless the server is direct. */
+void direct_begin(struct conn *c);
 /* Serves what is ready: one request of each. */
-void direct_run(struct httpd_worker *w);
-void direct_end_all(struct httpd_worker *w);
-/* NULL: unknown. */
-const struct sockaddr *direct_client_address(const struct httpd_conn *c);
-/* Whom an event of the worker's epoll set concerns. */
-struct httpd_event *direct_event_owner(const struct httpd_worker *w, epoll_data_t data);
-/* C is looked at in the next direct_run. */
-void direct_queue(struct httpd_conn *c);
-/* Once a second: ends C if its client does not take the response, and hands over a request that
- * does not become whole. */
-void direct_cut_slow(struct httpd_conn *c);
-
-/* What becomes of a connection after a step. */
-enum direct_next {
-    GO_ON,
-    WAIT,      /* for input, for room in the socket, or for httpd_resume */
-    HAND_OVER, /* to libmicrohttpd */
-    END
-};
+void direct_run(struct loop *w);
 
 /* direct_response.c */
 
-/* Puts the response into the worker's output, or sends it if it is large. */
-void direct_respond(struct httpd_conn *c, const struct httpd_response *r, struct span body);
-void direct_respond_pieces(struct httpd_conn *c, const struct httpd_response *r, uint64_t length,
-                           MHD_ContentReaderCallback read, void *ctx);
-/* C's part of the worker's output was sent, with RESULT as of a socket_call. */
-void direct_output_sent(struct httpd_conn *c, ssize_t result);
-/* Sends what is left of the response, a part of it in each pass. GO_ON: the socket has it all. */
-enum direct_next direct_send_rest(struct httpd_conn *c);
+/* Puts the head into the output, and a small whole body. */
+void direct_response_begin(struct conn *c, const struct httpd_response *r, uint64_t length);
+/* Adds pieces to the output, as far as there is room. */
+void direct_response_fill(struct conn *c);
+/* Sends the output, and any piece that was too large for it. Gives bytes, or -errno. */
+ssize_t direct_response_send(struct conn *c);
+/* Takes SENT bytes off both. Returns false if some are left. */
+bool direct_response_sent(struct conn *c, size_t sent);
 
-/* How many bytes were read from a TCP socket so far; false for others. */
-bool socket_bytes_read(int fd, uint64_t *out);
-
-/* tls.c. A client that says nothing costs a descriptor and nothing else; one that speaks plain HTTP
- * is told so. Handshakes take the processor a thousand times as long as a request: they begin one
- * at a time, so that others are served in between. */
+/* tls_accept.c. A client that says nothing costs a descriptor and nothing else; one that speaks
+ * plain HTTP is told so. Handshakes take the processor a thousand times as long as a request: they
+ * begin one at a time, so that others are served in between. */
 
 /* Takes S, and waits until its client's first message is whole. */
-void tls_accept(struct httpd_worker *w, struct accepted *s);
+void tls_accept(struct loop *w, struct accepted *s);
 /* Hands one whose message is whole to libmicrohttpd, which begins the handshake. */
-void tls_begin_next(struct httpd_worker *w);
+void tls_begin_next(struct loop *w);
 /* Ends what takes longer than LIMIT_HANDSHAKE_S. */
-void tls_cut_slow(struct httpd_worker *w);
+void tls_cut_slow(struct loop *w);
 /* Ends all that are not done with their handshake. */
-void tls_end(struct httpd_worker *w);
+void tls_end(struct loop *w);
 /* Is somebody among them who has just come? */
-bool tls_has_new(const struct httpd_worker *w);
-/* libmicrohttpd has made a session for C. */
-void tls_handshake_begin(struct httpd_conn *c);
-/* Suspends the handshakes of D that wait for their client; to be called after each run of D.
- * libmicrohttpd would ask again and again: only a recv of its own, which a handshake does not use,
- * tells it that a socket is empty. */
-void tls_handshakes_suspend(struct httpd_daemon *d);
-/* The client of C has sent something, or has gone. Fine when C is not in a handshake. */
-void tls_handshake_resume(struct httpd_conn *c);
-/* libmicrohttpd has freed the session of C and closes the connection. */
-void tls_handshake_end(struct httpd_conn *c);
+bool tls_has_new(const struct loop *w);
 
 /* linger.c: sockets whose client has had its last answer. Closing one while the client still sends
  * would reset the connection, and the client would lose the answer. So the server ends its own
  * direction, and discards input until the client closes. */
 
 /* Takes FD, which is in no epoll set. */
-void linger_begin(struct httpd_worker *w, int fd);
+void linger_begin(struct loop *w, int fd);
 /* Closes those that take longer than LIMIT_LINGER_S, and the oldest beyond LIMIT_LINGERING. Not to
  * be called while there are events to handle: one could be of a socket that is closed here. */
-void linger_cut(struct httpd_worker *w);
-void linger_end(struct httpd_worker *w);
+void linger_cut(struct loop *w);
+void linger_end(struct loop *w);
+/* Closes the socket of a client at once. */
+void socket_close(struct loop *w, int fd);

@@ -3,22 +3,32 @@
 
 #include <errno.h>
 #include <sys/epoll.h>
+#include <unistd.h>
 
 #define READS_MAX 16 /* in one pass, of a client that sends on and on */
 
 struct lingering {
     struct httpd_event event;
-    struct httpd_worker *worker;
+    struct loop *worker;
     struct list place; /* in lingering of the worker */
     int fd;
     uint64_t since_s;
 };
 
+void socket_close(struct loop *w, int fd)
+{
+    close(fd);
+    w->n_sockets--;
+    atomic_fetch_sub(&w->server->connections, 1);
+}
+
 static void end(struct lingering *g)
 {
     list_del(&g->place);
     g->worker->n_lingering--;
-    httpd_close_socket(g->worker, g->fd);
+    /* Closing does that only if libmicrohttpd has closed its descriptor of the socket, too. */
+    (void)epoll_ctl(g->worker->epoll_fd, EPOLL_CTL_DEL, g->fd, NULL);
+    socket_close(g->worker, g->fd);
     mem_free(g);
 }
 
@@ -35,7 +45,7 @@ static void on_input(struct httpd_event *e, uint32_t events)
         end(g);
 }
 
-void linger_begin(struct httpd_worker *w, int fd)
+void linger_begin(struct loop *w, int fd)
 {
     struct lingering *g = mem_alloc(sizeof(*g));
     struct epoll_event ev = {.events = EPOLLIN | EPOLLRDHUP, .data.ptr = &g->event};
@@ -43,7 +53,7 @@ void linger_begin(struct httpd_worker *w, int fd)
     g->event.ready = on_input;
     g->worker = w;
     g->fd = fd;
-    g->since_s = w->now_s;
+    g->since_s = w->pub.now_s;
     list_init(&g->place);
     list_add_tail(&w->lingering, &g->place);
     w->n_lingering++;
@@ -51,19 +61,19 @@ void linger_begin(struct httpd_worker *w, int fd)
         end(g);
 }
 
-static struct lingering *oldest(const struct httpd_worker *w)
+static struct lingering *oldest(const struct loop *w)
 {
     return CP_CONTAINER_OF(w->lingering.next, struct lingering, place);
 }
 
-void linger_cut(struct httpd_worker *w)
+void linger_cut(struct loop *w)
 {
     while (w->n_lingering > LIMIT_LINGERING ||
-           (w->n_lingering > 0 && w->now_s - oldest(w)->since_s > LIMIT_LINGER_S))
+           (w->n_lingering > 0 && w->pub.now_s - oldest(w)->since_s > LIMIT_LINGER_S))
         end(oldest(w));
 }
 
-void linger_end(struct httpd_worker *w)
+void linger_end(struct loop *w)
 {
     while (w->n_lingering > 0)
         end(oldest(w));

@@ -1,207 +1,243 @@
 /* mhd_connection: a connection from the moment its socket is given to libmicrohttpd. */
-#include "base/mem.h"
-#include "net/httpd/httpd_priv.h"
+#include "net/httpd/mhd_priv.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <linux/sockios.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
-#include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-/* So long, a stopping server waits for a client that has just connected, and again for one that has
- * just gone on with its handshake: its request follows at once. */
-#define NEW_MS 250
+/* ---- what was read ---- */
 
-/* ---- suspended or not ---- */
-
-void httpd_suspend(struct httpd_conn *c)
+static bool socket_bytes_read(int fd, uint64_t *out)
 {
-    CP_ASSERT(!c->suspended);
-    c->suspended = true;
-    if (!c->direct)
-        MHD_suspend_connection(c->mhd);
+    struct tcp_info info;
+    socklen_t len = sizeof(info);
+    int waiting;
+
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) < 0 ||
+        ioctl(fd, SIOCINQ, &waiting) < 0 ||
+        len < offsetof(struct tcp_info, tcpi_bytes_received) + sizeof(info.tcpi_bytes_received))
+        return false;
+    *out = (uint64_t)info.tcpi_bytes_received - (uint64_t)waiting;
+    return true;
 }
 
-void httpd_resume(struct httpd_conn *c)
+uint64_t library_input_read(const struct conn *c)
 {
-    if (!c->suspended)
-        return;
-    c->suspended = false;
-    if (c->direct) {
-        direct_queue(c);
-        return;
-    }
-    c->daemon->again = true;
-    MHD_resume_connection(c->mhd);
+    uint64_t bytes;
+
+    if (c->pub.tls != NULL)
+        return tls_visit_records(c->pub.tls);
+    return socket_bytes_read(c->pub.fd, &bytes) ? bytes : 0;
 }
 
-const struct sockaddr *httpd_client_address(const struct httpd_conn *c)
+bool library_is_chunked(const struct conn *c)
 {
-    if (c->direct)
-        return direct_client_address(c);
-
-    const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(c->mhd, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-
-    return info != NULL ? info->client_addr : NULL;
+    return MHD_lookup_connection_value(c->library.mhd, MHD_HEADER_KIND, "Transfer-Encoding") !=
+           NULL;
 }
 
-/* ---- the client's end ---- */
-
-bool conn_watch(struct httpd_conn *c, uint32_t events)
-{
-    struct epoll_event ev = {.events = events, .data.ptr = &c->hangup};
-
-    c->watched = epoll_ctl(c->worker->epoll_fd, EPOLL_CTL_ADD, c->fd, &ev) == 0;
-    return c->watched;
-}
-
-void conn_unwatch(struct httpd_conn *c)
-{
-    if (c->watched)
-        (void)epoll_ctl(c->worker->epoll_fd, EPOLL_CTL_DEL, c->fd, NULL);
-    c->watched = false;
-}
+/* ---- the operations ---- */
 
 /* libmicrohttpd asks a socket that gave less than it has room for no more before there is news. An
  * end that came together with the last bytes is no news: so it is looked for on each connection. */
-static void watch_end(struct httpd_conn *c)
+static void watch_end(struct conn *c)
 {
     /* Without it (the kernel is out of memory) such a connection stays until it is idle too long,
      * and a watch until its next event. */
     (void)conn_watch(c, EPOLLRDHUP | EPOLLET);
 }
 
-void httpd_watch_hangup(struct httpd_conn *c)
+/* Makes the end of the input news again, as long as libmicrohttpd reads. */
+static void repeat_end(struct conn *c)
 {
-    if (c->direct) {
-        direct_queue(c);
+    if (c->pub.input_ended && c->pub.stage < HTTPD_WAITING && !c->library.suspended)
+        shutdown(c->pub.fd, SHUT_RD);
+}
+
+static void wake(struct conn *c)
+{
+    if (!c->library.suspended)
         return;
-    }
-    /* Anew: it may have come already, while that had no meaning. */
-    conn_unwatch(c);
-    watch_end(c);
+    if (!list_empty(&c->library.handshake))
+        conn_unwatch(c);
+    c->library.suspended = false;
+    c->library.daemon->again = true;
+    MHD_resume_connection(c->library.mhd);
+    repeat_end(c);
 }
 
-void httpd_end_input(struct httpd_conn *c)
+static void respond(struct conn *c, const struct httpd_response *r, uint64_t length)
 {
-    shutdown(c->fd, SHUT_RD);
-    tls_handshake_resume(c);
+    c->library.response = library_response_new(c, r, length);
+    c->library.status = (unsigned)r->status;
+    wake(c);
 }
 
-static void on_hangup(struct httpd_event *e, uint32_t events)
+/* Whoever sends no more after this is not meant by a refusal: see library_refusal.c. */
+static void tick(struct conn *c)
 {
-    struct httpd_conn *c = CP_CONTAINER_OF(e, struct httpd_conn, hangup);
-    const struct httpd_service *service = c->worker->server->conf.service;
+    if (!c->library.suspended)
+        c->library.read_seen = library_input_read(c);
+}
+
+const struct conn_ops library_ops = {.respond = respond, .wake = wake, .tick = tick};
+
+static void on_event(struct httpd_event *e, uint32_t events)
+{
+    struct conn *c = CP_CONTAINER_OF(e, struct conn, event);
 
     (void)events;
-    if (!list_empty(&c->handshake))
-        tls_handshake_resume(c);
-    else if (service->on_hangup == NULL || !service->on_hangup(c))
-        httpd_end_input(c);
+    if (!list_empty(&c->library.handshake)) {
+        wake(c);
+        return;
+    }
+    conn_input_ended(c);
+    repeat_end(c);
+}
+
+/* ---- the handshake ---- */
+
+/* C is not among those under way any more. Fine when it was not. */
+static void leave(struct conn *c)
+{
+    if (list_empty(&c->library.handshake))
+        return;
+    list_del(&c->library.handshake);
+    c->loop->n_handshakes--;
+}
+
+static void on_shaken(void *conn)
+{
+    struct conn *c = conn;
+
+    atomic_fetch_add_explicit(&c->loop->server->handshakes, 1, memory_order_relaxed);
+    leave(c);
+    c->pub.since_s = c->loop->pub.now_s;
+    c->came_ms = worker_now_ms(c->loop);
+    if (!c->watched)
+        watch_end(c);
+}
+
+void library_suspend_handshakes(struct httpd_daemon *d)
+{
+    LIST_FOREACH (at, &d->worker->handshakes) {
+        struct conn *c = CP_CONTAINER_OF(at, struct conn, library.handshake);
+
+        if (c->library.daemon == d && !c->library.suspended && conn_watch(c, EPOLLIN | EPOLLRDHUP))
+            library_suspend(c);
+    }
+}
+
+static void tls_handshake_begin(struct conn *c)
+{
+    struct loop *w = c->loop;
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(c->library.mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+
+    c->pub.tls = tls_visit_begin(w->server->conf.tls, info->tls_session, on_shaken, c);
+    if (c->pub.tls == NULL) {
+        shutdown(c->pub.fd, SHUT_RDWR);
+        return;
+    }
+    list_add_tail(&w->handshakes, &c->library.handshake);
+    w->n_handshakes++;
+}
+
+static void tls_handshake_end(struct conn *c)
+{
+    if (c->pub.tls == NULL)
+        return;
+    if (!c->pub.tls->shaken) {
+        const unsigned char alert[] = {21, 3, 3, 0, 2, 2, c->pub.tls->alert}; /* fatal */
+
+        if (c->pub.tls->alert != 0)
+            (void)!send(c->pub.fd, alert, sizeof(alert), MSG_DONTWAIT | MSG_NOSIGNAL);
+        c->lingers = c->pub.tls->alert != 0 || c->pub.tls->refused;
+        atomic_fetch_add_explicit(&c->loop->server->handshakes_failed, 1, memory_order_relaxed);
+        leave(c);
+    }
+    tls_visit_end(c->pub.tls);
+    c->pub.tls = NULL;
+}
+
+void library_cut_handshakes(struct loop *w, unsigned most, uint64_t since_s)
+{
+    while (!list_empty(&w->handshakes)) {
+        struct conn *c = CP_CONTAINER_OF(w->handshakes.next, struct conn, library.handshake);
+
+        if (w->n_handshakes < most && c->pub.since_s >= since_s)
+            return;
+        httpd_close(&c->pub);
+        leave(c);
+    }
 }
 
 /* ---- from libmicrohttpd and back ---- */
 
-struct httpd_conn *conn_new(struct httpd_worker *w, int fd)
-{
-    size_t bytes = w->server->conf.service->conn_bytes;
-    struct httpd_conn *c;
-
-    if (list_empty(&w->spare_conns)) {
-        c = mem_zalloc(bytes);
-    } else {
-        c = CP_CONTAINER_OF(w->spare_conns.next, struct httpd_conn, place);
-        list_del(&c->place);
-        memset(c, 0, bytes);
-    }
-    c->worker = w;
-    c->fd = fd;
-    c->since_s = w->now_s;
-    c->came_ms = worker_now_ms(w);
-    list_init(&c->place);
-    list_init(&c->handshake);
-    list_init(&c->ready);
-    return c;
-}
-
 /* The expected connection with that descriptor: the first, since they begin in order. */
-static struct httpd_conn *expected(struct httpd_daemon *d, int fd)
+static struct conn *expected(struct httpd_daemon *d, int fd)
 {
     LIST_FOREACH (at, &d->coming) {
-        struct httpd_conn *c = CP_CONTAINER_OF(at, struct httpd_conn, place);
+        struct conn *c = CP_CONTAINER_OF(at, struct conn, pub.place);
 
-        if (c->fd == fd)
+        if (c->pub.fd == fd)
             return c;
     }
     CP_NEVER("a descriptor that was not added");
 }
 
-void conn_release(struct httpd_conn *c)
-{
-    CP_ASSERT(c->stage == HTTPD_IDLE && !c->watched);
-    buf_fini(&c->target);
-    c->fd = -1;
-    list_del(&c->place);
-    list_add_tail(&c->worker->spare_conns, &c->place);
-}
-
-bool conn_is_new_since(const struct httpd_worker *w, uint64_t came_ms)
-{
-    return worker_now_ms(w) - came_ms <= NEW_MS;
-}
-
-bool httpd_is_new(const struct httpd_conn *c)
-{
-    return !c->had_request && conn_is_new_since(c->worker, c->came_ms);
-}
-
 /* libmicrohttpd closes its descriptor, or has done so. */
-static void forget(struct httpd_conn *c)
+static void forget(struct conn *c)
 {
-    struct httpd_worker *w = c->worker;
-    const struct httpd_service *service = w->server->conf.service;
+    struct loop *w = c->loop;
 
-    if (service->on_close != NULL)
-        service->on_close(c);
-    c->daemon->n_conns--;
-    conn_release(c);
+    c->library.daemon->n_conns--;
+    conn_free(c);
     w->n_sockets--;
     atomic_fetch_sub(&w->server->connections, 1);
 }
 
-void conn_begin(struct httpd_daemon *d, struct httpd_conn *c, const struct sockaddr *from,
-                socklen_t len)
+static socklen_t address_bytes(const union address *from)
 {
-    int fd = c->fd;
+    if (from->any.sa_family == AF_INET)
+        return sizeof(from->v4);
+    return from->any.sa_family == AF_INET6 ? sizeof(from->v6) : sizeof(sa_family_t);
+}
 
-    c->daemon = d;
-    c->hangup.ready = on_hangup;
-    d->n_conns++;
-    list_add_tail(&d->coming, &c->place);
-    /* It closes what it cannot take; if it was that far, conn_on_connection has seen the end. */
-    if (MHD_add_connection(d->mhd, fd, from, len) != MHD_YES && c->fd == fd)
+void library_begin(struct httpd_daemon *d, struct conn *c)
+{
+    unsigned n_conns = ++d->n_conns;
+
+    c->ops = &library_ops;
+    c->event.ready = on_event;
+    c->library = (struct library_conn){.daemon = d};
+    c->library.read_before = c->had_request ? library_input_read(c) : 0;
+    list_init(&c->library.handshake);
+    list_add_tail(&d->coming, &c->pub.place);
+    /* It closes what it cannot take; if it was that far, library_on_connection has freed C. */
+    if (MHD_add_connection(d->mhd, c->pub.fd, &c->from.any, address_bytes(&c->from)) != MHD_YES &&
+        d->n_conns == n_conns)
         forget(c);
 }
 
-void conns_forget_refused(struct httpd_daemon *d)
+void library_forget_refused(struct httpd_daemon *d)
 {
     while (!list_empty(&d->coming))
-        forget(CP_CONTAINER_OF(d->coming.next, struct httpd_conn, place));
+        forget(CP_CONTAINER_OF(d->coming.next, struct conn, pub.place));
 }
 
 static void started(struct httpd_daemon *d, struct MHD_Connection *mhd, void **context)
 {
     int fd = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    struct httpd_conn *c = expected(d, fd);
+    struct conn *c = expected(d, fd);
 
-    c->mhd = mhd;
-    list_del(&c->place);
-    list_add_tail(&d->worker->conns, &c->place);
+    c->library.mhd = mhd;
+    list_del(&c->pub.place);
+    list_add_tail(&d->worker->pub.conns, &c->pub.place);
     *context = c;
     if (d->tls)
         tls_handshake_begin(c);
@@ -209,19 +245,9 @@ static void started(struct httpd_daemon *d, struct MHD_Connection *mhd, void **c
         watch_end(c);
 }
 
-/* Closing it now might take answers from the client that it has not read yet: for what it sends, or
- * has sent, behind them is answered with a reset. */
-bool conn_would_reset(const struct httpd_conn *c)
-{
-    int unread = 0, unsent = 0;
-
-    return c->lingers || (ioctl(c->fd, SIOCINQ, &unread) == 0 && unread > 0) ||
-           (ioctl(c->fd, SIOCOUTQ, &unsent) == 0 && unsent > 0);
-}
-
 /* A new descriptor for a socket whose own libmicrohttpd is about to close. -1: there is none left.
  */
-static int duplicate(struct httpd_worker *w, int fd)
+static int duplicate(struct loop *w, int fd)
 {
     int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
 
@@ -237,14 +263,14 @@ static int duplicate(struct httpd_worker *w, int fd)
 }
 
 /* libmicrohttpd closes its descriptor when this returns. */
-static void closed(struct httpd_conn *c)
+static void closed(struct conn *c)
 {
-    struct httpd_worker *w = c->worker;
+    struct loop *w = c->loop;
 
     conn_unwatch(c);
     tls_handshake_end(c);
-    if (!w->draining && conn_would_reset(c)) {
-        int fd = duplicate(w, c->fd);
+    if (!w->pub.draining && conn_would_reset(c)) {
+        int fd = duplicate(w, c->pub.fd);
 
         if (fd >= 0)
             linger_begin(w, fd);
@@ -252,8 +278,8 @@ static void closed(struct httpd_conn *c)
     forget(c);
 }
 
-void conn_on_connection(void *daemon, struct MHD_Connection *mhd, void **context,
-                        enum MHD_ConnectionNotificationCode what)
+void library_on_connection(void *daemon, struct MHD_Connection *mhd, void **context,
+                           enum MHD_ConnectionNotificationCode what)
 {
     if (what == MHD_CONNECTION_NOTIFY_STARTED) {
         started(daemon, mhd, context);
@@ -261,67 +287,4 @@ void conn_on_connection(void *daemon, struct MHD_Connection *mhd, void **context
         closed(*context);
         *context = NULL;
     }
-}
-
-void conns_free(struct httpd_worker *w)
-{
-    CP_ASSERT(list_empty(&w->conns));
-    CP_ASSERT(list_empty(&w->handshakes));
-    LIST_FOREACH_SAFE (at, tmp, &w->spare_conns) {
-        mem_free(CP_CONTAINER_OF(at, struct httpd_conn, place));
-    }
-}
-
-/* ---- what was read ---- */
-
-uint64_t conn_input_read(const struct httpd_conn *c)
-{
-    uint64_t bytes;
-
-    if (c->tls != NULL)
-        return tls_visit_records(c->tls);
-    return socket_bytes_read(c->fd, &bytes) ? bytes : 0;
-}
-
-bool conn_is_chunked(const struct httpd_conn *c)
-{
-    return MHD_lookup_connection_value(c->mhd, MHD_HEADER_KIND, "Transfer-Encoding") != NULL;
-}
-
-/* ---- sockets that the service takes ---- */
-
-bool socket_bytes_read(int fd, uint64_t *out)
-{
-    struct tcp_info info;
-    socklen_t len = sizeof(info);
-    int waiting;
-
-    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) < 0 ||
-        ioctl(fd, SIOCINQ, &waiting) < 0 ||
-        len < offsetof(struct tcp_info, tcpi_bytes_received) + sizeof(info.tcpi_bytes_received))
-        return false;
-    *out = (uint64_t)info.tcpi_bytes_received - (uint64_t)waiting;
-    return true;
-}
-
-int httpd_watch_own(struct httpd_worker *w, int fd, struct httpd_event *e, uint32_t events)
-{
-    struct epoll_event ev = {.events = events, .data.ptr = e};
-
-    return epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, fd, &ev) < 0 ? -errno : 0;
-}
-
-/* Closing takes a socket out of the epoll set only if no other descriptor of it is open, and
- * libmicrohttpd may still have one. Fails for one that is not in the set. */
-static void unwatch_socket(struct httpd_worker *w, int fd)
-{
-    (void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, fd, NULL);
-}
-
-void httpd_close_socket(struct httpd_worker *w, int fd)
-{
-    unwatch_socket(w, fd);
-    close(fd);
-    w->n_sockets--;
-    atomic_fetch_sub(&w->server->connections, 1);
 }

@@ -1,13 +1,13 @@
 /* mhd_daemon: libmicrohttpd's options, and its callbacks for requests. It has no threads here:
  * it works only in daemons_run. */
-#include "net/httpd/httpd_priv.h"
+#include "net/httpd/mhd_priv.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/epoll.h>
 
-#define ROUNDS 4 /* of a daemon in one pass */
+#define ROUNDS 5 /* of a daemon in one pass */
 
 /* ---- requests ---- */
 
@@ -16,16 +16,16 @@ static void *on_target(void *daemon, const char *uri, struct MHD_Connection *mhd
     const struct httpd_daemon *d = daemon;
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-    struct httpd_conn *c = info != NULL ? info->socket_context : NULL;
+    struct conn *c = info != NULL ? info->socket_context : NULL;
 
-    if (c == NULL || (d->tls && (c->tls == NULL || !tls_visit_admit(c->tls))))
+    if (c == NULL || (d->tls && (c->pub.tls == NULL || !tls_visit_admit(c->pub.tls))))
         return NULL; /* which closes the connection */
     if (uri == NULL)
         uri = "";
-    buf_add(&c->target, uri, strlen(uri));
-    c->target_end = (uintptr_t)uri + c->target.len;
-    c->stage = HTTPD_HEAD;
-    c->since_s = c->worker->now_s;
+    buf_add(&c->head, uri, strlen(uri));
+    c->library.target_end = (uintptr_t)uri + c->head.len;
+    c->pub.stage = HTTPD_HEAD;
+    c->pub.since_s = c->loop->pub.now_s;
 
     /* Its own, writable read buffer: nothing is left of the query that it could split into its
      * pool. */
@@ -36,107 +36,83 @@ static void *on_target(void *daemon, const char *uri, struct MHD_Connection *mhd
     return c;
 }
 
-/* libmicrohttpd 0.9 takes the target for a C string; VERSION stands behind it in the same buffer.
- */
-static bool has_nul(const struct httpd_conn *c, const char *version)
+/* The request is whole. Called again when a waiting one is woken. */
+static enum MHD_Result answer(struct conn *c)
 {
-#if MHD_VERSION < 0x01000000
-    return (uintptr_t)version != c->target_end + 1;
-#else
-    (void)c;
-    (void)version;
-    return false; /* refused by itself */
-#endif
+    if (c->pub.stage == HTTPD_BODY)
+        conn_take_end(c);
+    if (c->aborted)
+        return MHD_NO;
+    if (c->pub.stage == HTTPD_RESPONDING)
+        return MHD_queue_response(c->library.mhd, c->library.status, c->library.response);
+    library_suspend(c);
+    return MHD_YES;
 }
 
 static enum MHD_Result on_request(void *daemon, struct MHD_Connection *mhd, const char *url,
                                   const char *method, const char *version, const char *data,
                                   size_t *size, void **request)
 {
-    struct httpd_conn *c = *request;
+    struct conn *c = *request;
 
     (void)daemon;
     (void)mhd;
     (void)url;
-    if (c == NULL)
+    if (c == NULL || c->aborted)
         return MHD_NO;
-
-    const struct httpd_service *service = c->worker->server->conf.service;
-
-    if (c->stage == HTTPD_HEAD) {
-        c->stage = HTTPD_BODY;
-        c->target_has_nul = has_nul(c, version);
-        return service->on_head(c, method, version);
-    }
-    if (*size > 0) {
-        struct span bytes = span_make(data, *size);
-
+    if (c->library.whole)
+        return answer(c);
+    if (c->pub.stage == HTTPD_HEAD) {
+        library_take_head(c, method, version);
+        c->library.whole = c->skips_body && !c->aborted;
+        if (c->library.whole)
+            return answer(c);
+    } else if (*size > 0) {
+        conn_take_body(c, span_make(data, *size));
         *size = 0;
-        c->body_bytes += bytes.len;
-        return service->on_body(c, bytes);
+        if (c->paused && !c->aborted)
+            library_suspend(c);
+    } else {
+        /* The next call answers. If this one suspended the connection, libmicrohttpd would read
+         * when it is resumed, and drop the response to a client that has ended its input.
+         * Version 0.9.75 shows DATA of the next request after a needless "100 Continue". */
+        c->library.whole = data == NULL;
     }
-    /* Behind a "100 Continue" to a request without body libmicrohttpd 0.9.75 shows it what it has
-     * of the next request, as no bytes: no reply is possible yet. */
-    if (data != NULL)
-        return MHD_YES;
-    c->stage = HTTPD_WHOLE;
-    return service->on_end(c);
+    return c->aborted ? MHD_NO : MHD_YES;
 }
 
 /* What all requests up to the present one have taken. libmicrohttpd may have read a part of the
  * next one, which is included where nobody counts: with TLS, and in the framing of chunks. */
-static uint64_t read_until_now(const struct httpd_conn *c)
+static uint64_t read_until_now(const struct conn *c)
 {
     const union MHD_ConnectionInfo *head =
-        MHD_get_connection_info(c->mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+        MHD_get_connection_info(c->library.mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
 
-    if (c->tls != NULL || conn_is_chunked(c))
-        return conn_input_read(c);
-    return c->read_before + (head != NULL ? head->header_size : 0) + c->body_bytes;
-}
-
-void conn_request_done(struct httpd_conn *c)
-{
-    c->worker->server->conf.service->on_done(c);
-    c->had_request = true;
-    c->body_bytes = 0;
-    buf_shrink(&c->target, CONN_KEEP_BYTES);
-    buf_shrink(&c->head, CONN_KEEP_BYTES);
-    c->stage = HTTPD_IDLE;
-    c->since_s = c->worker->now_s;
-    if (c->worker->draining)
-        httpd_end_input(c);
+    if (c->pub.tls != NULL || library_is_chunked(c))
+        return library_input_read(c);
+    return c->library.read_before + (head != NULL ? head->header_size : 0) + c->pub.body_bytes;
 }
 
 static void on_completed(void *daemon, struct MHD_Connection *mhd, void **request,
                          enum MHD_RequestTerminationCode why)
 {
-    struct httpd_conn *c = *request;
+    struct conn *c = *request;
 
     (void)daemon;
     (void)mhd;
     if (c == NULL)
         return;
     *request = NULL;
-    CP_ASSERT(!c->suspended);
+    CP_ASSERT(!c->library.suspended);
     /* What libmicrohttpd refuses by itself, with a page of its own. */
-    if (c->stage < HTTPD_WHOLE && why == MHD_REQUEST_TERMINATED_WITH_ERROR)
+    if (c->pub.stage < HTTPD_WAITING && why == MHD_REQUEST_TERMINATED_WITH_ERROR)
         c->lingers = true;
-    c->read_before = read_until_now(c);
+    c->library.read_before = read_until_now(c);
+    if (c->library.response != NULL)
+        MHD_destroy_response(c->library.response);
+    c->library.response = NULL;
+    c->library.whole = false;
     conn_request_done(c);
-}
-
-/* libmicrohttpd 0.9.75 forgets that there is something left to do. A connection that is to be
- * closed is freed when it is looked at the next time: if it is ready, if it is the one that was
- * silent longest, or if it has a time-out of its own. */
-void httpd_response_ends(struct httpd_conn *c, bool closes)
-{
-    if (c->direct)
-        return;
-    if (closes)
-        (void)MHD_set_connection_option(c->mhd, MHD_CONNECTION_OPTION_TIMEOUT,
-                                        c->worker->server->conf.idle_timeout_s + 1);
-    c->daemon->again = true;
 }
 
 /* ---- the daemon ---- */
@@ -156,13 +132,13 @@ static struct MHD_Daemon *daemon_new(struct httpd_daemon *d)
     /* clang-format off */
     return MHD_start_daemon(
         MHD_USE_EPOLL | MHD_USE_TURBO | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG |
-            (conf->own_date ? (unsigned)MHD_USE_SUPPRESS_DATE_NO_CLOCK : 0) | (d->tls ? (unsigned)MHD_USE_TLS : 0),
+            MHD_USE_SUPPRESS_DATE_NO_CLOCK | (d->tls ? (unsigned)MHD_USE_TLS : 0),
         0, NULL, NULL, on_request, d,
         MHD_OPTION_EXTERNAL_LOGGER, on_log, d, /* first: the other options may complain */
         MHD_OPTION_URI_LOG_CALLBACK, on_target, d,
         MHD_OPTION_NOTIFY_COMPLETED, on_completed, d,
-        MHD_OPTION_NOTIFY_CONNECTION, conn_on_connection, d,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, conf->buffer_bytes,
+        MHD_OPTION_NOTIFY_CONNECTION, library_on_connection, d,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, conf->head_bytes + LIMIT_HEAD_ROOM,
         MHD_OPTION_CONNECTION_LIMIT, conf->connections_max + EVENTS_A_PASS, /* refusing is ours */
         MHD_OPTION_CONNECTION_TIMEOUT, conf->idle_timeout_s,
 #if MHD_VERSION >= 0x01000100
@@ -203,7 +179,7 @@ static int daemon_start(struct httpd_daemon *d, struct err *e)
     return 0;
 }
 
-int daemons_start(struct httpd_worker *w, struct err *e)
+int daemons_start(struct loop *w, struct err *e)
 {
     int rc = 0;
 
@@ -219,7 +195,7 @@ int daemons_start(struct httpd_worker *w, struct err *e)
     return rc;
 }
 
-void daemons_stop(struct httpd_worker *w)
+void daemons_stop(struct loop *w)
 {
     for (unsigned i = w->n_daemons; i-- > 0;) {
         if (w->daemons[i].mhd != NULL)
@@ -239,7 +215,7 @@ static int wait_ms(const struct httpd_daemon *d)
     return ms > INT_MAX ? INT_MAX : (int)ms;
 }
 
-int daemons_wait_ms(const struct httpd_worker *w)
+int daemons_wait_ms(const struct loop *w)
 {
     int wait = wait_ms(&w->daemons[0]);
 
@@ -252,8 +228,8 @@ int daemons_wait_ms(const struct httpd_worker *w)
     return wait;
 }
 
-/* A request takes two or three rounds (answered, finished, next head looked for), which need not be
- * a pass each. */
+/* A request takes three or four rounds (read, answered, finished, next head looked for), which need
+ * not be a pass each. */
 static void run(struct httpd_daemon *d)
 {
     const struct httpd_service *service = d->worker->server->conf.service;
@@ -264,14 +240,14 @@ static void run(struct httpd_daemon *d)
         /* Time-out 0: with another one it could sleep on 128 ready events. */
         (void)MHD_run_wait(d->mhd, 0);
         if (service->on_served != NULL)
-            service->on_served(d->worker);
-        conns_forget_refused(d);
+            service->on_served(&d->worker->pub);
+        library_forget_refused(d);
         if (d->tls)
-            tls_handshakes_suspend(d);
+            library_suspend_handshakes(d);
     }
 }
 
-void daemons_run(struct httpd_worker *w)
+void daemons_run(struct loop *w)
 {
     w->passes++;
     if (w->n_daemons > 1)
@@ -280,8 +256,13 @@ void daemons_run(struct httpd_worker *w)
         struct httpd_daemon *d = &w->daemons[i];
 
         /* It may have connections to close of which no descriptor tells. */
-        if (d->due || w->draining || (!d->tls && d->n_conns > 0) || !list_empty(&d->coming) ||
+        if (d->due || w->pub.draining || (!d->tls && d->n_conns > 0) || !list_empty(&d->coming) ||
             wait_ms(d) == 0)
             run(d);
     }
+}
+
+const char *httpd_library_version(void)
+{
+    return MHD_get_version();
 }

@@ -7,7 +7,12 @@
 
 #define LENGTH_DIGITS 7 /* of Content-Length: no longer body is plain */
 
-static const char version[] = " HTTP/1.1";
+static const char version[] = " HTTP/1.1", version10[] = " HTTP/1.0";
+
+/* Headers that a plain request has at most once. */
+struct seen {
+    bool length, connection;
+};
 
 /* From line to line: memmem would look at each byte. */
 size_t plain_head_length(struct span input)
@@ -42,7 +47,7 @@ static bool is_named(struct span name, const char *word, size_t len)
 
 #define IS_NAMED(name, word) is_named(name, word, sizeof(word) - 1)
 
-static bool parse_length(struct span value, size_t *out)
+static bool parse_length(struct span value, uint64_t *out)
 {
     size_t n = 0;
 
@@ -59,7 +64,7 @@ static bool parse_length(struct span value, size_t *out)
 
 /* Headers that say where a request ends, or what becomes of the connection. */
 static bool take_framing(struct plain_head *h, struct span name, struct span value,
-                         bool *has_length)
+                         struct seen *seen)
 {
     switch (name.len) {
     case 6:
@@ -67,14 +72,20 @@ static bool take_framing(struct plain_head *h, struct span name, struct span val
     case 7:
         return !IS_NAMED(name, "Upgrade") && !IS_NAMED(name, "Trailer");
     case 10:
-        return !IS_NAMED(name, "Connection") || IS_NAMED(value, "keep-alive");
+        if (!IS_NAMED(name, "Connection"))
+            return true;
+        if (seen->connection)
+            return false;
+        seen->connection = true;
+        h->is_last = IS_NAMED(value, "close");
+        return h->is_last || IS_NAMED(value, "keep-alive");
     case 14:
         if (!IS_NAMED(name, "Content-Length"))
             return true;
-        if (*has_length)
+        if (seen->length)
             return false;
-        *has_length = true;
-        return parse_length(value, &h->body_bytes);
+        seen->length = true;
+        return parse_length(value, &h->head.body_bytes);
     case 17:
         return !IS_NAMED(name, "Transfer-Encoding");
     default:
@@ -100,31 +111,34 @@ static bool parse_first_line(struct span line, struct plain_head *out)
     size_t method_len = blank != NULL ? (size_t)(blank - line.ptr) : 0;
 
     if (method_len == 0 || method_len > PLAIN_METHOD_BYTES ||
-        line.len < method_len + 2 + version_len ||
-        memcmp(line.ptr + line.len - version_len, version, version_len) != 0)
+        line.len < method_len + 2 + version_len)
         return false;
-    out->method = span_make(line.ptr, method_len);
-    out->target = span_make(blank + 1, line.len - method_len - 1 - version_len);
+    out->head.http10 = memcmp(line.ptr + line.len - version_len, version, version_len) != 0;
+    out->is_last = out->head.http10;
+    if (out->head.http10 && memcmp(line.ptr + line.len - version_len, version10, version_len) != 0)
+        return false;
+    out->head.method = span_make(line.ptr, method_len);
+    out->head.target = span_make(blank + 1, line.len - method_len - 1 - version_len);
     for (size_t i = 0; i < method_len; i++) {
         if (line.ptr[i] < 'A' || line.ptr[i] > 'Z')
             return false;
     }
-    return out->target.ptr[0] == '/' && memchr(out->target.ptr, ' ', out->target.len) == NULL;
+    return out->head.target.ptr[0] == '/' &&
+           memchr(out->head.target.ptr, ' ', out->head.target.len) == NULL;
 }
 
 bool plain_head_parse(struct span head, struct plain_head *out)
 {
-    bool has_length = false;
+    struct seen seen = {0};
 
-    out->body_bytes = 0;
-    out->n_headers = 0;
+    out->head = (struct httpd_head){.headers = out->headers};
     if (!parse_first_line(take_line(&head), out))
         return false;
     while (head.len > 2) {
         struct span line = take_line(&head);
         const char *colon = memchr(line.ptr, ':', line.len);
 
-        if (colon == NULL || out->n_headers == PLAIN_HEADERS)
+        if (colon == NULL || out->head.n_headers == PLAIN_HEADERS)
             return false;
 
         struct span name = span_make(line.ptr, (size_t)(colon - line.ptr));
@@ -132,10 +146,10 @@ bool plain_head_parse(struct span head, struct plain_head *out)
 
         while (value.len > 0 && value.ptr[0] == ' ')
             value = span_from(value, 1);
-        if (!is_plain_name(name) || !take_framing(out, name, value, &has_length))
+        if (!is_plain_name(name) || !take_framing(out, name, value, &seen))
             return false;
-        out->headers[out->n_headers].name = name;
-        out->headers[out->n_headers++].value = value;
+        out->headers[out->head.n_headers].name = name;
+        out->headers[out->head.n_headers++].value = value;
     }
     return true;
 }

@@ -2,20 +2,15 @@
  * is not plain, and libmicrohttpd decides what it means. Pure. */
 #pragma once
 
-#include "base/span.h"
-
-#include <stdint.h>
+#include "net/httpd/httpd.h"
 
 #define PLAIN_METHOD_BYTES 7
 #define PLAIN_HEADERS      32
 
 struct plain_head {
-    struct span method, target;
-    size_t body_bytes; /* Content-Length, else 0 */
-    unsigned n_headers;
-    struct {
-        struct span name, value;
-    } headers[PLAIN_HEADERS];
+    struct httpd_head head;
+    bool is_last; /* the client wants the connection closed after the response */
+    struct httpd_header headers[PLAIN_HEADERS];
 };
 
 /* The length of the head that INPUT begins with, its empty line included; 0: it is not whole. */

@@ -1,126 +1,213 @@
-/* response: what a service answers, as libmicrohttpd or a direct connection takes it. */
+/* response: what a service answers, on its way to either kind of connection. */
+#include "base/mem.h"
 #include "net/httpd/httpd_priv.h"
-#include "net/httpd/plain_head.h"
 
-#include <sys/socket.h>
+#include <microhttpd.h>
+#include <time.h>
 
-struct buf *httpd_headers(struct httpd_conn *c)
+/* A stream that had room within so many passes is not held up by its client. */
+#define KEEPS_UP_PASSES 2
+
+struct httpd_bytes httpd_bytes_of(struct buf *b)
 {
-    buf_clear(&c->worker->headers);
-    return &c->worker->headers;
+    struct httpd_bytes bytes = {.span = buf_as_span(b), .release = mem_free, .owner = b->ptr};
+
+    *b = (struct buf){0};
+    return bytes;
 }
 
-void httpd_each_header(const struct httpd_conn *c, MHD_KeyValueIteratorN f, void *ctx)
+/* ---- the head ---- */
+
+struct buf *httpd_headers(struct httpd_conn *conn)
 {
-    if (!c->direct) {
-        MHD_get_connection_values_n(c->mhd, MHD_HEADER_KIND, f, ctx);
-        return;
+    struct buf *headers = &conn_of(conn)->loop->headers;
+
+    buf_clear(headers);
+    return headers;
+}
+
+static struct span date_line(struct loop *w)
+{
+    static const char days[] = "SunMonTueWedThuFriSat";
+    static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
+    time_t now = time(NULL);
+    struct tm t;
+
+    if (now != w->date_s && gmtime_r(&now, &t) != NULL) {
+        w->date_s = now;
+        buf_clear(&w->date);
+        buf_printf(&w->date, "Date: %.3s, %02d %.3s %04d %02d:%02d:%02d GMT\r\n",
+                   days + 3 * t.tm_wday, t.tm_mday, months + 3 * t.tm_mon, t.tm_year + 1900,
+                   t.tm_hour, t.tm_min, t.tm_sec);
     }
-    for (unsigned i = 0; i < c->plain->n_headers; i++) {
-        struct span name = c->plain->headers[i].name, value = c->plain->headers[i].value;
+    return buf_as_span(&w->date);
+}
 
-        (void)f(ctx, MHD_HEADER_KIND, name.ptr, name.len, value.ptr, value.len);
+static bool status_has_body(int status)
+{
+    return status != MHD_HTTP_NO_CONTENT && status != MHD_HTTP_NOT_MODIFIED;
+}
+
+void response_add_head(struct buf *out, const struct conn *c, const struct httpd_response *r,
+                       uint64_t length)
+{
+    buf_span(out, c->http10 ? SPAN("HTTP/1.0 ") : SPAN("HTTP/1.1 "));
+    buf_u64(out, (uint64_t)r->status);
+    buf_char(out, ' ');
+    buf_span(out, span_of(MHD_get_reason_phrase_for((unsigned)r->status)));
+    buf_lit(out, "\r\n");
+    if (c->closes)
+        buf_lit(out, "Connection: close\r\n");
+    else if (c->http10)
+        buf_lit(out, "Connection: Keep-Alive\r\n");
+    buf_span(out, buf_as_span(r->headers));
+    if (c->chunked) {
+        buf_lit(out, "Transfer-Encoding: chunked\r\n");
+    } else if (length != HTTPD_LENGTH_UNKNOWN && status_has_body(r->status)) {
+        buf_lit(out, "Content-Length: ");
+        buf_u64(out, length);
+        buf_lit(out, "\r\n");
     }
+    buf_lit(out, "\r\n");
 }
 
-/* Cuts the lines of R into strings. */
-static void add_headers(struct MHD_Response *m, const struct httpd_response *r)
+/* ---- refusals ---- */
+
+/* libmicrohttpd takes no response in the middle of a request, or if its buffer is full. So TEXT is
+ * sent past it, as much as the socket takes, and freed. */
+static void send_last_words(struct conn *c, struct buf *text)
 {
-    const char *end = buf_cstr(r->headers) + r->headers->len;
-
-    for (char *line = r->headers->ptr; line < end;) {
-        char *value = strstr(line, ": "), *next = strstr(line, "\r\n");
-
-        *value = *next = '\0';
-        /* Refused are only control characters, which no value has, and a lack of memory. */
-        (void)MHD_add_response_header(m, line, value + 2);
-        line = next + 2;
+    if (c->pub.tls != NULL) {
+        tls_visit_send(c->pub.tls, text->ptr, text->len);
+        tls_visit_bye(c->pub.tls);
+    } else {
+        (void)!send(c->pub.fd, text->ptr, text->len, MSG_DONTWAIT | MSG_NOSIGNAL);
     }
+    shutdown(c->pub.fd, SHUT_WR);
+    c->aborted = c->lingers = true;
+    buf_fini(text);
 }
 
-static enum MHD_ResponseFlags flags_of(const struct httpd_response *r)
+void httpd_refuse(struct httpd_conn *conn, int status, const char *reason)
 {
-    if (r->ends)
-        return MHD_RF_HTTP_1_0_COMPATIBLE_STRICT;
-
-    unsigned flags = r->http10 ? MHD_RF_HTTP_1_0_SERVER : MHD_RF_NONE;
-
-#if MHD_VERSION >= 0x00097701
-    /* Else "Content-Length: 0" would say that the body which the client has is empty. */
-    if (r->status == MHD_HTTP_NOT_MODIFIED)
-        flags |= MHD_RF_HEAD_ONLY_RESPONSE;
-#endif
-    return (enum MHD_ResponseFlags)flags;
-}
-
-static enum MHD_Result queue(struct httpd_conn *c, const struct httpd_response *r,
-                             struct MHD_Response *m)
-{
-    if (m == NULL)
-        return MHD_NO;
-    if (c->worker->draining && !r->ends)
-        (void)MHD_add_response_header(m, "Connection", "close");
-    add_headers(m, r);
-    if (r->chunked)
-        (void)MHD_add_response_header(m, "Transfer-Encoding", "chunked");
-    (void)MHD_set_response_options(m, flags_of(r), MHD_RO_END);
-
-    enum MHD_Result rc = MHD_queue_response(c->mhd, (unsigned)r->status, m);
-
-    MHD_destroy_response(m);
-    return rc;
-}
-
-enum MHD_Result httpd_respond(struct httpd_conn *c, const struct httpd_response *r,
-                              struct span body, void (*free_body)(void *owner), void *owner)
-{
-    struct MHD_Response *m;
-
-    if (c->direct) {
-        direct_respond(c, r, body);
-        if (free_body != NULL)
-            free_body(owner);
-        return MHD_YES;
-    }
-    if (free_body == NULL)
-        return queue(c, r,
-                     MHD_create_response_from_buffer(body.len, (void *)(uintptr_t)body.ptr,
-                                                     MHD_RESPMEM_PERSISTENT));
-    m = MHD_create_response_from_buffer_with_free_callback_cls(
-        body.len, (void *)(uintptr_t)body.ptr, free_body, owner);
-    if (m == NULL)
-        free_body(owner);
-    return queue(c, r, m);
-}
-
-enum MHD_Result httpd_respond_pieces(struct httpd_conn *c, const struct httpd_response *r,
-                                     uint64_t length, MHD_ContentReaderCallback read, size_t block,
-                                     void *ctx)
-{
-    if (c->direct) {
-        direct_respond_pieces(c, r, length, read, ctx);
-        return MHD_YES;
-    }
-    return queue(c, r, MHD_create_response_from_callback(length, block, read, ctx, NULL));
-}
-
-void httpd_send_past(struct httpd_conn *c, struct span response)
-{
-    if (c->tls != NULL)
-        tls_visit_send(c->tls, response.ptr, response.len);
-    else
-        (void)!send(c->fd, response.ptr, response.len, MSG_DONTWAIT | MSG_NOSIGNAL);
-    c->lingers = true;
-}
-
-void httpd_refuse_past(struct httpd_conn *c, const char *status, const char *text)
-{
+    struct conn *c = conn_of(conn);
+    const char *phrase = status == MHD_HTTP_CONTENT_TOO_LARGE
+                             ? "Request Entity Too Large" /* Go's words, here and below */
+                             : MHD_get_reason_phrase_for((unsigned)status);
     struct buf out = {0};
 
     buf_printf(&out,
-               "HTTP/1.1 %s\r\nContent-Type: text/plain; charset=utf-8\r\n"
-               "Connection: close\r\n\r\n%s%s",
-               status, status, text);
-    httpd_send_past(c, buf_as_span(&out));
-    buf_fini(&out);
+               "HTTP/1.1 %d %s\r\nContent-Type: text/plain; charset=utf-8\r\n"
+               "Connection: close\r\n\r\n",
+               status, phrase);
+    if (status == MHD_HTTP_NOT_IMPLEMENTED)
+        buf_lit(&out, "Unsupported transfer encoding");
+    else
+        buf_printf(&out, "%d %s%s", status, phrase, reason);
+    if (status == MHD_HTTP_URI_TOO_LONG || status == MHD_HTTP_REQUEST_HEADER_FIELDS_TOO_LARGE)
+        buf_printf(&out,
+                   ": request line and headers may have %zu bytes together (--max-head-bytes). A "
+                   "value goes into the body: curl -X PUT URL -d value=...\n",
+                   c->loop->server->conf.head_bytes);
+    conn->refusal = status;
+    send_last_words(c, &out);
+}
+
+static void respond_early(struct conn *c, const struct httpd_response *r, uint64_t length)
+{
+    struct buf out = {0};
+
+    c->closes = true;
+    c->chunked = false;
+    response_add_head(&out, c, r, length);
+    buf_span(&out, c->piece.span);
+    send_last_words(c, &out);
+}
+
+/* ---- the body ---- */
+
+void response_release_piece(struct conn *c)
+{
+    if (c->piece.release != NULL)
+        c->piece.release(c->piece.owner);
+    c->piece = (struct httpd_bytes){0};
+}
+
+void response_ask_piece(struct conn *c)
+{
+    c->asked_pass = c->loop->passes;
+    c->next = c->loop->service->on_room(&c->pub, &c->piece);
+}
+
+static void begin(struct conn *c, const struct httpd_response *r, uint64_t length)
+{
+    struct loop *w = c->loop;
+    bool has_body = !c->is_head && status_has_body(r->status);
+
+    if (c->aborted)
+        return;
+    if (!r->has_date)
+        buf_span(r->headers, date_line(w));
+    if (!status_has_body(r->status))
+        length = 0;
+    if (!has_body) {
+        response_release_piece(c);
+        c->next = HTTPD_END;
+    }
+    if (c->pub.stage == HTTPD_BODY) {
+        respond_early(c, r, length);
+        return;
+    }
+    CP_ASSERT(c->pub.stage == HTTPD_WAITING);
+    /* No word of chunks for HEAD: libmicrohttpd 0.9.75 would send the final one. */
+    c->chunked = has_body && !c->http10 && (r->chunked || length == HTTPD_LENGTH_UNKNOWN);
+    c->closes = c->closes || w->pub.draining || (length == HTTPD_LENGTH_UNKNOWN && !c->chunked);
+    c->live = r->live;
+    c->idle = false;
+    c->sent_bytes = 0;
+    c->asked_pass = w->passes;
+    c->pub.stage = HTTPD_RESPONDING;
+    c->pub.since_s = c->pub.moved_s = w->pub.now_s;
+    c->ops->respond(c, r, length);
+}
+
+void httpd_respond(struct httpd_conn *conn, const struct httpd_response *r, struct httpd_bytes body)
+{
+    struct conn *c = conn_of(conn);
+
+    c->piece = body;
+    c->next = HTTPD_END;
+    begin(c, r, body.span.len);
+}
+
+void httpd_stream(struct httpd_conn *conn, const struct httpd_response *r, uint64_t length)
+{
+    struct conn *c = conn_of(conn);
+
+    c->next = HTTPD_MORE;
+    begin(c, r, length);
+    if (r->live)
+        buf_fini(&c->head);
+}
+
+void httpd_stream_wake(struct httpd_conn *conn)
+{
+    struct conn *c = conn_of(conn);
+
+    if (conn->stage != HTTPD_RESPONDING || c->next != HTTPD_WAIT)
+        return;
+    c->next = HTTPD_MORE;
+    if (!c->idle)
+        return;
+    c->idle = false;
+    c->asked_pass = c->loop->passes;
+    conn->moved_s = c->loop->pub.now_s;
+    c->ops->wake(c);
+}
+
+bool httpd_stream_is_stalled(struct httpd_conn *conn)
+{
+    const struct conn *c = conn_of(conn);
+
+    return response_has_unsent(c) && c->loop->passes - c->asked_pass > KEEPS_UP_PASSES;
 }

@@ -38,20 +38,20 @@ static enum phase phase_of(const struct httpd *h)
 
 /* ---- a pass ---- */
 
-static int wait_ms(struct httpd_worker *w)
+static int wait_ms(struct loop *w)
 {
-    int wait = daemons_wait_ms(w), pause = w->number == 0 ? accept_resume(w->server) : -1;
+    int wait = daemons_wait_ms(w), pause = w->pub.number == 0 ? accept_resume(w->server) : -1;
 
     if (!list_empty(&w->tls_ready) || !list_empty(&w->direct_ready))
         return 0;
     if (w->n_sockets > 0 && (wait < 0 || wait > LOOK_MS))
         wait = LOOK_MS;
-    if (w->draining && (wait < 0 || wait > DRAIN_MS))
+    if (w->pub.draining && (wait < 0 || wait > DRAIN_MS))
         wait = DRAIN_MS;
     return pause >= 0 && (wait < 0 || wait > pause) ? pause : wait;
 }
 
-static void look_at_clock(struct httpd_worker *w)
+static void look_at_clock(struct loop *w)
 {
     const struct httpd *h = w->server;
     struct timespec t = {0};
@@ -63,15 +63,11 @@ static void look_at_clock(struct httpd_worker *w)
         clock_gettime(CLOCK_MONOTONIC_COARSE, &t);
         now_s = (uint64_t)t.tv_sec;
     }
-    if (now_s == w->now_s)
+    if (now_s == w->pub.now_s)
         return;
-    w->now_s = now_s;
-    LIST_FOREACH (at, &w->conns) {
-        struct httpd_conn *c = CP_CONTAINER_OF(at, struct httpd_conn, place);
-
-        direct_cut_slow(c);
-        library_refusal_look(c);
-        h->conf.service->on_second(c);
+    w->pub.now_s = now_s;
+    LIST_FOREACH (at, &w->pub.conns) {
+        conn_tick(CP_CONTAINER_OF(at, struct conn, pub.place));
     }
     tls_cut_slow(w);
 }
@@ -80,30 +76,36 @@ static void raise_phase(struct httpd *h, enum phase to)
 {
     atomic_store_explicit(&h->phase, to, memory_order_release);
     for (unsigned i = 0; i < h->conf.workers && h->workers[i] != NULL; i++)
-        mailbox_wake(&h->workers[i]->mailbox);
+        mailbox_wake(&h->workers[i]->pub.mailbox);
 }
 
-static void follow_phase(struct httpd_worker *w)
+static void follow_phase(struct loop *w)
 {
     struct httpd *h = w->server;
 
     if (phase_of(h) == PHASE_OPEN)
         return;
-    if (!w->draining) {
-        w->draining = true;
-        if (w->number == 0)
+    if (!w->pub.draining) {
+        w->pub.draining = true;
+        if (w->pub.number == 0)
             accept_drain(h);
         if (!h->conf.answers_last)
             tls_end(w);
         linger_end(w);
+        LIST_FOREACH (at, &w->pub.conns) {
+            struct conn *c = CP_CONTAINER_OF(at, struct conn, pub.place);
+
+            if (c->pub.stage == HTTPD_IDLE && !conn_is_new(c))
+                conn_end_input(c);
+        }
     }
-    if (w->number == 0 && phase_of(h) == PHASE_STOP && accept_end(h))
+    if (w->pub.number == 0 && phase_of(h) == PHASE_STOP && accept_end(h))
         raise_phase(h, PHASE_CLOSED);
 }
 
-static void take_socket(struct httpd_worker *w, struct accepted *s)
+static void take_socket(struct loop *w, struct accepted *s)
 {
-    bool closes = w->draining && !w->server->conf.answers_last;
+    bool closes = w->pub.draining && !w->server->conf.answers_last;
 
     w->n_sockets++;
     if (s->tls && !closes) {
@@ -111,17 +113,15 @@ static void take_socket(struct httpd_worker *w, struct accepted *s)
         return;
     }
     if (closes)
-        httpd_close_socket(w, s->fd);
-    else if (w->server->conf.direct)
-        direct_begin(w, s->fd, (const struct sockaddr *)&s->from, s->len);
+        socket_close(w, s->fd);
     else
-        conn_begin(&w->daemons[0], conn_new(w, s->fd), (const struct sockaddr *)&s->from, s->len);
+        direct_begin(conn_new(w, s->fd, &s->from));
     mem_free(s);
 }
 
-static void take_mail(struct httpd_worker *w)
+static void take_mail(struct loop *w)
 {
-    struct mail *m = mailbox_take(&w->mailbox), *first = NULL, **last = &first;
+    struct mail *m = mailbox_take(&w->pub.mailbox), *first = NULL, **last = &first;
 
     while (m != NULL) {
         struct mail *next = m->next;
@@ -136,41 +136,41 @@ static void take_mail(struct httpd_worker *w)
     }
     *last = NULL;
     if (first != NULL)
-        w->server->conf.service->on_mail(w, first);
+        w->service->on_mail(&w->pub, first);
 }
 
 static void on_mail_event(struct httpd_event *e, uint32_t events)
 {
     (void)events;
-    mailbox_sleep_end(&CP_CONTAINER_OF(e, struct httpd_worker, mail_came)->mailbox);
+    mailbox_sleep_end(&CP_CONTAINER_OF(e, struct loop, mail_came)->pub.mailbox);
 }
 
-static void pass(struct httpd_worker *w)
+static void pass(struct loop *w)
 {
-    const struct httpd_service *service = w->server->conf.service;
+    const struct httpd_service *service = w->service;
     struct epoll_event ev[EVENTS_A_PASS];
     int wait = wait_ms(w);
 
-    if (wait != 0 && !mailbox_sleep_begin(&w->mailbox))
+    if (wait != 0 && !mailbox_sleep_begin(&w->pub.mailbox))
         wait = 0;
 
     int n = epoll_wait(w->epoll_fd, ev, EVENTS_A_PASS, wait);
 
     /* As mailbox_sleep_end, without the read of an eventfd that may hold nothing. */
-    atomic_store(&w->mailbox.asleep, false);
+    atomic_store(&w->pub.mailbox.asleep, false);
     for (int i = 0; i < n; i++) {
-        struct httpd_event *e = direct_event_owner(w, ev[i].data);
+        struct httpd_event *e = ev[i].data.ptr;
 
         e->ready(e, ev[i].events);
     }
     follow_phase(w);
     look_at_clock(w);
     if (service->on_pass != NULL)
-        service->on_pass(w);
+        service->on_pass(&w->pub);
     take_mail(w);
     direct_run(w);
     if (service->on_served != NULL)
-        service->on_served(w);
+        service->on_served(&w->pub);
     daemons_run(w);
     linger_cut(w);
 }
@@ -178,12 +178,12 @@ static void pass(struct httpd_worker *w)
 /* ---- the thread ---- */
 
 /* Is there something to be answered before the end? */
-static bool has_work(const struct httpd_worker *w)
+static bool has_work(const struct loop *w)
 {
-    if (w->awaited > 0 || !w->server->conf.answers_last)
-        return w->awaited > 0;
-    LIST_FOREACH (at, &w->conns) {
-        if (httpd_is_new(CP_CONTAINER_OF(at, struct httpd_conn, place)))
+    if (w->pub.awaited > 0 || !w->server->conf.answers_last)
+        return w->pub.awaited > 0;
+    LIST_FOREACH (at, &w->pub.conns) {
+        if (conn_is_new(CP_CONTAINER_OF(at, struct conn, pub.place)))
             return true;
     }
     return tls_has_new(w);
@@ -191,7 +191,7 @@ static bool has_work(const struct httpd_worker *w)
 
 static void *worker_main(void *worker)
 {
-    struct httpd_worker *w = worker;
+    struct loop *w = worker;
     const struct httpd *h = w->server;
     uint64_t stopped_ns = 0;
     bool closed = false; /* before the last pass: it has taken all connections */
@@ -208,26 +208,28 @@ static void *worker_main(void *worker)
         if (clock_mono_ns(&clock_system) - stopped_ns > STUCK_MS * (uint64_t)NS_PER_MS)
             break;
     }
-    if (w->awaited > 0) {
-        log_error(h->stuck_event, LOG_U("worker", w->number), LOG_U("awaited", w->awaited));
+    if (w->pub.awaited > 0) {
+        log_error(h->stuck_event, LOG_U("worker", w->pub.number), LOG_U("awaited", w->pub.awaited));
         return w; /* other threads may still call back: nothing of this worker can be freed */
     }
     tls_end(w);
     if (h->conf.service->on_pass != NULL)
-        h->conf.service->on_pass(w);
-    /* What the last mail resumed is still in libmicrohttpd's list of suspended connections, which
-     * must be empty. */
-    daemons_run(w);
+        h->conf.service->on_pass(&w->pub);
+    daemons_run(w); /* sends the last responses */
     direct_run(w);
-    direct_end_all(w);
+    LIST_FOREACH (at, &w->pub.conns) {
+        httpd_close(CP_CONTAINER_OF(at, struct httpd_conn, place));
+    }
+    daemons_run(w); /* libmicrohttpd's list of suspended connections must be empty */
+    direct_run(w);
     daemons_stop(w);
     return NULL;
 }
 
 static int worker_new(struct httpd *h, unsigned number, struct err *e)
 {
-    struct httpd_worker *w = mem_zalloc(h->conf.service->worker_bytes);
-    int rc = mailbox_init(&w->mailbox, LIMIT_ENGINE_MAIL);
+    struct loop *w = mem_zalloc(offsetof(struct loop, pub) + h->conf.service->worker_bytes);
+    int rc = mailbox_init(&w->pub.mailbox, LIMIT_ENGINE_MAIL);
 
     if (rc < 0) {
         mem_free(w);
@@ -235,14 +237,14 @@ static int worker_new(struct httpd *h, unsigned number, struct err *e)
     }
     h->workers[number] = w;
     w->server = h;
-    w->ctx = h->conf.ctx;
-    w->number = number;
+    w->service = h->conf.service;
+    w->pub.ctx = h->conf.ctx;
+    w->pub.number = number;
     w->epoll_fd = -1;
     w->mail_came.ready = on_mail_event;
     w->n_daemons = h->conf.tls != NULL ? 1 + h->conf.tls_daemons : 1;
     w->daemons = mem_zalloc(w->n_daemons * sizeof(w->daemons[0]));
-    list_init(&w->conns);
-    list_init(&w->spare_conns);
+    list_init(&w->pub.conns);
     list_init(&w->tls_accepted);
     list_init(&w->tls_ready);
     list_init(&w->handshakes);
@@ -251,9 +253,9 @@ static int worker_new(struct httpd *h, unsigned number, struct err *e)
     return 0;
 }
 
-static void worker_free(struct httpd_worker *w)
+static void worker_free(struct loop *w)
 {
-    struct mail *m = mailbox_take(&w->mailbox);
+    struct mail *m = mailbox_take(&w->pub.mailbox);
 
     while (m != NULL) {
         struct accepted *s = CP_CONTAINER_OF(m, struct accepted, mail);
@@ -264,35 +266,55 @@ static void worker_free(struct httpd_worker *w)
         mem_free(s);
     }
     daemons_stop(w);
-    conns_free(w);
+    CP_ASSERT(list_empty(&w->pub.conns) && list_empty(&w->handshakes));
     if (w->epoll_fd >= 0)
         close(w->epoll_fd);
-    mailbox_fini(&w->mailbox);
+    mailbox_fini(&w->pub.mailbox);
     buf_fini(&w->headers);
+    buf_fini(&w->date);
     direct_fini(w);
     mem_free(w->daemons);
     mem_free(w);
 }
 
-static int worker_prepare(struct httpd_worker *w, struct err *e)
+static int worker_prepare(struct loop *w, struct err *e)
 {
     struct epoll_event ev = {.events = EPOLLIN, .data.ptr = &w->mail_came};
 
     w->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-    if (w->epoll_fd < 0 || epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, w->mailbox.wake_fd, &ev) < 0)
+    if (w->epoll_fd < 0 || epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, w->pub.mailbox.wake_fd, &ev) < 0)
         return err_sys(e, errno, "%s: epoll", w->server->conf.name);
     return daemons_start(w, e);
 }
 
-static int worker_start(struct httpd_worker *w, struct err *e)
+static int worker_start(struct loop *w, struct err *e)
 {
     char name[16];
 
-    snprintf(name, sizeof(name), "%s %u", w->server->conf.name, w->number);
+    snprintf(name, sizeof(name), "%s %u", w->server->conf.name, w->pub.number);
     return thread_start(&w->thread, name, worker_main, w, e);
 }
 
 /* ---- the server ---- */
+
+/* A socket that is listed twice becomes one listener. */
+static void take_listeners(struct httpd *h, const struct httpd_conf *conf)
+{
+    h->conf.n_listen = 0;
+    for (unsigned i = 0; i < conf->n_listen; i++) {
+        bool tls = conf->listen_tls != NULL && conf->listen_tls[i];
+        struct listener *l = h->listeners;
+
+        while (l->server != NULL && l->fd != conf->listen_fds[i])
+            l++;
+        h->conf.n_listen += l->server == NULL;
+        l->server = h;
+        l->fd = conf->listen_fds[i];
+        l->tls = l->tls || tls;
+        l->plain = l->plain || !tls;
+        l->kept = conf->listen_kept != NULL && conf->listen_kept[i];
+    }
+}
 
 int httpd_new(struct httpd **out, const struct httpd_conf *conf, struct err *e)
 {
@@ -305,13 +327,8 @@ int httpd_new(struct httpd **out, const struct httpd_conf *conf, struct err *e)
     snprintf(h->library_event, sizeof(h->library_event), "%s.library", conf->name);
     h->library = (struct log_library){.event = h->library_event, .warnings = warnings};
     h->listeners = mem_zalloc((conf->n_listen + 1) * sizeof(h->listeners[0]));
-    for (unsigned i = 0; i < conf->n_listen; i++)
-        h->listeners[i] =
-            (struct listener){.server = h,
-                              .fd = conf->listen_fds[i],
-                              .tls = conf->listen_tls != NULL && conf->listen_tls[i],
-                              .kept = conf->listen_kept != NULL && conf->listen_kept[i]};
-    h->workers = mem_zalloc(conf->workers * sizeof(struct httpd_worker *));
+    take_listeners(h, conf);
+    h->workers = mem_zalloc(conf->workers * sizeof(struct loop *));
     for (unsigned i = 0; i < conf->workers && rc == 0; i++)
         rc = worker_new(h, i, e);
     if (rc != 0)
@@ -323,7 +340,15 @@ int httpd_new(struct httpd **out, const struct httpd_conf *conf, struct err *e)
 
 struct httpd_worker *httpd_worker(struct httpd *h, unsigned i)
 {
-    return h->workers[i];
+    return &h->workers[i]->pub;
+}
+
+int httpd_watch_own(struct httpd_worker *w, int fd, struct httpd_event *e, uint32_t events)
+{
+    const struct loop *loop = CP_CONTAINER_OF(w, struct loop, pub);
+    struct epoll_event ev = {.events = events, .data.ptr = e};
+
+    return epoll_ctl(loop->epoll_fd, EPOLL_CTL_ADD, fd, &ev) < 0 ? -errno : 0;
 }
 
 int httpd_start(struct httpd *h, struct err *e)

@@ -4,17 +4,19 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "net/httpd/socket_batch.h"
-#include "server/clients/request.h"
-#include "server/clients/watch_reply.h"
-#include "server/clients/watch_socket.h"
+#include "server/clients/reply.h"
 
-#include <sys/socket.h>
-
-/* A body that was asked for within so many passes is not held up by its client. */
-#define KEEPS_UP_PASSES 2
 /* Watches that read on in a long history in one pass: about 0.2 ms, for which all others wait. */
 #define BEHIND_A_PASS 16
+/* Without memory for stalled watchers, one is closed that has taken nothing for longer. */
+#define STALLED_S 1
+
+/* The next client_watches_run looks at S. */
+static void note(struct client_watch *s)
+{
+    list_del(&s->due);
+    list_add_tail(&s->worker->watches_due, &s->due);
+}
 
 /* ---- the engine ---- */
 
@@ -22,7 +24,7 @@
 static void count_held(struct client_watch *s, bool held)
 {
     s->held = held;
-    s->worker->watches += held ? 1 : -1U;
+    s->worker->held_watches += held ? 1 : -1U;
     s->worker->loop.awaited += held ? 1 : -1U;
 }
 
@@ -41,68 +43,111 @@ static void follow_phase(struct client_watch *s)
         leave_engine(s);
 }
 
-static void begin_live(struct client_watch *s);
-
-/* False: not now. */
-static bool ask_engine(struct client_watch *s)
+static void ask_engine(struct client_watch *s)
 {
-    struct engine *engine = s->worker->server->api->engine;
-    struct event *event;
-
-    if (s->held) /* client_watch_closed comes, and asks again */
-        return false;
+    if (s->held) { /* client_watch_closed comes, and asks again */
+        watch_stream_not_asked(&s->stream);
+        return;
+    }
     s->stream.watch.subscription.after = s->stream.at;
     s->opened = s->leaving = false;
-    count_held(s, true);
-    if (engine_watch_at_once(engine, &s->stream.watch, &event)) {
-        s->opened = true;
-        watch_stream_opened(&s->stream);
-        if (event != NULL)
-            client_watch_event(s, event);
-        else
-            begin_live(s);
-        return true;
+    if (engine_watch(s->worker->server->api->engine, &s->stream.watch)) {
+        count_held(s, true);
+        worker_gave(s->worker);
+    } else if (s->client->request != NULL) {
+        watch_stream_fail(&s->stream, V2_RAFT_INTERNAL, CAUSE_TOO_MANY);
+    } else {
+        watch_stream_not_asked(&s->stream);
+        note(s);
     }
-    if (!engine_watch(engine, &s->stream.watch)) {
-        count_held(s, false);
-        if (s->request != NULL && s->request->state == REQUEST_OPENING)
-            s->request->refused = true;
-        else
-            client_watch_note(s);
-        return false;
-    }
-    worker_gave(s->worker);
-    return true;
+}
+
+/* ---- clients that do not read ---- */
+
+/* Returns false if all stalled watchers together keep too much. */
+static bool count_stalled(struct client_watch *s, size_t bytes)
+{
+    struct http_server *server = s->worker->server;
+    size_t more = bytes - s->stalled_bytes; /* or, by wrapping round, less */
+    size_t before = atomic_fetch_add_explicit(&server->stalled_bytes, more, memory_order_relaxed);
+
+    s->stalled_bytes = bytes;
+    return bytes == 0 || before + more <= memory_share(server->conf.memory, SHARE_WATCHERS);
+}
+
+/* An event is in memory once, however many have it. */
+static size_t share_of(struct event *line)
+{
+    return line->json_len / atomic_load_explicit(&line->refs, memory_order_relaxed);
+}
+
+static size_t unsent_bytes(const struct client_watch *s)
+{
+    size_t bytes = s->sending != NULL ? share_of(s->sending) : 0;
+
+    for (unsigned i = 0; i < s->stream.queue.n; i++)
+        bytes += share_of(watch_queue_at(&s->stream.queue, i));
+    return bytes;
+}
+
+/* Drops what a stalled client does not take; it continues from the history. */
+static void bound_queue(struct client_watch *s)
+{
+    if (s->stream.phase != WATCH_LIVE || s->stream.queue.n == 0 ||
+        !httpd_stream_is_stalled(&s->client->conn) ||
+        (s->stream.queue.n < LIMIT_WATCHER_EVENTS && count_stalled(s, unsent_bytes(s))))
+        return;
+    atomic_fetch_add_explicit(&s->worker->server->overflows, 1, memory_order_relaxed);
+    log_info("watch.overflow", LOG_U("undelivered", s->stream.queue.n));
+    watch_stream_fall_back(&s->stream);
+    follow_phase(s);
+    (void)count_stalled(s, unsent_bytes(s));
+}
+
+static void report_stuck(const struct client_watch *s)
+{
+    atomic_fetch_add_explicit(&s->worker->server->overflows, 1, memory_order_relaxed);
+    log_warn("watch.stuck", LOG_U("undelivered", s->stream.queue.n),
+             LOG_S("do", "find the client that does not read its watch; it was disconnected"));
+}
+
+static void look_at_stall(struct client_watch *s)
+{
+    struct httpd_conn *conn = &s->client->conn;
+
+    bound_queue(s);
+    if (count_stalled(s, unsent_bytes(s)) || s->worker->loop.now_s - conn->moved_s <= STALLED_S)
+        return;
+    (void)count_stalled(s, 0);
+    report_stuck(s);
+    httpd_close(conn);
 }
 
 /* ---- the end ---- */
 
 static void client_watch_free(struct client_watch *s)
 {
-    CP_ASSERT(s->request == NULL && s->fd < 0 && !s->held);
+    CP_ASSERT(s->client == NULL && s->sending == NULL && !s->held);
     watch_stream_fini(&s->stream);
     mem_free(s);
 }
 
-void client_watch_let_go(struct client_watch *s)
+void client_watch_done(struct client_watch *s)
 {
-    if (s->request != NULL)
-        s->request->watch = NULL;
-    s->request = NULL;
-    CP_ASSERT(s->fd < 0);
+    if (s->client->conn.timed_out)
+        report_stuck(s);
+    if (s->stalled_bytes > 0)
+        (void)count_stalled(s, 0);
+    s->client->watch = NULL;
+    s->client = NULL;
     atomic_fetch_sub_explicit(&s->worker->server->watches, 1, memory_order_relaxed);
     list_del(&s->place);
-    s->due = false;
+    list_del(&s->due);
     watch_stream_stop(&s->stream);
     if (!s->held)
         client_watch_free(s);
     else
         leave_engine(s);
-}
-
-static bool has_client(const struct client_watch *s)
-{
-    return s->request != NULL || s->fd >= 0;
 }
 
 /* ---- what the engine sent ---- */
@@ -112,7 +157,7 @@ void client_watch_opened(struct client_watch *s)
     s->opened = true;
     if (s->stream.watch.code != V2_OK)
         count_held(s, false);
-    if (!has_client(s)) {
+    if (s->client == NULL) {
         if (s->held)
             leave_engine(s);
         else
@@ -122,62 +167,42 @@ void client_watch_opened(struct client_watch *s)
     watch_stream_opened(&s->stream);
     follow_phase(s);
     s->fresh = s->stream.phase == WATCH_LIVE;
-    client_watch_note(s);
+    note(s);
 }
 
 void client_watch_closed(struct client_watch *s)
 {
     count_held(s, false);
     s->leaving = false;
-    if (has_client(s))
-        client_watch_note(s); /* it may want to be live again */
+    if (s->client != NULL)
+        note(s); /* it may want to be live again */
     else
         client_watch_free(s);
 }
 
-/* Is it the client that keeps the lines waiting? A burst alone is no reason to drop them. */
-static bool is_held_up(const struct client_watch *s)
-{
-    if (s->fd >= 0)
-        return s->blocked;
-    /* Suspended, it waits for lines. */
-    return s->request->state == REQUEST_STREAMING && !s->request->conn.suspended &&
-           s->worker->loop.passes - s->asked > KEEPS_UP_PASSES;
-}
-
-/* What the client does not take is dropped; it continues from the history. */
-static void fall_back(struct client_watch *s)
-{
-    atomic_fetch_add_explicit(&s->worker->server->overflows, 1, memory_order_relaxed);
-    log_info("watch.overflow", LOG_U("undelivered", s->stream.queue.n));
-    watch_stream_fall_back(&s->stream, s->sent > 0);
-    follow_phase(s);
-}
-
 void client_watch_event(struct client_watch *s, struct event *event)
 {
-    if (!has_client(s)) {
+    if (s->client == NULL) {
         event_unref(event);
         return;
     }
-    if (s->stream.phase == WATCH_LIVE && s->stream.queue.n >= LIMIT_WATCHER_EVENTS && is_held_up(s))
-        fall_back(s);
+    bound_queue(s);
     if (s->stream.phase == WATCH_LIVE)
         metric_count(&s->worker->metrics.events, 1);
     watch_stream_event(&s->stream, event);
     if (!s->stream.spec.stream && !s->leaving) /* the engine has forgotten it */
         count_held(s, false);
     s->spoke_s = s->worker->loop.now_s;
-    client_watch_note(s);
+    httpd_stream_wake(&s->client->conn); /* one without a head yet is due anyway */
 }
 
 void client_watch_ended(struct client_watch *s)
 {
-    if (!has_client(s))
+    if (s->client == NULL)
         return;
     watch_stream_ended(&s->stream);
     follow_phase(s);
-    client_watch_note(s);
+    note(s);
 }
 
 /* ---- lines for the client ---- */
@@ -198,8 +223,12 @@ static bool end_in_time(struct client_watch *s)
     return true;
 }
 
-bool client_watch_fill(struct client_watch *s)
+/* Makes more lines if there are none. False: there is nothing to send yet. */
+static bool has_lines(struct client_watch *s)
 {
+    if (s->stream.queue.n > 0)
+        return true;
+
     struct worker *w = s->worker;
     enum watch_need need = watch_stream_next(&s->stream, w->loop.now_s);
 
@@ -212,13 +241,11 @@ bool client_watch_fill(struct client_watch *s)
         client_watches_judge(w); /* the lines may be newer than the accounts that were seen last */
         return true;
     case WATCH_HAS_WORK:
-        s->due = false;
-        list_del(&s->place);
-        list_add_tail(&w->watches_behind, &s->place);
+        list_del(&s->due);
+        list_add_tail(&w->watches_behind, &s->due);
         return false;
     case WATCH_ASKS:
-        if (!ask_engine(s))
-            watch_stream_not_asked(&s->stream);
+        ask_engine(s);
         return s->stream.queue.n > 0;
     case WATCH_WAITS:
         return end_in_time(s);
@@ -226,24 +253,28 @@ bool client_watch_fill(struct client_watch *s)
     CP_NEVER("a need of a stream");
 }
 
-bool client_watch_sent(struct client_watch *s)
+static void release_line(void *watch)
 {
-    struct event *line = watch_queue_take(&s->stream.queue);
-    bool last = watch_line_is_end(line) || !s->stream.spec.stream;
+    struct client_watch *s = watch;
 
-    event_unref(line);
-    s->sent = 0;
-    return last;
+    event_unref(s->sending);
+    s->sending = NULL;
+    if (s->stalled_bytes > 0)
+        (void)count_stalled(s, 0);
 }
 
-void client_watch_note(struct client_watch *s)
+/* One line a chunk, as v2: some clients take a chunk for a document. */
+enum httpd_next client_watch_next_line(struct client_watch *s, struct httpd_bytes *piece)
 {
-    if (s->due || s->blocked)
-        return;
-    s->due = true;
-    s->due_run = s->worker->watch_runs;
-    list_del(&s->place);
-    list_add_tail(&s->worker->watches_due, &s->place);
+    if (!has_lines(s))
+        return s->stream.broken ? HTTPD_ABORT : HTTPD_WAIT;
+    s->sending = watch_queue_take(&s->stream.queue);
+    *piece = (struct httpd_bytes){event_json(s->sending), release_line, s};
+    if (watch_line_is_end(s->sending) || !s->stream.spec.stream)
+        return HTTPD_END;
+    if (s->stream.queue.n == 0 && s->stream.phase == WATCH_LIVE && !is_timed_out(s))
+        return HTTPD_WAIT;
+    return HTTPD_MORE;
 }
 
 static void look_at_clock(struct client_watch *s)
@@ -258,7 +289,14 @@ static void look_at_clock(struct client_watch *s)
         watch_stream_sync(&s->stream, s->worker->complete);
         s->spoke_s = now_s;
     }
-    client_watch_note(s);
+    httpd_stream_wake(&s->client->conn);
+}
+
+/* As in v2, the end of the client's input ends its watch. What is ready is still sent. */
+void client_watch_hangup(struct client_watch *s)
+{
+    s->end_ns = 0;
+    look_at_clock(s);
 }
 
 /* All that belongs to the turn in which the engine took S has come. */
@@ -276,166 +314,142 @@ static void begin_live(struct client_watch *s)
     look_at_clock(s);
 }
 
-static bool has_lines(struct client_watch *s)
+/* Sends the head of the body that grows, or the whole answer: then S is gone. */
+static void answer(struct client_watch *s)
 {
-    return s->stream.queue.n > 0 || client_watch_fill(s) || s->stream.broken;
-}
+    struct request *k = s->client->request;
+    struct watch_stream *stream = &s->stream;
+    struct api_reply r = {0};
 
-/* OPENING: can the request be answered? */
-static bool has_answer(struct client_watch *s)
-{
-    return has_lines(s) || s->request->refused || s->stream.phase == WATCH_LIVE;
-}
-
-/* Suspended: wakes the connection if there is something to send, or to answer. */
-static void run_request(struct client_watch *s)
-{
-    struct request *k = s->request;
-
-    if (k->state == REQUEST_OPENING) {
-        if (!has_answer(s))
-            return;
-        request_move(k, REQUEST_OPENED);
-        httpd_resume(&k->conn);
-    } else if (has_lines(s) && k->state == REQUEST_STREAMING && k->conn.suspended) {
-        s->asked = s->worker->loop.passes;
-        httpd_resume(&k->conn);
+    if (!api_watch_head(&stream->head, &stream->spec, &r)) {
+        if (stream->head.cause != NULL && strcmp(stream->head.cause, CAUSE_TOO_MANY) == 0)
+            reply_try_later(&r);
+        client_watch_done(s);
+        reply_send(k, &r);
+        return;
     }
+    k->counted = COUNTED_NOT; /* etcd counts a wait only if it fails */
+    if (stream->spec.stream || stream->queue.n == 0 ||
+        watch_line_is_end(watch_queue_at(&stream->queue, 0))) {
+        reply_stream(k, &r);
+        return;
+    }
+    r.event = watch_queue_take(&stream->queue); /* the history had it */
+    client_watch_done(s);
+    reply_send_chunked(k, &r);
 }
 
-enum MHD_Result client_watch_open(struct request *k, struct api_result *r)
+static void run(struct client_watch *s)
 {
-    struct worker *w = worker_of(k);
+    list_del(&s->due);
+    if (s->fresh)
+        begin_live(s);
+
+    bool has_news = has_lines(s) || s->stream.broken;
+
+    if (s->client->request != NULL && (has_news || s->stream.phase == WATCH_LIVE))
+        answer(s);
+    else if (has_news)
+        httpd_stream_wake(&s->client->conn);
+}
+
+void client_watch_open(struct request *k, struct watch_spec *spec)
+{
+    struct worker *w = k->worker;
+
+    if (atomic_fetch_add_explicit(&w->server->watches, 1, memory_order_relaxed) >=
+        w->server->conf.watchers_max) {
+        atomic_fetch_sub_explicit(&w->server->watches, 1, memory_order_relaxed);
+        watch_spec_fini(spec);
+        reply_unavailable(k, "etcdserver: too many watches");
+        return;
+    }
+
     struct client_watch *s = mem_zalloc(sizeof(*s));
 
-    watch_stream_init(&s->stream, &r->watch, w->server->api->engine, &w->server->shared_pins,
+    watch_stream_init(&s->stream, spec, w->server->api->engine, &w->server->shared_pins,
                       w->loop.number);
     s->worker = w;
-    s->request = k;
-    s->fd = -1;
+    s->client = client_of(k->conn);
+    s->client->watch = s;
     s->spoke_s = w->loop.now_s;
     s->end_ns = UINT64_MAX;
-    if (s->stream.spec.has_timeout)
+    if (k->conn->input_ended)
+        s->end_ns = 0;
+    else if (s->stream.spec.has_timeout)
         s->end_ns = clock_mono_ns(&clock_system) + s->stream.spec.timeout_s * (uint64_t)NS_PER_S;
     s->stream.watch.owner = s;
     s->stream.watch.subscription.push = engine_callback_push;
     s->stream.watch.opened = engine_callback_opened;
     s->stream.watch.ended = engine_callback_ended;
     s->stream.watch.closed = engine_callback_closed;
-    api_reply_fini(&r->reply);
-    k->watch = s;
-    list_add_tail(&w->watches_idle, &s->place);
-    request_move(k, REQUEST_OPENING);
-    if (has_answer(s)) {
-        request_move(k, REQUEST_OPENED);
-        return watch_reply(k);
-    }
-    httpd_suspend(&k->conn);
-    return MHD_YES;
-}
-
-/* Watches whose sockets are written to together. */
-struct flush {
-    struct client_watch *watches[SOCKET_BATCH_MAX];
-    unsigned n;
-};
-
-static void flush(struct flush *f)
-{
-    watch_sockets_flush(f->watches, f->n);
-    f->n = 0;
-}
-
-static void run(struct client_watch *s, struct flush *f)
-{
-    s->due = false;
-    list_del(&s->place);
-    list_add_tail(&s->worker->watches_idle, &s->place);
-    if (s->fresh)
-        begin_live(s);
-    if (s->fd < 0) {
-        run_request(s);
-        return;
-    }
-    f->watches[f->n++] = s;
-    if (f->n == SOCKET_BATCH_MAX)
-        flush(f);
+    list_init(&s->due);
+    list_add_tail(&w->watches, &s->place);
+    run(s);
 }
 
 void client_watches_run(struct worker *w)
 {
-    struct flush f = {.n = 0};
+    struct list now;
 
-    w->watch_runs++;
-    while (!list_empty(&w->watches_due)) {
-        struct client_watch *s = CP_CONTAINER_OF(w->watches_due.next, struct client_watch, place);
-
-        if (s->due_run == w->watch_runs) /* noted meanwhile: its turn is in the next pass */
-            break;
-        run(s, &f);
-    }
+    /* What is noted meanwhile has its turn in the next run. */
+    list_init(&now);
+    list_add_tail(&w->watches_due, &now);
+    list_del(&w->watches_due);
+    while (!list_empty(&now))
+        run(CP_CONTAINER_OF(now.next, struct client_watch, due));
     for (unsigned n = 0; n < BEHIND_A_PASS && !list_empty(&w->watches_behind); n++)
-        run(CP_CONTAINER_OF(w->watches_behind.next, struct client_watch, place), &f);
-    flush(&f);
+        run(CP_CONTAINER_OF(w->watches_behind.next, struct client_watch, due));
 }
 
 void client_watches_second(struct worker *w)
 {
-    LIST_FOREACH_SAFE (at, tmp, &w->watches_idle) {
-        look_at_clock(CP_CONTAINER_OF(at, struct client_watch, place));
-    }
-    LIST_FOREACH_SAFE (at, tmp, &w->watches_blocked) {
-        watch_socket_cut_slow(CP_CONTAINER_OF(at, struct client_watch, place));
+    LIST_FOREACH (at, &w->watches) {
+        struct client_watch *s = CP_CONTAINER_OF(at, struct client_watch, place);
+
+        if (httpd_stream_is_stalled(&s->client->conn))
+            look_at_stall(s);
+        else
+            look_at_clock(s);
     }
 }
 
 /* ---- rights, and the end of the server ---- */
 
-static bool is_allowed(const struct client_watch *s)
-{
-    for (unsigned i = 0; i < s->stream.spec.n_watchers; i++)
-        if (!right_holds(&s->stream.spec.rights[i], s->worker->judged))
-            return false;
-    return true;
-}
-
-/* Gives how many it has ended. */
-static unsigned judge_all(struct list *watches)
+void client_watches_judge(struct worker *w)
 {
     unsigned n = 0;
 
-    LIST_FOREACH_SAFE (at, tmp, watches) {
+    if (list_empty(&w->watches) ||
+        !api_accounts_changed(w->server->api, w->loop.number, &w->judged))
+        return;
+    LIST_FOREACH (at, &w->watches) {
         struct client_watch *s = CP_CONTAINER_OF(at, struct client_watch, place);
 
-        if (s->stream.head.code == V2_UNAUTHORIZED || is_allowed(s)) /* it is ending already */
+        if (s->stream.head.code == V2_UNAUTHORIZED || /* it is ending already */
+            watch_stream_is_allowed(&s->stream, w->judged))
             continue;
-        watch_stream_revoke(&s->stream, s->sent > 0);
+        watch_stream_revoke(&s->stream);
         follow_phase(s);
-        client_watch_note(s);
+        note(s);
         n++;
     }
-    return n;
-}
-
-void client_watches_judge(struct worker *w)
-{
-    if (!api_accounts_changed(w->server->api, w->loop.number, &w->judged))
-        return;
-
-    unsigned n = judge_all(&w->watches_idle) + judge_all(&w->watches_due) +
-                 judge_all(&w->watches_blocked) + judge_all(&w->watches_behind);
-
     if (n > 0)
         log_info("watch.revoked", LOG_U("watches", n));
 }
 
 void client_watch_drain(struct client_watch *s)
 {
+    struct client *client = s->client;
+
+    if (client->request != NULL) {
+        client_watch_done(s);
+        reply_unavailable(client->request, CAUSE_STOPPED);
+        return;
+    }
     watch_stream_end(&s->stream, s->worker->complete);
     follow_phase(s);
-    s->closes = true;
-    if (s->fd >= 0)
-        watch_socket_end(s);
-    else
-        client_watch_note(s);
+    httpd_stream_wake(&client->conn);
+    if (httpd_stream_is_stalled(&client->conn))
+        httpd_close(&client->conn);
 }

@@ -1,11 +1,10 @@
-/* client_watch: the stream of a watch (watch_stream.h) between its client and the engine. Its lines
- * are sent either by libmicrohttpd (watch_reply.h) or, which needs less memory, on a socket of its
- * own (watch_socket.h). Worker's thread only; the callbacks in engine_callbacks.c may read the
- * fields named fixed. */
+/* client_watch: the stream of a watch (watch_stream.h) between the engine and httpd. Lines stay in
+ * its queue until httpd has room for them. Worker's thread only; the callbacks in
+ * engine_callbacks.c may read the fields named fixed. */
 #pragma once
 
 #include "api/watch/watch_stream.h"
-#include "server/clients/worker.h"
+#include "server/clients/request.h"
 
 /* Lives until the client has let go of it and the engine has given it back. */
 struct client_watch {
@@ -17,46 +16,32 @@ struct client_watch {
     bool opened;  /* and has said so */
     bool leaving; /* and was asked to give it back */
 
-    /* The client: one of the two, or nobody. */
-    struct request *request;
-    int fd;           /* -1: none */
-    size_t sent;      /* bytes of the first line; a watch socket counts those of its chunk */
-    uint64_t spoke_s; /* when a line was queued last, monotonic */
-    uint64_t end_ns;  /* when the time-out ends it, monotonic; UINT64_MAX: never */
-    uint64_t asked;   /* request: the pass in which the body was last asked for */
-
-    struct list place; /* in one of the lists of the worker */
-    bool due;          /* in watches_due */
-    uint64_t due_run;  /* worker.watch_runs when it came there */
-    bool fresh;        /* went live in this pass */
+    bool fresh; /* went live in this pass */
     bool was_live;
 
-    /* watch_socket */
-    struct httpd_event ready;
-    bool has_input;   /* the client has sent something behind its request */
-    bool blocked;     /* the socket takes no more at present: in watches_blocked */
-    bool closes;      /* the connection ends with the watch */
-    uint64_t moved_s; /* blocked: when it took something last, monotonic */
+    /* The client. */
+    struct client *client; /* NULL: it has gone. It has a request until the head is sent */
+    struct event *sending; /* the line that httpd has, or NULL */
+    size_t stalled_bytes;  /* its part of those of the server */
+    uint64_t spoke_s;      /* when a line was queued last, monotonic */
+    uint64_t end_ns;       /* when the time-out ends it, monotonic; UINT64_MAX: never */
+    struct list place;     /* in the worker's watches */
+    struct list due;       /* in its watches_due or watches_behind, or in none */
 };
 
-/* Answers K with the watch in R, which it takes, or suspends it until that can be done. The server
- * has counted the watch. */
-enum MHD_Result client_watch_open(struct request *k, struct api_result *r);
+/* Answers K, now or later, with the watch that SPEC describes; takes SPEC. */
+void client_watch_open(struct request *k, struct watch_spec *spec);
 /* What the engine sent. */
 void client_watch_opened(struct client_watch *s);
 void client_watch_event(struct client_watch *s, struct event *event); /* takes EVENT */
 void client_watch_ended(struct client_watch *s);
 void client_watch_closed(struct client_watch *s);
 
-/* The queue is empty: makes more lines. False: there is nothing to send yet. */
-bool client_watch_fill(struct client_watch *s);
-/* Takes the first line, which was sent. True: it was the last one. */
-bool client_watch_sent(struct client_watch *s);
-/* This pass, or the next one, looks at S. */
-void client_watch_note(struct client_watch *s);
-/* The client gets nothing more of it. */
-void client_watch_let_go(struct client_watch *s);
-/* The server stops: ends it as it should be, as far as the client takes it. */
+/* What httpd reports. */
+enum httpd_next client_watch_next_line(struct client_watch *s, struct httpd_bytes *piece);
+void client_watch_hangup(struct client_watch *s);
+void client_watch_done(struct client_watch *s);
+/* In each pass while the server stops: ends it as it should be, as far as the client takes it. */
 void client_watch_drain(struct client_watch *s);
 
 /* Once a pass, and behind the mail: those that were noted. */

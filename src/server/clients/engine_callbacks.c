@@ -1,8 +1,24 @@
-/* engine_callbacks: what the engine calls, on its own thread. They collect the results of a turn
- * for each worker, and http_server_turn_end wakes each worker once. */
+/* engine_callbacks: wake-ups between workers and the engine, each for much mail. The callbacks
+ * collect the results of a turn for each worker, and http_server_turn_end wakes each once. */
 #include "base/mem.h"
 #include "server/clients/client_watch.h"
 #include "server/clients/request.h"
+
+#define RING_AFTER 32 /* requests for the engine that one wake-up is saved for, at most */
+
+void worker_ring(struct worker *w)
+{
+    if (w->unrung == 0)
+        return;
+    w->unrung = 0;
+    engine_ring(w->server->api->engine);
+}
+
+void worker_gave(struct worker *w)
+{
+    if (++w->unrung >= RING_AFTER)
+        worker_ring(w);
+}
 
 static void gather(struct worker *w, struct mail *m, enum worker_mail kind)
 {
@@ -21,14 +37,14 @@ void engine_callback_written(struct proposal *p)
 {
     struct request *k = p->owner;
 
-    gather(worker_of(k), &p->mail, MAIL_WRITTEN);
+    gather(k->worker, &p->mail, MAIL_WRITTEN);
 }
 
 void engine_callback_confirmed(struct quorum_read *r)
 {
     struct request *k = r->owner;
 
-    gather(worker_of(k), &r->mail, MAIL_CONFIRMED);
+    gather(k->worker, &r->mail, MAIL_CONFIRMED);
 }
 
 void engine_callback_opened(struct watch *watch)

@@ -2,8 +2,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/clients/host.h"
-#include "server/clients/reply.h"
-#include "server/clients/request.h"
+#include "server/clients/worker.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,47 +13,12 @@
  * there: with 5000 of them in one daemon a write took 0.6 ms more. */
 #define TLS_DAEMONS 8
 
-static void refuse(void *server, int fd, bool tls)
-{
-    static const char response[] = "HTTP/1.1 503 Service Unavailable\r\n"
-                                   "Content-Type: text/plain; charset=utf-8\r\n"
-                                   "Connection: close\r\n"
-                                   "Content-Length: 21\r\n"
-                                   "\r\n"
-                                   "too many connections\n";
-    static const char alert[] = {21, 3, 3, 0, 2, 2, 80}; /* fatal, internal_error */
-    char request[1024];
-
-    (void)server;
-    /* What has come of the request is read off: closing with unread bytes would reset the
-     * connection over our answer. */
-    (void)!recv(fd, request, sizeof(request), MSG_DONTWAIT);
-    (void)!send(fd, tls ? alert : response, tls ? sizeof(alert) : sizeof(response) - 1,
-                MSG_DONTWAIT | MSG_NOSIGNAL);
-    shutdown(fd, SHUT_WR);
-}
-
-static void on_overlong(struct httpd_conn *conn, int status)
-{
-    (void)reply_overlong(CP_CONTAINER_OF(conn, struct request, conn), status);
-}
-
-static const struct httpd_service service = {
-    .worker_bytes = sizeof(struct worker),
-    .conn_bytes = sizeof(struct request),
-    .on_head = request_on_head,
-    .on_body = request_on_body,
-    .on_end = request_on_end,
-    .on_done = request_on_done,
-    .on_close = request_on_close,
-    .on_hangup = request_on_hangup,
-    .on_second = request_on_second,
-    .on_overlong = on_overlong,
-    .on_pass = worker_on_pass,
-    .on_mail = worker_on_mail,
-    .on_served = worker_on_served,
-    .on_refused = refuse,
-};
+static const char crowded[] = "HTTP/1.1 503 Service Unavailable\r\n"
+                              "Content-Type: text/plain; charset=utf-8\r\n"
+                              "Connection: close\r\n"
+                              "Content-Length: 21\r\n"
+                              "\r\n"
+                              "too many connections\n";
 
 static unsigned count_workers(unsigned asked)
 {
@@ -78,8 +42,6 @@ int http_server_new(struct http_server **out, const struct http_server_conf *con
         s->conf.connections_max = LIMIT_CONNECTIONS;
     if (s->conf.bodies_bytes == 0)
         s->conf.bodies_bytes = LIMIT_BODIES_BYTES;
-    /* with less memory, smaller ones as well */
-    s->small_bytes = s->conf.bodies_bytes / (LIMIT_BODIES_BYTES / LIMIT_BODY_SMALL_BYTES);
     if (s->conf.head_bytes == 0)
         s->conf.head_bytes = LIMIT_HEAD_BYTES;
     if (s->conf.watchers_max == 0)
@@ -95,7 +57,7 @@ int http_server_new(struct http_server **out, const struct http_server_conf *con
     pthread_cond_init(&s->settle, &attr);
     pthread_condattr_destroy(&attr);
 
-    struct httpd_conf httpd = {.service = &service,
+    struct httpd_conf httpd = {.service = &client_service,
                                .ctx = s,
                                .name = "http",
                                .workers = n,
@@ -108,9 +70,8 @@ int http_server_new(struct http_server **out, const struct http_server_conf *con
                                .connections_max = s->conf.connections_max,
                                .descriptors_kept = conf->descriptors_kept,
                                .idle_timeout_s = s->conf.idle_timeout_s,
-                               .buffer_bytes = (size_t)s->conf.head_bytes + LIMIT_HEAD_ROOM,
                                .head_bytes = s->conf.head_bytes,
-                               .own_date = true,
+                               .crowded_response = crowded,
                                .answers_last = true,
                                .direct = true};
 
@@ -190,21 +151,7 @@ void http_server_stop(struct http_server *s)
     mem_free(s);
 }
 
-void http_server_stats(struct http_server *s, struct http_server_stats *out)
-{
-    struct httpd_stats h;
-
-    httpd_stats(s->httpd, &h);
-    out->connections = h.connections;
-    out->refused = h.refused;
-    out->handshakes = h.handshakes;
-    out->handshakes_failed = h.handshakes_failed;
-    out->watches = atomic_load_explicit(&s->watches, memory_order_relaxed);
-    out->watch_sockets = atomic_load_explicit(&s->watch_sockets, memory_order_relaxed);
-    out->overflows = atomic_load_explicit(&s->overflows, memory_order_relaxed);
-}
-
 const char *http_server_library_version(void)
 {
-    return MHD_get_version();
+    return httpd_library_version();
 }

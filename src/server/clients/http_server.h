@@ -18,13 +18,14 @@ struct http_server_conf {
     unsigned n_listen;
     struct tls *tls;   /* for those; borrowed until http_server_stop */
     bool cert_is_user; /* the common name of a client certificate stands for a password */
-    unsigned connections_max, head_bytes, idle_timeout_s; /* 0: the default of base/proto/limits.h */
-    const char *cors;          /* origins, as cors.h; stays the caller's */
-    const char *host_names;    /* as host.h; stays the caller's */
-    unsigned descriptors_kept; /* from connections: base/descriptors.h */
-    size_t bodies_bytes;       /* 0: LIMIT_BODIES_BYTES */
+    unsigned connections_max, head_bytes,
+        idle_timeout_s;                 /* 0: the default of base/proto/limits.h */
+    const char *cors;                   /* origins, as cors.h; stays the caller's */
+    const char *host_names;             /* as host.h; stays the caller's */
+    unsigned descriptors_kept;          /* from connections: base/descriptors.h */
+    size_t bodies_bytes;                /* 0: LIMIT_BODIES_BYTES */
     const struct memory_budget *memory; /* NULL: no limit */
-    unsigned watchers_max;     /* 0: as many as connections */
+    unsigned watchers_max;              /* 0: as many as connections */
     /* A line for each request, and one for each that would change something; NULL: none. Borrowed
      * until http_server_stop. */
     struct linelog *access_log, *audit_log;
@@ -51,8 +52,7 @@ struct http_server_stats {
     uint64_t connections, refused;          /* refused: beyond connections_max */
     uint64_t handshakes, handshakes_failed; /* of TLS */
     uint64_t watches;
-    uint64_t watch_sockets; /* watches whose socket libmicrohttpd has let go of */
-    uint64_t overflows;     /* watches cut because their client was too slow */
+    uint64_t overflows; /* watches cut because their client was too slow */
 };
 /* Any thread. */
 void http_server_stats(struct http_server *d, struct http_server_stats *out);

@@ -2,30 +2,11 @@
 #include "server/clients/reply.h"
 
 #include "api/watch/watch_lines.h"
-#include "base/mem.h"
 #include "server/clients/cors.h"
-#include "server/clients/reply_stream.h"
 #include "server/clients/request_log.h"
-#include "server/clients/watch_reply.h"
-
-#include <stdio.h>
-#include <string.h>
-#include <sys/socket.h>
-#include <time.h>
 
 #define CHUNK_ABOVE 2048 /* Go's server buffers that much before it begins to write chunks */
-
-void reply_date(char out[DATE_BYTES], time_t now)
-{
-    static const char days[] = "SunMonTueWedThuFriSat";
-    static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
-    struct tm t;
-
-    gmtime_r(&now, &t);
-    snprintf(out, DATE_BYTES, "%.3s, %02u %.3s %04u %02u:%02u:%02u GMT", days + 3 * t.tm_wday,
-             (unsigned)t.tm_mday % 100, months + 3 * t.tm_mon, (unsigned)(t.tm_year + 1900) % 10000,
-             (unsigned)t.tm_hour % 100, (unsigned)t.tm_min % 100, (unsigned)t.tm_sec % 100);
-}
+#define PIECE_BYTES 65536
 
 /* NAME ends with ": ". */
 static void add(struct buf *h, struct span name, struct span value)
@@ -74,9 +55,8 @@ static const char *type_text(enum api_type type)
     return NULL;
 }
 
-/* MORE: of methods and headers that v2 does not have, too. TAGGED: there is an ETag, which pages
- * cannot read unless they are allowed to. */
-static void add_cors(struct buf *h, struct span origin, bool more, bool tagged)
+/* MORE: of methods and headers that v2 does not have, too. */
+static void add_cors(struct buf *h, struct span origin, bool more, const struct api_reply *r)
 {
     add(h, SPAN("Access-Control-Allow-Headers: "),
         more ? SPAN("accept, content-type, authorization, if-match, if-none-match")
@@ -85,7 +65,9 @@ static void add_cors(struct buf *h, struct span origin, bool more, bool tagged)
         more ? SPAN("POST, GET, OPTIONS, PUT, DELETE, PATCH")
              : SPAN("POST, GET, OPTIONS, PUT, DELETE"));
     add(h, SPAN("Access-Control-Allow-Origin: "), origin);
-    if (tagged)
+    if (r->has_at)
+        add(h, SPAN("Access-Control-Expose-Headers: "), SPAN("ETag, X-Etcd-Index, X-Copse-At"));
+    else if (r->has_etag)
         add(h, SPAN("Access-Control-Expose-Headers: "), SPAN("ETag, X-Etcd-Index"));
 }
 
@@ -102,16 +84,16 @@ static void add_page_headers(struct buf *h)
     add(h, SPAN("X-Content-Type-Options: "), SPAN("nosniff"));
 }
 
-/* Go's order: by name, then Date. */
+/* Go's order: by name. */
 static struct httpd_response head_of(struct request *k, const struct api_reply *r)
 {
-    const struct worker *w = worker_of(k);
-    struct buf *h = httpd_headers(&k->conn);
+    const struct worker *w = k->worker;
+    struct buf *h = httpd_headers(k->conn);
     const char *type = type_text(r->type);
     struct span origin = cors_allow_origin(w->server->conf.cors, k->origin);
 
-    if (origin.ptr != NULL && r->status != MHD_HTTP_MISDIRECTED_REQUEST)
-        add_cors(h, origin, k->asks_more, r->has_etag);
+    if (origin.ptr != NULL && r->status != 421)
+        add_cors(h, origin, k->asks_more, r);
     if (r->allow != NULL)
         add(h, SPAN("Allow: "), span_of(r->allow));
     if (type != NULL)
@@ -132,6 +114,8 @@ static struct httpd_response head_of(struct request *k, const struct api_reply *
         add(h, SPAN("Content-Security-Policy: "), SPAN("sandbox"));
     if (r->type >= API_TYPE_PAGE)
         add_page_headers(h);
+    if (r->has_at)
+        add_u64(h, SPAN("X-Copse-At: "), r->at);
     if (r->cluster_id)
         add(h, SPAN("X-Etcd-Cluster-Id: "), span_of(w->server->cluster_id));
     if (r->has_etcd_index)
@@ -142,211 +126,152 @@ static struct httpd_response head_of(struct request *k, const struct api_reply *
     }
     if (r->has_etag)
         buf_printf(h, "ETag: \"%llu\"\r\n", (unsigned long long)r->etag);
-    add(h, SPAN("Date: "), span_of(w->date));
-    return (struct httpd_response){.status = r->status, .headers = h, .http10 = k->http10};
+    return (struct httpd_response){.status = r->status, .headers = h};
 }
 
-/* The reply is on its way. */
-static void begin(struct request *k, int status, enum request_state to)
+/* Logs and counts the reply, and gives its head. */
+static struct httpd_response begin(struct request *k, const struct api_reply *r)
 {
     uint64_t took_ns = k->counted != COUNTED_NOT ? clock_mono_ns(&clock_system) - k->begin_ns : 0;
 
-    request_metrics_reply(&worker_of(k)->metrics, k->counted, status, took_ns);
-    request_move(k, to);
+    request_drop_body(k);
+    request_log_reply(k, r);
+    request_metrics_reply(&k->worker->metrics, k->counted, r->status, took_ns);
+    return head_of(k, r);
 }
 
-static void drop_event(void *event)
+static void release_event(void *event)
 {
     event_unref(event);
 }
 
-/* Takes what R owns. */
-static enum MHD_Result send_in_memory(struct request *k, const struct httpd_response *head,
-                                      struct api_reply *r)
+static void release_blob(void *blob)
 {
-    enum MHD_Result rc;
+    blob_unref(blob);
+}
+
+static struct httpd_bytes take_body(struct api_reply *r)
+{
+    struct httpd_bytes body = {.span = r->fixed};
 
     if (r->event != NULL) {
-        rc = httpd_respond(&k->conn, head, event_json(r->event), drop_event, r->event);
+        body = (struct httpd_bytes){event_json(r->event), release_event, r->event};
         r->event = NULL;
+    } else if (r->shared != NULL) {
+        body = (struct httpd_bytes){blob_span(r->shared), release_blob, r->shared};
+        r->shared = NULL;
     } else if (r->body.len > 0) {
-        rc = httpd_respond(&k->conn, head, buf_as_span(&r->body), mem_free, r->body.ptr);
-        r->body = (struct buf){0};
-    } else {
-        rc = httpd_respond(&k->conn, head, r->fixed, NULL, NULL);
+        body = httpd_bytes_of(&r->body);
     }
-    api_reply_fini(r);
-    return rc;
+    return body;
 }
 
 /* The target of a redirect is written into what the request's head has left of the buffer, where
  * its escapes may be three times as long. */
 static void check_location(const struct request *k, struct api_reply *r)
 {
-    size_t room = worker_of(k)->server->conf.head_bytes - k->head_bytes + LIMIT_HEAD_ROOM / 2;
+    size_t room = k->worker->server->conf.head_bytes - k->head_bytes + LIMIT_HEAD_ROOM / 2;
 
     if (r->location.len <= room)
         return;
     api_reply_fini(r);
-    r->status = MHD_HTTP_URI_TOO_LONG;
+    r->status = 414;
     r->type = API_TYPE_TEXT_NOSNIFF;
     r->fixed = SPAN("Request URI Too Long\n");
-}
-
-static size_t length_of(const struct api_reply *r)
-{
-    return r->event != NULL ? event_json(r->event).len : r->body.len;
 }
 
 /* What a slow client keeps here must not grow with the number of such clients. */
 static void check_room(struct request *k, struct api_reply *r)
 {
-    size_t n = length_of(r);
+    size_t n = r->event != NULL ? event_json(r->event).len : r->body.len;
 
-    if (n <= worker_of(k)->server->small_bytes || request_count_bytes(k, &k->reply_counted, n) ||
-        r->event != NULL || r->changed)
+    if (request_count_bytes(k, n) || r->event != NULL || r->changed)
         return;
-    (void)request_count_bytes(k, &k->reply_counted, 0);
+    (void)request_count_bytes(k, 0);
     api_reply_fini(r);
-    api_error(r, V2_RAFT_INTERNAL, SPAN("etcdserver: too many requests"), 0);
+    api_error(r, V2_RAFT_INTERNAL, SPAN(CAUSE_TOO_MANY), 0);
     reply_try_later(r);
 }
 
-static enum MHD_Result send_body(struct request *k, struct api_reply *r, size_t chunk_above)
+static void send_whole(struct request *k, struct api_reply *r, size_t chunk_above)
 {
     check_location(k, r);
     check_room(k, r);
-    if (k->method != V2_M_HEAD && length_of(r) > LIMIT_BODY_SMALL_BYTES)
-        return reply_stream_large(k, r);
 
-    request_log_reply(k, r);
+    struct httpd_response head = begin(k, r);
+    struct httpd_bytes body = take_body(r);
 
-    struct httpd_response head = head_of(k, r);
-
-    /* Never for HEAD: libmicrohttpd 0.9.75 would send the final chunk. */
-    head.chunked = length_of(r) + r->fixed.len > chunk_above && k->method != V2_M_HEAD &&
-                   !reply_has_length(k, r);
-    begin(k, r->status, REQUEST_REPLYING);
-    return send_in_memory(k, &head, r);
+    head.chunked =
+        body.span.len > chunk_above && r->type != API_TYPE_VALUE && r->type < API_TYPE_PAGE;
+    httpd_respond(k->conn, &head, body);
+    api_reply_fini(r);
 }
 
-enum MHD_Result reply_send(struct request *k, struct api_reply *r)
+void reply_send(struct request *k, struct api_reply *r)
 {
     /* A browser would give up for good after another status than 200. */
-    if (r->status >= MHD_HTTP_INTERNAL_SERVER_ERROR && watch_reply_takes_events(k))
+    if (r->status >= 500 && k->takes_events)
         watch_lines_frame_reply(r);
-    return send_body(k, r, CHUNK_ABOVE);
+    send_whole(k, r, CHUNK_ABOVE);
 }
 
-enum MHD_Result reply_send_chunked(struct request *k, struct api_reply *r)
+void reply_send_chunked(struct request *k, struct api_reply *r)
 {
-    return send_body(k, r, 0);
+    send_whole(k, r, 0);
 }
 
-enum MHD_Result reply_send_pieces(struct request *k, struct api_reply *r, uint64_t length,
-                                  MHD_ContentReaderCallback read, size_t block,
-                                  enum request_state to)
+void reply_stream(struct request *k, struct api_reply *r)
 {
-    request_log_reply(k, r);
+    struct httpd_conn *conn = k->conn;
+    struct httpd_response head = begin(k, r);
 
-    struct httpd_response head = head_of(k, r);
-
-    /* No word of chunks, for libmicrohttpd 0.9.75 would send the final one: the connection ends. */
-    head.ends = k->method == V2_M_HEAD && !k->http10;
-    begin(k, r->status, to);
     api_reply_fini(r);
-    return httpd_respond_pieces(&k->conn, &head, length, read, block, k);
+    head.live = k->listing == NULL;
+    if (head.live) {
+        request_log_end(k);
+        request_free(k);
+    }
+    httpd_stream(conn, &head, HTTPD_LENGTH_UNKNOWN);
 }
 
-static ssize_t read_text(void *text, uint64_t pos, char *out, size_t max)
+enum httpd_next reply_next_piece(struct request *k, struct httpd_bytes *piece)
 {
-    size_t len = strlen(text), n = pos < len ? len - (size_t)pos : 0;
+    struct buf text = {0};
 
-    if (n == 0)
-        return MHD_CONTENT_READER_END_OF_STREAM;
-    if (n > max)
-        n = max;
-    memcpy(out, (const char *)text + pos, n);
-    return (ssize_t)n;
+    buf_reserve(&text, PIECE_BYTES + CHUNK_ABOVE);
+
+    bool more = api_listing_more(k->listing, &text, PIECE_BYTES);
+
+    (void)request_count_bytes(k, text.len); /* a node may be large */
+    *piece = httpd_bytes_of(&text);
+    return more ? HTTPD_MORE : HTTPD_END;
 }
 
-enum MHD_Result reply_overlong(struct request *k, int status)
+void reply_to_endless(struct request *k)
 {
-    char text[256];
-
-    snprintf(text, sizeof(text),
-             ": request line and headers may have %u bytes together (--max-head-bytes). A value "
-             "goes into the body: curl -X PUT URL -d value=...\n",
-             worker_of(k)->server->conf.head_bytes);
-    httpd_refuse_past(&k->conn,
-                      status == MHD_HTTP_URI_TOO_LONG ? "414 URI Too Long"
-                                                      : "431 Request Header Fields Too Large",
-                      text);
-    return MHD_NO;
-}
-
-enum MHD_Result reply_to_endless(struct request *k)
-{
-    bool is_form = (k->method == V2_M_PUT || k->method == V2_M_POST) &&
-                   span_starts(k->path_query, SPAN("/v2/keys"));
     struct api_reply r = {0};
-    struct buf out = {0};
 
-    if (!is_form) {
-        request_metrics_reply(&worker_of(k)->metrics, COUNTED_NOT, MHD_HTTP_CONTENT_TOO_LARGE, 0);
-        httpd_refuse_past(&k->conn, "413 Request Entity Too Large", "");
-        return MHD_NO;
+    if ((k->method != V2_M_PUT && k->method != V2_M_POST) ||
+        !span_starts(k->path_query, SPAN("/v2/keys"))) {
+        httpd_refuse(k->conn, 413, "");
+        return;
     }
+    k->begin_ns = clock_mono_ns(&clock_system);
     api_error(&r, V2_INVALID_FORM, SPAN("http: POST too large"), 0);
-    request_log_reply(k, &r);
-    request_metrics_reply(&worker_of(k)->metrics, COUNTED_NOT, r.status, 0);
-    buf_printf(&out,
-               "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\n"
-               "X-Etcd-Cluster-Id: %s\r\nX-Etcd-Index: 0\r\nDate: %s\r\n"
-               "Content-Length: %zu\r\nConnection: close\r\n\r\n",
-               worker_of(k)->server->cluster_id, worker_of(k)->date, r.body.len);
-    buf_span(&out, buf_as_span(&r.body));
-    api_reply_fini(&r);
-    httpd_send_past(&k->conn, buf_as_span(&out));
-    buf_fini(&out);
-    return MHD_NO;
-}
-
-enum MHD_Result reply_bare(struct request *k, int status, const char *text)
-{
-    struct httpd_response head = {.status = status, .headers = httpd_headers(&k->conn)};
-
-    begin(k, status, REQUEST_REPLYING);
-    if (text == NULL) {
-        add(head.headers, SPAN("Date: "), span_of(worker_of(k)->date));
-        return httpd_respond(&k->conn, &head, SPAN(""), NULL, NULL);
-    }
-    /* A body of unknown length to a client of 1.0: head, text, end of the connection. */
-    head.ends = true;
-    add(head.headers, SPAN("Content-Type: "), SPAN("text/plain; charset=utf-8"));
-    return httpd_respond_pieces(&k->conn, &head, MHD_SIZE_UNKNOWN, read_text, 64,
-                                (void *)(uintptr_t)text);
+    reply_send(k, &r);
 }
 
 void reply_try_later(struct api_reply *r)
 {
-    r->status = MHD_HTTP_SERVICE_UNAVAILABLE;
+    r->status = 503;
     r->retry_after = true;
 }
 
-enum MHD_Result reply_raft_error(struct request *k, const char *cause)
-{
-    struct api_reply r = {0};
-
-    api_error(&r, V2_RAFT_INTERNAL, span_of(cause), 0);
-    return reply_send(k, &r);
-}
-
-enum MHD_Result reply_too_many(struct request *k, const char *cause)
+void reply_unavailable(struct request *k, const char *cause)
 {
     struct api_reply r = {0};
 
     api_error(&r, V2_RAFT_INTERNAL, span_of(cause), 0);
     reply_try_later(&r);
-    return reply_send(k, &r);
+    reply_send(k, &r);
 }

@@ -1,17 +1,8 @@
-/* request_head: what Go's server refuses in a request's head and libmicrohttpd lets pass. The size
- * of the head is checked here too: libmicrohttpd answers one that is too large with a page of its
- * own, or closes the connection without an answer. */
+/* request_head: takes what the API needs from a head, and refuses targets, hosts and expectations
+ * as Go's server does. */
 #pragma once
 
 #include "server/clients/request.h"
 
-struct request_refusal {
-    int status;       /* 0: nothing to refuse */
-    const char *text; /* body of a bare reply, static; NULL: an ordinary reply without body */
-    bool too_long;    /* there may be no room for a reply */
-};
-
-/* Checks method, target and headers; sets method, http10, path_query and content_type of K.
- * *length is the announced body length, 0 when there is none. */
-struct request_refusal request_head_check(struct request *k, const char *method,
-                                          const char *version, uint64_t *length);
+/* Fills in the head of K. Returns false if it has refused the request. */
+bool request_head_take(struct request *k, const struct httpd_head *head);

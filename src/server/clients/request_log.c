@@ -19,17 +19,17 @@ static const char *const methods[] = {
     [V2_M_PATCH] = "PATCH", [V2_M_OTHER] = "other",
 };
 
-static const char *client_of(const struct request *k, char out[CLIENT_BYTES])
+static const char *address_of(const struct request *k, char out[CLIENT_BYTES])
 {
-    const struct sockaddr *from = httpd_client_address(&k->conn);
+    const struct sockaddr *from = httpd_client_address(k->conn);
     char host[INET6_ADDRSTRLEN];
 
-    if (from != NULL && from->sa_family == AF_INET) {
+    if (from->sa_family == AF_INET) {
         const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)from;
 
         inet_ntop(AF_INET, &in->sin_addr, host, sizeof(host));
         snprintf(out, CLIENT_BYTES, "%s:%u", host, ntohs(in->sin_port));
-    } else if (from != NULL && from->sa_family == AF_INET6) {
+    } else if (from->sa_family == AF_INET6) {
         const struct sockaddr_in6 *in = (const struct sockaddr_in6 *)(const void *)from;
 
         inet_ntop(AF_INET6, &in->sin6_addr, host, sizeof(host));
@@ -38,15 +38,6 @@ static const char *client_of(const struct request *k, char out[CLIENT_BYTES])
         snprintf(out, CLIENT_BYTES, "unix");
     }
     return out;
-}
-
-/* As it was sent, without the query. */
-static struct span path_of(const struct request *k)
-{
-    struct span s = k->path_query;
-    const char *query = s.len > 0 ? memchr(s.ptr, '?', s.len) : NULL;
-
-    return query != NULL ? span_make(s.ptr, (size_t)(query - s.ptr)) : s;
 }
 
 /* The name in "Basic <base64 of name:password>". Whether the password was right, the status tells.
@@ -75,17 +66,17 @@ static bool is_write(enum v2_method method)
 /* E: what was done; NULL: nothing that has a key. */
 static void audit(struct request *k, const struct api_reply *r, const struct event *e)
 {
-    struct linelog *log = worker_of(k)->server->conf.audit_log;
+    struct linelog *log = k->worker->server->conf.audit_log;
     struct buf line = {0};
     char client[CLIENT_BYTES], name[USER_BYTES];
     struct span user = user_of(k, name);
-    struct log_pair pairs[10] = {LOG_S("client", client_of(k, client))};
+    struct log_pair pairs[10] = {LOG_S("client", address_of(k, client))};
     unsigned n = 1;
 
     if (user.len > 0)
         pairs[n++] = LOG_SPAN("user", user);
     pairs[n++] = LOG_S("method", methods[k->method]);
-    pairs[n++] = LOG_SPAN("path", path_of(k));
+    pairs[n++] = LOG_SPAN("path", httpd_path(k->path_query));
     if (e != NULL) { /* a POST to keys has chosen the name */
         pairs[n++] = LOG_S("action", v2_action_name(e->action));
         pairs[n++] = LOG_SPAN("key", event_path(e));
@@ -113,7 +104,7 @@ static void audit_results(struct request *k, const struct api_reply *r)
 
 void request_log_reply(struct request *k, const struct api_reply *r)
 {
-    const struct http_server_conf *conf = &worker_of(k)->server->conf;
+    const struct http_server_conf *conf = &k->worker->server->conf;
 
     k->status = r->status;
     if (conf->audit_log == NULL || !(is_write(k->method) || r->changed))
@@ -126,7 +117,7 @@ void request_log_reply(struct request *k, const struct api_reply *r)
 
 void request_log_end(struct request *k)
 {
-    struct linelog *log = worker_of(k)->server->conf.access_log;
+    struct linelog *log = k->worker->server->conf.access_log;
     struct buf line = {0};
     char client[CLIENT_BYTES];
 
@@ -136,9 +127,9 @@ void request_log_end(struct request *k)
     uint64_t took_us = (clock_mono_ns(&clock_system) - k->begin_ns) / 1000;
 
     log_render(&line, NULL, "request",
-               (const struct log_pair[]){LOG_S("client", client_of(k, client)),
+               (const struct log_pair[]){LOG_S("client", address_of(k, client)),
                                          LOG_S("method", methods[k->method]),
-                                         LOG_SPAN("path", path_of(k)),
+                                         LOG_SPAN("path", httpd_path(k->path_query)),
                                          LOG_I("status", k->status),
                                          LOG_U("took_us", took_us),
                                          {.key = NULL}});

@@ -13,8 +13,8 @@ static const char *const methods[] = {
 _Static_assert(CP_COUNT(methods) == COUNTED_N, "a name for each");
 
 /* The first place is for all that is not listed. */
-static const short statuses[] = {0,   200, 201, 204, 301, 400, 401, 403, 404, 405, 409, 410,
-                                 412, 413, 414, 415, 417, 421, 429, 431, 500, 501, 503, 505};
+static const short statuses[] = {0,   200, 201, 204, 301, 400, 401, 403, 404, 405, 409, 410, 412,
+                                 413, 414, 415, 417, 421, 429, 431, 500, 501, 503, 505, 507};
 
 _Static_assert(CP_COUNT(statuses) <= METRICS_STATUSES, "room for each status");
 
@@ -102,6 +102,19 @@ static void add_resets(struct buf *b, struct http_server *server)
     for (unsigned i = RESET_NONE + 1; i < RESET_REASONS; i++)
         metric_u64(b, "copse_watch_resets_total", reasons[i],
                    atomic_load_explicit(&server->resets[i], memory_order_relaxed));
+}
+
+void http_server_stats(struct http_server *s, struct http_server_stats *out)
+{
+    struct httpd_stats h;
+
+    httpd_stats(s->httpd, &h);
+    out->connections = h.connections;
+    out->refused = h.refused;
+    out->handshakes = h.handshakes;
+    out->handshakes_failed = h.handshakes_failed;
+    out->watches = atomic_load_explicit(&s->watches, memory_order_relaxed);
+    out->overflows = atomic_load_explicit(&s->overflows, memory_order_relaxed);
 }
 
 static void add_connections(struct buf *b, struct http_server *server)

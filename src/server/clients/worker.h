@@ -1,18 +1,23 @@
-/* worker: what the files of this folder share: the server, and its part in each worker of httpd. */
+/* worker: what the files of this folder share: the server, and its part in each worker of httpd.
+ * Calls go one way:
+ *
+ *     httpd ─► service ─► answer_request ─► client_watch ─► reply ─► request
+ *                 ▲              └─► the engine ◄─┘
+ *                 └── mail ◄── engine_callbacks ◄┘
+ */
 #pragma once
 
 #include "api/watch/shared_pin.h"
 #include "api/watch/watch_stream.h"
+#include "base/memory_budget.h"
 #include "base/proto/limits.h"
 #include "net/httpd/httpd.h"
 #include "server/clients/http_server.h"
 #include "server/clients/request_metrics.h"
 
 #include <stdatomic.h>
-#include <time.h>
 
 #define WORKERS_MAX 16
-#define DATE_BYTES  32
 
 struct accounts;
 struct client_watch;
@@ -61,20 +66,16 @@ struct worker {
 
     /* The worker only. */
     uint64_t complete,
-        complete_next; /* as told, but that mail was taken, or will be in this pass */
-    /* struct client_watch, by place. Due: there is something to do; blocked: its socket takes no
-     * more at present */
-    struct list watches_idle, watches_due, watches_blocked;
+        complete_next;          /* as told, but that mail was taken, or will be in this pass */
+    struct list watches;        /* struct client_watch: all that have a client */
+    struct list watches_due;    /* there is something to do for them */
     struct list watches_behind; /* they read the history, a few in each pass */
-    uint64_t watch_runs;
-    unsigned watches; /* watches that the engine has */
-    unsigned unrung;  /* what the engine was given since it was rung for the last time */
+    unsigned held_watches;      /* those that the engine has */
+    unsigned unrung;            /* what the engine was given since it was rung for the last time */
     const struct accounts *judged; /* those by which they may be; a reference, or NULL */
-    unsigned replying;             /* connections whose reply is on its way out */
-    bool drained, cut;             /* the requests were told of it */
+    bool cut;                      /* it has cut its listings and watches */
     enum settled settled;          /* what http_server_drain knows */
-    time_t date_s;
-    char date[DATE_BYTES];
+    uint64_t looked_s;             /* when it did what is due once a second */
 };
 
 struct http_server {
@@ -84,7 +85,6 @@ struct http_server {
     struct httpd *httpd;
     unsigned n_workers;
     struct worker *workers[WORKERS_MAX];
-    size_t small_bytes;  /* bodies up to this size are not counted in `bodies` */
     char cluster_id[20]; /* lowercase hex, not padded */
     bool started, draining;
 
@@ -92,9 +92,9 @@ struct http_server {
     /* Listings are cut: afterwards only writes may be under way, and api is only asked for their
      * replies. */
     atomic_bool cut;
-    atomic_uint watches;       /* watches that have a client */
-    atomic_uint watch_sockets; /* those whose socket is their own */
-    atomic_size_t bodies;      /* of requests and replies, see LIMIT_BODIES_BYTES */
+    atomic_uint watches;         /* watches that have a client */
+    atomic_size_t stalled_bytes; /* kept for watchers that do not read */
+    atomic_size_t bodies;        /* of requests and replies, see LIMIT_BODIES_BYTES */
     atomic_uint_fast64_t overflows;
     atomic_uint_fast64_t resets[RESET_REASONS];
     struct shared_pins shared_pins;
@@ -104,17 +104,22 @@ struct http_server {
     unsigned n_settled[SETTLED_STATES]; /* workers that are at least that far */
 };
 
-/* worker.c */
+static inline struct worker *worker_of(struct httpd_worker *loop)
+{
+    return CP_CONTAINER_OF(loop, struct worker, loop);
+}
+
+/* service.c */
+extern const struct httpd_service client_service;
 void worker_init(struct worker *w, struct http_server *s);
 void worker_fini(struct worker *w);
+
+/* engine_callbacks.c */
+
 /* The engine was given something: it is rung for before this thread waits again, at the latest. */
 void worker_gave(struct worker *w);
-/* Callbacks of struct httpd_service. */
-void worker_on_pass(struct httpd_worker *worker);
-void worker_on_mail(struct httpd_worker *worker, struct mail *first);
-void worker_on_served(struct httpd_worker *worker);
-
-/* engine_callbacks.c: engine thread only. */
+void worker_ring(struct worker *w);
+/* Engine thread only. */
 void engine_callback_written(struct proposal *p);
 void engine_callback_confirmed(struct quorum_read *r);
 void engine_callback_opened(struct watch *watch);

@@ -1,9 +1,10 @@
 /* incoming_request: requests at the peer URLs. Who may speak is decided in the first call, before
- * any of the body is read: a peer waits for "100 Continue", which libmicrohttpd sends when that
+ * any of the body is read: a peer waits for "100 Continue", which httpd sends when that
  * call leaves the request open. Streams feed frames to the engine as they come. */
 #include "server/peer/incoming_request.h"
 
 #include "base/clock.h"
+#include "base/hex.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metric.h"
@@ -14,40 +15,20 @@
 #include <inttypes.h>
 #include <netdb.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
-#define REASON_BYTES 160
+#define REASON_BYTES     160
+#define SNAPSHOT_STALL_S 60
 
 static struct incoming_request *of(struct httpd_conn *conn)
 {
     return CP_CONTAINER_OF(conn, struct incoming_request, conn);
 }
 
-void incoming_request_stay(struct incoming_request *v, unsigned silence_s)
-{
-    v->stays = true;
-    (void)MHD_set_connection_option(v->conn.mhd, MHD_CONNECTION_OPTION_TIMEOUT, silence_s);
-}
-
 /* ---- refusals ---- */
 
-enum MHD_Result incoming_request_reply(struct incoming_request *v, unsigned status,
-                                       const char *text)
-{
-    struct MHD_Response *r = MHD_create_response_from_buffer(strlen(text), (void *)(uintptr_t)text,
-                                                             MHD_RESPMEM_MUST_COPY);
-    enum MHD_Result rc;
-
-    (void)MHD_add_response_header(r, "Content-Type", "text/plain; charset=utf-8");
-    (void)MHD_add_response_header(r, "X-Content-Type-Options", "nosniff");
-    rc = MHD_queue_response(v->conn.mhd, status, r);
-    MHD_destroy_response(r);
-    return rc;
-}
-
-static void address_of(const struct incoming_request *v, char *out, size_t n)
+static void address_of(struct incoming_request *v, char *out, size_t n)
 {
     const struct sockaddr *from = httpd_client_address(&v->conn);
     socklen_t len = from != NULL && from->sa_family == AF_INET6 ? sizeof(struct sockaddr_in6)
@@ -58,7 +39,7 @@ static void address_of(const struct incoming_request *v, char *out, size_t n)
 }
 
 CP_PRINTF(3, 4)
-static enum MHD_Result refuse(struct incoming_request *v, unsigned status, const char *fmt, ...)
+static void refuse(struct incoming_request *v, int status, const char *fmt, ...)
 {
     char reason[REASON_BYTES], from[80];
     va_list args;
@@ -69,51 +50,52 @@ static enum MHD_Result refuse(struct incoming_request *v, unsigned status, const
     address_of(v, from, sizeof(from));
     log_seldom(LOG_WARN, "peer.stranger", LOG_S("address", from), LOG_U("status", status),
                LOG_S("reason", reason));
-    return incoming_request_reply(v, status, reason);
+    incoming_request_reply(v, status, reason);
 }
 
-bool incoming_request_number(const struct incoming_request *v, const char *name, uint64_t *out)
+bool incoming_request_number(const struct httpd_head *head, const char *name, uint64_t *out)
 {
-    const char *text = MHD_lookup_connection_value(v->conn.mhd, MHD_HEADER_KIND, name);
-    char *end;
+    struct span text = httpd_find_header(head, name);
 
-    if (text == NULL || strlen(text) > 16 || strspn(text, "0123456789abcdef") != strlen(text))
-        return false;
-    *out = strtoull(text, &end, 16);
-    return end != text;
+    *out = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        if (hex_value(text.ptr[i]) < 0)
+            return false;
+        *out = *out << 4 | (uint64_t)hex_value(text.ptr[i]);
+    }
+    return text.len > 0 && text.len <= 16;
 }
 
-/* Who speaks, and to whom: MHD_YES with *FROM, or the reply in *RC. */
-static bool check_caller(struct incoming_request *v, uint64_t *from, enum MHD_Result *rc)
+/* Who speaks, and to whom. False: the request was refused. */
+static bool check_caller(struct incoming_request *v, const struct httpd_head *head, uint64_t *from)
 {
     const struct peer_conf *conf = server_of(v)->conf;
     uint64_t wire, cluster, to, restore_id;
 
-    if (!incoming_request_number(v, PROTOCOL_H_WIRE, &wire) ||
-        !incoming_request_number(v, PROTOCOL_H_CLUSTER, &cluster) ||
-        !incoming_request_number(v, PROTOCOL_H_FROM, from) ||
-        !incoming_request_number(v, PROTOCOL_H_TO, &to))
-        *rc = refuse(v, 412, "headers of a copse member expected");
+    if (!incoming_request_number(head, PROTOCOL_H_WIRE, &wire) ||
+        !incoming_request_number(head, PROTOCOL_H_CLUSTER, &cluster) ||
+        !incoming_request_number(head, PROTOCOL_H_FROM, from) ||
+        !incoming_request_number(head, PROTOCOL_H_TO, &to))
+        refuse(v, 412, "headers of a copse member expected");
     else if (wire != PROTOCOL_VERSION)
-        *rc = refuse(v, 412, "version %d of the peer protocol expected, not %" PRIu64,
-                     PROTOCOL_VERSION, wire);
+        refuse(v, 412, "version %d of the peer protocol expected, not %" PRIu64, PROTOCOL_VERSION,
+               wire);
     else if (cluster != conf->cluster_id)
-        *rc =
-            refuse(v, 412, "cluster %" PRIx64 " expected, not %" PRIx64, conf->cluster_id, cluster);
+        refuse(v, 412, "cluster %" PRIx64 " expected, not %" PRIx64, conf->cluster_id, cluster);
     else if (to != conf->member_id)
-        *rc = refuse(v, 412, "this is member %" PRIx64 ", not %" PRIx64, conf->member_id, to);
+        refuse(v, 412, "this is member %" PRIx64 ", not %" PRIx64, conf->member_id, to);
     else if (*from == conf->member_id)
-        *rc = refuse(v, 412,
-                     "member %" PRIx64 " is this one; two processes run with the same identity",
-                     *from);
-    else if (conf->restore_id != 0 && incoming_request_number(v, PROTOCOL_H_RESTORE, &restore_id) &&
+        refuse(v, 412, "member %" PRIx64 " is this one; two processes run with the same identity",
+               *from);
+    else if (conf->restore_id != 0 &&
+             incoming_request_number(head, PROTOCOL_H_RESTORE, &restore_id) &&
              restore_id != conf->restore_id)
-        *rc = refuse(v, 412,
-                     "members %" PRIx64 " and %" PRIx64 " were restored from different backups; "
-                     "restore all from the same one",
-                     *from, conf->member_id);
+        refuse(v, 412,
+               "members %" PRIx64 " and %" PRIx64 " were restored from different backups; "
+               "restore all from the same one",
+               *from, conf->member_id);
     else if (conf->is_removed != NULL && conf->is_removed(conf->ctx, *from))
-        *rc = refuse(v, 410, "member %" PRIx64 " was removed from the cluster", *from);
+        refuse(v, 410, "member %" PRIx64 " was removed from the cluster", *from);
     else
         return true;
     return false;
@@ -158,41 +140,43 @@ static void give(void *ctx, struct frame *f)
     const struct sender *sender = sender_of(g, f->from);
 
     if (sender != NULL && sender->request != NULL)
-        (void)shutdown(sender->request->conn.fd, SHUT_RDWR);
+        httpd_close(&sender->request->conn);
     frame_free(f);
 }
 
-static enum MHD_Result stream_begin(struct incoming_request *v, uint64_t from)
+static void stream_begin(struct incoming_request *v, const struct httpd_head *head, uint64_t from)
 {
     uint64_t session, number, level;
     struct sender *s;
 
-    if (!incoming_request_number(v, PROTOCOL_H_SESSION, &session) ||
-        !incoming_request_number(v, PROTOCOL_H_NUMBER, &number))
-        return refuse(v, 412, "headers of a copse stream expected");
-    s = sender_of(server_of(v), from);
-    if (s == NULL)
-        return refuse(v, 503, "too many senders");
-    if (s->session == session && s->number >= number)
-        return refuse(v, 409, "a newer stream of this member is here already");
-    if (s->request != NULL) {
-        /* What it still holds would come behind newer frames. */
-        s->request->dead = true;
-        shutdown(s->request->conn.fd, SHUT_RDWR);
+    if (!incoming_request_number(head, PROTOCOL_H_SESSION, &session) ||
+        !incoming_request_number(head, PROTOCOL_H_NUMBER, &number)) {
+        refuse(v, 412, "headers of a copse stream expected");
+        return;
     }
+    s = sender_of(server_of(v), from);
+    if (s == NULL) {
+        refuse(v, 503, "too many senders");
+        return;
+    }
+    if (s->session == session && s->number >= number) {
+        refuse(v, 409, "a newer stream of this member is here already");
+        return;
+    }
+    /* What the old stream still holds would come behind newer frames. */
+    if (s->request != NULL)
+        httpd_close(&s->request->conn);
     s->session = session;
     s->number = number;
     s->request = v;
     v->sender = s;
-    if (!incoming_request_number(v, PROTOCOL_H_LEVEL, &level) || level > UINT32_MAX)
+    if (!incoming_request_number(head, PROTOCOL_H_LEVEL, &level) || level > UINT32_MAX)
         level = 1;
     engine_peer_level(server_of(v)->api->engine, from, (uint32_t)level);
     atomic_fetch_add(&server_of(v)->inbound->streams, 1);
     v->reader = (struct frame_reader){
         .from = from, .to = server_of(v)->conf->member_id, .give = give, .ctx = server_of(v)};
-    incoming_request_stay(v, 0);
     log_debug("peer.stream", LOG_MEMBER("from", from), LOG_U("number", number));
-    return MHD_YES;
 }
 
 static void count(struct inbound *in, uint64_t from, size_t bytes)
@@ -209,67 +193,62 @@ static void count(struct inbound *in, uint64_t from, size_t bytes)
     }
 }
 
-static enum MHD_Result stream_take(struct incoming_request *v, struct span bytes)
+static void stream_take(struct incoming_request *v, struct span bytes)
 {
     struct err e = {.code = 0};
 
-    if (v->dead)
-        return MHD_NO;
     count(server_of(v)->inbound, v->reader.from, bytes.len);
     if (frame_reader_feed(&v->reader, bytes, &e) == 0)
-        return MHD_YES;
+        return;
     log_warn("peer.stream_broken", LOG_MEMBER("from", v->reader.from), LOG_S("reason", e.text));
-    return MHD_NO;
+    httpd_close(&v->conn);
 }
 
-static enum MHD_Result stream_end(struct incoming_request *v)
+static void stream_end(struct incoming_request *v)
 {
     if (frame_reader_is_partial(&v->reader))
         log_warn("peer.stream_broken", LOG_MEMBER("from", v->reader.from),
                  LOG_S("reason", "it ended within a frame"));
-    return incoming_request_reply(v, 200, "");
+    incoming_request_reply(v, 200, "");
 }
 
 /* ---- requests ---- */
 
-enum MHD_Result incoming_request_on_head(struct httpd_conn *conn, const char *method,
-                                         const char *version)
+void incoming_request_on_head(struct httpd_conn *conn, const struct httpd_head *head)
 {
     struct incoming_request *v = of(conn);
-    struct span target = buf_as_span(&conn->target);
-    const char *query = target.len > 0 ? memchr(target.ptr, '?', target.len) : NULL;
-    enum MHD_Result rc = MHD_NO;
     uint64_t from;
 
-    (void)version;
-    v->path = query != NULL ? span_make(target.ptr, (size_t)(query - target.ptr)) : target;
-    v->is_get = strcmp(method, "GET") == 0;
-
-    bool stream = span_eq(v->path, SPAN(PROTOCOL_STREAM));
-
-    if ((!stream && !span_eq(v->path, SPAN(PROTOCOL_SNAPSHOT))) || strcmp(method, "POST") != 0)
-        return MHD_YES;
-    if (!check_caller(v, &from, &rc))
-        return rc;
-    return stream ? stream_begin(v, from) : snapshot_receiver_begin(v, from);
+    v->path = httpd_path(head->target);
+    v->is_get = span_eq(head->method, SPAN("GET"));
+    if (!span_eq(head->method, SPAN("POST")))
+        return;
+    if (span_eq(v->path, SPAN(PROTOCOL_STREAM)) && check_caller(v, head, &from))
+        stream_begin(v, head, from);
+    else if (span_eq(v->path, SPAN(PROTOCOL_SNAPSHOT)) && check_caller(v, head, &from))
+        snapshot_receiver_begin(v, head, from);
 }
 
-enum MHD_Result incoming_request_on_body(struct httpd_conn *conn, struct span bytes)
+void incoming_request_on_body(struct httpd_conn *conn, struct span bytes)
 {
     struct incoming_request *v = of(conn);
 
     if (v->sender != NULL)
-        return stream_take(v, bytes);
-    return v->snapshot != NULL ? snapshot_receiver_take(v, bytes) : MHD_YES;
+        stream_take(v, bytes);
+    else if (v->snapshot != NULL && !snapshot_receiver_take(v, bytes))
+        httpd_close(conn);
 }
 
-enum MHD_Result incoming_request_on_end(struct httpd_conn *conn)
+void incoming_request_on_end(struct httpd_conn *conn)
 {
     struct incoming_request *v = of(conn);
 
     if (v->sender != NULL)
-        return stream_end(v);
-    return v->snapshot != NULL ? snapshot_receiver_end(v) : incoming_request_page(v);
+        stream_end(v);
+    else if (v->snapshot != NULL)
+        snapshot_receiver_end(v);
+    else
+        incoming_request_page(v);
 }
 
 void incoming_request_on_done(struct httpd_conn *conn)
@@ -289,12 +268,16 @@ void incoming_request_on_done(struct httpd_conn *conn)
     }
     frame_reader_fini(&v->reader);
     v->sender = NULL;
-    v->stays = v->dead = false;
 }
 
 /* However it trickles: what is neither a stream nor a snapshot has so long for its request. */
 void incoming_request_on_second(struct httpd_conn *conn)
 {
-    if (!of(conn)->stays && conn->worker->now_s - conn->since_s >= LIMIT_PEER_HEAD_S)
-        shutdown(conn->fd, SHUT_RDWR);
+    const struct incoming_request *v = of(conn);
+    uint64_t now_s = conn->worker->now_s;
+    bool stalled = conn->stage == HTTPD_BODY && now_s - conn->moved_s > SNAPSHOT_STALL_S;
+    bool overdue = v->sender == NULL && now_s - conn->since_s >= LIMIT_PEER_HEAD_S;
+
+    if (v->snapshot != NULL ? stalled : overdue)
+        httpd_close(conn);
 }

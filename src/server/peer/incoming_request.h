@@ -33,10 +33,8 @@ struct snapshot_receiver;
 /* A connection and its request. */
 struct incoming_request {
     struct httpd_conn conn; /* first */
-    struct span path;       /* in conn.target, without the query */
+    struct span path;
     bool is_get;
-    bool stays; /* a stream or a snapshot: may take its time */
-    bool dead;
     struct sender *sender; /* of a stream */
     struct frame_reader reader;
     struct snapshot_receiver *snapshot; /* of a snapshot */
@@ -48,26 +46,26 @@ static inline struct peer_server *server_of(const struct incoming_request *v)
 }
 
 /* Callbacks of struct httpd_service. */
-enum MHD_Result incoming_request_on_head(struct httpd_conn *conn, const char *method,
-                                         const char *version);
-enum MHD_Result incoming_request_on_body(struct httpd_conn *conn, struct span bytes);
-enum MHD_Result incoming_request_on_end(struct httpd_conn *conn);
+void incoming_request_on_head(struct httpd_conn *conn, const struct httpd_head *head);
+void incoming_request_on_body(struct httpd_conn *conn, struct span bytes);
+void incoming_request_on_end(struct httpd_conn *conn);
 void incoming_request_on_done(struct httpd_conn *conn);
 void incoming_request_on_second(struct httpd_conn *conn);
 
 /* The header as a hexadecimal number. */
-bool incoming_request_number(const struct incoming_request *v, const char *name, uint64_t *out);
-/* It may last, unless it is silent for so long; 0: for ever. */
-void incoming_request_stay(struct incoming_request *v, unsigned silence_s);
-enum MHD_Result incoming_request_reply(struct incoming_request *v, unsigned status,
-                                       const char *text);
-/* pages.c: /members, /version, and 404 for the rest, as etcd has them. */
-enum MHD_Result incoming_request_page(struct incoming_request *v);
+bool incoming_request_number(const struct httpd_head *head, const char *name, uint64_t *out);
+
+/* pages.c */
+void incoming_request_reply(struct incoming_request *v, int status, const char *text);
+/* /members, /version, and 404 for the rest, as etcd has them. */
+void incoming_request_page(struct incoming_request *v);
 
 /* snapshot_receiver.c */
-enum MHD_Result snapshot_receiver_begin(struct incoming_request *v, uint64_t from);
-enum MHD_Result snapshot_receiver_take(struct incoming_request *v, struct span bytes);
-enum MHD_Result snapshot_receiver_end(struct incoming_request *v);
+void snapshot_receiver_begin(struct incoming_request *v, const struct httpd_head *head,
+                             uint64_t from);
+/* False: the connection must be closed. */
+bool snapshot_receiver_take(struct incoming_request *v, struct span bytes);
+void snapshot_receiver_end(struct incoming_request *v);
 /* The request ends. */
 void snapshot_receiver_leave(struct incoming_request *v);
 /* A piece came back. */

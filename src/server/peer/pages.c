@@ -4,83 +4,60 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
-struct page {
-    unsigned status;
-    const char *type, *allow;
-    bool nosniff, cluster_id;
-    struct span text;
-};
+#define TEXT "Content-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n"
+#define JSON "Content-Type: application/json\r\n"
 
-static enum MHD_Result send_page(struct incoming_request *v, const struct page *page)
+static void respond(struct incoming_request *v, int status, const char *headers, struct span text)
 {
-    struct MHD_Response *r = MHD_create_response_from_buffer(
-        page->text.len, (void *)(uintptr_t)page->text.ptr, MHD_RESPMEM_MUST_COPY);
-    enum MHD_Result rc;
-    char id[17];
+    const struct httpd_response r = {.status = status, .headers = httpd_headers(&v->conn)};
+    struct buf body = {0};
 
-    if (page->allow != NULL)
-        (void)MHD_add_response_header(r, "Allow", page->allow);
-    (void)MHD_add_response_header(r, "Content-Type", page->type);
-    if (page->nosniff)
-        (void)MHD_add_response_header(r, "X-Content-Type-Options", "nosniff");
-    if (page->cluster_id) {
-        snprintf(id, sizeof(id), "%" PRIx64, server_of(v)->conf->cluster_id);
-        (void)MHD_add_response_header(r, "X-Etcd-Cluster-Id", id);
-    }
-    rc = MHD_queue_response(v->conn.mhd, page->status, r);
-    MHD_destroy_response(r);
-    return rc;
+    buf_span(r.headers, span_of(headers));
+    buf_span(&body, text);
+    httpd_respond(&v->conn, &r, httpd_bytes_of(&body));
 }
 
-static enum MHD_Result send_members(struct incoming_request *v)
+void incoming_request_reply(struct incoming_request *v, int status, const char *text)
+{
+    respond(v, status, TEXT, span_of(text));
+}
+
+static void send_members(struct incoming_request *v)
 {
     struct buf b = {0};
-    enum MHD_Result rc;
+    char headers[80];
 
+    snprintf(headers, sizeof(headers), JSON "X-Etcd-Cluster-Id: %" PRIx64 "\r\n",
+             server_of(v)->conf->cluster_id);
     api_members_for_peers(server_of(v)->api->engine, &b);
-    rc = send_page(v, &(struct page){.status = 200,
-                                     .type = "application/json",
-                                     .cluster_id = true,
-                                     .text = buf_as_span(&b)});
+    respond(v, 200, headers, buf_as_span(&b));
     buf_fini(&b);
-    return rc;
 }
 
-static enum MHD_Result send_version(struct incoming_request *v)
+static void send_version(struct incoming_request *v)
 {
     struct api_request rq = {.method = V2_M_GET, .target = SPAN("/version")};
     struct api_result out;
-    enum MHD_Result rc;
 
     api_handle(server_of(v)->api, 0, &rq, &out);
     CP_ASSERT(out.outcome == API_REPLY);
-    rc = send_page(v, &(struct page){.status = (unsigned)out.reply.status,
-                                     .type = "application/json",
-                                     .text = out.reply.fixed});
+    respond(v, out.reply.status, JSON, out.reply.fixed);
     api_reply_fini(&out.reply);
-    return rc;
 }
 
-enum MHD_Result incoming_request_page(struct incoming_request *v)
+void incoming_request_page(struct incoming_request *v)
 {
-    static const struct page not_found = {.status = 404,
-                                          .type = "text/plain; charset=utf-8",
-                                          .nosniff = true,
-                                          .text = {"404 page not found\n", 19}};
-    static const char text[] = "Method Not Allowed\n";
-    bool members = span_eq(v->path, SPAN("/members")), version = span_eq(v->path, SPAN("/version"));
-    bool ours =
-        span_eq(v->path, SPAN(PROTOCOL_STREAM)) || span_eq(v->path, SPAN(PROTOCOL_SNAPSHOT));
+    bool members = span_eq(v->path, SPAN("/members"));
 
-    if (!members && !version && !ours)
-        return send_page(v, &not_found);
-    if (ours || !v->is_get)
-        return send_page(v, &(struct page){.status = 405,
-                                           .allow = ours ? "POST" : "GET",
-                                           .type = "text/plain; charset=utf-8",
-                                           .nosniff = true,
-                                           .text = SPAN(text)});
-    return members ? send_members(v) : send_version(v);
+    if (span_eq(v->path, SPAN(PROTOCOL_STREAM)) || span_eq(v->path, SPAN(PROTOCOL_SNAPSHOT)))
+        respond(v, 405, "Allow: POST\r\n" TEXT, SPAN("Method Not Allowed\n"));
+    else if (!members && !span_eq(v->path, SPAN("/version")))
+        respond(v, 404, TEXT, SPAN("404 page not found\n"));
+    else if (!v->is_get)
+        respond(v, 405, "Allow: GET\r\n" TEXT, SPAN("Method Not Allowed\n"));
+    else if (members)
+        send_members(v);
+    else
+        send_version(v);
 }

@@ -23,13 +23,11 @@ static void set_keepalive(int fd)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof(silence_ms));
 }
 
-static void on_refused(void *server, int fd, bool tls)
+static void on_refused(void *server)
 {
     struct peer_server *g = server;
     struct httpd_stats stats;
 
-    (void)fd;
-    (void)tls;
     httpd_stats(g->httpd, &stats);
     log_seldom(LOG_WARN, "peer.crowded", LOG_U("connections", stats.connections));
 }
@@ -49,7 +47,7 @@ static void on_pass(struct httpd_worker *w)
     if (!w->draining)
         return;
     LIST_FOREACH (at, &w->conns) {
-        shutdown(CP_CONTAINER_OF(at, struct httpd_conn, place)->fd, SHUT_RDWR);
+        httpd_close(CP_CONTAINER_OF(at, struct httpd_conn, place));
     }
     if (g->snapshot != NULL)
         snapshot_receiver_cut(g->snapshot);
@@ -83,7 +81,7 @@ int peer_server_start(struct peer_server **out, const struct peer_conf *conf, st
                                .tls_daemons = 1,
                                .connections_max = LIMIT_PEER_CONNECTIONS,
                                .descriptors_kept = DESCRIPTORS_FOR_FILES,
-                               .buffer_bytes = LIMIT_PEER_HEAD_BYTES,
+                               .head_bytes = LIMIT_PEER_HEAD_BYTES,
                                .clock = conf->clock};
     int rc;
 

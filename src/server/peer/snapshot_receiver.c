@@ -1,6 +1,6 @@
 /* snapshot_receiver: a snapshot on its way in: the frame of its message, the file, the checksum.
  * The bytes go to the snapshot writer in pieces; while too many wait for the disk the connection is
- * suspended. Only the newest goes on: one that began earlier comes from a leader that is none any
+ * paused. Only the newest goes on: one that began earlier comes from a leader that is none any
  * more, or over a connection that is dead. */
 #include "base/log.h"
 #include "base/mem.h"
@@ -10,9 +10,6 @@
 #include <endian.h>
 #include <errno.h>
 #include <string.h>
-#include <sys/socket.h>
-
-#define STALL_S 60
 
 struct snapshot_receiver {
     struct incoming in;
@@ -26,7 +23,6 @@ struct snapshot_receiver {
     size_t waiting; /* bytes that the snapshot writer has */
     bool ended;     /* END or ABORT was posted */
     bool done;      /* ... and came back */
-    bool cut;
     int rc;
 };
 
@@ -55,36 +51,37 @@ static void give_up(struct snapshot_receiver *a, const char *reason)
     snapshot_writer_post(server_of(a->request)->writer, p);
     a->ended = true;
     if (a->rc == 0)
-        log_warn("snapshot.not_received", LOG_MEMBER("from", a->in.from), LOG_U("index", a->in.id.index),
-                 LOG_S("reason", reason));
+        log_warn("snapshot.not_received", LOG_MEMBER("from", a->in.from),
+                 LOG_U("index", a->in.id.index), LOG_S("reason", reason));
 }
 
 void snapshot_receiver_cut(struct snapshot_receiver *a)
 {
-    a->cut = true;
     if (a->request == NULL)
         return;
-    shutdown(a->request->conn.fd, SHUT_RDWR);
-    /* One that has ended is resumed when the disk is done with it. The other gives up before its
-     * connection does: its file must be gone when the next one of that name begins. */
-    if (!a->ended) {
-        give_up(a, "another one came, or the end of this process");
-        httpd_resume(&a->request->conn);
-    }
+    httpd_close(&a->request->conn);
+    /* Before its connection ends: its file must be gone when the next one of that name begins. */
+    if (!a->ended)
+        give_up(a, "another snapshot came, or this member stops");
 }
 
-enum MHD_Result snapshot_receiver_begin(struct incoming_request *v, uint64_t from)
+void snapshot_receiver_begin(struct incoming_request *v, const struct httpd_head *head,
+                             uint64_t from)
 {
     struct peer_server *g = server_of(v);
     struct snapshot_receiver *a;
     uint64_t index, term, bytes;
 
-    if (!incoming_request_number(v, PROTOCOL_H_INDEX, &index) ||
-        !incoming_request_number(v, PROTOCOL_H_TERM, &term) ||
-        !incoming_request_number(v, PROTOCOL_H_BYTES, &bytes))
-        return incoming_request_reply(v, 412, "headers of a copse snapshot expected");
-    if (bytes > LIMIT_SNAPSHOT_BYTES)
-        return incoming_request_reply(v, 413, "snapshot too large");
+    if (!incoming_request_number(head, PROTOCOL_H_INDEX, &index) ||
+        !incoming_request_number(head, PROTOCOL_H_TERM, &term) ||
+        !incoming_request_number(head, PROTOCOL_H_BYTES, &bytes)) {
+        incoming_request_reply(v, 412, "headers of a copse snapshot expected");
+        return;
+    }
+    if (bytes > LIMIT_SNAPSHOT_BYTES) {
+        incoming_request_reply(v, 413, "snapshot too large");
+        return;
+    }
     if (g->snapshot != NULL)
         snapshot_receiver_cut(g->snapshot);
     a = mem_zalloc(sizeof(*a));
@@ -96,8 +93,8 @@ enum MHD_Result snapshot_receiver_begin(struct incoming_request *v, uint64_t fro
     v->conn.worker->awaited++;
     log_info("snapshot.receiving", LOG_MEMBER("from", from), LOG_U("index", index),
              LOG_U("bytes", bytes));
-    incoming_request_stay(v, STALL_S);
-    return post(v, PIECE_BEGIN, (struct span){"", 0}) ? MHD_YES : MHD_NO;
+    if (!post(v, PIECE_BEGIN, SPAN("")))
+        httpd_close(&v->conn);
 }
 
 static struct span cut_off(struct span *s, uint64_t n)
@@ -134,27 +131,25 @@ static bool take_head(struct snapshot_receiver *a, struct span *bytes)
     return true;
 }
 
-enum MHD_Result snapshot_receiver_take(struct incoming_request *v, struct span bytes)
+bool snapshot_receiver_take(struct incoming_request *v, struct span bytes)
 {
     struct snapshot_receiver *a = v->snapshot;
     struct span s;
 
-    if (a->cut || a->rc != 0)
-        return MHD_NO;
     if ((a->head == NULL || a->head_have < a->head_need) && !take_head(a, &bytes))
-        return MHD_NO;
+        return false;
     s = cut_off(&bytes, a->left);
     a->left -= s.len;
     if (s.len > 0 && !post(v, PIECE_BYTES, s))
-        return MHD_NO;
+        return false;
     s = cut_off(&bytes, sizeof(a->crc) - a->crc_have);
     memcpy(a->crc + a->crc_have, s.ptr, s.len);
     a->crc_have += s.len;
     if (bytes.len > 0)
-        return MHD_NO;
+        return false;
     if (a->waiting > LIMIT_SNAPSHOT_WAITING)
-        httpd_suspend(&v->conn);
-    return MHD_YES;
+        httpd_pause_body(&v->conn);
+    return true;
 }
 
 /* NULL: it is what it should be, and ready for the engine. */
@@ -182,25 +177,17 @@ static const char *check(struct incoming_request *v)
     return NULL;
 }
 
-enum MHD_Result snapshot_receiver_end(struct incoming_request *v)
+void snapshot_receiver_end(struct incoming_request *v)
 {
-    struct snapshot_receiver *a = v->snapshot;
-    const char *wrong;
+    const char *wrong = check(v);
 
-    if (a->cut)
-        return MHD_NO;
-    if (a->done)
-        return a->rc == 0 ? incoming_request_reply(v, 204, "")
-                          : incoming_request_reply(v, 500, a->in.err.text);
-    CP_ASSERT(!a->ended);
-    wrong = check(v);
+    CP_ASSERT(!v->snapshot->ended);
     if (wrong != NULL)
-        return incoming_request_reply(v, 400, wrong);
-    if (!post(v, PIECE_END, (struct span){"", 0}))
-        return MHD_NO;
-    a->ended = true;
-    httpd_suspend(&v->conn);
-    return MHD_YES;
+        incoming_request_reply(v, 400, wrong);
+    else if (post(v, PIECE_END, SPAN("")))
+        v->snapshot->ended = true;
+    else
+        httpd_close(&v->conn);
 }
 
 static void snapshot_receiver_free(struct peer_server *g, struct snapshot_receiver *a)
@@ -228,7 +215,7 @@ void snapshot_receiver_leave(struct incoming_request *v)
 void snapshot_receiver_credit(struct peer_server *g, struct piece *p)
 {
     struct snapshot_receiver *a = CP_CONTAINER_OF(p->in, struct snapshot_receiver, in);
-    bool last = p->mail.kind == PIECE_END || p->mail.kind == PIECE_ABORT;
+    bool written = p->mail.kind == PIECE_END, last = written || p->mail.kind == PIECE_ABORT;
 
     a->waiting -= p->n;
     if (p->rc != 0 && a->rc == 0) {
@@ -244,11 +231,11 @@ void snapshot_receiver_credit(struct peer_server *g, struct piece *p)
             snapshot_receiver_free(g, a);
         return;
     }
-    if (last)
-        httpd_resume(&a->request->conn);
-    else if (!a->ended && (a->rc != 0 || a->waiting < LIMIT_SNAPSHOT_WAITING / 2))
-        httpd_resume(&a->request->conn);
-    /* No reply is possible in the middle of the body: the end of the connection is the answer. */
-    if (a->rc != 0 && !last)
-        shutdown(a->request->conn.fd, SHUT_RDWR);
+    if (written)
+        incoming_request_reply(a->request, a->rc == 0 ? 204 : 500,
+                               a->rc == 0 ? "" : a->in.err.text);
+    else if (a->rc != 0 && !a->ended)
+        httpd_close(&a->request->conn);
+    else if (a->waiting < LIMIT_SNAPSHOT_WAITING / 2)
+        httpd_continue_body(&a->request->conn);
 }

@@ -2,211 +2,146 @@
 
 #include "base/num.h"
 #include "base/proto/limits.h"
-#include "server/proxy/request_head.h"
 
-#include <strings.h>
-
-#define BUFFER_BYTES 65536 /* then the member has to wait */
-#define BLOCK_BYTES  16384 /* of libmicrohttpd, for a body of known length */
-#define WATCH_BLOCK  1024  /* a chunk may be as large as the connection's memory */
+/* From here on the member has to wait. The last piece of libcurl fills up to 64 KiB. */
+#define FULL_BYTES (65536 - CURL_MAX_WRITE_SIZE)
 
 /* ---- from the member ---- */
 
+static void send_head(struct answer *a)
+{
+    struct httpd_response r = {
+        .status = call_status(a->call), .headers = httpd_headers(a->conn), .live = true};
+    uint64_t length = HTTPD_LENGTH_UNKNOWN;
+    struct curl_header *h = NULL;
+
+    while ((h = curl_easy_nextheader(a->call->easy, CURLH_HEADER, -1, h)) != NULL) {
+        struct span name = span_of(h->name), value = {h->value, strcspn(h->value, "\r\n")};
+
+        r.has_date = r.has_date || span_eq_nocase(name, "Date");
+        if (span_eq_nocase(name, "Content-Length")) {
+            if (!num_u64(value, &length))
+                length = HTTPD_LENGTH_UNKNOWN;
+        } else if (!request_head_is_hop(name)) {
+            buf_printf(r.headers, "%s: %.*s\r\n", h->name, (int)value.len, value.ptr);
+        }
+    }
+    a->begun = true;
+    a->in_lines = a->request->is_watch && length == HTTPD_LENGTH_UNKNOWN;
+    httpd_stream(a->conn, &r, length);
+}
+
 static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
 {
-    struct exchange *x = ctx;
+    struct answer *a = ctx;
     struct span line = span_make(bytes, size * n);
-    long status = 0;
+    bool is_last = span_eq(line, SPAN("\r\n")) || span_eq(line, SPAN("\n"));
 
-    if (x->head_is_whole)
-        return line.len; /* behind the body */
-    if (span_starts(line, SPAN("HTTP/"))) {
-        buf_clear(&x->head);
-        return line.len;
-    }
-    if (x->head.len + line.len > LIMIT_HEAD_BYTES_MAX)
+    a->head_bytes += line.len;
+    if (a->head_bytes > LIMIT_HEAD_BYTES_MAX)
         return 0;
-    buf_span(&x->head, line);
-    curl_easy_getinfo(x->call.easy, CURLINFO_RESPONSE_CODE, &status);
-    if (status < 200 || (!span_eq(line, SPAN("\r\n")) && !span_eq(line, SPAN("\n"))))
-        return line.len;
-    x->head_is_whole = true;
-    x->state = EXCHANGE_HEAD;
-    httpd_resume(&x->conn);
+    if (is_last && !a->begun && call_status(a->call) != 0)
+        send_head(a);
     return line.len;
+}
+
+static void wake(struct answer *a)
+{
+    if (a->starved)
+        httpd_stream_wake(a->conn);
+    a->starved = false;
 }
 
 static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
 {
-    struct exchange *x = ctx;
+    struct answer *a = ctx;
 
-    if (x->pieces.len > 0 && x->pieces.len + size * n > BUFFER_BYTES) {
-        x->paused = true;
-        httpd_resume(&x->conn); /* it may be waiting for the end of a line */
+    wake(a);
+    a->paused = a->lent || a->body.len >= FULL_BYTES;
+    if (a->paused)
         return CURL_WRITEFUNC_PAUSE;
-    }
-    buf_add(&x->pieces, bytes, size * n);
-    httpd_resume(&x->conn);
+    buf_add(&a->body, bytes, size * n);
     return size * n;
 }
 
-static void on_done(struct call *c)
+void answer_init(struct answer *a, struct httpd_conn *conn, struct call *call,
+                 const struct request_head *request)
 {
-    CURLcode rc = c->result;
-    struct exchange *x = CP_CONTAINER_OF(c, struct exchange, call);
-
-    if (!x->head_is_whole) {
-        exchange_failed(x, rc != CURLE_OK ? rc : CURLE_GOT_NOTHING);
-        return;
-    }
-    x->ended = true;
-    x->outcome = rc;
-    httpd_resume(&x->conn);
+    answer_fini(a);
+    *a = (struct answer){.conn = conn, .call = call, .request = request};
+    curl_easy_setopt(call->easy, CURLOPT_HEADERFUNCTION, on_header);
+    curl_easy_setopt(call->easy, CURLOPT_HEADERDATA, a);
+    curl_easy_setopt(call->easy, CURLOPT_WRITEFUNCTION, on_body);
+    curl_easy_setopt(call->easy, CURLOPT_WRITEDATA, a);
 }
 
-void answer_begin(struct exchange *x, struct calls *calls)
+void answer_fini(struct answer *a)
 {
-    CURL *easy = x->call.easy;
+    buf_fini(&a->body);
+}
 
-    buf_clear(&x->head);
-    curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
-    curl_easy_setopt(easy, CURLOPT_HEADERDATA, x);
-    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
-    curl_easy_setopt(easy, CURLOPT_WRITEDATA, x);
-    calls_begin(calls, &x->call, on_done);
+void answer_end(struct answer *a, bool whole)
+{
+    a->ended = true;
+    a->whole = whole && !a->paused;
+    a->paused = false;
+    wake(a);
 }
 
 /* ---- to the client ---- */
 
-/* A watch whose member has gone ends as if its time were over, and the client asks again. But half
- * an event, or a part of anything else, must not look whole. */
-static ssize_t end_of_body(struct exchange *x)
+/* What can go now: of a watch only whole lines, as members send them, unless one is too long. */
+static struct span ready_bytes(const struct answer *a)
 {
-    bool whole = x->outcome == CURLE_OK || (x->is_watch && (x->last == 0 || x->last == '\n'));
+    struct span rest = span_from(buf_as_span(&a->body), a->sent);
 
-    httpd_response_ends(&x->conn, x->http10 || !whole);
-    return whole ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
-}
+    if (!a->in_lines || rest.len == 0)
+        return rest;
 
-/* How much of the buffer can go now: whole lines of a watch, as members send them. */
-static size_t ready_bytes(const struct exchange *x)
-{
-    size_t n = x->pieces.len - x->sent;
-
-    if (!x->is_watch || n == 0)
-        return n;
-
-    const char *from = x->pieces.ptr + x->sent;
-    const char *end = x->event_a_chunk ? memchr(from, '\n', n) : memrchr(from, '\n', n);
+    const char *end = a->request->event_a_chunk ? memchr(rest.ptr, '\n', rest.len)
+                                                : memrchr(rest.ptr, '\n', rest.len);
 
     if (end != NULL)
-        return (size_t)(end - from) + 1;
-    return !x->paused && !x->ended ? 0 : n;
+        return span_make(rest.ptr, (size_t)(end - rest.ptr) + 1);
+    return rest.len >= FULL_BYTES || a->ended ? rest : SPAN("");
 }
 
-static ssize_t read_body(void *ctx, uint64_t pos, char *out, size_t max)
+/* Drops what was sent, and lets the member go on. */
+static void refill(struct answer *a)
 {
-    struct exchange *x = ctx;
+    struct buf rest = {0};
 
-    (void)pos;
-    if (x->sent == x->pieces.len) {
-        buf_fini(&x->pieces);
-        x->sent = 0;
-        if (x->paused) {
-            x->paused = false;
-            (void)curl_easy_pause(x->call.easy, CURLPAUSE_CONT); /* may call on_body */
-        }
-    }
-
-    size_t n = ready_bytes(x);
-
-    if (n == 0 && x->ended)
-        return end_of_body(x);
-    if (n == 0) {
-        httpd_suspend(&x->conn);
-        return 0;
-    }
-    if (n > max)
-        n = max;
-    memcpy(out, x->pieces.ptr + x->sent, n);
-    x->sent += n;
-    x->last = out[n - 1];
-    return (ssize_t)n;
+    buf_span(&rest, span_from(buf_as_span(&a->body), a->sent));
+    buf_fini(&a->body);
+    a->body = rest;
+    a->sent = 0;
+    if (!a->paused)
+        return;
+    a->paused = false;
+    /* May call on_body. */
+    if (curl_easy_pause(a->call->easy, CURLPAUSE_CONT) != CURLE_OK)
+        answer_end(a, false);
 }
 
-/* The next line of the head; false: there is none. */
-static bool next_header(struct span *rest, struct span *name, struct span *value)
+enum httpd_next answer_next(struct answer *a, struct httpd_bytes *piece)
 {
-    while (rest->len > 0) {
-        const char *end = memchr(rest->ptr, '\n', rest->len);
-        size_t len = end != NULL ? (size_t)(end - rest->ptr) : rest->len;
-        struct span line = span_make(rest->ptr, len);
-        const char *colon = len > 0 ? memchr(line.ptr, ':', len) : NULL;
+    a->starved = a->lent = false;
+    if (ready_bytes(a).len == 0)
+        refill(a);
 
-        *rest = span_from(*rest, end != NULL ? len + 1 : len);
-        if (colon == NULL)
-            continue;
-        *name = span_make(line.ptr, (size_t)(colon - line.ptr));
-        *value = span_from(line, name->len + 1);
-        while (value->len > 0 && (value->ptr[0] == ' ' || value->ptr[0] == '\t'))
-            *value = span_from(*value, 1);
-        while (value->len > 0 && strchr(" \t\r", value->ptr[value->len - 1]) != NULL)
-            value->len--;
-        return true;
+    struct span ready = ready_bytes(a);
+
+    if (ready.len > 0) {
+        *piece = (struct httpd_bytes){.span = ready};
+        a->lent = true;
+        a->sent += ready.len;
+        a->within_line = ready.ptr[ready.len - 1] != '\n';
+        return HTTPD_MORE;
     }
-    return false;
-}
-
-/* Adds the headers of X to R, if there is one; gives the length of the body. */
-static uint64_t take_headers(struct exchange *x, struct MHD_Response *r)
-{
-    struct span rest = buf_as_span(&x->head), name, value;
-    uint64_t length = MHD_SIZE_UNKNOWN;
-
-    while (next_header(&rest, &name, &value)) {
-        struct buf n = {0}, v = {0};
-
-        if (name.len == 14 && strncasecmp(name.ptr, "Content-Length", 14) == 0) {
-            if (!num_u64(value, &length))
-                length = MHD_SIZE_UNKNOWN;
-            continue;
-        }
-        if (r == NULL || request_head_is_hop(name))
-            continue;
-        buf_span(&n, name);
-        buf_span(&v, value);
-        (void)MHD_add_response_header(r, buf_cstr(&n), buf_cstr(&v));
-        buf_fini(&n);
-        buf_fini(&v);
-    }
-    return length;
-}
-
-enum MHD_Result answer_send(struct exchange *x)
-{
-    bool is_head = strcmp(x->method, "HEAD") == 0;
-    uint64_t length = take_headers(x, NULL);
-    long status = 0;
-
-    curl_easy_getinfo(x->call.easy, CURLINFO_RESPONSE_CODE, &status);
-    if (status == MHD_HTTP_NO_CONTENT || status == MHD_HTTP_NOT_MODIFIED)
-        length = 0;
-
-    struct MHD_Response *r = MHD_create_response_from_callback(
-        length, length == MHD_SIZE_UNKNOWN ? WATCH_BLOCK : BLOCK_BYTES, read_body, x, NULL);
-
-    if (r == NULL)
-        return MHD_NO;
-    (void)take_headers(x, r);
-    /* No word of chunks, for libmicrohttpd 0.9.75 would send the final one: the connection ends. */
-    if (is_head && length == MHD_SIZE_UNKNOWN && !x->http10)
-        (void)MHD_set_response_options(r, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
-    if (x->http10)
-        (void)MHD_set_response_options(r, MHD_RF_HTTP_1_0_SERVER, MHD_RO_END);
-    x->state = EXCHANGE_SENDING;
-
-    enum MHD_Result rc = MHD_queue_response(x->conn.mhd, (unsigned)status, r);
-
-    MHD_destroy_response(r);
-    return rc;
+    a->starved = !a->ended;
+    if (a->starved)
+        return HTTPD_WAIT;
+    /* A watch whose member has gone ends as if its time were over, and the client asks again. But
+     * half an event, or a part of anything else, must not look whole. */
+    return a->whole || (a->in_lines && !a->within_line) ? HTTPD_END : HTTPD_ABORT;
 }

@@ -1,11 +1,30 @@
-/* answer: what a member answers, from libcurl's callbacks to libmicrohttpd's, through a buffer. */
+/* answer: the response of a member, from libcurl to the client, through a bounded buffer. */
 #pragma once
 
-#include "server/proxy/exchange.h"
+#include "server/proxy/request_head.h"
 
-/* The call of X is about to begin. */
-void answer_begin(struct exchange *x, struct calls *calls);
-/* The head is whole: sends it, and then the body as it comes. */
-enum MHD_Result answer_send(struct exchange *x);
-/* exchange.c: the member of X has given no answer. */
-void exchange_failed(struct exchange *x, CURLcode rc);
+struct answer {
+    struct httpd_conn *conn;
+    struct call *call;
+    const struct request_head *request;
+
+    size_t head_bytes;
+    bool begun;      /* the client gets the member's head */
+    bool in_lines;   /* the body has the events of a watch */
+    struct buf body; /* not sent yet from SENT on */
+    size_t sent;
+    bool lent;        /* httpd has a piece of BODY, which must not move */
+    bool within_line; /* the client has a part of a line */
+    bool paused;      /* libcurl has more */
+    bool starved;     /* httpd waits for more */
+    bool ended, whole;
+};
+
+/* Streams the response of CALL, which has not started yet, to CONN. Borrows all three. */
+void answer_init(struct answer *a, struct httpd_conn *conn, struct call *call,
+                 const struct request_head *request);
+void answer_fini(struct answer *a);
+/* The call is over, and is not used any more. WHOLE: all of the body has come. */
+void answer_end(struct answer *a, bool whole);
+/* httpd_service.on_room. */
+enum httpd_next answer_next(struct answer *a, struct httpd_bytes *piece);

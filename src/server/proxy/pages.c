@@ -4,35 +4,30 @@
 #include "base/metric.h"
 #include "server/proxy/proxy_priv.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 
-#define TEXT "text/plain; charset=utf-8"
+#define TEXT       "Content-Type: text/plain; charset=utf-8\r\n"
+#define ERROR_TEXT TEXT "X-Content-Type-Options: nosniff\r\n"
+/* Only members know the origins of --cors, and this response has no data. */
+#define EVENTS                                                                                     \
+    "Content-Type: text/event-stream\r\nCache-Control: no-store\r\n"                               \
+    "Access-Control-Allow-Origin: *\r\n"
 
-enum MHD_Result page_send(struct exchange *x, const struct page *page)
+static void respond(struct exchange *x, int status, const char *headers, struct httpd_bytes body)
 {
-    struct MHD_Response *r = MHD_create_response_from_buffer(
-        page->text.len, (void *)(uintptr_t)page->text.ptr, MHD_RESPMEM_MUST_COPY);
+    const struct httpd_response r = {.status = status, .headers = httpd_headers(&x->conn)};
 
-    if (r == NULL)
-        return MHD_NO;
-    if (page->allow != NULL)
-        (void)MHD_add_response_header(r, "Allow", page->allow);
-    if (page->type != NULL)
-        (void)MHD_add_response_header(r, "Content-Type", page->type);
-    if (page->status >= 400 && page->type != NULL && strcmp(page->type, TEXT) == 0)
-        (void)MHD_add_response_header(r, "X-Content-Type-Options", "nosniff");
-    if (x->conn.worker->draining)
-        (void)MHD_add_response_header(r, "Connection", "close");
-    if (x->http10)
-        (void)MHD_set_response_options(r, MHD_RF_HTTP_1_0_SERVER, MHD_RO_END);
-
-    enum MHD_Result rc = MHD_queue_response(x->conn.mhd, page->status, r);
-
-    MHD_destroy_response(r);
-    return rc;
+    buf_span(r.headers, span_of(headers));
+    httpd_respond(&x->conn, &r, body);
 }
 
-enum MHD_Result page_message(struct exchange *x, unsigned status, const char *fmt, ...)
+static struct httpd_bytes fixed(const char *text)
+{
+    return (struct httpd_bytes){.span = span_of(text)};
+}
+
+void page_message(struct exchange *x, int status, const char *fmt, ...)
 {
     char text[512];
     struct buf b = {0};
@@ -41,37 +36,27 @@ enum MHD_Result page_message(struct exchange *x, unsigned status, const char *fm
     va_start(args, fmt);
     (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-
     /* An EventSource gives up after any other status. It ignores a comment, and reconnects. */
-    bool comment = x->is_event_source && status > 501;
-
-    buf_printf(&b, "%s{\"message\":", comment ? ": " : "");
+    if (x->head.is_event_source && status >= 500) {
+        buf_printf(&b, ": %s\n", text);
+        respond(x, 200, EVENTS, httpd_bytes_of(&b));
+        return;
+    }
+    buf_lit(&b, "{\"message\":");
     jsonw_str(&b, span_of(text));
     buf_char(&b, '}');
-
-    enum MHD_Result rc = page_send(
-        x, &(struct page){.status = comment ? 200 : status,
-                          .type = comment ? "text/event-stream" : "application/json",
-                          .text = buf_as_span(&b)});
-
-    buf_fini(&b);
-    return rc;
+    respond(x, status, "Content-Type: application/json\r\n", httpd_bytes_of(&b));
 }
 
-static enum MHD_Result send_endpoints(struct exchange *x, struct proxy *p)
+static void send_endpoints(struct exchange *x, struct proxy *p)
 {
     struct buf b = {0};
 
     endpoints_json(member_list_endpoints(p->members), x->conn.worker->now_s, &b);
-
-    enum MHD_Result rc =
-        page_send(x, &(struct page){.status = 200, .type = TEXT, .text = buf_as_span(&b)});
-
-    buf_fini(&b);
-    return rc;
+    respond(x, 200, TEXT, httpd_bytes_of(&b));
 }
 
-static enum MHD_Result send_metrics(struct exchange *x, struct proxy *p)
+static void send_metrics(struct exchange *x, struct proxy *p)
 {
     struct httpd_stats s;
     struct buf b = {0};
@@ -84,14 +69,8 @@ static enum MHD_Result send_metrics(struct exchange *x, struct proxy *p)
                  member_list_endpoints(p->members)->n);
     metric_gauge(&b, "copse_http_connections", "Open connections of clients.", s.connections);
     p->conf.metrics(p->conf.metrics_ctx, &b);
-
-    enum MHD_Result rc =
-        page_send(x, &(struct page){.status = 200,
-                                    .type = "text/plain; version=0.0.4; charset=utf-8",
-                                    .text = buf_as_span(&b)});
-
-    buf_fini(&b);
-    return rc;
+    respond(x, 200, "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n",
+            httpd_bytes_of(&b));
 }
 
 static bool came_for_metrics(const struct exchange *x, const struct proxy *p)
@@ -103,28 +82,27 @@ static bool came_for_metrics(const struct exchange *x, const struct proxy *p)
            addresses_lead_to(&p->metrics, (const struct sockaddr *)&at);
 }
 
-bool page_own(struct exchange *x, enum MHD_Result *rc)
+bool page_own(struct exchange *x)
 {
     struct proxy *p = x->conn.worker->ctx;
-    bool reads = x->is_read && strcmp(x->method, "GET") == 0;
-    bool metrics = exchange_is_for(x, "/metrics"), livez = exchange_is_for(x, "/livez");
+    const struct request_head *h = &x->head;
+    bool reads = h->is_read && request_head_has_method(h, "GET");
+    bool metrics = request_head_has_path(h, "/metrics"), livez = request_head_has_path(h, "/livez");
 
-    if (came_for_metrics(x, p) && !metrics && !livez && !exchange_is_for(x, "/health") &&
-        !exchange_is_for(x, "/readyz"))
-        *rc = page_send(
-            x, &(struct page){.status = 404, .type = TEXT, .text = SPAN("404 page not found\n")});
+    if (came_for_metrics(x, p) && !metrics && !livez && !request_head_has_path(h, "/health") &&
+        !request_head_has_path(h, "/readyz"))
+        respond(x, 404, ERROR_TEXT, fixed("404 page not found\n"));
     else if (p->conf.readonly && !reads)
-        *rc = page_send(x, &(struct page){.status = 501, .text = SPAN("")});
-    else if (!metrics && !livez && !exchange_is_for(x, "/v2/config/local/proxy"))
+        respond(x, 501, "", fixed(""));
+    else if (!metrics && !livez && !request_head_has_path(h, "/v2/config/local/proxy"))
         return false;
     else if (!reads)
-        *rc = page_send(x, &(struct page){.status = 405,
-                                          .type = TEXT,
-                                          .allow = "GET",
-                                          .text = SPAN("Method Not Allowed\n")});
+        respond(x, 405, "Allow: GET\r\n" ERROR_TEXT, fixed("Method Not Allowed\n"));
     else if (livez)
-        *rc = page_send(x, &(struct page){.status = 200, .type = TEXT, .text = SPAN("ok\n")});
+        respond(x, 200, TEXT, fixed("ok\n"));
+    else if (metrics)
+        send_metrics(x, p);
     else
-        *rc = metrics ? send_metrics(x, p) : send_endpoints(x, p);
+        send_endpoints(x, p);
     return true;
 }

@@ -8,7 +8,6 @@
 #include "server/proxy/proxy_priv.h"
 
 #include <errno.h>
-#include <unistd.h>
 
 #define DRAIN_MS 700 /* for what is under way when the proxy stops */
 
@@ -18,7 +17,10 @@ static void on_asked(void *ctx)
 
     p->has_asked = true;
     LIST_FOREACH (at, &httpd_worker(p->httpd, 0)->conns) {
-        httpd_resume(CP_CONTAINER_OF(at, struct httpd_conn, place));
+        struct httpd_conn *conn = CP_CONTAINER_OF(at, struct httpd_conn, place);
+
+        if (conn->stage == HTTPD_WAITING)
+            exchange_on_end(conn);
     }
     sem_post(&p->asked);
 }
@@ -49,26 +51,24 @@ static void on_pass(struct httpd_worker *w)
     if (w->draining && p->drain_ns == 0) {
         p->drain_ns = now_ns + DRAIN_MS * (uint64_t)NS_PER_MS;
         LIST_FOREACH_SAFE (at, tmp, &w->conns) {
-            exchange_drain(CP_CONTAINER_OF(at, struct exchange, conn.place));
+            exchange_drain(CP_CONTAINER_OF(at, struct httpd_conn, place));
         }
     } else if (w->draining && now_ns >= p->drain_ns) {
         LIST_FOREACH_SAFE (at, tmp, &w->conns) {
-            exchange_cut(CP_CONTAINER_OF(at, struct exchange, conn.place));
+            httpd_close(CP_CONTAINER_OF(at, struct httpd_conn, place));
         }
     }
 }
 
-static void on_refused(void *ctx, int fd, bool tls)
-{
-    static const char text[] =
-        "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\n"
-        "Content-Length: 45\r\nConnection: close\r\n\r\n"
-        "{\"message\":\"httpproxy: too many connections\"}";
+static const char crowded_response[] =
+    "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\n"
+    "Content-Length: 45\r\nConnection: close\r\n\r\n"
+    "{\"message\":\"httpproxy: too many connections\"}";
 
+static void on_refused(void *ctx)
+{
     (void)ctx;
     log_seldom(LOG_WARN, "proxy.crowded", LOG_S("effect", "new connections get 503"));
-    if (!tls)
-        (void)!write(fd, text, sizeof(text) - 1);
 }
 
 static const struct httpd_service service = {
@@ -77,6 +77,7 @@ static const struct httpd_service service = {
     .on_head = exchange_on_head,
     .on_body = exchange_on_body,
     .on_end = exchange_on_end,
+    .on_room = exchange_on_room,
     .on_done = exchange_on_done,
     .on_hangup = exchange_on_hangup,
     .on_second = exchange_on_second,
@@ -114,7 +115,8 @@ static int prepare(struct proxy *p, struct err *e)
                                .descriptors_kept = DESCRIPTORS_NOT_CLIENTS,
                                .idle_timeout_s = conf->idle_timeout_s,
                                .answers_last = true,
-                               .buffer_bytes = (size_t)conf->head_bytes + LIMIT_HEAD_ROOM,
+                               .crowded_response = crowded_response,
+                               .direct = true,
                                .head_bytes = conf->head_bytes};
     int rc = calls_new(&p->calls, &p->own, e);
 

@@ -1,118 +1,40 @@
 #include "server/proxy/request_head.h"
 
-#include "base/num.h"
+#include "base/proto/url.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
-#include <strings.h>
-
-static bool is_one_of(struct span name, const char *const *names)
-{
-    for (; *names != NULL; names++) {
-        if (strlen(*names) == name.len && strncasecmp(*names, name.ptr, name.len) == 0)
-            return true;
-    }
-    return false;
-}
 
 bool request_head_is_hop(struct span name)
 {
     static const char *const names[] = {"Connection",          "Keep-Alive", "Proxy-Authenticate",
                                         "Proxy-Authorization", "TE",         "Trailer",
-                                        "Transfer-Encoding",   "Upgrade",    NULL};
+                                        "Transfer-Encoding",   "Upgrade"};
 
-    return is_one_of(name, names);
-}
-
-static bool is_text(struct span s)
-{
-    for (size_t i = 0; i < s.len; i++) {
-        unsigned char c = (unsigned char)s.ptr[i];
-
-        if ((c < ' ' && c != '\t') || c == 0x7f)
-            return false;
+    for (size_t i = 0; i < CP_COUNT(names); i++) {
+        if (span_eq_nocase(name, names[i]))
+            return true;
     }
-    return true;
+    return false;
 }
 
-static enum MHD_Result check(void *ctx, enum MHD_ValueKind kind, const char *key, size_t key_len,
-                             const char *value, size_t value_len)
+bool request_head_has_method(const struct request_head *h, const char *method)
 {
-    bool *clean = ctx;
-    struct span name = span_make(key, key_len);
-
-    (void)kind;
-    *clean = *clean && key_len > 0 && is_text(name) && strpbrk(key, " \t:;") == NULL &&
-             is_text(span_make(value, value_len));
-    return MHD_YES;
+    return span_eq(buf_as_span(&h->method), span_of(method));
 }
 
-bool request_head_is_clean(struct httpd_conn *c)
+bool request_head_has_path(const struct request_head *h, const char *path)
 {
-    struct span target = buf_as_span(&c->target);
-    bool clean = !c->target_has_nul && target.len > 0 && is_text(target) &&
-                 memchr(target.ptr, ' ', target.len) == NULL &&
-                 memchr(target.ptr, '\t', target.len) == NULL;
-
-    (void)MHD_get_connection_values_n(c->mhd, MHD_HEADER_KIND, check, &clean);
-    return clean;
+    return span_eq(buf_as_span(&h->path), span_of(path));
 }
-
-uint64_t request_head_length(struct httpd_conn *c)
-{
-    const char *text = MHD_lookup_connection_value(c->mhd, MHD_HEADER_KIND, "Content-Length");
-    uint64_t length = 0;
-
-    if (text != NULL && !num_u64(span_of(text), &length))
-        length = UINT64_MAX;
-    return length;
-}
-
-bool request_head_accepts_events(struct httpd_conn *c)
-{
-    const char *types = MHD_lookup_connection_value(c->mhd, MHD_HEADER_KIND, "Accept");
-
-    return types != NULL && strstr(types, "text/event-stream") != NULL;
-}
-
-struct forwarding {
-    struct call *call;
-    struct buf for_whom; /* X-Forwarded-For */
-    bool has_type, has_accept;
-};
 
 /* libcurl sends a header without value only if a semicolon takes the place of the colon. */
-static void add(struct call *call, struct span name, struct span value)
+static void add(struct buf *lines, struct span name, struct span value)
 {
-    if (value.len > 0)
-        call_header(call, "%.*s: %.*s", (int)name.len, name.ptr, (int)value.len, value.ptr);
-    else
-        call_header(call, "%.*s;", (int)name.len, name.ptr);
-}
-
-static bool is(struct span name, const char *word)
-{
-    return is_one_of(name, (const char *const[]){word, NULL});
-}
-
-static enum MHD_Result forward(void *ctx, enum MHD_ValueKind kind, const char *key, size_t key_len,
-                               const char *value, size_t value_len)
-{
-    struct forwarding *f = ctx;
-    struct span name = span_make(key, key_len), text = span_make(value, value_len);
-
-    (void)kind;
-    if (request_head_is_hop(name) || is(name, "Content-Length") || is(name, "Expect"))
-        return MHD_YES;
-    if (is(name, "X-Forwarded-For")) {
-        buf_span(&f->for_whom, text);
-        buf_lit(&f->for_whom, ", ");
-        return MHD_YES;
-    }
-    f->has_type = f->has_type || is(name, "Content-Type");
-    f->has_accept = f->has_accept || is(name, "Accept");
-    add(f->call, name, text);
-    return MHD_YES;
+    buf_span(lines, name);
+    buf_span(lines, value.len > 0 ? SPAN(": ") : SPAN(";"));
+    buf_span(lines, value);
+    buf_char(lines, '\n');
 }
 
 static bool add_address(struct buf *out, const struct sockaddr *from)
@@ -136,18 +58,91 @@ static bool add_address(struct buf *out, const struct sockaddr *from)
     return true;
 }
 
-void request_head_forward(struct httpd_conn *c, struct call *call)
+static void copy_headers(struct buf *lines, const struct httpd_head *head,
+                         const struct sockaddr *client)
 {
-    struct forwarding f = {.call = call};
+    struct buf clients = {0};
 
-    (void)MHD_get_connection_values_n(c->mhd, MHD_HEADER_KIND, forward, &f);
-    if (add_address(&f.for_whom, httpd_client_address(c)))
-        add(call, SPAN("X-Forwarded-For"), buf_as_span(&f.for_whom));
-    /* What libcurl would add by itself. */
-    if (!f.has_type)
-        call_header(call, "Content-Type:");
-    if (!f.has_accept)
-        call_header(call, "Accept:");
-    call_header(call, "Expect:");
-    buf_fini(&f.for_whom);
+    for (size_t i = 0; i < head->n_headers; i++) {
+        struct span name = head->headers[i].name, value = head->headers[i].value;
+
+        if (span_eq_nocase(name, "X-Forwarded-For")) {
+            buf_span(&clients, value);
+            buf_lit(&clients, ", ");
+        } else if (!request_head_is_hop(name) && !span_eq_nocase(name, "Content-Length") &&
+                   !span_eq_nocase(name, "Expect")) {
+            add(lines, name, value);
+        }
+    }
+    if (add_address(&clients, client))
+        add(lines, SPAN("X-Forwarded-For"), buf_as_span(&clients));
+    /* Lines without a value are not sent. They keep libcurl from adding its own. */
+    buf_lit(lines, "Content-Type:\nAccept:\nExpect:\n");
+    buf_fini(&clients);
+}
+
+static bool waits_for_key(struct span query)
+{
+    for (struct url_pair pair; url_next_pair(&query, &pair);) {
+        if (span_eq(pair.name, SPAN("wait")) && span_eq(pair.value, SPAN("true")))
+            return true;
+    }
+    return false;
+}
+
+static bool accepts_events(const struct httpd_head *head)
+{
+    struct span types = httpd_find_header(head, "Accept"), events = SPAN("text/event-stream");
+
+    return types.len > 0 && memmem(types.ptr, types.len, events.ptr, events.len) != NULL;
+}
+
+void request_head_copy(struct request_head *h, const struct httpd_head *head,
+                       const struct sockaddr *client)
+{
+    struct span query = url_without_authority(head->target), bad;
+
+    buf_span(&h->method, head->method);
+    buf_span(&h->target, head->target);
+    copy_headers(&h->headers, head, client);
+    /* Decoded as by a member, so that no other spelling hides a write. It refuses bad escapes. */
+    (void)url_unescape(&h->path, span_cut(&query, '?'), URL_PATH, &bad);
+    h->is_read = (request_head_has_method(h, "GET") || request_head_has_method(h, "HEAD")) &&
+                 !request_head_has_path(h, "/new");
+    h->event_a_chunk = h->is_read && waits_for_key(query);
+    h->is_watch = h->event_a_chunk || request_head_has_path(h, "/v2/watch");
+    h->is_event_source =
+        h->is_read && request_head_has_path(h, "/v2/watch") && accepts_events(head);
+}
+
+void request_head_fini(struct request_head *h)
+{
+    buf_fini(&h->method);
+    buf_fini(&h->target);
+    buf_fini(&h->path);
+    buf_fini(&h->headers);
+}
+
+void request_head_forward(struct request_head *h, struct span body, struct call *call)
+{
+    CURL *easy = call->easy;
+
+    curl_easy_setopt(easy, CURLOPT_REQUEST_TARGET, buf_cstr(&h->target));
+    if (body.len > 0 || request_head_has_method(h, "PUT") || request_head_has_method(h, "POST")) {
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)body.len);
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDS, body.len > 0 ? body.ptr : "");
+    }
+    if (request_head_has_method(h, "HEAD"))
+        curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
+    else
+        curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, buf_cstr(&h->method));
+    for (struct span rest = buf_as_span(&h->headers); rest.len > 0;) {
+        struct span line = span_cut(&rest, '\n');
+
+        call_header(call, "%.*s", (int)line.len, line.ptr);
+    }
+    if (h->is_read) {
+        curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 0L);
+        curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 0L);
+    }
 }

@@ -1,15 +1,26 @@
-/* request_head: which headers go on to the other side, and how. */
+/* request_head: the head of a client's request, as it is sent on to members. */
 #pragma once
 
+#include "net/call/call.h"
 #include "net/httpd/httpd.h"
-#include "server/proxy/calls.h"
+
+struct request_head {
+    struct buf method, target;
+    struct buf path;    /* decoded */
+    struct buf headers; /* lines for libcurl */
+    bool is_read;       /* it may be sent twice */
+    bool is_watch, is_event_source;
+    bool event_a_chunk; /* some clients of /v2/keys take a chunk for a document */
+};
+
+/* H is zeroed. */
+void request_head_copy(struct request_head *h, const struct httpd_head *head,
+                       const struct sockaddr *client);
+void request_head_fini(struct request_head *h);
+bool request_head_has_method(const struct request_head *h, const char *method);
+bool request_head_has_path(const struct request_head *h, const char *path);
+/* Makes CALL this request. It borrows BODY. */
+void request_head_forward(struct request_head *h, struct span body, struct call *call);
 
 /* Does the header belong to one connection only? */
 bool request_head_is_hop(struct span name);
-/* Can it be sent on? False: it has bytes that no head may have. */
-bool request_head_is_clean(struct httpd_conn *c);
-/* Bytes of the body, as far as the head tells. */
-uint64_t request_head_length(struct httpd_conn *c);
-bool request_head_accepts_events(struct httpd_conn *c);
-/* Gives the client's headers to CALL. */
-void request_head_forward(struct httpd_conn *c, struct call *call);

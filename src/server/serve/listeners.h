@@ -4,8 +4,8 @@
 #pragma once
 
 #include "base/listen.h"
+#include "base/systemd.h"
 #include "server/serve/options.h"
-#include "server/serve/systemd.h"
 
 #define LISTENERS_MAX (OPTIONS_URLS * LISTEN_ADDRESSES + SYSTEMD_SOCKETS)
 

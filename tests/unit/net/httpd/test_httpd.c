@@ -8,11 +8,11 @@
 #include "test_httpd.h"
 
 #include <netinet/in.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
 #include <sys/time.h>
 #include <unistd.h>
 
@@ -21,9 +21,8 @@
 struct request {
     struct httpd_conn conn;
     struct buf seen; /* a letter for each callback, with what it got */
-    bool resumed;
-    struct httpd_event taken;
-    int fd;
+    struct span target;
+    unsigned pieces;
 };
 
 /* One test at a time. */
@@ -35,7 +34,7 @@ static struct fixture {
     atomic_bool paused, go_on;         /* … until the test lets it */
     _Atomic uint64_t ahead_ns;         /* of the system's clock */
     atomic_uint seconds;               /* calls of on_second */
-    atomic_uint done, closed, refused;
+    atomic_uint done, refused;
     int listen_fd;
     uint16_t port;
 } f;
@@ -45,84 +44,54 @@ static struct request *of(struct httpd_conn *c)
     return CP_CONTAINER_OF(c, struct request, conn);
 }
 
-static enum MHD_Result respond(struct request *r)
+static void respond(struct request *r)
 {
-    struct httpd_response head = {.status = 200,
-                                  .headers = httpd_headers(&r->conn),
-                                  .ends = strstr(buf_cstr(&r->conn.target), "ends") != NULL};
-    struct span body = buf_as_span(&r->seen);
+    struct httpd_response head = {.status = span_eq(r->target, SPAN("/unchanged")) ? 304 : 200,
+                                  .headers = httpd_headers(&r->conn)};
 
     buf_lit(head.headers, "Who: test\r\n");
-    if (strcmp(buf_cstr(&r->conn.target), "/unchanged") == 0) {
-        buf_clear(&r->seen);
-        head.status = 304;
-        return httpd_respond(&r->conn, &head, SPAN(""), NULL, NULL);
-    }
-    r->seen = (struct buf){0};
-    return httpd_respond(&r->conn, &head, body, mem_free, (void *)(uintptr_t)body.ptr);
-}
-
-static enum MHD_Result on_head(struct httpd_conn *c, const char *method, const char *version)
-{
-    buf_printf(&of(c)->seen, "head %s %s %s;", method, buf_cstr(&c->target), version);
-    return MHD_YES;
-}
-
-static enum MHD_Result on_body(struct httpd_conn *c, struct span bytes)
-{
-    buf_lit(&of(c)->seen, "body ");
-    buf_span(&of(c)->seen, bytes);
-    buf_lit(&of(c)->seen, ";");
-    return MHD_YES;
-}
-
-/* The socket can be written to: answers by hand, and gives it back. */
-static void on_taken(struct httpd_event *e, uint32_t events)
-{
-    static const char text[] = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\ntaken";
-    struct request *r = CP_CONTAINER_OF(e, struct request, taken);
-    struct httpd_worker *w = httpd_worker(f.httpd, 0);
-
-    ck_assert((events & EPOLLOUT) != 0);
-    ck_assert_int_eq(send(r->fd, text, sizeof(text) - 1, MSG_NOSIGNAL), sizeof(text) - 1);
-    httpd_return_socket(w, r->fd, (events & EPOLLIN) != 0);
-    free(r);
-}
-
-static enum MHD_Result on_end(struct httpd_conn *c)
-{
-    struct request *r = of(c);
-
-    if (strcmp(buf_cstr(&c->target), "/take") == 0) {
-        struct request *taken = calloc(1, sizeof(*taken));
-
-        taken->taken.ready = on_taken;
-        taken->fd = httpd_take_socket(c, &taken->taken);
-        ck_assert_int_ge(taken->fd, 0);
-        ck_assert_int_eq(httpd_report_again(c->worker, taken->fd), 0);
-        return MHD_NO;
-    }
-    if (span_starts(buf_as_span(&c->target), SPAN("/wait")) && !r->resumed) {
-        httpd_suspend(c);
-        c->worker->awaited++;
-        atomic_store(&f.waiting, r);
-        return MHD_YES;
-    }
     buf_lit(&r->seen, "end");
-    return respond(r);
+    if (span_eq(r->target, SPAN("/stream")))
+        httpd_stream(&r->conn, &head, HTTPD_LENGTH_UNKNOWN);
+    else
+        httpd_respond(&r->conn, &head, httpd_bytes_of(&r->seen));
+}
+
+static void on_head(struct httpd_conn *c, const struct httpd_head *h)
+{
+    of(c)->target = h->target;
+    buf_printf(&of(c)->seen, "head %.*s %.*s HTTP/1.%d;", (int)h->method.len, h->method.ptr,
+               (int)h->target.len, h->target.ptr, !h->http10);
+}
+
+static void on_body(struct httpd_conn *c, struct span bytes)
+{
+    buf_printf(&of(c)->seen, "body %.*s;", (int)bytes.len, bytes.ptr);
+}
+
+static void on_end(struct httpd_conn *c)
+{
+    if (span_eq(of(c)->target, SPAN("/wait"))) {
+        c->worker->awaited++;
+        atomic_store(&f.waiting, of(c));
+    } else {
+        respond(of(c));
+    }
+}
+
+static enum httpd_next on_room(struct httpd_conn *c, struct httpd_bytes *piece)
+{
+    static const char *const pieces[] = {"one", "", "seventeen letters"};
+
+    piece->span = span_of(pieces[of(c)->pieces++]);
+    return of(c)->pieces < CP_COUNT(pieces) ? HTTPD_MORE : HTTPD_END;
 }
 
 static void on_done(struct httpd_conn *c)
 {
-    buf_clear(&of(c)->seen);
-    of(c)->resumed = false;
-    atomic_fetch_add(&f.done, 1);
-}
-
-static void on_close(struct httpd_conn *c)
-{
     buf_fini(&of(c)->seen);
-    atomic_fetch_add(&f.closed, 1);
+    of(c)->pieces = 0;
+    atomic_fetch_add(&f.done, 1);
 }
 
 static void on_second(struct httpd_conn *c)
@@ -163,14 +132,11 @@ static void on_mail(struct httpd_worker *w, struct mail *first)
     ck_assert_uint_eq(first->kind, 1);
     w->awaited--;
     buf_lit(&r->seen, "mail;");
-    r->resumed = true;
-    httpd_resume(&r->conn);
+    respond(r);
 }
 
-static void on_refused(void *ctx, int fd, bool tls)
+static void on_refused(void *ctx)
 {
-    (void)fd;
-    (void)tls;
     ck_assert_ptr_eq(ctx, &f);
     atomic_fetch_add(&f.refused, 1);
 }
@@ -182,7 +148,7 @@ static const struct httpd_service service = {
     .on_body = on_body,
     .on_end = on_end,
     .on_done = on_done,
-    .on_close = on_close,
+    .on_room = on_room,
     .on_second = on_second,
     .on_mail = on_mail,
     .on_refused = on_refused,
@@ -190,7 +156,7 @@ static const struct httpd_service service = {
 
 /* ---- the client ---- */
 
-static void start(bool direct, size_t buffer_bytes)
+static void start(bool direct, size_t head_bytes)
 {
     struct sockaddr_in at;
     socklen_t len = sizeof(at);
@@ -211,7 +177,7 @@ static void start(bool direct, size_t buffer_bytes)
                               .n_listen = 1,
                               .connections_max = 2,
                               .idle_timeout_s = 60,
-                              .buffer_bytes = buffer_bytes,
+                              .head_bytes = head_bytes,
                               .direct = direct,
                               .clock = &test_clock};
 
@@ -232,7 +198,7 @@ static void setup_library(void)
 /* libmicrohttpd gets no memory for a connection. */
 static void setup_without_memory(void)
 {
-    start(true, SIZE_MAX / 4);
+    start(false, SIZE_MAX / 4);
 }
 
 /* Then malloc gives NULL under the sanitizers, too. */
@@ -341,16 +307,14 @@ START_TEST(stopping_waits_for_the_mail)
 }
 END_TEST
 
-START_TEST(a_socket_can_be_taken_and_given_back)
+START_TEST(each_piece_of_a_stream_is_a_chunk)
 {
     int fd = dial();
 
-    say(fd, "GET /take HTTP/1.1\r\nHost: x\r\n\r\n");
-    hear(fd, "taken");
+    say(fd, "GET /stream HTTP/1.1\r\nHost: x\r\n\r\n");
+    hear(fd, "chunked\r\n\r\n3\r\none\r\n11\r\nseventeen letters\r\n0\r\n\r\n");
     say(fd, "GET /next HTTP/1.1\r\nHost: x\r\n\r\n");
     hear(fd, "head GET /next HTTP/1.1;end");
-    say(fd, "GET /take HTTP/1.1\r\nHost: x\r\n\r\n");
-    hear(fd, "taken");
     close(fd);
 }
 END_TEST
@@ -426,10 +390,9 @@ START_TEST(what_the_library_refuses_is_closed)
     int fd = dial();
     char byte;
 
-    say(fd, "GET / HTTP/1.0\r\n\r\n");
-    ck_assert_int_le(recv(fd, &byte, 1, 0), 0); /* with a reset: nobody has read the request */
-    while (atomic_load(&f.closed) == 0)
-        usleep(1000);
+    ck_assert_int_le(recv(fd, &byte, 1, 0), 0);
+    for (struct httpd_stats s = {.connections = 1}; s.connections > 0; usleep(1000))
+        httpd_stats(f.httpd, &s);
     close(fd);
 }
 END_TEST
@@ -446,7 +409,7 @@ START_TEST(an_unchanged_body_has_no_length)
     for (size_t n = 0; n < sizeof(text) - 1 && strstr(text, "\r\n\r\n") == NULL; n++)
         ck_assert_int_eq(recv(fd, text + n, 1, 0), 1);
     ck_assert_msg(strncmp(text, "HTTP/1.1 304", 12) == 0, "%s", text);
-    if (_i == 0 || MHD_VERSION >= 0x00097701)
+    if (_i == 0 || httpd_library_version()[0] != '0')
         ck_assert_msg(strstr(text, "Content-Length") == NULL, "%s", text);
     say(fd, "GET /next HTTP/1.1\r\nHost: x\r\n\r\n");
     hear(fd, "head GET /next HTTP/1.1;end");
@@ -502,7 +465,7 @@ START_TEST(a_last_response_says_once_that_it_is_the_last)
     char text[1024] = {0};
     int fd = dial();
 
-    say(fd, "GET /wait?ends HTTP/1.1\r\nHost: x\r\n\r\n");
+    say(fd, "GET /wait HTTP/1.1\r\nConnection: close\r\nHost: x\r\n\r\n");
     while (atomic_load(&f.waiting) == NULL)
         usleep(1000);
     httpd_drain(f.httpd);
@@ -526,6 +489,7 @@ static TCase *both_ways(const char *name, void (*begin)(void))
     tcase_add_checked_fixture(t, begin, teardown);
     tcase_add_test(t, a_request_meets_its_callbacks);
     tcase_add_test(t, a_suspended_request_goes_on_after_mail);
+    tcase_add_test(t, each_piece_of_a_stream_is_a_chunk);
     tcase_add_test(t, stopping_waits_for_the_mail);
     tcase_add_test(t, one_connection_too_many_is_refused);
     tcase_add_test(t, requests_that_come_together);
@@ -542,7 +506,6 @@ int main(void)
     TCase *direct = both_ways("direct", setup);
 
     log_set_level(LOG_ERROR);
-    tcase_add_test(direct, a_socket_can_be_taken_and_given_back);
     suite_add_tcase(s, direct);
 
     TCase *poor = tcase_create("poor");

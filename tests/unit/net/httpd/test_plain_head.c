@@ -1,6 +1,6 @@
 /* plain_head: what is not certain to be harmless is not plain. */
-#include "test_httpd.h"
 #include "net/httpd/plain_head.h"
+#include "test_httpd.h"
 
 #define HOST "Host: a\r\n"
 #define GET  "GET / HTTP/1.1\r\n" HOST
@@ -18,7 +18,8 @@ static const struct row {
     {"\r\nGET / HTTP/1.1\r\n\r\n", false, 0},
     {"get / HTTP/1.1\r\n\r\n", false, 0},
     {"OPTIONSS / HTTP/1.1\r\n\r\n", false, 0},
-    {"GET / HTTP/1.0\r\n\r\n", false, 0},
+    {"GET / HTTP/1.0\r\n\r\n", true, 0},
+    {"GET / HTTP/1.2\r\n\r\n", false, 0},
     {"GET / HTTP/1.1 \r\n\r\n", false, 0},
     {"GET /\r\n\r\n", false, 0},
     {"GET HTTP/1.1\r\n\r\n", false, 0},
@@ -55,7 +56,8 @@ static const struct row {
     {GET "Content-Length:\r\n\r\n", false, 0},
     {GET "Content-Length: 18446744073709551621\r\n\r\n", false, 0},
     /* what becomes of the connection */
-    {GET "Connection: close\r\n\r\n", false, 0},
+    {GET "Connection: close\r\n\r\n", true, 0},
+    {GET "Connection: close\r\nConnection: keep-alive\r\n\r\n", false, 0},
     {GET "Connection: keep-alive, Content-Length\r\n\r\n", false, 0},
     {GET "Upgrade: h2c\r\n\r\n", false, 0},
     {GET "Trailer: a\r\n\r\n", false, 0},
@@ -71,7 +73,7 @@ START_TEST(only_certain_heads_are_plain)
     ck_assert_uint_eq(plain_head_length(head), head.len);
     ck_assert_msg(plain_head_parse(head, &h) == row->plain, "%s", row->head);
     if (row->plain)
-        ck_assert_uint_eq(h.body_bytes, row->body_bytes);
+        ck_assert_uint_eq(h.head.body_bytes, row->body_bytes);
 }
 END_TEST
 
@@ -95,12 +97,12 @@ START_TEST(a_plain_head_is_taken_apart)
         ck_assert_uint_eq(plain_head_length(span_make(text, n)), 0);
     ck_assert_uint_eq(plain_head_length(input), input.len - 3);
     ck_assert(plain_head_parse(span_make(text, input.len - 3), &h));
-    ck_assert(span_eq(h.method, SPAN("PUT")));
-    ck_assert(span_eq(h.target, SPAN("/k?a=b")));
-    ck_assert_uint_eq(h.n_headers, 2);
+    ck_assert(span_eq(h.head.method, SPAN("PUT")));
+    ck_assert(span_eq(h.head.target, SPAN("/k?a=b")));
+    ck_assert_uint_eq(h.head.n_headers, 2);
     ck_assert(span_eq(h.headers[0].name, SPAN("Host")));
     ck_assert(span_eq(h.headers[0].value, SPAN("h")));
-    ck_assert_uint_eq(h.body_bytes, 3);
+    ck_assert_uint_eq(h.head.body_bytes, 3);
 }
 END_TEST
 

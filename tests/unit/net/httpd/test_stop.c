@@ -1,7 +1,7 @@
 /* httpd: a stop waits for the request of a client that has just connected, and for nobody who stays
  * silent. The clock moves only when a test says so. */
 #include "base/listen.h"
-#include "net/httpd/httpd.h"
+#include "net/httpd/httpd_priv.h"
 
 #include "own_tls.h"
 #include "test_httpd.h"
@@ -35,19 +35,17 @@ static uint64_t mono_ns(void *ctx)
 
 static const struct clock fake_clock = {.mono_ns = mono_ns};
 
-static enum MHD_Result on_head(struct httpd_conn *c, const char *method, const char *version)
+static void on_head(struct httpd_conn *c, const struct httpd_head *head)
 {
     (void)c;
-    (void)method;
-    (void)version;
-    return MHD_YES;
+    (void)head;
 }
 
-static enum MHD_Result on_end(struct httpd_conn *c)
+static void on_end(struct httpd_conn *c)
 {
     struct httpd_response head = {.status = 200, .headers = httpd_headers(c)};
 
-    return httpd_respond(c, &head, SPAN("late"), NULL, NULL);
+    httpd_respond(c, &head, (struct httpd_bytes){.span = SPAN("late")});
 }
 
 static void on_conn(struct httpd_conn *c)
@@ -55,8 +53,10 @@ static void on_conn(struct httpd_conn *c)
     (void)c;
 }
 
-static void on_pass(struct httpd_worker *w)
+static void on_pass(struct httpd_worker *worker)
 {
+    const struct loop *w = CP_CONTAINER_OF(worker, struct loop, pub);
+
     atomic_store(&f.sockets, w->n_sockets);
     atomic_store(&f.handshakes, w->n_handshakes);
     atomic_fetch_add(&f.passes, 1);
@@ -74,7 +74,6 @@ static const struct httpd_service service = {
     .on_head = on_head,
     .on_end = on_end,
     .on_done = on_conn,
-    .on_second = on_conn,
     .on_pass = on_pass,
     .on_mail = on_mail,
 };
@@ -103,7 +102,7 @@ static void start(bool tls)
                               .tls_daemons = 1,
                               .connections_max = 2,
                               .idle_timeout_s = 3600,
-                              .buffer_bytes = 8192,
+                              .head_bytes = 8192,
                               .direct = true,
                               .clock = &fake_clock};
 

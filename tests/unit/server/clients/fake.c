@@ -15,10 +15,9 @@ enum { MAIL_EMIT = 90, MAIL_NUDGE, MAIL_QUIT };
 struct engine {
     struct mailbox mailbox;
     pthread_t thread;
-    atomic_bool hold, at_once;
+    atomic_bool hold;
     atomic_uint refuse, n_watches, n_waiting;
     struct mail *held, **held_last;
-    pthread_mutex_t turn; /* held during a turn */
     struct list watches;  /* struct watcher, by place */
     struct store *store;  /* empty */
     atomic_bool forgets;
@@ -195,7 +194,6 @@ static void *run(void *engine)
         if (mailbox_sleep_begin(&e->mailbox))
             poll(&p, 1, -1);
         mailbox_sleep_end(&e->mailbox);
-        pthread_mutex_lock(&e->turn);
         for (struct mail *next, *m = mailbox_take(&e->mailbox); m != NULL; m = next) {
             next = m->next;
             quit = quit || m->kind == MAIL_QUIT;
@@ -206,7 +204,6 @@ static void *run(void *engine)
         if (!atomic_load(&e->hold))
             release(e);
         http_server_turn_end(fake_server, 42);
-        pthread_mutex_unlock(&e->turn);
         if (emitted != NULL)
             sem_post(&emitted->done);
     }
@@ -228,7 +225,6 @@ struct engine *fake_start(void)
     ck_assert_int_eq(mailbox_init(&e->mailbox, 1000000), 0);
     e->held_last = &e->held;
     list_init(&e->watches);
-    pthread_mutex_init(&e->turn, NULL);
     e->store = store_new();
     ck_assert_int_eq(pthread_create(&e->thread, NULL, run, e), 0);
     return e;
@@ -241,7 +237,6 @@ void fake_stop(struct engine *e)
     ck_assert_uint_eq(atomic_load(&e->n_watches), 0);
     ck_assert_uint_eq(atomic_load(&e->n_waiting), 0);
     mailbox_fini(&e->mailbox);
-    pthread_mutex_destroy(&e->turn);
     store_free(e->store);
     mem_free(e);
 }
@@ -324,29 +319,6 @@ bool engine_watch(struct engine *e, struct watch *w)
         return false;
     w->mail.kind = MAIL_WATCH;
     ck_assert(mailbox_leave(&e->mailbox, &w->mail));
-    return true;
-}
-
-void fake_begin_at_once(struct engine *e, bool at_once)
-{
-    atomic_store(&e->at_once, at_once);
-}
-
-bool engine_watch_at_once(struct engine *e, struct watch *w, struct event **first)
-{
-    bool has_past = w->subscription.after != WATCH_FROM_NOW;
-
-    if (!atomic_load(&e->at_once) || atomic_load(&e->refuse) > 0 ||
-        (has_past && w->subscription.stream))
-        return false;
-    *first = has_past ? make_event(1, 0) : NULL;
-    w->etcd_index = 42;
-    w->code = V2_OK;
-    if (has_past)
-        return true;
-    pthread_mutex_lock(&e->turn);
-    hold_watch(e, w);
-    pthread_mutex_unlock(&e->turn);
     return true;
 }
 

@@ -22,8 +22,6 @@ void fake_refuse(struct engine *e, unsigned n);
 void fake_emit(struct engine *e, const char *key, unsigned n, size_t size);
 /* The same, and in that turn the watches are ended. */
 void fake_end(struct engine *e, const char *key, unsigned n);
-/* From now on, those that need no events of the past begin without a turn. */
-void fake_begin_at_once(struct engine *e, bool at_once);
 /* From now on the history is gone. */
 void fake_forget(struct engine *e);
 unsigned fake_watches(struct engine *e); /* watches it holds */

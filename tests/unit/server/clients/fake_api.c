@@ -175,12 +175,10 @@ void api_read_forget(struct quorum_read **r)
     *r = NULL;
 }
 
-void api_proposal_reply(struct api *a, struct proposal **p, bool no_value, struct api_reply *out)
+void api_write_reply(struct proposal **p, struct api_reply *out)
 {
     struct proposal *done = *p;
 
-    (void)a;
-    (void)no_value;
     *p = NULL;
     *out = (struct api_reply){
         .status = 201, .type = API_TYPE_JSON, .cluster_id = true, .has_etcd_index = true};

@@ -361,7 +361,7 @@ static void pass(struct client *c)
         event_unref(line);
     }
     if (c->stream.phase == WATCH_LIVE && c->stream.queue.n > 5 && draw(e, 3) == 0) {
-        watch_stream_fall_back(&c->stream, draw(e, 2) == 0);
+        watch_stream_fall_back(&c->stream);
         leave_unless_live(c);
     } else if (c->stream.queue.n == 0 && c->stream.phase == WATCH_LIVE && draw(e, 2) == 0) {
         watch_stream_sync(&c->stream, c->complete);
@@ -377,7 +377,7 @@ static void end_or_revoke(struct client *c)
     if (draw(c->engine, 2) == 0)
         watch_stream_end(&c->stream, c->complete);
     else
-        watch_stream_revoke(&c->stream, c->stream.queue.n > 0 && draw(c->engine, 2) == 0);
+        watch_stream_revoke(&c->stream);
     leave_unless_live(c);
 }
 
@@ -516,18 +516,17 @@ START_TEST(a_revoked_wait)
     shared_pins_init(&pins);
     for (unsigned i = 0; i <= EVENT_BLOCK; i++) /* a full block is past */
         put(e, SPAN("/a"), SPAN("v"));
-    for (unsigned in_part = 0; in_part < 2; in_part++) {
-        struct watch_spec spec = {.after = store_index(e->store) - 2};
-        struct watch_stream s = {0};
-        watch_spec_add(&spec, SPAN("/a"), false);
-        watch_stream_init(&s, &spec, e, &pins, 0);
-        ck_assert_int_eq(watch_stream_next(&s, 0), WATCH_HAS_LINES);
-        watch_stream_revoke(&s, in_part != 0);
-        ck_assert_uint_eq(s.queue.n, 1);
-        ck_assert_uint_eq(watch_line_is_end(watch_queue_at(&s.queue, 0)), in_part == 0);
-        watch_stream_stop(&s);
-        watch_stream_fini(&s);
-    }
+
+    struct watch_spec spec = {.after = store_index(e->store) - 2};
+    struct watch_stream s = {0};
+    watch_spec_add(&spec, SPAN("/a"), false);
+    watch_stream_init(&s, &spec, e, &pins, 0);
+    ck_assert_int_eq(watch_stream_next(&s, 0), WATCH_HAS_LINES);
+    watch_stream_revoke(&s);
+    ck_assert_uint_eq(s.queue.n, 1);
+    ck_assert(watch_line_is_end(watch_queue_at(&s.queue, 0)));
+    watch_stream_stop(&s);
+    watch_stream_fini(&s);
     shared_pins_fini(&pins);
     hub_free(e->hub);
     store_free(e->store);

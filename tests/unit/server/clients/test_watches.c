@@ -14,15 +14,14 @@
 #define GET_ONE "GET /size/1 HTTP/1.1\r\nHost: x\r\n\r\n"
 #define KEY     "/a"
 
-/* How a watch waits: on a socket of its own, begun in a turn of the engine or at once, or suspended
- * in libmicrohttpd, for which anything but a plain "Connection" is a reason. */
-enum { WAIT_SOCKET, WAIT_AT_ONCE, WAIT_SUSPENDED, WAITS };
+/* How a watch waits: on a direct connection, or suspended in libmicrohttpd, for which anything but
+ * a plain "Connection" is a reason. */
+enum { WAIT_DIRECT, WAIT_SUSPENDED, WAITS };
 
 static void watch(int fd, int wait, const char *query)
 {
     char text[256];
 
-    fake_begin_at_once(b.engine, wait == WAIT_AT_ONCE);
     snprintf(text, sizeof(text), "GET /watch/a%s HTTP/1.1\r\nHost: x\r\n%s\r\n", query,
              wait != WAIT_SUSPENDED ? "" : "Connection: keep-alive, x\r\n");
     client_send(fd, text);
@@ -34,14 +33,6 @@ static unsigned open_watches(void)
 
     http_server_stats(b.server, &st);
     return (unsigned)st.watches;
-}
-
-static unsigned watch_sockets(void)
-{
-    struct http_server_stats st;
-
-    http_server_stats(b.server, &st);
-    return (unsigned)st.watch_sockets;
 }
 
 static uint64_t overflows(void)
@@ -111,7 +102,6 @@ START_TEST(long_polls_one_after_the_other)
         ck_assert_int_eq(a.status, 201);
         watch(fd, _i, "");
         client_read_head(fd, &a);
-        UNTIL(watch_sockets() == (_i != WAIT_SUSPENDED));
         client_send(fd, GET_ONE);
         fake_emit(b.engine, KEY, 1, i * 100);
         while (client_read_chunk(fd, &a))
@@ -133,7 +123,6 @@ START_TEST(request_behind_a_watch)
 
     client_send(fd, "GET /watch/a HTTP/1.1\r\nHost: x\r\n\r\n" GET_ONE);
     client_read_head(fd, &a);
-    UNTIL(watch_sockets() == 1);
     fake_emit(b.engine, KEY, 1, 0);
     while (client_read_chunk(fd, &a))
         continue;
@@ -237,7 +226,7 @@ START_TEST(end_comes_behind_the_events)
 
     watch(fd, _i, "?stream");
     client_read_head(fd, &a);
-    UNTIL(fake_watches(b.engine) == 1 && watch_sockets() == (_i != WAIT_SUSPENDED));
+    UNTIL(fake_watches(b.engine) == 1);
     fake_end(b.engine, KEY, 3);
     for (unsigned i = 1; i <= 3; i++)
         buf_printf(&want, "{\"index\":%u,\"pad\":\"\"}\n", i);
@@ -326,6 +315,36 @@ START_TEST(half_close_ends_a_watch)
     ck_assert(!a.cut);
     ck_assert(client_at_end(fd));
     UNTIL(fake_watches(b.engine) == 0);
+    answer_fini(&a);
+    close(fd);
+}
+END_TEST
+
+/* The input ends while a write waits, before the requests behind it are read. */
+START_TEST(half_close_loses_no_answer)
+{
+    struct answer a = {0};
+    int fd = client_open();
+
+    fake_hold(b.engine, true);
+    watch(fd, _i, "?past=1");
+    client_send(fd, "PUT /write HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nok");
+    watch(fd, _i, "?past=1");
+    watch(fd, _i, "");
+    client_send(fd, GET_ONE);
+    UNTIL(fake_waiting(b.engine) == 1);
+    shutdown(fd, SHUT_WR);
+    fake_hold(b.engine, false);
+
+    static const char event[] = "{\"index\":1,\"pad\":\"\"}\n";
+    static const char *const bodies[] = {event, "ok", event, "", "a"};
+
+    for (size_t i = 0; i < CP_COUNT(bodies); i++) {
+        client_read(fd, "GET", &a);
+        ck_assert(!a.cut);
+        ck_assert_str_eq(buf_cstr(&a.body), bodies[i]);
+    }
+    ck_assert(client_at_end(fd));
     answer_fini(&a);
     close(fd);
 }
@@ -430,10 +449,6 @@ START_TEST(crowd_comes_and_goes)
     UNTIL(fake_watches(b.engine) == n && open_watches() == n);
     for (unsigned i = 0; i < n; i++)
         client_read_head(fds[i], &a);
-    if (_i != WAIT_SUSPENDED)
-        UNTIL(watch_sockets() == n);
-    else
-        ck_assert_uint_eq(watch_sockets(), 0);
     fake_emit(b.engine, KEY, 1, 0);
     for (unsigned i = 0; i < n; i++)
         ck_assert(client_read_chunk(fds[i], &a));
@@ -490,6 +505,7 @@ TCase *case_watches(void)
     tcase_add_loop_test(c, bursts_reach_a_client_that_reads, 0, WAITS);
     tcase_add_test(c, http10_stream_is_raw);
     tcase_add_loop_test(c, half_close_ends_a_watch, 0, WAITS);
+    tcase_add_loop_test(c, half_close_loses_no_answer, 0, WAITS);
     tcase_add_loop_test(c, slow_stream_is_cut, 0, WAITS);
     tcase_add_loop_test(c, events_reach_those_who_read, 0, WAITS);
     tcase_add_test(c, long_history_is_no_overflow);

@@ -1,0 +1,145 @@
+/* Checks a head that libmicrohttpd has read. It lets much pass that Go's server refuses, and can
+ * lose the length of the body, which would then run as a request.
+ *
+ * libmicrohttpd cuts the head into strings where it lies. If these follow each other with nothing
+ * but line ends between them, it has neither skipped nor moved anything. Version 0.9 fails this
+ * after a folded line or a NUL. */
+#include "base/ascii.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "net/httpd/mhd_priv.h"
+
+#include <ctype.h>
+
+/* Later versions refuse a NUL in the first line, and read others as blanks. */
+#define STOPS_AT_NUL (MHD_VERSION < 0x01000000)
+
+static bool is_token(struct span s)
+{
+    static const char marks[] = "-_.!#$%&'*+^`|~";
+
+    for (size_t i = 0; i < s.len; i++) {
+        if (!isalnum((unsigned char)s.ptr[i]) && memchr(marks, s.ptr[i], sizeof(marks) - 1) == NULL)
+            return false;
+    }
+    return s.len > 0;
+}
+
+/* No control character but TAB. */
+static bool is_text(struct span s)
+{
+    while (s.len > 0) {
+        struct span part = span_cut(&s, '\t');
+
+        if ((ascii_odd(part.ptr, part.len, ' ') & ASCII_CONTROL) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* Is there only what is left of line ends from FROM to TO? In version 0.9, at most MAX bytes. */
+static bool is_line_end(const char *from, const char *to, size_t max)
+{
+    if (to <= from || (STOPS_AT_NUL && (size_t)(to - from) > max))
+        return false;
+    while (from < to && (*from == '\0' || isspace((unsigned char)*from)))
+        from++;
+    return from == to;
+}
+
+static bool is_read_whole(const struct conn *c, const struct httpd_head *head, const char *version)
+{
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(c->library.mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+    const char *at = version + strlen(version);
+    size_t line_end_bytes = 2;
+
+    if (info == NULL || (STOPS_AT_NUL && (uintptr_t)version != c->library.target_end + 1))
+        return false;
+    for (size_t i = 0; i < head->n_headers; i++) {
+        const struct httpd_header *h = &head->headers[i];
+
+        if (!is_line_end(at, h->name.ptr, 2) || h->value.ptr <= h->name.ptr + h->name.len)
+            return false;
+        line_end_bytes = (size_t)(h->name.ptr - at);
+        at = h->value.ptr + h->value.len;
+    }
+    /* Later versions reuse the last line ends for the body. */
+    return !STOPS_AT_NUL ||
+           is_line_end(at, head->method.ptr + info->header_size, line_end_bytes + 2);
+}
+
+/* Sets the length of the body. Gives 0, or the status that refuses the request. */
+static int read_framing(struct httpd_head *head)
+{
+    struct span length = {0}, coding = {0};
+    unsigned codings = 0;
+
+    for (size_t i = 0; i < head->n_headers; i++) {
+        const struct httpd_header *h = &head->headers[i];
+
+        if (span_eq_nocase(h->name, "Content-Length")) {
+            if (length.ptr != NULL && !span_eq(length, h->value))
+                return MHD_HTTP_BAD_REQUEST;
+            length = h->value;
+        } else if (span_eq_nocase(h->name, "Transfer-Encoding")) {
+            coding = h->value;
+            codings++;
+        }
+    }
+    if (codings == 0)
+        return length.ptr == NULL || num_u64(length, &head->body_bytes) ? 0 : MHD_HTTP_BAD_REQUEST;
+    if (head->http10) /* which has no codings */
+        return MHD_HTTP_BAD_REQUEST;
+    return codings == 1 && span_eq_nocase(coding, "chunked") ? 0 : MHD_HTTP_NOT_IMPLEMENTED;
+}
+
+/* Gives the reason for a 400, or NULL. */
+static const char *find_fault(const struct conn *c, const struct httpd_head *head,
+                              const char *version)
+{
+    if (!is_token(head->method) || head->target.len == 0 ||
+        (ascii_odd(head->target.ptr, head->target.len, ' ' + 1) & ASCII_CONTROL) != 0)
+        return "";
+    for (size_t i = 0; i < head->n_headers; i++) {
+        if (!is_token(head->headers[i].name))
+            return ": invalid header name";
+        if (!is_text(head->headers[i].value))
+            return span_eq_nocase(head->headers[i].name, "Host") ? ": malformed Host header"
+                                                                 : ": invalid header value";
+    }
+    return is_read_whole(c, head, version) ? NULL : "";
+}
+
+static enum MHD_Result add_header(void *ctx, enum MHD_ValueKind kind, const char *name,
+                                  size_t name_len, const char *value, size_t value_len)
+{
+    struct httpd_head *head = ctx;
+
+    (void)kind;
+    head->headers[head->n_headers++] =
+        (struct httpd_header){span_make(name, name_len), span_make(value, value_len)};
+    return MHD_YES;
+}
+
+void library_take_head(struct conn *c, const char *method, const char *version)
+{
+    int n = MHD_get_connection_values_n(c->library.mhd, MHD_HEADER_KIND, NULL, NULL);
+    struct httpd_head head = {.method = span_of(method),
+                              .target = buf_as_span(&c->head),
+                              .http10 = strcmp(version, MHD_HTTP_VERSION_1_0) == 0,
+                              .headers = mem_alloc(((size_t)n + 1) * sizeof(head.headers[0]))};
+
+    (void)MHD_get_connection_values_n(c->library.mhd, MHD_HEADER_KIND, add_header, &head);
+
+    const char *fault = find_fault(c, &head, version);
+    int status = read_framing(&head);
+
+    if (status != 0)
+        httpd_refuse(&c->pub, status, "");
+    else if (fault != NULL)
+        httpd_refuse(&c->pub, MHD_HTTP_BAD_REQUEST, fault);
+    else
+        conn_take_head(c, &head);
+    mem_free(head.headers);
+}

@@ -1,0 +1,36 @@
+/* What the files that drive libmicrohttpd share. */
+#pragma once
+
+#include "net/httpd/httpd_priv.h"
+
+#include <microhttpd.h>
+
+/* Only in libmicrohttpd's callbacks, or during a handshake. conn_ops.wake resumes C. */
+static inline void library_suspend(struct conn *c)
+{
+    c->library.suspended = true;
+    MHD_suspend_connection(c->library.mhd);
+}
+
+/* mhd_connection.c */
+
+/* For MHD_OPTION_NOTIFY_CONNECTION. */
+void library_on_connection(void *daemon, struct MHD_Connection *mhd, void **context,
+                           enum MHD_ConnectionNotificationCode what);
+/* D has run, and closed the connections that it has not begun with. */
+void library_forget_refused(struct httpd_daemon *d);
+/* Suspends the handshakes of D that wait for their client; to be called after each run of D.
+ * libmicrohttpd would ask again and again: only a recv of its own, which a handshake does not use,
+ * tells it that a socket is empty. */
+void library_suspend_handshakes(struct httpd_daemon *d);
+/* What libmicrohttpd has read of C: bytes, or with TLS records. */
+uint64_t library_input_read(const struct conn *c);
+/* Has the present request a body in chunks? */
+bool library_is_chunked(const struct conn *c);
+
+/* mhd_head.c: refuses the head, or passes it on. Both strings are in libmicrohttpd's buffer. */
+void library_take_head(struct conn *c, const char *method, const char *version);
+
+/* mhd_response.c: NULL if there is no memory. */
+struct MHD_Response *library_response_new(struct conn *c, const struct httpd_response *r,
+                                          uint64_t length);

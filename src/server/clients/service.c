@@ -1,0 +1,252 @@
+/* service: all that httpd calls: the steps of a request, mail from the engine, and draining. */
+#include "base/log.h"
+#include "base/mem.h"
+#include "server/clients/answer_request.h"
+#include "server/clients/client_watch.h"
+#include "server/clients/reply.h"
+#include "server/clients/request_head.h"
+#include "server/clients/request_log.h"
+
+/* So many clients get in even when memory ends: somebody has to delete keys. */
+#define CONNECTIONS_WITHOUT_MEMORY 256
+
+/* ---- requests ---- */
+
+static bool is_full(void *server, unsigned connections)
+{
+    const struct http_server *s = server;
+
+    return connections >= CONNECTIONS_WITHOUT_MEMORY && memory_is_exhausted(s->conf.memory);
+}
+
+static void on_head(struct httpd_conn *conn, const struct httpd_head *head)
+{
+    struct request *k = request_new(conn);
+
+    if (request_head_take(k, head) && head->body_bytes > LIMIT_DRAIN_BYTES) {
+        k->too_large = true;
+        httpd_skip_body(conn);
+    }
+}
+
+static void on_body(struct httpd_conn *conn, struct span bytes)
+{
+    if (conn->body_bytes > LIMIT_DRAIN_BYTES)
+        reply_to_endless(client_of(conn)->request);
+    else
+        request_add_body(client_of(conn)->request, bytes);
+}
+
+static void on_end(struct httpd_conn *conn)
+{
+    answer_request(client_of(conn)->request);
+}
+
+static enum httpd_next on_room(struct httpd_conn *conn, struct httpd_bytes *piece)
+{
+    const struct client *c = client_of(conn);
+
+    return c->watch != NULL ? client_watch_next_line(c->watch, piece)
+                            : reply_next_piece(c->request, piece);
+}
+
+static void on_hangup(struct httpd_conn *conn)
+{
+    const struct client *c = client_of(conn);
+
+    if (c->watch != NULL)
+        client_watch_hangup(c->watch);
+    else if (c->request->read != NULL && c->request->read->has_timeout) /* which may be a day */
+        atomic_store(&c->request->read->abandoned, true);
+}
+
+static void on_done(struct httpd_conn *conn)
+{
+    const struct client *c = client_of(conn);
+
+    if (conn->refusal != 0)
+        request_metrics_reply(&worker_of(conn->worker)->metrics, COUNTED_NOT, conn->refusal, 0);
+    if (c->watch != NULL)
+        client_watch_done(c->watch);
+    if (c->request != NULL) {
+        request_log_end(c->request);
+        request_free(c->request);
+    }
+}
+
+/* ---- the worker ---- */
+
+void worker_init(struct worker *w, struct http_server *s)
+{
+    w->server = s;
+    w->out_last = &w->out_first;
+    list_init(&w->watches);
+    list_init(&w->watches_due);
+    list_init(&w->watches_behind);
+}
+
+void worker_fini(struct worker *w)
+{
+    api_accounts_forget(&w->judged);
+}
+
+static struct client_watch *watch_of(struct mail *m)
+{
+    return CP_CONTAINER_OF(m, struct client_watch, stream.watch.mail);
+}
+
+static void take_events(struct delivery *d)
+{
+    for (unsigned i = 0; i < d->n; i++) {
+        if (d->items[i].event != NULL)
+            client_watch_event(d->items[i].watch, d->items[i].event);
+        else
+            client_watch_ended(d->items[i].watch);
+    }
+    mem_free(d);
+}
+
+static void on_mail(struct httpd_worker *worker, struct mail *first)
+{
+    struct worker *w = worker_of(worker);
+
+    /* Behind taking it: what the accounts of its time forbid is not sent. */
+    client_watches_judge(w);
+    for (struct mail *m = first, *next; m != NULL; m = next) {
+        next = m->next;
+        switch ((enum worker_mail)m->kind) {
+        case MAIL_WRITTEN:
+            answer_written(CP_CONTAINER_OF(m, struct proposal, mail));
+            break;
+        case MAIL_CONFIRMED:
+            answer_confirmed(CP_CONTAINER_OF(m, struct quorum_read, mail));
+            break;
+        case MAIL_PROVED:
+            answer_proved(CP_CONTAINER_OF(m, struct secret, mail));
+            break;
+        case MAIL_OPENED:
+            client_watch_opened(watch_of(m));
+            break;
+        case MAIL_CLOSED:
+            client_watch_closed(watch_of(m));
+            break;
+        case MAIL_EVENTS:
+            take_events(CP_CONTAINER_OF(m, struct delivery, mail));
+            break;
+        }
+    }
+    client_watches_run(w);
+}
+
+/* Closes C if its response keeps a version of the tree. */
+static bool cut_pinned(struct client *c)
+{
+    if (c->request != NULL && c->request->listing != NULL) {
+        api_listing_free(c->request->listing);
+        c->request->listing = NULL;
+    } else if (c->watch == NULL || c->watch->stream.pin == NULL) {
+        return false;
+    }
+    httpd_close(&c->conn);
+    return true;
+}
+
+static void give_pins_back(struct worker *w)
+{
+    LIST_FOREACH (at, &w->loop.conns) {
+        if (cut_pinned(CP_CONTAINER_OF(at, struct client, conn.place)))
+            log_seldom(LOG_WARN, "http.reader_cut",
+                       LOG_S("reason", "a listing, backup or watch kept old data in memory"),
+                       LOG_S("do", "repeat the request, or raise --max-memory"));
+    }
+}
+
+/* Ends what would not end by itself; after the grace, all that reads the store. */
+static void follow_drain(struct worker *w)
+{
+    w->cut = atomic_load(&w->server->cut);
+    LIST_FOREACH (at, &w->loop.conns) {
+        struct client *c = CP_CONTAINER_OF(at, struct client, conn.place);
+
+        if (c->request != NULL && c->request->read != NULL)
+            atomic_store(&c->request->read->abandoned, true);
+        if (c->watch != NULL)
+            client_watch_drain(c->watch);
+        if (w->cut && !cut_pinned(c) && c->watch != NULL)
+            httpd_close(&c->conn);
+    }
+}
+
+static void on_pass(struct httpd_worker *worker)
+{
+    struct worker *w = worker_of(worker);
+
+    w->complete = w->complete_next;
+    w->complete_next = atomic_load(&w->told);
+    client_watches_judge(w); /* events that have waited may be forbidden by now */
+    if (worker->now_s != w->looked_s) {
+        w->looked_s = worker->now_s;
+        if (memory_wants_pins_back(w->server->conf.memory))
+            give_pins_back(w);
+        client_watches_second(w);
+    }
+    if (worker->draining)
+        follow_drain(w);
+    client_watches_run(w);
+}
+
+static bool is_responding(const struct worker *w)
+{
+    LIST_FOREACH (at, &w->loop.conns) {
+        if (CP_CONTAINER_OF(at, struct httpd_conn, place)->stage == HTTPD_RESPONDING)
+            return true;
+    }
+    return false;
+}
+
+/* Tells http_server_drain how far this worker has come; each step once. */
+static void tell_settled(struct worker *w)
+{
+    struct http_server *s = w->server;
+    enum settled now = SETTLED_NOT;
+
+    if (w->loop.awaited == 0 && !is_responding(w))
+        now = SETTLED_ALL;
+    else if (w->cut && w->held_watches == 0 && list_empty(&w->watches))
+        now = SETTLED_CUT;
+    if (now <= w->settled)
+        return;
+    pthread_mutex_lock(&s->lock);
+    while (w->settled < now)
+        s->n_settled[++w->settled]++;
+    pthread_cond_signal(&s->settle);
+    pthread_mutex_unlock(&s->lock);
+}
+
+static void on_served(struct httpd_worker *worker)
+{
+    struct worker *w = worker_of(worker);
+
+    /* Once for all that this round has for the engine: what comes together is one turn of it and
+     * one write of the log. */
+    worker_ring(w);
+    if (!list_empty(&w->watches_due) || !list_empty(&w->watches_behind))
+        mailbox_wake(&worker->mailbox); /* no sleep before their turn */
+    if (worker->draining)
+        tell_settled(w);
+}
+
+const struct httpd_service client_service = {
+    .worker_bytes = sizeof(struct worker),
+    .conn_bytes = sizeof(struct client),
+    .is_full = is_full,
+    .on_head = on_head,
+    .on_body = on_body,
+    .on_end = on_end,
+    .on_room = on_room,
+    .on_hangup = on_hangup,
+    .on_done = on_done,
+    .on_pass = on_pass,
+    .on_mail = on_mail,
+    .on_served = on_served,
+};
