@@ -24,3 +24,11 @@ REDUCED_BINARIES += %D%/model_store %D%/model_store_narrow %D%/model_txn
 %C%_stress_store_SOURCES = %D%/stress_store.c
 %C%_stress_store_CPPFLAGS = $(AM_CPPFLAGS) $(STORE_SMALL)
 %C%_stress_store_LDADD = src/libstore_small.a $(DATA_ARCHIVES)
+
+SINGLE_THREADED_BINARIES += %D%/model_history
+SINGLE_THREADED_TESTS += %D%/model_history
+%C%_model_history_SOURCES = %D%/model_history.c %D%/replica.c %D%/replica.h $(model_twin)
+%C%_model_history_CPPFLAGS = $(AM_CPPFLAGS) $(STORE_SMALL)
+# All of the small store, or the codec would pull in parts of the usual one.
+%C%_model_history_LDFLAGS = $(AM_LDFLAGS) -Wl,--whole-archive,src/libstore_small.a,--no-whole-archive
+%C%_model_history_LDADD = src/libstore_small.a $(CLUSTER_ARCHIVES)

@@ -1,6 +1,7 @@
 /* Holders of locks, at any member: they take a lock, renew it, write while they hold it, are paused
  * and go on writing. A lock is the lease /l/N; its holder binds the keys /b/N/… to it, and writes
- * its number to /f/N under the condition that it still holds the lock.
+ * its number to /f/N under the condition that it still holds the lock. Between two locks, some
+ * change the history rules of these and the clients' directories.
  *
  * Checked of all committed events, in the order of the log:
  *   no lease ends early: from when the last renewal that was answered had come in
@@ -22,7 +23,7 @@ enum { HOLDERS = 6, LOCKS = 3, BOUND = 2, TAKEN_MAX = 4096 };
 
 #define LEAN_MAX 1.1 /* the cluster's time against a second */
 
-enum wish { WISH_TAKE, WISH_RENEW, WISH_WRITE, WISH_GIVE_BACK, WISH_STEAL };
+enum wish { WISH_TAKE, WISH_RENEW, WISH_WRITE, WISH_GIVE_BACK, WISH_STEAL, WISH_RULE };
 
 static struct holder {
     unsigned lock, member, ttl_s;
@@ -184,8 +185,28 @@ static struct blob *encode_write(const struct holder *h, struct span key)
     return b;
 }
 
+/* With limits so low that changes are dropped all the time, by age and by size. */
+static struct blob *encode_rule(void)
+{
+    static const char *const keys[] = {"/", "/k", "/k", "/l", "/b/0"};
+    struct command c = {.kind = COMMAND_HISTORY, .history.verb = PAST_KEEP};
+    c.history.key = span_of(keys[sim_below(CP_COUNT(keys))]);
+    if (sim_chance(100)) {
+        c.history.verb = PAST_OFF;
+    } else if (sim_chance(100)) {
+        c.history.verb = PAST_COMPACT;
+        c.history.before = sim->told_last;
+    } else {
+        c.history.age_s = 1 + sim_below(10);
+        c.history.bytes = 1 + sim_below(8000);
+    }
+    return command_encode(&c);
+}
+
 static struct blob *encode(const struct holder *h)
 {
+    if (h->wish == WISH_RULE)
+        return encode_rule();
     char key[8];
     snprintf(key, sizeof key, "/l/%u", h->lock);
     struct command c = {.kind = COMMAND_LEASE,
@@ -209,7 +230,7 @@ static void choose(struct holder *h)
     if (h->number == 0) {
         h->lock = (unsigned)sim_below(LOCKS);
         h->ttl_s = 1 + (unsigned)sim_below(5);
-        h->wish = what < 2 ? WISH_STEAL : WISH_TAKE;
+        h->wish = what < 2 ? WISH_STEAL : what < 6 ? WISH_RULE : WISH_TAKE;
     } else {
         h->wish = what < 55 ? WISH_RENEW : what < 95 ? WISH_WRITE : WISH_GIVE_BACK;
     }

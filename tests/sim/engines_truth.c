@@ -2,6 +2,7 @@
 #include "engines.h"
 
 #include "base/mem.h"
+#include "data/codec/dump_past.h"
 #include "data/store/lease_list.h"
 #include "data/store/read.h"
 
@@ -323,10 +324,23 @@ static uint64_t hash_leases(const struct sim_member *m, uint64_t h)
     return h;
 }
 
+/* Rules and all that they keep. */
+static uint64_t hash_past(const struct version *v, uint64_t h)
+{
+    struct dump_past past = {.past = version_past(v)};
+    struct buf lines = {0};
+    while (dump_past_line(&past, &lines))
+        continue;
+    h = sim_hash(h, buf_as_span(&lines));
+    buf_fini(&lines);
+    dump_past_fini(&past);
+    return h;
+}
+
 uint64_t truth_tree(struct sim_member *m)
 {
     const struct version *v = store_pin(m->engine->state.store, READER);
-    uint64_t h = tree_below(version_root(v), version_index(v));
+    uint64_t h = hash_past(v, tree_below(version_root(v), version_index(v)));
     store_unpin(m->engine->state.store, READER);
     return hash_leases(m, h) | 1;
 }

@@ -4,4 +4,9 @@ SINGLE_THREADED_BINARIES += %D%/test_leases
 SINGLE_THREADED_TESTS += %D%/test_leases
 %C%_test_leases_SOURCES = %D%/test_leases.c
 %C%_test_leases_LDADD = $(CLUSTER_ARCHIVES) $(CHECK_LIBS)
+
+SINGLE_THREADED_BINARIES += %D%/test_history
+SINGLE_THREADED_TESTS += %D%/test_history
+%C%_test_history_SOURCES = %D%/test_history.c tests/model/replica.c tests/model/replica.h
+%C%_test_history_LDADD = $(CLUSTER_ARCHIVES) $(CHECK_LIBS)
 endif

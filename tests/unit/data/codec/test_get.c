@@ -261,6 +261,40 @@ START_TEST(wide_directory)
 }
 END_TEST
 
+static const struct {
+    struct render_scope scope;
+    const char *want;
+} ranges[] = {
+    {{.prefix = S("b")}, "/b\n/ba\n/bb\n"},
+    {{.prefix = S("b"), .after = S("b")}, "/ba\n/bb\n"},
+    {{.prefix = S("b"), .after = S("0"), .before = S("bb")}, "/b\n/ba\n"},
+    {{.prefix = S("b"), .after = S("bz")}, ""},
+    {{.prefix = S("ab")}, ""},
+    {{.before = S("b")}, "/a\n"},
+};
+
+START_TEST(a_range_of_names)
+{
+    struct store *s = store_new();
+    PUT("/a", "");
+    PUT("/b", "");
+    PUT("/ba", "");
+    PUT("/bb", "");
+    PUT("/c", "");
+    struct view v = view_open(s, SPAN("/"));
+    struct render_scope scope = ranges[_i].scope;
+    scope.depth = 1;
+    scope.lines = true;
+    struct render_get *g = render_get_new(v.node, v.path, &scope, (struct render_time){NOW, 0});
+    struct buf got = {0};
+    ck_assert(!render_get_more(g, &got, SIZE_MAX));
+    ck_assert_str_eq(buf_cstr(&got), ranges[_i].want);
+    buf_fini(&got);
+    render_get_free(g);
+    view_close(&v);
+}
+END_TEST
+
 TCase *get_case(void)
 {
     TCase *tc = tcase_create("get");
@@ -271,5 +305,6 @@ TCase *get_case(void)
     tcase_add_test(tc, given_up_in_the_middle);
     tcase_add_test(tc, as_deep_as_a_path_can_be);
     tcase_add_test(tc, wide_directory);
+    tcase_add_loop_test(tc, a_range_of_names, 0, CP_COUNT(ranges));
     return tc;
 }

@@ -1,0 +1,466 @@
+/* Kept history against a full copy of the tree at each index. The leader publishes every entry, and
+ * the copies are taken from it. The follower publishes seldom, restarts, and gets snapshots. Every
+ * read of the past and every rollback must agree with the copies, on both.
+ *
+ *   SEED=n   that seed alone      SEEDS=n   so many seeds */
+#include "replica.h"
+#include "twin.h"
+
+#include "base/hash.h"
+#include "data/codec/render_past.h"
+#include "data/codec/txn.h"
+#include "data/store/past_tree.h"
+#include "data/store/path.h"
+#include "data/store/rollback.h"
+#include "data/store/walk.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { SEEDS = 60, STEPS = 300, NODES_MAX = 400, READER = 0, SLOW_READER = 1 };
+
+struct copied {
+    struct key path, value;
+    bool dir, temporary;
+    uint64_t created, modified, files;
+    int64_t expires_ns;
+};
+
+/* The tree after a log entry, in path order. */
+struct copy {
+    uint64_t index;
+    int64_t stamp_ns;
+    bool jumped; /* by a restore */
+    size_t n;
+    struct copied *node;
+};
+
+static struct {
+    uint64_t seed, draws;
+    bool refreshes; /* then the past need not show indexes and expirations exactly */
+    int64_t now_ns;
+    struct replica *leader, *follower;
+    bool follower_is_away;
+    const struct version *slow; /* of the leader, pinned for many entries */
+    unsigned n;
+    struct copy copy[STEPS + 1];
+} m;
+
+static unsigned reads, rollbacks;
+
+static CP_NORETURN void fail(int line, const char *what)
+{
+    fprintf(stderr, "model_history: SEED=%" PRIu64 ", entry %u: line %d: %s\n", m.seed, m.n, line,
+            what);
+    abort();
+}
+#define REQUIRE(cond) ((cond) ? (void)0 : fail(__LINE__, #cond))
+
+static uint64_t draw(uint64_t below)
+{
+    return hash_keyed((const uint64_t[]){m.seed, m.draws++}, SPAN("")) % below;
+}
+
+static struct key draw_key(uint64_t depth)
+{
+    static const char *const names[] = {"/a", "/a-", "/_h", "/\xff", "/b", "/c", "/d"};
+    struct key k = {.len = depth == 0, .bytes = "/"};
+    for (uint64_t i = 0; i < depth; i++)
+        k.len += (uint8_t)snprintf(k.bytes + k.len, 4, "%s", names[draw(i == 2 ? 7 : 2 + i % 2)]);
+    return k;
+}
+
+/* ---- copies ---- */
+
+static bool is_leased(struct span path, uint64_t created)
+{
+    const struct lease_table *t = store_leases(m.leader->state.store);
+    for (uint32_t i = 0; i < t->n; i++) {
+        struct span rest = buf_as_span(&t->heap[i]->bound);
+        struct lease_bound b = {lease_key(t->heap[i]), t->heap[i]->created};
+        do {
+            if (b.created == created && span_eq(b.key, path))
+                return true;
+        } while (lease_next_bound(&rest, &b));
+    }
+    return false;
+}
+
+static void take_copy(bool jumped)
+{
+    static struct copied nodes[NODES_MAX];
+    const struct version *v = store_pin(m.leader->state.store, READER);
+    size_t count = 0;
+    struct walk w;
+    walk_begin(&w, version_root(v), SPAN("/"));
+    for (const struct node *n = version_root(v); n != NULL; n = walk_next(&w)) {
+        struct span path = count == 0 ? SPAN("/") : buf_as_span(&w.path);
+        REQUIRE(count < NODES_MAX && node_is_tied(n) == is_leased(path, n->created));
+        nodes[count++] = (struct copied){
+            key_of(path), key_of(node_value(n)), node_is_dir(n),     node_is_temporary(n),
+            n->created,   n->modified,           node_file_count(n), node_expires_ns(n)};
+    }
+    walk_fini(&w);
+    m.copy[m.n++] = (struct copy){version_index(v), m.now_ns, jumped, count,
+                                  mem_dup(nodes, count * sizeof *nodes)};
+    store_unpin(m.leader->state.store, READER);
+}
+
+/* An index inside an entry means the state before it. */
+static const struct copy *copy_at(uint64_t index)
+{
+    const struct copy *c = &m.copy[m.n - 1];
+    while (c->index > index)
+        c--;
+    return c;
+}
+
+static const struct copied *find(const struct copy *c, struct span path)
+{
+    for (size_t i = 0; i < c->n; i++)
+        if (span_eq(key_span(&c->node[i].path), path))
+            return &c->node[i];
+    return NULL;
+}
+
+/* ---- writes ---- */
+
+static enum v2_code commit(struct command c)
+{
+    m.now_ns += NS_PER_S;
+    c.stamp_ns = m.now_ns;
+    c.user = draw(2) == 0 ? SPAN("ann") : SPAN("");
+    enum v2_code code = replica_apply(m.leader, &c);
+    REQUIRE(m.follower_is_away || replica_apply(m.follower, &c) == code);
+    state_machine_publish(&m.leader->state);
+    take_copy(c.kind == COMMAND_RAISE);
+    return code;
+}
+
+static enum v2_code commit_txn(const struct txn *t)
+{
+    struct buf packed = {0};
+    enum command_kind kind = txn_pack(&packed, t);
+    enum v2_code code = commit((struct command){.kind = kind, .txn = buf_as_span(&packed)});
+    buf_fini(&packed);
+    return code;
+}
+
+static struct store_op draw_op(struct key *key)
+{
+    bool deletes = draw(5) == 0, updates = draw(5) == 0;
+    *key = draw_key((deletes || updates) && draw(2) == 0 ? 1 + draw(2) : 3 + draw(2));
+    if (draw(30) == 0)
+        *key = draw_key(1 + draw(2));
+    if (deletes)
+        return (struct store_op){.verb = OP_DELETE, .flags = OP_RECURSIVE, .path = key_span(key)};
+    return (struct store_op){.verb = OP_PUT,
+                             .exist = updates ? OP_EXIST_YES : OP_EXIST_ANY,
+                             .flags =
+                                 (draw(8) == 0 ? OP_DIR : 0u) | (draw(6) == 0 ? OP_HAS_TTL : 0u),
+                             .ttl_s = 20,
+                             .path = key_span(key),
+                             .value = span_make("x\0\xff\n", draw(updates ? 2 : 5))};
+}
+
+static void write_key(void)
+{
+    struct key key;
+    struct store_op op = draw_op(&key);
+    if (m.refreshes && op.verb == OP_PUT && draw(3) == 0)
+        op.flags |= OP_REFRESH;
+    commit((struct command){.kind = COMMAND_STORE, .op = op});
+}
+
+static void write_txn(void)
+{
+    const struct lease *lease = lease_table_first(store_leases(m.leader->state.store));
+    struct txn t = {0};
+    struct key keys[3];
+    unsigned at;
+    for (size_t i = 0; i < CP_COUNT(keys); i++) {
+        struct txn_op *op = txn_list_add(&t.then);
+        op->op = draw_op(&keys[i]);
+        if (lease != NULL && op->op.verb == OP_PUT && op->op.exist == OP_EXIST_ANY && draw(4) == 0)
+            op->lease = lease_key(lease);
+    }
+    if (txn_keys_apart(&t.then, &at))
+        commit_txn(&t);
+    txn_fini(&t);
+}
+
+static void take_lease(void)
+{
+    struct key key = draw_key(3);
+    commit((struct command){.kind = COMMAND_LEASE,
+                            .lease = {.verb = LEASE_CREATE, .ttl_s = 30, .key = key_span(&key)}});
+}
+
+static void change_rule(void)
+{
+    struct key key = draw_key(draw(3));
+    struct past_op op = {.verb = PAST_KEEP, .key = key_span(&key)};
+    uint64_t kind = draw(10);
+    if (kind == 0) {
+        op.verb = PAST_OFF;
+    } else if (kind == 1) {
+        op.verb = PAST_COMPACT;
+        op.before = draw(m.copy[m.n - 1].index + 2);
+    } else if (kind == 2) {
+        op.age_s = 1 + draw(100);
+    } else if (kind == 3) {
+        op.bytes = 1 + draw(8000);
+    }
+    commit((struct command){.kind = COMMAND_HISTORY, .history = op});
+}
+
+/* ---- reads ---- */
+
+static void compare_tree(const struct copy *c, const struct node *top, struct span key)
+{
+    const struct copied *want = find(c, key), *end = c->node + c->n;
+    struct walk w;
+    walk_begin(&w, top, key);
+    for (const struct node *n = top; n != NULL; n = walk_next(&w), want++) {
+        REQUIRE(want != NULL && want < end);
+        REQUIRE(n == top || span_eq(buf_as_span(&w.path), key_span(&want->path)));
+        REQUIRE(node_is_dir(n) == want->dir && span_eq(node_value(n), key_span(&want->value)));
+        REQUIRE(node_file_count(n) == want->files && node_is_timed(n) == (want->expires_ns != 0));
+        REQUIRE(m.refreshes || (n->created == want->created && n->modified == want->modified &&
+                                node_expires_ns(n) == want->expires_ns));
+    }
+    REQUIRE(want == end || !path_below(key_span(&want->path), key));
+    walk_fini(&w);
+}
+
+static void compare_read(const struct version *v, struct span key, uint64_t index,
+                         const struct copy *c)
+{
+    struct past_tree *t = past_tree_new(v, key, index);
+    const struct node *top;
+    struct span cause = key;
+    enum v2_code code = past_tree_find(t, key, &top, &cause.len);
+    if (code == V2_OK)
+        compare_tree(c, top, key);
+    else if (code == V2_NOT_DIR)
+        REQUIRE(find(c, cause) != NULL && !find(c, cause)->dir);
+    else
+        REQUIRE(find(c, cause) == NULL);
+    past_tree_free(t);
+    reads++;
+}
+
+static enum v2_code resolve(const struct version *v, struct span key, struct past_when when,
+                            uint64_t *index)
+{
+    struct buf cause = {0};
+    enum v2_code code = past_resolve(v, key, &when, index, &cause);
+    REQUIRE((code == V2_OK) == (cause.len == 0));
+    buf_fini(&cause);
+    return code;
+}
+
+static void read_past(const struct version *v)
+{
+    struct key drawn = draw_key(draw(5));
+    struct span key = key_span(&drawn);
+    const struct past_rule *rule = past_rule_of(version_past(v), key);
+    uint64_t asked = draw(version_index(v) + 1), index;
+    const struct copy *c = copy_at(asked);
+    enum v2_code code = resolve(v, key, (struct past_when){.index = asked}, &index);
+    if (rule == NULL) {
+        REQUIRE(code == V2_NO_HISTORY);
+        return;
+    }
+    bool lost = asked < rule->oldest || (asked > c->index && c[1].jumped);
+    REQUIRE(code == (lost ? V2_EVENT_INDEX_CLEARED : V2_OK));
+    if (!lost)
+        compare_read(v, key, index, c);
+
+    code =
+        resolve(v, key, (struct past_when){.kind = PAST_AT_TIME, .wall_ns = c->stamp_ns}, &index);
+    REQUIRE(code == V2_OK || lost || version_past(v)->n_gaps > 0);
+    if (code == V2_OK)
+        compare_read(v, key, index, c);
+}
+
+static void read_past_of(struct replica *r)
+{
+    read_past(store_pin(r->state.store, READER));
+    store_unpin(r->state.store, READER);
+}
+
+/* ---- rollbacks ---- */
+
+static bool is_temporary(const struct copy *c, struct span path)
+{
+    for (size_t i = 0; i < c->n; i++)
+        if (c->node[i].temporary && path_within(path, key_span(&c->node[i].path)))
+            return true;
+    return false;
+}
+
+static bool holds_temporary(const struct copy *c, struct span path)
+{
+    for (size_t i = 0; i < c->n; i++)
+        if (c->node[i].temporary && path_below(key_span(&c->node[i].path), path))
+            return true;
+    return false;
+}
+
+static bool is_same(const struct copied *a, const struct copied *b)
+{
+    if (a == NULL || b == NULL)
+        return a == b;
+    return a->dir == b->dir && a->temporary == b->temporary &&
+           span_eq(key_span(&a->value), key_span(&b->value));
+}
+
+/* The last entry has rolled KEY back to THEN. */
+static void compare_rollback(struct span key, const struct copy *then)
+{
+    const struct copy *after = &m.copy[m.n - 1], *before = after - 1;
+    const struct copy *all[] = {then, before, after};
+    for (size_t k = 0; k < CP_COUNT(all); k++) {
+        for (size_t i = 0; i < all[k]->n; i++) {
+            struct span path = key_span(&all[k]->node[i].path);
+            bool stayed = is_same(find(after, path), find(before, path));
+            if (path_below(key, path))
+                continue;
+            if (!path_within(path, key) || is_temporary(then, path) || is_temporary(before, path))
+                REQUIRE(stayed);
+            else if (!holds_temporary(then, path) && !holds_temporary(before, path))
+                REQUIRE(is_same(find(after, path), find(then, path)));
+        }
+    }
+}
+
+/* Above a rule only the moments of its changes are known, so a rollback cannot be exact there. */
+static bool had_temporary_parent(const struct past_rule *rule, const struct copy *since)
+{
+    for (const struct copy *c = since; rule->key_len > 1 && c < m.copy + m.n; c++)
+        if (is_temporary(c, path_parent(past_rule_key(rule))))
+            return true;
+    return false;
+}
+
+static void roll_back(void)
+{
+    const struct version *v = store_pin(m.leader->state.store, READER);
+    int pin = store_pin_keep(m.leader->state.store, READER);
+    struct key drawn = draw_key(draw(4));
+    struct span key = key_span(&drawn);
+    struct past_when when = {.kind = draw(3) == 0 ? PAST_BEFORE_NEWEST : PAST_AT_INDEX,
+                             .index = draw(version_index(v) + 1)};
+    uint64_t index;
+    if (resolve(v, key, when, &index) == V2_OK &&
+        !had_temporary_parent(past_rule_of(version_past(v), key), copy_at(index))) {
+        const struct copy *then = copy_at(index);
+        const struct node *n;
+        size_t missing;
+        struct rollback r;
+        rollback_plan(&r, v, key, index);
+        bool blocked = read_find(v, key, &n, &missing) == V2_NOT_DIR && r.written > 0;
+        REQUIRE(commit_txn(&r.txn) == (blocked ? V2_NOT_DIR : V2_OK));
+        if (r.complete && !blocked)
+            compare_rollback(key, then);
+        rollbacks += r.txn.then.n > 0;
+        rollback_fini(&r);
+    }
+    store_pin_release(m.leader->state.store, pin);
+}
+
+/* ---- members ---- */
+
+static void list_all(struct replica *r, struct buf *out)
+{
+    const struct render_past_scope all = {UINT64_MAX, UINT64_MAX, SIZE_MAX, .hidden = true,
+                                          .users = true};
+    state_machine_publish(&r->state);
+    const struct version *v = store_pin(r->state.store, READER);
+    const struct past *past = version_past(v);
+    for (unsigned i = 0; past != NULL && i < past->n_rules; i++)
+        render_past_rule(out, past->rules[i], true);
+    REQUIRE(!render_past_changes(out, v, SPAN("/"), &all));
+    store_unpin(r->state.store, READER);
+}
+
+static void disturb_follower(void)
+{
+    struct buf snapshot = {0}, ours = {0}, theirs = {0};
+    if (m.follower_is_away || draw(4) == 0) {
+        replica_dump(m.leader, &snapshot);
+        REQUIRE(draw(2) == 0 || state_machine_unload(&m.follower->state));
+        replica_install(m.follower, buf_as_span(&snapshot));
+    } else {
+        replica_dump(m.follower, &snapshot);
+        replica_free(m.follower);
+        m.follower = replica_start(buf_as_span(&snapshot));
+    }
+    list_all(m.leader, &ours);
+    list_all(m.follower, &theirs);
+    REQUIRE(span_eq(buf_as_span(&ours), buf_as_span(&theirs)));
+    m.follower_is_away = draw(4) == 0;
+    buf_fini(&snapshot);
+    buf_fini(&ours);
+    buf_fini(&theirs);
+}
+
+static void step(void)
+{
+    uint64_t kind = draw(100);
+    if (kind < 45)
+        write_key();
+    else if (kind < 65)
+        write_txn();
+    else if (kind < 68)
+        take_lease();
+    else if (kind < 74)
+        commit((struct command){.kind = COMMAND_EXPIRE, .expire_max = 5});
+    else if (kind < 82)
+        change_rule();
+    else if (kind < 94)
+        roll_back();
+    else if (kind < 97)
+        disturb_follower();
+    else if (kind < 99)
+        m.slow = store_pin(m.leader->state.store, SLOW_READER);
+    else if (draw(3) == 0)
+        commit((struct command){.kind = COMMAND_RAISE, .raise_by = 10});
+}
+
+static void run_seed(uint64_t seed)
+{
+    memset(&m, 0, sizeof m);
+    m.seed = seed;
+    m.refreshes = seed % 3 == 0;
+    m.now_ns = 1800000000 * NS_PER_S;
+    m.leader = replica_new();
+    m.follower = replica_new();
+    m.slow = store_pin(m.leader->state.store, SLOW_READER);
+    take_copy(false);
+    for (unsigned i = 0; i < STEPS; i++) {
+        step();
+        read_past_of(m.leader);
+        read_past_of(m.follower);
+        read_past(m.slow); /* whatever has been compacted since */
+    }
+    store_unpin(m.leader->state.store, SLOW_READER);
+    replica_free(m.leader);
+    replica_free(m.follower);
+    while (m.n > 0)
+        mem_free(m.copy[--m.n].node);
+}
+
+int main(void)
+{
+    const char *only = getenv("SEED"), *count = getenv("SEEDS");
+    uint64_t seeds = count != NULL ? strtoull(count, NULL, 10) : SEEDS;
+    if (only != NULL)
+        run_seed(strtoull(only, NULL, 10));
+    for (uint64_t seed = 1; only == NULL && seed <= seeds; seed++)
+        run_seed(seed);
+    printf("model_history: %u reads of the past, %u rollbacks\n", reads, rollbacks);
+    return reads > 0 && rollbacks > 0 ? 0 : 1;
+}

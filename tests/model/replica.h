@@ -1,0 +1,22 @@
+/* replica: the state machine of one member, fed with commands directly. */
+#pragma once
+
+#include "cluster/state/state_machine.h"
+
+struct replica {
+    struct state_machine state;
+    struct cluster_time time;
+};
+
+/* Empty, at the newest feature level. */
+struct replica *replica_new(void);
+void replica_free(struct replica *r);
+
+/* Applies C as it comes back from the log. Does not publish. */
+enum v2_code replica_apply(struct replica *r, const struct command *c);
+/* Publishes, and writes a snapshot to OUT. */
+void replica_dump(struct replica *r, struct buf *out);
+/* A member that starts from SNAPSHOT. */
+struct replica *replica_start(struct span snapshot);
+/* The leader has sent SNAPSHOT. */
+void replica_install(struct replica *r, struct span snapshot);

@@ -1,0 +1,346 @@
+/* Kept history: limits, the list of changes, gaps, and damaged snapshots. What reads and rollbacks
+ * return is checked by tests/model/model_history.c. */
+#include "../../../model/replica.h"
+
+#include "data/codec/load.h"
+#include "data/codec/render_past.h"
+#include "data/codec/txn.h"
+#include "data/store/rollback.h"
+
+#include <check.h>
+#include <stdio.h>
+
+#define START_NS (1800000000 * NS_PER_S) /* 2027-01-15T08:00:00Z */
+
+static struct replica *member;
+static int64_t now_s;
+static struct buf text;
+
+static void setup(void)
+{
+    member = replica_new();
+    now_s = 0;
+}
+
+static void teardown(void)
+{
+    store_unpin(member->state.store, 0);
+    replica_free(member);
+    buf_fini(&text);
+}
+
+static const struct version *newest(void)
+{
+    state_machine_publish(&member->state);
+    return store_pin(member->state.store, 0);
+}
+
+static enum v2_code apply(struct command c)
+{
+    c.stamp_ns = START_NS + now_s * NS_PER_S;
+    c.user = SPAN("ann");
+    return replica_apply(member, &c);
+}
+
+static enum v2_code change_rule(const char *key, struct past_op op)
+{
+    op.key = span_of(key);
+    return apply((struct command){.kind = COMMAND_HISTORY, .history = op});
+}
+
+static enum v2_code keep(const char *key, uint64_t age_s, uint64_t bytes)
+{
+    return change_rule(key, (struct past_op){.verb = PAST_KEEP, .age_s = age_s, .bytes = bytes});
+}
+
+static struct command put_command(const char *key, const char *value, uint32_t flags)
+{
+    return (struct command){.kind = COMMAND_STORE,
+                            .op = {.verb = OP_PUT,
+                                   .flags = flags,
+                                   .ttl_s = 5,
+                                   .path = span_of(key),
+                                   .value = span_of(value)}};
+}
+
+static void put(const char *key, const char *value, uint32_t flags)
+{
+    ck_assert_int_eq(apply(put_command(key, value, flags)), V2_OK);
+}
+
+static void put_many(unsigned n)
+{
+    for (unsigned i = 0; i < n; i++) {
+        char key[32];
+        snprintf(key, sizeof key, "/a/%u", i);
+        put(key, "v", 0);
+    }
+}
+
+static void remove_tree(const char *key)
+{
+    const struct store_op op = {.verb = OP_DELETE, .flags = OP_RECURSIVE, .path = span_of(key)};
+    ck_assert_int_eq(apply((struct command){.kind = COMMAND_STORE, .op = op}), V2_OK);
+}
+
+static void expire_at(int64_t s)
+{
+    now_s = s;
+    apply((struct command){.kind = COMMAND_EXPIRE, .expire_max = 10});
+}
+
+static const struct past_rule *rule(void)
+{
+    return version_past(newest())->rules[0];
+}
+
+static const char *changes(const char *key, uint64_t before, uint64_t limit)
+{
+    buf_clear(&text);
+    render_past_changes(&text, newest(), span_of(key),
+                        &(struct render_past_scope){before, limit, SIZE_MAX, .users = true});
+    return buf_cstr(&text);
+}
+
+/* 0 if that time cannot be read. */
+static uint64_t index_at(int64_t s)
+{
+    const struct past_when when = {.kind = PAST_AT_TIME, .wall_ns = START_NS + s * NS_PER_S};
+    uint64_t index;
+    return past_resolve(newest(), SPAN("/a"), &when, &index, &text) == V2_OK ? index : 0;
+}
+
+static struct store_stats stats(void)
+{
+    struct store_stats s;
+    newest();
+    while (store_reclaim(member->state.store, 1000))
+        continue;
+    store_stats(member->state.store, &s);
+    return s;
+}
+
+START_TEST(rules_do_not_nest_and_are_limited)
+{
+    for (unsigned i = 0; i < PAST_RULES_MAX - 1; i++) {
+        char key[32];
+        snprintf(key, sizeof key, "/r/%u", i);
+        ck_assert_int_eq(keep(key, 0, 0), V2_OK);
+    }
+    ck_assert_int_eq(keep("/", 0, 0), V2_INVALID_FIELD);
+    ck_assert_int_eq(keep("/r/1/x", 0, 0), V2_INVALID_FIELD);
+    ck_assert_int_eq(keep("/r-", 0, 0), V2_OK);
+    ck_assert_int_eq(keep("/s", 0, 0), V2_INVALID_FIELD);
+    ck_assert_int_eq(keep("/r/0", 7, 0), V2_OK);
+    ck_assert(rule()->age_s == 7 && rule()->bytes == PAST_BYTES_DEFAULT);
+    ck_assert_int_eq(change_rule("/s", (struct past_op){.verb = PAST_OFF}), V2_NO_HISTORY);
+    ck_assert_uint_eq(version_index(newest()), PAST_RULES_MAX + 1);
+}
+END_TEST
+
+START_TEST(old_changes_go_by_stamps)
+{
+    keep("/a", 100, 0);
+    put("/a/k", "1", 0);
+    now_s = 50;
+    put("/a/k", "2", 0);
+    expire_at(99);
+    ck_assert(rule()->oldest == 1 && version_index(newest()) == 3);
+    expire_at((past_rules_next_trim(member->state.store) - START_NS) / NS_PER_S);
+    ck_assert(rule()->oldest == 2 && version_index(newest()) == 4);
+    expire_at(200);
+    ck_assert(rule()->used == 0 && past_rules_next_trim(member->state.store) == STORE_NEVER);
+    ck_assert(index_at(49) == 0 && index_at(50) == 5);
+}
+END_TEST
+
+START_TEST(a_change_larger_than_the_rule_only_advances_oldest)
+{
+    keep("/a", 0, 1000);
+    put_many(20);
+    ck_assert_uint_eq(rule()->n_changes, 7);
+    remove_tree("/a");
+    ck_assert(rule()->n_changes == 0 && rule()->oldest == 22);
+}
+END_TEST
+
+START_TEST(a_refresh_is_a_change_only_if_it_adds_a_ttl)
+{
+    keep("/a", 0, 0);
+    put("/a/k", "1", 0);
+    put("/a/k", "", OP_REFRESH | OP_HAS_TTL);
+    put("/a/k", "", OP_REFRESH | OP_HAS_TTL);
+    ck_assert_uint_eq(rule()->n_changes, 2);
+}
+END_TEST
+
+START_TEST(the_removal_of_a_parent_is_clipped)
+{
+    keep("/p/a", 0, 0);
+    keep("/p/b", 0, 0);
+    put("/p/a/d/k", "1", 0);
+    put("/p/a/other", "2", 0);
+    put("/p/b/_hidden", "3", 0);
+    remove_tree("/p");
+    ck_assert_str_eq(
+        changes("/p/a/d", UINT64_MAX, 1),
+        "[{\"action\":\"delete\","
+        "\"node\":{\"key\":\"/p/a/d\",\"dir\":true,\"modifiedIndex\":6,\"createdIndex\":3},"
+        "\"prevNode\":{\"key\":\"/p/a/d\",\"dir\":true,\"modifiedIndex\":3,\"createdIndex\":3},"
+        "\"time\":\"2027-01-15T08:00:00Z\",\"user\":\"ann\",\"txn\":6,\"count\":1}]");
+    ck_assert_str_eq(changes("/p/a/never", UINT64_MAX, 9), "[]");
+    ck_assert_str_eq(changes("/p/b", 6, 9), "[]");
+    const char *page = changes("/", UINT64_MAX, 1);
+    ck_assert(strstr(page, "\"/p/a\"") != NULL && strstr(page, "\"/p/b\"") != NULL);
+}
+END_TEST
+
+START_TEST(times_that_a_restore_jumps_cannot_be_read)
+{
+    keep("/a", 0, 0);
+    now_s = 10;
+    apply((struct command){.kind = COMMAND_RAISE, .raise_by = 100});
+    ck_assert_uint_eq(index_at(60), 0);
+    expire_at(50);
+    ck_assert(index_at(10) != 0 && index_at(11) == 0 && index_at(49) == 0 && index_at(60) == 102);
+}
+END_TEST
+
+START_TEST(a_large_rollback_goes_in_steps)
+{
+    put_many(TXN_OPS_MAX + 1);
+    keep("/a", 0, 0);
+    remove_tree("/a");
+    for (unsigned step = 0; step < 2; step++) {
+        struct rollback r;
+        rollback_plan(&r, newest(), SPAN("/a"), TXN_OPS_MAX + 2);
+        ck_assert(r.complete == (step == 1) && r.written == (step == 1 ? 1 : TXN_OPS_MAX + 1));
+        buf_clear(&text);
+        struct command c = {.kind = txn_pack(&text, &r.txn)};
+        c.txn = buf_as_span(&text);
+        ck_assert_int_eq(apply(c), V2_OK);
+        ck_assert_int_eq(apply(c), V2_TEST_FAILED);
+        rollback_fini(&r);
+    }
+    ck_assert_uint_eq(stats().files, TXN_OPS_MAX + 1);
+}
+END_TEST
+
+START_TEST(what_expired_with_a_parent_of_the_rule_is_not_revived)
+{
+    struct rollback r;
+    keep("/p/a", 0, 0);
+    put("/p", "", OP_DIR | OP_HAS_TTL);
+    put("/p/a/k", "1", 0);
+    expire_at(10);
+    rollback_plan(&r, newest(), SPAN("/p/a/k"), 3);
+    ck_assert(r.txn.then.n == 0 && r.left_alone == 1);
+    rollback_fini(&r);
+}
+END_TEST
+
+START_TEST(memory_returns_after_a_compaction)
+{
+    keep("/a", 0, 0);
+    const struct store_stats empty = stats();
+    put_many(20000);
+    remove_tree("/a");
+    const struct store_stats full = stats();
+    ck_assert_uint_gt(full.data_bytes, full.memory_bytes * 3 / 4);
+    change_rule("/a", (struct past_op){.verb = PAST_COMPACT, .before = 20002});
+    ck_assert_uint_eq(stats().data_bytes, empty.data_bytes);
+    ck_assert_uint_le(stats().memory_bytes, empty.memory_bytes + 1024);
+}
+END_TEST
+
+START_TEST(growth_counts_kept_values_but_no_heartbeats)
+{
+    const struct command write = put_command("/a/b/k", "1", 0);
+    const struct command heartbeat = put_command("/a/leader", "1", OP_HAS_TTL);
+    uint64_t expected = stats().data_bytes + state_machine_growth(&member->state, &write);
+    apply(write);
+    ck_assert_uint_eq(stats().data_bytes, expected);
+    ck_assert_uint_eq(state_machine_growth(&member->state, &write), 0);
+    keep("/a", 0, 0);
+    apply(heartbeat);
+    ck_assert_uint_gt(state_machine_growth(&member->state, &write), 0);
+    ck_assert_uint_eq(state_machine_growth(&member->state, &heartbeat), 0);
+}
+END_TEST
+
+/* Gives LINES a correct last line. If they load, everything in them must be readable. */
+static bool loads(struct span lines)
+{
+    struct load *l = load_new();
+    struct load_result loaded = {0};
+    struct buf out = {0};
+    bool ok = load_feed(l, lines, NULL) == 0;
+    load_seal(l, &out);
+    ok = ok && load_feed(l, buf_as_span(&out), NULL) == 0 && load_finish(l, &loaded, NULL) == 0;
+    if (ok) {
+        const struct version *v = store_pin(loaded.store, 0);
+        const struct past_rule *first = version_past(v)->rules[0];
+        store_check(loaded.store);
+        render_past_changes(
+            &out, v, SPAN("/"),
+            &(struct render_past_scope){.before = UINT64_MAX, .limit = 99, .bytes_max = SIZE_MAX});
+        for (uint64_t index = first->oldest; index <= version_index(v); index++) {
+            struct rollback r;
+            rollback_plan(&r, v, past_rule_key(first), index);
+            rollback_fini(&r);
+        }
+        store_unpin(loaded.store, 0);
+    }
+    load_result_fini(&loaded);
+    load_free(l);
+    buf_fini(&out);
+    return ok;
+}
+
+START_TEST(an_edited_snapshot_is_refused_or_harmless)
+{
+    keep("/a", 0, 0);
+    put("/a/dd/k", "1", OP_HAS_TTL);
+    put("/a/dd/k", "\xff", 0);
+    put("/a/e", "", OP_DIR);
+    remove_tree("/a");
+    apply((struct command){.kind = COMMAND_RAISE, .raise_by = 3});
+    replica_dump(member, &text);
+    char *end = strstr(buf_cstr(&text), "{\"end\"");
+    const struct span lines = span_make(text.ptr, (size_t)(end - text.ptr));
+    ck_assert(loads(lines));
+    for (char *at = strstr(text.ptr, "{\"rule\""); at < end; at++) {
+        char original = *at;
+        for (const char *edit = "/0159a"; *edit != '\0'; edit++) {
+            *at = *edit;
+            (void)loads(lines);
+        }
+        *at = original;
+    }
+    ck_assert(!loads(span_make(text.ptr, (size_t)(strstr(text.ptr, "{\"wrote\"") - text.ptr))));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("history");
+    TCase *all = tcase_create("history");
+    tcase_add_checked_fixture(all, setup, teardown);
+    tcase_add_test(all, rules_do_not_nest_and_are_limited);
+    tcase_add_test(all, old_changes_go_by_stamps);
+    tcase_add_test(all, a_change_larger_than_the_rule_only_advances_oldest);
+    tcase_add_test(all, a_refresh_is_a_change_only_if_it_adds_a_ttl);
+    tcase_add_test(all, the_removal_of_a_parent_is_clipped);
+    tcase_add_test(all, times_that_a_restore_jumps_cannot_be_read);
+    tcase_add_test(all, a_large_rollback_goes_in_steps);
+    tcase_add_test(all, what_expired_with_a_parent_of_the_rule_is_not_revived);
+    tcase_add_test(all, memory_returns_after_a_compaction);
+    tcase_add_test(all, growth_counts_kept_values_but_no_heartbeats);
+    tcase_add_test(all, an_edited_snapshot_is_refused_or_harmless);
+    suite_add_tcase(suite, all);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    bool passed = srunner_ntests_failed(runner) == 0;
+    srunner_free(runner);
+    return passed ? 0 : 1;
+}
