@@ -6,6 +6,8 @@
 released/COMMIT.tar.xz has a single member (`one`) and three (`m1` to `m3`), the flags they ran with, and what they answered.
 The cluster runs at the addresses that its members know, in a network of its own; skipped where none can be made.
 """
+import copy
+import datetime
 import glob
 import json
 import os
@@ -48,7 +50,7 @@ class Released(Member):
 
 
 def answers(top, name):
-    """The recorded ones, in the order of ROUTES; last an event of the past."""
+    """The recorded ones, in the order of ROUTES; the leases if that program had any; last an event of the past."""
     with open(os.path.join(top, name + ".answers"), encoding="utf-8") as f:
         text, at, found = f.read(), 0, []
     while at < len(text.rstrip()):
@@ -56,13 +58,25 @@ def answers(top, name):
         while at < len(text) and text[at].isspace():
             at += 1
         found.append(value)
-    assert len(found) == len(ROUTES) + 1, len(found)
+    assert len(found) == len(ROUTES) + 1 + ("leases" in found[-2]), len(found)
     return found
 
 
-def check_answers(member, expected, routes=ROUTES):
-    for route, answer in zip(routes, expected):
+def take_expirations(node):
+    """Removes them, and returns them in seconds."""
+    own = [datetime.datetime.fromisoformat(node.pop("expiration")[:19] + "+00:00").timestamp()] if "expiration" in node else []
+    return own + [at for child in node.get("nodes", []) for at in take_expirations(child)]
+
+
+def check_answers(member, expected):
+    for route, answer in zip(ROUTES + ["/v2/leases"], copy.deepcopy(expected[:-1])):
         got = member.timeless(route, "root:rootpw")
+        if route == "/v2/leases":
+            got[1]["leases"] = [{name: lease[name] for name in ("key", "createdIndex", "keys")} for lease in got[1]["leases"]]
+        elif "leases" in expected[-2] and "node" in answer:
+            # That program noted its time. Without a synchronized clock, the time since then does not count: all expire later.
+            now, then = take_expirations(got[1]["node"]), take_expirations(answer["node"])
+            assert len(now) == len(then) and all(abs((a - now[0]) - (b - then[0])) <= 1 for a, b in zip(now, then)), (now, then)
         if route == "/v2/members":
             got[1]["members"].sort(key=lambda m: m["id"])
             answer["members"].sort(key=lambda m: m["id"])
