@@ -262,7 +262,7 @@ START_TEST(format_2_for_what_needs_level_2)
         ck_assert_int_eq(command_decode(blob_span(b), &got, NULL) == 0, want[i].format == 1);
         b->data[1] = COMMAND_FORMAT;
         ck_assert_int_eq(command_decode(blob_span(b), &got, NULL), 0);
-        ck_assert_uint_eq(got.format, 2);
+        ck_assert_uint_eq(got.format, COMMAND_FORMAT);
         blob_unref(b);
     }
 }
