@@ -2,8 +2,8 @@
  * lose the length of the body, which would then run as a request.
  *
  * libmicrohttpd cuts the head into strings where it lies. If these follow each other with nothing
- * but line ends between them, it has neither skipped nor moved anything. Version 0.9 fails this
- * after a folded line or a NUL. */
+ * but line ends between them, it has neither skipped nor moved anything. Version 0.9 skips what
+ * follows a NUL, and loses a folded header: it appends the next lines to a copy of the name. */
 #include "base/ascii.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -47,6 +47,28 @@ static bool is_line_end(const char *from, const char *to, size_t max)
     return from == to;
 }
 
+/* Would the loss of a header whose name begins like this change what is written? */
+static bool is_vital(struct span name)
+{
+    struct span word = span_cut(&name, '-');
+
+    return span_eq_nocase(word, "Content") || span_eq_nocase(word, "Transfer") ||
+           span_eq_nocase(word, "If");
+}
+
+/* AT is the end of a line. Gives the end of the last line that continues it. */
+static const char *skip_folded(const char *at, const char *end)
+{
+    while (end - at > 2) {
+        const char *line = at + (at[1] == '\0' ? 2 : 1);
+
+        if (!isblank((unsigned char)*line))
+            break;
+        at = line + strnlen(line, (size_t)(end - line));
+    }
+    return at;
+}
+
 static bool is_read_whole(const struct conn *c, const struct httpd_head *head, const char *version)
 {
     const union MHD_ConnectionInfo *info =
@@ -56,17 +78,25 @@ static bool is_read_whole(const struct conn *c, const struct httpd_head *head, c
 
     if (info == NULL || (STOPS_AT_NUL && (uintptr_t)version != c->library.target_end + 1))
         return false;
+
+    const char *end = head->method.ptr + info->header_size;
+
     for (size_t i = 0; i < head->n_headers; i++) {
         const struct httpd_header *h = &head->headers[i];
 
-        if (!is_line_end(at, h->name.ptr, 2) || h->value.ptr <= h->name.ptr + h->name.len)
+        if (h->value.ptr <= h->name.ptr + h->name.len) { /* folded */
+            if (is_vital(h->name))
+                return false;
+            at = skip_folded(h->value.ptr + h->value.len, end);
+            continue;
+        }
+        if (!is_line_end(at, h->name.ptr, 2))
             return false;
         line_end_bytes = (size_t)(h->name.ptr - at);
         at = h->value.ptr + h->value.len;
     }
     /* Later versions reuse the last line ends for the body. */
-    return !STOPS_AT_NUL ||
-           is_line_end(at, head->method.ptr + info->header_size, line_end_bytes + 2);
+    return !STOPS_AT_NUL || is_line_end(at, end, line_end_bytes + 2);
 }
 
 /* Sets the length of the body. Gives 0, or the status that refuses the request. */

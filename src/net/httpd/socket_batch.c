@@ -6,8 +6,20 @@
 #include <errno.h>
 #include <sys/socket.h>
 
+static void make_alone(struct socket_call *c)
+{
+    int flags = c->flags | MSG_DONTWAIT | MSG_NOSIGNAL;
+
+    c->result =
+        c->sends ? send(c->fd, c->bytes, c->len, flags) : recv(c->fd, c->bytes, c->len, flags);
+    if (c->result < 0)
+        c->result = -errno;
+}
+
 #ifdef HAVE_LIBURING
 #include <liburing.h>
+
+#define FAILURES_MAX 16 /* of one batch; then the ring is given up */
 
 struct socket_batch {
     bool has_ring; /* else the calls are made one by one */
@@ -56,9 +68,24 @@ static unsigned read_results(struct io_uring *ring, struct socket_call *calls)
     return n;
 }
 
+/* Makes the calls that the kernel has not taken one by one, and all later ones. A call that it has
+ * taken must not be made twice: without a result, it counts as failed. */
+static void give_up_ring(struct socket_batch *b, struct socket_call *calls, unsigned n,
+                         unsigned taken)
+{
+    close_ring(b);
+    b->has_ring = false;
+    for (unsigned i = 0; i < n; i++) {
+        if (calls[i].len > 0 && taken > 0)
+            taken--;
+        else if (calls[i].len > 0)
+            make_alone(&calls[i]);
+    }
+}
+
 static void make_together(struct socket_batch *b, struct socket_call *calls, unsigned n)
 {
-    unsigned awaited = 0;
+    unsigned awaited = 0, taken = 0;
 
     for (unsigned i = 0; i < n; i++) {
         const struct socket_call *c = &calls[i];
@@ -72,13 +99,21 @@ static void make_together(struct socket_batch *b, struct socket_call *calls, uns
                          (unsigned)c->len, 0);
         entry->msg_flags = (unsigned)(c->flags | MSG_DONTWAIT | MSG_NOSIGNAL);
         entry->user_data = i;
+        calls[i].result = -EIO;
         awaited++;
     }
     /* More than once if a signal ends the wait, or memory is short. */
-    while (awaited > 0) {
-        (void)io_uring_submit_and_wait(&b->ring, awaited);
+    for (unsigned failures = 0; awaited > 0 && failures < FAILURES_MAX;) {
+        int rc = io_uring_submit_and_wait(&b->ring, awaited);
+
+        if (rc > 0)
+            taken += (unsigned)rc;
+        else
+            failures++;
         awaited -= read_results(&b->ring, calls);
     }
+    if (awaited > 0)
+        give_up_ring(b, calls, n, taken);
 }
 #else
 struct socket_batch {
@@ -121,16 +156,6 @@ void socket_batch_free(struct socket_batch *b)
     if (b != NULL)
         close_ring(b);
     mem_free(b);
-}
-
-static void make_alone(struct socket_call *c)
-{
-    int flags = c->flags | MSG_DONTWAIT | MSG_NOSIGNAL;
-
-    c->result =
-        c->sends ? send(c->fd, c->bytes, c->len, flags) : recv(c->fd, c->bytes, c->len, flags);
-    if (c->result < 0)
-        c->result = -errno;
 }
 
 void socket_batch_run(struct socket_batch *b, struct socket_call *calls, unsigned n)

@@ -21,6 +21,7 @@ struct planned {
     unsigned n;
     struct listen_address addresses[LISTEN_ADDRESSES];
     bool served[LISTEN_ADDRESSES]; /* by another one */
+    bool both[LISTEN_ADDRESSES];   /* for HTTP and HTTPS */
 };
 
 struct plan {
@@ -97,7 +98,7 @@ static bool meet(const struct listen_address *a, const struct listen_address *b)
 /* Would a socket for A's I-th address serve whoever connects to B's J-th one? */
 static bool serves(const struct planned *a, unsigned i, const struct planned *b, unsigned j)
 {
-    return !b->given && a->tls == b->tls &&
+    return !b->given && !b->both[j] && (a->tls == b->tls || a->both[i]) &&
            (a->use == b->use || (a->use == FOR_CLIENTS && b->use == FOR_METRICS)) &&
            (listen_is_wildcard(&a->addresses[i]) || same_host(&a->addresses[i], &b->addresses[j]));
 }
@@ -131,7 +132,10 @@ static void warn_of_peers(const char *reason)
 static int settle(const struct plan *p, struct planned *a, unsigned i, struct planned *b,
                   unsigned j, struct err *e)
 {
-    if (b->addresses[j].along || serves(a, i, b, j)) {
+    if (a->use == FOR_CLIENTS && b->use == FOR_CLIENTS && a->tls != b->tls &&
+        same_host(&a->addresses[i], &b->addresses[j])) {
+        a->both[i] = b->served[j] = true;
+    } else if (b->addresses[j].along || serves(a, i, b, j)) {
         b->served[j] = true;
     } else if (a->addresses[i].along || serves(b, j, a, i)) {
         a->served[i] = true;
@@ -173,23 +177,28 @@ static void add(struct listen_set *to, int fd, bool tls, bool given)
     to->fds[to->n++] = fd;
 }
 
-static int open_planned(const struct plan *p, struct planned *u, struct listen_set *to,
-                        struct err *e)
+/* Opens those addresses of U that are for BOTH schemes, or the others. */
+static int open_planned(const struct plan *p, const struct planned *u, bool both,
+                        struct listen_set *to, struct err *e)
 {
+    struct listen_address addresses[LISTEN_ADDRESSES];
     int fds[LISTEN_ADDRESSES];
     unsigned left = 0;
     for (unsigned i = 0; i < u->n; i++)
-        if (!u->served[i])
-            u->addresses[left++] = u->addresses[i];
+        if (!u->served[i] && u->both[i] == both)
+            addresses[left++] = u->addresses[i];
     if (u->given || left == 0)
         return 0;
-    int n = listen_open_at(&u->at, u->addresses, left, fds, e);
+    int n = listen_open_at(&u->at, addresses, left, fds, e);
     if (n == -EADDRINUSE && u->use == FOR_PEERS && !p->peers_wanted) {
         warn_of_peers(e->text);
         return 0;
     }
-    for (int i = 0; i < n; i++)
+    for (int i = 0; i < n; i++) {
         add(to, fds[i], u->tls, false);
+        if (both)
+            add(to, fds[i], !u->tls, false);
+    }
     return n < 0 ? n : 0;
 }
 
@@ -235,8 +244,11 @@ int listeners_open(struct listeners *l, const struct options *o, const struct ac
     struct listen_set *to[] = {
         [FOR_CLIENTS] = &l->clients, [FOR_PEERS] = &l->peers, [FOR_METRICS] = &l->metrics};
     int rv = make_plan(p, l, o, given, e);
-    for (unsigned i = 0; rv == 0 && i < p->n; i++)
-        rv = open_planned(p, &p->planned[i], to[p->planned[i].use], e);
+    for (unsigned i = 0; rv == 0 && i < p->n; i++) {
+        rv = open_planned(p, &p->planned[i], false, to[p->planned[i].use], e);
+        if (rv == 0)
+            rv = open_planned(p, &p->planned[i], true, to[p->planned[i].use], e);
+    }
     mem_free(p);
     if (rv != 0)
         listeners_close(l);
@@ -255,8 +267,10 @@ int listeners_check(const struct options *o, struct err *e)
 
 static void close_set(struct listen_set *s)
 {
-    while (s->n > 0)
-        close(s->fds[--s->n]);
+    for (unsigned i = 0; i < s->n; i++)
+        if (i == 0 || s->fds[i] != s->fds[i - 1])
+            close(s->fds[i]);
+    s->n = 0;
 }
 
 void listeners_close(struct listeners *l)

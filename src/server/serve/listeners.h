@@ -11,7 +11,7 @@
 
 struct listen_set {
     unsigned n;
-    int fds[LISTENERS_MAX];
+    int fds[LISTENERS_MAX]; /* one for both HTTP and HTTPS stands twice in a row */
     bool tls[LISTENERS_MAX];
     bool given[LISTENERS_MAX]; /* by the service manager, which keeps it open */
 };

@@ -7,14 +7,17 @@ it. As etcd 3.4 does, but for what doc/compat.md lists. $COPSE is the program. S
 import os
 import re
 import socket
+import ssl
 import subprocess
 import sys
 
 from lib.harness import run
-from lib.member import Member
+from lib.member import Member, Proxy
 
 HOST = b"Host: a\r\n"
 FORM = b"Content-Type: application/x-www-form-urlencoded\r\n"
+TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 
 
 def get(target, headers=HOST, method=b"GET", version=b"HTTP/1.1"):
@@ -28,12 +31,12 @@ def put(headers, body=b"", version=b"HTTP/1.1"):
 LAST = get(b"/version", HOST + b"Connection: close\r\n")
 
 
-def answers(server, data, half=False):
+def answers(server, data, half=False, tls=False):
     """All that comes until the end of the connection; a reset fails."""
-    with server.connect() as s:
+    with TLS.wrap_socket(server.connect()) if tls else server.connect() as s:
         s.sendall(data)
         if half:
-            s.shutdown(socket.SHUT_WR)
+            socket.socket.shutdown(s, socket.SHUT_WR)
         got = b""
         while part := s.recv(65536):
             got += part
@@ -150,6 +153,48 @@ def where_a_body_ends():
         assert b'"value":"x"' not in answers(s, get(b"/v2/keys/f", HOST + b"Connection: close\r\n"))
 
 
+def with_tls(server):
+    """SERVER speaks HTTP and HTTPS on its one address."""
+    server.flags += ["--auto-tls", "--listen-client-urls", server.url + "," + server.url.replace("http:", "https:")]
+    return server
+
+
+def http_and_https_on_one_address():
+    with with_tls(Member()) as s:
+        assert statuses(answers(s, put(b"Content-Length: 7\r\n", b"value=1") + LAST, tls=True)) == [201, 200]
+        assert s.get("/f") == "1"
+
+
+def a_body_never_runs_as_a_request():
+    inner = get(b"/v2/keys/kept", method=b"DELETE")
+    length = b"Content-Length: %d\r\n" % len(inner)
+    folded = [put(length.replace(b": ", b":\r\n "), inner), put(length.replace(b": ", b":\n\t"), inner),
+              put(b"Transfer-Encoding:\r\n chunked\r\n", b"%x\r\n%s\r\n0\r\n\r\n" % (len(inner), inner))]
+    broken = [put(head, inner) for head in (
+        b"\0" + length, b"X: a\r\n b\r\n\0" + length, length.replace(b"-", b"\0-"), length.replace(b":", b"\0:"),
+        b"Content-Length: 0\r\n" + length, length.replace(b": ", b": 0\0"))]
+    with with_tls(Member()) as s, Proxy(of=[s]) as proxy:
+        s.put("/kept")
+        s.put("/f")
+        for request in folded + broken:
+            for server, tls in (s, False), (s, True), (proxy, False):
+                for before in b"", get(b"/version"):
+                    index = s.index()
+                    got = statuses(answers(server, before + request + LAST, tls=tls))[bool(before):]
+                    if NEWER and request in folded:  # it reads them rightly, as etcd does
+                        assert got == [200, 200] and s.get("/kept") == "x", (request, got)
+                    else:
+                        assert got == [400] and s.index() == index, (request, got)
+
+
+def refused_waits_are_counted():
+    with Member("--max-watchers", "1") as s, s.connect() as first:
+        first.sendall(get(b"/v2/keys/w?wait=true"))
+        assert statuses(first.recv(4096)) == [200]
+        assert s.ask("GET", "/v2/keys/w?wait=true").status == 503
+        assert 'etcd_http_failed_total{code="503",method="GET"} 1\n' in s.ask("GET", "/metrics").text
+
+
 def expectations():
     with Member() as s:
         s.put("/f")
@@ -161,12 +206,15 @@ def expectations():
 
 
 def half_closed():
-    with Member() as s:
+    with with_tls(Member()) as s:
         s.put("/f")
         assert statuses(answers(s, get(b"/version"), half=True)) == [200]
         assert statuses(answers(s, put(b"Content-Length: 7\r\n", b"value=1"), half=True)) == [200]
         assert statuses(answers(s, put(b"Content-Length: 70\r\n", b"value=1"), half=True)) == []
-        assert len(statuses(answers(s, get(b"/v2/keys/w?wait=true"), half=True))) <= 1
+        ready = get(b"/v2/keys/f?wait=true&waitIndex=1") + get(b"/v2/watch?key=/f") + get(b"/v2/keys/w?wait=true")
+        for unusual, tls in (b"", False), (b"Not_plain: 1\r\n", False), (b"", True):
+            got = answers(s, put(unusual + b"Content-Length: 7\r\n", b"value=2") + ready + get(b"/version"), half=True, tls=tls)
+            assert statuses(got) == [200] * 5 and b'"value":"x"' in got and b'"action":"sync"' in got, got
 
 
 def answers_before_what_is_malformed():
@@ -200,7 +248,7 @@ def answers_before_what_is_malformed():
 
 
 TESTS = [targets, methods, hosts_and_headers, connections_that_end, where_a_body_ends, expectations, half_closed,
-         answers_before_what_is_malformed]
+         answers_before_what_is_malformed, http_and_https_on_one_address, a_body_never_runs_as_a_request, refused_waits_are_counted]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:]))

@@ -4,6 +4,7 @@
 #include "test_httpd.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -86,6 +87,29 @@ START_TEST(results_are_those_of_the_calls)
 }
 END_TEST
 
+/* The ring's descriptor becomes a socket, so that each io_uring_enter fails. */
+START_TEST(a_failing_ring_is_given_up)
+{
+    int ring_fd = dup(f.pairs[0][0]); /* the lowest free number */
+    char out = 'x', in[2];
+    struct socket_call calls[] = {{.fd = f.pairs[0][0], .sends = true, .bytes = &out, .len = 1},
+                                  {.fd = f.pairs[0][1], .bytes = in, .len = sizeof(in)}};
+
+    close(ring_fd);
+
+    struct socket_batch *batch = socket_batch_new();
+
+    if (fcntl(ring_fd, F_GETFD) >= 0) /* else the system has no io_uring */
+        ck_assert_int_eq(dup2(f.pairs[1][0], ring_fd), ring_fd);
+    for (unsigned round = 0; round < 2; round++) {
+        socket_batch_run(batch, calls, 2);
+        ck_assert_int_eq(calls[0].result, 1);
+        ck_assert_int_eq(calls[1].result, 1);
+    }
+    socket_batch_free(batch);
+}
+END_TEST
+
 TCase *socket_batch_case(const char *name, bool together)
 {
     TCase *t = tcase_create(name);
@@ -93,5 +117,7 @@ TCase *socket_batch_case(const char *name, bool together)
     tcase_add_checked_fixture(t, together ? setup_together : setup_alone, teardown);
     tcase_add_test(t, bytes_reach_their_sockets);
     tcase_add_test(t, results_are_those_of_the_calls);
+    if (together)
+        tcase_add_test(t, a_failing_ring_is_given_up);
     return t;
 }
