@@ -8,6 +8,7 @@ What needs a real etcd is skipped without one.
 import contextlib
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -75,7 +76,7 @@ class FakeMember:
             threading.Thread(target=self.work, args=(connection,), daemon=True).start()
 
     def work(self, connection):
-        with connection:
+        with connection, contextlib.suppress(ConnectionError):
             request = b""
             while b"\r\n\r\n" not in request:
                 more = connection.recv(65536)
@@ -175,6 +176,32 @@ def test_a_write_has_its_own_connection():
         assert p.ask("GET", "/v2/keys/q") == (200, b"ok")
         assert p.ask("POST", "/v2/keys/q", "value=1")[0] == 502
         assert len([x for x in fake.got if x.startswith(b"POST")]) == 1, fake.got
+
+
+def test_a_token_is_asked_for_once():
+    with fronted(lambda *_: None) as (p, _):
+        assert "the write may have been done" in p.ask("GET", "/new").text
+
+
+def test_an_event_source_can_reconnect():
+    """It gives up after any status but 200. First the member fails, then none is left."""
+    with fronted(lambda *_: None) as (p, _):
+        for _ in range(2):
+            got = p.ask("GET", "/v2/watch?tree=/", headers={"Accept": "text/event-stream"})
+            assert (got.status, got.headers["Content-Type"], got.text[:12]) == (200, "text/event-stream", ": httpproxy:"), got
+        assert p.ask("GET", "/v2/watch?tree=/").status in (502, 503)
+
+
+def test_a_body_is_never_a_request():
+    body = b"DELETE /v2/keys/a HTTP/1.1\r\nHost: x\r\n\r\n"
+    with fronted(lambda *_: None) as (p, fake):
+        for framing in (b"Content-Length:\r\n %d" % len(body), b"Transfer-Encoding:\r\n chunked", b"Content-Length\0: %d" % len(body),
+                        b"Content-Length: 0\r\nContent-Length: %d" % len(body)):
+            for before in 0, 1:
+                got = raw(p, before * b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n" +
+                          b"PUT /v2/keys/a HTTP/1.1\r\nHost: x\r\n%s\r\n\r\n%s" % (framing, body))
+                assert re.findall(rb"HTTP/1.1 (\d+)", got) == before * [b"200"] + [b"400"], (framing, got)
+        assert not fake.got, fake.got
 
 
 def test_few_descriptors():
@@ -294,6 +321,44 @@ def test_many_streams():
             assert read_to(s, b"0\r\n\r\n") == b"0\r\n\r\n"
             s.close()
         g.start(m)
+
+
+CHUNKED = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
+
+
+def chunk(data):
+    return b"%x\r\n%s\r\n" % (len(data), data)
+
+
+def test_lines_that_come_in_pieces():
+    """Lines below and above the size of the buffer. Each short one is one chunk."""
+    short = b"s" * 999 + b"\n"
+    body = 100 * short + b"l" * 200000 + b"\n"
+
+    def in_pieces(connection, _):
+        connection.sendall(CHUNKED)
+        for at in range(0, len(body), 8192):
+            connection.sendall(chunk(body[at:at + 8192]))
+            p.ask("GET", "/livez")  # the proxy has had a turn
+        connection.sendall(chunk(b""))
+    with fronted(in_pieces) as (p, _):
+        for path in "/v2/watch?tree=/", "/v2/keys/a?wait=true":
+            assert p.ask("GET", path) == (200, body), path
+        with open_stream(p, "/v2/keys/a?wait=true&stream=true") as s:
+            assert 100 * chunk(short) in read_to(s, b"\r\n0\r\n\r\n").lower()
+
+
+def test_half_a_response_does_not_look_whole():
+    for path, response in (("/v2/watch?tree=/", CHUNKED + chunk(b"{}\n{")), ("/v2/backup", CHUNKED + chunk(b"{}\n")),
+                           ("/v2/watch?tree=/", b"HTTP/1.1 400 Bad Request\r\nContent-Length: 9\r\n\r\n{}\n")):
+        with fronted(lambda connection, _, r=response: connection.sendall(r)) as (p, _):
+            assert p.try_ask("GET", path).status == 0, response
+
+
+def test_a_ready_event_for_a_client_that_sends_no_more():
+    with Member() as m, Proxy(of=[m]) as p:
+        got = raw(p, b"GET /v2/keys/a?wait=true&waitIndex=%d HTTP/1.1\r\nHost: x\r\n\r\n" % m.put("/a", "ready"))
+        assert b'"value":"ready"' in got, got
 
 
 def test_a_client_that_leaves():
@@ -433,6 +498,10 @@ def test_readonly():
         p.has("/a", "1")
         for method in "PUT", "POST", "DELETE", "HEAD", "OPTIONS":
             assert p.ask(method, "/v2/keys/a") == (501, b""), method
+        index = p.index()
+        for target in "/new", "/new?size=3", "/%6eew", "http://x/new":
+            assert p.ask("GET", target) == (501, b""), target
+        assert p.index() == index
 
 
 def test_pages_of_its_own():
