@@ -36,6 +36,9 @@ static void print_snapshot(const char *path, const struct load_result *r, uint64
            " bytes: sound\n",
            path, r->head.raft_index, r->head.raft_term, r->head.index, r->head.cluster_id,
            r->head.n_members, r->sums.files, r->sums.dirs, r->sums.events, bytes);
+    if (r->sums.rules > 0)
+        printf("history in it: %" PRIu64 " rules, %" PRIu64 " changes\n", r->sums.rules,
+               r->sums.changes);
 }
 
 static void on_progress(const void *ctx, uint64_t done, uint64_t all)
