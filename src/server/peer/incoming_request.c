@@ -49,7 +49,8 @@ static void refuse(struct incoming_request *v, int status, const char *fmt, ...)
     va_end(args);
     address_of(v, from, sizeof(from));
     log_seldom(LOG_WARN, "peer.stranger", LOG_S("address", from), LOG_U("status", status),
-               LOG_S("reason", reason));
+               LOG_S("reason", reason),
+               LOG_S("do", "check the flags and the data directory of the server at that address"));
     incoming_request_reply(v, status, reason);
 }
 

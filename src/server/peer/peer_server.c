@@ -29,7 +29,8 @@ static void on_refused(void *server)
     struct httpd_stats stats;
 
     httpd_stats(g->httpd, &stats);
-    log_seldom(LOG_WARN, "peer.crowded", LOG_U("connections", stats.connections));
+    log_seldom(LOG_WARN, "peer.crowded", LOG_U("connections", stats.connections),
+               LOG_S("do", "let only members and proxies reach the peer URLs"));
 }
 
 static void on_mail(struct httpd_worker *w, struct mail *first)

@@ -3,8 +3,9 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 
-/* From here on the member has to wait. The last piece of libcurl fills up to 64 KiB. */
-#define FULL_BYTES (65536 - CURL_MAX_WRITE_SIZE)
+/* These decide the memory of a client: CLIENT_BYTES in proxy.c. */
+#define FULL_BYTES 16384 /* from here on the member has to wait */
+#define READ_BYTES 8192L /* at a time */
 
 /* ---- from the member ---- */
 
@@ -69,6 +70,7 @@ void answer_init(struct answer *a, struct httpd_conn *conn, struct call *call,
 {
     answer_fini(a);
     *a = (struct answer){.conn = conn, .call = call, .request = request};
+    curl_easy_setopt(call->easy, CURLOPT_BUFFERSIZE, READ_BYTES);
     curl_easy_setopt(call->easy, CURLOPT_HEADERFUNCTION, on_header);
     curl_easy_setopt(call->easy, CURLOPT_HEADERDATA, a);
     curl_easy_setopt(call->easy, CURLOPT_WRITEFUNCTION, on_body);

@@ -6,6 +6,8 @@
 #include "server/proxy/proxy_priv.h"
 
 #define WATCH_LINGER_S 1 /* enough for an event that is ready */
+#define USUAL_HEAD_BYTES 2048 /* a longer head counts as a body does */
+#define HEAD_COPIES      4    /* here, in httpd and in libcurl */
 
 static struct exchange *of(struct httpd_conn *conn)
 {
@@ -19,6 +21,19 @@ static struct proxy *proxy_of(const struct exchange *x)
 
 /* ---- the request ---- */
 
+/* False: there is no memory for the request. */
+static bool reserve(struct exchange *x, size_t bytes)
+{
+    struct proxy *p = proxy_of(x);
+
+    x->crowded_out = x->crowded_out || p->bodies + bytes > p->conf.bodies_bytes;
+    if (x->crowded_out)
+        return false;
+    p->bodies += bytes;
+    x->reserved_bytes += bytes;
+    return true;
+}
+
 void exchange_on_head(struct httpd_conn *c, const struct httpd_head *head)
 {
     struct exchange *x = of(c);
@@ -27,6 +42,8 @@ void exchange_on_head(struct httpd_conn *c, const struct httpd_head *head)
     request_head_copy(&x->head, head, httpd_client_address(c));
     if (head->body_bytes > LIMIT_DRAIN_BYTES)
         page_message(x, 413, "httpproxy: request body too large");
+    else if (head->bytes > USUAL_HEAD_BYTES && !reserve(x, HEAD_COPIES * head->bytes))
+        page_message(x, 503, "httpproxy: too many requests");
 }
 
 /* One byte more than a form may have is kept, and sent on: the member refuses it in its own words.
@@ -34,7 +51,6 @@ void exchange_on_head(struct httpd_conn *c, const struct httpd_head *head)
 void exchange_on_body(struct httpd_conn *c, struct span bytes)
 {
     struct exchange *x = of(c);
-    struct proxy *p = proxy_of(x);
     size_t room = LIMIT_FORM_BYTES + 1 - x->body.len;
 
     if (c->body_bytes > LIMIT_DRAIN_BYTES) {
@@ -43,12 +59,8 @@ void exchange_on_body(struct httpd_conn *c, struct span bytes)
     }
     if (bytes.len > room)
         bytes.len = room;
-    if (x->crowded_out || p->bodies + bytes.len > p->conf.bodies_bytes) {
-        x->crowded_out = true;
-        return;
-    }
-    p->bodies += bytes.len;
-    buf_span(&x->body, bytes);
+    if (reserve(x, bytes.len))
+        buf_span(&x->body, bytes);
 }
 
 /* ---- the call ---- */
@@ -84,7 +96,7 @@ static void on_call_end(struct call *call)
     bool again = x->head.is_read || call_was_not_sent(call->result);
 
     log_seldom(LOG_WARN, "proxy.no_answer", LOG_S("url", at->url),
-               LOG_S("reason", call_error(call)));
+               LOG_S("reason", call_error(call)), LOG_S("do", "check that member: copse status"));
     proxy_of(x)->failures++;
     at->back_s = x->conn.worker->now_s + ENDPOINT_LEFT_OUT_S;
     call_fini(call);
@@ -126,7 +138,7 @@ void exchange_on_done(struct httpd_conn *c)
     call_fini(&x->call);
     c->worker->awaited -= x->endpoints != NULL;
     endpoints_unref(x->endpoints);
-    proxy_of(x)->bodies -= x->body.len;
+    proxy_of(x)->bodies -= x->reserved_bytes;
     request_head_fini(&x->head);
     buf_fini(&x->body);
     answer_fini(&x->answer);

@@ -11,6 +11,7 @@ struct exchange {
     /* The request. */
     struct request_head head;
     struct buf body;
+    size_t reserved_bytes;
     bool crowded_out;   /* there was no room for it */
     uint64_t hung_up_s; /* when the client sent its end; 0: not yet */
 

@@ -3,6 +3,8 @@
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/memory_budget.h"
+#include "base/num.h"
 #include "base/proto/limits.h"
 #include "server/proxy/exchange.h"
 #include "server/proxy/proxy_priv.h"
@@ -10,6 +12,10 @@
 #include <errno.h>
 
 #define DRAIN_MS 700 /* for what is under way when the proxy stops */
+
+/* The memory of a client with all buffers full, and what TLS adds on one side. */
+#define CLIENT_BYTES (64 * 1024U)
+#define TLS_BYTES    (56 * 1024U)
 
 static void on_asked(void *ctx)
 {
@@ -68,7 +74,8 @@ static const char crowded_response[] =
 static void on_refused(void *ctx)
 {
     (void)ctx;
-    log_seldom(LOG_WARN, "proxy.crowded", LOG_S("effect", "new connections get 503"));
+    log_seldom(LOG_WARN, "proxy.crowded", LOG_S("effect", "new connections get 503"),
+               LOG_S("do", "raise --max-connections, --max-memory or the limit of open files"));
 }
 
 static const struct httpd_service service = {
@@ -86,14 +93,22 @@ static const struct httpd_service service = {
     .on_refused = on_refused,
 };
 
+static bool expects_tls(const struct peer_trust *t)
+{
+    return t->tls != NULL || t->anybody || (t->ca_file != NULL && t->ca_file[0] != '\0');
+}
+
 /* Each client may need a connection to a member. */
 static unsigned clients_max(const struct proxy_conf *conf)
 {
     unsigned files = descriptors_max(0);
     unsigned fit =
         files > 2 * DESCRIPTORS_NOT_CLIENTS ? (files - DESCRIPTORS_NOT_CLIENTS) / 2 : files / 4;
+    uint64_t spare_bytes = num_excess(memory_spare(conf->memory_bytes, 0), conf->bodies_bytes);
+    uint64_t each_bytes = CLIENT_BYTES + (conf->tls != NULL ? TLS_BYTES : 0) +
+                          (expects_tls(&conf->to_clients) ? TLS_BYTES : 0);
 
-    return fit < conf->connections_max ? fit : conf->connections_max;
+    return (unsigned)num_min(num_min(fit, conf->connections_max), spare_bytes / each_bytes);
 }
 
 static int prepare(struct proxy *p, struct err *e)

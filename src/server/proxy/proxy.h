@@ -32,7 +32,8 @@ struct proxy_conf {
     unsigned n_metrics;
     struct tls *tls;
     unsigned connections_max, head_bytes, idle_timeout_s;
-    size_t bodies_bytes;
+    uint64_t memory_bytes;                       /* for the whole process */
+    size_t bodies_bytes;                         /* of that, for bodies of requests */
     void (*metrics)(void *ctx, struct buf *out); /* adds what the process has to say */
     void *metrics_ctx;
 };

@@ -57,8 +57,8 @@ static void warn_of_options(const struct options *o)
 }
 
 int proxy_start_from(struct proxy **out, const struct options *o, const struct activated *given,
-                     const struct buf *peer_urls, size_t bodies_bytes, struct secure *secure,
-                     struct listeners *sockets, struct err *e)
+                     const struct buf *peer_urls, size_t bodies_bytes, uint64_t memory_bytes,
+                     struct secure *secure, struct listeners *sockets, struct err *e)
 {
     struct options view = *o;
     view.listen_peer.n = 0;
@@ -89,6 +89,7 @@ int proxy_start_from(struct proxy **out, const struct options *o, const struct a
                               .head_bytes = o->head_bytes,
                               .idle_timeout_s = o->idle_timeout_s,
                               .bodies_bytes = bodies_bytes,
+                              .memory_bytes = memory_bytes,
                               .metrics = metrics_add_process,
                               .metrics_ctx = secure};
     rv = proxy_start(out, &conf, e);

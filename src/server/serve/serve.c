@@ -146,7 +146,7 @@ static int start_engine(struct server *s, struct err *e)
 static int start_proxy(struct server *s, const struct buf *peer_urls, struct err *e)
 {
     int rv = proxy_start_from(&s->proxy, &s->options, &s->activated, peer_urls, bodies_bytes(s),
-                              &s->secure, &s->listeners, e);
+                              s->resources.memory.limit_bytes, &s->secure, &s->listeners, e);
     if (rv == 0) {
         discover_end(&s->options);
         early_end(&s->early);

@@ -204,6 +204,18 @@ def test_a_body_is_never_a_request():
         assert not fake.got, fake.got
 
 
+def test_little_memory():
+    """Clients beyond --max-memory get 503, until others leave."""
+    with Member() as m, Proxy("--max-memory", "64M", of=[m]) as p:
+        for path, most in ("/v2/keys/a?wait=true", 512), ("/v2/keys/a?wait=true&" + 15000 * "x", 280):
+            with contextlib.ExitStack() as clients, contextlib.suppress(ConnectionError):
+                admitted = 0
+                while admitted <= most and clients.enter_context(open_stream(p, path)).recv(12) == b"HTTP/1.1 200":
+                    admitted += 1
+            assert 100 < admitted <= most, admitted
+            wait_for(lambda: m.watchers() == 0 and p.is_healthy(), "the proxy stays full")
+
+
 def test_few_descriptors():
     """Whoever is let in finds a member."""
     with Cluster(1) as g:
