@@ -13,12 +13,13 @@ git -C "$1" archive "$3" src | tar -x -C "$2"
 BUILD = """set -e
 cd "$1"
 libraries='libmicrohttpd raft jansson libcurl gnutls yaml-0.1 libxcrypt'
-${CC:-cc} -std=gnu11 -pthread -O0 -w -include "$2/config.h" -I. -Isrc $(pkg-config --cflags $libraries) \\
+! pkg-config liburing || libraries="$libraries liburing"
+${CC:-cc} -std=gnu11 -pthread -O0 -w -include "$2/config.h" -I. -Isrc -DUI_DIR='"src/ui/"' $(pkg-config --cflags $libraries) \\
     unit*.c -o new $(pkg-config --libs $libraries) -lm
 mv new src/copse
 """
 # What a source file has for itself: the last word of such a line, in front of what it is.
-OWN_NAME = re.compile(r"^(?:CP_\w+ )?(?:static|struct|enum|const|#define)\b[^\n=;({]*?\b(\w+)(?: ?[=;({\[]| \d+$|$)", re.M)
+OWN_NAME = re.compile(r"^(?:CP_\w+(?:\(.*?\))? )?(?:static|struct|enum|const|#define)\b[^\n=;({]*?\b(\w+)(?: ?[=;({\[]| \d+$|$)", re.M)
 
 
 def join_sources(top):
@@ -32,9 +33,10 @@ def join_sources(top):
             own = set(OWN_NAME.findall(text))
             if "/tcp.h>" in text:
                 own.add("tcp.h")  # there are two, which exclude each other
-            unit = next((u for u in units if u[0] == folder and not u[1] & own), None)
+            group = path if path.endswith("/lease_list.c") else folder  # its struct place is also in a header
+            unit = next((u for u in units if u[0] == group and not u[1] & own), None)
             if unit is None:
-                unit = folder, set(), []
+                unit = group, set(), []
                 units.append(unit)
             unit[1].update(own)
             unit[2].append(path)

@@ -15,3 +15,6 @@ PLAIN_TESTS += %D%/options.py
 SINGLE_THREADED_TESTS += %D%/discovery.py %D%/frozen.py %D%/links %D%/lock.py %D%/old_members.py %D%/replay.py %D%/resume.py %D%/terminal.py %D%/writes.py
 REDUCED_TESTS += %D%/replay.py
 EXTRA_DIST += %D%/ctl.jsonl %D%/deviations.json
+# programs that lock and exec-watch run
+dist_check_SCRIPTS += %D%/programs.py
+SINGLE_THREADED_TESTS += %D%/programs.py
