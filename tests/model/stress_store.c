@@ -1,10 +1,12 @@
 /* One writer and two readers, for the thread and address sanitizers: the writer sets, deletes and
  * removes subtrees in batches and publishes; the readers pin, walk the whole version and compare
  * its checksum with the one that the writer has put into the version itself. One reader keeps its
- * pins long and walks each several times.
+ * pins long and walks each several times. Both also check the oldest state of the kept history.
  *
  *   BATCHES=n   so many batches */
 #include "base/num.h"
+#include "data/store/past_rules.h"
+#include "data/store/past_tree.h"
 #include "data/store/read.h"
 #include "data/store/store_priv.h"
 
@@ -89,6 +91,18 @@ static uint64_t checksum(const struct node *root, uint64_t *found)
     return h;
 }
 
+static void check_oldest(const struct version *v)
+{
+    struct past_tree *past = past_tree_new(v, SPAN("/"), version_past(v)->rules[0]->oldest);
+    const struct node *root;
+    size_t missing;
+    uint64_t found = 0;
+    CP_ASSERT(past_tree_find(past, SPAN("/"), &root, &missing) == V2_OK);
+    uint64_t sum = checksum(root, &found);
+    CP_ASSERT(sum == found);
+    past_tree_free(past);
+}
+
 static void *read_loop(void *arg)
 {
     struct reader *r = arg;
@@ -102,6 +116,7 @@ static void *read_loop(void *arg)
             CP_ASSERT(sum == found);
             atomic_fetch_add(&st->walks, 1);
         }
+        check_oldest(v);
         if (kept >= 0)
             store_pin_release(st->store, kept);
         else
@@ -153,6 +168,7 @@ static void seal(struct stress *st)
         .verb = OP_PUT, .path = SPAN(SUM_KEY), .value = span_make(text, (size_t)len)};
     struct store_result r;
     CP_ASSERT(store_apply(st->store, &op, 0, &r) == V2_OK);
+    past_keep_end(st->store);
     store_publish(st->store);
     store_reclaim(st->store, (unsigned)draw(st, 200));
 }
@@ -160,6 +176,7 @@ static void seal(struct stress *st)
 static void write_batches(struct stress *st, uint64_t batches)
 {
     for (uint64_t b = 0; b < batches; b++) {
+        past_keep_begin(st->store, &(struct past_entry){0});
         for (uint64_t n = 1 + draw(st, 60); n > 0; n--)
             change(st);
         struct store_result r;
@@ -176,6 +193,10 @@ int main(void)
     const char *many = getenv("BATCHES");
     struct stress st = {.store = store_new()};
     seal(&st);
+    store_burn(st.store);
+    past_rules_apply(st.store,
+                     &(struct past_op){.verb = PAST_KEEP, .key = SPAN("/"), .bytes = 60000}, 0);
+    store_publish(st.store);
     struct reader reader[2] = {{&st, 0, false}, {&st, 1, true}};
     pthread_t thread[2];
     for (int i = 0; i < 2; i++)

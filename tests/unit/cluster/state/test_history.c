@@ -174,6 +174,16 @@ START_TEST(a_refresh_is_a_change_only_if_it_adds_a_ttl)
 }
 END_TEST
 
+START_TEST(a_refresh_that_loses_a_lease_is_a_change)
+{
+    keep("/a", 0, 0);
+    apply((struct command){.kind = COMMAND_LEASE,
+                           .lease = {.verb = LEASE_CREATE, .ttl_s = 5, .key = SPAN("/a/lock")}});
+    put("/a/lock", "", OP_REFRESH);
+    ck_assert_uint_eq(rule()->n_changes, 2);
+}
+END_TEST
+
 START_TEST(the_removal_of_a_parent_is_clipped)
 {
     keep("/p/a", 0, 0);
@@ -330,6 +340,7 @@ int main(void)
     tcase_add_test(all, old_changes_go_by_stamps);
     tcase_add_test(all, a_change_larger_than_the_rule_only_advances_oldest);
     tcase_add_test(all, a_refresh_is_a_change_only_if_it_adds_a_ttl);
+    tcase_add_test(all, a_refresh_that_loses_a_lease_is_a_change);
     tcase_add_test(all, the_removal_of_a_parent_is_clipped);
     tcase_add_test(all, times_that_a_restore_jumps_cannot_be_read);
     tcase_add_test(all, a_large_rollback_goes_in_steps);
