@@ -14,8 +14,6 @@ struct proposal {
     struct mail mail;
     void *owner;          /* the caller's own */
     struct blob *command; /* takes; encoded, address and stamp are filled in by the engine */
-    int kind;             /* enum command_kind: the caller's own */
-    unsigned shape;       /* of the answer: the caller's own */
     /* May be NULL. Engine thread: what stands against it now, or NULL. It is asked again for a
      * while before the command is refused with that. */
     const char *(*objection)(const struct proposal *p);
@@ -36,8 +34,6 @@ struct proposal {
         struct blob *info; /* of ADD, done: encoded COMMAND_MEMBER; gives one reference */
     } member;
     struct {
-        int verb; /* enum account_verb, and whose: the caller's */
-        struct buf name;
         int code;        /* V2_OK: enum account_code */
         struct buf what; /* of a refusal: which role or pattern; owned by the proposal */
         const struct accounts *after; /* V2_OK: as they are now; gives one reference */
