@@ -107,6 +107,7 @@ static int one_exchange(struct client *c, const struct endpoint *to, const char 
         .content_type = r->content_type,
         .changes = is_change(r),
         .lines = r->lines,
+        .wants_etag = r->wants_etag,
         .user = c->user,
         .password = c->password,
         .has_deadline = c->has_deadline,
@@ -258,6 +259,20 @@ static int refuse_long_url(const struct http_reply *reply, struct fail *f)
     return ERR_NET;
 }
 
+/* A page of a proxy in front of the server. Callers take 404 for a route that is missing. */
+static int refuse_page(const struct http_reply *reply, struct fail *f)
+{
+    if (reply->status / 100 != 4 || reply->status == 404 ||
+        !span_starts(buf_as_span(&reply->body), SPAN("<")))
+        return 0;
+    buf_printf(&f->text, "client: a proxy or web server refused the request with status %d%s",
+               reply->status,
+               reply->status == 413 ? ": it is too large. In nginx, raise client_max_body_size"
+                                    : "");
+    f->final = true;
+    return ERR_NET;
+}
+
 static void add_failure(struct fail *all, size_t i, const struct fail *one)
 {
     buf_printf(&all->text, "; error #%zu: ", i);
@@ -297,7 +312,8 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
             fail_fini(&all);
             fail_fini(&one);
             show_warning(&out->warning);
-            return refuse_long_url(out, f);
+            rc = refuse_long_url(out, f);
+            return rc != 0 ? rc : refuse_page(out, f);
         }
 
         bool uncertain = is_change(r) && one.sent, last = i + 1 == c->endpoints.count;

@@ -33,7 +33,7 @@ struct client_request {
     bool bare_failure;        /* a failure is told without saying that the cluster is unavailable */
     bool wait;  /* the answer may take for ever: no time limit while the server lives. Cut after its
                    head was there, it fails with BEGUN: who waits knows best from where to go on */
-    bool lines; /* see http_call */
+    bool lines, wants_etag; /* see http_call */
 };
 
 /* Starts the time limit of a command: from now on requests fail TIMEOUT_NS later. */

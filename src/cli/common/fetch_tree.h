@@ -4,6 +4,7 @@
 #include "cli/common/client.h"
 #include "cli/common/session.h"
 #include "cli/tree/listing.h"
+#include "cli/tree/text_store.h"
 
 /* Opens the session for commands that may take long: no time limit but that for connecting. */
 enum exit_status fetch_tree_open(struct session *s) CP_MUST_CHECK;
@@ -11,3 +12,31 @@ enum exit_status fetch_tree_open(struct session *s) CP_MUST_CHECK;
  * API, if the server gave one. NODES reads from REPLY; finish both in any case, NODES first. */
 int fetch_tree(struct client *c, struct span dir, struct http_reply *reply, struct listing *nodes,
                struct fail *f) CP_MUST_CHECK;
+
+/* The same as of `at`, an index or an RFC 3339 time; NULL is now. REPLY->at gets the index. */
+int fetch_tree_at(struct client *c, struct span dir, const char *at, struct http_reply *reply,
+                  struct listing *nodes, struct fail *f) CP_MUST_CHECK;
+/* Reads the exact bytes of a listed value into REPLY->body. Returns -EAGAIN if the key has changed
+ * since the listing, and -ENOTSUP if the server cannot send them. F is set for every error. */
+int fetch_tree_value(struct client *c, const struct listing_node *node, const char *at,
+                     struct http_reply *reply, struct fail *f) CP_MUST_CHECK;
+
+/* A value, or a directory with all that is below it, at one index. */
+struct fetched_tree {
+    struct listing_node *nodes; /* in the order of key_path_order, the key itself first */
+    size_t count;
+    uint64_t index;        /* of the last change at or below the key; or the one that `at` means */
+    uint64_t server_index; /* X-Etcd-Index */
+    struct text_store texts;
+};
+
+/* Reads `key` with hidden names and exact values; only a node with `damaged_key` is not exact.
+ * Refuses etcd and servers that are too old. Errors are as for fetch_tree. `out` is zeroed or was
+ * used before; call fetched_tree_fini in any case. */
+int fetch_tree_exact(struct client *c, struct span key, const char *at, struct fetched_tree *out,
+                     struct fail *f) CP_MUST_CHECK;
+void fetched_tree_fini(struct fetched_tree *tree);
+
+/* Sets the empty `out` to the key that the server makes of `word`. Only the root ends with a slash.
+ */
+void fetch_tree_clean_key(const char *word, struct buf *out);

@@ -82,6 +82,7 @@ static size_t take_header(char *bytes, size_t size, size_t n, void *ctx)
     if (!take_field(line, "X-Etcd-Index", &h->reply->etcd_index) &&
         !take_field(line, "X-Etcd-Cluster-Id", &h->reply->cluster_id) &&
         !take_field(line, "ETag", &h->reply->etag) &&
+        !take_field(line, "X-Copse-At", &h->reply->at) &&
         !take_field(line, "Location", &h->reply->location))
         take_field(line, "Warning", &h->reply->warning);
     if (line.len <= 2 && status >= 200)
@@ -116,6 +117,8 @@ struct http *http_new(const struct http_tls *tls)
     h->easy = curl_easy_init();
     h->multi = http_multi_new();
     CP_ASSERT(h->easy != NULL);
+    /* Each write opens a new connection. A fleet of clients must not keep them all. */
+    curl_multi_setopt(h->multi, CURLMOPT_MAXCONNECTS, 1L);
     return h;
 }
 
@@ -135,6 +138,7 @@ void http_reply_fini(struct http_reply *r)
     buf_fini(&r->cluster_id);
     buf_fini(&r->etcd_index);
     buf_fini(&r->etag);
+    buf_fini(&r->at);
     buf_fini(&r->location);
     buf_fini(&r->warning);
     *r = (struct http_reply){0};
@@ -217,6 +221,7 @@ static void set_up(struct http *h, const struct http_call *call)
     curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, (long)KEEPALIVE_S);
     curl_easy_setopt(e, CURLOPT_CONNECTTIMEOUT, DIAL_S);
     curl_easy_setopt(e, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* a server may come back elsewhere */
+    curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);        /* no waiting for a slow name lookup */
     curl_easy_setopt(e, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(e, CURLOPT_CUSTOMREQUEST, call->method);
     curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, take_body);
@@ -352,6 +357,8 @@ void http_begin(struct http *h, const struct http_call *call, struct http_reply 
         h->headers = curl_slist_append(h->headers, type);
     h->headers = curl_slist_append(h->headers, "Expect:");
     h->headers = curl_slist_append(h->headers, "Accept:");
+    if (call->wants_etag)
+        h->headers = curl_slist_append(h->headers, "If-None-Match: \"18446744073709551615\"");
     h->reply = out;
     h->headers_done = h->sends = h->heard = false;
     h->check_ns = clock_mono_ns(&clock_system) + call->patience_ns;

@@ -25,6 +25,7 @@ struct http_call {
     const char *content_type; /* of the body */
     bool changes;             /* sent once at most */
     bool lines;               /* a response of JSON lines is read by http_next_line */
+    bool wants_etag;          /* servers send it only in response to a condition */
     bool keeps_connection;    /* CHANGES: may use an open connection. If the server closes that
                                  one, nobody knows whether the request took effect */
     const char *user;         /* or NULL; with password, sent as Basic authentication */
@@ -41,6 +42,7 @@ struct http_reply {
     struct buf body;
     struct buf cluster_id, etcd_index; /* X-Etcd-…; empty when absent */
     struct buf etag;
+    struct buf at; /* X-Copse-At */
     struct buf location;
     struct buf warning; /* the header, as it came */
 };
