@@ -33,8 +33,7 @@ static int help(void)
         "  copse [options] COMMAND [...]      talk to a member\n"
         "  copse COMMAND [...] DIR            work on a data directory, without a server\n"
         "  copse help COMMAND                 what a command does\n"
-        "  copse --version\n\n"
-        "commands:\n");
+        "  copse --version\n");
     ctl_list_commands(stdout);
     printf("\ncommands that work on a data directory:\n");
     admin_list_commands(stdout);

@@ -19,29 +19,20 @@ static bool is_help(const char *word)
     return strcmp(word, "help") == 0 || strcmp(word, "h") == 0;
 }
 
-/* It is in the help, where the reference has it, but another one's to run. */
-static bool is_backup(const struct ctl_command *c)
-{
-    return c->run == backup_run;
-}
-
 bool ctl_knows(const char *word)
 {
-    return commands_find(commands, commands_count, word) != NULL;
+    return commands_find(NULL, word) != NULL;
 }
 
 void ctl_list_commands(FILE *out)
 {
-    int width = 0;
+    const struct ctl_command *c;
 
-    for (size_t i = 0; i < commands_count; i++) {
-        int n = (int)strlen(commands[i].name);
-
-        width = n > width ? n : width;
-    }
-    for (size_t i = 0; i < commands_count; i++) {
-        if (!is_backup(&commands[i]))
-            fprintf(out, "  %-*s  %s\n", width, commands[i].name, commands[i].text);
+    for (size_t i = 0; (c = commands_at(NULL, i)) != NULL; i++) {
+        if (commands_heading(c) != NULL)
+            fprintf(out, "\ncommands that %s:\n", commands_heading(c));
+        if (c->run != backup_run) /* listed with the commands for data directories */
+            fprintf(out, "  %-14s  %s\n", c->name, c->text);
     }
 }
 
@@ -107,8 +98,8 @@ static int show(struct buf *text)
     return EXIT_FINE;
 }
 
-/* What people type for a command of ROWS, from other programs or by a slip; NULL: no idea. */
-static const char *meant(const struct ctl_command *rows, size_t count, const char *word)
+/* What people type for a command of GROUP, from other programs or by a slip; NULL: no idea. */
+static const char *meant(const struct ctl_command *group, const char *word)
 {
     static const char *const synonyms[][2] = {
         {"put", "set"},
@@ -130,27 +121,28 @@ static const char *meant(const struct ctl_command *rows, size_t count, const cha
         {"health", "cluster-health"},
         {"status", "cluster-health"},
     };
+    const struct ctl_command *c;
     const char *nearest = NULL;
     unsigned least = SPELLING_BYTES;
 
     for (size_t i = 0; i < CP_COUNT(synonyms); i++) {
-        if (strcmp(synonyms[i][0], word) == 0 && commands_find(rows, count, synonyms[i][1]) != NULL)
+        if (strcmp(synonyms[i][0], word) == 0 && commands_find(group, synonyms[i][1]) != NULL)
             return synonyms[i][1];
     }
-    for (size_t i = 0; i < count; i++) {
-        unsigned distance = spelling_distance(span_of(word), span_of(rows[i].name));
+    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++) {
+        unsigned distance = spelling_distance(span_of(word), span_of(c->name));
 
         if (distance < least) {
             least = distance;
-            nearest = rows[i].name;
+            nearest = c->name;
         }
     }
     return spelling_is_near(span_of(word), least) ? nearest : NULL;
 }
 
-static int no_topic(const struct ctl_command *rows, size_t count, const char *topic)
+static int no_topic(const struct ctl_command *group, const char *topic)
 {
-    const char *other = meant(rows, count, topic);
+    const char *other = meant(group, topic);
 
     fprintf(stderr, "No help topic for '%s'", topic);
     fprintf(stderr, other != NULL ? "; did you mean %s?\n" : "\n", other);
@@ -267,10 +259,10 @@ static int help_in_group(struct session *s, const struct ctl_command *group, con
         return show(&help);
     }
 
-    const struct ctl_command *c = commands_find(group->subs, group->subs_count, o->args[1]);
+    const struct ctl_command *c = commands_find(group, o->args[1]);
 
     if (c == NULL)
-        return no_topic(group->subs, group->subs_count, o->args[1]);
+        return no_topic(group, o->args[1]);
     help_command(&help, s->program, group, c);
     return show(&help);
 }
@@ -290,11 +282,11 @@ static int run_group(struct session *s, const struct ctl_command *group, char **
     } else if (is_help(o.args[0])) {
         status = help_in_group(s, group, &o);
     } else {
-        const struct ctl_command *c = commands_find(group->subs, group->subs_count, o.args[0]);
+        const struct ctl_command *c = commands_find(group, o.args[0]);
         size_t skip = count - o.args_count + 1;
 
         status = c != NULL ? run_command(s, group, c, words + skip, count - skip)
-                           : no_topic(group->subs, group->subs_count, o.args[0]);
+                           : no_topic(group, o.args[0]);
     }
     buf_fini(&why);
     opts_fini(&o);
@@ -310,10 +302,10 @@ static int help_in_program(struct session *s, const struct opts *o)
         return show(&help);
     }
 
-    const struct ctl_command *c = commands_find(commands, commands_count, o->args[1]);
+    const struct ctl_command *c = commands_find(NULL, o->args[1]);
 
     if (c == NULL)
-        return no_topic(commands, commands_count, o->args[1]);
+        return no_topic(NULL, o->args[1]);
     if (c->subs != NULL)
         help_group_short(&help, s->program, c);
     else
@@ -333,11 +325,11 @@ static int dispatch(struct session *s, const struct opts *o, char **words, size_
     if (is_help(o->args[0]))
         return help_in_program(s, o);
 
-    const struct ctl_command *c = commands_find(commands, commands_count, o->args[0]);
+    const struct ctl_command *c = commands_find(NULL, o->args[0]);
     size_t skip = count - o->args_count + 1;
 
     if (c == NULL)
-        return no_topic(commands, commands_count, o->args[0]);
+        return no_topic(NULL, o->args[0]);
     if (c->subs != NULL)
         return run_group(s, c, words + skip, count - skip);
     return run_command(s, NULL, c, words + skip, count - skip);

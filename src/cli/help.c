@@ -63,21 +63,22 @@ static void add_options(struct buf *out, const struct opt_def *const *defs, size
         add_option(out, defs[i], width);
 }
 
-static void add_commands(struct buf *out, const struct ctl_command *rows, size_t count,
+static void add_commands(struct buf *out, const struct ctl_command *group,
                          const char *last, const char *last_text)
 {
+    const struct ctl_command *c;
     size_t width = strlen(last);
 
-    for (size_t i = 0; i < count; i++) {
-        size_t n = strlen(rows[i].name);
+    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++) {
+        size_t n = strlen(c->name);
 
         width = n > width ? n : width;
     }
     buf_lit(out, "\nCOMMANDS:\n");
-    for (size_t i = 0; i < count; i++) {
-        buf_printf(out, "   %s", rows[i].name);
-        pad(out, width - strlen(rows[i].name) + 2);
-        buf_printf(out, "%s\n", rows[i].text);
+    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++) {
+        buf_printf(out, "   %s", c->name);
+        pad(out, width - strlen(c->name) + 2);
+        buf_printf(out, "%s\n", c->text);
     }
     if (last[0] != '\0') {
         buf_printf(out, "   %s", last);
@@ -104,7 +105,7 @@ void help_program(struct buf *out, const char *program)
     buf_printf(out, "USAGE:\n   %s [global options] command [command options] [arguments...]\n\n",
                program);
     buf_lit(out, "VERSION:\n   " PACKAGE_VERSION "\n");
-    add_commands(out, commands, commands_count, "help, h",
+    add_commands(out, NULL, "help, h",
                  "Shows a list of commands or help for one command");
     buf_lit(out, "\nGLOBAL OPTIONS:\n");
     help_global_options(out);
@@ -155,7 +156,7 @@ void help_group(struct buf *out, const char *program, const struct ctl_command *
                      " " PACKAGE_VERSION "\n");
     else
         buf_lit(out, " command [command options] [arguments...]\n");
-    add_commands(out, group->subs, group->subs_count, "", "");
+    add_commands(out, group, "", "");
     buf_printf(out, as_program ? "\nGLOBAL OPTIONS:\n" : "\nOPTIONS:\n");
     add_options(out, defs, 1);
     if (!as_program)

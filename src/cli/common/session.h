@@ -11,6 +11,7 @@ enum exit_status {
     EXIT_UNKNOWN = 3,
     EXIT_SERVER = 4,
     EXIT_UNHEALTHY = 5,
+    EXIT_COMMAND = 6, /* a command of pull has failed */
     EXIT_LOCK_BUSY = 75,
     EXIT_LOCK_LOST = 76,
 };

@@ -2,7 +2,7 @@
 #include "base/mem.h"
 #include "base/progress_line.h"
 #include "base/proto/url.h"
-#include "cli/commands.h"
+#include "cli/copy/commands.h"
 #include "cli/common/fetch_tree.h"
 #include "cli/copy/leases.h"
 #include "cli/tree/key_path.h"

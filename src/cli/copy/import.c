@@ -2,7 +2,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/proto/v2.h"
-#include "cli/commands.h"
+#include "cli/copy/commands.h"
 #include "cli/common/fetch_tree.h"
 #include "cli/copy/import_send.h"
 #include "cli/tree/import_plan.h"

@@ -4,7 +4,7 @@
 #include "base/file.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
-#include "cli/commands.h"
+#include "cli/keys/commands.h"
 #include "cli/common/key_request.h"
 #include "cli/common/print.h"
 #include "cli/keys/key_transaction.h"

@@ -1,7 +1,7 @@
 /* txn: sends a transaction that the user has written. */
 #include "base/err.h"
 #include "base/file.h"
-#include "cli/commands.h"
+#include "cli/keys/commands.h"
 #include "cli/common/print.h"
 #include "cli/common/transaction.h"
 

@@ -3,7 +3,7 @@
 #include "base/err.h"
 #include "base/json/jsonw.h"
 #include "base/proto/limits.h"
-#include "cli/commands.h"
+#include "cli/lock/commands.h"
 #include "cli/common/fence.h"
 #include "cli/common/program.h"
 #include "cli/lock/lease.h"

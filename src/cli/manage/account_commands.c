@@ -2,7 +2,7 @@
 #include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/proto/url.h"
-#include "cli/commands.h"
+#include "cli/manage/commands.h"
 #include "cli/common/password.h"
 #include "cli/common/reply.h"
 

@@ -1,6 +1,6 @@
 /* cluster_health: each member asked for its health. */
 #include "base/clock.h"
-#include "cli/commands.h"
+#include "cli/manage/commands.h"
 #include "cli/common/members.h"
 #include "cli/common/reply.h"
 

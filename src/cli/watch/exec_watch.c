@@ -1,6 +1,6 @@
 /* exec_watch: a program run for each change. */
 #include "base/mem.h"
-#include "cli/commands.h"
+#include "cli/watch/commands.h"
 #include "cli/common/go_text.h"
 #include "cli/common/program.h"
 #include "cli/watch/index_file.h"

@@ -3,7 +3,7 @@
 #include "base/err.h"
 #include "base/proto/index_gap.h"
 #include "base/proto/v2.h"
-#include "cli/commands.h"
+#include "cli/watch/commands.h"
 #include "cli/common/key_request.h"
 #include "cli/common/print.h"
 #include "cli/watch/watch.h"

@@ -4,7 +4,7 @@
 
 static const struct ctl_command *find(const char *name)
 {
-    const struct ctl_command *c = commands_find(commands, commands_count, name);
+    const struct ctl_command *c = commands_find(NULL, name);
 
     ck_assert_ptr_nonnull(c);
     return c;
@@ -33,7 +33,7 @@ START_TEST(of_command_without_options)
     struct buf text = {0};
     const struct ctl_command *user = find("user");
 
-    help_command(&text, "etcdctl", user, commands_find(user->subs, user->subs_count, "list"));
+    help_command(&text, "etcdctl", user, commands_find(user, "list"));
     ck_assert_str_eq(buf_cstr(&text), "NAME:\n   etcdctl user list - list all current users\n\n"
                                       "USAGE:\n   etcdctl user list  \n");
     buf_fini(&text);
@@ -57,30 +57,26 @@ START_TEST(of_group)
 END_TEST
 
 /* Every row can run and says what it is for; no option is named twice. */
-static void check_rows(const struct ctl_command *rows, size_t count)
+static void check_rows(const struct ctl_command *group)
 {
-    for (size_t i = 0; i < count; i++) {
-        const struct ctl_command *c = &rows[i];
+    const struct ctl_command *c;
 
+    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++) {
         ck_assert_msg((c->run != NULL) != (c->subs != NULL), "%s", c->name);
         ck_assert_msg(c->text != NULL && c->arguments != NULL, "%s", c->name);
-        ck_assert_ptr_eq(commands_find(rows, count, c->name), c);
+        ck_assert_ptr_eq(commands_find(group, c->name), c);
         for (size_t a = 0; a < c->defs_count; a++) {
             for (size_t b = 0; b < a; b++)
                 ck_assert_str_ne(c->defs[a].name, c->defs[b].name);
         }
-        for (size_t j = 0; j < c->subs_count; j++)
-            ck_assert_ptr_nonnull(c->subs[j].run);
+        if (c->subs != NULL)
+            check_rows(c);
     }
 }
 
 START_TEST(table_is_whole)
 {
-    check_rows(commands, commands_count);
-    check_rows(find("member")->subs, find("member")->subs_count);
-    check_rows(find("user")->subs, find("user")->subs_count);
-    check_rows(find("role")->subs, find("role")->subs_count);
-    check_rows(find("auth")->subs, find("auth")->subs_count);
+    check_rows(NULL);
 }
 END_TEST
 

@@ -1,0 +1,22 @@
+/* How a feature declares its commands: as a table that ends with an empty row. */
+#pragma once
+
+#include "cli/common/opts.h"
+#include "cli/common/session.h"
+
+typedef enum exit_status ctl_run(struct session *s, const struct opts *o);
+
+struct ctl_command {
+    const char *name;
+    const char *text;      /* one line */
+    const char *arguments; /* in the usage line */
+    const char *description;
+    const struct opt_def *defs;
+    size_t defs_count;
+    size_t takes; /* arguments; where there are more, none may begin with a dash */
+    ctl_run *run;
+    const struct ctl_command *subs; /* of a group, which has no run of its own */
+    bool is_no_transaction;         /* writes, and cannot depend on COPSE_FENCE */
+};
+
+#define DEFS(array) .defs = (array), .defs_count = CP_COUNT(array)

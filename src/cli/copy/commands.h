@@ -1,0 +1,8 @@
+/* Commands that copy keys between servers. */
+#pragma once
+
+#include "cli/common/command.h"
+
+extern const struct ctl_command copy_commands[];
+
+ctl_run export_run, import_run;

@@ -1,0 +1,77 @@
+#include "cli/keys/commands.h"
+
+#define TTL  {.name = "ttl", .kind = OPT_INT, .text = "key time-to-live in seconds", .fallback = "0"}
+#define SORT {.name = "sort", .kind = OPT_BOOL, .text = "returns result in sorted order"}
+#define QUORUM                                                                                     \
+    {.name = "quorum", .alias = "q", .kind = OPT_BOOL, .text = "require quorum for get request"}
+
+static const struct opt_def get_defs[] = {
+    SORT,
+    QUORUM,
+    {.name = "raw", .kind = OPT_BOOL, .text = "print exactly the bytes of the value"},
+    {.name = "min-index", .kind = OPT_INT, .text = "wait until the server has this index"},
+};
+static const struct opt_def set_defs[] = {
+    TTL,
+    {.name = "swap-with-value", .kind = OPT_TEXT, .text = "previous value"},
+    {.name = "swap-with-index", .kind = OPT_INT, .text = "previous index", .fallback = "0"},
+    {.name = "lease",
+     .kind = OPT_TEXT,
+     .value_name = "key",
+     .text = "remove the key together with this lock"},
+};
+static const struct opt_def ls_defs[] = {
+    SORT,
+    {.name = "recursive",
+     .alias = "r",
+     .kind = OPT_BOOL,
+     .text = "returns all key names recursively for the given path"},
+    {.name = "p", .kind = OPT_BOOL, .text = "append slash (/) to directories"},
+    QUORUM,
+};
+static const struct opt_def rm_defs[] = {
+    {.name = "dir",
+     .kind = OPT_BOOL,
+     .text = "removes the key if it is an empty directory or a key-value pair"},
+    {.name = "recursive",
+     .alias = "r",
+     .kind = OPT_BOOL,
+     .text = "removes the key and all child keys(if it is a directory)"},
+    {.name = "with-value", .kind = OPT_TEXT, .text = "previous value"},
+    {.name = "with-index", .kind = OPT_INT, .text = "previous index", .fallback = "0"},
+};
+static const struct opt_def mk_defs[] = {
+    {.name = "in-order", .kind = OPT_BOOL, .text = "create in-order key under directory <key>"},
+    TTL,
+};
+static const struct opt_def ttl_defs[] = {TTL};
+
+const struct ctl_command keys_commands[] = {
+    {"get", "retrieve the value of a key", "<key>", DEFS(get_defs), .takes = 1, .run = get_run},
+    {"set", "set the value of a key", "<key> <value>",
+     "Set sets the value of a key.\n\n"
+     "   When <value> begins with '-', <value> is interpreted as a flag.\n"
+     "   Insert '--' for workaround:\n\n   $ set -- <key> <value>",
+     DEFS(set_defs), .takes = 2, .run = key_change_run},
+    {"ls", "retrieve a directory", "[key]", DEFS(ls_defs), .takes = 1, .run = ls_run},
+    {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), .takes = 1,
+     .run = key_change_run},
+    {"mk", "make a new key with a given value", "<key> <value>", DEFS(mk_defs), .takes = 2,
+     .run = key_change_run},
+    {"update", "update an existing key with a given value", "<key> <value>", DEFS(ttl_defs),
+     .takes = 2, .run = key_change_run},
+    {"incr", "add a whole number, by default 1, to the value of a key", "<key> [number]",
+     DEFS(ttl_defs), .takes = 2, .is_no_transaction = true, .run = incr_run},
+    {"txn", "change several keys at once, if conditions hold", "[file]",
+     "Sends the JSON of the file, or of standard input, and prints the response.\n"
+     "   copse-lock(1) describes both.",
+     .takes = 1, .run = txn_run},
+    {"mkdir", "make a new directory", "<key>", DEFS(ttl_defs), .takes = 1, .run = key_change_run},
+    {"setdir", "create a new directory or update an existing directory TTL", "<key>",
+     DEFS(ttl_defs), .takes = 1, .run = key_change_run},
+    {"updatedir", "update an existing directory", "<key>", DEFS(ttl_defs), .takes = 1,
+     .run = key_change_run},
+    {"rmdir", "removes the key if it is an empty directory or a key-value pair", "<key>",
+     .takes = 1, .run = key_change_run},
+    {0},
+};

@@ -1,0 +1,79 @@
+#include "cli/manage/commands.h"
+
+static const struct opt_def roles_defs[] = {
+    {.name = "roles", .kind = OPT_LIST, .text = "List of roles to grant or revoke"},
+};
+static const struct opt_def grant_defs[] = {
+    {.name = "path", .kind = OPT_TEXT, .text = "Path granted for the role to access"},
+    {.name = "read", .kind = OPT_BOOL, .text = "Grant read-only access"},
+    {.name = "write", .kind = OPT_BOOL, .text = "Grant write-only access"},
+    {.name = "readwrite", .alias = "rw", .kind = OPT_BOOL, .text = "Grant read-write access"},
+};
+static const struct opt_def revoke_defs[] = {
+    {.name = "path", .kind = OPT_TEXT, .text = "Path revoked for the role to access"},
+    {.name = "read", .kind = OPT_BOOL, .text = "Revoke read access"},
+    {.name = "write", .kind = OPT_BOOL, .text = "Revoke write access"},
+    {.name = "readwrite", .alias = "rw", .kind = OPT_BOOL, .text = "Revoke read-write access"},
+};
+static const struct opt_def health_defs[] = {
+    {.name = "forever",
+     .alias = "f",
+     .kind = OPT_BOOL,
+     .text = "forever check the health every 10 second until CTRL+C"},
+};
+
+static const struct ctl_command member_subs[] = {
+    {"list", "enumerate existing cluster members", " ", .run = member_list_run},
+    {"add", "add a new member to the etcd cluster", "<name> <peerURL>", .takes = 2,
+     .run = member_add_run, .is_no_transaction = true},
+    {"remove", "remove an existing member from the etcd cluster", "<memberID>", .takes = 1,
+     .run = member_remove_run, .is_no_transaction = true},
+    {"update", "update an existing member in the etcd cluster", "<memberID> <peerURLs>", .takes = 2,
+     .run = member_update_run, .is_no_transaction = true},
+    {0},
+};
+static const struct ctl_command user_subs[] = {
+    {"add", "add a new user for the etcd cluster", "<user>", .takes = 1, .run = user_password_run,
+     .is_no_transaction = true},
+    {"get", "get details for a user", "<user>", .takes = 1, .run = account_get_run},
+    {"list", "list all current users", " ", .run = account_list_run},
+    {"remove", "remove a user for the etcd cluster", "<user>", .takes = 1,
+     .run = account_remove_run, .is_no_transaction = true},
+    {"grant", "grant roles to an etcd user", "<user>", DEFS(roles_defs), .takes = 1,
+     .run = user_roles_run, .is_no_transaction = true},
+    {"revoke", "revoke roles for an etcd user", "<user>", DEFS(roles_defs), .takes = 1,
+     .run = user_roles_run, .is_no_transaction = true},
+    {"passwd", "change password for a user", "<user>", .takes = 1, .run = user_password_run,
+     .is_no_transaction = true},
+    {0},
+};
+static const struct ctl_command role_subs[] = {
+    {"add", "add a new role for the etcd cluster", "<role>", .takes = 1, .run = role_add_run,
+     .is_no_transaction = true},
+    {"get", "get details for a role", "<role>", .takes = 1, .run = account_get_run},
+    {"list", "list all roles", " ", .run = account_list_run},
+    {"remove", "remove a role from the etcd cluster", "<role>", .takes = 1,
+     .run = account_remove_run, .is_no_transaction = true},
+    {"grant", "grant path matches to an etcd role", "<role>", DEFS(grant_defs), .takes = 1,
+     .run = role_paths_run, .is_no_transaction = true},
+    {"revoke", "revoke path matches for an etcd role", "<role>", DEFS(revoke_defs), .takes = 1,
+     .run = role_paths_run, .is_no_transaction = true},
+    {0},
+};
+static const struct ctl_command auth_subs[] = {
+    {"enable", "enable auth access controls", " ", .run = auth_switch_run,
+     .is_no_transaction = true},
+    {"disable", "disable auth access controls", " ", .run = auth_switch_run,
+     .is_no_transaction = true},
+    {0},
+};
+
+const struct ctl_command manage_commands[] = {
+    {"cluster-health", "check the health of the etcd cluster", " ", DEFS(health_defs),
+     .run = health_run},
+    {"member", "member add, remove and list subcommands", "[arguments...]", .subs = member_subs},
+    {"user", "user add, grant and revoke subcommands", "[arguments...]", .subs = user_subs},
+    {"role", "role add, grant and revoke subcommands", "[arguments...]", .subs = role_subs},
+    {"auth", "overall auth controls", "[arguments...]", .subs = auth_subs},
+    {0},
+};
