@@ -1,0 +1,14 @@
+/* Keys, values and changes as lines for people. Nothing in them can control a terminal. */
+#pragma once
+
+#include "base/buf.h"
+
+#define PREVIEW_VALUE_BYTES 80
+
+/* Appends a key or other text: as it is, or quoted if it has control characters or is not UTF-8. */
+void preview_text(struct buf *out, struct span text);
+/* Appends a value in quotes, or its size if it is long or binary. */
+void preview_value(struct buf *out, struct span value);
+/* Appends the line `SIGN KEY "before" -> "after"`. Each value may be NULL. */
+void preview_change(struct buf *out, char sign, struct span key, const struct span *before,
+                    const struct span *after);
