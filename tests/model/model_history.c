@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "data/codec/render_past.h"
 #include "data/codec/txn.h"
+#include "data/store/node.h"
 #include "data/store/past_tree.h"
 #include "data/store/path.h"
 #include "data/store/rollback.h"

@@ -1,6 +1,7 @@
 #include "data/codec/dump_past.h"
 
 #include "data/codec/dump_node.h"
+#include "data/store/node.h"
 
 #include <inttypes.h>
 

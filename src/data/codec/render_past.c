@@ -2,6 +2,7 @@
 
 #include "base/json/jsonw.h"
 #include "data/codec/render_priv.h"
+#include "data/store/node.h"
 #include "data/store/past_list.h"
 #include "data/store/path.h"
 

@@ -1,5 +1,7 @@
 #include "data/store/past_change.h"
 
+#include "data/store/node.h"
+
 /* A larger buffer becomes the change itself, so that a removed tree is not copied twice. */
 #define SCRATCH_BYTES_MAX 65536
 

@@ -7,8 +7,10 @@
 #pragma once
 
 #include "base/buf.h"
-#include "data/store/node.h"
-#include "data/store/store.h"
+#include "data/store/pool.h"
+#include "data/store/read.h"
+
+struct node_spec; /* see node.h */
 
 /* What each node counts towards the size of a change, beside its name and value. It decides what
  * members drop, so it can never change. */

@@ -1,5 +1,6 @@
 #include "data/store/past_list.h"
 
+#include "data/store/node.h"
 #include "data/store/path.h"
 
 void past_list_begin(struct past_list *l, const struct past *past, struct span key, uint64_t before)

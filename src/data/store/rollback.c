@@ -1,5 +1,6 @@
 #include "data/store/rollback.h"
 
+#include "data/store/node.h"
 #include "data/store/past_tree.h"
 #include "data/store/path.h"
 #include "data/store/walk.h"
