@@ -7,6 +7,7 @@
 #include "api/keys/keys.h"
 #include "api/members/members.h"
 #include "api/operations/operations.h"
+#include "api/status/status.h"
 #include "api/target.h"
 #include "api/watch/watch.h"
 #include "base/mem.h"
@@ -18,7 +19,8 @@ static const struct api_route ui_routes[] = {
 
 /* Searched in this order: the busiest come first. */
 static const struct api_route *const features[] = {
-    keys_routes, watch_routes, members_routes, accounts_routes, operations_routes, ui_routes,
+    keys_routes,   watch_routes,      members_routes, accounts_routes,
+    status_routes, operations_routes, ui_routes,
 };
 
 static bool leads_to(const struct api_route *r, struct span path, struct span *rest)

@@ -124,6 +124,11 @@ bool engine_is_loading(const struct engine *e)
     return e->loading;
 }
 
+void engine_member_status(struct engine *e, uint64_t id, struct member_status *out)
+{
+    *out = id == FAKE_MEMBER ? e->own_status : e->other_status;
+}
+
 void engine_figures(struct engine *e, struct engine_figures *out)
 {
     *out =

@@ -27,6 +27,7 @@ struct engine {
     struct engine_traffic traffic;
     struct follower_status followers[2];
     unsigned n_followers;
+    struct member_status own_status, other_status;
     void (*on_time_read)(void); /* what happens while a request is being answered; NULL: nothing */
 };
 

@@ -16,6 +16,7 @@ TESTS += %D%/test_api
 	%D%/test_new_token.c \
 	%D%/test_route.c \
 	%D%/test_stats.c \
+	%D%/test_status.c \
 	%D%/test_txn_body.c \
 	%D%/test_values.c
 %C%_test_api_LDADD = $(API_ARCHIVES) $(CHECK_LIBS)

@@ -52,6 +52,7 @@ int main(void)
     srunner_add_suite(r, values_suite());
     srunner_add_suite(r, members_suite());
     srunner_add_suite(r, stats_suite());
+    srunner_add_suite(r, status_suite());
     srunner_add_suite(r, auth_suite());
     srunner_add_suite(r, debug_suite());
     srunner_add_suite(r, backup_suite());

@@ -13,6 +13,7 @@ Suite *new_token_suite(void);
 Suite *values_suite(void);
 Suite *members_suite(void);
 Suite *stats_suite(void);
+Suite *status_suite(void);
 Suite *auth_suite(void);
 Suite *debug_suite(void);
 Suite *backup_suite(void);

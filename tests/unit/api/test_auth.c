@@ -159,6 +159,8 @@ static const struct {
     {"/livez", ALL, ALL},
     {"/readyz", ALL, ALL},
     {"/metrics", ALL, ALL},
+    {"/v2/status", ALL, ALL},
+    {"/ui/", ALL, ALL},
     {"/v2/machines", ALL, ALL},
     {"/v2/stats/self", ALL, ALL},
     {"/v2/stats/store", ALL, ALL},

@@ -1,0 +1,227 @@
+#include "api/status/diagnosis.h"
+
+#include "base/json/jsonw.h"
+#include "base/num.h"
+
+#include <inttypes.h>
+
+#define HOUR_S INT64_C(3600)
+#define DAY_S  (24 * HOUR_S)
+
+/* A check that finds nothing leaves the kind NULL. */
+struct problem {
+    const char *kind;
+    struct buf message, remedy;
+};
+
+static void add_duration(struct buf *b, int64_t seconds)
+{
+    if (seconds < 120)
+        buf_printf(b, "%" PRId64 " s", seconds);
+    else if (seconds < 2 * HOUR_S)
+        buf_printf(b, "%" PRId64 " minutes", seconds / 60);
+    else if (seconds < 2 * DAY_S)
+        buf_printf(b, "%" PRId64 " hours", seconds / HOUR_S);
+    else
+        buf_printf(b, "%" PRId64 " days", seconds / DAY_S);
+}
+
+static void add_name(struct buf *b, const struct survey_member *m)
+{
+    if (m->row->info.name.len > 0)
+        buf_span(b, m->row->info.name);
+    else
+        buf_printf(b, "%" PRIx64, m->row->id);
+}
+
+/* ---- one member: the message will follow its name ---- */
+
+static void check_state(const struct survey_member *m, struct problem *p)
+{
+    if (m->state == SURVEY_UNREACHABLE) {
+        p->kind = "unreachable";
+        buf_lit(&p->message, " has been unreachable for ");
+        add_duration(&p->message, (int64_t)m->unreachable_s);
+        buf_printf(&p->remedy,
+                   "Start it, or check its network. If it is lost: copse member remove %" PRIx64,
+                   m->row->id);
+    } else if (m->state == SURVEY_UNSTARTED) {
+        p->kind = "unstarted";
+        buf_lit(&p->message, " was added but has not started");
+        buf_printf(
+            &p->remedy,
+            "Start it with --initial-cluster-state existing, or: copse member remove %" PRIx64,
+            m->row->id);
+    } else if (m->state == SURVEY_UNKNOWN) {
+        p->kind = "unknown";
+        buf_lit(&p->message, " has not been heard from yet");
+        buf_lit(&p->remedy, "Ask again in a few seconds, or ask the leader.");
+    } else if (m->status.lag != REPORT_UNKNOWN && m->status.lag > DIAGNOSIS_LAG_ENTRIES) {
+        p->kind = "lag";
+        buf_printf(&p->message, " is %" PRIu64 " log entries behind", m->status.lag);
+        buf_lit(&p->remedy, "If it does not catch up, check its disk and its network.");
+    }
+}
+
+static void check_memory(const struct member_report *r, struct problem *p)
+{
+    uint64_t percent = r->data_bytes * 100 / num_max(r->data_limit_bytes, 1);
+    if (r->memory_exhausted || percent >= 100)
+        buf_lit(&p->message, " has no memory left: writes that add data are refused");
+    else if (percent >= MEMORY_WARN_PERCENT)
+        buf_printf(&p->message, " holds %" PRIu64 " %% of the data that fits in its memory",
+                   percent);
+    else
+        return;
+    p->kind = "memory";
+    buf_lit(&p->remedy,
+            "Delete keys, keep less history, or restart it with a higher --max-memory.");
+}
+
+static void check_disk(const struct member_report *r, struct problem *p)
+{
+    if (r->log_full)
+        buf_lit(&p->message, " has no disk space left for its log");
+    else if (num_excess(r->disk_free_bytes, r->data_bytes) < DIAGNOSIS_DISK_BYTES)
+        buf_printf(&p->message, " has only %" PRIu64 " MiB of free disk space",
+                   r->disk_free_bytes >> 20);
+    else
+        return;
+    p->kind = "disk";
+    buf_lit(&p->remedy, "Make room on the disk, but delete nothing in the data directory.");
+}
+
+static void check_certificate(const struct member_report *r, int64_t now_s, struct problem *p)
+{
+    if (r->certificate_end_s == 0 ||
+        r->certificate_end_s > now_s + DIAGNOSIS_CERTIFICATE_DAYS * DAY_S)
+        return;
+    p->kind = "certificate";
+    if (r->certificate_end_s <= now_s) {
+        buf_lit(&p->message, " has an expired certificate");
+    } else {
+        buf_lit(&p->message, " has a certificate that expires in ");
+        add_duration(&p->message, r->certificate_end_s - now_s);
+    }
+    buf_lit(&p->remedy, "Replace the certificate files. No restart is needed.");
+}
+
+/* ---- the cluster ---- */
+
+static void check_leader(const struct survey *s, struct problem *p)
+{
+    if (s->leader != 0)
+        return;
+    p->kind = "no_leader";
+    buf_lit(&p->message, "there is no leader");
+    if (s->voters_up >= s->majority)
+        buf_lit(&p->remedy, "Wait for the election. If it does not end, check the members' logs.");
+    else
+        buf_printf(&p->remedy,
+                   "Start or reconnect members until %u are up. If they are lost for good, restore "
+                   "a backup or use --force-new-cluster.",
+                   s->majority);
+}
+
+/* NULL if it is not known. */
+static const char *version_of(const struct survey_member *m)
+{
+    if (m->status.has_report)
+        return m->status.report.version;
+    return m->state == SURVEY_UP && m->status.older ? "an older version" : NULL;
+}
+
+static void check_versions(const struct survey *s, struct problem *p)
+{
+    const char *previous = NULL;
+    for (unsigned i = 0; i < s->roll.n; i++) {
+        const char *version = version_of(&s->members[i]);
+        if (version == NULL)
+            continue;
+        if (previous != NULL && strcmp(previous, version) != 0)
+            p->kind = "versions";
+        buf_span(&p->message, previous == NULL ? SPAN("versions differ: ") : SPAN(", "));
+        add_name(&p->message, &s->members[i]);
+        buf_printf(&p->message, " runs %s", version);
+        previous = version;
+    }
+    buf_lit(&p->remedy, "Finish the upgrade, one member at a time.");
+}
+
+static void check_size(const struct survey *s, struct problem *p)
+{
+    if (s->roll.n == 0 || s->roll.n % 2 != 0)
+        return;
+    p->kind = "even_members";
+    buf_printf(&p->message, "%u members survive no more failures than %u", s->roll.n,
+               s->roll.n - 1);
+    buf_lit(&p->remedy, "Add or remove one member.");
+}
+
+static void add_verdict(struct buf *b, const struct survey *s)
+{
+    buf_printf(b, "%u of %u members up; ", s->up, s->roll.n);
+    if (s->leader == 0)
+        buf_lit(b, "no leader, so writes fail");
+    else if (s->unknown > 0)
+        buf_printf(b, "%u unknown", s->unknown);
+    else if (s->voters_up > s->majority)
+        buf_printf(b, "%u can fail without stopping writes", s->voters_up - s->majority);
+    else
+        buf_printf(b, "one %sfailure stops writes", s->voters_up < s->voters ? "more " : "");
+}
+
+/* ---- the list ---- */
+
+/* Lists the problem if there is one, and clears it for the next check. `m` is the member that it is
+ * about, or NULL. */
+static void report(struct buf *list, const struct survey_member *m, struct problem *p)
+{
+    if (p->kind != NULL) {
+        struct buf message = {0};
+        if (m != NULL)
+            add_name(&message, m);
+        buf_span(&message, buf_as_span(&p->message));
+        buf_printf(list, "%s{\"kind\":\"%s\",\"message\":", list->len > 0 ? "," : "", p->kind);
+        jsonw_str(list, buf_as_span(&message));
+        buf_lit(list, ",\"remedy\":");
+        jsonw_str(list, buf_as_span(&p->remedy));
+        buf_char(list, '}');
+        buf_fini(&message);
+    }
+    p->kind = NULL;
+    buf_fini(&p->message);
+    buf_fini(&p->remedy);
+}
+
+void diagnosis_make(struct diagnosis *d, const struct survey *s)
+{
+    struct problem p = {0};
+    *d = (struct diagnosis){0};
+    add_verdict(&d->verdict, s);
+    check_leader(s, &p);
+    report(&d->problems, NULL, &p);
+    for (unsigned i = 0; i < s->roll.n; i++) {
+        const struct survey_member *m = &s->members[i];
+        check_state(m, &p);
+        report(&d->problems, m, &p);
+        if (!m->status.has_report)
+            continue;
+        check_memory(&m->status.report, &p);
+        report(&d->problems, m, &p);
+        check_disk(&m->status.report, &p);
+        report(&d->problems, m, &p);
+        check_certificate(&m->status.report, s->wall_ns / NS_PER_S, &p);
+        report(&d->problems, m, &p);
+    }
+    check_versions(s, &p);
+    report(&d->problems, NULL, &p);
+    check_size(s, &p);
+    report(&d->problems, NULL, &p);
+}
+
+void diagnosis_fini(struct diagnosis *d)
+{
+    buf_fini(&d->verdict);
+    buf_fini(&d->problems);
+}

@@ -1,0 +1,17 @@
+/* Judges a survey: one line of verdict, and what needs action. Pure. */
+#pragma once
+
+#include "api/status/survey.h"
+
+#define DIAGNOSIS_LAG_ENTRIES      50000 /* about a second of writes at full load */
+#define DIAGNOSIS_CERTIFICATE_DAYS 14
+/* Free disk space that a member should have besides the room for one snapshot. */
+#define DIAGNOSIS_DISK_BYTES (UINT64_C(256) << 20)
+
+struct diagnosis {
+    struct buf verdict;
+    struct buf problems; /* JSON objects with commas in between; empty if all is well */
+};
+
+void diagnosis_make(struct diagnosis *d, const struct survey *s);
+void diagnosis_fini(struct diagnosis *d);

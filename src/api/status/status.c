@@ -1,0 +1,104 @@
+#include "api/status/status.h"
+
+#include "api/status/diagnosis.h"
+#include "base/json/jsonw.h"
+
+#include <inttypes.h>
+
+static void add_text(struct buf *b, const char *name, const char *text)
+{
+    buf_printf(b, ",\"%s\":", name);
+    if (text != NULL)
+        jsonw_str(b, span_of(text));
+    else
+        buf_lit(b, "null");
+}
+
+static void add_number(struct buf *b, const char *name, uint64_t number)
+{
+    if (number != REPORT_UNKNOWN)
+        buf_printf(b, ",\"%s\":%" PRIu64, name, number);
+    else
+        add_text(b, name, NULL);
+}
+
+static void add_id(struct buf *b, const char *name, uint64_t id)
+{
+    if (id != 0)
+        buf_printf(b, ",\"%s\":\"%" PRIx64 "\"", name, id);
+    else
+        add_text(b, name, NULL);
+}
+
+static const char *role_of(const struct survey *s, const struct survey_member *m)
+{
+    if (m->row->id == s->leader)
+        return "leader";
+    if (m->state != SURVEY_UP || s->leader == 0)
+        return NULL;
+    return m->status.standby ? "standby" : "follower";
+}
+
+static void add_member(struct buf *b, const struct survey *s, const struct survey_member *m)
+{
+    static const char *const states[] = {
+        [SURVEY_UNKNOWN] = "unknown",
+        [SURVEY_UP] = "up",
+        [SURVEY_UNREACHABLE] = "unreachable",
+        [SURVEY_UNSTARTED] = "unstarted",
+    };
+    const struct member_report *r = &m->status.report;
+    bool known = m->status.has_report;
+    roll_render(b, m->row);
+    b->len--; /* reopens the object */
+    add_text(b, "role", role_of(s, m));
+    add_text(b, "state", states[m->state]);
+    add_number(b, "unreachableSeconds", m->unreachable_s);
+    add_number(b, "lag", s->leader != 0 ? m->status.lag : REPORT_UNKNOWN);
+    add_text(b, "version", known ? r->version : NULL);
+    add_number(b, "memoryBytes", known ? r->memory_bytes : REPORT_UNKNOWN);
+    add_number(b, "memoryLimitBytes", known ? r->memory_limit_bytes : REPORT_UNKNOWN);
+    add_number(b, "dataBytes", known ? r->data_bytes : REPORT_UNKNOWN);
+    add_number(b, "dataLimitBytes", known ? r->data_limit_bytes : REPORT_UNKNOWN);
+    add_number(b, "diskFreeBytes", known ? r->disk_free_bytes : REPORT_UNKNOWN);
+    buf_lit(b, ",\"certificateExpires\":");
+    /* A certificate without an end names the year 9999, which nanoseconds cannot hold. */
+    if (known && r->certificate_end_s > 0 && r->certificate_end_s < INT64_MAX / NS_PER_S)
+        jsonw_time(b, r->certificate_end_s * NS_PER_S);
+    else
+        buf_lit(b, "null");
+    buf_char(b, '}');
+}
+
+static void status_handle(const struct api_call *call, struct api_result *out)
+{
+    struct survey s;
+    struct diagnosis d;
+    survey_take(&s, call->api->engine);
+    diagnosis_make(&d, &s);
+
+    struct buf *b = &out->reply.body;
+    buf_printf(b, "{\"healthy\":%s", d.problems.len == 0 ? "true" : "false");
+    add_text(b, "verdict", buf_cstr(&d.verdict));
+    add_number(b, "up", s.up);
+    add_number(b, "total", s.roll.n);
+    add_id(b, "self", s.self);
+    add_id(b, "leader", s.leader);
+    buf_lit(b, ",\"members\":[");
+    for (unsigned i = 0; i < s.roll.n; i++) {
+        if (i > 0)
+            buf_char(b, ',');
+        add_member(b, &s, &s.members[i]);
+    }
+    buf_printf(b, "],\"problems\":[%s]}\n", buf_cstr(&d.problems));
+    out->reply.status = 200;
+    out->reply.type = API_TYPE_JSON;
+    out->reply.cluster_id = true;
+    diagnosis_fini(&d);
+    survey_fini(&s);
+}
+
+const struct api_route status_routes[] = {
+    {"/v2/status", status_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
+    {0},
+};

@@ -1,0 +1,61 @@
+#include "api/status/survey.h"
+
+#include <stdlib.h>
+
+static int by_name(const void *a, const void *b)
+{
+    const struct survey_member *x = a, *y = b;
+    int order = span_cmp(x->row->info.name, y->row->info.name);
+    return order != 0 ? order : (x->row->id > y->row->id) - (x->row->id < y->row->id);
+}
+
+static struct survey_member look_at(struct engine *e, const struct roll_row *row, int64_t wall_ns)
+{
+    struct survey_member m = {.row = row, .unreachable_s = REPORT_UNKNOWN};
+    engine_member_status(e, row->id, &m.status);
+    if (m.status.reach == MEMBER_UP) {
+        m.state = SURVEY_UP;
+        return m;
+    }
+    m.status.has_report = false;
+    m.status.lag = REPORT_UNKNOWN;
+    if (row->info.name.len == 0) {
+        m.state = SURVEY_UNSTARTED;
+    } else if (m.status.reach == MEMBER_UNREACHABLE) {
+        int64_t silent_ns = wall_ns - m.status.since_ns;
+        m.state = SURVEY_UNREACHABLE;
+        m.unreachable_s = silent_ns > 0 ? (uint64_t)(silent_ns / NS_PER_S) : 0;
+    }
+    return m;
+}
+
+void survey_take(struct survey *s, struct engine *e)
+{
+    struct engine_status own;
+    engine_status(e, &own);
+    blob_unref(own.name);
+    *s = (struct survey){.self = own.member_id,
+                         .leader = engine_has_quorum(e) ? own.leader_id : 0,
+                         .wall_ns = clock_wall_ns(&clock_system)};
+    roll_read(&s->roll, e);
+    for (unsigned i = 0; i < s->roll.n; i++) {
+        struct survey_member *m = &s->members[i];
+        *m = look_at(e, &s->roll.rows[i], s->wall_ns);
+        s->up += m->state == SURVEY_UP;
+        s->unknown += m->state == SURVEY_UNKNOWN;
+        s->voters += !m->status.standby;
+        s->voters_up += !m->status.standby && m->state == SURVEY_UP;
+        if (m->row->id == s->leader && m->state == SURVEY_UNREACHABLE)
+            s->leader = 0;
+    }
+    s->majority = s->voters / 2 + 1;
+    /* With a long election timeout, a leader notices late that its followers are frozen. */
+    if (s->leader == s->self && s->voters_up + s->unknown < s->majority)
+        s->leader = 0;
+    qsort(s->members, s->roll.n, sizeof(s->members[0]), by_name);
+}
+
+void survey_fini(struct survey *s)
+{
+    roll_fini(&s->roll);
+}

@@ -1,0 +1,26 @@
+/* What this member knows about every member, at one moment. */
+#pragma once
+
+#include "api/common/roll.h"
+
+enum survey_state { SURVEY_UNKNOWN, SURVEY_UP, SURVEY_UNREACHABLE, SURVEY_UNSTARTED };
+
+struct survey_member {
+    const struct roll_row *row;
+    enum survey_state state;
+    uint64_t unreachable_s;      /* or REPORT_UNKNOWN */
+    struct member_status status; /* has no report and no lag unless the member is up */
+};
+
+struct survey {
+    struct roll roll;
+    struct survey_member members[LIMIT_MEMBERS]; /* roll.n of them, sorted by name */
+    unsigned up, unknown;
+    unsigned voters, voters_up, majority;
+    uint64_t self;
+    uint64_t leader; /* 0 if there is none that can commit */
+    int64_t wall_ns;
+};
+
+void survey_take(struct survey *s, struct engine *e);
+void survey_fini(struct survey *s);

@@ -1,0 +1,93 @@
+/* /v2/status: each problem at its threshold. The other member, ab, is the one that has it. */
+#include "test_api.h"
+
+#include "api/status/diagnosis.h"
+
+#include <time.h>
+
+static void setup(void)
+{
+    api_setup();
+    engine.own_status = engine.other_status = (struct member_status){
+        .reach = MEMBER_UP,
+        .has_report = true,
+        .report = {.version = "1.0", .data_limit_bytes = 100, .disk_free_bytes = REPORT_UNKNOWN},
+    };
+}
+
+static bool says(const char *text)
+{
+    struct api_reply r = reply_to(&(struct api_request){.target = SPAN("/v2/status")});
+    bool found = strstr(buf_cstr(&r.body), text) != NULL;
+    api_reply_fini(&r);
+    return found;
+}
+
+/* The even number of members always comes last. */
+static bool finds_nothing_else(void)
+{
+    return says("\"problems\":[{\"kind\":\"even_members\"");
+}
+
+START_TEST(little_room)
+{
+    struct member_report *r = &engine.other_status.report;
+    r->data_bytes = MEMORY_WARN_PERCENT - 1;
+    r->disk_free_bytes = r->data_bytes + DIAGNOSIS_DISK_BYTES;
+    ck_assert(finds_nothing_else());
+    r->data_bytes++;
+    ck_assert(says("ab holds 80 % of the data") && says("ab has only 256 MiB"));
+    r->memory_exhausted = r->log_full = true;
+    ck_assert(says("ab has no memory left") && says("ab has no disk space left"));
+}
+END_TEST
+
+START_TEST(certificates)
+{
+    const int64_t day_s = 86400;
+    int64_t *end_s = &engine.other_status.report.certificate_end_s;
+    *end_s = INT64_MAX;
+    ck_assert(finds_nothing_else());
+    *end_s = time(NULL) + DIAGNOSIS_CERTIFICATE_DAYS * day_s + day_s / 2;
+    ck_assert(finds_nothing_else());
+    *end_s -= day_s;
+    ck_assert(says("ab has a certificate that expires in 13 days"));
+    *end_s = day_s;
+    ck_assert(says("ab has an expired certificate") && says("\"1970-01-02T00:00:00Z\""));
+}
+END_TEST
+
+START_TEST(lag_and_versions)
+{
+    engine.other_status.lag = DIAGNOSIS_LAG_ENTRIES;
+    ck_assert(finds_nothing_else());
+    engine.other_status.lag++;
+    ck_assert(says("ab is 50001 log entries behind"));
+    engine.other_status.report.version[0] = '2';
+    ck_assert(says("versions differ: ab runs 2.0, "));
+    engine.other_status = (struct member_status){.reach = MEMBER_UP, .older = true};
+    ck_assert(says("ab runs an older version") && says("\"version\":null"));
+}
+END_TEST
+
+START_TEST(only_voters_count_for_the_majority)
+{
+    engine.other_status.reach = MEMBER_UNREACHABLE;
+    ck_assert(says("1 of 2 members up; no leader") && says("ab was added but has not started"));
+    engine.other_status.standby = true;
+    ck_assert(says("1 of 2 members up; one failure stops writes"));
+}
+END_TEST
+
+Suite *status_suite(void)
+{
+    Suite *s = suite_create("status");
+    TCase *t = tcase_create("status");
+    tcase_add_checked_fixture(t, setup, api_teardown);
+    tcase_add_test(t, little_room);
+    tcase_add_test(t, certificates);
+    tcase_add_test(t, lag_and_versions);
+    tcase_add_test(t, only_voters_count_for_the_majority);
+    suite_add_tcase(s, t);
+    return s;
+}
