@@ -164,6 +164,18 @@ bool api_may(const struct api_call *call, const struct grant_ask *ask)
     return grant_allows(version_accounts(view_version(call->view)), &call->view->caller, ask);
 }
 
+bool api_may_inside(const struct api_call *call, struct grant_ask ask)
+{
+    struct buf path = {0};
+    if (ask.key.len > 1)
+        buf_span(&path, ask.key);
+    buf_char(&path, '/');
+    ask.key = buf_as_span(&path);
+    bool may = api_may(call, &ask);
+    buf_fini(&path);
+    return may;
+}
+
 bool api_admit(const struct api_call *call, const struct grant_ask *ask, struct api_result *out)
 {
     if (!identify(call, ask, out))

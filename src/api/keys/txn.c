@@ -27,6 +27,15 @@ static bool may_list(const struct api_call *call, const struct txn_list *l, stru
     return true;
 }
 
+/* A tree index is no secret to whoever may list KEY/: it is the ETag. */
+static bool may_test(const struct api_call *call, const struct txn_condition *c,
+                     struct api_result *out)
+{
+    return (c->asks == TXN_TREE &&
+            api_may_inside(call, (struct grant_ask){.need = GRANT_READ, .key = c->key})) ||
+           may(call, GRANT_READ, c->key, false, out);
+}
+
 /* Both lists, whichever will be chosen: else a condition would tell what may not be read. */
 static bool admit(const struct api_call *call, const struct txn *t, struct api_result *out)
 {
@@ -34,7 +43,7 @@ static bool admit(const struct api_call *call, const struct txn *t, struct api_r
         return false;
     bool all = may_list(call, &t->then, out) && may_list(call, &t->otherwise, out);
     for (unsigned i = 0; all && i < t->n_conditions; i++)
-        all = may(call, GRANT_READ, t->condition[i].key, false, out);
+        all = may_test(call, &t->condition[i], out);
     return all;
 }
 
@@ -62,9 +71,9 @@ static void reply(struct api_write *write, struct api_reply *out)
 static void propose(const struct api_call *call, const struct txn *t, struct api_result *out)
 {
     struct buf packed = {0};
-    txn_pack(&packed, t);
-    (void)api_propose(call, &(struct command){.kind = COMMAND_TXN, .txn = buf_as_span(&packed)},
-                      reply, out);
+    struct command c = {.kind = txn_pack(&packed, t)};
+    c.txn = buf_as_span(&packed);
+    (void)api_propose(call, &c, reply, out);
     buf_fini(&packed);
 }
 

@@ -15,6 +15,7 @@ enum field {
     FIELD_VALUE64,
     FIELD_CREATED,
     FIELD_MODIFIED,
+    FIELD_TREE,
     FIELD_EXISTS,
     FIELD_ACTION,
     FIELD_TTL,
@@ -25,8 +26,9 @@ enum field {
 };
 
 #define BIT(name) (1u << FIELD_##name)
-#define CONDITION (BIT(VALUE) | BIT(VALUE64) | BIT(CREATED) | BIT(MODIFIED) | BIT(EXISTS))
-#define CONTENT   (BIT(VALUE) | BIT(VALUE64) | BIT(TTL) | BIT(DIR))
+#define CONDITION                                                                                  \
+    (BIT(VALUE) | BIT(VALUE64) | BIT(CREATED) | BIT(MODIFIED) | BIT(TREE) | BIT(EXISTS))
+#define CONTENT (BIT(VALUE) | BIT(VALUE64) | BIT(TTL) | BIT(DIR))
 
 static const struct {
     const char *name;
@@ -37,6 +39,7 @@ static const struct {
     [FIELD_VALUE64] = {"value64", GOJSON_STRING},
     [FIELD_CREATED] = {"createdIndex", GOJSON_NUMBER},
     [FIELD_MODIFIED] = {"modifiedIndex", GOJSON_NUMBER},
+    [FIELD_TREE] = {"treeIndex", GOJSON_NUMBER},
     [FIELD_EXISTS] = {"exists", GOJSON_BOOL},
     [FIELD_ACTION] = {"action", GOJSON_STRING},
     [FIELD_TTL] = {"ttl", GOJSON_NUMBER},
@@ -188,18 +191,20 @@ static bool read_condition(struct reading *r, struct txn_condition *out)
     if (!read_item(r, BIT(KEY) | CONDITION, &item))
         return false;
     if ((item.has & CONDITION) == 0)
-        return refuse(r, "says nothing of the key: give value, createdIndex, modifiedIndex or "
-                         "exists");
+        return refuse(r, "says nothing of the key: give value, createdIndex, modifiedIndex, "
+                         "treeIndex or exists");
     *out = (struct txn_condition){
         .key = item.field[FIELD_KEY].text,
         .asks = ((item.has & BIT(EXISTS)) != 0 ? TXN_EXISTS : 0u) |
                 ((item.has & (BIT(VALUE) | BIT(VALUE64))) != 0 ? TXN_VALUE : 0u) |
                 ((item.has & BIT(CREATED)) != 0 ? TXN_CREATED : 0u) |
-                ((item.has & BIT(MODIFIED)) != 0 ? TXN_MODIFIED : 0u),
+                ((item.has & BIT(MODIFIED)) != 0 ? TXN_MODIFIED : 0u) |
+                ((item.has & BIT(TREE)) != 0 ? TXN_TREE : 0u),
         .exists = item.field[FIELD_EXISTS].flag,
         .value = item.field[FIELD_VALUE].text,
         .created = item.field[FIELD_CREATED].number,
         .modified = item.field[FIELD_MODIFIED].number,
+        .tree = item.field[FIELD_TREE].number,
     };
     return true;
 }
@@ -265,8 +270,8 @@ static bool read_list(struct reading *r, const char *name, struct txn_list *l)
     if (!begin_list(r, name))
         return false;
     for (r->at = 0; gojson_next_item(&r->walk); r->at++) {
-        if (r->at == LIMIT_TXN_OPS)
-            return refuse(r, "more than %d operations", LIMIT_TXN_OPS);
+        if (r->at == TXN_OPS_MAX)
+            return refuse(r, "more than %d operations", TXN_OPS_MAX);
         if (!read_operation(r, txn_list_add(l)))
             return false;
     }

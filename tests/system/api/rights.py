@@ -48,6 +48,8 @@ REQUESTS = [
     ("POST", "/v2/txn", unchosen(action="get", key="/pub/deep/_token"), "below reader all"),
     ("POST", "/v2/txn", unchosen(action="set", key="/pub/k", lease="/other"), ""),
     ("POST", "/v2/txn", {"if": [{"key": "/pub", "exists": True}]}, "exact reader all"),
+    ("POST", "/v2/txn", {"if": [{"key": "/pub", "treeIndex": 1}]}, "exact slash below reader all"),
+    ("POST", "/v2/txn", {"if": [{"key": "/pub", "treeIndex": 1, "value": ""}]}, "exact reader all"),
     ("POST", "/v2/leases/pub/lease", "ttl=600", "below writer all"),
     ("PUT", "/v2/leases/pub/lease", "createdIndex=1", "below writer all"),
     ("DELETE", "/v2/leases/pub/lease?createdIndex=1", None, "below writer all"),

@@ -83,6 +83,20 @@ def events_come_as_if_written_one_by_one():
             assert status == 200 and event["action"] == "set" and event["node"]["key"] == key, event
 
 
+def a_whole_tree_at_once():
+    with Member() as server:
+        keys = [write("/web/k%d" % i) for i in range(4097)]
+        missing = [{"key": "/web", "treeIndex": 0}]
+        expect_error(txn(server, then=keys), 400, 209, "then[4096]: more than 4096 operations")
+        assert len(txn(server, if_=missing, then=keys[:-1])[1]["results"]) == 4096
+        assert txn(server, if_=missing, then=keys[-1:])[0] == 412
+        unchanged = [{"key": "/web", "treeIndex": int(server.ask("HEAD", "/v2/keys/web?raw&keys").headers["ETag"][1:-1])}]
+        binary = {"key": "/web/k0/bytes", "value64": base64.b64encode(bytes(range(256))).decode()}
+        assert txn(server, if_=unchanged, then=[dict(action="delete", key="/web/k0"), dict(binary, action="set")])[0] == 200
+        assert server.ask("GET", "/v2/keys/web/k0/bytes?raw").body == bytes(range(256))
+        assert txn(server, if_=[binary])[0] == 200 and txn(server, if_=unchanged)[0] == 412
+
+
 def body_as_editors_save_it():
     with Member() as server:
         body = '\ufeff\r\n{"then": [ \r\n\r\n{"action": "set", "key": "/a", "value": "1"}]}  \r\n\r\n'
@@ -194,6 +208,8 @@ def pages_of_others():
                 headers = {"Origin": origin, "Content-Type": "application/x-www-form-urlencoded"}
                 status = server.ask("POST", path, body, headers)[0]
                 assert (status != 403) == allowed, (path, origin, status)
+        for site, status in (("same-origin", 200), ("same-site", 403), ("cross-site", 403)):  # a proxy has changed Host
+            assert server.ask("POST", "/v2/txn", "{}", {"Origin": "https://site", "Sec-Fetch-Site": site}).status == status
         assert server.ask("GET", "/v2/leases", None, {"Origin": "http://evil"})[0] == 200
 
 
@@ -278,4 +294,4 @@ def killed():
 if __name__ == "__main__":
     sys.exit(run((all_or_nothing, events_come_as_if_written_one_by_one, bad_requests, who_has_a_lease, bound_keys,
                   key_of_a_lease_is_deleted, limits, leases_end, pages_of_others, rights, audited, killed,
-                  body_as_editors_save_it), sys.argv[1:]))
+                  body_as_editors_save_it, a_whole_tree_at_once), sys.argv[1:]))

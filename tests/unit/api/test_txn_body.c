@@ -33,7 +33,8 @@ static const struct {
     {"{\"if\":[{\"key\":\"/a/../b\",\"exists\":true}]}", V2_INVALID_FIELD,
      "if[0]: not a key, such as \"/a/b\": \"/a/../b\""},
     {"{\"if\":[{\"key\":\"/a\"}]}", V2_INVALID_FIELD,
-     "if[0]: says nothing of the key: give value, createdIndex, modifiedIndex or exists"},
+     "if[0]: says nothing of the key: give value, createdIndex, modifiedIndex, treeIndex or "
+     "exists"},
     {"{\"if\":[{\"key\":\"/a\",\"ttl\":1}]}", V2_INVALID_FIELD, "if[0]: unknown field \"ttl\""},
     {"{\"if\":[{\"key\":\"/a\",\"createdIndex\":\"8\"}]}", V2_INVALID_FIELD,
      "if[0]: \"createdIndex\" must be a number, not string"},
@@ -117,8 +118,8 @@ static enum v2_code read_many(const char *name, const char *item, unsigned n)
 START_TEST(limits)
 {
     const char *op = "\"action\":\"set\"", *condition = "\"exists\":true";
-    ck_assert_int_eq(read_many("then", op, LIMIT_TXN_OPS), V2_OK);
-    ck_assert_int_eq(read_many("else", op, LIMIT_TXN_OPS + 1), V2_INVALID_FIELD);
+    ck_assert_int_eq(read_many("then", op, TXN_OPS_MAX), V2_OK);
+    ck_assert_int_eq(read_many("else", op, TXN_OPS_MAX + 1), V2_INVALID_FIELD);
     ck_assert_int_eq(read_many("if", condition, LIMIT_TXN_CONDITIONS), V2_OK);
     ck_assert_int_eq(read_many("if", condition, LIMIT_TXN_CONDITIONS + 1), V2_INVALID_FIELD);
 }
