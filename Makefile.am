@@ -12,7 +12,7 @@ check_PROGRAMS =
 check_SCRIPTS =
 dist_check_SCRIPTS =
 dist_man_MANS = man/copse.1 man/copse-keys.1 man/copse-watch.1 man/copse-lock.1 man/copse-members.1 man/copse-auth.1 \
-	man/copse-storage.1 man/copse-serve.1 man/copse.conf.5
+	man/copse-config.1 man/copse-storage.1 man/copse-serve.1 man/copse.conf.5
 # Where each shell looks by itself.
 bashcompletiondir = $(datadir)/bash-completion/completions
 dist_bashcompletion_DATA = contrib/completion/bash/copse
@@ -31,13 +31,14 @@ dist_examples_DATA = examples/common.sh
 dist_examples_SCRIPTS = examples/config-reload examples/leader examples/lock examples/mirror \
 	examples/nginx-upstreams examples/publish-config examples/scheduler examples/service examples/work-queue
 # For systemd, which also looks below /usr/local/lib. Nothing of it is started by installing it.
-nodist_systemdunit_DATA = contrib/systemd/copse.service
+nodist_systemdunit_DATA = contrib/systemd/copse.service contrib/systemd/copse-pull@.service
 dist_systemdunit_DATA = contrib/systemd/copse.socket
 sysusersdir = $(prefix)/lib/sysusers.d
 dist_sysusers_DATA = contrib/systemd/sysusers/copse.conf
-contrib/systemd/copse.service: contrib/systemd/copse.service.in Makefile
+service_templates = contrib/systemd/copse.service.in contrib/systemd/copse-pull@.service.in
+$(nodist_systemdunit_DATA): $(service_templates) Makefile
 	@$(MKDIR_P) $(@D)
-	$(AM_V_GEN)sed 's|@bindir[@]|$(bindir)|' $(srcdir)/contrib/systemd/copse.service.in >$@
+	$(AM_V_GEN)sed 's|@bindir[@]|$(bindir)|' $(srcdir)/$@.in >$@
 FUZZERS =
 TESTS =
 # Tests to which no sanitizer adds anything: of documents, scripts and the build, or of code that others show it.
@@ -67,8 +68,8 @@ EXTRA_DIST = bootstrap .ci/run .clang-format .clang-tidy .eslintrc.json .editorc
 	contrib/prometheus/copse.rules.yml contrib/grafana/copse.json \
 	contrib/debian/control contrib/debian/copse.prerm contrib/debian/copse.postrm contrib/debian/copyright \
 	contrib/debian/rules contrib/debian/source/format \
-	contrib/systemd/copse.service.in contrib/systemd/copse.default contrib/systemd/copse.logrotate
-CLEANFILES = contrib/systemd/copse.service
+	$(service_templates) contrib/systemd/copse.default contrib/systemd/copse.logrotate
+CLEANFILES = $(nodist_systemdunit_DATA)
 BUILT_SOURCES =
 
 # What test scripts may rely on. Under a sanitizer a test program does not fork for each test:

@@ -4,6 +4,7 @@
 #include "cli/keys/commands.h"
 #include "cli/lock/commands.h"
 #include "cli/manage/commands.h"
+#include "cli/pull/commands.h"
 #include "cli/watch/commands.h"
 
 #include <string.h>
@@ -26,6 +27,7 @@ static const struct {
     const char *heading;
 } features[] = {
     {keys_commands, "read and change keys"},
+    {pull_commands, "deliver configuration"},
     {watch_commands, "react and coordinate"},
     {lock_commands, NULL},
     {manage_commands, "manage the cluster and its accounts"},

@@ -45,6 +45,8 @@ int change_stream_open(struct session *s, struct change_stream *c, const char *k
 
     add_key(&query, key, tree);
     pair_text(&query, "since", span_of(since));
+    if (c->hidden)
+        pair_bool(&query, "hidden", true);
 
     const struct client_request request = {.method = "GET",
                                            .path = SPAN("/v2/watch"),
@@ -82,11 +84,12 @@ static enum line_kind kind_of(const struct event_reply *e)
     return strcmp(e->action, "get") == 0 ? LINE_STATE : LINE_CHANGE;
 }
 
-static int read_line(struct session *s, struct event_reply *event, struct fail *f)
+static int read_line(struct session *s, uint64_t deadline_ns, struct event_reply *event,
+                     struct fail *f)
 {
     uint64_t until = clock_mono_ns(&clock_system) + SILENCE_MAX_S * (uint64_t)NS_PER_S;
     struct span line;
-    int rc = http_next_line(s->client.http, until, &line, f);
+    int rc = http_next_line(s->client.http, deadline_ns > 0 ? deadline_ns : until, &line, f);
 
     f->begun = rc != 0;
     return rc == 0 ? reply_line(line, event, f) : rc;
@@ -97,7 +100,7 @@ int change_stream_next(struct session *s, struct change_stream *c, struct change
 {
     *out = (struct change_line){.kind = LINE_SYNC};
 
-    int rc = c->reply.open ? read_line(s, &out->event, f)
+    int rc = c->reply.open ? read_line(s, c->deadline_ns, &out->event, f)
                            : polled_changes_next(s, &c->polled, &out->event, f);
 
     if (rc == 0) {

@@ -4,6 +4,8 @@
 #include "cli/common/polled_changes.h"
 
 struct change_stream {
+    bool hidden;          /* set by the caller: include names that begin with `_` */
+    uint64_t deadline_ns; /* set by the caller: for the next line; 0: a minute from then */
     bool open;
     struct http_reply reply;
     struct polled_changes polled; /* instead of an open REPLY */

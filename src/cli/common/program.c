@@ -2,14 +2,17 @@
 #include "cli/common/program.h"
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "cli/common/descendants.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -101,8 +104,7 @@ int program_exec(const struct program *p)
     int input = p->input == PROGRAM_NO_INPUT ? open("/dev/null", O_RDONLY | O_CLOEXEC) : p->input;
     sigset_t none;
 
-    if (input < 0 || (input > 0 && dup2(input, STDIN_FILENO) < 0) ||
-        (p->output > 0 && dup2(p->output, STDOUT_FILENO) < 0))
+    if (input < 0 || (input > 0 && dup2(input, STDIN_FILENO) < 0))
         return errno;
     set_fatal_action((struct sigaction){.sa_handler = SIG_DFL});
     signal(SIGPIPE, SIG_DFL);
@@ -115,7 +117,7 @@ int program_exec(const struct program *p)
 }
 
 /* In the new process. Writes an errno to `report` if the program cannot start. */
-CP_NORETURN static void become(const struct program *p, pid_t parent, int report)
+CP_NORETURN static void become(const struct program *p, pid_t parent, int output, int report)
 {
     if (p->has_own_group) {
         setpgid(0, 0);
@@ -125,15 +127,17 @@ CP_NORETURN static void become(const struct program *p, pid_t parent, int report
     }
     if (p->terminal > 0)
         (void)tcsetpgrp(p->terminal, getpid());
+    if (getppid() != parent)
+        _exit(EXIT_FAILURE);
 
-    int errnum = getppid() == parent ? program_exec(p) : ESRCH;
+    int errnum = output >= 0 && dup2(output, STDOUT_FILENO) < 0 ? errno : program_exec(p);
 
     while (write(report, &errnum, sizeof(errnum)) < 0 && errno == EINTR)
         continue;
     _exit(EXIT_FAILURE);
 }
 
-int program_start(const struct program *p, pid_t *pid)
+static int spawn(const struct program *p, int output, pid_t *pid)
 {
     pid_t parent = getpid();
     sigset_t all, before;
@@ -146,7 +150,7 @@ int program_start(const struct program *p, pid_t *pid)
     sigprocmask(SIG_BLOCK, &all, &before); /* our handlers must not run in the child */
     *pid = fork();
     if (*pid == 0)
-        become(p, parent, report[1]);
+        become(p, parent, output, report[1]);
 
     int errnum = *pid < 0 ? errno : 0;
 
@@ -158,6 +162,11 @@ int program_start(const struct program *p, pid_t *pid)
     return errnum;
 }
 
+int program_start(const struct program *p, pid_t *pid)
+{
+    return spawn(p, -1, pid);
+}
+
 int program_explain(const char *name, int errnum)
 {
     fprintf(stderr, "Error:  run %s: %s\n", name, strerror(errnum));
@@ -166,38 +175,80 @@ int program_explain(const char *name, int errnum)
 
 /* ---- waiting ---- */
 
-static int wait_for(pid_t pid, const sigset_t *signals, int64_t timeout_ns, int *status)
+/* Takes what the program has printed so far. */
+static int collect(const struct program *p, int output)
 {
-    uint64_t end_ns = clock_mono_ns(&clock_system) + (uint64_t)timeout_ns;
+    int rc =
+        output >= 0 ? file_read_fd(output, p->output_max_bytes - p->output->len, p->output) : 0;
+
+    if (rc == -EFBIG)
+        return EMSGSIZE;
+    return rc == -EAGAIN ? 0 : -rc;
+}
+
+static int wait_for_event(const struct program *p, uint64_t end_ns, int signals, int output)
+{
+    struct pollfd fds[] = {{.fd = signals, .events = POLLIN}, {.fd = output, .events = POLLIN}};
+    int64_t left_ns = (int64_t)(end_ns - clock_mono_ns(&clock_system));
+    const struct timespec left = {.tv_sec = left_ns / NS_PER_S, .tv_nsec = left_ns % NS_PER_S};
+    struct signalfd_siginfo info;
+
+    if (p->timeout_ns > 0 && left_ns <= 0)
+        return ETIMEDOUT;
+    if (ppoll(fds, CP_COUNT(fds), p->timeout_ns > 0 ? &left : NULL, NULL) < 0 && errno != EINTR)
+        return errno;
+    if (read(signals, &info, sizeof(info)) > 0 && info.ssi_signo != SIGCHLD) {
+        raise((int)info.ssi_signo);
+        return EINTR;
+    }
+    return collect(p, output);
+}
+
+static int wait_for_end(const struct program *p, pid_t pid, int signals, int output, int *status)
+{
+    uint64_t end_ns = clock_mono_ns(&clock_system) + (uint64_t)p->timeout_ns;
     pid_t ended;
 
     while ((ended = waitpid(pid, status, WNOHANG)) == 0) {
-        int64_t left_ns = (int64_t)(end_ns - clock_mono_ns(&clock_system));
-        const struct timespec left = {.tv_sec = left_ns / NS_PER_S, .tv_nsec = left_ns % NS_PER_S};
+        int errnum = wait_for_event(p, end_ns, signals, output);
 
-        if (timeout_ns > 0 && left_ns <= 0) {
+        if (errnum != 0) {
             (void)kill(-pid, SIGSTOP); /* or a shell would go on with its next command */
             descendants_signal(&(struct descendants){.of = pid}, SIGKILL);
-            (void)kill(-pid, SIGKILL);
-            (void)kill(pid, SIGKILL);
-            return ETIMEDOUT;
-        }
-
-        int sig = sigtimedwait(signals, NULL, timeout_ns > 0 ? &left : NULL);
-
-        if (sig > 0 && sig != SIGCHLD) {
-            raise(sig);
-            return EINTR;
+            (void)kill(p->has_own_group ? -pid : pid, SIGKILL);
+            return errnum;
         }
     }
-    return ended < 0 ? errno : 0;
+    return ended < 0 ? errno : collect(p, output);
 }
 
-int program_run(const struct program *p, int64_t timeout_ns, int *status)
+/* We keep the writing end of the pipe open, so that only the end of the program ends the wait. */
+static int start_and_wait(const struct program *p, int signals, int *status)
+{
+    int output[2] = {-1, -1};
+    pid_t pid;
+
+    if (p->output != NULL) {
+        if (pipe2(output, O_CLOEXEC) != 0)
+            return errno;
+        CP_ASSERT(fcntl(output[0], F_SETFL, O_NONBLOCK) == 0);
+    }
+
+    int errnum = spawn(p, output[1], &pid);
+
+    if (errnum == 0)
+        errnum = wait_for_end(p, pid, signals, output[0], status);
+    if (p->output != NULL) {
+        close(output[0]);
+        close(output[1]);
+    }
+    return errnum;
+}
+
+int program_run(const struct program *p, int *status)
 {
     sighandler_t on_child = signal(SIGCHLD, SIG_DFL);
     sigset_t signals, before;
-    pid_t pid;
 
     sigprocmask(SIG_BLOCK, NULL, &before);
     program_fatal_signals(&signals);
@@ -205,10 +256,11 @@ int program_run(const struct program *p, int64_t timeout_ns, int *status)
     sigaddset(&signals, SIGCHLD);
     sigprocmask(SIG_BLOCK, &signals, NULL);
 
-    int errnum = program_start(p, &pid);
+    int fd = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+    int errnum = fd < 0 ? errno : start_and_wait(p, fd, status);
 
-    if (errnum == 0)
-        errnum = wait_for(pid, &signals, timeout_ns, status);
+    if (fd >= 0)
+        close(fd);
     signal(SIGCHLD, on_child);
     while (waitpid(-1, NULL, WNOHANG) > 0) /* others that ended while the kernel did not reap */
         continue;

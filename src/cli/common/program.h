@@ -5,7 +5,7 @@
  * an event loop instead reads the signals of program_fatal_signals itself. */
 #pragma once
 
-#include "base/check.h"
+#include "base/buf.h"
 
 #include <signal.h>
 #include <stdbool.h>
@@ -17,17 +17,21 @@
 struct program {
     const char *const *command; /* ends with NULL; the first word is looked up in our PATH */
     char *const *environment;   /* NULL: ours */
-    int input, output;          /* descriptors for standard input and output; 0: ours */
+    int input;                  /* descriptor for standard input; 0: ours */
     bool has_own_group;         /* leads a new process group, and is killed if we die */
     int terminal;               /* that group takes over this terminal; 0: none */
+    /* only for program_run */
+    int64_t timeout_ns; /* 0: none */
+    struct buf *output; /* collects standard output; NULL: it goes to ours */
+    size_t output_max_bytes;
 };
 
 /* Returns 0, or the errno that says why the program cannot start. */
 int program_start(const struct program *p, pid_t *pid) CP_MUST_CHECK;
-/* Also waits for the `status`, which is that of waitpid. Returns ETIMEDOUT if the program was
- * killed with its group and descendants after `timeout_ns` (0: never). Returns EINTR if a fatal
- * signal arrives that the caller has blocked; the signal stays pending. */
-int program_run(const struct program *p, int64_t timeout_ns, int *status) CP_MUST_CHECK;
+/* Also waits for the `status`, which is that of waitpid. Kills the program with its group and
+ * descendants if it takes too long (ETIMEDOUT) or prints too much (EMSGSIZE). The same happens when
+ * a fatal signal arrives that the caller has blocked (EINTR); that signal stays pending. */
+int program_run(const struct program *p, int *status) CP_MUST_CHECK;
 /* Replaces this process. Returns an errno if that fails. */
 int program_exec(const struct program *p) CP_MUST_CHECK;
 /* Prints why `name` did not start. Returns the status that sh gives: 126 or 127. */

@@ -88,7 +88,7 @@ static int launch(const char **command, char **env, bool waits, int *status)
         .command = command, .environment = env, .input = PROGRAM_NO_INPUT};
     pid_t pid;
 
-    return waits ? program_run(&program, 0, status) : program_start(&program, &pid);
+    return waits ? program_run(&program, status) : program_start(&program, &pid);
 }
 
 static void warn_of_value(const struct event_reply *e, const char *problem)

@@ -1,0 +1,92 @@
+/* copse run: starts a program with the values below a key as its environment. */
+#include "base/mem.h"
+#include "cli/common/program.h"
+#include "cli/pull/commands.h"
+#include "cli/pull/source.h"
+#include "cli/pull/variables.h"
+
+#include <unistd.h>
+
+/* Linux allows that much for NAME=VALUE and its NUL. */
+#define VARIABLE_MAX_BYTES 131072
+
+static int check_sizes(const struct variables *variables, struct err *e)
+{
+    for (size_t i = 0; i < variables->count; i++) {
+        const struct variable *v = &variables->items[i];
+
+        if (v->name.len + v->node->value.len + sizeof("=") > VARIABLE_MAX_BYTES)
+            return content_refuse(v->node->key,
+                                  "is too large for a variable (128 KiB); deliver it with pull", e);
+    }
+    return 0;
+}
+
+/* Returns only if the command cannot start. */
+static enum exit_status execute(const char *const *command, const struct variables *variables)
+{
+    size_t inherited = 0, count = 0;
+
+    while (environ[inherited] != NULL)
+        inherited++;
+
+    char **environment = mem_zalloc((variables->count + inherited + 1) * sizeof(char *));
+
+    for (; count < variables->count; count++) {
+        struct buf entry = {0};
+
+        buf_span(&entry, buf_as_span(&variables->items[count].name));
+        buf_char(&entry, '=');
+        buf_span(&entry, variables->items[count].node->value);
+        buf_char(&entry, '\0');
+        environment[count] = entry.ptr;
+    }
+    for (size_t i = 0; i < inherited; i++) {
+        if (!variables_have(variables, span_make(environ[i], strcspn(environ[i], "="))))
+            environment[count++] = environ[i];
+    }
+
+    int errnum = program_exec(&(struct program){.command = command, .environment = environment});
+
+    for (size_t i = 0; i < variables->count; i++)
+        mem_free(environment[i]);
+    mem_free(environment);
+    return (enum exit_status)program_explain(command[0], errnum);
+}
+
+static enum exit_status run_with(const struct content *content, const struct opts *o)
+{
+    struct variables variables;
+    enum exit_status status;
+    struct err e;
+
+    if (!opts_flag(o, "allow-empty") && content_require_values(content, &e) != 0)
+        return session_fail_text(e.text, EXIT_ARGUMENTS);
+    if (variables_from(content, opts_flag(o, "upcase"), &variables, &e) != 0 ||
+        check_sizes(&variables, &e) != 0)
+        status = session_fail_text(e.text, EXIT_ARGUMENTS);
+    else
+        status = execute(o->args + 1, &variables);
+    variables_fini(&variables);
+    return status;
+}
+
+enum exit_status run_run(struct session *s, const struct opts *o)
+{
+    struct source source;
+    struct err e;
+
+    if (o->dashes_at != 1 || o->args_count < 2 || o->args[0][0] == '\0')
+        return session_refuse("give a key and a command: copse run [options] KEY -- COMMAND...");
+
+    enum exit_status status = session_open(s, false);
+
+    if (status != EXIT_FINE)
+        return status;
+    source_init(&source, s, o->args[0]);
+    status = source_read(&source, &e);
+    session_close(s);
+    status = status == EXIT_FINE ? run_with(source.content, o) : session_fail_text(e.text, status);
+    source_fini(&source);
+    return status;
+}

@@ -1,0 +1,199 @@
+/* A key on the servers: see source.h. */
+#include "cli/pull/source.h"
+
+#include "base/clock.h"
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/proto/v2.h"
+#include "cli/common/change_stream.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+/* Plus a random part of the same size, so that a fleet does not come back all at once. */
+#define RECONNECT_MS 1000
+/* The server sends a line every 15 s. */
+#define SILENCE_MAX_MS 25000
+#define RETRY_MAX_MS   60000
+
+void source_init(struct source *source, struct session *session, const char *key)
+{
+    *source = (struct source){.session = session};
+    fetch_tree_clean_key(key, &source->key);
+}
+
+void source_release(struct source *source)
+{
+    mem_free(source->content);
+    source->content = NULL;
+    fetched_tree_fini(&source->fetched);
+}
+
+void source_fini(struct source *source)
+{
+    source_release(source);
+    buf_fini(&source->key);
+    buf_fini(&source->at);
+}
+
+int source_explain(struct fail *f, struct err *e)
+{
+    const char *text = buf_cstr(&f->text);
+    const char *index = f->code != 0 ? strrchr(text, '[') : NULL;
+    size_t bytes = index != NULL && index > text ? (size_t)(index - text) - 1 : f->text.len;
+    struct buf line = {0};
+
+    for (size_t i = 0; i < bytes; i++) {
+        if ((unsigned char)text[i] >= ' ')
+            buf_char(&line, text[i]);
+    }
+    err_set(e, ERR_NET, "%s", buf_cstr(&line));
+    buf_fini(&line);
+    return ERR_NET;
+}
+
+/* ---- reading ---- */
+
+/* Members can be replaced while pull runs, so it asks again after each lost connection. If that
+ * fails, the known endpoints remain, and the read tells what is wrong. */
+static void find_members(struct source *source)
+{
+    struct session *s = source->session;
+    struct fail f = {0};
+
+    if (source->knows_members || opts_flag(s->global, "no-sync"))
+        return;
+    s->client.is_patient = false;
+    session_start_clock(s);
+    source->knows_members = client_sync(&s->client, &f) == 0;
+    client_stop_clock(&s->client);
+    fail_fini(&f);
+}
+
+static enum exit_status take_content(struct source *source, struct err *e)
+{
+    const struct fetched_tree *tree = &source->fetched;
+
+    source->index = tree->index;
+    source->is_dir = tree->nodes[0].dir;
+    source->content = mem_alloc(tree->count * sizeof(*source->content));
+    for (size_t i = 0; i < tree->count; i++) {
+        const struct listing_node *node = &tree->nodes[i];
+
+        if (node->damaged_key) {
+            content_refuse(node->key, "the name is not UTF-8", e);
+            return EXIT_ARGUMENTS;
+        }
+        source->content[i] =
+            (struct content){.key = node->key, .value = node->value, .is_dir = node->dir};
+    }
+    if (content_link(source->content, tree->count))
+        return EXIT_FINE;
+    err_set(e, ERR_MALFORMED, "the listing of the server is no sorted tree");
+    return EXIT_SERVER;
+}
+
+enum exit_status source_read(struct source *source, struct err *e)
+{
+    struct session *s = source->session;
+    struct fail f = {0};
+
+    source_release(source);
+    find_members(source);
+    s->client.is_patient = true; /* a whole fleet may be reading */
+    if (opts_get(s->global, "total-timeout")->set)
+        session_start_clock(s);
+
+    const char *at = source->at.len > 0 ? buf_cstr(&source->at) : NULL;
+    int rc = fetch_tree_exact(&s->client, buf_as_span(&source->key), at, &source->fetched, &f);
+    enum exit_status status = f.connection ? EXIT_CONNECTION : EXIT_SERVER;
+
+    client_stop_clock(&s->client);
+    source->is_missing = f.code == V2_KEY_NOT_FOUND || f.code == V2_NOT_DIR;
+    source->is_unreachable = rc == ERR_NET && f.code == 0;
+    source->server_index = source->is_missing ? f.index : source->fetched.server_index;
+    if (rc == 0)
+        status = take_content(source, e);
+    else
+        source_explain(&f, e);
+    if (status != EXIT_FINE)
+        source_release(source);
+    fail_fini(&f);
+    return status;
+}
+
+/* ---- waiting ---- */
+
+static void pause_for(uint64_t pause_ms, uint64_t end_ms)
+{
+    uint64_t now_ms = clock_mono_ms();
+
+    for (end_ms = MIN(now_ms + pause_ms, end_ms); now_ms < end_ms; now_ms = clock_mono_ms())
+        (void)poll(NULL, 0, (int)(end_ms - now_ms));
+}
+
+static int open_watch(struct source *source, struct change_stream *stream, struct fail *f)
+{
+    struct buf dir = {0};
+    char since[24] = "now";
+
+    if (source->server_index > 0)
+        snprintf(since, sizeof(since), "%" PRIu64, source->server_index);
+    buf_printf(&dir, "%s/", buf_cstr(&source->key));
+
+    int rc = change_stream_open(source->session, stream, buf_cstr(&dir), true, since, f);
+
+    if (f->code == V2_UNAUTHORIZED && !source->is_dir) /* the right may be for just this key */
+        rc = change_stream_open(source->session, stream, buf_cstr(&source->key), false, since, f);
+    buf_fini(&dir);
+    return rc;
+}
+
+static void wait_for_event(struct source *source, struct change_stream *stream, uint64_t end_ms)
+{
+    struct change_line line = {.kind = LINE_SYNC};
+    struct fail f = {0};
+
+    while (line.kind == LINE_SYNC) {
+        uint64_t silent_ms = clock_mono_ms() + SILENCE_MAX_MS;
+
+        stream->deadline_ns = MIN(silent_ms, end_ms) * NS_PER_MS;
+        if (change_stream_next(source->session, stream, &line, &f) != 0) {
+            source->knows_members = false;
+            pause_for(rand_u64() % RECONNECT_MS, end_ms);
+            break;
+        }
+        event_reply_fini(&line.event);
+    }
+    fail_fini(&f);
+}
+
+int source_wait(struct source *source, uint64_t pause_ms, uint64_t end_ms, struct err *e)
+{
+    struct change_stream stream = {.hidden = true};
+    struct fail f = {0};
+    int rc;
+
+    pause_for(pause_ms, end_ms);
+    do {
+        rc = open_watch(source, &stream, &f);
+        if (!stream.open)
+            pause_for(RECONNECT_MS + rand_u64() % RECONNECT_MS, end_ms);
+    } while (rc != 0 && f.code == 0 && source->is_unreachable && clock_mono_ms() < end_ms);
+
+    if (stream.open && source->is_unreachable)
+        pause_for(rand_u64() % RECONNECT_MS, end_ms);
+    else if (stream.open)
+        wait_for_event(source, &stream, end_ms);
+    else if (rc != 0)
+        rc = f.connection ? 0 : source_explain(&f, e); /* the next read tells of an outage */
+    else if (!stream.open)
+        rc = err_set(e, ERR_NET, "the server has no /v2/watch");
+    change_stream_close(source->session, &stream);
+    fail_fini(&f);
+    if (rc != 0 && source->server_index == 0) /* the read failed, too: nothing can end the wait */
+        pause_for(RETRY_MAX_MS, end_ms);
+    return rc;
+}

@@ -1,0 +1,34 @@
+/* A key on the servers: reads all of it at one index, and waits until it is worth reading again. */
+#pragma once
+
+#include "cli/common/fetch_tree.h"
+#include "cli/pull/content.h"
+
+#define SOURCE_FOREVER UINT64_MAX
+
+struct source {
+    struct session *session;
+    struct buf key; /* clean, without a slash at the end unless it is the root */
+    struct buf at;  /* the index or time to read; empty: now */
+    bool knows_members;
+    /* of the last read */
+    struct fetched_tree fetched;
+    struct content *content; /* NULL after a failure */
+    uint64_t index;          /* of the last change at or below the key */
+    uint64_t server_index;   /* 0: unknown */
+    bool is_dir, is_missing, is_unreachable;
+};
+
+void source_init(struct source *source, struct session *session, const char *key);
+void source_fini(struct source *source);
+/* The session must be open. */
+enum exit_status source_read(struct source *source, struct err *e) CP_MUST_CHECK;
+/* Frees the content. */
+void source_release(struct source *source);
+/* Waits for a change since the last read, for the loss or return of the servers, or until `end_ms`
+ * of clock_mono_ms. Returns after `pause_ms` at the earliest, unless the end comes first. Fails,
+ * after a pause, if the servers refuse the watch. */
+int source_wait(struct source *source, uint64_t pause_ms, uint64_t end_ms, struct err *e);
+
+/* Puts a failed request into one line that stays the same when the failure repeats. */
+int source_explain(struct fail *f, struct err *e);
