@@ -42,3 +42,9 @@ int file_read(const char *path, size_t max, struct buf *out)
     close(fd);
     return rc;
 }
+
+int file_read_argument(const char *name, size_t max, struct buf *out)
+{
+    return strcmp(name, "-") == 0 ? file_read_fd(STDIN_FILENO, max, out)
+                                  : file_read(name, max, out);
+}

@@ -9,3 +9,5 @@
 int file_read(const char *path, size_t max, struct buf *out) CP_MUST_CHECK;
 /* The same from a descriptor that is open, which stays so. */
 int file_read_fd(int fd, size_t max, struct buf *out) CP_MUST_CHECK;
+/* The same for a name from the command line: "-" is standard input. */
+int file_read_argument(const char *name, size_t max, struct buf *out) CP_MUST_CHECK;

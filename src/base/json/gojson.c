@@ -226,7 +226,7 @@ static bool scan_step(struct scan *p, enum state *state)
     return false;
 }
 
-bool gojson_check(struct span s, struct buf *why)
+static bool scan(struct span s, bool only_one, size_t *end, struct buf *why)
 {
     struct scan p = {.s = s, .why = why};
     enum state state = VALUE;
@@ -236,10 +236,23 @@ bool gojson_check(struct span s, struct buf *why)
         scan_blanks(&p);
         good = scan_step(&p, &state);
     } while (good && !(state == AFTER_VALUE && p.open.len == 0));
-    if (good) {
+    if (good && only_one) {
         scan_blanks(&p);
         good = p.at == s.len || fail_at(&p, "after top-level value");
     }
     buf_fini(&p.open);
+    *end = p.at;
     return good;
+}
+
+bool gojson_check(struct span s, struct buf *why)
+{
+    size_t end;
+
+    return scan(s, true, &end, why);
+}
+
+bool gojson_check_first(struct span s, size_t *end, struct buf *why)
+{
+    return scan(s, false, end, why);
 }

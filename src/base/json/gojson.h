@@ -10,3 +10,5 @@
 /* True when S is one JSON value with nothing but blanks around it; else false, with the message
  * appended to WHY. */
 bool gojson_check(struct span s, struct buf *why);
+/* The same if anything may follow the value. *END is the offset behind it, or that of the error. */
+bool gojson_check_first(struct span s, size_t *end, struct buf *why);

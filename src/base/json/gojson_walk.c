@@ -96,26 +96,6 @@ static uint32_t escaped_unit(struct span s)
     return unit;
 }
 
-static void add_utf8(struct buf *b, uint32_t rune)
-{
-    if (rune < 0x80) {
-        buf_char(b, (char)rune);
-        return;
-    }
-    if (rune < 0x800) {
-        buf_char(b, (char)(0xc0 | rune >> 6));
-    } else {
-        if (rune < 0x10000) {
-            buf_char(b, (char)(0xe0 | rune >> 12));
-        } else {
-            buf_char(b, (char)(0xf0 | rune >> 18));
-            buf_char(b, (char)(0x80 | (rune >> 12 & 0x3f)));
-        }
-        buf_char(b, (char)(0x80 | (rune >> 6 & 0x3f)));
-    }
-    buf_char(b, (char)(0x80 | (rune & 0x3f)));
-}
-
 static void read_escape(struct gojson_walk *w, struct buf *out)
 {
     static const char letters[] = "bfnrt", bytes[] = "\b\f\n\r\t";
@@ -137,7 +117,7 @@ static void read_escape(struct gojson_walk *w, struct buf *out)
             rune = REPLACEMENT;
         }
     }
-    add_utf8(out, rune);
+    jsonw_add_rune(out, rune);
 }
 
 /* The character ahead, of several bytes if it is one. */
@@ -148,7 +128,7 @@ static void read_wide(struct gojson_walk *w, struct buf *out)
     if (n > 0)
         buf_add(out, p, n);
     else
-        add_utf8(out, REPLACEMENT);
+        jsonw_add_rune(out, REPLACEMENT);
     pass(w, n > 0 ? n : 1);
 }
 

@@ -233,3 +233,23 @@ void jsonw_time(struct buf *b, int64_t wall_ns)
     jsonw_utc(b, wall_ns, digits);
     buf_char(b, '"');
 }
+
+void jsonw_add_rune(struct buf *b, uint32_t rune)
+{
+    if (rune < 0x80) {
+        buf_char(b, (char)rune);
+        return;
+    }
+    if (rune < 0x800) {
+        buf_char(b, (char)(0xc0 | rune >> 6));
+    } else {
+        if (rune < 0x10000) {
+            buf_char(b, (char)(0xe0 | rune >> 12));
+        } else {
+            buf_char(b, (char)(0xf0 | rune >> 18));
+            buf_char(b, (char)(0x80 | (rune >> 12 & 0x3f)));
+        }
+        buf_char(b, (char)(0x80 | (rune >> 6 & 0x3f)));
+    }
+    buf_char(b, (char)(0x80 | (rune & 0x3f)));
+}

@@ -14,6 +14,8 @@ bool jsonw_is_utf8(struct span s);
 /* Length of the valid UTF-8 sequence at P (its first byte is 0x80 or more), 0 when there is none.
  * As Go's utf8.DecodeRune: no overlong forms, no surrogates, nothing above U+10FFFF. */
 size_t jsonw_wide_len(const unsigned char *p, size_t left);
+/* Appends a character as UTF-8, without escapes. */
+void jsonw_add_rune(struct buf *b, uint32_t rune);
 /* A quoted RFC 3339 time in UTC, fraction trimmed of trailing zeros, "Z". */
 void jsonw_time(struct buf *b, int64_t wall_ns);
 /* The time alone, without quotes, with exactly DIGITS (0 to 9) digits of fraction. */

@@ -27,6 +27,22 @@ static int64_t expires_ns(const struct lifetime *life, int64_t now_ns)
     return life->kind == LIFE_UNTIL ? life->time : now_ns + life->time * NS_PER_S;
 }
 
+struct tree_entry *tree_input_add(struct tree_input *in, enum tree_line_kind kind, struct span key,
+                                  struct span value, uint32_t line)
+{
+    if (in->count == in->room) {
+        in->room = in->room > 0 ? 2 * in->room : 64;
+        in->entries = mem_realloc(in->entries, in->room * sizeof(*in->entries));
+    }
+    in->entries[in->count] = (struct tree_entry){.text = text_store_add(&in->texts, key, value),
+                                                 .key_bytes = (uint32_t)key.len,
+                                                 .value_bytes = (uint32_t)value.len,
+                                                 .line = line,
+                                                 .kind = (uint8_t)kind,
+                                                 .expires_ns = NEVER_EXPIRES};
+    return &in->entries[in->count++];
+}
+
 static void add_line(struct input_reader *r, const struct tree_line *l)
 {
     struct tree_input *in = r->in;
@@ -39,17 +55,8 @@ static void add_line(struct input_reader *r, const struct tree_line *l)
             span_make(text_store_add(&in->texts, l->key, SPAN("")), l->key.len);
         return;
     }
-    if (in->count == in->room) {
-        in->room = in->room > 0 ? 2 * in->room : 64;
-        in->entries = mem_realloc(in->entries, in->room * sizeof(*in->entries));
-    }
-    in->entries[in->count++] =
-        (struct tree_entry){.text = text_store_add(&in->texts, l->key, l->value),
-                            .key_bytes = (uint32_t)l->key.len,
-                            .value_bytes = (uint32_t)l->value.len,
-                            .line = (uint32_t)r->line,
-                            .kind = (uint8_t)l->kind,
-                            .expires_ns = expires_ns(&l->life, r->now_ns)};
+    tree_input_add(in, l->kind, l->key, l->value, (uint32_t)r->line)->expires_ns =
+        expires_ns(&l->life, r->now_ns);
 }
 
 static int take_line(struct input_reader *r, struct span text)
@@ -127,7 +134,7 @@ static int by_key(const void *a, const void *b)
 }
 
 /* The output of `export` is already sorted. */
-static void sort(struct tree_input *in)
+void tree_input_sort(struct tree_input *in)
 {
     for (size_t i = 1; i < in->count; i++) {
         if (by_key(&in->entries[i - 1], &in->entries[i]) > 0) {
@@ -204,7 +211,7 @@ int tree_input_read(struct tree_input *in, int fd, int64_t now_ns, struct buf *w
     buf_fini(&r.fault);
     if (rc != 0)
         return rc;
-    sort(in);
+    tree_input_sort(in);
     rc = check_pairs(in, why);
     if (rc == 0)
         apply_expirations(in, now_ns);

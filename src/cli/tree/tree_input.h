@@ -1,4 +1,4 @@
-/* tree_input: the whole input of an import, checked, in the order of key_path_order. */
+/* tree_input: the whole input of an import or push, checked, in the order of key_path_order. */
 #pragma once
 
 #include "base/check.h"
@@ -13,6 +13,7 @@ struct tree_entry {
     uint32_t line;
     uint8_t kind;           /* enum tree_line_kind, never EXPORTED */
     bool found;             /* import_plan's: the server has it */
+    bool is_list;           /* of a push: a directory that is replaced as a whole */
     int64_t expires_ns;     /* since 1970, or NEVER_EXPIRES */
     int64_t dir_expires_ns; /* the earliest expiration of the directories it is in */
 };
@@ -35,6 +36,11 @@ static inline struct span tree_entry_value(const struct tree_entry *e)
 {
     return (struct span){e->text + e->key_bytes, e->value_bytes};
 }
+
+/* Copies KEY and VALUE. The entry may move at the next call. */
+struct tree_entry *tree_input_add(struct tree_input *in, enum tree_line_kind kind, struct span key,
+                                  struct span value, uint32_t line);
+void tree_input_sort(struct tree_input *in);
 
 /* Reads FD to its end. 0, or an error with the line and what is wrong in WHY; finish IN in both
  * cases. NOW_NS: wall clock. */

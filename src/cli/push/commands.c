@@ -1,0 +1,20 @@
+#include "cli/push/commands.h"
+
+static const struct opt_def push_defs[] = {
+    {.name = "format",
+     .kind = OPT_TEXT,
+     .value_name = "format",
+     .text = "json, yaml, env, or raw for one value (default: by the suffix, else raw)"},
+    {.name = "delete", .kind = OPT_BOOL, .text = "delete the keys that the source lacks"},
+    {.name = "allow-empty", .kind = OPT_BOOL, .text = "accept a source without values"},
+    {.name = "dry-run", .kind = OPT_BOOL, .text = "show the changes, and write nothing"},
+};
+
+const struct ctl_command push_commands[] = {
+    {"push", "store a file or directory as keys, in one step", "<source> <key>",
+     "Turns a JSON, YAML or .env file, or a directory of files, into keys below <key>. Any\n"
+     "   other file becomes one value, and - is standard input. Only differences are written.\n"
+     "   Readers see all of them or none.",
+     DEFS(push_defs), .takes = 2, .run = push_run},
+    {0},
+};

@@ -1,0 +1,12 @@
+/* copse push: a file or directory becomes a tree of keys, in one transaction.
+ *
+ *     SOURCE ─► read_*.c ─► source_tree ─┬─► plan ─► POST /v2/txn, if the tree is still the same
+ *     server ─► fetch_tree ──────────────┘
+ */
+#pragma once
+
+#include "cli/common/command.h"
+
+extern const struct ctl_command push_commands[];
+
+ctl_run push_run;

@@ -1,0 +1,196 @@
+#include "cli/push/plan.h"
+
+#include "base/base64.h"
+#include "base/json/jsonw.h"
+#include "base/proto/limits.h"
+#include "cli/common/preview.h"
+#include "cli/tree/key_path.h"
+
+#define OPERATIONS_MAX 4096 /* that servers take in one transaction */
+
+struct planner {
+    struct push_plan *plan;
+    json_t *operations;
+    bool deletes;
+    const struct tree_entry *entry, *entries_end; /* of the source */
+    const struct fetched_tree *present;
+    size_t at;        /* in its nodes */
+    struct span list; /* the last list that is in no other one; empty: none yet */
+};
+
+struct span push_key(const struct tree_input *wanted)
+{
+    struct span key = tree_entry_key(&wanted->entries[0]);
+
+    return key.len > 0 ? key : SPAN("/");
+}
+
+static bool is_in_list(const struct planner *p, struct span key)
+{
+    return p->list.len > 0 && key_path_is_below(key, p->list);
+}
+
+static bool may_delete(const struct planner *p, struct span key)
+{
+    return p->deletes || is_in_list(p, key);
+}
+
+static bool refuse(struct planner *p, struct span key, const char *reason)
+{
+    preview_text(&p->plan->error, key);
+    buf_printf(&p->plan->error, " %s", reason);
+    return false;
+}
+
+static json_t *add_operation(struct planner *p, const char *action, struct span key)
+{
+    json_t *operation = json_pack("{s:s, s:s%}", "action", action, "key", key.ptr, key.len);
+
+    CP_ASSERT(json_array_append_new(p->operations, operation) == 0);
+    return operation;
+}
+
+static void set_field(json_t *operation, const char *name, json_t *value)
+{
+    CP_ASSERT(json_object_set_new(operation, name, value) == 0);
+}
+
+/* A NUL is valid UTF-8, but takes six bytes in JSON. */
+static void set_value(json_t *operation, struct span value)
+{
+    if (jsonw_is_utf8(value) && memchr(value.ptr, '\0', value.len) == NULL) {
+        set_field(operation, "value", json_stringn_nocheck(value.ptr, value.len));
+        return;
+    }
+
+    struct buf text = {0};
+
+    base64_encode(&text, value);
+    set_field(operation, "value64", json_stringn_nocheck(text.ptr, text.len));
+    buf_fini(&text);
+}
+
+/* Passes the entry ahead. `old` is the node of the same kind at its key, or NULL. */
+static void take_entry(struct planner *p, const struct listing_node *old)
+{
+    const struct tree_entry *e = p->entry++;
+    struct span key = tree_entry_key(e), value = tree_entry_value(e);
+    bool is_dir = e->kind == TREE_DIR;
+
+    if (e->is_list && !is_in_list(p, key))
+        p->list = key;
+    /* A transaction cannot change both a directory and what is in it. */
+    if (is_dir && old != NULL && old->has_expiration) {
+        buf_lit(&p->plan->warnings, "Warning: ");
+        preview_text(&p->plan->warnings, key);
+        buf_lit(&p->plan->warnings,
+                " will expire with all its keys; copse updatedir removes its ttl\n");
+    }
+    /* Directories appear with their content. */
+    if (p->entry < p->entries_end && key_path_is_below(tree_entry_key(p->entry), key))
+        return;
+    if (old != NULL && (is_dir || (span_eq(old->value, value) && !old->has_expiration))) {
+        p->plan->counts.unchanged += !is_dir || old->empty;
+        return;
+    }
+    if (is_dir)
+        set_field(add_operation(p, "set", key), "dir", json_true());
+    else
+        set_value(add_operation(p, "set", key), value);
+    preview_change(&p->plan->preview, old != NULL ? '~' : '+', key,
+                   old != NULL ? &old->value : NULL, is_dir ? NULL : &value);
+    p->plan->counts.written++;
+}
+
+/* Passes the node ahead, and all below it. */
+static bool delete_node(struct planner *p)
+{
+    const struct listing_node *nodes = p->present->nodes, *top = &nodes[p->at];
+
+    if (top->damaged_key)
+        return refuse(p, top->key, "has a name that is not UTF-8; delete it with copse rm first");
+
+    json_t *operation = add_operation(p, "delete", top->key);
+
+    if (top->dir)
+        set_field(operation, "recursive", json_true());
+    do {
+        if (!nodes[p->at].dir || nodes[p->at].empty) {
+            preview_change(&p->plan->preview, '-', nodes[p->at].key, NULL, NULL);
+            p->plan->counts.deleted++;
+        }
+    } while (++p->at < p->present->count && key_path_is_below(nodes[p->at].key, top->key));
+    return true;
+}
+
+/* Passes the node ahead, or an entry before it. */
+static bool compare(struct planner *p)
+{
+    const struct listing_node *n = &p->present->nodes[p->at];
+    bool is_surplus = p->entry == p->entries_end || n->damaged_key;
+    int order = is_surplus ? 1 : key_path_order(tree_entry_key(p->entry), n->key);
+
+    if (order < 0) {
+        take_entry(p, NULL);
+        return true;
+    }
+    if (order == 0 && n->dir == (p->entry->kind == TREE_DIR))
+        take_entry(p, n);
+    else if (may_delete(p, n->key))
+        return delete_node(p);
+    else if (order == 0)
+        return refuse(p, n->key,
+                      n->dir ? "is a directory on the server; add --delete to make it a value"
+                             : "is a value on the server; add --delete to make it a directory");
+    p->at++;
+    return true;
+}
+
+static bool check_size(struct push_plan *plan, size_t operations)
+{
+    size_t bytes = json_dumpb(plan->transaction, NULL, 0, JSON_COMPACT);
+
+    if (operations <= OPERATIONS_MAX && bytes <= LIMIT_FORM_BYTES)
+        return true;
+    buf_printf(&plan->error,
+               "the push is too large: %zu changes in %zu bytes; the limit is %d changes and %d "
+               "bytes. Push its parts one by one",
+               operations, bytes, OPERATIONS_MAX, LIMIT_FORM_BYTES);
+    return false;
+}
+
+bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
+                    const struct fetched_tree *present, bool deletes)
+{
+    struct planner p = {.plan = plan,
+                        .operations = json_array(),
+                        .deletes = deletes,
+                        .entry = wanted->entries,
+                        .entries_end = wanted->entries + wanted->count,
+                        .present = present};
+    struct span key = push_key(wanted);
+    bool good = true;
+
+    *plan = (struct push_plan){0};
+    while (good && p.at < present->count)
+        good = compare(&p);
+    while (good && p.entry < p.entries_end)
+        take_entry(&p, NULL);
+    if (good && json_array_size(p.operations) > 0) {
+        plan->transaction =
+            json_pack("{s:[{s:s%, s:I}], s:O}", "if", "key", key.ptr, key.len, "treeIndex",
+                      (json_int_t)present->index, "then", p.operations);
+        CP_ASSERT(plan->transaction != NULL);
+        good = check_size(plan, json_array_size(p.operations));
+    }
+    json_decref(p.operations);
+    return good;
+}
+
+void push_plan_fini(struct push_plan *plan)
+{
+    json_decref(plan->transaction);
+    buf_fini(&plan->preview);
+    buf_fini(&plan->warnings);
+    buf_fini(&plan->error);
+}
