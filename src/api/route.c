@@ -1,6 +1,5 @@
 /* route: method and path to a handler, and what is answered before any: OPTIONS, broken and unclean
  * paths, 404, 405. */
-#include "api/route.h"
 #include "api/accounts/accounts.h"
 #include "api/common/admit.h"
 #include "api/common/reply.h"
@@ -9,13 +8,9 @@
 #include "api/operations/operations.h"
 #include "api/status/status.h"
 #include "api/target.h"
+#include "api/ui/ui.h"
 #include "api/watch/watch.h"
 #include "base/mem.h"
-
-static const struct api_route ui_routes[] = {
-    {"/ui", ui_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD | ROUTE_BELOW, "GET,HEAD"},
-    {0},
-};
 
 /* Searched in this order: the busiest come first. */
 static const struct api_route *const features[] = {

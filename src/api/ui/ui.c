@@ -1,5 +1,7 @@
 /* ui: the page at /ui/. Its files lie in src/api/ui/page; the program contains them as they are. */
-#include "api/route.h"
+#include "api/ui/ui.h"
+
+#include "api/common/reply.h"
 
 /* Puts FILE into the program, from NAME to NAME_end. Its path is absolute, for with LTO the linker
  * looks for it. */
@@ -35,7 +37,7 @@ static const struct ui_file {
     {"/tree.js", API_TYPE_PAGE_SCRIPT, ui_tree_js, ui_tree_js_end},
 };
 
-void ui_handle(const struct api_call *call, struct api_result *out)
+static void ui_handle(const struct api_call *call, struct api_result *out)
 {
     if (call->path.len == 0) {
         /* Relative, so that it also holds behind a proxy that adds a prefix. */
@@ -53,3 +55,8 @@ void ui_handle(const struct api_call *call, struct api_result *out)
     }
     api_fixed(&out->reply, 404, API_TYPE_TEXT_NOSNIFF, SPAN("404 page not found\n"));
 }
+
+const struct api_route ui_routes[] = {
+    {"/ui", ui_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD | ROUTE_BELOW, "GET,HEAD"},
+    {0},
+};

@@ -136,9 +136,8 @@
 #ifndef LIMIT_LEASE_KEYS
 #define LIMIT_LEASE_KEYS 500
 #endif
-/* Conditions of a transaction, and operations of each of its two lists; more are 209. */
+/* Conditions of a transaction; more are 209. */
 #define LIMIT_TXN_CONDITIONS 128
-#define LIMIT_TXN_OPS        128
 /* Bytes of all values that a transaction reads and replaces; more are refused with 604. Tests take
  * fewer. */
 #ifndef LIMIT_TXN_ANSWER_BYTES
