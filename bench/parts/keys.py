@@ -129,10 +129,31 @@ def w15(ctx, s):
     yield "CAS on one key 16 conns, cpu us/op", r["cpu_us"]
 
 
-def wrk(ctx, s):
-    one_key(s)
-    d = str(max(1, int(ctx.a.secs)))
+def wrk_rows(ctx, s, url, what, *options):
     for name, extra, path in (("GET", [], "/v2/keys/k"), ("PUT", ["-s", os.path.join(HERE, "load/put.lua")], "/")):
-        out = subprocess.run(["wrk", "-t1", "-c64", f"-d{d}s"] + extra + [f"http://127.0.0.1:{s.port}{path}"],
+        if s.spec.kind == "tool" and (name == "PUT") != s.spec.name.endswith("-wal"):
+            continue
+        c0 = s.stat()[0]
+        out = subprocess.run(["wrk", "-t1", "-c64", f"-d{max(1, int(ctx.a.secs))}s", *options, *extra, url + path],
                              stdout=subprocess.PIPE, timeout=60, check=True).stdout.decode()
-        yield f"wrk {name} 64 conns req/s", float(out.split("Requests/sec:")[1].split()[0])
+        done = int(out.split(" requests in ")[0].split()[-1])
+        if not done or "Non-2xx" in out:
+            raise NA(f"{name}, {what}: no answers, or errors")
+        yield f"{name}, {what} req/s", float(out.split("Requests/sec:")[1].split()[0])
+        yield f"{name}, {what} cpu us/op", (s.stat()[0] - c0) / done * 1e6
+
+
+def wrk(ctx, spec):
+    s, https = Node(ctx, spec), f"https://127.0.0.1:{ctx.ports.get()}"
+    try:
+        if spec.kind == "etcd":
+            subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench "
+                           "-keyout key.pem -out cert.pem".split(), cwd=s.data, stderr=subprocess.DEVNULL, check=True)
+            s.extra = ["--listen-client-urls", f"http://127.0.0.1:{s.port},{https}", "--cert-file", "cert.pem", "--key-file", "key.pem"]
+        one_key(s.start())
+        yield from wrk_rows(ctx, s, f"http://127.0.0.1:{s.port}", "kept")
+        yield from wrk_rows(ctx, s, f"http://127.0.0.1:{s.port}", "a connection each", "-H", "Connection: close")
+        if spec.kind == "etcd":
+            yield from wrk_rows(ctx, s, https, "TLS, kept")
+    finally:
+        s.drop()
