@@ -160,6 +160,13 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
 {
     struct store *store = engine_store(s->engine);
     const struct version *v = store_pin(store, s->slot);
+
+    if (engine_is_loading(s->engine)) {
+        store_unpin(store, s->slot);
+        watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+        return;
+    }
+
     uint64_t index = version_index(v);
     bool allowed = watch_stream_is_allowed(s, version_accounts(v));
     struct buf text = {0};
@@ -172,7 +179,7 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
     free_state(s);
     if (large)
         s->pin = keep_version(s, now_s);
-    if (!allowed || (large && s->pin == NULL)) {
+    if (!allowed || (large && (s->pin == NULL || engine_is_loading(s->engine)))) {
         buf_fini(&text);
         if (allowed)
             watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
@@ -224,10 +231,17 @@ static bool read_block(struct watch_stream *s)
             lose(s, oldest);
         return false;
     }
-    for (unsigned i = event_block_behind(b, s->at); i < b->n && s->phase != WATCH_ENDED; i++)
-        if (hub_matches(&s->watch.subscription, b->events[i]))
+
+    unsigned i = event_block_behind(b, s->at);
+
+    /* A client that stops reading must not keep a block of large events. */
+    for (size_t bytes = 0; i < b->n && s->phase != WATCH_ENDED && bytes < PIECE_BYTES; i++) {
+        if (hub_matches(&s->watch.subscription, b->events[i])) {
+            bytes += b->events[i]->json_len;
             add_event(s, event_ref(b->events[i]));
-    if (s->phase != WATCH_ENDED)
+        }
+    }
+    if (s->phase != WATCH_ENDED && i == b->n)
         s->at = b->events[b->n - 1]->index;
     event_block_unref(b);
     return true;

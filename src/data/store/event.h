@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define EVENT_CHUNK_END "\r\n0\r\n\r\n" /* of the chunk, and the final chunk behind it */
+#define EVENT_CHUNK_END "\r\n"
 
 struct event {
     atomic_uint refs;
@@ -44,10 +44,10 @@ static inline struct span event_json(const struct event *e)
     return (struct span){e->bytes + e->path_len + e->line_len, e->json_len};
 }
 
-/* The JSON as a chunk; LAST: with the final one behind it. */
-static inline struct span event_chunk(const struct event *e, bool last)
+/* The JSON as a chunk. */
+static inline struct span event_chunk(const struct event *e)
 {
-    size_t end = last ? sizeof(EVENT_CHUNK_END) - 1 : 2;
+    size_t end = sizeof(EVENT_CHUNK_END) - 1;
 
     return (struct span){e->bytes + e->path_len, e->line_len + (size_t)e->json_len + end};
 }

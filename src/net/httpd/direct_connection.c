@@ -128,7 +128,7 @@ static enum direct_next take_request(struct conn *c, struct socket_call *look)
  * be a request. GO_ON: there is a response to send. */
 static enum direct_next serve(struct conn *c, struct socket_call *look)
 {
-    enum direct_next next = look->len > 0 && !c->aborted ? take_request(c, look) : GO_ON;
+    enum direct_next next = look != NULL && !c->aborted ? take_request(c, look) : GO_ON;
 
     if (c->aborted)
         return END;
@@ -307,13 +307,14 @@ static void transfer(struct loop *w, struct conn *const *conns, unsigned n)
 
     for (unsigned i = 0; i < n; i++) {
         const struct conn *c = conns[i];
+        struct span ready = direct_response_ready(c);
 
         /* The last bytes of a connection share a packet with its end. */
         calls[i] = (struct socket_call){.fd = c->pub.fd,
                                         .sends = true,
                                         .flags = c->closes && c->next == HTTPD_END ? MSG_MORE : 0,
-                                        .bytes = c->direct.output.ptr,
-                                        .len = c->piece.span.len == 0 ? c->direct.output.len : 0};
+                                        .bytes = (void *)(uintptr_t)ready.ptr,
+                                        .len = ready.len};
         if (c->direct.unread_bytes > 0)
             calls[n_calls++] = (struct socket_call){
                 .fd = c->pub.fd, .bytes = w->input, .len = c->direct.unread_bytes};
@@ -322,7 +323,8 @@ static void transfer(struct loop *w, struct conn *const *conns, unsigned n)
     for (unsigned i = 0, read = n; i < n; i++) {
         struct conn *c = conns[i];
         ssize_t taken = c->direct.unread_bytes > 0 ? calls[read++].result : 0;
-        ssize_t sent = c->piece.span.len > 0 ? direct_response_send(c) : calls[i].result;
+        ssize_t sent =
+            calls[i].len == 0 && c->piece.span.len > 0 ? direct_response_send(c) : calls[i].result;
 
         if (taken > 0)
             c->direct.unread_bytes -= (size_t)taken;
@@ -330,27 +332,32 @@ static void transfer(struct loop *w, struct conn *const *conns, unsigned n)
     }
 }
 
+static bool may_have_request(const struct conn *c)
+{
+    return c->pub.stage == HTTPD_IDLE && c->direct.input_came;
+}
+
 /* Serves the first ones of QUEUE. */
 static void serve_together(struct loop *w, struct list *queue)
 {
     struct conn *conns[TOGETHER];
     struct socket_call looks[TOGETHER];
-    unsigned n = 0, n_responding = 0;
+    unsigned n = 0, n_looks = 0, n_responding = 0;
 
     for (; n < TOGETHER && !list_empty(queue); n++) {
         struct conn *c = CP_CONTAINER_OF(queue->next, struct conn, direct.ready);
-        bool may_ask = c->pub.stage == HTTPD_IDLE && c->direct.input_came;
 
         list_del(&c->direct.ready);
         conns[n] = c;
-        looks[n] = (struct socket_call){.fd = c->pub.fd,
-                                        .flags = MSG_PEEK,
-                                        .bytes = w->looks + n * LOOK_BYTES,
-                                        .len = may_ask ? LOOK_BYTES : 0};
+        if (may_have_request(c))
+            looks[n_looks++] = (struct socket_call){.fd = c->pub.fd,
+                                                    .flags = MSG_PEEK,
+                                                    .bytes = w->looks + n * LOOK_BYTES,
+                                                    .len = LOOK_BYTES};
     }
-    socket_batch_run(w->sockets, looks, n);
-    for (unsigned i = 0; i < n; i++) {
-        enum direct_next next = serve(conns[i], &looks[i]);
+    socket_batch_run(w->sockets, looks, n_looks);
+    for (unsigned i = 0, look = 0; i < n; i++) {
+        enum direct_next next = serve(conns[i], may_have_request(conns[i]) ? &looks[look++] : NULL);
 
         if (next == GO_ON)
             conns[n_responding++] = conns[i];

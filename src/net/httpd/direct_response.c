@@ -1,5 +1,6 @@
 /* direct_response: what is sent on a direct connection. Heads, framing and small pieces gather in
- * an output buffer that the worker lends. A large piece is sent from where it lies. */
+ * an output buffer that the worker lends. A large piece is sent from where it lies, and so is a
+ * single one that has its framing. */
 #include "net/httpd/httpd_priv.h"
 
 #include <errno.h>
@@ -21,7 +22,7 @@ static void return_output(struct conn *c)
 {
     struct loop *w = c->loop;
 
-    if (c->direct.output.cap > 0 && w->n_spare_outputs < SPARE_OUTPUTS)
+    if (w->n_spare_outputs < SPARE_OUTPUTS)
         w->spare_outputs[w->n_spare_outputs++] = c->direct.output;
     else
         buf_fini(&c->direct.output);
@@ -45,17 +46,29 @@ static struct span piece_end(const struct conn *c)
 {
     if (!c->chunked)
         return SPAN("");
-    if (c->piece.span.len == 0)
+    if (c->piece.span.len == 0 || c->piece.chunk.len > 0)
         return c->next == HTTPD_END ? SPAN("0\r\n\r\n") : SPAN("");
     return c->next == HTTPD_END ? SPAN("\r\n0\r\n\r\n") : SPAN("\r\n");
 }
 
-static void add_piece(struct conn *c, struct buf *out)
+static bool leaves_alone(const struct conn *c)
 {
-    if (c->chunked && c->piece.span.len > 0)
-        add_chunk_size(out, c->piece.span.len);
-    if (c->piece.span.len > COPY_BYTES)
+    return c->piece.chunk.len > 0 && c->next == HTTPD_WAIT && c->direct.output.len == 0;
+}
+
+static void add_piece(struct conn *c)
+{
+    if (c->chunked && c->piece.span.len > 0) {
+        if (c->piece.chunk.len > 0)
+            c->piece.span = c->piece.chunk;
+        else
+            add_chunk_size(output_of(c), c->piece.span.len);
+    }
+    if (c->piece.span.len > COPY_BYTES || leaves_alone(c))
         return;
+
+    struct buf *out = output_of(c);
+
     buf_span(out, c->piece.span);
     buf_span(out, piece_end(c));
     response_release_piece(c);
@@ -63,10 +76,8 @@ static void add_piece(struct conn *c, struct buf *out)
 
 void direct_response_begin(struct conn *c, const struct httpd_response *r, uint64_t length)
 {
-    struct buf *out = output_of(c);
-
-    response_add_head(out, c, r, length);
-    add_piece(c, out);
+    response_add_head(output_of(c), c, r, length);
+    add_piece(c);
 }
 
 void direct_response_fill(struct conn *c)
@@ -77,8 +88,15 @@ void direct_response_fill(struct conn *c)
            c->direct.output.len < OUTPUT_BYTES) {
         response_ask_piece(c);
         gave = c->piece.span.len > 0;
-        add_piece(c, output_of(c));
+        add_piece(c);
     }
+}
+
+struct span direct_response_ready(const struct conn *c)
+{
+    if (c->piece.span.len == 0)
+        return buf_as_span(&c->direct.output);
+    return leaves_alone(c) ? c->piece.span : SPAN("");
 }
 
 ssize_t direct_response_send(struct conn *c)
@@ -116,6 +134,7 @@ bool direct_response_sent(struct conn *c, size_t sent)
     }
     if (out->len > 0)
         return false;
-    return_output(c);
+    if (out->cap > 0)
+        return_output(c);
     return true;
 }

@@ -99,6 +99,7 @@ struct httpd_bytes {
     struct span span;
     void (*release)(void *owner);
     void *owner;
+    struct span chunk; /* optional: SPAN with the framing of a chunk, which saves a copy */
 };
 
 /* Takes the memory of B, which is empty afterwards. */

@@ -290,6 +290,8 @@ void direct_run(struct loop *w);
 void direct_response_begin(struct conn *c, const struct httpd_response *r, uint64_t length);
 /* Adds pieces to the output, as far as there is room. */
 void direct_response_fill(struct conn *c);
+/* What is to be sent, if it lies in one place; else nothing. */
+struct span direct_response_ready(const struct conn *c);
 /* Sends the output, and any piece that was too large for it. Gives bytes, or -errno. */
 ssize_t direct_response_send(struct conn *c);
 /* Takes SENT bytes off both. Returns false if some are left. */

@@ -269,7 +269,7 @@ enum httpd_next client_watch_next_line(struct client_watch *s, struct httpd_byte
     if (!has_lines(s))
         return s->stream.broken ? HTTPD_ABORT : HTTPD_WAIT;
     s->sending = watch_queue_take(&s->stream.queue);
-    *piece = (struct httpd_bytes){event_json(s->sending), release_line, s};
+    *piece = (struct httpd_bytes){event_json(s->sending), release_line, s, event_chunk(s->sending)};
     if (watch_line_is_end(s->sending) || !s->stream.spec.stream)
         return HTTPD_END;
     if (s->stream.queue.n == 0 && s->stream.phase == WATCH_LIVE && !is_timed_out(s))

@@ -155,10 +155,12 @@ static struct httpd_bytes take_body(struct api_reply *r)
     struct httpd_bytes body = {.span = r->fixed};
 
     if (r->event != NULL) {
-        body = (struct httpd_bytes){event_json(r->event), release_event, r->event};
+        body = (struct httpd_bytes){
+            .span = event_json(r->event), .release = release_event, .owner = r->event};
         r->event = NULL;
     } else if (r->shared != NULL) {
-        body = (struct httpd_bytes){blob_span(r->shared), release_blob, r->shared};
+        body = (struct httpd_bytes){
+            .span = blob_span(r->shared), .release = release_blob, .owner = r->shared};
         r->shared = NULL;
     } else if (r->body.len > 0) {
         body = httpd_bytes_of(&r->body);

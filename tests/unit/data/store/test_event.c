@@ -13,8 +13,7 @@ START_TEST(holds_its_bytes)
     event_unref(e);
     ck_assert(span_eq(event_path(e), SPAN("/a")));
     ck_assert(span_eq(event_json(e), SPAN("{}\n")));
-    ck_assert(span_eq(event_chunk(e, false), SPAN("3\r\n{}\n\r\n")));
-    ck_assert(span_eq(event_chunk(e, true), SPAN("3\r\n{}\n\r\n0\r\n\r\n")));
+    ck_assert(span_eq(event_chunk(e), SPAN("3\r\n{}\n\r\n")));
     event_unref(e);
     event_unref(NULL);
 }
@@ -31,7 +30,7 @@ START_TEST(chunk_says_its_length)
     memset(json, 'j', sizeof(json));
     for (size_t i = 0; i < CP_COUNT(rows); i++) {
         struct event *e = event_new(V2_SET, 1, SPAN("/"), span_make(json, rows[i].len));
-        struct span chunk = event_chunk(e, false), line = span_of(rows[i].line);
+        struct span chunk = event_chunk(e), line = span_of(rows[i].line);
         ck_assert_uint_eq(chunk.len, line.len + rows[i].len + 2);
         ck_assert(span_starts(chunk, line));
         ck_assert(span_eq(span_make(chunk.ptr + line.len, rows[i].len), event_json(e)));

@@ -38,6 +38,12 @@ int64_t engine_now_ns(const struct engine *e)
     return 1;
 }
 
+bool engine_is_loading(const struct engine *e)
+{
+    (void)e;
+    return false;
+}
+
 void api_error(struct api_reply *out, enum v2_code code, struct span cause, uint64_t index)
 {
     *out = (struct api_reply){.status = 500, .type = API_TYPE_JSON, .cluster_id = true};
