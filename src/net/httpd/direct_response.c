@@ -15,6 +15,8 @@ static struct buf *output_of(struct conn *c)
 
     if (c->direct.output.cap == 0 && w->n_spare_outputs > 0)
         c->direct.output = w->spare_outputs[--w->n_spare_outputs];
+    else if (c->direct.output.cap == 0)
+        buf_reserve(&c->direct.output, CONN_KEEP_BYTES);
     return &c->direct.output;
 }
 

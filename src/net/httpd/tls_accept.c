@@ -12,6 +12,7 @@
 #define HANDSHAKE    22 /* type of a TLS record */
 #define RECORD_HEAD  5
 #define RECORD_BYTES (16384 + 256)
+#define DAEMON_CONNS 128
 
 /* The words of Go's server. */
 static const char not_tls[] = "HTTP/1.0 400 Bad Request\r\n\r\n"
@@ -137,15 +138,22 @@ void tls_accept(struct loop *w, struct accepted *s)
 
 /* ---- the worker's calls ---- */
 
+/* Each busy daemon costs system calls in each pass, so few connections share one. */
+static struct httpd_daemon *choose_daemon(struct loop *w)
+{
+    for (unsigned i = 1; i < w->n_daemons; i++) {
+        if (w->daemons[i].n_conns < DAEMON_CONNS)
+            return &w->daemons[i];
+    }
+    return &w->daemons[1 + w->next_tls++ % (w->n_daemons - 1)];
+}
+
 void tls_begin_next(struct loop *w)
 {
     if (list_empty(&w->tls_ready))
         return;
-
-    struct httpd_daemon *d = &w->daemons[1 + w->next_tls++ % (w->n_daemons - 1)];
-
     library_cut_handshakes(w, LIMIT_HANDSHAKES, 0);
-    library_begin(d, connection_of(oldest(&w->tls_ready)));
+    library_begin(choose_daemon(w), connection_of(oldest(&w->tls_ready)));
 }
 
 void tls_cut_slow(struct loop *w)
