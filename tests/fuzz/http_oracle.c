@@ -322,8 +322,12 @@ enum answer_kind answer_read(struct span s, bool head_only, bool ended, struct a
 void answer_add_text(struct span s, const struct answer *a, struct buf *out)
 {
     struct span head = span_make(s.ptr, (size_t)(a->body.ptr - s.ptr)), body = a->body, line;
+    struct span interim = SPAN("HTTP/1.1 100 Continue\r\n\r\n");
     bool chunked = false;
 
+    /* libmicrohttpd 1.0 leaves it out if the body has come by then, which is a matter of timing. */
+    if (span_starts(head, interim))
+        head = span_from(head, interim.len);
     while (take_line(&head, &line)) {
         chunked = chunked || fold_eq(line, "Transfer-Encoding: chunked");
         if (span_starts(line, SPAN("Date: ")))

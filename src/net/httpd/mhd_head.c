@@ -11,7 +11,7 @@
 
 #include <ctype.h>
 
-/* Later versions refuse a NUL in the first line, and read others as blanks. */
+/* Later versions refuse a NUL in the first line, and skip a line that begins with one. */
 #define STOPS_AT_NUL (MHD_VERSION < 0x01000000)
 
 static bool is_token(struct span s)
@@ -95,8 +95,10 @@ static bool is_read_whole(const struct conn *c, const struct httpd_head *head, c
         line_end_bytes = (size_t)(h->name.ptr - at);
         at = h->value.ptr + h->value.len;
     }
-    /* Later versions reuse the last line ends for the body. */
-    return !STOPS_AT_NUL || is_line_end(at, end, line_end_bytes + 2);
+    /* Later versions may have moved the body over the last bytes. A few cannot hide a length. */
+    if (!STOPS_AT_NUL && (size_t)(end - at) < sizeof("Content-Length:0"))
+        return true;
+    return is_line_end(at, end, line_end_bytes + 2);
 }
 
 /* Sets the length of the body. Gives 0, or the status that refuses the request. */

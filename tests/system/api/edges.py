@@ -18,6 +18,7 @@ HOST = b"Host: a\r\n"
 FORM = b"Content-Type: application/x-www-form-urlencoded\r\n"
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
+TLS.options |= getattr(ssl, "OP_IGNORE_UNEXPECTED_EOF", 0)
 
 
 def get(target, headers=HOST, method=b"GET", version=b"HTTP/1.1"):
@@ -171,7 +172,7 @@ def a_body_never_runs_as_a_request():
     folded = [put(length.replace(b": ", b":\r\n "), inner), put(length.replace(b": ", b":\n\t"), inner),
               put(b"Transfer-Encoding:\r\n chunked\r\n", b"%x\r\n%s\r\n0\r\n\r\n" % (len(inner), inner))]
     broken = [put(head, inner) for head in (
-        b"\0" + length, b"X: a\r\n b\r\n\0" + length, length.replace(b"-", b"\0-"), length.replace(b":", b"\0:"),
+        b"\0" + length, b"X:\r\n\0" + length, b"X: a\r\n b\r\n\0" + length, length.replace(b"-", b"\0-"), length.replace(b":", b"\0:"),
         b"Content-Length: 0\r\n" + length, length.replace(b": ", b": 0\0"))]
     with with_tls(Member()) as s, Proxy(of=[s]) as proxy:
         s.put("/kept")
