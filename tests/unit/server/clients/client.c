@@ -25,6 +25,7 @@ static void serve(unsigned workers, unsigned connections_max)
                                     .n_listen = 1,
                                     .connections_max = connections_max,
                                     .cors = b.cors,
+                                    .memory = b.memory,
                                     .host_names = b.host_names,
                                     .idle_timeout_s = 60};
 

@@ -13,6 +13,7 @@ endif
 	%D%/test_host.c \
 	%D%/test_http.c %D%/test_http.h \
 	%D%/test_life.c \
+	%D%/test_memory.c \
 	%D%/test_requests.c \
 	%D%/test_watches.c \
 	%D%/test_writes.c \

@@ -17,6 +17,7 @@ int main(void)
     suite_add_tcase(s, case_life());
     suite_add_tcase(s, case_cors());
     suite_add_tcase(s, case_host());
+    suite_add_tcase(s, case_memory());
 
     SRunner *r = srunner_create(s);
 

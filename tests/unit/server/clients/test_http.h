@@ -10,3 +10,4 @@ TCase *case_watches(void);
 TCase *case_life(void);
 TCase *case_cors(void);
 TCase *case_host(void);
+TCase *case_memory(void);
