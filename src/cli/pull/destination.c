@@ -1,14 +1,12 @@
 /* The path that pull keeps up to date: see destination.h. */
 #include "cli/pull/destination.h"
 
-#include "base/mem.h"
 #include "base/num.h"
 #include "cli/pull/written_names.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -178,25 +176,40 @@ int destination_finish(struct destination *d, struct err *e)
 
 /* ---- opening ---- */
 
+static void split_path(const char *path, struct buf *parent, struct buf *name)
+{
+    size_t end = strlen(path);
+
+    while (end > 0 && path[end - 1] == '/')
+        end--;
+
+    const char *slash = memrchr(path, '/', end);
+    size_t start = slash != NULL ? (size_t)(slash - path) + 1 : 0;
+
+    buf_span(parent, start > 0 ? span_make(path, start) : SPAN("."));
+    buf_add(name, path + start, end - start);
+}
+
 /* Sets the name and the parent, and `work` to the path of .NAME.copse. */
 static int locate(struct destination *d, const char *path, struct buf *work, struct err *e)
 {
-    char *for_name = mem_strdup(path), *for_parent = mem_strdup(path);
-    const char *name = basename(for_name), *parent = dirname(for_parent);
+    struct buf parent = {0};
     char absolute[PATH_MAX];
     int rc = 0;
 
-    if (realpath(parent, absolute) != NULL)
+    split_path(path, &parent, &d->name);
+
+    const char *name = buf_cstr(&d->name);
+
+    if (realpath(buf_cstr(&parent), absolute) != NULL)
         d->parent = open(absolute, OPEN_DIRECTORY);
     if (d->parent < 0)
-        rc = err_sys(e, errno, "open the directory %s", parent);
-    else if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "/") == 0)
+        rc = err_sys(e, errno, "open the directory %s", parent.ptr);
+    else if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || name[0] == '\0')
         rc = err_set(e, ERR_USAGE, "give the name of the file or directory that pull replaces");
     else
         buf_printf(work, "%s/.%s.copse", absolute, name);
-    buf_printf(&d->name, "%s", name);
-    mem_free(for_name);
-    mem_free(for_parent);
+    buf_fini(&parent);
     return rc;
 }
 
