@@ -166,10 +166,21 @@ def index_file_saved_by_an_editor():
             assert done.stdout == out and (out or "is no index file" in done.stderr), (text, done)
 
 
+def guest_with_an_exact_pattern_can_watch():
+    with Member() as m:
+        m.put("/pub/a")
+        m.enable_accounts(guest=(["/pub"], []))
+        after = str(m.put("/pub/b") - 1)
+        m.user = None
+        for options in ("--after-index", after), ("--index-file", m.dir + "/index"):
+            with Background(m.ctl_words("exec-watch", "-r", *options, "/pub", "--", "printenv", "ETCD_WATCH_KEY")) as client:
+                client.says("/pub/b\n")
+
+
 TESTS = [stopped_job_does_not_go_on_after_the_ttl, lost_lock_ends_all_descendants, job_is_ended_with_stderr_full_and_then_closed,
          fatal_signals_end_the_whole_job, reload_signals_spare_the_workers, inherited_children_are_no_part_of_the_job,
          key_in_the_way_is_named, lock_is_given_back_after_a_restart, exec_watch_leaves_no_descendants, large_value_is_left_out,
-         index_file_saved_by_an_editor]
+         index_file_saved_by_an_editor, guest_with_an_exact_pattern_can_watch]
 
 if __name__ == "__main__":
     # Whoever runs the tests may ignore these, which programs would inherit.
