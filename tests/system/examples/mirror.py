@@ -18,6 +18,7 @@ from lib.harness import wait_for
 from lib.ports import free_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+from lib.member import Member
 
 PROGRAM = os.path.join(os.environ.get("TOP_SRCDIR") or os.path.join(HERE, "..", "..", ".."), "examples", "mirror")
 NAMES = ["a", "b", "a/c", "a/c/d", "b/e", "f g/ü", "a.new", "h/i/j"]  # files here, directories there
@@ -176,5 +177,17 @@ def without_a_leader():
             mirror.kill()
 
 
+def signs_in_and_keeps_bytes():
+    with Member() as m:
+        m.put("/t/a", "%FF%00")
+        m.enable_accounts(ann=(["/t/*"], []))
+        copy = os.path.join(m.dir, "copy")
+        code, text = once(copy, m.url.replace("//", "//ann:se/cret@"))
+        assert code == 1 and "401" in text and "cret" not in text, text
+        assert once(copy, m.url.replace("//", "//ann:ann%70w@")) == (0, "")
+        with open(os.path.join(copy, "a"), "rb") as f:
+            assert f.read() == b"\xff\0"
+
+
 if __name__ == "__main__":
-    sys.exit(harness.run([both_are_killed, nothing_outside_is_touched, without_a_leader], sys.argv[1:], jobs=4))
+    sys.exit(harness.run([both_are_killed, nothing_outside_is_touched, without_a_leader, signs_in_and_keeps_bytes], sys.argv[1:], jobs=4))
