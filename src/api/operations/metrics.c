@@ -2,7 +2,7 @@
  * under etcd's names where the meaning is the same, else as copse_*. */
 #include "api/operations/operations.h"
 
-#include "api/operations/server.h"
+#include "base/proto/compat.h"
 #include "base/metric.h"
 #include "storage/disk/wal.h"
 

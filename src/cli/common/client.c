@@ -107,7 +107,7 @@ static int one_exchange(struct client *c, const struct endpoint *to, const char 
         .content_type = r->content_type,
         .changes = is_change(r),
         .lines = r->lines,
-        .wants_etag = r->wants_etag,
+        .header = r->header,
         .user = c->user,
         .password = c->password,
         .has_deadline = c->has_deadline,
@@ -297,6 +297,7 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
 
     buf_lit(&all.text, "client: etcd cluster is unavailable or misconfigured");
     fail_clear(f);
+    c->last_status = 0;
     for (size_t i = 0; i < c->endpoints.count; i++) {
         size_t at = (c->pinned + i) % c->endpoints.count;
         const struct endpoint *to = &c->endpoints.items[at];
@@ -309,6 +310,7 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
             rc = refuse_server_error(to, out, &one);
         if (rc == 0) {
             c->pinned = at;
+            c->last_status = out->status;
             fail_fini(&all);
             fail_fini(&one);
             show_warning(&out->warning);

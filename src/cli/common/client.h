@@ -14,6 +14,7 @@ struct client {
     struct endpoints endpoints;
     size_t pinned; /* the endpoint that answered last */
     struct http *http;
+    int last_status; /* HTTP status of the last request; 0 if it got no usable response */
     bool debug;
     int64_t header_timeout_ns; /* of each exchange; 0 or less: none */
     bool is_patient;           /* responses may take long: no time limit while the server lives */
@@ -33,7 +34,8 @@ struct client_request {
     bool bare_failure;        /* a failure is told without saying that the cluster is unavailable */
     bool wait;  /* the answer may take for ever: no time limit while the server lives. Cut after its
                    head was there, it fails with BEGUN: who waits knows best from where to go on */
-    bool lines, wants_etag; /* see http_call */
+    bool lines; /* see http_call */
+    const char *header;
 };
 
 /* Starts the time limit of a command: from now on requests fail TIMEOUT_NS later. */

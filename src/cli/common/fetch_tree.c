@@ -10,6 +10,8 @@
 
 #include <errno.h>
 
+/* Servers send the ETag only in response to a condition. */
+#define ASK_ETAG "If-None-Match: \"18446744073709551615\""
 #define LISTING      "quorum=true&recursive=true&sorted=true"
 #define ATTEMPTS_MAX 10 /* while binary values change between the listing and their own requests   \
                          */
@@ -57,18 +59,15 @@ static int get(struct client *c, struct client_request r, const char *at, struct
     r.method = "GET";
     r.path = buf_as_span(&path);
     r.query = buf_cstr(&query);
-    r.wants_etag = r.wants_etag && at == NULL; /* the past has none */
+    r.header = at == NULL ? r.header : NULL; /* the past has no ETag */
 
     int rc = client_do(c, &r, reply, f);
 
     buf_fini(&path);
     buf_fini(&query);
-    if (rc == 0 && reply->status != 200)
-        rc = refused(reply, f);
-    if (at == NULL || reply->at.len > 0 || (rc != 0 && f->code != V2_KEY_NOT_FOUND))
-        return rc;
-    fail_clear(f);
-    return too_old("read the past", f);
+    if (rc == 0 && at != NULL)
+        rc = reply_check_past(reply, f);
+    return rc == 0 && reply->status != 200 ? refused(reply, f) : rc;
 }
 
 static int begin_listing(const struct http_reply *reply, struct listing *nodes, struct fail *f)
@@ -159,7 +158,7 @@ static int take_nodes(struct client *c, struct listing *nodes, const char *at,
 static int get_single_value(struct client *c, struct span key, const char *at,
                             struct http_reply *reply, struct fail *f)
 {
-    const struct client_request request = {.path = key, .query = "quorum=true", .wants_etag = true};
+    const struct client_request request = {.path = key, .query = "quorum=true", .header = ASK_ETAG};
     struct listing nodes = {0};
     struct listing_node top;
     struct fail second = {0};
@@ -186,7 +185,7 @@ static int fetch_once(struct client *c, struct span key, const char *at, struct 
                       struct fail *f)
 {
     struct client_request request = {
-        .path = key, .keep_slash = true, .query = "hidden&" LISTING, .wants_etag = true};
+        .path = key, .keep_slash = true, .query = "hidden&" LISTING, .header = ASK_ETAG};
     struct http_reply reply = {0};
     struct listing nodes = {0};
     int rc = get(c, request, at, &reply, f);

@@ -43,7 +43,8 @@ int key_request_exchange(struct session *s, const struct key_request *r, struct 
 {
     struct buf path = {0}, query = {0};
 
-    buf_printf(&path, "/v2/keys%s%s", r->key[0] == '/' || r->key[0] == '\0' ? "" : "/", r->key);
+    buf_printf(&path, "%s%s%s", r->route != NULL ? r->route : "/v2/keys",
+               r->key[0] == '/' || r->key[0] == '\0' ? "" : "/", r->key);
     buf_span(&query, buf_as_span(&r->query));
 
     struct client_request request = {
@@ -56,10 +57,13 @@ int key_request_exchange(struct session *s, const struct key_request *r, struct 
         .content_type = "application/x-www-form-urlencoded",
         .bare_failure = r->bare_failure,
         .wait = r->wait,
+        .header = r->header,
     };
 
     int rc = client_do(&s->client, &request, reply, f);
 
+    if (rc == 0 && r->is_past)
+        rc = reply_check_past(reply, f);
     buf_fini(&path);
     buf_fini(&query);
     return rc;

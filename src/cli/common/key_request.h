@@ -7,7 +7,10 @@
 
 struct key_request {
     const char *method;
+    const char *route; /* NULL: "/v2/keys" */
     const char *key;
+    const char *header; /* or NULL */
+    bool is_past;       /* has `at`: a server that ignores it fails the request */
     struct buf query; /* pairs, in alphabetical order */
     struct buf form;
     bool has_form;     /* a form goes along, perhaps an empty one */

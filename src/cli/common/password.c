@@ -1,9 +1,13 @@
 /* password: see password.h. */
 #include "base/buf.h"
+#include "base/file.h"
+#include "base/hash.h"
 #include "base/mem.h"
+#include "base/saved_text.h"
 #include "cli/common/password.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -69,4 +73,36 @@ char *password_ask(const char *prompt)
 
     buf_fini(&line);
     return password;
+}
+
+char *password_read(const char *path, struct buf *why)
+{
+    struct buf text = {0};
+    char *password = NULL;
+    int rc = file_read(path, PASSWORD_FILE_BYTES, &text);
+
+    if (rc == 0 && !saved_text_clean(&text))
+        rc = -EILSEQ;
+    while (text.len > 0 && (text.ptr[text.len - 1] == '\n' || text.ptr[text.len - 1] == '\r'))
+        text.len--;
+
+    const char *line = buf_cstr(&text);
+
+    line += strspn(line, "\r\n");
+    if (rc != 0)
+        buf_printf(why, "read password file %s: %s", path, strerror(-rc));
+    else if (line[0] == '\0' || line + strcspn(line, "\n") != text.ptr + text.len)
+        buf_printf(why, "password file %s: it must have one line, the password", path);
+    else
+        password = mem_strdup(line);
+    buf_fini(&text);
+    return password;
+}
+
+char *password_generate(void)
+{
+    char digits[33];
+
+    snprintf(digits, sizeof(digits), "%016" PRIx64 "%016" PRIx64, rand_u64(), rand_u64());
+    return mem_strdup(digits);
 }

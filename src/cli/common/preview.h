@@ -12,3 +12,6 @@ void preview_value(struct buf *out, struct span value);
 /* Appends the line `SIGN KEY "before" -> "after"`. Each value may be NULL. */
 void preview_change(struct buf *out, char sign, struct span key, const struct span *before,
                     const struct span *after);
+/* Append a size such as "1.5 GiB", and a duration such as "90 days" or "2 hours 5 minutes". */
+void preview_bytes(struct buf *out, uint64_t bytes);
+void preview_seconds(struct buf *out, uint64_t seconds);

@@ -160,3 +160,9 @@ void print_out(const struct buf *text)
         fwrite(text->ptr, 1, text->len, stdout);
     fflush(stdout);
 }
+
+void print_json(const json_t *value)
+{
+    json_dumpf(value, stdout, JSON_COMPACT); /* errors of stdout are checked at the end */
+    putchar('\n');
+}

@@ -22,3 +22,5 @@ void print_listing(struct buf *out, const json_t *node, struct print_marks marks
 bool print_may_colour(void);
 /* Writes to out, at once. */
 void print_out(const struct buf *text);
+/* Prints JSON on one line. */
+void print_json(const json_t *value);

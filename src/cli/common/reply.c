@@ -71,6 +71,13 @@ bool node_is_dir(const json_t *node)
     return json_is_true(json_object_get(node, "dir"));
 }
 
+bool node_is_binary(const json_t *node)
+{
+    struct span value = node_text(node, "value");
+
+    return strlen(value.ptr) < value.len || strstr(value.ptr, "\xef\xbf\xbd") != NULL;
+}
+
 void reply_reason(const struct http_reply *r, struct buf *out)
 {
     json_t *root = json_loadb(r->body.ptr, r->body.len, 0, NULL);
@@ -151,6 +158,17 @@ static int take_event(const struct http_reply *r, json_t *root, struct event_rep
 int reply_check(const struct http_reply *r, struct fail *f)
 {
     return r->status == 200 || r->status == 201 ? 0 : refused(r, f);
+}
+
+int reply_check_past(const struct http_reply *r, struct fail *f)
+{
+    int rc = reply_check(r, f);
+
+    if (r->at.len > 0 || (rc != 0 && f->code != V2_KEY_NOT_FOUND))
+        return rc;
+    fail_clear(f);
+    buf_lit(&f->text, "the server cannot read the past: it is etcd, or a copse that is too old");
+    return -ENOTSUP;
 }
 
 int reply_event(const struct http_reply *r, struct event_reply *out, bool *empty, struct fail *f)

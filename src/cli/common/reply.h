@@ -23,6 +23,8 @@ int reply_unexpected(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
 
 /* 0 for a success; ERR_NET or ERR_MALFORMED with the error of the key API in F. */
 int reply_check(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
+/* The same for a request with `at`, which older servers ignore. */
+int reply_check_past(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
 
 /* An event of the key API. */
 struct event_reply {
@@ -48,3 +50,5 @@ const char *json_text(const json_t *value);
 struct span node_text(const json_t *node, const char *name); /* empty when absent */
 uint64_t node_number(const json_t *node, const char *name);  /* 0 when absent */
 bool node_is_dir(const json_t *node);
+/* Whether the value has a NUL, or bytes that JSON could not carry. */
+bool node_is_binary(const json_t *node);

@@ -126,21 +126,38 @@ static void tell_left_out(const struct session *s, struct buf *left_out)
     buf_fini(left_out);
 }
 
-static void read_credentials(struct session *s)
+static int read_credentials(struct session *s, struct buf *why)
 {
     const char *text = option_or_env(s, "username", "USERNAME");
+    const char *file = option_or_env(s, "password-file", "PASSWORD_FILE");
     const char *colon = strchr(text, ':');
 
-    if (text[0] == '\0')
-        return;
-    if (colon == NULL) {
-        s->client.user = mem_strdup(text);
-        s->client.password = password_ask("Password: ");
-        return;
+    if (opts_get(s->global, "password-file")->set && (text[0] == '\0' || colon != NULL)) {
+        buf_lit(why, "--password-file needs --username with a name alone");
+        return ERR_USAGE;
     }
+    if (text[0] == '\0')
+        return 0;
     s->client.user = mem_strdup(text);
-    s->client.user[colon - text] = '\0';
-    s->client.password = mem_strdup(colon + 1);
+    if (colon != NULL) {
+        s->client.user[colon - text] = '\0';
+        s->client.password = mem_strdup(colon + 1);
+    } else {
+        s->client.password = file[0] != '\0' ? password_read(file, why) : password_ask("Password: ");
+    }
+    return s->client.password != NULL ? 0 : ERR_USAGE;
+}
+
+bool session_wants_json(const struct session *s)
+{
+    return strcmp(s->output, "json") == 0;
+}
+
+enum exit_status session_check_output(const struct session *s)
+{
+    if (session_wants_json(s) || strcmp(s->output, "simple") == 0)
+        return EXIT_FINE;
+    return session_fail_text("this command has the output formats simple and json", EXIT_ARGUMENTS);
 }
 
 void session_show_endpoints(const struct session *s)
@@ -207,13 +224,14 @@ enum exit_status session_open(struct session *s, bool with_sync)
 
     if (rc == 0)
         rc = session_check_tls(s, &why);
+    if (rc == 0)
+        rc = read_credentials(s, &why);
     if (rc != 0) {
         fprintf(stderr, "%s\n", buf_cstr(&why));
         buf_fini(&why);
         return EXIT_ARGUMENTS;
     }
     buf_fini(&why);
-    read_credentials(s);
 
     struct buf left_out = {0};
     struct http_tls tls = tls_of(s, &left_out);

@@ -41,6 +41,10 @@ void session_close(struct session *s);
 /* Checks files and pairing of the TLS options; 0 or ERR_USAGE with the message in WHY. */
 int session_check_tls(const struct session *s, struct buf *why) CP_MUST_CHECK;
 
+/* For commands that print text or JSON: refuses any other --output. */
+enum exit_status session_check_output(const struct session *s) CP_MUST_CHECK;
+bool session_wants_json(const struct session *s);
+
 /* "Cluster-Endpoints: …" on err, with --debug. */
 void session_show_endpoints(const struct session *s);
 /* "Error:  …" on err, as key commands say it; returns STATUS. */

@@ -357,8 +357,8 @@ void http_begin(struct http *h, const struct http_call *call, struct http_reply 
         h->headers = curl_slist_append(h->headers, type);
     h->headers = curl_slist_append(h->headers, "Expect:");
     h->headers = curl_slist_append(h->headers, "Accept:");
-    if (call->wants_etag)
-        h->headers = curl_slist_append(h->headers, "If-None-Match: \"18446744073709551615\"");
+    if (call->header != NULL)
+        h->headers = curl_slist_append(h->headers, call->header);
     h->reply = out;
     h->headers_done = h->sends = h->heard = false;
     h->check_ns = clock_mono_ns(&clock_system) + call->patience_ns;

@@ -25,7 +25,7 @@ struct http_call {
     const char *content_type; /* of the body */
     bool changes;             /* sent once at most */
     bool lines;               /* a response of JSON lines is read by http_next_line */
-    bool wants_etag;          /* servers send it only in response to a condition */
+    const char *header;       /* one more, or NULL */
     bool keeps_connection;    /* CHANGES: may use an open connection. If the server closes that
                                  one, nobody knows whether the request took effect */
     const char *user;         /* or NULL; with password, sent as Basic authentication */

@@ -1,6 +1,6 @@
 #include "server/serve/version.h"
 
-#include "api/operations/server.h"
+#include "base/proto/compat.h"
 #include "cluster/consensus/consensus.h"
 #include "server/clients/http_server.h"
 #include "server/serve/options.h"

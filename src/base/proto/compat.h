@@ -1,4 +1,4 @@
-/* server: which etcd this member answers as. Clients choose their dialect by these numbers, so they
+/* compat: which etcd this member answers as. Clients choose their dialect by these numbers, so they
  * name the release whose API is served, not copse's own. */
 #pragma once
 
