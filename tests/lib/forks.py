@@ -74,7 +74,7 @@ def run(words, env=None, cwd=None, input=None, text=True, timeout=180):  # pylin
     if not _can_fork(words[0], env):
         return subprocess.run(words, env=env, cwd=cwd, input=input or ("" if text else b""), capture_output=True, text=text, timeout=timeout,
                               check=False)
-    streams = [open(os.memfd_create(name), "w+b", buffering=0) for name in ("in", "out", "err")]
+    streams = [open(os.memfd_create(name) if input or name != "in" else os.devnull, "w+b", buffering=0) for name in ("in", "out", "err")]
     try:
         streams[0].write(os.fsencode(input or b""))
         streams[0].seek(0)

@@ -1,5 +1,7 @@
 #include "cli/keys/commands.h"
 
+#include "cli/common/when.h"
+
 #define TTL  {.name = "ttl", .kind = OPT_INT, .text = "key time-to-live in seconds", .fallback = "0"}
 #define SORT {.name = "sort", .kind = OPT_BOOL, .text = "returns result in sorted order"}
 #define QUORUM                                                                                     \
@@ -10,6 +12,7 @@ static const struct opt_def get_defs[] = {
     QUORUM,
     {.name = "raw", .kind = OPT_BOOL, .text = "print exactly the bytes of the value"},
     {.name = "min-index", .kind = OPT_INT, .text = "wait until the server has this index"},
+    WHEN_OPTION("at", "read the past"),
 };
 static const struct opt_def set_defs[] = {
     TTL,
@@ -28,6 +31,7 @@ static const struct opt_def ls_defs[] = {
      .text = "returns all key names recursively for the given path"},
     {.name = "p", .kind = OPT_BOOL, .text = "append slash (/) to directories"},
     QUORUM,
+    WHEN_OPTION("at", "read the past"),
 };
 static const struct opt_def rm_defs[] = {
     {.name = "dir",
@@ -51,7 +55,7 @@ const struct ctl_command keys_commands[] = {
     {"set", "set the value of a key", "<key> <value>",
      "Set sets the value of a key.\n\n"
      "   When <value> begins with '-', <value> is interpreted as a flag.\n"
-     "   Insert '--' for workaround:\n\n   $ set -- <key> <value>",
+     "   Insert '--' for workaround:\n\n   $ copse set -- <key> <value>",
      DEFS(set_defs), .takes = 2, .run = key_change_run},
     {"ls", "retrieve a directory", "[key]", DEFS(ls_defs), .takes = 1, .run = ls_run},
     {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), .takes = 1,

@@ -7,10 +7,12 @@
 #include "cli/keys/commands.h"
 #include "cli/common/key_request.h"
 #include "cli/common/print.h"
+#include "cli/common/when.h"
 #include "cli/keys/key_transaction.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static const struct key_change {
@@ -62,7 +64,14 @@ static enum exit_status read_value(const struct opts *o, struct buf *value)
 
     if (rc != 0)
         return session_fail_text(strerror(-rc), EXIT_ARGUMENTS);
-    return value->len > 0 ? EXIT_FINE : session_fail_text("value required", EXIT_ARGUMENTS);
+
+    /* An empty file is a value. An empty pipe is more likely a command that has failed. */
+    struct stat input;
+
+    if (value->len > 0 ||
+        (fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) && input.st_size == 0))
+        return EXIT_FINE;
+    return session_fail_text("value required", EXIT_ARGUMENTS);
 }
 
 /* quirk: nothing and 0 mean "do not compare"; a negative index goes out as 2^64 less (swap). */
@@ -180,10 +189,15 @@ enum exit_status incr_run(struct session *s, const struct opts *o)
 }
 
 /* What get and ls ask for. A server that waits for an index gives up first, as it can say why. */
-static struct key_request read_request(const struct session *s, const struct opts *o,
-                                       const char *key)
+static enum exit_status read_request(const struct session *s, const struct opts *o, const char *key,
+                                     struct key_request *out)
 {
-    struct key_request r = {.method = "GET", .key = key};
+    struct buf at = {0};
+
+    if (when_option(o, "at", &at) != EXIT_FINE)
+        return EXIT_ARGUMENTS;
+
+    struct key_request r = {.method = "GET", .key = key, .is_past = at.len > 0};
     bool waits = opts_get(o, "min-index")->set;
     int64_t timeout_ns = s->client.header_timeout_ns;
     uint64_t patience_s = timeout_ns > 0 ? (uint64_t)((timeout_ns - 1) / NS_PER_S) : UINT64_MAX;
@@ -197,15 +211,19 @@ static struct key_request read_request(const struct session *s, const struct opt
     pair_bool(&r.query, "sorted", opts_flag(o, "sort"));
     if (waits && patience_s <= LIMIT_READ_TIMEOUT_S)
         pair_number(&r.query, "timeout", patience_s);
-    return r;
+    if (r.is_past)
+        pair_text(&r.query, "at", buf_as_span(&at));
+    buf_fini(&at);
+    *out = r;
+    return EXIT_FINE;
 }
 
 static enum exit_status read_node(struct session *s, const struct opts *o, const char *key,
                                   struct event_reply *out)
 {
-    struct key_request r = read_request(s, o, key);
+    struct key_request r;
 
-    return ask(s, &r, out);
+    return read_request(s, o, key, &r) == EXIT_FINE ? ask(s, &r, out) : EXIT_ARGUMENTS;
 }
 
 /* The value as it is. A server that does not know raw sends JSON, and no tag. */
@@ -214,7 +232,7 @@ static int take_value(struct http_reply *reply, struct fail *f)
     struct event_reply e;
     bool empty;
 
-    if (reply->status == 200 && reply->etag.len > 0)
+    if (reply->status == 200 && (reply->etag.len > 0 || reply->at.len > 0))
         return 0;
 
     int rc = reply_event(reply, &e, &empty, f);
@@ -228,7 +246,11 @@ static int take_value(struct http_reply *reply, struct fail *f)
 
 static enum exit_status get_raw(struct session *s, const struct opts *o, const char *key)
 {
-    struct key_request r = read_request(s, o, key);
+    struct key_request r;
+
+    if (read_request(s, o, key, &r) != EXIT_FINE)
+        return EXIT_ARGUMENTS;
+
     struct http_reply reply = {0};
     struct fail f = {0};
     enum exit_status status = EXIT_FINE;

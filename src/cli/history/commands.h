@@ -1,0 +1,8 @@
+/* Commands that show past changes, and undo them. */
+#pragma once
+
+#include "cli/common/command.h"
+
+extern const struct ctl_command history_commands[];
+
+ctl_run history_run, rollback_run;
