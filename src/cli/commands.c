@@ -1,10 +1,12 @@
 /* commands: see commands.h. */
 #include "cli/commands.h"
 #include "cli/copy/commands.h"
+#include "cli/history/commands.h"
 #include "cli/keys/commands.h"
 #include "cli/lock/commands.h"
 #include "cli/manage/commands.h"
 #include "cli/pull/commands.h"
+#include "cli/push/commands.h"
 #include "cli/watch/commands.h"
 
 #include <string.h>
@@ -27,7 +29,9 @@ static const struct {
     const char *heading;
 } features[] = {
     {keys_commands, "read and change keys"},
-    {pull_commands, "deliver configuration"},
+    {push_commands, "deliver configuration"},
+    {pull_commands, NULL},
+    {history_commands, "look back and undo"},
     {watch_commands, "react and coordinate"},
     {lock_commands, NULL},
     {manage_commands, "manage the cluster and its accounts"},
@@ -77,6 +81,10 @@ const struct opt_def commands_options[] = {
      .alias = "u",
      .kind = OPT_TEXT,
      .text = "provide username[:password] and prompt if password is not supplied."},
+    {.name = "password-file",
+     .kind = OPT_TEXT,
+     .value_name = "file",
+     .text = "read the password of --username from this file"},
     {.name = "timeout",
      .kind = OPT_DURATION,
      .text = "connection timeout per request",

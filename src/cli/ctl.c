@@ -1,6 +1,7 @@
 /* ctl: from the words to the command. */
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/proto/compat.h"
 #include "base/spelling.h"
 #include "cli/commands.h"
 #include "cli/common/fence.h"
@@ -10,6 +11,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define BACKUP_WORDS_MAX 16
 #define BEFORE           ": it stands before the command"
@@ -119,7 +121,8 @@ static const char *meant(const struct ctl_command *group, const char *word)
         {"show", "get"},
         {"password", "passwd"},
         {"health", "cluster-health"},
-        {"status", "cluster-health"},
+        {"undo", "rollback"},
+        {"log", "history"},
     };
     const struct ctl_command *c;
     const char *nearest = NULL;
@@ -140,11 +143,15 @@ static const char *meant(const struct ctl_command *group, const char *word)
     return spelling_is_near(span_of(word), least) ? nearest : NULL;
 }
 
-static int no_topic(const struct ctl_command *group, const char *topic)
+static int no_topic(const struct session *s, const struct ctl_command *group, const char *topic)
 {
     const char *other = meant(group, topic);
 
-    fprintf(stderr, "No help topic for '%s'", topic);
+    if (strcmp(s->program, "copse") == 0)
+        fprintf(stderr, "unknown command '%s'; `copse %s%shelp` lists the commands", topic,
+                group != NULL ? group->name : "", group != NULL ? " " : "");
+    else
+        fprintf(stderr, "No help topic for '%s'", topic);
     fprintf(stderr, other != NULL ? "; did you mean %s?\n" : "\n", other);
     return EXIT_UNKNOWN;
 }
@@ -213,6 +220,18 @@ static void add_place(struct buf *why)
         buf_lit(why, BEFORE);
 }
 
+/* Only for people: scripts know the output without it. */
+static void explain_denial(const struct session *s)
+{
+    if (s->client.user == NULL)
+        fprintf(stderr, "Guests may not do this. Sign in with: %s -u NAME ...\n", s->program);
+    else
+        fprintf(stderr,
+                "The password is wrong, or the user lacks this right. A directory needs both /DIR "
+                "and /DIR/*. See the roles with: %s -u root user get %s\n",
+                s->program, s->client.user);
+}
+
 static int run_command(struct session *s, const struct ctl_command *group,
                        const struct ctl_command *c, char **words, size_t count)
 {
@@ -244,6 +263,8 @@ static int run_command(struct session *s, const struct ctl_command *group,
         s->command = c->name;
         status = (int)c->run(s, &o);
         fflush(stdout);
+        if (status != EXIT_FINE && s->client.last_status == 401 && isatty(STDERR_FILENO))
+            explain_denial(s);
     }
     buf_fini(&why);
     opts_fini(&o);
@@ -262,7 +283,7 @@ static int help_in_group(struct session *s, const struct ctl_command *group, con
     const struct ctl_command *c = commands_find(group, o->args[1]);
 
     if (c == NULL)
-        return no_topic(group, o->args[1]);
+        return no_topic(s, group, o->args[1]);
     help_command(&help, s->program, group, c);
     return show(&help);
 }
@@ -286,7 +307,7 @@ static int run_group(struct session *s, const struct ctl_command *group, char **
         size_t skip = count - o.args_count + 1;
 
         status = c != NULL ? run_command(s, group, c, words + skip, count - skip)
-                           : no_topic(group, o.args[0]);
+                           : no_topic(s, group, o.args[0]);
     }
     buf_fini(&why);
     opts_fini(&o);
@@ -305,7 +326,7 @@ static int help_in_program(struct session *s, const struct opts *o)
     const struct ctl_command *c = commands_find(NULL, o->args[1]);
 
     if (c == NULL)
-        return no_topic(NULL, o->args[1]);
+        return no_topic(s, NULL, o->args[1]);
     if (c->subs != NULL)
         help_group_short(&help, s->program, c);
     else
@@ -329,7 +350,7 @@ static int dispatch(struct session *s, const struct opts *o, char **words, size_
     size_t skip = count - o->args_count + 1;
 
     if (c == NULL)
-        return no_topic(NULL, o->args[0]);
+        return no_topic(s, NULL, o->args[0]);
     if (c->subs != NULL)
         return run_group(s, c, words + skip, count - skip);
     return run_command(s, NULL, c, words + skip, count - skip);
@@ -359,7 +380,7 @@ int ctl_main(int argc, char **argv, int (*backup)(int argc, char **argv))
         status = wrong_usage(&why, ". ", &help);
     } else if (global.version) {
         /* Scripts read the number behind these very words, whatever the program is called. */
-        printf("etcdctl version: " PACKAGE_VERSION "\nAPI version: 2\n");
+        printf("etcdctl version: " COMPAT_SERVER "\nAPI version: 2\n");
         status = EXIT_FINE;
     } else {
         s.output = opts_text(&global, "output");

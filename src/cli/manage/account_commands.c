@@ -1,10 +1,12 @@
 /* account_commands: user, role and auth, over the auth API. */
+#include "base/err.h"
 #include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/proto/url.h"
 #include "cli/manage/commands.h"
 #include "cli/common/password.h"
 #include "cli/common/reply.h"
+#include "cli/manage/own_role.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -208,7 +210,7 @@ enum exit_status account_remove_run(struct session *s, const struct opts *o)
 
 /* {"user":"U","password":"P","roles":null, without the closing brace; no password: no such member
  */
-static void add_user(struct buf *body, const char *name, const char *password)
+static void add_user(struct buf *body, const char *name, const char *password, bool has_own_role)
 {
     buf_lit(body, "{\"user\":");
     jsonw_str(body, span_of(name));
@@ -216,14 +218,28 @@ static void add_user(struct buf *body, const char *name, const char *password)
         buf_lit(body, ",\"password\":");
         jsonw_str(body, span_of(password));
     }
-    buf_lit(body, ",\"roles\":null");
+    if (!has_own_role) {
+        buf_lit(body, ",\"roles\":null");
+        return;
+    }
+    buf_lit(body, ",\"roles\":[");
+    jsonw_str(body, span_of(name));
+    buf_char(body, ']');
 }
 
-/* add and passwd. quirk: of a user that is not there the latter makes one and fails with an empty
- * message, since the answer is 201 and not 200 (users and roles). */
+/* Typing does not count towards --total-timeout. */
+static char *ask_new_password(struct session *s)
+{
+    char *password = password_ask("New password: ");
+
+    session_start_clock(s);
+    return password;
+}
+
+/* quirk: for a user that is not there, this makes one and fails with an empty message, since the
+ * answer is 201 and not 200 (users and roles). */
 enum exit_status user_password_run(struct session *s, const struct opts *o)
 {
-    bool adds = strcmp(s->command, "add") == 0;
     struct fail f = {0};
     struct buf body = {0};
     enum exit_status status = begin(s, o, 1, users.wrong_count);
@@ -231,20 +247,76 @@ enum exit_status user_password_run(struct session *s, const struct opts *o)
     if (status != EXIT_FINE)
         return status;
 
-    char *name = mem_strdup(o->args[0]);
-    char *colon = adds ? strchr(name, ':') : NULL;
-    char *password = colon != NULL ? mem_strdup(colon + 1) : password_ask("New password: ");
+    char *password = ask_new_password(s);
 
-    if (colon != NULL)
-        *colon = '\0';
-    add_user(&body, name, password);
+    add_user(&body, o->args[0], password, false);
     buf_char(&body, '}');
 
-    int rc = ask(s, "PUT", "users", name, &body, adds ? CHANGED : VALUE, NULL, &f);
+    int rc = ask(s, "PUT", "users", o->args[0], &body, VALUE, NULL, &f);
 
-    status =
-        adds ? end(rc, &f, "User ", name, " created") : end(rc, &f, "Password updated", "", "");
     buf_fini(&body);
+    mem_free(password);
+    return end(rc, &f, "Password updated", "", "");
+}
+
+/* Returns an error if that user or role exists: it would get rights or a password by surprise. */
+static int check_new(struct session *s, const struct kind *kind, const char *name, struct fail *f)
+{
+    if (ask(s, "GET", kind->path, name, NULL, VALUE, NULL, f) != 0)
+        return s->client.last_status == 404 ? 0 : ERR_NET;
+    buf_printf(&f->text, "%s%s already exists. Choose another name, or first run: %s %s remove %s",
+               kind->title, name, s->program, kind->member, name);
+    return ERR_USAGE;
+}
+
+/* Creates the user and, unless ROLE is empty, its role of the same name. */
+static int create_user(struct session *s, const char *name, const char *password,
+                       const struct buf *role, struct fail *f)
+{
+    struct buf body = {0};
+    struct fail cleanup = {0};
+    int rc = role->len > 0 ? ask(s, "PUT", "roles", name, role, CHANGED, NULL, f) : 0;
+
+    if (rc != 0)
+        return rc;
+    add_user(&body, name, password, role->len > 0);
+    buf_char(&body, '}');
+    rc = ask(s, "PUT", "users", name, &body, CHANGED, NULL, f);
+    if (rc != 0 && role->len > 0 &&
+        (f->sent || ask(s, "DELETE", "roles", name, NULL, CHANGED, NULL, &cleanup) != 0))
+        buf_printf(&f->text, "\nThe role %s was created.", name);
+    fail_fini(&cleanup);
+    buf_fini(&body);
+    return rc;
+}
+
+enum exit_status user_add_run(struct session *s, const struct opts *o)
+{
+    bool generates = opts_flag(o, "generate");
+    enum exit_status status = begin(s, o, 1, users.wrong_count);
+
+    if (status != EXIT_FINE)
+        return status;
+    if (generates && strchr(o->args[0], ':') != NULL)
+        return session_refuse("Give either a password or --generate");
+
+    struct fail f = {0};
+    struct buf role = {0};
+    char *given = mem_strdup(o->args[0]), *name = strsep(&given, ":"), *password = NULL;
+    int rc = own_role_body(&role, name, o, &f.text);
+
+    if (rc == 0 && (generates || role.len > 0))
+        rc = check_new(s, &users, name, &f);
+    if (rc == 0 && role.len > 0)
+        rc = check_new(s, &roles, name, &f);
+    if (rc == 0 && given == NULL)
+        given = password = generates ? password_generate() : ask_new_password(s);
+    if (rc == 0)
+        rc = create_user(s, name, given, &role, &f);
+    if (rc == 0 && generates)
+        fprintf(stderr, "User %s created. Its password is shown only once.\n", name);
+    status = generates ? end(rc, &f, "", password, "") : end(rc, &f, "User ", name, " created");
+    buf_fini(&role);
     mem_free(name);
     mem_free(password);
     return status;
@@ -264,7 +336,7 @@ enum exit_status user_roles_run(struct session *s, const struct opts *o)
 
     if (status != EXIT_FINE)
         return status;
-    add_user(&body, o->args[0], "");
+    add_user(&body, o->args[0], "", false);
     buf_printf(&body, ",\"%s\":[", s->command);
     for (size_t i = 0; i < names->items_count; i++) {
         if (i > 0)

@@ -1,5 +1,16 @@
 #include "cli/manage/commands.h"
 
+static const struct opt_def user_add_defs[] = {
+    {.name = "read",
+     .kind = OPT_LIST,
+     .value_name = "dir",
+     .text = "let the user read this directory; may be repeated"},
+    {.name = "write",
+     .kind = OPT_LIST,
+     .value_name = "dir",
+     .text = "let the user read and write this directory; may be repeated"},
+    {.name = "generate", .kind = OPT_BOOL, .text = "make a random password, and print it once"},
+};
 static const struct opt_def roles_defs[] = {
     {.name = "roles", .kind = OPT_LIST, .text = "List of roles to grant or revoke"},
 };
@@ -33,8 +44,8 @@ static const struct ctl_command member_subs[] = {
     {0},
 };
 static const struct ctl_command user_subs[] = {
-    {"add", "add a new user for the etcd cluster", "<user>", .takes = 1, .run = user_password_run,
-     .is_no_transaction = true},
+    {"add", "add a new user for the etcd cluster", "<user>", DEFS(user_add_defs), .takes = 1,
+     .run = user_add_run, .is_no_transaction = true},
     {"get", "get details for a user", "<user>", .takes = 1, .run = account_get_run},
     {"list", "list all current users", " ", .run = account_list_run},
     {"remove", "remove a user for the etcd cluster", "<user>", .takes = 1,
@@ -69,11 +80,16 @@ static const struct ctl_command auth_subs[] = {
 };
 
 const struct ctl_command manage_commands[] = {
+    {"status", "show the members, and what needs action", " ",
+     "The exit status is 0 if all is well, 5 if not, and 2 if no member answers.",
+     .run = status_run},
     {"cluster-health", "check the health of the etcd cluster", " ", DEFS(health_defs),
      .run = health_run},
-    {"member", "member add, remove and list subcommands", "[arguments...]", .subs = member_subs},
-    {"user", "user add, grant and revoke subcommands", "[arguments...]", .subs = user_subs},
-    {"role", "role add, grant and revoke subcommands", "[arguments...]", .subs = role_subs},
-    {"auth", "overall auth controls", "[arguments...]", .subs = auth_subs},
+    {"member", "manage members: list, add, remove, update", "[arguments...]", .subs = member_subs},
+    {"user", "manage users: add, get, list, remove, grant, revoke, passwd", "[arguments...]",
+     .subs = user_subs},
+    {"role", "manage roles: add, get, list, remove, grant, revoke", "[arguments...]",
+     .subs = role_subs},
+    {"auth", "turn accounts on or off", "[arguments...]", .subs = auth_subs},
     {0},
 };

@@ -46,11 +46,16 @@ enum exit_status member_list_run(struct session *s, const struct opts *o)
         return status;
     if (members_list(&s->client, &members, &f) != 0) {
         status = session_fail_bare(&f);
-    } else if (members_ask(&s->client, "GET", "leader", NULL, &leader, &f) != 0) {
-        fprintf(stderr, "Failed to get leader:  ");
-        status = session_fail_bare(&f);
     } else {
+        int rc = members_ask(&s->client, "GET", "leader", NULL, &leader, &f);
+
+        /* The ids are needed most when there is no leader. */
         json_array_foreach(members, i, m) print_member(m, member_text(leader, "id"));
+        if (rc != 0) {
+            fflush(stdout);
+            fprintf(stderr, "Failed to get leader:  ");
+            status = session_fail_bare(&f);
+        }
     }
     json_decref(members);
     json_decref(leader);

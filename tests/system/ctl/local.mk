@@ -18,3 +18,12 @@ EXTRA_DIST += %D%/ctl.jsonl %D%/deviations.json
 # programs that lock and exec-watch run
 dist_check_SCRIPTS += %D%/programs.py
 SINGLE_THREADED_TESTS += %D%/programs.py
+# accounts in one command
+dist_check_SCRIPTS += %D%/access.py
+SINGLE_THREADED_TESTS += %D%/access.py
+# copse status
+dist_check_SCRIPTS += %D%/status.py
+SINGLE_THREADED_TESTS += %D%/status.py
+# history and rollback
+dist_check_SCRIPTS += %D%/history.py
+SINGLE_THREADED_TESTS += %D%/history.py

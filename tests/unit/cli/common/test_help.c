@@ -23,6 +23,8 @@ START_TEST(of_command_with_options)
                      "   --recursive, -r  returns all key names recursively for the given path\n"
                      "   -p               append slash (/) to directories\n"
                      "   --quorum, -q     require quorum for get request\n"
+                     "   --at when        read the past: an index, a time (2026-03-02 14:00) or an "
+                     "age (2h)\n"
                      "   \n");
     buf_fini(&text);
 }
@@ -46,7 +48,7 @@ START_TEST(of_group)
 
     help_group(&text, "etcdctl", find("auth"), false);
     ck_assert_str_eq(buf_cstr(&text),
-                     "NAME:\n   etcdctl auth - overall auth controls\n\n"
+                     "NAME:\n   etcdctl auth - turn accounts on or off\n\n"
                      "USAGE:\n   etcdctl auth command [command options] [arguments...]\n\n"
                      "COMMANDS:\n"
                      "   enable   enable auth access controls\n"

@@ -1,0 +1,61 @@
+#include "cli/manage/own_role.h"
+
+#include "base/err.h"
+#include "base/json/jsonw.h"
+#include "cli/common/fetch_tree.h"
+
+/* Adds a pattern to the JSON strings in `list`, unless it is there. */
+static void add_pattern(struct buf *list, struct span pattern)
+{
+    struct buf item = {0};
+
+    buf_char(&item, ',');
+    jsonw_str(&item, pattern);
+    if (strstr(buf_cstr(list), buf_cstr(&item)) == NULL)
+        buf_span(list, buf_as_span(&item));
+    buf_fini(&item);
+}
+
+/* A directory needs two patterns: one for itself, and one for all below it. */
+static bool add_directories(struct buf *list, const struct opt_value *directories)
+{
+    for (size_t i = 0; i < directories->items_count; i++) {
+        const char *word = directories->items[i];
+        struct buf key = {0};
+
+        if (word[0] == '\0' || strchr(word, '*') != NULL)
+            return false;
+        fetch_tree_clean_key(word, &key);
+        add_pattern(list, buf_as_span(&key));
+        buf_printf(&key, key.len > 1 ? "/*" : "*");
+        add_pattern(list, buf_as_span(&key));
+        buf_fini(&key);
+    }
+    return true;
+}
+
+int own_role_body(struct buf *body, const char *name, const struct opts *o, struct buf *why)
+{
+    struct buf read = {0}, write = {0};
+    int rc = ERR_USAGE;
+
+    if (!add_directories(&write, opts_get(o, "write")) ||
+        !add_directories(&read, opts_get(o, "write")) ||
+        !add_directories(&read, opts_get(o, "read")))
+        buf_lit(why,
+                "--read and --write take a directory, such as /app. For a pattern, use role grant");
+    else if (read.len > 0 && (strcmp(name, "guest") == 0 || strcmp(name, "root") == 0))
+        buf_printf(why, "The role %s has a meaning of its own. Choose another name", name);
+    else
+        rc = 0;
+    if (rc == 0 && read.len > 0) {
+        buf_lit(body, "{\"role\":");
+        jsonw_str(body, span_of(name));
+        /* Each list begins with a comma. */
+        buf_printf(body, ",\"permissions\":{\"kv\":{\"read\":[%s],\"write\":[%s]}}}",
+                   buf_cstr(&read) + 1, write.len > 0 ? buf_cstr(&write) + 1 : "");
+    }
+    buf_fini(&read);
+    buf_fini(&write);
+    return rc;
+}

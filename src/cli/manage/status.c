@@ -1,0 +1,191 @@
+/* copse status: shows GET /v2/status. All endpoints are asked at once, so that a frozen member does
+ * not delay the others. */
+#include "base/clock.h"
+#include "base/num.h"
+#include "cli/common/preview.h"
+#include "cli/common/print.h"
+#include "cli/httpc/http_many.h"
+#include "cli/manage/commands.h"
+
+#define PATIENCE_NS (3 * (int64_t)NS_PER_S / 2)
+
+enum column { NAME, ROLE, STATE, LAG, RELEASE, MEMORY, DISK, COLUMNS };
+
+static const struct {
+    const char *heading, *field;
+} columns[COLUMNS] = {
+    {"NAME", "name"},
+    {"ROLE", "role"},
+    {"STATE", "state"},
+    {"LAG", "lag"},
+    {"VERSION", "version"},
+    {"MEMORY", "memoryBytes"},
+    {"FREE DISK", "diskFreeBytes"},
+};
+
+static struct http_many *ask_all(const struct session *s)
+{
+    const struct client *c = &s->client;
+    struct http_many *calls = http_many_new_servers(c->http, (unsigned)c->endpoints.count);
+    int64_t patience_ns = opts_get(s->global, "timeout")->set ? c->header_timeout_ns : PATIENCE_NS;
+
+    for (size_t i = 0; i < c->endpoints.count; i++) {
+        struct http_exchange *x = http_many_idle(calls);
+
+        client_add_url(&x->url, &c->endpoints.items[i],
+                       &(struct client_request){.path = SPAN("/v2/status")});
+        x->call = (struct http_call){
+            .method = "GET",
+            .url = buf_cstr(&x->url),
+            .endpoint = c->endpoints.items[i].text,
+            .user = c->user,
+            .password = c->password,
+            .has_deadline = patience_ns > 0,
+            .deadline_ns = clock_mono_ns(&clock_system) + (uint64_t)patience_ns,
+        };
+        client_show_call(c, &x->call);
+        http_many_begin(calls, x);
+    }
+    return calls;
+}
+
+/* Returns the status in a response, or NULL after adding the reason to `f`. */
+static json_t *take_status(struct http_exchange *x, struct fail *f)
+{
+    if (x->rc != 0) {
+        buf_printf(&f->text, "\n%s: %s", x->call.endpoint, buf_cstr(&x->fail.text));
+        return NULL;
+    }
+
+    json_t *root = json_loadb(x->reply.body.ptr, x->reply.body.len, JSON_ALLOW_NUL, NULL);
+
+    if (x->reply.status == 200 && node_text(root, "verdict").len > 0)
+        return root;
+    json_decref(root);
+    buf_printf(&f->text, "\n%s: HTTP status %d", x->call.endpoint, x->reply.status);
+    if (x->reply.status == 404)
+        buf_lit(&f->text, ": it is etcd, or a copse that is too old. Use cluster-health");
+    if (x->reply.status < 500) /* otherwise it is a proxy that reaches no member */
+        f->connection = false;
+    return NULL;
+}
+
+/* A member that is cut off knows least, so one that has a leader is preferred. */
+static json_t *fetch_status(const struct session *s, struct fail *f)
+{
+    struct http_many *calls = ask_all(s);
+    struct http_exchange *x;
+    json_t *best = NULL;
+
+    buf_lit(&f->text, "no member tells its status");
+    f->connection = true;
+    while (node_text(best, "leader").len == 0 && (x = http_many_wait(calls)) != NULL) {
+        json_t *status = take_status(x, f);
+        bool is_better = best == NULL || node_text(status, "leader").len > 0 ||
+                         node_number(status, "up") > node_number(best, "up");
+
+        json_decref(is_better ? best : status);
+        if (is_better)
+            best = status;
+    }
+    http_many_free(calls);
+    return best;
+}
+
+/* Without a member, the cell is the heading. */
+static void add_cell(struct buf *out, const json_t *member, enum column column)
+{
+    const char *field = columns[column].field;
+    const json_t *value = json_object_get(member, field);
+
+    if (member == NULL)
+        buf_span(out, span_of(columns[column].heading));
+    else if (column == NAME && json_string_length(value) == 0)
+        preview_text(out, node_text(member, "id"));
+    else if (json_is_string(value))
+        preview_text(out, node_text(member, field));
+    else if (!json_is_integer(value))
+        buf_lit(out, "unknown");
+    else if (column == LAG)
+        buf_u64(out, node_number(member, field));
+    else
+        preview_bytes(out, node_number(member, field));
+
+    if (column == STATE && json_is_integer(json_object_get(member, "unreachableSeconds"))) {
+        buf_lit(out, " for ");
+        preview_seconds(out, node_number(member, "unreachableSeconds"));
+    }
+    if (column == MEMORY && node_number(member, "memoryLimitBytes") > 0) {
+        buf_lit(out, " of ");
+        preview_bytes(out, node_number(member, "memoryLimitBytes"));
+    }
+}
+
+/* Widens `widths` where a cell needs it. */
+static void add_row(struct buf *out, const json_t *member, size_t widths[COLUMNS])
+{
+    for (enum column column = 0; column < COLUMNS; column++) {
+        size_t start = out->len;
+
+        add_cell(out, member, column);
+        widths[column] = num_max(widths[column], out->len - start);
+        if (column + 1 < COLUMNS)
+            buf_printf(out, "%*s", (int)(start + widths[column] + 2 - out->len), "");
+    }
+    buf_char(out, '\n');
+}
+
+static void add_table(struct buf *out, const json_t *members, size_t widths[COLUMNS])
+{
+    add_row(out, NULL, widths);
+    for (size_t i = 0; i < json_array_size(members); i++)
+        add_row(out, json_array_get(members, i), widths);
+}
+
+static void show(const json_t *status)
+{
+    const json_t *members = json_object_get(status, "members"),
+                 *problems = json_object_get(status, "problems");
+    size_t widths[COLUMNS] = {0};
+    struct buf out = {0};
+
+    add_table(&out, members, widths); /* only to measure */
+    buf_clear(&out);
+    preview_text(&out, node_text(status, "verdict"));
+    buf_lit(&out, "\n\n");
+    add_table(&out, members, widths);
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        buf_char(&out, '\n');
+        preview_text(&out, node_text(json_array_get(problems, i), "message"));
+        buf_lit(&out, "\n  ");
+        preview_text(&out, node_text(json_array_get(problems, i), "remedy"));
+        buf_char(&out, '\n');
+    }
+    print_out(&out);
+    buf_fini(&out);
+}
+
+enum exit_status status_run(struct session *s, const struct opts *o)
+{
+    enum exit_status result =
+        o->args_count > 0 ? session_refuse("No arguments accepted") : session_check_output(s);
+
+    if (result == EXIT_FINE)
+        result = session_open(s, false);
+    if (result != EXIT_FINE)
+        return result;
+
+    struct fail f = {0};
+    json_t *status = fetch_status(s, &f);
+
+    result = json_is_true(json_object_get(status, "healthy")) ? EXIT_FINE : EXIT_UNHEALTHY;
+    if (status == NULL)
+        result = session_fail(&f, f.connection ? EXIT_CONNECTION : EXIT_SERVER);
+    else if (session_wants_json(s))
+        print_json(status);
+    else
+        show(status);
+    json_decref(status);
+    fail_fini(&f);
+    return result;
+}

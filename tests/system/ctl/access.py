@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""Accounts in one command, password files, and what the client says when it is refused."""
+import os
+import pty
+import re
+import subprocess
+import sys
+
+from lib import quick_passwords
+from lib.harness import PATIENCE_S, run
+from lib.member import Member, environment
+from lib.plain_program import plain_program
+from system.ctl.writes import Mock
+
+
+def save(m, content):
+    path = os.path.join(m.dir, "file")
+    with open(path, "wb") as f:
+        f.write(content)
+    return path
+
+
+def as_root(m, *words, **how):
+    return m.ctl("-u", "root:rootpw", *words, **how)
+
+
+def one_command_gives_a_job_its_directories(m):
+    printed = as_root(m, "user", "add", "ci", "--write", "app/", "--read", "/shared", "--read", "/app", "--generate").stdout
+    assert re.fullmatch("[0-9a-f]{32}\n", printed), printed
+    assert as_root(m, "role", "get", "ci").stdout.split() == "Role: ci KV Read: /app /app/* /shared /shared/* KV Write: /app /app/*".split()
+    job = ["-u", "ci", "--password-file", save(m, printed.encode())]
+    as_root(m, "set", "/shared/x", "1")
+    for words, status in (("set /app/db/host h", 0), ("ls /app", 0), ("ls -r /app", 0), ("ls -r /shared", 0), ("export /app", 0),
+                          ("set /shared/x 2", 4), ("set /apple 1", 4), ("ls /", 4), ("rm -r /app", 0)):
+        m.ctl(*job, *words.split(), status=status)
+    assert as_root(m, "user", "add", "other", "--generate").stdout != printed
+
+
+def nothing_that_exists_is_changed(m):
+    as_root(m, "role", "add", "taken")
+    before = [as_root(m, kind, "list").stdout for kind in ("user", "role")]
+    for words, text in (("ann --generate", "User ann already exists"), ("taken:pw --read /a", "role remove taken"),
+                        ("guest:pw --read /a", "meaning of its own"), ("x:pw --generate", "either"), ("x:pw --read /a/*", "take a directory"),
+                        ("x:pw --write=", "take a directory"), ("x:%s --read /a" % ("p" * 73), "72")):
+        assert text in as_root(m, "user", "add", *words.split(), status=1).stderr, words
+    assert [as_root(m, kind, "list").stdout for kind in ("user", "role")] == before
+
+
+def password_files_as_people_save_them(m):
+    for content in b"annpw", b"\xef\xbb\xbfannpw\r\n\r\n", "annpw\r\n".encode("utf-16"), b"annpw".ljust(4096, b"\n"):
+        m.ctl("ls", env=environment(COPSE_USERNAME="ann", COPSE_PASSWORD_FILE=save(m, content)))
+    for content in b"", b"annpw\nmore\n", b"annpw\0", b"annpw".ljust(4097, b"\n"):
+        assert "password file" in m.ctl("-u", "ann", "--password-file", save(m, content), "ls", status=1).stderr
+    assert "No such file" in m.ctl("-u", "ann", "--password-file", m.dir + "/none", "ls", status=1).stderr
+    assert "needs --username" in m.ctl("--password-file", save(m, b"annpw"), "ls", status=1).stderr
+
+
+def a_refusal_is_explained_only_on_a_terminal(m):
+    for user, hint in ([], b"-u NAME"), (["-u", "ann:annpw"], b"user get ann"):
+        words = [*user, "set", "/k", "1"]
+        assert m.ctl(*words, status=4).stderr.count("\n") == 1
+        ours, its = pty.openpty()
+        with open(ours, "rb") as terminal, open(its, "wb") as errors:
+            assert subprocess.run(m.ctl_words(*words), stderr=errors, timeout=PATIENCE_S, check=False).returncode == 4
+            os.write(its, b"\n")
+            assert b"110" in terminal.readline() and hint in terminal.readline()
+
+
+def an_empty_file_is_a_value(m):
+    words = m.ctl_words("-u", "root:rootpw", "set", "/empty")
+    assert b"value required" in subprocess.run(words, input=b"", capture_output=True, check=False).stderr
+    with open(save(m, b""), "rb") as empty:
+        subprocess.run(words, stdin=empty, check=True)
+    assert as_root(m, "get", "--raw", "/empty").stdout == ""
+
+
+def the_page_of_a_proxy_is_named_by_its_status(m):
+    with Mock((413, "<html><title>413 Request Entity Too Large</title></html>")) as proxy:
+        said = m.ctl("--endpoints", proxy.url, "set", "/k", "1", status=4).stderr
+    assert "413" in said and "json" not in said, said
+
+
+def etcdctl_has_the_version_of_etcd(m):
+    os.symlink(os.environ["COPSE"], m.dir + "/etcdctl")
+    shown = subprocess.check_output([m.dir + "/etcdctl", "--version"], text=True)
+    assert shown == "etcdctl version: %s\nAPI version: 2\n" % m.read("/version")["etcdserver"]
+
+
+if __name__ == "__main__":
+    quick_passwords.use()
+    with Member(program=plain_program()) as member:
+        member.enable_accounts(ann=(["/*"], []))
+        member.user = None
+        failed = run([one_command_gives_a_job_its_directories, nothing_that_exists_is_changed, password_files_as_people_save_them,
+                      a_refusal_is_explained_only_on_a_terminal, an_empty_file_is_a_value, the_page_of_a_proxy_is_named_by_its_status,
+                      etcdctl_has_the_version_of_etcd], sys.argv[1:], args=[member])
+    sys.exit(failed)

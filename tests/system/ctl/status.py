@@ -1,0 +1,56 @@
+#!/usr/bin/env python3
+"""copse status, and member list, while members fail."""
+import json
+import re
+import signal
+import sys
+
+from lib.cluster import Cluster
+from lib.harness import run, wait_for
+from lib.member import Member, copse
+from lib.plain_program import plain_program
+
+
+def shows(members, pattern):
+    """Waits for that output, with the command's own time limit. Returns the exit status."""
+    seen = []
+
+    def matches():
+        seen[:] = copse("--no-sync", "--endpoints", ",".join(m.url for m in members), "status")
+        return re.search(pattern, seen[1], re.M | re.S)
+    try:
+        wait_for(matches, pattern)
+    finally:
+        print(seen[1])
+    return seen[0]
+
+
+def members_fail_one_by_one():
+    with Cluster(3) as c:
+        c.start()
+        shows(c.all, r"3 of 3.*^NAME +ROLE +STATE +LAG +VERSION +MEMORY +FREE DISK\n(m\d +(leader|follower) +up +0 +\d\S+ +\S+ MiB of [^\n]+B\n){3}")
+        frozen, dead, last = c.all
+        done = last.ctl("-o", "json", "status", status=None)
+        assert done.returncode == (5 if json.loads(done.stdout)["problems"] else 0), done  # this machine's disk may be full
+
+        frozen.signal(signal.SIGSTOP)
+        assert shows(c.all, r"2 of 3 members up; one more failure stops writes.*^m1 +unknown +unreachable for .*^  \S") == 5
+        dead.kill()
+        assert shows(c.all, r"1 of 3.*no leader") == 5
+        wait_for(lambda: last.leader() is None, "the end of the leader")
+        assert sorted(re.findall(r"name=(\w+) .* isLeader=false", last.ctl("member", "list", status=1).stdout)) == ["m1", "m2", "m3"]
+        last.kill()
+        assert shows(c.all, "no member tells its status") == 2
+        frozen.kill()
+
+
+def other_servers_and_wrong_words():
+    with Member() as m:
+        assert "too old" in m.ctl("--endpoints", m.url + "/elsewhere", "status", status=4).stderr
+        m.ctl("status", "now", status=1)
+        m.ctl("-o", "extended", "status", status=1)
+
+
+if __name__ == "__main__":
+    Member.program = plain_program()
+    sys.exit(run([members_fail_one_by_one, other_servers_and_wrong_words], sys.argv[1:]))
