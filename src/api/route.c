@@ -3,6 +3,7 @@
 #include "api/accounts/accounts.h"
 #include "api/common/admit.h"
 #include "api/common/reply.h"
+#include "api/history/history.h"
 #include "api/keys/keys.h"
 #include "api/members/members.h"
 #include "api/operations/operations.h"
@@ -14,8 +15,8 @@
 
 /* Searched in this order: the busiest come first. */
 static const struct api_route *const features[] = {
-    keys_routes,   watch_routes,      members_routes, accounts_routes,
-    status_routes, operations_routes, ui_routes,
+    keys_routes,     watch_routes,  history_routes,    members_routes,
+    accounts_routes, status_routes, operations_routes, ui_routes,
 };
 
 static bool leads_to(const struct api_route *r, struct span path, struct span *rest)

@@ -30,7 +30,7 @@ static void check_reply(const struct api_reply *r)
     bool raw = r->type == API_TYPE_VALUE || r->type == API_TYPE_NONE;
     if (r->has_etcd_index && !raw) {
         CP_ASSERT(r->type == API_TYPE_JSON && r->cluster_id);
-        CP_ASSERT(r->has_raft == (r->status < 300));
+        CP_ASSERT(r->has_raft == (r->status < 300) || span_starts(body, SPAN("{\"leases\":")));
         CP_ASSERT(body.len > 2 && body.ptr[0] == '{' && body.ptr[body.len - 1] == '\n');
         CP_ASSERT(memchr(body.ptr, '\n', body.len) == body.ptr + body.len - 1);
     } else if (r->type == API_TYPE_JSON) {
@@ -65,7 +65,10 @@ static void send(struct api *a, struct span text)
     struct api_result out;
     api_handle(a, 0, &rq, &out);
     if (out.outcome == API_READ) {
-        out.read->code = V2_OK;
+        bool reached = out.read->min_index <= store_index(a->engine->store);
+        out.read->code = reached ? V2_OK : V2_RAFT_INTERNAL;
+        if (reached && out.read->confirmed != NULL)
+            out.read->confirmed(out.read);
         api_read_reply(a, 0, &rq, &out.read, &out);
     }
     switch (out.outcome) {

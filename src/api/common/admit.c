@@ -9,8 +9,6 @@
 
 #include <arpa/inet.h>
 
-#define REFUSED "Insufficient credentials"
-
 enum claim {
     CLAIM_SETTLED, /* the caller is known, be it as nobody */
     CLAIM_OPEN,    /* a password has to be proven */
@@ -148,7 +146,7 @@ static bool identify(const struct api_call *call, const struct grant_ask *ask,
     if (look(&c) == CLAIM_OPEN)
         prove(&c, ask, out);
     else if (c.caller.kind == CALLER_NOBODY)
-        refuse(ask, SPAN(REFUSED), &out->reply);
+        refuse(ask, SPAN(API_NOT_ADMITTED), &out->reply);
     basic_wipe(&c.text);
     call->view->caller = c.caller;
     return c.caller.kind != CALLER_NOBODY;
@@ -182,7 +180,7 @@ bool api_admit(const struct api_call *call, const struct grant_ask *ask, struct 
         return false;
     bool may = api_may(call, ask);
     if (!may)
-        refuse(ask, SPAN(REFUSED), &out->reply);
+        refuse(ask, SPAN(API_NOT_ADMITTED), &out->reply);
     return may;
 }
 

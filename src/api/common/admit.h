@@ -4,6 +4,8 @@
 
 #include "api/common/call.h"
 
+#define API_NOT_ADMITTED "Insufficient credentials"
+
 bool api_admit(const struct api_call *call, const struct grant_ask *ask, struct api_result *out);
 /* The same for a watch: sets `right`. */
 bool api_admit_watch(const struct api_call *call, const struct grant_ask *ask, struct right *right,

@@ -19,6 +19,18 @@ bool api_waits(const struct api_call *call, bool quorum, uint64_t min_index, str
     return true;
 }
 
+bool api_resolve_past(const struct api_call *call, struct span key, const struct past_when *when,
+                      uint64_t *index, struct api_result *out)
+{
+    const struct version *v = view_version(call->view);
+    struct buf cause = {0};
+    enum v2_code code = past_resolve(v, key, when, index, &cause);
+    if (code != V2_OK)
+        api_error(&out->reply, code, buf_as_span(&cause), version_index(v));
+    buf_fini(&cause);
+    return code == V2_OK;
+}
+
 struct span api_key_of(struct span path)
 {
     if (path.len == 0)

@@ -6,6 +6,7 @@
 #include "api/api.h"
 #include "api/common/view.h"
 #include "data/auth/grant.h"
+#include "data/store/past.h"
 
 struct api_call {
     struct api *api;
@@ -50,6 +51,10 @@ struct api_route {
  * `min_index`. Returns false if there is nothing to wait for. Otherwise out->read is set. */
 bool api_waits(const struct api_call *call, bool quorum, uint64_t min_index,
                struct api_result *out);
+
+/* Finds the index that `when` means for the key. Returns false, with a reply, if none is kept. */
+bool api_resolve_past(const struct api_call *call, struct span key, const struct past_when *when,
+                      uint64_t *index, struct api_result *out);
 
 /* The key that a clean path names: "/" for an empty one, and no slash at the end. */
 struct span api_key_of(struct span path);

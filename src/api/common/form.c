@@ -4,6 +4,7 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/url.h"
+#include "base/rfc3339.h"
 #include "base/text_quote.h"
 
 const struct span form_text[FORM_COUNT] = {
@@ -66,6 +67,8 @@ static void take_pair(struct reading *r, struct url_pair pair)
         r->bad = r->bad.ptr != NULL ? r->bad : bad;
         return;
     }
+    if (which == FORM_COUNT && pair.name.len > 0)
+        r->form->unknown = pair.name;
     if (which == FORM_COUNT || form_has(r->form, which)) {
         r->scratch->len = kept;
     } else {
@@ -117,6 +120,15 @@ bool form_flag(struct span value, bool *out)
 {
     *out = true;
     return value.len == 0 || num_bool(value, out);
+}
+
+bool form_when(struct span value, struct past_when *out)
+{
+    *out = (struct past_when){.kind = PAST_AT_INDEX};
+    if (num_u64(value, &out->index))
+        return true;
+    *out = (struct past_when){.kind = PAST_AT_TIME};
+    return rfc3339_read(value, &out->wall_ns);
 }
 
 /* Whether the body of a PUT is the value as it is. */

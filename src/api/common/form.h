@@ -1,8 +1,9 @@
-/* form: the parameters of a request for /v2/keys or /v2/leases, out of the body's form and the
+/* form: the parameters of a request for keys, leases or history, out of the body's form and the
  * query. Pure. Takes what Go's Request.ParseForm takes. */
 #pragma once
 
 #include "api/common/request.h"
+#include "data/store/past.h"
 
 #define FORM_NAMES(X)                                                                              \
     X(PREV_INDEX, "prevIndex")                                                                     \
@@ -28,7 +29,15 @@
     X(MIN_INDEX, "minIndex")                                                                       \
     X(TIMEOUT, "timeout")                                                                          \
     X(CREATED_INDEX, "createdIndex")                                                               \
-    X(INCR, "incr")
+    X(INCR, "incr")                                                                                \
+    X(PREFIX, "prefix")                                                                            \
+    X(BEFORE, "before")                                                                            \
+    X(AT, "at")                                                                                    \
+    X(TO, "to")                                                                                    \
+    X(DRY_RUN, "dryRun")                                                                           \
+    X(PARTIAL, "partial")                                                                          \
+    X(AGE, "age")                                                                                  \
+    X(BYTES, "bytes")
 
 enum form_name {
 #define X(name, text) FORM_##name,
@@ -40,9 +49,10 @@ enum form_name {
 /* The first value of each name, body before query; ptr NULL: the name did not come. */
 struct form {
     struct span value[FORM_COUNT];
-    bool body_is_value; /* the query of a PUT asks for raw: no pairs were looked for in the body */
-    bool body_ignored;  /* there was a body, but none of these names in it */
-    bool extended;      /* there is a name that v2 does not have */
+    struct span unknown; /* one of the other names that came, still encoded; ptr NULL: none */
+    bool body_is_value;  /* the query of a PUT asks for raw: no pairs were looked for in the body */
+    bool body_ignored;   /* there was a body, but none of these names in it */
+    bool extended;       /* there is a name that v2 does not have */
 };
 
 extern const struct span form_text[FORM_COUNT];
@@ -54,6 +64,9 @@ bool form_read(const struct api_request *rq, struct span query, struct form *out
 
 /* A name alone, as in "?raw", is true as well. False when the value is neither. */
 bool form_flag(struct span value, bool *out);
+/* An index, or an RFC 3339 time. */
+bool form_when(struct span value, struct past_when *out);
+#define FORM_WHEN_HINT "an index, or a time such as 2026-03-02T14:00:00Z (write + as %2B)"
 
 static inline bool form_has(const struct form *f, enum form_name name)
 {

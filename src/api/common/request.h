@@ -30,6 +30,7 @@ struct api_request {
                               ptr NULL: none */
     struct span address;   /* where it comes from: bytes that stand for one client */
     struct span body;
+    bool has_body;               /* also for methods whose body is not kept */
     const struct secret *secret; /* what the request had to wait for, done; NULL: nothing yet */
     bool confirmed;              /* what is read here is as new as the request asks */
     struct api_taken *taken;     /* what came with the confirmation; NULL: nothing */

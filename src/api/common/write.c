@@ -17,10 +17,19 @@ static bool is_readable(const struct blob *command)
     return false;
 }
 
+static bool changes_keys(enum command_kind kind)
+{
+    return kind == COMMAND_STORE || kind == COMMAND_TXN || kind == COMMAND_LARGE_TXN ||
+           kind == COMMAND_LEASE;
+}
+
 struct api_write *api_propose(const struct api_call *call, struct command *c,
                               api_write_replier *reply, struct api_result *out)
 {
-    (void)call;
+    /* A user needs the feature level of history, which the first rule has brought. */
+    if (call->view->caller.kind == CALLER_USER && changes_keys(c->kind) &&
+        version_past(view_version(call->view)) != NULL)
+        c->user = call->view->caller.user;
     struct blob *command = command_encode(c);
     if (!is_readable(command)) {
         blob_unref(command);
@@ -32,6 +41,17 @@ struct api_write *api_propose(const struct api_call *call, struct command *c,
     write->reply = reply;
     out->proposal = &write->proposal;
     out->outcome = API_PROPOSE;
+    return write;
+}
+
+struct api_write *api_propose_txn(const struct api_call *call, const struct txn *txn,
+                                  api_write_replier *reply, struct api_result *out)
+{
+    struct buf packed = {0};
+    struct command c = {.kind = txn_pack(&packed, txn)};
+    c.txn = buf_as_span(&packed);
+    struct api_write *write = api_propose(call, &c, reply, out);
+    buf_fini(&packed);
     return write;
 }
 

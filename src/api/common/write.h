@@ -2,7 +2,7 @@
 #pragma once
 
 #include "api/common/call.h"
-#include "data/codec/command.h"
+#include "data/codec/txn.h"
 
 struct api_write;
 
@@ -13,14 +13,16 @@ struct api_write {
     struct proposal proposal;
     api_write_replier *reply;
     /* What the feature remembers of the request. Freed with the write. */
-    unsigned variant;
+    uint64_t variant;
     struct buf text;
 };
 
-/* Makes the command the result of the call. Returns NULL, with a reply, if no member could read
- * the command from the log. */
+/* Makes the command the result of the call, and adds the user to it. Returns NULL, with a reply, if
+ * no member could read the command from the log. */
 struct api_write *api_propose(const struct api_call *call, struct command *c,
                               api_write_replier *reply, struct api_result *out);
+struct api_write *api_propose_txn(const struct api_call *call, const struct txn *txn,
+                                  api_write_replier *reply, struct api_result *out);
 
 /* Begins the reply in the form of /v2/keys, and hands it the results of a transaction. Returns
  * false if the write failed: then the reply is complete. */

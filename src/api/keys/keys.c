@@ -4,6 +4,7 @@
 #include "api/common/reply.h"
 #include "api/keys/keys_read.h"
 #include "api/keys/keys_write.h"
+#include "base/num.h"
 
 /* Methods of /v2/keys as v2 has them. PATCH is not among them: without incr it is refused. */
 #define KEYS_ALLOW "HEAD,GET,PUT,POST,DELETE"
@@ -32,8 +33,10 @@ static bool waits(const struct api_call *call, const struct keys_request *k, str
 {
     /* quirk: a HEAD with quorum=true is answered by any state. */
     bool asked = k->quorum && call->rq->method == V2_M_GET;
-    if (!api_waits(call, asked || (call->api->quorum_reads && !k->has_min_index), k->min_index,
-                   out))
+    /* A member that lags would take its own last state for that of a later time. */
+    bool implied =
+        k->has_at ? k->at.kind == PAST_AT_TIME : call->api->quorum_reads && !k->has_min_index;
+    if (!api_waits(call, asked || implied, num_max(k->min_index, k->at.index), out))
         return false;
     out->read->has_timeout = k->has_timeout;
     out->read->timeout_s = (uint32_t)k->timeout_s;
@@ -46,7 +49,7 @@ static bool admit(const struct api_call *call, const struct keys_request *k, str
     struct grant_ask ask = {.need = k->kind == KEYS_WRITE ? GRANT_WRITE : GRANT_READ,
                             .key = call->path,
                             .recursive = k->recursive || k->scope.depth > 1 || k->scope.hidden,
-                            .as_etcd = k->recursive && !k->scope.hidden};
+                            .as_etcd = k->recursive && !k->scope.hidden && !k->has_at};
     return k->kind == KEYS_WATCH ? admit_watch(call, k, &ask, out) : api_admit(call, &ask, out);
 }
 

@@ -116,21 +116,23 @@ static bool read_raw(struct keys_draft *d, const struct api_request *rq)
     return true;
 }
 
-/* The name of a child of the directory that is read: a page begins behind it. */
-static bool read_after(struct keys_draft *d)
+/* The name of a child of the directory that is read: a page begins or ends there. */
+static bool read_bound(struct keys_draft *d, enum form_name name, struct span *out)
 {
     struct keys_request *k = d->k;
-    struct span key = d->form.value[FORM_AFTER];
-    if (key.len == 0) /* the first page */
+    struct span key = d->form.value[name];
+    if (key.len == 0)
         return true;
     if (key.len > 1 && key.ptr[key.len - 1] == '/') /* as raw listings show a directory */
         key.len--;
     size_t dir = k->path.len > 1 ? k->path.len : 0;
     bool below =
         key.len > dir + 1 && key.ptr[dir] == '/' && (dir == 0 || span_starts(key, k->path));
-    if (!below || memchr(key.ptr + dir + 1, '/', key.len - dir - 1) != NULL)
-        return refuse(k, V2_INVALID_FIELD, "\"after\" must be a key in the directory that is read");
-    k->scope.after = span_from(key, dir + 1);
+    if (!below || memchr(key.ptr + dir + 1, '/', key.len - dir - 1) != NULL) {
+        buf_printf(&k->cause, "\"%s\" ", form_text[name].ptr);
+        return refuse(k, V2_INVALID_FIELD, "must be a key in the directory that is read");
+    }
+    *out = span_from(key, dir + 1);
     return true;
 }
 
@@ -153,7 +155,11 @@ static bool read_scope(struct keys_draft *d)
     if ((form_has(f, FORM_LIMIT) || form_has(f, FORM_AFTER)) && s->depth > 1)
         return refuse(d->k, V2_INVALID_FIELD,
                       "\"limit\" and \"after\" can only be used with one level");
-    return read_after(d);
+    s->prefix = f->value[FORM_PREFIX];
+    if (s->prefix.len > 0 && memchr(s->prefix.ptr, '/', s->prefix.len) != NULL)
+        return refuse(d->k, V2_INVALID_FIELD,
+                      "\"prefix\" is the beginning of a name, and cannot contain a slash");
+    return read_bound(d, FORM_AFTER, &s->after) && read_bound(d, FORM_BEFORE, &s->before);
 }
 
 static bool read_timeout(struct keys_draft *d)
@@ -169,6 +175,16 @@ static bool read_min_index(struct keys_draft *d)
 {
     d->k->has_min_index = form_has(&d->form, FORM_MIN_INDEX);
     return read_u64(d, FORM_MIN_INDEX, V2_INDEX_NAN, &d->k->min_index);
+}
+
+static bool read_at(struct keys_draft *d, bool reads)
+{
+    if (!reads || d->wait)
+        return refuse(d->k, V2_INVALID_FIELD,
+                      "\"at\" can only be used with GET and HEAD, and not with \"wait\"");
+    d->k->has_at = d->k->scope.no_ttl = true;
+    return form_when(d->form.value[FORM_AT], &d->k->at) ||
+           refuse(d->k, V2_INVALID_FIELD, "\"at\" must be " FORM_WHEN_HINT);
 }
 
 static bool read_increment(struct keys_draft *d, const struct api_request *rq)
@@ -194,6 +210,8 @@ static bool read_extensions(struct keys_draft *d, const struct api_request *rq)
     bool reads = d->method == V2_M_GET || d->method == V2_M_HEAD;
     bool watches = d->wait && !d->k->quorum;
     if (form_has(&d->form, FORM_INCR) && !read_increment(d, rq))
+        return false;
+    if (form_has(&d->form, FORM_AT) && !read_at(d, reads))
         return false;
     return read_raw(d, rq) && (!reads || watches || (read_scope(d) && read_min_index(d))) &&
            (!reads || read_timeout(d));

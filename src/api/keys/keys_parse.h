@@ -5,6 +5,7 @@
 #include "api/common/request.h"
 #include "data/codec/render.h"
 #include "data/store/op.h"
+#include "data/store/past.h"
 
 enum keys_kind { KEYS_READ, KEYS_WATCH, KEYS_WRITE };
 
@@ -13,9 +14,10 @@ struct keys_request {
     struct span path; /* clean, absolute, no trailing slash; borrows from KEY_PATH */
     bool recursive, sorted, quorum, stream;
     uint64_t wait_index;
-    bool has_min_index, has_timeout;
-    uint64_t min_index; /* KEYS_READ: how new the state must be */
-    uint64_t timeout_s; /* KEYS_READ: how long that may take; KEYS_WATCH: how long it waits */
+    bool has_at, has_min_index, has_timeout;
+    struct past_when at; /* KEYS_READ: which earlier state is read */
+    uint64_t min_index;  /* KEYS_READ: how new the state must be */
+    uint64_t timeout_s;  /* KEYS_READ: how long that may take; KEYS_WATCH: how long it waits */
     struct render_scope scope; /* KEYS_READ: what is shown of a directory */
     bool increments;           /* a number is added: all that PATCH is for */
     bool raw;           /* plain bytes instead of JSON; of a write, op.value is the whole body */

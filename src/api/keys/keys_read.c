@@ -5,16 +5,24 @@
 #include "api/common/reply.h"
 #include "base/proto/limits.h"
 #include "data/codec/render.h"
+#include "data/store/past_tree.h"
 #include "data/store/read.h"
 
 #define WHOLE_BYTES_MAX 65536 /* larger listings leave in pieces */
 
-static void list(const struct api_call *call, const struct node *node, const struct keys_request *k,
+struct found {
+    const struct node *node;
+    struct past_tree *past; /* holds the node if it is of an earlier state; a listing takes it */
+};
+
+static void list(const struct api_call *call, struct found *found, const struct keys_request *k,
                  struct api_result *out)
 {
     struct buf *body = &out->reply.body;
     struct render_get *g =
-        render_get_new(node, k->path, &k->scope, engine_render_time(call->api->engine));
+        render_get_new(found->node, k->path, &k->scope, engine_render_time(call->api->engine));
+    render_get_own(g, found->past);
+    found->past = NULL;
     bool more = render_get_more(g, body, WHOLE_BYTES_MAX);
     if (more) {
         out->listing = listing_new(call->view, g, body);
@@ -33,50 +41,70 @@ static void list(const struct api_call *call, const struct node *node, const str
         api_try_later(&out->reply, "etcdserver: too many requests");
 }
 
-/* What the client gets unless it has it already. */
-static void show(const struct api_call *call, const struct node *node, const struct node_view *view,
-                 const struct keys_request *k, struct api_result *out)
+/* Obeys If-Match and If-None-Match. Returns true if the reply needs its body. */
+static bool begin_reply(const struct api_call *call, const struct node *node,
+                        const struct keys_request *k, struct api_reply *reply)
 {
-    struct buf *body = &out->reply.body;
-    out->reply.type = k->raw ? API_TYPE_VALUE : API_TYPE_JSON;
-    if (view->dir || k->scope.keys)
-        list(call, node, k, out);
-    else if (k->raw)
-        buf_span(body, view->value);
+    uint64_t index = version_index(view_version(call->view));
+    const uint64_t *tag = NULL;
+    if (k->tagged && !k->has_at) {
+        reply->etag = node_tree_index(node);
+        tag = &reply->etag;
+    }
+    if (call->rq->if_match.ptr != NULL && !etag_matches(call->rq->if_match, tag)) {
+        api_error(reply, V2_TEST_FAILED, SPAN("If-Match does not name the current ETag"), index);
+        return false;
+    }
+    api_success(reply, index, call->view->raft_index, call->view->raft_term);
+    reply->has_etag = tag != NULL;
+    if (k->tagged && etag_matches(call->rq->if_none_match, tag)) {
+        reply->status = 304;
+        reply->type = API_TYPE_NONE;
+        return false;
+    }
+    if (k->raw)
+        reply->type = API_TYPE_VALUE;
+    return true;
+}
+
+static void show(const struct api_call *call, struct found *found, const struct keys_request *k,
+                 struct api_result *out)
+{
+    struct node_view view;
+    node_view(found->node, &view);
+    bool bare_value = k->raw && !k->scope.keys;
+    if (view.dir && bare_value) {
+        api_error(&out->reply, V2_NOT_FILE, k->path, version_index(view_version(call->view)));
+        return;
+    }
+    if (!begin_reply(call, found->node, k, &out->reply))
+        return;
+    if (bare_value)
+        buf_span(&out->reply.body, view.value);
+    else if (view.dir || k->scope.keys || k->has_at)
+        list(call, found, k, out);
     else
-        render_get_node(body, node, k->path, engine_render_time(call->api->engine));
+        render_get_node(&out->reply.body, found->node, k->path,
+                        engine_render_time(call->api->engine));
 }
 
 void keys_read(const struct api_call *call, const struct keys_request *k, struct api_result *out)
 {
-    struct api_reply *reply = &out->reply;
     const struct version *v = view_version(call->view);
-    const struct node *node = NULL;
-    struct node_view view;
+    struct found found = {0};
     size_t missing = 0;
-    enum v2_code code = read_find(v, k->path, &node, &missing);
+    if (k->has_at) {
+        if (!api_resolve_past(call, k->path, &k->at, &out->reply.at, out))
+            return;
+        out->reply.has_at = true;
+        found.past = past_tree_new(v, k->path, out->reply.at);
+    }
+    enum v2_code code = k->has_at ? past_tree_find(found.past, k->path, &found.node, &missing)
+                                  : read_find(v, k->path, &found.node, &missing);
     engine_count_get(call->api->engine, call->view->slot, code == V2_OK);
-    if (code != V2_OK) {
-        api_error(reply, code, (struct span){k->path.ptr, missing}, version_index(v));
-        return;
-    }
-    node_view(node, &view);
-    if (view.dir && k->raw && !k->scope.keys) {
-        api_error(reply, V2_NOT_FILE, k->path, version_index(v));
-        return;
-    }
-    uint64_t tag = k->tagged ? node_tree_index(node) : 0;
-    if (call->rq->if_match.ptr != NULL && !etag_matches(call->rq->if_match, &tag)) {
-        api_error(reply, V2_TEST_FAILED, SPAN("If-Match does not name the current ETag"),
-                  version_index(v));
-        return;
-    }
-    api_success(reply, version_index(v), call->view->raft_index, call->view->raft_term);
-    reply->type = API_TYPE_NONE;
-    reply->has_etag = k->tagged;
-    reply->etag = tag;
-    if (k->tagged && etag_matches(call->rq->if_none_match, &tag))
-        reply->status = 304;
+    if (code == V2_OK)
+        show(call, &found, k, out);
     else
-        show(call, node, &view, k, out);
+        api_error(&out->reply, code, span_make(k->path.ptr, missing), version_index(v));
+    past_tree_free(found.past);
 }

@@ -5,8 +5,6 @@
 #include "api/keys/txn_body.h"
 
 #include "base/mem.h"
-#include "data/codec/command.h"
-#include "data/codec/txn.h"
 
 static bool may(const struct api_call *call, enum grant_need need, struct span key, bool recursive,
                 struct api_result *out)
@@ -68,15 +66,6 @@ static void reply(struct api_write *write, struct api_reply *out)
     buf_lit(b, "]}\n");
 }
 
-static void propose(const struct api_call *call, const struct txn *t, struct api_result *out)
-{
-    struct buf packed = {0};
-    struct command c = {.kind = txn_pack(&packed, t)};
-    c.txn = buf_as_span(&packed);
-    (void)api_propose(call, &c, reply, out);
-    buf_fini(&packed);
-}
-
 void txn_handle(const struct api_call *call, struct api_result *out)
 {
     if (api_refuse_foreign(call, out))
@@ -89,7 +78,7 @@ void txn_handle(const struct api_call *call, struct api_result *out)
     if (txn_body_read(call->rq->body, body) != V2_OK)
         api_error(&out->reply, body->code, buf_as_span(&body->cause), 0);
     else if (admit(call, &body->txn, out))
-        propose(call, &body->txn, out);
+        (void)api_propose_txn(call, &body->txn, reply, out);
     txn_body_fini(body);
     mem_free(body);
 }

@@ -6,6 +6,8 @@ from lib.client import Client
 from lib.harness import run
 from lib.member import Member
 
+LATER = "2200-01-01T00:00:00Z"
+
 # Patterns for reading and for writing. Users have them, and so does the role guest, one after the other.
 RIGHTS = {
     "none": ([], []),
@@ -54,6 +56,15 @@ REQUESTS = [
     ("PUT", "/v2/leases/pub/lease", "createdIndex=1", "below writer all"),
     ("DELETE", "/v2/leases/pub/lease?createdIndex=1", None, "below writer all"),
     ("GET", "/v2/leases", None, " ".join(RIGHTS)),
+    ("GET", "/v2/keys/pub?at=" + LATER, None, "exact reader all"),
+    ("GET", "/v2/keys/pub?recursive=true&at=" + LATER, None, "reader all"),
+    ("GET", "/v2/keys/pub/deep/_token?at=" + LATER, None, "below reader all"),
+    ("GET", "/v2/history/pub?hidden", None, "below reader all"),
+    ("GET", "/v2/history/", None, ""),
+    ("POST", "/v2/history/pub", "dryRun", "below all"),
+    ("POST", "/v2/history/pub", "to=" + LATER, "below all"),
+    ("PUT", "/v2/history/pub", None, ""),
+    ("DELETE", "/v2/history/pub?before=1", None, ""),
     ("GET", "/v2/backup", None, ""),
     ("GET", "/new", None, ""),
 ]
@@ -69,6 +80,7 @@ def check(client, *names):
 
 def every_route_and_caller():
     with Member() as server:
+        assert server.ask("PUT", "/v2/history/pub").status == 201
         server.put("/pub/deep/_token", "secret")
         server.enable_accounts(**RIGHTS)
         check(server, "root")

@@ -81,6 +81,10 @@ void fake_engine_apply(struct engine *e, struct proposal *p)
         apply_account(e, &c, p);
         return;
     }
+    if (c.kind >= COMMAND_TXN) { /* left to the tests with a real engine */
+        p->code = V2_NOT_SUPPORTED;
+        return;
+    }
     if (c.kind != COMMAND_STORE) {
         fake_engine_apply_member(e, &c, p);
         return;

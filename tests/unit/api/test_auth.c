@@ -179,6 +179,8 @@ static const struct {
     {"/v2/auth/roles", ONLY(ROOT), ONLY(ROOT)},
     {"/v2/auth/roles/reader", ONLY(ROOT), ONLY(ROOT)},
     {"/v2/backup", ONLY(ROOT), ONLY(ROOT)},
+    {"/v2/history/a", ONLY(ROOT) | USERS, ONLY(ROOT)},
+    {"/v2/history/g", ONLY(ROOT) | GUESTS, ONLY(ROOT)},
     {"/v2/keys", ONLY(ROOT), ONLY(ROOT)},
     {"/v2/keys/", ONLY(ROOT), ONLY(ROOT)},
     {"/v2/keys/a", ONLY(ROOT), ONLY(ROOT)},

@@ -1,0 +1,149 @@
+#include "api/history/history.h"
+
+#include "api/common/admit.h"
+#include "api/common/reply.h"
+#include "api/common/write.h"
+#include "api/history/history_rollback.h"
+#include "data/codec/render_past.h"
+
+#include <inttypes.h>
+
+static const struct grant_ask root_only = {.need = GRANT_ROOT};
+
+static void list(const struct api_call *call, const struct history_request *h,
+                 struct api_result *out)
+{
+    if (api_waits(call, h->quorum || call->api->quorum_reads, 0, out) ||
+        api_refuse_loading(call, out))
+        return;
+    const struct version *v = view_version(call->view);
+    const struct past *past = version_past(v);
+    struct buf *b = &out->reply.body;
+    api_success(&out->reply, version_index(v), call->view->raft_index, call->view->raft_term);
+
+    unsigned first, n = past_rules_near(past, h->key, &first);
+    buf_lit(b, "{\"rules\":[");
+    for (unsigned i = 0; i < n; i++) {
+        if (i > 0)
+            buf_char(b, ',');
+        render_past_rule(b, past->rules[first + i], api_may(call, &root_only));
+    }
+
+    const struct render_past_scope scope = {
+        .before = h->before > 0 ? h->before : UINT64_MAX,
+        .limit = h->limit,
+        .bytes_max = HISTORY_PAGE_BYTES,
+        .hidden = h->hidden,
+        .keys = h->keys,
+        .users = call->view->caller.kind != CALLER_GUEST,
+    };
+    buf_lit(b, "],\"changes\":");
+    bool more = render_past_changes(b, v, h->key, &scope);
+    buf_printf(b, ",\"more\":%s}\n", more ? "true" : "false");
+}
+
+/* ---- rules ---- */
+
+/* The variant is the size limit that was set, or 0 after a compaction. */
+static void rule_reply(struct api_write *write, struct api_reply *out)
+{
+    if (!api_write_begin_reply(write, out))
+        return;
+    const struct proposal *p = &write->proposal;
+    struct span line = event_json(p->event);
+    buf_lit(&out->body, "{\"rule\":");
+    buf_add(&out->body, line.ptr, line.len - 1);
+    if (write->variant > 0 && p->history.created)
+        out->status = 201;
+    if (write->variant > 0 && p->history.tree_bytes > write->variant)
+        buf_printf(&out->body,
+                   ",\"warning\":\"deleting this directory could not be undone: that needs a limit "
+                   "of at least %" PRIu64 " bytes\"",
+                   p->history.tree_bytes);
+    buf_lit(&out->body, "}\n");
+}
+
+static void removal_reply(struct api_write *write, struct api_reply *out)
+{
+    if (api_write_begin_reply(write, out))
+        buf_lit(&out->body, "{\"rule\":null}\n");
+}
+
+static void put_rule(const struct api_call *call, const struct history_request *h,
+                     struct api_result *out)
+{
+    if (api_refuse_loading(call, out))
+        return;
+    const struct past_rule *rule = past_rule_of(version_past(view_version(call->view)), h->key);
+    uint64_t present_bytes = rule != NULL ? rule->bytes : PAST_BYTES_DEFAULT;
+    struct command c = {
+        .kind = COMMAND_HISTORY,
+        .history = {.verb = PAST_KEEP, .key = h->key, .age_s = h->age_s, .bytes = h->bytes},
+    };
+    struct api_write *write = api_propose(call, &c, rule_reply, out);
+    if (write != NULL)
+        write->variant = h->bytes > 0 ? h->bytes : present_bytes;
+}
+
+static void delete_rule(const struct api_call *call, const struct history_request *h,
+                        struct api_result *out)
+{
+    /* The command would raise the feature level even if there were nothing to delete. */
+    if (api_waits(call, true, 0, out))
+        return;
+    const struct version *v = view_version(call->view);
+    if (version_past(v) == NULL) {
+        api_error(&out->reply, V2_NO_HISTORY, h->key, version_index(v));
+        return;
+    }
+    bool compacts = h->before > 0;
+    struct command c = {
+        .kind = COMMAND_HISTORY,
+        .history = {.verb = compacts ? PAST_COMPACT : PAST_OFF, .key = h->key, .before = h->before},
+    };
+    (void)api_propose(call, &c, compacts ? rule_reply : removal_reply, out);
+}
+
+/* ---- the route ---- */
+
+/* Today's rights decide. Whatever the key is now, it may have been a directory. */
+static bool admit(const struct api_call *call, struct span key, struct api_result *out)
+{
+    if (!api_identify(call, out))
+        return false;
+    const struct grant_ask read = {.need = GRANT_READ, .key = key, .recursive = true};
+    const struct grant_ask write = {.need = GRANT_WRITE, .key = key, .recursive = true};
+    bool may;
+    if (call->rq->method == V2_M_GET)
+        may = api_may_inside(call, read);
+    else if (call->rq->method == V2_M_POST)
+        may = api_may_inside(call, read) && api_may_inside(call, write);
+    else
+        may = api_may(call, &root_only);
+    if (!may)
+        api_error(&out->reply, V2_UNAUTHORIZED, SPAN(API_NOT_ADMITTED), 0);
+    return may;
+}
+
+static void history_handle(const struct api_call *call, struct api_result *out)
+{
+    struct history_request h;
+    if (api_refuse_foreign(call, out) || api_refuse_long_key(call, out) ||
+        !history_parse(call, &h, &out->reply) || !admit(call, h.key, out))
+        return;
+    if (call->rq->method == V2_M_GET)
+        list(call, &h, out);
+    else if (call->rq->method == V2_M_POST)
+        history_rollback(call, &h, out);
+    else if (call->rq->method == V2_M_PUT)
+        put_rule(call, &h, out);
+    else
+        delete_rule(call, &h, out);
+}
+
+const struct api_route history_routes[] = {
+    {"/v2/history", history_handle, ACCESS_BY_HANDLER,
+     ROUTE_GET | ROUTE_PUT | ROUTE_POST | ROUTE_DELETE | ROUTE_BELOW | ROUTE_COUNTED,
+     "GET,PUT,POST,DELETE"},
+    {0},
+};

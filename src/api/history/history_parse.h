@@ -1,0 +1,22 @@
+/* The parameters of /v2/history. They are read strictly: a misspelt "dryRun" would roll back, and a
+ * misspelt "before" would remove the whole history. */
+#pragma once
+
+#include "api/common/call.h"
+
+#define HISTORY_PAGE_CHANGES     100 /* by default */
+#define HISTORY_PAGE_CHANGES_MAX 10000
+/* A list of changes ends with the one that makes it this long. */
+#define HISTORY_PAGE_BYTES ((size_t)4 << 20)
+
+struct history_request {
+    struct span key;               /* borrows from the call */
+    uint64_t age_s, bytes, before; /* 0: not given */
+    uint64_t limit;
+    struct past_when to;
+    bool keys, hidden, quorum, dry_run, partial;
+};
+
+/* Returns false, with a reply, if the request is wrong. */
+bool history_parse(const struct api_call *call, struct history_request *out,
+                   struct api_reply *reply);
