@@ -2,12 +2,15 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json/jsonw.h"
+#include "base/mem.h"
 #include "base/progress_line.h"
 #include "base/proto/v2.h"
 #include "cli/common/key_request.h"
 #include "cli/common/reply.h"
 #include "cli/httpc/http_many.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #define CONNECTIONS_MAX 256 /* writes that arrive together share a disk write */
@@ -16,6 +19,10 @@
 /* No key is written when its directory is about to expire. The write could come after that, and
  * create the directory anew, without an expiration. */
 #define DIR_EXPIRY_MARGIN_NS (2 * NS_PER_S)
+
+#define BATCH_STEPS 128                 /* more would raise the feature level beyond 2 */
+#define BATCH_BYTES ((size_t)256 << 10) /* well within what proxies take by default */
+#define BATCHES_MAX 8                   /* under way */
 
 #define SHOWN_BYTES 200 /* of a response that is no JSON */
 
@@ -34,13 +41,17 @@ struct sender {
 
 /* ---- a request ---- */
 
-static void add_ttl(struct buf *form, int64_t expires_ns)
+static uint64_t ttl_s(int64_t expires_ns)
 {
     int64_t left_ns = expires_ns - clock_wall_ns(&clock_system);
 
-    if (expires_ns == NEVER_EXPIRES)
-        return;
-    pair_number(form, "ttl", left_ns > 0 ? (uint64_t)((left_ns + NS_PER_S - 1) / NS_PER_S) : 1);
+    return left_ns > 0 ? (uint64_t)((left_ns + NS_PER_S - 1) / NS_PER_S) : 1;
+}
+
+static void add_ttl(struct buf *form, int64_t expires_ns)
+{
+    if (expires_ns != NEVER_EXPIRES)
+        pair_number(form, "ttl", ttl_s(expires_ns));
 }
 
 /* Adds the parameters: of a deletion for the URL, of other steps for the form. */
@@ -77,26 +88,17 @@ static void add_pairs(const struct plan_step *s, struct buf *pairs)
     pair_bool(pairs, "noValueOnSuccess", true);
 }
 
-static void begin(struct sender *s, struct plan_step *step)
+/* The body, if R has a content type, is in EXCHANGE. */
+static void send_request(struct sender *s, struct http_exchange *exchange,
+                         const struct client_request *r)
 {
     struct client *c = s->client;
-    struct http_exchange *exchange = http_many_idle(s->many);
     const struct endpoint *to = &c->endpoints.items[c->pinned];
-    bool deletes = step->action == PLAN_DELETE_FILE || step->action == PLAN_DELETE_DIR;
-    struct buf path = {0};
 
     buf_clear(&exchange->url);
-    buf_clear(&exchange->body);
-    add_pairs(step, &exchange->body);
-    buf_lit(&path, "/v2/keys");
-    buf_span(&path, plan_step_key(step));
-    client_add_url(&exchange->url, to,
-                   &(struct client_request){.path = buf_as_span(&path),
-                                            .query = deletes ? buf_cstr(&exchange->body) : NULL});
-    buf_fini(&path);
-    exchange->user = step;
+    client_add_url(&exchange->url, to, r);
     exchange->call = (struct http_call){
-        .method = deletes ? "DELETE" : "PUT",
+        .method = r->method,
         .url = buf_cstr(&exchange->url),
         .endpoint = to->text,
         .changes = true,
@@ -104,13 +106,32 @@ static void begin(struct sender *s, struct plan_step *step)
         .patience_ns = c->header_timeout_ns > 0 ? (uint64_t)c->header_timeout_ns : 0,
         .user = c->user,
         .password = c->password};
-    if (!deletes) {
+    if (r->content_type != NULL) {
         exchange->call.body = exchange->body.ptr;
         exchange->call.body_bytes = exchange->body.len;
-        exchange->call.content_type = "application/x-www-form-urlencoded";
+        exchange->call.content_type = r->content_type;
     }
     client_show_call(c, &exchange->call);
     http_many_begin(s->many, exchange);
+}
+
+static void begin(struct sender *s, struct plan_step *step)
+{
+    struct http_exchange *exchange = http_many_idle(s->many);
+    struct client_request r = {.method = "PUT",
+                               .content_type = "application/x-www-form-urlencoded"};
+    struct buf path = {0};
+
+    buf_clear(&exchange->body);
+    add_pairs(step, &exchange->body);
+    if (step->action == PLAN_DELETE_FILE || step->action == PLAN_DELETE_DIR)
+        r = (struct client_request){.method = "DELETE", .query = buf_cstr(&exchange->body)};
+    buf_lit(&path, "/v2/keys");
+    buf_span(&path, plan_step_key(step));
+    r.path = buf_as_span(&path);
+    exchange->user = step;
+    send_request(s, exchange, &r);
+    buf_fini(&path);
 }
 
 /* ---- its response ---- */
@@ -253,9 +274,125 @@ static bool is_about_to_expire(const struct plan_step *step)
            step->entry->dir_expires_ns < clock_wall_ns(&clock_system) + DIR_EXPIRY_MARGIN_NS;
 }
 
+/* ---- many steps in one transaction ---- */
+
+struct batch {
+    struct plan_step *steps[BATCH_STEPS];
+    size_t count;
+};
+
+static bool fits_a_batch(const struct plan_step *step)
+{
+    return step->action == PLAN_DELETE_FILE ||
+           (step->action == PLAN_SET && value_bytes(step) <= BATCH_BYTES &&
+            jsonw_is_utf8(tree_entry_value(step->entry)) && !is_about_to_expire(step));
+}
+
+static void add_operation(const struct plan_step *step, struct buf *body, struct buf *conditions)
+{
+    buf_lit(body, "{\"key\":");
+    jsonw_text(body, plan_step_key(step));
+    if (step->action == PLAN_DELETE_FILE) {
+        buf_lit(body, ",\"action\":\"delete\"}");
+        buf_printf(conditions, "%s{\"key\":", conditions->len > 0 ? "," : "");
+        jsonw_text(conditions, plan_step_key(step));
+        buf_printf(conditions, ",\"modifiedIndex\":%" PRIu64 "}", step->modified);
+        return;
+    }
+    buf_lit(body, ",\"action\":\"set\",\"value\":");
+    jsonw_text(body, tree_entry_value(step->entry));
+    if (step->entry->expires_ns != NEVER_EXPIRES)
+        buf_printf(body, ",\"ttl\":%" PRIu64, ttl_s(step->entry->expires_ns));
+    buf_char(body, '}');
+}
+
+/* Takes steps from *NEXT on. False: none is left that fits. */
+static bool begin_batch(struct sender *s, const struct plan_list *l, size_t *next)
+{
+    static const struct client_request request = {
+        .method = "POST", .path = {"/v2/txn", 7}, .content_type = "application/json"};
+    struct http_exchange *exchange = http_many_idle(s->many);
+    struct buf *body = &exchange->body, conditions = {0};
+    struct batch batch = {.count = 0};
+
+    buf_clear(body);
+    for (; *next < l->count && batch.count < BATCH_STEPS && body->len < BATCH_BYTES; ++*next) {
+        if (!fits_a_batch(&l->steps[*next]))
+            continue;
+        buf_span(body, batch.count == 0 ? SPAN("{\"then\":[") : SPAN(","));
+        add_operation(&l->steps[*next], body, &conditions);
+        batch.steps[batch.count++] = &l->steps[*next];
+    }
+    if (batch.count == 0)
+        return false;
+    buf_printf(body, "],\"if\":[%s]}", buf_cstr(&conditions));
+    buf_fini(&conditions);
+    exchange->user = mem_dup(&batch, sizeof(batch));
+    send_request(s, exchange, &request);
+    return true;
+}
+
+/* After a clear refusal the steps are sent one by one, which finds the one that is at fault. */
+static bool finish_batch(struct sender *s, struct http_exchange *exchange)
+{
+    struct batch *batch = exchange->user;
+    int status = exchange->rc == 0 ? exchange->reply.status : 0;
+
+    for (size_t i = 0; status == 200 && i < batch->count; i++) {
+        batch->steps[i]->done = true;
+        count(s, batch->steps[i]);
+        s->done++;
+    }
+    if (exchange->rc != 0 && exchange->fail.sent) {
+        fail_with(s, batch->steps[0], exchange->rc, &exchange->fail);
+    } else if (status >= 500 && status != 503) {
+        int rc = reply_check(&exchange->reply, &exchange->fail);
+
+        describe_status(&exchange->reply, &exchange->fail);
+        fail_with(s, batch->steps[0], rc, &exchange->fail);
+    }
+    progress_line_update(&s->progress, s->done, s->all);
+    mem_free(batch);
+    return status == 200;
+}
+
+static bool has_transactions(struct client *c)
+{
+    const struct client_request r = {.method = "GET", .path = SPAN("/v2/txn")};
+    struct http_reply reply = {0};
+    struct fail f = {0};
+    bool has = client_do(c, &r, &reply, &f) == 0 && reply.status == 405;
+
+    http_reply_fini(&reply);
+    fail_fini(&f);
+    return has;
+}
+
+/* A small import uses no transaction, and so leaves the feature level alone. */
+static void send_batches(struct sender *s, const struct plan_list *l)
+{
+    bool more = l->count > BATCH_STEPS && has_transactions(s->client);
+    size_t next = 0, running = 0;
+
+    while (more || running > 0) {
+        if (more && running < BATCHES_MAX && http_many_idle(s->many) != NULL) {
+            more = begin_batch(s, l, &next);
+            running += more;
+        } else {
+            more = finish_batch(s, http_many_wait(s->many)) && more;
+            running--;
+        }
+    }
+}
+
+/* ---- all steps ---- */
+
 static void send_list(struct sender *s, const struct plan_list *l)
 {
+    send_batches(s, l);
     for (size_t i = 0; i < l->count && s->rc == 0; i++) {
+        if (l->steps[i].done)
+            continue;
         if (i > 0 && l->steps[i].rank != l->steps[i - 1].rank)
             drain(s);
         begin_retries(s);
@@ -287,7 +424,8 @@ int import_send(struct client *c, struct import_plan *p, struct import_counts *c
         s.all += p->lists[i].count;
     if (s.all == 0)
         return 0;
-    s.many = http_many_new(c->http, s.all < CONNECTIONS_MAX ? (unsigned)s.all : CONNECTIONS_MAX);
+    s.many =
+        http_many_new_servers(c->http, s.all < CONNECTIONS_MAX ? (unsigned)s.all : CONNECTIONS_MAX);
     progress_line_begin(&s.progress, "import");
     for (size_t i = 0; i < PLAN_LISTS && s.rc == 0; i++)
         send_list(&s, &p->lists[i]);

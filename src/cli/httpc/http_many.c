@@ -1,14 +1,8 @@
-/* http_many: see http_many.h. Uses direct_http for plain HTTP to one server, and libcurl for the
- * rest. */
 #include "cli/httpc/http_many.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "cli/httpc/direct_http.h"
 #include "cli/httpc/http_priv.h"
-#include "cli/httpc/http_proxy.h"
-
-#include <strings.h>
 
 #define WAIT_MS    60000
 #define POLLED_MAX 4
@@ -17,41 +11,26 @@
 /* One connection and its exchange. */
 struct slot {
     struct http_exchange exchange;
-    struct direct_connection connection; /* with direct_http */
-    struct http http;                    /* with libcurl */
+    struct http http;
     struct slot *next_idle;
 };
 
 struct http_many {
-    bool is_direct, is_dead; /* dead: the server no longer answers */
+    bool is_dead;            /* the server no longer answers */
     int silence_ms;          /* after which the server is checked; -1: never */
     struct http_tls tls;
-    struct direct_http direct;
     CURLM *multi;
     struct slot *slots, *idle;
     unsigned count, running;
 };
 
-/* Uses direct_http if the server needs neither TLS nor a proxy. */
-static bool try_direct(struct http_many *m, const struct http *like)
+struct http_many *http_many_new_servers(const struct http *like, unsigned connections)
 {
-    char *url = NULL, *address = NULL;
-    long port = 0;
+    struct http_many *m = mem_zalloc(sizeof(*m));
 
-    curl_easy_getinfo(like->easy, CURLINFO_EFFECTIVE_URL, &url);
-    curl_easy_getinfo(like->easy, CURLINFO_PRIMARY_IP, &address);
-    curl_easy_getinfo(like->easy, CURLINFO_PRIMARY_PORT, &port);
-    return url != NULL && address != NULL && strncasecmp(url, "http:", 5) == 0 &&
-           http_proxy_for(url)[0] == '\0' && direct_http_init(&m->direct, address, (uint16_t)port);
-}
-
-static struct http_many *make(struct http_many *m, const struct http *like, unsigned connections)
-{
     curl_global_init(CURL_GLOBAL_DEFAULT);
-    if (!m->is_direct) {
-        m->multi = http_multi_new();
-        curl_multi_setopt(m->multi, CURLMOPT_MAXCONNECTS, (long)connections);
-    }
+    m->multi = http_multi_new();
+    curl_multi_setopt(m->multi, CURLMOPT_MAXCONNECTS, (long)connections);
     m->tls = like->tls;
     m->silence_ms = -1;
     m->slots = mem_zalloc(connections * sizeof(*m->slots));
@@ -59,28 +38,12 @@ static struct http_many *make(struct http_many *m, const struct http *like, unsi
     for (unsigned i = connections; i-- > 0;) {
         struct slot *slot = &m->slots[i];
 
-        slot->connection.fd = -1;
-        if (!m->is_direct) {
-            slot->http = (struct http){.easy = curl_easy_init(), .multi = m->multi, .tls = m->tls};
-            CP_ASSERT(slot->http.easy != NULL);
-        }
+        slot->http = (struct http){.easy = curl_easy_init(), .multi = m->multi, .tls = m->tls};
+        CP_ASSERT(slot->http.easy != NULL);
         slot->next_idle = m->idle;
         m->idle = slot;
     }
     return m;
-}
-
-struct http_many *http_many_new(const struct http *like, unsigned connections)
-{
-    struct http_many *m = mem_zalloc(sizeof(*m));
-
-    m->is_direct = try_direct(m, like);
-    return make(m, like, connections);
-}
-
-struct http_many *http_many_new_servers(const struct http *like, unsigned connections)
-{
-    return make(mem_zalloc(sizeof(struct http_many)), like, connections);
 }
 
 static void clear_outcome(struct http_exchange *e)
@@ -100,15 +63,11 @@ void http_many_free(struct http_many *m)
         if (slot->http.reply != NULL)
             http_end(&slot->http);
         curl_easy_cleanup(slot->http.easy);
-        direct_connection_fini(&slot->connection);
         clear_outcome(&slot->exchange);
         buf_fini(&slot->exchange.url);
         buf_fini(&slot->exchange.body);
     }
-    if (m->is_direct)
-        direct_http_fini(&m->direct);
-    else
-        curl_multi_cleanup(m->multi);
+    curl_multi_cleanup(m->multi);
     curl_global_cleanup();
     mem_free(m->slots);
     mem_free(m);
@@ -137,29 +96,10 @@ void http_many_begin(struct http_many *m, struct http_exchange *exchange)
     clear_outcome(exchange);
     if (exchange->call.patience_ns > 0)
         m->silence_ms = (int)(http_silence_ns(&exchange->call) / (uint64_t)NS_PER_MS);
-    if (m->is_direct) {
-        direct_http_begin(&m->direct, &slot->connection, &exchange->call, &exchange->reply,
-                          &exchange->fail);
-        return;
-    }
     http_begin(&slot->http, &exchange->call, &exchange->reply);
     curl_easy_setopt(slot->http.easy, CURLOPT_PRIVATE, slot);
     if (exchange->call.has_deadline)
         curl_easy_setopt(slot->http.easy, CURLOPT_TIMEOUT_MS, left_ms(&exchange->call));
-}
-
-/* NULL: the server was silent. */
-static struct slot *wait_direct(struct http_many *m)
-{
-    struct direct_connection *c = direct_http_wait(&m->direct, m->is_dead ? 0 : m->silence_ms);
-
-    if (c == NULL)
-        return NULL;
-
-    struct slot *slot = CP_CONTAINER_OF(c, struct slot, connection);
-
-    slot->exchange.rc = c->rc;
-    return slot;
 }
 
 /* NULL: no exchange has ended. */
@@ -182,7 +122,7 @@ static struct slot *take_from_curl(struct http_many *m)
     return slot;
 }
 
-/* The same. */
+/* NULL: the server was silent. */
 static struct slot *wait_curl(struct http_many *m)
 {
     uint64_t end_ns = clock_mono_ns(&clock_system) + (uint64_t)m->silence_ms * (uint64_t)NS_PER_MS;
@@ -205,16 +145,13 @@ static struct slot *check_server(struct http_many *m)
 {
     struct slot *slot = m->slots;
 
-    while (slot->connection.call == NULL && slot->http.reply == NULL)
+    while (slot->http.reply == NULL)
         slot++;
     m->is_dead = m->is_dead || !http_answers(&m->tls, &slot->exchange.call);
     if (!m->is_dead)
         return NULL;
     slot->exchange.rc = http_fail_silent(&slot->exchange.call, &slot->exchange.fail);
-    direct_connection_fini(&slot->connection);
-    slot->connection.call = NULL;
-    if (!m->is_direct)
-        http_end(&slot->http);
+    http_end(&slot->http);
     return slot;
 }
 
@@ -235,7 +172,7 @@ struct http_exchange *http_many_wait(struct http_many *m)
     if (m->running == 0)
         return NULL;
     while (slot == NULL) {
-        slot = m->is_direct ? wait_direct(m) : wait_curl(m);
+        slot = wait_curl(m);
         if (slot == NULL)
             slot = check_server(m);
     }
@@ -247,7 +184,7 @@ struct http_exchange *http_many_poll(struct http_many *m, const int *fds, size_t
     struct curl_waitfd polled[POLLED_MAX] = {0};
     int active = 0;
 
-    CP_ASSERT(!m->is_direct && count <= POLLED_MAX);
+    CP_ASSERT(count <= POLLED_MAX);
     CP_ASSERT(curl_multi_perform(m->multi, &active) == CURLM_OK);
 
     struct slot *slot = take_from_curl(m);
@@ -268,6 +205,5 @@ bool http_many_retire(struct http_many *m, struct http_exchange *exchange)
     if (m->running == 0 && slot->next_idle == NULL)
         return false;
     m->idle = slot->next_idle;
-    direct_connection_fini(&slot->connection);
     return true;
 }

@@ -16,9 +16,7 @@ struct http_exchange {
     struct fail fail;
 };
 
-/* Connects to the server that LIKE had its last exchange with, and uses the same TLS settings. */
-struct http_many *http_many_new(const struct http *like, unsigned connections);
-/* The same for requests to different servers, whose deadlines are observed. */
+/* Uses the TLS settings of LIKE. Requests may go to different servers. */
 struct http_many *http_many_new_servers(const struct http *like, unsigned connections);
 /* Cancels what is under way. */
 void http_many_free(struct http_many *m);
@@ -30,7 +28,7 @@ void http_many_begin(struct http_many *m, struct http_exchange *exchange);
  * if none is under way. */
 struct http_exchange *http_many_wait(struct http_many *m);
 /* Gives an exchange that has ended, as http_many_wait does. If there is none, waits until one might
- * have or one of the descriptors is readable, and returns NULL. For http_many_new_servers. */
+ * have or one of the descriptors is readable, and returns NULL. */
 struct http_exchange *http_many_poll(struct http_many *m, const int *fds, size_t count);
 /* Uses one connection less from now on: that of EXCHANGE, which http_many_wait has just returned.
  * Returns false, and keeps the connection, if it is the last one. */

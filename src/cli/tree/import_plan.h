@@ -20,6 +20,7 @@ enum plan_action {
 struct plan_step {
     enum plan_action action;
     uint32_t rank;
+    bool done;                      /* for the sender */
     const struct tree_entry *entry; /* NULL: the input does not name the key */
     const char *key;                /* without entry */
     size_t key_bytes;
