@@ -77,20 +77,14 @@ static int begin_listing(const struct http_reply *reply, struct listing *nodes, 
     return listing_begin(nodes, buf_as_span(&reply->body)) ? 0 : reply_invalid_json(f);
 }
 
-int fetch_tree_at(struct client *c, struct span dir, const char *at, struct http_reply *reply,
-                  struct listing *nodes, struct fail *f)
+int fetch_tree(struct client *c, struct span dir, const char *at, struct http_reply *reply,
+               struct listing *nodes, struct fail *f)
 {
     const struct client_request request = {.path = dir, .keep_slash = true, .query = LISTING};
     int rc = get(c, request, at, reply, f);
 
     *nodes = (struct listing){0};
     return rc != 0 ? rc : begin_listing(reply, nodes, f);
-}
-
-int fetch_tree(struct client *c, struct span dir, struct http_reply *reply, struct listing *nodes,
-               struct fail *f)
-{
-    return fetch_tree_at(c, dir, NULL, reply, nodes, f);
 }
 
 /* A proxy that compresses turns "57" into W/"57". */

@@ -9,13 +9,10 @@
 /* Opens the session for commands that may take long: no time limit but that for connecting. */
 enum exit_status fetch_tree_open(struct session *s) CP_MUST_CHECK;
 /* 0 with NODES before the first node of DIR; or an error with F set: F->code is that of the key
- * API, if the server gave one. NODES reads from REPLY; finish both in any case, NODES first. */
-int fetch_tree(struct client *c, struct span dir, struct http_reply *reply, struct listing *nodes,
-               struct fail *f) CP_MUST_CHECK;
-
-/* The same as of `at`, an index or an RFC 3339 time; NULL is now. REPLY->at gets the index. */
-int fetch_tree_at(struct client *c, struct span dir, const char *at, struct http_reply *reply,
-                  struct listing *nodes, struct fail *f) CP_MUST_CHECK;
+ * API, if the server gave one. NODES reads from REPLY; finish both in any case, NODES first.
+ * `at` is an index or an RFC 3339 time; NULL is now. REPLY->at gets its index. */
+int fetch_tree(struct client *c, struct span dir, const char *at, struct http_reply *reply,
+               struct listing *nodes, struct fail *f) CP_MUST_CHECK;
 /* Reads the exact bytes of a listed value into REPLY->body. Returns -EAGAIN if the key has changed
  * since the listing, and -ENOTSUP if the server cannot send them. F is set for every error. */
 int fetch_tree_value(struct client *c, const struct listing_node *node, const char *at,

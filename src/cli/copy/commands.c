@@ -1,5 +1,8 @@
 #include "cli/copy/commands.h"
 
+#include "cli/common/when.h"
+
+static const struct opt_def export_defs[] = {WHEN_OPTION("at", "export the keys as they were")};
 static const struct opt_def import_defs[] = {
     {.name = "delete",
      .kind = OPT_BOOL,
@@ -10,10 +13,11 @@ const struct ctl_command copy_commands[] = {
     {"export", "write keys as lines of JSON", "[dir...]",
      "Writes all keys of the directories, one line each, for import. The default is /.\n"
      "   Keys that begin with _ are left out unless named.",
-     .run = export_run},
+     DEFS(export_defs), .run = export_run},
     {"import", "make keys equal to exported lines", "[file]",
      "Reads lines of export from the file or from standard input, checks them all, and\n"
-     "   writes the keys that differ. It can be repeated.",
+     "   writes the keys that differ. It can be repeated. A JSON list of such lines and\n"
+     "   a saved recursive GET are also accepted.",
      DEFS(import_defs), .takes = 1, .run = import_run, .is_no_transaction = true},
     {0},
 };

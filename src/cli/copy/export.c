@@ -1,14 +1,15 @@
 /* export: directories of a server as lines of tree_line.h. */
 #include "base/mem.h"
 #include "base/progress_line.h"
-#include "base/proto/url.h"
-#include "cli/copy/commands.h"
 #include "cli/common/fetch_tree.h"
+#include "cli/common/when.h"
+#include "cli/copy/commands.h"
 #include "cli/copy/leases.h"
 #include "cli/tree/key_path.h"
 #include "cli/tree/listing.h"
 #include "cli/tree/tree_line.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -17,6 +18,7 @@
 struct exporter {
     struct session *session;
     struct leases leases;
+    struct buf at; /* --at; empty: now */
     struct buf out;
     uint64_t lines;
     struct progress_line progress;
@@ -32,26 +34,44 @@ static void write_out(struct exporter *x)
 
 static void add_node(struct exporter *x, const struct listing_node *n)
 {
-    struct tree_line l = {.kind = n->dir ? TREE_DIR : TREE_FILE, .key = n->key, .value = n->value};
     uint64_t ttl_s = leases_ttl_s(&x->leases, n->key);
+    struct tree_line l;
 
-    if (ttl_s > 0)
-        l.life = (struct lifetime){.kind = LIFE_FOR, .time = (int64_t)ttl_s};
-    else if (n->has_expiration)
-        l.life = (struct lifetime){.kind = LIFE_UNTIL, .time = n->expires_ns};
-    /* Other directories come back with what is in them. */
-    if (n->key.len == 0 || (n->dir && !n->empty && l.life.kind == LIFE_UNLIMITED))
+    if (!tree_line_of_node(n, &l))
         return;
-    if (n->damaged_key || n->damaged_value) {
+    if (l.kind == TREE_OMITTED) {
         progress_line_clear(&x->progress);
         fprintf(stderr, "left out, not UTF-8: %.*s\n", (int)n->key.len, n->key.ptr);
-        l = (struct tree_line){.kind = TREE_OMITTED, .key = n->key};
     } else {
+        if (ttl_s > 0)
+            l.life = (struct lifetime){.kind = LIFE_FOR, .time = (int64_t)ttl_s};
         x->lines++;
     }
     tree_line_write(&x->out, &l);
     if (x->out.len >= PIECE_BYTES)
         write_out(x);
+}
+
+static const char *at_or_now(struct exporter *x)
+{
+    return x->at.len > 0 ? buf_cstr(&x->at) : NULL;
+}
+
+/* A listing does not have its bytes. If the key has changed since, its newer state is exported. */
+static int add_binary_node(struct exporter *x, struct listing_node node, struct fail *f)
+{
+    struct http_reply raw = {0};
+    int rc = fetch_tree_value(&x->session->client, &node, at_or_now(x), &raw, f);
+
+    if (rc == -ENOTSUP) {
+        add_node(x, &node);
+    } else if ((rc == 0 || rc == -EAGAIN) && raw.status == 200) {
+        node.value = buf_as_span(&raw.body);
+        node.damaged_value = false;
+        add_node(x, &node);
+    }
+    http_reply_fini(&raw);
+    return rc == -ENOTSUP || rc == -EAGAIN ? 0 : rc;
 }
 
 static enum exit_status export_dir(struct exporter *x, struct span dir)
@@ -60,18 +80,23 @@ static enum exit_status export_dir(struct exporter *x, struct span dir)
     struct fail f = {0};
     struct listing nodes;
     struct listing_node node;
-    int rc = fetch_tree(&x->session->client, dir, &reply, &nodes, &f);
-    enum exit_status status = rc == 0 ? EXIT_FINE : session_fail(&f, EXIT_SERVER);
+    int rc = fetch_tree(&x->session->client, dir, at_or_now(x), &reply, &nodes, &f);
     bool is_dir = false;
 
     while (rc == 0 && listing_next(&nodes, &node)) {
         is_dir = is_dir || node.dir;
-        add_node(x, &node);
+        if (node.damaged_value && !node.damaged_key)
+            rc = add_binary_node(x, node, &f);
+        else
+            add_node(x, &node);
         if (x->shows_progress)
             progress_line_update(&x->progress, reply.body.len - nodes.walk.rest.len,
                                  reply.body.len);
     }
-    if (is_dir)
+
+    enum exit_status status = rc == 0 ? EXIT_FINE : session_fail(&f, EXIT_SERVER);
+
+    if (rc == 0 && is_dir)
         tree_line_write(&x->out, &(struct tree_line){.kind = TREE_EXPORTED, .key = dir});
     write_out(x);
     listing_fini(&nodes);
@@ -83,13 +108,8 @@ static enum exit_status export_dir(struct exporter *x, struct span dir)
 /* Clean keys of the arguments, an array for free_dirs. False: a key would be written twice. */
 static bool take_dirs(const struct opts *o, struct buf *dirs, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        const char *word = o->args_count > 0 ? o->args[i] : "/";
-
-        (void)url_clean_path(&dirs[i], span_of(word));
-        if (dirs[i].len > 1 && dirs[i].ptr[dirs[i].len - 1] == '/')
-            dirs[i].len--;
-    }
+    for (size_t i = 0; i < count; i++)
+        fetch_tree_clean_key(o->args_count > 0 ? o->args[i] : "/", &dirs[i]);
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < count; k++) {
             if (i != k && key_path_is_listed(buf_as_span(&dirs[i]), buf_as_span(&dirs[k]))) {
@@ -130,12 +150,13 @@ enum exit_status export_run(struct session *s, const struct opts *o)
     struct buf *dirs = mem_zalloc(count * sizeof(*dirs));
     enum exit_status status = EXIT_ARGUMENTS;
 
-    if (take_dirs(o, dirs, count))
+    if (when_option(o, "at", &x.at) == EXIT_FINE && take_dirs(o, dirs, count))
         status = export_dirs(&x, dirs, count);
     for (size_t i = 0; i < count; i++)
         buf_fini(&dirs[i]);
     mem_free(dirs);
     leases_fini(&x.leases);
+    buf_fini(&x.at);
     buf_fini(&x.out);
     return status;
 }

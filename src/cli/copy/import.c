@@ -2,8 +2,9 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/proto/v2.h"
-#include "cli/copy/commands.h"
 #include "cli/common/fetch_tree.h"
+#include "cli/common/preview.h"
+#include "cli/copy/commands.h"
 #include "cli/copy/import_send.h"
 #include "cli/tree/import_plan.h"
 
@@ -53,15 +54,21 @@ static enum exit_status read_input(struct tree_input *in, const struct opts *o)
 /* Compares with what the server has in DIR. */
 static enum exit_status compare(struct session *s, struct import_plan *p, struct span dir)
 {
-    struct http_reply reply = {0};
+    struct http_reply reply = {0}, raw = {0};
     struct fail f = {0};
     struct listing nodes;
     struct listing_node node;
     struct buf why = {0};
     enum exit_status status = EXIT_FINE;
 
-    if (fetch_tree(&s->client, dir, &reply, &nodes, &f) == 0) {
+    if (fetch_tree(&s->client, dir, NULL, &reply, &nodes, &f) == 0) {
         while (status == EXIT_FINE && listing_next(&nodes, &node)) {
+            /* Without its bytes, a binary value is written again. */
+            if (node.damaged_value && !node.damaged_key &&
+                fetch_tree_value(&s->client, &node, NULL, &raw, &f) == 0) {
+                node.value = buf_as_span(&raw.body);
+                node.damaged_value = false;
+            }
             if (import_plan_node(p, &node, &why) != 0)
                 status = refuse(&why);
         }
@@ -69,6 +76,7 @@ static enum exit_status compare(struct session *s, struct import_plan *p, struct
         status = session_fail(&f, EXIT_SERVER);
     }
     listing_fini(&nodes);
+    http_reply_fini(&raw);
     http_reply_fini(&reply);
     fail_fini(&f);
     return status;
@@ -112,6 +120,17 @@ static enum exit_status send(struct session *s, struct import_plan *p)
     return status;
 }
 
+static void note_omitted(const struct tree_input *in, struct buf *notes)
+{
+    for (size_t i = 0; i < in->count; i++) {
+        if (in->entries[i].kind != TREE_OMITTED)
+            continue;
+        buf_lit(notes, "not imported, the input omits it: ");
+        preview_text(notes, tree_entry_key(&in->entries[i]));
+        buf_char(notes, '\n');
+    }
+}
+
 enum exit_status import_run(struct session *s, const struct opts *o)
 {
     struct tree_input in = {0};
@@ -124,6 +143,7 @@ enum exit_status import_run(struct session *s, const struct opts *o)
     if (status == EXIT_FINE)
         status = make_plan(s, &plan);
     if (status == EXIT_FINE) {
+        note_omitted(&in, &plan.notes);
         fprintf(stderr, "%s", buf_cstr(&plan.notes));
         status = send(s, &plan);
     }

@@ -1,28 +1,27 @@
 /* txn: sends a transaction that the user has written. */
 #include "base/err.h"
 #include "base/file.h"
-#include "cli/keys/commands.h"
+#include "base/proto/limits.h"
+#include "base/saved_text.h"
 #include "cli/common/print.h"
 #include "cli/common/transaction.h"
+#include "cli/keys/commands.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 /* The object in the file, or NULL with the reason printed. */
 static json_t *read_body(const char *name)
 {
-    bool is_file = strcmp(name, "-") != 0;
-    int fd = is_file ? open(name, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
     struct buf text = {0};
     json_error_t error;
     json_t *body = NULL;
-    int rc = fd < 0 ? -errno : file_read_fd(fd, SIZE_MAX, &text);
+    int rc = file_read_argument(name, LIMIT_LINE_BYTES, &text);
 
     if (rc != 0) {
         fprintf(stderr, "Error:  read %s: %s\n", name, strerror(-rc));
+    } else if (!saved_text_clean(&text)) {
+        fprintf(stderr, "Error:  %s: " SAVED_TEXT_DAMAGED "\n", name);
     } else {
         body = json_loadb(text.ptr, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
         if (body == NULL)
@@ -30,8 +29,6 @@ static json_t *read_body(const char *name)
         else if (!json_is_object(body))
             fprintf(stderr, "Error:  %s must hold an object with `if`, `then` and `else`\n", name);
     }
-    if (is_file && fd >= 0)
-        close(fd);
     buf_fini(&text);
     if (body != NULL && !json_is_object(body)) {
         json_decref(body);

@@ -47,9 +47,13 @@ static void take_member(struct listing *l)
         n->damaged_key = take_string(l, &l->key);
     } else if (span_eq(name, SPAN("value"))) {
         n->damaged_value = take_string(l, &l->value);
+        n->partial = false;
     } else if (span_eq(name, SPAN("dir"))) {
         n->dir = gojson_kind(&l->walk) == GOJSON_BOOL && l->walk.rest.ptr[0] == 't';
+        n->partial = n->partial && !n->dir;
         gojson_skip(&l->walk);
+    } else if (span_eq(name, SPAN("count"))) {
+        n->partial = !span_eq(gojson_raw(&l->walk), SPAN("0"));
     } else if (span_eq(name, SPAN("expiration"))) {
         (void)take_string(l, &l->time);
         n->has_expiration = rfc3339_read(buf_as_span(&l->time), &n->expires_ns);
@@ -66,7 +70,7 @@ static void begin_node(struct listing *l)
     gojson_enter(&l->walk);
     buf_clear(&l->key);
     buf_clear(&l->value);
-    l->node = (struct listing_node){.empty = true};
+    l->node = (struct listing_node){.empty = true, .partial = true};
     l->given = false;
     l->at = LISTING_MEMBERS;
 }

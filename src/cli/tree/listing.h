@@ -16,6 +16,7 @@ struct listing_node {
     bool empty;       /* a directory without nodes; hidden ones are not listed */
     bool damaged_key; /* had bytes that are not UTF-8; the server replaced them */
     bool damaged_value;
+    bool partial; /* listed without its value or its nodes, by `keys` or `depth` */
     bool has_expiration;
     int64_t expires_ns; /* since 1970 */
     uint64_t modified;  /* modifiedIndex; of files only */

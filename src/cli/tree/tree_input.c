@@ -2,8 +2,14 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
+#include "base/json/gojson.h"
+#include "base/json/gojson_object.h"
+#include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/proto/limits.h"
+#include "base/saved_text.h"
 #include "cli/tree/key_path.h"
 
 #include <errno.h>
@@ -11,11 +17,14 @@
 #include <unistd.h>
 
 #define STEP_BYTES ((size_t)256 << 10)
+#define EXPECTED                                                                                   \
+    "; import takes lines such as {\"key\":\"/a\",\"value\":\"b\"}, a list of them, or a saved "   \
+    "recursive GET. Use copse push for configuration files, and copse restore for backups"
 
 struct input_reader {
     struct tree_input *in;
     int64_t now_ns;
-    uint64_t line;
+    struct line_counter lines;
     struct buf strings, fault;
     struct buf *why;
 };
@@ -55,75 +64,160 @@ static void add_line(struct input_reader *r, const struct tree_line *l)
             span_make(text_store_add(&in->texts, l->key, SPAN("")), l->key.len);
         return;
     }
-    tree_input_add(in, l->kind, l->key, l->value, (uint32_t)r->line)->expires_ns =
+    tree_input_add(in, l->kind, l->key, l->value, r->lines.line)->expires_ns =
         expires_ns(&l->life, r->now_ns);
 }
 
-static int take_line(struct input_reader *r, struct span text)
+/* These return false with the reason in r->fault. */
+
+static bool fault(struct input_reader *r, const char *reason)
+{
+    buf_printf(&r->fault, "%s", reason);
+    return false;
+}
+
+static bool take_line(struct input_reader *r, struct span object)
 {
     struct tree_line l;
 
-    r->line++;
-    if (text.len == 0)
-        return 0;
-    if (tree_line_read(text, &r->strings, &l, &r->fault)) {
-        add_line(r, &l);
-        return 0;
-    }
-    buf_printf(r->why, "line %llu: ", (unsigned long long)r->line);
-    buf_span(r->why, buf_as_span(&r->fault));
-    return ERR_MALFORMED;
+    if (!tree_line_read(object, &r->strings, &l, &r->fault))
+        return false;
+    add_line(r, &l);
+    return true;
 }
 
-/* Reads the complete lines of TEXT and removes them. */
-static int take_lines(struct input_reader *r, struct buf *text, size_t searched)
+/* It may be one page of many, so it does not count as a complete directory. */
+static bool take_listing(struct input_reader *r, struct span response)
 {
-    size_t from = 0;
-    char *end;
+    struct listing nodes;
+    struct listing_node node;
+    struct tree_line l;
+    struct buf text = {0};
+    bool good = listing_begin(&nodes, response) || fault(r, "the response has no \"node\"");
 
-    while ((end = memchr(text->ptr + searched, '\n', text->len - searched)) != NULL) {
-        size_t at = (size_t)(end - text->ptr);
-        int rc = take_line(r, span_make(text->ptr + from, at - from));
-
-        if (rc != 0)
-            return rc;
-        from = searched = at + 1;
+    while (good && listing_next(&nodes, &node)) {
+        if (node.partial) {
+            good = fault(r, "the response lacks values; GET it without keys and depth");
+        } else if (tree_line_of_node(&node, &l) && !span_eq(l.key, SPAN("/"))) {
+            buf_clear(&text);
+            tree_line_write(&text, &l); /* so that it is checked as any line is */
+            good = take_line(r, buf_as_span(&text));
+        }
     }
-    memmove(text->ptr, text->ptr + from, text->len - from);
-    text->len -= from;
-    if (text->len <= LIMIT_LINE_BYTES)
-        return 0;
-    buf_printf(r->why, "line %llu: longer than %zu bytes", (unsigned long long)r->line + 1,
-               LIMIT_LINE_BYTES);
-    return ERR_MALFORMED;
+    listing_fini(&nodes);
+    buf_fini(&text);
+    return good;
+}
+
+static bool take_object(struct input_reader *r, struct span object)
+{
+    struct span action = {0};
+    const struct gojson_field fields[] = {{"action", .text = &action}, {0}};
+
+    line_counter_move(&r->lines, object.ptr);
+    if (take_line(r, object))
+        return true;
+    if (!jsonw_is_utf8(object) ||
+        !gojson_parse(object, (struct gojson_field){.object = fields}, &r->strings) ||
+        !span_eq(action, SPAN("get")))
+        return false;
+    buf_clear(&r->fault);
+    return take_listing(r, object);
+}
+
+static bool take_value(struct input_reader *r, struct span value)
+{
+    struct gojson_walk list = {value};
+
+    if (gojson_kind(&list) != GOJSON_ARRAY)
+        return take_object(r, value);
+    for (gojson_enter(&list); gojson_next_item(&list);) {
+        if (!take_object(r, gojson_raw(&list)))
+            return false;
+    }
+    return true;
+}
+
+/* Files that were joined have byte order marks in the middle. */
+static struct span skip_blanks(struct span text)
+{
+    for (;;) {
+        if (span_starts(text, BYTE_ORDER_MARK))
+            text = span_from(text, BYTE_ORDER_MARK.len);
+        else if (text.len > 0 && memchr(" \t\r\n", text.ptr[0], 4) != NULL)
+            text = span_from(text, 1);
+        else
+            return text;
+    }
+}
+
+/* Reads the complete JSON values of TEXT and removes them. */
+static bool take_values(struct input_reader *r, struct buf *text, bool is_all)
+{
+    struct span rest = buf_as_span(text);
+
+    r->lines.at = rest.ptr;
+    for (size_t end; (rest = skip_blanks(rest)).len > 0; rest = span_from(rest, end)) {
+        bool valid = gojson_check_first(rest, &end, &r->fault);
+
+        if (!is_all && end + BYTE_ORDER_MARK.len > rest.len)
+            break; /* it may go on */
+        if (!valid)
+            line_counter_move(&r->lines, rest.ptr + num_min(end, rest.len - 1));
+        if (!valid || !take_value(r, span_make(rest.ptr, end)))
+            return false;
+    }
+    buf_clear(&r->fault);
+    line_counter_move(&r->lines, rest.ptr);
+    memmove(text->ptr, rest.ptr, rest.len);
+    text->len = rest.len;
+    return true;
+}
+
+/* Doubles TEXT at least, so that a long value is not scanned many times. 0 or -errno. */
+static int read_more(int fd, struct buf *text, bool *is_all)
+{
+    size_t wanted = num_min(2 * text->len, LIMIT_LINE_BYTES) + STEP_BYTES;
+
+    buf_reserve(text, wanted - text->len);
+    while (text->len < wanted && !*is_all) {
+        ssize_t n = read(fd, text->ptr + text->len, wanted - text->len);
+
+        if (n < 0 && errno != EINTR)
+            return -errno;
+        text->len += n > 0 ? (size_t)n : 0;
+        *is_all = n == 0;
+    }
+    return 0;
 }
 
 static int read_lines(struct input_reader *r, int fd)
 {
     struct buf text = {0};
-    int rc = 0;
+    bool is_all = false, good = true;
+    int rc = read_more(fd, &text, &is_all);
 
-    while (rc == 0) {
-        buf_reserve(&text, STEP_BYTES);
-
-        ssize_t n = read(fd, text.ptr + text.len, STEP_BYTES);
-
-        if (n < 0 && errno != EINTR) {
-            rc = -errno;
-            buf_printf(r->why, "read the input: %s", strerror(errno));
-        } else if (n == 0) {
-            if (text.len > 0)
-                rc = take_line(r, buf_as_span(&text));
+    if (rc == 0 && saved_text_is_utf16(buf_as_span(&text))) {
+        rc = file_read_fd(fd, LIMIT_LINE_BYTES, &text);
+        good = saved_text_clean(&text) || fault(r, SAVED_TEXT_DAMAGED);
+        is_all = true;
+    }
+    while (rc == 0 && good) {
+        good = take_values(r, &text, is_all);
+        if (!good || is_all)
             break;
-        } else if (n > 0) {
-            size_t searched = text.len;
-
-            text.len += (size_t)n;
-            rc = take_lines(r, &text, searched);
-        }
+        rc = text.len > LIMIT_LINE_BYTES ? -EFBIG : read_more(fd, &text, &is_all);
     }
     buf_fini(&text);
-    return rc;
+    if (rc == -EFBIG)
+        buf_printf(r->why, "line %u: longer than %zu bytes; use UTF-8, and one line for each key",
+                   r->lines.line, LIMIT_LINE_BYTES);
+    else if (rc != 0)
+        buf_printf(r->why, "read the input: %s", strerror(-rc));
+    else if (!good)
+        buf_printf(r->why, "line %u: %s%s", r->lines.line, buf_cstr(&r->fault),
+                   r->in->count == 0 ? EXPECTED : "");
+    return rc != 0 || good ? rc : ERR_MALFORMED;
 }
 
 /* ---- all of it together ---- */
@@ -201,7 +295,7 @@ static void apply_expirations(struct tree_input *in, int64_t now_ns)
 
 int tree_input_read(struct tree_input *in, int fd, int64_t now_ns, struct buf *why)
 {
-    struct input_reader r = {.in = in, .now_ns = now_ns, .why = why};
+    struct input_reader r = {.in = in, .now_ns = now_ns, .lines.line = 1, .why = why};
 
     *in = (struct tree_input){0};
 

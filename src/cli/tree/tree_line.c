@@ -1,5 +1,6 @@
 #include "cli/tree/tree_line.h"
 
+#include "base/base64.h"
 #include "base/json/gojson.h"
 #include "base/json/gojson_walk.h"
 #include "base/json/jsonw.h"
@@ -12,6 +13,7 @@ enum member {
     MEMBER_KEY,
     MEMBER_EXPORTED,
     MEMBER_VALUE,
+    MEMBER_VALUE64,
     MEMBER_DIR,
     MEMBER_OMITTED,
     MEMBER_EXPIRATION,
@@ -28,6 +30,7 @@ static const struct {
     [MEMBER_KEY] = {"key", GOJSON_STRING},
     [MEMBER_EXPORTED] = {"exported", GOJSON_STRING},
     [MEMBER_VALUE] = {"value", GOJSON_STRING},
+    [MEMBER_VALUE64] = {"value64", GOJSON_STRING},
     [MEMBER_DIR] = {"dir", GOJSON_BOOL},
     [MEMBER_OMITTED] = {"omitted", GOJSON_BOOL},
     [MEMBER_EXPIRATION] = {"expiration", GOJSON_STRING},
@@ -36,13 +39,28 @@ static const struct {
     [MEMBER_MODIFIED] = {"modifiedIndex", GOJSON_NUMBER},
 };
 
+bool tree_line_of_node(const struct listing_node *n, struct tree_line *out)
+{
+    *out =
+        (struct tree_line){.kind = n->dir ? TREE_DIR : TREE_FILE, .key = n->key, .value = n->value};
+    if (n->damaged_key || n->damaged_value)
+        *out = (struct tree_line){.kind = TREE_OMITTED, .key = n->key};
+    else if (n->has_expiration)
+        out->life = (struct lifetime){.kind = LIFE_UNTIL, .time = n->expires_ns};
+    return n->key.len > 0 && (!n->dir || n->empty || n->has_expiration);
+}
+
 void tree_line_write(struct buf *b, const struct tree_line *l)
 {
     buf_lit(b, "{\"");
     buf_span(b, l->kind == TREE_EXPORTED ? SPAN("exported") : SPAN("key"));
     buf_lit(b, "\":");
     jsonw_text(b, l->key);
-    if (l->kind == TREE_FILE) {
+    if (l->kind == TREE_FILE && !jsonw_is_utf8(l->value)) {
+        buf_lit(b, ",\"value64\":\"");
+        base64_encode(b, l->value);
+        buf_char(b, '"');
+    } else if (l->kind == TREE_FILE) {
         buf_lit(b, ",\"value\":");
         jsonw_text(b, l->value);
     } else if (l->kind == TREE_DIR) {
@@ -98,7 +116,9 @@ static bool read_member(struct reading *r, struct gojson_walk *w, struct span na
         return false;
     }
     if (gojson_kind(w) != members[m].kind) {
-        buf_printf(r->why, "\"%s\" is a %s", members[m].name, gojson_kind_name(members[m].kind));
+        buf_printf(r->why, "\"%s\" must be a %s%s", members[m].name,
+                   gojson_kind_name(members[m].kind),
+                   members[m].kind == GOJSON_STRING ? ", in quotes" : "");
         return false;
     }
     r->seen |= 1u << m;
@@ -127,7 +147,7 @@ static bool read_members(struct reading *r, struct span text)
     bool ok = true;
 
     if (gojson_kind(&w) != GOJSON_OBJECT)
-        return fault(r, "a line is a JSON object, such as {\"key\":\"/a\",\"value\":\"b\"}");
+        return fault(r, "this is no JSON object");
     gojson_enter(&w);
     while (ok && gojson_next_member(&w, &name))
         ok = read_member(r, &w, buf_as_span(&name));
@@ -158,18 +178,37 @@ static bool take_life(struct reading *r, struct lifetime *life)
     if (has(r, MEMBER_EXPIRATION)) {
         life->kind = LIFE_UNTIL;
         return rfc3339_read(text_of(r, MEMBER_EXPIRATION), &life->time) ||
-               fault(r, "\"expiration\" is a time such as \"2026-11-21T08:14:12Z\"");
+               fault(r, "\"expiration\" must be a time such as \"2026-11-21T08:14:12Z\"");
     }
     if (!has(r, MEMBER_TTL))
         return true;
     if (r->ttl_s == 0 || r->ttl_s > TTL_MAX)
-        return fault(r, "\"ttl\" is a whole number of seconds, at least 1");
+        return fault(r, "\"ttl\" must be a whole number of seconds, at least 1");
     *life = (struct lifetime){.kind = LIFE_FOR, .time = (int64_t)r->ttl_s};
     return true;
 }
 
+/* Goes on as if the bytes had come in "value". */
+static bool decode_value(struct reading *r)
+{
+    if (has(r, MEMBER_VALUE))
+        return fault(r, "either \"value\" or \"value64\", not both");
+
+    struct buf bytes = {0};
+    bool valid = base64_decode(&bytes, text_of(r, MEMBER_VALUE64), BASE64_LENIENT);
+
+    r->seen |= 1u << MEMBER_VALUE;
+    r->begin[MEMBER_VALUE] = r->strings->len;
+    buf_span(r->strings, buf_as_span(&bytes));
+    r->end[MEMBER_VALUE] = r->strings->len;
+    buf_fini(&bytes);
+    return valid || fault(r, "\"value64\" must be base64");
+}
+
 static bool take_key(struct reading *r, struct tree_line *out)
 {
+    if (has(r, MEMBER_VALUE64) && !decode_value(r))
+        return false;
     out->key = text_of(r, MEMBER_KEY);
     if (span_eq(out->key, SPAN("/")))
         return fault(r, "the directory / cannot be written");
@@ -196,7 +235,7 @@ bool tree_line_read(struct span text, struct buf *strings, struct tree_line *out
     if (!gojson_check(text, why) || !read_members(&r, text))
         return false;
     if (has(&r, MEMBER_KEY) == has(&r, MEMBER_EXPORTED))
-        return fault(&r, "a line has either \"key\" or \"exported\"");
+        return fault(&r, "a line needs either \"key\" or \"exported\"");
     if (has(&r, MEMBER_KEY))
         return check_key(&r, text_of(&r, MEMBER_KEY)) && take_key(&r, out);
     out->kind = TREE_EXPORTED;

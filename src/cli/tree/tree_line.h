@@ -3,12 +3,14 @@
  *   {"key":"/app/motd","value":"hello"}
  *   {"key":"/app/session","value":"x","expiration":"2026-11-21T08:14:12.706972192Z"}
  *   {"key":"/app/spare","dir":true,"ttl":60}
+ *   {"key":"/app/icon","value64":"/9j/"}    a value that is not UTF-8
  *   {"key":"/app/blob","omitted":true}      there, but not exported
  *   {"exported":"/app"}                     all of /app stands before this line */
 #pragma once
 
 #include "base/buf.h"
 #include "base/span.h"
+#include "cli/tree/listing.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -28,8 +30,10 @@ struct tree_line {
     struct lifetime life;
 };
 
-/* Appends the line, newline included. Key and value are UTF-8. */
+/* False: N needs no line, since directories come back with what is in them. */
+bool tree_line_of_node(const struct listing_node *n, struct tree_line *out);
+/* Appends the line, newline included. The key is UTF-8. */
 void tree_line_write(struct buf *b, const struct tree_line *l);
-/* TEXT has no newline. OUT borrows from STRINGS, which is written anew. False: the reason is
+/* TEXT is one object. OUT borrows from STRINGS, which is written anew. False: the reason is
  * appended to WHY. */
 bool tree_line_read(struct span text, struct buf *strings, struct tree_line *out, struct buf *why);

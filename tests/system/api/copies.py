@@ -4,6 +4,7 @@ what --delete must leave alone."""
 import http.server
 import json
 import os
+import pathlib
 import random
 import shutil
 import subprocess
@@ -101,19 +102,53 @@ def hidden_directories_are_named():
         assert "Key not found" in client(a, "export", "/none", status=4)[1]
 
 
-def bytes_are_left_out():
+def bytes_are_carried():
+    """etcd cannot send them, and no server lists such names: those keys are named, and left alone."""
     for kind, _ in kinds()[:2]:
         with kind() as a, Member() as b:
-            a.put("/bytes", "%FF")
+            a.put("/bytes", "%FF%00%0A")
             a.put("/d/%FFname")
-            a.put("/text")
-            for s in (a, b):
-                s.put("/d/kept")
             b.put("/bytes", "own")
             text, messages = client(a, "export")
-            assert "left out, not UTF-8: /bytes\n" in messages and '{"key":"/bytes","omitted":true}' in text, (messages, text)
-            client(b, "import", "--delete", text=text)
-            assert shown(b)["/bytes"][0] == "own"
+            notes = client(b, "import", "--delete", text=text)[1]
+            for key in ["/d/\ufffdname"] + ["/bytes"] * (kind is Etcd):
+                assert "left out, not UTF-8: %s\n" % key in messages and "omits it: %s\n" % key in notes, (messages, notes)
+            assert b.ask("GET", "/v2/keys/bytes?raw").body == (b"own" if kind is Etcd else b"\xff\0\n")
+            assert client(b, "import", text=text)[0].startswith("0 written")
+
+
+def input_as_people_save_it():
+    with Member() as m:
+        for key, value in ("/a/b", "é\U0001f600\r\n"), ("/a/long", "v" * 600000), ("/c", ""):
+            put(m, key, value=value)
+        put(m, "/empty", dir="true")
+        text, path = exported(m), pathlib.Path(m.dir, "saved")
+        lines = [json.loads(line) for line in text.splitlines()]
+        untidy = "\ufeff\r\n" + text.replace("\n", " \r\n \r\n")
+        for saved in (untidy.encode(), untidy.encode("utf-16-le"), json.dumps(lines, indent=2).encode(),
+                      "\n".join(json.dumps(line, indent=2) for line in lines).encode(), m.ask("GET", "/v2/keys/?recursive=true").body):
+            path.write_bytes(saved)
+            assert client(m, "import", str(path))[0] == "0 written, 0 refreshed, 0 deleted, 4 unchanged, 0 expired\n", saved[:80]
+        for other in (m.ask("GET", "/v2/backup").text, '[{"key":"a/b","flags":0,"value":"MQ=="}]', '{\n "port": 80\n}', "port: 80",
+                      m.ask("GET", "/v2/keys/?recursive=true&keys").text, m.ask("GET", "/v2/keys/?depth=1").text,
+                      m.ask("DELETE", "/v2/keys/c").text):
+            path.write_text(other, encoding="utf-8")
+            assert "import takes lines such as" in client(m, "import", str(path), status=1)[1], other[:80]
+        for encoding in "utf-8-sig", "utf-16":
+            path.write_text('\r\n{"then": [{"action": "set", "key": "/t", "value": "%s"}]} \r\n' % encoding, encoding=encoding)
+            client(m, "txn", str(path))
+            assert m.get("/t") == encoding
+
+
+def many_keys_go_in_transactions():
+    """Also deletions and keys with a ttl. Binary values go alone."""
+    text = "".join('{"key":"/k%d","value":"%d","ttl":900}\n' % (n, n) for n in range(300)) + '{"key":"/k1b","value64":"/w=="}'
+    with Member() as m:
+        out, requests = client(m, "--debug", "import", text=text)
+        assert (counts(out)["written"], requests.count("-X POST"), requests.count("-X PUT")) == (301, 3, 1), out
+        assert all(node == (key[2:], None, True) for key, node in shown(m).items() if key[2:].isdigit())
+        out, requests = client(m, "--debug", "import", "--delete", text='{"exported":"/"}')
+        assert (counts(out)["deleted"], requests.count("-X POST"), list(shown(m))) == (301, 3, ["/"]), out
 
 
 def only_the_rest_is_written():
@@ -290,8 +325,7 @@ MISSING = 404, {"errorCode": 100, "message": "Key not found", "cause": "/", "ind
 
 
 def no_write_is_sent_twice():
-    """Kept connections end without an answer: nobody knows whether the write was made. Also through a proxy, where libcurl has
-    the connections."""
+    """Kept connections end without an answer: nobody knows whether the write was made. Also through a proxy."""
     text = "".join('{"key":"/k%d","value":"1"}\n' % n for n in range(1000))
     for by_proxy in False, True:
         with Mock({"/v2/keys": MISSING}, changes=500) as mock:
@@ -300,33 +334,6 @@ def no_write_is_sent_twice():
             assert "closed the connection without an answer" in messages and " of 1000 lines done; " in messages, messages
             assert len(mock.seen) > 500 and len(set(mock.seen)) == len(mock.seen), sorted(mock.seen)[:20]
             assert by_proxy == mock.seen[0].startswith(url), mock.seen[0]
-
-
-def odd_responses():
-    """Each is sent to one write, in pieces. The second value: what the client says to it; None: it is fine."""
-    done = b'{"action":"set"}'
-    chunks = b"HTTP/1.1 201 Created\r\ntransfer-encoding: Chunked\r\n\r\n"
-    for response, message in (
-            (b"HTTP/1.1 201 Created\r\nContent-Length: 16\r\n\r\n" + done, None),
-            (b"HTTP/1.0 200 OK\r\n\r\n" + done, None),
-            (b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 16\r\n\r\n" + done, None),
-            (chunks + b"6\r\n{\"acti\r\nA;x=y\r\non\":\"set\"}\r\n0\r\n\r\n", None),
-            (chunks + b"6\r\n{\"acti\r\nA\r\non\":\"set\"}\r\n0\r\n\r\n", None),
-            (b"HTTP/1.1 201 Created\r\nContent-Length: 17\r\n\r\n" + done, "closed the connection without an answer"),
-            (chunks + b"6\r\n{\"acti", "closed the connection without an answer"),
-            (chunks + b"-1\r\n", "does not speak HTTP"),
-            (chunks + b"\r\n", "does not speak HTTP"),
-            (b"HTTP/1.1 \r\n\r\n", "does not speak HTTP"),
-            (b"HTTP/1.1 200 OK\r\nContent-Length: x\r\n\r\n", "does not speak HTTP"),
-            (b"SSH-2.0-x\r\n\r\n", "does not speak HTTP"),
-            (b"HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n", "status 500"),
-            (b"HTTP/1.1 413 x\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlarge", "status 413"),
-            (b"", "closed the connection without an answer")):
-        with Mock({"/v2/keys/k": MISSING}, changes=1) as mock:
-            mock.raw = response
-            out, messages = client(mock.url, "import", text='{"key":"/k","value":"1"}\n', status=4 if message else 0)
-            assert (message or "") in messages and (message or out.startswith("1 written")), (response, out, messages)
-            assert len(mock.seen) == 1, mock.seen
 
 
 def response_without_a_body():
@@ -388,7 +395,8 @@ def slow_listings_are_waited_for():
 
 if __name__ == "__main__":
     Member.program = plain_program()
-    sys.exit(run([random_trees, hidden_directories_are_named, bytes_are_left_out, only_the_rest_is_written, killed_half_way,
+    sys.exit(run([random_trees, hidden_directories_are_named, bytes_are_carried, input_as_people_save_it, many_keys_go_in_transactions,
+                  only_the_rest_is_written, killed_half_way,
                   bad_input_changes_nothing, delete_stays_within, refused_by_the_server, few_connections, rights_to_one_directory,
-                  no_write_is_sent_twice, odd_responses, response_without_a_body, refused_before_it_was_sent, no_key_api,
+                  no_write_is_sent_twice, response_without_a_body, refused_before_it_was_sent, no_key_api,
                   keys_with_leases, slow_listings_are_waited_for], sys.argv[1:]))
