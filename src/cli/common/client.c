@@ -195,14 +195,15 @@ static void judge_refusal(int status, struct span reason, struct fail *f)
 }
 
 /* The member is well, and the others would say the same. */
-static bool is_not_supported(const struct http_reply *reply)
+static bool is_refusal_of_all(const struct http_reply *reply)
 {
-    json_t *root =
-        reply->status == 503 ? json_loadb(reply->body.ptr, reply->body.len, 0, NULL) : NULL;
-    bool found = node_number(root, "errorCode") == V2_NOT_SUPPORTED;
+    json_t *root = reply->status == 503 || reply->status == 507
+                       ? json_loadb(reply->body.ptr, reply->body.len, 0, NULL)
+                       : NULL;
+    uint64_t code = node_number(root, "errorCode");
 
     json_decref(root);
-    return found;
+    return code == V2_NOT_SUPPORTED || code == V2_NO_MEMORY;
 }
 
 static int refuse_server_error(const struct endpoint *to, const struct http_reply *reply,
@@ -210,7 +211,7 @@ static int refuse_server_error(const struct endpoint *to, const struct http_repl
 {
     struct buf reason = {0};
 
-    if (reply->status / 100 != 5 || is_not_supported(reply))
+    if (reply->status / 100 != 5 || is_refusal_of_all(reply))
         return 0;
     reply_reason(reply, &reason);
     buf_printf(&f->text, "client: etcd member %s ", to->text);

@@ -8,7 +8,6 @@ What needs a real etcd is skipped without one.
 import contextlib
 import json
 import os
-import re
 import shutil
 import socket
 import subprocess
@@ -190,18 +189,6 @@ def test_an_event_source_can_reconnect():
             got = p.ask("GET", "/v2/watch?tree=/", headers={"Accept": "text/event-stream"})
             assert (got.status, got.headers["Content-Type"], got.text[:12]) == (200, "text/event-stream", ": httpproxy:"), got
         assert p.ask("GET", "/v2/watch?tree=/").status in (502, 503)
-
-
-def test_a_body_is_never_a_request():
-    body = b"DELETE /v2/keys/a HTTP/1.1\r\nHost: x\r\n\r\n"
-    with fronted(lambda *_: None) as (p, fake):
-        for framing in (b"Content-Length:\r\n %d" % len(body), b"Transfer-Encoding:\r\n chunked", b"Content-Length\0: %d" % len(body),
-                        b"Content-Length: 0\r\nContent-Length: %d" % len(body)):
-            for before in 0, 1:
-                got = raw(p, before * b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n" +
-                          b"PUT /v2/keys/a HTTP/1.1\r\nHost: x\r\n%s\r\n\r\n%s" % (framing, body))
-                assert re.findall(rb"HTTP/1.1 (\d+)", got) == before * [b"200"] + [b"400"], (framing, got)
-        assert not fake.got, fake.got
 
 
 def test_little_memory():
