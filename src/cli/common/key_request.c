@@ -62,6 +62,13 @@ int key_request_exchange(struct session *s, const struct key_request *r, struct 
 
     int rc = client_do(&s->client, &request, reply, f);
 
+    /* As in etcd, the right to all below /app allows a recursive read of /app/, but not of /app. */
+    if (rc == 0 && reply->status == 401 && strcmp(r->method, "GET") == 0 &&
+        strstr(request.query, "recursive=true") != NULL && path.ptr[path.len - 1] != '/') {
+        buf_char(&path, '/');
+        request.path = buf_as_span(&path);
+        rc = client_do(&s->client, &request, reply, f);
+    }
     if (rc == 0 && r->is_past)
         rc = reply_check_past(reply, f);
     buf_fini(&path);

@@ -31,7 +31,7 @@ def one_command_gives_a_job_its_directories(m):
     job = ["-u", "ci", "--password-file", save(m, printed.encode())]
     as_root(m, "set", "/shared/x", "1")
     for words, status in (("set /app/db/host h", 0), ("ls /app", 0), ("ls -r /app", 0), ("ls -r /shared", 0), ("export /app", 0),
-                          ("set /shared/x 2", 4), ("set /apple 1", 4), ("ls /", 4), ("rm -r /app", 0)):
+                          ("set /shared/x 2", 4), ("set /apple 1", 4), ("ls /", 4), ("watch -r --after-index 1 /app", 0), ("rm -r /app/", 0)):
         m.ctl(*job, *words.split(), status=status)
     assert as_root(m, "user", "add", "other", "--generate").stdout != printed
 
