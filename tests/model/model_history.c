@@ -294,10 +294,12 @@ static void read_past_of(struct replica *r)
 
 /* ---- rollbacks ---- */
 
-static bool is_temporary(const struct copy *c, struct span path)
+/* A temporary value also protects what took its place, if that is within KEY. */
+static bool is_temporary(const struct copy *c, struct span path, struct span key)
 {
-    for (size_t i = 0; i < c->n; i++)
-        if (c->node[i].temporary && path_within(path, key_span(&c->node[i].path)))
+    for (const struct copied *n = c->node; n < c->node + c->n; n++)
+        if (n->temporary && path_within(path, key_span(&n->path)) &&
+            (n->dir || path_within(key_span(&n->path), key)))
             return true;
     return false;
 }
@@ -329,7 +331,8 @@ static void compare_rollback(struct span key, const struct copy *then)
             bool stayed = is_same(find(after, path), find(before, path));
             if (path_below(key, path))
                 continue;
-            if (!path_within(path, key) || is_temporary(then, path) || is_temporary(before, path))
+            if (!path_within(path, key) || is_temporary(then, path, key) ||
+                is_temporary(before, path, key))
                 REQUIRE(stayed);
             else if (!holds_temporary(then, path) && !holds_temporary(before, path))
                 REQUIRE(is_same(find(after, path), find(then, path)));
@@ -341,7 +344,7 @@ static void compare_rollback(struct span key, const struct copy *then)
 static bool had_temporary_parent(const struct past_rule *rule, const struct copy *since)
 {
     for (const struct copy *c = since; rule->key_len > 1 && c < m.copy + m.n; c++)
-        if (is_temporary(c, path_parent(past_rule_key(rule))))
+        if (is_temporary(c, path_parent(past_rule_key(rule)), past_rule_key(rule)))
             return true;
     return false;
 }
