@@ -7,16 +7,18 @@ Skipped where git does not have the released commit, as in an unpacked tarball.
 """
 import http.client
 import os
+import re
 import sys
 import threading
 
 from clocks import Lease
+from level import replace, start_known
 
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.released_program import released_program
 
-RELEASED = "5a1ec76"
+RELEASED = ["5a1ec76", "54470cf"]
 
 
 class Writer(threading.Thread):
@@ -100,12 +102,47 @@ def test_single_member_and_back(old):
         assert "level.raise" not in m.log()
 
 
+def test_the_level_rises_only_as_far_as_needed(old):
+    """OLD knows level 2. A cluster can go back to it until a large transaction or a history rule is used."""
+    small = {"then": [{"action": "set", "key": "/t/%d" % i} for i in range(128)]}
+    large = {"if": [{"key": "/missing", "treeIndex": 0}], **small}
+    with Cluster(3, "--snapshot-count", "10") as g:
+        a, b, c = g.all
+        start_known(g)
+        assert a.ask("POST", "/v2/txn", small).status == 200
+        assert a.ask("POST", "/v2/leases/lock", "ttl=1").status == 201
+        wait_for(lambda: a.put("/k", "x" * 1000) and "snapshot.taken" in c.log(), "no snapshot")
+        replace(g, c, old)
+        assert a.ask("POST", "/v2/leases/other", "ttl=1").status == 201
+        wait_for(lambda: all(m.ask("GET", "/v2/keys/other?quorum=true").status == 404 for m in g.all), "a lease does not end")
+        assert a.node("/?quorum=true&recursive=true") == c.node("/?quorum=true&recursive=true")
+        for m in a, b:
+            for refusal in m.ask("POST", "/v2/txn", large), m.ask("PUT", "/v2/history/t"):
+                assert (refusal.status, refusal.json["cause"]) == (503, c.name), refusal
+            assert m.ask("POST", "/v2/txn", small).status == 200
+
+        def levels():
+            return {level for m in g.all for level in re.findall(r"level\.raise level=(\d)", m.log())}
+        replace(g, c, os.environ["COPSE"])
+        follower = next(m for m in g.all if not m.leads())
+        assert levels() == {"2"}
+        assert follower.ask("POST", "/v2/txn", large).status == 200 and levels() == {"2", "3"}
+        assert follower.ask("PUT", "/v2/history/t").status == 201 and levels() == {"2", "3", "4"}
+        c.has("/k?minIndex=%d" % follower.put("/k", "last"), "last")
+        assert c.stop() == 0
+        c.program = old
+        g.launch(c)
+        assert c.ended() == 1
+
+
 def main():
-    old = released_program(RELEASED)
-    if old is None:
-        print("skipped: git does not have commit " + RELEASED)
+    programs = [released_program(commit) for commit in RELEASED]
+    if None in programs:
+        print("skipped: git does not have the commits " + " and ".join(RELEASED))
         return 77
-    return run([test_one_member_at_a_time, test_single_member_and_back], sys.argv[1:], jobs=4, args=[old])
+    tests = [test_one_member_at_a_time, test_single_member_and_back]
+    return (run(tests, sys.argv[1:], jobs=4, args=programs[:1]) or
+            run(tests + [test_the_level_rises_only_as_far_as_needed], sys.argv[1:], jobs=4, args=programs[1:]))
 
 
 if __name__ == "__main__":
