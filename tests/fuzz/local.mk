@@ -10,6 +10,7 @@ FUZZERS += \
 	%D%/fuzz_json \
 	%D%/fuzz_keys_parse \
 	%D%/fuzz_load \
+	%D%/fuzz_push \
 	%D%/fuzz_request \
 	%D%/fuzz_tree_line \
 	%D%/fuzz_txn \
@@ -24,6 +25,7 @@ FUZZ_CORPORA = \
 	%D%/corpus/json \
 	%D%/corpus/keys_parse \
 	%D%/corpus/load \
+	%D%/corpus/push \
 	%D%/corpus/request \
 	%D%/corpus/tree_line \
 	%D%/corpus/txn \
@@ -80,6 +82,10 @@ endif
 %C%_fuzz_load_SOURCES = %D%/fuzz_load.c $(FUZZ_SOURCES)
 %C%_fuzz_load_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 %C%_fuzz_load_LDADD = $(DATA_ARCHIVES)
+
+%C%_fuzz_push_SOURCES = %D%/fuzz_push.c $(FUZZ_SOURCES)
+%C%_fuzz_push_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+%C%_fuzz_push_LDADD = $(CLI_ARCHIVES)
 
 %C%_fuzz_request_SOURCES = %D%/fuzz_request.c $(FUZZ_SOURCES) \
 	tests/unit/api/fake_engine.c tests/unit/api/fake_engine.h \

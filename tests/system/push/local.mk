@@ -1,0 +1,4 @@
+# copse push, against real members
+dist_check_SCRIPTS += %D%/old_member.py %D%/sending.py %D%/sources.py
+SINGLE_THREADED_TESTS += %D%/sending.py %D%/sources.py
+PLAIN_TESTS += %D%/old_member.py

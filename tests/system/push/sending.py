@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""sending.py [TEST...] - what `copse push` changes, and what it does when others write, or the server fails or refuses."""
+import contextlib
+import http.server
+import json
+import os
+import pty
+import subprocess
+import sys
+import threading
+
+from sources import save, stored
+
+from lib.harness import run
+from lib.member import Etcd, Member, Proxy, environment, free_url
+from lib.plain_program import plain_program
+
+
+def push(m, tree, *flags, through=(), **how):
+    return m.ctl(*through, "push", "--format", "json", *flags, "-", "/web", input=json.dumps(tree), **how)
+
+
+@contextlib.contextmanager
+def relay(m, on_transaction):
+    """Gives the options of a client that reaches M through it. ON_TRANSACTION gets a function that passes the request on, and returns
+    the response, or None to drop the connection."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def log_message(self, *_):
+            pass
+
+        def answer(self, response):
+            if response:
+                self.send_response(response.status)
+                for name in "ETag", "X-Etcd-Index":
+                    self.send_header(name, response.headers.get(name, ""))
+                self.end_headers()
+                self.wfile.write(response.body)
+
+        def do_GET(self):
+            self.answer(m.ask("GET", self.path, headers=dict(self.headers)))
+
+        def do_POST(self):
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            self.answer(on_transaction(lambda: m.ask("POST", self.path, body)))
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        yield "--endpoints", "http://127.0.0.1:%d" % server.server_port
+        server.shutdown()
+
+
+def test_only_differences_are_written():
+    with Member() as m:
+        push(m, {"a": "1", "same": "1", "_old": {"x": "1", "y": "1"}})
+        index, wanted = m.index(), {"a": "\x1b[2J", "b": "2", "long": "x" * 81, "same": "1"}
+        lines = push(m, wanted, "--delete", "--dry-run").stdout.splitlines()
+        assert lines[:2] + lines[3:4] == ["- /web/_old/x", "- /web/_old/y", '+ /web/b "2"'], lines
+        assert lines[2].startswith('~ /web/a "1" -> ') and "\x1b" not in lines[2] and "81 bytes" in lines[4], lines
+        assert push(m, wanted).stdout == "3 written, 0 deleted, 1 unchanged, index %d\n" % (index + 3)
+        assert push(m, wanted, "--delete").stdout == "0 written, 2 deleted, 4 unchanged, index %d\n" % (index + 4)
+        assert json.loads(push(m, wanted, through=["-o", "json"]).stdout) == {"written": 0, "deleted": 0, "unchanged": 4, "index": index + 4}
+        push(m, {}, "--delete", "--allow-empty")
+        assert stored(m, "/web") == {}
+        m.ctl("push", "--delete", save(m, "all.env", "A=1"), "/")
+        assert stored(m, "/") == {"A": "1"}
+
+
+def test_lists_kinds_and_ttl():
+    with Member() as m:
+        push(m, {"list": [{"a": "1", "b": ["1"]}, "2", "3"], "value": "1", "z": {"a": "1"}})
+        m.put("/web/value", "1&ttl=900")
+        m.ask("PUT", "/v2/keys/web/z", "dir=true&prevExist=true&ttl=900")
+        assert "/web/z will expire" in push(m, {"list": [{"b": ["1"]}, {"c": "1"}], "value": "1", "z": {}}).stderr
+        assert stored(m, "/web") == {"list": {"0": {"b": {"0": "1"}}, "1": {"c": "1"}}, "value": "1", "z": {"a": "1"}}
+        assert "ttl" not in m.node("/web/value")
+        assert "/web/value is a value on the server; add --delete" in push(m, {"value": {"a": "1"}}, status=1).stderr
+        assert "/web/z is a directory on the server; add --delete" in push(m, {"z": "1"}, status=1).stderr
+        m.put("/web/%FF")
+        assert "not UTF-8" in push(m, {"a": "1"}, "--delete", status=1).stderr
+        path = save(m, "bytes", bytes(range(256)))
+        assert [m.ctl("push", "--delete", path, "/web").stdout[:9] for _ in range(2)] == ["1 written", "0 written"]
+        assert m.ask("GET", "/v2/keys/web?raw").body == bytes(range(256))
+
+
+def test_concurrent_writes():
+    def interfere(send):
+        if others:
+            m.put("/web/other", str(others.pop()))
+        return send()
+    with Member() as m, relay(m, interfere) as through:
+        others = list(range(6))
+        text = push(m, {"a": "1"}, "--delete", through=through, status=4).stderr
+        assert "/web keeps changing" in text and "nothing was written" in text and m.get("/web/a") is None, text
+        others = list(range(5))
+        push(m, {"a": "1"}, "--delete", through=through)
+        assert stored(m, "/web") == {"a": "1"}
+
+
+def test_lost_responses():
+    with Member() as m:
+        index = m.index()
+        with relay(m, lambda send: send() and None) as through:
+            assert push(m, {"a": "1"}, through=through).stdout == "1 written, 0 deleted, 0 unchanged, index %d\n" % (index + 1)
+        with relay(m, lambda _: None) as through:
+            assert "the outcome is unknown" in push(m, {"a": "2"}, through=through, status=4).stderr
+
+
+def test_fence():
+    with Member() as m:
+        fenced = environment(COPSE_FENCE="/web-lock@%d" % m.put("/web-lock"))
+        push(m, {"a": "1"}, env=fenced)
+        m.ask("DELETE", "/v2/keys/web-lock")
+        assert "101: Compare failed (/web-lock" in push(m, {"a": "2"}, env=fenced, status=4).stderr
+        assert m.get("/web/a") == "1"
+
+
+def test_accounts_tls_and_proxy():
+    https, m = free_url().replace("http", "https"), Member()
+    certificate, key = m.dir + "/certificate", m.dir + "/key"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
+                    "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key], capture_output=True, check=True)
+    p = Proxy("--cert-file", certificate, "--key-file", key, of=[m])
+    p.flags += ["--listen-client-urls", p.url + "," + https]
+    with m, p:
+        m.enable_accounts(ci=(["/web/*", "/motd"], ["/web/*", "/motd"]), reader=(["/web/*"], []))
+        through = ["--endpoints", https, "--ca-file", certificate, "-u"]
+        for tree in {"a": {"b": "1"}, "c": "1"}, {"a": "1"}:
+            push(p, tree, "--delete", through=through + ["ci:cipw"])
+            assert stored(m, "/web") == tree
+            p.ctl("-u", "ci:cipw", "push", save(m, "motd", str(tree)), "/motd")
+        assert "110: " in push(p, {"a": "2"}, through=through + ["reader:readerpw"], status=4).stderr
+        assert "110: " in push(p, {"a": "2"}, status=4).stderr
+        m.stop()
+        push(p, {"a": "2"}, status=4)
+        push(m, {"a": "2"}, status=2)
+
+
+def test_hint_about_history():
+    def shown_on_a_terminal(key):
+        ours, theirs = pty.openpty()
+        with open(ours, "rb") as screen, open(theirs, "wb") as terminal:
+            subprocess.run(m.ctl_words("push", save(m, "a.env", "A=1"), key), stdout=subprocess.DEVNULL, stderr=terminal, check=True)
+            os.write(theirs, b"\n")
+            return screen.readline().decode().strip()
+    with Member() as m:
+        assert shown_on_a_terminal("/new").endswith("history --keep 90d /new")
+        assert m.ask("PUT", "/v2/history/kept").status in (200, 201)
+        assert shown_on_a_terminal("/new") == shown_on_a_terminal("/kept/new") == push(m, {"a": "1"}).stderr == ""
+
+
+def test_etcd_is_refused():
+    if not Etcd.program:
+        print("skipped: no etcd")
+        return
+    with Etcd() as etcd:
+        for _ in "missing", "present":
+            assert "it is etcd" in push(etcd, {"a": "1"}, status=4).stderr
+            etcd.put("/web/b")
+
+
+if __name__ == "__main__":
+    Member.program = plain_program()
+    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=3))

@@ -1,0 +1,190 @@
+#!/usr/bin/env python3
+"""sources.py [TEST...] - what `copse push` makes of files and directories, and which it refuses."""
+import json
+import os
+import pathlib
+import random
+import shlex
+import sys
+
+from lib.harness import run
+from lib.member import Member
+from lib.plain_program import plain_program
+
+YAML = """# comment
+base: &base {host: a, port: 010}
+more: &more {port: 2, tls: no}
+web:
+  host: é😀  # wins over the merged one
+  <<: [*base, *more]
+_list: [1.10, null, {}, *more]
+"<<": !!str ~
+bytes: !!binary aGk=
+empty:
+text: |
+  one
+  two
+"""
+ENV = r"""# comment
+
+export A = two words  # comment
+B='it'\''s ${X}' # comment
+C="a\"\\\$(x)\n
+b"
+D=C:\dir#"x" $HOME \${X}
+E= # nothing
+export=é
+"""
+MORE = {"port": "2", "tls": "no"}
+SAMPLES = {
+    "a.YML": (YAML, {"base": {"host": "a", "port": "010"}, "more": MORE, "web": {"host": "é😀", "port": "010", "tls": "no"},
+                     "_list": {"0": "1.10", "1": "null", "2": {}, "3": MORE}, "<<": "~", "bytes": "hi", "empty": "", "text": "one\ntwo\n"}),
+    "a.json": ('{"a": [1.10, 1e400, true, null],\n "é": "\\ud83d\\ude00\\u0000\\\\ud800", "e": {}}\n',
+               {"a": {"0": "1.10", "1": "1e400", "2": "true", "3": "null"}, "é": "😀\0\\ud800", "e": {}}),
+    ".env": (ENV, {"A": "two words", "B": "it's ${X}", "C": 'a"\\$(x)\\n\nb', "D": 'C:\\dir#"x" $HOME ${X}', "E": "", "export": "é"}),
+}
+
+
+def exploding(line):
+    return "n0: &n0 {}\n" + "".join(line % (n + 1, n + 1, ",".join(["*n%d" % n] * 9)) for n in range(20))
+
+
+REFUSED = [
+    ("json", '{\n"a": 1,\n}', ":3: invalid character '}'"),
+    ("json", '{"a": {},\n"a": 1}', ':2: duplicate name: "/no/a" is already on line 1'),
+    ("json", "\n[1]", ":2: the top must be a map"),
+    ("json", "{}\n{}", ":2: more text follows"),
+    ("json", "", ":1: unexpected end"),
+    ("json", '{"a": "\\ud800"}', "half of a surrogate pair"),
+    ("json", b'{\n"\xe9": 1}', ":2: this is not UTF-8"),
+    ("json", b"\xff\xfe{\0\0\xd8", "valid UTF-16"),
+    ("json", '{"": 1}', 'the name "" is empty'),
+    ("json", '{".": 1}', 'the name "." cannot'),
+    ("json", '{"..": 1}', 'the name ".." cannot'),
+    ("json", '{"\\u001b/b": 1}', 'the name "\\x1b/b" contains a slash'),
+    ("json", '{"\\u0000": 1}', "contains NUL"),
+    ("json", '{"%s": 1}' % ("n" * 256), "the limit is 255 bytes"),
+    ("json", '{"a":' * 1024 + "1" + "}" * 1024, "1024 levels"),
+    ("json", '{"a": {}}', "add --allow-empty"),
+    ("json", json.dumps({"a": [0] * 4097}), "too large: 4097 changes"),
+    ("json", json.dumps({"a": [0] * 65536}), "can have 65536 keys"),
+    ("yaml", "a: 1\nb: c: d", ":2: mapping values are not allowed"),
+    ("yaml", "a: 1\nb: 2\na: 3", ":3: duplicate name"),
+    ("yaml", "- a", ":1: the top must be a map"),
+    ("yaml", "a: !secret x", ':1: unknown tag "!secret"'),
+    ("yaml", "a: 1\n---\nb: 2", ":2: a second document"),
+    ("yaml", "a: *b", ":1: found undefined alias"),
+    ("yaml", "[a]: b", "a name must be text"),
+    ("yaml", "<<: a", "<< takes a map"),
+    ("yaml", "# nothing", "add --allow-empty"),
+    ("yaml", "a: &a [*a]", "1024 levels"),
+    ("yaml", "a: &a {<<: *a}", "nested more than 64 times"),
+    ("yaml", "[" * 100000, "more than 1024 levels"),
+    ("yaml", "".join("n%d: &n%d 1\n" % (n, n) for n in range(4097)), ":4097: more than 4096 anchors"),
+    ("yaml", exploding("n%d: &n%d [%s]\n"), "too large"),
+    ("yaml", exploding("n%d: &n%d {<<: [%s]}\n"), "too large"),
+    ("env", "A=1\nB=${A}", ":2: ${ is not expanded"),
+    ("env", 'A="$(id)"', ":1: $( is not expanded"),
+    ("env", "A='1\n2'\nB='3", ":3: the closing ' is missing"),
+    ("env", 'A="1" B=2', "more text follows"),
+    ("env", "A=1\nA=2", ":2: duplicate name"),
+    ("env", "A: 1", ":1: expected NAME=VALUE"),
+    ("bin", b"x" * (10 << 20), "the limit is 4096 changes and 10485760 bytes"),
+]
+
+
+def stored(m, key):
+    """The tree of the server, as nested dicts."""
+    def content(node):
+        return {n["key"].rpartition("/")[2]: content(n) for n in node.get("nodes", [])} if node.get("dir") else node["value"]
+    return content(m.node(key + "?recursive=true&hidden"))
+
+
+def save(m, name, content):
+    path = pathlib.Path(m.dir, name)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(content.encode() if isinstance(content, str) else content)
+    return str(path)
+
+
+def assert_refused(m, message, *words):
+    text = m.ctl("push", *words, status=1).stderr
+    assert message in text and text.endswith("; nothing was written\n") and m.node("/no") is None, (message, text)
+
+
+def test_files_as_people_save_them(m):
+    for name, (text, tree) in SAMPLES.items():
+        crlf = text.replace("\n", "\r\n")
+        for saved in text, text[:-1], crlf, "\ufeff" + crlf, crlf.encode("utf-16"), text.encode("utf-16-be"):
+            m.ctl("push", "--delete", save(m, name, saved), "/saved")
+            assert stored(m, "/saved") == tree, (saved, stored(m, "/saved"))
+        m.ctl("push", "--format", "raw", save(m, name, "\ufeff" + crlf), "/raw")
+        assert m.get("/raw") == "\ufeff" + crlf
+
+
+def test_refused_files(m):
+    for suffix, content, message in REFUSED:
+        assert_refused(m, message, save(m, "refused." + suffix, content), "/no")
+    assert_refused(m, "32 MiB", "/dev/zero", "/no")
+    assert_refused(m, "No such file", m.dir + "/missing", "/no")
+    assert_refused(m, "give --format", "-", "/no")
+    assert_refused(m, "give --format", "--format", "toml", "-", "/no")
+    assert_refused(m, "KEY: it is empty", "--delete", m.dir, "")
+    assert_refused(m, "/ is a directory", "--format", "raw", "-", "/")
+
+
+def test_at_the_limits(m):
+    path = save(m, "limits.json", json.dumps({"n" * 255: 1, "a": [0] * 4095}))
+    assert m.ctl("push", path, "/limits").stdout.startswith("4096 written")
+    path = save(m, "deep.json", '{"a":' * 1023 + "1" + "}" * 1023)
+    assert [m.ctl("push", path, "/deep").stdout[:9] for _ in range(2)] == ["1 written", "0 written"]
+
+
+def test_directory(m):
+    top = pathlib.Path(m.dir, "files")
+    for name in "a.json", "sub/_b", ".hidden", ".git/config", "sub/.x.copse/lock":
+        save(m, "files/" + name, name)
+    (top / "empty").mkdir()
+    (top / "link").symlink_to("sub/_b")
+    m.ctl("push", str(top) + "/", "files/")
+    assert stored(m, "/files") == {"a.json": "a.json", "sub": {"_b": "sub/_b"}, ".hidden": ".hidden", "empty": {}, "link": "sub/_b"}
+    assert_refused(m, "omit --format", "--format", "json", str(top), "/no")
+    faults = [(lambda p: p.symlink_to(m.log_path), "the link leads out"), (lambda p: p.symlink_to("none"), "cannot follow"),
+              (lambda p: p.symlink_to("."), "a link to a directory"), (os.mkfifo, "a special file")]
+    if os.geteuid() != 0:
+        faults.append((lambda p: p.touch(0), "Permission denied"))
+    for make, message in faults:
+        make(top / "bad")
+        assert_refused(m, "files/bad: " + message, str(top), "/no")
+        (top / "bad").unlink()
+    (top / os.fsdecode(b"\xff")).touch()
+    assert_refused(m, 'the name "\\xff" is not UTF-8', str(top), "/no")
+
+
+def random_text(draw):
+    return "".join(draw.choices(["a", " ", " #", "'", '"', "\\", "${", "`", "\n", "\r\n", "é", "=", "\t"], k=draw.randrange(6)))
+
+
+def random_tree(draw, depth):
+    names = draw.sample(["a", "a-b", "a b", "_h", "é", "%41", "0", "1"], draw.randrange(5))
+    return {name: random_tree(draw, depth - 1) if depth and draw.random() < 0.5 else random_text(draw) for name in names}
+
+
+def test_round_trips(m):
+    """Each tree replaces the one before. What pull makes of it is pushed without a change."""
+    for seed in range(12):
+        draw = random.Random(seed)
+        tree, variables = {"z": "", **random_tree(draw, 3)}, {name: random_text(draw) for name in "ABCDE"}
+        for wanted, given, pulled, text in ((tree, draw.choice(["json", "yaml"]), "json", json.dumps(tree)),
+                                            (variables, "env", "env", "".join("%s=%s\n" % (k, shlex.quote(v)) for k, v in variables.items()))):
+            key, path = "/" + pulled, "%s/pulled.%s" % (m.dir, pulled)
+            m.ctl("push", "--delete", "--format", given, "-", key, input=text)
+            assert stored(m, key) == wanted, seed
+            m.ctl("pull", "--format", pulled, key, path)
+            assert m.ctl("push", "--delete", "--dry-run", path, key).stdout == "", seed
+
+
+if __name__ == "__main__":
+    with Member(program=plain_program()) as member:
+        status = run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], args=[member])
+    sys.exit(status)
