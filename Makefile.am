@@ -23,7 +23,7 @@ dist_fishcompletion_DATA = contrib/completion/fish/copse.fish
 # In folders as here, so that the links between them work.
 dist_doc_DATA = README.md CONTRIBUTING.md contrib/copse.yaml
 pagesdir = $(docdir)/doc
-dist_pages_DATA = doc/api.md doc/from-etcd.md doc/operate.md doc/troubleshooting.md \
+dist_pages_DATA = doc/api.md doc/config.md doc/from-etcd.md doc/operate.md doc/troubleshooting.md \
 	doc/limits.md doc/locks.md \
 	doc/tour.md doc/performance.md doc/compat.md doc/disk.md doc/security.md doc/page.png
 examplesdir = $(docdir)/examples
@@ -96,6 +96,7 @@ endif
 
 include src/local.mk
 include tests/local.mk
+include tests/system/pull/local.mk
 include bench/local.mk
 
 # The compiler notes beside each object what it has read. Automake would do so too, with five more processes for each. An

@@ -1,0 +1,145 @@
+#!/usr/bin/env python3
+"""`copse pull` is killed, or its disk fails, at each step of a round."""
+import concurrent.futures
+import errno
+import itertools
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+
+from lib import forks
+from lib.background import Background
+from lib.cluster import Cluster
+from lib.harness import PATIENCE_S, run, wait_for
+from lib.member import PATIENT, environment, free_url
+from system.pull.machine import RELOAD, Machine, content
+
+
+def pull_with_fault(library, words, home, step, error=0):
+    env = environment(LD_PRELOAD=library, STEP=str(step), STEP_ERRNO=str(error))
+    env["ASAN_OPTIONS"] = env.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+    return subprocess.run(words, env=env, cwd=home, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+
+
+def refused_content_is_undone_without_a_server(library):
+    no_server = [os.environ["COPSE"], *PATIENT, "--endpoints", free_url(), "pull", "/web", "dest"]
+    for old, bad in (None, b"bad"), (b"old", b"bad"), ({"a": b"old"}, {"b": b"bad"}):
+        with Machine() as m:
+            if old:
+                m.store(old)
+                m.pull(*RELOAD)
+            m.replace(bad)
+            seen = []
+            for step in itertools.count(1):
+                done = pull_with_fault(library, m.ctl_words("pull", "--check", "false", *RELOAD, "/web", "dest"), m.home, step)
+                seen.append(content(m.dest))
+                assert forks.run(no_server, environment(), str(m.home)).returncode == 2
+                assert seen[-1] in (old, bad) and content(m.dest) == old, done
+                if done.returncode != -signal.SIGKILL:
+                    break
+            m.replace(old or b"first")
+            m.pull(*RELOAD)
+            assert done.returncode == 6 and bad in seen and m.reloads() == 1
+
+
+def no_reload_is_forgotten(library):
+    for error, check, is_dir in (0, "true {}", False), (errno.ENOSPC, "true", False), (errno.EINVAL, "true", True):
+        with Machine() as m:
+            errors = ""
+            for step in itertools.count(1):
+                old, new = content(m.dest), {str(step): b"x"} if is_dir else b"%d" % step
+                options = "--check", check, "--reload", "echo %d >reloaded" % step
+                m.replace(new)
+                done = pull_with_fault(library, m.ctl_words("pull", *options, "/web", "dest"), m.home, step, error)
+                errors += done.stderr
+                assert content(m.dest) in (old, new), done
+                if "step: " not in done.stderr:
+                    break
+                assert done.returncode == (1 if error else -signal.SIGKILL) or "step: linkat" in done.stderr, done
+                m.pull(*options)
+                assert content(m.dest) == new and content(m.home / "reloaded") == b"%d\n" % step, done
+            assert "step: renameat2" in errors and ("copy from there with --reload" in errors) == is_dir
+
+
+def tree_of(version):
+    """Versions differ in every value, and in one name."""
+    return {"a": version, "d": {"b": version, version: version}}
+
+
+def lines_of(version):
+    return ["./a:" + version, "./d/b:" + version, "./d/%s:%s" % (version, version)]
+
+
+def every_reload_sees_one_pushed_tree(library):
+    """Two clients push and members die. One pull is killed at each step, and another one watches."""
+    with Cluster(3, member=Machine) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        cluster.start()
+        home, stop = cluster.all[0].home, threading.Event()
+        client = [os.environ["COPSE"], *PATIENT, "--endpoints", ",".join(m.url for m in cluster.all)]
+        turns = threading.Semaphore(0)
+
+        def push(version):
+            words = [*client, "push", "--delete", "--format", "json", "-", "/web"]
+            return forks.run(words, environment(), input=json.dumps(tree_of(version))).returncode == 0
+
+        def keep_pushing(name):
+            for n in itertools.count():
+                turns.acquire()
+                if stop.is_set():
+                    return
+                push("%s%d" % (name, n))
+
+        def pull(dest, *options):
+            return [*client, "pull", *options, "--check", "true", "--reload", "cd %s && echo $(grep -r '' .) >>../%s.seen" % (dest, dest),
+                    "/web", dest]
+
+        def seen(dest):
+            return [sorted(line.split()) for line in (content(home / (dest + ".seen")) or b"").decode().splitlines()]
+
+        def is_killed_at(step):
+            """None unless the round got that far, or replaced the files."""
+            before = content(home / "killed")
+            turns.release(2)
+            status = pull_with_fault(library, pull("killed"), home, step).returncode
+            assert status in (0, 2, 4, -signal.SIGKILL), status
+            return "yes" if status < 0 else "no" if status == 0 and content(home / "killed") != before else None
+
+        def pulls():
+            return forks.run(pull("killed"), environment(), str(home)).returncode == 0
+
+        with Background(pull("watched", "--watch", "--interval", "0"), cwd=home):
+            pushers = [pool.submit(keep_pushing, name) for name in "xy"]
+            try:
+                for step in itertools.count(1):
+                    victim = cluster.leader() if step % 10 == 0 else None
+                    if victim:
+                        turns.release(4)
+                        victim.kill()
+                    if wait_for(lambda: is_killed_at(step), "no round reaches step %d" % step) == "no":
+                        break
+                    wait_for(pulls, "pull does not recover")
+                    if victim:
+                        cluster.start(victim)
+            finally:
+                stop.set()
+                turns.release(2)
+            for pusher in pushers:
+                pusher.result()
+            wait_for(lambda: push("z"), "the last push fails")
+            wait_for(pulls, "the last pull fails")
+            wait_for(lambda: seen("watched")[-1:] == [lines_of("z")], "the last push does not arrive")
+        assert step > 20 and seen("killed")[-1] == lines_of("z")
+        for lines in seen("killed") + seen("watched"):
+            assert lines == lines_of(lines[0].partition(":")[2]), lines
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as scratch:
+        built, source = scratch + "/fail_at_step.so", os.path.join(os.path.dirname(__file__), "fail_at_step.c")
+        subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", built, source], check=True)
+        sys.exit(run([every_reload_sees_one_pushed_tree, refused_content_is_undone_without_a_server, no_reload_is_forgotten],
+                     sys.argv[1:], jobs=3, args=[built]))

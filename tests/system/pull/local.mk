@@ -1,0 +1,5 @@
+# pull, run and rollout
+dist_check_SCRIPTS += %D%/crashes.py %D%/once.py %D%/watch.py
+SINGLE_THREADED_TESTS += %D%/once.py %D%/watch.py
+PLAIN_TESTS += %D%/crashes.py
+EXTRA_DIST += %D%/fail_at_step.c %D%/machine.py
