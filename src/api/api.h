@@ -10,9 +10,10 @@
 
 struct api {
     struct engine *engine;
-    struct guard *guard;  /* of passwords */
-    bool guest_open;      /* the role guest that enabling auth makes may everything */
-    size_t listing_bytes; /* 0: LIMIT_LISTING_BYTES */
+    struct listing_cache *listings; /* NULL: every listing is rendered anew */
+    struct guard *guard;            /* of passwords */
+    bool guest_open;                /* the role guest that enabling auth makes may everything */
+    size_t listing_bytes;           /* 0: LIMIT_LISTING_BYTES */
     bool quorum_reads;    /* every read of a key is linearizable, unless it names an index */
     bool strict_reconfig; /* changes of membership that the quorum may not survive are refused */
     /* For how long this member has been connected to member ID; 0: it is not. NULL: there are no

@@ -3,6 +3,7 @@
 #include "api/common/etag.h"
 #include "api/common/listing.h"
 #include "api/common/reply.h"
+#include "api/keys/listing_cache.h"
 #include "base/proto/limits.h"
 #include "data/codec/render.h"
 #include "data/store/past_tree.h"
@@ -18,6 +19,10 @@ struct found {
 static void list(const struct api_call *call, struct found *found, const struct keys_request *k,
                  struct api_result *out)
 {
+    if (found->past == NULL)
+        out->reply.shared = listing_cache_get(call->api->listings, found->node, k->path, &k->scope);
+    if (out->reply.shared != NULL)
+        return;
     struct buf *body = &out->reply.body;
     struct render_get *g =
         render_get_new(found->node, k->path, &k->scope, engine_render_time(call->api->engine));

@@ -11,6 +11,7 @@ TESTS += %D%/test_api
 	%D%/test_api.c %D%/test_api.h \
 	%D%/test_keys.c \
 	%D%/test_keys_parse.c \
+	%D%/test_listing_cache.c \
 	%D%/test_members.c \
 	%D%/test_mime.c \
 	%D%/test_new_token.c \

@@ -31,6 +31,8 @@ struct api_reply reply_to(const struct api_request *rq)
 
 struct span body_of(const struct api_reply *r)
 {
+    if (r->shared != NULL)
+        return blob_span(r->shared);
     if (r->event != NULL)
         return event_json(r->event);
     return r->fixed.ptr != NULL ? r->fixed : buf_as_span(&r->body);
@@ -53,6 +55,7 @@ int main(void)
     srunner_add_suite(r, members_suite());
     srunner_add_suite(r, stats_suite());
     srunner_add_suite(r, status_suite());
+    srunner_add_suite(r, listing_cache_suite());
     srunner_add_suite(r, auth_suite());
     srunner_add_suite(r, debug_suite());
     srunner_add_suite(r, backup_suite());

@@ -14,6 +14,7 @@ Suite *values_suite(void);
 Suite *members_suite(void);
 Suite *stats_suite(void);
 Suite *status_suite(void);
+Suite *listing_cache_suite(void);
 Suite *auth_suite(void);
 Suite *debug_suite(void);
 Suite *backup_suite(void);

@@ -1,0 +1,126 @@
+/* Shared listings always equal a fresh rendering, and stay within their memory. */
+#include "test_api.h"
+
+#include "api/keys/listing_cache.h"
+
+#include <stdio.h>
+
+#define DIR "/v2/keys/d"
+
+static struct api_reply get(const char *target)
+{
+    return reply_to(&(struct api_request){.target = span_of(target)});
+}
+
+static void put(const char *target)
+{
+    struct api_reply r =
+        reply_to(&(struct api_request){.method = V2_M_PUT, .target = span_of(target)});
+    ck_assert_int_lt(r.status, 300);
+    api_reply_fini(&r);
+}
+
+static void setup(void)
+{
+    api_setup();
+    api.listings = listing_cache_new(SIZE_MAX);
+    for (int i = 0; i < LISTING_CACHE_FILES_MIN; i++) {
+        char target[64];
+        (void)snprintf(target, sizeof target, DIR "/k%d?value=v", i);
+        put(target);
+    }
+    put(DIR "/sub/_hidden");
+}
+
+static void teardown(void)
+{
+    listing_cache_free(api.listings);
+    api_teardown();
+}
+
+static bool is_shared(const char *target)
+{
+    struct listing_cache *cache = api.listings;
+    api.listings = NULL;
+    struct api_reply fresh = get(target);
+    api.listings = cache;
+    struct api_reply r = get(target);
+    same_text(target, body_of(&r), buf_cstr(&fresh.body));
+    ck_assert_uint_eq(r.etcd_index, fresh.etcd_index);
+    bool shared = r.shared != NULL;
+    api_reply_fini(&fresh);
+    api_reply_fini(&r);
+    return shared;
+}
+
+static bool becomes_shared(const char *target)
+{
+    ck_assert(!is_shared(target));
+    return is_shared(target) && is_shared(target);
+}
+
+START_TEST(each_option_has_its_own)
+{
+    static const char *const targets[] = {
+        DIR,
+        DIR "?recursive=true",
+        DIR "?recursive=true&hidden",
+        DIR "?depth=1",
+        DIR "?keys",
+        DIR "?keys&raw",
+        "/v2/keys/",
+    };
+    for (size_t i = 0; i < CP_COUNT(targets); i++)
+        ck_assert(becomes_shared(targets[i]));
+    ck_assert(!becomes_shared(DIR "?limit=1") && !becomes_shared(DIR "?prefix=s"));
+    ck_assert(!becomes_shared(DIR "?after=/d/k3") && !becomes_shared(DIR "?before=/d/k3"));
+    for (int i = 0; i < LISTING_CACHE_ENTRIES; i++) {
+        char target[64];
+        (void)snprintf(target, sizeof target, DIR "?depth=%d", i + 2);
+        ck_assert(becomes_shared(target));
+    }
+    ck_assert(!is_shared(DIR));
+}
+END_TEST
+
+START_TEST(changes_and_ttl)
+{
+    const char *all = DIR "?recursive=true";
+    ck_assert(becomes_shared(all));
+    put("/v2/keys/elsewhere");
+    ck_assert(is_shared(all));
+    put(DIR "/sub/k?value=,\"expiration\":");
+    ck_assert(becomes_shared(all));
+    put(DIR "/sub/k?refresh=true&ttl=5");
+    ck_assert(!becomes_shared(all) && becomes_shared(DIR));
+    put(DIR "?dir=true&prevExist=true&ttl=5");
+    ck_assert(!becomes_shared(DIR));
+}
+END_TEST
+
+START_TEST(slow_readers_count)
+{
+    struct api_reply slow = get(DIR);
+    listing_cache_free(api.listings);
+    api.listings = listing_cache_new(slow.body.len);
+    api_reply_fini(&slow);
+    ck_assert(!becomes_shared(DIR "?depth=1")); /* a few bytes more */
+    ck_assert(becomes_shared(DIR));
+    slow = get(DIR);
+    ck_assert(!becomes_shared(DIR "?keys"));
+    api_reply_fini(&slow);
+    ck_assert(becomes_shared(DIR "?keys&raw") && !is_shared(DIR));
+}
+END_TEST
+
+Suite *listing_cache_suite(void)
+{
+    Suite *s = suite_create("listing_cache");
+    TCase *t = tcase_create("listing_cache");
+    tcase_add_checked_fixture(t, setup, teardown);
+    tcase_add_test(t, each_option_has_its_own);
+    tcase_add_test(t, changes_and_ttl);
+    tcase_add_test(t, slow_readers_count);
+    suite_add_tcase(s, t);
+    return s;
+}
