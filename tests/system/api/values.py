@@ -4,6 +4,7 @@ program. Standard library only.
 
   values.py [NAME ...]    all tests, or those named
 """
+import concurrent.futures
 import http.client
 import json
 import os
@@ -217,7 +218,27 @@ def an_ignored_body_gets_a_warning():
             assert response.status < 300 and "Warning" not in response.headers, (path, body)
 
 
+def shared_listings_are_never_stale():
+    """Readers on several workers, while a transaction gives all keys the next number."""
+    def read_and_write(writes):
+        with Client(server.url, server.user, keep=True) as client:
+            for i in range(40):
+                if writes and i % 4 == 0:
+                    client.ask("POST", "/v2/txn", {"then": [dict(action="set", key="/d/%d" % k, value=str(i) * 2000) for k in range(40)]})
+                response = client.ask("GET", "/v2/keys/d?quorum=true")
+                nodes = response.json["node"]["nodes"]
+                assert len({node["value"] for node in nodes}) == 1
+                assert max(node["modifiedIndex"] for node in nodes) == int(response.headers["X-Etcd-Index"])
+
+    with Member() as server, concurrent.futures.ThreadPoolExecutor() as pool:
+        server.enable_accounts()
+        server.put("/d/0")
+        list(pool.map(read_and_write, (True, False, False, False)))
+        assert server.ask("HEAD", "/v2/keys/d") == (200, b"") and Client(server.url).ask("GET", "/v2/keys/d").status == 401
+
+
 if __name__ == "__main__":
     tests = [values_go_up_and_down, the_client_stores_large_files, headers_arrive, pages_can_read_tags,
-             listings_are_parts_of_the_tree, pages_while_others_write, an_ignored_body_gets_a_warning]
+             listings_are_parts_of_the_tree, pages_while_others_write, an_ignored_body_gets_a_warning,
+             shared_listings_are_never_stale]
     sys.exit(run(tests, sys.argv[1:]))

@@ -56,7 +56,9 @@ static bool is_shared(const char *target)
 static bool becomes_shared(const char *target)
 {
     ck_assert(!is_shared(target));
-    return is_shared(target) && is_shared(target);
+    bool second = is_shared(target);
+    ck_assert(is_shared(target) == second);
+    return second;
 }
 
 START_TEST(each_option_has_its_own)
