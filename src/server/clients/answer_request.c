@@ -43,6 +43,7 @@ static struct api_request request_of(const struct request *k)
         .address = k->authorization.len > 0 ? address_of(k) : SPAN(""),
         .secret = k->secret,
         .body = buf_as_span(&k->body),
+        .has_body = k->conn->body_bytes > 0 || k->too_large,
         .body_too_large = k->too_large,
         .foreign =
             !k->same_origin && cors_is_foreign(k->worker->server->conf.cors, k->origin, k->host),
