@@ -40,13 +40,7 @@ static struct span first_value(struct span body)
 
 static bool is_named(const struct reading *r, const char *word)
 {
-    size_t n = strlen(word);
-    bool same = r->name.len == n;
-    for (size_t i = 0; same && i < n; i++) {
-        char c = r->name.ptr[i];
-        same = (c >= 'A' && c <= 'Z' ? (c | 0x20) : c) == word[i];
-    }
-    return same;
+    return span_eq_nocase(buf_as_span(&r->name), word);
 }
 
 /* True: it is of KIND; null changes nothing, anything else is wrong, and both are passed. */

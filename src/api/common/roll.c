@@ -10,7 +10,7 @@ static int by_bytes(const void *a, const void *b)
     return span_cmp(*(const struct span *)a, *(const struct span *)b);
 }
 
-static void sort(struct span *urls, unsigned n)
+void roll_sort_urls(struct span *urls, unsigned n)
 {
     qsort(urls, n, sizeof(urls[0]), by_bytes);
 }
@@ -22,8 +22,8 @@ void roll_row_read(struct roll_row *row, uint64_t id, struct blob *info)
     if (info == NULL || command_decode(blob_span(info), &c, NULL) != 0)
         return; /* the engine keeps nothing else than what it could decode */
     row->info = c.member;
-    sort(row->info.peer_urls, row->info.n_peer_urls);
-    sort(row->info.client_urls, row->info.n_client_urls);
+    roll_sort_urls(row->info.peer_urls, row->info.n_peer_urls);
+    roll_sort_urls(row->info.client_urls, row->info.n_client_urls);
 }
 
 void roll_read(struct roll *t, struct engine *e)

@@ -21,6 +21,7 @@ void roll_fini(struct roll *t);
 const struct roll_row *roll_find(const struct roll *t, uint64_t id);
 /* What INFO, an encoded COMMAND_MEMBER or NULL, says of member ID; borrows from it. */
 void roll_row_read(struct roll_row *row, uint64_t id, struct blob *info);
+void roll_sort_urls(struct span *urls, unsigned n);
 /* As /v2/members writes them. */
 void roll_render_urls(struct buf *b, const struct span *urls, unsigned n);
 void roll_render(struct buf *b, const struct roll_row *m);

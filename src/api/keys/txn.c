@@ -4,8 +4,6 @@
 #include "api/keys/keys.h"
 #include "api/keys/txn_body.h"
 
-#include "base/mem.h"
-
 static bool may(const struct api_call *call, enum grant_need need, struct span key, bool recursive,
                 struct api_result *out)
 {
@@ -74,11 +72,10 @@ void txn_handle(const struct api_call *call, struct api_result *out)
         api_error(&out->reply, V2_INVALID_FORM, SPAN("http: POST too large"), 0);
         return;
     }
-    struct txn_body *body = mem_alloc(sizeof *body); /* too large for a stack */
-    if (txn_body_read(call->rq->body, body) != V2_OK)
-        api_error(&out->reply, body->code, buf_as_span(&body->cause), 0);
-    else if (admit(call, &body->txn, out))
-        (void)api_propose_txn(call, &body->txn, reply, out);
-    txn_body_fini(body);
-    mem_free(body);
+    struct txn_body body;
+    if (txn_body_read(call->rq->body, &body) != V2_OK)
+        api_error(&out->reply, body.code, buf_as_span(&body.cause), 0);
+    else if (admit(call, &body.txn, out))
+        (void)api_propose_txn(call, &body.txn, reply, out);
+    txn_body_fini(&body);
 }

@@ -311,12 +311,7 @@ enum v2_code txn_body_read(struct span body, struct txn_body *out)
     if (span_starts(body, byte_order_mark))
         body = span_from(body, byte_order_mark.len);
     struct reading r = {.out = out, .walk = {body}};
-    struct txn *t = &out->txn;
-    t->n_conditions = 0;
-    t->then = t->otherwise = (struct txn_list){0};
-    t->has_otherwise = false;
-    out->text = out->cause = (struct buf){0};
-    out->code = V2_OK;
+    *out = (struct txn_body){.code = V2_OK};
     if (!jsonw_is_utf8(body)) {
         buf_lit(&out->cause, "the body is not UTF-8");
         return out->code = V2_INVALID_FORM;

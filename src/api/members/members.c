@@ -7,12 +7,6 @@
 #include "base/json/jsonw.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
-
-static int by_bytes(const void *a, const void *b)
-{
-    return span_cmp(*(const struct span *)a, *(const struct span *)b);
-}
 
 static void list(const struct roll *t, struct api_reply *reply)
 {
@@ -103,7 +97,7 @@ static void machines_handle(const struct api_call *call, struct api_result *out)
     for (unsigned i = 0; i < t.n; i++)
         for (unsigned k = 0; k < t.rows[i].info.n_client_urls; k++)
             urls[n++] = t.rows[i].info.client_urls[k];
-    qsort(urls, n, sizeof(urls[0]), by_bytes);
+    roll_sort_urls(urls, n);
     out->reply.status = 200;
     out->reply.type = API_TYPE_TEXT;
     for (unsigned i = 0; i < n; i++) {

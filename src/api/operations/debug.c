@@ -24,12 +24,9 @@ static void command_line(struct buf *b)
     buf_lit(b, "\"cmdline\": [");
     struct span rest = buf_as_span(&text);
     for (bool first = true; rest.len > 0; first = false) {
-        const char *end = memchr(rest.ptr, '\0', rest.len);
-        struct span word = {rest.ptr, end != NULL ? (size_t)(end - rest.ptr) : rest.len};
         if (!first)
             buf_char(b, ',');
-        jsonw_str(b, word);
-        rest = span_from(rest, end != NULL ? word.len + 1 : word.len);
+        jsonw_str(b, span_cut(&rest, '\0'));
     }
     buf_char(b, ']');
     buf_fini(&text);
@@ -73,15 +70,6 @@ void vars_handle(const struct api_call *call, struct api_result *out)
 
 /* ---- /config/local/log ---- */
 
-static bool same_word(struct span a, const char *upper)
-{
-    size_t n = strlen(upper);
-    bool same = a.len == n;
-    for (size_t i = 0; same && i < n; i++)
-        same = (a.ptr[i] >= 'a' && a.ptr[i] <= 'z' ? a.ptr[i] - 0x20 : a.ptr[i]) == upper[i];
-    return same;
-}
-
 /* The value of "Level", in any letter case; of several the last one counts. */
 static bool read_level(struct span body, struct buf *level)
 {
@@ -91,7 +79,7 @@ static bool read_level(struct span body, struct buf *level)
     if (good && gojson_kind(&w) == GOJSON_OBJECT) {
         gojson_enter(&w);
         while (gojson_next_member(&w, &name)) {
-            bool is_level = same_word(buf_as_span(&name), "LEVEL");
+            bool is_level = span_eq_nocase(buf_as_span(&name), "LEVEL");
             if (is_level && gojson_kind(&w) == GOJSON_STRING) {
                 buf_clear(level);
                 gojson_string(&w, level);
@@ -122,8 +110,8 @@ static bool find_level(struct span word, enum log_level *level)
     };
     for (size_t i = 0; i < CP_COUNT(levels); i++) {
         *level = levels[i].level;
-        if (same_word(word, levels[i].name) || same_word(word, levels[i].digit) ||
-            same_word(word, levels[i].letter))
+        if (span_eq_nocase(word, levels[i].name) || span_eq_nocase(word, levels[i].digit) ||
+            span_eq_nocase(word, levels[i].letter))
             return true;
     }
     return false;

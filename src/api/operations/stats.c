@@ -43,34 +43,6 @@ void stats_store_handle(const struct api_call *call, struct api_result *out)
     out->reply.type = API_TYPE_JSON;
 }
 
-/* Go's Duration.String: the largest unit that fits, below a second with its fraction. */
-static void render_duration(struct buf *b, uint64_t ns)
-{
-    uint64_t s = ns / NS_PER_S, fraction = ns % NS_PER_S;
-    unsigned digits = 9;
-    const char *unit = "s";
-    if (s == 0 && fraction > 0) {
-        unsigned below = fraction < 1000 ? 9 : fraction < 1000000 ? 6 : 3;
-        uint64_t one = below == 9 ? 1 : below == 6 ? 1000 : 1000000;
-        unit = below == 9 ? "ns" : below == 6 ? "\xc2\xb5s" : "ms";
-        digits -= below;
-        s = fraction / one;
-        fraction %= one;
-    } else if (s >= 60) {
-        if (s >= 3600)
-            buf_printf(b, "%" PRIu64 "h", s / 3600);
-        buf_printf(b, "%" PRIu64 "m", s / 60 % 60);
-        s %= 60;
-    }
-    buf_u64(b, s);
-    if (fraction > 0) {
-        for (; fraction % 10 == 0; fraction /= 10)
-            digits--;
-        buf_printf(b, ".%0*" PRIu64, (int)digits, fraction);
-    }
-    buf_span(b, span_of(unit));
-}
-
 /* N / 10^DIGITS, without zeroes at the end. */
 static void render_fixed(struct buf *b, uint64_t n, int digits)
 {
@@ -84,6 +56,20 @@ static void render_fixed(struct buf *b, uint64_t n, int digits)
     for (; n % 10 == 0; n /= 10)
         digits--;
     buf_printf(b, ".%0*" PRIu64, digits, n);
+}
+
+/* Go's Duration.String: the largest unit that fits, below a second with its fraction. */
+static void render_duration(struct buf *b, uint64_t ns)
+{
+    static const char *const units[] = {"ns", "\xc2\xb5s", "ms", "s"};
+    uint64_t minutes = ns / NS_PER_S / 60;
+    int unit = ns == 0 ? 3 : (ns >= 1000) + (ns >= NS_PER_MS) + (ns >= NS_PER_S);
+    if (minutes >= 60)
+        buf_printf(b, "%" PRIu64 "h", minutes / 60);
+    if (minutes > 0)
+        buf_printf(b, "%" PRIu64 "m", minutes % 60);
+    render_fixed(b, ns % (60 * NS_PER_S), 3 * unit);
+    buf_span(b, span_of(units[unit]));
 }
 
 /* Rates that are 0 are left out. */

@@ -216,27 +216,16 @@ def pages_of_others():
 def rights():
     """Reading for conditions and `get`, writing for all else, in both lists."""
     with Member() as server:
-        def account(path, **body):
-            status, answer = server.ask("PUT", "/v2/auth" + path, json.dumps(body), root)
-            assert status in (200, 201), (path, status, answer)
+        def as_user(*request):
+            return server.ask(*request, user="u:upw")
 
-        def as_user(method, path, body=None):
-            return server.ask(method, path, body, user)
-
-        root, user = ({"Authorization": "Basic " + base64.b64encode(who).decode(),
-                       "Content-Type": "application/x-www-form-urlencoded"} for who in (b"root:r", b"u:p"))
-        account("/users/root", user="root", password="r")
-        account("/roles/some", role="some",
-                permissions={"kv": {"read": ["/r/*", "/w/*"], "write": ["/w/*"]}})
-        account("/users/u", user="u", password="p", roles=["some"])
-        account("/enable")
-        account("/roles/guest", role="guest", revoke={"kv": {"read": ["/*"], "write": ["/*"]}})
-        assert server.ask("POST", "/v2/leases/x/l", "ttl=600", root)[0] == 201
+        server.enable_accounts(u=(["/r/*", "/w/*"], ["/w/*"]))
+        take(server, "/x/l")
         assert as_user("POST", "/v2/leases/w/l", "ttl=600")[0] == 201
         assert as_user("POST", "/v2/leases/r/l", "ttl=600")[0] == 401
         shown = json.loads(as_user("GET", "/v2/leases")[1])["leases"]
         assert [one["key"] for one in shown] == ["/w/l"], shown
-        assert server.ask("GET", "/v2/leases", None, {"Authorization": "Basic " + base64.b64encode(b"u:no").decode()})[0] == 401
+        assert server.ask("GET", "/v2/leases", user="u:no")[0] == 401
         w, r, x = (dict(action="set", key="/%s/k" % d) for d in "wrx")
         for body, allowed in ((dict(then=[w]), True),
                               (dict(then=[r]), False),

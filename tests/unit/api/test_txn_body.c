@@ -2,7 +2,6 @@
 #include "test_api.h"
 
 #include "api/keys/txn_body.h"
-#include "base/mem.h"
 
 static const struct {
     const char *body;
@@ -56,25 +55,24 @@ static const struct {
 
 START_TEST(refused)
 {
-    struct txn_body *b = mem_alloc(sizeof *b);
-    ck_assert_int_eq(txn_body_read(span_of(refusals[_i].body), b), refusals[_i].code);
-    same_text(refusals[_i].body, buf_as_span(&b->cause), refusals[_i].cause);
-    txn_body_fini(b);
-    mem_free(b);
+    struct txn_body b;
+    ck_assert_int_eq(txn_body_read(span_of(refusals[_i].body), &b), refusals[_i].code);
+    same_text(refusals[_i].body, buf_as_span(&b.cause), refusals[_i].cause);
+    txn_body_fini(&b);
 }
 END_TEST
 
 START_TEST(read)
 {
-    struct txn_body *b = mem_alloc(sizeof *b);
-    const struct txn *t = &b->txn;
+    struct txn_body b;
+    const struct txn *t = &b.txn;
     ck_assert_int_eq(
         txn_body_read(SPAN("{\"if\":[{\"key\":\"/\\u0061\",\"value\":\"x\",\"createdIndex\":3},"
                            "{\"key\":\"/b\",\"exists\":false,\"modifiedIndex\":4}],"
                            "\"then\":[{\"action\":\"create\",\"key\":\"/c\",\"value\":\"\\n\","
                            "\"ttl\":5,\"lease\":\"/l\"},{\"action\":\"get\",\"key\":\"/a\"}],"
                            "\"else\":[{\"action\":\"delete\",\"key\":\"/d\",\"recursive\":true}]}"),
-                      b),
+                      &b),
         V2_OK);
     ck_assert_uint_eq(t->n_conditions, 2);
     same_text("key", t->condition[0].key, "/a");
@@ -92,15 +90,14 @@ START_TEST(read)
     ck_assert_int_eq(t->then.op[1].op.verb, OP_GET);
     ck_assert_int_eq(t->otherwise.op[0].op.verb, OP_DELETE);
     ck_assert_uint_eq(t->otherwise.op[0].op.flags, OP_RECURSIVE);
-    txn_body_fini(b);
-    mem_free(b);
+    txn_body_fini(&b);
 }
 END_TEST
 
 /* N items of the list NAME, each ITEM with a number in its key. */
 static enum v2_code read_many(const char *name, const char *item, unsigned n)
 {
-    struct txn_body *b = mem_alloc(sizeof *b);
+    struct txn_body b;
     struct buf text = {0};
     buf_printf(&text, "{\"%s\":[", name);
     for (unsigned i = 0; i < n; i++) {
@@ -108,9 +105,8 @@ static enum v2_code read_many(const char *name, const char *item, unsigned n)
         buf_printf(&text, "{\"key\":\"/k%u\",%s}", i, item);
     }
     buf_lit(&text, "]}");
-    enum v2_code code = txn_body_read(buf_as_span(&text), b);
-    txn_body_fini(b);
-    mem_free(b);
+    enum v2_code code = txn_body_read(buf_as_span(&text), &b);
+    txn_body_fini(&b);
     buf_fini(&text);
     return code;
 }
