@@ -86,7 +86,11 @@ bool txn_keys_apart(struct txn_list *l, unsigned *at)
         if (op->lease.len > 0)
             keys[n++] = (struct named_key){op->lease, false, i};
     }
-    qsort(keys, n, sizeof *keys, by_path);
+    unsigned sorted = 1; /* large lists come from a walk of a tree */
+    while (sorted < n && by_path(&keys[sorted - 1], &keys[sorted]) < 0)
+        sorted++;
+    if (sorted < n)
+        qsort(keys, n, sizeof *keys, by_path);
     const struct named_key *overlap = find_overlap(l, keys, n);
     bool apart = overlap == NULL;
     if (!apart)
