@@ -1,12 +1,14 @@
 #include "data/store/past_tree.h"
 
+#include "base/crc32c.h"
 #include "data/store/edit.h"
 #include "data/store/path.h"
 #include "data/store/read.h"
 #include "data/store/tree.h"
 #include "data/store/version.h"
 
-#define PREFETCH_AHEAD 8
+#define PREFETCH_AHEAD 16
+#define SEEN_MAX       16384 /* paths in the cache of select_changes */
 
 /* edit.h cannot be used here: it also changes timers and places, which belong to the writer. */
 struct past_tree {
@@ -139,23 +141,35 @@ static void undo(struct past_tree *t, const struct past_change *c, struct span k
 }
 
 /* Pushes the changes after INDEX that matter for KEY and the directories above it. The first one
- * that replaced KEY as a whole makes all later ones at or below KEY irrelevant. */
+ * that replaced a path as a whole makes later ones there irrelevant. Undoing those too only costs
+ * time, so a cache of such paths will do. */
 static void select_changes(struct bag *out, const struct past_rule *rule, struct span key,
                            uint64_t index)
 {
-    bool replaced = false;
-    for (size_t i = past_changes_until(rule, index); i < rule->n_changes; i++) {
+    size_t first = past_changes_until(rule, index), n_seen = 1;
+    while (n_seen < SEEN_MAX && n_seen < rule->n_changes - first)
+        n_seen *= 2;
+    const struct past_change **seen = mem_zalloc(n_seen * sizeof(struct past_change *));
+    bool key_replaced = false;
+    for (size_t i = first; i < rule->n_changes; i++) {
         if (i + PREFETCH_AHEAD < rule->n_changes)
             __builtin_prefetch(rule->changes[i + PREFETCH_AHEAD]->text);
         struct past_change *c = rule->changes[i];
         struct span top = past_change_top(c);
         bool matters =
-            top.len < key.len ? path_below(key, top) : !replaced && path_within(top, key);
+            top.len < key.len ? path_below(key, top) : !key_replaced && path_within(top, key);
         if (!matters)
             continue;
+        const struct past_change **earlier = &seen[crc32c(0, top.ptr, top.len) & (n_seen - 1)];
+        if (*earlier != NULL && span_eq(past_change_top(*earlier), top))
+            continue;
         bag_push(out, bag_item(c, BAG_BLOCK, 0));
-        replaced = replaced || (top.len <= key.len && !updates_dir(c));
+        if (!updates_dir(c)) {
+            *earlier = c;
+            key_replaced = key_replaced || top.len <= key.len;
+        }
     }
+    mem_free(seen);
 }
 
 struct past_tree *past_tree_new(const struct version *v, struct span key, uint64_t index)
