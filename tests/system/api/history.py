@@ -62,7 +62,7 @@ def mistakes_change_nothing():
         index = server.put("/app/k")
         for method, query, body in (("POST", "dryrun", None), ("POST", "", {"dryRun": True}), ("POST", "dryRun=maybe", None),
                                     ("POST", "", "to="), ("POST", "to=2h", None), ("POST", "at=1", None),
-                                    ("DELETE", "before=", None), ("DELETE", "before=0", None),
+                                    ("DELETE", "", "before=1"), ("DELETE", "before=", None), ("DELETE", "before=0", None),
                                     ("DELETE", "before=999", None), ("PUT", "", "age=0"), ("PUT", "", "age=3153600001"),
                                     ("PUT", "", "bytes=%d" % ((1 << 40) + 1)), ("GET", "limit=10001", None)):
             assert error_of(server, method, "/v2/history/app?" + query, body) == 209, (method, query, body)
@@ -110,6 +110,15 @@ def reads_by_index_and_time():
         future = pool.submit(server.get, "/app/k?at=%d" % (second + 1))
         server.put("/app/k", "3")
         assert future.result() == "3"
+
+
+def expiry_is_a_change():
+    with Member() as server:
+        keep(server)
+        index = server.put("/app/k", "brief&ttl=1")
+        wait_for(lambda: history(server, "GET", "/app")["changes"][0]["action"] == "expire", "the key does not expire")
+        assert [server.get("/app/k?at=%d" % at) for at in (index, server.index())] == ["brief", None]
+        assert counts(history(server, "POST", "/app")) == [0, 0, 1, 0]
 
 
 def ranges_of_names():
@@ -170,5 +179,6 @@ def compaction_during_a_large_read():
 
 
 if __name__ == "__main__":
-    sys.exit(run([rules, mistakes_change_nothing, changes_and_their_users, reads_by_index_and_time, ranges_of_names,
+    sys.exit(run([rules, mistakes_change_nothing, changes_and_their_users, reads_by_index_and_time,
+                  expiry_is_a_change, ranges_of_names,
                   rollback_spares_temporary_keys, rollback_in_steps, compaction_during_a_large_read], sys.argv[1:], jobs=2))
