@@ -2,6 +2,7 @@
 #include "cli/watch/index_file.h"
 #include "base/file.h"
 #include "base/num.h"
+#include "base/saved_text.h"
 #include "cli/common/durable_file.h"
 
 #include <ctype.h>
@@ -29,8 +30,6 @@ static struct span next_word(struct span *rest)
 
 static bool parse(struct span text, uint64_t *index, struct buf *cluster_id)
 {
-    if (span_starts(text, SPAN("\xef\xbb\xbf")))
-        text = span_from(text, 3);
     if (!num_u64(next_word(&text), index) || *index == 0)
         return false;
     buf_span(cluster_id, next_word(&text));
@@ -41,7 +40,8 @@ bool index_file_read(const char *path, uint64_t *index, struct buf *cluster_id)
 {
     struct buf text = {0};
     int rc = file_read(path, FILE_MAX, &text);
-    bool good = rc == -ENOENT || (rc == 0 && parse(buf_as_span(&text), index, cluster_id));
+    bool good = rc == -ENOENT || (rc == 0 && saved_text_clean(&text) &&
+                                  parse(buf_as_span(&text), index, cluster_id));
 
     if (rc == -ENOENT)
         *index = 0;
