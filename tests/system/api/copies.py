@@ -15,7 +15,7 @@ from urllib.parse import quote, urlencode, urlsplit
 
 from lib import forks
 from lib.harness import PATIENCE_S, run, wait_for
-from lib.member import Etcd, Member
+from lib.member import Etcd, Member, copse
 from lib.plain_program import plain_program
 
 COPSE = os.environ.get("COPSE")
@@ -149,6 +149,23 @@ def many_keys_go_in_transactions():
         assert all(node == (key[2:], None, True) for key, node in shown(m).items() if key[2:].isdigit())
         out, requests = client(m, "--debug", "import", "--delete", text='{"exported":"/"}')
         assert (counts(out)["deleted"], requests.count("-X POST"), list(shown(m))) == (301, 3, ["/"]), out
+
+
+def the_past_is_exported():
+    """Also after backup and restore."""
+    with Member() as m:
+        m.ask("PUT", "/v2/history/app")
+        m.put("/app/text", "1")
+        index, then = str(m.put("/app/bytes", "%FF")), exported(m, "/app")
+        m.ask("DELETE", "/v2/keys/app?recursive=true")
+        assert exported(m, "--at", index, "/app") == then
+        assert client(m, "export", "--at", "soon", status=1)[0] == client(m, "export", "--at", index, "/", status=4)[0] == ""
+        backup, restored = m.dir + "/backup", m.dir + "/restored"
+        assert copse("backup", "--data-dir", m.data, "--backup-dir", backup)[0] == 0
+        assert "history in it: 1 rules, 3 changes" in copse("verify", backup)[1]
+        assert copse("restore", backup, "--data-dir", restored)[0] == 0
+        with Member("--data-dir", restored) as other:
+            assert exported(other, "--at", index, "/app") == then
 
 
 def only_the_rest_is_written():
@@ -396,7 +413,7 @@ def slow_listings_are_waited_for():
 if __name__ == "__main__":
     Member.program = plain_program()
     sys.exit(run([random_trees, hidden_directories_are_named, bytes_are_carried, input_as_people_save_it, many_keys_go_in_transactions,
-                  only_the_rest_is_written, killed_half_way,
+                  the_past_is_exported, only_the_rest_is_written, killed_half_way,
                   bad_input_changes_nothing, delete_stays_within, refused_by_the_server, few_connections, rights_to_one_directory,
                   no_write_is_sent_twice, response_without_a_body, refused_before_it_was_sent, no_key_api,
                   keys_with_leases, slow_listings_are_waited_for], sys.argv[1:]))

@@ -503,6 +503,21 @@ def test_readonly():
         assert p.index() == index
 
 
+def test_status_and_history():
+    with Member() as m, Proxy(of=[m]) as p, Proxy("--proxy", "readonly", of=[m]) as readonly:
+        assert p.ask("PUT", "/v2/history/app").status in (200, 201)
+        index = p.put("/app/a", "1")
+        p.put("/app/a", "2")
+        for proxy in p, readonly:
+            past = proxy.ask("GET", "/v2/keys/app/a?raw&at=%d" % index)
+            assert (past.body, past.headers["X-Copse-At"]) == (b"1", str(index))
+            assert proxy.ask("GET", "/v2/history/app") == m.ask("GET", "/v2/history/app")
+            assert [member["name"] for member in proxy.read("/v2/status")["members"]] == [m.name]
+        assert readonly.ask("POST", "/v2/history/app").status == 501
+        assert p.ask("POST", "/v2/history/app", headers={"If-Match": '"%d"' % index}).status == 412
+        assert p.ask("POST", "/v2/history/app").status == 200 and m.get("/app/a") == "1"
+
+
 def test_pages_of_its_own():
     with Cluster(1) as g:
         g.start()

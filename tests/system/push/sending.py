@@ -11,6 +11,7 @@ import threading
 
 from sources import save, stored
 
+from lib.client import Response
 from lib.harness import run
 from lib.member import Etcd, Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
@@ -103,6 +104,15 @@ def test_lost_responses():
             assert push(m, {"a": "1"}, through=through).stdout == "1 written, 0 deleted, 0 unchanged, index %d\n" % (index + 1)
         with relay(m, lambda _: None) as through:
             assert "the outcome is unknown" in push(m, {"a": "2"}, through=through, status=4).stderr
+
+
+def test_clear_refusals_are_final():
+    full = Response(507, b'{"errorCode":606,"message":"Not enough memory","cause":"m1","index":1}')
+    with Member() as m:
+        for response, message in (full, "606: Not enough memory"), (Response(413, b"<html>nginx</html>"), "413"):
+            with relay(m, lambda _, r=response: r) as through:
+                text = push(m, {"a": "1"}, through=[*through, "--debug"], status=4).stderr
+                assert message in text.splitlines()[-1] and "nothing was written" in text and text.count("-X POST") == 1, text
 
 
 def test_fence():
