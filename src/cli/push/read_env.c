@@ -51,6 +51,9 @@ static bool read_literal(struct reader *r)
 
         buf_add(&r->value, r->at, blanks);
         r->at += blanks;
+        if (strncmp(r->at, "\xc2\xa0", 2) == 0)
+            return source_tree_refuse(
+                r->tree, "the value has a no-break space; replace it, or put the value in quotes");
         if (r->at[0] == '\\' && r->at[1] == '$')
             take_escaped(r);
         else if (!take_byte(r))

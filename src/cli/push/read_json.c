@@ -1,6 +1,7 @@
-/* JSON as a tree. Numbers, true, false and null keep their text. */
+/* JSON as a tree. Numbers, true, false and null keep their text. Comments are allowed. */
 #include "base/json/gojson.h"
 #include "base/json/gojson_walk.h"
+#include "base/mem.h"
 #include "base/num.h"
 #include "base/saved_text.h"
 #include "cli/push/source_tree.h"
@@ -89,11 +90,46 @@ static bool check(struct reader *r, struct span text)
     return half == NULL || refuse_at(r, half, "an escape has only half of a surrogate pair");
 }
 
+/* Returns the end of the comment that begins at `at`, or NULL. */
+static const char *find_comment_end(const char *at)
+{
+    if (at[1] == '/')
+        return strchr(at, '\n');
+
+    const char *end = at[1] == '*' ? strstr(at + 2, "*/") : NULL;
+
+    return end != NULL ? end + 2 : NULL;
+}
+
+/* Line ends stay, for the numbers in messages. Stops at what is wrong anyway. */
+static void blank_out_comments(char *at)
+{
+    for (bool in_string = false; *at != '\0';) {
+        if (in_string || *at != '/') {
+            in_string = in_string != (*at == '"');
+            at += *at == '\\' ? 2 : 1;
+            continue;
+        }
+
+        const char *end = find_comment_end(at);
+
+        if (end == NULL)
+            return;
+        for (; at < end; at++)
+            *at = *at == '\n' ? '\n' : ' ';
+    }
+}
+
 bool source_read_json(struct source_tree *t, struct span text)
 {
-    struct reader r = {.tree = t, .walk = {text}, .lines = {text.ptr, 1}};
-    bool good = check(&r, text) && read_value(&r);
+    char *json = mem_strdup(text.ptr);
+    struct reader r = {.tree = t, .walk = {{json, text.len}}, .lines = {json, 1}};
+
+    blank_out_comments(json);
+
+    bool good = check(&r, r.walk.rest) && read_value(&r);
 
     buf_fini(&r.text);
+    mem_free(json);
     return good;
 }

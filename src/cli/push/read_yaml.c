@@ -55,6 +55,8 @@ static bool refuse_syntax(struct reader *r, const yaml_parser_t *parser)
     if (parser->context != NULL)
         buf_printf(&r->tree->error, " (%s on line %zu)", parser->context,
                    parser->context_mark.line + 1);
+    if (strstr(r->text.ptr, "\n\t") != NULL)
+        buf_lit(&r->tree->error, "; YAML is indented with spaces, not tabs");
     return false;
 }
 

@@ -95,7 +95,7 @@ static bool has(const struct reading *r, enum member m)
 
 static struct span text_of(const struct reading *r, enum member m)
 {
-    return span_make(r->strings->ptr + r->begin[m], r->end[m] - r->begin[m]);
+    return span_from(span_make(r->strings->ptr, r->end[m]), r->begin[m]);
 }
 
 static bool fault(struct reading *r, const char *what)

@@ -39,8 +39,8 @@ MORE = {"port": "2", "tls": "no"}
 SAMPLES = {
     "a.YML": (YAML, {"base": {"host": "a", "port": "010"}, "more": MORE, "web": {"host": "é😀", "port": "010", "tls": "no"},
                      "_list": {"0": "1.10", "1": "null", "2": {}, "3": MORE}, "<<": "~", "bytes": "hi", "empty": "", "text": "one\ntwo\n"}),
-    "a.json": ('{"a": [1.10, 1e400, true, null],\n "é": "\\ud83d\\ude00\\u0000\\\\ud800", "e": {}}\n',
-               {"a": {"0": "1.10", "1": "1e400", "2": "true", "3": "null"}, "é": "😀\0\\ud800", "e": {}}),
+    "a.json": ('{"a": [1.10, 1e400, true, null], // "x\n /* y\n */ "u": "\\"//", "é": "\\ud83d\\ude00\\u0000\\\\ud800", "e": {}}\n',
+               {"a": {"0": "1.10", "1": "1e400", "2": "true", "3": "null"}, "u": '"//', "é": "😀\0\\ud800", "e": {}}),
     ".env": (ENV, {"A": "two words", "B": "it's ${X}", "C": 'a"\\$(x)\\n\nb', "D": 'C:\\dir#"x" $HOME ${X}', "E": "", "export": "é"}),
 }
 
@@ -70,6 +70,7 @@ REFUSED = [
     ("json", json.dumps({"a": [0] * 65536}), "can have 65536 keys"),
     ("yaml", "a: 1\nb: c: d", ":2: mapping values are not allowed"),
     ("yaml", "a: 1\nb: 2\na: 3", ":3: duplicate name"),
+    ("yaml", "a:\n\tb: 1", "not tabs"),
     ("yaml", "- a", ":1: the top must be a map"),
     ("yaml", "a: !secret x", ':1: unknown tag "!secret"'),
     ("yaml", "a: 1\n---\nb: 2", ":2: a second document"),
@@ -88,6 +89,7 @@ REFUSED = [
     ("env", "A='1\n2'\nB='3", ":3: the closing ' is missing"),
     ("env", 'A="1" B=2', "more text follows"),
     ("env", "A=1\nA=2", ":2: duplicate name"),
+    ("env", "A=\u00a01", "no-break space"),
     ("env", "A: 1", ":1: expected NAME=VALUE"),
     ("bin", b"x" * (10 << 20), "the limit is 4096 changes and 10485760 bytes"),
 ]
