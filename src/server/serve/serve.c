@@ -1,6 +1,7 @@
 #include "server/serve/serve.h"
 
 #include "api/api.h"
+#include "api/keys/listing_cache.h"
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/num.h"
@@ -233,10 +234,12 @@ static int server_start(struct server *s, struct err *e)
     rv = metrics_start(&s->metrics, &mc, e);
     if (rv != 0)
         goto stop_engine;
+    uint64_t least_spare_bytes = memory_spare(s->resources.memory.limit_bytes, UINT64_MAX);
     s->api = (struct api){.engine = s->engine,
                           .guard = s->guard,
                           .guest_open = strcmp(o->auth_guest, "open") == 0,
                           .listing_bytes = bodies / 4 < LIMIT_LISTING_BYTES ? bodies / 4 : 0,
+                          .listings = listing_cache_new(least_spare_bytes / SHARE_LISTINGS),
                           .quorum_reads = o->quorum_reads,
                           .strict_reconfig = o->strict_reconfig,
                           .connected_ns = connected_ns,
@@ -261,6 +264,7 @@ close_sockets:
     peers_stop(&s->peers);
     listeners_close(&s->listeners);
     guard_free(s->guard);
+    listing_cache_free(s->api.listings);
     secure_stop(&s->secure);
     datadir_close(&s->dir);
 forget:
@@ -285,6 +289,7 @@ static void server_stop(struct server *s)
     guard_join(s->guard);      /* its threads speak to the HTTP server to their end */
     http_server_stop(s->http); /* waits for what the guard has, too */
     guard_free(s->guard);
+    listing_cache_free(s->api.listings);
     listeners_close(&s->listeners);
     secure_stop(&s->secure);
     datadir_close(&s->dir);
