@@ -191,10 +191,13 @@
 
 # --- sizes and limits ---
 
+# memory to stay within, such as 512M or 4G (default what the system allows)
+#max-memory: ""
+
 # events kept for waitIndex
 #history-events: 1000
 
-# memory for these events in bytes, not counting the newest; 0 means no limit
+# memory for these events in bytes, not counting the newest; 0 leaves it to --max-memory
 #history-bytes: 268435456
 
 # threads that serve clients; 0 means one per processor
@@ -206,7 +209,7 @@
 # most watches at a time; 0 means as many as connections
 #max-watchers: 0
 
-# largest request line and headers in bytes; every connection needs this much memory
+# largest request line and headers together, in bytes
 #max-head-bytes: 16384
 
 # close connections that are idle for this long

@@ -1,4 +1,4 @@
-# Alerts for members of copse. Each says what to look at; doc/troubleshooting.md has more, by symptom.
+# Alerts for members of copse. Each says what to look at; doc/repair.md has more, by symptom.
 groups:
   - name: copse
     rules:
@@ -32,6 +32,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes: there is no room for its log"
           description: "Make room on the disk of the data directory; writes go on by themselves."
+      - alert: CopseMemoryNearlyFull
+        expr: copse_data_bytes > 0.8 * copse_data_limit_bytes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The data of {{ $labels.instance }} takes more than 80 % of what fits into its memory"
+          description: "Delete keys, or raise --max-memory. At the limit, writes that add data get 507."
+      - alert: CopseMemoryFull
+        expr: increase(copse_memory_refused_writes_total[5m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes that add data: a member's memory is full"
+          description: "copse status names the member. Delete keys, or raise its --max-memory; writes go on by themselves."
       - alert: CopseSlowDisk
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.25
         for: 10m

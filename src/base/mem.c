@@ -4,8 +4,10 @@
 #include <malloc.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* 0: no failures asked for; 1: every try fails; n: the n-th try from now is the first to fail. */
 static atomic_uint fail_countdown;
@@ -26,11 +28,21 @@ void mem_fail_after(unsigned n)
     atomic_store(&fail_countdown, n);
 }
 
+CP_NORETURN static void out_of_memory(size_t n)
+{
+    fprintf(stderr,
+            "copse: out of memory: the system refused %zu more bytes. Raise the limit of the "
+            "container, unit or ulimit; for a server, keep --max-memory below it\n",
+            n);
+    _exit(EXIT_FAILURE);
+}
+
 void *mem_alloc(size_t n)
 {
     void *p = malloc(n > 0 ? n : 1);
 
-    CP_ASSERT(p != NULL);
+    if (p == NULL)
+        out_of_memory(n);
     return p;
 }
 
@@ -38,7 +50,8 @@ void *mem_zalloc(size_t n)
 {
     void *p = calloc(1, n > 0 ? n : 1);
 
-    CP_ASSERT(p != NULL);
+    if (p == NULL)
+        out_of_memory(n);
     return p;
 }
 
@@ -46,7 +59,8 @@ void *mem_realloc(void *p, size_t n)
 {
     void *q = realloc(p, n > 0 ? n : 1);
 
-    CP_ASSERT(q != NULL);
+    if (q == NULL)
+        out_of_memory(n);
     return q;
 }
 

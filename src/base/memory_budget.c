@@ -3,6 +3,8 @@
 
 #include "base/num.h"
 
+#include <inttypes.h>
+
 #define RESERVE_BYTES   (56 * MIB)
 #define CEILING_PERCENT 95
 
@@ -27,6 +29,15 @@ uint64_t memory_needed(uint64_t data_bytes)
 {
     uint64_t bytes = num_min(((data_bytes + RESERVE_BYTES) / 4 + 1) * 5, data_bytes * 4);
     return num_max((bytes / MIB + 1) * MIB, MEMORY_LIMIT_MIN);
+}
+
+int memory_too_small(const struct memory_budget *budget, uint64_t data_bytes, struct err *e)
+{
+    uint64_t needed_bytes = num_max(memory_needed(data_bytes), budget->limit_bytes / 4 * 5);
+    return err_set(e, ERR_FULL,
+                   "the data needs about %" PRIu64 "M of memory, and the limit is %" PRIu64
+                   "M: raise --max-memory, or the limit of the container, unit or ulimit",
+                   needed_bytes / MIB, budget->limit_bytes / MIB);
 }
 
 uint64_t memory_ceiling(const struct memory_budget *budget)

@@ -6,6 +6,8 @@
  * while there is little data, and shrink as it grows. Any thread; a NULL budget has no limit. */
 #pragma once
 
+#include "base/err.h"
+
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -42,6 +44,8 @@ uint64_t memory_spare(uint64_t limit_bytes, uint64_t data_bytes);
 uint64_t memory_data_limit(uint64_t limit_bytes);
 /* The reverse: a limit that accepts DATA_BYTES, in whole MiB. */
 uint64_t memory_needed(uint64_t data_bytes);
+/* Sets E to ERR_FULL, with a message that says which limit DATA_BYTES need. */
+int memory_too_small(const struct memory_budget *budget, uint64_t data_bytes, struct err *e);
 /* The resident size above which memory is exhausted. */
 uint64_t memory_ceiling(const struct memory_budget *budget);
 

@@ -91,6 +91,21 @@ static void disk(struct buf *b, const struct engine_figures *f)
                  f->now[FIGURE_SNAPSHOT_RUNNING]);
 }
 
+static void memory(struct buf *b, const struct engine_figures *f)
+{
+    metric_gauge(b, "copse_memory_limit_bytes",
+                 "The memory that this member stays within: --max-memory.", f->memory_limit_bytes);
+    metric_gauge(b, "copse_data_bytes", "The memory that the data takes.",
+                 f->now[FIGURE_DATA_BYTES]);
+    metric_gauge(b, "copse_data_limit_bytes", "Writes that grow the data beyond this are refused.",
+                 memory_data_limit(f->memory_limit_bytes));
+    metric_counter(b, "copse_memory_refused_writes_total",
+                   "Writes that this member, as leader, refused for lack of memory.",
+                   f->now[FIGURE_NO_MEMORY]);
+    metric_gauge(b, "copse_writes_slowed", "1 if writes wait for a snapshot or for slow readers.",
+                 f->now[FIGURE_SLOWED]);
+}
+
 static void writes(struct buf *b, struct engine *e, bool failed)
 {
     static const struct {
@@ -196,6 +211,7 @@ void metrics_handle(const struct api_call *call, struct api_result *out)
     server(b, e, &f);
     followers(b, e);
     disk(b, &f);
+    memory(b, &f);
     store(b, e, &f);
     leases(b, e, &f);
     if (call->api->guard != NULL)

@@ -395,6 +395,11 @@ uint64_t consensus_last_index(const struct consensus *c)
     return c->log.last;
 }
 
+uint64_t consensus_bytes_after(const struct consensus *c, uint64_t index)
+{
+    return log_cache_bytes_after(&c->log, index);
+}
+
 uint64_t consensus_commit_index(const struct consensus *c)
 {
     return c->commit;

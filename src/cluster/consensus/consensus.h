@@ -150,6 +150,8 @@ enum consensus_role consensus_role(const struct consensus *c);
 uint64_t consensus_term(const struct consensus *c);
 uint64_t consensus_leader(const struct consensus *c);
 uint64_t consensus_last_index(const struct consensus *c);
+/* The memory that the entries after INDEX take. */
+uint64_t consensus_bytes_after(const struct consensus *c, uint64_t index);
 uint64_t consensus_commit_index(const struct consensus *c);
 /* True once an entry of the own term is committed: changes and linearizable reads may go ahead. */
 bool consensus_settled(const struct consensus *c);

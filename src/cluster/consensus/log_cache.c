@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 
-#define PAGE_ENTRIES 512u /* 16 KiB */
+#define PAGE_ENTRIES 512u /* 20 KiB */
 #define ROOM_MIN     8u
 
 static struct cached_entry **page_of(const struct log_cache *l, uint64_t index)
@@ -63,7 +63,8 @@ void log_cache_push(struct log_cache *l, const struct log_entry *e, uint64_t lsn
     if (*page_of(l, index) == NULL)
         *page_of(l, index) = mem_alloc(PAGE_ENTRIES * sizeof(struct cached_entry));
     l->last = index;
-    *slot_of(l, index) = (struct cached_entry){.entry = *e, .lsn = lsn};
+    *slot_of(l, index) = (struct cached_entry){.entry = *e, .lsn = lsn, .bytes_before = l->bytes};
+    l->bytes += log_entry_bytes(e->payload);
     blob_ref(e->payload);
 }
 
@@ -71,6 +72,7 @@ void log_cache_truncate(struct log_cache *l, uint64_t index)
 {
     CP_ASSERT(index > l->base);
     for (; l->last >= index; l->last--) {
+        l->bytes = slot_of(l, l->last)->bytes_before;
         blob_unref(slot_of(l, l->last)->entry.payload);
         if (l->last % PAGE_ENTRIES == 0 || l->last == l->kept + 1)
             drop_page(l, l->last);
@@ -100,6 +102,12 @@ bool log_cache_reclaim(struct log_cache *l, unsigned n)
 const struct cached_entry *log_cache_get(const struct log_cache *l, uint64_t index)
 {
     return index > l->base && index <= l->last ? slot_of(l, index) : NULL;
+}
+
+uint64_t log_cache_bytes_after(const struct log_cache *l, uint64_t index)
+{
+    const struct cached_entry *next = log_cache_get(l, (index > l->base ? index : l->base) + 1);
+    return next != NULL ? l->bytes - next->bytes_before : 0;
 }
 
 uint64_t log_cache_term(const struct log_cache *l, uint64_t index)

@@ -18,6 +18,7 @@
 struct cached_entry {
     struct log_entry entry;
     uint64_t lsn; /* 0: was durable at start */
+    uint64_t bytes_before; /* `bytes` of the cache when it was pushed */
 };
 
 struct log_cache {
@@ -26,6 +27,7 @@ struct log_cache {
     uint64_t kept;               /* up to base they wait for log_cache_reclaim */
     uint64_t base, base_term;
     uint64_t last;
+    uint64_t bytes; /* log_entry_bytes of all up to last, trimmed ones too */
 };
 
 /* Empty, the next entry is BASE + 1. */
@@ -44,5 +46,7 @@ void log_cache_trim(struct log_cache *l, uint64_t first);
 bool log_cache_reclaim(struct log_cache *l, unsigned n);
 /* NULL when INDEX is not held. Valid until the next change. */
 const struct cached_entry *log_cache_get(const struct log_cache *l, uint64_t index);
+/* The memory of the entries after INDEX that are held. */
+uint64_t log_cache_bytes_after(const struct log_cache *l, uint64_t index);
 /* Term of INDEX, base included; 0 when unknown. */
 uint64_t log_cache_term(const struct log_cache *l, uint64_t index);

@@ -16,3 +16,11 @@ struct log_entry {
     enum entry_type type;
     struct blob *payload; /* counted */
 };
+
+#define ENTRY_OVERHEAD_BYTES 128 /* in memory, beside the payload */
+
+/* The memory that an entry with this payload takes. */
+static inline uint64_t log_entry_bytes(const struct blob *payload)
+{
+    return payload->len + ENTRY_OVERHEAD_BYTES;
+}

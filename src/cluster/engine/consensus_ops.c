@@ -4,6 +4,7 @@
 #include "cluster/engine/parts_priv.h"
 
 #include "base/log.h"
+#include "base/memory.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -21,6 +22,23 @@ CP_NORETURN static void stop_at_unknown(const struct engine *e, uint64_t index,
     log_error("engine.unknown_entry", LOG_U("index", index), LOG_S("error", err->text),
               LOG_S("do", "start a version of copse that knows this entry"),
               LOG_S("dir", e->conf.dir->path));
+    _exit(EXIT_FAILURE);
+}
+
+/* A start or a member that catches up applies many entries in one go. */
+static void keep_within_memory(struct engine *e)
+{
+    struct err err;
+    e->applied_bytes = 0;
+    memory_use_divide(&e->memory_use);
+    if (e->log.replay_bytes == 0 || e->env.memory == NULL)
+        return;
+    while (store_reclaim(e->state.store, UINT32_MAX))
+        continue;
+    if (memory_resident() <= memory_ceiling(e->env.memory))
+        return;
+    (void)memory_too_small(e->env.memory, e->log.replay_bytes, &err);
+    log_error("memory.too_small", LOG_S("dir", e->conf.dir->path), LOG_S("do", err.text));
     _exit(EXIT_FAILURE);
 }
 
@@ -42,6 +60,9 @@ static void apply(void *ctx, uint64_t index, const struct log_entry *entry)
     state_machine_apply(&e->state, index, entry, &c, p);
     if (p != NULL)
         writes_queue_answer(&e->writes, p);
+    e->applied_bytes += log_entry_bytes(entry->payload);
+    if (e->applied_bytes >= MIB)
+        keep_within_memory(e);
 }
 
 static void role(void *ctx, enum consensus_role role, uint64_t term, uint64_t leader)
@@ -52,6 +73,7 @@ static void role(void *ctx, enum consensus_role role, uint64_t term, uint64_t le
     atomic_store_explicit(&e->published.has_leader, leader != 0, memory_order_relaxed);
     leadership_follow(&e->leadership, leader);
     cluster_time_lead(&e->time, leads);
+    e->admission.credit_bytes = 0;
     membership_sync_want(&e->membership_sync);
     writes_look_again(&e->writes);
     if (leads)

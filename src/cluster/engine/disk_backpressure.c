@@ -14,8 +14,10 @@ unsigned disk_backpressure_fits(const struct engine_env *env, const struct log_e
                                 unsigned n)
 {
     size_t bytes = wal_pending(env->wal);
+    size_t share = memory_share(env->memory, SHARE_PEER);
     unsigned i = 0;
-    while (i < n && bytes + entries[i].payload->len + WAL_RECORD_BYTES <= ENTRIES_BYTES)
+    while (i < n && bytes < share &&
+           bytes + entries[i].payload->len + WAL_RECORD_BYTES <= ENTRIES_BYTES)
         bytes += entries[i++].payload->len + WAL_RECORD_BYTES;
     if (i < n)
         log_seldom(LOG_WARN, "wal.behind", LOG_U("bytes", bytes),
@@ -24,14 +26,15 @@ unsigned disk_backpressure_fits(const struct engine_env *env, const struct log_e
     return i;
 }
 
-void disk_backpressure_cut(const struct engine_env *env, struct peer_message *m)
+void disk_backpressure_cut(const struct engine_env *env, struct peer_message *m, bool paused)
 {
     uint64_t last = consensus_last_index(env->consensus), prev = m->append.prev_index;
     unsigned known = 0;
     if (prev < last)
         known = last - prev < m->append.n ? (unsigned)(last - prev) : m->append.n;
-    unsigned keep =
-        known + disk_backpressure_fits(env, m->append.entries + known, m->append.n - known);
+    unsigned keep = known;
+    if (!paused)
+        keep += disk_backpressure_fits(env, m->append.entries + known, m->append.n - known);
     if (keep == m->append.n)
         return;
     while (m->append.n > keep)

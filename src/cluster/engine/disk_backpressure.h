@@ -13,5 +13,5 @@ struct peer_message;
 unsigned disk_backpressure_fits(const struct engine_env *env, const struct log_entry *entries,
                                 unsigned n);
 /* Takes from an append what has no room: never what is in our log, so that what is left is a
- * message the leader might have sent. */
-void disk_backpressure_cut(const struct engine_env *env, struct peer_message *m);
+ * message the leader might have sent. PAUSED: no new entry has room. */
+void disk_backpressure_cut(const struct engine_env *env, struct peer_message *m, bool paused);

@@ -1,5 +1,7 @@
 #include "cluster/engine/disk_log.h"
 
+#include "base/memory.h"
+#include "base/num.h"
 #include "cluster/engine/engine.h"
 #include "cluster/recovery/log_entries.h"
 #include "cluster/recovery/read_progress.h"
@@ -14,6 +16,7 @@ struct log_reading {
     struct log_entries *entries;
     struct progress progress;
     uint64_t records, bytes; /* payloads */
+    uint64_t room_bytes, needed_bytes; /* memory for the entries after the snapshot */
 };
 
 /* Log thread. */
@@ -39,13 +42,19 @@ static int on_record(void *ctx, const struct wal_record *rec, struct err *err)
         r->bytes += rec->entry.payload.len;
     if (++r->records % RECORDS_A_LOOK == 0)
         (void)progress_note(&r->progress, r->bytes, 0);
+    if (rec->type == WAL_ENTRY && rec->entry.index > r->entries->end.base_index)
+        r->needed_bytes += rec->entry.payload.len + ENTRY_OVERHEAD_BYTES;
+    if (r->needed_bytes > r->room_bytes)
+        return 0; /* only count on, to say how much is needed */
     return log_entries_add(r->entries, rec, err);
 }
 
 int disk_log_open(struct disk_log *log, const struct engine_conf *conf, struct log_entries *r,
                   struct wal_info *info, struct err *err)
 {
-    struct log_reading reading = {.entries = r};
+    uint64_t used_bytes = conf->memory != NULL ? memory_resident() : 0;
+    struct log_reading reading = {
+        .entries = r, .room_bytes = num_excess(memory_ceiling(conf->memory), used_bytes)};
     struct wal_conf wal = {.dir = log->dir,
                            .io = conf->io,
                            .segment_bytes = conf->segment_bytes,
@@ -60,6 +69,10 @@ int disk_log_open(struct disk_log *log, const struct engine_conf *conf, struct l
     log->reading = &reading;
     int rv = wal_open(&log->env->wal, &wal, info, err);
     log->reading = NULL;
+    /* Each entry may add as much data as it takes itself. */
+    log->replay_bytes = used_bytes + 2 * reading.needed_bytes;
+    if (rv == 0 && reading.needed_bytes > reading.room_bytes)
+        rv = memory_too_small(conf->memory, log->replay_bytes, err);
     return rv;
 }
 

@@ -13,6 +13,7 @@ struct disk_log {
     const char *dir;
     uint64_t last_lsn;           /* log sequence number of the newest record */
     uint64_t payload_bytes;      /* of all entries that were written, or read at the start */
+    uint64_t replay_bytes;       /* memory that the start may need; 0 once it is over */
     bool may_lack_room;          /* the only member: it starts on a full disk, too */
     struct log_reading *reading; /* disk_log_open; afterwards NULL */
     /* Log thread: more of it is durable. */

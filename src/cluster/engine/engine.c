@@ -42,10 +42,12 @@ static void take_frame(struct engine *e, struct frame *f)
         member_reports_heard(&e->reports, f);
         switch (f->type) {
         case FRAME_REPORT:
+            break;
         case FRAME_NO_MEMORY:
+            writes_no_memory(&e->writes, f);
             break;
         case FRAME_MESSAGE:
-            peer_messages_receive(&e->peer_messages, f);
+            peer_messages_receive(&e->peer_messages, f, e->memory_use.pauses_log);
             break;
         case FRAME_FORWARD:
             writes_receive(&e->writes, f);
@@ -103,6 +105,7 @@ static void take_mail(struct engine *e)
             break;
         case MAIL_SNAPSHOT:
             snapshot_ended(&e->snapshots, mail);
+            e->memory_use.look_ms = 0;
             break;
         case MAIL_INSTALL:
             install_ended(&e->install);
@@ -166,7 +169,7 @@ static struct watch_begin begin_of_watches(struct engine *e)
     return (struct watch_begin){.etcd_index = store_index(e->state.store),
                                 .raft_index = metric_get(&e->published.raft_index),
                                 .raft_term = metric_get(&e->published.raft_term),
-                                .leaderless = e->leadership.leaderless,
+                                .leaderless = e->leadership.leaderless || engine_is_loading(e),
                                 .last_turn = atomic_load(&e->env.stopping)};
 }
 
@@ -218,6 +221,10 @@ static void turn(struct engine *e, bool follows_log)
         e->conf.turn_end(e->conf.ctx, store_index(e->state.store));
 
     leave_if_removed(e);
+    if ((env->now_ms >= e->memory_use.look_ms ||
+         e->log.payload_bytes >= e->memory_use.look_log_bytes) &&
+        e->install.job == NULL)
+        memory_use_look(&e->memory_use);
     snapshot_turn(&e->snapshots);
     uint64_t writes = num_max(e->writes.waiting.waits, e->writes.answered);
     turns_note_load(&e->turns, num_max(writes, num_excess(e->log.last_lsn, wal_durable(env->wal))),
@@ -229,10 +236,14 @@ static void install_snapshot(struct engine *e)
 {
     env_begin_turn(&e->env);
     struct install_job *j = install_step(&e->install);
+    if (engine_is_loading(e))
+        watches_end(e->state.hub);
     if (j == NULL)
         return;
     writes_unsure(&e->writes);
     state_machine_replace(&e->state, &j->loaded, watches_lose);
+    atomic_store(&e->install.unloaded, false);
+    e->memory_use.look_ms = 0;
     snapshot_installed(&e->snapshots, &j->mark, j->bytes);
     log_info("install.done", LOG_U("index", j->mark.index), LOG_U("bytes", j->bytes));
     install_finish(&e->install);
@@ -289,7 +300,8 @@ uint64_t engine_deadline_ns(struct engine *e)
     ms = num_min(ms, clock_steps_deadline_ms(&e->clock_steps));
     ms = num_min(ms, quorum_reads_deadline_ms(&e->quorum_reads));
     ms = num_min(ms, announcement_deadline_ms(&e->announcement));
-    ms = num_min(ms, install_deadline_ms(&e->install));
+    ms = num_min(ms, e->install.job != NULL ? install_deadline_ms(&e->install)
+                                            : memory_use_deadline_ms(&e->memory_use));
     ms = num_min(ms, membership_sync_deadline_ms(&e->membership_sync));
     ms = num_min(ms, leadership_deadline_ms(&e->leadership));
     ms = num_min(ms, e->reports.due_ms);
@@ -416,9 +428,16 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
                        conf->history_bytes);
     e->snapshots = (struct snapshotter){
         .env = env, .conf = &e->conf, .log = &e->log, .state = &e->state, .jobs = &e->jobs};
-    e->install = (struct install){.env = env, .conf = &e->conf, .jobs = &e->jobs};
+    e->install = (struct install){
+        .env = env, .conf = &e->conf, .jobs = &e->jobs, .snapshots = &e->snapshots};
     e->time_notes = (struct time_notes){.env = env, .conf = &e->conf, .state = &e->state};
-    writes_init(&e->writes, env);
+    e->memory_use = (struct memory_use){.env = env,
+                                        .conf = &e->conf,
+                                        .state = &e->state,
+                                        .reports = &e->reports,
+                                        .snapshots = &e->snapshots};
+    e->admission = (struct admission){.use = &e->memory_use};
+    writes_init(&e->writes, env, &e->admission);
     feature_level_init(&e->feature_level, env, &e->state, &e->writes);
     renewals_init(&e->renewals, env, &e->state, &e->writes);
     e->clock_steps = (struct clock_steps){

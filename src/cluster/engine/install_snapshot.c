@@ -2,16 +2,19 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/engine/disk_log.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
 #include "cluster/engine/snapshot.h"
 #include "cluster/recovery/read_snapshot_file.h"
+#include "cluster/state/state_machine.h"
 #include "storage/disk/advice.h"
 
 #include <stdlib.h>
 #include <unistd.h>
 
 #define RETRY_MS 1000
+#define LOOK_MS  20 /* while it waits for readers or for the log */
 
 static struct snapfile_id id_of(const struct install_job *j)
 {
@@ -25,8 +28,13 @@ static void run(struct job *job)
     const struct engine_conf *conf = j->install->conf;
     struct snapfile_id id = id_of(j);
     char *path = snapfile_path(conf->dir->snap, id);
-    struct snapload what = {
-        .io = conf->io, .path = path, .id = &id, .stop = &j->install->env->stopping};
+    struct snapload what = {.io = conf->io,
+                            .path = path,
+                            .id = &id,
+                            .stop = &j->install->env->stopping,
+                            .memory = conf->memory};
+    if (conf->memory != NULL)
+        mem_trim(); /* this thread cannot reuse what other threads have freed */
     j->rv = snapshot_file_load(&what, &j->loaded, &j->bytes, &j->err);
     if (j->rv == 0 && j->loaded.head.cluster_id != conf->cluster_id)
         j->rv = err_set(&j->err, ERR_FOREIGN, "%s: of another cluster", path);
@@ -68,6 +76,37 @@ static void start(struct install *i)
     }
 }
 
+static bool both_trees_fit(const struct install *i)
+{
+    const struct engine_conf *conf = i->conf;
+    struct snapfile_reader *file;
+    struct store_stats store;
+    struct err err;
+    if (conf->memory == NULL ||
+        snapfile_open(&file, conf->io, conf->dir->snap, id_of(i->job), &err) != 0)
+        return true; /* the job reports that error */
+    store_stats(i->snapshots->state->store, &store);
+    uint64_t bytes = store.memory_bytes + snapfile_bytes(file) / 2 * 3;
+    snapfile_close(file);
+    return bytes <= memory_data_limit(conf->memory->limit_bytes);
+}
+
+/* Returns false while the old tree has to go and is still pinned. */
+static bool make_room(struct install *i)
+{
+    if (!atomic_load(&i->unloaded)) {
+        if (i->job->rv != ERR_FULL && both_trees_fit(i))
+            return true;
+        log_info("install.unloading", LOG_S("reason", "two copies of the data do not fit into memory"),
+                 LOG_S("effect", "watches end, and reads fail until the snapshot is loaded"));
+        atomic_store(&i->unloaded, true);
+        snapshot_cancel(i->snapshots);
+    }
+    bool done = state_machine_unload(i->snapshots->state);
+    atomic_store(&i->conf->memory->wants_pins_back, !done);
+    return done;
+}
+
 void install_begin(struct install *i, const struct snapshot_mark *mark)
 {
     struct install_job *j = mem_zalloc(sizeof(*j));
@@ -81,10 +120,15 @@ void install_begin(struct install *i, const struct snapshot_mark *mark)
 
 struct install_job *install_step(struct install *i)
 {
-    if (i->job->is_loaded)
+    /* The exchange syncs the log. A disk that stands still must not stop the engine. */
+    if (i->job->is_loaded && wal_durable(i->env->wal) >= i->snapshots->log->last_lsn)
         return i->job;
-    if (i->env->now_ms >= i->retry_ms)
+    if (i->env->now_ms < i->retry_ms)
+        return NULL;
+    if (!i->job->is_loaded && make_room(i))
         start(i);
+    else
+        i->retry_ms = i->env->now_ms + LOOK_MS;
     return NULL;
 }
 
@@ -101,6 +145,8 @@ void install_ended(struct install *i)
     j->is_loaded = j->rv == 0;
     if (j->rv == 0 || j->rv == ERR_STOPPED)
         return;
+    if (j->rv == ERR_FULL && !atomic_load(&i->unloaded))
+        return; /* again, without the old tree */
     if (!err_is_system(j->rv))
         give_up(j);
     try_later(i);

@@ -1,7 +1,7 @@
 /* install_snapshot: a snapshot of the leader replaces the state of a member that has fallen too far
  * behind. The file is durable among our own when consensus hears of it; it is loaded beside the
- * engine, and in one turn the state is exchanged. Readers keep what they have pinned. Engine thread
- * only. */
+ * engine, and in one turn the state is exchanged. Readers keep what they have pinned. If two trees
+ * do not fit into memory, the old one is freed first, and reads fail meanwhile. Engine thread only. */
 #pragma once
 
 #include "cluster/consensus/consensus.h"
@@ -10,11 +10,13 @@
 
 struct engine_conf;
 struct engine_env;
+struct snapshotter;
 
 struct install {
     const struct engine_env *env;
     const struct engine_conf *conf;
     struct job_runner *jobs;
+    struct snapshotter *snapshots;
     struct install_job *job; /* under way, or NULL */
     uint64_t retry_ms;       /* of the job: when its next step is due; UINT64_MAX: it runs */
     atomic_bool unloaded;    /* any thread reads: the tree is gone, or about to go */

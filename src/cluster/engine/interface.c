@@ -102,7 +102,7 @@ bool engine_dump(struct engine *e, struct engine_dump *out)
 {
     struct snapshot_mark mark;
     if (!consensus_applied_mark(e->env.consensus, &mark) || mark.index != e->state.index ||
-        e->state.changed)
+        e->state.changed || engine_is_loading(e))
         return false;
     out->dump = state_machine_dump(&e->state, &mark, &out->version, &out->pin);
     return out->dump != NULL;
@@ -306,7 +306,7 @@ void engine_publish_store(struct engine *e)
     set(e, FIGURE_DIRS, s.dirs);
     set(e, FIGURE_VALUE_BYTES, s.value_bytes);
     set(e, FIGURE_MEMORY_BYTES, s.memory_bytes);
-    set(e, FIGURE_DATA_BYTES, s.memory_bytes);
+    set(e, FIGURE_DATA_BYTES, s.data_bytes);
     set(e, FIGURE_DEAD_ITEMS, s.dead_items);
     set(e, FIGURE_LEASES, s.leases);
 }
@@ -337,6 +337,8 @@ void engine_publish(struct engine *e)
     set(e, FIGURE_COMMITTED, consensus_commit_index(e->env.consensus));
     set(e, FIGURE_APPLIED, e->state.index);
     set(e, FIGURE_FAILED, e->writes.failed);
+    set(e, FIGURE_NO_MEMORY, e->admission.refused);
+    set(e, FIGURE_SLOWED, e->memory_use.slows_writes);
     set(e, FIGURE_PENDING, e->writes.waiting.waits);
     set(e, FIGURE_LEADER_CHANGES, e->leadership.elections);
     set(e, FIGURE_IS_LEADER, consensus_role(e->env.consensus) == CONSENSUS_LEADER);
@@ -360,6 +362,7 @@ void engine_figures(struct engine *e, struct engine_figures *out)
 {
     for (unsigned i = 0; i < ENGINE_FIGURES; i++)
         out->now[i] = metric_get(&e->published.figures[i]);
+    out->memory_limit_bytes = e->env.memory != NULL ? e->env.memory->limit_bytes : 0;
     out->queue = atomic_load_explicit(&e->box.count, memory_order_relaxed);
     out->oldest_pin_ms = look_at_pins(e, clock_mono_ns(e->conf.clock) / NS_PER_MS);
     out->log_full = atomic_load_explicit(&e->env.log_trouble, memory_order_relaxed) != 0;

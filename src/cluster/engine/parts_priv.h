@@ -4,6 +4,7 @@
  * in, too. */
 #pragma once
 
+#include "cluster/engine/admission.h"
 #include "cluster/engine/announce_member.h"
 #include "cluster/engine/background_job.h"
 #include "cluster/engine/clock_steps.h"
@@ -83,9 +84,12 @@ struct engine {
     struct peer_addresses peer_addresses;
     struct peer_messages peer_messages;
     struct member_reports reports;
+    struct memory_use memory_use;
+    struct admission admission;
     struct watches watches;
     struct published published; /* for other threads: interface.c */
     bool reclaiming;            /* there is more memory to free */
+    uint64_t applied_bytes;     /* since the memory was last divided: consensus_ops.c */
     pthread_t thread;
 };
 

@@ -88,8 +88,9 @@ void peer_messages_send(struct peer_messages *p, struct peer_message *m)
 static bool take_room(struct peer_messages *p, size_t n)
 {
     size_t waiting = atomic_load_explicit(&p->waiting_bytes, memory_order_relaxed);
+    size_t share = memory_share(p->env->memory, SHARE_PEER);
     do {
-        if (n > LIMIT_SMALL_FRAME && waiting + n > LIMIT_ENGINE_FRAME_BYTES)
+        if (n > LIMIT_SMALL_FRAME && (waiting >= share || waiting + n > LIMIT_ENGINE_FRAME_BYTES))
             return false;
     } while (!atomic_compare_exchange_weak_explicit(&p->waiting_bytes, &waiting, waiting + n,
                                                     memory_order_relaxed, memory_order_relaxed));
@@ -135,7 +136,7 @@ static bool is_early_vote(const struct peer_messages *p, const struct peer_messa
     return m->type == PEER_VOTE && !m->vote.disrupt && p->env->now_ms < p->votes_ms;
 }
 
-void peer_messages_receive(struct peer_messages *p, struct frame *f)
+void peer_messages_receive(struct peer_messages *p, struct frame *f, bool paused)
 {
     struct peer_message *m = f->message;
     f->message = NULL;
@@ -148,6 +149,6 @@ void peer_messages_receive(struct peer_messages *p, struct frame *f)
     cluster_time_hear(p->env->time, m->time_ns, of_leader);
     peer_stats_received(&p->stats, m, consensus_role(p->env->consensus) == CONSENSUS_LEADER);
     if (m->type == PEER_APPEND && m->append.n > 0)
-        disk_backpressure_cut(p->env, m);
+        disk_backpressure_cut(p->env, m, paused);
     consensus_receive(p->env->consensus, m, p->env->now_ms);
 }

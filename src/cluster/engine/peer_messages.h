@@ -18,8 +18,8 @@ void peer_messages_init(struct peer_messages *p, const struct engine_env *env);
 void peer_messages_fini(struct peer_messages *p);
 /* Consensus has a message for a member; takes it. */
 void peer_messages_send(struct peer_messages *p, struct peer_message *m);
-/* A FRAME_MESSAGE has come. */
-void peer_messages_receive(struct peer_messages *p, struct frame *f);
+/* A FRAME_MESSAGE has come. PAUSED: its new entries are left for the leader to send again. */
+void peer_messages_receive(struct peer_messages *p, struct frame *f, bool paused);
 
 /* Any thread: leaves F to the engine, which has to be rung for; takes it. When too much waits,
  * writes that it forwards are refused, and all else is dropped. */

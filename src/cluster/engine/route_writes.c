@@ -7,17 +7,19 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/engine/admission.h"
 #include "cluster/engine/disk_backpressure.h"
 #include "cluster/engine/env.h"
 
 #define SUBMIT_MAX 8192 /* entries in one submit */
 #define RETRY_MS   20
+#define FOREIGN_MS 1000 /* a forwarded write waits for admission; then it goes back */
 
 #define CAUSE_BUSY "etcdserver: too many requests"
 
-void writes_init(struct writes *w, const struct engine_env *env)
+void writes_init(struct writes *w, const struct engine_env *env, struct admission *admission)
 {
-    *w = (struct writes){.env = env, .forwarding.session = rand_u64()};
+    *w = (struct writes){.env = env, .admission = admission, .forwarding.session = rand_u64()};
     w->answers_end = &w->answers;
     pending_writes_init(&w->waiting, rand_u64() >> 1);
 }
@@ -183,17 +185,94 @@ static void drop_other_terms(struct writes *w)
     b->n = n;
 }
 
-/* True when all of it is settled. */
+static void fail_no_memory(struct writes *w, uint64_t request, const struct memory_shortage *why)
+{
+    struct proposal *p = pending_writes_take(&w->waiting, request);
+    if (p == NULL)
+        return;
+    p->code = V2_NO_MEMORY;
+    p->etcd_index = store_index(w->admission->use->state->store);
+    admission_explain(w->admission, why, &p->cause);
+    writes_queue_answer(w, p);
+}
+
+/* An older member cannot be told: it tries again until its client's time is up. */
+static void refuse_no_memory(struct writes *w, const struct ticket *t,
+                             const struct memory_shortage *why)
+{
+    if (t->origin == w->env->self) {
+        fail_no_memory(w, t->request, why);
+    } else if (member_reports_understood(w->admission->use->reports, t->origin)) {
+        struct frame *f = frame_new(FRAME_NO_MEMORY, w->env->self, t->origin);
+        f->no_memory = (struct frame_no_memory){t->session, t->request, *why};
+        (void)env_send(w->env, f); /* or its client times out */
+    } else {
+        refuse(w, t, mem_dup(&t->request, sizeof(t->request)), 1);
+    }
+}
+
+/* A write of another member waits here for a while, so that it keeps its place. *FOREIGN_BYTES
+ * counts those. */
+static bool may_wait(struct writes *w, const struct ticket *t, size_t bytes, size_t *foreign_bytes)
+{
+    if (t->origin == w->env->self)
+        return pending_writes_get(&w->waiting, t->request) != NULL;
+    if (w->env->now_ms < t->until_ms && *foreign_bytes < memory_share(w->env->memory, SHARE_PEER)) {
+        *foreign_bytes += bytes;
+        return true;
+    }
+    refuse(w, t, mem_dup(&t->request, sizeof(t->request)), 1);
+    return false;
+}
+
+/* Moves the writes that admission accepts to the front of the batch, and returns their number.
+ * Those that wait follow, in their order. */
+static size_t admit(struct writes *w)
+{
+    struct batch *b = &w->batch;
+    size_t all = b->n, n = 0, ahead_bytes = 0, foreign_bytes = 0;
+    for (size_t i = 0; i < all; i++) {
+        struct blob *command = b->entries[i].payload;
+        struct ticket t = b->tickets[i];
+        struct memory_shortage why;
+        enum admission_verdict verdict = ADMISSION_ACCEPT;
+        if (t.origin != 0 && !t.admitted)
+            verdict = admission_judge(w->admission, command, ahead_bytes, &why);
+        if (verdict == ADMISSION_ACCEPT) {
+            ahead_bytes += log_entry_bytes(command);
+            t.admitted = true;
+            b->entries[n].payload = command;
+            b->tickets[n++] = t;
+        } else if (verdict == ADMISSION_WAIT && may_wait(w, &t, command->len, &foreign_bytes)) {
+            push(w, command, &t);
+        } else {
+            if (verdict == ADMISSION_REFUSE)
+                refuse_no_memory(w, &t, &why);
+            blob_unref(command);
+        }
+    }
+    size_t waiting = b->n - all;
+    b->n = n + waiting;
+    if (waiting > 0) {
+        memmove(b->entries + n, b->entries + all, waiting * sizeof(*b->entries));
+        memmove(b->tickets + n, b->tickets + all, waiting * sizeof(*b->tickets));
+        b->judged_index = w->admission->use->state->index;
+        w->forwarding.retry_ms = w->env->now_ms + RETRY_MS;
+    }
+    return n;
+}
+
+/* True when all of it is settled, or waits for admission. */
 static bool submit(struct writes *w)
 {
     struct batch *b = &w->batch;
     bool alone = is_alone(w);
     if (!alone)
         drop_other_terms(w);
-    while (b->n > 0) {
+    for (size_t ready = admit(w); ready > 0;) {
         int64_t stamp_ns = cluster_time_now(w->env->time);
         size_t n = disk_backpressure_fits(w->env, b->entries,
-                                          b->n < SUBMIT_MAX ? (unsigned)b->n : SUBMIT_MAX);
+                                          ready < SUBMIT_MAX ? (unsigned)ready : SUBMIT_MAX);
         if (n == 0)
             return false;
         for (size_t i = 0; i < n; i++)
@@ -212,6 +291,7 @@ static bool submit(struct writes *w)
         }
         for (size_t i = 0; i < n; i++)
             blob_unref(b->entries[i].payload);
+        ready -= n;
         b->n -= n;
         memmove(b->entries, b->entries + n, b->n * sizeof(*b->entries));
         memmove(b->tickets, b->tickets + n, b->n * sizeof(*b->tickets));
@@ -297,7 +377,8 @@ void writes_receive(struct writes *w, struct frame *f)
     struct ticket t = {.origin = f->from,
                        .session = f->forward.session,
                        .number = f->forward.number,
-                       .term = f->forward.term};
+                       .term = f->forward.term,
+                       .until_ms = w->env->now_ms + FOREIGN_MS};
     if (!is_new(&w->forwarding, f))
         return;
     size_t before = w->batch.n;
@@ -358,6 +439,12 @@ void writes_refused(struct writes *w, const struct frame *f)
     w->forwarding.retry_ms = w->env->now_ms + RETRY_MS;
 }
 
+void writes_no_memory(struct writes *w, const struct frame *f)
+{
+    if (f->no_memory.session == w->forwarding.session)
+        fail_no_memory(w, f->no_memory.request, &f->no_memory.shortage);
+}
+
 /* ---- the turn ---- */
 
 static void send_lost_again(struct writes *w, uint64_t applied_term)
@@ -377,6 +464,7 @@ void writes_submit(struct writes *w, uint64_t applied_term)
         send_lost_again(w, applied_term);
     if (w->batch.n == 0)
         return;
+    w->batch.judged_index = UINT64_MAX;
     if (leader == w->env->self && submit(w))
         return;
     refuse_foreign(w, w->batch.n);
@@ -407,5 +495,5 @@ uint64_t writes_deadline_ms(const struct writes *w)
 {
     if (w->batch.n == 0 || consensus_leader(w->env->consensus) == 0)
         return UINT64_MAX;
-    return w->forwarding.retry_ms;
+    return w->admission->use->state->index > w->batch.judged_index ? 0 : w->forwarding.retry_ms;
 }

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "cluster/engine/disk_log.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
@@ -9,27 +10,39 @@
 #include "cluster/state/state_machine.h"
 #include "data/codec/dump.h"
 #include "data/codec/load.h"
+#include "storage/disk/advice.h"
 #include "storage/disk/snapfile.h"
 
 #define PIECE_BYTES   ((size_t)128 << 10) /* rendered before it is written */
 #define RETRY_MS      10000
 #define SNAPSHOT_NICE 10 /* requests come first */
+/* Of log between two snapshots, unless the data is large or memory is short. */
+#define INTERVAL_BYTES (64 * MIB)
 
 struct snapshot_job {
     struct job job;
     const struct engine_conf *conf;
     uint64_t begun_ns;  /* monotonic */
     uint64_t log_bytes; /* payload_bytes of the log then */
+    uint64_t data_bytes;
     struct snapshot_mark mark;
     struct dump *dump; /* run(), until it ends */
     int pin;
     bool owed;        /* somebody waits for it */
     atomic_bool stop; /* engine sets: break off; the writer of the file looks at it */
+    atomic_bool hurry; /* engine sets: stop being gentle */
     /* written by run(), read after it ended */
     int rv;
     struct err err;
     uint64_t bytes;
 };
+
+static uint64_t data_bytes_now(const struct snapshotter *s)
+{
+    struct store_stats store;
+    store_stats(s->state->store, &store);
+    return store.data_bytes;
+}
 
 /* ---- at start ---- */
 
@@ -40,7 +53,7 @@ static int restore_one(struct snapshotter *s, struct snapfile_id id, int64_t *ti
     struct load_result r;
     uint64_t bytes;
     char *path = snapfile_path(conf->dir->snap, id);
-    struct snapload what = {.io = conf->io, .path = path, .id = &id};
+    struct snapload what = {.io = conf->io, .path = path, .id = &id, .memory = conf->memory};
     int rv = snapshot_file_load(&what, &r, &bytes, err);
     mem_free(path);
     if (rv != 0)
@@ -55,6 +68,7 @@ static int restore_one(struct snapshotter *s, struct snapfile_id id, int64_t *ti
     } else {
         state_machine_restore(s->state, &r, &s->newest);
         s->bytes = bytes;
+        s->data_bytes = data_bytes_now(s);
         *time_ns = r.head.time_ns;
     }
     load_result_fini(&r);
@@ -78,7 +92,8 @@ int snapshot_restore(struct snapshotter *s, int64_t *time_ns, struct err *err)
         if (rv != ERR_CORRUPT)
             continue;
         log_warn("snapshot.damaged", LOG_S("error", err->text),
-                 LOG_S("effect", "set aside; the one before it and the log are tried"));
+                 LOG_S("effect", "set aside; the one before it and the log are tried"),
+                 LOG_S("do", "check the disk with dmesg"));
         rv = snapfile_set_aside(io, dir, list.v[i], err);
     }
     snapfile_list_fini(&list);
@@ -93,6 +108,8 @@ static int write_pieces(struct snapshot_job *j, struct snapfile_writer *w)
     int rv = 0;
     bool more = true;
     while (rv == 0 && more) {
+        if (atomic_load(&j->hurry))
+            snapfile_hurry(w);
         buf_clear(&piece);
         more = dump_more(j->dump, &piece, PIECE_BYTES);
         rv = snapfile_write(w, piece.ptr, piece.len, &j->err);
@@ -106,7 +123,8 @@ void snapshot_purge(const struct engine_conf *conf)
 {
     struct err err;
     if (snapfile_purge(conf->io, conf->dir->snap, SNAPFILE_KEPT, &err) != 0)
-        log_warn("snapshot.not_purged", LOG_S("error", err.text));
+        log_warn("snapshot.not_purged", LOG_S("error", err.text),
+                 LOG_S("do", disk_advice_for_log(err.code)));
 }
 
 static int write_snapshot(struct snapshot_job *j)
@@ -139,10 +157,39 @@ static void run(struct job *job)
 
 /* ---- the engine ---- */
 
+/* On disk are three snapshots while one is written, and up to three intervals of log: four times
+ * the data. In memory is the log since the newest one, in a cluster and at every start. */
+uint64_t snapshot_look(struct snapshotter *s, bool hurry)
+{
+    uint64_t entries = num_excess(consensus_last_index(s->env->consensus), s->newest.index);
+    uint64_t bytes = s->log->payload_bytes - s->log_bytes;
+    uint64_t of_disk =
+        (bytes + entries * WAL_RECORD_BYTES) * 100 / num_max(s->bytes / 3, INTERVAL_BYTES);
+    uint64_t of_memory =
+        (bytes + entries * ENTRY_OVERHEAD_BYTES) * 100 / memory_share(s->env->memory, SHARE_LOG);
+    uint64_t percent = num_max(of_disk, of_memory);
+    bool has_shrunk =
+        num_max(s->data_bytes, s->data_bytes_before) > 2 * data_bytes_now(s) + INTERVAL_BYTES / 2;
+    s->wanted = percent >= SNAPSHOT_DUE || has_shrunk;
+    if (s->job != NULL && (hurry || percent >= SNAPSHOT_URGENT))
+        atomic_store(&s->job->hurry, true);
+    if (s->state->index <= s->newest.index) /* none is possible before more is committed */
+        return 0;
+    if (s->retry_ms != 0) /* snapshots fail: go on for as long as the memory lasts */
+        return num_min(of_memory, SNAPSHOT_BEHIND);
+    return percent;
+}
+
+void snapshot_cancel(struct snapshotter *s)
+{
+    if (s->job != NULL)
+        atomic_store(&s->job->stop, true);
+}
+
 static bool due(const struct snapshotter *s)
 {
     return s->job == NULL && s->env->now_ms >= s->retry_ms &&
-           (consensus_snapshot_owed(s->env->consensus) ||
+           (s->wanted || consensus_snapshot_owed(s->env->consensus) ||
             (s->state->index - s->newest.index >= s->conf->snapshot_count &&
              s->log->payload_bytes - s->log_bytes >= s->bytes / 2));
 }
@@ -163,6 +210,7 @@ void snapshot_turn(struct snapshotter *s)
     if (!due(s) || !consensus_snapshot_begin(s->env->consensus, &mark))
         return;
     struct dump *dump = state_machine_dump(s->state, &mark, &v, &pin);
+    s->lacks_pin = dump == NULL;
     if (dump == NULL) /* the next turn tries again */
         return;
     struct snapshot_job *j = mem_zalloc(sizeof(*j));
@@ -171,13 +219,15 @@ void snapshot_turn(struct snapshotter *s)
         .conf = s->conf,
         .begun_ns = clock_mono_ns(s->env->clock),
         .log_bytes = s->log->payload_bytes,
+        .data_bytes = data_bytes_now(s),
         .mark = mark,
         .dump = dump,
         .pin = pin,
         .owed = consensus_snapshot_owed(s->env->consensus)};
     int rv = job_start(s->jobs, &j->job);
     if (rv != 0) {
-        log_warn("snapshot.no_thread", LOG_S("error", err_text(rv)));
+        log_warn("snapshot.no_thread", LOG_S("error", err_text(rv)),
+                 LOG_S("do", "raise the limit of threads or memory of this process"));
         dump_free(dump);
         store_pin_release(s->state->store, pin);
         mem_free(j);
@@ -196,8 +246,12 @@ static void job_end(struct snapshotter *s)
 
 /* The log stays until the snapshot before this one, in case this one turns out bad. */
 static void set_newest(struct snapshotter *s, const struct snapshot_mark *mark, uint64_t bytes,
-                       uint64_t log_bytes)
+                       uint64_t log_bytes, uint64_t data_bytes)
 {
+    s->wanted = false;
+    s->retry_ms = 0;
+    s->data_bytes_before = s->data_bytes;
+    s->data_bytes = data_bytes;
     s->before = s->newest.index;
     s->newest = *mark;
     s->bytes = bytes;
@@ -206,7 +260,19 @@ static void set_newest(struct snapshotter *s, const struct snapshot_mark *mark, 
 
 void snapshot_installed(struct snapshotter *s, const struct snapshot_mark *mark, uint64_t bytes)
 {
-    set_newest(s, mark, bytes, s->log->payload_bytes);
+    set_newest(s, mark, bytes, s->log->payload_bytes, data_bytes_now(s));
+    wal_purge(s->env->wal, s->before);
+}
+
+/* How many entries up to INDEX stay in memory, for members that lag a little. */
+static unsigned trailing(const struct snapshotter *s, uint64_t index)
+{
+    const struct consensus *c = s->env->consensus;
+    uint64_t most = consensus_bytes_after(c, index) + memory_share(s->env->memory, SHARE_LOG) / 2;
+    unsigned n = s->conf->snapshot_trailing;
+    while (n > 1 && consensus_bytes_after(c, num_excess(index, n)) > most)
+        n--;
+    return n;
 }
 
 void snapshot_ended(struct snapshotter *s, struct mail *mail)
@@ -217,14 +283,15 @@ void snapshot_ended(struct snapshotter *s, struct mail *mail)
         log_info("snapshot.superseded", LOG_U("index", j->mark.index));
     } else if (j->rv != 0) {
         log_warn("snapshot.failed", LOG_S("error", j->err.text),
-                 LOG_S("effect", "the log is kept; the next try comes by itself"));
+                 LOG_S("effect", "the log is kept; the next try comes by itself"),
+                 LOG_S("do", disk_advice_for_log(j->rv)));
         s->retry_ms = s->env->now_ms + RETRY_MS;
         s->failed++;
-    } else if (!consensus_snapshot_done(s->env->consensus, &j->mark, s->conf->snapshot_trailing,
+    } else if (!consensus_snapshot_done(s->env->consensus, &j->mark, trailing(s, j->mark.index),
                                         s->env->now_ms)) {
         log_info("snapshot.overtaken", LOG_U("index", j->mark.index));
     } else {
-        set_newest(s, &j->mark, j->bytes, j->log_bytes);
+        set_newest(s, &j->mark, j->bytes, j->log_bytes, j->data_bytes);
         histogram_note(&s->duration, clock_mono_ns(s->env->clock) - j->begun_ns);
         wal_purge(s->env->wal, s->before);
         log_info("snapshot.taken", LOG_U("index", s->newest.index), LOG_U("bytes", s->bytes));

@@ -16,6 +16,12 @@ struct engine_env;
 struct disk_log;
 struct state_machine;
 
+/* The log since the newest snapshot, in percent of the interval between two. */
+#define SNAPSHOT_DUE        100
+#define SNAPSHOT_URGENT     125 /* it is written at full speed */
+#define SNAPSHOT_BEHIND     200
+#define SNAPSHOT_FAR_BEHIND 230
+
 struct snapshotter {
     const struct engine_env *env;
     const struct engine_conf *conf;
@@ -27,6 +33,10 @@ struct snapshotter {
     uint64_t before;             /* index of the one kept beside it; 0: there is none */
     uint64_t bytes;              /* size of the newest */
     uint64_t log_bytes;          /* payload_bytes of the log when the newest was begun */
+    uint64_t data_bytes;         /* of the store in the newest, */
+    uint64_t data_bytes_before;  /* and in the one before */
+    bool wanted;                 /* by snapshot_look */
+    bool lacks_pin;              /* one is due, but readers hold all pins */
     uint64_t retry_ms;           /* after a failure: not before this */
     uint64_t failed;             /* since the start */
     struct histogram duration;   /* any thread reads */
@@ -37,6 +47,11 @@ struct snapshotter {
  * before it, the replay tells. */
 int snapshot_restore(struct snapshotter *s, int64_t *time_ns, struct err *err) CP_MUST_CHECK;
 
+/* Now and then: makes a snapshot due by the size of the log, and returns that percentage.
+ * HURRY: writers wait for its pin. */
+uint64_t snapshot_look(struct snapshotter *s, bool hurry);
+/* Breaks off the one that is being written, if any. Its mail comes as usual. */
+void snapshot_cancel(struct snapshotter *s);
 /* Once a turn, when all that was applied is published. */
 void snapshot_turn(struct snapshotter *s);
 /* The mail of the job came: trims the log behind a snapshot that is durable. */

@@ -192,9 +192,11 @@ static int start(const struct startup *s, struct log_entries *r, bool *fresh, st
     if (rv != 0)
         return rv;
     *fresh = info.fresh;
+    s->state->replayed_index = info.fresh ? 0 : r->end.base_index + r->n;
     s->log->may_lack_room = is_alone_already(s, r);
     start_time(s, r, stamp_ns);
     rv = start_consensus(s, r, err);
+    s->log->replay_bytes = 0;
     if (rv != 0)
         return rv;
     uint64_t last = consensus_last_index(s->env->consensus);

@@ -25,6 +25,8 @@ enum engine_figure {
     FIGURE_APPLIED,        /* and of the last one that is applied */
     FIGURE_PENDING,        /* writes that wait for their entry */
     FIGURE_FAILED,         /* writes that were given up, since the start */
+    FIGURE_NO_MEMORY,      /* writes refused as leader, since the start */
+    FIGURE_SLOWED,         /* 1: writes wait for a snapshot or for slow readers */
     FIGURE_LEADER_CHANGES, /* since the start */
     FIGURE_IS_LEADER,
     FIGURE_FILES, /* of the newest version */
@@ -50,6 +52,7 @@ struct engine_figures {
     uint64_t now[ENGINE_FIGURES];
     uint64_t queue;         /* messages the engine has not taken yet */
     uint64_t oldest_pin_ms; /* for how long the oldest reader has kept an old version */
+    uint64_t memory_limit_bytes;
     bool log_full;
     /* valid until engine_stop */
     const struct histogram *snapshot;

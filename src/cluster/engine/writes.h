@@ -9,6 +9,7 @@
 #include "cluster/engine/pending_writes.h"
 #include "cluster/wire/frame.h"
 
+struct admission;
 struct command;
 struct engine_env;
 struct proposal;
@@ -20,12 +21,15 @@ struct ticket {
     uint64_t origin; /* the member that waits for it; 0: nobody does */
     uint64_t request;
     uint64_t session, number, term; /* from another member: of the frame it came in */
+    uint64_t until_ms;              /* and how long it may wait here */
+    bool admitted;
 };
 
 struct batch {
     struct log_entry *entries;
     struct ticket *tickets; /* one each */
     size_t n, cap;
+    uint64_t judged_index; /* what was applied when admission last made some of them wait */
 };
 
 struct forwarding {
@@ -40,6 +44,7 @@ struct forwarding {
 
 struct writes {
     const struct engine_env *env;
+    struct admission *admission;
     struct pending_writes waiting; /* submitted or kept, and not answered yet */
     struct batch batch;            /* commands of this turn, and those that could not go yet */
     struct forwarding forwarding;
@@ -51,7 +56,7 @@ struct writes {
     uint32_t level_asked;                /* the feature level that another member needs; 0: none */
 };
 
-void writes_init(struct writes *w, const struct engine_env *env);
+void writes_init(struct writes *w, const struct engine_env *env, struct admission *admission);
 void writes_fini(struct writes *w);
 
 /* ---- route_writes.c ---- */
@@ -67,6 +72,8 @@ void writes_receive(struct writes *w, struct frame *f);
 struct frame *writes_refusal(const struct frame *f);
 /* The leader has refused commands of ours. */
 void writes_refused(struct writes *w, const struct frame *f);
+/* The same for good, by a FRAME_NO_MEMORY. */
+void writes_no_memory(struct writes *w, const struct frame *f);
 /* Submits, forwards or keeps the batch. */
 void writes_submit(struct writes *w, uint64_t applied_term);
 /* Leadership may have moved, or an entry of another term was applied. */

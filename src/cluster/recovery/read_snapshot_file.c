@@ -2,13 +2,14 @@
 
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "base/memory.h"
 #include "cluster/recovery/read_progress.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define PIECE_BYTES    ((size_t)4 << 20)
+#define PIECE_BYTES    ((size_t)1 << 20)
 #define END_BYTES_MAX  256 /* of the last line, newlines on both sides included */
 #define END_BEGINS     "{\"end\":"
 #define SEAL_BEGINS    ",\"crc32c\":\""
@@ -39,6 +40,15 @@ static bool is_stopped(const struct source *f)
     return f->of->stop != NULL && atomic_load(f->of->stop);
 }
 
+/* DONE bytes are loaded. The rest is taken to need as much memory for each byte. */
+static int check_memory(const struct source *f, uint64_t done, struct err *e)
+{
+    uint64_t bytes = f->of->memory != NULL ? memory_resident() : 0;
+    if (bytes <= memory_ceiling(f->of->memory))
+        return 0;
+    return memory_too_small(f->of->memory, (uint64_t)((double)bytes / (double)done * (double)f->size), e);
+}
+
 static int feed(struct load *load, const struct source *f, struct err *e)
 {
     char *piece = mem_alloc(PIECE_BYTES);
@@ -57,6 +67,8 @@ static int feed(struct load *load, const struct source *f, struct err *e)
         if (rv == 0)
             rv = load_feed(load, span_make(piece, n), e);
         at += n;
+        if (rv == 0)
+            rv = check_memory(f, at, e);
     }
     mem_free(piece);
     return rv;

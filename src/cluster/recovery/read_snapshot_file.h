@@ -1,6 +1,7 @@
 /* read_snapshot_file: a whole snapshot file back into what it was written from. Any thread. */
 #pragma once
 
+#include "base/memory_budget.h"
 #include "data/codec/load.h"
 #include "storage/disk/snapfile.h"
 
@@ -11,6 +12,7 @@ struct snapload {
     const char *path;
     const struct snapfile_id *id; /* what its name says, checked; NULL: nothing */
     const atomic_bool *stop;      /* looked at before each piece; NULL: nobody stops it */
+    const struct memory_budget *memory; /* ERR_FULL if it does not fit; NULL: no limit */
     /* DONE of ALL bytes are read; NULL: a line of the log tells it once a second. */
     void (*progress)(const void *ctx, uint64_t done, uint64_t all);
     const void *ctx;

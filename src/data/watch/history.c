@@ -88,6 +88,13 @@ static bool is_full(const struct history *y)
            (y->bytes_max > 0 && y->block_bytes > y->bytes_max / BLOCKS_OF_BYTES_MAX);
 }
 
+void history_limit(struct history *y, size_t bytes_max)
+{
+    y->bytes_max = bytes_max;
+    while (y->events > y->events_max || (bytes_max > 0 && y->bytes > bytes_max && y->events > 1))
+        drop_oldest(y);
+}
+
 void history_add(struct history *y, uint64_t index, struct event *e)
 {
     CP_ASSERT(index > y->last);
@@ -100,9 +107,7 @@ void history_add(struct history *y, uint64_t index, struct event *e)
     y->events++;
     y->bytes += size_of(e);
     y->block_bytes += size_of(e);
-    while (y->events > y->events_max ||
-           (y->bytes_max > 0 && y->bytes > y->bytes_max && y->events > 1))
-        drop_oldest(y);
+    history_limit(y, y->bytes_max);
 }
 
 struct event_list history_list(struct history *y)

@@ -30,6 +30,8 @@ struct history {
 /* EVENTS_MAX (≥ 1) events and BYTES_MAX bytes are kept, but always the newest event. */
 void history_init(struct history *y, size_t events_max, size_t bytes_max);
 void history_fini(struct history *y);
+/* Changes the bound in bytes, and drops what is beyond it. */
+void history_limit(struct history *y, size_t bytes_max);
 /* Shares E, of that INDEX; NULL: the index has no event. Indexes only grow. */
 void history_add(struct history *y, uint64_t index, struct event *e);
 /* Nothing up to LAST is kept. */

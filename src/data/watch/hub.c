@@ -269,6 +269,11 @@ void hub_publish(struct hub *h, struct event *const *events, size_t n)
     }
 }
 
+void hub_limit_history(struct hub *h, size_t bytes)
+{
+    history_limit(&h->history, bytes);
+}
+
 void hub_show(struct hub *h)
 {
     history_show(&h->history);

@@ -45,6 +45,8 @@ typedef bool hub_existed(void *ctx, const struct event *e, struct span path);
  * and JSON (0: no bound), but always the newest one. EXISTED is called from hub_publish only; NULL:
  * nobody below a deleted directory is told. */
 struct hub *hub_new(size_t events, size_t bytes, hub_existed *existed, void *ctx);
+/* Changes BYTES. */
+void hub_limit_history(struct hub *h, size_t bytes);
 /* Forgets the watchers that are left. */
 void hub_free(struct hub *h);
 

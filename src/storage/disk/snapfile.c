@@ -211,6 +211,11 @@ void snapfile_be_gentle(struct snapfile_writer *w)
     pace_begin(&w->pace);
 }
 
+void snapfile_hurry(struct snapfile_writer *w)
+{
+    w->gentle = false;
+}
+
 void snapfile_stop_by(struct snapfile_writer *w, const atomic_bool *stop)
 {
     w->stop = stop;

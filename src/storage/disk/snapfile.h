@@ -53,6 +53,8 @@ int snapfile_begin(struct snapfile_writer **out, const struct diskio *io, const 
 /* From now on it leaves most of the disk and of the processor to others: it writes in small steps,
  * and rests behind each. */
 void snapfile_be_gentle(struct snapfile_writer *w);
+/* Back to full speed. */
+void snapfile_hurry(struct snapfile_writer *w);
 /* STOP (borrowed until the writer's end; any thread sets it) is looked at before each step: once it
  * is set, snapfile_write and snapfile_commit write no more and fail with ERR_STOPPED. */
 void snapfile_stop_by(struct snapfile_writer *w, const atomic_bool *stop);
