@@ -170,7 +170,8 @@ static void write_done(struct proposal *p)
         c->streak++;
     } else {
         sim->total.unknown++;
-        c->streak = 0;
+        if (p->term != UINT64_MAX) /* else a snapshot has hidden its outcome: writes_unsure */
+            c->streak = 0;
         sim_say(2, "op %u: %.*s", c->op, (int)p->cause.len, p->cause.ptr);
     }
     event_unref(p->event);
@@ -305,10 +306,23 @@ void client_probe(void)
     }
 }
 
+/* A write whose outcome a snapshot has hidden can only time out: client_probe checks that. */
+static bool waits_in_vain(const struct client *c)
+{
+    struct pending_writes *all = &sim->member[c->member].engine->writes.waiting;
+    for (uint64_t r = all->oldest; r != all->next; r++) {
+        const struct proposal *p = pending_writes_get(all, r);
+        if (p != NULL && p->owner == c)
+            return p->term == UINT64_MAX;
+    }
+    return false;
+}
+
 void client_end(void)
 {
     for (unsigned i = 0; i < sim->clients; i++)
-        if (sim->client[i].busy_since != 0 || sim->client[i].streak < 3)
+        if ((sim->client[i].busy_since != 0 && !waits_in_vain(&sim->client[i])) ||
+            sim->client[i].streak < 3)
             sim_fail("UNSERVED client %u at m%u: %u answers in a row at the end", i,
                      sim->client[i].member, sim->client[i].streak);
 }
