@@ -13,7 +13,8 @@ static void run(struct job *j)
 static void *job_main(void *arg)
 {
     struct job *j = arg;
-    (void)setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), j->nice);
+    if (j->nice != 0)
+        (void)setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), j->nice);
     run(j);
     return NULL;
 }

@@ -15,7 +15,7 @@
 
 #define PIECE_BYTES   ((size_t)128 << 10) /* rendered before it is written */
 #define RETRY_MS      10000
-#define SNAPSHOT_NICE 10 /* requests come first */
+#define SNAPSHOT_NICE 10 /* requests come first, unless they would soon wait for it */
 /* Of log between two snapshots, unless the data is large or memory is short. */
 #define INTERVAL_BYTES (64 * MIB)
 
@@ -170,6 +170,7 @@ uint64_t snapshot_look(struct snapshotter *s, bool hurry)
     uint64_t percent = num_max(of_disk, of_memory);
     bool has_shrunk =
         num_max(s->data_bytes, s->data_bytes_before) > 2 * data_bytes_now(s) + INTERVAL_BYTES / 2;
+    s->short_of_memory = of_memory > of_disk;
     s->wanted = percent >= SNAPSHOT_DUE || has_shrunk;
     if (s->job != NULL && (hurry || percent >= SNAPSHOT_URGENT))
         atomic_store(&s->job->hurry, true);
@@ -215,7 +216,9 @@ void snapshot_turn(struct snapshotter *s)
         return;
     struct snapshot_job *j = mem_zalloc(sizeof(*j));
     *j = (struct snapshot_job){
-        .job = {.mail.kind = MAIL_SNAPSHOT, .run = run, .nice = SNAPSHOT_NICE},
+        .job = {.mail.kind = MAIL_SNAPSHOT,
+                .run = run,
+                .nice = s->wanted && s->short_of_memory ? 0 : SNAPSHOT_NICE},
         .conf = s->conf,
         .begun_ns = clock_mono_ns(s->env->clock),
         .log_bytes = s->log->payload_bytes,

@@ -36,6 +36,7 @@ struct snapshotter {
     uint64_t data_bytes;         /* of the store in the newest, */
     uint64_t data_bytes_before;  /* and in the one before */
     bool wanted;                 /* by snapshot_look */
+    bool short_of_memory;        /* that decides the interval, not the disk */
     bool lacks_pin;              /* one is due, but readers hold all pins */
     uint64_t retry_ms;           /* after a failure: not before this */
     uint64_t failed;             /* since the start */
