@@ -164,18 +164,15 @@ static void reclaim(struct engine *e)
     engine_publish_store(e);
 }
 
-static struct watch_begin begin_of_watches(struct engine *e)
-{
-    return (struct watch_begin){.etcd_index = store_index(e->state.store),
-                                .raft_index = metric_get(&e->published.raft_index),
-                                .raft_term = metric_get(&e->published.raft_term),
-                                .leaderless = e->leadership.leaderless || engine_is_loading(e),
-                                .last_turn = atomic_load(&e->env.stopping)};
-}
-
 static void serve_watches(struct engine *e)
 {
-    struct watch_begin now = begin_of_watches(e);
+    if (e->watches.first == NULL)
+        return;
+    struct watch_begin now = {.etcd_index = store_index(e->state.store),
+                              .raft_index = metric_get(&e->published.raft_index),
+                              .raft_term = metric_get(&e->published.raft_term),
+                              .leaderless = e->leadership.leaderless || engine_is_loading(e),
+                              .last_turn = atomic_load(&e->env.stopping)};
     unsigned begun = watches_serve(&e->watches, e->state.hub, &now);
     metric_count(&e->published.figures[FIGURE_WATCH_REQUESTS], begun);
 }
@@ -274,20 +271,6 @@ void engine_ring(struct engine *e)
 }
 
 /* ---- between two turns ---- */
-
-bool engine_watch_at_once(struct engine *e, struct watch *w, struct event **first)
-{
-    if (!turns_hold(&e->turns))
-        return false;
-    struct watch_begin now = begin_of_watches(e);
-    bool begun = watches_begin_quietly(e->state.hub, &now, w, first);
-    if (begun) {
-        metric_count(&e->published.figures[FIGURE_WATCH_REQUESTS], 1);
-        engine_publish_watchers(e);
-    }
-    turns_release(&e->turns);
-    return begun;
-}
 
 uint64_t engine_deadline_ns(struct engine *e)
 {

@@ -132,10 +132,6 @@ struct watch {
 /* subscription.after may be WATCH_FROM_NOW. False when too many wait. */
 #define WATCH_FROM_NOW UINT64_MAX
 bool engine_watch(struct engine *e, struct watch *w) CP_MUST_CHECK;
-/* Does what engine_watch and a turn would do, but calls nothing. *FIRST is a reference to the event
- * that a one-shot subscription waits for: then that has ended, as if it had been pushed; or NULL.
- * False: that is not possible just now, or there are events for a stream. Then W has not begun. */
-bool engine_watch_at_once(struct engine *e, struct watch *w, struct event **first) CP_MUST_CHECK;
 /* Only after opened(). Never refused. Not needed for a one-shot subscription that has got its
  * event.
  */

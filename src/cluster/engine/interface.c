@@ -322,18 +322,13 @@ static void publish_quorum(struct engine *e)
     set(e, FIGURE_STANDBYS, now.n - voters);
 }
 
-void engine_publish_watchers(struct engine *e)
-{
-    atomic_store_explicit(&e->state.counters[COUNT_WATCHERS], hub_watchers(e->state.hub),
-                          memory_order_relaxed);
-}
-
 void engine_publish(struct engine *e)
 {
     engine_publish_store(e);
     publish_quorum(e);
     metric_count(&e->published.figures[FIGURE_TURNS], 1);
-    engine_publish_watchers(e);
+    atomic_store_explicit(&e->state.counters[COUNT_WATCHERS], hub_watchers(e->state.hub),
+                          memory_order_relaxed);
     set(e, FIGURE_COMMITTED, consensus_commit_index(e->env.consensus));
     set(e, FIGURE_APPLIED, e->state.index);
     set(e, FIGURE_FAILED, e->writes.failed);

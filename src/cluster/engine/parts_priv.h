@@ -100,5 +100,3 @@ extern const struct consensus_ops engine_consensus_ops;
 void engine_publish(struct engine *e);
 /* Once more, after memory was freed. */
 void engine_publish_store(struct engine *e);
-/* Once more, after a watch has begun. */
-void engine_publish_watchers(struct engine *e);

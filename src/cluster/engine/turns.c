@@ -96,18 +96,3 @@ void turns_give_back(struct turns *t, uint64_t deadline_ns)
     if (wakes)
         mailbox_wake(t->box);
 }
-
-bool turns_hold(struct turns *t)
-{
-    if (pthread_mutex_trylock(&t->lock) != 0)
-        return false;
-    if (t->open)
-        return true;
-    pthread_mutex_unlock(&t->lock);
-    return false;
-}
-
-void turns_release(struct turns *t)
-{
-    pthread_mutex_unlock(&t->lock);
-}

@@ -43,8 +43,3 @@ bool turns_borrow_for_mail(struct turns *t) CP_MUST_CHECK;
 bool turns_borrow_for_log(struct turns *t, size_t log_bytes) CP_MUST_CHECK;
 /* DEADLINE_NS: when the next turn is due, as for turns_sleep. */
 void turns_give_back(struct turns *t, uint64_t deadline_ns);
-
-/* The same for what is no turn and takes a few microseconds at most: true while no turn runs, and
- * none begins before turns_release. */
-bool turns_hold(struct turns *t) CP_MUST_CHECK;
-void turns_release(struct turns *t);

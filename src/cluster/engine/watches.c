@@ -2,7 +2,7 @@
 
 #include "cluster/engine/engine.h"
 
-static void look_at_history(struct hub *hub, const struct watch_begin *now, struct watch *w)
+static void open_watch(struct hub *hub, const struct watch_begin *now, struct watch *w)
 {
     w->etcd_index = now->etcd_index;
     w->raft_index = now->raft_index;
@@ -16,26 +16,9 @@ static void look_at_history(struct hub *hub, const struct watch_begin *now, stru
         w->code = V2_RAFT_INTERNAL;
     else if (w->subscription.after + 1 < w->oldest)
         w->code = V2_EVENT_INDEX_CLEARED;
-}
-
-static void open_watch(struct hub *hub, const struct watch_begin *now, struct watch *w)
-{
-    look_at_history(hub, now, w);
     w->opened(w);
     if (w->code == V2_OK)
         (void)hub_subscribe(hub, &w->subscription);
-}
-
-bool watches_begin_quietly(struct hub *hub, const struct watch_begin *now, struct watch *w,
-                           struct event **first)
-{
-    uint64_t after = w->subscription.after;
-    look_at_history(hub, now, w);
-    if (w->code == V2_OK && w->subscription.after >= w->past &&
-        hub_subscribe_quietly(hub, &w->subscription, first))
-        return true;
-    w->subscription.after = after;
-    return false;
 }
 
 static void close_watch(struct hub *hub, struct watch *w)

@@ -23,9 +23,6 @@ struct watch_begin {
 void watches_add(struct watches *w, struct mail *mail);
 /* Returns how many have begun. */
 unsigned watches_serve(struct watches *w, struct hub *hub, const struct watch_begin *now);
-/* Between two turns: as engine_watch_at_once. */
-bool watches_begin_quietly(struct hub *hub, const struct watch_begin *now, struct watch *w,
-                           struct event **first);
 /* There has been no leader for long: ends all. */
 void watches_end(struct hub *hub);
 /* Ends S: events that it should have seen are lost. */

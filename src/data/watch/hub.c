@@ -364,21 +364,6 @@ unsigned hub_subscribe(struct hub *h, struct subscription *s)
     return b->n - first;
 }
 
-bool hub_subscribe_quietly(struct hub *h, struct subscription *s, struct event **first)
-{
-    const struct event_block *b = history_newest(&h->history);
-    *first = NULL;
-    for (unsigned i = event_block_behind(b, s->after); i < b->n; i++) {
-        if (!hub_matches(s, b->events[i]))
-            continue;
-        if (!s->stream)
-            *first = event_ref(b->events[i]);
-        return !s->stream;
-    }
-    register_all(h, s);
-    return true;
-}
-
 void hub_cancel(struct hub *h, struct subscription *s)
 {
     if (!s->registered)

@@ -91,9 +91,6 @@ bool watcher_covers(const struct watcher *w, struct span path);
  * match is pushed and S is not registered. Returns how many events it has looked at: EVENT_BLOCK at
  * most. */
 unsigned hub_subscribe(struct hub *h, struct subscription *s);
-/* The same without a call of push. *FIRST is a reference to what a one-shot subscription waits for,
- * which is not registered then, or NULL. False: a stream would get events, and nothing is done. */
-bool hub_subscribe_quietly(struct hub *h, struct subscription *s, struct event **first);
 /* Forgets S; fine when it is not registered. */
 void hub_cancel(struct hub *h, struct subscription *s);
 size_t hub_watchers(const struct hub *h);

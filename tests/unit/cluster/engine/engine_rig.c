@@ -317,7 +317,7 @@ static void on_closed(struct watch *w)
     pthread_mutex_unlock(&fx.lock);
 }
 
-static void make_watch(const char *path, uint64_t since, bool recursive)
+void fx_watch(const char *path, uint64_t since, bool recursive)
 {
     fx.watcher = (struct watcher){.path = span_of(path), .recursive = recursive};
     fx.watch = (struct watch){.subscription = {.watchers = &fx.watcher,
@@ -328,18 +328,6 @@ static void make_watch(const char *path, uint64_t since, bool recursive)
                               .opened = on_opened,
                               .ended = on_ended,
                               .closed = on_closed};
-}
-
-bool fx_watch_at_once(const char *path, uint64_t since, bool stream, struct event **first)
-{
-    make_watch(path, since, true);
-    fx.watch.subscription.stream = stream;
-    return engine_watch_at_once(fx.engine, &fx.watch, first);
-}
-
-void fx_watch(const char *path, uint64_t since, bool recursive)
-{
-    make_watch(path, since, recursive);
     ck_assert(engine_watch(fx.engine, &fx.watch));
     engine_ring(fx.engine);
     pthread_mutex_lock(&fx.lock);

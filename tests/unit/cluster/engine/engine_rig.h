@@ -79,8 +79,6 @@ void fx_write_until_snapshot(unsigned count, unsigned *written);
 bool fx_get(const char *path, char *value, size_t room);
 
 void fx_watch(const char *path, uint64_t since, bool recursive);
-/* A recursive one, between two turns, if that can be. */
-bool fx_watch_at_once(const char *path, uint64_t since, bool stream, struct event **first);
 void fx_unwatch(void);
 /* Until N events were pushed. */
 void fx_wait_seen(unsigned n);

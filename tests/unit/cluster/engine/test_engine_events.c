@@ -4,7 +4,6 @@
 #include "cluster/engine/status.h"
 #include "data/store/read.h"
 
-#include <sched.h>
 
 START_TEST(history_survives_in_the_snapshot)
 {
@@ -35,31 +34,6 @@ START_TEST(watch_sees_past_and_present)
     fx_unwatch();
     fx_run(fx_put("/w/d", "4"));
     ck_assert_uint_eq(fx.n_seen, 3);
-    fx_free_done();
-}
-END_TEST
-
-START_TEST(watch_begins_between_two_turns)
-{
-    struct event *first;
-    fx_run(fx_put("/w/a", "1"));
-    ck_assert(!fx_watch_at_once("/w", 4, true, &first)); /* its event has come already */
-    ck_assert_uint_eq(fx.watch.subscription.after, 3);
-    while (!fx_watch_at_once("/w", 4, false, &first)) /* a turn may still run */
-        sched_yield();
-    ck_assert_uint_eq(first->index, 4);
-    event_unref(first);
-    ck_assert(!fx.watch.subscription.registered);
-    while (!fx_watch_at_once("/w", 5, true, &first))
-        sched_yield();
-    ck_assert_ptr_null(first);
-    ck_assert_uint_eq(fx.watch.etcd_index, 4);
-    ck_assert_uint_eq(fx.n_opened, 0);
-    ck_assert_uint_eq(engine_count(fx.engine, COUNT_WATCHERS), 1);
-    fx_run(fx_put("/w/b", "2"));
-    fx_wait_seen(1);
-    ck_assert_uint_eq(fx.seen[0]->index, 5);
-    fx_unwatch();
     fx_free_done();
 }
 END_TEST
@@ -194,7 +168,6 @@ Suite *engine_events_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_test(t, history_survives_in_the_snapshot);
     tcase_add_test(t, watch_sees_past_and_present);
-    tcase_add_test(t, watch_begins_between_two_turns);
     tcase_add_test(t, watch_below_a_deleted_directory);
     tcase_add_test(t, expiry_comes_by_itself);
     tcase_add_test(t, expiry_after_restart);

@@ -93,6 +93,9 @@ END_TEST
 START_TEST(is_answered_when_the_engine_stops)
 {
     reason = "etcdserver: server stopped";
+    fx_stop();
+    ck_assert_uint_eq(answers, 1);
+    fx_start_on(&fx_fake_clock);
 }
 END_TEST
 
