@@ -56,3 +56,15 @@ TESTS += %D%/auth.py
 # documents and examples say what is
 dist_check_SCRIPTS += %D%/docs.py
 PLAIN_TESTS += %D%/docs.py
+# every route for every kind of caller
+dist_check_SCRIPTS += %D%/rights.py
+SINGLE_THREADED_TESTS += %D%/rights.py
+# the routes of history
+dist_check_SCRIPTS += %D%/history.py
+SINGLE_THREADED_TESTS += %D%/history.py
+# the status while members fail
+dist_check_SCRIPTS += %D%/status.py
+PLAIN_TESTS += %D%/status.py
+# history beside a model with full copies
+dist_check_SCRIPTS += %D%/history_model.py
+PLAIN_TESTS += %D%/history_model.py
