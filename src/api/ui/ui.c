@@ -1,7 +1,10 @@
 /* ui: the page at /ui/. Its files lie in src/api/ui/page; the program contains them as they are. */
 #include "api/ui/ui.h"
 
+#include "api/common/admit.h"
 #include "api/common/reply.h"
+#include "base/json/jsonw.h"
+#include "data/store/read.h"
 
 /* Puts FILE into the program, from NAME to NAME_end. Its path is absolute, for with LTO the linker
  * looks for it. */
@@ -21,6 +24,15 @@ EMBED(ui_base_js, "base.js");
 EMBED(ui_figures_js, "figures.js");
 EMBED(ui_keys_js, "keys.js");
 EMBED(ui_tree_js, "tree.js");
+EMBED(ui_editor_js, "editor.js");
+EMBED(ui_files_js, "files.js");
+EMBED(ui_history_js, "history.js");
+EMBED(ui_json_text_js, "json_text.js");
+EMBED(ui_line_diff_js, "line_diff.js");
+EMBED(ui_members_js, "members.js");
+EMBED(ui_panel_js, "panel.js");
+EMBED(ui_rights_js, "rights.js");
+EMBED(ui_rollout_js, "rollout.js");
 
 static const struct ui_file {
     const char *path;
@@ -35,6 +47,15 @@ static const struct ui_file {
     {"/figures.js", API_TYPE_PAGE_SCRIPT, ui_figures_js, ui_figures_js_end},
     {"/keys.js", API_TYPE_PAGE_SCRIPT, ui_keys_js, ui_keys_js_end},
     {"/tree.js", API_TYPE_PAGE_SCRIPT, ui_tree_js, ui_tree_js_end},
+    {"/editor.js", API_TYPE_PAGE_SCRIPT, ui_editor_js, ui_editor_js_end},
+    {"/files.js", API_TYPE_PAGE_SCRIPT, ui_files_js, ui_files_js_end},
+    {"/history.js", API_TYPE_PAGE_SCRIPT, ui_history_js, ui_history_js_end},
+    {"/json_text.js", API_TYPE_PAGE_SCRIPT, ui_json_text_js, ui_json_text_js_end},
+    {"/line_diff.js", API_TYPE_PAGE_SCRIPT, ui_line_diff_js, ui_line_diff_js_end},
+    {"/members.js", API_TYPE_PAGE_SCRIPT, ui_members_js, ui_members_js_end},
+    {"/panel.js", API_TYPE_PAGE_SCRIPT, ui_panel_js, ui_panel_js_end},
+    {"/rights.js", API_TYPE_PAGE_SCRIPT, ui_rights_js, ui_rights_js_end},
+    {"/rollout.js", API_TYPE_PAGE_SCRIPT, ui_rollout_js, ui_rollout_js_end},
 };
 
 static void ui_handle(const struct api_call *call, struct api_result *out)
@@ -56,7 +77,46 @@ static void ui_handle(const struct api_call *call, struct api_result *out)
     api_fixed(&out->reply, 404, API_TYPE_TEXT_NOSNIFF, SPAN("404 page not found\n"));
 }
 
+static void add_read_patterns(struct buf *list, const struct role *role)
+{
+    struct texts patterns = role != NULL ? role->read : (struct texts){0};
+    struct span pattern;
+    while (texts_next(&patterns, &pattern)) {
+        if (list->ptr[list->len - 1] != '[')
+            buf_char(list, ',');
+        jsonw_str(list, pattern);
+    }
+}
+
+/* Tells callers their own patterns for reading, so that the page can lead them there. */
+static void rights_handle(const struct api_call *call, struct api_result *out)
+{
+    if (!api_identify(call, out))
+        return;
+    const struct version *version = view_version(call->view);
+    const struct accounts *accounts = version_accounts(version);
+    const struct caller *caller = &call->view->caller;
+    struct buf *body = &out->reply.body;
+    buf_lit(body, "{\"read\":[");
+    if (api_may(call, &(struct grant_ask){.need = GRANT_ROOT})) {
+        buf_lit(body, "\"/*\"");
+    } else if (caller->kind == CALLER_USER) {
+        bool is_root;
+        struct texts roles = user_roles(accounts_user(accounts, caller->user), &is_root);
+        for (struct span name; texts_next(&roles, &name);)
+            add_read_patterns(body, accounts_role(accounts, name));
+    } else {
+        add_read_patterns(body, accounts_role(accounts, ACCOUNT_GUEST));
+    }
+    buf_lit(body, "],\"index\":");
+    buf_u64(body, version_index(version));
+    buf_lit(body, "}\n");
+    out->reply.status = 200;
+    out->reply.type = API_TYPE_JSON;
+}
+
 const struct api_route ui_routes[] = {
+    {"/ui/rights", rights_handle, ACCESS_BY_HANDLER, ROUTE_GET, "GET"},
     {"/ui", ui_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD | ROUTE_BELOW, "GET,HEAD"},
     {0},
 };

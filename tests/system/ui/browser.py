@@ -95,6 +95,7 @@ class Page:
         self.browser = browser
         self.faults = []
         self.addresses = []
+        self.dialogs = []
         self.target = browser.command("Target.createTarget", url="about:blank")["targetId"]
         self.session = browser.command("Target.attachToTarget", targetId=self.target, flatten=True)["sessionId"]
         browser.pages[self.session] = self
@@ -114,6 +115,8 @@ class Page:
             self.faults.append(str([a.get("value") for a in params["args"]]))
         elif method == "Log.entryAdded":
             self.faults.append("%(text)s %(url)s" % {"url": "", **params["entry"]})
+        elif method == "Page.javascriptDialogOpening":
+            self.dialogs.append(params["type"])
         elif method == "Network.requestWillBeSent":
             self.addresses.append(params["request"]["url"])
 

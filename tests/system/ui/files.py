@@ -16,7 +16,7 @@ TYPES = {".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8",
 POLICY = {"default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'",
           "base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'", "require-trusted-types-for 'script'",
           "trusted-types 'none'"}
-BYTES_MAX = 40 * 1024
+BYTES_MAX = 128 * 1024
 
 
 def source(name):
@@ -36,7 +36,7 @@ def files_are_served_as_they_are():
             assert response.headers["Referrer-Policy"] == "no-referrer", response.headers.items()
             assert response.headers["Cache-Control"] == "no-cache", response.headers.items()
             response = server.ask("HEAD", path)
-            assert (response.status, response.headers["Content-Length"], response.body) == (200, response.headers["Content-Length"], b""), response.headers.items()
+            assert (response.status, response.headers["Content-Length"], response.body) == (200, str(len(source(name))), b""), response.headers.items()
 
 
 def other_requests_are_refused():

@@ -24,7 +24,7 @@ def screens_fit():
         with Tab(server, "#/services/web/web1") as page:
             for width, dark in ((1200, False), (1200, True), (390, False), (390, True)):
                 page.look(width, 700, dark)
-                for at, text in (("/services/web/web1", "10.0.0.1:80"), ("/services/web", "3 keys"), ("members", "One member."),
+                for at, text in (("/services/web/web1", "10.0.0.1:80"), ("/services/web", "3 keys"), ("members", "1 of 1 member"),
                                  ("metrics", "99th percentile"), ("new", "New key"), ("/", "services/")):
                     go(page, at)
                     page.wait_text(text)
@@ -88,7 +88,7 @@ def keyboard_does_everything():
             page.press("Escape")
             page.wait("document.querySelectorAll('.row').length > 2")
             page.press("2")
-            page.wait_text("One member.")
+            page.wait_text("1 of 1 member")
 
 
 def nothing_is_overwritten_unseen():
@@ -334,7 +334,7 @@ def text_has_contrast():
         with Tab(server) as page:
             for dark in False, True:
                 page.look(dark=dark)
-                for at, text in (("/services/web/web1", "expires in"), ("/app/_owner", "ops"), ("members", "One member."),
+                for at, text in (("/services/web/web1", "expires in"), ("/app/_owner", "ops"), ("members", "1 of 1 member"),
                                  ("metrics", "99th")):
                     go(page, at)
                     page.wait_text(text)

@@ -1,5 +1,6 @@
 """A tab with the page of a server, and keys to look at. Standard library only."""
 import json
+import os
 import urllib.parse
 
 from browser import Browser, find_program
@@ -49,6 +50,15 @@ class Tab:
 
 def go(page, at):
     page.run("location.hash = " + json.dumps(at))
+
+
+def look_at(page, name):
+    """What is shown fits a wide and a narrow window. With PICTURES=DIR, saves screenshots there."""
+    for width, dark in (390, True), (1200, False):
+        page.look(width, dark=dark)
+        assert page.run("[...document.querySelectorAll('html, main, #panel, dialog')].every(e => e.scrollWidth <= e.clientWidth)"), (name, width)
+        if "PICTURES" in os.environ:
+            page.picture("%s/%s-%d.png" % (os.environ["PICTURES"], name, width))
 
 
 def main(tests, names=()):

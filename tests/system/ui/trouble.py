@@ -9,7 +9,7 @@ import json
 import shutil
 import sys
 
-from tab import Tab, fill, go, main, put
+from tab import Tab, fill, go, look_at, main, put
 
 from lib.client import JSON
 from lib.cluster import Cluster
@@ -46,17 +46,26 @@ def failures_are_shown():
         m, other = [m for m in group.all if m is not leader]
         m.insist("/k", "1")
         with Tab(m, "#members", expected=("Failed to load", "Failed to fetch", "network error")) as page:
-            page.wait_text("Only the leader knows")
-            assert page.run("document.querySelector('#member-hint a').href") == leader.url + "/ui/#members"
-            go(page, "/k")
-            page.wait("document.querySelector('pre')?.textContent === '1'")
-            leader.kill()
+            page.wait("document.getElementById('count')?.textContent === '3 of 3'")
             other.kill()
+            page.wait("document.querySelector('.error #count')?.textContent === '2 of 3'")
+            page.wait_text("one more failure stops writes")
+            page.wait("/%s\\s+unknown\\s+unreachable for \\d+ \\w+\\s+unknown/.test(document.body.innerText)" % other.name)
+            page.wait_text("copse member remove")
+            look_at(page, "members")
+            go(page, "/k")
+            page.click("button.edit")
+            page.wait("document.activeElement.tagName === 'TEXTAREA'")
+            leader.kill()
             page.wait_text("The cluster has no leader.")
+            assert "Waiting for the cluster" in page.run("document.querySelector('button.main').click(), document.body.innerText")
+            page.wait_text("The cluster has no leader, or is too slow.")
+            page.click("button[title=Esc]")
             page.wait("document.getElementById('keys').getBoundingClientRect().bottom"
                       " <= document.getElementById('bar').getBoundingClientRect().top", "the message covers nothing")
             m.kill()
             page.wait_text("No answer from this server.")
+            page.wait("document.querySelector('.error #count')?.textContent === 'unknown'")
             group.start()
             m.insist("/k", "2")
             page.wait("document.querySelector('pre')?.textContent === '2' && !document.getElementById('bar').textContent")
@@ -91,7 +100,7 @@ def users_see_what_they_may():
         put(server, "/apple/pie", "x")
         for path, body in (("users/root", {"user": "root", "password": "pw"}),
                            ("roles/r", {"role": "r", "permissions": {
-                               "kv": {"read": ["/app/*", "/apple/*", "/services/*"], "write": []}}}),
+                               "kv": {"read": ["/app/*", "/apple/*", "/services/db/*", "/locks/deploy"], "write": []}}}),
                            ("users/alice", {"user": "alice", "password": "päss", "roles": ["r"]}), ("enable", None)):
             status, answer = server.ask("PUT", "/v2/auth/" + path, body and json.dumps(body), root)
             assert status in (200, 201), (path, status, answer)
@@ -99,8 +108,7 @@ def users_see_what_they_may():
             page.wait_text("This server wants to know who you are.")
             assert page.run("document.querySelectorAll('dialog').length") == 1
             page.press("Escape")
-            page.wait_text("guests may not read /.")
-            page.press("Escape")
+            page.wait_text("Guests may not read /.")
             page.wait("!document.querySelector('dialog')")
             page.click("#who")
             sign_in(page, "alice", "wrong")
@@ -108,14 +116,18 @@ def users_see_what_they_may():
             page.run("document.querySelector('[type=password]').select()")
             page.type("päss")
             page.press("Enter")
-            page.wait_text("alice may not read /.")
-            page.type("app/")
-            page.press("Enter")
             page.wait_text("_owner")
-            for at, text in ("/apple", "pie"), ("/services", "web/"), ("/app", "_owner"):
+            assert page.run("[location.hash, document.querySelectorAll('dialog').length]") == ["#/app", 0]
+            for at, text in (("/apple/pie", "1 byte"), ("/services/db/primary", "10.0.0.7:5432"), ("/locks/deploy", "build-7"),
+                             ("/services/web/web1", "alice may not read /services/web/web1.")):
                 go(page, at)
                 page.wait_text(text)
-            page.click("#rows > :nth-child(2)")
+            look_at(page, "rights")
+            for key in "/locks/deploy", "/apple/pie":
+                server.ask("PUT", "/v2/keys" + key, "value=new" + key, user="root:pw")
+                page.wait_text("new" + key)
+            assert not page.run("!!document.querySelector('dialog')")
+            page.click("#rows > :nth-child(3)")
             page.wait_text('"host": "10.0.0.7"')
             go(page, "/app/motd/")
             page.wait("document.querySelector('pre')?.textContent.startsWith('Maintenance')")
@@ -128,6 +140,11 @@ def users_see_what_they_may():
             sign_in(page, "root", "pw")
             page.wait_text("There is no such key any more.")
             assert not page.run("document.cookie + JSON.stringify({...localStorage, ...sessionStorage})").strip("{}")
+        with Tab(server, "#/app/motd") as page:  # a link
+            page.wait_text("This server wants to know who you are.")
+            sign_in(page, "alice", "päss")
+            page.wait("document.querySelector('pre')?.textContent.startsWith('Maintenance') && !document.querySelector('dialog')")
+        assert server.read("/ui/rights")["read"] == [] and server.ask("GET", "/ui/rights", user="alice:wrong").status == 401
 
 
 def hidden_tabs_ask_nothing():

@@ -14,19 +14,39 @@ export function el(kind, properties, ...children) {
 	return e;
 }
 
+export const count = (n, what) => `${n.toLocaleString('en')} ${what}${n === 1 ? '' : 's'}`;
+
+export function size(bytes) {
+	const power = Math.min(Math.floor(Math.log2(bytes) / 10), 4), n = bytes / 1024 ** power;
+	return power > 0 ? `${Number(n.toFixed(n < 10 ? 1 : 0))} ${'KMGT'[power - 1]}iB` : count(bytes, 'byte');
+}
+
+export function duration(seconds) {
+	const [unit, name] = [[86400, 'day'], [3600, 'hour'], [60, 'minute']].find(([unit]) => seconds >= 2 * unit) ?? [1, 'second'];
+	return count(Math.floor(seconds / unit), name);
+}
+
+export const WAITING = 'Waiting for the cluster…';
+const UNCERTAIN = 'The change may still happen. Try again when the members are back.';
+
 /* A dialog that stays until RUN succeeds (true), or the user cancels. It shows errors of RUN. */
 export async function ask(text, button, run, ...fields) {
 	const error = el('p.error', {role: 'alert'});
 	const cancel = el('button', {type: 'button', onclick: () => dialog.close()}, 'Cancel');
 	const form = el('form', el('p', text), ...fields, error, el('div.line', button, cancel)), dialog = el('dialog', form);
+	let isRunning = false;
 	form.onsubmit = async event => {
 		event.preventDefault();
+		if (isRunning) return;
+		isRunning = true;
+		Object.assign(error, {className: 'hint', textContent: WAITING});
 		try {
 			await run();
 			dialog.close('done');
 		} catch (e) {
-			error.textContent = e.message;
+			Object.assign(error, {className: 'error', textContent: e.message});
 		}
+		isRunning = false;
 	};
 	document.body.append(dialog);
 	dialog.showModal();
@@ -50,9 +70,10 @@ export async function request(path, {quiet, ...options} = {}) {
 	const {authorization} = session;
 	let response;
 	try {
-		response = await fetch('..' + path, {cache: 'no-store', headers: authorization ? {authorization} : {}, ...options});
+		response = await fetch('..' + path, {cache: 'no-store', ...options, headers: {...authorization && {authorization}, ...options.headers}});
 	} catch (error) {
 		session.lost ||= error.name !== 'AbortError';
+		if (options.method) throw Object.assign(new Error(`No answer from this server. ${UNCERTAIN}`), {isUncertain: true});
 		throw error;
 	}
 	Object.assign(session, {lost: false, answered: new Date()});
@@ -79,7 +100,9 @@ export async function readText(response, limit = Infinity) {
 	}
 	if (response.ok) return {text, whole: true};
 	const {errorCode: code, message, cause} = text[0] === '{' ? JSON.parse(text) : {message: text};
-	throw Object.assign(new Error(cause ? `${message}: ${cause}` : message), {code, status: response.status});
+	const isUncertain = code === 300 && /no leader|timed out/.test(cause);
+	const words = isUncertain ? `The cluster has no leader, or is too slow. ${UNCERTAIN}` : cause ? `${message}: ${cause}` : message;
+	throw Object.assign(new Error(words), {code, status: response.status, isUncertain});
 }
 
 export const json = async (path, options) => JSON.parse((await readText(await request(path, options))).text);
@@ -90,7 +113,7 @@ export function ifMissing(error) {
 	return null;
 }
 
-export const address = key => '/v2/keys' + key.split('/').map(encodeURIComponent).join('/');
+export const address = (key, route = 'keys') => `/v2/${route}` + key.split('/').map(encodeURIComponent).join('/');
 
 /* With the index of its last change; null: there is no such key. */
 export async function readValue(key) {
@@ -99,6 +122,9 @@ export async function readValue(key) {
 	const header = name => Number(response.headers.get(name)?.replace(/\D/g, ''));
 	return read && {value: read.text, whole: read.whole, index: header('ETag'), size: header('Content-Length')};
 }
+
+/* Compares two results of readValue. A refresh changes only the index. Of a long or binary value, the text does not tell all. */
+export const isSame = (now, seen) => now?.value === seen?.value && (!now || now.index === seen.index || (now.whole && !now.value.includes('\ufffd')));
 
 let asking = null;
 

@@ -1,16 +1,15 @@
-/* The members, and plots of the last 5 minutes. */
-import {byId, el, json, request} from './base.js';
+/* Plots of the last 5 minutes. */
+import {byId, request} from './base.js';
 
 const SHOWN_S = 300;
 const OVER_S = 10; // each value is computed over this
 const GAP_S = 5; // a line ends if nothing comes for so long
 
-export let figures = {}; // the last
 const samples = []; // time, figures, values of the plots
 
 export async function sample() {
 	const text = await (await request('/metrics')).text(), time = performance.now() / 1000;
-	figures = Object.fromEntries(text.match(/^[^#].+/gm).map(line => line.split(/ (?=\S+$)/)));
+	const figures = Object.fromEntries(text.match(/^[^#].+/gm).map(line => line.split(/ (?=\S+$)/)));
 	const before = samples.findLast(old => time - old.time >= OVER_S - 1) ?? samples[0];
 	samples.push({time, figures, ...before && valuesOf(figures, before.figures, time - before.time)});
 	while (time - samples[0].time > SHOWN_S) samples.shift();
@@ -65,25 +64,4 @@ function pathOf(line, highest) {
 		const pen = s.time - all[i - 1]?.time < GAP_S ? 'L' : 'M';
 		return `${pen}${SHOWN_S - samples.at(-1).time + s.time} ${98 - 94 * s[line] / (highest || 1)}`;
 	}).join('');
-}
-
-export async function drawMembers() {
-	const {members} = await json('/v2/members'), {id: ownId, leaderInfo} = await json('/v2/stats/self');
-	const leader = members.find(({id}) => id === leaderInfo?.leader), hint = byId('member-hint');
-	members.sort((a, b) => (a.name < b.name ? -1 : 1));
-	byId('member-rows').replaceChildren(...members.map(member => el('tr',
-		el('td', member.name || 'not started yet', member.id === ownId && el('span.hint', ' (this one)')),
-		el('td', member === leader ? el('b', 'leader') : member.name && 'follower'),
-		el('td', member !== leader && behind(member.id)),
-		el('td', member.clientURLs?.join(' ')))));
-	hint.textContent = members.length === 1 ? 'One member. Three go on when one of them is lost.' : '';
-	if (!leader || leader.id === ownId) return;
-	hint.append('Only the leader knows how far the others are behind: look at ',
-		el('a', {href: `${leader.clientURLs[0]}/ui/#members`}, leader.name));
-}
-
-function behind(id) {
-	const entries = figures.etcd_server_proposals_committed_total - figures[`copse_follower_match_index{follower="${id}"}`];
-	if (Number.isNaN(entries)) return '–';
-	return entries > 0 ? `${entries.toLocaleString('en')} entries` : 'none';
 }

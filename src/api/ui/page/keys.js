@@ -1,6 +1,9 @@
 /* The keys: a tree of all, and a panel with one or its editor. */
-import {address, ask, byId, el, json, pause, readValue, request} from './base.js';
-import {find, listRows, parentOf, readDirectory, readExpiry, readFacts, receive, search, secondsLeft, top, withSlash} from './tree.js';
+import {byId, el, pause, session} from './base.js';
+import {newEditor} from './editor.js';
+import {describe, expiry} from './panel.js';
+import {rights} from './rights.js';
+import {find, listRows, parentOf, readDirectory, readExpiry, search, secondsLeft, top, withSlash} from './tree.js';
 
 export const NEW = 'new'; // in place of a key
 const ROW_HEIGHT = 28;
@@ -89,7 +92,7 @@ function drawNode({node, level, isOpen, position, siblings}) {
 		ariaSelected: node.key === key, ariaExpanded: isDir ? isOpen : null,
 		className: `row ${isDir ? 'dir' : ''} ${name[0] === '_' ? 'secret' : ''} ${node.removed ? 'removed' : ''}`});
 	label.textContent = isDir ? `${name}/` : name;
-	preview.textContent = value.slice(0, 200).replace(/\s+/g, ' ');
+	preview.textContent = editors.get(node.key)?.hasChanged ? '(not saved)' : value.slice(0, 200).replace(/\s+/g, ' ');
 	ttl.textContent = node.expires ? `${secondsLeft(node)} s` : '';
 	if (node.changed > drawnAt) row.animate({backgroundColor: 'var(--fresh)', offset: 0}, 1500);
 	return row;
@@ -113,70 +116,23 @@ filter.oninput = async () => {
 /* Only if something has changed. */
 async function drawPanel() {
 	const node = find(key), editor = editors.get(key);
-	const state = editor ? `editing ${key}` : [key, node?.modified, node?.removed, top.children?.size === 0].join();
+	const state = editor ? `editing ${key}` : [key, node?.modified, node?.removed, top.children?.size === 0, session.user, rights.read].join();
 	if (state === drawn || !top.children) return;
 	drawn = state;
-	const content = editor?.element ?? await describe(node);
+	const content = editor?.element ?? await describe(key, node, edit);
 	if (state !== drawn) return;
 	panel.replaceChildren(el('a.back', {href: `#${encodeURI(parentOf(key))}`}, '‹ Keys'), content);
 	editor?.field.focus();
+	refreshPanel();
 }
 
-async function describe(node) {
-	if (top.children.size === 0) {
-		return el('div', el('h1', 'No keys yet'), el('p.hint', 'Press n to make the first one, or type:'),
-			el('pre', `curl ${new URL('../v2/keys/hello', location)} -X PUT -d value=world`));
-	}
-	if (node === top) return el('p.hint', 'Choose a key to see its value. ↑ and ↓ move, → and ← open and close.');
-	if (!node || node.removed) return el('div', el('h1', key), el('p.hint', 'There is no such key any more.'));
-	if (!node.isDir) return describeValue(node);
-	const size = count((await readFacts(node.key))?.count, 'key');
-	return el('div', el('h1', `${node.key}/`), el('p.hint', size, expiry(node)), deleteButton(node));
-}
+/* History and rollout can change without an event for the chosen key. Without the right to read them, they stay empty. */
+export const refreshPanel = () => Promise.allSettled([...panel.querySelectorAll('.refreshed')].map(section => section.refresh()));
 
-const count = (n, what) => `${n?.toLocaleString('en')} ${what}${n === 1 ? '' : 's'}`;
-const expiry = node => (node?.expires ? el('span.ttl', ` · expires in ${secondsLeft(node)} s`) : '');
-
-async function describeValue(node) {
-	const seen = node.value === undefined ? await readValue(node.key) ?? {value: ''}
-		: {value: node.value, whole: true, index: node.modified, size: new Blob([node.value]).size};
-	const {value, whole, index, size = 0} = seen;
-	const isText = whole && !/[\r\ufffd]/.test(value); // a text area would change \r
-	return el('div', el('h1', node.key),
-		el('p.hint', `created ${node.created} · modified ${index} · ${count(size, 'byte')}`, expiry(node)),
-		el('pre', {tabIndex: 0}, whole ? indentJson(value) : value),
-		el('p.hint', !whole ? 'This is only the beginning.' : !isText && 'This is not plain text. Editing would damage it.'),
-		el('div.line', isText && el('button.main.edit', {onclick: () => edit(node.key, seen)}, 'Edit'),
-			isText ? el('button', {onclick: event => copy(value, event.target)}, 'Copy')
-				: el('button', {onclick: () => download(node)}, 'Download'), deleteButton(node, seen)));
-}
-
-/* JSON with one item a line. Parsing alone would round large numbers. */
-function indentJson(text) {
-	const keepNumber = (name, value, {source}) => (typeof value === 'number' ? JSON.rawJSON(source) : value);
-	try {
-		const indented = JSON.stringify(JSON.parse(text, keepNumber), null, 2);
-		return indented.length < 20 * text.length ? indented : text; // brackets within brackets
-	} catch {
-		return text;
-	}
-}
-
-/* navigator.clipboard does not exist over plain http. */
-function copy(text, button) {
-	const area = el('textarea', {value: text});
-	panel.append(area);
-	area.select();
-	document.execCommand('copy');
-	area.remove();
-	button.textContent = 'Copied';
-}
-
-/* A plain link would not say who is asking. */
-async function download(node) {
-	const response = await request(`${address(node.key)}?raw`);
-	el('a', {href: URL.createObjectURL(await response.blob()), download: node.name}).click();
-}
+/* Within the page, unsaved text stays in its editor. */
+window.onbeforeunload = event => {
+	if ([...editors.values()].some(editor => editor.hasChanged)) event.preventDefault();
+};
 
 /* SEEN: KEY as it was shown. Without it, KEY is the directory for a new one. */
 function edit(key, seen) {
@@ -187,75 +143,4 @@ function edit(key, seen) {
 		else location.hash = encodeURI(saved);
 	}));
 	drawPanel();
-}
-
-const deleteButton = (node, seen) => el('button.danger', {onclick: () => deleteNode(node, seen)}, 'Delete');
-
-/* A refresh changes only the index. Of a long value, only the beginning is known. */
-const isSame = (now, seen) => now?.value === seen?.value && (now?.whole !== false || now.index === seen.index);
-
-async function deleteNode(node, seen) {
-	const keys = node.isDir && (await readFacts(node.key))?.count, name = keys && el('input');
-	const text = keys ? `This deletes ${count(keys, 'key')}. Type ${node.name} to confirm.` : `Delete ${node.key}?`;
-	await ask(text, el('button.danger', 'Delete'), async () => {
-		if (keys && name.value !== node.name) throw new Error(`This is not ${node.name}.`);
-		const now = seen && await readValue(node.key);
-		if (!isSame(now, seen)) throw new Error('Somebody has changed this key. Look at it again first.');
-		const condition = now ? `prevIndex=${now.index}` : 'recursive=true';
-		receive(await json(`${address(node.key)}?${condition}`, {method: 'DELETE'}));
-		drawPanel();
-	}, name);
-}
-
-/* Overwrites nothing unseen. CLOSE gets the key if it was saved. */
-function newEditor(key, seen, close) {
-	const isNew = !seen, {expires} = find(key) ?? {};
-	const name = el('input.name', {value: key, ariaLabel: 'Key', spellcheck: false, oninput: () => { seen = null; }});
-	const text = el('textarea', {value: seen?.value ?? '', ariaLabel: 'Value', spellcheck: false});
-	const ttl = el('input', {type: 'number', min: 1, placeholder: 'never', oninput: () => { hasNewTtl = true; }});
-	const notice = el('p.ttl', {role: 'alert'}), theirs = el('pre');
-	const element = el('div', el('h1', isNew ? 'New key' : key), isNew && name, notice,
-		el('div.sides', el('h2', 'On the server'), theirs, el('h2', 'Yours'), text),
-		el('div.line', el('button.main', {title: 'Ctrl+Enter', onclick: save}, 'Save'),
-			el('button', {title: 'Esc', onclick: cancel}, 'Cancel'), el('label', 'Expires in', ttl, 's')));
-	const editor = {element, field: isNew ? name : text, hasChanged: false};
-	let hasNewTtl = false;
-	if (!isNew && expires) ttl.value = secondsLeft({expires});
-	element.oninput = () => { editor.hasChanged = true; };
-	element.onkeydown = event => {
-		if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) save();
-		if (event.key !== 'Escape') return;
-		event.preventDefault(); // it would close the dialog, too
-		cancel();
-	};
-	return editor;
-
-	async function cancel() {
-		if (!editor.hasChanged || await ask('Discard your changes?', el('button.danger', 'Discard'), () => {})) close();
-	}
-
-	async function save() {
-		if (isNew) key = name.value.replace(/^\/*/, '/');
-		try {
-			const now = await readValue(key), facts = await readFacts(key);
-			if (!isSame(now, seen)) return compare(now);
-			if (!hasNewTtl && facts) ttl.value = facts.ttl ?? '';
-			const body = new URLSearchParams({value: text.value});
-			if (ttl.value) body.set('ttl', ttl.value); // without it, the key would become permanent
-			const event = await json(`${address(key)}?${now ? `prevIndex=${now.index}` : 'prevExist=false'}`, {method: 'PUT', body});
-			receive(event);
-			close(event.node.key);
-		} catch (error) {
-			if (error.status === 412) return save(); // somebody was faster
-			notice.textContent = `Not saved. ${error.message}`;
-		}
-	}
-
-	function compare(now) {
-		const [done, effect] = now ? ['changed', 'replaces what is on the left'] : ['deleted', 'creates it again'];
-		notice.textContent = `${seen ? `Somebody ${done} this key while you were editing` : 'There is such a key'}. Saving now ${effect}.`;
-		theirs.textContent = now?.value;
-		element.classList.toggle('conflict', now);
-		seen = now;
-	}
 }

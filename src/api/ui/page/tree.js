@@ -1,5 +1,6 @@
 /* Directories are read when they are opened; a stream of events keeps them current. */
-import {VALUE_LENGTH, address, ifMissing, json, partsOf, pause, readText, request, session, signIn} from './base.js';
+import {VALUE_LENGTH, address, ifMissing, json, partsOf, pause, readText, readValue, request} from './base.js';
+import {readRights, readable, rights, roots} from './rights.js';
 
 const PAGE_KEYS = 500; // at first; next pages are longer
 const LISTING_LENGTH = 8e6; // longer ones: without values
@@ -16,12 +17,12 @@ const childKey = (dir, name) => withSlash(dir) + name;
 export let top;
 let index; // all up to here is known; 0: nothing
 
-export function startAt(key) {
-	top = {key, isDir: true};
+export function clearTree() {
+	top = {key: '/', isDir: true};
 	index = 0;
 }
 
-const namesBelowTop = key => key.slice(top.key.length).split('/').filter(Boolean);
+const namesBelowTop = key => key.split('/').filter(Boolean);
 export const find = key => namesBelowTop(key).reduce((node, name) => node?.children?.get(name), top);
 
 /* By bytes, as the server sorts: surrogates come last. */
@@ -99,14 +100,24 @@ export async function readDirectory(dir, isNext) {
 	}
 }
 
+/* For a directory that the user may not read: the children that lead to something readable. */
+async function listWaysDown(dir) {
+	const {index} = rights, start = withSlash(dir), nodes = [];
+	const below = roots().filter(({key}) => key !== start && key.startsWith(start));
+	for (const key of new Set(below.map(root => start + root.key.slice(start.length).split('/')[0]))) {
+		nodes.push(readable(key) ? await readFacts(key) : {key, dir: true, createdIndex: 0, modifiedIndex: 0});
+	}
+	return {nodes: nodes.filter(Boolean), index};
+}
+
 async function list(dir, query) {
 	let path = `${address(withSlash(dir))}?${new URLSearchParams(query)}&hidden`;
 	let response = await request(path, {quiet: true});
 	if (response.status === 401) { // hidden keys need more rights
 		path = path.replace('&hidden', '');
-		response = await request(path, {quiet: dir === top});
+		response = await request(path, {quiet: true});
 	}
-	if (response.status === 401 && !session.user && await signIn()) return list(dir, query);
+	if (response.status === 401) return listWaysDown(dir);
 	let {text, whole} = await readText(response, LISTING_LENGTH);
 	if (!whole) ({text} = await readText(response = await request(path + '&keys')));
 	return {nodes: JSON.parse(text).node.nodes ?? [], index: Number(response.headers.get('X-Etcd-Index'))};
@@ -122,7 +133,7 @@ async function readAgain(dir) {
 }
 
 /* All but the value; of a directory, also the number of keys. */
-export const readFacts = async key => (await json(`${address(key)}?keys&depth=0`).catch(ifMissing))?.node;
+export const readFacts = async key => readable(key) && (await json(`${address(readable(key))}?keys&depth=0`).catch(ifMissing))?.node;
 
 /* A refresh is no event. */
 export async function readExpiry(node) {
@@ -145,13 +156,24 @@ export async function reveal(key, opens = true) {
 	return dir;
 }
 
-/* Reads what is above the first keys with such a name, wherever they are. False: there are more. */
+/* The end of FILTER must lie in the key's own name: db/ho finds /app/db/host, and db/ all in /app/db. */
+const matches = (key, filter) => !filter || key.split('/').slice(-filter.split('/').length).join('/').toLowerCase().includes(filter);
+
+/* Reads the first keys that match, wherever they are, with their values. False: there are more. */
 export async function search(filter) {
-	const response = await request(`${address(withSlash(top))}?keys&raw&recursive=true&hidden`, {quiet: true});
-	if (!response.ok) return true;
-	const keys = new URLSearchParams(`keys=${await response.text()}`).get('keys'); // they are escaped as in a query
-	const found = keys.split(/\/?\n/).filter(key => nameOf(key).toLowerCase().includes(filter));
-	for (const key of found.slice(0, FOUND_KEYS)) await reveal(key, false);
+	let keys = roots().map(root => root.key).filter(key => key !== '/');
+	for (const {path} of roots().filter(root => root.isTree)) {
+		const response = await request(`${address(path)}?keys&raw&recursive=true&hidden`, {quiet: true});
+		/* They are escaped as in a query. */
+		if (response.ok) keys = keys.concat(new URLSearchParams(`keys=${await response.text()}`).get('keys').split(/\/?\n/));
+	}
+	const found = keys.filter(key => matches(key, filter));
+	for (const key of found.slice(0, FOUND_KEYS)) {
+		const node = await reveal(key, false);
+		if (!node || node.isDir || node.value !== undefined) continue;
+		const {value, whole, index} = await readValue(key) ?? {};
+		if (whole && index === node.modified && !value.includes('\ufffd')) node.value = value;
+	}
 	return found.length <= FOUND_KEYS;
 }
 
@@ -159,24 +181,27 @@ export let stream = null;
 
 export const stopStream = () => { stream = stream?.abort(); };
 
-/* Until stopStream(). CHANGED is called to draw, REFUSED when the user may not read the top. */
-export async function startStream(changed, refused) {
+/* Until stopStream(). CHANGED is called to draw. */
+export async function startStream(changed) {
 	stopStream();
 	const mine = stream = new AbortController();
 	while (mine === stream) {
 		try {
+			if (await readRights()) clearTree();
 			index ||= await readAgain(top);
 			changed();
+			if (!roots().length && mine === stream) return stopStream();
 			await follow(mine.signal, changed);
 		} catch (error) {
-			if (error.status === 401 && mine === stream) return refused(stopStream());
+			if (error.status === 401 && mine === stream) return stopStream();
 		}
 		await pause(1000);
 	}
 }
 
 async function follow(signal, changed) {
-	const response = await request(`/v2/watch?hidden&since=${index}&tree=${encodeURIComponent(withSlash(top))}`, {signal});
+	const watched = new URLSearchParams(roots().map(({path, isTree}) => [isTree ? 'tree' : 'key', path]));
+	const response = await request(`/v2/watch?hidden&since=${index}&${watched}`, {signal});
 	if (!response.ok) await readText(response);
 	let rest = '';
 	for await (const part of partsOf(response)) {
@@ -209,7 +234,7 @@ function sorted(dir) {
 export function listRows(filter, dir = top, level = 1, rows = []) {
 	const siblings = {size: 0};
 	for (const node of sorted(dir)) {
-		const isNamed = node.name.toLowerCase().includes(filter), isOpen = isNamed && node.isOpen;
+		const isNamed = matches(node.key, filter), isOpen = isNamed && node.isOpen;
 		const row = {node, level, siblings}, below = rows.push(row);
 		if (isOpen || filter) listRows(isOpen ? '' : filter, node, level + 1, rows);
 		row.isOpen = Boolean(isOpen || rows.length > below);

@@ -1,8 +1,10 @@
 /* The page at /ui/. The address says what is shown: #/a/key, #new, #members or #metrics. */
-import {ask, byId, el, session, signIn} from './base.js';
-import {drawMembers, drawPlots, figures, sample} from './figures.js';
-import {NEW, chosenNode, countDown, draw, nodeBelow, press, showKey} from './keys.js';
-import {find, parentOf, readDirectory, reveal, startAt, startStream, stopStream, stream, top, withSlash} from './tree.js';
+import {byId, session, signIn} from './base.js';
+import {drawPlots, sample} from './figures.js';
+import {NEW, chosenNode, countDown, draw, nodeBelow, press, refreshPanel, showKey} from './keys.js';
+import {readStatus, status} from './members.js';
+import {readRights, roots} from './rights.js';
+import {clearTree, find, parentOf, readDirectory, reveal, startStream, stopStream, stream, top} from './tree.js';
 
 const filter = byId('filter'), bar = byId('bar');
 
@@ -26,11 +28,9 @@ async function route() {
 	}
 	if (screen === 'keys') await showNode(shown());
 	else if (screen === 'metrics') drawPlots();
-	else await drawMembers();
 }
 
 async function showNode(key) {
-	if (/^\/./.test(key) && !`${key}/`.startsWith(withSlash(top))) return beginAt(key);
 	const node = key === NEW ? null : await reveal(key).catch(() => top);
 	if (key !== shown()) return;
 	byId('keys').classList.toggle('one', !node?.isDir);
@@ -97,43 +97,43 @@ filter.onkeydown = ({key}) => {
 	filter.oninput();
 };
 
-function follow() {
-	startStream(draw, () => {
-		const who = session.user || 'guests', where = el('input', {value: '/'});
-		ask(`${who} may not read ${top.key}. Go to a directory that ${who} may read:`, el('button.main', 'Go'),
-			() => {
-				show(where.value);
-				beginAt(shown());
-			}, where);
-	});
-}
-
-function beginAt(key) {
-	startAt(key);
-	follow();
-	route();
+/* A user who may read only a part lands in it. */
+async function begin() {
+	stopStream();
+	await readRights().catch(() => {}); // the stream tries again
+	clearTree();
+	if (!document.hidden) startStream(draw);
+	const home = roots()[0]?.key;
+	if (home !== '/') byId('who').textContent ||= 'Sign in';
+	if (home && shown() === '/') history.replaceState(null, '', `#${encodeURI(home)}`);
+	if (!home && !session.user && !['members', 'metrics'].includes(shown())) signIn();
+	await route();
+	const node = find(shown());
+	if (node?.isDir && node !== top && !node.isOpen) await toggle(node);
 }
 
 function tick() {
 	if (document.hidden) return;
 	countDown();
 	const text = session.lost ? `No answer from this server. What you see is of ${session.answered.toLocaleTimeString()}.`
-		: figures.etcd_server_has_leader === '0' ? 'The cluster has no leader. Values may be old, and nothing can be saved.' : '';
+		: status?.leader === null ? 'The cluster has no leader. Values may be old, and nothing can be saved.' : '';
 	if (bar.textContent !== text) bar.textContent = text;
 	byId('live').hidden = text || !stream;
 }
 
-async function refresh() {
-	if (document.hidden) return;
-	await sample();
-	if (byId('keys').hidden) await route();
+/* Calls READ every two seconds while somebody looks. Calls never overlap. */
+async function poll(read) {
+	if (!document.hidden) await read().catch(() => {});
+	setTimeout(poll, 2000, read);
 }
 
-session.signedIn = () => beginAt(top.key);
+session.signedIn = begin;
 byId('who').onclick = () => signIn('is signed in.');
 window.onhashchange = route;
-document.onvisibilitychange = () => (document.hidden ? stopStream() : follow());
-beginAt('/');
-refresh();
+document.onvisibilitychange = () => (document.hidden ? stopStream() : startStream(draw));
+clearTree();
+begin();
 setInterval(tick, 1000);
-setInterval(() => refresh().catch(() => {}), 2000);
+poll(readStatus);
+poll(() => sample().then(() => byId('metrics').hidden || drawPlots()));
+poll(async () => byId('keys').hidden || refreshPanel());

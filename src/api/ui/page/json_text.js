@@ -1,0 +1,39 @@
+/* JSON as text. Parsing and printing would reorder names, drop duplicates and round numbers. */
+
+/* Why TEXT is not JSON, or ''. */
+function fault(text) {
+	try {
+		JSON.parse(text.replace(/^\ufeff/, ''));
+		return '';
+	} catch (error) {
+		return error.message;
+	}
+}
+
+const isDocument = text => /^\s*[[{]/.test(text) && !fault(text);
+
+/* A warning if BEFORE is a JSON object or list and AFTER is not JSON. Otherwise ''. */
+export function jsonWarning(before, after) {
+	const reason = isDocument(before) && fault(after);
+	return reason ? `The value was valid JSON, and the new one is not: ${reason}.` : '';
+}
+
+/* One item a line. Other text stays as it is. */
+export function indentJson(text) {
+	if (!isDocument(text)) return text;
+	let result = '', depth = 0;
+	const newLine = () => `\n${'  '.repeat(depth)}`;
+	for (const [token] of text.matchAll(/"(?:[^"\\]|\\.)*"|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s[\]{},:]+/g)) {
+		if (token === '[' || token === '{') {
+			depth++;
+			result += token + newLine();
+		} else if (token === ']' || token === '}') {
+			depth--;
+			result += newLine() + token;
+		} else {
+			result += token + (token === ',' ? newLine() : token === ':' ? ' ' : '');
+		}
+		if (result.length > 20 * text.length) return text; // deeply nested
+	}
+	return result;
+}

@@ -1,0 +1,47 @@
+/* The members and what needs action, as GET /v2/status tells them. */
+import {byId, duration, el, json, size} from './base.js';
+
+const PATIENCE_MS = 5000; // a frozen server must not look healthy
+
+export let status = null; // null: unknown
+
+export async function readStatus() {
+	status = await json('/v2/status', {quiet: true, signal: AbortSignal.timeout(PATIENCE_MS)}).catch(() => null);
+	drawMembers();
+}
+
+const known = (value, format = String) => (value === null ? el('span.hint', 'unknown') : format(value));
+
+function row(member) {
+	const {id, name, role, state, unreachableSeconds, memoryLimitBytes} = member;
+	const cell = (title, ...content) => el('td', {title}, ...content);
+	return el('tr',
+		cell('Name', name || id, id === status.self && el('span.hint', ' (this one)')),
+		cell('Role', role === 'leader' ? el('b', role) : known(role)),
+		cell('State', el(state === 'up' ? 'span' : 'span.error', state, unreachableSeconds > 0 && ` for ${duration(unreachableSeconds)}`)),
+		cell('Lag', known(member.lag)),
+		cell('Version', known(member.version)),
+		cell('Memory', known(member.memoryBytes, size), memoryLimitBytes > 0 && ` of ${size(memoryLimitBytes)}`),
+		cell('Free disk', known(member.diskFreeBytes, size)),
+		cell('Address', member.clientURLs?.join(' ')));
+}
+
+/* Text that has not changed stays, so that a remedy can be selected and copied. */
+function drawProblems(problems) {
+	const box = byId('problems');
+	while (box.children.length > problems.length) box.lastChild.remove();
+	problems.forEach(({message, remedy}, i) => {
+		const [what, , how] = (box.children[i] ?? box.appendChild(el('p', el('span.error'), el('br'), el('span')))).children;
+		what.textContent = message;
+		if (how.textContent !== remedy) how.textContent = remedy;
+	});
+}
+
+function drawMembers() {
+	const {verdict, healthy, up, total, members = [], problems = []} = status ?? {};
+	byId('count').textContent = verdict ? `${up} of ${total}` : 'unknown';
+	byId('health').className = healthy ? '' : 'error';
+	byId('verdict').textContent = verdict ?? 'The state of the members is unknown.';
+	byId('member-rows').replaceChildren(...members.map(row));
+	drawProblems(problems);
+}

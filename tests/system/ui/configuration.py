@@ -1,0 +1,155 @@
+#!/usr/bin/env python3
+"""Configuration on the page at /ui/: files, JSON, history and rollout. Runs in headless Chromium."""
+import json
+import os
+import pathlib
+import sys
+
+from browser import CTRL
+from tab import Tab, go, look_at, main, put
+
+from lib.harness import wait_for
+from lib.member import Member
+
+NAMES = "[...document.querySelectorAll('.row')].map(e => e.innerText.replace(/\\s+/g, ' ').trim()).join()"
+
+
+def raw(server, key):
+    return server.ask("GET", "/v2/keys%s?raw" % key).body
+
+
+def edit(page, text):
+    page.click("button.edit")
+    page.wait("document.activeElement.tagName === 'TEXTAREA'")
+    page.type(text)
+
+
+def upload(page, path, content):
+    path.write_bytes(content)
+    page.wait("!!document.querySelector('[type=file]') && !document.querySelector('dialog')")
+    chooser = page.command("Runtime.evaluate", expression="document.querySelector('[type=file]')")["result"]["objectId"]
+    page.command("DOM.setFileInputFiles", objectId=chooser, files=[str(path)])
+    page.click("dialog button.main")
+
+
+def files_go_up_and_down():
+    with Member() as server, Tab(server) as page:
+        path, binary = pathlib.Path(server.dir, "logo"), bytes(range(256))
+        page.wait_text("No keys yet")
+        upload(page, path, binary)
+        page.wait_text("· 256 bytes")
+        assert raw(server, "/logo") == binary
+        downloads = pathlib.Path(server.dir, "downloads")
+        page.browser.command("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(downloads))
+        page.click("button.download")
+        wait_for(lambda: (downloads / "logo").exists() and (downloads / "logo").read_bytes() == binary, "the download")
+
+        put(server, "/logo", "text", ttl=600)
+        page.wait_text("· 4 bytes")
+        upload(page, path, bytes((10 << 20) + 1))
+        page.wait_text("10 MiB at most")
+        page.press("Escape")
+        upload(page, path, binary)
+        page.wait_text("· 256 bytes")
+        assert server.node("/logo")["ttl"] > 0
+
+
+def editing_keeps_line_ends_and_warns():
+    with Member() as server:
+        put(server, "/ini", "a\r\nb\r\n")
+        put(server, "/json", '{"b":1,"2":[],"b":"x\\", {"}')
+        with Tab(server, "#/ini") as page:
+            edit(page, "c\n")
+            page.run("setTimeout(() => location.reload(), 100)")
+            wait_for(lambda: page.browser.read(0.05) or page.dialogs == ["beforeunload"], "the warning about unsaved text")
+            page.command("Page.handleJavaScriptDialog", accept=False)
+            page.click("button.main")
+            wait_for(lambda: raw(server, "/ini") == b"a\r\nb\r\nc\r\n", "the saved value")
+
+            go(page, "/json")
+            page.wait_text('{\n  "b": 1,\n  "2": [],\n  "b": "x\\", {"\n}')
+            edit(page, ",")
+            page.press("Enter", CTRL)
+            page.wait_text("was valid JSON")
+            assert raw(server, "/json").endswith(b"}")
+            page.click("dialog button.danger")
+            wait_for(lambda: raw(server, "/json").endswith(b"},"), "the broken value")
+
+
+def directories_are_made_and_paths_found():
+    with Member() as server:
+        first = [{"action": "set", "key": "/app/db/a%d" % n, "value": "1"} for n in range(600)]  # more than one page
+        assert server.ask("POST", "/v2/txn", {"then": first}).status == 200
+        put(server, "/app/db/host", "db1")
+        put(server, "/app/web/host", "web1")
+        with Tab(server, "#new") as page:
+            page.wait("document.activeElement?.value === '/'")
+            page.type("newdir/")
+            page.press("Enter", CTRL)
+            page.wait_text("0 keys")
+            assert server.node("/newdir")["dir"]
+            page.press("/")
+            page.type("db/host")
+            page.wait(NAMES + " === 'app/,db/,host db1'")
+
+
+def a_mistake_is_restored():
+    with Member() as server:
+        put(server, "/app/conf", "a\nport 80\nb\nc\n")
+        put(server, "/app/db/host", "<img src=x>")
+        server.enable_accounts(ann=(["/*"], ["/*"]), guest=(["/*"], []))
+        with Tab(server, "#/app") as page:
+            page.click("button.keep")
+            page.click("dialog button.main")
+            page.wait("document.activeElement.placeholder === 'User'")
+            for text, key in ("root", "Tab"), ("rootpw", "Enter"):
+                page.type(text)
+                page.press(key)
+            page.wait_text("/app keeps 30 days, up to 64 MiB.")
+            server.user = "ann:annpw"
+            for n in range(20):
+                put(server, "/app/n", "count %d." % n)
+            put(server, "/app/conf", "a\nport 8080\nb\nc\nd\n")
+            server.ask("DELETE", "/v2/keys/app/db?recursive=true")
+            page.wait_text("· annRestoredelete /app/db/ (1 key)")
+            page.wait_text("- port 80\n+ port 8080\n+ d\n")
+            look_at(page, "history")
+            page.run("document.querySelector('button.older').click()")
+            page.wait_text("+ count 0.")
+
+            page.click("button.restore")
+            page.wait_text("set /app/db/host+ <img src=x>")
+            look_at(page, "restore")
+            put(server, "/app/n", "meanwhile")
+            page.click("dialog button.main")
+            page.wait_text("Somebody has changed this meanwhile.")
+            page.press("Escape")
+            go(page, "/app/db")
+            page.wait_text("There is no such key any more.")
+            page.click("button.restore")
+            page.click("dialog button.main")
+            server.has("/app/db/host", "<img src=x>")
+            assert server.get("/app/n") == "meanwhile"
+
+
+def reports_are_a_table():
+    rows = "[...document.querySelectorAll('#panel tr')].slice(1).map(e => e.innerText.replaceAll('\\t', ' ')).sort().join('\\n')"
+    with Member() as server:
+        def pull(name, *words):
+            server.ctl("pull", "--report", "/status/" + name, *words, "/web", os.path.join(server.dir, name), status=None)
+        put(server, "/web/port", "80")
+        pull("lb1")
+        put(server, "/web/port", "8080")
+        pull("lb2")
+        pull("lb3", "--check", "false")
+        with Tab(server, "#/status") as page:
+            for current in 1, 0:
+                page.wait_text("Rollout: %d of 3 current" % current)
+                page.wait("%s === %s" % (rows, json.dumps(server.ctl("rollout", "/status", status=5).stdout.strip())))
+                look_at(page, "rollout%d" % current)
+                put(server, "/web/port", "443")
+
+
+if __name__ == "__main__":
+    sys.exit(main([files_go_up_and_down, editing_keeps_line_ends_and_warns, directories_are_made_and_paths_found, a_mistake_is_restored,
+                   reports_are_a_table], sys.argv[1:]))
