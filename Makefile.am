@@ -22,10 +22,11 @@ fishcompletiondir = $(datadir)/fish/vendor_completions.d
 dist_fishcompletion_DATA = contrib/completion/fish/copse.fish
 # In folders as here, so that the links between them work.
 dist_doc_DATA = README.md CONTRIBUTING.md contrib/copse.yaml
-pagesdir = $(docdir)/doc
-dist_pages_DATA = doc/api.md doc/config.md doc/from-etcd.md doc/operate.md doc/troubleshooting.md \
-	doc/limits.md doc/locks.md \
-	doc/tour.md doc/performance.md doc/compat.md doc/disk.md doc/security.md doc/page.png
+nobase_dist_doc_DATA = doc/api.md doc/config.md doc/from-etcd.md doc/history.md doc/limits.md doc/locks.md doc/operate.md \
+	doc/page.png doc/performance.md doc/repair.md doc/security.md doc/tour.md \
+	contrib/grafana/copse.json contrib/prometheus/copse.rules.yml
+toolsdir = $(docdir)/tools
+dist_tools_SCRIPTS = tools/dev-certs
 examplesdir = $(docdir)/examples
 dist_examples_DATA = examples/common.sh
 dist_examples_SCRIPTS = examples/config-reload examples/leader examples/lock examples/mirror \
@@ -62,10 +63,9 @@ endif
 # What ./bootstrap check runs in the plain build: there the others would show what they show under the address sanitizer.
 PLAIN_SUITE = $(REDUCED_TESTS) $(LOAD_TESTS) $(PLAIN_TESTS)
 EXTRA_DIST = bootstrap .ci/run .clang-format .clang-tidy .eslintrc.json .editorconfig LICENSE \
-	tools/layers tools/lint tools/sizes tools/build-deb tools/coverage tools/dev-certs tools/dev-cluster tools/try-minimal tools/try-container \
+	tools/layers tools/lint tools/sizes tools/build-deb tools/coverage tools/dev-cluster tools/try-minimal tools/try-container \
 	tools/try-package tools/run-unit tools/minimal.sh contrib/container/Containerfile contrib/container/Containerfile.dockerignore \
 	contrib/container/make-root tests/driver tests/run-suite tests/run-summary tests/suites.mk \
-	contrib/prometheus/copse.rules.yml contrib/grafana/copse.json \
 	contrib/debian/control contrib/debian/copse.prerm contrib/debian/copse.postrm contrib/debian/copyright \
 	contrib/debian/rules contrib/debian/source/format \
 	$(service_templates) contrib/systemd/copse.default contrib/systemd/copse.logrotate

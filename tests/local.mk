@@ -35,4 +35,4 @@ include tests/unit/cli/tree/local.mk
 include tests/unit/cli/common/local.mk
 include tests/build/local.mk
 include tests/fuzz/local.mk
-EXTRA_DIST += $(wildcard $(srcdir)/tests/lib/*.py) tests/lib/server.sh
+EXTRA_DIST += $(wildcard $(srcdir)/tests/lib/*.py) tests/lib/page_members.sh tests/lib/server.sh

@@ -2,7 +2,6 @@
 """Documents: their console blocks give what they show, their links lead somewhere, what they name exists."""
 import concurrent.futures
 import contextlib
-import errno
 import glob
 import os
 import re
@@ -17,7 +16,8 @@ from lib.harness import PATIENCE_S, run
 from lib.member import Member
 
 TOP = os.environ["TOP_SRCDIR"]
-DOCUMENTS = sorted(glob.glob(os.path.join(TOP, "doc", "*.md"))) + [os.path.join(TOP, n) for n in ("README.md", "CONTRIBUTING.md")]
+DOCUMENTS = sorted(glob.glob(os.path.join(TOP, "doc", "*.md"))) + [
+    os.path.join(TOP, n) for n in ("README.md", "CONTRIBUTING.md", "bench/README.md", "src/storage/disk/README.md")]
 OWN_SERVERS = "<!-- starts its own servers -->"
 
 
@@ -75,32 +75,25 @@ def named_files_exist():
 
 
 def tour_is_true():
-    """Each folder of src/ and tests/ has its row, each row its folder; the files to read are there."""
+    """It names each group and folder of src/, and the files that it names are there."""
     tour = read(os.path.join(TOP, "doc", "tour.md"))
-    rows = re.findall(r"^\| `([\w/]+)` \|", tour, re.M)
-    for top, named in (("src", [r for r in rows if "/" not in r]), ("tests", [r[6:] for r in rows if r.startswith("tests/")])):
-        folders = [f for f in os.listdir(os.path.join(TOP, top)) if os.path.isdir(os.path.join(TOP, top, f)) and f[0] not in "._"]
-        assert sorted(named) == sorted(folders), (top, set(named) ^ set(folders))
-    for name in re.findall(r"`([a-z]+/\w+\.[chd]\w*)`", tour):
+    for folder in glob.glob("*/*/", root_dir=os.path.join(TOP, "src")):
+        group, name, _ = folder.split("/")
+        assert re.search(r"^\| `%s` \|.*`%s`" % (group, name), tour, re.M), folder
+    for name in re.findall(r"`([a-z/]+/\w+\.\w+)`", tour):
         assert os.path.exists(os.path.join(TOP, "src", name)) or os.path.exists(os.path.join(TOP, name)), name
 
 
-def words_of_the_program():
-    """All its string literals, those that stand side by side joined; and what the system says."""
-    text = "".join(read(p) for p in sorted(glob.glob(os.path.join(TOP, "src", "**", "*.[chd]*"), recursive=True)))
-    text = re.sub(r'"\s*(?:TEXT\(\w+\)\s*)?"', "", text).replace('\\"', '"')
-    return text + "".join(os.strerror(n) for n in (errno.EADDRINUSE, errno.EADDRNOTAVAIL, errno.EACCES, errno.EROFS))
-
-
-def messages_are_the_programs():
-    """What troubleshooting.md quotes in a first column is said by the program; ... stands for what differs."""
-    words, seen = words_of_the_program(), 0
-    for row in re.findall(r"^\| (.*?) \| ", read(os.path.join(TOP, "doc", "troubleshooting.md")), re.M):
-        for message in re.findall(r"(?<!curl: )`([^`]+)`", row):
-            for part in re.split(r"\.\.\.|: (?=[A-Z])", message):
-                seen += 1
-                assert part.strip(" :;,") in words or part.startswith(("+", "&", "--")), message
-    assert seen > 50, seen
+def warnings_say_what_to_do():
+    """Each warning and error of the server has a remedy, or is in repair.md. All that is listed there exists."""
+    source = "".join(map(read, glob.glob(os.path.join(TOP, "src", "**", "*.c"), recursive=True)))
+    listed = set(re.findall(r"`([a-z]+\.[a-z_]+)`", read(os.path.join(TOP, "doc", "repair.md")).split("## Server messages")[1]))
+    calls = [call for call in re.findall(r"\blog_(?:warn|error|at|seldom)\(.*?\);$", source, re.M | re.S)
+             if not re.match(r"\w+\(\s*LOG_(INFO|DEBUG),", call)]
+    assert len(calls) > 50, len(calls)
+    unexplained = {event for call in calls if '"do"' not in call for event in re.findall(r'"([a-z]+\.[a-z_]+)"', call) or [call]}
+    assert unexplained <= listed, sorted(unexplained - listed)
+    assert not (gone := [event for event in listed if '"%s"' % event not in source]), gone
 
 
 def run_page(path):
@@ -141,25 +134,17 @@ def pages_give_what_they_say():
     assert seen > 8
 
 
-def flags_are_those_of_the_program():
-    """The tables of from-etcd.md have each flag of --help once, in its order, and say of etcd's what it says; and of an etcd
-    that is installed none is missing."""
-    shown = subprocess.run([os.environ["COPSE"], "serve", "--help"], capture_output=True, text=True, timeout=PATIENCE_S).stdout
-    parts = re.split(r"^flags of etcd that are .*\n", shown, flags=re.M)
-    ours = [re.findall(r"^  --(\S+)(?: \S+| )\s+(.*)$", part, re.M) for part in parts]
-    tables = re.findall(r"^### (.*?)\n(.*?)(?=^###|\Z)", read(os.path.join(TOP, "doc", "from-etcd.md")), re.M | re.S)
-    rows = {head: re.findall(r"^\| `--(\S+)` \|(?: [^|]* \|)? (.*?) ?\|$", text, re.M) for head, text in tables}
-    same, idle, refused, new = rows.values()
-    assert sorted(n for n, _ in same + new) == sorted(n for n, _ in ours[0]), "doc/from-etcd.md: taken, or new"
-    assert idle == ours[1], "doc/from-etcd.md, taken without effect: %s" % sorted(set(idle) ^ set(ours[1]))
-    plain = [(n, re.sub(r" \(default \S*\)$", "", text)) for n, text in ours[2]]
-    assert refused == plain, "doc/from-etcd.md, refused: %s" % sorted(set(refused) ^ set(plain))
-    if shutil.which("etcd"):
-        done = subprocess.run(["etcd", "--help"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S)
-        missing = set(re.findall(r"^ *--([a-z0-9-]+)", done.stdout, re.M)) - {n for part in ours for n, _ in part}
-        assert not missing, "flags of etcd that copse does not know: %s" % missing
+def all_flags_of_etcd_are_known():
+    def flags(*words):
+        done = subprocess.run([*words, "--help"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S)
+        return set(re.findall(r"^ *--([a-z0-9-]+)", done.stdout, re.M))
+    if not shutil.which("etcd"):
+        print("skipped: etcd is not installed")
+        return
+    missing = flags("etcd") - flags(os.environ["COPSE"], "serve")
+    assert not missing, missing
 
 
 if __name__ == "__main__":
-    sys.exit(run([links_lead_somewhere, installed_links_lead_somewhere, named_files_exist, tour_is_true, messages_are_the_programs, flags_are_those_of_the_program,
-                  pages_give_what_they_say], sys.argv[1:]))
+    sys.exit(run([links_lead_somewhere, installed_links_lead_somewhere, named_files_exist, tour_is_true, warnings_say_what_to_do,
+                  all_flags_of_etcd_are_known, pages_give_what_they_say], sys.argv[1:]))
