@@ -7,7 +7,7 @@ function __copse_words
     for word in (commandline -opc)[2..-1]
         if test $skip = 1
             set skip 0
-        else if string match -qr -- '^(--(output|discovery-srv|peers|endpoint|endpoints|cert-file|key-file|ca-file|username|timeout|total-timeout|ttl|with-value|with-index|swap-with-value|swap-with-index|lease|wait|value|after-index|roles|path|from|to|data-dir|wal-dir|backup-dir|backup-wal-dir|name|initial-cluster|initial-cluster-token|initial-advertise-peer-urls)|-[oDCu])$' $word
+        else if string match -qr -- '^(--(output|discovery-srv|peers|endpoint|endpoints|cert-file|key-file|ca-file|username|timeout|total-timeout|ttl|password-file|min-index|index-file|format|render|check|reload|report|owner|mode|interval|command-timeout|at|limit|keep|max-bytes|compact|with-value|with-index|swap-with-value|swap-with-index|lease|wait|value|after-index|roles|path|from|to|data-dir|wal-dir|backup-dir|backup-wal-dir|name|initial-cluster|initial-cluster-token|initial-advertise-peer-urls)|-[oDCu])$' $word
             set skip 1
         else if not string match -q -- '-*' $word
             set -a words $word
@@ -36,9 +36,9 @@ function __copse_asked
     set -l words (commandline -opc)
     echo $words[1]
     for i in (seq 2 (count $words))
-        if string match -qr -- '^--(endpoints|endpoint|peers|cert-file|key-file|ca-file|username)=' $words[$i]; or test "$words[$i]" = --no-sync
+        if string match -qr -- '^--(endpoints|endpoint|peers|cert-file|key-file|ca-file|username|password-file)=' $words[$i]; or test "$words[$i]" = --no-sync
             echo $words[$i]
-        else if string match -qr -- '^(--(endpoints|endpoint|peers|cert-file|key-file|ca-file|username)|-[Cu])$' $words[$i]
+        else if string match -qr -- '^(--(endpoints|endpoint|peers|cert-file|key-file|ca-file|username|password-file)|-[Cu])$' $words[$i]
             string join \n -- $words[$i] $words[(math $i + 1)]
         end
     end
@@ -65,6 +65,7 @@ complete -c copse -n '__copse_none' -l cert-file -r -F -d 'identify HTTPS client
 complete -c copse -n '__copse_none' -l key-file -r -F -d 'identify HTTPS client using this SSL key file'
 complete -c copse -n '__copse_none' -l ca-file -r -F -d 'verify certificates of HTTPS-enabled servers using this CA bundle'
 complete -c copse -n '__copse_none' -l username -s u -x -d 'provide username( -password) and prompt if password is not supplied.'
+complete -c copse -n '__copse_none' -l password-file -r -F -d 'read the password from this file'
 complete -c copse -n '__copse_none' -l timeout -x -d 'connection timeout per request'
 complete -c copse -n '__copse_none' -l total-timeout -x -d 'timeout for the command execution (except watch)'
 complete -c copse -n '__copse_none' -l help -s h -d 'show help'
@@ -90,6 +91,13 @@ complete -c copse -n __copse_none -a txn -d 'change several keys at once, if con
 complete -c copse -n __copse_none -a incr -d 'add a whole number, by default 1, to the value of a key'
 complete -c copse -n __copse_none -a export -d 'write keys as lines of JSON'
 complete -c copse -n __copse_none -a import -d 'make keys equal to exported lines'
+complete -c copse -n __copse_none -a push -d 'store a file or directory as keys, in one step'
+complete -c copse -n __copse_none -a pull -d 'write keys to a file or directory, check it, and reload a service'
+complete -c copse -n __copse_none -a run -d 'start a program with keys as its environment'
+complete -c copse -n __copse_none -a rollout -d 'show which machines have pulled the latest change'
+complete -c copse -n __copse_none -a history -d 'show who changed a key, when, and what it was'
+complete -c copse -n __copse_none -a rollback -d 'undo the last change, or go back to an earlier state'
+complete -c copse -n __copse_none -a status -d 'show the members, and what needs action'
 complete -c copse -n __copse_none -a member -d 'member add, remove and list subcommands'
 complete -c copse -n __copse_none -a user -d 'user add, grant and revoke subcommands'
 complete -c copse -n __copse_none -a role -d 'role add, grant and revoke subcommands'
@@ -152,6 +160,41 @@ complete -c copse -n '__copse_at lock' -l ttl -x -d 'seconds after which the loc
 complete -c copse -n '__copse_at lock' -l wait -x -d 'seconds to wait for the lock; without it, for ever'
 complete -c copse -n '__copse_at lock' -l value -x -d 'value of the key, for others to read'
 complete -c copse -n '__copse_at import' -l delete -d 'delete keys that a completely exported directory does not have'
+complete -c copse -n '__copse_at push' -l format -x -a 'json env yaml raw' -d 'json, yaml, env, or raw for one value'
+complete -c copse -n '__copse_at push' -l delete -d 'delete the keys that the source lacks'
+complete -c copse -n '__copse_at push' -l allow-empty -d 'accept a source without values'
+complete -c copse -n '__copse_at push' -l dry-run -d 'show the changes, and write nothing'
+complete -c copse -n '__copse_at pull' -l watch -d 'keep running, and deliver each change'
+complete -c copse -n '__copse_at pull' -l format -x -a 'json env' -d 'write one file'
+complete -c copse -n '__copse_at pull' -l upcase -d 'write the names of variables in capitals'
+complete -c copse -n '__copse_at pull' -l render -x -d 'write the output of this command, which reads the keys as JSON'
+complete -c copse -n '__copse_at pull' -l check -x -d 'keep the old content if this fails'
+complete -c copse -n '__copse_at pull' -l reload -x -d 'run this after a change, until it succeeds'
+complete -c copse -n '__copse_at pull' -l report -x -a '(__copse_keys)' -d 'store the result in this key, for rollout'
+complete -c copse -n '__copse_at pull' -l owner -x -d 'owner and group of the files'
+complete -c copse -n '__copse_at pull' -l mode -x -d 'mode of the files'
+complete -c copse -n '__copse_at pull' -l allow-empty -d 'accept a directory without values, and an empty rendering'
+complete -c copse -n '__copse_at pull' -l interval -x -d 'pause between rounds of --watch'
+complete -c copse -n '__copse_at pull' -l command-timeout -x -d 'kill a command after this'
+complete -c copse -n '__copse_at pull' -l at -x -d 'deliver the keys as they were'
+complete -c copse -n '__copse_at run' -l upcase -d 'write the names of variables in capitals'
+complete -c copse -n '__copse_at run' -l allow-empty -d 'accept a directory without values'
+complete -c copse -n '__copse_at rollout' -l wait -x -d 'wait this long for all machines to be current'
+complete -c copse -n '__copse_at history' -l limit -x -d 'show at most this many changes'
+complete -c copse -n '__copse_at history' -l diff -d 'show the changed lines of long values'
+complete -c copse -n '__copse_at history' -l keep -x -d 'keep the history of this directory for so long, such as 90d'
+complete -c copse -n '__copse_at history' -l max-bytes -x -d 'with --keep'
+complete -c copse -n '__copse_at history' -l compact -x -d 'forget what is older than this index'
+complete -c copse -n '__copse_at history' -l off -d 'forget the history, and keep none from now on'
+complete -c copse -n '__copse_at rollback' -l to -x -d 'go back to this point'
+complete -c copse -n '__copse_at rollback' -l dry-run -d 'show the changes, and write nothing'
+complete -c copse -n '__copse_at rollback' -l in-steps -d 'use several transactions if one is too small'
+complete -c copse -n '__copse_at "user add"' -l read -x -a '(__copse_keys)' -d 'let the user read this directory'
+complete -c copse -n '__copse_at "user add"' -l write -x -a '(__copse_keys)' -d 'let the user read and write this directory'
+complete -c copse -n '__copse_at "user add"' -l generate -d 'make a random password, and print it once'
+complete -c copse -n '__copse_at get' -l at -x -d 'read the past'
+complete -c copse -n '__copse_at ls' -l at -x -d 'read the past'
+complete -c copse -n '__copse_at export' -l at -x -d 'read the past'
 complete -c copse -n '__copse_at "user grant"' -l roles -x -d 'List of roles to grant or revoke'
 complete -c copse -n '__copse_at "user revoke"' -l roles -x -d 'List of roles to grant or revoke'
 complete -c copse -n '__copse_at "role grant"' -l path -x -d 'Path granted for the role to access'
@@ -183,8 +226,8 @@ complete -c copse -n '__copse_at restore' -l initial-advertise-peer-urls -x -d '
 complete -c copse -n '__copse_at verify' -l wal-dir -x -a '(__fish_complete_directories)' -d 'its log, where that is not in DIR/member/wal'
 complete -c copse -n '__copse_at verify' -l salvage -d 'of a damaged etcd log, take what is before the damage'
 complete -c copse -n '__copse_at dump' -a '(__fish_complete_directories)'
-complete -c copse -n '__copse_at serve restore verify txn import' -F
+complete -c copse -n '__copse_at serve restore verify txn import push pull' -F
 
-complete -c copse -n '__copse_at mk mkdir rm rmdir get ls set setdir update updatedir watch exec-watch lock incr export' -a '(__copse_keys)'
-complete -c copse -n '__copse_at help' -a 'cluster-health mk mkdir rm rmdir get ls set setdir update updatedir watch exec-watch lock txn incr export import member user role auth verify dump backup restore'
+complete -c copse -n '__copse_at mk mkdir rm rmdir get ls set setdir update updatedir watch exec-watch lock incr export push pull run rollout history rollback' -a '(__copse_keys)'
+complete -c copse -n '__copse_at help' -a 'cluster-health mk mkdir rm rmdir get ls set setdir update updatedir watch exec-watch lock txn incr export import push pull run rollout history rollback status member user role auth verify dump backup restore'
 complete -c copse -n '__copse_at serve' -a "(copse serve --help 2>/dev/null | string match -rg '^  (--[a-z0-9-]+)')"

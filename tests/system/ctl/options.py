@@ -15,7 +15,7 @@ from lib.member import Member
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 SOURCE = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
-PAGES = ("copse-keys", "copse-watch", "copse-lock", "copse-members", "copse-auth", "copse-storage")
+PAGES = ("copse-keys", "copse-watch", "copse-lock", "copse-members", "copse-auth", "copse-storage", "copse-config", "copse-history")
 
 
 def read(*path):
@@ -190,6 +190,10 @@ def try_bash(count, url):
             (at + ["get", "/"], ["/dir/", "/k"]),
             (at + ["get", "/dir/"], ["/dir/one", "/dir/two\\ words"]),
             (at + ["watch", "--after-index", "7", "di"], ["dir/"]),
+            (at + ["push", "--delete", "/etc/os-rel"], ["/etc/os-release"]),
+            (at + ["push", "--format", "raw", "file", "/d"], ["/dir/"]),
+            (at + ["pull", "--mode", "600", "/k", "/etc/os-rel"], ["/etc/os-release"]),
+            (at + ["user", "add", "ci", "--write", "/d"], ["/dir/"]),
             (at + ["set", "/k", ""], []),
             (at + ["cluster-health", ""], []),
             ([COPSE, "--endpoints", DEAD, "get", "/"], []),
@@ -206,8 +210,8 @@ def try_bash(count, url):
 def misspell(count, told):
     """An option that is none is never passed over, wherever it stands."""
     storage = {"verify", "dump", "backup", "restore"}
-    two_words = {"set", "mk", "update", "member add", "member update"}
-    for command in set(told.options) - storage - {"", "exec-watch", "lock"}:  # behind these stand the words of another program
+    two_words = {"set", "mk", "update", "push", "pull", "member add", "member update"}
+    for command in set(told.options) - storage - {"", "exec-watch", "lock", "run"}:  # behind these stand the words of another program
         for words in ["--bogus"], ["a", "--bogus"], ["a", "b", "--bogus"], ["a", "--bogus", "b", "c"]:
             if command in two_words and words == ["a", "--bogus"]:
                 continue  # it is the second
