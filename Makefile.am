@@ -12,7 +12,7 @@ check_PROGRAMS =
 check_SCRIPTS =
 dist_check_SCRIPTS =
 dist_man_MANS = man/copse.1 man/copse-keys.1 man/copse-watch.1 man/copse-lock.1 man/copse-members.1 man/copse-auth.1 \
-	man/copse-config.1 man/copse-storage.1 man/copse-serve.1 man/copse.conf.5
+	man/copse-config.1 man/copse-history.1 man/copse-storage.1 man/copse-serve.1 man/copse.conf.5
 # Where each shell looks by itself.
 bashcompletiondir = $(datadir)/bash-completion/completions
 dist_bashcompletion_DATA = contrib/completion/bash/copse

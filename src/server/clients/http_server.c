@@ -133,7 +133,7 @@ void http_server_drain(struct http_server *s, unsigned grace_ms)
     httpd_drain(s->httpd);
     if (wait_settled(s, SETTLED_ALL, &until))
         return;
-    log_warn("http.drain", LOG_S("text", "the grace is over, some requests are still under way"));
+    log_warn("http.drain", LOG_S("text", "stopped waiting for open requests"));
     atomic_store(&s->cut, true);
     (void)wait_settled(s, SETTLED_CUT, NULL);
 }

@@ -1,5 +1,5 @@
 /* record: the bytes of one record of the log, and of the head of a segment. Pure: no files, no
- * threads. All numbers are little endian; doc/disk.md draws the layout. Private to disk.
+ * threads. All numbers are little endian; disk/README.md draws the layout. Private to disk.
  *
  * A record can be verified alone (its checksum covers head and payload, begins with the segment's
  * random salt, and the head names its own offset), and its place in the chain (the head holds the

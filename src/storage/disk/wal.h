@@ -2,7 +2,7 @@
  * makes them durable in groups: it takes all that was appended meanwhile, one pwrite and one
  * fdatasync, and reports. Knows nothing of raft or the tree. wal_append is for one thread (the
  * engine); a failed write or fdatasync ends the process, for nobody knows then what the disk
- * holds. Formats: doc/disk.md. */
+ * holds. Formats: disk/README.md. */
 #pragma once
 
 #include "base/blob.h"

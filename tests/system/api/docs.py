@@ -67,7 +67,7 @@ def named_files_exist():
             assert os.path.exists(os.path.join(TOP, name)) or re.search("[A-Z]{4}", name), (path, name)
         for name in re.findall(r"\b(copse[\w.-]*)\(([1-8])\)", text):
             assert os.path.exists(os.path.join(TOP, "man", "%s.%s" % name)), (path, name)
-        for case, folder in re.findall(r"CK_RUN_CASE=(\w+) build/([\w/]+)/", text):
+        for case, folder in re.findall(r"CK_RUN_CASE=(\w+) build/asan/([\w/]+)/", text):
             sources = "".join(map(read, glob.glob(os.path.join(TOP, folder, "*.c"))))
             assert 'tcase_create("%s")' % case in sources, (path, case)
         for name in re.findall(r"\bman (copse[a-z-]*)", text):
@@ -91,9 +91,12 @@ def warnings_say_what_to_do():
     calls = [call for call in re.findall(r"\blog_(?:warn|error|at|seldom)\(.*?\);$", source, re.M | re.S)
              if not re.match(r"\w+\(\s*LOG_(INFO|DEBUG),", call)]
     assert len(calls) > 50, len(calls)
-    unexplained = {event for call in calls if '"do"' not in call for event in re.findall(r'"([a-z]+\.[a-z_]+)"', call) or [call]}
+    unexplained = {event for call in calls if '"do"' not in call for event in re.findall(r'"([a-z]+\.[a-z_]+)"', call)}
+    # Some calls get their name from elsewhere: from their caller, or from the service of an HTTP server.
+    unexplained.update(re.findall(r', LOG_(?:WARN|ERROR), "([a-z]+\.[a-z_]+)"', source))
+    unexplained.update(service + end for service in ("http", "peer", "proxy") for end in re.findall(r'_event\), "%s(\.\w+)"', source))
     assert unexplained <= listed, sorted(unexplained - listed)
-    assert not (gone := [event for event in listed if '"%s"' % event not in source]), gone
+    assert not (gone := [event for event in listed if '"%s"' % event not in source and event not in unexplained]), gone
 
 
 def run_page(path):

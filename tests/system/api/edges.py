@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """HTTP at its edges: what is malformed, ambiguous or merely odd, byte by byte, and what happens to the answers around
-it. As etcd 3.4 does, but for what doc/compat.md lists. $COPSE is the program. Standard library only.
+it. As etcd 3.4 does, but for what doc/from-etcd.md lists. $COPSE is the program. Standard library only.
 
   edges.py [NAME ...]    all tests, or those named
 """
@@ -50,7 +50,7 @@ def library():
     return tuple(int(n) for n in re.search(r"^libmicrohttpd ([0-9.]+)", said, re.M)[1].split("."))
 
 
-NEWER = library() >= (1,)  # judges more by itself, in its own words (doc/compat.md)
+NEWER = library() >= (1,)  # judges more by itself, in its own words (doc/from-etcd.md)
 
 
 def statuses(got):

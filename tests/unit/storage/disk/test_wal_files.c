@@ -176,7 +176,7 @@ START_TEST(of_a_future_format)
 }
 END_TEST
 
-/* doc/disk.md says how the checksum of the head is made: this pins it. */
+/* disk/README.md says how the checksum of the head is made: this pins it. */
 START_TEST(of_this_format)
 {
     struct rig r;
