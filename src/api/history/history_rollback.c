@@ -110,7 +110,27 @@ static void reply(struct api_write *write, struct api_reply *out)
     end_body(out);
 }
 
-static enum v2_code judge(const struct api_call *call, const struct history_request *h,
+/* The steps are kept too. They must not push the state at TO out of the history. */
+static enum v2_code judge_steps(const struct api_call *call, struct span key, uint64_t to,
+                                const struct rollback *plan, struct buf *cause)
+{
+    const struct past_rule *rule = past_rule_of(version_past(view_version(call->view)), key);
+    uint64_t bytes =
+        plan->kept_bytes + (plan->written + plan->deleted) * call->view->caller.user.len;
+    for (size_t i = past_changes_until(rule, to); i < rule->n_changes; i++)
+        bytes += rule->changes[i]->size;
+    if (bytes <= rule->bytes)
+        return V2_OK;
+    buf_printf(cause,
+               "the steps would push index %" PRIu64 " out of the history: first raise its limit "
+               "with `copse history --keep %" PRIu64 "s --max-bytes %" PRIu64 "M ",
+               to, rule->age_s, (bytes >> 20) + 1);
+    buf_span(cause, past_rule_key(rule));
+    buf_char(cause, '`');
+    return V2_TOO_MANY_KEYS;
+}
+
+static enum v2_code judge(const struct api_call *call, const struct history_request *h, uint64_t to,
                           const struct rollback *plan, struct buf *cause)
 {
     struct span if_match = call->rq->if_match;
@@ -120,16 +140,16 @@ static enum v2_code judge(const struct api_call *call, const struct history_requ
         buf_printf(cause, "If-Match does not name the current ETag, \"%" PRIu64 "\"", tag);
         return V2_TEST_FAILED;
     }
+    if (plan->complete || h->dry_run)
+        return V2_OK;
     /* Without an index, a second step would undo the first. */
-    bool in_steps = h->partial && h->to.kind != PAST_BEFORE_NEWEST;
-    if (!plan->complete && !h->dry_run && !in_steps) {
-        buf_printf(cause,
-                   "%" PRIu64 " changes do not fit into one transaction: use `copse rollback "
-                   "--in-steps`, or repeat the request with \"to\" and \"partial\"",
-                   plan->written + plan->deleted);
-        return V2_TOO_MANY_KEYS;
-    }
-    return V2_OK;
+    if (h->partial && h->to.kind != PAST_BEFORE_NEWEST)
+        return judge_steps(call, h->key, to, plan, cause);
+    buf_printf(cause,
+               "%" PRIu64 " changes do not fit into one transaction: use `copse rollback "
+               "--in-steps`, or repeat the request with \"to\" and \"partial\"",
+               plan->written + plan->deleted);
+    return V2_TOO_MANY_KEYS;
 }
 
 void history_rollback(const struct api_call *call, const struct history_request *h,
@@ -144,7 +164,7 @@ void history_rollback(const struct api_call *call, const struct history_request 
     struct rollback plan;
     struct buf cause = {0};
     rollback_plan(&plan, v, h->key, to);
-    enum v2_code code = judge(call, h, &plan, &cause);
+    enum v2_code code = judge(call, h, to, &plan, &cause);
     if (code != V2_OK) {
         api_error(&out->reply, code, buf_as_span(&cause), version_index(v));
     } else if (h->dry_run || plan.txn.then.n == 0) {

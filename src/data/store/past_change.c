@@ -1,6 +1,7 @@
 #include "data/store/past_change.h"
 
 #include "data/store/node.h"
+#include "data/store/path.h"
 
 /* A larger buffer becomes the change itself, so that a removed tree is not copied twice. */
 #define SCRATCH_BYTES_MAX 65536
@@ -70,6 +71,22 @@ const struct node *past_copies_next(struct past_copies *w)
     buf_span(&w->path, node_key(n));
     w->at = skip_copy(w->at);
     return n;
+}
+
+uint64_t past_change_tree_size(const struct node *n)
+{
+    if (n == NULL)
+        return 0;
+    uint64_t size = PAST_NODE_BYTES + n->name_len + n->value_len;
+    if (!node_is_dir(n))
+        return size;
+    const struct node_body *below = node_body(n);
+    return size + (below->files + below->dirs) * PAST_NODE_BYTES + below->bytes;
+}
+
+uint64_t past_change_written_size(struct span path, size_t value_len)
+{
+    return PAST_NODE_BYTES + path_name(path).len + value_len;
 }
 
 void past_change_begin(struct buf *b, const struct past_change *head, struct span path,

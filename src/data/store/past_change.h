@@ -64,6 +64,11 @@ void past_copies_begin(struct past_copies *w, const struct past_change *c);
 /* NULL at the end. */
 const struct node *past_copies_next(struct past_copies *w);
 
+/* What N and all below it count towards the size of a change. NULL is fine. */
+uint64_t past_change_tree_size(const struct node *n);
+/* The same for a node that is written at PATH. */
+uint64_t past_change_written_size(struct span path, size_t value_len);
+
 /* Builds a change in B, which is empty at first and at the end. Of HEAD it ignores the block, the
  * size, and the lengths of PATH and USER. */
 void past_change_begin(struct buf *b, const struct past_change *head, struct span path,

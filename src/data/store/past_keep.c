@@ -89,21 +89,13 @@ void past_keep_put(struct store *s, const struct store_result *r, const struct n
     append(s, at, past_change_finish(&s->keeper.scratch, &s->draft.pool));
 }
 
-static uint64_t size_below(const struct node *n)
-{
-    if (!node_is_dir(n))
-        return 0;
-    const struct node_body *below = node_body(n);
-    return (below->files + below->dirs) * PAST_NODE_BYTES + below->bytes;
-}
-
 uint64_t past_keep_removal_size(const struct store *s, struct span path)
 {
     struct node *n;
     size_t missing;
     if (edit_find(s->draft.root, path, &n, &missing) != V2_OK)
         return 0;
-    return path.len + PAST_NODE_BYTES + n->name_len + n->value_len + size_below(n);
+    return path.len + past_change_tree_size(n);
 }
 
 static void keep_removal(struct store *s, unsigned at, const struct store_result *r)
@@ -116,7 +108,7 @@ static void keep_removal(struct store *s, unsigned at, const struct store_result
         return;
     begin_change(s, r->action, path, path.len);
     add_replaced(s, rule, path.len, top);
-    bool fits = size_below(top) <= rule->bytes;
+    bool fits = past_change_tree_size(top) <= rule->bytes;
     if (fits && node_is_dir(top)) {
         struct walk walk;
         walk_begin(&walk, top, path);
@@ -126,7 +118,7 @@ static void keep_removal(struct store *s, unsigned at, const struct store_result
     }
     struct past_change *c = past_change_finish(&s->keeper.scratch, &s->draft.pool);
     if (!fits)
-        c->size += size_below(top); /* so past_keep_end drops it before anybody sees it */
+        c->size = past_change_tree_size(top); /* so past_keep_end drops it unseen */
     append(s, at, c);
 }
 

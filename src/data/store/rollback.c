@@ -30,10 +30,13 @@ static void add_op(struct planner *p, struct store_op op, const struct node *now
 {
     struct rollback *out = p->out;
     struct txn_list *list = &out->txn.then;
-    if (op.verb == OP_DELETE)
+    out->kept_bytes += p->path.len + past_change_tree_size(now);
+    if (op.verb == OP_DELETE) {
         out->deleted++;
-    else
+    } else {
         out->written++;
+        out->kept_bytes += past_change_written_size(buf_as_span(&p->path), op.value.len);
+    }
     p->sent_bytes += p->path.len + op.value.len;
     p->replaced_bytes += now != NULL ? now->value_len : 0;
     bool too_large = p->sent_bytes > LIMIT_FORM_BYTES || p->replaced_bytes > LIMIT_TXN_ANSWER_BYTES;

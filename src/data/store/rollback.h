@@ -14,6 +14,7 @@ struct rollback {
     /* Of the whole rollback, complete or not: */
     uint64_t written, deleted; /* operations */
     uint64_t left_alone;       /* temporary keys that differ; a directory counts once */
+    uint64_t kept_bytes;       /* the size of its own changes in the history, without their user */
     struct buf paths;          /* of the operations */
 };
 

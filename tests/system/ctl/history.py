@@ -83,6 +83,10 @@ def more_than_one_transaction(m):
     assert "older changes" in m.ctl("history", "/many").stderr
     m.ctl("rm", "-r", "/many")
     assert "--in-steps" in m.ctl("rollback", "/many", status=4).stderr and m.node("/many") is None
+    m.ctl("history", "--keep", "1h", "--max-bytes", "1M", "/many")  # holds the deletion, but not the first step too
+    advice = m.ctl("rollback", "--in-steps", "/many", status=4).stderr
+    assert m.node("/many") is None
+    m.ctl(*re.search("`copse (.*)`", advice)[1].split())
     done = m.ctl("rollback", "--in-steps", "/many")
     assert "4200 written" in done.stdout and "to go" in done.stderr and len(m.node("/many")["nodes"]) == 4200, done
 
