@@ -30,6 +30,10 @@ static void add_op(struct planner *p, struct store_op op, const struct node *now
 {
     struct rollback *out = p->out;
     struct txn_list *list = &out->txn.then;
+    if (p->path.len > LIMIT_PATH_BYTES) { /* a POST has made it; no command can name it */
+        out->left_alone++;
+        return;
+    }
     out->kept_bytes += p->path.len + past_change_tree_size(now);
     if (op.verb == OP_DELETE) {
         out->deleted++;

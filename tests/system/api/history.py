@@ -165,6 +165,15 @@ def rollback_in_steps():
         assert steps == [[4096, 0, 0, 1], [1, 0, 0, 0]] and len(server.node("/app")["nodes"]) == 4097, steps
 
 
+def rollback_skips_a_key_too_long_to_name():
+    with Member("--max-head-bytes", "32768") as server:
+        keep(server)
+        server.put("/app/k", "old")
+        assert server.ask("POST", "/v2/keys" + "/app/".ljust(16384, "q"), "value=v").status == 201
+        assert server.ask("DELETE", "/v2/keys/app?recursive=true").status == 200
+        assert counts(history(server, "POST", "/app")) == [1, 0, 1, 0] and server.get("/app/k") == "old"
+
+
 def compaction_during_a_large_read():
     value = "x" * (1 << 20)
     with Member() as server:
@@ -181,4 +190,5 @@ def compaction_during_a_large_read():
 if __name__ == "__main__":
     sys.exit(run([rules, mistakes_change_nothing, changes_and_their_users, reads_by_index_and_time,
                   expiry_is_a_change, ranges_of_names,
-                  rollback_spares_temporary_keys, rollback_in_steps, compaction_during_a_large_read], sys.argv[1:], jobs=2))
+                  rollback_spares_temporary_keys, rollback_in_steps, rollback_skips_a_key_too_long_to_name,
+                  compaction_during_a_large_read], sys.argv[1:], jobs=2))
