@@ -254,12 +254,16 @@ static void run_put(struct store *s, const struct plan *p, struct store_result *
         node_view(old, &out->prev);
         out->has_prev = true;
     }
-    struct edit e = {p->path, &spec, old, p->cause_len, refresh};
+    /* A refresh that adds or removes a ttl, or loses a lease, is a change that a rollback must
+     * notice. Only below a rule: older members leave the tree index alone. */
+    bool unchanged =
+        refresh && (node_spec_flags(&spec) == old->flags || past_rule_of(d->past, p->path) == NULL);
+    struct edit e = {p->path, &spec, old, p->cause_len, unchanged};
     const struct node *n = edit_put(d, &e);
     node_view(n, &out->node);
     out->node.modified = d->index;
     out->refresh = refresh;
-    if (d->past != NULL)
+    if (d->past != NULL && !unchanged)
         past_keep_put(s, out, n, old, p->cause_len);
 }
 

@@ -23,7 +23,7 @@ size_t node_size(const struct node *n)
     return node_bytes(n->flags, n->name_len, n->value_len);
 }
 
-static uint8_t flags_of(const struct node_spec *spec)
+uint8_t node_spec_flags(const struct node_spec *spec)
 {
     return (uint8_t)((spec->dir ? NODE_DIR : 0) | (spec->expires_ns != 0 ? NODE_TIMED : 0) |
                      (spec->tied ? NODE_TIED : 0));
@@ -31,7 +31,7 @@ static uint8_t flags_of(const struct node_spec *spec)
 
 size_t node_spec_size(const struct node_spec *spec)
 {
-    return node_bytes(flags_of(spec), spec->name.len, spec->value.len);
+    return node_bytes(node_spec_flags(spec), spec->name.len, spec->value.len);
 }
 
 struct node_spec node_spec_of(const struct node *n)
@@ -56,7 +56,7 @@ void node_init(struct node *n, const struct node_spec *spec)
     n->value_len = (uint32_t)spec->value.len;
     n->version = spec->version;
     n->name_len = (uint16_t)spec->name.len;
-    n->flags = flags_of(spec);
+    n->flags = node_spec_flags(spec);
     n->spare = 0;
     if (node_is_timed(n))
         *node_timer(n) = (struct node_timer){.expires_ns = spec->expires_ns};

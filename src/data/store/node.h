@@ -123,6 +123,7 @@ struct node *node_new(struct pool *pool, const struct node_spec *spec);
 /* The same in node_spec_size bytes of the caller's, aligned to 8. */
 void node_init(struct node *n, const struct node_spec *spec);
 size_t node_spec_size(const struct node_spec *spec);
+uint8_t node_spec_flags(const struct node_spec *spec);
 /* Borrows from N. */
 struct node_spec node_spec_of(const struct node *n);
 /* Gives a copy of the whole block; a directory's children stay shared. */

@@ -73,8 +73,6 @@ void past_keep_put(struct store *s, const struct store_result *r, const struct n
                    const struct node *old, size_t top_len)
 {
     unsigned at;
-    if (r->refresh && n->flags == old->flags)
-        return; /* it has neither added nor removed a ttl, nor lost a lease */
     if (past_rules_near(s->draft.past, r->path, &at) == 0)
         return;
     const struct past_rule *rule = s->draft.past->rules[at];

@@ -278,6 +278,19 @@ START_TEST(growth_counts_kept_values_but_no_heartbeats)
 }
 END_TEST
 
+START_TEST(a_new_ttl_changes_the_tree_index_below_a_rule)
+{
+    keep("/a", 0, 0);
+    put("/a/k", "1", 0);
+    put("/b/k", "1", 0);
+    put("/a/k", "", OP_REFRESH | OP_HAS_TTL);
+    uint64_t index = version_index(newest());
+    put("/a/k", "", OP_REFRESH | OP_HAS_TTL);
+    put("/b/k", "", OP_REFRESH | OP_HAS_TTL);
+    ck_assert_uint_eq(node_tree_index(version_root(newest())), index);
+}
+END_TEST
+
 /* Gives LINES a correct last line. If they load, everything in them must be readable. */
 static bool loads(struct span lines)
 {
@@ -347,6 +360,7 @@ int main(void)
     tcase_add_test(all, what_expired_with_a_parent_of_the_rule_is_not_revived);
     tcase_add_test(all, memory_returns_after_a_compaction);
     tcase_add_test(all, growth_counts_kept_values_but_no_heartbeats);
+    tcase_add_test(all, a_new_ttl_changes_the_tree_index_below_a_rule);
     tcase_add_test(all, an_edited_snapshot_is_refused_or_harmless);
     suite_add_tcase(suite, all);
     SRunner *runner = srunner_create(suite);
