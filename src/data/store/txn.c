@@ -33,7 +33,7 @@ struct txn_op *txn_list_add(struct txn_list *l)
 
 struct named_key {
     struct span key;
-    bool is_written;
+    bool is_written, is_lease;
     unsigned at; /* in the list */
 };
 
@@ -73,6 +73,21 @@ static const struct named_key *find_overlap(struct txn_list *l, const struct nam
     return NULL;
 }
 
+/* KEYS are sorted. */
+static void link_leases(struct txn_list *l, const struct named_key *keys, unsigned n)
+{
+    const struct named_key *last = NULL;
+    for (const struct named_key *k = keys; k < keys + n; k++) {
+        if (!k->is_lease)
+            continue;
+        if (last != NULL && span_eq(last->key, k->key)) {
+            l->op[last->at].next_of_lease = k->at;
+            l->op[k->at].repeats_lease = true;
+        }
+        last = k;
+    }
+}
+
 bool txn_keys_apart(struct txn_list *l, unsigned *at)
 {
     if (l->n == 0)
@@ -81,16 +96,17 @@ bool txn_keys_apart(struct txn_list *l, unsigned *at)
     unsigned n = 0;
     for (unsigned i = 0; i < l->n; i++) {
         struct txn_op *op = &l->op[i];
-        op->after_delete = false;
-        keys[n++] = (struct named_key){op->op.path, op->op.verb != OP_GET, i};
+        *op = (struct txn_op){.op = op->op, .lease = op->lease};
+        keys[n++] = (struct named_key){op->op.path, op->op.verb != OP_GET, false, i};
         if (op->lease.len > 0)
-            keys[n++] = (struct named_key){op->lease, false, i};
+            keys[n++] = (struct named_key){op->lease, false, true, i};
     }
     unsigned sorted = 1; /* large lists come from a walk of a tree */
     while (sorted < n && by_path(&keys[sorted - 1], &keys[sorted]) < 0)
         sorted++;
     if (sorted < n)
         qsort(keys, n, sizeof *keys, by_path);
+    link_leases(l, keys, n);
     const struct named_key *overlap = find_overlap(l, keys, n);
     bool apart = overlap == NULL;
     if (!apart)
@@ -163,14 +179,11 @@ static enum v2_code judge_lease(struct store *s, const struct txn_list *l, unsig
 {
     struct span lease = l->op[first].lease;
     struct span keys[LIMIT_LEASE_KEYS + 1]; /* one too many is enough for the refusal */
-    unsigned n = 0;
-    for (unsigned i = 0; i < l->n && n < CP_COUNT(keys); i++) {
-        if (l->op[i].lease.len == 0 || !span_eq(l->op[i].lease, lease))
-            continue;
-        if (i < first)
-            return V2_OK;
+    unsigned n = 0, i = first;
+    do {
         keys[n++] = l->op[i].op.path;
-    }
+        i = l->op[i].next_of_lease;
+    } while (i != 0 && n < CP_COUNT(keys));
     return store_judge_binding(s, lease, keys, n, out);
 }
 
@@ -180,7 +193,7 @@ static enum v2_code judge_list(struct store *s, const struct txn_list *l, struct
     for (unsigned i = 0; i < l->n; i++) {
         out->has_prev = false;
         enum v2_code code = l->op[i].after_delete ? V2_OK : store_judge(s, &l->op[i].op, out);
-        if (code == V2_OK && l->op[i].lease.len > 0)
+        if (code == V2_OK && l->op[i].lease.len > 0 && !l->op[i].repeats_lease)
             code = judge_lease(s, l, i, out);
         if (code != V2_OK)
             return code;

@@ -33,7 +33,10 @@ struct txn_condition {
 struct txn_op {
     struct store_op op; /* PUT, DELETE or GET, without conditions of its own */
     struct span lease;  /* the key of the lease that the new node is bound to; empty: none */
-    bool after_delete;  /* the allowed overlap; set by txn_keys_apart */
+    /* Set by txn_keys_apart: */
+    bool after_delete;      /* the allowed overlap */
+    bool repeats_lease;     /* an earlier operation names the same lease */
+    unsigned next_of_lease; /* the position of the next one that does, or 0 */
 };
 
 struct txn_list {

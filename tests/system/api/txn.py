@@ -179,6 +179,11 @@ def limits():
         assert txn(server, then=[write("/k0", "again", lease="/l")])[0] == 200
         assert server.ask("DELETE", "/v2/keys/k7")[0] == 200
         assert txn(server, then=[write("/one-more", lease="/l")])[0] == 200
+        for lease in "/a", "/b":
+            take(server, lease)
+        in_turns = [write("/t%d" % i, lease=("/b", "/a")[i % 2]) for i in range(1001)]
+        expect_error(txn(server, then=in_turns), 403, 603, "/b")
+        assert txn(server, then=[dict(action="get", key="/b")] + in_turns[:1000])[0] == 200
         server.put("/big", "x" * (9 * MIB))
         reads = [dict(action="get", key="/big")] * 8
         expect_error(txn(server, then=reads), 413, 604, "")
