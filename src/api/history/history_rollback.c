@@ -171,6 +171,7 @@ void history_rollback(const struct api_call *call, const struct history_request 
         api_success(&out->reply, version_index(v), call->view->raft_index, call->view->raft_term);
         begin_body(&out->reply.body, v, h, to, &plan);
         end_body(&out->reply);
+        out->reply.results = mem_alloc(0); /* an empty list: no line in the audit log */
     } else {
         struct api_write *write = api_propose_txn(call, &plan.txn, reply, out);
         if (write != NULL)

@@ -2,7 +2,9 @@
 """/v2/history, and at=, prefix= and before= of /v2/keys. doc/history.md has the example with curl."""
 import concurrent.futures
 import json
+import pathlib
 import sys
+import tempfile
 
 from lib.client import Client
 from lib.harness import run, wait_for
@@ -174,6 +176,17 @@ def rollback_skips_a_key_too_long_to_name():
         assert counts(history(server, "POST", "/app")) == [1, 0, 1, 0] and server.get("/app/k") == "old"
 
 
+def a_dry_run_is_not_audited():
+    with tempfile.TemporaryDirectory() as top:
+        with Member("--audit-log", top + "/audit", "--log-format", "json") as server:
+            keep(server)
+            server.put("/app/k")
+            for body in "dryRun", None:
+                history(server, "POST", "/app", body)
+        lines = map(json.loads, pathlib.Path(top, "audit").read_text(encoding="utf-8").splitlines())
+        assert [(line.get("action"), line.get("key")) for line in lines if line["method"] == "POST"] == [("delete", "/app")]
+
+
 def compaction_during_a_large_read():
     value = "x" * (1 << 20)
     with Member() as server:
@@ -191,4 +204,5 @@ if __name__ == "__main__":
     sys.exit(run([rules, mistakes_change_nothing, changes_and_their_users, reads_by_index_and_time,
                   expiry_is_a_change, ranges_of_names,
                   rollback_spares_temporary_keys, rollback_in_steps, rollback_skips_a_key_too_long_to_name,
+                  a_dry_run_is_not_audited,
                   compaction_during_a_large_read], sys.argv[1:], jobs=2))
