@@ -78,3 +78,9 @@ EXTRA_DIST += %D%/released
 # copies that clients of /v2/watch keep
 dist_check_SCRIPTS += %D%/watch.py
 LOAD_TESTS += %D%/watch.py
+# history over crashes, new members and restores
+dist_check_SCRIPTS += %D%/history.py
+PLAIN_TESTS += %D%/history.py
+# members at their memory limit
+dist_check_SCRIPTS += %D%/memory_limit.py
+PLAIN_TESTS += %D%/memory_limit.py

@@ -66,10 +66,10 @@ def keyboard_does_everything():
             page.press("Enter")
             page.wait("document.activeElement.tagName === 'TEXTAREA'")
             page.run("document.activeElement.select()")
-            page.type("changed")
+            page.type("[]")
             page.press("Enter", CTRL)
-            page.wait("document.querySelector('pre')?.textContent === 'changed'")
-            assert json.loads(server.ask("GET", "/v2/keys/app/config")[1])["node"]["value"] == "changed"
+            page.wait("document.querySelector('pre')?.textContent === '[]'")
+            assert json.loads(server.ask("GET", "/v2/keys/app/config")[1])["node"]["value"] == "[]"
             page.press("n")
             page.wait("document.activeElement.value === '/app/'")
             page.type("/new")  # the server leaves out one of the two slashes
