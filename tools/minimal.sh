@@ -67,6 +67,9 @@ minimal_make() {
         minimal_node "$2" $node
     done
     ln -s /proc/self/fd "$2/dev/fd"
+    ln -s fd/0 "$2/dev/stdin"
+    ln -s fd/1 "$2/dev/stdout"
+    ln -s fd/2 "$2/dev/stderr"
     ln -s pts/ptmx "$2/dev/ptmx"
     mount -t devpts -o newinstance,ptmxmode=666 devpts "$2/dev/pts" || :
     mount -t tmpfs -o mode=1777 tmpfs "$2/dev/shm"
