@@ -63,6 +63,9 @@ bool conn_would_reset(const struct conn *c)
 {
     int unread = 0, unsent = 0;
 
+    /* After httpd_close, reading the rest would leave a blocked sender without a reset. */
+    if (c->aborted && !c->lingers)
+        return false;
     return c->lingers || (ioctl(c->pub.fd, SIOCINQ, &unread) == 0 && unread > 0) ||
            (ioctl(c->pub.fd, SIOCOUTQ, &unsent) == 0 && unsent > 0);
 }

@@ -110,6 +110,11 @@ static enum direct_next take_request(struct conn *c, struct socket_call *look)
     struct plain_head h;
     enum direct_next next = look_for_request(c, look, &h);
 
+    if (next == HAND_OVER && plain_head_has_false_end(input_of(look))) {
+        c->pub.stage = HTTPD_HEAD;
+        httpd_refuse(&c->pub, 400, "");
+        return END;
+    }
     if (next != GO_ON)
         return next;
     c->pub.since_s = c->loop->pub.now_s;

@@ -77,6 +77,8 @@ static enum MHD_Result on_request(void *daemon, struct MHD_Connection *mhd, cons
          * when it is resumed, and drop the response to a client that has ended its input.
          * Version 0.9.75 shows DATA of the next request after a needless "100 Continue". */
         c->library.whole = data == NULL;
+        if (c->library.whole && !library_trailers_are_whole(c, method))
+            c->closes = c->lingers = true;
     }
     return c->aborted ? MHD_NO : MHD_YES;
 }
@@ -105,7 +107,7 @@ static void on_completed(void *daemon, struct MHD_Connection *mhd, void **reques
     *request = NULL;
     CP_ASSERT(!c->library.suspended);
     /* What libmicrohttpd refuses by itself, with a page of its own. */
-    if (c->pub.stage < HTTPD_WAITING && why == MHD_REQUEST_TERMINATED_WITH_ERROR)
+    if (c->pub.stage < HTTPD_WAITING && !c->aborted && why == MHD_REQUEST_TERMINATED_WITH_ERROR)
         c->lingers = true;
     c->library.read_before = read_until_now(c);
     if (c->library.response != NULL)

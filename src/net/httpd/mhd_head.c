@@ -175,3 +175,30 @@ void library_take_head(struct conn *c, const char *method, const char *version)
         conn_take_head(c, &head);
     mem_free(head.headers);
 }
+
+static enum MHD_Result skip_trailer(void *ctx, enum MHD_ValueKind kind, const char *name,
+                                    const char *value)
+{
+    const char **line = ctx;
+
+    (void)kind;
+    if (value < *line) /* the last header again, if the first line came in parts */
+        return MHD_YES;
+    *line = name == *line ? value + strlen(value) + 2 : NULL; /* folded, or text was skipped */
+    return *line != NULL ? MHD_YES : MHD_NO;
+}
+
+/* Version 0.9 moves the trailers to the end of the head, and ends them at any line that begins with
+ * a NUL or a colon. An empty line leaves exactly two NULs. */
+bool library_trailers_are_whole(const struct conn *c, const char *method)
+{
+    if (!STOPS_AT_NUL || !library_is_chunked(c))
+        return true;
+
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(c->library.mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+    const char *line = method + info->header_size;
+
+    (void)MHD_get_connection_values(c->library.mhd, MHD_FOOTER_KIND, skip_trailer, &line);
+    return line != NULL && line[0] == '\0' && line[1] == '\0' && line[2] != '\0';
+}

@@ -30,6 +30,8 @@ bool library_is_chunked(const struct conn *c);
 
 /* mhd_head.c: refuses the head, or passes it on. Both strings are in libmicrohttpd's buffer. */
 void library_take_head(struct conn *c, const char *method, const char *version);
+/* After the body. False: what follows may be more trailers, and must not run as a request. */
+bool library_trailers_are_whole(const struct conn *c, const char *method);
 
 /* mhd_response.c: NULL if there is no memory. */
 struct MHD_Response *library_response_new(struct conn *c, const struct httpd_response *r,

@@ -153,3 +153,15 @@ bool plain_head_parse(struct span head, struct plain_head *out)
     }
     return true;
 }
+
+bool plain_head_has_false_end(struct span head)
+{
+    for (;;) {
+        struct span line = span_cut(&head, '\n');
+
+        if (line.len == 0 || span_eq(line, SPAN("\r")))
+            return false;
+        if (line.len <= 2 && (line.ptr[0] == '\0' || line.ptr[0] == ':'))
+            return true;
+    }
+}

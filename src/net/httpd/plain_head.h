@@ -17,3 +17,6 @@ struct plain_head {
 size_t plain_head_length(struct span input);
 /* HEAD is whole. False: it is not plain. */
 bool plain_head_parse(struct span head, struct plain_head *out);
+/* Has HEAD a short line without a name? libmicrohttpd 0.9 takes that for the empty line, and leaves
+ * no trace of it. */
+bool plain_head_has_false_end(struct span head);

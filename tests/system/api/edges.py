@@ -6,19 +6,30 @@ it. As etcd 3.4 does, but for what doc/from-etcd.md lists. $COPSE is the program
 """
 import os
 import re
+import shutil
 import socket
 import ssl
 import subprocess
 import sys
+import tempfile
 
-from lib.harness import run
-from lib.member import Member, Proxy
+from lib.background import Background
+from lib.client import Client
+from lib.harness import run, wait_for
+from lib.member import Member, Proxy, free_url
 
 HOST = b"Host: a\r\n"
 FORM = b"Content-Type: application/x-www-form-urlencoded\r\n"
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 TLS.options |= getattr(ssl, "OP_IGNORE_UNEXPECTED_EOF", 0)
+NGINX = """daemon off; master_process off; pid nginx.pid; events {}
+http {
+    access_log off;
+    client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
+    server { listen 127.0.0.1:%d; location / { proxy_pass %s; } }
+}
+"""
 
 
 def get(target, headers=HOST, method=b"GET", version=b"HTTP/1.1"):
@@ -188,6 +199,51 @@ def a_body_never_runs_as_a_request():
                         assert got == [400] and s.index() == index, (request, got)
 
 
+def a_line_without_a_name_ends_no_head():
+    with Member() as s, Proxy(of=[s]) as proxy:
+        s.put("/f")
+        for line in b"\0\n", b":\n", b"X: y\n\0\r\n", b"X: y\n\0\0\n":
+            for server in s, proxy:
+                got = statuses(answers(server, get(b"/version") + put(line + b"Content-Length: 7\r\n", b"value=1") + LAST))
+                assert got == [200, 400] and s.get("/f") == "x", (line, got)
+        check(s, [("in a body", b"GET /version HTTP/1.1\nHost: a\nContent-Length: 2\n\n:\n")], [200, 200])
+
+
+def trailers_do_not_run_as_a_request():
+    start = put(b"Transfer-Encoding: chunked\r\n", b"7\r\nvalue=1\r\n0\r\n")
+    inner = get(b"/v2/keys/kept?a:b", method=b"DELETE")
+    with with_tls(Member()) as s, Proxy(of=[s]) as proxy:
+        s.put("/kept")
+        s.put("/f")
+        for server, tls in (s, False), (s, True), (proxy, False):
+            for lines in b"\0X: y", b"\0", b"X: y\r\n: z", b"X: y\r\n:", b"X: y\r\n z\r\n\0X: y":
+                got = answers(server, start + lines + b"\r\n" + inner + LAST, tls=tls)
+                assert statuses(got) and s.get("/kept") == "x", (lines, got)
+            for lines in b"", b"X: y\r\nZ:\r\n":
+                assert statuses(answers(server, start + lines + b"\r\n" + LAST, tls=tls)) == [200, 200], lines
+
+
+def behind_nginx_with_only_proxy_pass():
+    if not shutil.which("nginx"):
+        print("skipped: nginx is not installed")
+        return
+    with Member() as s, Proxy(of=[s]) as proxy:
+        for server in s, proxy:
+            with tempfile.TemporaryDirectory() as home:
+                front = Client(free_url())
+                with open(home + "/nginx.conf", "w") as f:
+                    f.write(NGINX % (front.port, server.url))
+                with Background("nginx -p . -c nginx.conf -e stderr".split(), cwd=home):
+                    wait_for(front.is_healthy, "nginx does not answer")
+                    for path in "/v2/keys/w?wait=true&stream=true", "/v2/watch?key=/w":
+                        with front.stream(path) as lines:
+                            front.put("/w", "news")
+                            assert any(b"news" in line for line in lines), path
+                    for site, status in ("same-origin", 200), ("cross-site", 403):
+                        got = front.ask("POST", "/v2/txn", "{}", {"Origin": "https://site", "Sec-Fetch-Site": site})
+                        assert got.status == status, (site, got)
+
+
 def refused_waits_are_counted():
     with Member("--max-watchers", "1") as s, s.connect() as first:
         first.sendall(get(b"/v2/keys/w?wait=true"))
@@ -249,7 +305,8 @@ def answers_before_what_is_malformed():
 
 
 TESTS = [targets, methods, hosts_and_headers, connections_that_end, where_a_body_ends, expectations, half_closed,
-         answers_before_what_is_malformed, http_and_https_on_one_address, a_body_never_runs_as_a_request, refused_waits_are_counted]
+         answers_before_what_is_malformed, http_and_https_on_one_address, a_body_never_runs_as_a_request, refused_waits_are_counted,
+         a_line_without_a_name_ends_no_head, trailers_do_not_run_as_a_request, behind_nginx_with_only_proxy_pass]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:]))
