@@ -172,8 +172,9 @@ def slow_readers():
         same(head_of(listener)[0], 200)
         heard = b""
 
-        def all_cut():
+        def all_cut(passing=4):
             nonlocal heard
+            sockets = s.descriptors()
             s.put("/noise", "v" * 100000)
             for c in dropwise:
                 try:
@@ -183,10 +184,11 @@ def slow_readers():
             while select.select([listener], [], [], 0)[0]:
                 heard = (heard + listener.recv(1 << 20))[-1000:]
                 assert heard, "a watch that is read was cut"
-            return s.descriptors() <= before + 1 + 4  # the listener, and those of the moment
+            return sockets <= before + 1 + passing  # the listener, and those of the moment
 
         wait_for(all_cut, "slow readers are cut: %d descriptors, before %d" % (s.descriptors(), before))
         others.finish()
+        wait_for(lambda: all_cut(passing=0), "the last slow readers are cut")
         # the end of what they got is no end of an answer: none takes half a listing for a whole one
         for c in readers:
             c.settimeout(10)
