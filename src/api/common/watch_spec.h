@@ -8,14 +8,14 @@ struct watch_spec {
     struct watcher *watchers; /* each owns its path */
     struct right *rights;     /* what the client was let in for, one a watcher */
     unsigned n_watchers;
+    uint32_t timeout_s;
     uint64_t after;      /* the client has all events up to it; WATCH_FROM_NOW: it wants none */
+    uint64_t state_from; /* the state is of this index or a later one */
     bool stream;         /* more than one event */
     bool follows;        /* /v2/watch: reset, state, sync, and errors as lines */
     bool state;          /* follows: begins with the state */
-    uint64_t state_from; /* of this index or a later one */
     bool framed;         /* follows: as server-sent events */
     bool has_timeout;
-    uint32_t timeout_s;
 };
 
 /* KEY may be empty or end with a slash. The right of the new watcher is for api_admit_watch. */

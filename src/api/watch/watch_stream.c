@@ -14,7 +14,7 @@ void watch_stream_init(struct watch_stream *s, struct watch_spec *spec, struct e
     *spec = (struct watch_spec){0};
     s->engine = engine;
     s->pins = pins;
-    s->slot = slot;
+    s->slot = (uint16_t)slot;
     watch_queue_init(&s->queue);
     s->at = s->spec.after;
     s->phase = s->spec.state ? WATCH_RESET : WATCH_CATCH_UP;

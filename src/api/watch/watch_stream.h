@@ -52,8 +52,9 @@ struct watch_stream {
     struct watch_spec spec;
     struct engine *engine;
     struct shared_pins *pins;
-    unsigned slot; /* at the store: the worker's */
+    uint16_t slot; /* at the store: the worker's */
 
+    bool broken; /* ENDED without a last line: events are lost */
     enum watch_phase phase;
     uint64_t at;     /* all events up to it were queued */
     uint64_t synced; /* the client was told so up to this index, and of no event since */
@@ -63,7 +64,6 @@ struct watch_stream {
     enum watch_reset_reason fell_back; /* CATCH_UP: why it is not live any more */
     enum watch_reset_reason reset;     /* for who counts them, and clears it */
     struct watch_head head;            /* how it began, or why it ended */
-    bool broken;                       /* ENDED without a last line: events are lost */
 };
 
 /* Takes SPEC. */

@@ -360,7 +360,8 @@ static void serve_together(struct loop *w, struct list *queue)
                                                     .bytes = w->looks + n * LOOK_BYTES,
                                                     .len = LOOK_BYTES};
     }
-    socket_batch_run(w->sockets, looks, n_looks);
+    if (n_looks > 0)
+        socket_batch_run(w->sockets, looks, n_looks);
     for (unsigned i = 0, look = 0; i < n; i++) {
         enum direct_next next = serve(conns[i], may_have_request(conns[i]) ? &looks[look++] : NULL);
 
@@ -369,7 +370,8 @@ static void serve_together(struct loop *w, struct list *queue)
         else
             follow(conns[i], next);
     }
-    transfer(w, conns, n_responding);
+    if (n_responding > 0)
+        transfer(w, conns, n_responding);
 }
 
 void direct_run(struct loop *w)

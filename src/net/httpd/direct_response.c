@@ -131,7 +131,8 @@ bool direct_response_sent(struct conn *c, size_t sent)
         return false;
     }
     if (c->piece.span.len > 0) {
-        buf_span(out, span_from(piece_end(c), sent - c->piece.span.len));
+        if (!leaves_alone(c))
+            buf_span(out, span_from(piece_end(c), sent - c->piece.span.len));
         response_release_piece(c);
     }
     if (out->len > 0)

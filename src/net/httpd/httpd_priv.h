@@ -83,6 +83,8 @@ struct loop {
     struct buf headers; /* of the response that is made */
     struct buf date;    /* the header's line */
     time_t date_s;
+    struct buf status_line; /* of the last response, without the version */
+    int status;
     struct list tls_accepted; /* sockets whose first message is not whole */
     struct list tls_ready;    /* and those whose is */
     struct list handshakes;   /* connections, the oldest first */
@@ -254,9 +256,20 @@ bool conn_would_reset(const struct conn *c);
 
 void response_add_head(struct buf *out, const struct conn *c, const struct httpd_response *r,
                        uint64_t length);
+
 /* Asks the service for c->piece and c->next. */
-void response_ask_piece(struct conn *c);
-void response_release_piece(struct conn *c);
+static inline void response_ask_piece(struct conn *c)
+{
+    c->asked_pass = c->loop->passes;
+    c->next = c->loop->service->on_room(&c->pub, &c->piece);
+}
+
+static inline void response_release_piece(struct conn *c)
+{
+    if (c->piece.release != NULL)
+        c->piece.release(c->piece.owner);
+    c->piece = (struct httpd_bytes){0};
+}
 
 static inline bool response_has_unsent(const struct conn *c)
 {

@@ -212,7 +212,7 @@ static int wait_ms(const struct httpd_daemon *d)
 
     if (d->again)
         return 0;
-    if (MHD_get_timeout(d->mhd, &ms) != MHD_YES)
+    if (d->n_conns == 0 || MHD_get_timeout(d->mhd, &ms) != MHD_YES)
         return -1;
     return ms > INT_MAX ? INT_MAX : (int)ms;
 }

@@ -75,7 +75,7 @@ static void add_headers(struct MHD_Response *m, const struct httpd_response *r)
     const char *end = buf_cstr(r->headers) + r->headers->len;
 
     for (char *line = r->headers->ptr; line < end;) {
-        char *value = strstr(line, ": "), *next = strstr(line, "\r\n");
+        char *value = strchr(line, ':'), *next = strchr(value, '\r');
 
         *value = *next = '\0';
         /* Refused are only control characters, which no value has, and a lack of memory. */

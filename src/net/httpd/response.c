@@ -43,6 +43,19 @@ static struct span date_line(struct loop *w)
     return buf_as_span(&w->date);
 }
 
+static struct span status_line(struct loop *w, int status)
+{
+    if (status != w->status) {
+        w->status = status;
+        buf_clear(&w->status_line);
+        buf_u64(&w->status_line, (uint64_t)status);
+        buf_char(&w->status_line, ' ');
+        buf_span(&w->status_line, span_of(MHD_get_reason_phrase_for((unsigned)status)));
+        buf_lit(&w->status_line, "\r\n");
+    }
+    return buf_as_span(&w->status_line);
+}
+
 static bool status_has_body(int status)
 {
     return status != MHD_HTTP_NO_CONTENT && status != MHD_HTTP_NOT_MODIFIED;
@@ -52,10 +65,7 @@ void response_add_head(struct buf *out, const struct conn *c, const struct httpd
                        uint64_t length)
 {
     buf_span(out, c->http10 ? SPAN("HTTP/1.0 ") : SPAN("HTTP/1.1 "));
-    buf_u64(out, (uint64_t)r->status);
-    buf_char(out, ' ');
-    buf_span(out, span_of(MHD_get_reason_phrase_for((unsigned)r->status)));
-    buf_lit(out, "\r\n");
+    buf_span(out, status_line(c->loop, r->status));
     if (c->closes)
         buf_lit(out, "Connection: close\r\n");
     else if (c->http10)
@@ -125,19 +135,6 @@ static void respond_early(struct conn *c, const struct httpd_response *r, uint64
 }
 
 /* ---- the body ---- */
-
-void response_release_piece(struct conn *c)
-{
-    if (c->piece.release != NULL)
-        c->piece.release(c->piece.owner);
-    c->piece = (struct httpd_bytes){0};
-}
-
-void response_ask_piece(struct conn *c)
-{
-    c->asked_pass = c->loop->passes;
-    c->next = c->loop->service->on_room(&c->pub, &c->piece);
-}
 
 static void begin(struct conn *c, const struct httpd_response *r, uint64_t length)
 {

@@ -163,7 +163,7 @@ void socket_batch_run(struct socket_batch *b, struct socket_call *calls, unsigne
     unsigned wanted = 0;
 
     CP_ASSERT(n <= SOCKET_BATCH_MAX);
-    for (unsigned i = 0; i < n; i++)
+    for (unsigned i = 0; i < n && wanted < 2; i++)
         wanted += calls[i].len > 0;
     if (b->has_ring && wanted > 1) {
         make_together(b, calls, n);

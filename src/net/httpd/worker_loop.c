@@ -272,6 +272,7 @@ static void worker_free(struct loop *w)
     mailbox_fini(&w->pub.mailbox);
     buf_fini(&w->headers);
     buf_fini(&w->date);
+    buf_fini(&w->status_line);
     direct_fini(w);
     mem_free(w->daemons);
     mem_free(w);

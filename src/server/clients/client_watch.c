@@ -186,7 +186,8 @@ void client_watch_event(struct client_watch *s, struct event *event)
         event_unref(event);
         return;
     }
-    bound_queue(s);
+    if (s->stream.queue.n > 0)
+        bound_queue(s);
     if (s->stream.phase == WATCH_LIVE)
         metric_count(&s->worker->metrics.events, 1);
     watch_stream_event(&s->stream, event);
@@ -378,7 +379,6 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
         s->end_ns = 0;
     else if (s->stream.spec.has_timeout)
         s->end_ns = clock_mono_ns(&clock_system) + s->stream.spec.timeout_s * (uint64_t)NS_PER_S;
-    s->stream.watch.owner = s;
     s->stream.watch.subscription.push = engine_callback_push;
     s->stream.watch.opened = engine_callback_opened;
     s->stream.watch.ended = engine_callback_ended;

@@ -9,14 +9,14 @@
 #define PIECE_BYTES 65536
 
 /* NAME ends with ": ". */
-static void add(struct buf *h, struct span name, struct span value)
+static inline void add(struct buf *h, struct span name, struct span value)
 {
     buf_span(h, name);
     buf_span(h, value);
     buf_lit(h, "\r\n");
 }
 
-static void add_u64(struct buf *h, struct span name, uint64_t v)
+static inline void add_u64(struct buf *h, struct span name, uint64_t v)
 {
     buf_span(h, name);
     buf_u64(h, v);

@@ -15,6 +15,9 @@ struct request *request_new(struct httpd_conn *conn)
 
 bool request_count_bytes(struct request *k, size_t bytes)
 {
+    if (bytes == 0 && k->counted_bytes == 0)
+        return true;
+
     struct http_server *s = k->worker->server;
     size_t room = num_min(s->conf.bodies_bytes, memory_share(s->conf.memory, SHARE_BODIES));
 
