@@ -148,7 +148,7 @@ static bool is_fresh(const struct session *s, struct lease *l, uint64_t sent_ns)
 
 static enum exit_status give_up(const struct waiting *w, int64_t wait_s, const struct fail *f)
 {
-    if (f->text.len > 0 && f->code == 0)
+    if (f->text.len > 0 && (f->code == 0 || f->code == V2_NO_MEMORY))
         return session_fail(f, EXIT_LOCK_BUSY);
     if (wait_s > 0)
         fprintf(stderr, "Error:  the lock %s was not free within %lld s\n", w->key,
@@ -184,7 +184,7 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
             if (!w.examined)
                 explain_obstacle(&w);
             wait_for_end(&w, f.index);
-        } else if (f.code != 0 || (f.final && !f.connection)) {
+        } else if ((f.code != 0 && f.code != V2_NO_MEMORY) || (f.final && !f.connection)) {
             status = session_fail(&f, EXIT_SERVER);
         } else {
             outlast(&w, &f);

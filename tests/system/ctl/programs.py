@@ -130,6 +130,19 @@ def lock_is_given_back_after_a_restart():
             assert client.ended() == 0 and m.node("/l") is None
 
 
+def lock_waits_until_a_full_server_has_room():
+    with Member("--max-memory", "64M") as m:
+        for size in 500000, 20000:
+            while m.ask("POST", "/v2/keys/fill?noValueOnSuccess=true", "value=" + "x" * size).status == 201:
+                pass
+        words = "--value", "x" * 30000, "/l", "--", "true"
+        assert "Not enough memory" in m.ctl("lock", "--wait", "0", *words, status=75).stderr
+        with Background(m.ctl_words("lock", *words)) as client:
+            client.says("Not enough memory")
+            m.ask("DELETE", "/v2/keys/fill?recursive=true")
+            assert client.ended() == 0
+
+
 def exec_watch_leaves_no_descendants():
     with Member() as m:
         m.put("/before")
@@ -180,7 +193,7 @@ def guest_with_an_exact_pattern_can_watch():
 TESTS = [stopped_job_does_not_go_on_after_the_ttl, lost_lock_ends_all_descendants, job_is_ended_with_stderr_full_and_then_closed,
          fatal_signals_end_the_whole_job, reload_signals_spare_the_workers, inherited_children_are_no_part_of_the_job,
          key_in_the_way_is_named, lock_is_given_back_after_a_restart, exec_watch_leaves_no_descendants, large_value_is_left_out,
-         index_file_saved_by_an_editor, guest_with_an_exact_pattern_can_watch]
+         index_file_saved_by_an_editor, guest_with_an_exact_pattern_can_watch, lock_waits_until_a_full_server_has_room]
 
 if __name__ == "__main__":
     # Whoever runs the tests may ignore these, which programs would inherit.
