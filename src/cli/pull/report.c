@@ -69,7 +69,6 @@ int report_store(struct session *s, const char *key, const struct report *report
         source_explain(&f, e);
         rc = err_wrap(e, "write the report %s", key);
         buf_clear(&text);
-        client_turn(&s->client);
     }
     buf_fini(last);
     *last = text;

@@ -36,6 +36,7 @@ void source_fini(struct source *source)
     source_release(source);
     buf_fini(&source->key);
     buf_fini(&source->at);
+    endpoints_fini(&source->given);
 }
 
 int source_explain(struct fail *f, struct err *e)
@@ -56,8 +57,24 @@ int source_explain(struct fail *f, struct err *e)
 
 /* ---- reading ---- */
 
+static int add_missing(struct endpoints *to, const struct endpoints *from, struct buf *why)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < from->count; i++) {
+        size_t at = 0;
+
+        while (at < to->count && strcmp(to->items[at].text, from->items[i].text) != 0)
+            at++;
+        if (at == to->count)
+            rc = endpoints_add(to, span_of(from->items[i].text), why);
+    }
+    return rc;
+}
+
 /* Members can be replaced while pull runs, so it asks again after each lost connection. If that
- * fails, the known endpoints remain, and the read tells what is wrong. */
+ * fails, the known endpoints remain, and the read tells what is wrong. The given endpoints stay as
+ * the last resort: a DNS name or a proxy outlives the addresses of all members. */
 static void find_members(struct source *source)
 {
     struct session *s = source->session;
@@ -67,7 +84,15 @@ static void find_members(struct source *source)
         return;
     s->client.is_patient = false;
     session_start_clock(s);
-    source->knows_members = client_sync(&s->client, &f) == 0;
+
+    int rc =
+        source->given.count > 0 ? 0 : add_missing(&source->given, &s->client.endpoints, &f.text);
+
+    if (rc == 0)
+        rc = client_sync(&s->client, &f);
+    if (rc == 0)
+        rc = add_missing(&s->client.endpoints, &source->given, &f.text);
+    source->knows_members = rc == 0;
     client_stop_clock(&s->client);
     fail_fini(&f);
 }
@@ -189,7 +214,7 @@ int source_wait(struct source *source, uint64_t pause_ms, uint64_t end_ms, struc
         wait_for_event(source, &stream, end_ms);
     else if (rc != 0)
         rc = f.connection ? 0 : source_explain(&f, e); /* the next read tells of an outage */
-    else if (!stream.open)
+    else
         rc = err_set(e, ERR_NET, "the server has no /v2/watch");
     change_stream_close(source->session, &stream);
     fail_fini(&f);

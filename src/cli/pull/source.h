@@ -8,8 +8,9 @@
 
 struct source {
     struct session *session;
-    struct buf key; /* clean, without a slash at the end unless it is the root */
-    struct buf at;  /* the index or time to read; empty: now */
+    struct buf key;         /* clean, without a slash at the end unless it is the root */
+    struct buf at;          /* the index or time to read; empty: now */
+    struct endpoints given; /* by the user, before the members were asked for */
     bool knows_members;
     /* of the last read */
     struct fetched_tree fetched;

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """`copse pull --watch` beside other things: outages, accounts, TLS, the proxy, systemd, history and nginx."""
 import contextlib
+import http.server
 import os
 import pathlib
 import shlex
@@ -9,6 +10,8 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
+import threading
 
 from lib.background import Background, state_of
 from lib.client import Client
@@ -95,6 +98,37 @@ def no_leader():
         m.insist("/web", "1")
         other.kill()
         m.fails(4, "etcdserver")
+
+
+def outage_of_several_members_is_logged_once():
+    class NoLeader(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            self.send_response_only(503)
+            self.end_headers()
+        do_PUT = do_GET
+    with http.server.HTTPServer(("127.0.0.1", 0), NoLeader) as server, tempfile.TemporaryDirectory() as home:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        members = "http://127.0.0.1:{0}/a,http://127.0.0.1:{0}/b".format(server.server_port)
+        with Background([os.environ["COPSE"], *PATIENT, "--debug", "--endpoints", members,
+                         "pull", "--watch", "--interval", "0", *REPORT, "/web", home + "/dest"]) as pull:
+            pull.says("-X PUT", 4)
+            assert pull.text().count("dest: client: ") == 1
+        server.shutdown()
+
+
+def returns_to_the_given_endpoint_when_all_members_have_moved():
+    def advertises(url):
+        m.start("--listen-client-urls", m.url + "," + url, "--advertise-client-urls", url)
+        wait_for(lambda: m.members()[0]["clientURLs"] == [url], "the member does not publish its URL")
+    m = Machine()
+    advertises(free_url())
+    with m, Background([os.environ["COPSE"], *PATIENT, "--endpoints", m.url,
+                        "pull", "--watch", "--interval", "0", *REPORT, "/web", str(m.dest)]):
+        m.reports(m.store("1"))
+        m.stop()
+        advertises(free_url())
+        m.reports(m.store("2"))
 
 
 def follows(m, first, second, *connection):
@@ -199,7 +233,8 @@ def nginx_follows_pushes_and_survives_a_broken_one():
 TESTS = [no_leader, outlasts_the_server_and_the_key, failed_reload_is_retried_and_logged_once, refused_content_is_not_put_in_place_again,
          signal_during_a_check_restores_the_old_content, goes_on_with_a_closed_log, accounts_through_the_proxy, accounts_over_tls,
          systemd_unit_is_ready_after_the_first_round, rollback_reaches_every_pull_with_one_reload,
-         nginx_follows_pushes_and_survives_a_broken_one]
+         nginx_follows_pushes_and_survives_a_broken_one, outage_of_several_members_is_logged_once,
+         returns_to_the_given_endpoint_when_all_members_have_moved]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:], jobs=8))
