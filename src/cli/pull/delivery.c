@@ -136,6 +136,10 @@ static enum exit_status install(struct delivery *d, const struct content *conten
 {
     const struct shell_command reload = {.purpose = "reload", .text = d->settings->reload};
 
+    if (!content->is_dir && d->settings->dest[strlen(d->settings->dest) - 1] == '/') {
+        err_set(e, ERR_USAGE, "names a directory, but the content is one file; add its name");
+        return EXIT_ARGUMENTS;
+    }
     if (clock_mono_ms() < d->refused_until_ms && content_hash(content) == d->refused_hash) {
         *e = d->refusal;
         return EXIT_COMMAND;

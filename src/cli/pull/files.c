@@ -265,13 +265,11 @@ static int fill_directory(const struct files *f, const struct content *node, int
 {
     int rc = set_access(f, node, fd, S_IRWXU, e); /* new files may inherit its group */
 
-    for (const struct content *child = node + 1; child < node + node->count;
+    for (const struct content *child = node + 1; rc == 0 && child < node + node->count;
          child += child->count) {
         struct span name = content_name(child);
         char text[NAME_MAX + 1];
 
-        if (rc != 0)
-            break;
         snprintf(text, sizeof(text), "%.*s", (int)name.len, name.ptr);
         rc = write_node(f, child, fd, text, e);
     }

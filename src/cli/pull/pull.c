@@ -134,6 +134,8 @@ enum exit_status pull_run(struct session *s, const struct opts *o)
     struct pull p = {.delivery.settings = &p.settings};
     struct err e;
 
+    if (strcmp(s->output, "simple") != 0)
+        return session_refuse("pull has no --output; --format json delivers the keys as JSON");
     if (pull_settings_read(o, &p.settings, &e) != 0)
         return session_refuse(e.text);
     if (!p.settings.prints && destination_open(&p.delivery.destination, p.settings.dest, &e) != 0) {

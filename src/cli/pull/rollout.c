@@ -132,7 +132,7 @@ static enum exit_status wait_until_current(struct rollout *r, uint64_t end_ms, s
 
 enum exit_status rollout_run(struct session *s, const struct opts *o)
 {
-    struct rollout r = {.as_json = strcmp(s->output, "json") == 0};
+    struct rollout r = {.as_json = session_wants_json(s)};
     int64_t wait_ms;
     struct err e;
 
@@ -141,8 +141,10 @@ enum exit_status rollout_run(struct session *s, const struct opts *o)
     if (pull_settings_time(o, "wait", &wait_ms, &e) != 0)
         return session_refuse(e.text);
 
-    enum exit_status status = session_open(s, false);
+    enum exit_status status = session_check_output(s);
 
+    if (status == EXIT_FINE)
+        status = session_open(s, false);
     if (status != EXIT_FINE)
         return status;
     source_init(&r.reports, s, o->args[0]);

@@ -1,4 +1,5 @@
 /* One push: read the tree, plan, send; again if the tree has changed or the response was lost. */
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/hash.h"
 #include "base/num.h"
@@ -158,7 +159,7 @@ static void report_success(const struct push *p)
 {
     const struct push_counts *n = &p->counts;
 
-    printf(strcmp(p->session->output, "json") == 0
+    printf(session_wants_json(p->session)
                ? "{\"written\":%zu,\"deleted\":%zu,\"unchanged\":%zu,\"index\":%" PRIu64 "}\n"
                : "%zu written, %zu deleted, %zu unchanged, index %" PRIu64 "\n",
            n->written, n->deleted, n->unchanged, p->index);
@@ -180,14 +181,24 @@ static enum exit_status report_failure(struct push *p, enum exit_status status)
     return session_fail(&p->fail, p->may_be_written ? EXIT_SERVER : status);
 }
 
+static bool may_retry(const struct push *p)
+{
+    const struct client *c = &p->session->client;
+
+    return p->retry != RETRY_NEVER &&
+           (!c->has_deadline || clock_mono_ns(&clock_system) < c->deadline_ns);
+}
+
 static enum exit_status push_with_retries(struct push *p)
 {
     enum exit_status status = fetch_tree_open(p->session);
 
     if (status != EXIT_FINE)
         return status;
+    if (opts_get(p->session->global, "total-timeout")->set) /* a large tree outlasts the default */
+        session_start_clock(p->session);
     status = attempt(p);
-    for (unsigned i = 0; i < RETRIES && p->retry != RETRY_NEVER; i++) {
+    for (unsigned i = 0; i < RETRIES && may_retry(p); i++) {
         int pause_ms = (int)(rand_u64() % ((unsigned)CONFLICT_PAUSE_MS << i));
 
         (void)poll(NULL, 0, p->retry == RETRY_OUTAGE && i > 0 ? ELECTION_PAUSE_MS : pause_ms);
@@ -220,7 +231,9 @@ enum exit_status push_run(struct session *s, const struct opts *o)
 
     if (o->args_count != 2)
         return session_refuse("push takes a source and a key, such as: copse push web.yaml /web");
-    if (p.dry_run && strcmp(s->output, "json") == 0)
+    if (session_check_output(s) != EXIT_FINE)
+        return EXIT_ARGUMENTS;
+    if (p.dry_run && session_wants_json(s))
         return session_refuse("--dry-run prints lines for people; omit -o json");
     if (read_source(&source, o)) {
         status = push_with_retries(&p);

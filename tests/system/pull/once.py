@@ -3,13 +3,14 @@
 import json
 import os
 import pty
+import socket
 import struct
 import subprocess
 import sys
 
 from lib.background import Background, state_of
 from lib.harness import run, wait_for
-from lib.member import Etcd, environment
+from lib.member import Etcd, copse, environment
 from system.pull.machine import RELOAD, REPORT, Machine, content
 
 AWKWARD = "a b\n'\"\\ $(touch x) `touch x` $HOME é\x1b[2J"
@@ -177,6 +178,7 @@ def destinations_that_are_refused():
         m.fails(1, "mode 700")
         for dest, message in (".", "give the name"), ("no/dest", "open the directory no"):
             assert message in m.ctl("pull", "/web", dest, status=1).stderr
+        assert "names a directory" in m.ctl("pull", "/web/d/b", "new/", status=1).stderr and content(m.home / "new") is None
         assert content(outside) == {}
 
 
@@ -203,6 +205,9 @@ def wrong_options():
                                   ("--command-timeout", "86401", "86400"), ("--watch", "--at", "1", "exclude"), ("x", "KEY DEST")):
             m.fails(1, message, *options)
         assert "needs a file" in m.ctl("pull", "--format", "json", "--watch", "/web", "-", status=1).stderr
+        assert "--format json" in m.ctl("-o", "json", "pull", "/web", "dest", status=1).stderr
+        for words in ("rollout", "/status"), ("push", m.log_path, "/web"):
+            assert "simple and json" in m.ctl("-o", "extended", *words, status=1).stderr
         assert content(m.home) == {}
 
 
@@ -221,6 +226,14 @@ def no_right_and_no_server():
         all_fail(4, "110: ")
         m.stop()
         all_fail(2, "connection refused")
+
+
+def total_timeout_ends_the_wait_for_a_silent_server():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        options = "--no-sync", "--endpoints", "127.0.0.1:%d" % silent.getsockname()[1], "--timeout", "1h", "--total-timeout", "100ms"
+        for words in ("push", __file__, "/web"), ("pull", "--format", "env", "/web", "-"), ("rollout", "/status"):
+            status, text = copse(*options, *words)
+            assert status == 2 and "deadline exceeded" in text, (words, status, text)
 
 
 def report_depends_on_the_fence():
@@ -281,7 +294,8 @@ def rollout_judges_reports():
 
 TESTS = [rollout_judges_reports, etcd_is_refused, files_and_directories, json_and_variables, owner_and_mode, access_list_is_kept,
          content_that_cannot_be_delivered, commands_that_fail, limits_of_commands, destinations_that_are_refused,
-         mount_point_and_full_disk, wrong_options, no_right_and_no_server, report_depends_on_the_fence, run_sets_variables]
+         mount_point_and_full_disk, wrong_options, no_right_and_no_server, report_depends_on_the_fence, run_sets_variables,
+         total_timeout_ends_the_wait_for_a_silent_server]
 
 if __name__ == "__main__":
     os.umask(0o022)
