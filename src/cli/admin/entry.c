@@ -233,6 +233,8 @@ static void put_command(struct buf *b, const struct command *c)
     put_u64(b, "request", c->request);
     if (c->user.len > 0)
         put_bytes(b, "by", c->user);
+    if (c->memory_full)
+        buf_lit(b, ",\"memoryFull\":true");
     switch (c->kind) {
     case COMMAND_STORE:
         put_op(b, &c->op);

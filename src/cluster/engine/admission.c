@@ -36,21 +36,13 @@ static void forget_applied_growth(struct admission *a)
     a->growth_bytes = 0;
 }
 
-static uint64_t growth_of(const struct admission *a, const struct blob *command)
-{
-    struct command c;
-    int rv = command_decode(blob_span(command), &c, NULL);
-    CP_ASSERT(rv == 0); /* made here, or checked when it was received */
-    return state_machine_growth(a->use->state, &c);
-}
-
 static bool is_too_large(const struct memory_shortage *room)
 {
     return room->needed_bytes >
            memory_spare(room->memory_limit_bytes, room->data_bytes) / COPIES_OF_A_WRITE;
 }
 
-enum admission_verdict admission_judge(struct admission *a, const struct blob *command,
+enum admission_verdict admission_judge(struct admission *a, struct blob *command,
                                        uint64_t ahead_bytes, struct memory_shortage *why)
 {
     const struct engine_env *env = a->use->env;
@@ -74,9 +66,17 @@ enum admission_verdict admission_judge(struct admission *a, const struct blob *c
     if (ahead_bytes == 0)
         forget_applied_growth(a);
     *why = member_reports_least_room(a->use->reports, store.data_bytes);
-    why->needed_bytes = growth_of(a, command);
+    struct command c;
+    int rv = command_decode(blob_span(command), &c, NULL);
+    CP_ASSERT(rv == 0); /* made here, or checked when it was received */
+    uint64_t data_bytes = state_machine_growth(a->use->state, &c);
+    why->needed_bytes = data_bytes + state_machine_history_growth(a->use->state, &c);
     uint64_t room_bytes = num_excess(why->data_limit_bytes, why->data_bytes);
-    if (why->needed_bytes > room_bytes || is_too_large(why)) {
+    if (data_bytes == 0 && why->needed_bytes > room_bytes) {
+        command_mark_memory_full(command); /* it goes on, in place of its rule's oldest changes */
+        return ADMISSION_ACCEPT;
+    }
+    if (data_bytes > 0 && (why->needed_bytes > room_bytes || is_too_large(why))) {
         a->refused++;
         log_seldom(LOG_WARN, "memory.full", LOG_MEMBER("member", why->member),
                    LOG_U("data_bytes", why->data_bytes),
@@ -100,6 +100,9 @@ void admission_explain(const struct admission *a, const struct memory_shortage *
 {
     const struct member *member = member_find(&a->use->state->members.table, why->member);
     struct command_member info;
+    const char *remedy = past_rules(a->use->state->store) != NULL
+                             ? "delete keys, drop kept changes with `copse history --compact`"
+                             : "delete keys";
     member_read(member != NULL ? member->info : NULL, &info);
     buf_printf(out, "this write adds %" PRIu64 " bytes, and member ", why->needed_bytes);
     if (info.name.len > 0)
@@ -110,6 +113,5 @@ void admission_explain(const struct admission *a, const struct memory_shortage *
                " holds %.1f of at most %.1f MiB of data in %" PRIu64 " MiB of memory: %s, "
                "or raise its --max-memory",
                (double)why->data_bytes / MIB, (double)why->data_limit_bytes / MIB,
-               why->memory_limit_bytes / MIB,
-               is_too_large(why) ? "write less at a time" : "delete keys");
+               why->memory_limit_bytes / MIB, is_too_large(why) ? "write less at a time" : remedy);
 }

@@ -21,8 +21,8 @@ struct admission {
 };
 
 /* AHEAD_BYTES: log_entry_bytes of what was accepted and is not in the log yet.
- * A refusal fills WHY. */
-enum admission_verdict admission_judge(struct admission *a, const struct blob *command,
+ * A refusal fills WHY. May mark COMMAND memory_full. */
+enum admission_verdict admission_judge(struct admission *a, struct blob *command,
                                        uint64_t ahead_bytes, struct memory_shortage *why);
 /* Appends the figures and the remedy, for the client. Any member. */
 void admission_explain(const struct admission *a, const struct memory_shortage *why,

@@ -1,6 +1,7 @@
 /* state_growth: how much memory a command would add, for a leader that is short of it. */
 #include "cluster/state/state_machine.h"
 
+#include "base/num.h"
 #include "data/codec/txn.h"
 #include "data/store/footprint.h"
 
@@ -46,4 +47,33 @@ uint64_t state_machine_growth(struct state_machine *s, const struct command *c)
     else if (c->kind == COMMAND_ACCOUNT)
         return footprint_of_account_op(s->store, &c->account);
     return bytes > 0 ? (uint64_t)bytes : 0;
+}
+
+static uint64_t list_history_growth(const struct store *store, const struct txn_list *list)
+{
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < list->n; i++)
+        bytes += footprint_of_change(store, &list->op[i].op);
+    return bytes;
+}
+
+uint64_t state_machine_history_growth(const struct state_machine *s, const struct command *c)
+{
+    if (past_rules(s->store) == NULL)
+        return 0;
+    if (c->kind == COMMAND_STORE)
+        return footprint_of_change(s->store, &c->op);
+    if (c->kind == COMMAND_LEASE && c->lease.verb == LEASE_CREATE) {
+        const struct store_op put = {.verb = OP_PUT, .path = c->lease.key, .value = c->lease.value};
+        return footprint_of_change(s->store, &put);
+    }
+    if (c->kind != COMMAND_TXN && c->kind != COMMAND_LARGE_TXN)
+        return 0;
+    struct txn t;
+    bool good = txn_unpack(c->kind, c->txn, &t);
+    CP_ASSERT(good); /* the decoder has read it */
+    uint64_t bytes = num_max(list_history_growth(s->store, &t.then),
+                             list_history_growth(s->store, &t.otherwise));
+    txn_fini(&t);
+    return bytes;
 }

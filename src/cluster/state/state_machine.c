@@ -114,18 +114,20 @@ static int64_t wall_time(const struct state_machine *s, int64_t stamp_ns)
 /* Kept history shows all changes up to end_changes as one transaction. */
 static void begin_changes(struct state_machine *s, const struct command *c)
 {
-    past_keep_begin(s->store,
-                    &(struct past_entry){c->stamp_ns, wall_time(s, c->stamp_ns), c->user});
+    past_keep_begin(s->store, &(struct past_entry){c->stamp_ns, wall_time(s, c->stamp_ns), c->user,
+                                                   c->memory_full});
 }
 
-static void end_changes(struct state_machine *s)
+static void end_changes(struct state_machine *s, const struct command *c)
 {
     const struct past_rule *emptied = past_keep_end(s->store);
     if (emptied != NULL && is_news(s))
         log_seldom(LOG_WARN, "history.change_too_large", LOG_SPAN("key", past_rule_key(emptied)),
                    LOG_U("bytes", emptied->bytes), LOG_U("oldest", emptied->oldest),
                    LOG_S("effect", "this change and all before it cannot be undone"),
-                   LOG_S("do", "allow more with copse history --keep AGE --max-bytes N"));
+                   LOG_S("do", c->memory_full
+                                   ? "delete keys, or raise --max-memory"
+                                   : "allow more with copse history --keep AGE --max-bytes N"));
 }
 
 /* ---- commands ---- */
@@ -195,7 +197,7 @@ static void apply_expire(struct state_machine *s, const struct command *c)
         add_event(s, &r, c->stamp_ns, NULL);
         bytes += r.prev.value.len;
         if (bytes >= UNPUBLISHED_BYTES_MAX) { /* keys need not expire together */
-            end_changes(s);
+            end_changes(s, c);
             state_machine_publish(s);
             begin_changes(s, c);
             bytes = 0;
@@ -471,7 +473,7 @@ static void apply_command(struct state_machine *s, const struct command *c, stru
         cluster_time_set_wall_offset(s->time, c->wall_offset_ns);
         break;
     }
-    end_changes(s);
+    end_changes(s, c);
 }
 
 void state_machine_apply(struct state_machine *s, uint64_t index, const struct log_entry *entry,

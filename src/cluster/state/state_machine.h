@@ -95,6 +95,8 @@ int64_t state_machine_next_expiry(const struct state_machine *s);
 
 /* About how much store_stats.data_bytes would grow if C were applied now. Changes nothing. */
 uint64_t state_machine_growth(struct state_machine *s, const struct command *c);
+/* What kept history would add to that, unless the command is marked memory_full. */
+uint64_t state_machine_history_growth(const struct state_machine *s, const struct command *c);
 
 /* ---- state_snapshot.c ---- */
 

@@ -11,6 +11,10 @@
 #include "data/codec/txn.h"
 #include "data/store/path.h"
 
+#define MEMORY_FULL 0x8000u /* in the length of the user */
+
+#define FORMAT_AT  1
+#define USER_AT    2
 #define STAMP_AT   4
 #define ORIGIN_AT  12
 #define REQUEST_AT 20
@@ -42,7 +46,7 @@ static unsigned first_format_of(enum command_kind kind)
 
 static unsigned oldest_format(const struct command *c)
 {
-    if (c->user.len > 0)
+    if (c->user.len > 0 || c->memory_full)
         return 4;
     if (c->kind == COMMAND_LEVEL && c->level > 1)
         return c->level < COMMAND_FORMAT ? c->level : COMMAND_FORMAT;
@@ -172,8 +176,8 @@ struct blob *command_encode(const struct command *c)
     CP_ASSERT(c->format == 0 || c->format >= oldest_format(c));
     put_u8(&at, c->kind);
     put_u8(&at, c->format != 0 ? c->format : oldest_format(c));
-    CP_ASSERT(c->user.len <= UINT16_MAX);
-    put_u16(&at, (uint16_t)c->user.len);
+    CP_ASSERT(c->user.len < MEMORY_FULL);
+    put_u16(&at, (uint16_t)(c->user.len | (c->memory_full ? MEMORY_FULL : 0)));
     put_u64(&at, (uint64_t)c->stamp_ns);
     put_u64(&at, c->origin);
     put_u64(&at, c->request);
@@ -227,6 +231,14 @@ int64_t command_stamp_of(const struct blob *b)
     for (unsigned i = 0; i < 8; i++)
         stamp |= (uint64_t)(unsigned char)b->data[STAMP_AT + i] << (8 * i);
     return (int64_t)stamp;
+}
+
+void command_mark_memory_full(struct blob *b)
+{
+    unsigned char *head = (unsigned char *)b->data;
+
+    head[FORMAT_AT] = (unsigned char)num_max(head[FORMAT_AT], first_format_of(COMMAND_HISTORY));
+    head[USER_AT + 1] |= MEMORY_FULL >> 8;
 }
 
 void command_stamp(struct blob *b, int64_t stamp_ns)
@@ -450,6 +462,8 @@ int command_decode(struct span bytes, struct command *out, struct err *e)
 
     out->kind = (enum command_kind)kind;
     out->format = (unsigned)format;
+    out->memory_full = (user_len & MEMORY_FULL) != 0;
+    user_len &= ~MEMORY_FULL;
     out->stamp_ns = (int64_t)reader_uint(&r, 8);
     out->origin = reader_uint(&r, 8);
     out->request = reader_uint(&r, 8);

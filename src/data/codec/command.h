@@ -1,7 +1,8 @@
 /* command: what a log entry of type ENTRY_COMMAND holds, as bytes.
  * Layout, little endian: kind u8, format u8, length of the user u16 (0 below format 4), stamp i64,
- * origin u64, request u64, the kind's body, and the user. A member that meets a kind or format it
- * does not know stops; it never skips: the trees of the members would differ.
+ * origin u64, request u64, the kind's body, and the user. The top bit of the length is memory_full.
+ * A member that meets a kind or format it does not know stops; it never skips: the trees of the
+ * members would differ.
  *
  * The format is the feature level that the command needs (cluster/engine/feature_level.h), so that
  * programs that do not know that level stop at it. */
@@ -56,6 +57,7 @@ struct command {
     uint64_t origin;  /* member that took the request */
     uint64_t request; /* its number there */
     struct span user; /* who asked for it, for kept history; needs level 4 unless empty */
+    bool memory_full; /* set by the leader: no history may grow by this command; needs level 4 */
     union {
         struct store_op op;           /* STORE */
         uint32_t expire_max;          /* EXPIRE */
@@ -77,6 +79,8 @@ struct blob *command_encode(const struct command *c);
 int command_decode(struct span bytes, struct command *out, struct err *e) CP_MUST_CHECK;
 /* Writes the stamp into encoded bytes that nobody else holds yet. */
 void command_stamp(struct blob *b, int64_t stamp_ns);
+/* Sets memory_full, and the format for it, in the same way. */
+void command_mark_memory_full(struct blob *b);
 /* Of encoded bytes. */
 int64_t command_stamp_of(const struct blob *b);
 void command_address(struct blob *b, uint64_t origin, uint64_t request);

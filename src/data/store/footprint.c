@@ -1,5 +1,6 @@
 #include "data/store/footprint.h"
 
+#include "base/num.h"
 #include "data/store/edit.h"
 #include "data/store/store_priv.h"
 
@@ -10,8 +11,6 @@
     (sizeof(struct node_timer) + sizeof(struct timer_record) + sizeof(struct timer_entry))
 #define LEASE_BYTES   (POOL_OVERHEAD_BYTES + 2 * sizeof(struct lease *))
 #define ACCOUNT_BYTES (sizeof(struct role) + POOL_OVERHEAD_BYTES + sizeof(struct role *))
-
-#define HEARTBEAT_BYTES_MAX 4096
 
 static uint64_t tree_bytes(const struct node *n)
 {
@@ -51,18 +50,19 @@ int64_t footprint_of_new_node(const struct store_op *op, size_t missing_from)
     return (int64_t)bytes;
 }
 
-/* What the history grows by when OP replaces OLD, which may be NULL. Heartbeats count as nothing,
- * so that a full cluster does not end services: the size of their rule bounds them. */
-static int64_t kept_bytes(const struct store *s, const struct store_op *op, const struct node *old)
+uint64_t footprint_of_change(const struct store *s, const struct store_op *op)
 {
     const struct past_rule *rule = past_rule_of(s->draft.past, op->path);
-    if (rule == NULL ||
-        (old != NULL && node_is_temporary(old) && old->value_len <= HEARTBEAT_BYTES_MAX))
+    if (rule == NULL || op->verb == OP_GET || op->verb == OP_DELETE)
         return 0;
-    uint64_t bytes = op->path.len + PAST_NODE_BYTES + op->value.len;
-    if (old != NULL)
-        bytes += PAST_NODE_BYTES + old->value_len;
-    return rule->used + bytes <= rule->bytes ? (int64_t)bytes : 0; /* a full rule drops as much */
+    uint64_t bytes = op->path.len + past_change_written_size(op->path, op->value.len);
+    struct node *old;
+    size_t missing;
+    if (edit_find(s->draft.root, op->path, &old, &missing) == V2_OK) {
+        bytes += past_change_written_size(op->path, old->value_len);
+        bytes += (op->flags & OP_REFRESH) != 0 ? old->value_len : 0;
+    }
+    return num_min(bytes, rule->bytes - rule->used);
 }
 
 int64_t footprint_of_op(struct store *s, const struct store_op *op)
@@ -77,16 +77,14 @@ int64_t footprint_of_op(struct store *s, const struct store_op *op)
         named.path = r.path; /* a POST has its name now */
         while (r.path.ptr[missing - 1] != '/')
             missing--;
-        return footprint_of_new_node(&named, missing) + kept_bytes(s, &named, NULL);
+        return footprint_of_new_node(&named, missing);
     }
-    if (op->verb == OP_DELETE)
-        return past_rule_of(s->draft.past, op->path) != NULL ? 0 : -(int64_t)tree_bytes(old);
-    if ((op->flags & OP_REFRESH) != 0)
+    unsigned first;
+    if (op->verb == OP_DELETE) /* what moves into the history is not freed */
+        return past_rules_near(s->draft.past, op->path, &first) > 0 ? 0 : -(int64_t)tree_bytes(old);
+    if ((op->flags & OP_REFRESH) != 0 || op->verb == OP_INCR || node_is_dir(old))
         return 0;
-    int64_t bytes = kept_bytes(s, op, old);
-    if (op->verb != OP_INCR && !node_is_dir(old))
-        bytes += footprint_of_new_node(op, op->path.len - old->name_len) - (int64_t)tree_bytes(old);
-    return bytes;
+    return footprint_of_new_node(op, op->path.len - old->name_len) - (int64_t)tree_bytes(old);
 }
 
 uint64_t footprint_of_account_op(const struct store *s, const struct account_op *op)

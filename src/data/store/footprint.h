@@ -11,8 +11,10 @@ uint64_t footprint_of_store(const struct store *s);
 /* Visits every user and role. NULL is fine. */
 uint64_t footprint_of_accounts(const struct accounts *a);
 
-/* By how much OP would change the footprint, timers aside; 0 if it would be refused. */
+/* By how much OP would change the footprint, timers and history aside; 0 if it would be refused. */
 int64_t footprint_of_op(struct store *s, const struct store_op *op);
+/* What the history would grow by if OP were a change. A delete only moves data there. */
+uint64_t footprint_of_change(const struct store *s, const struct store_op *op);
 /* Of the node that OP writes, and of the directories on its path from byte MISSING_FROM on. */
 int64_t footprint_of_new_node(const struct store_op *op, size_t missing_from);
 /* What OP would add to the accounts, at most. */

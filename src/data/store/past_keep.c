@@ -22,11 +22,14 @@ const struct past_rule *past_keep_end(struct store *s)
     for (unsigned at = s->keeper.from_rule; at < s->keeper.to_rule; at++) {
         const struct past_rule *rule = d->past->rules[at];
         size_t i = rule->n_changes;
-        while (i > 0 && rule->changes[i - 1]->index >= s->keeper.first_index)
+        uint64_t used_before = rule->used;
+        while (i > 0 && rule->changes[i - 1]->index >= s->keeper.first_index) {
             rule->changes[--i]->txn_last = d->index;
+            used_before -= rule->changes[i]->size;
+        }
         if (i == rule->n_changes)
             continue;
-        rule = past_rules_fit(s, at);
+        rule = past_rules_fit(s, at, s->keeper.entry.memory_full ? used_before : rule->bytes);
         if (rule->n_changes == 0)
             emptied = rule;
     }

@@ -9,6 +9,7 @@
 struct past_entry {
     int64_t stamp_ns, wall_ns;
     struct span user; /* borrowed until the end; may be empty */
+    bool memory_full; /* each rule drops at least as much as it adds */
 };
 
 struct past_keeper {

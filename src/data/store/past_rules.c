@@ -50,10 +50,10 @@ void past_rules_schedule(struct store *s)
         schedule_rule(s, past->rules[i]);
 }
 
-const struct past_rule *past_rules_fit(struct store *s, unsigned at)
+const struct past_rule *past_rules_fit(struct store *s, unsigned at, uint64_t bytes)
 {
     const struct past_rule *rule = past_edit_own_rule(&s->draft, at);
-    while (rule->used > rule->bytes)
+    while (rule->used > bytes)
         past_edit_drop_oldest(&s->draft, at);
     schedule_rule(s, rule);
     return rule;
@@ -139,7 +139,7 @@ static void set_limits(struct store *s, unsigned at, const struct past_op *op)
         rule->age_s = op->age_s;
     if (op->bytes != 0)
         rule->bytes = op->bytes;
-    past_rules_fit(s, at);
+    past_rules_fit(s, at, rule->bytes);
 }
 
 static void compact(struct draft *d, unsigned at, uint64_t before)

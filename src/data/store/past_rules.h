@@ -25,8 +25,8 @@ const struct past *past_rules(const struct store *s);
 enum v2_code past_rules_judge(struct store *s, const struct past_op *op, struct store_result *out);
 /* Does what was judged possible. */
 void past_rules_apply(struct store *s, const struct past_op *op, int64_t wall_ns);
-/* Drops the oldest changes of the rule at that position until it is within its size. Returns it. */
-const struct past_rule *past_rules_fit(struct store *s, unsigned at);
+/* Drops the oldest changes of the rule at that position until it is within BYTES. Returns it. */
+const struct past_rule *past_rules_fit(struct store *s, unsigned at, uint64_t bytes);
 
 /* When a trim is due, by the cluster's time, or STORE_NEVER. May be early, never late. */
 int64_t past_rules_next_trim(const struct store *s);

@@ -10,6 +10,7 @@ import sys
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, copse
+from lib.plain_program import plain_program
 
 BINARY = bytes(range(256))
 LISTING = "/app?recursive=true&hidden&quorum=true"
@@ -100,6 +101,24 @@ def test_the_log_has_users_from_the_first_rule_on():
         assert [change["user"] for change in history(m)["changes"]] == ["root"]
 
 
+def test_overwrites_go_on_and_keep_within_the_memory():
+    beats = {"then": [{"action": "set", "key": "/hosts/%d" % i, "value": "x" * 4000, "ttl": 3600} for i in range(100)]}
+    with Member("--max-memory", "64M", program=plain_program()) as m:
+        for key in "/app", "/hosts":
+            assert m.ask("PUT", "/v2/history" + key).status == 201
+        m.put("/app/k")
+        for _ in range(24):
+            assert m.ask("POST", "/v2/txn", beats).status == 200
+        rules = m.read("/v2/history?limit=1")["rules"]
+        assert rules[0]["used"] > 0 and 8 << 20 < rules[1]["used"] < 16 << 20, rules
+        refusal = m.ask("PUT", "/v2/keys/new", "value=" + "x" * 1000000)
+        assert refusal.status == 507 and "--compact" in refusal.text, refusal
+        m.kill()
+        m.start()
+        assert m.read("/v2/history?limit=1&quorum=true")["rules"] == rules
+
+
 if __name__ == "__main__":
     sys.exit(run([test_a_change_can_be_undone_after_everything, test_an_idle_leader_trims_by_age,
-                  test_the_log_has_users_from_the_first_rule_on], sys.argv[1:], jobs=2))
+                  test_the_log_has_users_from_the_first_rule_on, test_overwrites_go_on_and_keep_within_the_memory],
+                 sys.argv[1:], jobs=2))

@@ -263,18 +263,22 @@ START_TEST(memory_returns_after_a_compaction)
 }
 END_TEST
 
-START_TEST(growth_counts_kept_values_but_no_heartbeats)
+START_TEST(history_grows_as_foreseen_unless_memory_is_full)
 {
-    const struct command write = put_command("/a/b/k", "1", 0);
-    const struct command heartbeat = put_command("/a/leader", "1", OP_HAS_TTL);
-    uint64_t expected = stats().data_bytes + state_machine_growth(&member->state, &write);
-    apply(write);
-    ck_assert_uint_eq(stats().data_bytes, expected);
-    ck_assert_uint_eq(state_machine_growth(&member->state, &write), 0);
+    struct command write = put_command("/a/b/k", "1", 0);
     keep("/a", 0, 0);
-    apply(heartbeat);
-    ck_assert_uint_gt(state_machine_growth(&member->state, &write), 0);
-    ck_assert_uint_eq(state_machine_growth(&member->state, &heartbeat), 0);
+    for (unsigned i = 0; i < 3; i++) {
+        uint64_t expected = stats().data_bytes + state_machine_growth(&member->state, &write) +
+                            state_machine_history_growth(&member->state, &write) + strlen("ann");
+        apply(write);
+        ck_assert_uint_eq(stats().data_bytes, expected);
+    }
+    ck_assert_uint_eq(state_machine_growth(&member->state, &write), 0);
+    write.memory_full = true;
+    for (unsigned i = 0; i < 3; i++) {
+        ck_assert_int_eq(apply(write), V2_OK);
+        ck_assert_uint_eq(rule()->n_changes, 2);
+    }
 }
 END_TEST
 
@@ -359,7 +363,7 @@ int main(void)
     tcase_add_test(all, a_large_rollback_goes_in_steps);
     tcase_add_test(all, what_expired_with_a_parent_of_the_rule_is_not_revived);
     tcase_add_test(all, memory_returns_after_a_compaction);
-    tcase_add_test(all, growth_counts_kept_values_but_no_heartbeats);
+    tcase_add_test(all, history_grows_as_foreseen_unless_memory_is_full);
     tcase_add_test(all, a_new_ttl_changes_the_tree_index_below_a_rule);
     tcase_add_test(all, an_edited_snapshot_is_refused_or_harmless);
     suite_add_tcase(suite, all);
