@@ -113,7 +113,7 @@ static int one_exchange(struct client *c, const struct endpoint *to, const char 
         .has_deadline = c->has_deadline,
         .deadline_ns = c->deadline_ns,
         .has_header_deadline = timeout_ns > 0 && !may_wait,
-        .patience_ns = may_wait && !c->has_deadline ? timeout_ns : 0,
+        .patience_ns = c->is_patient || (r->wait && !c->has_deadline) ? timeout_ns : 0,
     };
 
     client_show_call(c, &call);

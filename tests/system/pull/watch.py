@@ -17,7 +17,7 @@ from lib.background import Background, state_of
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, run, wait_for
-from lib.member import PATIENT, Proxy, environment, free_url
+from lib.member import PATIENT, Proxy, copse, environment, free_url
 from system.pull.machine import RELOAD, REPORT, Machine, content
 
 NGINX = """daemon off; pid nginx.pid; error_log stderr; events {}
@@ -131,6 +131,21 @@ def returns_to_the_given_endpoint_when_all_members_have_moved():
         m.reports(m.store("2"))
 
 
+def frozen_member_does_not_use_up_the_total_timeout():
+    """The advertised URL is always tried first."""
+    with socket.create_server(("127.0.0.1", 0)) as frozen:
+        url = "http://127.0.0.1:%d" % frozen.getsockname()[1]
+        with Machine("--advertise-client-urls", url) as m:
+            m.store("1")
+
+            def passes_over():  # a busy machine may miss the short timeout
+                status, text = copse("--debug", "--endpoints", m.url, "--timeout", "200ms", "--total-timeout", "1h",
+                                     "pull", "/web", str(m.dest))
+                return status == 0 and url + "/v2/keys/web" in text
+            wait_for(passes_over, "pull does not turn to the next endpoint")
+            assert content(m.dest) == b"1"
+
+
 def follows(m, first, second, *connection):
     """With the least rights, and without polling."""
     m.enable_accounts(ann=(["/web/*" if isinstance(first, dict) else "/web"], ["/status/m"]))
@@ -234,7 +249,7 @@ TESTS = [no_leader, outlasts_the_server_and_the_key, failed_reload_is_retried_an
          signal_during_a_check_restores_the_old_content, goes_on_with_a_closed_log, accounts_through_the_proxy, accounts_over_tls,
          systemd_unit_is_ready_after_the_first_round, rollback_reaches_every_pull_with_one_reload,
          nginx_follows_pushes_and_survives_a_broken_one, outage_of_several_members_is_logged_once,
-         returns_to_the_given_endpoint_when_all_members_have_moved]
+         returns_to_the_given_endpoint_when_all_members_have_moved, frozen_member_does_not_use_up_the_total_timeout]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:], jobs=8))
