@@ -7,11 +7,15 @@
 
 #define RESERVE_BYTES   (56 * MIB)
 #define CEILING_PERCENT 95
+/* Of the ceiling: the data limit is lowered above the first, and restored below the second. */
+#define CROWDED_PERCENT  95
+#define RELIEVED_PERCENT 90
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes)
 {
     *budget = (struct memory_budget){.limit_bytes = limit_bytes,
-                                     .spare_bytes = memory_spare(limit_bytes, 0)};
+                                     .spare_bytes = memory_spare(limit_bytes, 0),
+                                     .data_limit_bytes = memory_data_limit(limit_bytes)};
 }
 
 uint64_t memory_data_limit(uint64_t limit_bytes)
@@ -46,4 +50,17 @@ uint64_t memory_ceiling(const struct memory_budget *budget)
     budget = NULL; /* most of the resident memory is the sanitizer's */
 #endif
     return budget != NULL ? budget->limit_bytes / 100 * CEILING_PERCENT : UINT64_MAX;
+}
+
+void memory_budget_measured(struct memory_budget *budget, uint64_t resident_bytes,
+                            uint64_t data_bytes)
+{
+    uint64_t ceiling_bytes = memory_ceiling(budget);
+    uint64_t usual_bytes = memory_data_limit(budget->limit_bytes);
+    bool lowered = atomic_load(&budget->data_limit_bytes) < usual_bytes;
+    if (resident_bytes < ceiling_bytes / 100 * RELIEVED_PERCENT)
+        atomic_store(&budget->data_limit_bytes, usual_bytes);
+    else if (resident_bytes > ceiling_bytes / 100 * CROWDED_PERCENT && !lowered)
+        atomic_store(&budget->data_limit_bytes, num_min(usual_bytes, data_bytes));
+    atomic_store(&budget->exhausted, resident_bytes > ceiling_bytes);
 }

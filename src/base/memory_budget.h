@@ -34,10 +34,18 @@ struct memory_budget {
     uint64_t limit_bytes;
     _Atomic uint64_t spare_bytes; /* the engine writes */
     atomic_bool wants_pins_back;  /* the engine writes */
-    atomic_bool exhausted;        /* the thread that measures the process writes */
+    /* memory_budget_measured writes: */
+    _Atomic uint64_t
+        data_limit_bytes; /* memory_data_limit(), or less if the process is too large */
+    atomic_bool exhausted;
 };
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes);
+/* One thread, now and then. The shares know nothing of connections, or of holes in the heap, which
+ * add up to a third to small keys. So near the limit, the present data becomes the data limit: what
+ * is deleted can still be written again. Above the ceiling nothing may grow. */
+void memory_budget_measured(struct memory_budget *budget, uint64_t resident_bytes,
+                            uint64_t data_bytes);
 /* The memory that is spare beside DATA_BYTES. Never less than at the data limit. */
 uint64_t memory_spare(uint64_t limit_bytes, uint64_t data_bytes);
 /* The most data that a member with this limit accepts. */

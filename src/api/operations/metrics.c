@@ -98,7 +98,7 @@ static void memory(struct buf *b, const struct engine_figures *f)
     metric_gauge(b, "copse_data_bytes", "The memory that the data takes.",
                  f->now[FIGURE_DATA_BYTES]);
     metric_gauge(b, "copse_data_limit_bytes", "Writes that grow the data beyond this are refused.",
-                 memory_data_limit(f->memory_limit_bytes));
+                 f->data_limit_bytes);
     metric_counter(b, "copse_memory_refused_writes_total",
                    "Writes that this member, as leader, refused for lack of memory.",
                    f->now[FIGURE_NO_MEMORY]);

@@ -214,7 +214,7 @@ static struct member_report own_report(const struct engine *e)
     if (e->env.memory != NULL) {
         snprintf(r.version, sizeof(r.version), "%s", e->conf.version);
         r.memory_limit_bytes = e->env.memory->limit_bytes;
-        r.data_limit_bytes = memory_data_limit(r.memory_limit_bytes);
+        r.data_limit_bytes = atomic_load(&e->env.memory->data_limit_bytes);
     }
     return r;
 }
@@ -357,7 +357,9 @@ void engine_figures(struct engine *e, struct engine_figures *out)
 {
     for (unsigned i = 0; i < ENGINE_FIGURES; i++)
         out->now[i] = metric_get(&e->published.figures[i]);
-    out->memory_limit_bytes = e->env.memory != NULL ? e->env.memory->limit_bytes : 0;
+    struct member_report own = own_report(e);
+    out->memory_limit_bytes = own.memory_limit_bytes;
+    out->data_limit_bytes = own.data_limit_bytes;
     out->queue = atomic_load_explicit(&e->box.count, memory_order_relaxed);
     out->oldest_pin_ms = look_at_pins(e, clock_mono_ns(e->conf.clock) / NS_PER_MS);
     out->log_full = atomic_load_explicit(&e->env.log_trouble, memory_order_relaxed) != 0;

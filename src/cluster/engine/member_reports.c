@@ -161,13 +161,15 @@ struct memory_shortage member_reports_least_room(const struct member_reports *re
     struct memory_shortage least = {.member = env->self,
                                     .memory_limit_bytes = env->memory->limit_bytes,
                                     .data_bytes = data_bytes};
-    least.data_limit_bytes = memory_data_limit(least.memory_limit_bytes);
+    least.data_limit_bytes = atomic_load(&env->memory->data_limit_bytes);
     if (memory_is_exhausted(env->memory))
         least.data_limit_bytes = num_min(least.data_limit_bytes, data_bytes);
     for (unsigned i = 0; i < reports->n; i++) {
         const struct known_peer *peer = &reports->peers[i];
         uint64_t limit_bytes = peer->report.data_limit_bytes;
-        if (peer->report.memory_exhausted && reach_of(peer, env->now_ms) == MEMBER_UP)
+        if (reach_of(peer, env->now_ms) != MEMBER_UP) /* it comes back with a fresh heap */
+            limit_bytes = memory_data_limit(peer->report.memory_limit_bytes);
+        else if (peer->report.memory_exhausted)
             limit_bytes = num_min(limit_bytes, data_bytes);
         if (!peer->has_report || limit_bytes >= least.data_limit_bytes ||
             member_find(&reports->members->table, peer->id) == NULL)

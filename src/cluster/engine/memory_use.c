@@ -18,6 +18,8 @@ void memory_use_divide(struct memory_use *use)
     store_stats(use->state->store, &store);
     /* Deleted data counts until the next snapshot, because a restart would load it. */
     uint64_t data_bytes = num_max(store.data_bytes, use->snapshots->data_bytes);
+    if (atomic_load(&budget->data_limit_bytes) < memory_data_limit(budget->limit_bytes))
+        data_bytes = UINT64_MAX; /* it is full sooner than the data says */
     atomic_store_explicit(&budget->spare_bytes, memory_spare(budget->limit_bytes, data_bytes),
                           memory_order_relaxed);
 
@@ -46,10 +48,10 @@ static void warn_if_nearly_full(struct memory_use *use, uint64_t data_bytes, uin
 static bool look_at_store(struct memory_use *use, struct memory_budget *budget)
 {
     struct store_stats store;
-    uint64_t oldest, limit_bytes = memory_data_limit(budget->limit_bytes);
+    uint64_t oldest, limit_bytes = atomic_load(&budget->data_limit_bytes);
     store_stats(use->state->store, &store);
     warn_if_nearly_full(use, store.data_bytes, limit_bytes);
-    uint64_t share_bytes = memory_spare(budget->limit_bytes, limit_bytes) / SHARE_PINNED;
+    uint64_t share_bytes = memory_spare(budget->limit_bytes, UINT64_MAX) / SHARE_PINNED;
     return store.memory_bytes > num_max(limit_bytes, store.data_bytes) + share_bytes &&
            store_oldest_pin(use->state->store, &oldest);
 }

@@ -52,7 +52,7 @@ struct engine_figures {
     uint64_t now[ENGINE_FIGURES];
     uint64_t queue;         /* messages the engine has not taken yet */
     uint64_t oldest_pin_ms; /* for how long the oldest reader has kept an old version */
-    uint64_t memory_limit_bytes;
+    uint64_t memory_limit_bytes, data_limit_bytes;
     bool log_full;
     /* valid until engine_stop */
     const struct histogram *snapshot;

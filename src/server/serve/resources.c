@@ -88,8 +88,7 @@ static int64_t certificate_end_s(const struct secure *secure)
     return end_s;
 }
 
-/* The budget does not see connections, or holes in the heap. The resident size does. */
-static uint64_t measure_memory(struct resources *r)
+static uint64_t measure_memory(struct resources *r, uint64_t data_bytes)
 {
     uint64_t bytes = memory_resident(), now_ns = clock_mono_ns(&clock_system);
     if (bytes > r->memory.limit_bytes / 100 * TRIM_PERCENT && now_ns >= r->trim_ns) {
@@ -97,9 +96,8 @@ static uint64_t measure_memory(struct resources *r)
         r->trim_ns = now_ns + (clock_mono_ns(&clock_system) - now_ns) * REST_PER_TRIM;
         bytes = memory_resident();
     }
-    bool exhausted = bytes > memory_ceiling(&r->memory);
-    atomic_store(&r->memory.exhausted, exhausted);
-    if (exhausted)
+    memory_budget_measured(&r->memory, bytes, data_bytes);
+    if (memory_is_exhausted(&r->memory))
         log_seldom(LOG_WARN, "memory.exhausted", LOG_U("resident_bytes", bytes),
                    LOG_U("limit_bytes", r->memory.limit_bytes),
                    LOG_S("effect", "writes that add data are refused"),
@@ -110,7 +108,9 @@ static uint64_t measure_memory(struct resources *r)
 uint64_t resources_measure(struct resources *r, struct engine *engine, const struct datadir *dir,
                            const struct secure *secure)
 {
-    uint64_t resident_bytes = measure_memory(r);
+    struct engine_figures figures;
+    engine_figures(engine, &figures);
+    uint64_t resident_bytes = measure_memory(r, figures.now[FIGURE_DATA_BYTES]);
     engine_measured(engine, resident_bytes > 0 ? resident_bytes : REPORT_UNKNOWN,
                     num_min(disk_free_bytes(dir->wal), disk_free_bytes(dir->snap)),
                     certificate_end_s(secure));

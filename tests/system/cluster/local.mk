@@ -84,3 +84,6 @@ PLAIN_TESTS += %D%/history.py
 # members at their memory limit
 dist_check_SCRIPTS += %D%/memory_limit.py
 PLAIN_TESTS += %D%/memory_limit.py
+# what members know of each other
+dist_check_SCRIPTS += %D%/reports.py
+PLAIN_TESTS += %D%/reports.py

@@ -2,6 +2,7 @@
 #include "test_base.h"
 
 #include "base/memory.h"
+#include "base/memory_budget.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,9 +61,29 @@ START_TEST(least_limit_counts)
 }
 END_TEST
 
+START_TEST(the_data_limit_follows_the_resident_size)
+{
+    static const struct {
+        uint64_t resident, data, data_limit;
+        bool exhausted;
+    } steps[] = {{900, 600, 744, false}, {910, 610, 610, false}, {910, 500, 610, false},
+                 {960, 550, 610, true},  {870, 500, 610, false}, {850, 500, 744, false}};
+    struct memory_budget budget;
+
+    memory_budget_init(&budget, 1000 * MIB);
+    bool measures = memory_ceiling(&budget) != UINT64_MAX; /* not under a sanitizer */
+    for (size_t i = 0; i < CP_COUNT(steps); i++) {
+        memory_budget_measured(&budget, steps[i].resident * MIB, steps[i].data * MIB);
+        ck_assert_uint_eq(budget.data_limit_bytes / MIB, measures ? steps[i].data_limit : 744);
+        ck_assert_int_eq(memory_is_exhausted(&budget), measures && steps[i].exhausted);
+    }
+}
+END_TEST
+
 TCase *memory_case(void)
 {
     TCase *t = tcase_create("memory");
+    tcase_add_test(t, the_data_limit_follows_the_resident_size);
     tcase_add_loop_test(t, least_limit_counts, 0, sizeof(rows) / sizeof(rows[0]));
     return t;
 }
