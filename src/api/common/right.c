@@ -1,5 +1,6 @@
 #include "api/common/right.h"
 
+#include "base/mem.h"
 #include "data/auth/grant.h"
 
 void right_set(struct right *r, const struct grant_ask *ask, enum right_claim claim,
@@ -10,8 +11,9 @@ void right_set(struct right *r, const struct grant_ask *ask, enum right_claim cl
     r->as_etcd = ask->as_etcd;
     r->key_bytes = (uint32_t)ask->key.len;
     r->user_bytes = (uint32_t)user.len;
-    buf_clear(&r->text);
-    buf_reserve(&r->text, ask->key.len + user.len + hash.len + 1);
+    /* No spare room: every idle watcher keeps this. */
+    size_t bytes = ask->key.len + user.len + hash.len + 1;
+    r->text = (struct buf){.ptr = mem_realloc(r->text.ptr, bytes), .cap = bytes};
     buf_span(&r->text, ask->key);
     buf_span(&r->text, user);
     buf_span(&r->text, hash);
