@@ -152,7 +152,6 @@ AC_DEFUN([COPSE_LIBRARIES], [
 
 # Only `make format', `make coverage' and some tests need these.
 AC_DEFUN([COPSE_TOOLS], [
-  AC_CHECK_PROGS([CLANG_FORMAT], [clang-format-14 clang-format])
   AC_CHECK_PROGS([MANDOC], [mandoc])
 ])
 
