@@ -166,6 +166,7 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
                         .ttl_ns = opts_int(o, "ttl") * NS_PER_S};
     struct fail f = {0};
     enum exit_status status = EXIT_LOCK_BUSY;
+    size_t unanswered = 0;
 
     w.end_ns = clock_mono_ns(&clock_system) +
                (uint64_t)((wait_s < WAIT_MAX_S ? wait_s : WAIT_MAX_S) * NS_PER_S);
@@ -189,7 +190,10 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
         } else {
             outlast(&w, &f);
         }
-    } while (status == EXIT_LOCK_BUSY && !is_over(&w));
+        /* Even without waiting, a frozen member must not make a free lock look busy. */
+    } while (status == EXIT_LOCK_BUSY &&
+             (!is_over(&w) ||
+              (wait_s == 0 && f.sent && ++unanswered < s->client.endpoints.count)));
     if (status == EXIT_LOCK_BUSY)
         status = give_up(&w, wait_s, &f);
     fail_fini(&f);

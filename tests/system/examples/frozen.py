@@ -96,6 +96,17 @@ def no_other_member(*words):
             resume.wait_until(lambda: link.url in script.text("err"), "a message of " + words[0])
 
 
+def one_try_reaches_every_member():
+    """work-queue claims its jobs in this way."""
+    with resume.Bench() as b:
+        links = [b.link() for _ in range(5)]
+        for link in links:
+            link.frozen = True
+        done = b.server.ctl("--endpoints", ",".join(link.url for link in links), "--timeout", "400ms", "--debug",
+                            "lock", "--wait", "0", "/l", "--", "true", status=75)
+        assert all(done.stderr.count("POST %s/v2/leases/l" % link.url) == 1 for link in links), done.stderr
+
+
 def case(function, *words):
     return words[0] + ": " + function.__name__.replace("_", " "), lambda: function(*words)
 
@@ -105,6 +116,7 @@ PRINT = "sh", "-c", "printf done >out"
 UPSTREAMS = "nginx-upstreams", "s", "conf", "sh", "-c", "sed -n 's/^ *server \\(.*\\);/\\1/p' conf | tr -d '\\n' >out"
 
 CASES = [
+    ("lock --wait 0 asks every member", one_try_reaches_every_member),
     case(frozen_from_the_start, *RELOAD),
     case(frozen_from_the_start, *UPSTREAMS),
     case(frozen_from_the_start, "leader", "l", "me", *PRINT),
