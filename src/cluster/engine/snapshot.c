@@ -13,8 +13,11 @@
 #include "storage/disk/advice.h"
 #include "storage/disk/snapfile.h"
 
+#include <errno.h>
+
 #define PIECE_BYTES   ((size_t)128 << 10) /* rendered before it is written */
 #define RETRY_MS      10000
+#define TAKEN_MS      100
 #define SNAPSHOT_NICE 10 /* requests come first, unless they would soon wait for it */
 /* Of log between two snapshots, unless the data is large or memory is short. */
 #define INTERVAL_BYTES (64 * MIB)
@@ -176,8 +179,8 @@ uint64_t snapshot_look(struct snapshotter *s, bool hurry)
         atomic_store(&s->job->hurry, true);
     if (s->state->index <= s->newest.index) /* none is possible before more is committed */
         return 0;
-    if (s->retry_ms != 0) /* snapshots fail: go on for as long as the memory lasts */
-        return num_min(of_memory, SNAPSHOT_BEHIND);
+    if (s->retry_ms != 0) /* snapshots fail: go on until the log fills its share of memory */
+        return of_memory;
     return percent;
 }
 
@@ -284,6 +287,8 @@ void snapshot_ended(struct snapshotter *s, struct mail *mail)
     job_end(s);
     if (j->rv == ERR_STOPPED) {
         log_info("snapshot.superseded", LOG_U("index", j->mark.index));
+    } else if (j->rv == -EEXIST) { /* the leader is sending a snapshot of the same entry */
+        s->retry_ms = s->env->now_ms + TAKEN_MS;
     } else if (j->rv != 0) {
         log_warn("snapshot.failed", LOG_S("error", j->err.text),
                  LOG_S("effect", "the log is kept; the next try comes by itself"),

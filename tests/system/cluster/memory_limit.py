@@ -4,6 +4,7 @@
   memory_limit.py [NAME ...]    all tests, or those named
 """
 import os
+import pathlib
 import re
 import sys
 
@@ -115,6 +116,26 @@ def test_the_smallest_member_decides_and_catches_up():
         assert large[0].ask("DELETE", "/v2/members/" + small.own_id()).status == 204
         assert small.ended() == 0
         large[0].insist("/new", VALUE)
+
+
+def test_a_follower_without_snapshots_stays_within_its_limit():
+    """Their names are taken, as while the leader sends a snapshot of the same entry."""
+    with Cluster(3, *SMALL, "--election-timeout", "3000") as cluster:
+        cluster.start()
+        leader = cluster.leader()
+        follower = next(m for m in cluster.all if m is not leader)
+        term = int(leader.ask("GET", "/v2/keys/").headers["X-Raft-Term"])
+        taken = [pathlib.Path(follower.data, "member/snap/%016x-%016x.tmp" % (index, term)) for index in range(200)]
+        for path in taken:
+            path.touch()
+        for _ in range(130):
+            leader.insist("/k?noValueOnSuccess=true", VALUE)
+        check_peak(follower)
+        for path in taken:
+            path.unlink(missing_ok=True)
+        leader.insist("/k", "last")
+        follower.has("/k", "last")
+        assert "snapshot.failed" not in follower.log()
 
 
 def test_a_start_says_how_much_memory_it_needs():
