@@ -144,15 +144,22 @@ def wrk_rows(ctx, s, url, what, *options):
 
 
 def wrk(ctx, spec):
-    s, https = Node(ctx, spec), f"https://127.0.0.1:{ctx.ports.get()}"
+    s = Node(ctx, spec)
     try:
+        subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench "
+                       "-keyout both.pem -out both.pem".split(), cwd=s.data, stderr=subprocess.DEVNULL, check=True)
+        http, https = f"http://127.0.0.1:{s.port}", f"https://127.0.0.1:{s.port}"
+        if spec.name.startswith("mhd"):     # the limit for TLS; it speaks nothing else then
+            s.extra = ["-T", "both.pem"]
+            s.start(wait=False).wait_listening()
+            yield from wrk_rows(ctx, s, https, "TLS, kept")
+            return
         if spec.kind == "etcd":
-            subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench "
-                           "-keyout key.pem -out cert.pem".split(), cwd=s.data, stderr=subprocess.DEVNULL, check=True)
-            s.extra = ["--listen-client-urls", f"http://127.0.0.1:{s.port},{https}", "--cert-file", "cert.pem", "--key-file", "key.pem"]
+            https = f"https://127.0.0.1:{ctx.ports.get()}"
+            s.extra = ["--listen-client-urls", f"{http},{https}", "--cert-file", "both.pem", "--key-file", "both.pem"]
         one_key(s.start())
-        yield from wrk_rows(ctx, s, f"http://127.0.0.1:{s.port}", "kept")
-        yield from wrk_rows(ctx, s, f"http://127.0.0.1:{s.port}", "a connection each", "-H", "Connection: close")
+        yield from wrk_rows(ctx, s, http, "kept")
+        yield from wrk_rows(ctx, s, http, "a connection each", "-H", "Connection: close")
         if spec.kind == "etcd":
             yield from wrk_rows(ctx, s, https, "TLS, kept")
     finally:

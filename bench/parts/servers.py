@@ -160,6 +160,14 @@ class Node:
             s.sendall(b"PING\r\n")
             return s.recv(64).startswith(b"+PONG")
 
+    def wait_listening(self):
+        while self.up():
+            with socket.socket() as s:
+                if s.connect_ex(("127.0.0.1", self.port)) == 0:
+                    return
+            time.sleep(0.002)
+        raise NoStart(f"server ended with status {self.proc.returncode}: {self.tail()}")
+
     def wait_ready(self, timeout=30.0, method="GET", path="/v2/keys/", body=None, ok=(200, 201)):
         end, last = NOW() + timeout, None
         while NOW() < end:
