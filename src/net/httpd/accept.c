@@ -62,6 +62,35 @@ int accept_resume(struct httpd *h)
     return -1;
 }
 
+/* A connection that is accepted together with its request saves a wake-up: a third of its cost. But
+ * a silent client is then invisible for a second, and a stop must wait in case there is one. So
+ * accepting is deferred only while many connections come. */
+static void set_deferring(struct httpd *h, bool on)
+{
+    int seconds = on;
+
+    for (unsigned i = 0; i < h->conf.n_listen; i++) /* fails for sockets that are not TCP's */
+        (void)setsockopt(h->listeners[i].fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds,
+                         sizeof(seconds));
+    if (h->defers && !on)
+        h->undeferred_ms = worker_now_ms(h->workers[0]);
+    h->defers = on;
+}
+
+static void count_accepted(struct httpd *h)
+{
+    const struct httpd_worker *w = &h->workers[0]->pub;
+
+    if (w->now_s != h->accepted_s) {
+        if (h->defers && h->n_accepted / (w->now_s - h->accepted_s) < DEFER_ACCEPTS)
+            set_deferring(h, false);
+        h->accepted_s = w->now_s;
+        h->n_accepted = 0;
+    }
+    if (++h->n_accepted == DEFER_ACCEPTS && !h->defers && !w->draining)
+        set_deferring(h, true);
+}
+
 static void refuse(struct httpd *h, int fd, bool plain)
 {
     static const char alert[] = {21, 3, 3, 0, 2, 2, 80}; /* fatal, internal_error */
@@ -121,6 +150,7 @@ static bool accept_some(struct listener *l)
                 return false;
             continue; /* that one client has gone */
         }
+        count_accepted(h);
         if (is_full(h) || fd >= h->descriptors_max) {
             refuse(h, fd, l->plain);
             continue;
@@ -147,6 +177,7 @@ int accept_begin(struct httpd *h, struct err *e)
 {
     int on = 1, rc = 0;
 
+    set_deferring(h, false); /* a kept socket has the setting of the last server */
     for (unsigned i = 0; i < h->conf.n_listen && rc == 0; i++) {
         struct listener *l = &h->listeners[i];
 
@@ -163,6 +194,7 @@ int accept_begin(struct httpd *h, struct err *e)
 
 void accept_drain(struct httpd *h)
 {
+    set_deferring(h, false);
     for (unsigned i = 0; i < h->conf.n_listen; i++) {
         if (h->listeners[i].kept || !h->conf.answers_last)
             unwatch(&h->listeners[i]);
@@ -192,6 +224,8 @@ bool accept_end(struct httpd *h)
 
     if (!h->conf.answers_last)
         return true;
+    if (h->undeferred_ms != 0 && conn_is_new_since(h->workers[0], h->undeferred_ms))
+        return false;
     for (unsigned i = 0; h->shut_ms == 0 && i < h->conf.n_listen; i++) {
         if (!h->listeners[i].kept)
             shut(h->listeners[i].fd);

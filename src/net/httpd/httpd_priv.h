@@ -22,6 +22,7 @@
 #define DIRECT_INPUT_BYTES 65536 /* a plain request is not larger */
 #define CONN_KEEP_BYTES    1024  /* a buffer up to this size stays with an idle connection */
 #define SPARE_OUTPUTS      64
+#define DEFER_ACCEPTS      256 /* in one second: see accept.c */
 
 enum phase {
     PHASE_OPEN,
@@ -57,6 +58,10 @@ struct httpd {
     unsigned next_worker;    /* gets the next connection */
     uint64_t accept_next_ms; /* not 0: accepting pauses until then, for lack of descriptors */
     uint64_t shut_ms;        /* not 0: nobody can connect since then */
+    uint64_t accepted_s;     /* the second that n_accepted counts */
+    unsigned n_accepted;
+    bool defers;            /* the kernel holds a connection back until its first bytes come */
+    uint64_t undeferred_ms; /* not 0: it did so until then */
 };
 
 /* One libmicrohttpd daemon. */

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <gnutls/gnutls.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -204,10 +205,18 @@ static void *stop(void *unused)
     return NULL;
 }
 
+static void ask(int fd)
+{
+    static const char request[] = "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
+    char response[1024] = {0};
+
+    ck_assert_int_eq(send(fd, request, sizeof(request) - 1, MSG_NOSIGNAL), sizeof(request) - 1);
+    ck_assert_int_gt(recv(fd, response, sizeof(response) - 1, MSG_WAITALL), 0);
+    ck_assert_msg(strstr(response, "late") != NULL, "%s", response);
+}
+
 START_TEST(for_a_client_that_has_just_connected)
 {
-    static const char request[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
-    char response[1024] = {0};
     pthread_t thread;
 
     start(false);
@@ -216,11 +225,60 @@ START_TEST(for_a_client_that_has_just_connected)
 
     wait_for(&f.sockets);
     ck_assert_int_eq(pthread_create(&thread, NULL, stop, NULL), 0);
-    ck_assert_int_eq(send(fd, request, sizeof(request) - 1, MSG_NOSIGNAL), sizeof(request) - 1);
-    for (size_t n = 0; n < sizeof(response) - 1 && recv(fd, response + n, 1, 0) == 1;)
-        n++;
-    ck_assert_msg(strstr(response, "late") != NULL, "%s", response);
+    ask(fd);
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    end(fd);
+}
+END_TEST
+
+static bool is_deferring(void)
+{
+    int seconds;
+    socklen_t len = sizeof(seconds);
+
+    ck_assert_int_eq(getsockopt(f.listen_fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, &len), 0);
+    return seconds > 0;
+}
+
+static void ask_on_new_connections(unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        int fd = dial();
+
+        ask(fd);
+        close(fd);
+        while (atomic_load(&f.httpd->connections) > 0)
+            usleep(100);
+    }
+}
+
+START_TEST(for_a_client_that_the_kernel_holds_back)
+{
+    pthread_t thread;
+
+    start(false);
+    ask_on_new_connections(DEFER_ACCEPTS / 2);
+    ck_assert(!is_deferring());
+    ask_on_new_connections(DEFER_ACCEPTS);
+    ck_assert(is_deferring());
+    atomic_fetch_add(&f.mono_ns, 2 * (uint64_t)NS_PER_S);
+    ask_on_new_connections(2); /* the first lets the worker read the clock */
+    ck_assert(!is_deferring());
+    ask_on_new_connections(DEFER_ACCEPTS);
+    ck_assert(is_deferring());
+
+    int fd = dial();
+
+    ck_assert_int_eq(pthread_create(&thread, NULL, stop, NULL), 0);
+    /* A stop that did not wait would be over by then. */
+    for (unsigned before = atomic_load(&f.passes); atomic_load(&f.passes) < before + 6;) {
+        ck_assert_uint_ne(atomic_load(&f.httpd->phase), PHASE_CLOSED);
+        usleep(1000);
+    }
+    ask(fd);
+    atomic_fetch_add(&f.mono_ns, NS_PER_S);
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    ck_assert(!is_deferring());
     end(fd);
 }
 END_TEST
@@ -233,5 +291,6 @@ TCase *stop_case(void)
     tcase_add_loop_test(t, not_for_a_silent_client, 0, 2);
     tcase_add_test(t, not_for_a_handshake_that_does_not_go_on);
     tcase_add_test(t, for_a_client_that_has_just_connected);
+    tcase_add_test(t, for_a_client_that_the_kernel_holds_back);
     return t;
 }
