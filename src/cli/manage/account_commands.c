@@ -430,7 +430,9 @@ enum exit_status role_paths_run(struct session *s, const struct opts *o)
 
     int rc = ask(s, "GET", "roles", o->args[0], NULL, VALUE, NULL, &f);
 
-    if (rc == 0) {
+    /* A member that lags may not have a new role yet. The write tells for certain. */
+    if (rc == 0 || s->client.last_status == 404) {
+        fail_clear(&f);
         add_role(&body, o->args[0]);
         buf_printf(&body, ",\"%s\":{\"kv\":{", s->command);
         add_paths(&body, "read", path, read || both);
