@@ -228,7 +228,8 @@ static void explain_denial(const struct session *s)
     else
         fprintf(stderr,
                 "The password is wrong, or the user lacks this right. A directory needs both /DIR "
-                "and /DIR/*. See the roles with: %s -u root user get %s\n",
+                "and /DIR/*%s. See the roles with: %s -u root user get %s\n",
+                strcmp(s->command, "rm") == 0 ? ", and a slash at its end: rm -r /DIR/" : "",
                 s->program, s->client.user);
 }
 

@@ -4,11 +4,13 @@
 #include "api/keys/keys.h"
 #include "api/keys/txn_body.h"
 
+/* The patterns for a key and for all below it add up to the right to a recursive operation. */
 static bool may(const struct api_call *call, enum grant_need need, struct span key, bool recursive,
                 struct api_result *out)
 {
-    return api_admit(call, &(struct grant_ask){.need = need, .key = key, .recursive = recursive},
-                     out);
+    struct grant_ask ask = {.need = need, .key = key, .recursive = recursive};
+    ask.recursive = recursive && !api_may_inside(call, ask);
+    return api_admit(call, &ask, out);
 }
 
 static bool may_list(const struct api_call *call, const struct txn_list *l, struct api_result *out)

@@ -18,6 +18,7 @@ RIGHTS = {
     "writer": ([], ["/pub*"]),
     "all": (["/pub*"], ["/pub*"]),
 }
+BOTH = ["/pub", "/pub/*"]
 
 
 def unchosen(**operation):
@@ -82,7 +83,7 @@ def every_route_and_caller():
     with Member() as server:
         assert server.ask("PUT", "/v2/history/pub").status == 201
         server.put("/pub/deep/_token", "secret")
-        server.enable_accounts(**RIGHTS)
+        server.enable_accounts(both=(BOTH, BOTH), **RIGHTS)
         check(server, "root")
         for name, (read, write) in RIGHTS.items():
             check(Client(server.url, "%s:%spw" % (name, name)), name)
@@ -91,6 +92,8 @@ def every_route_and_caller():
             assert server.ask("PUT", "/v2/auth/roles/guest", role).status == 201
             check(Client(server.url), name, "guest-" + name)
         check(Client(server.url, "no colon"), "malformed")
+        delete = {"then": [{"action": "delete", "key": "/pub", "recursive": True}]}
+        assert Client(server.url, "both:bothpw").ask("POST", "/v2/txn", delete).status == 200
 
 
 if __name__ == "__main__":

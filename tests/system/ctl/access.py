@@ -31,7 +31,8 @@ def one_command_gives_a_job_its_directories(m):
     job = ["-u", "ci", "--password-file", save(m, printed.encode())]
     as_root(m, "set", "/shared/x", "1")
     for words, status in (("set /app/db/host h", 0), ("ls /app", 0), ("ls -r /app", 0), ("ls -r /shared", 0), ("export /app", 0),
-                          ("set /shared/x 2", 4), ("set /apple 1", 4), ("ls /", 4), ("watch -r --after-index 1 /app", 0), ("rm -r /app/", 0)):
+                          ("set /shared/x 2", 4), ("set /apple 1", 4), ("ls /", 4), ("watch -r --after-index 1 /app", 0),
+                          ("rm -r /shared/", 4), ("rm -r /app/", 0)):
         m.ctl(*job, *words.split(), status=status)
     assert as_root(m, "user", "add", "other", "--generate").stdout != printed
 
@@ -46,6 +47,12 @@ def nothing_that_exists_is_changed(m):
     assert [as_root(m, kind, "list").stdout for kind in ("user", "role")] == before
 
 
+def a_role_is_changed_through_a_member_that_lags(m):
+    with Mock((200, '{"role":"new"}')) as lagging:  # a read does not find that role
+        assert m.ctl("--endpoints", lagging.url, "role", "revoke", "--path", "/*", "--readwrite", "new").stdout == "Role new updated\n"
+    assert as_root(m, "role", "grant", "--path", "/a", "--read", "none", status=1).stderr == "auth: Role none does not exist.\n"
+
+
 def password_files_as_people_save_them(m):
     for content in b"annpw", b"\xef\xbb\xbfannpw\r\n\r\n", "annpw\r\n".encode("utf-16"), b"annpw".ljust(4096, b"\n"):
         m.ctl("ls", env=environment(COPSE_USERNAME="ann", COPSE_PASSWORD_FILE=save(m, content)))
@@ -56,8 +63,8 @@ def password_files_as_people_save_them(m):
 
 
 def a_refusal_is_explained_only_on_a_terminal(m):
-    for user, hint in ([], b"-u NAME"), (["-u", "ann:annpw"], b"user get ann"):
-        words = [*user, "set", "/k", "1"]
+    for words, hint in ("set /k 1", b"-u NAME"), ("-u ann:annpw set /k 1", b"user get ann"), ("-u ann:annpw rm -r /d", b"rm -r /DIR/"):
+        words = words.split()
         assert m.ctl(*words, status=4).stderr.count("\n") == 1
         ours, its = pty.openpty()
         with open(ours, "rb") as terminal, open(its, "wb") as errors:
@@ -91,7 +98,8 @@ if __name__ == "__main__":
     with Member(program=plain_program()) as member:
         member.enable_accounts(ann=(["/*"], []))
         member.user = None
-        failed = run([one_command_gives_a_job_its_directories, nothing_that_exists_is_changed, password_files_as_people_save_them,
+        failed = run([one_command_gives_a_job_its_directories, nothing_that_exists_is_changed,
+                      a_role_is_changed_through_a_member_that_lags, password_files_as_people_save_them,
                       a_refusal_is_explained_only_on_a_terminal, an_empty_file_is_a_value, the_page_of_a_proxy_is_named_by_its_status,
                       etcdctl_has_the_version_of_etcd], sys.argv[1:], args=[member])
     sys.exit(failed)
