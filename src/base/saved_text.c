@@ -66,7 +66,11 @@ bool saved_text_clean(struct buf *text)
 
 uint32_t line_counter_move(struct line_counter *counter, const char *to)
 {
-    for (; counter->at < to; counter->at++)
-        counter->line += *counter->at == '\n';
+    while (counter->at < to) {
+        const char *end = memchr(counter->at, '\n', (size_t)(to - counter->at));
+
+        counter->line += end != NULL;
+        counter->at = end != NULL ? end + 1 : to;
+    }
     return counter->line;
 }

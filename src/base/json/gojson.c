@@ -1,6 +1,8 @@
 /* gojson: the state machine of encoding/json's scanner, kept for its messages. */
 #include "base/json/gojson.h"
 
+#include "base/json/jsonw.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -78,7 +80,8 @@ static bool is_hex(int c)
 
 static bool scan_string(struct scan *p)
 {
-    for (p->at++; peek(p) != '"'; p->at++) {
+    p->at++;
+    for (p->at += jsonw_clean_bytes(span_from(p->s, p->at)); peek(p) != '"'; p->at++) {
         if (peek(p) < 0x20)
             return fail_at(p, "in string literal");
         if (peek(p) != '\\')

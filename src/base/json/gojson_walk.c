@@ -19,7 +19,7 @@ static void pass(struct gojson_walk *w, size_t n)
 
 static void pass_blanks(struct gojson_walk *w)
 {
-    while (w->rest.len > 0 && memchr(" \t\r\n", w->rest.ptr[0], 4) != NULL)
+    while (w->rest.len > 0 && (unsigned char)w->rest.ptr[0] <= ' ') /* the text is valid */
         pass(w, 1);
 }
 
@@ -54,7 +54,8 @@ const char *gojson_kind_name(enum gojson_kind kind)
 
 static void skip_string(struct gojson_walk *w)
 {
-    for (pass(w, 1); ahead(w) != '"'; pass(w, 1))
+    pass(w, 1);
+    for (pass(w, jsonw_clean_bytes(w->rest)); ahead(w) != '"'; pass(w, 1))
         if (ahead(w) == '\\')
             pass(w, 1);
     pass(w, 1);
@@ -135,7 +136,7 @@ static void read_wide(struct gojson_walk *w, struct buf *out)
 /* Bytes ahead that stand for themselves, each alone. */
 static size_t plain_bytes(struct span s)
 {
-    size_t n = 0;
+    size_t n = jsonw_clean_bytes(s);
     while (n < s.len && (unsigned char)s.ptr[n] < 0x80 && s.ptr[n] != '"' && s.ptr[n] != '\\')
         n++;
     return n;

@@ -16,19 +16,35 @@ static const unsigned char class_of[256] = {
     ['>'] = ESCAPED,           ['&'] = ESCAPED, [0x80 ... 0xff] = WIDE,
 };
 
+#define EACH(byte) (UINT64_C(0x0101010101010101) * (byte))
+
+/* class_of for eight bytes at once. A byte that underflows gets its high bit. */
+static bool is_clean_word(uint64_t word)
+{
+    uint64_t control = word - EACH(' ');
+    uint64_t backslash = (word ^ EACH('\\')) - EACH(1);
+    uint64_t quote_or_ampersand = ((word | EACH('"' ^ '&')) ^ EACH('&')) - EACH(1);
+    uint64_t angle = ((word | EACH('<' ^ '>')) ^ EACH('>')) - EACH(1);
+
+    return ((word | control | backslash | quote_or_ampersand | angle) & EACH(0x80)) == 0;
+}
+
 /* The offset of the first byte from AT on that is not clean. */
 static size_t skip_clean(const unsigned char *p, size_t at, size_t len)
 {
-    for (; len - at >= 8; at += 8) {
-        const unsigned char *q = p + at;
-
-        if ((class_of[q[0]] | class_of[q[1]] | class_of[q[2]] | class_of[q[3]] | class_of[q[4]] |
-             class_of[q[5]] | class_of[q[6]] | class_of[q[7]]) != 0)
+    for (uint64_t word; len - at >= 8; at += 8) {
+        memcpy(&word, p + at, 8);
+        if (!is_clean_word(word))
             break;
     }
     while (at < len && class_of[p[at]] == CLEAN)
         at++;
     return at;
+}
+
+size_t jsonw_clean_bytes(struct span s)
+{
+    return skip_clean((const unsigned char *)s.ptr, 0, s.len);
 }
 
 static void add_escape(struct buf *b, unsigned char c)

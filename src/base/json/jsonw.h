@@ -11,6 +11,8 @@ void jsonw_str(struct buf *b, struct span s);
 /* The same with escapes only where JSON asks for them. S is UTF-8. */
 void jsonw_text(struct buf *b, struct span s);
 bool jsonw_is_utf8(struct span s);
+/* The number of bytes at the start of S that are ASCII, and need no escape in any JSON string. */
+size_t jsonw_clean_bytes(struct span s);
 /* Length of the valid UTF-8 sequence at P (its first byte is 0x80 or more), 0 when there is none.
  * As Go's utf8.DecodeRune: no overlong forms, no surrogates, nothing above U+10FFFF. */
 size_t jsonw_wide_len(const unsigned char *p, size_t left);

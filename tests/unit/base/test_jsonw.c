@@ -131,6 +131,23 @@ START_TEST(strings_as_a_slow_writer)
 }
 END_TEST
 
+START_TEST(every_byte_at_every_offset_of_a_word)
+{
+    for (int byte = 0; byte < 256; byte++) {
+        bool is_clean = byte >= ' ' && byte < 0x80 && strchr("\"\\<>&", byte) == NULL;
+
+        for (size_t at = 0; at < 17; at++) {
+            char text[17];
+
+            memset(text, 'a', sizeof(text));
+            text[at] = (char)byte;
+            ck_assert_uint_eq(jsonw_clean_bytes(span_make(text, sizeof(text))),
+                              is_clean ? sizeof(text) : at);
+        }
+    }
+}
+END_TEST
+
 START_TEST(every_offset_of_an_escape)
 {
     struct buf got = {0}, want = {0};
@@ -247,6 +264,7 @@ TCase *jsonw_case(void)
 
     tcase_add_loop_test(tc, strings, 0, CP_COUNT(string_rows));
     tcase_add_test(tc, strings_as_a_slow_writer);
+    tcase_add_test(tc, every_byte_at_every_offset_of_a_word);
     tcase_add_test(tc, every_offset_of_an_escape);
     tcase_add_loop_test(tc, times, 0, CP_COUNT(time_rows));
     tcase_add_loop_test(tc, times_read_back, 0, CP_COUNT(time_rows));
