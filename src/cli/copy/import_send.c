@@ -22,7 +22,7 @@
 
 #define BATCH_STEPS 128                 /* more would raise the feature level beyond 2 */
 #define BATCH_BYTES ((size_t)256 << 10) /* well within what proxies take by default */
-#define BATCHES_MAX 8                   /* under way */
+#define BATCHES_MAX 32                  /* under way */
 
 #define SHOWN_BYTES 200 /* of a response that is no JSON */
 
