@@ -149,7 +149,7 @@ def wrk(ctx, spec):
         subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench "
                        "-keyout both.pem -out both.pem".split(), cwd=s.data, stderr=subprocess.DEVNULL, check=True)
         http, https = f"http://127.0.0.1:{s.port}", f"https://127.0.0.1:{s.port}"
-        if spec.name.startswith("mhd"):     # the limit for TLS; it speaks nothing else then
+        if spec.kind == "tool" and spec.name.startswith("mhd"):     # the limit for TLS; it speaks nothing else then
             s.extra = ["-T", "both.pem"]
             s.start(wait=False).wait_listening()
             yield from wrk_rows(ctx, s, https, "TLS, kept")
