@@ -29,6 +29,32 @@ START_TEST(waiting_finds_by_number)
 }
 END_TEST
 
+START_TEST(a_write_that_was_held_back_times_out_at_its_own_deadline)
+{
+    static const uint64_t due_s[] = {10, 5, 11, 3, 4};
+    static struct proposal p[CP_COUNT(due_s)];
+    const uint64_t second = NS_PER_S;
+    struct pending_writes w;
+    pending_writes_init(&w, 0);
+    for (unsigned i = 0; i < CP_COUNT(due_s); i++) {
+        p[i].deadline_ns = due_s[i] * second;
+        ck_assert_uint_eq(pending_writes_add(&w, &p[i]), i);
+    }
+    ck_assert_uint_eq(pending_writes_deadline_ns(&w), 3 * second);
+    ck_assert_ptr_null(pending_writes_expired(&w, 3 * second - 1));
+    ck_assert_ptr_eq(pending_writes_expired(&w, 3 * second), &p[3]);
+    ck_assert_ptr_null(pending_writes_expired(&w, 3 * second));
+    ck_assert_uint_eq(pending_writes_deadline_ns(&w), 4 * second);
+    ck_assert_ptr_eq(pending_writes_take(&w, 4), &p[4]); /* applied in time */
+    ck_assert_ptr_null(pending_writes_expired(&w, 4 * second));
+    ck_assert_uint_eq(pending_writes_deadline_ns(&w), 5 * second);
+    ck_assert_ptr_eq(pending_writes_expired(&w, 9 * second), &p[1]);
+    ck_assert_ptr_null(pending_writes_expired(&w, 9 * second));
+    ck_assert_uint_eq(pending_writes_deadline_ns(&w), 10 * second);
+    pending_writes_fini(&w);
+}
+END_TEST
+
 START_TEST(progress_is_told_once_a_second)
 {
     struct progress p;
@@ -51,6 +77,7 @@ Suite *engine_parts_suite(void)
     Suite *s = suite_create("engine parts");
     TCase *t = tcase_create("parts");
     tcase_add_test(t, waiting_finds_by_number);
+    tcase_add_test(t, a_write_that_was_held_back_times_out_at_its_own_deadline);
     tcase_add_test(t, progress_is_told_once_a_second);
     suite_add_tcase(s, t);
     return s;
