@@ -118,6 +118,7 @@ struct sim_member {
     uint64_t read_index; /* highest store index a reader saw */
     bool leads;
     bool knows_time; /* of the cluster; otherwise it guesses */
+    int64_t found_wall_offset_ns; /* in its log at the start: it guesses by that */
     uint64_t lead_term, lead_since;
     uint64_t stored_term[INDEX_MAX]; /* of each entry of its log */
     uint64_t stored_last;

@@ -58,6 +58,7 @@ void __wrap_cluster_time_start(struct cluster_time *t, const struct clock *clock
     struct sim_member *m = sim->inside;
     if (found->note.at_ns == 0 || found->note.boot_id != m->time.boot_id)
         m->knows_time = false;
+    m->found_wall_offset_ns = found->wall_offset_ns;
     __real_cluster_time_start(t, clock, found);
 }
 
@@ -79,7 +80,7 @@ void __wrap_cluster_time_skip(struct cluster_time *t, int64_t ns)
 static void maybe_jumps(struct sim_member *m, uint64_t first)
 {
     int64_t ahead =
-        engine_now_ns(m->engine) + engine_wall_offset_ns(m->engine) - WALL_NS - (int64_t)sim->now;
+        engine_now_ns(m->engine) + m->found_wall_offset_ns - WALL_NS - (int64_t)sim->now;
     int64_t drift = (int64_t)(sim->now / 1000000 * 2 * sim->weather.rate_ppm);
     if (m->knows_time)
         return;
