@@ -190,12 +190,14 @@ void snapshot_cancel(struct snapshotter *s)
         atomic_store(&s->job->stop, true);
 }
 
+/* Not while the time is a guess: a start from the snapshot would never go back before it. */
 static bool due(const struct snapshotter *s)
 {
     return s->job == NULL && s->env->now_ms >= s->retry_ms &&
            (s->wanted || consensus_snapshot_owed(s->env->consensus) ||
             (s->state->index - s->newest.index >= s->conf->snapshot_count &&
-             s->log->payload_bytes - s->log_bytes >= s->bytes / 2));
+             s->log->payload_bytes - s->log_bytes >= s->bytes / 2)) &&
+           cluster_time_known(s->env->time) != 0;
 }
 
 /* One that takes its time, and may be of too long ago, makes way for the one that is owed. */

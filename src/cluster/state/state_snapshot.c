@@ -153,7 +153,7 @@ void state_machine_replace(struct state_machine *s, struct load_result *r,
     known_members_restore(&s->members, &r->head);
     s->clocks = r->head.clocks;
     cluster_time_set_wall_offset(s->time, s->clocks.wall_ns);
-    cluster_time_saw(s->time, r->head.time_ns);
+    cluster_time_saw(s->time, s->clocks.last_stamp_ns); /* the head's time is only its writer's */
     s->index = r->head.raft_index;
     s->term = r->head.raft_term;
     known_members_applied(&s->members, s->index);

@@ -382,6 +382,28 @@ START_TEST(snapshot_of_the_same_index)
 }
 END_TEST
 
+/* The writer's time may be a guess, or have been given up since. Only stamps are certain. */
+START_TEST(snapshot_moves_the_time_no_further_than_its_last_stamp)
+{
+    struct machine *m = machine_at_level_2();
+    struct machine *behind = copy(m);
+    struct buf bytes = {0};
+    struct load_result r;
+    expire(m, 1, 8);
+    cluster_time_hear(&m->time, START + 1000 * S, true);
+    dump(m, &bytes);
+    load(&bytes, &r);
+    ck_assert_int_eq(r.head.time_ns, START + 1000 * S);
+    cluster_time_hear(&behind->time, START + 7 * S, true);
+    state_machine_replace(&behind->s, &r, ended);
+    ck_assert_int_eq(cluster_time_now(&behind->time), START + 8 * S);
+    load_result_fini(&r);
+    buf_fini(&bytes);
+    machine_free(m);
+    machine_free(behind);
+}
+END_TEST
+
 /* What is written is of one moment, while leases are renewed, taken and ended. */
 START_TEST(many_leases_during_a_snapshot)
 {
@@ -434,6 +456,7 @@ int main(void)
     tcase_add_test(c, all_of_an_entry_or_nothing);
     tcase_add_test(c, snapshot_at_the_start_of_a_term);
     tcase_add_test(c, snapshot_of_the_same_index);
+    tcase_add_test(c, snapshot_moves_the_time_no_further_than_its_last_stamp);
     tcase_add_test(c, many_leases_during_a_snapshot);
     suite_add_tcase(s, c);
     SRunner *r = srunner_create(s);
