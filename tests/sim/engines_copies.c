@@ -63,7 +63,8 @@ void copies_strike(void)
     raft_index match;
     if (copy.files == NULL) {
         m = member_any();
-        if (m == NULL || sim->used < 3)
+        /* A copy of the only voter leads at once: nobody can tell it that it is old. */
+        if (m == NULL || sim->used < 3 || consensus_sole_voter(m->engine->env.consensus))
             return;
         copy.files = faultio_new(0);
         copy.of = m->n;
