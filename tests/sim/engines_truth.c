@@ -70,8 +70,11 @@ void truth_stored(struct sim_member *m, uint64_t index, const struct log_entry *
 {
     if (index >= INDEX_MAX || index == 0)
         sim_fail("INDEX-HIGH m%u %lu", m->n, index);
-    struct seen s = {index, e->term, value_of(e), term_at(m, index - 1),
-                     m->full_until != 0 ? m->n : 0};
+    /* Also when there is room again, until the log has used it. */
+    bool without_room =
+        m->full_until != 0 || (m->engine != NULL && atomic_load(&m->engine->env.alone) &&
+                               wal_durable(m->engine->env.wal) == 0);
+    struct seen s = {index, e->term, value_of(e), term_at(m, index - 1), without_room ? m->n : 0};
     const struct sim_member *aged = &sim->member[sim->old];
     if (e->type == ENTRY_COMMAND && sim->old != 0 && !aged->leaving &&
         command_level(e->payload) > wire_level(aged))
