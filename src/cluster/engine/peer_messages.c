@@ -146,7 +146,7 @@ void peer_messages_receive(struct peer_messages *p, struct frame *f, bool paused
     }
     bool of_leader = (m->type == PEER_APPEND || m->type == PEER_SNAPSHOT) &&
                      m->term >= consensus_term(p->env->consensus);
-    cluster_time_hear(p->env->time, m->time_ns, of_leader);
+    cluster_time_hear(p->env->time, m->time_ns, m->from, of_leader);
     peer_stats_received(&p->stats, m, consensus_role(p->env->consensus) == CONSENSUS_LEADER);
     if (m->type == PEER_APPEND && m->append.n > 0)
         disk_backpressure_cut(p->env, m, paused);

@@ -30,6 +30,7 @@ struct cluster_time {
     int64_t logged_ns; /* of the newest entry of the log, which may never be committed */
     int64_t heard_ns;  /* what the leader said … */
     uint64_t heard_at; /* … and when */
+    uint64_t told_by;  /* the member that said it in the leader's place, or 0 */
 };
 
 /* What a member finds on its disk when it starts. Entries of the log may never be committed, so
@@ -46,9 +47,9 @@ void cluster_time_start(struct cluster_time *t, const struct clock *clock,
                         const struct time_found *found);
 /* This member leads, or does not any more: its time counts, a guess too. */
 void cluster_time_lead(struct cluster_time *t, bool leads);
-/* A message says TIME_NS (0: nothing); of the leader of this term: others are listened to only by
- * one that guesses. */
-void cluster_time_hear(struct cluster_time *t, int64_t time_ns, bool of_leader);
+/* A message of member FROM says TIME_NS (0: nothing). The leader of this term is always believed.
+ * Another member is believed in place of a guess, and again if its first message proves late. */
+void cluster_time_hear(struct cluster_time *t, int64_t time_ns, uint64_t from, bool of_leader);
 /* The time now, moved on. */
 int64_t cluster_time_now(struct cluster_time *t);
 /* The time now for others to go by; 0: this is a guess. */
