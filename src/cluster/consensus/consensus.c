@@ -167,9 +167,8 @@ int consensus_change(struct consensus *c, const struct consensus_members *to, ui
     return rv;
 }
 
-/* Of the voters that have answered until now, one that has most of the log; 0: none answers. The
- * core would also choose one that is gone, and wait for it during an election time-out. */
-static uint64_t find_heir(struct consensus *c)
+/* The core would also choose one that is gone, and wait for it during an election time-out. */
+uint64_t consensus_heir(struct consensus *c)
 {
     const struct raft_configuration *conf = &c->raft.configuration;
     uint64_t heir = 0, heir_match = 0, newest_ms = 0;
@@ -195,7 +194,7 @@ int consensus_transfer(struct consensus *c, uint64_t target, uint64_t now_ms)
 {
     struct raft_event ev = {.type = RAFT_TRANSFER};
     consensus_at(c, now_ms);
-    if (target == 0 && raft_state(&c->raft) == RAFT_LEADER && (target = find_heir(c)) == 0)
+    if (target == 0 && raft_state(&c->raft) == RAFT_LEADER && (target = consensus_heir(c)) == 0)
         return ERR_NOT_FOUND;
     ev.transfer.server_id = target;
     int rv = refusal(c, consensus_feed(c, &ev, NULL));

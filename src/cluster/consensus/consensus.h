@@ -109,6 +109,8 @@ int consensus_submit(struct consensus *c, struct log_entry *entries, unsigned n,
  * voter). */
 int consensus_change(struct consensus *c, const struct consensus_members *to, uint64_t now_ms,
                      uint64_t *index) CP_MUST_CHECK;
+/* Leader: of the voters that have answered until now, one that has most of the log; 0: none. */
+uint64_t consensus_heir(struct consensus *c);
 /* Leader: hand over to TARGET (0: any that answers). 0, ERR_NOT_LEADER, ERR_BUSY, ERR_NOT_FOUND (no
  * other voter answers), ERR_USAGE (TARGET is none). */
 int consensus_transfer(struct consensus *c, uint64_t target, uint64_t now_ms) CP_MUST_CHECK;

@@ -72,14 +72,14 @@ static bool promote_one(struct membership_sync *s, const struct consensus_member
     return false;
 }
 
-/* A voter that stays; 0: none. */
-static uint64_t find_heir(const struct membership_sync *s, const struct consensus_members *is)
+/* Other removals come first, so that whoever takes over stays. */
+static bool only_self_is_removed(const struct membership_sync *s,
+                                 const struct consensus_members *is)
 {
     for (unsigned i = 0; i < is->n; i++)
-        if (is->m[i].id != s->env->self && is->m[i].role == MEMBER_VOTER &&
-            member_find(&s->members->table, is->m[i].id) != NULL)
-            return is->m[i].id;
-    return 0;
+        if (is->m[i].id != s->env->self && member_find(&s->members->table, is->m[i].id) == NULL)
+            return false;
+    return member_find(&s->members->table, s->env->self) == NULL;
 }
 
 static bool fits(const struct membership_sync *s, const struct consensus_members *is)
@@ -106,7 +106,7 @@ void membership_sync_turn(struct membership_sync *s)
     s->wanted = !fits(s, &is);
     if (!s->wanted || remove_one(s, &is) || add_one(s, &is) || promote_one(s, &is))
         return;
-    uint64_t heir = member_find(&s->members->table, s->env->self) == NULL ? find_heir(s, &is) : 0;
+    uint64_t heir = only_self_is_removed(s, &is) ? consensus_heir(s->env->consensus) : 0;
     if (heir != 0 && consensus_transfer(s->env->consensus, heir, s->env->now_ms) == 0)
         log_info("members.hand_over", LOG_MEMBER("to", heir),
                  LOG_S("reason", "this member was removed"));

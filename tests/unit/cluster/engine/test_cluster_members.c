@@ -174,6 +174,29 @@ START_TEST(leader_is_removed)
 }
 END_TEST
 
+static void five(void)
+{
+    memset(&trio, 0, sizeof(trio));
+    trio_setup(5);
+}
+
+/* The one that is down is the first voter besides the leader: they are sorted by id. */
+START_TEST(removed_leader_hands_over_to_one_that_answers)
+{
+    unsigned leader = trio_leader(), down = (leader + 1) % 5;
+    for (unsigned i = 0; i < 5; i++)
+        if (i != leader && trio.m[i].id < trio.m[down].id)
+            down = i;
+    unsigned other = (down + 1) % 5 != leader ? (down + 1) % 5 : (down + 2) % 5;
+    trio_stop(down);
+    ck_assert_int_eq(trio_change(other, COMMAND_MEMBER_REMOVE, leader), MEMBER_DONE);
+    while (!trio.m[leader].removed)
+        trio_pause();
+    trio_await_voters(other, 4);
+    trio_put_well(other, "/a", "1");
+}
+END_TEST
+
 /* Without a vote of its own a member that was removed asks for votes until it is told. */
 /* It is out before it hears of the entry, and answers all the same. */
 START_TEST(removes_itself)
@@ -222,5 +245,7 @@ Suite *cluster_members_suite(void)
     tcase_add_test(t, leader_is_removed);
     tcase_add_test(t, removes_itself);
     tcase_add_test(t, removed_while_away);
+    t = trio_case(s, "removed from five", five);
+    tcase_add_test(t, removed_leader_hands_over_to_one_that_answers);
     return s;
 }
