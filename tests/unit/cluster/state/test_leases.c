@@ -385,6 +385,7 @@ END_TEST
 /* The writer's time may be a guess, or have been given up since. Only stamps are certain. */
 START_TEST(snapshot_moves_the_time_no_further_than_its_last_stamp)
 {
+    now_ns = 0; /* an earlier test in this process has moved it */
     struct machine *m = machine_at_level_2();
     struct machine *behind = copy(m);
     struct buf bytes = {0};
