@@ -14,6 +14,23 @@ PROGRAMS = ("chromium-headless-shell", "chromium")
 KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27}  # of keys that the browser itself reacts to
 CTRL = 2  # for Page.press
 PATIENCE_S = 120  # how long a condition may take to come true before a test fails
+# Gives the middle of the first match. Until window.aim is aborted, the mouse reaches nothing else.
+AIM = """selector => {
+    const box = document.querySelector(selector)?.getBoundingClientRect();
+    if (!box?.width) return null;
+    const aim = window.aim = new AbortController();
+    const guard = event => {
+        if (aim.hasHit) return;
+        if (document.querySelector(selector)?.contains(event.target)) {
+            aim.hasHit = event.type === 'click';
+        } else {
+            event.preventDefault();
+            event.stopImmediatePropagation();
+        }
+    };
+    for (const kind of ['mousedown', 'mouseup', 'click']) addEventListener(kind, guard, {capture: true, signal: aim.signal});
+    return [box.x + box.width / 2, box.y + box.height / 2];
+}"""
 
 
 def find_program():
@@ -163,12 +180,15 @@ class Page:
         self.command("Input.insertText", text=text)
 
     def click(self, selector):
-        """With the mouse, in the middle of the first match."""
-        x, y = self.wait("(e => { if (!e) return null; const r = e.getBoundingClientRect();"
-                         "return r.width && [r.x + r.width / 2, r.y + r.height / 2]; })(document.querySelector(%s))"
-                         % json.dumps(selector))
-        for kind in ("mousePressed", "mouseReleased"):
-            self.command("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+        """With the mouse, in the middle of the first match. If that has moved meanwhile, again."""
+        end = time.monotonic() + PATIENCE_S
+        while True:
+            x, y = self.wait("(%s)(%s)" % (AIM, json.dumps(selector)), selector)
+            for kind in ("mousePressed", "mouseReleased"):
+                self.command("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+            if self.run("window.aim.abort(), window.aim.hasHit"):
+                return
+            assert time.monotonic() < end, "no click reaches %s; the page says %r" % (selector, self.text())
 
     def picture(self, file):
         data = self.command("Page.captureScreenshot", format="png")["data"]

@@ -141,6 +141,19 @@ def directories_are_deleted_by_name():
         assert server.ask("GET", "/v2/keys/services")[0] == 404
 
 
+def buttons_stay_in_place():
+    """The history of a directory arrives after its buttons. Somebody may be about to press one."""
+    place = "document.querySelector('button.danger').getBoundingClientRect().top"
+    with Member() as server:
+        fill(server)
+        for width in 390, 1200:
+            with Tab(server, "#/services", width=width) as page:
+                page.wait_text("No history is kept here")
+                with_history = page.run(place)
+                page.run("document.querySelectorAll('.refreshed').forEach(e => e.replaceChildren())")
+                assert page.run(place) == with_history, width
+
+
 def values_are_only_text():
     """What somebody stores cannot run in the page, and what is no text cannot be damaged."""
     attack = "<img src=x onerror=\"document.title='attacked'\">"
@@ -355,8 +368,8 @@ def make_picture():
 
 
 TESTS = [screens_fit, rows_follow_the_server, keyboard_does_everything, nothing_is_overwritten_unseen,
-         directories_are_deleted_by_name, values_are_only_text, many_keys_and_writes, tree_matches_after_races,
-         filter_finds_what_was_not_read, arrows_reach_every_key, text_has_contrast]
+         directories_are_deleted_by_name, buttons_stay_in_place, values_are_only_text, many_keys_and_writes,
+         tree_matches_after_races, filter_finds_what_was_not_read, arrows_reach_every_key, text_has_contrast]
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--picture"]:
