@@ -278,6 +278,18 @@ def tree_matches_after_races():
             wait_for(lambda: is_same(json.loads(page.run(KNOWN)), true), "the page knows the same tree as the server")
 
 
+def late_events_bring_nothing_back():
+    """A directory was deleted and made again. The page reads the new one before it gets the events of the old one."""
+    with Member() as server:
+        events = [{"action": "set", "node": put(server, "/d/old", "1")},
+                  json.loads(server.ask("DELETE", "/v2/keys/d?recursive=true").body),
+                  {"action": "set", "node": put(server, "/d/new", "2")}]
+        with Tab(server, "#/d/new") as page:
+            page.wait_text("created")
+            page.run("import('./tree.js').then(tree => %s.forEach(tree.receive))" % json.dumps(events))
+            assert json.loads(page.run(KNOWN)) == {"d": {"new": "2"}}
+
+
 def filter_finds_what_was_not_read():
     with Member() as server:
         fill(server)
@@ -369,7 +381,8 @@ def make_picture():
 
 TESTS = [screens_fit, rows_follow_the_server, keyboard_does_everything, nothing_is_overwritten_unseen,
          directories_are_deleted_by_name, buttons_stay_in_place, values_are_only_text, many_keys_and_writes,
-         tree_matches_after_races, filter_finds_what_was_not_read, arrows_reach_every_key, text_has_contrast]
+         tree_matches_after_races, late_events_bring_nothing_back, filter_finds_what_was_not_read,
+         arrows_reach_every_key, text_has_contrast]
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--picture"]:

@@ -182,6 +182,41 @@ def refreshed_keys_count_on_out_of_sight():
             page.wait("parseInt(document.querySelector('#panel .ttl')?.textContent.match(/\\d+/)) > 20")
 
 
+def change_requests(page, word, script):
+    """From the next load on, SCRIPT runs before each request with WORD in its address. Loads the page again."""
+    page.command("Page.addScriptToEvaluateOnNewDocument", source="""{
+        const real = fetch;
+        window.isChanged = true;
+        window.fetch = async (path, options) => {
+            if (path.includes(%s)) { %s }
+            return real(path, options);
+        };
+    }""" % (json.dumps(word), script))
+    page.wait_text("Members")
+    page.command("Page.reload")
+    page.wait("window.isChanged")
+
+
+def a_slow_link_shows_no_other_key():
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/app/motd") as page:
+            change_requests(page, "/keys/app/?", "await new Promise(resolve => { window.goOn = resolve; });")
+            page.wait("!!window.goOn && !!document.querySelector('.row')")
+            assert page.run("document.getElementById('panel').textContent") == ""
+            page.run("goOn()")
+            page.wait_text("created")
+
+
+def a_failed_read_is_tried_again():
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/services") as page:
+            change_requests(page, "depth=0", "if (!window.hasFailed) { window.hasFailed = true; throw new TypeError('cut off'); }")
+            page.wait("window.hasFailed")
+            page.wait_text("4 keys")
+
+
 def other_data_replaces_what_is_shown():
     """A server that begins anew has smaller indexes than the page has seen."""
     with Member() as server:
@@ -198,7 +233,8 @@ def other_data_replaces_what_is_shown():
 
 
 TESTS = [background_tabs_are_silent, hidden_tabs_ask_nothing, refreshed_keys_count_on_out_of_sight, failures_are_shown,
-         other_data_replaces_what_is_shown, users_sign_in_without_a_leader, users_see_what_they_may]
+         a_slow_link_shows_no_other_key, a_failed_read_is_tried_again, other_data_replaces_what_is_shown,
+         users_sign_in_without_a_leader, users_see_what_they_may]
 
 if __name__ == "__main__":
     sys.exit(main(TESTS, sys.argv[1:]))

@@ -1,5 +1,5 @@
 /* The keys: a tree of all, and a panel with one or its editor. */
-import {byId, el, pause, session} from './base.js';
+import {byId, el, ifMissing, pause, session} from './base.js';
 import {newEditor} from './editor.js';
 import {describe, expiry} from './panel.js';
 import {rights} from './rights.js';
@@ -9,7 +9,7 @@ export const NEW = 'new'; // in place of a key
 const ROW_HEIGHT = 28;
 const tree = byId('tree'), box = byId('rows'), panel = byId('panel'), filter = byId('filter');
 
-let key = ''; // what is shown
+let key = ''; // what is shown; nothing until showKey
 let rows = [];
 let frame = 0;
 let drawnAt = 0;
@@ -98,7 +98,7 @@ function drawNode({node, level, isOpen, position, siblings}) {
 	return row;
 }
 
-const readOn = dir => readDirectory(dir, true).then(draw);
+const readOn = dir => readDirectory(dir, true).catch(ifMissing).then(draw);
 
 tree.onscroll = draw;
 new ResizeObserver(draw).observe(tree);
@@ -117,10 +117,12 @@ filter.oninput = async () => {
 async function drawPanel() {
 	const node = find(key), editor = editors.get(key);
 	const state = editor ? `editing ${key}` : [key, node?.modified, node?.removed, top.children?.size === 0, session.user, rights.read].join();
-	if (state === drawn || !top.children) return;
+	if (state === drawn || !key || !top.children) return;
 	drawn = state;
-	const content = editor?.element ?? await describe(key, node, edit);
-	if (state !== drawn) return;
+	const content = editor?.element ?? await describe(key, node, edit).catch(error => {
+		if (state === drawn && error.status !== 401) drawn = ''; // the next draw tries again
+	});
+	if (state !== drawn || !content) return;
 	panel.replaceChildren(el('a.back', {href: `#${encodeURI(parentOf(key))}`}, '‹ Keys'), content);
 	editor?.field.focus();
 	refreshPanel();

@@ -58,6 +58,7 @@ function apply({action, node: said}) {
 	let dir = top;
 	for (const name of namesBelowTop(said.key)) {
 		const key = childKey(dir, name), isLast = key === said.key, node = dir.children?.get(name);
+		if (node?.created > index) return; // the event is of an earlier node with this name
 		if (isLast ? node?.modified >= index : node?.isDir && !node.removed) {
 			dir = node;
 		} else if (isRemoval) {
@@ -132,6 +133,13 @@ async function readAgain(dir) {
 	return index;
 }
 
+/* Unless the stream can go on from what is known. */
+export async function readTree() {
+	if (index) return;
+	const tree = top, readAt = await readAgain(tree);
+	if (tree === top) index = readAt;
+}
+
 /* All but the value; of a directory, also the number of keys. */
 export const readFacts = async key => readable(key) && (await json(`${address(readable(key))}?keys&depth=0`).catch(ifMissing))?.node;
 
@@ -188,7 +196,7 @@ export async function startStream(changed) {
 	while (mine === stream) {
 		try {
 			if (await readRights()) clearTree();
-			index ||= await readAgain(top);
+			await readTree();
 			changed();
 			if (!roots().length && mine === stream) return stopStream();
 			await follow(mine.signal, changed);

@@ -1,10 +1,10 @@
 /* The page at /ui/. The address says what is shown: #/a/key, #new, #members or #metrics. */
-import {byId, session, signIn} from './base.js';
+import {byId, ifMissing, session, signIn} from './base.js';
 import {drawPlots, sample} from './figures.js';
 import {NEW, chosenNode, countDown, draw, nodeBelow, press, refreshPanel, showKey} from './keys.js';
 import {readStatus, status} from './members.js';
 import {readRights, roots} from './rights.js';
-import {clearTree, find, parentOf, readDirectory, reveal, startStream, stopStream, stream, top} from './tree.js';
+import {clearTree, find, parentOf, readDirectory, readTree, reveal, startStream, stopStream, stream, top} from './tree.js';
 
 const filter = byId('filter'), bar = byId('bar');
 
@@ -39,7 +39,7 @@ async function showNode(key) {
 
 async function toggle(node) {
 	node.isOpen = !node.isOpen;
-	if (!node.children) await readDirectory(node);
+	if (!node.children) await readDirectory(node).catch(ifMissing);
 	draw();
 }
 
@@ -102,6 +102,7 @@ async function begin() {
 	stopStream();
 	await readRights().catch(() => {}); // the stream tries again
 	clearTree();
+	await readTree().catch(() => {});
 	if (!document.hidden) startStream(draw);
 	const home = roots()[0]?.key;
 	if (home !== '/') byId('who').textContent ||= 'Sign in';
