@@ -45,11 +45,11 @@ function drawChange(key, change, newer) {
 	failure, summary(change), differences(change));
 }
 
-/* NEWER is the last change that is shown already. */
-async function drawPage(key, newer) {
-	const before = newer ? `&before=${newer.node.modifiedIndex}` : '';
-	const {changes, more} = await json(`${historyOf(key)}?hidden&limit=${PAGE_CHANGES}${before}`, {quiet: true});
-	const older = el('button.older', {onclick: async () => older.replaceWith(await drawPage(key, changes.at(-1)))}, 'Older changes');
+/* The changes before index BEFORE. NEWER is the last change that is shown already. */
+async function drawPage(key, before, newer) {
+	const {changes, more} = await json(`${historyOf(key)}?hidden&limit=${PAGE_CHANGES}&before=${before}`, {quiet: true});
+	const last = changes.at(-1);
+	const older = el('button.older', {onclick: async () => older.replaceWith(await drawPage(key, last.node.modifiedIndex, last))}, 'Older changes');
 	return el('div', ...changes.map((change, i) => drawChange(key, change, changes[i - 1] ?? newer)), more && older);
 }
 
@@ -64,14 +64,16 @@ function offerRule(directory, done) {
 /* Its refresh() reads again. DIRECTORY is the one for which a rule is offered. */
 export function historySection(key, directory) {
 	const section = el('section.refreshed');
-	let drawn = '';
+	let drawn = '', calls = 0;
 	section.refresh = async () => {
+		const call = ++calls;
 		const {rules, changes} = await json(`${historyOf(key)}?hidden&keys&limit=1`, {quiet: true});
 		const state = JSON.stringify([rules.map(rule => [rule.key, rule.age, rule.bytes, rule.oldest]), changes]);
 		if (state === drawn) return;
 		const kept = rules.map(rule => `${rule.key} keeps ${duration(rule.age)}, up to ${size(rule.bytes)}.`).join(' ');
-		const content = rules.length ? [el('p.hint', kept, !changes.length && ' No changes yet.'), await drawPage(key)]
-			: offerRule(directory, section.refresh);
+		const page = changes.length ? await drawPage(key, changes[0].node.modifiedIndex + 1) : '';
+		if (call !== calls) return; // a later call knows more
+		const content = rules.length ? [el('p.hint', kept, !page && ' No changes yet.'), page] : offerRule(directory, section.refresh);
 		section.replaceChildren(el('h2', 'History'), ...content);
 		drawn = state;
 	};
