@@ -131,11 +131,18 @@ static bool has_waited(const struct feature_level *l, const struct proposal *p, 
     return l->env->now_ns + env_write_timeout_ns(l->env) >= p->deadline_ns + ns;
 }
 
+/* A member that still catches up may wait for a call from one that was removed long ago. */
+static bool follows_a_leader(const struct feature_level *l)
+{
+    const struct consensus *consensus = l->env->consensus;
+    return consensus_leader(consensus) != 0 && l->state->term == consensus_term(consensus);
+}
+
 /* Answers P, or gives it to the writes; false: it has to wait on. */
 static bool settle(const struct feature_level *l, struct proposal *p)
 {
     struct laggard laggard = find_laggard(l, command_level(p->command));
-    bool led = consensus_leader(l->env->consensus) != 0;
+    bool led = follows_a_leader(l);
     if (command_level(p->command) <= cluster_level(l))
         writes_add(l->writes, p);
     else if (laggard.id != 0 && (laggard.level != 0 || (led && has_waited(l, p, HOLD_NS))))
