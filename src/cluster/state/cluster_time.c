@@ -28,9 +28,10 @@ static int64_t guess(struct cluster_time *t, const struct time_found *found)
 {
     const struct time_note *note = &found->note;
     bool noted = note->at_ns != 0;
+    t->same_boot = noted && note->boot_id != 0 && note->boot_id == t->boot_id;
+    if (t->same_boot)
+        return latest(note->at_ns, note->offset_ns + (int64_t)clock_boot_ns(t->clock));
     int64_t last_ns = latest(found->stamp_ns, noted ? note->at_ns : EARLIEST_NS);
-    if (noted && note->boot_id != 0 && note->boot_id == t->boot_id)
-        return latest(last_ns, note->offset_ns + (int64_t)clock_boot_ns(t->clock));
     bool confirmed = note->confirmed && clock_is_synced(t->clock);
     t->awaits_sync = note->confirmed && !confirmed;
     int64_t down_ns = clock_wall_ns(t->clock) - found->wall_offset_ns - last_ns;
@@ -115,7 +116,7 @@ void cluster_time_logged(struct cluster_time *t, int64_t stamp_ns)
 
 void cluster_time_hear(struct cluster_time *t, int64_t time_ns, uint64_t from, bool of_leader)
 {
-    if (time_ns == 0 || t->leads)
+    if (time_ns == 0 || t->leads || (t->same_boot && !of_leader))
         return;
     if (t->known && !of_leader && (from != t->told_by || time_ns <= cluster_time_now(t)))
         return;

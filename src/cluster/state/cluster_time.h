@@ -23,6 +23,7 @@ struct cluster_time {
     _Atomic int64_t
         wall_offset_ns; /* any thread reads: wall clock minus cluster time, replicated */
     bool known, leads;
+    bool same_boot;    /* it goes on by the note of its last run */
     bool awaits_sync;  /* see cluster_time_awaits_sync */
     uint64_t start_ns; /* when this member started … */
     int64_t found_ns;  /* … and logged_ns then */
@@ -48,7 +49,8 @@ void cluster_time_start(struct cluster_time *t, const struct clock *clock,
 /* This member leads, or does not any more: its time counts, a guess too. */
 void cluster_time_lead(struct cluster_time *t, bool leads);
 /* A message of member FROM says TIME_NS (0: nothing). The leader of this term is always believed.
- * Another member is believed in place of a guess, and again if its first message proves late. */
+ * Another member may have been cut off. It is believed only in place of a guess by the wall clock,
+ * and again if its first message proves late. */
 void cluster_time_hear(struct cluster_time *t, int64_t time_ns, uint64_t from, bool of_leader);
 /* The time now, moved on. */
 int64_t cluster_time_now(struct cluster_time *t);

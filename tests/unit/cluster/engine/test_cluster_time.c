@@ -229,6 +229,22 @@ START_TEST(time_goes_on_when_leaders_change)
 }
 END_TEST
 
+/* The log's last entry may be replaced later. A member that was cut off may be ahead. */
+START_TEST(a_restart_without_a_reboot_keeps_its_own_time)
+{
+    struct cluster_time t = {.at_ns = 0};
+    struct time_found found = {.stamp_ns = BEGIN + HOUR,
+                               .note = {1, BEGIN - 100 * S, BEGIN, false}};
+    set_clock(130 * S, BEGIN);
+    cluster_time_start(&t, &fx_fake_clock, &found);
+    ck_assert_int_eq(cluster_time_now(&t), BEGIN + 30 * S);
+    cluster_time_hear(&t, BEGIN + 40 * S, 2, false);
+    ck_assert_int_eq(cluster_time_now(&t), BEGIN + 30 * S);
+    cluster_time_hear(&t, BEGIN + 50 * S, 1, true);
+    ck_assert_int_eq(cluster_time_now(&t), BEGIN + 50 * S);
+}
+END_TEST
+
 Suite *cluster_time_suite(void)
 {
     Suite *s = suite_create("cluster_time");
@@ -243,6 +259,7 @@ Suite *cluster_time_suite(void)
     tcase_add_test(tc, time_comes_from_the_leader);
     tcase_add_test(tc, a_late_first_message_is_made_up_for);
     tcase_add_test(tc, time_goes_on_when_leaders_change);
+    tcase_add_test(tc, a_restart_without_a_reboot_keeps_its_own_time);
     suite_add_tcase(s, tc);
     return s;
 }
