@@ -297,6 +297,8 @@ class Mock(http.server.ThreadingHTTPServer):
         self.pages, self.changes, self.seen = pages, changes, []
         self.raw = None  # what a change gets instead
         self.raw_closes, self.reads = True, True  # whether the connection ends then; whether the body is read before
+        self.ended = threading.Event()  # until it is set, the connection stays open after RAW
+        self.ended.set()
         self.lock = threading.Lock()
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
@@ -331,6 +333,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             for at in range(0, len(self.server.raw), 7):
                 self.wfile.write(self.server.raw[at:at + 7])
                 self.wfile.flush()
+            self.server.ended.wait(PATIENCE_S)
             self.close_connection = self.server.raw_closes
         elif lost:
             self.close_connection = True
@@ -361,11 +364,15 @@ def response_without_a_body():
 
 
 def refused_before_it_was_sent():
-    """A server may answer, and close the connection, without reading a large value."""
-    with Mock({"/v2/keys/k": MISSING}) as mock:
-        mock.raw, mock.reads = b"HTTP/1.1 413 x\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlarge", False
-        _, messages = client(mock.url, "import", text='{"key":"/k","value":"%s"}\n' % ("v" * 8000000), status=4)
-        assert "status 413: large" in messages, messages
+    """A server may answer without reading a large value. If it then closes at once, libcurl may see the reset first."""
+    for lingers, wanted in (True, ["status 413: large"]), (False, ["status 413: large", "broken pipe", "connection reset by peer"]):
+        with Mock({"/v2/keys/k": MISSING}) as mock:
+            mock.raw, mock.reads = b"HTTP/1.1 413 x\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlarge", False
+            if lingers:
+                mock.ended.clear()
+            _, messages = client(mock.url, "import", text='{"key":"/k","value":"%s"}\n' % ("v" * 8000000), status=4)
+            mock.ended.set()
+            assert any(words in messages for words in wanted) and len(mock.seen) == 1, (lingers, messages, mock.seen)
 
 
 def no_key_api():
