@@ -40,11 +40,12 @@ static unsigned staying(void)
     return n;
 }
 
-/* One at a time: who is removed may be needed until the others have settled it. */
+/* One at a time: who is removed may be needed until the others have settled it. Who has ended for
+ * good is removed first, or the rest may have no majority. */
 static bool any_leaving(void)
 {
     for (unsigned i = 1; i <= MEMBERS; i++)
-        if (sim->member[i].exists && sim->member[i].leaving && !sim->member[i].removed)
+        if (sim->member[i].exists && sim->member[i].leaving != sim->member[i].removed)
             return true;
     return false;
 }
