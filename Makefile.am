@@ -96,7 +96,6 @@ endif
 
 include src/local.mk
 include tests/local.mk
-include tests/system/pull/local.mk
 include bench/local.mk
 
 # The compiler notes beside each object what it has read. Automake would do so too, with five more processes for each. An

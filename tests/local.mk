@@ -2,6 +2,15 @@
 include tests/system/cluster/local.mk
 include tests/system/ctl/local.mk
 include tests/system/ui/local.mk
+include tests/system/pull/local.mk
+include tests/system/rollout/local.mk
+include tests/system/trials/local.mk
+include tests/system/connections/local.mk
+include tests/system/register/local.mk
+include tests/system/init/local.mk
+include tests/system/layers/local.mk
+include tests/system/delivery/local.mk
+include tests/system/history/local.mk
 include tests/sim/local.mk
 include tests/unit/storage/disk/local.mk
 include tests/unit/cluster/engine/local.mk
@@ -33,6 +42,9 @@ include tests/unit/server/serve/local.mk
 include tests/unit/cli/httpc/local.mk
 include tests/unit/cli/tree/local.mk
 include tests/unit/cli/common/local.mk
+include tests/unit/cli/document/local.mk
+include tests/unit/cli/pull/local.mk
+include tests/unit/cli/push/local.mk
 include tests/build/local.mk
 include tests/fuzz/local.mk
 EXTRA_DIST += $(wildcard $(srcdir)/tests/lib/*.py) tests/lib/page_members.sh tests/lib/server.sh

@@ -1,0 +1,1 @@
+# how pull reads its inputs, also from servers that fail

@@ -1,0 +1,1 @@
+# how pull replaces files

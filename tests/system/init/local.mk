@@ -1,0 +1,1 @@
+# copse init, and backups over the network

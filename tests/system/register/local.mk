@@ -1,0 +1,1 @@
+# copse register

@@ -1,0 +1,1 @@
+# trials on the server
