@@ -75,18 +75,3 @@ int report_store(struct session *s, const char *key, const struct report *report
     fail_fini(&f);
     return rc;
 }
-
-json_t *report_parse(struct span text, struct report *out)
-{
-    json_t *root = json_loadb(text.ptr, text.len, 0, NULL);
-    json_int_t index;
-
-    if (json_unpack(root, "{sssIss}", "key", &out->key, "index", &index, "error", &out->error) !=
-            0 ||
-        index < 0) {
-        json_decref(root);
-        return NULL;
-    }
-    out->index = (uint64_t)index;
-    return root;
-}

@@ -16,5 +16,3 @@ struct report {
  * call. */
 int report_store(struct session *s, const char *key, const struct report *report, struct buf *last,
                  struct err *e) CP_MUST_CHECK;
-/* Returns what holds the strings of `out`, for json_decref; or NULL if `text` is no report. */
-json_t *report_parse(struct span text, struct report *out);

@@ -3,8 +3,8 @@
 #include "base/json/jsonw.h"
 #include "cli/common/preview.h"
 #include "cli/common/print.h"
+#include "cli/common/report.h"
 #include "cli/pull/commands.h"
-#include "cli/pull/report.h"
 #include "cli/pull/settings.h"
 #include "cli/pull/source.h"
 
@@ -73,10 +73,9 @@ static enum exit_status judge(struct rollout *r, const struct content *node, str
     const struct content *top = r->reports.content;
     struct span name = node == top ? content_name(node) : content_path(top, node);
     struct report report;
-    json_t *parsed = report_parse(node->value, &report);
     uint64_t target;
 
-    if (parsed == NULL) {
+    if (!report_parse(node->value, &report)) {
         add_line(r, name, &(struct report){.error = "this is not a report of pull"}, "failed");
         return EXIT_UNHEALTHY;
     }
@@ -90,7 +89,7 @@ static enum exit_status judge(struct rollout *r, const struct content *node, str
         add_line(r, name, &report, report.index >= target ? "current" : "behind");
         status = report.index >= target ? EXIT_FINE : EXIT_UNHEALTHY;
     }
-    json_decref(parsed);
+    report_fini(&report);
     return status;
 }
 

@@ -57,6 +57,9 @@ static void take_member(struct listing *l)
     } else if (span_eq(name, SPAN("expiration"))) {
         (void)take_string(l, &l->time);
         n->has_expiration = rfc3339_read(buf_as_span(&l->time), &n->expires_ns);
+    } else if (span_eq(name, SPAN("ttl"))) {
+        if (!gojson_u64(&l->walk, &n->ttl_s))
+            n->ttl_s = 0;
     } else if (span_eq(name, SPAN("modifiedIndex"))) {
         if (!gojson_u64(&l->walk, &n->modified))
             n->modified = 0;

@@ -19,6 +19,7 @@ struct listing_node {
     bool partial; /* listed without its value or its nodes, by `keys` or `depth` */
     bool has_expiration;
     int64_t expires_ns; /* since 1970 */
+    uint64_t ttl_s;     /* what is left, by the clock of the server; 0: none */
     uint64_t modified;  /* modifiedIndex; of files only */
 };
 

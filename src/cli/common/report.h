@@ -1,0 +1,84 @@
+/* What one pull says of itself. pull writes it; rollout, push and the page read it.
+ *
+ *     {"key":"/web","index":57,"error":"","state":"trying","cluster":"cdf818194e3a8c32",
+ *      "health":true,"heartbeat":30,"read":63,"inputs":[{"key":"/web","stamp":123}],
+ *      "trial":{"id":7,"step":"passed"}}
+ *
+ * Older programs write and read only `key`, `index` and `error`. So `index` advances only after the
+ * bake, and `error` is set in every state that is no success.
+ *
+ * The report of a `pull --watch` has a ttl of ten years, and each heartbeat refreshes it. What the
+ * ttl has lost is the time since the last heartbeat, by the clock of the servers. */
+#pragma once
+
+#include "base/buf.h"
+
+#include <jansson.h>
+
+#define REPORT_TTL_S             (UINT64_C(10) * 365 * 86400)
+#define REPORT_MISSED_HEARTBEATS 3 /* then the machine is gone */
+#define REPORT_DIRECTORY         "/status"
+
+enum report_state {
+    REPORT_CURRENT, /* for the inputs at `read` */
+    REPORT_BAKING,
+    REPORT_TRYING,
+    REPORT_FAILED,
+    REPORT_EDITED,
+    REPORT_GONE,
+    REPORT_BEHIND, /* never stored: only a reader can know it */
+};
+
+/* How far a machine is in a trial. */
+enum report_step {
+    REPORT_STEP_NONE,
+    REPORT_STEP_TRYING,
+    REPORT_STEP_PASSED,
+    REPORT_STEP_FAILED,    /* it is going back */
+    REPORT_STEP_BACK,      /* the real tree is in place again */
+    REPORT_STEP_SAME,      /* its files would stay the same */
+    REPORT_STEP_UNHEALTHY, /* it was unhealthy before, and has touched nothing */
+};
+
+struct report_input {
+    const char *key;
+    uint32_t stamp; /* see inputs_stamp */
+    bool is_live;
+};
+
+struct report_trial {
+    uint64_t id; /* 0: none */
+    enum report_step step;
+    const char *error; /* stays from `failed` to `back` */
+};
+
+/* For report_write, the strings are borrowed, and NULL is the same as "". After report_parse, no
+ * string is NULL. */
+struct report {
+    const char *key;
+    uint64_t index;    /* of the last round that succeeded, or 0 */
+    const char *error; /* "" after a success */
+    enum report_state state;
+    const char *cluster;
+    bool has_health;
+    uint64_t heartbeat_ms; /* 0: a single pull, or an older one */
+    uint64_t read;         /* the index of the inputs that the state is about */
+    uint64_t refused;      /* the index of the inputs that the health check refused, or 0 */
+    const struct report_input *inputs; /* as they were at `read`; none from an older pull */
+    size_t inputs_count;
+    struct report_trial trial;
+    json_t *parsed; /* holds the strings after report_parse */
+};
+
+void report_write(struct buf *out, const struct report *report);
+/* Returns false, with nothing to finish, if `text` is no report. A state or step from a later
+ * version reads as a failure. */
+bool report_parse(struct span text, struct report *out) CP_MUST_CHECK;
+/* Only for a report from report_parse. */
+void report_fini(struct report *report);
+
+const char *report_state_name(enum report_state state);
+/* The time since the last heartbeat. `ttl_s` is that of the report's key, 0 if it has none. */
+uint64_t report_age_s(uint64_t ttl_s);
+/* Whether a `pull --watch` has stopped, or has missed its heartbeats. */
+bool report_is_gone(const struct report *report, uint64_t ttl_s);
