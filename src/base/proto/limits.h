@@ -143,3 +143,8 @@
 #ifndef LIMIT_TXN_ANSWER_BYTES
 #define LIMIT_TXN_ANSWER_BYTES 67108864
 #endif
+/* Seconds that a trial lasts without a renewal. */
+#define LIMIT_TRIAL_TTL_S 12
+/* Trials at a time, and machines chosen for one; more are refused with 603. */
+#define LIMIT_TRIALS         64
+#define LIMIT_TRIAL_MACHINES 1000

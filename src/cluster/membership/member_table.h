@@ -6,7 +6,7 @@
 #include "base/proto/limits.h"
 #include "data/codec/command.h"
 
-#define FEATURE_LEVEL       4 /* the newest that this program knows */
+#define FEATURE_LEVEL       5 /* the newest that this program knows */
 #define FEATURE_LEVEL_FIRST 1 /* of a new cluster */
 
 struct member {

@@ -31,6 +31,7 @@
  *   3  no clocks, no leases; refresh events. Still written for a cluster below feature level 2: its
  * members may be programs that read nothing newer
  *   4  no kept history. Still written at feature level 2, for the same reason
+ *   5  no trials, no messages of changes. Still written at feature levels 3 and 4
  */
 #pragma once
 
@@ -41,7 +42,7 @@
 #include "data/store/lease_list.h"
 #include "data/store/read.h"
 
-#define DUMP_FORMAT   5  /* the newest */
+#define DUMP_FORMAT   6  /* the newest */
 #define DUMP_COUNTERS 32 /* at most */
 #define DUMP_MEMBERS                                                                               \
     (2 * LIMIT_MEMBERS) /* those that are, and those still in the configuration                    \

@@ -10,7 +10,9 @@ static inline unsigned dump_format(uint32_t level)
 {
     if (level < 2)
         return 3;
-    return level == 2 ? 4 : DUMP_FORMAT;
+    if (level < 5)
+        return level == 2 ? 4 : 5;
+    return DUMP_FORMAT;
 }
 void dump_write_head(struct buf *b, const struct dump_head *head);
 void dump_write_member(struct buf *b, const struct dump_member *m);
