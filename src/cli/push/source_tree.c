@@ -168,8 +168,18 @@ bool source_tree_init(struct source_tree *t, const char *file, struct span key)
     return true;
 }
 
+bool source_tree_read(struct source_tree *t, const struct opts *o)
+{
+    if (!source_tree_init(t, o->args[0], span_of(o->args[1])) ||
+        !source_read_path(t, opts_get(o, "format")->text) || !source_tree_end(t))
+        return false;
+    return t->values > 0 || opts_flag(o, "allow-empty") ||
+           source_tree_refuse(t, "it has no values; add --allow-empty if that is right");
+}
+
 void source_tree_fini(struct source_tree *t)
 {
+    buf_fini(&t->warnings);
     tree_input_fini(&t->input);
     buf_fini(&t->key);
     buf_fini(&t->error);

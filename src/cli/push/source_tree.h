@@ -4,6 +4,7 @@
  * Names and sizes are checked here, for all formats. Every directory has an entry, the top too. */
 #pragma once
 
+#include "cli/common/opts.h"
 #include "cli/tree/tree_input.h"
 
 /* Only the differences must fit into a transaction, so a source may be larger than one. */
@@ -20,8 +21,12 @@ struct source_tree {
     const char *file;
     uint32_t line; /* 0: none */
 
-    struct buf error; /* why a function has returned false */
+    struct buf error;    /* why a function has returned false */
+    struct buf warnings; /* lines for the user */
 };
+
+/* Reads the source that the command line of push names. Finish the tree in any case. */
+bool source_tree_read(struct source_tree *t, const struct opts *o) CP_MUST_CHECK;
 
 /* Begins at `key`, as the user has typed it. Finish the tree in any case. */
 bool source_tree_init(struct source_tree *t, const char *file, struct span key) CP_MUST_CHECK;
