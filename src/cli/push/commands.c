@@ -6,7 +6,12 @@ static const struct opt_def push_defs[] = {
      .value_name = "format",
      .text = "json, yaml, env, or raw for one value (default: by the suffix, else raw)"},
     {.name = "delete", .kind = OPT_BOOL, .text = "delete the keys that the source lacks"},
-    {.name = "allow-empty", .kind = OPT_BOOL, .text = "accept a source without values"},
+    {.name = "allow-empty",
+     .kind = OPT_BOOL,
+     .text = "accept a source without values, or empty standard input"},
+    {.name = "follow-links",
+     .kind = OPT_BOOL,
+     .text = "follow links to directories, and out of the source"},
     {.name = "dry-run", .kind = OPT_BOOL, .text = "show the changes, and write nothing"},
 };
 

@@ -1,6 +1,6 @@
 /* copse push: a file or directory becomes a tree of keys, in one transaction.
  *
- *     SOURCE ─► read_*.c ─► source_tree ─┬─► plan ─► POST /v2/txn, if the tree is still the same
+ *     SOURCE ─► document ─► source_tree ─┬─► plan ─► POST /v2/txn, if the tree is still the same
  *     server ─► fetch_tree ──────────────┘
  */
 #pragma once

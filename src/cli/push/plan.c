@@ -93,6 +93,12 @@ static void take_entry(struct planner *p, const struct listing_node *old)
         p->plan->counts.unchanged += !is_dir || old->empty;
         return;
     }
+    if (old != NULL && e->line == 0 && value.len == 0 && old->value.len > 0) { /* a whole file */
+        buf_lit(&p->plan->warnings, "Warning: an empty file replaces the value of ");
+        preview_text(&p->plan->warnings, key);
+        buf_lit(&p->plan->warnings,
+                "; if that is a mistake, push the right file, or use copse rollback\n");
+    }
     if (is_dir)
         set_field(add_operation(p, "set", key), "dir", json_true());
     else
@@ -154,7 +160,7 @@ static bool check_size(struct push_plan *plan, size_t operations)
         return true;
     buf_printf(&plan->error,
                "the push is too large: %zu changes in %zu bytes; the limit is %d changes and %d "
-               "bytes. Push its parts one by one",
+               "bytes. Push its parts one by one, or a file as one value with --format raw",
                operations, bytes, OPERATIONS_MAX, LIMIT_FORM_BYTES);
     return false;
 }

@@ -211,15 +211,6 @@ static enum exit_status push_with_retries(struct push *p)
     return EXIT_FINE;
 }
 
-static bool read_source(struct source_tree *t, const struct opts *o)
-{
-    if (!source_tree_init(t, o->args[0], span_of(o->args[1])) ||
-        !source_read_path(t, opts_get(o, "format")->text) || !source_tree_end(t))
-        return false;
-    return t->values > 0 || opts_flag(o, "allow-empty") ||
-           source_tree_refuse(t, "it has no values; add --allow-empty if that is right");
-}
-
 enum exit_status push_run(struct session *s, const struct opts *o)
 {
     struct source_tree source;
@@ -235,7 +226,8 @@ enum exit_status push_run(struct session *s, const struct opts *o)
         return EXIT_ARGUMENTS;
     if (p.dry_run && session_wants_json(s))
         return session_refuse("--dry-run prints lines for people; omit -o json");
-    if (read_source(&source, o)) {
+    if (source_tree_read(&source, o)) {
+        fputs(buf_cstr(&source.warnings), stderr);
         status = push_with_retries(&p);
     } else {
         buf_span(&p.fail.text, buf_as_span(&source.error));
