@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <sys/timex.h>
 #include <sys/wait.h>
@@ -70,4 +71,11 @@ bool clock_may_ask_sync(void)
         _exit(0);
     }
     return child > 0 && waitpid(child, &status, 0) == child && WIFEXITED(status);
+}
+
+void clock_sleep_ms(uint64_t ms)
+{
+    struct timespec left = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * NS_PER_MS};
+    while (nanosleep(&left, &left) != 0 && errno == EINTR)
+        continue;
 }

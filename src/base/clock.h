@@ -34,6 +34,9 @@ static inline uint64_t clock_mono_ms(void)
     return clock_mono_ns(&clock_system) / NS_PER_MS;
 }
 
+/* Signals do not shorten it. */
+void clock_sleep_ms(uint64_t ms);
+
 static inline int64_t clock_wall_ns(const struct clock *c)
 {
     return c->wall_ns(c->ctx);

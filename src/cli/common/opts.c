@@ -1,4 +1,5 @@
 /* opts: see opts.h. */
+#include "base/duration.h"
 #include "base/err.h"
 #include "base/flags.h"
 #include "base/mem.h"
@@ -60,8 +61,15 @@ static int set_value(struct opts *o, const struct opt_def *def, struct span name
             return bad_value(why, text, name, false, outcome == TEXT_RANGE);
         break;
     case OPT_DURATION:
-        if (!text_duration(text, &v->number))
+        if (!duration_read_go(text, &v->number))
             return bad_value(why, text, name, false, false);
+        break;
+    case OPT_TIME:
+        if (!duration_read(text, &v->number)) {
+            buf_printf(why, "--%s takes a time such as " DURATION_EXAMPLES ", not ", def->name);
+            text_quote(why, span_of(text));
+            return ERR_USAGE;
+        }
         break;
     case OPT_TEXT:
         v->text = text;

@@ -5,14 +5,16 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/clock.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define OPTS_MAX 24 /* options of one command, `help` included */
+#define OPTS_MAX 32 /* options of one command, `help` included */
 
-enum opt_kind { OPT_BOOL, OPT_INT, OPT_DURATION, OPT_TEXT, OPT_LIST };
+/* OPT_DURATION is for the options of etcdctl, and OPT_TIME for ours: see base/duration.h. */
+enum opt_kind { OPT_BOOL, OPT_INT, OPT_DURATION, OPT_TIME, OPT_TEXT, OPT_LIST };
 
 struct opt_def {
     const char *name;
@@ -25,7 +27,7 @@ struct opt_def {
 
 struct opt_value {
     bool set;
-    int64_t number;     /* OPT_BOOL 0 or 1, OPT_INT, OPT_DURATION in ns */
+    int64_t number;     /* OPT_BOOL 0 or 1, OPT_INT, OPT_DURATION and OPT_TIME in ns */
     const char *text;   /* OPT_TEXT; borrowed from the words */
     const char **items; /* OPT_LIST, in order */
     size_t items_count;
@@ -64,6 +66,12 @@ static inline bool opts_flag(const struct opts *o, const char *name)
 static inline int64_t opts_int(const struct opts *o, const char *name)
 {
     return opts_get(o, name)->number;
+}
+
+/* Of an OPT_TIME, rounded up. */
+static inline int64_t opts_ms(const struct opts *o, const char *name)
+{
+    return (opts_get(o, name)->number + NS_PER_MS - 1) / NS_PER_MS;
 }
 
 /* "" when the option is absent. */

@@ -1,10 +1,10 @@
 #include "cli/common/when.h"
 
 #include "base/clock.h"
+#include "base/duration.h"
 #include "base/json/jsonw.h"
 #include "base/num.h"
 #include "base/rfc3339.h"
-#include "cli/common/go_text.h"
 
 #include <stdio.h>
 #include <time.h>
@@ -25,7 +25,7 @@ bool when_age(const char *text, int64_t *age_ns)
             return false;
         text += digits + 1;
     }
-    if (text[0] != '\0' && (!text_duration(text, &rest_ns) || rest_ns < 0))
+    if (text[0] != '\0' && (!duration_read_go(text, &rest_ns) || rest_ns < 0))
         return false;
     return !__builtin_add_overflow(days_ns, rest_ns, age_ns) && *age_ns > 0;
 }

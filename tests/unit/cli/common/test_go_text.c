@@ -1,4 +1,5 @@
 /* Go's %q, integers and durations. */
+#include "base/duration.h"
 #include "base/check.h"
 #include "cli/common/go_text.h"
 #include "test_ctl.h"
@@ -91,7 +92,7 @@ START_TEST(spans_of_time)
 {
     int64_t ns = 0;
 
-    ck_assert_msg(text_duration(durations[_i].text, &ns) == durations[_i].good, "%s",
+    ck_assert_msg(duration_read_go(durations[_i].text, &ns) == durations[_i].good, "%s",
                   durations[_i].text);
     ck_assert_int_eq(ns, durations[_i].ns);
 }
