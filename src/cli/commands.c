@@ -31,6 +31,7 @@ static const struct {
     {keys_commands, "read and change keys"},
     {push_commands, "deliver configuration"},
     {pull_commands, NULL},
+    {rollout_commands, NULL},
     {history_commands, "look back and undo"},
     {watch_commands, "react and coordinate"},
     {lock_commands, NULL},

@@ -2,34 +2,19 @@
 #include "cli/pull/commands.h"
 
 #include "cli/common/when.h"
+#include "cli/pull/settings.h"
 
 static const struct opt_def pull_options[] = {
     {"watch", NULL, OPT_BOOL, NULL, "keep running, and deliver each change", NULL},
-    {"format", NULL, OPT_TEXT, "format", "write one file: json or env", NULL},
-    {"upcase", NULL, OPT_BOOL, NULL, "write the names of variables in capitals", NULL},
-    {"render", NULL, OPT_TEXT, "command",
-     "write the output of this command, which reads the keys as JSON", NULL},
-    {"check", NULL, OPT_TEXT, "command",
-     "keep the old content if this fails; {} is the path of the new content", NULL},
-    {"reload", NULL, OPT_TEXT, "command", "run this after a change, until it succeeds", NULL},
+    RECIPE_OPTIONS,
+    DELIVERY_OPTIONS,
     {"report", NULL, OPT_TEXT, "key", "store the result in this key, for rollout", NULL},
-    {"owner", NULL, OPT_TEXT, "user:group", "owner and group of the files", NULL},
-    {"mode", NULL, OPT_TEXT, "mode", "mode of the files; secrets need 600", NULL},
-    {"allow-empty", NULL, OPT_BOOL, NULL,
-     "accept a directory without values, and an empty rendering", NULL},
-    {"interval", NULL, OPT_TEXT, "seconds", "pause between rounds of --watch", "3"},
-    {"command-timeout", NULL, OPT_TEXT, "seconds", "kill a command after this; 0: never", "60"},
+    {"interval", NULL, OPT_TIME, "time", "pause between rounds of --watch", "3"},
+    {"command-timeout", NULL, OPT_TIME, "time", "kill a command after this; 0: never", "60"},
     WHEN_OPTION("at", "deliver the keys as they were"),
 };
 
-static const struct opt_def run_options[] = {
-    {"upcase", NULL, OPT_BOOL, NULL, "write the names of variables in capitals", NULL},
-    {"allow-empty", NULL, OPT_BOOL, NULL, "accept a directory without values", NULL},
-};
-
-static const struct opt_def rollout_options[] = {
-    {"wait", NULL, OPT_TEXT, "seconds", "wait this long for all machines to be current", NULL},
-};
+static const struct opt_def run_options[] = {RECIPE_RUN_OPTIONS};
 
 const struct ctl_command pull_commands[] = {
     {.name = "pull",
@@ -47,12 +32,5 @@ const struct ctl_command pull_commands[] = {
      DEFS(run_options),
      .takes = 1,
      .run = run_run},
-    {.name = "rollout",
-     .text = "show which machines have pulled the latest change",
-     .arguments = "<directory>",
-     .description = "Reads the reports of pull --report. Exits with 5 unless all are current.",
-     DEFS(rollout_options),
-     .takes = 1,
-     .run = rollout_run},
     {0},
 };

@@ -3,6 +3,6 @@
 
 #include "cli/common/command.h"
 
-extern const struct ctl_command pull_commands[];
+extern const struct ctl_command pull_commands[], rollout_commands[];
 
-ctl_run pull_run, run_run, rollout_run;
+ctl_run pull_run, run_run;

@@ -6,16 +6,21 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/systemd.h"
+#include "cli/common/preview.h"
+#include "cli/common/print.h"
 #include "cli/common/program.h"
 #include "cli/common/when.h"
 #include "cli/pull/commands.h"
 #include "cli/pull/delivery.h"
+#include "cli/pull/render.h"
 #include "cli/pull/report.h"
+#include "cli/pull/settings.h"
 #include "cli/pull/source.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #define RETRY_MIN_MS 1000
 #define RETRY_MAX_MS 60000
@@ -23,6 +28,8 @@
 struct pull {
     struct pull_settings settings;
     struct source source;
+    struct renderer renderer;
+    uint64_t read_index;
     struct delivery delivery;
     struct systemd systemd;
     uint64_t index; /* of the last successful round */
@@ -43,27 +50,57 @@ static void log_once(const struct pull *p, struct err *last, const struct err *e
     *last = *e;
 }
 
+/* On a terminal, lines with control characters are quoted. */
+static void print_text(const struct buf *text)
+{
+    struct buf shown = {0};
+
+    if (isatty(STDOUT_FILENO) == 0) {
+        print_out(text);
+        return;
+    }
+    for (size_t start = 0, end = 0; start < text->len; start = ++end) {
+        while (end < text->len && text->ptr[end] != '\n' && text->ptr[end] != '\t')
+            end++;
+        preview_text(&shown, span_make(text->ptr + start, end - start));
+        if (end < text->len)
+            buf_char(&shown, text->ptr[end]);
+    }
+    print_out(&shown);
+    buf_fini(&shown);
+}
+
 static enum exit_status read_and_deliver(struct pull *p, struct err *e)
 {
     struct destination *destination = &p->delivery.destination;
-    enum exit_status status = source_read(&p->source, e);
+    struct inputs *inputs;
+    struct rendering rendering = {0};
+    enum exit_status status = source_read(&p->source, &inputs, e);
 
     if (status == EXIT_FINE && !p->settings.prints && !destination_is_open(destination)) {
         destination_close(destination);
         if (destination_open(destination, p->settings.dest, e) != 0)
             status = EXIT_ARGUMENTS;
     }
-    if (status == EXIT_FINE)
-        status = delivery_run(&p->delivery, p->source.content, p->source.index, e);
-    source_release(&p->source);
+    if (status == EXIT_FINE) {
+        p->read_index = inputs->index;
+        status = render_run(&p->renderer, inputs, &rendering, e);
+    }
+    if (status == EXIT_FINE && p->settings.prints)
+        print_text(&(struct buf){.ptr = (char *)(uintptr_t)rendering.content->value.ptr,
+                                 .len = rendering.content->value.len});
+    else if (status == EXIT_FINE)
+        status = delivery_run(&p->delivery, rendering.content, inputs->index, e);
+    rendering_fini(&rendering);
+    inputs_free(inputs);
     return status;
 }
 
 static void show_success(struct pull *p)
 {
-    bool is_news = !p->has_shown_index || p->delivery.has_replaced || p->index != p->source.index;
+    bool is_news = !p->has_shown_index || p->delivery.has_replaced || p->index != p->read_index;
 
-    p->index = p->source.index;
+    p->index = p->read_index;
     if (is_news && !p->settings.prints)
         printf("%s: index %" PRIu64 "\n", p->settings.dest, p->index);
     fflush(stdout);
@@ -81,7 +118,7 @@ static enum exit_status run_round(struct pull *p)
     if (p->settings.report == NULL || status == EXIT_CONNECTION)
         return status;
 
-    const struct report report = {buf_cstr(&p->source.key), p->index, e.text};
+    const struct report report = {p->settings.recipe.keys[0], p->index, e.text};
     int rc = report_store(p->source.session, p->settings.report, &report, &p->last_report,
                           &report_error);
 
@@ -131,7 +168,8 @@ static enum exit_status start(struct pull *p)
 
 enum exit_status pull_run(struct session *s, const struct opts *o)
 {
-    struct pull p = {.delivery.settings = &p.settings};
+    struct pull p = {.delivery.settings = &p.settings.delivery,
+                     .renderer.recipe = &p.settings.recipe};
     struct err e;
 
     if (strcmp(s->output, "simple") != 0)
@@ -143,7 +181,8 @@ enum exit_status pull_run(struct session *s, const struct opts *o)
         return EXIT_ARGUMENTS;
     }
     p.index = p.delivery.destination.marks.index;
-    source_init(&p.source, s, p.settings.key);
+    p.renderer.watches = p.settings.watch;
+    source_init(&p.source, s, (const char *const *)p.settings.recipe.keys, p.settings.recipe.count);
 
     enum exit_status status = when_option(o, "at", &p.source.at);
 
@@ -153,5 +192,7 @@ enum exit_status pull_run(struct session *s, const struct opts *o)
         destination_close(&p.delivery.destination);
     source_fini(&p.source);
     buf_fini(&p.last_report);
+    renderer_fini(&p.renderer);
+    recipe_fini(&p.settings.recipe);
     return status;
 }

@@ -5,7 +5,6 @@
 #include "cli/common/print.h"
 #include "cli/common/report.h"
 #include "cli/pull/commands.h"
-#include "cli/pull/settings.h"
 #include "cli/pull/source.h"
 
 #include <inttypes.h>
@@ -14,7 +13,8 @@
 
 struct rollout {
     struct source reports;
-    json_t *targets; /* for each key, its index when a report first named it */
+    struct inputs *read; /* the reports */
+    json_t *targets;     /* for each key, its index when a report first named it */
     bool as_json;
     struct buf lines;
 };
@@ -23,17 +23,19 @@ static enum exit_status find_target(struct rollout *r, const char *key, uint64_t
                                     struct err *e)
 {
     struct source source;
+    struct inputs *inputs;
     struct err why;
 
     *index = node_number(r->targets, key);
     if (json_object_get(r->targets, key) != NULL)
         return EXIT_FINE;
-    source_init(&source, r->reports.session, key);
+    source_init(&source, r->reports.session, &key, 1);
     source.knows_members = true;
 
-    enum exit_status status = source_read(&source, &why);
+    enum exit_status status = source_read(&source, &inputs, &why);
 
-    *index = source.index;
+    *index = inputs != NULL ? inputs->index : 0;
+    inputs_free(inputs);
     if (source.is_missing) { /* only a machine that sees it come back is current */
         *index = source.server_index + 1;
         status = EXIT_FINE;
@@ -70,7 +72,7 @@ static void add_line(struct rollout *r, struct span name, const struct report *r
 /* Adds the line of one report. Returns EXIT_UNHEALTHY unless it is current. */
 static enum exit_status judge(struct rollout *r, const struct content *node, struct err *e)
 {
-    const struct content *top = r->reports.content;
+    const struct content *top = r->read->items[0].content;
     struct span name = node == top ? content_name(node) : content_path(top, node);
     struct report report;
     uint64_t target;
@@ -95,8 +97,10 @@ static enum exit_status judge(struct rollout *r, const struct content *node, str
 
 static enum exit_status judge_all(struct rollout *r, struct err *e)
 {
-    enum exit_status status = source_read(&r->reports, e);
-    const struct content *top = r->reports.content;
+    inputs_free(r->read);
+
+    enum exit_status status = source_read(&r->reports, &r->read, e);
+    const struct content *top = r->read != NULL ? r->read->items[0].content : NULL;
 
     buf_clear(&r->lines);
     if (status != EXIT_FINE && !r->reports.is_missing)
@@ -129,16 +133,14 @@ static enum exit_status wait_until_current(struct rollout *r, uint64_t end_ms, s
     }
 }
 
-enum exit_status rollout_run(struct session *s, const struct opts *o)
+static enum exit_status rollout_run(struct session *s, const struct opts *o)
 {
     struct rollout r = {.as_json = session_wants_json(s)};
-    int64_t wait_ms;
+    int64_t wait_ms = opts_ms(o, "wait");
     struct err e;
 
     if (o->args_count != 1 || o->args[0][0] == '\0')
         return session_refuse("give the directory of the reports: copse rollout [--wait S] DIR");
-    if (pull_settings_time(o, "wait", &wait_ms, &e) != 0)
-        return session_refuse(e.text);
 
     enum exit_status status = session_check_output(s);
 
@@ -146,15 +148,31 @@ enum exit_status rollout_run(struct session *s, const struct opts *o)
         status = session_open(s, false);
     if (status != EXIT_FINE)
         return status;
-    source_init(&r.reports, s, o->args[0]);
+    source_init(&r.reports, s, o->args, 1);
     r.targets = json_object();
     status = wait_until_current(&r, clock_mono_ms() + (uint64_t)wait_ms, &e);
     if (r.lines.len > 0)
         print_out(&r.lines);
     else
         session_fail_text(e.text, status);
+    inputs_free(r.read);
     json_decref(r.targets);
     buf_fini(&r.lines);
     source_fini(&r.reports);
     return status;
 }
+
+static const struct opt_def rollout_options[] = {
+    {"wait", NULL, OPT_TIME, "time", "wait this long for all machines to be current", NULL},
+};
+
+const struct ctl_command rollout_commands[] = {
+    {.name = "rollout",
+     .text = "show which machines have pulled the latest change",
+     .arguments = "<directory>",
+     .description = "Reads the reports of pull --report. Exits with 5 unless all are current.",
+     DEFS(rollout_options),
+     .takes = 1,
+     .run = rollout_run},
+    {0},
+};

@@ -74,6 +74,7 @@ static enum exit_status run_with(const struct content *content, const struct opt
 enum exit_status run_run(struct session *s, const struct opts *o)
 {
     struct source source;
+    struct inputs *inputs;
     struct err e;
 
     if (o->dashes_at != 1 || o->args_count < 2 || o->args[0][0] == '\0')
@@ -83,10 +84,12 @@ enum exit_status run_run(struct session *s, const struct opts *o)
 
     if (status != EXIT_FINE)
         return status;
-    source_init(&source, s, o->args[0]);
-    status = source_read(&source, &e);
+    source_init(&source, s, o->args, 1);
+    status = source_read(&source, &inputs, &e);
     session_close(s);
-    status = status == EXIT_FINE ? run_with(source.content, o) : session_fail_text(e.text, status);
+    status = status == EXIT_FINE ? run_with(inputs->items[0].content, o)
+                                 : session_fail_text(e.text, status);
+    inputs_free(inputs);
     source_fini(&source);
     return status;
 }

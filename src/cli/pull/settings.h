@@ -1,21 +1,18 @@
 /* The command line of pull, checked. */
 #pragma once
 
-#include "cli/common/opts.h"
-#include "cli/pull/files.h"
+#include "cli/pull/delivery_settings.h"
+#include "cli/pull/recipe.h"
 
 struct pull_settings {
     const char *key, *dest;
-    enum { PULL_FILES, PULL_JSON, PULL_ENV } format; /* --render reads JSON */
-    const char *render, *check, *reload, *report;    /* or NULL */
-    bool prints, watch, upcase, allow_empty;
-    int64_t interval_ms, command_timeout_ms;
-    struct files_access access;
+    const char *report; /* or NULL */
+    bool prints, watch;
+    int64_t interval_ms;
+    struct recipe recipe;
+    struct delivery_settings delivery;
 };
 
-/* `out` borrows from `o`. */
+/* `out` is zeroed, and borrows from `o`. Finish its recipe in any case. */
 int pull_settings_read(const struct opts *o, struct pull_settings *out,
-                       struct err *e) CP_MUST_CHECK;
-/* Reads an option that is a number of seconds, or a duration such as 500ms. 0 if it is absent. */
-int pull_settings_time(const struct opts *o, const char *name, int64_t *ms,
                        struct err *e) CP_MUST_CHECK;

@@ -18,22 +18,16 @@
 #define SILENCE_MAX_MS 25000
 #define RETRY_MAX_MS   60000
 
-void source_init(struct source *source, struct session *session, const char *key)
+void source_init(struct source *source, struct session *session, const char *const *keys,
+                 size_t count)
 {
+    CP_ASSERT(count == 1);
     *source = (struct source){.session = session};
-    fetch_tree_clean_key(key, &source->key);
-}
-
-void source_release(struct source *source)
-{
-    mem_free(source->content);
-    source->content = NULL;
-    fetched_tree_fini(&source->fetched);
+    fetch_tree_clean_key(keys[0], &source->key);
 }
 
 void source_fini(struct source *source)
 {
-    source_release(source);
     buf_fini(&source->key);
     buf_fini(&source->at);
     endpoints_fini(&source->given);
@@ -97,54 +91,47 @@ static void find_members(struct source *source)
     fail_fini(&f);
 }
 
-static enum exit_status take_content(struct source *source, struct err *e)
+static enum exit_status take_inputs(struct source *source, const struct fetched_tree *tree,
+                                    struct inputs **out, struct err *e)
 {
-    const struct fetched_tree *tree = &source->fetched;
+    struct inputs *inputs = inputs_new(1);
+    int rc = inputs_set(inputs, 0, buf_as_span(&source->key), tree->nodes, tree->count, e);
 
-    source->index = tree->index;
+    inputs->index = inputs->items[0].index = tree->index;
     source->is_dir = tree->nodes[0].dir;
-    source->content = mem_alloc(tree->count * sizeof(*source->content));
-    for (size_t i = 0; i < tree->count; i++) {
-        const struct listing_node *node = &tree->nodes[i];
-
-        if (node->damaged_key) {
-            content_refuse(node->key, "the name is not UTF-8", e);
-            return EXIT_ARGUMENTS;
-        }
-        source->content[i] =
-            (struct content){.key = node->key, .value = node->value, .is_dir = node->dir};
-    }
-    if (content_link(source->content, tree->count))
+    if (rc == 0) {
+        *out = inputs;
         return EXIT_FINE;
-    err_set(e, ERR_MALFORMED, "the listing of the server is no sorted tree");
-    return EXIT_SERVER;
+    }
+    inputs_free(inputs);
+    return rc == ERR_USAGE ? EXIT_ARGUMENTS : EXIT_SERVER;
 }
 
-enum exit_status source_read(struct source *source, struct err *e)
+enum exit_status source_read(struct source *source, struct inputs **out, struct err *e)
 {
+    struct fetched_tree tree = {0};
     struct session *s = source->session;
     struct fail f = {0};
 
-    source_release(source);
+    *out = NULL;
     find_members(source);
     s->client.is_patient = true; /* a whole fleet may be reading */
     if (opts_get(s->global, "total-timeout")->set)
         session_start_clock(s);
 
     const char *at = source->at.len > 0 ? buf_cstr(&source->at) : NULL;
-    int rc = fetch_tree_exact(&s->client, buf_as_span(&source->key), at, &source->fetched, &f);
+    int rc = fetch_tree_exact(&s->client, buf_as_span(&source->key), at, &tree, &f);
     enum exit_status status = f.connection ? EXIT_CONNECTION : EXIT_SERVER;
 
     client_stop_clock(&s->client);
     source->is_missing = f.code == V2_KEY_NOT_FOUND || f.code == V2_NOT_DIR;
     source->is_unreachable = rc == ERR_NET && f.code == 0;
-    source->server_index = source->is_missing ? f.index : source->fetched.server_index;
+    source->server_index = source->is_missing ? f.index : tree.server_index;
     if (rc == 0)
-        status = take_content(source, e);
+        status = take_inputs(source, &tree, out, e);
     else
         source_explain(&f, e);
-    if (status != EXIT_FINE)
-        source_release(source);
+    fetched_tree_fini(&tree);
     fail_fini(&f);
     return status;
 }

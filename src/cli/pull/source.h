@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/common/fetch_tree.h"
-#include "cli/pull/content.h"
+#include "cli/pull/inputs.h"
 
 #define SOURCE_FOREVER UINT64_MAX
 
@@ -13,19 +13,16 @@ struct source {
     struct endpoints given; /* by the user, before the members were asked for */
     bool knows_members;
     /* of the last read */
-    struct fetched_tree fetched;
-    struct content *content; /* NULL after a failure */
-    uint64_t index;          /* of the last change at or below the key */
-    uint64_t server_index;   /* 0: unknown */
+    uint64_t server_index; /* 0: unknown */
     bool is_dir, is_missing, is_unreachable;
 };
 
-void source_init(struct source *source, struct session *session, const char *key);
+void source_init(struct source *source, struct session *session, const char *const *keys,
+                 size_t count);
 void source_fini(struct source *source);
-/* The session must be open. */
-enum exit_status source_read(struct source *source, struct err *e) CP_MUST_CHECK;
-/* Frees the content. */
-void source_release(struct source *source);
+/* The session must be open. `*out` is for inputs_free, and NULL after a failure. */
+enum exit_status source_read(struct source *source, struct inputs **out,
+                             struct err *e) CP_MUST_CHECK;
 /* Waits for a change since the last read, for the loss or return of the servers, or until `end_ms`
  * of clock_mono_ms. Returns after `pause_ms` at the earliest, unless the end comes first. Fails,
  * after a pause, if the servers refuse the watch. */
