@@ -43,6 +43,9 @@ struct engine_conf {
     /* Of the members that the directory knows, only this one is left: it goes on alone with the
      * data. */
     bool force_new;
+    /* Not empty: as leader, this member turns accounts on if they are off. Root gets the password
+     * with this hash, and guests get no rights. */
+    struct span root_hash;
     const struct wire *wire; /* NULL: there are no other members, nor will there be */
     struct span name;
     const struct span *peer_urls, *client_urls; /* advertised */

@@ -7,6 +7,7 @@
 #include "data/watch/hub.h"
 
 /* MAIL_WATCH and MAIL_UNWATCH, oldest first. */
+struct store;
 struct watch;
 struct watches {
     struct mail *first, *last;
@@ -15,6 +16,7 @@ struct watches {
 /* What a watch that begins now is told. */
 struct watch_begin {
     uint64_t etcd_index, raft_index, raft_term;
+    struct store *store;
     bool leaderless; /* there has been no leader for long: it is refused */
     bool last_turn;  /* nobody may wait for the next one */
 };
