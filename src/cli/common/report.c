@@ -171,7 +171,34 @@ void report_fini(struct report *report)
     *report = (struct report){0};
 }
 
-/* ---- signs of life ---- */
+/* ---- what a report means ---- */
+
+struct span report_name(struct span key, struct span directory)
+{
+    if (key.len > directory.len)
+        return span_from(key, directory.len > 1 ? directory.len + 1 : 1);
+
+    const char *slash = memrchr(key.ptr, '/', key.len);
+
+    return span_from(key, slash != NULL ? (size_t)(slash + 1 - key.ptr) : 0);
+}
+
+size_t report_inputs_count(const struct report *report)
+{
+    return report->inputs_count > 0 ? report->inputs_count : 1;
+}
+
+struct report_input report_input_at(const struct report *report, size_t at)
+{
+    return report->inputs_count > 0 ? report->inputs[at]
+                                    : (struct report_input){.key = report->key};
+}
+
+bool report_is_foreign(const struct report *report, const char *cluster)
+{
+    return report->cluster[0] != '\0' && cluster[0] != '\0' &&
+           strcmp(report->cluster, cluster) != 0;
+}
 
 uint64_t report_age_s(uint64_t ttl_s)
 {

@@ -78,6 +78,13 @@ bool report_parse(struct span text, struct report *out) CP_MUST_CHECK;
 void report_fini(struct report *report);
 
 const char *report_state_name(enum report_state state);
+/* The name of a machine: the end of `key`, its report, that is below `directory`. */
+struct span report_name(struct span key, struct span directory);
+/* The inputs. Those of an older pull are its key, without a stamp. */
+size_t report_inputs_count(const struct report *report);
+struct report_input report_input_at(const struct report *report, size_t at);
+/* Whether the report was made for another cluster than the one with this id, which may be "". */
+bool report_is_foreign(const struct report *report, const char *cluster);
 /* The time since the last heartbeat. `ttl_s` is that of the report's key, 0 if it has none. */
 uint64_t report_age_s(uint64_t ttl_s);
 /* Whether a `pull --watch` has stopped, or has missed its heartbeats. */
