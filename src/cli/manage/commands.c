@@ -37,10 +37,10 @@ static const struct ctl_command member_subs[] = {
     {"list", "enumerate existing cluster members", " ", .run = member_list_run},
     {"add", "add a new member to the etcd cluster", "<name> <peerURL>", .takes = 2,
      .run = member_add_run, .is_no_transaction = true},
-    {"remove", "remove an existing member from the etcd cluster", "<memberID>", .takes = 1,
-     .run = member_remove_run, .is_no_transaction = true},
-    {"update", "update an existing member in the etcd cluster", "<memberID> <peerURLs>", .takes = 2,
-     .run = member_update_run, .is_no_transaction = true},
+    {"remove", "remove an existing member from the etcd cluster", "<memberID>",
+     "Give the ID or the name of the member.", .takes = 1, .run = member_remove_run, .is_no_transaction = true},
+    {"update", "update an existing member in the etcd cluster", "<memberID> <peerURLs>",
+     "Give the ID or the name of the member.", .takes = 2, .run = member_update_run, .is_no_transaction = true},
     {0},
 };
 static const struct ctl_command user_subs[] = {

@@ -12,10 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DOCUMENT                                                                                   \
-    "https://github.com/etcd-io/etcd/blob/master/Documentation/"                                   \
-    "runtime-configuration.md#remove-a-member"
-
 static void print_member(const json_t *m, const char *leader_id)
 {
     const char *id = member_text(m, "id"), *name = member_text(m, "name");
@@ -149,26 +145,45 @@ enum exit_status member_add_run(struct session *s, const struct opts *o)
     return status;
 }
 
-/* Whether ID is one of them; tells who gives a name instead what to type. */
-static bool find_member(const struct session *s, const json_t *members, const char *id)
+/* Returns how many members WORD means: the one with this id, or else those with this name. Sets
+ * *ID to that of the last one. */
+static size_t find_member(const json_t *members, const char *word, const char **id)
 {
-    bool found = false;
+    size_t named = 0, i;
     json_t *m;
-    size_t i;
 
     json_array_foreach(members, i, m)
     {
-        const char *name = member_text(m, "name");
-
-        found = found || strcmp(member_text(m, "id"), id) == 0;
-        if (strcmp(name, id) == 0)
-            fprintf(stderr,
-                    "Found a member named %s; if this is correct, please use its ID, eg:\n"
-                    "\t%s member remove %s\n"
-                    "For more details, read the documentation at " DOCUMENT "\n\n",
-                    name, s->program, member_text(m, "id"));
+        if (strcmp(member_text(m, "id"), word) == 0) {
+            *id = word;
+            return 1;
+        }
+        if (word[0] != '\0' && strcmp(member_text(m, "name"), word) == 0) {
+            *id = member_text(m, "id");
+            named++;
+        }
     }
-    return found;
+    return named;
+}
+
+static int refuse_shared_name(const struct session *s, const char *name, struct fail *f)
+{
+    buf_printf(&f->text, "Several members are named %s. Give the ID that `%s member list` shows.",
+               name, s->program);
+    return ERR_USAGE;
+}
+
+static void tell_unknown(const json_t *members, const char *word)
+{
+    json_t *m;
+    size_t i;
+
+    fprintf(stderr, "Couldn't find a member in the cluster with an ID of %s.\n", word);
+    json_array_foreach(members, i, m)
+    {
+        if (member_text(m, "name")[0] == '\0')
+            fprintf(stderr, "Member %s has no name until it has started.\n", member_text(m, "id"));
+    }
 }
 
 enum exit_status member_remove_run(struct session *s, const struct opts *o)
@@ -180,14 +195,19 @@ enum exit_status member_remove_run(struct session *s, const struct opts *o)
     if (status != EXIT_FINE)
         return status;
 
-    const char *id = o->args[0];
+    const char *id = NULL;
+    int rc = members_list(&s->client, &members, &f);
+    size_t found = find_member(members, o->args[0], &id);
 
-    if (members_list(&s->client, &members, &f) != 0) {
+    if (rc != 0) {
         fprintf(stderr, "Error while verifying ID against known members: ");
         status = session_fail_bare(&f);
-    } else if (!find_member(s, members, id)) {
-        fprintf(stderr, "Couldn't find a member in the cluster with an ID of %s.\n", id);
+    } else if (found == 0) {
+        tell_unknown(members, o->args[0]);
         status = EXIT_ARGUMENTS;
+    } else if (found > 1) {
+        refuse_shared_name(s, o->args[0], &f);
+        status = session_fail_bare(&f);
     } else if (members_ask(&s->client, "DELETE", id, NULL, NULL, &f) != 0) {
         fprintf(stderr, "Received an error trying to remove member %s: ", id);
         status = session_fail_bare(&f);
@@ -201,6 +221,7 @@ enum exit_status member_remove_run(struct session *s, const struct opts *o)
 
 enum exit_status member_update_run(struct session *s, const struct opts *o)
 {
+    json_t *members = NULL;
     struct buf urls = {0};
     struct fail f = {0};
     size_t count = 1;
@@ -213,14 +234,20 @@ enum exit_status member_update_run(struct session *s, const struct opts *o)
     for (const char *p = strchr(o->args[1], ','); p != NULL; p = strchr(p + 1, ','))
         count++;
 
+    const char *id = o->args[0]; /* the server refuses one that it does not know */
     int rc = add_urls(&urls, o->args[1], count, &f.text);
 
     if (rc == 0)
-        rc = members_ask(&s->client, "PUT", o->args[0], buf_cstr(&urls), NULL, &f);
+        rc = members_list(&s->client, &members, &f);
+    if (rc == 0 && find_member(members, o->args[0], &id) > 1)
+        rc = refuse_shared_name(s, o->args[0], &f);
     if (rc == 0)
-        printf("Updated member with ID %s in cluster\n", o->args[0]);
+        rc = members_ask(&s->client, "PUT", id, buf_cstr(&urls), NULL, &f);
+    if (rc == 0)
+        printf("Updated member with ID %s in cluster\n", id);
     else
         status = session_fail_bare(&f);
+    json_decref(members);
     buf_fini(&urls);
     fail_fini(&f);
     return status;

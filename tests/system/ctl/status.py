@@ -7,7 +7,7 @@ import sys
 
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
-from lib.member import Member, copse
+from lib.member import Member, copse, free_url
 from lib.plain_program import plain_program
 
 
@@ -44,6 +44,33 @@ def members_fail_one_by_one():
         frozen.kill()
 
 
+def members_go_by_their_names():
+    with Cluster(3, "--strict-reconfig-check=false") as c:
+        c.start()
+        first, second, third = c.all
+        wait_for(lambda: all(m["clientURLs"] for m in first.members()), "not all have published themselves")
+        ids = {m["name"]: m["id"] for m in first.members()}
+
+        def changes(*words):
+            """The leader may change on a busy machine."""
+            return wait_for(lambda: first.ctl("member", *words, status=None).stdout, "no change")
+        urls = [third.peer, free_url()]
+        assert changes("update", "m3", ",".join(urls)) == "Updated member with ID %s in cluster\n" % ids["m3"]
+        assert [m["peerURLs"] for m in first.members() if m["name"] == "m3"] == [sorted(urls)]
+
+        second.stop()
+        second.name = "m1"
+        second.start()
+        wait_for(lambda: [m["name"] for m in first.members()].count("m1") == 2, "it is not renamed")
+        for words in ("remove", "m1"), ("update", "m1", free_url()):
+            assert "Several members are named m1" in first.ctl("member", *words, status=1).stderr
+
+        assert changes("remove", "m3") == "Removed member %s from cluster\n" % ids["m3"]
+        assert third.ended() == 0
+        changes("add", "m4", free_url())
+        assert "has no name until it has started" in first.ctl("member", "remove", "m4", status=1).stderr
+
+
 def other_servers_and_wrong_words():
     with Member() as m:
         assert "too old" in m.ctl("--endpoints", m.url + "/elsewhere", "status", status=4).stderr
@@ -53,4 +80,4 @@ def other_servers_and_wrong_words():
 
 if __name__ == "__main__":
     Member.program = plain_program()
-    sys.exit(run([members_fail_one_by_one, other_servers_and_wrong_words], sys.argv[1:]))
+    sys.exit(run([members_fail_one_by_one, members_go_by_their_names, other_servers_and_wrong_words], sys.argv[1:]))
