@@ -8,6 +8,14 @@
 #include "cluster/engine/status.h"
 #include "data/auth/guard.h"
 
+/* Why there is no connection to a member that runs. */
+enum peer_refusal {
+    REFUSAL_NONE, /* nothing says that it runs */
+    REFUSAL_ITS_CERTIFICATE,
+    REFUSAL_OUR_CERTIFICATE,
+    REFUSAL_OTHER, /* it belongs to another cluster, for example */
+};
+
 struct api {
     struct engine *engine;
     struct listing_cache *listings; /* NULL: every listing is rendered anew */
@@ -21,6 +29,8 @@ struct api {
     uint64_t (*connected_ns)(void *peers, uint64_t id);
     /* The others can be reached, and do not reach this member. NULL: there are none. Any thread. */
     bool (*not_called)(void *peers);
+    /* For a member that is not up. NULL: there are no peers. Any thread. */
+    enum peer_refusal (*refusal)(void *peers, uint64_t id);
     void *peers;
     const char *listen_peer_urls; /* for people; NULL: none */
     struct span client_url;       /* the first that is advertised */

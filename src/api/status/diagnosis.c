@@ -36,9 +36,34 @@ static void add_name(struct buf *b, const struct survey_member *m)
 
 /* ---- one member: the message will follow its name ---- */
 
-static void check_state(const struct survey_member *m, struct problem *p)
+#define CERTIFICATE_REMEDY                                                                         \
+    "A member's certificate must be valid now, name its host, allow serverAuth and clientAuth, "   \
+    "and be signed by an authority that the others trust. Search the logs of both members for "    \
+    "tls.refused and peer.unreachable."
+
+static void explain_refusal(const struct survey *s, enum peer_refusal refusal, struct problem *p)
 {
-    if (m->state == SURVEY_UNREACHABLE) {
+    if (refusal == REFUSAL_OTHER) {
+        p->kind = "refused";
+        buf_lit(&p->message, " runs, but refuses calls from ");
+        buf_lit(&p->remedy, "Search the log for peer.refused, which has the reason.");
+    } else {
+        p->kind = "certificate_refused";
+        buf_printf(&p->message, " runs, but %s ",
+                   refusal == REFUSAL_ITS_CERTIFICATE ? "its certificate is refused by"
+                                                      : "refuses the certificate of");
+        buf_lit(&p->remedy, CERTIFICATE_REMEDY);
+    }
+    for (unsigned i = 0; i < s->roll.n; i++)
+        if (s->members[i].row->id == s->self)
+            add_name(&p->message, &s->members[i]);
+}
+
+static void check_state(const struct survey *s, const struct survey_member *m, struct problem *p)
+{
+    if (m->refusal != REFUSAL_NONE) {
+        explain_refusal(s, m->refusal, p);
+    } else if (m->state == SURVEY_UNREACHABLE) {
         p->kind = "unreachable";
         buf_lit(&p->message, " has been unreachable for ");
         add_duration(&p->message, (int64_t)m->unreachable_s);
@@ -116,6 +141,8 @@ static void check_leader(const struct survey *s, struct problem *p)
     buf_lit(&p->message, "there is no leader");
     if (s->voters_up >= s->majority)
         buf_lit(&p->remedy, "Wait for the election. If it does not end, check the members' logs.");
+    else if (s->refused > 0)
+        buf_lit(&p->remedy, "Members refuse each other. Mend that first: no data is lost.");
     else
         buf_printf(&p->remedy,
                    "Start or reconnect members until %u are up. If they are lost for good, restore "
@@ -203,7 +230,7 @@ void diagnosis_make(struct diagnosis *d, const struct survey *s)
     report(&d->problems, NULL, &p);
     for (unsigned i = 0; i < s->roll.n; i++) {
         const struct survey_member *m = &s->members[i];
-        check_state(m, &p);
+        check_state(s, m, &p);
         report(&d->problems, m, &p);
         if (!m->status.has_report)
             continue;

@@ -74,7 +74,7 @@ static void status_handle(const struct api_call *call, struct api_result *out)
 {
     struct survey s;
     struct diagnosis d;
-    survey_take(&s, call->api->engine);
+    survey_take(&s, call->api);
     diagnosis_make(&d, &s);
 
     struct buf *b = &out->reply.body;

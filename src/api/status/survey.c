@@ -29,8 +29,9 @@ static struct survey_member look_at(struct engine *e, const struct roll_row *row
     return m;
 }
 
-void survey_take(struct survey *s, struct engine *e)
+void survey_take(struct survey *s, const struct api *api)
 {
+    struct engine *e = api->engine;
     struct engine_status own;
     engine_status(e, &own);
     blob_unref(own.name);
@@ -41,6 +42,9 @@ void survey_take(struct survey *s, struct engine *e)
     for (unsigned i = 0; i < s->roll.n; i++) {
         struct survey_member *m = &s->members[i];
         *m = look_at(e, &s->roll.rows[i], s->wall_ns);
+        if (m->state != SURVEY_UP && api->refusal != NULL)
+            m->refusal = api->refusal(api->peers, m->row->id);
+        s->refused += m->refusal != REFUSAL_NONE;
         s->up += m->state == SURVEY_UP;
         s->unknown += m->state == SURVEY_UNKNOWN;
         s->voters += !m->status.standby;

@@ -1,6 +1,7 @@
 /* What this member knows about every member, at one moment. */
 #pragma once
 
+#include "api/api.h"
 #include "api/common/roll.h"
 
 enum survey_state { SURVEY_UNKNOWN, SURVEY_UP, SURVEY_UNREACHABLE, SURVEY_UNSTARTED };
@@ -8,6 +9,7 @@ enum survey_state { SURVEY_UNKNOWN, SURVEY_UP, SURVEY_UNREACHABLE, SURVEY_UNSTAR
 struct survey_member {
     const struct roll_row *row;
     enum survey_state state;
+    enum peer_refusal refusal;
     uint64_t unreachable_s;      /* or REPORT_UNKNOWN */
     struct member_status status; /* has no report and no lag unless the member is up */
 };
@@ -15,12 +17,12 @@ struct survey_member {
 struct survey {
     struct roll roll;
     struct survey_member members[LIMIT_MEMBERS]; /* roll.n of them, sorted by name */
-    unsigned up, unknown;
+    unsigned up, unknown, refused;
     unsigned voters, voters_up, majority;
     uint64_t self;
     uint64_t leader; /* 0 if there is none that can commit */
     int64_t wall_ns;
 };
 
-void survey_take(struct survey *s, struct engine *e);
+void survey_take(struct survey *s, const struct api *api);
 void survey_fini(struct survey *s);

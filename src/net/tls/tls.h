@@ -38,6 +38,8 @@ void tls_free(struct tls *t);
 void tls_refresh(struct tls *t, bool anyway);
 /* The earliest expiry in the certificate file, in seconds since 1970. Any thread. */
 int64_t tls_not_after(struct tls *t);
+/* Whether a client's certificate was refused within the last seconds. Any thread. */
+bool tls_refuses_lately(struct tls *t);
 
 /* The files as they were read last, for libraries that want names to open: those are good until
  * tls_let_go. A file that has become bad since is not among them. Any thread. */

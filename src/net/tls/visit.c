@@ -32,11 +32,26 @@ static void address_of(const struct tls_visit *v, char *out, size_t room)
         snprintf(out, room, "%.64s:%.8s", host, port);
 }
 
+#define LATELY_S 5 /* a member that is refused calls again within a second */
+
+/* Never 0. */
+static int64_t seconds_now(void)
+{
+    return (int64_t)(clock_mono_ns(&clock_system) / (uint64_t)NS_PER_S) + 1;
+}
+
+bool tls_refuses_lately(struct tls *t)
+{
+    int64_t last_s = atomic_load_explicit(&t->refusal_s, memory_order_relaxed);
+
+    return last_s != 0 && seconds_now() - last_s <= LATELY_S;
+}
+
 /* At most one line a second: anybody can cause them. */
 static void tell_refusal(const struct tls_visit *v, const char *why)
 {
     struct tls *t = v->tls;
-    int64_t now_s = (int64_t)(clock_mono_ns(&clock_system) / (uint64_t)NS_PER_S) + 1;
+    int64_t now_s = seconds_now();
     int64_t last_s = atomic_load_explicit(&t->refusal_s, memory_order_relaxed);
     char from[80];
 

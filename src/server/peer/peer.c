@@ -151,6 +151,18 @@ bool peer_is_not_called(struct peer *p)
     return reaches && atomic_load(&p->inbound.streams) == 0;
 }
 
+enum peer_refusal peer_refusal(struct peer *p, uint64_t id)
+{
+    /* It takes our calls, and its own fail in the handshake, before they say whose they are. */
+    if (peer_connected_ns(p, id) > 0 && p->conf.tls != NULL && tls_refuses_lately(p->conf.tls))
+        return REFUSAL_ITS_CERTIFICATE;
+    pthread_mutex_lock(&p->lock);
+    struct peer_link *l = find(p, id);
+    enum peer_refusal refusal = l != NULL ? atomic_load(&l->refusal) : REFUSAL_NONE;
+    pthread_mutex_unlock(&p->lock);
+    return refusal;
+}
+
 /* The figures of a link. */
 struct sample {
     uint64_t id, sent_bytes, downs;

@@ -47,6 +47,8 @@ uint64_t peer_connected_ns(struct peer *p, uint64_t id);
 /* Others have taken this member's calls for some seconds, and none of them calls it: they do not
  * find it at its peer URLs. Any thread. */
 bool peer_is_not_called(struct peer *p);
+/* Why member ID is not up, if it runs. Any thread. */
+enum peer_refusal peer_refusal(struct peer *p, uint64_t id);
 /* What /metrics tells of the way to the others and back; nothing when there are none. Any thread.
  */
 void peer_metrics(struct peer *p, struct buf *out);

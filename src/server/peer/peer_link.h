@@ -2,6 +2,7 @@
  * the stream sender owns the stream; counted, since a snapshot on its way holds it too. */
 #pragma once
 
+#include "api/api.h"
 #include "base/list.h"
 #include "cluster/wire/transport.h"
 #include "server/peer/outgoing_request.h"
@@ -28,6 +29,7 @@ struct peer_link {
     _Atomic uint64_t sent_bytes,
         downs;             /* stream_sender raises; downs: streams that were up and ended */
     atomic_bool uploading; /* a snapshot is on its way; engine sets, snapshot_sender clears */
+    _Atomic enum peer_refusal refusal; /* stream_sender sets: of the last try */
     /* Belongs to who has set uploading. */
     struct sent_snapshot delivered;         /* the last one that has arrived */
     uint64_t delivered_ms, delivered_downs; /* when, monotonic, and how many downs there were */

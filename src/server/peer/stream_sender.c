@@ -102,6 +102,7 @@ static void note_up(struct stream_sender *n, struct peer_link *l)
     l->told = false;
     l->tried = l->refused = 0;
     l->backoff_ms = 0;
+    atomic_store(&l->refusal, REFUSAL_NONE);
     atomic_store_explicit(&l->up_ns, clock_mono_ns(&clock_system), memory_order_relaxed);
     atomic_store_explicit(&l->up, true, memory_order_release);
 }
@@ -135,6 +136,18 @@ static void plan_retry(struct stream_sender *n, struct peer_link *l, bool was_up
     l->retry_ms += l->backoff_ms;
 }
 
+static enum peer_refusal refusal_of(const struct call *c)
+{
+    int status = call_status(c);
+
+    if (status >= 400 && status < 500)
+        return REFUSAL_OTHER;
+    if (c->result == CURLE_PEER_FAILED_VERIFICATION || c->check.refusal.code != 0)
+        return REFUSAL_ITS_CERTIFICATE;
+    /* libcurl has no code for a TLS alert, which a peer sends when it refuses a certificate. */
+    return strcasestr(call_error(c), "alert") != NULL ? REFUSAL_OUR_CERTIFICATE : REFUSAL_NONE;
+}
+
 static void end_of_stream(struct stream_sender *n, struct peer_link *l)
 {
     bool was_up = atomic_load_explicit(&l->up, memory_order_relaxed);
@@ -142,6 +155,7 @@ static void end_of_stream(struct stream_sender *n, struct peer_link *l)
     int status = call_status(&l->request.call);
     const char *reason = outgoing_request_reason(&l->request);
 
+    atomic_store(&l->refusal, refusal_of(&l->request.call));
     if (status == 410) {
         tell_down(l, "peer.removed_us", reason);
         n->conf.removed(n->conf.ctx, l->id);

@@ -107,6 +107,11 @@ static uint64_t connected_ns(void *peer, uint64_t id)
     return peer_connected_ns(peer, id);
 }
 
+static enum peer_refusal refusal(void *peer, uint64_t id)
+{
+    return peer_refusal(peer, id);
+}
+
 static int start_engine(struct server *s, struct err *e)
 {
     const struct options *o = &s->options;
@@ -210,7 +215,7 @@ static int server_start(struct server *s, struct err *e)
                                     .cors = o->cors,
                                     .host_names = o->host_whitelist,
                                     .watchers_max = o->watchers_max,
-                                    .head_bytes = o->head_bytes,
+                                    .head_bytes = (unsigned)o->head_bytes,
                                     .idle_timeout_s = o->idle_timeout_s,
                                     .access_log = s->logs.access,
                                     .audit_log = s->logs.audit};

@@ -99,6 +99,24 @@ def refusals(members):
                for m in members if os.path.exists(m.log_path) for line in m.log().splitlines())
 
 
+def status_says(member, *messages):
+    """Waits for these problems, and returns the whole status."""
+    def says():
+        response = member.try_ask("GET", "/v2/status")
+        return all(message in response.text for message in messages) and response.text
+    return wait_for(says, "the status does not say %s" % (messages,))
+
+
+def test_status_names_refused_certificates():
+    """Each shows a stranger's certificate when it calls. Both run, so nobody is told to start one or to give up on it."""
+    with group_of(2, *flags("ours"), *for_calls("others", "peer")) as g:
+        g.launch()
+        status = status_says(g.all[0], "m2 runs, but refuses the certificate of m1")
+        assert "clientAuth" in status and "Start" not in status and "force-new-cluster" not in status, status
+        g.all[1].kill()
+        status_says(g.all[0], "m2 has been unreachable", "force-new-cluster")
+
+
 def test_strangers():
     """Another authority, another common name, none at all: such a founder finds no leader, and the others go on."""
     with group_of(3, *flags("ours"), "--peer-cert-allowed-cn", "copse-peer") as g:
@@ -114,6 +132,7 @@ def test_strangers():
             before = refusals(g.all)
             c.launch(g.initial(), *odd)
             wait_for(lambda before=before: refusals(g.all) > before, "nobody is refused")
+            status_says(a, "m3 runs, but its certificate is refused by m1")
             if odd is caller:
                 wait_for(c.is_healthy, "it does not hear the leader")
             else:
@@ -216,6 +235,7 @@ def test_broken_files():
 
 
 TESTS = [test_with_an_authority, test_another_certificate_for_calls, test_of_their_own, test_strangers, test_revoked,
+         test_status_names_refused_certificates,
          test_new_certificates, test_broken_files]
 
 if __name__ == "__main__":
