@@ -197,7 +197,7 @@
 # events kept for waitIndex
 #history-events: 1000
 
-# memory for these events in bytes, not counting the newest; 0 leaves it to --max-memory
+# memory for these events, not counting the newest; 0 leaves it to --max-memory
 #history-bytes: 268435456
 
 # threads that serve clients; 0 means one per processor
@@ -209,8 +209,8 @@
 # most watches at a time; 0 means as many as connections
 #max-watchers: 0
 
-# largest request line and headers together, in bytes
+# largest request line and headers together
 #max-head-bytes: 16384
 
-# close connections that are idle for this long
+# close connections that are idle for this long, such as 90 or 5m
 #idle-timeout: 120

@@ -136,7 +136,7 @@ enum exit_status health_run(struct session *s, const struct opts *o)
                 break;
             printf("\nnext check after %d second...\n\n", CHECK_EVERY_S);
             fflush(stdout);
-            sleep(CHECK_EVERY_S);
+            clock_sleep_ms(CHECK_EVERY_S * 1000);
         }
     }
     json_decref(members);

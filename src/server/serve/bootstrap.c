@@ -13,7 +13,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <time.h>
 
 #define JOIN_PATIENCE_MS 20000 /* for the members that know a new one */
 #define JOIN_RETRY_MS    500
@@ -146,12 +145,6 @@ static int found(struct bootstrap *b, const struct founder *self, struct err *e)
     return rv;
 }
 
-static void sleep_ms(unsigned ms)
-{
-    struct timespec ts = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
-    (void)nanosleep(&ts, NULL);
-}
-
 /* Until somebody has answered. */
 static int ask_until(struct bootstrap *b, const struct founder *self, struct join_answer *answers,
                      struct err *e)
@@ -177,7 +170,7 @@ static int ask_until(struct bootstrap *b, const struct founder *self, struct joi
             log_warn("bootstrap.waiting", LOG_S("reason", "no member of the cluster answers"),
                      LOG_S("error", answers[0].err.text));
         said = true;
-        sleep_ms(JOIN_RETRY_MS);
+        clock_sleep_ms(JOIN_RETRY_MS);
     }
 }
 

@@ -1,5 +1,6 @@
 #include "server/serve/discover.h"
 
+#include "base/clock.h"
 #include "base/env.h"
 #include "base/log.h"
 #include "cluster/membership/initial_cluster.h"
@@ -14,7 +15,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 /* ---- what the calls need ---- */
 
@@ -33,8 +33,7 @@ static int ask(void *ctx, const struct discovery_request *rq, struct discovery_r
 static void sleep_s(void *ctx, unsigned seconds)
 {
     (void)ctx;
-    struct timespec ts = {.tv_sec = (time_t)seconds};
-    (void)nanosleep(&ts, NULL);
+    clock_sleep_ms(seconds * 1000);
 }
 
 /* The service manager would end a start that takes long. */

@@ -66,7 +66,7 @@ int metrics_start(struct metrics *m, const struct metrics_conf *conf, struct err
                                   .n_listen = conf->sockets->n,
                                   .connections_max = CONNECTIONS_MAX,
                                   .descriptors_kept = DESCRIPTORS_FOR_FILES,
-                                  .head_bytes = o->head_bytes,
+                                  .head_bytes = (unsigned)o->head_bytes,
                                   .idle_timeout_s = o->idle_timeout_s};
     int rv = http_server_new(&m->server, &dc, err);
     if (rv != 0)

@@ -1,6 +1,8 @@
 /* options: what the command line and the environment say, and who wins. */
 #include "server/serve/options_priv.h"
 
+#include "base/clock.h"
+#include "base/duration.h"
 #include "base/env.h"
 #include "base/flags.h"
 #include "base/log.h"
@@ -72,14 +74,21 @@ static int refuse(const struct option_def *d, const char *value, const char *spo
 static int bad_value(const struct option_def *d, const char *value, const char *spoken,
                      struct err *e)
 {
+    static const char *const takes[] = {
+        [OPTION_UINT] = "a whole number up to 4294967295",
+        [OPTION_BOOL] = "true or false",
+        [OPTION_SIZE] = "a size, such as 4096, 16K or 64M",
+        [OPTION_SECONDS] = "a time in whole seconds, such as 90, 90s or 5m",
+    };
     return err_set(e, ERR_USAGE, "invalid value \"%s\" for %s: it takes %s", value, spoken,
-                   d->type == OPTION_BOOL ? "true or false" : "a whole number up to 4294967295");
+                   takes[d->type]);
 }
 
 static int store(void *at, const struct option_def *d, const char *value, const char *spoken,
                  struct err *e)
 {
     uint64_t number;
+    int64_t ns;
     switch (d->type) {
     case OPTION_STRING:
         mem_free(*(char **)at);
@@ -89,6 +98,16 @@ static int store(void *at, const struct option_def *d, const char *value, const 
         if (!num_u64(span_of(value), &number) || number > UINT32_MAX)
             return bad_value(d, value, spoken, e);
         *(unsigned *)at = (unsigned)number;
+        return 0;
+    case OPTION_SIZE:
+        if (!num_size(span_of(value), &number) || (size_t)number != number)
+            return bad_value(d, value, spoken, e);
+        *(size_t *)at = (size_t)number;
+        return 0;
+    case OPTION_SECONDS:
+        if (!duration_read(value, &ns) || ns % NS_PER_S != 0 || ns / NS_PER_S > UINT32_MAX)
+            return bad_value(d, value, spoken, e);
+        *(unsigned *)at = (unsigned)(ns / NS_PER_S);
         return 0;
     case OPTION_BOOL:
         return num_bool(span_of(value), at) ? 0 : bad_value(d, value, spoken, e);

@@ -44,8 +44,9 @@ struct options {
     char *config_file, *cipher_suites, *tls_min_version, *tls_max_version;
     struct options_tls client_tls, peer_tls;
     unsigned heartbeat_ms, election_ms;
-    unsigned snapshot_count, history_events, history_bytes;
-    unsigned workers, connections_max, watchers_max, head_bytes, idle_timeout_s;
+    unsigned snapshot_count, history_events;
+    size_t history_bytes, head_bytes;
+    unsigned workers, connections_max, watchers_max, idle_timeout_s;
     unsigned self_signed_years;
     bool quorum_reads, strict_reconfig, force_new_cluster, socket_reuse_port, log_rotation;
     bool debug, enable_v2, help, version, print_config;

@@ -16,7 +16,13 @@ enum option_group {
     GROUPS
 };
 
-enum option_type { OPTION_STRING, OPTION_UINT, OPTION_BOOL };
+enum option_type {
+    OPTION_STRING,
+    OPTION_UINT,
+    OPTION_BOOL,
+    OPTION_SIZE,    /* a size_t, written as for num_size */
+    OPTION_SECONDS, /* an unsigned, written as for duration_read */
+};
 
 struct option_def {
     enum option_group group;

@@ -79,7 +79,11 @@ static void print_row(const struct options *o, const struct option_def *d, FILE 
     case OPTION_STRING:
         print_text(out, *(char *const *)at);
         break;
+    case OPTION_SIZE:
+        fprintf(out, "%zu", *(const size_t *)at);
+        break;
     case OPTION_UINT:
+    case OPTION_SECONDS:
         fprintf(out, "%u", *(const unsigned *)at);
         break;
     case OPTION_BOOL:

@@ -86,7 +86,7 @@ int proxy_start_from(struct proxy **out, const struct options *o, const struct a
                               .n_metrics = n_metrics,
                               .tls = secure->clients,
                               .connections_max = o->connections_max,
-                              .head_bytes = o->head_bytes,
+                              .head_bytes = (unsigned)o->head_bytes,
                               .idle_timeout_s = o->idle_timeout_s,
                               .bodies_bytes = bodies_bytes,
                               .memory_bytes = memory_bytes,

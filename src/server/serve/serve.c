@@ -249,6 +249,7 @@ static int server_start(struct server *s, struct err *e)
                           .strict_reconfig = o->strict_reconfig,
                           .connected_ns = connected_ns,
                           .not_called = peers_not_called,
+                          .refusal = refusal,
                           .peers = s->peers.peer,
                           .listen_peer_urls = o->listen_peer_urls,
                           .client_url = o->advertise_client.text[0],
