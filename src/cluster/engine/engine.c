@@ -172,6 +172,7 @@ static void serve_watches(struct engine *e)
                               .raft_index = metric_get(&e->published.raft_index),
                               .raft_term = metric_get(&e->published.raft_term),
                               .leaderless = e->leadership.leaderless || engine_is_loading(e),
+                              .store = e->state.store,
                               .last_turn = atomic_load(&e->env.stopping)};
     unsigned begun = watches_serve(&e->watches, e->state.hub, &now);
     metric_count(&e->published.figures[FIGURE_WATCH_REQUESTS], begun);
