@@ -3,11 +3,11 @@
 #include "base/num.h"
 #include "base/rfc3339.h"
 #include "cli/common/fence.h"
+#include "cli/common/line_diff.h"
 #include "cli/common/preview.h"
 #include "cli/common/print.h"
 #include "cli/common/when.h"
 #include "cli/history/commands.h"
-#include "cli/history/line_diff.h"
 #include "cli/history/request.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-#include "cli/history/line_diff.h"
+#include "cli/common/line_diff.h"
 
 #include "base/mem.h"
 #include "base/num.h"
