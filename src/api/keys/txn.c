@@ -35,7 +35,8 @@ static bool may_test(const struct api_call *call, const struct txn_condition *c,
 }
 
 /* Both lists, whichever will be chosen: else a condition would tell what may not be read. */
-static bool admit(const struct api_call *call, const struct txn *t, struct api_result *out)
+bool txn_admit(const struct api_call *call, const struct txn *t, struct api_result *out);
+bool txn_admit(const struct api_call *call, const struct txn *t, struct api_result *out)
 {
     if (!api_identify(call, out))
         return false;
@@ -44,6 +45,18 @@ static bool admit(const struct api_call *call, const struct txn *t, struct api_r
         all = may_test(call, &t->condition[i], out);
     return all;
 }
+
+static bool has_history(const struct past *past, const struct txn_list *l)
+{
+    unsigned first;
+    for (unsigned i = 0; i < l->n; i++)
+        if (l->op[i].op.verb != OP_GET && past_rules_near(past, l->op[i].op.path, &first) > 0)
+            return true;
+    return false;
+}
+
+/* The variant has a bit for each list whose message no history would keep. */
+enum { THEN_LOSES_MESSAGE = 1, ELSE_LOSES_MESSAGE = 2 };
 
 static void reply(struct api_write *write, struct api_reply *out)
 {
@@ -63,7 +76,21 @@ static void reply(struct api_write *write, struct api_reply *out)
             buf_char(b, ',');
         buf_span(b, span_make(json.ptr, json.len - 1)); /* without its newline */
     }
-    buf_lit(b, "]}\n");
+    buf_char(b, ']');
+    if (write->variant & (write->proposal.txn.succeeded ? THEN_LOSES_MESSAGE : ELSE_LOSES_MESSAGE))
+        buf_lit(b, ",\"warning\":\"the message was not kept, because these keys have no history: "
+                   "begin one with `copse history --keep 90d DIR`\"");
+    buf_lit(b, "}\n");
+}
+
+static void propose(const struct api_call *call, const struct txn *t, struct api_result *out)
+{
+    struct api_write *write = api_propose_txn(call, t, reply, out);
+    if (write == NULL || t->message.len == 0)
+        return;
+    const struct past *past = version_past(view_version(call->view));
+    write->variant = (has_history(past, &t->then) ? 0 : THEN_LOSES_MESSAGE) |
+                     (has_history(past, &t->otherwise) ? 0 : ELSE_LOSES_MESSAGE);
 }
 
 void txn_handle(const struct api_call *call, struct api_result *out)
@@ -77,7 +104,7 @@ void txn_handle(const struct api_call *call, struct api_result *out)
     struct txn_body body;
     if (txn_body_read(call->rq->body, &body) != V2_OK)
         api_error(&out->reply, body.code, buf_as_span(&body.cause), 0);
-    else if (admit(call, &body.txn, out))
-        (void)api_propose_txn(call, &body.txn, reply, out);
+    else if (txn_admit(call, &body.txn, out))
+        propose(call, &body.txn, out);
     txn_body_fini(&body);
 }

@@ -25,6 +25,10 @@ static void write_change(struct buf *b, const struct past_change *c)
     lines_bytes(b, past_change_path(c));
     buf_lit(b, ",\"by");
     lines_bytes(b, past_change_user(c));
+    if (c->message_len > 0) {
+        buf_lit(b, ",\"message\":");
+        lines_text(b, past_change_message(c));
+    }
     buf_lit(b, "}\n");
 }
 

@@ -3,7 +3,8 @@
  *   {"rule":"/app","age":…,"bytes":…,"oldest":…,"time":…}
  *       in path order, each followed by its changes; time: the oldest readable wall time
  *   {"change":…,"txn":…,"last":…,"stamp":…,"time":…,"top":…,"action":"set","key":"…","by":"…"}
- *       the fields of struct past_change; oldest first, each followed by its nodes
+ *       the fields of struct past_change; oldest first, each followed by its nodes.
+ *       From feature level 5 on, the first of a transaction may end with "message":"…"
  *   {"wrote":{"file":…}}             unless it is a removal
  *   {"was":{"file":…},"tied":true}   each node that it replaced or removed; tied only if true
  *   {"gap":…,"to":…,"time":…,"until":…}

@@ -4,6 +4,7 @@
 #include "data/codec/dump_node.h"
 #include "data/store/past_edit.h"
 #include "data/store/path.h"
+#include "data/store/txn.h"
 
 struct load_past {
     struct draft draft; /* holds nothing but the rules */
@@ -17,7 +18,7 @@ struct load_past {
     struct buf last_path; /* of its last node */
     bool last_is_dir;
 
-    struct buf path, bytes; /* strings of the current line */
+    struct buf path, bytes, message; /* strings of the current line */
 };
 
 struct load_past *load_past_new(uint64_t index, bool check_only)
@@ -37,6 +38,7 @@ void load_past_free(struct load_past *p)
     buf_fini(&p->last_path);
     buf_fini(&p->path);
     buf_fini(&p->bytes);
+    buf_fini(&p->message);
     mem_free(p);
 }
 
@@ -109,18 +111,30 @@ static bool is_within_rule(const struct past_rule *rule, struct span path, uint6
            path_within(path, top) && path_within(top, past_rule_key(rule));
 }
 
+static bool read_message(struct load_past *p, struct line *l, const struct past_change *c,
+                         struct span *out)
+{
+    *out = SPAN("");
+    if (!line_opt(l, ",\"message\":"))
+        return true;
+    if (!line_string(l, &p->message, out))
+        return false;
+    return (out->len > 0 && out->len <= TXN_MESSAGE_BYTES_MAX && c->txn_first > p->txn_last) ||
+           line_fault(l, "a message within the limit, at the first change of a transaction");
+}
+
 static bool read_change(struct load_past *p, struct line *l)
 {
     struct past_change c = {0};
     enum v2_action action;
-    struct span path, user;
+    struct span path, user, message;
     uint64_t top_len;
     if (!read_u64(l, "{\"change\":", &c.index) || !read_u64(l, ",\"txn\":", &c.txn_first) ||
         !read_u64(l, ",\"last\":", &c.txn_last) || !read_time(l, ",\"stamp\":", &c.stamp_ns) ||
         !read_time(l, ",\"time\":", &c.wall_ns) || !read_u64(l, ",\"top\":", &top_len) ||
         !line_text(l, ",\"action\":\"") || !line_action(l, &action) || !line_text(l, ",\"key") ||
         !line_bytes(l, &p->path, &path) || !line_text(l, ",\"by") ||
-        !line_bytes(l, &p->bytes, &user))
+        !line_bytes(l, &p->bytes, &user) || !read_message(p, l, &c, &message))
         return false;
     if (action == V2_GET || user.len > LIMIT_ACCOUNT_NAME ||
         !is_within_rule(p->rule, path, top_len))
@@ -130,7 +144,7 @@ static bool read_change(struct load_past *p, struct line *l)
 
     c.action = (uint8_t)action;
     c.top_len = (uint32_t)top_len;
-    past_change_begin(&p->change, &c, path, user);
+    past_change_begin(&p->change, &c, path, user, message);
     p->index = c.index;
     p->txn_first = c.txn_first;
     p->txn_last = c.txn_last;

@@ -53,6 +53,10 @@ static void add_change(struct buf *b, const struct past_item *item,
         jsonw_str(b, past_change_user(c));
     }
     buf_printf(b, ",\"txn\":%" PRIu64, c->txn_first);
+    if (item->message.len > 0) {
+        buf_lit(b, ",\"message\":");
+        jsonw_str(b, item->message);
+    }
     if (past_change_removes(c) && node_is_dir(item->replaced))
         buf_printf(b, ",\"count\":%" PRIu64, item->files);
     buf_char(b, '}');

@@ -1,10 +1,13 @@
 #include "data/codec/txn.h"
 
+#include "base/json/jsonw.h"
 #include "base/reader.h"
 #include "data/store/path.h"
 
 #define ASKS_KNOWN  (TXN_EXISTS | TXN_VALUE | TXN_CREATED | TXN_MODIFIED | TXN_TREE)
 #define FLAGS_KNOWN (OP_DIR | OP_RECURSIVE | OP_HAS_TTL)
+
+enum { PART_OTHERWISE = 1, PART_MESSAGE = 2 };
 
 #define SMALL_OPS_MAX 128 /* in a list of COMMAND_TXN; older programs refuse more */
 
@@ -77,7 +80,12 @@ enum command_kind txn_pack(struct buf *out, const struct txn *t)
     add_uint(out, t->n_conditions, 1);
     add_uint(out, t->then.n, count_bytes(kind));
     add_uint(out, t->otherwise.n, count_bytes(kind));
-    add_uint(out, t->has_otherwise, 1);
+    add_uint(out, (t->has_otherwise ? PART_OTHERWISE : 0) | (t->message.len > 0 ? PART_MESSAGE : 0),
+             1);
+    if (t->message.len > 0) {
+        add_uint(out, t->message.len, 2);
+        buf_span(out, t->message);
+    }
     for (unsigned i = 0; i < t->n_conditions; i++)
         add_condition(out, &t->condition[i]);
     add_list(out, &t->then);
@@ -135,17 +143,26 @@ static bool get_list(struct reader *r, unsigned n, struct txn_list *out)
     return txn_keys_apart(out, &at);
 }
 
+static bool get_message(struct reader *r, struct span *out)
+{
+    *out = reader_span(r, reader_uint(r, 2));
+    return out->len > 0 && out->len <= TXN_MESSAGE_BYTES_MAX && jsonw_is_utf8(*out);
+}
+
 static bool get_txn(enum command_kind kind, struct span packed, struct txn *out)
 {
     struct reader r = {.rest = packed};
     uint64_t n_conditions = reader_uint(&r, 1);
     uint64_t n_then = reader_uint(&r, count_bytes(kind));
     uint64_t n_otherwise = reader_uint(&r, count_bytes(kind));
-    uint64_t has_otherwise = reader_uint(&r, 1);
-    if (r.short_of || n_conditions > LIMIT_TXN_CONDITIONS || has_otherwise > 1 ||
-        (has_otherwise == 0 && n_otherwise > 0))
+    uint64_t parts = reader_uint(&r, 1);
+    out->has_otherwise = (parts & PART_OTHERWISE) != 0;
+    out->message = SPAN("");
+    if (r.short_of || n_conditions > LIMIT_TXN_CONDITIONS ||
+        parts > (PART_OTHERWISE | PART_MESSAGE) || (!out->has_otherwise && n_otherwise > 0))
         return false;
-    out->has_otherwise = has_otherwise != 0;
+    if ((parts & PART_MESSAGE) != 0 && !get_message(&r, &out->message))
+        return false;
     for (out->n_conditions = 0; out->n_conditions < n_conditions; out->n_conditions++)
         if (!get_condition(&r, &out->condition[out->n_conditions]))
             return false;
@@ -169,4 +186,10 @@ bool txn_is_good(enum command_kind kind, struct span packed)
         return false;
     txn_fini(&t);
     return true;
+}
+
+bool txn_has_message(enum command_kind kind, struct span packed)
+{
+    size_t parts_at = 1 + 2 * count_bytes(kind);
+    return packed.len > parts_at && (packed.ptr[parts_at] & PART_MESSAGE) != 0;
 }

@@ -1,5 +1,6 @@
 /* txn: a transaction as bytes, the body of COMMAND_TXN. Little endian:
- *   number of conditions, operations in `then` and in `otherwise` u8, has_otherwise u8
+ *   number of conditions, operations in `then` and in `otherwise` u8
+ *   parts u8: 1 has_otherwise, 2 a message; then its length u16, and the message
  *   of each condition: asks u8, exists u8, created u64, modified u64, lengths of key and value u32,
  *   key, value
  *   of each operation: verb u8, exist u8, flags u16, ttl_s u64, lengths of path, value and lease
@@ -20,3 +21,5 @@ enum command_kind txn_pack(struct buf *out, const struct txn *t);
 bool txn_unpack(enum command_kind kind, struct span packed, struct txn *out);
 /* The same, for whoever does not need it. */
 bool txn_is_good(enum command_kind kind, struct span packed);
+/* Whether the command needs format 5. Looks only at the first bytes, which may be anything. */
+bool txn_has_message(enum command_kind kind, struct span packed);

@@ -16,9 +16,9 @@ static size_t aligned(size_t n)
     return (n + 7) & ~(size_t)7;
 }
 
-static size_t head_bytes(size_t path_len, size_t user_len)
+static size_t head_bytes(size_t text_len)
 {
-    return aligned(offsetof(struct past_change, text) + path_len + user_len);
+    return aligned(offsetof(struct past_change, text) + text_len);
 }
 
 static const struct node *node_at(const char *copy)
@@ -33,7 +33,7 @@ static const char *skip_copy(const char *copy)
 
 static const char *first_copy(const struct past_change *c)
 {
-    return (const char *)c + head_bytes(c->path_len, c->user_len);
+    return (const char *)c + head_bytes((size_t)c->path_len + c->user_len + c->message_len);
 }
 
 static const char *first_replaced(const struct past_change *c)
@@ -90,18 +90,20 @@ uint64_t past_change_written_size(struct span path, size_t value_len)
 }
 
 void past_change_begin(struct buf *b, const struct past_change *head, struct span path,
-                       struct span user)
+                       struct span user, struct span message)
 {
-    size_t bytes = head_bytes(path.len, user.len);
+    size_t text_len = path.len + user.len + message.len, bytes = head_bytes(text_len);
     buf_reserve(b, bytes);
     struct past_change *c = (void *)b->ptr;
     *c = *head;
-    c->size = path.len + user.len;
+    c->size = text_len;
     c->path_len = (uint32_t)path.len;
     c->user_len = (uint16_t)user.len;
+    c->message_len = (uint16_t)message.len;
     b->len = offsetof(struct past_change, text);
     buf_span(b, path);
     buf_span(b, user);
+    buf_span(b, message);
     b->len = bytes;
 }
 

@@ -1,6 +1,6 @@
 /* past_change: one kept change, in one immutable block of memory:
  *
- *   [head | path | user | the node written, unless it is a removal | the nodes replaced or removed]
+ *   [head | path | user | message | the node written, if any | the nodes replaced or removed]
  *
  * The nodes are copies in the usual layout, so a reader can link them into a tree. A copied
  * directory is empty; what was removed with it follows in path order. */
@@ -25,7 +25,8 @@ struct past_change {
     uint32_t path_len;
     uint32_t top_len; /* of the path of the topmost directory that it created, else path_len */
     uint16_t user_len;
-    uint8_t action; /* enum v2_action */
+    uint16_t message_len; /* only the first change of a transaction in each rule has the message */
+    uint8_t action;       /* enum v2_action */
     char text[];
 };
 
@@ -43,6 +44,11 @@ static inline struct span past_change_top(const struct past_change *c)
 static inline struct span past_change_user(const struct past_change *c)
 {
     return span_make(c->text + c->path_len, c->user_len);
+}
+
+static inline struct span past_change_message(const struct past_change *c)
+{
+    return span_make(c->text + c->path_len + c->user_len, c->message_len);
 }
 
 static inline bool past_change_removes(const struct past_change *c)
@@ -70,9 +76,9 @@ uint64_t past_change_tree_size(const struct node *n);
 uint64_t past_change_written_size(struct span path, size_t value_len);
 
 /* Builds a change in B, which is empty at first and at the end. Of HEAD it ignores the block, the
- * size, and the lengths of PATH and USER. */
+ * size, and the lengths of the texts. */
 void past_change_begin(struct buf *b, const struct past_change *head, struct span path,
-                       struct span user);
+                       struct span user, struct span message);
 /* Appends a node whose path has PATH_LEN bytes. */
 void past_change_add(struct buf *b, size_t path_len, const struct node_spec *spec);
 struct past_change *past_change_finish(struct buf *b, struct pool *pool);

@@ -10,9 +10,15 @@
 void past_keep_begin(struct store *s, const struct past_entry *entry)
 {
     s->keeper.entry = *entry;
+    s->keeper.message = SPAN("");
     s->keeper.first_index = s->draft.index + 1;
     s->keeper.from_rule = PAST_RULES_MAX;
     s->keeper.to_rule = 0;
+}
+
+void past_keep_message(struct store *s, struct span message)
+{
+    s->keeper.message = message;
 }
 
 const struct past_rule *past_keep_end(struct store *s)
@@ -36,7 +42,8 @@ const struct past_rule *past_keep_end(struct store *s)
     return emptied;
 }
 
-static void begin_change(struct store *s, enum v2_action action, struct span path, size_t top_len)
+static void begin_change(struct store *s, const struct past_rule *rule, enum v2_action action,
+                         struct span path, size_t top_len)
 {
     struct past_keeper *k = &s->keeper;
     const struct past_change head = {.stamp_ns = k->entry.stamp_ns,
@@ -45,7 +52,9 @@ static void begin_change(struct store *s, enum v2_action action, struct span pat
                                      .txn_first = k->first_index,
                                      .top_len = (uint32_t)top_len,
                                      .action = (uint8_t)action};
-    past_change_begin(&k->scratch, &head, path, k->entry.user);
+    bool is_first =
+        rule->n_changes == 0 || rule->changes[rule->n_changes - 1]->index < k->first_index;
+    past_change_begin(&k->scratch, &head, path, k->entry.user, is_first ? k->message : SPAN(""));
 }
 
 static void add_copy(struct store *s, size_t path_len, const struct node *n, bool tied)
@@ -83,7 +92,7 @@ void past_keep_put(struct store *s, const struct store_result *r, const struct n
         return; /* a write changes nothing below its key */
     if (old != NULL)
         top_len = r->path.len;
-    begin_change(s, r->action, r->path, top_len > rule->key_len ? top_len : rule->key_len);
+    begin_change(s, rule, r->action, r->path, top_len > rule->key_len ? top_len : rule->key_len);
     add_copy(s, r->path.len, n, false);
     if (old != NULL)
         add_replaced(s, rule, r->path.len, old);
@@ -107,7 +116,7 @@ static void keep_removal(struct store *s, unsigned at, const struct store_result
     size_t missing;
     if (edit_find(s->draft.root, path, &top, &missing) != V2_OK)
         return;
-    begin_change(s, r->action, path, path.len);
+    begin_change(s, rule, r->action, path, path.len);
     add_replaced(s, rule, path.len, top);
     bool fits = past_change_tree_size(top) <= rule->bytes;
     if (fits && node_is_dir(top)) {

@@ -14,6 +14,7 @@ struct past_entry {
 
 struct past_keeper {
     struct past_entry entry;
+    struct span message;
     uint64_t first_index;
     unsigned from_rule, to_rule; /* the range of rules that have new changes */
     int64_t next_trim_ns;        /* may be early, never late */
@@ -21,6 +22,8 @@ struct past_keeper {
 };
 
 void past_keep_begin(struct store *s, const struct past_entry *entry);
+/* Call it before the first change. MESSAGE is borrowed until the end. */
+void past_keep_message(struct store *s, struct span message);
 /* Returns a rule that has lost all its changes because the new ones alone were too large, or NULL.
  */
 const struct past_rule *past_keep_end(struct store *s);

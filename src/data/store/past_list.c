@@ -23,7 +23,7 @@ void past_list_fini(struct past_list *l)
     buf_fini(&l->copies.path);
 }
 
-static const struct past_change *take_newest(struct past_list *l)
+static const struct past_change *take_newest(struct past_list *l, const struct past_rule **rule)
 {
     const struct past_change *newest = NULL;
     unsigned from = 0;
@@ -36,8 +36,10 @@ static const struct past_change *take_newest(struct past_list *l)
             from = i;
         }
     }
-    if (newest != NULL)
+    if (newest != NULL) {
         l->left[from]--;
+        *rule = l->past->rules[l->first_rule + from];
+    }
     return newest;
 }
 
@@ -57,12 +59,17 @@ static void find_replaced(struct past_copies *copies, struct past_item *item)
 bool past_list_next(struct past_list *l, struct past_item *out)
 {
     const struct past_change *c;
-    while ((c = take_newest(l)) != NULL) {
+    const struct past_rule *rule;
+    while ((c = take_newest(l, &rule)) != NULL) {
         struct span path = past_change_path(c);
         bool clipped = path_below(l->key, path);
         if (!clipped && !path_within(path, l->key))
             continue;
-        *out = (struct past_item){.change = c, .path = clipped ? l->key : path};
+        const struct past_change *first =
+            c->index == c->txn_first ? c
+                                     : rule->changes[past_changes_until(rule, c->txn_first - 1)];
+        *out = (struct past_item){
+            .change = c, .path = clipped ? l->key : path, .message = past_change_message(first)};
         find_replaced(&l->copies, out);
         if (!clipped || out->replaced != NULL)
             return true;

@@ -15,6 +15,7 @@ struct past_list {
 struct past_item {
     const struct past_change *change;
     struct span path;
+    struct span message;         /* of its transaction */
     const struct node *replaced; /* NULL: the key was new */
     uint64_t files;              /* below a removed directory */
 };

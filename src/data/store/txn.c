@@ -16,6 +16,7 @@ void txn_fini(struct txn *t)
     t->then = t->otherwise = (struct txn_list){0};
     t->n_conditions = 0;
     t->has_otherwise = false;
+    t->message = SPAN("");
 }
 
 struct txn_op *txn_list_add(struct txn_list *l)

@@ -10,7 +10,8 @@
 #include "data/store/store.h"
 
 /* Operations of each of the two lists. */
-#define TXN_OPS_MAX 4096
+#define TXN_OPS_MAX           4096
+#define TXN_MESSAGE_BYTES_MAX 1024
 
 enum txn_asks {
     TXN_EXISTS = 1u << 0,
@@ -49,7 +50,8 @@ struct txn {
     unsigned n_conditions;
     struct txn_condition condition[LIMIT_TXN_CONDITIONS];
     struct txn_list then, otherwise;
-    bool has_otherwise; /* else a condition that fails is an error */
+    bool has_otherwise;  /* else a condition that fails is an error */
+    struct span message; /* UTF-8, for kept history; needs feature level 5 unless empty */
 };
 
 /* Frees the lists and leaves T empty. */
