@@ -75,6 +75,13 @@ static bool descends(int proc, pid_t pid, struct process p, pid_t ancestor)
     return true;
 }
 
+static bool is_in_group(const struct process *p, pid_t group)
+{
+    if (group == DESCENDANTS_OUR_GROUP)
+        return p->group == getpgrp();
+    return group == DESCENDANTS_ALL || (group != 0 && p->group == group);
+}
+
 /* Returns false if the process is not meant. May change the signal that it gets. */
 static bool choose(const struct descendants *which, int proc, struct target *target)
 {
@@ -82,14 +89,13 @@ static bool choose(const struct descendants *which, int proc, struct target *tar
 
     if (!read_process(proc, target->pid, &p) || !descends(proc, target->pid, p, which->of))
         return false;
-    if (which->except_group != 0 && p.group == which->except_group)
+    if (is_in_group(&p, which->except_group))
         return false;
     if (which->insists && target->sig > 0 && (p.ignored >> (target->sig - 1) & 1) != 0) {
         target->sig = SIGTERM;
         return true;
     }
-    return which->signalled_group == 0 ||
-           (which->signalled_group != DESCENDANTS_ALL && which->signalled_group != p.group);
+    return !is_in_group(&p, which->signalled_group);
 }
 
 static void signal_each(const struct target *targets, size_t count)

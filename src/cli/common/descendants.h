@@ -6,12 +6,15 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-#define DESCENDANTS_ALL (-1)
+/* In place of a process group. Do not name ours by getpgrp(): that is 0 if its leader is outside
+ * our PID namespace. */
+#define DESCENDANTS_ALL       (-1)
+#define DESCENDANTS_OUR_GROUP (-2)
 
 struct descendants {
     pid_t of;
     pid_t except_group;    /* leaves out the members of this process group; 0: none */
-    pid_t signalled_group; /* has the signal already; 0: none, DESCENDANTS_ALL: every group */
+    pid_t signalled_group; /* has the signal already; 0: none */
     bool insists; /* a process that ignores the signal gets SIGTERM. Shells start background
                      commands with SIGINT and SIGQUIT ignored */
 };

@@ -23,7 +23,7 @@ static bool has_child(idtype_t kind, pid_t id)
 static struct descendants processes_outside(pid_t group)
 {
     return (struct descendants){
-        .of = getpid(), .except_group = getpgrp(), .signalled_group = group};
+        .of = getpid(), .except_group = DESCENDANTS_OUR_GROUP, .signalled_group = group};
 }
 
 /* The process group gets the signal in one step, which no fork escapes. That needs no /proc. */
@@ -62,9 +62,15 @@ static void set_foreground(const struct lock_job *job, pid_t group)
     (void)tcsetpgrp(job->terminal, group); /* SIGTTOU is blocked */
 }
 
+/* All groups whose leader is outside our PID namespace have the number 0. Then the kernel tells
+ * ours apart: with SIGTTIN blocked, a read in the background fails with EIO. */
 static bool are_in_foreground(const struct lock_job *job)
 {
-    return job->terminal >= 0 && tcgetpgrp(job->terminal) == getpgrp();
+    char none;
+
+    if (job->terminal < 0 || tcgetpgrp(job->terminal) != getpgrp())
+        return false;
+    return getpgrp() != 0 || read(job->terminal, &none, 0) == 0 || errno != EIO;
 }
 
 /* Stops us, and on a terminal the rest of our process group, as Ctrl-Z would have done. */
@@ -165,7 +171,7 @@ int lock_job_start(struct lock_job *job, const char *const *command)
 {
     sigset_t handled, blocked;
 
-    *job = (struct lock_job){.terminal = open("/dev/tty", O_RDWR | O_CLOEXEC),
+    *job = (struct lock_job){.terminal = open("/dev/tty", O_RDWR | O_NONBLOCK | O_CLOEXEC),
                              .had_children = has_child(P_ALL, 0)};
     program_fatal_signals(&handled);
     sigaddset(&handled, SIGCHLD);
@@ -179,9 +185,10 @@ int lock_job_start(struct lock_job *job, const char *const *command)
     if (job->signals < 0)
         return errno;
     prctl(PR_SET_CHILD_SUBREAPER, 1);
-    /* In a pipeline the other programs may need the terminal: the command gets it on demand. */
-    job->has_terminal =
-        are_in_foreground(job) && isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0;
+    /* In a pipeline the other programs may need the terminal: the command gets it on demand. So
+     * it does if our group has no number, since we cannot take the terminal back then. */
+    job->has_terminal = getpgrp() != 0 && are_in_foreground(job) && isatty(STDIN_FILENO) != 0 &&
+                        isatty(STDOUT_FILENO) != 0;
 
     const struct program program = {.command = command,
                                     .has_own_group = true,

@@ -69,6 +69,21 @@ def inherited_children_are_no_part_of_the_job():
             os.kill(pid, signal.SIGKILL)
 
 
+def inherited_children_are_spared_if_the_group_leader_is_outside_the_pid_namespace():
+    unshare = ["unshare", "--map-root-user", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
+    if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
+        print("skipped: no PID namespace can be made here")
+        return
+    # The child ends by itself only after it has said that it is alive.
+    script = """cd "$0"; mkfifo go alive
+        sh -c '(read -r _ <go; echo spared >alive) & exec "$@"' sh "$@"
+        echo >go; cat alive"""
+    with Member() as m:
+        words = m.ctl_words("lock", "--ttl", "600", "/l", "--", "sh", "-c", "kill -9 $$")
+        with Background([*unshare, "sh", "-c", script, m.dir, *words]) as client:
+            client.says("spared")
+
+
 def job_is_ended_with_stderr_full_and_then_closed():
     reader, writer = os.pipe()
     os.set_blocking(writer, False)
@@ -192,6 +207,7 @@ def guest_with_an_exact_pattern_can_watch():
 
 TESTS = [stopped_job_does_not_go_on_after_the_ttl, lost_lock_ends_all_descendants, job_is_ended_with_stderr_full_and_then_closed,
          fatal_signals_end_the_whole_job, reload_signals_spare_the_workers, inherited_children_are_no_part_of_the_job,
+         inherited_children_are_spared_if_the_group_leader_is_outside_the_pid_namespace,
          key_in_the_way_is_named, lock_is_given_back_after_a_restart, exec_watch_leaves_no_descendants, large_value_is_left_out,
          index_file_saved_by_an_editor, guest_with_an_exact_pattern_can_watch, lock_waits_until_a_full_server_has_room]
 
