@@ -11,8 +11,10 @@ bin_PROGRAMS =
 check_PROGRAMS =
 check_SCRIPTS =
 dist_check_SCRIPTS =
-dist_man_MANS = man/copse.1 man/copse-keys.1 man/copse-watch.1 man/copse-lock.1 man/copse-members.1 man/copse-auth.1 \
-	man/copse-config.1 man/copse-history.1 man/copse-storage.1 man/copse-serve.1 man/copse.conf.5
+# $(call in_tree,PATTERNS): the files of the source tree that match, so that a new one needs no line here.
+in_tree = $(patsubst $(srcdir)/%,%,$(sort $(wildcard $(addprefix $(srcdir)/,$1))))
+dist_man1_MANS = $(call in_tree,man/*.1)
+dist_man5_MANS = $(call in_tree,man/*.5)
 # Where each shell looks by itself.
 bashcompletiondir = $(datadir)/bash-completion/completions
 dist_bashcompletion_DATA = contrib/completion/bash/copse
@@ -22,9 +24,7 @@ fishcompletiondir = $(datadir)/fish/vendor_completions.d
 dist_fishcompletion_DATA = contrib/completion/fish/copse.fish
 # In folders as here, so that the links between them work.
 dist_doc_DATA = README.md CONTRIBUTING.md contrib/copse.yaml
-nobase_dist_doc_DATA = doc/api.md doc/config.md doc/from-etcd.md doc/history.md doc/limits.md doc/locks.md doc/operate.md \
-	doc/page.png doc/performance.md doc/repair.md doc/security.md doc/tour.md \
-	contrib/grafana/copse.json contrib/prometheus/copse.rules.yml
+nobase_dist_doc_DATA = $(call in_tree,doc/*.md doc/*.png contrib/grafana/* contrib/prometheus/*)
 toolsdir = $(docdir)/tools
 dist_tools_SCRIPTS = tools/dev-certs
 examplesdir = $(docdir)/examples
@@ -32,11 +32,11 @@ dist_examples_DATA = examples/common.sh
 dist_examples_SCRIPTS = examples/config-reload examples/leader examples/lock examples/mirror \
 	examples/nginx-upstreams examples/publish-config examples/scheduler examples/service examples/work-queue
 # For systemd, which also looks below /usr/local/lib. Nothing of it is started by installing it.
-nodist_systemdunit_DATA = contrib/systemd/copse.service contrib/systemd/copse-pull@.service
+nodist_systemdunit_DATA = $(service_templates:.in=)
 dist_systemdunit_DATA = contrib/systemd/copse.socket
 sysusersdir = $(prefix)/lib/sysusers.d
 dist_sysusers_DATA = contrib/systemd/sysusers/copse.conf
-service_templates = contrib/systemd/copse.service.in contrib/systemd/copse-pull@.service.in
+service_templates = $(call in_tree,contrib/systemd/*.service.in)
 $(nodist_systemdunit_DATA): $(service_templates) Makefile
 	@$(MKDIR_P) $(@D)
 	$(AM_V_GEN)sed 's|@bindir[@]|$(bindir)|' $(srcdir)/$@.in >$@
@@ -62,13 +62,9 @@ TESTS += $(LOAD_TESTS)
 endif
 # What ./bootstrap check runs in the plain build: there the others would show what they show under the address sanitizer.
 PLAIN_SUITE = $(REDUCED_TESTS) $(LOAD_TESTS) $(PLAIN_TESTS)
-EXTRA_DIST = bootstrap .ci/run .clang-format .clang-tidy .eslintrc.json .editorconfig LICENSE \
-	tools/layers tools/lint tools/sizes tools/build-deb tools/coverage tools/dev-cluster tools/try-minimal tools/try-container \
-	tools/try-package tools/run-unit tools/minimal.sh contrib/container/Containerfile contrib/container/Containerfile.dockerignore \
-	contrib/container/make-root tests/driver tests/run-suite tests/run-summary tests/suites.mk \
-	contrib/debian/control contrib/debian/copse.prerm contrib/debian/copse.postrm contrib/debian/copyright \
-	contrib/debian/rules contrib/debian/source/format \
-	$(service_templates) contrib/systemd/copse.default contrib/systemd/copse.logrotate
+EXTRA_DIST = bootstrap .ci/run .clang-format .clang-tidy .commit .eslintrc.json .editorconfig LICENSE \
+	$(call in_tree,tools/* contrib/container/* contrib/debian/* contrib/release/* contrib/systemd/*.in) \
+	contrib/systemd/copse.default contrib/systemd/copse.logrotate tests/driver tests/run-suite tests/run-summary tests/suites.mk
 CLEANFILES = $(nodist_systemdunit_DATA)
 BUILT_SOURCES =
 
@@ -121,6 +117,15 @@ AM_TEST_LOG_DRIVER_FLAGS = $(AM_LOG_DRIVER_FLAGS)
 
 # --- comforts -----------------------------------------------------------------------------------
 
+# One test script, or some of its cases, without all test programs: make one TEST=tests/system/api/txn.py CASES='a b'
+one: src/copse$(EXEEXT)
+	@test -n '$(TEST)' || { echo "usage: make one TEST=tests/system/api/txn.py [CASES='NAME...']" >&2; exit 2; }
+	@$(AM_TESTS_ENVIRONMENT) servers='$(abs_top_srcdir)/build/servers/usr'; \
+	  PATH="$$PATH:/usr/sbin:$$servers/bin:$$servers/sbin" '$(abs_top_srcdir)/$(TEST)' $(CASES)
+
+dist-hook:
+	@rm -f '$(distdir)/.commit' && $(srcdir)/tools/print-commit >'$(distdir)/.commit'
+
 format format-check:
 	@case $@ in format) how=-i ;; *) how='--dry-run -Werror' ;; esac; \
 	  cd $(srcdir) && tools/lint --list | grep '\.[ch]$$' | xargs -r clang-format-19 $$how
@@ -164,4 +169,4 @@ clean-local:
 	find $(wildcard src tests) -name '*.d' -exec rm -f {} +
 	rm -rf fuzz tests/released
 
-.PHONY: compile-again format format-check lint layers sizes coverage fuzz
+.PHONY: compile-again one format format-check lint layers sizes coverage fuzz

@@ -145,7 +145,8 @@ AC_DEFUN([COPSE_LIBRARIES], [
     [PKG_CHECK_MODULES([CHECK], [check >= 0.15], [have_check=yes], [have_check=no])])
   AM_CONDITIONAL([HAVE_CHECK], [test "x$have_check" = xyes])
   AS_IF([test -n "$copse_missing"], [AC_MSG_ERROR([missing, or not of the right version:$copse_missing
-./bootstrap deps installs all of them on Debian 12 and 13])])
+./bootstrap deps installs all of them on Debian 12 and 13. There ./bootstrap release builds one
+file that runs on any Linux and needs none of them])])
   AC_SEARCH_LIBS([pthread_create], [pthread])
   AC_SEARCH_LIBS([sqrt], [m])
 ])

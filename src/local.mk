@@ -53,3 +53,11 @@ UI_FILES = $(call files_in,api/ui/page,*)
 EXTRA_DIST += $(UI_FILES)
 src/api/ui/ui.$(OBJEXT): $(UI_FILES)
 src/api/ui/ui.$(OBJEXT): AM_CPPFLAGS += -DUI_DIR='"$(abs_top_srcdir)/src/api/ui/page/"'
+
+# Only the version report knows the commit. Its header is written only when that changes.
+src/commit.h: compile-again
+	@$(MKDIR_P) src; line="#define COPSE_COMMIT \"`$(srcdir)/tools/print-commit`\""; \
+	  test "$$line" = "`cat $@ 2>/dev/null`" || echo "$$line" >$@
+src/server/serve/version.$(OBJEXT): src/commit.h
+src/server/serve/version.$(OBJEXT): AM_CPPFLAGS += -include src/commit.h
+CLEANFILES += src/commit.h

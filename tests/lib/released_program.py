@@ -14,7 +14,8 @@ BUILD = """set -e
 cd "$1"
 libraries='libmicrohttpd raft jansson libcurl gnutls yaml-0.1 libxcrypt'
 ! pkg-config liburing || libraries="$libraries liburing"
-${CC:-cc} -std=gnu11 -pthread -O0 -w -include "$2/config.h" -I. -Isrc -DUI_DIR='"src/ui/"' $(pkg-config --cflags $libraries) \\
+sed '/define PACKAGE_VERSION/s/".*"/"0.1.0"/' "$2/config.h" >config.h
+${CC:-cc} -std=gnu11 -pthread -O0 -w -include config.h -I. -Isrc -DUI_DIR='"src/ui/"' $(pkg-config --cflags $libraries) \\
     unit*.c -o new $(pkg-config --libs $libraries) -lm
 mv new src/copse
 """

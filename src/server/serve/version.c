@@ -10,6 +10,11 @@
 #include <gnutls/gnutls.h>
 #include <jansson.h>
 
+/* The build passes it. */
+#ifndef COPSE_COMMIT
+#define COPSE_COMMIT "unknown"
+#endif
+
 /* That one alone does not tell which version runs, only which one it was built with. */
 #ifdef XCRYPT_VERSION_STR
 #define CRYPT_VERSION "libxcrypt " XCRYPT_VERSION_STR " (built with)"
@@ -26,12 +31,15 @@
 void version_print(FILE *out)
 {
     const curl_version_info_data *curl = curl_version_info(CURLVERSION_NOW);
-    fprintf(out, "copse %s\nAPI version: 2\netcd Version: %s (what clients are told)\n",
-            COPSE_VERSION, COMPAT_SERVER);
+    fprintf(out, "copse %s (commit %s)\n", COPSE_VERSION, COPSE_COMMIT);
+    fprintf(out, "API version: 2\netcd Version: %s (what clients are told)\n", COMPAT_SERVER);
     fprintf(out, "features: tls auth cluster yaml systemd\n\n");
     fprintf(out, "libmicrohttpd %s\nlibraft %s\njansson %s\n", http_server_library_version(),
             consensus_library_version(), jansson_version_str());
     fprintf(out, "libcurl %s (%s)\nGnuTLS %s\nlibyaml %s\n" URING_VERSION CRYPT_VERSION "\n",
             curl->version, curl->ssl_version != NULL ? curl->ssl_version : "no TLS",
             gnutls_check_version(NULL), options_yaml_version());
+#ifdef COPSE_STATIC
+    fprintf(out, "\nstatic, with these packages of Debian:\n" COPSE_STATIC);
+#endif
 }
