@@ -1,6 +1,8 @@
-/* The readers of push, and that of import. A source is refused with a reason, or gives a tree of
- * clean keys below the key, from which a plan can be made. */
+/* The readers of documents, and that of import. A source is refused with a reason, or gives a tree
+ * of clean keys below the key, from which a plan can be made. */
 #include "base/proto/url.h"
+#include "cli/document/merge.h"
+#include "cli/document/read.h"
 #include "cli/push/plan.h"
 #include "cli/push/source_tree.h"
 #include "cli/tree/key_path.h"
@@ -30,21 +32,36 @@ static void check_tree(const struct tree_input *in)
     push_plan_fini(&plan);
 }
 
-static void try_push(source_reader *reader, struct span bytes)
+/* A document that is merged with itself stays as it is. */
+static void check_merge(const struct document *d)
 {
-    struct source_tree tree;
-    struct buf text = {0};
+    const struct document_node *layers[] = {d->nodes, d->nodes};
+    struct document merged = {0};
 
-    buf_span(&text, bytes);
+    CP_ASSERT(document_merge(&merged, layers, CP_COUNT(layers)) && merged.count == d->count);
+    for (size_t i = 0; i < d->count; i++) {
+        const struct document_node *a = &d->nodes[i], *b = &merged.nodes[i];
 
-    bool good = source_tree_init(&tree, "file", SPAN("/top")) &&
-                source_read_text(&tree, reader, &text) && source_tree_end(&tree);
+        CP_ASSERT(span_eq(a->name, b->name) && span_eq(a->text, b->text));
+        CP_ASSERT(a->kind == b->kind && a->count == b->count);
+    }
+    document_fini(&merged);
+}
 
-    CP_ASSERT(good == (tree.error.len == 0));
+static void try_push(document_reader *reader, struct span bytes)
+{
+    struct document d = {.place.origin = SPAN("file")};
+    struct tree_input keys = {0};
+    bool good = document_read(&d, reader, SPAN(""), bytes);
+
     if (good)
-        check_tree(&tree.input);
-    source_tree_fini(&tree);
-    buf_fini(&text);
+        check_merge(&d);
+    good = good && source_tree_add_keys(&keys, &d, SPAN("/top"));
+    CP_ASSERT(good == (d.error.len == 0));
+    if (good)
+        check_tree(&keys);
+    tree_input_fini(&keys);
+    document_fini(&d);
 }
 
 static void try_import(struct span bytes)
@@ -65,9 +82,9 @@ static void try_import(struct span bytes)
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 {
-    try_push(source_read_json, span_make(bytes, n));
-    try_push(source_read_yaml, span_make(bytes, n));
-    try_push(source_read_env, span_make(bytes, n));
+    try_push(document_read_json, span_make(bytes, n));
+    try_push(document_read_yaml, span_make(bytes, n));
+    try_push(document_read_env, span_make(bytes, n));
     try_import(span_make(bytes, n));
     return 0;
 }

@@ -1,15 +1,21 @@
-/* Lines of `[export ]NAME=VALUE` as a directory. A value that begins with a quote is read as by sh.
- * Any other is literal, up to the end of the line or " #". Nothing is expanded. */
+/* Lines of `[export ]NAME=VALUE` as a map. A value that begins with a quote is read as by sh.
+ * Any other is literal, up to the end of the line or " #". Nothing is expanded.
+ * Other readers of such files differ in places. A value that they would read otherwise gets a
+ * warning. */
 #include "base/saved_text.h"
-#include "cli/push/source_tree.h"
+#include "cli/document/read.h"
+
+#include <ctype.h>
 
 #define BLANKS     " \t\r"
 #define NAME_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
 
 struct reader {
-    struct source_tree *tree;
+    struct document *out;
     const char *at;
     struct buf value;
+    bool is_unquoted;
+    const char *doubt; /* about the value; or NULL */
 };
 
 static const char *after_blanks(const char *at)
@@ -28,10 +34,12 @@ static bool value_ends(const char *at)
 static bool take_byte(struct reader *r)
 {
     if (r->at[0] == '$' && (r->at[1] == '{' || r->at[1] == '('))
-        return source_tree_refuse(r->tree,
-                                  "%.2s is not expanded; write the value itself, or put it in "
-                                  "single quotes to keep it as text",
-                                  r->at);
+        return document_refuse(r->out,
+                               "%.2s is not expanded; write the value itself, or put it in "
+                               "single quotes to keep it as text",
+                               r->at);
+    if (r->at[0] == '$' && (isalpha((unsigned char)r->at[1]) || r->at[1] == '_'))
+        r->doubt = "$NAME is not expanded; write the value itself, or put it in single quotes";
     buf_char(&r->value, *r->at++);
     return true;
 }
@@ -52,12 +60,16 @@ static bool read_literal(struct reader *r)
         buf_add(&r->value, r->at, blanks);
         r->at += blanks;
         if (strncmp(r->at, "\xc2\xa0", 2) == 0)
-            return source_tree_refuse(
-                r->tree, "the value has a no-break space; replace it, or put the value in quotes");
-        if (r->at[0] == '\\' && r->at[1] == '$')
+            return document_refuse(
+                r->out, "the value has a no-break space; replace it, or put the value in quotes");
+        if (r->at[0] == '\\' && value_ends(r->at + 1))
+            r->doubt = "the \\ at the end is kept, and joins no lines; put the value in quotes";
+        if (r->at[0] == '\\' && r->at[1] == '$') {
+            r->doubt = "the \\ before $ is dropped; put the value in single quotes";
             take_escaped(r);
-        else if (!take_byte(r))
+        } else if (!take_byte(r)) {
             return false;
+        }
     }
     return true;
 }
@@ -68,7 +80,10 @@ static bool read_in_quotes(struct reader *r)
 
     while (*r->at != quote) {
         if (*r->at == '\0')
-            return source_tree_refuse(r->tree, "the closing %c is missing", quote);
+            return document_refuse(r->out, "the closing %c is missing", quote);
+        if (quote == '"' && r->at[0] == '\\' && strchr("nrt", r->at[1]) != NULL)
+            r->doubt = "\\n, \\r and \\t stay two characters; write the line end or tab itself, or "
+                       "use single quotes";
         if (quote == '\'')
             buf_char(&r->value, *r->at++);
         else if (r->at[0] == '\\' && strchr("\\\"$`\n", r->at[1]) != NULL)
@@ -87,7 +102,7 @@ static bool read_word(struct reader *r)
 
     while (good && !value_ends(r->at)) {
         if (after_blanks(r->at) > r->at)
-            good = source_tree_refuse(r->tree, "more text follows the closing quote");
+            good = document_refuse(r->out, "more text follows the closing quote");
         else if (*r->at == '"' || *r->at == '\'')
             good = read_in_quotes(r);
         else if (*r->at == '\\')
@@ -101,10 +116,13 @@ static bool read_word(struct reader *r)
 static bool read_value(struct reader *r)
 {
     buf_clear(&r->value);
+    r->doubt = NULL;
+    r->is_unquoted = false;
     if (value_ends(r->at))
         return true;
     r->at = after_blanks(r->at);
-    return *r->at == '"' || *r->at == '\'' ? read_word(r) : read_literal(r);
+    r->is_unquoted = *r->at != '"' && *r->at != '\'';
+    return r->is_unquoted ? read_literal(r) : read_word(r);
 }
 
 static struct span read_name(struct reader *r)
@@ -122,31 +140,41 @@ static bool read_assignment(struct reader *r)
     if (span_eq(name, SPAN("export")) && *r->at != '=')
         name = read_name(r);
     /* The line is not shown: it may be a part of a secret. */
-    if (*r->at != '=')
-        return source_tree_refuse(r->tree,
-                                  "expected NAME=VALUE; a name has letters, digits and _.-");
+    if (*r->at != '=' || name.len == 0)
+        return document_refuse(r->out, "expected NAME=VALUE; a name has letters, digits and _.-");
     r->at++;
-    if (!source_tree_enter(r->tree, name) || !read_value(r) ||
-        !source_tree_add_value(r->tree, buf_as_span(&r->value)))
+    if (!read_value(r))
         return false;
-    source_tree_leave(r->tree);
-    return true;
+    if (r->doubt != NULL)
+        document_warn(r->out, r->doubt);
+
+    struct span text = document_keep(r->out, buf_as_span(&r->value));
+
+    return document_add(r->out,
+                        (struct document_node){
+                            .name = document_keep(r->out, name),
+                            .text = text,
+                            .kind = r->is_unquoted ? document_kind_of(text) : DOCUMENT_STRING,
+                            .is_unquoted = r->is_unquoted,
+                        });
 }
 
-bool source_read_env(struct source_tree *t, struct span text)
+bool document_read_env(struct document *d, struct span name, struct span text)
 {
-    struct reader r = {.tree = t, .at = text.ptr};
+    struct reader r = {.out = d, .at = text.ptr};
     struct line_counter lines = {text.ptr, 1};
-    bool good = source_tree_add_directory(t, false);
+    bool good = document_add(d, (struct document_node){.name = name, .kind = DOCUMENT_MAP});
 
     while (good) {
         r.at += strspn(r.at, BLANKS "\n");
         if (*r.at == '\0')
             break;
-        t->line = line_counter_move(&lines, r.at);
+        d->place.line = line_counter_move(&lines, r.at);
         good = *r.at == '#' || read_assignment(&r);
         r.at += strcspn(r.at, "\n");
     }
+    if (good)
+        document_close(d);
     buf_fini(&r.value);
     return good;
 }

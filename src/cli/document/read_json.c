@@ -1,52 +1,57 @@
-/* JSON as a tree. Numbers, true, false and null keep their text. Comments are allowed. */
+/* JSON as a document. Comments and trailing commas are allowed. */
 #include "base/json/gojson.h"
 #include "base/json/gojson_walk.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/saved_text.h"
-#include "cli/push/source_tree.h"
+#include "cli/document/read.h"
+
+#define BLANKS " \t\r\n"
 
 struct reader {
-    struct source_tree *tree;
+    struct document *out;
     struct gojson_walk walk;
     struct line_counter lines;
     struct buf text;
 };
 
-static bool read_value(struct reader *r);
+static bool read_value(struct reader *r, struct span name);
 
-static bool read_container(struct reader *r, bool is_list)
+static struct span keep_text(struct reader *r)
 {
-    struct source_tree *t = r->tree;
-
-    if (!source_tree_add_directory(t, is_list))
-        return false;
-    gojson_enter(&r->walk);
-    for (size_t i = 0;; i++) {
-        if (is_list ? !gojson_next_item(&r->walk) : !gojson_next_member(&r->walk, &r->text))
-            return true;
-        t->line = line_counter_move(&r->lines, r->walk.rest.ptr);
-
-        bool entered =
-            is_list ? source_tree_enter_item(t, i) : source_tree_enter(t, buf_as_span(&r->text));
-
-        if (!entered || !read_value(r))
-            return false;
-        source_tree_leave(t);
-    }
+    return document_keep(r->out, buf_as_span(&r->text));
 }
 
-static bool read_value(struct reader *r)
+static bool read_members(struct reader *r, bool is_list)
+{
+    gojson_enter(&r->walk);
+    while (is_list ? gojson_next_item(&r->walk) : gojson_next_member(&r->walk, &r->text)) {
+        r->out->place.line = line_counter_move(&r->lines, r->walk.rest.ptr);
+        if (!read_value(r, is_list ? SPAN("") : keep_text(r)))
+            return false;
+    }
+    document_close(r->out);
+    return true;
+}
+
+static bool read_value(struct reader *r, struct span name)
 {
     enum gojson_kind kind = gojson_kind(&r->walk);
+    struct document_node node = {.name = name, .kind = DOCUMENT_STRING};
 
-    if (kind == GOJSON_OBJECT || kind == GOJSON_ARRAY)
-        return read_container(r, kind == GOJSON_ARRAY);
-    if (kind != GOJSON_STRING)
-        return source_tree_add_value(r->tree, gojson_raw(&r->walk));
-    buf_clear(&r->text);
-    gojson_string(&r->walk, &r->text);
-    return source_tree_add_value(r->tree, buf_as_span(&r->text));
+    if (kind == GOJSON_OBJECT || kind == GOJSON_ARRAY) {
+        node.kind = kind == GOJSON_ARRAY ? DOCUMENT_LIST : DOCUMENT_MAP;
+        return document_add(r->out, node) && read_members(r, kind == GOJSON_ARRAY);
+    }
+    if (kind == GOJSON_STRING) {
+        buf_clear(&r->text);
+        gojson_string(&r->walk, &r->text);
+        node.text = keep_text(r);
+    } else {
+        node.text = document_keep(r->out, gojson_raw(&r->walk));
+        node.kind = kind == GOJSON_NUMBER ? DOCUMENT_NUMBER : document_kind_of(node.text);
+    }
+    return document_add(r->out, node);
 }
 
 static bool is_surrogate(const char *at, const char *second_digits)
@@ -68,8 +73,8 @@ static const char *find_half_character(const char *json)
 
 static bool refuse_at(struct reader *r, const char *at, const char *reason)
 {
-    r->tree->line = line_counter_move(&r->lines, at);
-    return source_tree_refuse(r->tree, "%s", reason);
+    r->out->place.line = line_counter_move(&r->lines, at);
+    return document_refuse(r->out, "%s", reason);
 }
 
 static bool check(struct reader *r, struct span text)
@@ -78,12 +83,10 @@ static bool check(struct reader *r, struct span text)
 
     if (!gojson_check_first(text, &end, &r->text))
         return refuse_at(r, text.ptr + num_min(end, text.len - 1), buf_cstr(&r->text));
-    end += strspn(text.ptr + end, " \t\r\n");
+    end += strspn(text.ptr + end, BLANKS);
     if (end < text.len)
         return refuse_at(r, text.ptr + end,
                          "more text follows the JSON value; lines of export are for copse import");
-    if (gojson_kind(&r->walk) != GOJSON_OBJECT)
-        return refuse_at(r, r->walk.rest.ptr, "the top must be a map, such as {\"port\": 80}");
 
     const char *half = find_half_character(text.ptr);
 
@@ -120,15 +123,44 @@ static void blank_out_comments(char *at)
     }
 }
 
-bool source_read_json(struct source_tree *t, struct span text)
+/* Only a comma after a value: [,] stays wrong. */
+static void blank_out_trailing_commas(char *at)
+{
+    char before = '[';
+
+    for (bool in_string = false; *at != '\0'; at += *at == '\\' ? 2 : 1) {
+        in_string = in_string != (*at == '"');
+        if (!in_string && *at == ',' && before != '[' && before != '{') {
+            char next = at[1 + strspn(at + 1, BLANKS)];
+
+            *at = next == ']' || next == '}' ? ' ' : ',';
+        }
+        if (strchr(BLANKS, *at) == NULL)
+            before = *at;
+    }
+}
+
+bool document_read_json(struct document *d, struct span name, struct span text)
 {
     char *json = mem_strdup(text.ptr);
-    struct reader r = {.tree = t, .walk = {{json, text.len}}, .lines = {json, 1}};
+    struct reader r = {.out = d, .walk = {{json, text.len}}, .lines = {json, 1}};
 
     blank_out_comments(json);
+    blank_out_trailing_commas(json);
 
-    bool good = check(&r, r.walk.rest) && read_value(&r);
+    size_t start = strspn(json, BLANKS);
 
+    if (start == text.len && strspn(text.ptr, BLANKS) < text.len) { /* only comments */
+        start = 0;
+        memcpy(json, "{}", 2);
+    }
+
+    bool good = check(&r, r.walk.rest);
+
+    if (good) {
+        d->place.line = line_counter_move(&r.lines, json + start);
+        good = read_value(&r, name);
+    }
     buf_fini(&r.text);
     mem_free(json);
     return good;

@@ -1,6 +1,7 @@
-/* The source of a push in the file system: one file in its format, or a directory of files. */
+#include "cli/push/read_path.h"
+
 #include "base/file.h"
-#include "cli/push/source_tree.h"
+#include "cli/document/read.h"
 #include "cli/tree/key_path.h"
 
 #include <dirent.h>
@@ -9,69 +10,139 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-static const struct format {
-    const char *name, *pattern;
-    source_reader *read; /* NULL: the bytes are one value */
-} formats[] = {
-    {"json", "*.json", source_read_json},
-    {"yaml", "*.yaml", source_read_yaml},
-    {"yaml", "*.yml", source_read_yaml},
-    {"env", "*.env", source_read_env},
-    {"raw", "*", NULL},
+/* A directory that is being read. */
+struct level {
+    const struct level *parent; /* or NULL */
+    const char *path;
+    struct stat status;
 };
 
-static bool refuse_errno(struct source_tree *t, int number)
+struct reader {
+    const struct read_path *source;
+    struct document *out;
+    char *top; /* the real path of the source */
+};
+
+static bool refuse_errno(struct document *d, int number)
 {
-    return source_tree_refuse(t, "%s", strerror(number));
+    return number == EFBIG ? document_refuse_size(d) : document_refuse(d, "%s", strerror(number));
 }
 
-static bool read_file(struct source_tree *t, source_reader *read)
-{
-    struct buf bytes = {0};
-    int rc = file_read_argument(t->file, SOURCE_BYTES_MAX, &bytes);
-    bool good;
+/* ---- files ---- */
 
-    if (rc != 0)
-        good = rc == -EFBIG ? source_tree_refuse_size(t) : refuse_errno(t, -rc);
-    else if (read != NULL)
-        good = source_read_text(t, read, &bytes);
+/* The file is stored in any case: it may be meant for another reader than pull --typed. */
+static void check_document(struct document *d, document_reader *read, struct span bytes)
+{
+    struct document trial = {.place = d->place};
+
+    if (document_read(&trial, read, SPAN(""), bytes))
+        buf_span(&d->warnings, buf_as_span(&trial.warnings));
     else
-        good = source_tree_add_value(t, buf_as_span(&bytes));
+        buf_printf(&d->warnings, "%s; the file is stored, but pull --typed cannot read it\n",
+                   buf_cstr(&trial.error));
+    document_fini(&trial);
+}
+
+static bool add_bytes(struct document *d, struct span name, struct span bytes)
+{
+    return document_add(d, (struct document_node){.name = name, .text = document_keep(d, bytes)});
+}
+
+static bool read_inner_file(struct document *d, struct span name, const char *path)
+{
+    document_reader *read = document_reader_for(name);
+    struct buf bytes = {0};
+    int rc = file_read(path, DOCUMENT_BYTES_MAX, &bytes);
+    bool good = rc == 0 ? add_bytes(d, name, buf_as_span(&bytes)) : refuse_errno(d, -rc);
+
+    if (good && read != NULL)
+        check_document(d, read, buf_as_span(&bytes));
     buf_fini(&bytes);
     return good;
 }
 
-/* Replaces `st` by that of the link's target. `top` is the real path of the source. */
-static bool follow_link(struct source_tree *t, const char *top, struct stat *st)
+static bool add_only_value(const struct read_path *source, struct document *d, bool is_regular,
+                           struct span bytes)
 {
-    char *target = realpath(t->file, NULL);
+    document_reader *read = document_reader_for(span_of(source->key));
+
+    /* That is what a pipe gets from a command that has failed. */
+    if (bytes.len == 0 && !is_regular && !source->allows_empty)
+        return document_refuse(d, "the input is empty; add --allow-empty if that is right");
+    if (read != NULL)
+        check_document(d, read, bytes);
+    else if (source->format == NULL &&
+             fnmatch("*.env.*", basename(source->path), FNM_CASEFOLD) == 0 &&
+             fnmatch("*.age", source->path, 0) != 0)
+        document_warn(d, "the file becomes one value; give --format env for a key for each line, "
+                         "or --format raw if that is right");
+    return add_bytes(d, SPAN(""), bytes);
+}
+
+static bool read_only_file(const struct read_path *source, struct document *d, bool is_regular)
+{
+    document_reader *read = source->format != NULL ? document_reader_named(source->format)
+                                                   : document_reader_for(span_of(source->path));
+    struct buf bytes = {0};
+    int rc = file_read_argument(source->path, DOCUMENT_BYTES_MAX, &bytes);
+    bool good;
+
+    if (rc != 0) {
+        good = refuse_errno(d, -rc);
+    } else if (read == NULL) {
+        good = add_only_value(source, d, is_regular, buf_as_span(&bytes));
+    } else {
+        good = document_read(d, read, SPAN(""), buf_as_span(&bytes));
+        if (!good)
+            buf_lit(&d->error, "; if the file is right, --format raw stores it as one value");
+    }
+    buf_fini(&bytes);
+    return good;
+}
+
+/* ---- directories ---- */
+
+/* Replaces the status by that of the link's target. */
+static bool follow_link(const struct reader *r, struct level *link)
+{
+    char *target = realpath(link->path, NULL);
     bool good = true;
 
-    if (target == NULL || stat(target, st) < 0)
-        good = source_tree_refuse(t, "cannot follow the link: %s", strerror(errno));
-    else if (S_ISDIR(st->st_mode))
-        good = source_tree_refuse(t, "a link to a directory cannot be pushed; copy the directory");
-    else if (!key_path_is_below(span_of(target), span_of(top)))
-        good = source_tree_refuse(t, "the link leads out of the source; copy the file");
+    if (target == NULL || stat(target, &link->status) < 0)
+        good = document_refuse(r->out, "cannot follow the link: %s", strerror(errno));
+    else if (!r->source->follows_links && S_ISDIR(link->status.st_mode))
+        good = document_refuse(r->out, "a link to a directory needs --follow-links");
+    else if (!r->source->follows_links && !key_path_is_below(span_of(target), span_of(r->top)))
+        good = document_refuse(r->out, "the link leads out of the source; add --follow-links");
     free(target);
     return good;
 }
 
-static bool read_directory(struct source_tree *t, const char *top);
+static bool read_directory(const struct reader *r, struct span name, const struct level *dir);
 
-static bool read_entry(struct source_tree *t, const char *top)
+static bool read_entry(const struct reader *r, const struct level *dir, const char *entry)
 {
-    struct stat st;
+    struct document *d = r->out;
+    struct buf path = {0};
 
-    if (lstat(t->file, &st) < 0)
-        return refuse_errno(t, errno);
-    if (S_ISDIR(st.st_mode))
-        return read_directory(t, top);
-    if (S_ISLNK(st.st_mode) && !follow_link(t, top, &st))
+    buf_printf(&path, "%s%s%s", dir->path, dir->path[strlen(dir->path) - 1] == '/' ? "" : "/",
+               entry);
+    buf_char(&path, '\0');
+
+    struct level level = {.parent = dir, .path = document_keep(d, buf_as_span(&path)).ptr};
+    struct span name = span_from(span_of(level.path), strlen(level.path) - strlen(entry));
+
+    buf_fini(&path);
+    d->place.origin = span_of(level.path);
+    if (lstat(level.path, &level.status) < 0)
+        return refuse_errno(d, errno);
+    if (S_ISLNK(level.status.st_mode) && !follow_link(r, &level))
         return false;
-    if (!S_ISREG(st.st_mode))
-        return source_tree_refuse(t, "a special file cannot be pushed");
-    return read_file(t, NULL);
+    if (S_ISDIR(level.status.st_mode))
+        return read_directory(r, name, &level);
+    if (!S_ISREG(level.status.st_mode))
+        return document_refuse(d, "a special file cannot be pushed");
+    return read_inner_file(d, name, level.path);
 }
 
 static int is_pushed(const struct dirent *entry)
@@ -82,60 +153,59 @@ static int is_pushed(const struct dirent *entry)
            fnmatch(".*.copse", name, 0) != 0;
 }
 
-static bool read_directory(struct source_tree *t, const char *top)
+static bool read_directory(const struct reader *r, struct span name, const struct level *dir)
 {
-    const char *directory = t->file, *slash = directory[strlen(directory) - 1] == '/' ? "" : "/";
     struct dirent **entries;
-    struct buf path = {0};
-    int count = scandir(directory, &entries, is_pushed, alphasort);
+    bool is_volume = false;
+
+    for (const struct level *up = dir->parent; up != NULL; up = up->parent) {
+        if (up->status.st_dev == dir->status.st_dev && up->status.st_ino == dir->status.st_ino)
+            return document_refuse(r->out, "a link leads back to a directory that it is in");
+    }
+
+    int count = scandir(dir->path, &entries, is_pushed, alphasort);
 
     if (count < 0)
-        return refuse_errno(t, errno);
+        return refuse_errno(r->out, errno);
+    /* Kubernetes keeps the files of a volume under names that begin with "..", and links to them.
+     */
+    for (int i = 0; r->source->follows_links && i < count; i++)
+        is_volume = is_volume || strcmp(entries[i]->d_name, "..data") == 0;
 
-    bool good = source_tree_add_directory(t, false);
+    bool good = document_add(r->out, (struct document_node){.name = name, .kind = DOCUMENT_MAP});
 
     for (int i = 0; i < count; i++) {
-        buf_clear(&path);
-        buf_printf(&path, "%s%s%s", directory, slash, entries[i]->d_name);
-        t->file = buf_cstr(&path);
-        good = good && source_tree_enter(t, span_of(entries[i]->d_name)) && read_entry(t, top);
-        if (good)
-            source_tree_leave(t);
+        if (good && !(is_volume && strncmp(entries[i]->d_name, "..", 2) == 0))
+            good = read_entry(r, dir, entries[i]->d_name);
         free(entries[i]);
     }
-    t->file = directory;
     free(entries);
-    buf_fini(&path);
+    if (good)
+        document_close(r->out);
     return good;
 }
 
-static const struct format *find_format(const char *name, const char *file)
+bool read_path(const struct read_path *source, struct document *out)
 {
-    for (const struct format *f = formats; f < formats + CP_COUNT(formats); f++) {
-        if (name != NULL ? strcmp(name, f->name) == 0
-                         : fnmatch(f->pattern, file, FNM_CASEFOLD) == 0)
-            return f;
-    }
-    return NULL;
-}
+    const char *format = source->format;
+    bool is_input = strcmp(source->path, "-") == 0;
+    bool is_parsed = format != NULL && strcmp(format, "raw") != 0;
+    struct level top = {.path = source->path};
 
-bool source_read_path(struct source_tree *t, const char *format)
-{
-    const struct format *found = find_format(format, t->file);
-    bool is_input = strcmp(t->file, "-") == 0;
-    struct stat st;
+    out->place.origin = span_of(source->path);
+    if (is_parsed ? document_reader_named(format) == NULL : is_input && format == NULL)
+        return document_refuse(out, "give --format json, yaml, env or raw");
+    if (!is_input && stat(source->path, &top.status) < 0)
+        return refuse_errno(out, errno);
+    if (!S_ISDIR(top.status.st_mode))
+        return read_only_file(source, out, S_ISREG(top.status.st_mode));
+    if (is_parsed)
+        return document_refuse(out,
+                               "the files of a directory are pushed as they are; omit --format");
 
-    if (found == NULL || (is_input && format == NULL))
-        return source_tree_refuse(t, "give --format json, yaml, env or raw");
-    if (is_input || stat(t->file, &st) < 0 || !S_ISDIR(st.st_mode))
-        return read_file(t, found->read);
-    if (format != NULL && found->read != NULL)
-        return source_tree_refuse(t,
-                                  "the files of a directory are pushed as they are; omit --format");
+    const struct reader r = {.source = source, .out = out, .top = realpath(source->path, NULL)};
+    bool good = r.top != NULL ? read_directory(&r, SPAN(""), &top) : refuse_errno(out, errno);
 
-    char *top = realpath(t->file, NULL);
-    bool good = top != NULL ? read_directory(t, top) : refuse_errno(t, errno);
-
-    free(top);
+    free(r.top);
     return good;
 }

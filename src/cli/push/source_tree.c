@@ -3,49 +3,24 @@
 #include "base/json/jsonw.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
-#include "base/saved_text.h"
-#include "base/text_quote.h"
+#include "cli/push/read_path.h"
 
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 
-#define SHOWN_BYTES 200 /* of a name in a message */
+#define USE_RAW "--format raw stores the file as one value, and pull --typed reads that"
 
-bool source_tree_refuse(struct source_tree *t, const char *fmt, ...)
-{
-    char reason[256];
-    va_list args;
+/* What keys cannot keep. */
+enum loss { LOSS_EMPTY_LIST, LOSS_NULL, LOSS_NUMBERED_MAP, LOSS_COUNT };
 
-    va_start(args, fmt);
-    (void)vsnprintf(reason, sizeof(reason), fmt, args);
-    va_end(args);
-    /* The name of the file stays in quotes only if it needs escapes. */
-    text_quote(&t->error, span_of(t->file));
-    if (t->error.len == strlen(t->file) + 2) {
-        buf_clear(&t->error);
-        buf_span(&t->error, span_of(t->file));
-    }
-    if (t->line > 0)
-        buf_printf(&t->error, ":%u", t->line);
-    buf_printf(&t->error, ": %s", reason);
-    return false;
-}
-
-bool source_tree_refuse_text(struct source_tree *t, const char *before, struct span text,
-                             const char *after)
-{
-    source_tree_refuse(t, "%s", before);
-    text_quote(&t->error, span_make(text.ptr, num_min(text.len, SHOWN_BYTES)));
-    buf_printf(&t->error, "%s%s", text.len > SHOWN_BYTES ? "..." : "", after);
-    return false;
-}
-
-bool source_tree_refuse_size(struct source_tree *t)
-{
-    return source_tree_refuse(t, "too large: a source can have %d keys and %zu MiB",
-                              SOURCE_KEYS_MAX, SOURCE_BYTES_MAX >> 20);
-}
+struct walk {
+    struct document *document;
+    struct tree_input *out;
+    struct buf key; /* empty for the root */
+    size_t depth;   /* of that key */
+    size_t bytes;
+    uint32_t first_line[LOSS_COUNT]; /* 0: there is none */
+};
 
 /* NULL if the name is good. pull must be able to make a file of it. */
 static const char *find_fault(struct span name)
@@ -57,130 +32,181 @@ static const char *find_fault(struct span name)
     if (name.len > NAME_MAX)
         return " is too long: the limit is 255 bytes";
     if (memchr(name.ptr, '/', name.len) != NULL)
-        return " contains a slash; --format raw stores the file as one value";
+        return " contains a slash";
     if (memchr(name.ptr, '\0', name.len) != NULL)
         return " contains NUL";
     return jsonw_is_utf8(name) ? NULL : " is not UTF-8";
 }
 
-bool source_tree_enter(struct source_tree *t, struct span name)
+static bool enter(struct walk *w, struct span name)
 {
     const char *fault = find_fault(name);
+    char limit[80];
 
     if (fault != NULL)
-        return source_tree_refuse_text(t, "the name ", name, fault);
-    buf_char(&t->key, '/');
-    buf_span(&t->key, name);
-    if (++t->depth <= LIMIT_PATH_DEPTH && t->key.len <= LIMIT_PATH_BYTES)
+        return document_refuse_text(w->document, "the name ", name, fault);
+    buf_char(&w->key, '/');
+    buf_span(&w->key, name);
+    if (++w->depth <= LIMIT_PATH_DEPTH && w->key.len <= LIMIT_PATH_BYTES)
         return true;
-    source_tree_refuse_text(t, "the key ", buf_as_span(&t->key), " is too long: ");
-    buf_printf(&t->error, "the limit is %d bytes and %d levels", LIMIT_PATH_BYTES,
-               LIMIT_PATH_DEPTH);
-    return false;
+    snprintf(limit, sizeof(limit), " is too long: the limit is %d bytes and %d levels",
+             LIMIT_PATH_BYTES, LIMIT_PATH_DEPTH);
+    return document_refuse_text(w->document, "the key ", buf_as_span(&w->key), limit);
 }
 
-bool source_tree_enter_item(struct source_tree *t, size_t position)
+static bool has_numbered_names(const struct document_node *map)
 {
-    char name[24];
+    size_t count = 0, end = 0, position;
 
-    snprintf(name, sizeof(name), "%zu", position);
-    return source_tree_enter(t, span_of(name));
+    DOCUMENT_EACH (child, map) {
+        if (!document_position_of(child->name, &position))
+            return false;
+        end = num_max(end, position + 1);
+        count++;
+    }
+    return count > 0 && end == count;
 }
 
-void source_tree_leave(struct source_tree *t)
+static void note_loss(struct walk *w, const struct document_node *node)
 {
-    const char *slash = memrchr(t->key.ptr, '/', t->key.len);
+    enum loss loss;
 
-    t->key.len = (size_t)(slash - t->key.ptr);
-    t->depth--;
+    if (node->kind == DOCUMENT_LIST && node->count == 1)
+        loss = LOSS_EMPTY_LIST;
+    else if (node->kind == DOCUMENT_NULL && !span_eq(node->text, SPAN("null")))
+        loss = LOSS_NULL;
+    else if (node->kind == DOCUMENT_MAP && has_numbered_names(node))
+        loss = LOSS_NUMBERED_MAP;
+    else
+        return;
+    if (w->first_line[loss] == 0)
+        w->first_line[loss] = node->place.line;
 }
 
-static bool add(struct source_tree *t, enum tree_line_kind kind, struct span value, bool is_list)
+static void warn_of_losses(struct walk *w)
 {
-    t->bytes += t->key.len + value.len;
-    if (t->input.count > SOURCE_KEYS_MAX || t->bytes > SOURCE_BYTES_MAX)
-        return source_tree_refuse_size(t);
-    tree_input_add(&t->input, kind, buf_as_span(&t->key), value, t->line)->is_list = is_list;
+    static const char *const names[LOSS_COUNT] = {
+        [LOSS_EMPTY_LIST] = "an empty list",
+        [LOSS_NULL] = "a null that is not spelt null",
+        [LOSS_NUMBERED_MAP] = "a map with the names 0 to n",
+    };
+    struct buf text = {0};
+
+    for (size_t i = 0; i < LOSS_COUNT; i++) {
+        if (w->first_line[i] > 0)
+            buf_printf(&text, "%s %s (line %u)", text.len == 0 ? "keys cannot keep" : " or",
+                       names[i], w->first_line[i]);
+    }
+    if (text.len > 0) {
+        buf_lit(&text, "; " USE_RAW);
+        w->document->place.line = 0;
+        document_warn(w->document, buf_cstr(&text));
+    }
+    buf_fini(&text);
+}
+
+static bool add_node(struct walk *w, const struct document_node *node)
+{
+    bool is_list = node->kind == DOCUMENT_LIST;
+    size_t key_bytes = w->key.len, position = 0;
+
+    w->bytes += key_bytes + node->text.len;
+    if (w->bytes > DOCUMENT_BYTES_MAX)
+        return document_refuse_size(w->document);
+    note_loss(w, node);
+    tree_input_add(w->out, document_is_container(node) ? TREE_DIR : TREE_FILE, buf_as_span(&w->key),
+                   node->text, node->place.line)
+        ->is_list = is_list;
+    DOCUMENT_EACH (child, node) {
+        char number[24];
+
+        snprintf(number, sizeof(number), "%zu", position++);
+        w->document->place = child->place;
+        if (!enter(w, is_list ? span_of(number) : child->name) || !add_node(w, child))
+            return false;
+        w->key.len = key_bytes;
+        w->depth--;
+    }
     return true;
 }
 
-bool source_tree_add_value(struct source_tree *t, struct span value)
+/* `key` is as the user has typed it. */
+static bool enter_top(struct walk *w, struct span key)
 {
-    if (t->depth == 0)
-        return source_tree_refuse(t, "this is one value, but / is a directory; name another key");
-    t->values++;
-    return add(t, TREE_FILE, value, false);
-}
-
-bool source_tree_add_directory(struct source_tree *t, bool is_list)
-{
-    return add(t, TREE_DIR, SPAN(""), is_list);
-}
-
-bool source_tree_end(struct source_tree *t)
-{
-    tree_input_sort(&t->input);
-    for (size_t i = 1; i < t->input.count; i++) {
-        const struct tree_entry *a = &t->input.entries[i - 1], *b = a + 1;
-
-        if (!span_eq(tree_entry_key(a), tree_entry_key(b)))
-            continue;
-        t->line = (uint32_t)num_max(a->line, b->line);
-        source_tree_refuse_text(t, "duplicate name: ", tree_entry_key(b), " is already on line ");
-        buf_u64(&t->error, num_min(a->line, b->line));
-        return false;
-    }
-    t->line = 0;
-    return true;
-}
-
-bool source_read_text(struct source_tree *t, source_reader *read, struct buf *text)
-{
-    if (!saved_text_clean(text))
-        return source_tree_refuse(t, SAVED_TEXT_DAMAGED);
-    if (text->len == 0 || text->ptr[text->len - 1] != '\n')
-        buf_char(text, '\n');
-    (void)buf_cstr(text);
-    t->line = 1;
-    for (struct span rest = buf_as_span(text); rest.len > 0; t->line++) {
-        struct span line = span_cut(&rest, '\n');
-
-        if (!jsonw_is_utf8(line) || memchr(line.ptr, '\0', line.len) != NULL)
-            return source_tree_refuse(t, "this is not UTF-8 text; convert it, or use --format raw");
-    }
-    t->line = 1;
-    return read(t, buf_as_span(text));
-}
-
-bool source_tree_init(struct source_tree *t, const char *file, struct span key)
-{
-    *t = (struct source_tree){.file = "KEY"};
+    w->document->place = (struct document_place){.origin = SPAN("KEY")};
     /* An unset variable in a script must not replace all keys. */
     if (key.len == 0)
-        return source_tree_refuse(t, "it is empty; the root is /");
+        return document_refuse(w->document, "it is empty; the root is /");
     while (key.len > 0) {
         struct span name = span_cut(&key, '/');
 
-        if (name.len > 0 && !source_tree_enter(t, name))
+        if (name.len > 0 && !enter(w, name))
             return false;
     }
-    t->file = file;
     return true;
+}
+
+static bool add_top(struct walk *w)
+{
+    struct document *d = w->document;
+    const struct document_node *top = d->nodes;
+    bool is_parsed = top->place.line > 0;
+
+    d->place = top->place;
+    if (is_parsed && top->kind != DOCUMENT_MAP)
+        return document_refuse(d, "the top must be a map to become keys; " USE_RAW);
+    if (w->depth == 0 && top->kind != DOCUMENT_MAP)
+        return document_refuse(d, "this is one value, but / is a directory; name another key");
+    if (add_node(w, top))
+        return true;
+    if (is_parsed)
+        buf_lit(&d->error, "; " USE_RAW);
+    return false;
+}
+
+bool source_tree_add_keys(struct tree_input *out, struct document *d, struct span key)
+{
+    struct walk w = {.document = d, .out = out};
+    bool good = enter_top(&w, key) && add_top(&w);
+
+    if (good) {
+        warn_of_losses(&w);
+        tree_input_sort(out);
+    }
+    buf_fini(&w.key);
+    return good;
 }
 
 bool source_tree_read(struct source_tree *t, const struct opts *o)
 {
-    if (!source_tree_init(t, o->args[0], span_of(o->args[1])) ||
-        !source_read_path(t, opts_get(o, "format")->text) || !source_tree_end(t))
-        return false;
-    return t->values > 0 || opts_flag(o, "allow-empty") ||
-           source_tree_refuse(t, "it has no values; add --allow-empty if that is right");
+    const struct read_path source = {.path = o->args[0],
+                                     .format = opts_get(o, "format")->text,
+                                     .key = o->args[1],
+                                     .follows_links = opts_flag(o, "follow-links"),
+                                     .allows_empty = opts_flag(o, "allow-empty")};
+    struct document d = {0};
+
+    *t = (struct source_tree){0};
+
+    bool good = read_path(&source, &d) && source_tree_add_keys(&t->input, &d, span_of(o->args[1]));
+
+    if (good && !source.allows_empty && !document_has_values(d.nodes)) {
+        d.place = (struct document_place){.origin = span_of(source.path)};
+        good = document_refuse(&d, "it has no values; add --allow-empty if that is right");
+    }
+    buf_span(&t->error, buf_as_span(&d.error));
+    for (struct span rest = buf_as_span(&d.warnings); rest.len > 0;) {
+        struct span line = span_cut(&rest, '\n');
+
+        buf_printf(&t->warnings, "Warning: %.*s\n", (int)line.len, line.ptr);
+    }
+    document_fini(&d);
+    return good;
 }
 
 void source_tree_fini(struct source_tree *t)
 {
-    buf_fini(&t->warnings);
     tree_input_fini(&t->input);
-    buf_fini(&t->key);
     buf_fini(&t->error);
+    buf_fini(&t->warnings);
 }

@@ -24,6 +24,7 @@ empty:
 text: |
   one
   two
+--- # the end
 """
 ENV = r"""# comment
 
@@ -39,8 +40,8 @@ MORE = {"port": "2", "tls": "no"}
 SAMPLES = {
     "a.YML": (YAML, {"base": {"host": "a", "port": "010"}, "more": MORE, "web": {"host": "é😀", "port": "010", "tls": "no"},
                      "_list": {"0": "1.10", "1": "null", "2": {}, "3": MORE}, "<<": "~", "bytes": "hi", "empty": "", "text": "one\ntwo\n"}),
-    "a.json": ('{"a": [1.10, 1e400, true, null], // "x\n /* y\n */ "u": "\\"//", "é": "\\ud83d\\ude00\\u0000\\\\ud800", "e": {}}\n',
-               {"a": {"0": "1.10", "1": "1e400", "2": "true", "3": "null"}, "u": '"//', "é": "😀\0\\ud800", "e": {}}),
+    "a.json": ('{"a": [1.10, 1e400, true, null,], // "x\n /* y\n */ "u": "\\"//", "é": "\\ud83d\\ude00\\u0000\\\\ud800", "e": {}, "c": ",]", /* z */\n}\n',
+               {"a": {"0": "1.10", "1": "1e400", "2": "true", "3": "null"}, "u": '"//', "é": "😀\0\\ud800", "e": {}, "c": ",]"}),
     ".env": (ENV, {"A": "two words", "B": "it's ${X}", "C": 'a"\\$(x)\\n\nb', "D": 'C:\\dir#"x" $HOME ${X}', "E": "", "export": "é"}),
 }
 
@@ -50,8 +51,10 @@ def exploding(line):
 
 
 REFUSED = [
-    ("json", '{\n"a": 1,\n}', ":3: invalid character '}'"),
-    ("json", '{"a": {},\n"a": 1}', ':2: duplicate name: "/no/a" is already on line 1'),
+    ("json", '{\n"a": 1,\n,}', ":3: invalid character '}'"),
+    ("json", '{"a": [,]}', ":1: invalid character ','"),
+    ("json", "// nothing", "add --allow-empty"),
+    ("json", '{"a": {},\n"a": 1}', ':2: duplicate name: "a" is already on line 1'),
     ("json", "\n[1]", ":2: the top must be a map"),
     ("json", "{}\n{}", ":2: more text follows"),
     ("json", "", ":1: unexpected end"),
@@ -74,6 +77,7 @@ REFUSED = [
     ("yaml", "- a", ":1: the top must be a map"),
     ("yaml", "a: !secret x", ':1: unknown tag "!secret"'),
     ("yaml", "a: 1\n---\nb: 2", ":2: a second document"),
+    ("yaml", "a: 1\n---\n---\n''", ":3: a second document"),
     ("yaml", "a: *b", ":1: found undefined alias"),
     ("yaml", "[a]: b", "a name must be text"),
     ("yaml", "<<: a", "<< takes a map"),
@@ -112,6 +116,7 @@ def save(m, name, content):
 def assert_refused(m, message, *words):
     text = m.ctl("push", *words, status=1).stderr
     assert message in text and text.endswith("; nothing was written\n") and m.node("/no") is None, (message, text)
+    return text
 
 
 def test_files_as_people_save_them(m):
@@ -126,13 +131,68 @@ def test_files_as_people_save_them(m):
 
 def test_refused_files(m):
     for suffix, content, message in REFUSED:
-        assert_refused(m, message, save(m, "refused." + suffix, content), "/no")
+        text = assert_refused(m, message, save(m, "refused." + suffix, content), "/no")
+        assert "--format raw" in text or "--allow-empty" in text, text
+    for content in "- a", "a/b: 1":
+        assert_refused(m, "--format raw stores the file as one value, and pull --typed", save(m, "refused.yaml", content), "/no")
     assert_refused(m, "32 MiB", "/dev/zero", "/no")
     assert_refused(m, "No such file", m.dir + "/missing", "/no")
     assert_refused(m, "give --format", "-", "/no")
     assert_refused(m, "give --format", "--format", "toml", "-", "/no")
     assert_refused(m, "KEY: it is empty", "--delete", m.dir, "")
-    assert_refused(m, "/ is a directory", "--format", "raw", "-", "/")
+    assert_refused(m, "/ is a directory", "--format", "raw", m.log_path, "/")
+
+
+WARNED = [  # name, content, the warning, what is stored
+    (".env.production", "A=1\n", ": the file becomes one value; give --format env", "A=1\n"),
+    ("a.env", 'A=1\nB="a\\nb"', ":2: \\n, \\r and \\t stay two characters; write", {"A": "1", "B": "a\\nb"}),
+    ("a.env", "URL=https://$HOST/x", ":1: $NAME is not expanded; write", {"URL": "https://$HOST/x"}),
+    ("a.env", 'URL="$_host"', ":1: $NAME is not expanded; write", {"URL": "$_host"}),
+    ("a.env", "A=-x \\\n  -Db=1", ":1: the \\ at the end is kept, and joins no lines; put", {"A": "-x \\", "-Db": "1"}),
+    ("a.env", "A=C:\\data\\$old", ":1: the \\ before $ is dropped; put", {"A": "C:\\data$old"}),
+    ("a.yaml", "a: &a\n  <<: {x: 1}\n  <<: {x: 2}\nb: *a", ":3: a map has << twice", {"a": {"x": "1"}, "b": {"x": "1"}}),
+    ("a.yaml", "a: []\nb:\nc: {1: x, 0: y}\nd: ~",
+     ": keys cannot keep an empty list (line 1) or a null that is not spelt null (line 2) or a map with the names 0 to n "
+     "(line 3); --format raw stores the file as one value, and pull --typed reads that",
+     {"a": {}, "b": "", "c": {"0": "y", "1": "x"}, "d": "~"}),
+]
+CLEAR = [("a.env", "A='$B\\n\\'\nB=\"\\$C\\\\n\"\nC=5$\nD=a\\nb"), ("a.yaml", "a: null\nb: {1: x}\nc: {}\nd: ''"), ("a.env.age", "x")]
+
+
+def test_warnings(m):
+    for name, content, warning, tree in WARNED:
+        path = save(m, name, content)
+        text = m.ctl("push", "--delete", path, "/warned").stderr
+        assert text.startswith("Warning: " + path + warning) and text.count("\n") == 1, text
+        assert stored(m, "/warned") == tree, content
+    for name, content in CLEAR:
+        assert m.ctl("push", "--delete", save(m, name, content), "/warned").stderr == "", content
+    assert m.ctl("push", "--format", "raw", m.dir + "/.env.production", "/warned").stderr == ""
+    for count, shown, is_cut in (10, 10, False), (11, 11, True), (50, 11, True):
+        text = m.ctl("push", "--dry-run", save(m, "a.env", "".join("A%d=$B\n" % i for i in range(count))), "/no").stderr
+        assert (text.count("\n"), "more warnings" in text) == (shown, is_cut), text
+
+
+def test_a_document_that_cannot_be_read_is_stored_with_a_warning(m):
+    path = save(m, "repository/bad.yaml", "a: 1\nb: c: d")
+    save(m, "repository/good.yaml", "- {a/b: [], c: ~}")
+    for words in [m.dir + "/repository", "/repository"], ["--format", "raw", path, "/repository/bad.yaml"]:
+        text = m.ctl("push", *words).stderr
+        assert text.startswith("Warning: %s:2: mapping values" % path) and text.count("\n") == 1, text
+        assert m.get("/repository/bad.yaml") == "a: 1\nb: c: d"
+
+
+def test_empty_input_does_not_empty_a_value(m):
+    m.ctl("set", "/emptied", "x")
+    for source in "-", "/dev/stdin":
+        assert "the input is empty; add --allow-empty" in m.ctl("push", "--format", "raw", source, "/emptied", input="", status=1).stderr
+    assert m.get("/emptied") == "x"
+    m.ctl("push", "--allow-empty", "--format", "raw", "-", "/emptied", input="")
+    assert m.get("/emptied") == ""
+    for path, key in (save(m, "blank/file", ""), "/blank/file"), (m.dir + "/blank", "/blank"):
+        m.ctl("set", "/blank/file", "x")
+        assert "an empty file replaces the value of /blank/file" in m.ctl("push", path, key).stderr
+        assert m.get("/blank/file") == "" and m.ctl("push", path, key).stderr == ""
 
 
 def test_at_the_limits(m):
@@ -161,6 +221,22 @@ def test_directory(m):
         (top / "bad").unlink()
     (top / os.fsdecode(b"\xff")).touch()
     assert_refused(m, 'the name "\\xff" is not UTF-8', str(top), "/no")
+
+
+def test_follow_links(m):
+    top = pathlib.Path(m.dir, "volume")
+    for name in "..2026_01/app.conf", "..2026_01/sub/b", "../archive/cert1.pem":
+        save(m, "volume/" + name, name)
+    links = {"..data": "..2026_01", "app.conf": "..data/app.conf", "sub": "..data/sub", "cert.pem": "../archive/cert1.pem"}
+    for name, target in links.items():
+        (top / name).symlink_to(target)
+    assert_refused(m, "--follow-links", str(top), "/no")
+    m.ctl("push", "--follow-links", str(top), "/volume")
+    assert stored(m, "/volume") == {"app.conf": "..2026_01/app.conf", "sub": {"b": "..2026_01/sub/b"}, "cert.pem": "../archive/cert1.pem"}
+    for target, message in (top, "a link leads back"), ("none", "cannot follow"), ("/dev/null", "a special file"):
+        (top / "sub/bad").symlink_to(target)
+        assert_refused(m, "volume/sub/bad: " + message, "--follow-links", str(top), "/no")
+        (top / "sub/bad").unlink()
 
 
 def random_text(draw):

@@ -1,0 +1,15 @@
+/* The source of a push in the file system: one file in its format, or a directory of files. */
+#pragma once
+
+#include "cli/document/document.h"
+
+struct read_path {
+    const char *path;   /* "-" is standard input */
+    const char *format; /* the value of --format, or NULL */
+    const char *key;    /* its suffix says whether one value is a document */
+    bool follows_links, allows_empty;
+};
+
+/* Fills the empty `out`. A directory is a map, and a file that is taken as it is a string. Their
+ * nodes have the line 0. */
+bool read_path(const struct read_path *source, struct document *out) CP_MUST_CHECK;
