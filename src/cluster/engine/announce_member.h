@@ -1,6 +1,7 @@
 /* announce_member: what the cluster should know of this member, and its feature level, said until
  * it is known; costs store indexes only when something is new. Peer URLs count only for a member
- * that has none yet; after that, only `member update` changes them. Engine thread only. */
+ * that has none yet; after that, only `member update` changes them. A leader with a root
+ * hash also turns accounts on, whenever they are off. Engine thread only. */
 #pragma once
 
 #include <stdbool.h>
@@ -9,15 +10,18 @@
 struct engine_conf;
 struct engine_env;
 struct member_table;
+struct state_machine;
 struct writes;
 
 struct announcement {
     const struct engine_env *env;
     const struct engine_conf *conf; /* the name and the URLs */
     const struct member_table *members;
+    const struct state_machine *state;
     struct writes *writes;
     uint64_t again_ms; /* not before */
     bool known;        /* it is over */
+    uint64_t accounts_again_ms;
 };
 
 /* Once a turn, before the writes are submitted. */
