@@ -1,6 +1,7 @@
 /* backup: GET /v2/backup, a snapshot of the newest state. Only the engine knows all that belongs to
  * one: it makes the dump as soon as a quorum read may run, so that the dump holds every write that
  * was acknowledged before. */
+#include "api/common/admit.h"
 #include "api/common/listing.h"
 #include "api/common/reply.h"
 #include "api/operations/operations.h"
@@ -63,13 +64,15 @@ static void send(struct backup *b, struct api_result *out)
 
 void backup_handle(const struct api_call *call, struct api_result *out)
 {
+    if (!api_admit(call, &(struct grant_ask){.need = GRANT_BACKUP}, out))
+        return;
     struct api_taken *t = call->rq->taken;
     struct backup *b = t != NULL ? CP_CONTAINER_OF(t, struct backup, taken_along) : NULL;
     /* The caller is judged by the accounts of now; the dump may show those of a moment ago. */
     if (exposes_hashes(view_version(call->view)) ||
         (b != NULL && b->taken && exposes_hashes(b->dump.version))) {
         api_message(&out->reply, 403,
-                    SPAN("users exist and auth is off: enable it, or use copse backup"));
+                    SPAN("users exist and auth is off: enable it, or use copse backup --data-dir"));
     } else if (b == NULL) {
         ask_engine(call->api->engine, out);
     } else if (b->taken) {

@@ -14,7 +14,7 @@ const struct api_route operations_routes[] = {
     {"/v2/stats/self", stats_self_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
     {"/v2/stats/store", stats_store_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
     {"/v2/stats/leader", stats_leader_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
-    {"/v2/backup", backup_handle, ACCESS_ROOT, ROUTE_GET, "GET"},
+    {"/v2/backup", backup_handle, ACCESS_BY_HANDLER, ROUTE_GET, "GET"},
     {"/version", version_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
     {"/debug/vars", vars_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
     {"/config/local/log", log_level_handle, ACCESS_ROOT, ROUTE_PUT, "PUT"},

@@ -2,6 +2,7 @@
 #include "base/err.h"
 #include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/proto/backup_right.h"
 #include "base/proto/url.h"
 #include "cli/manage/commands.h"
 #include "cli/common/password.h"
@@ -398,6 +399,16 @@ static enum exit_status check_path(const char *path)
     return same ? EXIT_FINE : EXIT_ARGUMENTS;
 }
 
+static enum exit_status check_backup(const struct session *s, const struct opts *o)
+{
+    if (opts_get(o, "path")->set || opts_flag(o, "read") || opts_flag(o, "write") ||
+        opts_flag(o, "readwrite"))
+        return session_refuse("--backup is a right of its own. Give paths in another command");
+    if (strcmp(s->command, "grant") == 0 && o->args_count > 0 && strcmp(o->args[0], "guest") == 0)
+        return session_refuse("Guests cannot fetch backups, which hold password hashes");
+    return EXIT_FINE;
+}
+
 static void add_paths(struct buf *body, const char *member, const char *path, bool granted)
 {
     buf_printf(body, "\"%s\":", member);
@@ -413,16 +424,16 @@ static void add_paths(struct buf *body, const char *member, const char *path, bo
 /* grant and revoke */
 enum exit_status role_paths_run(struct session *s, const struct opts *o)
 {
-    const char *path = opts_text(o, "path");
     bool read = opts_flag(o, "read"), write = opts_flag(o, "write"),
-         both = opts_flag(o, "readwrite");
+         both = opts_flag(o, "readwrite"), backup = opts_flag(o, "backup");
+    const char *path = backup ? BACKUP_RIGHT : opts_text(o, "path");
     struct fail f = {0};
     struct buf body = {0};
-    enum exit_status status = check_path(path);
+    enum exit_status status = backup ? check_backup(s, o) : check_path(path);
 
     if (status != EXIT_FINE)
         return status;
-    if (read + write + both != 1)
+    if (!backup && read + write + both != 1)
         return session_refuse("Please specify exactly one of --read, --write or --readwrite");
     status = begin(s, o, 1, roles.wrong_count);
     if (status != EXIT_FINE)
@@ -435,7 +446,7 @@ enum exit_status role_paths_run(struct session *s, const struct opts *o)
         fail_clear(&f);
         add_role(&body, o->args[0]);
         buf_printf(&body, ",\"%s\":{\"kv\":{", s->command);
-        add_paths(&body, "read", path, read || both);
+        add_paths(&body, "read", path, read || both || backup);
         buf_char(&body, ',');
         add_paths(&body, "write", path, write || both);
         buf_lit(&body, "}}}");

@@ -9,6 +9,7 @@ static const struct opt_def user_add_defs[] = {
      .kind = OPT_LIST,
      .value_name = "dir",
      .text = "let the user read and write this directory; may be repeated"},
+    {.name = "backup", .kind = OPT_BOOL, .text = "let the user fetch backups"},
     {.name = "generate", .kind = OPT_BOOL, .text = "make a random password, and print it once"},
 };
 static const struct opt_def roles_defs[] = {
@@ -19,12 +20,14 @@ static const struct opt_def grant_defs[] = {
     {.name = "read", .kind = OPT_BOOL, .text = "Grant read-only access"},
     {.name = "write", .kind = OPT_BOOL, .text = "Grant write-only access"},
     {.name = "readwrite", .alias = "rw", .kind = OPT_BOOL, .text = "Grant read-write access"},
+    {.name = "backup", .kind = OPT_BOOL, .text = "Grant the right to fetch backups; takes no path"},
 };
 static const struct opt_def revoke_defs[] = {
     {.name = "path", .kind = OPT_TEXT, .text = "Path revoked for the role to access"},
     {.name = "read", .kind = OPT_BOOL, .text = "Revoke read access"},
     {.name = "write", .kind = OPT_BOOL, .text = "Revoke write access"},
     {.name = "readwrite", .alias = "rw", .kind = OPT_BOOL, .text = "Revoke read-write access"},
+    {.name = "backup", .kind = OPT_BOOL, .text = "Revoke the right to fetch backups"},
 };
 static const struct opt_def health_defs[] = {
     {.name = "forever",
@@ -38,9 +41,11 @@ static const struct ctl_command member_subs[] = {
     {"add", "add a new member to the etcd cluster", "<name> <peerURL>", .takes = 2,
      .run = member_add_run, .is_no_transaction = true},
     {"remove", "remove an existing member from the etcd cluster", "<memberID>",
-     "Give the ID or the name of the member.", .takes = 1, .run = member_remove_run, .is_no_transaction = true},
+     "Give the ID or the name of the member.", .takes = 1, .run = member_remove_run,
+     .is_no_transaction = true},
     {"update", "update an existing member in the etcd cluster", "<memberID> <peerURLs>",
-     "Give the ID or the name of the member.", .takes = 2, .run = member_update_run, .is_no_transaction = true},
+     "Give the ID or the name of the member.", .takes = 2, .run = member_update_run,
+     .is_no_transaction = true},
     {0},
 };
 static const struct ctl_command user_subs[] = {

@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "base/json/jsonw.h"
+#include "base/proto/backup_right.h"
 #include "cli/common/fetch_tree.h"
 
 /* Adds a pattern to the JSON strings in `list`, unless it is there. */
@@ -39,6 +40,8 @@ int own_role_body(struct buf *body, const char *name, const struct opts *o, stru
     struct buf read = {0}, write = {0};
     int rc = ERR_USAGE;
 
+    if (opts_flag(o, "backup"))
+        add_pattern(&read, SPAN(BACKUP_RIGHT));
     if (!add_directories(&write, opts_get(o, "write")) ||
         !add_directories(&read, opts_get(o, "write")) ||
         !add_directories(&read, opts_get(o, "read")))

@@ -1,5 +1,7 @@
 #include "data/auth/grant.h"
 
+#include "base/proto/backup_right.h"
+
 /* A pattern that ends in a star matches what begins like it; any other one, its equal. An empty one
  * matches nothing (etcd fails at it). */
 static bool matches(struct span pattern, struct span key, bool recursive)
@@ -16,6 +18,8 @@ static bool role_allows(const struct role *r, const struct grant_ask *ask)
     struct texts patterns = ask->need == GRANT_READ ? r->read : r->write;
     struct span pattern;
 
+    if (ask->need == GRANT_BACKUP)
+        return texts_has(r->read, SPAN(BACKUP_RIGHT));
     while (texts_next(&patterns, &pattern)) {
         if (matches(pattern, ask->key, ask->recursive))
             return true;
@@ -64,7 +68,8 @@ bool grant_allows(const struct accounts *a, const struct caller *c, const struct
 
         return u != NULL && user_allows(a, u, ask);
     }
-    return c->kind == CALLER_GUEST && ask->need != GRANT_ROOT && guest_allows(a, ask);
+    return c->kind == CALLER_GUEST && (ask->need == GRANT_READ || ask->need == GRANT_WRITE) &&
+           guest_allows(a, ask);
 }
 
 bool grant_guest_is_root(const struct accounts *a)

@@ -10,6 +10,7 @@ enum grant_need {
     GRANT_ROOT,  /* who has the role root */
     GRANT_READ,  /* whose role has a pattern for reading the key */
     GRANT_WRITE,
+    GRANT_BACKUP, /* a user whose role has BACKUP_RIGHT; etcd has no such right */
 };
 
 struct grant_ask {

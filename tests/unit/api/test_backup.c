@@ -132,7 +132,7 @@ static void set_accounts(enum account_verb verb)
     store_publish(engine.store);
 }
 
-#define EXPOSED "{\"message\":\"users exist and auth is off: enable it, or use copse backup\"}"
+#define EXPOSED "{\"message\":\"users exist and auth is off: enable it, or use copse backup --data-dir\"}"
 
 /* Before the request, and while it waits: the user may be gone again when the reply begins. */
 START_TEST(hashes_are_not_for_everybody)

@@ -1,0 +1,195 @@
+#include "cli/admin/fetch_backup.h"
+
+#include "cli/common/durable_file.h"
+#include "cli/common/reply.h"
+#include "cluster/recovery/read_snapshot_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define WRITE_BYTES ((size_t)256 << 10)
+#define SILENCE_NS  (60 * (uint64_t)NS_PER_S) /* for one line, which may hold a large value */
+
+/* Whether PATH names the open file, and this user has made it. */
+static bool is_own(int fd, const char *path)
+{
+    struct stat opened, named;
+
+    return fstat(fd, &opened) == 0 && lstat(path, &named) == 0 && opened.st_ino == named.st_ino &&
+           S_ISREG(opened.st_mode) && (opened.st_mode & 077) == 0 && opened.st_uid == geteuid();
+}
+
+/* Returns an empty file that is locked, or an error. It may be left from a run that was killed. */
+static int open_part(const char *part, struct err *e)
+{
+    int fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    bool is_left = fd < 0 && errno == EEXIST;
+    int rc = 0;
+
+    if (is_left)
+        fd = open(part, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return err_sys(e, errno, "create %s", part);
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        rc = err_set(e, ERR_LOCKED, "another backup is writing %s; wait for it", part);
+    else if (is_left && !is_own(fd, part))
+        rc = err_set(e, ERR_FOREIGN, "%s is in the way; remove it", part);
+    else if (ftruncate(fd, 0) != 0)
+        rc = err_sys(e, errno, "empty %s", part);
+    if (rc != 0)
+        close(fd);
+    return rc != 0 ? rc : fd;
+}
+
+/* Writes all lines until the response ends, and leaves the reason for that in `f`. Returns 0 or
+ * -errno. A backup may take long, so --total-timeout counts only if it is given. */
+static int copy_lines(struct session *s, int fd, struct fail *f)
+{
+    bool is_limited = opts_get(s->global, "total-timeout")->set && s->client.has_deadline;
+    struct buf lines = {0};
+    int rc = 0;
+
+    for (bool more = true; more && rc == 0;) {
+        uint64_t deadline_ns =
+            is_limited ? s->client.deadline_ns : clock_mono_ns(&clock_system) + SILENCE_NS;
+        struct span line;
+
+        more = http_next_line(s->client.http, deadline_ns, &line, f) == 0;
+        if (more) {
+            buf_span(&lines, line);
+            buf_char(&lines, '\n');
+        }
+        if (!more || lines.len >= WRITE_BYTES) {
+            rc = durable_file_write(fd, buf_as_span(&lines));
+            buf_clear(&lines);
+        }
+    }
+    buf_fini(&lines);
+    return rc;
+}
+
+static enum exit_status explain_refusal(const struct http_reply *reply, struct fail *f)
+{
+    buf_printf(&f->text, "the server sent no backup, but status %d: ", reply->status);
+    reply_reason(reply, &f->text);
+    if (reply->status == 401)
+        buf_lit(&f->text, ". Check the password. The user needs the role root, or one that has "
+                          "got: copse role grant --backup ROLE");
+    return session_fail(f, EXIT_SERVER);
+}
+
+static enum exit_status download(struct session *s, const char *part, int fd, struct fail *f)
+{
+    const struct client_request r = {.method = "GET", .path = SPAN("/v2/backup"), .lines = true};
+    struct http_reply reply = {0};
+    enum exit_status status = EXIT_FINE;
+
+    if (client_do(&s->client, &r, &reply, f) != 0) {
+        status = session_fail(f, f->connection ? EXIT_CONNECTION : EXIT_SERVER);
+    } else if (!reply.open) {
+        status = explain_refusal(&reply, f);
+    } else {
+        struct err e;
+        int rc = copy_lines(s, fd, f);
+
+        http_close(s->client.http);
+        if (rc != 0 || fsync(fd) != 0) {
+            err_sys(&e, rc != 0 ? -rc : errno, "write %s", part);
+            status = session_fail_text(e.text, EXIT_ARGUMENTS);
+        }
+    }
+    http_reply_fini(&reply);
+    return status;
+}
+
+static int put_in_place(const char *part, const char *path, struct err *e)
+{
+    const char *slash = strrchr(path, '/');
+    struct buf parent = {0};
+
+    buf_printf(&parent, "%.*s.", slash != NULL ? (int)(slash - path) + 1 : 0, path);
+
+    int rc = rename(part, path) == 0 ? diskio_system.sync_dir(NULL, buf_cstr(&parent)) : -errno;
+
+    buf_fini(&parent);
+    return rc == 0 ? 0 : err_sys(e, -rc, "rename %s to %s", part, path);
+}
+
+/* Without this, the check would log how far it is. */
+static void ignore_progress(const void *ctx CP_UNUSED, uint64_t done CP_UNUSED,
+                            uint64_t all CP_UNUSED)
+{
+}
+
+/* `f` says how the response ended. */
+static enum exit_status verify_and_keep(const char *part, const char *path, struct fail *f)
+{
+    const struct snapload what = {.io = &diskio_system, .path = part, .progress = ignore_progress};
+    struct load_result found;
+    struct err e;
+    uint64_t bytes;
+    enum exit_status status = EXIT_FINE;
+
+    if (snapshot_file_check(&what, &found, &bytes, &e) != 0) {
+        fprintf(stderr, "Error:  the backup cannot be verified, so %s is not written: %s\n", path,
+                e.text);
+        fprintf(stderr, "The response ended with: %s\n", buf_cstr(&f->text));
+        status = f->connection ? EXIT_CONNECTION : EXIT_SERVER;
+    } else if (put_in_place(part, path, &e) != 0) {
+        status = session_fail_text(e.text, EXIT_ARGUMENTS);
+    } else {
+        printf("%s: index %" PRIu64 ", %" PRIu64 " keys, %" PRIu64 " bytes, verified\n", path,
+               found.head.index, found.sums.files, bytes);
+    }
+    load_result_fini(&found);
+    return status;
+}
+
+static enum exit_status fetch(struct session *s, const char *part, const char *path)
+{
+    struct fail f = {0};
+    struct err e;
+    int fd = open_part(part, &e);
+
+    if (fd < 0)
+        return session_fail_text(e.text, EXIT_ARGUMENTS);
+
+    enum exit_status status = download(s, part, fd, &f);
+
+    if (status == EXIT_FINE)
+        status = verify_and_keep(part, path, &f);
+    if (status != EXIT_FINE)
+        (void)unlink(part);
+    close(fd); /* it was synced, or is removed */
+    fail_fini(&f);
+    return status;
+}
+
+enum exit_status fetch_backup_run(struct session *s, const struct opts *o)
+{
+    const char *path = o->args[0];
+    struct stat st;
+
+    for (size_t i = 0; i < o->count; i++)
+        if (o->values[i].set)
+            return session_refuse("Give either a file for a backup over the network, or the "
+                                  "options for a data directory");
+    if (path[0] == '\0' || strcmp(path, "-") == 0 ||
+        (lstat(path, &st) == 0 && !S_ISREG(st.st_mode)))
+        return session_refuse("A backup over the network goes into a regular file. To copy a data "
+                              "directory, give --data-dir and --backup-dir");
+
+    enum exit_status status = session_begin(s, o, 1, "Give one file for the backup");
+    struct buf part = {0};
+
+    buf_printf(&part, "%s.part", path);
+    if (status == EXIT_FINE)
+        status = fetch(s, buf_cstr(&part), path);
+    buf_fini(&part);
+    return status;
+}

@@ -1,0 +1,7 @@
+/* copse backup FILE: fetches GET /v2/backup into FILE.part, verifies that, and renames it. So FILE
+ * is always a whole backup. */
+#pragma once
+
+#include "cli/common/command.h"
+
+ctl_run fetch_backup_run;
