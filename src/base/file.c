@@ -48,3 +48,16 @@ int file_read_argument(const char *name, size_t max, struct buf *out)
     return strcmp(name, "-") == 0 ? file_read_fd(STDIN_FILENO, max, out)
                                   : file_read(name, max, out);
 }
+
+int file_write_fd(int fd, struct span bytes)
+{
+    while (bytes.len > 0) {
+        ssize_t written = write(fd, bytes.ptr, bytes.len);
+
+        if (written < 0 && errno != EINTR)
+            return -errno;
+        if (written > 0)
+            bytes = span_from(bytes, (size_t)written);
+    }
+    return 0;
+}

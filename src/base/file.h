@@ -1,4 +1,4 @@
-/* file: files that are read as a whole. */
+/* file: files that are read or written as a whole. */
 #pragma once
 
 #include "base/buf.h"
@@ -11,3 +11,5 @@ int file_read(const char *path, size_t max, struct buf *out) CP_MUST_CHECK;
 int file_read_fd(int fd, size_t max, struct buf *out) CP_MUST_CHECK;
 /* The same for a name from the command line: "-" is standard input. */
 int file_read_argument(const char *name, size_t max, struct buf *out) CP_MUST_CHECK;
+/* Writes all of BYTES, without a sync. 0, or -errno. */
+int file_write_fd(int fd, struct span bytes) CP_MUST_CHECK;

@@ -1,9 +1,9 @@
 /* Content as files and directories: see files.h. */
 #include "cli/pull/files.h"
 
+#include "base/durable_file.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "cli/common/durable_file.h"
 #include "cli/tree/key_path.h"
 
 #include <dirent.h>
@@ -251,7 +251,7 @@ static int fill_file(const struct files *f, const struct content *node, int fd, 
 {
     const struct files_found *found = &f->found[node - f->content];
     const struct timespec times[] = {found->status.st_atim, found->status.st_mtim};
-    int rc = durable_file_write(fd, node->value);
+    int rc = file_write_fd(fd, node->value);
 
     if (rc == 0 && found->has_same_bytes && futimens(fd, times) != 0)
         rc = -errno;

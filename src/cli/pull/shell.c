@@ -2,7 +2,7 @@
 #include "cli/pull/shell.h"
 
 #include "base/clock.h"
-#include "cli/common/durable_file.h"
+#include "base/file.h"
 #include "cli/common/program.h"
 
 #include <errno.h>
@@ -62,7 +62,7 @@ static int run_script(const struct shell_command *command, const char *script, i
     if (program.input < 0)
         return errno;
 
-    int errnum = -durable_file_write(program.input, command->input);
+    int errnum = -file_write_fd(program.input, command->input);
 
     if (errnum == 0)
         errnum = lseek(program.input, 0, SEEK_SET) < 0 ? errno : program_run(&program, status);

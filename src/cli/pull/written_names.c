@@ -1,8 +1,8 @@
 /* The list of what pull has written: see written_names.h. */
 #include "cli/pull/written_names.h"
 
+#include "base/durable_file.h"
 #include "base/file.h"
-#include "cli/common/durable_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -60,11 +60,9 @@ int written_names_store(int work, const struct content *content, struct span old
         if (content_find(content, path) == NULL)
             buf_add(&list, path.ptr, path.len + 1);
     }
-    if (rc == 0 && !span_eq(buf_as_span(&before), buf_as_span(&list))) {
-        rc = durable_file_replace(work, LIST, buf_as_span(&list));
-        if (rc != 0 || fsync(work) != 0)
-            rc = err_sys(e, rc != 0 ? -rc : errno, "write the list of written files");
-    }
+    if (rc == 0 && !span_eq(buf_as_span(&before), buf_as_span(&list)) &&
+        durable_file_replace(work, LIST, buf_as_span(&list), 0600, e) != 0)
+        rc = err_wrap(e, "keep the list of written files");
     buf_fini(&before);
     buf_fini(&list);
     return rc;

@@ -1,9 +1,9 @@
 /* index_file: see index_file.h. */
 #include "cli/watch/index_file.h"
+#include "base/durable_file.h"
 #include "base/file.h"
 #include "base/num.h"
 #include "base/saved_text.h"
-#include "cli/common/durable_file.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -64,7 +64,7 @@ bool index_file_write(const char *path, uint64_t index, struct span cluster_id)
     buf_span(&text, cluster_id);
     buf_char(&text, '\n');
 
-    int errnum = -durable_file_replace(AT_FDCWD, path, buf_as_span(&text));
+    int errnum = -durable_file_replace(AT_FDCWD, path, buf_as_span(&text), 0666, NULL);
 
     if (errnum != 0)
         fprintf(stderr, "%s: %s\n", path, strerror(errnum));

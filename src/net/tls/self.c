@@ -2,10 +2,10 @@
 #include "net/tls/tls.h"
 
 #include "base/clock.h"
+#include "base/durable_file.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <gnutls/crypto.h>
 #include <gnutls/x509.h>
 #include <limits.h>
@@ -25,41 +25,11 @@ static int trouble(struct err *e, int code)
 static int write_file(const char *dir, const char *name, const gnutls_datum_t *text, mode_t mode,
                       struct err *e)
 {
-    char path[PATH_MAX], draft[PATH_MAX];
+    char path[PATH_MAX];
 
-    if (snprintf(path, sizeof(path), "%s/%s", dir, name) >= (int)sizeof(path) ||
-        snprintf(draft, sizeof(draft), "%s/.%s.new", dir, name) >= (int)sizeof(draft))
+    if (snprintf(path, sizeof(path), "%s/%s", dir, name) >= (int)sizeof(path))
         return err_set(e, -ENAMETOOLONG, "%s: the path is too long", dir);
-    (void)unlink(draft);
-
-    int fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-
-    if (fd < 0)
-        return err_sys(e, errno, "create %s", draft);
-    int errnum = 0;
-
-    errno = EIO; /* of a write that is cut short */
-    if (write(fd, text->data, text->size) != (ssize_t)text->size || fsync(fd) < 0)
-        errnum = errno;
-    if (close(fd) < 0 && errnum == 0)
-        errnum = errno;
-    if (errnum == 0 && rename(draft, path) < 0)
-        errnum = errno;
-    if (errnum == 0)
-        return 0;
-    (void)unlink(draft);
-    return err_sys(e, errnum, "write %s", path);
-}
-
-/* Makes the names in DIR durable. */
-static int sync_names(const char *dir, struct err *e)
-{
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rv = fd >= 0 && fsync(fd) == 0 ? 0 : err_sys(e, errno, "sync directory %s", dir);
-
-    if (fd >= 0 && close(fd) < 0 && rv == 0)
-        rv = err_sys(e, errno, "close directory %s", dir);
-    return rv;
+    return durable_file_replace(AT_FDCWD, path, span_make(text->data, text->size), mode, e);
 }
 
 static int add_host(gnutls_x509_crt_t crt, const char *host)
@@ -131,8 +101,6 @@ static int make(const char *dir, const char *const *hosts, unsigned n_hosts, uns
         rc = write_file(dir, "key.pem", &key_pem, 0600, e);
     if (rc == 0)
         rc = write_file(dir, "cert.pem", &crt_pem, 0644, e);
-    if (rc == 0)
-        rc = sync_names(dir, e);
     if (key_pem.data != NULL)
         gnutls_memset(key_pem.data, 0, key_pem.size);
     gnutls_free(key_pem.data);

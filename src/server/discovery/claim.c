@@ -1,8 +1,8 @@
 #include "server/discovery/claim.h"
 
+#include "base/durable_file.h"
 #include "base/file.h"
 #include "storage/disk/datadir.h"
-#include "storage/disk/small_file.h"
 
 #define NAME      "discovery"
 #define BYTES_MAX 65536
@@ -30,16 +30,22 @@ bool claim_is(const char *data_dir, struct span token, struct span id)
 
 int claim_make(const char *data_dir, struct span token, struct span id, struct err *e)
 {
-    struct buf text = {0};
+    struct buf path = {0}, text = {0};
+    buf_printf(&path, "%s/" NAME, data_dir);
     add_text(&text, token, id);
     int rv = datadir_make(data_dir, e);
     if (rv == 0)
-        rv = small_file_write(data_dir, NAME, buf_as_span(&text), e);
+        rv = durable_file_replace(AT_FDCWD, buf_cstr(&path), buf_as_span(&text), 0600, e);
+    buf_fini(&path);
     buf_fini(&text);
     return rv;
 }
 
 int claim_drop(const char *data_dir, struct err *e)
 {
-    return small_file_remove(data_dir, NAME, e);
+    struct buf path = {0};
+    buf_printf(&path, "%s/" NAME, data_dir);
+    int rv = durable_file_remove(AT_FDCWD, buf_cstr(&path), e);
+    buf_fini(&path);
+    return rv;
 }

@@ -1,8 +1,8 @@
 #include "storage/disk/restore_id.h"
 
 #include "base/buf.h"
+#include "base/durable_file.h"
 #include "base/log.h"
-#include "storage/disk/small_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,9 +16,11 @@
 
 int restore_id_write(const char *member_dir, uint64_t id, struct err *e)
 {
-    struct buf text = {0};
+    struct buf path = {0}, text = {0};
+    buf_printf(&path, "%s/" NAME, member_dir);
     buf_printf(&text, "%016" PRIx64 "\n", id);
-    int rv = small_file_write(member_dir, NAME, buf_as_span(&text), e);
+    int rv = durable_file_replace(AT_FDCWD, buf_cstr(&path), buf_as_span(&text), 0600, e);
+    buf_fini(&path);
     buf_fini(&text);
     return rv;
 }

@@ -1,10 +1,12 @@
-/* Files read as a whole. */
+/* Files read and written as a whole. */
+#include "base/durable_file.h"
 #include "base/file.h"
 #include "test_base.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define BYTES 40000 /* more than one read takes */
@@ -34,10 +36,43 @@ START_TEST(whole_file)
 }
 END_TEST
 
+START_TEST(durable_file_is_replaced_whole)
+{
+    char path[] = "/tmp/copse-test-file-XXXXXX";
+    int dir = open(mkdtemp(path), O_RDONLY | O_DIRECTORY);
+    struct buf read = {0};
+    struct stat status;
+    struct err e;
+
+    ck_assert_int_eq(durable_file_replace(dir, "a", SPAN("the first"), 0644, &e), 0);
+    ck_assert_int_eq(durable_file_replace(dir, "a.new", SPAN("left by a crash"), 0644, &e), 0);
+    ck_assert_int_eq(durable_file_replace(dir, "./a", SPAN("secret"), 0600, &e), 0);
+
+    int fd = openat(dir, "a", O_RDONLY);
+
+    ck_assert_int_eq(file_read_fd(fd, BYTES, &read), 0);
+    ck_assert_str_eq(buf_cstr(&read), "secret");
+    ck_assert_int_eq(fstat(fd, &status), 0);
+    ck_assert_uint_eq(status.st_mode & ALLPERMS, 0600);
+    ck_assert_int_eq(durable_file_replace(dir, "no/a", SPAN(""), 0600, &e), -ENOENT);
+    ck_assert_str_eq(e.text, "write no/a: No such file or directory");
+    ck_assert_int_eq(mkdirat(dir, "d", 0700), 0);
+    ck_assert_int_eq(durable_file_replace(dir, "d", SPAN(""), 0600, &e), -EISDIR);
+    ck_assert_int_eq(unlinkat(dir, "d", AT_REMOVEDIR), 0);
+    ck_assert_int_eq(durable_file_remove(dir, "a", &e), 0);
+    ck_assert_int_eq(durable_file_remove(dir, "a", &e), 0);
+    ck_assert_msg(rmdir(path) == 0, "a draft is left");
+    close(fd);
+    close(dir);
+    buf_fini(&read);
+}
+END_TEST
+
 TCase *file_case(void)
 {
     TCase *tc = tcase_create("file");
 
     tcase_add_test(tc, whole_file);
+    tcase_add_test(tc, durable_file_is_replaced_whole);
     return tc;
 }
