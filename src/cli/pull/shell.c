@@ -1,68 +1,121 @@
-/* Runs the commands of --render, --check and --reload. */
+/* Runs the commands of pull and run: see shell.h. */
 #include "cli/pull/shell.h"
 
 #include "base/clock.h"
 #include "base/file.h"
-#include "cli/common/program.h"
+#include "cli/common/program_job.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-static void add_quoted(struct buf *script, const char *word)
+/* ---- {} ----
+ *
+ * A plain path means the same in any quotes, also to a shell that the command starts, so it goes
+ * into the text. Any other path goes into a variable, whose value sh never runs. One form of its
+ * expansion is a single word both inside and outside of double quotes. Only single quotes must be
+ * closed around it. */
+
+#define PATH_VARIABLE  "copse_path"
+#define PATH_EXPANSION "${" PATH_VARIABLE "+\"$" PATH_VARIABLE "\"}"
+
+static bool is_plain(const char *path)
 {
-    buf_char(script, '\'');
-    for (; *word != '\0'; word++) {
-        if (*word == '\'')
-            buf_lit(script, "'\\''");
-        else
-            buf_char(script, *word);
+    for (const unsigned char *at = (const unsigned char *)path; *at != '\0'; at++) {
+        if (*at < 0x80 && !isalnum(*at) && strchr("/._-+@:,=%", *at) == NULL)
+            return false;
     }
-    buf_char(script, '\'');
+    return true;
 }
 
-/* Users of find(1) put quotes around {}. Ours replace them. */
-static size_t placeholder_bytes(const char *at)
+/* `awaited` is a stack of the characters that end what is open: quotes, subshells, a comment. */
+static char innermost(const struct buf *awaited)
 {
-    static const char *const forms[] = {"{}", "'{}'", "\"{}\""};
-
-    for (size_t i = 0; i < CP_COUNT(forms); i++) {
-        if (strncmp(at, forms[i], strlen(forms[i])) == 0)
-            return strlen(forms[i]);
-    }
-    return 0;
+    return awaited->len > 0 ? awaited->ptr[awaited->len - 1] : '\0';
 }
 
-static void write_script(const struct shell_command *command, struct buf *script)
+/* Follows the quoting over the character at `at`. Returns how many bytes belong to it. */
+static size_t follow_quotes(struct buf *awaited, const char *at, bool starts_word)
 {
-    for (const char *at = command->text; *at != '\0';) {
-        size_t bytes = command->path != NULL ? placeholder_bytes(at) : 0;
+    char end = innermost(awaited);
 
-        if (bytes > 0)
-            add_quoted(script, command->path);
-        else
-            buf_char(script, *at);
-        at += bytes > 0 ? bytes : 1;
+    if (*at == end) {
+        awaited->len--;
+        return 1;
     }
+    if (end == '\'' || end == '\n')
+        return 1;
+    if (at[0] == '\\' && at[1] != '\0' && at[1] != '{')
+        return 2;
+    if (at[0] == '$' && at[1] == '(') {
+        buf_char(awaited, ')');
+        return 2;
+    }
+    if (*at == '`' || (end != '"' && (*at == '"' || *at == '\'')))
+        buf_char(awaited, *at);
+    else if (end != '"' && *at == '(')
+        buf_char(awaited, ')');
+    else if (end != '"' && *at == '#' && starts_word)
+        buf_char(awaited, '\n');
+    return 1;
+}
+
+static void write_script(const char *text, const char *path, struct buf *script)
+{
+    struct buf awaited = {0};
+
+    for (const char *at = text; *at != '\0';) {
+        size_t bytes = 2;
+
+        if (path == NULL || strncmp(at, "{}", bytes) != 0) {
+            bytes = follow_quotes(&awaited, at, at == text || strchr(" \t\n;&|(", at[-1]) != NULL);
+            buf_add(script, at, bytes);
+        } else if (is_plain(path)) {
+            buf_span(script, span_of(path));
+        } else {
+            buf_printf(script, innermost(&awaited) == '\'' ? "'%s'" : "%s", PATH_EXPANSION);
+        }
+        at += bytes;
+    }
+    buf_fini(&awaited);
+}
+
+/* ---- running ---- */
+
+static bool is_among(const char *variable, const char *const *variables)
+{
+    size_t bytes = strcspn(variable, "=") + 1;
+
+    for (; variables != NULL && *variables != NULL; variables++) {
+        if (strncmp(*variables, variable, bytes) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Fills `list` with the pointers of an environment. `path` is one more variable, or NULL. */
+static void list_variables(const char *const *variables, const char *path, struct buf *list)
+{
+    const char *const last[] = {path, NULL};
+
+    for (char **ours = environ; *ours != NULL; ours++) {
+        if (!is_among(*ours, variables) && !is_among(*ours, last))
+            buf_add(list, (const void *)ours, sizeof(*ours));
+    }
+    for (; variables != NULL && *variables != NULL; variables++)
+        buf_add(list, (const void *)variables, sizeof(*variables));
+    buf_add(list, (const void *)last, sizeof(last));
 }
 
 /* Returns 0 or an errno. The input is a file in memory, so the command need not read it. */
-static int run_script(const struct shell_command *command, const char *script, int *status)
+static int run_with_input(struct program program, struct span input, int *status)
 {
-    const struct program program = {
-        .command = (const char *const[]){"/bin/sh", "-c", script, NULL},
-        .input = memfd_create("input", MFD_CLOEXEC),
-        .has_own_group = true,
-        .timeout_ns = command->timeout_ms * NS_PER_MS,
-        .output = command->output,
-        .output_max_bytes = (size_t)SHELL_OUTPUT_MAX_MIB << 20,
-    };
-
+    program.input = memfd_create("input", MFD_CLOEXEC);
     if (program.input < 0)
         return errno;
 
-    int errnum = -file_write_fd(program.input, command->input);
+    int errnum = -file_write_fd(program.input, input);
 
     if (errnum == 0)
         errnum = lseek(program.input, 0, SEEK_SET) < 0 ? errno : program_run(&program, status);
@@ -72,24 +125,34 @@ static int run_script(const struct shell_command *command, const char *script, i
 
 int shell_run(const struct shell_command *command, struct err *e)
 {
-    const char *purpose = command->purpose;
-    struct buf script = {0};
+    struct buf script = {0}, path = {0}, environment = {0};
     int status = 0;
 
-    write_script(command, &script);
+    if (command->text != NULL)
+        write_script(command->text, command->path, &script);
+    if (command->path != NULL)
+        buf_printf(&path, PATH_VARIABLE "=%s", command->path);
+    list_variables(command->variables, path.len > 0 ? buf_cstr(&path) : NULL, &environment);
 
-    int errnum = run_script(command, buf_cstr(&script), &status);
+    const char *const shell[] = {PROGRAM_SHELL, "-c", buf_cstr(&script), NULL};
+    const struct program program = {
+        .command = command->text != NULL ? shell : command->words,
+        .environment = (char *const *)(void *)environment.ptr,
+        .directory = command->directory,
+        .has_own_group = true,
+        .timeout_ns = command->timeout_ms * NS_PER_MS,
+        .output = command->output,
+        .output_max_bytes = (size_t)SHELL_OUTPUT_MAX_MIB << 20,
+        .last_line = command->last_line,
+        .lock = command->lock,
+    };
+    int errnum = run_with_input(program, command->input, &status);
+    int rc = program_judge(&program, command->purpose, errnum, status, e);
 
+    if (rc == -ETIMEDOUT)
+        err_add(e, " (--command-timeout)");
     buf_fini(&script);
-    if (errnum == ETIMEDOUT)
-        return err_set(e, -errnum, "%s was killed after %g s (--command-timeout)", purpose,
-                       (double)command->timeout_ms / 1000);
-    if (errnum == EMSGSIZE)
-        return err_set(e, -errnum, "%s printed more than %d MiB", purpose, SHELL_OUTPUT_MAX_MIB);
-    if (errnum != 0)
-        return err_sys(e, errnum, "run %s", purpose);
-    if (WIFSIGNALED(status))
-        return err_set(e, ERR_USAGE, "%s ended with signal %d", purpose, WTERMSIG(status));
-    return status != 0 ? err_set(e, ERR_USAGE, "%s ended with %d", purpose, WEXITSTATUS(status))
-                       : 0;
+    buf_fini(&path);
+    buf_fini(&environment);
+    return rc;
 }
