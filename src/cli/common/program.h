@@ -24,7 +24,7 @@ struct program {
     int input;                  /* descriptor for standard input; 0: ours */
     bool has_own_group;         /* leads a new process group, and is killed if we die */
     int terminal;               /* that group takes over this terminal; 0: none */
-    /* only for program_job.h */
+    /* only for program_run and program_job.h */
     int64_t timeout_ns; /* 0: none */
     struct buf *output; /* collects standard output; NULL: it goes to ours */
     size_t output_max_bytes;
@@ -37,6 +37,9 @@ struct program {
 
 /* Returns 0, or the errno that says why the program cannot start. */
 int program_start(const struct program *p, pid_t *pid) CP_MUST_CHECK;
+/* Also waits for the `status`, with the results of program_job_check. A fatal signal that the
+ * caller has blocked ends the program too (EINTR), and stays pending. SIGHUP only stays pending. */
+int program_run(const struct program *p, int *status) CP_MUST_CHECK;
 /* Replaces this process. Returns an errno if that fails. */
 int program_exec(const struct program *p) CP_MUST_CHECK;
 /* Prints why `name` did not start. Returns the status that sh gives: 126 or 127. */

@@ -33,9 +33,6 @@ int program_job_check(struct program_job *job, int *status) CP_MUST_CHECK;
 /* Kills a program that still runs, with its group and descendants. Sets `last_line`. */
 void program_job_fini(struct program_job *job);
 
-/* A whole job. A fatal signal that the caller has blocked ends the program too (EINTR), and stays
- * pending. SIGHUP only stays pending. */
-int program_run(const struct program *p, int *status) CP_MUST_CHECK;
 /* Turns the result of a job into 0, or an error such as "PURPOSE ended with 22". It is -ENOENT
  * if the program is missing, or if it ended with 127, as sh does for a missing command. */
 int program_judge(const struct program *p, const char *purpose, int errnum, int status,
