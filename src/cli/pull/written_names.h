@@ -4,6 +4,10 @@
 
 #include "cli/pull/content.h"
 
+#include <jansson.h>
+
+/* Sets `*set` to an object with the paths as its keys, also on failure. The caller releases it. */
+int written_names_read(int work, json_t **set, struct err *e) CP_MUST_CHECK;
 /* Fails if one of `paths` is not in the list. */
 int written_names_check(int work, struct span paths, struct err *e) CP_MUST_CHECK;
 /* Durably replaces the list with the paths of `content` and `old_paths`. */
