@@ -12,6 +12,7 @@ struct watch_request {
     struct watch_spec *spec;
     struct buf text;                    /* decoded; it never moves */
     struct span keys[LIMIT_WATCH_KEYS]; /* as they were sent, which counts for rights */
+    struct span report;                 /* `trial`; empty: none */
     bool hidden, quorum, has_min_index;
     uint64_t since, min_index, timeout_s;
     struct api_reply *reply; /* of the first error */
@@ -65,6 +66,11 @@ static bool take_pair(struct watch_request *w, struct span name, struct span val
         return take_key(w, value, false);
     if (span_eq(name, SPAN("tree")))
         return take_key(w, value, true);
+    if (span_eq(name, SPAN("trial"))) {
+        w->report = value;
+        return api_is_clean_path(value) ||
+               refuse(w, V2_INVALID_FIELD, "\"trial\" takes the key of a report, as in /status/a");
+    }
     if (span_eq(name, SPAN("since")))
         return take_since(w, value);
     if (span_eq(name, SPAN("timeout")))
@@ -141,6 +147,10 @@ static void finish(const struct watch_request *w, const struct api_call *call,
         spec->state_from = index;
     for (unsigned i = 0; i < spec->n_watchers; i++)
         spec->watchers[i].hidden = w->hidden;
+    if (w->report.len > 0) { /* the line shows nothing, so it needs no right */
+        watch_spec_add(spec, w->report, false);
+        spec->watchers[spec->n_watchers - 1].for_trials = true;
+    }
     out->outcome = API_WATCH;
 }
 

@@ -61,6 +61,13 @@ struct event *watch_line_sync(uint64_t index, bool framed)
     return index_line("sync", index, framed);
 }
 
+struct event *watch_line_trial(uint64_t index, bool framed)
+{
+    const struct span json = SPAN("{\"action\":\"trial\"}\n");
+
+    return framed ? frame(V2_GET, index, false, json) : event_new(V2_GET, index, SPAN(""), json);
+}
+
 struct event *watch_line_error(enum v2_code code, const char *cause, bool framed)
 {
     struct api_reply r = {0};

@@ -10,6 +10,8 @@
 
 struct event *watch_line_reset(bool framed);
 struct event *watch_line_sync(uint64_t index, bool framed);
+/* The machine was chosen for a trial. INDEX is not sent. */
+struct event *watch_line_trial(uint64_t index, bool framed);
 struct event *watch_line_error(enum v2_code code, const char *cause, bool framed);
 /* Lines that are ready as they are. */
 struct event *watch_line_text(struct span text);

@@ -90,7 +90,7 @@ struct watch_state *watch_state_new(const struct version *v, const struct subscr
     t->hidden = s->watchers[0].hidden;
     t->roots = mem_alloc(s->n_watchers * sizeof(struct watcher *));
     for (unsigned i = 0; i < s->n_watchers; i++)
-        if (is_root(s, i))
+        if (!s->watchers[i].for_trials && is_root(s, i))
             t->roots[t->n_roots++] = &s->watchers[i];
     qsort(t->roots, t->n_roots, sizeof(struct watcher *), by_path);
     push_roots(t, 0, t->n_roots);

@@ -115,7 +115,7 @@ static void lose(struct watch_stream *s, uint64_t oldest)
 bool watch_stream_is_allowed(const struct watch_stream *s, const struct accounts *a)
 {
     for (unsigned i = 0; i < s->spec.n_watchers; i++)
-        if (!right_holds(&s->spec.rights[i], a))
+        if (!s->spec.watchers[i].for_trials && !right_holds(&s->spec.rights[i], a))
             return false;
     return true;
 }
@@ -309,10 +309,14 @@ void watch_stream_opened(struct watch_stream *s)
 
 void watch_stream_event(struct watch_stream *s, struct event *event)
 {
-    if (s->phase == WATCH_LIVE)
+    if (s->phase == WATCH_LIVE && event->action != V2_GET) {
         add_event(s, event);
-    else
-        event_unref(event);
+        return;
+    }
+    /* A trial that is dropped here is announced again when the stream is live again. */
+    if (s->phase == WATCH_LIVE)
+        watch_queue_add(&s->queue, watch_line_trial(s->at, s->spec.framed));
+    event_unref(event);
 }
 
 void watch_stream_ended(struct watch_stream *s)

@@ -4,6 +4,7 @@
 #include "cluster/consensus/consensus.h"
 #include "data/codec/command.h"
 #include "data/codec/lines.h"
+#include "data/codec/trial.h"
 #include "data/codec/txn.h"
 
 /* `,"key":` */
@@ -134,25 +135,71 @@ static void put_txn_list(struct buf *b, const char *name, const struct txn_list 
     buf_char(b, ']');
 }
 
+static void put_conditions(struct buf *b, const struct txn *t)
+{
+    key(b, "if");
+    buf_char(b, '[');
+    for (unsigned i = 0; i < t->n_conditions; i++) {
+        if (i > 0)
+            buf_char(b, ',');
+        size_t from = b->len;
+        put_condition(b, &t->condition[i]);
+        close_object(b, from);
+    }
+    buf_char(b, ']');
+}
+
 static void put_txn(struct buf *b, const struct command *c)
 {
     struct txn t;
     if (!txn_unpack(c->kind, c->txn, &t)) /* the decoder has read it */
         return;
-    key(b, "if");
-    buf_char(b, '[');
-    for (unsigned i = 0; i < t.n_conditions; i++) {
-        if (i > 0)
-            buf_char(b, ',');
-        size_t from = b->len;
-        put_condition(b, &t.condition[i]);
-        close_object(b, from);
-    }
-    buf_char(b, ']');
+    put_conditions(b, &t);
     put_txn_list(b, "then", &t.then);
     if (t.has_otherwise)
         put_txn_list(b, "else", &t.otherwise);
+    if (t.message.len > 0)
+        put_bytes(b, "message", t.message);
     txn_fini(&t);
+}
+
+static void put_machines(struct buf *b, struct span machines)
+{
+    key(b, "machines");
+    buf_char(b, '[');
+    for (struct span report; trial_next_machine(&machines, &report);) {
+        jsonw_str(b, report);
+        if (machines.len > 0)
+            buf_char(b, ',');
+    }
+    buf_char(b, ']');
+}
+
+static void put_trial(struct buf *b, const struct trial_op *op)
+{
+    static const char *const verbs[] = {[TRIAL_START] = "start",
+                                        [TRIAL_RENEW] = "renew",
+                                        [TRIAL_CHOOSE] = "choose",
+                                        [TRIAL_END] = "end"};
+    struct txn t;
+    put_word(b, "verb", verbs[op->verb]);
+    put_u64(b, op->verb == TRIAL_START ? "token" : "trial", op->id);
+    if (op->verb == TRIAL_RENEW || op->verb == TRIAL_END)
+        return;
+    trial_unpack(op->part[TRIAL_CONDITIONS], &t);
+    put_conditions(b, &t);
+    txn_fini(&t);
+    if (op->verb == TRIAL_CHOOSE) {
+        put_machines(b, op->part[TRIAL_MACHINES]);
+        return;
+    }
+    trial_unpack(op->part[TRIAL_OPERATIONS], &t);
+    put_txn_list(b, "then", &t.then);
+    txn_fini(&t);
+    if (op->part[TRIAL_USER].len > 0)
+        put_bytes(b, "by", op->part[TRIAL_USER]);
+    if (op->part[TRIAL_MESSAGE].len > 0)
+        put_bytes(b, "message", op->part[TRIAL_MESSAGE]);
 }
 
 static void put_list(struct buf *b, const char *name, const struct span *v, unsigned n)
@@ -222,6 +269,7 @@ static void put_command(struct buf *b, const struct command *c)
                                         [COMMAND_LARGE_TXN] = "transaction",
                                         [COMMAND_LEASE] = "lease",
                                         [COMMAND_HISTORY] = "history",
+                                        [COMMAND_TRIAL] = "trial",
                                         [COMMAND_RAISE] = "raiseIndex",
                                         [COMMAND_CLOCK] = "clock"};
     put_word(b, "command", kinds[c->kind]);
@@ -268,6 +316,9 @@ static void put_command(struct buf *b, const struct command *c)
         break;
     case COMMAND_HISTORY:
         put_history(b, &c->history);
+        break;
+    case COMMAND_TRIAL:
+        put_trial(b, &c->trial);
         break;
     case COMMAND_RAISE:
         put_u64(b, "by", c->raise_by);

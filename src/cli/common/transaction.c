@@ -8,8 +8,7 @@
 
 #define NOT_FOUND 404
 
-/* 0, or an error with F set. */
-static int add_fence(json_t *body, struct fail *f)
+int transaction_add_fence(json_t *body, struct fail *f)
 {
     json_t *conditions = json_object_get(body, "if");
 
@@ -29,7 +28,7 @@ static int add_fence(json_t *body, struct fail *f)
 
 int transaction_send(struct session *s, json_t *body, struct http_reply *reply, struct fail *f)
 {
-    int rc = add_fence(body, f);
+    int rc = transaction_add_fence(body, f);
 
     if (rc != 0)
         return rc;

@@ -4,6 +4,8 @@
 #include "cli/common/reply.h"
 #include "cli/common/session.h"
 
+/* Adds the conditions of COPSE_FENCE to BODY. 0, or an error with F set. */
+int transaction_add_fence(json_t *body, struct fail *f) CP_MUST_CHECK;
 /* Sends BODY, an object with `if`, `then` and `else`, with the conditions of COPSE_FENCE added. 0
  * with the response, whatever it says, in REPLY; or an error with F set. Finish REPLY in both
  * cases. */

@@ -25,8 +25,9 @@
 
 /* Starts zeroed, and needs no cleanup. */
 struct trial {
-    uint64_t id;    /* 0: not started */
-    uint64_t token; /* by which the servers know a repeated start */
+    uint64_t id;       /* 0: not started */
+    uint64_t token;    /* by which the servers know a repeated start */
+    uint64_t sequence; /* of the last choice; the servers refuse an older one that comes late */
 };
 
 struct trial_machine {
@@ -35,14 +36,14 @@ struct trial_machine {
     struct span value;  /* what the report must still be; a NULL ptr: anything */
 };
 
-/* `transaction` is the body for /v2/txn, which is not changed. Its first condition has a
- * `treeIndex`, and all operations lie within that key. The conditions of COPSE_FENCE are added. */
+/* `transaction` is the body for /v2/txn, which is not changed. All operations lie within the
+ * key of its first `treeIndex`, and no report does. The conditions of COPSE_FENCE are added. */
 int trial_start(struct session *s, struct trial *trial, const json_t *transaction,
                 struct fail *f) CP_MUST_CHECK;
 int trial_renew(struct session *s, const struct trial *trial, struct fail *f) CP_MUST_CHECK;
 /* Replaces all chosen machines, if the reports still have their values, and renews the trial. At
  * most LIMIT_TRIAL_MACHINES are chosen, and LIMIT_TXN_CONDITIONS have a value. */
-int trial_choose(struct session *s, const struct trial *trial, const struct trial_machine *machines,
+int trial_choose(struct session *s, struct trial *trial, const struct trial_machine *machines,
                  size_t count, struct fail *f) CP_MUST_CHECK;
 /* Also succeeds if the trial is over already. */
 int trial_end(struct session *s, const struct trial *trial, struct fail *f) CP_MUST_CHECK;
@@ -52,12 +53,15 @@ struct trial_offer {
     /* 0: none. It is also an index of the server. The operations are meant for inputs that were
      * read when the server had reached it. */
     uint64_t id;
-    json_t *operations; /* as in `then` of /v2/txn, but only those at or below the asked keys */
+    /* As in `then` of /v2/txn, but only `set` and `delete` at or below the asked keys. Any bytes
+     * are in `value`. */
+    json_t *operations;
 };
 
 /* Asks, linearizably, for the trial of the machine with this report. `offer` holds the last answer,
  * and stays as it is after an error. While that trial lasts, no other is offered and its operations
- * are not sent again. So finish the offer if the keys change. A server without trials offers none. */
+ * are not sent again. So finish the offer if the keys change. A server without trials offers none.
+ */
 int trial_ask(struct session *s, struct span report, const struct span *keys, size_t count,
               struct trial_offer *offer, struct fail *f) CP_MUST_CHECK;
 /* Leaves it zeroed. */

@@ -23,6 +23,7 @@
 
 struct dump;       /* data/codec/dump.h */
 struct lease_list; /* data/store/lease_list.h */
+struct trial_list; /* cluster/state/trials.h */
 struct engine;
 struct frame; /* cluster/wire/frame.h */
 struct wire;  /* cluster/wire/transport.h */
@@ -178,6 +179,8 @@ struct engine_dump {
 bool engine_dump(struct engine *e, struct engine_dump *out) CP_MUST_CHECK;
 /* The same for the leases of now: gives OUT. */
 void engine_leases(struct engine *e, struct lease_list *out);
+/* The same for the trials. False: the state is about to be replaced. */
+bool engine_trials(struct engine *e, struct trial_list *out) CP_MUST_CHECK;
 /* Behind one or more of engine_propose, engine_watch and engine_read, which do not wake an engine
  * that sleeps. May run a short turn here, with callbacks, so the caller holds no lock. Any thread.
  */

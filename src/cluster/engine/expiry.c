@@ -18,6 +18,8 @@ static int64_t next_tick(const struct engine_env *env, const struct state_machin
                          const struct writes *writes)
 {
     int64_t ttl_ns = lease_table_shortest_ttl_s(store_leases(state->store)) * NS_PER_S;
+    if (store_trials(state->store)->n > 0 && (ttl_ns == 0 || ttl_ns > LIMIT_TRIAL_TTL_S * NS_PER_S))
+        ttl_ns = LIMIT_TRIAL_TTL_S * NS_PER_S;
     if (ttl_ns == 0 || writes->batch.n > 0 || state->index < consensus_last_index(env->consensus))
         return STORE_NEVER;
     if (state->clocks.last_term != consensus_term(env->consensus))

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "cluster/state/trials.h"
 #include "data/store/lease_list.h"
 
 #include <stdio.h>
@@ -111,6 +112,14 @@ bool engine_dump(struct engine *e, struct engine_dump *out)
 void engine_leases(struct engine *e, struct lease_list *out)
 {
     lease_list_take(out, store_leases(e->state.store));
+}
+
+bool engine_trials(struct engine *e, struct trial_list *out)
+{
+    if (store_is_unloaded(e->state.store))
+        return false;
+    trials_list(e->state.store, out);
+    return true;
 }
 
 /* ---- what a request needs ---- */

@@ -1,6 +1,7 @@
 #include "cluster/engine/watches.h"
 
 #include "cluster/engine/engine.h"
+#include "data/store/trial_table.h"
 
 static void open_watch(struct hub *hub, const struct watch_begin *now, struct watch *w)
 {
@@ -17,8 +18,12 @@ static void open_watch(struct hub *hub, const struct watch_begin *now, struct wa
     else if (w->subscription.after + 1 < w->oldest)
         w->code = V2_EVENT_INDEX_CLEARED;
     w->opened(w);
-    if (w->code == V2_OK)
-        (void)hub_subscribe(hub, &w->subscription);
+    if (w->code != V2_OK)
+        return;
+    (void)hub_subscribe(hub, &w->subscription);
+    const struct watcher *last = &w->subscription.watchers[w->subscription.n_watchers - 1];
+    if (last->for_trials && trial_table_has_machine(store_trials(now->store), last->path))
+        hub_announce_trial(hub, last->path);
 }
 
 static void close_watch(struct hub *hub, struct watch *w)

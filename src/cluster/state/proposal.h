@@ -47,6 +47,7 @@ struct proposal {
         bool created;
         uint64_t tree_bytes; /* what the rule would need to keep the removal of its directory */
     } history;
+    uint64_t trial_id; /* V2_OK of a command about a trial */
     /* Engine thread: gives the proposal back. */
     void (*done)(struct proposal *p);
 };

@@ -44,6 +44,10 @@ uint64_t state_machine_growth(struct state_machine *s, const struct command *c)
         bytes = txn_growth(s->store, c);
     else if (c->kind == COMMAND_LEASE)
         bytes = lease_growth(s->store, &c->lease);
+    else if (c->kind == COMMAND_TRIAL && c->trial.verb == TRIAL_START)
+        return trial_record_bytes(c->trial.part);
+    else if (c->kind == COMMAND_TRIAL)
+        return c->trial.part[TRIAL_MACHINES].len;
     else if (c->kind == COMMAND_ACCOUNT)
         return footprint_of_account_op(s->store, &c->account);
     return bytes > 0 ? (uint64_t)bytes : 0;

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "cluster/state/proposal.h"
+#include "cluster/state/trials.h"
 #include "data/codec/render.h"
 #include "data/codec/render_past.h"
 #include "data/codec/txn.h"
@@ -207,12 +208,16 @@ static void apply_expire(struct state_machine *s, const struct command *c)
         metric_count(&s->counters[COUNT_LEASE_EXPIRED], 1);
         n += end_lease(s, l, V2_EXPIRE, c->stamp_ns);
     }
+    trials_expire(store_trials(s->store), s->clocks.lease_ns);
 }
 
 int64_t state_machine_next_expiry(const struct state_machine *s)
 {
     int64_t keys = store_next_expiry(s->store);
     uint64_t end_ns = store_next_lease_end(s->store), now_ns = s->clocks.lease_ns;
+    const struct trial_table *trials = store_trials(s->store);
+    if (trials->n > 0)
+        end_ns = num_min(end_ns, trial_table_next_end(trials));
     if (end_ns == UINT64_MAX)
         return keys;
     int64_t leases = s->clocks.last_stamp_ns + (end_ns > now_ns ? (int64_t)(end_ns - now_ns) : 0);
@@ -307,6 +312,7 @@ static void apply_txn(struct state_machine *s, const struct command *c, struct p
     struct txn t;
     bool good = txn_unpack(c->kind, c->txn, &t);
     CP_ASSERT(good); /* the decoder has read it */
+    past_keep_message(s->store, t.message);
     run_txn(s, &t, c->stamp_ns, p);
     txn_fini(&t);
 }
@@ -379,6 +385,27 @@ static void apply_history(struct state_machine *s, const struct command *c, stru
     answer_rule(s, c->history.key, p);
 }
 
+static void apply_trial(struct state_machine *s, const struct command *c, struct proposal *p)
+{
+    const struct trial_op *op = &c->trial;
+    struct trial_record *found;
+    struct buf cause = {0};
+    struct store_result r = {.code = trials_judge(s->store, op, &found, &cause)};
+    if (r.code == V2_OK && found == NULL) {
+        burn(s, 1);
+        found = trials_start(s->store, op, wall_time(s, c->stamp_ns));
+    }
+    r.index = store_index(s->store);
+    r.cause = buf_as_span(&cause);
+    answer(p, &r);
+    buf_fini(&cause);
+    if (r.code != V2_OK)
+        return;
+    if (p != NULL)
+        p->trial_id = found->id;
+    trials_apply(store_trials(s->store), found, op, s->clocks.lease_ns, s->hub);
+}
+
 /* An entry with a lower level may have been proposed before the level rose. */
 static void apply_level(struct state_machine *s, const struct command *c)
 {
@@ -394,6 +421,7 @@ static void raise_index(struct state_machine *s, uint64_t by, int64_t stamp_ns)
     uint64_t from = store_index(s->store);
     state_machine_publish(s);
     hub_reset(s->hub, store_raise(s->store, by));
+    trial_table_fini(store_trials(s->store)); /* nobody is waiting for those of a backup */
     past_rules_open_gap(s->store, from, wall_time(s, stamp_ns));
     s->changed = true;
 }
@@ -467,6 +495,9 @@ static void apply_command(struct state_machine *s, const struct command *c, stru
         break;
     case COMMAND_HISTORY:
         apply_history(s, c, p);
+        break;
+    case COMMAND_TRIAL:
+        apply_trial(s, c, p);
         break;
     case COMMAND_CLOCK:
         s->clocks.wall_ns = c->wall_offset_ns;

@@ -1,5 +1,6 @@
 /* state_snapshot: between the state of a member and what a snapshot holds of it. */
 #include "cluster/state/state_machine.h"
+#include "cluster/state/trials.h"
 #include "data/codec/dump.h"
 #include "data/codec/load.h"
 
@@ -70,6 +71,7 @@ struct dump *state_machine_dump(struct state_machine *s, const struct snapshot_m
     struct lease_list leases;
     lease_list_take(&leases, store_leases(s->store));
     dump_leases(dump, &leases);
+    dump_trials(dump, store_trials(s->store));
     return dump;
 }
 
@@ -147,9 +149,12 @@ void state_machine_replace(struct state_machine *s, struct load_result *r,
         r->store = NULL;
         store_publish(s->store);
         hub_show(s->hub);
-    } else { /* renewing a lease costs no index */
+    } else { /* renewing a lease or a trial costs no index */
         store_take_leases(s->store, store_leases(r->store));
+        store_take_trials(s->store, store_trials(r->store));
     }
+    for (unsigned i = 0; i < store_trials(s->store)->n; i++)
+        trials_announce(&store_trials(s->store)->records[i], s->hub);
     known_members_restore(&s->members, &r->head);
     s->clocks = r->head.clocks;
     cluster_time_set_wall_offset(s->time, s->clocks.wall_ns);

@@ -8,6 +8,7 @@
 #include "base/put.h"
 #include "base/reader.h"
 #include "data/codec/lines.h"
+#include "data/codec/trial.h"
 #include "data/codec/txn.h"
 #include "data/store/path.h"
 
@@ -26,6 +27,8 @@
 
 #define LEASE_FIXED_BYTES 24 /* verb u8, reserved u24, ttl_s u32, created u64, two lengths u32 */
 
+#define TRIAL_FIXED_BYTES 17 /* verb u8, id or token, sequence; each part has a length u32 */
+
 #define HISTORY_FIXED_BYTES 29 /* verb u8, age_s, bytes, before, length of the key u32 */
 #define ACCOUNT_FIXED_BYTES                                                                        \
     60 /* verb u8, open u8, nulls u8, reserved u8, two lengths u32; of six lists: n, length u32 */
@@ -37,6 +40,8 @@ _Static_assert(REQUEST_AT + 8 == COMMAND_HEAD_BYTES, "the head ends with the req
 
 static unsigned first_format_of(enum command_kind kind)
 {
+    if (kind >= COMMAND_TRIAL)
+        return 5;
     if (kind >= COMMAND_HISTORY)
         return 4;
     if (kind >= COMMAND_LARGE_TXN)
@@ -44,8 +49,17 @@ static unsigned first_format_of(enum command_kind kind)
     return kind >= COMMAND_TXN ? 2 : 1;
 }
 
+static bool needs_level_5(const struct command *c)
+{
+    if (c->kind == COMMAND_TXN || c->kind == COMMAND_LARGE_TXN)
+        return txn_has_message(c->kind, c->txn);
+    return c->kind == COMMAND_TRIAL;
+}
+
 static unsigned oldest_format(const struct command *c)
 {
+    if (needs_level_5(c))
+        return 5;
     if (c->user.len > 0 || c->memory_full)
         return 4;
     if (c->kind == COMMAND_LEVEL && c->level > 1)
@@ -89,6 +103,13 @@ static size_t body_bytes(const struct command *c)
         return LEASE_FIXED_BYTES + c->lease.key.len + c->lease.value.len;
     case COMMAND_HISTORY:
         return HISTORY_FIXED_BYTES + c->history.key.len;
+    case COMMAND_TRIAL: {
+        size_t n = TRIAL_FIXED_BYTES;
+
+        for (unsigned i = 0; i < TRIAL_PARTS; i++)
+            n += 4 + c->trial.part[i].len;
+        return n;
+    }
     case COMMAND_RAISE:
     case COMMAND_CLOCK:
         return 8;
@@ -168,6 +189,15 @@ static void put_history(char **at, const struct past_op *op)
     put_counted(at, op->key);
 }
 
+static void put_trial(char **at, const struct trial_op *op)
+{
+    put_u8(at, op->verb);
+    put_u64(at, op->id);
+    put_u64(at, op->sequence);
+    for (unsigned i = 0; i < TRIAL_PARTS; i++)
+        put_counted(at, op->part[i]);
+}
+
 struct blob *command_encode(const struct command *c)
 {
     struct blob *b = blob_new(COMMAND_HEAD_BYTES + body_bytes(c) + c->user.len);
@@ -209,6 +239,9 @@ struct blob *command_encode(const struct command *c)
         break;
     case COMMAND_HISTORY:
         put_history(&at, &c->history);
+        break;
+    case COMMAND_TRIAL:
+        put_trial(&at, &c->trial);
         break;
     case COMMAND_RAISE:
         put_u64(&at, c->raise_by);
@@ -326,6 +359,16 @@ static bool get_history(struct reader *r, struct past_op *op)
            op->bytes <= PAST_BYTES_MAX && path_is_clean(op->key);
 }
 
+static bool get_trial(struct reader *r, struct trial_op *op)
+{
+    op->verb = (enum trial_verb)reader_uint(r, 1);
+    op->id = reader_uint(r, 8);
+    op->sequence = reader_uint(r, 8);
+    for (unsigned i = 0; i < TRIAL_PARTS; i++)
+        op->part[i] = get_counted(r);
+    return trial_op_is_good(op);
+}
+
 /* Takes the user off the end, so that the body begins at the same place in every format. */
 static bool get_user(struct reader *r, size_t len, struct span *user)
 {
@@ -424,6 +467,8 @@ static bool get_body(struct reader *r, struct command *out)
         return get_lease(r, &out->lease);
     case COMMAND_HISTORY:
         return get_history(r, &out->history);
+    case COMMAND_TRIAL:
+        return get_trial(r, &out->trial);
     case COMMAND_RAISE:
         out->raise_by = reader_uint(r, 8);
         return out->raise_by <= COMMAND_RAISE_MAX;
@@ -436,7 +481,7 @@ static bool get_body(struct reader *r, struct command *out)
 
 static bool is_known(uint64_t kind, uint64_t format)
 {
-    return kind >= COMMAND_STORE && kind <= COMMAND_HISTORY &&
+    return kind >= COMMAND_STORE && kind <= COMMAND_TRIAL &&
            format >= first_format_of((enum command_kind)kind) && format <= COMMAND_FORMAT;
 }
 

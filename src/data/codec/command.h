@@ -14,6 +14,7 @@
 #include "data/store/leases.h"
 #include "data/store/op.h"
 #include "data/store/past_rules.h"
+#include "data/store/trial_table.h"
 
 #include <stdint.h>
 
@@ -36,6 +37,8 @@ enum command_kind {
     COMMAND_LARGE_TXN = 13, /* a transaction that COMMAND_TXN cannot hold */
     /* Level 4. */
     COMMAND_HISTORY = 14, /* one past_op; costs one store index */
+    /* Level 5. */
+    COMMAND_TRIAL = 15, /* one trial_op; a start costs one store index */
 };
 
 #define COMMAND_FORMAT      5 /* the newest */
@@ -67,6 +70,7 @@ struct command {
         struct span txn;              /* TXN, LARGE_TXN: packed */
         struct lease_op lease;        /* LEASE */
         struct past_op history;       /* HISTORY */
+        struct trial_op trial;        /* TRIAL */
         uint64_t raise_by;            /* RAISE */
         int64_t wall_offset_ns;       /* CLOCK: wall clock minus the cluster's time */
     };

@@ -7,6 +7,7 @@
 #include "data/codec/dump_leases.h"
 #include "data/codec/dump_node.h"
 #include "data/codec/dump_past.h"
+#include "data/codec/trial.h"
 #include "data/store/node.h"
 #include "data/store/walk.h"
 
@@ -17,6 +18,8 @@ struct dump {
     struct dump_head head;
     struct lease_list leases;
     uint32_t leases_done;
+    struct trial_table trials;
+    unsigned trials_done;
     struct event_list history;
     struct event_cursor event;                                   /* the next one */
     enum { DUMPING_HEAD, DUMPING_ACCOUNTS, DUMPING_NODES } part; /* nodes, and all behind them */
@@ -55,6 +58,12 @@ void dump_leases(struct dump *d, struct lease_list *leases)
     *leases = (struct lease_list){0};
 }
 
+void dump_trials(struct dump *d, const struct trial_table *trials)
+{
+    for (unsigned i = 0; i < trials->n; i++)
+        trial_table_share(&d->trials, &trials->records[i]);
+}
+
 void dump_free(struct dump *d)
 {
     if (d == NULL)
@@ -63,6 +72,7 @@ void dump_free(struct dump *d)
         blob_unref(d->head.members[i].published);
     mem_free(d->head.removed);
     lease_list_fini(&d->leases);
+    trial_table_fini(&d->trials);
     event_list_fini(&d->history);
     walk_fini(&d->nodes);
     dump_past_fini(&d->past);
@@ -169,7 +179,11 @@ static bool step(struct dump *d, struct buf *b)
         d->sums.lines++;
         return true;
     }
-
+    if (d->trials_done < d->trials.n) {
+        trial_write_line(b, &d->trials.records[d->trials_done++]);
+        d->sums.lines++;
+        return true;
+    }
     if (dump_past_line(&d->past, b)) {
         d->sums.lines++;
         return true;

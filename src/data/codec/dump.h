@@ -19,6 +19,8 @@
  *   {"lease":"/l","c":…,"ttl":…,"end":…,"keys":[{"key":"/f","c":…}]}
  *                                   in the order of c, the index that created its key; end: on the
  *                                   lease clock; keys that go with it
+ *   {"trial":…,"token":…,"sequence":…,"started":…,"end":…,"key":"/web","by":"…",…}
+ *                                   by id, with all parts of struct trial_record
  *   {"rule":"/app",…}               kept history, from feature level 4 on: see dump_past.h
  *   {"event":…,"action":"set","dir":true,"refresh":true,"replaced":true,"path":"…","json":{…}}
  *                                   true ones only; the JSON as it was rendered
@@ -41,6 +43,7 @@
 #include "data/store/event_list.h"
 #include "data/store/lease_list.h"
 #include "data/store/read.h"
+#include "data/store/trial_table.h"
 
 #define DUMP_FORMAT   6  /* the newest */
 #define DUMP_COUNTERS 32 /* at most */
@@ -90,6 +93,8 @@ struct dump *dump_new(const struct dump_head *head, const struct version *v,
                       struct event_list history);
 /* Takes what was taken from the store at that version; before the first line. */
 void dump_leases(struct dump *d, struct lease_list *leases);
+/* Shares the trials of that version, in the same way. */
+void dump_trials(struct dump *d, const struct trial_table *trials);
 /* Appends lines until MAX bytes were appended, and to the end of the line it is at then; true when
  * more is left. Not to be called again after false. Any one thread. */
 bool dump_more(struct dump *d, struct buf *out, size_t max);

@@ -7,6 +7,7 @@
 #include "data/codec/dump_leases.h"
 #include "data/codec/dump_node.h"
 #include "data/codec/load_past.h"
+#include "data/codec/trial.h"
 #include "data/store/leases.h"
 #include "data/store/outline.h"
 
@@ -23,6 +24,7 @@ enum part {
     PART_ROLES,
     PART_NODES,
     PART_LEASES,
+    PART_TRIALS,
     PART_PAST,
     PART_EVENTS,
     PART_END
@@ -41,6 +43,7 @@ struct load {
     struct accounts *accounts;
     struct lease_table leases; /* check: too, since no two may have the same key */
     uint64_t last_lease;
+    struct trial_table trials;
     struct load_past *past; /* NULL until the first rule */
     struct load_result got; /* all but the store */
     size_t cap_events;
@@ -80,6 +83,7 @@ void load_free(struct load *l)
     outline_fini(&l->outline);
     accounts_unref(l->accounts);
     lease_table_fini(&l->leases);
+    trial_table_fini(&l->trials);
     load_past_free(l->past);
     load_result_fini(&l->got);
     buf_fini(&l->carry);
@@ -249,6 +253,15 @@ static int read_lease(struct load *l, struct line *line, struct err *e)
                : misread(l, line, start, e);
 }
 
+static int read_trial(struct load *l, struct line *line, struct err *e)
+{
+    const char *start = line->at;
+
+    if (l->format < 6)
+        return corrupt(e, "trials in a format that has none");
+    return trial_read_line(line, &l->got.head, &l->trials) ? 0 : misread(l, line, start, e);
+}
+
 static int read_past(struct load *l, struct line *line, struct err *e)
 {
     const char *start = line->at;
@@ -362,6 +375,7 @@ static const struct {
     {{"{\"file", 6}, PART_NODES, true, read_node},
     {{"{\"dir", 5}, PART_NODES, true, read_node},
     {{"{\"lease", 7}, PART_LEASES, true, read_lease},
+    {{"{\"trial\":", 9}, PART_TRIALS, true, read_trial},
     {{"{\"change\":", 10}, PART_PAST, true, read_past},
     {{"{\"wrote\":", 9}, PART_PAST, true, read_past},
     {{"{\"was\":", 7}, PART_PAST, true, read_past},
@@ -481,6 +495,7 @@ int load_finish(struct load *l, struct load_result *out, struct err *e)
             l->bulk = NULL;
             store_take_leases(l->got.store, &l->leases);
             store_mark_leased(l->got.store);
+            store_take_trials(l->got.store, &l->trials);
             if (l->past != NULL)
                 load_past_give(l->past, l->got.store);
         }

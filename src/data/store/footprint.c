@@ -24,7 +24,7 @@ uint64_t footprint_of_store(const struct store *s)
 {
     const struct draft *d = &s->draft;
     return tree_bytes(d->root) + d->timers.count * TIMER_BYTES + d->pool.place_bytes +
-           s->leases.bytes + s->leases.n * LEASE_BYTES + s->accounts_bytes +
+           s->leases.bytes + s->leases.n * LEASE_BYTES + s->accounts_bytes + s->trials.bytes +
            (d->past != NULL ? d->past->used : 0);
 }
 

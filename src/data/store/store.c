@@ -23,6 +23,7 @@ void store_free(struct store *s)
     pins_fini(&s->pins, &s->draft);
     timers_fini(&s->draft.timers, &s->draft.pool);
     lease_table_fini(&s->leases);
+    trial_table_fini(&s->trials);
     accounts_unref(s->draft.accounts);
     CP_ASSERT(s->draft.pool.live_bytes == 0);
     CP_ASSERT(s->draft.pool.place_bytes == 0);
@@ -42,6 +43,18 @@ void store_take_leases(struct store *s, struct lease_table *from)
     lease_table_fini(&s->leases);
     s->leases = *from;
     *from = (struct lease_table){0};
+}
+
+struct trial_table *store_trials(struct store *s)
+{
+    return &s->trials;
+}
+
+void store_take_trials(struct store *s, struct trial_table *from)
+{
+    trial_table_fini(&s->trials);
+    s->trials = *from;
+    *from = (struct trial_table){0};
 }
 
 void store_take_past(struct store *s, struct draft *from)
@@ -71,6 +84,7 @@ bool store_unload(struct store *s)
         past_edit_own(d);
     }
     lease_table_fini(&s->leases);
+    trial_table_fini(&s->trials);
     pins_overwrite(&s->pins, d);
     s->unloaded = true;
     return true;
@@ -104,6 +118,7 @@ void store_take_over(struct store *s, struct store *from)
         store_set_accounts(s, accounts_ref(f->accounts));
     accounts_unref(f->accounts);
     store_take_leases(s, &from->leases);
+    store_take_trials(s, &from->trials);
     pins_discard(&from->pins, f);
     d->pool.live_bytes += f->pool.live_bytes;
     d->pool.blocks += f->pool.blocks;
@@ -198,6 +213,7 @@ void store_stats(const struct store *s, struct store_stats *out)
         .value_bytes = root->bytes,
         .memory_bytes = s->draft.pool.live_bytes + s->draft.pool.place_bytes +
                         timers_bytes(&s->draft.timers) + s->leases.bytes + s->accounts_bytes +
+                        s->trials.bytes +
                         (s->draft.pool.blocks + s->leases.n) * POOL_OVERHEAD_BYTES,
         .data_bytes = footprint_of_store(s),
         .history_bytes = s->draft.past != NULL ? s->draft.past->used : 0,

@@ -19,6 +19,7 @@
 struct accounts;    /* see account.h */
 struct lease_table; /* see leases.h */
 struct draft;       /* see draft.h */
+struct trial_table; /* see trial_table.h */
 struct store;
 struct version; /* see read.h */
 
@@ -45,6 +46,9 @@ bool store_is_unloaded(const struct store *s);
 struct lease_table *store_leases(struct store *s);
 /* Takes all of FROM in place of what S has. */
 void store_take_leases(struct store *s, struct lease_table *from);
+/* The same two for the trials. */
+struct trial_table *store_trials(struct store *s);
+void store_take_trials(struct store *s, struct trial_table *from);
 /* Takes the rules of FROM, which holds nothing else. S is fresh from bulk_finish. */
 void store_take_past(struct store *s, struct draft *from);
 

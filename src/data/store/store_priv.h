@@ -7,11 +7,13 @@
 #include "data/store/past_keep.h"
 #include "data/store/pins.h"
 #include "data/store/store.h"
+#include "data/store/trial_table.h"
 
 struct store {
     struct draft draft;
     struct pins pins;
     struct lease_table leases;
+    struct trial_table trials;
     struct past_keeper keeper;
     uint64_t accounts_bytes; /* their footprint */
     bool unloaded;           /* see store_unload */

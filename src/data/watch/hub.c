@@ -130,7 +130,7 @@ static size_t path_len(struct span path)
 
 bool watcher_covers(const struct watcher *w, struct span path)
 {
-    return span_eq(w->path, path) ||
+    return (span_eq(w->path, path) && !w->for_trials) ||
            (w->recursive && path_below(path, w->path) &&
             (w->hidden || hidden_from(path) < (ptrdiff_t)path_len(w->path)));
 }
@@ -141,7 +141,7 @@ bool hub_matches(const struct subscription *s, const struct event *e)
     bool dir_removed = e->dir && removes(e);
     for (unsigned i = 0; i < s->n_watchers; i++) {
         const struct watcher *w = &s->watchers[i];
-        if (watcher_covers(w, path) || (dir_removed && path_below(w->path, path)))
+        if (watcher_covers(w, path) || (dir_removed && !w->for_trials && path_below(w->path, path)))
             return true;
     }
     return false;
@@ -154,6 +154,8 @@ enum reach { REACH_ALL, REACH_HIDDEN, REACH_ANY_REMOVAL };
 
 static bool reaches(enum reach reach, const struct watcher *w)
 {
+    if (w->for_trials)
+        return false;
     return reach == REACH_ALL || (reach == REACH_HIDDEN && w->hidden) ||
            (reach == REACH_ANY_REMOVAL && w->subscription->any_removal);
 }
@@ -267,6 +269,22 @@ void hub_publish(struct hub *h, struct event *const *events, size_t n)
         if (h->watchers > 0)
             deliver(h, events[i]);
     }
+}
+
+void hub_announce_trial(struct hub *h, struct span report)
+{
+    const struct hub_path *p = h->registry.root;
+    for (struct span name; p != NULL && registry_next_name(&report, &name);)
+        p = registry_child(&h->registry, p, name);
+    if (p == NULL)
+        return;
+    struct event *notice = event_new(V2_GET, 0, SPAN(""), SPAN(""));
+    LIST_FOREACH (pos, &p->exact) {
+        const struct watcher *w = CP_CONTAINER_OF(pos, struct watcher, place);
+        if (w->for_trials)
+            w->subscription->push(w->subscription, notice);
+    }
+    event_unref(notice);
 }
 
 void hub_limit_history(struct hub *h, size_t bytes)

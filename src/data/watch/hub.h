@@ -18,6 +18,9 @@ struct watcher {
     struct span path; /* subscriber's bytes, alive while subscribed; clean, absolute */
     bool recursive;
     bool hidden; /* recursive: below names that begin with _, too */
+    /* The path is the report of a machine. It hears of no change, only of hub_announce_trial. Only
+     * the last watcher of a stream may be such a one. */
+    bool for_trials;
 };
 
 /* Whoever waits for events. The hub keeps it and its watchers from hub_subscribe until hub_cancel,
@@ -61,6 +64,9 @@ void hub_skip(struct hub *h, uint64_t index);
 /* The history begins anew behind LAST: all up to it is cleared. For a tree that came whole, without
  * its history. */
 void hub_reset(struct hub *h, uint64_t last);
+
+/* Pushes an event with the action V2_GET, and no index, to those that wait for trials there. */
+void hub_announce_trial(struct hub *h, struct span report);
 
 /* Forgets all subscriptions whose first index of interest is before INDEX, and calls ENDED for
  * each; it must not call the hub. */

@@ -1,5 +1,6 @@
 #include "fake_engine.h"
 
+#include "cluster/state/trials.h"
 #include "data/codec/command.h"
 #include "data/codec/dump.h"
 #include "data/codec/render.h"
@@ -227,6 +228,13 @@ bool engine_dump(struct engine *e, struct engine_dump *out)
 void engine_leases(struct engine *e, struct lease_list *out)
 {
     lease_list_take(out, store_leases(e->store));
+}
+
+bool engine_trials(struct engine *e, struct trial_list *out)
+{
+    (void)e;
+    *out = (struct trial_list){0};
+    return true;
 }
 
 unsigned engine_followers(struct engine *e, struct follower_status out[LIMIT_MEMBERS])

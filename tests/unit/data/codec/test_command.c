@@ -66,6 +66,11 @@ static const struct command rows[] = {
     {.kind = COMMAND_HISTORY,
      .user = S("ann"),
      .history = {.verb = PAST_KEEP, .key = S("/"), .age_s = PAST_AGE_S_MAX, .bytes = 1}},
+    {.kind = COMMAND_TRIAL,
+     .trial = {.verb = TRIAL_CHOOSE,
+               .id = 7,
+               .sequence = 2,
+               .part = {[TRIAL_CONDITIONS] = S("\11\0\0\0\0"), [TRIAL_MACHINES] = S("\2\0\0\0/a")}}},
 };
 
 static void check_same_op(const struct store_op *a, const struct store_op *b)
@@ -150,6 +155,13 @@ START_TEST(round_trip)
         ck_assert_span_eq(got.history.key, want->history.key, "key");
         ck_assert_uint_eq(got.history.age_s, want->history.age_s);
         ck_assert_uint_eq(got.history.bytes, want->history.bytes);
+        break;
+    case COMMAND_TRIAL:
+        ck_assert_int_eq(got.trial.verb, want->trial.verb);
+        ck_assert_uint_eq(got.trial.id, want->trial.id);
+        ck_assert_uint_eq(got.trial.sequence, want->trial.sequence);
+        for (unsigned i = 0; i < TRIAL_PARTS; i++)
+            ck_assert_span_eq(got.trial.part[i], want->trial.part[i], "part");
         break;
     case COMMAND_RAISE:
         ck_assert_uint_eq(got.raise_by, want->raise_by);
@@ -292,7 +304,7 @@ static const struct {
     int want;
 } patch_rows[] = {
     {"no kind", 0, 0, 0, ERR_VERSION},
-    {"later kind", 0, 0, COMMAND_HISTORY + 1, ERR_VERSION},
+    {"later kind", 0, 0, COMMAND_TRIAL + 1, ERR_VERSION},
     {"kind of level 2 in format 1", 0, 0, COMMAND_RAISE, ERR_VERSION},
     {"last kind", 0, 0, 255, ERR_VERSION},
     {"no format", 0, 1, 0, ERR_VERSION},
