@@ -428,7 +428,8 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
         .env = env, .state = &e->state, .level = &e->feature_level, .writes = &e->writes};
     quorum_reads_init(&e->quorum_reads, env);
     e->announcement = (struct announcement){
-        .env = env, .conf = &e->conf, .members = &e->state.members.table, .writes = &e->writes};
+        .env = env, .conf = &e->conf, .members = &e->state.members.table, .writes = &e->writes,
+        .state = &e->state};
     e->membership_sync = (struct membership_sync){.env = env, .members = &e->state.members};
     leadership_init(&e->leadership, env, &e->reports);
     e->peer_addresses =
