@@ -1,6 +1,6 @@
 #include "cli/admin/fetch_backup.h"
 
-#include "cli/common/durable_file.h"
+#include "base/file.h"
 #include "cli/common/reply.h"
 #include "cluster/recovery/read_snapshot_file.h"
 
@@ -65,7 +65,7 @@ static int copy_lines(struct session *s, int fd, struct fail *f)
             buf_char(&lines, '\n');
         }
         if (!more || lines.len >= WRITE_BYTES) {
-            rc = durable_file_write(fd, buf_as_span(&lines));
+            rc = file_write_fd(fd, buf_as_span(&lines));
             buf_clear(&lines);
         }
     }
