@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define DURATION_MAX_NS 9.2e18
+#define FOREVER_S       4e9 /* a larger number of seconds means this, which can be added to a time */
 
 /* A longer name comes before the one that it begins with. Go lacks the last two. */
 static const struct {
@@ -74,7 +75,7 @@ bool duration_read(const char *text, int64_t *ns)
     double seconds;
 
     if (take_number(&rest, &seconds) && *rest == '\0')
-        return round_ns(seconds * 1e9, ns);
+        return round_ns(seconds < FOREVER_S ? seconds * 1e9 : FOREVER_S * 1e9, ns);
     return read_sum(text, CP_COUNT(units), ns);
 }
 
