@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/proto/compat.h"
 #include "base/spelling.h"
+#include "cli/admin/fetch_backup.h"
 #include "cli/commands.h"
 #include "cli/common/fence.h"
 #include "cli/common/print.h"
@@ -182,7 +183,7 @@ static const char *stray_option(const struct ctl_command *c, const struct opts *
     return NULL;
 }
 
-/* Passes the words on to whoever knows data directories. */
+/* With a file, fetches a backup. Otherwise passes the words on to whoever knows data directories. */
 enum exit_status backup_run(struct session *s, const struct opts *o)
 {
     static const char *const options[][2] = {
@@ -194,6 +195,8 @@ enum exit_status backup_run(struct session *s, const struct opts *o)
     const char *words[BACKUP_WORDS_MAX] = {s->program, "backup"};
     int n = 2;
 
+    if (o->args_count > 0)
+        return fetch_backup_run(s, o);
     if (s->backup == NULL)
         return session_refuse("backup works on a data directory, which this program cannot read");
     for (size_t i = 0; i < CP_COUNT(options); i++) {

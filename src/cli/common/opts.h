@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define OPTS_MAX 32 /* options of one command, `help` included */
+#define OPTS_MAX 40 /* options of one command, `help` included */
 
 /* OPT_DURATION is for the options of etcdctl, and OPT_TIME for ours: see base/duration.h. */
 enum opt_kind { OPT_BOOL, OPT_INT, OPT_DURATION, OPT_TIME, OPT_TEXT, OPT_LIST };
