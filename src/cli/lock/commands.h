@@ -1,8 +1,8 @@
-/* The command that runs a program under a lock. */
+/* The commands that hold a lease. */
 #pragma once
 
 #include "cli/common/command.h"
 
 extern const struct ctl_command lock_commands[];
 
-ctl_run lock_run;
+ctl_run lock_run, register_run;

@@ -2,14 +2,17 @@
 #include "cli/lock/lease.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/proto/limits.h"
 #include "base/proto/v2.h"
 #include "cli/common/key_request.h"
 #include "cli/common/reply.h"
 #include "cli/httpc/http_many.h"
 
-#include <poll.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/timerfd.h>
 #include <time.h>
 
 #define ATTEMPTS  6 /* one each sixth of the time to live */
@@ -28,6 +31,41 @@ uint64_t lease_clock_ns(void)
 
     CP_ASSERT(clock_gettime(CLOCK_BOOTTIME, &t) == 0);
     return (uint64_t)t.tv_sec * (uint64_t)NS_PER_S + (uint64_t)t.tv_nsec;
+}
+
+int lease_timer_open(void)
+{
+    int timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+
+    CP_ASSERT(timer >= 0);
+    return timer;
+}
+
+void lease_timer_set(int timer, uint64_t at_ns)
+{
+    struct itimerspec when = {0}; /* never */
+
+    if (at_ns != UINT64_MAX) {
+        at_ns += at_ns == 0;
+        when.it_value.tv_sec = (time_t)(at_ns / (uint64_t)NS_PER_S);
+        when.it_value.tv_nsec = (long)(at_ns % (uint64_t)NS_PER_S);
+    }
+    CP_ASSERT(timerfd_settime(timer, TFD_TIMER_ABSTIME, &when, NULL) == 0);
+}
+
+enum exit_status lease_check_arguments(const struct opts *o)
+{
+    int64_t ttl_ns = opts_int(o, "ttl");
+
+    if (ttl_ns < NS_PER_S || ttl_ns > LIMIT_LEASE_TTL_S * NS_PER_S) {
+        fprintf(stderr, "--ttl must be from 1 to %d seconds\n", LIMIT_LEASE_TTL_S);
+        return EXIT_ARGUMENTS;
+    }
+    if (ttl_ns % NS_PER_S != 0)
+        return session_refuse("--ttl must be a whole number of seconds");
+    if (strchr(o->args[0], '\n') != NULL || !jsonw_is_utf8(span_of(o->args[0])))
+        return session_refuse("the key must be one line of UTF-8");
+    return EXIT_FINE;
 }
 
 /* Reads the event of a response. 0, or an error with F set. */
@@ -63,6 +101,17 @@ static int ask(struct lease *l, const struct client_request *like, struct event_
     return rc;
 }
 
+/* Makes `l` the lease of this node. */
+static void hold(struct lease *l, const json_t *node)
+{
+    buf_clear(&l->key);
+    buf_span(&l->key, node_text(node, "key"));
+    l->created_index = node_number(node, "createdIndex");
+    pair_number(&l->form, "createdIndex", l->created_index);
+    l->many = http_many_new_servers(l->client->http, ATTEMPTS);
+    l->attempts = mem_zalloc(ATTEMPTS * sizeof(*l->attempts));
+}
+
 int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s, const char *value,
                struct fail *f)
 {
@@ -86,14 +135,67 @@ int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s
         lease_fini(l);
         return rc;
     }
-    buf_clear(&l->key);
-    buf_span(&l->key, node_text(e.node, "key"));
-    l->created_index = node_number(e.node, "createdIndex");
+    hold(l, e.node);
     event_reply_fini(&e);
-    pair_number(&l->form, "createdIndex", l->created_index);
-    l->many = http_many_new_servers(c->http, ATTEMPTS);
-    l->attempts = mem_zalloc(ATTEMPTS * sizeof(*l->attempts));
     return 0;
+}
+
+/* Only the list of all leases has their times to live. Sets none if `node` is not in it. */
+static int read_ttl(struct lease *l, const json_t *node, struct fail *f)
+{
+    const struct client_request list = {.method = "GET", .path = span_of("/v2/leases")};
+    struct http_reply reply = {0};
+    json_t *root = NULL, *lease;
+    size_t i;
+    int rc = client_do(l->client, &list, &reply, f);
+
+    if (rc == 0)
+        rc = reply_check(&reply, f);
+    if (rc == 0)
+        rc = reply_json(&reply, &root, f);
+    json_array_foreach(json_object_get(root, "leases"), i, lease)
+    {
+        if (node_number(lease, "createdIndex") == node_number(node, "createdIndex"))
+            l->ttl_s = (int64_t)node_number(lease, "ttl");
+    }
+    json_decref(root);
+    http_reply_fini(&reply);
+    return rc;
+}
+
+static int refuse(struct fail *f, int code)
+{
+    f->code = code;
+    return ERR_NET;
+}
+
+int lease_take_over(struct lease *l, struct session *s, const char *key, const char *value,
+                    struct fail *f)
+{
+    struct key_request request = {.method = "GET", .key = key};
+    struct event_reply e;
+    bool empty;
+
+    *l = (struct lease){.client = &s->client};
+    pair_bool(&request.query, "quorum", true);
+
+    int rc = key_request_send(s, &request, &e, &empty, f);
+
+    key_request_fini(&request);
+    if (rc != 0)
+        return rc;
+    if (lease_is_other_key(l->client, key))
+        rc = refuse(f, V2_NOT_A_LEASE);
+    else if (!span_eq(node_text(e.node, "value"), span_of(value)))
+        rc = refuse(f, V2_TEST_FAILED);
+    else
+        rc = read_ttl(l, e.node, f);
+    if (rc == 0 && l->ttl_s == 0)
+        rc = refuse(f, V2_KEY_NOT_FOUND);
+    if (rc == 0)
+        hold(l, e.node);
+    event_reply_fini(&e);
+    return rc;
 }
 
 void lease_renew(struct lease *l)
@@ -138,10 +240,9 @@ bool lease_has_other(const struct lease *l)
     return l->failed < l->client->endpoints.count;
 }
 
-/* Whether the server says that the lease is gone. */
-static bool is_gone(int code)
+bool lease_is_gone(const struct fail *f)
 {
-    return code == V2_KEY_NOT_FOUND || code == V2_TEST_FAILED || code == V2_NOT_A_LEASE;
+    return f->code == V2_KEY_NOT_FOUND || f->code == V2_TEST_FAILED || f->code == V2_NOT_A_LEASE;
 }
 
 static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
@@ -158,7 +259,7 @@ static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
     buf_clear(&l->why);
     buf_span(&l->why, buf_as_span(&f->text));
     l->failed++;
-    return is_gone(f->code) ? LEASE_REFUSED : LEASE_FAILED;
+    return lease_is_gone(f) ? LEASE_REFUSED : LEASE_FAILED;
 }
 
 /* The server that has answered is asked first the next time. */
@@ -212,7 +313,7 @@ int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct
 
     for (size_t i = 0; i < c->endpoints.count || lease_clock_ns() < end_ns; i++) {
         if (i >= c->endpoints.count)
-            (void)poll(NULL, 0, RETRY_MS);
+            clock_sleep_ms(RETRY_MS);
         client_start_clock(c, timeout_ns);
         rc = ask(l, &(struct client_request){.method = "DELETE", .query = buf_cstr(&l->form)}, &e,
                  f);
@@ -220,7 +321,7 @@ int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct
             event_reply_fini(&e);
             return 0;
         }
-        if (is_gone(f->code) && i > 0) { /* by an attempt without a response */
+        if (lease_is_gone(f) && i > 0) { /* by an attempt without a response */
             fail_clear(f);
             return 0;
         }

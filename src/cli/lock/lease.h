@@ -2,7 +2,7 @@
  * given back. */
 #pragma once
 
-#include "cli/common/client.h"
+#include "cli/common/session.h"
 
 struct lease {
     struct client *client;
@@ -27,11 +27,24 @@ enum lease_outcome {
 
 /* Time in ns that also passes while the machine sleeps. */
 uint64_t lease_clock_ns(void);
+/* A descriptor that is readable from a time of that clock on. UINT64_MAX is never. */
+int lease_timer_open(void);
+void lease_timer_set(int timer, uint64_t at_ns);
+
+/* Refuses a --ttl, or a key in the first argument, that no lease can have. */
+enum exit_status lease_check_arguments(const struct opts *o) CP_MUST_CHECK;
 
 /* Creates KEY with VALUE. 0 with L filled (lease_fini), or an error with F set: V2_NODE_EXIST is in
  * F->code if another client has it. */
 int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s, const char *value,
                struct fail *f) CP_MUST_CHECK;
+/* Goes on with the lease that is at `key` already, if it has this value. It keeps its time to live.
+ * Fails with V2_TEST_FAILED in `f->code` for another value, and V2_NOT_A_LEASE for another kind of
+ * key. Needs the right to read the key. */
+int lease_take_over(struct lease *l, struct session *s, const char *key, const char *value,
+                    struct fail *f) CP_MUST_CHECK;
+/* Whether the failure means that there is no such lease. */
+bool lease_is_gone(const struct fail *f);
 /* Sends a renewal to the next server. */
 void lease_renew(struct lease *l);
 /* Whether there is a server that has not failed since the last success. */

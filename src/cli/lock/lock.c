@@ -1,8 +1,6 @@
 /* lock: runs a command while it holds a lock. */
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json/jsonw.h"
-#include "base/proto/limits.h"
 #include "cli/lock/commands.h"
 #include "cli/common/fence.h"
 #include "cli/common/program.h"
@@ -16,11 +14,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define USAGE "copse lock [--ttl S] [--wait S] [--value V] KEY -- COMMAND..."
+#define USAGE "copse lock [--ttl TIME] [--wait TIME] [--value V] KEY -- COMMAND..."
 
 /* How long a server that restarts is waited for at the end, if the lock lasts that long. */
 #define GIVE_BACK_MAX_S 60
@@ -35,19 +32,6 @@ struct holder {
     bool no_sync, debug, refused, lost;
     struct buf why_lost; /* printed when the job is over: standard error may block */
 };
-
-static void set_timer(const struct holder *h)
-{
-    uint64_t next_ns = lock_timing_next(&h->timing);
-    struct itimerspec when = {0}; /* never */
-
-    if (next_ns != UINT64_MAX) {
-        next_ns += next_ns == 0;
-        when.it_value.tv_sec = (time_t)(next_ns / (uint64_t)NS_PER_S);
-        when.it_value.tv_nsec = (long)(next_ns % (uint64_t)NS_PER_S);
-    }
-    CP_ASSERT(timerfd_settime(h->timer, TFD_TIMER_ABSTIME, &when, NULL) == 0);
-}
 
 static void lose(struct holder *h, int sig)
 {
@@ -73,7 +57,7 @@ static void do_duties(struct holder *h)
             lose(h, duty == LOCK_KILL ? SIGKILL : SIGTERM);
     }
     lock_job_continue(&h->job);
-    set_timer(h);
+    lease_timer_set(h->timer, lock_timing_next(&h->timing));
 }
 
 static void wait_for_events(struct holder *h)
@@ -105,8 +89,7 @@ static int hold(struct holder *h, const char *const *command)
 {
     int errnum = lock_job_start(&h->job, command);
 
-    h->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-    CP_ASSERT(h->timer >= 0);
+    h->timer = lease_timer_open();
     while (errnum == 0 && !lock_job_is_over(&h->job)) {
         do_duties(h);
         wait_for_events(h);
@@ -178,21 +161,11 @@ static enum exit_status run_with(struct session *s, struct lease *l, uint64_t se
 
 static enum exit_status check_arguments(const struct opts *o)
 {
-    int64_t ttl_s = opts_int(o, "ttl");
-
     if (o->dashes_at != 1 || o->args_count < 2) {
         fprintf(stderr, "the key stands before `--`, and the command after it: %s\n", USAGE);
         return EXIT_ARGUMENTS;
     }
-    if (ttl_s < 1 || ttl_s > LIMIT_LEASE_TTL_S) {
-        fprintf(stderr, "--ttl must be from 1 to %d seconds\n", LIMIT_LEASE_TTL_S);
-        return EXIT_ARGUMENTS;
-    }
-    if (opts_int(o, "wait") < 0)
-        return session_refuse("--wait must not be negative");
-    if (strchr(o->args[0], '\n') != NULL || !jsonw_is_utf8(span_of(o->args[0])))
-        return session_refuse("the key of a lock must be one line of UTF-8");
-    return EXIT_FINE;
+    return lease_check_arguments(o);
 }
 
 enum exit_status lock_run(struct session *s, const struct opts *o)

@@ -51,6 +51,14 @@ void lock_timing_refused(struct lock_timing *t, uint64_t now_ns)
     t->kill_ns = least(now_ns + (uint64_t)GRACE_NS, end_ns(t));
 }
 
+bool lock_timing_take_renewal(struct lock_timing *t, uint64_t now_ns)
+{
+    if (now_ns < t->next_ns)
+        return false;
+    t->next_ns = now_ns + t->ttl_ns / 6;
+    return true;
+}
+
 enum lock_duty lock_timing_duty(struct lock_timing *t, uint64_t now_ns)
 {
     if (t->state == LOCK_KILLED)
@@ -67,11 +75,7 @@ enum lock_duty lock_timing_duty(struct lock_timing *t, uint64_t now_ns)
         t->state = LOCK_ENDING;
         return LOCK_TERMINATE;
     }
-    if (t->state == LOCK_HELD && now_ns >= t->next_ns) {
-        t->next_ns = now_ns + t->ttl_ns / 6;
-        return LOCK_RENEW;
-    }
-    return LOCK_WAIT;
+    return t->state == LOCK_HELD && lock_timing_take_renewal(t, now_ns) ? LOCK_RENEW : LOCK_WAIT;
 }
 
 uint64_t lock_timing_next(const struct lock_timing *t)

@@ -30,6 +30,9 @@ void lock_timing_failed(struct lock_timing *t, uint64_t now_ns, bool has_other);
 /* A server says that the lock is gone. */
 void lock_timing_refused(struct lock_timing *t, uint64_t now_ns);
 
+/* Whether to send a renewal now. Only for a holder without a command, which never gives up and so
+ * has no other duty. It asks again at `next_ns`. */
+bool lock_timing_take_renewal(struct lock_timing *t, uint64_t now_ns);
 /* What to do now; ask again until it is LOCK_WAIT. Each duty is given once. */
 enum lock_duty lock_timing_duty(struct lock_timing *t, uint64_t now_ns);
 /* When there will be something to do; UINT64_MAX: never. */

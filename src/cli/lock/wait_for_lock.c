@@ -7,10 +7,8 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
-#define PAUSE_MS   500
-#define WAIT_MAX_S INT64_C(1000000000) /* longer waits would overflow, and never end anyway */
+#define PAUSE_MS 500
 /* Then the lock is worth a try even without an event: the cluster may have lost its data. */
 #define TRY_AGAIN_NS (60 * (uint64_t)NS_PER_S)
 
@@ -39,11 +37,7 @@ static void pause_a_moment(const struct waiting *w)
 
     if (w->has_end && left_ns(w) < ns)
         ns = left_ns(w) > 0 ? left_ns(w) : 0;
-
-    struct timespec left = {.tv_sec = ns / NS_PER_S, .tv_nsec = (long)(ns % NS_PER_S)};
-
-    while (nanosleep(&left, &left) != 0)
-        continue;
+    clock_sleep_ms((uint64_t)((ns + NS_PER_MS - 1) / NS_PER_MS));
 }
 
 /* Tells once that no server can be asked, if there is time to wait for one, and lets another one be
@@ -146,30 +140,29 @@ static bool is_fresh(const struct session *s, struct lease *l, uint64_t sent_ns)
     return false;
 }
 
-static enum exit_status give_up(const struct waiting *w, int64_t wait_s, const struct fail *f)
+static enum exit_status give_up(const struct waiting *w, int64_t wait_ns, const struct fail *f)
 {
     if (f->text.len > 0 && (f->code == 0 || f->code == V2_NO_MEMORY))
         return session_fail(f, EXIT_LOCK_BUSY);
-    if (wait_s > 0)
-        fprintf(stderr, "Error:  the lock %s was not free within %lld s\n", w->key,
-                (long long)wait_s);
+    if (wait_ns > 0)
+        fprintf(stderr, "Error:  the lock %s was not free within %.10g s\n", w->key,
+                (double)wait_ns / NS_PER_S);
     return EXIT_LOCK_BUSY;
 }
 
 enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct lease *l,
                                uint64_t *sent_ns)
 {
-    int64_t wait_s = opts_int(o, "wait");
+    int64_t wait_ns = opts_int(o, "wait");
     struct waiting w = {.session = s,
                         .key = o->args[0],
                         .has_end = opts_get(o, "wait")->set,
-                        .ttl_ns = opts_int(o, "ttl") * NS_PER_S};
+                        .ttl_ns = opts_int(o, "ttl")};
     struct fail f = {0};
     enum exit_status status = EXIT_LOCK_BUSY;
     size_t unanswered = 0;
 
-    w.end_ns = clock_mono_ns(&clock_system) +
-               (uint64_t)((wait_s < WAIT_MAX_S ? wait_s : WAIT_MAX_S) * NS_PER_S);
+    w.end_ns = clock_mono_ns(&clock_system) + (uint64_t)wait_ns;
     do {
         fail_clear(&f);
         session_start_clock(s);
@@ -178,7 +171,7 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
             continue;
         }
         *sent_ns = lease_clock_ns();
-        if (lease_take(l, &s->client, w.key, opts_int(o, "ttl"), opts_text(o, "value"), &f) == 0) {
+        if (lease_take(l, &s->client, w.key, w.ttl_ns / NS_PER_S, opts_text(o, "value"), &f) == 0) {
             if (is_fresh(s, l, *sent_ns))
                 status = EXIT_FINE;
         } else if (f.code == V2_NODE_EXIST) {
@@ -193,9 +186,9 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
         /* Even without waiting, a frozen member must not make a free lock look busy. */
     } while (status == EXIT_LOCK_BUSY &&
              (!is_over(&w) ||
-              (wait_s == 0 && f.sent && ++unanswered < s->client.endpoints.count)));
+              (wait_ns == 0 && f.sent && ++unanswered < s->client.endpoints.count)));
     if (status == EXIT_LOCK_BUSY)
-        status = give_up(&w, wait_s, &f);
+        status = give_up(&w, wait_ns, &f);
     fail_fini(&f);
     return status;
 }

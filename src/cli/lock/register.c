@@ -1,0 +1,125 @@
+/* register: keeps a key while a service is healthy. */
+#include "base/clock.h"
+#include "base/json/jsonw.h"
+#include "cli/common/prober.h"
+#include "cli/lock/commands.h"
+#include "cli/lock/registration.h"
+
+#include <stdio.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#define PROBE_INTERVAL_NS ((uint64_t)NS_PER_S)
+#define FAILURES_MAX      3 /* in a row */
+
+struct health {
+    const char *command; /* NULL: always healthy */
+    enum { HEALTH_UNKNOWN, HEALTH_GOOD, HEALTH_BAD } state;
+    unsigned failures;
+    uint64_t next_ns; /* when the next run may start */
+    struct prober prober;
+};
+
+static void take_result(struct health *h, enum prober_result result)
+{
+    if (result == PROBER_PASSED) {
+        h->state = HEALTH_GOOD;
+        h->failures = 0;
+    } else if (result == PROBER_FAILED && h->state != HEALTH_BAD && ++h->failures == FAILURES_MAX) {
+        h->state = HEALTH_BAD;
+        fprintf(stderr, "The service has failed %d times in a row: %s\n", FAILURES_MAX,
+                h->prober.failure.text);
+    }
+}
+
+/* Returns when the next run is due, or UINT64_MAX. */
+static uint64_t probe(struct health *h)
+{
+    if (h->command == NULL)
+        return UINT64_MAX;
+    if (h->prober.is_running)
+        take_result(h, prober_check(&h->prober));
+    if (!h->prober.is_running && lease_clock_ns() >= h->next_ns) {
+        h->next_ns = lease_clock_ns() + PROBE_INTERVAL_NS;
+        take_result(h, prober_start(&h->prober, h->command));
+    }
+    return h->prober.is_running ? UINT64_MAX : h->next_ns;
+}
+
+/* Runs until `signals` is readable, or the cluster refuses the key. */
+static enum exit_status follow_health(struct registration *r, struct health *h, int signals)
+{
+    struct signalfd_siginfo info;
+    enum exit_status status = EXIT_FINE;
+    int timer = lease_timer_open();
+
+    while (read(signals, &info, sizeof(info)) < 0) {
+        uint64_t probe_ns = probe(h), key_ns = UINT64_MAX;
+
+        if (h->state == HEALTH_GOOD)
+            status = registration_keep(r, &key_ns);
+        else if (h->state == HEALTH_BAD)
+            key_ns = registration_withdraw(r);
+        if (status != EXIT_FINE)
+            break;
+        lease_timer_set(timer, probe_ns < key_ns ? probe_ns : key_ns);
+
+        const int fds[] = {signals, timer, prober_fd(&h->prober)};
+
+        registration_wait(r, fds, CP_COUNT(fds) - (h->prober.is_running ? 0 : 1));
+    }
+    close(timer);
+    return status;
+}
+
+/* From now on, the signals that would end us only make the descriptor readable. */
+static int catch_signals(void)
+{
+    sigset_t fatal;
+
+    CP_ASSERT(signal(SIGPIPE, SIG_IGN) != SIG_ERR); /* a closed log must not end the service */
+    program_fatal_signals(&fatal);
+    CP_ASSERT(sigprocmask(SIG_BLOCK, &fatal, NULL) == 0);
+
+    int signals = signalfd(-1, &fatal, SFD_CLOEXEC | SFD_NONBLOCK);
+
+    CP_ASSERT(signals >= 0);
+    return signals;
+}
+
+static enum exit_status check_arguments(const struct opts *o)
+{
+    if (o->args_count != 2 || o->args[0][0] == '\0')
+        return session_refuse("give a key and a value: copse register [options] KEY VALUE");
+    if (!jsonw_is_utf8(span_of(o->args[1])))
+        return session_refuse("the value must be UTF-8");
+    if (opts_get(o, "health")->set && opts_text(o, "health")[0] == '\0')
+        return session_refuse("--health needs a command");
+    return lease_check_arguments(o);
+}
+
+enum exit_status register_run(struct session *s, const struct opts *o)
+{
+    enum exit_status status = check_arguments(o);
+
+    if (status == EXIT_FINE)
+        status = session_open(s, false);
+    if (status != EXIT_FINE)
+        return status;
+
+    const char *command = opts_get(o, "health")->text;
+    struct health h = {.command = command, .state = command != NULL ? HEALTH_UNKNOWN : HEALTH_GOOD};
+    struct registration r = {.session = s,
+                             .key = o->args[0],
+                             .value = o->args[1],
+                             .ttl_s = opts_int(o, "ttl") / NS_PER_S};
+    int signals = catch_signals();
+
+    status = follow_health(&r, &h, signals);
+    prober_fini(&h.prober);
+    close(signals);
+
+    enum exit_status ended = registration_end(&r);
+
+    return status != EXIT_FINE ? status : ended;
+}

@@ -1,0 +1,230 @@
+#include "cli/lock/registration.h"
+
+#include "base/clock.h"
+#include "base/proto/v2.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#define RETRY_NS ((uint64_t)NS_PER_S)
+#define FDS_MAX  4
+
+static int first_line_bytes(struct buf *text)
+{
+    return (int)strcspn(buf_cstr(text), "\n");
+}
+
+static void tell_obstacle(struct registration *r, enum registration_obstacle obstacle,
+                          struct buf *why)
+{
+    static const char *const texts[] = {
+        [OBSTACLE_OTHER_LEASE] = "is held with another value. Waiting until it has gone",
+        [OBSTACLE_OTHER_KEY] = "exists and is no lease. Remove it, or choose another key",
+        [OBSTACLE_UNREADABLE_KEY] = "exists, and this user may not read it. Waiting until it has "
+                                    "gone",
+    };
+
+    if (obstacle == r->told)
+        return;
+    r->told = obstacle;
+    if (obstacle == OBSTACLE_CLUSTER)
+        fprintf(stderr, "Waiting for the cluster:  %.*s\n", first_line_bytes(why), buf_cstr(why));
+    else
+        fprintf(stderr, "Warning: %s %s.\n", r->key, texts[obstacle]);
+}
+
+static void tell_registered(struct registration *r)
+{
+    fprintf(stderr, "%s is registered\n", r->key);
+    r->told = OBSTACLE_NONE;
+    r->has_worked = true;
+}
+
+static void retry_later(struct registration *r, enum registration_obstacle obstacle, struct fail *f)
+{
+    tell_obstacle(r, obstacle, &f->text);
+    if (obstacle == OBSTACLE_CLUSTER)
+        client_turn(&r->session->client);
+    r->retry_ns = lease_clock_ns() + RETRY_NS;
+}
+
+static void forget(struct registration *r)
+{
+    lease_fini(&r->lease);
+    r->state = REGISTRATION_ABSENT;
+    r->retry_ns = 0;
+}
+
+/* ---- removing ---- */
+
+static int take_over(struct registration *r, struct fail *f)
+{
+    fail_clear(f);
+    session_start_clock(r->session);
+
+    int rc = lease_take_over(&r->lease, r->session, r->key, r->value, f);
+
+    if (rc == 0) {
+        r->state = REGISTRATION_HELD;
+        lock_timing_begin(&r->timing, r->lease.ttl_s, 0); /* its time may be nearly over */
+    }
+    return rc;
+}
+
+/* Returns false with `f` set if the key may still be there. */
+static bool remove_key(struct registration *r, struct fail *f)
+{
+    if (r->state == REGISTRATION_UNKNOWN && take_over(r, f) != 0 && f->code == 0)
+        return false;
+    if (r->state == REGISTRATION_HELD) {
+        int64_t timeout_ns = opts_int(r->session->global, "total-timeout");
+
+        if (lease_give_back(&r->lease, timeout_ns, 0, f) != 0 && !lease_is_gone(f))
+            return false;
+        fprintf(stderr, "%s is removed\n", r->key);
+    }
+    r->told = OBSTACLE_NONE;
+    forget(r);
+    return true;
+}
+
+uint64_t registration_withdraw(struct registration *r)
+{
+    struct fail f = {0};
+
+    if (r->state != REGISTRATION_ABSENT && lease_clock_ns() >= r->retry_ns && !remove_key(r, &f))
+        retry_later(r, OBSTACLE_CLUSTER, &f);
+    fail_fini(&f);
+    return r->state != REGISTRATION_ABSENT ? r->retry_ns : UINT64_MAX;
+}
+
+enum exit_status registration_end(struct registration *r)
+{
+    struct fail f = {0};
+    enum exit_status status = EXIT_FINE;
+
+    if (r->state != REGISTRATION_ABSENT && !remove_key(r, &f)) {
+        fprintf(stderr, "Error:  %s cannot be removed, and may stay until its ttl ends: %.*s\n",
+                r->key, first_line_bytes(&f.text), buf_cstr(&f.text));
+        status = f.code != 0 ? EXIT_SERVER : EXIT_CONNECTION;
+    }
+    lease_fini(&r->lease);
+    fail_fini(&f);
+    return status;
+}
+
+/* ---- adding ---- */
+
+static void meet_existing_key(struct registration *r, struct fail *f)
+{
+    if (take_over(r, f) == 0) {
+        if (r->lease.ttl_s == r->ttl_s)
+            tell_registered(r);
+        else if (!remove_key(r, f)) /* a lease cannot change its time to live */
+            retry_later(r, OBSTACLE_CLUSTER, f);
+    } else if (f->code == V2_TEST_FAILED) {
+        retry_later(r, OBSTACLE_OTHER_LEASE, f);
+    } else if (f->code == V2_NOT_A_LEASE) {
+        retry_later(r, OBSTACLE_OTHER_KEY, f);
+    } else if (f->code == V2_KEY_NOT_FOUND) { /* it has just gone */
+        r->retry_ns = lease_clock_ns() + RETRY_NS;
+    } else if (f->code == V2_UNAUTHORIZED) {
+        retry_later(r, OBSTACLE_UNREADABLE_KEY, f);
+    } else {
+        retry_later(r, OBSTACLE_CLUSTER, f);
+    }
+}
+
+/* Whether waiting cannot help, as with a wrong password or a server without leases. */
+static bool is_refusal(const struct fail *f)
+{
+    if (f->code == 0)
+        return f->final && !f->connection;
+    return f->code != V2_NO_MEMORY && f->code != V2_NOT_SUPPORTED;
+}
+
+static enum exit_status add_key(struct registration *r, struct fail *f)
+{
+    struct session *s = r->session;
+
+    if (!r->knows_members && !opts_flag(s->global, "no-sync")) {
+        session_start_clock(s);
+        r->knows_members = client_sync(&s->client, f) == 0;
+        fail_clear(f);
+    }
+
+    uint64_t sent_ns = lease_clock_ns();
+
+    session_start_clock(s);
+    if (lease_take(&r->lease, &s->client, r->key, r->ttl_s, r->value, f) == 0) {
+        r->state = REGISTRATION_HELD;
+        lock_timing_begin(&r->timing, r->ttl_s, sent_ns);
+        tell_registered(r);
+    } else if (f->code == V2_NODE_EXIST) {
+        meet_existing_key(r, f);
+    } else if (is_refusal(f) && !r->has_worked) {
+        forget(r);
+        return session_fail(f, EXIT_SERVER);
+    } else {
+        r->state = REGISTRATION_UNKNOWN;
+        retry_later(r, OBSTACLE_CLUSTER, f);
+    }
+    return EXIT_FINE;
+}
+
+enum exit_status registration_keep(struct registration *r, uint64_t *next_ns)
+{
+    struct fail f = {0};
+    enum exit_status status = EXIT_FINE;
+
+    if (r->state != REGISTRATION_HELD && lease_clock_ns() >= r->retry_ns)
+        status = add_key(r, &f);
+    if (r->state == REGISTRATION_HELD && lock_timing_take_renewal(&r->timing, lease_clock_ns()))
+        lease_renew(&r->lease);
+    *next_ns = r->state == REGISTRATION_HELD ? r->timing.next_ns : r->retry_ns;
+    fail_fini(&f);
+    return status;
+}
+
+/* ---- waiting ---- */
+
+static void wait_for_renewal(struct registration *r, const int *fds, size_t count)
+{
+    uint64_t sent_ns = 0;
+
+    switch (lease_wait(&r->lease, fds, count, &sent_ns)) {
+    case LEASE_RENEWED:
+        lock_timing_renewed(&r->timing, sent_ns);
+        if (r->told != OBSTACLE_NONE)
+            tell_registered(r);
+        if (!opts_flag(r->session->global, "no-sync"))
+            lease_follow_members(&r->lease);
+        break;
+    case LEASE_FAILED:
+        lock_timing_failed(&r->timing, lease_clock_ns(), lease_has_other(&r->lease));
+        if (!lease_has_other(&r->lease))
+            tell_obstacle(r, OBSTACLE_CLUSTER, &r->lease.why);
+        break;
+    case LEASE_REFUSED:
+        fprintf(stderr, "Warning: %s has expired, or was removed or replaced.\n", r->key);
+        forget(r);
+        break;
+    case LEASE_NOTHING:
+        break;
+    }
+}
+
+void registration_wait(struct registration *r, const int *fds, size_t count)
+{
+    struct pollfd polled[FDS_MAX];
+
+    if (r->state == REGISTRATION_HELD) {
+        wait_for_renewal(r, fds, count);
+        return;
+    }
+    CP_ASSERT(count <= FDS_MAX);
+    for (size_t i = 0; i < count; i++)
+        polled[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
+    (void)poll(polled, count, -1); /* the caller looks at each of them anyway */
+}

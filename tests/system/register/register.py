@@ -1,0 +1,191 @@
+#!/usr/bin/env python3
+"""copse register, and the times that it shares with lock."""
+import os
+import signal
+import sys
+
+from lib.background import Background, state_of
+from lib.harness import run, wait_for
+from lib.member import Member
+from lib.plain_program import plain_program
+
+
+def register(m, key, value="v", *options, ttl="10m"):
+    return Background(m.ctl_words("register", "--ttl", ttl, *options, key, value))
+
+
+def lease_of(m, key):
+    return next((lease for lease in m.read("/v2/leases")["leases"] if lease["key"] == key), None)
+
+
+def killed_predecessor(m, key, value="v"):
+    with register(m, key, value) as client:
+        client.says("is registered")
+        client.kill()
+    return lease_of(m, key)
+
+
+class Probe:
+    """A health command that ends with the next status of a list, and with the last one from then on."""
+
+    def __init__(self, m, name, *statuses):
+        self.runs = os.path.join(m.dir, name)
+        self.command = "echo >>%s; set -- %s; n=$(wc -l <%s); shift $((n < $# ? n - 1 : $# - 1)); exit $1" % (
+            self.runs, " ".join(map(str, statuses)), self.runs)
+
+    def has_begun(self, count):
+        wait_for(lambda: os.path.exists(self.runs) and os.path.getsize(self.runs) >= count, "run %d of the probe" % count)
+
+
+def sigterm_removes_the_key(m):
+    with register(m, "/term", "10.0.0.1:80 & ü") as client:
+        client.says("/term is registered")
+        assert m.get("/term") == "10.0.0.1:80 & ü" and lease_of(m, "/term")["ttl"] == 600
+        client.terminate()
+        assert client.ended() == 0 and m.node("/term") is None
+
+
+def key_is_absent_until_the_first_pass(m):
+    probe = Probe(m, "absent", 1)
+    with register(m, "/absent", "v", "--health", probe.command) as client:
+        probe.has_begun(2)
+        assert m.node("/absent") is None
+        client.terminate()
+        assert client.ended() == 0 and "registered" not in client.text()
+
+
+def key_goes_after_three_failures_and_returns(m):
+    with register(m, "/back", "v", "--health", Probe(m, "back", 0, 7, 7, 7, 0).command) as client:
+        client.says("is registered", 2)
+        assert client.text().splitlines() == ["/back is registered", "The service has failed 3 times in a row: health ended with 7",
+                                              "/back is removed", "/back is registered"]
+        assert m.get("/back") == "v"
+
+
+def failures_that_are_not_in_a_row_keep_the_key(m):
+    probe = Probe(m, "flaky", 0, 1, 1, 0, 1, 0)
+    with register(m, "/flaky", "v", "--health", probe.command) as client:
+        probe.has_begun(6)
+        assert client.text() == "/flaky is registered\n"
+
+
+def probe_that_hangs_is_killed(m):
+    path = m.dir + "/hangs"
+    with register(m, "/hangs", "v", "--health", "test -e %s && exit 0; echo $$ >%s; exec sleep 600" % (path, path)) as client:
+        client.says("is registered")
+        with open(path, encoding="ascii") as f:
+            pid = int(f.read())
+        wait_for(lambda: state_of(pid) == "Z", "the end of the probe")
+
+
+def deleted_key_returns(m):
+    with register(m, "/deleted", ttl="3") as client:
+        client.says("is registered")
+        m.ask("DELETE", "/v2/keys/deleted")
+        client.says("was removed or replaced")
+        m.has("/deleted", "v")
+
+
+def killed_predecessor_is_taken_over_without_a_gap(m):
+    lease = killed_predecessor(m, "/heir")
+    with register(m, "/heir") as client:
+        client.says("is registered")
+        assert lease_of(m, "/heir") == lease
+    assert m.node("/heir") is None
+
+
+def successor_gets_its_own_ttl(m):
+    killed_predecessor(m, "/ttl")
+    with register(m, "/ttl", ttl="1h") as client:
+        client.says("is registered")
+        assert lease_of(m, "/ttl")["ttl"] == 3600
+
+
+def unhealthy_successor_removes_the_key(m):
+    killed_predecessor(m, "/sick")
+    with register(m, "/sick", "v", "--health", "false") as client:
+        client.says("/sick is removed")
+        assert m.node("/sick") is None
+
+
+def keys_of_others_are_left_alone(m):
+    killed_predecessor(m, "/rival", "other")
+    m.put("/plain", "v")
+    for key, warning, value in ("/rival", "is held with another value", "other"), ("/plain", "is no lease", "v"):
+        with register(m, key) as client:
+            client.says(warning)
+        assert client.returncode == 0 and m.get(key) == value
+    with register(m, "/plain") as client:
+        client.says("is no lease")
+        m.ask("DELETE", "/v2/keys/plain")
+        client.says("is registered")
+
+
+def outages_are_outlived(_):
+    with Member() as m:
+        m.stop()
+        with register(m, "/k", ttl="2") as client:
+            client.says("Waiting for the cluster")
+            m.start()
+            client.says("is registered")
+            m.kill()
+            client.says("Waiting for the cluster", 2)
+            m.start()
+            client.says("is registered", 2)
+            m.has("/k", "v")
+            m.stop()
+            client.terminate()
+            assert client.ended() == 2 and "cannot be removed" in client.text()
+
+
+def removal_waits_for_the_servers(_):
+    with Member() as m:
+        with register(m, "/k", "v", "--health", "test ! -e %s/sick" % m.dir) as client:
+            client.says("is registered")
+            m.stop()
+            os.mkdir(m.dir + "/sick")
+            client.says("Waiting for the cluster")
+            m.start()
+            client.says("is removed")
+            assert m.node("/k") is None
+
+
+def right_to_write_is_enough(_):
+    with Member() as m:
+        m.enable_accounts(guest=([], ["/services/*"]))
+        root, m.user = m.user, None
+        assert "110" in m.ctl("register", "/elsewhere", "v", status=4).stderr
+        with register(m, "/services/a") as client:
+            client.says("is registered")
+            client.send_signal(signal.SIGINT)
+            assert client.ended() == 0
+        m.user = root
+        assert m.node("/services/a") is None
+
+
+def wrong_arguments_are_refused(m):
+    for words, text in ((["/k"], "give a key and a value"), (["", "v"], "give a key and a value"),
+                        (["--health", "", "/k", "v"], "--health needs a command"), (["/k", "\udcff"], "must be UTF-8"),
+                        (["--ttl", "0", "/k", "v"], "from 1 to 86400"), (["--ttl", "1d1s", "/k", "v"], "from 1 to 86400"),
+                        (["--ttl", "1500ms", "/k", "v"], "whole number of seconds")):
+        assert text in m.ctl("register", *words, status=1).stderr, words
+
+
+def lock_takes_times_with_units(m):
+    m.ctl("lock", "--ttl", "1d", "--wait", "2s", "/units", "--", "true")
+    m.ask("POST", "/v2/leases/units", "ttl=600")
+    assert m.ctl("lock", "--wait", "250ms", "/units", "--", "true", status=75).stderr.endswith("not free within 0.25 s\n")
+
+
+TESTS = [failures_that_are_not_in_a_row_keep_the_key, probe_that_hangs_is_killed, outages_are_outlived,
+         key_goes_after_three_failures_and_returns, removal_waits_for_the_servers, unhealthy_successor_removes_the_key,
+         sigterm_removes_the_key, key_is_absent_until_the_first_pass, deleted_key_returns, keys_of_others_are_left_alone,
+         killed_predecessor_is_taken_over_without_a_gap, successor_gets_its_own_ttl, right_to_write_is_enough,
+         wrong_arguments_are_refused, lock_takes_times_with_units]
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # programs would inherit it if it were ignored
+    Member.program = plain_program()
+    with Member() as shared:
+        status = run(TESTS, sys.argv[1:], jobs=12, args=(shared,))
+    sys.exit(status)
