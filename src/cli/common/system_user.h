@@ -7,6 +7,6 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* Both return false if there is no such name. Call them before other threads run. */
+/* Both return false if there is no such name. Only for the main thread. */
 bool system_user_find(const char *name, uid_t *out) CP_MUST_CHECK;
 bool system_user_find_group(const char *name, gid_t *out) CP_MUST_CHECK;
