@@ -74,6 +74,13 @@ void *mem_try_realloc(void *p, size_t n)
     return try_must_fail() ? NULL : realloc(p, n > 0 ? n : 1);
 }
 
+void *mem_grow(void *items, size_t count, size_t item_bytes)
+{
+    if ((count & (count - 1)) != 0)
+        return items;
+    return mem_realloc(items, (count > 0 ? 2 * count : 1) * item_bytes);
+}
+
 void *mem_dup(const void *p, size_t n)
 {
     void *q = mem_alloc(n);

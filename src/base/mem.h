@@ -15,6 +15,9 @@ void *mem_realloc(void *p, size_t n);
 void *mem_try(size_t n) CP_MUST_CHECK;
 /* As realloc; NULL leaves P as it was. */
 void *mem_try_realloc(void *p, size_t n) CP_MUST_CHECK;
+/* Returns `items`, an array that only grows by this function, with room for one more than `count`.
+ * Its capacity is the next power of two, so nobody has to store it. */
+void *mem_grow(void *items, size_t count, size_t item_bytes) CP_MUST_CHECK;
 void *mem_dup(const void *p, size_t n);
 /* Gives a NUL-terminated copy. */
 char *mem_strdup(const char *s);

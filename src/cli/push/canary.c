@@ -182,7 +182,8 @@ static void advance(struct canary *c, uint64_t now_ms)
         if (c->phase != CANARY_TRYING || count_chosen(c, PENDING) > 0)
             return;
     }
-    conclude(c);
+    if (c->action == CANARY_READ || c->chosen_count == 0) /* only on reports that are fresh */
+        conclude(c);
 }
 
 static void refuse_change(struct canary *c)
@@ -396,6 +397,7 @@ static void take_success(struct canary *c, uint64_t now_ms)
 static void take_outage(struct canary *c, uint64_t now_ms)
 {
     c->wake_ms = now_ms + PAUSE_MAX_MS;
+    c->reads_left = 0;
     for (size_t i = 0; i < c->chosen_count; i++)
         c->chosen[i]->asked_ms = now_ms; /* they cannot answer either */
     if (now_ms < c->contact_ms + CANARY_OUTAGE_MS)
@@ -432,7 +434,7 @@ void canary_take_result(struct canary *c, enum canary_result result, uint64_t no
     else if (c->phase == CANARY_RETURNING)
         c->end_ms = now_ms;
     else if (result == CANARY_OVERTAKEN)
-        buf_lit(give_up(c, EXIT_SERVER), "another write has changed the keys during the trial");
+        buf_lit(give_up(c, EXIT_SERVER), CANARY_OVERTAKEN_TEXT);
     else if (result == CANARY_EXPIRED)
         buf_lit(give_up(c, EXIT_SERVER), "the trial has expired, or somebody has ended it");
     else

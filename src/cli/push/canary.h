@@ -25,6 +25,8 @@
 #define CANARY_SILENCE_MS 15000 /* then a machine that has not begun is replaced */
 #define CANARY_OUTAGE_MS  30000 /* without the servers; by then all machines have gone back */
 
+#define CANARY_OVERTAKEN_TEXT "another write has changed the keys during the trial"
+
 struct canary_settings {
     size_t stages[CANARY_STAGES_MAX]; /* rising */
     size_t stages_count;

@@ -2,6 +2,8 @@
  *
  *     SOURCE ─► document ─► source_tree ─┬─► plan ─► POST /v2/txn, if the tree is still the same
  *     server ─► fetch_tree ──────────────┘
+ *
+ * With --dry-run the plan goes to dry_run.h instead. With --canary it first goes to canary_run.h.
  */
 #pragma once
 

@@ -7,21 +7,11 @@
 
 #include <stdlib.h>
 
-/* Makes room for one more item. The capacity is the next power of two, so nobody stores it. */
-static void *grow(void *items, size_t count, size_t item_bytes)
-{
-    return (count & (count - 1)) != 0
-               ? items
-               : mem_realloc(items, (count > 0 ? 2 * count : 1) * item_bytes);
-}
-
 static char *copy_text(struct span text)
 {
-    struct buf copy = {0};
+    char *copy = mem_zalloc(text.len + 1);
 
-    buf_span(&copy, text);
-    (void)buf_cstr(&copy);
-    return copy.ptr;
+    return memcpy(copy, text.ptr, text.len);
 }
 
 /* The root is its own parent. */
@@ -35,19 +25,27 @@ static struct span parent_of(struct span key)
 
 static const json_t *find(const json_t *set, struct span key)
 {
-    return json_object_getn(set, key.ptr, key.len);
+    char *name = copy_text(key);
+    const json_t *value = json_object_get(set, name);
+
+    mem_free(name);
+    return value;
 }
 
 static void put(json_t *set, struct span key, json_t *value)
 {
-    CP_ASSERT(json_object_setn_new_nocheck(set, key.ptr, key.len, value) == 0);
+    char *name = copy_text(key);
+
+    CP_ASSERT(json_object_set_new_nocheck(set, name, value) == 0);
+    mem_free(name);
 }
 
 void fleet_init(struct fleet *fleet, const char *directory, const char *cluster,
                 const json_t *operations)
 {
-    *fleet = (struct fleet){
-        .directory = mem_strdup(directory), .cluster = cluster, .touched = json_object()};
+    *fleet = (struct fleet){.directory = mem_strdup(directory),
+                            .cluster = mem_strdup(cluster),
+                            .touched = json_object()};
     for (size_t i = 0; i < json_array_size(operations); i++) {
         struct span key = node_text(json_array_get(operations, i), "key");
 
@@ -119,7 +117,7 @@ void fleet_add_report(struct fleet *fleet, struct span key, struct span text, ui
     machine.standing = machine.absence != NULL ? FLEET_ABSENT : FLEET_IDLE;
     machine.key = copy_text(key);
     machine.name = report_name(span_of(machine.key), span_of(fleet->directory)).ptr;
-    fleet->machines = grow(fleet->machines, fleet->count, sizeof(machine));
+    fleet->machines = mem_grow(fleet->machines, fleet->count, sizeof(machine));
     fleet->machines[fleet->count++] = machine;
 }
 
@@ -139,14 +137,14 @@ static int best_first(const void *left, const void *right)
 
 static struct fleet_pool *add_pool(struct fleet *fleet, enum fleet_pool_kind kind, struct span name)
 {
-    fleet->pools = grow(fleet->pools, fleet->pools_count, sizeof(*fleet->pools));
+    fleet->pools = mem_grow(fleet->pools, fleet->pools_count, sizeof(*fleet->pools));
     fleet->pools[fleet->pools_count] = (struct fleet_pool){.kind = kind, .name = copy_text(name)};
     return &fleet->pools[fleet->pools_count++];
 }
 
 static void add_member(struct fleet_pool *pool, struct fleet_machine *machine)
 {
-    pool->members = grow(pool->members, pool->count, sizeof(struct fleet_machine *));
+    pool->members = mem_grow(pool->members, pool->count, sizeof(struct fleet_machine *));
     pool->members[pool->count++] = machine;
 }
 
@@ -245,5 +243,6 @@ void fleet_fini(struct fleet *fleet)
     mem_free(fleet->pools);
     mem_free(fleet->machines);
     mem_free(fleet->directory);
+    mem_free(fleet->cluster);
     json_decref(fleet->touched);
 }

@@ -47,8 +47,7 @@ struct fleet_pool {
 };
 
 struct fleet {
-    char *directory;
-    const char *cluster;
+    char *directory, *cluster;
     json_t *touched; /* true for each key that is written, false for the directories above */
     size_t reports;  /* all that were added, affected or not */
     struct fleet_machine *machines;
@@ -57,8 +56,8 @@ struct fleet {
     size_t pools_count;
 };
 
-/* `directory` is the clean key of the reports. `cluster` is the id of the servers, or "", and is
- * borrowed. `operations` is the list `then` of the transaction. */
+/* `directory` is the clean key of the reports. `cluster` is the id of the servers, or "".
+ * `operations` is the list `then` of the transaction. */
 void fleet_init(struct fleet *fleet, const char *directory, const char *cluster,
                 const json_t *operations);
 /* Takes each value below the directory. What is no report is passed over. */

@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/json/jsonw.h"
+#include "base/mem.h"
 #include "base/proto/limits.h"
 #include "cli/common/preview.h"
 #include "cli/tree/key_path.h"
@@ -56,18 +57,30 @@ static void set_field(json_t *operation, const char *name, json_t *value)
 }
 
 /* A NUL is valid UTF-8, but takes six bytes in JSON. */
-static void set_value(json_t *operation, struct span value)
+void push_set_text(json_t *object, const char *name, struct span text)
 {
-    if (jsonw_is_utf8(value) && memchr(value.ptr, '\0', value.len) == NULL) {
-        set_field(operation, "value", json_stringn_nocheck(value.ptr, value.len));
+    if (jsonw_is_utf8(text) && memchr(text.ptr, '\0', text.len) == NULL) {
+        set_field(object, name, json_stringn_nocheck(text.ptr, text.len));
         return;
     }
 
-    struct buf text = {0};
+    struct buf name64 = {0}, text64 = {0};
 
-    base64_encode(&text, value);
-    set_field(operation, "value64", json_stringn_nocheck(text.ptr, text.len));
-    buf_fini(&text);
+    buf_printf(&name64, "%s64", name);
+    base64_encode(&text64, text);
+    set_field(object, buf_cstr(&name64), json_stringn_nocheck(text64.ptr, text64.len));
+    buf_fini(&name64);
+    buf_fini(&text64);
+}
+
+static void add_change(struct push_plan *plan, struct push_change change)
+{
+    plan->changes = mem_grow(plan->changes, plan->changes_count, sizeof(change));
+    plan->changes[plan->changes_count++] = change;
+    if (change.kind == PUSH_DELETE)
+        plan->counts.deleted++;
+    else
+        plan->counts.written++;
 }
 
 /* Passes the entry ahead. `old` is the node of the same kind at its key, or NULL. */
@@ -102,10 +115,12 @@ static void take_entry(struct planner *p, const struct listing_node *old)
     if (is_dir)
         set_field(add_operation(p, "set", key), "dir", json_true());
     else
-        set_value(add_operation(p, "set", key), value);
-    preview_change(&p->plan->preview, old != NULL ? '~' : '+', key,
-                   old != NULL ? &old->value : NULL, is_dir ? NULL : &value);
-    p->plan->counts.written++;
+        push_set_text(add_operation(p, "set", key), "value", value);
+    add_change(p->plan, (struct push_change){.kind = old != NULL ? PUSH_UPDATE : PUSH_CREATE,
+                                             .is_dir = is_dir,
+                                             .key = key,
+                                             .before = old != NULL ? old->value : SPAN(""),
+                                             .after = value});
 }
 
 /* Passes the node ahead, and all below it. */
@@ -121,10 +136,11 @@ static bool delete_node(struct planner *p)
     if (top->dir)
         set_field(operation, "recursive", json_true());
     do {
-        if (!nodes[p->at].dir || nodes[p->at].empty) {
-            preview_change(&p->plan->preview, '-', nodes[p->at].key, NULL, NULL);
-            p->plan->counts.deleted++;
-        }
+        const struct listing_node *n = &nodes[p->at];
+
+        if (!n->dir || n->empty)
+            add_change(p->plan,
+                       (struct push_change){.kind = PUSH_DELETE, .is_dir = n->dir, .key = n->key});
     } while (++p->at < p->present->count && key_path_is_below(nodes[p->at].key, top->key));
     return true;
 }
@@ -166,7 +182,7 @@ static bool check_size(struct push_plan *plan, size_t operations)
 }
 
 bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
-                    const struct fetched_tree *present, bool deletes)
+                    const struct fetched_tree *present, bool deletes, struct span message)
 {
     struct planner p = {.plan = plan,
                         .operations = json_array(),
@@ -187,6 +203,8 @@ bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
             json_pack("{s:[{s:s%, s:I}], s:O}", "if", "key", key.ptr, key.len, "treeIndex",
                       (json_int_t)present->index, "then", p.operations);
         CP_ASSERT(plan->transaction != NULL);
+        if (message.len > 0)
+            set_field(plan->transaction, "message", json_stringn(message.ptr, message.len));
         good = check_size(plan, json_array_size(p.operations));
     }
     json_decref(p.operations);
@@ -196,7 +214,7 @@ bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
 void push_plan_fini(struct push_plan *plan)
 {
     json_decref(plan->transaction);
-    buf_fini(&plan->preview);
+    mem_free(plan->changes);
     buf_fini(&plan->warnings);
     buf_fini(&plan->error);
 }

@@ -4,14 +4,17 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
+#include "cli/common/fence.h"
+#include "cli/common/message.h"
 #include "cli/common/preview.h"
+#include "cli/common/print.h"
 #include "cli/common/transaction.h"
+#include "cli/push/canary_run.h"
 #include "cli/push/commands.h"
-#include "cli/push/plan.h"
+#include "cli/push/dry_run.h"
 #include "cli/push/source_tree.h"
 
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -21,44 +24,66 @@
 
 struct push {
     struct session *session;
+    const struct opts *options;
     const struct tree_input *wanted;
-    bool deletes, dry_run;
+    struct span message;
+    struct canary_run canaries;
+    bool has_passed;     /* the canaries have the change that was planned for `index` */
     bool may_be_written; /* a transaction got no clear response */
 
     /* Of the last attempt. */
     enum { RETRY_NEVER, RETRY_CONFLICT, RETRY_OUTAGE } retry;
     struct fail fail;
     struct push_counts counts;
-    uint64_t index;
+    uint64_t index;  /* of the tree */
+    uint64_t change; /* of the own transaction; 0 if there is none, or its response was lost */
     bool makes_directory;
 };
 
-/* Error 101 also comes when the lock of COPSE_FENCE is lost. */
-static bool is_conflict(const struct push *p, const struct http_reply *reply)
+static void start_clock(struct push *p)
 {
-    struct span key = push_key(p->wanted);
-    struct buf cause = {0};
-
-    reply_reason(reply, &cause);
-
-    bool names_key = span_starts(buf_as_span(&cause), key) &&
-                     span_starts(span_from(buf_as_span(&cause), key.len), SPAN(" ["));
-
-    buf_fini(&cause);
-    return names_key;
+    if (opts_get(p->session->global, "total-timeout")->set) /* a large tree outlasts the default */
+        session_start_clock(p->session);
 }
 
+/* Error 101 also comes when the lock of COPSE_FENCE is lost. Then the tree is as it was. */
+static bool is_conflict(const struct push *p)
+{
+    struct fetched_tree now = {0};
+    struct fail f = {0};
+
+    if (!fence_is_set())
+        return true;
+
+    int rc = fetch_tree_exact(&p->session->client, push_key(p->wanted), NULL, &now, &f);
+    bool has_changed = (rc == 0 || f.code == V2_KEY_NOT_FOUND) && now.index != p->index;
+
+    fetched_tree_fini(&now);
+    fail_fini(&f);
+    return has_changed;
+}
+
+static void judge_mismatch(struct push *p)
+{
+    if (!is_conflict(p))
+        return;
+    p->retry = RETRY_CONFLICT;
+    fail_clear(&p->fail);
+    preview_text(&p->fail.text, push_key(p->wanted));
+    buf_lit(&p->fail.text, " keeps changing; move keys that others write out of it");
+}
+
+/* The source is within all limits, so only a member that is too old finds a field invalid. */
 static void judge_refusal(struct push *p, const struct http_reply *reply)
 {
     const struct client *c = &p->session->client;
     struct fail *f = &p->fail;
 
-    if (f->code == V2_TEST_FAILED && is_conflict(p, reply)) {
-        p->retry = RETRY_CONFLICT;
-        fail_clear(f);
-        preview_text(&f->text, push_key(p->wanted));
-        buf_lit(&f->text, " keeps changing; move keys that others write out of it");
-    } else if (f->code == V2_INVALID_FIELD && strstr(buf_cstr(&f->text), "treeIndex") != NULL) {
+    if (p->message.len > 0 && message_explain_refusal(c, f))
+        return;
+    if (f->code == V2_TEST_FAILED) {
+        judge_mismatch(p);
+    } else if (f->code == V2_INVALID_FIELD) {
         fail_clear(f);
         buf_printf(&f->text, "the member at %s is too old for push; upgrade it",
                    c->endpoints.items[c->pinned].text);
@@ -70,6 +95,19 @@ static void judge_refusal(struct push *p, const struct http_reply *reply)
     }
 }
 
+/* Only a message can get a warning: that no history keeps it. */
+static void show_warning(const struct http_reply *reply)
+{
+    json_t *root = json_loadb(reply->body.ptr, reply->body.len, JSON_ALLOW_NUL, NULL);
+    struct buf text = {0};
+
+    preview_text(&text, node_text(root, "warning"));
+    if (text.len > 0)
+        fprintf(stderr, "Warning: %s\n", buf_cstr(&text));
+    buf_fini(&text);
+    json_decref(root);
+}
+
 static enum exit_status send_plan(struct push *p, const struct push_plan *plan)
 {
     struct http_reply reply = {0};
@@ -77,34 +115,97 @@ static enum exit_status send_plan(struct push *p, const struct push_plan *plan)
 
     if (rc == 0)
         rc = reply_check(&reply, &p->fail);
-    if (rc == 0 && !num_u64(buf_as_span(&reply.etcd_index), &p->index)) {
+    if (rc == 0 && !num_u64(buf_as_span(&reply.etcd_index), &p->change)) {
         rc = reply_invalid_json(&p->fail);
         p->fail.sent = true;
     }
     if (rc != 0)
         judge_refusal(p, &reply);
+    else if (p->message.len > 0)
+        show_warning(&reply);
     http_reply_fini(&reply);
-    return rc == 0 ? EXIT_FINE : rc == ERR_USAGE ? EXIT_ARGUMENTS : EXIT_SERVER;
+    if (rc == 0)
+        return EXIT_FINE;
+    return rc == ERR_USAGE ? EXIT_ARGUMENTS : p->fail.connection ? EXIT_CONNECTION : EXIT_SERVER;
+}
+
+static enum exit_status try_plan(struct push *p, const struct push_plan *plan)
+{
+    enum exit_status status = canary_run_try(&p->canaries, plan->transaction, &p->fail);
+
+    start_clock(p);
+    p->has_passed = status == EXIT_FINE;
+    if (p->fail.code == V2_TEST_FAILED)
+        judge_mismatch(p);
+    return status;
+}
+
+static json_t *result_as_json(const struct push *p)
+{
+    const struct push_counts *n = &p->counts;
+
+    return json_pack("{sIsIsIsI}", "written", (json_int_t)n->written, "deleted",
+                     (json_int_t)n->deleted, "unchanged", (json_int_t)n->unchanged, "index",
+                     (json_int_t)num_max(p->index, p->change));
+}
+
+static void show_plan(struct push *p, const struct push_plan *plan)
+{
+    enum dry_run_values values = opts_flag(p->options, "keys") ? DRY_RUN_KEYS
+                                 : isatty(STDOUT_FILENO)       ? DRY_RUN_DIFFS
+                                                               : DRY_RUN_SHORT;
+
+    if (session_wants_json(p->session)) {
+        json_t *result = result_as_json(p);
+
+        CP_ASSERT(json_object_set_new(result, "changes", dry_run_json(plan, values)) == 0);
+        print_json(result);
+        json_decref(result);
+    } else {
+        struct buf lines = {0};
+
+        dry_run_lines(&lines, plan, values);
+        print_out(&lines);
+        buf_fini(&lines);
+    }
+}
+
+static enum exit_status carry_out(struct push *p, const struct push_plan *plan, uint64_t index)
+{
+    if (plan->transaction == NULL && p->may_be_written) { /* the attempt before has succeeded */
+        p->index = index;
+        return EXIT_FINE;
+    }
+    if (p->has_passed && index != p->index) {
+        buf_lit(&p->fail.text, CANARY_OVERTAKEN_TEXT);
+        return EXIT_SERVER;
+    }
+    p->index = index;
+    p->counts = plan->counts;
+    if (opts_flag(p->options, "dry-run")) {
+        show_plan(p, plan);
+        return EXIT_FINE;
+    }
+    if (plan->transaction == NULL)
+        return EXIT_FINE;
+
+    bool needs_trial = canary_run_is_wanted(&p->canaries) && !p->has_passed;
+    enum exit_status status = needs_trial ? try_plan(p, plan) : EXIT_FINE;
+
+    return status == EXIT_FINE ? send_plan(p, plan) : status;
 }
 
 static enum exit_status push_onto(struct push *p, const struct fetched_tree *present)
 {
-    enum exit_status status = EXIT_FINE;
+    enum exit_status status = EXIT_ARGUMENTS;
     struct push_plan plan;
 
-    p->index = present->index;
-    if (!push_plan_make(&plan, p->wanted, present, p->deletes)) {
+    if (push_plan_make(&plan, p->wanted, present, opts_flag(p->options, "delete"), p->message))
+        status = carry_out(p, &plan, present->index);
+    else
         buf_span(&p->fail.text, buf_as_span(&plan.error));
-        status = EXIT_ARGUMENTS;
-    } else if (p->dry_run) {
-        fputs(buf_cstr(&plan.preview), stdout);
-    } else if (plan.transaction != NULL) {
-        p->counts = plan.counts;
+    if (plan.transaction != NULL)
         p->makes_directory = present->count == 0 && p->wanted->entries[0].kind == TREE_DIR;
-        status = send_plan(p, &plan);
-    } else if (!p->may_be_written) { /* otherwise the attempt before has succeeded */
-        p->counts = plan.counts;
-    }
     if (status == EXIT_FINE)
         fputs(buf_cstr(&plan.warnings), stderr);
     push_plan_fini(&plan);
@@ -115,14 +216,12 @@ static enum exit_status attempt(struct push *p)
 {
     struct fetched_tree present = {0};
     int rc = fetch_tree_exact(&p->session->client, push_key(p->wanted), NULL, &present, &p->fail);
-    enum exit_status status = EXIT_SERVER;
+    enum exit_status status = p->fail.connection ? EXIT_CONNECTION : EXIT_SERVER;
 
     if (rc == 0 || p->fail.code == V2_KEY_NOT_FOUND) {
         fail_clear(&p->fail);
         p->retry = RETRY_NEVER;
         status = push_onto(p, &present);
-    } else if (p->retry == RETRY_NEVER && p->fail.connection) {
-        status = EXIT_CONNECTION;
     }
     fetched_tree_fini(&present);
     return status;
@@ -159,10 +258,21 @@ static void report_success(const struct push *p)
 {
     const struct push_counts *n = &p->counts;
 
-    printf(session_wants_json(p->session)
-               ? "{\"written\":%zu,\"deleted\":%zu,\"unchanged\":%zu,\"index\":%" PRIu64 "}\n"
-               : "%zu written, %zu deleted, %zu unchanged, index %" PRIu64 "\n",
-           n->written, n->deleted, n->unchanged, p->index);
+    if (session_wants_json(p->session)) {
+        json_t *result = result_as_json(p);
+
+        if (p->change != 0)
+            json_object_set_new(result, "change", json_integer((json_int_t)p->change));
+        else if (p->may_be_written)
+            fputs("Warning: the response was lost, so the index of the change is unknown; copse "
+                  "history shows it\n",
+                  stderr);
+        print_json(result);
+        json_decref(result);
+    } else {
+        printf("%zu written, %zu deleted, %zu unchanged, index %" PRIu64 "\n", n->written,
+               n->deleted, n->unchanged, num_max(p->index, p->change));
+    }
     if (p->makes_directory && isatty(STDERR_FILENO))
         suggest_history(p);
 }
@@ -195,37 +305,52 @@ static enum exit_status push_with_retries(struct push *p)
 
     if (status != EXIT_FINE)
         return status;
-    if (opts_get(p->session->global, "total-timeout")->set) /* a large tree outlasts the default */
-        session_start_clock(p->session);
+    start_clock(p);
     status = attempt(p);
     for (unsigned i = 0; i < RETRIES && may_retry(p); i++) {
-        int pause_ms = (int)(rand_u64() % ((unsigned)CONFLICT_PAUSE_MS << i));
+        uint64_t pause_ms = rand_u64() % ((unsigned)CONFLICT_PAUSE_MS << i);
 
-        (void)poll(NULL, 0, p->retry == RETRY_OUTAGE && i > 0 ? ELECTION_PAUSE_MS : pause_ms);
+        clock_sleep_ms(p->retry == RETRY_OUTAGE && i > 0 ? ELECTION_PAUSE_MS : pause_ms);
         status = attempt(p);
     }
-    if (status != EXIT_FINE)
-        return report_failure(p, status);
-    if (!p->dry_run)
+    if (p->has_passed)
+        canary_run_finish(&p->canaries, status == EXIT_FINE);
+    if (status != EXIT_FINE) {
+        status = report_failure(p, status);
+        canary_run_raise();
+    } else if (!opts_flag(p->options, "dry-run")) {
         report_success(p);
+    } else if (opts_flag(p->options, "exit-code") && p->counts.written + p->counts.deleted > 0) {
+        status = EXIT_UNHEALTHY;
+    }
+    return status;
+}
+
+static enum exit_status read_options(struct push *p)
+{
+    const struct opts *o = p->options;
+
+    if (o->args_count != 2)
+        return session_refuse("push takes a source and a key, such as: copse push web.yaml /web");
+    if (session_check_output(p->session) != EXIT_FINE ||
+        message_option(o, &p->message) != EXIT_FINE ||
+        canary_run_init(&p->canaries, p->session, o) != EXIT_FINE)
+        return EXIT_ARGUMENTS;
+    if (!opts_flag(o, "dry-run") && (opts_flag(o, "exit-code") || opts_flag(o, "keys")))
+        return session_refuse("--exit-code and --keys need --dry-run");
+    if (opts_flag(o, "dry-run") && canary_run_is_wanted(&p->canaries))
+        return session_refuse("--dry-run changes no machine; omit --canary and --canary-on");
     return EXIT_FINE;
 }
 
 enum exit_status push_run(struct session *s, const struct opts *o)
 {
     struct source_tree source;
-    struct push p = {.session = s,
-                     .wanted = &source.input,
-                     .deletes = opts_flag(o, "delete"),
-                     .dry_run = opts_flag(o, "dry-run")};
-    enum exit_status status;
+    struct push p = {.session = s, .options = o, .wanted = &source.input};
+    enum exit_status status = read_options(&p);
 
-    if (o->args_count != 2)
-        return session_refuse("push takes a source and a key, such as: copse push web.yaml /web");
-    if (session_check_output(s) != EXIT_FINE)
-        return EXIT_ARGUMENTS;
-    if (p.dry_run && session_wants_json(s))
-        return session_refuse("--dry-run prints lines for people; omit -o json");
+    if (status != EXIT_FINE)
+        return status;
     if (source_tree_read(&source, o)) {
         fputs(buf_cstr(&source.warnings), stderr);
         status = push_with_retries(&p);

@@ -15,6 +15,7 @@ from lib.client import Response
 from lib.harness import run
 from lib.member import Etcd, Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
+from system.rollout.machines import on_a_terminal
 
 
 def push(m, tree, *flags, through=(), **how):
@@ -64,6 +65,45 @@ def test_only_differences_are_written():
         assert stored(m, "/web") == {}
         m.ctl("push", "--delete", save(m, "all.env", "A=1"), "/")
         assert stored(m, "/") == {"A": "1"}
+
+
+def test_dry_run_for_scripts_and_people():
+    def as_json(*flags):
+        return json.loads(push(m, wanted, "--delete", "--dry-run", *flags, through=["-o", "json"]).stdout)
+    with Member() as m:
+        push(m, {"old": "1", "same": "1", "text": "a\nb\nc\n"})
+        index, wanted = m.put("/web/bytes", "%FF"), {"bytes": "secret", "empty": {}, "same": "1", "text": "a\nB\nc\n"}
+        push(m, {"same": "1"}, "--dry-run", "--exit-code")
+        assert push(m, wanted, "--delete", "--dry-run", "--exit-code", "--keys", status=5).stdout.splitlines() == [
+            "~ /web/bytes", "+ /web/empty", "- /web/old", "~ /web/text"]
+        assert as_json() == {"written": 3, "deleted": 1, "unchanged": 1, "index": index, "changes": [
+            {"action": "update", "key": "/web/bytes", "value": "secret", "prevValue64": "/w=="},
+            {"action": "create", "key": "/web/empty", "dir": True}, {"action": "delete", "key": "/web/old"},
+            {"action": "update", "key": "/web/text", "value": "a\nB\nc\n", "prevValue": "a\nb\nc\n"}]}
+        assert as_json("--keys")["changes"][0] == {"action": "update", "key": "/web/bytes"}
+        words = m.ctl_words("push", "--dry-run", save(m, "text", "a\nB\nc\n"), "/web/text")
+        assert [line.replace(" ", "") for line in on_a_terminal(words)[1].splitlines()] == ["~/web/text", "-b", "+B"]
+        assert on_a_terminal(words + ["--keys"]) == (0, "~ /web/text\n") and m.index() == index
+        for flag in "--keys", "--exit-code":
+            assert "need --dry-run" in push(m, wanted, flag, status=1).stderr
+
+
+def test_message_and_own_change():
+    def write_behind(send):
+        response = send()
+        m.put("/web/other")
+        return response
+    with Member() as m:
+        assert "Warning: " in push(m, {"a": "0"}, "-m", "no history keeps it").stderr
+        m.ctl("history", "--keep", "1d", "/web")
+        with relay(m, write_behind) as through:
+            done = push(m, {"a": "1", "b": "1"}, "-m", "x" * 1024, through=[*through, "-o", "json"])
+        assert json.loads(done.stdout)["change"] == m.node("/web/b")["modifiedIndex"] and done.stderr == "", done
+        assert "x" * 1024 in m.ask("GET", "/v2/history/web").text
+        assert "1024" in push(m, {"a": "2"}, "-m", "x" * 1025, status=1).stderr
+        with relay(m, lambda send: write_behind(send) and None) as through:
+            done = push(m, {"a": "2"}, through=[*through, "-o", "json"])
+        assert "change" not in json.loads(done.stdout) and "the index of the change is unknown" in done.stderr, done
 
 
 def test_lists_kinds_and_ttl():
@@ -119,6 +159,9 @@ def test_fence():
     with Member() as m:
         fenced = environment(COPSE_FENCE="/web-lock@%d" % m.put("/web-lock"))
         push(m, {"a": "1"}, env=fenced)
+        others = [1]
+        with relay(m, lambda send: (others and m.put("/web/b", str(others.pop())), send())[1]) as through:
+            push(m, {"c": "1"}, through=through, env=fenced)
         m.ask("DELETE", "/v2/keys/web-lock")
         assert "101: Compare failed (/web-lock" in push(m, {"a": "2"}, env=fenced, status=4).stderr
         assert m.get("/web/a") == "1"
