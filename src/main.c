@@ -1,5 +1,6 @@
 /* copse: a member when called without a command, a client with most of them. A link named etcd is
  * the server, etcdctl the client. */
+#include "base/name_service.h"
 #include "cli/admin/admin.h"
 #include "cli/ctl.h"
 #include "server/serve/serve.h"
@@ -64,6 +65,7 @@ static int end(int status)
 
 int main(int argc, char **argv)
 {
+    name_service_init();
     if (!fill_streams()) {
         fprintf(stderr, "copse: open /dev/null in place of a standard stream that is closed: %s\n",
                 strerror(errno));
