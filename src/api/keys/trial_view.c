@@ -163,10 +163,12 @@ static bool add_operation(const struct api_call *call, const struct store_op *op
 {
     struct buf *b = &out->reply.body;
     bool has_value = op->verb == OP_PUT && (op->flags & OP_DIR) == 0;
+    const struct grant_ask read = {.need = GRANT_READ, .key = key};
 
-    if ((has_value || !may_see(call, key)) &&
-        !api_admit(call, &(struct grant_ask){.need = GRANT_READ, .key = key}, out))
-        return false;
+    if (has_value ? !api_may(call, &read) : !may_see(call, key)) {
+        buf_clear(b);
+        return api_admit(call, &read, out);
+    }
     add_comma(b);
     buf_printf(b, "{\"action\":\"%s\"", op->verb == OP_DELETE ? "delete" : "set");
     add_text(b, "key", key);
