@@ -2,9 +2,12 @@
 #include "cli/pull/content.h"
 
 #include "base/hash.h"
+#include "base/mem.h"
 #include "base/proto/limits.h"
 #include "base/text_quote.h"
 #include "cli/tree/key_path.h"
+
+#include <stdlib.h>
 
 /* A message must have room for two names and the problem. */
 #define NAME_SHOWN_BYTES 180
@@ -24,6 +27,44 @@ bool content_link(struct content *nodes, size_t total)
         nodes[i].count = end - i;
     }
     return nodes[0].count == total;
+}
+
+static void add_nodes(struct content *out, const struct document_node *node, struct buf *key,
+                      struct text_store *keys)
+{
+    size_t bytes = key->len;
+
+    *out = (struct content){.key = {text_store_add(keys, buf_as_span(key), SPAN("")), bytes},
+                            .value = node->text,
+                            .is_dir = node->kind == DOCUMENT_MAP,
+                            .count = node->count};
+    DOCUMENT_EACH (child, node) {
+        if (bytes != 1) /* the root ends with a slash */
+            buf_char(key, '/');
+        buf_span(key, child->name);
+        add_nodes(out + (child - node), child, key, keys);
+        key->len = bytes;
+    }
+}
+
+static int by_key(const void *a, const void *b)
+{
+    const struct content *x = a, *y = b;
+
+    return key_path_order(x->key, y->key);
+}
+
+struct content *content_from_document(const struct document_node *top, struct span key,
+                                      struct text_store *keys)
+{
+    struct content *nodes = mem_alloc(top->count * sizeof(*nodes));
+    struct buf path = {0};
+
+    buf_span(&path, key);
+    add_nodes(nodes, top, &path, keys);
+    qsort(nodes, top->count, sizeof(*nodes), by_key);
+    buf_fini(&path);
+    return nodes;
 }
 
 struct span content_name(const struct content *node)
@@ -91,5 +132,17 @@ int content_refuse(struct span name, const char *problem, struct err *e)
     err_set(e, ERR_USAGE, "%.*s%s: %s", NAME_SHOWN_BYTES, buf_cstr(&quoted),
             quoted.len > NAME_SHOWN_BYTES ? "..." : "", problem);
     buf_fini(&quoted);
+    return ERR_USAGE;
+}
+
+int content_refuse_at(const struct document_place *place, const char *problem, struct err *e)
+{
+    struct buf where = {0};
+
+    if (place->line == 0)
+        return content_refuse(place->origin, problem, e);
+    document_place_write(place, &where);
+    err_set(e, ERR_USAGE, "%s: %s", buf_cstr(&where), problem);
+    buf_fini(&where);
     return ERR_USAGE;
 }

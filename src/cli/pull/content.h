@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "cli/document/document.h"
 
 #include <stdint.h>
 
@@ -16,6 +17,10 @@ struct content {
 
 /* Sets `count` in `total` nodes. Returns false unless they are one tree, in order. */
 bool content_link(struct content *nodes, size_t total);
+/* Makes maps directories, and all else files. `top` has no lists, and gets the key `key`. The
+ * result is for mem_free; it borrows from `top`, and its keys are in `keys`. */
+struct content *content_from_document(const struct document_node *top, struct span key,
+                                      struct text_store *keys);
 /* The last name of the key. */
 struct span content_name(const struct content *node);
 /* The key of `node` relative to that of `top`. Empty for `top` itself. */
@@ -28,3 +33,5 @@ int content_require_values(const struct content *top, struct err *e) CP_MUST_CHE
 uint64_t content_hash(const struct content *top);
 /* Sets `e` to `"NAME": PROBLEM`, safe for a terminal, and returns its code. */
 int content_refuse(struct span name, const char *problem, struct err *e);
+/* The same for a whole key, or else `KEY:LINE: PROBLEM`. */
+int content_refuse_at(const struct document_place *place, const char *problem, struct err *e);

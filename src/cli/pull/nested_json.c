@@ -1,79 +1,82 @@
-/* Content as indented JSON: see nested_json.h. */
+/* A document as indented JSON: see nested_json.h. */
 #include "cli/pull/nested_json.h"
 
 #include "base/json/jsonw.h"
-#include "base/mem.h"
-#include "base/num.h"
+#include "cli/pull/content.h"
+
+#include <float.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #define INDENT 2
 
-/* "01" is a name and no position. */
-static bool read_position(const struct content *node, uint64_t *position)
+/* jq and Python print the fewest digits that mean the same double. They differ in exponents. */
+static bool survives_double(struct span number)
 {
-    struct span name = content_name(node);
+    char given[32], printed[32];
 
-    return num_u64(name, position) && (name.len == 1 || name.ptr[0] != '0');
+    if (number.len >= sizeof(given) || span_eq(number, SPAN("-0")))
+        return false;
+    snprintf(given, sizeof(given), "%.*s", (int)number.len, number.ptr);
+
+    double value = strtod(given, NULL);
+
+    for (int digits = DBL_DIG; digits <= DBL_DECIMAL_DIG; digits++) {
+        snprintf(printed, sizeof(printed), "%.*g", digits, value);
+        if (strtod(printed, NULL) == value)
+            break;
+    }
+    return strcmp(printed, given) == 0 && strchr(given, 'e') == NULL;
 }
 
-static bool is_list(const struct content *dir, size_t children)
+static void write_node(const struct document_node *node, bool for_doubles, int indent,
+                       struct buf *out);
+
+static void write_container(const struct document_node *node, bool for_doubles, int indent,
+                            struct buf *out)
 {
-    uint64_t position;
+    bool is_list = node->kind == DOCUMENT_LIST;
 
-    for (const struct content *child = dir + 1; child < dir + dir->count; child += child->count) {
-        if (!read_position(child, &position) || position >= children)
-            return false;
-    }
-    return true;
-}
-
-static void write_node(const struct content *node, int indent, struct buf *out);
-
-static void write_directory(const struct content *dir, int indent, struct buf *out)
-{
-    size_t children = 0;
-    uint64_t position = 0;
-
-    for (const struct content *child = dir + 1; child < dir + dir->count; child += child->count)
-        children++;
-
-    const struct content **ordered = mem_alloc(children * sizeof(const struct content *));
-    bool as_list = is_list(dir, children);
-
-    for (const struct content *child = dir + 1; child < dir + dir->count; child += child->count) {
-        if (as_list)
-            (void)read_position(child, &position);
-        ordered[position++] = child;
-    }
-    buf_char(out, as_list ? '[' : '{');
-    for (size_t i = 0; i < children; i++) {
-        buf_printf(out, "%s\n%*s", i > 0 ? "," : "", indent + INDENT, "");
-        if (!as_list) {
-            jsonw_text(out, content_name(ordered[i]));
+    buf_char(out, is_list ? '[' : '{');
+    DOCUMENT_EACH (child, node) {
+        buf_printf(out, "%s\n%*s", child > node + 1 ? "," : "", indent + INDENT, "");
+        if (!is_list) {
+            jsonw_text(out, child->name);
             buf_lit(out, ": ");
         }
-        write_node(ordered[i], indent + INDENT, out);
+        write_node(child, for_doubles, indent + INDENT, out);
     }
-    buf_printf(out, "\n%*s%c", indent, "", as_list ? ']' : '}');
-    mem_free(ordered);
+    if (node->count > 1)
+        buf_printf(out, "\n%*s", indent, "");
+    buf_char(out, is_list ? ']' : '}');
 }
 
-static void write_node(const struct content *node, int indent, struct buf *out)
+static void write_node(const struct document_node *node, bool for_doubles, int indent,
+                       struct buf *out)
 {
-    if (!node->is_dir)
-        jsonw_text(out, node->value);
-    else if (node->count == 1)
-        buf_lit(out, "{}");
+    if (document_is_container(node))
+        write_container(node, for_doubles, indent, out);
+    else if (node->kind == DOCUMENT_TRUE)
+        buf_lit(out, "true");
+    else if (node->kind == DOCUMENT_FALSE)
+        buf_lit(out, "false");
+    else if (node->kind == DOCUMENT_NULL)
+        buf_lit(out, "null");
+    else if (node->kind == DOCUMENT_NUMBER && (!for_doubles || survives_double(node->text)))
+        buf_span(out, node->text);
     else
-        write_directory(node, indent, out);
+        jsonw_text(out, node->text);
 }
 
-int nested_json_write(const struct content *top, struct buf *out, struct err *e)
+int nested_json_write(const struct document_node *top, bool for_doubles, struct buf *out,
+                      struct err *e)
 {
     for (size_t i = 0; i < top->count; i++) {
-        if (!jsonw_is_utf8(top[i].value))
-            return content_refuse(top[i].key, "the value is not UTF-8, which JSON cannot hold", e);
+        if (!jsonw_is_utf8(top[i].text))
+            return content_refuse_at(&top[i].place,
+                                     "the value is not UTF-8, which JSON cannot hold", e);
     }
-    write_node(top, 0, out);
+    write_node(top, for_doubles, 0, out);
     buf_char(out, '\n');
     return 0;
 }

@@ -2,31 +2,60 @@
 #pragma once
 
 #include "base/err.h"
+#include "base/proto/limits.h"
 #include "cli/common/opts.h"
 
+#define RECIPE_LAYERS_MAX                                                                          \
+    (LIMIT_WATCH_KEYS - 2) /* with KEY and a template, one watch can follow them */
+
 /* clang-format off */
+#define RECIPE_LAYER_OPTIONS                                                                       \
+    {"typed", NULL, OPT_BOOL, NULL,                                                                \
+     "read .json, .yaml, .yml and .env values as documents, and keep types", NULL},                \
+    {"layer", NULL, OPT_LIST, "[name=]key", "merge this over <key>; later layers win", NULL},      \
+    {"live", NULL, OPT_LIST, "name=key",                                                           \
+     "a layer that changes by itself, such as registered services", NULL},                         \
+    {"optional", NULL, OPT_LIST, "key", "this layer may be missing or empty", NULL},               \
+    {"decrypt", NULL, OPT_TEXT, "command",                                                         \
+     "pass .age values and armored strings through this command", NULL},                           \
+    {"upcase", NULL, OPT_BOOL, NULL, "write the names of variables in capitals", NULL}
 #define RECIPE_OPTIONS                                                                             \
     {"format", NULL, OPT_TEXT, "format", "write one file: json or env", NULL},                     \
-    {"upcase", NULL, OPT_BOOL, NULL, "write the names of variables in capitals", NULL},            \
+    RECIPE_LAYER_OPTIONS,                                                                          \
+    {"template", NULL, OPT_TEXT, "key",                                                            \
+     "render this .j2 or .jq value, or a directory of them; implies --typed", NULL},               \
     {"render", NULL, OPT_TEXT, "command",                                                          \
      "write the output of this command, which reads the keys as JSON", NULL},                      \
     {"allow-empty", NULL, OPT_BOOL, NULL,                                                          \
      "accept a directory without values, and an empty rendering", NULL}
 #define RECIPE_RUN_OPTIONS                                                                         \
-    {"upcase", NULL, OPT_BOOL, NULL, "write the names of variables in capitals", NULL},            \
+    RECIPE_LAYER_OPTIONS,                                                                          \
     {"allow-empty", NULL, OPT_BOOL, NULL, "accept a directory without values", NULL}
 /* clang-format on */
+
+struct recipe_layer {
+    size_t input;     /* its position in the keys */
+    struct span name; /* to put it under; or empty */
+    bool is_live, is_optional;
+};
 
 struct recipe {
     /* The inputs: clean keys, each once. The first is KEY of the command. */
     char **keys;
-    bool *is_live;
+    bool *is_live; /* only --live names it */
     size_t count;
 
-    enum { RECIPE_FILES, RECIPE_JSON, RECIPE_ENV } format; /* --render reads JSON */
-    const char *render;                                    /* or NULL */
-    const char *decrypt;                                   /* or NULL */
-    bool upcase, allow_empty;
+    struct recipe_layer *layers; /* KEY, then --layer, then --live */
+    size_t layers_count;
+    bool has_template;
+    size_t template; /* its position in the keys */
+
+    enum { RECIPE_FILES, RECIPE_JSON, RECIPE_ENV } format; /* templates and --render read JSON */
+    /* Untyped is the default; --typed=false says that strings are meant. */
+    enum { RECIPE_UNTYPED, RECIPE_STRINGS, RECIPE_TYPED } typing;
+    const char *render;  /* or NULL */
+    const char *decrypt; /* or NULL */
+    bool prints, upcase, allow_empty;
     int64_t command_timeout_ms;
 };
 
@@ -34,4 +63,7 @@ struct recipe {
  * in any case. */
 int recipe_read(const struct opts *o, const char *key, bool prints, struct recipe *out,
                 struct err *e) CP_MUST_CHECK;
+/* The same for run, whose format is that of variables. */
+int recipe_read_run(const struct opts *o, const char *key, struct recipe *out,
+                    struct err *e) CP_MUST_CHECK;
 void recipe_fini(struct recipe *recipe);

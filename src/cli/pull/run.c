@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "cli/common/program.h"
 #include "cli/pull/commands.h"
+#include "cli/pull/render.h"
 #include "cli/pull/source.h"
 #include "cli/pull/variables.h"
 
@@ -15,9 +16,9 @@ static int check_sizes(const struct variables *variables, struct err *e)
     for (size_t i = 0; i < variables->count; i++) {
         const struct variable *v = &variables->items[i];
 
-        if (v->name.len + v->node->value.len + sizeof("=") > VARIABLE_MAX_BYTES)
-            return content_refuse(v->node->key,
-                                  "is too large for a variable (128 KiB); deliver it with pull", e);
+        if (v->name.len + v->node->text.len + sizeof("=") > VARIABLE_MAX_BYTES)
+            return content_refuse_at(
+                &v->node->place, "is too large for a variable (128 KiB); deliver it with pull", e);
     }
     return 0;
 }
@@ -37,7 +38,7 @@ static enum exit_status execute(const char *const *command, const struct variabl
 
         buf_span(&entry, buf_as_span(&variables->items[count].name));
         buf_char(&entry, '=');
-        buf_span(&entry, variables->items[count].node->value);
+        buf_span(&entry, variables->items[count].node->text);
         buf_char(&entry, '\0');
         environment[count] = entry.ptr;
     }
@@ -54,42 +55,60 @@ static enum exit_status execute(const char *const *command, const struct variabl
     return (enum exit_status)program_explain(command[0], errnum);
 }
 
-static enum exit_status run_with(const struct content *content, const struct opts *o)
+static enum exit_status run_with(const struct recipe *recipe, const struct inputs *inputs,
+                                 const char *const *command)
 {
-    struct variables variables;
-    enum exit_status status;
+    struct renderer renderer = {.recipe = recipe};
+    struct variables variables = {0};
+    struct layers layers;
     struct err e;
+    enum exit_status status = render_merge(&renderer, inputs, &layers, &e);
 
-    if (!opts_flag(o, "allow-empty") && content_require_values(content, &e) != 0)
-        return session_fail_text(e.text, EXIT_ARGUMENTS);
-    if (variables_from(content, opts_flag(o, "upcase"), &variables, &e) != 0 ||
-        check_sizes(&variables, &e) != 0)
+    if (status != EXIT_FINE)
+        status = session_fail_text(e.text, status);
+    else if (variables_from(layers.result->nodes, recipe->upcase, &variables, &e) != 0 ||
+             check_sizes(&variables, &e) != 0)
         status = session_fail_text(e.text, EXIT_ARGUMENTS);
     else
-        status = execute(o->args + 1, &variables);
+        status = execute(command, &variables);
     variables_fini(&variables);
+    layers_fini(&layers);
+    renderer_fini(&renderer);
+    return status;
+}
+
+static enum exit_status read_and_run(struct session *s, const struct recipe *recipe,
+                                     const char *const *command)
+{
+    struct source source;
+    struct inputs *inputs;
+    struct err e;
+    enum exit_status status = session_open(s, false);
+
+    if (status != EXIT_FINE)
+        return status;
+    source_init(&source, s, (const char *const *)recipe->keys, recipe->count);
+    status = source_read(&source, &inputs, &e);
+    session_close(s);
+    status =
+        status == EXIT_FINE ? run_with(recipe, inputs, command) : session_fail_text(e.text, status);
+    inputs_free(inputs);
+    source_fini(&source);
     return status;
 }
 
 enum exit_status run_run(struct session *s, const struct opts *o)
 {
-    struct source source;
-    struct inputs *inputs;
+    struct recipe recipe;
     struct err e;
 
     if (o->dashes_at != 1 || o->args_count < 2 || o->args[0][0] == '\0')
         return session_refuse("give a key and a command: copse run [options] KEY -- COMMAND...");
 
-    enum exit_status status = session_open(s, false);
+    enum exit_status status = recipe_read_run(o, o->args[0], &recipe, &e) == 0
+                                  ? read_and_run(s, &recipe, o->args + 1)
+                                  : session_fail_text(e.text, EXIT_ARGUMENTS);
 
-    if (status != EXIT_FINE)
-        return status;
-    source_init(&source, s, o->args, 1);
-    status = source_read(&source, &inputs, &e);
-    session_close(s);
-    status = status == EXIT_FINE ? run_with(inputs->items[0].content, o)
-                                 : session_fail_text(e.text, status);
-    inputs_free(inputs);
-    source_fini(&source);
+    recipe_fini(&recipe);
     return status;
 }

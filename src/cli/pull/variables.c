@@ -1,4 +1,4 @@
-/* Content as environment variables: see variables.h. */
+/* A document as environment variables: see variables.h. */
 #include "cli/pull/variables.h"
 
 #include "base/mem.h"
@@ -39,30 +39,70 @@ static int refuse_pair(const struct variable *first, const struct variable *seco
     struct buf problem = {0};
 
     buf_lit(&problem, "gives the same variable as ");
-    text_quote(&problem, second->node->key);
+    if (second->node->place.line > 0)
+        document_place_write(&second->node->place, &problem);
+    else
+        text_quote(&problem, second->node->place.origin);
 
-    int rc = content_refuse(first->node->key, buf_cstr(&problem), e);
+    int rc = content_refuse_at(&first->node->place, buf_cstr(&problem), e);
 
     buf_fini(&problem);
     return rc;
 }
 
-int variables_from(const struct content *top, bool upcase, struct variables *out, struct err *e)
+/* `name` is that of `node` as a variable. */
+static void collect(const struct document_node *node, struct buf *name, bool upcase,
+                    struct variables *out)
 {
-    *out = (struct variables){.items = mem_zalloc(top->count * sizeof(*out->items))};
-    for (const struct content *node = top; node < top + top->count; node++) {
-        if (node->is_dir)
-            continue;
+    size_t bytes = name->len, position = 0;
 
+    if (!document_is_container(node)) {
         struct variable *v = &out->items[out->count++];
 
         v->node = node;
-        add_name(&v->name, node == top ? content_name(node) : content_path(top, node), upcase);
-        if (isdigit((unsigned char)buf_cstr(&v->name)[0]))
-            return content_refuse(node->key, "the name of a variable cannot begin with a digit", e);
-        if (node->value.len > 0 && memchr(node->value.ptr, '\0', node->value.len) != NULL)
-            return content_refuse(node->key, "the value has a NUL, which a variable cannot hold",
-                                  e);
+        buf_span(&v->name, buf_as_span(name));
+    }
+    DOCUMENT_EACH (child, node) {
+        if (node->kind == DOCUMENT_LIST)
+            buf_u64(name, position++);
+        else
+            add_name(name, child->name, upcase);
+        if (document_is_container(child))
+            buf_char(name, '_');
+        collect(child, name, upcase, out);
+        name->len = bytes;
+    }
+}
+
+/* NULL if the variable is good. */
+static const char *find_fault(const struct variable *v)
+{
+    struct span value = v->node->text;
+
+    if (v->name.len == 0)
+        return "the name of a variable cannot be empty";
+    if (isdigit((unsigned char)v->name.ptr[0]))
+        return "the name of a variable cannot begin with a digit";
+    if (value.len > 0 && memchr(value.ptr, '\0', value.len) != NULL)
+        return "the value has a NUL, which a variable cannot hold";
+    return NULL;
+}
+
+int variables_from(const struct document_node *top, bool upcase, struct variables *out,
+                   struct err *e)
+{
+    struct buf name = {0};
+
+    *out = (struct variables){.items = mem_zalloc(top->count * sizeof(*out->items))};
+    if (!document_is_container(top))
+        add_name(&name, top->name, upcase);
+    collect(top, &name, upcase, out);
+    buf_fini(&name);
+    for (size_t i = 0; i < out->count; i++) {
+        const char *fault = find_fault(&out->items[i]);
+
+        if (fault != NULL)
+            return content_refuse_at(&out->items[i].node->place, fault, e);
     }
     qsort(out->items, out->count, sizeof(*out->items), compare_variables);
     for (size_t i = 1; i < out->count; i++) {
@@ -89,7 +129,7 @@ static bool needs_quotes(struct span value)
 void variables_write(const struct variables *v, struct buf *out)
 {
     for (size_t i = 0; i < v->count; i++) {
-        struct span value = v->items[i].node->value;
+        struct span value = v->items[i].node->text;
         const char *quote = needs_quotes(value) ? "\"" : "";
 
         buf_span(out, buf_as_span(&v->items[i].name));
