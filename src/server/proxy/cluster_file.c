@@ -1,20 +1,19 @@
 #include "server/proxy/cluster_file.h"
 
+#include "base/durable_file.h"
 #include "base/file.h"
 #include "base/json/gojson_object.h"
 #include "base/json/jsonw.h"
 #include "storage/disk/datadir.h"
-#include "storage/disk/diskio.h"
-#include "storage/disk/small_file.h"
 
 #include <errno.h>
-#include <stdio.h>
+#include <fcntl.h>
 
 #define BYTES_MAX 1048576
 
 int cluster_file_write(const char *data_dir, const struct span *urls, unsigned n, struct err *e)
 {
-    struct buf text = {0}, dir = {0}, from = {0}, to = {0};
+    struct buf text = {0}, dir = {0}, path = {0};
 
     buf_lit(&text, "{\"PeerURLs\":[");
     for (unsigned i = 0; i < n; i++) {
@@ -24,24 +23,15 @@ int cluster_file_write(const char *data_dir, const struct span *urls, unsigned n
     }
     buf_lit(&text, "]}\n");
     buf_printf(&dir, "%s/proxy", data_dir);
-    buf_printf(&from, "%s/cluster.new", buf_cstr(&dir));
-    buf_printf(&to, "%s/cluster", buf_cstr(&dir));
+    buf_printf(&path, "%s/cluster", buf_cstr(&dir));
 
     int rc = datadir_make(buf_cstr(&dir), e);
 
     if (rc == 0)
-        rc = small_file_write(buf_cstr(&dir), "cluster.new", buf_as_span(&text), e);
-    if (rc == 0 && rename(buf_cstr(&from), buf_cstr(&to)) < 0)
-        rc = err_sys(e, errno, "rename %s", buf_cstr(&from));
-    if (rc == 0) {
-        rc = diskio_system.sync_dir(NULL, buf_cstr(&dir));
-        if (rc < 0)
-            (void)err_sys(e, -rc, "sync %s", buf_cstr(&dir));
-    }
+        rc = durable_file_replace(AT_FDCWD, buf_cstr(&path), buf_as_span(&text), 0600, e);
     buf_fini(&text);
     buf_fini(&dir);
-    buf_fini(&from);
-    buf_fini(&to);
+    buf_fini(&path);
     return rc;
 }
 
