@@ -1,5 +1,6 @@
 #include "net/call/call.h"
 
+#include "base/authorities.h"
 #include "net/tls/tls.h"
 
 #include <netinet/in.h>
@@ -66,6 +67,8 @@ static void set_trust(struct call *c, struct peer_trust t)
     if (is_set(t.ca_file)) {
         curl_easy_setopt(e, CURLOPT_CAINFO, t.ca_file);
         curl_easy_setopt(e, CURLOPT_CAPATH, NULL); /* else those of the system would do, too */
+    } else if (!t.anybody && authorities_file() != NULL) {
+        curl_easy_setopt(e, CURLOPT_CAINFO, authorities_file());
     }
     certificate_check_init(&c->check, e, &t);
     if (t.anybody) {
