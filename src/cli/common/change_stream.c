@@ -8,10 +8,12 @@
 #include "cli/common/key_request.h"
 
 #include <string.h>
+#include <sys/param.h>
 
-/* The server sends a line every 15 s at least. */
-#define SILENCE_MAX_S 60
-#define NOT_FOUND     404
+/* Every server sends a line each LIMIT_WATCH_SILENT_S at least. */
+#define SILENCE_MAX_S       60
+#define PULSE_SILENCE_MAX_S 25
+#define NOT_FOUND           404
 
 /* The key as the route wants it: clean, with the slash that it begins and perhaps ends with. */
 static void add_key(struct buf *query, const char *key, bool tree)
@@ -26,43 +28,70 @@ static void add_key(struct buf *query, const char *key, bool tree)
 }
 
 /* Members of older versions do not have the route: asks the next one, until all were asked. */
-static int ask_members(struct client *client, const struct client_request *request,
-                       struct http_reply *reply, struct fail *f)
+int change_stream_ask(struct client *client, struct client_request request,
+                      struct http_reply *reply, struct fail *f)
 {
-    int rc = client_do(client, request, reply, f);
+    request.method = "GET";
+    request.path = SPAN("/v2/watch");
+
+    int rc = client_do(client, &request, reply, f);
 
     for (size_t i = 1; i < client->endpoints.count && rc == 0 && reply->status == NOT_FOUND; i++) {
         client_turn(client);
-        rc = client_do(client, request, reply, f);
+        rc = client_do(client, &request, reply, f);
     }
+    return rc;
+}
+
+/* A pulse may be late by half as much again as the head of a response. */
+static uint64_t silence_max_ns(const struct client *client, const struct change_stream *c)
+{
+    uint64_t most_s = c->has_pulse ? PULSE_SILENCE_MAX_S : SILENCE_MAX_S, pulse_s;
+
+    if (client->header_timeout_ns <= 0 || !num_u64(buf_as_span(&c->reply.pulse), &pulse_s))
+        return most_s * NS_PER_S;
+    return MIN(most_s * NS_PER_S,
+               MIN(pulse_s, most_s) * NS_PER_S + (uint64_t)client->header_timeout_ns / 2 * 3);
+}
+
+int change_stream_open_keys(struct session *s, struct change_stream *c, struct span keys,
+                            const char *since, struct fail *f)
+{
+    struct buf query = {0};
+
+    buf_span(&query, keys);
+    pair_text(&query, "since", span_of(since));
+    if (c->hidden)
+        pair_bool(&query, "hidden", true);
+    if (c->has_pulse)
+        pair_bool(&query, "pulse", true);
+
+    const struct client_request request = {
+        .query = buf_cstr(&query), .wait = true, .lines = true, .prompt = c->has_pulse};
+    int rc = change_stream_ask(&s->client, request, &c->reply, f);
+
+    buf_fini(&query);
+    c->open = c->reply.stream != NULL;
+    if (rc == 0 && c->reply.status / 100 != 2 && c->reply.status != NOT_FOUND)
+        rc = reply_check(&c->reply, f);
+    if (rc == 0 && !num_u64(buf_as_span(&c->reply.etcd_index), &c->index))
+        c->index = 0;
+    c->endpoint = s->client.pinned;
+    if (!c->open)
+        http_reply_fini(&c->reply);
     return rc;
 }
 
 int change_stream_open(struct session *s, struct change_stream *c, const char *key, bool tree,
                        const char *since, struct fail *f)
 {
-    struct buf query = {0};
+    struct buf keys = {0};
 
-    add_key(&query, key, tree);
-    pair_text(&query, "since", span_of(since));
-    if (c->hidden)
-        pair_bool(&query, "hidden", true);
+    add_key(&keys, key, tree);
 
-    const struct client_request request = {.method = "GET",
-                                           .path = SPAN("/v2/watch"),
-                                           .query = buf_cstr(&query),
-                                           .wait = true,
-                                           .lines = true};
-    int rc = ask_members(&s->client, &request, &c->reply, f);
+    int rc = change_stream_open_keys(s, c, buf_as_span(&keys), since, f);
 
-    buf_fini(&query);
-    if (rc == 0 && !c->reply.open && c->reply.status / 100 != 2 && c->reply.status != NOT_FOUND)
-        rc = reply_check(&c->reply, f);
-    if (rc == 0 && !num_u64(buf_as_span(&c->reply.etcd_index), &c->index))
-        c->index = 0;
-    c->open = c->reply.open;
-    if (!c->open)
-        http_reply_fini(&c->reply);
+    buf_fini(&keys);
     return rc;
 }
 
@@ -79,40 +108,63 @@ int change_stream_poll(struct session *s, struct change_stream *c, const char *k
 
 static enum line_kind kind_of(const struct event_reply *e)
 {
+    if (strcmp(e->action, "trial") == 0)
+        return LINE_TRIAL;
     if (e->node == NULL)
         return strcmp(e->action, "reset") == 0 ? LINE_RESET : LINE_SYNC;
     return strcmp(e->action, "get") == 0 ? LINE_STATE : LINE_CHANGE;
 }
 
-static int read_line(struct session *s, uint64_t deadline_ns, struct event_reply *event,
+/* Sets F->begun if the connection is lost. */
+static int read_line(const struct client *client, struct change_stream *c, struct span *line,
                      struct fail *f)
 {
-    uint64_t until = clock_mono_ns(&clock_system) + SILENCE_MAX_S * (uint64_t)NS_PER_S;
-    struct span line;
-    int rc = http_next_line(s->client.http, deadline_ns > 0 ? deadline_ns : until, &line, f);
+    uint64_t end_ns = c->deadline_ns > 0 ? c->deadline_ns : UINT64_MAX;
+    uint64_t silence_ns = silence_max_ns(client, c);
 
-    f->begun = rc != 0;
-    return rc == 0 ? reply_line(line, event, f) : rc;
+    for (;;) { /* a long line may keep arriving */
+        int rc = http_read_line(&c->reply, MIN(c->reply.heard_ns + silence_ns, end_ns), line, f);
+
+        if (rc == 0 || f->cause == FAIL_WOKEN)
+            return rc;
+
+        uint64_t now_ns = clock_mono_ns(&clock_system);
+
+        f->begun = f->cause != FAIL_SILENT || now_ns >= c->reply.heard_ns + silence_ns;
+        if (f->begun || now_ns >= end_ns)
+            return rc;
+        fail_clear(f);
+    }
 }
 
 int change_stream_next(struct session *s, struct change_stream *c, struct change_line *out,
                        struct fail *f)
 {
+    bool is_polled = c->reply.stream == NULL;
+    struct span line;
+
     *out = (struct change_line){.kind = LINE_SYNC};
+    fail_clear(f);
 
-    int rc = c->reply.open ? read_line(s, c->deadline_ns, &out->event, f)
-                           : polled_changes_next(s, &c->polled, &out->event, f);
+    int rc = is_polled ? polled_changes_next(s, &c->polled, &out->event, f)
+                       : read_line(&s->client, c, &line, f);
 
+    if (!is_polled && rc != 0 && !f->begun)
+        return rc;
+    if (!is_polled && rc == 0)
+        rc = reply_line(line, &out->event, f);
     if (rc == 0) {
         out->kind = kind_of(&out->event);
         return 0;
     }
-    if (f->code == V2_RAFT_INTERNAL) { /* it has no leader: another member may have one */
+    /* Another member may have a leader, and the next request may have the right password. */
+    if (f->code == V2_RAFT_INTERNAL ||
+        (f->code == V2_UNAUTHORIZED && client_reload_password(&s->client))) {
         f->begun = true;
         f->code = 0;
     }
     f->index = c->index;
-    if (f->begun)
+    if (f->begun && (is_polled || s->client.pinned == c->endpoint))
         client_turn(&s->client);
     change_stream_close(s, c);
     return rc;
@@ -120,8 +172,7 @@ int change_stream_next(struct session *s, struct change_stream *c, struct change
 
 void change_stream_close(struct session *s, struct change_stream *c)
 {
-    if (c->reply.open)
-        http_close(s->client.http);
+    (void)s;
     http_reply_fini(&c->reply);
     polled_changes_fini(&c->polled);
     c->open = false;

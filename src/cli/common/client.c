@@ -8,10 +8,13 @@
 #include "cli/common/client.h"
 #include "cli/common/go_text.h"
 #include "cli/common/members.h"
+#include "cli/common/password.h"
 #include "cli/common/reply.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
 
 #define REDIRECTS_MAX 10
 #define UNCERTAIN     "; the change may have been made: look before you repeat it"
@@ -27,8 +30,50 @@ void client_stop_clock(struct client *c)
     c->has_deadline = false;
 }
 
+static uint64_t deadline_ns(const struct client *c)
+{
+    return MIN(c->has_deadline ? c->deadline_ns : UINT64_MAX,
+               c->limit_ns > 0 ? c->limit_ns : UINT64_MAX);
+}
+
+void client_limit_time(struct client *c, int64_t timeout_ns)
+{
+    uint64_t end_ns = clock_mono_ns(&clock_system) + (uint64_t)MAX(timeout_ns, 0);
+
+    c->limit_ns = c->limit_ns > 0 ? MIN(c->limit_ns, end_ns) : end_ns;
+}
+
+bool client_has_time(const struct client *c)
+{
+    return clock_mono_ns(&clock_system) < deadline_ns(c);
+}
+
+bool client_reload_password(struct client *c)
+{
+    struct buf why = {0};
+    struct stat file;
+
+    /* A pipe can be read only once. */
+    if (c->password_file == NULL || stat(c->password_file, &file) != 0 || !S_ISREG(file.st_mode))
+        return false;
+
+    char *password = password_read(c->password_file, &why);
+
+    buf_fini(&why);
+    if (password == NULL)
+        return false;
+
+    bool has_changed = strcmp(password, c->password) != 0;
+
+    mem_free(c->password);
+    c->password = password;
+    return has_changed;
+}
+
 void client_fini(struct client *c)
 {
+    endpoints_fini(&c->given);
+    buf_fini(&c->lacks);
     endpoints_fini(&c->endpoints);
     http_free(c->http);
     mem_free(c->user);
@@ -97,7 +142,7 @@ static int one_exchange(struct client *c, const struct endpoint *to, const char 
                         const struct client_request *r, struct http_reply *out, struct fail *f)
 {
     uint64_t timeout_ns = c->header_timeout_ns > 0 ? (uint64_t)c->header_timeout_ns : 0;
-    bool may_wait = r->wait || c->is_patient;
+    bool may_wait = (r->wait || c->is_patient) && !r->prompt;
     struct http_call call = {
         .method = r->method,
         .url = url,
@@ -106,14 +151,16 @@ static int one_exchange(struct client *c, const struct endpoint *to, const char 
         .body_bytes = r->body_bytes,
         .content_type = r->content_type,
         .changes = is_change(r),
+        .keeps_connection = c->is_lasting,
         .lines = r->lines,
         .header = r->header,
         .user = c->user,
         .password = c->password,
-        .has_deadline = c->has_deadline,
-        .deadline_ns = c->deadline_ns,
+        .has_deadline = deadline_ns(c) < UINT64_MAX,
+        .deadline_ns = deadline_ns(c),
         .has_header_deadline = timeout_ns > 0 && !may_wait,
-        .patience_ns = c->is_patient || (r->wait && !c->has_deadline) ? timeout_ns : 0,
+        .patience_ns = c->is_patient || !c->has_deadline ? timeout_ns : 0,
+        .idles = r->wait,
     };
 
     client_show_call(c, &call);
@@ -283,59 +330,86 @@ static void add_failure(struct fail *all, size_t i, const struct fail *one)
     buf_span(&all->detail, buf_as_span(&one->text));
     buf_char(&all->detail, '\n');
     all->connection = all->connection && one->connection;
+    if (!fail_is_unanswered(one))
+        all->cause = FAIL_OTHER;
 }
 
 void client_turn(struct client *c)
 {
-    c->pinned = (c->pinned + 1) % c->endpoints.count;
+    if (c->endpoints.count > 0)
+        c->pinned = (c->pinned + 1) % c->endpoints.count;
+}
+
+/* A request that was refused has had no effect, so it can be repeated with a new password. */
+static int ask_endpoint(struct client *c, const struct endpoint *to, const struct client_request *r,
+                        struct http_reply *out, struct fail *f)
+{
+    int rc = follow(c, to, r, out, f);
+
+    if (rc == 0 && (out->status == 401 || out->status == 429) && client_reload_password(c))
+        rc = follow(c, to, r, out, f);
+    return rc != 0 ? rc : refuse_server_error(to, out, f);
+}
+
+static int take_response(struct client *c, const struct http_reply *reply, struct fail *f)
+{
+    c->last_status = reply->status;
+    buf_clear(&c->lacks);
+    buf_span(&c->lacks, buf_as_span(&reply->lacks));
+    show_warning(&reply->warning);
+
+    int rc = refuse_long_url(reply, f);
+
+    return rc != 0 ? rc : refuse_page(reply, f);
+}
+
+/* Whether a new connection to the same endpoint is worth trying. A short command has made its
+ * connection a moment ago, so there it is the member that is silent. */
+static bool deserves_new_connection(const struct client *c, const struct client_request *r,
+                                    const struct fail *f)
+{
+    return f->stale && !is_change(r) && (c->is_lasting || c->is_patient || r->wait);
 }
 
 int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
               struct fail *f)
 {
-    struct fail all = {.connection = true};
-    struct fail one = {0};
+    struct fail all = {.connection = true, .cause = FAIL_SILENT};
+    size_t count = c->endpoints.count, turns = count, failures = 0;
 
     buf_lit(&all.text, "client: etcd cluster is unavailable or misconfigured");
-    fail_clear(f);
     c->last_status = 0;
-    for (size_t i = 0; i < c->endpoints.count; i++) {
-        size_t at = (c->pinned + i) % c->endpoints.count;
-        const struct endpoint *to = &c->endpoints.items[at];
+    for (size_t i = 0; i < turns; i++) {
+        size_t at = (c->pinned + i) % count;
 
-        fail_clear(&one);
-
-        int rc = follow(c, to, r, out, &one);
-
-        if (rc == 0)
-            rc = refuse_server_error(to, out, &one);
-        if (rc == 0) {
+        fail_clear(f);
+        if (ask_endpoint(c, &c->endpoints.items[at], r, out, f) == 0) {
             c->pinned = at;
-            c->last_status = out->status;
             fail_fini(&all);
-            fail_fini(&one);
-            show_warning(&out->warning);
-            rc = refuse_long_url(out, f);
-            return rc != 0 ? rc : refuse_page(out, f);
+            return take_response(c, out, f);
+        }
+        if (i == 0 && deserves_new_connection(c, r, f)) {
+            turns++; /* after the others */
+            continue;
         }
 
-        bool uncertain = is_change(r) && one.sent, last = i + 1 == c->endpoints.count;
+        bool uncertain = is_change(r) && f->sent;
 
         if (uncertain)
-            buf_lit(&one.text, UNCERTAIN);
-        if (uncertain || one.final || (r->bare_failure && last)) {
+            buf_lit(&f->text, UNCERTAIN);
+        if (uncertain && c->is_lasting && fail_is_unanswered(f))
+            c->pinned = (at + 1) % count;
+        if (uncertain || f->final || (r->bare_failure && i + 1 == turns)) {
             fail_fini(&all);
-            *f = one;
             return ERR_NET;
         }
-        add_failure(&all, i, &one);
+        add_failure(&all, failures++, f);
         if (is_begun(r, out, &all)) {
-            c->pinned = at;
-            client_turn(c);
+            c->pinned = (at + 1) % count;
             break;
         }
     }
-    fail_fini(&one);
+    fail_fini(f);
     *f = all;
     return ERR_NET;
 }
@@ -360,10 +434,12 @@ int client_sync(struct client *c, struct fail *f)
         f->no_endpoints = true;
         rc = ERR_NET;
     }
+    endpoints_shuffle(&found);
+    if (rc == 0)
+        rc = endpoints_add_missing(&found, &c->given, &f->text);
     if (rc == 0 && !endpoints_equal(&c->endpoints, &found)) {
         struct endpoints old = c->endpoints;
 
-        endpoints_shuffle(&found);
         c->endpoints = found;
         c->pinned = 0;
         found = old;
@@ -371,4 +447,11 @@ int client_sync(struct client *c, struct fail *f)
     endpoints_fini(&found);
     json_decref(members);
     return rc;
+}
+
+int client_find_members(struct client *c, struct fail *f)
+{
+    int rc = c->given.count > 0 ? 0 : endpoints_add_missing(&c->given, &c->endpoints, &f->text);
+
+    return rc != 0 ? rc : client_sync(c, f);
 }

@@ -12,15 +12,20 @@
 
 struct client {
     struct endpoints endpoints;
+    struct endpoints given; /* that stay as the last resort; see client_find_members */
     size_t pinned; /* the endpoint that answered last */
     struct http *http;
     int last_status; /* HTTP status of the last request; 0 if it got no usable response */
     bool debug;
     int64_t header_timeout_ns; /* of each exchange; 0 or less: none */
     bool is_patient;           /* responses may take long: no time limit while the server lives */
+    bool is_lasting;           /* see session_open_lasting */
     char *user, *password;     /* or NULL */
+    const char *password_file; /* where the password is from; or NULL */
+    struct buf lacks;          /* the right that the last request lacked, if the server has said */
     bool has_deadline;
     uint64_t deadline_ns;
+    uint64_t limit_ns; /* no request goes on after it, whatever the clock says; 0: no limit */
 };
 
 struct client_request {
@@ -35,12 +40,21 @@ struct client_request {
     bool wait;  /* the answer may take for ever: no time limit while the server lives. Cut after its
                    head was there, it fails with BEGUN: who waits knows best from where to go on */
     bool lines; /* see http_call */
+    bool prompt; /* its head must come in time, even if it waits */
     const char *header;
 };
 
 /* Starts the time limit of a command: from now on requests fail TIMEOUT_NS later. */
 void client_start_clock(struct client *c, int64_t timeout_ns);
 void client_stop_clock(struct client *c);
+/* Lowers `limit_ns` to TIMEOUT_NS from now. */
+void client_limit_time(struct client *c, int64_t timeout_ns);
+/* Whether a request can still be made before the clock or the limit ends it. */
+bool client_has_time(const struct client *c);
+
+/* Reads the password file again, as a refused request does by itself. Returns whether the password
+ * has changed. It stays if there is no such file, or none that can be used. */
+bool client_reload_password(struct client *c);
 
 /* 0 with OUT filled (any status but 5xx), or ERR_NET with F set (cleared first). What is no GET is
  * sent a second time only where the first cannot have had an effect; a message says so when that is
@@ -58,5 +72,8 @@ void client_show_call(const struct client *c, const struct http_call *call);
 
 /* Asks for the members and takes their client URLs for endpoints. */
 int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;
+/* The same, but the endpoints that it had at first stay, after the members: an advertised URL may be
+ * out of reach, and a name or a proxy outlives the addresses of all members. */
+int client_find_members(struct client *c, struct fail *f) CP_MUST_CHECK;
 
 void client_fini(struct client *c);

@@ -210,6 +210,17 @@ static size_t count_text(const struct endpoints *e, const char *text)
     return n;
 }
 
+int endpoints_add_missing(struct endpoints *e, const struct endpoints *others, struct buf *why)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < others->count; i++) {
+        if (count_text(e, others->items[i].text) == 0)
+            rc = endpoints_add(e, span_of(others->items[i].text), why);
+    }
+    return rc;
+}
+
 bool endpoints_equal(const struct endpoints *a, const struct endpoints *b)
 {
     if (a->count != b->count)

@@ -27,6 +27,9 @@ void endpoints_fini(struct endpoints *e);
 int endpoints_add(struct endpoints *e, struct span entry, struct buf *why) CP_MUST_CHECK;
 /* Appends all entries of a list divided by commas. */
 int endpoints_add_list(struct endpoints *e, const char *list, struct buf *why) CP_MUST_CHECK;
+/* Appends the entries of OTHERS that E does not have. */
+int endpoints_add_missing(struct endpoints *e, const struct endpoints *others,
+                          struct buf *why) CP_MUST_CHECK;
 void endpoints_shuffle(struct endpoints *e);
 /* Whether both hold the same texts, in any order. */
 bool endpoints_equal(const struct endpoints *a, const struct endpoints *b);

@@ -7,18 +7,22 @@
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
 #include "cli/common/key_request.h"
+#include "cli/tree/key_path.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 /* Servers send the ETag only in response to a condition. */
 #define ASK_ETAG "If-None-Match: \"18446744073709551615\""
-#define LISTING      "quorum=true&recursive=true&sorted=true"
-#define ATTEMPTS_MAX 10 /* while binary values change between the listing and their own requests   \
-                         */
+#define LISTING  "quorum=true&recursive=true&sorted=true"
+#define ATTEMPTS_MAX                                                                               \
+    10 /* while binary values change between the listing and their own requests                    \
+        */
 
 enum exit_status fetch_tree_open(struct session *s)
 {
-    enum exit_status status = session_open(s, true);
+    enum exit_status status = session_open_with_fallback(s);
 
     s->client.is_patient = true; /* the server may need long for a large listing */
     return status;
@@ -35,12 +39,6 @@ static int refused(const struct http_reply *reply, struct fail *f)
         return rc;
     event_reply_fini(&e);
     return reply_unexpected(reply, f);
-}
-
-static int too_old(const char *ability, struct fail *f)
-{
-    buf_printf(&f->text, "the server cannot %s: it is etcd, or a copse that is too old", ability);
-    return -ENOTSUP;
 }
 
 /* `r` has the key as its path. With `keep_slash` it is read as a directory: who may read only what
@@ -97,6 +95,13 @@ static bool read_etag(const struct http_reply *reply, uint64_t *index)
     return tag.len > 2 && num_u64(span_make(tag.ptr + 1, tag.len - 2), index);
 }
 
+static int refuse_changed(struct fail *f)
+{
+    fail_clear(f);
+    buf_lit(&f->text, "a binary value changed while it was read; try again");
+    return -EAGAIN;
+}
+
 int fetch_tree_value(struct client *c, const struct listing_node *node, const char *at,
                      struct http_reply *reply, struct fail *f)
 {
@@ -108,12 +113,8 @@ int fetch_tree_value(struct client *c, const struct listing_node *node, const ch
     if (at != NULL || (rc != 0 && !is_gone))
         return rc;
     if (rc == 0 && !read_etag(reply, &index))
-        return too_old("send binary values", f);
-    if (rc == 0 && index == node->modified)
-        return 0;
-    fail_clear(f);
-    buf_lit(&f->text, "a binary value changed while it was read; try again");
-    return -EAGAIN;
+        return reply_too_old("cannot send binary values", f);
+    return rc == 0 && index == node->modified ? 0 : refuse_changed(f);
 }
 
 static struct span keep(struct fetched_tree *tree, struct span text)
@@ -122,30 +123,92 @@ static struct span keep(struct fetched_tree *tree, struct span text)
                         : SPAN("");
 }
 
-static int take_nodes(struct client *c, struct listing *nodes, const char *at,
-                      struct fetched_tree *out, struct fail *f)
+void fetched_tree_add(struct fetched_tree *tree, const struct listing_node *node)
+{
+    if (tree->count == tree->room) {
+        tree->room = 2 * tree->room + 1;
+        tree->nodes = mem_realloc(tree->nodes, tree->room * sizeof(*node));
+    }
+
+    struct listing_node *copy = &tree->nodes[tree->count++];
+
+    *copy = *node;
+    copy->key = keep(tree, node->key);
+    copy->value = keep(tree, node->damaged_value ? SPAN("") : node->value);
+}
+
+void fetched_tree_take_cluster(struct fetched_tree *tree, const struct http_reply *reply)
+{
+    if (reply->cluster_id.len > 0)
+        snprintf(tree->cluster, sizeof(tree->cluster), "%.*s", (int)reply->cluster_id.len,
+                 reply->cluster_id.ptr);
+}
+
+static int compare_key(const void *key, const void *node)
+{
+    return key_path_order(*(const struct span *)key, ((const struct listing_node *)node)->key);
+}
+
+const struct listing_node *fetched_tree_find(const struct fetched_tree *tree, struct span key)
+{
+    if (span_eq(key, SPAN("/")))
+        key = SPAN("");
+    if (tree->count == 0)
+        return NULL;
+    return bsearch(&key, tree->nodes, tree->count, sizeof(*tree->nodes), compare_key);
+}
+
+/* Fetches the values that JSON could not carry, unless the `earlier` attempt has them. After one
+ * that has changed it goes on, so that the next attempt is short. */
+static int repair_values(struct client *c, struct fetched_tree *tree,
+                         const struct fetched_tree *earlier, struct fail *f)
 {
     struct http_reply raw = {0};
-    struct listing_node node;
-    size_t room = 0;
+    struct buf at = {0};
+    bool has_changed = false;
     int rc = 0;
 
-    while (rc == 0 && listing_next(nodes, &node)) {
-        if (node.damaged_value && !node.damaged_key) {
-            rc = fetch_tree_value(c, &node, at, &raw, f);
-            node.value = buf_as_span(&raw.body);
-            node.damaged_value = false;
+    buf_u64(&at, tree->index);
+    for (size_t i = 0; i < tree->count && rc == 0; i++) {
+        struct listing_node *node = &tree->nodes[i];
+
+        if (!node->damaged_value || node->damaged_key)
+            continue;
+
+        const struct listing_node *known = fetched_tree_find(earlier, node->key);
+        bool is_known = known != NULL && !known->damaged_value && known->modified == node->modified;
+
+        if (!is_known)
+            rc = fetch_tree_value(c, node, tree->is_past ? buf_cstr(&at) : NULL, &raw, f);
+        if (rc == 0)
+            node->value = keep(tree, is_known ? known->value : buf_as_span(&raw.body));
+        node->damaged_value = rc != 0;
+        if (rc == -EAGAIN) {
+            has_changed = true;
+            rc = 0;
         }
-        node.key = keep(out, node.key);
-        node.value = keep(out, node.value);
-        if (out->count == room) {
-            room = 2 * room + 1;
-            out->nodes = mem_realloc(out->nodes, room * sizeof(node));
-        }
-        out->nodes[out->count++] = node;
     }
     http_reply_fini(&raw);
-    return rc == 0 && out->count == 0 ? reply_invalid_json(f) : rc;
+    buf_fini(&at);
+    return rc == 0 && has_changed ? refuse_changed(f) : rc;
+}
+
+int fetch_tree_with(fetch_tree_lister *list, void *what, struct client *c, struct fetched_tree *out,
+                    struct fail *f)
+{
+    int rc = -EAGAIN;
+
+    fetched_tree_fini(out);
+    for (int i = 0; i < ATTEMPTS_MAX && rc == -EAGAIN; i++) {
+        struct fetched_tree earlier = *out;
+
+        *out = (struct fetched_tree){0};
+        rc = list(what, c, out, f);
+        if (rc == 0)
+            rc = repair_values(c, out, &earlier, f);
+        fetched_tree_fini(&earlier);
+    }
+    return rc;
 }
 
 /* The right to exactly `key` is enough for a value. For a directory, F keeps its refusal. */
@@ -175,23 +238,33 @@ static bool read_indexes(const struct http_reply *reply, struct fetched_tree *ou
            (num_u64(buf_as_span(&reply->at), &out->index) || read_etag(reply, &out->index));
 }
 
-static int fetch_once(struct client *c, struct span key, const char *at, struct fetched_tree *out,
-                      struct fail *f)
+struct wanted_tree {
+    struct span key;
+    const char *at;
+};
+
+static int list_tree(void *wanted_tree, struct client *c, struct fetched_tree *out, struct fail *f)
 {
+    const struct wanted_tree *wanted = wanted_tree;
     struct client_request request = {
-        .path = key, .keep_slash = true, .query = "hidden&" LISTING, .header = ASK_ETAG};
+        .path = wanted->key, .keep_slash = true, .query = "hidden&" LISTING, .header = ASK_ETAG};
     struct http_reply reply = {0};
     struct listing nodes = {0};
-    int rc = get(c, request, at, &reply, f);
+    struct listing_node node;
+    int rc = get(c, request, wanted->at, &reply, f);
 
     if (f->code == V2_UNAUTHORIZED)
-        rc = get_single_value(c, key, at, &reply, f);
+        rc = get_single_value(c, wanted->key, wanted->at, &reply, f);
     if (rc == 0)
         rc = begin_listing(&reply, &nodes, f);
     if (rc == 0 && !read_indexes(&reply, out))
-        rc = too_old("read a tree with its index", f);
-    if (rc == 0)
-        rc = take_nodes(c, &nodes, at != NULL ? buf_cstr(&reply.at) : NULL, out, f);
+        rc = reply_too_old("cannot read a tree with its index", f);
+    while (rc == 0 && listing_next(&nodes, &node))
+        fetched_tree_add(out, &node);
+    if (rc == 0 && out->count == 0)
+        rc = reply_invalid_json(f);
+    out->is_past = wanted->at != NULL;
+    fetched_tree_take_cluster(out, &reply);
     listing_fini(&nodes);
     http_reply_fini(&reply);
     return rc;
@@ -200,13 +273,7 @@ static int fetch_once(struct client *c, struct span key, const char *at, struct 
 int fetch_tree_exact(struct client *c, struct span key, const char *at, struct fetched_tree *out,
                      struct fail *f)
 {
-    int rc = -EAGAIN;
-
-    for (int i = 0; i < ATTEMPTS_MAX && rc == -EAGAIN; i++) {
-        fetched_tree_fini(out);
-        rc = fetch_once(c, key, at, out, f);
-    }
-    return rc;
+    return fetch_tree_with(list_tree, &(struct wanted_tree){key, at}, c, out, f);
 }
 
 void fetched_tree_fini(struct fetched_tree *tree)

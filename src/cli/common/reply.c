@@ -99,14 +99,38 @@ int reply_invalid_json(struct fail *f)
 /* ROOT is an error of the key API. */
 static int explain(const json_t *root, struct fail *f)
 {
+    struct span cause = node_text(root, "cause");
+
     f->code = (int)node_number(root, "errorCode");
     f->index = node_number(root, "index");
     buf_printf(&f->text, "%d: ", f->code);
     buf_span(&f->text, node_text(root, "message"));
     buf_lit(&f->text, " (");
-    buf_span(&f->text, node_text(root, "cause"));
-    buf_printf(&f->text, ") [%llu]", (unsigned long long)f->index);
+    buf_span(&f->text, cause);
+    buf_char(&f->text, ')');
+    f->index_at = f->text.len;
+    buf_printf(&f->text, " [%llu]", (unsigned long long)f->index);
+    buf_clear(&f->reason);
+    buf_span(&f->reason, cause);
+    if (f->code == V2_INVALID_FIELD && strstr(cause.ptr, "unknown field \"") != NULL)
+        f->cause = FAIL_TOO_OLD;
     return ERR_NET;
+}
+
+bool reply_names_condition(const struct fail *f, struct span key)
+{
+    struct span reason = buf_as_span(&f->reason);
+
+    return f->code == V2_TEST_FAILED && span_starts(reason, key) &&
+           span_starts(span_from(reason, key.len), SPAN(" ["));
+}
+
+int reply_too_old(const char *lack, struct fail *f)
+{
+    fail_clear(f);
+    buf_printf(&f->text, "the server %s: it is etcd, or a copse that is too old", lack);
+    f->cause = FAIL_TOO_OLD;
+    return -ENOTSUP;
 }
 
 static int refused(const struct http_reply *r, struct fail *f)
@@ -166,9 +190,7 @@ int reply_check_past(const struct http_reply *r, struct fail *f)
 
     if (r->at.len > 0 || (rc != 0 && f->code != V2_KEY_NOT_FOUND))
         return rc;
-    fail_clear(f);
-    buf_lit(&f->text, "the server cannot read the past: it is etcd, or a copse that is too old");
-    return -ENOTSUP;
+    return reply_too_old("cannot read the past", f);
 }
 
 int reply_event(const struct http_reply *r, struct event_reply *out, bool *empty, struct fail *f)

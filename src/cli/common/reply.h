@@ -20,6 +20,10 @@ void reply_reason(const struct http_reply *r, struct buf *out);
 int reply_invalid_json(struct fail *f) CP_MUST_CHECK;
 /* ERR_NET: "unexpected status code N". */
 int reply_unexpected(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
+/* -ENOTSUP, with FAIL_TOO_OLD. `lack` is such as "cannot read the past". */
+int reply_too_old(const char *lack, struct fail *f) CP_MUST_CHECK;
+/* Whether F says that a transaction's condition on `key` is false. */
+bool reply_names_condition(const struct fail *f, struct span key);
 
 /* 0 for a success; ERR_NET or ERR_MALFORMED with the error of the key API in F. */
 int reply_check(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;

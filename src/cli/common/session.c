@@ -98,7 +98,7 @@ static struct http_tls tls_of(const struct session *s, struct buf *left_out)
 
     if (is_servers(s) && tls_files_check(&tls, left_out) != 0)
         tls.cert_file = tls.key_file = "";
-    tls.ca_file = option_or_env(s, "ca-file", "CA_FILE");
+    tls.ca_file = file_of(s, "ca-file", "CLIENT_CA_FILE", "CA_FILE");
     return tls;
 }
 
@@ -143,6 +143,7 @@ static int read_credentials(struct session *s, struct buf *why)
         s->client.user[colon - text] = '\0';
         s->client.password = mem_strdup(colon + 1);
     } else {
+        s->client.password_file = file[0] != '\0' ? file : NULL;
         s->client.password = file[0] != '\0' ? password_read(file, why) : password_ask("Password: ");
     }
     return s->client.password != NULL ? 0 : ERR_USAGE;
@@ -222,6 +223,10 @@ enum exit_status session_open(struct session *s, bool with_sync)
 
     int rc = read_endpoints(s, &why);
 
+    if (rc != 0 && rc != ERR_USAGE && s->client.is_lasting) { /* session_find_members asks again */
+        buf_clear(&why);
+        rc = 0;
+    }
     if (rc == 0)
         rc = session_check_tls(s, &why);
     if (rc == 0)
@@ -250,6 +255,56 @@ enum exit_status session_open(struct session *s, bool with_sync)
     }
     session_show_endpoints(s);
     return EXIT_FINE;
+}
+
+enum exit_status session_open_lasting(struct session *s)
+{
+    s->client.is_lasting = true;
+    return session_open(s, false);
+}
+
+int session_find_members(struct session *s, struct fail *f)
+{
+    struct client *c = &s->client;
+
+    fail_clear(f);
+    if (c->endpoints.count == 0 && read_endpoints(s, &f->text) != 0) {
+        f->connection = true;
+        return ERR_NET;
+    }
+    if (opts_flag(s->global, "no-sync"))
+        return 0;
+    show_sync(s, "start to sync cluster using endpoints", "");
+    session_start_clock(s);
+
+    int rc = client_find_members(c, f);
+
+    client_stop_clock(c);
+    if (rc == 0)
+        show_sync(s, "got endpoints", " after sync");
+    return rc;
+}
+
+enum exit_status session_open_with_fallback(struct session *s)
+{
+    struct fail f = {0};
+    enum exit_status status = session_open(s, false);
+
+    if (status == EXIT_FINE && session_find_members(s, &f) != 0 && f.connection)
+        status = session_fail(&f, EXIT_CONNECTION);
+    fail_fini(&f);
+    return status;
+}
+
+void session_limit_time(struct session *s)
+{
+    if (opts_get(s->global, "total-timeout")->set)
+        client_limit_time(&s->client, opts_int(s->global, "total-timeout"));
+}
+
+enum exit_status session_status_of(const struct fail *f)
+{
+    return fail_is_unanswered(f) ? EXIT_CONNECTION : EXIT_SERVER;
 }
 
 void session_start_clock(struct session *s)

@@ -1,4 +1,4 @@
-/* fail: why a request failed, worded as etcdctl does. */
+/* fail: why a request failed, worded as etcdctl does. Code tests the other fields, never the text. */
 #pragma once
 
 #include "base/buf.h"
@@ -6,23 +6,42 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* For what has no error code of the API. */
+enum fail_cause {
+    FAIL_OTHER,
+    FAIL_SILENT,  /* no response in time; of several endpoints, others may have refused to connect */
+    FAIL_TOO_OLD, /* the server lacks a route or a field of the request */
+    FAIL_WOKEN,   /* by the descriptor of http_wake_on */
+};
+
 struct fail {
     struct buf text; /* the error as one message; may hold line ends */
     struct buf
         detail;      /* printed behind it by key commands when every endpoint failed; else empty */
+    enum fail_cause cause;
     bool connection; /* no server was reached, or the connection broke, or time ran out */
     bool sent;       /* the server may have carried out the request, or may still do so */
     bool final;      /* no other endpoint can do better, or there is no time left for it */
+    bool stale;      /* a reused connection stayed silent; a new one may work */
     bool no_endpoints; /* the cluster publishes none */
     bool begun;        /* a waiting request was accepted, then cut; index is that of its head */
     int code;          /* of an answer of the key API, 0 otherwise */
     uint64_t index;    /* the index such an answer names, or of BEGUN */
+    size_t index_at;   /* where that index begins in the text; 0: it is not there */
+    struct buf reason; /* the `cause` of such an answer; see also reply_names_condition */
 };
+
+/* Whether no server has responded at all. */
+static inline bool fail_is_unanswered(const struct fail *f)
+{
+    return f->connection || f->cause == FAIL_SILENT;
+}
 
 static inline void fail_fini(struct fail *f)
 {
     buf_fini(&f->text);
     buf_fini(&f->detail);
+    buf_fini(&f->reason);
 }
 
 static inline void fail_clear(struct fail *f)

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 struct http;
+struct http_transfer;
 
 struct http_tls {
     const char *cert_file, *key_file, *ca_file; /* "" for none; kept until http_free */
@@ -24,7 +25,7 @@ struct http_call {
     size_t body_bytes;
     const char *content_type; /* of the body */
     bool changes;             /* sent once at most */
-    bool lines;               /* a response of JSON lines is read by http_next_line */
+    bool lines;               /* a response of JSON lines is read by http_read_line */
     const char *header;       /* one more, or NULL */
     bool keeps_connection;    /* CHANGES: may use an open connection. If the server closes that
                                  one, nobody knows whether the request took effect */
@@ -34,15 +35,20 @@ struct http_call {
     uint64_t header_deadline_ns, deadline_ns;
     uint64_t patience_ns; /* 0, or for a response that may take for ever: a server that is silent is
                              checked (http_check.c), for the first time after so long */
+    bool idles;           /* pauses within the response are usual, so they are checked less often */
 };
 
 struct http_reply {
     int status;
-    bool open; /* of a call for LINES: they are to come */
+    bool open;
+    /* Of a call for LINES, if they are to come. It has a connection of its own, so other calls can
+     * be made meanwhile. The reply then stays where it is; finish it before http_free. */
+    struct http_transfer *stream;
+    uint64_t heard_ns; /* when bytes of it were last taken in */
     struct buf body;
     struct buf cluster_id, etcd_index; /* X-Etcd-…; empty when absent */
     struct buf etag;
-    struct buf at; /* X-Copse-At */
+    struct buf at, pulse, lacks; /* X-Copse-… */
     struct buf location;
     struct buf warning; /* the header, as it came */
 };
@@ -51,15 +57,20 @@ struct http *http_new(const struct http_tls *tls);
 /* Ends the process with SIGPIPE, as a write would, when nobody reads standard output any more while
  * an exchange waits. */
 void http_end_with_reader(struct http *h);
+/* Calls and waits for lines fail with FAIL_WOKEN while FD is readable. -1 ends that. */
+void http_wake_on(struct http *h, int fd);
 void http_free(struct http *h);
 /* 0, or ERR_NET with F set; OUT (zeroed or used before) is emptied first and to be finished by the
- * caller. An OUT that is OPEN stays where it is until http_close. */
+ * caller. */
 int http_do(struct http *h, const struct http_call *call, struct http_reply *out,
             struct fail *f) CP_MUST_CHECK;
-/* Waits for the next line of the response that is open, until DEADLINE_NS. 0 with *LINE, which is
- * valid until the next call and has no newline; or ERR_NET with F set: nothing more comes. */
+/* Waits for the next line of a reply with a stream, until DEADLINE_NS. 0 with *LINE, which is valid
+ * until the next call and has no newline; or ERR_NET with F set. After FAIL_SILENT and FAIL_WOKEN
+ * the stream goes on; otherwise nothing more comes. */
+int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *line,
+                   struct fail *f) CP_MUST_CHECK;
 int http_next_line(struct http *h, uint64_t deadline_ns, struct span *line,
                    struct fail *f) CP_MUST_CHECK;
-/* Does not read the rest. No call may be made before this one. */
 void http_close(struct http *h);
+/* Closes a stream without reading the rest. */
 void http_reply_fini(struct http_reply *r);

@@ -5,6 +5,7 @@
 #include "cli/httpc/http_priv.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 /* Both in terms of the time that a server has for the head of a response. */
 #define SILENCE 15
@@ -22,7 +23,17 @@ uint64_t http_silence_ns(const struct http_call *call)
     return SILENCE * patience_ns(call);
 }
 
-bool http_answers(const struct http_tls *tls, const struct http_call *call)
+/* Half of the time that the call has left is kept for other servers. */
+static uint64_t answer_deadline_ns(const struct http_call *call)
+{
+    uint64_t now_ns = clock_mono_ns(&clock_system), limit_ns = ANSWER * patience_ns(call);
+
+    if (call->has_deadline)
+        limit_ns = MIN(limit_ns, (MAX(call->deadline_ns, now_ns) - now_ns) / 2);
+    return now_ns + limit_ns;
+}
+
+bool http_answers(const struct http *like, const struct http_call *call)
 {
     const char *host = strstr(call->url, "://") + 3;
     struct buf url = {0};
@@ -34,12 +45,15 @@ bool http_answers(const struct http_tls *tls, const struct http_call *call)
         .url = buf_cstr(&url),
         .endpoint = call->endpoint,
         .has_deadline = true,
-        .deadline_ns = clock_mono_ns(&clock_system) + ANSWER * patience_ns(call),
+        .deadline_ns = answer_deadline_ns(call),
     };
-    struct http *h = http_new(tls);
+    struct http *h = http_new(&like->tls);
     struct http_reply reply = {0};
     struct fail f = {0};
-    bool answers = http_do(h, &question, &reply, &f) == 0;
+
+    http_wake_on(h, like->wake_fd);
+
+    bool answers = http_do(h, &question, &reply, &f) == 0 || f.cause == FAIL_WOKEN;
 
     http_reply_fini(&reply);
     fail_fini(&f);
@@ -48,9 +62,10 @@ bool http_answers(const struct http_tls *tls, const struct http_call *call)
     return answers;
 }
 
-int http_fail_silent(const struct http_call *call, struct fail *f)
+int http_fail_silent(const struct http_transfer *t, const struct http_call *call, struct fail *f)
 {
     buf_printf(&f->text, "client: endpoint %s no longer answers", call->endpoint);
-    f->sent = true;
+    f->cause = FAIL_SILENT;
+    f->sent = http_is_sent(t, call, CURLE_OPERATION_TIMEDOUT);
     return ERR_NET;
 }

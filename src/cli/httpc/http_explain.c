@@ -44,17 +44,17 @@ static void add_lookup_failure(struct buf *b, const char *url)
 
 /* Why the server's certificate is not taken. libcurl hands out the status that GnuTLS gives; over
  * OpenSSL its own words tell. */
-static void add_distrust(struct http *h, struct buf *b, const char *url)
+static void add_distrust(struct http_transfer *t, struct buf *b, const char *url)
 {
     long status = 0;
 
-    curl_easy_getinfo(h->easy, CURLINFO_SSL_VERIFYRESULT, &status);
-    if (strstr(h->words, "target host") != NULL) {
-        buf_printf(b, "x509: certificate is valid for other names, not for %s", h->tls.server_name);
-        if (h->tls.server_name[0] == '\0')
+    curl_easy_getinfo(t->easy, CURLINFO_SSL_VERIFYRESULT, &status);
+    if (strstr(t->words, "target host") != NULL) {
+        buf_printf(b, "x509: certificate is valid for other names, not for %s", t->http->tls.server_name);
+        if (t->http->tls.server_name[0] == '\0')
             add_host(b, url);
-    } else if (tls_files_out_of_date((unsigned)status) || strstr(h->words, "expired") != NULL ||
-               strstr(h->words, "not yet valid") != NULL) {
+    } else if (tls_files_out_of_date((unsigned)status) || strstr(t->words, "expired") != NULL ||
+               strstr(t->words, "not yet valid") != NULL) {
         char now[32];
         time_t seconds = (time_t)(clock_wall_ns(&clock_system) / NS_PER_S);
         struct tm utc;
@@ -67,15 +67,15 @@ static void add_distrust(struct http *h, struct buf *b, const char *url)
 }
 
 /* "read tcp 127.0.0.1:4->127.0.0.1:5: read: connection reset by peer" */
-static void add_broken(struct http *h, struct buf *b, const char *verb, long errnum)
+static void add_broken(struct http_transfer *t, struct buf *b, const char *verb, long errnum)
 {
     char *local = NULL, *remote = NULL;
     long local_port = 0, remote_port = 0;
 
-    curl_easy_getinfo(h->easy, CURLINFO_LOCAL_IP, &local);
-    curl_easy_getinfo(h->easy, CURLINFO_LOCAL_PORT, &local_port);
-    curl_easy_getinfo(h->easy, CURLINFO_PRIMARY_IP, &remote);
-    curl_easy_getinfo(h->easy, CURLINFO_PRIMARY_PORT, &remote_port);
+    curl_easy_getinfo(t->easy, CURLINFO_LOCAL_IP, &local);
+    curl_easy_getinfo(t->easy, CURLINFO_LOCAL_PORT, &local_port);
+    curl_easy_getinfo(t->easy, CURLINFO_PRIMARY_IP, &remote);
+    curl_easy_getinfo(t->easy, CURLINFO_PRIMARY_PORT, &remote_port);
     buf_printf(b, "%s tcp %s:%ld->%s:%ld: %s: ", verb, local, local_port, remote, remote_port,
                verb);
     add_os_words(b, errnum != 0 ? (int)errnum : ECONNRESET);
@@ -83,40 +83,40 @@ static void add_broken(struct http *h, struct buf *b, const char *verb, long err
 
 /* Whether the server took the handshake's end for refusing us. With TLS 1.3 that shows only when we
  * have begun to write, as an alert or as a connection that is gone. */
-static bool is_certificate_refused(const struct http *h, const struct http_call *call, CURLcode rc)
+static bool is_certificate_refused(const struct http_transfer *t, const struct http_call *call, CURLcode rc)
 {
     long connects = 0;
 
-    if (strncasecmp(call->url, "https:", 6) != 0 || h->headers_done)
+    if (strncasecmp(call->url, "https:", 6) != 0 || t->headers_done)
         return false;
-    curl_easy_getinfo(h->easy, CURLINFO_NUM_CONNECTS, &connects);
-    return strstr(h->words, "alert") != NULL || (rc == CURLE_SEND_ERROR && connects > 0);
+    curl_easy_getinfo(t->easy, CURLINFO_NUM_CONNECTS, &connects);
+    return strstr(t->words, "alert") != NULL || (rc == CURLE_SEND_ERROR && connects > 0);
 }
 
-static int explain(struct http *h, const struct http_call *call, CURLcode rc, struct fail *f)
+static int explain(struct http_transfer *t, const struct http_call *call, CURLcode rc, struct fail *f)
 {
     long errnum = 0;
 
-    curl_easy_getinfo(h->easy, CURLINFO_OS_ERRNO, &errnum);
-    if ((rc == CURLE_SEND_ERROR || rc == CURLE_RECV_ERROR) && is_certificate_refused(h, call, rc)) {
+    curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &errnum);
+    if ((rc == CURLE_SEND_ERROR || rc == CURLE_RECV_ERROR) && is_certificate_refused(t, call, rc)) {
         buf_lit(&f->text, "remote error: tls: bad certificate");
         return ERR_NET;
     }
     switch (rc) {
     case CURLE_COULDNT_CONNECT:
-        buf_printf(&f->text, "dial tcp %s: connect: ", h->dialled);
+        buf_printf(&f->text, "dial tcp %s: connect: ", t->dialled);
         add_os_words(&f->text, errnum != 0 ? (int)errnum : ECONNREFUSED);
         f->connection = true;
         break;
     case CURLE_OPERATION_TIMEDOUT:
-        buf_printf(&f->text, "dial tcp %s: i/o timeout", h->dialled);
+        buf_printf(&f->text, "dial tcp %s: i/o timeout", t->dialled);
         f->connection = true;
         break;
     case CURLE_COULDNT_RESOLVE_HOST:
         add_lookup_failure(&f->text, call->url);
         f->connection = true;
         break;
-    case CURLE_ABORTED_BY_CALLBACK: /* allow_once */
+    case CURLE_ABORTED_BY_CALLBACK: /* note_sending */
     case CURLE_GOT_NOTHING:
         if (call->changes)
             buf_printf(&f->text, "client: %s closed the connection without an answer",
@@ -128,36 +128,36 @@ static int explain(struct http *h, const struct http_call *call, CURLcode rc, st
         buf_lit(&f->text, "unexpected EOF");
         break;
     case CURLE_RECV_ERROR:
-        add_broken(h, &f->text, "read", errnum);
+        add_broken(t, &f->text, "read", errnum);
         f->connection = true;
         break;
     case CURLE_SEND_ERROR:
-        add_broken(h, &f->text, "write", errnum);
+        add_broken(t, &f->text, "write", errnum);
         break;
     case CURLE_PEER_FAILED_VERIFICATION:
-        add_distrust(h, &f->text, call->url);
+        add_distrust(t, &f->text, call->url);
         break;
     case CURLE_SSL_CACERT_BADFILE: /* no certificate in it */
         buf_lit(&f->text, "x509: certificate signed by unknown authority");
         break;
     default:
-        buf_printf(&f->text, "%s", h->words[0] != '\0' ? h->words : curl_easy_strerror(rc));
+        buf_printf(&f->text, "%s", t->words[0] != '\0' ? t->words : curl_easy_strerror(rc));
         break;
     }
     return ERR_NET;
 }
 
 /* libcurl counts what it sent, in vain or not; a write that failed has left something behind. */
-bool http_is_sent(const struct http *h, const struct http_call *call, CURLcode rc)
+bool http_is_sent(const struct http_transfer *t, const struct http_call *call, CURLcode rc)
 {
     long bytes = 0;
 
-    curl_easy_getinfo(h->easy, CURLINFO_REQUEST_SIZE, &bytes);
-    return bytes > 0 && rc != CURLE_SEND_ERROR && !is_certificate_refused(h, call, rc);
+    curl_easy_getinfo(t->easy, CURLINFO_REQUEST_SIZE, &bytes);
+    return bytes > 0 && rc != CURLE_SEND_ERROR && !is_certificate_refused(t, call, rc);
 }
 
-int http_explain(struct http *h, const struct http_call *call, CURLcode result, struct fail *f)
+int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode result, struct fail *f)
 {
-    f->sent = http_is_sent(h, call, result);
-    return explain(h, call, result, f);
+    f->sent = http_is_sent(t, call, result);
+    return explain(t, call, result, f);
 }

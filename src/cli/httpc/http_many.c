@@ -11,35 +11,35 @@
 /* One connection and its exchange. */
 struct slot {
     struct http_exchange exchange;
-    struct http http;
+    struct http_transfer transfer;
     struct slot *next_idle;
 };
 
 struct http_many {
     bool is_dead;            /* the server no longer answers */
     int silence_ms;          /* after which the server is checked; -1: never */
-    struct http_tls tls;
+    struct http *http;
     CURLM *multi;
     struct slot *slots, *idle;
     unsigned count, running;
 };
 
-struct http_many *http_many_new_servers(const struct http *like, unsigned connections)
+struct http_many *http_many_new_servers(struct http *like, unsigned connections)
 {
     struct http_many *m = mem_zalloc(sizeof(*m));
 
-    curl_global_init(CURL_GLOBAL_DEFAULT);
     m->multi = http_multi_new();
     curl_multi_setopt(m->multi, CURLMOPT_MAXCONNECTS, (long)connections);
-    m->tls = like->tls;
+    m->http = like;
     m->silence_ms = -1;
     m->slots = mem_zalloc(connections * sizeof(*m->slots));
     m->count = connections;
     for (unsigned i = connections; i-- > 0;) {
         struct slot *slot = &m->slots[i];
 
-        slot->http = (struct http){.easy = curl_easy_init(), .multi = m->multi, .tls = m->tls};
-        CP_ASSERT(slot->http.easy != NULL);
+        slot->transfer =
+            (struct http_transfer){.http = like, .easy = curl_easy_init(), .multi = m->multi};
+        CP_ASSERT(slot->transfer.easy != NULL);
         slot->next_idle = m->idle;
         m->idle = slot;
     }
@@ -60,15 +60,14 @@ void http_many_free(struct http_many *m)
     for (unsigned i = 0; i < m->count; i++) {
         struct slot *slot = &m->slots[i];
 
-        if (slot->http.reply != NULL)
-            http_end(&slot->http);
-        curl_easy_cleanup(slot->http.easy);
+        if (slot->transfer.reply != NULL)
+            http_end(&slot->transfer);
+        curl_easy_cleanup(slot->transfer.easy);
         clear_outcome(&slot->exchange);
         buf_fini(&slot->exchange.url);
         buf_fini(&slot->exchange.body);
     }
     curl_multi_cleanup(m->multi);
-    curl_global_cleanup();
     mem_free(m->slots);
     mem_free(m);
 }
@@ -96,10 +95,10 @@ void http_many_begin(struct http_many *m, struct http_exchange *exchange)
     clear_outcome(exchange);
     if (exchange->call.patience_ns > 0)
         m->silence_ms = (int)(http_silence_ns(&exchange->call) / (uint64_t)NS_PER_MS);
-    http_begin(&slot->http, &exchange->call, &exchange->reply);
-    curl_easy_setopt(slot->http.easy, CURLOPT_PRIVATE, slot);
+    http_begin(&slot->transfer, &exchange->call, &exchange->reply);
+    curl_easy_setopt(slot->transfer.easy, CURLOPT_PRIVATE, slot);
     if (exchange->call.has_deadline)
-        curl_easy_setopt(slot->http.easy, CURLOPT_TIMEOUT_MS, left_ms(&exchange->call));
+        curl_easy_setopt(slot->transfer.easy, CURLOPT_TIMEOUT_MS, left_ms(&exchange->call));
 }
 
 /* NULL: no exchange has ended. */
@@ -117,8 +116,8 @@ static struct slot *take_from_curl(struct http_many *m)
     curl_easy_getinfo(msg->easy_handle, CURLINFO_PRIVATE, &slot);
     if (result != CURLE_OK)
         slot->exchange.rc =
-            http_explain(&slot->http, &slot->exchange.call, result, &slot->exchange.fail);
-    http_end(&slot->http);
+            http_explain(&slot->transfer, &slot->exchange.call, result, &slot->exchange.fail);
+    http_end(&slot->transfer);
     return slot;
 }
 
@@ -145,13 +144,14 @@ static struct slot *check_server(struct http_many *m)
 {
     struct slot *slot = m->slots;
 
-    while (slot->http.reply == NULL)
+    while (slot->transfer.reply == NULL)
         slot++;
-    m->is_dead = m->is_dead || !http_answers(&m->tls, &slot->exchange.call);
+    m->is_dead = m->is_dead || !http_answers(m->http, &slot->exchange.call);
     if (!m->is_dead)
         return NULL;
-    slot->exchange.rc = http_fail_silent(&slot->exchange.call, &slot->exchange.fail);
-    http_end(&slot->http);
+    slot->exchange.rc =
+        http_fail_silent(&slot->transfer, &slot->exchange.call, &slot->exchange.fail);
+    http_end(&slot->transfer);
     return slot;
 }
 

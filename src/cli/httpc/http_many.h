@@ -16,8 +16,9 @@ struct http_exchange {
     struct fail fail;
 };
 
-/* Uses the TLS settings of LIKE. Requests may go to different servers. */
-struct http_many *http_many_new_servers(const struct http *like, unsigned connections);
+/* Uses the TLS settings of LIKE, which must outlive it.
+ * Requests may go to different servers. */
+struct http_many *http_many_new_servers(struct http *like, unsigned connections);
 /* Cancels what is under way. */
 void http_many_free(struct http_many *m);
 /* Returns an exchange to fill in, or NULL while all connections are in use. */

@@ -10,18 +10,30 @@
 #define KEEPALIVE_S 30
 
 struct http {
+    struct http_tls tls;
+    CURLSH *sessions;               /* of TLS, which a new connection resumes */
+    struct http_transfer *transfer; /* for the next call, with its connection; or NULL */
+    struct http_reply *opened;
+    int wake_fd;
+    bool ends_with_reader;
+};
+
+/* One exchange after the other. */
+struct http_transfer {
+    struct http *http;
     CURL *easy;
     CURLM *multi;
-    struct http_tls tls;
-    bool ends_with_reader;
     char dialled[80];            /* first address tried in this exchange */
     char words[CURL_ERROR_SIZE]; /* libcurl's own, on the last failure */
     bool headers_done;
     bool sends;        /* libcurl has begun to send the request */
+    bool sends_once;   /* and must not begin again */
     bool lines;        /* the call is for lines */
+    bool has_lines;    /* and so is the response */
     bool heard;        /* something has come since CHECK_NS was set */
     uint64_t check_ns; /* when to check a server that is silent */
     size_t read;       /* bytes of the body that were given as lines */
+    size_t searched;   /* and up to where no other line ends */
     struct http_reply *reply;
     struct curl_slist *headers, *connect_to;
 };
@@ -32,17 +44,17 @@ CURLM *http_multi_new(void);
 bool http_field(struct span line, const char *name, struct span *value);
 
 /* Gives CALL to libcurl; what CALL points to stays until http_end. OUT as in http_do. */
-void http_begin(struct http *h, const struct http_call *call, struct http_reply *out);
+void http_begin(struct http_transfer *t, const struct http_call *call, struct http_reply *out);
 /* The transfer ended with RESULT, which http_explain takes apart. */
-void http_end(struct http *h);
+void http_end(struct http_transfer *t);
 /* ERR_NET, and in F why RESULT is a failure. Before http_end. */
-int http_explain(struct http *h, const struct http_call *call, CURLcode result,
+int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode result,
                  struct fail *f) CP_MUST_CHECK;
 /* How long the server of CALL may be silent before it is checked. */
 uint64_t http_silence_ns(const struct http_call *call);
-/* Whether the server of CALL still answers anything. */
-bool http_answers(const struct http_tls *tls, const struct http_call *call);
+/* Whether the server of CALL still answers anything. True, too, if the check was woken. */
+bool http_answers(const struct http *like, const struct http_call *call);
 /* Sets F for a server that does not. Returns ERR_NET. */
-int http_fail_silent(const struct http_call *call, struct fail *f);
+int http_fail_silent(const struct http_transfer *t, const struct http_call *call, struct fail *f);
 /* Whether the server may have got all of the request. */
-bool http_is_sent(const struct http *h, const struct http_call *call, CURLcode result);
+bool http_is_sent(const struct http_transfer *t, const struct http_call *call, CURLcode result);
