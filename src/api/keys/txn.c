@@ -35,7 +35,6 @@ static bool may_test(const struct api_call *call, const struct txn_condition *c,
 }
 
 /* Both lists, whichever will be chosen: else a condition would tell what may not be read. */
-bool txn_admit(const struct api_call *call, const struct txn *t, struct api_result *out);
 bool txn_admit(const struct api_call *call, const struct txn *t, struct api_result *out)
 {
     if (!api_identify(call, out))

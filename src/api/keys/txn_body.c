@@ -279,11 +279,31 @@ static bool read_list(struct reading *r, const char *name, struct txn_list *l)
            refuse(r, "its key is, or contains, another key of the list");
 }
 
+static bool read_message(struct reading *r)
+{
+    if (!expect(r, GOJSON_STRING, "message"))
+        return false;
+    r->out->txn.message = read_text(r);
+    return r->out->txn.message.len <= TXN_MESSAGE_BYTES_MAX ||
+           refuse(r, "\"message\" is longer than %d bytes", TXN_MESSAGE_BYTES_MAX);
+}
+
+enum part { PART_IF, PART_THEN, PART_ELSE, PART_MESSAGE, PARTS };
+
+static bool read_part(struct reading *r, enum part part, const char *name)
+{
+    struct txn *t = &r->out->txn;
+    if (part == PART_IF)
+        return read_conditions(r);
+    if (part == PART_MESSAGE)
+        return read_message(r);
+    return read_list(r, name, part == PART_THEN ? &t->then : &t->otherwise);
+}
+
 static bool read_lists(struct reading *r)
 {
-    static const char *const names[] = {"if", "then", "else"};
-    bool seen[CP_COUNT(names)] = {false};
-    struct txn *t = &r->out->txn;
+    static const char *const names[PARTS] = {"if", "then", "else", "message"};
+    bool seen[PARTS] = {false};
     if (gojson_kind(&r->walk) != GOJSON_OBJECT)
         return refuse(r, "must be an object with \"if\", \"then\" and \"else\"");
     gojson_enter(&r->walk);
@@ -297,11 +317,10 @@ static bool read_lists(struct reading *r)
         if (seen[i])
             return refuse(r, "\"%s\" stands there twice", names[i]);
         seen[i] = true;
-        if (i == 0 ? !read_conditions(r)
-                   : !read_list(r, names[i], i == 1 ? &t->then : &t->otherwise))
+        if (!read_part(r, (enum part)i, names[i]))
             return false;
     }
-    t->has_otherwise = seen[2];
+    r->out->txn.has_otherwise = seen[PART_ELSE];
     return true;
 }
 
