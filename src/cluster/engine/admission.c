@@ -9,6 +9,9 @@
 #define GROWTH_PER_BYTE 256 /* at most: two bytes of a path make a directory */
 #define TRICKLE_BYTES   32768
 #define TRICKLE_MS      100
+#define COMPACTION_MS   500 /* then it counts as lost */
+#define COMPACTION_PARTS                                                                           \
+    64 /* of the data limit are dropped beyond the need, so that it is seldom */
 /* A value on its way is a body, a command, a log record, a node, an event and a response. */
 #define COPIES_OF_A_WRITE 8
 
@@ -40,6 +43,46 @@ static bool is_too_large(const struct memory_shortage *room)
 {
     return room->needed_bytes >
            memory_spare(room->memory_limit_bytes, room->data_bytes) / COPIES_OF_A_WRITE;
+}
+
+/* Whether a write that adds DATA_BYTES would be accepted if no changes were kept. */
+static bool fits_without_history(const struct admission *a, const struct memory_shortage *why,
+                                 uint64_t data_bytes)
+{
+    const struct past *past = past_rules(a->use->state->store);
+    if (past == NULL)
+        return false;
+    struct memory_shortage bare =
+        member_reports_least_room(a->use->reports, why->data_bytes - past->used);
+    bare.needed_bytes = why->needed_bytes;
+    return data_bytes <= num_excess(bare.data_limit_bytes, bare.data_bytes) && !is_too_large(&bare);
+}
+
+/* The largest history gives way, so that a busy directory does not wipe out that of a quiet one. */
+static enum admission_verdict compact(struct admission *a, const struct memory_shortage *why)
+{
+    const struct past *past = past_rules(a->use->state->store);
+    const struct past_rule *rule = past->rules[0];
+    for (unsigned i = 1; i < past->n_rules; i++)
+        if (past->rules[i]->used > rule->used)
+            rule = past->rules[i];
+    if (rule->oldest < a->compaction.before && a->use->env->now_ms < a->compaction_ms)
+        return ADMISSION_WAIT;
+
+    uint64_t bytes = why->data_limit_bytes / COMPACTION_PARTS +
+                     num_excess(why->data_bytes + why->needed_bytes, why->data_limit_bytes);
+    size_t n = 0;
+    while (n + 1 < rule->n_changes && rule->changes[n]->size < bytes)
+        bytes -= rule->changes[n++]->size;
+    a->compaction = (struct past_op){
+        .verb = PAST_COMPACT, .key = past_rule_key(rule), .before = rule->changes[n]->txn_last};
+    a->compaction_ms = a->use->env->now_ms + COMPACTION_MS;
+    log_seldom(
+        LOG_WARN, "history.gives_way", LOG_SPAN("key", past_rule_key(rule)),
+        LOG_U("oldest", a->compaction.before), LOG_MEMBER("member", why->member),
+        LOG_S("effect", "memory is full, so older changes can no longer be undone"),
+        LOG_S("do", "lower --max-bytes of the history, or raise --max-memory of that member"));
+    return ADMISSION_COMPACT;
 }
 
 enum admission_verdict admission_judge(struct admission *a, struct blob *command,
@@ -76,7 +119,13 @@ enum admission_verdict admission_judge(struct admission *a, struct blob *command
         command_mark_memory_full(command); /* it goes on, in place of its rule's oldest changes */
         return ADMISSION_ACCEPT;
     }
-    if (data_bytes > 0 && (why->needed_bytes > room_bytes || is_too_large(why))) {
+    bool lacks_room = data_bytes > 0 && (why->needed_bytes > room_bytes || is_too_large(why));
+    if (lacks_room && fits_without_history(a, why, data_bytes)) {
+        if (store.history_bytes > 0)
+            return compact(a, why);
+        command_mark_memory_full(command); /* only its own change does not fit */
+        why->needed_bytes = data_bytes;
+    } else if (lacks_room) {
         a->refused++;
         log_seldom(LOG_WARN, "memory.full", LOG_MEMBER("member", why->member),
                    LOG_U("data_bytes", why->data_bytes),
@@ -100,9 +149,6 @@ void admission_explain(const struct admission *a, const struct memory_shortage *
 {
     const struct member *member = member_find(&a->use->state->members.table, why->member);
     struct command_member info;
-    const char *remedy = past_rules(a->use->state->store) != NULL
-                             ? "delete keys, drop kept changes with `copse history --compact`"
-                             : "delete keys";
     member_read(member != NULL ? member->info : NULL, &info);
     buf_printf(out, "this write adds %" PRIu64 " bytes, and member ", why->needed_bytes);
     if (info.name.len > 0)
@@ -113,5 +159,6 @@ void admission_explain(const struct admission *a, const struct memory_shortage *
                " holds %.1f of at most %.1f MiB of data in %" PRIu64 " MiB of memory: %s, "
                "or raise its --max-memory",
                (double)why->data_bytes / MIB, (double)why->data_limit_bytes / MIB,
-               why->memory_limit_bytes / MIB, is_too_large(why) ? "write less at a time" : remedy);
+               why->memory_limit_bytes / MIB,
+               is_too_large(why) ? "write less at a time" : "delete keys");
 }

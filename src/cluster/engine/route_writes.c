@@ -238,6 +238,11 @@ static size_t admit(struct writes *w)
         enum admission_verdict verdict = ADMISSION_ACCEPT;
         if (t.origin != 0 && !t.admitted)
             verdict = admission_judge(w->admission, command, ahead_bytes, &why);
+        if (verdict == ADMISSION_COMPACT) {
+            const struct command c = {.kind = COMMAND_HISTORY, .history = w->admission->compaction};
+            writes_add_own(w, command_encode(&c));
+            verdict = ADMISSION_WAIT;
+        }
         if (verdict == ADMISSION_ACCEPT) {
             ahead_bytes += log_entry_bytes(command);
             t.admitted = true;
