@@ -70,7 +70,11 @@ bool rfc3339_read(struct span text, int64_t *wall_ns)
         !take_fraction(&text, &fraction) || !take_offset(&text, &offset) || text.len > 0)
         return false;
     tm.tm_mon--;
-    int64_t seconds = (int64_t)timegm(&tm) - offset;
+    int day = tm.tm_mday, second = tm.tm_sec;
+    tm.tm_sec = 0; /* a leap second must not change the day */
+    int64_t seconds = (int64_t)timegm(&tm) + second - offset;
+    if (tm.tm_mday != day) /* such as 30 February */
+        return false;
     if (seconds < 0) { /* so that the earliest time there is does not overflow on the way */
         seconds++;
         fraction -= NS_PER_S;

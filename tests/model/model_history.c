@@ -12,7 +12,7 @@
 #include "data/store/node.h"
 #include "data/store/past_tree.h"
 #include "data/store/path.h"
-#include "data/store/rollback.h"
+#include "data/store/rollback_change.h"
 #include "data/store/walk.h"
 
 #include <inttypes.h>
@@ -349,14 +349,27 @@ static bool had_temporary_parent(const struct past_rule *rule, const struct copy
     return false;
 }
 
+static void choose_newest(const struct version *v, struct span key, uint64_t *index)
+{
+    struct rollback_change r = {0};
+    struct buf cause = {0};
+    if (rollback_change_newest(&r, v, key, &cause) == V2_OK) {
+        REQUIRE(r.plan.txn.then.n > 0);
+        *index = r.before;
+    }
+    rollback_fini(&r.plan);
+    buf_fini(&cause);
+}
+
 static void roll_back(void)
 {
     const struct version *v = store_pin(m.leader->state.store, READER);
     int pin = store_pin_keep(m.leader->state.store, READER);
     struct key drawn = draw_key(draw(4));
     struct span key = key_span(&drawn);
-    struct past_when when = {.kind = draw(3) == 0 ? PAST_BEFORE_NEWEST : PAST_AT_INDEX,
-                             .index = draw(version_index(v) + 1)};
+    struct past_when when = {.index = draw(version_index(v) + 1)};
+    if (draw(3) == 0)
+        choose_newest(v, key, &when.index);
     uint64_t index;
     if (resolve(v, key, when, &index) == V2_OK &&
         !had_temporary_parent(past_rule_of(version_past(v), key), copy_at(index))) {

@@ -37,7 +37,9 @@
     X(DRY_RUN, "dryRun")                                                                           \
     X(PARTIAL, "partial")                                                                          \
     X(AGE, "age")                                                                                  \
-    X(BYTES, "bytes")
+    X(BYTES, "bytes")                                                                              \
+    X(CHANGE, "change")                                                                            \
+    X(MESSAGE, "message")
 
 enum form_name {
 #define X(name, text) FORM_##name,

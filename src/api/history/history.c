@@ -4,6 +4,8 @@
 #include "api/common/reply.h"
 #include "api/common/write.h"
 #include "api/history/history_rollback.h"
+#include "base/num.h"
+#include "cluster/engine/status.h"
 #include "data/codec/render_past.h"
 
 #include <inttypes.h>
@@ -44,7 +46,7 @@ static void list(const struct api_call *call, const struct history_request *h,
 
 /* ---- rules ---- */
 
-/* The variant is the size limit that was set, or 0 after a compaction. */
+/* The variant is the size limit that was set, or 0 after a compaction. The text is a warning. */
 static void rule_reply(struct api_write *write, struct api_reply *out)
 {
     if (!api_write_begin_reply(write, out))
@@ -56,10 +58,12 @@ static void rule_reply(struct api_write *write, struct api_reply *out)
     if (write->variant > 0 && p->history.created)
         out->status = 201;
     if (write->variant > 0 && p->history.tree_bytes > write->variant)
-        buf_printf(&out->body,
-                   ",\"warning\":\"deleting this directory could not be undone: that needs a limit "
-                   "of at least %" PRIu64 " bytes\"",
-                   p->history.tree_bytes);
+        buf_printf(&write->text,
+                   "%sdeleting this directory could not be undone: that needs a limit "
+                   "of at least %" PRIu64 " bytes",
+                   write->text.len > 0 ? "; " : "", p->history.tree_bytes);
+    if (write->text.len > 0)
+        buf_printf(&out->body, ",\"warning\":\"%s\"", buf_cstr(&write->text));
     buf_lit(&out->body, "}\n");
 }
 
@@ -67,6 +71,23 @@ static void removal_reply(struct api_write *write, struct api_reply *out)
 {
     if (api_write_begin_reply(write, out))
         buf_lit(&out->body, "{\"rule\":null}\n");
+}
+
+/* What the member with the least room has for the changes of RULE, which may be NULL. */
+static uint64_t room_for_history(struct engine *engine, const struct past_rule *rule)
+{
+    struct member_ref members[LIMIT_MEMBERS];
+    uint64_t room_bytes = UINT64_MAX;
+    for (unsigned i = engine_members(engine, members); i-- > 0;) {
+        struct member_status m;
+        engine_member_status(engine, members[i].id, &m);
+        if (m.has_report && m.report.memory_limit_bytes > 0) {
+            uint64_t others_bytes = num_excess(m.report.data_bytes, rule != NULL ? rule->used : 0);
+            room_bytes = num_min(room_bytes, num_excess(m.report.data_limit_bytes, others_bytes));
+        }
+        blob_unref(members[i].published);
+    }
+    return room_bytes;
 }
 
 static void put_rule(const struct api_call *call, const struct history_request *h,
@@ -81,8 +102,15 @@ static void put_rule(const struct api_call *call, const struct history_request *
         .history = {.verb = PAST_KEEP, .key = h->key, .age_s = h->age_s, .bytes = h->bytes},
     };
     struct api_write *write = api_propose(call, &c, rule_reply, out);
-    if (write != NULL)
-        write->variant = h->bytes > 0 ? h->bytes : present_bytes;
+    if (write == NULL)
+        return;
+    write->variant = h->bytes > 0 ? h->bytes : present_bytes;
+    uint64_t room_bytes = room_for_history(call->api->engine, rule);
+    if (write->variant > room_bytes)
+        buf_printf(&write->text,
+                   "memory has room for only %.1f MiB of this history, so changes will be dropped "
+                   "sooner: lower --max-bytes, or raise --max-memory",
+                   (double)room_bytes / MIB);
 }
 
 static void delete_rule(const struct api_call *call, const struct history_request *h,

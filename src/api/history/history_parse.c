@@ -1,6 +1,7 @@
 #include "api/history/history_parse.h"
 
 #include "api/common/form.h"
+#include "base/json/jsonw.h"
 #include "base/num.h"
 
 #include <inttypes.h>
@@ -11,7 +12,8 @@
 static const uint64_t names_of[] = {
     [V2_M_GET] = NAME(LIMIT) | NAME(BEFORE) | NAME(KEYS) | NAME(HIDDEN) | NAME(QUORUM),
     [V2_M_PUT] = NAME(AGE) | NAME(BYTES),
-    [V2_M_POST] = NAME(TO) | NAME(DRY_RUN) | NAME(PARTIAL) | NAME(KEYS),
+    [V2_M_POST] =
+        NAME(TO) | NAME(CHANGE) | NAME(MESSAGE) | NAME(DRY_RUN) | NAME(PARTIAL) | NAME(KEYS),
     [V2_M_DELETE] = NAME(BEFORE),
 };
 
@@ -64,13 +66,40 @@ static bool read_flag(const struct form *f, enum form_name name, bool *out, stru
     return false;
 }
 
-static bool read_values(const struct form *f, struct history_request *out, struct buf *cause)
+static bool read_message(const struct form *f, struct history_request *out, struct buf *cause)
 {
+    struct span text = f->value[FORM_MESSAGE];
+    if (text.len == 0)
+        return true;
+    if (text.len > sizeof out->message || !jsonw_is_utf8(text)) {
+        buf_printf(cause, "\"message\" must be UTF-8, of at most %zu bytes", sizeof out->message);
+        return false;
+    }
+    memcpy(out->message, text.ptr, text.len);
+    out->message_len = text.len;
+    return true;
+}
+
+static bool read_target(const struct form *f, struct history_request *out, struct buf *cause)
+{
+    if (form_has(f, FORM_CHANGE) && (form_has(f, FORM_TO) || form_has(f, FORM_PARTIAL))) {
+        buf_lit(cause, "\"change\" cannot be used with \"to\" or \"partial\"");
+        return false;
+    }
     if (form_has(f, FORM_TO) && !form_when(f->value[FORM_TO], &out->to)) {
         buf_lit(cause, "\"to\" must be " FORM_WHEN_HINT);
         return false;
     }
-    return read_number(f, FORM_AGE, PAST_AGE_S_MAX, &out->age_s, cause) &&
+    out->rollback = form_has(f, FORM_TO)       ? HISTORY_GO_BACK
+                    : form_has(f, FORM_CHANGE) ? HISTORY_UNDO_CHANGE
+                                               : HISTORY_UNDO_NEWEST;
+    return read_number(f, FORM_CHANGE, UINT64_MAX, &out->change, cause);
+}
+
+static bool read_values(const struct form *f, struct history_request *out, struct buf *cause)
+{
+    return read_target(f, out, cause) && read_message(f, out, cause) &&
+           read_number(f, FORM_AGE, PAST_AGE_S_MAX, &out->age_s, cause) &&
            read_number(f, FORM_BYTES, PAST_BYTES_MAX, &out->bytes, cause) &&
            read_number(f, FORM_BEFORE, UINT64_MAX, &out->before, cause) &&
            read_number(f, FORM_LIMIT, HISTORY_PAGE_CHANGES_MAX, &out->limit, cause) &&
@@ -86,9 +115,7 @@ bool history_parse(const struct api_call *call, struct history_request *out,
 {
     struct buf scratch = {0}, cause = {0};
     struct form form;
-    *out = (struct history_request){.key = api_key_of(call->path),
-                                    .limit = HISTORY_PAGE_CHANGES,
-                                    .to = {.kind = PAST_BEFORE_NEWEST}};
+    *out = (struct history_request){.key = api_key_of(call->path), .limit = HISTORY_PAGE_CHANGES};
     bool readable = form_read(call->rq, call->query, &form, &scratch, &cause);
     bool valid = readable && check_names(&form, names_of[call->rq->method], &cause) &&
                  check_nothing_ignored(&form, call->rq, &cause) && read_values(&form, out, &cause);

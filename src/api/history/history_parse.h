@@ -3,6 +3,7 @@
 #pragma once
 
 #include "api/common/call.h"
+#include "data/store/txn.h"
 
 #define HISTORY_PAGE_CHANGES     100 /* by default */
 #define HISTORY_PAGE_CHANGES_MAX 10000
@@ -13,7 +14,11 @@ struct history_request {
     struct span key;               /* borrows from the call */
     uint64_t age_s, bytes, before; /* 0: not given */
     uint64_t limit;
-    struct past_when to;
+    enum { HISTORY_UNDO_NEWEST, HISTORY_UNDO_CHANGE, HISTORY_GO_BACK } rollback;
+    uint64_t change;     /* HISTORY_UNDO_CHANGE */
+    struct past_when to; /* HISTORY_GO_BACK */
+    char message[TXN_MESSAGE_BYTES_MAX];
+    size_t message_len;
     bool keys, hidden, quorum, dry_run, partial;
 };
 

@@ -4,8 +4,9 @@
 #include "api/common/reply.h"
 #include "api/common/write.h"
 #include "base/json/jsonw.h"
-#include "data/store/past_list.h"
-#include "data/store/rollback.h"
+#include "base/num.h"
+#include "data/codec/render_past.h"
+#include "data/store/rollback_change.h"
 
 #include <inttypes.h>
 
@@ -60,7 +61,7 @@ static void add_plan(struct buf *b, const struct version *v, const struct histor
         for (unsigned i = 0; i < ops->n; i++)
             deleted += ops->op[i].op.verb == OP_DELETE;
     }
-    buf_printf(b, ",\"treeIndex\":%" PRIu64, plan->txn.condition[0].tree);
+    buf_printf(b, "\"treeIndex\":%" PRIu64, plan->txn.condition[0].tree);
     buf_printf(b, ",\"written\":%" PRIu64 ",\"deleted\":%" PRIu64, counted - deleted, deleted);
     buf_printf(b, ",\"skipped\":%" PRIu64 ",\"remaining\":%" PRIu64, plan->left_alone,
                all - ops->n);
@@ -74,24 +75,16 @@ static void add_plan(struct buf *b, const struct version *v, const struct histor
     buf_printf(b, "],\"more\":%s", shown < counted ? "true" : "false");
 }
 
-static uint64_t newest_change(const struct version *v, struct span key)
-{
-    struct past_list list;
-    struct past_item newest;
-    past_list_begin(&list, version_past(v), key, UINT64_MAX);
-    uint64_t index = past_list_next(&list, &newest) ? newest.change->index : 0;
-    past_list_fini(&list);
-    return index;
-}
-
 /* Everything but the resulting index, which end_body adds. */
 static void begin_body(struct buf *b, const struct version *v, const struct history_request *h,
-                       uint64_t to, const struct rollback *plan)
+                       const struct rollback_change *r)
 {
-    buf_printf(b, "{\"to\":%" PRIu64, to);
-    if (h->to.kind == PAST_BEFORE_NEWEST)
-        buf_printf(b, ",\"undone\":%" PRIu64, newest_change(v, h->key));
-    add_plan(b, v, h, plan);
+    buf_char(b, '{');
+    if (h->rollback != HISTORY_UNDO_CHANGE)
+        buf_printf(b, "\"to\":%" PRIu64 ",", r->before);
+    if (h->rollback != HISTORY_GO_BACK)
+        buf_printf(b, "\"undone\":%" PRIu64 ",", r->undone);
+    add_plan(b, v, h, &r->plan);
 }
 
 static void end_body(struct api_reply *out)
@@ -117,6 +110,9 @@ static enum v2_code judge_steps(const struct api_call *call, struct span key, ui
     const struct past_rule *rule = past_rule_of(version_past(view_version(call->view)), key);
     uint64_t bytes =
         plan->kept_bytes + (plan->written + plan->deleted) * call->view->caller.user.len;
+    uint64_t steps = 1 + (plan->written + plan->deleted) / TXN_OPS_MAX +
+                     plan->kept_bytes / (LIMIT_FORM_BYTES / 2);
+    bytes += steps * plan->txn.message.len;
     for (size_t i = past_changes_until(rule, to); i < rule->n_changes; i++)
         bytes += rule->changes[i]->size;
     if (bytes <= rule->bytes)
@@ -143,40 +139,72 @@ static enum v2_code judge(const struct api_call *call, const struct history_requ
     if (plan->complete || h->dry_run)
         return V2_OK;
     /* Without an index, a second step would undo the first. */
-    if (h->partial && h->to.kind != PAST_BEFORE_NEWEST)
+    if (h->partial && h->rollback == HISTORY_GO_BACK)
         return judge_steps(call, h->key, to, plan, cause);
     buf_printf(cause,
                "%" PRIu64 " changes do not fit into one transaction: use `copse rollback "
-               "--in-steps`, or repeat the request with \"to\" and \"partial\"",
-               plan->written + plan->deleted);
+               "--in-steps%s`, or repeat the request with \"to\" and \"partial\"",
+               plan->written + plan->deleted,
+               h->rollback == HISTORY_UNDO_CHANGE ? " --to INDEX" : "");
     return V2_TOO_MANY_KEYS;
+}
+
+/* Adds the later changes that are in the way to the error in B. */
+static void add_conflicts(struct buf *b, const struct api_call *call,
+                          const struct rollback_change *r)
+{
+    const struct render_past_scope scope = {.keys = true,
+                                            .users = call->view->caller.kind != CALLER_GUEST};
+    b->len -= strlen("}\n");
+    buf_lit(b, ",\"conflicts\":[");
+    for (size_t i = 0; i < num_min(r->n_conflicts, CP_COUNT(r->conflicts)); i++) {
+        if (i > 0)
+            buf_char(b, ',');
+        render_past_change(b, &r->conflicts[i], &scope);
+    }
+    buf_lit(b, "]}\n");
+}
+
+static enum v2_code make_plan(struct rollback_change *r, const struct version *v,
+                              const struct history_request *h, struct buf *cause)
+{
+    if (h->rollback == HISTORY_UNDO_NEWEST)
+        return rollback_change_newest(r, v, h->key, cause);
+    if (h->rollback == HISTORY_UNDO_CHANGE)
+        return rollback_change_at(r, v, h->key, h->change, cause);
+    enum v2_code code = past_resolve(v, h->key, &h->to, &r->before, cause);
+    if (code == V2_OK)
+        rollback_plan(&r->plan, v, h->key, r->before);
+    return code;
 }
 
 void history_rollback(const struct api_call *call, const struct history_request *h,
                       struct api_result *out)
 {
-    uint64_t to;
     /* Without a quorum read, a member that lags could find nothing to do. */
-    if (api_waits(call, true, h->to.index, out) || api_refuse_loading(call, out) ||
-        !api_resolve_past(call, h->key, &h->to, &to, out))
+    if (api_waits(call, true, h->to.index, out) || api_refuse_loading(call, out))
         return;
     const struct version *v = view_version(call->view);
-    struct rollback plan;
+    struct rollback_change r = {0};
     struct buf cause = {0};
-    rollback_plan(&plan, v, h->key, to);
-    enum v2_code code = judge(call, h, to, &plan, &cause);
+    enum v2_code code = make_plan(&r, v, h, &cause);
+    r.plan.txn.message = span_make(h->message, h->message_len);
+    if (code == V2_OK)
+        code = judge(call, h, r.before, &r.plan, &cause);
     if (code != V2_OK) {
         api_error(&out->reply, code, buf_as_span(&cause), version_index(v));
-    } else if (h->dry_run || plan.txn.then.n == 0) {
+        if (r.n_conflicts > 0)
+            add_conflicts(&out->reply.body, call, &r);
+    } else if (h->dry_run || r.plan.txn.then.n == 0) {
         api_success(&out->reply, version_index(v), call->view->raft_index, call->view->raft_term);
-        begin_body(&out->reply.body, v, h, to, &plan);
+        begin_body(&out->reply.body, v, h, &r);
         end_body(&out->reply);
         out->reply.results = mem_alloc(0); /* an empty list: no line in the audit log */
     } else {
-        struct api_write *write = api_propose_txn(call, &plan.txn, reply, out);
+        struct api_write *write = api_propose_txn(call, &r.plan.txn, reply, out);
         if (write != NULL)
-            begin_body(&write->text, v, h, to, &plan);
+            begin_body(&write->text, v, h, &r);
     }
     buf_fini(&cause);
-    rollback_fini(&plan);
+    rollback_fini(&r.plan);
 }

@@ -122,11 +122,14 @@ static bool take_dirs(const struct opts *o, struct buf *dirs, size_t count)
     return true;
 }
 
-static enum exit_status export_dirs(struct exporter *x, const struct buf *dirs, size_t count)
+static enum exit_status export_dirs(struct exporter *x, const struct opts *o, struct buf *dirs,
+                                    size_t count)
 {
     struct fail f = {0};
     enum exit_status status = fetch_tree_open(x->session);
 
+    for (size_t i = 0; i < count && status == EXIT_FINE; i++)
+        status = when_check_index(x->session, o, "at", buf_cstr(&dirs[i]));
     progress_line_begin(&x->progress, "export");
     x->shows_progress = isatty(STDOUT_FILENO) == 0;
     if (status == EXIT_FINE && leases_fetch(&x->session->client, &x->leases, &f) != 0)
@@ -151,7 +154,7 @@ enum exit_status export_run(struct session *s, const struct opts *o)
     enum exit_status status = EXIT_ARGUMENTS;
 
     if (when_option(o, "at", &x.at) == EXIT_FINE && take_dirs(o, dirs, count))
-        status = export_dirs(&x, dirs, count);
+        status = export_dirs(&x, o, dirs, count);
     for (size_t i = 0; i < count; i++)
         buf_fini(&dirs[i]);
     mem_free(dirs);

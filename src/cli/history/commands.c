@@ -1,12 +1,13 @@
 #include "cli/history/commands.h"
 
+#include "cli/common/message.h"
 #include "cli/common/when.h"
 
 static const struct opt_def history_defs[] = {
     {.name = "limit", .kind = OPT_INT, .text = "show at most this many changes", .fallback = "100"},
     {.name = "diff", .kind = OPT_BOOL, .text = "show the changed lines of long values"},
     {.name = "keep",
-     .kind = OPT_TEXT,
+     .kind = OPT_TIME,
      .value_name = "age",
      .text = "keep the history of this directory for so long, such as 90d"},
     {.name = "max-bytes",
@@ -22,6 +23,11 @@ static const struct opt_def history_defs[] = {
 
 static const struct opt_def rollback_defs[] = {
     WHEN_OPTION("to", "go back to this point"),
+    {.name = "change",
+     .kind = OPT_INT,
+     .value_name = "index",
+     .text = "undo only the write or transaction that holds this index, and keep later changes"},
+    MESSAGE_OPTION,
     {.name = "dry-run", .kind = OPT_BOOL, .text = "show the changes, and write nothing"},
     {.name = "in-steps", .kind = OPT_BOOL, .text = "use several transactions if one is too small"},
 };
@@ -31,9 +37,9 @@ const struct ctl_command history_commands[] = {
      "Lists the changes at or below <key>, newest first. A directory has a history only after "
      "--keep.",
      DEFS(history_defs), .takes = 1, .run = history_run},
-    {"rollback", "undo the last change, or go back to an earlier state", "<key>",
-     "Without --to, undoes the newest write or transaction at or below <key>.\n"
-     "   Keys with a ttl or a lease are left alone.",
+    {"rollback", "undo a change, or go back to an earlier state", "<key>",
+     "Without --to or --change, undoes the newest write or transaction at or below <key> that has\n"
+     "   something to undo. Keys with a ttl or a lease are left alone.",
      DEFS(rollback_defs), .takes = 1, .run = rollback_run, .is_no_transaction = true},
     {0},
 };

@@ -1,20 +1,21 @@
 /* copse history: lists the changes of a key, or changes the rule that keeps them. */
 #include "base/clock.h"
 #include "base/num.h"
-#include "base/rfc3339.h"
 #include "cli/common/fence.h"
-#include "cli/common/line_diff.h"
 #include "cli/common/preview.h"
 #include "cli/common/print.h"
 #include "cli/common/when.h"
+#include "cli/history/change_list.h"
 #include "cli/history/commands.h"
 #include "cli/history/request.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
+#include <unistd.h>
 
 #define PAGE_CHANGES 1000
+/* Without --limit, a list of transactions ends with the one that makes it this long. */
+#define TERMINAL_CHANGES_MAX 5000
 
 /* Fills in the request for --keep, --compact or --off. Returns what is wrong, or NULL. */
 static const char *read_options(const struct opts *o, struct key_request *r)
@@ -22,14 +23,14 @@ static const char *read_options(const struct opts *o, struct key_request *r)
     bool keeps = opts_get(o, "keep")->set, compacts = opts_get(o, "compact")->set;
     bool lists = opts_get(o, "limit")->set || opts_flag(o, "diff"), off = opts_flag(o, "off");
     bool has_size = opts_get(o, "max-bytes")->set;
-    int64_t age_ns = 0;
+    int64_t age_ns = opts_int(o, "keep");
     uint64_t bytes = 0;
 
     if (keeps + compacts + off + lists > 1)
         return "give only one of --keep, --compact, --off, and the options of the list";
     if (has_size && (!keeps || !num_size(span_of(opts_text(o, "max-bytes")), &bytes)))
         return "--max-bytes takes a size such as 64M, and needs --keep";
-    if (keeps && (!when_age(opts_text(o, "keep"), &age_ns) || age_ns % (int64_t)NS_PER_S != 0))
+    if (keeps && (age_ns == 0 || age_ns % (int64_t)NS_PER_S != 0))
         return "--keep takes an age in whole seconds or more, such as 90d or 12h";
     if (opts_int(o, "limit") < 1 || (compacts && opts_int(o, "compact") < 1))
         return "--limit and --compact take a number above 0";
@@ -61,16 +62,53 @@ static void add_rule(struct buf *out, const struct opts *o, const json_t *rule)
     buf_char(out, '\n');
 }
 
-static json_t *fetch_changes(struct session *s, const char *key, uint64_t limit, struct fail *f)
+static bool shows_transactions(const struct session *s)
 {
+    return !session_wants_json(s) && isatty(STDOUT_FILENO) != 0;
+}
+
+/* What --limit counts: changes, or on a terminal whole transactions. */
+struct quota {
+    uint64_t left;
+    bool of_transactions;
+    size_t changes_max;
+};
+
+/* Appends the changes of PAGE that the quota allows. Returns false if one was left out. */
+static bool take_page(json_t *changes, const json_t *page, struct quota *q)
+{
+    const json_t *list = json_object_get(page, "changes");
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        size_t count = json_array_size(changes);
+        json_t *change = json_array_get(list, i);
+        bool goes_on =
+            q->of_transactions && count > 0 &&
+            node_number(change, "txn") == node_number(json_array_get(changes, count - 1), "txn");
+
+        if (q->of_transactions && !goes_on && (q->left == 0 || count >= q->changes_max))
+            return false;
+        q->left = num_excess(q->left, goes_on ? 0 : 1);
+        json_array_append(changes, change);
+    }
+    return true;
+}
+
+static json_t *fetch_changes(struct session *s, const struct opts *o, struct fail *f)
+{
+    struct quota q = {(uint64_t)opts_int(o, "limit"), shows_transactions(s),
+                      opts_get(o, "limit")->set ? SIZE_MAX : TERMINAL_CHANGES_MAX};
+    const char *key = o->args[0];
     json_t *changes = json_array(), *page = NULL;
-    size_t count = 0;
+    size_t count;
 
     do {
         struct key_request r = {.method = "GET", .key = key};
 
+        count = json_array_size(changes);
         buf_lit(&r.query, "hidden&quorum=true");
-        pair_number(&r.query, "limit", num_min(limit - count, PAGE_CHANGES));
+        pair_number(&r.query, "limit",
+                    q.of_transactions ? PAGE_CHANGES : num_min(q.left, PAGE_CHANGES));
         if (count > 0) {
             const json_t *last = json_object_get(json_array_get(changes, count - 1), "node");
 
@@ -78,11 +116,12 @@ static json_t *fetch_changes(struct session *s, const char *key, uint64_t limit,
         }
         json_decref(page);
         page = history_ask(s, &r, f);
-        json_array_extend(changes, json_object_get(page, "changes"));
-        if (json_array_size(changes) == count)
+        if (!take_page(changes, page, &q)) {
+            json_object_set_new(page, "more", json_true());
             break;
-        count = json_array_size(changes);
-    } while (count < limit && json_is_true(json_object_get(page, "more")));
+        }
+    } while (json_array_size(changes) > count && (q.left > 0 || q.of_transactions) &&
+             json_is_true(json_object_get(page, "more")));
 
     if (page != NULL && json_array_size(json_object_get(page, "rules")) == 0) {
         buf_printf(&f->text, "%s keeps no history. Begin one with: %s history --keep 30d DIRECTORY",
@@ -94,59 +133,6 @@ static json_t *fetch_changes(struct session *s, const char *key, uint64_t limit,
     return page;
 }
 
-static void add_local_time(struct buf *out, struct span text)
-{
-    int64_t wall_ns;
-    struct tm tm;
-    char shown[32];
-
-    if (rfc3339_read(text, &wall_ns) &&
-        localtime_r(&(time_t){wall_ns / (int64_t)NS_PER_S}, &tm) != NULL)
-        buf_add(out, shown, strftime(shown, sizeof(shown), "%F %T", &tm));
-}
-
-static size_t widest(const json_t *changes, const char *field)
-{
-    size_t width = 0;
-
-    for (size_t i = 0; i < json_array_size(changes); i++)
-        width = num_max(width, node_text(json_array_get(changes, i), field).len);
-    return width;
-}
-
-static void add_column(struct buf *out, struct span text, size_t width)
-{
-    preview_text(out, text);
-    if (width > 0)
-        buf_printf(out, "%*s", (int)(width - text.len + 2), "");
-}
-
-static void add_changes(struct buf *out, const json_t *changes, bool with_diff)
-{
-    size_t user_width = widest(changes, "user"), action_width = widest(changes, "action");
-    int index_width = 0;
-
-    for (size_t i = 0; i < json_array_size(changes); i++) {
-        const json_t *change = json_array_get(changes, i);
-        const json_t *node = json_object_get(change, "node"),
-                     *previous = json_object_get(change, "prevNode");
-        struct span before = node_text(previous, "value"), after = node_text(node, "value");
-        uint64_t index = node_number(node, "modifiedIndex");
-
-        if (i == 0)
-            index_width = snprintf(NULL, 0, "%" PRIu64, index);
-        buf_printf(out, "%*" PRIu64 "  ", index_width, index);
-        add_local_time(out, node_text(change, "time"));
-        buf_lit(out, "  ");
-        add_column(out, node_text(change, "user"), user_width);
-        add_column(out, node_text(change, "action"), action_width);
-        history_describe(out, change);
-        if (with_diff && num_max(before.len, after.len) > PREVIEW_VALUE_BYTES &&
-            !node_is_binary(previous) && !node_is_binary(node))
-            line_diff(out, before, after);
-    }
-}
-
 static void show(const struct session *s, const struct opts *o, const json_t *response)
 {
     const json_t *changes = json_object_get(response, "changes");
@@ -155,14 +141,19 @@ static void show(const struct session *s, const struct opts *o, const json_t *re
 
     if (session_wants_json(s))
         print_json(response);
+    else if (changes != NULL && shows_transactions(s))
+        change_list_add_transactions(&out, changes, opts_flag(o, "diff"));
     else if (changes != NULL)
-        add_changes(&out, changes, opts_flag(o, "diff"));
+        change_list_add_lines(&out, changes, opts_flag(o, "diff"));
     else
         add_rule(&out, o, json_object_get(response, "rule"));
     print_out(&out);
     buf_fini(&out);
     if (warning[0] != '\0')
         fprintf(stderr, "Warning: %s\n", warning);
+    if (changes != NULL && !session_wants_json(s) && !when_zone_is_known())
+        fprintf(stderr,
+                "Warning: times are in UTC, because this machine does not know the zone in TZ\n");
     if (json_is_true(json_object_get(response, "more")) && !opts_get(o, "limit")->set)
         fprintf(stderr, "There are older changes; --limit shows more.\n");
 }
@@ -181,9 +172,7 @@ enum exit_status history_run(struct session *s, const struct opts *o)
     }
     r.key = o->args[0];
 
-    json_t *response = r.method != NULL
-                           ? history_ask(s, &r, &f)
-                           : fetch_changes(s, r.key, (uint64_t)opts_int(o, "limit"), &f);
+    json_t *response = r.method != NULL ? history_ask(s, &r, &f) : fetch_changes(s, o, &f);
 
     if (response != NULL)
         show(s, o, response);

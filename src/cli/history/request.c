@@ -1,8 +1,7 @@
 #include "cli/history/request.h"
 
-#include "cli/common/preview.h"
-
-#include <inttypes.h>
+#include "base/proto/v2.h"
+#include "cli/history/change_list.h"
 
 enum exit_status history_begin(struct session *s, const struct opts *o)
 {
@@ -14,6 +13,22 @@ enum exit_status history_begin(struct session *s, const struct opts *o)
     if (o->args_count != 1 || o->args[0][0] == '\0')
         return session_fail_text("give one key", EXIT_ARGUMENTS);
     return session_open(s, true);
+}
+
+/* Adds the changes that are in the way of a rollback, if the refusal names any. */
+static void add_conflicts(const struct http_reply *reply, struct fail *f)
+{
+    json_t *root = json_loadb(reply->body.ptr, reply->body.len, JSON_ALLOW_NUL, NULL);
+    const json_t *conflicts = json_object_get(root, "conflicts");
+
+    if (conflicts != NULL) {
+        buf_clear(&f->text);
+        buf_span(&f->text, node_text(root, "cause"));
+        buf_lit(&f->text, "; nothing was written");
+        change_list_add_conflicts(&f->text, conflicts);
+        buf_lit(&f->text, "\nWrite the right values, or give up the later changes too with --to.");
+    }
+    json_decref(root);
 }
 
 json_t *history_ask(struct session *s, struct key_request *r, struct fail *f)
@@ -28,40 +43,10 @@ json_t *history_ask(struct session *s, struct key_request *r, struct fail *f)
             buf_lit(&f->text, "the server has no history: it is etcd, or a copse that is too old");
         else if (reply_check(&reply, f) != 0 || reply_json(&reply, &root, f) != 0)
             root = NULL;
+        if (root == NULL && f->code == V2_TEST_FAILED)
+            add_conflicts(&reply, f);
     }
     http_reply_fini(&reply);
     key_request_fini(r);
     return root;
-}
-
-static void add_node(struct buf *out, const json_t *node)
-{
-    if (node_is_dir(node))
-        buf_lit(out, "(directory)");
-    else if (node_is_binary(node))
-        buf_lit(out, "(binary)");
-    else
-        preview_value(out, node_text(node, "value"));
-}
-
-void history_describe(struct buf *out, const json_t *change)
-{
-    const json_t *node = json_object_get(change, "node");
-    const json_t *before = json_object_get(change, "prevNode");
-    uint64_t count = node_number(change, "count");
-
-    preview_text(out, node_text(node, "key"));
-    buf_char(out, ' ');
-    if (json_object_get(change, "count") != NULL) {
-        buf_printf(out, "(%" PRIu64 " key%s)", count, count == 1 ? "" : "s");
-    } else if (!node_is_dir(node) && json_object_get(node, "value") == NULL) {
-        add_node(out, before);
-    } else {
-        if (before != NULL) {
-            add_node(out, before);
-            buf_lit(out, " -> ");
-        }
-        add_node(out, node);
-    }
-    buf_char(out, '\n');
 }

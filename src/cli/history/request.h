@@ -1,4 +1,4 @@
-/* Requests to /v2/history, and the changes in their responses. */
+/* Requests to /v2/history. */
 #pragma once
 
 #include "cli/common/key_request.h"
@@ -7,5 +7,3 @@
 enum exit_status history_begin(struct session *s, const struct opts *o) CP_MUST_CHECK;
 /* Sends and finishes `r`. Returns the response for json_decref, or NULL with `f` set. */
 json_t *history_ask(struct session *s, struct key_request *r, struct fail *f);
-/* Appends the key of a change, with its values or the number of deleted keys, and a line end. */
-void history_describe(struct buf *out, const json_t *change);

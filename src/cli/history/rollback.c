@@ -1,57 +1,130 @@
 /* copse rollback. A dry run first turns the target into an index. Going back to an index can be
  * repeated safely, whereas a repeated "undo the newest change" would undo the undo. */
 #include "base/proto/v2.h"
+#include "cli/common/message.h"
 #include "cli/common/print.h"
 #include "cli/common/when.h"
+#include "cli/history/change_list.h"
 #include "cli/history/commands.h"
 #include "cli/history/request.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #define CONFLICTS_MAX 5
 
-static json_t *plan(struct session *s, const struct opts *o, struct span to, struct fail *f)
-{
-    struct key_request r = {.method = "POST", .key = o->args[0]};
+struct rollback {
+    struct session *session;
+    const char *key;
+    struct buf to;   /* empty without --to */
+    uint64_t change; /* 0 without --change */
+    struct span message;
+    bool dry_run, in_steps;
+    json_t *planned; /* the response to the newest dry run */
+    struct fail fail;
+};
 
-    buf_printf(&r.query, "dryRun%s", opts_flag(o, "dry-run") ? "" : "&keys");
-    if (to.len > 0)
-        pair_text(&r.query, "to", to);
-    return history_ask(s, &r, f);
+static json_t *ask(struct rollback *r, struct key_request *request)
+{
+    request->method = "POST";
+    request->key = r->key;
+    if (r->change > 0)
+        pair_number(&request->query, "change", r->change);
+    if (r->message.len > 0) { /* in the body, because proxies log the query */
+        pair_text(&request->form, "message", r->message);
+        request->has_form = true;
+    }
+    fail_clear(&r->fail);
+    return history_ask(r->session, request, &r->fail);
 }
 
-/* With `only_as_planned`, a change since the plan is an error: nobody has asked to undo that one.
- */
-static json_t *step(struct session *s, const struct opts *o, const json_t *planned,
-                    bool only_as_planned, struct fail *f)
+static json_t *plan(struct rollback *r)
 {
-    char condition[48];
+    struct key_request request = {0};
 
-    snprintf(condition, sizeof(condition), "If-Match: \"%" PRIu64 "\"",
-             node_number(planned, "treeIndex"));
+    buf_printf(&request.query, "dryRun%s", r->dry_run ? "" : "&keys");
+    if (r->to.len > 0)
+        pair_text(&request.query, "to", buf_as_span(&r->to));
+
+    json_t *planned = ask(r, &request);
+
+    /* An older member calls even a change that has nothing to undo the newest. */
+    if (planned != NULL && r->to.len == 0 &&
+        node_number(planned, "written") + node_number(planned, "deleted") == 0) {
+        buf_printf(&r->fail.text, "the newest change, %" PRIu64 ", has nothing to undo; give --to",
+                   node_number(planned, "undone"));
+        json_decref(planned);
+        return NULL;
+    }
+    return planned;
+}
+
+/* The key has changed since the plan. Returns true if the same change is still the one to undo, as
+ * after a heartbeat. Nobody has asked to undo another one. */
+static bool plan_again(struct rollback *r)
+{
+    json_t *again = plan(r);
+    bool is_same =
+        again != NULL && node_number(again, "undone") == node_number(r->planned, "undone");
+
+    if (is_same) {
+        json_decref(r->planned);
+        r->planned = json_incref(again);
+    } else if (again != NULL) {
+        buf_printf(&r->fail.text,
+                   "another client has changed the key meanwhile; nothing was written. "
+                   "To undo only change %" PRIu64 ", give --change %" PRIu64,
+                   node_number(r->planned, "undone"), node_number(r->planned, "undone"));
+    }
+    json_decref(again);
+    return is_same;
+}
+
+static json_t *step(struct rollback *r, bool only_as_planned)
+{
     for (int conflicts = 1;; conflicts++) {
-        struct key_request r = {
-            .method = "POST", .key = o->args[0], .header = only_as_planned ? condition : NULL};
+        char condition[48];
+        struct key_request request = {.header = only_as_planned ? condition : NULL};
 
-        buf_printf(&r.query, "keys%s", opts_flag(o, "in-steps") ? "&partial" : "");
-        pair_number(&r.query, "to", node_number(planned, "to"));
+        snprintf(condition, sizeof(condition), "If-Match: \"%" PRIu64 "\"",
+                 node_number(r->planned, "treeIndex"));
+        buf_printf(&request.query, "keys%s", r->in_steps ? "&partial" : "");
+        if (r->change == 0)
+            pair_number(&request.query, "to", node_number(r->planned, "to"));
 
-        json_t *response = history_ask(s, &r, f);
+        json_t *response = ask(r, &request);
 
-        if (response != NULL || f->code != V2_TEST_FAILED || only_as_planned ||
-            conflicts == CONFLICTS_MAX)
+        if (response != NULL || r->fail.code != V2_TEST_FAILED || conflicts == CONFLICTS_MAX ||
+            (r->to.len == 0 && (only_as_planned || r->change > 0) && !plan_again(r)))
             return response;
     }
 }
 
-/* Returns the response to the last step, with the counts and changes of all steps. */
-static json_t *apply(struct session *s, const struct opts *o, const json_t *planned, struct fail *f)
+static void explain_failed_step(struct rollback *r, bool has_written)
 {
-    json_t *undone = json_object_get(planned, "undone"), *changes = json_array(), *response;
-    uint64_t written = 0, deleted = 0;
+    struct fail *f = &r->fail;
 
-    while ((response = step(s, o, planned, undone != NULL && written + deleted == 0, f)) != NULL) {
+    if (r->change > 0) {
+        if (f->sent)
+            buf_lit(&f->text, "\nIt may have been undone. Running the command again is safe.");
+        return;
+    }
+    if (f->code == V2_TEST_FAILED)
+        buf_lit(&f->text, "\nAnother client has changed the key meanwhile.");
+    if (f->code == V2_TEST_FAILED || f->sent || has_written)
+        buf_printf(&f->text, "\nTo go on, run the command again with --to %" PRIu64 ".",
+                   node_number(r->planned, "to"));
+}
+
+/* Returns the response to the last step, with the counts and changes of all steps. */
+static json_t *apply(struct rollback *r)
+{
+    json_t *changes = json_array(), *response;
+    uint64_t written = 0, deleted = 0;
+    bool takes_newest = r->to.len == 0 && r->change == 0;
+
+    while ((response = step(r, takes_newest && written + deleted == 0)) != NULL) {
         uint64_t remaining = node_number(response, "remaining");
 
         written += node_number(response, "written");
@@ -60,19 +133,15 @@ static json_t *apply(struct session *s, const struct opts *o, const json_t *plan
         if (remaining == 0)
             break;
         fprintf(stderr, "back to %" PRIu64 ": %" PRIu64 " changes made, %" PRIu64 " to go\n",
-                node_number(planned, "to"), written + deleted, remaining);
+                node_number(r->planned, "to"), written + deleted, remaining);
         json_decref(response);
     }
     if (response == NULL) {
-        if (f->code == V2_TEST_FAILED)
-            buf_lit(&f->text, "\nAnother client has changed the key meanwhile.");
-        if (f->code == V2_TEST_FAILED || f->sent || written + deleted > 0)
-            buf_printf(&f->text, "\nTo go on, run the command again with --to %" PRIu64 ".",
-                       node_number(planned, "to"));
+        explain_failed_step(r, written + deleted > 0);
         json_decref(changes);
         return NULL;
     }
-    json_object_set(response, "undone", undone);
+    json_object_set(response, "undone", json_object_get(r->planned, "undone"));
     json_object_set_new(response, "written", json_integer((json_int_t)written));
     json_object_set_new(response, "deleted", json_integer((json_int_t)deleted));
     json_object_set_new(response, "changes", changes);
@@ -92,7 +161,9 @@ static void show_plan(const json_t *planned)
                    deletes                                       ? '-'
                    : json_object_get(change, "prevNode") != NULL ? '~'
                                                                  : '+');
-        history_describe(&out, change);
+        change_list_describe(&out, change);
+        if (isatty(STDOUT_FILENO) != 0)
+            change_list_add_diff(&out, change);
     }
     print_out(&out);
     buf_fini(&out);
@@ -120,35 +191,73 @@ static void show(const struct session *s, const struct opts *o, const json_t *re
         fprintf(stderr, "Left alone because of a ttl or a lease: %" PRIu64 "\n", skipped);
 }
 
+static enum exit_status read_options(struct rollback *r, const struct opts *o)
+{
+    bool has_change = opts_get(o, "change")->set;
+
+    if (has_change && (opts_get(o, "to")->set || r->in_steps))
+        return session_fail_text("--change cannot be used with --to or --in-steps", EXIT_ARGUMENTS);
+    if (has_change && opts_int(o, "change") < 1)
+        return session_fail_text("--change takes an index that `history` shows", EXIT_ARGUMENTS);
+    r->change = (uint64_t)opts_int(o, "change");
+
+    enum exit_status status = message_option(o, &r->message);
+
+    return status != EXIT_FINE ? status : when_option(o, "to", &r->to);
+}
+
+static enum exit_status fail(struct rollback *r)
+{
+    const struct client *c = &r->session->client;
+
+    if (r->change > 0 && r->fail.code == V2_INVALID_FIELD) {
+        buf_clear(&r->fail.text);
+        buf_printf(&r->fail.text, "the member at %s is too old for --change; upgrade it",
+                   c->endpoints.items[c->pinned].text);
+    } else if (r->message.len > 0) {
+        (void)message_explain_refusal(c, &r->fail);
+    }
+    return session_fail(&r->fail, EXIT_SERVER);
+}
+
+static enum exit_status roll_back(struct rollback *r, const struct opts *o)
+{
+    json_t *response = NULL;
+
+    r->planned = plan(r);
+    if (r->dry_run)
+        response = json_incref(r->planned);
+    else if (node_number(r->planned, "remaining") > 0 && !r->in_steps)
+        buf_printf(
+            &r->fail.text,
+            "too many changes for one transaction; nothing was written. %s makes them in several",
+            r->change > 0 ? "--to with --in-steps" : "--in-steps");
+    else if (r->planned != NULL)
+        response = apply(r);
+    if (response == NULL)
+        return fail(r);
+    show(r->session, o, response);
+    json_decref(response);
+    return EXIT_FINE;
+}
+
 enum exit_status rollback_run(struct session *s, const struct opts *o)
 {
-    struct buf to = {0};
-    struct fail f = {0};
-    enum exit_status status = when_option(o, "to", &to);
+    struct rollback r = {
+        .session = s, .dry_run = opts_flag(o, "dry-run"), .in_steps = opts_flag(o, "in-steps")};
+    enum exit_status status = read_options(&r, o);
 
     if (status == EXIT_FINE)
         status = history_begin(s, o);
-    if (status != EXIT_FINE) {
-        buf_fini(&to);
-        return status;
+    if (status == EXIT_FINE) {
+        r.key = o->args[0];
+        session_start_clock(s);
+        status = when_check_index(s, o, "to", r.key);
     }
-
-    json_t *planned = plan(s, o, buf_as_span(&to), &f), *response = NULL;
-
-    if (opts_flag(o, "dry-run"))
-        response = json_incref(planned);
-    else if (node_number(planned, "remaining") > 0 && !opts_flag(o, "in-steps"))
-        buf_lit(&f.text, "too many changes for one transaction; nothing was written. --in-steps "
-                         "makes them in several");
-    else if (planned != NULL)
-        response = apply(s, o, planned, &f);
-    if (response != NULL)
-        show(s, o, response);
-    else
-        status = session_fail(&f, EXIT_SERVER);
-    json_decref(response);
-    json_decref(planned);
-    buf_fini(&to);
-    fail_fini(&f);
+    if (status == EXIT_FINE)
+        status = roll_back(&r, o);
+    json_decref(r.planned);
+    buf_fini(&r.to);
+    fail_fini(&r.fail);
     return status;
 }

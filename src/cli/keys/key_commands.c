@@ -4,10 +4,10 @@
 #include "base/file.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
-#include "cli/keys/commands.h"
 #include "cli/common/key_request.h"
 #include "cli/common/print.h"
 #include "cli/common/when.h"
+#include "cli/keys/commands.h"
 #include "cli/keys/key_transaction.h"
 
 #include <stdio.h>
@@ -189,13 +189,15 @@ enum exit_status incr_run(struct session *s, const struct opts *o)
 }
 
 /* What get and ls ask for. A server that waits for an index gives up first, as it can say why. */
-static enum exit_status read_request(const struct session *s, const struct opts *o, const char *key,
+static enum exit_status read_request(struct session *s, const struct opts *o, const char *key,
                                      struct key_request *out)
 {
     struct buf at = {0};
 
-    if (when_option(o, "at", &at) != EXIT_FINE)
+    if (when_option(o, "at", &at) != EXIT_FINE || when_check_index(s, o, "at", key) != EXIT_FINE) {
+        buf_fini(&at);
         return EXIT_ARGUMENTS;
+    }
 
     struct key_request r = {.method = "GET", .key = key, .is_past = at.len > 0};
     bool waits = opts_get(o, "min-index")->set;

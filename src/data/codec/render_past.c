@@ -3,7 +3,6 @@
 #include "base/json/jsonw.h"
 #include "data/codec/render_priv.h"
 #include "data/store/node.h"
-#include "data/store/past_list.h"
 #include "data/store/path.h"
 
 #include <inttypes.h>
@@ -40,8 +39,8 @@ static void add_nodes(struct buf *b, const struct past_item *item, bool values)
     render_node_tail(b, view.modified, view.created);
 }
 
-static void add_change(struct buf *b, const struct past_item *item,
-                       const struct render_past_scope *scope)
+void render_past_change(struct buf *b, const struct past_item *item,
+                        const struct render_past_scope *scope)
 {
     const struct past_change *c = item->change;
     buf_printf(b, "{\"action\":\"%s\"", v2_action_name((enum v2_action)c->action));
@@ -53,6 +52,8 @@ static void add_change(struct buf *b, const struct past_item *item,
         jsonw_str(b, past_change_user(c));
     }
     buf_printf(b, ",\"txn\":%" PRIu64, c->txn_first);
+    if (c->txn_last > c->index)
+        buf_printf(b, ",\"last\":%" PRIu64, c->txn_last);
     if (item->message.len > 0) {
         buf_lit(b, ",\"message\":");
         jsonw_str(b, item->message);
@@ -89,7 +90,7 @@ bool render_past_changes(struct buf *b, const struct version *v, struct span key
             break;
         if (n++ > 0)
             buf_char(b, ',');
-        add_change(b, &item, scope);
+        render_past_change(b, &item, scope);
         last_index = item.change->index;
     }
     buf_char(b, ']');

@@ -1,7 +1,7 @@
 /* render_past: rules and kept changes as the JSON of /v2/history. */
 #pragma once
 
-#include "data/store/past.h"
+#include "data/store/past_list.h"
 
 /* Appends {"key":…,"age":…,"bytes":…,"used":…,"oldest":…}. */
 void render_past_rule(struct buf *b, const struct past_rule *rule, bool with_used);
@@ -15,6 +15,9 @@ struct render_past_scope {
     bool users;
 };
 
+/* Appends one change, with the values and the user that SCOPE allows. */
+void render_past_change(struct buf *b, const struct past_item *item,
+                        const struct render_past_scope *scope);
 /* Appends the JSON list of the changes at or below KEY, newest first. Returns true if there are
  * older ones. The list never ends between two changes with one index, so paging loses none. */
 bool render_past_changes(struct buf *b, const struct version *v, struct span key,

@@ -1,6 +1,5 @@
 #include "data/store/past.h"
 
-#include "data/store/past_list.h"
 #include "data/store/path.h"
 #include "data/store/version.h"
 
@@ -53,6 +52,19 @@ size_t past_changes_until(const struct past_rule *rule, uint64_t index)
     return low;
 }
 
+const struct past_change *past_change_at(const struct past_rule *rule, uint64_t index)
+{
+    size_t low = 0, high = rule->n_changes;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (rule->changes[middle]->index < index)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < rule->n_changes && rule->changes[low]->index == index ? rule->changes[low] : NULL;
+}
+
 uint64_t past_whole_index(const struct past_rule *rule, uint64_t index)
 {
     size_t next = past_changes_until(rule, index);
@@ -102,23 +114,6 @@ static enum v2_code resolve_time(const struct version *v, const struct past_rule
     return V2_OK;
 }
 
-static enum v2_code resolve_newest(const struct past *past, struct span key, uint64_t *index,
-                                   struct buf *cause)
-{
-    struct past_list list;
-    struct past_item newest;
-    past_list_begin(&list, past, key, UINT64_MAX);
-    bool found = past_list_next(&list, &newest);
-    past_list_fini(&list);
-    if (!found) {
-        buf_lit(cause, "nothing to undo: the history has no change of ");
-        buf_span(cause, key);
-        return V2_EVENT_INDEX_CLEARED;
-    }
-    *index = newest.change->txn_first - 1;
-    return V2_OK;
-}
-
 enum v2_code past_resolve(const struct version *v, struct span key, const struct past_when *when,
                           uint64_t *index, struct buf *cause)
 {
@@ -132,8 +127,6 @@ enum v2_code past_resolve(const struct version *v, struct span key, const struct
     }
     if (when->kind == PAST_AT_TIME)
         return resolve_time(v, rule, when->wall_ns, index, cause);
-    if (when->kind == PAST_BEFORE_NEWEST)
-        return resolve_newest(v->past, key, index, cause);
     CP_ASSERT(when->index <= v->index);
     if (when->index < rule->oldest)
         return refuse_too_old(rule, cause);

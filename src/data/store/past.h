@@ -5,7 +5,8 @@
  *
  * All of it is immutable once published, and the pin of the version keeps it, like the tree.
  * past_rules.h and past_keep.h write it. past_tree.h undoes changes to show an earlier state,
- * past_list.h lists them, and rollback.h plans the way back. Any thread that holds the pin. */
+ * past_list.h lists them, rollback.h plans the way back, and rollback_change.h undoes one change.
+ * Any thread that holds the pin. */
 #pragma once
 
 #include "base/buf.h"
@@ -61,6 +62,8 @@ unsigned past_rules_near(const struct past *past, struct span key, unsigned *fir
 const struct past_rule *past_rule_of(const struct past *past, struct span key);
 /* Counts the changes of RULE whose transactions were complete at INDEX. */
 size_t past_changes_until(const struct past_rule *rule, uint64_t index);
+/* The change with that index, or NULL. */
+const struct past_change *past_change_at(const struct past_rule *rule, uint64_t index);
 /* INDEX, or the index before the transaction that it lies inside. */
 uint64_t past_whole_index(const struct past_rule *rule, uint64_t index);
 
@@ -68,11 +71,7 @@ uint64_t past_whole_index(const struct past_rule *rule, uint64_t index);
 const struct past_gap *past_gap_at(const struct past *past, uint64_t index);
 
 struct past_when {
-    enum {
-        PAST_AT_INDEX,
-        PAST_AT_TIME,
-        PAST_BEFORE_NEWEST, /* before the newest write or transaction at or below the key */
-    } kind;
+    enum { PAST_AT_INDEX, PAST_AT_TIME } kind;
     uint64_t index;  /* at most that of the version: wait for a later one first */
     int64_t wall_ns; /* since 1970 */
 };

@@ -56,7 +56,8 @@ static inline bool past_change_removes(const struct past_change *c)
     return c->action == V2_DELETE || c->action == V2_COMPARE_AND_DELETE || c->action == V2_EXPIRE;
 }
 
-/* The node at its path after the change, and before it. NULL: there was none. */
+/* The node at its path after the change, and before it. NULL: there was none. The written one
+ * is tied if it was below a temporary directory. */
 const struct node *past_change_written(const struct past_change *c);
 const struct node *past_change_replaced(const struct past_change *c);
 

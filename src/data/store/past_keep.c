@@ -64,12 +64,27 @@ static void add_copy(struct store *s, size_t path_len, const struct node *n, boo
     past_change_add(&s->keeper.scratch, path_len, &spec);
 }
 
-/* Directories above a rule have no history. So the copy has to tell a rollback if one of them was
- * temporary. */
-static void add_replaced(struct store *s, const struct past_rule *rule, size_t path_len,
-                         const struct node *n)
+/* The temporary directory above RULE, or NULL. */
+static const struct node *temporary_parent(const struct store *s, const struct past_rule *rule)
 {
-    add_copy(s, path_len, n, read_is_below_temporary(s->draft.root, past_rule_key(rule)));
+    return read_temporary_above(s->draft.root, past_rule_key(rule));
+}
+
+/* Directories above a rule have no history, so a rollback cannot see when PARENT got its ttl. The
+ * copy of N tells it: N is tied if it was written under that ttl. */
+static void add_replaced(struct store *s, const struct past_rule *rule, const struct node *parent,
+                         size_t path_len, const struct node *n)
+{
+    bool tied = false;
+    if (parent != NULL) {
+        const struct past_change *c = past_change_at(rule, n->modified);
+        const struct node *written = c != NULL ? past_change_written(c) : NULL;
+        /* For a node that is older than the history, only the parent's updates can tell. Without
+         * one it was made with its ttl, one is what gave it the ttl, and more are heartbeats. */
+        tied =
+            parent->version == 1 || (written != NULL ? node_is_tied(written) : parent->version > 2);
+    }
+    add_copy(s, path_len, n, tied);
 }
 
 static void append(struct store *s, unsigned at, struct past_change *c)
@@ -93,9 +108,9 @@ void past_keep_put(struct store *s, const struct store_result *r, const struct n
     if (old != NULL)
         top_len = r->path.len;
     begin_change(s, rule, r->action, r->path, top_len > rule->key_len ? top_len : rule->key_len);
-    add_copy(s, r->path.len, n, false);
+    add_copy(s, r->path.len, n, read_is_below_temporary(s->draft.root, r->path));
     if (old != NULL)
-        add_replaced(s, rule, r->path.len, old);
+        add_replaced(s, rule, temporary_parent(s, rule), r->path.len, old);
     append(s, at, past_change_finish(&s->keeper.scratch, &s->draft.pool));
 }
 
@@ -117,13 +132,14 @@ static void keep_removal(struct store *s, unsigned at, const struct store_result
     if (edit_find(s->draft.root, path, &top, &missing) != V2_OK)
         return;
     begin_change(s, rule, r->action, path, path.len);
-    add_replaced(s, rule, path.len, top);
+    const struct node *parent = temporary_parent(s, rule);
+    add_replaced(s, rule, parent, path.len, top);
     bool fits = past_change_tree_size(top) <= rule->bytes;
     if (fits && node_is_dir(top)) {
         struct walk walk;
         walk_begin(&walk, top, path);
         for (const struct node *n; (n = walk_next(&walk)) != NULL;)
-            add_copy(s, walk.path.len, n, false);
+            add_replaced(s, rule, parent, walk.path.len, n);
         walk_fini(&walk);
     }
     struct past_change *c = past_change_finish(&s->keeper.scratch, &s->draft.pool);

@@ -33,17 +33,22 @@ enum v2_code read_find(const struct version *v, struct span path, const struct n
     return code;
 }
 
-bool read_is_below_temporary(const struct node *root, struct span path)
+const struct node *read_temporary_above(const struct node *root, struct span path)
 {
     const struct node *dir = root;
     for (struct span name; path_next(&path, &name) && path.len > 0;) {
         dir = tree_find(node_body(dir)->kids, name);
         if (dir == NULL || !node_is_dir(dir))
-            return false;
+            return NULL;
         if (node_is_temporary(dir))
-            return true;
+            return dir;
     }
-    return false;
+    return NULL;
+}
+
+bool read_is_below_temporary(const struct node *root, struct span path)
+{
+    return read_temporary_above(root, path) != NULL;
 }
 
 struct span node_name(const struct node *n)

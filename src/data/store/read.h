@@ -20,6 +20,8 @@ enum v2_code read_find(const struct version *v, struct span path, const struct n
 
 /* Whether a directory above PATH has a ttl or is bound to a lease. PATH need not exist. */
 bool read_is_below_temporary(const struct node *root, struct span path);
+/* The topmost such directory, or NULL. */
+const struct node *read_temporary_above(const struct node *root, struct span path);
 
 struct span node_name(const struct node *n);
 void node_view(const struct node *n, struct node_view *out);

@@ -1,7 +1,6 @@
 #include "data/store/rollback.h"
 
 #include "data/store/node.h"
-#include "data/store/past_tree.h"
 #include "data/store/path.h"
 #include "data/store/walk.h"
 
@@ -18,6 +17,7 @@ struct level {
 
 struct planner {
     struct rollback *out;
+    uint64_t kept_after;
     struct buf path; /* of the nodes that are compared; empty for the root */
     struct level *levels;
     size_t depth, room;
@@ -74,14 +74,14 @@ static void descend(struct planner *p, const struct node *then, const struct nod
     open_side(&level->now, now);
 }
 
-static bool holds_temporary(const struct node *dir)
+static bool holds_what_stays(const struct planner *p, const struct node *dir)
 {
     struct walk walk;
     const struct node *n;
     walk_begin(&walk, dir, SPAN("/"));
     do
         n = walk_next(&walk);
-    while (n != NULL && !node_is_temporary(n));
+    while (n != NULL && !node_is_temporary(n) && n->created <= p->kept_after);
     walk_fini(&walk);
     return n != NULL;
 }
@@ -98,14 +98,14 @@ static bool is_same(const struct node *then, const struct node *now)
 /* Either node may be NULL. */
 static void compare(struct planner *p, const struct node *then, const struct node *now)
 {
-    if (is_same(then, now))
+    if (is_same(then, now) || (then == NULL && now->created > p->kept_after))
         return;
     if ((then != NULL && node_is_temporary(then)) || (now != NULL && node_is_temporary(now))) {
         p->out->left_alone++;
         return;
     }
     if (now != NULL && (then == NULL || node_is_dir(then) != node_is_dir(now))) {
-        if (node_is_dir(now) && holds_temporary(now)) {
+        if (node_is_dir(now) && holds_what_stays(p, now)) {
             descend(p, NULL, now);
             return;
         }
@@ -133,30 +133,28 @@ static const struct node *take(struct side *side, struct span name)
     return n;
 }
 
-static void compare_trees(struct rollback *out, struct span key, const struct node *then,
+static void compare_trees(struct planner *p, struct span key, const struct node *then,
                           const struct node *now)
 {
-    struct planner p = {.out = out};
+    buf_clear(&p->path);
     if (!path_is_root(key))
-        buf_span(&p.path, key);
-    compare(&p, then, now);
-    while (p.depth > 0) {
-        struct level *level = &p.levels[p.depth - 1];
+        buf_span(&p->path, key);
+    compare(p, then, now);
+    while (p->depth > 0) {
+        struct level *level = &p->levels[p->depth - 1];
         const struct node *first = level->then.next, *other = level->now.next;
         if (first == NULL || (other != NULL && node_cmp(node_key(other), first) < 0))
             first = other;
         if (first == NULL) {
-            p.depth--;
+            p->depth--;
             continue;
         }
         struct span name = node_key(first);
-        p.path.len = level->path_len;
-        buf_char(&p.path, '/');
-        buf_span(&p.path, name);
-        compare(&p, take(&level->then, name), take(&level->now, name));
+        p->path.len = level->path_len;
+        buf_char(&p->path, '/');
+        buf_span(&p->path, name);
+        compare(p, take(&level->then, name), take(&level->now, name));
     }
-    buf_fini(&p.path);
-    mem_free(p.levels);
 }
 
 static void finish_txn(struct rollback *r, struct span key, const struct node *now)
@@ -174,21 +172,39 @@ static void finish_txn(struct rollback *r, struct span key, const struct node *n
     CP_ASSERT(apart);
 }
 
+static const struct node *find_now(const struct version *v, struct span path)
+{
+    const struct node *now;
+    size_t missing;
+    return read_find(v, path, &now, &missing) == V2_OK ? now : NULL;
+}
+
+void rollback_plan_paths(struct rollback *out, const struct version *v, struct span key,
+                         const struct past_tree *past, const struct span *paths, size_t n,
+                         uint64_t kept_after)
+{
+    struct planner p = {.out = out, .kept_after = kept_after};
+    *out = (struct rollback){.complete = true};
+    for (const struct span *path = paths; path < paths + n; path++) {
+        const struct node *then, *now = find_now(v, *path);
+        size_t missing;
+        if (past_tree_find(past, *path, &then, &missing) != V2_OK)
+            then = NULL;
+        if (past_tree_is_below_temporary(past, *path) ||
+            read_is_below_temporary(version_root(v), *path))
+            out->left_alone += !is_same(then, now);
+        else
+            compare_trees(&p, *path, then, now);
+    }
+    finish_txn(out, key, find_now(v, key));
+    buf_fini(&p.path);
+    mem_free(p.levels);
+}
+
 void rollback_plan(struct rollback *out, const struct version *v, struct span key, uint64_t index)
 {
     struct past_tree *past = past_tree_new(v, key, index);
-    const struct node *then, *now;
-    size_t missing;
-    if (past_tree_find(past, key, &then, &missing) != V2_OK)
-        then = NULL;
-    if (read_find(v, key, &now, &missing) != V2_OK)
-        now = NULL;
-    *out = (struct rollback){.complete = true};
-    if (past_tree_is_below_temporary(past, key) || read_is_below_temporary(version_root(v), key))
-        out->left_alone = !is_same(then, now);
-    else
-        compare_trees(out, key, then, now);
-    finish_txn(out, key, now);
+    rollback_plan_paths(out, v, key, past, &key, 1, UINT64_MAX);
     past_tree_free(past); /* values are in the version or in its changes */
 }
 

@@ -3,7 +3,7 @@
  * was then, and the directories that hold it. For a reader with a pinned version. */
 #pragma once
 
-#include "data/store/past.h"
+#include "data/store/past_tree.h"
 #include "data/store/txn.h"
 
 struct rollback {
@@ -20,4 +20,9 @@ struct rollback {
 
 /* INDEX is from past_resolve for the same version and key. OUT borrows from KEY and from V. */
 void rollback_plan(struct rollback *out, const struct version *v, struct span key, uint64_t index);
+/* The same for some PATHS at or below KEY, which are in path order and do not overlap. They return
+ * to their state in PAST, but nodes that were created after the index KEPT_AFTER stay. */
+void rollback_plan_paths(struct rollback *out, const struct version *v, struct span key,
+                         const struct past_tree *past, const struct span *paths, size_t n,
+                         uint64_t kept_after);
 void rollback_fini(struct rollback *r);

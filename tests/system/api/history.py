@@ -45,7 +45,8 @@ def rules():
         assert error_of(server, "PUT", "/v2/history/app/db") == error_of(server, "PUT", "/v2/history") == 209
         assert "warning" in history(server, "PUT", "/app", "bytes=999")
         assert history(server, "PUT", "/app", "age=3153600000")["rule"]["bytes"] == 999
-        assert "warning" not in history(server, "PUT", "/app", "bytes=%d" % (1 << 40))
+        assert history(server, "PUT", "/app", "bytes=%d" % (1 << 40))["warning"].startswith("memory has room for only")
+        assert "warning" not in history(server, "PUT", "/app", "bytes=%d" % (1 << 20))
         keep(server, "/b")
         assert [[r["key"] for r in history(server, "GET", key)["rules"]] for key in ("/", "/b/c")] == [["/app", "/b"], ["/b"]]
 
@@ -120,7 +121,8 @@ def expiry_is_a_change():
         index = server.put("/app/k", "brief&ttl=1")
         wait_for(lambda: history(server, "GET", "/app")["changes"][0]["action"] == "expire", "the key does not expire")
         assert [server.get("/app/k?at=%d" % at) for at in (index, server.index())] == ["brief", None]
-        assert counts(history(server, "POST", "/app")) == [0, 0, 1, 0]
+        assert "nothing to undo" in history(server, "POST", "/app", status=400)["cause"]
+        assert counts(history(server, "POST", "/app", "to=%d" % (server.index() - 1))) == [0, 0, 1, 0]
 
 
 def ranges_of_names():

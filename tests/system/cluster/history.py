@@ -105,14 +105,23 @@ def test_overwrites_go_on_and_keep_within_the_memory():
     beats = {"then": [{"action": "set", "key": "/hosts/%d" % i, "value": "x" * 4000, "ttl": 3600} for i in range(100)]}
     with Member("--max-memory", "64M", program=plain_program()) as m:
         for key in "/app", "/hosts":
-            assert m.ask("PUT", "/v2/history" + key).status == 201
+            response = m.ask("PUT", "/v2/history" + key)
+            assert response.status == 201 and "room for only 16.0 MiB" in response.json["warning"], response
+        assert m.ctl("history", "--keep", "1d", "--max-bytes", "15M", "/app").stderr == ""
         m.put("/app/k")
         for _ in range(24):
             assert m.ask("POST", "/v2/txn", beats).status == 200
         rules = m.read("/v2/history?limit=1")["rules"]
         assert rules[0]["used"] > 0 and 8 << 20 < rules[1]["used"] < 16 << 20, rules
-        refusal = m.ask("PUT", "/v2/keys/new", "value=" + "x" * 1000000)
-        assert refusal.status == 507 and "--compact" in refusal.text, refusal
+
+        # Old changes give way to new keys: those of the largest history first, and only as many as needed.
+        m.put("/new/0", "x" * 1000000)
+        quiet, busy = m.read("/v2/history?limit=1")["rules"]
+        assert quiet == rules[0] and rules[1]["used"] - (3 << 20) < busy["used"] < rules[1]["used"], (busy, rules)
+        m.logs("history.gives_way")
+        statuses = [m.ask("PUT", "/v2/keys/new/%d" % n, "value=" + "x" * 1000000).status for n in range(1, 17)]
+        assert statuses == [201] * 15 + [507], statuses
+        rules = m.read("/v2/history?limit=1")["rules"]
         m.kill()
         m.start()
         assert m.read("/v2/history?limit=1&quorum=true")["rules"] == rules

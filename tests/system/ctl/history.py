@@ -92,7 +92,7 @@ def more_than_one_transaction(m):
 
 
 def wrong_words_and_old_servers(m):
-    for words in "", "/a /b", "--keep 5 /a", "--keep 1ms /a", "--keep 1d --off /a", "--max-bytes 1M /a", "--limit 0 /a", "--off --diff /a":
+    for words in "", "/a /b", "--keep 0 /a", "--keep 1ms /a", "--keep 1d --off /a", "--max-bytes 1M /a", "--limit 0 /a", "--off --diff /a":
         m.ctl("history", *words.split(), status=1)
     m.ctl("rollback", "", status=1)
     m.ctl("history", "--off", "/a", env=environment(COPSE_FENCE="/l@1"), status=1)

@@ -1,0 +1,214 @@
+#include "data/store/rollback_change.h"
+
+#include "base/num.h"
+#include "data/store/node.h"
+#include "data/store/path.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* False if ITEM wrote what was there already, or concerns only what is temporary. */
+static bool may_have_effect(const struct version *v, const struct past_item *item)
+{
+    const struct node *old = item->replaced, *written = past_change_written(item->change), *now;
+    size_t missing;
+    if (read_is_below_temporary(version_root(v), item->path))
+        return false;
+    if (old == NULL) /* a temporary key may have become permanent */
+        return read_find(v, item->path, &now, &missing) == V2_OK && !node_is_temporary(now);
+    if (node_is_temporary(old))
+        return false;
+    if (written == NULL || node_is_timed(written) || node_is_dir(written) != node_is_dir(old))
+        return true;
+    return !node_is_tied(written) && !span_eq(node_value(old), node_value(written));
+}
+
+/* Fails as past_resolve does if no state before INDEX is kept. */
+static enum v2_code check_kept(const struct version *v, struct span key, uint64_t index,
+                               struct buf *cause)
+{
+    uint64_t found;
+    return past_resolve(v, key, &(struct past_when){.index = index}, &found, cause);
+}
+
+enum v2_code rollback_change_newest(struct rollback_change *out, const struct version *v,
+                                    struct span key, struct buf *cause)
+{
+    enum v2_code code = check_kept(v, key, version_index(v), cause);
+    if (code != V2_OK)
+        return code;
+    struct past_list list;
+    struct past_item item;
+    unsigned false_starts = 0;
+    bool is_planned = false;
+    past_list_begin(&list, version_past(v), key, UINT64_MAX);
+    while (false_starts < ROLLBACK_FALSE_STARTS_MAX && past_list_next(&list, &item)) {
+        if (out->undone == 0 || item.change->index <= out->before) {
+            out->before = item.change->txn_first - 1;
+            out->undone = item.change->index;
+            is_planned = false;
+        }
+        if (is_planned || !may_have_effect(v, &item))
+            continue;
+        rollback_plan(&out->plan, v, key, out->before);
+        if (out->plan.txn.then.n > 0)
+            break;
+        rollback_fini(&out->plan);
+        is_planned = true;
+        false_starts++;
+    }
+    past_list_fini(&list);
+    if (out->plan.txn.then.n > 0)
+        return V2_OK;
+    buf_lit(cause, "nothing to undo: the history has no change of ");
+    buf_span(cause, key);
+    if (false_starts == ROLLBACK_FALSE_STARTS_MAX)
+        buf_printf(cause, " after index %" PRIu64, out->before);
+    if (out->undone > 0)
+        buf_lit(cause, ", but for equal values and keys with a ttl or a lease");
+    return V2_EVENT_INDEX_CLEARED;
+}
+
+/* ---- an earlier change ---- */
+
+/* What a transaction has changed at or below the key, each list in path order. */
+struct touched {
+    struct span *keys; /* written or removed */
+    struct span *tops; /* the same with the directories that it made, and without overlaps */
+    size_t n_keys, n_tops;
+};
+
+static int by_path(const void *a, const void *b)
+{
+    return path_cmp(*(const struct span *)a, *(const struct span *)b);
+}
+
+/* Returns the number of PATHS that remain. */
+static size_t drop_overlaps(struct span *paths, size_t n)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++)
+        if (kept == 0 || !path_within(paths[i], paths[kept - 1]))
+            paths[kept++] = paths[i];
+    return kept;
+}
+
+/* Whether the change replaced a permanent node, or made one. Unlike may_have_effect it does not
+ * look at the present: a key that is gone by now must be found as a conflict. */
+static bool is_lasting(const struct past_item *item)
+{
+    const struct node *old = item->replaced, *written = past_change_written(item->change);
+    if (old == NULL)
+        return !node_is_temporary(written);
+    bool is_same = written != NULL && !node_is_timed(written) &&
+                   node_is_dir(written) == node_is_dir(old) &&
+                   span_eq(node_value(old), node_value(written));
+    return !node_is_temporary(old) && !is_same;
+}
+
+static void find_touched(struct touched *t, struct rollback_change *out, const struct version *v,
+                         struct span key, const struct past_change *first)
+{
+    size_t most = first->txn_last - out->before;
+    struct past_list list;
+    struct past_item item;
+    *t = (struct touched){.keys = mem_alloc(most * sizeof *t->keys),
+                          .tops = mem_alloc(most * sizeof *t->tops)};
+    past_list_begin(&list, version_past(v), key, first->txn_last + 1);
+    while (past_list_next(&list, &item) && item.change->index > out->before) {
+        if (out->undone == 0)
+            out->undone = item.change->index;
+        if (!is_lasting(&item))
+            continue;
+        struct span top = past_change_top(item.change);
+        t->keys[t->n_keys++] = item.path;
+        t->tops[t->n_tops++] = top.len < key.len ? key : top;
+    }
+    past_list_fini(&list);
+    qsort(t->keys, t->n_keys, sizeof *t->keys, by_path);
+    qsort(t->tops, t->n_tops, sizeof *t->tops, by_path);
+    t->n_tops = drop_overlaps(t->tops, t->n_tops);
+}
+
+/* Whether a later change of PATH touches the same keys. A key that is new in a directory which the
+ * transaction removed or made does not. */
+static bool conflicts(const struct touched *t, const struct past_tree *before, struct span path)
+{
+    size_t low = 0, high = t->n_keys;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (path_cmp(t->keys[middle], path) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low < t->n_keys && path_within(t->keys[low], path))
+        return true;
+    for (struct span dir = path; !path_is_root(dir);) {
+        const struct node *old;
+        size_t missing;
+        dir = path_parent(dir);
+        if (bsearch(&dir, t->keys, low, sizeof *t->keys, by_path) != NULL)
+            return past_tree_find(before, path, &old, &missing) != V2_KEY_NOT_FOUND;
+    }
+    return false;
+}
+
+static void find_conflicts(struct rollback_change *out, const struct version *v, struct span key,
+                           const struct touched *t, const struct past_tree *before)
+{
+    struct past_list list;
+    struct past_item item;
+    past_list_begin(&list, version_past(v), key, UINT64_MAX);
+    while (past_list_next(&list, &item) && item.change->index > out->undone)
+        if (conflicts(t, before, item.path) && out->n_conflicts++ < ROLLBACK_CONFLICTS_SHOWN)
+            out->conflicts[out->n_conflicts - 1] = item;
+    past_list_fini(&list);
+}
+
+static enum v2_code explain(const struct rollback_change *r, struct span key, uint64_t index,
+                            struct buf *cause)
+{
+    if (r->n_conflicts > 0) {
+        buf_printf(cause, "%zu later change%s touched the keys of change %" PRIu64, r->n_conflicts,
+                   r->n_conflicts == 1 ? "" : "s", index);
+        return V2_TEST_FAILED;
+    }
+    if (r->undone > 0) {
+        buf_printf(cause,
+                   "nothing to undo: change %" PRIu64 " has only equal values, directories "
+                   "that are in use, or keys with a ttl or a lease",
+                   index);
+    } else {
+        buf_printf(cause, "nothing to undo: index %" PRIu64 " is no change of ", index);
+        buf_span(cause, key);
+    }
+    return V2_EVENT_INDEX_CLEARED;
+}
+
+enum v2_code rollback_change_at(struct rollback_change *out, const struct version *v,
+                                struct span key, uint64_t index, struct buf *cause)
+{
+    enum v2_code code = check_kept(v, key, num_min(index - 1, version_index(v)), cause);
+    if (code != V2_OK)
+        return code;
+    const struct past_rule *rule = past_rule_of(version_past(v), key);
+    size_t at = past_changes_until(rule, index - 1);
+    if (at == rule->n_changes || rule->changes[at]->txn_first > index)
+        return explain(out, key, index, cause);
+
+    const struct past_change *first = rule->changes[at];
+    struct touched t;
+    out->before = first->txn_first - 1;
+    find_touched(&t, out, v, key, first);
+    if (t.n_keys > 0) {
+        struct past_tree *before = past_tree_new(v, key, out->before);
+        find_conflicts(out, v, key, &t, before);
+        if (out->n_conflicts == 0)
+            rollback_plan_paths(&out->plan, v, key, before, t.tops, t.n_tops, first->txn_last);
+        past_tree_free(before);
+    }
+    mem_free(t.keys);
+    mem_free(t.tops);
+    return out->plan.txn.then.n > 0 ? V2_OK : explain(out, key, index, cause);
+}

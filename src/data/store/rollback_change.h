@@ -1,0 +1,30 @@
+/* rollback_change: chooses one kept transaction, and plans to undo it. As in rollback.h, temporary
+ * keys are left alone. For a reader with a pinned version. */
+#pragma once
+
+#include "data/store/past_list.h"
+#include "data/store/rollback.h"
+
+#define ROLLBACK_CONFLICTS_SHOWN 20
+/* Transactions that seem to have an effect, and then have none. Each costs a read of the past. */
+#define ROLLBACK_FALSE_STARTS_MAX 64
+
+/* Starts zeroed, and borrows from the key and the version. Call rollback_fini for the plan. */
+struct rollback_change {
+    struct rollback plan;
+    uint64_t before;    /* the index before the transaction */
+    uint64_t undone;    /* the index of its last change at or below the key */
+    size_t n_conflicts; /* later changes of the same keys */
+    struct past_item conflicts[ROLLBACK_CONFLICTS_SHOWN]; /* the newest of them */
+};
+
+/* Both return V2_OK with a plan that has operations, or append a text for the client to CAUSE.
+ * V2_EVENT_INDEX_CLEARED means that there is nothing to undo. */
+
+/* Takes the newest transaction at or below KEY that has something to undo. The plan is that of
+ * rollback_plan for OUT->before. */
+enum v2_code rollback_change_newest(struct rollback_change *out, const struct version *v,
+                                    struct span key, struct buf *cause);
+/* Takes the transaction that holds INDEX, and keeps later changes. V2_TEST_FAILED: conflicts. */
+enum v2_code rollback_change_at(struct rollback_change *out, const struct version *v,
+                                struct span key, uint64_t index, struct buf *cause);

@@ -1,0 +1,235 @@
+#!/usr/bin/env python3
+"""Which change a rollback takes, --change, history on a terminal, and points in the past that are in doubt."""
+import json
+import os
+import pty
+import random
+import re
+import subprocess
+import sys
+import time
+
+from lib import quick_passwords
+from lib.harness import run, wait_for
+from lib.member import Member, environment
+
+TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
+
+
+def keep(m, key):
+    assert m.ask("PUT", "/v2/history" + key).status == 201
+
+
+def write(m, values, user=None, **fields):
+    """One transaction, in which None deletes a key. Returns its last index."""
+    then = [{"action": "delete", "key": key, "recursive": True} if value is None else {"action": "set", "key": key, "value": value}
+            for key, value in values.items()]
+    response = m.ask("POST", "/v2/txn", {"then": then, **fields}, user=user)
+    assert response.status == 200, response
+    return int(response.headers["X-Etcd-Index"])
+
+
+def values_of(m, key):
+    def walk(node):
+        return [pair for child in node.get("nodes", []) for pair in walk(child)] if node.get("dir") else [(node["key"], node["value"])]
+    return dict(walk(m.node(key + "?recursive=true") or {"dir": True}))
+
+
+def on_terminal(m, *words):
+    """The exit status, and what was shown, with TIME for each time."""
+    ours, its = pty.openpty()
+    with subprocess.Popen(m.ctl_words(*words), stdin=its, stdout=its, stderr=its, env=environment()) as client:
+        os.close(its)
+        shown = b""
+        try:
+            while data := os.read(ours, 65536):
+                shown += data
+        except OSError:  # the client has ended
+            pass
+    os.close(ours)
+    return client.returncode, re.sub(TIME, "TIME", shown.decode().replace("\r\n", "\n"))
+
+
+def the_newest_change_with_an_effect_is_undone(m):
+    keep(m, "/a")
+    m.put("/a/beat", "up&ttl=600")
+    assert "nothing to undo" in m.ctl("rollback", "/a", status=4).stderr
+    m.put("/a/p", "80")
+    bad = m.put("/a/p", "bad")
+    m.put("/a/p", "bad")
+    m.put("/a/beat", "still up&ttl=600")
+    m.ctl("lock", "/a/lock", "--", "true")
+    assert m.ask("PUT", "/v2/keys/a/service", "dir=true&ttl=600").status == 201
+    for n in range(70):  # more than ROLLBACK_FALSE_STARTS_MAX
+        m.put("/a/service/load", str(n))
+    assert m.ask("PUT", "/v2/keys/a/service", "dir=true&ttl=0&prevExist=true").status == 200
+    wait_for(lambda: not m.node("/a/service"), "the expiry")
+    assert m.ctl("rollback", "/a").stdout == "undid %d: 1 written, 0 deleted, index %d\n" % (bad, m.index())
+    assert values_of(m, "/a") == {"/a/p": "80", "/a/beat": "still up"}
+
+
+def the_search_for_an_effect_has_a_limit(m):
+    keep(m, "/s")
+    m.put("/s/p", "80")
+    assert m.ask("PUT", "/v2/keys/s/service", "dir=true&ttl=600").status == 201
+    write(m, {"/s/service/%d" % n: "" for n in range(64)})
+    removals = [write(m, {"/s/service/%d" % n: None}) for n in range(64)]
+    write(m, {"/s/service": None})
+    assert "no change of /s after index %d" % (removals[0] - 1) in m.ctl("rollback", "/s", status=4).stderr
+
+
+def a_refresh_is_not_kept(m):
+    keep(m, "/status")
+    m.put("/status/lb1", "report&ttl=315360000")
+    kept = m.read("/v2/history/status")
+    for condition in "prevValue=report", "prevExist=true", "prevIndex=%d" % (m.index() + 2):
+        assert m.ask("PUT", "/v2/keys/status/lb1", "refresh=true&ttl=315360000&" + condition).status == 200
+    assert m.read("/v2/history/status") == kept
+
+
+def a_ttl_above_the_rule_spares_what_was_permanent(m):
+    m.put("/p/a/older", "1")
+    keep(m, "/p/a")
+    permanent = m.put("/p/a/k", "1")
+    m.ctl("updatedir", "--ttl", "600", "/p")
+    m.put("/p/a/k", "2")
+    temporary = m.put("/p/a/service", "up")
+    write(m, {"/p": None})
+    m.ctl("rollback", "--to", str(temporary), "/p/a")
+    assert values_of(m, "/p") == {"/p/a/older": "1"}
+    m.ctl("rollback", "--to", str(permanent), "/p/a")
+    assert values_of(m, "/p") == {"/p/a/older": "1", "/p/a/k": "1"}
+
+
+def one_change_is_undone_and_later_ones_stay(m):
+    keep(m, "/web")
+    write(m, {"/web/port": "80", "/web/db/host": "db1", "/web/same": "1", "/web/name": "a"})
+    last = write(m, {"/web/port": "81", "/web/db": None, "/web/new/k": "1", "/web/same": "1", "/elsewhere": "1"})
+    later = {"/web/name": "b", "/web/db/user": "u", "/web/new/other": "2", "/web/same": "2"}
+    write(m, later)
+    assert m.ctl("rollback", "--dry-run", "--change", str(last), "/web").stdout == \
+        '+ /web/db/host "db1"\n- /web/new/k "1"\n~ /web/port "81" -> "80"\n'
+    m.ctl("rollback", "--change", str(last - 4), "/web/port")
+    assert (m.get("/web/port"), m.get("/web/new/k")) == ("80", "1")
+    done = json.loads(m.ctl("-o", "json", "rollback", "--change", str(last), "-m", "not yet", "/web/new").stdout)
+    assert (done["undone"], done["deleted"]) == (last - 2, 1), done
+    assert m.read("/v2/history/web")["changes"][0]["message"] == "not yet"
+    assert values_of(m, "/web") == {"/web/port": "80", **later} and m.get("/elsewhere") == "1"
+    for index, text in (last, "is no change of /web/name"), (m.index() + 9, "is no change"), (1, "begins at index"):
+        assert text in m.ctl("rollback", "--change", str(index), "/web/name", status=4).stderr
+    for words in "--change 0", "--change x", "--change 5 --to 5", "--change 5 --in-steps":
+        m.ctl("rollback", *words.split(), "/web", status=1)
+    assert m.ask("POST", "/v2/history/web?change=5&to=5").json["errorCode"] == 209
+
+
+def later_changes_of_the_same_keys_are_named(m):
+    keep(m, "/app")
+    mine = write(m, {"/app/%d" % n: "mine" for n in range(22)})
+    theirs = write(m, {"/app/1": "theirs", "/app/other": "1"}, user="ann:annpw")
+    for flags in [], ["--dry-run"]:
+        refusal = re.sub(TIME, "TIME", m.ctl("rollback", *flags, "--change", str(mine), "/app", status=4).stderr)
+        assert "1 later change touched" in refusal and "\n  %d  TIME  ann  set  /app/1\n" % (theirs - 1) in refusal, refusal
+    assert m.index() == theirs
+    write(m, {"/app/%d" % n: None for n in range(2, 22)})
+    refusal = m.ask("POST", "/v2/history/app?change=%d" % mine).json
+    assert (refusal["errorCode"], len(refusal["conflicts"])) == (101, 20) and "21 later changes" in refusal["cause"], refusal
+
+
+def undo_agrees_with_a_model(m):
+    """The keys of the change get their old values, unless a later change has touched one. All other values stay."""
+    draw = random.Random(int(os.environ.get("COPSE_SEED", "1")))
+    keep(m, "/r")
+    changes, tree, undone = [], {}, 0
+    for _ in range(150):
+        key = "/r/" + "/".join(draw.choices("abc", k=draw.randint(1, 3)))
+        if changes and draw.random() < 0.4:
+            index, before, after = draw.choice(changes[-4:])
+            response = m.ask("POST", "/v2/history/r?change=%d" % index)
+            touched = {k for k in {*before, *after} if before.get(k) != after.get(k)}
+            overtaken = any(old.get(k) != new.get(k) for i, old, new in changes if i > index for k in touched)
+            assert response.status in ((412,) if overtaken else (200, 400, 412)), response
+            wanted = {k: v for k, v in tree.items() if k not in touched} | {k: before[k] for k in touched if k in before}
+            assert values_of(m, "/r") == (wanted if response.status == 200 else tree), (index, response)
+            undone += response.status == 200
+        elif draw.random() < 0.3:
+            response = m.ask("DELETE", "/v2/keys%s?recursive=true" % key)
+        else:
+            response = m.ask("PUT", "/v2/keys" + key, "value=%d" % draw.getrandbits(32))
+        if response.status in (200, 201):
+            changes.append((int(response.headers["X-Etcd-Index"]), tree, tree := values_of(m, "/r")))
+    assert undone > 10, undone
+
+
+def a_terminal_shows_transactions(m):
+    keep(m, "/t")
+    many = write(m, {"/t/%02d" % n: "1" for n in range(21)})
+    single = m.put("/t/00", "2")
+    last = write(m, {"/t/01": "2", "/t/02": None, "/outside": "1"}, user="root:rootpw", message="a1b2c3 port\r\n\r\nwhy \x1b[2J\n")
+    status, shown = on_terminal(m, "history", "/t")
+    pad = " " * (len(str(last)) + 2)
+    assert status == 0 and shown.startswith(
+        '%d  TIME  root  a1b2c3 port\n%s"why \\x1b[2J"\n%s  set     /t/01 "1" -> "2"\n%s  delete  /t/02 "1"\n' % (last, pad, pad, pad) +
+        '%*d  TIME  root  set     /t/00 "1" -> "2"\n%*d  TIME  root  21 keys\n' % (len(pad) - 2, single, len(pad) - 2, many)), shown
+    assert shown.endswith('/t/19 "1"\n%s  and 1 more, which --diff shows\n' % pad), shown
+    assert "/t/20" in on_terminal(m, "history", "--diff", "/t")[1]
+    assert on_terminal(m, "history", "--limit", "1", "/t")[1].count("\n") == 4
+    assert m.ctl("history", "/t").stdout.count("\n") == 24
+
+
+def an_index_inside_a_transaction_is_in_doubt(m):
+    keep(m, "/i")
+    before = m.put("/i/a", "old")
+    after = write(m, {"/i/a": "new", "/i/b": "new", "/i/c": "new"})
+    inside, both = str(before + 1), "Give %d for that, or %d for the state after it" % (before, after)
+    commands = [["get", "--at", inside, "/i/a"], ["ls", "--at", inside, "/i"], ["export", "--at", inside, "/i"],
+                ["rollback", "--to", inside, "/i"]]
+    for words in commands:
+        status, shown = on_terminal(m, *words)
+        assert status == 1 and shown.startswith("Error:") and both in shown and m.index() == after, (words, shown)
+    for index, value in (before, "old\n"), (after, "new\n"):
+        assert on_terminal(m, "get", "--at", str(index), "/i/a") == (0, value)
+    for words in commands:
+        warning = m.ctl(*words).stderr
+        assert warning.startswith("Warning:") and both in warning, (words, warning)
+    assert values_of(m, "/i") == {"/i/a": "old"}
+
+    tomorrow = time.strftime("%F %T+00:00", time.gmtime(time.time() + 86400))
+    status, shown = on_terminal(m, "rollback", "--to", tomorrow, "/i")
+    assert status == 1 and "in the future" in shown, shown
+    done = m.ctl("get", "--at", tomorrow, "/i/a")
+    assert done.stdout == "old\n" and "Warning: --at %s is in the future" % tomorrow in done.stderr, done
+
+
+def a_time_has_one_meaning(m):
+    keep(m, "/z")
+    m.put("/z/k", "1")
+    berlin = "CET-1CEST,M3.5.0,M10.5.0/3"
+
+    def sent(when, zone=berlin, status=4):
+        return m.ctl("--debug", "get", "--at", when, "/z/k", env=environment(TZ=zone), status=status).stderr.replace("%3A", ":")
+    assert 'Give "2020-10-25 02:30:00+02:00" for the first, or "2020-10-25 02:30:00+01:00"' in sent("2020-10-25 02:30", status=1)
+    assert "no such time" in sent("2020-03-29 02:30", status=1)
+    for when in "2020-02-30", "2020-02-30T10:00:00Z", "2021-02-29 10:00:00+01:00":
+        assert "no such day" in sent(when, status=1)
+    assert m.ask("GET", "/v2/keys/z/k?at=2020-02-30T10:00:00Z").json["errorCode"] == 209
+    assert "takes an index" in sent("2020-03-02 14:00 CEST", status=1) and "takes an index" in sent("1.5", status=1)
+    assert "does not know the time zone Europe/Berlim" in sent("2020-03-02 14:00", "Europe/Berlim", status=1)
+    assert "times are in UTC" in m.ctl("history", "/z", env=environment(TZ="Europe/Berlim")).stderr
+    for when, zone, utc in [("2020-10-25 02:30:00+02:00", "Europe/Berlim", "2020-10-25T00:30:00.999999999Z"),
+                            ("2020-10-25 02:30:00.25 -0130", berlin, "2020-10-25T04:00:00.25"),
+                            ("2020-10-25 01:59:59", berlin, "2020-10-24T23:59:59.999999999Z"),
+                            ("2020-10-25 03:00", berlin, "2020-10-25T02:00:00.999999999Z"),
+                            ("2020-02-29", "UTC", "2020-02-29T00:00:00.999999999Z")]:
+        assert "at=" + utc in sent(when, zone), when
+    assert "for 1 hour" in m.ctl("history", "--keep", "3600", "/z").stdout
+
+
+if __name__ == "__main__":
+    quick_passwords.use()
+    with Member() as member:
+        member.enable_accounts(ann=(["/app/*"],) * 2)
+        failed = run([the_newest_change_with_an_effect_is_undone, the_search_for_an_effect_has_a_limit, a_refresh_is_not_kept,
+                      a_ttl_above_the_rule_spares_what_was_permanent, one_change_is_undone_and_later_ones_stay,
+                      later_changes_of_the_same_keys_are_named, undo_agrees_with_a_model, a_terminal_shows_transactions,
+                      an_index_inside_a_transaction_is_in_doubt, a_time_has_one_meaning], sys.argv[1:], args=[member])
+    sys.exit(failed)
