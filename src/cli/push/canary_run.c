@@ -7,11 +7,12 @@
 #include "base/proto/v2.h"
 #include "cli/common/fetch_tree.h"
 #include "cli/common/key_request.h"
+#include "cli/tree/key_path.h"
 
 #include <signal.h>
 #include <stdio.h>
 
-#define REQUEST_MIN_MS 1000 /* also after --wait, for the request that ends the trial */
+#define REQUEST_MIN_MS 1000
 
 static volatile sig_atomic_t caught_signal;
 
@@ -42,7 +43,6 @@ enum exit_status canary_run_init(struct canary_run *run, struct session *s, cons
     const struct opt_value *stages = opts_get(o, "canary"), *names = opts_get(o, "canary-on");
 
     *run = (struct canary_run){.session = s,
-                               .reports = opts_text(o, "reports"),
                                .settings = {.names = names->items,
                                             .names_count = names->items_count,
                                             .wait_ms = (uint64_t)opts_ms(o, "wait")}};
@@ -56,9 +56,15 @@ enum exit_status canary_run_init(struct canary_run *run, struct session *s, cons
     if (!canary_run_is_wanted(run) && (opts_get(o, "reports")->set || opts_get(o, "wait")->set))
         return session_refuse("--reports and --wait need --canary or --canary-on; to wait for all "
                               "machines, use rollout --wait");
-    if (run->reports[0] == '\0' || run->settings.wait_ms == 0)
+    if (opts_text(o, "reports")[0] == '\0' || run->settings.wait_ms == 0)
         return session_refuse("--reports needs a directory, and --wait a time above 0");
+    fetch_tree_clean_key(opts_text(o, "reports"), &run->reports);
     return EXIT_FINE;
+}
+
+void canary_run_fini(struct canary_run *run)
+{
+    buf_fini(&run->reports);
 }
 
 /* ---- signals ---- */
@@ -94,28 +100,23 @@ void canary_run_raise(void)
 
 /* ---- requests ---- */
 
-/* --total-timeout holds for each request, as far as --wait leaves time for it. */
-static void start_clock(struct canary_run *run)
+/* Limits the next requests to the time of the trial. Even after that, it must be ended. */
+static void limit_time(struct canary_run *run)
 {
-    uint64_t left_ms = num_max(num_excess(run->end_ms, clock_mono_ms()), REQUEST_MIN_MS);
-    uint64_t limit_ns = (uint64_t)opts_int(run->session->global, "total-timeout");
+    struct client *client = &run->session->client;
 
-    client_start_clock(&run->session->client, (int64_t)num_min(left_ms * NS_PER_MS, limit_ns));
+    client->limit_ns = num_max(run->end_ms, clock_mono_ms() + REQUEST_MIN_MS) * NS_PER_MS;
 }
 
 static int read_fleet(struct canary_run *run, struct fail *f)
 {
     struct fetched_tree tree = {0};
-    struct buf directory = {0};
-
-    fetch_tree_clean_key(run->reports, &directory);
-
-    int rc = fetch_tree_exact(&run->session->client, buf_as_span(&directory), NULL, &tree, f);
+    int rc = fetch_tree_exact(&run->session->client, buf_as_span(&run->reports), NULL, &tree, f);
 
     if (rc == 0 || f->code == V2_KEY_NOT_FOUND || f->code == V2_NOT_DIR) {
         rc = 0;
         fail_clear(f);
-        fleet_init(&run->fleet, buf_cstr(&directory), "",
+        fleet_init(&run->fleet, buf_cstr(&run->reports), tree.cluster,
                    json_object_get(run->transaction, "then"));
         for (size_t i = 0; i < tree.count; i++) {
             const struct listing_node *node = &tree.nodes[i];
@@ -126,10 +127,9 @@ static int read_fleet(struct canary_run *run, struct fail *f)
         fleet_make_pools(&run->fleet);
     } else if (f->code == V2_UNAUTHORIZED) {
         buf_printf(&f->text, "; a trial needs the right to read the reports in %s",
-                   buf_cstr(&directory));
+                   buf_cstr(&run->reports));
     }
     fetched_tree_fini(&tree);
-    buf_fini(&directory);
     return rc;
 }
 
@@ -169,7 +169,8 @@ static enum canary_result result_of(struct canary_run *run, int rc, struct fail 
         return CANARY_EXPIRED;
     if (f->code == V2_TEST_FAILED && run->trial.id != 0)
         return CANARY_MISMATCH;
-    if (f->connection || f->sent || (rc == ERR_NET && f->code == 0 && client->last_status == 0)) {
+    if (fail_is_unanswered(f) || f->sent ||
+        (rc == ERR_NET && f->code == 0 && client->last_status == 0)) {
         client_turn(client);
         return CANARY_UNKNOWN;
     }
@@ -213,7 +214,8 @@ static void request(struct canary_run *run, enum canary_action action)
 {
     struct fail f = {0};
 
-    start_clock(run);
+    limit_time(run);
+    session_start_clock(run->session);
     if (action == CANARY_READ) {
         read_report(run, &f);
     } else {
@@ -260,6 +262,7 @@ static enum canary_action run_actions(struct canary_run *run)
     }
     client->is_patient = was_patient;
     client_stop_clock(client);
+    limit_time(run);
     return action;
 }
 
@@ -271,14 +274,28 @@ static void release(struct canary_run *run)
     run->trial = (struct trial){0};
 }
 
-enum exit_status canary_run_try(struct canary_run *run, const json_t *transaction, struct fail *f)
+enum exit_status canary_run_try(struct canary_run *run, struct span key, const json_t *transaction,
+                                struct fail *f)
 {
+    struct span reports = buf_as_span(&run->reports);
+    uint64_t limit_ms = run->session->client.limit_ns / NS_PER_MS; /* of --total-timeout */
+
+    if (span_eq(reports, key) || key_path_is_below(reports, key)) {
+        buf_printf(&f->text,
+                   "the reports in %s are part of the pushed tree, so each would end the trial. "
+                   "Push a tree that is beside them",
+                   buf_cstr(&run->reports));
+        return EXIT_ARGUMENTS;
+    }
     run->transaction = transaction;
-    run->end_ms = clock_mono_ms() + run->settings.wait_ms;
+    run->end_ms =
+        num_min(clock_mono_ms() + run->settings.wait_ms, limit_ms > 0 ? limit_ms : UINT64_MAX);
+    limit_time(run);
     if (read_fleet(run, f) != 0)
-        return f->connection ? EXIT_CONNECTION : EXIT_SERVER;
+        return session_status_of(f);
     catch_signals();
-    canary_init(&run->canary, &run->settings, &run->fleet, run->end_ms - run->settings.wait_ms);
+    run->settings.wait_ms = num_excess(run->end_ms, clock_mono_ms());
+    canary_init(&run->canary, &run->settings, &run->fleet, clock_mono_ms());
     if (run_actions(run) == CANARY_WRITE)
         return EXIT_FINE;
 
@@ -294,7 +311,7 @@ enum exit_status canary_run_try(struct canary_run *run, const json_t *transactio
     return status;
 }
 
-void canary_run_finish(struct canary_run *run, bool is_written)
+void canary_run_end(struct canary_run *run, bool is_written)
 {
     canary_take_result(&run->canary, is_written ? CANARY_OK : CANARY_REFUSED, clock_mono_ms());
     (void)run_actions(run);

@@ -1,6 +1,6 @@
 /* push --canary: carries out the actions of canary.h, and prints its lines.
  *
- *     canary_run_init ─► canary_run_try ─► the caller writes ─► canary_run_finish
+ *     canary_run_init ─► canary_run_try ─► the caller writes ─► canary_run_end
  *
  * SIGINT, SIGTERM and SIGHUP end the trial. */
 #pragma once
@@ -32,7 +32,7 @@
 struct canary_run {
     struct session *session;
     struct canary_settings settings;
-    const char *reports;
+    struct buf reports; /* their directory */
     /* Of the trial. */
     const json_t *transaction;
     struct fleet fleet;
@@ -42,17 +42,18 @@ struct canary_run {
     uint64_t end_ms;
 };
 
-/* Reads the options, and prints what is wrong with them. */
+/* Reads the options, and prints what is wrong with them. Call canary_run_fini in any case. */
 enum exit_status canary_run_init(struct canary_run *run, struct session *s,
                                  const struct opts *o) CP_MUST_CHECK;
+void canary_run_fini(struct canary_run *run);
 /* Whether the options ask for a trial. */
 bool canary_run_is_wanted(const struct canary_run *run);
-/* Returns EXIT_FINE when all machines have passed, and the trial goes on. Otherwise it is over, and
- * `f` has the reason. Only the refusal of a request has a code, and that of the start may be tried
- * again with another transaction. */
-enum exit_status canary_run_try(struct canary_run *run, const json_t *transaction,
+/* Tries `transaction`, which changes `key`. Returns EXIT_FINE when all machines have passed, and
+ * the trial goes on. Otherwise it is over, and `f` has the reason. Only the refusal of a request
+ * has a code, and that of the start may be tried again with another transaction. */
+enum exit_status canary_run_try(struct canary_run *run, struct span key, const json_t *transaction,
                                 struct fail *f) CP_MUST_CHECK;
 /* Ends a trial that has passed. Unless the change is written, waits until the machines are back. */
-void canary_run_finish(struct canary_run *run, bool is_written);
+void canary_run_end(struct canary_run *run, bool is_written);
 /* Ends the process by the signal that has interrupted the trial, if there was one. */
 void canary_run_raise(void);

@@ -4,7 +4,6 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
-#include "cli/common/fence.h"
 #include "cli/common/message.h"
 #include "cli/common/preview.h"
 #include "cli/common/print.h"
@@ -40,32 +39,10 @@ struct push {
     bool makes_directory;
 };
 
-static void start_clock(struct push *p)
-{
-    if (opts_get(p->session->global, "total-timeout")->set) /* a large tree outlasts the default */
-        session_start_clock(p->session);
-}
-
-/* Error 101 also comes when the lock of COPSE_FENCE is lost. Then the tree is as it was. */
-static bool is_conflict(const struct push *p)
-{
-    struct fetched_tree now = {0};
-    struct fail f = {0};
-
-    if (!fence_is_set())
-        return true;
-
-    int rc = fetch_tree_exact(&p->session->client, push_key(p->wanted), NULL, &now, &f);
-    bool has_changed = (rc == 0 || f.code == V2_KEY_NOT_FOUND) && now.index != p->index;
-
-    fetched_tree_fini(&now);
-    fail_fini(&f);
-    return has_changed;
-}
-
+/* Error 101 also comes when the lock of COPSE_FENCE is lost. */
 static void judge_mismatch(struct push *p)
 {
-    if (!is_conflict(p))
+    if (!reply_names_condition(&p->fail, push_key(p->wanted)))
         return;
     p->retry = RETRY_CONFLICT;
     fail_clear(&p->fail);
@@ -73,7 +50,6 @@ static void judge_mismatch(struct push *p)
     buf_lit(&p->fail.text, " keeps changing; move keys that others write out of it");
 }
 
-/* The source is within all limits, so only a member that is too old finds a field invalid. */
 static void judge_refusal(struct push *p, const struct http_reply *reply)
 {
     const struct client *c = &p->session->client;
@@ -83,13 +59,13 @@ static void judge_refusal(struct push *p, const struct http_reply *reply)
         return;
     if (f->code == V2_TEST_FAILED) {
         judge_mismatch(p);
-    } else if (f->code == V2_INVALID_FIELD) {
+    } else if (f->code == V2_INVALID_FIELD && f->cause == FAIL_TOO_OLD) {
         fail_clear(f);
         buf_printf(&f->text, "the member at %s is too old for push; upgrade it",
                    c->endpoints.items[c->pinned].text);
     } else if (f->code == V2_NOT_SUPPORTED) {
         buf_lit(&f->text, "; that member is too old for push, or cannot be reached");
-    } else if (f->sent || f->connection || reply->status == 503) {
+    } else if (f->sent || fail_is_unanswered(f) || reply->status == 503) {
         p->retry = RETRY_OUTAGE;
         p->may_be_written = p->may_be_written || f->sent;
     }
@@ -124,16 +100,14 @@ static enum exit_status send_plan(struct push *p, const struct push_plan *plan)
     else if (p->message.len > 0)
         show_warning(&reply);
     http_reply_fini(&reply);
-    if (rc == 0)
-        return EXIT_FINE;
-    return rc == ERR_USAGE ? EXIT_ARGUMENTS : p->fail.connection ? EXIT_CONNECTION : EXIT_SERVER;
+    return rc == 0 ? EXIT_FINE : rc == ERR_USAGE ? EXIT_ARGUMENTS : session_status_of(&p->fail);
 }
 
 static enum exit_status try_plan(struct push *p, const struct push_plan *plan)
 {
-    enum exit_status status = canary_run_try(&p->canaries, plan->transaction, &p->fail);
+    enum exit_status status =
+        canary_run_try(&p->canaries, push_key(p->wanted), plan->transaction, &p->fail);
 
-    start_clock(p);
     p->has_passed = status == EXIT_FINE;
     if (p->fail.code == V2_TEST_FAILED)
         judge_mismatch(p);
@@ -216,7 +190,7 @@ static enum exit_status attempt(struct push *p)
 {
     struct fetched_tree present = {0};
     int rc = fetch_tree_exact(&p->session->client, push_key(p->wanted), NULL, &present, &p->fail);
-    enum exit_status status = p->fail.connection ? EXIT_CONNECTION : EXIT_SERVER;
+    enum exit_status status = session_status_of(&p->fail);
 
     if (rc == 0 || p->fail.code == V2_KEY_NOT_FOUND) {
         fail_clear(&p->fail);
@@ -291,30 +265,24 @@ static enum exit_status report_failure(struct push *p, enum exit_status status)
     return session_fail(&p->fail, p->may_be_written ? EXIT_SERVER : status);
 }
 
-static bool may_retry(const struct push *p)
-{
-    const struct client *c = &p->session->client;
-
-    return p->retry != RETRY_NEVER &&
-           (!c->has_deadline || clock_mono_ns(&clock_system) < c->deadline_ns);
-}
-
 static enum exit_status push_with_retries(struct push *p)
 {
+    session_limit_time(p->session);
+
     enum exit_status status = fetch_tree_open(p->session);
 
     if (status != EXIT_FINE)
         return status;
-    start_clock(p);
     status = attempt(p);
-    for (unsigned i = 0; i < RETRIES && may_retry(p); i++) {
+    for (unsigned i = 0;
+         i < RETRIES && p->retry != RETRY_NEVER && client_has_time(&p->session->client); i++) {
         uint64_t pause_ms = rand_u64() % ((unsigned)CONFLICT_PAUSE_MS << i);
 
         clock_sleep_ms(p->retry == RETRY_OUTAGE && i > 0 ? ELECTION_PAUSE_MS : pause_ms);
         status = attempt(p);
     }
     if (p->has_passed)
-        canary_run_finish(&p->canaries, status == EXIT_FINE);
+        canary_run_end(&p->canaries, status == EXIT_FINE);
     if (status != EXIT_FINE) {
         status = report_failure(p, status);
         canary_run_raise();
@@ -323,6 +291,24 @@ static enum exit_status push_with_retries(struct push *p)
     } else if (opts_flag(p->options, "exit-code") && p->counts.written + p->counts.deleted > 0) {
         status = EXIT_UNHEALTHY;
     }
+    return status;
+}
+
+static enum exit_status push_source(struct push *p)
+{
+    struct source_tree source;
+    enum exit_status status;
+
+    p->wanted = &source.input;
+    if (source_tree_read(&source, p->options)) {
+        fputs(buf_cstr(&source.warnings), stderr);
+        status = push_with_retries(p);
+    } else {
+        buf_span(&p->fail.text, buf_as_span(&source.error));
+        status = report_failure(p, EXIT_ARGUMENTS);
+    }
+    p->wanted = NULL;
+    source_tree_fini(&source);
     return status;
 }
 
@@ -345,20 +331,12 @@ static enum exit_status read_options(struct push *p)
 
 enum exit_status push_run(struct session *s, const struct opts *o)
 {
-    struct source_tree source;
-    struct push p = {.session = s, .options = o, .wanted = &source.input};
+    struct push p = {.session = s, .options = o};
     enum exit_status status = read_options(&p);
 
-    if (status != EXIT_FINE)
-        return status;
-    if (source_tree_read(&source, o)) {
-        fputs(buf_cstr(&source.warnings), stderr);
-        status = push_with_retries(&p);
-    } else {
-        buf_span(&p.fail.text, buf_as_span(&source.error));
-        status = report_failure(&p, EXIT_ARGUMENTS);
-    }
+    if (status == EXIT_FINE)
+        status = push_source(&p);
+    canary_run_fini(&p.canaries);
     fail_fini(&p.fail);
-    source_tree_fini(&source);
     return status;
 }
