@@ -1,0 +1,68 @@
+#!/usr/bin/env python3
+"""templates.py [TEST...] - pull --template."""
+import shutil
+import signal
+
+from lib.harness import wait_for
+from system.layers.repository import lacks, main
+from system.pull.machine import content
+
+SHELL = "--render", 'sh "$COPSE_TEMPLATE"'
+
+
+def test_one_jinja_template_gets_types(r):
+    if lacks("j2"):
+        return
+    r.store({"a.yaml": "tls: false\nversion: 1.10\nport: 80", "t.j2": "{% if tls %}ssl on;{% endif %}{{ version }} {{ port + 1 }} {{ tls|tojson }}\n"})
+    assert r.printed("--template", "@/t.j2", "@/a.yaml") == "1.10 81 false\n"
+
+
+def test_a_directory_of_templates(r):
+    if lacks("j2", "jq"):
+        return
+    r.store({"a.yaml": "name: é", "t/_lib.jq": 'def hello: "hello " + .name;', "t/_parts/head": "head", "t/sub/a b.jq": 'include "_lib"; hello',
+             "t/-site.conf.j2": '{% include "_parts/head" %} {{ name }}', "t/logo": b"\xff\0", "t/copied.yaml": "a: [", "t/empty": {}})
+    assert r.delivered("--template", "@/t", "@/a.yaml") == {
+        "sub": {"a b": "hello é\n".encode()}, "-site.conf": "head é".encode(), "logo": b"\xff\0", "copied.yaml": b"a: [", "empty": {}}
+
+
+def test_render_replaces_the_programs(r):
+    r.store({"a.yaml": "a: 1", "t/x.j2": "echo $COPSE_TEMPLATE; cat _part", "t/y.jq": "cat", "t/_part": "part", "t/z": "echo z"})
+    assert r.delivered(*SHELL, "--template", "@/t", "@/a.yaml") == {"x": b"./x.j2\npart", "y": b'{\n  "a": 1\n}\n', "z": b"echo z"}
+    assert r.printed(*SHELL, "--template", "@/t/z", "@/a.yaml") == "z\n"
+
+
+def test_faults_leave_the_files(r):
+    r.store({"a.yaml": "a: 1", "good/a.j2": "echo a", "fails/a.j2": "echo new", "fails/b.j2": "exit 3", "blank/a.j2": "echo",
+             "twice/a": "a", "twice/a.j2": "echo a", "hidden/_a.j2": "echo a", "dots/...j2": "echo a", "deep" + "/d" * 101: "a"})
+    assert r.delivered(*SHELL, "--template", "@/good", "@/a.yaml") == {"a": b"a\n"}
+    for status, name, message in [
+        (6, "fails", '"@/fails/b.j2": render ended with 3'), (1, "blank", '"@/blank/a.j2": render printed nothing; use --allow-empty'),
+        (1, "twice", 'duplicate name: "a"'), (1, "hidden", "makes no file"), (1, "dots", '"@/dots/.."'), (1, "deep", '"@/deep/d/d'),
+        (4, "none", '"@/none": the key of --template is missing'),
+    ]:
+        r.fails(status, message, *SHELL, "--template", "@/" + name, "@/a.yaml")
+    r.fails(1, "must end in .j2 or .jq", "--template", "@/twice/a", "@/a.yaml")
+    r.fails(6, '"@/good/a.j2": the program j2 is missing; install the package j2cli', "--template", "@/good", "@/a.yaml",
+            env={**r.env, "PATH": str(r.tmp)})
+    r.fails(1, "writable $TMPDIR", "--template", "@/good", "@/a.yaml", env={**r.env, "TMPDIR": str(r.tmp / "none")})
+    assert "needs a destination" in r.ctl("pull", "--template", "@/good", "@/a.yaml", "-", status=1).stderr
+    assert r.delivered(*SHELL, "--allow-empty", "--template", "@/blank", "@/a.yaml") == {"a": b"\n"}
+
+
+def test_a_changed_template_is_delivered_and_a_signal_leaves_nothing(r):
+    r.store({"a.yaml": "a: 1"})
+    with r.watch(*SHELL, "--template", "@/t", "@/a.yaml") as pull:
+        for word in "one", "two":
+            r.store({"t": "echo " + word})
+            wait_for(lambda w=word: content(r.dest) == w.encode() + b"\n", "not delivered")
+        r.store({"t": "echo started >&2; exec %s 1000" % shutil.which("sleep")})
+        pull.says("started")
+        assert [path.stat().st_mode & 0o777 for path in r.tmp.iterdir()] == [0o700]
+        pull.send_signal(signal.SIGTERM)
+        pull.ended()
+    assert content(r.tmp) == {} and content(r.dest) == b"two\n"
+
+
+if __name__ == "__main__":
+    main(globals())
