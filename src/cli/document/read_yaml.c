@@ -16,6 +16,7 @@
 #define MERGE_DEPTH_MAX 64
 #define STEPS_MAX       (4 * DOCUMENT_NODES_MAX) /* events; also merged maps and their pairs */
 #define STEP_BYTES      256 /* of a name count as one more step, since names are compared */
+#define NO_BREAK_SPACE  "\xc2\xa0"
 #define STANDARD_TAG    "tag:yaml.org,2002:"
 
 struct reader {
@@ -61,6 +62,8 @@ static bool refuse_syntax(struct reader *r, const yaml_parser_t *parser)
         buf_printf(&reason, " (%s on line %zu)", parser->context, parser->context_mark.line + 1);
     if (strstr(r->text.ptr, "\n\t") != NULL)
         buf_lit(&reason, "; YAML is indented with spaces, not tabs");
+    else if (strstr(r->text.ptr, NO_BREAK_SPACE) != NULL)
+        buf_lit(&reason, "; the file has a no-break space, which is no space in YAML");
     document_refuse(r->out, "%s", buf_cstr(&reason));
     buf_fini(&reason);
     return false;
@@ -113,6 +116,10 @@ static bool check_event(struct reader *r, struct totals *n, const yaml_event_t *
     case YAML_SCALAR_EVENT:
         if (n->documents > 1 && e->start_mark.index == e->end_mark.index) /* a trailing --- */
             return true;
+        if (e->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
+            span_starts(span_make(e->data.scalar.value, e->data.scalar.length),
+                        SPAN(NO_BREAK_SPACE)))
+            document_warn(r->out, "a no-break space is text, and does not indent; replace it");
         return check_node(r, n, e->data.scalar.anchor, e->data.scalar.tag);
     case YAML_SEQUENCE_START_EVENT:
         n->depth++;

@@ -50,6 +50,8 @@ static const char *find_doubt(const struct recipe *recipe, const struct document
         return "no is a string, which a template takes as true; write false, or \"no\" in quotes";
     if (node->is_unquoted && span_eq_nocase(node->text, "off"))
         return "off is a string, which a template takes as true; write false, or \"off\" in quotes";
+    if (node->is_unquoted && node->kind == DOCUMENT_STRING && span_eq_nocase(node->text, "false"))
+        return "this is a string, which a template takes as true; write false in small letters";
     if (recipe->typing == RECIPE_UNTYPED &&
         (span_eq(node->text, SPAN("false")) || span_eq(node->text, SPAN("null"))))
         return "--render gets false and null as strings, which count as true; add --typed, or "

@@ -194,12 +194,14 @@ def test_wrong_options(r):
 
 
 def test_warnings_go_to_a_terminal_or_once_to_the_log(r):
-    r.store({"keys/tls": "false", "keys/x": "null", "a.yaml": "a: 'no'\nb: no\nc: Off", "bytes": b"\xff", "a.env": "A=$B"})
+    r.store({"keys/tls": "false", "keys/x": "null", "a.yaml": "a: 'no'\nb: no\nc: Off", "bytes": b"\xff", "a.env": "A=$B",
+             "b.env": "A=False\nB=false"})
     for words, beginnings in [
         (["--render", "cat", "@/keys"], ["@/keys/tls: --render gets false and null as strings"]),
         (["--render", "cat", "--typed=false", "@/keys"], []),
         (["--render", "cat", "--typed", "@/keys"], []),
         (["--render", "cat", "--typed", "@/a.yaml"], ["@/a.yaml:2: no is a string", "@/a.yaml:3: off is a string"]),
+        (["--render", "cat", "--typed", "@/b.env"], ["@/b.env:1: this is a string"]),
         ([*JSON, "@/a.yaml"], []),
         ([*JSON, "@/a.env"], ["@/a.env:1: $NAME is not expanded"]),
         (["--format", "env", "@/bytes"], ["@/bytes: the value is not UTF-8, so systemd"]),

@@ -74,6 +74,7 @@ REFUSED = [
     ("yaml", "a: 1\nb: c: d", ":2: mapping values are not allowed"),
     ("yaml", "a: 1\nb: 2\na: 3", ":3: duplicate name"),
     ("yaml", "a:\n\tb: 1", "not tabs"),
+    ("yaml", "a: 1\nb:\u00a02\nc: 3", "no-break space"),
     ("yaml", "- a", ":1: the top must be a map"),
     ("yaml", "a: !secret x", ':1: unknown tag "!secret"'),
     ("yaml", "a: 1\n---\nb: 2", ":2: a second document"),
@@ -151,6 +152,7 @@ WARNED = [  # name, content, the warning, what is stored
     ("a.env", "A=-x \\\n  -Db=1", ":1: the \\ at the end is kept, and joins no lines; put", {"A": "-x \\", "-Db": "1"}),
     ("a.env", "A=C:\\data\\$old", ":1: the \\ before $ is dropped; put", {"A": "C:\\data$old"}),
     ("a.yaml", "a: &a\n  <<: {x: 1}\n  <<: {x: 2}\nb: *a", ":3: a map has << twice", {"a": {"x": "1"}, "b": {"x": "1"}}),
+    ("a.yaml", "a: x\n\u00a0b: 1", ":2: a no-break space is text", {"a": "x", "\u00a0b": "1"}),
     ("a.yaml", "a: []\nb:\nc: {1: x, 0: y}\nd: ~",
      ": keys cannot keep an empty list (line 1) or a null that is not spelt null (line 2) or a map with the names 0 to n "
      "(line 3); --format raw stores the file as one value, and pull --typed reads that",
