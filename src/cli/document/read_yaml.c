@@ -394,7 +394,7 @@ static bool read_top(struct reader *r, struct span name)
     static const yaml_node_t empty_map = {.type = YAML_MAPPING_NODE};
     const yaml_node_t *top = yaml_document_get_root_node(&r->document);
 
-    if (top == NULL || (top->type == YAML_SCALAR_NODE && text_of(top).len == 0))
+    if (top == NULL || top->start_mark.index == top->end_mark.index) /* nothing, or only --- */
         top = &empty_map;
     else
         warn_of_double_merges(r);

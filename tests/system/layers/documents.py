@@ -32,12 +32,12 @@ def test_plain_values_and_documents_in_a_directory(r):
     plain.update({text: text for text in ("9" * 16, "007", "-0", "+1", "1.5", "True", "true\n", "", "-", "~")})
     r.store({**{"list/%d" % i: text for i, text in enumerate(plain)}, "empty": {}, "a.json": '[1.5, {}, [], "1",] // x',
              "b.YML": "\ufeffz: &z {q: 1, p: 2}\r\na/b: {<<: *z, r: 3, q: 4}\r\n---\r\n", "c.env": "Z=false\nA='false'\nN=80\nE=",
-             "d.yaml": "# nothing", "e.json": "/* nothing */"})
+             "d.yaml": "--- # nothing", "e.json": "/* nothing */"})
     assert json.dumps(r.typed("@")) == json.dumps({
         "a.json": [1.5, {}, [], "1"], "b.YML": {"z": {"q": 1, "p": 2}, "a/b": {"q": 4, "p": 2, "r": 3}},
         "c.env": {"Z": False, "A": "false", "N": 80, "E": ""}, "d.yaml": {}, "e.json": {}, "empty": {}, "list": list(plain.values())})
     untyped = json.loads(r.printed("--format", "json", "@"))
-    assert untyped["list"] == list(plain) and untyped["d.yaml"] == "# nothing"
+    assert untyped["list"] == list(plain) and untyped["d.yaml"] == "--- # nothing"
 
 
 NAMES = ["a", "b", "c", "z", "_h", "é 😀", "0", "1"]
