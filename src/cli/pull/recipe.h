@@ -30,6 +30,7 @@
      "accept a directory without values, and an empty rendering", NULL}
 #define RECIPE_RUN_OPTIONS                                                                         \
     RECIPE_LAYER_OPTIONS,                                                                          \
+    {"command-timeout", NULL, OPT_TIME, "time", "kill --decrypt after this; 0: never", "60"},      \
     {"allow-empty", NULL, OPT_BOOL, NULL, "accept a directory without values", NULL}
 /* clang-format on */
 

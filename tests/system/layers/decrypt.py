@@ -38,6 +38,7 @@ def test_only_what_is_left_after_merging_and_is_not_live(r):
     assert r.typed(*words) == {"lost": 0, "list": ["12"], "port": 80, "tls": False, "pool": {"x.age": "cba", "y": ARMOR + "cba"}}
     assert runs(r) == 3
     assert r.ctl("run", "--typed", *words, "--", "printenv", "list_0", "tls").stdout == "12\nfalse\n"
+    assert "decrypt was killed" in r.ctl("run", "--decrypt", "sleep 1000", "--command-timeout", "50ms", "@/b", "--", "true", status=6).stderr
 
 
 def test_unchanged_ciphertext_is_decrypted_once(r):
