@@ -146,6 +146,7 @@ int recipe_read(const struct opts *o, const char *key, bool prints, struct recip
         read_template(opts_get(o, "template")->text, out, e) != 0)
         return ERR_USAGE;
     out->prints = prints;
+    out->reports_output = opts_flag(o, "report-output");
     out->render = opts_get(o, "render")->text;
     return read_format(opts_text(o, "format"), out, e);
 }

@@ -127,8 +127,19 @@ static bool is_blank(const struct buf *text)
 static enum exit_status run(const struct recipe *recipe, struct shell_command command,
                             struct err *e)
 {
+    struct buf last_line = {0};
+
     command.timeout_ms = recipe->command_timeout_ms;
-    if (shell_run(&command, e) != 0)
+    command.last_line = recipe->reports_output ? &last_line : NULL;
+
+    int rc = shell_run(&command, e);
+
+    if (rc != 0 && last_line.len > 0) {
+        err_add(e, ": ");
+        err_add(e, buf_cstr(&last_line));
+    }
+    buf_fini(&last_line);
+    if (rc != 0)
         return EXIT_COMMAND;
     if (recipe->allow_empty || !is_blank(command.output))
         return EXIT_FINE;

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """templates.py [TEST...] - pull --template."""
+import json
 import shutil
 import signal
 
@@ -48,6 +49,16 @@ def test_faults_leave_the_files(r):
     r.fails(1, "writable $TMPDIR", "--template", "@/good", "@/a.yaml", env={**r.env, "TMPDIR": str(r.tmp / "none")})
     assert "needs a destination" in r.ctl("pull", "--template", "@/good", "@/a.yaml", "-", status=1).stderr
     assert r.delivered(*SHELL, "--allow-empty", "--template", "@/blank", "@/a.yaml") == {"a": b"\n"}
+
+
+def test_report_output_adds_the_last_line_of_a_template(r):
+    r.store({"a.yaml": "a: 1", "t": "echo first >&2; echo last >&2; echo text; exit 3", "s.age": "x"})
+    for options, error in [
+        ([], '"@/t": render ended with 3'), (["--report-output"], '"@/t": render ended with 3: last'),
+        (["--report-output", "--layer", "s=@/s.age", "--decrypt", "echo plain >&2; false"], '"@/s.age": decrypt ended with 1'),
+    ]:
+        r.fails(6, error, *SHELL, *options, "--report", "@/report", "--template", "@/t", "@/a.yaml")
+        assert json.loads(r.member.get(r.key + "/report"))["error"].replace(r.key, "@") == error
 
 
 def test_a_changed_template_is_delivered_and_a_signal_leaves_nothing(r):
