@@ -26,7 +26,7 @@ static void check_tree(const struct tree_input *in)
         buf_fini(&clean);
     }
 
-    bool planned = push_plan_make(&plan, in, &(struct fetched_tree){0}, true);
+    bool planned = push_plan_make(&plan, in, &(struct fetched_tree){0}, true, SPAN(""));
 
     CP_ASSERT(planned == (plan.error.len == 0) && plan.counts.written > 0);
     push_plan_fini(&plan);
