@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/common/opts.h"
-#include "cli/pull/files.h"
+#include "cli/pull/files_access.h"
 
 /* clang-format off */
 #define DELIVERY_OPTIONS                                                                           \
@@ -10,7 +10,9 @@
      "keep the old content if this fails; {} is the path of the new content", NULL},               \
     {"reload", NULL, OPT_TEXT, "command", "run this after a change, until it succeeds", NULL},     \
     {"owner", NULL, OPT_TEXT, "user:group", "owner and group of the files", NULL},                 \
-    {"mode", NULL, OPT_TEXT, "mode", "mode of the files; secrets need 600", NULL}
+    {"mode", NULL, OPT_LIST, "[pattern=]mode",                                                     \
+     "mode of the files, or of those that match; secrets need 600", NULL},                         \
+    {"in-place", NULL, OPT_BOOL, NULL, "keep the directory, and replace its files one by one", NULL}
 /* clang-format on */
 
 struct delivery_settings {
@@ -18,6 +20,10 @@ struct delivery_settings {
     const char *check, *reload; /* or NULL */
     int64_t command_timeout_ms;
     struct files_access access;
+    bool in_place;
+    bool watches;         /* --watch */
+    bool keeps_last_line; /* --report-output */
+    bool warns;           /* not from cron, which would send mail */
 };
 
 /* `out` borrows from `o`. `has_secrets` is true with --decrypt. */

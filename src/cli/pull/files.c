@@ -6,72 +6,26 @@
 #include "base/mem.h"
 #include "cli/tree/key_path.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
-#define OPEN_EXISTING (O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
-#define ACL           "system.posix_acl_access"
-
-/* Appends each name in the directory with a NUL. Returns 0 or -errno. */
-static int list_names(int dir, struct buf *names)
+static struct files_found *found_for(const struct files *f, const struct content *node)
 {
-    struct dirent **entries;
-    int count = scandirat(dir, ".", &entries, NULL, alphasort);
-
-    if (count < 0)
-        return -errno;
-    for (int i = 0; i < count; i++) {
-        const char *name = entries[i]->d_name;
-
-        if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
-            buf_add(names, name, strlen(name) + 1);
-        free(entries[i]);
-    }
-    free(entries);
-    return 0;
+    return &f->found[node - f->content];
 }
 
-/* The status that the file of `node` must have, if it has `status` without the options. */
-static struct stat wanted_status(const struct files *f, const struct content *node,
-                                 struct stat status)
+/* The rights that the file of `node` must have, if it has `is` without the options. */
+static struct files_rights wanted_rights(const struct files *f, const struct content *node,
+                                         const struct files_rights *is)
 {
-    const struct files_access *access = f->access;
+    bool is_new = found_for(f, node)->status.stx_mode == 0;
 
-    if (access->has_user)
-        status.st_uid = access->user;
-    if (access->has_group)
-        status.st_gid = access->group;
-    if (!access->has_mode)
-        return status;
-    status.st_mode = (status.st_mode & S_IFMT) | access->mode;
-    if (node->is_dir)
-        status.st_mode |= (access->mode & (S_IRUSR | S_IRGRP | S_IROTH)) >> 2;
-    if (node->is_dir && node == f->content && geteuid() != 0)
-        status.st_mode |= S_IWUSR; /* only root can move a read-only directory */
-    return status;
+    return files_access_apply(f->access, f->content, node, f->name, *is, is_new);
 }
 
 /* ---- comparing ---- */
-
-struct walk {
-    struct files *files;
-    struct buf path; /* below the top */
-    size_t depth;
-    struct err *e;
-};
-
-static int refuse(const struct walk *w, const char *problem)
-{
-    if (w->depth == 0)
-        return err_set(w->e, ERR_USAGE, "%s", problem);
-    return content_refuse(buf_as_span(&w->path), problem, w->e);
-}
 
 static int check_names(const struct content *top, struct err *e)
 {
@@ -89,246 +43,363 @@ static int check_names(const struct content *top, struct err *e)
     return 0;
 }
 
-/* Returns 0 or -errno. */
-static int compare_node(struct files *f, const struct content *node, int fd)
+/* Fills the rest of `found` from its status. Returns 0 or -errno. */
+static int examine(const struct content *node, int dir, const char *name, struct files_found *found)
 {
-    struct files_found *found = &f->found[node - f->content];
-    ssize_t acl_bytes = fgetxattr(fd, ACL, NULL, 0);
+    int fd = file_tree_open(dir, name);
     struct buf bytes = {0};
 
-    if (fstat(fd, &found->status) != 0)
+    if (fd < 0)
         return -errno;
-    if (acl_bytes > 0) {
-        buf_reserve(&found->acl, (size_t)acl_bytes);
-        acl_bytes = fgetxattr(fd, ACL, found->acl.ptr, (size_t)acl_bytes);
-        if (acl_bytes < 0)
-            return -errno;
-        found->acl.len = (size_t)acl_bytes;
+
+    int rc = files_rights_read(fd, &found->status, &found->rights);
+
+    if (rc == 0 && !node->is_dir && found->status.stx_size == node->value.len) {
+        rc = file_read_fd(fd, node->value.len, &bytes);
+        found->has_same_bytes = rc == 0 && span_eq(buf_as_span(&bytes), node->value);
     }
-    if (node->is_dir || (uint64_t)found->status.st_size != node->value.len)
-        return 0;
-
-    int rc = file_read_fd(fd, node->value.len, &bytes);
-
-    found->has_same_bytes = rc == 0 && span_eq(buf_as_span(&bytes), node->value);
     buf_fini(&bytes);
-    return rc;
-}
-
-static int compare_name(struct walk *w, int dir, const char *name);
-
-static int compare_directory(struct walk *w, int dir)
-{
-    size_t path_bytes = w->path.len;
-    struct buf names = {0};
-    int rc = list_names(dir, &names);
-
-    if (rc != 0)
-        return refuse(w, strerror(-rc));
-    w->depth++;
-    for (size_t at = 0; rc == 0 && at < names.len; at += strlen(names.ptr + at) + 1) {
-        buf_printf(&w->path, "%s%s", path_bytes > 0 ? "/" : "", names.ptr + at);
-        buf_add(&w->files->paths, buf_cstr(&w->path), w->path.len + 1);
-        rc = compare_name(w, dir, names.ptr + at);
-        w->path.len = path_bytes;
-    }
-    w->depth--;
-    buf_fini(&names);
+    close(fd);
     return rc;
 }
 
 /* Why a file cannot be replaced, or NULL. */
-static const char *obstacle(const struct walk *w, const struct statx *status)
+static const char *obstacle(const struct files *f, const struct file_walk *w)
 {
-    bool is_dir = S_ISDIR(status->stx_mode);
+    bool is_dir = S_ISDIR(w->status.stx_mode);
 
-    if (S_ISLNK(status->stx_mode))
+    if (S_ISLNK(w->status.stx_mode))
         return "is a symbolic link, which pull does not replace";
-    if (!is_dir && !S_ISREG(status->stx_mode))
+    if (!is_dir && !S_ISREG(w->status.stx_mode))
         return "is a special file, which pull does not replace";
-    if ((status->stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
+    if (file_tree_is_mount(&w->status) && (!is_dir || w->depth > 0))
         return "is a mount point; " FILES_NOT_REPLACEABLE;
-    if (w->depth == 0 && is_dir != w->files->content->is_dir)
+    if (w->depth == 0 && f->content != NULL && is_dir != f->content->is_dir)
         return is_dir ? "is a directory, but the content is one file"
                       : "is a file, but the key is a directory; use --format or --render";
     return w->depth > FILES_DEPTH_MAX ? "was not written by pull" : NULL;
 }
 
-static int compare_name(struct walk *w, int dir, const char *name)
+static int compare_entry(struct files *f, const struct file_walk *w, struct err *e)
 {
-    struct statx status;
+    const struct content *node = content_find(f->content, buf_as_span(&w->path));
 
-    if (statx(dir, name, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &status) != 0)
-        return errno == ENOENT ? 0 : refuse(w, strerror(errno));
+    if (node == NULL || node->is_dir != S_ISDIR(w->status.stx_mode)) {
+        f->differ = true;
+        return 0;
+    }
 
-    const char *problem = obstacle(w, &status);
+    struct files_found *found = found_for(f, node);
 
-    if (problem != NULL)
-        return refuse(w, problem);
+    found->status = w->status;
 
-    const struct content *node = content_find(w->files->content, buf_as_span(&w->path));
-    bool is_dir = S_ISDIR(status.stx_mode);
-    int fd = openat(dir, name, OPEN_EXISTING), rc = 0;
+    int rc = examine(node, w->dir, w->name, found);
+    struct files_rights wanted = wanted_rights(f, node, &found->rights);
 
-    if (fd < 0)
-        return refuse(w, strerror(errno));
-    if (node != NULL && node->is_dir == is_dir)
-        rc = compare_node(w->files, node, fd);
-    else
-        w->files->differ = true;
-    if (rc != 0)
-        rc = refuse(w, strerror(-rc));
-    else if (is_dir)
-        rc = compare_directory(w, fd);
-    close(fd);
-    return rc;
+    found->is_unchanged =
+        (node->is_dir || found->has_same_bytes) && files_rights_equal(&found->rights, &wanted);
+    return rc == 0 ? 0 : file_walk_refuse(w, strerror(-rc), e);
 }
 
-static bool is_as_wanted(const struct files *f, size_t i)
+static int walk(struct files *f, int dir, bool compares, struct err *e)
 {
-    const struct stat *is = &f->found[i].status;
-    struct stat wanted = wanted_status(f, &f->content[i], *is);
+    struct file_walk w;
+    int rc = 0;
 
-    if (is->st_mode != wanted.st_mode || is->st_uid != wanted.st_uid || is->st_gid != wanted.st_gid)
-        return false;
-    return f->content[i].is_dir ? S_ISDIR(is->st_mode) : f->found[i].has_same_bytes;
+    buf_clear(&f->paths);
+    file_walk_begin(&w, dir, f->name);
+    while (rc == 0 && file_walk_next(&w)) {
+        const char *problem = obstacle(f, &w);
+
+        if (w.depth > 0)
+            buf_add(&f->paths, w.path.ptr, w.path.len + 1);
+        if (problem != NULL)
+            rc = file_walk_refuse(&w, problem, e);
+        else if (f->content == NULL)
+            f->differ = true;
+        else if (compares)
+            rc = compare_entry(f, &w, e);
+    }
+    return file_walk_end(&w, rc, e);
+}
+
+/* A directory of another user, such as a volume of a container, stays as it is. Our own copy of it
+ * only has to pass on its group. */
+static void find_whether_top_stays(struct files *f)
+{
+    struct files_found *top = &f->found[0];
+
+    if (!S_ISDIR(top->status.stx_mode))
+        return;
+    f->top_stays = file_tree_is_mount(&top->status);
+    if (files_rights_are_ours(top->rights.user) || (f->access->has_user && !f->top_stays))
+        return;
+    f->top_stays = top->is_unchanged = true;
+    top->rights.user = geteuid();
+    top->rights.mode |= S_IRWXU;
+    if (group_member(top->rights.group) == 0)
+        top->rights.group = getegid();
 }
 
 int files_compare(struct files *f, int dir, const char *name, struct err *e)
 {
-    struct walk w = {.files = f, .e = e};
+    f->name = name;
+    if (f->content == NULL)
+        return walk(f, dir, false, e);
+
     int rc = check_names(f->content, e);
 
     f->found = mem_zalloc(f->content->count * sizeof(*f->found));
     if (rc == 0)
-        rc = compare_name(&w, dir, name);
-    for (size_t i = 0; i < f->content->count && !f->differ; i++)
-        f->differ = !is_as_wanted(f, i);
-    buf_fini(&w.path);
+        rc = walk(f, dir, true, e);
+    find_whether_top_stays(f);
+    for (size_t i = 0; i < f->content->count; i++)
+        f->differ = f->differ || !f->found[i].is_unchanged;
     return rc;
+}
+
+int files_list_again(struct files *f, int dir, struct err *e)
+{
+    return walk(f, dir, false, e);
 }
 
 void files_fini(struct files *f)
 {
     for (size_t i = 0; f->found != NULL && i < f->content->count; i++)
-        buf_fini(&f->found[i].acl);
+        files_rights_fini(&f->found[i].rights);
     mem_free(f->found);
     buf_fini(&f->paths);
 }
 
 /* ---- writing ---- */
 
-static int cannot(const char *verb, const struct content *node, int errnum, struct err *e)
+/* Where the file of one node goes. */
+struct place {
+    const struct files *files;
+    const struct content *node;
+    int dir;
+    int compared; /* the directory with the file that was compared; -1: none */
+    const char *name;
+    bool syncs_unchanged;
+};
+
+typedef int place_step(const struct place *at, struct err *e);
+
+/* `e` has the problem. */
+static int blame(const struct place *at, struct err *e)
 {
-    content_refuse(node->key, strerror(errnum), e);
-    return err_wrap(e, "cannot %s", verb);
+    const struct err problem = *e;
+
+    return content_refuse(at->node->key, problem.text, e);
 }
 
-/* `extra` is added to the mode. */
-static int set_access(const struct files *f, const struct content *node, int fd, mode_t extra,
-                      struct err *e)
+static int cannot_write(const struct place *at, int errnum, struct err *e)
 {
-    const struct files_found *found = &f->found[node - f->content];
-    struct stat is;
-
-    if (fstat(fd, &is) != 0)
-        return cannot("write", node, errno, e);
-
-    struct stat wanted = wanted_status(f, node, found->status.st_mode != 0 ? found->status : is);
-
-    if ((is.st_uid != wanted.st_uid || is.st_gid != wanted.st_gid) &&
-        fchown(fd, wanted.st_uid, wanted.st_gid) != 0)
-        return cannot("set the owner", node, errno, e);
-    /* Without its ACL, the same mode would give the rights of the mask to the group. */
-    if (found->acl.len > 0 && fsetxattr(fd, ACL, found->acl.ptr, found->acl.len, 0) != 0)
-        return cannot("keep the ACL", node, errno, e);
-    if (fchmod(fd, (wanted.st_mode & ALLPERMS) | extra) != 0)
-        return cannot("set the mode", node, errno, e);
-    return 0;
+    err_sys(e, errnum, "cannot write");
+    return blame(at, e);
 }
 
-static int fill_file(const struct files *f, const struct content *node, int fd, struct err *e)
+/* `dir` is the directory at that place. */
+static int for_children(const struct place *at, int dir, place_step *step, struct err *e)
 {
-    const struct files_found *found = &f->found[node - f->content];
-    const struct timespec times[] = {found->status.st_atim, found->status.st_mtim};
-    int rc = file_write_fd(fd, node->value);
+    char name[NAME_MAX + 1];
+    struct place below = *at;
+    int rc = 0;
 
-    if (rc == 0 && found->has_same_bytes && futimens(fd, times) != 0)
-        rc = -errno;
-    return rc != 0 ? cannot("write", node, -rc, e) : 0;
-}
+    below.dir = dir;
+    below.compared = at->compared >= 0 ? file_tree_open(at->compared, at->name) : -1;
+    below.name = name;
+    for (below.node = at->node + 1; rc == 0 && below.node < at->node + at->node->count;
+         below.node += below.node->count) {
+        struct span text = content_name(below.node);
 
-static int write_node(const struct files *f, const struct content *node, int dir, const char *name,
-                      struct err *e);
-
-static int fill_directory(const struct files *f, const struct content *node, int fd, struct err *e)
-{
-    int rc = set_access(f, node, fd, S_IRWXU, e); /* new files may inherit its group */
-
-    for (const struct content *child = node + 1; rc == 0 && child < node + node->count;
-         child += child->count) {
-        struct span name = content_name(child);
-        char text[NAME_MAX + 1];
-
-        snprintf(text, sizeof(text), "%.*s", (int)name.len, name.ptr);
-        rc = write_node(f, child, fd, text, e);
+        snprintf(name, sizeof(name), "%.*s", (int)text.len, text.ptr);
+        rc = step(&below, e);
     }
+    if (below.compared >= 0)
+        close(below.compared);
     return rc;
 }
 
-static int write_node(const struct files *f, const struct content *node, int dir, const char *name,
-                      struct err *e)
+static int close_synced(const struct place *at, int fd, int rc, struct err *e)
 {
-    if (node->is_dir && mkdirat(dir, name, ACCESSPERMS) != 0)
-        return cannot("write", node, errno, e);
-
-    int flags = node->is_dir ? OPEN_EXISTING : O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
-    int fd = openat(dir, name, flags, DEFFILEMODE);
-
-    if (fd < 0)
-        return cannot("write", node, errno, e);
-
-    int rc = node->is_dir ? fill_directory(f, node, fd, e) : fill_file(f, node, fd, e);
-
-    if (rc == 0)
-        rc = set_access(f, node, fd, 0, e);
-
     int closed = durable_file_close(fd);
 
-    return rc == 0 && closed != 0 ? cannot("write", node, -closed, e) : rc;
+    return rc == 0 && closed != 0 ? cannot_write(at, -closed, e) : rc;
+}
+
+static struct timespec time_of(struct statx_timestamp time)
+{
+    return (struct timespec){.tv_sec = time.tv_sec, .tv_nsec = time.tv_nsec};
+}
+
+/* Returns false if the file must be written: there are no links here, or it has changed since. */
+static bool link_file(const struct place *at)
+{
+    const struct statx *compared = &found_for(at->files, at->node)->status;
+    struct statx linked;
+
+    if (at->compared < 0 || linkat(at->compared, at->name, at->dir, at->name, 0) != 0)
+        return false;
+    if (file_tree_status(at->dir, at->name, &linked) == 0 && file_tree_is_same(&linked, compared) &&
+        linked.stx_size == compared->stx_size &&
+        linked.stx_mtime.tv_sec == compared->stx_mtime.tv_sec &&
+        linked.stx_mtime.tv_nsec == compared->stx_mtime.tv_nsec)
+        return true;
+    (void)unlinkat(at->dir, at->name, 0); /* if this fails, so does the next step */
+    return false;
+}
+
+static int fill_file(const struct place *at, int fd, struct err *e)
+{
+    const struct files_found *found = found_for(at->files, at->node);
+    const struct timespec times[] = {time_of(found->status.stx_atime),
+                                     time_of(found->status.stx_mtime)};
+    int rc = file_write_fd(fd, at->node->value);
+
+    if (rc == 0 && found->has_same_bytes && futimens(fd, times) != 0)
+        rc = -errno;
+    return rc != 0 ? cannot_write(at, -rc, e) : 0;
+}
+
+static place_step write_node;
+
+/* New files may inherit the group and the ACL of their directory, so it gets them first. */
+static int fill_directory(const struct place *at, int fd, struct files_rights rights, struct err *e)
+{
+    rights.mode |= S_IRWXU;
+    return files_rights_set(fd, &rights, e) == 0 ? for_children(at, fd, write_node, e)
+                                                 : blame(at, e);
+}
+
+static int fill(const struct place *at, int fd, struct err *e)
+{
+    const struct files_found *found = found_for(at->files, at->node);
+    bool is_new = found->status.stx_mode == 0;
+    struct files_rights inherited = {0};
+    struct statx status;
+    int rc = is_new ? file_tree_status(fd, "", &status) : 0;
+
+    if (is_new && rc == 0)
+        rc = files_rights_read(fd, &status, &inherited);
+
+    struct files_rights rights =
+        wanted_rights(at->files, at->node, is_new ? &inherited : &found->rights);
+
+    if (rc != 0)
+        rc = cannot_write(at, -rc, e);
+    else
+        rc = at->node->is_dir ? fill_directory(at, fd, rights, e) : fill_file(at, fd, e);
+    if (rc == 0 && files_rights_set(fd, &rights, e) != 0)
+        rc = blame(at, e);
+    files_rights_fini(&inherited);
+    return rc;
+}
+
+static bool is_unchanged_file(const struct place *at)
+{
+    return !at->node->is_dir && found_for(at->files, at->node)->is_unchanged;
+}
+
+static int write_node(const struct place *at, struct err *e)
+{
+    if (is_unchanged_file(at) && link_file(at))
+        return 0;
+    if (at->node->is_dir && mkdirat(at->dir, at->name, ACCESSPERMS) != 0)
+        return cannot_write(at, errno, e);
+
+    /* Nobody else may open a file before it has its rights. A new one is in a private directory. */
+    mode_t mode =
+        found_for(at->files, at->node)->status.stx_mode != 0 ? S_IRUSR | S_IWUSR : DEFFILEMODE;
+    int fd = at->node->is_dir
+                 ? file_tree_open(at->dir, at->name)
+                 : openat(at->dir, at->name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+
+    if (fd < 0)
+        return cannot_write(at, errno, e);
+
+    int rc = fill(at, fd, e);
+
+    if (!at->files->is_scratch && (at->syncs_unchanged || !is_unchanged_file(at)))
+        return close_synced(at, fd, rc, e);
+    return close(fd) != 0 && rc == 0 ? cannot_write(at, errno, e) : rc;
 }
 
 int files_write(const struct files *f, int dir, const char *name, struct err *e)
 {
-    return write_node(f, f->content, dir, name, e);
+    return write_node(&(struct place){f, f->content, dir, -1, name, false}, e);
 }
 
-/* ---- removing ---- */
-
-static int remove_below(int dir, const char *name, size_t depth)
+int files_write_linked(const struct files *f, int dir, int compared, struct err *e)
 {
-    if (unlinkat(dir, name, 0) == 0 || errno == ENOENT)
-        return 0;
-    if (errno != EISDIR || depth > FILES_DEPTH_MAX)
-        return -errno;
+    return write_node(&(struct place){f, f->content, dir, compared, f->name, true}, e);
+}
 
-    int fd = openat(dir, name, OPEN_EXISTING | O_DIRECTORY);
-    struct buf names = {0};
+/* ---- unchanged files, after a check ---- */
+
+static bool is_still_unchanged(const struct place *at, const struct statx *status)
+{
+    struct files_found now = {.status = *status};
+    bool is_unchanged = examine(at->node, at->dir, at->name, &now) == 0 && now.has_same_bytes &&
+                        files_rights_equal(&now.rights, &found_for(at->files, at->node)->rights);
+
+    files_rights_fini(&now.rights);
+    return is_unchanged;
+}
+
+/* Takes `step` for what is in a directory, and syncs the directory or file. */
+static int descend_and_sync(const struct place *at, place_step *step, struct err *e)
+{
+    int fd = file_tree_open(at->dir, at->name);
 
     if (fd < 0)
-        return -errno;
-    (void)fchmod(fd, S_IRWXU); /* if this fails and matters, the next step says so */
-
-    int rc = list_names(fd, &names);
-
-    for (size_t at = 0; rc == 0 && at < names.len; at += strlen(names.ptr + at) + 1)
-        rc = remove_below(fd, names.ptr + at, depth + 1);
-    buf_fini(&names);
-    close(fd);
-    return rc == 0 && unlinkat(dir, name, AT_REMOVEDIR) != 0 ? -errno : rc;
+        return cannot_write(at, errno, e);
+    return close_synced(at, fd, for_children(at, fd, step, e), e);
 }
 
-int files_remove(int dir, const char *name)
+/* Leaves `status` empty unless the place has a directory or file that was there before the round.
+ */
+static int look_again(const struct place *at, struct statx *status, struct err *e)
 {
-    return remove_below(dir, name, 0);
+    mode_t before = found_for(at->files, at->node)->status.stx_mode;
+    int rc = file_tree_status(at->dir, at->name, status);
+
+    if ((status->stx_mode & S_IFMT) != (before & S_IFMT))
+        status->stx_mode = 0;
+    return rc != 0 ? cannot_write(at, -rc, e) : 0;
+}
+
+static int link_node(const struct place *at, struct err *e)
+{
+    struct statx status;
+    int rc = look_again(at, &status, e);
+
+    if (status.stx_mode == 0)
+        return rc;
+    if (is_unchanged_file(at) && is_still_unchanged(at, &status) &&
+        unlinkat(at->dir, at->name, 0) == 0)
+        return write_node(at, e);
+    return descend_and_sync(at, link_node, e);
+}
+
+int files_link(const struct files *f, int dir, int compared, struct err *e)
+{
+    return link_node(&(struct place){f, f->content, dir, compared, f->name, true}, e);
+}
+
+static int repair_node(const struct place *at, struct err *e)
+{
+    struct statx status;
+    int rc = look_again(at, &status, e);
+
+    if (S_ISDIR(status.stx_mode))
+        return descend_and_sync(at, repair_node, e);
+    if (status.stx_mode == 0 || !is_unchanged_file(at) || is_still_unchanged(at, &status))
+        return rc;
+    return unlinkat(at->dir, at->name, 0) == 0 ? write_node(at, e) : cannot_write(at, errno, e);
+}
+
+int files_repair(const struct files *f, int compared, struct err *e)
+{
+    return repair_node(&(struct place){f, f->content, compared, -1, f->name, true}, e);
 }

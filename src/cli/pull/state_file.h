@@ -1,7 +1,7 @@
 /* Files in the state directory of a destination, for any bytes.
  *
- * A service may read all that is below a directory, as Apache does with `Include conf.d/`. So such a
- * file consists of comments: lines of # and base64. */
+ * A service may read all that is below a directory, as Apache does with `Include conf.d/`. So such
+ * a file consists of comments: lines of # and base64. */
 #pragma once
 
 #include "base/buf.h"

@@ -54,14 +54,14 @@ int written_names_store(int work, const struct content *content, struct span old
     struct buf before = {0}, list = {0};
     int rc = read_list(work, &before, e);
 
-    for (size_t i = 1; i < content->count; i++) {
+    for (size_t i = 1; content != NULL && i < content->count; i++) {
         buf_span(&list, content_path(content, &content[i]));
         buf_char(&list, '\0');
     }
     for (size_t at = 0; at < old_paths.len; at += strlen(old_paths.ptr + at) + 1) {
         struct span path = span_of(old_paths.ptr + at);
 
-        if (content_find(content, path) == NULL)
+        if (content == NULL || content_find(content, path) == NULL)
             buf_add(&list, path.ptr, path.len + 1);
     }
     if (rc == 0 && !span_eq(buf_as_span(&before), buf_as_span(&list)) &&

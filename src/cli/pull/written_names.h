@@ -10,6 +10,6 @@
 int written_names_read(int work, json_t **set, struct err *e) CP_MUST_CHECK;
 /* Fails if one of `paths` is not in the list. */
 int written_names_check(int work, struct span paths, struct err *e) CP_MUST_CHECK;
-/* Durably replaces the list with the paths of `content` and `old_paths`. */
+/* Durably replaces the list with the paths of `content`, which may be NULL, and `old_paths`. */
 int written_names_store(int work, const struct content *content, struct span old_paths,
                         struct err *e) CP_MUST_CHECK;

@@ -43,7 +43,7 @@ def refused_content_is_undone_without_a_server(library):
                     break
             m.replace(old or b"first")
             m.pull(*RELOAD)
-            assert done.returncode == 6 and bad in seen and m.reloads() == 1
+            assert done.returncode == 6 and bad in seen and m.reloads() == 1, (done, seen)
 
 
 def no_reload_is_forgotten(library):

@@ -1,0 +1,17 @@
+/* Makes one file or tree equal to another, file by file.
+ *
+ * Directories stay. Each file that differs is renamed into its place, so it is always whole. It is
+ * a link to its source where that is possible, and else a copy. The source is not changed, so a
+ * mirror that was cut short can be repeated. */
+#pragma once
+
+#include "base/err.h"
+
+struct mirror_end {
+    int dir;
+    const char *name;
+};
+
+/* `work` is the state directory. Of the files that the source lacks, only those are removed that
+ * its list of written names has. The result is durable if the files of the source are. */
+int mirror_run(int work, struct mirror_end from, struct mirror_end to, struct err *e) CP_MUST_CHECK;
