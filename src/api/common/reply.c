@@ -3,11 +3,15 @@
 
 #include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/proto/url.h"
 #include "data/codec/render.h"
+
+#define LACKED_KEY_BYTES 128 /* a head has little room */
 
 void api_reply_fini(struct api_reply *r)
 {
     buf_fini(&r->location);
+    buf_fini(&r->headers);
     buf_fini(&r->body);
     event_unref(r->event);
     blob_unref(r->shared);
@@ -49,6 +53,28 @@ void api_error(struct api_reply *out, enum v2_code code, struct span cause, uint
     render_error(&out->body, code, cause, index);
 }
 
+void api_tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask)
+{
+    static const char *const rights[] = {[GRANT_ROOT] = "root",
+                                         [GRANT_READ] = "read ",
+                                         [GRANT_WRITE] = "write ",
+                                         [GRANT_BACKUP] = "backup"};
+    struct buf *header = &out->headers;
+
+    if (caller->kind != CALLER_USER || ask->need == GRANT_NEVER)
+        return;
+    buf_printf(header, "X-Copse-Lacks: %s", rights[ask->need]);
+    if (ask->need == GRANT_READ || ask->need == GRANT_WRITE) {
+        struct span key = ask->key.len > 0 ? ask->key : SPAN("/");
+        bool is_cut = key.len > LACKED_KEY_BYTES;
+
+        url_escape_path(header, is_cut ? span_make(key.ptr, LACKED_KEY_BYTES) : key);
+        if (ask->recursive || is_cut)
+            buf_char(header, '*');
+    }
+    buf_lit(header, "\r\n");
+}
+
 void api_try_later(struct api_reply *out, const char *cause)
 {
     api_reply_fini(out);
@@ -78,6 +104,8 @@ bool api_watch_head(const struct watch_head *w, const struct watch_spec *spec,
         out->live = spec->stream;
         if (spec->follows)
             out->type = spec->framed ? API_TYPE_EVENTS : API_TYPE_NDJSON;
+        if (spec->has_pulse)
+            buf_printf(&out->headers, "X-Copse-Pulse: %d\r\n", WATCH_PULSE_S);
         return true;
     }
     if (w->code != V2_EVENT_INDEX_CLEARED) {

@@ -72,6 +72,7 @@ struct api_reply {
     bool retry_after;    /* Retry-After: a second */
     bool live;           /* its body grows: no proxy may hold it back */
     struct buf location; /* Location when len > 0 */
+    struct buf headers;  /* more of them, as whole lines */
     struct buf body;     /* owned */
     struct blob *shared; /* a body that other replies have too; one reference */
     struct event *event; /* its JSON is the body; one reference */

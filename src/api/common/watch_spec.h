@@ -4,6 +4,9 @@
 #include "api/common/right.h"
 #include "data/watch/hub.h"
 
+/* With `pulse`, a client can tell within seconds that its member is frozen. */
+#define WATCH_PULSE_S 4
+
 struct watch_spec {
     struct watcher *watchers; /* each owns its path */
     struct right *rights;     /* what the client was let in for, one a watcher */
@@ -16,6 +19,8 @@ struct watch_spec {
     bool state;          /* follows: begins with the state */
     bool framed;         /* follows: as server-sent events */
     bool has_timeout;
+    bool has_pulse;   /* follows: sync lines come after WATCH_PULSE_S */
+    bool has_value64; /* follows: the state has the exact bytes of values that are not UTF-8 */
 };
 
 /* KEY may be empty or end with a slash. The right of the new watcher is for api_admit_watch. */

@@ -2,8 +2,10 @@
 #include "base/env.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/proto/url.h"
 #include "cli/common/dns.h"
 #include "cli/common/password.h"
+#include "cli/common/preview.h"
 #include "cli/common/session.h"
 #include "cli/httpc/tls_files.h"
 
@@ -364,6 +366,47 @@ enum exit_status session_refuse(const char *text)
 {
     fprintf(stderr, "%s\n", text);
     return EXIT_ARGUMENTS;
+}
+
+static void explain_lack(const struct session *s)
+{
+    struct span pattern = buf_as_span(&s->client.lacks), right = span_cut(&pattern, ' '), bad;
+    struct buf decoded = {0}, text = {0};
+
+    if (s->client.user != NULL)
+        buf_printf(&text, "The password is right, but %s lacks ", s->client.user);
+    else
+        buf_lit(&text, "The user of the certificate lacks ");
+    if (pattern.len > 0 && url_unescape(&decoded, pattern, URL_PATH, &bad)) {
+        buf_lit(&text, "the right to ");
+        preview_text(&text, right);
+        buf_char(&text, ' ');
+        preview_text(&text, buf_as_span(&decoded));
+    } else {
+        buf_printf(&text, span_eq(right, SPAN("backup")) ? "the right to back up" : "the role root");
+    }
+    fprintf(stderr, "%s.", buf_cstr(&text));
+    buf_fini(&decoded);
+    buf_fini(&text);
+}
+
+void session_explain_denial(const struct session *s)
+{
+    struct span lacks = buf_as_span(&s->client.lacks);
+
+    if (s->client.user == NULL && lacks.len == 0) {
+        fprintf(stderr, "Guests may not do this. Sign in with: %s -u NAME ...\n", s->program);
+        return;
+    }
+    if (lacks.len > 0)
+        explain_lack(s);
+    else /* older servers do not say which */
+        fputs("The password is wrong, or the user lacks this right.", stderr);
+    if (lacks.len == 0 || memchr(lacks.ptr, '/', lacks.len) != NULL)
+        fprintf(stderr, " A directory needs both /DIR and /DIR/*%s.",
+                strcmp(s->command, "rm") == 0 ? ", and a slash at its end: rm -r /DIR/" : "");
+    fprintf(stderr, " See the roles with: %s -u root user get %s\n", s->program,
+            s->client.user != NULL ? s->client.user : "NAME");
 }
 
 static void on_interrupt(int sig)

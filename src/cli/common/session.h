@@ -67,6 +67,9 @@ enum exit_status session_fail_text(const char *text, enum exit_status status);
 /* The bare text on err, as member, user, role and auth say it; returns EXIT_ARGUMENTS. */
 enum exit_status session_fail_bare(const struct fail *f);
 enum exit_status session_refuse(const char *text);
+/* Says on err what to do after the last request got status 401. It is only for people: scripts know
+ * the output without it. */
+void session_explain_denial(const struct session *s);
 
 /* Ctrl-C ends the process with status 0 from now on. */
 void session_end_at_interrupt(void);

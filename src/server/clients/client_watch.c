@@ -281,11 +281,12 @@ enum httpd_next client_watch_next_line(struct client_watch *s, struct httpd_byte
 static void look_at_clock(struct client_watch *s)
 {
     uint64_t now_s = s->worker->loop.now_s;
+    uint64_t silent_s = s->stream.spec.has_pulse ? WATCH_PULSE_S : LIMIT_WATCH_SILENT_S;
 
     if (s->stream.phase != WATCH_LIVE || s->stream.queue.n > 0)
         return;
     if (!end_in_time(s)) {
-        if (!s->stream.spec.follows || now_s - s->spoke_s < LIMIT_WATCH_SILENT_S)
+        if (!s->stream.spec.follows || now_s - s->spoke_s < silent_s)
             return;
         watch_stream_sync(&s->stream, s->worker->complete);
         s->spoke_s = now_s;

@@ -114,6 +114,7 @@ static struct httpd_response head_of(struct request *k, const struct api_reply *
         add(h, SPAN("Content-Security-Policy: "), SPAN("sandbox"));
     if (r->type >= API_TYPE_PAGE)
         add_page_headers(h);
+    buf_span(h, buf_as_span(&r->headers));
     if (r->has_at)
         add_u64(h, SPAN("X-Copse-At: "), r->at);
     if (r->cluster_id)
