@@ -1,8 +1,10 @@
 #include "net/call/call.h"
 
 #include "base/authorities.h"
+#include "net/call/slow_names.h"
 #include "net/tls/tls.h"
 
+#include <arpa/inet.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
@@ -11,6 +13,7 @@
 
 #define KEEPALIVE_IDLE_S     5L
 #define KEEPALIVE_INTERVAL_S 2L
+#define LATE_ANSWER_S        12 /* enough for two name servers that are down */
 
 static void start_library(void)
 {
@@ -99,6 +102,56 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
     return taken;
 }
 
+static void take_name(struct call *c, const char *url)
+{
+    CURLU *u = curl_url();
+    struct in_addr numeric;
+
+    if (curl_url_set(u, CURLUPART_URL, url, 0) != CURLUE_OK ||
+        curl_url_get(u, CURLUPART_HOST, &c->host, 0) != CURLUE_OK || c->host[0] == '[' ||
+        inet_pton(AF_INET, c->host, &numeric) == 1 || strlen(c->host) >= SLOW_NAMES_HOST_BYTES ||
+        curl_url_get(u, CURLUPART_PORT, &c->port, CURLU_DEFAULT_PORT) != CURLUE_OK) {
+        curl_free(c->host);
+        c->host = NULL;
+    }
+    curl_url_cleanup(u);
+}
+
+/* The calls of one multi handle share what they are given, so it is also taken back. */
+static void set_known_addresses(struct call *c)
+{
+    char addresses[SLOW_NAMES_ADDRESSES_BYTES];
+    struct buf entry = {0};
+
+    if (c->host == NULL)
+        return;
+    if (slow_names_find(c->host, addresses))
+        buf_printf(&entry, "%s:%s:%s", c->host, c->port, addresses);
+    else
+        buf_printf(&entry, "-%s:%s", c->host, c->port);
+    c->resolve = curl_slist_append(c->resolve, buf_cstr(&entry));
+    CP_ASSERT(c->resolve != NULL);
+    curl_easy_setopt(c->easy, CURLOPT_RESOLVE, c->resolve);
+    buf_fini(&entry);
+}
+
+static void take_result(struct call *c, CURLcode result, unsigned late_answer_s)
+{
+    curl_off_t looked_up_us = 0, connected_us = 0;
+    char *address = NULL;
+
+    c->result = result;
+    if (c->host == NULL)
+        return;
+    curl_easy_getinfo(c->easy, CURLINFO_NAMELOOKUP_TIME_T, &looked_up_us);
+    curl_easy_getinfo(c->easy, CURLINFO_CONNECT_TIME_T, &connected_us);
+    curl_easy_getinfo(c->easy, CURLINFO_PRIMARY_IP, &address);
+    if (connected_us > 0 && is_set(address))
+        slow_names_reached(c->host, address);
+    c->deserves_repeat = result == CURLE_OPERATION_TIMEDOUT && looked_up_us == 0 &&
+                         slow_names_timed_out(c->host, late_answer_s);
+}
+
 void call_init(struct call *c, const struct peer_trust *trust, const char *url, const char *path,
                size_t body_bytes_max)
 {
@@ -112,6 +165,8 @@ void call_init(struct call *c, const struct peer_trust *trust, const char *url, 
     buf_printf(&whole, "%s%s", url, path);
     curl_easy_setopt(e, CURLOPT_URL, buf_cstr(&whole));
     buf_fini(&whole);
+    take_name(c, url);
+    set_known_addresses(c);
     curl_easy_setopt(e, CURLOPT_PRIVATE, c);
     curl_easy_setopt(e, CURLOPT_ERRORBUFFER, c->error);
     curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, "http,https");
@@ -157,6 +212,9 @@ void call_fini(struct call *c)
         (void)curl_multi_remove_handle(c->multi, c->easy);
     curl_easy_cleanup(c->easy);
     curl_slist_free_all(c->headers);
+    curl_slist_free_all(c->resolve);
+    curl_free(c->host);
+    curl_free(c->port);
     buf_fini(&c->body);
     if (c->files != NULL)
         tls_let_go(c->files);
@@ -166,7 +224,11 @@ void call_fini(struct call *c)
 bool call_run(struct call *c, long timeout_ms)
 {
     curl_easy_setopt(c->easy, CURLOPT_TIMEOUT_MS, timeout_ms);
-    c->result = curl_easy_perform(c->easy);
+    take_result(c, curl_easy_perform(c->easy), LATE_ANSWER_S);
+    if (c->deserves_repeat) {
+        set_known_addresses(c);
+        take_result(c, curl_easy_perform(c->easy), 0);
+    }
     return c->result == CURLE_OK;
 }
 
@@ -195,7 +257,7 @@ struct call *call_next_ended(CURLM *multi)
     if (message == NULL)
         return NULL;
     curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &c);
-    c->result = message->data.result;
+    take_result(c, message->data.result, 0);
     return c;
 }
 

@@ -83,12 +83,25 @@ static bool call_next(struct exchange *x)
     return true;
 }
 
+static void refuse_unanswered(struct exchange *x)
+{
+    page_message(x, 502, "httpproxy: unable to get response from %u endpoint(s)", x->tried);
+}
+
 static void on_call_end(struct call *call)
 {
     struct exchange *x = CP_CONTAINER_OF(call, struct exchange, call);
 
     if (x->answer.begun) {
         answer_end(&x->answer, call->result == CURLE_OK);
+        return;
+    }
+    if (call->deserves_repeat && !x->was_repeated) {
+        x->was_repeated = true;
+        x->tried--;
+        call_fini(call);
+        if (!call_next(x))
+            refuse_unanswered(x);
         return;
     }
 
@@ -99,11 +112,12 @@ static void on_call_end(struct call *call)
                LOG_S("reason", call_error(call)), LOG_S("do", "check that member: copse status"));
     proxy_of(x)->failures++;
     at->back_s = x->conn.worker->now_s + ENDPOINT_LEFT_OUT_S;
+    x->was_repeated = false;
     call_fini(call);
     if (!again)
         page_message(x, 502, "httpproxy: no answer from %s; the write may have been done", at->url);
     else if (!call_next(x))
-        page_message(x, 502, "httpproxy: unable to get response from %u endpoint(s)", x->tried);
+        refuse_unanswered(x);
 }
 
 void exchange_on_end(struct httpd_conn *c)

@@ -18,6 +18,7 @@ struct exchange {
     /* The call. While there are endpoints, the worker does not end. */
     struct endpoints *endpoints;
     unsigned at, tried; /* place of the one that is asked; how many were */
+    bool was_repeated;  /* the call to that one */
     struct call call;
     struct answer answer;
 };
