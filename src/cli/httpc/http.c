@@ -59,6 +59,7 @@ struct http *http_new(const struct http_tls *tls)
     curl_global_init(CURL_GLOBAL_DEFAULT);
     *h = (struct http){.tls = *tls, .sessions = curl_share_init(), .wake_fd = -1};
     CP_ASSERT(h->sessions != NULL);
+    list_init(&h->uploads);
     curl_share_setopt(h->sessions, CURLSHOPT_SHARE, CURL_LOCK_DATA_SSL_SESSION);
     return h;
 }
@@ -179,7 +180,7 @@ static int result_of(struct http_transfer *t, const struct http_call *call, stru
     CURLMsg *m = curl_multi_info_read(t->multi, &left);
 
     CP_ASSERT(m != NULL);
-    return m->data.result == CURLE_OK ? 0 : http_explain(t, call, m->data.result, f);
+    return http_explain(t, call, m->data.result, f);
 }
 
 /* Fails if it was woken. */
@@ -235,7 +236,6 @@ int http_do(struct http *h, const struct http_call *call, struct http_reply *out
     int rc = run(t, call, f);
 
     if (rc == 0 && t->has_lines) {
-        out->status = 200;
         out->stream = t;
         out->open = true;
         h->opened = out;

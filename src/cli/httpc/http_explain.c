@@ -158,6 +158,8 @@ bool http_is_sent(const struct http_transfer *t, const struct http_call *call, C
 
 int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode result, struct fail *f)
 {
+    if (result == CURLE_OK || (result == CURLE_SEND_ERROR && http_early_take_refusal(t)))
+        return 0;
     f->sent = http_is_sent(t, call, result);
     return explain(t, call, result, f);
 }

@@ -114,9 +114,8 @@ static struct slot *take_from_curl(struct http_many *m)
     CURLcode result = msg->data.result;
 
     curl_easy_getinfo(msg->easy_handle, CURLINFO_PRIVATE, &slot);
-    if (result != CURLE_OK)
-        slot->exchange.rc =
-            http_explain(&slot->transfer, &slot->exchange.call, result, &slot->exchange.fail);
+    slot->exchange.rc =
+        http_explain(&slot->transfer, &slot->exchange.call, result, &slot->exchange.fail);
     http_end(&slot->transfer);
     return slot;
 }

@@ -1,6 +1,7 @@
 /* http_priv: begin and end of an exchange. The caller runs the transfer between them. */
 #pragma once
 
+#include "base/list.h"
 #include "cli/httpc/http.h"
 
 #include <curl/curl.h>
@@ -14,6 +15,7 @@ struct http {
     CURLSH *sessions;               /* of TLS, which a new connection resumes */
     struct http_transfer *transfer; /* for the next call, with its connection; or NULL */
     struct http_reply *opened;
+    struct list uploads;            /* transfers with a body; see http_early.c */
     int wake_fd;
     bool ends_with_reader;
 };
@@ -36,6 +38,10 @@ struct http_transfer {
     size_t searched;   /* and up to where no other line ends */
     struct http_reply *reply;
     struct curl_slist *headers, *connect_to;
+    /* For http_early.c. */
+    struct list upload;
+    int local_port;    /* of the connection; 0 before it sends */
+    struct buf unread; /* what was left in it when it was closed */
 };
 
 /* A handle whose descriptors are closed in programs that we start. */
@@ -47,9 +53,14 @@ bool http_field(struct span line, const char *name, struct span *value);
 void http_begin(struct http_transfer *t, const struct http_call *call, struct http_reply *out);
 /* The transfer ended with RESULT, which http_explain takes apart. */
 void http_end(struct http_transfer *t);
-/* ERR_NET, and in F why RESULT is a failure. Before http_end. */
+/* 0 if there is a response; otherwise ERR_NET, and in F why not. Before http_end. */
 int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode result,
                  struct fail *f) CP_MUST_CHECK;
+/* Parts of http_begin and http_end. */
+void http_early_begin(struct http_transfer *t, const struct http_call *call);
+void http_early_end(struct http_transfer *t);
+/* After a write has failed: whether the server had refused the request. That is the reply then. */
+bool http_early_take_refusal(struct http_transfer *t);
 /* How long the server of CALL may be silent before it is checked. */
 uint64_t http_silence_ns(const struct http_call *call);
 /* Whether the server of CALL still answers anything. True, too, if the check was woken. */

@@ -77,6 +77,7 @@ static size_t take_header(char *bytes, size_t size, size_t n, void *ctx)
 
     t->heard = true;
     curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
+    t->reply->status = (int)status;
     if (t->lines && status == 200 && http_field(line, "Content-Type", &type))
         t->has_lines = is_ndjson(type);
     if (!take_field(line, "X-Copse-Pulse", &t->reply->pulse) &&
@@ -156,7 +157,7 @@ static int note_sending(void *ctx, char *remote, char *local, int remote_port, i
     (void)remote;
     (void)local;
     (void)remote_port;
-    (void)local_port;
+    t->local_port = local_port;
     t->sends = true;
     return again ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
 }
@@ -212,7 +213,6 @@ void http_begin(struct http_transfer *t, const struct http_call *call, struct ht
     t->headers = t->connect_to = NULL;
     if (call->body != NULL)
         t->headers = curl_slist_append(t->headers, type);
-    t->headers = curl_slist_append(t->headers, "Expect:");
     t->headers = curl_slist_append(t->headers, "Accept:");
     if (call->header != NULL)
         t->headers = curl_slist_append(t->headers, call->header);
@@ -224,6 +224,7 @@ void http_begin(struct http_transfer *t, const struct http_call *call, struct ht
     t->read = t->searched = 0;
     t->dialled[0] = t->words[0] = '\0';
     set_up(t, call);
+    http_early_begin(t, call);
     set_server_name(t, call->url, &t->connect_to, &t->headers);
     curl_easy_setopt(t->easy, CURLOPT_HTTPHEADER, t->headers);
     curl_multi_add_handle(t->multi, t->easy);
@@ -231,11 +232,8 @@ void http_begin(struct http_transfer *t, const struct http_call *call, struct ht
 
 void http_end(struct http_transfer *t)
 {
-    long status = 0;
-
-    curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
-    t->reply->status = (int)status;
     curl_multi_remove_handle(t->multi, t->easy);
+    http_early_end(t);
     curl_slist_free_all(t->headers);
     curl_slist_free_all(t->connect_to);
     t->reply = NULL;

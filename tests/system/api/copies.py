@@ -364,15 +364,15 @@ def response_without_a_body():
 
 
 def refused_before_it_was_sent():
-    """A server may answer without reading a large value. If it then closes at once, libcurl may see the reset first."""
-    for lingers, wanted in (True, ["status 413: large"]), (False, ["status 413: large", "broken pipe", "connection reset by peer"]):
+    """A server may answer without reading a large value. It may then close the connection at once."""
+    for lingers in True, False:
         with Mock({"/v2/keys/k": MISSING}) as mock:
             mock.raw, mock.reads = b"HTTP/1.1 413 x\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlarge", False
             if lingers:
                 mock.ended.clear()
             _, messages = client(mock.url, "import", text='{"key":"/k","value":"%s"}\n' % ("v" * 8000000), status=4)
             mock.ended.set()
-            assert any(words in messages for words in wanted) and len(mock.seen) == 1, (lingers, messages, mock.seen)
+            assert "status 413: large" in messages and len(mock.seen) == 1, (lingers, messages, mock.seen)
 
 
 def no_key_api():
