@@ -26,7 +26,6 @@ void source_init(struct source *source, struct session *session, const char *con
                               .cancel_fd = -1,
                               .watch = {.hidden = true, .has_pulse = true}};
     watched_keys_init(&source->keys, keys, count);
-    buf_span(&source->key, buf_as_span(&source->keys.items[0].key));
 }
 
 void source_fini(struct source *source)
@@ -35,7 +34,6 @@ void source_fini(struct source *source)
     watched_keys_fini(&source->keys);
     buf_fini(&source->watch_query);
     buf_fini(&source->at);
-    buf_fini(&source->key);
 }
 
 int source_explain(struct fail *f, struct err *e)

@@ -34,7 +34,6 @@ struct source {
 
     struct session *session;
     struct watched_keys keys;
-    struct buf key; /* the first one */
     struct change_stream watch;
     struct buf watch_query; /* what it was opened for */
     uint64_t watched_index; /* the watch has shown all changes up to it */
