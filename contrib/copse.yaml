@@ -79,6 +79,9 @@
 # rights of the role guest when auth enable creates it: open (all) or closed (none)
 #auth-guest: open
 
+# never serve without accounts; turn them on with this bcrypt hash of root's password
+#auth-root-hash: ""
+
 # comma-separated origins that web pages may call from, * for all (default none)
 #cors: ""
 

@@ -16,11 +16,15 @@ enum peer_refusal {
     REFUSAL_OTHER, /* it belongs to another cluster, for example */
 };
 
+#define API_NOT_CAUGHT_UP UINT64_MAX
+
 struct api {
     struct engine *engine;
     struct listing_cache *listings; /* NULL: every listing is rendered anew */
+    struct memory_budget *memory;   /* NULL: no limit */
     struct guard *guard;            /* of passwords */
     bool guest_open;                /* the role guest that enabling auth makes may everything */
+    bool needs_accounts;            /* while they are off, only what is public is served */
     size_t listing_bytes;           /* 0: LIMIT_LISTING_BYTES */
     bool quorum_reads;    /* every read of a key is linearizable, unless it names an index */
     bool strict_reconfig; /* changes of membership that the quorum may not survive are refused */
@@ -38,6 +42,10 @@ struct api {
     /* Adds what the floors above know to /metrics; any thread. */
     void (*metrics)(void *metrics_ctx, struct buf *out);
     void *metrics_ctx;
+    /* Only a view with this index or a higher one may admit a write. A server begins with
+     * API_NOT_CAUGHT_UP, and takes the index of its first linearizable read. */
+    _Atomic uint64_t caught_up_index;
+    atomic_bool is_catching_up; /* such a read is under way */
 };
 
 enum api_outcome {

@@ -266,7 +266,7 @@ static void auth_roles_handle(const struct api_call *call, struct api_result *ou
 static void auth_enable_handle(const struct api_call *call, struct api_result *out)
 {
     if (call->rq->method == V2_M_GET) {
-        bool enabled = accounts_enabled(accounts_of(call));
+        bool enabled = call->api->needs_accounts || accounts_enabled(accounts_of(call));
         begin_json(&out->reply);
         buf_span(&out->reply.body,
                  enabled ? SPAN("{\"enabled\":true}\n") : SPAN("{\"enabled\":false}\n"));
@@ -274,6 +274,9 @@ static void auth_enable_handle(const struct api_call *call, struct api_result *o
         propose(call,
                 &(struct account_op){.verb = ACCOUNT_ENABLE, .guest_open = call->api->guest_open},
                 out);
+    } else if (call->api->needs_accounts) {
+        refuse(&out->reply, 403,
+               "auth: Accounts stay on. First restart all members without --auth-root-hash.");
     } else {
         propose(call, &(struct account_op){.verb = ACCOUNT_DISABLE}, out);
     }

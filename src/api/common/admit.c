@@ -135,10 +135,37 @@ static void prove(const struct claiming *c, const struct grant_ask *ask, struct 
     out->outcome = API_SECRET;
 }
 
+bool api_awaits_accounts(const struct api_call *call)
+{
+    return call->api->needs_accounts &&
+           !accounts_enabled(version_accounts(view_version(call->view)));
+}
+
+/* A member that has just started may not know yet that accounts are on, or that a right is gone.
+ * It would pass a write on to the leader, who asks for no rights. So it admits writes only after
+ * one linearizable read. Returns true if the request must wait for that. */
+static bool waits_to_catch_up(const struct api_call *call, enum grant_need need,
+                              struct api_result *out)
+{
+    if ((call->rq->method == V2_M_GET || call->rq->method == V2_M_HEAD) && need != GRANT_WRITE)
+        return false;
+    uint64_t index = version_index(view_version(call->view));
+    if (index >= atomic_load(&call->api->caught_up_index))
+        return false;
+    if (api_waits(call, true, 0, out))
+        return true;
+    atomic_store(&call->api->caught_up_index, index);
+    return false;
+}
+
 /* Sets the caller of the view. A refusal has the form that goes with ASK. */
 static bool identify(const struct api_call *call, const struct grant_ask *ask,
                      struct api_result *out)
 {
+    if (api_awaits_accounts(call)) {
+        api_try_later(&out->reply, API_AWAITS_ACCOUNTS);
+        return false;
+    }
     const struct accounts *accounts = version_accounts(view_version(call->view));
     if (!accounts_enabled(accounts) || call->view->caller.kind != CALLER_NOBODY)
         return true;
@@ -154,12 +181,14 @@ static bool identify(const struct api_call *call, const struct grant_ask *ask,
 
 bool api_identify(const struct api_call *call, struct api_result *out)
 {
-    return identify(call, &(struct grant_ask){.need = GRANT_READ}, out);
+    return identify(call, &(struct grant_ask){.need = GRANT_READ}, out) &&
+           !waits_to_catch_up(call, GRANT_READ, out);
 }
 
 bool api_may(const struct api_call *call, const struct grant_ask *ask)
 {
-    return grant_allows(version_accounts(view_version(call->view)), &call->view->caller, ask);
+    return !api_awaits_accounts(call) &&
+           grant_allows(version_accounts(view_version(call->view)), &call->view->caller, ask);
 }
 
 bool api_may_inside(const struct api_call *call, struct grant_ask ask)
@@ -178,10 +207,10 @@ bool api_admit(const struct api_call *call, const struct grant_ask *ask, struct 
 {
     if (!identify(call, ask, out))
         return false;
-    bool may = api_may(call, ask);
-    if (!may)
-        refuse(ask, SPAN(API_NOT_ADMITTED), &out->reply);
-    return may;
+    if (api_may(call, ask))
+        return !waits_to_catch_up(call, ask->need, out);
+    refuse(ask, SPAN(API_NOT_ADMITTED), &out->reply);
+    return false;
 }
 
 bool api_admit_watch(const struct api_call *call, const struct grant_ask *ask, struct right *right,

@@ -1,10 +1,15 @@
 /* Who is calling, and whether they may. The caller is identified once, and kept in the view.
- * Where a function with `out` returns false, `out` has a refusal, or a password to check first. */
+ * Where a function with `out` returns false, `out` has a refusal, or what to wait for first. */
 #pragma once
 
 #include "api/common/call.h"
 
 #define API_NOT_ADMITTED "Insufficient credentials"
+#define API_AWAITS_ACCOUNTS                                                                        \
+    "this member waits for the leader to turn accounts on; all members need --auth-root-hash"
+
+/* The member needs accounts, and its view has none yet. Nobody is admitted then. */
+bool api_awaits_accounts(const struct api_call *call);
 
 bool api_admit(const struct api_call *call, const struct grant_ask *ask, struct api_result *out);
 /* The same for a watch: sets `right`. */

@@ -1,6 +1,7 @@
 /* health: is this member well? /health as etcd has it; /livez (would a restart help?) and /readyz
  * (should requests come here?) as etcd 3.5 and Kubernetes have them, with ?verbose and ?exclude=.
  */
+#include "api/common/admit.h"
 #include "api/common/reply.h"
 #include "api/common/roll.h"
 #include "api/operations/operations.h"
@@ -11,7 +12,8 @@
 
 void health_handle(const struct api_call *call, struct api_result *out)
 {
-    if (engine_has_quorum(call->api->engine) && !engine_is_loading(call->api->engine))
+    if (engine_has_quorum(call->api->engine) && !engine_is_loading(call->api->engine) &&
+        !api_awaits_accounts(call))
         api_fixed(&out->reply, 200, API_TYPE_TEXT, SPAN("{\"health\":\"true\"}"));
     else
         api_fixed(&out->reply, 503, API_TYPE_TEXT_NOSNIFF, SPAN("{\"health\":\"false\"}\n"));
@@ -21,13 +23,15 @@ struct check {
     const char *name;
     bool live; /* part of /livez too */
     /* NULL: well; else what is wrong and what to look at, in WORDS perhaps. */
-    const char *(*wrong)(const struct api *a, const struct engine_figures *f, struct buf *words);
+    const char *(*wrong)(const struct api_call *call, const struct engine_figures *f,
+                         struct buf *words);
 };
 
 /* Whoever reads this was served by a worker; and the engine answers or ends the process. */
-static const char *serving(const struct api *a, const struct engine_figures *f, struct buf *words)
+static const char *serving(const struct api_call *call, const struct engine_figures *f,
+                           struct buf *words)
 {
-    (void)a;
+    (void)call;
     (void)f;
     (void)words;
     return NULL;
@@ -52,21 +56,24 @@ static const char *say_not_called(const struct api *a, struct buf *words)
     return buf_cstr(words);
 }
 
-static const char *leader(const struct api *a, const struct engine_figures *f, struct buf *words)
+static const char *leader(const struct api_call *call, const struct engine_figures *f,
+                          struct buf *words)
 {
+    const struct api *a = call->api;
     (void)f;
     if (engine_is_loading(a->engine))
         return "this member is loading the leader's snapshot";
     if (engine_has_quorum(a->engine))
-        return NULL;
+        return api_awaits_accounts(call) ? API_AWAITS_ACCOUNTS : NULL;
     if (a->not_called != NULL && a->not_called(a->peers))
         return say_not_called(a, words);
     return "no leader is known: are most of the other members reachable?";
 }
 
-static const char *log_space(const struct api *a, const struct engine_figures *f, struct buf *words)
+static const char *log_space(const struct api_call *call, const struct engine_figures *f,
+                             struct buf *words)
 {
-    (void)a;
+    (void)call;
     (void)words;
     return f->log_full ? "no room for the log: make room on the disk of the data directory" : NULL;
 }
@@ -111,7 +118,7 @@ static void look(const struct api_call *call, struct api_result *out, const char
         if (asked.without[i] || (live_only && !checks[i].live))
             continue;
         struct buf words = {0};
-        const char *wrong = checks[i].wrong(call->api, &f, &words);
+        const char *wrong = checks[i].wrong(call, &f, &words);
         well = well && wrong == NULL;
         if (wrong != NULL)
             buf_printf(b, "[-]%s failed: %s\n", checks[i].name, wrong);

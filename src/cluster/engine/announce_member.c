@@ -1,9 +1,12 @@
 #include "cluster/engine/announce_member.h"
 
+#include "base/log.h"
+#include "base/num.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
 #include "cluster/engine/writes.h"
 #include "cluster/membership/member_table.h"
+#include "cluster/state/state_machine.h"
 #include "data/codec/command.h"
 
 static struct command publish_self(const struct announcement *a)
@@ -17,9 +20,41 @@ static struct command publish_self(const struct announcement *a)
     return c;
 }
 
+/* Only a leader that has applied the entries of earlier terms knows that accounts are off. Any
+ * other member could undo a later change of root's password. */
+static bool lacks_accounts(const struct announcement *a)
+{
+    const struct consensus *c = a->env->consensus;
+    return a->conf->root_hash.len > 0 && !accounts_enabled(store_accounts(a->state->store)) &&
+           consensus_role(c) == CONSENSUS_LEADER && consensus_settled(c) &&
+           a->state->index >= consensus_commit_index(c);
+}
+
+static void change_accounts(struct announcement *a, struct account_op op)
+{
+    struct command c = {.kind = COMMAND_ACCOUNT, .account = op};
+    writes_add_own(a->writes, command_encode(&c));
+}
+
+/* While accounts were off, anybody could choose root's password and the rights of guests. */
+static void turn_accounts_on(struct announcement *a)
+{
+    change_accounts(a, (struct account_op){.verb = ACCOUNT_PUT_USER,
+                                           .name = ACCOUNT_ROOT,
+                                           .hash = a->conf->root_hash});
+    if (accounts_role(store_accounts(a->state->store), ACCOUNT_GUEST) != NULL)
+        change_accounts(a, (struct account_op){.verb = ACCOUNT_DELETE_ROLE, .name = ACCOUNT_GUEST});
+    change_accounts(a, (struct account_op){.verb = ACCOUNT_ENABLE});
+    log_info("auth.turning_on", LOG_S("effect", "root gets the password of --auth-root-hash, and "
+                                                "guests get no rights"));
+    a->accounts_again_ms = a->env->now_ms + a->env->election_ms;
+}
+
 void announcement_turn(struct announcement *a)
 {
     uint64_t now = a->env->now_ms;
+    if (lacks_accounts(a) && now >= a->accounts_again_ms)
+        turn_accounts_on(a);
     if (a->known || consensus_leader(a->env->consensus) == 0 || now < a->again_ms)
         return;
     /* A member that was removed is missing from the table, too. It has nothing left to say. */
@@ -39,5 +74,6 @@ void announcement_turn(struct announcement *a)
 
 uint64_t announcement_deadline_ms(const struct announcement *a)
 {
-    return a->known || consensus_leader(a->env->consensus) == 0 ? UINT64_MAX : a->again_ms;
+    uint64_t ms = a->known || consensus_leader(a->env->consensus) == 0 ? UINT64_MAX : a->again_ms;
+    return lacks_accounts(a) ? num_min(ms, a->accounts_again_ms) : ms;
 }

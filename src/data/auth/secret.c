@@ -3,11 +3,15 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/num.h"
 
 #include <crypt.h>
 
 #define COST       10
+#define COST_MIN   4
+#define COST_MAX   31
 #define SALT_BYTES 16
+#define DIGITS     "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 #define NOBODY     "$2b$10$WUHhXETkX0fnYkrqZU3ta.XIjvt7D9pmuBDONmaFcVNSxkXLC8VIG"
 
 /* libxcrypt keeps "$2a$" for an old mistake of its own; what Go writes under that name is what it
@@ -19,6 +23,19 @@ static bool rename_to(char *hash, char letter)
         return false;
     hash[2] = letter;
     return true;
+}
+
+bool secret_is_hash(struct span text)
+{
+    char hash[] = NOBODY;
+    uint64_t cost;
+
+    if (text.len != strlen(hash))
+        return false;
+    memcpy(hash, text.ptr, text.len);
+    /* After "$2b$" come the cost, "$", and the salt with the sum. */
+    return rename_to(hash, 'b') && num_u64(span_make(hash + 4, 2), &cost) && cost >= COST_MIN &&
+           cost <= COST_MAX && hash[6] == '$' && strspn(hash + 7, DIGITS) == text.len - 7;
 }
 
 static void wipe(struct crypt_data *d)

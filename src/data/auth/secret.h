@@ -9,5 +9,7 @@
 
 /* PASSWORD has no NUL and at most LIMIT_PASSWORD_BYTES. False: the library refuses. */
 bool secret_hash(struct span password, char out[LIMIT_HASH_BYTES]);
+/* Whether TEXT has the form of a hash. Quick. */
+bool secret_is_hash(struct span text);
 /* Whether HASH was made of PASSWORD. Takes its time in any case, also for a hash that is none. */
 bool secret_check(struct span password, struct span hash);

@@ -74,6 +74,7 @@ int metrics_start(struct metrics *m, const struct metrics_conf *conf, struct err
     m->api = (struct api){.engine = conf->engine,
                           .guard = conf->guard,
                           .health_only = true,
+                          .needs_accounts = o->auth_root_hash[0] != '\0',
                           .not_called = peers_not_called,
                           .peers = conf->peer,
                           .listen_peer_urls = conf->options->listen_peer_urls,

@@ -40,7 +40,7 @@ struct options {
     char *discovery, *discovery_srv, *discovery_fallback;
     char *proxy;
     char *max_memory;
-    char *auth_guest;
+    char *auth_guest, *auth_root_hash;
     char *config_file, *cipher_suites, *tls_min_version, *tls_max_version;
     struct options_tls client_tls, peer_tls;
     unsigned heartbeat_ms, election_ms;

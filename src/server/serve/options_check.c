@@ -8,6 +8,7 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/peer_url.h"
+#include "data/auth/secret.h"
 
 #include <inttypes.h>
 
@@ -132,6 +133,10 @@ static int check_words(struct options *o, struct err *e)
     if (strcmp(o->auth_guest, "open") != 0 && strcmp(o->auth_guest, "closed") != 0)
         return err_set(e, ERR_USAGE, "invalid value \"%s\" for --auth-guest: open, or closed",
                        o->auth_guest);
+    if (o->auth_root_hash[0] != '\0' && !secret_is_hash(span_of(o->auth_root_hash)))
+        return err_set(e, ERR_USAGE,
+                       "--auth-root-hash takes a bcrypt hash of 60 characters, such as $2a$10$...; "
+                       "in a shell, put it in single quotes");
     if (!o->enable_v2)
         return err_set(e, ERR_USAGE, "--enable-v2=false: copse serves the v2 API and nothing else");
     if (o->history_events == 0 || o->history_events > LIMIT_HISTORY_EVENTS_MAX)

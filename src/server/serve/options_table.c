@@ -70,6 +70,8 @@ const struct option_def options_table[] = {
 
     {GROUP_SECURITY, "auth-guest", OPTION_STRING, AT(auth_guest), "open", "WORD",
      "rights of the role guest when auth enable creates it: open (all) or closed (none)", NULL},
+    {GROUP_SECURITY, "auth-root-hash", OPTION_STRING, AT(auth_root_hash), "", "HASH",
+     "never serve without accounts; turn them on with this bcrypt hash of root's password", NULL},
     {GROUP_SECURITY, "cors", OPTION_STRING, AT(cors), "", "ORIGINS",
      "comma-separated origins that web pages may call from, * for all (default none)", NULL},
     {GROUP_SECURITY, "host-whitelist", OPTION_STRING, AT(host_whitelist), "*", "NAMES",

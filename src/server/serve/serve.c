@@ -9,6 +9,7 @@
 #include "cluster/engine/engine.h"
 #include "server/clients/http_server.h"
 #include "server/serve/bootstrap.h"
+#include "server/serve/catch_up.h"
 #include "server/serve/discover.h"
 #include "server/serve/early.h"
 #include "server/serve/listeners.h"
@@ -128,6 +129,7 @@ static int start_engine(struct server *s, struct err *e)
                                .n_founders = b->n_founders,
                                .founders = b->founders,
                                .force_new = o->force_new_cluster,
+                               .root_hash = span_of(o->auth_root_hash),
                                .wire = peer_wire(s->peers.peer),
                                .name = span_of(o->name),
                                .peer_urls = o->advertise_peer.text,
@@ -241,8 +243,10 @@ static int server_start(struct server *s, struct err *e)
         goto stop_engine;
     uint64_t least_spare_bytes = memory_spare(s->resources.memory.limit_bytes, UINT64_MAX);
     s->api = (struct api){.engine = s->engine,
+                          .memory = &s->resources.memory,
                           .guard = s->guard,
                           .guest_open = strcmp(o->auth_guest, "open") == 0,
+                          .needs_accounts = o->auth_root_hash[0] != '\0',
                           .listing_bytes = bodies / 4 < LIMIT_LISTING_BYTES ? bodies / 4 : 0,
                           .listings = listing_cache_new(least_spare_bytes / SHARE_LISTINGS),
                           .quorum_reads = o->quorum_reads,
@@ -254,7 +258,8 @@ static int server_start(struct server *s, struct err *e)
                           .listen_peer_urls = o->listen_peer_urls,
                           .client_url = o->advertise_client.text[0],
                           .metrics = metrics_add,
-                          .metrics_ctx = &s->metrics};
+                          .metrics_ctx = &s->metrics,
+                          .caught_up_index = API_NOT_CAUGHT_UP};
     rv = peers_open(&s->peers, &s->api, e);
     if (rv == 0)
         rv = http_server_start(s->http, &s->api, e);
@@ -347,8 +352,10 @@ static int next_end(struct server *s, const sigset_t *set)
     tell_manager(s);
     for (;;) {
         uint64_t ns = num_excess(look_ns, clock_mono_ns(&s->clock) - looked_ns);
-        if (s->engine != NULL)
+        if (s->engine != NULL) {
+            catch_up_in_background(&s->api);
             ns = num_min(ns, resources_measure(&s->resources, s->engine, &s->dir, &s->secure));
+        }
         const struct timespec wait = {.tv_sec = (time_t)(ns / (uint64_t)NS_PER_S),
                                       .tv_nsec = (long)(ns % (uint64_t)NS_PER_S)};
         int sig = sigtimedwait(set, NULL, &wait);

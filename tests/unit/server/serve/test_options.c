@@ -16,6 +16,7 @@ struct row {
     const char *error; /* part of the message; NULL: accepted */
 };
 
+#define HASH_END "WUHhXETkX0fnYkrqZU3ta.XIjvt7D9pmuBDONmaFcVNSxkXLC8VIG"
 #define HTTPS "--listen-client-urls=https://a:1", "--advertise-client-urls=https://a:1"
 
 static const struct row rows[] = {
@@ -47,6 +48,10 @@ static const struct row rows[] = {
     {"patience at the most", {"--idle-timeout", "4294967295"}, NULL},
     {"patience beyond", {"--idle-timeout", "4294967296"}, "whole seconds"},
     {"patience between seconds", {"--idle-timeout", "1500ms"}, "whole seconds"},
+    {"root's hash", {"--auth-root-hash", "$2y$10$" HASH_END}, NULL},
+    {"root's password", {"--auth-root-hash", "secret"}, "bcrypt hash"},
+    {"hash of another kind", {"--auth-root-hash", "$5a$10$" HASH_END}, "bcrypt hash"},
+    {"hash without a cost", {"--auth-root-hash", "$2a$03$" HASH_END}, "bcrypt hash"},
     {"head at the least", {"--max-head-bytes", "2048"}, NULL},
     {"head below", {"--max-head-bytes", "2047"}, "must be 2048 to"},
     {"head at the most", {"--max-head-bytes", "1048576"}, NULL},
