@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/copy/commands.h"
 #include "cli/history/commands.h"
+#include "cli/init/commands.h"
 #include "cli/keys/commands.h"
 #include "cli/lock/commands.h"
 #include "cli/manage/commands.h"
@@ -19,7 +20,9 @@ static const struct opt_def backup_defs[] = {
     {.name = "with-v3", .kind = OPT_BOOL, .text = "Backup v3 backend data"},
 };
 static const struct ctl_command backup_commands[] = {
-    {"backup", "backup an etcd directory", " ", DEFS(backup_defs), .run = backup_run},
+    {"backup", "backup an etcd directory", " ",
+     "With a file in place of the options, it fetches a backup from the cluster and verifies it.",
+     DEFS(backup_defs), .takes = 1, .run = backup_run},
     {0},
 };
 
@@ -35,7 +38,8 @@ static const struct {
     {history_commands, "look back and undo"},
     {watch_commands, "react and coordinate"},
     {lock_commands, NULL},
-    {manage_commands, "manage the cluster and its accounts"},
+    {init_commands, "manage the cluster and its accounts"},
+    {manage_commands, NULL},
     {copy_commands, "copy between servers"},
     {backup_commands, NULL},
 };

@@ -30,10 +30,19 @@ static bool is_help(const char *word)
     return strcmp(word, "help") == 0 || strcmp(word, "h") == 0;
 }
 
+/* `backup FILE` is a command of the client. */
+static bool fetches_backup(int argc, char **argv)
+{
+    struct words w;
+    return find(argv[1]) == &admin_backup &&
+           words_parse(&w, admin_backup.options, 1, argv + 2, argc - 2, NULL) == 0 &&
+           w.argument != NULL && !w.help;
+}
+
 bool admin_claims(int argc, char **argv)
 {
     if (argc > 1 && admin_knows(argv[1]))
-        return true;
+        return !fetches_backup(argc, argv);
     return argc > 2 && is_help(argv[1]) && admin_knows(argv[2]);
 }
 

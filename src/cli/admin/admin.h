@@ -1,5 +1,5 @@
 /* admin: commands that work on data directories and speak to no server: verify, dump, backup,
- * restore. */
+ * restore. Only fetch_backup.h is for the client. */
 #pragma once
 
 #include <stdbool.h>

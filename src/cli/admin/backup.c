@@ -109,12 +109,15 @@ static const struct word_option options[] = {
 
 const struct admin_command admin_backup = {
     .name = "backup",
-    .usage = "backup --data-dir DIR --backup-dir DIR [options]",
-    .text = "copy the state of a data directory, without its identity",
+    .usage = "backup --data-dir DIR --backup-dir DIR [options]\n"
+             "  copse [options of the client] backup FILE",
+    .text = "copy a data directory, or fetch a backup from the cluster",
     .more = "May be run while a member works on the directory: the copy then holds at least all\n"
             "writes that were acknowledged when it began. copse restore makes a data directory of\n"
             "it. The directory may also be one of etcd 2.x or 3.0 to 3.5: stop etcd first.\n"
-            "Exit status: 0 success, 1 failure or invalid arguments.",
+            "Exit status: 0 success, 1 failure or invalid arguments.\n\n"
+            "With FILE, the backup comes over the network. It replaces FILE once it is verified.\n"
+            "Exit status: also 2 if no member answers, and 4 if the cluster refuses.",
     .options = options,
     .arguments = 0,
     .usage_status = ADMIN_FAILED,

@@ -48,18 +48,17 @@ static int open_part(const char *part, struct err *e)
 
 /* Writes all lines until the response ends, and leaves the reason for that in `f`. Returns 0 or
  * -errno. A backup may take long, so --total-timeout counts only if it is given. */
-static int copy_lines(struct session *s, int fd, struct fail *f)
+static int copy_lines(const struct session *s, struct http_reply *reply, int fd, struct fail *f)
 {
-    bool is_limited = opts_get(s->global, "total-timeout")->set && s->client.has_deadline;
     struct buf lines = {0};
     int rc = 0;
 
     for (bool more = true; more && rc == 0;) {
-        uint64_t deadline_ns =
-            is_limited ? s->client.deadline_ns : clock_mono_ns(&clock_system) + SILENCE_NS;
+        uint64_t deadline_ns = s->client.has_deadline ? s->client.deadline_ns
+                                                      : clock_mono_ns(&clock_system) + SILENCE_NS;
         struct span line;
 
-        more = http_next_line(s->client.http, deadline_ns, &line, f) == 0;
+        more = http_read_line(reply, deadline_ns, &line, f) == 0;
         if (more) {
             buf_span(&lines, line);
             buf_char(&lines, '\n');
@@ -90,14 +89,13 @@ static enum exit_status download(struct session *s, const char *part, int fd, st
     enum exit_status status = EXIT_FINE;
 
     if (client_do(&s->client, &r, &reply, f) != 0) {
-        status = session_fail(f, f->connection ? EXIT_CONNECTION : EXIT_SERVER);
-    } else if (!reply.open) {
+        status = session_fail(f, session_status_of(f));
+    } else if (reply.stream == NULL) {
         status = explain_refusal(&reply, f);
     } else {
         struct err e;
-        int rc = copy_lines(s, fd, f);
+        int rc = copy_lines(s, &reply, fd, f);
 
-        http_close(s->client.http);
         if (rc != 0 || fsync(fd) != 0) {
             err_sys(&e, rc != 0 ? -rc : errno, "write %s", part);
             status = session_fail_text(e.text, EXIT_ARGUMENTS);
@@ -139,12 +137,12 @@ static enum exit_status verify_and_keep(const char *part, const char *path, stru
         fprintf(stderr, "Error:  the backup cannot be verified, so %s is not written: %s\n", path,
                 e.text);
         fprintf(stderr, "The response ended with: %s\n", buf_cstr(&f->text));
-        status = f->connection ? EXIT_CONNECTION : EXIT_SERVER;
+        status = session_status_of(f);
     } else if (put_in_place(part, path, &e) != 0) {
         status = session_fail_text(e.text, EXIT_ARGUMENTS);
     } else {
-        printf("%s: index %" PRIu64 ", %" PRIu64 " keys, %" PRIu64 " bytes, verified\n", path,
-               found.head.index, found.sums.files, bytes);
+        printf("%s: index %" PRIu64 ", %" PRIu64 " key%s, %" PRIu64 " bytes, verified\n", path,
+               found.head.index, found.sums.files, found.sums.files == 1 ? "" : "s", bytes);
     }
     load_result_fini(&found);
     return status;
@@ -175,6 +173,8 @@ enum exit_status fetch_backup_run(struct session *s, const struct opts *o)
     const char *path = o->args[0];
     struct stat st;
 
+    if (o->args_count != 1)
+        return session_refuse("Give one file for the backup");
     for (size_t i = 0; i < o->count; i++)
         if (o->values[i].set)
             return session_refuse("Give either a file for a backup over the network, or the "
@@ -184,7 +184,9 @@ enum exit_status fetch_backup_run(struct session *s, const struct opts *o)
         return session_refuse("A backup over the network goes into a regular file. To copy a data "
                               "directory, give --data-dir and --backup-dir");
 
-    enum exit_status status = session_begin(s, o, 1, "Give one file for the backup");
+    session_limit_time(s);
+
+    enum exit_status status = session_open_with_fallback(s);
     struct buf part = {0};
 
     buf_printf(&part, "%s.part", path);

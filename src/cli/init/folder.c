@@ -1,0 +1,146 @@
+#include "cli/init/folder.h"
+
+#include "base/durable_file.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/proto/limits.h"
+#include "base/saved_text.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct planned_file {
+    char *name;
+    enum file_kind kind;
+    struct buf content;
+};
+
+/* They do not depend on the umask: scp passes them on, and the service must read the files. */
+static const mode_t modes[] = {
+    [FILE_PUBLIC] = 0644,   [FILE_SECRET] = 0600,   [FILE_REPLACED] = 0644,
+    [FOLDER_PUBLIC] = 0755, [FOLDER_SECRET] = 0700,
+};
+
+static bool is_folder(const struct planned_file *file)
+{
+    return file->kind == FOLDER_PUBLIC || file->kind == FOLDER_SECRET;
+}
+
+static int is_content(const struct dirent *entry)
+{
+    return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+           strcmp(entry->d_name, "lost+found") != 0;
+}
+
+int folder_open(struct folder *f, const char *path, struct err *e)
+{
+    struct dirent **entries;
+
+    *f = (struct folder){.path = path, .fd = -1, .is_created = mkdir(path, 0755) == 0};
+    if (!f->is_created && errno != EEXIST)
+        return err_sys(e, errno, "create %s", path);
+    f->fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (f->fd < 0 || flock(f->fd, LOCK_EX) != 0)
+        return err_sys(e, errno, "open %s", path);
+
+    int n = scandirat(f->fd, ".", &entries, is_content, NULL);
+
+    if (n < 0)
+        return err_sys(e, errno, "list %s", path);
+    f->is_empty = n == 0;
+    while (n > 0)
+        free(entries[--n]);
+    free(entries);
+    return 0;
+}
+
+void folder_close(struct folder *f)
+{
+    if (f->is_created)
+        (void)rmdir(f->path);
+    if (f->fd >= 0)
+        close(f->fd);
+    for (size_t i = 0; i < f->n; i++) {
+        mem_free(f->files[i].name);
+        buf_fini(&f->files[i].content);
+    }
+    mem_free(f->files);
+}
+
+/* Returns a string for mem_free. */
+static char *name_of(const char *subfolder, const char *name)
+{
+    struct buf b = {0};
+
+    if (strcmp(subfolder, ".") != 0)
+        buf_printf(&b, "%s/", subfolder);
+    buf_span(&b, span_of(name));
+    buf_char(&b, '\0');
+    return b.ptr;
+}
+
+int folder_read(const struct folder *f, const char *subfolder, const char *name, struct buf *out,
+                struct err *e)
+{
+    char *whole = name_of(subfolder, name);
+    int fd = openat(f->fd, whole, O_RDONLY | O_CLOEXEC);
+    int rc = fd < 0 ? -errno : file_read_fd(fd, LIMIT_CONFIG_BYTES, out);
+
+    if (rc == 0 && !saved_text_clean(out))
+        rc = -EILSEQ;
+    if (rc != 0)
+        err_sys(e, -rc, "read %s/%s", f->path, whole);
+    if (fd >= 0)
+        close(fd);
+    mem_free(whole);
+    return rc;
+}
+
+struct buf *folder_plan(struct folder *f, const char *subfolder, const char *name,
+                        enum file_kind kind)
+{
+    f->files = mem_realloc(f->files, (f->n + 1) * sizeof(*f->files));
+    f->files[f->n] = (struct planned_file){.name = name_of(subfolder, name), .kind = kind};
+    return &f->files[f->n++].content;
+}
+
+/* New files go only into folders that were empty, so none is overwritten. */
+static int write_one(int dir, const struct planned_file *file, struct err *e)
+{
+    mode_t mode = modes[file->kind];
+
+    if (!is_folder(file))
+        return durable_file_replace(dir, file->name, buf_as_span(&file->content), mode, e);
+    if (mkdirat(dir, file->name, mode) == 0)
+        return 0;
+    if (errno == EEXIST)
+        return err_set(e, -EEXIST, "%s is in the way, and init overwrites nothing", file->name);
+    return err_sys(e, errno, "create %s", file->name);
+}
+
+static void remove_first(const struct folder *f, size_t n)
+{
+    while (n-- > 0)
+        if (f->files[n].kind != FILE_REPLACED)
+            (void)unlinkat(f->fd, f->files[n].name, is_folder(&f->files[n]) ? AT_REMOVEDIR : 0);
+}
+
+int folder_write(const struct folder *f, struct err *e)
+{
+    mode_t mask = umask(0777 & ~modes[FOLDER_PUBLIC]);
+    size_t written = 0;
+
+    while (written < f->n && write_one(f->fd, &f->files[written], e) == 0)
+        written++;
+    umask(mask);
+    if (written < f->n) {
+        remove_first(f, written);
+        return err_wrap(e, "%s", f->path);
+    }
+    return fsync(f->fd) == 0 || errno == EINVAL ? 0 : err_sys(e, errno, "sync %s", f->path);
+}

@@ -1,0 +1,36 @@
+/* The directory of copse init. Files are gathered first, and written when nothing else can fail.
+ * Names are relative to the directory. */
+#pragma once
+
+#include "base/buf.h"
+#include "base/err.h"
+
+enum file_kind {
+    FILE_PUBLIC,   /* new, and everybody may read it */
+    FILE_SECRET,   /* new, with mode 600 */
+    FILE_REPLACED, /* takes the place of a public one, in one step */
+    FOLDER_PUBLIC,
+    FOLDER_SECRET,
+};
+
+struct folder {
+    const char *path;
+    int fd; /* locked against another init */
+    bool is_created, is_empty;
+    struct planned_file *files;
+    size_t n;
+};
+
+/* Creates the directory if it is missing. Call folder_close also after a failure. */
+int folder_open(struct folder *f, const char *path, struct err *e) CP_MUST_CHECK;
+/* Removes the directory if it was created and is still empty. */
+void folder_close(struct folder *f);
+/* Reads the text of SUBFOLDER/NAME. `subfolder` may be ".". */
+int folder_read(const struct folder *f, const char *subfolder, const char *name, struct buf *out,
+                struct err *e) CP_MUST_CHECK;
+/* Plans a file, or with the name "" the subfolder itself. Returns the buffer for its content,
+ * which is valid until the next call. */
+struct buf *folder_plan(struct folder *f, const char *subfolder, const char *name,
+                        enum file_kind kind);
+/* Writes all in the order planned. After a failure it removes what it has created. */
+int folder_write(const struct folder *f, struct err *e) CP_MUST_CHECK;

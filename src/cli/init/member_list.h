@@ -1,0 +1,38 @@
+/* The members of a cluster, each written as NAME=HOST[:PORT[:PEER-PORT]]. Pure. */
+#pragma once
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/proto/limits.h"
+
+#include <netinet/in.h>
+
+#define MEMBER_NAME_BYTES 63
+#define MEMBER_HOST_BYTES 253 /* as the DNS allows */
+
+enum member_port { CLIENT_PORT, PEER_PORT, MEMBER_PORTS };
+
+struct planned_member {
+    char name[MEMBER_NAME_BYTES + 1];
+    char host[MEMBER_HOST_BYTES + 1]; /* in its shortest form, without brackets */
+    unsigned char address[sizeof(struct in6_addr)];
+    size_t address_bytes; /* 0: the host is a name */
+    unsigned ports[MEMBER_PORTS];
+};
+
+struct member_list {
+    size_t n;
+    struct planned_member members[LIMIT_MEMBERS];
+};
+
+/* Adds the member that `word` describes. One of the first `known` members may be repeated, which
+ * adds nothing. Returns ERR_USAGE with the reason. */
+int member_list_add(struct member_list *list, struct span word, size_t known,
+                    struct err *e) CP_MUST_CHECK;
+/* Adds a member for each line. Lines that are empty or begin with # are passed over. */
+int member_list_read(struct member_list *list, struct span text, struct err *e) CP_MUST_CHECK;
+/* Appends the line that member_list_read takes. */
+void planned_member_line(struct buf *out, const struct planned_member *m);
+void planned_member_url(struct buf *out, const struct planned_member *m, enum member_port port);
+/* Whether only its own machine can reach it. */
+bool planned_member_is_local(const struct planned_member *m);

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""copse backup FILE, and the right to it."""
+import fcntl
+import http.server
+import os
+import sys
+import threading
+
+from lib.client import Client
+from lib.harness import run
+from lib.member import Member, Proxy, copse, environment
+from lib.ports import refusing_port
+
+BINARY = bytes(range(256)) * 4096
+
+
+def read(path):
+    with open(path, "rb") as f:
+        return f.read()
+
+
+def is_verified_and_restores(m):
+    path = os.path.join(m.dir, "first")
+    with open(path + ".part", "wb", opener=lambda name, flags: os.open(name, flags, 0o600)) as left:
+        left.write(b"x" * 10_000_000)
+        fcntl.flock(left, fcntl.LOCK_EX)
+        assert "another backup is writing" in m.ctl("backup", path, status=1).stderr
+    with Proxy(of=[m]) as proxy:
+        proxy.user = m.user
+        assert "2 keys" in proxy.ctl("backup", path).stdout
+    assert os.stat(path).st_mode & 0o777 == 0o600 and not os.path.exists(path + ".part")
+    restored = Member()
+    assert copse("restore", path, "--data-dir", restored.data)[0] == 0
+    with restored:
+        assert restored.ask("GET", "/v2/keys/binary?raw", user=m.user).body == BINARY
+
+
+def has_a_right_of_its_own(m):
+    password = m.ctl("user", "add", "nightly", "--backup", "--generate").stdout.strip()
+    nightly, path = "nightly:" + password, os.path.join(m.dir, "second")
+    m.ctl("-u", nightly, "backup", path)
+    for method, target in ("GET", "/v2/keys/a"), ("GET", "/v2/keys/copse:backup"), ("PUT", "/v2/keys/a"), ("GET", "/v2/auth/users"):
+        assert m.ask(method, target, user=nightly).status == 401
+
+    before = read(path)
+    assert "role grant --backup" in m.ctl("-u", "reader:readerpw", "backup", path, status=4).stderr  # who may read *
+    assert read(path) == before and not os.path.exists(path + ".part")
+    for verb, status in ("grant", 200), ("revoke", 401):
+        m.ctl("role", verb, "--backup", "reader")
+        assert m.ask("GET", "/v2/backup", user="reader:readerpw").status == status
+    m.ctl("role", "grant", "--backup", "--path", "/a", "reader", status=1)
+    m.ctl("role", "grant", "--backup", "guest", status=1)
+    assert m.ask("PUT", "/v2/auth/roles/guest", {"role": "guest", "grant": {"kv": {"read": ["copse:backup"]}}}).status == 200
+    assert Client(m.url).ask("GET", "/v2/backup").status == 401
+
+
+def a_bad_one_replaces_nothing(m):
+    whole, path = m.ask("GET", "/v2/backup").body, os.path.join(m.dir, "third")
+    bodies = [whole[:whole.rindex(b"\n", 0, -1) + 1], whole.replace(b"hello", b"jello"), b""]
+
+    class Damaging(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):  # pylint: disable=invalid-name
+            self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: application/x-ndjson\r\n\r\n" + bodies.pop())
+    m.ctl("backup", path)
+    before = read(path)
+    with http.server.HTTPServer(("127.0.0.1", 0), Damaging) as server:
+        while bodies:
+            answering = threading.Thread(target=server.handle_request, daemon=True)
+            answering.start()
+            done = m.ctl("--endpoints", "http://127.0.0.1:%d" % server.server_port, "backup", path, status=4)
+            answering.join()
+            assert "cannot be verified" in done.stderr and not done.stdout, done
+    m.ctl("--endpoints", "http://127.0.0.1:%d" % refusing_port(), "backup", path, status=2)
+    assert read(path) == before and not os.path.exists(path + ".part")
+
+
+def wrong_words(m):
+    for words, text in ((["-"], "regular file"), ([m.dir], "regular file"), (["a", "b"], "one file"), (["a", "--data-dir", m.data], "either"),
+                        ([os.path.join(m.dir, "no", "a")], "No such file")):
+        assert text in m.ctl("backup", *words, status=1, cwd=m.dir).stderr
+    m.ctl_words = lambda *words: [os.environ["COPSE"], *words]  # with no option before it, the command must still reach the client
+    m.ctl("backup", "a", status=2, cwd=m.dir, env=environment(COPSE_ENDPOINTS="http://127.0.0.1:%d" % refusing_port()))
+    del m.ctl_words
+
+
+if __name__ == "__main__":
+    with Member() as member:
+        member.put("/a", "hello")
+        assert member.ask("PUT", "/v2/keys/binary?raw", BINARY, {}).status == 201
+        member.enable_accounts(reader=(["*"], []))
+        STATUS = run([is_verified_and_restores, has_a_right_of_its_own, a_bad_one_replaces_nothing, wrong_words], sys.argv[1:], args=[member])
+    sys.exit(STATUS)
