@@ -45,10 +45,12 @@ static bool take_since(struct watch_request *w, struct span value)
            refuse(w, V2_INDEX_NAN, "invalid value for \"since\"");
 }
 
-static bool take_flag(struct watch_request *w, struct span value, bool *out)
+#define BAD_READ_FLAG "invalid value for \"hidden\" or \"quorum\""
+#define BAD_LINE_FLAG "invalid value for \"pulse\" or \"value64\""
+
+static bool take_flag(struct watch_request *w, struct span value, bool *out, const char *cause)
 {
-    return form_flag(value, out) ||
-           refuse(w, V2_INVALID_FIELD, "invalid value for \"hidden\" or \"quorum\"");
+    return form_flag(value, out) || refuse(w, V2_INVALID_FIELD, cause);
 }
 
 static bool take_timeout(struct watch_request *w, struct span value)
@@ -76,9 +78,13 @@ static bool take_pair(struct watch_request *w, struct span name, struct span val
     if (span_eq(name, SPAN("timeout")))
         return take_timeout(w, value);
     if (span_eq(name, SPAN("hidden")))
-        return take_flag(w, value, &w->hidden);
+        return take_flag(w, value, &w->hidden, BAD_READ_FLAG);
     if (span_eq(name, SPAN("quorum")))
-        return take_flag(w, value, &w->quorum);
+        return take_flag(w, value, &w->quorum, BAD_READ_FLAG);
+    if (span_eq(name, SPAN("pulse")))
+        return take_flag(w, value, &w->spec->has_pulse, BAD_LINE_FLAG);
+    if (span_eq(name, SPAN("value64")))
+        return take_flag(w, value, &w->spec->has_value64, BAD_LINE_FLAG);
     if (span_eq(name, SPAN("minIndex"))) {
         w->has_min_index = true;
         return num_u64(value, &w->min_index) ||

@@ -3,6 +3,8 @@
  * and takes the root in there, which keeps the order. */
 #include "api/watch/watch_state.h"
 
+#include "base/base64.h"
+#include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "data/store/path.h"
 
@@ -21,7 +23,7 @@ struct level {
 struct watch_state {
     const struct version *version;
     struct render_time time;
-    bool framed, hidden;
+    bool framed, value64, hidden;
     const struct watcher **roots; /* in path order */
     unsigned n_roots;
     struct buf path; /* of the node written last; empty: the root of the tree */
@@ -81,12 +83,13 @@ static void push_roots(struct watch_state *s, unsigned root, unsigned end)
 }
 
 struct watch_state *watch_state_new(const struct version *v, const struct subscription *s,
-                                    struct render_time time, bool framed)
+                                    struct render_time time, bool framed, bool value64)
 {
     struct watch_state *t = mem_zalloc(sizeof *t);
     t->version = v;
     t->time = time;
     t->framed = framed;
+    t->value64 = value64;
     t->hidden = s->watchers[0].hidden;
     t->roots = mem_alloc(s->n_watchers * sizeof(struct watcher *));
     for (unsigned i = 0; i < s->n_watchers; i++)
@@ -116,6 +119,12 @@ static void add_node(struct watch_state *s, struct buf *b, const struct node *n,
         if (s->framed)
             buf_lit(b, "data: ");
         render_get_node(b, n, buf_as_span(&s->path), s->time);
+        if (s->value64 && !view.dir && !jsonw_is_utf8(view.value)) {
+            b->len -= strlen("}\n"); /* beside "node" */
+            buf_lit(b, ",\"value64\":\"");
+            base64_encode(b, view.value);
+            buf_lit(b, "\"}\n");
+        }
         if (s->framed)
             buf_char(b, '\n');
     }

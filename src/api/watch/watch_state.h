@@ -10,9 +10,10 @@
 struct buf;
 struct watch_state;
 
-/* Borrows the watchers of S. FRAMED: as server-sent events. */
+/* Borrows the watchers of S. FRAMED: as server-sent events. VALUE64: a value that is not UTF-8 also
+ * as base64. */
 struct watch_state *watch_state_new(const struct version *v, const struct subscription *s,
-                                    struct render_time time, bool framed);
+                                    struct render_time time, bool framed, bool value64);
 /* Appends lines until MAX bytes were appended, and to the end of the line it is at then; true when
  * there may be more, even if nothing was appended. */
 bool watch_state_more(struct watch_state *s, struct buf *b, size_t max);
