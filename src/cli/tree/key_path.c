@@ -1,18 +1,5 @@
 #include "cli/tree/key_path.h"
 
-int key_path_order(struct span a, struct span b)
-{
-    size_t n = a.len < b.len ? a.len : b.len, i = 0;
-
-    while (i < n && a.ptr[i] == b.ptr[i])
-        i++;
-    if (i == n)
-        return (a.len > b.len) - (a.len < b.len);
-    if (a.ptr[i] == '/' || b.ptr[i] == '/') /* comes before all other bytes */
-        return a.ptr[i] == '/' ? -1 : 1;
-    return (unsigned char)a.ptr[i] < (unsigned char)b.ptr[i] ? -1 : 1;
-}
-
 static struct span without_slash(struct span dir)
 {
     return span_eq(dir, SPAN("/")) ? SPAN("") : dir;

@@ -54,17 +54,3 @@ bool path_within(struct span path, struct span dir)
 {
     return span_eq(path, dir) || path_below(path, dir);
 }
-
-int path_cmp(struct span a, struct span b)
-{
-    size_t n = a.len < b.len ? a.len : b.len, i = 0;
-    while (i + 8 <= n && memcmp(a.ptr + i, b.ptr + i, 8) == 0)
-        i += 8;
-    while (i < n && a.ptr[i] == b.ptr[i])
-        i++;
-    if (i == n)
-        return (a.len > b.len) - (a.len < b.len);
-    if (a.ptr[i] == '/' || b.ptr[i] == '/')
-        return a.ptr[i] == '/' ? -1 : 1;
-    return (unsigned char)a.ptr[i] - (unsigned char)b.ptr[i];
-}

@@ -1,7 +1,7 @@
 /* path: clean absolute key paths ("/a/b", the root is "/"), taken apart without copying. */
 #pragma once
 
-#include "base/span.h"
+#include "base/key_path_order.h"
 
 #include <stdbool.h>
 
@@ -20,8 +20,7 @@ struct span path_name(struct span path);
 bool path_below(struct span path, struct span dir);
 /* PATH is DIR, or lies below it. */
 bool path_within(struct span path, struct span dir);
-/* Orders by components, so that all that is below a path comes right after it. */
-int path_cmp(struct span a, struct span b);
+#define path_cmp key_path_order
 /* A name that listings and recursive watchers skip. */
 bool path_hidden(struct span name);
 /* Absolute, no empty component, no slash at the end, not too long. */
