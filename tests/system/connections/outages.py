@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""Connections that go silent, members that freeze, and URLs that cannot be reached."""
+import os
+import socket
+import sys
+
+from lib.background import Background
+from lib.harness import run, wait_for
+from lib.member import copse, free_url
+from system.connections.relay import Relay
+from system.pull.machine import Machine, content
+
+IMPATIENT = "--timeout", "400ms"
+
+
+def watch(m, relays, *options):
+    return Background([os.environ["COPSE"], *IMPATIENT, "--no-sync", "--endpoints", ",".join(relay.url for relay in relays),
+                       "pull", "--watch", "--interval", "0", *options, "/web", "dest"], cwd=m.home)
+
+
+def arrives(m, value):
+    m.store(value)
+    wait_for(lambda: content(m.dest) == value.encode(), "the change does not arrive")
+
+
+def firewall_forgets_the_connections():
+    """First the one that the watch takes over from the read, then those of the watch and of the reads."""
+    def forget_after_the_first_read(data):
+        if not relay.forgotten:
+            relay.forget()
+        return data
+    with Machine() as m, Relay(m.address, forget_after_the_first_read) as relay:
+        m.store("1")
+        with watch(m, [relay]):
+            arrives(m, "1")
+            wait_for(m.watchers, "pull does not watch")
+            arrives(m, "2")
+            relay.forget()
+            arrives(m, "3")
+
+
+def read_leaves_a_dead_connection_although_the_server_answers():
+    def forget_after_the_members(data):
+        relay.forgotten = 1
+        return data
+    m = Machine()
+    with Relay(m.address, forget_after_the_members) as relay:
+        m.flags += ["--advertise-client-urls", relay.url]
+        with m:
+            m.store("1")
+            wait_for(lambda: copse(*IMPATIENT, "--endpoints", relay.url, "pull", "/web", str(m.dest))[0] == 0, "pull fails")
+            assert content(m.dest) == b"1"
+
+
+def content_type_with_a_charset():
+    with Machine() as m, Relay(m.address, lambda data: data.replace(b"/x-ndjson", b"/X-NDJSON ; charset=utf-8")) as relay:
+        with watch(m, [relay]):
+            arrives(m, "1")
+            wait_for(m.watchers, "pull does not watch")
+            arrives(m, "2")
+
+
+def watch_and_reports_leave_a_frozen_member():
+    with Machine() as m, Relay(m.address) as one, Relay(m.address) as other:
+        m.store("1")
+        with watch(m, [one, other], "--report", "/status/m"):
+            frozen = wait_for(lambda: next((relay for relay in (one, other) if relay.count("/v2/watch")), None), "pull does not watch")
+            frozen.freeze()
+            index = m.store("2")
+            wait_for(lambda: '"index":%d,' % index in (m.get("/status/m") or ""), "no report")
+            assert (other if frozen is one else one).count("/v2/watch")
+
+
+def pulse_is_announced_and_sent():
+    with Machine() as m:
+        since = m.store("1")
+        assert "X-Copse-Pulse" not in m.ask("GET", "/v2/watch?key=/web&timeout=0").headers
+        with m.stream("/v2/watch?key=/web&pulse=true&since=%d" % since) as lines:
+            assert lines.headers["X-Copse-Pulse"] == "4" and lines.readline() == b'{"action":"sync","index":%d}\n' % since
+        assert m.ask("GET", "/v2/watch?key=/web&pulse=often").json["errorCode"] == 209
+
+
+def commands(m):
+    (m.home / "web.yaml").write_text("a: 2\n")
+    return (("push", str(m.home / "web.yaml"), "/web"), ("pull", "/web", str(m.dest)), ("run", "/web", "--", "true"),
+            ("history", "/web"), ("rollback", "/web"))
+
+
+def silent_server_is_status_2():
+    """With an hour for each request, only the total limit can end them in time."""
+    with Machine() as m, socket.create_server(("127.0.0.1", 0)) as silent:
+        url = "http://127.0.0.1:%d" % silent.getsockname()[1]
+        for words in *commands(m), ("rollout", "/status"):
+            for limits in ("--timeout", "1h", "--total-timeout", "100ms"), ("--timeout", "20ms"):
+                status, text = copse(*limits, "--endpoints", url, *words)
+                assert status == 2, (words, limits, status, text)
+        status, text = copse("--timeout", "1h", "--no-sync", "--endpoints", url, "rollout", "--wait", "100ms", "/status")
+        assert status == 2, (status, text)
+
+
+def given_endpoint_is_used_if_the_advertised_one_is_out_of_reach():
+    with Machine("--advertise-client-urls", free_url()) as m:
+        m.ctl("history", "--keep", "1d", "/web")
+        m.store({"a": "1"})
+        for words in *commands(m), ("export",):
+            status, text = copse("--endpoints", m.url, *words)
+            assert status == 0, (words, text)
+        assert content(m.dest) == {"a": b"2"} and m.get("/web/a") == "1"
+
+
+TESTS = [firewall_forgets_the_connections, watch_and_reports_leave_a_frozen_member, pulse_is_announced_and_sent,
+         read_leaves_a_dead_connection_although_the_server_answers, content_type_with_a_charset, silent_server_is_status_2,
+         given_endpoint_is_used_if_the_advertised_one_is_out_of_reach]
+
+if __name__ == "__main__":
+    sys.exit(run(TESTS, sys.argv[1:], jobs=7))
