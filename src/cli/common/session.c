@@ -270,9 +270,11 @@ int session_find_members(struct session *s, struct fail *f)
     struct client *c = &s->client;
 
     fail_clear(f);
-    if (c->endpoints.count == 0 && read_endpoints(s, &f->text) != 0) {
-        f->connection = true;
-        return ERR_NET;
+    if (c->endpoints.count == 0) {
+        f->connection = read_endpoints(s, &f->text) != 0;
+        if (f->connection)
+            return ERR_NET;
+        endpoints_shuffle(&c->endpoints);
     }
     if (opts_flag(s->global, "no-sync"))
         return 0;
