@@ -1,6 +1,6 @@
 #include "cli/pull/template.h"
 
-#include "cli/common/durable_file.h"
+#include "base/mem.h"
 #include "cli/common/program.h"
 #include "cli/pull/content.h"
 #include "cli/pull/files.h"
@@ -9,8 +9,9 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define SUFFIX_BYTES 3
@@ -28,7 +29,6 @@ struct job {
     const struct document_node *top;
     struct span json;
     struct buf directory; /* of the templates */
-    int fd;               /* of that */
     struct buf path;      /* of the node at hand, from there: "./a/b" */
     struct document *out;
     struct err *e;
@@ -59,57 +59,47 @@ static void enter(struct job *job, const struct document_node *node)
 
 /* ---- the directory of the templates ---- */
 
-/* Returns 0 or -errno. */
-static int write_file(struct job *job, struct span bytes)
+/* Leaves out the secrets that are only copied. */
+static bool add_needed(struct document *out, const struct document_node *node, bool is_needed)
 {
-    int fd = openat(job->fd, buf_cstr(&job->path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                    S_IRUSR | S_IWUSR);
-
-    if (fd < 0)
-        return -errno;
-
-    int rc = durable_file_write(fd, bytes);
-
-    return close(fd) != 0 && rc == 0 ? -errno : rc;
-}
-
-static int write_node(struct job *job, const struct document_node *node, size_t depth,
-                      bool is_needed)
-{
-    size_t bytes = job->path.len;
-    int rc = 0;
-
-    if (depth > FILES_DEPTH_MAX)
-        return content_refuse_at(&node->place, "is too deep for a file", job->e);
-    enter(job, node);
     is_needed = is_needed || is_for_inclusion(node) || find_engine(node) != NULL;
-    if (node->kind == DOCUMENT_MAP)
-        rc = mkdirat(job->fd, buf_cstr(&job->path), S_IRWXU) == 0 ? 0 : -errno;
-    else if (is_needed || !node->place.is_secret)
-        rc = write_file(job, node->text);
-    if (rc != 0) {
-        content_refuse_at(&node->place, strerror(-rc), job->e);
-        return err_wrap(job->e, "cannot write a template to $TMPDIR");
-    }
+    if (node->kind != DOCUMENT_MAP)
+        return (node->place.is_secret && !is_needed) || document_add(out, *node);
+    if (!document_add(out, *node))
+        return false;
     DOCUMENT_EACH (child, node) {
-        if (write_node(job, child, depth + 1, is_needed) != 0)
-            return ERR_USAGE;
+        if (!add_needed(out, child, is_needed))
+            return false;
     }
-    job->path.len = bytes;
-    return 0;
+    document_close(out);
+    return true;
 }
 
-static int write_templates(struct job *job)
+/* Makes the directory `name` in `dir`. */
+static int write_templates(const struct job *job, int dir, const char *name)
 {
-    job->fd = open(buf_cstr(&job->directory), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (job->fd < 0)
-        return err_sys(job->e, errno, "cannot open the directory for templates");
+    const struct document_node *top = job->top;
+    struct document needed = {.has_no_limits = true};
+    struct text_store keys = {0};
 
-    int rc = job->top->kind == DOCUMENT_MAP ? 0 : write_node(job, job->top, 1, true);
+    CP_ASSERT(document_add(&needed, (struct document_node){.kind = DOCUMENT_MAP}));
+    if (top->kind != DOCUMENT_MAP)
+        CP_ASSERT(add_needed(&needed, top, true));
+    DOCUMENT_EACH (child, top)
+        CP_ASSERT(add_needed(&needed, child, false));
+    document_close(&needed);
 
-    DOCUMENT_EACH (child, job->top)
-        rc = rc != 0 ? rc : write_node(job, child, 1, false);
-    close(job->fd);
+    struct content *content = content_from_document(needed.nodes, top->place.origin, &keys);
+    struct files files = {
+        .content = content, .access = &(struct files_access){0}, .is_scratch = true};
+    int rc = files_compare(&files, dir, name, job->e);
+
+    if (rc == 0)
+        rc = files_write(&files, dir, name, job->e);
+    files_fini(&files);
+    mem_free(content);
+    text_store_fini(&keys);
+    document_fini(&needed);
     return rc;
 }
 
@@ -234,30 +224,47 @@ static enum exit_status add_node(struct job *job, const struct document_node *no
     return document_check_names(job->out, &job->out->nodes[at]) ? EXIT_FINE : refuse_result(job);
 }
 
-static enum exit_status render_in_directory(struct job *job)
+static enum exit_status render_below(struct job *job, const char *scratch)
+{
+    int dir = open(scratch, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (dir < 0) {
+        err_sys(job->e, errno, "cannot open the directory for templates");
+        return EXIT_ARGUMENTS;
+    }
+
+    int rc = write_templates(job, dir, "templates");
+
+    close(dir);
+    if (rc != 0) {
+        err_wrap(job->e, "templates in $TMPDIR");
+        return EXIT_ARGUMENTS;
+    }
+    buf_printf(&job->directory, "%s/templates", scratch);
+    buf_char(&job->path, '.');
+    if (job->top->kind != DOCUMENT_MAP)
+        enter(job, job->top);
+    return add_node(job, job->top);
+}
+
+static enum exit_status render_in_scratch(struct job *job)
 {
     const char *parent = getenv("TMPDIR");
-    enum exit_status status = EXIT_ARGUMENTS;
+    char scratch[PATH_MAX];
 
     parent = parent != NULL && parent[0] != '\0' ? parent : "/tmp";
-    buf_printf(&job->directory, "%s/copse-templates-XXXXXX", parent);
-    (void)buf_cstr(&job->directory);
-    if (mkdtemp(job->directory.ptr) == NULL) {
+    snprintf(scratch, sizeof(scratch), "%s/copse-XXXXXX", parent);
+    if (mkdtemp(scratch) == NULL) {
         err_sys(job->e, errno, "templates need a writable $TMPDIR: %s", parent);
-        return status;
-    }
-    buf_char(&job->path, '.');
-    if (write_templates(job) == 0) {
-        if (job->top->kind != DOCUMENT_MAP)
-            enter(job, job->top);
-        status = add_node(job, job->top);
+        return EXIT_ARGUMENTS;
     }
 
-    int rc = files_remove(AT_FDCWD, job->directory.ptr);
+    enum exit_status status = render_below(job, scratch);
+    int rc = files_remove(AT_FDCWD, scratch);
 
     if (rc == 0 || status != EXIT_FINE)
         return status;
-    err_sys(job->e, -rc, "cannot remove %s", job->directory.ptr);
+    err_sys(job->e, -rc, "cannot remove %s", scratch);
     return EXIT_ARGUMENTS;
 }
 
@@ -286,7 +293,7 @@ enum exit_status template_render(const struct recipe *recipe, const struct docum
     program_fatal_signals(&fatal);
     pthread_sigmask(SIG_BLOCK, &fatal, &before);
 
-    enum exit_status status = render_in_directory(&job);
+    enum exit_status status = render_in_scratch(&job);
 
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     buf_fini(&job.directory);
