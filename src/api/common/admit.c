@@ -210,6 +210,7 @@ bool api_admit(const struct api_call *call, const struct grant_ask *ask, struct 
     if (api_may(call, ask))
         return !waits_to_catch_up(call, ask->need, out);
     refuse(ask, SPAN(API_NOT_ADMITTED), &out->reply);
+    api_tell_lack(&out->reply, &call->view->caller, ask);
     return false;
 }
 
