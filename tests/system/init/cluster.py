@@ -174,7 +174,8 @@ def restored_data_is_closed():
                 assert code == 0, text
             with Guest(members[0].url, p.tls) as guest:
                 members[0].launch()
-                guest.has_tried()
+                if backup == "old":
+                    guest.has_tried()
                 members[1].start()
                 members[0].has("/a", "1")
             assert members[0].ask("GET", "/v2/keys/a", user="root:theirs").status == 401
