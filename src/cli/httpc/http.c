@@ -237,8 +237,6 @@ int http_do(struct http *h, const struct http_call *call, struct http_reply *out
 
     if (rc == 0 && t->has_lines) {
         out->stream = t;
-        out->open = true;
-        h->opened = out;
         out->heard_ns = clock_mono_ns(&clock_system);
         h->transfer = NULL;
     } else {
@@ -312,14 +310,4 @@ int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *
             rc = wait_for_more(t, &call, f);
     }
     return rc;
-}
-
-int http_next_line(struct http *h, uint64_t deadline_ns, struct span *line, struct fail *f)
-{
-    return http_read_line(h->opened, deadline_ns, line, f);
-}
-
-void http_close(struct http *h)
-{
-    http_reply_fini(h->opened);
 }

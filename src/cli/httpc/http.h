@@ -40,7 +40,6 @@ struct http_call {
 
 struct http_reply {
     int status;
-    bool open;
     /* Of a call for LINES, if they are to come. It has a connection of its own, so other calls can
      * be made meanwhile. The reply then stays where it is; finish it before http_free. */
     struct http_transfer *stream;
@@ -69,8 +68,5 @@ int http_do(struct http *h, const struct http_call *call, struct http_reply *out
  * the stream goes on; otherwise nothing more comes. */
 int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *line,
                    struct fail *f) CP_MUST_CHECK;
-int http_next_line(struct http *h, uint64_t deadline_ns, struct span *line,
-                   struct fail *f) CP_MUST_CHECK;
-void http_close(struct http *h);
 /* Closes a stream without reading the rest. */
 void http_reply_fini(struct http_reply *r);

@@ -14,7 +14,6 @@ struct http {
     struct http_tls tls;
     CURLSH *sessions;               /* of TLS, which a new connection resumes */
     struct http_transfer *transfer; /* for the next call, with its connection; or NULL */
-    struct http_reply *opened;
     struct list uploads;            /* transfers with a body; see http_early.c */
     int wake_fd;
     bool ends_with_reader;
