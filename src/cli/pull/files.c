@@ -21,8 +21,11 @@ static struct files_rights wanted_rights(const struct files *f, const struct con
                                          const struct files_rights *is)
 {
     bool is_new = found_for(f, node)->status.stx_mode == 0;
+    struct files_rights rights = *is;
 
-    return files_access_apply(f->access, f->content, node, f->name, *is, is_new);
+    if (is_new && f->top_stays && (f->found[0].status.stx_mode & S_ISGID) != 0)
+        rights.group = f->found[0].rights.group; /* that of a volume, whatever the modes are */
+    return files_access_apply(f->access, f->content, node, f->name, rights, is_new);
 }
 
 /* ---- comparing ---- */

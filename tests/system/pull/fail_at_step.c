@@ -1,5 +1,6 @@
 /* For LD_PRELOAD: counts the calls by which pull changes the disk. Call number STEP fails with
- * STEP_ERRNO, or kills the process if that is 0. It prints the name of the call first. */
+ * STEP_ERRNO, or kills the process if that is 0. It prints the name of the call first.
+ * With PLAIN_FILE_SYSTEM=1 there are no hard links and no flags for a rename, as on some FUSE. */
 #include <errno.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -29,6 +30,14 @@ static bool fails(const char *call)
     return true;
 }
 
+static bool is_missing(int errnum)
+{
+    if (number_of("PLAIN_FILE_SYSTEM") == 0)
+        return false;
+    errno = errnum;
+    return true;
+}
+
 #define STEP(call, ...) (fails(#call) ? -1 : (int)syscall(SYS_##call, __VA_ARGS__))
 
 int fsync(int fd)
@@ -48,11 +57,13 @@ int unlinkat(int dir, const char *name, int flags)
 
 int linkat(int from_dir, const char *from, int to_dir, const char *to, int flags)
 {
-    return STEP(linkat, from_dir, from, to_dir, to, flags);
+    return is_missing(EPERM) ? -1 : STEP(linkat, from_dir, from, to_dir, to, flags);
 }
 
 int renameat2(int from_dir, const char *from, int to_dir, const char *to, unsigned flags)
 {
+    if (flags != 0 && is_missing(EINVAL))
+        return -1;
     return STEP(renameat2, from_dir, from, to_dir, to, flags);
 }
 

@@ -1,0 +1,222 @@
+#!/usr/bin/env python3
+"""How `copse pull` writes files: what a check may do to them, their rights, and its own state."""
+import os
+import pty
+import re
+import shutil
+import struct
+import subprocess
+import sys
+
+from lib.background import Background
+from lib.harness import run, wait_for
+from lib.member import environment
+from system.pull.machine import RELOAD, Machine, content
+
+ACL, DEFAULT_ACL = "system.posix_acl_access", "system.posix_acl_default"
+
+
+def mode(path):
+    return path.stat().st_mode & 0o7777
+
+
+def on_terminal(m, *words):
+    """What a pull prints there."""
+    ours, terminal = pty.openpty()
+    with open(ours, "rb", buffering=0) as shown, open(terminal, "wb", buffering=0) as end:
+        subprocess.run(m.ctl_words("pull", *words), cwd=m.home, stdout=subprocess.DEVNULL, stderr=terminal, env=environment(), check=True)
+        end.write(b"end\n")
+        return b"".join(iter(shown.readline, b"end\r\n")).decode()
+
+
+def braces_in_every_kind_of_quotes():
+    forms = ['cat {}/a', 'cat "{}/a"', "cat '{}/a'", "cat '{}'/a", 'cat "{}"/a', 'echo "$(cat \'{}/a\')"', 'echo "$( (cat "{}/a") )"',
+             'echo "`cat {}/a`"', ': "\'" \\\'; cat {}/a', ": # it's\ncat {}/a", "f() { cat {}/a; }; f x", 'cat "$(cat <<E\n{}/a\nE\n)"']
+    nested = ["sh -c 'cat {}/a'", 'sh -c "cat \'{}/a\'"', "sh <<'E'\ncat {}/a\nE"]
+    with Machine() as m:
+        m.store({"a": "CHANGEME\n"})
+        for name, checks in (m.home / "a \"'\\*$(touch run)`touch run`", forms), (m.home.parent / "plain", forms + nested):
+            done = m.ctl("pull", "--check", "\n".join(checks) + '\n! grep -q CHANGEME "{}/a"', "/web", str(name), status=6)
+            assert done.stdout == "CHANGEME\n" * len(checks) and not name.exists() and not (m.home / "run").exists(), done
+
+
+def check_that_saves_the_file_anew():
+    anew = "cp -r dest copy; rm -r dest; mv copy dest"
+    with Machine() as m:
+        for old, bad, check in ((None, b"bad", "sed -i s/x/y/ dest"), (b"old", b"bad", "sed -i s/x/y/ dest"), (b"old", b"bad", "rm dest"),
+                                ({"a": b"old"}, {"a": b"bad"}, anew), ({"a": b"old"}, {"a": b"bad"}, "rm -r dest")):
+            if isinstance(old, dict) and m.dest.is_file():
+                m.dest.unlink()
+            if old:
+                m.replace(old)
+                m.pull(*RELOAD)
+            m.replace(bad)
+            for _ in range(2):
+                m.fails(6, "check ended with 1", "--check", check + "; false")
+
+
+def unchanged_files_are_linked_and_safe_from_checks():
+    with Machine() as m:
+        same = m.dest / "d/same"
+        m.store({"a": "0", "d": {"same": "1", "mode": "2"}})
+        m.pull()
+        inode = same.stat().st_ino
+        for n, options in enumerate(((), ("--check", "true"), ("--check", "test -f {}/d/same"), ("--in-place",)), 1):
+            m.store({"a": str(n)})
+            m.pull(*options)
+            assert content(m.dest / "a") == b"%d" % n and (same.stat().st_ino, same.stat().st_nlink) == (inode, 1), options
+        m.store({"a": "bad"})
+        edits = "printf X | dd of=DIR/d/same conv=notrunc; chmod 666 DIR/d/mode; "
+        m.fails(6, "ended with 3", "--check", edits.replace("DIR", "{}") + "grep 1 dest/d/same && exit 3")
+        for options in (), ("--in-place",):
+            m.fails(6, "ended with 3", "--check", edits.replace("DIR", "dest") + "exit 3", *options)
+            assert mode(m.dest / "d/mode") == 0o644
+        m.pull("--check", edits.replace("DIR", "{}"))
+        assert content(same) == b"X" and mode(m.dest / "d/mode") == 0o666, "what a passing check has done is delivered"
+
+
+def inherited_acl_does_not_widen_a_mode():
+    entries = (1, 7, -1), (2, 5, os.getuid()), (4, 5, -1), (16, 5, -1), (32, 0, -1)
+    acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+    with Machine() as m:
+        (m.home / "old").write_text("old")
+        (m.home / "old").chmod(0o640)
+        try:
+            os.setxattr(m.home, DEFAULT_ACL, acl)
+        except OSError as e:
+            print("skipped: no ACLs in the temporary directory:", e)
+            return
+        m.store({"d": {"a": "1"}})
+        m.ctl("pull", "/web/d/a", "old")
+        m.ctl("pull", "/web/d/a", "ordinary")
+        m.pull("--mode", "640")
+        assert mode(m.home / "old") == 0o640 and ACL in os.listxattr(m.home / "ordinary")
+        assert not {ACL, DEFAULT_ACL} & {kind for name in ("old", "dest", "dest/d", "dest/d/a") for kind in os.listxattr(m.home / name)}
+        os.setxattr(m.dest / "d", DEFAULT_ACL, acl)
+        m.store({"b": "2", "d": {"c": "3"}})
+        m.pull()
+        assert os.getxattr(m.dest / "d", DEFAULT_ACL) == acl and ACL in os.listxattr(m.dest / "d/c") and ACL not in os.listxattr(m.dest / "b")
+
+
+def modes_by_pattern():
+    with Machine() as m:
+        def modes(*options):
+            m.pull(*(word for option in options for word in ("--mode", option)))
+            return [mode(m.dest / name) for name in ("", "a=b", "bin", "bin/d/run", "tls", "tls/a.key")]
+        m.store({"a=b": "1", "bin": {"d": {"run": "2"}}, "tls": {"a.key": "3"}})
+        assert modes("*.key=600", "bin/*=755") == [0o755, 0o644, 0o755, 0o755, 0o755, 0o600]
+        assert modes("*=400", "r?n=750", "a=b=604", "600") == [0o755, 0o604, 0o750, 0o750, 0o700, 0o400]
+        assert modes(*["x" * 255 + "=777"] * 64, "666", "640") == [0o750, 0o640, 0o750, 0o640, 0o750, 0o640]
+        m.ctl("pull", "--mode", "*.sh=700", "/web/bin/d/run", "one.sh")
+        assert mode(m.home / "one.sh") == 0o700
+        for wrong, message in (("", "is empty"), ("a=", "octal"), ("a=1755", "octal"), ("=600", "1 to 255"), ("x" * 256 + "=600", "1 to 255"),
+                               ("/etc/a=600", "below"), ("bin/=600", "below")):
+            m.fails(1, message, "--mode", wrong)
+        m.fails(1, "at most 64", *["--mode", "a=600"] * 65)
+
+
+def decrypted_files_are_private():
+    with Machine() as m:
+        m.store({"a": "1", "b.crt": "2"})
+        m.pull()
+        for options, wanted in (((), [0o700, 0o600, 0o600]), (("--mode", "*.crt=644"), [0o755, 0o600, 0o644]),
+                                (("--mode", "640"), [0o750, 0o640, 0o640])):
+            m.pull("--decrypt", "cat", *options)
+            assert [mode(m.dest / name) for name in ("", "a", "b.crt")] == wanted
+
+
+def options_without_effect_get_a_warning():
+    words = "--reload", ": {}", "--in-place", "--mode", "*.kye=600", "--mode", "dest=600", "/web", "dest"
+    with Machine() as m:
+        m.store("1")
+        assert m.ctl("pull", *words).stderr == "", "cron would send mail"
+        assert on_terminal(m, *words).splitlines() == ["Warning: dest: only --check replaces {}; in --reload, write the path itself",
+                                                       "Warning: dest: --in-place is for a directory; one file is always renamed",
+                                                       "Warning: dest: --mode: no file matches *.kye"]
+        with m.watch(*words[:-2]) as pull:
+            pull.says("dest: index")
+            pull.says("index %d" % m.store("2"))
+            assert pull.text().count("Warning") == 3
+
+
+def changes_follow_a_link_in_the_path():
+    with Machine() as m:
+        for name in "r1", "r2":
+            (m.home / name).mkdir()
+        (m.home / "current").symlink_to("r1")
+        index = m.store("1")
+        with m.watch(dest="current/conf") as pull:
+            pull.says("index %d" % index)
+            (m.home / "next").symlink_to("r2")
+            (m.home / "next").rename(m.home / "current")
+            pull.says("index %d" % m.store("2"))
+            assert (content(m.home / "r1/conf"), content(m.home / "r2/conf")) == (b"1", b"2")
+
+
+def is_all_comments(state):
+    return all(re.fullmatch(rb"(#[ -\[\]-~]*\n)*", path.read_bytes()) for path in state.rglob("*") if path.is_file())
+
+
+def state_is_comments_and_survives_a_group():
+    with Machine() as m:
+        state = m.home / ".dest.copse"
+        m.store({"a\nListen 80": "1"})
+        m.pull("--check", "true")
+        assert is_all_comments(state)
+        subprocess.run(["chmod", "-R", "g+rwXs", m.home], check=True)
+        with m.watch() as pull:
+            for n in range(2):
+                pull.says("index %d" % m.store({"b": str(n)}))
+                wait_for(lambda: mode(state) & 0o777 == 0o700, "the state stays open")
+                state.chmod(0o770)
+
+
+def state_of_the_first_release_is_converted():
+    """As it was left at rest, and by a pull that was killed during a check in place."""
+    def make(path, tree):
+        if isinstance(tree, dict):
+            path.mkdir()
+            for name, below in tree.items():
+                make(path / name, below)
+        else:
+            path.write_bytes(tree)
+    one, other = {"a": b"1"}, {"b": b"2"}
+    with Machine() as m:
+        state = m.home / ".dest.copse"
+        m.store("new")
+        for in_place, is_unchecked, kept, wanted in ((b"bad", True, {}, None), (b"bad", True, {"old": b"good"}, b"good"),
+                                                     (other, True, {"new": {"dest": one}}, one), (one, False, {}, one)):
+            subprocess.run(["rm", "-rf", m.dest, state], check=True)
+            make(m.dest, in_place)
+            make(state, {"marks": b"%020d %020d 1\n" % (7, is_unchecked and m.dest.stat().st_ino), "names": b"a\0b\0", **kept})
+            state.chmod(0o700)
+            m.ctl("pull", "/missing", "dest", status=4)
+            assert content(m.dest) == wanted
+        m.replace(one)
+        m.pull(*RELOAD)
+        assert m.reloads() == 1 and is_all_comments(state)
+        m.replace(other)
+        m.pull()
+        assert content(m.dest) == other
+
+
+def missing_shell_is_named():
+    with Machine() as m:
+        m.store("1")
+        hide = 'mount -t tmpfs none "$(dirname "$(realpath /bin/sh)")" && exec "$@"'
+        words = ["unshare", "-rm", "sh", "-c", hide, "sh"]
+        if not shutil.which("unshare") or subprocess.run(words, check=False).returncode != 0:
+            print("skipped: this user cannot have a mount namespace")
+            return
+        with Background(words + m.ctl_words("pull", "--check", "true", "/web", "dest"), cwd=m.home) as pull:
+            assert pull.ended() == 6 and "check needs /bin/sh, which is missing" in pull.text()
+
+
+TESTS = [braces_in_every_kind_of_quotes, check_that_saves_the_file_anew, unchanged_files_are_linked_and_safe_from_checks,
+         inherited_acl_does_not_widen_a_mode, modes_by_pattern, decrypted_files_are_private, options_without_effect_get_a_warning,
+         changes_follow_a_link_in_the_path, state_is_comments_and_survives_a_group, state_of_the_first_release_is_converted,
+         missing_shell_is_named]
+
+if __name__ == "__main__":
+    os.umask(0o022)
+    sys.exit(run(TESTS, sys.argv[1:], jobs=4))

@@ -1,0 +1,94 @@
+#!/usr/bin/env python3
+"""`copse pull` into a directory that stays: by --in-place, or because it cannot be exchanged."""
+import os
+import shutil
+import subprocess
+import sys
+
+from lib.background import Background
+from lib.harness import run
+from system.pull.machine import RELOAD, Machine, content
+
+FIRST = {"same": b"1", "changed": b"2", "gone": {"d": {"a": b"3"}}, "file": b"4", "directory": {"a": b"5"}}
+SECOND = {"same": b"1", "changed": b"6", "new": {"a": b"7", "empty": {}}, "file": {"a": b"8"}, "directory": b"9"}
+NOTICE = "its files are replaced one by one"
+
+
+def directory_stays():
+    with Machine() as m:
+        m.store(FIRST)
+        m.pull("--in-place", *RELOAD)
+        inode = m.dest.stat().st_ino
+        with open(m.dest / "changed", "rb") as opened:
+            m.replace(SECOND)
+            m.fails(6, "ended with 3", "--in-place", "--check", "grep 7 {}/new/a && exit 3")
+            m.fails(6, "ended with 3", "--in-place", "--check", "grep 7 dest/new/a && exit 3")
+            done = m.pull("--in-place", "--mode", "640", "--reload", "cp -r dest loaded")
+            assert opened.read() == b"2", "a file is renamed, not overwritten"
+        assert content(m.dest) == content(m.home / "loaded") == SECOND and done.stderr == ""
+        assert m.dest.stat().st_ino == inode and [(m.dest / name).stat().st_mode & 0o777 for name in ("", "same")] == [0o750, 0o640]
+
+
+def undoing_keeps_the_files_of_others():
+    with Machine() as m:
+        m.store(FIRST)
+        m.pull()
+        m.replace(SECOND)
+        m.pull("--in-place", "--check", "echo >dest/new/mine; false", status=6)
+        assert content(m.dest) == {**FIRST, "new": {"mine": b"\n"}}
+        m.fails(1, "was not written by pull", "--in-place")
+
+
+def changes_by_itself(mount, dest):
+    """In a mount namespace, after the command `mount`."""
+    with Machine() as m:
+        m.store({"1": FIRST, "2": SECOND})
+        words = ["unshare", "-m" if os.geteuid() == 0 else "-rm", "sh", "-ec"]
+        for name in "image/conf", "upper", "work", "root":
+            (m.home / name).mkdir(parents=True)
+        if not shutil.which("unshare") or subprocess.run(words + [mount], cwd=m.home, check=False).returncode != 0:
+            print("skipped: this user cannot run:", mount)
+            return
+        script = """%s; d=%s
+            "$@" /web/1 $d; cp -r $d first
+            "$@" --check false /web/2 $d || cp -r $d refused
+            "$@" /web/2 $d; cp -r $d second; rm -rf */lost+found work/work""" % (mount, dest)
+        with Background(words + [script, "sh", *m.ctl_words("pull")], cwd=m.home) as shell:
+            assert shell.ended() == 0 and shell.text().count(NOTICE) == 3
+        assert [content(m.home / name) for name in ("first", "refused", "second")] == [FIRST, FIRST, SECOND]
+
+
+def directory_of_an_image():
+    changes_by_itself("mount -t overlay -o lowerdir=image,upperdir=upper,workdir=work,redirect_dir=off overlay root", "root/conf")
+
+
+def mount_point():
+    changes_by_itself("mount -t tmpfs none root && mkdir root/lost+found", "root")
+
+
+def volume_of_another_user():
+    if os.geteuid() != 0 or not shutil.which("setpriv"):
+        print("skipped: needs root and setpriv")
+        return
+    with Machine() as m:
+        m.dest.mkdir()
+        os.chown(m.dest, 0, 8)
+        m.dest.chmod(0o2775)
+        os.chown(m.home, 7, 7)
+        # The capability only lets it reach the program and its home.
+        user = ["setpriv", "--reuid=7", "--regid=7", "--groups=8", "--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
+        if subprocess.run(user + ["true"], check=False).returncode != 0:
+            print("skipped: cannot change the user")
+            return
+        for tree in FIRST, SECOND:
+            m.replace(tree)
+            with Background(["env", "ASAN_OPTIONS=detect_leaks=0", *user, *m.ctl_words("pull", "--mode", "440", "/web", "dest")],
+                            cwd=m.home) as pull:
+                assert pull.ended() == 0 and content(m.dest) == tree
+        assert m.dest.stat()[0:6:4] == (0o42775, 0) and (m.dest / "changed").stat()[4:6] == (7, 8)
+
+
+if __name__ == "__main__":
+    os.umask(0o022)
+    sys.exit(run([directory_stays, undoing_keeps_the_files_of_others, directory_of_an_image, mount_point, volume_of_another_user],
+                 sys.argv[1:], jobs=4))
