@@ -158,37 +158,34 @@ static int copy_into_place(const struct mirror *m, const struct side *from, stru
     return rc;
 }
 
-static bool may_be_equal(const struct side *from, const struct side *to)
+/* A file that cannot be read is equal to none. */
+static bool are_equal(const struct side *from, const struct side *to)
 {
-    return S_ISREG(to->status.stx_mode) && to->status.stx_size == from->status.stx_size &&
-           files_rights_equal(&to->rights, &from->rights);
-}
+    struct buf ours = {0}, theirs = {0};
+    size_t bytes = from->status.stx_size;
+    bool are = S_ISREG(to->status.stx_mode) && to->status.stx_size == bytes &&
+               files_rights_equal(&to->rights, &from->rights) &&
+               file_read_fd(from->fd, bytes, &ours) == 0 &&
+               file_read_fd(to->fd, bytes, &theirs) == 0 &&
+               span_eq(buf_as_span(&ours), buf_as_span(&theirs));
 
-static bool has_bytes(int fd, struct span wanted)
-{
-    struct buf bytes = {0};
-    bool has = file_read_fd(fd, wanted.len, &bytes) == 0 && span_eq(buf_as_span(&bytes), wanted);
-
-    buf_fini(&bytes);
-    return has;
+    buf_fini(&ours);
+    buf_fini(&theirs);
+    return are;
 }
 
 static int mirror_file(const struct mirror *m, const struct side *from, const struct side *to)
 {
-    struct buf bytes = {0};
-
-    if (file_tree_is_same(&from->status, &to->status))
+    if (file_tree_is_same(&from->status, &to->status) || are_equal(from, to) ||
+        link_into_place(m, from->at, to->at))
         return 0;
+    if (errno != EXDEV || lseek(from->fd, 0, SEEK_SET) != 0)
+        return fail(m, errno);
 
+    struct buf bytes = {0};
     int rc = file_read_fd(from->fd, from->status.stx_size, &bytes);
 
-    if (rc != 0)
-        rc = fail(m, -rc);
-    else if (may_be_equal(from, to) && has_bytes(to->fd, buf_as_span(&bytes)))
-        rc = 0;
-    else if (!link_into_place(m, from->at, to->at))
-        rc =
-            errno == EXDEV ? copy_into_place(m, from, buf_as_span(&bytes), to->at) : fail(m, errno);
+    rc = rc == 0 ? copy_into_place(m, from, buf_as_span(&bytes), to->at) : fail(m, -rc);
     buf_fini(&bytes);
     return rc;
 }
