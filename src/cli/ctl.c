@@ -223,19 +223,6 @@ static void add_place(struct buf *why)
         buf_lit(why, BEFORE);
 }
 
-/* Only for people: scripts know the output without it. */
-static void explain_denial(const struct session *s)
-{
-    if (s->client.user == NULL)
-        fprintf(stderr, "Guests may not do this. Sign in with: %s -u NAME ...\n", s->program);
-    else
-        fprintf(stderr,
-                "The password is wrong, or the user lacks this right. A directory needs both /DIR "
-                "and /DIR/*%s. See the roles with: %s -u root user get %s\n",
-                strcmp(s->command, "rm") == 0 ? ", and a slash at its end: rm -r /DIR/" : "",
-                s->program, s->client.user);
-}
-
 static int run_command(struct session *s, const struct ctl_command *group,
                        const struct ctl_command *c, char **words, size_t count)
 {
@@ -268,7 +255,7 @@ static int run_command(struct session *s, const struct ctl_command *group,
         status = (int)c->run(s, &o);
         fflush(stdout);
         if (status != EXIT_FINE && s->client.last_status == 401 && isatty(STDERR_FILENO))
-            explain_denial(s);
+            session_explain_denial(s);
     }
     buf_fini(&why);
     opts_fini(&o);
