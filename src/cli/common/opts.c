@@ -18,12 +18,21 @@ static bool is_named(const struct opt_def *def, struct span name)
            (def->alias != NULL && span_eq(name, span_of(def->alias)));
 }
 
-static const struct opt_def *find_def(const struct opts *o, enum opts_place place, struct span name)
+const struct opt_def *opts_find(const struct opts *o, struct span name)
 {
     for (size_t i = 0; i < o->count; i++) {
         if (is_named(&o->defs[i], name))
             return &o->defs[i];
     }
+    return NULL;
+}
+
+static const struct opt_def *find_def(const struct opts *o, enum opts_place place, struct span name)
+{
+    const struct opt_def *def = opts_find(o, name);
+
+    if (def != NULL)
+        return def;
     if (is_named(&help_def, name))
         return &help_def;
     if (place == OPTS_LEADING && is_named(&version_def, name))
@@ -85,6 +94,11 @@ static int set_value(struct opts *o, const struct opt_def *def, struct span name
     return 0;
 }
 
+int opts_set(struct opts *o, const struct opt_def *def, const char *text, struct buf *why)
+{
+    return set_value(o, def, span_of(def->name), text, why);
+}
+
 /* The option is the last word and lacks its value. */
 static int no_value(struct opts *o, const struct opt_def *def, struct span name, struct buf *why)
 {
@@ -109,7 +123,7 @@ static void set_fallbacks(struct opts *o)
 
         if (def->fallback == NULL)
             continue;
-        CP_ASSERT(set_value(o, def, span_of(def->name), def->fallback, &why) == 0);
+        CP_ASSERT(opts_set(o, def, def->fallback, &why) == 0);
         o->values[i].set = false;
     }
     buf_fini(&why);
@@ -152,6 +166,20 @@ int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, en
             return rc;
     }
     return 0;
+}
+
+struct opts opts_copy(const struct opts *o)
+{
+    struct opts copy = *o;
+
+    copy.args = mem_dup(o->args, (o->args_count + 1) * sizeof(*o->args));
+    for (size_t i = 0; i < o->count; i++) {
+        const struct opt_value *v = &o->values[i];
+
+        if (v->items != NULL)
+            copy.values[i].items = mem_dup(v->items, v->items_count * sizeof(*v->items));
+    }
+    return copy;
 }
 
 void opts_fini(struct opts *o)

@@ -55,6 +55,14 @@ int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, en
                char **words, size_t count, struct buf *why) CP_MUST_CHECK;
 void opts_fini(struct opts *o);
 
+/* Returns a copy for opts_fini, which borrows the same words. */
+struct opts opts_copy(const struct opts *o);
+/* The option with this name or alias, or NULL. */
+const struct opt_def *opts_find(const struct opts *o, struct span name);
+/* As if the command line had it. `text` is borrowed. Errors are those of opts_parse. */
+int opts_set(struct opts *o, const struct opt_def *def, const char *text,
+             struct buf *why) CP_MUST_CHECK;
+
 /* The value of an option by name; one that the command does not have is not set. */
 const struct opt_value *opts_get(const struct opts *o, const char *name);
 

@@ -2,6 +2,7 @@
 #include "cli/pull/inputs.h"
 
 #include "base/crc32c.h"
+#include "base/hash.h"
 #include "base/mem.h"
 
 #include <inttypes.h>
@@ -70,4 +71,29 @@ int inputs_set(struct inputs *inputs, size_t at, struct span key, const struct l
     return content_link(input->content, count)
                ? 0
                : err_set(e, ERR_MALFORMED, "the listing of the server is no sorted tree");
+}
+
+static uint64_t hash_more(uint64_t hash, uint64_t kind, struct span text)
+{
+    return hash_keyed((const uint64_t[]){hash, kind}, text);
+}
+
+uint64_t inputs_hash(const struct inputs *inputs, const bool *is_live, bool live)
+{
+    enum { INPUT, KEY, VALUE };
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < inputs->count; i++) {
+        const struct content *top = inputs->items[i].content;
+
+        if (is_live[i] != live)
+            continue;
+        hash = hash_more(hash, INPUT, inputs->items[i].key);
+        for (size_t k = 0; top != NULL && k < top->count; k++) {
+            hash = hash_more(hash, KEY, top[k].key);
+            if (!top[k].is_dir)
+                hash = hash_more(hash, VALUE, top[k].value);
+        }
+    }
+    return hash | 1;
 }

@@ -33,3 +33,6 @@ void inputs_free(struct inputs *inputs);
  * with ERR_USAGE for a damaged name, and with ERR_MALFORMED unless the nodes are a sorted tree. */
 int inputs_set(struct inputs *inputs, size_t at, struct span key, const struct listing_node *nodes,
                size_t count, struct err *e) CP_MUST_CHECK;
+/* A hash of the content of those inputs whose `is_live` equals `live`. It is never 0, and the same
+ * in every process. */
+uint64_t inputs_hash(const struct inputs *inputs, const bool *is_live, bool live);

@@ -1,198 +1,241 @@
-/* copse pull: keeps a file or directory equal to a key.
- *
- * A round reads the whole key (source), delivers it (delivery) and says how that went (report).
- * Events only start rounds. They never become content, because they do not show where a
- * transaction ends. */
-#include "base/clock.h"
+/* copse pull: keeps a file or directory equal to its inputs. This file reads the settings, again at
+ * SIGHUP, and hands them to the agent. */
 #include "base/mem.h"
-#include "base/systemd.h"
 #include "cli/common/preview.h"
 #include "cli/common/print.h"
 #include "cli/common/program.h"
 #include "cli/common/when.h"
+#include "cli/pull/agent.h"
 #include "cli/pull/commands.h"
-#include "cli/pull/delivery.h"
-#include "cli/pull/render.h"
-#include "cli/pull/report.h"
-#include "cli/pull/settings.h"
-#include "cli/pull/source.h"
+#include "cli/pull/settings_file.h"
 
-#include <inttypes.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
-#include <sys/param.h>
 #include <unistd.h>
 
-#define RETRY_MIN_MS 1000
-#define RETRY_MAX_MS 60000
-
-struct pull {
+/* All that follows from one reading of the settings. */
+struct setup {
+    struct settings_file file;
     struct pull_settings settings;
-    struct source source;
-    struct renderer renderer;
-    uint64_t read_index;
-    struct delivery delivery;
-    struct systemd systemd;
-    uint64_t index; /* of the last successful round */
-    bool has_shown_index;
-    struct buf last_report;
-    struct err round_error, report_error, watch_error; /* as last logged */
+    struct session session;
 };
 
-/* Logs `e` unless it is empty or the same as last time. */
-static void log_once(const struct pull *p, struct err *last, const struct err *e)
+struct pull {
+    struct session *session; /* of the command line; never opened */
+    const struct opts *opts;
+    struct setup *setup;
+    struct agent agent;
+    struct systemd systemd;
+    int signals;
+    bool had_terminal, ignores_hangup;
+};
+
+static void setup_free(struct setup *setup)
 {
-    if (e->text[0] != '\0' && strcmp(e->text, last->text) != 0) {
-        if (p->settings.prints)
-            fprintf(stderr, "Error:  %s\n", e->text);
-        else
-            fprintf(stderr, "Error:  %s: %s\n", p->settings.dest, e->text);
-    }
-    *last = *e;
+    session_close(&setup->session);
+    pull_settings_fini(&setup->settings);
+    settings_file_fini(&setup->file);
+    mem_free(setup);
 }
 
+/* Prints why it returns NULL. */
+static struct setup *setup_read(const struct pull *p)
+{
+    struct setup *setup = mem_zalloc(sizeof(*setup));
+    struct err e;
+    int rc = settings_file_read(&setup->file, p->session->global, p->opts, &e);
+
+    if (rc == 0 && strcmp(opts_text(&setup->file.global, "output"), "simple") != 0)
+        rc =
+            err_set(&e, ERR_USAGE, "pull has no --output; --format json delivers the keys as JSON");
+    if (rc != 0)
+        session_refuse(e.text);
+    if (rc != 0 || pull_settings_read(&setup->file.own, &setup->settings) != EXIT_FINE) {
+        setup_free(setup);
+        return NULL;
+    }
+    setup->session = *p->session;
+    setup->session.global = &setup->file.global;
+    return setup;
+}
+
+static enum exit_status setup_open(struct setup *setup)
+{
+    const struct recipe *recipe = &setup->settings.recipe;
+    struct session *s = &setup->session;
+    enum exit_status status =
+        setup->settings.rules.watches ? session_open_lasting(s) : session_open(s, false);
+
+    for (size_t i = 0; i < recipe->count && status == EXIT_FINE; i++)
+        status = when_check_index(s, &setup->file.own, "at", recipe->keys[i]);
+    return status;
+}
+
+/* ---- printing ---- */
+
 /* On a terminal, lines with control characters are quoted. */
-static void print_text(const struct buf *text)
+static void print_text(struct span text)
 {
     struct buf shown = {0};
 
     if (isatty(STDOUT_FILENO) == 0) {
-        print_out(text);
+        fwrite(text.ptr, 1, text.len, stdout);
         return;
     }
-    for (size_t start = 0, end = 0; start < text->len; start = ++end) {
-        while (end < text->len && text->ptr[end] != '\n' && text->ptr[end] != '\t')
+    for (size_t start = 0, end = 0; start < text.len; start = ++end) {
+        while (end < text.len && text.ptr[end] != '\n' && text.ptr[end] != '\t')
             end++;
-        preview_text(&shown, span_make(text->ptr + start, end - start));
-        if (end < text->len)
-            buf_char(&shown, text->ptr[end]);
+        preview_text(&shown, span_make(text.ptr + start, end - start));
+        if (end < text.len)
+            buf_char(&shown, text.ptr[end]);
     }
     print_out(&shown);
     buf_fini(&shown);
 }
 
-static enum exit_status read_and_deliver(struct pull *p, struct err *e)
+static enum exit_status print_once(struct setup *setup)
 {
-    struct destination *destination = &p->delivery.destination;
-    struct inputs *inputs;
+    const struct recipe *recipe = &setup->settings.recipe;
+    struct renderer renderer = {.recipe = recipe};
     struct rendering rendering = {0};
-    enum exit_status status = source_read(&p->source, &inputs, e);
+    struct source source;
+    struct inputs *inputs;
+    struct err e;
 
-    if (status == EXIT_FINE && !p->settings.prints && !destination_is_open(destination)) {
-        destination_close(destination);
-        if (destination_open(destination, p->settings.dest, e) != 0)
-            status = EXIT_ARGUMENTS;
-    }
-    if (status == EXIT_FINE) {
-        p->read_index = inputs->index;
-        status = render_run(&p->renderer, inputs, &rendering, e);
-    }
-    if (status == EXIT_FINE && p->settings.prints)
-        print_text(&(struct buf){.ptr = (char *)(uintptr_t)rendering.content->value.ptr,
-                                 .len = rendering.content->value.len});
-    else if (status == EXIT_FINE)
-        status = delivery_run(&p->delivery, rendering.content, inputs->index, e);
+    source_init(&source, &setup->session, (const char *const *)recipe->keys, recipe->count);
+    buf_span(&source.at, buf_as_span(&setup->settings.at));
+
+    enum exit_status status = source_read(&source, &inputs, &e);
+
+    if (status == EXIT_FINE)
+        status = render_run(&renderer, inputs, &rendering, &e);
+    if (status != EXIT_FINE)
+        session_fail_text(e.text, status);
+    else if (rendering.content->value.len > 0)
+        print_text(rendering.content->value);
     rendering_fini(&rendering);
+    renderer_fini(&renderer);
     inputs_free(inputs);
+    source_fini(&source);
     return status;
 }
 
-static void show_success(struct pull *p)
-{
-    bool is_news = !p->has_shown_index || p->delivery.has_replaced || p->index != p->read_index;
+/* ---- delivering ---- */
 
-    p->index = p->read_index;
-    if (is_news && !p->settings.prints)
-        printf("%s: index %" PRIu64 "\n", p->settings.dest, p->index);
-    fflush(stdout);
+static bool has_terminal(void)
+{
+    int fd = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+
+    return fd >= 0 && close(fd) == 0;
 }
 
-static enum exit_status run_round(struct pull *p)
+/* From now on, the signals that stop pull or reload its settings wait in `p->signals`. */
+static bool hold_signals(struct pull *p)
 {
-    struct err e = {0}, report_error = {0};
-    enum exit_status status = read_and_deliver(p, &e);
+    sigset_t fatal, held;
 
-    log_once(p, &p->round_error, &e);
-    if (status == EXIT_FINE)
-        show_success(p);
-    p->has_shown_index = status == EXIT_FINE;
-    if (p->settings.report == NULL || status == EXIT_CONNECTION)
-        return status;
-
-    const struct report report = {p->settings.recipe.keys[0], p->index, e.text};
-    int rc = report_store(p->source.session, p->settings.report, &report, &p->last_report,
-                          &report_error);
-
-    log_once(p, &p->report_error, &report_error);
-    return rc != 0 && status == EXIT_FINE ? EXIT_SERVER : status;
-}
-
-CP_NORETURN static void watch(struct pull *p)
-{
-    uint64_t interval_ms = (uint64_t)p->settings.interval_ms, retry_ms = 0;
-
-    systemd_start(&p->systemd);
-    for (;;) {
-        uint64_t end_ms = SOURCE_FOREVER;
-        struct err e = {0};
-
-        if (run_round(p) == EXIT_FINE) {
-            retry_ms = 0;
-        } else {
-            retry_ms =
-                retry_ms == 0 ? MAX(interval_ms, RETRY_MIN_MS) : MIN(2 * retry_ms, RETRY_MAX_MS);
-            end_ms = clock_mono_ms() + MAX(interval_ms, retry_ms);
-        }
-        systemd_tell(&p->systemd, "READY=1\nSTATUS=index %" PRIu64 " %.160s", p->index,
-                     p->round_error.text);
-        mem_trim();
-        if (source_wait(&p->source, interval_ms, end_ms, &e) != 0)
-            err_wrap(&e, "cannot watch, so reading again and again");
-        if (retry_ms == 0) /* otherwise the round has told the cause */
-            log_once(p, &p->watch_error, &e);
+    program_fatal_signals(&fatal);
+    sigemptyset(&held);
+    sigaddset(&held, SIGINT);
+    sigaddset(&held, SIGTERM);
+    sigandset(&held, &held, &fatal);
+    if (p->setup->settings.rules.watches) {
+        sigaddset(&held, SIGHUP);
+        p->had_terminal = has_terminal();
+        p->ignores_hangup = sigismember(&fatal, SIGHUP) != 1;
     }
+    sigprocmask(SIG_BLOCK, &held, NULL);
+    p->signals = signalfd(-1, &held, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (p->signals < 0)
+        fprintf(stderr, "Error:  wait for signals: %s\n", strerror(errno));
+    return p->signals >= 0;
 }
 
-static enum exit_status start(struct pull *p)
+/* A shell passes the hangup of its terminal on as a plain SIGHUP. */
+static bool asks_to_reload(const struct pull *p, const struct signalfd_siginfo *signal)
 {
-    enum exit_status status = session_open(p->source.session, false);
+    bool has_hung_up = signal->ssi_code == SI_KERNEL || (p->had_terminal && !has_terminal());
 
-    if (status != EXIT_FINE)
-        return status;
-    if (!p->settings.prints)
-        signal(SIGPIPE, SIG_IGN); /* a closed log must not stop a delivery */
-    program_supervise(p->settings.watch);
-    if (p->settings.watch)
-        watch(p);
-    return run_round(p);
+    return signal->ssi_signo == SIGHUP && (!has_hung_up || p->ignores_hangup);
+}
+
+static bool start_agent(struct pull *p, struct setup *setup)
+{
+    p->agent =
+        (struct agent){.settings = &setup->settings, .systemd = &p->systemd, .signals = p->signals};
+    return agent_start(&p->agent, &setup->session);
+}
+
+/* Settings that do not work leave the old ones in use. Returns false if those fail, too. */
+static bool reload_settings(struct pull *p)
+{
+    struct setup *next = setup_read(p);
+    bool is_same =
+        next != NULL && span_eq(buf_as_span(&next->file.text), buf_as_span(&p->setup->file.text));
+    bool is_running = true, is_taken = false;
+
+    if (next != NULL && !is_same && !next->settings.rules.watches) {
+        session_refuse("a running pull cannot turn watch off");
+    } else if (next != NULL && !is_same && setup_open(next) == EXIT_FINE) {
+        (void)agent_stop(&p->agent, false);
+        is_taken = start_agent(p, next);
+        is_running = is_taken || start_agent(p, p->setup);
+    }
+    if (!is_same && !is_taken)
+        fprintf(stderr, "Error:  %s: the new settings are not in use\n", p->setup->settings.dest);
+    if (next != NULL)
+        setup_free(is_taken ? p->setup : next);
+    if (is_taken)
+        p->setup = next;
+    return is_running;
+}
+
+static enum exit_status deliver(struct pull *p)
+{
+    signal(SIGPIPE, SIG_IGN); /* a closed log must not stop a delivery */
+    if (p->setup->settings.rules.watches)
+        systemd_start(&p->systemd);
+    if (!hold_signals(p) || !start_agent(p, p->setup))
+        return EXIT_ARGUMENTS;
+    while (agent_run(&p->agent)) {
+        int sig = (int)p->agent.signal.ssi_signo;
+
+        if (!asks_to_reload(p, &p->agent.signal)) {
+            sigset_t none;
+
+            (void)agent_stop(&p->agent, true);
+            sigemptyset(&none);
+            sigprocmask(SIG_SETMASK, &none, NULL);
+            raise(sig); /* for the handlers of program_supervise */
+            program_die_of(sig);
+        }
+        if (!reload_settings(p))
+            return EXIT_ARGUMENTS;
+        agent_begin_again(&p->agent);
+    }
+    return agent_stop(&p->agent, true);
 }
 
 enum exit_status pull_run(struct session *s, const struct opts *o)
 {
-    struct pull p = {.delivery.settings = &p.settings.delivery,
-                     .renderer.recipe = &p.settings.recipe};
-    struct err e;
+    struct pull p = {.session = s, .opts = o, .systemd.fd = -1, .signals = -1};
 
-    if (strcmp(s->output, "simple") != 0)
-        return session_refuse("pull has no --output; --format json delivers the keys as JSON");
-    if (pull_settings_read(o, &p.settings, &e) != 0)
-        return session_refuse(e.text);
-    if (!p.settings.prints && destination_open(&p.delivery.destination, p.settings.dest, &e) != 0) {
-        log_once(&p, &p.round_error, &e);
+    p.setup = setup_read(&p);
+    if (p.setup == NULL)
         return EXIT_ARGUMENTS;
+
+    enum exit_status status = setup_open(p.setup);
+
+    if (status == EXIT_FINE) {
+        program_supervise(p.setup->settings.rules.watches);
+        status = p.setup->settings.prints ? print_once(p.setup) : deliver(&p);
     }
-    p.index = p.delivery.destination.marks.index;
-    p.renderer.watches = p.settings.watch;
-    source_init(&p.source, s, (const char *const *)p.settings.recipe.keys, p.settings.recipe.count);
-
-    enum exit_status status = when_option(o, "at", &p.source.at);
-
-    if (status == EXIT_FINE)
-        status = start(&p);
-    if (!p.settings.prints)
-        destination_close(&p.delivery.destination);
-    source_fini(&p.source);
-    buf_fini(&p.last_report);
-    renderer_fini(&p.renderer);
-    recipe_fini(&p.settings.recipe);
+    /* The caller closes it, after it has explained a refusal. */
+    s->client = p.setup->session.client;
+    p.setup->session.client = (struct client){0};
+    setup_free(p.setup);
+    if (p.signals >= 0)
+        close(p.signals);
     return status;
 }

@@ -1,15 +1,30 @@
-/* The command line of pull, checked. */
+/* The options of pull, checked. */
 #include "cli/pull/settings.h"
 
 #include "base/json/jsonw.h"
 #include "cli/common/fetch_tree.h"
+#include "cli/common/when.h"
 #include "cli/tree/key_path.h"
 
-#define TIME_MAX_S 86400
+#define TIME_MAX_S       86400
+#define HEARTBEAT_MIN_MS 100
+
+/* Given, and not as --name=false. */
+static bool is_on(const struct opts *o, const char *name)
+{
+    const struct opt_def *def = opts_find(o, span_of(name));
+
+    return def != NULL && opts_get(o, name)->set && (def->kind != OPT_BOOL || opts_flag(o, name));
+}
 
 static int check_combinations(const struct opts *o, const struct pull_settings *s, struct err *e)
 {
-    static const char *const need_file[] = {"watch", "check", "reload", "report", "owner", "mode"};
+    static const char *const need_file[] = {"watch", "check", "reload",   "report",
+                                            "owner", "mode",  "in-place", "health"};
+    static const char *const needs[][2] = {
+        {"interval", "watch"}, {"heartbeat", "watch"},      {"bake", "health"},
+        {"grace", "health"},   {"report-output", "report"},
+    };
 
     /* An unset shell variable must not turn a check off. */
     for (size_t i = 0; i < o->count; i++) {
@@ -20,48 +35,71 @@ static int check_combinations(const struct opts *o, const struct pull_settings *
                            TIME_MAX_S);
     }
     for (size_t i = 0; s->prints && i < CP_COUNT(need_file); i++) {
-        if (opts_get(o, need_file[i])->set)
+        if (is_on(o, need_file[i]))
             return err_set(e, ERR_USAGE, "--%s needs a file: - only prints, once", need_file[i]);
     }
-    if (s->watch && opts_get(o, "at")->set)
+    if (s->rules.watches && opts_get(o, "at")->set)
         return err_set(e, ERR_USAGE, "--at and --watch exclude each other");
-    if (!s->watch && opts_get(o, "interval")->set)
-        return err_set(e, ERR_USAGE, "--interval needs --watch");
+    for (size_t i = 0; i < CP_COUNT(needs); i++) {
+        if (is_on(o, needs[i][0]) && !is_on(o, needs[i][1]))
+            return err_set(e, ERR_USAGE, "--%s needs --%s", needs[i][0], needs[i][1]);
+    }
+    if (s->rules.heartbeat_ms < HEARTBEAT_MIN_MS)
+        return err_set(e, ERR_USAGE, "--heartbeat must be at least %dms", HEARTBEAT_MIN_MS);
     return 0;
 }
 
 static int check_report(const struct pull_settings *s, struct err *e)
 {
-    struct buf key = {0}, report = {0};
+    struct buf report = {0};
     int rc = 0;
 
-    fetch_tree_clean_key(s->key, &key);
     fetch_tree_clean_key(s->report, &report);
-    if (span_eq(buf_as_span(&report), buf_as_span(&key)) ||
-        key_path_is_below(buf_as_span(&report), buf_as_span(&key)))
-        rc = err_set(e, ERR_USAGE,
-                     "--report must be outside %s, or each report would start another round",
-                     s->key);
-    else if (!jsonw_is_utf8(buf_as_span(&report)))
+    for (size_t i = 0; rc == 0 && i < s->recipe.count; i++) {
+        struct span key = span_of(s->recipe.keys[i]);
+
+        if (span_eq(buf_as_span(&report), key) || key_path_is_below(buf_as_span(&report), key))
+            rc = err_set(e, ERR_USAGE,
+                         "--report must be outside %s, or each report would start another round",
+                         s->recipe.keys[i]);
+    }
+    if (rc == 0 && !jsonw_is_utf8(buf_as_span(&report)))
         rc = err_set(e, ERR_USAGE, "--report must be UTF-8");
-    buf_fini(&key);
     buf_fini(&report);
     return rc;
 }
 
-int pull_settings_read(const struct opts *o, struct pull_settings *out, struct err *e)
+enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *out)
 {
+    struct err e;
+
     if (o->args_count != 2 || o->args[0][0] == '\0' || o->args[1][0] == '\0')
-        return err_set(e, ERR_USAGE, "give a key and a path: copse pull [options] KEY DEST");
-    out->key = o->args[0];
+        return session_refuse("give a key and a path: copse pull [options] KEY DEST");
     out->dest = o->args[1];
     out->report = opts_get(o, "report")->text;
+    out->health = opts_get(o, "health")->text;
     out->prints = strcmp(out->dest, "-") == 0;
-    out->watch = opts_flag(o, "watch");
-    out->interval_ms = opts_ms(o, "interval");
-    if (check_combinations(o, out, e) != 0 ||
-        recipe_read(o, out->key, out->prints, &out->recipe, e) != 0 ||
-        delivery_settings_read(o, out->dest, out->recipe.decrypt != NULL, &out->delivery, e) != 0)
-        return ERR_USAGE;
-    return out->report != NULL ? check_report(out, e) : 0;
+    out->reports_output = opts_flag(o, "report-output");
+    out->rules = (struct machine_rules){
+        .watches = opts_flag(o, "watch"),
+        .has_health = out->health != NULL,
+        .has_live = opts_get(o, "live")->set,
+        .interval_ms = (uint64_t)opts_ms(o, "interval"),
+        .grace_ms = (uint64_t)opts_ms(o, "grace"),
+        .bake_ms = (uint64_t)opts_ms(o, "bake"),
+        .heartbeat_ms = (uint64_t)opts_ms(o, "heartbeat"),
+    };
+    if (check_combinations(o, out, &e) != 0 ||
+        recipe_read(o, o->args[0], out->prints, &out->recipe, &e) != 0 ||
+        delivery_settings_read(o, out->dest, out->recipe.decrypt != NULL, &out->delivery, &e) !=
+            0 ||
+        (out->report != NULL && check_report(out, &e) != 0))
+        return session_refuse(e.text);
+    return when_option(o, "at", &out->at);
+}
+
+void pull_settings_fini(struct pull_settings *settings)
+{
+    recipe_fini(&settings->recipe);
+    buf_fini(&settings->at);
 }

@@ -1,18 +1,20 @@
-/* The command line of pull, checked. */
+/* The options of pull, checked. */
 #pragma once
 
 #include "cli/pull/delivery_settings.h"
+#include "cli/pull/machine.h"
 #include "cli/pull/recipe.h"
 
 struct pull_settings {
-    const char *key, *dest;
-    const char *report; /* or NULL */
-    bool prints, watch;
-    int64_t interval_ms;
+    const char *dest;
+    const char *report, *health; /* or NULL */
+    struct buf at;               /* as the server takes it; empty: now */
+    bool prints, reports_output;
+    struct machine_rules rules;
     struct recipe recipe;
     struct delivery_settings delivery;
 };
 
-/* `out` is zeroed, and borrows from `o`. Finish its recipe in any case. */
-int pull_settings_read(const struct opts *o, struct pull_settings *out,
-                       struct err *e) CP_MUST_CHECK;
+/* `out` is zeroed, and borrows from `o`. Prints why it fails. Finish it in any case. */
+enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *out) CP_MUST_CHECK;
+void pull_settings_fini(struct pull_settings *settings);

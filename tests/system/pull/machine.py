@@ -61,5 +61,10 @@ class Machine(Member):
         return len(content(self.home / "reloads") or b"")
 
     def reports(self, index, error=""):
-        wanted = {"key": "/web", "index": index, "error": error}
-        wait_for(lambda: json.loads(self.get("/status/m") or "0") == wanted, "no report %r" % wanted)
+        def is_stored():
+            report = self.report()
+            return (report.get("key"), report.get("index"), report.get("error")) == ("/web", index, error)
+        wait_for(is_stored, "no report with index %d and error %r" % (index, error))
+
+    def report(self, key="/status/m"):
+        return json.loads(self.get(key) or "{}")

@@ -190,7 +190,7 @@ def mount_point_and_full_disk():
         if subprocess.run(mounted + ["true"], cwd=m.home, check=False).returncode != 0:
             print("skipped: this user cannot have a mount namespace")
             return
-        script = '"$@" /web dest; echo $?; "$@" /web/small dest/f; "$@" /web/large dest/f; echo $? $(cat dest/f; ls dest/.f.copse/new)'
+        script = 'touch f; mount --bind f f; "$@" /web/small f; echo $?; "$@" /web/small dest/f; "$@" /web/large dest/f; echo $? $(cat dest/f; ls dest/.f.copse/new)'
         with Background(mounted + [script, *m.ctl_words("pull")], cwd=m.home) as shell:
             shell.says("is a mount point; pull to another path, and copy from there with --reload\n1\n")
             shell.says("No space left on device\n1 1\n")

@@ -64,15 +64,6 @@ def failed_reload_is_retried_and_logged_once():
             assert pull.text() == "Error:  dest: reload ended with 1\ndest: index %d\n" % index and m.index() == index + 2
 
 
-def refused_content_is_not_put_in_place_again():
-    with Machine() as m:
-        m.store("bad")
-        with m.watch("--render", "echo rendering >&2; cat", "--check", "echo checking; grep -q good dest", *REPORT) as pull:
-            pull.says("rendering", 3)
-            assert pull.text().count("checking") == 1 and content(m.dest) is None
-            m.reports(m.store("good"))
-
-
 def signal_during_a_check_restores_the_old_content():
     with Machine() as m:
         m.dest.write_text("old")
@@ -103,16 +94,14 @@ def no_leader():
 def outage_of_several_members_is_logged_once():
     class NoLeader(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
-            self.rfile.read(int(self.headers.get("Content-Length", 0)))
             self.send_response_only(503)
             self.end_headers()
-        do_PUT = do_GET
     with http.server.HTTPServer(("127.0.0.1", 0), NoLeader) as server, tempfile.TemporaryDirectory() as home:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         members = "http://127.0.0.1:{0}/a,http://127.0.0.1:{0}/b".format(server.server_port)
         with Background([os.environ["COPSE"], *PATIENT, "--debug", "--endpoints", members,
                          "pull", "--watch", "--interval", "0", *REPORT, "/web", home + "/dest"]) as pull:
-            pull.says("-X PUT", 4)
+            pull.says("/v2/keys/web", 6)
             assert pull.text().count("dest: client: ") == 1
         server.shutdown()
 
@@ -174,16 +163,21 @@ def accounts_over_tls():
 
 
 def systemd_unit_is_ready_after_the_first_round():
+    """With NAME.conf, and with NAME.yaml."""
     unit = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd/copse-pull@.service.in").read_text()
-    command = unit.split("\nExecStart=@bindir@/copse ")[1].splitlines()[0]
-    for name, value in ("$OPTIONS", "--reload 'echo $NOTIFY_SOCKET >>reloads'"), ("${KEY}", "/web"), ("${DEST}", "dest"):
-        command = command.replace(name, value)
-    with Machine() as m, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
-        manager.bind(m.dir + "/notify")
-        manager.settimeout(PATIENCE_S)
-        m.store("1")
-        with Background(m.ctl_words(*shlex.split(command)), cwd=m.home, env=environment(NOTIFY_SOCKET=m.dir + "/notify")):
-            assert manager.recv(1000).startswith(b"READY=1\n") and content(m.dest) == b"1" and m.reloads() == 1
+    reload = "echo $NOTIFY_SOCKET >>reloads"
+    for conf in {"KEY": "/web", "DEST": "dest", "OPTIONS": "--reload '%s'" % reload}, {}:
+        with Machine() as m, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+            words = []
+            for word in shlex.split(unit.split("\nExecStart=")[1].splitlines()[0]):
+                word = word.replace("@bindir@/copse", m.program).replace("/etc/copse/pull/%i", "web").replace("$$", "$")
+                words += shlex.split(conf.get(word[1:], "")) if word == "$OPTIONS" else [conf.get(word[2:-1], "") if word[:2] == "${" else word]
+            (m.home / "web.yaml").write_text("not: used" if conf else "key: /web\ndest: dest\nreload: " + reload)
+            manager.bind(m.dir + "/notify")
+            manager.settimeout(PATIENCE_S)
+            m.store("1")
+            with Background(words, cwd=m.home, env=environment(NOTIFY_SOCKET=m.dir + "/notify", COPSE_ENDPOINTS=m.url, **conf)):
+                assert manager.recv(1000).startswith(b"READY=1\n") and content(m.dest) == b"1" and m.reloads() == 1
 
 
 def rollback_reaches_every_pull_with_one_reload():
@@ -245,7 +239,7 @@ def nginx_follows_pushes_and_survives_a_broken_one():
                 serves("b")
 
 
-TESTS = [no_leader, outlasts_the_server_and_the_key, failed_reload_is_retried_and_logged_once, refused_content_is_not_put_in_place_again,
+TESTS = [no_leader, outlasts_the_server_and_the_key, failed_reload_is_retried_and_logged_once,
          signal_during_a_check_restores_the_old_content, goes_on_with_a_closed_log, accounts_through_the_proxy, accounts_over_tls,
          systemd_unit_is_ready_after_the_first_round, rollback_reaches_every_pull_with_one_reload,
          nginx_follows_pushes_and_survives_a_broken_one, outage_of_several_members_is_logged_once,

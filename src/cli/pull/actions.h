@@ -1,0 +1,35 @@
+/* Carries out those actions of the machine that work on files, and holds the inputs for them. */
+#pragma once
+
+#include "cli/pull/delivery.h"
+#include "cli/pull/kept_state.h"
+#include "cli/pull/link.h"
+#include "cli/pull/render.h"
+
+struct actions {
+    const struct pull_settings *settings;
+    struct delivery delivery;
+    struct renderer renderer;
+    bool has_replaced; /* files; the caller clears it */
+    struct err why;    /* of the last failure */
+
+    struct link_news *newest;
+    struct link_news *earlier; /* has the inputs of the files in place, if `newest` does not */
+
+    /* Of the round. */
+    struct way_back way_back;
+    struct input merged[LIMIT_WATCH_KEYS];
+    struct rendering rendering;
+    const struct content *content;
+};
+
+/* Locks the destination, and sets what `m` needs for machine_start. Close it in any case. */
+int actions_open(struct actions *a, const struct pull_settings *settings, struct machine *m,
+                 struct err *e) CP_MUST_CHECK;
+void actions_close(struct actions *a);
+/* Takes over a read, before the machine gets its event. */
+void actions_take_read(struct actions *a, const struct machine *m, struct link_news *read);
+/* For ACTION_REMEMBER and those after it. The event borrows from `a`. */
+struct machine_event actions_perform(struct actions *a, const struct machine *m);
+/* Call it when the machine waits: stores its index, and frees what it does not need. */
+int actions_rest(struct actions *a, const struct machine *m, struct err *e) CP_MUST_CHECK;
