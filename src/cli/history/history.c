@@ -172,12 +172,13 @@ enum exit_status history_run(struct session *s, const struct opts *o)
     }
     r.key = o->args[0];
 
-    json_t *response = r.method != NULL ? history_ask(s, &r, &f) : fetch_changes(s, o, &f);
+    bool is_write = r.method != NULL;
+    json_t *response = is_write ? history_ask(s, &r, &f) : fetch_changes(s, o, &f);
 
     if (response != NULL)
         show(s, o, response);
     else
-        status = session_fail(&f, EXIT_SERVER);
+        status = session_fail(&f, is_write && f.sent ? EXIT_SERVER : session_status_of(&f));
     json_decref(response);
     fail_fini(&f);
     return status;

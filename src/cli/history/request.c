@@ -12,7 +12,8 @@ enum exit_status history_begin(struct session *s, const struct opts *o)
     /* An unset variable in a script must not mean the whole store. */
     if (o->args_count != 1 || o->args[0][0] == '\0')
         return session_fail_text("give one key", EXIT_ARGUMENTS);
-    return session_open(s, true);
+    session_limit_time(s);
+    return session_open_with_fallback(s);
 }
 
 /* Adds the changes that are in the way of a rollback, if the refusal names any. */
@@ -38,15 +39,18 @@ json_t *history_ask(struct session *s, struct key_request *r, struct fail *f)
 
     r->route = "/v2/history";
     session_start_clock(s);
-    if (key_request_exchange(s, r, &reply, f) == 0) {
-        if (reply.status == 404 && !span_starts(buf_as_span(&reply.body), SPAN("{")))
-            buf_lit(&f->text, "the server has no history: it is etcd, or a copse that is too old");
-        else if (reply_check(&reply, f) != 0 || reply_json(&reply, &root, f) != 0)
-            root = NULL;
-        if (root == NULL && f->code == V2_TEST_FAILED)
-            add_conflicts(&reply, f);
-    }
+
+    int rc = key_request_exchange(s, r, &reply, f);
+
+    if (rc == 0 && reply.status == 404 && !span_starts(buf_as_span(&reply.body), SPAN("{")))
+        rc = reply_too_old("has no history", f);
+    if (rc == 0)
+        rc = reply_check(&reply, f);
+    if (rc == 0)
+        rc = reply_json(&reply, &root, f);
+    if (rc != 0 && f->code == V2_TEST_FAILED)
+        add_conflicts(&reply, f);
     http_reply_fini(&reply);
     key_request_fini(r);
-    return root;
+    return rc == 0 ? root : NULL;
 }

@@ -21,7 +21,8 @@ struct rollback {
     uint64_t change; /* 0 without --change */
     struct span message;
     bool dry_run, in_steps;
-    json_t *planned; /* the response to the newest dry run */
+    bool may_be_written; /* in part, though it has failed */
+    json_t *planned;     /* the response to the newest dry run */
     struct fail fail;
 };
 
@@ -101,18 +102,18 @@ static json_t *step(struct rollback *r, bool only_as_planned)
     }
 }
 
-static void explain_failed_step(struct rollback *r, bool has_written)
+static void explain_failed_step(struct rollback *r)
 {
     struct fail *f = &r->fail;
 
     if (r->change > 0) {
-        if (f->sent)
+        if (r->may_be_written)
             buf_lit(&f->text, "\nIt may have been undone. Running the command again is safe.");
         return;
     }
     if (f->code == V2_TEST_FAILED)
         buf_lit(&f->text, "\nAnother client has changed the key meanwhile.");
-    if (f->code == V2_TEST_FAILED || f->sent || has_written)
+    if (f->code == V2_TEST_FAILED || r->may_be_written)
         buf_printf(&f->text, "\nTo go on, run the command again with --to %" PRIu64 ".",
                    node_number(r->planned, "to"));
 }
@@ -137,7 +138,8 @@ static json_t *apply(struct rollback *r)
         json_decref(response);
     }
     if (response == NULL) {
-        explain_failed_step(r, written + deleted > 0);
+        r->may_be_written = r->fail.sent || written + deleted > 0;
+        explain_failed_step(r);
         json_decref(changes);
         return NULL;
     }
@@ -217,7 +219,7 @@ static enum exit_status fail(struct rollback *r)
     } else if (r->message.len > 0) {
         (void)message_explain_refusal(c, &r->fail);
     }
-    return session_fail(&r->fail, EXIT_SERVER);
+    return session_fail(&r->fail, r->may_be_written ? EXIT_SERVER : session_status_of(&r->fail));
 }
 
 static enum exit_status roll_back(struct rollback *r, const struct opts *o)
