@@ -29,10 +29,13 @@ EMBED(ui_files_js, "files.js");
 EMBED(ui_history_js, "history.js");
 EMBED(ui_json_text_js, "json_text.js");
 EMBED(ui_line_diff_js, "line_diff.js");
+EMBED(ui_machines_js, "machines.js");
 EMBED(ui_members_js, "members.js");
 EMBED(ui_panel_js, "panel.js");
+EMBED(ui_reports_js, "reports.js");
 EMBED(ui_rights_js, "rights.js");
 EMBED(ui_rollout_js, "rollout.js");
+EMBED(ui_values_js, "values.js");
 
 static const struct ui_file {
     const char *path;
@@ -56,6 +59,9 @@ static const struct ui_file {
     {"/panel.js", API_TYPE_PAGE_SCRIPT, ui_panel_js, ui_panel_js_end},
     {"/rights.js", API_TYPE_PAGE_SCRIPT, ui_rights_js, ui_rights_js_end},
     {"/rollout.js", API_TYPE_PAGE_SCRIPT, ui_rollout_js, ui_rollout_js_end},
+    {"/machines.js", API_TYPE_PAGE_SCRIPT, ui_machines_js, ui_machines_js_end},
+    {"/reports.js", API_TYPE_PAGE_SCRIPT, ui_reports_js, ui_reports_js_end},
+    {"/values.js", API_TYPE_PAGE_SCRIPT, ui_values_js, ui_values_js_end},
 };
 
 static void ui_handle(const struct api_call *call, struct api_result *out)

@@ -111,13 +111,13 @@ def a_mistake_is_restored():
                 put(server, "/app/n", "count %d." % n)
             put(server, "/app/conf", "a\nport 8080\nb\nc\nd\n")
             server.ask("DELETE", "/v2/keys/app/db?recursive=true")
-            page.wait_text("· annRestoredelete /app/db/ (1 key)")
+            page.wait_text("· annUndo this changeRestore the state after itdelete /app/db/ (1 key)")
             page.wait_text("- port 80\n+ port 8080\n+ d\n")
             look_at(page, "history")
             page.run("document.querySelector('button.older').click()")
             page.wait_text("+ count 0.")
 
-            page.click("button.restore")
+            page.click("button.undo")
             page.wait_text("set /app/db/host+ <img src=x>")
             look_at(page, "restore")
             put(server, "/app/n", "meanwhile")
@@ -126,10 +126,51 @@ def a_mistake_is_restored():
             page.press("Escape")
             go(page, "/app/db")
             page.wait_text("There is no such key any more.")
-            page.click("button.restore")
+            page.click("button.undo")
             page.click("dialog button.main")
             server.has("/app/db/host", "<img src=x>")
             assert server.get("/app/n") == "meanwhile"
+
+
+def a_transaction_is_one_change():
+    def write(values, **fields):
+        then = [{"action": "set", "key": "/web/" + name, "value": value} for name, value in values.items()]
+        return int(server.ask("POST", "/v2/txn", {"then": then, **fields}).headers["X-Etcd-Index"])
+
+    def press(kind, position):
+        page.wait("!document.querySelector('dialog')")
+        page.run("document.querySelectorAll('button.%s')[%d].click()" % (kind, position))
+    with Member() as server:
+        assert server.ask("PUT", "/v2/history/web").status == 201
+        write({"zones/%02d" % n: "zone %d." % n for n in range(60)}, message="all zones")
+        good = write({"conf": "a\nport 80\nb\nc\nd\n", "db/host": "db1", "name": ""}, message="the <b>first</b> push")
+        write({"conf": "a\nport 81\nb\nc\nd\n", "db/host": "db2"}, message="a1b2c3 new backend port")
+        later = write({"name": "shop"})
+        with Tab(server, "#/web") as page:
+            page.wait_text("a1b2c3 new backend portset /web/conf- port 80\n+ port 81\nset /web/db/host- db1+ db2")
+            page.wait_text("Valuesconfa\nport 81\nb …db/hostdb2nameshopzones/00zone 0.")
+            page.wait_text("These are the first 50 keys.")
+            assert page.run("document.querySelectorAll('.transaction').length") == 4
+            page.run("document.querySelector('button.rest').click()")
+            page.wait_text("all zonesset /web/zones/00+ zone 0.")
+            look_at(page, "values")
+
+            press("undo", 2)
+            page.wait("[...document.querySelectorAll('.error li')].map(e => e.textContent.replace(/ .* set/, '')).join() === '%d /web/name,%d /web/db/host,%d /web/conf'"
+                      % (later, later - 1, later - 2))
+            page.run("document.querySelector('.transaction').scrollIntoView()")
+            look_at(page, "changes")
+            press("undo", 1)
+            page.click("dialog input")
+            page.type("wrong port")
+            look_at(page, "undo")
+            page.press("Enter")
+            page.wait_text("wrong portset /web/conf- port 81")
+            assert (server.get("/web/db/host"), server.get("/web/name")) == ("db1", "shop")
+            press("restore", 3)
+            page.wait_text("after change %d? 1 to write" % good)
+            page.click("dialog button.main")
+            page.wait_text("db/hostdb1nameempty")
 
 
 def reports_are_a_table():
@@ -152,4 +193,4 @@ def reports_are_a_table():
 
 if __name__ == "__main__":
     sys.exit(main([files_go_up_and_down, editing_keeps_line_ends_and_warns, directories_are_made_and_paths_found, a_mistake_is_restored,
-                   reports_are_a_table], sys.argv[1:]))
+                   a_transaction_is_one_change, reports_are_a_table], sys.argv[1:]))

@@ -14,6 +14,23 @@ export function el(kind, properties, ...children) {
 	return e;
 }
 
+export const linkTo = (key, text = key) => el('a', {href: `#${encodeURI(key)}`}, text);
+
+/* A part of the panel whose refresh() calls READ. If that has another result than before, DRAW makes a list of elements of it, or false. */
+export function refreshedSection(read, draw) {
+	const section = el('section.refreshed');
+	let drawn = '', calls = 0;
+	section.refresh = async () => {
+		const call = ++calls, data = await read(), state = JSON.stringify(data);
+		if (state === drawn) return;
+		const content = await draw(data) || [];
+		if (call !== calls) return; // a later call knows more
+		section.replaceChildren(...content);
+		drawn = state;
+	};
+	return section;
+}
+
 export const count = (n, what) => `${n.toLocaleString('en')} ${what}${n === 1 ? '' : 's'}`;
 
 export function size(bytes) {
@@ -99,10 +116,10 @@ export async function readText(response, limit = Infinity) {
 		if (text.length > limit) return {text: text.slice(0, limit), whole: false};
 	}
 	if (response.ok) return {text, whole: true};
-	const {errorCode: code, message, cause} = text[0] === '{' ? JSON.parse(text) : {message: text};
+	const {errorCode: code, message, cause, conflicts} = text[0] === '{' ? JSON.parse(text) : {message: text};
 	const isUncertain = code === 300 && /no leader|timed out/.test(cause);
 	const words = isUncertain ? `The cluster has no leader, or is too slow. ${UNCERTAIN}` : cause ? `${message}: ${cause}` : message;
-	throw Object.assign(new Error(words), {code, status: response.status, isUncertain});
+	throw Object.assign(new Error(words), {code, status: response.status, isUncertain, conflicts});
 }
 
 export const json = async (path, options) => JSON.parse((await readText(await request(path, options))).text);

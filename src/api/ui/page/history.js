@@ -1,8 +1,11 @@
 /* The changes of a key or directory, and the way back. */
-import {address, ask, count, duration, el, json, size} from './base.js';
+import {address, ask, count, duration, el, json, refreshedSection, size} from './base.js';
 import {lineDiff} from './line_diff.js';
+import {isWithin} from './tree.js';
 
 const PAGE_CHANGES = 20;
+const MORE_CHANGES = 100; // of one transaction, at a time
+const MESSAGE_BYTES_MAX = 1024;
 const LINES_MAX = 40; // of one change
 const LINE_LENGTH = 500;
 const PREVIEW_CHANGES = 100;
@@ -20,37 +23,64 @@ function differences({node, prevNode}) {
 const summary = change => el('span.name', `${change.action} ${change.node.key}`, change.node.dir && '/',
 	change.count > 0 && ` (${count(change.count, 'key')})`);
 
-/* Shows what would change. The write fails if the key changes after that. */
-async function restore(key, before) {
-	const path = `${historyOf(key)}?to=${before - 1}`, plan = await json(`${path}&dryRun`, {method: 'POST'});
+const indexOf = change => change.node.modifiedIndex;
+const origin = (change, index) => [index, new Date(change.time).toLocaleString(), change.user].filter(Boolean).join(' · ');
+const drawEffect = change => el('div.change', summary(change), differences(change));
+const readChanges = (key, before, limit) => json(`${historyOf(key)}?hidden&limit=${limit}&before=${before}`, {quiet: true});
+
+/* Shows what the rollback of KEY with QUERY would change. The write fails if the key changes after that. */
+async function rollBack(key, query, question, verb) {
+	const path = `${historyOf(key)}?${query}`, plan = await json(`${path}&dryRun`, {method: 'POST'});
 	const total = plan.written + plan.deleted, shown = plan.changes.slice(0, PREVIEW_CHANGES);
-	const write = () => json(`${path}&keys`, {method: 'POST', headers: {'If-Match': `"${plan.treeIndex}"`}}).catch(error => {
-		throw error.status === 412 ? new Error('Somebody has changed this meanwhile. Cancel, and look again.') : error;
-	});
-	await ask(`Restore ${key} to what it was before change ${before}? ${plan.written} to write, ${plan.deleted} to delete.`,
-		el('button.main', {disabled: total === 0 || plan.remaining > 0}, 'Restore'), write,
-		el('div.plan', ...shown.map(change => el('div.change', summary(change), differences(change)))),
+	const message = el('input', {placeholder: 'Message (optional)', ariaLabel: 'Message', hidden: total === 0});
+	const write = async () => {
+		if (new Blob([message.value]).size > MESSAGE_BYTES_MAX) throw new Error(`A message can have ${MESSAGE_BYTES_MAX} bytes at most.`);
+		const body = message.value ? new URLSearchParams({message: message.value}) : undefined;
+		await json(`${path}&keys`, {method: 'POST', body, headers: {'If-Match': `"${plan.treeIndex}"`}}).catch(error => {
+			throw error.status === 412 ? new Error('Somebody has changed this meanwhile. Cancel, and look again.') : error;
+		});
+	};
+	await ask(`${question} ${total ? `${plan.written} to write, ${plan.deleted} to delete.` : 'Nothing would change.'}`,
+		el('button.main', {disabled: total === 0 || plan.remaining > 0}, verb), write,
+		el('div.plan', ...shown.map(drawEffect)),
 		el('p.hint', total > shown.length && `and ${total - shown.length} more`),
 		el('p.hint', plan.skipped > 0 && `Left alone because of a ttl or a lease: ${plan.skipped}`),
-		el('p.ttl', plan.remaining > 0 && `This is too much for one transaction. Use copse rollback --in-steps --to ${plan.to}.`));
+		el('p.ttl', plan.remaining > 0 && `This is too much for one transaction. Use copse rollback --in-steps --to ${plan.to ?? 'INDEX'}.`), message);
 }
 
-/* The changes of one transaction share a heading. */
-function drawChange(key, change, newer) {
-	const failure = el('p.error');
-	const onclick = () => restore(key, change.txn).catch(error => { failure.textContent = error.message; });
-	return el('div.change', newer?.txn !== change.txn && el('div.line',
-		el('span.hint', [change.txn, new Date(change.time).toLocaleString(), change.user].filter(Boolean).join(' · ')),
-		el('button.restore', {title: 'Go back to the state before this change', onclick}, 'Restore')),
-	failure, summary(change), differences(change));
+function explain({message, conflicts}) {
+	if (!conflicts) return [message];
+	return ['This cannot be undone alone, because later changes touched the same keys:',
+		el('ul', ...conflicts.map(change => el('li', `${origin(change, indexOf(change))} · `, summary(change))))];
 }
 
-/* The changes before index BEFORE. NEWER is the last change that is shown already. */
-async function drawPage(key, before, newer) {
-	const {changes, more} = await json(`${historyOf(key)}?hidden&limit=${PAGE_CHANGES}&before=${before}`, {quiet: true});
-	const last = changes.at(-1);
-	const older = el('button.older', {onclick: async () => older.replaceWith(await drawPage(key, last.node.modifiedIndex, last))}, 'Older changes');
-	return el('div', ...changes.map((change, i) => drawChange(key, change, changes[i - 1] ?? newer)), more && older);
+/* CHANGES, newest first, are those of one transaction that are read so far. With IS_CUT, there may be more. */
+function drawTransaction(key, rules, changes, isCut) {
+	const [newest] = changes, last = newest.last ?? indexOf(newest), failure = el('div.error', {role: 'alert'});
+	const scope = rules.find(rule => isWithin(rule.key, key) && isWithin(newest.node.key, rule.key))?.key ?? key;
+	const button = (kind, text, act) => el(`button.${kind}`, {onclick: () => {
+		failure.replaceChildren();
+		act().catch(error => failure.replaceChildren(...explain(error)));
+	}}, text);
+	const readOn = async () => {
+		const page = await readChanges(key, indexOf(changes.at(-1)), MORE_CHANGES), same = page.changes.filter(change => change.txn === newest.txn);
+		element.replaceWith(drawTransaction(key, rules, changes.concat(same), page.more && same.length === page.changes.length));
+	};
+	const element = el('div.transaction',
+		el('div.line', el('span.hint', origin(newest, last)),
+			button('undo', 'Undo this change', () => rollBack(scope, `change=${last}`, `Undo change ${last} in ${scope}, and keep later changes?`, 'Undo')),
+			button('restore', 'Restore the state after it', () => rollBack(scope, `to=${last}`, `Restore ${scope} to what it was after change ${last}?`, 'Restore'))),
+		el('p.message', newest.message), failure,
+		isCut && indexOf(changes.at(-1)) > newest.txn && button('rest', 'More keys of this change', readOn), ...changes.toReversed().map(drawEffect));
+	return element;
+}
+
+/* The transactions before index BEFORE. */
+async function drawPage(key, rules, before) {
+	const {changes, more} = await readChanges(key, before, PAGE_CHANGES), transactions = [...Map.groupBy(changes, change => change.txn).values()];
+	const older = el('button.older', {onclick: async () => older.replaceWith(await drawPage(key, rules, changes.at(-1).txn))}, 'Older changes');
+	return el('div', ...transactions.map(list => drawTransaction(key, rules, list, more && list === transactions.at(-1))), more && older,
+		!changes.length && el('p.hint', 'There are no older changes.'));
 }
 
 function offerRule(directory, done) {
@@ -61,21 +91,15 @@ function offerRule(directory, done) {
 		el('button.keep', {onclick: keep}, `Keep the history of ${directory}`)];
 }
 
-/* Its refresh() reads again. DIRECTORY is the one for which a rule is offered. */
+/* DIRECTORY is the one for which a rule is offered. */
 export function historySection(key, directory) {
-	const section = el('section.refreshed');
-	let drawn = '', calls = 0;
-	section.refresh = async () => {
-		const call = ++calls;
+	const section = refreshedSection(async () => {
 		const {rules, changes} = await json(`${historyOf(key)}?hidden&keys&limit=1`, {quiet: true});
-		const state = JSON.stringify([rules.map(rule => [rule.key, rule.age, rule.bytes, rule.oldest]), changes]);
-		if (state === drawn) return;
+		return {rules: rules.map(rule => ({...rule, used: 0})), newest: changes[0]}; // `used` also changes with other keys
+	}, async ({rules, newest}) => {
 		const kept = rules.map(rule => `${rule.key} keeps ${duration(rule.age)}, up to ${size(rule.bytes)}.`).join(' ');
-		const page = changes.length ? await drawPage(key, changes[0].node.modifiedIndex + 1) : '';
-		if (call !== calls) return; // a later call knows more
-		const content = rules.length ? [el('p.hint', kept, !page && ' No changes yet.'), page] : offerRule(directory, section.refresh);
-		section.replaceChildren(el('h2', 'History'), ...content);
-		drawn = state;
-	};
+		const page = newest ? await drawPage(key, rules, indexOf(newest) + 1) : '';
+		return [el('h2', 'History'), ...rules.length ? [el('p.hint', kept, !page && ' No changes yet.'), page] : offerRule(directory, section.refresh)];
+	});
 	return section;
 }

@@ -3,7 +3,7 @@ import {byId, el, ifMissing, pause, session} from './base.js';
 import {newEditor} from './editor.js';
 import {describe, expiry} from './panel.js';
 import {rights} from './rights.js';
-import {find, listRows, parentOf, readDirectory, readExpiry, search, secondsLeft, top, withSlash} from './tree.js';
+import {find, listRows, parentOf, readDirectory, readExpiry, search, secondsLeft, timeLeft, top, withSlash} from './tree.js';
 
 export const NEW = 'new'; // in place of a key
 const ROW_HEIGHT = 28;
@@ -93,7 +93,7 @@ function drawNode({node, level, isOpen, position, siblings}) {
 		className: `row ${isDir ? 'dir' : ''} ${name[0] === '_' ? 'secret' : ''} ${node.removed ? 'removed' : ''}`});
 	label.textContent = isDir ? `${name}/` : name;
 	preview.textContent = editors.get(node.key)?.hasChanged ? '(not saved)' : value.slice(0, 200).replace(/\s+/g, ' ');
-	ttl.textContent = node.expires ? `${secondsLeft(node)} s` : '';
+	ttl.textContent = node.expires ? timeLeft(node) : '';
 	if (node.changed > drawnAt) row.animate({backgroundColor: 'var(--fresh)', offset: 0}, 1500);
 	return row;
 }
@@ -128,7 +128,7 @@ async function drawPanel() {
 	refreshPanel();
 }
 
-/* History and rollout can change without an event for the chosen key. Without the right to read them, they stay empty. */
+/* History, values and machines can change without an event for the chosen key. Without the right to read them, they stay empty. */
 export const refreshPanel = () => Promise.allSettled([...panel.querySelectorAll('.refreshed')].map(section => section.refresh()));
 
 /* Within the page, unsaved text stays in its editor. */

@@ -5,12 +5,13 @@ import {downloadButton, uploadButton} from './files.js';
 import {historySection} from './history.js';
 import {indentJson} from './json_text.js';
 import {readable, roots} from './rights.js';
-import {rolloutSection} from './rollout.js';
-import {parentOf, readFacts, receive, secondsLeft, top, withSlash} from './tree.js';
+import {pullersSection, rolloutSection} from './rollout.js';
+import {parentOf, readFacts, receive, timeLeft, top, withSlash} from './tree.js';
+import {valuesSection} from './values.js';
 
-const SHORTCUTS = '↑ and ↓ move, → and ← open and close. Enter edits, Delete deletes, n makes a key, / filters, and 1, 2, 3 change the screen.';
+const SHORTCUTS = '↑ and ↓ move, → and ← open and close. Enter edits, Delete deletes, n makes a key, / filters, and 1 to 4 change the screen.';
 
-export const expiry = node => (node?.expires ? el('span.ttl', ` · expires in ${secondsLeft(node)} s`) : '');
+export const expiry = node => (node?.expires ? el('span.ttl', ` · expires in ${timeLeft(node)}`) : '');
 
 /* navigator.clipboard does not exist over plain http. */
 function copy(text, button) {
@@ -45,7 +46,7 @@ async function describeValue(node, edit) {
 		el('p.hint', !whole ? 'This is only the beginning.' : !isText && 'This is binary or has mixed line ends. Editing would damage it.'),
 		el('div.line', isText && el('button.main.edit', {onclick: () => edit(node.key, seen)}, 'Edit'),
 			isText && el('button', {onclick: event => copy(value, event.target)}, 'Copy'),
-			downloadButton(node), uploadButton(node.key, seen), deleteButton(node, seen))];
+			downloadButton(node), uploadButton(node.key, seen), deleteButton(node, seen)), pullersSection(node.key)];
 }
 
 async function describeNode(key, node, edit) {
@@ -57,7 +58,7 @@ async function describeNode(key, node, edit) {
 	if (!node || node.removed) return [el('h1', key), el('p.hint', 'There is no such key any more.')];
 	if (!node.isDir) return describeValue(node, edit);
 	return [el('h1', withSlash(node)), el('p.hint', count((await readFacts(key))?.count ?? 0, 'key'), expiry(node)),
-		el('div.line', uploadButton(withSlash(node)), deleteButton(node)), rolloutSection(node)];
+		el('div.line', uploadButton(withSlash(node)), deleteButton(node)), pullersSection(key), rolloutSection(node), valuesSection(node)];
 }
 
 /* NODE is missing if there is no such key. EDIT(key, seen) opens the editor. */

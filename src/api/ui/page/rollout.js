@@ -1,63 +1,34 @@
-/* A directory of reports from copse pull, as the table of copse rollout. */
-import {address, el, json, request} from './base.js';
-import {readable} from './rights.js';
-import {readDirectory, withSlash} from './tree.js';
+/* Machines in the panel of a key: those that pull it, or those whose reports it holds. */
+import {count, el, refreshedSection} from './base.js';
+import {directory, stateOf, tally} from './machines.js';
+import {inputsOf, parseReport, readMachines} from './reports.js';
+import {find, isWithin, readDirectory, top} from './tree.js';
 
-const ROWS_MAX = 1000;
-const STATES = ['failed', 'behind', 'unknown', 'current']; // in this order, so that trouble is on top
+const REPORTS_SHOWN = 100;
+const PULLERS_SHOWN = 5;
 
-function parseReport(value) {
-	try {
-		const report = value?.[0] === '{' && JSON.parse(value);
-		return report.key[0] === '/' && Number.isInteger(report.index) && typeof report.error === 'string' ? report : null;
-	} catch {
-		return null;
-	}
+const rowsOf = machines => machines.map(({name, report, state, reason}) => ({name, index: report?.index ?? 0, state, reason}));
+
+const drawTable = (rows, most, from) => [
+	el('table', el('tr', el('th', 'Machine'), el('th', 'Index'), el('th', 'State')),
+		...rows.slice(0, most).map(row => el('tr', el('td', row.name), el('td', String(row.index)), el('td', stateOf(row, row.reason && `: ${row.reason}`))))),
+	el('p', el('a', {href: `#machines${encodeURI(from)}`}, rows.length > most ? `${rows.length - most} more in Machines` : 'Show in Machines'))];
+
+async function holdsReports(dir) {
+	if (!dir.children) await readDirectory(dir);
+	return [...dir.children.values()].some(node => parseReport(node.value) || (node.isDir && dir.key === directory));
 }
 
-const valuesBelow = node => (node.dir ? (node.nodes ?? []).flatMap(valuesBelow) : [node]);
+/* Empty unless DIR has a report. */
+export const rolloutSection = dir => refreshedSection(async () => {
+	const machines = await holdsReports(dir) && await readMachines(dir.key) || [];
+	return rowsOf(machines.some(machine => machine.report) ? machines : []);
+}, rows => rows.length > 0 && [el('h2', `Rollout: ${rows.filter(row => row.state === 'current').length} of ${rows.length} current`),
+	...drawTable(rows, REPORTS_SHOWN, dir.key)]);
 
-/* The index of the last change at or below KEY. Undefined if it cannot be read. */
-async function targetOf(key) {
-	const path = key.split('/').includes('..') ? undefined : readable(key);
-	if (!path) return undefined;
-	const response = await request(`${address(path)}?keys&depth=0`, {quiet: true, method: 'HEAD', headers: {'If-None-Match': '"18446744073709551615"'}});
-	return response.status === 404 ? Infinity : response.headers.get('ETag')?.replace(/\D/g, '');
-}
-
-async function readRows(dir) {
-	const {node} = await json(`${address(withSlash(dir))}?recursive=true&sorted=true&hidden`, {quiet: true});
-	const targets = new Map(), rows = [];
-	for (const {key, value} of valuesBelow(node)) {
-		const report = parseReport(value) ?? {index: 0, error: 'this is not a report of pull'};
-		if (!report.error && !targets.has(report.key)) targets.set(report.key, await targetOf(report.key));
-		const target = targets.get(report.key);
-		const state = report.error ? 'failed' : !target ? 'unknown' : report.index >= Number(target) ? 'current' : 'behind';
-		rows.push({...report, name: key.slice(withSlash(dir).length), state});
-	}
-	return rows.sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
-}
-
-function drawRows(rows) {
-	const kinds = {failed: 'span.error', behind: 'span.ttl', unknown: 'span.hint', current: 'b'};
-	const current = rows.filter(row => row.state === 'current').length;
-	return [el('h2', `Rollout: ${current} of ${rows.length} current`),
-		el('table', el('tr', el('th', 'Machine'), el('th', 'Index'), el('th', 'State')),
-			...rows.slice(0, ROWS_MAX).map(({name, index, state, error}) => el('tr',
-				el('td', name), el('td', String(index)), el('td', el(kinds[state], state, error && `: ${error}`))))),
-		el('p.hint', rows.length > ROWS_MAX && `and ${rows.length - ROWS_MAX} more`)];
-}
-
-/* Empty unless DIR has a report. Its refresh() reads again. */
-export function rolloutSection(dir) {
-	const section = el('section.refreshed');
-	let drawn = '';
-	section.refresh = async () => {
-		if (!dir.children) await readDirectory(dir);
-		const rows = [...dir.children.values()].some(node => parseReport(node.value)) ? await readRows(dir) : [];
-		if (JSON.stringify(rows) === drawn) return;
-		drawn = JSON.stringify(rows);
-		section.replaceChildren(...rows.length ? drawRows(rows) : []);
-	};
-	return section;
-}
+/* Empty unless a machine pulls KEY, or a part of it. */
+export const pullersSection = key => refreshedSection(async () => {
+	const pulls = report => report && inputsOf(report).some(input => isWithin(key, input.key) || isWithin(input.key, key));
+	const mayExist = top.end || find(`/${directory.split('/')[1]}`);
+	return rowsOf(mayExist && await readMachines(directory, pulls) || []);
+}, rows => rows.length > 0 && [el('h2', `Pulled by ${count(rows.length, 'machine')}: `, ...tally(rows)), ...drawTable(rows, PULLERS_SHOWN, directory)]);

@@ -1,5 +1,5 @@
 /* Directories are read when they are opened; a stream of events keeps them current. */
-import {VALUE_LENGTH, address, ifMissing, json, partsOf, pause, readText, readValue, request} from './base.js';
+import {VALUE_LENGTH, address, duration, ifMissing, json, partsOf, pause, readText, readValue, request} from './base.js';
 import {readRights, readable, rights, roots} from './rights.js';
 
 const PAGE_KEYS = 500; // at first; next pages are longer
@@ -10,6 +10,7 @@ const nameOf = key => key.slice(key.lastIndexOf('/') + 1);
 export const parentOf = key => key.slice(0, key.lastIndexOf('/')) || '/';
 /* Who may read /app/* may not read /app. */
 export const withSlash = dir => dir.key.replace(/\/?$/, '/');
+export const isWithin = (key, dir) => key === dir || key.startsWith(dir.replace(/\/?$/, '/'));
 const childKey = (dir, name) => withSlash(dir) + name;
 
 /* Nodes have key, name, isDir, created, modified, expires (0: never), value (missing: long, binary or not read);
@@ -30,6 +31,8 @@ const sortable = name => name.replace(/[\ud800-\udfff]/g, '\uffff$&');
 const isBeyond = (dir, name) => dir.end && sortable(name) > sortable(dir.end);
 
 export const secondsLeft = node => Math.max(Math.ceil((node.expires - performance.now()) / 1000), 0);
+/* The report of a pull has ten years. */
+export const timeLeft = node => (secondsLeft(node) < 2 * 86400 ? `${secondsLeft(node)} s` : duration(secondsLeft(node)));
 const expiryOf = ({ttl}) => (ttl === undefined ? 0 : performance.now() + ttl * 1000);
 
 /* Keeps what the server said of a child of DIR, unless more is known. */
@@ -232,7 +235,7 @@ function forget(node) {
 	node.children?.forEach(forget);
 }
 
-function sorted(dir) {
+export function sorted(dir) {
 	dir.sorted ??= [...dir.children?.values() ?? []].sort((a, b) => (sortable(a.name) < sortable(b.name) ? -1 : 1));
 	return dir.sorted;
 }

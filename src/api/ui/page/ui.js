@@ -1,7 +1,8 @@
-/* The page at /ui/. The address says what is shown: #/a/key, #new, #members or #metrics. */
+/* The page at /ui/. The address says what is shown: #/a/key, #new, #members, #metrics, #machines or #machines/dir. */
 import {byId, ifMissing, session, signIn} from './base.js';
 import {drawPlots, sample} from './figures.js';
 import {NEW, chosenNode, countDown, draw, nodeBelow, press, refreshPanel, showKey} from './keys.js';
+import {showMachines} from './machines.js';
 import {readStatus, status} from './members.js';
 import {readRights, roots} from './rights.js';
 import {clearTree, find, parentOf, readDirectory, readTree, reveal, startStream, stopStream, stream, top} from './tree.js';
@@ -18,8 +19,10 @@ function shown() {
 	}
 }
 
+const shownScreen = () => ['members', 'metrics', 'machines'].find(name => name === shown().split('/')[0]) ?? 'keys';
+
 async function route() {
-	const screen = ['members', 'metrics'].includes(shown()) ? shown() : 'keys';
+	const screen = shownScreen();
 	document.title = `${shown()} - copse`;
 	for (const link of document.querySelectorAll('nav a')) {
 		const name = link.textContent.toLowerCase();
@@ -28,6 +31,7 @@ async function route() {
 	}
 	if (screen === 'keys') await showNode(shown());
 	else if (screen === 'metrics') drawPlots();
+	else if (screen === 'machines') await showMachines(shown().slice(screen.length) || undefined);
 }
 
 async function showNode(key) {
@@ -70,6 +74,7 @@ const PAGE_KEYS = {
 	1: () => show('/'),
 	2: () => show('members'),
 	3: () => show('metrics'),
+	4: () => show('machines'),
 };
 
 document.onkeydown = event => {
@@ -107,7 +112,7 @@ async function begin() {
 	const home = roots()[0]?.key;
 	if (home !== '/') byId('who').textContent ||= 'Sign in';
 	if (home && shown() === '/') history.replaceState(null, '', `#${encodeURI(home)}`);
-	if (!home && !session.user && !['members', 'metrics'].includes(shown())) signIn();
+	if (!home && !session.user && shownScreen() === 'keys') signIn();
 	await route();
 	const node = find(shown());
 	if (node?.isDir && node !== top && !node.isOpen) await toggle(node);
@@ -138,3 +143,4 @@ setInterval(tick, 1000);
 poll(readStatus);
 poll(() => sample().then(() => byId('metrics').hidden || drawPlots()));
 poll(async () => byId('keys').hidden || refreshPanel());
+poll(async () => byId('machines').hidden || showMachines());

@@ -1,0 +1,82 @@
+/* The screen Machines: the reports of copse pull, and the trials in progress. */
+import {byId, count, duration, el, json, linkTo, session, signIn} from './base.js';
+import {REPORTS, STATES, inputsOf, readMachines} from './reports.js';
+
+const ROWS_MAX = 1000;
+const KINDS = {failed: 'error', gone: 'error', edited: 'ttl', behind: 'ttl', unknown: 'hint', trying: 'ttl', baking: 'ttl', current: 'good'};
+const STEPS = {trying: 'trying', passed: 'passed', failed: 'failed, going back', back: 'back', same: 'its files would stay', unhealthy: 'was unhealthy before'};
+const COLUMNS = {
+	Machine: machine => machine.name,
+	State: machine => machine.state,
+	Index: machine => String(machine.report?.index ?? 0),
+	Age: machine => (machine.age === undefined ? '' : duration(machine.age)),
+	Pulls: machine => (machine.report ? inputsOf(machine.report).map(input => input.key).join(' ') : ''),
+	Reason: machine => machine.reason,
+};
+const directoryField = byId('reports'), filter = byId('machine-filter');
+
+export let directory = REPORTS; // the last one that was shown
+let machines = [];
+let calls = 0;
+
+export const stateOf = ({state}, ...more) => el(`span.${KINDS[state]}`, state, ...more);
+
+/* Such as "2 failed, 998 current". */
+export const tally = list => STATES.map(state => [state, list.filter(machine => machine.state === state).length]).filter(([, n]) => n)
+	.flatMap(([state, n], i) => [i > 0 && ', ', el(`span.tally.${KINDS[state]}`, `${n.toLocaleString('en')} ${state}`)]);
+
+/* What has not changed stays, so that it can be selected and copied. */
+function replace(box, ...content) {
+	const fresh = el('div', ...content);
+	if (fresh.textContent !== box.textContent) box.replaceChildren(...fresh.childNodes);
+}
+
+function drawRows() {
+	const body = byId('machine-rows'), words = filter.value.toLowerCase(), columns = Object.entries(COLUMNS);
+	const matches = machines.filter(machine => `${machine.name} ${machine.state} ${COLUMNS.Pulls(machine)} ${machine.reason}`.toLowerCase().includes(words));
+	while (body.children.length > Math.min(matches.length, ROWS_MAX)) body.lastChild.remove();
+	matches.slice(0, ROWS_MAX).forEach((machine, i) => {
+		const {cells} = body.children[i] ?? body.appendChild(el('tr', ...columns.map(([title]) => el('td', {title}))));
+		columns.forEach(([, textOf], k) => {
+			if (cells[k].textContent !== textOf(machine)) cells[k].textContent = textOf(machine);
+		});
+		cells[1].className = KINDS[machine.state];
+	});
+	body.parentNode.hidden = matches.length === 0;
+	replace(byId('machines-left'), matches.length > ROWS_MAX ? `and ${matches.length - ROWS_MAX} more; the filter finds them`
+		: machines.length > 0 && matches.length === 0 && 'No machine matches.');
+}
+
+function drawTrial({id, key, user, message, started, changes, machines: chosen}) {
+	const stepOf = reportKey => {
+		const {name = reportKey, report} = machines.find(machine => machine.key === reportKey) ?? {};
+		const {step, error} = report?.trial?.id === id ? report.trial : {};
+		return el('li', `${name}: `, el(error ? 'span.error' : step === 'passed' ? 'span.good' : 'span.ttl', STEPS[step] ?? 'chosen', error && ` (${error})`));
+	};
+	return el('section.trial', el('h2', 'Trial of ', linkTo(key)), el('p.message', message),
+		el('p.hint', [`${count(changes, 'change')}, not written yet`, `since ${new Date(started).toLocaleTimeString()}`, user].filter(Boolean).join(' · ')),
+		el('ul', ...chosen.map(stepOf)));
+}
+
+function summary(read) {
+	if (read instanceof Error) return [el('span.error', `The reports cannot be read. ${read.message}`)];
+	if (!read) return [`${session.user || 'Guests'} may not read ${directory}. `, el('button.main', {onclick: () => signIn('is signed in.')}, 'Sign in')];
+	if (!read.length) return [`There are no reports in ${directory}. A machine writes one with `, el('code', `copse pull --report ${directory.replace(/\/$/, '')}/NAME`)];
+	return [`${count(read.length, 'machine')}: `, ...tally(read)];
+}
+
+/* Without FROM, reads the same directory again. After a failure no machine is shown, since none is known to be current. */
+export async function showMachines(from = directory) {
+	const call = ++calls;
+	if (from !== directory || !directoryField.value) directoryField.value = directory = from;
+	const [read, {trials}] = await Promise.all([readMachines(from).catch(error => error),
+		json('/v2/trials', {quiet: true}).catch(() => ({trials: []}))]); // older members have none
+	if (call !== calls) return; // a later call knows more
+	machines = Array.isArray(read) ? read : [];
+	replace(byId('fleet'), ...summary(read));
+	replace(byId('trials'), ...trials.map(drawTrial));
+	drawRows();
+}
+
+filter.oninput = drawRows;
+directoryField.onchange = () => { location.hash = encodeURI(`machines${directoryField.value.replace(/^\/*/, '/')}`); };

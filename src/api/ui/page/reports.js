@@ -1,0 +1,114 @@
+/* The reports of copse pull, judged as copse rollout does: see cli/common/report.h and cli/pull/rollout_states.c. */
+import {address, ifMissing, readText, request} from './base.js';
+import {readable} from './rights.js';
+import {parentOf} from './tree.js';
+
+export const REPORTS = '/status'; // by default
+export const STATES = ['failed', 'gone', 'edited', 'behind', 'unknown', 'trying', 'baking', 'current']; // trouble first
+const STORED_STATES = ['current', 'baking', 'trying', 'failed', 'edited', 'gone'];
+const REPORT_TTL_S = 10 * 365 * 86400;
+const MISSED_HEARTBEATS = 3;
+const INPUTS_AT_ONCE = 50;
+const INPUT_KEPT_MS = 60000; // a refresh can change a stamp without changing the ETag
+const ANY_ETAG = '"18446744073709551615"'; // servers send the ETag only in response to a condition
+
+export function parseReport(value) {
+	try {
+		const report = value?.[0] === '{' && JSON.parse(value), {key, index, error, heartbeat = 0, inputs = []} = report;
+		const isGood = key[0] === '/' && Number.isInteger(index) && index >= 0 && typeof error === 'string' && heartbeat >= 0
+			&& inputs.every(input => input.key[0] === '/');
+		return isGood ? report : null;
+	} catch {
+		return null;
+	}
+}
+
+/* Those of an older pull are its key, without a stamp. */
+export const inputsOf = report => (report.inputs?.length ? report.inputs : [{key: report.key}]);
+
+const nodesOf = node => [node, ...(node.nodes ?? []).flatMap(nodesOf)];
+
+const CRC_TABLE = Uint32Array.from({length: 256}, (_, crc) => {
+	for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? 0x82f63b78 ^ (crc >>> 1) : crc >>> 1;
+	return crc;
+});
+
+function stampOf(nodes) {
+	const text = nodes.map(({key = '/', dir, value, expiration, modifiedIndex}) => `${key}\0${dir ? '' : expiration ? value : modifiedIndex}\0`).join('');
+	return ~new TextEncoder().encode(text).reduce((crc, byte) => CRC_TABLE[(crc ^ byte) & 255] ^ (crc >>> 8), ~0) >>> 0;
+}
+
+/* The right to exactly KEY is enough for a value. Null if KEY may not be read. */
+async function get(key, query, options) {
+	if (key.split('/').some(name => name === '.' || name === '..') || !readable(key)) return null;
+	const path = address(key.replace(/\/?$/, '/')), response = await request(`${path}?${query}`, {quiet: true, ...options});
+	return response.status === 401 ? request(address(key), {quiet: true, ...options}) : response;
+}
+
+const LISTING = 'recursive=true&sorted=true&hidden';
+const known = new Map(); // inputs by key
+
+/* PARENT_ETAG was read before: while it stays, so does the input. Undefined if it cannot be read. */
+async function readInput(key, parentEtag) {
+	const old = performance.now() < known.get(key)?.until ? known.get(key) : undefined;
+	if (parentEtag && old?.parentEtag === parentEtag) return old;
+	const response = await get(key, LISTING, {headers: {'If-None-Match': old?.etag ?? ANY_ETAG}});
+	if (response?.status === 304) return Object.assign(old, {parentEtag});
+	if (!response) return undefined;
+	const read = await readText(response).catch(error => error), isMissing = read.code === 100 || read.code === 104;
+	const top = read.text && JSON.parse(read.text).node, etag = response.headers.get('ETag') ?? undefined;
+	if (!isMissing && (!top || (top.dir && !response.url.includes('?')))) return undefined;
+	const nodes = isMissing ? [] : nodesOf(top);
+	known.set(key, {etag, parentEtag, stamp: stampOf(nodes), index: isMissing ? Infinity : Number(etag?.replace(/\D/g, '')),
+		hasTtl: nodes.some(node => node.expiration), until: performance.now() + INPUT_KEPT_MS * (1 + Math.random())});
+	return known.get(key);
+}
+
+/* A fleet may have an input for each host. One look at their directory then tells that none has changed. */
+async function readInputs(keys) {
+	const inputs = new Map();
+	for (const [parent, group] of Map.groupBy(keys, parentOf)) {
+		const look = group.length > 1 ? await get(parent, 'keys&depth=0', {method: 'HEAD', headers: {'If-None-Match': ANY_ETAG}}) : null;
+		while (group.length) {
+			await Promise.all(group.splice(0, INPUTS_AT_ONCE).map(async key => inputs.set(key, await readInput(key, look?.headers.get('ETag')))));
+		}
+	}
+	return inputs;
+}
+
+function hasSeen({report, stored}, stamp, input) {
+	const hasStamps = report.inputs?.length > 0, read = hasStamps ? report.read : report.index;
+	return (hasStamps && stamp === input.stamp) || (read < stored && (!hasStamps || input.hasTtl) && read >= input.index);
+}
+
+function judgeInputs(machine, inputs) {
+	for (const {key, stamp = 0} of inputsOf(machine.report)) {
+		if (!inputs.get(key)) Object.assign(machine, {state: 'unknown', reason: `${key} cannot be read`});
+		else if (!hasSeen(machine, stamp, inputs.get(key))) return Object.assign(machine, {state: 'behind', reason: ''});
+	}
+	return machine;
+}
+
+/* All that the report says by itself. AGE is in seconds, and undefined without heartbeats. */
+function judge({key, value, ttl, modifiedIndex: stored}, directory, cluster) {
+	const report = parseReport(value), name = key.slice(key === directory ? parentOf(key).length : directory.length).replace(/^\//, '');
+	const machine = {key, name, report, stored, age: ttl > 0 ? Math.max(REPORT_TTL_S - ttl, 0) : undefined};
+	if (!report) return {...machine, state: 'failed', reason: 'this is not a report of pull'};
+	if (report.cluster && cluster && report.cluster !== cluster) return {...machine, state: 'behind', reason: 'the report is from another cluster'};
+	const {state = 'current', error, heartbeat} = report;
+	if (state !== 'gone' && heartbeat > 0 && !(machine.age < MISSED_HEARTBEATS * heartbeat)) return {...machine, state: 'gone', reason: 'no heartbeat'};
+	return {...machine, state: STORED_STATES.includes(state) && !(state === 'current' && error) ? state : 'failed', reason: error};
+}
+
+/* The machines that report below DIRECTORY, and for whose report WANTED is true. Trouble comes first. Null if they may not be read. */
+export async function readMachines(directory, wanted = () => true) {
+	const response = await get(directory, LISTING);
+	if (!response || response.status === 401) return null;
+	const read = await readText(response).catch(ifMissing), cluster = response.headers.get('X-Etcd-Cluster-Id');
+	const machines = (read ? nodesOf(JSON.parse(read.text).node) : []).filter(node => !node.dir)
+		.map(node => judge(node, directory, cluster)).filter(machine => wanted(machine.report));
+	const claimants = machines.filter(machine => machine.state === 'current');
+	const inputs = await readInputs(new Set(claimants.flatMap(({report}) => inputsOf(report).map(input => input.key))));
+	claimants.forEach(machine => judgeInputs(machine, inputs));
+	return machines.sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
+}

@@ -1,0 +1,119 @@
+#!/usr/bin/env python3
+"""The screen Machines of the page at /ui/, with 1000 reports. Runs in headless Chromium."""
+import json
+import sys
+
+from tab import Tab, go, look_at, main, put
+
+from lib.member import Member
+from system.trials.trying import Trial, transaction
+
+TTL_S = 10 * 365 * 86400
+ROWS = "[...document.querySelectorAll('#machine-rows tr')].map(row => [...row.cells].map(cell => cell.textContent))"
+
+
+def stamp(server, key):
+    def fields(node):
+        yield node["key"]
+        yield "" if node.get("dir") else node["value"] if "ttl" in node else str(node["modifiedIndex"])
+        for child in node.get("nodes", []):
+            yield from fields(child)
+    crc, top = 0xffffffff, server.node(key + "?recursive=true&sorted=true&hidden")
+    for byte in "".join(field + "\0" for field in (fields(top) if top else [])).encode():
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
+    return crc ^ 0xffffffff
+
+
+def report(server, *keys, **fields):
+    """That of a pull --watch which has just read KEYS."""
+    index = server.index()
+    return {"key": keys[0], "index": index, "error": "", "state": "current", "heartbeat": 3600, "read": index,
+            "inputs": [{"key": key, "stamp": stamp(server, key)} for key in keys], **fields}
+
+
+def store(server, reports, ages=None):
+    then = [{"action": "set", "key": "/status/" + name, "value": json.dumps(value), "ttl": TTL_S - (ages or {}).get(name, 0)}
+            for name, value in reports.items()]
+    assert server.ask("POST", "/v2/txn", {"then": then}).status == 200
+
+
+def agree(page, server, summary):
+    page.wait_text(summary)
+    lines = map(json.loads, server.ctl("-o", "json", "rollout", "/status", status=5).stdout.splitlines())
+    rows = page.run(ROWS)
+    assert sorted((name, state, int(index), reason) for name, state, index, _, _, reason in rows) == \
+        sorted((line["name"], line["state"], line["index"], line["error"]) for line in lines)
+    return rows
+
+
+def a_fleet_is_judged_as_rollout_does():
+    with Member() as server:
+        put(server, "/web/port", "80")
+        outdated = report(server, "/web")
+        put(server, "/web/port", "8080")
+        put(server, "/web/_é", "hidden")
+        put(server, "/pool/a", "10.0.0.1 é", ttl=3600)
+        for host in "ab":
+            put(server, "/hosts/" + host, "1")
+        fine = report(server, "/web", "/pool", "/missing")
+        odd = {"web/failed": {**fine, "state": "failed", "error": "health ended with 22: <b>connection refused</b> " + "x" * 80},
+               "web/edited": {**fine, "state": "edited", "error": "the destination was changed by hand"},
+               "web/stopped": {**fine, "state": "gone", "error": "pull has stopped"}, "web/silent": fine, "web/late": fine,
+               "web/baking": {**fine, "state": "baking"}, "web/outdated": outdated, "web/foreign": {**fine, "cluster": "1"},
+               "web/newer": {**fine, "state": "of a later version"}, "stray": "no report",
+               "old/current": {"key": "/web", "index": server.index(), "error": ""}, "old/behind": {"key": "/web", "index": 1, "error": ""},
+               "db/a": report(server, "/hosts/a"), "db/b": report(server, "/hosts/b")}
+        store(server, {**odd, **{"web/lb%03d" % n: fine for n in range(1000 - len(odd))}}, {"web/silent": 3 * 3600, "web/late": 2 * 3600})
+        assert server.ask("PUT", "/v2/keys/pool/a", "refresh=true&ttl=3600&prevExist=true").status == 200
+
+        with Tab(server) as page:
+            page.click("nav [href='#machines']")
+            rows = agree(page, server, "1,000 machines: 3 failed, 2 gone, 1 edited, 3 behind, 1 baking, 990 current")
+            assert [row[1] for row in rows[:4]] == ["failed"] * 3 + ["gone"] and rows[3][3:5] == ["3 hours", "/web /pool /missing"], rows[:4]
+            put(server, "/hosts/b", "2")
+            agree(page, server, "4 behind, 1 baking, 989 current")
+
+            with Trial({**transaction(server, "/web", ("port", "81")), "message": "a1b2c3 new backend port"}, server) as trial:
+                assert trial.choose("/status/web/lb000", "/status/web/lb001").status == 200
+                store(server, {"web/lb000": {**fine, "state": "trying", "trial": {"id": trial.id, "step": "passed"}}})
+                page.wait_text("Trial of /weba1b2c3 new backend port1 change, not written yet")
+                page.wait_text("web/lb000: passedweb/lb001: chosen")
+                look_at(page, "machines")
+            server.ask("DELETE", trial.path)
+            page.wait("!document.querySelector('.trial')")
+
+            store(server, {"web/one-more": fine})
+            page.wait_text("and 1 more; the filter finds them")
+            page.click("#machine-filter")
+            page.type("refused")
+            page.wait(ROWS + ".map(row => row[0]).join() === 'web/failed'")
+            go(page, "/web/port")
+            page.wait_text("Pulled by 998 machines: 2 failed, 2 gone")
+            page.wait("document.querySelector('#panel td .error').textContent.startsWith('failed: health ended with 22')")
+            look_at(page, "pullers")
+            go(page, "machines/elsewhere")
+            page.wait_text("There are no reports in /elsewhere.")
+
+
+def what_cannot_be_read_is_not_current():
+    with Member() as server:
+        for key in "/web/port", "/secret/key":
+            put(server, key, "1")
+        store(server, {"a": report(server, "/web"), "b": report(server, "/web", "/secret")})
+        server.enable_accounts(ann=(["/status/*", "/web/*"], []))
+        with Tab(server, "#machines") as page:
+            page.wait_text("Guests may not read /status.")
+            page.click("#fleet button")
+            page.wait("document.activeElement.placeholder === 'User'")
+            for text, key in ("ann", "Tab"), ("annpw", "Enter"):
+                page.type(text)
+                page.press(key)
+            page.wait_text("2 machines: 1 unknown, 1 current")
+            page.wait_text("/secret cannot be read")
+            look_at(page, "signed-in")
+
+
+if __name__ == "__main__":
+    sys.exit(main([a_fleet_is_judged_as_rollout_does, what_cannot_be_read_is_not_current], sys.argv[1:]))
