@@ -54,11 +54,15 @@ static int copy_lines(const struct session *s, struct http_reply *reply, int fd,
     int rc = 0;
 
     for (bool more = true; more && rc == 0;) {
-        uint64_t deadline_ns = s->client.has_deadline ? s->client.deadline_ns
-                                                      : clock_mono_ns(&clock_system) + SILENCE_NS;
+        uint64_t now_ns = clock_mono_ns(&clock_system), limit_ns = s->client.limit_ns;
         struct span line;
 
-        more = http_read_line(reply, deadline_ns, &line, f) == 0;
+        more = http_read_line(reply, limit_ns > 0 ? limit_ns : now_ns + SILENCE_NS, &line, f) == 0;
+        if (more && limit_ns > 0 && now_ns >= limit_ns) { /* reading fails only if it has to wait */
+            buf_lit(&f->text, "--total-timeout is over");
+            f->connection = true;
+            more = false;
+        }
         if (more) {
             buf_span(&lines, line);
             buf_char(&lines, '\n');
@@ -77,8 +81,8 @@ static enum exit_status explain_refusal(const struct http_reply *reply, struct f
     buf_printf(&f->text, "the server sent no backup, but status %d: ", reply->status);
     reply_reason(reply, &f->text);
     if (reply->status == 401)
-        buf_lit(&f->text, ". Check the password. The user needs the role root, or one that has "
-                          "got: copse role grant --backup ROLE");
+        buf_lit(&f->text, ". Check the password. To allow backups for a role, run: "
+                          "copse role grant --backup ROLE");
     return session_fail(f, EXIT_SERVER);
 }
 

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """copse backup FILE, and the right to it."""
+import contextlib
 import fcntl
 import http.server
 import os
+import select
 import sys
 import threading
 
@@ -74,6 +76,21 @@ def a_bad_one_replaces_nothing(m):
     assert read(path) == before and not os.path.exists(path + ".part")
 
 
+def total_timeout_ends_the_transfer(m):
+    path = os.path.join(m.dir, "fourth")
+
+    class Endless(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):  # pylint: disable=invalid-name
+            with contextlib.suppress(OSError):
+                self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: application/x-ndjson\r\n\r\n")
+                while not select.select([self.connection], [], [], 0.01)[0]:
+                    self.wfile.write(b"{}\n")
+    with http.server.HTTPServer(("127.0.0.1", 0), Endless) as server:
+        threading.Thread(target=server.handle_request, daemon=True).start()
+        m.ctl("--endpoints", "http://127.0.0.1:%d" % server.server_port, "--total-timeout", "300ms", "backup", path, status=2)
+    assert not os.path.exists(path) and not os.path.exists(path + ".part")
+
+
 def wrong_words(m):
     for words, text in ((["-"], "regular file"), ([m.dir], "regular file"), (["a", "b"], "one file"), (["a", "--data-dir", m.data], "either"),
                         ([os.path.join(m.dir, "no", "a")], "No such file")):
@@ -88,5 +105,6 @@ if __name__ == "__main__":
         member.put("/a", "hello")
         assert member.ask("PUT", "/v2/keys/binary?raw", BINARY, {}).status == 201
         member.enable_accounts(reader=(["*"], []))
-        STATUS = run([is_verified_and_restores, has_a_right_of_its_own, a_bad_one_replaces_nothing, wrong_words], sys.argv[1:], args=[member])
+        STATUS = run([is_verified_and_restores, has_a_right_of_its_own, a_bad_one_replaces_nothing, total_timeout_ends_the_transfer,
+                      wrong_words], sys.argv[1:], args=[member])
     sys.exit(STATUS)
