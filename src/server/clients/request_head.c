@@ -13,7 +13,7 @@
 
 struct headers {
     unsigned hosts;
-    bool other_expect;
+    bool other_expect, has_range;
     struct span accept;
 };
 
@@ -57,6 +57,8 @@ static void take_header(struct request *k, struct headers *h, struct span name, 
         keep_first(&h->accept, value);
     } else if (IS(name, "Authorization")) {
         keep_first(&k->authorization, value);
+    } else if (IS(name, "Content-Range")) {
+        h->has_range = true;
     } else if (IS(name, "Expect")) {
         h->other_expect = !IS(value, "100-continue");
     } else if (IS(name, "Origin")) {
@@ -153,6 +155,8 @@ static const char *find_fault(const struct request *k, const struct headers *h, 
         return ": missing required Host header";
     if (h->hosts > 1)
         return ": too many Host headers";
+    if (h->has_range && k->method == V2_M_PUT)
+        return ": a PUT cannot be resumed; send the whole value, without Content-Range";
     return is_host(k->host) ? NULL : ": malformed Host header";
 }
 

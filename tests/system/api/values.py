@@ -16,7 +16,7 @@ from urllib.parse import quote
 
 from lib.client import Client
 from lib.harness import PATIENCE_S, run
-from lib.member import Member
+from lib.member import Member, Proxy
 
 MIB = 1 << 20
 SIZES = (0, 1, 2048, 2049, 65536, 65537, MIB + 1, 10 * MIB)  # at the edges of how replies are sent
@@ -80,6 +80,16 @@ def headers_arrive():
         assert client.ask("PUT", "/a?raw", b"3", [("If-Match", tag)])[0] == 200
         assert client.ask("PUT", "/a?raw", b"4", [("If-Match", tag)])[0] == 412
         assert client.ask("GET", "/a?raw").body == b"3"  # the headers of a request do not stay for the next
+
+
+def an_upload_cannot_be_resumed():
+    """curl -C sends only the tail."""
+    with Member() as server, Proxy(of=[server]) as proxy:
+        server.put("/a", "0123456789")
+        for asked in server, proxy:
+            response = asked.ask("PUT", "/v2/keys/a?raw", "56789", {"Content-Range": "bytes 5-9/10"})
+            assert response.status == 400 and "send the whole value" in response.text, response
+        assert server.get("/a") == "0123456789"
 
 
 def pages_can_read_tags():
@@ -240,5 +250,5 @@ def shared_listings_are_never_stale():
 if __name__ == "__main__":
     tests = [values_go_up_and_down, the_client_stores_large_files, headers_arrive, pages_can_read_tags,
              listings_are_parts_of_the_tree, pages_while_others_write, an_ignored_body_gets_a_warning,
-             shared_listings_are_never_stale]
+             shared_listings_are_never_stale, an_upload_cannot_be_resumed]
     sys.exit(run(tests, sys.argv[1:]))
