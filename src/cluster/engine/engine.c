@@ -189,6 +189,7 @@ static void turn(struct engine *e, bool follows_log)
 
     /* All writes that came go into the log, or to the leader, as one batch. */
     renewals_turn(&e->renewals);
+    lost_leases_turn(&e->lost_leases);
     expiry_turn(env, &e->state, &e->writes);
     announcement_turn(&e->announcement);
     postponed_writes_turn(&e->writes);
@@ -292,6 +293,7 @@ uint64_t engine_deadline_ns(struct engine *e)
     uint64_t ns = ms < NS_NEVER / (uint64_t)NS_PER_MS ? ms * (uint64_t)NS_PER_MS : NS_NEVER;
     ns = num_min(ns, writes_overdue_ns(&e->writes));
     ns = num_min(ns, renewals_deadline_ns(&e->renewals));
+    ns = num_min(ns, lost_leases_deadline_ns(&e->lost_leases));
     return num_min(ns, expiry_deadline_ns(&e->env, &e->state, &e->writes));
 }
 
@@ -424,6 +426,7 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
     writes_init(&e->writes, env, &e->admission);
     feature_level_init(&e->feature_level, env, &e->state, &e->writes);
     renewals_init(&e->renewals, env, &e->state, &e->writes);
+    e->lost_leases = (struct lost_leases){.env = env, .state = &e->state, .writes = &e->writes};
     e->clock_steps = (struct clock_steps){
         .env = env, .state = &e->state, .level = &e->feature_level, .writes = &e->writes};
     quorum_reads_init(&e->quorum_reads, env);

@@ -14,6 +14,7 @@
 #include "cluster/engine/feature_level.h"
 #include "cluster/engine/install_snapshot.h"
 #include "cluster/engine/leadership.h"
+#include "cluster/engine/lost_leases.h"
 #include "cluster/engine/member_reports.h"
 #include "cluster/engine/membership_sync.h"
 #include "cluster/engine/peer_addresses.h"
@@ -76,6 +77,7 @@ struct engine {
     struct writes writes;
     struct feature_level feature_level;
     struct renewals renewals;
+    struct lost_leases lost_leases;
     struct clock_steps clock_steps;
     struct quorum_reads quorum_reads;
     struct announcement announcement;

@@ -79,6 +79,7 @@ static void add_event(struct state_machine *s, const struct store_result *r, int
     struct event *event = render_event(r, time_at(s, stamp_ns));
     if (r->node.expires_ns != 0)
         cluster_time_gave_ttl(s->time, stamp_ns);
+    s->lease_losses += store_may_have_lost(s->store, r);
     if (p != NULL)
         p->event = event_ref(event);
     if (s->events_n == s->events_cap) {

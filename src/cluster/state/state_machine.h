@@ -65,6 +65,7 @@ struct state_machine {
     struct known_members members;
     struct dump_clocks clocks;
     int64_t term_began_ns; /* stamp of the first command of the term; not in snapshots */
+    uint64_t lease_losses; /* counts the changes that may have lost a lease; local */
     uint64_t index, term;  /* of the last entry applied */
     uint64_t
         replayed_index; /* entries up to this one are from before the start: not logged again */

@@ -109,6 +109,22 @@ bool store_end_lease(struct store *s, struct lease *l, enum v2_action action,
     return false;
 }
 
+bool store_has_lost(const struct store *s, const struct lease *l)
+{
+    const struct node *n = node_at(s, lease_key(l));
+    return n == NULL || n->created != l->created;
+}
+
+bool store_may_have_lost(const struct store *s, const struct store_result *r)
+{
+    if (s->leases.n == 0 || !r->has_prev)
+        return false;
+    if (r->prev.dir)
+        return true;
+    const struct lease *l = lease_table_find(&s->leases, r->path);
+    return l != NULL && l->n_bound > 0;
+}
+
 struct lease *store_due_lease(const struct store *s, uint64_t clock_ns)
 {
     struct lease *first = lease_table_first(&s->leases);

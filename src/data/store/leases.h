@@ -1,7 +1,7 @@
 /* leases: keys that stay only while a client renews them, and the keys that go with them. A lease
  * is a record of the lease table and a node, its key, whose created index is the lease's number. A
  * lease whose node is gone or was replaced is lost: nobody can renew it, and its bound keys go when
- * its time is over. For the writer. */
+ * it is ended or its time is over. For the writer. */
 #pragma once
 
 #include "data/store/store.h"
@@ -40,6 +40,10 @@ void store_renew_lease(struct store *s, const struct lease_op *op, uint64_t cloc
  * of it belongs into one log entry. */
 bool store_end_lease(struct store *s, struct lease *l, enum v2_action action,
                      struct store_result *out);
+
+bool store_has_lost(const struct store *s, const struct lease *l);
+/* Whether the change R may have lost a lease that has bound keys. Cheap, and errs towards true. */
+bool store_may_have_lost(const struct store *s, const struct store_result *r);
 
 /* The lease that is due first at CLOCK_NS; NULL: none is. */
 struct lease *store_due_lease(const struct store *s, uint64_t clock_ns);

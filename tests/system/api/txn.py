@@ -157,17 +157,23 @@ def bound_keys():
 
 
 def key_of_a_lease_is_deleted():
-    """What is bound goes with the next lease of that key."""
+    """Its bound keys follow, however the key goes. The next holder never sees them."""
     with Member() as server:
+        take(server, "/other")
+        assert txn(server, then=[write("/stays", lease="/other")])[0] == 200
+        for request in (("DELETE", "/v2/keys/d/l"), ("DELETE", "/v2/keys/d?recursive=true"),
+                        ("POST", "/v2/txn", {"then": [dict(action="delete", key="/d/l")]}), ("PUT", "/v2/keys/d/l")):
+            take(server, "/d/l")
+            assert txn(server, then=[write("/a", lease="/d/l")])[0] == 200
+            last = int(server.ask(*request).headers["X-Etcd-Index"])
+            event = server.read("/v2/keys/a?wait=true&waitIndex=%d" % (last + 1))
+            assert (event["action"], event["node"]["modifiedIndex"]) == ("delete", last + 1), event
         take(server, "/l")
         assert txn(server, then=[write("/a", lease="/l")])[0] == 200
         assert server.ask("DELETE", "/v2/keys/l")[0] == 200
-        assert exists(server, "/a") and leases(server) == []
-        last = server.index()
-        assert take(server, "/l") == last + 2
-        assert not exists(server, "/a")
-        event = json.loads(server.ask("GET", "/v2/keys/a?wait=true&waitIndex=%d" % (last + 1))[1])
-        assert event["action"] == "expire", event
+        take(server, "/l")
+        assert not exists(server, "/a") and exists(server, "/stays") and exists(server, "/d/l")
+        assert [x["key"] for x in leases(server)] == ["/other", "/l"]
 
 
 def limits():

@@ -1,0 +1,23 @@
+/* A lease is lost when a plain write deletes or replaces its key. Applying that write leaves the
+ * bound keys, and must go on doing so, since members of older versions apply it too. So the leader
+ * ends such a lease with an entry of its own, which all versions know. Engine thread only. */
+#pragma once
+
+#include <stdint.h>
+
+struct engine_env;
+struct state_machine;
+struct writes;
+
+struct lost_leases {
+    const struct engine_env *env;
+    const struct state_machine *state;
+    struct writes *writes;
+    uint64_t seen_losses, seen_term; /* of the state machine, at the last complete search */
+    uint64_t next_ns;                /* monotonic: no search before it */
+};
+
+/* Once a turn, before the writes are submitted. */
+void lost_leases_turn(struct lost_leases *l);
+/* When a turn is due for it, monotonic; UINT64_MAX: never. */
+uint64_t lost_leases_deadline_ns(const struct lost_leases *l);
