@@ -1,5 +1,7 @@
 #include "base/memory.h"
 
+#include "base/num.h"
+
 #include <inttypes.h>
 #include <limits.h>
 #include <stdbool.h>
@@ -13,6 +15,8 @@ struct hierarchy {
 };
 static const struct hierarchy version_1 = {"/sys/fs/cgroup/memory", "memory.limit_in_bytes"};
 static const struct hierarchy version_2 = {"/sys/fs/cgroup", "memory.max"};
+/* Above this one the kernel slows the group down until it all but stands still. */
+static const struct hierarchy version_2_high = {"/sys/fs/cgroup", "memory.high"};
 
 /* "max", or no such file: no limit. */
 static uint64_t read_limit(const char *root, const struct hierarchy *h, const char *group)
@@ -34,10 +38,12 @@ static uint64_t read_limit(const char *root, const struct hierarchy *h, const ch
 
 /* The limits of all groups above count as well. In a container the group's own folder is the root,
  * whatever its name outside is. */
-static uint64_t least_above(const char *root, const struct hierarchy *h, char *group)
+static uint64_t least_above(const char *root, const struct hierarchy *h, const char *name)
 {
     uint64_t least = read_limit(root, h, "");
+    char group[PATH_MAX];
 
+    snprintf(group, sizeof(group), "%s", name);
     for (char *slash; (slash = strrchr(group, '/')) != NULL; *slash = '\0') {
         uint64_t limit = read_limit(root, h, group);
 
@@ -65,8 +71,9 @@ uint64_t memory_limit(const char *root)
         bool second = controllers[1] == '\0';
         if (!second && strcmp(controllers, ":memory") != 0)
             continue;
-        uint64_t limit = least_above(root, second ? &version_2 : &version_1, group);
-        least = limit < least ? limit : least;
+        least = num_min(least, least_above(root, second ? &version_2 : &version_1, group));
+        if (second)
+            least = num_min(least, least_above(root, &version_2_high, group));
     }
     if (f != NULL)
         fclose(f);

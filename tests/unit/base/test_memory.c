@@ -32,6 +32,11 @@ static const struct {
      {"/sys/fs/cgroup/a/b/memory.max", "/sys/fs/cgroup/a/memory.max"},
      {"67108864\\n", "33554432\\n"},
      32},
+    /* MemoryHigh= of a unit */
+    {"0::/a/b\\n",
+     {"/sys/fs/cgroup/a/b/memory.max", "/sys/fs/cgroup/a/memory.high"},
+     {"67108864\\n", "33554432\\n"},
+     32},
     /* in a container: its own group is the root */
     {"0::/\\n", {"/sys/fs/cgroup/memory.max"}, {"67108864\\n"}, 64},
     {"5:cpu:/x\\n4:memory:/docker/1\\n0::/x\\n",
