@@ -57,21 +57,28 @@ static void append_with_parents(struct merge *m, const struct content *node)
     append(m, node->key, node->value, node->is_dir);
 }
 
-static void merge_items(struct merge *m, const struct item *items, size_t count)
+/* Returns false if a key would lie below a value. */
+static bool merge_items(struct merge *m, const struct item *items, size_t count)
 {
     const struct item *deleted = NULL;
 
     for (const struct item *item = items; item < items + count; item++) {
         struct span key = item->node.key;
         bool is_deleted = deleted != NULL && is_within(key, deleted->node.key);
-        bool is_replaced = m->count > 0 && span_eq(m->nodes[m->count - 1].key, key);
+        const struct listing_node *last = m->count > 0 ? &m->nodes[m->count - 1] : NULL;
 
-        if (item->origin == ORIGIN_DELETE && !is_deleted)
-            deleted = item;
-        else if (item->origin == ORIGIN_SET ||
-                 (item->origin == ORIGIN_REAL && !is_deleted && !is_replaced))
-            append_with_parents(m, &item->node);
+        if (item->origin == ORIGIN_DELETE) {
+            deleted = is_deleted ? deleted : item;
+            continue;
+        }
+        if (item->origin == ORIGIN_REAL &&
+            (is_deleted || (last != NULL && span_eq(last->key, key))))
+            continue;
+        if (last != NULL && !last->dir && key_path_is_below(key, last->key))
+            return false;
+        append_with_parents(m, &item->node);
     }
+    return true;
 }
 
 static struct item item_of(const json_t *operation)
@@ -100,9 +107,10 @@ static int apply_to_input(struct inputs *out, size_t at, const struct input *rea
             items[count++] = item;
     }
     qsort(items, count, sizeof(*items), by_key);
-    merge_items(&m, items, count);
 
-    int rc = inputs_set(out, at, real->key, m.nodes, m.count, e);
+    int rc = merge_items(&m, items, count)
+                 ? inputs_set(out, at, real->key, m.nodes, m.count, e)
+                 : content_refuse(real->key, "it has changed since the trial began", e);
 
     out->items[at].index = real->index;
     out->items[at].stamp = real->stamp;

@@ -11,6 +11,7 @@ SINGLE_THREADED_TESTS += %D%/test_ctl
 	%D%/test_lock_timing.c \
 	%D%/test_opts.c \
 	%D%/test_print.c \
-	%D%/test_reply.c
+	%D%/test_reply.c \
+	%D%/test_trial_inputs.c
 %C%_test_ctl_LDADD = $(CLI_ARCHIVES) $(CHECK_LIBS)
 endif

@@ -14,6 +14,7 @@ int main(void)
     suite_add_tcase(suite, print_case());
     suite_add_tcase(suite, reply_case());
     suite_add_tcase(suite, text_case());
+    suite_add_tcase(suite, trial_inputs_case());
 
     SRunner *runner = srunner_create(suite);
 

@@ -11,3 +11,4 @@ TCase *opts_case(void);
 TCase *print_case(void);
 TCase *reply_case(void);
 TCase *text_case(void);
+TCase *trial_inputs_case(void);

@@ -1,0 +1,100 @@
+/* The inputs that a trial makes of the real ones. */
+#include "test_ctl.h"
+
+#include "cli/pull/trial_inputs.h"
+
+#define NODES_MAX 8
+
+/* Nodes are words: `/dir`, or `/key=value`; the root is `.`. An operation may begin with `-`. */
+static const struct {
+    const char *key, *real, *operations;
+    const char *want; /* NULL: they do not fit */
+} rows[] = {
+    {"/w", "/w /w/a=1 /w/b=2", "/w/b=3 /other=4", "/w /w/a=1 /w/b=3"},
+    {"/w", "/w /w/a=1", "/w/z/y/x=1 /w/z/y/w=2 /w/0",
+     "/w /w/0 /w/a=1 /w/z /w/z/y /w/z/y/w=2 /w/z/y/x=1"},
+    {"/w", "/w /w/a /w/a/x=1 /w/a-b=2", "-/w/a", "/w /w/a-b=2"},
+    {"/w", "/w /w/a /w/a/x=1", "-/w/a /w/a=1", "/w /w/a=1"},
+    {"/w", "/w /w/a=1", "-/w/a /w/a/x=2", "/w /w/a /w/a/x=2"},
+    {"/w", "/w /w/a /w/a/x=1", "-/w/a/x", "/w /w/a"},
+    {"/w", "/w /w/a /w/a/x=1", "/w/a", "/w /w/a /w/a/x=1"},
+    {"/w/a", "/w/a=1", "-/w", ""},
+    {"/w/a", "/w/a=1", "/w/a=", "/w/a="},
+    {"/w/a", "", "/w/a/b/c=1", "/w/a /w/a/b /w/a/b/c=1"},
+    {"/", ". /a=1", "/b/c=2", ". /a=1 /b /b/c=2"},
+    {"/w", "/w /w/a=1", "/w/a/x=2", NULL},
+};
+
+static struct listing_node next_node(struct span *words)
+{
+    struct span word = span_cut(words, ' ');
+    bool is_dir = memchr(word.ptr, '=', word.len) == NULL;
+    struct span key = span_cut(&word, '=');
+
+    return (struct listing_node){
+        .key = span_eq(key, SPAN(".")) ? SPAN("") : key, .value = word, .dir = is_dir};
+}
+
+static json_t *operations_of(struct span words)
+{
+    json_t *all = json_array();
+
+    while (words.len > 0) {
+        struct listing_node n = next_node(&words);
+        bool deletes = n.key.ptr[0] == '-';
+
+        json_array_append_new(all, json_pack("{s:s, s:s%, s:s%, s:b}", "action",
+                                             deletes ? "delete" : "set", "key", n.key.ptr + deletes,
+                                             n.key.len - deletes, "value", n.dir ? "" : n.value.ptr,
+                                             n.value.len, "dir", n.dir));
+    }
+    return all;
+}
+
+static void check_content(const struct content *top, struct span want)
+{
+    for (size_t i = 0; top != NULL && i < top->count; i++) {
+        ck_assert_uint_gt(want.len, 0);
+
+        struct listing_node n = next_node(&want);
+
+        ck_assert_msg(span_eq(top[i].key, n.key) && span_eq(top[i].value, n.value) &&
+                          top[i].is_dir == n.dir,
+                      "node %zu", i);
+    }
+    ck_assert_uint_eq(want.len, 0);
+}
+
+START_TEST(operations_change_the_tree)
+{
+    struct trial_offer offer = {7, operations_of(span_of(rows[_i].operations))};
+    struct inputs *real = inputs_new(1);
+    struct listing_node nodes[NODES_MAX];
+    size_t count = 0;
+    struct err e;
+
+    for (struct span words = span_of(rows[_i].real); words.len > 0;)
+        nodes[count++] = next_node(&words);
+    ck_assert_int_eq(inputs_set(real, 0, span_of(rows[_i].key), nodes, count, &e), 0);
+
+    uint32_t stamp = real->items[0].stamp;
+    struct inputs *tried = trial_inputs_apply(real, &offer, &e);
+
+    inputs_free(real);
+    trial_offer_fini(&offer);
+    ck_assert_int_eq(tried != NULL, rows[_i].want != NULL);
+    if (tried != NULL) {
+        check_content(tried->items[0].content, span_of(rows[_i].want));
+        ck_assert_uint_eq(tried->items[0].stamp, stamp);
+    }
+    inputs_free(tried);
+}
+END_TEST
+
+TCase *trial_inputs_case(void)
+{
+    TCase *c = tcase_create("trial_inputs");
+
+    tcase_add_loop_test(c, operations_change_the_tree, 0, (int)CP_COUNT(rows));
+    return c;
+}
