@@ -64,3 +64,37 @@ void memory_budget_measured(struct memory_budget *budget, uint64_t resident_byte
         atomic_store(&budget->data_limit_bytes, num_min(usual_bytes, data_bytes));
     atomic_store(&budget->exhausted, resident_bytes > ceiling_bytes);
 }
+
+void memory_release(struct memory_hold *hold)
+{
+    if (hold->bytes > 0)
+        atomic_fetch_sub(&hold->budget->held_bytes, hold->bytes);
+    hold->bytes = 0;
+}
+
+bool memory_hold(struct memory_hold *hold, size_t bytes)
+{
+    memory_release(hold);
+    if (bytes <= MEMORY_HOLD_SMALL || hold->budget == NULL)
+        return true;
+    size_t share_bytes = memory_share(hold->budget, SHARE_HELD);
+    size_t others = atomic_load(&hold->budget->held_bytes);
+    do {
+        if (others > 0 && others + bytes > share_bytes)
+            return false;
+    } while (!atomic_compare_exchange_weak(&hold->budget->held_bytes, &others, others + bytes));
+    hold->bytes = bytes;
+    return true;
+}
+
+size_t memory_hold_most(const struct memory_budget *budget)
+{
+    return budget != NULL ? (size_t)(atomic_load(&budget->spare_bytes) / 2) : SIZE_MAX;
+}
+
+size_t memory_hold_room(const struct memory_budget *budget)
+{
+    size_t others = budget != NULL ? atomic_load(&budget->held_bytes) : 0;
+    return others > 0 ? num_excess(memory_share(budget, SHARE_HELD), others)
+                      : memory_hold_most(budget);
+}

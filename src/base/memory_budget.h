@@ -24,6 +24,7 @@ enum memory_share {
     SHARE_EVENTS = 10,    /* kept for waitIndex */
     SHARE_LOG = 10,       /* entries between two snapshots; three times as much may be cached */
     SHARE_PINNED = 8,     /* old versions, beyond the data limit */
+    SHARE_HELD = 4,       /* struct memory_hold */
     SHARE_WATCHERS = 16,  /* events queued for watchers that do not read */
     SHARE_LISTINGS = 16,  /* the cache of rendered listings */
     SHARE_PEER = 16,      /* one queue of frames */
@@ -34,6 +35,7 @@ struct memory_budget {
     uint64_t limit_bytes;
     _Atomic uint64_t spare_bytes; /* the engine writes */
     atomic_bool wants_pins_back;  /* the engine writes */
+    atomic_size_t held_bytes;     /* by all of struct memory_hold */
     /* memory_budget_measured writes: */
     _Atomic uint64_t
         data_limit_bytes; /* memory_data_limit(), or less if the process is too large */
@@ -63,6 +65,24 @@ static inline size_t memory_share(const struct memory_budget *budget, enum memor
         return SIZE_MAX;
     return (size_t)(atomic_load_explicit(&budget->spare_bytes, memory_order_relaxed) / share);
 }
+
+/* Memory that a small request makes the member keep for a while: a past tree, or copies of large
+ * values. Starts with its budget, and no bytes. */
+struct memory_hold {
+    struct memory_budget *budget;
+    size_t bytes;
+};
+
+#define MEMORY_HOLD_SMALL 131072 /* up to so many bytes are not counted */
+
+/* From now on HOLD keeps BYTES. Returns false, and keeps nothing, if all holds together would have
+ * more than their share. One alone always succeeds. */
+bool memory_hold(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
+void memory_release(struct memory_hold *hold);
+/* For those who know the size before they allocate: the most that one hold should take when it is
+ * alone, and the most that a new one can take now. */
+size_t memory_hold_most(const struct memory_budget *budget);
+size_t memory_hold_room(const struct memory_budget *budget);
 
 /* True while responses that pin a version must be cut. */
 static inline bool memory_wants_pins_back(const struct memory_budget *budget)

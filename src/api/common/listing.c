@@ -10,19 +10,22 @@ struct api_listing {
     struct store *store;
     int pin;
     struct render_get *get; /* NULL: a backup */
+    struct shared_past *past;
     struct dump *dump;
     struct buf first; /* rendered before it was known to be large */
     bool more;
 };
 
-struct api_listing *listing_new(struct view *view, struct render_get *g, struct buf *first)
+struct api_listing *listing_new(struct view *view, struct render_get *g, struct buf *first,
+                                struct shared_past *past)
 {
     struct store *s = engine_store(view->engine);
     int pin = view_keep(view);
     if (pin < 0)
         return NULL;
     struct api_listing *l = mem_zalloc(sizeof *l);
-    *l = (struct api_listing){.store = s, .pin = pin, .get = g, .first = *first, .more = true};
+    *l = (struct api_listing){
+        .store = s, .pin = pin, .get = g, .past = past, .first = *first, .more = true};
     *first = (struct buf){0};
     return l;
 }
@@ -53,6 +56,7 @@ void api_listing_free(struct api_listing *l)
     if (l == NULL)
         return;
     render_get_free(l->get);
+    shared_past_release(l->past);
     dump_free(l->dump);
     store_pin_release(l->store, l->pin);
     buf_fini(&l->first);

@@ -1,10 +1,11 @@
 /* A body that is rendered piece by piece, from a version that stays pinned. */
 #pragma once
 
-#include "api/common/call.h"
+#include "api/common/shared_past.h"
 
-/* Takes the pin of the view, `g`, and `first`, which `g` has rendered already. Returns NULL and
- * takes nothing if too many versions are pinned. */
-struct api_listing *listing_new(struct view *view, struct render_get *g, struct buf *first);
+/* Takes the pin of the view, `g`, `first`, which `g` has rendered already, and `past`, which it
+ * renders unless that is NULL. Returns NULL and takes nothing if too many versions are pinned. */
+struct api_listing *listing_new(struct view *view, struct render_get *g, struct buf *first,
+                                struct shared_past *past);
 /* Takes the dump and its pin. */
 struct api_listing *listing_of_dump(struct store *s, const struct engine_dump *d);

@@ -3,6 +3,8 @@
 #include "api/common/reply.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
+#include "data/store/read.h"
 
 /* What no member can read would end them all, at each start again: it must not reach the log. */
 static bool is_readable(const struct blob *command)
@@ -23,9 +25,53 @@ static bool changes_keys(enum command_kind kind)
            kind == COMMAND_LEASE;
 }
 
-struct api_write *api_propose(const struct api_call *call, struct command *c,
-                              api_write_replier *reply, struct api_result *out)
+/* A response can repeat a value that stays: after a `get`, a refresh, or a comparison that fails.
+ * The member then has two more copies of it. */
+static size_t echo_bytes(const struct api_call *call, struct span key)
 {
+    const struct node *node;
+    struct node_view view;
+    size_t missing;
+    if (read_find(view_version(call->view), key, &node, &missing) != V2_OK)
+        return 0;
+    node_view(node, &view);
+    return view.dir ? 0 : 2 * view.value.len;
+}
+
+static size_t list_echo_bytes(const struct api_call *call, const struct txn_list *l)
+{
+    size_t bytes = 0;
+    for (unsigned i = 0; i < l->n; i++)
+        if (l->op[i].op.verb == OP_GET)
+            bytes += echo_bytes(call, l->op[i].op.path);
+    return num_min(bytes, 2 * (size_t)LIMIT_TXN_ANSWER_BYTES);
+}
+
+static size_t txn_echo_bytes(const struct api_call *call, const struct txn *t)
+{
+    size_t bytes = num_max(list_echo_bytes(call, &t->then), list_echo_bytes(call, &t->otherwise));
+    for (unsigned i = 0; i < t->n_conditions; i++)
+        if ((t->condition[i].asks & TXN_VALUE) != 0)
+            bytes = num_max(bytes, echo_bytes(call, t->condition[i].key));
+    return bytes;
+}
+
+static bool hold(struct memory_hold *memory, size_t bytes, struct api_result *out)
+{
+    bool for_good = bytes > memory_hold_most(memory->budget);
+    if (!for_good && memory_hold(memory, bytes))
+        return true;
+    api_no_room(&out->reply, for_good);
+    return false;
+}
+
+/* `extra_bytes` is what the write needs beyond the body of its request, which is counted. */
+static struct api_write *propose(const struct api_call *call, struct command *c, size_t extra_bytes,
+                                 api_write_replier *reply, struct api_result *out)
+{
+    struct memory_hold memory = {call->api->memory, 0};
+    if (extra_bytes > 0 && !hold(&memory, extra_bytes, out))
+        return NULL;
     /* A user needs the feature level of history, which the first rule has brought. */
     if (call->view->caller.kind == CALLER_USER && changes_keys(c->kind) &&
         version_past(view_version(call->view)) != NULL)
@@ -33,15 +79,28 @@ struct api_write *api_propose(const struct api_call *call, struct command *c,
     struct blob *command = command_encode(c);
     if (!is_readable(command)) {
         blob_unref(command);
+        memory_release(&memory);
         api_message(&out->reply, 500, SPAN("Internal Server Error"));
         return NULL;
     }
     struct api_write *write = mem_zalloc(sizeof *write);
     write->proposal.command = command;
     write->reply = reply;
+    write->memory = memory;
     out->proposal = &write->proposal;
     out->outcome = API_PROPOSE;
     return write;
+}
+
+struct api_write *api_propose(const struct api_call *call, struct command *c,
+                              api_write_replier *reply, struct api_result *out)
+{
+    size_t extra_bytes = 0;
+    if (c->kind == COMMAND_STORE && (c->op.flags & (OP_HAS_PREV_VALUE | OP_REFRESH)) != 0)
+        extra_bytes = echo_bytes(call, c->op.path);
+    else if (c->kind == COMMAND_LEASE && c->lease.verb == LEASE_RENEW)
+        extra_bytes = echo_bytes(call, c->lease.key);
+    return propose(call, c, extra_bytes, reply, out);
 }
 
 struct api_write *api_propose_txn(const struct api_call *call, const struct txn *txn,
@@ -50,7 +109,8 @@ struct api_write *api_propose_txn(const struct api_call *call, const struct txn 
     struct buf packed = {0};
     struct command c = {.kind = txn_pack(&packed, txn)};
     c.txn = buf_as_span(&packed);
-    struct api_write *write = api_propose(call, &c, reply, out);
+    size_t extra_bytes = txn_echo_bytes(call, txn) + num_excess(packed.len, call->rq->body.len);
+    struct api_write *write = propose(call, &c, extra_bytes, reply, out);
     buf_fini(&packed);
     return write;
 }
@@ -87,5 +147,6 @@ void api_write_reply(struct proposal **p, struct api_reply *out)
     blob_unref(done->member.info);
     buf_fini(&done->cause);
     buf_fini(&write->text);
+    memory_release(&write->memory);
     mem_free(write);
 }

@@ -6,14 +6,13 @@
 #include "api/keys/listing_cache.h"
 #include "base/proto/limits.h"
 #include "data/codec/render.h"
-#include "data/store/past_tree.h"
 #include "data/store/read.h"
 
 #define WHOLE_BYTES_MAX 65536 /* larger listings leave in pieces */
 
 struct found {
     const struct node *node;
-    struct past_tree *past; /* holds the node if it is of an earlier state; a listing takes it */
+    struct shared_past *past; /* holds the node if it is of an earlier state; a listing takes it */
 };
 
 static void list(const struct api_call *call, struct found *found, const struct keys_request *k,
@@ -26,12 +25,11 @@ static void list(const struct api_call *call, struct found *found, const struct 
     struct buf *body = &out->reply.body;
     struct render_get *g =
         render_get_new(found->node, k->path, &k->scope, engine_render_time(call->api->engine));
-    render_get_own(g, found->past);
-    found->past = NULL;
     bool more = render_get_more(g, body, WHOLE_BYTES_MAX);
     if (more) {
-        out->listing = listing_new(call->view, g, body);
+        out->listing = listing_new(call->view, g, body, found->past);
         if (out->listing != NULL) {
+            found->past = NULL;
             out->outcome = API_STREAM;
             return;
         }
@@ -101,15 +99,18 @@ void keys_read(const struct api_call *call, const struct keys_request *k, struct
     if (k->has_at) {
         if (!api_resolve_past(call, k->path, &k->at, &out->reply.at, out))
             return;
+        found.past = shared_past_take(call, k->path, out->reply.at, out);
+        if (found.past == NULL)
+            return;
         out->reply.has_at = true;
-        found.past = past_tree_new(v, k->path, out->reply.at);
     }
-    enum v2_code code = k->has_at ? past_tree_find(found.past, k->path, &found.node, &missing)
-                                  : read_find(v, k->path, &found.node, &missing);
+    enum v2_code code =
+        k->has_at ? past_tree_find(shared_past_tree(found.past), k->path, &found.node, &missing)
+                  : read_find(v, k->path, &found.node, &missing);
     engine_count_get(call->api->engine, call->view->slot, code == V2_OK);
     if (code == V2_OK)
         show(call, &found, k, out);
     else
         api_error(&out->reply, code, span_make(k->path.ptr, missing), version_index(v));
-    past_tree_free(found.past);
+    shared_past_release(found.past);
 }

@@ -19,12 +19,15 @@ struct taken_leases {
     struct api_taken taken;
     struct engine *engine;
     struct lease_list list;
+    struct memory_hold memory;
+    bool has_room;
 };
 
 static void free_taken(struct api_taken *t)
 {
     struct taken_leases *l = CP_CONTAINER_OF(t, struct taken_leases, taken);
     lease_list_fini(&l->list);
+    memory_release(&l->memory);
     mem_free(l);
 }
 
@@ -32,14 +35,18 @@ static void take_list(struct quorum_read *r)
 {
     struct taken_leases *l = CP_CONTAINER_OF(r->reader, struct taken_leases, taken);
     engine_leases(l->engine, &l->list);
+    l->has_room = memory_hold(&l->memory, l->list.bytes.len);
+    if (!l->has_room)
+        lease_list_fini(&l->list);
 }
 
 /* The tree does not have them. */
-static void ask_engine(struct engine *e, struct api_result *out)
+static void ask_engine(const struct api *api, struct api_result *out)
 {
     struct taken_leases *l = mem_zalloc(sizeof *l);
     l->taken.free = free_taken;
-    l->engine = e;
+    l->engine = api->engine;
+    l->memory.budget = api->memory;
     out->read = mem_zalloc(sizeof *out->read);
     out->read->confirmed = take_list;
     out->read->reader = &l->taken;
@@ -88,6 +95,10 @@ static void show_list(const struct api_call *call, struct api_result *out)
     const struct version *v = view_version(call->view);
     struct buf *b = &out->reply.body;
     bool any = false;
+    if (!l->has_room) {
+        api_no_room(&out->reply, false);
+        return;
+    }
     lease_list_sort(&l->list);
     buf_lit(b, "{\"leases\":[");
     for (uint32_t i = 0; i < l->list.n; i++) {
@@ -111,7 +122,7 @@ static void list(const struct api_call *call, struct api_result *out)
     if (!api_identify(call, out))
         return;
     if (call->rq->taken == NULL)
-        ask_engine(call->api->engine, out);
+        ask_engine(call->api, out);
     else if (!api_refuse_loading(call, out))
         show_list(call, out);
 }

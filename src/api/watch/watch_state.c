@@ -31,23 +31,10 @@ struct watch_state {
     size_t n_levels, cap_levels;
 };
 
-/* A slash comes before all other bytes, so what is in a directory follows it. */
-static int compare_paths(struct span a, struct span b)
-{
-    size_t n = a.len < b.len ? a.len : b.len, i = 0;
-    while (i < n && a.ptr[i] == b.ptr[i])
-        i++;
-    if (i == n)
-        return (a.len > b.len) - (a.len < b.len);
-    if (a.ptr[i] == '/' || b.ptr[i] == '/')
-        return a.ptr[i] == '/' ? -1 : 1;
-    return (unsigned char)a.ptr[i] < (unsigned char)b.ptr[i] ? -1 : 1;
-}
-
 static int by_path(const void *a, const void *b)
 {
     const struct watcher *const *x = a, *const *y = b;
-    return compare_paths((*x)->path, (*y)->path);
+    return key_path_order((*x)->path, (*y)->path);
 }
 
 static bool covers(const struct watcher *w, const struct watcher *other)

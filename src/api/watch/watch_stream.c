@@ -13,6 +13,7 @@ void watch_stream_init(struct watch_stream *s, struct watch_spec *spec, struct e
     s->spec = *spec;
     *spec = (struct watch_spec){0};
     s->engine = engine;
+    s->memory = (struct memory_hold){0};
     s->pins = pins;
     s->slot = (uint16_t)slot;
     watch_queue_init(&s->queue);
@@ -38,6 +39,7 @@ void watch_stream_stop(struct watch_stream *s)
 {
     free_state(s);
     watch_queue_fini(&s->queue);
+    memory_release(&s->memory);
     s->phase = WATCH_ENDED;
 }
 
@@ -83,6 +85,15 @@ void watch_stream_revoke(struct watch_stream *s)
         return; /* nothing else waits */
     watch_queue_drop(&s->queue, 0);
     watch_stream_fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
+}
+
+/* Counts a line that no other stream shares. If there is no room for it, the stream fails. */
+static bool hold_line(struct watch_stream *s, size_t bytes)
+{
+    if (bytes <= MEMORY_HOLD_SMALL || memory_hold(&s->memory, s->memory.bytes + bytes))
+        return true;
+    watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+    return false;
 }
 
 /* The reply begins now. */
@@ -187,6 +198,10 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
             watch_stream_fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
         return;
     }
+    if (!large && !hold_line(s, text.len)) {
+        buf_fini(&text);
+        return;
+    }
     s->head.code = V2_OK;
     watch_queue_add(&s->queue, watch_line_reset(s->spec.framed));
     if (large) {
@@ -204,6 +219,10 @@ static void add_piece(struct watch_stream *s)
     struct buf text = {0};
     bool more = watch_state_more(s->state, &text, PIECE_BYTES);
 
+    if (!hold_line(s, text.len)) {
+        buf_fini(&text);
+        return;
+    }
     add_text(s, &text);
     if (!more)
         end_state(s, version_index(s->pin->version));
@@ -213,6 +232,10 @@ static void add_piece(struct watch_stream *s)
 
 static void add_event(struct watch_stream *s, struct event *event)
 {
+    if (s->spec.framed && !hold_line(s, event->json_len)) {
+        event_unref(event);
+        return;
+    }
     s->at = event->index;
     s->synced = 0;
     watch_queue_add(&s->queue, watch_line_event(event, s->spec.framed));

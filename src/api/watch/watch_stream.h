@@ -59,6 +59,8 @@ struct watch_stream {
     uint64_t at;     /* all events up to it were queued */
     uint64_t synced; /* the client was told so up to this index, and of no event since */
     struct watch_queue queue;
+    /* For large lines that are its own, until the queue is empty. The owner may set the budget. */
+    struct memory_hold memory;
     struct watch_state *state; /* STATE, with its version */
     struct shared_pin *pin;
     enum watch_reset_reason fell_back; /* CATCH_UP: why it is not live any more */
@@ -75,6 +77,12 @@ void watch_stream_fini(struct watch_stream *s);
 
 /* With an empty queue. NOW_S: monotonic. */
 enum watch_need watch_stream_next(struct watch_stream *s, uint64_t now_s);
+/* The client has taken a line. */
+static inline void watch_stream_sent(struct watch_stream *s)
+{
+    if (s->memory.bytes > 0 && s->queue.n == 0)
+        memory_release(&s->memory);
+}
 /* The engine could not be asked: back to CATCH_UP. */
 void watch_stream_not_asked(struct watch_stream *s);
 

@@ -25,7 +25,6 @@ void render_error(struct buf *b, enum v2_code code, struct span cause, uint64_t 
 /* The answer of a GET, in pieces: {"action":"get","node":{…}}. Keys are sorted anyway. The version
  * stays pinned until the last piece. */
 struct render_get;
-struct past_tree;
 
 #define RENDER_ALL UINT32_MAX
 
@@ -49,8 +48,6 @@ struct render_get *render_get_new(const struct node *node, struct span path,
  * appended, and to the end of the node that it is at then; true when more is left. Not to be called
  * again after false. */
 bool render_get_more(struct render_get *g, struct buf *b, size_t max);
-/* Has render_get_free also free TREE, the source of the node. Free G before the pin is released. */
-void render_get_own(struct render_get *g, struct past_tree *tree);
 void render_get_free(struct render_get *g);
 /* The whole answer for a node alone, without what is in it (no state needed, nothing allocated but
  * B). */

@@ -8,7 +8,6 @@
 #include "base/proto/url.h"
 #include "base/put.h"
 #include "data/codec/render_priv.h"
-#include "data/store/past_tree.h"
 #include "data/store/path.h"
 
 struct level {
@@ -20,7 +19,6 @@ struct level {
 
 struct render_get {
     const struct node *top;
-    struct past_tree *tree; /* owned; may be NULL */
     struct render_scope scope;
     uint64_t left; /* children of the top that may still come */
     bool started;
@@ -57,16 +55,10 @@ struct render_get *render_get_new(const struct node *node, struct span path,
     return g;
 }
 
-void render_get_own(struct render_get *g, struct past_tree *tree)
-{
-    g->tree = tree;
-}
-
 void render_get_free(struct render_get *g)
 {
     if (g == NULL)
         return;
-    past_tree_free(g->tree);
     buf_fini(&g->key);
     mem_free(g->levels);
     mem_free(g);

@@ -14,12 +14,24 @@
 struct past_tree {
     struct draft draft; /* its base is the pinned version, so tree.h copies what is shared */
     struct bag dirs;    /* all private directories; they own the private pages */
-    size_t rule_len;
+    size_t rule_len, bytes_max;
     /* The directories down to the parent of the last edit. The next one often has the same. */
     struct buf parent;
     struct node **way;
     size_t depth, room;
 };
+
+size_t past_tree_bytes(const struct past_tree *t)
+{
+    const struct pool *pool = &t->draft.pool;
+    return pool->live_bytes + pool->blocks * POOL_OVERHEAD_BYTES +
+           (t->dirs.count + t->draft.dropped.count) * sizeof(struct bag_item);
+}
+
+static bool fits(const struct past_tree *t)
+{
+    return past_tree_bytes(t) <= t->bytes_max;
+}
 
 static bool is_private_dir(const struct past_tree *t, const struct node *n)
 {
@@ -132,7 +144,7 @@ static void undo(struct past_tree *t, const struct past_change *c, struct span k
     }
     struct past_copies copies = {0};
     past_copies_begin(&copies, c);
-    while ((n = past_copies_next(&copies)) != NULL) {
+    while (fits(t) && (n = past_copies_next(&copies)) != NULL) {
         struct span path = buf_as_span(&copies.path);
         if (path_within(path, key) || path_below(key, path))
             restore(t, path, n, false);
@@ -142,16 +154,16 @@ static void undo(struct past_tree *t, const struct past_change *c, struct span k
 
 /* Pushes the changes after INDEX that matter for KEY and the directories above it. The first one
  * that replaced a path as a whole makes later ones there irrelevant. Undoing those too only costs
- * time, so a cache of such paths will do. */
+ * time, so a cache of such paths will do. Stops with more than COUNT_MAX. */
 static void select_changes(struct bag *out, const struct past_rule *rule, struct span key,
-                           uint64_t index)
+                           uint64_t index, size_t count_max)
 {
     size_t first = past_changes_until(rule, index), n_seen = 1;
     while (n_seen < SEEN_MAX && n_seen < rule->n_changes - first)
         n_seen *= 2;
     const struct past_change **seen = mem_zalloc(n_seen * sizeof(struct past_change *));
     bool key_replaced = false;
-    for (size_t i = first; i < rule->n_changes; i++) {
+    for (size_t i = first; i < rule->n_changes && out->count <= count_max; i++) {
         if (i + PREFETCH_AHEAD < rule->n_changes)
             __builtin_prefetch(rule->changes[i + PREFETCH_AHEAD]->text);
         struct past_change *c = rule->changes[i];
@@ -172,12 +184,14 @@ static void select_changes(struct bag *out, const struct past_rule *rule, struct
     mem_free(seen);
 }
 
-struct past_tree *past_tree_new(const struct version *v, struct span key, uint64_t index)
+struct past_tree *past_tree_new_within(const struct version *v, struct span key, uint64_t index,
+                                       size_t bytes_max)
 {
     const struct past_rule *rule = past_rule_of(v->past, key);
     CP_ASSERT(rule != NULL && index >= rule->oldest);
     struct past_tree *t = mem_zalloc(sizeof *t);
     t->rule_len = rule->key_len;
+    t->bytes_max = bytes_max;
     t->draft.base = v->index;
     t->draft.index = v->index + 1;
     t->draft.root = new_dir(t, node_spec_of(v->root), v->root);
@@ -185,12 +199,25 @@ struct past_tree *past_tree_new(const struct version *v, struct span key, uint64
 
     struct bag changes = {0};
     struct bag_item item;
-    select_changes(&changes, rule, key, index);
-    while (bag_pop(&changes, &item))
-        undo(t, bag_what(item), key);
+    size_t count_max = bytes_max / sizeof item;
+    select_changes(&changes, rule, key, index, count_max);
+    bool complete = changes.count <= count_max;
+    while (bag_pop(&changes, &item)) {
+        if (complete)
+            undo(t, bag_what(item), key);
+        complete = complete && fits(t);
+    }
     while (bag_pop(&t->draft.dropped, &item))
         continue; /* pages of the version, which stay where they are */
-    return t;
+    if (complete)
+        return t;
+    past_tree_free(t);
+    return NULL;
+}
+
+struct past_tree *past_tree_new(const struct version *v, struct span key, uint64_t index)
+{
+    return past_tree_new_within(v, key, index, SIZE_MAX);
 }
 
 /* Recursion as deep as the B+tree is high. */

@@ -260,6 +260,7 @@ static void release_line(void *watch)
 
     event_unref(s->sending);
     s->sending = NULL;
+    watch_stream_sent(&s->stream);
     if (s->stalled_bytes > 0)
         (void)count_stalled(s, 0);
 }
@@ -371,6 +372,7 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
 
     watch_stream_init(&s->stream, spec, w->server->api->engine, &w->server->shared_pins,
                       w->loop.number);
+    s->stream.memory.budget = w->server->api->memory;
     s->worker = w;
     s->client = client_of(k->conn);
     s->client->watch = s;

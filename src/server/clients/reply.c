@@ -245,7 +245,11 @@ enum httpd_next reply_next_piece(struct request *k, struct httpd_bytes *piece)
 
     bool more = api_listing_more(k->listing, &text, PIECE_BYTES);
 
-    (void)request_count_bytes(k, text.len); /* a node may be large */
+    k->piece.budget = k->worker->server->api->memory;
+    if (!memory_hold(&k->piece, text.len)) { /* a node may be large */
+        buf_fini(&text);
+        return HTTPD_ABORT;
+    }
     *piece = httpd_bytes_of(&text);
     return more ? HTTPD_MORE : HTTPD_END;
 }

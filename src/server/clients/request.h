@@ -39,6 +39,7 @@ struct request {
     struct secret *secret;       /* what the guard checks, or has checked */
     struct quorum_read *read;    /* while the engine has it */
     struct api_listing *listing; /* gives the rest of the reply */
+    struct memory_hold piece;    /* what it gave last */
 };
 
 static inline struct client *client_of(struct httpd_conn *conn)

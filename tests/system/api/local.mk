@@ -15,9 +15,9 @@ SINGLE_THREADED_TESTS += %D%/counters.py %D%/values.py
 dist_check_SCRIPTS += %D%/txn.py
 SINGLE_THREADED_TESTS += %D%/txn.py
 # limits, slow clients, odd HTTP
-dist_check_SCRIPTS += %D%/limits.py %D%/memory.py %D%/slow.py %D%/edges.py
+dist_check_SCRIPTS += %D%/limits.py %D%/crowds.py %D%/memory.py %D%/slow.py %D%/edges.py
 SINGLE_THREADED_TESTS += %D%/limits.py %D%/slow.py %D%/edges.py
-PLAIN_TESTS += %D%/memory.py
+PLAIN_TESTS += %D%/crowds.py %D%/memory.py
 
 # the main job on real input, and a member's life
 dist_check_SCRIPTS += %D%/life %D%/publish %D%/queue

@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""Small requests that need much memory: a crowd of them stays within --max-memory. Sanitizers would need their own.
+
+  crowds.py [NAME ...]    all tests, or those named
+"""
+import collections
+import contextlib
+import json
+import socket
+import sys
+
+from lib.client import Client
+from lib.harness import run, wait_for
+from lib.member import Member
+
+LIMIT_MIB = 96
+LARGE = "x" * 2000000
+
+
+@contextlib.contextmanager
+def member():
+    with Member("--max-memory", "%dM" % LIMIT_MIB, "--workers", "2") as m:
+        yield m
+        with open("/proc/%d/status" % m.process.pid, encoding="ascii") as f:
+            peak_mib = next(int(line.split()[1]) for line in f if line.startswith("VmHWM")) // 1024
+        assert peak_mib <= LIMIT_MIB, "%d MiB" % peak_mib
+
+
+@contextlib.contextmanager
+def crowd(m, requests, body="", header=""):
+    """Clients that read only their status, which is counted. 0 stands for a connection that was cut."""
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(m.connect(receive_bytes=4096)) for _ in requests]
+        for request, c in zip(requests, clients):
+            c.sendall(("%s HTTP/1.1\r\nHost: a\r\n%sContent-Length: %d\r\n\r\n%s" % (request, header, len(body), body)).encode())
+        yield collections.Counter(status_of(c) for c in clients)
+
+
+def status_of(client):
+    try:
+        return int(client.recv(12, socket.MSG_WAITALL)[9:] or 0)
+    except ConnectionError:
+        return 0
+
+
+def reads_of_the_past():
+    def fill(value):
+        for n in range(5):
+            sets = [{"action": "set", "key": "/app/%d/%d/addr" % (n, i), "value": value} for i in range(4000)]
+            assert m.ask("POST", "/v2/txn", {"then": sets}).status == 200
+    old = "old" + "\1" * 60  # so that a listing is larger than the buffers of a socket
+    with member() as m:
+        fill(old)
+        assert m.ask("PUT", "/v2/history/app").status == 201
+        at = m.index()
+        indexes = [m.put("/app/n") for _ in range(10)]
+        fill("new")
+        path = "/v2/keys/app?recursive=true&at=%d"
+        with crowd(m, ["GET " + path % at] * 30) as statuses:
+            assert statuses == {200: 30}, statuses
+            m.put("/other")
+            assert m.ask("GET", path % at).body.count(b'"old') == 20000
+        with crowd(m, ["GET " + path % index for index in indexes]) as statuses:
+            assert set(statuses) == {200, 503}, statuses
+            assert m.get("/app/0/0/addr?at=%d" % at) == old
+        wait_for(lambda: m.ask("GET", path % at).body.count(b'"old') == 20000, "no room again")
+
+
+def copies_of_a_large_value():
+    read = {"action": "get", "key": "/d/large"}
+    with member() as m:
+        m.put("/d/a", "x" * 70000)
+        with crowd(m, ["GET /v2/watch?tree=/d&since=now"] * 60, header="Accept: text/event-stream\r\n"):
+            m.put("/d/large", LARGE + "&ttl=9999")
+            m.put("/d/z")
+        for request, body in [("GET /v2/keys/d", ""), ("GET /v2/backup", ""), ("GET /v2/watch?tree=/d", ""),
+                              ("GET /v2/watch?key=/d/large", ""), ("DELETE /v2/keys/d/large?prevValue=other", ""),
+                              ("PUT /v2/keys/d/large?refresh=true&ttl=9999&prevExist=true", ""),
+                              ("POST /v2/txn", json.dumps({"then": [read]}))]:
+            with crowd(m, [request] * 60, body=body) as statuses:
+                assert set(statuses) <= {0, 200, 412, 503}, (request, statuses)
+                assert m.get("/d/z") == "x"
+        response = m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/not"}] + [read] * 30})
+        assert (response.status, response.json["errorCode"]) == (507, 606) and m.node("/not") is None
+        for request in ("POST", "/v2/txn", {"then": [read]}), ("GET", "/v2/watch?tree=/d&timeout=0"), ("GET", "/v2/keys/d"):
+            wait_for(lambda request=request: LARGE in m.try_ask(*request).text, "no room again")
+
+
+def lists_of_leases():
+    with member() as m, Client(m.url, keep=True) as client:
+        for n in range(200):
+            assert client.ask("POST", "/v2/leases/%s%d" % ("l" * 12000, n), "ttl=9999").status == 201
+        with crowd(m, ["GET /v2/leases"] * 60) as statuses:
+            assert set(statuses) <= {200, 503}, statuses
+        assert len(wait_for(lambda: m.read("/v2/leases"), "no room again")["leases"]) == 200
+
+
+if __name__ == "__main__":
+    sys.exit(run([reads_of_the_past, copies_of_a_large_value, lists_of_leases], sys.argv[1:], jobs=3))
