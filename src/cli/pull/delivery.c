@@ -237,7 +237,7 @@ static enum delivery_step replace(struct delivery *d, struct files *files, struc
     struct destination *destination = &d->destination;
     bool is_unchecked = checks_in_place(d->settings);
 
-    destination->is_in_place = destination->is_in_place || d->settings->in_place;
+    destination->is_in_place = d->settings->in_place;
     if (destination_replace(destination, files, is_unchecked, e) != 0)
         return DELIVERY_WRITE;
     if (destination->is_in_place && !d->settings->in_place)

@@ -38,7 +38,7 @@ struct destination {
     struct buf given_marks_path; /* through the links of the path that was given */
     int parent, work, stage, marks_file;
     struct destination_marks marks;
-    bool is_in_place; /* the caller sets it after opening, or an exchange was impossible */
+    bool is_in_place; /* set by the caller, or by destination_replace if it cannot exchange */
 };
 
 /* Locks the destination, and finishes the change of a pull that was killed. A failure leaves it

@@ -360,14 +360,12 @@ static int descend_and_sync(const struct place *at, place_step *step, struct err
     return close_synced(at, fd, for_children(at, fd, step, e), e);
 }
 
-/* Leaves `status` empty unless the place has a directory or file that was there before the round.
- */
+/* Sets stx_mode to 0 unless the place has the kind of file that its node is. */
 static int look_again(const struct place *at, struct statx *status, struct err *e)
 {
-    mode_t before = found_for(at->files, at->node)->status.stx_mode;
     int rc = file_tree_status(at->dir, at->name, status);
 
-    if ((status->stx_mode & S_IFMT) != (before & S_IFMT))
+    if (at->node->is_dir ? !S_ISDIR(status->stx_mode) : !S_ISREG(status->stx_mode))
         status->stx_mode = 0;
     return rc != 0 ? cannot_write(at, -rc, e) : 0;
 }
