@@ -164,7 +164,7 @@ static bool is_next_node(const struct load_past *p, const struct past_change *c,
     if (!past_change_removes(c) || !is_key(path) || !path_below(path, past_change_path(c)))
         return false;
     struct span last = buf_as_span(&p->last_path);
-    return path_cmp(last, path) < 0 &&
+    return key_path_order(last, path) < 0 &&
            path_within(p->last_is_dir ? last : path_parent(last), path_parent(path));
 }
 

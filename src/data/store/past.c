@@ -16,7 +16,7 @@ unsigned past_rules_near(const struct past *past, struct span key, unsigned *fir
     unsigned low = 0, high = n;
     while (low < high) {
         unsigned middle = low + (high - low) / 2;
-        if (path_cmp(past_rule_key(past->rules[middle]), key) <= 0)
+        if (key_path_order(past_rule_key(past->rules[middle]), key) <= 0)
             low = middle + 1;
         else
             high = middle;

@@ -43,7 +43,7 @@ struct past {
     struct pool_block block;
     uint64_t used; /* by all rules */
     unsigned n_rules, n_gaps;
-    struct past_rule **rules; /* in the order of path_cmp; none is below another */
+    struct past_rule **rules; /* in the order of key_path_order; none is below another */
     struct past_gap gaps[];
 };
 

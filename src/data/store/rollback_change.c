@@ -80,7 +80,7 @@ struct touched {
 
 static int by_path(const void *a, const void *b)
 {
-    return path_cmp(*(const struct span *)a, *(const struct span *)b);
+    return key_path_order(*(const struct span *)a, *(const struct span *)b);
 }
 
 /* Returns the number of PATHS that remain. */
@@ -137,7 +137,7 @@ static bool conflicts(const struct touched *t, const struct past_tree *before, s
     size_t low = 0, high = t->n_keys;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (path_cmp(t->keys[middle], path) < 0)
+        if (key_path_order(t->keys[middle], path) < 0)
             low = middle + 1;
         else
             high = middle;

@@ -42,7 +42,7 @@ struct named_key {
 static int by_path(const void *a, const void *b)
 {
     const struct named_key *x = a, *y = b;
-    int order = path_cmp(x->key, y->key);
+    int order = key_path_order(x->key, y->key);
     if (order != 0)
         return order;
     if (x->is_written != y->is_written)
