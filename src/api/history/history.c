@@ -141,16 +141,19 @@ static bool admit(const struct api_call *call, struct span key, struct api_resul
         return false;
     const struct grant_ask read = {.need = GRANT_READ, .key = key, .recursive = true};
     const struct grant_ask write = {.need = GRANT_WRITE, .key = key, .recursive = true};
-    bool may;
-    if (call->rq->method == V2_M_GET)
-        may = api_may_inside(call, read);
-    else if (call->rq->method == V2_M_POST)
-        may = api_may_inside(call, read) && api_may_inside(call, write);
-    else
-        may = api_may(call, &root_only);
-    if (!may)
-        api_error(&out->reply, V2_UNAUTHORIZED, SPAN(API_NOT_ADMITTED), 0);
-    return may;
+    enum v2_method method = call->rq->method;
+    const struct grant_ask *lacked = NULL;
+    if (method != V2_M_GET && method != V2_M_POST)
+        lacked = api_may(call, &root_only) ? NULL : &root_only;
+    else if (!api_may_inside(call, read))
+        lacked = &read;
+    else if (method == V2_M_POST && !api_may_inside(call, write))
+        lacked = &write;
+    if (lacked == NULL)
+        return true;
+    api_error(&out->reply, V2_UNAUTHORIZED, SPAN(API_NOT_ADMITTED), 0);
+    api_tell_lack(&out->reply, &call->view->caller, lacked);
+    return false;
 }
 
 static void history_handle(const struct api_call *call, struct api_result *out)

@@ -182,7 +182,7 @@ def an_index_inside_a_transaction_is_in_doubt(m):
     after = write(m, {"/i/a": "new", "/i/b": "new", "/i/c": "new"})
     inside, both = str(before + 1), "Give %d for that, or %d for the state after it" % (before, after)
     commands = [["get", "--at", inside, "/i/a"], ["ls", "--at", inside, "/i"], ["export", "--at", inside, "/i"],
-                ["rollback", "--to", inside, "/i"]]
+                ["pull", "--at", inside, "/i", os.path.join(m.dir, "pulled")], ["rollback", "--to", inside, "/i"]]
     for words in commands:
         status, shown = on_terminal(m, *words)
         assert status == 1 and shown.startswith("Error:") and both in shown and m.index() == after, (words, shown)
