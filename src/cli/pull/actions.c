@@ -82,6 +82,23 @@ static void end_round(struct actions *a)
     way_back_fini(&a->way_back);
 }
 
+static struct machine_event load_way_back(struct actions *a)
+{
+    int rc = delivery_open(&a->delivery, &a->why);
+
+    if (rc != 0)
+        return failed(a, EXIT_ARGUMENTS);
+    rc = way_back_read(a->delivery.destination.work, &a->way_back, &a->why);
+    if (rc == -ENOENT || rc == ERR_MALFORMED) {
+        fprintf(stderr, "Warning: %s: %s; there is no way back\n", a->settings->dest, a->why.text);
+        return (struct machine_event){.kind = EVENT_DONE, .lacks_way_back = true};
+    }
+    if (rc != 0)
+        return failed(a, EXIT_ARGUMENTS);
+    a->content = a->way_back.files->items[0].content;
+    return done(OUTCOME_CHANGED);
+}
+
 static struct machine_event render(struct actions *a, const struct machine *m)
 {
     enum machine_subject subject = m->round.subject;
@@ -89,12 +106,8 @@ static struct machine_event render(struct actions *a, const struct machine *m)
     bool differs = true;
 
     end_round(a);
-    if (subject == SUBJECT_WAY_BACK) {
-        if (way_back_read(a->delivery.destination.work, &a->way_back, &a->why) != 0)
-            return failed(a, EXIT_ARGUMENTS);
-        a->content = a->way_back.files->items[0].content;
-        return done(OUTCOME_CHANGED);
-    }
+    if (subject == SUBJECT_WAY_BACK)
+        return load_way_back(a);
     if (subject == SUBJECT_LIVE && !merge_live(a, m, &merged))
         return done(OUTCOME_MISSING);
     if (subject == SUBJECT_NEWEST && a->newest->why.text[0] != '\0') {
@@ -113,7 +126,12 @@ static struct machine_event render(struct actions *a, const struct machine *m)
     if (m->round.compares &&
         delivery_would_change(&a->delivery, a->content, &differs, &a->why) != 0)
         return failed(a, EXIT_ARGUMENTS);
-    return done(differs ? OUTCOME_CHANGED : OUTCOME_SAME);
+
+    struct machine_event event = done(differs ? OUTCOME_CHANGED : OUTCOME_SAME);
+
+    event.lacks_way_back =
+        m->round.compares && m->has_way_back && way_back_is_missing(a->delivery.destination.work);
+    return event;
 }
 
 static struct machine_event save(struct actions *a, const struct machine *m)

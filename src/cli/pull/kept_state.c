@@ -11,6 +11,7 @@
 #include "cli/pull/state_file.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #define MEMORY_FILE    "machine"
 #define WAY_BACK_FILE  "way-back"
@@ -192,6 +193,11 @@ int way_back_write(int dir, uint64_t version, const struct inputs *files,
     buf_fini(&before);
     buf_fini(&bytes);
     return rc;
+}
+
+bool way_back_is_missing(int dir)
+{
+    return faccessat(dir, WAY_BACK_FILE, F_OK, 0) != 0 && errno == ENOENT;
 }
 
 int way_back_remove(int dir, struct err *e)

@@ -20,5 +20,6 @@ int way_back_read(int dir, struct way_back *out, struct err *e) CP_MUST_CHECK;
 /* Writes nothing if the file says the same. `inputs` may be NULL. */
 int way_back_write(int dir, uint64_t version, const struct inputs *files,
                    const struct inputs *inputs, struct err *e) CP_MUST_CHECK;
+bool way_back_is_missing(int dir);
 int way_back_remove(int dir, struct err *e) CP_MUST_CHECK;
 void way_back_fini(struct way_back *way_back);

@@ -106,6 +106,7 @@ struct machine_event {
     enum machine_outcome outcome;
     const struct err *why; /* of a failure */
     enum exit_status status;
+    bool lacks_way_back; /* after ACTION_RENDER: the state directory was moved or removed */
     struct machine_read read;
     uint64_t asked_ms;      /* when the servers were asked for the trial */
     bool has_stored_trying; /* before that */

@@ -282,10 +282,27 @@ static void after_saving(struct machine *m)
     machine_cancel(m, SUBJECT_SAVE);
 }
 
+static void lose_way_back(struct machine *m)
+{
+    m->has_way_back = false;
+    machine_cancel(m, SUBJECT_WAY_BACK);
+    if (m->memory.standing == STANDING_BAD)
+        m->memory.standing = STANDING_UNOBSERVED;
+    if (m->round.subject != SUBJECT_WAY_BACK)
+        return;
+    m->round.step = ROUND_NONE;
+    m->memory.rejected.verdict = VERDICT_NONE; /* nothing else can be delivered */
+    m->tasks[SUBJECT_NEWEST].due_ms = 0;
+}
+
 void machine_round_advance(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
     bool has_failed = event->outcome == OUTCOME_FAILED;
 
+    if (event->lacks_way_back)
+        lose_way_back(m);
+    if (m->round.step == ROUND_NONE)
+        return;
     if (m->round.step == ROUND_DELIVER)
         after_delivery(m, event, now_ms);
     else if (m->round.step == ROUND_PROBE)

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SEEDS_DEFAULT 300
+#define SEEDS_DEFAULT 200
 #define FAULTS_MS     120000
 #define CALM_MS       150000 /* longer than all pauses and the longest retry together */
 

@@ -1,0 +1,340 @@
+#!/usr/bin/env python3
+"""`copse pull --health`, and what a watching pull says of itself. The service is the file `loaded`, which the reload copies."""
+import json
+import os
+import pty
+import shutil
+import signal
+import subprocess
+import sys
+
+from lib.background import Background
+from lib.harness import PATIENCE_S, run, wait_for
+from system.pull.machine import REPORT, Machine, content
+
+# The service is healthy unless it has loaded "bad", or the file `sick` exists.
+HEALTH = "echo >>probes; echo probed; ! test -e sick && ! grep -qs bad loaded"
+SERVICE = "--reload", "cp dest loaded && cat dest >>reloads", "--health", HEALTH
+SHORT = "--bake", "0"
+LONG = "--bake", "1h"
+REFUSED = "health ended with 1; went back, and refuses"
+
+
+class Service(Machine):
+    def loads(self):
+        return (content(self.home / "reloads") or b"").decode()
+
+    def probes(self):
+        return len(content(self.home / "probes") or b"")
+
+    def becomes(self, state, error="", **fields):
+        def is_there():
+            report = self.report()
+            return report.get("state") == state and error in report["error"] and fields.items() <= report.items() and report
+        return wait_for(is_there, "no report %s %r %r" % (state, error, fields))
+
+    def settle(self, value, *options):
+        """A single pull makes VALUE the way back."""
+        index = self.store(value)
+        self.pull(*SERVICE, *SHORT, *REPORT, *options)
+        return index
+
+
+def bad_change_is_refused_until_an_input_changes_or_sighup_comes():
+    with Service() as m:
+        good = m.settle("good,")
+        with m.watch(*SERVICE, *SHORT, *REPORT) as pull:
+            bad = m.store("bad,")
+            m.becomes("failed", REFUSED, index=good, refused=bad)
+            assert m.loads() == "good,bad,good," and content(m.dest) == b"good," and "probed" not in json.dumps(m.report())
+        m.ask("DELETE", "/v2/keys/status/m")
+        assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr
+        with m.watch(*SERVICE, *SHORT, *REPORT, "--report-output") as pull:
+            m.becomes("failed", REFUSED, refused=bad)
+            assert m.loads() == "good,bad,good,"
+            pull.send_signal(signal.SIGHUP)
+            m.becomes("failed", "health ended with 1: probed; went back")
+            assert m.loads() == "good,bad,good,bad,good,"
+            m.becomes("current", index=m.store("fixed,"))
+
+
+def three_failures_end_a_bake_in_a_row_or_not():
+    with Service() as m:
+        m.settle("good,")
+        m.store("flaky,")
+        flaky = "grep -q good loaded || { echo >>runs; test $(($(wc -l <runs) % 2)) = 0; }"
+        assert REFUSED in m.pull(*SERVICE, "--health", flaky, *LONG, status=6).stderr
+        assert content(m.home / "runs") == b"\n" * 5 and m.loads() == "good,flaky,good,"
+
+
+def slow_run_has_failed():
+    with Service() as m:
+        m.settle("good,")
+        m.store("slow,")
+        assert "5 s" in m.pull(*SERVICE, "--health", "grep -q good loaded || sleep 600", *SHORT, status=6).stderr
+        assert m.loads() == "good,slow,good,"
+
+
+def grace_comes_first_and_a_change_does_not_wait_for_it():
+    with Service() as m:
+        good = m.settle("good,")
+        with m.watch(*SERVICE, "--grace", "1h", *REPORT):
+            m.becomes("baking", index=good, read=m.store("one,"))
+            wait_for(lambda: m.loads() == "good,one,", "no reload")
+            probes = m.probes()
+            m.store("two,")
+            wait_for(lambda: m.loads() == "good,one,two,", "the change waits")
+            assert m.probes() == probes and m.report()["index"] == good
+
+
+def innocent_change_is_retried_only_while_health_passes():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*SERVICE, "--reload", SERVICE[1] + " && { test -e once || touch once sick; }", *SHORT, *REPORT):
+            index = m.store("new,")
+            assert "refused" not in m.becomes("failed", "tried again once it passes")
+            probes = m.probes()
+            wait_for(lambda: m.probes() > probes, "health is not asked again")
+            assert m.loads() == "good,new,good,"
+            (m.home / "sick").unlink()
+            m.becomes("current", index=index)
+            assert m.loads() == "good,new,good,new,"
+
+
+def failed_reload_goes_back_and_is_retried():
+    with Service() as m:
+        good = m.settle("good,")
+        with m.watch(*SERVICE, "--reload", "{ grep -q good dest || test -e mended; } && " + SERVICE[1], *SHORT, *REPORT):
+            index = m.store("new,")
+            assert "refused" not in m.becomes("failed", "reload ended with 1", index=good)
+            assert m.loads().startswith("good,good,")
+            (m.home / "mended").touch()
+            m.becomes("current", index=index)
+
+
+def sick_machine_keeps_a_new_change_and_its_way_back():
+    with Service() as m:
+        good = m.settle("good,")
+        (m.home / "sick").touch()
+        m.store("kept,")
+        assert "the files stay" in m.pull(*SERVICE, *SHORT, *REPORT, status=6).stderr
+        assert m.loads() == "good,kept," and m.becomes("failed")["index"] == good
+        (m.home / "sick").unlink()
+        m.store("bad,")
+        with m.watch(*SERVICE, *LONG, *REPORT):
+            m.becomes("failed", REFUSED)
+            assert m.loads() == "good,kept,bad,good,"
+
+
+def kept_change_is_current_after_a_bake():
+    with Service() as m:
+        (m.home / "sick").touch()
+        index = m.store("first,")
+        with m.watch(*SERVICE, *SHORT, *REPORT):
+            m.becomes("failed", "the files stay", index=0)
+            (m.home / "sick").unlink()
+            m.becomes("current", index=index)
+            assert m.loads() == "first,"
+
+
+def files_from_before_the_first_round_are_a_way_back():
+    with Service() as m:
+        m.dest.write_bytes(b"by hand\xff,")
+        m.store("bad,")
+        m.pull(*SERVICE, *SHORT, status=6)
+        assert content(m.dest) == content(m.home / "loaded") == b"by hand\xff,"
+        m.dest.unlink()
+        shutil.rmtree(m.home / ".dest.copse")
+        m.pull("--health", "! test -e dest", *SHORT, status=6)
+        assert content(m.dest) is None
+
+
+def live_change_restarts_no_bake_and_lifts_no_refusal():
+    live = "--live", "pool=/pool", "--render", "tr -d ' \n\"{}'; echo"
+    with Service() as m:
+        m.store({"a": "1"}, "/pool")
+        good = m.settle({"v": "good"}, *live)
+        with m.watch(*SERVICE, *SHORT, *REPORT, *live):
+            wait_for(m.watchers, "pull does not watch")
+            probes = m.probes()
+            index = m.store({"a": "2"}, "/pool")
+            wait_for(lambda: m.report()["index"] >= index > good, "the live change does not arrive")
+            assert m.probes() == probes
+            m.store({"v": "bad"})
+            refused = m.becomes("failed", REFUSED)["refused"]
+        with m.watch(*SERVICE, *SHORT, *REPORT, *live):
+            m.store({"a": "3"}, "/pool")
+            wait_for(lambda: content(m.home / "loaded") == b"v:good,pool:a:3\n", "the way back gets no live change")
+            m.becomes("failed", REFUSED, refused=refused)
+            assert m.loads().count("bad") == 1
+
+
+def killed_during_the_bake_it_goes_back_without_a_server():
+    with Service() as m:
+        m.settle("good,")
+        m.store("bad,")
+        with m.watch(*SERVICE, "--grace", "1h") as pull:
+            pull.says("baking")
+            pull.kill()
+        m.stop()
+        with m.watch(*SERVICE, *SHORT):
+            wait_for(lambda: m.loads() == "good,bad,good,", "it does not go back")
+
+
+def killed_during_the_reload_it_begins_again():
+    with Service() as m:
+        m.settle("good,")
+        m.store("bad,")
+        m.pull(*SERVICE, "--reload", "kill -9 $PPID", *SHORT, status=-signal.SIGKILL)
+        assert content(m.dest) == b"bad,"
+        assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,good,bad,good,"
+
+
+def without_health_nothing_is_kept_and_damage_is_no_obstacle():
+    with Service() as m:
+        state = m.home / ".dest.copse"
+        m.store("plain,")
+        m.pull()
+        assert not {"machine", "way-back"} & set(content(state))
+        m.settle("good,")
+        assert {os.stat(state / name).st_mode & 0o777 for name in ("machine", "way-back")} == {0o600}
+        for name in "machine", "way-back":
+            (state / name).write_bytes(content(state / name)[:9] + b"\n")
+        m.store("next,")
+        assert m.pull(*SERVICE, *SHORT).stderr.count("Warning") == 2
+        m.store("bad,")
+        m.pull()
+        assert content(m.dest) == b"bad," and "way-back" not in content(state)
+
+
+def removed_state_gets_a_new_way_back():
+    with Service() as m:
+        m.store("good,")
+        with m.watch(*SERVICE, *SHORT, *REPORT):
+            m.becomes("current")
+            shutil.rmtree(m.home / ".dest.copse")
+            m.store("bad,")
+            m.becomes("failed", REFUSED)
+            assert m.loads() == "good,bad,good,"
+
+
+def heartbeat_sees_edits_and_a_stop_is_reported():
+    with Service() as m:
+        index = m.store("one")
+        with m.watch(*REPORT, "--heartbeat", "100ms") as pull:
+            m.becomes("current", index=index)
+            m.dest.write_text("by hand")
+            m.becomes("edited", "changed by hand")
+            m.dest.write_text("one")
+            m.becomes("current")
+            m.dest.write_text("by hand")
+            m.becomes("edited")
+            m.becomes("current", index=m.store("two"))
+            m.dest.unlink()
+            wait_for(lambda: content(m.dest) == b"two", "a deleted file starts no round")
+
+            def stops():  # a busy machine may miss the time for the last report
+                with m.watch("--report", "/status/other", dest="other") as other:
+                    wait_for(lambda: m.report("/status/other").get("state") == "current", "no report")
+                    other.terminate()
+                    assert other.ended() == -signal.SIGTERM
+                return m.report("/status/other")["state"] == "gone"
+            wait_for(stops, "a stop is not reported")
+            assert m.report("/status/other")["error"] and pull.poll() is None
+
+
+def switched_link_moves_the_destination():
+    with Service() as m:
+        for name in "r1", "r2":
+            (m.home / name).mkdir()
+        (m.home / "current").symlink_to("r1")
+        m.store("one")
+        with m.watch("--heartbeat", "100ms", "--health", "true", *SHORT, *REPORT, dest="current/dest"):
+            m.becomes("current")
+            subprocess.run(["ln", "-sfn", "r2", "current"], cwd=m.home, check=True)
+            wait_for(lambda: content(m.home / "r2/dest") == b"one", "the new place gets no file")
+            m.becomes("current", index=m.store("two"))
+            assert (content(m.home / "r1/dest"), content(m.home / "r2/dest")) == (b"one", b"two")
+
+
+def hangup_of_a_terminal_ends_it():
+    with Service() as m:
+        m.store("one")
+        outer, inner = pty.openpty()
+        words = ["setsid", "--ctty", *m.ctl_words("pull", "--watch", *REPORT, "/web", "dest")]
+        with subprocess.Popen(words, cwd=m.home, stdin=inner, stdout=subprocess.DEVNULL) as pull:
+            try:
+                m.becomes("current")
+                m.dest.write_text("by hand")
+                pull.send_signal(signal.SIGHUP)
+                wait_for(lambda: content(m.dest) == b"one", "SIGHUP starts no round")
+                os.close(outer)
+                assert pull.wait(PATIENCE_S) == -signal.SIGHUP
+            finally:
+                pull.kill()
+                os.close(inner)
+
+
+def settings_come_from_a_file():
+    with Service() as m:
+        def write(text):
+            (m.home / "web.yaml").write_text(text, newline="")
+
+        def words(*options):
+            return [m.program, "pull", "--config-file", "web.yaml", *options]
+
+        def refuses(text, message):
+            write(text)
+            assert message in m.ctl("pull", "--config-file", "web.yaml", status=1).stderr, message
+        refuses("key: /web\ndest: d\nrelaod: x\n", 'web.yaml:3: unknown name "relaod"; did you mean reload?')
+        refuses("key: /web\ndest: d\nendpoint-s: x\n", "did you mean endpoints?")
+        refuses("key: /web\n", "web.yaml: dest is missing")
+        refuses("check:\n", 'web.yaml:1: "check" is empty')
+        refuses("check: [a, b]\n", "takes one value")
+        refuses("bake: soon\n", "web.yaml:1: --bake takes a time")
+        refuses("key: /a\nkey: /b\n", "web.yaml:2")
+        refuses("- key\n", "NAME: VALUE")
+        refuses("config-file: other\n", "another one")
+        refuses("key: /web\ndest: d\nbake: 1\n", "--bake needs --health")
+        refuses("#" * (1 << 20) + "\n", "larger than")
+        refuses("#" * ((1 << 20) - 1) + "\n", "key is missing")
+
+        m.store({"web": {"a": "1"}, "one": {"b": "2"}, "two": {"b": "3"}}, "")
+        m.enable_accounts(ann=(["/web/*", "/one/*", "/two/*"], ["/status/m"]))
+        (m.home / "password").write_text("annpw\n")
+        common = "\ufeffendpoints: %s\r\nusername: ann\r\npassword-file: password\r\ntimeout: 180s\r\n\r\nkey: /web\r\nformat: env\r\n" % m.url
+        write(common + "dest: dest\nlayer: [/one, /two]\nmode: 600\ninterval: 1h\n")
+        with Background(words("--watch", "--interval", "0", *REPORT), cwd=m.home) as pull:
+            m.becomes("current")
+            assert content(m.dest) == b"a=1\nb=3\n" and m.dest.stat().st_mode & 0o777 == 0o600
+            for count, wrong in enumerate(("dets: dest\n", "dest: missing/dest\n", "dest: dest\nca-file: missing\n"), 1):
+                write(common + wrong)
+                pull.send_signal(signal.SIGHUP)
+                pull.says("the new settings are not in use", count)
+            m.store({"a": "2"})
+            wait_for(lambda: content(m.dest) == b"a=2\nb=3\n", "the old settings are lost")
+            write(common + "dest: other\nlayer: /one\n")
+            pull.send_signal(signal.SIGHUP)
+            wait_for(lambda: content(m.home / "other") == b"a=2\nb=2\n", "the new settings are not read")
+
+
+def wrong_options():
+    with Service() as m:
+        for *options, message in (("--grace", "1", "needs --health"), ("--heartbeat", "1", "needs --watch"), ("--health", "", "is empty"),
+                                  ("--report-output", "needs --report"), ("--watch", "--heartbeat", "99ms", "at least 100ms"),
+                                  ("--layer", "/status", *REPORT, "outside /status"), ("--health", "true", "--bake", "2d", "86400")):
+            m.fails(1, message, *options)
+        assert "needs a file" in m.ctl("pull", "--format", "json", "--health", "true", "/web", "-", status=1).stderr
+
+
+TESTS = [slow_run_has_failed, three_failures_end_a_bake_in_a_row_or_not, innocent_change_is_retried_only_while_health_passes,
+         sick_machine_keeps_a_new_change_and_its_way_back, bad_change_is_refused_until_an_input_changes_or_sighup_comes,
+         grace_comes_first_and_a_change_does_not_wait_for_it, failed_reload_goes_back_and_is_retried, kept_change_is_current_after_a_bake,
+         files_from_before_the_first_round_are_a_way_back, live_change_restarts_no_bake_and_lifts_no_refusal,
+         killed_during_the_bake_it_goes_back_without_a_server, killed_during_the_reload_it_begins_again,
+         without_health_nothing_is_kept_and_damage_is_no_obstacle, heartbeat_sees_edits_and_a_stop_is_reported,
+         switched_link_moves_the_destination, hangup_of_a_terminal_ends_it, settings_come_from_a_file, wrong_options,
+         removed_state_gets_a_new_way_back]
+
+if __name__ == "__main__":
+    sys.exit(run(TESTS, sys.argv[1:], jobs=8))
