@@ -298,7 +298,7 @@ static void fail_those_who_left(struct canary *c)
 
 static void hear_returning(struct canary *c, struct fleet_machine *machine, const struct news *news)
 {
-    if (news->is_gone) {
+    if (news->is_gone && news->step != REPORT_STEP_BACK) {
         say(&c->warnings, machine, "is gone, and may keep the change until its pull starts", "");
     } else if (news->step == REPORT_STEP_BACK || news->step == REPORT_STEP_NONE) {
         preview_text(&c->lines, span_of(machine->name));
