@@ -1,0 +1,269 @@
+#!/usr/bin/env python3
+"""canary.py [TEST...] - push --canary with real machines. tests/unit/cli/push has the choice of machines, and the races."""
+import json
+import os
+import pathlib
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+
+from lib.background import Background
+from lib.cluster import Cluster
+from lib.harness import run, wait_for
+from lib.member import Member, Proxy, environment, free_url
+from lib.plain_program import plain_program
+from lib.ports import free_port
+from lib.proxy import Proxy as Link
+from system.rollout.machines import HEALTH, RENDER, Site
+
+ONE = "--canary", "1"
+
+
+def in_a_long_trial(site, port="81"):
+    """Starts a trial that web/a has passed, and db/a holds up. Returns the push."""
+    site.hold("db/a")
+    push = site.start_push(port, *ONE)
+    push.says("web/a passed")
+    site.loads("db/a", "80", port)
+    return push
+
+
+def trials(server):
+    return server.ask("GET", "/v2/trials").json["trials"]
+
+
+def test_killed_push_ends_the_trial():
+    with Member() as m, Site(m) as site:
+        site.start_all("web/a", "db/a")
+        in_a_long_trial(site).kill()
+        site.release("db/a")
+        for name in site.pulls:
+            site.loads(name, "80", "81", "80")
+        site.settles()
+        assert m.get("/web/port") == "80"
+
+
+def test_silent_machine_is_replaced_and_touches_nothing():
+    with Member() as m, Site(m) as site:
+        site.start_all("a", "b")
+        site.pulls["a"].send_signal(signal.SIGSTOP)
+        site.hold("b")
+        push = site.start_push("bad", *ONE)
+        push.says("a does not answer\ntrying on b\n")
+        site.pulls["a"].send_signal(signal.SIGCONT)
+        site.release("b")
+        assert push.ended() == 6
+        site.push("82")
+        site.loads("a", "80", "82")
+
+
+def test_machine_that_is_cut_off_goes_back_and_is_not_replaced():
+    with Member() as m, Site(m) as site:
+        port = free_port()
+        link = Link(port, m.port)
+        site.callback(link.stop)
+        site.start("db/a", *RENDER, *HEALTH, connection=("--no-sync", "--endpoints", "http://127.0.0.1:%d" % port))
+        site.start_all("db/b")
+        site.hold("db/a")
+        push = site.start_push("81", *ONE)
+        site.loads("db/a", "80", "81")
+        link.cut()
+        site.release("db/a")
+        site.loads("db/a", "80", "81", "80")
+        link.heal()
+        assert push.ended() == 6 and "db/a is back" in push.text(), push.text()
+        assert site.loaded("db/b") == ["80"] and m.get("/web/port") == "80"
+
+
+def test_bad_change_reaches_one_machine_and_a_good_one_all():
+    with Member() as m, Site(m) as site:
+        m.ctl("history", "--keep", "1d", "/web")
+        site.start_all("web/a", "web/b")
+        before, other = m.node("/web/port"), m.node("/status/web/b")["value"]
+        assert site.push("bad", *ONE, status=6) == [
+            "trying on web/a", "web/a failed: health ended with 1", "web/a is back at index %d" % before["modifiedIndex"],
+            "Error:  the change failed on 1 machine; nothing was written"]
+        assert m.node("/web/port") == before and m.node("/status/web/b")["value"] == other
+        assert site.loaded("web/a") == ["80", "bad", "80"] and site.loaded("web/b") == ["80"]
+        site.ctl("rollout")
+
+        done = site.ctl("-o", "json", *site.push_words("81", *ONE, "-m", "the right port"))
+        index = m.node("/web/port")["modifiedIndex"]
+        assert done.stderr == "trying on web/a\nweb/a passed\n" and json.loads(done.stdout)["change"] == index, done
+        assert site.settles() == "web/a %d current\nweb/b %d current\n" % (index, index)
+        assert site.loaded("web/a") == ["80", "bad", "80", "81"] and site.loaded("web/b") == ["80", "81"]
+        assert trials(m) == [] and "the right port" in m.ask("GET", "/v2/history/web").text
+
+
+def test_stages_names_and_machines_without_health():
+    with Member() as m, Site(m) as site:
+        site.start("a", *RENDER)
+        site.start_all("b", "c")
+        assert site.push("81", "--canary", "1,2")[:4] == ["trying on b", "b passed", "trying on c", "c passed"]
+        site.settles()
+        assert site.push("82", "--canary-on", "a")[:2] == ["trying on a", "a passed only check and reload: it has no --health"]
+        assert "d has no report" in site.push("83", "--canary-on", "d", status=5)[0]
+
+
+def test_unhealthy_and_unchanged_machines_are_replaced():
+    with Member() as m, Site(m) as site:
+        site.start_all("a", "b")
+        assert site.push("80", *ONE, comment="new")[:2] == ["a would keep its files", "b would keep its files"]
+        site.settles()
+        site.file("a", "sick").touch()
+        site.file("b", "sick").touch()
+        assert site.push("81", *ONE, status=5)[-1] == "Error:  no machine in /status can try the change; nothing was written"
+        assert site.loaded("a") == site.loaded("b") == ["80"]
+        site.file("b", "sick").unlink()
+        assert site.push("81", *ONE)[:3] == ["a is unhealthy already", "trying on b", "b passed"]
+
+
+def test_fix_is_tried_on_a_machine_that_has_failed():
+    with Member() as m, Site(m) as site:
+        site.start_all("a")
+        site.push("bad")
+        wait_for(lambda: site.report("a").get("refused"), "the change is not refused")
+        assert site.push("81", *ONE)[:2] == ["trying on a", "a passed"]
+        site.settles()
+        assert site.loaded("a") == ["80", "bad", "80", "81"]
+
+
+def test_machine_that_has_passed_goes_on_probing():
+    with Member() as m, Site(m) as site:
+        site.start_all("web/a", "db/a")
+        push = in_a_long_trial(site)
+        assert site.shows("web/a", "trying") and m.get("/web/port") == "80"
+        site.file("web/a", "sick").touch()
+        push.says("web/a failed: health ended with 1")
+        site.file("web/a", "sick").unlink()
+        assert push.poll() is None, "it waits for db/a"
+        site.release("db/a")
+        assert push.ended() == 6 and site.loaded("web/a") == site.loaded("db/a") == ["80", "81", "80"]
+
+
+def test_plain_write_wins_and_a_second_trial_is_refused():
+    with Member() as m, Site(m) as site:
+        site.start_all("web/a", "db/a")
+        push = in_a_long_trial(site)
+        assert "trial %d" % trials(m)[0]["id"] in site.push("82", *ONE, status=4)[0]
+        site.push("83")
+        site.release("db/a")
+        assert push.ended() == 4 and "another write has changed the keys" in push.text(), push.text()
+        site.settles()
+        assert m.get("/web/port") == site.loaded("web/a")[-1] == site.loaded("db/a")[-1] == "83"
+
+
+def test_signals_and_wait_end_the_trial_at_once():
+    with Member() as m, Site(m) as site:
+        site.start("a", *RENDER, "--health", "true", "--bake", "1h")
+        site.shows("a", "baking")
+        for count, number in enumerate((signal.SIGINT, signal.SIGTERM), 1):
+            push = site.start_push("81", *ONE)
+            site.loads("a", "80", *(["81", "80"] * count)[:-1])
+            push.send_signal(number)
+            assert push.ended() == -number and trials(m) == [] and "interrupted; nothing was written" in push.text()
+            site.loads("a", "80", *["81", "80"] * count)
+        wait_for(lambda: "within the time of --wait; nothing was written" in site.push("81", *ONE, "--wait", "1s", status=None)[-1],
+                 "--wait does not end it")  # on a busy machine, it can end the reading of the reports
+        assert m.get("/web/port") == "80"
+
+
+def test_change_of_leader_ends_no_trial():
+    with Cluster(3) as cluster:
+        cluster.start()
+        leader = cluster.leader()
+        with Site(next(m for m in cluster.all if m is not leader), "--endpoints", ",".join(m.url for m in cluster.all)) as site:
+            site.start_all("web/a", "db/a")
+            push = in_a_long_trial(site)
+            leader.kill()
+            cluster.leader()
+            site.release("db/a")
+            assert push.ended() == 0
+            site.settles()
+            assert site.loaded("web/a") == site.loaded("db/a") == ["80", "81"]
+
+
+def test_layers_and_templates_with_accounts_tls_and_proxy():
+    https, m = free_url().replace("http", "https"), Member()
+    certificate, key = m.dir + "/certificate", m.dir + "/key"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
+                    "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key], capture_output=True, check=True)
+    proxy = Proxy("--cert-file", certificate, "--key-file", key, of=[m])
+    proxy.flags += ["--listen-client-urls", proxy.url + "," + https]
+
+    def as_user(name):
+        return "--no-sync", "--endpoints", https, "--ca-file", certificate, "-u", "%s:%spw" % (name, name)
+
+    def push(*options, user="ci", status=0, env=None, **files):
+        for name, text in files.items():
+            site.file("repo", name).write_text(text)
+        site.connection = as_user(user)
+        done = site.ctl("push", *options, "repo", "/cfg", status=status, env=env or environment())
+        site.connection = as_user("ci")
+        return (done.stdout + done.stderr).splitlines()
+
+    with m, proxy, Site(m) as site:
+        rights = {name: (["/cfg/all.yaml", "/cfg/template", "/cfg/%s.yaml" % name, "/cfg/pool"], ["/status/" + name]) for name in "ab"}
+        m.enable_accounts(ci=(["/cfg/*", "/status/*"], ["/cfg/*"]), blind=(["/cfg/*"], ["/cfg/*"]), reader=(["/*"], []), **rights)
+        push(template="port-", pool="1", **{"all.yaml": "port: 80\n"})
+        for name in "ab":
+            host = "/cfg/%s.yaml" % name
+            site.start(name, "--layer", host, "--optional", host, "--template", "/cfg/template", *HEALTH,
+                       *(["--live", "pool=/cfg/pool"] if name == "b" else []),
+                       "--render", 'cat "$COPSE_TEMPLATE"; tr -dc "a-z0-9" | sed s/port//; echo', key="/cfg/all.yaml", connection=as_user(name))
+        site.settles()
+        assert "right to read the reports" in push(*ONE, user="blind", status=4, template="new-")[0]
+        assert "110: " in push(*ONE, user="reader", status=4)[0]
+        assert "101: " in push(*ONE, env=environment(COPSE_FENCE="/cfg/pool@1"), status=4)[0]
+        assert push(*ONE, status=6, **{"b.yaml": "port: bad\n"})[:4] == ["trying on a", "a passed", "trying on b", "b failed: health ended with 1"]
+        assert site.loaded("a") == ["port-80", "new-80", "port-80"]
+        assert push(*ONE, **{"b.yaml": "port: 81\n"})[:4] == ["trying on a", "a passed", "trying on b", "b passed"]
+        site.settles()
+        assert push(*ONE, pool="2")[:2] == ["trying on b", "b passed"]
+        site.settles()
+        assert site.loaded("b")[-2:] == ["new-81pool1", "new-81pool2"]
+
+
+def test_job_of_the_manual_undoes_only_its_own_change():
+    if not shutil.which("jq"):
+        print("skipped: jq is not installed")
+        return
+    script = pathlib.Path(os.environ["TOP_SRCDIR"], "doc/safe-change.md").read_text().split("```sh\n#!")[1].split("```")[0]
+    with Member() as m, Site(m) as site:
+        def job(port):
+            site.file("", "web.yaml").write_text("port: %s\n" % port)
+            commands = 'git() { echo a1b2c3; }; copse() { %s "$@"; }; #' % shlex.join(site.words())
+            return site.enter_context(Background(["sh", "-c", commands + script], cwd=site.dir))
+        m.ctl("history", "--keep", "1d", "/web")
+        site.start("web/b", *RENDER, "--check", "! grep -q 82 {}", "--bake", "100ms", "--health", "true")
+        site.start_all("web/a")
+        assert job("81").ended() == 0
+        site.pulls["web/b"].send_signal(signal.SIGSTOP)
+        failing = job("82")
+        m.has("/web/port", "82")
+        m.put("/web/later")
+        site.pulls["web/b"].send_signal(signal.SIGCONT)
+        assert failing.ended() == 1 and (m.get("/web/port"), m.get("/web/later")) == ("81", "x"), failing.text()
+
+
+def test_what_is_refused_before_a_trial():
+    with Member() as m, Site(m) as site:
+        assert "there are no reports in /status" in site.push("81", *ONE, status=5)[0]
+        site.ctl("pull", "--report", "/fleet/cron", "/web", "dest")
+        assert "cron runs pull without --watch" in site.push("81", *ONE, "--reports", "/fleet/", status=5)[0]
+        assert site.push("80", *ONE)[0].startswith("0 written")
+        assert "reads a key that changes" in site.ctl("push", *ONE, "--reports", "/fleet", "web.json", "/other", status=5).stderr
+        assert "part of the pushed tree" in site.push("81", *ONE, "--reports", "/web/status", status=1)[0]
+        for stages in "", "0", "1,", "2,2", "5%", "1001", ",".join(map(str, range(1, 18))):
+            assert "rising numbers" in site.push("81", "--canary", stages, status=1)[0]
+        site.push("81", "--canary", ",".join(map(str, range(985, 1001))), status=5)
+        for options in ("--wait", "1"), ("--reports", "/a"), (*ONE, "--dry-run"), (*ONE, "--wait", "0"):
+            site.push("81", *options, status=1)
+        assert m.get("/web/port") == "80"
+
+
+if __name__ == "__main__":
+    Member.program = plain_program()
+    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=10))

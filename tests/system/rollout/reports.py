@@ -1,0 +1,224 @@
+#!/usr/bin/env python3
+"""reports.py [TEST...] - how pull stores its report, and what rollout makes of reports."""
+import datetime
+import json
+import re
+import signal
+import socket
+import sys
+import threading
+import urllib.parse
+
+from lib.background import Background
+from lib.harness import PATIENCE_S, run, wait_for
+from lib.member import Member, copse, environment
+from lib.plain_program import plain_program
+from system.rollout.machines import HEALTH, RENDER, TTL_S, Site, on_a_terminal
+
+
+def store(site, name, report, age_s=None):
+    ttl = "" if age_s is None else "&ttl=%d" % (TTL_S - age_s)
+    site.server.put("/status/" + name, urllib.parse.quote(json.dumps(report)) + ttl)
+
+
+def pull_once(site, name, *options, key="/web", **how):
+    site.ctl("pull", "--format", "json", "--report", "/status/" + name, *options, key, name + ".json", **how)
+    return site.report(name)
+
+
+def rollout(site, *words, status=5):
+    return site.ctl("rollout", *words, status=status).stdout.splitlines()
+
+
+def test_every_state_at_every_depth():
+    with Member() as m, Site(m) as site:
+        assert "no reports in /status" in site.ctl("rollout", status=5).stderr
+        good = pull_once(site, "cron")
+        watching = dict(good, heartbeat=3600)
+        for state in "baking", "edited", "trying", "unheard-of":
+            store(site, "a/b/" + state, dict(watching, state=state, error="by hand" if state == "edited" else ""), 0)
+        store(site, "alive", watching, 2 * 3600)
+        store(site, "copied", watching)
+        store(site, "dead", watching, 3 * 3600)
+        store(site, "single", good, 86400)
+        lines = [json.loads(line) for line in site.ctl("-o", "json", "rollout", status=5).stdout.splitlines()]
+        assert {line["name"]: line["state"] for line in lines} == {
+            "a/b/baking": "baking", "a/b/edited": "edited", "a/b/trying": "trying", "a/b/unheard-of": "failed", "alive": "current",
+            "copied": "gone", "cron": "current", "dead": "gone", "single": "current"}, lines
+        since = datetime.datetime.fromisoformat(next(line for line in lines if line["name"] == "dead")["since"].replace("Z", "+00:00"))
+        assert round((datetime.datetime.now(datetime.timezone.utc) - since).total_seconds() / 3600) == 3
+        assert re.fullmatch(r"dead \d+ gone since \d{4}-\d\d-\d\d \d\d:\d\d:\d\d: no heartbeat", *rollout(site, "/status/dead"))
+
+
+def test_report_of_another_cluster_is_not_current():
+    with Member() as m, Site(m) as site:
+        good = pull_once(site, "m")
+        later = m.put("/elsewhere")
+        other_history = dict(good, inputs=[{"key": "/web", "stamp": good["inputs"][0]["stamp"] ^ 1}])
+        for report in dict(good, cluster="1"), other_history, dict(other_history, read=later + 99), {"key": "/web", "index": 99, "error": ""}:
+            store(site, "m", report)
+            assert rollout(site)[0].split()[2].startswith("behind"), report
+
+
+def test_all_inputs_count_and_a_refresh_does_not():
+    layers = "--layer", "/host", "--optional", "/host", "--live", "pool=/pool"
+    with Member() as m, Site(m) as site:
+        m.put("/pool", "1&ttl=900")
+        for method, path, body in ("PUT", "/host/a", "value=1"), ("DELETE", "/host?recursive=true", None), ("PUT", "/pool", "value=2&ttl=900"):
+            pull_once(site, "layers", *layers)
+            site.ctl("pull", "--report", "/status/value", "/pool", "value")
+            m.ask("PUT", "/v2/keys/pool", "refresh=true&ttl=800&prevExist=true")
+            rollout(site, status=0)
+            m.ask(method, "/v2/keys" + path, body)
+            assert rollout(site)[0].endswith("behind"), path
+
+
+def test_wait_ends_at_a_failure_on_the_newest_change():
+    with Member() as m, Site(m) as site:
+        def waits(*options):
+            with Background(site.words("--debug", "rollout", "--wait", str(PATIENCE_S), *options)) as waiting:
+                waiting.says("/v2/watch")
+        good = pull_once(site, "m")
+        failed = dict(good, state="failed", error="check ended with 1")
+        store(site, "m", failed)
+        waits()
+        assert rollout(site, "--wait", "1h", "--fail-fast") == ["m %d failed: check ended with 1" % good["index"]]
+        store(site, "m", dict(failed, refused=good["read"]))
+        rollout(site, "--wait", "1h")
+        m.put("/web/port", "81")
+        waits("--fail-fast")
+        store(site, "m", {"key": "/web", "index": 1, "error": "of an older pull"})
+        rollout(site, "--wait", "1h", "--fail-fast")
+        assert "needs --wait" in site.ctl("rollout", "--fail-fast", status=1).stderr
+
+
+def test_wait_notices_a_heartbeat():
+    with Member() as m, Site(m) as site:
+        store(site, "m", dict(pull_once(site, "m"), heartbeat=3600), 86400)
+        with Background(site.words("--debug", "rollout", "--wait", "1h")) as waiting:
+            waiting.says("/v2/watch")
+            m.ask("PUT", "/v2/keys/status/m", "refresh=true&prevExist=true&ttl=%d" % TTL_S)
+            assert waiting.ended() == 0
+
+
+def test_wait_bounds_a_silent_server():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        status, text = copse("--timeout", "100ms", "--endpoints", "127.0.0.1:%d" % silent.getsockname()[1], "rollout", "--wait", "300ms")
+        assert status == 2, text
+
+
+def test_terminal_gets_progress_and_a_summary():
+    with Member() as m, Site(m) as site:
+        good = pull_once(site, "m")
+        for n in range(19):
+            store(site, "m%02d" % n, good)
+        assert on_a_terminal(site.words("rollout"))[1].count("current\n") == 20
+        store(site, "z", dict(good, state="failed", error="no"))
+        status, text = on_a_terminal(site.words("rollout"))
+        assert (status, text) == (5, "z %d failed: no\n21 machines: 1 failed, 20 current\n" % good["index"])
+        for n in range(21):
+            store(site, "b%02d" % n, dict(good, state="baking"), 0)
+        assert len(rollout(site)) == 42
+
+        def shows_progress():  # a busy machine may use up the time with its first look
+            text = on_a_terminal(site.words("rollout", "--wait", "500ms"))[1]
+            assert text.split("\033[K")[-1].startswith("z ") and "\nand 2 more" in text, text
+            return "waiting for 42 machines: 1 failed, 21 baking, 20 current" in text
+        wait_for(shows_progress, "there is no progress")
+
+
+class Delay(socket.socket):
+    """Passes requests on to a server, but keeps the first write back, as a frozen member does."""
+
+    def __init__(self, server):
+        super().__init__()
+        self.server, self.kept = server, None
+        self.bind(("127.0.0.1", 0))
+        self.listen()
+        self.url = "http://127.0.0.1:%d" % self.getsockname()[1]
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self):
+        try:
+            while True:
+                with self.accept()[0] as client, client.makefile("rb") as request:
+                    method, path, _ = request.readline().decode().split()
+                    headers = dict(line.decode().strip().split(": ", 1) for line in iter(request.readline, b"\r\n"))
+                    body = request.read(int(headers.pop("Content-Length", 0)))
+                    if self.kept is None and b"error" in body:
+                        self.kept = method, path, body, headers
+                        continue
+                    response = self.server.ask(method, path, body or None, headers)
+                    head = "".join("%s: %s\r\n" % pair for pair in response.headers.items() if pair[0].startswith(("X-", "ETag")))
+                    client.sendall(("HTTP/1.0 %d\r\n%s\r\n" % (response.status, head)).encode() + response.body)
+        except OSError:
+            pass  # closed
+
+
+def test_late_report_does_not_land_over_a_newer_one():
+    with Member() as m, Site(m) as site:
+        m.enable_accounts(writer=(["/web/*"], ["/status/*"]), fenced=(["/*"], ["/status/*"]))
+        fence = "/lock@%d" % m.put("/lock")
+        for user, variables in ("writer", {}), ("fenced", {"COPSE_FENCE": fence}):
+            for port in "1", "2":  # the report is missing, then it exists
+                with Delay(m) as delay:
+                    site.connection = "--no-sync", "--endpoints", delay.url, "-u", "%s:%spw" % (user, user)
+                    m.put("/web/port", "earlier")
+                    pull_once(site, user, status=None, env=environment(**variables))
+                    index = m.put("/web/port", port)
+                    assert pull_once(site, user, env=environment(**variables))["index"] == index
+                    assert m.ask(*delay.kept).status == 412 and site.report(user)["index"] == index
+
+
+def test_fence_needs_no_right_to_read_the_report():
+    with Member() as m, Site(m, "--no-sync", "--endpoints", m.url, "-u", "ann:annpw") as site:
+        m.enable_accounts(ann=(["/web/*", "/lock"], ["/status/m"]))
+        fenced = environment(COPSE_FENCE="/lock@%d" % m.put("/lock"))
+        for port in "12":
+            index = m.put("/web/port", port)
+            assert pull_once(site, "m", env=fenced)["index"] == index
+
+
+def test_heartbeat_is_quiet_and_repairs_the_report():
+    with Member() as m, Site(m) as site:
+        m.ctl("history", "--keep", "1d", "/status")
+        m.enable_accounts(ann=(["/web/*"], ["/status/m"]))
+        site.connection += "-u", m.user
+        pull = site.start("m", *RENDER, "--heartbeat", "200ms", connection=("--no-sync", "--endpoints", m.url, "-u", "ann:annpw"))
+        site.shows("m", "current")
+        report, index, history = site.report("m"), m.index(), m.ctl("history", "/status").stdout
+        wait_for(lambda: m.index() >= index + 3, "there are no heartbeats")
+        events = m.ask("GET", "/v2/watch?tree=/status&timeout=0&since=%d" % index).text
+        assert '"node"' not in events and m.ctl("history", "/status").stdout == history, events
+        for method, body in ("DELETE", None), ("PUT", "value=other"):
+            m.ask(method, "/v2/keys/status/m", body)
+            wait_for(lambda: (m.get("/status/m") or "").startswith("{") and site.report("m") == report, "it is not written again")
+        pull.send_signal(signal.SIGSTOP)
+        assert "no heartbeat" in site.shows("m", "gone")
+        pull.send_signal(signal.SIGCONT)
+        site.shows("m", "current")
+
+
+def test_states_of_a_real_machine():
+    with Member() as m, Site(m) as site:
+        pull = site.start("m", *RENDER, *HEALTH, "--heartbeat", "300ms")
+        index = site.shows("m", "current").split()[1]
+        site.file("m", "dest").write_text("by hand\n")
+        site.shows("m", "edited")
+        assert site.report("m")["error"]
+        site.file("m", "dest").unlink()
+        site.loads("m", "80", "80")
+        site.shows("m", "current")
+        m.put("/web/port", "bad")
+        wait_for(lambda: site.report("m").get("refused"), "the change is not refused")
+        assert rollout(site, "--wait", "1h")[0].startswith("m %s failed: health ended with 1" % index)
+        pull.terminate()
+        assert " since " in site.shows("m", "gone") and site.report("m")["error"]
+        m.put("/web/port", "81")
+        site.start("m", *RENDER, "--health", "true", "--bake", "1h")
+        assert site.shows("m", "baking").startswith("m %s " % index)
+
+
+if __name__ == "__main__":
+    Member.program = plain_program()
+    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=6))
