@@ -65,12 +65,3 @@ int delivery_would_change(struct delivery *d, const struct content *content, boo
 enum delivery_state delivery_inspect(struct delivery *d);
 /* Reads what is in place, as files_survey_read does. */
 int delivery_read_current(struct delivery *d, struct inputs **out, struct err *e) CP_MUST_CHECK;
-
-/* delivery_apply and delivery_set_index in one. */
-static inline enum exit_status delivery_run(struct delivery *d, const struct content *content,
-                                            uint64_t index, struct err *e)
-{
-    enum exit_status status = delivery_apply(d, content, e);
-
-    return status == EXIT_FINE && delivery_set_index(d, index, e) != 0 ? EXIT_ARGUMENTS : status;
-}

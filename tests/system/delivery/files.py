@@ -161,7 +161,7 @@ def state_is_comments_and_survives_a_group():
     with Machine() as m:
         state = m.home / ".dest.copse"
         m.store({"a\nListen 80": "1"})
-        m.pull("--check", "true")
+        m.pull("--check", "true", "--health", "true", "--bake", "100ms")
         assert is_all_comments(state)
         subprocess.run(["chmod", "-R", "g+rwXs", m.home], check=True)
         with m.watch() as pull:
