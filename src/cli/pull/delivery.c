@@ -345,8 +345,9 @@ enum exit_status delivery_apply(struct delivery *d, const struct content *conten
 
 int delivery_set_index(struct delivery *d, uint64_t index, struct err *e)
 {
+    int rc = delivery_open(d, e);
     struct destination_marks marks = d->destination.marks;
 
     marks.index = index;
-    return destination_mark(&d->destination, marks, e);
+    return rc == 0 ? destination_mark(&d->destination, marks, e) : rc;
 }

@@ -51,7 +51,7 @@ void delivery_close(struct delivery *d);
 /* Opens the destination if necessary. NULL as content removes it, without a check. */
 enum exit_status delivery_apply(struct delivery *d, const struct content *content,
                                 struct err *e) CP_MUST_CHECK;
-/* Stores the index of the last successful round. The destination must be open. */
+/* Stores the index of the last successful round. */
 int delivery_set_index(struct delivery *d, uint64_t index, struct err *e) CP_MUST_CHECK;
 /* Content that has failed the check in place gets its free attempts again. */
 void delivery_forget_refusal(struct delivery *d);
