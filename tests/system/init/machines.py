@@ -35,7 +35,7 @@ def write(top, name, text):
 
 
 def systemctl():
-    shell = {"Environment": "export {0}", "EnvironmentFile": "test ! -e {0} || . {0}", "WorkingDirectory": "cd {0}", "ExecStartPre": "{0}",
+    shell = {"Environment": "export {0}", "EnvironmentFile": "test ! -e {0} || . {0}", "ExecStartPre": "{0}",
              "ExecStart": "{0} >/var/lib/log 2>&1 & echo $! >/var/lib/pid"}
     unit = read(os.environ["TOP_SRCDIR"], "contrib/systemd/copse.service.in").replace("@bindir@/", "")
     return "#!/bin/sh -ea\n" + "".join(shell[name].format(value) + "\n" for name, value in re.findall(r"^(\w+)=[-+]?(.*)", unit, re.M)
