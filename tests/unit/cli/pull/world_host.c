@@ -209,7 +209,7 @@ static void use_link(struct world *w, struct host *h)
     struct machine_event event = {.read.trial_id = offer_id, .asked_ms = w->now_ms};
 
     h->must_read = h->must_read || offer_id != h->offer_id;
-    if (h->report.len > 0 && (!h->is_stored || h->is_heartbeat_due)) {
+    if (h->report.len > 0 && (!h->is_stored || h->is_heartbeat_due) && !world_fault(w, 8)) {
         store_report(w, h);
     } else if (machine_takes_read(&h->machine) &&
                (h->must_read || (h->seen_index != w->index && w->now_ms >= h->read_ms))) {
@@ -227,7 +227,7 @@ static void use_link(struct world *w, struct host *h)
         step(w, h, event);
     } else if (h->offer_id != 0 && w->now_ms >= h->ask_ms) {
         event.kind = EVENT_TRIAL;
-        event.has_stored_trying = h->trying_id == offer_id;
+        event.has_stored_trying = h->is_stored && h->trying_id == offer_id;
         h->ask_ms = w->now_ms + 500;
         step(w, h, event);
     }
