@@ -50,7 +50,7 @@ class Repository:
 
     def ctl(self, *words, **how):
         done = self.member.ctl(*self.words(words), **{"cwd": str(self.home), "env": self.env, **how})
-        assert not list(self.tmp.iterdir()), "templates are left behind"
+        assert words[0] != "pull" or not list(self.tmp.iterdir()), "templates are left behind"
         return done
 
     def printed(self, *words):

@@ -40,7 +40,7 @@ template: /cfg/nginx
 decrypt: age -d -i age.key
 dest: site
 check: nginx -e stderr -p "$PWD" -c nginx.conf -t
-reload: test ! -e nginx.pid || nginx -e stderr -p "$PWD" -c nginx.conf -s reload
+reload: test ! -s nginx.pid || nginx -e stderr -p "$PWD" -c nginx.conf -s reload
 report: /status/web/lb2
 """
 HAPROXY = r'''"defaults", "  mode http", (.timeouts | to_entries[] | "  timeout \(.key) \(.value)"),
