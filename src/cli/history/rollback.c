@@ -53,7 +53,9 @@ static json_t *plan(struct rollback *r)
     /* An older member calls even a change that has nothing to undo the newest. */
     if (planned != NULL && r->to.len == 0 &&
         node_number(planned, "written") + node_number(planned, "deleted") == 0) {
-        buf_printf(&r->fail.text, "the newest change, %" PRIu64 ", has nothing to undo; give --to",
+        buf_printf(&r->fail.text,
+                   "the newest change, %" PRIu64
+                   ", has nothing to undo, and this member is too old to look further; give --to",
                    node_number(planned, "undone"));
         json_decref(planned);
         return NULL;

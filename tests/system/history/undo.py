@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Which change a rollback takes, --change, history on a terminal, and points in the past that are in doubt."""
+import http.server
 import json
 import os
 import pty
@@ -7,6 +8,7 @@ import random
 import re
 import subprocess
 import sys
+import threading
 import time
 
 from lib import quick_passwords
@@ -66,6 +68,32 @@ def the_newest_change_with_an_effect_is_undone(m):
     wait_for(lambda: not m.node("/a/service"), "the expiry")
     assert m.ctl("rollback", "/a").stdout == "undid %d: 1 written, 0 deleted, index %d\n" % (bad, m.index())
     assert values_of(m, "/a") == {"/a/p": "80", "/a/beat": "still up"}
+
+
+def a_write_between_plan_and_rollback(m):
+    """After a heartbeat the same change is undone. After another change, nothing is."""
+    class Relay(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            response = m.ask("POST", self.path, headers={name: self.headers[name] for name in ["If-Match"] if name in self.headers})
+            if between:
+                m.put(*between.pop())
+            self.send_response(response.status)
+            self.end_headers()
+            self.wfile.write(response.body)
+
+        def log_message(self, *_):
+            pass
+    keep(m, "/b")
+    m.put("/b/p", "80")
+    with http.server.HTTPServer(("127.0.0.1", 0), Relay) as relay:
+        threading.Thread(target=relay.serve_forever, args=[0.05], daemon=True).start()
+        words = ["--endpoints", "http://127.0.0.1:%d" % relay.server_port, "rollback", "/b"]
+        bad, between = m.put("/b/p", "bad"), [("/b/beat", "up&ttl=600")]
+        assert m.ctl(*words).stdout.startswith("undid %d: 1 written" % bad)
+        bad, between = m.put("/b/p", "bad"), [("/b/other", "1")]
+        assert "give --change %d" % bad in m.ctl(*words, status=4).stderr
+        relay.shutdown()
+    assert values_of(m, "/b") == {"/b/p": "bad", "/b/beat": "up", "/b/other": "1"}
 
 
 def the_search_for_an_effect_has_a_limit(m):
@@ -228,7 +256,8 @@ if __name__ == "__main__":
     quick_passwords.use()
     with Member() as member:
         member.enable_accounts(ann=(["/app/*"],) * 2)
-        failed = run([the_newest_change_with_an_effect_is_undone, the_search_for_an_effect_has_a_limit, a_refresh_is_not_kept,
+        failed = run([the_newest_change_with_an_effect_is_undone, a_write_between_plan_and_rollback,
+                      the_search_for_an_effect_has_a_limit, a_refresh_is_not_kept,
                       a_ttl_above_the_rule_spares_what_was_permanent, one_change_is_undone_and_later_ones_stay,
                       later_changes_of_the_same_keys_are_named, undo_agrees_with_a_model, a_terminal_shows_transactions,
                       an_index_inside_a_transaction_is_in_doubt, a_time_has_one_meaning], sys.argv[1:], args=[member])
