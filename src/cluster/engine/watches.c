@@ -23,7 +23,7 @@ static void open_watch(struct hub *hub, const struct watch_begin *now, struct wa
     (void)hub_subscribe(hub, &w->subscription);
     const struct watcher *last = &w->subscription.watchers[w->subscription.n_watchers - 1];
     if (last->for_trials && trial_table_has_machine(store_trials(now->store), last->path))
-        hub_announce_trial(hub, last->path);
+        subscription_tell_trial(&w->subscription);
 }
 
 static void close_watch(struct hub *hub, struct watch *w)

@@ -271,6 +271,13 @@ void hub_publish(struct hub *h, struct event *const *events, size_t n)
     }
 }
 
+void subscription_tell_trial(struct subscription *s)
+{
+    struct event *notice = event_new(V2_GET, 0, SPAN(""), SPAN(""));
+    s->push(s, notice);
+    event_unref(notice);
+}
+
 void hub_announce_trial(struct hub *h, struct span report)
 {
     const struct hub_path *p = h->registry.root;
@@ -278,13 +285,11 @@ void hub_announce_trial(struct hub *h, struct span report)
         p = registry_child(&h->registry, p, name);
     if (p == NULL)
         return;
-    struct event *notice = event_new(V2_GET, 0, SPAN(""), SPAN(""));
     LIST_FOREACH (pos, &p->exact) {
         const struct watcher *w = CP_CONTAINER_OF(pos, struct watcher, place);
         if (w->for_trials)
-            w->subscription->push(w->subscription, notice);
+            subscription_tell_trial(w->subscription);
     }
-    event_unref(notice);
 }
 
 void hub_limit_history(struct hub *h, size_t bytes)

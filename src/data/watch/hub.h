@@ -65,7 +65,9 @@ void hub_skip(struct hub *h, uint64_t index);
  * its history. */
 void hub_reset(struct hub *h, uint64_t last);
 
-/* Pushes an event with the action V2_GET, and no index, to those that wait for trials there. */
+/* Pushes an event with the action V2_GET, and no index. */
+void subscription_tell_trial(struct subscription *s);
+/* The same for all that wait for trials at REPORT. */
 void hub_announce_trial(struct hub *h, struct span report);
 
 /* Forgets all subscriptions whose first index of interest is before INDEX, and calls ENDED for

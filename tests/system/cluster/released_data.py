@@ -112,6 +112,7 @@ def test_three(top):
     with Released(top, "m1") as a, Released(top, "m2") as b, Released(top, "m3") as c:
         for m in a, b, c:
             wait_for(m.is_healthy, "%s is not healthy" % m.flags["--name"])
+            wait_for(lambda m=m: m.read("/v2/keys/?quorum=true"), "a member with a leader does not apply its log")
         for m in a, b, c:
             check_answers(m, expected)
 

@@ -205,11 +205,11 @@ def heartbeats_wake_nobody_and_displace_nothing(_):
     with Member("--history-events", "10") as m:
         assert m.ask("PUT", "/v2/history/s").status == 201
         first, index = m.put("/web/port"), m.put("/s/lb", "report&ttl=315360000")
-        changes = m.read("/v2/history/s")["changes"]
+        history = m.read("/v2/history/s")
         with Watch(m, "tree=/") as watch:
             for _ in range(30):
                 index = m.put("/s/lb?refresh=true&ttl=315360000&prevIndex=%d" % index, "")
-            assert m.read("/v2/history/s")["changes"] == changes
+            assert m.read("/v2/history/s") == history
             m.put("/web/port", "last")
             assert watch.next()["node"]["value"] == "last"
         assert m.read("/v2/keys/web?wait=true&recursive=true&waitIndex=%d" % first)["node"]["modifiedIndex"] == first
