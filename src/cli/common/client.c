@@ -225,11 +225,12 @@ static void judge_refusal(int status, struct span reason, struct fail *f)
     static const struct {
         const char *begin;
         bool by_all;
+        enum fail_cause cause;
     } refusals[] = {
-        {"etcdserver: the log has no room", false},
-        {"etcdserver: too many requests", false},
-        {"re-configuration failed", true},
-        {"unhealthy cluster", true},
+        {"etcdserver: the log has no room", false, FAIL_OTHER},
+        {"etcdserver: too many requests", false, FAIL_BUSY},
+        {"re-configuration failed", true, FAIL_OTHER},
+        {"unhealthy cluster", true, FAIL_OTHER},
     };
 
     f->sent = status != 501 && status != 503 && status != 505;
@@ -237,6 +238,7 @@ static void judge_refusal(int status, struct span reason, struct fail *f)
         if (span_starts(reason, span_of(refusals[i].begin))) {
             f->sent = false;
             f->final = refusals[i].by_all;
+            f->cause = refusals[i].cause;
         }
     }
 }
@@ -330,8 +332,8 @@ static void add_failure(struct fail *all, size_t i, const struct fail *one)
     buf_span(&all->detail, buf_as_span(&one->text));
     buf_char(&all->detail, '\n');
     all->connection = all->connection && one->connection;
-    if (!fail_is_unanswered(one))
-        all->cause = FAIL_OTHER;
+    if (!fail_is_unanswered(one) && all->cause != FAIL_BUSY)
+        all->cause = one->cause;
 }
 
 void client_turn(struct client *c)

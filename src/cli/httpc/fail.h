@@ -10,6 +10,7 @@
 enum fail_cause {
     FAIL_OTHER,
     FAIL_SILENT,  /* no response in time; of several endpoints, others may have refused to connect */
+    FAIL_BUSY,    /* a server has too many requests just now */
     FAIL_TOO_OLD, /* the server lacks a route or a field of the request */
     FAIL_WOKEN,   /* by the descriptor of http_wake_on */
 };

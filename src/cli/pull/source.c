@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "base/mem.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
 #include "cli/tree/key_path.h"
@@ -259,6 +260,9 @@ static enum source_news take_line(struct source *source, const struct change_lin
     if (line->kind == LINE_RESET || (line->kind == LINE_CHANGE && index > source->server_index))
         source->has_change = true;
     source->watched_index = MAX(source->watched_index, index);
+    if (line->kind == LINE_SYNC && source->had_events) /* it is quiet again */
+        mem_trim();
+    source->had_events = line->kind != LINE_SYNC;
     return line->kind == LINE_TRIAL ? SOURCE_TRIAL : NO_NEWS;
 }
 

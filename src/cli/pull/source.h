@@ -39,6 +39,7 @@ struct source {
     uint64_t watched_index; /* the watch has shown all changes up to it */
     uint64_t open_ms;       /* the watch is not opened before this time */
     bool has_change;        /* since the last read */
+    bool had_events;        /* since the last sync line; large ones leave free memory behind */
     bool is_watch_lost, knows_members;
 };
 

@@ -1,12 +1,17 @@
 #!/usr/bin/env python3
 """Connections that go silent, members that freeze, and URLs that cannot be reached."""
 import os
+import shutil
 import socket
+import subprocess
 import sys
+import tempfile
+import time
 
 from lib.background import Background
 from lib.harness import run, wait_for
-from lib.member import copse, free_url
+from lib.member import PATIENT, copse, environment, free_url
+from lib.plain_program import plain_program
 from system.connections.relay import Relay
 from system.pull.machine import Machine, content
 
@@ -80,6 +85,34 @@ def pulse_is_announced_and_sent():
         assert m.ask("GET", "/v2/watch?key=/web&pulse=often").json["errorCode"] == 209
 
 
+def busy_member_is_asked_again():
+    body = b'{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: too many requests"}'
+    refusal = b"HTTP/1.1 503 x\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
+    with Machine() as m, Relay(m.address, lambda data: refusal if relay.accepted <= 2 else data) as relay:
+        m.store({"a": "1"})
+        status, text = copse("--endpoints", relay.url, "--no-sync", "pull", "--layer", "b=/web/a", "/web", str(m.dest))
+        assert status == 0 and content(m.dest) == {"a": b"1", "b": b"1"}, text
+
+
+def refusal_that_comes_just_before_a_write():
+    """strace holds each write back, so the server's reset arrives while libcurl is about to write."""
+    slowly = "strace", "-o", os.devnull, "-e", "inject=sendto:delay_enter=200000"
+    if not shutil.which("strace") or subprocess.run([*slowly, "true"], capture_output=True, check=False).returncode != 0:
+        print("skipped: strace is not installed, or may not trace")
+        return
+    with socket.create_server(("127.0.0.1", 0)) as server, tempfile.TemporaryFile() as value:
+        value.write(b"v" * 8000000)
+        value.seek(0)
+        url = "http://127.0.0.1:%d" % server.getsockname()[1]
+        with Background([*slowly, plain_program(), *PATIENT, "--no-sync", "--endpoints", url, "set", "/k"], stdin=value,
+                        env=environment(ASAN_OPTIONS="detect_leaks=0")) as client:
+            with server.accept()[0] as connection:
+                connection.recv(1000)
+                time.sleep(0.05)  # only to hit the moment; the result must be the same at any other
+                connection.sendall(b'HTTP/1.1 413 x\r\nContent-Length: 23\r\n\r\n{"message":"too large"}')
+            assert client.ended() == 4 and "too large" in client.text(), client.text()
+
+
 def commands(m):
     (m.home / "web.yaml").write_text("a: 2\n")
     return (("push", str(m.home / "web.yaml"), "/web"), ("pull", "/web", str(m.dest)), ("run", "/web", "--", "true"),
@@ -110,7 +143,7 @@ def given_endpoint_is_used_if_the_advertised_one_is_out_of_reach():
 
 TESTS = [firewall_forgets_the_connections, watch_and_reports_leave_a_frozen_member, pulse_is_announced_and_sent,
          read_leaves_a_dead_connection_although_the_server_answers, content_type_with_a_charset, silent_server_is_status_2,
-         given_endpoint_is_used_if_the_advertised_one_is_out_of_reach]
+         given_endpoint_is_used_if_the_advertised_one_is_out_of_reach, busy_member_is_asked_again, refusal_that_comes_just_before_a_write]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:], jobs=7))
