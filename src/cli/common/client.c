@@ -228,7 +228,7 @@ static void judge_refusal(int status, struct span reason, struct fail *f)
         enum fail_cause cause;
     } refusals[] = {
         {"etcdserver: the log has no room", false, FAIL_OTHER},
-        {"etcdserver: too many requests", false, FAIL_BUSY},
+        {REPLY_TOO_MANY, false, FAIL_BUSY},
         {"re-configuration failed", true, FAIL_OTHER},
         {"unhealthy cluster", true, FAIL_OTHER},
     };

@@ -114,6 +114,8 @@ static int explain(const json_t *root, struct fail *f)
     buf_span(&f->reason, cause);
     if (f->code == V2_INVALID_FIELD && strstr(cause.ptr, "unknown field \"") != NULL)
         f->cause = FAIL_TOO_OLD;
+    else if (span_starts(cause, SPAN(REPLY_TOO_MANY)))
+        f->cause = FAIL_BUSY;
     return ERR_NET;
 }
 

@@ -10,6 +10,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* How the reason begins for which a server refuses a request that may work a moment later. */
+#define REPLY_TOO_MANY "etcdserver: too many requests"
+
 /* Gives the value in *ROOT (json_decref), or ERR_MALFORMED with Go's message in F. */
 int reply_json(const struct http_reply *r, json_t **root, struct fail *f) CP_MUST_CHECK;
 /* ERR_NET, with the `message` member of the body in F, or why it cannot be read. */

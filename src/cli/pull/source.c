@@ -17,6 +17,9 @@
 /* A random part of it is added to pauses, so that a fleet does not come back all at once. */
 #define RECONNECT_MS 1000
 #define RETRY_MAX_MS 60000
+/* A member sends only so many large responses at a time, and after a push a whole fleet asks. */
+#define BUSY_RETRIES  6
+#define BUSY_PAUSE_MS 100 /* at most, at first; it doubles */
 
 void source_init(struct source *source, struct session *session, const char *const *keys,
                  size_t count)
@@ -51,6 +54,15 @@ int source_explain(struct fail *f, struct err *e)
     return ERR_NET;
 }
 
+/* Returns true if `fd` has ended it. */
+static bool pause_until(int fd, uint64_t end_ms)
+{
+    struct pollfd wake = {.fd = fd, .events = POLLIN};
+    uint64_t now_ms = clock_mono_ms();
+
+    return now_ms < end_ms && poll(&wake, 1, (int)MIN(end_ms - now_ms, INT_MAX)) > 0;
+}
+
 /* ---- reading ---- */
 
 static bool is_missing(const struct fail *f)
@@ -82,7 +94,7 @@ static int take_input(const struct source *source, size_t at, const struct fetch
 
 /* The past does not change, so there each input is read by itself. Otherwise the first read covers
  * them all. Only a listing has the index of its key's last change, so an only input is listed. */
-static int fetch(struct source *source, size_t at, struct fetched_tree *tree, struct fail *f)
+static int fetch_once(struct source *source, size_t at, struct fetched_tree *tree, struct fail *f)
 {
     struct client *c = &source->session->client;
     struct watched_key *key = &source->keys.items[at];
@@ -102,6 +114,21 @@ static int fetch(struct source *source, size_t at, struct fetched_tree *tree, st
     }
     if (rc == 0 && tree->nodes[0].dir)
         key->is_alone = false;
+    return rc;
+}
+
+static int fetch(struct source *source, size_t at, struct fetched_tree *tree, struct fail *f)
+{
+    int rc = fetch_once(source, at, tree, f);
+
+    for (unsigned i = 0; i < BUSY_RETRIES && f->cause == FAIL_BUSY; i++) {
+        uint64_t pause_ms = rand_u64() % ((uint64_t)BUSY_PAUSE_MS << i);
+
+        if (pause_until(source->cancel_fd, clock_mono_ms() + pause_ms) ||
+            !client_has_time(&source->session->client))
+            break;
+        rc = fetch_once(source, at, tree, f);
+    }
     return rc;
 }
 
@@ -171,16 +198,6 @@ enum exit_status source_read(struct source *source, struct inputs **out, struct 
 
 #define NO_NEWS SOURCE_TIME_UP
 
-static enum source_news pause_until(const struct source *source, uint64_t end_ms)
-{
-    struct pollfd wake = {.fd = source->wake_fd, .events = POLLIN};
-    uint64_t now_ms = clock_mono_ms();
-
-    if (now_ms < end_ms && poll(&wake, 1, (int)MIN(end_ms - now_ms, INT_MAX)) > 0)
-        return SOURCE_WOKEN;
-    return NO_NEWS;
-}
-
 /* Members can be replaced while pull runs, so the next read asks for them again. */
 static void lose_watch(struct source *source, uint64_t pause_ms)
 {
@@ -211,8 +228,7 @@ static int ask_for_watch(struct source *source, struct fail *f)
     return rc == 0 && !source->watch.open ? reply_too_old("has no /v2/watch", f) : rc;
 }
 
-static enum source_news judge_failed_watch(struct source *source, uint64_t pause_ms, struct fail *f,
-                                           struct err *e)
+static enum source_news judge_failed_watch(struct source *source, struct fail *f, struct err *e)
 {
     if (f->cause == FAIL_WOKEN)
         return SOURCE_WOKEN;
@@ -225,12 +241,12 @@ static enum source_news judge_failed_watch(struct source *source, uint64_t pause
         source->has_change = true;
         return NO_NEWS;
     }
-    lose_watch(source, pause_ms + RECONNECT_MS);
+    lose_watch(source, RECONNECT_MS);
     source_explain(f, e);
     return SOURCE_REFUSED;
 }
 
-static enum source_news open_watch(struct source *source, uint64_t pause_ms, struct err *e)
+static enum source_news open_watch(struct source *source, struct err *e)
 {
     struct fail f = {0};
     enum source_news news = NO_NEWS;
@@ -240,7 +256,7 @@ static enum source_news open_watch(struct source *source, uint64_t pause_ms, str
         (rc = watched_keys_fit_rights(&source->keys, &source->session->client, &f)) == 0)
         rc = ask_for_watch(source, &f);
     if (rc != 0) {
-        news = judge_failed_watch(source, pause_ms, &f, e);
+        news = judge_failed_watch(source, &f, e);
     } else if (source->is_watch_lost || source->is_unreachable) {
         /* They may be other servers now, whose indexes mean something else. */
         source->has_change = true;
@@ -272,7 +288,7 @@ static enum source_news read_watch(struct source *source, uint64_t end_ms)
     struct change_line line;
     struct fail f = {0};
 
-    source->watch.deadline_ns = MIN(end_ms, UINT64_MAX / NS_PER_MS) * NS_PER_MS;
+    source->watch.deadline_ns = MIN(MAX(end_ms, 1), UINT64_MAX / NS_PER_MS) * NS_PER_MS;
     if (change_stream_next(source->session, &source->watch, &line, &f) == 0) {
         news = take_line(source, &line);
         event_reply_fini(&line.event);
@@ -312,13 +328,11 @@ enum source_news source_wait(struct source *source, uint64_t pause_ms, uint64_t 
             news = SOURCE_CHANGED;
         else if (source->watch.open)
             news = read_watch(source, MIN(change_ms, end_ms));
-        else if (now_ms < source->open_ms)
-            news = pause_until(source, MIN(source->open_ms, MIN(change_ms, end_ms)));
-        else
-            news = open_watch(source, pause_ms, e);
+        else if (now_ms >= source->open_ms)
+            news = open_watch(source, e);
+        else if (pause_until(source->wake_fd, MIN(source->open_ms, MIN(change_ms, end_ms))))
+            news = SOURCE_WOKEN;
     } while (news == NO_NEWS && clock_mono_ms() < end_ms);
     http_wake_on(http, -1);
-    if (source->wake_fd < 0 && news != SOURCE_REFUSED) /* for callers that only read again */
-        return SOURCE_CHANGED;
     return news;
 }

@@ -1,17 +1,11 @@
 #include "cli/pull/watched_keys.h"
 
 #include "base/base64.h"
-#include "base/clock.h"
-#include "base/hash.h"
 #include "base/json/gojson.h"
 #include "base/mem.h"
 #include "base/proto/v2.h"
 #include "cli/common/change_stream.h"
 #include "cli/common/preview.h"
-
-/* A member sends only so many large states at a time, and after a push a whole fleet asks. */
-#define BUSY_RETRIES  6
-#define BUSY_PAUSE_MS 100 /* at most, at first; it doubles */
 
 void watched_keys_init(struct watched_keys *keys, const char *const *words, size_t count)
 {
@@ -50,13 +44,8 @@ static int ask(struct client *c, struct buf *query, struct http_reply *reply, st
 {
     pair_number(query, "timeout", 0);
 
-    const struct client_request request = {.query = buf_cstr(query)};
-    int rc = change_stream_ask(c, request, reply, f);
+    int rc = change_stream_ask(c, (struct client_request){.query = buf_cstr(query)}, reply, f);
 
-    for (unsigned i = 0; i < BUSY_RETRIES && f->cause == FAIL_BUSY && client_has_time(c); i++) {
-        clock_sleep_ms(rand_u64() % ((uint64_t)BUSY_PAUSE_MS << i));
-        rc = change_stream_ask(c, request, reply, f);
-    }
     buf_fini(query);
     if (rc != 0)
         return rc;

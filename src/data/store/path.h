@@ -20,7 +20,6 @@ struct span path_name(struct span path);
 bool path_below(struct span path, struct span dir);
 /* PATH is DIR, or lies below it. */
 bool path_within(struct span path, struct span dir);
-#define path_cmp key_path_order
 /* A name that listings and recursive watchers skip. */
 bool path_hidden(struct span name);
 /* Absolute, no empty component, no slash at the end, not too long. */

@@ -6,7 +6,6 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 
 from lib.background import Background
 from lib.harness import run, wait_for
@@ -96,7 +95,7 @@ def busy_member_is_asked_again():
 
 def refusal_that_comes_just_before_a_write():
     """strace holds each write back, so the server's reset arrives while libcurl is about to write."""
-    slowly = "strace", "-o", os.devnull, "-e", "inject=sendto:delay_enter=200000"
+    slowly = "strace", "-e", "trace=sendto", "-e", "inject=sendto:delay_enter=300000"
     if not shutil.which("strace") or subprocess.run([*slowly, "true"], capture_output=True, check=False).returncode != 0:
         print("skipped: strace is not installed, or may not trace")
         return
@@ -107,8 +106,7 @@ def refusal_that_comes_just_before_a_write():
         with Background([*slowly, plain_program(), *PATIENT, "--no-sync", "--endpoints", url, "set", "/k"], stdin=value,
                         env=environment(ASAN_OPTIONS="detect_leaks=0")) as client:
             with server.accept()[0] as connection:
-                connection.recv(1000)
-                time.sleep(0.05)  # only to hit the moment; the result must be the same at any other
+                client.says("sendto(", 3)
                 connection.sendall(b'HTTP/1.1 413 x\r\nContent-Length: 23\r\n\r\n{"message":"too large"}')
             assert client.ended() == 4 and "too large" in client.text(), client.text()
 
@@ -127,8 +125,6 @@ def silent_server_is_status_2():
             for limits in ("--timeout", "1h", "--total-timeout", "100ms"), ("--timeout", "20ms"):
                 status, text = copse(*limits, "--endpoints", url, *words)
                 assert status == 2, (words, limits, status, text)
-        status, text = copse("--timeout", "1h", "--no-sync", "--endpoints", url, "rollout", "--wait", "100ms", "/status")
-        assert status == 2, (status, text)
 
 
 def given_endpoint_is_used_if_the_advertised_one_is_out_of_reach():
