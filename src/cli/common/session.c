@@ -284,6 +284,8 @@ int session_find_members(struct session *s, struct fail *f)
     int rc = client_find_members(c, f);
 
     client_stop_clock(c);
+    if (f->final && client_has_time(c)) /* only this step is out of time: others were not asked */
+        f->connection = false;
     if (rc == 0)
         show_sync(s, "got endpoints", " after sync");
     return rc;
