@@ -2,6 +2,7 @@
 include tests/system/cluster/local.mk
 include tests/system/ctl/local.mk
 include tests/system/ui/local.mk
+include tests/system/week/local.mk
 include tests/system/pull/local.mk
 include tests/system/rollout/local.mk
 include tests/system/trials/local.mk

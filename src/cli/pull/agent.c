@@ -74,7 +74,8 @@ static enum exit_status tell(struct agent *a)
 
     if (actions_rest(&a->actions, m, &e) != 0 && problem.status == EXIT_FINE)
         problem = (struct machine_failure){EXIT_ARGUMENTS, e};
-    link_log_once(a->settings->dest, &a->problem, &problem.why);
+    if (!m->is_stopping || m->memory.standing == STANDING_BAD) /* else the signal is the cause */
+        link_log_once(a->settings->dest, &a->problem, &problem.why);
     if (machine_report(m, &report, &e)) {
         show_progress(a, &report);
         if (a->settings->report != NULL && !a->is_silent)

@@ -30,7 +30,8 @@ const struct ctl_command pull_commands[] = {
     {.name = "pull",
      .text = "write keys to a file or directory, check it, and reload a service",
      .arguments = "<key> <dest>",
-     .description = "Replaces <dest> in one step. With --format or --render, - prints instead.",
+     .description =
+         "Replaces <dest> in one step. With --format, --render or --template, - prints instead.",
      DEFS(pull_options),
      .takes = 2,
      .run = pull_run},

@@ -7,6 +7,7 @@
 #include "base/thread.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
@@ -285,7 +286,7 @@ static bool take_turn(struct link *l)
         take_order(l, CP_CONTAINER_OF(mail, struct order, mail));
     }
 
-    uint64_t now_ms = clock_mono_ms(), read_ms = l->may_read ? l->read_ms : MACHINE_NEVER;
+    uint64_t now_ms = clock_mono_ms();
 
     if (l->report_ms <= now_ms && !(l->is_stopping && l->is_stored))
         store_report(l);
@@ -293,10 +294,12 @@ static bool take_turn(struct link *l)
         return false;
     if (l->ask_ms <= now_ms)
         ask_and_tell(l);
+
+    uint64_t read_ms = l->may_read ? l->read_ms : MACHINE_NEVER;
+
     if (read_ms <= now_ms) {
         read_and_tell(l);
     } else if (mailbox_sleep_begin(&l->orders)) {
-        read_ms = l->may_read ? l->read_ms : MACHINE_NEVER;
         if (l->settings->rules.watches)
             wait_for_news(l, num_min(read_ms, num_min(l->report_ms, l->ask_ms)));
         else
@@ -361,6 +364,8 @@ int link_start(struct link *l, struct session *s, const struct pull_settings *se
     l->source.trial_report = watches ? settings->report : NULL;
     if (is_in_trial && l->source.trial_report != NULL)
         begin_asking(l);
+    /* mem_trim cannot return the end of a second arena, so an idle pull would keep megabytes. */
+    (void)mallopt(M_ARENA_MAX, 1);
     rc = thread_start(&l->thread, "link", run, l, e);
     if (rc != 0)
         release(l);

@@ -1,0 +1,1 @@
+# the whole job, from the manual alone
