@@ -210,7 +210,7 @@ def try_bash(count, url):
 def misspell(count, told):
     """An option that is none is never passed over, wherever it stands."""
     storage = {"verify", "dump", "backup", "restore"}
-    two_words = {"set", "mk", "update", "push", "pull", "member add", "member update"}
+    two_words = {"set", "mk", "update", "push", "pull", "register", "member add", "member update"}
     for command in set(told.options) - storage - {"", "exec-watch", "lock", "run"}:  # behind these stand the words of another program
         for words in ["--bogus"], ["a", "--bogus"], ["a", "b", "--bogus"], ["a", "--bogus", "b", "c"]:
             if command in two_words and words == ["a", "--bogus"]:
