@@ -12,10 +12,12 @@ git -C "$1" archive "$3" src | tar -x -C "$2"
 # The configuration of the build beside it does for a program of the same libraries, and takes no autoconf.
 BUILD = """set -e
 cd "$1"
+page=src/api/ui/page
+[ -d $page ] || page=src/ui
 libraries='libmicrohttpd raft jansson libcurl gnutls yaml-0.1 libxcrypt'
 ! pkg-config liburing || libraries="$libraries liburing"
 sed '/define PACKAGE_VERSION/s/".*"/"0.1.0"/' "$2/config.h" >config.h
-${CC:-cc} -std=gnu11 -pthread -O0 -w -include config.h -I. -Isrc -DUI_DIR='"src/ui/"' $(pkg-config --cflags $libraries) \\
+${CC:-cc} -std=gnu11 -pthread -O0 -w -include config.h -I. -Isrc -DUI_DIR="\\"$page/\\"" $(pkg-config --cflags $libraries) \\
     unit*.c -o new $(pkg-config --libs $libraries) -lm
 mv new src/copse
 """
