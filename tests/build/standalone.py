@@ -13,7 +13,7 @@ from lib.harness import PATIENCE_S, run
 from lib.member import PATIENT, Member, environment
 from lib.own_network import NameServer, own_network
 
-FILE, EMULATOR = os.environ["COPSE_FILE"], os.environ.get("COPSE_EMULATOR")
+FILE, EMULATOR = os.environ["RELEASE_FILE"], os.environ.get("RELEASE_EMULATOR")
 AUTHORITIES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
                "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem")
 
