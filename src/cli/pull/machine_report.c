@@ -32,7 +32,7 @@ static struct machine_failure local_problem(const struct machine *m)
         return failure(EXIT_COMMAND, m->memory.rejected.why.text, verdicts[verdict]);
     if (m->memory.standing == STANDING_KEPT)
         return failure(EXIT_COMMAND, m->health.text[0] != '\0' ? m->health.text : "health failed",
-                       "the files stay, since it did not pass before this change either");
+                       "going back would not help, so the files stay, and must still pass a bake");
     if (m->is_edited)
         return failure(EXIT_ARGUMENTS, "changed by hand", "the next round repairs it");
     return (struct machine_failure){0};
