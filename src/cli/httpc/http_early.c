@@ -61,24 +61,21 @@ void http_early_end(struct http_transfer *t)
 
 bool http_early_take_refusal(struct http_transfer *t)
 {
-    struct span rest = buf_as_span(&t->unread);
-    uint64_t status = (uint64_t)t->reply->status;
+    const struct span head_end = SPAN("\r\n\r\n");
+    struct span unread = buf_as_span(&t->unread), words = unread;
+    uint64_t status = (uint64_t)t->reply->status; /* libcurl may have read the first line */
 
-    /* libcurl may have read the status line already. */
-    while (rest.len > 0 && !t->headers_done) {
-        struct span line = span_cut(&rest, '\n');
-
-        if (span_starts(span_cut(&line, ' '), SPAN("HTTP/")) &&
-            !num_u64(span_cut(&line, ' '), &status))
-            return false;
-        if (span_starts(rest, SPAN("\r\n")) && status >= 200) {
-            rest = span_from(rest, 2);
-            break;
-        }
-    }
+    if (span_starts(span_cut(&words, ' '), SPAN("HTTP/")) &&
+        !num_u64(span_cut(&words, ' '), &status))
+        return false;
     if (status < 400 || status > 599)
         return false;
     t->reply->status = (int)status;
-    buf_span(&t->reply->body, rest);
+
+    const char *at =
+        unread.len > 0 ? memmem(unread.ptr, unread.len, head_end.ptr, head_end.len) : NULL;
+
+    if (at != NULL)
+        buf_span(&t->reply->body, span_from(unread, (size_t)(at - unread.ptr) + head_end.len));
     return true;
 }
