@@ -6,6 +6,9 @@
 #include "base/num.h"
 #include "data/store/read.h"
 
+/* A refresh for so long is a sign of life, as from pull. No expiry makes it urgent. */
+#define HEARTBEAT_TTL_S (UINT64_C(365) * 86400)
+
 /* What no member can read would end them all, at each start again: it must not reach the log. */
 static bool is_readable(const struct blob *command)
 {
@@ -85,6 +88,8 @@ static struct api_write *propose(const struct api_call *call, struct command *c,
     }
     struct api_write *write = mem_zalloc(sizeof *write);
     write->proposal.command = command;
+    write->proposal.is_heartbeat = c->kind == COMMAND_STORE && (c->op.flags & OP_REFRESH) != 0 &&
+                                   c->op.ttl_s >= HEARTBEAT_TTL_S;
     write->reply = reply;
     write->memory = memory;
     out->proposal = &write->proposal;
