@@ -156,6 +156,7 @@ struct quorum_read {
     atomic_bool abandoned; /* any thread: nobody waits for it any more. It is given back soon */
     uint64_t deadline_ns;  /* monotonic; set by engine_read */
     uint64_t index;        /* engine: it may run once this is applied */
+    uint64_t question;     /* engine: the number of the first one that was put after it came */
     /* May be NULL. Engine thread, before done() with V2_OK: for engine_dump. */
     void (*confirmed)(struct quorum_read *r);
     void *reader; /* the caller's own, for that */
