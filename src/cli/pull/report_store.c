@@ -168,7 +168,7 @@ int report_store_put(struct report_store *store, struct span text, struct err *e
     bool is_first = store->text.len == 0;
 
     if (store->is_stored && span_eq(text, buf_as_span(&store->text)))
-        return 0;
+        return store->has_heartbeat ? report_store_heartbeat(store, e) : 0;
     buf_clear(&store->text);
     buf_span(&store->text, text);
     return store_text(store, is_first && !store->has_heartbeat, e);

@@ -21,8 +21,8 @@ struct report_store {
     uint64_t index; /* modifiedIndex of the key; 0 if it is missing */
 };
 
-/* Stores `text`, from report_write, unless it is stored. Returns 0 only once the servers have it.
- */
+/* Stores `text`, from report_write. Returns 0 only once the servers have it. If it is stored
+ * already, this is a heartbeat. */
 int report_store_put(struct report_store *store, struct span text, struct err *e) CP_MUST_CHECK;
 /* Shows that the machine is alive, without waking a watcher. If the key does not have the newest
  * report, also after a failed put, this writes it again. Does nothing before the first put. */
