@@ -31,14 +31,15 @@ static bool has_time(const struct renewals *r, const struct lease_op *op)
 bool renewals_hold(struct renewals *r, struct proposal *p)
 {
     struct command c;
-    if (command_kind(p->command) != COMMAND_LEASE ||
-        command_decode(blob_span(p->command), &c, NULL) != 0 || c.lease.verb != LEASE_RENEW)
+    if (!p->is_heartbeat &&
+        (command_kind(p->command) != COMMAND_LEASE ||
+         command_decode(blob_span(p->command), &c, NULL) != 0 || c.lease.verb != LEASE_RENEW))
         return false;
     if (r->env->now_ns >= r->next_ns) {
         r->next_ns = r->env->now_ns + WAIT_NS;
         return false;
     }
-    if (!has_time(r, &c.lease))
+    if (!p->is_heartbeat && !has_time(r, &c.lease))
         return false;
     p->mail.next = NULL;
     *r->held_end = &p->mail;

@@ -1,5 +1,5 @@
-/* renewals: lets renewals of leases wait for each other, so that many share one write of the log.
- * One that comes alone goes at once. Engine thread only. */
+/* renewals: lets renewals of leases, and heartbeats, wait for each other, so that many share one
+ * write of the log. One that comes alone goes at once. Engine thread only. */
 #pragma once
 
 #include <stdbool.h>

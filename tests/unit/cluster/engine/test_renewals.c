@@ -6,7 +6,7 @@
 #include "cluster/engine/parts_priv.h"
 #include "data/codec/command.h"
 
-#define MS       (uint64_t) NS_PER_MS
+#define MS       (uint64_t)NS_PER_MS
 #define TTL_S    30
 #define GATHERED (100 * MS)
 
@@ -92,6 +92,22 @@ START_TEST(those_behind_it_go_together)
 }
 END_TEST
 
+START_TEST(heartbeats_go_together)
+{
+    for (unsigned i = 0; i < 3; i++) {
+        struct proposal *p = mem_zalloc(sizeof(*p));
+        p->command =
+            command_encode(&(struct command){.kind = COMMAND_STORE, .op = fx_put("/a", "1")});
+        p->is_heartbeat = true;
+        p->done = on_done;
+        ck_assert(engine_propose(fx.engine, &p));
+        ck_assert_uint_eq(turn_after(0), i == 0);
+    }
+    ck_assert_uint_eq(turn_after(GATHERED), 2);
+    await_answers(4);
+}
+END_TEST
+
 START_TEST(many_do_not_wait)
 {
     leave_lease(LEASE_RENEW);
@@ -174,6 +190,7 @@ Suite *renewals_suite(void)
     tcase_add_checked_fixture(t, setup, fx_teardown);
     tcase_add_test(t, the_first_one_goes_at_once);
     tcase_add_test(t, those_behind_it_go_together);
+    tcase_add_test(t, heartbeats_go_together);
     tcase_add_test(t, many_do_not_wait);
     tcase_add_test(t, they_go_with_another_write);
     tcase_add_test(t, a_late_one_does_not_wait);
