@@ -27,7 +27,7 @@ static void show_progress(struct agent *a, const struct report *report)
     else if (report->trial.step == REPORT_STEP_FAILED)
         snprintf(line.text, sizeof(line.text), "trial %" PRIu64 ": %.400s; going back",
                  report->trial.id, report->trial.error);
-    else if (m->memory.standing == STANDING_BAKING)
+    else if (m->observes == OBSERVE_BAKE && !m->has_failed_bake)
         snprintf(line.text, sizeof(line.text), "baking index %" PRIu64, m->memory.index);
     else if (a->problem.text[0] == '\0')
         return;

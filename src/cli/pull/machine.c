@@ -31,6 +31,7 @@ static void fail_bake(struct machine *m, uint64_t now_ms)
         return;
     }
     m->memory.standing = STANDING_KEPT;
+    m->has_failed_bake = true;
     m->bake = bake_begin(now_ms + BAKE_PERIOD_MS, m->rules.bake_ms);
     if (!m->rules.watches)
         m->observes = OBSERVE_NOTHING;

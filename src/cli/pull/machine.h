@@ -176,7 +176,8 @@ struct machine {
     enum { OBSERVE_NOTHING, OBSERVE_BAKE, OBSERVE_RECOVERY } observes;
     struct bake bake;
     bool is_probing;
-    struct err health; /* the last failure of CMD */
+    bool has_failed_bake; /* of kept files. Before that they may be the fix, so they only bake */
+    struct err health;    /* the last failure of CMD */
 
     uint64_t inspect_ms;
     bool is_edited, is_stopping;

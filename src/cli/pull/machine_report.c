@@ -30,8 +30,8 @@ static struct machine_failure local_problem(const struct machine *m)
     }
     if (verdict != VERDICT_NONE)
         return failure(EXIT_COMMAND, m->memory.rejected.why.text, verdicts[verdict]);
-    if (m->memory.standing == STANDING_KEPT)
-        return failure(EXIT_COMMAND, m->health.text[0] != '\0' ? m->health.text : "health failed",
+    if (m->memory.standing == STANDING_KEPT && m->has_failed_bake)
+        return failure(EXIT_COMMAND, m->health.text,
                        "going back would not help, so the files stay, and must still pass a bake");
     if (m->is_edited)
         return failure(EXIT_ARGUMENTS, "changed by hand", "the next round repairs it");

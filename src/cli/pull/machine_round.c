@@ -25,6 +25,7 @@ void machine_retry_later(struct machine *m, enum machine_subject subject, uint64
 void machine_begin_bake(struct machine *m, uint64_t now_ms)
 {
     m->observes = OBSERVE_BAKE;
+    m->has_failed_bake = false;
     m->bake = bake_begin(now_ms + m->rules.grace_ms, m->rules.bake_ms);
 }
 

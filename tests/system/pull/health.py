@@ -137,6 +137,14 @@ def kept_change_is_current_after_a_bake():
             assert m.loads() == "first,"
 
 
+def fix_for_a_sick_machine_is_no_failure():
+    with Service() as m:
+        m.store("fix,")
+        with m.watch(*SERVICE, "--health", "echo >>probes; grep -qs fix loaded", *LONG, *REPORT) as pull:
+            wait_for(lambda: m.probes() > 2, "no bake")
+            assert m.becomes("baking")["error"] == "" and "Error" not in pull.text()
+
+
 def files_from_before_the_first_round_are_a_way_back():
     with Service() as m:
         m.dest.write_bytes(b"by hand\xff,")
@@ -334,7 +342,7 @@ TESTS = [slow_run_has_failed, three_failures_end_a_bake_in_a_row_or_not, innocen
          killed_during_the_bake_it_goes_back_without_a_server, killed_during_the_reload_it_begins_again,
          without_health_nothing_is_kept_and_damage_is_no_obstacle, heartbeat_sees_edits_and_a_stop_is_reported,
          switched_link_moves_the_destination, hangup_of_a_terminal_ends_it, settings_come_from_a_file, wrong_options,
-         removed_state_gets_a_new_way_back]
+         removed_state_gets_a_new_way_back, fix_for_a_sick_machine_is_no_failure]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:], jobs=8))
