@@ -9,8 +9,8 @@ void api_fixed(struct api_reply *out, int status, enum api_type type, struct spa
 void api_not_allowed(struct api_reply *out, const char *allow);
 /* An error outside of /v2/keys: {"message":"TEXT"}. */
 void api_message(struct api_reply *out, int status, struct span text);
-/* Adds to a refusal which right a user lacks, as in `X-Copse-Lacks: read /web/a`. The body, which is
- * etcd's, does not tell that from a wrong password. */
+/* Adds to a refusal which right a user lacks, as in `X-Copse-Lacks: read /web/a`. The body, which
+ * is etcd's, does not tell that from a wrong password. */
 void api_tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask);
 /* Replaces `out` by error 300 with status 503 and Retry-After. */
 void api_try_later(struct api_reply *out, const char *cause);

@@ -1,11 +1,11 @@
 /* client: see client.h. */
+#include "cli/common/client.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
-#include "cli/common/client.h"
 #include "cli/common/go_text.h"
 #include "cli/common/members.h"
 #include "cli/common/password.h"

@@ -72,8 +72,8 @@ void client_show_call(const struct client *c, const struct http_call *call);
 
 /* Asks for the members and takes their client URLs for endpoints. */
 int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;
-/* The same, but the endpoints that it had at first stay, after the members: an advertised URL may be
- * out of reach, and a name or a proxy outlives the addresses of all members. */
+/* The same, but the endpoints that it had at first stay, after the members: an advertised URL may
+ * be out of reach, and a name or a proxy outlives the addresses of all members. */
 int client_find_members(struct client *c, struct fail *f) CP_MUST_CHECK;
 
 void client_fini(struct client *c);

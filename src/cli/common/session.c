@@ -1,4 +1,5 @@
 /* session: see session.h. */
+#include "cli/common/session.h"
 #include "base/env.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -6,7 +7,6 @@
 #include "cli/common/dns.h"
 #include "cli/common/password.h"
 #include "cli/common/preview.h"
-#include "cli/common/session.h"
 #include "cli/httpc/tls_files.h"
 
 #include <signal.h>
@@ -387,7 +387,8 @@ static void explain_lack(const struct session *s)
         buf_char(&text, ' ');
         preview_text(&text, buf_as_span(&decoded));
     } else {
-        buf_printf(&text, span_eq(right, SPAN("backup")) ? "the right to back up" : "the role root");
+        buf_printf(&text,
+                   span_eq(right, SPAN("backup")) ? "the right to back up" : "the role root");
     }
     fprintf(stderr, "%s.", buf_cstr(&text));
     buf_fini(&decoded);

@@ -33,12 +33,12 @@ enum exit_status session_open(struct session *s, bool with_sync) CP_MUST_CHECK;
 /* Opens it for a command that etcdctl does not have: the given endpoints are used if the members
  * cannot be reached at the URLs that they advertise. */
 enum exit_status session_open_with_fallback(struct session *s) CP_MUST_CHECK;
-/* Opens it for a process that keeps running, and makes no request. Writes use the connection that is
- * open, and one without a response sends the next request to another member. If the DNS does not
+/* Opens it for a process that keeps running, and makes no request. Writes use the connection that
+ * is open, and one without a response sends the next request to another member. If the DNS does not
  * answer for --discovery-srv, requests fail until session_find_members has asked it again. */
 enum exit_status session_open_lasting(struct session *s) CP_MUST_CHECK;
-/* Calls client_find_members, unless --no-sync was given. After a failure the known endpoints remain,
- * and are worth trying unless F->connection is set. */
+/* Calls client_find_members, unless --no-sync was given. After a failure the known endpoints
+ * remain, and are worth trying unless F->connection is set. */
 int session_find_members(struct session *s, struct fail *f) CP_MUST_CHECK;
 /* Opens the session for a command with exactly ARGS arguments, and starts its clock. Another number
  * is refused with WRONG. */
@@ -46,7 +46,7 @@ enum exit_status session_begin(struct session *s, const struct opts *o, size_t a
                                const char *wrong) CP_MUST_CHECK;
 /* From now on --total-timeout runs. */
 void session_start_clock(struct session *s);
-/* If --total-timeout was given, it limits all requests from now on together. Call it first of all. */
+/* Makes --total-timeout, if it was given, one limit for all requests from now on. */
 void session_limit_time(struct session *s);
 /* The status of a command that etcdctl does not have, after a request has failed. */
 enum exit_status session_status_of(const struct fail *f);

@@ -1,4 +1,4 @@
-/* fail: why a request failed, worded as etcdctl does. Code tests the other fields, never the text. */
+/* fail: why a request failed, worded as etcdctl does. Code never tests the text. */
 #pragma once
 
 #include "base/buf.h"
@@ -9,7 +9,7 @@
 /* For what has no error code of the API. */
 enum fail_cause {
     FAIL_OTHER,
-    FAIL_SILENT,  /* no response in time; of several endpoints, others may have refused to connect */
+    FAIL_SILENT,  /* no response in time, from any endpoint */
     FAIL_BUSY,    /* a server has too many requests just now */
     FAIL_TOO_OLD, /* the server lacks a route or a field of the request */
     FAIL_WOKEN,   /* by the descriptor of http_wake_on */

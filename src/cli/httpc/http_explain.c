@@ -50,7 +50,8 @@ static void add_distrust(struct http_transfer *t, struct buf *b, const char *url
 
     curl_easy_getinfo(t->easy, CURLINFO_SSL_VERIFYRESULT, &status);
     if (strstr(t->words, "target host") != NULL) {
-        buf_printf(b, "x509: certificate is valid for other names, not for %s", t->http->tls.server_name);
+        buf_printf(b, "x509: certificate is valid for other names, not for %s",
+                   t->http->tls.server_name);
         if (t->http->tls.server_name[0] == '\0')
             add_host(b, url);
     } else if (tls_files_out_of_date((unsigned)status) || strstr(t->words, "expired") != NULL ||
@@ -83,7 +84,8 @@ static void add_broken(struct http_transfer *t, struct buf *b, const char *verb,
 
 /* Whether the server took the handshake's end for refusing us. With TLS 1.3 that shows only when we
  * have begun to write, as an alert or as a connection that is gone. */
-static bool is_certificate_refused(const struct http_transfer *t, const struct http_call *call, CURLcode rc)
+static bool is_certificate_refused(const struct http_transfer *t, const struct http_call *call,
+                                   CURLcode rc)
 {
     long connects = 0;
 
@@ -93,7 +95,8 @@ static bool is_certificate_refused(const struct http_transfer *t, const struct h
     return strstr(t->words, "alert") != NULL || (rc == CURLE_SEND_ERROR && connects > 0);
 }
 
-static int explain(struct http_transfer *t, const struct http_call *call, CURLcode rc, struct fail *f)
+static int explain(struct http_transfer *t, const struct http_call *call, CURLcode rc,
+                   struct fail *f)
 {
     long errnum = 0;
 
@@ -156,7 +159,8 @@ bool http_is_sent(const struct http_transfer *t, const struct http_call *call, C
     return bytes > 0 && rc != CURLE_SEND_ERROR && !is_certificate_refused(t, call, rc);
 }
 
-int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode result, struct fail *f)
+int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode result,
+                 struct fail *f)
 {
     if (result == CURLE_OK || (result == CURLE_SEND_ERROR && http_early_take_refusal(t)))
         return 0;

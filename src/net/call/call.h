@@ -17,7 +17,8 @@
 struct call {
     CURL *easy;      /* NULL: not in use */
     CURLcode result; /* once it has ended */
-    /* It ran out of time in its name look-up, and a new call will not need one: see slow_names.h. */
+    /* It ran out of time in its name look-up, and a new call will not need one: see slow_names.h.
+     */
     bool deserves_repeat;
     struct buf body; /* of the response, unless the caller sets CURLOPT_WRITEFUNCTION */
     void (*on_end)(struct call *c); /* for a loop that has calls of several kinds */
@@ -44,7 +45,8 @@ void call_header(struct call *c, const char *fmt, ...) CP_PRINTF(2, 3);
 /* Ends the call if it is under way, and zeroes it. A zeroed one is fine. Not in its callbacks. */
 void call_fini(struct call *c);
 
-/* Waits for the whole response. Returns false if it did not come. A slow name look-up gets more time. */
+/* Waits for the whole response. Returns false if it did not come. A slow name look-up gets more
+ * time. */
 bool call_run(struct call *c, long timeout_ms) CP_MUST_CHECK;
 
 /* For calls that run side by side. Free it with curl_multi_cleanup, after all of them. */
