@@ -1,6 +1,7 @@
 #include "storage/disk/datadir.h"
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "storage/disk/advice.h"
@@ -16,7 +17,6 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #define STOP_IT "; stop that one, perhaps in another container, or give another --data-dir"
@@ -97,10 +97,9 @@ static void read_holder(int fd, char *pid, size_t n)
 /* One who only asks for the holder has the lock too, for a moment. */
 static int lock_patiently(int fd)
 {
-    const struct timespec pause = {.tv_nsec = 5 * 1000 * 1000};
     int rv = flock(fd, LOCK_EX | LOCK_NB);
     for (int i = 0; rv < 0 && errno == EWOULDBLOCK && i < 4; i++) {
-        nanosleep(&pause, NULL);
+        clock_sleep_ms(5);
         rv = flock(fd, LOCK_EX | LOCK_NB);
     }
     return rv;
