@@ -4,12 +4,14 @@ import re
 import select
 import socket
 import threading
+import time
 
 
 class Proxy:
     def __init__(self, port, target):
         self.target = target
         self.lock = threading.Lock()
+        self.delay_s = 0  # of new connections: a pause before each piece is passed on
         self.cut_all = False
         self.cut_from = set()  # ids
         self.pairs = {}  # connection: (its other side, id of the sender)
@@ -67,7 +69,7 @@ class Proxy:
                     return
                 self.pairs[one] = (other, sender)
             other.sendall(head)
-            _forward(one, other)
+            _forward(one, other, self.delay_s)
         except OSError:
             pass
         finally:
@@ -85,12 +87,13 @@ def _end(s):
         pass
 
 
-def _forward(one, other):
+def _forward(one, other, delay_s):
     for s in (one, other):
         s.settimeout(30)
         s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     while True:
         for s in select.select([one, other], [], [])[0]:
+            time.sleep(delay_s)
             data = s.recv(65536)
             if not data:
                 return

@@ -19,7 +19,8 @@ static void provoke(struct weather *w)
     w->restart_ms = 300;
     if (planted(PLANT_VOTE_NOT_PERSISTED))
         w->restart_ms = 30;
-    if (planted(PLANT_READ_UNCONFIRMED))
+    if (planted(PLANT_READ_UNCONFIRMED) || planted(PLANT_READ_EARLIER_INDEX) ||
+        planted(PLANT_READ_EARLIER_CONFIRMATION))
         w->crashes = false;
     if (planted(PLANT_COMMIT_OLD_TERM)) {
         sim->founders = 3;

@@ -13,6 +13,8 @@ const char *const planted_names[PLANTS] = {
     [PLANT_ANSWER_BEFORE_SYNC] = "answer-before-sync",
     [PLANT_COMMIT_OLD_TERM] = "commit-old-term",
     [PLANT_READ_UNCONFIRMED] = "read-unconfirmed",
+    [PLANT_READ_EARLIER_INDEX] = "read-earlier-index",
+    [PLANT_READ_EARLIER_CONFIRMATION] = "read-earlier-confirmation",
     [PLANT_LOCAL_CLOCK] = "local-clock",
     [PLANT_DUPLICATE_APPLY] = "duplicate-apply",
     [PLANT_FORWARD_RETRIED] = "forward-retried",
@@ -93,8 +95,19 @@ bool planted_wire(struct sim_member *m, struct sim_member *to, struct frame *f)
     return true;
 }
 
+/* An answer counts for all reads that wait, also for those that came after its question. */
+static void answer_newest_question(struct frame *f)
+{
+    uint64_t newest = member_by_id(f->to)->engine->quorum_reads.number;
+    if (planted(PLANT_READ_EARLIER_INDEX) && f->type == FRAME_READ_INDEX)
+        f->read_index.number = newest;
+    if (planted(PLANT_READ_EARLIER_CONFIRMATION) && f->type == FRAME_CONFIRMED)
+        f->confirm.number = newest;
+}
+
 void planted_arrived(struct frame *f, struct frame *(*copy)(const struct frame *))
 {
+    answer_newest_question(f);
     if (!planted(PLANT_FORWARD_RETRIED) || f->type != FRAME_FORWARD)
         return;
     unsigned n = member_by_id(f->from)->n;

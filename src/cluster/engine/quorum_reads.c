@@ -1,11 +1,16 @@
 #include "cluster/engine/quorum_reads.h"
 
 #include "base/hash.h"
+#include "base/mem.h"
+#include "base/num.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
 
 #define RETRY_MS 20
 #define LOOK_MS  200 /* an abandoned read keeps its connection that long */
+/* Between two questions that are under way. Where answers come sooner, one question at a time
+ * serves more reads with fewer frames. */
+#define GAP_MS 2
 
 #define CAUSE_TIMEOUT "etcdserver: request timed out"
 
@@ -85,105 +90,100 @@ void quorum_reads_add(struct quorum_reads *q, struct quorum_read *r)
         queue_add(&q->fresh, r);
 }
 
-/* The question came to nothing: what was asked is fresh again, before what came later. */
-static void give_up(struct quorum_reads *q)
+static void give_back(struct quorum_read *r, enum v2_code code, const char *cause)
 {
-    queue_move(&q->asked, &q->fresh);
-    queue_move(&q->fresh, &q->asked);
-    q->round = false;
+    r->code = code;
+    if (cause != NULL)
+        buf_span(&r->cause, span_of(cause));
+    r->done(r);
 }
 
-/* The index of what was asked is known. */
-static void answered(struct quorum_reads *q, uint64_t index)
+/* ---- the questions of other members ---- */
+
+/* The leader treats such a question as a read of its own. */
+struct asker {
+    struct quorum_read read;
+    const struct engine_env *env;
+    uint64_t id;
+    struct frame_read question;
+};
+
+static void answer_asker(struct quorum_read *r)
 {
-    for (struct mail *m = q->asked.first; m != NULL; m = m->next)
-        CP_CONTAINER_OF(m, struct quorum_read, mail)->index = index;
-    queue_move(&q->ready, &q->asked);
+    struct asker *a = CP_CONTAINER_OF(r, struct asker, read);
+    struct frame *f = frame_new(FRAME_READ_INDEX, a->env->self, a->id);
+    f->read_index = (struct frame_read_index){.session = a->question.session,
+                                              .number = a->question.number,
+                                              .ok = r->code == V2_OK,
+                                              .index = r->index};
+    (void)env_send(a->env, f);
+    buf_fini(&r->cause);
+    mem_free(a);
 }
 
-/* ---- as leader ---- */
+/* ---- questions and answers ---- */
 
-static void answer_asker(struct quorum_reads *q, const struct read_asker *a, bool ok,
-                         uint64_t index)
+/* Question NUMBER is answered, which is enough for all reads that came before it was put. A leader
+ * has noted their index already, and passes 0. */
+static void answered(struct quorum_reads *q, uint64_t number, uint64_t index)
 {
-    struct frame *f = frame_new(FRAME_READ_INDEX, q->env->self, a->id);
-    f->read_index = (struct frame_read_index){
-        .session = a->session, .number = a->number, .ok = ok, .index = index};
-    (void)env_send(q->env, f);
+    struct quorum_read *r;
+    while ((r = queue_head(&q->asked)) != NULL && r->question <= number) {
+        (void)queue_take(&q->asked);
+        r->index = num_max(r->index, index);
+        if (r->done == answer_asker) /* the index need not be applied here */
+            give_back(r, V2_OK, NULL);
+        else
+            queue_add(&q->ready, r);
+    }
 }
 
-static void answer_askers(struct quorum_reads *q, bool ok)
+/* The newest question that member ID has confirmed. */
+static uint64_t confirmed_by(const struct quorum_reads *q, uint64_t id)
 {
-    for (unsigned i = 0; i < q->n_askers; i++)
-        answer_asker(q, &q->askers[i], ok, q->round_index);
-    q->n_askers = 0;
+    if (id == q->env->self)
+        return q->number;
+    for (unsigned i = 0; i < LIMIT_MEMBERS; i++)
+        if (q->confirmed[i].id == id)
+            return q->confirmed[i].number;
+    return 0;
 }
 
-static bool has_confirmed(const struct quorum_reads *q, uint64_t id)
+/* Answers the newest question that a majority has confirmed. */
+static void count_confirmations(struct quorum_reads *q)
 {
-    for (unsigned i = 0; i < q->n_confirmed; i++)
-        if (q->confirmed[i] == id)
-            return true;
-    return false;
+    struct consensus_members now;
+    uint64_t numbers[LIMIT_MEMBERS], newest = 0;
+    unsigned voters = 0;
+    consensus_members(q->env->consensus, &now);
+    for (unsigned i = 0; i < now.n; i++)
+        if (now.m[i].role == MEMBER_VOTER)
+            numbers[voters++] = confirmed_by(q, now.m[i].id);
+    for (unsigned i = 0; i < voters; i++) {
+        unsigned as_far = 0;
+        for (unsigned k = 0; k < voters; k++)
+            as_far += numbers[k] >= numbers[i];
+        if (as_far > voters / 2)
+            newest = num_max(newest, numbers[i]);
+    }
+    answered(q, newest, 0);
 }
 
-/* Asks those who have not answered. */
+/* Puts the newest question to the voters that have not confirmed it. */
 static void ask_voters(struct quorum_reads *q)
 {
     struct consensus_members now;
     consensus_members(q->env->consensus, &now);
     for (unsigned i = 0; i < now.n; i++) {
-        if (now.m[i].role != MEMBER_VOTER || has_confirmed(q, now.m[i].id))
+        if (now.m[i].role != MEMBER_VOTER || confirmed_by(q, now.m[i].id) == q->number)
             continue;
         struct frame *f = frame_new(FRAME_CONFIRM, q->env->self, now.m[i].id);
         f->confirm = (struct frame_confirm){.term = q->term, .number = q->number};
         (void)env_send(q->env, f);
     }
     q->again_ms = q->env->now_ms + q->env->heartbeat_ms;
+    count_confirmations(q); /* the leader may be the only voter */
 }
-
-static void finish_round(struct quorum_reads *q)
-{
-    struct consensus_members now;
-    unsigned voters = 0, confirmed = 0;
-    consensus_members(q->env->consensus, &now);
-    for (unsigned i = 0; i < now.n; i++) {
-        voters += now.m[i].role == MEMBER_VOTER;
-        confirmed += now.m[i].role == MEMBER_VOTER && has_confirmed(q, now.m[i].id);
-    }
-    if (confirmed <= voters / 2)
-        return;
-    answered(q, q->round_index);
-    answer_askers(q, true);
-    q->round = false;
-}
-
-static void begin_round(struct quorum_reads *q)
-{
-    if ((q->fresh.first == NULL && q->n_next == 0) || !consensus_settled(q->env->consensus))
-        return;
-    queue_move(&q->asked, &q->fresh);
-    memcpy(q->askers, q->next, q->n_next * sizeof(q->next[0]));
-    q->n_askers = q->n_next;
-    q->n_next = 0;
-    q->round = true;
-    q->round_index = consensus_commit_index(q->env->consensus);
-    q->number++;
-    q->confirmed[0] = q->env->self;
-    q->n_confirmed = 1;
-    ask_voters(q);
-    finish_round(q);
-}
-
-static void lead(struct quorum_reads *q)
-{
-    if (q->round && q->env->now_ms >= q->again_ms)
-        ask_voters(q);
-    if (!q->round)
-        begin_round(q);
-}
-
-/* ---- as follower ---- */
 
 static void ask_leader(struct quorum_reads *q)
 {
@@ -193,58 +193,45 @@ static void ask_leader(struct quorum_reads *q)
     q->again_ms = q->env->now_ms + (sent ? q->env->heartbeat_ms : RETRY_MS);
 }
 
-static void follow(struct quorum_reads *q)
+/* Begins a question for the fresh reads. INDEX is the leader's commit index, or 0 on a follower. */
+static void begin_question(struct quorum_reads *q, uint64_t index)
 {
-    if (q->leader == 0)
-        return;
-    if (q->asked.first == NULL && q->fresh.first != NULL) {
-        queue_move(&q->asked, &q->fresh);
-        q->number++;
-        ask_leader(q);
-    } else if (q->asked.first != NULL && q->env->now_ms >= q->again_ms) {
-        ask_leader(q); /* the same number: the answer to the first one is as good */
+    struct quorum_read *r;
+    q->number++;
+    q->next_ms = q->env->now_ms + GAP_MS;
+    while ((r = queue_take(&q->fresh)) != NULL) {
+        r->question = q->number;
+        r->index = index;
+        queue_add(&q->asked, r);
     }
 }
 
 /* ---- frames ---- */
 
-/* One place a member: it has one question at a time. */
-static void take_asker(struct quorum_reads *q, const struct frame *f)
-{
-    unsigned i = 0;
-    for (unsigned k = 0; k < q->n_askers; k++)
-        if (q->askers[k].id == f->from && q->askers[k].session == f->read.session &&
-            q->askers[k].number == f->read.number)
-            return; /* in the round that is under way */
-    while (i < q->n_next && q->next[i].id != f->from)
-        i++;
-    if (i == LIMIT_MEMBERS)
-        return;
-    if (i == q->n_next)
-        q->n_next++;
-    q->next[i] =
-        (struct read_asker){.id = f->from, .session = f->read.session, .number = f->read.number};
-}
-
 static void take_read(struct quorum_reads *q, const struct frame *f)
 {
-    struct read_asker a = {.id = f->from, .session = f->read.session, .number = f->read.number};
-    if (consensus_leader(q->env->consensus) == q->env->self)
-        take_asker(q, f);
+    const struct engine_env *env = q->env;
+    struct asker *a = mem_zalloc(sizeof(*a));
+    a->env = env;
+    a->id = f->from;
+    a->question = f->read;
+    a->read.done = answer_asker;
+    a->read.deadline_ns = env->now_ns + env_write_timeout_ns(env);
+    if (consensus_leader(env->consensus) == env->self)
+        quorum_reads_add(q, &a->read);
     else
-        answer_asker(q, &a, false, 0);
+        give_back(&a->read, V2_RAFT_INTERNAL, NULL);
 }
 
 static void take_read_index(struct quorum_reads *q, const struct frame *f)
 {
     const struct frame_read_index *r = &f->read_index;
-    if (q->round || q->asked.first == NULL || r->session != q->session || r->number != q->number)
+    if (r->session != q->session || r->number > q->number)
         return;
-    if (r->ok) {
-        answered(q, r->index);
-    } else {
+    if (r->ok)
+        answered(q, r->number, r->index);
+    else if (r->number == q->number)
         q->again_ms = q->env->now_ms + RETRY_MS;
-    }
 }
 
 /* Who follows the sender in this very term has not voted for a later leader, nor heard one. */
@@ -259,14 +246,28 @@ static void take_confirm(struct quorum_reads *q, const struct frame *f)
     (void)env_send(q->env, answer);
 }
 
+/* The place of member ID, or else that of the oldest confirmation: to forget one is always safe. */
+static struct read_confirmation *place_of(struct quorum_reads *q, uint64_t id)
+{
+    struct read_confirmation *oldest = &q->confirmed[0];
+    for (unsigned i = 0; i < LIMIT_MEMBERS; i++) {
+        if (q->confirmed[i].id == id)
+            return &q->confirmed[i];
+        if (q->confirmed[i].number < oldest->number)
+            oldest = &q->confirmed[i];
+    }
+    return oldest;
+}
+
 static void take_confirmed(struct quorum_reads *q, const struct frame *f)
 {
-    if (!q->round || f->confirm.term != q->term || f->confirm.number != q->number ||
-        consensus_term(q->env->consensus) != q->term || has_confirmed(q, f->from) ||
-        q->n_confirmed == LIMIT_MEMBERS)
+    const struct frame_confirm *c = &f->confirm;
+    if (q->leader != q->env->self || c->term != q->term ||
+        consensus_term(q->env->consensus) != q->term || c->number > q->number ||
+        c->number <= confirmed_by(q, f->from))
         return;
-    q->confirmed[q->n_confirmed++] = f->from;
-    finish_round(q);
+    *place_of(q, f->from) = (struct read_confirmation){.id = f->from, .number = c->number};
+    count_confirmations(q);
 }
 
 void quorum_reads_receive(struct quorum_reads *q, const struct frame *f)
@@ -291,40 +292,34 @@ void quorum_reads_receive(struct quorum_reads *q, const struct frame *f)
 
 /* ---- the turn ---- */
 
-/* Another leader, or another term: what was asked is asked anew. */
+/* Another leader, or another term: what was asked is fresh again, before what came later. */
 static void look_round(struct quorum_reads *q)
 {
     uint64_t leader = consensus_leader(q->env->consensus), term = consensus_term(q->env->consensus);
     if (q->leader == leader && q->term == term)
         return;
-    give_up(q);
-    answer_askers(q, false);
-    if (leader != q->env->self) {
-        memcpy(q->askers, q->next, q->n_next * sizeof(q->next[0]));
-        q->n_askers = q->n_next;
-        q->n_next = 0;
-        answer_askers(q, false);
-    }
+    queue_move(&q->asked, &q->fresh);
+    queue_move(&q->fresh, &q->asked);
     q->leader = leader;
     q->term = term;
-    q->again_ms = 0;
 }
 
 void quorum_reads_turn(struct quorum_reads *q)
 {
+    const struct engine_env *env = q->env;
     look_round(q);
-    if (q->leader == q->env->self)
-        lead(q);
+    bool leads = q->leader == env->self, under_way = q->asked.first != NULL;
+    if (q->leader == 0 || (leads && !consensus_settled(env->consensus)))
+        return;
+    if (q->fresh.first != NULL && (!under_way || env->now_ms >= q->next_ms))
+        begin_question(q, leads ? consensus_commit_index(env->consensus) : 0);
+    else if (!under_way || env->now_ms < q->again_ms)
+        return;
+    /* A question that is put again keeps its number: the answer to the first one is as good. */
+    if (leads)
+        ask_voters(q);
     else
-        follow(q);
-}
-
-static void give_back(struct quorum_read *r, enum v2_code code, const char *cause)
-{
-    r->code = code;
-    if (cause != NULL)
-        buf_span(&r->cause, span_of(cause));
-    r->done(r);
+        ask_leader(q);
 }
 
 static void fail_overdue(struct quorum_reads *q, struct read_queue *from, uint64_t now_ns)
@@ -400,7 +395,9 @@ uint64_t quorum_reads_deadline_ms(const struct quorum_reads *q)
     bool waits = q->ready.first != NULL || q->asked.first != NULL || q->fresh.first != NULL ||
                  q->behind.first != NULL;
     uint64_t due = waits ? q->look_ns / (uint64_t)NS_PER_MS + 1 : UINT64_MAX;
-    if ((q->round || q->asked.first != NULL) && q->leader != 0 && q->again_ms < due)
-        due = q->again_ms;
+    if (q->asked.first != NULL)
+        due = num_min(due, q->again_ms);
+    if (q->asked.first != NULL && q->fresh.first != NULL)
+        due = num_min(due, q->next_ms);
     return due;
 }

@@ -3,6 +3,12 @@
  * majority says so, no later leader can have committed anything before the question, and all reads
  * that were waiting when it was asked may run as soon as that index is applied where they are.
  * Other members ask the leader for the index. Nothing is written. Source: raft dissertation 6.4.
+ *
+ * A read must not use a question that was put before it came. So that it need not wait for the
+ * answer to such a question either, several can be under way. They are numbered, through all terms
+ * and roles, and an answer also counts for all earlier numbers. So it does no harm if a question or
+ * an answer is lost, or if the leader answers only the newest one, as released programs do.
+ *
  * Reads that wait for an index of the store, which the client has seen elsewhere, are kept here
  * too. Engine thread only. */
 #pragma once
@@ -19,9 +25,9 @@ struct read_queue {
     struct mail *first, **last;
 };
 
-/* Another member that waits for an index. */
-struct read_asker {
-    uint64_t id, session, number;
+/* The newest question that a voter has confirmed. */
+struct read_confirmation {
+    uint64_t id, number;
 };
 
 struct quorum_reads {
@@ -32,16 +38,11 @@ struct quorum_reads {
     struct read_queue behind; /* each waits until the store has its min_index */
     uint64_t next_index;      /* the smallest min_index in behind, or less */
     uint64_t look_ns;         /* not before this can a read be overdue or abandoned */
-    uint64_t session, number; /* of the newest question to the leader, or the newest round */
-    uint64_t term, leader;    /* in which, and whom it was put to */
-    uint64_t again_ms;        /* not before this is a question put again */
-    /* Leader. */
-    bool round; /* one is under way, for what is in asked and for the askers */
-    uint64_t round_index;
-    unsigned n_confirmed, n_askers, n_next;
-    uint64_t confirmed[LIMIT_MEMBERS];       /* ids */
-    struct read_asker askers[LIMIT_MEMBERS]; /* one a member */
-    struct read_asker next[LIMIT_MEMBERS];   /* of the next round */
+    uint64_t session, number; /* of the newest question, to the leader or to the voters */
+    uint64_t term, leader;    /* in which, and under whom it was put */
+    uint64_t again_ms;        /* not before this is it put again */
+    uint64_t next_ms;         /* not before this does another one join it */
+    struct read_confirmation confirmed[LIMIT_MEMBERS]; /* leader */
 };
 
 void quorum_reads_init(struct quorum_reads *q, const struct engine_env *env);

@@ -71,8 +71,8 @@ dist_check_SCRIPTS += %D%/filled.py
 PLAIN_TESTS += %D%/filled.py
 
 # what a released program wrote, and a cluster that is upgraded from it
-dist_check_SCRIPTS += %D%/level.py %D%/released_data.py %D%/upgrade.py
-PLAIN_TESTS += %D%/level.py %D%/released_data.py %D%/upgrade.py
+dist_check_SCRIPTS += %D%/level.py %D%/mixed_reads.py %D%/released_data.py %D%/upgrade.py
+PLAIN_TESTS += %D%/level.py %D%/mixed_reads.py %D%/released_data.py %D%/upgrade.py
 EXTRA_DIST += %D%/released
 
 # copies that clients of /v2/watch keep
