@@ -1,16 +1,20 @@
-"""Three members: reads and writes through leader and follower, and the loss of a leader."""
+"""Three members: reads and writes through leader and follower, the loss of a leader, and members at several sites."""
 import http.client, json, signal, threading, time
 
 from parts.keys import PUT
+from parts.relay import Relay
 from parts.run import one_key, thr
 from parts.servers import NA, NOW, SRC2, Node, rq
 
+ROUND_TRIP_S = 0.040
+
 
 class Cluster:
-    def __init__(self, ctx, spec, n=3):
+    def __init__(self, ctx, spec, n=3, relay=None):
         ports = [(ctx.ports.get(), ctx.ports.get()) for _ in range(n)]
-        text = ",".join(f"n{i}=http://127.0.0.1:{p[1]}" for i, p in enumerate(ports))
-        self.nodes = [Node(ctx, spec, f"n{i}", p, cluster=text) for i, p in enumerate(ports)]
+        peers = [relay.listen(ctx.ports.get(), p[1]) if relay else p[1] for p in ports]
+        text = ",".join(f"n{i}=http://127.0.0.1:{p}" for i, p in enumerate(peers))
+        self.nodes = [Node(ctx, spec, f"n{i}", p, cluster=text, advertised=peers[i]) for i, p in enumerate(ports)]
         try:
             for x in self.nodes:
                 x.start(wait=False)
@@ -112,3 +116,19 @@ def w13(ctx, spec):
             time.sleep(0.3)
     finally:
         cl.drop()
+
+
+def w24(ctx, spec):
+    """The members reach each other through a relay that delays. Clients are next to their member."""
+    with Relay(ROUND_TRIP_S / 2) as relay:
+        cl = Cluster(ctx, spec, relay=relay)
+        try:
+            lead = cl.leader()
+            fol = [x for x in cl.nodes if x is not lead][0]
+            one_key(lead)
+            for x, t in ((lead, "leader"), (fol, "follower")):
+                for conns in 1, 16:
+                    r = ctx.load(x, "1 GET /v2/keys/k?quorum=true", conns=conns)
+                    yield f"quorum GET {conns} conns via {t}, round trips", r["p50_us"] / 1e6 / ROUND_TRIP_S
+        finally:
+            cl.drop()

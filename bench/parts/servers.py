@@ -3,7 +3,6 @@ import ctypes, http.client, os, shlex, shutil, signal, socket, subprocess, sys, 
 
 HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 SRC2 = "127.0.0.2"            # source address of load, away from server ports
-CLK = os.sysconf("SC_CLK_TCK")
 NOW = time.monotonic
 LIBC = ctypes.CDLL(None)
 COPSE = os.path.join(os.path.dirname(HERE), "src")
@@ -35,6 +34,7 @@ class Tools:
         "watch": ("load/watch.c", SOCKETS),
         "mhd_fixed": ("limits/mhd_fixed.c", ["-lmicrohttpd", "-lpthread"]),
         "epoll_fixed": ("limits/epoll_fixed.c", ["-lpthread"]),
+        "fan_fixed": ("limits/fan_fixed.c", SOCKETS + ["-lpthread"]),
         "disk": ("limits/disk.c", []),
     }
 
@@ -79,9 +79,7 @@ class Ports:
 
 def proc_stat(pid):
     """(cpu seconds, rss bytes, peak rss bytes) of a process."""
-    with open(f"/proc/{pid}/stat") as f:
-        p = f.read().rsplit(")", 1)[1].split()
-    cpu = (int(p[11]) + int(p[12])) / CLK
+    cpu = time.clock_gettime(~pid << 3 | 2)  # as clock_getcpuclockid; /proc counts only in steps of 10 ms
     rss = peak = 0
     with open(f"/proc/{pid}/status") as f:
         for line in f:
@@ -107,19 +105,20 @@ def rq(port, method, path, body=None, timeout=10.0, headers=None):
 class Node:
     """One server process."""
 
-    def __init__(self, ctx, spec, name="n0", ports=None, extra=(), cluster=None):
+    def __init__(self, ctx, spec, name="n0", ports=None, extra=(), cluster=None, advertised=None):
         self.ctx, self.spec, self.name, self.extra = ctx, spec, name, list(extra)
         self.port, self.peer = ports or (ctx.ports.get(), ctx.ports.get())
-        self.cluster = cluster
+        self.cluster, self.advertised = cluster, advertised  # the port that peers use, if it is not self.peer
         self.data = tempfile.mkdtemp(prefix=f"{spec.name}-{name}-", dir=ctx.scratch)
         self.proc, self.races = None, 0
 
     def command(self):
         url, purl = f"http://127.0.0.1:{self.port}", f"http://127.0.0.1:{self.peer}"
         cluster = self.cluster or f"{self.name}={purl}"
+        advertised = f"http://127.0.0.1:{self.advertised or self.peer}"
         flags = ["--name", self.name, "--data-dir", os.path.join(self.data, "d"),
                  "--listen-client-urls", url, "--advertise-client-urls", url,
-                 "--listen-peer-urls", purl, "--initial-advertise-peer-urls", purl,
+                 "--listen-peer-urls", purl, "--initial-advertise-peer-urls", advertised,
                  "--initial-cluster", cluster] + self.extra
         if "{" in self.spec.command:
             cmd = shlex.split(self.spec.command.format(

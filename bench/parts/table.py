@@ -9,7 +9,8 @@ TITLE = {
     "w12": "GET with basic auth", "w13": "three nodes", "w14": "size and start", "w15": "compare-and-swap contest",
     "w16": "GET over TLS",
     "w17": "growth: children of a directory", "w18": "growth: connections", "w19": "growth: watchers",
-    "w20": "growth: bytes of a value", "w21": "one snapshot of many keys", "w22": "transactions and leases", "wrk": "64 connections: kept, new, TLS"}
+    "w20": "growth: bytes of a value", "w21": "one snapshot of many keys", "w22": "transactions and leases",
+    "w23": "idle watchers over TLS", "w24": "three nodes, 40 ms apart", "wrk": "64 connections: kept, new, TLS"}
 
 
 def better_high(metric):
