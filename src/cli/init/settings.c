@@ -71,14 +71,19 @@ void settings_member(struct buf *out, const struct member_list *list, size_t sel
                joins ? "existing" : "new", root_hash);
 }
 
-void settings_shell(struct buf *out, const struct member_list *list, const char *dir)
+static void add_endpoints(struct buf *out, const struct member_list *list)
 {
-    buf_lit(out, "# Read this with the shell's \".\" to use copse as root.\n"
-                 "export COPSE_ENDPOINTS='");
     for (size_t i = 0; i < list->n; i++) {
         buf_add(out, ",", i > 0);
         planned_member_url(out, &list->members[i], CLIENT_PORT);
     }
+}
+
+void settings_shell(struct buf *out, const struct member_list *list, const char *dir)
+{
+    buf_lit(out, "# Read this with the shell's \".\" to use copse as root.\n"
+                 "export COPSE_ENDPOINTS='");
+    add_endpoints(out, list);
     buf_lit(out, "'\nexport COPSE_CLIENT_CA_FILE=");
     add_path(out, dir, "", "ca.pem");
     buf_lit(out, "\nexport COPSE_USERNAME=root\nexport COPSE_PASSWORD_FILE=");
@@ -151,9 +156,12 @@ void settings_steps_join(struct buf *out, const struct member_list *list, size_t
         buf_lit(out, "'\n");
         add_start(out, list, i, dir);
     }
-    buf_lit(out,
-            "\nThe settings that member add prints are in copse.yaml already. Clients find new "
-            "members through the others.\n");
+    buf_lit(out, "\nThe settings that member add prints are in copse.yaml already.\n"
+                 "A client starts with only the endpoints that it is given. So in ");
+    add_path(out, dir, "admin", "env");
+    buf_lit(out, " and on your machines, make them:\n\n  ");
+    add_endpoints(out, list);
+    buf_char(out, '\n');
 }
 
 void settings_steps_renew(struct buf *out, const struct member_list *list, const char *dir)

@@ -107,6 +107,11 @@ def later_runs_overwrite_only_certificates(top):
     assert "do not match" in init(top, "p", "d=k", status=1).stderr
 
 
+def addition_names_the_new_endpoints(top):
+    init(top, "p", "a=h")
+    assert init(top, "p", "b=i:4379").stdout.endswith("p/admin/env and on your machines, make them:\n\n  https://h:2379,https://i:4379\n")
+
+
 def odd_directories_are_quoted(top):
     name = "it's $(a) b:c"
     sign_in = next(line for line in init(top, name + "/", "a=h").stdout.splitlines() if "admin/env" in line)
@@ -125,5 +130,5 @@ def in_new_directory(case):
 
 if __name__ == "__main__":
     os.umask(0o077)
-    CASES = [a_new_cluster, mistakes_leave_nothing_behind, later_runs_overwrite_only_certificates, odd_directories_are_quoted]
+    CASES = [a_new_cluster, mistakes_leave_nothing_behind, later_runs_overwrite_only_certificates, addition_names_the_new_endpoints, odd_directories_are_quoted]
     sys.exit(run([in_new_directory(case) for case in CASES], sys.argv[1:]))
