@@ -180,7 +180,7 @@ static int run(const struct words *w, struct err *e)
 
 static const struct word_option options[] = {
     {"data-dir", "DIR", "directory to make; empty or new (default: NAME.copse)"},
-    {"wal-dir", "DIR", "log of the backup (default: BACKUP-DIR/member/wal)"},
+    {"wal-dir", "DIR", "log of the backup (default: BACKUP/member/wal)"},
     {"keep-index", NULL, "keep the index; only if the backup has the newest data"},
     {"salvage", NULL, "read a damaged etcd log up to the damage"},
     {"name", "NAME", "name of the new member (default: default)"},
@@ -192,11 +192,12 @@ static const struct word_option options[] = {
 
 const struct admin_command admin_restore = {
     .name = "restore",
-    .usage = "restore [options] BACKUP-DIR|ETCD-DIR|SNAPSHOT --data-dir DIR",
+    .usage = "restore [options] BACKUP|ETCD-DIR|SNAPSHOT --data-dir DIR",
     .text = "make a new data directory from a backup, a snapshot or etcd's data",
     .more =
         "For a cluster, run it for each member with its own name and URLs. Use the same backup,\n"
         "--initial-cluster and token for all. Start each server with the flags of its restore.\n"
+        "BACKUP is the file or the directory that copse backup has written.\n"
         "ETCD-DIR is the data directory of etcd 2.x or 3.0 to 3.5. Stop etcd first.\n"
         "The index grows by 100000000, so that clients that have seen later changes read\n"
         "everything again. The index of etcd's data stays.\n"
