@@ -1,0 +1,172 @@
+"""Machines on a network of their own. Standard library only.
+
+A machine is a network and mount namespace inside the test's own network, so its address exists nowhere else. Its /etc and
+/var/lib are the directories HOST/etc and HOST/lib. Small scripts stand in for scp, ssh and systemctl. The last one does what
+the units of contrib/systemd say, but it neither waits until a service is ready nor restarts one."""
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+
+from lib.harness import wait_for
+from lib.member import environment
+from lib.own_network import own_network
+
+SCP = r"""for target; do :; done
+for source; do
+    case $source in -r | "$target") ;; *) ssh "${target%%:*}" cp -r "$PWD/$source" "${target#*:}" ;; esac
+done
+"""
+SSH = r"""read -r pid <"$LAN/$1/holder"; shift
+exec env -i LAN="$LAN" PATH="$PATH" LD_PRELOAD="$LD_PRELOAD" nsenter -t "$pid" -n -m sh -c "$*"
+"""
+# nginx has started or reloaded when its log says so. Waiting for that keeps a short health check from seeing the old workers.
+SYSTEMCTL = r"""for unit; do :; done
+state=/var/lib/units/$unit
+nginx_says() {
+    [ "$unit" = nginx ] || return 0
+    until [ "$(grep -c "$1" "$state.log")" -gt "$2" ]; do test -e "$state.pid"; sleep 0.05; done
+}
+case $1 in
+enable | start)
+    [ "$1" = start ] || echo "$unit" >>/etc/enabled
+    [ ! -e "$state.pid" ] || exit 0
+    : >>"$state.log"; rm -f "$state.status"
+    before=$(grep -c 'start worker process ' "$state.log" || :)
+    (set +e; setsid "$LAN/units/${unit%@*}" "${unit#*@}" "$state.pid"; echo $? >"$state.status"; rm -f "$state.pid") \
+        </dev/null >>"$state.log" 2>&1 &
+    until [ -s "$state.pid" ] || [ -e "$state.status" ]; do sleep 0.01; done
+    nginx_says 'start worker process ' "$before" ;;
+stop)
+    [ -e "$state.pid" ] || exit 0
+    kill "$(cat "$state.pid")"
+    while [ -e "$state.pid" ]; do sleep 0.02; done
+    exit "$(cat "$state.status")" ;;
+restart) systemctl stop "$unit"; systemctl start "$unit" ;;
+try-reload-or-restart)
+    [ -e "$state.pid" ] || exit 0
+    before=$(grep -c 'exited with' "$state.log" || :)
+    kill -HUP "$(cat "$state.pid")"
+    nginx_says 'exited with' "$before" ;;
+*) exit 64 ;;
+esac
+"""
+NGINX_UNIT = "ExecStart=nginx -g 'daemon off; error_log stderr notice;'"
+
+
+class Impossible(Exception):
+    """The system does not allow such machines."""
+
+
+def script_of(unit):
+    """Takes the name of the instance, and a file for its process id."""
+    shell = {"Environment": "export %s", "EnvironmentFile": "test ! -e %s || . %s", "ExecStartPre": 'eval "%s"',
+             "ExecStart": 'eval "exec %s"', "StateDirectory": "mkdir -p /var/lib/%s"}
+    settings = [s for s in re.findall(r"^(\w+)=[-+]?(.*)", unit, re.M) if s[0] in shell]
+    text = 'echo $$ >"$2"; set -a\n'
+    for name, value in sorted(settings, key=lambda s: s[0].startswith("Exec")):
+        for old, new in ("@bindir@/", ""), ("%i", "$1"), ("$$", "\\$"), ('"', '\\"'):
+            value = value.replace(old, new)
+        text += shell[name].replace("%s", value) + "\n"
+    return text
+
+
+class Machine:
+    def __init__(self, lan, host, port):
+        self.lan, self.host, self.port = lan, host, port
+        self.dir = lan.top / host
+
+    def pid(self, unit):
+        """None if the service does not run."""
+        try:
+            return int((self.dir / "lib/units" / (unit + ".pid")).read_text())
+        except (FileNotFoundError, ValueError):
+            return None
+
+    def log(self, unit):
+        return (self.dir / "lib/units" / (unit + ".log")).read_text(errors="replace")
+
+    def units(self):
+        return sorted(path.stem for path in self.dir.glob("lib/units/*.log"))
+
+    def power_off(self):
+        for pid in filter(None, map(self.pid, self.units())):
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(pid, signal.SIGKILL)
+        wait_for(lambda: not any(map(self.pid, self.units())), "the services of %s go on" % self.host)
+
+    def boot(self):
+        for unit in (self.dir / "etc/enabled").read_text().split():
+            self.lan.must("ssh %s systemctl start %s" % (self.host, unit))
+
+    def plug(self, connected):
+        self.lan.must("ip link set %s %s" % (self.port, "master lan" if connected else "nomaster"))
+
+
+class Lan(contextlib.ExitStack):
+    """Moves this process into the network 10.0.0.0/24 for good. The end of `with` turns all machines off."""
+
+    def __init__(self, names=""):
+        """NAMES is the /etc/hosts of all."""
+        super().__init__()
+        self.top = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="copse-lan-")))
+        self.machines = {}
+        signal.signal(signal.SIGTERM, signal.default_int_handler)  # services have sessions of their own, and would outlive us
+        self.write("etc/hosts", "127.0.0.1 localhost\n" + names)
+        self.write("etc/passwd", "root:x:0:0::/:/bin/sh\ncopse:x:0:0::/:/bin/false\n")  # the namespace has only one user
+        self.write("etc/group", "root:x:0:\n")
+        for name in "copse", "default":
+            (self.top / "etc" / name).mkdir()
+        shutil.copy("/etc/ld.so.cache", self.top / "etc")
+        scripts = {"bin/scp": SCP, "bin/ssh": SSH, "bin/systemctl": SYSTEMCTL, "units/nginx": script_of(NGINX_UNIT)}
+        for unit in pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd").glob("*.service.in"):
+            scripts["units/" + re.split("[@.]", unit.name)[0]] = script_of(unit.read_text())
+        for name, text in scripts.items():
+            self.write(name, "#!/bin/sh -e\n" + text).chmod(0o755)
+        (self.top / "bin/copse").symlink_to(os.path.abspath(os.environ["COPSE"]))
+
+    def connect(self):
+        if not shutil.which("unshare") or not own_network(self.top):
+            raise Impossible("the system allows no network of our own")
+        self.prepare("mount --bind etc /etc; ip link add lan type bridge; ip addr add 10.0.0.254/24 dev lan; ip link set lan up")
+
+    def add(self, host, address=None):
+        holder = self.enter_context(subprocess.Popen(["unshare", "-n", "-m", "sh", "-c", "echo; read -r _"], stdin=subprocess.PIPE,
+                                                     stdout=subprocess.PIPE))
+        if not holder.stdout.readline():
+            raise Impossible("unshare fails")
+        machine = self.machines[host] = Machine(self, host, "port%d" % len(self.machines))
+        self.write(host + "/holder", "%d\n" % holder.pid)
+        shutil.copytree(self.top / "etc", machine.dir / "etc")
+        (machine.dir / "lib/units").mkdir(parents=True)
+        self.callback(machine.power_off)
+        self.prepare(f"""ip link add {machine.port} type veth peer name eth0 netns {holder.pid}; ip link set {machine.port} master lan up
+            ssh {host} 'set -e; ip addr add {address or host}/24 dev eth0; ip link set eth0 up; ip link set lo up
+                mount --bind {machine.dir}/etc /etc; mount --bind {machine.dir}/lib /var/lib'""")
+        return machine
+
+    def prepare(self, commands):
+        done = self.sh("set -e; " + commands)
+        if done.returncode != 0:
+            raise Impossible(done.stderr)
+
+    def write(self, name, text):
+        path = self.top / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+        return path
+
+    def sh(self, command):
+        """Runs it on the administrator's own machine, in the top directory."""
+        env = environment(LAN=str(self.top), PATH="%s/bin:%s:/usr/sbin:/sbin" % (self.top, os.environ["PATH"]), no_proxy="*")
+        return subprocess.run(command, shell=True, cwd=self.top, env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              check=False)
+
+    def must(self, command):
+        done = self.sh(command)
+        assert done.returncode == 0, done
+        return done.stdout
