@@ -1,1 +1,4 @@
 # the whole job, from the manual alone
+dist_check_SCRIPTS += %D%/week.py %D%/soak.py
+PLAIN_TESTS += %D%/week.py
+EXTRA_DIST += %D%/company.py
