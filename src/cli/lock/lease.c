@@ -256,6 +256,8 @@ static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
         l->renewed++;
         return LEASE_RENEWED;
     }
+    if (f->code == V2_UNAUTHORIZED)
+        (void)client_reload_password(l->client); /* for the next renewal */
     buf_clear(&l->why);
     buf_span(&l->why, buf_as_span(&f->text));
     l->failed++;

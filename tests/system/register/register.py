@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """copse register, and the times that it shares with lock."""
 import os
+import pathlib
 import signal
 import sys
 
@@ -163,6 +164,22 @@ def right_to_write_is_enough(_):
         assert m.node("/services/a") is None
 
 
+def renewals_take_a_new_password_from_the_file(_):
+    with Member() as m:
+        m.enable_accounts(ann=([], ["/k"]))
+        file = pathlib.Path(m.dir, "password")
+        file.write_text("annpw\n")
+        m.user = "ann"
+        with Background(m.ctl_words("--password-file", file, "register", "--ttl", "3", "/k", "v")) as client:
+            client.says("is registered")
+            m.user = "root:rootpw"
+            assert m.ask("PUT", "/v2/auth/users/ann", {"user": "ann", "password": "second"}).status == 200
+            client.says("Waiting for the cluster:  110")
+            before = client.text().count("is registered")
+            file.write_text("second\n")
+            client.says("is registered", before + 1)
+
+
 def wrong_arguments_are_refused(m):
     for words, text in ((["/k"], "give a key and a value"), (["", "v"], "give a key and a value"),
                         (["--health", "", "/k", "v"], "--health needs a command"), (["/k", "\udcff"], "must be UTF-8"),
@@ -181,7 +198,7 @@ TESTS = [failures_that_are_not_in_a_row_keep_the_key, probe_that_hangs_is_killed
          key_goes_after_three_failures_and_returns, removal_waits_for_the_servers, unhealthy_successor_removes_the_key,
          sigterm_removes_the_key, key_is_absent_until_the_first_pass, deleted_key_returns, keys_of_others_are_left_alone,
          killed_predecessor_is_taken_over_without_a_gap, successor_gets_its_own_ttl, right_to_write_is_enough,
-         wrong_arguments_are_refused, lock_takes_times_with_units]
+         renewals_take_a_new_password_from_the_file, wrong_arguments_are_refused, lock_takes_times_with_units]
 
 if __name__ == "__main__":
     signal.signal(signal.SIGINT, signal.default_int_handler)  # programs would inherit it if it were ignored
