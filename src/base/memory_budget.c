@@ -65,13 +65,6 @@ void memory_budget_measured(struct memory_budget *budget, uint64_t resident_byte
     atomic_store(&budget->exhausted, resident_bytes > ceiling_bytes);
 }
 
-void memory_release(struct memory_hold *hold)
-{
-    if (hold->bytes > 0)
-        atomic_fetch_sub(&hold->budget->held_bytes, hold->bytes);
-    hold->bytes = 0;
-}
-
 bool memory_hold(struct memory_hold *hold, size_t bytes)
 {
     memory_release(hold);

@@ -78,7 +78,12 @@ struct memory_hold {
 /* From now on HOLD keeps BYTES. Returns false, and keeps nothing, if all holds together would have
  * more than their share. One alone always succeeds. */
 bool memory_hold(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
-void memory_release(struct memory_hold *hold);
+static inline void memory_release(struct memory_hold *hold)
+{
+    if (hold->bytes > 0)
+        atomic_fetch_sub(&hold->budget->held_bytes, hold->bytes);
+    hold->bytes = 0;
+}
 /* For those who know the size before they allocate: the most that one hold should take when it is
  * alone, and the most that a new one can take now. */
 size_t memory_hold_most(const struct memory_budget *budget);

@@ -238,7 +238,7 @@ static void compare_tree(const struct copy *c, const struct node *top, struct sp
 static void compare_read(const struct version *v, struct span key, uint64_t index,
                          const struct copy *c)
 {
-    struct past_tree *t = past_tree_new(v, key, index);
+    struct past_tree *t = past_tree_new(v, key, index, SIZE_MAX);
     const struct node *top;
     struct span cause = key;
     enum v2_code code = past_tree_find(t, key, &top, &cause.len);
@@ -351,7 +351,7 @@ static bool had_temporary_parent(const struct past_rule *rule, const struct copy
 
 static void choose_newest(const struct version *v, struct span key, uint64_t *index)
 {
-    struct rollback_change r = {0};
+    struct rollback_change r = {.tree_bytes_max = SIZE_MAX};
     struct buf cause = {0};
     if (rollback_change_newest(&r, v, key, &cause) == V2_OK) {
         REQUIRE(r.plan.txn.then.n > 0);
@@ -377,7 +377,7 @@ static void roll_back(void)
         const struct node *n;
         size_t missing;
         struct rollback r;
-        rollback_plan(&r, v, key, index);
+        rollback_plan(&r, v, key, index, SIZE_MAX);
         bool blocked = read_find(v, key, &n, &missing) == V2_NOT_DIR && r.written > 0;
         REQUIRE(commit_txn(&r.txn) == (blocked ? V2_NOT_DIR : V2_OK));
         if (r.complete && !blocked)

@@ -93,7 +93,7 @@ static uint64_t checksum(const struct node *root, uint64_t *found)
 
 static void check_oldest(const struct version *v)
 {
-    struct past_tree *past = past_tree_new(v, SPAN("/"), version_past(v)->rules[0]->oldest);
+    struct past_tree *past = past_tree_new(v, SPAN("/"), version_past(v)->rules[0]->oldest, SIZE_MAX);
     const struct node *root;
     size_t missing;
     uint64_t found = 0;

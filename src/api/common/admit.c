@@ -144,8 +144,8 @@ bool api_awaits_accounts(const struct api_call *call)
 /* A member that has just started may not know yet that accounts are on, or that a right is gone.
  * It would pass a write on to the leader, who asks for no rights. So it admits writes only after
  * one linearizable read. Returns true if the request must wait for that. */
-static bool waits_to_catch_up(const struct api_call *call, enum grant_need need,
-                              struct api_result *out)
+static inline bool waits_to_catch_up(const struct api_call *call, enum grant_need need,
+                                     struct api_result *out)
 {
     if ((call->rq->method == V2_M_GET || call->rq->method == V2_M_HEAD) && need != GRANT_WRITE)
         return false;

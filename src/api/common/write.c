@@ -59,22 +59,25 @@ static size_t txn_echo_bytes(const struct api_call *call, const struct txn *t)
     return bytes;
 }
 
-static bool hold(struct memory_hold *memory, size_t bytes, struct api_result *out)
+/* Counts what the write needs beyond the body of its request. Drops it if there is no room. */
+static struct api_write *hold(const struct api_call *call, struct api_write *write, size_t bytes,
+                              struct api_result *out)
 {
-    bool for_good = bytes > memory_hold_most(memory->budget);
-    if (!for_good && memory_hold(memory, bytes))
-        return true;
+    bool for_good = bytes > memory_hold_most(call->api->memory);
+    write->memory.budget = call->api->memory;
+    if (!for_good && memory_hold(&write->memory, bytes))
+        return write;
+    blob_unref(write->proposal.command);
+    mem_free(write);
+    out->proposal = NULL;
+    out->outcome = API_REPLY;
     api_no_room(&out->reply, for_good);
-    return false;
+    return NULL;
 }
 
-/* `extra_bytes` is what the write needs beyond the body of its request, which is counted. */
-static struct api_write *propose(const struct api_call *call, struct command *c, size_t extra_bytes,
-                                 api_write_replier *reply, struct api_result *out)
+struct api_write *api_propose(const struct api_call *call, struct command *c,
+                              api_write_replier *reply, struct api_result *out)
 {
-    struct memory_hold memory = {call->api->memory, 0};
-    if (extra_bytes > 0 && !hold(&memory, extra_bytes, out))
-        return NULL;
     /* A user needs the feature level of history, which the first rule has brought. */
     if (call->view->caller.kind == CALLER_USER && changes_keys(c->kind) &&
         version_past(view_version(call->view)) != NULL)
@@ -82,30 +85,22 @@ static struct api_write *propose(const struct api_call *call, struct command *c,
     struct blob *command = command_encode(c);
     if (!is_readable(command)) {
         blob_unref(command);
-        memory_release(&memory);
         api_message(&out->reply, 500, SPAN("Internal Server Error"));
         return NULL;
     }
     struct api_write *write = mem_zalloc(sizeof *write);
     write->proposal.command = command;
-    write->proposal.is_heartbeat = c->kind == COMMAND_STORE && (c->op.flags & OP_REFRESH) != 0 &&
-                                   c->op.ttl_s >= HEARTBEAT_TTL_S;
     write->reply = reply;
-    write->memory = memory;
     out->proposal = &write->proposal;
     out->outcome = API_PROPOSE;
+    if (c->kind == COMMAND_STORE && (c->op.flags & (OP_HAS_PREV_VALUE | OP_REFRESH)) != 0) {
+        write->proposal.is_heartbeat =
+            (c->op.flags & OP_REFRESH) != 0 && c->op.ttl_s >= HEARTBEAT_TTL_S;
+        return hold(call, write, echo_bytes(call, c->op.path), out);
+    }
+    if (c->kind == COMMAND_LEASE && c->lease.verb == LEASE_RENEW)
+        return hold(call, write, echo_bytes(call, c->lease.key), out);
     return write;
-}
-
-struct api_write *api_propose(const struct api_call *call, struct command *c,
-                              api_write_replier *reply, struct api_result *out)
-{
-    size_t extra_bytes = 0;
-    if (c->kind == COMMAND_STORE && (c->op.flags & (OP_HAS_PREV_VALUE | OP_REFRESH)) != 0)
-        extra_bytes = echo_bytes(call, c->op.path);
-    else if (c->kind == COMMAND_LEASE && c->lease.verb == LEASE_RENEW)
-        extra_bytes = echo_bytes(call, c->lease.key);
-    return propose(call, c, extra_bytes, reply, out);
 }
 
 struct api_write *api_propose_txn(const struct api_call *call, const struct txn *txn,
@@ -115,9 +110,9 @@ struct api_write *api_propose_txn(const struct api_call *call, const struct txn 
     struct command c = {.kind = txn_pack(&packed, txn)};
     c.txn = buf_as_span(&packed);
     size_t extra_bytes = txn_echo_bytes(call, txn) + num_excess(packed.len, call->rq->body.len);
-    struct api_write *write = propose(call, &c, extra_bytes, reply, out);
+    struct api_write *write = api_propose(call, &c, reply, out);
     buf_fini(&packed);
-    return write;
+    return write != NULL ? hold(call, write, extra_bytes, out) : NULL;
 }
 
 bool api_write_begin_reply(struct api_write *write, struct api_reply *out)

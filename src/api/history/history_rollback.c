@@ -173,9 +173,30 @@ static enum v2_code make_plan(struct rollback_change *r, const struct version *v
     if (h->rollback == HISTORY_UNDO_CHANGE)
         return rollback_change_at(r, v, h->key, h->change, cause);
     enum v2_code code = past_resolve(v, h->key, &h->to, &r->before, cause);
-    if (code == V2_OK)
-        rollback_plan(&r->plan, v, h->key, r->before);
+    if (code == V2_OK && !rollback_plan(&r->plan, v, h->key, r->before, r->tree_bytes_max))
+        return V2_NO_MEMORY;
     return code;
+}
+
+/* The size of the past tree is not known before, so this reserves more memory with each attempt.
+ * After V2_NO_MEMORY, `out` has the refusal. */
+static enum v2_code plan_within_memory(const struct api_call *call, const struct history_request *h,
+                                       struct rollback_change *r, struct buf *cause,
+                                       struct api_result *out)
+{
+    struct memory_hold memory = {call->api->memory, 0};
+    size_t bytes = MEMORY_HOLD_SMALL;
+    do {
+        rollback_fini(&r->plan);
+        *r = (struct rollback_change){.tree_bytes_max = bytes};
+        enum v2_code code = make_plan(r, view_version(call->view), h, cause);
+        memory_release(&memory);
+        if (code != V2_NO_MEMORY)
+            return code;
+        bytes = num_min(8 * bytes, memory_hold_room(memory.budget));
+    } while (bytes > r->tree_bytes_max && memory_hold(&memory, bytes));
+    api_no_room(&out->reply, r->tree_bytes_max >= memory_hold_most(memory.budget));
+    return V2_NO_MEMORY;
 }
 
 void history_rollback(const struct api_call *call, const struct history_request *h,
@@ -187,7 +208,9 @@ void history_rollback(const struct api_call *call, const struct history_request 
     const struct version *v = view_version(call->view);
     struct rollback_change r = {0};
     struct buf cause = {0};
-    enum v2_code code = make_plan(&r, v, h, &cause);
+    enum v2_code code = plan_within_memory(call, h, &r, &cause, out);
+    if (code == V2_NO_MEMORY)
+        return; /* with neither plan nor cause */
     r.plan.txn.message = span_make(h->message, h->message_len);
     if (code == V2_OK)
         code = judge(call, h, r.before, &r.plan, &cause);

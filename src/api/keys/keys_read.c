@@ -112,5 +112,6 @@ void keys_read(const struct api_call *call, const struct keys_request *k, struct
         show(call, &found, k, out);
     else
         api_error(&out->reply, code, span_make(k->path.ptr, missing), version_index(v));
-    shared_past_release(found.past);
+    if (k->has_at)
+        shared_past_release(found.past);
 }

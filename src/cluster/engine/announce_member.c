@@ -22,7 +22,7 @@ static struct command publish_self(const struct announcement *a)
 
 /* Only a leader that has applied the entries of earlier terms knows that accounts are off. Any
  * other member could undo a later change of root's password. */
-static bool lacks_accounts(const struct announcement *a)
+static inline bool lacks_accounts(const struct announcement *a)
 {
     const struct consensus *c = a->env->consensus;
     return a->conf->root_hash.len > 0 && !accounts_enabled(store_accounts(a->state->store)) &&

@@ -189,7 +189,8 @@ static void turn(struct engine *e, bool follows_log)
 
     /* All writes that came go into the log, or to the leader, as one batch. */
     renewals_turn(&e->renewals);
-    lost_leases_turn(&e->lost_leases);
+    if (lost_leases_are_possible(&e->lost_leases))
+        lost_leases_turn(&e->lost_leases);
     expiry_turn(env, &e->state, &e->writes);
     announcement_turn(&e->announcement);
     postponed_writes_turn(&e->writes);
@@ -293,7 +294,8 @@ uint64_t engine_deadline_ns(struct engine *e)
     uint64_t ns = ms < NS_NEVER / (uint64_t)NS_PER_MS ? ms * (uint64_t)NS_PER_MS : NS_NEVER;
     ns = num_min(ns, writes_overdue_ns(&e->writes));
     ns = num_min(ns, renewals_deadline_ns(&e->renewals));
-    ns = num_min(ns, lost_leases_deadline_ns(&e->lost_leases));
+    if (lost_leases_are_possible(&e->lost_leases))
+        ns = num_min(ns, lost_leases_deadline_ns(&e->lost_leases));
     return num_min(ns, expiry_deadline_ns(&e->env, &e->state, &e->writes));
 }
 

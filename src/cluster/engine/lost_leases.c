@@ -2,21 +2,14 @@
 
 #include "cluster/engine/env.h"
 #include "cluster/engine/writes.h"
-#include "cluster/state/state_machine.h"
 
 #define ENDS_MAX 500 /* in one turn */
 /* A search visits all leases. This pause for each keeps searches to a few percent of the time. */
 #define PAUSE_PER_LEASE_NS 10000
 
-/* A new leader searches once: the entries of the last one may be lost. */
 uint64_t lost_leases_deadline_ns(const struct lost_leases *l)
 {
-    const struct state_machine *state = l->state;
-    bool is_due = (l->seen_losses != state->lease_losses || l->seen_term != state->term) &&
-                  store_leases(state->store)->n > 0 &&
-                  consensus_role(l->env->consensus) == CONSENSUS_LEADER;
-
-    return is_due ? l->next_ns : UINT64_MAX;
+    return consensus_role(l->env->consensus) == CONSENSUS_LEADER ? l->next_ns : UINT64_MAX;
 }
 
 void lost_leases_turn(struct lost_leases *l)
@@ -41,8 +34,6 @@ void lost_leases_turn(struct lost_leases *l)
         ended++;
     }
     l->next_ns = l->env->now_ns + (uint64_t)leases->n * PAUSE_PER_LEASE_NS;
-    if (ended < ENDS_MAX) {
+    if (ended < ENDS_MAX)
         l->seen_losses = l->state->lease_losses;
-        l->seen_term = l->state->term;
-    }
 }

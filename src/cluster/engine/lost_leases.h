@@ -3,19 +3,24 @@
  * ends such a lease with an entry of its own, which all versions know. Engine thread only. */
 #pragma once
 
-#include <stdint.h>
+#include "cluster/state/state_machine.h"
 
 struct engine_env;
-struct state_machine;
 struct writes;
 
 struct lost_leases {
     const struct engine_env *env;
     const struct state_machine *state;
     struct writes *writes;
-    uint64_t seen_losses, seen_term; /* of the state machine, at the last complete search */
-    uint64_t next_ns;                /* monotonic: no search before it */
+    uint64_t seen_losses; /* of the state machine, at the last complete search */
+    uint64_t next_ns;     /* monotonic: no search before it */
 };
+
+/* Call the other two only while this is true. Every turn asks, so it is inline. */
+static inline bool lost_leases_are_possible(const struct lost_leases *l)
+{
+    return l->seen_losses != l->state->lease_losses;
+}
 
 /* Once a turn, before the writes are submitted. */
 void lost_leases_turn(struct lost_leases *l);

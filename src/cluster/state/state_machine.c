@@ -79,7 +79,7 @@ static void add_event(struct state_machine *s, const struct store_result *r, int
     struct event *event = render_event(r, time_at(s, stamp_ns));
     if (r->node.expires_ns != 0)
         cluster_time_gave_ttl(s->time, stamp_ns);
-    s->lease_losses += store_may_have_lost(s->store, r);
+    s->lease_losses += r->has_prev && store_may_have_lost(s->store, r);
     if (p != NULL)
         p->event = event_ref(event);
     if (s->events_n == s->events_cap) {
@@ -216,9 +216,6 @@ int64_t state_machine_next_expiry(const struct state_machine *s)
 {
     int64_t keys = store_next_expiry(s->store);
     uint64_t end_ns = store_next_lease_end(s->store), now_ns = s->clocks.lease_ns;
-    const struct trial_table *trials = store_trials(s->store);
-    if (trials->n > 0)
-        end_ns = num_min(end_ns, trial_table_next_end(trials));
     if (end_ns == UINT64_MAX)
         return keys;
     int64_t leases = s->clocks.last_stamp_ns + (end_ns > now_ns ? (int64_t)(end_ns - now_ns) : 0);
@@ -454,8 +451,10 @@ static void run_clocks(struct state_machine *s, int64_t stamp_ns)
         return;
     if (k->last_term == s->term && stamp_ns > k->last_stamp_ns)
         k->lease_ns += (uint64_t)stamp_ns - (uint64_t)k->last_stamp_ns;
-    if (k->last_term != s->term)
+    if (k->last_term != s->term) {
         s->term_began_ns = stamp_ns;
+        s->lease_losses++; /* what the last leader did about them may be lost */
+    }
     k->last_stamp_ns = stamp_ns;
     k->last_term = s->term;
 }

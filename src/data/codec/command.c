@@ -56,9 +56,9 @@ static bool needs_level_5(const struct command *c)
     return c->kind == COMMAND_TRIAL;
 }
 
-static unsigned oldest_format(const struct command *c)
+static inline unsigned oldest_format(const struct command *c)
 {
-    if (needs_level_5(c))
+    if (c->kind >= COMMAND_TXN && needs_level_5(c))
         return 5;
     if (c->user.len > 0 || c->memory_full)
         return 4;

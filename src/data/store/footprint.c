@@ -12,7 +12,7 @@
 #define LEASE_BYTES   (POOL_OVERHEAD_BYTES + 2 * sizeof(struct lease *))
 #define ACCOUNT_BYTES (sizeof(struct role) + POOL_OVERHEAD_BYTES + sizeof(struct role *))
 
-static uint64_t tree_bytes(const struct node *n)
+static inline uint64_t tree_bytes(const struct node *n)
 {
     if (!node_is_dir(n))
         return FILE_BYTES + n->name_len + n->value_len;

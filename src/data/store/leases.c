@@ -1,5 +1,6 @@
 #include "data/store/leases.h"
 
+#include "base/num.h"
 #include "data/store/edit.h"
 #include "data/store/read.h"
 #include "data/store/store_priv.h"
@@ -117,7 +118,7 @@ bool store_has_lost(const struct store *s, const struct lease *l)
 
 bool store_may_have_lost(const struct store *s, const struct store_result *r)
 {
-    if (s->leases.n == 0 || !r->has_prev)
+    if (s->leases.n == 0)
         return false;
     if (r->prev.dir)
         return true;
@@ -134,7 +135,10 @@ struct lease *store_due_lease(const struct store *s, uint64_t clock_ns)
 uint64_t store_next_lease_end(const struct store *s)
 {
     const struct lease *first = lease_table_first(&s->leases);
-    return first != NULL ? first->end_ns : UINT64_MAX;
+    uint64_t end_ns = first != NULL ? first->end_ns : UINT64_MAX;
+    for (unsigned i = 0; i < s->trials.n; i++)
+        end_ns = num_min(end_ns, s->trials.records[i].end_ns);
+    return end_ns;
 }
 
 /* ---- bound keys ---- */

@@ -42,12 +42,12 @@ bool store_end_lease(struct store *s, struct lease *l, enum v2_action action,
                      struct store_result *out);
 
 bool store_has_lost(const struct store *s, const struct lease *l);
-/* Whether the change R may have lost a lease that has bound keys. Cheap, and errs towards true. */
+/* Whether R, which has replaced or removed a node, may have lost a lease that has bound keys. */
 bool store_may_have_lost(const struct store *s, const struct store_result *r);
 
 /* The lease that is due first at CLOCK_NS; NULL: none is. */
 struct lease *store_due_lease(const struct store *s, uint64_t clock_ns);
-/* When the first one ends on the lease clock; UINT64_MAX: there is none. */
+/* When the first lease or trial ends on the lease clock; UINT64_MAX: there is none. */
 uint64_t store_next_lease_end(const struct store *s);
 
 /* Whether the N keys of KEYS can be bound to the lease of KEY; they may be bound already. V2_OK, or

@@ -184,8 +184,8 @@ static void select_changes(struct bag *out, const struct past_rule *rule, struct
     mem_free(seen);
 }
 
-struct past_tree *past_tree_new_within(const struct version *v, struct span key, uint64_t index,
-                                       size_t bytes_max)
+struct past_tree *past_tree_new(const struct version *v, struct span key, uint64_t index,
+                                size_t bytes_max)
 {
     const struct past_rule *rule = past_rule_of(v->past, key);
     CP_ASSERT(rule != NULL && index >= rule->oldest);
@@ -213,11 +213,6 @@ struct past_tree *past_tree_new_within(const struct version *v, struct span key,
         return t;
     past_tree_free(t);
     return NULL;
-}
-
-struct past_tree *past_tree_new(const struct version *v, struct span key, uint64_t index)
-{
-    return past_tree_new_within(v, key, index, SIZE_MAX);
 }
 
 /* Recursion as deep as the B+tree is high. */

@@ -7,11 +7,10 @@
 
 struct past_tree;
 
-/* INDEX is from past_resolve for the same version and key. Nodes are valid while V is pinned. */
-struct past_tree *past_tree_new(const struct version *v, struct span key, uint64_t index);
-/* The same, but returns NULL if that takes more than about BYTES_MAX of memory. */
-struct past_tree *past_tree_new_within(const struct version *v, struct span key, uint64_t index,
-                                       size_t bytes_max);
+/* INDEX is from past_resolve for the same version and key. Nodes are valid while V is pinned.
+ * Returns NULL if the tree takes more than about BYTES_MAX of memory. */
+struct past_tree *past_tree_new(const struct version *v, struct span key, uint64_t index,
+                                size_t bytes_max);
 size_t past_tree_bytes(const struct past_tree *t);
 /* Call it before V is unpinned. NULL is fine. */
 void past_tree_free(struct past_tree *t);

@@ -201,11 +201,15 @@ void rollback_plan_paths(struct rollback *out, const struct version *v, struct s
     mem_free(p.levels);
 }
 
-void rollback_plan(struct rollback *out, const struct version *v, struct span key, uint64_t index)
+bool rollback_plan(struct rollback *out, const struct version *v, struct span key, uint64_t index,
+                   size_t tree_bytes_max)
 {
-    struct past_tree *past = past_tree_new(v, key, index);
+    struct past_tree *past = past_tree_new(v, key, index, tree_bytes_max);
+    if (past == NULL)
+        return false;
     rollback_plan_paths(out, v, key, past, &key, 1, UINT64_MAX);
     past_tree_free(past); /* values are in the version or in its changes */
+    return true;
 }
 
 void rollback_fini(struct rollback *r)

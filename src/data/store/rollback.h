@@ -18,8 +18,10 @@ struct rollback {
     struct buf paths;          /* of the operations */
 };
 
-/* INDEX is from past_resolve for the same version and key. OUT borrows from KEY and from V. */
-void rollback_plan(struct rollback *out, const struct version *v, struct span key, uint64_t index);
+/* INDEX is from past_resolve for the same version and key. OUT borrows from KEY and from V.
+ * Returns false, and leaves OUT as it is, if the past tree needs more than TREE_BYTES_MAX. */
+bool rollback_plan(struct rollback *out, const struct version *v, struct span key, uint64_t index,
+                   size_t tree_bytes_max);
 /* The same for some PATHS at or below KEY, which are in path order and do not overlap. They return
  * to their state in PAST, but nodes that were created after the index KEPT_AFTER stay. */
 void rollback_plan_paths(struct rollback *out, const struct version *v, struct span key,

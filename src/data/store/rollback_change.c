@@ -50,7 +50,10 @@ enum v2_code rollback_change_newest(struct rollback_change *out, const struct ve
         }
         if (is_planned || !may_have_effect(v, &item))
             continue;
-        rollback_plan(&out->plan, v, key, out->before);
+        if (!rollback_plan(&out->plan, v, key, out->before, out->tree_bytes_max)) {
+            past_list_fini(&list);
+            return V2_NO_MEMORY;
+        }
         if (out->plan.txn.then.n > 0)
             break;
         rollback_fini(&out->plan);
@@ -201,8 +204,10 @@ enum v2_code rollback_change_at(struct rollback_change *out, const struct versio
     struct touched t;
     out->before = first->txn_first - 1;
     find_touched(&t, out, v, key, first);
-    if (t.n_keys > 0) {
-        struct past_tree *before = past_tree_new(v, key, out->before);
+    struct past_tree *before =
+        t.n_keys > 0 ? past_tree_new(v, key, out->before, out->tree_bytes_max) : NULL;
+    bool fits = before != NULL || t.n_keys == 0;
+    if (before != NULL) {
         find_conflicts(out, v, key, &t, before);
         if (out->n_conflicts == 0)
             rollback_plan_paths(&out->plan, v, key, before, t.tops, t.n_tops, first->txn_last);
@@ -210,5 +215,7 @@ enum v2_code rollback_change_at(struct rollback_change *out, const struct versio
     }
     mem_free(t.keys);
     mem_free(t.tops);
+    if (!fits)
+        return V2_NO_MEMORY;
     return out->plan.txn.then.n > 0 ? V2_OK : explain(out, key, index, cause);
 }

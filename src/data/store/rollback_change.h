@@ -9,8 +9,10 @@
 /* Transactions that seem to have an effect, and then have none. Each costs a read of the past. */
 #define ROLLBACK_FALSE_STARTS_MAX 64
 
-/* Starts zeroed, and borrows from the key and the version. Call rollback_fini for the plan. */
+/* Starts zeroed but for its limit, and borrows from the key and the version. Call rollback_fini for
+ * the plan. */
 struct rollback_change {
+    size_t tree_bytes_max; /* of a past tree */
     struct rollback plan;
     uint64_t before;    /* the index before the transaction */
     uint64_t undone;    /* the index of its last change at or below the key */
@@ -19,7 +21,7 @@ struct rollback_change {
 };
 
 /* Both return V2_OK with a plan that has operations, or append a text for the client to CAUSE.
- * V2_EVENT_INDEX_CLEARED means that there is nothing to undo. */
+ * V2_EVENT_INDEX_CLEARED means that there is nothing to undo. V2_NO_MEMORY has no text. */
 
 /* Takes the newest transaction at or below KEY that has something to undo. The plan is that of
  * rollback_plan for OUT->before. */

@@ -1,6 +1,5 @@
 #include "data/store/trial_table.h"
 
-#include "base/num.h"
 #include "base/reader.h"
 #include "data/store/pool.h"
 
@@ -96,13 +95,4 @@ bool trial_table_has_machine(const struct trial_table *t, struct span report)
         if (trial_record_has_machine(&t->records[i], report))
             return true;
     return false;
-}
-
-uint64_t trial_table_next_end(const struct trial_table *t)
-{
-    uint64_t end_ns = UINT64_MAX;
-
-    for (unsigned i = 0; i < t->n; i++)
-        end_ns = num_min(end_ns, t->records[i].end_ns);
-    return end_ns;
 }

@@ -78,5 +78,3 @@ struct trial_record *trial_table_find(const struct trial_table *t, uint64_t id);
 void trial_table_set_machines(struct trial_table *t, struct trial_record *r, struct span machines);
 void trial_table_remove(struct trial_table *t, struct trial_record *r);
 bool trial_table_has_machine(const struct trial_table *t, struct span report);
-/* When the first one ends; UINT64_MAX if the table is empty. */
-uint64_t trial_table_next_end(const struct trial_table *t);

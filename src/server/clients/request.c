@@ -72,8 +72,7 @@ void request_free(struct request *k)
     client_of(k->conn)->request = NULL;
     if (k->listing != NULL)
         api_listing_free(k->listing);
-    if (k->piece.bytes > 0)
-        memory_release(&k->piece);
+    memory_release(&k->piece);
     secret_free(k->secret);
     request_drop_body(k);
     (void)request_count_bytes(k, 0);

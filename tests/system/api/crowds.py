@@ -56,14 +56,16 @@ def reads_of_the_past():
         indexes = [m.put("/app/n") for _ in range(10)]
         fill("new")
         path = "/v2/keys/app?recursive=true&at=%d"
+        with crowd(m, ["GET " + path % index for index in indexes]) as statuses:
+            assert set(statuses) == {200, 503}, statuses
+            assert m.get("/app/0/0/addr?at=%d" % at) == old
+            assert m.ask("POST", "/v2/history/app?dryRun=true&to=%d" % at).status == 503
+        wait_for(lambda: m.ask("GET", path % at).body.count(b'"old') == 20000, "no room again")
+        wait_for(lambda: m.ask("POST", "/v2/history/app?dryRun=true&to=%d" % at).json.get("written") == 20000, "no room to plan")
         with crowd(m, ["GET " + path % at] * 30) as statuses:
             assert statuses == {200: 30}, statuses
             m.put("/other")
             assert m.ask("GET", path % at).body.count(b'"old') == 20000
-        with crowd(m, ["GET " + path % index for index in indexes]) as statuses:
-            assert set(statuses) == {200, 503}, statuses
-            assert m.get("/app/0/0/addr?at=%d" % at) == old
-        wait_for(lambda: m.ask("GET", path % at).body.count(b'"old') == 20000, "no room again")
 
 
 def copies_of_a_large_value():

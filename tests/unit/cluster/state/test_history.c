@@ -223,7 +223,7 @@ START_TEST(a_large_rollback_goes_in_steps)
     remove_tree("/a");
     for (unsigned step = 0; step < 2; step++) {
         struct rollback r;
-        rollback_plan(&r, newest(), SPAN("/a"), TXN_OPS_MAX + 2);
+        rollback_plan(&r, newest(), SPAN("/a"), TXN_OPS_MAX + 2, SIZE_MAX);
         ck_assert(r.complete == (step == 1) && r.written == (step == 1 ? 1 : TXN_OPS_MAX + 1));
         buf_clear(&text);
         struct command c = {.kind = txn_pack(&text, &r.txn)};
@@ -243,7 +243,7 @@ START_TEST(what_expired_with_a_parent_of_the_rule_is_not_revived)
     put("/p", "", OP_DIR | OP_HAS_TTL);
     put("/p/a/k", "1", 0);
     expire_at(10);
-    rollback_plan(&r, newest(), SPAN("/p/a/k"), 3);
+    rollback_plan(&r, newest(), SPAN("/p/a/k"), 3, SIZE_MAX);
     ck_assert(r.txn.then.n == 0 && r.left_alone == 1);
     rollback_fini(&r);
 }
@@ -313,7 +313,7 @@ static bool loads(struct span lines)
             &(struct render_past_scope){.before = UINT64_MAX, .limit = 99, .bytes_max = SIZE_MAX});
         for (uint64_t index = first->oldest; index <= version_index(v); index++) {
             struct rollback r;
-            rollback_plan(&r, v, past_rule_key(first), index);
+            rollback_plan(&r, v, past_rule_key(first), index, SIZE_MAX);
             rollback_fini(&r);
         }
         store_unpin(loaded.store, 0);
