@@ -91,15 +91,20 @@ static void count_accepted(struct httpd *h)
         set_deferring(h, true);
 }
 
+void accept_count_refused(struct httpd *h)
+{
+    atomic_fetch_add_explicit(&h->refused, 1, memory_order_relaxed);
+    if (h->conf.service->on_refused != NULL)
+        h->conf.service->on_refused(h->conf.ctx);
+}
+
 static void refuse(struct httpd *h, int fd, bool plain)
 {
     static const char alert[] = {21, 3, 3, 0, 2, 2, 80}; /* fatal, internal_error */
     const char *text = h->conf.crowded_response;
     char request[1024];
 
-    atomic_fetch_add_explicit(&h->refused, 1, memory_order_relaxed);
-    if (h->conf.service->on_refused != NULL)
-        h->conf.service->on_refused(h->conf.ctx);
+    accept_count_refused(h);
     if (text != NULL) {
         /* Closing with unread bytes would reset the connection over our answer. */
         (void)!recv(fd, request, sizeof(request), MSG_DONTWAIT);

@@ -18,7 +18,7 @@ struct conn *conn_new(struct loop *w, int fd, const union address *from)
     c->from = *from;
     c->came_ms = worker_now_ms(w);
     c->pub.worker = &w->pub;
-    c->pub.fd = fd;
+    c->fd = c->pub.fd = fd;
     c->pub.since_s = w->pub.now_s;
     list_init(&c->pub.place);
     return c;
@@ -36,14 +36,14 @@ bool conn_watch(struct conn *c, uint32_t events)
 {
     struct epoll_event ev = {.events = events, .data.ptr = &c->event};
 
-    c->watched = epoll_ctl(c->loop->epoll_fd, EPOLL_CTL_ADD, c->pub.fd, &ev) == 0;
+    c->watched = epoll_ctl(c->loop->epoll_fd, EPOLL_CTL_ADD, c->fd, &ev) == 0;
     return c->watched;
 }
 
 void conn_unwatch(struct conn *c)
 {
     if (c->watched)
-        (void)epoll_ctl(c->loop->epoll_fd, EPOLL_CTL_DEL, c->pub.fd, NULL);
+        (void)epoll_ctl(c->loop->epoll_fd, EPOLL_CTL_DEL, c->fd, NULL);
     c->watched = false;
 }
 
@@ -61,13 +61,10 @@ bool conn_is_new(const struct conn *c)
  * has sent, behind them is answered with a reset. */
 bool conn_would_reset(const struct conn *c)
 {
-    int unread = 0, unsent = 0;
-
     /* After httpd_close, reading the rest would leave a blocked sender without a reset. */
     if (c->aborted && !c->lingers)
         return false;
-    return c->lingers || (ioctl(c->pub.fd, SIOCINQ, &unread) == 0 && unread > 0) ||
-           (ioctl(c->pub.fd, SIOCOUTQ, &unsent) == 0 && unsent > 0);
+    return c->lingers || socket_is_busy(c->pub.fd);
 }
 
 const struct sockaddr *httpd_client_address(struct httpd_conn *conn)
@@ -185,6 +182,8 @@ void conn_input_ended(struct conn *c)
 
 void conn_request_done(struct conn *c)
 {
+    c->cut_short =
+        c->pub.stage == HTTPD_RESPONDING && (c->next != HTTPD_END || c->piece.span.len > 0);
     response_release_piece(c);
     c->loop->service->on_done(&c->pub);
     c->had_request = true;
@@ -193,7 +192,9 @@ void conn_request_done(struct conn *c)
     c->pub.stage = HTTPD_IDLE;
     c->pub.since_s = c->loop->pub.now_s;
     /* libmicrohttpd may have missed the client's end of input. */
-    if (c->loop->pub.draining || c->pub.input_ended)
+    if (c->pub.input_ended)
+        shutdown(c->fd, SHUT_RD);
+    else if (c->loop->pub.draining)
         shutdown(c->pub.fd, SHUT_RD);
 }
 

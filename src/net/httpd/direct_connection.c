@@ -1,6 +1,7 @@
 /* direct_connection: see httpd_priv.h. The socket is edge-triggered: what epoll has said is kept in
  * input_came and input_ended. */
 #include "base/mem.h"
+#include "base/num.h"
 #include "net/httpd/httpd_priv.h"
 #include "net/httpd/plain_head.h"
 #include "net/httpd/socket_batch.h"
@@ -12,6 +13,7 @@
 #define TOGETHER     32   /* connections that are served together */
 #define LOOK_BYTES   4096 /* looked at first: a look costs what it copies */
 #define DISCARDS_MAX 16
+#define READS_MAX    8      /* of a look through TLS: records may be tiny, or empty */
 #define TURN_BYTES   524288 /* sent to one client before others have their turn */
 
 /* What becomes of a connection after a step. */
@@ -34,6 +36,29 @@ static void wake(struct conn *c)
 static struct span input_of(const struct socket_call *look)
 {
     return span_make(look->bytes, (size_t)look->result);
+}
+
+/* Does what MSG_PEEK does without TLS. -EINTR: others have their turn first. */
+static void look_through_tls(struct conn *c, struct socket_call *look)
+{
+    struct tls_visit *v = c->pub.tls;
+    int rc = 1;
+
+    for (unsigned i = 0; i < READS_MAX && rc > 0 && v->input.len < look->len; i++)
+        rc = tls_socket_read(v, c->fd);
+    if (rc == 0)
+        conn_input_ended(c);
+    look->bytes = v->input.ptr;
+    if (v->state == TLS_FAILED)
+        look->result = -EPROTO;
+    else if (rc > 0 && v->input.len < look->len)
+        look->result = -EINTR;
+    else if (v->input.len == 0 && rc == -EAGAIN && c->pub.input_ended)
+        look->result = 0; /* the last bytes and the end were one event */
+    else if (v->input.len == 0)
+        look->result = rc;
+    else
+        look->result = (ssize_t)num_min(v->input.len, look->len);
 }
 
 /* Does INPUT begin with a whole plain request? */
@@ -59,6 +84,12 @@ static enum direct_next look_for_request(struct conn *c, struct socket_call *loo
     enum direct_next next;
 
     for (;;) {
+        if (c->pub.tls != NULL)
+            look_through_tls(c, look);
+        if (look->result == -EINTR) {
+            wake(c);
+            return WAIT;
+        }
         if (look->result == -EAGAIN) {
             c->direct.input_came = c->direct.partial = false;
             return WAIT;
@@ -72,7 +103,8 @@ static enum direct_next look_for_request(struct conn *c, struct socket_call *loo
             return HAND_OVER;
         look->bytes = c->loop->input;
         look->len = DIRECT_INPUT_BYTES;
-        socket_batch_run(c->loop->sockets, look, 1);
+        if (c->pub.tls == NULL)
+            socket_batch_run(c->loop->sockets, look, 1);
     }
     if (next == GO_ON) {
         size_t seen = input_of(look).len;
@@ -87,7 +119,7 @@ static enum direct_next look_for_request(struct conn *c, struct socket_call *loo
     /* Many clients send head and body one after the other: it may come in two parts. */
     if (c->direct.partial || c->pub.input_ended)
         return HAND_OVER;
-    c->direct.partial = c->watched; /* else epoll will report this part once more */
+    c->direct.partial = c->watched || c->pub.tls != NULL; /* else epoll reports this part again */
     c->direct.input_came = false;
     return WAIT;
 }
@@ -126,6 +158,10 @@ static enum direct_next take_request(struct conn *c, struct socket_call *look)
         conn_take_body(c, span_make(input_of(look).ptr + c->head.len, h.head.body_bytes));
     if (!c->aborted)
         conn_take_end(c);
+    if (c->pub.tls != NULL) {
+        tls_socket_consume(c->pub.tls, c->direct.unread_bytes);
+        c->direct.unread_bytes = 0;
+    }
     return GO_ON;
 }
 
@@ -235,7 +271,7 @@ void direct_begin(struct conn *c)
     static const struct conn_ops ops = {.respond = respond, .wake = wake, .tick = tick};
 
     if (!c->loop->server->conf.direct) {
-        library_begin(&c->loop->daemons[0], c);
+        library_begin(c);
         return;
     }
     c->ops = &ops;
@@ -246,14 +282,14 @@ void direct_begin(struct conn *c)
     wake(c);
 }
 
-/* The service has not seen the request, all of which is still in the socket. */
+/* The service has not seen the request, all of which is still in the socket or decrypted. */
 static void hand_over(struct conn *c)
 {
     conn_unwatch(c);
     buf_fini(&c->head);
     list_del(&c->direct.ready);
     list_del(&c->pub.place);
-    library_begin(&c->loop->daemons[0], c);
+    library_begin(c);
 }
 
 /* Closing a socket with unread input would take the last answer from the client. */
@@ -283,7 +319,13 @@ static void end(struct conn *c)
         conn_request_done(c);
     if (w->pub.draining)
         discard_input(c);
-    if (!w->pub.draining && must_linger(c)) {
+
+    bool lingers = !w->pub.draining && must_linger(c);
+
+    if (c->pub.tls != NULL && !c->aborted && !c->cut_short)
+        tls_socket_bye(c->pub.tls, c->fd);
+    tls_visit_end(c->pub.tls);
+    if (lingers) {
         conn_unwatch(c);
         linger_begin(w, c->pub.fd);
     } else {
@@ -328,8 +370,8 @@ static void transfer(struct loop *w, struct conn *const *conns, unsigned n)
     for (unsigned i = 0, read = n; i < n; i++) {
         struct conn *c = conns[i];
         ssize_t taken = c->direct.unread_bytes > 0 ? calls[read++].result : 0;
-        ssize_t sent =
-            calls[i].len == 0 && c->piece.span.len > 0 ? direct_response_send(c) : calls[i].result;
+        bool is_left = calls[i].len == 0 && (c->piece.span.len > 0 || c->direct.output.len > 0);
+        ssize_t sent = is_left ? direct_response_send(c) : calls[i].result;
 
         if (taken > 0)
             c->direct.unread_bytes -= (size_t)taken;
@@ -347,23 +389,24 @@ static void serve_together(struct loop *w, struct list *queue)
 {
     struct conn *conns[TOGETHER];
     struct socket_call looks[TOGETHER];
-    unsigned n = 0, n_looks = 0, n_responding = 0;
+    unsigned n = 0, n_responding = 0;
 
     for (; n < TOGETHER && !list_empty(queue); n++) {
         struct conn *c = CP_CONTAINER_OF(queue->next, struct conn, direct.ready);
 
         list_del(&c->direct.ready);
         conns[n] = c;
-        if (may_have_request(c))
-            looks[n_looks++] = (struct socket_call){.fd = c->pub.fd,
-                                                    .flags = MSG_PEEK,
-                                                    .bytes = w->looks + n * LOOK_BYTES,
-                                                    .len = LOOK_BYTES};
+        looks[n] =
+            (struct socket_call){.fd = c->pub.fd,
+                                 .flags = MSG_PEEK,
+                                 .bytes = w->looks + n * LOOK_BYTES,
+                                 .len = may_have_request(c) && c->pub.tls == NULL ? LOOK_BYTES : 0};
     }
-    if (n_looks > 0)
-        socket_batch_run(w->sockets, looks, n_looks);
-    for (unsigned i = 0, look = 0; i < n; i++) {
-        enum direct_next next = serve(conns[i], may_have_request(conns[i]) ? &looks[look++] : NULL);
+    socket_batch_run(w->sockets, looks, n);
+    for (unsigned i = 0; i < n; i++) {
+        looks[i].len = LOOK_BYTES; /* also through TLS */
+
+        enum direct_next next = serve(conns[i], may_have_request(conns[i]) ? &looks[i] : NULL);
 
         if (next == GO_ON)
             conns[n_responding++] = conns[i];

@@ -1,6 +1,7 @@
 /* direct_response: what is sent on a direct connection. Heads, framing and small pieces gather in
  * an output buffer that the worker lends. A large piece is sent from where it lies, and so is a
  * single one that has its framing. */
+#include "base/num.h"
 #include "net/httpd/httpd_priv.h"
 
 #include <errno.h>
@@ -96,9 +97,36 @@ void direct_response_fill(struct conn *c)
 
 struct span direct_response_ready(const struct conn *c)
 {
+    if (c->pub.tls != NULL)
+        return SPAN("");
     if (c->piece.span.len == 0)
         return buf_as_span(&c->direct.output);
     return leaves_alone(c) ? c->piece.span : SPAN("");
+}
+
+/* Sends one record. Its bytes count as sent when all of it has left: until then, PARTS begin with
+ * them in each call. */
+static ssize_t send_record(struct conn *c, const struct iovec *parts, size_t n_parts)
+{
+    size_t n = c->direct.sealed_bytes;
+
+    if (n == 0) {
+        char record[TLS_RECORD_BYTES];
+
+        for (size_t i = 0; i < n_parts; i++) {
+            size_t taken = num_min(parts[i].iov_len, sizeof(record) - n);
+
+            if (taken > 0)
+                memcpy(record + n, parts[i].iov_base, taken);
+            n += taken;
+        }
+        tls_visit_encrypt(c->pub.tls, span_make(record, n));
+    }
+
+    int rc = tls_socket_flush(c->pub.tls, c->fd);
+
+    c->direct.sealed_bytes = rc < 0 ? n : 0;
+    return rc < 0 ? rc : (ssize_t)n;
 }
 
 ssize_t direct_response_send(struct conn *c)
@@ -107,6 +135,10 @@ ssize_t direct_response_send(struct conn *c)
     struct iovec parts[] = {{c->direct.output.ptr, c->direct.output.len},
                             {(void *)(uintptr_t)c->piece.span.ptr, c->piece.span.len},
                             {(void *)(uintptr_t)end.ptr, end.len}};
+
+    if (c->pub.tls != NULL)
+        return send_record(c, parts, CP_COUNT(parts));
+
     struct msghdr message = {.msg_iov = parts, .msg_iovlen = CP_COUNT(parts)};
     ssize_t n = sendmsg(c->pub.fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
 

@@ -191,14 +191,14 @@ struct httpd_conf {
     unsigned n_listen;
     bool answers_last;    /* who connects while the server stops gets an answer, not a reset */
     struct tls *tls;      /* for those; borrowed */
-    unsigned tls_daemons; /* a worker. A resume walks all suspended connections of its daemon */
+    unsigned tls_daemons; /* unused */
     unsigned connections_max;
     const char *crowded_response; /* head and body for a connection beyond that; NULL: none */
     unsigned descriptors_kept;    /* from connections: base/descriptors.h */
     /* For silence, and for a head. After it, bodies must move at LIMIT_RATE. 0: no limits. */
     unsigned idle_timeout_s;
     size_t head_bytes;         /* a longer head gets 414 or 431 */
-    bool direct;               /* httpd itself reads ordinary requests over plain HTTP: faster */
+    bool direct;               /* httpd itself reads ordinary requests: faster */
     const struct clock *clock; /* NULL: the system's */
 };
 

@@ -2,9 +2,9 @@
  *
  * A connection is of one of two kinds, behind struct conn_ops. One file owns its socket at a time:
  *
- *     accept ─► tls_accept ─► mhd_connection ─┐
- *        │          ▼              ▲          ├─► linger ─► closed
- *        └─► direct_connection ────┴──────────┘
+ *     accept ─┬───────────────┬─► direct_connection ─┬─────────────────────────────┬─► linger
+ *             └─► tls_accept ─┘                      ├─► mhd_connection ───────────┤
+ *                                        with TLS:   └─► tunnel ⇄ mhd_connection ──┘
  *
  * Both kinds report to connection.c and response.c, which alone tell the service of requests. */
 #pragma once
@@ -64,16 +64,14 @@ struct httpd {
     uint64_t undeferred_ms; /* not 0: it did so until then */
 };
 
-/* One libmicrohttpd daemon. */
+/* A worker's libmicrohttpd. */
 struct httpd_daemon {
     struct httpd_event event;
     struct loop *worker;
     struct MHD_Daemon *mhd;
     struct list coming; /* connections that it has not begun with */
     unsigned n_conns;   /* those included */
-    bool tls;
-    bool again; /* it has something to do of which no descriptor will tell */
-    bool due;   /* its descriptor is ready */
+    bool again;         /* it has something to do of which no descriptor will tell */
 };
 
 /* A worker. */
@@ -92,15 +90,16 @@ struct loop {
     int status;
     struct list tls_accepted; /* sockets whose first message is not whole */
     struct list tls_ready;    /* and those whose is */
-    struct list handshakes;   /* connections, the oldest first */
+    struct list handshakes;   /* sockets, the oldest first */
     struct list lingering;    /* sockets, the oldest first */
     unsigned n_tls_accepted, n_handshakes, n_lingering;
 
     /* libmicrohttpd. */
-    struct httpd_daemon *daemons; /* the first speaks plain HTTP, the others TLS */
-    unsigned n_daemons, next_tls;
-    uint64_t searched_s; /* library_refusal.c */
-    unsigned searched;   /* connections, in that second */
+    struct httpd_daemon daemon;
+    struct list tunnels;
+    struct list tunnels_ready; /* those that have something to do */
+    uint64_t searched_s;       /* library_refusal.c */
+    unsigned searched;         /* connections, in that second */
 
     /* Direct connections, which are served many at a time. */
     struct list direct_ready; /* those that have something to do */
@@ -123,6 +122,7 @@ struct direct_conn {
     struct list ready;   /* in the worker's direct_ready */
     struct buf output;   /* leaves before the piece; has memory only while it has bytes */
     size_t unread_bytes; /* the request stays in the socket until it is answered */
+    size_t sealed_bytes; /* TLS: of the response, encrypted but not yet sent */
     bool input_came;     /* since the socket was found empty */
     bool partial;        /* the socket is handed over unless it has a whole request */
     bool last_request;   /* as the client has said */
@@ -130,10 +130,8 @@ struct direct_conn {
 
 struct library_conn {
     struct MHD_Connection *mhd;
-    struct httpd_daemon *daemon;
-    struct list handshake;         /* in the worker's until it is done */
     struct MHD_Response *response; /* held until libmicrohttpd asks for it */
-    uint64_t read_before;          /* for earlier requests: bytes, or with TLS records */
+    uint64_t read_before;          /* for earlier requests, in bytes */
     uint64_t read_seen;            /* all that was read, at the last look of library_refusal.c */
     uintptr_t target_end;          /* in libmicrohttpd's buffer, only to be compared */
     unsigned status;               /* of the response */
@@ -145,6 +143,8 @@ struct conn {
     const struct conn_ops *ops;
     struct loop *loop;
     struct httpd_event event;
+    int fd;                /* carries the requests: pub.fd, or an end of the tunnel */
+    struct tunnel *tunnel; /* owns pub.fd and pub.tls, if there is one */
     union {
         struct direct_conn direct;
         struct library_conn library;
@@ -156,6 +156,7 @@ struct conn {
     bool closes;      /* after this response */
     bool aborted;     /* it closes now */
     bool lingers;     /* the client may still be sending then: see linger.c */
+    bool cut_short;   /* a response has ended before its end */
 
     /* The request. */
     bool http10, is_head, skips_body, paused;
@@ -195,6 +196,7 @@ struct accepted {
     /* tls_accept.c */
     struct httpd_event event;
     struct loop *worker;
+    struct tls_visit *visit; /* not NULL: the handshake has begun */
     struct list place;
     uint64_t since_s, came_ms; /* when it was put there */
 };
@@ -216,15 +218,17 @@ void accept_drain(struct httpd *h);
 bool accept_end(struct httpd *h);
 /* Begins again after a pause; gives the milliseconds until then, -1: there is no pause. */
 int accept_resume(struct httpd *h);
+/* Any worker: a connection was one too many. */
+void accept_count_refused(struct httpd *h);
 
 /* mhd_daemon.c */
-int daemons_start(struct loop *w, struct err *e) CP_MUST_CHECK;
-/* None of their connections may be suspended: libmicrohttpd would abort. */
-void daemons_stop(struct loop *w);
-/* Lets them serve what is ready. */
-void daemons_run(struct loop *w);
-/* Until one of them has something to do; -1: only after an event. */
-int daemons_wait_ms(const struct loop *w);
+int daemon_start(struct loop *w, struct err *e) CP_MUST_CHECK;
+/* None of its connections may be suspended: libmicrohttpd would abort. */
+void daemon_stop(struct loop *w);
+/* Lets it serve what is ready. */
+void daemon_run(struct loop *w);
+/* Until it has something to do; -1: only after an event. */
+int daemon_wait_ms(const struct loop *w);
 
 /* library_refusal.c. FMT and ARGS: what libmicrohttpd logs about a connection of D. */
 void library_refusal_find(struct httpd_daemon *d, const char *fmt, va_list args) CP_PRINTF(2, 0);
@@ -233,7 +237,7 @@ void library_refusal_find(struct httpd_daemon *d, const char *fmt, va_list args)
 
 /* A new connection of no kind yet, in no list. */
 struct conn *conn_new(struct loop *w, int fd, const union address *from);
-/* Leaves the socket to the caller. */
+/* Leaves the socket and its TLS to the caller. */
 void conn_free(struct conn *c);
 /* EVENTS of the socket, which is not watched yet, lead to c->event. False: out of memory. */
 bool conn_watch(struct conn *c, uint32_t events);
@@ -284,20 +288,18 @@ static inline bool response_has_unsent(const struct conn *c)
 /* mhd_connection.c */
 
 extern const struct conn_ops library_ops;
-/* Hands C to D. libmicrohttpd may begin with it at once, or not before it runs the next time. */
-void library_begin(struct httpd_daemon *d, struct conn *c);
-/* Ends the oldest until fewer than MOST are left, and none that began before SINCE_S. */
-void library_cut_handshakes(struct loop *w, unsigned most, uint64_t since_s);
+/* Hands C to libmicrohttpd, which begins with it at once, or when it runs the next time. */
+void library_begin(struct conn *c);
 
-/* direct_connection.c: ordinary requests over plain HTTP, at half the cost. What lies in the socket
- * is looked at, and read only if it is a whole plain request (plain_head.h). Else the socket goes
- * to libmicrohttpd as it is, and stays there. */
+/* direct_connection.c: ordinary requests, at half the cost. What lies in the socket, or has been
+ * decrypted, is looked at, and taken only if it is a whole plain request (plain_head.h). Else the
+ * connection goes to libmicrohttpd as it is, and stays there. */
 
 /* On the worker's thread. */
 void direct_init(struct loop *w);
 /* When that has ended. Fine without direct_init. */
 void direct_fini(struct loop *w);
-/* Takes C, a new connection without TLS. libmicrohttpd gets it unless the server is direct. */
+/* Takes C, a new connection. libmicrohttpd gets it unless the server is direct. */
 void direct_begin(struct conn *c);
 /* Serves what is ready: one request of each. */
 void direct_run(struct loop *w);
@@ -308,7 +310,7 @@ void direct_run(struct loop *w);
 void direct_response_begin(struct conn *c, const struct httpd_response *r, uint64_t length);
 /* Adds pieces to the output, as far as there is room. */
 void direct_response_fill(struct conn *c);
-/* What is to be sent, if it lies in one place; else nothing. */
+/* What is to be sent, if it lies in one place and needs no TLS; else nothing. */
 struct span direct_response_ready(const struct conn *c);
 /* Sends the output, and any piece that was too large for it. Gives bytes, or -errno. */
 ssize_t direct_response_send(struct conn *c);
@@ -321,7 +323,7 @@ bool direct_response_sent(struct conn *c, size_t sent);
 
 /* Takes S, and waits until its client's first message is whole. */
 void tls_accept(struct loop *w, struct accepted *s);
-/* Hands one whose message is whole to libmicrohttpd, which begins the handshake. */
+/* Begins the handshake of one whose message is whole. */
 void tls_begin_next(struct loop *w);
 /* Ends what takes longer than LIMIT_HANDSHAKE_S. */
 void tls_cut_slow(struct loop *w);
@@ -329,6 +331,36 @@ void tls_cut_slow(struct loop *w);
 void tls_end(struct loop *w);
 /* Is somebody among them who has just come? */
 bool tls_has_new(const struct loop *w);
+
+/* tls_socket.c: moves bytes between the socket FD and its visit V. Nothing waits. */
+
+/* Reads once, and decrypts. Returns 1 if the socket may have more, -EAGAIN if it is empty now, 0 if
+ * the client sends no more, or another -errno if the connection is broken. */
+int tls_socket_read(struct tls_visit *v, int fd);
+/* Sends the output. Returns 0 if all has left, -EAGAIN if the socket is full, or another -errno if
+ * the connection is broken. */
+int tls_socket_flush(struct tls_visit *v, int fd);
+/* Removes N bytes from the front of the input. */
+void tls_socket_consume(struct tls_visit *v, size_t n);
+/* Says that nothing more will be sent, if the socket has room for that. */
+void tls_socket_bye(struct tls_visit *v, int fd);
+
+/* tunnel.c: libmicrohttpd reads only from sockets. So it gets one end of a socket pair for a
+ * connection with TLS, and a tunnel copies between the other end and the client. */
+
+/* Sets c->tunnel and c->fd, which the caller closes. Returns false if descriptors are short: the
+ * socket is closed then, and its TLS ended. */
+bool tunnel_begin(struct conn *c) CP_MUST_CHECK;
+/* The connection of T is about to be freed. T ends when it has sent the rest. */
+void tunnel_release(struct tunnel *t);
+/* Bytes that have been written for libmicrohttpd. */
+uint64_t tunnel_passed_bytes(const struct tunnel *t);
+/* Serves those that are ready. */
+void tunnels_run(struct loop *w);
+/* Makes all ready: once a second for their time limit, and before the worker ends. */
+void tunnels_wake(struct loop *w);
+/* After all were released. */
+void tunnels_end(struct loop *w);
 
 /* linger.c: sockets whose client has had its last answer. Closing one while the client still sends
  * would reset the connection, and the client would lose the answer. So the server ends its own
@@ -340,5 +372,7 @@ void linger_begin(struct loop *w, int fd);
  * be called while there are events to handle: one could be of a socket that is closed here. */
 void linger_cut(struct loop *w);
 void linger_end(struct loop *w);
+/* Has FD input that is not read, or output that is not acknowledged? */
+bool socket_is_busy(int fd);
 /* Closes the socket of a client at once. */
 void socket_close(struct loop *w, int fd);

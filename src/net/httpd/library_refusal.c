@@ -26,7 +26,7 @@ static bool may_be_refused(const struct conn *c, unsigned status)
                 : is_too_long(status) &&
                       c->pub.stage != (status == MHD_HTTP_URI_TOO_LONG ? HTTPD_IDLE : HTTPD_HEAD))
         return false;
-    if (is_too_long(status) && c->pub.tls == NULL)
+    if (is_too_long(status))
         least += c->loop->server->conf.head_bytes;
 
     uint64_t read = library_input_read(c);
@@ -44,7 +44,7 @@ static struct conn *find(const struct httpd_daemon *d, unsigned status)
         struct conn *c = CP_CONTAINER_OF(at, struct conn, pub.place);
 
         d->worker->searched++;
-        if (c->ops != &library_ops || c->library.daemon != d || !may_be_refused(c, status))
+        if (c->ops != &library_ops || !may_be_refused(c, status))
             continue;
         if (found != NULL) {
             library_ops.tick(found);

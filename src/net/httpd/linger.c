@@ -2,7 +2,9 @@
 #include "net/httpd/httpd_priv.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #define READS_MAX 16 /* in one pass, of a client that sends on and on */
@@ -14,6 +16,14 @@ struct lingering {
     int fd;
     uint64_t since_s;
 };
+
+bool socket_is_busy(int fd)
+{
+    int unread = 0, unsent = 0;
+
+    return (ioctl(fd, SIOCINQ, &unread) == 0 && unread > 0) ||
+           (ioctl(fd, SIOCOUTQ, &unsent) == 0 && unsent > 0);
+}
 
 void socket_close(struct loop *w, int fd)
 {

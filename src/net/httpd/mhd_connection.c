@@ -28,10 +28,13 @@ static bool socket_bytes_read(int fd, uint64_t *out)
 uint64_t library_input_read(const struct conn *c)
 {
     uint64_t bytes;
+    int waiting;
 
-    if (c->pub.tls != NULL)
-        return tls_visit_records(c->pub.tls);
-    return socket_bytes_read(c->pub.fd, &bytes) ? bytes : 0;
+    if (c->tunnel == NULL)
+        return socket_bytes_read(c->fd, &bytes) ? bytes : 0;
+    if (ioctl(c->fd, SIOCINQ, &waiting) < 0)
+        return 0;
+    return tunnel_passed_bytes(c->tunnel) - (uint64_t)waiting;
 }
 
 bool library_is_chunked(const struct conn *c)
@@ -55,17 +58,15 @@ static void watch_end(struct conn *c)
 static void repeat_end(struct conn *c)
 {
     if (c->pub.input_ended && c->pub.stage < HTTPD_WAITING && !c->library.suspended)
-        shutdown(c->pub.fd, SHUT_RD);
+        shutdown(c->fd, SHUT_RD);
 }
 
 static void wake(struct conn *c)
 {
     if (!c->library.suspended)
         return;
-    if (!list_empty(&c->library.handshake))
-        conn_unwatch(c);
     c->library.suspended = false;
-    c->library.daemon->again = true;
+    c->loop->daemon.again = true;
     MHD_resume_connection(c->library.mhd);
     repeat_end(c);
 }
@@ -91,89 +92,8 @@ static void on_event(struct httpd_event *e, uint32_t events)
     struct conn *c = CP_CONTAINER_OF(e, struct conn, event);
 
     (void)events;
-    if (!list_empty(&c->library.handshake)) {
-        wake(c);
-        return;
-    }
     conn_input_ended(c);
     repeat_end(c);
-}
-
-/* ---- the handshake ---- */
-
-/* C is not among those under way any more. Fine when it was not. */
-static void leave(struct conn *c)
-{
-    if (list_empty(&c->library.handshake))
-        return;
-    list_del(&c->library.handshake);
-    c->loop->n_handshakes--;
-}
-
-static void on_shaken(void *conn)
-{
-    struct conn *c = conn;
-
-    atomic_fetch_add_explicit(&c->loop->server->handshakes, 1, memory_order_relaxed);
-    leave(c);
-    c->pub.since_s = c->loop->pub.now_s;
-    c->came_ms = worker_now_ms(c->loop);
-    if (!c->watched)
-        watch_end(c);
-}
-
-void library_suspend_handshakes(struct httpd_daemon *d)
-{
-    LIST_FOREACH (at, &d->worker->handshakes) {
-        struct conn *c = CP_CONTAINER_OF(at, struct conn, library.handshake);
-
-        if (c->library.daemon == d && !c->library.suspended && conn_watch(c, EPOLLIN | EPOLLRDHUP))
-            library_suspend(c);
-    }
-}
-
-static void tls_handshake_begin(struct conn *c)
-{
-    struct loop *w = c->loop;
-    const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(c->library.mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-
-    c->pub.tls = tls_visit_begin(w->server->conf.tls, info->tls_session, on_shaken, c);
-    if (c->pub.tls == NULL) {
-        shutdown(c->pub.fd, SHUT_RDWR);
-        return;
-    }
-    list_add_tail(&w->handshakes, &c->library.handshake);
-    w->n_handshakes++;
-}
-
-static void tls_handshake_end(struct conn *c)
-{
-    if (c->pub.tls == NULL)
-        return;
-    if (!c->pub.tls->shaken) {
-        const unsigned char alert[] = {21, 3, 3, 0, 2, 2, c->pub.tls->alert}; /* fatal */
-
-        if (c->pub.tls->alert != 0)
-            (void)!send(c->pub.fd, alert, sizeof(alert), MSG_DONTWAIT | MSG_NOSIGNAL);
-        c->lingers = c->pub.tls->alert != 0 || c->pub.tls->refused;
-        atomic_fetch_add_explicit(&c->loop->server->handshakes_failed, 1, memory_order_relaxed);
-        leave(c);
-    }
-    tls_visit_end(c->pub.tls);
-    c->pub.tls = NULL;
-}
-
-void library_cut_handshakes(struct loop *w, unsigned most, uint64_t since_s)
-{
-    while (!list_empty(&w->handshakes)) {
-        struct conn *c = CP_CONTAINER_OF(w->handshakes.next, struct conn, library.handshake);
-
-        if (w->n_handshakes < most && c->pub.since_s >= since_s)
-            return;
-        httpd_close(&c->pub);
-        leave(c);
-    }
 }
 
 /* ---- from libmicrohttpd and back ---- */
@@ -184,7 +104,7 @@ static struct conn *expected(struct httpd_daemon *d, int fd)
     LIST_FOREACH (at, &d->coming) {
         struct conn *c = CP_CONTAINER_OF(at, struct conn, pub.place);
 
-        if (c->pub.fd == fd)
+        if (c->fd == fd)
             return c;
     }
     CP_NEVER("a descriptor that was not added");
@@ -195,10 +115,14 @@ static void forget(struct conn *c)
 {
     struct loop *w = c->loop;
 
-    c->library.daemon->n_conns--;
+    w->daemon.n_conns--;
+    if (c->tunnel != NULL) {
+        tunnel_release(c->tunnel);
+    } else {
+        w->n_sockets--;
+        atomic_fetch_sub(&w->server->connections, 1);
+    }
     conn_free(c);
-    w->n_sockets--;
-    atomic_fetch_sub(&w->server->connections, 1);
 }
 
 static socklen_t address_bytes(const union address *from)
@@ -208,18 +132,25 @@ static socklen_t address_bytes(const union address *from)
     return from->any.sa_family == AF_INET6 ? sizeof(from->v6) : sizeof(sa_family_t);
 }
 
-void library_begin(struct httpd_daemon *d, struct conn *c)
+void library_begin(struct conn *c)
 {
+    static const union address local = {.any.sa_family = AF_UNIX};
+    struct httpd_daemon *d = &c->loop->daemon;
+
+    if (c->pub.tls != NULL && !tunnel_begin(c)) {
+        conn_free(c);
+        return;
+    }
+
+    const union address *from = c->tunnel != NULL ? &local : &c->from;
     unsigned n_conns = ++d->n_conns;
 
     c->ops = &library_ops;
     c->event.ready = on_event;
-    c->library = (struct library_conn){.daemon = d};
-    c->library.read_before = c->had_request ? library_input_read(c) : 0;
-    list_init(&c->library.handshake);
+    c->library = (struct library_conn){.read_before = c->had_request ? library_input_read(c) : 0};
     list_add_tail(&d->coming, &c->pub.place);
     /* It closes what it cannot take; if it was that far, library_on_connection has freed C. */
-    if (MHD_add_connection(d->mhd, c->pub.fd, &c->from.any, address_bytes(&c->from)) != MHD_YES &&
+    if (MHD_add_connection(d->mhd, c->fd, &from->any, address_bytes(from)) != MHD_YES &&
         d->n_conns == n_conns)
         forget(c);
 }
@@ -239,10 +170,7 @@ static void started(struct httpd_daemon *d, struct MHD_Connection *mhd, void **c
     list_del(&c->pub.place);
     list_add_tail(&d->worker->pub.conns, &c->pub.place);
     *context = c;
-    if (d->tls)
-        tls_handshake_begin(c);
-    else
-        watch_end(c);
+    watch_end(c);
 }
 
 /* A new descriptor for a socket whose own libmicrohttpd is about to close. -1: there is none left.
@@ -268,8 +196,7 @@ static void closed(struct conn *c)
     struct loop *w = c->loop;
 
     conn_unwatch(c);
-    tls_handshake_end(c);
-    if (!w->pub.draining && conn_would_reset(c)) {
+    if (c->tunnel == NULL && !w->pub.draining && conn_would_reset(c)) {
         int fd = duplicate(w, c->pub.fd);
 
         if (fd >= 0)

@@ -1,5 +1,5 @@
 /* mhd_daemon: libmicrohttpd's options, and its callbacks for requests. It has no threads here:
- * it works only in daemons_run. */
+ * it works only in daemon_run. */
 #include "net/httpd/mhd_priv.h"
 
 #include <errno.h>
@@ -7,18 +7,18 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#define ROUNDS 5 /* of a daemon in one pass */
+#define ROUNDS 5 /* in one pass */
 
 /* ---- requests ---- */
 
 static void *on_target(void *daemon, const char *uri, struct MHD_Connection *mhd)
 {
-    const struct httpd_daemon *d = daemon;
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
     struct conn *c = info != NULL ? info->socket_context : NULL;
 
-    if (c == NULL || (d->tls && (c->pub.tls == NULL || !tls_visit_admit(c->pub.tls))))
+    (void)daemon;
+    if (c == NULL)
         return NULL; /* which closes the connection */
     if (uri == NULL)
         uri = "";
@@ -84,13 +84,13 @@ static enum MHD_Result on_request(void *daemon, struct MHD_Connection *mhd, cons
 }
 
 /* What all requests up to the present one have taken. libmicrohttpd may have read a part of the
- * next one, which is included where nobody counts: with TLS, and in the framing of chunks. */
+ * next one, which is included where nobody counts: in the framing of chunks. */
 static uint64_t read_until_now(const struct conn *c)
 {
     const union MHD_ConnectionInfo *head =
         MHD_get_connection_info(c->library.mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
 
-    if (c->pub.tls != NULL || library_is_chunked(c))
+    if (library_is_chunked(c))
         return library_input_read(c);
     return c->library.read_before + (head != NULL ? head->header_size : 0) + c->pub.body_bytes;
 }
@@ -134,7 +134,7 @@ static struct MHD_Daemon *daemon_new(struct httpd_daemon *d)
     /* clang-format off */
     return MHD_start_daemon(
         MHD_USE_EPOLL | MHD_USE_TURBO | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG |
-            MHD_USE_SUPPRESS_DATE_NO_CLOCK | (d->tls ? (unsigned)MHD_USE_TLS : 0),
+            MHD_USE_SUPPRESS_DATE_NO_CLOCK,
         0, NULL, NULL, on_request, d,
         MHD_OPTION_EXTERNAL_LOGGER, on_log, d, /* first: the other options may complain */
         MHD_OPTION_URI_LOG_CALLBACK, on_target, d,
@@ -150,64 +150,48 @@ static struct MHD_Daemon *daemon_new(struct httpd_daemon *d)
 #else
         MHD_OPTION_STRICT_FOR_CLIENT, 0,
 #endif
-        d->tls ? MHD_OPTION_HTTPS_CERT_CALLBACK : MHD_OPTION_END, tls_no_certificate,
         MHD_OPTION_END);
     /* clang-format on */
 }
 
+/* The descriptor only ends the worker's wait: daemon_run comes in each pass. */
 static void on_ready(struct httpd_event *e, uint32_t events)
 {
+    (void)e;
     (void)events;
-    CP_CONTAINER_OF(e, struct httpd_daemon, event)->due = true;
 }
 
-static int daemon_start(struct httpd_daemon *d, struct err *e)
+int daemon_start(struct loop *w, struct err *e)
 {
-    const char *name = d->worker->server->conf.name;
+    struct httpd_daemon *d = &w->daemon;
+    const char *name = w->server->conf.name;
 
+    d->event.ready = on_ready;
+    d->worker = w;
+    list_init(&d->coming);
     d->mhd = daemon_new(d);
     if (d->mhd == NULL)
-        return err_set(e, -ENOMEM, "%s: libmicrohttpd does not start%s", name,
-                       d->tls && MHD_is_feature_supported(MHD_FEATURE_TLS) != MHD_YES
-                           ? ": it was built without TLS"
-                           : "");
+        return err_set(e, -ENOMEM, "%s: libmicrohttpd does not start", name);
 
     const union MHD_DaemonInfo *info = MHD_get_daemon_info(d->mhd, MHD_DAEMON_INFO_EPOLL_FD);
     struct epoll_event ev = {.events = EPOLLIN, .data.ptr = &d->event};
 
     CP_ASSERT(info != NULL && info->epoll_fd >= 0);
-    if (epoll_ctl(d->worker->epoll_fd, EPOLL_CTL_ADD, info->epoll_fd, &ev) < 0)
+    if (epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, info->epoll_fd, &ev) < 0)
         return err_sys(e, errno, "%s: epoll", name);
     return 0;
 }
 
-int daemons_start(struct loop *w, struct err *e)
+void daemon_stop(struct loop *w)
 {
-    int rc = 0;
-
-    for (unsigned i = 0; i < w->n_daemons && rc == 0; i++) {
-        struct httpd_daemon *d = &w->daemons[i];
-
-        d->event.ready = on_ready;
-        d->worker = w;
-        d->tls = i > 0;
-        list_init(&d->coming);
-        rc = daemon_start(d, e);
-    }
-    return rc;
+    if (w->daemon.mhd != NULL)
+        MHD_stop_daemon(w->daemon.mhd);
+    w->daemon.mhd = NULL;
 }
 
-void daemons_stop(struct loop *w)
+int daemon_wait_ms(const struct loop *w)
 {
-    for (unsigned i = w->n_daemons; i-- > 0;) {
-        if (w->daemons[i].mhd != NULL)
-            MHD_stop_daemon(w->daemons[i].mhd);
-        w->daemons[i].mhd = NULL;
-    }
-}
-
-static int wait_ms(const struct httpd_daemon *d)
-{
+    const struct httpd_daemon *d = &w->daemon;
     MHD_UNSIGNED_LONG_LONG ms;
 
     if (d->again)
@@ -217,50 +201,22 @@ static int wait_ms(const struct httpd_daemon *d)
     return ms > INT_MAX ? INT_MAX : (int)ms;
 }
 
-int daemons_wait_ms(const struct loop *w)
-{
-    int wait = wait_ms(&w->daemons[0]);
-
-    for (unsigned i = 1; i < w->n_daemons; i++) {
-        int ms = wait_ms(&w->daemons[i]);
-
-        if (ms >= 0 && (wait < 0 || ms < wait))
-            wait = ms;
-    }
-    return wait;
-}
-
 /* A request takes three or four rounds (read, answered, finished, next head looked for), which need
  * not be a pass each. */
-static void run(struct httpd_daemon *d)
+void daemon_run(struct loop *w)
 {
-    const struct httpd_service *service = d->worker->server->conf.service;
+    struct httpd_daemon *d = &w->daemon;
 
-    d->due = false;
-    for (unsigned round = 0; round == 0 || (round < ROUNDS && wait_ms(d) == 0); round++) {
+    /* It may have connections to close of which no descriptor tells. */
+    if (d->n_conns == 0 && !d->again)
+        return;
+    for (unsigned round = 0; round == 0 || (round < ROUNDS && daemon_wait_ms(w) == 0); round++) {
         d->again = false;
         /* Time-out 0: with another one it could sleep on 128 ready events. */
         (void)MHD_run_wait(d->mhd, 0);
-        if (service->on_served != NULL)
-            service->on_served(&d->worker->pub);
+        if (w->service->on_served != NULL)
+            w->service->on_served(&w->pub);
         library_forget_refused(d);
-        if (d->tls)
-            library_suspend_handshakes(d);
-    }
-}
-
-void daemons_run(struct loop *w)
-{
-    w->passes++;
-    if (w->n_daemons > 1)
-        tls_begin_next(w);
-    for (unsigned i = 0; i < w->n_daemons; i++) {
-        struct httpd_daemon *d = &w->daemons[i];
-
-        /* It may have connections to close of which no descriptor tells. */
-        if (d->due || w->pub.draining || (!d->tls && d->n_conns > 0) || !list_empty(&d->coming) ||
-            wait_ms(d) == 0)
-            run(d);
     }
 }
 

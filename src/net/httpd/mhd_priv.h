@@ -5,7 +5,7 @@
 
 #include <microhttpd.h>
 
-/* Only in libmicrohttpd's callbacks, or during a handshake. conn_ops.wake resumes C. */
+/* Only in libmicrohttpd's callbacks. conn_ops.wake resumes C. */
 static inline void library_suspend(struct conn *c)
 {
     c->library.suspended = true;
@@ -19,11 +19,7 @@ void library_on_connection(void *daemon, struct MHD_Connection *mhd, void **cont
                            enum MHD_ConnectionNotificationCode what);
 /* D has run, and closed the connections that it has not begun with. */
 void library_forget_refused(struct httpd_daemon *d);
-/* Suspends the handshakes of D that wait for their client; to be called after each run of D.
- * libmicrohttpd would ask again and again: only a recv of its own, which a handshake does not use,
- * tells it that a socket is empty. */
-void library_suspend_handshakes(struct httpd_daemon *d);
-/* What libmicrohttpd has read of C: bytes, or with TLS records. */
+/* What libmicrohttpd has read of C, in bytes. */
 uint64_t library_input_read(const struct conn *c);
 /* Has the present request a body in chunks? */
 bool library_is_chunked(const struct conn *c);

@@ -14,7 +14,7 @@ static ssize_t end_body(struct conn *c, bool complete)
     if (c->closes || !complete)
         (void)MHD_set_connection_option(c->library.mhd, MHD_CONNECTION_OPTION_TIMEOUT,
                                         c->loop->server->conf.idle_timeout_s + 1);
-    c->library.daemon->again = true;
+    c->loop->daemon.again = true;
     return complete ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
 }
 

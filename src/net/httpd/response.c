@@ -87,13 +87,13 @@ void response_add_head(struct buf *out, const struct conn *c, const struct httpd
  * sent past it, as much as the socket takes, and freed. */
 static void send_last_words(struct conn *c, struct buf *text)
 {
-    if (c->pub.tls != NULL) {
-        tls_visit_send(c->pub.tls, text->ptr, text->len);
-        tls_visit_bye(c->pub.tls);
+    if (c->pub.tls != NULL && c->tunnel == NULL) {
+        tls_visit_encrypt(c->pub.tls, buf_as_span(text));
+        tls_socket_bye(c->pub.tls, c->fd);
     } else {
-        (void)!send(c->pub.fd, text->ptr, text->len, MSG_DONTWAIT | MSG_NOSIGNAL);
+        (void)!send(c->fd, text->ptr, text->len, MSG_DONTWAIT | MSG_NOSIGNAL);
     }
-    shutdown(c->pub.fd, SHUT_WR);
+    shutdown(c->fd, SHUT_WR);
     c->aborted = c->lingers = true;
     buf_fini(text);
 }

@@ -1,6 +1,7 @@
-/* tls_accept: from the accepted socket to the start of the handshake. The client's first message
- * is only looked at: libmicrohttpd reads it. */
+/* tls_accept: from the accepted socket to the end of the handshake. Until the client's first
+ * message is whole it is only looked at, and takes no memory here. */
 #include "base/mem.h"
+#include "base/num.h"
 #include "net/httpd/httpd_priv.h"
 
 #include <errno.h>
@@ -11,8 +12,8 @@
 
 #define HANDSHAKE    22 /* type of a TLS record */
 #define RECORD_HEAD  5
-#define RECORD_BYTES (16384 + 256)
-#define DAEMON_CONNS 128
+#define RECORD_BYTES (TLS_RECORD_BYTES + 256)
+#define READS_MAX    8 /* for one event: 256 KiB, more than a handshake has */
 
 /* The words of Go's server. */
 static const char not_tls[] = "HTTP/1.0 400 Bad Request\r\n\r\n"
@@ -31,7 +32,10 @@ static int release(struct accepted *s)
     int fd = s->fd;
 
     list_del(&s->place);
-    s->worker->n_tls_accepted--;
+    if (s->visit != NULL)
+        s->worker->n_handshakes--;
+    else
+        s->worker->n_tls_accepted--;
     mem_free(s);
     return fd;
 }
@@ -39,9 +43,17 @@ static int release(struct accepted *s)
 static void fail(struct accepted *s)
 {
     struct loop *w = s->worker;
+    struct tls_visit *v = s->visit;
+    int fd = release(s);
 
     count_failure(w);
-    socket_close(w, release(s));
+    if (v != NULL && v->state == TLS_FAILED && !w->pub.draining) { /* it is to get its alert */
+        (void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, fd, NULL);
+        linger_begin(w, fd);
+    } else {
+        socket_close(w, fd);
+    }
+    tls_visit_end(v);
 }
 
 static struct accepted *oldest(const struct list *in)
@@ -53,6 +65,8 @@ static struct conn *connection_of(struct accepted *s)
 {
     struct conn *c = conn_new(s->worker, s->fd, &s->from);
 
+    (void)epoll_ctl(s->worker->epoll_fd, EPOLL_CTL_DEL, s->fd, NULL);
+    c->pub.tls = s->visit;
     (void)release(s);
     return c;
 }
@@ -61,12 +75,12 @@ static void take_plain(struct accepted *s)
 {
     struct loop *w = s->worker;
 
-    (void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, s->fd, NULL);
     if (s->plain) {
         direct_begin(connection_of(s));
         return;
     }
     count_failure(w);
+    (void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, s->fd, NULL);
     (void)!send(s->fd, not_tls, sizeof(not_tls) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
     linger_begin(w, release(s));
 }
@@ -136,33 +150,69 @@ void tls_accept(struct loop *w, struct accepted *s)
         fail(s);
 }
 
-/* ---- the worker's calls ---- */
+/* ---- the handshake ---- */
 
-/* Each busy daemon costs system calls in each pass, so few connections share one. */
-static struct httpd_daemon *choose_daemon(struct loop *w)
+static void on_handshake(struct httpd_event *e, uint32_t events)
 {
-    for (unsigned i = 1; i < w->n_daemons; i++) {
-        if (w->daemons[i].n_conns < DAEMON_CONNS)
-            return &w->daemons[i];
+    struct accepted *s = CP_CONTAINER_OF(e, struct accepted, event);
+    struct tls_visit *v = s->visit;
+    int got = 1;
+
+    for (unsigned i = 0; i < READS_MAX && got > 0 && v->state == TLS_HANDSHAKE; i++)
+        got = tls_socket_read(v, s->fd);
+
+    int sent = tls_socket_flush(v, s->fd);
+    bool goes_on = got == -EAGAIN && (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) == 0;
+
+    if ((sent < 0 && sent != -EAGAIN) || (v->state == TLS_HANDSHAKE && !goes_on)) {
+        fail(s);
+    } else if (v->state != TLS_HANDSHAKE && sent == 0) {
+        atomic_fetch_add_explicit(&s->worker->server->handshakes, 1, memory_order_relaxed);
+        direct_begin(connection_of(s));
     }
-    return &w->daemons[1 + w->next_tls++ % (w->n_daemons - 1)];
 }
 
 void tls_begin_next(struct loop *w)
 {
     if (list_empty(&w->tls_ready))
         return;
-    library_cut_handshakes(w, LIMIT_HANDSHAKES, 0);
-    library_begin(choose_daemon(w), connection_of(oldest(&w->tls_ready)));
+
+    struct accepted *s = oldest(&w->tls_ready);
+    struct epoll_event ev = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
+                             .data.ptr = &s->event};
+
+    if (w->n_handshakes >= LIMIT_HANDSHAKES)
+        fail(oldest(&w->handshakes));
+    if (epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, s->fd, &ev) == 0)
+        s->visit = tls_visit_begin(w->server->conf.tls, s->fd);
+    if (s->visit == NULL) {
+        fail(s);
+        return;
+    }
+    w->n_tls_accepted--;
+    w->n_handshakes++;
+    list_del(&s->place);
+    list_add_tail(&w->handshakes, &s->place);
+    s->event.ready = on_handshake;
+    s->since_s = w->pub.now_s;
+    s->came_ms = worker_now_ms(w);
+    on_handshake(&s->event, 0);
+}
+
+/* ---- limits of time ---- */
+
+static void cut_older(struct list *in, uint64_t since_s)
+{
+    while (!list_empty(in) && oldest(in)->since_s < since_s)
+        fail(oldest(in));
 }
 
 void tls_cut_slow(struct loop *w)
 {
-    uint64_t since_s = w->pub.now_s > LIMIT_HANDSHAKE_S ? w->pub.now_s - LIMIT_HANDSHAKE_S : 0;
+    uint64_t since_s = num_excess(w->pub.now_s, LIMIT_HANDSHAKE_S);
 
-    while (!list_empty(&w->tls_accepted) && oldest(&w->tls_accepted)->since_s < since_s)
-        fail(oldest(&w->tls_accepted));
-    library_cut_handshakes(w, LIMIT_HANDSHAKES + 1, since_s);
+    cut_older(&w->tls_accepted, since_s);
+    cut_older(&w->handshakes, since_s);
 }
 
 static bool newest_is_new(const struct loop *w, const struct list *in)
@@ -173,7 +223,8 @@ static bool newest_is_new(const struct loop *w, const struct list *in)
 
 bool tls_has_new(const struct loop *w)
 {
-    return newest_is_new(w, &w->tls_accepted) || newest_is_new(w, &w->tls_ready);
+    return newest_is_new(w, &w->tls_accepted) || newest_is_new(w, &w->tls_ready) ||
+           newest_is_new(w, &w->handshakes);
 }
 
 void tls_end(struct loop *w)
@@ -182,5 +233,5 @@ void tls_end(struct loop *w)
         socket_close(w, release(oldest(&w->tls_accepted)));
     while (!list_empty(&w->tls_ready))
         socket_close(w, release(oldest(&w->tls_ready)));
-    library_cut_handshakes(w, 0, 0);
+    cut_older(&w->handshakes, UINT64_MAX);
 }

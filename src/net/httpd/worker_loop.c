@@ -18,17 +18,8 @@
 /* Messages of libmicrohttpd about this machine or this program. All others are about what a client
  * sent, or that it left: anybody can cause them. */
 static const char *const warnings[] = {
-    "Application used",
-    "Attempted to",
-    "Call to epoll",
-    "Error allocating",
-    "Failed to init",
-    "Failed to set ALPN",
-    "Failed to setup",
-    "Failed to start",
-    "WARNING",
-    "rong status code",
-    NULL,
+    "Application used", "Attempted to",    "Call to epoll", "Error allocating", "Failed to init",
+    "Failed to setup",  "Failed to start", "WARNING",       "rong status code", NULL,
 };
 
 static enum phase phase_of(const struct httpd *h)
@@ -40,9 +31,10 @@ static enum phase phase_of(const struct httpd *h)
 
 static int wait_ms(struct loop *w)
 {
-    int wait = daemons_wait_ms(w), pause = w->pub.number == 0 ? accept_resume(w->server) : -1;
+    int wait = daemon_wait_ms(w), pause = w->pub.number == 0 ? accept_resume(w->server) : -1;
 
-    if (!list_empty(&w->tls_ready) || !list_empty(&w->direct_ready))
+    if (!list_empty(&w->tls_ready) || !list_empty(&w->direct_ready) ||
+        !list_empty(&w->tunnels_ready))
         return 0;
     if (w->n_sockets > 0 && (wait < 0 || wait > LOOK_MS))
         wait = LOOK_MS;
@@ -70,6 +62,7 @@ static void look_at_clock(struct loop *w)
         conn_tick(CP_CONTAINER_OF(at, struct conn, pub.place));
     }
     tls_cut_slow(w);
+    tunnels_wake(w);
 }
 
 static void raise_phase(struct httpd *h, enum phase to)
@@ -171,7 +164,10 @@ static void pass(struct loop *w)
     direct_run(w);
     if (service->on_served != NULL)
         service->on_served(&w->pub);
-    daemons_run(w);
+    w->passes++;
+    tunnels_run(w);
+    daemon_run(w);
+    tls_begin_next(w);
     linger_cut(w);
 }
 
@@ -215,14 +211,17 @@ static void *worker_main(void *worker)
     tls_end(w);
     if (h->conf.service->on_pass != NULL)
         h->conf.service->on_pass(&w->pub);
-    daemons_run(w); /* sends the last responses */
+    daemon_run(w); /* sends the last responses */
     direct_run(w);
+    tunnels_wake(w);
+    tunnels_run(w);
     LIST_FOREACH (at, &w->pub.conns) {
         httpd_close(CP_CONTAINER_OF(at, struct httpd_conn, place));
     }
-    daemons_run(w); /* libmicrohttpd's list of suspended connections must be empty */
+    daemon_run(w); /* libmicrohttpd's list of suspended connections must be empty */
     direct_run(w);
-    daemons_stop(w);
+    daemon_stop(w);
+    tunnels_end(w);
     return NULL;
 }
 
@@ -242,12 +241,12 @@ static int worker_new(struct httpd *h, unsigned number, struct err *e)
     w->pub.number = number;
     w->epoll_fd = -1;
     w->mail_came.ready = on_mail_event;
-    w->n_daemons = h->conf.tls != NULL ? 1 + h->conf.tls_daemons : 1;
-    w->daemons = mem_zalloc(w->n_daemons * sizeof(w->daemons[0]));
     list_init(&w->pub.conns);
     list_init(&w->tls_accepted);
     list_init(&w->tls_ready);
     list_init(&w->handshakes);
+    list_init(&w->tunnels);
+    list_init(&w->tunnels_ready);
     list_init(&w->lingering);
     list_init(&w->direct_ready);
     return 0;
@@ -265,7 +264,7 @@ static void worker_free(struct loop *w)
         close(s->fd);
         mem_free(s);
     }
-    daemons_stop(w);
+    daemon_stop(w);
     CP_ASSERT(list_empty(&w->pub.conns) && list_empty(&w->handshakes));
     if (w->epoll_fd >= 0)
         close(w->epoll_fd);
@@ -274,7 +273,6 @@ static void worker_free(struct loop *w)
     buf_fini(&w->date);
     buf_fini(&w->status_line);
     direct_fini(w);
-    mem_free(w->daemons);
     mem_free(w);
 }
 
@@ -285,7 +283,7 @@ static int worker_prepare(struct loop *w, struct err *e)
     w->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     if (w->epoll_fd < 0 || epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, w->pub.mailbox.wake_fd, &ev) < 0)
         return err_sys(e, errno, "%s: epoll", w->server->conf.name);
-    return daemons_start(w, e);
+    return daemon_start(w, e);
 }
 
 static int worker_start(struct loop *w, struct err *e)

@@ -1,8 +1,9 @@
 /* tls: the certificate, key, authorities and revocation lists of one side of the member (clients or
- * peers), read from files and read again when these change; and what a server does with them in a
- * handshake. Knows gnutls and files; neither sockets nor HTTP. */
+ * peers), read from files and read again when these change; and the server's side of a
+ * connection. Knows gnutls and files; neither sockets nor HTTP. */
 #pragma once
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/span.h"
 
@@ -49,49 +50,50 @@ void tls_let_go(struct tls_set *s);
 /* "" for what is not wanted. */
 const char *tls_path(const struct tls_set *s, enum tls_file which);
 
-/* One connection of a client, from before its handshake to its end; one thread. */
+#define TLS_RECORD_BYTES 16384 /* of text, at most */
+
+enum tls_state {
+    TLS_HANDSHAKE,
+    TLS_OPEN,  /* the client is verified, also if it has resumed a session */
+    TLS_ENDED, /* it has said that it sends no more, and may still read */
+    TLS_FAILED /* the output may hold an alert that says why */
+};
+
+/* One connection of a client, from before its handshake to its end; one thread. It works in memory:
+ * the caller brings what the socket has, and takes from the front of both buffers. */
 struct tls_visit {
+    enum tls_state state;
+    struct buf input;  /* what the client has said, decrypted; none before TLS_OPEN */
+    struct buf output; /* records that are to be sent */
+    char *cn;          /* of the client's certificate, from TLS_OPEN on; NULL without one */
+
+    /* Private. */
     struct tls *tls;
     struct tls_set *set; /* counted */
     struct gnutls_session_int *session;
+    struct span records; /* during tls_visit_decrypt: what gnutls has not read yet */
+    int fd;
     bool verified;
-    bool refused; /* it has been told so */
-    bool shaken;  /* the handshake is done */
-    bool admitted;
-    char *cn; /* of the client's certificate, once admitted; NULL without one */
-    /* What a client whose handshake fails is to be told in clear, as an alert of TLS; 0: nothing,
-     * the keys are agreed on. */
-    unsigned char alert;
-    /* Fixed: called when the handshake is done. */
-    void (*on_shaken)(void *ctx);
-    void *ctx;
+    bool old_version; /* the client offers only versions before TLS 1.2 */
 };
 
-/* Gives the session its credentials; NULL when gnutls has no memory: the session is then of no use,
- * and knows nothing of CTX. */
-struct tls_visit *tls_visit_begin(struct tls *t, struct gnutls_session_int *session,
-                                  void (*on_shaken)(void *ctx), void *ctx);
-/* After the session was freed. */
+/* FD only tells the log who was refused. Returns NULL if gnutls has no memory. */
+struct tls_visit *tls_visit_begin(struct tls *t, int fd);
+/* NULL is fine. */
 void tls_visit_end(struct tls_visit *v);
-/* To be asked before each request: an old session that was taken up again is held against the files
- * of today. False: the connection is to be closed. */
-bool tls_visit_admit(struct tls_visit *v);
-/* A gnutls_certificate_retrieve_function2 that has none, for a server that will not begin without a
- * certificate: each session gets its own from tls_visit_begin. */
-int tls_no_certificate(struct gnutls_session_int *session, const void *requests, int n_requests,
-                       const void *algorithms, int n_algorithms, void *certs, unsigned *n_certs,
-                       void *key);
+/* Takes the next bytes from the client, cut anywhere. May change the state and add to both buffers.
+ */
+void tls_visit_decrypt(struct tls_visit *v, struct span records);
+/* Adds BYTES to the output, after the handshake. May change the state to TLS_FAILED. */
+void tls_visit_encrypt(struct tls_visit *v, struct span bytes);
+/* Adds to the output that nothing more will be sent. */
+void tls_visit_bye(struct tls_visit *v);
+
 /* Checks what another library leaves to us when it calls a server. PEM: the certificates that the
  * server showed, its own first. ALLOWED_CN: the common names it may have; CRL_FILE: revocation
  * lists, PEM or DER; "" for no check. 0, or a negative code with the reason. */
 int tls_check_chain(struct span pem, const char *allowed_cn, const char *crl_file,
                     struct err *e) CP_MUST_CHECK;
-/* Writes as much as the socket takes. */
-void tls_visit_send(struct tls_visit *v, const void *bytes, size_t n);
-/* Says that nothing more will be sent. */
-void tls_visit_bye(struct tls_visit *v);
-/* How many records the client has sent since the handshake. */
-uint64_t tls_visit_records(const struct tls_visit *v);
 
 /* The cipher suites and versions of CONF as a priority string of gnutls in OUT. */
 #define TLS_PRIORITY_BYTES 512

@@ -6,12 +6,16 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 
+#include <errno.h>
 #include <gnutls/x509.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+
+#define VERSION_1_2 0x0303 /* in a hello */
 
 /* A list that should have been renewed still says who is out, and a lack of news shuts nobody out:
  * as etcd. */
@@ -26,7 +30,7 @@ static void address_of(const struct tls_visit *v, char *out, size_t room)
     char host[NI_MAXHOST], port[NI_MAXSERV];
 
     out[0] = '\0';
-    if (getpeername(gnutls_transport_get_int(v->session), (struct sockaddr *)&a, &len) == 0 &&
+    if (getpeername(v->fd, (struct sockaddr *)&a, &len) == 0 &&
         getnameinfo((struct sockaddr *)&a, len, host, sizeof(host), port, sizeof(port),
                     NI_NUMERICHOST | NI_NUMERICSERV) == 0)
         snprintf(out, room, "%.64s:%.8s", host, port);
@@ -163,62 +167,89 @@ static bool is_welcome(const struct tls_visit *v)
     return why == NULL;
 }
 
-/* libmicrohttpd would leave without a word. */
 static int on_verify(gnutls_session_t session)
 {
     struct tls_visit *v = gnutls_session_get_ptr(session);
 
     v->verified = is_welcome(v);
-    if (v->verified)
-        return 0;
-    v->refused = true;
-    (void)gnutls_alert_send(session, GNUTLS_AL_FATAL, GNUTLS_A_BAD_CERTIFICATE);
-    return GNUTLS_E_CERTIFICATE_ERROR;
+    return v->verified ? 0 : GNUTLS_E_CERTIFICATE_ERROR;
 }
 
-/* libmicrohttpd leaves without a word when a handshake fails, so what to say is noted here: of the
- * client's hello the version. Once the client's Finished has come it is known to be alive. */
-static int on_message(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
-                      const gnutls_datum_t *msg)
+/* gnutls would tell a client of an old version that no cipher fits. */
+static int on_hello(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
+                    const gnutls_datum_t *msg)
 {
     struct tls_visit *v = gnutls_session_get_ptr(session);
 
-    if (type == GNUTLS_HANDSHAKE_CLIENT_HELLO && when == GNUTLS_HOOK_PRE && msg->size >= 2) {
-        bool old = msg->data[0] < 3 || (msg->data[0] == 3 && msg->data[1] < 3);
-
-        v->alert = old ? GNUTLS_A_PROTOCOL_VERSION : GNUTLS_A_HANDSHAKE_FAILURE;
-    } else if (type == GNUTLS_HANDSHAKE_SERVER_HELLO && when == GNUTLS_HOOK_POST) {
-        v->alert = 0;
-    } else if (type == GNUTLS_HANDSHAKE_FINISHED && when == GNUTLS_HOOK_POST && incoming != 0 &&
-               !v->shaken) {
-        v->shaken = true;
-        v->on_shaken(v->ctx);
-    }
+    (void)type;
+    (void)when;
+    (void)incoming;
+    v->old_version = msg->size >= 2 && (msg->data[0] << 8 | msg->data[1]) < VERSION_1_2;
     return 0;
 }
 
-struct tls_visit *tls_visit_begin(struct tls *t, struct gnutls_session_int *session,
-                                  void (*on_shaken)(void *ctx), void *ctx)
-{
-    struct tls_visit *v = mem_zalloc(sizeof(*v));
+/* ---- gnutls reads and writes memory ---- */
 
-    v->tls = t;
-    v->session = session;
-    v->on_shaken = on_shaken;
-    v->ctx = ctx;
-    v->set = tls_current(t);
-    /* The credentials last: without them the session cannot finish a handshake. */
+static ssize_t pull(gnutls_transport_ptr_t visit, void *out, size_t max)
+{
+    struct tls_visit *v = visit;
+    size_t n = num_min(v->records.len, max);
+
+    if (n == 0) {
+        gnutls_transport_set_errno(v->session, EAGAIN);
+        return -1;
+    }
+    memcpy(out, v->records.ptr, n);
+    v->records = span_from(v->records, n);
+    return (ssize_t)n;
+}
+
+static int can_pull(gnutls_transport_ptr_t visit, unsigned wait_ms)
+{
+    const struct tls_visit *v = visit;
+
+    (void)wait_ms;
+    return v->records.len > 0;
+}
+
+static ssize_t push(gnutls_transport_ptr_t visit, const void *bytes, size_t n)
+{
+    struct tls_visit *v = visit;
+
+    buf_add(&v->output, bytes, n);
+    return (ssize_t)n;
+}
+
+/* ---- the visit ---- */
+
+struct tls_visit *tls_visit_begin(struct tls *t, int fd)
+{
+    static const gnutls_datum_t protocols[] = {{(unsigned char *)(uintptr_t)"http/1.1", 8},
+                                               {(unsigned char *)(uintptr_t)"http/1.0", 8}};
+    gnutls_session_t session;
+
+    if (gnutls_init(&session, GNUTLS_SERVER | GNUTLS_NONBLOCK) < 0)
+        return NULL;
+
+    struct tls_visit *v = mem_alloc(sizeof(*v));
+
+    *v = (struct tls_visit){.tls = t, .set = tls_current(t), .session = session, .fd = fd};
     if (gnutls_priority_set(session, t->priority) < 0 ||
         gnutls_session_ticket_enable_server(session, &t->tickets) < 0 ||
+        gnutls_alpn_set_protocols(session, protocols, CP_COUNT(protocols), 0) < 0 ||
         gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, v->set->credentials) < 0) {
         tls_visit_end(v);
         return NULL;
     }
-    /* From here on gnutls calls V, until the session is freed. */
     gnutls_session_set_ptr(session, v);
-    gnutls_handshake_set_hook_function(session, GNUTLS_HANDSHAKE_ANY, GNUTLS_HOOK_BOTH, on_message);
+    gnutls_transport_set_ptr(session, v);
+    gnutls_transport_set_pull_function(session, pull);
+    gnutls_transport_set_pull_timeout_function(session, can_pull);
+    gnutls_transport_set_push_function(session, push);
+    gnutls_handshake_set_hook_function(session, GNUTLS_HANDSHAKE_CLIENT_HELLO, GNUTLS_HOOK_PRE,
+                                       on_hello);
     if (v->set->has_authorities) {
-        /* Not "require": gnutls would leave without a word when there is none. */
+        /* Not "require": on_verify is to log a client that has none. */
         gnutls_certificate_server_set_request(session, GNUTLS_CERT_REQUEST);
         gnutls_session_set_verify_function(session, on_verify);
     }
@@ -227,60 +258,83 @@ struct tls_visit *tls_visit_begin(struct tls *t, struct gnutls_session_int *sess
 
 void tls_visit_end(struct tls_visit *v)
 {
+    if (v == NULL)
+        return;
+    gnutls_deinit(v->session);
     set_unref(v->set);
+    buf_fini(&v->input);
+    buf_fini(&v->output);
     mem_free(v->cn);
     mem_free(v);
 }
 
-bool tls_visit_admit(struct tls_visit *v)
+/* Returns 1 when the handshake is done, or an error of gnutls. */
+static ssize_t shake_hands(struct tls_visit *v)
 {
-    if (v->admitted)
-        return true;
-    if (!v->set->has_authorities) {
-        v->admitted = true;
-        return true;
+    int rc = gnutls_handshake(v->session);
+
+    if (rc < 0)
+        return rc != GNUTLS_E_AGAIN && v->old_version ? GNUTLS_E_UNSUPPORTED_VERSION_PACKET : rc;
+    if (v->set->has_authorities) {
+        /* gnutls does not verify a resumed session, whose certificate may be revoked by now. */
+        if (!v->verified && !is_welcome(v))
+            return GNUTLS_E_CERTIFICATE_ERROR;
+        v->cn = read_cn(v->session);
     }
-    if (!v->verified && !is_welcome(v))
-        return false;
-    v->cn = read_cn(v->session);
-    v->admitted = true;
-    return true;
+    v->state = TLS_OPEN;
+    return 1;
 }
 
-void tls_visit_send(struct tls_visit *v, const void *bytes, size_t n)
+/* Returns the bytes of one record, 0 at the client's end, or an error of gnutls. */
+static ssize_t read_record(struct tls_visit *v)
 {
-    (void)gnutls_record_send(v->session, bytes, n);
+    char bytes[TLS_RECORD_BYTES];
+    ssize_t n = gnutls_record_recv(v->session, bytes, sizeof(bytes));
+
+    if (n > 0)
+        buf_add(&v->input, bytes, (size_t)n);
+    return n;
+}
+
+static bool has_unread(const struct tls_visit *v)
+{
+    return v->records.len > 0 || gnutls_record_check_pending(v->session) > 0;
+}
+
+void tls_visit_decrypt(struct tls_visit *v, struct span records)
+{
+    v->records = records;
+    while (v->state == TLS_HANDSHAKE || (v->state == TLS_OPEN && has_unread(v))) {
+        size_t before = v->records.len;
+        ssize_t rc = v->state == TLS_HANDSHAKE ? shake_hands(v) : read_record(v);
+
+        /* gnutls also says "again" after a record that is not for us, such as a new key. */
+        if (rc > 0 || (rc == GNUTLS_E_AGAIN && v->records.len < before))
+            continue;
+        if (rc == GNUTLS_E_AGAIN && before == 0)
+            break;
+        v->state = rc == 0 ? TLS_ENDED : TLS_FAILED;
+        if (rc < 0 && rc != GNUTLS_E_FATAL_ALERT_RECEIVED)
+            (void)gnutls_alert_send_appropriate(v->session, (int)rc); /* a courtesy */
+    }
+    v->records = (struct span){0};
+}
+
+void tls_visit_encrypt(struct tls_visit *v, struct span bytes)
+{
+    CP_ASSERT(v->state != TLS_HANDSHAKE);
+    while (bytes.len > 0 && v->state != TLS_FAILED) {
+        ssize_t n = gnutls_record_send(v->session, bytes.ptr, bytes.len);
+
+        if (n > 0)
+            bytes = span_from(bytes, (size_t)n);
+        else
+            v->state = TLS_FAILED;
+    }
 }
 
 void tls_visit_bye(struct tls_visit *v)
 {
-    (void)gnutls_bye(v->session, GNUTLS_SHUT_WR);
-}
-
-uint64_t tls_visit_records(const struct tls_visit *v)
-{
-    unsigned char number[8];
-    uint64_t n = 0;
-
-    if (!v->shaken || gnutls_record_get_state(v->session, 1, NULL, NULL, NULL, number) < 0)
-        return 0;
-    for (size_t i = 0; i < sizeof(number); i++)
-        n = n << 8 | number[i];
-    /* Up to TLS 1.2, the last message of the handshake is the first one. */
-    return gnutls_protocol_get_version(v->session) < GNUTLS_TLS1_3 && n > 0 ? n - 1 : n;
-}
-
-int tls_no_certificate(struct gnutls_session_int *session, const void *requests, int n_requests,
-                       const void *algorithms, int n_algorithms, void *certs, unsigned *n_certs,
-                       void *key)
-{
-    (void)session;
-    (void)requests;
-    (void)n_requests;
-    (void)algorithms;
-    (void)n_algorithms;
-    (void)certs;
-    (void)n_certs;
-    (void)key;
-    return -1;
+    if (v->state == TLS_OPEN || v->state == TLS_ENDED)
+        (void)gnutls_bye(v->session, GNUTLS_SHUT_WR); /* the end of the socket says it, too */
 }

@@ -9,10 +9,6 @@
 #include <time.h>
 #include <unistd.h>
 
-/* A resume walks all suspended connections of its daemon, and a watch over TLS stays suspended
- * there: with 5000 of them in one daemon a write took 0.6 ms more. */
-#define TLS_DAEMONS 8
-
 static const char crowded[] = "HTTP/1.1 503 Service Unavailable\r\n"
                               "Content-Type: text/plain; charset=utf-8\r\n"
                               "Connection: close\r\n"
@@ -66,7 +62,6 @@ int http_server_new(struct http_server **out, const struct http_server_conf *con
                                .listen_kept = conf->listen_kept,
                                .n_listen = conf->n_listen,
                                .tls = conf->tls,
-                               .tls_daemons = TLS_DAEMONS,
                                .connections_max = s->conf.connections_max,
                                .descriptors_kept = conf->descriptors_kept,
                                .idle_timeout_s = s->conf.idle_timeout_s,

@@ -79,7 +79,6 @@ int peer_server_start(struct peer_server **out, const struct peer_conf *conf, st
                                .listen_tls = conf->listen_tls,
                                .n_listen = conf->n_listen,
                                .tls = conf->tls,
-                               .tls_daemons = 1,
                                .connections_max = LIMIT_PEER_CONNECTIONS,
                                .descriptors_kept = DESCRIPTORS_FOR_FILES,
                                .head_bytes = LIMIT_PEER_HEAD_BYTES,

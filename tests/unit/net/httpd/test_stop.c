@@ -100,7 +100,6 @@ static void start(bool tls)
                               .n_listen = 1,
                               .answers_last = true,
                               .tls = f.tls,
-                              .tls_daemons = 1,
                               .connections_max = 2,
                               .idle_timeout_s = 3600,
                               .head_bytes = 8192,

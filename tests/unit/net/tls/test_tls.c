@@ -13,26 +13,12 @@ int gnutls_session_ticket_enable_server(gnutls_session_t session, const gnutls_d
     return GNUTLS_E_MEMORY_ERROR;
 }
 
-static void on_shaken(void *ctx)
-{
-    (void)ctx;
-    ck_abort_msg("a handshake without credentials");
-}
-
-/* libmicrohttpd goes on with such a session until it sees the end of the connection. */
-START_TEST(a_session_forgets_a_visit_that_has_failed)
+/* The address sanitizer sees whether the session and the files are released. */
+START_TEST(a_visit_that_cannot_begin_leaves_nothing)
 {
     struct tls *tls = own_tls(true);
-    gnutls_session_t session;
-    int before;
-    void *credentials;
 
-    ck_assert_int_eq(gnutls_init(&session, GNUTLS_SERVER), 0);
-    gnutls_session_set_ptr(session, &before);
-    ck_assert_ptr_null(tls_visit_begin(tls, session, on_shaken, NULL));
-    ck_assert_ptr_eq(gnutls_session_get_ptr(session), &before);
-    ck_assert_int_lt(gnutls_credentials_get(session, GNUTLS_CRD_CERTIFICATE, &credentials), 0);
-    gnutls_deinit(session);
+    ck_assert_ptr_null(tls_visit_begin(tls, -1));
     tls_free(tls);
 }
 END_TEST
@@ -43,7 +29,7 @@ int main(void)
     TCase *t = tcase_create("visit");
     SRunner *r = srunner_create(s);
 
-    tcase_add_test(t, a_session_forgets_a_visit_that_has_failed);
+    tcase_add_test(t, a_visit_that_cannot_begin_leaves_nothing);
     suite_add_tcase(s, t);
     srunner_run_all(r, CK_ENV);
 
