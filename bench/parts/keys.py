@@ -99,6 +99,8 @@ def w5(ctx, s):
 def w6(ctx, s):
     n = ctx.a.watchers
     for mode, writers in (("stream", 1), ("stream", 16), ("poll", 1), ("poll", 16)):
+        if s.spec.kind == "tool" and (mode, writers) != ("stream", 1):    # it writes one event at a time
+            continue
         c0 = s.stat()[0]
         p = subprocess.run([ctx.tool("watch"), "fan", "-a", f"127.0.0.1:{s.port}", "-b", SRC2, "-n", str(n),
                             "-p", f"/v2/keys/fan{mode}", "-m", mode, "-w", str(writers), "-d", str(ctx.a.secs)],
@@ -143,11 +145,23 @@ def wrk_rows(ctx, s, url, what, *options):
         yield f"{name}, {what} cpu us/op", (s.stat()[0] - c0) / done * 1e6
 
 
+def make_certificate(s):
+    subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench "
+                   "-keyout both.pem -out both.pem".split(), cwd=s.data, stderr=subprocess.DEVNULL, check=True)
+
+
+def add_tls_port(ctx, s):
+    """Returns a port on which S will speak TLS with the certificate of make_certificate."""
+    port = ctx.ports.get()
+    s.extra = ["--listen-client-urls", f"http://127.0.0.1:{s.port},https://127.0.0.1:{port}",
+               "--cert-file", "both.pem", "--key-file", "both.pem"]
+    return port
+
+
 def wrk(ctx, spec):
     s = Node(ctx, spec)
     try:
-        subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench "
-                       "-keyout both.pem -out both.pem".split(), cwd=s.data, stderr=subprocess.DEVNULL, check=True)
+        make_certificate(s)
         http, https = f"http://127.0.0.1:{s.port}", f"https://127.0.0.1:{s.port}"
         if spec.kind == "tool" and spec.name.startswith("mhd"):     # the limit for TLS; it speaks nothing else then
             s.extra = ["-T", "both.pem"]
@@ -155,8 +169,7 @@ def wrk(ctx, spec):
             yield from wrk_rows(ctx, s, https, "TLS, kept")
             return
         if spec.kind == "etcd":
-            https = f"https://127.0.0.1:{ctx.ports.get()}"
-            s.extra = ["--listen-client-urls", f"{http},{https}", "--cert-file", "both.pem", "--key-file", "both.pem"]
+            https = f"https://127.0.0.1:{add_tls_port(ctx, s)}"
         one_key(s.start())
         yield from wrk_rows(ctx, s, http, "kept")
         yield from wrk_rows(ctx, s, http, "a connection each", "-H", "Connection: close")

@@ -1,8 +1,8 @@
 """Workloads about memory, disk, start and restart, on servers of their own."""
-import json, os, select, signal, statistics, subprocess, time
+import contextlib, json, os, select, signal, socket, ssl, statistics, subprocess, time
 
 from parts.run import one_key
-from parts.keys import PUT
+from parts.keys import PUT, add_tls_port, make_certificate
 from parts.servers import NA, NOW, SRC2, Node, rq
 
 
@@ -47,6 +47,34 @@ def w7(ctx, spec):
                 w.kill()
                 w.wait()
         s.drop()
+
+
+def w23(ctx, spec):
+    """Each watcher has read its key first, on the same connection. The first ones do not count: they warm the server."""
+    n, first = ctx.a.watchers, 50
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    s = Node(ctx, spec)
+    with contextlib.ExitStack() as stack:
+        stack.callback(s.drop)
+        make_certificate(s)
+        port = add_tls_port(ctx, s)
+        one_key(s.start())
+        for i in range(first + n):
+            if i == first:
+                cpu0, rss0, _ = s.stat()
+            c = stack.enter_context(context.wrap_socket(socket.create_connection(("127.0.0.1", port), 10, (SRC2, 0))))
+            c.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            for target, end in (("k", b"}\n"), (f"idle/{i}?wait=true", b"\r\n\r\n")):
+                c.sendall(f"GET /v2/keys/{target} HTTP/1.1\r\nHost: bench\r\n\r\n".encode())
+                answer = b""
+                while not answer.endswith(end) and (part := c.recv(4096)):
+                    answer += part
+                if not answer.startswith(b"HTTP/1.1 200"):
+                    raise NA(f"GET {target} answered {answer[:100]!r}")
+        cpu, rss, _ = s.stat()
+        yield f"{n} idle watchers over TLS: RSS bytes each", (rss - rss0) / n
+        yield f"{n} idle watchers over TLS: set-up cpu us each", (cpu - cpu0) / n * 1e6
 
 
 # 64 bytes of key: "/m/", 2 digits, "/", 38 letters, 20 digits
