@@ -191,7 +191,6 @@ struct httpd_conf {
     unsigned n_listen;
     bool answers_last;    /* who connects while the server stops gets an answer, not a reset */
     struct tls *tls;      /* for those; borrowed */
-    unsigned tls_daemons; /* unused */
     unsigned connections_max;
     const char *crowded_response; /* head and body for a connection beyond that; NULL: none */
     unsigned descriptors_kept;    /* from connections: base/descriptors.h */

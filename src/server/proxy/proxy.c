@@ -125,7 +125,6 @@ static int prepare(struct proxy *p, struct err *e)
                                .listen_kept = conf->listen_kept,
                                .n_listen = conf->n_listen,
                                .tls = conf->tls,
-                               .tls_daemons = 1,
                                .connections_max = clients_max(conf),
                                .descriptors_kept = DESCRIPTORS_NOT_CLIENTS,
                                .idle_timeout_s = conf->idle_timeout_s,
