@@ -16,7 +16,7 @@ from lib.member import Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
 from lib.ports import free_port
 from lib.proxy import Proxy as Link
-from system.rollout.machines import HEALTH, RENDER, Site
+from system.rollout.machines import HEALTH, RELOAD, RENDER, Site
 
 ONE = "--canary", "1"
 
@@ -64,16 +64,21 @@ def test_machine_that_is_cut_off_goes_back_and_is_not_replaced():
         port = free_port()
         link = Link(port, m.port)
         site.callback(link.stop)
-        site.start("db/a", *RENDER, *HEALTH, connection=("--no-sync", "--endpoints", "http://127.0.0.1:%d" % port))
+        reload = "%s; while test -e stay && grep -q 80 dest; do sleep 0.1; done" % RELOAD[1]
+        site.start("db/a", *RENDER, *HEALTH, "--reload", reload, connection=("--no-sync", "--endpoints", "http://127.0.0.1:%d" % port))
         site.start_all("db/b")
         site.hold("db/a")
+        site.file("db/a", "stay").touch()
         push = site.start_push("81", *ONE)
         site.loads("db/a", "80", "81")
         link.cut()
         site.release("db/a")
         site.loads("db/a", "80", "81", "80")
-        link.heal()
-        assert push.ended() == 6 and "db/a is back" in push.text(), push.text()
+        index = m.index()
+        link.heal()  # as going back does, if the change has cut the network
+        wait_for(lambda: m.index() > index, "the machine does not report")
+        site.file("db/a", "stay").unlink()
+        assert push.ended() == 6 and "db/a is back" in push.text() and "passed" not in push.text(), push.text()
         assert site.loaded("db/b") == ["80"] and m.get("/web/port") == "80"
 
 
