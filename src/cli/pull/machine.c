@@ -376,6 +376,8 @@ static enum machine_action next_action(struct machine *m, uint64_t now_ms)
 enum machine_action machine_step(struct machine *m, const struct machine_event *event,
                                  uint64_t now_ms)
 {
+    if (m->memory.trial.step != REPORT_STEP_PASSED) /* this event may make it pass */
+        m->trial_passed_ms = now_ms;
     take_event(m, event, now_ms);
     draw_conclusions(m);
     m->action = next_action(m, now_ms);
@@ -387,7 +389,7 @@ void machine_start(struct machine *m, uint64_t now_ms)
     enum machine_standing standing = m->memory.standing;
 
     m->remembered = m->memory;
-    m->trial_contact_ms = now_ms;
+    m->trial_contact_ms = m->trial_passed_ms = now_ms;
     m->inspect_ms = m->rules.watches ? now_ms + m->rules.heartbeat_ms : MACHINE_NEVER;
     for (int subject = 0; subject < SUBJECT_COUNT; subject++)
         machine_cancel(m, subject);

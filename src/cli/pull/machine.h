@@ -151,7 +151,7 @@ struct machine {
     struct machine_read newest; /* the version is 0 before the first read */
     enum { INPUTS_HELD, INPUTS_DROPPED, INPUTS_REQUESTED } inputs; /* by the caller */
     struct machine_failure read_failure;
-    uint64_t trial_contact_ms;
+    uint64_t trial_contact_ms, trial_passed_ms;
 
     struct machine_task {
         uint64_t due_ms;   /* 0: at once, also during a run of CMD */

@@ -80,5 +80,9 @@ bool machine_report(const struct machine *m, struct report *out, struct err *err
     if (m->memory.trial.step != REPORT_STEP_NONE)
         out->trial = (struct report_trial){m->memory.trial.id, m->memory.trial.step,
                                            m->memory.trial.why.text};
+    /* A report can arrive late, when going back has mended the network that the change had cut. So
+     * a pass counts only once the servers have answered with the change in place. */
+    if (out->trial.step == REPORT_STEP_PASSED && m->trial_contact_ms <= m->trial_passed_ms)
+        out->trial.step = REPORT_STEP_TRYING;
     return m->newest.version != 0 || is_refused;
 }
