@@ -105,10 +105,17 @@ def replace_a_member(company):
 
 
 def change_passwords(company):
-    for name, host in ("lb1", BALANCERS["prod/lb1"]), ("app1", BACKENDS["app1"]):
+    def last_words():
+        return company.machines["app1"].log("copse-register@web").splitlines()[-1]
+
+    hosts = {"lb1": BALANCERS["prod/lb1"], "app1": BACKENDS["app1"]}
+    for name in hosts:
         company.lan.write(name + ".password", "another one\n")
         company.type(f"copse user passwd {name} <{name}.password", ROOT)
+    wait_for(lambda: "Waiting for the cluster" in last_words(), "the old password still works")
+    for name, host in hosts.items():
         company.type(f"scp {name}.password {host}:/etc/copse/")
+    wait_for(lambda: "is registered" in last_words(), "register does not take the new password")
     write_release(company, 4)
     company.push("release 4", options="")
     all_serve(company, 4)
