@@ -37,7 +37,7 @@ enable | start)
     [ ! -e "$state.pid" ] || exit 0
     : >>"$state.log"; rm -f "$state.status"
     before=$(grep -c 'start worker process ' "$state.log" || :)
-    (set +e; setsid "$LAN/units/${unit%@*}" "${unit#*@}" "$state.pid"; echo $? >"$state.status"; rm -f "$state.pid") \
+    (set +e; trap : HUP TERM; setsid "$LAN/units/${unit%@*}" "${unit#*@}" "$state.pid"; echo $? >"$state.status"; rm -f "$state.pid") \
         </dev/null >>"$state.log" 2>&1 &
     until [ -s "$state.pid" ] || [ -e "$state.status" ]; do sleep 0.01; done
     nginx_says 'start worker process ' "$before" ;;
@@ -60,6 +60,12 @@ NGINX_UNIT = "ExecStart=nginx -g 'daemon off; error_log stderr notice;'"
 
 class Impossible(Exception):
     """The system does not allow such machines."""
+
+
+def end_once(*_):
+    """Services have sessions of their own, and would outlive us."""
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    raise SystemExit(1)
 
 
 def script_of(unit):
@@ -115,7 +121,7 @@ class Lan(contextlib.ExitStack):
         super().__init__()
         self.top = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="copse-lan-")))
         self.machines = {}
-        signal.signal(signal.SIGTERM, signal.default_int_handler)  # services have sessions of their own, and would outlive us
+        signal.signal(signal.SIGTERM, end_once)
         self.write("etc/hosts", "127.0.0.1 localhost\n" + names)
         self.write("etc/passwd", "root:x:0:0::/:/bin/sh\ncopse:x:0:0::/:/bin/false\n")  # the namespace has only one user
         self.write("etc/group", "root:x:0:\n")
