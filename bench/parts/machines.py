@@ -20,13 +20,13 @@ Task = Generator[tuple[socket.socket, int], None, None]
 class Connection:
     def __init__(self, source: str, port: int, tls: ssl.SSLContext | None, headers: str) -> None:
         self.socket, self.tls, self.headers, self.received = socket.socket(), tls, headers, b""
-        self.is_chunked = False
+        self.port, self.is_chunked = port, False
         self.socket.setblocking(False)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket.bind((source, 0))
-        self.socket.connect_ex(("127.0.0.1", port))
 
     def open(self) -> Task:
+        self.socket.connect_ex(("127.0.0.1", self.port))
         yield self.socket, select.EPOLLOUT
         if self.tls:
             self.socket = self.tls.wrap_socket(self.socket, server_hostname="127.0.0.1", do_handshake_on_connect=False)
