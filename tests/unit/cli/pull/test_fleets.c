@@ -33,7 +33,7 @@ static enum flaw some_flaw(struct world *w)
 {
     return world_below(w, 2) == 0   ? FLAW_NONE
            : world_below(w, 2) == 0 ? FLAW_HEALTH
-                                    : (enum flaw)world_below(w, FLAW_COUNT);
+                                    : (enum flaw)world_below(w, FLAW_NETWORK);
 }
 
 static void set_up(struct world *w)
@@ -97,7 +97,7 @@ static void disturb(struct world *w)
     if (w->hosts[0].rules.has_live && world_below(w, 30) == 0)
         w->live = ++w->index;
     if (!w->pusher.is_running && world_below(w, 60) == 0)
-        pusher_start(w, make_change(w, some_flaw(w)));
+        pusher_start(w, make_change(w, world_below(w, 8) == 0 ? FLAW_NETWORK : some_flaw(w)));
 }
 
 /* As rollout judges. */
@@ -166,6 +166,11 @@ static void check_end(struct world *w, struct host *h)
 {
     enum flaw flaw = w->changes[w->changes[w->tree].text].flaw;
 
+    if (h->loaded.text > 0 && w->changes[h->loaded.text].flaw == FLAW_NETWORK) {
+        /* Only a way back that cannot be loaded leaves a machine cut off. */
+        WORLD_ASSERT(w, h->files.text > 0 && w->changes[h->files.text].flaw == FLAW_RELOAD);
+        return;
+    }
     if (flaw == FLAW_NONE || (flaw == FLAW_HEALTH && !h->rules.has_health)) {
         WORLD_ASSERT(w, has_tree(w, h) && seems_current(w, h) && h->parsed.index >= h->seen_index);
     } else {

@@ -11,7 +11,7 @@
 #define HOSTS_MAX    6
 #define CHANGES_MAX  256
 #define TICK_MS      100
-#define HEARTBEAT_MS UINT64_C(4000)
+#define HEARTBEAT_MS UINT64_C(6000) /* three of them outlast a trial without the servers */
 #define EDITED       (-1)
 
 #define WORLD_ASSERT(w, condition)                                                                 \
@@ -21,7 +21,8 @@
                          #condition);                                                              \
     } while (0)
 
-enum flaw { FLAW_NONE, FLAW_RENDER, FLAW_CHECK, FLAW_RELOAD, FLAW_HEALTH, FLAW_COUNT };
+/* FLAW_NETWORK passes the health check, but cuts the machine off. Only trials have it. */
+enum flaw { FLAW_NONE, FLAW_RENDER, FLAW_CHECK, FLAW_RELOAD, FLAW_HEALTH, FLAW_NETWORK };
 
 /* A state of the inputs that are not live. Its position is its version; 0 is none. */
 struct change {

@@ -33,6 +33,25 @@ void host_fini(struct host *h)
     report_fini(&h->parsed);
 }
 
+static bool is_connected(const struct world *w, const struct host *h)
+{
+    return w->now_ms >= w->down_until_ms && w->now_ms >= h->cut_until_ms &&
+           flaw_of(w, h->loaded) != FLAW_NETWORK;
+}
+
+static void store_report(struct world *w, struct host *h)
+{
+    if (!h->is_stored) {
+        buf_clear(&h->stored);
+        buf_span(&h->stored, buf_as_span(&h->report));
+        report_fini(&h->parsed);
+        WORLD_ASSERT(w, report_parse(buf_as_span(&h->stored), &h->parsed));
+    }
+    h->stored_ms = w->now_ms;
+    h->is_stored = true;
+    h->is_heartbeat_due = false;
+}
+
 /* ---- actions ---- */
 
 static enum machine_outcome render(struct world *w, struct host *h)
@@ -95,6 +114,10 @@ static enum machine_outcome deliver(struct world *w, struct host *h)
         h->loaded_ms = w->now_ms;
     h->loaded = h->files;
     h->is_reload_due = false;
+    if (h->report.len > 0 && !h->is_stored && is_connected(w, h)) { /* the link does not wait */
+        store_report(w, h);
+        h->paused_until_ms = w->now_ms + (world_fault(w, 2) ? 1000 : 0); /* a slow reload */
+    }
     return OUTCOME_CHANGED;
 }
 
@@ -183,24 +206,6 @@ static void step(struct world *w, struct host *h, struct machine_event event)
 
 /* ---- the link ---- */
 
-static bool is_connected(const struct world *w, const struct host *h)
-{
-    return w->now_ms >= w->down_until_ms && w->now_ms >= h->cut_until_ms;
-}
-
-static void store_report(struct world *w, struct host *h)
-{
-    if (!h->is_stored) {
-        buf_clear(&h->stored);
-        buf_span(&h->stored, buf_as_span(&h->report));
-        report_fini(&h->parsed);
-        WORLD_ASSERT(w, report_parse(buf_as_span(&h->stored), &h->parsed));
-    }
-    h->stored_ms = w->now_ms;
-    h->is_stored = true;
-    h->is_heartbeat_due = false;
-}
-
 /* One request. */
 static void use_link(struct world *w, struct host *h)
 {
@@ -244,7 +249,7 @@ static void start(struct world *w, struct host *h)
                                   .index = h->index};
     h->is_running = h->must_read = true;
     h->is_stored = false;
-    h->offer_id = 0;
+    h->offer_id = h->stale_ms = 0; /* a new process waits for the servers again */
     h->delivered = (struct files){0};
     buf_clear(&h->report);
     machine_start(&h->machine, w->now_ms);
