@@ -270,6 +270,17 @@ def watchers_that_leave(_):
                 wait_for(lambda: s.watchers() == 0 and s.descriptors() <= before, "the end of the watch and its sockets")
 
 
+def watches_end_with_the_server(_):
+    """Their last chunk arrives, and then the proper end of TLS."""
+    with contextlib.ExitStack() as stack:
+        with TlsServer() as s:
+            clients = [stack.enter_context(Client(s)) for _ in WAYS]
+            for c, way in zip(clients, WAYS):
+                c.send(get(b"/v2/keys/w?wait=true&stream=true", way))
+                assert head_of(c)[0] == 200
+        assert [c.rest() for c in clients] == [b"0\r\n\r\n"] * len(WAYS)
+
+
 def certificate_is_user_in_the_tunnel(_):
     with TlsServer("--trusted-ca-file", ca(), "--client-cert-auth") as s:
         assert s.ask("PUT", "/v2/auth/users/root", '{"user":"root","password":"p"}', {"Content-Type": "application/json"})[0] == 201
@@ -304,7 +315,8 @@ def no_descriptors_for_a_tunnel(_):
 TESTS = (slow_clients_are_cut, requests_however_cut, requests_of_each_size, many_requests_at_once,
          unusual_requests_after_others, false_end_of_the_head, clients_that_end_first, damaged_records,
          refusal_reaches_a_client_that_sends_on, large_responses_to_a_late_reader, streams_to_a_late_reader,
-         new_keys_and_protocol_names, watchers_that_leave, certificate_is_user_in_the_tunnel, no_descriptors_for_a_tunnel)
+         new_keys_and_protocol_names, watchers_that_leave, watches_end_with_the_server, certificate_is_user_in_the_tunnel,
+         no_descriptors_for_a_tunnel)
 
 if __name__ == "__main__":
     if not shutil.which("openssl"):
