@@ -3,8 +3,9 @@
  *
  *   fan_fixed PORT [-t THREADS]
  *
- * A GET with "stream=true" becomes a stream. The value of a PUT goes to all streams as one event, and is then answered.
- * Nothing is stored or synced. The threads share the streams. Each request must come in one piece.
+ * A GET with "stream=true" becomes a stream. The value of a PUT goes to all streams as one event,
+ * and is then answered. Nothing is stored or synced. The threads share the streams. Each request
+ * must come in one piece.
  */
 #define _GNU_SOURCE
 #include "net/httpd/socket_batch.h"
@@ -20,7 +21,8 @@
 #include <unistd.h>
 
 #define STREAMS 65536
-#define NODE    "{\"key\":\"/fanstream\",\"value\":\"%.64s\",\"modifiedIndex\":%lu,\"createdIndex\":%lu}"
+#define NODE                                                                                       \
+    "{\"key\":\"/fanstream\",\"value\":\"%.64s\",\"modifiedIndex\":%lu,\"createdIndex\":%lu}"
 
 static const char head[] = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
 static const char reply[] = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n{}\n";
@@ -36,7 +38,8 @@ static void write_share(struct socket_batch *sockets, int thread)
 
     pthread_barrier_wait(&barrier);
     for (int i = thread; i < n_streams; i += n_threads) {
-        calls[n++] = (struct socket_call){.fd = streams[i], .sends = true, .bytes = chunk, .len = chunk_bytes};
+        calls[n++] = (struct socket_call){
+            .fd = streams[i], .sends = true, .bytes = chunk, .len = chunk_bytes};
         if (n == SOCKET_BATCH_MAX || i + n_threads >= n_streams) {
             socket_batch_run(sockets, calls, n);
             n = 0;
@@ -84,8 +87,9 @@ static void serve(struct socket_batch *sockets, int fd)
     if (value != NULL) {
         value = strchr(value, '=') + 1;
         index++;
-        n = snprintf(event, sizeof(event), "{\"action\":\"set\",\"node\":" NODE ",\"prevNode\":" NODE "}\n", value, index, index,
-                     value, index - 1, index - 1);
+        n = snprintf(event, sizeof(event),
+                     "{\"action\":\"set\",\"node\":" NODE ",\"prevNode\":" NODE "}\n", value, index,
+                     index, value, index - 1, index - 1);
         chunk_bytes = (size_t)snprintf(chunk, sizeof(chunk), "%zx\r\n%s\r\n", (size_t)n, event);
         write_share(sockets, 0);
     }
