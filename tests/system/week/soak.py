@@ -125,19 +125,20 @@ def make_changes(company, end, stop):
 
 
 def judge(samples):
-    """Prints the medians of each sixth of the time, and returns what was larger in the last third than in the middle one."""
-    def medians(name, field, parts):
+    """Prints the medians of each sixth of the time, and returns what ends above those of the first two thirds."""
+    def medians(name, field, parts=6):
         values = [getattr(s, field) for s in samples[name]]
         return [statistics.median_low(values[len(values) * i // parts:len(values) * (i + 1) // parts]) for i in range(parts)]
 
     grown = []
     for field in Sample._fields:
         for label, names in {**{name: [name] for name in MEMBERS}, "largest pull": samples.keys() - MEMBERS}.items():
-            print("%-10s %-12s" % (field, label), *("%7d" % max(part) for part in zip(*(medians(name, field, 6) for name in names))))
+            print("%-10s %-12s" % (field, label), *("%7d" % max(part) for part in zip(*(medians(name, field) for name in names))))
         for names in [list(MEMBERS)] + [[name] for name in samples if name not in MEMBERS or field != "files"]:  # clients move
-            _, middle, last = map(sum, zip(*(medians(name, field, 3) for name in names)))
-            if last > middle * 1.1 + getattr(NOISE[service_of(names[0])], field) * len(names):
-                grown.append("%s of %s grew from %d to %d" % (field, " and ".join(names), middle, last))
+            parts = [sum(part) for part in zip(*(medians(name, field) for name in names))]
+            before, last = max(parts[:4]), parts[-1]
+            if last > before * 1.1 + getattr(NOISE[service_of(names[0])], field) * len(names):
+                grown.append("%s of %s grew from %d to %d" % (field, " and ".join(names), before, last))
     return grown
 
 
