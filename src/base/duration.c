@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define DURATION_MAX_NS 9.2e18
-#define FOREVER_S       4e9 /* a larger number of seconds means this, which can be added to a time */
+#define FOREVER_S       5e9 /* a larger number of seconds means this, which can be added to a time */
 
 /* A longer name comes before the one that it begins with. Go lacks the last two. */
 static const struct {
