@@ -37,7 +37,7 @@ of a key in order, <time> <logtime> <ttl100> <id> <name> <urls> <port> <version>
 A help text must have all recorded lines. It may have more, in any order.
 
 deviations.json names the steps where the client differs on purpose, why, and what it shows instead. `step` is the number of
-one whose words come several times.
+one whose words come several times. A step that is `alone` needs a cluster of one member.
 """
 import argparse
 import base64
@@ -521,7 +521,7 @@ def recorded(name):
         return re.sub(r"(127\.0\.0\.1|localhost):[19](?!\d)", r"\g<1>:%d" % DEAD_PORT, f.read())
 
 
-def load(reference):
+def load(reference, has_others=False):
     cases = [json.loads(line) for line in recorded("ctl.jsonl").split("\n") if line]
     if reference:
         return [c for c in cases if not c.get("ours")]
@@ -538,6 +538,9 @@ def load(reference):
             step.pop(name, None)
             if name in deviation:
                 step[name] = deviation[name]
+        if has_others and deviation.get("alone"):
+            for case in cases:
+                case["steps"] = [s for s in case["steps"] if s is not step]
     return cases
 
 
@@ -611,7 +614,7 @@ def main():
         print("no server at " + args.copse)
         return 77
     # Taken from the end: the cases with the longest waits first.
-    cases = load(args.reference)
+    cases = load(args.reference, bool(args.members))
     left = sorted((c for c in (cases if args.all else without_alike(cases)) if any(text in c["case"] for text in args.case or [""])),
                   key=lambda c: c["case"].startswith(("watch", "odd")))
     links = tempfile.mkdtemp(prefix="copse-ctl-link-")
