@@ -215,7 +215,7 @@ def many_keys_and_writes():
         with Tab(server, "#/many") as page:
             page.wait_text("20,000 keys")
             page.press("ArrowRight")
-            page.wait_text("000010")
+            page.wait("!!document.getElementById('/many/000010')")  # in the tree; the panel shows it earlier
             assert page.run("document.querySelectorAll('.row').length") < 100
             for known in (1000, 2000, 4000):
                 page.run("document.getElementById('tree').scrollTop = 1e9")
