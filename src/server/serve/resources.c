@@ -17,6 +17,7 @@
 #define SMALL_LIMIT_BYTES  (512 * MIB)
 #define MAPPED_BLOCK_BYTES (256 * 1024)
 #define TRIM_PERCENT       80
+#define TRIM_GROWTH_BYTES  (8 * MIB) /* or a quarter, if that is more */
 #define REST_PER_TRIM      20 /* trimming blocks other threads: a twentieth of the time at most */
 
 /* What ulimit -d and -v leave for the heap. They count whole stacks, used or not. */
@@ -88,14 +89,23 @@ static int64_t certificate_end_s(const struct secure *secure)
     return end_s;
 }
 
+/* glibc keeps free memory that lies between blocks in use, in the arena of each thread. With large
+ * values, that grows to several times the data. So growth is a reason to trim, as the limit is. */
+static bool is_trim_due(const struct resources *r, uint64_t bytes)
+{
+    return bytes > r->memory.limit_bytes / 100 * TRIM_PERCENT ||
+           bytes > r->trimmed_bytes + num_max(r->trimmed_bytes / 4, TRIM_GROWTH_BYTES);
+}
+
 static uint64_t measure_memory(struct resources *r, uint64_t data_bytes)
 {
     uint64_t bytes = memory_resident(), now_ns = clock_mono_ns(&clock_system);
-    if (bytes > r->memory.limit_bytes / 100 * TRIM_PERCENT && now_ns >= r->trim_ns) {
+    if (is_trim_due(r, bytes) && now_ns >= r->trim_ns) {
         mem_trim();
         r->trim_ns = now_ns + (clock_mono_ns(&clock_system) - now_ns) * REST_PER_TRIM;
-        bytes = memory_resident();
+        bytes = r->trimmed_bytes = memory_resident();
     }
+    r->trimmed_bytes = num_min(r->trimmed_bytes, bytes);
     memory_budget_measured(&r->memory, bytes, data_bytes);
     if (memory_is_exhausted(&r->memory))
         log_seldom(LOG_WARN, "memory.exhausted", LOG_U("resident_bytes", bytes),
