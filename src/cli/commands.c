@@ -8,6 +8,8 @@
 #include "cli/manage/commands.h"
 #include "cli/pull/commands.h"
 #include "cli/push/commands.h"
+#include "cli/rollout/commands.h"
+#include "cli/run/commands.h"
 #include "cli/watch/commands.h"
 
 #include <string.h>
@@ -34,6 +36,7 @@ static const struct {
     {keys_commands, "read and change keys"},
     {push_commands, "deliver configuration"},
     {pull_commands, NULL},
+    {run_commands, NULL},
     {rollout_commands, NULL},
     {history_commands, "look back and undo"},
     {watch_commands, "react and coordinate"},

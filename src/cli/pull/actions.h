@@ -1,10 +1,10 @@
 /* Carries out those actions of the machine that work on files, and holds the inputs for them. */
 #pragma once
 
-#include "cli/pull/delivery.h"
+#include "cli/delivery/delivery.h"
 #include "cli/pull/kept_state.h"
 #include "cli/pull/link.h"
-#include "cli/pull/render.h"
+#include "cli/render/render.h"
 
 struct actions {
     const struct pull_settings *settings;

@@ -1,4 +1,4 @@
-/* The options and help of pull, run and rollout. */
+/* The options and help of pull. */
 #include "cli/pull/commands.h"
 
 #include "cli/common/when.h"
@@ -24,8 +24,6 @@ static const struct opt_def pull_options[] = {
     WHEN_OPTION("at", "deliver the keys as they were"),
 };
 
-static const struct opt_def run_options[] = {RECIPE_RUN_OPTIONS};
-
 const struct ctl_command pull_commands[] = {
     {.name = "pull",
      .text = "write keys to a file or directory, check it, and reload a service",
@@ -35,13 +33,5 @@ const struct ctl_command pull_commands[] = {
      DEFS(pull_options),
      .takes = 2,
      .run = pull_run},
-    {.name = "run",
-     .text = "start a program with keys as its environment",
-     .arguments = "<key> -- <command> [args...]",
-     .description =
-         "<key>/db/host becomes the variable db_host. Keys override inherited variables.",
-     DEFS(run_options),
-     .takes = 1,
-     .run = run_run},
     {0},
 };

@@ -1,8 +1,8 @@
-/* The commands that bring keys to machines: pull, run and rollout. */
+/* The command that brings keys to files: pull. */
 #pragma once
 
 #include "cli/common/command.h"
 
-extern const struct ctl_command pull_commands[], rollout_commands[];
+extern const struct ctl_command pull_commands[];
 
-ctl_run pull_run, run_run;
+ctl_run pull_run;

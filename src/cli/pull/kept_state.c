@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "base/reader.h"
-#include "cli/pull/state_file.h"
+#include "cli/delivery/state_file.h"
 
 #include <errno.h>
 #include <unistd.h>

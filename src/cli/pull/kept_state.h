@@ -2,8 +2,8 @@
  * memory, and `way-back`. A pull that has neither --health nor a trial writes none of them. */
 #pragma once
 
-#include "cli/pull/inputs.h"
-#include "cli/pull/machine.h"
+#include "cli/inputs/inputs.h"
+#include "cli/machine/machine.h"
 
 /* Leaves `out` zeroed if there is no such file, and after a failure. */
 int kept_memory_read(int dir, struct machine_memory *out, struct err *e) CP_MUST_CHECK;

@@ -6,11 +6,11 @@
 #pragma once
 
 #include "base/mailbox.h"
-#include "cli/pull/machine.h"
+#include "cli/inputs/source.h"
+#include "cli/inputs/trial_inputs.h"
+#include "cli/machine/machine.h"
 #include "cli/pull/report_store.h"
 #include "cli/pull/settings.h"
-#include "cli/pull/source.h"
-#include "cli/pull/trial_inputs.h"
 
 #include <pthread.h>
 

@@ -6,7 +6,7 @@
 #include "cli/common/key_request.h"
 #include "cli/common/report.h"
 #include "cli/common/transaction.h"
-#include "cli/pull/source.h"
+#include "cli/inputs/source.h"
 
 #define ATTEMPTS_MAX 4 /* while somebody else writes the key */
 #define NO_INDEX     INT64_MAX

@@ -1,9 +1,9 @@
 /* The options of pull, checked. */
 #pragma once
 
-#include "cli/pull/delivery_settings.h"
-#include "cli/pull/machine.h"
-#include "cli/pull/recipe.h"
+#include "cli/delivery/delivery_settings.h"
+#include "cli/machine/machine.h"
+#include "cli/render/recipe.h"
 
 struct pull_settings {
     const char *dest;

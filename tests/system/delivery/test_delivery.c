@@ -1,7 +1,7 @@
 /* The parts of pull that touch the machine, without a server: programs, the prober, delivery. */
 #include "cli/common/prober.h"
-#include "cli/pull/delivery.h"
-#include "cli/pull/shell.h"
+#include "cli/common/shell.h"
+#include "cli/delivery/delivery.h"
 
 #include <check.h>
 #include <errno.h>

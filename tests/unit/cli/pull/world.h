@@ -2,7 +2,7 @@
  * services and time are models, and all chance comes from one seed. */
 #pragma once
 
-#include "cli/pull/machine.h"
+#include "cli/machine/machine.h"
 #include "cli/push/canary.h"
 
 #include <check.h>

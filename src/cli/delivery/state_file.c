@@ -1,0 +1,60 @@
+/* Files in the state directory of a destination: see state_file.h. */
+#include "cli/delivery/state_file.h"
+
+#include "base/base64.h"
+#include "base/durable_file.h"
+#include "base/file.h"
+
+#include <errno.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#define LINE_BYTES 768 /* before they are encoded */
+
+int state_file_write(int dir, const char *name, struct span bytes, struct err *e)
+{
+    struct buf text = {0};
+
+    for (size_t at = 0; at < bytes.len; at += LINE_BYTES) {
+        buf_char(&text, '#');
+        base64_encode(&text, span_make(bytes.ptr + at, MIN(bytes.len - at, LINE_BYTES)));
+        buf_char(&text, '\n');
+    }
+
+    int rc = durable_file_replace(dir, name, buf_as_span(&text), 0600, e);
+
+    buf_fini(&text);
+    return rc;
+}
+
+static bool decode(struct span text, struct buf *out)
+{
+    while (text.len > 0) {
+        struct span line = span_cut(&text, '\n');
+
+        if (!span_starts(line, SPAN("#")) || !base64_decode(out, span_from(line, 1), BASE64_STRICT))
+            return false;
+    }
+    return true;
+}
+
+/* The file has no limit, because only we can write it. */
+int state_file_read(int dir, const char *name, struct buf *out, struct err *e)
+{
+    struct buf text = {0};
+    size_t start = out->len;
+    int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int rc = fd < 0 ? -errno : file_read_fd(fd, SIZE_MAX, &text);
+
+    if (fd >= 0)
+        close(fd);
+    if (rc != 0) {
+        err_sys(e, -rc, "read the state file \"%s\"", name);
+    } else if (!decode(buf_as_span(&text), out)) {
+        out->len = start;
+        buf_span(out, buf_as_span(&text));
+        rc = err_set(e, ERR_MALFORMED, "the state file \"%s\" is damaged; remove it", name);
+    }
+    buf_fini(&text);
+    return rc;
+}

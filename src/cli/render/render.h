@@ -1,0 +1,36 @@
+/* Makes the content of inputs, as a recipe says. Asks no server.
+ *
+ *     inputs ─► layers ─┬─► files
+ *                       ├─► variables ─► one file
+ *                       └─► JSON ─► one file, or ─► template ─► files
+ *
+ * Errors and warnings show no plain text of a secret. */
+#pragma once
+
+#include "cli/render/layers.h"
+
+/* What lasts from round to round. Begins zeroed, with the first two fields set. */
+struct renderer {
+    const struct recipe *recipe;
+    bool watches; /* warnings go to the log once, also without a terminal */
+    struct secrets secrets;
+    struct buf warned; /* the hashes of the warnings that were shown */
+};
+
+struct rendering {
+    const struct content *content; /* borrows from the inputs, and from the other fields */
+    struct content *nodes;
+    struct text_store keys;
+    struct layers layers;
+    struct document templates, rendered;
+    struct buf text;
+};
+
+/* `inputs` has one item for each key of the recipe. Call rendering_fini in any case. */
+enum exit_status render_run(struct renderer *r, const struct inputs *inputs, struct rendering *out,
+                            struct err *e) CP_MUST_CHECK;
+void rendering_fini(struct rendering *rendering);
+/* Only the first step, with its warnings. Call layers_fini in any case. */
+enum exit_status render_merge(struct renderer *r, const struct inputs *inputs, struct layers *out,
+                              struct err *e) CP_MUST_CHECK;
+void renderer_fini(struct renderer *r);

@@ -1,0 +1,23 @@
+/* Runs the command of --decrypt, and remembers what it has printed. */
+#pragma once
+
+#include "cli/common/session.h"
+#include "cli/document/document.h"
+#include "cli/render/recipe.h"
+
+struct secret;
+
+/* A zeroed struct is an empty one. */
+struct secrets {
+    struct secret *known;
+    size_t count;
+    uint64_t round;
+};
+
+/* Replaces `*text` with its plain text, which is valid until secrets_end_round. */
+enum exit_status secrets_decrypt(struct secrets *s, const struct recipe *recipe,
+                                 const struct document_place *place, struct span *text,
+                                 struct err *e) CP_MUST_CHECK;
+/* After a round that has succeeded: forgets what several rounds have not needed. */
+void secrets_end_round(struct secrets *s);
+void secrets_fini(struct secrets *s);
