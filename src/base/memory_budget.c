@@ -29,7 +29,8 @@ uint64_t memory_spare(uint64_t limit_bytes, uint64_t data_bytes)
            num_min(data_bytes, memory_data_limit(limit_bytes));
 }
 
-uint64_t memory_needed(uint64_t data_bytes)
+/* The reverse: a limit that accepts DATA_BYTES, in whole MiB. */
+static uint64_t memory_needed(uint64_t data_bytes)
 {
     uint64_t bytes = num_min(((data_bytes + RESERVE_BYTES) / 4 + 1) * 5, data_bytes * 4);
     return num_max((bytes / MIB + 1) * MIB, MEMORY_LIMIT_MIN);

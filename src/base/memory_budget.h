@@ -52,8 +52,6 @@ void memory_budget_measured(struct memory_budget *budget, uint64_t resident_byte
 uint64_t memory_spare(uint64_t limit_bytes, uint64_t data_bytes);
 /* The most data that a member with this limit accepts. */
 uint64_t memory_data_limit(uint64_t limit_bytes);
-/* The reverse: a limit that accepts DATA_BYTES, in whole MiB. */
-uint64_t memory_needed(uint64_t data_bytes);
 /* Sets E to ERR_FULL, with a message that says which limit DATA_BYTES need. */
 int memory_too_small(const struct memory_budget *budget, uint64_t data_bytes, struct err *e);
 /* The resident size above which memory is exhausted. */

@@ -8,7 +8,6 @@
 #include "cli/common/key_request.h"
 
 #include <string.h>
-#include <sys/param.h>
 
 /* Every server sends a line each LIMIT_WATCH_SILENT_S at least. */
 #define SILENCE_MAX_S       60
@@ -50,8 +49,8 @@ static uint64_t silence_max_ns(const struct client *client, const struct change_
 
     if (client->header_timeout_ns <= 0 || !num_u64(buf_as_span(&c->reply.pulse), &pulse_s))
         return most_s * NS_PER_S;
-    return MIN(most_s * NS_PER_S,
-               MIN(pulse_s, most_s) * NS_PER_S + (uint64_t)client->header_timeout_ns / 2 * 3);
+    return num_min(most_s * NS_PER_S,
+                   num_min(pulse_s, most_s) * NS_PER_S + (uint64_t)client->header_timeout_ns / 2 * 3);
 }
 
 int change_stream_open_keys(struct session *s, struct change_stream *c, struct span keys,
@@ -123,7 +122,7 @@ static int read_line(const struct client *client, struct change_stream *c, struc
     uint64_t silence_ns = silence_max_ns(client, c);
 
     for (;;) { /* a long line may keep arriving */
-        int rc = http_read_line(&c->reply, MIN(c->reply.heard_ns + silence_ns, end_ns), line, f);
+        int rc = http_read_line(&c->reply, num_min(c->reply.heard_ns + silence_ns, end_ns), line, f);
 
         if (rc == 0 || f->cause == FAIL_WOKEN)
             return rc;

@@ -13,7 +13,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/stat.h>
 
 #define REDIRECTS_MAX 10
@@ -32,15 +31,15 @@ void client_stop_clock(struct client *c)
 
 static uint64_t deadline_ns(const struct client *c)
 {
-    return MIN(c->has_deadline ? c->deadline_ns : UINT64_MAX,
-               c->limit_ns > 0 ? c->limit_ns : UINT64_MAX);
+    return num_min(c->has_deadline ? c->deadline_ns : UINT64_MAX,
+                   c->limit_ns > 0 ? c->limit_ns : UINT64_MAX);
 }
 
 void client_limit_time(struct client *c, int64_t timeout_ns)
 {
-    uint64_t end_ns = clock_mono_ns(&clock_system) + (uint64_t)MAX(timeout_ns, 0);
+    uint64_t end_ns = clock_mono_ns(&clock_system) + (timeout_ns > 0 ? (uint64_t)timeout_ns : 0);
 
-    c->limit_ns = c->limit_ns > 0 ? MIN(c->limit_ns, end_ns) : end_ns;
+    c->limit_ns = c->limit_ns > 0 ? num_min(c->limit_ns, end_ns) : end_ns;
 }
 
 bool client_has_time(const struct client *c)

@@ -2,13 +2,13 @@
 #include "cli/delivery/delivery.h"
 
 #include "base/clock.h"
+#include "base/num.h"
 #include "cli/common/program.h"
 #include "cli/common/shell.h"
 #include "cli/files/files_survey.h"
 
 #include <errno.h>
 #include <stdio.h>
-#include <sys/param.h>
 
 /* Anybody who can read a directory can lock it, so a pull does not wait for ever. */
 #define TURN_WAIT_MS 300000
@@ -156,7 +156,7 @@ static void note_refusal(struct delivery *d, const struct content *content, cons
         delivery_forget_refusal(d);
     if (++d->refused.attempts >= DELIVERY_FREE_ATTEMPTS)
         d->refused.wait_ms =
-            MIN(MAX(2 * d->refused.wait_ms, DELIVERY_WAIT_MIN_MS), DELIVERY_WAIT_MAX_MS);
+            num_min(num_max(2 * d->refused.wait_ms, DELIVERY_WAIT_MIN_MS), DELIVERY_WAIT_MAX_MS);
     d->refused.hash = hash;
     d->refused.until_ms = clock_mono_ms() + d->refused.wait_ms;
     d->refused.neighbours = survey(d, FILES_SURVEY_NAMES);

@@ -4,9 +4,9 @@
 #include "base/base64.h"
 #include "base/durable_file.h"
 #include "base/file.h"
+#include "base/num.h"
 
 #include <errno.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #define LINE_BYTES 768 /* before they are encoded */
@@ -17,7 +17,7 @@ int state_file_write(int dir, const char *name, struct span bytes, struct err *e
 
     for (size_t at = 0; at < bytes.len; at += LINE_BYTES) {
         buf_char(&text, '#');
-        base64_encode(&text, span_make(bytes.ptr + at, MIN(bytes.len - at, LINE_BYTES)));
+        base64_encode(&text, span_make(bytes.ptr + at, num_min(bytes.len - at, LINE_BYTES)));
         buf_char(&text, '\n');
     }
 

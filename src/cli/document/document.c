@@ -169,15 +169,6 @@ bool document_check_names(struct document *d, const struct document_node *map)
 
 /* ---- reading ---- */
 
-const struct document_node *document_find(const struct document_node *map, struct span name)
-{
-    DOCUMENT_EACH (child, map) {
-        if (span_eq(child->name, name))
-            return child;
-    }
-    return NULL;
-}
-
 bool document_has_values(const struct document_node *top)
 {
     for (size_t i = 0; i < top->count; i++) {

@@ -70,8 +70,6 @@ static inline bool document_is_container(const struct document_node *node)
     for (const struct document_node *child = (parent) + 1; (child) < (parent) + (parent)->count;   \
          (child) += (child)->count)
 
-/* The value with that name in a map, or NULL. */
-const struct document_node *document_find(const struct document_node *map, struct span name);
 /* Whether there is more than maps and lists. */
 bool document_has_values(const struct document_node *top);
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/buf.h"
+#include "base/err.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -37,6 +38,11 @@ static inline bool fail_is_unanswered(const struct fail *f)
 {
     return f->connection || f->cause == FAIL_SILENT;
 }
+
+/* Whether the key does not exist, also because a value is in the place of its directory. */
+bool fail_is_missing(const struct fail *f);
+/* Puts the failure into one line that stays the same when it repeats. Returns ERR_NET. */
+int fail_explain(const struct fail *f, struct err *e);
 
 static inline void fail_fini(struct fail *f)
 {

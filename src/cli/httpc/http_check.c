@@ -2,10 +2,10 @@
  * that owes us a response is asked for its version now and then, over a new connection. */
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/num.h"
 #include "cli/httpc/http_priv.h"
 
 #include <string.h>
-#include <sys/param.h>
 
 /* Both in terms of the time that a server has for the head of a response. */
 #define SILENCE 15
@@ -29,7 +29,7 @@ static uint64_t answer_deadline_ns(const struct http_call *call)
     uint64_t now_ns = clock_mono_ns(&clock_system), limit_ns = ANSWER * patience_ns(call);
 
     if (call->has_deadline)
-        limit_ns = MIN(limit_ns, (MAX(call->deadline_ns, now_ns) - now_ns) / 2);
+        limit_ns = num_min(limit_ns, (num_max(call->deadline_ns, now_ns) - now_ns) / 2);
     return now_ns + limit_ns;
 }
 

@@ -45,8 +45,6 @@ struct http_transfer {
 
 /* A handle whose descriptors are closed in programs that we start. */
 CURLM *http_multi_new(void);
-/* Whether LINE of a head is the field NAME, and its value without blanks around it. */
-bool http_field(struct span line, const char *name, struct span *value);
 
 /* Gives CALL to libcurl; what CALL points to stays until http_end. OUT as in http_do. */
 void http_begin(struct http_transfer *t, const struct http_call *call, struct http_reply *out);

@@ -35,7 +35,8 @@ static size_t take_body(char *bytes, size_t size, size_t n, void *ctx)
     return size * n;
 }
 
-bool http_field(struct span line, const char *name, struct span *value)
+/* Whether LINE of a head is the field NAME, and its value without blanks around it. */
+static bool http_field(struct span line, const char *name, struct span *value)
 {
     size_t n = strlen(name);
 

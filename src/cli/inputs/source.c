@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
 #include "cli/tree/key_path.h"
@@ -12,7 +13,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
-#include <sys/param.h>
 
 /* A random part of it is added to pauses, so that a fleet does not come back all at once. */
 #define RECONNECT_MS 1000
@@ -40,35 +40,16 @@ void source_fini(struct source *source)
     buf_fini(&source->at);
 }
 
-int source_explain(struct fail *f, struct err *e)
-{
-    size_t bytes = f->index_at > 0 ? MIN(f->index_at, f->text.len) : f->text.len;
-    struct buf line = {0};
-
-    for (size_t i = 0; i < bytes; i++) {
-        if ((unsigned char)f->text.ptr[i] >= ' ')
-            buf_char(&line, f->text.ptr[i]);
-    }
-    err_set(e, ERR_NET, "%s", buf_cstr(&line));
-    buf_fini(&line);
-    return ERR_NET;
-}
-
 /* Returns true if `fd` has ended it. */
 static bool pause_until(int fd, uint64_t end_ms)
 {
     struct pollfd wake = {.fd = fd, .events = POLLIN};
     uint64_t now_ms = clock_mono_ms();
 
-    return now_ms < end_ms && poll(&wake, 1, (int)MIN(end_ms - now_ms, INT_MAX)) > 0;
+    return now_ms < end_ms && poll(&wake, 1, (int)num_min(end_ms - now_ms, INT_MAX)) > 0;
 }
 
 /* ---- reading ---- */
-
-static bool is_missing(const struct fail *f)
-{
-    return f->code == V2_KEY_NOT_FOUND || f->code == V2_NOT_DIR;
-}
 
 /* Sets the input at `at` from the part of `tree` that is its key. */
 static int take_input(const struct source *source, size_t at, const struct fetched_tree *tree,
@@ -85,7 +66,7 @@ static int take_input(const struct source *source, size_t at, const struct fetch
         if (tree->nodes[i].damaged_key) /* it may be the key */
             return content_refuse(tree->nodes[i].key, "the name is not UTF-8", e);
     }
-    inputs->index = MAX(inputs->index, tree->index);
+    inputs->index = num_max(inputs->index, tree->index);
     inputs->items[at].index = tree->index;
     if (tree->cluster[0] != '\0')
         snprintf(inputs->cluster, sizeof(inputs->cluster), "%s", tree->cluster);
@@ -141,12 +122,12 @@ static enum exit_status read_inputs(struct source *source, struct inputs *inputs
     for (size_t i = 0; i < inputs->count && status == EXIT_FINE; i++) {
         int rc = fetch(source, i, &tree, f);
 
-        if (rc == 0 || is_missing(f))
+        if (rc == 0 || fail_is_missing(f))
             source->server_index = rc == 0 ? tree.server_index : f->index;
-        source->is_missing = rc != 0 && is_missing(f) && inputs->count == 1;
+        source->is_missing = rc != 0 && fail_is_missing(f) && inputs->count == 1;
         source->is_unreachable = rc == ERR_NET && f->code == 0;
-        if (rc != 0 && (!is_missing(f) || source->is_missing)) {
-            source_explain(f, e);
+        if (rc != 0 && (!fail_is_missing(f) || source->is_missing)) {
+            fail_explain(f, e);
             status = session_status_of(f);
         } else if ((rc = take_input(source, i, &tree, inputs, e)) != 0) {
             status = rc == ERR_USAGE ? EXIT_ARGUMENTS : EXIT_SERVER;
@@ -171,7 +152,7 @@ enum exit_status source_read(struct source *source, struct inputs **out, struct 
     if (f.connection) {
         source->is_missing = false;
         source->is_unreachable = true;
-        source_explain(&f, e);
+        fail_explain(&f, e);
     } else {
         c->is_patient = true; /* a whole fleet may be reading */
         status = read_inputs(source, inputs, &f, e);
@@ -181,7 +162,7 @@ enum exit_status source_read(struct source *source, struct inputs **out, struct 
     c->limit_ns = limit_ns;
     if (source->has_failed)
         source->open_ms = 0;
-    source->has_failed = f.text.len > 0 && !is_missing(&f);
+    source->has_failed = f.text.len > 0 && !fail_is_missing(&f);
     source->has_change = false;
     source->read_ms = clock_mono_ms();
     source->watched_index = source->server_index;
@@ -242,7 +223,7 @@ static enum source_news judge_failed_watch(struct source *source, struct fail *f
         return NO_NEWS;
     }
     lose_watch(source, RECONNECT_MS);
-    source_explain(f, e);
+    fail_explain(f, e);
     return SOURCE_REFUSED;
 }
 
@@ -275,7 +256,7 @@ static enum source_news take_line(struct source *source, const struct change_lin
     /* The last read may have seen the change already. */
     if (line->kind == LINE_RESET || (line->kind == LINE_CHANGE && index > source->server_index))
         source->has_change = true;
-    source->watched_index = MAX(source->watched_index, index);
+    source->watched_index = num_max(source->watched_index, index);
     if (line->kind == LINE_SYNC && source->had_events) /* it is quiet again */
         mem_trim();
     source->had_events = line->kind != LINE_SYNC;
@@ -288,7 +269,7 @@ static enum source_news read_watch(struct source *source, uint64_t end_ms)
     struct change_line line;
     struct fail f = {0};
 
-    source->watch.deadline_ns = MIN(MAX(end_ms, 1), UINT64_MAX / NS_PER_MS) * NS_PER_MS;
+    source->watch.deadline_ns = num_min(num_max(end_ms, 1), UINT64_MAX / NS_PER_MS) * NS_PER_MS;
     if (change_stream_next(source->session, &source->watch, &line, &f) == 0) {
         news = take_line(source, &line);
         event_reply_fini(&line.event);
@@ -327,10 +308,10 @@ enum source_news source_wait(struct source *source, uint64_t pause_ms, uint64_t 
         if (now_ms >= change_ms)
             news = SOURCE_CHANGED;
         else if (source->watch.open)
-            news = read_watch(source, MIN(change_ms, end_ms));
+            news = read_watch(source, num_min(change_ms, end_ms));
         else if (now_ms >= source->open_ms)
             news = open_watch(source, e);
-        else if (pause_until(source->wake_fd, MIN(source->open_ms, MIN(change_ms, end_ms))))
+        else if (pause_until(source->wake_fd, num_min(source->open_ms, num_min(change_ms, end_ms))))
             news = SOURCE_WOKEN;
     } while (news == NO_NEWS && clock_mono_ms() < end_ms);
     http_wake_on(http, -1);

@@ -56,6 +56,3 @@ enum exit_status source_read(struct source *source, struct inputs **out,
  * the last read, and is told by every wait until the next read. Only SOURCE_REFUSED sets `e`. */
 enum source_news source_wait(struct source *source, uint64_t pause_ms, uint64_t end_ms,
                              struct err *e);
-
-/* Puts a failed request into one line that stays the same when the failure repeats. */
-int source_explain(struct fail *f, struct err *e);

@@ -79,7 +79,7 @@ static bool ask(struct link *l, struct err *e)
     if (is_known)
         l->asked_ms = now_ms;
     else
-        source_explain(&f, e);
+        fail_explain(&f, e);
     fail_fini(&f);
     if (now_ms >= l->asked_ms + MACHINE_TRIAL_CONTACT_MS) { /* the machine has given up, too */
         err_wrap(e, "ask for its trial");

@@ -6,7 +6,6 @@
 #include "cli/common/key_request.h"
 #include "cli/common/report.h"
 #include "cli/common/transaction.h"
-#include "cli/inputs/source.h"
 
 #define ATTEMPTS_MAX 4 /* while somebody else writes the key */
 #define NO_INDEX     INT64_MAX
@@ -156,7 +155,7 @@ static int store_text(struct report_store *store, bool may_skip, struct err *e)
     }
     store->is_stored = rc == 0;
     if (rc != 0) {
-        source_explain(&f, e);
+        fail_explain(&f, e);
         rc = err_wrap(e, "write the report %s", store->key);
     }
     fail_fini(&f);
@@ -193,7 +192,7 @@ int report_store_heartbeat(struct report_store *store, struct err *e)
         store->knowledge = REPORT_INDEX_UNKNOWN;
         rc = store_text(store, false, e);
     } else if (rc != 0) {
-        source_explain(&f, e);
+        fail_explain(&f, e);
         rc = err_wrap(e, "write the report %s", store->key);
     }
     fail_fini(&f);

@@ -7,6 +7,7 @@
 #include "base/proto/v2.h"
 #include "cli/common/fetch_tree.h"
 #include "cli/common/key_request.h"
+#include "cli/common/program.h"
 #include "cli/tree/key_path.h"
 
 #include <signal.h>
@@ -94,8 +95,7 @@ void canary_run_raise(void)
     if (caught_signal == 0)
         return;
     fflush(stdout);
-    (void)signal(caught_signal, SIG_DFL);
-    (void)raise(caught_signal);
+    program_die_of(caught_signal);
 }
 
 /* ---- requests ---- */
@@ -113,7 +113,7 @@ static int read_fleet(struct canary_run *run, struct fail *f)
     struct fetched_tree tree = {0};
     int rc = fetch_tree_exact(&run->session->client, buf_as_span(&run->reports), NULL, &tree, f);
 
-    if (rc == 0 || f->code == V2_KEY_NOT_FOUND || f->code == V2_NOT_DIR) {
+    if (rc == 0 || fail_is_missing(f)) {
         rc = 0;
         fail_clear(f);
         fleet_init(&run->fleet, buf_cstr(&run->reports), tree.cluster,
@@ -190,7 +190,7 @@ static void read_report(struct canary_run *run, struct fail *f)
 
     int rc = key_request_send(run->session, &request, &reply, &empty, f);
 
-    if (rc == 0 || f->code == V2_KEY_NOT_FOUND || f->code == V2_NOT_DIR)
+    if (rc == 0 || fail_is_missing(f))
         canary_take_report(&run->canary, node_text(reply.node, "value"),
                            node_number(reply.node, "ttl"), clock_mono_ms());
     else

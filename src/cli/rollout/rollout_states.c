@@ -2,9 +2,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
-#include "base/proto/v2.h"
 #include "cli/inputs/inputs.h"
-#include "cli/inputs/source.h"
 
 struct rollout_input {
     uint32_t stamp;
@@ -27,7 +25,7 @@ static void limit_time(struct rollout_states *r)
 static enum exit_status explain(struct rollout_states *r, int rc, struct fail *f, struct err *e)
 {
     r->is_unreachable = rc == ERR_NET && f->code == 0;
-    source_explain(f, e);
+    fail_explain(f, e);
     return session_status_of(f);
 }
 
@@ -58,7 +56,7 @@ static enum exit_status fetch(struct rollout_states *r, struct span key, struct 
 
     int rc = fetch_tree_exact(&r->session->client, key, NULL, out, &f);
 
-    if (f.code == V2_KEY_NOT_FOUND || f.code == V2_NOT_DIR)
+    if (fail_is_missing(&f))
         out->server_index = f.index;
     else if (rc != 0)
         status = explain(r, rc, &f, e);

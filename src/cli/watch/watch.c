@@ -1,6 +1,7 @@
 /* watch: see watch.h; the command that prints changes. */
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/hash.h"
 #include "base/proto/index_gap.h"
 #include "base/proto/v2.h"
 #include "cli/watch/commands.h"
@@ -9,8 +10,6 @@
 #include "cli/watch/watch.h"
 
 #include <stdio.h>
-#include <sys/random.h>
-#include <time.h>
 
 /* Pause before the next attempt: twice as long each time, between these. */
 #define PAUSE_MIN_MS 100
@@ -202,16 +201,9 @@ static void note_empty(struct waiter *w, uint64_t index)
 /* Half of the pause is by chance: clients of a server that comes back are not to come at once. */
 static void pause_before_next(struct outage *o)
 {
-    unsigned random = 0, half = o->pause_ms / 2;
+    unsigned half = o->pause_ms / 2;
 
-    if (getrandom(&random, sizeof(random), 0) != (ssize_t)sizeof(random))
-        random = 0;
-
-    unsigned ms = half + random % (half + 1);
-    struct timespec left = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * (long)NS_PER_MS};
-
-    while (nanosleep(&left, &left) != 0)
-        continue;
+    clock_sleep_ms(half + rand_u64() % (half + 1));
     o->pause_ms = o->pause_ms * 2 < PAUSE_MAX_MS ? o->pause_ms * 2 : PAUSE_MAX_MS;
 }
 
