@@ -22,3 +22,5 @@ struct shell_command {
 
 /* Fails unless the command ends with status 0. -ENOENT: a program is missing (status 127). */
 int shell_run(const struct shell_command *command, struct err *e) CP_MUST_CHECK;
+/* Appends `word` in single quotes, so that sh reads exactly these bytes. */
+void shell_quote(struct buf *out, struct span word);

@@ -1,5 +1,6 @@
 #include "cli/init/settings.h"
 
+#include "cli/common/shell.h"
 #include "cli/init/certificates.h"
 
 /* Appends DIR/SUBFOLDER/NAME as one word of a shell. */
@@ -8,17 +9,16 @@ static void add_path(struct buf *out, const char *dir, const char *subfolder, co
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
                                 "/._-+";
     struct span rest = span_of(dir);
-    bool quotes = dir[strspn(dir, plain)] != '\0';
 
     while (rest.len > 0 && rest.ptr[rest.len - 1] == '/')
         rest.len--;
     /* scp takes what stands before a colon for a host. */
     if (dir[0] == '-' || (dir[0] != '/' && strchr(dir, ':') != NULL))
         buf_lit(out, "./");
-    buf_add(out, "'", quotes);
-    for (size_t i = 0; i < rest.len; i++)
-        buf_span(out, rest.ptr[i] == '\'' ? SPAN("'\\''") : span_make(rest.ptr + i, 1));
-    buf_add(out, "'", quotes);
+    if (dir[strspn(dir, plain)] != '\0')
+        shell_quote(out, rest);
+    else
+        buf_span(out, rest);
     buf_printf(out, "/%s%s%s", subfolder, subfolder[0] != '\0' ? "/" : "", name);
 }
 

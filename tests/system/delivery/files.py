@@ -32,10 +32,13 @@ def on_terminal(m, *words):
 def braces_in_every_kind_of_quotes():
     forms = ['cat {}/a', 'cat "{}/a"', "cat '{}/a'", "cat '{}'/a", 'cat "{}"/a', 'echo "$(cat \'{}/a\')"', 'echo "$( (cat "{}/a") )"',
              'echo "`cat {}/a`"', ': "\'" \\\'; cat {}/a', ": # it's\ncat {}/a", "f() { cat {}/a; }; f x", 'cat "$(cat <<E\n{}/a\nE\n)"']
-    nested = ["sh -c 'cat {}/a'", 'sh -c "cat \'{}/a\'"', "sh <<'E'\ncat {}/a\nE"]
+    forms += ['sh -c "cat {}/a"', "sh -ec 'cat <{}/a'", 'eval "cat {}/a"', 'sh -c "cd $(echo /) && cat {}/a"', 'echo "$(sh -c "cat {}/a")"',
+              'head -c 9 "{}/a"', 'f() { cat "$2"; }; f -c "{}/a"', 'f() { cat "${1#see }"; }; f "see {}/a"']
+    nested = ['sh -c "cat \'{}/a\'"', 'sh -c \'cat "{}/a"\'']
     with Machine() as m:
         m.store({"a": "CHANGEME\n"})
-        for name, checks in (m.home / "a \"'\\*$(touch run)`touch run`", forms), (m.home.parent / "plain", forms + nested):
+        for name, checks in (m.home / "a \"'\\*$(touch run)`touch run`", forms), (m.home.parent / "a b", forms + nested), \
+                (m.home.parent / "plain", forms + nested + ["sh <<'E'\ncat {}/a\nE"]):
             done = m.ctl("pull", "--check", "\n".join(checks) + '\n! grep -q CHANGEME "{}/a"', "/web", str(name), status=6)
             assert done.stdout == "CHANGEME\n" * len(checks) and not name.exists() and not (m.home / "run").exists(), done
 
