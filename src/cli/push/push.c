@@ -257,6 +257,7 @@ static enum exit_status report_failure(struct push *p, enum exit_status status)
 
     while (text->len > 0 && text->ptr[text->len - 1] == '\n')
         text->len--;
+    buf_clear(&p->fail.detail); /* it repeats the text, and would hide the outcome */
     buf_printf(text, p->may_be_written
                          ? "; the outcome is unknown: all or nothing was written. Push again"
                          : "; nothing was written");

@@ -155,6 +155,20 @@ def test_clear_refusals_are_final():
                 assert message in text.splitlines()[-1] and "nothing was written" in text and text.count("-X POST") == 1, text
 
 
+def test_outage_ends_with_the_outcome():
+    class Leaderless(http.server.BaseHTTPRequestHandler):
+        def log_message(self, *_):
+            pass
+
+        def do_GET(self):
+            self.send_error(500)
+    with Member() as m, http.server.HTTPServer(("127.0.0.1", 0), Leaderless) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        text = push(m, {"a": "1"}, through=["--no-sync", "--endpoints", "http://127.0.0.1:%d" % server.server_port], status=4).stderr
+        assert text.endswith("; nothing was written\n") and text.count("error #0") == 1, text
+        server.shutdown()
+
+
 def test_fence():
     with Member() as m:
         fenced = environment(COPSE_FENCE="/web-lock@%d" % m.put("/web-lock"))
