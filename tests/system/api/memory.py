@@ -10,7 +10,7 @@ import sys
 
 from limits import FORM, FORM_TYPE, error, same
 
-from lib.harness import answer_of, head_of, run, wait_for
+from lib.harness import answer_of, ended, head_of, open_watch, run, wait_for
 from lib.member import Member
 
 
@@ -63,5 +63,25 @@ def replies_together():
         same("http.library" in s.log(), False, "in the log")
 
 
+def free_memory_is_returned_at_growth():
+    """Abandoned uploads leave gaps between the watchers that stay. A larger one does not fit there, and must not come on top."""
+    def upload(body_bytes):
+        c = stack.enter_context(s.connect())
+        c.sendall(b"PUT /v2/keys/b?raw HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n" % (body_bytes + 1) + b"v" * body_bytes)
+        return c
+    with Member("--workers", "1") as s, contextlib.ExitStack() as stack:
+        uploads = []
+        for _ in range(450):
+            uploads.append(upload(100000))
+            same(head_of(stack.enter_context(open_watch(s, "/w")))[0], 200, "a watcher")
+        before_kib = s.resident_kib()
+        for c in uploads:
+            c.shutdown(socket.SHUT_WR)
+            wait_for(lambda c=c: ended(c), "an abandoned upload is closed")
+        for _ in range(3):
+            upload(8000000)  # more than the sockets hold, so the server has taken most of it
+        wait_for(lambda: s.resident_kib() < before_kib, "the gaps stay resident")
+
+
 if __name__ == "__main__":
-    sys.exit(run([bodies_together, replies_together], sys.argv[1:]))
+    sys.exit(run([bodies_together, replies_together, free_memory_is_returned_at_growth], sys.argv[1:]))
