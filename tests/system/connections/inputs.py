@@ -50,12 +50,15 @@ def follows_with_the_least_rights(m, address):
     with Relay(address) as relay, watch(m, relay.url, *layers, user=("-u", "ann:annpw")) as pull:
         arrives(m, {"a": b"1", "_b": BINARY, "cert": b"\xff"})
         wait_for(lambda: m.watchers() > 0, "pull does not watch")
+        counts = set()  # only after a change, since the end of the first round may cut off an attempt to open the watch
         for step, tree in (({"/r/host/a": b"\xfe"}, {"a": b"\xfe", "_b": BINARY, "cert": b"\xff"}),
                            ({"/r/cert": b"\0\x80", "/r/base/_b": None}, {"a": b"\xfe", "cert": b"\0\x80"}),
                            ({"/r/host": None}, {"a": b"1", "cert": b"\0\x80"})):
             store(m, step)
             arrives(m, tree)
-        assert relay.accepted == 2 and relay.count("pulse=") == 1 and "Error" not in pull.text(), relay.requests
+            counts.add((relay.accepted, relay.count("pulse=")))
+        assert len(counts) == 1 and "Error" not in pull.text(), relay.requests
+        wait_for(lambda: relay.count_open() == 2, "pull does not have two connections")
 
         store(m, {"/r/cert": None, "/r/cert/x": b"2"})  # the right to one key does not cover a directory
         pull.says("/r/cert: 110: ")
@@ -113,6 +116,8 @@ def binary_value_that_changes_before_each_request():
 
 
 def rounds_over_tls_need_no_new_connection():
+    def is_reported(index):
+        wait_for(lambda: json.loads(m.get("/status/m") or "{}").get("index") == index, "no report")
     m, url = Machine(), free_url().replace("http", "https")
     cert, key = m.dir + "/cert", m.dir + "/key"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
@@ -120,11 +125,15 @@ def rounds_over_tls_need_no_new_connection():
     m.flags += ["--listen-client-urls", m.url + "," + url, "--cert-file", cert, "--key-file", key]
     with m, Relay(Client(url).address) as relay:
         words = "--endpoints", relay.url.replace("http", "https"), "--no-sync", "--ca-file", cert
+        first = store(m, {"/web": b"1"})
         with watch(m, words[1], "--report", "/status/m", "/web", user=words[3:]):
-            for value in b"1", b"2", b"3", b"\xff":
-                index = store(m, {"/web": value})
-                wait_for(lambda: json.loads(m.get("/status/m") or "{}").get("index") == index, "no report")
-        assert relay.accepted == 2
+            is_reported(first)
+            is_reported(store(m, {"/web": b"2"}))  # only the watch can tell of this, so it is open by now
+            accepted = relay.accepted  # the first report may have cut off an attempt to open it
+            for value in b"3", b"4", b"5", b"\xff":
+                is_reported(store(m, {"/web": value}))
+            wait_for(lambda: relay.count_open() == 2, "pull does not have two connections")
+        assert relay.accepted == accepted
         assert copse(*words, "set", "/large", "v" * 100000)[0] == 0 and len(m.get("/large")) == 100000  # it asks first
 
 

@@ -13,6 +13,7 @@ class Relay:
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.url = "http://127.0.0.1:%d" % self.listener.getsockname()[1]
         self.accepted = 0
+        self.threads = []  # one for each connection
         self.forgotten = 0  # the first so many connections drop everything
         self.requests = []  # the first line of what clients have sent
         threading.Thread(target=self._accept, daemon=True).start()
@@ -34,12 +35,16 @@ class Relay:
     def count(self, text):
         return sum(text in request for request in self.requests)
 
+    def count_open(self):
+        return sum(thread.is_alive() for thread in self.threads)
+
     def _accept(self):
         with contextlib.suppress(OSError):
             while True:
                 client = self.listener.accept()[0]
                 self.accepted += 1
-                threading.Thread(target=self._pass_on, args=(client, self.accepted), daemon=True).start()
+                self.threads.append(threading.Thread(target=self._pass_on, args=(client, self.accepted), daemon=True))
+                self.threads[-1].start()
 
     def _pass_on(self, client, number):
         with contextlib.suppress(OSError), client, socket.create_connection(self.target) as server:
