@@ -84,5 +84,8 @@ bool machine_report(const struct machine *m, struct report *out, struct err *err
      * a pass counts only once the servers have answered with the change in place. */
     if (out->trial.step == REPORT_STEP_PASSED && m->trial_contact_ms <= m->trial_passed_ms)
         out->trial.step = REPORT_STEP_TRYING;
+    /* The run of CMD before a change is no bake: the files are still those of the last report. */
+    if (out->state == REPORT_BAKING && m->round.step == ROUND_PROBE)
+        return false;
     return m->newest.version != 0 || is_refused;
 }

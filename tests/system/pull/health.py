@@ -87,6 +87,22 @@ def grace_comes_first_and_a_change_does_not_wait_for_it():
             assert m.probes() == probes and m.report()["index"] == good
 
 
+def baking_is_reported_only_once_the_change_is_in_place():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*SERVICE, "--reload", SERVICE[1] + "; while test -e hold; do sleep 0.1; done", "--command-timeout", "0",
+                     "--grace", "1h", *REPORT):
+            wait_for(lambda: m.report().get("heartbeat"), "the watching pull does not report")
+            before = m.becomes("current")
+            (m.home / "hold").touch()
+            index = m.store("new,")
+            wait_for(lambda: m.loads() == "good,new,", "no reload")
+            during_reload = m.report()
+            (m.home / "hold").unlink()
+            assert during_reload == before, "the health check before the change counts as a bake"
+            m.becomes("baking", read=index)
+
+
 def innocent_change_is_retried_only_while_health_passes():
     with Service() as m:
         m.settle("good,")
@@ -342,7 +358,8 @@ TESTS = [slow_run_has_failed, three_failures_end_a_bake_in_a_row_or_not, innocen
          killed_during_the_bake_it_goes_back_without_a_server, killed_during_the_reload_it_begins_again,
          without_health_nothing_is_kept_and_damage_is_no_obstacle, heartbeat_sees_edits_and_a_stop_is_reported,
          switched_link_moves_the_destination, hangup_of_a_terminal_ends_it, settings_come_from_a_file, wrong_options,
-         removed_state_gets_a_new_way_back, fix_for_a_sick_machine_is_no_failure]
+         removed_state_gets_a_new_way_back, fix_for_a_sick_machine_is_no_failure,
+         baking_is_reported_only_once_the_change_is_in_place]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:], jobs=8))

@@ -72,8 +72,9 @@ class Site(contextlib.ExitStack):
         return wait_for(line, "%s is not %s" % (name, state), pause_s=0.2)
 
     def loaded(self, name):
-        """The content at each reload."""
-        return self.file(name, "loaded").read_text().split()
+        """The content at each reload so far."""
+        path = self.file(name, "loaded")
+        return path.read_text().split() if path.exists() else []
 
     def loads(self, name, *contents):
         wait_for(lambda: len(self.loaded(name)) >= len(contents), "%s does not reload" % name)
