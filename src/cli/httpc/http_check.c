@@ -29,7 +29,7 @@ static uint64_t answer_deadline_ns(const struct http_call *call)
     uint64_t now_ns = clock_mono_ns(&clock_system), limit_ns = ANSWER * patience_ns(call);
 
     if (call->has_deadline)
-        limit_ns = num_min(limit_ns, (num_max(call->deadline_ns, now_ns) - now_ns) / 2);
+        limit_ns = num_min(limit_ns, num_excess(call->deadline_ns, now_ns) / 2);
     return now_ns + limit_ns;
 }
 
