@@ -119,11 +119,6 @@ static void slow_down(const struct grant_ask *ask, enum guard_answer answer,
 /* Takes the password to the guard. */
 static void prove(const struct claiming *c, const struct grant_ask *ask, struct api_result *out)
 {
-    enum guard_answer answer = guard_admit(c->call->api->guard, c->user, c->call->rq->address);
-    if (answer != GUARD_TAKEN) {
-        slow_down(ask, answer, &out->reply);
-        return;
-    }
     struct span hash = hash_of(c);
     struct secret *s = secret_new(SECRET_CHECK, c->password);
     CP_ASSERT(hash.len <= LIMIT_HASH_BYTES);
@@ -131,6 +126,12 @@ static void prove(const struct claiming *c, const struct grant_ask *ask, struct 
     s->known = hash.len > 0;
     buf_span(&s->user, c->user);
     buf_span(&s->address, c->call->rq->address);
+    enum guard_answer answer = guard_admit(c->call->api->guard, s);
+    if (answer != GUARD_TAKEN) {
+        secret_free(s);
+        slow_down(ask, answer, &out->reply);
+        return;
+    }
     out->secret = s;
     out->outcome = API_SECRET;
 }

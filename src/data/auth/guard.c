@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "data/auth/basic.h"
-#include "data/auth/proven.h"
 #include "data/auth/secret.h"
 #include "data/auth/throttle.h"
 
@@ -19,6 +18,7 @@ struct guard {
     pthread_cond_t more;
     struct mail *first, **last;
     unsigned waiting;
+    struct secret *open; /* the checks that wait or are under way, without their twins */
     bool ending;
     struct throttle users, addresses;
     struct guard_stats stats;
@@ -47,23 +47,55 @@ void secret_free(struct secret *s)
     mem_free(s);
 }
 
+/* ---- equal checks ---- */
+
+static void set_mark(const struct guard *g, struct secret *s)
+{
+    s->mark =
+        proven_mark(&g->proven, buf_as_span(&s->user), buf_as_span(&s->password), span_of(s->hash));
+}
+
+/* The link to the open check that equals S, or the end of the list. Needs the lock. */
+static struct secret **find_open(struct guard *g, const struct secret *s)
+{
+    struct secret **link = &g->open;
+
+    while (*link != NULL && memcmp(&(*link)->mark, &s->mark, sizeof(s->mark)) != 0)
+        link = &(*link)->next_open;
+    return link;
+}
+
+/* Gives S and its twins back. */
+static void finish(struct guard *g, struct secret *s)
+{
+    bool ok = s->ok;
+
+    pthread_mutex_lock(&g->lock);
+    if (s->task == SECRET_CHECK)
+        *find_open(g, s) = s->next_open;
+    for (struct secret *twin = s; ok && twin != NULL; twin = twin->next_twin) {
+        if (twin->has_taken_try) {
+            throttle_give_back(&g->users, buf_as_span(&twin->user));
+            throttle_give_back(&g->addresses, buf_as_span(&twin->address));
+        }
+    }
+    pthread_mutex_unlock(&g->lock);
+    for (struct secret *next_twin; s != NULL; s = next_twin) {
+        next_twin = s->next_twin;
+        s->ok = ok;
+        s->done(s);
+    }
+}
+
 /* ---- the threads ---- */
 
 static void settle_check(struct guard *g, struct secret *s)
 {
-    struct span user = buf_as_span(&s->user);
-
     if (s->ok)
-        proven_add(&g->proven,
-                   proven_mark(&g->proven, user, buf_as_span(&s->password), span_of(s->hash)));
+        proven_add(&g->proven, s->mark);
     pthread_mutex_lock(&g->lock);
-    if (s->ok) {
-        g->stats.right++;
-        throttle_give_back(&g->users, user);
-        throttle_give_back(&g->addresses, buf_as_span(&s->address));
-    } else {
-        g->stats.wrong++;
-    }
+    g->stats.right += s->ok;
+    g->stats.wrong += !s->ok;
     pthread_mutex_unlock(&g->lock);
 }
 
@@ -110,7 +142,7 @@ static void *guard_main(void *arg)
     while ((s = next(g, &skip)) != NULL) {
         if (!skip)
             run(g, s);
-        s->done(s);
+        finish(g, s);
     }
     return NULL;
 }
@@ -182,42 +214,68 @@ bool guard_knows(struct guard *g, struct span user, struct span password, struct
     return proven_has(&g->proven, proven_mark(&g->proven, user, password, hash));
 }
 
-enum guard_answer guard_admit(struct guard *g, struct span user, struct span address)
+/* Needs the lock. */
+static enum guard_answer take_try(struct guard *g, struct secret *s)
 {
     uint64_t now_ns = clock_mono_ns(&clock_system);
-    enum guard_answer answer = GUARD_TAKEN;
+    struct span address = buf_as_span(&s->address);
 
-    pthread_mutex_lock(&g->lock);
-    if (g->waiting >= LIMIT_SECRETS) {
-        g->stats.refused++;
-        answer = GUARD_FULL;
-    } else if (!throttle_take(&g->addresses, address, now_ns)) {
-        answer = GUARD_TOO_MANY;
-    } else if (!throttle_take(&g->users, user, now_ns)) {
+    if (g->waiting >= LIMIT_SECRETS)
+        return GUARD_FULL;
+    if (!throttle_take(&g->addresses, address, now_ns))
+        return GUARD_TOO_MANY;
+    if (!throttle_take(&g->users, buf_as_span(&s->user), now_ns)) {
         throttle_give_back(&g->addresses, address);
-        answer = GUARD_TOO_MANY;
+        return GUARD_TOO_MANY;
     }
+    s->has_taken_try = true;
+    return GUARD_TAKEN;
+}
+
+enum guard_answer guard_admit(struct guard *g, struct secret *s)
+{
+    set_mark(g, s);
+    pthread_mutex_lock(&g->lock);
+
+    enum guard_answer answer = *find_open(g, s) != NULL ? GUARD_TAKEN : take_try(g, s);
+
+    g->stats.refused += answer == GUARD_FULL;
     g->stats.throttled += answer == GUARD_TOO_MANY;
     pthread_mutex_unlock(&g->lock);
     return answer;
 }
 
+/* Needs the lock. */
+static bool take_task(struct guard *g, struct secret *s)
+{
+    struct secret **open = s->task == SECRET_CHECK ? find_open(g, s) : NULL;
+
+    if (open != NULL && *open != NULL) {
+        s->next_twin = (*open)->next_twin;
+        (*open)->next_twin = s;
+        return true;
+    }
+    if (g->waiting >= LIMIT_SECRETS)
+        return false;
+    if (open != NULL)
+        *open = s;
+    *g->last = &s->mail;
+    g->last = &s->mail.next;
+    g->waiting++;
+    pthread_cond_signal(&g->more);
+    return true;
+}
+
 bool guard_ask(struct guard *g, struct secret *s)
 {
-    bool taken;
-
     CP_ASSERT(s->done != NULL);
     s->mail.next = NULL;
+    set_mark(g, s);
     pthread_mutex_lock(&g->lock);
-    taken = g->waiting < LIMIT_SECRETS && !g->ending;
-    if (taken) {
-        *g->last = &s->mail;
-        g->last = &s->mail.next;
-        g->waiting++;
-        pthread_cond_signal(&g->more);
-    } else {
-        g->stats.refused++;
-    }
+
+    bool taken = !g->ending && take_task(g, s);
+
+    g->stats.refused += !taken;
     pthread_mutex_unlock(&g->lock);
     return taken;
 }

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mailbox.h"
 #include "base/proto/limits.h"
+#include "data/auth/proven.h"
 
 struct guard;
 
@@ -25,6 +26,12 @@ struct secret {
     bool ok;
     /* A thread of the guard's: gives the task back. */
     void (*done)(struct secret *s);
+
+    /* The guard's own, for a CHECK. */
+    struct proven_mark mark;
+    bool has_taken_try;
+    struct secret *next_open; /* among the checks that wait or are under way */
+    struct secret *next_twin; /* among the equal checks that share the outcome of the first */
 };
 
 struct secret *secret_new(enum secret_task task, struct span password);
@@ -48,8 +55,10 @@ enum guard_answer {
     GUARD_TOO_MANY, /* wrong passwords, from this user's name or this address */
     GUARD_FULL,     /* tasks wait already */
 };
-/* Before it is asked to do a CHECK, which costs a try; a right password costs none in the end. */
-enum guard_answer guard_admit(struct guard *g, struct span user, struct span address);
+/* Before it is asked to do a CHECK, which costs a try; a right password costs none in the end. A
+ * check that equals an open one costs neither a try nor a place: it shares that outcome. So a crowd
+ * of one user can come to a member that has just started. */
+enum guard_answer guard_admit(struct guard *g, struct secret *s);
 /* Takes S, unless false: too many wait. */
 bool guard_ask(struct guard *g, struct secret *s) CP_MUST_CHECK;
 

@@ -124,6 +124,24 @@ def guessing_runs_out():
         assert "auth.wrong_password user=root client=127.0.0.1" in text and "guess" not in text and "no-user" not in text, text
 
 
+def member_with_real_bcrypt():
+    return Member(env={name: value for name, value in os.environ.items() if name != "LD_PRELOAD"})
+
+
+def a_crowd_of_one_user_is_no_guessing():
+    """After a restart, all machines come at once, and their password has not been checked yet."""
+    with member_with_real_bcrypt() as s:
+        s.put("/a/x")
+        make_accounts(s)
+        crowd = [s.connect() for _ in range(300)]
+        for c in crowd:
+            c.sendall(("GET /v2/keys/a/x HTTP/1.1\r\nHost: a\r\nAuthorization: %s\r\n\r\n" % ROOT["Authorization"]).encode())
+        statuses = [head_of(c)[0] for c in crowd]
+        for c in crowd:
+            c.close()
+        assert statuses == [200] * len(crowd), statuses
+
+
 def the_longest_name_is_told():
     """An account of 256 bytes writes under its name, as any other; what it is made of breaks no line, nor a terminal."""
     with tempfile.TemporaryDirectory() as top, Member("--audit-log", os.path.join(top, "audit")) as s:
@@ -142,7 +160,7 @@ def the_longest_name_is_told():
 
 def a_stop_while_passwords_wait():
     """It does not last until all are proven, and breaks nothing."""
-    with Member(env={name: value for name, value in os.environ.items() if name != "LD_PRELOAD"}) as s:
+    with member_with_real_bcrypt() as s:
         make_accounts(s)
         waiting = []
         for n in range(60):  # from addresses of their own, so that none has tried too often
@@ -237,4 +255,4 @@ def through_a_follower():
 if __name__ == "__main__":
     quick_passwords.use()
     sys.exit(run([restart_snapshot_and_backup, open_and_closed_guests, guessing_runs_out, the_longest_name_is_told, a_stop_while_passwords_wait, rights_that_are_taken_away,
-                  guests_when_auth_begins, through_a_follower], sys.argv[1:]))
+                  guests_when_auth_begins, through_a_follower, a_crowd_of_one_user_is_no_guessing], sys.argv[1:]))

@@ -9,6 +9,7 @@
 
 #include <check.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -141,6 +142,7 @@ struct crowd {
     pthread_mutex_t lock;
     pthread_cond_t came, go;
     unsigned came_back, done; /* they wait for go in between */
+    unsigned guesses, right;
     bool hold;
 };
 
@@ -154,25 +156,55 @@ static void on_done(struct secret *s)
     while (c->hold)
         pthread_cond_wait(&c->go, &c->lock);
     c->done++;
+    c->right += s->ok;
     pthread_cond_signal(&c->came);
     pthread_mutex_unlock(&c->lock);
     secret_free(s);
 }
 
-static bool ask(struct guard *g, struct crowd *c)
+/* The hash is that of "U*U". */
+static struct secret *check_of(struct span user, struct span password, struct span address)
 {
-    struct secret *s = secret_new(SECRET_CHECK, SPAN("x"));
+    struct secret *s = secret_new(SECRET_CHECK, password);
+
+    buf_span(&s->user, user);
+    buf_span(&s->address, address);
+    memcpy(s->hash, "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW", 61);
+    s->known = true;
+    s->done = on_done;
+    return s;
+}
+
+/* A wrong password that nobody has tried before. */
+static struct secret *new_guess(struct crowd *c)
+{
+    char password[32];
+
+    snprintf(password, sizeof(password), "guess%u", c->guesses++);
+
+    struct secret *s = check_of(SPAN("guesser"), span_of(password), SPAN("0"));
 
     s->owner = c;
-    s->done = on_done;
-    memcpy(s->hash, "$2a$04$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW", 61);
-    s->known = true;
+    return s;
+}
 
+static bool ask(struct guard *g, struct crowd *c)
+{
+    struct secret *s = new_guess(c);
     bool taken = guard_ask(g, s);
 
     if (!taken)
         secret_free(s);
     return taken;
+}
+
+static enum guard_answer admit(struct guard *g, struct span user, struct span address)
+{
+    struct secret *s = check_of(user, SPAN("x"), address);
+    enum guard_answer answer = guard_admit(g, s);
+
+    secret_free(s);
+    return answer;
 }
 
 /* Half of the processors, one to four. */
@@ -208,7 +240,7 @@ START_TEST(a_full_guard)
     guard_stats(g, &stats);
     ck_assert_uint_eq(stats.waiting, LIMIT_SECRETS);
     ck_assert_uint_eq(stats.refused, 1);
-    ck_assert_int_eq(guard_admit(g, SPAN("a"), SPAN("1")), GUARD_FULL);
+    ck_assert_int_eq(admit(g, SPAN("a"), SPAN("1")), GUARD_FULL);
     pthread_mutex_lock(&c.lock);
     c.hold = false;
     pthread_cond_broadcast(&c.go);
@@ -225,6 +257,54 @@ START_TEST(a_full_guard)
 }
 END_TEST
 
+static void join_crowd(struct guard *g, struct crowd *c, struct span password)
+{
+    struct secret *s = check_of(SPAN("web"), password, SPAN("1"));
+
+    s->owner = c;
+    ck_assert_int_eq(guard_admit(g, s), GUARD_TAKEN);
+    ck_assert(guard_ask(g, s));
+}
+
+/* Far more than the tries and the places, but only two passwords. With _i, the guard ends first. */
+START_TEST(equal_checks_share_one_outcome)
+{
+    struct crowd c = {.lock = PTHREAD_MUTEX_INITIALIZER,
+                      .came = PTHREAD_COND_INITIALIZER,
+                      .go = PTHREAD_COND_INITIALIZER,
+                      .hold = true};
+    struct guard *g;
+    struct err e;
+    struct guard_stats stats;
+    unsigned busy = guard_threads(), each = 4 * LIMIT_SECRETS;
+
+    ck_assert_int_eq(guard_new(&g, &e), 0);
+    for (unsigned i = 0; i < busy; i++)
+        ck_assert(ask(g, &c));
+    pthread_mutex_lock(&c.lock);
+    while (c.came_back < busy)
+        pthread_cond_wait(&c.came, &c.lock);
+    pthread_mutex_unlock(&c.lock);
+    for (unsigned i = 0; i < each; i++) {
+        join_crowd(g, &c, SPAN("U*U"));
+        join_crowd(g, &c, SPAN("an old one"));
+    }
+    if (_i)
+        guard_end(g);
+    pthread_mutex_lock(&c.lock);
+    c.hold = false;
+    pthread_cond_broadcast(&c.go);
+    while (c.done < busy + 2 * each)
+        pthread_cond_wait(&c.came, &c.lock);
+    pthread_mutex_unlock(&c.lock);
+    guard_stats(g, &stats);
+    ck_assert_uint_eq(c.right, _i ? 0 : each);
+    ck_assert_uint_eq(stats.right, _i ? 0 : 1);
+    ck_assert_uint_eq(stats.wrong, _i ? busy : busy + 1);
+    guard_free(g);
+}
+END_TEST
+
 /* A stop does not wait until all that waits was worked off: it is given back, and no more is taken.
  */
 START_TEST(an_ending_guard)
@@ -238,13 +318,8 @@ START_TEST(an_ending_guard)
     pthread_cond_init(&c.came, NULL);
     pthread_cond_init(&c.go, NULL);
     ck_assert_int_eq(guard_new(&g, &e), 0);
-    for (unsigned i = 0; i < 32; i++) {
-        struct secret *s = secret_new(SECRET_CHECK, SPAN("x"));
-
-        s->owner = &c;
-        s->done = on_done;
-        ck_assert(guard_ask(g, s));
-    }
+    for (unsigned i = 0; i < 32; i++)
+        ck_assert(ask(g, &c));
     guard_end(g);
     pthread_mutex_lock(&c.lock);
     c.hold = false;
@@ -254,13 +329,7 @@ START_TEST(an_ending_guard)
     pthread_mutex_unlock(&c.lock);
     guard_stats(g, &stats);
     ck_assert_uint_le(stats.wrong, 4); /* those that were under way */
-
-    struct secret *late = secret_new(SECRET_CHECK, SPAN("x"));
-
-    late->owner = &c;
-    late->done = on_done;
-    ck_assert(!guard_ask(g, late));
-    secret_free(late);
+    ck_assert(!ask(g, &c));
     guard_free(g);
     pthread_cond_destroy(&c.came);
     pthread_cond_destroy(&c.go);
@@ -278,11 +347,11 @@ START_TEST(tries_of_names_and_addresses)
 
     unsigned n = 0;
 
-    for (uint32_t i = 0; guard_admit(g, span_make(&i, sizeof(i)), SPAN("1")) == GUARD_TAKEN; i++)
+    for (uint32_t i = 0; admit(g, span_make(&i, sizeof(i)), SPAN("1")) == GUARD_TAKEN; i++)
         n++;
     ck_assert_uint_ge(n, LIMIT_WRONG_BY_ADDRESS);
     n = 0;
-    for (uint32_t i = 0; guard_admit(g, SPAN("name"), span_make(&i, sizeof(i))) == GUARD_TAKEN; i++)
+    for (uint32_t i = 0; admit(g, SPAN("name"), span_make(&i, sizeof(i))) == GUARD_TAKEN; i++)
         n++;
     ck_assert_uint_ge(n, LIMIT_WRONG_BY_USER);
     guard_free(g);
@@ -313,6 +382,7 @@ int main(void)
     tcase_add_test(tc, proven_pairs);
     tcase_add_test(tc, throttle_at_its_limit);
     tcase_add_test(tc, a_full_guard);
+    tcase_add_loop_test(tc, equal_checks_share_one_outcome, 0, 2);
     tcase_add_test(tc, an_ending_guard);
     tcase_add_test(tc, tries_of_names_and_addresses);
     tcase_add_test(tc, nothing_said_is_refused);
