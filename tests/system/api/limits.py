@@ -209,12 +209,14 @@ def replies_in_little_memory():
         if subprocess.run(prefix + ("true",), capture_output=True).returncode != 0:
             return  # may not make one look like that
         with Member(prefix=prefix) as s, s.connect(receive_bytes=4096) as first:
+            s.put("/done")
             s.put("/escaped", "\x01" * 3000000)  # six bytes of JSON each
             first.sendall(b"GET /v2/keys/escaped HTTP/1.1\r\nHost: a\r\n\r\n")
             same(first.recv(12, socket.MSG_WAITALL), b"HTTP/1.1 200", "the first")
             same(s.ask("GET", "/v2/keys/escaped")[0], 503, "the second")
             same(s.ask("GET", "/v2/keys/nothing")[0], 404, "a small one")
-            wrote = '{"then":[{"action":"get","key":"/escaped"},{"action":"set","key":"/done"}]}'
+            # A write that adds data would be refused as soon as the member has measured its memory.
+            wrote = '{"then":[{"action":"get","key":"/escaped"},{"action":"delete","key":"/done"}]}'
             same(s.ask("POST", "/v2/txn", wrote)[0], 200, "what a write has done is told in any case")
 
 

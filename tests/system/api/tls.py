@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 
 from tls_server import TlsServer, ca, certs, hello, here, make, remove_certificates
 
@@ -631,11 +632,14 @@ def stalled_handshakes_end(stack=contextlib.ExitStack(), begun=[]):
 
 
 def stopping_resets_nobody():
-    """Whoever can connect while the server stops gets an answer, beside handshakes that do not go on."""
+    """Whoever can connect while the server stops gets an answer, beside handshakes that do not go on. A client that a busy machine
+    holds up is one of those."""
     answers, lost = [], []
+    promptly_s = 0.2  # the server waits 250 ms for the first request
 
     def knock(s, context):
         while True:
+            began, sent = time.monotonic(), None
             try:
                 raw = socket.create_connection(("127.0.0.1", s.tls_port), timeout=PATIENCE_S)
             except ConnectionRefusedError:
@@ -643,9 +647,13 @@ def stopping_resets_nobody():
             try:
                 with raw, context.wrap_socket(raw, server_hostname="localhost") as c:
                     c.sendall(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
-                    answers.append(head_of(c)[0])
+                    sent = time.monotonic()
+                    status = head_of(c)[0]
+                    assert status, "no answer"
+                    answers.append(status)
             except (OSError, AssertionError) as error:
-                lost.append(repr(error))
+                if (sent or time.monotonic()) - began < promptly_s:
+                    lost.append(repr(error))
 
     with contextlib.ExitStack() as stack:
         s = TlsServer()

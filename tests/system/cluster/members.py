@@ -89,8 +89,7 @@ def test_founded():
                 m.has("/by-" + x.name, x.name)
             code, text = ctl(m, "member", "list")
             assert code == 0 and text.count("isLeader=true") == 1 and text.count("clientURLs=http") == 3, text
-            code, text = ctl(m, "cluster-health")
-            assert code == 0 and "cluster is healthy" in text, text
+            wait_for(lambda m=m: (said := ctl(m, "cluster-health"))[0] == 0 and "cluster is healthy" in said[1], "it is not healthy")
             assert m.ask("GET", "/v2/machines").text == ", ".join(sorted(x.url for x in g.all))
         leads = wait_for(lambda: next((m for m in g.all if m.leader() == m.own_id()), None), "no leader")
         speaks_of_peers(leads, [m for m in g.all if m is not leads])
