@@ -61,4 +61,5 @@ class Cluster:
         assert code == 0 and 'ETCD_INITIAL_CLUSTER_STATE="existing"' in text, text
         cluster = text.split('ETCD_INITIAL_CLUSTER="')[1].split('"')[0]
         m.launch(cluster, "--initial-cluster-state", "existing", *(flags or self.flags)).wait_healthy()
-        wait_for(lambda: any(x["name"] == m.name for x in through.members()), "%s has not published itself" % m.name)
+        for asked in through, m:
+            wait_for(lambda asked=asked: any(x["name"] == m.name for x in asked.members()), "%s has not published itself" % m.name)

@@ -113,7 +113,7 @@ def test_founded():
 def test_counted():
     """/v2/stats of leader and followers: who they are from the start on, what they answered and what was not sent, and rates
     as long as there is traffic."""
-    with Cluster(3) as g:
+    with Cluster(3, "--election-timeout", "3000") as g:  # the figures are those of one leader
         a, b, c = g.all
         for m in (a, b):
             m.launch(g.initial(), *g.flags)
