@@ -134,8 +134,11 @@ class Bench:
         return client, int(client.text["out"].split()[0])
 
     def created(self):
-        """The createdIndex of the lock, or None."""
-        response = self.member.ask("GET", "/v2/keys/lock")
+        """The createdIndex of the lock, or None. A follower can lag behind the client, so this is a quorum read."""
+        def answered():
+            response = self.member.ask("GET", "/v2/keys/lock?quorum=true")
+            return [response] if response.status in (200, 404) else None
+        response, = wait_for(answered, "no quorum")
         return response.json["node"]["createdIndex"] if response.status == 200 else None
 
     def await_renewals(self, count):
@@ -253,7 +256,7 @@ def leader_is_new():
         b.member = next(m for m in b.group.all if m is not leader)
         wait_for(lambda: b.member.leader() not in (None, old), "another leader")
         b.await_renewals(2)
-        assert b.created() == number and client.process.poll() is None and not has_ended(pid)
+        assert b.created() == number and client.process.poll() is None and not has_ended(pid), (number, client.text)
         leader.process.send_signal(signal.SIGCONT)
 
 
