@@ -415,10 +415,9 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
     return ERR_NET;
 }
 
-int client_sync(struct client *c, struct fail *f)
+static int list_client_urls(struct client *c, struct endpoints *found, struct fail *f)
 {
     json_t *members = NULL, *m, *url;
-    struct endpoints found = {0};
     size_t i, k;
     int rc = members_list(c, &members, f);
 
@@ -427,8 +426,22 @@ int client_sync(struct client *c, struct fail *f)
         json_array_foreach(json_object_get(m, "clientURLs"), k, url)
         {
             if (rc == 0)
-                rc = endpoints_add(&found, span_of(json_text(url)), &f->text);
+                rc = endpoints_add(found, span_of(json_text(url)), &f->text);
         }
+    }
+    json_decref(members);
+    return rc;
+}
+
+int client_sync(struct client *c, struct fail *f)
+{
+    struct endpoints found = {0};
+    int rc = list_client_urls(c, &found, f);
+
+    /* A member that has just started may know none yet. */
+    for (size_t i = 1; i < c->endpoints.count && rc == 0 && found.count == 0; i++) {
+        client_turn(c);
+        rc = list_client_urls(c, &found, f);
     }
     if (rc == 0 && found.count == 0) {
         buf_lit(&f->text, "client: no endpoints available");
@@ -446,7 +459,6 @@ int client_sync(struct client *c, struct fail *f)
         found = old;
     }
     endpoints_fini(&found);
-    json_decref(members);
     return rc;
 }
 
