@@ -13,6 +13,7 @@ import threading
 
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
+from lib.member import free_url
 from lib.released_program import released_program
 
 RELEASED = "5a1ec76"
@@ -79,11 +80,13 @@ def a_member_comes_back_as_an_old_program(old):
         assert late.stop() == 0
         assert increment(g.all[0]) == (201, 1)
         late.program = old
+        late.launch(g.initial(), *g.flags, "--listen-peer-urls", free_url())  # it calls the others, and no entry reaches it
+        for m in g.all[:2]:
+            m.logs("member.too_old")
+        assert late.stop() == 0
         late.launch(g.initial(), *g.flags)
         assert late.ended() == 1
         assert "written by a later version" in late.log(), late.log()[-2000:]
-        for m in g.all[:2]:
-            wait_for(lambda m=m: "member.too_old" in m.log(), "no word about it")
         late.program = NEW
         g.start(late)
         assert increment(late) == (200, 2)

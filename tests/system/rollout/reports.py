@@ -213,6 +213,7 @@ def test_states_of_a_real_machine():
         wait_for(lambda: site.report("m").get("refused"), "the change is not refused")
         assert rollout(site, "--wait", "1h")[0].startswith("m %s failed: health ended with 1" % index)
         pull.terminate()
+        pull.ended()
         assert " since " in site.shows("m", "gone") and site.report("m")["error"]
         m.put("/web/port", "81")
         site.start("m", *RENDER, "--health", "true", "--bake", "1h")
