@@ -42,8 +42,9 @@ struct api {
     /* Adds what the floors above know to /metrics; any thread. */
     void (*metrics)(void *metrics_ctx, struct buf *out);
     void *metrics_ctx;
-    /* Only a view with this index or a higher one may admit a write. A server begins with
-     * API_NOT_CAUGHT_UP, and takes the index of its first linearizable read. */
+    /* Only a view with this index or a higher one may admit a write, or a read before the member is
+     * ready. A server begins with API_NOT_CAUGHT_UP, and takes the index of its first linearizable
+     * read. */
     _Atomic uint64_t caught_up_index;
     atomic_bool is_catching_up; /* such a read is under way */
 };

@@ -96,15 +96,25 @@ void api_handle(struct api *a, unsigned slot, const struct api_request *rq, stru
     target_fini(&t);
 }
 
+static void note_caught_up(struct api *a, unsigned slot)
+{
+    struct view view = {.engine = a->engine, .slot = slot};
+    uint64_t unset = API_NOT_CAUGHT_UP;
+    atomic_compare_exchange_strong(&a->caught_up_index, &unset, version_index(view_version(&view)));
+    view_end(&view);
+}
+
 void api_read_reply(struct api *a, unsigned slot, const struct api_request *rq,
                     struct quorum_read **r, struct api_result *out)
 {
     struct quorum_read *done = *r; /* R may be in OUT */
     *r = NULL;
     struct api_request confirmed = *rq;
-    confirmed.confirmed = true;
+    confirmed.confirmed = !done->is_catch_up; /* else the request may have more to wait for */
     confirmed.taken = done->reader;
     *out = (struct api_result){.outcome = API_REPLY};
+    if (done->code == V2_OK && done->is_catch_up)
+        note_caught_up(a, slot);
     if (done->code == V2_OK)
         api_handle(a, slot, &confirmed, out);
     else

@@ -142,21 +142,28 @@ bool api_awaits_accounts(const struct api_call *call)
            !accounts_enabled(version_accounts(view_version(call->view)));
 }
 
-/* A member that has just started may not know yet that accounts are on, or that a right is gone.
- * It would pass a write on to the leader, who asks for no rights. So it admits writes only after
- * one linearizable read. Returns true if the request must wait for that. */
-static inline bool waits_to_catch_up(const struct api_call *call, enum grant_need need,
-                                     struct api_result *out)
+/* Returns true if the request must wait for this member's first linearizable read. */
+static bool waits_to_catch_up(const struct api_call *call, struct api_result *out)
 {
-    if ((call->rq->method == V2_M_GET || call->rq->method == V2_M_HEAD) && need != GRANT_WRITE)
-        return false;
     uint64_t index = version_index(view_version(call->view));
     if (index >= atomic_load(&call->api->caught_up_index))
         return false;
-    if (api_waits(call, true, 0, out))
+    if (api_waits(call, true, 0, out)) {
+        out->read->is_catch_up = true;
         return true;
+    }
     atomic_store(&call->api->caught_up_index, index);
     return false;
+}
+
+/* A member that has just started may not know yet that accounts are on, or that a right is gone.
+ * It would pass a write on to the leader, who asks for no rights. So it catches up first. */
+static inline bool write_waits(const struct api_call *call, enum grant_need need,
+                               struct api_result *out)
+{
+    if ((call->rq->method == V2_M_GET || call->rq->method == V2_M_HEAD) && need != GRANT_WRITE)
+        return false;
+    return waits_to_catch_up(call, out);
 }
 
 /* Sets the caller of the view. A refusal has the form that goes with ASK. */
@@ -167,6 +174,8 @@ static bool identify(const struct api_call *call, const struct grant_ask *ask,
         api_try_later(&out->reply, API_AWAITS_ACCOUNTS);
         return false;
     }
+    if (!api_is_ready(call) && waits_to_catch_up(call, out)) /* its keys and accounts are old */
+        return false;
     const struct accounts *accounts = version_accounts(view_version(call->view));
     if (!accounts_enabled(accounts) || call->view->caller.kind != CALLER_NOBODY)
         return true;
@@ -183,7 +192,7 @@ static bool identify(const struct api_call *call, const struct grant_ask *ask,
 bool api_identify(const struct api_call *call, struct api_result *out)
 {
     return identify(call, &(struct grant_ask){.need = GRANT_READ}, out) &&
-           !waits_to_catch_up(call, GRANT_READ, out);
+           !write_waits(call, GRANT_READ, out);
 }
 
 bool api_may(const struct api_call *call, const struct grant_ask *ask)
@@ -209,7 +218,7 @@ bool api_admit(const struct api_call *call, const struct grant_ask *ask, struct 
     if (!identify(call, ask, out))
         return false;
     if (api_may(call, ask))
-        return !waits_to_catch_up(call, ask->need, out);
+        return !write_waits(call, ask->need, out);
     refuse(ask, SPAN(API_NOT_ADMITTED), &out->reply);
     api_tell_lack(&out->reply, &call->view->caller, ask);
     return false;

@@ -19,6 +19,11 @@ bool api_waits(const struct api_call *call, bool quorum, uint64_t min_index, str
     return true;
 }
 
+bool api_is_ready(const struct api_call *call)
+{
+    return engine_is_ready(call->api->engine, version_index(view_version(call->view)));
+}
+
 bool api_resolve_past(const struct api_call *call, struct span key, const struct past_when *when,
                       uint64_t *index, struct api_result *out)
 {

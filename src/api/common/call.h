@@ -52,6 +52,9 @@ struct api_route {
 bool api_waits(const struct api_call *call, bool quorum, uint64_t min_index,
                struct api_result *out);
 
+/* False while the view is from the start of this member: see engine_is_ready. */
+bool api_is_ready(const struct api_call *call);
+
 /* Finds the index that `when` means for the key. Returns false, with a reply, if none is kept. */
 bool api_resolve_past(const struct api_call *call, struct span key, const struct past_when *when,
                       uint64_t *index, struct api_result *out);

@@ -38,13 +38,27 @@ static void show_leader(const struct roll *t, struct engine *e, struct api_reply
     buf_char(&reply->body, '\n');
 }
 
+/* Clients replace their endpoints by this list, so a starting member must not send an empty or old
+ * one. Without a leader it tells what it knows, for `copse status`, unless it is new. */
+static bool waits_to_list(const struct api_call *call, struct api_result *out)
+{
+    struct engine *e = call->api->engine;
+    struct roll t;
+    if (api_is_ready(call))
+        return false;
+    roll_read(&t, e);
+    bool knows_itself = roll_find(&t, engine_member_id(e)) != NULL;
+    roll_fini(&t);
+    return api_waits(call, !knows_itself || engine_has_quorum(e), 0, out);
+}
+
 static void members_handle(const struct api_call *call, struct api_result *out)
 {
     struct api_reply *reply = &out->reply;
     struct span name = span_starts(call->path, SPAN("/")) ? span_from(call->path, 1) : call->path;
     if (call->rq->method != V2_M_GET) {
         member_change(call, name, out);
-    } else {
+    } else if (name.len > 0 || !waits_to_list(call, out)) {
         struct roll t;
         roll_read(&t, call->api->engine);
         if (name.len == 0)
@@ -93,6 +107,8 @@ static void machines_handle(const struct api_call *call, struct api_result *out)
     struct roll t;
     struct span urls[LIMIT_MEMBERS * COMMAND_MEMBER_URLS];
     unsigned n = 0;
+    if (waits_to_list(call, out))
+        return;
     roll_read(&t, call->api->engine);
     for (unsigned i = 0; i < t.n; i++)
         for (unsigned k = 0; k < t.rows[i].info.n_client_urls; k++)

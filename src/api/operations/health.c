@@ -13,7 +13,7 @@
 void health_handle(const struct api_call *call, struct api_result *out)
 {
     if (engine_has_quorum(call->api->engine) && !engine_is_loading(call->api->engine) &&
-        !api_awaits_accounts(call))
+        api_is_ready(call) && !api_awaits_accounts(call))
         api_fixed(&out->reply, 200, API_TYPE_TEXT, SPAN("{\"health\":\"true\"}"));
     else
         api_fixed(&out->reply, 503, API_TYPE_TEXT_NOSNIFF, SPAN("{\"health\":\"false\"}\n"));
@@ -44,14 +44,14 @@ static const char *say_not_called(const struct api *a, struct buf *words)
     uint64_t self = engine_member_id(a->engine);
     roll_read(&t, a->engine);
     const struct roll_row *row = roll_find(&t, self);
-    buf_lit(words, "the other members do not reach this one. They know it as ");
+    buf_lit(words, "the other members do not reach this one. ");
     for (unsigned i = 0; row != NULL && i < row->info.n_peer_urls; i++)
-        buf_printf(words, "%s%.*s", i > 0 ? "," : "", (int)row->info.peer_urls[i].len,
-                   row->info.peer_urls[i].ptr);
+        buf_printf(words, "%s%.*s", i > 0 ? "," : "They know it as ",
+                   (int)row->info.peer_urls[i].len, row->info.peer_urls[i].ptr);
     buf_printf(words,
-               ", it listens on %s. Tell them where they can reach it: copse member update %" PRIx64
+               "%s listens on %s. Tell them where they can reach it: copse member update %" PRIx64
                " URL",
-               a->listen_peer_urls, self);
+               row != NULL && row->info.n_peer_urls > 0 ? ", it" : "It", a->listen_peer_urls, self);
     roll_fini(&t);
     return buf_cstr(words);
 }
@@ -63,6 +63,8 @@ static const char *leader(const struct api_call *call, const struct engine_figur
     (void)f;
     if (engine_is_loading(a->engine))
         return "this member is loading the leader's snapshot";
+    if (engine_has_quorum(a->engine) && !api_is_ready(call))
+        return "this member has just started, and is catching up";
     if (engine_has_quorum(a->engine))
         return api_awaits_accounts(call) ? API_AWAITS_ACCOUNTS : NULL;
     if (a->not_called != NULL && a->not_called(a->peers))

@@ -72,6 +72,15 @@ void announcement_turn(struct announcement *a)
     a->again_ms = now + a->env->election_ms;
 }
 
+bool announcement_is_applied(const struct announcement *a)
+{
+    const struct member *known = member_find(a->members, a->env->self);
+    struct command self = publish_self(a);
+    struct command_member info;
+    member_read(known != NULL ? known->info : NULL, &info);
+    return info.n_client_urls > 0 || member_has(a->members, &self.member);
+}
+
 uint64_t announcement_deadline_ms(const struct announcement *a)
 {
     uint64_t ms = a->known || consensus_leader(a->env->consensus) == 0 ? UINT64_MAX : a->again_ms;

@@ -26,5 +26,7 @@ struct announcement {
 
 /* Once a turn, before the writes are submitted. */
 void announcement_turn(struct announcement *a);
+/* Whether this member has applied an announcement of its own, from this run or an earlier one. */
+bool announcement_is_applied(const struct announcement *a);
 /* When a turn is due for it, monotonic ms; UINT64_MAX: not by time. */
 uint64_t announcement_deadline_ms(const struct announcement *a);

@@ -445,6 +445,7 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
         log_name_member(conf->founders[i].id, conf->founders[i].name);
     log_name_member(env->self, conf->name);
     e->published.start_ns = clock_wall_ns(conf->clock);
+    atomic_init(&e->published.ready_index, UINT64_MAX);
     pthread_mutex_init(&e->published.pins.lock, NULL);
     return e;
 }

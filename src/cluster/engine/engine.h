@@ -149,6 +149,7 @@ struct event_block *engine_past(struct engine *e, uint64_t after, uint64_t *olde
 struct quorum_read {
     struct mail mail;
     void *owner;        /* the caller's own */
+    bool is_catch_up;   /* the caller's own */
     bool any_state;     /* min_index is all it asks for: it need not be linearizable */
     uint64_t min_index; /* the store's index that it waits for, too; 0: any */
     bool has_timeout;   /* else the time limit of a write */

@@ -165,6 +165,11 @@ bool engine_is_loading(const struct engine *e)
     return atomic_load(&e->install.unloaded);
 }
 
+bool engine_is_ready(const struct engine *e, uint64_t index)
+{
+    return index >= atomic_load(&e->published.ready_index);
+}
+
 bool engine_decides_alone(const struct engine *e)
 {
     return atomic_load(&e->env.alone);
@@ -331,10 +336,21 @@ static void publish_quorum(struct engine *e)
     set(e, FIGURE_STANDBYS, now.n - voters);
 }
 
+static void publish_readiness(struct engine *e)
+{
+    if (atomic_load(&e->published.ready_index) != UINT64_MAX)
+        return;
+    /* A leader may have cut off the end of the log. */
+    uint64_t needed = num_min(e->state.replayed_index, consensus_last_index(e->env.consensus));
+    if (e->state.index >= needed && announcement_is_applied(&e->announcement))
+        atomic_store(&e->published.ready_index, store_index(e->state.store));
+}
+
 void engine_publish(struct engine *e)
 {
     engine_publish_store(e);
     publish_quorum(e);
+    publish_readiness(e);
     metric_count(&e->published.figures[FIGURE_TURNS], 1);
     atomic_store_explicit(&e->state.counters[COUNT_WATCHERS], hub_watchers(e->state.hub),
                           memory_order_relaxed);

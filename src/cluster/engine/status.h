@@ -100,6 +100,10 @@ bool engine_has_quorum(struct engine *e);
 /* True while the tree is freed to make room for the leader's snapshot. Ask after store_pin, and do
  * not look at any node if it is true. */
 bool engine_is_loading(const struct engine *e);
+/* Whether the version with this index is fit to be read. A member of a cluster starts with its last
+ * snapshot, or with nothing, because only a leader can say which entries are committed. It is ready
+ * once it has applied the log that it started with, and a new one all that came before it. */
+bool engine_is_ready(const struct engine *e, uint64_t index);
 
 /* Appends between members, as etcd counts them. */
 struct traffic_figures {

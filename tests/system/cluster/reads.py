@@ -17,6 +17,7 @@ from faults import call, running
 from lib import harness
 from lib.cluster import Cluster
 from lib.harness import wait_for
+from lib.member import copse, free_url
 
 
 def get(port, query, out):
@@ -144,9 +145,76 @@ def requests_with_quorum_reads():
         assert r.returncode == 0, r.stdout.decode("utf-8", "replace")[-4000:]
 
 
+def refuses(member, *paths):
+    for path in paths:
+        response = member.ask("GET", path)
+        assert response.status == 500 and response.json["errorCode"] == 300, (path, response.status, response.text)
+    assert member.ask("GET", "/health").status == member.ask("GET", "/readyz").status == 503
+
+
+def a_restarted_member_does_not_go_back_to_its_snapshot():
+    """Until a leader speaks, it has applied nothing of its log."""
+    with Cluster(3) as g:
+        g.start()
+        first = g.all[0]
+        first.insist("/k", "acknowledged")
+        for m in g.all:
+            m.kill()
+        g.launch(first)
+        wait_for(lambda: first.read("/version"), "it does not start")
+        refuses(first, "/v2/keys/k", "/v2/keys/?recursive=true", "/v2/keys/k?wait=true", "/v2/watch?tree=/", "/v2/history/k",
+                "/v2/leases", "/v2/auth/users")
+        assert "1 of 3 members up" in copse("--endpoints", first.url, "status")[1]
+        g.launch(*g.all[1:])
+
+        def is_read():
+            response = first.ask("GET", "/v2/keys/k")
+            assert response.status == 500 or response.json["node"]["value"] == "acknowledged", response.text
+            return response.status == 200
+        wait_for(is_read, "it does not catch up")
+        first.wait_healthy()
+        for m in g.all[1:]:
+            m.kill()
+        assert first.get("/k") == "acknowledged", "a member that has caught up needs no leader"
+
+
+def a_new_member_does_not_say_that_keys_are_missing():
+    with Cluster(1) as g:
+        g.start()
+        first, new, wrong = g.all[0], g.more(), free_url()
+        first.put("/k", "old")
+        first.ctl("member", "add", new.name, wrong)
+        new.launch("m1=%s,m2=%s" % (first.peer, wrong), "--initial-cluster-state", "existing", "--initial-advertise-peer-urls", wrong)
+        wait_for(lambda: new.read("/version"), "it does not start")
+        refuses(new, "/v2/keys/k", "/v2/members", "/v2/machines")
+        first.ctl("member", "update", new.own_id(), new.peer)
+
+        def is_listed():
+            response = new.ask("GET", "/v2/machines")
+            assert response.status == 500 or first.url in response.text, response.text
+            return response.status == 200
+        wait_for(is_listed, "it does not catch up")
+        assert new.get("/k") == "old"
+        new.wait_healthy()
+        assert new.url in new.ask("GET", "/v2/machines").text
+
+
+def a_client_asks_on_if_a_member_knows_no_urls():
+    with Cluster(3) as alone, Cluster(1) as g:
+        founder = alone.all[0]
+        alone.launch(founder)
+        g.start()
+        g.all[0].put("/k", "v")
+        wait_for(lambda: founder.read("/v2/members"), "it does not start")
+        for _ in range(10):  # the client picks the first one by chance
+            assert copse("--endpoints", founder.url + "," + g.all[0].url, "get", "/k") == (0, "v\n")
+
+
 if __name__ == "__main__":
     if "COPSE" not in os.environ:
         sys.exit("COPSE names no program")
     sys.exit(harness.run([a_paused_member_answers_when_it_has_the_index, a_member_without_the_index_does_not_answer,
                         a_leader_that_was_just_cut_off_does_not_answer, who_leaves_or_stops_waits_no_longer,
-                        a_watch_from_an_index_that_does_not_exist_is_reset, requests_with_quorum_reads], sys.argv[1:], 2))
+                        a_watch_from_an_index_that_does_not_exist_is_reset, requests_with_quorum_reads,
+                        a_restarted_member_does_not_go_back_to_its_snapshot, a_new_member_does_not_say_that_keys_are_missing,
+                        a_client_asks_on_if_a_member_knows_no_urls], sys.argv[1:], 3))

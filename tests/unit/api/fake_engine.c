@@ -129,6 +129,12 @@ bool engine_is_loading(const struct engine *e)
     return e->loading;
 }
 
+bool engine_is_ready(const struct engine *e, uint64_t index)
+{
+    (void)index;
+    return !e->starting;
+}
+
 void engine_member_status(struct engine *e, uint64_t id, struct member_status *out)
 {
     *out = id == FAKE_MEMBER ? e->own_status : e->other_status;

@@ -147,6 +147,24 @@ START_TEST(quorum_read_without_a_quorum)
 }
 END_TEST
 
+START_TEST(a_starting_member_catches_up_and_then_waits_for_min_index)
+{
+    const char *target = "/v2/keys/a?minIndex=1000";
+    struct api_request rq = {.method = V2_M_GET, .target = span_of(target)};
+    struct api_result out;
+    engine.shared = engine.starting = true;
+    api.caught_up_index = API_NOT_CAUGHT_UP;
+    handle(V2_M_GET, target, "", &out);
+    ck_assert(out.outcome == API_READ && !out.read->any_state);
+    out.read->code = V2_OK;
+    api_read_reply(&api, 3, &rq, &out.read, &out);
+    ck_assert(out.outcome == API_READ && out.read->min_index == 1000);
+    api_read_forget(&out.read);
+    expect(V2_M_GET, "/v2/keys/a", "", 404, 0, false,
+           "{\"errorCode\":100,\"message\":\"Key not found\",\"cause\":\"/a\",\"index\":0}\n");
+}
+END_TEST
+
 START_TEST(lack_of_memory_is_507_on_every_route)
 {
     static const struct {
@@ -387,6 +405,7 @@ Suite *keys_suite(void)
     tcase_add_test(t, writes_and_reads);
     tcase_add_test(t, no_value);
     tcase_add_test(t, lack_of_memory_is_507_on_every_route);
+    tcase_add_test(t, a_starting_member_catches_up_and_then_waits_for_min_index);
     tcase_add_test(t, nothing_is_read_while_a_snapshot_loads);
     tcase_add_test(t, errors);
     tcase_add_test(t, refused_by_consensus);
