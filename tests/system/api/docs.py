@@ -5,6 +5,7 @@ import contextlib
 import glob
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -13,7 +14,7 @@ import tempfile
 from lib import page
 from lib.client import Client
 from lib.harness import PATIENCE_S, run
-from lib.member import Member
+from lib.member import PATIENT, Member
 
 TOP = os.environ["TOP_SRCDIR"]
 DOCUMENTS = sorted(glob.glob(os.path.join(TOP, "doc", "*.md"))) + [
@@ -99,6 +100,14 @@ def warnings_say_what_to_do():
     assert not (gone := [event for event in listed if '"%s"' % event not in source and event not in unexplained]), gone
 
 
+def write_patient_copse(path):
+    """The pages name no timeouts, and a busy machine can exceed the usual ones."""
+    program = shlex.quote(os.environ["COPSE"])
+    with open(path, "w") as f:
+        f.write('#!/bin/sh\ncase $1 in serve | verify | restore) exec %s "$@" ;; esac\nexec %s %s "$@"\n' % (program, program, shlex.join(PATIENT)))
+    os.chmod(path, 0o755)
+
+
 def run_page(path):
     """How many commands the page has, and what it shows that did not come: (step, output)."""
     text = read(path)
@@ -112,7 +121,7 @@ def run_page(path):
             s = stack.enter_context(Member())
             known = {2379: s.port, 2380: Client(s.peer).port}
         os.mkdir(os.path.join(cwd, ".bin"))
-        os.symlink(os.environ["COPSE"], os.path.join(cwd, ".bin", "copse"))
+        write_patient_copse(os.path.join(cwd, ".bin", "copse"))
         for folder in "examples", "tools", "contrib":
             os.symlink(os.path.join(TOP, folder), os.path.join(cwd, folder))
         env = {k: v for k, v in os.environ.items() if not k.startswith(("ETCD", "COPSE"))}
