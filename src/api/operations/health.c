@@ -64,7 +64,7 @@ static const char *leader(const struct api_call *call, const struct engine_figur
     if (engine_is_loading(a->engine))
         return "this member is loading the leader's snapshot";
     if (engine_has_quorum(a->engine) && !api_is_ready(call))
-        return "this member has just started, and is catching up";
+        return "this member has not caught up since its start: can it call the leader?";
     if (engine_has_quorum(a->engine))
         return api_awaits_accounts(call) ? API_AWAITS_ACCOUNTS : NULL;
     if (a->not_called != NULL && a->not_called(a->peers))

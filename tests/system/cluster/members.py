@@ -486,8 +486,9 @@ def test_strict():
         is_voter_everywhere(g, g.all)
         new, another = ("http://127.0.0.1:%d" % refusing_port() for _ in range(2))
         body = json.dumps({"peerURLs": [new]})
-        id_of_b = b.own_id()
+        id_of_b, losses = b.own_id(), a.log().count("peer.down")
         b.kill()
+        wait_for(lambda: a.log().count("peer.down") > losses, "it does not notice")
         # one of two is away: the other cannot be sure of anything; and nobody could commit it
         response = a.ask("POST", "/v2/members", body, JSON)
         assert (response.status, response.text) == (500, '{"message":"unhealthy cluster: a member is not connected (--strict-reconfig-check)"}'), (response.status, response.text)

@@ -134,9 +134,10 @@ def test_strangers():
             wait_for(lambda before=before: refusals(g.all) > before, "nobody is refused")
             status_says(a, "m3 runs, but its certificate is refused by m1")
             if odd is caller:
-                wait_for(c.is_healthy, "it does not hear the leader")
+                wait_for(c.leader, "it does not hear the leader")
             else:
-                assert not c.is_healthy()
+                assert not c.leader()
+            assert not c.is_healthy(), "it can neither catch up nor take a write"
             a.insist("/goes-on", "1")
             c.kill()
             shutil.rmtree(c.data, ignore_errors=True)
