@@ -18,6 +18,7 @@ import struct
 import sys
 import tempfile
 import threading
+import traceback
 import urllib.parse
 
 import recovery
@@ -365,7 +366,8 @@ def test_values(c):
     index = m.index()
     m.stop()
     lines = records(c.path("data"), "--log")
-    assert [e["level"] for e in lines if e.get("command") == "level"] == [1, 2]
+    levels = [e["level"] for e in lines if e.get("command") == "level"]
+    assert levels == sorted(levels) and set(levels) == {1, 2}, levels  # a leader with a slow disk proposes a level again
     assert [(e["key"], e["value"]) for e in lines if e.get("verb") == "incr"] == [("/n", "-5")]
     puts = {e["key"]: e for e in lines if e.get("verb") == "put"}
     for name, value in ODD.items():
@@ -544,7 +546,7 @@ def main():
             passed += 1
         except Exception as e:  # each failure is told, and the next test runs
             failed += 1
-            print("%s: %s: %s" % (name, type(e).__name__, e))
+            print("%s%s: %s: %s" % (traceback.format_exc(), name, type(e).__name__, e))
         finally:
             c.end()
     print("%d passed, %d failed" % (passed, failed))
