@@ -8,6 +8,7 @@
 #include "cli/manage/commands.h"
 #include "cli/pull/commands.h"
 #include "cli/push/commands.h"
+#include "cli/register/commands.h"
 #include "cli/rollout/commands.h"
 #include "cli/run/commands.h"
 #include "cli/watch/commands.h"
@@ -41,6 +42,7 @@ static const struct {
     {history_commands, "look back and undo"},
     {watch_commands, "react and coordinate"},
     {lock_commands, NULL},
+    {register_commands, NULL},
     {init_commands, "manage the cluster and its accounts"},
     {manage_commands, NULL},
     {copy_commands, "copy between servers"},

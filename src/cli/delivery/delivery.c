@@ -3,9 +3,9 @@
 
 #include "base/clock.h"
 #include "base/num.h"
-#include "cli/common/program.h"
-#include "cli/common/shell.h"
 #include "cli/files/files_survey.h"
+#include "cli/program/program.h"
+#include "cli/program/shell.h"
 
 #include <errno.h>
 #include <stdio.h>

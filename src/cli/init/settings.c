@@ -1,7 +1,7 @@
 #include "cli/init/settings.h"
 
-#include "cli/common/shell.h"
 #include "cli/init/certificates.h"
+#include "cli/program/shell.h"
 
 /* Appends DIR/SUBFOLDER/NAME as one word of a shell. */
 static void add_path(struct buf *out, const char *dir, const char *subfolder, const char *name)

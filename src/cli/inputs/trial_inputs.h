@@ -1,8 +1,8 @@
 /* The inputs as they would be if a trial were written. Pure. */
 #pragma once
 
-#include "cli/common/trial.h"
 #include "cli/inputs/inputs.h"
+#include "cli/report/trial.h"
 
 /* Returns new inputs, which borrow nothing. Their indexes, stamps and cluster are those of `real`.
  * Returns NULL, with `e` set, if the operations do not fit: then `real` is not the state that the

@@ -9,26 +9,11 @@ static const struct opt_def lock_defs[] = {
     {.name = "value", .kind = OPT_TEXT, .text = "value of the key, for others to read"},
 };
 
-static const struct opt_def register_defs[] = {
-    {.name = "health",
-     .kind = OPT_TEXT,
-     .text = "shell command that must succeed for the key to exist; runs once a second"},
-    {.name = "ttl",
-     .kind = OPT_TIME,
-     .text = "time after which the key goes if this machine has died",
-     .fallback = "10"},
-};
-
 const struct ctl_command lock_commands[] = {
     {"lock", "run a command while holding a lock", "<key> -- <command> [args...]",
      "Waits until <key> does not exist, creates it, and runs the command. The key is removed\n"
      "   when the command ends. If the lock is lost, the command is ended, and the status is 76.\n"
      "   COPSE_FENCE makes writes of the command depend on the lock.",
      DEFS(lock_defs), .takes = SIZE_MAX, .run = lock_run},
-    {"register", "keep a key while a service is healthy", "<key> <value>",
-     "Holds <key> as a lease until it is stopped. With --health, the key appears at the first\n"
-     "   pass, goes after three failures in a row, and returns at the next pass. SIGTERM removes\n"
-     "   the key at once.",
-     DEFS(register_defs), .takes = 2, .run = register_run, .is_no_transaction = true},
     {0},
 };

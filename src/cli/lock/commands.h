@@ -1,8 +1,8 @@
-/* The commands that hold a lease. */
+/* The command that holds a lock. */
 #pragma once
 
 #include "cli/common/command.h"
 
 extern const struct ctl_command lock_commands[];
 
-ctl_run lock_run, register_run;
+ctl_run lock_run;

@@ -3,10 +3,10 @@
 #include "base/err.h"
 #include "cli/lock/commands.h"
 #include "cli/common/fence.h"
-#include "cli/common/program.h"
-#include "cli/lock/lease.h"
+#include "cli/program/program.h"
+#include "cli/lease/lease.h"
 #include "cli/lock/lock_job.h"
-#include "cli/lock/lock_timing.h"
+#include "cli/lease/lock_timing.h"
 #include "cli/lock/wait_for_lock.h"
 
 #include <poll.h>

@@ -2,8 +2,8 @@
  * last one wakes us. */
 #include "cli/lock/lock_job.h"
 
-#include "cli/common/descendants.h"
-#include "cli/common/program.h"
+#include "cli/program/descendants.h"
+#include "cli/program/program.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/common/session.h"
-#include "cli/lock/lease.h"
+#include "cli/lease/lease.h"
 
 /* Takes the lock O->args[0] with the options ttl, wait and value. EXIT_FINE with L filled and
  * *SENT_NS, from when on it is ours; or a status with the reason printed, EXIT_LOCK_BUSY when the

@@ -27,9 +27,9 @@
 #pragma once
 
 #include "base/err.h"
-#include "cli/common/report.h"
 #include "cli/common/session.h"
 #include "cli/machine/bake.h"
+#include "cli/report/report.h"
 
 #define MACHINE_NEVER            UINT64_MAX
 #define MACHINE_RETRY_MIN_MS     1000

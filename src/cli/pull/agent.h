@@ -8,7 +8,7 @@
 #pragma once
 
 #include "base/systemd.h"
-#include "cli/common/prober.h"
+#include "cli/program/prober.h"
 #include "cli/pull/actions.h"
 
 #include <sys/signalfd.h>

@@ -4,8 +4,8 @@
 #include "base/proto/v2.h"
 #include "cli/common/fence.h"
 #include "cli/common/key_request.h"
-#include "cli/common/report.h"
 #include "cli/common/transaction.h"
+#include "cli/report/report.h"
 
 #define ATTEMPTS_MAX 4 /* while somebody else writes the key */
 #define NO_INDEX     INT64_MAX

@@ -4,7 +4,7 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "cli/common/preview.h"
-#include "cli/common/trial.h"
+#include "cli/report/trial.h"
 
 #include <inttypes.h>
 

@@ -7,7 +7,7 @@
 #include "base/proto/v2.h"
 #include "cli/common/fetch_tree.h"
 #include "cli/common/key_request.h"
-#include "cli/common/program.h"
+#include "cli/program/program.h"
 #include "cli/tree/key_path.h"
 
 #include <signal.h>

@@ -5,8 +5,8 @@
  * SIGINT, SIGTERM and SIGHUP end the trial. */
 #pragma once
 
-#include "cli/common/trial.h"
 #include "cli/push/canary.h"
+#include "cli/report/trial.h"
 
 #define CANARY_OPTIONS                                                                             \
     {.name = "canary",                                                                             \

@@ -6,7 +6,7 @@
  * readers of each touched input. A machine is in several pools. */
 #pragma once
 
-#include "cli/common/report.h"
+#include "cli/report/report.h"
 
 /* Where a machine is in the trial. The pusher changes it; see canary.h. */
 enum fleet_standing {

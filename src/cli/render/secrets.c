@@ -2,8 +2,8 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
-#include "cli/common/shell.h"
 #include "cli/inputs/content.h"
+#include "cli/program/shell.h"
 
 /* So that going back after a trial or a bad change needs no new run of the command. */
 #define ROUNDS_KEPT 4

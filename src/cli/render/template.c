@@ -1,10 +1,10 @@
 #include "cli/render/template.h"
 
 #include "base/mem.h"
-#include "cli/common/program.h"
-#include "cli/common/shell.h"
 #include "cli/files/files.h"
 #include "cli/inputs/content.h"
+#include "cli/program/program.h"
+#include "cli/program/shell.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "cli/common/fetch_tree.h"
-#include "cli/common/report.h"
+#include "cli/report/report.h"
 
 struct rollout_machine {
     struct span name;

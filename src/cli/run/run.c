@@ -1,7 +1,7 @@
 /* copse run: starts a program with the values below a key as its environment. */
 #include "base/mem.h"
-#include "cli/common/program.h"
 #include "cli/inputs/source.h"
+#include "cli/program/program.h"
 #include "cli/render/render.h"
 #include "cli/render/variables.h"
 #include "cli/run/commands.h"

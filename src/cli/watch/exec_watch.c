@@ -2,7 +2,7 @@
 #include "base/mem.h"
 #include "cli/watch/commands.h"
 #include "cli/common/go_text.h"
-#include "cli/common/program.h"
+#include "cli/program/program.h"
 #include "cli/watch/index_file.h"
 #include "cli/watch/watch.h"
 

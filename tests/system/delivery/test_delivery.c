@@ -1,7 +1,7 @@
 /* The parts of pull that touch the machine, without a server: programs, the prober, delivery. */
-#include "cli/common/prober.h"
-#include "cli/common/shell.h"
 #include "cli/delivery/delivery.h"
+#include "cli/program/prober.h"
+#include "cli/program/shell.h"
 
 #include <check.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* lease: see lease.h. */
-#include "cli/lock/lease.h"
+#include "cli/lease/lease.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json/jsonw.h"

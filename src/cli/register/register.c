@@ -1,9 +1,9 @@
 /* register: keeps a key while a service is healthy. */
 #include "base/clock.h"
 #include "base/json/jsonw.h"
-#include "cli/common/prober.h"
-#include "cli/lock/commands.h"
-#include "cli/lock/registration.h"
+#include "cli/program/prober.h"
+#include "cli/register/commands.h"
+#include "cli/register/registration.h"
 
 #include <stdio.h>
 #include <sys/signalfd.h>

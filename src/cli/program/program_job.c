@@ -1,11 +1,11 @@
 /* Follows a program to its end: see program_job.h. */
-#include "cli/common/program_job.h"
+#include "cli/program/program_job.h"
 
 #include "base/clock.h"
 #include "base/file.h"
-#include "cli/common/descendants.h"
 #include "cli/common/preview.h"
-#include "cli/common/program_priv.h"
+#include "cli/program/descendants.h"
+#include "cli/program/program_priv.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "cli/common/report.h"
+#include "cli/report/report.h"
 
 #include "base/json/jsonw.h"
 #include "base/mem.h"

@@ -1,8 +1,8 @@
-#include "cli/common/system_user.h"
+#include "cli/program/system_user.h"
 
 #include "base/clock.h"
 #include "base/num.h"
-#include "cli/common/program.h"
+#include "cli/program/program.h"
 
 #include <grp.h>
 #include <pwd.h>

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/err.h"
-#include "cli/common/program.h"
+#include "cli/program/program.h"
 
 #define PROGRAM_SHELL          "/bin/sh"
 #define PROGRAM_LINE_MAX_BYTES 200 /* of `last_line`, before it is quoted */

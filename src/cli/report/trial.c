@@ -1,4 +1,4 @@
-#include "cli/common/trial.h"
+#include "cli/report/trial.h"
 
 #include "base/base64.h"
 #include "base/err.h"

@@ -1,7 +1,7 @@
 /* lock_timing: see lock_timing.h. The server keeps a lock for at least its TTL after it received a
  * renewal. That was after the renewal was sent, so all times count from there. */
 #include "base/clock.h"
-#include "cli/lock/lock_timing.h"
+#include "cli/lease/lock_timing.h"
 
 #define GRACE_NS     NS_PER_S /* between SIGTERM and SIGKILL when the lock is gone already */
 #define PAUSE_MAX_NS NS_PER_S /* after all servers have failed */

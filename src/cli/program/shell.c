@@ -1,10 +1,10 @@
 /* Runs the commands of pull and run: see shell.h. */
-#include "cli/common/shell.h"
+#include "cli/program/shell.h"
 
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "cli/common/program_job.h"
+#include "cli/program/program_job.h"
 
 #include <ctype.h>
 #include <errno.h>

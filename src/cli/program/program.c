@@ -1,8 +1,8 @@
 /* Runs other programs: see program.h. */
-#include "cli/common/program.h"
+#include "cli/program/program.h"
 
-#include "cli/common/descendants.h"
-#include "cli/common/program_priv.h"
+#include "cli/program/descendants.h"
+#include "cli/program/program_priv.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,7 +4,7 @@
  * The command reads nothing, and what it prints stays out of our log. A zeroed prober is idle. */
 #pragma once
 
-#include "cli/common/program_job.h"
+#include "cli/program/program_job.h"
 
 #define PROBER_TIMEOUT_MS 5000 /* a longer run is killed, and has failed */
 

@@ -1,5 +1,5 @@
 /* Reads the parent of each process: not every kernel has /proc/PID/task/TID/children. */
-#include "cli/common/descendants.h"
+#include "cli/program/descendants.h"
 
 #include "base/num.h"
 

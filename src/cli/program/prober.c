@@ -1,5 +1,5 @@
 /* Runs a health command without blocking: see prober.h. */
-#include "cli/common/prober.h"
+#include "cli/program/prober.h"
 
 #include "base/clock.h"
 

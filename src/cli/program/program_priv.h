@@ -1,7 +1,7 @@
 /* What program.c and program_job.c share. */
 #pragma once
 
-#include "cli/common/program.h"
+#include "cli/program/program.h"
 
 enum { STATUS_CANNOT_RUN = 126, STATUS_NOT_FOUND = 127, STATUS_SIGNAL = 128 };
 

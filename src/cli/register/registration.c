@@ -1,4 +1,4 @@
-#include "cli/lock/registration.h"
+#include "cli/register/registration.h"
 
 #include "base/clock.h"
 #include "base/proto/v2.h"

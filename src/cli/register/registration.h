@@ -5,8 +5,8 @@
  * left alone until it has gone. Each change, and each new reason to wait, is printed once. */
 #pragma once
 
-#include "cli/lock/lease.h"
-#include "cli/lock/lock_timing.h"
+#include "cli/lease/lease.h"
+#include "cli/lease/lock_timing.h"
 
 struct registration {
     struct session *session;

@@ -1,0 +1,21 @@
+/* The options and help of register. */
+#include "cli/register/commands.h"
+
+static const struct opt_def register_defs[] = {
+    {.name = "health",
+     .kind = OPT_TEXT,
+     .text = "shell command that must succeed for the key to exist; runs once a second"},
+    {.name = "ttl",
+     .kind = OPT_TIME,
+     .text = "time after which the key goes if this machine has died",
+     .fallback = "10"},
+};
+
+const struct ctl_command register_commands[] = {
+    {"register", "keep a key while a service is healthy", "<key> <value>",
+     "Holds <key> as a lease until it is stopped. With --health, the key appears at the first\n"
+     "   pass, goes after three failures in a row, and returns at the next pass. SIGTERM removes\n"
+     "   the key at once.",
+     DEFS(register_defs), .takes = 2, .run = register_run, .is_no_transaction = true},
+    {0},
+};

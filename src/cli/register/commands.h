@@ -1,0 +1,8 @@
+/* The command that keeps a key while a service is healthy. */
+#pragma once
+
+#include "cli/common/command.h"
+
+extern const struct ctl_command register_commands[];
+
+ctl_run register_run;
