@@ -9,9 +9,9 @@
 #define HEARTBEAT_MAX_S 1e9
 
 static const char *const state_names[] = {
-    [REPORT_CURRENT] = "current", [REPORT_BAKING] = "baking", [REPORT_TRYING] = "trying",
-    [REPORT_FAILED] = "failed",   [REPORT_EDITED] = "edited", [REPORT_GONE] = "gone",
-    [REPORT_BEHIND] = "behind",
+    [REPORT_CURRENT] = "current", [REPORT_BAKING] = "baking",       [REPORT_TRYING] = "trying",
+    [REPORT_FAILED] = "failed",   [REPORT_EDITED] = "edited",       [REPORT_GONE] = "gone",
+    [REPORT_BEHIND] = "behind",   [REPORT_UNHEALTHY] = "unhealthy",
 };
 
 static const char *const step_names[] = {
@@ -56,6 +56,8 @@ static void write_trial(struct buf *out, const struct report_trial *trial)
                step_names[trial->step]);
     if (trial->error != NULL && trial->error[0] != '\0')
         write_string(out, ",\"error\":", trial->error);
+    if (trial->was_unhealthy)
+        buf_lit(out, ",\"was_unhealthy\":true");
     buf_char(out, '}');
 }
 
@@ -75,6 +77,14 @@ void report_write(struct buf *out, const struct report *report)
         buf_printf(out, ",\"read\":%" PRIu64, report->read);
     if (report->refused > 0)
         buf_printf(out, ",\"refused\":%" PRIu64, report->refused);
+    if (report->fails_since > 0)
+        buf_printf(out, ",\"fails_since\":%" PRIu64, report->fails_since);
+    if (report->tries_again)
+        buf_lit(out, ",\"tries_again\":true");
+    if (report->unhealthy.reason != NULL && report->unhealthy.reason[0] != '\0') {
+        write_string(out, ",\"unhealthy\":{\"reason\":", report->unhealthy.reason);
+        buf_printf(out, ",\"since\":%" PRIu64 "}", report->unhealthy.since_s);
+    }
     if (report->inputs_count > 0)
         write_inputs(out, report);
     if (report->trial.id != 0)
@@ -114,6 +124,7 @@ static struct report_trial parse_trial(const json_t *trial)
         .step = (enum report_step)find_name(step_names, CP_COUNT(step_names),
                                             text_of(trial, "step"), REPORT_STEP_FAILED),
         .error = text_of(trial, "error"),
+        .was_unhealthy = json_is_true(json_object_get(trial, "was_unhealthy")),
     };
 }
 
@@ -141,6 +152,7 @@ bool report_parse(struct span text, struct report *out)
 {
     json_t *root = json_loadb(text.ptr, text.len, 0, NULL);
     double heartbeat_s = json_number_value(json_object_get(root, "heartbeat"));
+    const json_t *unhealthy = json_object_get(root, "unhealthy");
     json_int_t index;
 
     *out = (struct report){
@@ -149,6 +161,9 @@ bool report_parse(struct span text, struct report *out)
         .has_health = json_is_true(json_object_get(root, "health")),
         .read = node_number(root, "read"),
         .refused = node_number(root, "refused"),
+        .fails_since = node_number(root, "fails_since"),
+        .tries_again = json_is_true(json_object_get(root, "tries_again")),
+        .unhealthy = {text_of(unhealthy, "reason"), node_number(unhealthy, "since")},
         .trial = parse_trial(json_object_get(root, "trial")),
         .parsed = root,
     };

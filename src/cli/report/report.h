@@ -7,6 +7,13 @@
  * Older programs write and read only `key`, `index` and `error`. So `index` advances only after the
  * bake, and `error` is set in every state that is no success.
  *
+ * Health is a field of its own, since a machine can be unhealthy in any state:
+ *
+ *     "unhealthy":{"reason":"health ended with 1","since":1798300000},"fails_since":57
+ *
+ * A canary that is going back has the state `trying` and the step `failed`. If it cannot go back,
+ * both are `failed`, and `error` says why.
+ *
  * The report of a `pull --watch` has a ttl of ten years, and each heartbeat refreshes it. What the
  * ttl has lost is the time since the last heartbeat, by the clock of the servers. */
 #pragma once
@@ -26,7 +33,8 @@ enum report_state {
     REPORT_FAILED,
     REPORT_EDITED,
     REPORT_GONE,
-    REPORT_BEHIND, /* never stored: only a reader can know it */
+    REPORT_UNHEALTHY, /* it would be current, but its health check fails */
+    REPORT_BEHIND,    /* never stored: only a reader can know it */
 };
 
 /* How far a machine is in a trial. */
@@ -37,7 +45,7 @@ enum report_step {
     REPORT_STEP_FAILED,    /* it is going back */
     REPORT_STEP_BACK,      /* the real tree is in place again */
     REPORT_STEP_SAME,      /* its files would stay the same */
-    REPORT_STEP_UNHEALTHY, /* it was unhealthy before, and has touched nothing */
+    REPORT_STEP_UNHEALTHY, /* only from 1.0.0: it was unhealthy before, and has touched nothing */
 };
 
 struct report_input {
@@ -49,7 +57,13 @@ struct report_input {
 struct report_trial {
     uint64_t id; /* 0: none */
     enum report_step step;
-    const char *error; /* stays from `failed` to `back` */
+    const char *error;  /* stays from `failed` to `back` */
+    bool was_unhealthy; /* its health check failed just before the trial */
+};
+
+struct report_unhealthy {
+    const char *reason; /* of the first failure; "" while the machine is not unhealthy */
+    uint64_t since_s;   /* Unix time, by the machine's clock */
 };
 
 /* For report_write, the strings are borrowed, and NULL is the same as "". After report_parse, no
@@ -64,6 +78,11 @@ struct report {
     uint64_t heartbeat_ms; /* 0: a single pull, or an older one */
     uint64_t read;         /* the index of the inputs that the state is about */
     uint64_t refused;      /* the index of the inputs that the health check refused, or 0 */
+    /* What `read` was when the machine became failed or unhealthy. It stays until the machine is
+     * current again. 0: the machine is well, or does not say. */
+    uint64_t fails_since;
+    bool tries_again; /* it went back, its health check passes, and a second attempt follows */
+    struct report_unhealthy unhealthy;
     const struct report_input *inputs; /* as they were at `read`; none from an older pull */
     size_t inputs_count;
     struct report_trial trial;
