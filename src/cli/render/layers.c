@@ -3,6 +3,9 @@
 #include "base/mem.h"
 #include "cli/document/merge.h"
 #include "cli/document/read.h"
+#include "cli/render/template.h"
+
+#include <fnmatch.h>
 
 #define SECRET_SUFFIX SPAN(".age")
 #define ARMOR_LINE    SPAN("-----BEGIN AGE ENCRYPTED FILE-----")
@@ -13,7 +16,7 @@ struct loader {
     const struct recipe *recipe;
     struct secrets *secrets;
     struct document *out;
-    bool has_lists, is_typed, is_live;
+    bool has_lists, has_templates, is_typed, is_live;
     enum exit_status status;
     struct err *e;
 };
@@ -85,6 +88,10 @@ static bool add_value(struct loader *l, const struct content *value, struct span
     struct document_node node = {
         .name = name, .text = value->value, .is_encrypted = is_encrypted(l, value)};
 
+    if (node.is_encrypted && l->recipe->hides_secrets &&
+        (read != NULL || (l->has_templates && template_has_suffix(name))))
+        return document_refuse(l->out, "this is encrypted as a whole; give a plain sample with "
+                                       "--from FILE=KEY, or add --decrypt");
     if (read != NULL)
         return (!node.is_encrypted || decrypt(l, &l->out->place, &node.text)) &&
                document_read(l->out, read, name, node.text);
@@ -189,6 +196,15 @@ static bool add_layer(struct loader *l, const struct recipe_layer *layer,
     return true;
 }
 
+static void warn_of_variable(const char *missing_key, struct document *d)
+{
+    if (fnmatch("*$[A-Za-z_{(]*", missing_key, 0) != 0 && strstr(missing_key, "{host}") == NULL)
+        return;
+    d->place = (struct document_place){.origin = span_of(missing_key)};
+    document_warn(d, "this optional layer is missing; variables are not expanded, and {host} "
+                     "works only in a settings file");
+}
+
 static enum exit_status read_each(struct loader *l, const struct inputs *inputs, struct layers *out)
 {
     const struct recipe *recipe = l->recipe;
@@ -199,6 +215,8 @@ static enum exit_status read_each(struct loader *l, const struct inputs *inputs,
         const struct input *input = &inputs->items[layer->input];
 
         status = check_input(recipe, layer, input, l->e);
+        if (status == EXIT_FINE && input->content == NULL)
+            warn_of_variable(recipe->keys[layer->input], &out->merged);
         if (status != EXIT_FINE || input->content == NULL)
             continue;
         l->out = &out->each[out->count++];
@@ -266,7 +284,8 @@ enum exit_status layers_read_templates(const struct recipe *recipe, const struct
                                        struct secrets *secrets, struct document *out, struct err *e)
 {
     const struct input *input = &inputs->items[recipe->template];
-    struct loader l = {.recipe = recipe, .secrets = secrets, .out = out, .e = e};
+    struct loader l = {
+        .recipe = recipe, .secrets = secrets, .out = out, .has_templates = true, .e = e};
 
     if (input->content == NULL) {
         content_refuse(input->key, "the key of --template is missing", e);

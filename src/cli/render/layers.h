@@ -13,7 +13,7 @@
 /* Borrows from the inputs. */
 struct layers {
     struct document *result; /* one of the others */
-    struct document merged;
+    struct document merged; /* also has the warnings that concern several layers, or missing ones */
     struct document *each;
     size_t count;
 };

@@ -18,7 +18,7 @@
 /* Output without a terminal would make cron send mail. */
 static void show_warnings(struct renderer *r, struct document *d)
 {
-    if (!r->watches && isatty(STDERR_FILENO) == 0)
+    if (r->is_quiet || (!r->watches && isatty(STDERR_FILENO) == 0))
         return;
     for (struct span rest = buf_as_span(&d->warnings); rest.len > 0;) {
         struct span line = span_cut(&rest, '\n');
@@ -84,6 +84,7 @@ enum exit_status render_merge(struct renderer *r, const struct inputs *inputs, s
 
     for (size_t i = 0; i < out->count; i++)
         show_warnings(r, &out->each[i]);
+    show_warnings(r, &out->merged);
     return status;
 }
 

@@ -12,7 +12,8 @@
 /* What lasts from round to round. Begins zeroed, with the first two fields set. */
 struct renderer {
     const struct recipe *recipe;
-    bool watches; /* warnings go to the log once, also without a terminal */
+    bool watches;  /* warnings go to the log once, also without a terminal */
+    bool is_quiet; /* shows no warnings */
     struct secrets secrets;
     struct buf warned; /* the hashes of the warnings that were shown */
 };

@@ -5,6 +5,8 @@
 #include "cli/inputs/content.h"
 #include "cli/program/shell.h"
 
+#include <inttypes.h>
+
 /* So that going back after a trial or a bad change needs no new run of the command. */
 #define ROUNDS_KEPT 4
 
@@ -52,11 +54,14 @@ enum exit_status secrets_decrypt(struct secrets *s, const struct recipe *recipe,
         at++;
     if (at == s->count) {
         struct secret secret = {.hash = hash};
+        enum exit_status status = EXIT_FINE;
 
         buf_span(&secret.ciphertext, *text);
-
-        enum exit_status status = run_command(recipe, place, &secret, e);
-
+        if (recipe->hides_secrets) /* with a fixed key, so that it is the same in every run */
+            buf_printf(&secret.plain, "secret-%016" PRIx64,
+                       hash_keyed((const uint64_t[]){0, 0}, *text));
+        else
+            status = run_command(recipe, place, &secret, e);
         if (status != EXIT_FINE) {
             secret_fini(&secret);
             return status;

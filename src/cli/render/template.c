@@ -46,6 +46,11 @@ static const struct engine *find_engine(const struct document_node *node)
     return NULL;
 }
 
+bool template_has_suffix(struct span name)
+{
+    return find_engine(&(struct document_node){.name = name}) != NULL;
+}
+
 static bool is_for_inclusion(const struct document_node *node)
 {
     return span_starts(node->name, SPAN("_"));

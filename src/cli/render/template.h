@@ -8,6 +8,8 @@
 #include "cli/document/document.h"
 #include "cli/render/recipe.h"
 
+/* Whether the name ends in .j2 or .jq. */
+bool template_has_suffix(struct span name);
 /* `templates` is one file or a map of them, and each gets `json` as its input. Adds the result to
  * the empty `out`, which borrows from `templates`. */
 enum exit_status template_render(const struct recipe *recipe, const struct document_node *templates,
