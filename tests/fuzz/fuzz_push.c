@@ -1,10 +1,10 @@
 /* The readers of documents, and that of import. A source is refused with a reason, or gives a tree
  * of clean keys below the key, from which a plan can be made. */
 #include "base/proto/url.h"
+#include "cli/checkout/source_tree.h"
 #include "cli/document/merge.h"
 #include "cli/document/read.h"
 #include "cli/push/plan.h"
-#include "cli/push/source_tree.h"
 #include "cli/tree/key_path.h"
 #include "fuzz.h"
 

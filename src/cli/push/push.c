@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
+#include "cli/checkout/source_tree.h"
 #include "cli/common/message.h"
 #include "cli/common/preview.h"
 #include "cli/common/print.h"
@@ -11,7 +12,6 @@
 #include "cli/push/canary_run.h"
 #include "cli/push/commands.h"
 #include "cli/push/dry_run.h"
-#include "cli/push/source_tree.h"
 
 #include <inttypes.h>
 #include <stdio.h>

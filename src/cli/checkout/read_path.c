@@ -1,4 +1,4 @@
-#include "cli/push/read_path.h"
+#include "cli/checkout/read_path.h"
 
 #include "base/file.h"
 #include "cli/document/read.h"

@@ -1,9 +1,9 @@
-#include "cli/push/source_tree.h"
+#include "cli/checkout/source_tree.h"
 
 #include "base/json/jsonw.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
-#include "cli/push/read_path.h"
+#include "cli/checkout/read_path.h"
 
 #include <limits.h>
 #include <stdio.h>
