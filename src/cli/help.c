@@ -63,6 +63,40 @@ static void add_options(struct buf *out, const struct opt_def *const *defs, size
         add_option(out, defs[i], width);
 }
 
+static bool is_in_group(const struct opt_def *def, const struct option_group *group)
+{
+    for (struct span rest = span_of(group->names); rest.len > 0;) {
+        if (span_eq(span_cut(&rest, ' '), span_of(def->name)))
+            return true;
+    }
+    return false;
+}
+
+/* Returns NULL for an option without a group. */
+static const struct option_group *group_of(const struct ctl_command *c, const struct opt_def *def)
+{
+    for (const struct option_group *g = c->option_groups; g != NULL && g->heading != NULL; g++) {
+        if (is_in_group(def, g))
+            return g;
+    }
+    return NULL;
+}
+
+static void add_option_group(struct buf *out, const struct ctl_command *c,
+                             const struct option_group *group)
+{
+    const struct opt_def *defs[OPTS_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < c->defs_count; i++) {
+        if (group_of(c, &c->defs[i]) == group)
+            defs[count++] = &c->defs[i];
+    }
+    if (count > 0)
+        buf_printf(out, "\n%s:\n", group != NULL ? group->heading : "OPTIONS");
+    add_options(out, defs, count);
+}
+
 static void add_commands(struct buf *out, const struct ctl_command *group,
                          const char *last, const char *last_text)
 {
@@ -130,18 +164,17 @@ static void add_title(struct buf *out, const char *program, const struct ctl_com
 void help_command(struct buf *out, const char *program, const struct ctl_command *group,
                   const struct ctl_command *c)
 {
-    const struct opt_def *defs[OPTS_MAX];
-
     add_title(out, program, group, c);
     buf_printf(out, "%s %s\n", c->defs_count > 0 ? " [command options]" : "", c->arguments);
+    if (c->example != NULL)
+        buf_printf(out, "\nEXAMPLE:\n   %s %s\n", program, c->example);
     if (c->description != NULL)
         buf_printf(out, "\nDESCRIPTION:\n   %s\n", c->description);
     if (c->defs_count == 0)
         return;
-    buf_lit(out, "\nOPTIONS:\n");
-    for (size_t i = 0; i < c->defs_count; i++)
-        defs[i] = &c->defs[i];
-    add_options(out, defs, c->defs_count);
+    add_option_group(out, c, NULL);
+    for (const struct option_group *g = c->option_groups; g != NULL && g->heading != NULL; g++)
+        add_option_group(out, c, g);
     buf_lit(out, "   \n");
 }
 

@@ -6,6 +6,12 @@
 
 typedef enum exit_status ctl_run(struct session *s, const struct opts *o);
 
+/* Options that the help shows under one heading. */
+struct option_group {
+    const char *heading;
+    const char *names; /* with a blank between them */
+};
+
 struct ctl_command {
     const char *name;
     const char *text;      /* one line */
@@ -17,6 +23,9 @@ struct ctl_command {
     ctl_run *run;
     const struct ctl_command *subs; /* of a group, which has no run of its own */
     bool is_no_transaction;         /* writes, and cannot depend on COPSE_FENCE */
+    const char *example;            /* a command line, without the name of the program; or NULL */
+    /* Ends with an empty row; or NULL. Options that no group names come first. */
+    const struct option_group *option_groups;
 };
 
 #define DEFS(array) .defs = (array), .defs_count = CP_COUNT(array)

@@ -24,13 +24,25 @@ static const struct opt_def pull_options[] = {
     WHEN_OPTION("at", "deliver the keys as they were"),
 };
 
+static const struct option_group steps[] = {
+    {"WHAT TO READ", "layer live optional at"},
+    {"WHAT TO MAKE", "format typed decrypt upcase template render allow-empty"},
+    {"WHERE TO PUT IT", "owner mode in-place"},
+    {"CHECK AND HEAL", "check reload health grace bake"},
+    {"REPORT", "report report-output heartbeat"},
+    {0},
+};
+
 const struct ctl_command pull_commands[] = {
     {.name = "pull",
      .text = "write keys to a file or directory, check it, and reload a service",
      .arguments = "<key> <dest>",
      .description =
          "Replaces <dest> in one step. With --format, --render or --template, - prints instead.",
+     .example =
+         "pull --watch --check 'nginx -t' --reload 'nginx -s reload' /cfg/nginx /etc/nginx/site",
      DEFS(pull_options),
+     .option_groups = steps,
      .takes = 2,
      .run = pull_run},
     {0},

@@ -30,6 +30,6 @@ const struct ctl_command push_commands[] = {
      "   other file becomes one value, and - is standard input. Only differences are written.\n"
      "   Readers see all of them or none. With --canary, machines that run pull --watch try the\n"
      "   change first, and it is written only if all of them pass.",
-     DEFS(push_defs), .takes = 2, .run = push_run},
+     DEFS(push_defs), .takes = 2, .run = push_run, .example = "push --delete --canary 1 repo /cfg"},
     {0},
 };

@@ -30,6 +30,28 @@ START_TEST(of_command_with_options)
 }
 END_TEST
 
+START_TEST(with_example_and_groups)
+{
+    static const struct opt_def defs[] = {
+        {.name = "report", .kind = OPT_BOOL, .text = "one"},
+        {.name = "port", .kind = OPT_BOOL, .text = "two"},
+        {.name = "at", .kind = OPT_BOOL, .text = "three"},
+    };
+    static const struct option_group groups[] = {{"A", "at report"}, {"B", "absent"}, {0}};
+    const struct ctl_command c = {"go",       "text",           "<key>", NULL,
+                                  DEFS(defs), .example = "go /a", .option_groups = groups};
+    struct buf text = {0};
+
+    help_command(&text, "copse", NULL, &c);
+    ck_assert_str_eq(buf_cstr(&text), "NAME:\n   copse go - text\n\n"
+                                      "USAGE:\n   copse go [command options] <key>\n\n"
+                                      "EXAMPLE:\n   copse go /a\n\n"
+                                      "OPTIONS:\n   --port  two\n\n"
+                                      "A:\n   --report  one\n   --at      three\n   \n");
+    buf_fini(&text);
+}
+END_TEST
+
 START_TEST(of_command_without_options)
 {
     struct buf text = {0};
@@ -87,6 +109,7 @@ TCase *help_case(void)
     TCase *tc = tcase_create("help");
 
     tcase_add_test(tc, of_command_with_options);
+    tcase_add_test(tc, with_example_and_groups);
     tcase_add_test(tc, of_command_without_options);
     tcase_add_test(tc, of_group);
     tcase_add_test(tc, table_is_whole);
