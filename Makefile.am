@@ -24,7 +24,8 @@ fishcompletiondir = $(datadir)/fish/vendor_completions.d
 dist_fishcompletion_DATA = contrib/completion/fish/copse.fish
 # In folders as here, so that the links between them work.
 dist_doc_DATA = README.md CONTRIBUTING.md contrib/copse.yaml
-nobase_dist_doc_DATA = $(call in_tree,doc/*.md doc/*.png contrib/grafana/* contrib/prometheus/*)
+nobase_dist_doc_DATA = $(call in_tree,doc/*.md doc/*.png contrib/grafana/* contrib/prometheus/*) \
+	contrib/systemd/copse.default contrib/systemd/copse.logrotate
 toolsdir = $(docdir)/tools
 dist_tools_SCRIPTS = tools/dev-certs
 examplesdir = $(docdir)/examples
@@ -33,9 +34,11 @@ dist_examples_SCRIPTS = examples/config-reload examples/leader examples/lock exa
 	examples/nginx-upstreams examples/publish-config examples/scheduler examples/service examples/work-queue
 # For systemd, which also looks below /usr/local/lib. Nothing of it is started by installing it.
 nodist_systemdunit_DATA = $(service_templates:.in=)
-dist_systemdunit_DATA = contrib/systemd/copse.socket
+dist_systemdunit_DATA = $(call in_tree,contrib/systemd/*.socket contrib/systemd/*.target contrib/systemd/*.timer)
 sysusersdir = $(prefix)/lib/sysusers.d
 dist_sysusers_DATA = contrib/systemd/sysusers/copse.conf
+tmpfilesdir = $(prefix)/lib/tmpfiles.d
+dist_tmpfiles_DATA = contrib/systemd/tmpfiles/copse.conf
 service_templates = $(call in_tree,contrib/systemd/*.service.in)
 $(nodist_systemdunit_DATA): $(service_templates) Makefile
 	@$(MKDIR_P) $(@D)
@@ -64,7 +67,7 @@ endif
 PLAIN_SUITE = $(REDUCED_TESTS) $(LOAD_TESTS) $(PLAIN_TESTS)
 EXTRA_DIST = bootstrap .ci/run .clang-format .clang-tidy .commit .eslintrc.json .editorconfig LICENSE \
 	$(call in_tree,tools/* contrib/container/* contrib/debian/* contrib/release/* contrib/systemd/*.in) \
-	contrib/systemd/copse.default contrib/systemd/copse.logrotate tests/driver tests/run-suite tests/run-summary tests/suites.mk
+	tests/driver tests/run-suite tests/run-summary tests/suites.mk
 CLEANFILES = $(nodist_systemdunit_DATA)
 BUILT_SOURCES =
 

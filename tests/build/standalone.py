@@ -68,6 +68,7 @@ def archive_has_all_that_the_version_names(*_):
         names = {name.partition("/")[2] for name in archive.getnames()}
     assert "glibc" in libraries and names >= {
         "bin/copse", "lib/systemd/system/copse.service", "share/man/man1/copse.1", "share/bash-completion/completions/copse",
+        "lib/systemd/system/copse-backup.timer", "lib/tmpfiles.d/copse.conf", "share/doc/copse/contrib/systemd/copse.logrotate",
         *("share/doc/copse/libraries/%s.copyright" % library for library in libraries)}
 
 
