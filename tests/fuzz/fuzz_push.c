@@ -26,7 +26,8 @@ static void check_tree(const struct tree_input *in)
         buf_fini(&clean);
     }
 
-    bool planned = push_plan_make(&plan, in, &(struct fetched_tree){0}, true, SPAN(""));
+    bool planned =
+        push_plan_make(&plan, in, &(struct fetched_tree){0}, &(struct push_rules){.deletes = true});
 
     CP_ASSERT(planned == (plan.error.len == 0) && plan.counts.written > 0);
     push_plan_fini(&plan);
@@ -56,7 +57,7 @@ static void try_push(document_reader *reader, struct span bytes)
 
     if (good)
         check_merge(&d);
-    good = good && source_tree_add_keys(&keys, &d, SPAN("/top"));
+    good = good && source_tree_add_keys(&keys, &d, SPAN("/top"), &(struct exclude){0});
     CP_ASSERT(good == (d.error.len == 0));
     if (good)
         check_tree(&keys);

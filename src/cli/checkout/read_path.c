@@ -1,6 +1,8 @@
 #include "cli/checkout/read_path.h"
 
 #include "base/file.h"
+#include "cli/checkout/git.h"
+#include "cli/common/preview.h"
 #include "cli/document/read.h"
 #include "cli/tree/key_path.h"
 
@@ -9,18 +11,25 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
-/* A directory that is being read. */
+#define IGNORED_SHOWN 3
+
+/* A file or directory that is being read. */
 struct level {
     const struct level *parent; /* or NULL */
     const char *path;
+    const char *real; /* the path without links */
     struct stat status;
 };
 
 struct reader {
     const struct read_path *source;
     struct document *out;
-    char *top; /* the real path of the source */
+    const struct level *top;
+    json_t *tracked, *ignored; /* as git.h fills them */
+    size_t ignored_count;      /* of the files that were read */
+    struct buf ignored_names;  /* the first of those */
 };
 
 static bool refuse_errno(struct document *d, int number)
@@ -48,9 +57,10 @@ static bool add_bytes(struct document *d, struct span name, struct span bytes)
     return document_add(d, (struct document_node){.name = name, .text = document_keep(d, bytes)});
 }
 
-static bool read_inner_file(struct document *d, struct span name, const char *path)
+static bool read_inner_file(const struct reader *r, struct span name, const char *path)
 {
-    document_reader *read = document_reader_for(name);
+    struct document *d = r->out;
+    document_reader *read = r->source->checks_documents ? document_reader_for(name) : NULL;
     struct buf bytes = {0};
     int rc = file_read(path, DOCUMENT_BYTES_MAX, &bytes);
     bool good = rc == 0 ? add_bytes(d, name, buf_as_span(&bytes)) : refuse_errno(d, -rc);
@@ -69,9 +79,9 @@ static bool add_only_value(const struct read_path *source, struct document *d, b
     /* That is what a pipe gets from a command that has failed. */
     if (bytes.len == 0 && !is_regular && !source->allows_empty)
         return document_refuse(d, "the input is empty; add --allow-empty if that is right");
-    if (read != NULL)
+    if (read != NULL && source->checks_documents)
         check_document(d, read, bytes);
-    else if (source->format == NULL &&
+    else if (source->checks_documents && source->format == NULL &&
              fnmatch("*.env.*", basename(source->path), FNM_CASEFOLD) == 0 &&
              fnmatch("*.age", source->path, 0) != 0)
         document_warn(d, "the file becomes one value; give --format env for a key for each line, "
@@ -100,9 +110,77 @@ static bool read_only_file(const struct read_path *source, struct document *d, b
     return good;
 }
 
+/* ---- what is taken ---- */
+
+/* The path below the source, as exclude_has takes it. */
+static struct span place_of(const struct reader *r, const struct level *level)
+{
+    size_t bytes = strlen(r->top->path);
+
+    if (level == r->top)
+        return SPAN("");
+    return span_from(span_of(level->path), bytes - (r->top->path[bytes - 1] == '/'));
+}
+
+static bool is_tracked(const struct reader *r, const struct level *level)
+{
+    return r->source->selection != READ_PATH_TRACKED ||
+           json_object_get(r->tracked, level->real) != NULL;
+}
+
+/* For the source itself, and for the target of a link. */
+static bool require_tracked(const struct reader *r, const struct level *level)
+{
+    struct err e;
+
+    return is_tracked(r, level) ||
+           git_add_tracked(r->tracked, level->real, place_of(r, level), &r->source->exclude, &e) ==
+               0 ||
+           document_refuse(r->out, "%s", e.text);
+}
+
+static void note_ignored(struct reader *r, const struct level *level)
+{
+    if (json_object_get(r->ignored, level->real) == NULL || r->ignored_count++ >= IGNORED_SHOWN)
+        return;
+    buf_span(&r->ignored_names, r->ignored_count > 1 ? SPAN(", ") : SPAN(""));
+    preview_text(&r->ignored_names, span_from(place_of(r, level), 1));
+}
+
+/* Goes before the other warnings, and is not among those that can be too many. */
+static void warn_of_ignored(struct reader *r)
+{
+    struct buf text = {0};
+
+    if (r->ignored_count == 0)
+        return;
+    preview_text(&text, span_of(r->top->path));
+    buf_printf(&text, " has files that git ignores: %s", buf_cstr(&r->ignored_names));
+    if (r->ignored_count > IGNORED_SHOWN)
+        buf_printf(&text, " and %zu more", r->ignored_count - IGNORED_SHOWN);
+    buf_lit(&text, "; add --git to leave them out, or --git=false if they are meant\n");
+    buf_span(&text, buf_as_span(&r->out->warnings));
+    buf_fini(&r->out->warnings);
+    r->out->warnings = text;
+}
+
 /* ---- directories ---- */
 
-/* Replaces the status by that of the link's target. */
+/* Returns a string that lasts as long as the document. */
+static const char *join(struct document *d, const char *dir, const char *name)
+{
+    struct buf path = {0};
+
+    buf_printf(&path, "%s%s%s", dir, name[0] == '\0' || dir[strlen(dir) - 1] == '/' ? "" : "/",
+               name);
+
+    const char *kept = text_store_add(&d->texts, buf_as_span(&path), span_make("", 1));
+
+    buf_fini(&path);
+    return kept;
+}
+
+/* Replaces the status and the real path by those of the link's target. */
 static bool follow_link(const struct reader *r, struct level *link)
 {
     char *target = realpath(link->path, NULL);
@@ -112,27 +190,27 @@ static bool follow_link(const struct reader *r, struct level *link)
         good = document_refuse(r->out, "cannot follow the link: %s", strerror(errno));
     else if (!r->source->follows_links && S_ISDIR(link->status.st_mode))
         good = document_refuse(r->out, "a link to a directory needs --follow-links");
-    else if (!r->source->follows_links && !key_path_is_below(span_of(target), span_of(r->top)))
+    else if (!r->source->follows_links &&
+             !key_path_is_below(span_of(target), span_of(r->top->real)))
         good = document_refuse(r->out, "the link leads out of the source; add --follow-links");
+    else
+        link->real = join(r->out, target, "");
     free(target);
-    return good;
+    return good && require_tracked(r, link);
 }
 
-static bool read_directory(const struct reader *r, struct span name, const struct level *dir);
+static bool read_directory(struct reader *r, struct span name, const struct level *dir);
 
-static bool read_entry(const struct reader *r, const struct level *dir, const char *entry)
+static bool read_entry(struct reader *r, const struct level *dir, const char *entry)
 {
     struct document *d = r->out;
-    struct buf path = {0};
-
-    buf_printf(&path, "%s%s%s", dir->path, dir->path[strlen(dir->path) - 1] == '/' ? "" : "/",
-               entry);
-    buf_char(&path, '\0');
-
-    struct level level = {.parent = dir, .path = document_keep(d, buf_as_span(&path)).ptr};
+    struct level level = {
+        .parent = dir, .path = join(d, dir->path, entry), .real = join(d, dir->real, entry)};
     struct span name = span_from(span_of(level.path), strlen(level.path) - strlen(entry));
 
-    buf_fini(&path);
+    if (!is_tracked(r, &level) || exclude_has(&r->source->exclude, place_of(r, &level)))
+        return true;
+    note_ignored(r, &level);
     d->place.origin = span_of(level.path);
     if (lstat(level.path, &level.status) < 0)
         return refuse_errno(d, errno);
@@ -142,7 +220,7 @@ static bool read_entry(const struct reader *r, const struct level *dir, const ch
         return read_directory(r, name, &level);
     if (!S_ISREG(level.status.st_mode))
         return document_refuse(d, "a special file cannot be pushed");
-    return read_inner_file(d, name, level.path);
+    return read_inner_file(r, name, level.path);
 }
 
 static int is_pushed(const struct dirent *entry)
@@ -153,7 +231,7 @@ static int is_pushed(const struct dirent *entry)
            fnmatch(".*.copse", name, 0) != 0;
 }
 
-static bool read_directory(const struct reader *r, struct span name, const struct level *dir)
+static bool read_directory(struct reader *r, struct span name, const struct level *dir)
 {
     struct dirent **entries;
     bool is_volume = false;
@@ -162,6 +240,9 @@ static bool read_directory(const struct reader *r, struct span name, const struc
         if (up->status.st_dev == dir->status.st_dev && up->status.st_ino == dir->status.st_ino)
             return document_refuse(r->out, "a link leads back to a directory that it is in");
     }
+    if (r->source->selection == READ_PATH_DEFAULT &&
+        (dir == r->top || access(join(r->out, dir->real, ".git"), F_OK) == 0))
+        git_add_ignored(r->ignored, dir->real);
 
     int count = scandir(dir->path, &entries, is_pushed, alphasort);
 
@@ -185,6 +266,31 @@ static bool read_directory(const struct reader *r, struct span name, const struc
     return good;
 }
 
+static bool read_top(const struct read_path *source, struct level top, struct document *out)
+{
+    char *real = realpath(source->path, NULL);
+
+    if (real == NULL)
+        return refuse_errno(out, errno);
+    top.real = real;
+
+    struct reader r = {.source = source,
+                       .out = out,
+                       .top = &top,
+                       .tracked = json_object(),
+                       .ignored = json_object()};
+    bool good = require_tracked(&r, &top) &&
+                (S_ISDIR(top.status.st_mode) ? read_directory(&r, SPAN(""), &top)
+                                             : read_only_file(source, out, true));
+
+    warn_of_ignored(&r);
+    json_decref(r.tracked);
+    json_decref(r.ignored);
+    buf_fini(&r.ignored_names);
+    free(real);
+    return good;
+}
+
 bool read_path(const struct read_path *source, struct document *out)
 {
     const char *format = source->format;
@@ -197,15 +303,12 @@ bool read_path(const struct read_path *source, struct document *out)
         return document_refuse(out, "give --format json, yaml, env or raw");
     if (!is_input && stat(source->path, &top.status) < 0)
         return refuse_errno(out, errno);
-    if (!S_ISDIR(top.status.st_mode))
+    if (is_input && source->selection == READ_PATH_TRACKED)
+        return document_refuse(out, "git does not track standard input; omit --git");
+    if (!S_ISDIR(top.status.st_mode) && source->selection != READ_PATH_TRACKED)
         return read_only_file(source, out, S_ISREG(top.status.st_mode));
-    if (is_parsed)
+    if (S_ISDIR(top.status.st_mode) && is_parsed)
         return document_refuse(out,
                                "the files of a directory are pushed as they are; omit --format");
-
-    const struct reader r = {.source = source, .out = out, .top = realpath(source->path, NULL)};
-    bool good = r.top != NULL ? read_directory(&r, SPAN(""), &top) : refuse_errno(out, errno);
-
-    free(r.top);
-    return good;
+    return read_top(source, top, out);
 }

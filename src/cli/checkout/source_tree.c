@@ -3,7 +3,6 @@
 #include "base/json/jsonw.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
-#include "cli/checkout/read_path.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -16,8 +15,10 @@ enum loss { LOSS_EMPTY_LIST, LOSS_NULL, LOSS_NUMBERED_MAP, LOSS_COUNT };
 struct walk {
     struct document *document;
     struct tree_input *out;
-    struct buf key; /* empty for the root */
-    size_t depth;   /* of that key */
+    const struct exclude *exclude;
+    struct buf key;   /* empty for the root */
+    size_t depth;     /* of that key */
+    size_t top_bytes; /* of the key of the push */
     size_t bytes;
     uint32_t first_line[LOSS_COUNT]; /* 0: there is none */
 };
@@ -110,6 +111,8 @@ static bool add_node(struct walk *w, const struct document_node *node)
     bool is_list = node->kind == DOCUMENT_LIST;
     size_t key_bytes = w->key.len, position = 0;
 
+    if (exclude_has(w->exclude, span_from(buf_as_span(&w->key), w->top_bytes)))
+        return true;
     w->bytes += key_bytes + node->text.len;
     if (w->bytes > DOCUMENT_BYTES_MAX)
         return document_refuse_size(w->document);
@@ -152,6 +155,7 @@ static bool add_top(struct walk *w)
     const struct document_node *top = d->nodes;
     bool is_parsed = top->place.line > 0;
 
+    w->top_bytes = w->key.len;
     d->place = top->place;
     if (is_parsed && top->kind != DOCUMENT_MAP)
         return document_refuse(d, "the top must be a map to become keys; " USE_RAW);
@@ -164,9 +168,10 @@ static bool add_top(struct walk *w)
     return false;
 }
 
-bool source_tree_add_keys(struct tree_input *out, struct document *d, struct span key)
+bool source_tree_add_keys(struct tree_input *out, struct document *d, struct span key,
+                          const struct exclude *exclude)
 {
-    struct walk w = {.document = d, .out = out};
+    struct walk w = {.document = d, .out = out, .exclude = exclude};
     bool good = enter_top(&w, key) && add_top(&w);
 
     if (good) {
@@ -177,21 +182,37 @@ bool source_tree_add_keys(struct tree_input *out, struct document *d, struct spa
     return good;
 }
 
-bool source_tree_read(struct source_tree *t, const struct opts *o)
+int source_tree_read_options(const struct opts *o, struct read_path *out, struct err *e)
 {
-    const struct read_path source = {.path = o->args[0],
-                                     .format = opts_get(o, "format")->text,
-                                     .key = o->args[1],
-                                     .follows_links = opts_flag(o, "follow-links"),
-                                     .allows_empty = opts_flag(o, "allow-empty")};
+    const struct opt_value *patterns = opts_get(o, "exclude");
+
+    out->follows_links = opts_flag(o, "follow-links");
+    if (opts_get(o, "git")->set)
+        out->selection = opts_flag(o, "git") ? READ_PATH_TRACKED : READ_PATH_ALL;
+    out->exclude = (struct exclude){patterns->items, patterns->items_count};
+    return exclude_check(&out->exclude, e);
+}
+
+static bool has_values(const struct tree_input *input)
+{
+    for (size_t i = 0; i < input->count; i++) {
+        if (input->entries[i].kind == TREE_FILE)
+            return true;
+    }
+    return false;
+}
+
+bool source_tree_read(struct source_tree *t, const struct read_path *source)
+{
     struct document d = {0};
 
     *t = (struct source_tree){0};
 
-    bool good = read_path(&source, &d) && source_tree_add_keys(&t->input, &d, span_of(o->args[1]));
+    bool good = read_path(source, &d) &&
+                source_tree_add_keys(&t->input, &d, span_of(source->key), &source->exclude);
 
-    if (good && !source.allows_empty && !document_has_values(d.nodes)) {
-        d.place = (struct document_place){.origin = span_of(source.path)};
+    if (good && !source->allows_empty && !has_values(&t->input)) {
+        d.place = (struct document_place){.origin = span_of(source->path)};
         good = document_refuse(&d, "it has no values; add --allow-empty if that is right");
     }
     buf_span(&t->error, buf_as_span(&d.error));

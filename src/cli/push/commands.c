@@ -1,5 +1,6 @@
 #include "cli/push/commands.h"
 
+#include "cli/checkout/source_tree.h"
 #include "cli/common/message.h"
 #include "cli/push/canary_run.h"
 
@@ -12,9 +13,7 @@ static const struct opt_def push_defs[] = {
     {.name = "allow-empty",
      .kind = OPT_BOOL,
      .text = "accept a source without values, or empty standard input"},
-    {.name = "follow-links",
-     .kind = OPT_BOOL,
-     .text = "follow links to directories, and out of the source"},
+    SOURCE_TREE_OPTIONS,
     {.name = "dry-run", .kind = OPT_BOOL, .text = "show the changes, and write nothing"},
     {.name = "exit-code",
      .kind = OPT_BOOL,
@@ -30,6 +29,7 @@ const struct ctl_command push_commands[] = {
      "   other file becomes one value, and - is standard input. Only differences are written.\n"
      "   Readers see all of them or none. With --canary, machines that run pull --watch try the\n"
      "   change first, and it is written only if all of them pass.",
-     DEFS(push_defs), .takes = 2, .run = push_run, .example = "push --delete --canary 1 repo /cfg"},
+     DEFS(push_defs), .takes = 2, .run = push_run,
+     .example = "push --git --delete --canary 1 repo /cfg"},
     {0},
 };

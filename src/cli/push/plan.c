@@ -5,18 +5,22 @@
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "cli/common/preview.h"
+#include "cli/document/read.h"
 #include "cli/tree/key_path.h"
 
 #define OPERATIONS_MAX 4096 /* that servers take in one transaction */
+#define USE_RAW        "--format raw stores the file as one value"
 
 struct planner {
     struct push_plan *plan;
     json_t *operations;
-    bool deletes;
-    const struct tree_entry *entry, *entries_end; /* of the source */
+    const struct push_rules *rules;
+    const struct tree_entry *top, *entry, *entries_end; /* of the source */
     const struct fetched_tree *present;
-    size_t at;        /* in its nodes */
-    struct span list; /* the last list that is in no other one; empty: none yet */
+    size_t at;             /* in its nodes */
+    struct span list;      /* the last list that is in no other one; empty: none yet */
+    struct span empty_dir; /* the last one of the file system, until it has got its warning */
+    bool shares_a_key;     /* below the top, the source and the server have a key in common */
 };
 
 struct span push_key(const struct tree_input *wanted)
@@ -33,7 +37,33 @@ static bool is_in_list(const struct planner *p, struct span key)
 
 static bool may_delete(const struct planner *p, struct span key)
 {
-    return p->deletes || is_in_list(p, key);
+    return p->rules->deletes || is_in_list(p, key);
+}
+
+/* Whether the node ahead, or one below it, is excluded. */
+static bool holds_excluded(const struct planner *p)
+{
+    const struct listing_node *top = &p->present->nodes[p->at], *n = top;
+
+    do {
+        if (exclude_has(&p->rules->exclude, span_from(n->key, p->top->key_bytes)))
+            return true;
+    } while (++n < p->present->nodes + p->present->count && key_path_is_below(n->key, top->key));
+    return false;
+}
+
+/* Whether the entry ahead is a document that becomes keys below a name such as prod.yaml. */
+static bool is_split_document(const struct planner *p)
+{
+    return p->entry == p->top && p->top->line > 0 &&
+           document_reader_for(tree_entry_key(p->top)) != NULL;
+}
+
+static void warn(struct planner *p, const char *before, struct span key, const char *after)
+{
+    buf_printf(&p->plan->warnings, "Warning: %s", before);
+    preview_text(&p->plan->warnings, key);
+    buf_printf(&p->plan->warnings, "%s\n", after);
 }
 
 static bool refuse(struct planner *p, struct span key, const char *reason)
@@ -83,9 +113,17 @@ static void add_change(struct push_plan *plan, struct push_change change)
         plan->counts.written++;
 }
 
+static bool has_content(const struct planner *p, const struct tree_entry *e)
+{
+    return e + 1 < p->entries_end && key_path_is_below(tree_entry_key(e + 1), tree_entry_key(e));
+}
+
 /* Passes the entry ahead. `old` is the node of the same kind at its key, or NULL. */
 static void take_entry(struct planner *p, const struct listing_node *old)
 {
+    if (old == NULL && is_split_document(p))
+        warn(p, "", tree_entry_key(p->top), " becomes a directory of keys; " USE_RAW);
+
     const struct tree_entry *e = p->entry++;
     struct span key = tree_entry_key(e), value = tree_entry_value(e);
     bool is_dir = e->kind == TREE_DIR;
@@ -93,25 +131,17 @@ static void take_entry(struct planner *p, const struct listing_node *old)
     if (e->is_list && !is_in_list(p, key))
         p->list = key;
     /* A transaction cannot change both a directory and what is in it. */
-    if (is_dir && old != NULL && old->has_expiration) {
-        buf_lit(&p->plan->warnings, "Warning: ");
-        preview_text(&p->plan->warnings, key);
-        buf_lit(&p->plan->warnings,
-                " will expire with all its keys; copse updatedir removes its ttl\n");
-    }
-    /* Directories appear with their content. */
-    if (p->entry < p->entries_end && key_path_is_below(tree_entry_key(p->entry), key))
+    if (is_dir && old != NULL && old->has_expiration)
+        warn(p, "", key, " will expire with all its keys; copse updatedir removes its ttl");
+    if (has_content(p, e)) /* directories appear with their content */
         return;
     if (old != NULL && (is_dir || (span_eq(old->value, value) && !old->has_expiration))) {
         p->plan->counts.unchanged += !is_dir || old->empty;
         return;
     }
-    if (old != NULL && e->line == 0 && value.len == 0 && old->value.len > 0) { /* a whole file */
-        buf_lit(&p->plan->warnings, "Warning: an empty file replaces the value of ");
-        preview_text(&p->plan->warnings, key);
-        buf_lit(&p->plan->warnings,
-                "; if that is a mistake, push the right file, or use copse rollback\n");
-    }
+    if (old != NULL && e->line == 0 && value.len == 0 && old->value.len > 0) /* a whole file */
+        warn(p, "an empty file replaces the value of ", key,
+             "; if that is a mistake, push the right file, or use copse rollback");
     if (is_dir)
         set_field(add_operation(p, "set", key), "dir", json_true());
     else
@@ -121,6 +151,17 @@ static void take_entry(struct planner *p, const struct listing_node *old)
                                              .key = key,
                                              .before = old != NULL ? old->value : SPAN(""),
                                              .after = value});
+}
+
+/* A submodule that is not checked out, or a volume that is not mounted, is an empty directory. */
+static void warn_of_empty_directory(struct planner *p, struct span deleted)
+{
+    if (p->empty_dir.len == 0 ||
+        (!span_eq(deleted, p->empty_dir) && !key_path_is_below(deleted, p->empty_dir)))
+        return;
+    warn(p, "an empty directory replaces the values of ", p->empty_dir,
+         "; if that is a mistake, push the right files, or use copse rollback");
+    p->empty_dir = SPAN("");
 }
 
 /* Passes the node ahead, and all below it. */
@@ -138,11 +179,28 @@ static bool delete_node(struct planner *p)
     do {
         const struct listing_node *n = &nodes[p->at];
 
+        if (!n->dir)
+            warn_of_empty_directory(p, n->key);
         if (!n->dir || n->empty)
             add_change(p->plan,
                        (struct push_change){.kind = PUSH_DELETE, .is_dir = n->dir, .key = n->key});
     } while (++p->at < p->present->count && key_path_is_below(nodes[p->at].key, top->key));
     return true;
+}
+
+/* The node ahead has the key of the entry ahead, but is of the other kind. */
+static bool change_kind(struct planner *p, const struct listing_node *n)
+{
+    if (holds_excluded(p))
+        return refuse(p, n->key, "cannot become a value, because it has excluded keys");
+    if (may_delete(p, n->key))
+        return delete_node(p);
+    if (n->dir)
+        return refuse(p, n->key, "is a directory on the server; add --delete to make it a value");
+    return refuse(p, n->key,
+                  p->entry == p->top && p->top->line > 0
+                      ? "is a value on the server; " USE_RAW ", and --delete makes it a directory"
+                      : "is a value on the server; add --delete to make it a directory");
 }
 
 /* Passes the node ahead, or an entry before it. */
@@ -156,14 +214,17 @@ static bool compare(struct planner *p)
         take_entry(p, NULL);
         return true;
     }
-    if (order == 0 && n->dir == (p->entry->kind == TREE_DIR))
+    if (order == 0 && p->entry != p->top) {
+        p->shares_a_key = true;
+        if (p->entry->kind == TREE_DIR && p->entry->line == 0 && !has_content(p, p->entry))
+            p->empty_dir = n->key;
+    }
+    if (order == 0 && n->dir != (p->entry->kind == TREE_DIR))
+        return change_kind(p, n);
+    if (order == 0)
         take_entry(p, n);
-    else if (may_delete(p, n->key))
+    else if (may_delete(p, n->key) && !holds_excluded(p))
         return delete_node(p);
-    else if (order == 0)
-        return refuse(p, n->key,
-                      n->dir ? "is a directory on the server; add --delete to make it a value"
-                             : "is a value on the server; add --delete to make it a directory");
     p->at++;
     return true;
 }
@@ -182,15 +243,16 @@ static bool check_size(struct push_plan *plan, size_t operations)
 }
 
 bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
-                    const struct fetched_tree *present, bool deletes, struct span message)
+                    const struct fetched_tree *present, const struct push_rules *rules)
 {
     struct planner p = {.plan = plan,
                         .operations = json_array(),
-                        .deletes = deletes,
+                        .rules = rules,
+                        .top = wanted->entries,
                         .entry = wanted->entries,
                         .entries_end = wanted->entries + wanted->count,
                         .present = present};
-    struct span key = push_key(wanted);
+    struct span key = push_key(wanted), message = rules->message;
     bool good = true;
 
     *plan = (struct push_plan){0};
@@ -198,6 +260,11 @@ bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
         good = compare(&p);
     while (good && p.entry < p.entries_end)
         take_entry(&p, NULL);
+    /* That is what a script does whose key is "/$UNSET". */
+    if (good && span_eq(key, SPAN("/")) && plan->counts.deleted > 0 && !p.shares_a_key)
+        good = refuse(&p, key,
+                      "has none of the names of the source, so --delete would empty the store; "
+                      "name another key, or remove the old keys with copse rm -r");
     if (good && json_array_size(p.operations) > 0) {
         plan->transaction =
             json_pack("{s:[{s:s%, s:I}], s:O}", "if", "key", key.ptr, key.len, "treeIndex",

@@ -2,6 +2,7 @@
  * same order, so one pass over them finds all differences. No input or output. */
 #pragma once
 
+#include "cli/checkout/exclude.h"
 #include "cli/common/fetch_tree.h"
 #include "cli/tree/tree_input.h"
 
@@ -27,11 +28,17 @@ struct push_plan {
     struct buf error;
 };
 
-/* `present` is empty if the key is missing. `deletes` is --delete. `message` may be empty. Returns
- * false, with the error set, if the push is impossible. Finish the plan in any case. */
+struct push_rules {
+    bool deletes; /* --delete */
+    struct exclude exclude;
+    struct span message; /* may be empty */
+};
+
+/* `present` is empty if the key is missing. Returns false, with the error set, if the push is
+ * impossible. Finish the plan in any case. */
 bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
-                    const struct fetched_tree *present, bool deletes,
-                    struct span message) CP_MUST_CHECK;
+                    const struct fetched_tree *present,
+                    const struct push_rules *rules) CP_MUST_CHECK;
 void push_plan_fini(struct push_plan *plan);
 
 /* The key that `wanted` is pushed to. */

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
+#include "cli/checkout/git.h"
 #include "cli/checkout/source_tree.h"
 #include "cli/common/message.h"
 #include "cli/common/preview.h"
@@ -24,14 +25,17 @@
 struct push {
     struct session *session;
     const struct opts *options;
+    struct read_path source;
     const struct tree_input *wanted;
-    struct span message;
+    struct push_rules rules;
+    struct buf
+        commit; /* the message, if the user has given none; it is dropped where it cannot be kept */
     struct canary_run canaries;
     bool has_passed;     /* the canaries have the change that was planned for `index` */
     bool may_be_written; /* a transaction got no clear response */
 
     /* Of the last attempt. */
-    enum { RETRY_NEVER, RETRY_CONFLICT, RETRY_OUTAGE } retry;
+    enum { RETRY_NEVER, RETRY_SOON, RETRY_OUTAGE } retry;
     struct fail fail;
     struct push_counts counts;
     uint64_t index;  /* of the tree */
@@ -44,7 +48,7 @@ static void judge_mismatch(struct push *p)
 {
     if (!reply_names_condition(&p->fail, push_key(p->wanted)))
         return;
-    p->retry = RETRY_CONFLICT;
+    p->retry = RETRY_SOON;
     fail_clear(&p->fail);
     preview_text(&p->fail.text, push_key(p->wanted));
     buf_lit(&p->fail.text, " keeps changing; move keys that others write out of it");
@@ -55,8 +59,13 @@ static void judge_refusal(struct push *p, const struct http_reply *reply)
     const struct client *c = &p->session->client;
     struct fail *f = &p->fail;
 
-    if (p->message.len > 0 && message_explain_refusal(c, f))
+    if (p->rules.message.len > 0 && message_explain_refusal(c, f)) {
+        if (p->commit.len > 0) {
+            p->rules.message = SPAN("");
+            p->retry = RETRY_SOON;
+        }
         return;
+    }
     if (f->code == V2_TEST_FAILED) {
         judge_mismatch(p);
     } else if (f->code == V2_INVALID_FIELD && f->cause == FAIL_TOO_OLD) {
@@ -97,7 +106,7 @@ static enum exit_status send_plan(struct push *p, const struct push_plan *plan)
     }
     if (rc != 0)
         judge_refusal(p, &reply);
-    else if (p->message.len > 0)
+    else if (p->rules.message.len > 0 && p->commit.len == 0)
         show_warning(&reply);
     http_reply_fini(&reply);
     return rc == 0 ? EXIT_FINE : rc == ERR_USAGE ? EXIT_ARGUMENTS : session_status_of(&p->fail);
@@ -174,7 +183,7 @@ static enum exit_status push_onto(struct push *p, const struct fetched_tree *pre
     enum exit_status status = EXIT_ARGUMENTS;
     struct push_plan plan;
 
-    if (push_plan_make(&plan, p->wanted, present, opts_flag(p->options, "delete"), p->message))
+    if (push_plan_make(&plan, p->wanted, present, &p->rules))
         status = carry_out(p, &plan, present->index);
     else
         buf_span(&p->fail.text, buf_as_span(&plan.error));
@@ -301,7 +310,11 @@ static enum exit_status push_source(struct push *p)
     enum exit_status status;
 
     p->wanted = &source.input;
-    if (source_tree_read(&source, p->options)) {
+    if (source_tree_read(&source, &p->source)) {
+        if (p->source.selection == READ_PATH_TRACKED && !opts_get(p->options, "message")->set) {
+            git_describe(p->source.path, MESSAGE_BYTES_MAX, &p->commit);
+            p->rules.message = buf_as_span(&p->commit);
+        }
         fputs(buf_cstr(&source.warnings), stderr);
         status = push_with_retries(p);
     } else {
@@ -316,11 +329,20 @@ static enum exit_status push_source(struct push *p)
 static enum exit_status read_options(struct push *p)
 {
     const struct opts *o = p->options;
+    struct err e;
 
     if (o->args_count != 2)
         return session_refuse("push takes a source and a key, such as: copse push web.yaml /web");
+    p->source = (struct read_path){.path = o->args[0],
+                                   .format = opts_get(o, "format")->text,
+                                   .key = o->args[1],
+                                   .allows_empty = opts_flag(o, "allow-empty"),
+                                   .checks_documents = true};
+    if (source_tree_read_options(o, &p->source, &e) != 0)
+        return session_refuse(e.text);
+    p->rules = (struct push_rules){.deletes = opts_flag(o, "delete"), .exclude = p->source.exclude};
     if (session_check_output(p->session) != EXIT_FINE ||
-        message_option(o, &p->message) != EXIT_FINE ||
+        message_option(o, &p->rules.message) != EXIT_FINE ||
         canary_run_init(&p->canaries, p->session, o) != EXIT_FINE)
         return EXIT_ARGUMENTS;
     if (!opts_flag(o, "dry-run") && (opts_flag(o, "exit-code") || opts_flag(o, "keys")))
@@ -339,5 +361,6 @@ enum exit_status push_run(struct session *s, const struct opts *o)
         status = push_source(&p);
     canary_run_fini(&p.canaries);
     fail_fini(&p.fail);
+    buf_fini(&p.commit);
     return status;
 }

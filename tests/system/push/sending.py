@@ -63,6 +63,7 @@ def test_only_differences_are_written():
         assert json.loads(push(m, wanted, through=["-o", "json"]).stdout) == {"written": 0, "deleted": 0, "unchanged": 4, "index": index + 4}
         push(m, {}, "--delete", "--allow-empty")
         assert stored(m, "/web") == {}
+        m.put("/A", "0")  # without a name in common, the push is refused
         m.ctl("push", "--delete", save(m, "all.env", "A=1"), "/")
         assert stored(m, "/") == {"A": "1"}
 

@@ -1,0 +1,16 @@
+/* The patterns of --exclude: what a push neither writes nor deletes. Pure. */
+#pragma once
+
+#include "base/err.h"
+#include "base/span.h"
+
+/* A zeroed struct excludes nothing. */
+struct exclude {
+    const char *const *patterns;
+    size_t count;
+};
+
+int exclude_check(const struct exclude *exclude, struct err *e) CP_MUST_CHECK;
+/* Whether a pattern names `path`, or a directory that it is in. `path` is what follows the top of
+ * the push in a key: "/a/b", or "" for the top itself, which is never excluded. */
+bool exclude_has(const struct exclude *exclude, struct span path);

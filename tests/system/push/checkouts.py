@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""checkouts.py [TEST...] - push takes what belongs to the repository: --git, --exclude, and the guards against mistakes."""
+import json
+import shutil
+import subprocess
+import sys
+
+from system.layers.repository import lacks, main
+from system.push.sources import stored
+
+from lib.member import Member
+from lib.plain_program import plain_program
+
+
+def write(home, files):
+    """A dict is a directory."""
+    home.mkdir(exist_ok=True)
+    for name, value in files.items():
+        if isinstance(value, dict):
+            write(home / name, value)
+        else:
+            (home / name).write_bytes(value if isinstance(value, bytes) else value.encode())
+
+
+def git(home, *words):
+    settings = "user.name=Ann", "user.email=ann@example.com", "protocol.file.allow=always"
+    return subprocess.run(["git", *(word for pair in settings for word in ("-c", pair)), *words], cwd=home, check=True, text=True,
+                          capture_output=True, env={"PATH": "/usr/bin:/bin:/usr/local/bin", "HOME": str(home)}).stdout.strip()
+
+
+def commit(home, files, subject="first"):
+    write(home, files)
+    git(home, "init", "-q")
+    git(home, "add", "-A")
+    git(home, "commit", "-q", "-m", subject)
+    return git(home, "rev-parse", "--short", "HEAD")
+
+
+def refused(r, message, *words, **how):
+    text = r.ctl("push", *words, status=1, **how).stderr.replace(r.key, "@")
+    assert message in text, (message, text)
+
+
+def test_git_takes_only_tracked_files(r):
+    commit(r.home / "repo", {".gitignore": "*.key\n", "cfg": {"a": "1", "é *": {"b": "2", "site.key": "secret"}, "gone": "3"}})
+    write(r.home / "repo/cfg", {"a": "edited", "new": "4", "empty": {}})
+    (r.home / "repo/cfg/gone").unlink()
+    r.store({"new": "old", "gone": "old"})
+    hook = dict(r.env, GIT_DIR=str(r.home / "repo/.git"), GIT_INDEX_FILE=".git/index")
+    assert r.ctl("push", "--git", "--delete", "repo/cfg/", "@", env=hook).stderr == ""
+    assert stored(r.member, r.key) == {"a": "edited", "é *": {"b": "2"}}
+    r.ctl("push", "--git", "repo/cfg/a", "@/one")
+    for path in "repo/cfg/new", "repo/cfg/empty":
+        refused(r, "git does not track this", "--git", "--delete", "--allow-empty", path, "@")
+    refused(r, "git does not track standard input", "--git", "--format", "raw", "-", "@", input="1")
+    refused(r, "not a git repository", "--git", "tmp", "@", env=dict(r.env, GIT_CEILING_DIRECTORIES=str(r.home), LC_ALL="C"))
+    refused(r, "--git needs the program git", "--git", "repo", "@", env=dict(r.env, PATH="/missing"))
+
+
+def test_a_tracked_link_brings_no_untracked_file(r):
+    write(r.home / "repo", {"cfg": {"a": "1"}, "shared": {"b": "2", "site.key": "secret"}})
+    (r.home / "repo/cfg/inner").symlink_to("a")
+    (r.home / "repo/cfg/outer").symlink_to("../shared")
+    commit(r.home / "repo", {".gitignore": "*.key\n"})
+    r.ctl("push", "--git", "--follow-links", "repo/cfg", "@")
+    assert stored(r.member, r.key) == {"a": "1", "inner": "1", "outer": {"b": "2"}}
+    (r.home / "repo/cfg/key").symlink_to("site.key")
+    commit(r.home / "repo", {"cfg": {"site.key": "secret"}})
+    refused(r, "git does not track this", "--git", "--follow-links", "repo/cfg", "@")
+
+
+def test_parts_that_are_not_checked_out(r):
+    commit(r.home / "library", {"b": "2", ".gitignore": "*.key\n"})
+    commit(r.home / "repo", {"a": "1", "hosts": {"lb1": "3"}})
+    git(r.home / "repo", "submodule", "add", "../library", "library")
+    commit(r.home / "repo", {"library": {"site.key": "secret"}})
+    assert "git ignores: library/site.key;" in r.ctl("push", "--dry-run", "repo", "@").stderr
+    r.ctl("push", "--git", "--exclude", ".git*", "repo", "@")
+    whole = {"a": "1", "hosts": {"lb1": "3"}, "library": {"b": "2"}}
+    assert stored(r.member, r.key) == whole
+
+    git(r.home, "clone", "repo", "clone")
+    refused(r, 'library": the submodule is not checked out', "--git", "--delete", "clone", "@")
+    refused(r, "submodule", "--git", "--delete", "--allow-empty", "clone/library", "@/library")
+    warning = "Warning: an empty directory replaces the values of %s/library;" % r.key
+    assert r.ctl("push", "--delete", "--dry-run", "clone", "@").stderr.startswith(warning)
+    assert r.ctl("push", "--dry-run", "clone", "@").stderr == ""
+    git(r.home / "clone", "sparse-checkout", "set", "other")
+    refused(r, 'hosts/lb1": the sparse checkout lacks this', "--git", "--delete", "clone", "@")
+    r.ctl("push", "--git", "--delete", "--exclude", "hosts", "--exclude", "library", "--exclude", ".git*", "clone", "@")
+    assert stored(r.member, r.key) == whole
+
+
+def test_the_commit_is_the_default_message(r):
+    def message(value, *options):
+        r.store({"a": value})
+        assert r.ctl("push", "--git", *options, "repo", "@").stderr == ""
+        changes = json.loads(r.member.ask("GET", "/v2/history%s?limit=1" % r.key).body)["changes"]
+        return changes[0].get("message")
+    first = commit(r.home / "repo", {"a": "1"}, "web: open port 80\n\nThe reason.")
+    assert r.ctl("push", "--git", "repo", "@").stderr == "", "a message that no history keeps needs no warning"
+    r.ctl("history", "--keep", "1d", "@")
+    write(r.home / "repo", {"untracked": ""})
+    assert message("x") == first + " web: open port 80"
+    assert (message("x", "-m", "mine"), message("x", "-m", "")) == ("mine", None)
+    long = commit(r.home / "repo", {}, "é" * 600)
+    write(r.home / "repo", {"a": "2"})
+    assert message("x") == "%s %s (with uncommitted changes)" % (long, "é" * ((1024 - 28 - len(long)) // 2))
+
+
+def test_ignored_files_get_a_warning(r):
+    commit(r.home / "repo", {".gitignore": "*.key\ncache/\n", "a": "1", "a.key": "", "cache": dict.fromkeys("bcde", "")})
+    advice = "; add --git to leave them out, or --git=false if they are meant\n"
+    assert r.ctl("push", "repo", "@").stderr == "Warning: repo has files that git ignores: a.key, cache/b, cache/c and 2 more" + advice
+    assert r.ctl("push", "--exclude", "cache", "repo", "@").stderr == "Warning: repo has files that git ignores: a.key" + advice
+    assert r.ctl("push", "--git=false", "repo", "@").stderr == ""
+    assert r.ctl("push", "repo", "@", env=dict(r.env, PATH="/missing")).stderr == ""
+    shutil.rmtree(r.home / "repo/.git")
+    assert r.ctl("push", "repo", "@").stderr == ""
+
+
+def test_excluded_keys_are_neither_written_nor_deleted(r):
+    r.store({"README.md": "old", "old/x.md": "1", "old/y": "2", "hosts/test/a": "3", "hosts/lb1": "4", "deep/cache/a/b": "5"})
+    write(r.home / "repo", {"a": "1", "README.md": "new", "hosts": {"test": {"b": "6"}, "lb2": "7"}, "cache": {}})
+    (r.home / "repo/cache/broken").symlink_to("missing")
+    words = "--delete", "--exclude", "*.md", "--exclude", "hosts/test", "--exclude", "cache", "repo", "@"
+    assert r.ctl("push", *words).stdout.startswith("2 written, 2 deleted, 0 unchanged")
+    assert stored(r.member, r.key) == {"a": "1", "README.md": "old", "old": {"x.md": "1"}, "hosts": {"test": {"a": "3"}, "lb2": "7"},
+                                       "deep": {"cache": {"a": {"b": "5"}}}}
+    write(r.home / "repo", {"old": "a file"})
+    refused(r, "@/old cannot become a value, because it has excluded keys", *words)
+    refused(r, "it has no values", "--exclude", "*", "repo", "@")
+    for pattern in "", "/a", "./a", "a/", "a" * 256:
+        refused(r, "--exclude", "--exclude", pattern, "repo", "@")
+    write(r.home, {"web.yaml": "a: 1\ndb: {password: x, port: 2}"})
+    r.ctl("push", "--exclude", "db/password", "web.yaml", "@/web")
+    assert stored(r.member, r.key + "/web") == {"a": "1", "db": {"port": "2"}}
+
+
+def test_a_document_onto_its_file_is_advised_raw(r):
+    write(r.home, {"prod.yaml": "a: 1"})
+    r.store({"prod.yaml": "a: 0"})
+    refused(r, "@/prod.yaml is a value on the server; --format raw stores the file as one value", "prod.yaml", "@/prod.yaml")
+    assert "new.yaml becomes a directory of keys; --format raw" in r.ctl("push", "prod.yaml", "@/new.yaml").stderr
+    assert r.ctl("push", "prod.yaml", "@/new.yaml").stderr == ""
+
+
+def test_a_push_to_the_root_cannot_empty_the_store(r):
+    write(r.home, {"repo": {"a": "1"}, "all": {"cfg": {"a": "2"}}})
+    with Member(program=plain_program()) as m:
+        m.ctl("push", "--delete", str(r.home / "repo"), "/cfg")
+        for key in "/", "//":
+            assert "would empty the store" in m.ctl("push", "--delete", str(r.home / "repo"), key, status=1).stderr
+        assert m.get("/cfg/a") == "1"
+        m.ctl("push", str(r.home / "repo"), "/")
+        m.ctl("push", "--delete", str(r.home / "all"), "/")
+        assert (m.get("/cfg/a"), m.get("/a")) == ("2", None)
+
+
+if __name__ == "__main__":
+    if lacks("git"):
+        sys.exit(77)
+    main(globals())
