@@ -1,8 +1,9 @@
 """Machines on a network of their own. Standard library only.
 
-A machine is a network and mount namespace inside the test's own network, so its address exists nowhere else. Its /etc and
-/var/lib are the directories HOST/etc and HOST/lib. Small scripts stand in for scp, ssh and systemctl. The last one does what
-the units of contrib/systemd say, but it neither waits until a service is ready nor restarts one."""
+A machine is a set of namespaces inside the test's own network, so its address exists nowhere else. Its /etc and
+/var/lib are the directories HOST/etc and HOST/lib. Small scripts stand in for scp, ssh, journalctl and systemctl. The last one does
+what the units of contrib/systemd say, but it neither waits until a service is ready nor restarts one. These machines need no root.
+tools/try-systemd has real ones."""
 import contextlib
 import os
 import pathlib
@@ -22,7 +23,7 @@ for source; do
 done
 """
 SSH = r"""read -r pid <"$LAN/$1/holder"; shift
-exec env -i LAN="$LAN" PATH="$PATH" LD_PRELOAD="$LD_PRELOAD" nsenter -t "$pid" -n -m sh -c "$*"
+exec env -i LAN="$LAN" PATH="$PATH" LD_PRELOAD="$LD_PRELOAD" nsenter -t "$pid" -n -m -u sh -c "$*"
 """
 # nginx has started or reloaded when its log says so. Waiting for that keeps a short health check from seeing the old workers.
 SYSTEMCTL = r"""for unit; do :; done
@@ -32,8 +33,14 @@ nginx_says() {
     until [ "$(grep -c "$1" "$state.log")" -gt "$2" ]; do test -e "$state.pid"; sleep 0.05; done
 }
 case $1 in
-enable | start)
-    [ "$1" = start ] || echo "$unit" >>/etc/enabled
+daemon-reload) ;;
+enable)
+    echo "$unit" >>/etc/enabled
+    case $* in *--now*) systemctl start "$unit" ;; esac ;;
+disable)
+    sed -i "/^$unit$/d" /etc/enabled
+    case $* in *--now*) systemctl stop "$unit" ;; esac ;;
+start)
     [ ! -e "$state.pid" ] || exit 0
     : >>"$state.log"; rm -f "$state.status"
     before=$(grep -c 'start worker process ' "$state.log" || :)
@@ -47,14 +54,15 @@ stop)
     while [ -e "$state.pid" ]; do sleep 0.02; done
     exit "$(cat "$state.status")" ;;
 restart) systemctl stop "$unit"; systemctl start "$unit" ;;
-try-reload-or-restart)
-    [ -e "$state.pid" ] || exit 0
+reload | reload-or-restart)
+    [ -e "$state.pid" ] || exec systemctl start "$unit"
     before=$(grep -c 'exited with' "$state.log" || :)
     kill -HUP "$(cat "$state.pid")"
     nginx_says 'exited with' "$before" ;;
 *) exit 64 ;;
 esac
 """
+JOURNALCTL = 'cat "/var/lib/units/$2.log"\n'
 NGINX_UNIT = "ExecStart=nginx -g 'daemon off; error_log stderr notice;'"
 
 
@@ -125,10 +133,11 @@ class Lan(contextlib.ExitStack):
         self.write("etc/hosts", "127.0.0.1 localhost\n" + names)
         self.write("etc/passwd", "root:x:0:0::/:/bin/sh\ncopse:x:0:0::/:/bin/false\n")  # the namespace has only one user
         self.write("etc/group", "root:x:0:\n")
-        for name in "copse", "default":
-            (self.top / "etc" / name).mkdir()
+        for name in "copse/pull", "copse/register", "default":
+            (self.top / "etc" / name).mkdir(parents=True)
         shutil.copy("/etc/ld.so.cache", self.top / "etc")
-        scripts = {"bin/scp": SCP, "bin/ssh": SSH, "bin/systemctl": SYSTEMCTL, "units/nginx": script_of(NGINX_UNIT)}
+        scripts = {"bin/scp": SCP, "bin/ssh": SSH, "bin/systemctl": SYSTEMCTL, "bin/journalctl": JOURNALCTL,
+                   "units/nginx": script_of(NGINX_UNIT)}
         for unit in pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd").glob("*.service.in"):
             scripts["units/" + re.split("[@.]", unit.name)[0]] = script_of(unit.read_text())
         for name, text in scripts.items():
@@ -141,8 +150,8 @@ class Lan(contextlib.ExitStack):
         self.prepare("mount --bind etc /etc; ip link add lan type bridge; ip addr add 10.0.0.254/24 dev lan; ip link set lan up")
 
     def add(self, host, address=None):
-        holder = self.enter_context(subprocess.Popen(["unshare", "-n", "-m", "sh", "-c", "echo; read -r _"], stdin=subprocess.PIPE,
-                                                     stdout=subprocess.PIPE))
+        holder = self.enter_context(subprocess.Popen(["unshare", "-n", "-m", "-u", "sh", "-c", "hostname %s; echo; read -r _" % host],
+                                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE))
         if not holder.stdout.readline():
             raise Impossible("unshare fails")
         machine = self.machines[host] = Machine(self, host, "port%d" % len(self.machines))
@@ -166,11 +175,14 @@ class Lan(contextlib.ExitStack):
         path.write_text(text)
         return path
 
+    def environment(self):
+        """That of the administrator's own machine."""
+        return environment(LAN=str(self.top), PATH="%s/bin:%s:/usr/sbin:/sbin" % (self.top, os.environ["PATH"]), no_proxy="*")
+
     def sh(self, command):
         """Runs it on the administrator's own machine, in the top directory."""
-        env = environment(LAN=str(self.top), PATH="%s/bin:%s:/usr/sbin:/sbin" % (self.top, os.environ["PATH"]), no_proxy="*")
-        return subprocess.run(command, shell=True, cwd=self.top, env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              check=False)
+        return subprocess.run(command, shell=True, cwd=self.top, env=self.environment(), stdin=subprocess.DEVNULL, capture_output=True,
+                              text=True, check=False)
 
     def must(self, command):
         done = self.sh(command)

@@ -10,17 +10,21 @@ In the page:
 
     <!-- $ command -->        run as well, shown to no reader; what it prints is not looked at
 
+    <!-- file PATH -->        the block that follows is written to this file
+
     <!-- needs PROGRAM -->    what follows, up to the next heading, is left out where there is no such program
 
 Ports of 127.0.0.1 in commands become free ones. What differs between two runs is compared by its form: ids, times, times
 to live, who leads. Standard library only."""
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
 import time
 
+from lib.member import PATIENT
 from lib.ports import free_port
 
 FORMS = [
@@ -54,7 +58,11 @@ def steps_of(text):
             left_out = shutil.which(needed.group(1)) is None if needed else left_out and not line.startswith("#")
         if left_out:
             continue
-        if line.startswith("```"):
+        named = re.fullmatch(r"<!-- file (\S+) -->", line)
+        if named:
+            content = re.match(r"```.*?\n(.*?)^```", text.split("\n", number)[number], re.M | re.S).group(1)
+            steps.append(Step(number, "printf %%s %s >%s" % (shlex.quote(content), named.group(1))))
+        elif line.startswith("```"):
             inside = line == "```console"
         elif inside and going_on:
             steps[-1].command += "\n" + line
@@ -87,6 +95,23 @@ class Ports:
         for shown, used in self.used.items():
             text = text.replace(":%d" % used, ":%d" % shown)
         return text
+
+
+class SamePorts:
+    """For a page that runs in a network of its own."""
+
+    def real(self, text):
+        return text
+
+    shown = real
+
+
+def write_patient_copse(path):
+    """The pages name no timeouts, and a busy machine can exceed the usual ones."""
+    program = shlex.quote(os.environ["COPSE"])
+    with open(path, "x") as f:
+        f.write('#!/bin/sh\ncase $1 in serve | verify | restore) exec %s "$@" ;; esac\nexec %s %s "$@"\n' % (program, program, shlex.join(PATIENT)))
+    os.chmod(path, 0o755)
 
 
 def form_of(text):

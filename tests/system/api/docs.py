@@ -5,7 +5,6 @@ import contextlib
 import glob
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import sys
@@ -14,12 +13,13 @@ import tempfile
 from lib import page
 from lib.client import Client
 from lib.harness import PATIENCE_S, run
-from lib.member import PATIENT, Member
+from lib.member import Member
 
 TOP = os.environ["TOP_SRCDIR"]
 DOCUMENTS = sorted(glob.glob(os.path.join(TOP, "doc", "*.md"))) + [
     os.path.join(TOP, n) for n in ("README.md", "CONTRIBUTING.md", "bench/README.md", "src/storage/disk/README.md")]
 OWN_SERVERS = "<!-- starts its own servers -->"
+OWN_MACHINES = "<!-- runs on machines of its own -->"  # tests/system/week types it
 
 
 def read(path):
@@ -100,19 +100,11 @@ def warnings_say_what_to_do():
     assert not (gone := [event for event in listed if '"%s"' % event not in source and event not in unexplained]), gone
 
 
-def write_patient_copse(path):
-    """The pages name no timeouts, and a busy machine can exceed the usual ones."""
-    program = shlex.quote(os.environ["COPSE"])
-    with open(path, "w") as f:
-        f.write('#!/bin/sh\ncase $1 in serve | verify | restore) exec %s "$@" ;; esac\nexec %s %s "$@"\n' % (program, program, shlex.join(PATIENT)))
-    os.chmod(path, 0o755)
-
-
 def run_page(path):
     """How many commands the page has, and what it shows that did not come: (step, output)."""
     text = read(path)
     steps = page.steps_of(text)
-    if not steps:
+    if not steps or OWN_MACHINES in text:
         return 0, []
     with contextlib.ExitStack() as stack:
         cwd = stack.enter_context(tempfile.TemporaryDirectory(prefix="copse-page-"))
@@ -121,7 +113,7 @@ def run_page(path):
             s = stack.enter_context(Member())
             known = {2379: s.port, 2380: Client(s.peer).port}
         os.mkdir(os.path.join(cwd, ".bin"))
-        write_patient_copse(os.path.join(cwd, ".bin", "copse"))
+        page.write_patient_copse(os.path.join(cwd, ".bin", "copse"))
         for folder in "examples", "tools", "contrib":
             os.symlink(os.path.join(TOP, folder), os.path.join(cwd, folder))
         env = {k: v for k, v in os.environ.items() if not k.startswith(("ETCD", "COPSE"))}

@@ -45,7 +45,7 @@ PULL_FOR_NGINX = """template: /cfg/nginx
 decrypt: age -d -i /etc/copse/age.key
 dest: /etc/nginx/site
 check: nginx -t
-reload: systemctl try-reload-or-restart nginx
+reload: systemctl reload-or-restart nginx
 health: curl -fsS localhost/ready
 """
 REGISTER = """COPSE_ENDPOINTS={endpoints}
