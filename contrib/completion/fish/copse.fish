@@ -214,6 +214,8 @@ complete -c copse -n '__copse_at run' -l decrypt -x -d 'pass encrypted values th
 complete -c copse -n '__copse_at run' -l command-timeout -x -d 'kill the command that decrypts after this'
 complete -c copse -n '__copse_at rollout' -l wait -x -d 'wait this long for all machines to be current'
 complete -c copse -n '__copse_at rollout' -l fail-fast -d 'stop waiting at any failure'
+complete -c copse -n '__copse_at rollout' -l change -x -d 'judge only the change with this index'
+complete -c copse -n '__copse_at rollout' -l metrics -d 'print the states for Prometheus'
 complete -c copse -n '__copse_at history' -l limit -x -d 'show at most this many changes'
 complete -c copse -n '__copse_at history' -l diff -d 'show the changed lines of long values'
 complete -c copse -n '__copse_at history' -l keep -x -d 'keep the history of this directory for so long, such as 90d'

@@ -11,7 +11,7 @@
 static const char *const state_names[] = {
     [REPORT_CURRENT] = "current", [REPORT_BAKING] = "baking",       [REPORT_TRYING] = "trying",
     [REPORT_FAILED] = "failed",   [REPORT_EDITED] = "edited",       [REPORT_GONE] = "gone",
-    [REPORT_BEHIND] = "behind",   [REPORT_UNHEALTHY] = "unhealthy",
+    [REPORT_BEHIND] = "behind",   [REPORT_UNHEALTHY] = "unhealthy", [REPORT_UNKNOWN] = "unknown",
 };
 
 static const char *const step_names[] = {
@@ -114,7 +114,7 @@ static enum report_state parse_state(const json_t *root)
 
     if (name[0] == '\0')
         return text_of(root, "error")[0] == '\0' ? REPORT_CURRENT : REPORT_FAILED;
-    return (enum report_state)find_name(state_names, CP_COUNT(state_names), name, REPORT_FAILED);
+    return (enum report_state)find_name(state_names, REPORT_BEHIND, name, REPORT_FAILED);
 }
 
 static struct report_trial parse_trial(const json_t *trial)

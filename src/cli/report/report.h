@@ -35,6 +35,7 @@ enum report_state {
     REPORT_GONE,
     REPORT_UNHEALTHY, /* it would be current, but its health check fails */
     REPORT_BEHIND,    /* never stored: only a reader can know it */
+    REPORT_UNKNOWN,   /* never stored: the reader cannot read an input */
 };
 
 /* How far a machine is in a trial. */

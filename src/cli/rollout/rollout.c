@@ -1,134 +1,74 @@
-/* copse rollout: shows the states of the machines, and waits until all are current. */
-#include "base/json/jsonw.h"
+/* copse rollout: shows the states of the machines, and waits until they have taken a change. */
 #include "base/num.h"
 #include "cli/common/change_stream.h"
 #include "cli/common/preview.h"
-#include "cli/common/print.h"
 #include "cli/rollout/commands.h"
-#include "cli/rollout/rollout_states.h"
+#include "cli/rollout/rollout_change.h"
+#include "cli/rollout/rollout_print.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
-#define PAUSE_MS  200  /* between reads, while a fleet reports */
-#define POLL_MS   2000 /* at most, since a heartbeat wakes no watcher */
-#define LINES_MAX 20   /* on a terminal; more machines are summed up */
+#define PAUSE_MS 200  /* between reads, while a fleet reports */
+#define POLL_MS  2000 /* at most, since a heartbeat wakes no watcher */
 
-/* What needs attention comes first. */
-static const enum report_state state_order[] = {
-    REPORT_FAILED, REPORT_EDITED, REPORT_GONE,    REPORT_BEHIND,
-    REPORT_TRYING, REPORT_BAKING, REPORT_CURRENT,
+struct rollout {
+    struct rollout_states states;
+    struct rollout_change change; /* has --fail-fast also without --change */
+    struct rollout_verdict verdict;
+    struct err error; /* of a look that has found no machine */
 };
 
-/* ---- showing ---- */
+/* ---- judging ---- */
 
-static size_t count_state(const struct rollout_states *r, enum report_state state)
+/* Without --change, all machines must be current. */
+static struct rollout_verdict judge_all(const struct rollout_states *r, bool fails_fast)
 {
-    size_t count = 0;
+    size_t current = rollout_states_count(r, REPORT_CURRENT);
+    bool is_final = r->count > 0 && current + rollout_states_count(r, REPORT_UNKNOWN) == r->count;
 
-    for (size_t i = 0; i < r->count; i++)
-        count += r->machines[i].state == state;
-    return count;
-}
-
-static int64_t last_heartbeat_s(const struct rollout_machine *machine)
-{
-    return clock_wall_ns(&clock_system) / NS_PER_S - (int64_t)machine->age_s;
-}
-
-static void add_json(struct buf *out, const struct rollout_machine *machine)
-{
-    buf_lit(out, "{\"name\":");
-    jsonw_str(out, machine->name);
-    buf_printf(out, ",\"index\":%" PRIu64 ",\"state\":\"%s\",\"error\":", machine->report.index,
-               report_state_name(machine->state));
-    jsonw_str(out, span_of(machine->reason));
-    if (machine->state == REPORT_GONE) {
-        buf_lit(out, ",\"since\":");
-        jsonw_time(out, last_heartbeat_s(machine) * NS_PER_S);
+    for (size_t i = 0; i < r->count; i++) {
+        if (rollout_is_now(&r->machines[i], REPORT_FAILED) &&
+            (fails_fast || r->machines[i].report.refused != 0))
+            is_final = true;
     }
-    buf_lit(out, "}\n");
+    return (struct rollout_verdict){
+        r->count > 0 && current == r->count ? EXIT_FINE : EXIT_UNHEALTHY, is_final, NULL};
 }
 
-static void add_line(struct buf *out, const struct rollout_machine *machine)
+static struct rollout_verdict read_and_judge(struct rollout *run, uint64_t now_ms)
 {
-    time_t since = (time_t)last_heartbeat_s(machine);
-    struct tm local;
-    char text[32];
+    struct rollout_states *r = &run->states;
+    enum exit_status status = rollout_states_read(r, &run->error);
 
-    preview_text(out, machine->name);
-    buf_printf(out, " %" PRIu64 " %s", machine->report.index, report_state_name(machine->state));
-    if (machine->state == REPORT_GONE && localtime_r(&since, &local) != NULL &&
-        strftime(text, sizeof(text), "%F %T", &local) > 0)
-        buf_printf(out, " since %s", text);
-    if (machine->reason[0] != '\0')
-        buf_lit(out, ": ");
-    preview_text(out, span_of(machine->reason));
-    buf_char(out, '\n');
-}
-
-/* "200 machines: 1 failed, 19 behind, 180 current" */
-static void add_counts(struct buf *out, const struct rollout_states *r)
-{
-    char separator = ':';
-
-    buf_printf(out, "%zu machine%s", r->count, r->count == 1 ? "" : "s");
-    for (size_t i = 0; i < CP_COUNT(state_order); i++) {
-        size_t count = count_state(r, state_order[i]);
-
-        if (count > 0) {
-            buf_printf(out, "%c %zu %s", separator, count, report_state_name(state_order[i]));
-            separator = ',';
-        }
+    if (status != EXIT_FINE)
+        return (struct rollout_verdict){status, !r->is_unreachable, NULL};
+    if (r->change > r->server_index) {
+        err_set(&run->error, ERR_USAGE,
+                "there is no change %" PRIu64 ": the servers are at index %" PRIu64, r->change,
+                r->server_index);
+        return (struct rollout_verdict){EXIT_ARGUMENTS, true, NULL};
     }
+    if (r->count == 0)
+        err_set(&run->error, ERR_USAGE,
+                "there are no reports in %.*s; pull writes them with --report",
+                (int)r->directory.len, r->directory.ptr);
+    return r->change != 0 ? rollout_change_judge(&run->change, r, now_ms)
+                          : judge_all(r, run->change.fails_fast);
 }
 
-static void add_summary(struct buf *out, const struct rollout_states *r)
+/* Returns whether to look again. */
+static bool look(struct rollout *run)
 {
-    size_t found = 0;
+    uint64_t now_ms = clock_mono_ms();
 
-    for (size_t at = 0; state_order[at] != REPORT_CURRENT; at++) {
-        for (size_t i = 0; i < r->count; i++) {
-            if (r->machines[i].state == state_order[at] && found++ < LINES_MAX)
-                add_line(out, &r->machines[i]);
-        }
+    run->verdict = read_and_judge(run, now_ms);
+    if (run->verdict.evidence != NULL) { /* a later change may have come since the first look */
+        rollout_states_forget_inputs(&run->states);
+        run->verdict = read_and_judge(run, now_ms);
     }
-    if (found > LINES_MAX)
-        buf_printf(out, "and %zu more; add `| less` to see all\n", found - LINES_MAX);
-    add_counts(out, r);
-    buf_char(out, '\n');
-}
-
-static void show_machines(const struct rollout_states *r)
-{
-    bool as_json = session_wants_json(r->session);
-    struct buf out = {0};
-
-    if (!as_json && r->count > LINES_MAX && isatty(STDOUT_FILENO)) {
-        add_summary(&out, r);
-    } else {
-        for (size_t i = 0; i < r->count; i++)
-            (as_json ? add_json : add_line)(&out, &r->machines[i]);
-    }
-    print_out(&out);
-    buf_fini(&out);
-}
-
-/* Replaces the last line of the terminal, and cuts off what does not fit. */
-static void show_progress(const struct rollout_states *r)
-{
-    struct buf line = {0};
-
-    if (r->is_unreachable)
-        buf_lit(&line, "the servers");
-    else if (r->count == 0)
-        buf_lit(&line, "the first report");
-    else
-        add_counts(&line, r);
-    fprintf(stderr, "\r\033[K\033[?7lwaiting for %s\033[?7h", buf_cstr(&line));
-    buf_fini(&line);
+    return !run->verdict.is_final && now_ms < run->states.end_ms;
 }
 
 /* ---- waiting ---- */
@@ -160,41 +100,14 @@ static void wait_for_report(struct rollout_states *r, uint64_t end_ms)
     buf_fini(&since);
 }
 
-/* Whether waiting is in vain. */
-static bool has_failed(const struct rollout_states *r, bool fails_fast)
+static void look_until_final(struct rollout *run)
 {
-    for (size_t i = 0; i < r->count; i++) {
-        if (r->machines[i].failure == ROLLOUT_REFUSED ||
-            (fails_fast && r->machines[i].failure == ROLLOUT_FAILED_NOW))
-            return true;
-    }
-    return false;
-}
+    struct rollout_states *r = &run->states;
+    bool shows_progress = r->end_ms != 0 && isatty(STDERR_FILENO);
 
-static enum exit_status look(struct rollout_states *r, struct err *e)
-{
-    enum exit_status status = rollout_states_read(r, e);
-
-    if (status != EXIT_FINE)
-        return status;
-    if (r->count == 0)
-        err_set(e, ERR_USAGE, "there are no reports in %.*s; pull writes them with --report",
-                (int)r->directory.len, r->directory.ptr);
-    return r->count > 0 && count_state(r, REPORT_CURRENT) == r->count ? EXIT_FINE : EXIT_UNHEALTHY;
-}
-
-static enum exit_status wait_until_current(struct rollout_states *r, bool fails_fast, struct err *e)
-{
-    bool shows_progress = isatty(STDERR_FILENO);
-    enum exit_status status;
-
-    for (;;) {
-        status = look(r, e);
-        if ((status != EXIT_UNHEALTHY && !r->is_unreachable) || has_failed(r, fails_fast) ||
-            clock_mono_ms() >= r->end_ms)
-            break;
+    while (look(run)) {
         if (shows_progress)
-            show_progress(r);
+            rollout_print_progress(r);
         clock_sleep_ms(num_min(PAUSE_MS, num_excess(r->end_ms, clock_mono_ms())));
         if (!r->is_unreachable)
             wait_for_report(r, num_min(clock_mono_ms() + POLL_MS, r->end_ms));
@@ -203,21 +116,66 @@ static enum exit_status wait_until_current(struct rollout_states *r, bool fails_
     }
     if (shows_progress)
         fputs("\r\033[K", stderr);
-    return status;
+}
+
+/* ---- the command ---- */
+
+static enum exit_status explain_change(const struct rollout *run)
+{
+    const struct rollout_verdict *verdict = &run->verdict;
+    struct buf text = {0};
+
+    if (verdict->evidence != NULL) {
+        buf_printf(&text, "change %" PRIu64 " has failed on ", run->states.change);
+        preview_text(&text, span_of(verdict->evidence->name));
+    } else {
+        buf_printf(&text, "not every machine has confirmed change %" PRIu64, run->states.change);
+    }
+    session_fail_text(buf_cstr(&text), verdict->status);
+    buf_fini(&text);
+    return verdict->status;
+}
+
+static enum exit_status show_states(struct rollout *run)
+{
+    look_until_final(run);
+    if (run->states.count == 0 || run->verdict.status == EXIT_ARGUMENTS)
+        return session_fail_text(run->error.text, run->verdict.status);
+    rollout_print_machines(&run->states);
+    return run->states.change != 0 && run->verdict.status != EXIT_FINE ? explain_change(run)
+                                                                       : run->verdict.status;
+}
+
+static enum exit_status show_metrics(struct rollout *run)
+{
+    enum exit_status status = rollout_states_read(&run->states, &run->error);
+
+    if (status != EXIT_FINE)
+        return session_fail_text(run->error.text, status);
+    rollout_print_metrics(&run->states);
+    return EXIT_FINE;
+}
+
+static enum exit_status check_options(const struct session *s, const struct opts *o)
+{
+    bool waits = opts_get(o, "wait")->set, has_change = opts_get(o, "change")->set;
+
+    if (o->args_count > 1 || (o->args_count == 1 && o->args[0][0] == '\0'))
+        return session_refuse("give one directory of reports: copse rollout [--wait 60] [/status]");
+    if (opts_flag(o, "fail-fast") && !waits)
+        return session_refuse("--fail-fast needs --wait");
+    if (has_change && opts_int(o, "change") < 1)
+        return session_refuse("--change takes the index that push has printed");
+    if (opts_flag(o, "metrics") && (waits || has_change || session_wants_json(s)))
+        return session_refuse("--metrics cannot be used with --wait, --change or -o json");
+    return session_check_output(s);
 }
 
 static enum exit_status rollout_run(struct session *s, const struct opts *o)
 {
     uint64_t wait_ms = (uint64_t)opts_ms(o, "wait");
     struct buf directory = {0};
-    struct err e;
-
-    if (o->args_count > 1 || (o->args_count == 1 && o->args[0][0] == '\0'))
-        return session_refuse("give one directory of reports: copse rollout [--wait 60] [/status]");
-    if (opts_flag(o, "fail-fast") && !opts_get(o, "wait")->set)
-        return session_refuse("--fail-fast needs --wait");
-
-    enum exit_status status = session_check_output(s);
+    enum exit_status status = check_options(s, o);
 
     if (status == EXIT_FINE)
         status = session_open(s, false);
@@ -225,36 +183,42 @@ static enum exit_status rollout_run(struct session *s, const struct opts *o)
         return status;
     fetch_tree_clean_key(o->args_count > 0 ? o->args[0] : REPORT_DIRECTORY, &directory);
 
-    struct rollout_states r = {.session = s,
-                               .directory = buf_as_span(&directory),
-                               .end_ms = wait_ms > 0 ? clock_mono_ms() + wait_ms : 0};
+    struct rollout run = {.states = {.session = s,
+                                     .directory = buf_as_span(&directory),
+                                     .end_ms = wait_ms > 0 ? clock_mono_ms() + wait_ms : 0,
+                                     .change = (uint64_t)opts_int(o, "change")},
+                          .change = {.fails_fast = opts_flag(o, "fail-fast")}};
 
-    status = wait_ms > 0 ? wait_until_current(&r, opts_flag(o, "fail-fast"), &e) : look(&r, &e);
-    if (r.count > 0)
-        show_machines(&r);
-    else
-        session_fail_text(e.text, status);
-    rollout_states_fini(&r);
+    status = opts_flag(o, "metrics") ? show_metrics(&run) : show_states(&run);
+    rollout_change_fini(&run.change);
+    rollout_states_fini(&run.states);
     buf_fini(&directory);
     return status;
 }
 
 static const struct opt_def rollout_options[] = {
+    {"change", NULL, OPT_INT, "index",
+     "judge only this change: exit with 0 if the machines have taken it, 6 if it has failed, and "
+     "else 5",
+     NULL},
     {"wait", NULL, OPT_TIME, "time",
      "wait this long for all machines to be current, unless a health check refuses the change",
      NULL},
     {"fail-fast", NULL, OPT_BOOL, NULL, "end --wait at any failure on the newest change", NULL},
+    {"metrics", NULL, OPT_BOOL, NULL, "print the states in the text format of Prometheus", NULL},
 };
 
 const struct ctl_command rollout_commands[] = {
     {.name = "rollout",
      .text = "show which machines have pulled the latest change",
+     .example = "rollout --wait 5m /status/web",
      .arguments = "[<directory>]",
      .description =
          "Reads the reports of pull --report at every depth of <directory>, or of " REPORT_DIRECTORY
          ".\n"
-         "   A machine is current, baking, trying, behind, failed, edited or gone.\n"
-         "   Exits with 5 unless all are current.",
+         "   A machine is current, baking, trying, behind, unhealthy, failed, edited, gone or "
+         "unknown.\n"
+         "   Without --change and --metrics, exits with 5 unless all are current.",
      DEFS(rollout_options),
      .takes = 1,
      .run = rollout_run},

@@ -2,6 +2,8 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/proto/v2.h"
+#include "cli/common/key_request.h"
 #include "cli/inputs/inputs.h"
 
 struct rollout_input {
@@ -9,6 +11,10 @@ struct rollout_input {
     uint64_t index;        /* of its last change; UINT64_MAX if it is missing */
     uint64_t server_index; /* when it was read */
     bool has_ttl;          /* somewhere in it */
+    bool is_unreadable;
+    bool has_asked_history; /* then the next two are set, as in struct rollout_machine */
+    bool has_later_change;
+    uint64_t change_index;
 };
 
 static void limit_time(struct rollout_states *r)
@@ -25,6 +31,7 @@ static void limit_time(struct rollout_states *r)
 static enum exit_status explain(struct rollout_states *r, int rc, struct fail *f, struct err *e)
 {
     r->is_unreachable = rc == ERR_NET && f->code == 0;
+    r->is_refused = f->code > 0 && f->code < V2_RAFT_INTERNAL;
     fail_explain(f, e);
     return session_status_of(f);
 }
@@ -75,14 +82,18 @@ static enum exit_status read_input(struct rollout_states *r, struct span key,
     struct inputs *inputs = inputs_new(1);
     struct err why;
     enum exit_status status = fetch(r, key, &tree, &why);
+    bool is_unreadable = status == EXIT_FINE
+                             ? inputs_set(inputs, 0, key, tree.nodes, tree.count, &why) != 0
+                             : r->is_refused;
 
-    if (status == EXIT_FINE && inputs_set(inputs, 0, key, tree.nodes, tree.count, &why) != 0)
-        status = EXIT_SERVER;
-    if (status != EXIT_FINE)
+    if (is_unreadable)
+        status = EXIT_FINE; /* one input must not hide the machines that do not read it */
+    else if (status != EXIT_FINE)
         content_refuse(key, why.text, e);
     *out = (struct rollout_input){.stamp = inputs->items[0].stamp,
                                   .index = tree.count > 0 ? tree.index : UINT64_MAX,
-                                  .server_index = tree.server_index};
+                                  .server_index = tree.server_index,
+                                  .is_unreadable = is_unreadable};
     for (size_t i = 0; i < tree.count; i++)
         out->has_ttl = out->has_ttl || tree.nodes[i].has_expiration;
     inputs_free(inputs);
@@ -90,24 +101,72 @@ static enum exit_status read_input(struct rollout_states *r, struct span key,
     return status;
 }
 
+/* `*out` is valid until the next call. */
 static enum exit_status find_input(struct rollout_states *r, const char *key,
-                                   struct rollout_input *out, struct err *e)
+                                   struct rollout_input **out, struct err *e)
 {
     const json_t *number = json_object_get(r->input_numbers, key);
     size_t count = json_object_size(r->input_numbers);
+    struct rollout_input input;
 
     if (number != NULL) {
-        *out = r->inputs[json_integer_value(number)];
+        *out = &r->inputs[json_integer_value(number)];
         return EXIT_FINE;
     }
 
-    enum exit_status status = read_input(r, span_of(key), out, e);
+    enum exit_status status = read_input(r, span_of(key), &input, e);
 
     if (status == EXIT_FINE) {
-        r->inputs = mem_grow(r->inputs, count, sizeof(*out));
-        r->inputs[count] = *out;
+        r->inputs = mem_grow(r->inputs, count, sizeof(input));
+        r->inputs[count] = input;
+        *out = &r->inputs[count];
         CP_ASSERT(json_object_set_new(r->input_numbers, key, json_integer((json_int_t)count)) == 0);
     }
+    return status;
+}
+
+/* `history` lists the newest change of the input. Only that can tell whether an earlier index or a
+ * deletion belongs to the change. Without it, they may. */
+static void place_change(struct rollout_input *input, uint64_t change, const json_t *history)
+{
+    const json_t *rule = json_array_get(json_object_get(history, "rules"), 0);
+    const json_t *newest = json_array_get(json_object_get(history, "changes"), 0);
+    uint64_t first = node_number(newest, "txn"), last = num_max(first, node_number(newest, "last"));
+    uint64_t index = input->index != UINT64_MAX ? input->index : 0;
+
+    input->has_asked_history = true;
+    if (first <= change && change <= last && index <= last)
+        input->change_index = first;
+    else if (num_max(first, index) > change)
+        input->has_later_change = true;
+    else if (index == change || rule == NULL || node_number(rule, "oldest") >= change)
+        input->change_index = change;
+}
+
+static enum exit_status ask_history(struct rollout_states *r, const char *key,
+                                    struct rollout_input *input, struct err *e)
+{
+    struct key_request request = {.method = "GET", .route = "/v2/history", .key = key};
+    struct http_reply reply = {0};
+    struct fail f = {0};
+    json_t *history = NULL;
+    enum exit_status status = EXIT_FINE;
+
+    buf_lit(&request.query, "hidden&keys&limit=1&quorum=true");
+    limit_time(r);
+
+    int rc = key_request_exchange(r->session, &request, &reply, &f);
+
+    if (rc == 0 && reply.status == 200)
+        rc = reply_json(&reply, &history, &f);
+    if (rc == 0)
+        place_change(input, r->change, history);
+    else
+        status = explain(r, rc, &f, e);
+    json_decref(history);
+    http_reply_fini(&reply);
+    key_request_fini(&request);
+    fail_fini(&f);
     return status;
 }
 
@@ -127,64 +186,91 @@ static bool has_seen(const struct report *report, uint32_t stamp, uint64_t store
     return read > input->server_index || ((!has_stamps || input->has_ttl) && read >= input->index);
 }
 
-/* Sets `*is_behind` if an input has changed since the report. A failure is about the change that
+/* ---- machines ---- */
+
+/* Sets `input`, and makes a current machine behind or unknown. A failure is about the change that
  * rollout waits for even if live inputs have moved on. An older pull does not say what it has
  * failed on, only when. */
-static enum exit_status compare(struct rollout_states *r, const struct report *report,
-                                uint64_t stored, bool *is_behind, struct err *e)
+static enum exit_status compare(struct rollout_states *r, struct rollout_machine *machine,
+                                uint64_t stored, struct err *e)
 {
-    bool has_failed = report->state == REPORT_FAILED;
+    const struct report *report = &machine->report;
+    bool is_current = machine->state == REPORT_CURRENT, is_behind = false;
 
-    *is_behind = false;
-    for (size_t i = 0; i < report_inputs_count(report) && !*is_behind; i++) {
+    for (size_t i = 0; i < report_inputs_count(report) && !is_behind; i++) {
         struct report_input own = report_input_at(report, i);
-        struct rollout_input input;
+        struct rollout_input *input;
 
-        if (has_failed && own.is_live)
+        if (!is_current && own.is_live)
             continue;
 
         enum exit_status status = find_input(r, own.key, &input, e);
 
         if (status != EXIT_FINE)
             return status;
-        if (has_failed && report->inputs_count == 0)
-            *is_behind = stored < input.index && input.index != UINT64_MAX;
+        if (input->is_unreadable) {
+            machine->input = own.key;
+            continue;
+        }
+        if (!is_current && report->inputs_count == 0)
+            is_behind = stored < input->index && input->index != UINT64_MAX;
         else
-            *is_behind = !has_seen(report, own.stamp, stored, &input);
+            is_behind = !has_seen(report, own.stamp, stored, input);
+        if (is_behind)
+            machine->input = own.key;
+    }
+    if (is_current && machine->input != NULL)
+        machine->state = is_behind ? REPORT_BEHIND : REPORT_UNKNOWN;
+    return EXIT_FINE;
+}
+
+/* Sets `change_index` and `has_later_change`. */
+static enum exit_status find_change(struct rollout_states *r, struct rollout_machine *machine,
+                                    struct err *e)
+{
+    for (size_t i = 0; i < report_inputs_count(&machine->report); i++) {
+        struct report_input own = report_input_at(&machine->report, i);
+        struct rollout_input *input;
+        enum exit_status status = find_input(r, own.key, &input, e);
+
+        if (status == EXIT_FINE && !input->has_asked_history)
+            status = ask_history(r, own.key, input, e);
+        if (status != EXIT_FINE)
+            return status;
+        if (input->has_later_change && !own.is_live)
+            machine->has_later_change = true;
+        if (input->change_index != 0 &&
+            (machine->change_index == 0 || input->change_index < machine->change_index))
+            machine->change_index = input->change_index;
     }
     return EXIT_FINE;
 }
 
-/* ---- machines ---- */
-
-static enum exit_status judge_inputs(struct rollout_states *r, struct rollout_machine *machine,
-                                     uint64_t stored, struct err *e)
+static enum exit_status judge_trouble(struct rollout_states *r, struct rollout_machine *machine,
+                                      uint64_t stored, struct err *e)
 {
-    bool is_behind;
-    enum exit_status status = compare(r, &machine->report, stored, &is_behind, e);
+    enum exit_status status = compare(r, machine, stored, e);
 
-    if (machine->state == REPORT_CURRENT) {
-        machine->state = is_behind ? REPORT_BEHIND : REPORT_CURRENT;
-        return status;
-    }
-    if (status == EXIT_FINE && !is_behind)
-        machine->failure = machine->report.refused != 0 ? ROLLOUT_REFUSED : ROLLOUT_FAILED_NOW;
-    return r->is_unreachable ? status : EXIT_FINE; /* it may have failed for the same reason */
+    return status == EXIT_FINE && r->change != 0 ? find_change(r, machine, e) : status;
 }
 
 static enum exit_status judge(struct rollout_states *r, const struct listing_node *node,
                               struct rollout_machine *machine, struct err *e)
 {
     const struct report *report = &machine->report;
+    struct span name = report_name(node->key, r->directory);
 
-    *machine = (struct rollout_machine){.name = report_name(node->key, r->directory),
-                                        .state = REPORT_FAILED,
-                                        .reason = "this is not a report of pull",
-                                        .age_s = report_age_s(node->ttl_s)};
+    *machine =
+        (struct rollout_machine){.name = memcpy(mem_zalloc(name.len + 1), name.ptr, name.len),
+                                 .state = REPORT_FAILED,
+                                 .reason = "this is not a report of pull",
+                                 .age_s = report_age_s(node->ttl_s)};
     if (!report_parse(node->value, &machine->report))
         return EXIT_FINE;
     machine->state = report->state;
-    machine->reason = report->error;
+    machine->reason = report->state == REPORT_UNHEALTHY && report->unhealthy.reason[0] != '\0'
+                          ? report->unhealthy.reason
+                          : report->error;
     if (report_is_foreign(report, r->reports.cluster)) {
         machine->state = REPORT_BEHIND;
         machine->reason = "the report is from another cluster";
@@ -193,16 +279,20 @@ static enum exit_status judge(struct rollout_states *r, const struct listing_nod
         machine->reason = "no heartbeat";
     } else if (report->state == REPORT_CURRENT && report->error[0] != '\0') {
         machine->state = REPORT_FAILED;
-    } else if (report->state == REPORT_CURRENT || report->state == REPORT_FAILED) {
-        return judge_inputs(r, machine, node->modified, e);
+    } else if (report->state == REPORT_CURRENT) {
+        return compare(r, machine, node->modified, e);
+    } else if (report->state == REPORT_FAILED || report->state == REPORT_UNHEALTHY) {
+        return judge_trouble(r, machine, node->modified, e);
     }
     return EXIT_FINE;
 }
 
 static void forget_machines(struct rollout_states *r)
 {
-    for (size_t i = 0; i < r->count; i++)
+    for (size_t i = 0; i < r->count; i++) {
+        mem_free(r->machines[i].name);
         report_fini(&r->machines[i].report);
+    }
     mem_free(r->machines);
     r->machines = NULL;
     r->count = 0;
@@ -236,6 +326,22 @@ enum exit_status rollout_states_read(struct rollout_states *r, struct err *e)
     if (status != EXIT_FINE)
         forget_machines(r);
     return status;
+}
+
+void rollout_states_forget_inputs(struct rollout_states *r)
+{
+    CP_ASSERT(json_object_clear(r->input_numbers) == 0);
+    mem_free(r->inputs);
+    r->inputs = NULL;
+}
+
+size_t rollout_states_count(const struct rollout_states *r, enum report_state state)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < r->count; i++)
+        count += r->machines[i].state == state;
+    return count;
 }
 
 void rollout_states_fini(struct rollout_states *r)

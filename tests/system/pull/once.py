@@ -280,7 +280,8 @@ def rollout_judges_reports():
         index = m.store({"a": "1"})
         m.store({"a": report(index), "b": report(0), "c\n": report(1, "\x1b[2J"), "d/e": "{", "f": report(1, key="/gone")}, "/status")
         assert m.ctl("rollout", "--wait", "0.3", "/status", status=5).stdout.splitlines() == [
-            "a %d current" % index, "b 0 behind", r'"c\n" 1 failed: "\x1b[2J"', "d/e 0 failed: this is not a report of pull", "f 1 behind"]
+            "a %d current" % index, "b 0 behind (/web has changed)", r'"c\n" 1 failed: "\x1b[2J"',
+            "d/e 0 failed: this is not a report of pull", "f 1 behind (/gone has changed)"]
         assert json.loads(m.ctl("-o", "json", "rollout", "/status/a").stdout) == \
             {"name": "a", "index": index, "state": "current", "error": ""}
         with Background(m.ctl_words("--debug", "rollout", "--wait", "600", "/status/b")) as rollout:

@@ -5,6 +5,7 @@ import os
 import pathlib
 import signal
 import tempfile
+import urllib.parse
 
 from lib import forks
 from lib.background import Background
@@ -99,6 +100,28 @@ class Site(contextlib.ExitStack):
 
     def release(self, name):
         self.file(name, "hold").unlink()
+
+
+def store(site, name, report, age_s=None):
+    ttl = "" if age_s is None else "&ttl=%d" % (TTL_S - age_s)
+    site.server.put("/status/" + name, urllib.parse.quote(json.dumps(report)) + ttl)
+
+
+def pull_once(site, name, *options, key="/web", **how):
+    site.ctl("pull", "--format", "json", "--report", "/status/" + name, *options, key, name + ".json", **how)
+    return site.report(name)
+
+
+def rollout(site, *words, status=5):
+    return site.ctl("rollout", *words, status=status).stdout.splitlines()
+
+
+@contextlib.contextmanager
+def waiting_rollout(site, *words):
+    """A rollout that has looked at the reports, and has decided to wait."""
+    with Background(site.words("--debug", "rollout", "--wait", "1h", *words)) as waiting:
+        waiting.says("/v2/watch")
+        yield waiting
 
 
 def on_a_terminal(words, **how):

@@ -3,31 +3,19 @@
 import datetime
 import json
 import re
+import shutil
 import signal
 import socket
+import subprocess
 import sys
 import threading
+import time
 import urllib.parse
 
-from lib.background import Background
-from lib.harness import PATIENCE_S, run, wait_for
+from lib.harness import run, wait_for
 from lib.member import Member, copse, environment
 from lib.plain_program import plain_program
-from system.rollout.machines import HEALTH, RENDER, TTL_S, Site, on_a_terminal
-
-
-def store(site, name, report, age_s=None):
-    ttl = "" if age_s is None else "&ttl=%d" % (TTL_S - age_s)
-    site.server.put("/status/" + name, urllib.parse.quote(json.dumps(report)) + ttl)
-
-
-def pull_once(site, name, *options, key="/web", **how):
-    site.ctl("pull", "--format", "json", "--report", "/status/" + name, *options, key, name + ".json", **how)
-    return site.report(name)
-
-
-def rollout(site, *words, status=5):
-    return site.ctl("rollout", *words, status=status).stdout.splitlines()
+from system.rollout.machines import HEALTH, RENDER, TTL_S, Site, on_a_terminal, pull_once, rollout, store, waiting_rollout
 
 
 def test_every_state_at_every_depth():
@@ -70,14 +58,14 @@ def test_all_inputs_count_and_a_refresh_does_not():
             m.ask("PUT", "/v2/keys/pool", "refresh=true&ttl=800&prevExist=true")
             rollout(site, status=0)
             m.ask(method, "/v2/keys" + path, body)
-            assert rollout(site)[0].endswith("behind"), path
+            assert rollout(site)[0].endswith("behind (%s has changed)" % path[:5]), path
 
 
 def test_wait_ends_at_a_failure_on_the_newest_change():
     with Member() as m, Site(m) as site:
         def waits(*options):
-            with Background(site.words("--debug", "rollout", "--wait", str(PATIENCE_S), *options)) as waiting:
-                waiting.says("/v2/watch")
+            with waiting_rollout(site, *options):
+                pass
         good = pull_once(site, "m")
         failed = dict(good, state="failed", error="check ended with 1")
         store(site, "m", failed)
@@ -92,11 +80,78 @@ def test_wait_ends_at_a_failure_on_the_newest_change():
         assert "needs --wait" in site.ctl("rollout", "--fail-fast", status=1).stderr
 
 
+def test_unhealthy_is_shown_and_ends_no_wait():
+    with Member() as m, Site(m) as site:
+        good = dict(pull_once(site, "m"), heartbeat=3600)
+        sick = dict(good, state="unhealthy", error="unhealthy: no", unhealthy={"reason": "health ended with 7", "since": 86400})
+        store(site, "m", sick, 0)
+        store(site, "n", dict(sick, state="baking", error=""), 0)
+        assert site.ctl("rollout", status=5, env=environment(TZ="UTC")).stdout.splitlines() == [
+            "m %d unhealthy since 1970-01-02 00:00:00: health ended with 7" % good["index"],
+            "n %d baking (unhealthy: health ended with 7)" % good["index"]]
+        assert json.loads(site.ctl("-o", "json", "rollout", "/status/m", status=5).stdout) == {
+            "name": "m", "index": good["index"], "state": "unhealthy", "error": "health ended with 7", "since": "1970-01-02T00:00:00Z",
+            "unhealthy": "health ended with 7"}
+        store(site, "n", dict(sick, unhealthy={"reason": "x", "since": 2**63 - 1}), 0)
+        site.ctl("-o", "json", "rollout", status=5)
+        with waiting_rollout(site, "--fail-fast", "/status/m") as waiting:
+            store(site, "m", good, 0)
+            assert waiting.ended() == 0
+
+
+def test_last_failed_trial_is_named():
+    with Member() as m, Site(m) as site:
+        good = pull_once(site, "m")
+        store(site, "m", dict(good, trial={"id": 7, "step": "back", "error": "health ended with 1\x1b"}))
+        store(site, "n", dict(good, trial={"id": 7, "step": "back"}))
+        done = site.ctl("rollout")
+        assert done.stdout == "m %d current\nn %d current\n" % (good["index"], good["index"])
+        assert done.stderr == 'Note: m failed its last trial: "health ended with 1\\x1b"\n'
+        assert json.loads(site.ctl("-o", "json", "rollout", "/status/m").stdout)["failedTrial"] == "health ended with 1\x1b"
+
+
+def test_input_that_cannot_be_read_hides_no_other_machine():
+    with Member() as m, Site(m) as site:
+        m.put("/secret/key")
+        index = pull_once(site, "a")["index"]
+        secret = pull_once(site, "b", "--layer", "/secret")
+        store(site, "c", dict(secret, state="failed", error="no"))
+        m.enable_accounts(ann=(["/web/*", "/status/*"], []))
+        site.connection += "-u", "ann:annpw"
+        assert rollout(site) == ["a %d current" % index, "b %d unknown (/secret cannot be read)" % secret["index"],
+                                 "c %d failed: no" % secret["index"]]
+        assert json.loads(site.ctl("-o", "json", "rollout", "--wait", "1h", "/status/b", status=5).stdout)["input"] == "/secret"
+
+
+def test_metrics_tell_the_states_and_the_time():
+    with Member() as m, Site(m) as site:
+        def samples():
+            text = site.ctl("rollout", "--metrics").stdout
+            if shutil.which("promtool"):
+                subprocess.run(["promtool", "check", "metrics"], input=text, text=True, check=True)
+            return {name: int(value) for name, value in (line.rsplit(" ", 1) for line in text.splitlines() if line[0] != "#")}
+        assert samples()['copse_rollout_machines{state="current"}'] == 0
+        good = pull_once(site, "m")
+        store(site, urllib.parse.quote('web/a"\\\n'), dict(good, state="unhealthy", error="no"))
+        before = int(time.time())
+        found = samples()
+        assert before <= found.pop("copse_rollout_timestamp_seconds") <= time.time()
+        odd = r'machine="web/a\"\\\n"'
+        assert found == {
+            'copse_rollout_machine_current{machine="m"}': 1, "copse_rollout_machine_current{%s}" % odd: 0,
+            'copse_rollout_machine_state{machine="m",state="current"}': 1, 'copse_rollout_machine_state{%s,state="unhealthy"}' % odd: 1,
+            **{'copse_rollout_machines{state="%s"}' % state: int(state in ("current", "unhealthy"))
+               for state in "failed unhealthy edited gone behind unknown trying baking current".split()}}, found
+        for words in ("rollout", "--wait", "1"), ("rollout", "--change", "1"), ("-o", "json", "rollout"):
+            assert "--metrics cannot" in site.ctl(*words, "--metrics", status=1).stderr
+        m.enable_accounts(ann=(["/web/*"], []))
+        assert site.ctl("-u", "ann:annpw", "rollout", "--metrics", status=4).stdout == ""
+
+
 def test_wait_notices_a_heartbeat():
     with Member() as m, Site(m) as site:
         store(site, "m", dict(pull_once(site, "m"), heartbeat=3600), 86400)
-        with Background(site.words("--debug", "rollout", "--wait", "1h")) as waiting:
-            waiting.says("/v2/watch")
+        with waiting_rollout(site) as waiting:
             m.ask("PUT", "/v2/keys/status/m", "refresh=true&prevExist=true&ttl=%d" % TTL_S)
             assert waiting.ended() == 0
 
