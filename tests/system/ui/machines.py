@@ -9,7 +9,8 @@ from lib.member import Member
 from system.trials.trying import Trial, transaction
 
 TTL_S = 10 * 365 * 86400
-ROWS = "[...document.querySelectorAll('#machine-rows tr')].map(row => [...row.cells].map(cell => cell.textContent))"
+ROWS = "[...document.querySelectorAll('#machine-rows tr')].map(row => [...row.cells].map(cell => cell.innerText))"
+SICK = {"reason": "health ended with 22", "since": 1798300000}
 
 
 def stamp(server, key):
@@ -43,8 +44,8 @@ def agree(page, server, summary):
     page.wait_text(summary)
     lines = map(json.loads, server.ctl("-o", "json", "rollout", "/status", status=5).stdout.splitlines())
     rows = page.run(ROWS)
-    assert sorted((name, state, int(index), reason) for name, state, index, _, _, reason in rows) == \
-        sorted((line["name"], line["state"], line["index"], line["error"]) for line in lines)
+    assert sorted((name, state, int(index), reason.partition("\n")[0]) for name, state, reason, index, _, _ in rows) == \
+        sorted((line["name"], line["state"], line["index"], line["input"] + " has changed" if "input" in line else line["error"]) for line in lines)
     return rows
 
 
@@ -63,6 +64,7 @@ def a_fleet_is_judged_as_rollout_does():
                "web/stopped": {**fine, "state": "gone", "error": "pull has stopped"}, "web/silent": fine, "web/late": fine,
                "web/baking": {**fine, "state": "baking"}, "web/outdated": outdated, "web/foreign": {**fine, "cluster": "1"},
                "web/newer": {**fine, "state": "of a later version"}, "stray": "no report",
+               "web/unhealthy": {**fine, "state": "unhealthy", "error": "unhealthy", "unhealthy": SICK},
                "old/current": {"key": "/web", "index": server.index(), "error": ""}, "old/behind": {"key": "/web", "index": 1, "error": ""},
                "db/a": report(server, "/hosts/a"), "db/b": report(server, "/hosts/b")}
         store(server, {**odd, **{"web/lb%03d" % n: fine for n in range(1000 - len(odd))}}, {"web/silent": 3 * 3600, "web/late": 2 * 3600})
@@ -70,10 +72,11 @@ def a_fleet_is_judged_as_rollout_does():
 
         with Tab(server) as page:
             page.click("nav [href='#machines']")
-            rows = agree(page, server, "1,000 machines: 3 failed, 2 gone, 1 edited, 3 behind, 1 baking, 990 current")
-            assert [row[1] for row in rows[:4]] == ["failed"] * 3 + ["gone"] and rows[3][3:5] == ["3 hours", "/web /pool /missing"], rows[:4]
+            rows = agree(page, server, "1,000 machines: 3 failed, 1 unhealthy, 2 gone, 1 edited, 3 behind, 1 baking, 989 current")
+            assert [row[1] for row in rows[:5]] == ["failed"] * 3 + ["unhealthy", "gone"], rows[:5]
+            assert rows[3][2].startswith("health ended with 22\nsince ") and rows[4][4:] == ["3 hours", "/web /pool /missing"], rows[:5]
             put(server, "/hosts/b", "2")
-            agree(page, server, "4 behind, 1 baking, 989 current")
+            agree(page, server, "4 behind, 1 baking, 988 current")
 
             with Trial({**transaction(server, "/web", ("port", "81")), "message": "a1b2c3 new backend port"}, server) as trial:
                 assert trial.choose("/status/web/lb000", "/status/web/lb001").status == 200
@@ -90,7 +93,7 @@ def a_fleet_is_judged_as_rollout_does():
             page.type("refused")
             page.wait(ROWS + ".map(row => row[0]).join() === 'web/failed'")
             go(page, "/web/port")
-            page.wait_text("Pulled by 998 machines: 2 failed, 2 gone")
+            page.wait_text("Pulled by 998 machines: 2 failed, 1 unhealthy, 2 gone")
             page.wait("document.querySelector('#panel td .error').textContent.startsWith('failed: health ended with 22')")
             look_at(page, "pullers")
             go(page, "machines/elsewhere")
@@ -115,5 +118,40 @@ def what_cannot_be_read_is_not_current():
             look_at(page, "signed-in")
 
 
+def header_and_rows_tell_of_trouble():
+    with Member() as server:
+        put(server, "/web/port", "80")
+        fine = report(server, "/web")
+        store(server, {"a": {**fine, "trial": {"id": 7, "step": "back", "error": "health ended with 7"}}, "stray": "no report",
+                       "b": {**fine, "state": "unhealthy", "error": "unhealthy", "unhealthy": SICK},
+                       "c": {**fine, "state": "failed", "error": "check ended with 1", "unhealthy": {"reason": "health ended with 22"}}})
+        dot = "getComputedStyle(document.querySelector('#count'), '::before').color"
+        green = "getComputedStyle(document.querySelector('[aria-current]')).color"
+        with Tab(server, "#members") as page:
+            page.wait("document.querySelector('header').innerText.includes('2 machines failing')")
+            page.wait_text("1 of 1")
+            assert page.run(dot) != page.run(green)
+            page.click("#failing")
+            page.wait_text("failed its last trial: health ended with 7")
+            page.wait_text("check ended with 1unhealthy: health ended with 22")
+            look_at(page, "failing")
+            store(server, {"b": fine, "c": fine})
+            page.wait("document.querySelector('#failing').hidden && %s === %s" % (dot, green))
+
+
+def odd_report_hides_no_other():
+    with Member() as server:
+        put(server, "/web/port", "80")
+        fine = report(server, "/web")
+        no_text = {"toString": 1}
+        store(server, {"a": fine, "list": {"key": ["/"], "index": 1, "error": ""}, "input": {**fine, "inputs": [{"key": ["/"]}]},
+                       "null": {**fine, "inputs": [None]}, "surrogate": {"key": "/\ud800", "index": 1, "error": ""},
+                       "types": {**fine, "state": no_text, "cluster": no_text, "read": no_text, "heartbeat": no_text,
+                                 "trial": {"error": no_text}, "unhealthy": {"reason": no_text}}})
+        with Tab(server, "#machines") as page:
+            agree(page, server, "6 machines: 4 failed, 2 current")
+
+
 if __name__ == "__main__":
-    sys.exit(main([a_fleet_is_judged_as_rollout_does, what_cannot_be_read_is_not_current], sys.argv[1:]))
+    sys.exit(main([a_fleet_is_judged_as_rollout_does, what_cannot_be_read_is_not_current, header_and_rows_tell_of_trouble,
+                   odd_report_hides_no_other], sys.argv[1:]))

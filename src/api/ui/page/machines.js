@@ -1,17 +1,20 @@
 /* The screen Machines: the reports of copse pull, and the trials in progress. */
 import {byId, count, duration, el, json, linkTo, session, signIn} from './base.js';
-import {REPORTS, STATES, inputsOf, readMachines} from './reports.js';
+import {REPORTS, STATES, inputsOf, notesOf, readMachines} from './reports.js';
+import {find, top} from './tree.js';
 
 const ROWS_MAX = 1000;
-const KINDS = {failed: 'error', gone: 'error', edited: 'ttl', behind: 'ttl', unknown: 'hint', trying: 'ttl', baking: 'ttl', current: 'good'};
+const KINDS = {failed: 'error', unhealthy: 'error', gone: 'error', edited: 'ttl', behind: 'ttl', unknown: 'hint', trying: 'ttl', baking: 'ttl', current: 'good'};
 const STEPS = {trying: 'trying', passed: 'passed', failed: 'failed, going back', back: 'back', same: 'its files would stay', unhealthy: 'was unhealthy before'};
+const FAILING = ['failed', 'unhealthy'];
+const pullsOf = ({report}) => (report ? inputsOf(report).map(input => input.key).join(' ') : '');
 const COLUMNS = {
-	Machine: machine => machine.name,
-	State: machine => machine.state,
-	Index: machine => String(machine.report?.index ?? 0),
-	Age: machine => (machine.age === undefined ? '' : duration(machine.age)),
-	Pulls: machine => (machine.report ? inputsOf(machine.report).map(input => input.key).join(' ') : ''),
-	Reason: machine => machine.reason,
+	Machine: machine => [machine.name],
+	State: machine => [machine.state],
+	Reason: machine => [machine.reason, ...notesOf(machine).map(note => el('div.hint', note))],
+	Index: machine => [String(machine.report?.index ?? 0)],
+	Age: machine => [machine.age !== undefined && duration(machine.age)],
+	Pulls: machine => [machine.report && el('div', {title: pullsOf(machine)}, pullsOf(machine))],
 };
 const directoryField = byId('reports'), filter = byId('machine-filter');
 
@@ -33,13 +36,12 @@ function replace(box, ...content) {
 
 function drawRows() {
 	const body = byId('machine-rows'), words = filter.value.toLowerCase(), columns = Object.entries(COLUMNS);
-	const matches = machines.filter(machine => `${machine.name} ${machine.state} ${COLUMNS.Pulls(machine)} ${machine.reason}`.toLowerCase().includes(words));
+	const matches = machines.filter(machine =>
+		[machine.name, machine.state, machine.reason, ...notesOf(machine), pullsOf(machine)].join(' ').toLowerCase().includes(words));
 	while (body.children.length > Math.min(matches.length, ROWS_MAX)) body.lastChild.remove();
 	matches.slice(0, ROWS_MAX).forEach((machine, i) => {
 		const {cells} = body.children[i] ?? body.appendChild(el('tr', ...columns.map(([title]) => el('td', {title}))));
-		columns.forEach(([, textOf], k) => {
-			if (cells[k].textContent !== textOf(machine)) cells[k].textContent = textOf(machine);
-		});
+		columns.forEach(([, contentOf], k) => replace(cells[k], ...contentOf(machine)));
 		cells[1].className = KINDS[machine.state];
 	});
 	body.parentNode.hidden = matches.length === 0;
@@ -50,8 +52,9 @@ function drawRows() {
 function drawTrial({id, key, user, message, started, changes, machines: chosen}) {
 	const stepOf = reportKey => {
 		const {name = reportKey, report} = machines.find(machine => machine.key === reportKey) ?? {};
-		const {step, error} = report?.trial?.id === id ? report.trial : {};
-		return el('li', `${name}: `, el(error ? 'span.error' : step === 'passed' ? 'span.good' : 'span.ttl', STEPS[step] ?? 'chosen', error && ` (${error})`));
+		const {step, error} = report?.trial.id === id ? report.trial : {};
+		const words = step === 'failed' && report.state === 'failed' ? 'failed, and cannot go back' : Object.hasOwn(STEPS, step) ? STEPS[step] : 'chosen';
+		return el('li', `${name}: `, el(error ? 'span.error' : step === 'passed' ? 'span.good' : 'span.ttl', words, error && ` (${error})`));
 	};
 	return el('section.trial', el('h2', 'Trial of ', linkTo(key)), el('p.message', message),
 		el('p.hint', [`${count(changes, 'change')}, not written yet`, `since ${new Date(started).toLocaleTimeString()}`, user].filter(Boolean).join(' · ')),
@@ -65,6 +68,19 @@ function summary(read) {
 	return [`${count(read.length, 'machine')}: `, ...tally(read)];
 }
 
+function drawFailing(list) {
+	const failing = list.filter(machine => machine.report && FAILING.includes(machine.state)).length;
+	Object.assign(byId('failing'), {hidden: failing === 0, textContent: `▲ ${count(failing, 'machine')} failing`});
+}
+
+/* Whether a request for the reports is worth making. */
+export const mayHaveReports = () => top.end || find(`/${directory.split('/')[1]}`);
+
+/* For the header of the other screens. It needs no inputs. */
+export async function showFailing() {
+	drawFailing(mayHaveReports() && await readMachines(directory, report => report?.error) || []);
+}
+
 /* Without FROM, reads the same directory again. After a failure no machine is shown, since none is known to be current. */
 export async function showMachines(from = directory) {
 	const call = ++calls;
@@ -76,6 +92,7 @@ export async function showMachines(from = directory) {
 	replace(byId('fleet'), ...summary(read));
 	replace(byId('trials'), ...trials.map(drawTrial));
 	drawRows();
+	drawFailing(machines);
 }
 
 filter.oninput = drawRows;

@@ -1,22 +1,30 @@
-/* The reports of copse pull, judged as copse rollout does: see cli/report/report.h and cli/pull/rollout_states.c. */
+/* The reports of copse pull, judged as copse rollout does: see cli/report/report.h and cli/rollout/rollout_states.c. */
 import {address, ifMissing, readText, request} from './base.js';
 import {readable} from './rights.js';
 import {parentOf} from './tree.js';
 
 export const REPORTS = '/status'; // by default
-export const STATES = ['failed', 'gone', 'edited', 'behind', 'unknown', 'trying', 'baking', 'current']; // trouble first
-const STORED_STATES = ['current', 'baking', 'trying', 'failed', 'edited', 'gone'];
+export const STATES = ['failed', 'unhealthy', 'gone', 'edited', 'behind', 'unknown', 'trying', 'baking', 'current']; // trouble first
+const STORED_STATES = ['current', 'baking', 'trying', 'failed', 'edited', 'gone', 'unhealthy'];
 const REPORT_TTL_S = 10 * 365 * 86400;
 const MISSED_HEARTBEATS = 3;
 const INPUTS_AT_ONCE = 50;
 const INPUT_KEPT_MS = 60000; // a refresh can change a stamp without changing the ETag
 const ANY_ETAG = '"18446744073709551615"'; // servers send the ETag only in response to a condition
 
+const textOf = value => (typeof value === 'string' ? value : '');
+const numberOf = value => (typeof value === 'number' ? value : 0);
+
+/* Anybody may have written VALUE. The result has every field, with the right type; or it is null. */
 export function parseReport(value) {
 	try {
-		const report = value?.[0] === '{' && JSON.parse(value), {key, index, error, heartbeat = 0, inputs = []} = report;
-		const isGood = key[0] === '/' && Number.isInteger(index) && index >= 0 && typeof error === 'string' && heartbeat >= 0
-			&& inputs.every(input => input.key[0] === '/');
+		const {key, index, error, state, cluster, heartbeat, read, inputs, unhealthy, trial} = value?.[0] === '{' && JSON.parse(value);
+		const report = {key, index, error, state: textOf(state), cluster: textOf(cluster), heartbeat: numberOf(heartbeat), read: numberOf(read),
+			inputs: (Array.isArray(inputs) ? inputs : []).map(input => ({key: input.key, stamp: numberOf(input.stamp)})),
+			unhealthy: {reason: textOf(unhealthy?.reason), since: numberOf(unhealthy?.since)},
+			trial: {id: numberOf(trial?.id), step: textOf(trial?.step), error: textOf(trial?.error)}};
+		const isGood = Number.isInteger(index) && index >= 0 && typeof error === 'string' && report.heartbeat >= 0
+			&& [report, ...report.inputs].every(part => textOf(part.key)[0] === '/' && part.key.isWellFormed());
 		return isGood ? report : null;
 	} catch {
 		return null;
@@ -24,7 +32,7 @@ export function parseReport(value) {
 }
 
 /* Those of an older pull are its key, without a stamp. */
-export const inputsOf = report => (report.inputs?.length ? report.inputs : [{key: report.key}]);
+export const inputsOf = report => (report.inputs.length ? report.inputs : [{key: report.key}]);
 
 const nodesOf = node => [node, ...(node.nodes ?? []).flatMap(nodesOf)];
 
@@ -77,14 +85,14 @@ async function readInputs(keys) {
 }
 
 function hasSeen({report, stored}, stamp, input) {
-	const hasStamps = report.inputs?.length > 0, read = hasStamps ? report.read : report.index;
+	const hasStamps = report.inputs.length > 0, read = hasStamps ? report.read : report.index;
 	return (hasStamps && stamp === input.stamp) || (read < stored && (!hasStamps || input.hasTtl) && read >= input.index);
 }
 
 function judgeInputs(machine, inputs) {
 	for (const {key, stamp = 0} of inputsOf(machine.report)) {
-		if (!inputs.get(key)) Object.assign(machine, {state: 'unknown', reason: `${key} cannot be read`});
-		else if (!hasSeen(machine, stamp, inputs.get(key))) return Object.assign(machine, {state: 'behind', reason: ''});
+		if (!inputs.get(key)) Object.assign(machine, {state: 'unknown', input: `${key} cannot be read`});
+		else if (!hasSeen(machine, stamp, inputs.get(key))) return Object.assign(machine, {state: 'behind', input: `${key} has changed`});
 	}
 	return machine;
 }
@@ -95,9 +103,17 @@ function judge({key, value, ttl, modifiedIndex: stored}, directory, cluster) {
 	const machine = {key, name, report, stored, age: ttl > 0 ? Math.max(REPORT_TTL_S - ttl, 0) : undefined};
 	if (!report) return {...machine, state: 'failed', reason: 'this is not a report of pull'};
 	if (report.cluster && cluster && report.cluster !== cluster) return {...machine, state: 'behind', reason: 'the report is from another cluster'};
-	const {state = 'current', error, heartbeat} = report;
+	const {error, heartbeat} = report, state = report.state || 'current';
 	if (state !== 'gone' && heartbeat > 0 && !(machine.age < MISSED_HEARTBEATS * heartbeat)) return {...machine, state: 'gone', reason: 'no heartbeat'};
+	if (state === 'unhealthy') return {...machine, state, reason: report.unhealthy.reason || error};
 	return {...machine, state: STORED_STATES.includes(state) && !(state === 'current' && error) ? state : 'failed', reason: error};
+}
+
+/* What is to be said of a machine besides its state and its reason. */
+export function notesOf({state, report, input}) {
+	const {reason, since} = report?.unhealthy ?? {}, time = since > 0 ? ` since ${new Date(since * 1000).toLocaleString()}` : '';
+	return [input, reason && (state === 'unhealthy' ? time.trim() : `unhealthy${time}: ${reason}`),
+		report?.trial.error && `failed its last trial: ${report.trial.error}`].filter(Boolean);
 }
 
 /* The machines that report below DIRECTORY, and for whose report WANTED is true. Trouble comes first. Null if they may not be read. */

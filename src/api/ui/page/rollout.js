@@ -1,17 +1,19 @@
 /* Machines in the panel of a key: those that pull it, or those whose reports it holds. */
 import {count, el, refreshedSection} from './base.js';
-import {directory, stateOf, tally} from './machines.js';
-import {inputsOf, parseReport, readMachines} from './reports.js';
-import {find, isWithin, readDirectory, top} from './tree.js';
+import {directory, mayHaveReports, stateOf, tally} from './machines.js';
+import {inputsOf, notesOf, parseReport, readMachines} from './reports.js';
+import {isWithin, readDirectory} from './tree.js';
 
 const REPORTS_SHOWN = 100;
 const PULLERS_SHOWN = 5;
 
-const rowsOf = machines => machines.map(({name, report, state, reason}) => ({name, index: report?.index ?? 0, state, reason}));
+const rowsOf = machines => machines.map(machine =>
+	({name: machine.name, index: machine.report?.index ?? 0, state: machine.state, reason: machine.reason, notes: notesOf(machine)}));
 
 const drawTable = (rows, most, from) => [
 	el('table', el('tr', el('th', 'Machine'), el('th', 'Index'), el('th', 'State')),
-		...rows.slice(0, most).map(row => el('tr', el('td', row.name), el('td', String(row.index)), el('td', stateOf(row, row.reason && `: ${row.reason}`))))),
+		...rows.slice(0, most).map(row => el('tr', el('td', row.name), el('td', String(row.index)),
+			el('td', stateOf(row, row.reason && `: ${row.reason}`), ...row.notes.map(note => el('span.hint', ` (${note})`)))))),
 	el('p', el('a', {href: `#machines${encodeURI(from)}`}, rows.length > most ? `${rows.length - most} more in Machines` : 'Show in Machines'))];
 
 async function holdsReports(dir) {
@@ -29,6 +31,5 @@ export const rolloutSection = dir => refreshedSection(async () => {
 /* Empty unless a machine pulls KEY, or a part of it. */
 export const pullersSection = key => refreshedSection(async () => {
 	const pulls = report => report && inputsOf(report).some(input => isWithin(key, input.key) || isWithin(input.key, key));
-	const mayExist = top.end || find(`/${directory.split('/')[1]}`);
-	return rowsOf(mayExist && await readMachines(directory, pulls) || []);
+	return rowsOf(mayHaveReports() && await readMachines(directory, pulls) || []);
 }, rows => rows.length > 0 && [el('h2', `Pulled by ${count(rows.length, 'machine')}: `, ...tally(rows)), ...drawTable(rows, PULLERS_SHOWN, directory)]);

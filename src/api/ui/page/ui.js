@@ -2,7 +2,7 @@
 import {byId, ifMissing, session, signIn} from './base.js';
 import {drawPlots, sample} from './figures.js';
 import {NEW, chosenNode, countDown, draw, nodeBelow, press, refreshPanel, showKey} from './keys.js';
-import {showMachines} from './machines.js';
+import {showFailing, showMachines} from './machines.js';
 import {readStatus, status} from './members.js';
 import {readRights, roots} from './rights.js';
 import {clearTree, find, parentOf, readDirectory, readTree, reveal, startStream, stopStream, stream, top} from './tree.js';
@@ -113,6 +113,7 @@ async function begin() {
 	if (home !== '/') byId('who').textContent ||= 'Sign in';
 	if (home && shown() === '/') history.replaceState(null, '', `#${encodeURI(home)}`);
 	if (!home && !session.user && shownScreen() === 'keys') signIn();
+	showFailing().catch(() => {}); // the poll tries again
 	await route();
 	const node = find(shown());
 	if (node?.isDir && node !== top && !node.isOpen) await toggle(node);
@@ -127,10 +128,10 @@ function tick() {
 	byId('live').hidden = text || !stream;
 }
 
-/* Calls READ every two seconds while somebody looks. Calls never overlap. */
-async function poll(read) {
+/* Calls READ again and again while somebody looks. Calls never overlap. */
+async function poll(read, pauseMs = 2000) {
 	if (!document.hidden) await read().catch(() => {});
-	setTimeout(poll, 2000, read);
+	setTimeout(poll, pauseMs, read, pauseMs);
 }
 
 session.signedIn = begin;
@@ -144,3 +145,4 @@ poll(readStatus);
 poll(() => sample().then(() => byId('metrics').hidden || drawPlots()));
 poll(async () => byId('keys').hidden || refreshPanel());
 poll(async () => byId('machines').hidden || showMachines());
+poll(async () => byId('machines').hidden && showFailing(), 10000); // a large fleet is megabytes of reports
