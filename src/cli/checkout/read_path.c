@@ -42,7 +42,7 @@ static bool refuse_errno(struct document *d, int number)
 /* The file is stored in any case: it may be meant for another reader than pull --typed. */
 static void check_document(struct document *d, document_reader *read, struct span bytes)
 {
-    struct document trial = {.place = d->place};
+    struct document trial = {.place = d->place, .is_layer = true};
 
     if (document_read(&trial, read, SPAN(""), bytes))
         buf_span(&d->warnings, buf_as_span(&trial.warnings));

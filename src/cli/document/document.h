@@ -42,7 +42,9 @@ struct document_node {
     uint32_t count; /* this node and those below it */
     enum document_kind kind;
     bool is_unquoted;
+    bool is_variable; /* from a .env file, where quotes and the word null say nothing of a type */
     bool is_encrypted;
+    bool is_reset; /* a null with the tag !reset: the merge removes its name */
 };
 
 /* A zeroed struct is an empty one. After a failure only `error` is of use. */
@@ -53,6 +55,7 @@ struct document {
     struct buf warnings;         /* lines of "ORIGIN:LINE: …" */
     struct document_place place; /* where the builder is; it sets that */
     bool has_no_limits;
+    bool is_layer; /* it will be merged, so it may have the tag !reset */
 
     size_t room, bytes, path_bytes, depth, warnings_count;
     uint32_t open; /* the innermost map or list that is not closed */

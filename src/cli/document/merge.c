@@ -63,6 +63,16 @@ static const struct document_node **group_by_name(const struct document_node *co
     return grouped;
 }
 
+/* In YAML, `site:` with only comments below it is a null. */
+static void warn_if_wiped(struct document *out, const struct document_node *before,
+                          const struct document_node *last)
+{
+    if (last->kind == DOCUMENT_NULL && last->is_unquoted && last->text.len == 0 &&
+        before->count > 1)
+        document_warn(out, "this name has no value, which removes all that earlier layers have "
+                           "below it; remove the line, or write null or !reset if that is meant");
+}
+
 static bool merge_members(struct document *out, const struct document_node *const *maps,
                           size_t maps_count)
 {
@@ -93,7 +103,11 @@ bool document_merge(struct document *out, const struct document_node *const *lay
     const struct document_node *last = layers[count - 1];
     size_t maps = 0; /* at the end: what is no map hides all layers before it */
 
+    if (last->is_reset)
+        return true;
     out->place = last->place;
+    if (count > 1)
+        warn_if_wiped(out, layers[count - 2], last);
     if (!document_add(out, *last))
         return false;
     if (!document_is_container(last))

@@ -156,6 +156,7 @@ static bool read_assignment(struct reader *r)
                             .text = text,
                             .kind = r->is_unquoted ? document_kind_of(text) : DOCUMENT_STRING,
                             .is_unquoted = r->is_unquoted,
+                            .is_variable = true,
                         });
 }
 

@@ -8,6 +8,7 @@
 #include "base/proto/limits.h"
 #include "base/saved_text.h"
 #include "cli/document/read.h"
+#include "cli/document/yaml_tokens.h"
 
 #include <stdlib.h>
 #include <yaml.h>
@@ -18,6 +19,7 @@
 #define STEP_BYTES      256 /* of a name count as one more step, since names are compared */
 #define NO_BREAK_SPACE  "\xc2\xa0"
 #define STANDARD_TAG    "tag:yaml.org,2002:"
+#define RESET_TAG       "!reset"
 
 struct reader {
     struct document *out;
@@ -77,7 +79,7 @@ struct totals {
 };
 
 static bool check_node(struct reader *r, struct totals *n, const yaml_char_t *anchor,
-                       const yaml_char_t *tag_bytes)
+                       const yaml_char_t *tag_bytes, bool is_empty)
 {
     static const char *const known[] = {"str", "int", "float",  "bool",  "null",
                                         "map", "seq", "binary", "merge", "timestamp"};
@@ -100,7 +102,13 @@ static bool check_node(struct reader *r, struct totals *n, const yaml_char_t *an
         if (span_eq(span_from(tag, strlen(STANDARD_TAG)), span_of(known[i])))
             return true;
     }
-    return document_refuse_text(r->out, "unknown tag ", tag, "; put the value in quotes");
+    if (span_eq(tag, SPAN(RESET_TAG)))
+        return r->out->is_layer || document_refuse(r->out, RESET_TAG " works only in a layer");
+    /* Quotes are right for a password such as !abc, but would deliver "!secret db" as text. */
+    return document_refuse_text(r->out, "unknown tag ", tag,
+                                is_empty ? "; text that begins with ! needs quotes"
+                                         : "; copse cannot resolve it, so write the value itself, "
+                                           "and encrypt a secret with age");
 }
 
 static bool check_event(struct reader *r, struct totals *n, const yaml_event_t *e)
@@ -120,13 +128,14 @@ static bool check_event(struct reader *r, struct totals *n, const yaml_event_t *
             span_starts(span_make(e->data.scalar.value, e->data.scalar.length),
                         SPAN(NO_BREAK_SPACE)))
             document_warn(r->out, "a no-break space is text, and does not indent; replace it");
-        return check_node(r, n, e->data.scalar.anchor, e->data.scalar.tag);
+        return check_node(r, n, e->data.scalar.anchor, e->data.scalar.tag,
+                          e->data.scalar.length == 0);
     case YAML_SEQUENCE_START_EVENT:
         n->depth++;
-        return check_node(r, n, e->data.sequence_start.anchor, e->data.sequence_start.tag);
+        return check_node(r, n, e->data.sequence_start.anchor, e->data.sequence_start.tag, false);
     case YAML_MAPPING_START_EVENT:
         n->depth++;
-        return check_node(r, n, e->data.mapping_start.anchor, e->data.mapping_start.tag);
+        return check_node(r, n, e->data.mapping_start.anchor, e->data.mapping_start.tag, false);
     case YAML_SEQUENCE_END_EVENT:
     case YAML_MAPPING_END_EVENT:
         n->depth--;
@@ -171,6 +180,16 @@ static bool is_merge(const yaml_node_t *name)
 {
     return name->type == YAML_SCALAR_NODE && name->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
            span_eq(text_of(name), SPAN("<<"));
+}
+
+static bool is_reset(const yaml_node_t *node)
+{
+    return node->tag != NULL && strcmp((const char *)node->tag, RESET_TAG) == 0;
+}
+
+static bool refuse_reset(struct reader *r)
+{
+    return document_refuse(r->out, RESET_TAG " must follow a name, as in port: " RESET_TAG);
 }
 
 /* Looks at each map once, however many aliases it has. */
@@ -228,6 +247,8 @@ static bool collect_pairs(struct reader *r, const yaml_node_t *map, unsigned dep
         note_place(r, name->start_mark);
         if (name->type != YAML_SCALAR_NODE)
             return document_refuse(r->out, "a name must be text, not a map or list");
+        if (is_reset(name) || (is_merge(name) && is_reset(value)))
+            return refuse_reset(r);
         if (is_merge(name)) {
             if (!merge(r, value, depth + 1, out))
                 return false;
@@ -356,9 +377,12 @@ static bool read_map(struct reader *r, const yaml_node_t *map)
         drop_overridden(&pairs);
     for (size_t i = 0; good && i < pairs.count; i++) {
         const struct pair *p = &pairs.all[i];
+        struct span name = document_keep(r->out, text_of(p->name));
+        const struct document_node reset = {.name = name, .kind = DOCUMENT_NULL, .is_reset = true};
 
         note_place(r, p->name->start_mark);
-        good = read_node(r, document_keep(r->out, text_of(p->name)), p->value);
+        /* As in compose, what follows the tag does not count. */
+        good = is_reset(p->value) ? document_add(r->out, reset) : read_node(r, name, p->value);
     }
     mem_free(pairs.all);
     return good;
@@ -377,6 +401,8 @@ static bool read_list(struct reader *r, const yaml_node_t *list)
 
 static bool read_node(struct reader *r, struct span name, const yaml_node_t *node)
 {
+    if (is_reset(node))
+        return refuse_reset(r);
     if (node->type == YAML_SCALAR_NODE)
         return read_scalar(r, name, node);
 
@@ -410,7 +436,7 @@ bool document_read_yaml(struct document *d, struct span name, struct span text)
     open_parser(&r, &parser);
 
     bool good =
-        check_events(&r) &&
+        yaml_tokens_check(d, text) && check_events(&r) &&
         (yaml_parser_load(&parser, &r.document) ? read_top(&r, name) : refuse_syntax(&r, &parser));
 
     yaml_document_delete(&r.document);
