@@ -42,6 +42,11 @@ static inline bool span_starts(struct span s, struct span prefix)
     return s.len >= prefix.len && (prefix.len == 0 || memcmp(s.ptr, prefix.ptr, prefix.len) == 0);
 }
 
+static inline bool span_contains(struct span s, struct span part)
+{
+    return s.len >= part.len && (part.len == 0 || memmem(s.ptr, s.len, part.ptr, part.len) != NULL);
+}
+
 /* The bytes from offset FROM on; FROM must not lie behind the end. An empty span may have no
  * address to add to. */
 static inline struct span span_from(struct span s, size_t from)

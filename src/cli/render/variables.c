@@ -7,6 +7,8 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#define ESCAPED "\\\"$`" /* in double quotes */
+
 static void add_name(struct buf *name, struct span path, bool upcase)
 {
     for (size_t i = 0; i < path.len; i++) {
@@ -60,6 +62,7 @@ static void collect(const struct document_node *node, struct buf *name, bool upc
         struct variable *v = &out->items[out->count++];
 
         v->node = node;
+        v->value = node->kind == DOCUMENT_NULL && !node->is_variable ? SPAN("") : node->text;
         buf_span(&v->name, buf_as_span(name));
     }
     DOCUMENT_EACH (child, node) {
@@ -77,7 +80,7 @@ static void collect(const struct document_node *node, struct buf *name, bool upc
 /* NULL if the variable is good. */
 static const char *find_fault(const struct variable *v)
 {
-    struct span value = v->node->text;
+    struct span value = v->value;
 
     if (v->name.len == 0)
         return "the name of a variable cannot be empty";
@@ -117,25 +120,33 @@ bool variables_have(const struct variables *v, struct span name)
     return bsearch(&name, v->items, v->count, sizeof(*v->items), compare_name) != NULL;
 }
 
-static bool needs_quotes(struct span value)
+/* dotenv libraries keep the backslash of an escape, so single quotes are used where they save one.
+ */
+static const char *choose_quote(struct span value)
 {
+    bool is_plain = true, needs_escape = false;
+
     for (size_t i = 0; i < value.len; i++) {
-        if (!isalnum((unsigned char)value.ptr[i]) && strchr("_./:@,+=-", value.ptr[i]) == NULL)
-            return true;
+        char c = value.ptr[i];
+
+        is_plain = is_plain && (isalnum((unsigned char)c) || strchr("_./:@,+=-", c) != NULL);
+        needs_escape = needs_escape || strchr(ESCAPED, c) != NULL;
     }
-    return false;
+    if (needs_escape && !span_contains(value, SPAN("'")))
+        return "'";
+    return is_plain ? "" : "\"";
 }
 
 void variables_write(const struct variables *v, struct buf *out)
 {
     for (size_t i = 0; i < v->count; i++) {
-        struct span value = v->items[i].node->text;
-        const char *quote = needs_quotes(value) ? "\"" : "";
+        struct span value = v->items[i].value;
+        const char *quote = choose_quote(value);
 
         buf_span(out, buf_as_span(&v->items[i].name));
         buf_printf(out, "=%s", quote);
         for (size_t at = 0; at < value.len; at++) {
-            if (strchr("\\\"$`", value.ptr[at]) != NULL)
+            if (quote[0] == '"' && strchr(ESCAPED, value.ptr[at]) != NULL)
                 buf_char(out, '\\');
             buf_char(out, value.ptr[at]);
         }

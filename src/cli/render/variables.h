@@ -1,6 +1,6 @@
 /* A document as environment variables. A name is the path below the top, with `_` for each
  * character but ASCII letters and digits. A single value is named after its key. Values keep the
- * text that they were written with. Pure. */
+ * text that they were written with, but a null is empty. Pure. */
 #pragma once
 
 #include "base/buf.h"
@@ -8,6 +8,7 @@
 
 struct variable {
     struct buf name;
+    struct span value;
     const struct document_node *node;
 };
 
@@ -21,6 +22,7 @@ struct variables {
 int variables_from(const struct document_node *top, bool upcase, struct variables *out,
                    struct err *e) CP_MUST_CHECK;
 bool variables_have(const struct variables *v, struct span name);
-/* Appends lines NAME=VALUE, which sh and systemd read. */
+/* Appends lines NAME=VALUE, which sh and systemd read exactly, and dotenv libraries as far as they
+ * can. */
 void variables_write(const struct variables *v, struct buf *out);
 void variables_fini(struct variables *v);

@@ -16,7 +16,7 @@ static int check_sizes(const struct variables *variables, struct err *e)
     for (size_t i = 0; i < variables->count; i++) {
         const struct variable *v = &variables->items[i];
 
-        if (v->name.len + v->node->text.len + sizeof("=") > VARIABLE_MAX_BYTES)
+        if (v->name.len + v->value.len + sizeof("=") > VARIABLE_MAX_BYTES)
             return content_refuse_at(
                 &v->node->place, "is too large for a variable (128 KiB); deliver it with pull", e);
     }
@@ -38,7 +38,7 @@ static enum exit_status execute(const char *const *command, const struct variabl
 
         buf_span(&entry, buf_as_span(&variables->items[count].name));
         buf_char(&entry, '=');
-        buf_span(&entry, variables->items[count].node->text);
+        buf_span(&entry, variables->items[count].value);
         buf_char(&entry, '\0');
         environment[count] = entry.ptr;
     }
