@@ -8,7 +8,6 @@
 #include <fnmatch.h>
 
 #define SECRET_SUFFIX SPAN(".age")
-#define ARMOR_LINE    SPAN("-----BEGIN AGE ENCRYPTED FILE-----")
 
 /* Adds content to a document. Its functions return false after they have set either the error of
  * the document, or `status` and `e`. */
@@ -16,6 +15,7 @@ struct loader {
     const struct recipe *recipe;
     struct secrets *secrets;
     struct document *out;
+    const struct content *layer; /* the top of the one at hand */
     bool has_lists, has_templates, is_typed, is_live;
     enum exit_status status;
     struct err *e;
@@ -31,13 +31,16 @@ static enum exit_status conclude(const struct loader *l, bool good)
 
 /* ---- secrets ---- */
 
+static bool has_secret_suffix(struct span name)
+{
+    return name.len > SECRET_SUFFIX.len &&
+           span_eq(span_from(name, name.len - SECRET_SUFFIX.len), SECRET_SUFFIX);
+}
+
 static bool is_encrypted(const struct loader *l, const struct content *node)
 {
-    struct span name = content_name(node);
-
     return l->recipe->decrypt != NULL && !l->is_live && !node->is_dir &&
-           name.len > SECRET_SUFFIX.len &&
-           span_eq(span_from(name, name.len - SECRET_SUFFIX.len), SECRET_SUFFIX);
+           has_secret_suffix(content_name(node));
 }
 
 static struct span plain_name(const struct loader *l, const struct content *node)
@@ -55,15 +58,32 @@ static bool decrypt(struct loader *l, struct document_place *place, struct span 
     return l->status == EXIT_FINE;
 }
 
+/* Such a file keeps its data key in armor, so decrypting it value by value would deliver that. */
+static bool check_for_sops(struct document *d)
+{
+    for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        if (node->place.is_live || node->is_encrypted ||
+            !span_starts(node->text, SECRETS_SOPS_START))
+            continue;
+        d->place = node->place;
+        return document_refuse(d, "sops has encrypted this value; " SECRETS_SOPS_ADVICE);
+    }
+    return true;
+}
+
 static bool decrypt_values(struct loader *l)
 {
     struct document *d = l->out;
 
-    for (size_t i = 0; l->recipe->decrypt != NULL && i < d->count; i++) {
+    if (l->recipe->decrypt == NULL)
+        return true;
+    if (!check_for_sops(d))
+        return false;
+    for (size_t i = 0; i < d->count; i++) {
         struct document_node *node = &d->nodes[i];
         struct span text = node->text;
 
-        if (node->place.is_live || (!node->is_encrypted && !span_starts(text, ARMOR_LINE)))
+        if (node->place.is_live || (!node->is_encrypted && !secrets_is_armored(text)))
             continue;
         if (!decrypt(l, &node->place, &text))
             return false;
@@ -82,9 +102,22 @@ static bool decrypt_values(struct loader *l)
 
 static bool add_content(struct loader *l, const struct content *node, struct span name);
 
+/* NULL for a value that is no document. A name such as .env.production counts only for a whole
+ * layer: a directory may also hold .env.example or .env.j2. */
+static document_reader *find_reader(const struct loader *l, const struct content *value)
+{
+    struct span name = plain_name(l, value);
+    document_reader *read = document_reader_for(name);
+
+    if (read == NULL && value == l->layer && span_contains(name, SPAN(".env.")) &&
+        !has_secret_suffix(name))
+        return document_read_env;
+    return read;
+}
+
 static bool add_value(struct loader *l, const struct content *value, struct span name)
 {
-    document_reader *read = l->is_typed ? document_reader_for(plain_name(l, value)) : NULL;
+    document_reader *read = l->is_typed ? find_reader(l, value) : NULL;
     struct document_node node = {
         .name = name, .text = value->value, .is_encrypted = is_encrypted(l, value)};
 
@@ -124,7 +157,8 @@ static bool add_directory(struct loader *l, const struct content *dir, struct sp
 
     const struct content **items = mem_zalloc((count + 1) * sizeof(const struct content *));
     const struct content *child = dir + 1;
-    bool is_list = l->has_lists && order_as_list(l, dir, items, count);
+    /* Services choose their own names, and the shape must not depend on them. */
+    bool is_list = l->has_lists && !l->is_live && order_as_list(l, dir, items, count);
     bool good = document_add(
         l->out,
         (struct document_node){.name = name, .kind = is_list ? DOCUMENT_LIST : DOCUMENT_MAP});
@@ -149,6 +183,21 @@ static bool add_content(struct loader *l, const struct content *node, struct spa
 }
 
 /* ---- layers ---- */
+
+static enum exit_status check_live_input(const struct recipe_layer *layer, const char *key,
+                                         const struct content *content, struct layers *out,
+                                         struct err *e)
+{
+    if (content != NULL && content_require_values(content, &(struct err){0}) == 0)
+        return EXIT_FINE;
+    out->empty_live = key;
+    if (layer->is_optional)
+        return EXIT_FINE;
+    out->lacks_live_data = true;
+    content_refuse(span_of(key),
+                   "the live input is empty; name it with --optional if that is intended", e);
+    return content == NULL ? EXIT_SERVER : EXIT_ARGUMENTS;
+}
 
 static enum exit_status check_input(const struct recipe *recipe, const struct recipe_layer *layer,
                                     const struct input *input, struct err *e)
@@ -176,7 +225,7 @@ static bool refuse_shape(const struct loader *l, const struct content *content)
         return document_refuse(l->out,
                                "a layer of files must be a directory; give it a name, as in "
                                "--layer NAME=KEY, or add --typed and --format");
-    if (!l->is_typed && !content->is_dir && document_reader_for(plain_name(l, content)) != NULL)
+    if (!l->is_typed && !content->is_dir && find_reader(l, content) != NULL)
         return document_refuse(l->out, "a layer must be a map; add --typed to read this document");
     return document_refuse(l->out, "a layer must be a map; give it a name, as in --layer NAME=KEY");
 }
@@ -205,6 +254,63 @@ static void warn_of_variable(const char *missing_key, struct document *d)
                      "works only in a settings file");
 }
 
+/* Whether one of the first `count` layers has that name at its top. */
+static bool has_name(const struct layers *layers, size_t count, struct span name)
+{
+    for (size_t i = 0; i < count; i++) {
+        DOCUMENT_EACH (child, layers->each[i].nodes) {
+            if (span_eq(child->name, name))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* With --layer /cfg/prod, the values of /cfg/prod/main.yaml are below the name main.yaml. */
+static void warn_of_lone_document(struct layers *layers)
+{
+    struct document *last = &layers->each[layers->count - 1];
+
+    DOCUMENT_EACH (child, last->nodes) {
+        if (child->place.line == 0 || has_name(layers, layers->count - 1, child->name))
+            continue;
+        last->place = (struct document_place){.origin = child->place.origin};
+        document_warn(last, "this document overrides nothing, since its values are below its file "
+                            "name; give the document itself to --layer, not its directory");
+        return;
+    }
+}
+
+static bool check_total_size(const struct layers *layers, struct document *last)
+{
+    size_t bytes = 0;
+
+    for (const struct document *d = layers->each; d <= last; d++)
+        bytes += d->bytes + d->count * sizeof(*d->nodes);
+    last->place = (struct document_place){.origin = last->nodes->place.origin};
+    return last->has_no_limits || bytes <= LAYERS_BYTES_MAX ||
+           document_refuse(last,
+                           "too large: all layers together can have %zu MiB, with their "
+                           "aliases expanded",
+                           LAYERS_BYTES_MAX >> 20);
+}
+
+static enum exit_status read_layer(struct loader *l, const struct recipe_layer *layer,
+                                   const struct content *content, struct layers *out)
+{
+    l->out = &out->each[out->count++];
+    /* One tree of plain keys is as large as the server allows. */
+    l->out->has_no_limits = l->recipe->layers_count == 1 && !l->is_typed;
+    l->out->is_layer = true;
+    l->is_live = layer->is_live;
+    l->layer = content;
+    if (!add_layer(l, layer, content) || !check_total_size(out, l->out))
+        return conclude(l, false);
+    if (out->count > 1 && layer->name.len == 0 && content->is_dir)
+        warn_of_lone_document(out);
+    return EXIT_FINE;
+}
+
 static enum exit_status read_each(struct loader *l, const struct inputs *inputs, struct layers *out)
 {
     const struct recipe *recipe = l->recipe;
@@ -213,17 +319,20 @@ static enum exit_status read_each(struct loader *l, const struct inputs *inputs,
     for (size_t i = 0; status == EXIT_FINE && i < recipe->layers_count; i++) {
         const struct recipe_layer *layer = &recipe->layers[i];
         const struct input *input = &inputs->items[layer->input];
+        const char *key = recipe->keys[layer->input];
+        const struct content empty = {.key = input->key, .is_dir = true, .count = 1};
 
-        status = check_input(recipe, layer, input, l->e);
-        if (status == EXIT_FINE && input->content == NULL)
-            warn_of_variable(recipe->keys[layer->input], &out->merged);
-        if (status != EXIT_FINE || input->content == NULL)
-            continue;
-        l->out = &out->each[out->count++];
-        /* One tree of plain keys is as large as the server allows. */
-        l->out->has_no_limits = recipe->layers_count == 1 && !l->is_typed;
-        l->is_live = layer->is_live;
-        status = conclude(l, add_layer(l, layer, input->content));
+        status = layer->is_live ? check_live_input(layer, key, input->content, out, l->e)
+                                : check_input(recipe, layer, input, l->e);
+        if (status != EXIT_FINE)
+            break;
+        if (input->content == NULL)
+            warn_of_variable(key, &out->merged);
+        /* A live directory that never existed is like an emptied one, but keeps a default. */
+        if (input->content != NULL)
+            status = read_layer(l, layer, input->content, out);
+        else if (layer->is_live && !has_name(out, out->count, layer->name))
+            status = read_layer(l, layer, &empty, out);
     }
     return status;
 }
@@ -264,8 +373,12 @@ enum exit_status layers_merge(const struct recipe *recipe, const struct inputs *
 
     if (status != EXIT_FINE)
         return status;
-    l.out = out->result = out->count == 1 ? out->each : &out->merged;
-    status = conclude(&l, (out->count == 1 || merge_each(out)) && decrypt_values(&l));
+
+    /* The merge also removes the names with !reset, which only a document can have. */
+    bool merges = out->count != 1 || l.is_typed;
+
+    l.out = out->result = merges ? &out->merged : out->each;
+    status = conclude(&l, (!merges || merge_each(out)) && decrypt_values(&l));
     if (status != EXIT_FINE || recipe->allow_empty || !is_empty(recipe, out->result->nodes))
         return status;
     content_refuse(inputs->items[0].key, "has no values; use --allow-empty if that is intended", e);

@@ -10,12 +10,18 @@
 #include "cli/inputs/inputs.h"
 #include "cli/render/secrets.h"
 
-/* Borrows from the inputs. */
+/* Of memory, for all layers together. Aliases let a small layer grow to the limit of a document. */
+#define LAYERS_BYTES_MAX (4 * DOCUMENT_BYTES_MAX)
+
+/* Borrows from the inputs and the recipe. */
 struct layers {
-    struct document *result; /* one of the others */
+    struct document *result; /* `merged`, or the only layer */
     struct document merged; /* also has the warnings that concern several layers, or missing ones */
     struct document *each;
     size_t count;
+    /* The key of a live input that is missing or has no values, even an optional one; or NULL. */
+    const char *empty_live;
+    bool lacks_live_data; /* the merge has failed because that input is not optional */
 };
 
 /* Call layers_fini in any case. */

@@ -2,8 +2,8 @@
 #include "cli/render/render.h"
 
 #include "base/hash.h"
-#include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "cli/render/doubts.h"
 #include "cli/render/nested_json.h"
 #include "cli/render/template.h"
 #include "cli/render/variables.h"
@@ -15,12 +15,9 @@
 
 /* ---- warnings ---- */
 
-/* Output without a terminal would make cron send mail. */
-static void show_warnings(struct renderer *r, struct document *d)
+static void print_warnings(struct renderer *r, const struct document *d)
 {
-    if (r->is_quiet || (!r->watches && isatty(STDERR_FILENO) == 0))
-        return;
-    for (struct span rest = buf_as_span(&d->warnings); rest.len > 0;) {
+    for (struct span rest = buf_as_span(&d->warnings); !r->is_quiet && rest.len > 0;) {
         struct span line = span_cut(&rest, '\n');
         uint64_t hash = hash_bytes(line);
 
@@ -33,46 +30,26 @@ static void show_warnings(struct renderer *r, struct document *d)
     }
 }
 
+/* Output without a terminal would make cron send mail. */
+static void show_warnings(struct renderer *r, const struct document *d)
+{
+    if (r->watches || isatty(STDERR_FILENO) == 1)
+        print_warnings(r, d);
+}
+
+/* Also without a terminal: the service would start with none of its variables. */
+static void warn_of_variables(struct renderer *r, const struct document_node *top)
+{
+    struct document d = {0};
+
+    doubts_of_variables(top, &d);
+    print_warnings(r, &d);
+    document_fini(&d);
+}
+
 static bool is_rendered(const struct recipe *recipe)
 {
     return recipe->has_template || recipe->render != NULL;
-}
-
-/* What the reader of the result may take otherwise than it is meant; or NULL. */
-static const char *find_doubt(const struct recipe *recipe, const struct document_node *node)
-{
-    if (recipe->format == RECIPE_ENV && !jsonw_is_utf8(node->text))
-        return "the value is not UTF-8, so systemd loads no variable from this file; deliver the "
-               "value as a file of its own";
-    if (!is_rendered(recipe) || (node->place.is_secret && node->place.line == 0))
-        return NULL;
-    if (node->is_unquoted && span_eq_nocase(node->text, "no"))
-        return "no is a string, which a template takes as true; write false, or \"no\" in quotes";
-    if (node->is_unquoted && span_eq_nocase(node->text, "off"))
-        return "off is a string, which a template takes as true; write false, or \"off\" in quotes";
-    if (node->is_unquoted && node->kind == DOCUMENT_STRING && span_eq_nocase(node->text, "false"))
-        return "this is a string, which a template takes as true; write false in small letters";
-    if (recipe->typing == RECIPE_UNTYPED &&
-        (span_eq(node->text, SPAN("false")) || span_eq(node->text, SPAN("null"))))
-        return "--render gets false and null as strings, which count as true; add --typed, or "
-               "--typed=false if that is meant";
-    return NULL;
-}
-
-static void warn_of_values(struct renderer *r, struct document *d)
-{
-    for (size_t i = 0; i < d->count; i++) {
-        const char *doubt = find_doubt(r->recipe, &d->nodes[i]);
-
-        if (doubt == NULL)
-            continue;
-        d->place = d->nodes[i].place;
-        d->place.is_secret = d->place.is_secret && d->place.line > 0;
-        document_warn(d, doubt);
-        if (r->recipe->format == RECIPE_JSON && r->recipe->typing == RECIPE_UNTYPED)
-            break; /* one option mends them all */
-    }
-    show_warnings(r, d);
 }
 
 /* ---- the steps ---- */
@@ -82,6 +59,8 @@ enum exit_status render_merge(struct renderer *r, const struct inputs *inputs, s
 {
     enum exit_status status = layers_merge(r->recipe, inputs, &r->secrets, out, e);
 
+    if (status == EXIT_FINE)
+        doubts_of_ciphertext(r->recipe, out->result);
     for (size_t i = 0; i < out->count; i++)
         show_warnings(r, &out->each[i]);
     show_warnings(r, &out->merged);
@@ -115,9 +94,12 @@ static enum exit_status render_templates(struct renderer *r, const struct inputs
     enum exit_status status =
         layers_read_templates(r->recipe, inputs, &r->secrets, &out->templates, e);
 
-    if (status == EXIT_FINE)
-        status = template_render(r->recipe, out->templates.nodes, buf_as_span(&out->text),
-                                 &out->rendered, e);
+    if (status != EXIT_FINE)
+        return status;
+    doubts_of_ciphertext(r->recipe, &out->templates);
+    show_warnings(r, &out->templates);
+    status = template_render(r->recipe, out->templates.nodes, buf_as_span(&out->text),
+                             &out->rendered, e);
     if (status == EXIT_FINE)
         set_content(out, out->rendered.nodes, inputs->items[r->recipe->template].key);
     return status;
@@ -130,7 +112,11 @@ static enum exit_status render_text(struct renderer *r, const struct inputs *inp
 
     if (format(r->recipe, out->layers.result->nodes, &out->text, e) != 0)
         return EXIT_ARGUMENTS;
-    warn_of_values(r, out->layers.result);
+    if (r->recipe->format == RECIPE_ENV)
+        warn_of_variables(r, out->layers.result->nodes);
+    if (is_rendered(r->recipe))
+        doubts_of_truth(r->recipe, out->layers.result);
+    show_warnings(r, out->layers.result);
     if (r->recipe->has_template)
         return render_templates(r, inputs, out, e);
     if (r->recipe->render != NULL) {
@@ -145,6 +131,16 @@ static enum exit_status render_text(struct renderer *r, const struct inputs *inp
     return status;
 }
 
+/* A template may fail or print nothing only because a list of services is empty. */
+static void mention_empty_live(const char *key, struct err *e)
+{
+    struct err remark;
+
+    content_refuse(span_of(key), "the live input is empty", &remark);
+    err_add(e, "; ");
+    err_add(e, remark.text);
+}
+
 enum exit_status render_run(struct renderer *r, const struct inputs *inputs, struct rendering *out,
                             struct err *e)
 {
@@ -152,12 +148,16 @@ enum exit_status render_run(struct renderer *r, const struct inputs *inputs, str
 
     enum exit_status status = render_merge(r, inputs, &out->layers, e);
 
-    if (status == EXIT_FINE && r->recipe->format == RECIPE_FILES)
+    if (status != EXIT_FINE)
+        return status;
+    if (r->recipe->format == RECIPE_FILES)
         set_content(out, out->layers.result->nodes, inputs->items[0].key);
-    else if (status == EXIT_FINE)
+    else
         status = render_text(r, inputs, out, e);
     if (status == EXIT_FINE)
         secrets_end_round(&r->secrets);
+    else if (is_rendered(r->recipe) && out->layers.empty_live != NULL)
+        mention_empty_live(out->layers.empty_live, e);
     return status;
 }
 

@@ -66,6 +66,33 @@ def test_messages_have_only_key_and_line(r):
         "Warning: @/a.yaml.age:2: this line of the decrypted document may not be read as it is meant"]
 
 
+def test_armor_may_follow_blank_lines(r):
+    r.store({"a/blank": "\n \r\n" + ARMOR + "cba", "a/mark.age": "\ufeff\n" + ARMOR + "fed", "a.yaml": "p: |-\n\n  %s  cba" % ARMOR})
+    assert r.delivered(*DECRYPT, "@/a") == {"blank": b"abc", "mark": b"def"}
+    assert r.typed(*DECRYPT, "@/a.yaml") == {"p": "abc"}
+
+
+def test_ciphertext_that_is_delivered_gets_a_warning(r):
+    r.store({"a.json": json.dumps({"p": ARMOR + "x"}), "key.age": "age-encryption.org/v1\n-> X", "noted": "# db\n" + ARMOR + "x",
+             "t": "echo " + ARMOR, "clear.yaml": "a: 1"})
+    r.warns(["@/a.json:1: this secret stays encrypted; add --decrypt"], *JSON, "@/a.json")
+    r.warns(["@/key.age: this secret stays encrypted; add --decrypt"], "@/key.age")
+    r.warns(["@/noted: this secret stays encrypted; --decrypt takes only"], *DECRYPT, "@/noted")
+    r.warns([], *DECRYPT, *JSON, "--live", "live=@/noted", "@/a.json")
+    r.warns(["@/t: this secret stays encrypted"], "--render", "cat", "--template", "@/t", "@/clear.yaml")
+
+
+def test_a_file_of_sops_is_refused(r):
+    sops = json.dumps({"password": "ENC[AES256_GCM,data:eA==,iv:eA==,tag:eA==,type:str]",
+                       "sops": {"age": [{"enc": ARMOR + "yek"}], "mac": "ENC[AES256_GCM,data:eA==]"}})
+    r.store({"a.yaml": sops, "a.yaml.age": sops})
+    r.fails(1, "@/a.yaml:1: sops has encrypted this value; add .age to the name of the file, and use --decrypt 'sops -d",
+            *DECRYPT, *JSON, "@/a.yaml")
+    assert runs(r) == 0
+    r.warns(["@/a.yaml:1: sops has encrypted this value, and it stays so"], *JSON, "@/a.yaml")
+    assert r.typed("--decrypt", "grep -q sops && echo password: x", "@/a.yaml.age") == {"password": "x"}
+
+
 def test_a_copied_secret_is_not_among_the_templates(r):
     r.store({"a.yaml": "a: 1", "t/site.key.age": "yek", "t/_part.age": "trap", "t/a.j2.age": "LC_ALL=C ls; cat _part"[::-1]})
     assert r.delivered(*DECRYPT, "--render", 'sh "$COPSE_TEMPLATE"', "--template", "@/t", "@/a.yaml")["a"] == b"_part\na.j2\npart"

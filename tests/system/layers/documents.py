@@ -112,11 +112,11 @@ def test_missing_and_empty_layers(r):
     r.store({"a.yaml": "a: 1", "pool/empty": {}, "blank.yaml": "# nothing"})
     assert r.delivered(*JSON, "@/a.yaml") == b'{\n  "a": 1\n}\n'
     r.fails(4, '"@/none": the key is missing; name it with --optional', *JSON, "--layer", "@/none", "@/a.yaml")
-    r.fails(1, '"@/pool": has no values; name it with --optional', *JSON, "--allow-empty", "--live", "p=@/pool", "@/a.yaml")
+    r.fails(1, '"@/pool": has no values; name it with --optional', *JSON, "--allow-empty", "--layer", "p=@/pool", "@/a.yaml")
     r.fails(1, '"@/blank.yaml": has no values; use --allow-empty', *JSON, "@/blank.yaml")
     r.fails(1, "has no values", *JSON, "--optional", "@/none", "--optional", "@/no", "--layer", "@/none", "@/no")
     assert r.typed("--layer", "@/none", "--live", "n=@/none", "--optional", "@/none/", "--live", "p=@/pool/empty",
-                   "--optional", "@/pool/empty", "@/a.yaml") == {"a": 1, "p": {}}
+                   "--optional", "@/pool/empty", "@/a.yaml") == {"a": 1, "n": {}, "p": {}}
     assert "the key is missing" in r.ctl("run", "--layer", "n=@/none", "@", "--", "true", status=4).stderr
 
 
@@ -152,6 +152,20 @@ def test_bad_input_gets_key_and_line(r):
         ("b.yaml", exploding("n%d: &n%d [%s]\n"), ":1: too large"),
         ("b.yaml", exploding("n%d: &n%d {<<: [%s]}\n"), ":2: too large"),
         ("b.yaml", "a: &a {? %s : 1}\nb: {<<: [%s]}" % ("n" * 100000, "*a," * 1000), ":1: too large"),
+        ("b.yaml", "é: 1\nb: 2 # note\u2028c: 3", ":2: the invisible character U+2028 would be read as a line end"),
+        ("b.yaml", "a: 'x \u2029y'", ":1: the invisible character U+2029"),
+        ("b.yaml", "a: x\u2028y", ":1: the invisible character U+2028"),
+        ("b.yaml", 'a: 1\nb: "x\x85y"', ":2: the invisible character U+0085 would be read as a line end; remove it, or write \\u0085"),
+        ("b.yaml", "a: 1\nb: [?x]", ":2: inside [] or {}, text that begins with ? needs quotes"),
+        ("b.yaml", "a: {?x: 1}", ":1: inside [] or {}"),
+        ("b.yaml", "a: &an:chor value", ":1: the name of an anchor"),
+        ("b.yaml", "a: !secret x", ':1: unknown tag "!secret"; copse cannot resolve it, so write the value itself'),
+        ("b.yaml", "a: !hunter2", ':1: unknown tag "!hunter2"; text that begins with ! needs quotes'),
+        ("b.yaml", "".join("%%TAG !t%d! x\n" % i for i in range(40000)) + "---\na: 1", ":65: more than 64 %TAG lines"),
+        ("b.yaml", "a: &a " + "[" * 100000, ":1: more than 1024 levels"),
+        ("b.yaml", "a: [!reset x]", ":1: !reset must follow a name"),
+        ("b.yaml", "!reset a: 1", ":1: !reset must follow a name"),
+        ("b.yaml", "!reset {a: 1}", ":1: !reset must follow a name"),
         ("b.json", '{\n"a" 1}', ":2: invalid character"),
         ("b.env", "A=1\nB", ":2: expected NAME=VALUE"),
     ]:
@@ -176,6 +190,56 @@ def test_limits_hold_for_the_merged_result(r):
     r.fails(1, "@/deep.json:1: more than 1024 levels", *JSON, "--layer", "x=@/deep.json", "@/c.yaml")
 
 
+def test_small_layers_of_aliases_count_together(r):
+    r.store({"a.yaml": "a: [&v %s%s]" % ("v" * (1 << 16), ", *v" * 480)})  # 30 MiB
+    r.fails(1, "@/a.yaml: too large: all layers together can have 128 MiB", *JSON, *["--layer", "@/a.yaml"] * 98, "@/a.yaml")
+
+
+def test_what_both_versions_of_yaml_read_alike_is_accepted(r):
+    r.store({"a.yaml": '%TAG !y! tag:yaml.org,2002:\n---\né€: "x\u2028y" # note\u2028\nb: [a?b, "?x", ? c : d]\n'
+                       'c: ?x\nd: [&v-1 "\\u0085", *v-1]\ne: !y!str 1'})
+    assert r.typed("@/a.yaml") == {"é€": "x\u2028y", "b": ["a?b", "?x", {"c": "d"}], "c": "?x", "d": ["\x85", "\x85"], "e": "1"}
+
+
+def test_reset_removes_an_entry(r):
+    r.store({"a.yaml": "site: {port: 80, debug: true, names: [a], tls: {on: true}}\nold: 1", "c.yaml": "site: {tls: {ca: x}}",
+             "b.yaml": "site:\n  debug: !reset\n  names: !reset []\n  tls: !reset {}\n  never: !reset null\nold: !reset"})
+    assert r.typed("--layer", "@/b.yaml", "@/a.yaml") == {"site": {"port": 80}}
+    assert r.typed("--layer", "@/b.yaml", "--layer", "@/c.yaml", "@/a.yaml") == {"site": {"port": 80, "tls": {"ca": "x"}}}
+    assert r.typed("@/b.yaml") == {"site": {}}
+    (r.home / "repo").mkdir()
+    (r.home / "repo/b.yaml").write_text("a: !reset")
+    assert r.ctl("push", "repo", "@/repo").stderr == ""
+    assert "b.yaml:1: !reset works only in a layer" in r.ctl("push", "repo/b.yaml", "@/keys", status=1).stderr
+
+
+def test_layers_that_wipe_or_miss_the_defaults_get_a_warning(r):
+    r.store({"a.yaml": "site: {port: 80}\nname: a", "wipes.yaml": "name:\nsite:\n  # port: 81", "means.yaml": "site: null",
+             "prod/main.yaml": "site: {port: 81}", "base/main.yaml": "site: {port: 80}"})
+    for first, layer, beginning in [
+        ("@/a.yaml", "@/wipes.yaml", "@/wipes.yaml:2: this name has no value, which removes all"), ("@/a.yaml", "@/means.yaml", None),
+        ("@/a.yaml", "@/prod", "@/prod/main.yaml: this document overrides nothing"), ("@/base", "@/prod", None),
+        ("@/a.yaml", "more=@/prod", None),
+    ]:
+        r.warns([beginning] if beginning else [], *JSON, "--layer", layer, first)
+
+
+def test_a_live_directory_is_always_a_map(r):
+    r.store({"a.yaml": "a: 1", "pool/0": "x", "pool/1/0": "y", "empty": {}})
+    assert r.typed("--live", "p=@/pool", "@/a.yaml")["p"] == {"0": "x", "1": {"0": "y"}}
+    for key in "@/empty", "@/never":
+        assert r.typed("--live", "p=" + key, "--optional", key, "@/a.yaml") == {"a": 1, "p": {}}
+    assert r.typed("--live", "a=@/never", "--optional", "@/never", "@/a.yaml") == {"a": 1}
+
+
+def test_an_empty_live_input_is_named(r):
+    r.store({"a.yaml": "a: 1", "empty": {}})
+    for status, key in (1, "@/empty"), (4, "@/never"):
+        message = '"%s": the live input is empty' % key
+        r.fails(status, message + "; name it with --optional", *JSON, "--allow-empty", "--live", "p=" + key, "@/a.yaml")
+        r.fails(6, message, "--typed", "--render", "false", "--live", "p=" + key, "--optional", key, "@/a.yaml")
+
+
 def test_number_of_layers(r):
     r.store({"%d.yaml" % i: "n%d: 1\nlast: %d" % (i, i) for i in range(99)})
     layers = [word for i in range(1, 99) for word in ("--layer", "@/%d.yaml" % i)]
@@ -194,22 +258,19 @@ def test_wrong_options(r):
 
 
 def test_warnings_go_to_a_terminal_or_once_to_the_log(r):
-    r.store({"keys/tls": "false", "keys/x": "null", "a.yaml": "a: 'no'\nb: no\nc: Off", "bytes": b"\xff", "a.env": "A=$B",
-             "b.env": "A=False\nB=false"})
+    r.store({"keys/tls": "false", "keys/x": "null", "a.yaml": "a: 'no'\nb: no\nc: Off\nd: 'false'", "a.env": "A=$B",
+             "b.env": 'A=False\nB=false\nC="false"'})
     for words, beginnings in [
         (["--render", "cat", "@/keys"], ["@/keys/tls: --render gets false and null as strings"]),
         (["--render", "cat", "--typed=false", "@/keys"], []),
         (["--render", "cat", "--typed", "@/keys"], []),
         (["--render", "cat", "--typed", "@/a.yaml"], ["@/a.yaml:2: no is a string", "@/a.yaml:3: off is a string"]),
-        (["--render", "cat", "--typed", "@/b.env"], ["@/b.env:1: this is a string"]),
+        (["--render", "cat", "--typed", "@/b.env"], ["@/b.env:1: this is a string", "@/b.env:3: this is a string"]),
         ([*JSON, "@/a.yaml"], []),
         ([*JSON, "@/a.env"], ["@/a.env:1: $NAME is not expanded"]),
-        (["--format", "env", "@/bytes"], ["@/bytes: the value is not UTF-8, so systemd"]),
     ]:
-        lines = r.warnings(*words)
-        assert len(lines) == len(beginnings) and all(a.startswith("Warning: " + b) for a, b in zip(lines, beginnings)), lines
+        r.warns(beginnings, *words)
         assert not beginnings or r.ctl("pull", *words, "dest").stderr == ""
-    assert content(r.dest) == b'bytes="\xff"\n'
     with r.watch("--render", "cat", "@/keys") as pull:
         for value in "first", "second":
             r.store({"keys/y": value})

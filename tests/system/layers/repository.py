@@ -91,6 +91,10 @@ class Repository:
             os.close(ours)
             os.close(its)
 
+    def warns(self, beginnings, *words):
+        lines = self.warnings(*words)
+        assert len(lines) == len(beginnings) and all(a.startswith("Warning: " + b) for a, b in zip(lines, beginnings)), lines
+
     def encrypt(self, plain, *options):
         """With age. Its key is the file age.key."""
         if not (self.home / "age.key").exists():
