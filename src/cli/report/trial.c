@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/proto/v2.h"
 #include "cli/common/key_request.h"
+#include "cli/common/preview.h"
 #include "cli/common/transaction.h"
 
 #include <inttypes.h>
@@ -27,12 +28,16 @@ static void explain(const struct http_reply *reply, struct fail *f)
     };
 
     for (size_t i = 0; i < CP_COUNT(texts); i++) {
+        struct buf reason = {0};
+
         if ((int)texts[i].code != f->code)
             continue;
         buf_clear(&f->text);
         buf_span(&f->text, span_of(texts[i].before));
-        reply_reason(reply, &f->text);
+        reply_reason(reply, &reason);
+        preview_text(&f->text, buf_as_span(&reason)); /* it can hold another user's key */
         buf_span(&f->text, span_of(texts[i].after));
+        buf_fini(&reason);
     }
 }
 
