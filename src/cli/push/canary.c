@@ -14,23 +14,27 @@
 
 /* ---- the verdict ---- */
 
-static void refuse_change(struct canary *c)
+static void count_failures(struct canary *c, size_t more)
 {
-    size_t count = canary_count_chosen(c, STANDING(FLEET_FAILED) | STANDING(FLEET_BACK));
-
-    buf_printf(canary_give_up(c, EXIT_COMMAND), "the change failed on %zu machine%s", count,
-               count == 1 ? "" : "s");
+    c->failed_count += more;
+    buf_clear(&c->error);
+    buf_printf(&c->error, "the change failed on %zu machine%s", c->failed_count,
+               c->failed_count == 1 ? "" : "s");
 }
 
 /* After a pass over all reports. */
 static void judge(struct canary *c, uint64_t now_ms)
 {
-    if (canary_count_chosen(c, STANDING(FLEET_FAILED) | STANDING(FLEET_BACK)) > 0)
-        refuse_change(c);
-    else if (canary_count_chosen(c, STANDING(FLEET_LEAVING)) > 0)
+    size_t failed = canary_count_chosen(c, STANDING(FLEET_FAILED));
+
+    if (failed > 0) {
+        (void)canary_give_up(c, EXIT_COMMAND);
+        count_failures(c, failed);
+    } else if (canary_count_chosen(c, STANDING(FLEET_LEAVING)) > 0) {
         c->must_choose = true;
-    else
+    } else {
         canary_advance(c, now_ms);
+    }
 }
 
 static void run_out_of_time(struct canary *c)
@@ -55,25 +59,28 @@ struct news {
     bool is_gone;
 };
 
-static void begin_trying(struct canary *c, struct fleet_machine *machine)
+static void begin_trying(struct canary *c, struct fleet_machine *machine, bool was_unhealthy)
 {
     machine->standing = FLEET_TRYING;
     buf_lit(&c->lines, "trying on ");
     preview_text(&c->lines, span_of(machine->name));
     buf_char(&c->lines, '\n');
+    if (was_unhealthy)
+        canary_say(&c->lines, machine, "was unhealthy before the change", "");
 }
 
 static void hear_asked(struct canary *c, struct fleet_machine *machine, const struct news *news,
                        uint64_t now_ms)
 {
+    bool was_unhealthy = news->report.trial.was_unhealthy;
     const char *why = NULL;
 
     if (news->step == REPORT_STEP_SAME)
-        why = "would keep its files";
+        why = was_unhealthy ? "would keep its files, but is unhealthy" : "would keep its files";
     else if (news->step == REPORT_STEP_UNHEALTHY)
         why = "is unhealthy already";
     else if (news->step != REPORT_STEP_NONE)
-        begin_trying(c, machine);
+        begin_trying(c, machine, was_unhealthy);
     else if (news->is_gone)
         why = "is gone";
     else if (now_ms >= machine->asked_ms + CANARY_SILENCE_MS)
@@ -84,6 +91,8 @@ static void hear_asked(struct canary *c, struct fleet_machine *machine, const st
     machine->standing = FLEET_LEAVING;
     machine->leaves_as = news->step == REPORT_STEP_SAME ? FLEET_SAME : FLEET_UNABLE;
     machine->absence = why;
+    if (news->step == REPORT_STEP_SAME)
+        machine->is_unhealthy = was_unhealthy;
 }
 
 /* Of a machine that is trying, or has passed. */
@@ -91,9 +100,12 @@ static void hear_trying(struct canary *c, struct fleet_machine *machine, const s
 {
     bool goes_on = news->step == REPORT_STEP_TRYING || news->step == REPORT_STEP_PASSED;
 
-    if (news->error[0] != '\0' || news->step == REPORT_STEP_FAILED) {
+    /* After the end of the trial, the step `failed` alone only says that it is going back. */
+    if (news->error[0] != '\0' || (news->step == REPORT_STEP_FAILED && c->phase == CANARY_TRYING)) {
         machine->standing = FLEET_FAILED;
         canary_say(&c->lines, machine, news->error[0] != '\0' ? "failed: " : "failed", news->error);
+        if (c->failed_count > 0)
+            count_failures(c, 1);
     } else if (c->phase != CANARY_TRYING) {
         return;
     } else if (news->is_gone || !goes_on) {
@@ -130,6 +142,8 @@ static void hear_returning(struct canary *c, struct fleet_machine *machine, cons
     if (news->is_gone && news->step != REPORT_STEP_BACK) {
         canary_say(&c->warnings, machine, "is gone, and may keep the change until its pull starts",
                    "");
+    } else if (news->step == REPORT_STEP_FAILED && news->report.state == REPORT_FAILED) {
+        canary_say(&c->warnings, machine, "cannot go back: ", news->report.error);
     } else if (news->step == REPORT_STEP_BACK || news->step == REPORT_STEP_NONE) {
         preview_text(&c->lines, span_of(machine->name));
         buf_printf(&c->lines, " is back at index %" PRIu64 "%s", news->report.index,
@@ -352,9 +366,9 @@ void canary_init(struct canary *c, const struct canary_settings *settings, struc
         .chosen = mem_alloc((fleet->count + 1) * sizeof(struct fleet_machine *)),
         .settings = *settings,
         .fleet = fleet,
-        .end_ms = now_ms + settings->wait_ms,
         .contact_ms = now_ms,
     };
+    canary_begin_wave(c, now_ms);
     canary_check_fleet(c);
 }
 

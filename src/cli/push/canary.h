@@ -3,10 +3,17 @@
  *     fleet_init, fleet_add_report for each report, fleet_make_pools; canary_init
  *     loop:  canary_next ─► do that ─► canary_take_report or canary_take_result; print the lines
  *
- * The trial goes through waves. The machines of --canary-on are the first. Each stage N of --canary
+ * The trial goes through steps. The machines of --canary-on are the first. Each stage N of --canary
  * has two more: N machines of each directory, then N readers of each touched input that those lack.
- * Machines of earlier waves count, and keep the change. A wave ends when all its machines have
- * passed.
+ * Machines of earlier steps count, and keep the change.
+ *
+ * A step has one or more waves, and each wave has the time of --wait. In a wave, no more machines
+ * of a directory begin than have passed there, or than N. So a change of every host's file is tried
+ * on 1, 1, 2 and then 4 machines. A wave ends when all its machines have passed.
+ *
+ * An unhealthy machine is asked only if its pool has no healthy one, for the change may be the fix.
+ * A machine whose files would stay the same is replaced. If no healthy machine is left to replace
+ * it, as after the revert of a change that all have refused, it counts as a pass if it is healthy.
  *
  *     idle ─► asked ─► trying ─► passed        after the end:  trying, passed, failed ─► back
  *               │ ▲       └─────────┴─► failed
@@ -32,7 +39,8 @@ struct canary_settings {
     size_t stages_count;
     const char *const *names; /* of --canary-on */
     size_t names_count;
-    uint64_t wait_ms;
+    uint64_t wait_ms;  /* for each wave */
+    uint64_t limit_ms; /* when the whole trial must end; 0: no limit */
 };
 
 enum canary_action {
@@ -64,6 +72,7 @@ struct canary {
     size_t chosen_count;
     struct fleet_machine *reading;
     uint64_t wake_ms;
+    uint64_t end_ms;            /* of this wave */
     struct buf lines, warnings; /* the caller prints and clears them */
     enum exit_status status;    /* EXIT_FINE: the change was written */
     struct buf error;           /* empty if the failure of the last refused request says it all */
@@ -80,13 +89,14 @@ struct canary {
         CANARY_OVER
     } phase;
     enum canary_action action; /* the last one */
-    size_t wave;
-    size_t reads_left; /* of this pass over `chosen` */
-    bool has_news;     /* a pass is complete, and not yet judged */
-    bool must_choose;  /* the servers may have other machines than `chosen` */
-    bool is_in_doubt;  /* a machine has left without a reason: ask whether the trial is over */
+    size_t step, wave;
+    size_t failed_count; /* 0 unless a failure has ended the trial */
+    size_t reads_left;   /* of this pass over `chosen` */
+    bool has_news;       /* a pass is complete, and not yet judged */
+    bool must_choose;    /* the servers may have other machines than `chosen` */
+    bool is_in_doubt;    /* a machine has left without a reason: ask whether the trial is over */
     bool is_interrupted;
-    uint64_t end_ms, renew_ms, read_ms, pause_ms, contact_ms;
+    uint64_t renew_ms, read_ms, pause_ms, contact_ms;
 };
 
 /* Times are those of any monotonic clock. `fleet` and the names must outlive the canary. */

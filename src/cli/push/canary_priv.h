@@ -23,5 +23,6 @@ struct buf *canary_give_up(struct canary *c, enum exit_status status);
 
 /* Finds the machines of --canary-on. Gives up if the fleet cannot try the change. */
 void canary_check_fleet(struct canary *c);
+void canary_begin_wave(struct canary *c, uint64_t now_ms);
 /* Asks the machines that the wave lacks, begins the next wave, or lets the change be written. */
 void canary_advance(struct canary *c, uint64_t now_ms);

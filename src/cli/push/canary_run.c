@@ -100,7 +100,7 @@ void canary_run_raise(void)
 
 /* ---- requests ---- */
 
-/* Limits the next requests to the time of the trial. Even after that, it must be ended. */
+/* Limits the next requests to the time of the wave. Even after that, the trial must be ended. */
 static void limit_time(struct canary_run *run)
 {
     struct client *client = &run->session->client;
@@ -108,7 +108,7 @@ static void limit_time(struct canary_run *run)
     client->limit_ns = num_max(run->end_ms, clock_mono_ms() + REQUEST_MIN_MS) * NS_PER_MS;
 }
 
-static int read_fleet(struct canary_run *run, struct fail *f)
+static int read_fleet(struct canary_run *run, struct span pushed, struct fail *f)
 {
     struct fetched_tree tree = {0};
     int rc = fetch_tree_exact(&run->session->client, buf_as_span(&run->reports), NULL, &tree, f);
@@ -118,6 +118,7 @@ static int read_fleet(struct canary_run *run, struct fail *f)
         fail_clear(f);
         fleet_init(&run->fleet, buf_cstr(&run->reports), tree.cluster,
                    json_object_get(run->transaction, "then"));
+        run->fleet.pushed = pushed;
         for (size_t i = 0; i < tree.count; i++) {
             const struct listing_node *node = &tree.nodes[i];
 
@@ -251,6 +252,7 @@ static enum canary_action run_actions(struct canary_run *run)
         if (caught_signal != 0)
             canary_interrupt(c);
         action = canary_next(c, clock_mono_ms());
+        run->end_ms = c->end_ms;
         print_lines(&c->lines, session_wants_json(run->session) ? stderr : stdout);
         print_lines(&c->warnings, stderr);
         if (action == CANARY_WRITE || action == CANARY_DONE)
@@ -291,10 +293,10 @@ enum exit_status canary_run_try(struct canary_run *run, struct span key, const j
     run->end_ms =
         num_min(clock_mono_ms() + run->settings.wait_ms, limit_ms > 0 ? limit_ms : UINT64_MAX);
     limit_time(run);
-    if (read_fleet(run, f) != 0)
+    if (read_fleet(run, key, f) != 0)
         return session_status_of(f);
     catch_signals();
-    run->settings.wait_ms = num_excess(run->end_ms, clock_mono_ms());
+    run->settings.limit_ms = limit_ms;
     canary_init(&run->canary, &run->settings, &run->fleet, clock_mono_ms());
     if (run_actions(run) == CANARY_WRITE)
         return EXIT_FINE;

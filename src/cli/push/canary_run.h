@@ -26,7 +26,7 @@
         {.name = "wait",                                                                           \
          .kind = OPT_TIME,                                                                         \
          .value_name = "time",                                                                     \
-         .text = "end a trial that has not passed after this time",                                \
+         .text = "end the trial if a wave of machines has not passed after this time",             \
          .fallback = "10m"}
 
 struct canary_run {

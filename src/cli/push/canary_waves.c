@@ -1,6 +1,7 @@
 /* Chooses the machines of a trial, wave by wave: see canary.h. */
 #include "cli/push/canary_priv.h"
 
+#include "base/num.h"
 #include "base/proto/limits.h"
 #include "cli/common/preview.h"
 
@@ -23,6 +24,15 @@ static size_t count_members(const struct fleet_pool *pool, unsigned standings)
     return count_among(pool->members, pool->count, standings);
 }
 
+static bool has_healthy(const struct fleet_pool *pool, unsigned standings)
+{
+    for (size_t i = 0; i < pool->count; i++) {
+        if (!pool->members[i]->is_unhealthy && canary_is_in(pool->members[i], standings))
+            return true;
+    }
+    return false;
+}
+
 void canary_say(struct buf *out, const struct fleet_machine *machine, const char *words,
                 const char *reason)
 {
@@ -42,11 +52,17 @@ struct buf *canary_give_up(struct canary *c, enum exit_status status)
 
 /* ---- who tries ---- */
 
-static enum fleet_pool_kind wave_kind(const struct canary *c)
+static enum fleet_pool_kind step_kind(const struct canary *c)
 {
-    if (c->wave == 0)
+    if (c->step == 0)
         return FLEET_BY_NAME;
-    return c->wave % 2 == 1 ? FLEET_BY_DIRECTORY : FLEET_BY_INPUT;
+    return c->step % 2 == 1 ? FLEET_BY_DIRECTORY : FLEET_BY_INPUT;
+}
+
+/* How many machines of each pool this step wants. */
+static size_t step_size(const struct canary *c)
+{
+    return c->step == 0 ? 1 : c->settings.stages[(c->step - 1) / 2];
 }
 
 /* Whether a machine that was chosen for itself, or for its directory, has this input. */
@@ -59,30 +75,37 @@ static bool is_covered(const struct fleet_pool *readers)
     return false;
 }
 
+/* Machines that the user has named begin together, however many they are. */
+static size_t room_in(const struct canary *c, const struct fleet_pool *directory)
+{
+    size_t passed = 0, begun = 0;
+
+    if (step_kind(c) == FLEET_BY_NAME)
+        return directory->count;
+    for (size_t i = 0; i < directory->count; i++) {
+        const struct fleet_machine *machine = directory->members[i];
+
+        if (machine->wave == c->wave)
+            begun += canary_is_in(machine, PENDING | STANDING(FLEET_PASSED));
+        else
+            passed += machine->standing == FLEET_PASSED;
+    }
+    return num_excess(num_max(passed, step_size(c)), begun);
+}
+
 static void ask(struct canary *c, struct fleet_machine *machine, uint64_t now_ms)
 {
     machine->standing = FLEET_ASKED;
-    machine->follows = wave_kind(c) == FLEET_BY_INPUT;
+    machine->follows = step_kind(c) == FLEET_BY_INPUT;
+    machine->wave = c->wave;
     machine->asked_ms = now_ms;
+    c->fleet->pools[machine->directory].room--;
     c->chosen[c->chosen_count++] = machine;
     c->must_choose = true;
 }
 
-/* Asks as many as the pool lacks. Gives up if it has candidates, but none of them can try. */
-static void fill(struct canary *c, const struct fleet_pool *pool, uint64_t now_ms)
+static void refuse_pool(struct canary *c, const struct fleet_pool *pool)
 {
-    size_t wanted = c->wave == 0 ? 1 : c->settings.stages[(c->wave - 1) / 2];
-    size_t taken = count_members(pool, PENDING | STANDING(FLEET_PASSED));
-
-    for (size_t i = 0; i < pool->count && taken < wanted; i++) {
-        if (pool->members[i]->standing == FLEET_IDLE) {
-            ask(c, pool->members[i], now_ms);
-            taken++;
-        }
-    }
-    if (taken > 0 || count_members(pool, STANDING(FLEET_UNABLE)) == 0)
-        return;
-
     struct buf *why = canary_give_up(c, EXIT_UNHEALTHY);
 
     if (pool->kind != FLEET_BY_NAME)
@@ -91,31 +114,83 @@ static void fill(struct canary *c, const struct fleet_pool *pool, uint64_t now_m
     buf_printf(why, " %s try the change", pool->kind == FLEET_BY_NAME ? "cannot" : "can");
 }
 
-static void fill_wave(struct canary *c, uint64_t now_ms)
+/* Asks as many as the pool lacks. Returns false if some must wait for a later wave. Gives up if the
+ * pool has candidates, but none of them can try. */
+static bool fill(struct canary *c, const struct fleet_pool *pool, uint64_t now_ms)
 {
-    for (size_t i = 0; i < c->fleet->pools_count && c->phase == CANARY_TRYING; i++) {
-        const struct fleet_pool *pool = &c->fleet->pools[i];
+    unsigned takes_part = PENDING | STANDING(FLEET_PASSED);
+    size_t taken = count_members(pool, takes_part);
+    bool needs_unhealthy =
+        !has_healthy(pool, STANDING(FLEET_IDLE) | takes_part | STANDING(FLEET_SAME));
 
-        if (pool->kind == wave_kind(c) && (pool->kind != FLEET_BY_INPUT || !is_covered(pool)))
-            fill(c, pool, now_ms);
+    for (size_t i = 0; i < pool->count && taken < step_size(c); i++) {
+        struct fleet_machine *machine = pool->members[i];
+
+        if (machine->standing != FLEET_IDLE || (machine->is_unhealthy && !needs_unhealthy))
+            continue;
+        if (c->fleet->pools[machine->directory].room == 0)
+            return false;
+        ask(c, machine, now_ms);
+        taken++;
+    }
+    if (taken == 0 && !has_healthy(pool, STANDING(FLEET_SAME)) &&
+        count_members(pool, STANDING(FLEET_UNABLE)) > 0)
+        refuse_pool(c, pool);
+    return true;
+}
+
+/* Returns whether this wave completes the step. */
+static bool fill_wave(struct canary *c, uint64_t now_ms)
+{
+    struct fleet *fleet = c->fleet;
+    bool is_last = true;
+
+    for (size_t i = 0; i < fleet->pools_count; i++) {
+        if (fleet->pools[i].kind == FLEET_BY_DIRECTORY)
+            fleet->pools[i].room = room_in(c, &fleet->pools[i]);
+    }
+    for (size_t i = 0; i < fleet->pools_count && c->phase == CANARY_TRYING; i++) {
+        const struct fleet_pool *pool = &fleet->pools[i];
+
+        if (pool->kind == step_kind(c) && (pool->kind != FLEET_BY_INPUT || !is_covered(pool)))
+            is_last = fill(c, pool, now_ms) && is_last;
     }
     if (c->phase == CANARY_TRYING && c->chosen_count > LIMIT_TRIAL_MACHINES)
         buf_printf(canary_give_up(c, EXIT_UNHEALTHY),
                    "the trial needs %zu machines, and the limit is %d; ask for fewer, or push the "
                    "change in parts",
                    c->chosen_count, LIMIT_TRIAL_MACHINES);
+    return is_last;
+}
+
+void canary_begin_wave(struct canary *c, uint64_t now_ms)
+{
+    c->wave++;
+    c->end_ms = now_ms + c->settings.wait_ms;
+    if (c->settings.limit_ms != 0)
+        c->end_ms = num_min(c->end_ms, c->settings.limit_ms);
 }
 
 /* ---- when none is left to ask ---- */
 
-/* Returns the first machine that has none of these standings, or NULL. */
-static const struct fleet_machine *first_other(const struct fleet *fleet, unsigned standings)
+/* Returns the first machine that has this standing and is healthy, or NULL. */
+static const struct fleet_machine *first_healthy(const struct fleet *fleet,
+                                                 enum fleet_standing standing)
 {
     for (size_t i = 0; i < fleet->count; i++) {
-        if (!canary_is_in(&fleet->machines[i], standings))
+        if (fleet->machines[i].standing == standing && !fleet->machines[i].is_unhealthy)
             return &fleet->machines[i];
     }
     return NULL;
+}
+
+static bool has_candidate(const struct fleet *fleet)
+{
+    for (size_t i = 0; i < fleet->count; i++) {
+        if (fleet->machines[i].standing != FLEET_ABSENT)
+            return true;
+    }
+    return false;
 }
 
 static void refuse_untried(struct canary *c, const struct fleet_machine *example)
@@ -132,7 +207,8 @@ static void warn_of_untried_pools(struct canary *c)
     for (size_t i = 0; i < c->fleet->pools_count; i++) {
         const struct fleet_pool *pool = &c->fleet->pools[i];
 
-        if (count_members(pool, STANDING(FLEET_PASSED) | STANDING(FLEET_SAME)) > 0)
+        if (count_members(pool, STANDING(FLEET_PASSED)) > 0 ||
+            has_healthy(pool, STANDING(FLEET_SAME)))
             continue;
         buf_printf(&c->warnings, "Warning: no machine %s ",
                    pool->kind == FLEET_BY_INPUT ? "that reads" : "in");
@@ -144,13 +220,17 @@ static void warn_of_untried_pools(struct canary *c)
     }
 }
 
-/* After the last wave. */
+/* After the last wave. The machines that are still chosen have passed. */
 static void conclude(struct canary *c)
 {
-    const struct fleet_machine *other = first_other(c->fleet, STANDING(FLEET_SAME));
+    const struct fleet *fleet = c->fleet;
+    const struct fleet_machine *unasked = first_healthy(fleet, FLEET_IDLE);
 
-    if (c->chosen_count == 0 && other != NULL) {
-        refuse_untried(c, other);
+    if (fleet->count == 0) {
+        buf_lit(&c->lines, "no machine reads a key that changes, so there is nothing to try\n");
+    } else if (c->chosen_count == 0 &&
+               (unasked != NULL || first_healthy(fleet, FLEET_SAME) == NULL)) {
+        refuse_untried(c, unasked != NULL ? unasked : &fleet->machines[0]);
         return;
     }
     warn_of_untried_pools(c);
@@ -159,12 +239,16 @@ static void conclude(struct canary *c)
 
 void canary_advance(struct canary *c, uint64_t now_ms)
 {
-    for (; c->wave <= 2 * c->settings.stages_count; c->wave++) {
-        fill_wave(c, now_ms);
+    while (c->step <= 2 * c->settings.stages_count) {
+        bool is_last = fill_wave(c, now_ms);
+
         if (c->phase != CANARY_TRYING || canary_count_chosen(c, PENDING) > 0)
             return;
+        c->step += is_last;
+        canary_begin_wave(c, now_ms);
     }
-    if (c->action == CANARY_READ || c->chosen_count == 0) /* only on reports that are fresh */
+    /* Only on reports that are fresh. A machine that has restarted since its pass bakes again. */
+    if ((c->action == CANARY_READ || c->chosen_count == 0) && canary_count_chosen(c, PENDING) == 0)
         conclude(c);
 }
 
@@ -173,6 +257,8 @@ void canary_check_fleet(struct canary *c)
     const struct canary_settings *settings = &c->settings;
     struct fleet *fleet = c->fleet;
 
+    if (fleet->count == 0 && fleet->has_readers)
+        return; /* the trial still starts, so that the write overtakes no other trial */
     if (fleet->count == 0)
         buf_printf(canary_give_up(c, EXIT_UNHEALTHY),
                    fleet->reports == 0
@@ -183,6 +269,6 @@ void canary_check_fleet(struct canary *c)
         if (!fleet_pick(fleet, settings->names[i], &c->error))
             (void)canary_give_up(c, EXIT_UNHEALTHY);
     }
-    if (c->phase == CANARY_STARTING && first_other(fleet, STANDING(FLEET_ABSENT)) == NULL)
+    if (c->phase == CANARY_STARTING && !has_candidate(fleet))
         refuse_untried(c, &fleet->machines[0]);
 }

@@ -82,6 +82,16 @@ static json_t *touched_inputs(const struct fleet *fleet, const struct report *re
     return inputs;
 }
 
+/* An older pull names only its first input, so nobody knows that a change leaves it alone. */
+static bool reads_below_pushed(const struct fleet *fleet, const struct report *report)
+{
+    for (size_t i = 0; i < report->inputs_count && fleet->pushed.len > 0; i++) {
+        if (key_path_is_below(span_of(report->inputs[i].key), fleet->pushed))
+            return !report_is_foreign(report, fleet->cluster);
+    }
+    return false;
+}
+
 static const char *absence_of(const struct fleet *fleet, const struct report *report,
                               uint64_t ttl_s)
 {
@@ -101,12 +111,14 @@ void fleet_add_report(struct fleet *fleet, struct span key, struct span text, ui
     if (!report_parse(text, &report))
         return;
     fleet->reports++;
+    fleet->has_readers = fleet->has_readers || reads_below_pushed(fleet, &report);
 
     struct fleet_machine machine = {
         .absence = absence_of(fleet, &report, ttl_s),
         .inputs = touched_inputs(fleet, &report),
         .has_health = report.has_health,
         .is_current = report.state == REPORT_CURRENT,
+        .is_unhealthy = report.state == REPORT_UNHEALTHY || report.unhealthy.reason[0] != '\0',
     };
 
     report_fini(&report);
@@ -123,11 +135,14 @@ void fleet_add_report(struct fleet *fleet, struct span key, struct span text, ui
 
 /* ---- pools ---- */
 
-/* A machine with a health check tells the most. One that is current is likely to be able to try. */
+/* An unhealthy machine may fail whatever the change is. Of the others, one with a health check
+ * tells the most, and one that is current is likely to be able to try. */
 static int best_first(const void *left, const void *right)
 {
     const struct fleet_machine *a = left, *b = right;
 
+    if (a->is_unhealthy != b->is_unhealthy)
+        return a->is_unhealthy ? 1 : -1;
     if (a->has_health != b->has_health)
         return a->has_health ? -1 : 1;
     if (a->is_current != b->is_current)
@@ -168,11 +183,13 @@ void fleet_make_pools(struct fleet *fleet)
         qsort(fleet->machines, fleet->count, sizeof(*fleet->machines), best_first);
     for (size_t i = 0; i < fleet->count; i++) {
         struct fleet_machine *machine = &fleet->machines[i];
-        struct span directory = parent_of(span_of(machine->key));
+        struct fleet_pool *directory =
+            pool_named(fleet, directories, FLEET_BY_DIRECTORY, parent_of(span_of(machine->key)));
         const char *input;
         json_t *unused;
 
-        add_member(pool_named(fleet, directories, FLEET_BY_DIRECTORY, directory), machine);
+        add_member(directory, machine);
+        machine->directory = (size_t)(directory - fleet->pools);
         json_object_foreach(machine->inputs, input, unused)
             add_member(pool_named(fleet, inputs, FLEET_BY_INPUT, span_of(input)), machine);
     }

@@ -16,9 +16,9 @@ enum fleet_standing {
     FLEET_TRYING,
     FLEET_PASSED,
     FLEET_FAILED, /* and not yet back */
-    FLEET_BACK,
+    FLEET_BACK,   /* or no longer waited for: it is gone, or cannot go back */
     FLEET_SAME,   /* replaced: its files would stay */
-    FLEET_UNABLE, /* replaced: unhealthy or silent */
+    FLEET_UNABLE, /* replaced: silent, or a pull of 1.0.0 that is unhealthy */
     FLEET_ABSENT, /* affected, but no candidate */
 };
 
@@ -29,10 +29,13 @@ struct fleet_machine {
     json_t *inputs;      /* the keys of those that the change touches */
     bool has_health;
     bool is_current;
+    bool is_unhealthy; /* by its report; once it would keep its files, by that answer */
+    size_t directory;  /* the position of that pool */
 
     enum fleet_standing standing;
     enum fleet_standing leaves_as; /* FLEET_SAME or FLEET_UNABLE */
     bool follows;                  /* chosen only for an input that the others lack */
+    size_t wave;                   /* in which it was asked */
     uint64_t asked_ms;
     struct buf report; /* as last read in the trial */
 };
@@ -44,9 +47,13 @@ struct fleet_pool {
     char *name;                     /* of the machine; or the key of the directory or input */
     struct fleet_machine **members; /* the best choice first */
     size_t count;
+    size_t room; /* of a directory: how many more machines may begin in this wave */
 };
 
 struct fleet {
+    struct span pushed; /* the key of the push; the caller may set it before the first report */
+    bool has_readers;   /* of an input below that key, affected or not */
+
     char *directory, *cluster;
     json_t *touched; /* true for each key that is written, false for the directories above */
     size_t reports;  /* all that were added, affected or not */

@@ -16,7 +16,7 @@ from lib.member import Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
 from lib.ports import free_port
 from lib.proxy import Proxy as Link
-from system.rollout.machines import HEALTH, RELOAD, RENDER, Site
+from system.rollout.machines import HEALTH, RELOAD, RENDER, Site, pull_once, store
 
 ONE = "--canary", "1"
 
@@ -253,6 +253,19 @@ def test_job_of_the_manual_undoes_only_its_own_change():
         assert failing.ended() == 1 and (m.get("/web/port"), m.get("/web/later")) == ("81", "x"), failing.text()
 
 
+def test_key_of_another_trial_cannot_control_the_terminal():
+    with Member() as m, Site(m) as site:
+        store(site, "a", dict(pull_once(site, "a"), heartbeat=3600), 0)
+        key = "/web/\x1b[2J"
+        body = {"if": [{"key": key, "treeIndex": 0}], "then": [{"action": "set", "key": key, "value": "1"}]}
+
+        def refusal():  # on a busy machine, the other trial can expire first
+            m.ask("POST", "/v2/trials", body)
+            return [line for line in site.push("81", *ONE, "--wait", "2", status=None) if "is under way" in line]
+        line, = wait_for(refusal, "the trial is not refused")
+        assert "\x1b" not in line and r"/web/\x1b[2J" in line, line
+
+
 def test_what_is_refused_before_a_trial():
     with Member() as m, Site(m) as site:
         assert "there are no reports in /status" in site.push("81", *ONE, status=5)[0]
@@ -260,6 +273,9 @@ def test_what_is_refused_before_a_trial():
         assert "cron runs pull without --watch" in site.push("81", *ONE, "--reports", "/fleet/", status=5)[0]
         assert site.push("80", *ONE)[0].startswith("0 written")
         assert "reads a key that changes" in site.ctl("push", *ONE, "--reports", "/fleet", "web.json", "/other", status=5).stderr
+        site.ctl("pull", "--report", "/part/cron", "/web/port", "port")
+        assert site.push("80", *ONE, "--reports", "/part", readme="new")[0] == "no machine reads a key that changes, so there is nothing to try"
+        assert m.get("/web/readme") == "new"
         assert "part of the pushed tree" in site.push("81", *ONE, "--reports", "/web/status", status=1)[0]
         for stages in "", "0", "1,", "2,2", "5%", "1001", ",".join(map(str, range(1, 18))):
             assert "rising numbers" in site.push("81", "--canary", stages, status=1)[0]

@@ -19,7 +19,7 @@ enum script {
     FAILS,
     FAILS_AFTER_PASSING,
     IS_SAME,
-    IS_UNHEALTHY,
+    DECLINES, /* as a pull of 1.0.0 that is unhealthy */
     IS_SILENT,
     BEGINS_LATE, /* just before the request that would replace it */
     HANGS,       /* after `trying`, with heartbeats */
@@ -32,8 +32,11 @@ struct machine {
     enum script script;
     const char *own_input; /* besides COMMON */
     bool lacks_common, lacks_health, is_single, is_gone;
+    bool is_unhealthy;      /* its report says so, and so does its answer */
+    bool has_just_got_sick; /* only its answer says so */
+    bool cannot_go_back;
     enum report_state state;
-    uint64_t slow_ms; /* added to its bake */
+    uint64_t slow_ms; /* added to its bake, or to the time until it fails */
 
     bool is_chosen;
     uint64_t began_ms; /* 0: it has touched nothing */
@@ -70,13 +73,15 @@ static struct report_trial trial_of(const struct machine *m)
 {
     uint64_t bake_ms = BAKE_MS + m->slow_ms, for_ms = w.now_ms - m->began_ms;
     uint64_t over_ms = w.ended_ms < w.overtaken_ms ? w.ended_ms : w.overtaken_ms;
-    bool has_failed = (m->script == FAILS && for_ms >= 3000) ||
+    bool has_failed = (m->script == FAILS && for_ms >= 3000 + m->slow_ms) ||
                       (m->script == FAILS_AFTER_PASSING && for_ms >= bake_ms + 1000);
-    struct report_trial trial = {.id = TRIAL, .error = has_failed ? HEALTH : ""};
+    struct report_trial trial = {.id = TRIAL,
+                                 .error = has_failed ? HEALTH : "",
+                                 .was_unhealthy = m->is_unhealthy || m->has_just_got_sick};
 
     if (m->began_ms == 0 && m->is_chosen && m->script == IS_SAME)
         trial.step = REPORT_STEP_SAME;
-    else if (m->began_ms == 0 && m->is_chosen && m->script == IS_UNHEALTHY)
+    else if (m->began_ms == 0 && m->is_chosen && m->script == DECLINES)
         trial.step = REPORT_STEP_UNHEALTHY;
     else if (m->began_ms == 0) /* what an earlier trial has left */
         trial = (struct report_trial){.id = TRIAL - 1, .step = REPORT_STEP_PASSED};
@@ -84,7 +89,7 @@ static struct report_trial trial_of(const struct machine *m)
         trial.step = REPORT_STEP_TRYING;
     else if ((w.now_ms > over_ms && (w.now_ms > over_ms + 500 || w.ended_ms == NEVER)) ||
              (m->script == LEAVES && for_ms >= 5000))
-        trial.step = REPORT_STEP_BACK;
+        trial.step = m->cannot_go_back ? REPORT_STEP_FAILED : REPORT_STEP_BACK;
     else if (has_failed)
         trial.step = REPORT_STEP_FAILED;
     else
@@ -96,10 +101,13 @@ static struct report_trial trial_of(const struct machine *m)
 static uint64_t write_report(const struct machine *m, struct buf *out)
 {
     const struct report_input inputs[] = {{.key = COMMON}, {.key = m->own_input}};
+    bool is_stuck = m->cannot_go_back && w.now_ms > w.ended_ms;
     const struct report report = {
         .key = COMMON,
         .index = 57,
-        .state = m->state,
+        .error = is_stuck ? "reload ended with 1" : "",
+        .state = is_stuck ? REPORT_FAILED : m->state,
+        .unhealthy = {.reason = m->is_unhealthy ? HEALTH : ""},
         .has_health = !m->lacks_health,
         .heartbeat_ms = m->is_single ? 0 : 30000,
         .inputs = inputs + m->lacks_common,
@@ -183,6 +191,7 @@ static void make_fleet(struct fleet *fleet, struct buf *text)
     for (size_t i = 0; i < CP_COUNT(w.changes) && w.changes[i] != NULL; i++)
         json_array_append_new(operations, json_pack("{ss}", "key", w.changes[i]));
     fleet_init(fleet, "/status", "", operations);
+    fleet->pushed = SPAN("/cfg");
     fleet_add_report(fleet, SPAN("/status/junk"), SPAN("{"), 0);
     for (size_t i = 0; i < w.count; i++) {
         uint64_t ttl_s = write_report(&w.machines[i], text);
@@ -274,7 +283,7 @@ START_TEST(readers_of_other_inputs_follow)
 {
     w.changes[1] = "/cfg/hosts";
     w.changes[2] = "/cfg/certs/c/key";
-    EXPECT(EXIT_FINE, "trying on a\na passed\ntrying on b\ntrying on c\nb passed\nc passed\n",
+    EXPECT(EXIT_FINE, "trying on a\na passed\ntrying on b\nb passed\ntrying on c\nc passed\n",
            {.name = "a", .own_input = "/cfg/hosts/a"}, {.name = "b", .own_input = "/cfg/hosts/b"},
            {.name = "c", .own_input = "/cfg/certs"}, {.name = "d", .own_input = "/cfg/certs"},
            {.name = "e", .own_input = "/cfg/hosts/a"}, {.name = "f", .own_input = "/cfg/certs/f"});
@@ -297,7 +306,7 @@ START_TEST(those_that_have_not_begun_are_replaced)
     EXPECT(EXIT_FINE,
            "a does not answer\nb is unhealthy already\nc would keep its files\n"
            "trying on d\nd passed\n",
-           {.name = "a", .script = IS_SILENT}, {.name = "b", .script = IS_UNHEALTHY},
+           {.name = "a", .script = IS_SILENT}, {.name = "b", .script = DECLINES},
            {.name = "c", .script = IS_SAME}, {.name = "d"}, {.name = "e"});
 }
 
@@ -342,11 +351,168 @@ START_TEST(it_is_written_if_all_files_would_stay)
            {.name = "a", .script = IS_SAME}, {.name = "b", .script = IS_SAME});
 }
 
-START_TEST(a_machine_that_cannot_be_asked_has_not_said_so)
+START_TEST(a_revert_gets_past_machines_that_cannot_be_asked)
+{
+    EXPECT(EXIT_FINE, "a would keep its files\nb does not answer\n",
+           {.name = "a", .script = IS_SAME}, {.name = "b", .script = IS_SILENT},
+           {.name = "c", .is_single = true}, {.name = "d", .is_gone = true},
+           {.name = "e", .is_unhealthy = true});
+}
+
+START_TEST(same_files_are_no_pass_on_an_unhealthy_machine)
 {
     EXPECT(EXIT_UNHEALTHY,
-           "a would keep its files\nno machine can try the change: b runs pull without --watch",
-           {.name = "a", .script = IS_SAME}, {.name = "b", .is_single = true});
+           "a would keep its files, but is unhealthy\n"
+           "no machine can try the change: a would keep its files, but is unhealthy",
+           {.name = "a", .script = IS_SAME, .has_just_got_sick = true});
+}
+
+START_TEST(same_files_on_an_unhealthy_machine_excuse_no_other)
+{
+    EXPECT(EXIT_UNHEALTHY,
+           "a would keep its files, but is unhealthy\nb does not answer\n"
+           "no machine in /status can try the change",
+           {.name = "a", .script = IS_SAME, .has_just_got_sick = true},
+           {.name = "b", .script = IS_SILENT});
+}
+
+START_TEST(an_unhealthy_directory_that_keeps_its_files_blocks_nothing)
+{
+    EXPECT(EXIT_FINE,
+           "trying on web/a\ndb/a would keep its files, but is unhealthy\nweb/a passed\n"
+           "Warning: no machine in /status/db has tried the change: db/a would keep its files, but "
+           "is unhealthy\n",
+           {.name = "db/a", .script = IS_SAME, .is_unhealthy = true}, {.name = "web/a"});
+}
+
+START_TEST(same_files_are_no_pass_while_a_healthy_machine_is_not_asked)
+{
+    w.settings = (struct canary_settings){
+        .names = (const char *[]){"a"}, .names_count = 1, .wait_ms = WAIT_MS};
+    EXPECT(EXIT_UNHEALTHY, "a would keep its files\nno machine can try the change: b was not asked",
+           {.name = "a", .script = IS_SAME}, {.name = "b"});
+}
+
+START_TEST(an_unhealthy_machine_is_not_asked_beside_a_healthy_one)
+{
+    w.settings.stages[0] = 3;
+    EXPECT(EXIT_FINE, "trying on c\nc passed only check and reload: it has no --health\n",
+           {.name = "a", .is_unhealthy = true}, {.name = "b", .state = REPORT_UNHEALTHY},
+           {.name = "c", .lacks_health = true});
+}
+
+START_TEST(a_fix_is_tried_where_no_healthy_machine_is_left)
+{
+    w.settings.stages[w.settings.stages_count++] = 2;
+    EXPECT(EXIT_FINE,
+           "c does not answer\nd would keep its files, but is unhealthy\n"
+           "trying on a\na was unhealthy before the change\na passed\n"
+           "trying on b\nb was unhealthy before the change\nb passed\n",
+           {.name = "a", .is_unhealthy = true}, {.name = "b", .is_unhealthy = true},
+           {.name = "c", .script = IS_SILENT},
+           {.name = "d", .script = IS_SAME, .has_just_got_sick = true});
+}
+
+START_TEST(an_unhealthy_machine_tries_the_input_that_only_it_reads)
+{
+    w.changes[1] = "/cfg/hosts";
+    EXPECT(EXIT_FINE,
+           "trying on b\nb passed\ntrying on a\na was unhealthy before the change\na passed\n",
+           {.name = "a", .is_unhealthy = true, .own_input = "/cfg/hosts/a"}, {.name = "b"});
+}
+
+#define HOST(id, ...) {.name = id, .own_input = "/cfg/hosts/" id, __VA_ARGS__}
+
+/* Together the waves take longer than --wait. */
+START_TEST(host_files_go_in_waves_that_double)
+{
+    w.changes[0] = "/cfg/hosts";
+    w.settings.wait_ms = BAKE_MS + 1000;
+    EXPECT(EXIT_FINE,
+           "trying on a\na passed\ntrying on b\nb passed\n"
+           "trying on c\nd would keep its files\ntrying on e\nc passed\ne passed\n"
+           "trying on f\ntrying on g\ntrying on h\ntrying on i\n"
+           "f passed\ng passed\nh passed\ni passed\ntrying on j\nj passed\n",
+           HOST("a"), HOST("b"), HOST("c"), HOST("d", .script = IS_SAME), HOST("e"), HOST("f"),
+           HOST("g"), HOST("h"), HOST("i"), HOST("j"));
+}
+
+START_TEST(a_wave_has_the_size_of_its_stage_and_its_own_directory)
+{
+    w.changes[0] = "/cfg/hosts";
+    w.settings.stages[0] = 2;
+    EXPECT(EXIT_FINE,
+           "trying on x/a\ntrying on x/b\ntrying on y/a\ntrying on y/b\n"
+           "x/a passed\nx/b passed\ny/a passed\ny/b passed\n"
+           "trying on x/c\ntrying on x/d\ntrying on y/c\nx/c passed\ny/c passed\nx/d passed\n"
+           "trying on x/e\nx/e passed\n",
+           HOST("x/a"), HOST("x/b"), HOST("x/c"), HOST("x/d", .slow_ms = 3000), HOST("x/e"),
+           HOST("y/a"), HOST("y/b"), HOST("y/c"));
+}
+
+START_TEST(named_machines_begin_together)
+{
+    w.settings.names = (const char *[]){"b", "c"};
+    w.settings.names_count = 2;
+    EXPECT(EXIT_FINE, "trying on b\ntrying on c\nb passed\nc passed\n", {.name = "a"},
+           {.name = "b"}, {.name = "c"});
+}
+
+START_TEST(total_timeout_limits_all_waves)
+{
+    w.changes[0] = "/cfg/hosts";
+    w.settings.limit_ms = BAKE_MS + 5000;
+    EXPECT(EXIT_COMMAND,
+           "trying on a\na passed\ntrying on b\nb has not passed\n"
+           "a is not back yet; it goes back by itself\nb is not back yet; it goes back by itself\n"
+           "the trial has not passed within the time of --wait",
+           HOST("a"), HOST("b"));
+}
+
+/* d was asked only for its input, so the second stage wants another reader of that. */
+START_TEST(each_stage_takes_more_readers_of_an_input)
+{
+    w.changes[1] = "/cfg/certs";
+    w.settings.stages[w.settings.stages_count++] = 2;
+    EXPECT(EXIT_FINE, "trying on a\na passed\ntrying on d\nd passed\ntrying on e\ne passed\n",
+           {.name = "a"}, {.name = "b"}, {.name = "d", .own_input = "/cfg/certs"},
+           {.name = "e", .own_input = "/cfg/certs"}, {.name = "f", .own_input = "/cfg/certs"});
+}
+
+START_TEST(what_no_machine_reads_is_written)
+{
+    w.changes[0] = "/cfg/README";
+    EXPECT(EXIT_FINE, "no machine reads a key that changes, so there is nothing to try\n",
+           {.name = "a"});
+}
+
+START_TEST(nothing_is_written_if_no_machine_reads_below_the_key)
+{
+    w.changes[0] = "/cfg/README";
+    EXPECT(EXIT_UNHEALTHY,
+           "no machine in /status reads a key that changes, so push without a canary",
+           {.name = "a", .lacks_common = true, .own_input = "/cfg2/all"},
+           {.name = "too old to name its layers", .lacks_common = true});
+}
+
+START_TEST(a_machine_that_cannot_go_back_is_not_waited_for)
+{
+    EXPECT(EXIT_COMMAND,
+           "trying on db/a\ntrying on web/a\nweb/a failed: " HEALTH "\n"
+           "web/a cannot go back: reload ended with 1\ndb/a cannot go back: reload ended with 1\n"
+           "the change failed on 1 machine",
+           {.name = "db/a", .cannot_go_back = true},
+           {.name = "web/a", .script = FAILS, .cannot_go_back = true});
+    ck_assert_uint_le(w.now_ms, 5000);
+}
+
+START_TEST(failures_after_the_first_are_counted)
+{
+    w.settings.stages[0] = 2;
+    EXPECT(EXIT_COMMAND,
+           "trying on a\ntrying on b\na failed: " HEALTH "\nb failed: " HEALTH "\n"
+           "a is back at index 57\nb is back at index 57\nthe change failed on 2 machines",
+           {.name = "a", .script = FAILS}, {.name = "b", .script = FAILS, .slow_ms = 300});
 }
 
 START_TEST(a_directory_of_unable_machines_stops_it)
@@ -354,7 +520,7 @@ START_TEST(a_directory_of_unable_machines_stops_it)
     EXPECT(EXIT_UNHEALTHY,
            "trying on web/a\ndb/a is unhealthy already\nweb/a is back at index 57\n"
            "no machine in /status/db can try the change",
-           {.name = "db/a", .script = IS_UNHEALTHY}, {.name = "web/a"});
+           {.name = "db/a", .script = DECLINES}, {.name = "web/a"});
 }
 
 START_TEST(a_directory_without_candidates_gets_a_warning)
@@ -393,7 +559,7 @@ START_TEST(names_pick_machines)
     w.settings.names_count = 1;
     EXPECT(_i < 3 ? EXIT_FINE : EXIT_UNHEALTHY, cases[_i].lines, {.name = "web/a"},
            {.name = "web/b"}, {.name = "web/c", .is_gone = true},
-           {.name = "web/d", .script = IS_UNHEALTHY}, {.name = "web/x/a", .script = IS_SAME});
+           {.name = "web/d", .script = DECLINES}, {.name = "web/x/a", .script = IS_SAME});
 }
 
 START_TEST(a_plain_write_wins)
@@ -458,7 +624,23 @@ int main(void)
     tcase_add_test(rules, a_machine_that_dies_has_failed);
     tcase_add_test(rules, a_machine_that_goes_back_by_itself_has_failed);
     tcase_add_test(rules, it_is_written_if_all_files_would_stay);
-    tcase_add_test(rules, a_machine_that_cannot_be_asked_has_not_said_so);
+    tcase_add_test(rules, a_revert_gets_past_machines_that_cannot_be_asked);
+    tcase_add_test(rules, same_files_are_no_pass_on_an_unhealthy_machine);
+    tcase_add_test(rules, same_files_on_an_unhealthy_machine_excuse_no_other);
+    tcase_add_test(rules, an_unhealthy_directory_that_keeps_its_files_blocks_nothing);
+    tcase_add_test(rules, same_files_are_no_pass_while_a_healthy_machine_is_not_asked);
+    tcase_add_test(rules, an_unhealthy_machine_is_not_asked_beside_a_healthy_one);
+    tcase_add_test(rules, a_fix_is_tried_where_no_healthy_machine_is_left);
+    tcase_add_test(rules, an_unhealthy_machine_tries_the_input_that_only_it_reads);
+    tcase_add_test(rules, host_files_go_in_waves_that_double);
+    tcase_add_test(rules, a_wave_has_the_size_of_its_stage_and_its_own_directory);
+    tcase_add_test(rules, named_machines_begin_together);
+    tcase_add_test(rules, total_timeout_limits_all_waves);
+    tcase_add_test(rules, each_stage_takes_more_readers_of_an_input);
+    tcase_add_test(rules, what_no_machine_reads_is_written);
+    tcase_add_test(rules, nothing_is_written_if_no_machine_reads_below_the_key);
+    tcase_add_test(rules, a_machine_that_cannot_go_back_is_not_waited_for);
+    tcase_add_test(rules, failures_after_the_first_are_counted);
     tcase_add_test(rules, a_directory_of_unable_machines_stops_it);
     tcase_add_test(rules, a_directory_without_candidates_gets_a_warning);
     tcase_add_test(rules, nothing_starts_without_a_candidate);
