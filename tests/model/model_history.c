@@ -320,6 +320,16 @@ static bool is_same(const struct copied *a, const struct copied *b)
            span_eq(key_span(&a->value), key_span(&b->value));
 }
 
+/* PATH was permanent at THEN, is temporary at LAST, and has existed all the time. */
+static bool was_made_temporary(const struct copy *then, const struct copy *last, struct span path,
+                               struct span key)
+{
+    for (const struct copy *c = then; c <= last; c++)
+        if (find(c, path) == NULL)
+            return false;
+    return !is_temporary(then, path, key) && find(last, path)->temporary;
+}
+
 /* The last entry has rolled KEY back to THEN. */
 static void compare_rollback(struct span key, const struct copy *then)
 {
@@ -331,8 +341,10 @@ static void compare_rollback(struct span key, const struct copy *then)
             bool stayed = is_same(find(after, path), find(before, path));
             if (path_below(key, path))
                 continue;
-            if (!path_within(path, key) || is_temporary(then, path, key) ||
-                is_temporary(before, path, key))
+            if (path_within(path, key) && was_made_temporary(then, before, path, key))
+                REQUIRE(stayed || is_same(find(after, path), find(then, path)));
+            else if (!path_within(path, key) || is_temporary(then, path, key) ||
+                     is_temporary(before, path, key))
                 REQUIRE(stayed);
             else if (!holds_temporary(then, path) && !holds_temporary(before, path))
                 REQUIRE(is_same(find(after, path), find(then, path)));

@@ -39,7 +39,7 @@ const struct ctl_command history_commands[] = {
      DEFS(history_defs), .takes = 1, .run = history_run},
     {"rollback", "undo a change, or go back to an earlier state", "<key>",
      "Without --to or --change, undoes the newest write or transaction at or below <key> that has\n"
-     "   something to undo. Keys with a ttl or a lease are left alone.",
+     "   something to undo. It never revives or ends a service or a lock.",
      DEFS(rollback_defs), .takes = 1, .run = rollback_run, .is_no_transaction = true},
     {0},
 };

@@ -17,6 +17,7 @@ struct level {
 
 struct planner {
     struct rollback *out;
+    const struct past_rule *rule;
     uint64_t kept_after;
     struct buf path; /* of the nodes that are compared; empty for the root */
     struct level *levels;
@@ -95,14 +96,47 @@ static bool is_same(const struct node *then, const struct node *now)
                            span_eq(node_value(then), node_value(now)));
 }
 
+/* Whether NOW has taken the place of THEN by writes alone. After a deletion, it is another key. */
+static bool descends_from(const struct planner *p, const struct node *then, const struct node *now)
+{
+    while (now != NULL && now->created > then->created) {
+        const struct past_change *c = past_change_at(p->rule, now->created);
+        now = c != NULL ? past_change_replaced(c) : NULL;
+    }
+    return now != NULL;
+}
+
+static const struct page *children_of(const struct node *n)
+{
+    return node_is_dir(n) && node_child_count(n) > 0 ? node_body(n)->kids : NULL;
+}
+
+/* For two nodes of which at least one is temporary. A directory in which something has changed
+ * since may belong to a service. */
+static bool can_be_made_permanent(const struct planner *p, const struct node *then,
+                                  const struct node *now)
+{
+    return then != NULL && now != NULL && !node_is_temporary(then) &&
+           children_of(then) == children_of(now) && descends_from(p, then, now);
+}
+
 /* Either node may be NULL. */
 static void compare(struct planner *p, const struct node *then, const struct node *now)
 {
     if (is_same(then, now) || (then == NULL && now->created > p->kept_after))
         return;
     if ((then != NULL && node_is_temporary(then)) || (now != NULL && node_is_temporary(now))) {
-        p->out->left_alone++;
-        return;
+        if (!can_be_made_permanent(p, then, now)) {
+            p->out->left_alone++;
+            if (then != NULL && now != NULL && node_is_temporary(then) != node_is_temporary(now))
+                p->out->is_blocked = true;
+            return;
+        }
+        if (node_is_dir(then)) {
+            add_op(p, (struct store_op){.verb = OP_PUT, .exist = OP_EXIST_YES, .flags = OP_DIR},
+                   NULL);
+            return;
+        }
     }
     if (now != NULL && (then == NULL || node_is_dir(then) != node_is_dir(now))) {
         if (node_is_dir(now) && holds_what_stays(p, now)) {
@@ -172,7 +206,7 @@ static void finish_txn(struct rollback *r, struct span key, const struct node *n
     CP_ASSERT(apart);
 }
 
-static const struct node *find_now(const struct version *v, struct span path)
+const struct node *rollback_find_now(const struct version *v, struct span path)
 {
     const struct node *now;
     size_t missing;
@@ -183,10 +217,11 @@ void rollback_plan_paths(struct rollback *out, const struct version *v, struct s
                          const struct past_tree *past, const struct span *paths, size_t n,
                          uint64_t kept_after)
 {
-    struct planner p = {.out = out, .kept_after = kept_after};
+    struct planner p = {
+        .out = out, .rule = past_rule_of(version_past(v), key), .kept_after = kept_after};
     *out = (struct rollback){.complete = true};
     for (const struct span *path = paths; path < paths + n; path++) {
-        const struct node *then, *now = find_now(v, *path);
+        const struct node *then, *now = rollback_find_now(v, *path);
         size_t missing;
         if (past_tree_find(past, *path, &then, &missing) != V2_OK)
             then = NULL;
@@ -196,7 +231,7 @@ void rollback_plan_paths(struct rollback *out, const struct version *v, struct s
         else
             compare_trees(&p, *path, then, now);
     }
-    finish_txn(out, key, find_now(v, key));
+    finish_txn(out, key, rollback_find_now(v, key));
     buf_fini(&p.path);
     mem_free(p.levels);
 }

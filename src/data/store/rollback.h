@@ -1,6 +1,7 @@
 /* rollback: plans the transaction that makes a key equal to what it was, hidden keys included.
  * It must neither revive nor end a service or a lock. So it leaves alone what is temporary now or
- * was then, and the directories that hold it. For a reader with a pinned version. */
+ * was then, and the directories that hold it. But a permanent key that a write has made temporary
+ * becomes permanent again. For a reader with a pinned version. */
 #pragma once
 
 #include "data/store/past_tree.h"
@@ -14,6 +15,7 @@ struct rollback {
     /* Of the whole rollback, complete or not: */
     uint64_t written, deleted; /* operations */
     uint64_t left_alone;       /* temporary keys that differ; a directory counts once */
+    bool is_blocked;           /* one of those is permanent in one of the two states */
     uint64_t kept_bytes;       /* the size of its own changes in the history, without their user */
     struct buf paths;          /* of the operations */
 };
@@ -28,3 +30,6 @@ void rollback_plan_paths(struct rollback *out, const struct version *v, struct s
                          const struct past_tree *past, const struct span *paths, size_t n,
                          uint64_t kept_after);
 void rollback_fini(struct rollback *r);
+
+/* The node at PATH, or NULL. */
+const struct node *rollback_find_now(const struct version *v, struct span path);

@@ -7,20 +7,21 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* False if ITEM wrote what was there already, or concerns only what is temporary. */
+/* False if ITEM wrote what was there already, or concerns only what is temporary. The copy of a
+ * written node does not show that it was bound to a lease, so the present node has to tell. */
 static bool may_have_effect(const struct version *v, const struct past_item *item)
 {
-    const struct node *old = item->replaced, *written = past_change_written(item->change), *now;
-    size_t missing;
+    const struct node *old = item->replaced, *written = past_change_written(item->change);
+    const struct node *now = rollback_find_now(v, item->path);
+    bool is_permanent = now != NULL && !node_is_temporary(now);
     if (read_is_below_temporary(version_root(v), item->path))
         return false;
-    if (old == NULL) /* a temporary key may have become permanent */
-        return read_find(v, item->path, &now, &missing) == V2_OK && !node_is_temporary(now);
-    if (node_is_temporary(old))
-        return false;
+    if (old == NULL || node_is_temporary(old))
+        return is_permanent;
     if (written == NULL || node_is_timed(written) || node_is_dir(written) != node_is_dir(old))
         return true;
-    return !node_is_tied(written) && !span_eq(node_value(old), node_value(written));
+    return !node_is_tied(written) &&
+           (!is_permanent || !span_eq(node_value(old), node_value(written)));
 }
 
 /* Fails as past_resolve does if no state before INDEX is kept. */
@@ -54,7 +55,7 @@ enum v2_code rollback_change_newest(struct rollback_change *out, const struct ve
             past_list_fini(&list);
             return V2_NO_MEMORY;
         }
-        if (out->plan.txn.then.n > 0)
+        if (out->plan.txn.then.n > 0 || out->plan.is_blocked)
             break;
         rollback_fini(&out->plan);
         is_planned = true;
@@ -63,6 +64,14 @@ enum v2_code rollback_change_newest(struct rollback_change *out, const struct ve
     past_list_fini(&list);
     if (out->plan.txn.then.n > 0)
         return V2_OK;
+    if (out->plan.is_blocked) {
+        buf_printf(cause,
+                   "the newest change, %" PRIu64 ", cannot be undone, because a key has gained or "
+                   "lost a ttl or a lease. Correct that key yourself. To undo an earlier change, "
+                   "use `copse rollback --change INDEX`",
+                   out->undone);
+        return V2_EVENT_INDEX_CLEARED;
+    }
     buf_lit(cause, "nothing to undo: the history has no change of ");
     buf_span(cause, key);
     if (false_starts == ROLLBACK_FALSE_STARTS_MAX)
@@ -96,14 +105,16 @@ static size_t drop_overlaps(struct span *paths, size_t n)
     return kept;
 }
 
-/* Whether the change replaced a permanent node, or made one. Unlike may_have_effect it does not
- * look at the present: a key that is gone by now must be found as a conflict. */
-static bool is_lasting(const struct past_item *item)
+/* Whether the change replaced a permanent node, or made one. Unlike for may_have_effect, the key
+ * may be gone by now: that must be found as a conflict. */
+static bool is_lasting(const struct version *v, const struct past_item *item)
 {
     const struct node *old = item->replaced, *written = past_change_written(item->change);
+    const struct node *now = rollback_find_now(v, item->path);
+    bool has_bound = now != NULL && node_is_tied(now) && now->created == item->change->index;
     if (old == NULL)
         return !node_is_temporary(written);
-    bool is_same = written != NULL && !node_is_timed(written) &&
+    bool is_same = written != NULL && !node_is_timed(written) && !has_bound &&
                    node_is_dir(written) == node_is_dir(old) &&
                    span_eq(node_value(old), node_value(written));
     return !node_is_temporary(old) && !is_same;
@@ -121,7 +132,7 @@ static void find_touched(struct touched *t, struct rollback_change *out, const s
     while (past_list_next(&list, &item) && item.change->index > out->before) {
         if (out->undone == 0)
             out->undone = item.change->index;
-        if (!is_lasting(&item))
+        if (!is_lasting(v, &item))
             continue;
         struct span top = past_change_top(item.change);
         t->keys[t->n_keys++] = item.path;

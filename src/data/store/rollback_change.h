@@ -1,5 +1,5 @@
-/* rollback_change: chooses one kept transaction, and plans to undo it. As in rollback.h, temporary
- * keys are left alone. For a reader with a pinned version. */
+/* rollback_change: chooses one kept transaction, and plans to undo it. rollback.h says which
+ * temporary keys are left alone. For a reader with a pinned version. */
 #pragma once
 
 #include "data/store/past_list.h"
@@ -24,7 +24,8 @@ struct rollback_change {
  * V2_EVENT_INDEX_CLEARED means that there is nothing to undo. V2_NO_MEMORY has no text. */
 
 /* Takes the newest transaction at or below KEY that has something to undo. The plan is that of
- * rollback_plan for OUT->before. */
+ * rollback_plan for OUT->before. The search ends at a transaction that has made a key temporary or
+ * permanent, even if that cannot be undone: the caller does not mean an earlier one. */
 enum v2_code rollback_change_newest(struct rollback_change *out, const struct version *v,
                                     struct span key, struct buf *cause);
 /* Takes the transaction that holds INDEX, and keeps later changes. V2_TEST_FAILED: conflicts. */

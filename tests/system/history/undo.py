@@ -70,6 +70,46 @@ def the_newest_change_with_an_effect_is_undone(m):
     assert values_of(m, "/a") == {"/a/p": "80", "/a/beat": "still up"}
 
 
+def making_a_key_temporary_is_undone(m):
+    keep(m, "/m")
+    assert m.ask("POST", "/v2/leases/m-lease", "ttl=600").status == 201
+    write(m, {"/m/k": "v", "/m/dir/k": "v"})
+    mistakes = ["set --ttl 600 /m/k bad", "set --ttl 600 /m/k v", "update --ttl 600 /m/k v", "set --lease /m-lease /m/k bad",
+                "set --lease /m-lease /m/k v", "setdir --ttl 600 /m/k", "updatedir --ttl 600 /m/dir"]
+    for mistake in mistakes:
+        for option in None, "--change", "--to":
+            good = m.put("/m/other", str(m.index()))
+            wanted = values_of(m, "/m")
+            m.ctl(*mistake.split())
+            words = [option, str(good + (option == "--change"))] if option else []
+            assert not m.ctl("rollback", *words, "/m").stderr, (mistake, option)
+            assert values_of(m, "/m") == wanted and "ttl" not in m.ask("GET", "/v2/keys/m?recursive=true").text, (mistake, option)
+    # A second rollback cannot bring the ttl back, and must not take an earlier change.
+    assert "the newest change, %d, cannot be undone" % m.index() in m.ctl("rollback", "/m", status=4).stderr
+    first = m.put("/m/k", "bad&ttl=600")
+    m.put("/m/k", "worse&ttl=600")
+    assert m.ctl("rollback", "/m").stdout.startswith("undid %d: 1 written" % first)
+    m.ctl("set", "--lease", "/m-lease", "/m/k", "v")
+    m.ask("DELETE", "/v2/keys/m-lease")
+    wait_for(lambda: not m.node("/m/k"), "the end of the bound key")
+    m.ctl("rollback", "/m")
+    assert values_of(m, "/m") == wanted
+
+
+def a_service_in_the_place_of_a_key_stops_the_search(m):
+    keep(m, "/n")
+    write(m, {"/n/lock": "permanent", "/n/dir/k": "1"})
+    good = m.put("/n/other", "good")
+    removal = write(m, {"/n/lock": None})
+    assert m.ask("POST", "/v2/leases/n/lock", "ttl=600&value=me").status == 201
+    assert "the newest change, %d, cannot be undone" % removal in m.ctl("rollback", "/n", status=4).stderr
+    m.ctl("updatedir", "--ttl", "600", "/n/dir")
+    m.put("/n/dir/k", "up")
+    assert "the newest change, %d, cannot be undone" % (m.index() - 1) in m.ctl("rollback", "/n", status=4).stderr
+    assert "ttl or a lease: 2" in m.ctl("rollback", "--to", str(good), "/n").stderr
+    assert values_of(m, "/n") == {"/n/lock": "me", "/n/dir/k": "up", "/n/other": "good"}
+
+
 def a_write_between_plan_and_rollback(m):
     """After a heartbeat the same change is undone. After another change, nothing is."""
     class Relay(http.server.BaseHTTPRequestHandler):
@@ -257,6 +297,7 @@ if __name__ == "__main__":
     with Member() as member:
         member.enable_accounts(ann=(["/app/*"],) * 2)
         failed = run([the_newest_change_with_an_effect_is_undone, a_write_between_plan_and_rollback,
+                      making_a_key_temporary_is_undone, a_service_in_the_place_of_a_key_stops_the_search,
                       the_search_for_an_effect_has_a_limit, a_refresh_is_not_kept,
                       a_ttl_above_the_rule_spares_what_was_permanent, one_change_is_undone_and_later_ones_stay,
                       later_changes_of_the_same_keys_are_named, undo_agrees_with_a_model, a_terminal_shows_transactions,
