@@ -39,6 +39,7 @@
     X(AGE, "age")                                                                                  \
     X(BYTES, "bytes")                                                                              \
     X(CHANGE, "change")                                                                            \
+    X(FENCE, "fence")                                                                              \
     X(MESSAGE, "message")
 
 enum form_name {

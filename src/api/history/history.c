@@ -156,20 +156,27 @@ static bool admit(const struct api_call *call, struct span key, struct api_resul
     return false;
 }
 
+static void serve(const struct api_call *call, const struct history_request *h,
+                  struct api_result *out)
+{
+    if (call->rq->method == V2_M_GET)
+        list(call, h, out);
+    else if (call->rq->method == V2_M_POST)
+        history_rollback(call, h, out);
+    else if (call->rq->method == V2_M_PUT)
+        put_rule(call, h, out);
+    else
+        delete_rule(call, h, out);
+}
+
 static void history_handle(const struct api_call *call, struct api_result *out)
 {
     struct history_request h;
-    if (api_refuse_foreign(call, out) || api_refuse_long_key(call, out) ||
-        !history_parse(call, &h, &out->reply) || !admit(call, h.key, out))
+    if (api_refuse_foreign(call, out) || api_refuse_long_key(call, out))
         return;
-    if (call->rq->method == V2_M_GET)
-        list(call, &h, out);
-    else if (call->rq->method == V2_M_POST)
-        history_rollback(call, &h, out);
-    else if (call->rq->method == V2_M_PUT)
-        put_rule(call, &h, out);
-    else
-        delete_rule(call, &h, out);
+    if (history_parse(call, &h, &out->reply) && admit(call, h.key, out))
+        serve(call, &h, out);
+    buf_fini(&h.fence);
 }
 
 const struct api_route history_routes[] = {

@@ -3,6 +3,7 @@
 #include "api/common/form.h"
 #include "base/json/jsonw.h"
 #include "base/num.h"
+#include "base/proto/fence_line.h"
 
 #include <inttypes.h>
 
@@ -12,8 +13,8 @@
 static const uint64_t names_of[] = {
     [V2_M_GET] = NAME(LIMIT) | NAME(BEFORE) | NAME(KEYS) | NAME(HIDDEN) | NAME(QUORUM),
     [V2_M_PUT] = NAME(AGE) | NAME(BYTES),
-    [V2_M_POST] =
-        NAME(TO) | NAME(CHANGE) | NAME(MESSAGE) | NAME(DRY_RUN) | NAME(PARTIAL) | NAME(KEYS),
+    [V2_M_POST] = NAME(TO) | NAME(CHANGE) | NAME(MESSAGE) | NAME(FENCE) | NAME(DRY_RUN) |
+                  NAME(PARTIAL) | NAME(KEYS),
     [V2_M_DELETE] = NAME(BEFORE),
 };
 
@@ -80,6 +81,22 @@ static bool read_message(const struct form *f, struct history_request *out, stru
     return true;
 }
 
+static bool read_fence(const struct form *f, struct history_request *out, struct buf *cause)
+{
+    struct span rest = f->value[FORM_FENCE], key;
+    uint64_t created;
+    buf_span(&out->fence, rest);
+    for (unsigned n = 1; rest.len > 0; n++) { /* the plan has one condition of its own */
+        if (n == LIMIT_TXN_CONDITIONS || !fence_line_read(span_cut(&rest, '\n'), &key, &created) ||
+            !api_is_clean_path(key) || !span_eq(api_key_of(key), key)) {
+            buf_printf(cause, "\"fence\" must have up to %d lines such as /lock@8",
+                       LIMIT_TXN_CONDITIONS - 1);
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool read_target(const struct form *f, struct history_request *out, struct buf *cause)
 {
     if (form_has(f, FORM_CHANGE) && (form_has(f, FORM_TO) || form_has(f, FORM_PARTIAL))) {
@@ -98,7 +115,7 @@ static bool read_target(const struct form *f, struct history_request *out, struc
 
 static bool read_values(const struct form *f, struct history_request *out, struct buf *cause)
 {
-    return read_target(f, out, cause) && read_message(f, out, cause) &&
+    return read_target(f, out, cause) && read_message(f, out, cause) && read_fence(f, out, cause) &&
            read_number(f, FORM_AGE, PAST_AGE_S_MAX, &out->age_s, cause) &&
            read_number(f, FORM_BYTES, PAST_BYTES_MAX, &out->bytes, cause) &&
            read_number(f, FORM_BEFORE, UINT64_MAX, &out->before, cause) &&

@@ -19,9 +19,10 @@ struct history_request {
     struct past_when to; /* HISTORY_GO_BACK */
     char message[TXN_MESSAGE_BYTES_MAX];
     size_t message_len;
+    struct buf fence; /* lines of base/proto/fence_line.h */
     bool keys, hidden, quorum, dry_run, partial;
 };
 
-/* Returns false, with a reply, if the request is wrong. */
+/* Returns false, with a reply, if the request is wrong. Free `fence` in both cases. */
 bool history_parse(const struct api_call *call, struct history_request *out,
                    struct api_reply *reply);

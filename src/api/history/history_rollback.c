@@ -1,10 +1,12 @@
 #include "api/history/history_rollback.h"
 
+#include "api/common/admit.h"
 #include "api/common/etag.h"
 #include "api/common/reply.h"
 #include "api/common/write.h"
 #include "base/json/jsonw.h"
 #include "base/num.h"
+#include "base/proto/fence_line.h"
 #include "data/codec/render_past.h"
 #include "data/store/rollback_change.h"
 
@@ -101,6 +103,20 @@ static void reply(struct api_write *write, struct api_reply *out)
     out->body = write->text;
     write->text = (struct buf){0};
     end_body(out);
+}
+
+/* Adds a condition for each lock of the fence. Returns false, with a refusal, if the caller may not
+ * read one. */
+static bool add_fence(const struct api_call *call, struct span fence, struct txn *t,
+                      struct api_result *out)
+{
+    struct txn_condition c = {.asks = TXN_CREATED};
+    while (fence_line_read(span_cut(&fence, '\n'), &c.key, &c.created)) {
+        if (!api_admit(call, &(struct grant_ask){.need = GRANT_READ, .key = c.key}, out))
+            return false;
+        t->condition[t->n_conditions++] = c;
+    }
+    return true;
 }
 
 /* The steps are kept too. They must not push the state at TO out of the history. */
@@ -223,7 +239,7 @@ void history_rollback(const struct api_call *call, const struct history_request 
         begin_body(&out->reply.body, v, h, &r);
         end_body(&out->reply);
         out->reply.results = mem_alloc(0); /* an empty list: no line in the audit log */
-    } else {
+    } else if (add_fence(call, buf_as_span(&h->fence), &r.plan.txn, out)) {
         struct api_write *write = api_propose_txn(call, &r.plan.txn, reply, out);
         if (write != NULL)
             begin_body(&write->text, v, h, &r);

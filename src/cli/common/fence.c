@@ -1,17 +1,34 @@
 /* fence: see fence.h. */
 #include "base/env.h"
 #include "base/err.h"
-#include "base/num.h"
+#include "base/proto/fence_line.h"
 #include "cli/common/fence.h"
+#include "cli/common/reply.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define VARIABLE "COPSE_FENCE"
 
+struct span fence_text(void)
+{
+    return span_of(env_text(VARIABLE));
+}
+
 bool fence_is_set(void)
 {
-    return env_text(VARIABLE)[0] != '\0';
+    return fence_text().len > 0;
+}
+
+bool fence_is_lost(const struct fail *f)
+{
+    struct span key;
+    uint64_t index;
+
+    for (struct span rest = fence_text(); rest.len > 0;)
+        if (fence_line_read(span_cut(&rest, '\n'), &key, &index) && reply_names_condition(f, key))
+            return true;
+    return false;
 }
 
 void fence_add(struct span key, uint64_t created_index)
@@ -29,24 +46,21 @@ void fence_add(struct span key, uint64_t created_index)
 /* The condition for LINE, or NULL. */
 static json_t *condition(struct span line)
 {
-    const char *at = line.len > 0 ? memrchr(line.ptr, '@', line.len) : NULL;
+    struct span key;
     uint64_t index;
 
-    if (at == NULL || at == line.ptr ||
-        !num_u64(span_from(line, (size_t)(at + 1 - line.ptr)), &index))
+    if (!fence_line_read(line, &key, &index))
         return NULL;
-    return json_pack("{s:s%, s:I}", "key", line.ptr, (size_t)(at - line.ptr), "createdIndex",
-                     (json_int_t)index);
+    return json_pack("{s:s%, s:I}", "key", key.ptr, key.len, "createdIndex", (json_int_t)index);
 }
 
 int fence_add_conditions(json_t *conditions, struct buf *why)
 {
-    struct span rest = span_of(env_text(VARIABLE));
+    struct span rest = fence_text();
     size_t at = 0;
 
     while (rest.len > 0) {
-        const char *end = memchr(rest.ptr, '\n', rest.len);
-        struct span line = {rest.ptr, end != NULL ? (size_t)(end - rest.ptr) : rest.len};
+        struct span line = span_cut(&rest, '\n');
         json_t *one = condition(line);
 
         if (one == NULL) {
@@ -55,7 +69,6 @@ int fence_add_conditions(json_t *conditions, struct buf *why)
             return ERR_USAGE;
         }
         json_array_insert_new(conditions, at++, one);
-        rest = span_from(rest, end != NULL ? line.len + 1 : line.len);
     }
     return 0;
 }

@@ -109,7 +109,8 @@ static bool find_local_offset(time_t shown, long *offset_s, struct buf *why)
 /* Reads the date and the time of day as if they were UTC. Returns what follows, or NULL. */
 static const char *read_date(const char *text, time_t *shown, struct buf *why)
 {
-    static const char *const formats[] = {"%F %T", "%FT%T", "%F %R", "%FT%R", "%F"};
+    static const char *const formats[] = {"%F %T", "%FT%T", "%Ft%T", "%F %R",
+                                          "%FT%R", "%Ft%R", "%F"};
 
     for (size_t i = 0; i < CP_COUNT(formats); i++) {
         struct tm tm = {0};
@@ -133,7 +134,8 @@ static bool read_offset(const char *text, long *offset_s)
 
     text += text[0] == ' ';
 
-    const char *rest = strcmp(text, "UTC") == 0 ? "" : strptime(text, "%z", &tm);
+    bool is_utc = strcmp(text, "UTC") == 0 || strcmp(text, "z") == 0;
+    const char *rest = is_utc ? "" : strptime(text, "%z", &tm);
 
     *offset_s = tm.tm_gmtoff;
     return rest != NULL && rest[0] == '\0';

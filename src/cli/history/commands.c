@@ -6,6 +6,9 @@
 static const struct opt_def history_defs[] = {
     {.name = "limit", .kind = OPT_INT, .text = "show at most this many changes", .fallback = "100"},
     {.name = "diff", .kind = OPT_BOOL, .text = "show the changed lines of long values"},
+    {.name = "messages",
+     .kind = OPT_BOOL,
+     .text = "show transactions with their messages, as on a terminal"},
     {.name = "keep",
      .kind = OPT_TIME,
      .value_name = "age",
@@ -40,6 +43,6 @@ const struct ctl_command history_commands[] = {
     {"rollback", "undo a change, or go back to an earlier state", "<key>",
      "Without --to or --change, undoes the newest write or transaction at or below <key> that has\n"
      "   something to undo. It never revives or ends a service or a lock.",
-     DEFS(rollback_defs), .takes = 1, .run = rollback_run, .is_no_transaction = true},
+     DEFS(rollback_defs), .takes = 1, .run = rollback_run},
     {0},
 };

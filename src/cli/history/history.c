@@ -21,8 +21,8 @@
 static const char *read_options(const struct opts *o, struct key_request *r)
 {
     bool keeps = opts_get(o, "keep")->set, compacts = opts_get(o, "compact")->set;
-    bool lists = opts_get(o, "limit")->set || opts_flag(o, "diff"), off = opts_flag(o, "off");
-    bool has_size = opts_get(o, "max-bytes")->set;
+    bool lists = opts_get(o, "limit")->set || opts_flag(o, "diff") || opts_flag(o, "messages");
+    bool off = opts_flag(o, "off"), has_size = opts_get(o, "max-bytes")->set;
     int64_t age_ns = opts_int(o, "keep");
     uint64_t bytes = 0;
 
@@ -62,9 +62,9 @@ static void add_rule(struct buf *out, const struct opts *o, const json_t *rule)
     buf_char(out, '\n');
 }
 
-static bool shows_transactions(const struct session *s)
+static bool shows_transactions(const struct session *s, const struct opts *o)
 {
-    return !session_wants_json(s) && isatty(STDOUT_FILENO) != 0;
+    return !session_wants_json(s) && (opts_flag(o, "messages") || isatty(STDOUT_FILENO) != 0);
 }
 
 /* What --limit counts: changes, or on a terminal whole transactions. */
@@ -96,7 +96,7 @@ static bool take_page(json_t *changes, const json_t *page, struct quota *q)
 
 static json_t *fetch_changes(struct session *s, const struct opts *o, struct fail *f)
 {
-    struct quota q = {(uint64_t)opts_int(o, "limit"), shows_transactions(s),
+    struct quota q = {(uint64_t)opts_int(o, "limit"), shows_transactions(s, o),
                       opts_get(o, "limit")->set ? SIZE_MAX : TERMINAL_CHANGES_MAX};
     const char *key = o->args[0];
     json_t *changes = json_array(), *page = NULL;
@@ -141,7 +141,7 @@ static void show(const struct session *s, const struct opts *o, const json_t *re
 
     if (session_wants_json(s))
         print_json(response);
-    else if (changes != NULL && shows_transactions(s))
+    else if (changes != NULL && shows_transactions(s, o))
         change_list_add_transactions(&out, changes, opts_flag(o, "diff"));
     else if (changes != NULL)
         change_list_add_lines(&out, changes, opts_flag(o, "diff"));

@@ -1,6 +1,8 @@
 /* copse rollback. A dry run first turns the target into an index. Going back to an index can be
  * repeated safely, whereas a repeated "undo the newest change" would undo the undo. */
+#include "base/num.h"
 #include "base/proto/v2.h"
+#include "cli/common/fence.h"
 #include "cli/common/message.h"
 #include "cli/common/print.h"
 #include "cli/common/when.h"
@@ -34,6 +36,10 @@ static json_t *ask(struct rollback *r, struct key_request *request)
         pair_number(&request->query, "change", r->change);
     if (r->message.len > 0) { /* in the body, because proxies log the query */
         pair_text(&request->form, "message", r->message);
+        request->has_form = true;
+    }
+    if (fence_is_set() && !r->dry_run) {
+        pair_text(&request->form, "fence", fence_text());
         request->has_form = true;
     }
     fail_clear(&r->fail);
@@ -84,6 +90,12 @@ static bool plan_again(struct rollback *r)
     return is_same;
 }
 
+/* Whether the key has changed since the plan. */
+static bool is_conflict(const struct fail *f)
+{
+    return f->code == V2_TEST_FAILED && !fence_is_lost(f);
+}
+
 static json_t *step(struct rollback *r, bool only_as_planned)
 {
     for (int conflicts = 1;; conflicts++) {
@@ -98,7 +110,7 @@ static json_t *step(struct rollback *r, bool only_as_planned)
 
         json_t *response = ask(r, &request);
 
-        if (response != NULL || r->fail.code != V2_TEST_FAILED || conflicts == CONFLICTS_MAX ||
+        if (response != NULL || !is_conflict(&r->fail) || conflicts == CONFLICTS_MAX ||
             (r->to.len == 0 && (only_as_planned || r->change > 0) && !plan_again(r)))
             return response;
     }
@@ -113,9 +125,9 @@ static void explain_failed_step(struct rollback *r)
             buf_lit(&f->text, "\nIt may have been undone. Running the command again is safe.");
         return;
     }
-    if (f->code == V2_TEST_FAILED)
+    if (is_conflict(f))
         buf_lit(&f->text, "\nAnother client has changed the key meanwhile.");
-    if (f->code == V2_TEST_FAILED || r->may_be_written)
+    if (is_conflict(f) || r->may_be_written)
         buf_printf(&f->text, "\nTo go on, run the command again with --to %" PRIu64 ".",
                    node_number(r->planned, "to"));
 }
@@ -195,6 +207,19 @@ static void show(const struct session *s, const struct opts *o, const json_t *re
         fprintf(stderr, "Left alone because of a ttl or a lease: %" PRIu64 "\n", skipped);
 }
 
+static enum exit_status check_fence(void)
+{
+    json_t *conditions = json_array();
+    struct fail f = {0};
+    enum exit_status status = fence_add_conditions(conditions, &f.text) == 0
+                                  ? EXIT_FINE
+                                  : session_fail(&f, EXIT_ARGUMENTS);
+
+    json_decref(conditions);
+    fail_fini(&f);
+    return status;
+}
+
 static enum exit_status read_options(struct rollback *r, const struct opts *o)
 {
     bool has_change = opts_get(o, "change")->set;
@@ -205,19 +230,23 @@ static enum exit_status read_options(struct rollback *r, const struct opts *o)
         return session_fail_text("--change takes an index that `history` shows", EXIT_ARGUMENTS);
     r->change = (uint64_t)opts_int(o, "change");
 
-    enum exit_status status = message_option(o, &r->message);
+    enum exit_status status = check_fence();
 
+    if (status == EXIT_FINE)
+        status = message_option(o, &r->message);
     return status != EXIT_FINE ? status : when_option(o, "to", &r->to);
 }
 
 static enum exit_status fail(struct rollback *r)
 {
     const struct client *c = &r->session->client;
+    bool is_fenced = fence_is_set() && !r->dry_run;
 
-    if (r->change > 0 && r->fail.code == V2_INVALID_FIELD) {
+    if (r->fail.code == V2_INVALID_FIELD && (r->change > 0 || is_fenced)) {
         buf_clear(&r->fail.text);
-        buf_printf(&r->fail.text, "the member at %s is too old for --change; upgrade it",
-                   c->endpoints.items[c->pinned].text);
+        buf_printf(&r->fail.text, "the member at %s is too old for %s; upgrade it",
+                   c->endpoints.items[c->pinned].text,
+                   is_fenced ? "a rollback with COPSE_FENCE" : "--change");
     } else if (r->message.len > 0) {
         (void)message_explain_refusal(c, &r->fail);
     }
@@ -245,6 +274,19 @@ static enum exit_status roll_back(struct rollback *r, const struct opts *o)
     return EXIT_FINE;
 }
 
+/* A number can be a key, so this comes only after a failure. */
+static void explain_index(const struct session *s, const struct opts *o)
+{
+    uint64_t index;
+
+    for (size_t i = 0; i < o->args_count; i++)
+        if (num_u64(span_of(o->args[i]), &index))
+            fprintf(stderr,
+                    "If %s is an index, undo that change with `%s rollback --change %s KEY`, or go "
+                    "back to it with --to.\n",
+                    o->args[i], s->program, o->args[i]);
+}
+
 enum exit_status rollback_run(struct session *s, const struct opts *o)
 {
     struct rollback r = {
@@ -260,6 +302,8 @@ enum exit_status rollback_run(struct session *s, const struct opts *o)
     }
     if (status == EXIT_FINE)
         status = roll_back(&r, o);
+    if (status != EXIT_FINE && r.planned == NULL)
+        explain_index(s, o);
     json_decref(r.planned);
     buf_fini(&r.to);
     fail_fini(&r.fail);

@@ -136,6 +136,29 @@ def a_write_between_plan_and_rollback(m):
     assert values_of(m, "/b") == {"/b/p": "bad", "/b/beat": "up", "/b/other": "1"}
 
 
+def a_rollback_depends_on_the_fence(m):
+    m.ctl("history", "--keep", "1d", "/app")
+    m.put("/app/fenced", "good")
+    for option in [], ["--change"], ["--to"]:
+        bad = m.put("/app/fenced", "bad")
+        words = ["rollback", *option, *[str(bad - (option == ["--to"]))] * len(option), "/app"]
+        refusal = m.ctl(*words, env=environment(COPSE_FENCE="/app/lock@5"), status=4).stderr
+        assert refusal == "Error:  101: Compare failed (/app/lock [5 != ]) [%d]\n" % bad and m.index() == bad, refusal
+        m.ctl("lock", "/outer", "--", *m.ctl_words("lock", "/app/lock", "--", *m.ctl_words(*words)))
+        assert m.get("/app/fenced") == "good"
+    assert "must have lines such as" in m.ctl("rollback", "/app", env=environment(COPSE_FENCE="8"), status=1).stderr
+    for fence in "8", "lock@8", "/a@1%0A" * 128:
+        assert m.ask("POST", "/v2/history/app", "fence=" + fence).json["errorCode"] == 209
+    assert m.ask("POST", "/v2/history/app", "fence=" + "/app/a@1%0A" * 127).json["errorCode"] == 101
+    assert m.ask("POST", "/v2/history/app", "fence=/secret@1", user="ann:annpw").status == 401
+    write(m, {"/app": None})
+
+
+def an_index_in_the_place_of_the_key_is_explained(m):
+    for words, status in (["86"], 4), (["86", "/web"], 1):
+        assert "`copse rollback --change 86 KEY`" in m.ctl("rollback", *words, status=status).stderr
+
+
 def the_search_for_an_effect_has_a_limit(m):
     keep(m, "/s")
     m.put("/s/p", "80")
@@ -191,7 +214,7 @@ def one_change_is_undone_and_later_ones_stay(m):
 
 
 def later_changes_of_the_same_keys_are_named(m):
-    keep(m, "/app")
+    m.ctl("history", "--keep", "1d", "/app")
     mine = write(m, {"/app/%d" % n: "mine" for n in range(22)})
     theirs = write(m, {"/app/1": "theirs", "/app/other": "1"}, user="ann:annpw")
     for flags in [], ["--dry-run"]:
@@ -242,6 +265,7 @@ def a_terminal_shows_transactions(m):
     assert "/t/20" in on_terminal(m, "history", "--diff", "/t")[1]
     assert on_terminal(m, "history", "--limit", "1", "/t")[1].count("\n") == 4
     assert m.ctl("history", "/t").stdout.count("\n") == 24
+    assert re.sub(TIME, "TIME", m.ctl("history", "--messages", "/t").stdout) == shown
 
 
 def an_index_inside_a_transaction_is_in_doubt(m):
@@ -280,6 +304,7 @@ def a_time_has_one_meaning(m):
     for when in "2020-02-30", "2020-02-30T10:00:00Z", "2021-02-29 10:00:00+01:00":
         assert "no such day" in sent(when, status=1)
     assert m.ask("GET", "/v2/keys/z/k?at=2020-02-30T10:00:00Z").json["errorCode"] == 209
+    assert m.ask("GET", "/v2/keys/z/k?at=2020-02-20t10:00:00z").json["errorCode"] == 401
     assert "takes an index" in sent("2020-03-02 14:00 CEST", status=1) and "takes an index" in sent("1.5", status=1)
     assert "does not know the time zone Europe/Berlim" in sent("2020-03-02 14:00", "Europe/Berlim", status=1)
     assert "times are in UTC" in m.ctl("history", "/z", env=environment(TZ="Europe/Berlim")).stderr
@@ -287,6 +312,8 @@ def a_time_has_one_meaning(m):
                             ("2020-10-25 02:30:00.25 -0130", berlin, "2020-10-25T04:00:00.25"),
                             ("2020-10-25 01:59:59", berlin, "2020-10-24T23:59:59.999999999Z"),
                             ("2020-10-25 03:00", berlin, "2020-10-25T02:00:00.999999999Z"),
+                            ("2020-10-25t02:30:00z", berlin, "2020-10-25T02:30:00.000000000Z"),
+                            ("2020-10-25t02:30z", berlin, "2020-10-25T02:30:00.999999999Z"),
                             ("2020-02-29", "UTC", "2020-02-29T00:00:00.999999999Z")]:
         assert "at=" + utc in sent(when, zone), when
     assert "for 1 hour" in m.ctl("history", "--keep", "3600", "/z").stdout
@@ -298,6 +325,7 @@ if __name__ == "__main__":
         member.enable_accounts(ann=(["/app/*"],) * 2)
         failed = run([the_newest_change_with_an_effect_is_undone, a_write_between_plan_and_rollback,
                       making_a_key_temporary_is_undone, a_service_in_the_place_of_a_key_stops_the_search,
+                      a_rollback_depends_on_the_fence, an_index_in_the_place_of_the_key_is_explained,
                       the_search_for_an_effect_has_a_limit, a_refresh_is_not_kept,
                       a_ttl_above_the_rule_spares_what_was_permanent, one_change_is_undone_and_later_ones_stay,
                       later_changes_of_the_same_keys_are_named, undo_agrees_with_a_model, a_terminal_shows_transactions,
