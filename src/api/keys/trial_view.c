@@ -37,6 +37,37 @@ static bool may_see(const struct api_call *call, struct span key)
     return api_may(call, &ask) || api_may_inside(call, ask);
 }
 
+/* As for history: the message is for whoever may read all below the key. */
+static bool may_see_message(const struct api_call *call, const struct trial_record *r)
+{
+    const struct grant_ask ask = {
+        .need = GRANT_READ, .key = trial_record_part(r, TRIAL_KEY), .recursive = true};
+    const struct caller *caller = &call->view->caller;
+
+    return api_may_inside(call, ask) ||
+           (caller->kind == CALLER_USER && span_eq(caller->user, trial_record_part(r, TRIAL_USER)));
+}
+
+static bool shows_user(const struct api_call *call, const struct trial_record *r)
+{
+    return r->part[TRIAL_USER]->len > 0 && call->view->caller.kind != CALLER_GUEST &&
+           may_see_message(call, r);
+}
+
+void trial_view_name(const struct api_call *call, const struct trial_record *r, struct buf *out)
+{
+    buf_lit(out, "trial ");
+    buf_u64(out, r->id);
+    if (may_see(call, trial_record_part(r, TRIAL_KEY))) {
+        buf_lit(out, " of ");
+        buf_span(out, trial_record_part(r, TRIAL_KEY));
+    }
+    if (shows_user(call, r)) {
+        buf_lit(out, " by ");
+        buf_span(out, trial_record_part(r, TRIAL_USER));
+    }
+}
+
 /* ---- the list ---- */
 
 static void add_trial(struct buf *b, const struct api_call *call, const struct trial_record *r)
@@ -48,9 +79,9 @@ static void add_trial(struct buf *b, const struct api_call *call, const struct t
     buf_lit(b, "{\"id\":");
     buf_u64(b, r->id);
     add_text(b, "key", trial_record_part(r, TRIAL_KEY));
-    if (r->part[TRIAL_USER]->len > 0)
+    if (shows_user(call, r))
         add_text(b, "user", trial_record_part(r, TRIAL_USER));
-    if (r->part[TRIAL_MESSAGE]->len > 0)
+    if (r->part[TRIAL_MESSAGE]->len > 0 && may_see_message(call, r))
         add_text(b, "message", trial_record_part(r, TRIAL_MESSAGE));
     buf_lit(b, ",\"started\":");
     jsonw_time(b, r->started_ns);
@@ -129,7 +160,22 @@ static const char *read_question(struct question *q, struct span query)
     return q->report.len > 0 && q->n_keys > 0 ? NULL : "\"report\" or \"key\" is missing";
 }
 
-/* A machine stays with the trial that it knows. Otherwise it gets the oldest one. */
+/* Whether the trial writes a key that the machine reads. Choosing a machine takes no right over it,
+ * so any other trial must not occupy it. */
+static bool concerns(const struct trial_record *r, const struct question *q)
+{
+    bool found = false;
+    struct txn t;
+
+    trial_unpack(trial_record_part(r, TRIAL_OPERATIONS), &t);
+    for (unsigned i = 0; !found && i < t.then.n; i++)
+        for (unsigned k = 0; !found && t.then.op[i].op.verb != OP_GET && k < q->n_keys; k++)
+            found = path_overlaps(t.then.op[i].op.path, q->keys[k]);
+    txn_fini(&t);
+    return found;
+}
+
+/* A machine stays with the trial that it knows. Otherwise it gets the oldest that concerns it. */
 static const struct trial_record *find_trial(const struct trial_list *trials,
                                              const struct question *q)
 {
@@ -138,8 +184,11 @@ static const struct trial_record *find_trial(const struct trial_list *trials,
     for (unsigned i = 0; i < trials->table.n; i++) {
         const struct trial_record *r = &trials->table.records[i];
 
-        if (trials->is_live[i] && (found == NULL || r->id == q->known) &&
-            trial_record_has_machine(r, q->report))
+        if (!trials->is_live[i] || !trial_record_has_machine(r, q->report))
+            continue;
+        if (r->id == q->known)
+            return r;
+        if (found == NULL && concerns(r, q))
             found = r;
     }
     return found;

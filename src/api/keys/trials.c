@@ -1,6 +1,9 @@
 /* /v2/trials: transactions that some machines try before they are written. The rules are in
  * cluster/state/trials.h. Whoever may send the transaction may start, renew, steer and end its
- * trial. So all requests but the start first fetch the trials from the engine. */
+ * trial. So all requests first fetch the trials from the engine.
+ *
+ * What one user may occupy is limited here, and not when the log is applied: members of all
+ * versions must do that in the same way. */
 #include "api/common/admit.h"
 #include "api/common/reply.h"
 #include "api/common/write.h"
@@ -16,6 +19,8 @@
 #include "data/store/read.h"
 
 #include <inttypes.h>
+
+#define USER_TRIALS_MAX (LIMIT_TRIALS / 2)
 
 static bool refuse(struct api_result *out, const char *cause)
 {
@@ -33,6 +38,13 @@ static void reply(struct api_write *write, struct api_reply *out)
                                              [TRIAL_CHOOSE] = V2_UPDATE,
                                              [TRIAL_END] = V2_DELETE};
 
+    struct buf *cause = &write->proposal.cause;
+
+    /* Another trial has come first at the last moment. Its key and user may be secret. */
+    if (write->proposal.code == V2_TRIAL_OVERLAPS) {
+        buf_clear(cause);
+        buf_lit(cause, "another trial");
+    }
     if (!api_write_begin_reply(write, out))
         return;
 
@@ -89,12 +101,26 @@ static bool read_number(struct span query, const char *name, uint64_t *number,
 
 /* ---- the start ---- */
 
-static bool find_key(const struct txn *t, struct span *key, struct api_result *out)
+/* Returns the first operation that writes, or NULL. */
+static const struct store_op *first_write(const struct txn_list *l)
 {
+    for (unsigned i = 0; i < l->n; i++)
+        if (l->op[i].op.verb != OP_GET)
+            return &l->op[i].op;
+    return NULL;
+}
+
+/* A trial keeps all others off its key. For a caller who may not write all of that key, it occupies
+ * only the first key that it writes. */
+static bool find_key(const struct api_call *call, const struct txn *t, struct span *key,
+                     struct api_result *out)
+{
+    const struct store_op *write = first_write(&t->then);
     unsigned first = 0;
 
-    if (t->has_otherwise || t->then.n == 0)
-        return refuse(out, "a trial needs operations in \"then\", and takes no \"else\"");
+    if (t->has_otherwise || write == NULL)
+        return refuse(out,
+                      "a trial needs an operation in \"then\" that writes, and takes no \"else\"");
     while (first < t->n_conditions && (t->condition[first].asks & TXN_TREE) == 0)
         first++;
     if (first == t->n_conditions)
@@ -103,10 +129,55 @@ static bool find_key(const struct txn *t, struct span *key, struct api_result *o
     for (unsigned i = 0; i < t->then.n; i++)
         if (!path_within(t->then.op[i].op.path, *key))
             return refuse(out, "all operations must lie within the key of the first \"treeIndex\"");
+    if (!api_may_inside(call,
+                        (struct grant_ask){.need = GRANT_WRITE, .key = *key, .recursive = true}))
+        *key = write->path;
     return true;
 }
 
-static void start(const struct api_call *call, struct api_result *out)
+/* Whether USER may have one more trial, besides those among the first COUNT. Simultaneous starts
+ * can all pass this, so renewals are checked too. */
+static bool has_room(const struct api_call *call, const struct trial_table *t, size_t count,
+                     struct span user, struct api_result *out)
+{
+    struct buf cause = {0};
+    unsigned own = 0;
+
+    for (size_t i = 0; i < count; i++)
+        own += span_eq(trial_record_part(&t->records[i], TRIAL_USER), user);
+    if (own < USER_TRIALS_MAX || api_may(call, &(struct grant_ask){.need = GRANT_ROOT}))
+        return true;
+    buf_printf(&cause, "this user has %d trials already; wait until one ends", USER_TRIALS_MAX);
+    api_error(&out->reply, V2_TOO_MANY_KEYS, buf_as_span(&cause), 0);
+    buf_fini(&cause);
+    return false;
+}
+
+/* Refuses a start that meets another trial. The engine tells whether one with the same token is a
+ * repetition. */
+static bool admit_start(const struct api_call *call, const struct trial_list *trials,
+                        const struct trial_op *op, struct api_result *out)
+{
+    for (unsigned i = 0; i < trials->table.n; i++) {
+        const struct trial_record *r = &trials->table.records[i];
+        struct buf name = {0};
+
+        if (!trials->is_live[i] ||
+            !path_overlaps(trial_record_part(r, TRIAL_KEY), op->part[TRIAL_KEY]))
+            continue;
+        if (op->token != 0 && op->token == r->token)
+            return true;
+        trial_view_name(call, r, &name);
+        api_error(&out->reply, V2_TRIAL_OVERLAPS, buf_as_span(&name),
+                  version_index(view_version(call->view)));
+        buf_fini(&name);
+        return false;
+    }
+    return has_room(call, &trials->table, trials->table.n, call->view->caller.user, out);
+}
+
+static void start(const struct api_call *call, const struct trial_list *trials,
+                  struct api_result *out)
 {
     struct trial_op op = {.verb = TRIAL_START};
     struct buf conditions = {0}, operations = {0};
@@ -114,7 +185,8 @@ static void start(const struct api_call *call, struct api_result *out)
 
     if (read_txn(call, call->rq->body, &body, out) &&
         read_number(call->query, "token", &op.token, out) &&
-        find_key(&body.txn, &op.part[TRIAL_KEY], out)) {
+        find_key(call, &body.txn, &op.part[TRIAL_KEY], out) &&
+        admit_start(call, trials, &op, out)) {
         trial_pack_conditions(&conditions, &body.txn);
         trial_pack_operations(&operations, &body.txn);
         op.part[TRIAL_USER] = call->view->caller.user;
@@ -249,6 +321,10 @@ static void change(const struct api_call *call, const struct trial_list *trials,
     }
     if (!admit_part(call, r, TRIAL_CONDITIONS, out) || !admit_part(call, r, TRIAL_OPERATIONS, out))
         return;
+    if (op.verb == TRIAL_RENEW &&
+        !has_room(call, &trials->table, (size_t)(r - trials->table.records),
+                  trial_record_part(r, TRIAL_USER), out))
+        return;
     if (op.verb == TRIAL_RENEW && call->rq->body.len > 0)
         choose(call, r, out);
     else
@@ -311,15 +387,16 @@ static bool refuse_large_body(const struct api_call *call, struct api_result *ou
 
 static void handle_all(const struct api_call *call, struct api_result *out)
 {
-    if (call->rq->method == V2_M_POST) {
-        if (!api_refuse_foreign(call, out) && !refuse_large_body(call, out))
-            start(call, out);
+    bool starts = call->rq->method == V2_M_POST;
+
+    if (starts && (api_refuse_foreign(call, out) || refuse_large_body(call, out)))
         return;
-    }
 
     const struct trial_list *trials = fetch(call, out);
 
-    if (trials != NULL)
+    if (trials != NULL && starts)
+        start(call, trials, out);
+    else if (trials != NULL)
         trial_view_list(call, trials, out);
 }
 

@@ -24,3 +24,9 @@ bool path_within(struct span path, struct span dir);
 bool path_hidden(struct span name);
 /* Absolute, no empty component, no slash at the end, not too long. */
 bool path_is_clean(struct span path);
+
+/* Whether one of the two is at or below the other. */
+static inline bool path_overlaps(struct span a, struct span b)
+{
+    return path_within(a, b) || path_within(b, a);
+}

@@ -15,7 +15,7 @@ enum trial_verb {
 };
 
 enum trial_part {
-    TRIAL_KEY, /* all operations lie within it */
+    TRIAL_KEY, /* no other live trial is at, above or below it */
     TRIAL_USER,
     TRIAL_MESSAGE,
     TRIAL_CONDITIONS, /* these two are transactions, as data/codec/trial.h packs them */

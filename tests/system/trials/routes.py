@@ -81,6 +81,8 @@ def an_overlap_is_refused(m):
             second.choose("/s/d1")
             first.choose("/s/d1")
             assert offer(m, "/s/d1", "/d").json["id"] == first.id
+            assert offer(m, "/s/d1", "/d/web2").json["id"] == second.id
+            assert offer(m, "/s/d1", "/elsewhere", "/d/web/other").json == {"id": 0}
             assert offer(m, "/s/d1", "/d", known=second.id).json["id"] == second.id
 
 
@@ -140,11 +142,36 @@ def rights_are_those_of_the_push(_):
                 response = offer(lb, report, key)
                 assert refusal(response) == (401, 110) and "public" not in response.text, response
             assert [lb.ask(method, trial.path).status for method in ("PUT", "DELETE")] == [401, 401]
-            assert (listed(lb, "/web")[0]["user"], listed(lb, "/web")[0]["machines"]) == ("ci", [])
+            assert listed(ci, "/web")[0]["user"] == "ci" and listed(lb, "/web")[0]["machines"] == []
             assert not listed(Client(m.url), "/web")
         assert m.stop() == 0
         with open(audit, encoding="utf-8") as f:
             assert "user=ci method=POST path=/v2/trials action=create key=/web index=%d outcome=done" % trial.id in f.read()
+
+
+def a_narrow_user_blocks_and_learns_nothing_else(_):
+    def start(client, key, written, action="set"):
+        return client.ask("POST", "/v2/trials", transaction(m, key, {"action": action, "key": written}))
+    with Member() as m:
+        m.put("/web/port")
+        m.enable_accounts(ci=(["/web/*"],) * 2, narrow=(["/", "/b/*", "/web/open/*"], ["/b/*", "/web/open/*"]), guest=(["/web/*"], []))
+        ci, narrow, guest = Client(m.url, "ci:cipw"), Client(m.url, "narrow:narrowpw"), Client(m.url)
+        assert refusal(start(guest, "/web", "/web/port", "get")) == (400, 209)
+        with Trial({**transaction(m, "/web", ("port", "81")), "message": "secret"}, ci) as trial:
+            assert start(narrow, "/web/open", "/web/open/k").json["cause"] == "trial %d" % trial.id
+            assert start(ci, "/web/open", "/web/open/k").json["cause"] == "trial %d of /web by ci" % trial.id
+            shown, = listed(guest, "/web")
+            assert "user" not in shown and shown["message"] == "secret", shown
+        ci.ask("DELETE", trial.path)
+        with Trial({**transaction(m, "/", {"action": "set", "key": "/web/port"}), "message": "secret"}, m) as trial:
+            assert not {"user", "message"} & set(listed(narrow, "/")[0])
+            assert start(narrow, "/b", "/b/k").json["cause"] == "trial %d of /" % trial.id
+        m.ask("DELETE", trial.path)
+        with Trial(transaction(m, "/", {"action": "set", "key": "/b/k"}), narrow):
+            assert listed(m, "/b/k")
+            response = next(r for r in (start(narrow, "/b/%d" % n, "/b/%d" % n) for n in range(10000)) if r.status != 201)
+            assert refusal(response) == (403, 603) and "this user has 32" in response.text, response
+            assert start(ci, "/web", "/web/port").status == 201
 
 
 def trials_are_limited(_):
@@ -222,6 +249,7 @@ if __name__ == "__main__":
     with Member() as shared:
         status = run([a_trial_expires, a_trial_outlives_leaders_and_restarts, only_the_chosen_see_the_change, a_plain_write_wins,
                       a_lost_lock_ends_the_trial, an_overlap_is_refused, a_machine_that_tries_is_not_replaced, mistakes_are_refused,
-                      rights_are_those_of_the_push, trials_are_limited, heartbeats_wake_nobody_and_displace_nothing],
+                      rights_are_those_of_the_push, a_narrow_user_blocks_and_learns_nothing_else, trials_are_limited,
+                      heartbeats_wake_nobody_and_displace_nothing],
                      sys.argv[1:], jobs=6, args=[shared])
     sys.exit(status)
