@@ -77,6 +77,11 @@ static void check_state(const struct survey *s, const struct survey_member *m, s
             &p->remedy,
             "Start it with --initial-cluster-state existing, or: copse member remove %" PRIx64,
             m->row->id);
+    } else if (m->state == SURVEY_STARTING) {
+        p->kind = "starting";
+        buf_lit(&p->message, " is starting, and serves no requests yet");
+        buf_lit(&p->remedy,
+                "Ask again in a few seconds. If it stays so, its /readyz has the reason.");
     } else if (m->state == SURVEY_UNKNOWN) {
         p->kind = "unknown";
         buf_lit(&p->message, " has not been heard from yet");

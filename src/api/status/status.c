@@ -42,9 +42,8 @@ static const char *role_of(const struct survey *s, const struct survey_member *m
 static void add_member(struct buf *b, const struct survey *s, const struct survey_member *m)
 {
     static const char *const states[] = {
-        [SURVEY_UNKNOWN] = "unknown",
-        [SURVEY_UP] = "up",
-        [SURVEY_UNREACHABLE] = "unreachable",
+        [SURVEY_UNKNOWN] = "unknown",     [SURVEY_UP] = "up",
+        [SURVEY_STARTING] = "starting",   [SURVEY_UNREACHABLE] = "unreachable",
         [SURVEY_UNSTARTED] = "unstarted",
     };
     const struct member_report *r = &m->status.report;
@@ -74,7 +73,7 @@ static void status_handle(const struct api_call *call, struct api_result *out)
 {
     struct survey s;
     struct diagnosis d;
-    survey_take(&s, call->api);
+    survey_take(&s, call);
     diagnosis_make(&d, &s);
 
     struct buf *b = &out->reply.body;

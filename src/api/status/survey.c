@@ -1,5 +1,7 @@
 #include "api/status/survey.h"
 
+#include "api/common/admit.h"
+
 #include <stdlib.h>
 
 static int by_name(const void *a, const void *b)
@@ -29,8 +31,22 @@ static struct survey_member look_at(struct engine *e, const struct roll_row *row
     return m;
 }
 
-void survey_take(struct survey *s, const struct api *api)
+/* Clients find a member only once its name and URLs are in the log. */
+static void find_starting(struct survey *s, const struct api_call *call)
 {
+    bool serves = api_is_ready(call) && !api_awaits_accounts(call);
+    for (struct survey_member *m = s->members; m < s->members + s->roll.n; m++) {
+        if (m->state == SURVEY_UP &&
+            (m->row->info.name.len == 0 || (m->row->id == s->self && !serves))) {
+            m->state = SURVEY_STARTING;
+            s->up--;
+        }
+    }
+}
+
+void survey_take(struct survey *s, const struct api_call *call)
+{
+    const struct api *api = call->api;
     struct engine *e = api->engine;
     struct engine_status own;
     engine_status(e, &own);
@@ -56,6 +72,8 @@ void survey_take(struct survey *s, const struct api *api)
     /* With a long election timeout, a leader notices late that its followers are frozen. */
     if (s->leader == s->self && s->voters_up + s->unknown < s->majority)
         s->leader = 0;
+    if (s->leader != 0)
+        find_starting(s, call);
     qsort(s->members, s->roll.n, sizeof(s->members[0]), by_name);
 }
 

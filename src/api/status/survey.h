@@ -1,17 +1,23 @@
 /* What this member knows about every member, at one moment. */
 #pragma once
 
-#include "api/api.h"
+#include "api/common/call.h"
 #include "api/common/roll.h"
 
-enum survey_state { SURVEY_UNKNOWN, SURVEY_UP, SURVEY_UNREACHABLE, SURVEY_UNSTARTED };
+enum survey_state {
+    SURVEY_UNKNOWN,
+    SURVEY_UP,
+    SURVEY_STARTING, /* it follows the leader, but clients cannot use it yet */
+    SURVEY_UNREACHABLE,
+    SURVEY_UNSTARTED,
+};
 
 struct survey_member {
     const struct roll_row *row;
     enum survey_state state;
     enum peer_refusal refusal;
     uint64_t unreachable_s;      /* or REPORT_UNKNOWN */
-    struct member_status status; /* has no report and no lag unless the member is up */
+    struct member_status status; /* has no report and no lag unless it is up or starting */
 };
 
 struct survey {
@@ -24,5 +30,5 @@ struct survey {
     int64_t wall_ns;
 };
 
-void survey_take(struct survey *s, const struct api *api);
+void survey_take(struct survey *s, const struct api_call *call);
 void survey_fini(struct survey *s);

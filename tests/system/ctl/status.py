@@ -71,6 +71,14 @@ def members_go_by_their_names():
         assert "has no name until it has started" in first.ctl("member", "remove", "m4", status=1).stderr
 
 
+def a_member_that_cannot_serve_yet_is_not_up():
+    """One that waits for accounts stays in that state, since the others do not turn them on."""
+    with Cluster(3) as c:
+        c.start(*c.all[:2])
+        c.all[2].launch(c.initial(), "--auth-root-hash", "$2a$04$" + "a" * 53, "--election-timeout", "50000")
+        assert shows(c.all[2:], r"2 of 3 members up.*^m3 +\S+ +starting .*^m3 is starting") == 5
+
+
 def other_servers_and_wrong_words():
     with Member() as m:
         assert "too old" in m.ctl("--endpoints", m.url + "/elsewhere", "status", status=4).stderr
@@ -80,4 +88,5 @@ def other_servers_and_wrong_words():
 
 if __name__ == "__main__":
     Member.program = plain_program()
-    sys.exit(run([members_fail_one_by_one, members_go_by_their_names, other_servers_and_wrong_words], sys.argv[1:]))
+    sys.exit(run([members_fail_one_by_one, members_go_by_their_names, a_member_that_cannot_serve_yet_is_not_up,
+                  other_servers_and_wrong_words], sys.argv[1:]))
