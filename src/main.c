@@ -1,5 +1,6 @@
 /* copse: a member when called without a command, a client with most of them. A link named etcd is
  * the server, etcdctl the client. */
+#include "base/env.h"
 #include "base/name_service.h"
 #include "cli/admin/admin.h"
 #include "cli/ctl.h"
@@ -34,7 +35,7 @@ static int help(void)
         "  copse [options] COMMAND [...]      talk to a member\n"
         "  copse COMMAND [...] DIR            work on a data directory, without a server\n"
         "  copse help COMMAND                 what a command does\n"
-        "  copse --version\n");
+        "  copse version\n");
     ctl_list_commands(stdout);
     printf("\ncommands that work on a data directory:\n");
     admin_list_commands(stdout);
@@ -83,11 +84,14 @@ int main(int argc, char **argv)
         serve_main(argc - 1, argv + 1);
     if (argc == 2 && (is(word, "help", "h") || is(word, "--help", "-h")))
         return end(help());
-    if (argc == 2 && (is(word, "--version", "-version") || is(word, "-v", "--v"))) {
+    if (argc == 2 && (is(word, "--version", "-version") || is(word, "-v", "--v") ||
+                      strcmp(word, "version") == 0)) {
         version_print(stdout);
         return end(0);
     }
     if (argc > 1 && (word[0] != '-' || ctl_claims(argc, argv)))
         return end(ctl_main(argc, argv, admin_main));
+    if (argc == 1 && env_text("COPSE_LOG_FORMAT")[0] == '\0' && env_text("ETCD_LOG_FORMAT")[0] == '\0')
+        fputs("copse: starting a server. `copse help` lists the other commands.\n", stderr);
     serve_main(argc, argv);
 }

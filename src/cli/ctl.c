@@ -12,7 +12,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #define BACKUP_WORDS_MAX 16
 #define BEFORE           ": it stands before the command"
@@ -64,6 +63,33 @@ static size_t option_words(const char *word)
     return 0;
 }
 
+/* The option of DEFS that WORD may be a slip for, or NULL. */
+static const char *near_option(const struct opt_def *defs, size_t count, const char *word)
+{
+    const char *start = word + strspn(word, "-"), *nearest = NULL;
+    struct span name = span_make(start, strcspn(start, "="));
+    unsigned least = SPELLING_BYTES;
+
+    for (size_t i = 0; i < count; i++) {
+        unsigned distance = spelling_distance(name, span_of(defs[i].name));
+
+        if (distance < least) {
+            least = distance;
+            nearest = defs[i].name;
+        }
+    }
+    return spelling_is_near(name, least) ? nearest : NULL;
+}
+
+/* Whether the first of COUNT words is a misspelt option of ours, and a command follows. */
+static bool is_slip(char **words, size_t count)
+{
+    for (size_t i = 1; i < count; i++)
+        if (ctl_knows(words[i]))
+            return near_option(commands_options, commands_options_count, words[0]) != NULL;
+    return false;
+}
+
 bool ctl_claims(int argc, char **argv)
 {
     size_t i = 1, count = argc > 0 ? (size_t)argc : 0;
@@ -77,7 +103,7 @@ bool ctl_claims(int argc, char **argv)
         size_t taken = option_words(argv[i]);
 
         if (taken == 0)
-            return false;
+            return is_slip(argv + i, count - i);
         i += taken;
     }
     if (i >= count)
@@ -157,18 +183,50 @@ static int no_topic(const struct session *s, const struct ctl_command *group, co
     return EXIT_UNKNOWN;
 }
 
-/* `Incorrect Usage: WHY` and the help behind it; SEPARATOR is ": " or ". ". */
-static int wrong_usage(const struct buf *why, const char *separator, struct buf *help)
+/* The word that opts_parse has refused as unknown, or NULL. */
+static const char *unknown_option(struct buf *why)
+{
+    static const char unknown[] = "flag provided but not defined: ";
+
+    return span_starts(buf_as_span(why), SPAN(unknown)) ? buf_cstr(why) + strlen(unknown) : NULL;
+}
+
+/* Adds to WHY where the unknown option WORD belongs, or which one it may be a slip for. WORD may be
+ * NULL, or point into WHY. */
+static void add_advice(const struct session *s, const struct opts *o, const char *word,
+                       struct buf *why)
+{
+    if (word == NULL)
+        return;
+
+    const char *own = near_option(o->defs, o->count, word);
+    const char *global = near_option(commands_options, commands_options_count, word);
+
+    if (s->command[0] != '\0' && option_words(word) > 0)
+        buf_lit(why, BEFORE);
+    else if (!session_is_etcdctl(s) && (own != NULL || global != NULL))
+        buf_printf(why, "; did you mean --%s%s?", own != NULL ? own : global,
+                   own != NULL ? "" : ", before the command");
+}
+
+/* etcdctl prints `Incorrect Usage: WHY` and the whole HELP; SEPARATOR is ": " or ". ". */
+static int wrong_usage(const struct session *s, const struct buf *why, const char *separator,
+                       struct buf *help)
 {
     struct buf text = {0};
 
-    buf_printf(&text, "Incorrect Usage%s", separator);
-    buf_span(&text, buf_as_span(why));
-    buf_lit(&text, "\n\n");
-    buf_span(&text, buf_as_span(help));
+    if (session_is_etcdctl(s)) {
+        buf_printf(&text, "Incorrect Usage%s", separator);
+        buf_span(&text, buf_as_span(why));
+        buf_lit(&text, "\n\n");
+        buf_span(&text, buf_as_span(help));
+        show(&text);
+    }
     buf_fini(help);
-    show(&text);
     fprintf(stderr, "%.*s\n", (int)why->len, why->ptr);
+    if (!session_is_etcdctl(s))
+        fprintf(stderr, "`%s %s%s%s%s--help` lists the options.\n", s->program, s->group,
+                s->group[0] != '\0' ? " " : "", s->command, s->command[0] != '\0' ? " " : "");
     return EXIT_ARGUMENTS;
 }
 
@@ -213,33 +271,60 @@ enum exit_status backup_run(struct session *s, const struct opts *o)
     return (enum exit_status)s->backup(n, (char **)(uintptr_t)words);
 }
 
-/* WHY an option was refused: adds where one of ours belongs. */
-static void add_place(struct buf *why)
+/* Returns false with the reason in WHY. Call opts_fini in both cases. */
+static bool read_options(const struct session *s, const struct ctl_command *c, char **words,
+                         size_t count, struct opts *o, struct buf *why)
 {
-    static const char unknown[] = "flag provided but not defined: ";
+    if (opts_parse(o, c->defs, c->defs_count, OPTS_ANYWHERE, words, count, why) != 0) {
+        add_advice(s, o, unknown_option(why), why);
+        return false;
+    }
 
-    if (span_starts(buf_as_span(why), SPAN(unknown)) &&
-        option_words(buf_cstr(why) + strlen(unknown)) > 0)
-        buf_lit(why, BEFORE);
+    const char *stray = o->help ? NULL : stray_option(c, o);
+
+    if (stray != NULL)
+        buf_printf(why, "%s is no option of this command", stray);
+    add_advice(s, o, stray, why);
+    return stray == NULL;
+}
+
+/* Returns C with --output as one more option. Its options are in DEFS. */
+static struct ctl_command with_output(const struct session *s, const struct ctl_command *c,
+                                      struct opt_def defs[OPTS_MAX])
+{
+    struct ctl_command copy = *c;
+
+    for (size_t i = 0; i < c->defs_count; i++)
+        defs[i] = c->defs[i];
+    defs[copy.defs_count++] = *opts_find(s->global, SPAN("output"));
+    copy.defs = defs;
+    return copy;
 }
 
 static int run_command(struct session *s, const struct ctl_command *group,
                        const struct ctl_command *c, char **words, size_t count)
 {
+    struct opt_def defs[OPTS_MAX];
     struct opts o;
     struct buf why = {0}, help = {0};
-    const char *stray = NULL;
     int status;
-    int rc = opts_parse(&o, c->defs, c->defs_count, OPTS_ANYWHERE, words, count, &why);
 
-    if (rc == 0 && !o.help && (stray = stray_option(c, &o)) != NULL)
-        buf_printf(&why, "%s is no option of this command%s", stray,
-                   option_words(stray) > 0 ? BEFORE : "");
-    if (rc != 0)
-        add_place(&why);
-    if (rc != 0 || stray != NULL) {
+    s->command = c->name;
+
+    bool is_valid = read_options(s, c, words, count, &o, &why);
+
+    /* Only as a second reading, because `set KEY -o` has the value -o. */
+    if (!is_valid && !session_is_etcdctl(s) && c->defs_count < OPTS_MAX) {
+        const struct ctl_command wider = with_output(s, c, defs);
+
+        opts_fini(&o);
+        buf_clear(&why);
+        is_valid = read_options(s, &wider, words, count, &o, &why);
+        s->output = opts_text(&o, "output");
+    }
+    if (!is_valid) {
         help_command(&help, s->program, group, c);
-        status = wrong_usage(&why, ": ", &help);
+        status = wrong_usage(s, &why, ": ", &help);
     } else if (o.help) {
         help_command(&help, s->program, group, c);
         status = show(&help);
@@ -250,11 +335,9 @@ static int run_command(struct session *s, const struct ctl_command *group,
                 group != NULL ? group->name : c->name);
         status = EXIT_ARGUMENTS;
     } else {
-        s->group = group != NULL ? group->name : "";
-        s->command = c->name;
         status = (int)c->run(s, &o);
         fflush(stdout);
-        if (status != EXIT_FINE && s->client.last_status == 401 && isatty(STDERR_FILENO))
+        if (status != EXIT_FINE && s->client.last_status == 401)
             session_explain_denial(s);
     }
     buf_fini(&why);
@@ -285,9 +368,10 @@ static int run_group(struct session *s, const struct ctl_command *group, char **
     struct buf why = {0}, help = {0};
     int status;
 
+    s->group = group->name;
     if (opts_parse(&o, NULL, 0, OPTS_LEADING, words, count, &why) != 0) {
         help_group(&help, s->program, group, false);
-        status = wrong_usage(&why, ". ", &help);
+        status = wrong_usage(s, &why, ". ", &help);
     } else if (o.help || o.args_count == 0) {
         help_group(&help, s->program, group, false);
         status = show(&help);
@@ -360,15 +444,16 @@ int ctl_main(int argc, char **argv, int (*backup)(int argc, char **argv))
 {
     struct opts global;
     struct session s = {
-        .program = base_name(argc > 0 ? argv[0] : "copse"), .global = &global, .backup = backup};
+        .program = base_name(argc > 0 ? argv[0] : "copse"), .group = "", .command = "", .global = &global, .backup = backup};
     struct buf why = {0}, help = {0};
     size_t count = argc > 1 ? (size_t)argc - 1 : 0;
     int status;
 
     if (opts_parse(&global, commands_options, commands_options_count, OPTS_LEADING, argv + 1, count,
                    &why) != 0) {
+        add_advice(&s, &global, unknown_option(&why), &why);
         help_program(&help, s.program);
-        status = wrong_usage(&why, ". ", &help);
+        status = wrong_usage(&s, &why, ". ", &help);
     } else if (global.version) {
         /* Scripts read the number behind these very words, whatever the program is called. */
         printf("etcdctl version: " COMPAT_SERVER "\nAPI version: 2\n");

@@ -25,7 +25,8 @@ bool ctl_knows(const char *word);
  * command; without such options it must be one. `help` (or `h`) counts when the word behind it is
  * such a command: `copse help get` is ours, `copse help` is not. A word that is an option but none
  * of the client's ends the search with false, so `copse
- * --name n1` stays the server's, and so do options without any command. */
+ * --name n1` stays the server's, and so do options without any command. Only a slip for an
+ * option of the client is ours, if a command follows. */
 bool ctl_claims(int argc, char **argv);
 
 /* Writes one line a command, with what it is for, indented by two blanks. */

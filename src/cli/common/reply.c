@@ -2,8 +2,10 @@
 #include "base/err.h"
 #include "base/json/gojson.h"
 #include "base/num.h"
+#include "base/proto/url.h"
 #include "base/proto/v2.h"
 #include "cli/common/go_text.h"
+#include "cli/common/preview.h"
 #include "cli/common/reply.h"
 
 #include <errno.h>
@@ -135,12 +137,33 @@ int reply_too_old(const char *lack, struct fail *f)
     return -ENOTSUP;
 }
 
+void reply_add_lack(struct buf *out, struct span lacks)
+{
+    struct span right = span_cut(&lacks, ' '), bad;
+    struct buf pattern = {0};
+
+    if (lacks.len > 0 && url_unescape(&pattern, lacks, URL_PATH, &bad)) {
+        buf_lit(out, "the right to ");
+        preview_text(out, right);
+        buf_char(out, ' ');
+        preview_text(out, buf_as_span(&pattern));
+    } else {
+        buf_printf(out, span_eq(right, SPAN("backup")) ? "the right to back up" : "the role root");
+    }
+    buf_fini(&pattern);
+}
+
 static int refused(const struct http_reply *r, struct fail *f)
 {
     json_t *root = NULL;
     int rc = reply_json(r, &root, f) == 0 && json_is_object(root) ? explain(root, f)
                                                                   : reply_invalid_json(f);
 
+    buf_clear(&f->lack);
+    if (r->lacks.len > 0) {
+        buf_lit(&f->lack, ": the user lacks ");
+        reply_add_lack(&f->lack, buf_as_span(&r->lacks));
+    }
     json_decref(root);
     return rc;
 }

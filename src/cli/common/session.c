@@ -3,10 +3,9 @@
 #include "base/env.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/proto/url.h"
 #include "cli/common/dns.h"
 #include "cli/common/password.h"
-#include "cli/common/preview.h"
+#include "cli/common/reply.h"
 #include "cli/httpc/tls_files.h"
 
 #include <signal.h>
@@ -149,6 +148,11 @@ static int read_credentials(struct session *s, struct buf *why)
         s->client.password = file[0] != '\0' ? password_read(file, why) : password_ask("Password: ");
     }
     return s->client.password != NULL ? 0 : ERR_USAGE;
+}
+
+bool session_is_etcdctl(const struct session *s)
+{
+    return strcmp(s->program, "etcdctl") == 0;
 }
 
 bool session_wants_json(const struct session *s)
@@ -374,24 +378,14 @@ enum exit_status session_refuse(const char *text)
 
 static void explain_lack(const struct session *s)
 {
-    struct span pattern = buf_as_span(&s->client.lacks), right = span_cut(&pattern, ' '), bad;
-    struct buf decoded = {0}, text = {0};
+    struct buf text = {0};
 
     if (s->client.user != NULL)
         buf_printf(&text, "The password is right, but %s lacks ", s->client.user);
     else
         buf_lit(&text, "The user of the certificate lacks ");
-    if (pattern.len > 0 && url_unescape(&decoded, pattern, URL_PATH, &bad)) {
-        buf_lit(&text, "the right to ");
-        preview_text(&text, right);
-        buf_char(&text, ' ');
-        preview_text(&text, buf_as_span(&decoded));
-    } else {
-        buf_printf(&text,
-                   span_eq(right, SPAN("backup")) ? "the right to back up" : "the role root");
-    }
+    reply_add_lack(&text, buf_as_span(&s->client.lacks));
     fprintf(stderr, "%s.", buf_cstr(&text));
-    buf_fini(&decoded);
     buf_fini(&text);
 }
 
@@ -399,6 +393,8 @@ void session_explain_denial(const struct session *s)
 {
     struct span lacks = buf_as_span(&s->client.lacks);
 
+    if (isatty(STDERR_FILENO) == 0 && (lacks.len == 0 || session_is_etcdctl(s)))
+        return;
     if (s->client.user == NULL && lacks.len == 0) {
         fprintf(stderr, "Guests may not do this. Sign in with: %s -u NAME ...\n", s->program);
         return;

@@ -55,6 +55,9 @@ void session_close(struct session *s);
 /* Checks files and pairing of the TLS options; 0 or ERR_USAGE with the message in WHY. */
 int session_check_tls(const struct session *s, struct buf *why) CP_MUST_CHECK;
 
+/* Under that name the client behaves as etcd's, also where `copse` does better. */
+bool session_is_etcdctl(const struct session *s);
+
 /* For commands that print text or JSON: refuses any other --output. */
 enum exit_status session_check_output(const struct session *s) CP_MUST_CHECK;
 bool session_wants_json(const struct session *s);
@@ -67,8 +70,8 @@ enum exit_status session_fail_text(const char *text, enum exit_status status);
 /* The bare text on err, as member, user, role and auth say it; returns EXIT_ARGUMENTS. */
 enum exit_status session_fail_bare(const struct fail *f);
 enum exit_status session_refuse(const char *text);
-/* Says on err what to do after the last request got status 401. It is only for people: scripts know
- * the output without it. */
+/* Says on err what to do after the last request got status 401. Without a terminal, it only names a
+ * missing right, and etcdctl says nothing. */
 void session_explain_denial(const struct session *s);
 
 /* Ctrl-C ends the process with status 0 from now on. */

@@ -17,6 +17,7 @@ int fail_explain(const struct fail *f, struct err *e)
         if ((unsigned char)f->text.ptr[i] >= ' ')
             buf_char(&line, f->text.ptr[i]);
     }
+    buf_span(&line, buf_as_span(&f->lack));
     err_set(e, ERR_NET, "%s", buf_cstr(&line));
     buf_fini(&line);
     return ERR_NET;

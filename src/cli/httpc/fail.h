@@ -31,6 +31,7 @@ struct fail {
     uint64_t index;    /* the index such an answer names, or of BEGUN */
     size_t index_at;   /* where that index begins in the text; 0: it is not there */
     struct buf reason; /* the `cause` of such an answer; see also reply_names_condition */
+    struct buf lack;   /* names a missing right, after the text in a log line; or empty */
 };
 
 /* Whether no server has responded at all. */
@@ -49,6 +50,7 @@ static inline void fail_fini(struct fail *f)
     buf_fini(&f->text);
     buf_fini(&f->detail);
     buf_fini(&f->reason);
+    buf_fini(&f->lack);
 }
 
 static inline void fail_clear(struct fail *f)

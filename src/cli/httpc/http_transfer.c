@@ -1,6 +1,7 @@
 /* http_transfer: sets up one exchange for libcurl, and takes in its response. */
 #include "base/authorities.h"
 #include "base/clock.h"
+#include "base/env.h"
 #include "cli/httpc/http_priv.h"
 #include "cli/httpc/http_proxy.h"
 
@@ -10,6 +11,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #define DIAL_S 30L
 
@@ -96,6 +98,10 @@ static size_t take_header(char *bytes, size_t size, size_t n, void *ctx)
 
 static void set_tls(struct http_transfer *t)
 {
+    /* As in Go, a file that cannot be read is passed over: the variable is for all programs. */
+    const char *named = env_text("SSL_CERT_FILE");
+    const char *trusted = named[0] != '\0' && access(named, R_OK) == 0 ? named : authorities_file();
+
     if (t->http->tls.cert_file[0] != '\0') {
         curl_easy_setopt(t->easy, CURLOPT_SSLCERT, t->http->tls.cert_file);
         curl_easy_setopt(t->easy, CURLOPT_SSLKEY, t->http->tls.key_file);
@@ -103,11 +109,11 @@ static void set_tls(struct http_transfer *t)
     if (t->http->tls.ca_file[0] != '\0') {
         curl_easy_setopt(t->easy, CURLOPT_CAINFO, t->http->tls.ca_file);
         curl_easy_setopt(t->easy, CURLOPT_CAPATH, NULL); /* else the system's would do, too */
-    } else if (authorities_file() != NULL) {
-        curl_easy_setopt(t->easy, CURLOPT_CAINFO, authorities_file());
+    } else if (trusted != NULL) {
+        curl_easy_setopt(t->easy, CURLOPT_CAINFO, trusted);
     }
-    if (authorities_file() != NULL)
-        curl_easy_setopt(t->easy, CURLOPT_PROXY_CAINFO, authorities_file());
+    if (trusted != NULL)
+        curl_easy_setopt(t->easy, CURLOPT_PROXY_CAINFO, trusted);
 }
 
 /* Lets the certificate be checked for another name than the host's: the one that was given, or the

@@ -5,7 +5,8 @@
 #define TTL  {.name = "ttl", .kind = OPT_INT, .text = "key time-to-live in seconds", .fallback = "0"}
 #define SORT {.name = "sort", .kind = OPT_BOOL, .text = "returns result in sorted order"}
 #define QUORUM                                                                                     \
-    {.name = "quorum", .alias = "q", .kind = OPT_BOOL, .text = "require quorum for get request"}
+    {.name = "quorum", .alias = "q", .kind = OPT_BOOL, .text = "require quorum for get request"},  \
+        {.name = "consistent", .kind = OPT_BOOL, .text = "the same as --quorum"}
 
 static const struct opt_def get_defs[] = {
     SORT,
@@ -72,8 +73,9 @@ const struct ctl_command keys_commands[] = {
      .takes = 1, .run = txn_run},
     {"mkdir", "make a new directory", "<key>", DEFS(ttl_defs), .takes = 1, .run = key_change_run},
     {"setdir", "make a new directory, also in place of a key", "<key>",
-     "It fails if the directory exists. To change its time to live, use updatedir.", DEFS(ttl_defs),
-     .takes = 1, .run = key_change_run},
+     "If the directory exists, `copse setdir --ttl` sets its time to live. Otherwise that is an "
+     "error.",
+     DEFS(ttl_defs), .takes = 1, .run = key_change_run},
     {"updatedir", "update an existing directory", "<key>", DEFS(ttl_defs), .takes = 1,
      .run = key_change_run},
     {"rmdir", "removes the key if it is an empty directory or a key-value pair", "<key>",

@@ -4,6 +4,7 @@
 #include "base/file.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
+#include "base/proto/v2.h"
 #include "cli/common/key_request.h"
 #include "cli/common/print.h"
 #include "cli/common/when.h"
@@ -14,6 +15,9 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+/* The longest wait of one member for a majority, unless --quorum is given. */
+#define QUORUM_WAIT_S_MAX 3
 
 static const struct key_change {
     const char *command, *method;
@@ -37,19 +41,6 @@ static const struct key_change *find_change(const char *command)
     while (strcmp(c->command, command) != 0)
         c++;
     return c;
-}
-
-/* Sends the request and finishes it. EXIT_FINE with OUT filled, or a status, the error printed. */
-static enum exit_status ask(struct session *s, struct key_request *r, struct event_reply *out)
-{
-    struct fail f = {0};
-    bool empty;
-    int rc = key_request_send(s, r, out, &empty, &f);
-    enum exit_status status = rc == 0 ? EXIT_FINE : session_fail(&f, EXIT_SERVER);
-
-    key_request_fini(r);
-    fail_fini(&f);
-    return status;
 }
 
 /* The value behind the key, or standard input to its end. */
@@ -94,11 +85,10 @@ static void add_conditions(const struct key_change *c, const struct opts *o, str
 }
 
 /* Sends the change as a request of the key API. */
-static enum exit_status change_key(struct session *s, const struct opts *o,
-                                   const struct key_change *c, const char *key, struct span value,
-                                   struct event_reply *out)
+static int change_key(struct session *s, const struct opts *o, const struct key_change *c,
+                      const char *key, struct span value, struct event_reply *out, struct fail *f)
 {
-    bool removes = strcmp(c->method, "DELETE") == 0, in_order = opts_flag(o, "in-order");
+    bool removes = strcmp(c->method, "DELETE") == 0, in_order = opts_flag(o, "in-order"), empty;
     struct key_request r = {
         .method = in_order ? "POST" : c->method,
         .key = key,
@@ -111,7 +101,31 @@ static enum exit_status change_key(struct session *s, const struct opts *o,
         pair_number(&r.form, "ttl", (uint64_t)opts_int(o, "ttl"));
     if (c->has_value)
         pair_value(&r.form, value);
-    return ask(s, &r, out);
+
+    int rc = key_request_send(s, &r, out, &empty, f);
+
+    key_request_fini(&r);
+    return rc;
+}
+
+static enum exit_status send_change(struct session *s, const struct opts *o,
+                                    const struct key_change *c, const char *key,
+                                    const struct buf *value, struct event_reply *out)
+{
+    struct fail f = {0};
+    bool is_transaction = key_transaction_is_needed(o);
+    int rc = is_transaction
+                 ? key_transaction_send(s, c->command, o, key, c->has_value ? value : NULL, out, &f)
+                 : change_key(s, o, c, key, buf_as_span(value), out, &f);
+    enum exit_status status = EXIT_FINE;
+
+    if (f.code == V2_NOT_FILE && strcmp(c->command, "setdir") == 0 && opts_int(o, "ttl") > 0 &&
+        !session_is_etcdctl(s))
+        status = send_change(s, o, find_change("updatedir"), key, value, out);
+    else if (rc != 0)
+        status = session_fail(&f, is_transaction && rc == ERR_USAGE ? EXIT_ARGUMENTS : EXIT_SERVER);
+    fail_fini(&f);
+    return status;
 }
 
 enum exit_status key_change_run(struct session *s, const struct opts *o)
@@ -124,10 +138,8 @@ enum exit_status key_change_run(struct session *s, const struct opts *o)
 
     if (status == EXIT_FINE && c->has_value)
         status = read_value(o, &value);
-    if (status == EXIT_FINE && key_transaction_is_needed(o))
-        status = key_transaction_send(s, o, key, c->has_value ? &value : NULL, &e);
-    else if (status == EXIT_FINE)
-        status = change_key(s, o, c, key, buf_as_span(&value), &e);
+    if (status == EXIT_FINE)
+        status = send_change(s, o, c, key, &value, &e);
     buf_fini(&value);
     if (status != EXIT_FINE)
         return status;
@@ -188,17 +200,17 @@ enum exit_status incr_run(struct session *s, const struct opts *o)
     return status;
 }
 
-/* What get and ls ask for. A server that waits for an index gives up first, as it can say why. */
-static enum exit_status read_request(struct session *s, const struct opts *o, const char *key,
-                                     struct key_request *out)
+/* ---- get and ls ---- */
+
+enum read_kind {
+    READ_AS_ASKED, /* with a quorum if the options say so */
+    READ_LATEST,   /* with a quorum, but a member that has none gives up soon */
+};
+
+/* AT may be empty. A server that waits gives up before the client does, as it can say why. */
+static int send_read(struct session *s, const struct opts *o, const char *key, struct span at,
+                     enum read_kind kind, struct http_reply *reply, struct fail *f)
 {
-    struct buf at = {0};
-
-    if (when_option(o, "at", &at) != EXIT_FINE || when_check_index(s, o, "at", key) != EXIT_FINE) {
-        buf_fini(&at);
-        return EXIT_ARGUMENTS;
-    }
-
     struct key_request r = {.method = "GET", .key = key, .is_past = at.len > 0};
     bool waits = opts_get(o, "min-index")->set;
     int64_t timeout_ns = s->client.header_timeout_ns;
@@ -206,26 +218,50 @@ static enum exit_status read_request(struct session *s, const struct opts *o, co
 
     if (waits)
         buf_printf(&r.query, "minIndex=%lld", (long long)opts_int(o, "min-index"));
-    pair_bool(&r.query, "quorum", opts_flag(o, "quorum"));
+    pair_bool(&r.query, "quorum",
+              kind == READ_LATEST || opts_flag(o, "quorum") || opts_flag(o, "consistent"));
     if (opts_flag(o, "raw"))
         pair_bool(&r.query, "raw", true);
     pair_bool(&r.query, "recursive", opts_flag(o, "recursive"));
     pair_bool(&r.query, "sorted", opts_flag(o, "sort"));
-    if (waits && patience_s <= LIMIT_READ_TIMEOUT_S)
+    if (kind == READ_LATEST)
+        pair_number(&r.query, "timeout", num_max(1, num_min(patience_s, QUORUM_WAIT_S_MAX)));
+    else if (waits && patience_s <= LIMIT_READ_TIMEOUT_S)
         pair_number(&r.query, "timeout", patience_s);
     if (r.is_past)
-        pair_text(&r.query, "at", buf_as_span(&at));
-    buf_fini(&at);
-    *out = r;
-    return EXIT_FINE;
+        pair_text(&r.query, "at", at);
+
+    int rc = key_request_exchange(s, &r, reply, f);
+
+    key_request_fini(&r);
+    return rc;
 }
 
-static enum exit_status read_node(struct session *s, const struct opts *o, const char *key,
-                                  struct event_reply *out)
+/* An old value with a warning is more useful during an outage than none. */
+static int read_latest(struct session *s, const struct opts *o, const char *key,
+                       struct http_reply *reply, struct fail *f)
 {
-    struct key_request r;
+    int rc = send_read(s, o, key, SPAN(""), READ_LATEST, reply, f);
 
-    return read_request(s, o, key, &r) == EXIT_FINE ? ask(s, &r, out) : EXIT_ARGUMENTS;
+    if (rc == 0 || s->client.last_status != 0)
+        return rc;
+    if (!opts_get(s->global, "total-timeout")->set)
+        session_start_clock(s);
+    if (!client_has_time(&s->client))
+        return rc;
+    rc = send_read(s, o, key, SPAN(""), READ_AS_ASKED, reply, f);
+    if (rc == 0)
+        fprintf(stderr,
+                "Warning: no majority of the members has confirmed this, so it may be out of date. "
+                "See `%s status`.\n",
+                s->program);
+    return rc;
+}
+
+static bool says_how_fresh(const struct opts *o)
+{
+    return opts_get(o, "quorum")->set || opts_get(o, "consistent")->set ||
+           opts_get(o, "min-index")->set || opts_get(o, "at")->set;
 }
 
 /* The value as it is. A server that does not know raw sends JSON, and no tag. */
@@ -246,25 +282,32 @@ static int take_value(struct http_reply *reply, struct fail *f)
     return ERR_NET;
 }
 
-static enum exit_status get_raw(struct session *s, const struct opts *o, const char *key)
+/* Fills OUT. With --raw, it prints the value instead. Prints the reason of a failure. */
+static enum exit_status read_key(struct session *s, const struct opts *o, const char *key,
+                                 struct event_reply *out)
 {
-    struct key_request r;
+    struct buf at = {0};
 
-    if (read_request(s, o, key, &r) != EXIT_FINE)
+    if (when_option(o, "at", &at) != EXIT_FINE || when_check_index(s, o, "at", key) != EXIT_FINE) {
+        buf_fini(&at);
         return EXIT_ARGUMENTS;
+    }
 
     struct http_reply reply = {0};
     struct fail f = {0};
-    enum exit_status status = EXIT_FINE;
-    int rc = key_request_exchange(s, &r, &reply, &f);
+    bool is_raw = opts_flag(o, "raw"), empty;
+    int rc = session_is_etcdctl(s) || says_how_fresh(o)
+                 ? send_read(s, o, key, buf_as_span(&at), READ_AS_ASKED, &reply, &f)
+                 : read_latest(s, o, key, &reply, &f);
 
     if (rc == 0)
-        rc = take_value(&reply, &f);
-    if (rc != 0)
-        status = session_fail(&f, EXIT_SERVER);
-    else
+        rc = is_raw ? take_value(&reply, &f) : reply_event(&reply, out, &empty, &f);
+    if (rc == 0 && is_raw)
         print_out(&reply.body);
-    key_request_fini(&r);
+
+    enum exit_status status = rc == 0 ? EXIT_FINE : session_fail(&f, EXIT_SERVER);
+
+    buf_fini(&at);
     http_reply_fini(&reply);
     fail_fini(&f);
     return status;
@@ -273,14 +316,12 @@ static enum exit_status get_raw(struct session *s, const struct opts *o, const c
 enum exit_status get_run(struct session *s, const struct opts *o)
 {
     const char *key;
-    struct event_reply e;
+    struct event_reply e = {0};
     enum exit_status status = key_begin(s, o, &key);
 
-    if (status == EXIT_FINE && opts_flag(o, "raw"))
-        return get_raw(s, o, key);
     if (status == EXIT_FINE)
-        status = read_node(s, o, key, &e);
-    if (status != EXIT_FINE)
+        status = read_key(s, o, key, &e);
+    if (status != EXIT_FINE || opts_flag(o, "raw"))
         return status;
     if (node_is_dir(e.node)) {
         struct span name = node_text(e.node, "key");
@@ -296,13 +337,13 @@ enum exit_status get_run(struct session *s, const struct opts *o)
 
 enum exit_status ls_run(struct session *s, const struct opts *o)
 {
-    struct event_reply e;
+    struct event_reply e = {0};
     enum exit_status status = session_open(s, true);
 
     if (status != EXIT_FINE)
         return status;
     session_start_clock(s);
-    status = read_node(s, o, o->args_count > 0 ? o->args[0] : "/", &e);
+    status = read_key(s, o, o->args_count > 0 ? o->args[0] : "/", &e);
     if (status != EXIT_FINE)
         return status;
     if (strcmp(s->output, "simple") == 0) {

@@ -52,12 +52,12 @@ static json_t *condition(const struct opts *o, const char *key, bool removes)
     return c;
 }
 
-static json_t *operation(const struct session *s, const struct opts *o, const char *key,
+static json_t *operation(const char *command, const struct opts *o, const char *key,
                          const struct buf *value, bool has_condition)
 {
     size_t i = 0;
 
-    while (strcmp(actions[i].command, s->command) != 0)
+    while (strcmp(actions[i].command, command) != 0)
         i++;
 
     /* A compared set keeps the createdIndex, as in the key API. Only `set` can bind to a lease. */
@@ -96,30 +96,28 @@ static bool is_utf8(const struct opts *o, const char *key, const struct buf *val
     return all;
 }
 
-enum exit_status key_transaction_send(struct session *s, const struct opts *o, const char *key,
-                                      const struct buf *value, struct event_reply *out)
+int key_transaction_send(struct session *s, const char *command, const struct opts *o,
+                         const char *key, const struct buf *value, struct event_reply *out,
+                         struct fail *f)
 {
     struct buf path = {0};
-    struct fail f = {0};
-    enum exit_status status = EXIT_FINE;
 
-    if (opts_flag(o, "in-order"))
-        return session_fail_text("mk --in-order cannot depend on COPSE_FENCE: transactions "
-                                 "have no keys in order",
-                                 EXIT_ARGUMENTS);
-    if (!is_utf8(o, key, value))
-        return session_fail_text("a text that is not UTF-8 cannot depend on COPSE_FENCE or a "
-                                 "lease: transactions are JSON",
-                                 EXIT_ARGUMENTS);
+    if (opts_flag(o, "in-order")) {
+        buf_lit(&f->text,
+                "mk --in-order cannot depend on COPSE_FENCE: transactions have no keys in order");
+        return ERR_USAGE;
+    }
+    if (!is_utf8(o, key, value)) {
+        buf_lit(&f->text, "a text that is not UTF-8 cannot depend on COPSE_FENCE or a lease: "
+                          "transactions are JSON");
+        return ERR_USAGE;
+    }
     add_key(&path, key);
 
-    json_t *c = condition(o, buf_cstr(&path), strncmp(s->command, "rm", 2) == 0);
-    json_t *op = operation(s, o, buf_cstr(&path), value, c != NULL);
-    int rc = transaction_send_one(s, c, op, out, &f);
+    json_t *c = condition(o, buf_cstr(&path), strncmp(command, "rm", 2) == 0);
+    json_t *op = operation(command, o, buf_cstr(&path), value, c != NULL);
+    int rc = transaction_send_one(s, c, op, out, f);
 
-    if (rc != 0)
-        status = session_fail(&f, rc == ERR_USAGE ? EXIT_ARGUMENTS : EXIT_SERVER);
     buf_fini(&path);
-    fail_fini(&f);
-    return status;
+    return rc;
 }

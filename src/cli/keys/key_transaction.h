@@ -8,8 +8,8 @@
 
 /* Whether the key API cannot do it. */
 bool key_transaction_is_needed(const struct opts *o);
-/* Does what S->command says with KEY. VALUE is NULL if the command has none. EXIT_FINE with OUT
- * filled, or a status with the reason printed. */
-enum exit_status key_transaction_send(struct session *s, const struct opts *o, const char *key,
-                                      const struct buf *value,
-                                      struct event_reply *out) CP_MUST_CHECK;
+/* Does what COMMAND, such as "set", does with KEY. VALUE is NULL if the command has none. Returns 0
+ * with OUT filled, or an error with F set: ERR_USAGE if no transaction can do it. */
+int key_transaction_send(struct session *s, const char *command, const struct opts *o,
+                         const char *key, const struct buf *value, struct event_reply *out,
+                         struct fail *f) CP_MUST_CHECK;

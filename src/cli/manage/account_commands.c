@@ -248,16 +248,25 @@ enum exit_status user_password_run(struct session *s, const struct opts *o)
     if (status != EXIT_FINE)
         return status;
 
-    char *password = ask_new_password(s);
+    bool generates = opts_flag(o, "generate");
+
+    /* A misspelt name must not make a user whose password nobody has seen. */
+    if (generates && ask(s, "GET", "users", o->args[0], NULL, VALUE, NULL, &f) != 0)
+        return end(ERR_NET, &f, "", "", "");
+
+    char *password = generates ? password_generate() : ask_new_password(s);
 
     add_user(&body, o->args[0], password, false);
     buf_char(&body, '}');
 
     int rc = ask(s, "PUT", "users", o->args[0], &body, VALUE, NULL, &f);
 
+    if (rc == 0 && generates)
+        fprintf(stderr, "Password updated. It is shown only once.\n");
+    status = end(rc, &f, generates ? password : "Password updated", "", "");
     buf_fini(&body);
     mem_free(password);
-    return end(rc, &f, "Password updated", "", "");
+    return status;
 }
 
 /* Returns an error if that user or role exists: it would get rights or a password by surprise. */

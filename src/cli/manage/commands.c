@@ -1,5 +1,8 @@
 #include "cli/manage/commands.h"
 
+#define GENERATE                                                                                   \
+    {.name = "generate", .kind = OPT_BOOL, .text = "make a random password, and print it once"}
+
 static const struct opt_def user_add_defs[] = {
     {.name = "read",
      .kind = OPT_LIST,
@@ -10,8 +13,9 @@ static const struct opt_def user_add_defs[] = {
      .value_name = "dir",
      .text = "let the user read and write this directory; may be repeated"},
     {.name = "backup", .kind = OPT_BOOL, .text = "let the user fetch backups"},
-    {.name = "generate", .kind = OPT_BOOL, .text = "make a random password, and print it once"},
+    GENERATE,
 };
+static const struct opt_def passwd_defs[] = {GENERATE};
 static const struct opt_def roles_defs[] = {
     {.name = "roles", .kind = OPT_LIST, .text = "List of roles to grant or revoke"},
 };
@@ -59,8 +63,8 @@ static const struct ctl_command user_subs[] = {
      .run = user_roles_run, .is_no_transaction = true},
     {"revoke", "revoke roles for an etcd user", "<user>", DEFS(roles_defs), .takes = 1,
      .run = user_roles_run, .is_no_transaction = true},
-    {"passwd", "change password for a user", "<user>", .takes = 1, .run = user_password_run,
-     .is_no_transaction = true},
+    {"passwd", "change password for a user", "<user>", DEFS(passwd_defs), .takes = 1,
+     .run = user_password_run, .is_no_transaction = true},
     {0},
 };
 static const struct ctl_command role_subs[] = {

@@ -69,6 +69,28 @@ def a_member_without_the_index_does_not_answer():
         wait_for(lambda: call(lonely.port, "GET", "/v2/keys/k?minIndex=%d" % index)[0] == 200, "the index")
 
 
+def the_client_passes_over_a_member_that_is_cut_off():
+    def read(members, *words, status=0):
+        return members[0].ctl("--timeout", "2s", "--endpoints", ",".join(m.url for m in members), *words, status=status)
+    with running(3, proxied=True) as c:
+        leader = c.leader()
+        lonely = next(m for m in c.all if m is not leader)
+        leader.put("/k", "old")
+        lonely.has("/k", "old")
+        cut_off(c, lonely)
+        leader.insist("/k", "new")
+        done = read([lonely], "get", "/k")
+        assert done.stdout == "old\n" and done.stderr.startswith("Warning: no majority"), done
+        assert read([lonely], "get", "--quorum", "/k", status=4).stdout == ""
+
+        def has_passed_it():
+            """The client shuffles the endpoints. On a busy machine the leader can be late, too."""
+            done = read([lonely, leader], "--debug", "get", "/k")
+            assert done.stdout == "new\n" or "Warning: no majority" in done.stderr, done
+            return lonely.url + "/v2/keys" in done.stderr and "Warning" not in done.stderr
+        wait_for(has_passed_it, "a read that begins with the member that is cut off")
+
+
 def a_leader_that_was_just_cut_off_does_not_answer():
     with running(3, proxied=True, flags=["--quorum-reads"]) as c:
         old = c.leader()
@@ -217,4 +239,4 @@ if __name__ == "__main__":
                         a_leader_that_was_just_cut_off_does_not_answer, who_leaves_or_stops_waits_no_longer,
                         a_watch_from_an_index_that_does_not_exist_is_reset, requests_with_quorum_reads,
                         a_restarted_member_does_not_go_back_to_its_snapshot, a_new_member_does_not_say_that_keys_are_missing,
-                        a_client_asks_on_if_a_member_knows_no_urls], sys.argv[1:], 3))
+                        a_client_asks_on_if_a_member_knows_no_urls, the_client_passes_over_a_member_that_is_cut_off], sys.argv[1:], 3))

@@ -189,7 +189,7 @@ def missing_right_is_named_on_a_terminal():
                             (("user", "list"), "the role root.")):
             text = on_a_terminal(m.ctl_words(*words))
             assert "The password is right, but ann lacks " + lack in text, text
-        assert "lacks" not in m.ctl("get", "/db/key", status=4).stderr
+        assert "lacks the right to read /db/key." in m.ctl("get", "/db/key", status=4).stderr
         assert len(m.ask("GET", "/v2/keys/" + "%01" * 4000).headers["X-Copse-Lacks"]) < 400
         m.user = "ann:wrong"
         assert "The password is wrong" in on_a_terminal(m.ctl_words("get", "/web/a"))

@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 from lib import quick_passwords
+from lib.background import Background
 from lib.harness import PATIENCE_S, run
 from lib.member import Member, environment
 from lib.plain_program import plain_program
@@ -62,10 +63,28 @@ def password_files_as_people_save_them(m):
     assert "needs --username" in m.ctl("--password-file", save(m, b"annpw"), "ls", status=1).stderr
 
 
-def a_refusal_is_explained_only_on_a_terminal(m):
+def a_new_password_is_generated(m):
+    as_root(m, "user", "add", "bob:old", "--read", "/bob")
+    as_root(m, "set", "/bob", "1")
+    printed = as_root(m, "user", "passwd", "--generate", "bob").stdout
+    assert re.fullmatch("[0-9a-f]{32}\n", printed) and m.ctl("-u", "bob:" + printed.strip(), "get", "/bob").stdout == "1\n"
+    assert "does not exist" in as_root(m, "user", "passwd", "--generate", "bbo", status=1).stderr
+    assert "bbo" not in as_root(m, "user", "list").stdout
+
+
+def a_missing_right_is_named_in_scripts_and_logs(m):
+    assert "The password is right, but ann lacks the right to write /k." in m.ctl("-u", "ann:annpw", "set", "/k", "1", status=4).stderr
+    assert "lacks" not in m.ctl("-u", "ann:wrong", "set", "/k", "1", status=4).stderr
+    as_root(m, "user", "add", "web1:pw", "--read", "/web")
+    with Background(m.ctl_words("-u", "web1:pw", "pull", "--watch", "/db", m.dir + "/db")) as pull:
+        pull.says("the user lacks the right to read /db")
+
+
+def a_refusal_is_explained_on_a_terminal(m):
     for words, hint in ("set /k 1", b"-u NAME"), ("-u ann:annpw set /k 1", b"user get ann"), ("-u ann:annpw rm -r /d", b"rm -r /DIR/"):
         words = words.split()
-        assert m.ctl(*words, status=4).stderr.count("\n") == 1
+        done = subprocess.run([m.dir + "/etcdctl", *m.ctl_words(*words)[1:]], capture_output=True, check=False)
+        assert done.returncode == 4 and done.stderr.count(b"\n") == 1, done
         ours, its = pty.openpty()
         with open(ours, "rb") as terminal, open(its, "wb") as errors:
             assert subprocess.run(m.ctl_words(*words), stderr=errors, timeout=PATIENCE_S, check=False).returncode == 4
@@ -88,7 +107,6 @@ def the_page_of_a_proxy_is_named_by_its_status(m):
 
 
 def etcdctl_has_the_version_of_etcd(m):
-    os.symlink(os.environ["COPSE"], m.dir + "/etcdctl")
     shown = subprocess.check_output([m.dir + "/etcdctl", "--version"], text=True)
     assert shown == "etcdctl version: %s\nAPI version: 2\n" % m.read("/version")["etcdserver"]
 
@@ -98,8 +116,10 @@ if __name__ == "__main__":
     with Member(program=plain_program()) as member:
         member.enable_accounts(ann=(["/*"], []))
         member.user = None
+        os.symlink(os.environ["COPSE"], member.dir + "/etcdctl")
         failed = run([one_command_gives_a_job_its_directories, nothing_that_exists_is_changed,
                       a_role_is_changed_through_a_member_that_lags, password_files_as_people_save_them,
-                      a_refusal_is_explained_only_on_a_terminal, an_empty_file_is_a_value, the_page_of_a_proxy_is_named_by_its_status,
+                      a_new_password_is_generated, a_missing_right_is_named_in_scripts_and_logs,
+                      a_refusal_is_explained_on_a_terminal, an_empty_file_is_a_value, the_page_of_a_proxy_is_named_by_its_status,
                       etcdctl_has_the_version_of_etcd], sys.argv[1:], args=[member])
     sys.exit(failed)

@@ -27,3 +27,6 @@ SINGLE_THREADED_TESTS += %D%/status.py
 # history and rollback
 dist_check_SCRIPTS += %D%/history.py
 SINGLE_THREADED_TESTS += %D%/history.py
+# where copse does more than etcdctl
+dist_check_SCRIPTS += %D%/beyond_etcdctl.py
+SINGLE_THREADED_TESTS += %D%/beyond_etcdctl.py

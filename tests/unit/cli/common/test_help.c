@@ -23,6 +23,7 @@ START_TEST(of_command_with_options)
                      "   --recursive, -r  returns all key names recursively for the given path\n"
                      "   -p               append slash (/) to directories\n"
                      "   --quorum, -q     require quorum for get request\n"
+                     "   --consistent     the same as --quorum\n"
                      "   --at when        read the past: an index, a time (2026-03-02 14:00) or an "
                      "age (2h)\n"
                      "   \n");
