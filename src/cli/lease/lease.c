@@ -8,6 +8,7 @@
 #include "base/proto/v2.h"
 #include "cli/common/key_request.h"
 #include "cli/common/reply.h"
+#include "cli/common/transaction.h"
 #include "cli/httpc/http_many.h"
 
 #include <stdio.h>
@@ -107,6 +108,7 @@ static void hold(struct lease *l, const json_t *node)
     buf_clear(&l->key);
     buf_span(&l->key, node_text(node, "key"));
     l->created_index = node_number(node, "createdIndex");
+    l->written_index = node_number(node, "modifiedIndex");
     pair_number(&l->form, "createdIndex", l->created_index);
     l->many = http_many_new_servers(l->client->http, ATTEMPTS);
     l->attempts = mem_zalloc(ATTEMPTS * sizeof(*l->attempts));
@@ -198,6 +200,38 @@ int lease_take_over(struct lease *l, struct session *s, const char *key, const c
     return rc;
 }
 
+int lease_claim(struct lease *l, struct session *s, const char *value, struct fail *f)
+{
+    struct key_request request = {.method = "PUT", .key = buf_cstr(&l->key), .has_form = true};
+    struct event_reply e;
+    bool empty;
+
+    pair_number(&request.query, "prevIndex", l->written_index);
+    pair_value(&request.form, span_of(value));
+
+    int rc = key_request_send(s, &request, &e, &empty, f);
+
+    key_request_fini(&request);
+    if (rc != 0)
+        return rc;
+    l->written_index = node_number(e.node, "modifiedIndex");
+    event_reply_fini(&e);
+    return 0;
+}
+
+int lease_remove_unclaimed(struct lease *l, struct session *s, struct fail *f)
+{
+    const char *key = buf_cstr(&l->key);
+    json_t *condition = json_pack("{s:s, s:I}", "key", key, "modifiedIndex", (json_int_t)l->written_index);
+    json_t *removal = json_pack("{s:s, s:s}", "action", "delete", "key", key);
+    struct event_reply e;
+    int rc = transaction_send_one(s, condition, removal, &e, f);
+
+    if (rc == 0)
+        event_reply_fini(&e);
+    return rc;
+}
+
 void lease_renew(struct lease *l)
 {
     struct client *c = l->client;
@@ -260,6 +294,7 @@ static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
         (void)client_reload_password(l->client); /* for the next renewal */
     buf_clear(&l->why);
     buf_span(&l->why, buf_as_span(&f->text));
+    buf_span(&l->why, buf_as_span(&f->lack));
     l->failed++;
     return lease_is_gone(f) ? LEASE_REFUSED : LEASE_FAILED;
 }

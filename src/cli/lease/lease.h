@@ -8,6 +8,7 @@ struct lease {
     struct client *client;
     struct buf key;         /* as the server writes it */
     uint64_t created_index; /* the fencing number */
+    uint64_t written_index; /* of the last write of the key that we know of */
     int64_t ttl_s;
     /* of renewals */
     struct http_many *many;
@@ -43,6 +44,12 @@ int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s
  * key. Needs the right to read the key. */
 int lease_take_over(struct lease *l, struct session *s, const char *key, const char *value,
                     struct fail *f) CP_MUST_CHECK;
+/* Writes the value again after lease_take_over. A former holder that still runs then sees that the
+ * lease has passed on. */
+int lease_claim(struct lease *l, struct session *s, const char *value, struct fail *f) CP_MUST_CHECK;
+/* Deletes the key with one request, unless somebody has written it since we did. That is
+ * V2_TEST_FAILED in `f->code`. Needs the right to read the key. */
+int lease_remove_unclaimed(struct lease *l, struct session *s, struct fail *f) CP_MUST_CHECK;
 /* Whether the failure means that there is no such lease. */
 bool lease_is_gone(const struct fail *f);
 /* Sends a renewal to the next server. */

@@ -43,6 +43,7 @@ static void tell_registered(struct registration *r)
 
 static void retry_later(struct registration *r, enum registration_obstacle obstacle, struct fail *f)
 {
+    buf_span(&f->text, buf_as_span(&f->lack));
     tell_obstacle(r, obstacle, &f->text);
     if (obstacle == OBSTACLE_CLUSTER)
         client_turn(&r->session->client);
@@ -72,18 +73,34 @@ static int take_over(struct registration *r, struct fail *f)
     return rc;
 }
 
-/* Returns false with `f` set if the key may still be there. */
+/* A successor shares our lease, so giving that back is only the last resort: for a user who may
+ * not read the key, or when a member does not respond. */
+static bool give_back(struct registration *r, struct fail *f)
+{
+    int64_t timeout_ns = opts_int(r->session->global, "total-timeout");
+
+    session_start_clock(r->session);
+
+    int rc = lease_remove_unclaimed(&r->lease, r->session, f);
+
+    if (rc != 0 && f->code == V2_TEST_FAILED) {
+        fprintf(stderr, "%s is left alone: it has gone, or another client has taken it over\n",
+                r->key);
+        return true;
+    }
+    if (rc != 0 && lease_give_back(&r->lease, timeout_ns, 0, f) != 0 && !lease_is_gone(f))
+        return false;
+    fprintf(stderr, "%s is removed\n", r->key);
+    return true;
+}
+
+/* Returns false with `f` set if our key may still be there. */
 static bool remove_key(struct registration *r, struct fail *f)
 {
     if (r->state == REGISTRATION_UNKNOWN && take_over(r, f) != 0 && f->code == 0)
         return false;
-    if (r->state == REGISTRATION_HELD) {
-        int64_t timeout_ns = opts_int(r->session->global, "total-timeout");
-
-        if (lease_give_back(&r->lease, timeout_ns, 0, f) != 0 && !lease_is_gone(f))
-            return false;
-        fprintf(stderr, "%s is removed\n", r->key);
-    }
+    if (r->state == REGISTRATION_HELD && !give_back(r, f))
+        return false;
     r->told = OBSTACLE_NONE;
     forget(r);
     return true;
@@ -116,11 +133,27 @@ enum exit_status registration_end(struct registration *r)
 
 /* ---- adding ---- */
 
+static void claim(struct registration *r, struct fail *f)
+{
+    if (lease_claim(&r->lease, r->session, r->value, f) == 0) {
+        tell_registered(r);
+        return;
+    }
+
+    bool has_changed = lease_is_gone(f); /* as when the predecessor has just removed it */
+
+    forget(r);
+    if (!has_changed) {
+        r->state = REGISTRATION_UNKNOWN;
+        retry_later(r, OBSTACLE_CLUSTER, f);
+    }
+}
+
 static void meet_existing_key(struct registration *r, struct fail *f)
 {
     if (take_over(r, f) == 0) {
         if (r->lease.ttl_s == r->ttl_s)
-            tell_registered(r);
+            claim(r, f);
         else if (!remove_key(r, f)) /* a lease cannot change its time to live */
             retry_later(r, OBSTACLE_CLUSTER, f);
     } else if (f->code == V2_TEST_FAILED) {

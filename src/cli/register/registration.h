@@ -1,8 +1,9 @@
 /* A key that exists as a lease while it is wanted, through any outage of the servers.
  *
- * A lease with our value is ours: it was made by a predecessor that was killed, or by a request
- * whose response was lost. We go on with it, so that no watcher sees the key go. Any other key is
- * left alone until it has gone. Each change, and each new reason to wait, is printed once. */
+ * A lease with our value is ours: it was made by a predecessor, or by a request whose response was
+ * lost. We go on with it, so that no watcher sees the key go. We also write its value again, and
+ * only the client that has written last removes the key. Any other key is left alone until it has
+ * gone. Each change, and each new reason to wait, is printed once. */
 #pragma once
 
 #include "cli/lease/lease.h"

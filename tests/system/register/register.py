@@ -95,6 +95,17 @@ def killed_predecessor_is_taken_over_without_a_gap(m):
     assert m.node("/heir") is None
 
 
+def predecessor_leaves_the_key_to_its_successor(m):
+    with register(m, "/relay") as old:
+        old.says("is registered")
+        lease = lease_of(m, "/relay")
+        with register(m, "/relay") as new:
+            new.says("is registered")
+            old.terminate()
+            assert old.ended() == 0 and "is left alone" in old.text() and lease_of(m, "/relay") == lease
+    assert m.node("/relay") is None
+
+
 def successor_gets_its_own_ttl(m):
     killed_predecessor(m, "/ttl")
     with register(m, "/ttl", ttl="1h") as client:
@@ -198,6 +209,7 @@ TESTS = [failures_that_are_not_in_a_row_keep_the_key, probe_that_hangs_is_killed
          key_goes_after_three_failures_and_returns, removal_waits_for_the_servers, unhealthy_successor_removes_the_key,
          sigterm_removes_the_key, key_is_absent_until_the_first_pass, deleted_key_returns, keys_of_others_are_left_alone,
          killed_predecessor_is_taken_over_without_a_gap, successor_gets_its_own_ttl, right_to_write_is_enough,
+         predecessor_leaves_the_key_to_its_successor,
          renewals_take_a_new_password_from_the_file, wrong_arguments_are_refused, lock_takes_times_with_units]
 
 if __name__ == "__main__":
