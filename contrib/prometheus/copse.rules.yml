@@ -1,4 +1,5 @@
-# Alerts for members of copse. Each says what to look at; doc/repair.md has more, by symptom.
+# Alerts for the members of copse, and for the machines that pull from it.
+# Each says what to look at; doc/repair.md has more, by symptom.
 groups:
   - name: copse
     rules:
@@ -108,3 +109,29 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} file descriptors open, more than 80 % of what it may"
           description: "Raise LimitNOFILE of its unit."
+  # From node_exporter, on the host that runs copse-metrics.timer.
+  - name: copse-machines
+    rules:
+      - alert: CopseMachineNotCurrent
+        expr: copse_rollout_machine_current == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.machine }} has not been current for ten minutes"
+          description: "It lacks the newest files, is unhealthy, or is gone. copse rollout says which, and why."
+      - alert: CopseRolloutStale
+        expr: time() - copse_rollout_timestamp_seconds > 300
+        labels:
+          severity: warning
+        annotations:
+          summary: "The states of the machines on {{ $labels.instance }} are more than five minutes old"
+          description: "No alert can tell of a machine meanwhile. See systemctl status copse-metrics.timer copse-metrics.service."
+      - alert: CopseTimerFailed
+        expr: node_systemd_unit_state{name=~"copse-(backup|metrics).service",state="failed"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last run of {{ $labels.name }} on {{ $labels.instance }} has failed"
+          description: "journalctl -u {{ $labels.name }} has the reason."

@@ -146,7 +146,10 @@ def contrib_names_what_is_there():
         s.ask("GET", "/v2/keys/none")
         body = s.ask("GET", "/metrics")[1].decode()
         samples, types = parse(body)
-        names = {name for name, _ in samples}
+        s.ctl("set", "/web", "1")
+        s.ctl("pull", "--report", "/status/web1", "/web", os.path.join(s.dir, "dest"))
+        of_machines = s.ctl("rollout", "--metrics").stdout
+        names = {name for name, _ in samples} | set(re.findall(r"^\w+", of_machines, re.M))
         with open(os.path.join(CONTRIB, "grafana", "copse.json")) as f:
             dashboard = json.load(f)
         texts = [t["expr"] for p in dashboard["panels"] for t in p.get("targets", [])]
