@@ -98,5 +98,8 @@ int err_thread(struct err *e, int errnum, const char *what)
     if (e != NULL && errnum == EAGAIN)
         err_add(e, "; raise the limit of threads: ulimit -u, TasksMax= of the unit, or pids of the "
                    "container");
+    if (e != NULL && errnum == EPERM)
+        err_add(e, "; a seccomp filter may forbid clone3, as in old versions of Docker: update the "
+                   "container runtime, or allow that call");
     return code;
 }

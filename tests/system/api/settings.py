@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 """settings.py [TEST...] - the settings with which etcd 2.3, 3.4 and 3.5 start: copse starts with them too, and those that mean
 something here do what they say. Needs no network."""
+import ctypes
+import errno
 import os
 import re
 import resource
 import shutil
 import socket
+import struct
 import subprocess
 import sys
 import tempfile
@@ -212,7 +215,35 @@ def a_limit_of_threads_is_named():
         assert done.returncode == 1 and "Resource temporarily unavailable; raise the limit of threads: ulimit -u" in done.stderr, done
 
 
+def forbid_clone3():
+    """Run in the child: the filter of an old container runtime."""
+    clone3, allow, fail_with = 435, 0x7fff0000, 0x50000
+    load_number, jump_if_equal, result = 0x20, 0x15, 0x06
+    steps = (load_number, 0, 0, 0), (jump_if_equal, 0, 1, clone3), (result, 0, 0, fail_with | errno.EPERM), (result, 0, 0, allow)
+    code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+    no_new_privileges, set_seccomp, as_filter = 38, 22, 2
+    prctl = ctypes.CDLL(None).prctl
+    assert prctl(no_new_privileges, 1, 0, 0, 0) == 0
+    assert prctl(set_seccomp, as_filter, struct.pack("HP", len(steps), ctypes.addressof(code)), 0, 0) == 0
+
+
+def a_seccomp_filter_is_named():
+    if os.environ.get("COPSE_SANITIZE", "no") != "no":
+        return  # it has threads of its own
+    m = Member(preexec_fn=forbid_clone3)
+    try:
+        m.launch()
+        wait_for(lambda: not m.is_running() or "server.serving" in m.log(), "it neither starts nor ends")
+        if m.is_running():
+            print("skipped: this C library does not use clone3")
+        else:
+            assert m.ended() == 1 and "Operation not permitted; a seccomp filter may forbid clone3" in m.log(), m.log()
+    finally:
+        m.__exit__()
+
+
 if __name__ == "__main__":
     sys.exit(run([flags_of_etcd_are_taken, files_of_etcd_are_taken, clients_are_served_at_http_urls, ports_are_shared,
                   large_logs_are_set_aside, directories_of_etcd_are_named, a_start_beside_data_of_etcd_says_so,
-                  print_config_refuses_what_a_start_refuses, a_full_device_is_told, a_limit_of_threads_is_named], sys.argv[1:]))
+                  print_config_refuses_what_a_start_refuses, a_full_device_is_told, a_limit_of_threads_is_named,
+                  a_seccomp_filter_is_named], sys.argv[1:]))
