@@ -70,6 +70,24 @@ static void warn_of_few_descriptors(unsigned limit)
                              "unit"));
 }
 
+/* The data directory wins over --initial-cluster. That surprises whoever has tried a single server
+ * on this machine before setting up a cluster. */
+static void warn_of_old_data(const struct server *s)
+{
+    const struct initial_cluster *initial = &s->bootstrap.initial;
+    struct engine_figures f;
+
+    if (initial->n < 2 || initial->cluster_id == s->bootstrap.cluster_id || s->bootstrap.joins)
+        return;
+    engine_figures(s->engine, &f);
+    if (f.now[FIGURE_VOTERS] + f.now[FIGURE_STANDBYS] == 1)
+        log_warn("member.alone", LOG_S("dir", s->options.data_dir),
+                 LOG_S("reason", "the data directory holds a cluster of one member from an earlier "
+                                 "run, so --initial-cluster is ignored"),
+                 LOG_S("do", "to join the members that it names, stop this server, move the "
+                             "folder member out of that directory, and start again"));
+}
+
 /* Slow readers must not fill the memory: the replies that are kept for them get a quarter of it. */
 static size_t bodies_bytes(const struct server *s)
 {
@@ -228,6 +246,7 @@ static int server_start(struct server *s, struct err *e)
     if (rv != 0)
         goto stop_http;
     (void)resources_measure(&s->resources, s->engine, &s->dir, &s->secure);
+    warn_of_old_data(s);
     discover_end(o);
     early_end(&s->early); /* whoever is let in from here on is not cut off */
     s->metrics.clients = s->http;

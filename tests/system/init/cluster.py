@@ -216,7 +216,21 @@ def accounts_turned_on_by_hand_hold_after_a_start():
         wait_for(lambda: m1.ask("GET", "/v2/keys/by-guest?quorum=true").status == 404, "the guest has written")
 
 
+def data_of_an_open_server_is_named():
+    with Prod() as p:
+        m1, m2, _ = p.init("m1", "m2", "m3")
+        with Member("--data-dir", m1.data) as old:
+            old.put("/a", "1")
+        m1.start().logs("member.alone")
+        m1.stop()
+        shutil.move(os.path.join(m1.data, "member"), p.top)
+        m2.launch()
+        m1.start().stop()
+        m1.start()
+        assert m1.log().count("member.alone") == 1 and "member.alone" not in m2.log() and m1.ask("GET", "/v2/keys/a").status == 404
+
+
 if __name__ == "__main__":
-    sys.exit(run([never_open, restored_data_is_closed, certificates_are_accepted_and_renewed, a_client_is_no_member,
+    sys.exit(run([never_open, restored_data_is_closed, certificates_are_accepted_and_renewed, a_client_is_no_member, data_of_an_open_server_is_named,
                   a_leader_without_the_flag_opens_no_other_member, accounts_turned_on_by_hand_hold_after_a_start], sys.argv[1:],
                  jobs=3))
