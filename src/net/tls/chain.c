@@ -7,11 +7,9 @@
 
 static int check_cn(gnutls_x509_crt_t own, const char *allowed, struct err *e)
 {
-    char cn[256];
-    size_t len = sizeof(cn);
+    char cn[NAME_BYTES];
 
-    if (gnutls_x509_crt_get_dn_by_oid(own, GNUTLS_OID_X520_COMMON_NAME, 0, 0, cn, &len) != 0 ||
-        strlen(cn) != len)
+    if (!names_read_common(own, cn))
         return err_set(e, ERR_FOREIGN, "its certificate has no common name; allowed is \"%s\"",
                        allowed);
     if (!names_has(allowed, cn))

@@ -3,6 +3,42 @@
 #include <stdio.h>
 #include <string.h>
 
+static unsigned count_common_names(gnutls_x509_crt_t certificate)
+{
+    char oid[NAME_BYTES];
+    unsigned n = 0;
+
+    for (unsigned i = 0;; i++) {
+        size_t len = sizeof(oid);
+
+        if (gnutls_x509_crt_get_dn_oid(certificate, i, oid, &len) != 0)
+            return n;
+        n += strcmp(oid, GNUTLS_OID_X520_COMMON_NAME) == 0;
+    }
+}
+
+/* gnutls writes a name as RFC 4514 does: a backslash comes before each special character, \00 is a
+ * NUL, and a leading # means hexadecimal digits of something that is not text. */
+bool names_read_common(gnutls_x509_crt_t certificate, char out[NAME_BYTES])
+{
+    char escaped[2 * NAME_BYTES];
+    size_t len = sizeof(escaped), n = 0;
+    unsigned count = count_common_names(certificate);
+
+    if (count == 0 ||
+        gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, count - 1, 0,
+                                      escaped, &len) != 0 ||
+        strlen(escaped) != len || escaped[0] == '#')
+        return false;
+    for (size_t i = 0; i < len; i++) {
+        if (n == NAME_BYTES - 1 || (escaped[i] == '\\' && escaped[++i] == '0'))
+            return false;
+        out[n++] = escaped[i];
+    }
+    out[n] = '\0';
+    return true;
+}
+
 bool names_next(const char **list, char out[NAME_BYTES])
 {
     const char *from = *list + strspn(*list, " ,");

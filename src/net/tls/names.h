@@ -1,11 +1,15 @@
-/* names: comma-separated lists of the names that a certificate may have. Pure. */
+/* names: the name of a certificate, and comma-separated lists of those that it may have. Pure. */
 #pragma once
 
+#include <gnutls/x509.h>
 #include <stdbool.h>
 #include <stddef.h>
 
 #define NAME_BYTES 256
 
+/* Reads the common name of the subject as UTF-8. Of several it takes the last, as etcd does.
+ * Returns false if there is none, or if that one is too long or not text. */
+bool names_read_common(gnutls_x509_crt_t certificate, char out[NAME_BYTES]);
 /* Takes the next name off LIST into OUT, without the blanks around it; false at the end. */
 bool names_next(const char **list, char out[NAME_BYTES]);
 /* Is NAME in LIST, or all of it? */

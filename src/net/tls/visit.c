@@ -86,15 +86,14 @@ static char *read_cn(gnutls_session_t session)
 {
     gnutls_x509_crt_t leaf;
     char name[NAME_BYTES];
-    size_t len = sizeof(name);
 
     if (!read_leaf(session, &leaf))
         return NULL;
 
-    int rc = gnutls_x509_crt_get_dn_by_oid(leaf, GNUTLS_OID_X520_COMMON_NAME, 0, 0, name, &len);
+    bool found = names_read_common(leaf, name);
 
     gnutls_x509_crt_deinit(leaf);
-    return rc == 0 && strlen(name) == len ? mem_strdup(name) : NULL;
+    return found ? mem_strdup(name) : NULL;
 }
 
 static bool has_cn(gnutls_session_t session, const char *names)
@@ -188,6 +187,25 @@ static int on_hello(gnutls_session_t session, unsigned type, unsigned when, unsi
     return 0;
 }
 
+static int on_server_name(gnutls_session_t session, const unsigned char *name, size_t bytes)
+{
+    (void)session;
+    (void)name;
+    (void)bytes;
+    return 0;
+}
+
+/* gnutls ends the handshake if the client calls us by a name with an underscore, such as db_1. We
+ * have one certificate and no use for the name, so we put our own reader in front of gnutls's.
+ *
+ * The extension has the number 0, for which gnutls takes no other reader. But it checks an int and
+ * keeps 16 bits of it. If a later version refuses this, only such names fail again. */
+static void ignore_server_name(gnutls_session_t session)
+{
+    (void)gnutls_session_ext_register(session, "server name", 0x10000, GNUTLS_EXT_MANDATORY,
+                                      on_server_name, NULL, NULL, NULL, NULL, 0);
+}
+
 /* ---- gnutls reads and writes memory ---- */
 
 static ssize_t pull(gnutls_transport_ptr_t visit, void *out, size_t max)
@@ -241,6 +259,7 @@ struct tls_visit *tls_visit_begin(struct tls *t, int fd)
         tls_visit_end(v);
         return NULL;
     }
+    ignore_server_name(session);
     gnutls_session_set_ptr(session, v);
     gnutls_transport_set_ptr(session, v);
     gnutls_transport_set_pull_function(session, pull);
@@ -301,6 +320,19 @@ static bool has_unread(const struct tls_visit *v)
     return v->records.len > 0 || gnutls_record_check_pending(v->session) > 0;
 }
 
+/* Does RC end the client's input without an error? Then the requests before it count. */
+static bool is_orderly_end(const struct tls_visit *v, ssize_t rc)
+{
+    if (v->state != TLS_OPEN)
+        return false;
+    /* Java sends this alert before each close. In TLS 1.3, gnutls takes all alerts as fatal. */
+    if (rc == GNUTLS_E_FATAL_ALERT_RECEIVED)
+        return gnutls_alert_get(v->session) == GNUTLS_A_USER_CANCELED;
+    return rc == 0 || rc == GNUTLS_E_REHANDSHAKE; /* we do not renegotiate */
+}
+
+/* Three of gnutls's errors that are not fatal can occur here: AGAIN, WARNING_ALERT_RECEIVED and
+ * REHANDSHAKE. The others need a signal, DTLS, heartbeats, or a second handshake. */
 void tls_visit_decrypt(struct tls_visit *v, struct span records)
 {
     v->records = records;
@@ -309,11 +341,12 @@ void tls_visit_decrypt(struct tls_visit *v, struct span records)
         ssize_t rc = v->state == TLS_HANDSHAKE ? shake_hands(v) : read_record(v);
 
         /* gnutls also says "again" after a record that is not for us, such as a new key. */
-        if (rc > 0 || (rc == GNUTLS_E_AGAIN && v->records.len < before))
+        if (rc > 0 || rc == GNUTLS_E_WARNING_ALERT_RECEIVED ||
+            (rc == GNUTLS_E_AGAIN && v->records.len < before))
             continue;
         if (rc == GNUTLS_E_AGAIN && before == 0)
             break;
-        v->state = rc == 0 ? TLS_ENDED : TLS_FAILED;
+        v->state = is_orderly_end(v, rc) ? TLS_ENDED : TLS_FAILED;
         if (rc < 0 && rc != GNUTLS_E_FATAL_ALERT_RECEIVED)
             (void)gnutls_alert_send_appropriate(v->session, (int)rc); /* a courtesy */
     }
