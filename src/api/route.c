@@ -55,11 +55,23 @@ static bool admits(const struct api_route *r, const struct api_call *call, struc
            api_admit(call, &(struct grant_ask){.need = GRANT_ROOT}, out);
 }
 
+static struct span not_found_text(struct span path)
+{
+    struct span rest = span_from(path, path.len > 0);
+    struct span version = span_cut(&rest, '/');
+    if (span_eq(version, SPAN("v3")) || span_eq(version, SPAN("v3alpha")) ||
+        span_eq(version, SPAN("v3beta")))
+        return SPAN("404 page not found: copse serves the etcd v2 API at /v2/keys, and not the v3 "
+                    "API\n");
+    return SPAN("404 page not found\n");
+}
+
 static void dispatch(struct api_call *call, struct api_result *out)
 {
-    const struct api_route *r = find_route(call->path, &call->path);
+    struct span path = call->path;
+    const struct api_route *r = find_route(path, &call->path);
     if (r == NULL || (call->api->health_only && (r->flags & ROUTE_HEALTH) == 0)) {
-        api_fixed(&out->reply, 404, API_TYPE_TEXT_NOSNIFF, SPAN("404 page not found\n"));
+        api_fixed(&out->reply, 404, API_TYPE_TEXT_NOSNIFF, not_found_text(path));
     } else if ((r->flags & (1u << call->rq->method)) == 0) {
         api_not_allowed(&out->reply, r->allow);
     } else if (admits(r, call, out)) {

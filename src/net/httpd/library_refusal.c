@@ -67,6 +67,11 @@ void library_refusal_find(struct httpd_daemon *d, const char *fmt, va_list args)
     va_copy(copy, args);
     unsigned status = va_arg(copy, unsigned);
     va_end(copy);
+    if (status == MHD_HTTP_HTTP_VERSION_NOT_SUPPORTED) /* as for the preface of HTTP/2 */
+        log_seldom(LOG_WARN, "http.version",
+                   LOG_S("reason", "a client does not speak HTTP/1. Clients of etcd v3 speak "
+                                   "HTTP/2, and copse serves only the v2 API"),
+                   LOG_S("do", "use copse as the client, or etcdctl with ETCDCTL_API=2"));
     if (w->searched_s != w->pub.now_s)
         w->searched = 0;
     w->searched_s = w->pub.now_s;
