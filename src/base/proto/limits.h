@@ -59,11 +59,11 @@
 /* Seconds a connection may be silent, by default; a head must be whole in that time, however it
  * trickles. */
 #define LIMIT_IDLE_S 120
-/* TLS: seconds a handshake may take; handshakes under way, and sockets that have not yet begun one,
- * at a time in each worker: one more puts an end to the oldest. */
-#define LIMIT_HANDSHAKE_S  10
-#define LIMIT_HANDSHAKES   256
-#define LIMIT_TLS_ACCEPTED 1024
+/* Seconds that a TLS handshake may take. Handshakes count as connections. */
+#define LIMIT_HANDSHAKE_S 10
+/* TLS clients beyond the limit of connections that get a handshake at a time, so that they can read
+ * their 503. Further ones get only an alert. */
+#define LIMIT_TLS_REFUSALS 64
 /* Seconds in which what a client still sends is read off behind its last answer; such sockets at a
  * time in each worker: beyond that the oldest are closed. */
 #define LIMIT_LINGER_S  10

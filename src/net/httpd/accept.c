@@ -1,6 +1,7 @@
 /* accept: new connections. Worker 0 takes them in batches and deals them round, so that each worker
  * gets its share whatever the number of addresses. */
 #include "base/mem.h"
+#include "base/num.h"
 #include "net/httpd/httpd_priv.h"
 
 #include <errno.h>
@@ -98,29 +99,44 @@ void accept_count_refused(struct httpd *h)
         h->conf.service->on_refused(h->conf.ctx);
 }
 
-static void refuse(struct httpd *h, int fd, bool plain)
+void accept_tell_crowded(const struct httpd *h, int fd, bool plain)
 {
     static const char alert[] = {21, 3, 3, 0, 2, 2, 80}; /* fatal, internal_error */
     const char *text = h->conf.crowded_response;
-    char request[1024];
+    char request[4096];
 
+    if (text == NULL)
+        return;
+    /* Closing with unread bytes would reset the connection over our answer. */
+    (void)!recv(fd, request, sizeof(request), MSG_DONTWAIT);
+    (void)!send(fd, plain ? text : alert, plain ? strlen(text) : sizeof(alert),
+                MSG_DONTWAIT | MSG_NOSIGNAL);
+    shutdown(fd, SHUT_WR);
+}
+
+static void refuse(struct httpd *h, int fd, bool plain)
+{
     accept_count_refused(h);
-    if (text != NULL) {
-        /* Closing with unread bytes would reset the connection over our answer. */
-        (void)!recv(fd, request, sizeof(request), MSG_DONTWAIT);
-        (void)!send(fd, plain ? text : alert, plain ? strlen(text) : sizeof(alert),
-                    MSG_DONTWAIT | MSG_NOSIGNAL);
-        shutdown(fd, SHUT_WR);
-    }
+    accept_tell_crowded(h, fd, plain);
     close(fd);
 }
 
 static bool is_full(const struct httpd *h)
 {
-    unsigned n = atomic_load_explicit(&h->connections, memory_order_relaxed);
+    unsigned refusing = atomic_load(&h->refusing);
+    unsigned n = (unsigned)num_excess(atomic_load(&h->connections), refusing);
 
     return n >= h->conf.connections_max ||
            (h->conf.service->is_full != NULL && h->conf.service->is_full(h->conf.ctx, n));
+}
+
+/* TLS has no alert for "too many connections", so the client needs a handshake to learn it. */
+static bool can_refuse_over_tls(const struct listener *l, int fd)
+{
+    const struct httpd *h = l->server;
+
+    return l->tls && h->conf.crowded_response != NULL && fd < h->refusal_descriptors_max &&
+           atomic_load(&h->refusing) < LIMIT_TLS_REFUSALS;
 }
 
 static void deal(struct httpd *h, struct accepted *s)
@@ -128,8 +144,10 @@ static void deal(struct httpd *h, struct accepted *s)
     struct loop *to = h->workers[h->next_worker++ % h->conf.workers];
 
     atomic_fetch_add(&h->connections, 1);
+    atomic_fetch_add(&h->refusing, s->is_refused);
     if (mailbox_post(&to->pub.mailbox, &s->mail))
         return;
+    atomic_fetch_sub(&h->refusing, s->is_refused);
     atomic_fetch_sub(&h->connections, 1);
     refuse(h, s->fd, s->plain);
     mem_free(s);
@@ -156,7 +174,10 @@ static bool accept_some(struct listener *l)
             continue; /* that one client has gone */
         }
         count_accepted(h);
-        if (is_full(h) || fd >= h->descriptors_max) {
+
+        bool is_refused = is_full(h) || fd >= h->descriptors_max;
+
+        if (is_refused && !can_refuse_over_tls(l, fd)) {
             refuse(h, fd, l->plain);
             continue;
         }
@@ -166,6 +187,7 @@ static bool accept_some(struct listener *l)
         s->fd = fd;
         s->tls = l->tls;
         s->plain = l->plain;
+        s->is_refused = is_refused;
         s->from = from;
         deal(h, s);
     }

@@ -192,6 +192,7 @@ struct httpd_conf {
     bool answers_last;    /* who connects while the server stops gets an answer, not a reset */
     struct tls *tls;      /* for those; borrowed */
     unsigned connections_max;
+    size_t handshakes_max;        /* under way in each worker; further ones wait. 0: no limit */
     const char *crowded_response; /* head and body for a connection beyond that; NULL: none */
     unsigned descriptors_kept;    /* from connections: base/descriptors.h */
     /* For silence, and for a head. After it, bodies must move at LIMIT_RATE. 0: no limits. */

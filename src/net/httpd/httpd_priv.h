@@ -44,7 +44,8 @@ struct httpd {
     struct httpd_conf conf;
     struct listener *listeners;
     struct loop **workers;
-    int descriptors_max; /* a connection's is below */
+    int descriptors_max;         /* a connection's is below */
+    int refusal_descriptors_max; /* the same for a TLS client that is being refused */
     bool started;
     char accept_event[24], library_event[24], stuck_event[24];
     struct log_library library;
@@ -52,6 +53,7 @@ struct httpd {
     /* Any thread. */
     atomic_uint phase;       /* enum phase */
     atomic_uint connections; /* accepted and not yet closed */
+    atomic_uint refusing;    /* those of them that are accepted only to be refused */
     atomic_uint_fast64_t refused, handshakes, handshakes_failed;
 
     /* Worker 0 only. */
@@ -192,6 +194,7 @@ struct accepted {
     struct mail mail;
     int fd;
     bool plain, tls; /* what its client may speak */
+    bool is_refused; /* it gets the crowded response after its handshake */
     union address from;
     /* tls_accept.c */
     struct httpd_event event;
@@ -220,6 +223,9 @@ bool accept_end(struct httpd *h);
 int accept_resume(struct httpd *h);
 /* Any worker: a connection was one too many. */
 void accept_count_refused(struct httpd *h);
+/* Any worker: sends the crowded response if the client speaks PLAIN HTTP, or else an alert. The
+ * caller closes FD next. */
+void accept_tell_crowded(const struct httpd *h, int fd, bool plain);
 
 /* mhd_daemon.c */
 int daemon_start(struct loop *w, struct err *e) CP_MUST_CHECK;
@@ -323,7 +329,9 @@ bool direct_response_sent(struct conn *c, size_t sent);
 
 /* Takes S, and waits until its client's first message is whole. */
 void tls_accept(struct loop *w, struct accepted *s);
-/* Begins the handshake of one whose message is whole. */
+/* Is a first message whole, and is there room for its handshake? */
+bool tls_can_begin(const struct loop *w);
+/* If so, begins the handshake that has waited longest. */
 void tls_begin_next(struct loop *w);
 /* Ends what takes longer than LIMIT_HANDSHAKE_S. */
 void tls_cut_slow(struct loop *w);

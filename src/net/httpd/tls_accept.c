@@ -36,6 +36,8 @@ static int release(struct accepted *s)
         s->worker->n_handshakes--;
     else
         s->worker->n_tls_accepted--;
+    if (s->is_refused)
+        atomic_fetch_sub(&s->worker->server->refusing, 1);
     mem_free(s);
     return fd;
 }
@@ -44,16 +46,27 @@ static void fail(struct accepted *s)
 {
     struct loop *w = s->worker;
     struct tls_visit *v = s->visit;
+    bool has_alert = v != NULL && v->state == TLS_FAILED;
+    bool lingers = has_alert && !s->is_refused && !w->pub.draining;
     int fd = release(s);
 
     count_failure(w);
-    if (v != NULL && v->state == TLS_FAILED && !w->pub.draining) { /* it is to get its alert */
+    if (lingers) {
         (void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, fd, NULL);
         linger_begin(w, fd);
     } else {
         socket_close(w, fd);
     }
     tls_visit_end(v);
+}
+
+/* Refuses a client that has had no handshake. */
+static void refuse(struct accepted *s, bool plain)
+{
+    struct loop *w = s->worker;
+
+    accept_tell_crowded(w->server, s->fd, plain);
+    socket_close(w, release(s));
 }
 
 static struct accepted *oldest(const struct list *in)
@@ -75,6 +88,10 @@ static void take_plain(struct accepted *s)
 {
     struct loop *w = s->worker;
 
+    if (s->is_refused) {
+        refuse(s, true);
+        return;
+    }
     if (s->plain) {
         direct_begin(connection_of(s));
         return;
@@ -137,8 +154,8 @@ void tls_accept(struct loop *w, struct accepted *s)
     /* A first message that is not whole wakes nobody until more of it comes. */
     struct epoll_event ev = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET, .data.ptr = &s->event};
 
-    if (w->n_tls_accepted >= LIMIT_TLS_ACCEPTED)
-        fail(oldest(list_empty(&w->tls_accepted) ? &w->tls_ready : &w->tls_accepted));
+    if (s->is_refused)
+        accept_count_refused(w->server);
     s->event.ready = on_message;
     s->worker = w;
     s->since_s = w->pub.now_s;
@@ -152,37 +169,74 @@ void tls_accept(struct loop *w, struct accepted *s)
 
 /* ---- the handshake ---- */
 
+/* Call it when the request has come: its arrival at a closed socket would reset the connection. */
+static void refuse_over_tls(struct accepted *s)
+{
+    struct loop *w = s->worker;
+    struct tls_visit *v = s->visit;
+
+    tls_visit_encrypt(v, span_of(w->server->conf.crowded_response));
+    tls_socket_bye(v, s->fd);
+    socket_close(w, release(s));
+    tls_visit_end(v);
+}
+
+/* Does the client owe us more before the next step? */
+static bool awaits_input(const struct accepted *s)
+{
+    const struct tls_visit *v = s->visit;
+
+    return v->state == TLS_HANDSHAKE || (s->is_refused && v->input.len == 0);
+}
+
 static void on_handshake(struct httpd_event *e, uint32_t events)
 {
     struct accepted *s = CP_CONTAINER_OF(e, struct accepted, event);
     struct tls_visit *v = s->visit;
     int got = 1;
 
-    for (unsigned i = 0; i < READS_MAX && got > 0 && v->state == TLS_HANDSHAKE; i++)
+    for (unsigned i = 0; i < READS_MAX && got > 0 && awaits_input(s); i++)
         got = tls_socket_read(v, s->fd);
 
     int sent = tls_socket_flush(v, s->fd);
-    bool goes_on = got == -EAGAIN && (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) == 0;
+    bool goes_on = got == -EAGAIN && (sent == 0 || sent == -EAGAIN) &&
+                   (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) == 0;
 
-    if ((sent < 0 && sent != -EAGAIN) || (v->state == TLS_HANDSHAKE && !goes_on)) {
+    /* A client that has left after its handshake may have sent a request, which counts. */
+    if (v->state == TLS_FAILED || (awaits_input(s) && !goes_on)) {
         fail(s);
-    } else if (v->state != TLS_HANDSHAKE && sent == 0) {
+    } else if (!awaits_input(s) && sent != -EAGAIN) {
         atomic_fetch_add_explicit(&s->worker->server->handshakes, 1, memory_order_relaxed);
-        direct_begin(connection_of(s));
+        if (s->is_refused)
+            refuse_over_tls(s);
+        else
+            direct_begin(connection_of(s));
     }
+}
+
+bool tls_can_begin(const struct loop *w)
+{
+    size_t max = w->server->conf.handshakes_max;
+
+    return !list_empty(&w->tls_ready) && (max == 0 || w->n_handshakes < max);
 }
 
 void tls_begin_next(struct loop *w)
 {
-    if (list_empty(&w->tls_ready))
+    if (!tls_can_begin(w))
         return;
 
     struct accepted *s = oldest(&w->tls_ready);
     struct epoll_event ev = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
                              .data.ptr = &s->event};
 
-    if (w->n_handshakes >= LIMIT_HANDSHAKES)
-        fail(oldest(&w->handshakes));
+    /* Memory may have run out while the client waited. */
+    if (!s->is_refused && w->service->is_full != NULL &&
+        w->service->is_full(w->pub.ctx, w->n_sockets - w->n_tls_accepted)) {
+        accept_count_refused(w->server);
+        refuse(s, false);
+        return;
+    }
     if (epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, s->fd, &ev) == 0)
         s->visit = tls_visit_begin(w->server->conf.tls, s->fd);
     if (s->visit == NULL) {

@@ -33,8 +33,7 @@ static int wait_ms(struct loop *w)
 {
     int wait = daemon_wait_ms(w), pause = w->pub.number == 0 ? accept_resume(w->server) : -1;
 
-    if (!list_empty(&w->tls_ready) || !list_empty(&w->direct_ready) ||
-        !list_empty(&w->tunnels_ready))
+    if (tls_can_begin(w) || !list_empty(&w->direct_ready) || !list_empty(&w->tunnels_ready))
         return 0;
     if (w->n_sockets > 0 && (wait < 0 || wait > LOOK_MS))
         wait = LOOK_MS;
@@ -358,6 +357,7 @@ int httpd_start(struct httpd *h, struct err *e)
     for (unsigned i = 0; i < h->conf.workers && rc == 0; i++)
         rc = worker_prepare(h->workers[i], e);
     h->descriptors_max = (int)descriptors_max(h->conf.descriptors_kept);
+    h->refusal_descriptors_max = (int)descriptors_max(h->conf.descriptors_kept * 3 / 4);
     if (rc == 0)
         rc = accept_begin(h, e);
     while (rc == 0 && running < h->conf.workers) {

@@ -9,6 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#define HANDSHAKE_BYTES 16384 /* as measured */
+
 static const char crowded[] = "HTTP/1.1 503 Service Unavailable\r\n"
                               "Content-Type: text/plain; charset=utf-8\r\n"
                               "Connection: close\r\n"
@@ -23,6 +25,12 @@ static unsigned count_workers(unsigned asked)
     if (asked == 0 && n < 2)
         n = 2;
     return n > WORKERS_MAX ? WORKERS_MAX : (unsigned)n;
+}
+
+/* Memory is measured too seldom to stop a burst of handshakes. So they get a quarter of it. */
+static size_t handshakes_max(const struct memory_budget *memory, unsigned workers)
+{
+    return memory != NULL ? memory->limit_bytes / 4 / HANDSHAKE_BYTES / workers : 0;
 }
 
 int http_server_new(struct http_server **out, const struct http_server_conf *conf, struct err *e)
@@ -63,6 +71,7 @@ int http_server_new(struct http_server **out, const struct http_server_conf *con
                                .n_listen = conf->n_listen,
                                .tls = conf->tls,
                                .connections_max = s->conf.connections_max,
+                               .handshakes_max = handshakes_max(conf->memory, n),
                                .descriptors_kept = conf->descriptors_kept,
                                .idle_timeout_s = s->conf.idle_timeout_s,
                                .head_bytes = s->conf.head_bytes,

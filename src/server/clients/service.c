@@ -19,6 +19,13 @@ static bool is_full(void *server, unsigned connections)
     return connections >= CONNECTIONS_WITHOUT_MEMORY && memory_is_exhausted(s->conf.memory);
 }
 
+static void on_refused(void *server)
+{
+    (void)server;
+    log_seldom(LOG_WARN, "http.crowded", LOG_S("effect", "new connections are refused"),
+               LOG_S("do", "raise --max-connections, --max-memory or the limit of open files"));
+}
+
 static void on_head(struct httpd_conn *conn, const struct httpd_head *head)
 {
     struct request *k = request_new(conn);
@@ -240,6 +247,7 @@ const struct httpd_service client_service = {
     .worker_bytes = sizeof(struct worker),
     .conn_bytes = sizeof(struct client),
     .is_full = is_full,
+    .on_refused = on_refused,
     .on_head = on_head,
     .on_body = on_body,
     .on_end = on_end,

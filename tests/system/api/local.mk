@@ -36,10 +36,13 @@ LOAD_TESTS += %D%/scale.py
 dist_check_SCRIPTS += %D%/metrics.py
 TESTS += %D%/metrics.py
 # https; skipped where there is no openssl
-dist_check_SCRIPTS += %D%/tls.py %D%/tls_refusals.py %D%/tls_streams.py
+dist_check_SCRIPTS += %D%/tls.py %D%/tls_clients.py %D%/tls_refusals.py %D%/tls_streams.py
 TESTS += %D%/tls_refusals.py
-SINGLE_THREADED_TESTS += %D%/tls.py %D%/tls_streams.py
+SINGLE_THREADED_TESTS += %D%/tls.py %D%/tls_clients.py %D%/tls_streams.py
 EXTRA_DIST += %D%/tls_server.py
+# some of the above with --libmicrohttpd-only
+dist_check_SCRIPTS += %D%/library_only.py
+SINGLE_THREADED_TESTS += %D%/library_only.py
 # service manager and logs
 dist_check_SCRIPTS += %D%/service.py
 SINGLE_THREADED_TESTS += %D%/service.py

@@ -580,21 +580,13 @@ def many_connections():
 
 
 def half_open_handshakes():
-    """LIMIT_TLS_ACCEPTED and LIMIT_HANDSHAKES: the oldest go, and nobody else has to wait."""
-    for name, limit, sent in (("without a word", 1024, b""), ("behind the first message", 256, hello())):
+    """Nobody has to wait for them. tls_clients.py shows that none is cut to make room."""
+    for name, number, sent in (("without a word", 1100, b""), ("behind the first message", 300, hello())):
         with TlsServer("--workers", "1") as s, contextlib.ExitStack() as stack:
-            def stall(s=s, stack=stack, sent=sent):
-                c = stack.enter_context(socket.create_connection(("127.0.0.1", s.tls_port), timeout=PATIENCE_S))
-                if sent:
-                    c.sendall(sent)
-                return c
-            stalled = [stall() for _ in range(limit)]
-            wait_for(lambda s=s, limit=limit: s.connections() >= limit, "the connections")
-            assert not is_cut(stalled[0]), name
-            stalled += [stall() for _ in range(8)]
+            for _ in range(number):
+                stack.enter_context(socket.create_connection(("127.0.0.1", s.tls_port), timeout=PATIENCE_S)).sendall(sent)
             assert s.ask("GET", "/version")[0] == 200, name
             assert s.get() == 200, name
-            wait_for(lambda stalled=stalled: is_cut(stalled[0]), "an end to the oldest: " + name)
 
 
 def is_cut(c):
