@@ -77,7 +77,7 @@ int http_server_new(struct http_server **out, const struct http_server_conf *con
                                .head_bytes = s->conf.head_bytes,
                                .crowded_response = crowded,
                                .answers_last = true,
-                               .direct = true};
+                               .direct = !conf->library_only};
 
     rc = httpd_new(&s->httpd, &httpd, e);
     if (rc != 0) {

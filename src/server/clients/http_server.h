@@ -18,6 +18,7 @@ struct http_server_conf {
     unsigned n_listen;
     struct tls *tls;   /* for those; borrowed until http_server_stop */
     bool cert_is_user; /* the common name of a client certificate stands for a password */
+    bool library_only; /* libmicrohttpd reads every request */
     unsigned connections_max, head_bytes,
         idle_timeout_s;                 /* 0: the default of base/proto/limits.h */
     const char *cors;                   /* origins, as cors.h; stays the caller's */

@@ -98,12 +98,13 @@ static bool expects_tls(const struct peer_trust *t)
     return t->tls != NULL || t->anybody || (t->ca_file != NULL && t->ca_file[0] != '\0');
 }
 
-/* Each client may need a connection to a member. */
+/* Each client may need a connection to a member. With TLS, libmicrohttpd needs a socket pair, too. */
 static unsigned clients_max(const struct proxy_conf *conf)
 {
     unsigned files = descriptors_max(0);
-    unsigned fit =
-        files > 2 * DESCRIPTORS_NOT_CLIENTS ? (files - DESCRIPTORS_NOT_CLIENTS) / 2 : files / 4;
+    unsigned usable =
+        files > 2 * DESCRIPTORS_NOT_CLIENTS ? files - DESCRIPTORS_NOT_CLIENTS : files / 2;
+    unsigned fit = usable / (conf->library_only && conf->tls != NULL ? 4 : 2);
     uint64_t spare_bytes = num_excess(memory_spare(conf->memory_bytes, 0), conf->bodies_bytes);
     uint64_t each_bytes = CLIENT_BYTES + (conf->tls != NULL ? TLS_BYTES : 0) +
                           (expects_tls(&conf->to_clients) ? TLS_BYTES : 0);
@@ -130,7 +131,7 @@ static int prepare(struct proxy *p, struct err *e)
                                .idle_timeout_s = conf->idle_timeout_s,
                                .answers_last = true,
                                .crowded_response = crowded_response,
-                               .direct = true,
+                               .direct = !conf->library_only,
                                .head_bytes = conf->head_bytes};
     int rc = calls_new(&p->calls, &p->own, e);
 

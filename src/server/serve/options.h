@@ -49,6 +49,7 @@ struct options {
     unsigned workers, connections_max, watchers_max, idle_timeout_s;
     unsigned self_signed_years;
     bool quorum_reads, strict_reconfig, force_new_cluster, socket_reuse_port, log_rotation;
+    bool library_only;
     bool debug, enable_v2, help, version, print_config;
     unsigned char from[OPTIONS_MAX]; /* enum option_source, by row */
     bool misplaced[OPTIONS_MAX];     /* named in a section of the file where it has no meaning */

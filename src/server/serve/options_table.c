@@ -76,6 +76,8 @@ const struct option_def options_table[] = {
      "comma-separated origins that web pages may call from, * for all (default none)", NULL},
     {GROUP_SECURITY, "host-whitelist", OPTION_STRING, AT(host_whitelist), "*", "NAMES",
      "comma-separated Host names accepted without TLS, * for all", NULL},
+    {GROUP_SECURITY, "libmicrohttpd-only", OPTION_BOOL, AT(library_only), "false", NULL,
+     "let libmicrohttpd parse every request, and not only unusual ones; slower", NULL},
     {GROUP_SECURITY, "cert-file", OPTION_STRING, AT(client_tls.cert_file), "", "FILE",
      "server certificate for https client URLs, PEM, with intermediate certificates",
      "client-transport-security.cert-file"},

@@ -230,6 +230,7 @@ static int server_start(struct server *s, struct err *e)
                                     .n_listen = s->listeners.clients.n,
                                     .tls = s->secure.clients,
                                     .cert_is_user = o->client_tls.cert_auth,
+                                    .library_only = o->library_only,
                                     .connections_max = o->connections_max,
                                     .descriptors_kept = DESCRIPTORS_NOT_CLIENTS,
                                     .cors = o->cors,
