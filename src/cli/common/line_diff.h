@@ -9,3 +9,5 @@
 
 /* Appends each removed line with `-` and each added line with `+`, indented. */
 void line_diff(struct buf *out, struct span before, struct span after);
+/* Appends the hunks as `diff -U0` prints them. The lines keep their control characters. */
+void line_diff_unified(struct buf *out, struct span before, struct span after);
