@@ -10,6 +10,7 @@ include tests/system/connections/local.mk
 include tests/system/register/local.mk
 include tests/system/init/local.mk
 include tests/system/layers/local.mk
+include tests/system/preview/local.mk
 include tests/system/delivery/local.mk
 include tests/system/history/local.mk
 include tests/sim/local.mk

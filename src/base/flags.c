@@ -1,5 +1,7 @@
 #include "base/flags.h"
 
+#include "base/check.h"
+
 bool flags_next(struct flags *f)
 {
     if (f->next >= f->end)
@@ -21,4 +23,16 @@ bool flags_take_value(struct flags *f)
     if (f->value == NULL && f->next < f->end)
         f->value = *f->next++;
     return f->value != NULL;
+}
+
+const char *flags_plain_bool(const char *value)
+{
+    static const char *const words[][2] = {{"yes", "true"}, {"on", "true"},   {"y", "true"},
+                                           {"no", "false"}, {"off", "false"}, {"n", "false"}};
+
+    for (size_t i = 0; i < CP_COUNT(words); i++) {
+        if (strcasecmp(value, words[i][0]) == 0)
+            return words[i][1];
+    }
+    return value;
 }

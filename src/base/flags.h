@@ -23,3 +23,7 @@ bool flags_next(struct flags *f);
 /* For a flag that needs a value: without "=" it is the next word. Returns false if it is missing.
  */
 bool flags_take_value(struct flags *f);
+
+/* Returns "true" or "false" for the other words that a settings file may have for them, such as yes
+ * and off. Returns any other `value` as it is. */
+const char *flags_plain_bool(const char *value);

@@ -7,7 +7,7 @@ function __copse_words
     for word in (commandline -opc)[2..-1]
         if test $skip = 1
             set skip 0
-        else if string match -qr -- '^(--(output|discovery-srv|peers|endpoint|endpoints|cert-file|key-file|ca-file|username|timeout|total-timeout|ttl|password-file|min-index|index-file|format|render|check|reload|report|owner|mode|interval|command-timeout|at|limit|keep|max-bytes|compact|with-value|with-index|swap-with-value|swap-with-index|lease|wait|value|after-index|roles|path|from|to|data-dir|wal-dir|backup-dir|backup-wal-dir|name|initial-cluster|initial-cluster-token|initial-advertise-peer-urls|message|canary|canary-on|reports|config-file|layer|live|optional|decrypt|template|health|grace|bake|heartbeat|change|days)|-[oDCum])$' $word
+        else if string match -qr -- '^(--(output|discovery-srv|peers|endpoint|endpoints|cert-file|key-file|ca-file|username|timeout|total-timeout|ttl|password-file|min-index|index-file|format|render|check|reload|report|owner|mode|interval|command-timeout|at|limit|keep|max-bytes|compact|with-value|with-index|swap-with-value|swap-with-index|lease|wait|value|after-index|roles|path|from|to|data-dir|wal-dir|backup-dir|backup-wal-dir|name|initial-cluster|initial-cluster-token|initial-advertise-peer-urls|message|canary|canary-on|reports|config-file|host|exclude|layer|live|optional|decrypt|template|health|grace|bake|heartbeat|change|days)|-[oDCum])$' $word
             set skip 1
         else if not string match -q -- '-*' $word
             set -a words $word
@@ -95,6 +95,7 @@ complete -c copse -n __copse_none -a export -d 'write keys as lines of JSON'
 complete -c copse -n __copse_none -a import -d 'make keys equal to exported lines'
 complete -c copse -n __copse_none -a push -d 'store a file or directory as keys, in one step'
 complete -c copse -n __copse_none -a pull -d 'write keys to a file or directory, check it, and reload a service'
+complete -c copse -n __copse_none -a render -d 'show the files that pull would write, also before a push'
 complete -c copse -n __copse_none -a run -d 'start a program with keys as its environment'
 complete -c copse -n __copse_none -a rollout -d 'show which machines have pulled the latest change'
 complete -c copse -n __copse_none -a history -d 'show who changed a key, when, and what it was'
@@ -173,6 +174,8 @@ complete -c copse -n '__copse_at push' -l delete -d 'delete the keys that the so
 complete -c copse -n '__copse_at push' -l allow-empty -d 'accept a source without values'
 complete -c copse -n '__copse_at push' -l dry-run -d 'show the changes, and write nothing'
 complete -c copse -n '__copse_at push' -l follow-links -d 'follow links to directories, and out of the source'
+complete -c copse -n '__copse_at push' -l git -d 'take only the files that git tracks'
+complete -c copse -n '__copse_at push' -l exclude -x -d 'leave out what matches'
 complete -c copse -n '__copse_at push' -l exit-code -d 'exit with 5 if a dry run finds changes'
 complete -c copse -n '__copse_at push' -l keys -d 'show no values in a dry run'
 complete -c copse -n '__copse_at push' -l message -s m -x -d 'say why'
@@ -194,6 +197,7 @@ complete -c copse -n '__copse_at pull' -l interval -x -d 'pause between rounds o
 complete -c copse -n '__copse_at pull' -l command-timeout -x -d 'kill a command after this'
 complete -c copse -n '__copse_at pull' -l at -x -d 'deliver the keys as they were'
 complete -c copse -n '__copse_at pull' -l config-file -r -F -d 'read options, key and dest from this file'
+complete -c copse -n '__copse_at pull' -l host -x -d 'the name of the machine in the settings file'
 complete -c copse -n '__copse_at pull' -l typed -d 'read documents, and keep types'
 complete -c copse -n '__copse_at pull' -l layer -x -a '(__copse_keys)' -d 'merge this over the key'
 complete -c copse -n '__copse_at pull' -l live -x -d 'a layer that changes by itself'
@@ -206,6 +210,29 @@ complete -c copse -n '__copse_at pull' -l grace -x -d 'wait this long before the
 complete -c copse -n '__copse_at pull' -l bake -x -d 'run the health check for this long'
 complete -c copse -n '__copse_at pull' -l report-output -d 'report the last line of a failed command'
 complete -c copse -n '__copse_at pull' -l heartbeat -x -d 'how often to look at the files and renew the report'
+complete -c copse -n '__copse_at render' -l config-file -r -F -d 'take the key and what makes content from this file of pull'
+complete -c copse -n '__copse_at render' -l host -x -d 'the name of the machine in the settings file'
+complete -c copse -n '__copse_at render' -l from -r -F -d 'read a key from this path'
+complete -c copse -n '__copse_at render' -l git -d 'take only the files that git tracks'
+complete -c copse -n '__copse_at render' -l exclude -x -d 'leave out what matches'
+complete -c copse -n '__copse_at render' -l follow-links -d 'follow links to directories, and out of the source'
+complete -c copse -n '__copse_at render' -l layer -x -a '(__copse_keys)' -d 'merge this over the key'
+complete -c copse -n '__copse_at render' -l live -x -d 'a layer that changes by itself'
+complete -c copse -n '__copse_at render' -l optional -x -a '(__copse_keys)' -d 'this layer may be missing or empty'
+complete -c copse -n '__copse_at render' -l at -x -d 'read the keys as they were'
+complete -c copse -n '__copse_at render' -l format -x -a 'json env' -d 'make one file'
+complete -c copse -n '__copse_at render' -l typed -d 'read documents, and keep types'
+complete -c copse -n '__copse_at render' -l decrypt -x -d 'pass encrypted values through this command'
+complete -c copse -n '__copse_at render' -l upcase -d 'write the names of variables in capitals'
+complete -c copse -n '__copse_at render' -l template -x -a '(__copse_keys)' -d 'render this template, or a directory of them'
+complete -c copse -n '__copse_at render' -l render -x -d 'take the output of this command, which reads the keys as JSON'
+complete -c copse -n '__copse_at render' -l allow-empty -d 'accept a directory without values, and an empty rendering'
+complete -c copse -n '__copse_at render' -l mode -x -d 'mode of the files'
+complete -c copse -n '__copse_at render' -l command-timeout -x -d 'kill a command after this'
+complete -c copse -n '__copse_at render' -l diff -d 'print how the files differ from those of the stored inputs'
+complete -c copse -n '__copse_at render' -l exit-code -d 'exit with 5 if they differ'
+complete -c copse -n '__copse_at render' -l explain -d 'print each value with the layer that has set it'
+complete -c copse -n '__copse_at render' -l check -x -d 'run this on the result'
 complete -c copse -n '__copse_at run' -l upcase -d 'write the names of variables in capitals'
 complete -c copse -n '__copse_at run' -l allow-empty -d 'accept a directory without values'
 complete -c copse -n '__copse_at run' -l typed -d 'read documents, and keep types'
@@ -271,8 +298,8 @@ complete -c copse -n '__copse_at restore' -l initial-advertise-peer-urls -x -d '
 complete -c copse -n '__copse_at verify' -l wal-dir -x -a '(__fish_complete_directories)' -d 'its log, where that is not in DIR/member/wal'
 complete -c copse -n '__copse_at verify' -l salvage -d 'of a damaged etcd log, take what is before the damage'
 complete -c copse -n '__copse_at dump' -a '(__fish_complete_directories)'
-complete -c copse -n '__copse_at serve restore verify txn import push pull backup init' -F
+complete -c copse -n '__copse_at serve restore verify txn import push pull render backup init' -F
 
-complete -c copse -n '__copse_at mk mkdir rm rmdir get ls set setdir update updatedir watch exec-watch lock register incr export push pull run rollout history rollback' -a '(__copse_keys)'
-complete -c copse -n '__copse_at help' -a 'cluster-health mk mkdir rm rmdir get ls set setdir update updatedir watch exec-watch lock register init txn incr export import push pull run rollout history rollback status member user role auth verify dump backup restore'
+complete -c copse -n '__copse_at mk mkdir rm rmdir get ls set setdir update updatedir watch exec-watch lock register incr export push pull render run rollout history rollback' -a '(__copse_keys)'
+complete -c copse -n '__copse_at help' -a 'cluster-health mk mkdir rm rmdir get ls set setdir update updatedir watch exec-watch lock register init txn incr export import push pull render run rollout history rollback status member user role auth verify dump backup restore'
 complete -c copse -n '__copse_at serve' -a "(copse serve --help 2>/dev/null | string match -rg '^  (--[a-z0-9-]+)')"

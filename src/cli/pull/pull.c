@@ -1,13 +1,13 @@
 /* copse pull: keeps a file or directory equal to its inputs. This file reads the settings, again at
  * SIGHUP, and hands them to the agent. */
 #include "base/mem.h"
-#include "cli/common/preview.h"
-#include "cli/common/print.h"
 #include "cli/common/when.h"
 #include "cli/program/program.h"
 #include "cli/pull/agent.h"
 #include "cli/pull/commands.h"
+#include "cli/pull/reload_script.h"
 #include "cli/pull/settings_file.h"
+#include "cli/pull/view.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,6 +18,7 @@
 struct setup {
     struct settings_file file;
     struct pull_settings settings;
+    struct reload_script reload;
     struct session session;
 };
 
@@ -35,8 +36,22 @@ static void setup_free(struct setup *setup)
 {
     session_close(&setup->session);
     pull_settings_fini(&setup->settings);
+    reload_script_fini(&setup->reload);
     settings_file_fini(&setup->file);
     mem_free(setup);
+}
+
+static enum exit_status connect_reload(struct setup *setup)
+{
+    const char **command = &setup->settings.delivery.reload;
+    struct err e;
+
+    if (*command == NULL)
+        return EXIT_FINE;
+    if (reload_script_make(&setup->reload, *command, &setup->file.global, &e) != 0)
+        return session_refuse(e.text);
+    *command = buf_cstr(&setup->reload.text);
+    return EXIT_FINE;
 }
 
 /* Prints why it returns NULL. */
@@ -51,7 +66,8 @@ static struct setup *setup_read(const struct pull *p)
             err_set(&e, ERR_USAGE, "pull has no --output; --format json delivers the keys as JSON");
     if (rc != 0)
         session_refuse(e.text);
-    if (rc != 0 || pull_settings_read(&setup->file.own, &setup->settings) != EXIT_FINE) {
+    if (rc != 0 || pull_settings_read(&setup->file.own, &setup->settings) != EXIT_FINE ||
+        connect_reload(setup) != EXIT_FINE) {
         setup_free(setup);
         return NULL;
     }
@@ -74,26 +90,6 @@ static enum exit_status setup_open(struct setup *setup)
 
 /* ---- printing ---- */
 
-/* On a terminal, lines with control characters are quoted. */
-static void print_text(struct span text)
-{
-    struct buf shown = {0};
-
-    if (isatty(STDOUT_FILENO) == 0) {
-        fwrite(text.ptr, 1, text.len, stdout);
-        return;
-    }
-    for (size_t start = 0, end = 0; start < text.len; start = ++end) {
-        while (end < text.len && text.ptr[end] != '\n' && text.ptr[end] != '\t')
-            end++;
-        preview_text(&shown, span_make(text.ptr + start, end - start));
-        if (end < text.len)
-            buf_char(&shown, text.ptr[end]);
-    }
-    print_out(&shown);
-    buf_fini(&shown);
-}
-
 static enum exit_status print_once(struct setup *setup)
 {
     const struct recipe *recipe = &setup->settings.recipe;
@@ -112,8 +108,8 @@ static enum exit_status print_once(struct setup *setup)
         status = render_run(&renderer, inputs, &rendering, &e);
     if (status != EXIT_FINE)
         session_fail_text(e.text, status);
-    else if (rendering.content->value.len > 0)
-        print_text(rendering.content->value);
+    else
+        view_print_text(rendering.content->value);
     rendering_fini(&rendering);
     renderer_fini(&renderer);
     inputs_free(inputs);
@@ -162,6 +158,11 @@ static bool asks_to_reload(const struct pull *p, const struct signalfd_siginfo *
 
 static bool start_agent(struct pull *p, struct setup *setup)
 {
+    /* Output without a terminal would make cron send mail. */
+    if (setup->file.host.len > 0 && (setup->settings.rules.watches || isatty(STDOUT_FILENO) != 0)) {
+        printf("%s: {host} is %s\n", setup->settings.dest, buf_cstr(&setup->file.host));
+        (void)fflush(stdout);
+    }
     p->agent =
         (struct agent){.settings = &setup->settings, .systemd = &p->systemd, .signals = p->signals};
     return agent_start(&p->agent, &setup->session);
@@ -171,8 +172,9 @@ static bool start_agent(struct pull *p, struct setup *setup)
 static bool reload_settings(struct pull *p)
 {
     struct setup *next = setup_read(p);
-    bool is_same =
-        next != NULL && span_eq(buf_as_span(&next->file.text), buf_as_span(&p->setup->file.text));
+    bool is_same = next != NULL &&
+                   span_eq(buf_as_span(&next->file.text), buf_as_span(&p->setup->file.text)) &&
+                   span_eq(buf_as_span(&next->file.host), buf_as_span(&p->setup->file.host));
     bool is_running = true, is_taken = false;
 
     if (next != NULL && !is_same && !next->settings.rules.watches) {

@@ -17,15 +17,9 @@ static bool is_on(const struct opts *o, const char *name)
     return def != NULL && opts_get(o, name)->set && (def->kind != OPT_BOOL || opts_flag(o, name));
 }
 
-static int check_combinations(const struct opts *o, const struct pull_settings *s, struct err *e)
+int pull_settings_check_options(const struct opts *o, const char *const needs[][2], size_t count,
+                                struct err *e)
 {
-    static const char *const need_file[] = {"watch", "check", "reload",   "report",
-                                            "owner", "mode",  "in-place", "health"};
-    static const char *const needs[][2] = {
-        {"interval", "watch"}, {"heartbeat", "watch"},      {"bake", "health"},
-        {"grace", "health"},   {"report-output", "report"},
-    };
-
     /* An unset shell variable must not turn a check off. */
     for (size_t i = 0; i < o->count; i++) {
         if (o->values[i].text != NULL && o->values[i].text[0] == '\0')
@@ -34,16 +28,30 @@ static int check_combinations(const struct opts *o, const struct pull_settings *
             return err_set(e, ERR_USAGE, "--%s must be from 0 to %d seconds", o->defs[i].name,
                            TIME_MAX_S);
     }
+    for (size_t i = 0; i < count; i++) {
+        if (is_on(o, needs[i][0]) && !is_on(o, needs[i][1]))
+            return err_set(e, ERR_USAGE, "--%s needs --%s", needs[i][0], needs[i][1]);
+    }
+    return 0;
+}
+
+static int check_combinations(const struct opts *o, const struct pull_settings *s, struct err *e)
+{
+    static const char *const need_file[] = {"watch", "check", "reload",   "report",
+                                            "owner", "mode",  "in-place", "health"};
+    static const char *const needs[][2] = {
+        {"interval", "watch"}, {"heartbeat", "watch"},      {"bake", "health"},
+        {"grace", "health"},   {"report-output", "report"}, {"host", "config-file"},
+    };
+
+    if (pull_settings_check_options(o, needs, CP_COUNT(needs), e) != 0)
+        return ERR_USAGE;
     for (size_t i = 0; s->prints && i < CP_COUNT(need_file); i++) {
         if (is_on(o, need_file[i]))
             return err_set(e, ERR_USAGE, "--%s needs a file: - only prints, once", need_file[i]);
     }
     if (s->rules.watches && opts_get(o, "at")->set)
         return err_set(e, ERR_USAGE, "--at and --watch exclude each other");
-    for (size_t i = 0; i < CP_COUNT(needs); i++) {
-        if (is_on(o, needs[i][0]) && !is_on(o, needs[i][1]))
-            return err_set(e, ERR_USAGE, "--%s needs --%s", needs[i][0], needs[i][1]);
-    }
     if (s->rules.heartbeat_ms < HEARTBEAT_MIN_MS)
         return err_set(e, ERR_USAGE, "--heartbeat must be at least %dms", HEARTBEAT_MIN_MS);
     return 0;

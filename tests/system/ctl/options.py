@@ -40,7 +40,7 @@ class Help:
             text = self.ask("help", name)
             subs = self.listed(self.ask(name, "--help"))
             if not subs:
-                self.options[name] = self.found(text, "OPTIONS")
+                self.options[name] = self.found(text, "[A-Z ]+")  # the options can be in groups
                 continue
             self.groups[name] = subs
             for sub in subs:
@@ -69,8 +69,8 @@ class Help:
 
     @staticmethod
     def found(text, heading):
-        part = re.search(r"^%s:\n((?:   .*\n)+)" % heading, text, re.M)
-        rows = re.findall(r"^   (-.*?)(?:  |$)", part.group(1), re.M) if part else []
+        parts = re.findall(r"^(?!DESCRIPTION)%s:\n((?:   .*\n)+)" % heading, text, re.M)
+        rows = re.findall(r"^   (-.*?)(?:  |$)", "".join(parts), re.M)
         return spelled(name for row in rows for name in re.findall(r"(?:^|, )(--?[A-Za-z-]+)", row))
 
 
