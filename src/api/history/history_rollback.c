@@ -44,7 +44,7 @@ static void add_change(struct buf *b, const struct version *v, const struct txn_
         struct node_view view;
         node_view(present, &view);
         add_node(b, "prevNode", op->path, view.dir, values ? &view.value : NULL);
-        if (view.dir)
+        if (view.dir && deletes)
             buf_printf(b, ",\"count\":%" PRIu64, node_file_count(present));
     }
     buf_char(b, '}');
