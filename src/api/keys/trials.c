@@ -20,8 +20,6 @@
 
 #include <inttypes.h>
 
-#define USER_TRIALS_MAX (LIMIT_TRIALS / 2)
-
 static bool refuse(struct api_result *out, const char *cause)
 {
     api_error(&out->reply, V2_INVALID_FIELD, span_of(cause), 0);
@@ -145,9 +143,9 @@ static bool has_room(const struct api_call *call, const struct trial_table *t, s
 
     for (size_t i = 0; i < count; i++)
         own += span_eq(trial_record_part(&t->records[i], TRIAL_USER), user);
-    if (own < USER_TRIALS_MAX || api_may(call, &(struct grant_ask){.need = GRANT_ROOT}))
+    if (own < LIMIT_USER_TRIALS || api_may(call, &(struct grant_ask){.need = GRANT_ROOT}))
         return true;
-    buf_printf(&cause, "this user has %d trials already; wait until one ends", USER_TRIALS_MAX);
+    buf_printf(&cause, "this user has %d trials already; wait until one ends", LIMIT_USER_TRIALS);
     api_error(&out->reply, V2_TOO_MANY_KEYS, buf_as_span(&cause), 0);
     buf_fini(&cause);
     return false;

@@ -148,3 +148,5 @@
 /* Trials at a time, and machines chosen for one; more are refused with 603. */
 #define LIMIT_TRIALS         64
 #define LIMIT_TRIAL_MACHINES 1000
+/* Trials of one user without the role root. Guests count as one user. */
+#define LIMIT_USER_TRIALS 32
