@@ -54,6 +54,11 @@ EXTRA_DIST += $(UI_FILES)
 src/api/ui/ui.$(OBJEXT): $(UI_FILES)
 src/api/ui/ui.$(OBJEXT): AM_CPPFLAGS += -DUI_DIR='"$(abs_top_srcdir)/src/api/ui/page/"'
 
+# The script that renders Jinja templates.
+EXTRA_DIST += src/cli/render/jinja.py
+src/cli/render/jinja.$(OBJEXT): src/cli/render/jinja.py
+src/cli/render/jinja.$(OBJEXT): AM_CPPFLAGS += -DJINJA_SCRIPT='"$(abs_top_srcdir)/src/cli/render/jinja.py"'
+
 # Only the version report knows the commit. Its header is written only when that changes.
 src/commit.h: compile-again
 	@$(MKDIR_P) src; line="#define COPSE_COMMIT \"`$(srcdir)/tools/print-commit`\""; \

@@ -1,6 +1,7 @@
 #include "cli/render/doubts.h"
 
 #include "base/json/jsonw.h"
+#include "cli/render/nested_json.h"
 #include "cli/render/secrets.h"
 
 /* A whole value that was a secret has no text that a warning could show. */
@@ -63,6 +64,16 @@ void doubts_of_truth(const struct recipe *recipe, struct document *d)
         warn_at(d, node, doubt);
         if (recipe->typing == RECIPE_UNTYPED)
             break; /* one option mends them all */
+    }
+}
+
+void doubts_of_numbers(struct document *d)
+{
+    for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        if (node->kind == DOCUMENT_NUMBER && !nested_json_survives_double(node->text))
+            warn_at(d, node,
+                    "jq, j2 and --render get this number as a string, so that it keeps its digits; "
+                    "write it in its shortest form, such as 2 for 2.0, or put it in quotes");
     }
 }
 

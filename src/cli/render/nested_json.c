@@ -11,7 +11,7 @@
 #define INDENT 2
 
 /* jq and Python print the fewest digits that mean the same double. They differ in exponents. */
-static bool survives_double(struct span number)
+bool nested_json_survives_double(struct span number)
 {
     char given[32], printed[32];
 
@@ -62,7 +62,8 @@ static void write_node(const struct document_node *node, bool for_doubles, int i
         buf_lit(out, "false");
     else if (node->kind == DOCUMENT_NULL)
         buf_lit(out, "null");
-    else if (node->kind == DOCUMENT_NUMBER && (!for_doubles || survives_double(node->text)))
+    else if (node->kind == DOCUMENT_NUMBER &&
+             (!for_doubles || nested_json_survives_double(node->text)))
         buf_span(out, node->text);
     else
         jsonw_text(out, node->text);

@@ -8,6 +8,9 @@
 #define RECIPE_LAYERS_MAX                                                                          \
     (LIMIT_WATCH_KEYS - 2) /* with KEY and a template, one watch can follow them */
 
+/* Follows an error such as "jq ended with 5", which a report may carry to another machine. */
+#define RECIPE_OUTPUT_HINT "; its output is on standard error, or in the machine's log"
+
 /* clang-format off */
 #define RECIPE_LAYER_OPTIONS                                                                       \
     {"typed", NULL, OPT_BOOL, NULL,                                                                \

@@ -89,7 +89,8 @@ static void set_content(struct rendering *out, const struct document_node *top, 
 }
 
 static enum exit_status render_templates(struct renderer *r, const struct inputs *inputs,
-                                         struct rendering *out, struct err *e)
+                                         const struct template_input *input, struct rendering *out,
+                                         struct err *e)
 {
     enum exit_status status =
         layers_read_templates(r->recipe, inputs, &r->secrets, &out->templates, e);
@@ -98,36 +99,46 @@ static enum exit_status render_templates(struct renderer *r, const struct inputs
         return status;
     doubts_of_ciphertext(r->recipe, &out->templates);
     show_warnings(r, &out->templates);
-    status = template_render(r->recipe, out->templates.nodes, buf_as_span(&out->text),
-                             &out->rendered, e);
+    status = template_render(input, out->templates.nodes, &out->rendered, e);
     if (status == EXIT_FINE)
         set_content(out, out->rendered.nodes, inputs->items[r->recipe->template].key);
+    return status;
+}
+
+/* `out->text` has the values as JSON. */
+static enum exit_status render_json(struct renderer *r, const struct inputs *inputs,
+                                    struct rendering *out, struct err *e)
+{
+    struct buf json = out->text;
+    const struct template_input input = {r->recipe, out->layers.result, buf_as_span(&json),
+                                         &r->python};
+
+    out->text = (struct buf){0};
+    doubts_of_truth(r->recipe, input.values);
+
+    enum exit_status status = r->recipe->has_template
+                                  ? render_templates(r, inputs, &input, out, e)
+                                  : template_render_command(&input, &out->text, &out->rendered, e);
+
+    show_warnings(r, input.values);
+    show_warnings(r, &out->rendered);
+    buf_fini(&json);
     return status;
 }
 
 static enum exit_status render_text(struct renderer *r, const struct inputs *inputs,
                                     struct rendering *out, struct err *e)
 {
-    enum exit_status status = EXIT_FINE;
-
     if (format(r->recipe, out->layers.result->nodes, &out->text, e) != 0)
         return EXIT_ARGUMENTS;
     if (r->recipe->format == RECIPE_ENV)
         warn_of_variables(r, out->layers.result->nodes);
-    if (is_rendered(r->recipe))
-        doubts_of_truth(r->recipe, out->layers.result);
-    show_warnings(r, out->layers.result);
-    if (r->recipe->has_template)
-        return render_templates(r, inputs, out, e);
-    if (r->recipe->render != NULL) {
-        struct buf json = out->text;
 
-        out->text = (struct buf){0};
-        status = template_render_command(r->recipe, buf_as_span(&json), &out->text, e);
-        buf_fini(&json);
-    }
-    set_content(out, &(struct document_node){.text = buf_as_span(&out->text), .count = 1},
-                inputs->items[0].key);
+    enum exit_status status = is_rendered(r->recipe) ? render_json(r, inputs, out, e) : EXIT_FINE;
+
+    if (!r->recipe->has_template)
+        set_content(out, &(struct document_node){.text = buf_as_span(&out->text), .count = 1},
+                    inputs->items[0].key);
     return status;
 }
 
@@ -174,5 +185,6 @@ void rendering_fini(struct rendering *rendering)
 void renderer_fini(struct renderer *r)
 {
     secrets_fini(&r->secrets);
+    buf_fini(&r->python);
     buf_fini(&r->warned);
 }

@@ -15,6 +15,7 @@ struct renderer {
     bool watches;  /* warnings go to the log once, also without a terminal */
     bool is_quiet; /* shows no warnings */
     struct secrets secrets;
+    struct buf python; /* the one that had Jinja2 in the last round */
     struct buf warned; /* the hashes of the warnings that were shown */
 };
 

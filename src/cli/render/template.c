@@ -4,11 +4,14 @@
 #include "cli/files/files.h"
 #include "cli/inputs/content.h"
 #include "cli/program/program.h"
-#include "cli/program/shell.h"
+#include "cli/render/doubts.h"
+#include "cli/render/jinja.h"
+#include "cli/render/jq.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,22 +20,39 @@
 #define SUFFIX_BYTES 3
 
 static const struct engine {
-    const char *suffix, *package;
+    const char *suffix;
     const char *words[3]; /* the file follows them */
+    const char *missing;
 } engines[] = {
-    {".j2", "j2cli", {"j2", "-f", "json"}},
-    {".jq", "jq", {"jq", "-r", "-f"}},
+    /* j2 is used only if no Python has Jinja2. */
+    {".j2", {"j2", "-f", "json"}, "no python3 has Jinja2; install the package python3-jinja2"},
+    {".jq", {"jq", "-r", "-f"}, "the program jq is missing; install the package jq"},
 };
 
+#define JINJA (&engines[0])
+#define JQ    (&engines[1])
+
 struct job {
-    const struct recipe *recipe;
+    const struct template_input *in;
     const struct document_node *top;
-    struct span json;
     struct buf directory; /* of the templates */
     struct buf path;      /* of the node at hand, from there: "./a/b" */
+    struct buf last_line; /* of the last program, with --report-output */
+    struct jinja jinja;
+    bool has_jinja; /* it has run for all .j2 files */
+    bool has_warned_of_numbers;
+    size_t files_rendered;
     struct document *out;
     struct err *e;
 };
+
+static void job_fini(struct job *job)
+{
+    buf_fini(&job->directory);
+    buf_fini(&job->path);
+    buf_fini(&job->last_line);
+    jinja_fini(&job->jinja);
+}
 
 /* NULL for what is copied. */
 static const struct engine *find_engine(const struct document_node *node)
@@ -110,79 +130,168 @@ static int write_templates(const struct job *job, int dir, const char *name)
 
 /* ---- rendering ---- */
 
-static bool is_blank(const struct buf *text)
+static bool is_blank(struct span text)
 {
-    for (size_t i = 0; i < text->len; i++) {
-        if (!isspace((unsigned char)text->ptr[i]))
+    for (size_t i = 0; i < text.len; i++) {
+        if (!isspace((unsigned char)text.ptr[i]))
             return false;
     }
     return true;
 }
 
-static enum exit_status run(const struct recipe *recipe, struct shell_command command,
-                            struct err *e)
+static struct shell_command prepare_command(struct job *job, const char *purpose)
 {
-    struct buf last_line = {0};
+    const struct recipe *recipe = job->in->recipe;
 
-    command.timeout_ms = recipe->command_timeout_ms;
-    command.last_line = recipe->reports_output ? &last_line : NULL;
+    return (struct shell_command){
+        .purpose = purpose,
+        .directory = job->directory.len > 0 ? buf_cstr(&job->directory) : NULL,
+        .timeout_ms = recipe->command_timeout_ms,
+        .last_line = recipe->reports_output ? &job->last_line : NULL,
+    };
+}
 
-    int rc = shell_run(&command, e);
-
-    if (rc != 0 && last_line.len > 0) {
+/* Completes the error of a program that has failed. */
+static enum exit_status explain_failure(struct job *job, struct err *e)
+{
+    if (job->last_line.len > 0) {
         err_add(e, ": ");
-        err_add(e, buf_cstr(&last_line));
+        err_add(e, buf_cstr(&job->last_line));
+    } else if (e->code == ERR_USAGE) {
+        err_add(e, RECIPE_OUTPUT_HINT);
     }
-    buf_fini(&last_line);
-    if (rc != 0)
-        return EXIT_COMMAND;
-    if (recipe->allow_empty || !is_blank(command.output))
+    return EXIT_COMMAND;
+}
+
+static enum exit_status check_output(const struct job *job, const char *purpose, struct span output,
+                                     struct err *e)
+{
+    if (job->in->recipe->allow_empty || !is_blank(output))
         return EXIT_FINE;
-    err_set(e, ERR_USAGE, "%s printed nothing; use --allow-empty if that is intended",
-            command.purpose);
+    err_set(e, ERR_USAGE, "%s printed nothing; use --allow-empty if that is intended", purpose);
     return EXIT_ARGUMENTS;
 }
 
-enum exit_status template_render_command(const struct recipe *recipe, struct span json,
-                                         struct buf *out, struct err *e)
+static enum exit_status check_jq_output(const struct job *job, struct span output, struct err *e)
 {
-    return run(recipe,
-               (struct shell_command){
-                   .purpose = "render", .text = recipe->render, .input = json, .output = out},
-               e);
+    uint32_t line = jq_find_null(output);
+    char text[120];
+
+    if (span_eq(output, SPAN("null\n")) || span_eq(output, SPAN("null"))) {
+        err_set(e, ERR_USAGE, "jq printed only null; is a name misspelt, or its value missing?");
+        return EXIT_ARGUMENTS;
+    }
+    snprintf(text, sizeof(text),
+             "line %u of the output has the word null, which jq prints for a "
+             "name that is misspelt or missing",
+             line);
+    if (line > 0)
+        document_warn(job->out, text);
+    return EXIT_FINE;
 }
 
-/* `engine` is NULL with --render. */
-static enum exit_status render_file(struct job *job, const struct engine *engine,
-                                    const struct document_node *node, struct buf *output)
+/* Runs --render if it is given, and else the program of `engine`, for the file at hand. */
+static enum exit_status run_program(struct job *job, const struct engine *engine,
+                                    struct buf *output, struct err *e)
 {
+    const char *render = job->in->recipe->render;
     const char *words[CP_COUNT(engine->words) + 2] = {[CP_COUNT(engine->words)] =
                                                           buf_cstr(&job->path)};
     struct buf variable = {0};
 
-    if (engine != NULL)
+    if (render == NULL)
         memcpy(words, engine->words, sizeof(engine->words));
     buf_printf(&variable, "COPSE_TEMPLATE=%s", buf_cstr(&job->path));
+    if (!job->has_warned_of_numbers)
+        doubts_of_numbers(job->in->values);
+    job->has_warned_of_numbers = true;
 
-    const struct shell_command command = {
-        .purpose = engine != NULL ? words[0] : "render",
-        .text = job->recipe->render,
-        .words = engine != NULL ? words : NULL,
-        .directory = buf_cstr(&job->directory),
-        .variables = (const char *const[]){buf_cstr(&variable), NULL},
-        .input = job->json,
-        .output = output,
-    };
-    struct err cause;
-    enum exit_status status = run(job->recipe, command, &cause);
+    const char *const variables[] = {job->path.len > 0 ? buf_cstr(&variable) : NULL, NULL};
+    struct shell_command command = prepare_command(job, render != NULL ? "render" : words[0]);
 
-    if (status != EXIT_FINE && cause.code == -ENOENT && engine != NULL)
-        err_set(&cause, -ENOENT, "the program %s is missing; install the package %s", words[0],
-                engine->package);
-    if (status != EXIT_FINE)
-        content_refuse_at(&node->place, cause.text, job->e);
+    command.text = render;
+    command.words = words;
+    command.variables = variables;
+    command.input = job->in->json;
+    command.output = output;
+
+    int rc = shell_run(&command, e);
+
     buf_fini(&variable);
+    if (rc == -ENOENT && render == NULL) {
+        err_set(e, rc, "%s", engine->missing);
+        return EXIT_COMMAND;
+    }
+    if (rc != 0)
+        return explain_failure(job, e);
+
+    struct span text = buf_as_span(output);
+    enum exit_status status = check_output(job, command.purpose, text, e);
+
+    if (span_contains(text, SPAN("<built-in method ")))
+        document_warn(job->out, "the output has <built-in method ...>; write a[\"items\"] for a "
+                                "key such as a.items");
+    if (status == EXIT_FINE && (render != NULL ? strstr(render, "jq ") != NULL : engine == JQ))
+        status = check_jq_output(job, text, e);
     return status;
+}
+
+enum exit_status template_render_command(const struct template_input *in, struct buf *text,
+                                         struct document *out, struct err *e)
+{
+    struct job job = {.in = in, .out = out};
+
+    out->place.origin = SPAN("--render");
+
+    enum exit_status status = run_program(&job, NULL, text, e);
+
+    job_fini(&job);
+    return status;
+}
+
+static enum exit_status take_from_jinja(struct job *job, struct buf *output, uint32_t *line,
+                                        struct err *e)
+{
+    struct span text;
+
+    if (!jinja_take(&job->jinja, &text, line)) {
+        *e = job->jinja.failure;
+        return EXIT_COMMAND;
+    }
+    buf_span(output, text);
+    return check_output(job, "Jinja", text, e);
+}
+
+static enum exit_status render_file(struct job *job, const struct engine *engine,
+                                    const struct document_node *node, struct buf *output)
+{
+    struct document_place place = node->place;
+    enum exit_status status;
+    struct err cause;
+
+    if (engine == JINJA && job->has_jinja)
+        status = take_from_jinja(job, output, &place.line, &cause);
+    else if (engine == JQ && !jq_has_expression(node->text))
+        status = check_output(job, "the template has no expression, and so it", SPAN(""), &cause);
+    else
+        status = run_program(job, engine, output, &cause);
+    if (status != EXIT_FINE)
+        content_refuse_at(&place, cause.text, job->e);
+    return status;
+}
+
+/* These suffixes look like those of templates. */
+static void warn_if_not_rendered(struct job *job, const struct document_node *node)
+{
+    static const char *const patterns[] = {"*.tmpl", "*.tpl", "*.jinja", "*.jinja2", "*.j2"};
+
+    if (!span_contains(node->text, SPAN("{{")) && !span_contains(node->text, SPAN("{%")))
+        return;
+    for (size_t i = 0; i < CP_COUNT(patterns); i++) {
+        if (fnmatch(patterns[i], buf_cstr(&job->path), FNM_CASEFOLD) == 0)
+            document_warn(job->out, "this file is copied with its braces; only names that end in "
+                                    ".j2 or .jq are rendered");
+    }
 }
 
 static enum exit_status refuse_result(const struct job *job)
@@ -199,9 +308,12 @@ static enum exit_status add_file(struct job *job, const struct document_node *no
     enum exit_status status = EXIT_FINE;
 
     if (engine != NULL || node == job->top) {
-        status = render_file(job, job->recipe->render != NULL ? NULL : engine, node, &output);
+        status = render_file(job, engine, node, &output);
+        job->files_rendered++;
         file.name.len -= engine != NULL ? SUFFIX_BYTES : 0;
         file.text = document_keep(job->out, buf_as_span(&output));
+    } else {
+        warn_if_not_rendered(job, node);
     }
     buf_fini(&output);
     return status != EXIT_FINE || document_add(job->out, file) ? status : refuse_result(job);
@@ -229,6 +341,36 @@ static enum exit_status add_node(struct job *job, const struct document_node *no
     return document_check_names(job->out, &job->out->nodes[at]) ? EXIT_FINE : refuse_result(job);
 }
 
+/* Lists the .j2 files in the order of add_node, each with a NUL after it. */
+static void list_jinja_paths(struct job *job, const struct document_node *node, struct buf *paths)
+{
+    size_t bytes = job->path.len;
+
+    if (find_engine(node) == JINJA) {
+        buf_span(paths, buf_as_span(&job->path));
+        buf_char(paths, '\0');
+    }
+    DOCUMENT_EACH (child, node) {
+        enter(job, child);
+        if (!is_for_inclusion(child))
+            list_jinja_paths(job, child, paths);
+        job->path.len = bytes;
+    }
+}
+
+static void run_jinja(struct job *job)
+{
+    struct buf paths = {0};
+
+    list_jinja_paths(job, job->top, &paths);
+    job->has_jinja =
+        paths.len > 0 && jinja_run(&job->jinja, job->in->python, prepare_command(job, "Jinja"),
+                                   buf_as_span(&paths), job->in->values->nodes);
+    /* Now, since the next program replaces the last line. It is used only if a template fails. */
+    (void)explain_failure(job, &job->jinja.failure);
+    buf_fini(&paths);
+}
+
 static enum exit_status render_below(struct job *job, const char *scratch)
 {
     int dir = open(scratch, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -249,6 +391,8 @@ static enum exit_status render_below(struct job *job, const char *scratch)
     buf_char(&job->path, '.');
     if (job->top->kind != DOCUMENT_MAP)
         enter(job, job->top);
+    if (job->in->recipe->render == NULL)
+        run_jinja(job);
     return add_node(job, job->top);
 }
 
@@ -283,10 +427,12 @@ static const char *find_fault(const struct recipe *recipe, const struct document
     return NULL;
 }
 
-enum exit_status template_render(const struct recipe *recipe, const struct document_node *templates,
-                                 struct span json, struct document *out, struct err *e)
+enum exit_status template_render(const struct template_input *in,
+                                 const struct document_node *templates, struct document *out,
+                                 struct err *e)
 {
-    struct job job = {.recipe = recipe, .top = templates, .json = json, .out = out, .e = e};
+    const struct recipe *recipe = in->recipe;
+    struct job job = {.in = in, .top = templates, .out = out, .e = e};
     const char *fault = find_fault(recipe, templates);
     sigset_t fatal, before;
 
@@ -301,10 +447,16 @@ enum exit_status template_render(const struct recipe *recipe, const struct docum
     enum exit_status status = render_in_scratch(&job);
 
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    buf_fini(&job.directory);
-    buf_fini(&job.path);
-    if (status != EXIT_FINE || recipe->allow_empty || document_has_values(out->nodes))
+    job_fini(&job);
+    if (status != EXIT_FINE)
         return status;
-    content_refuse_at(&templates->place, "makes no file; use --allow-empty if that is intended", e);
+    if (!document_has_values(out->nodes))
+        fault = recipe->allow_empty ? NULL : "makes no file; use --allow-empty if that is intended";
+    else if (recipe->render != NULL && job.files_rendered == 0)
+        fault =
+            "--render has run on no file; in a directory, it runs on names that end in .j2 or .jq";
+    if (fault == NULL)
+        return EXIT_FINE;
+    content_refuse_at(&templates->place, fault, e);
     return EXIT_ARGUMENTS;
 }

@@ -9,6 +9,7 @@ from system.layers.repository import lacks, main
 from system.pull.machine import content
 
 SHELL = "--render", 'sh "$COPSE_TEMPLATE"'
+HINT = "; its output is on standard error, or in the machine's log"
 
 
 def test_one_jinja_template_gets_types(r):
@@ -27,6 +28,41 @@ def test_a_directory_of_templates(r):
         "sub": {"a b": "hello é\n".encode()}, "-site.conf": "head é".encode(), "logo": b"\xff\0", "copied.yaml": b"a: [", "empty": {}}
 
 
+def test_jq_without_an_expression_does_not_deliver_all_values(r):
+    if lacks("jq"):
+        return
+    r.store({"a.yaml": "password: hunter2"})
+    for text in "", " \r\n", "# .password", 'def f: "#\\(")#")";  # later\n', 'include "_lib";':
+        r.store({"t.jq": text})
+        r.fails(1, '"@/t.jq": the template has no expression', "--template", "@/t.jq", "@/a.yaml")
+    assert r.delivered("--allow-empty", "--template", "@/t.jq", "@/a.yaml") == b""
+    r.store({"t.jq": 'def f: 1; "a;#\\("\\";#")" # done;'})
+    assert r.printed("--template", "@/t.jq", "@/a.yaml") == 'a;#";#\n'
+
+
+def test_null_from_jq_is_refused_or_gets_a_warning(r):
+    if lacks("jq"):
+        return
+    r.store({"a.yaml": "password: x", "only.jq": ".pasword", "t/a.jq": '"log /dev/null nullable", "password \\(.pasword)"'})
+    r.fails(1, '"@/only.jq": jq printed only null', "--allow-empty", "--template", "@/only.jq", "@/a.yaml")
+    r.fails(1, "jq printed only null", "--typed", "--render", "jq -r .pasword", "@/a.yaml")
+    r.warns(["@/t/a.jq: line 2 of the output has the word null"], "--template", "@/t", "@/a.yaml")
+
+
+def test_a_number_that_arrives_as_a_string_gets_a_warning(r):
+    r.store({"a.yaml": "a: 0.5\nb: 2.0\nc: '1.10'", "t.jq": ".b"})
+    warning = "@/a.yaml:2: jq, j2 and --render get this number as a string"
+    r.warns([warning], "--typed", "--render", "cat", "@/a.yaml")
+    if not lacks("jq"):
+        r.warns([warning], "--template", "@/t.jq", "@/a.yaml")
+        assert content(r.dest) == b"2.0\n"
+
+
+def test_a_template_with_another_suffix_gets_a_warning(r):
+    r.store({"a.yaml": "a: 1", "t/a.tmpl": "{{ .a }}", "t/b.jinja2": "{% if a %}", "t/c.tmpl": "plain", "t/d.json": "{{"})
+    r.warns(["@/t/a.tmpl: this file is copied with its braces", "@/t/b.jinja2: this file"], "--template", "@/t", "@/a.yaml")
+
+
 def test_render_replaces_the_programs(r):
     r.store({"a.yaml": "a: 1", "t/x.j2": "echo $COPSE_TEMPLATE; cat _part", "t/y.jq": "cat", "t/_part": "part", "t/z": "echo z"})
     assert r.delivered(*SHELL, "--template", "@/t", "@/a.yaml") == {"x": b"./x.j2\npart", "y": b'{\n  "a": 1\n}\n', "z": b"echo z"}
@@ -35,16 +71,17 @@ def test_render_replaces_the_programs(r):
 
 def test_faults_leave_the_files(r):
     r.store({"a.yaml": "a: 1", "good/a.j2": "echo a", "fails/a.j2": "echo new", "fails/b.j2": "exit 3", "blank/a.j2": "echo",
-             "twice/a": "a", "twice/a.j2": "echo a", "hidden/_a.j2": "echo a", "dots/...j2": "echo a", "deep" + "/d" * 101: "a"})
+             "twice/a": "a", "twice/a.j2": "echo a", "hidden/_a.j2": "echo a", "dots/...j2": "echo a", "deep" + "/d" * 101: "a",
+             "copied/a.tmpl": "echo a"})
     assert r.delivered(*SHELL, "--template", "@/good", "@/a.yaml") == {"a": b"a\n"}
     for status, name, message in [
         (6, "fails", '"@/fails/b.j2": render ended with 3'), (1, "blank", '"@/blank/a.j2": render printed nothing; use --allow-empty'),
         (1, "twice", 'duplicate name: "a"'), (1, "hidden", "makes no file"), (1, "dots", '"@/dots/.."'), (1, "deep", '"@/deep/d/d'),
-        (4, "none", '"@/none": the key of --template is missing'),
+        (1, "copied", '"@/copied": --render has run on no file'), (4, "none", '"@/none": the key of --template is missing'),
     ]:
         r.fails(status, message, *SHELL, "--template", "@/" + name, "@/a.yaml")
     r.fails(1, "must end in .j2 or .jq", "--template", "@/twice/a", "@/a.yaml")
-    r.fails(6, '"@/good/a.j2": the program j2 is missing; install the package j2cli', "--template", "@/good", "@/a.yaml",
+    r.fails(6, '"@/good/a.j2": no python3 has Jinja2; install the package python3-jinja2', "--template", "@/good", "@/a.yaml",
             env={**r.env, "PATH": str(r.tmp)})
     r.fails(1, "writable $TMPDIR", "--template", "@/good", "@/a.yaml", env={**r.env, "TMPDIR": str(r.tmp / "none")})
     assert "needs a destination" in r.ctl("pull", "--template", "@/good", "@/a.yaml", "-", status=1).stderr
@@ -54,8 +91,8 @@ def test_faults_leave_the_files(r):
 def test_report_output_adds_the_last_line_of_a_template(r):
     r.store({"a.yaml": "a: 1", "t": "echo first >&2; echo last >&2; echo text; exit 3", "s.age": "x"})
     for options, error in [
-        ([], '"@/t": render ended with 3'), (["--report-output"], '"@/t": render ended with 3: last'),
-        (["--report-output", "--layer", "s=@/s.age", "--decrypt", "echo plain >&2; false"], '"@/s.age": decrypt ended with 1'),
+        ([], '"@/t": render ended with 3' + HINT), (["--report-output"], '"@/t": render ended with 3: last'),
+        (["--report-output", "--layer", "s=@/s.age", "--decrypt", "echo plain >&2; false"], '"@/s.age": decrypt ended with 1' + HINT),
     ]:
         r.fails(6, error, *SHELL, *options, "--report", "@/report", "--template", "@/t", "@/a.yaml")
         assert json.loads(r.member.get(r.key + "/report"))["error"].replace(r.key, "@") == error
