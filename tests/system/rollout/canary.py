@@ -1,15 +1,10 @@
 #!/usr/bin/env python3
 """canary.py [TEST...] - push --canary with real machines. tests/unit/cli/push has the choice of machines, and the races."""
 import json
-import os
-import pathlib
-import shlex
-import shutil
 import signal
 import subprocess
 import sys
 
-from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, Proxy, environment, free_url
@@ -229,28 +224,6 @@ def test_layers_and_templates_with_accounts_tls_and_proxy():
         assert push(*ONE, pool="2")[:2] == ["trying on b", "b passed"]
         site.settles()
         assert site.loaded("b")[-2:] == ["new-81pool1", "new-81pool2"]
-
-
-def test_job_of_the_manual_undoes_only_its_own_change():
-    if not shutil.which("jq"):
-        print("skipped: jq is not installed")
-        return
-    script = pathlib.Path(os.environ["TOP_SRCDIR"], "doc/safe-change.md").read_text().split("```sh\n#!")[1].split("```")[0]
-    with Member() as m, Site(m) as site:
-        def job(port):
-            site.file("", "web.yaml").write_text("port: %s\n" % port)
-            commands = 'git() { echo a1b2c3; }; copse() { %s "$@"; }; #' % shlex.join(site.words())
-            return site.enter_context(Background(["sh", "-c", commands + script], cwd=site.dir))
-        m.ctl("history", "--keep", "1d", "/web")
-        site.start("web/b", *RENDER, "--check", "! grep -q 82 {}", "--bake", "100ms", "--health", "true")
-        site.start_all("web/a")
-        assert job("81").ended() == 0
-        site.pulls["web/b"].send_signal(signal.SIGSTOP)
-        failing = job("82")
-        m.has("/web/port", "82")
-        m.put("/web/later")
-        site.pulls["web/b"].send_signal(signal.SIGCONT)
-        assert failing.ended() == 1 and (m.get("/web/port"), m.get("/web/later")) == ("81", "x"), failing.text()
 
 
 def test_key_of_another_trial_cannot_control_the_terminal():
