@@ -7,7 +7,7 @@ function __copse_words
     for word in (commandline -opc)[2..-1]
         if test $skip = 1
             set skip 0
-        else if string match -qr -- '^(--(output|discovery-srv|peers|endpoint|endpoints|cert-file|key-file|ca-file|username|timeout|total-timeout|ttl|password-file|min-index|index-file|format|render|check|reload|report|owner|mode|interval|command-timeout|at|limit|keep|max-bytes|compact|with-value|with-index|swap-with-value|swap-with-index|lease|wait|value|after-index|roles|path|from|to|data-dir|wal-dir|backup-dir|backup-wal-dir|name|initial-cluster|initial-cluster-token|initial-advertise-peer-urls|message|canary|canary-on|reports|config-file|host|exclude|layer|live|optional|decrypt|template|health|grace|bake|heartbeat|change|days)|-[oDCum])$' $word
+        else if string match -qr -- '^(--(output|discovery-srv|peers|endpoint|endpoints|cert-file|key-file|ca-file|username|timeout|total-timeout|ttl|password-file|min-index|index-file|format|render|check|reload|report|owner|mode|interval|command-timeout|at|limit|keep|max-bytes|compact|with-value|with-index|swap-with-value|swap-with-index|lease|wait|value|after-index|roles|path|from|to|data-dir|wal-dir|backup-dir|backup-wal-dir|name|initial-cluster|initial-cluster-token|initial-advertise-peer-urls|message|canary|canary-on|reports|config-file|host|exclude|layer|live|optional|decrypt|template|health|grace|bake|heartbeat|change|days|extra-hosts)|-[oDCum])$' $word
             set skip 1
         else if not string match -q -- '-*' $word
             set -a words $word
@@ -167,6 +167,7 @@ complete -c copse -n '__copse_at lock' -l value -x -d 'value of the key, for oth
 complete -c copse -n '__copse_at register' -l health -x -d 'command that must succeed for the key to exist'
 complete -c copse -n '__copse_at register' -l ttl -x -d 'time after which the key goes if this machine has died'
 complete -c copse -n '__copse_at init' -l days -x -d 'how long the certificates last'
+complete -c copse -n '__copse_at init' -l extra-hosts -x -d 'names for the certificates of all members'
 complete -c copse -n '__copse_at init' -l renew -d 'replace the certificates'
 complete -c copse -n '__copse_at import' -l delete -d 'delete keys that a completely exported directory does not have'
 complete -c copse -n '__copse_at push' -l format -x -a 'json env yaml raw' -d 'json, yaml, env, or raw for one value'

@@ -6,19 +6,29 @@
 /* The common name of all members. They refuse other certificates of the same authority. */
 #define MEMBER_COMMON_NAME "copse-member"
 
+/* Apple's systems refuse the certificate of a server if it lasts longer. */
+#define APPLE_DAYS_MAX 825
+
 struct authority {
     struct buf key, certificate;
+    /* Set by certificates_find_authority. */
+    int64_t days_left;
+    bool is_foreign; /* init has not made the certificate */
 };
 
 int certificates_make_key(struct buf *key, struct err *e) CP_MUST_CHECK;
 /* Makes the certificate for the key of `a`. Its name follows from the key, so a later one is as
  * good as the first for all that either has signed. */
 int certificates_make_authority(struct authority *a, unsigned days, struct err *e) CP_MUST_CHECK;
-/* Returns an error unless the key and the certificate of `a` belong together. Sets the days for
- * which the certificate is still valid. */
-int certificates_check_authority(const struct authority *a, int64_t *days_left,
-                                 struct err *e) CP_MUST_CHECK;
+/* Takes the certificate for the key of `a` from `trusted`, the text of ca.pem. */
+int certificates_find_authority(struct authority *a, const struct buf *trusted,
+                                struct err *e) CP_MUST_CHECK;
+/* Appends the certificates of `trusted` that `out` lacks, except those for the key of `a`. */
+int certificates_keep_others(const struct authority *a, const struct buf *trusted, struct buf *out,
+                             struct err *e) CP_MUST_CHECK;
+/* Returns the days for which it was made, or 0 if it cannot be read. */
+unsigned certificates_days(const struct buf *certificate);
 /* The member shows it as a server, and when it calls other members. */
 int certificates_sign(const struct authority *a, const struct planned_member *m,
-                      const struct buf *key, unsigned days, struct buf *certificate,
-                      struct err *e) CP_MUST_CHECK;
+                      const struct extra_hosts *of_all, const struct buf *key, unsigned days,
+                      struct buf *certificate, struct err *e) CP_MUST_CHECK;

@@ -1,6 +1,7 @@
 #include "cli/init/commands.h"
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "cli/common/password.h"
 #include "cli/common/print.h"
 #include "cli/init/certificates.h"
@@ -19,38 +20,86 @@
 #define TEXT(n)      TEXT_(n)
 #define TEXT_(n)     #n
 
-#define MEMBERS_HEAD "# For copse init. Delete the line of a member that you have removed.\n"
-
 struct init {
     struct folder folder;
     struct member_list list;
     size_t known; /* members from earlier runs: they come first */
     struct authority authority;
-    int64_t authority_days; /* that are left, if it is from an earlier run */
-    unsigned days;          /* for new certificates */
+    struct buf trusted; /* ca.pem */
+    unsigned days;      /* of --days; 0 if it is not given */
     char root_hash[LIMIT_HASH_BYTES];
     struct buf steps;
 };
+
+/* Without --days, a certificate lasts as long as the one that it replaces. That of a new member
+ * lasts as long as the first member's. */
+static unsigned days_for(const struct init *in, size_t number)
+{
+    const struct planned_member *like = &in->list.members[number < in->known ? number : 0];
+    struct buf certificate = {0};
+    struct err ignored;
+    unsigned days = in->days;
+
+    if (days == 0 && folder_read(&in->folder, like->name, "cert.pem", &certificate, &ignored) == 0)
+        days = certificates_days(&certificate);
+    buf_fini(&certificate);
+    return days > 0 && days <= DAYS_MAX ? days : DEFAULT_DAYS;
+}
 
 /* Every client has a copy of ca.pem, so short lives are only for the members' certificates. */
 static int certify_authority(struct init *in, enum file_kind kind, struct err *e)
 {
     struct authority *a = &in->authority;
+    struct buf before = in->trusted;
+    unsigned days = DEFAULT_DAYS;
 
+    for (size_t i = 0; i < in->list.n; i++)
+        days = (unsigned)num_max(days, days_for(in, i));
     buf_clear(&a->certificate);
 
-    int rc = certificates_make_authority(a, in->days > DEFAULT_DAYS ? in->days : DEFAULT_DAYS, e);
+    int rc = certificates_make_authority(a, days, e);
 
-    buf_span(folder_plan(&in->folder, ".", "ca.pem", kind), buf_as_span(&a->certificate));
+    in->trusted = (struct buf){0};
+    buf_span(&in->trusted, buf_as_span(&a->certificate));
+    if (rc == 0 && before.len > 0)
+        rc = certificates_keep_others(a, &before, &in->trusted, e);
+    buf_span(folder_plan(&in->folder, ".", "ca.pem", kind), buf_as_span(&in->trusted));
+    buf_fini(&before);
     return rc;
 }
 
-static int certify_member(struct init *in, const struct planned_member *m, const struct buf *key,
+/* A member's ca.pem is a copy of the common one, with any authority that was added only there. */
+static int plan_trusted(struct init *in, const char *member, enum file_kind kind, struct err *e)
+{
+    struct buf before = {0};
+    struct buf *after = folder_plan(&in->folder, member, "ca.pem", kind);
+
+    buf_span(after, buf_as_span(&in->authority.certificate));
+
+    int rc = certificates_keep_others(&in->authority, &in->trusted, after, e);
+    size_t common_bytes = after->len;
+
+    if (rc == 0 && kind == FILE_REPLACED)
+        rc = folder_read(&in->folder, member, "ca.pem", &before, e);
+    if (rc == 0 && before.len > 0 &&
+        certificates_keep_others(&in->authority, &before, after, e) != 0)
+        rc = err_wrap(e, "%s/%s/ca.pem", in->folder.path, member);
+    if (after->len > common_bytes)
+        buf_printf(&in->steps, "%s/%s/ca.pem keeps an authority that %s/ca.pem lacks.\n",
+                   in->folder.path, member, in->folder.path);
+    buf_fini(&before);
+    return rc == -ENOENT ? 0 : rc;
+}
+
+static int certify_member(struct init *in, size_t number, const struct buf *key,
                           enum file_kind kind, struct err *e)
 {
-    buf_span(folder_plan(&in->folder, m->name, "ca.pem", kind),
-             buf_as_span(&in->authority.certificate));
-    return certificates_sign(&in->authority, m, key, in->days,
+    const struct planned_member *m = &in->list.members[number];
+    int rc = plan_trusted(in, m->name, kind, e);
+
+    if (rc != 0)
+        return rc;
+    return certificates_sign(&in->authority, m, &in->list.extra, key, days_for(in, number),
                              folder_plan(&in->folder, m->name, "cert.pem", kind), e);
 }
 
@@ -67,7 +116,7 @@ static int plan_member(struct init *in, size_t number, struct err *e)
                     in->known > 0, in->root_hash);
     buf_lit(folder_plan(f, m->name, "service.env", FILE_PUBLIC), SETTINGS_SERVICE);
     if (rc == 0)
-        rc = certify_member(in, m, &key, FILE_PUBLIC, e);
+        rc = certify_member(in, number, &key, FILE_PUBLIC, e);
     buf_fini(&key);
     return rc;
 }
@@ -82,12 +131,7 @@ static int plan_new_members(struct init *in, const char *password, struct err *e
                        LIMIT_PASSWORD_BYTES);
     for (size_t i = in->known; i < in->list.n && rc == 0; i++)
         rc = plan_member(in, i, e);
-
-    struct buf *text = folder_plan(&in->folder, "admin", "members", FILE_REPLACED);
-
-    buf_lit(text, MEMBERS_HEAD);
-    for (size_t i = 0; i < in->list.n; i++)
-        planned_member_line(text, &in->list.members[i]);
+    member_list_write(folder_plan(&in->folder, "admin", "members", FILE_REPLACED), &in->list);
     return rc;
 }
 
@@ -111,6 +155,11 @@ static int plan_cluster(struct init *in, struct err *e)
     if (rc == 0)
         rc = plan_new_members(in, password, e);
     settings_steps_found(&in->steps, &in->list, f->path);
+    if (days_for(in, 0) > APPLE_DAYS_MAX)
+        buf_printf(&in->steps,
+                   "The certificates last %u days, which Apple's systems refuse. For such clients, "
+                   "run init with --renew --days %d.\n",
+                   days_for(in, 0), APPLE_DAYS_MAX);
     mem_free(password);
     return rc;
 }
@@ -122,7 +171,7 @@ static int plan_addition(struct init *in, struct err *e)
                        "%s has these members already. Name a new one, or give --renew for new "
                        "certificates",
                        in->folder.path);
-    if (in->authority_days <= 0)
+    if (in->authority.days_left <= 0)
         return err_set(e, ERR_USAGE, "%s/ca.pem is at its end. Run this with --renew first",
                        in->folder.path);
 
@@ -144,24 +193,24 @@ static int plan_addition(struct init *in, struct err *e)
 /* Keys stay. So each file is good by itself, and they can be copied in any order. */
 static int plan_renewal(struct init *in, struct err *e)
 {
-    int rc = certify_authority(in, FILE_REPLACED, e);
+    const struct authority *a = &in->authority;
+    int rc = a->is_foreign ? 0 : certify_authority(in, FILE_REPLACED, e);
 
     for (size_t i = 0; i < in->list.n && rc == 0; i++) {
-        const struct planned_member *m = &in->list.members[i];
         struct buf key = {0};
 
-        rc = folder_read(&in->folder, m->name, "key.pem", &key, e);
+        rc = folder_read(&in->folder, in->list.members[i].name, "key.pem", &key, e);
         if (rc == -ENOENT)
             err_add(e, ". Copy it back from the member, or delete its line in admin/members");
         if (rc == 0)
-            rc = certify_member(in, m, &key, FILE_REPLACED, e);
+            rc = certify_member(in, i, &key, FILE_REPLACED, e);
         buf_fini(&key);
     }
     settings_steps_renew(&in->steps, &in->list, in->folder.path);
-    buf_printf(&in->steps,
-               "Give clients the new ca.pem. The one that it replaces lasts %" PRId64
-               " more days.\n",
-               in->authority_days > 0 ? in->authority_days : 0);
+    buf_printf(&in->steps, "%s lasts %" PRId64 " more days.\n",
+               a->is_foreign ? "The authority in ca.pem is your own, so init does not renew it. It"
+                             : "Give clients the new ca.pem. The one that it replaces",
+               a->days_left > 0 ? a->days_left : 0);
     return rc;
 }
 
@@ -183,18 +232,42 @@ static int read_earlier_run(struct init *in, struct err *e)
     if (rc == 0)
         rc = folder_read(f, "admin", "ca-key.pem", &in->authority.key, e);
     if (rc == 0)
-        rc = folder_read(f, ".", "ca.pem", &in->authority.certificate, e);
+        rc = folder_read(f, ".", "ca.pem", &in->trusted, e);
     if (rc == 0)
-        rc = certificates_check_authority(&in->authority, &in->authority_days, e);
+        rc = certificates_find_authority(&in->authority, &in->trusted, e);
+    if (rc == 0 && in->authority.is_foreign && in->authority.days_left <= 0)
+        rc = err_set(e, ERR_USAGE,
+                     "%s/ca.pem is at its end, and init renews only an authority that it has made. "
+                     "Put a new certificate there",
+                     f->path);
     in->known = in->list.n;
     buf_fini(&text);
     return rc;
 }
 
+/* Sets `changed` if the option differs from what an earlier run has kept. */
+static int take_extra_hosts(struct init *in, const struct opts *o, bool *changed, struct err *e)
+{
+    struct extra_hosts given;
+
+    if (!opts_get(o, "extra-hosts")->set)
+        return 0;
+    if (extra_hosts_read(&given, span_of(opts_text(o, "extra-hosts")), e) != 0)
+        return err_wrap(e, "--extra-hosts");
+    *changed = in->known > 0 && strcmp(given.text, in->list.extra.text) != 0;
+    in->list.extra = given;
+    if (*changed && !opts_flag(o, "renew"))
+        return err_set(e, ERR_USAGE, "to change --extra-hosts for all members, give --renew");
+    return 0;
+}
+
 static int plan(struct init *in, const struct opts *o, struct err *e)
 {
+    bool hosts_changed = false;
     int rc = in->folder.is_empty ? 0 : read_earlier_run(in, e);
 
+    if (rc == 0)
+        rc = take_extra_hosts(in, o, &hosts_changed, e);
     for (size_t i = 1; i < o->args_count && rc == 0; i++)
         rc = member_list_add(&in->list, span_of(o->args[i]), in->known, e);
     if (rc != 0)
@@ -205,6 +278,8 @@ static int plan(struct init *in, const struct opts *o, struct err *e)
         return err_set(e, ERR_USAGE, "%s has no cluster to renew", in->folder.path);
     if (o->args_count > 1)
         return err_set(e, ERR_USAGE, "--renew is for all members; give only the directory");
+    if (hosts_changed)
+        member_list_write(folder_plan(&in->folder, "admin", "members", FILE_REPLACED), &in->list);
     return plan_renewal(in, e);
 }
 
@@ -228,7 +303,7 @@ static enum exit_status init_run(struct session *s CP_UNUSED, const struct opts 
 
     if (o->args_count < (opts_flag(o, "renew") ? 1 : 2) || strchr(o->args[0], '=') != NULL)
         return session_refuse("Give a directory and the members: copse init DIR NAME=HOST...");
-    if (days < 1 || days > DAYS_MAX)
+    if (opts_get(o, "days")->set && (days < 1 || days > DAYS_MAX))
         return session_refuse("--days takes 1 to " TEXT(DAYS_MAX));
 
     struct init *in = mem_zalloc(sizeof(*in));
@@ -249,6 +324,7 @@ static enum exit_status init_run(struct session *s CP_UNUSED, const struct opts 
     folder_close(&in->folder);
     buf_fini(&in->authority.key);
     buf_fini(&in->authority.certificate);
+    buf_fini(&in->trusted);
     buf_fini(&in->steps);
     mem_free(in);
     return rc == 0 ? EXIT_FINE : session_fail_text(e.text, EXIT_ARGUMENTS);
@@ -258,17 +334,21 @@ static const struct opt_def init_defs[] = {
     {.name = "days",
      .kind = OPT_INT,
      .value_name = "n",
-     .text = "how long the members' certificates last",
-     .fallback = TEXT(DEFAULT_DAYS)},
+     .text = "how long the members' certificates last: as before, or else ten years. Apple's "
+             "systems accept at most " TEXT(APPLE_DAYS_MAX)},
+    {.name = "extra-hosts",
+     .kind = OPT_TEXT,
+     .value_name = "hosts",
+     .text = "comma-separated names for the certificates of all members, such as a balancer's"},
     {.name = "renew", .kind = OPT_BOOL, .text = "replace the certificates in the directory"},
 };
 
 const struct ctl_command init_commands[] = {
     {"init", "write the certificates and settings of a secure cluster",
-     "<dir> <name>=<host>[:<port>[:<peer-port>]]...",
+     "<dir> <name>=<host>[:<port>[:<peer-port>]][,<host>...]...",
      "Writes a folder for each member, and prints the next steps. It needs no network.\n"
      "   Run it again with another member to add that one. The port is 2379 by default, and the\n"
-     "   peer port is the next one.\n\n"
+     "   peer port is the next one. Hosts after a comma go only into the certificate.\n\n"
      "   $ copse init prod m1=10.0.0.1 m2=10.0.0.2 m3=db3.example.com",
      DEFS(init_defs), .run = init_run},
     {0},

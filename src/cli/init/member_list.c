@@ -4,8 +4,10 @@
 
 #include <arpa/inet.h>
 #include <ctype.h>
+#include <stdio.h>
 
 #define FORM              "write a member as NAME=HOST, or NAME=HOST:PORT[:PEER-PORT]"
+#define ALL_MEMBERS       "*="
 #define DEFAULT_PORT      2379
 #define LABEL_BYTES       63
 #define LETTERS_OR_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -71,6 +73,28 @@ static int read_host(struct planned_member *m, struct span host, struct err *e)
     return 0;
 }
 
+int extra_hosts_read(struct extra_hosts *out, struct span text, struct err *e)
+{
+    size_t used = 0;
+
+    out->text[0] = '\0';
+    while (text.len > 0) {
+        struct planned_member m = {0};
+        struct span host = span_cut(&text, ',');
+
+        if (host.len > 2 && host.ptr[0] == '[' && host.ptr[host.len - 1] == ']')
+            host = span_make(host.ptr + 1, host.len - 2);
+        if (read_host(&m, host, e) != 0)
+            return e->code;
+        used += (size_t)snprintf(out->text + used, sizeof(out->text) - used, "%s%s",
+                                 used > 0 ? "," : "", m.host);
+        if (used > EXTRA_HOSTS_BYTES)
+            return err_set(e, ERR_USAGE, "the extra hosts may have %d characters together",
+                           EXTRA_HOSTS_BYTES);
+    }
+    return 0;
+}
+
 /* `text` is empty, ":PORT" or ":PORT:PEER-PORT". */
 static int read_ports(struct planned_member *m, struct span text, struct err *e)
 {
@@ -108,8 +132,9 @@ static bool is_ipv6(struct span text)
 
 static int read_member(struct planned_member *m, struct span word, struct err *e)
 {
-    struct span ports = word;
-    struct span name = span_cut(&ports, '=');
+    struct span extra = word;
+    struct span name = span_cut(&extra, '=');
+    struct span ports = span_cut(&extra, ',');
     struct span host = ports;
 
     if (host.len == 0 || memchr(host.ptr, '/', host.len) != NULL)
@@ -129,7 +154,9 @@ static int read_member(struct planned_member *m, struct span word, struct err *e
 
     if (rc == 0)
         rc = read_host(m, host, e);
-    return rc == 0 ? read_ports(m, ports, e) : rc;
+    if (rc == 0)
+        rc = read_ports(m, ports, e);
+    return rc == 0 ? extra_hosts_read(&m->extra, extra, e) : rc;
 }
 
 static bool shares_port(const struct planned_member *a, const struct planned_member *b)
@@ -148,8 +175,13 @@ static int add(struct member_list *list, const struct planned_member *m, size_t 
         bool same_name = strcmp(other->name, m->name) == 0;
 
         if (i < known && same_name && strcmp(other->host, m->host) == 0 &&
-            memcmp(other->ports, m->ports, sizeof(m->ports)) == 0)
-            return 0;
+            memcmp(other->ports, m->ports, sizeof(m->ports)) == 0) {
+            if (m->extra.text[0] == '\0' || strcmp(m->extra.text, other->extra.text) == 0)
+                return 0;
+            return err_set(e, ERR_USAGE,
+                           "to change the hosts of a member, edit its line in admin/members, and "
+                           "run init with --renew");
+        }
         if (same_name)
             return err_set(e, ERR_USAGE, "there is a member %s already, at %s", m->name,
                            other->host);
@@ -181,8 +213,15 @@ int member_list_read(struct member_list *list, struct span text, struct err *e)
 
         while (line.len > 0 && isspace((unsigned char)line.ptr[line.len - 1]))
             line.len--;
-        if (line.len > 0 && line.ptr[0] != '#' && member_list_add(list, line, 0, e) != 0)
-            return e->code;
+        if (line.len == 0 || line.ptr[0] == '#')
+            continue;
+
+        int rc = span_starts(line, SPAN(ALL_MEMBERS))
+                     ? extra_hosts_read(&list->extra, span_from(line, strlen(ALL_MEMBERS)), e)
+                     : member_list_add(list, line, 0, e);
+
+        if (rc != 0)
+            return rc;
     }
     return 0;
 }
@@ -192,11 +231,19 @@ static void add_host(struct buf *out, const struct planned_member *m)
     buf_printf(out, m->address_bytes == sizeof(struct in6_addr) ? "[%s]" : "%s", m->host);
 }
 
-void planned_member_line(struct buf *out, const struct planned_member *m)
+void member_list_write(struct buf *out, const struct member_list *list)
 {
-    buf_printf(out, "%s=", m->name);
-    add_host(out, m);
-    buf_printf(out, ":%u:%u\n", m->ports[CLIENT_PORT], m->ports[PEER_PORT]);
+    buf_lit(out, "# For copse init. Delete the line of a member that you have removed.\n");
+    for (size_t i = 0; i < list->n; i++) {
+        const struct planned_member *m = &list->members[i];
+
+        buf_printf(out, "%s=", m->name);
+        add_host(out, m);
+        buf_printf(out, ":%u:%u%s%s\n", m->ports[CLIENT_PORT], m->ports[PEER_PORT],
+                   m->extra.text[0] != '\0' ? "," : "", m->extra.text);
+    }
+    if (list->extra.text[0] != '\0')
+        buf_printf(out, ALL_MEMBERS "%s\n", list->extra.text);
 }
 
 void planned_member_url(struct buf *out, const struct planned_member *m, enum member_port port)

@@ -1,4 +1,4 @@
-/* The members of a cluster, each written as NAME=HOST[:PORT[:PEER-PORT]]. Pure. */
+/* The members of a cluster, each written as NAME=HOST[:PORT[:PEER-PORT]][,HOST...]. Pure. */
 #pragma once
 
 #include "base/buf.h"
@@ -9,8 +9,14 @@
 
 #define MEMBER_NAME_BYTES 63
 #define MEMBER_HOST_BYTES 253 /* as the DNS allows */
+#define EXTRA_HOSTS_BYTES 1000
 
 enum member_port { CLIENT_PORT, PEER_PORT, MEMBER_PORTS };
+
+/* Further names and addresses for a certificate: comma-separated, each in the form of `host`. */
+struct extra_hosts {
+    char text[EXTRA_HOSTS_BYTES + 1];
+};
 
 struct planned_member {
     char name[MEMBER_NAME_BYTES + 1];
@@ -18,21 +24,27 @@ struct planned_member {
     unsigned char address[sizeof(struct in6_addr)];
     size_t address_bytes; /* 0: the host is a name */
     unsigned ports[MEMBER_PORTS];
+    struct extra_hosts extra;
 };
 
 struct member_list {
     size_t n;
     struct planned_member members[LIMIT_MEMBERS];
+    struct extra_hosts extra; /* of all members */
 };
+
+/* Reads a comma-separated list, which may be empty. Returns ERR_USAGE with the reason. */
+int extra_hosts_read(struct extra_hosts *out, struct span text, struct err *e) CP_MUST_CHECK;
 
 /* Adds the member that `word` describes. One of the first `known` members may be repeated, which
  * adds nothing. Returns ERR_USAGE with the reason. */
 int member_list_add(struct member_list *list, struct span word, size_t known,
                     struct err *e) CP_MUST_CHECK;
-/* Adds a member for each line. Lines that are empty or begin with # are passed over. */
+/* Adds a member for each line. The line *=HOST,... has the extra hosts of all. Lines that are empty
+ * or begin with # are passed over. */
 int member_list_read(struct member_list *list, struct span text, struct err *e) CP_MUST_CHECK;
-/* Appends the line that member_list_read takes. */
-void planned_member_line(struct buf *out, const struct planned_member *m);
+/* Appends the text that member_list_read takes. */
+void member_list_write(struct buf *out, const struct member_list *list);
 void planned_member_url(struct buf *out, const struct planned_member *m, enum member_port port);
 /* Whether only its own machine can reach it. */
 bool planned_member_is_local(const struct planned_member *m);

@@ -118,10 +118,11 @@ static void add_start(struct buf *out, const struct member_list *list, size_t se
         buf_printf(out, " && copse serve --config-file copse.yaml) &  # on %s\n", m->host);
         return;
     }
-    buf_lit(out, "  scp -r ");
+    buf_printf(out, "  ssh %s install -d /etc/copse && scp -r ", m->host);
     add_path(out, dir, m->name, ".");
     add_target(out, m);
-    buf_printf(out, " && ssh %s systemctl enable --now copse\n", m->host);
+    /* enable --now would leave a server running that has the old settings. */
+    buf_printf(out, " && ssh %s 'systemctl enable copse && systemctl restart copse'\n", m->host);
 }
 
 static void add_sign_in(struct buf *out, const char *dir)
@@ -132,6 +133,10 @@ static void add_sign_in(struct buf *out, const char *dir)
 
 void settings_steps_found(struct buf *out, const struct member_list *list, const char *dir)
 {
+    if (list->n > 1 && is_service(list, &list->members[0]))
+        buf_lit(out, "If the service has run on a machine before, stop it there, and move "
+                     "/var/lib/copse/member away.\nWith its old data, it would not join the "
+                     "others.\n\n");
     buf_lit(out, "Start the members, in any order. A service needs root:\n\n");
     for (size_t i = 0; i < list->n; i++)
         add_start(out, list, i, dir);

@@ -2,7 +2,10 @@
 """What copse init writes, refuses and leaves alone."""
 import glob
 import os
+import pathlib
+import re
 import shutil
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -38,7 +41,9 @@ def lasts(top, name, days):
 
 def a_new_cluster(top):
     done = init(top, "p", "m1=10.0.0.1", "m2=[FD00:0::2]:3000", "m3=DB3.example.com:4000:5000")
-    assert not done.stderr and "scp -r p/m1/. 10.0.0.1:/etc/copse/ && ssh 10.0.0.1 systemctl enable --now copse" in done.stdout, done
+    assert not done.stderr and "/var/lib/copse/member" in done.stdout and "--renew --days 825" in done.stdout, done
+    assert ("\n  ssh 10.0.0.1 install -d /etc/copse && scp -r p/m1/. 10.0.0.1:/etc/copse/ && "
+            "ssh 10.0.0.1 'systemctl enable copse && systemctl restart copse'\n") in done.stdout, done
     files = contents(top)
     modes = {"p/ca.pem": 0o644, "p/admin/ca-key.pem": 0o600, "p/admin/password": 0o600, "p/admin/env": 0o600, "p/admin/members": 0o644}
     for m in "m1", "m2", "m3":
@@ -70,6 +75,8 @@ def mistakes_leave_nothing_behind(top):
             ("p =h", "a name has"), ("p ../a=h", "a name has"), ("p a,b=h", "a name has"), ("p %s=h" % ("a" * 64), "a name has"),
             ("p admin=h", "choose another"), ("p a=10.0.0.256", "neither"), ("p a=h,b=i", "neither"), ("p a=-h", "neither"),
             ("p a=h..i", "neither"), ("p a=[::1", "neither"), ("p a=" + "h" * 64, "neither"), ("p a=" + "h." * 126 + "hh", "neither"),
+            ("p a=h,,i", "neither"), ("p a=h,i:1", "neither"), ("p a=h --extra-hosts *.i", "--extra-hosts: "),
+            ("p a=h" + ",name" * 201, "1000 characters"),
             ("p a=0.0.0.0", "others reach"), ("p a=::", "others reach"), ("p a=224.0.0.1", "others reach"),
             ("p a=h:0", "ports go"), ("p a=h:65535", "ports go"), ("p a=h:5:5", "different ports"),
             ("p a=h a=h", "a member a already"), ("p a=h b=H:2380", "a uses ports 2379 and 2380"),
@@ -107,6 +114,64 @@ def later_runs_overwrite_only_certificates(top):
     assert "do not match" in init(top, "p", "d=k", status=1).stderr
 
 
+def openssl(top, command):
+    return subprocess.run("openssl " + command, shell=True, cwd=top, capture_output=True, text=True, check=True).stdout
+
+
+def hosts_of(top, member):
+    return re.findall(r"(?:DNS|IP Address):([^,\s]+)", openssl(top, "x509 -noout -ext subjectAltName -in p/%s/cert.pem" % member))
+
+
+def days_of(top, member):
+    dates = re.findall("=(.*)", openssl(top, "x509 -noout -dates -in p/%s/cert.pem" % member))
+    start, end = map(ssl.cert_time_to_seconds, dates)
+    return (end - start + 1) / 86400
+
+
+def hosts_and_days_are_kept(top):
+    if not shutil.which("openssl"):
+        print("skipped: no openssl")
+        return
+    assert "Apple" not in init(top, "p", "a=h:1,DB_1.example.com,[::1]", "--extra-hosts", "lb,10.0.0.9", "--days", "825").stdout
+    init(top, "p", "b=fd00::2,i")
+    init(top, "p", "c=j", "--days", "30")
+    for _ in "before", "after":
+        assert hosts_of(top, "a") == ["h", "db_1.example.com", "0:0:0:0:0:0:0:1", "lb", "10.0.0.9"]
+        assert hosts_of(top, "b") == ["FD00:0:0:0:0:0:0:2", "i", "lb", "10.0.0.9"]
+        assert [days_of(top, "a"), days_of(top, "b"), round(days_of(top, "c"))] == [825, 825, 31]  # they begin a day ago
+        init(top, "p", "--renew")
+    assert "edit its line" in init(top, "p", "c=j,k", status=1).stderr
+    assert "give --renew" in init(top, "p", "d=k", "--extra-hosts", "other", status=1).stderr
+    for given, hosts in ("other", ["j", "other"]), ("", ["j"]):
+        init(top, "p", "--renew", "--extra-hosts", given)
+        init(top, "p", "--renew")
+        assert hosts_of(top, "c") == hosts
+
+
+def other_authorities_are_kept(top):
+    if not shutil.which("openssl"):
+        print("skipped: no openssl")
+        return
+    init(top, "p", "a=h", "b=i", "c=j")
+    for name in "second", "third":
+        openssl(top, f"req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={name} -out {name}.pem -keyout {name}.key")
+    first = contents(top)
+    second, third = first["second.pem"], first["third.pem"]
+    pathlib.Path(top, "p/ca.pem").write_text(second + first["p/ca.pem"], encoding="ascii")
+    pathlib.Path(top, "p/b/ca.pem").write_text(first["p/ca.pem"] + third, encoding="ascii")
+    for _ in range(2):
+        assert init(top, "p", "--renew").stdout.count("keeps an authority") == 1
+        files = contents(top)
+        assert files["p/ca.pem"].count("BEGIN") == 2 and files["p/ca.pem"].endswith(second) and first["p/ca.pem"] not in files["p/ca.pem"]
+        assert files["p/a/ca.pem"] == files["p/ca.pem"] and files["p/b/ca.pem"] == files["p/ca.pem"] + third
+
+    shutil.copy(os.path.join(top, "second.key"), os.path.join(top, "p/admin/ca-key.pem"))
+    assert "does not renew it. It lasts 29 more days" in init(top, "p", "--renew").stdout.replace("30 more", "29 more")
+    init(top, "p", "d=k")
+    assert contents(top)["p/ca.pem"] == files["p/ca.pem"]
+    openssl(top, "verify -CAfile second.pem p/a/cert.pem p/d/cert.pem")
+
+
 def addition_names_the_new_endpoints(top):
     init(top, "p", "a=h")
     assert init(top, "p", "b=i:4379").stdout.endswith("p/admin/env and on your machines, make them:\n\n  https://h:2379,https://i:4379\n")
@@ -130,5 +195,6 @@ def in_new_directory(case):
 
 if __name__ == "__main__":
     os.umask(0o077)
-    CASES = [a_new_cluster, mistakes_leave_nothing_behind, later_runs_overwrite_only_certificates, addition_names_the_new_endpoints, odd_directories_are_quoted]
+    CASES = [a_new_cluster, mistakes_leave_nothing_behind, later_runs_overwrite_only_certificates, hosts_and_days_are_kept,
+             other_authorities_are_kept, addition_names_the_new_endpoints, odd_directories_are_quoted]
     sys.exit(run([in_new_directory(case) for case in CASES], sys.argv[1:]))

@@ -16,14 +16,15 @@ HOSTS = {"10.0.0.1": "10.0.0.1", "10.0.0.2": "10.0.0.2", "db3.example.com": "10.
 
 def the_example_works_as_typed(lan):
     page = pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "operate.md").read_text(encoding="utf-8")
-    init, copy, status = (re.search(r"^    (%s[^#\n]*)" % start, page, re.M).group(1).strip() for start in ("copse init", "scp -r", r"\. prod"))
+    init, copy, status = (re.search(r"^    (%s[^#\n]*)" % start, page, re.M).group(1).strip() for start in ("copse init", r"ssh \S+ install", r"\. prod"))
     printed = lan.must(init)
-    starts = re.findall(r"^  (scp .*)", printed, re.M)
+    starts = re.findall(r"^  (ssh .*)", printed, re.M)
     assert len(starts) == 3 and starts[0] == copy and status in printed, printed
     tls = ssl.create_default_context(cafile=lan.top / "prod" / "ca.pem")
     with contextlib.ExitStack() as guests:
         for host, start in zip(HOSTS, starts):
             guest = guests.enter_context(Guest("https://%s:2379" % host, tls))
+            lan.must("ssh %s rm -rf /etc/copse" % host)  # a fresh machine has none
             lan.must(start)
             guest.has_tried()
         wait_for(lambda: lan.sh(status).stdout.startswith("3 of 3 members up"), "not all are up", pause_s=0.2)

@@ -111,7 +111,7 @@ class Company:
 
     def start_members(self):
         printed = self.type("copse init prod " + " ".join(map("=".join, MEMBERS.items())))
-        for line in re.findall(r"^  (scp .*)", printed, re.M):
+        for line in re.findall(r"^  (ssh .*)", printed, re.M):
             self.type(line)
         self.all_members_are_up()
         self.type("copse status", ROOT)
