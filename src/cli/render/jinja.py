@@ -38,6 +38,10 @@ class Written:
 
     __str__ = __repr__
 
+    def __format__(self, form: str) -> str:
+        """The form >6 pads the text, and .3f formats the number."""
+        return format(self.text, form) if re.fullmatch(r"(.?[<>^])?([1-9]\d*)?s?", form) else format(self.value, form)
+
     def __hash__(self) -> int:
         """1.10 and 2.0 find the names "1.10" and "2.0" in a map. 0.5 is an ordinary float."""
         return hash(self.value if re.fullmatch(r"-?\d+\.\d*[1-9]", self.text) and self.text == repr(self.value) else self.text)
@@ -78,12 +82,20 @@ def write_json(value: Any, **options: Any) -> str:
     return re.sub('"' + mark + '([^"]*)"', r"\1", json.dumps(marked(value), **options))
 
 
+def as_text(value: Any) -> Any:
+    if type(value) in (list, tuple):
+        return type(value)(map(as_text, value))
+    return value.text if isinstance(value, Written) else value
+
+
 class Method:
     """Stands for a method, such as a.items. It can be called, but is no value."""
     def __init__(self, method: Any) -> None:
         self._method = method
 
     def __call__(self, *args: Any, **named: Any) -> Any:
+        if isinstance(self._method.__self__, str) and self._method.__name__ != "format":
+            args = tuple(map(as_text, args))  # as in name.replace("X", version)
         return self._method(*args, **named)
 
     def _fail(self, *_: Any) -> Any:
