@@ -4,11 +4,11 @@
 #include "server/serve/options_priv.h"
 
 #include "base/file.h"
+#include "base/flags.h"
 #include "base/proto/limits.h"
 #include "base/spelling.h"
 
 #include <errno.h>
-#include <strings.h>
 #include <yaml.h>
 
 #define SECTION_MISTAKES 3
@@ -120,17 +120,6 @@ static int read_value(struct reading *r, struct span key, struct buf *value, boo
     return 0;
 }
 
-/* The words for a bool that YAML has beside true and false, as etcd reads them. */
-static const char *plain_bool(const char *value)
-{
-    static const char *const words[][2] = {{"yes", "true"}, {"on", "true"},   {"y", "true"},
-                                           {"no", "false"}, {"off", "false"}, {"n", "false"}};
-    for (size_t i = 0; i < CP_COUNT(words); i++)
-        if (strcasecmp(value, words[i][0]) == 0)
-            return words[i][1];
-    return value;
-}
-
 static int unknown_name(struct reading *r, struct span key)
 {
     char hint[OPTIONS_HINT_BYTES];
@@ -173,8 +162,8 @@ static int set(struct reading *r, struct span section, struct span key)
     int rv = read_value(r, key, &value, &null);
     const char *text = buf_cstr(&value);
     if (rv == 0 && !null)
-        rv = options_set(r->options, d, d->type == OPTION_BOOL ? plain_bool(text) : text, FROM_FILE,
-                         spoken, r->e);
+        rv = options_set(r->options, d, d->type == OPTION_BOOL ? flags_plain_bool(text) : text,
+                         FROM_FILE, spoken, r->e);
     buf_fini(&value);
     return rv;
 }
