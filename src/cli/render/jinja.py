@@ -38,13 +38,17 @@ class Written:
 
     __str__ = __repr__
 
+    def _for_j2(self) -> Any:
+        """What j2 gets in its place: the number 0.5, but the strings "1.10" and "2.0"."""
+        is_plain = self.text == repr(self.value) and not re.search(r"e|\.0$", self.text) and abs(self.value) <= 2 ** 53
+        return self.value if is_plain else self.text
+
     def __format__(self, form: str) -> str:
-        """The form >6 pads the text, and .3f formats the number."""
-        return format(self.text, form) if re.fullmatch(r"(.?[<>^])?([1-9]\d*)?s?", form) else format(self.value, form)
+        only_pads = re.fullmatch(r"(.?[<>^])?([1-9]\d*)?s?", form)
+        return format(self._for_j2() if only_pads else self.value, form)
 
     def __hash__(self) -> int:
-        """1.10 and 2.0 find the names "1.10" and "2.0" in a map. 0.5 is an ordinary float."""
-        return hash(self.value if re.fullmatch(r"-?\d+\.\d*[1-9]", self.text) and self.text == repr(self.value) else self.text)
+        return hash(self._for_j2())  # so that 1.10 finds the name "1.10" in a map
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.text, name)

@@ -49,8 +49,7 @@ static enum exit_status run_command(const struct recipe *recipe, const struct do
     struct err cause;
 
     if (shell_run(&command, &cause) != 0) {
-        if (cause.code == ERR_USAGE)
-            err_add(&cause, RECIPE_OUTPUT_HINT);
+        err_add(&cause, RECIPE_OUTPUT_HINT);
         content_refuse_at(place, cause.text, e);
         return EXIT_COMMAND;
     }

@@ -157,7 +157,7 @@ static enum exit_status explain_failure(struct job *job, struct err *e)
     if (job->last_line.len > 0) {
         err_add(e, ": ");
         err_add(e, buf_cstr(&job->last_line));
-    } else if (e->code == ERR_USAGE) {
+    } else {
         err_add(e, RECIPE_OUTPUT_HINT);
     }
     return EXIT_COMMAND;

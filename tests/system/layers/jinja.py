@@ -23,7 +23,7 @@ AS_J2 = [
     "{% extends '_base' %}{% block b %}{{ super() }} {% include '_part' %}{% include 'none' ignore missing %}{% endblock %}",
     "{% import '_lib' as a %}{% import '_lib' as b %}{{ a.m(1) }}{{ a.m(2) }}{{ b.m(3) }}",
     "{% for k, v in map.items() %}{{ k }}{% endfor %} {% set get = map.get %}{{ get('z') }} {{ map.keys is defined }} {{ name.split() }}",
-    "{{ '{} {x}'.format(port, x=half) }} {{ '%.2f'|format(half) }} {{ _ is defined }} {{ [half, 1]|sum }} {{ half|round }}",
+    "{{ '{} {x:5}'.format(port, x=half) }} {{ '%.2f'|format(half) }} {{ _ is defined }} {{ [half, 1]|sum }} {{ half|round }}",
 ]
 
 

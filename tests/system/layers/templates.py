@@ -80,6 +80,7 @@ def test_faults_leave_the_files(r):
         (1, "copied", '"@/copied": --render has run on no file'), (4, "none", '"@/none": the key of --template is missing'),
     ]:
         r.fails(status, message, *SHELL, "--template", "@/" + name, "@/a.yaml")
+    r.fails(6, "render ended with 127" + HINT, "--render", "no-such-program", "@/a.yaml")
     r.fails(1, "must end in .j2 or .jq", "--template", "@/twice/a", "@/a.yaml")
     r.fails(6, '"@/good/a.j2": no python3 has Jinja2; install the package python3-jinja2', "--template", "@/good", "@/a.yaml",
             env={**r.env, "PATH": str(r.tmp)})
