@@ -15,6 +15,16 @@ static void setup(void)
     };
 }
 
+static void publish_other(void)
+{
+    const struct command c = {
+        .kind = COMMAND_MEMBER,
+        .member = {
+            .id = 0xab, .name = SPAN("ab"), .n_peer_urls = 1, .peer_urls = {SPAN("http://ab:1")}}};
+    unsigned indexes;
+    ck_assert_int_eq(member_apply(&engine.members, &c, &indexes), MEMBER_DONE);
+}
+
 static bool says(const char *text)
 {
     struct api_reply r = reply_to(&(struct api_request){.target = SPAN("/v2/status")});
@@ -31,6 +41,7 @@ static bool finds_nothing_else(void)
 
 START_TEST(little_room)
 {
+    publish_other();
     struct member_report *r = &engine.other_status.report;
     r->data_bytes = MEMORY_WARN_PERCENT - 1;
     r->disk_free_bytes = r->data_bytes + DIAGNOSIS_DISK_BYTES;
@@ -44,6 +55,7 @@ END_TEST
 
 START_TEST(certificates)
 {
+    publish_other();
     const int64_t day_s = 86400;
     int64_t *end_s = &engine.other_status.report.certificate_end_s;
     *end_s = INT64_MAX;
@@ -59,6 +71,7 @@ END_TEST
 
 START_TEST(lag_and_versions)
 {
+    publish_other();
     engine.other_status.lag = DIAGNOSIS_LAG_ENTRIES;
     ck_assert(finds_nothing_else());
     engine.other_status.lag++;
@@ -79,6 +92,16 @@ START_TEST(only_voters_count_for_the_majority)
 }
 END_TEST
 
+START_TEST(a_member_is_starting_until_clients_can_use_it)
+{
+    ck_assert(says("1 of 2 members up") && says("ab is starting"));
+    publish_other();
+    ck_assert(says("2 of 2 members up"));
+    engine.starting = true;
+    ck_assert(says("1 of 2 members up") && says("\"state\":\"starting\""));
+}
+END_TEST
+
 Suite *status_suite(void)
 {
     Suite *s = suite_create("status");
@@ -88,6 +111,7 @@ Suite *status_suite(void)
     tcase_add_test(t, certificates);
     tcase_add_test(t, lag_and_versions);
     tcase_add_test(t, only_voters_count_for_the_majority);
+    tcase_add_test(t, a_member_is_starting_until_clients_can_use_it);
     suite_add_tcase(s, t);
     return s;
 }
