@@ -76,7 +76,7 @@ def one_too_many_gets_503():
 
 
 class GnutlsClient:
-    """Python cannot send alerts of its choice. What is said before `leave` arrives in one piece."""
+    """Python cannot send alerts of its choice. What is said before `flush` arrives in one piece."""
     CLIENT, CERTIFICATE, WARNING, USER_CANCELED = 2, 1, 1, 90
 
     def __init__(self, server, version):
@@ -106,9 +106,8 @@ class GnutlsClient:
     def renegotiate(self):
         assert self.call("handshake") < 0
 
-    def leave(self):
+    def flush(self):
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
-        self.socket.close()
 
 
 def a_request_beside_a_warning_counts():
@@ -118,8 +117,9 @@ def a_request_beside_a_warning_counts():
             c, key = GnutlsClient(s, version), "/k%d" % n
             for step in steps.split():
                 getattr(c, step)(*[key] if step == "put" else [])
-            c.leave()
+            c.flush()
             wait_for(lambda key=key: s.ask("GET", "/v2/keys" + key).status == 200, "the write is lost: %s, %s" % (version, steps))
+            c.socket.close()
 
 
 def a_host_with_an_underscore_is_served():
