@@ -91,7 +91,9 @@ int main(int argc, char **argv)
     }
     if (argc > 1 && (word[0] != '-' || ctl_claims(argc, argv)))
         return end(ctl_main(argc, argv, admin_main));
-    if (argc == 1 && env_text("COPSE_LOG_FORMAT")[0] == '\0' && env_text("ETCD_LOG_FORMAT")[0] == '\0')
+    /* A log in another format must not begin with a line of plain text. */
+    if (argc == 1 && env_text("COPSE_LOG_FORMAT")[0] == '\0' &&
+        env_text("ETCD_LOG_FORMAT")[0] == '\0')
         fputs("copse: starting a server. `copse help` lists the other commands.\n", stderr);
     serve_main(argc, argv);
 }

@@ -443,8 +443,11 @@ static int check_output(const struct session *s, int status)
 int ctl_main(int argc, char **argv, int (*backup)(int argc, char **argv))
 {
     struct opts global;
-    struct session s = {
-        .program = base_name(argc > 0 ? argv[0] : "copse"), .group = "", .command = "", .global = &global, .backup = backup};
+    struct session s = {.program = base_name(argc > 0 ? argv[0] : "copse"),
+                        .group = "",
+                        .command = "",
+                        .global = &global,
+                        .backup = backup};
     struct buf why = {0}, help = {0};
     size_t count = argc > 1 ? (size_t)argc - 1 : 0;
     int status;
