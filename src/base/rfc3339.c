@@ -64,7 +64,8 @@ bool rfc3339_read(struct span text, int64_t *wall_ns)
     int64_t fraction, offset, ns;
     if (tm.tm_year < -1900 || !take_char(&text, '-') || !take_number(&text, 1, 12, &tm.tm_mon) ||
         !take_char(&text, '-') || !take_number(&text, 1, 31, &tm.tm_mday) ||
-        !(take_char(&text, 'T') || take_char(&text, 't')) || !take_number(&text, 0, 23, &tm.tm_hour) ||
+        !(take_char(&text, 'T') || take_char(&text, 't')) ||
+        !take_number(&text, 0, 23, &tm.tm_hour) ||
         !take_char(&text, ':') || !take_number(&text, 0, 59, &tm.tm_min) ||
         !take_char(&text, ':') || !take_number(&text, 0, 60, &tm.tm_sec) ||
         !take_fraction(&text, &fraction) || !take_offset(&text, &offset) || text.len > 0)

@@ -222,7 +222,8 @@ int lease_claim(struct lease *l, struct session *s, const char *value, struct fa
 int lease_remove_unclaimed(struct lease *l, struct session *s, struct fail *f)
 {
     const char *key = buf_cstr(&l->key);
-    json_t *condition = json_pack("{s:s, s:I}", "key", key, "modifiedIndex", (json_int_t)l->written_index);
+    json_t *condition =
+        json_pack("{s:s, s:I}", "key", key, "modifiedIndex", (json_int_t)l->written_index);
     json_t *removal = json_pack("{s:s, s:s}", "action", "delete", "key", key);
     struct event_reply e;
     int rc = transaction_send_one(s, condition, removal, &e, f);
