@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """In a cluster with a member of the last release, push names that member, and a large import works."""
+import pathlib
 import sys
 
+from checkouts import commit
 from sending import push
 
 from lib.cluster import Cluster
@@ -24,9 +26,22 @@ def old_member_is_named(program):
             assert (requests.count("-X POST"), requests.count("-X PUT")) == (2, 0), requests[-500:]
 
 
+def the_default_message_is_dropped(_):
+    """That release takes a push, but no message."""
+    with Cluster(2, "--election-timeout", "1000") as cluster:
+        cluster.all[1].program = released_program("ee633a2")
+        cluster.start()
+        repo = pathlib.Path(cluster.all[0].dir, "repo")
+        commit(repo, {"a": "1"})
+        for asked in cluster.all:
+            assert "too old for a message" in asked.ctl("push", "-m", "why", str(repo), "/" + asked.name, status=4).stderr
+            assert asked.ctl("push", "--git", str(repo), "/" + asked.name).stderr == ""
+            asked.has("/%s/a" % asked.name, "1")
+
+
 if __name__ == "__main__":
     released = released_program(RELEASED)
     if released is None:
         print("skipped: git does not have commit " + RELEASED)
         sys.exit(77)
-    sys.exit(run([old_member_is_named], sys.argv[1:], args=[released]))
+    sys.exit(run([old_member_is_named, the_default_message_is_dropped], sys.argv[1:], args=[released]))
