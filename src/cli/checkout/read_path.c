@@ -128,12 +128,14 @@ static bool is_tracked(const struct reader *r, const struct level *level)
            json_object_get(r->tracked, level->real) != NULL;
 }
 
-/* For the source itself, and for the target of a link. */
+/* For the source itself, and for the target of a link. A directory may be known by only some of its
+ * files, so git is always asked about one. */
 static bool require_tracked(const struct reader *r, const struct level *level)
 {
     struct err e;
 
-    return is_tracked(r, level) ||
+    return r->source->selection != READ_PATH_TRACKED ||
+           (!S_ISDIR(level->status.st_mode) && is_tracked(r, level)) ||
            git_add_tracked(r->tracked, level->real, place_of(r, level), &r->source->exclude, &e) ==
                0 ||
            document_refuse(r->out, "%s", e.text);

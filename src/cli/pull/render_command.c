@@ -93,7 +93,7 @@ static enum exit_status fetch(struct session *s, const struct opts *o, const cha
     if (status == EXIT_FINE && (status = source_read(&source, out, &e)) != EXIT_FINE)
         status = source.is_missing ? EXIT_FINE : session_fail_text(e.text, status);
     if (status == EXIT_CONNECTION && !opts_flag(o, "diff"))
-        fprintf(stderr, "To need no server, give --from PATH=%s\n", keys[0]);
+        fprintf(stderr, "To render without a server, give --from PATH=%s\n", keys[0]);
     source_fini(&source);
     return status;
 }

@@ -58,12 +58,13 @@ def test_git_takes_only_tracked_files(r):
 
 
 def test_a_tracked_link_brings_no_untracked_file(r):
-    write(r.home / "repo", {"cfg": {"a": "1"}, "shared": {"b": "2", "site.key": "secret"}})
+    write(r.home / "repo", {"cfg": {"a": "1"}, "shared": {"b": "2", "c": "3", "site.key": "secret"}})
     (r.home / "repo/cfg/inner").symlink_to("a")
+    (r.home / "repo/cfg/one").symlink_to("../shared/b")  # is read before the directory that it is in
     (r.home / "repo/cfg/outer").symlink_to("../shared")
     commit(r.home / "repo", {".gitignore": "*.key\n"})
     r.ctl("push", "--git", "--follow-links", "repo/cfg", "@")
-    assert stored(r.member, r.key) == {"a": "1", "inner": "1", "outer": {"b": "2"}}
+    assert stored(r.member, r.key) == {"a": "1", "inner": "1", "one": "2", "outer": {"b": "2", "c": "3"}}
     (r.home / "repo/cfg/key").symlink_to("site.key")
     commit(r.home / "repo", {"cfg": {"site.key": "secret"}})
     refused(r, "git does not track this", "--git", "--follow-links", "repo/cfg", "@")
