@@ -115,8 +115,8 @@ static bool is_among(struct span word, const char *words)
     return false;
 }
 
-/* Appends the text of a node that must be one value. render leaves {host} in what it does not use.
- */
+/* Appends the text of a node that must be one value. render needs no host for the machine's own
+ * settings, which it does not use. */
 static bool add_text(struct settings_file *file, struct span name, const struct document_node *node,
                      struct buf *out)
 {
@@ -131,8 +131,7 @@ static bool add_text(struct settings_file *file, struct span name, const struct 
         return document_refuse_text(d, "", name, " has a NUL");
     if (is_among(name, INPUT_NAMES) || (is_among(name, MACHINE_NAMES) && !file->is_for_render))
         return expand_host(file, node->text, out);
-    if (!is_among(name, MACHINE_NAMES " " COMMAND_NAMES) &&
-        memmem(node->text.ptr, node->text.len, HOST, strlen(HOST)) != NULL)
+    if (!is_among(name, MACHINE_NAMES " " COMMAND_NAMES) && span_contains(node->text, SPAN(HOST)))
         document_warn(d,
                       "{host} is not replaced in this setting; copse-config(1) lists where it is");
     buf_span(out, node->text);
@@ -188,7 +187,8 @@ static struct opts *options_for(struct settings_file *file, struct span name)
     return &file->own;
 }
 
-/* As in the server's file. Only a connection's setting may be empty, as on the command line. */
+/* ~ and null leave a setting out, as in the server's file. So does an empty value, but only for the
+ * options before the command. */
 static bool is_left_out(const struct document_node *node, bool may_be_empty)
 {
     return node->text.len > 0 ? node->kind == DOCUMENT_NULL
