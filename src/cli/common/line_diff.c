@@ -1,7 +1,6 @@
 #include "cli/common/line_diff.h"
 
 #include "base/mem.h"
-#include "base/num.h"
 #include "cli/common/preview.h"
 
 /* One of the two texts. The lines from `start` to before `at` are those of the current hunk. */
@@ -78,39 +77,75 @@ static void pass_common_line(struct diff *d)
     d->after.start = ++d->after.at;
 }
 
-/* Passes a longest common subsequence of the lines ahead. */
-static void pass_common_lines(struct diff *d)
+/* ---- the fewest changes ----
+ *
+ * This is the algorithm of Myers. It starts at the ends of the texts, so that the way back through
+ * its table goes forward. Row R has R + 1 cells. Cell I holds the most lines of `before` that can
+ * be passed with I removed and R - I added lines. */
+
+static size_t cell(size_t row, size_t i)
 {
-    size_t first = d->before.at, n = d->before.count - first, m = d->after.count - first;
+    return row * (row + 1) / 2 + i;
+}
 
-    if (n == 0 || m == 0 || (uint64_t)n * m > LINE_DIFF_PAIRS_MAX)
-        return;
+/* Whether the last change on the best way to that cell removes a line. */
+static bool removes(const uint32_t *table, size_t row, size_t i)
+{
+    return i == row || (i > 0 && table[cell(row - 1, i - 1)] >= table[cell(row - 1, i)]);
+}
 
-    const struct span *a = d->before.lines + first, *b = d->after.lines + first;
-    size_t width = m + 1;
-    /* The length of the longest common subsequence of a[row...] and b[column...]. */
-    uint16_t *common = mem_zalloc((n + 1) * width * sizeof(*common));
+/* The lines of `before` that are passed at that change. */
+static size_t passed_at_change(const uint32_t *table, size_t row, size_t i)
+{
+    if (row == 0)
+        return 0;
+    return removes(table, row, i) ? table[cell(row - 1, i - 1)] + 1 : table[cell(row - 1, i)];
+}
 
-    for (size_t row = n; row-- > 0;) {
-        for (size_t column = m; column-- > 0;) {
-            uint16_t *at = &common[row * width + column];
+/* Returns true once a cell passes all lines ahead, and sets `*i` to that cell. */
+static bool fill_row(const struct diff *d, uint32_t *table, size_t row, size_t *i)
+{
+    const struct side *a = &d->before, *b = &d->after;
+    size_t n = a->count - a->at, m = b->count - b->at;
 
-            *at = (uint16_t)(span_eq(a[row], b[column]) ? at[width + 1] + 1U
-                                                        : num_max(at[width], at[1]));
+    for (*i = 0; *i <= row; ++*i) {
+        size_t x = passed_at_change(table, row, *i), y = x + row - 2 * *i;
+
+        while (x < n && y < m && span_eq(a->lines[a->count - 1 - x], b->lines[b->count - 1 - y])) {
+            x++;
+            y++;
+        }
+        table[cell(row, *i)] = (uint32_t)x;
+        if (x == n && y == m)
+            return true;
+    }
+    return false;
+}
+
+/* Passes the lines ahead, or none if they have too many changes. */
+static void pass_fewest_changes(struct diff *d)
+{
+    uint32_t *table = NULL;
+    size_t rows = 0, i = 0;
+    bool is_found = false;
+
+    while (!is_found && rows <= LINE_DIFF_CHANGES_MAX) {
+        table = mem_realloc(table, cell(rows + 1, 0) * sizeof(*table));
+        is_found = fill_row(d, table, rows++, &i);
+    }
+    for (size_t row = rows - 1; is_found && row > 0; row--) {
+        while (d->before.count - d->before.at > passed_at_change(table, row, i))
+            pass_common_line(d);
+        if (removes(table, row, i)) {
+            d->before.at++;
+            i--;
+        } else {
+            d->after.at++;
         }
     }
-    while (d->before.at < d->before.count && d->after.at < d->after.count) {
-        size_t row = d->before.at - first, column = d->after.at - first;
-        const uint16_t *at = &common[row * width + column];
-
-        if (span_eq(a[row], b[column]))
-            pass_common_line(d);
-        else if (at[width] >= at[1])
-            d->before.at++;
-        else
-            d->after.at++;
-    }
-    mem_free(common);
+    while (is_found && d->before.at < d->before.count)
+        pass_common_line(d);
+    mem_free(table);
 }
 
 static void compare(struct buf *out, struct span before, struct span after, bool is_unified)
@@ -125,7 +160,7 @@ static void compare(struct buf *out, struct span before, struct span after, bool
         a->count--;
         b->count--;
     }
-    pass_common_lines(&d);
+    pass_fewest_changes(&d);
     a->at = a->count;
     b->at = b->count;
     add_hunk(&d);

@@ -3,9 +3,9 @@
 
 #include "base/buf.h"
 
-/* Pairs of lines that are compared at most. Beyond that, all lines from the first difference to the
- * last count as changed. */
-#define LINE_DIFF_PAIRS_MAX (16U << 20)
+/* Removed and added lines. With more, all lines from the first difference to the last count as
+ * changed. */
+#define LINE_DIFF_CHANGES_MAX 4096
 
 /* Appends each removed line with `-` and each added line with `+`, indented. */
 void line_diff(struct buf *out, struct span before, struct span after);

@@ -61,9 +61,9 @@ def long_binary_and_odd_values(m):
     m.put("/v/text", "".join(lines))
     m.put("/v/text", "".join(lines[:3] + lines[4:40] + ["\x1b[2J\n"] + lines[40:]))
     assert m.ctl("history", "--diff", "--limit", "1", "/v").stdout.endswith('(390 bytes) -> (388 bytes)\n    - line 3\n    + "\\x1b[2J"\n')
-    for count, changed in (4096, 4), (4097, 2 * 4097):  # the limit of line_diff
+    for count, changed in (2048, 4096), (2049, 2 * (2049 + 5000)):  # the limit of line_diff
         for end in "a\n", "b\n":
-            m.put("/v/text", end + "same\n" * (count - 2) + end)
+            m.put("/v/text", end * (count - 1) + "same\n" * 5000 + end)
         assert m.ctl("history", "--diff", "--limit", "1", "/v").stdout.count("\n") == 1 + changed
     binary = m.put("/v/%1b", "%ff%00")
     m.put("/v/%1b", "text")

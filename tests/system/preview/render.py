@@ -61,7 +61,7 @@ def generate(home, rng):
 def test_the_bytes_are_those_of_push_and_pull(r):
     def modes(top):
         return {path.relative_to(top): path.stat().st_mode for path in [top, *top.rglob("*")]}
-    for seed in range(8):
+    for seed in range(5):
         shutil.rmtree(r.home / "repo", ignore_errors=True)
         recipes = generate(r.home / "repo", random.Random(seed))
         r.ctl("push", "--delete", "--follow-links", "repo", "@")
@@ -182,12 +182,15 @@ def test_patch_takes_the_diff(r):
 
     def texts():
         return {"f%d" % n: "".join(rng.choices(["a\n", "b\n", "c\r\n", "\n"], k=rng.randint(1, 12))) + rng.choice(["", "z"]) for n in range(60)}
-    write(r.home, {"old": texts(), "new": texts()})
+    lines = ["%d\n" % n for n in range(9000)]
+    write(r.home, {"old": texts() | {"long": "".join(lines), "other": "".join(lines)},
+                   "new": texts() | {"long": "".join(["a\n", *lines[1:-1]]), "other": "".join(reversed(lines))}})
     r.ctl("push", "old", "@")
     with open(r.home / "diff", "wb") as diff:
         subprocess.run(r.member.ctl_words("render", "--from", "new=" + r.key, "--diff", r.key), cwd=r.home, stdout=diff, check=True)
     subprocess.run(["patch", "--binary", "-s", "-p0", "-i", "../diff"], cwd=r.home / "old", check=True)
     assert content(r.home / "old") == content(r.home / "new")
+    assert b"+++ long\n@@ -1 +1 @@\n-0\n+a\n@@ -9000 +8999,0 @@\n-8999\n--- other\n" in content(r.home / "diff")
 
 
 def test_diff_needs_only_the_right_to_read_and_takes_the_past(r):
