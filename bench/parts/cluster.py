@@ -1,10 +1,11 @@
-"""Three members: reads and writes through leader and follower, the loss of a leader, and members at several sites."""
-import http.client, json, signal, threading, time
+"""Three members: their first start, reads and writes, the loss of a leader, and members at several sites."""
+import contextlib, glob, http.client, json, signal, threading, time
+from collections.abc import Iterator
 
 from parts.keys import PUT
 from parts.relay import Relay
-from parts.run import one_key, thr
-from parts.servers import NA, NOW, SRC2, Node, rq
+from parts.run import Ctx, one_key, thr
+from parts.servers import NA, NOW, SRC2, Node, Spec, rq
 
 ROUND_TRIP_S = 0.040
 
@@ -18,10 +19,9 @@ class Cluster:
         try:
             for x in self.nodes:
                 x.start(wait=False)
+            self.first_write_s = self.nodes[0].wait_ready(20, method="PUT", path="/v2/keys/one", body="value=1")
             for x in self.nodes:
                 x.wait_ready(20)
-            self.leader()
-            self.nodes[0].wait_ready(20, method="PUT", path="/v2/keys/one", body="value=1")
             self.nodes[2].wait_ready(5, path="/v2/keys/one?quorum=true")
             self.nodes[1].wait_ready(5, path="/v2/keys/one?quorum=true")
         except Exception:
@@ -40,6 +40,14 @@ class Cluster:
                     pass
             time.sleep(0.005)
         raise NA(f"no leader in {timeout} s")
+
+    def sleeps(self):
+        """How often the threads of all members have gone to sleep."""
+        count = 0
+        for path in (p for x in self.nodes for p in glob.glob(f"/proc/{x.proc.pid}/task/*/status")):
+            with contextlib.suppress(OSError), open(path) as f:  # the thread may have ended
+                count += sum(int(line.split()[1]) for line in f if line.startswith("voluntary_ctxt_switches"))
+        return count
 
     def drop(self):
         for x in self.nodes:
@@ -132,3 +140,22 @@ def w24(ctx, spec):
                     yield f"quorum GET {conns} conns via {t}, round trips", r["p50_us"] / 1e6 / ROUND_TRIP_S
         finally:
             cl.drop()
+
+
+def w25(ctx: Ctx, spec: Spec) -> Iterator[tuple[str, float]]:
+    """The way between members. The number of requests is fixed, so a busy machine only makes the run longer."""
+    cl = Cluster(ctx, spec)
+    try:
+        yield "first start to first write ms", cl.first_write_s * 1000
+        lead = cl.leader()
+        one_key(lead)
+        put = "1 PUT /v2/keys/k%r value=%v"
+        for what, request, conns, total in (("PUT 64 conns", put, 64, 30000), ("PUT 1 conn", put, 1, 2000),
+                                            ("quorum GET 1 conn", "1 GET /v2/keys/k?quorum=true", 1, 5000)):
+            total //= 4 if ctx.a.quick else 1
+            for _ in range(1 if ctx.a.quick else 2):
+                before = cl.sleeps()
+                yield from thr(ctx.load(lead, request, conns=conns, total=total, cpu=cl.nodes, k=1000, V=100), what, lat=False)
+                yield what + " sleeps/op", (cl.sleeps() - before) / total
+    finally:
+        cl.drop()
