@@ -174,6 +174,7 @@ static void stream_begin(struct incoming_request *v, const struct httpd_head *he
     if (!incoming_request_number(head, PROTOCOL_H_LEVEL, &level) || level > UINT32_MAX)
         level = 1;
     engine_peer_level(server_of(v)->api->engine, from, (uint32_t)level);
+    stream_sender_call_back(server_of(v)->streams, from);
     atomic_fetch_add(&server_of(v)->inbound->streams, 1);
     v->reader = (struct frame_reader){
         .from = from, .to = server_of(v)->conf->member_id, .give = give, .ctx = server_of(v)};

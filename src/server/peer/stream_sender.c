@@ -25,7 +25,13 @@
 #define FLUSH_MS       200  /* for what still waits when it ends */
 #define IDLE_MS        60000
 
-enum stream_sender_mail { SENDER_FRAME = 1, SENDER_ADD, SENDER_DROP, SENDER_PROBE };
+enum stream_sender_mail {
+    SENDER_FRAME = 1,
+    SENDER_ADD,
+    SENDER_DROP,
+    SENDER_PROBE,
+    SENDER_CALL_BACK
+};
 
 struct stream_sender {
     /* Fixed. */
@@ -50,7 +56,8 @@ struct drop {
     struct peer_link *link;
 };
 
-struct probe {
+/* Of SENDER_PROBE and SENDER_CALL_BACK. */
+struct peer_mail {
     struct mail mail;
     uint64_t id;
 };
@@ -225,6 +232,15 @@ static void take_probe(struct stream_sender *n, uint64_t id)
     plan_retry(n, l, true, false);
 }
 
+/* A peer that has refused us would do so again. */
+static void take_call_back(struct stream_sender *n, uint64_t id)
+{
+    struct peer_link *l = find(n, id);
+
+    if (l != NULL && atomic_load(&l->refusal) == REFUSAL_NONE)
+        l->retry_ms = l->backoff_ms = 0;
+}
+
 static void take_mail(struct stream_sender *n)
 {
     struct mail *m = mailbox_take(&n->mailbox);
@@ -246,10 +262,14 @@ static void take_mail(struct stream_sender *n)
             mem_free(d);
             break;
         }
-        case SENDER_PROBE: {
-            struct probe *p = CP_CONTAINER_OF(m, struct probe, mail);
+        case SENDER_PROBE:
+        case SENDER_CALL_BACK: {
+            struct peer_mail *p = CP_CONTAINER_OF(m, struct peer_mail, mail);
 
-            take_probe(n, p->id);
+            if (m->kind == SENDER_PROBE)
+                take_probe(n, p->id);
+            else
+                take_call_back(n, p->id);
             mem_free(p);
             break;
         }
@@ -445,10 +465,20 @@ bool stream_sender_send(struct stream_sender *n, struct peer_link *l, struct fra
     return true;
 }
 
-void stream_sender_probe(struct stream_sender *n, uint64_t id)
+static void post_about(struct stream_sender *n, uint64_t id, enum stream_sender_mail kind)
 {
-    struct probe *p = mem_zalloc(sizeof(*p));
+    struct peer_mail *p = mem_zalloc(sizeof(*p));
 
     p->id = id;
-    post(n, &p->mail, SENDER_PROBE);
+    post(n, &p->mail, kind);
+}
+
+void stream_sender_probe(struct stream_sender *n, uint64_t id)
+{
+    post_about(n, id, SENDER_PROBE);
+}
+
+void stream_sender_call_back(struct stream_sender *n, uint64_t id)
+{
+    post_about(n, id, SENDER_CALL_BACK);
 }
