@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 
 #include <stdlib.h>
 
@@ -225,6 +226,7 @@ void consensus_tick(struct consensus *c, uint64_t now_ms)
         consensus_settle(c);
         return;
     }
+    first_election_ask(c);
     guard_non_voter_leader(c);
     guard_candidate_retry(c);
     struct raft_event ev = {.type = RAFT_TIMEOUT};
@@ -236,7 +238,7 @@ void consensus_tick(struct consensus *c, uint64_t now_ms)
  * pipeline back that had no answer since the last one. */
 uint64_t consensus_deadline_ms(const struct consensus *c)
 {
-    uint64_t due = raft_timeout(&c->raft);
+    uint64_t due = num_min(raft_timeout(&c->raft), first_election_deadline_ms(c));
     uint64_t soonest = c->last_tick + c->conf.heartbeat_ms / 2;
     if (consensus_role(c) == CONSENSUS_LEADER && due < soonest && guard_on(c, GUARD_LEADER_TICK))
         return soonest;
@@ -428,6 +430,13 @@ void consensus_members(const struct consensus *c, struct consensus_members *out)
     members_from_raft(&c->raft.configuration, out);
 }
 
+void consensus_stand_within(struct consensus *c, uint64_t wait_ms)
+{
+    uint64_t timeout_ms = c->raft.follower_state.randomized_election_timeout;
+    uint64_t start_ms = num_excess(c->now + wait_ms, timeout_ms);
+    c->raft.election_timer_start = num_min(c->raft.election_timer_start, start_ms);
+}
+
 /* The survivors of a leader do not all stand for election at once. */
 #define HURRY_MS 100
 
@@ -443,9 +452,6 @@ void consensus_lost(struct consensus *c, uint64_t peer, uint64_t now_ms)
         return;
     c->raft.follower_state.current_leader.id = 0;
     uint64_t wait = (c->conf.seed ^ c->conf.seed >> 17 ^ c->now * 0x9e3779b97f4a7c15u) % HURRY_MS;
-    uint64_t timeout = c->raft.follower_state.randomized_election_timeout;
-    uint64_t start = c->now + wait > timeout ? c->now + wait - timeout : 0;
-    if (start < c->raft.election_timer_start)
-        c->raft.election_timer_start = start;
+    consensus_stand_within(c, wait);
     consensus_tell_role(c);
 }

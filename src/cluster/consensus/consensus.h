@@ -97,6 +97,8 @@ void consensus_free(struct consensus *c);
 /* A sole voter comes out as leader with all entries applied. */
 int consensus_start(struct consensus *c, const struct consensus_boot *boot, uint64_t now_ms,
                     struct err *e) CP_MUST_CHECK;
+/* After the start with a new log: the first election begins as soon as all founders agree. */
+void consensus_hurry_first_election(struct consensus *c);
 
 /* Leader: appends N entries in one go; fills each entry's term; shares the payloads. *first = index
  * of the first. 0, ERR_NOT_LEADER, ERR_FULL, ERR_BUSY (leader, but handing over: keep them and try

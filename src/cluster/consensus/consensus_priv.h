@@ -56,6 +56,11 @@ struct consensus {
         struct peer_timeout_now what;
     } early;
 
+    struct {
+        bool hurries;               /* this founder asks the others */
+        bool agreed[LIMIT_MEMBERS]; /* by position in the configuration */
+    } first_election;
+
     struct { /* as last told by ops.role */
         enum consensus_role role;
         uint64_t term, leader;
@@ -78,6 +83,11 @@ CP_NORETURN void consensus_fatal(const struct consensus *c, const char *what);
         if (CP_UNLIKELY(!(cond)))                                                                  \
             consensus_fatal((c), (what));                                                          \
     } while (0)
+
+/* consensus.c */
+
+/* Follower: lets the election timer run out in WAIT_MS at the latest. */
+void consensus_stand_within(struct consensus *c, uint64_t wait_ms);
 
 /* step.c */
 
@@ -109,6 +119,14 @@ void consensus_tell_role(struct consensus *c);
 struct follower *consensus_follower(struct consensus *c, uint64_t id);
 /* An append with this commit index goes to ID. */
 void consensus_told_commit(struct consensus *c, uint64_t id, uint64_t commit);
+
+/* first_election.c */
+
+/* When first_election_ask is due; UINT64_MAX: never. */
+uint64_t first_election_deadline_ms(const struct consensus *c);
+void first_election_ask(struct consensus *c);
+/* Looks at any PEER_VOTE_RESULT. */
+void first_election_count(struct consensus *c, const struct peer_message *result);
 
 /* receive.c */
 void consensus_raise_term(struct consensus *c);

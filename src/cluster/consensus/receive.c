@@ -149,6 +149,7 @@ void consensus_raise_term(struct consensus *c)
 static void receive_vote_result(struct consensus *c, struct raft_message *q,
                                 const struct peer_message *m)
 {
+    first_election_count(c, m);
     if (!guard_vote_result(c, m))
         return;
     q->request_vote_result =

@@ -454,7 +454,9 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
 static int first_turn(struct engine *e, bool fresh, struct err *err)
 {
     env_begin_turn(&e->env);
-    if (!fresh)
+    if (fresh)
+        consensus_hurry_first_election(e->env.consensus);
+    else
         e->peer_messages.votes_ms = e->env.now_ms + e->env.election_ms;
     announcement_turn(&e->announcement);
     writes_submit(&e->writes, e->state.term);

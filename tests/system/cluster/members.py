@@ -538,8 +538,17 @@ def test_forgotten():
         assert sum(m.log().count("snapshot.taken") for m in g.all) <= 2, "snapshots are made again and again"
 
 
+def test_founders_wait_for_no_election_timeout():
+    """That timeout is longer here than the test waits."""
+    with Cluster(3, "--election-timeout", "50000") as g:
+        g.launch()
+        wait_for(g.all[0].is_healthy, "there is no leader", patience_s=49)
+        g.all[0].insist("/a", "1")
+
+
 # The longest first.
-TESTS = [test_forgotten, test_killed_while_it_joins, test_grown_and_shrunk, test_strict, test_disaster, test_older_copy, test_founded, test_restored, test_counted, test_mistakes, test_moved]
+TESTS = [test_forgotten, test_killed_while_it_joins, test_grown_and_shrunk, test_strict, test_disaster, test_older_copy, test_founded, test_restored, test_counted, test_mistakes, test_moved,
+         test_founders_wait_for_no_election_timeout]
 
 if __name__ == "__main__":
     if not os.access(os.environ.get("COPSE", ""), os.X_OK):

@@ -5,6 +5,7 @@ SINGLE_THREADED_TESTS += %D%/test_consensus
 %C%_test_consensus_SOURCES = \
 	%D%/rig.c %D%/rig.h \
 	%D%/test_consensus.c \
+	%D%/test_first_election.c \
 	%D%/test_forget.c \
 	%D%/test_libraft_workarounds.c \
 	%D%/test_log_cache.c \

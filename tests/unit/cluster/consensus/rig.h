@@ -53,6 +53,7 @@ struct log_entry rig_command(const char *text);
 struct blob *rig_members(unsigned n, unsigned voters);
 
 Suite *consensus_suite(void);
+Suite *first_election_suite(void);
 Suite *forget_suite(void);
 Suite *guards_suite(void);
 Suite *haste_suite(void);

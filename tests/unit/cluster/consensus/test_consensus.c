@@ -294,6 +294,7 @@ int main(void)
     srunner_add_suite(r, forget_suite());
     srunner_add_suite(r, guards_suite());
     srunner_add_suite(r, haste_suite());
+    srunner_add_suite(r, first_election_suite());
     srunner_add_suite(r, log_cache_suite());
     srunner_add_suite(r, outdated_suite());
     srunner_run_all(r, CK_ENV);
