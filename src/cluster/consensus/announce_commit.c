@@ -1,5 +1,8 @@
 /* announce_commit: tells followers at once what is committed. The core would wait for the next
- * entries or heartbeat, and a follower that forwarded a write would wait with it. */
+ * entries or heartbeat, and a follower that forwarded a write would wait with it.
+ *
+ * A follower does not answer an announcement, since the leader would learn nothing. It still
+ * answers heartbeats, which make up for a lost acknowledgement. */
 #include "cluster/consensus/consensus_priv.h"
 
 static bool is_member(const struct consensus *c, uint64_t id)
@@ -65,4 +68,13 @@ void consensus_announce(struct consensus *c)
         tell_commit(c, s->id, match);
     }
     consensus_flush(c);
+}
+
+bool consensus_is_announcement(const struct consensus *c, const struct peer_message *append)
+{
+    const struct peer_append *a = &append->append;
+    if (a->n > 0 || append->term != consensus_term(c) || consensus_leader(c) != append->from)
+        return false;
+    return a->prev_index <= c->raft.follower_state.match && a->prev_index <= c->raft.last_stored &&
+           useful_commit(a->commit, a->prev_index) > c->commit;
 }

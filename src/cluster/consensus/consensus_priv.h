@@ -71,6 +71,7 @@ struct consensus {
     size_t scratch_slots;
     const struct log_entry *fed; /* our side of the entries of the event */
     uint64_t fed_term; /* term of the append or snapshot being answered, else the highest number */
+    bool fed_announcement; /* the append gets no result: consensus_is_announcement */
 
     struct blob *nothing; /* payload of barriers */
 };
@@ -119,6 +120,8 @@ void consensus_tell_role(struct consensus *c);
 struct follower *consensus_follower(struct consensus *c, uint64_t id);
 /* An append with this commit index goes to ID. */
 void consensus_told_commit(struct consensus *c, uint64_t id, uint64_t commit);
+/* Follower: does APPEND only say that entries are committed which this member has acknowledged? */
+bool consensus_is_announcement(const struct consensus *c, const struct peer_message *append);
 
 /* first_election.c */
 

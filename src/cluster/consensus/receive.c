@@ -258,7 +258,9 @@ static void dispatch(struct consensus *c, const struct peer_message *m)
     switch (m->type) {
     case PEER_APPEND:
         q.type = RAFT_APPEND_ENTRIES;
+        c->fed_announcement = consensus_is_announcement(c, m);
         receive_append(c, &q, m);
+        c->fed_announcement = false;
         return;
     case PEER_APPEND_RESULT:
         q.type = RAFT_APPEND_ENTRIES_RESULT;

@@ -144,6 +144,8 @@ static struct peer_message *translate(struct consensus *c, const struct raft_mes
     case RAFT_INSTALL_SNAPSHOT:
         return translate_snapshot(c, m);
     case RAFT_APPEND_ENTRIES_RESULT:
+        if (c->fed_announcement && m->append_entries_result.rejected == 0)
+            return NULL;
         p = peer_message_new(PEER_APPEND_RESULT, self, m->server_id, 0);
         p->term = m->append_entries_result.term;
         p->append_result.rejected = m->append_entries_result.rejected;

@@ -62,6 +62,31 @@ static void follower(struct rig *r)
     rig_forget(r);
 }
 
+/* Member 2 gets an append without entries. Returns whether it answers. */
+static bool answers_empty_append(struct rig *r, uint64_t term, uint64_t prev_index, uint64_t commit)
+{
+    rig_forget(r);
+    ck_assert(rig_receive(r, rig_append(r, 1, 2, term, prev_index, 2, 0, commit)));
+    rig_sync(r);
+    return rig_sent(r, PEER_APPEND_RESULT, 1) != NULL;
+}
+
+START_TEST(only_an_announcement_gets_no_answer)
+{
+    struct rig r;
+    follower(&r);
+    ck_assert(rig_receive(&r, rig_append(&r, 1, 2, 2, 1, 1, 3, 1)));
+    rig_sync(&r);
+    ck_assert(!answers_empty_append(&r, 2, 4, 2));
+    ck_assert_uint_eq(r.applied, 2);
+    ck_assert(answers_empty_append(&r, 2, 4, 2)); /* a heartbeat */
+    ck_assert(answers_empty_append(&r, 2, 2, 9)); /* the same to a follower that lags */
+    ck_assert(answers_empty_append(&r, 2, 5, 3)); /* an entry is missing */
+    ck_assert(answers_empty_append(&r, 3, 4, 3)); /* a new term */
+    rig_fini(&r);
+}
+END_TEST
+
 START_TEST(loss_of_the_leader_shortens_the_wait)
 {
     struct rig r;
@@ -147,6 +172,7 @@ Suite *haste_suite(void)
     tcase_add_test(tc, commit_is_told_once);
     tcase_add_test(tc, followers_of_now_keep_their_place);
     tcase_add_test(tc, followers_announce_nothing);
+    tcase_add_test(tc, only_an_announcement_gets_no_answer);
     tcase_add_test(tc, loss_of_the_leader_shortens_the_wait);
     tcase_add_test(tc, loss_of_the_leader_frees_the_vote);
     tcase_add_test(tc, leader_that_lives_after_all_is_followed);
