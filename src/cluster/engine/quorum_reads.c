@@ -9,7 +9,7 @@
 #define RETRY_MS 20
 #define LOOK_MS  200 /* an abandoned read keeps its connection that long */
 /* Between two questions that are under way. Where answers come sooner, one question at a time
- * serves more reads with fewer frames. */
+ * serves more reads with fewer frames. Also the time that the quick voters have to answer. */
 #define GAP_MS 2
 
 #define CAUSE_TIMEOUT "etcdserver: request timed out"
@@ -166,22 +166,37 @@ static void count_confirmations(struct quorum_reads *q)
         if (as_far > voters / 2)
             newest = num_max(newest, numbers[i]);
     }
+    if (newest > q->majority_number) {
+        q->majority_number = newest;
+        for (unsigned i = 0; i < LIMIT_MEMBERS; i++)
+            q->confirmed[i].quick = q->confirmed[i].number >= newest;
+    }
     answered(q, newest, 0);
 }
 
-/* Puts the newest question to the voters that have not confirmed it. */
-static void ask_voters(struct quorum_reads *q)
+static bool is_slow(const struct quorum_reads *q, uint64_t id)
+{
+    for (unsigned i = 0; i < LIMIT_MEMBERS; i++)
+        if (q->confirmed[i].id == id)
+            return !q->confirmed[i].quick;
+    return false;
+}
+
+/* Puts the newest question to the voters that have not confirmed it: to ALL, or to the quick. */
+static void ask_voters(struct quorum_reads *q, bool all)
 {
     struct consensus_members now;
     consensus_members(q->env->consensus, &now);
     for (unsigned i = 0; i < now.n; i++) {
         if (now.m[i].role != MEMBER_VOTER || confirmed_by(q, now.m[i].id) == q->number)
             continue;
+        if (!all && is_slow(q, now.m[i].id))
+            continue;
         struct frame *f = frame_new(FRAME_CONFIRM, q->env->self, now.m[i].id);
         f->confirm = (struct frame_confirm){.term = q->term, .number = q->number};
         (void)env_send(q->env, f);
     }
-    q->again_ms = q->env->now_ms + q->env->heartbeat_ms;
+    q->again_ms = q->env->now_ms + (all ? q->env->heartbeat_ms : GAP_MS);
     count_confirmations(q); /* the leader may be the only voter */
 }
 
@@ -317,7 +332,7 @@ void quorum_reads_turn(struct quorum_reads *q)
         return;
     /* A question that is put again keeps its number: the answer to the first one is as good. */
     if (leads)
-        ask_voters(q);
+        ask_voters(q, under_way);
     else
         ask_leader(q);
 }

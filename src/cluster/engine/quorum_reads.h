@@ -9,6 +9,9 @@
  * and roles, and an answer also counts for all earlier numbers. So it does no harm if a question or
  * an answer is lost, or if the leader answers only the newest one, as released programs do.
  *
+ * A majority is enough, so the leader first asks only the voters that were quickest last time. It
+ * asks the others too if no majority has answered within two milliseconds.
+ *
  * Reads that wait for an index of the store, which the client has seen elsewhere, are kept here
  * too. Engine thread only. */
 #pragma once
@@ -28,6 +31,7 @@ struct read_queue {
 /* The newest question that a voter has confirmed. */
 struct read_confirmation {
     uint64_t id, number;
+    bool quick; /* it was part of the last majority */
 };
 
 struct quorum_reads {
@@ -39,6 +43,7 @@ struct quorum_reads {
     uint64_t next_index;      /* the smallest min_index in behind, or less */
     uint64_t look_ns;         /* not before this can a read be overdue or abandoned */
     uint64_t session, number; /* of the newest question, to the leader or to the voters */
+    uint64_t majority_number; /* leader: the newest question that a majority has confirmed */
     uint64_t term, leader;    /* in which, and under whom it was put */
     uint64_t again_ms;        /* not before this is it put again */
     uint64_t next_ms;         /* not before this does another one join it */

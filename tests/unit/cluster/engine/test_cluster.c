@@ -114,6 +114,32 @@ START_TEST(quorum_reads_on_any_member)
 }
 END_TEST
 
+/* A busy machine makes the quick voter late, so this reads until it is not. */
+static void read_until_one_voter_is_asked(void)
+{
+    for (unsigned asked = 0; asked != 1;) {
+        unsigned leader = trio_leader();
+        atomic_uint *questions = &trio.m[leader].frames[FRAME_CONFIRM];
+        unsigned before = *questions;
+        ck_assert_int_eq(trio_read(leader), V2_OK);
+        asked = *questions - before;
+    }
+}
+
+/* Whichever follower falls silent, the other one takes its place. */
+START_TEST(a_quorum_read_asks_only_a_majority)
+{
+    unsigned leader = trio_leader();
+    read_until_one_voter_is_asked();
+    for (unsigned i = 1; i < 3; i++) {
+        trio_cut((leader + i) % 3, true);
+        read_until_one_voter_is_asked();
+        trio_cut((leader + i) % 3, false);
+        trio_put_well((leader + i) % 3, "/back", "1");
+    }
+}
+END_TEST
+
 static uint64_t index_of(unsigned member)
 {
     struct store *store = engine_store(trio.m[member].engine);
@@ -434,6 +460,7 @@ static Suite *cluster_suite(void)
     tcase_add_test(t, all_come_back_without_being_told);
     tcase_add_test(t, leader_cut_off_comes_back);
     tcase_add_test(t, quorum_reads_on_any_member);
+    tcase_add_test(t, a_quorum_read_asks_only_a_majority);
     tcase_add_test(t, reads_wait_for_an_index);
     tcase_add_test(t, reads_wait_no_longer_than_told);
     tcase_add_test(t, leader_that_stops_hands_over);
