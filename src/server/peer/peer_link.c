@@ -2,10 +2,15 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
+#include "base/num.h"
 
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
-#define KEEP_BYTES 1048576 /* of the encoded frames' memory */
+#define KEEP_BYTES     1048576 /* of the encoded frames' memory */
+#define CHUNK_BYTES    262144
+#define SEND_NOW_BYTES 65536 /* a larger frame would hold up the engine */
 
 struct peer_link *peer_link_new(const struct wire_peer *peer)
 {
@@ -20,6 +25,8 @@ struct peer_link *peer_link_new(const struct wire_peer *peer)
     }
     atomic_init(&l->refs, 1);
     list_init(&l->place);
+    pthread_mutex_init(&l->lock, NULL);
+    l->socket = -1;
     l->last = &l->first;
     return l;
 }
@@ -35,6 +42,7 @@ void peer_link_unref(struct peer_link *l)
     if (l == NULL || atomic_fetch_sub_explicit(&l->refs, 1, memory_order_acq_rel) > 1)
         return;
     peer_link_clear(l);
+    pthread_mutex_destroy(&l->lock);
     buf_fini(&l->out);
     for (unsigned i = 0; i < l->n_urls; i++)
         mem_free(l->urls[i]);
@@ -69,7 +77,9 @@ bool peer_link_has_snapshot(const struct peer_link *l, const struct sent_snapsho
            l->delivered_downs == metric_get(&l->downs) && now_ms < l->delivered_ms + LOADING_MS;
 }
 
-void peer_link_queue(struct peer_link *l, struct frame *f)
+/* ---- frames: with the lock, or without a socket ---- */
+
+static void append(struct peer_link *l, struct frame *f)
 {
     f->mail.next = NULL;
     *l->last = &f->mail;
@@ -90,50 +100,127 @@ static struct frame *take(struct peer_link *l)
     return f;
 }
 
-bool peer_link_is_idle(const struct peer_link *l)
+static bool is_idle(const struct peer_link *l)
 {
     return l->first == NULL && l->out_at == l->out.len;
 }
 
-void peer_link_clear(struct peer_link *l)
-{
-    while (l->first != NULL)
-        frame_free(take(l));
-    buf_clear(&l->out);
-    l->out_at = 0;
-}
-
-/* Encodes about as much as fits; the rest of a large frame goes with the next piece. */
+/* Encodes about ROOM bytes. For the socket they become one chunk; libcurl makes its own. */
 static void refill(struct peer_link *l, size_t room)
 {
-    buf_clear(&l->out);
+    size_t bytes = 0;
+    struct mail *end;
+
+    buf_shrink(&l->out, KEEP_BYTES);
     l->out_at = 0;
-    if (l->out.cap > KEEP_BYTES)
-        buf_fini(&l->out);
-    while (l->first != NULL && l->out.len < room) {
+    for (end = l->first; end != NULL && bytes < room; end = end->next)
+        bytes += frame_bytes(CP_CONTAINER_OF(end, struct frame, mail));
+    if (l->socket >= 0)
+        buf_printf(&l->out, "%zx\r\n", bytes);
+    while (l->first != end) {
         struct frame *f = take(l);
 
         frame_encode(f, &l->out);
         frame_free(f);
     }
+    if (l->socket >= 0)
+        buf_lit(&l->out, "\r\n");
+    metric_count(&l->sent_bytes, bytes);
+}
+
+/* After a failure the socket wakes the sender's thread: it has room again, or it has hung up. */
+static void write_socket(struct peer_link *l)
+{
+    while (!is_idle(l)) {
+        if (l->out_at == l->out.len)
+            refill(l, CHUNK_BYTES);
+
+        ssize_t n = send(l->socket, l->out.ptr + l->out_at, l->out.len - l->out_at,
+                         MSG_DONTWAIT | MSG_NOSIGNAL);
+
+        if (n < 0)
+            return;
+        l->out_at += (size_t)n;
+    }
+}
+
+/* ---- engine thread ---- */
+
+bool peer_link_send_now(struct peer_link *l, struct frame *f)
+{
+    if (frame_bytes(f) > SEND_NOW_BYTES || pthread_mutex_trylock(&l->lock) != 0)
+        return false;
+
+    bool takes = l->socket >= 0 && is_idle(l);
+
+    if (takes) {
+        append(l, f);
+        write_socket(l);
+    }
+    pthread_mutex_unlock(&l->lock);
+    return takes;
+}
+
+/* ---- sender's thread ---- */
+
+void peer_link_use_socket(struct peer_link *l, int fd)
+{
+    pthread_mutex_lock(&l->lock);
+    l->socket = fd;
+    pthread_mutex_unlock(&l->lock);
+}
+
+void peer_link_write(struct peer_link *l)
+{
+    pthread_mutex_lock(&l->lock);
+    write_socket(l);
+    pthread_mutex_unlock(&l->lock);
+}
+
+void peer_link_queue(struct peer_link *l, struct frame *f)
+{
+    pthread_mutex_lock(&l->lock);
+    append(l, f);
+    pthread_mutex_unlock(&l->lock);
+}
+
+bool peer_link_is_idle(struct peer_link *l)
+{
+    pthread_mutex_lock(&l->lock);
+
+    bool idle = is_idle(l);
+
+    pthread_mutex_unlock(&l->lock);
+    return idle;
+}
+
+void peer_link_clear(struct peer_link *l)
+{
+    pthread_mutex_lock(&l->lock);
+    if (l->socket >= 0)
+        close(l->socket);
+    l->socket = -1;
+    while (l->first != NULL)
+        frame_free(take(l));
+    buf_clear(&l->out);
+    l->out_at = 0;
+    pthread_mutex_unlock(&l->lock);
 }
 
 size_t peer_link_read(void *link, char *bytes, size_t n)
 {
     struct peer_link *l = link;
-    size_t len;
 
-    if (l->out_at == l->out.len)
-        refill(l, n);
-    len = l->out.len - l->out_at;
-    if (len == 0) {
+    if (l->socket >= 0 || is_idle(l)) {
         l->starved = true;
         return CURL_READFUNC_PAUSE;
     }
-    if (len > n)
-        len = n;
+    if (l->out_at == l->out.len)
+        refill(l, n);
+
+    size_t len = num_min(l->out.len - l->out_at, n);
+
     memcpy(bytes, l->out.ptr + l->out_at, len);
     l->out_at += len;
-    metric_count(&l->sent_bytes, len);
     return len;
 }

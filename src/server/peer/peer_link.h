@@ -1,5 +1,9 @@
 /* peer_link: the way to one peer. The engine thread asks whether it is up and how much waits in it,
- * the stream sender owns the stream; counted, since a snapshot on its way holds it too. */
+ * the stream sender owns the stream; counted, since a snapshot on its way holds it too.
+ *
+ * libcurl opens every stream. Over TLS it also sends the frames, on the sender's thread. Without
+ * TLS the link writes them to the socket itself. The engine thread can then send a small frame at
+ * once, which costs less than waking the sender. */
 #pragma once
 
 #include "api/api.h"
@@ -7,6 +11,7 @@
 #include "cluster/wire/transport.h"
 #include "server/peer/outgoing_request.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -25,23 +30,26 @@ struct peer_link {
     atomic_uint refs;
     atomic_bool up;         /* stream_sender sets: the peer takes frames */
     _Atomic uint64_t up_ns; /* stream_sender sets: since when, monotonic */
-    atomic_size_t waiting;  /* bytes: engine adds, stream_sender takes off once libcurl has them */
+    atomic_size_t waiting;  /* bytes of the frames that are not encoded yet */
     _Atomic uint64_t sent_bytes,
-        downs;             /* stream_sender raises; downs: streams that were up and ended */
+        downs;             /* downs: streams that were up and ended */
     atomic_bool uploading; /* a snapshot is on its way; engine sets, snapshot_sender clears */
     _Atomic enum peer_refusal refusal; /* stream_sender sets: of the last try */
     /* Belongs to who has set uploading. */
     struct sent_snapshot delivered;         /* the last one that has arrived */
     uint64_t delivered_ms, delivered_downs; /* when, monotonic, and how many downs there were */
+    /* Guarded by lock. The engine thread only tries it, and touches nothing without a socket. */
+    pthread_mutex_t lock;
+    int socket;                 /* owned, set by the sender's thread; -1: libcurl sends */
+    struct mail *first, **last; /* frames, oldest first */
+    struct buf out;             /* encoded */
+    size_t out_at;              /* how much of it is sent */
     /* Sender's thread only. */
     struct list place;
     struct mail mail; /* stream_sender.c */
     bool active;
     struct outgoing_request request;
     uint64_t stream;            /* its number, from 1 */
-    struct mail *first, **last; /* frames, oldest first */
-    struct buf out;             /* encoded */
-    size_t out_at;              /* of them libcurl has so many */
     bool starved;               /* libcurl waits to be told that there is more */
     unsigned url;               /* to be tried next */
     unsigned tried;             /* URLs in a row without success */
@@ -65,10 +73,20 @@ void peer_link_delivered(struct peer_link *l, const struct sent_snapshot *s, uin
 bool peer_link_has_snapshot(const struct peer_link *l, const struct sent_snapshot *s,
                             uint64_t now_ms);
 
-/* Sender's thread only. Takes F. */
+/* Engine thread, while no other frame waits. Takes F and returns true if it can be written at once.
+ * What does not fit into the socket is left for peer_link_write. */
+bool peer_link_send_now(struct peer_link *l, struct frame *f) CP_MUST_CHECK;
+
+/* The rest is for the sender's thread. */
+
+/* Takes FD, the socket of a stream whose body has not begun. */
+void peer_link_use_socket(struct peer_link *l, int fd);
+/* With a socket: writes until nothing waits or the socket is full. */
+void peer_link_write(struct peer_link *l);
+/* Takes F. */
 void peer_link_queue(struct peer_link *l, struct frame *f);
-bool peer_link_is_idle(const struct peer_link *l);
-/* Drops what waits. */
+bool peer_link_is_idle(struct peer_link *l);
+/* Drops what waits, and closes the socket. */
 void peer_link_clear(struct peer_link *l);
 /* outgoing_request_read of the stream; CTX is the link. */
 size_t peer_link_read(void *link, char *bytes, size_t n);

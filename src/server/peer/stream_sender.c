@@ -1,5 +1,6 @@
 /* stream_sender: one libcurl multi handle for the streams to all peers. What the engine sends comes
- * through the mailbox, whose eventfd is one of the descriptors that curl_multi_poll watches.
+ * through the mailbox, whose eventfd is one of the descriptors that curl_multi_poll watches. Small
+ * frames without TLS usually bypass this thread: see peer_link.h.
  *
  * A line is waiting (for retry_ms), active, or up. It is up from the peer's "100 Continue" until
  * the stream breaks; frames that are there then are lost, later ones are refused to the engine. */
@@ -15,6 +16,7 @@
 #include "server/peer/protocol.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/epoll.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -24,6 +26,7 @@
 #define REFUSED_MS     5000 /* after a refusal, which somebody must mend */
 #define FLUSH_MS       200  /* for what still waits when it ends */
 #define IDLE_MS        60000
+#define NO_STREAM      0 /* an event that only wakes the thread */
 
 enum stream_sender_mail {
     SENDER_FRAME = 1,
@@ -43,7 +46,9 @@ struct stream_sender {
     atomic_bool stop;
     /* Sender's thread only. */
     CURLM *multi;
-    int hangups; /* epoll: streams whose peer closes; libcurl tells only when it next sends */
+    /* epoll: streams whose peer closes, which libcurl tells only when it next sends; and the
+     * sockets of links, when they have room again. */
+    int events;
     struct list links;
     uint64_t streams; /* begun so far */
     uint64_t now_ms;
@@ -97,14 +102,36 @@ static void hang_up(struct peer_link *l)
     peer_link_clear(l);
 }
 
+/* Without TLS the link gets a descriptor of its own, since libcurl may close FD at any time. If
+ * that fails, libcurl sends the frames. */
+static void share_socket(struct stream_sender *n, struct peer_link *l, int fd)
+{
+    struct epoll_event room = {.events = EPOLLOUT | EPOLLET, .data.u64 = NO_STREAM};
+
+    if (strncasecmp(l->urls[l->url], "http:", 5) != 0)
+        return;
+
+    int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+
+    if (copy < 0)
+        return;
+    if (epoll_ctl(n->events, EPOLL_CTL_ADD, copy, &room) == 0)
+        peer_link_use_socket(l, copy);
+    else
+        close(copy);
+}
+
 static void note_up(struct stream_sender *n, struct peer_link *l)
 {
     struct epoll_event ev = {.events = EPOLLRDHUP | EPOLLONESHOT, .data.u64 = l->stream};
+    int fd = outgoing_request_socket(&l->request);
 
     /* Without a socket the peer has hung up already. After any other failure the stream works, and
      * libcurl notices its end when it next sends. */
-    if (epoll_ctl(n->hangups, EPOLL_CTL_ADD, outgoing_request_socket(&l->request), &ev) < 0)
+    if (epoll_ctl(n->events, EPOLL_CTL_ADD, fd, &ev) < 0)
         l->hung = errno == EBADF;
+    else
+        share_socket(n, l, fd);
     log_info("peer.up", LOG_MEMBER("peer", l->id), LOG_S("url", l->urls[l->url]));
     l->told = false;
     l->tried = l->refused = 0;
@@ -183,7 +210,7 @@ static void end_of_stream(struct stream_sender *n, struct peer_link *l)
 static void take_hangups(struct stream_sender *n)
 {
     struct epoll_event ev[16];
-    int found = epoll_wait(n->hangups, ev, CP_COUNT(ev), 0);
+    int found = epoll_wait(n->events, ev, CP_COUNT(ev), 0);
 
     /* What the peer said before it closed has been read by now. */
     LIST_FOREACH (at, &n->links) {
@@ -291,7 +318,7 @@ static void attend(struct stream_sender *n)
     LIST_FOREACH (at, &n->links) {
         struct peer_link *l = CP_CONTAINER_OF(at, struct peer_link, place);
 
-        if (l->starved && l->first != NULL) {
+        if (l->socket < 0 && l->starved && l->first != NULL) {
             l->starved = false;
             (void)curl_easy_pause(l->request.call.easy, CURLPAUSE_CONT);
         }
@@ -324,6 +351,17 @@ static void look_for_answers(struct stream_sender *n)
     }
 }
 
+/* Must follow take_hangups, which also takes the news that a socket has room. */
+static void write_sockets(struct stream_sender *n)
+{
+    LIST_FOREACH (at, &n->links) {
+        struct peer_link *l = CP_CONTAINER_OF(at, struct peer_link, place);
+
+        if (l->socket >= 0)
+            peer_link_write(l);
+    }
+}
+
 static void turn(struct stream_sender *n, int wait_max_ms)
 {
     int running, wait;
@@ -336,12 +374,13 @@ static void turn(struct stream_sender *n, int wait_max_ms)
     for (struct call *c; (c = call_next_ended(n->multi)) != NULL;)
         end_of_stream(n, CP_CONTAINER_OF(c, struct peer_link, request.call));
     take_hangups(n);
+    write_sockets(n);
     wait = wait_ms(n);
     if (wait > wait_max_ms)
         wait = wait_max_ms;
     if (mailbox_sleep_begin(&n->mailbox)) {
         struct curl_waitfd fds[] = {{.fd = n->mailbox.wake_fd, .events = CURL_WAIT_POLLIN},
-                                    {.fd = n->hangups, .events = CURL_WAIT_POLLIN}};
+                                    {.fd = n->events, .events = CURL_WAIT_POLLIN}};
 
         (void)curl_multi_poll(n->multi, fds, CP_COUNT(fds), wait, NULL);
         mailbox_sleep_end(&n->mailbox);
@@ -378,16 +417,16 @@ static void stream_sender_free(struct stream_sender *n)
 {
     if (n->multi != NULL)
         curl_multi_cleanup(n->multi);
-    if (n->hangups >= 0)
-        close(n->hangups);
+    if (n->events >= 0)
+        close(n->events);
     mailbox_fini(&n->mailbox);
     mem_free(n);
 }
 
 static int prepare(struct stream_sender *n, struct err *e)
 {
-    n->hangups = epoll_create1(EPOLL_CLOEXEC);
-    if (n->hangups < 0)
+    n->events = epoll_create1(EPOLL_CLOEXEC);
+    if (n->events < 0)
         return err_sys(e, errno, "peer: epoll");
     n->multi = call_multi_new();
     return 0;
@@ -455,9 +494,12 @@ bool stream_sender_send(struct stream_sender *n, struct peer_link *l, struct fra
 {
     size_t bytes = frame_bytes(*f);
 
-    atomic_fetch_add_explicit(&l->waiting, bytes, memory_order_relaxed);
     (*f)->mail.kind = SENDER_FRAME;
-    if (!mailbox_post(&n->mailbox, &(*f)->mail)) {
+
+    size_t before = atomic_fetch_add_explicit(&l->waiting, bytes, memory_order_relaxed);
+    bool sent = before == 0 && peer_link_send_now(l, *f);
+
+    if (!sent && !mailbox_post(&n->mailbox, &(*f)->mail)) {
         atomic_fetch_sub_explicit(&l->waiting, bytes, memory_order_relaxed);
         return false;
     }

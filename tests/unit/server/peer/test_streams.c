@@ -73,6 +73,32 @@ START_TEST(a_frame_of_any_size_passes)
 }
 END_TEST
 
+/* Small frames leave from this thread until the socket is full, and large ones from the sender's.
+ * The rest must follow when there is room, although no further frame comes. */
+START_TEST(a_full_socket_keeps_the_order_and_goes_on)
+{
+    enum { PAIRS = 300 };
+    size_t bytes = _i == 0 ? 60000 : 70000;
+
+    node_open(&b);
+    node_meet(&a, &b);
+    node_reach(&a, &b, 0);
+    pthread_mutex_lock(&b.engine.lock); /* B reads no more */
+    for (uint64_t i = 0; i < PAIRS; i++) {
+        node_send(&a, 2, frame_sized(1, 2, bytes));
+        node_send(&a, 2, frame_numbered(1, 2, i));
+    }
+    pthread_mutex_unlock(&b.engine.lock);
+    for (uint64_t i = 0; i < PAIRS; i++) {
+        struct frame *f = node_take(&b);
+
+        ck_assert_uint_eq(f->forward.commands[0]->len, bytes);
+        frame_free(f);
+        node_take_run(&b, 1, i, 1);
+    }
+}
+END_TEST
+
 /* One that cannot be sent stays with the caller, and the stream goes on. */
 START_TEST(a_frame_too_large_is_refused)
 {
@@ -379,6 +405,7 @@ TCase *tcase_streams(void)
     tcase_add_test(t, all_come_in_order_and_once);
     tcase_add_test(t, three_speak_with_each_other);
     tcase_add_test(t, a_frame_of_any_size_passes);
+    tcase_add_loop_test(t, a_full_socket_keeps_the_order_and_goes_on, 0, 2);
     tcase_add_test(t, a_frame_too_large_is_refused);
     tcase_add_test(t, nothing_is_taken_for_nobody);
     tcase_add_loop_test(t, a_stuck_peer_costs_no_more_than_its_queue, 0, 2);
