@@ -94,6 +94,11 @@ static void note_delivered(struct delivery *d)
     d->delivered.bytes = survey(d, FILES_SURVEY_BYTES);
 }
 
+bool delivery_is_missing(const struct delivery *d)
+{
+    return survey(d, FILES_SURVEY_STATUS) == 0;
+}
+
 enum delivery_state delivery_inspect(struct delivery *d)
 {
     if (!d->delivered.is_known)
@@ -113,7 +118,7 @@ enum delivery_state delivery_inspect(struct delivery *d)
     return DELIVERY_INTACT;
 }
 
-static bool must_reload(const struct delivery *d)
+bool delivery_must_reload(const struct delivery *d)
 {
     return d->destination.marks.reload_due && d->settings->reload != NULL;
 }
@@ -126,17 +131,9 @@ int delivery_would_change(struct delivery *d, const struct content *content, boo
 
     if (rc == 0)
         rc = files_compare(&files, d->destination.parent, d->destination.name.ptr, e);
-    *changes = rc != 0 || files.differ || must_reload(d);
+    *changes = rc != 0 || files.differ || delivery_must_reload(d);
     files_fini(&files);
     return rc;
-}
-
-int delivery_read_current(struct delivery *d, struct inputs **out, struct err *e)
-{
-    int rc = delivery_open(d, e);
-
-    *out = NULL;
-    return rc == 0 ? files_survey_read(d->destination.parent, d->destination.name.ptr, out, e) : rc;
 }
 
 /* ---- content that has failed the check in place ---- */
@@ -178,11 +175,6 @@ void delivery_forget_refusal(struct delivery *d)
 
 /* ---- a round: each step returns the one that has failed ---- */
 
-static bool checks_in_place(const struct delivery_settings *s)
-{
-    return s->check != NULL && strstr(s->check, "{}") == NULL;
-}
-
 static enum delivery_step run_command(struct delivery *d, enum delivery_step step, struct err *e)
 {
     const struct delivery_settings *s = d->settings;
@@ -203,25 +195,28 @@ static enum delivery_step run_command(struct delivery *d, enum delivery_step ste
 }
 
 /* A pull that neither shows unchecked content nor reloads cannot disturb another one. */
-static int take_turn(struct delivery *d, struct err *e)
+static enum delivery_step take_turn(struct delivery *d, struct err *e)
 {
     struct err why;
 
-    if (!checks_in_place(d->settings) && d->settings->reload == NULL)
-        return 0;
+    if (!d->settings->checks_in_place && d->settings->reload == NULL)
+        return DELIVERY_NONE;
 
-    int rc = turn_take(&d->turn, d->destination.parent, TURN_WAIT_MS, &why);
+    int rc = turn_take(&d->turn, d->destination.parent,
+                       d->turn_limit_ms > 0 ? d->turn_limit_ms : TURN_WAIT_MS, &why);
 
-    if (rc == -EINTR)
-        return err_set(e, rc, "%s", why.text);
+    if (rc == -EINTR || (rc == -ETIMEDOUT && d->turn_limit_ms > 0)) {
+        *e = why;
+        return DELIVERY_TURN;
+    }
     if (rc != 0 && (rc == -ETIMEDOUT || d->settings->warns))
         fprintf(stderr, "Warning: %s: %s; going on all the same\n", d->settings->dest, why.text);
-    return 0;
+    return DELIVERY_NONE;
 }
 
 static enum delivery_step stage(struct delivery *d, const struct files *files, struct err *e)
 {
-    bool checks = d->settings->check != NULL && !checks_in_place(d->settings);
+    bool checks = d->settings->check != NULL && !d->settings->checks_in_place;
 
     if (destination_stage(&d->destination, files, checks, e) != 0)
         return DELIVERY_WRITE;
@@ -235,7 +230,7 @@ static enum delivery_step stage(struct delivery *d, const struct files *files, s
 static enum delivery_step replace(struct delivery *d, struct files *files, struct err *e)
 {
     struct destination *destination = &d->destination;
-    bool is_unchecked = checks_in_place(d->settings);
+    bool is_unchecked = d->settings->checks_in_place;
 
     destination->is_in_place = d->settings->in_place;
     if (destination_replace(destination, files, is_unchecked, e) != 0)
@@ -260,8 +255,8 @@ static enum delivery_step change_files(struct delivery *d, struct files *files, 
     if (destination_compare(destination, files, e) != 0)
         return DELIVERY_WRITE;
     warn_of_idle_options(d, files);
-    if ((files->differ || must_reload(d)) && take_turn(d, e) != 0)
-        return DELIVERY_WRITE;
+    if ((files->differ || delivery_must_reload(d)) && take_turn(d, e) != DELIVERY_NONE)
+        return DELIVERY_TURN;
     if (files->differ && files->content == NULL)
         failed = destination_remove(destination, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
     else if (files->differ && (failed = stage(d, files, e)) == DELIVERY_NONE)
@@ -278,9 +273,10 @@ static enum delivery_step change_files(struct delivery *d, struct files *files, 
 }
 
 /* A signal ends us only after unchecked content is taken back. */
-static enum delivery_step update(struct delivery *d, const struct content *content, struct err *e)
+static enum delivery_step update(struct delivery *d, const struct content *content,
+                                 const struct files_rights *rights, struct err *e)
 {
-    struct files files = {.content = content, .access = &d->settings->access};
+    struct files files = {.content = content, .access = &d->settings->access, .restored = rights};
     sigset_t fatal, before;
 
     program_fatal_signals(&fatal);
@@ -301,12 +297,12 @@ static enum delivery_step reload(struct delivery *d, struct err *e)
 
     if (run_command(d, DELIVERY_RELOAD, e) != DELIVERY_NONE)
         return DELIVERY_RELOAD;
-    d->has_reloaded = true;
     marks.reload_due = false;
     return destination_mark(&d->destination, marks, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
 }
 
-static enum delivery_step deliver(struct delivery *d, const struct content *content, struct err *e)
+static enum delivery_step put(struct delivery *d, const struct content *content,
+                              const struct files_rights *rights, struct err *e)
 {
     const char *dest = d->settings->dest;
 
@@ -321,26 +317,43 @@ static enum delivery_step deliver(struct delivery *d, const struct content *cont
         copy_line(&d->last_line, &d->refused.last_line);
         return DELIVERY_CHECK;
     }
-
-    enum delivery_step failed = update(d, content, e);
-    bool is_in_place = failed == DELIVERY_NONE || d->has_replaced;
-
-    if (failed == DELIVERY_NONE && must_reload(d))
-        failed = reload(d, e);
-    turn_end(&d->turn);
-    if (is_in_place)
-        note_delivered(d);
-    return failed;
+    return update(d, content, rights, e);
 }
 
-enum exit_status delivery_apply(struct delivery *d, const struct content *content, struct err *e)
+static enum exit_status status_of(enum delivery_step failed)
 {
-    d->has_replaced = d->has_reloaded = false;
-    copy_line(&d->last_line, &(struct buf){0});
-    d->failed_step = deliver(d, content, e);
-    if (d->failed_step == DELIVERY_NONE)
+    if (failed == DELIVERY_NONE)
         return EXIT_FINE;
-    return d->failed_step == DELIVERY_WRITE ? EXIT_ARGUMENTS : EXIT_COMMAND;
+    return failed == DELIVERY_CHECK || failed == DELIVERY_RELOAD ? EXIT_COMMAND : EXIT_ARGUMENTS;
+}
+
+enum exit_status delivery_put(struct delivery *d, const struct content *content,
+                              const struct files_rights *rights, struct err *e)
+{
+    d->has_replaced = false;
+    copy_line(&d->last_line, &(struct buf){0});
+    d->failed_step = put(d, content, rights, e);
+    if (d->failed_step == DELIVERY_NONE || d->has_replaced)
+        return EXIT_FINE;
+    turn_end(&d->turn);
+    return status_of(d->failed_step);
+}
+
+enum exit_status delivery_reload(struct delivery *d, struct err *e)
+{
+    if (d->failed_step == DELIVERY_NONE && delivery_must_reload(d))
+        d->failed_step = reload(d, e);
+    turn_end(&d->turn);
+    note_delivered(d);
+    return status_of(d->failed_step);
+}
+
+int delivery_require_reload(struct delivery *d, struct err *e)
+{
+    struct destination_marks marks = d->destination.marks;
+
+    marks.reload_due = true;
+    return destination_mark(&d->destination, marks, e);
 }
 
 int delivery_set_index(struct delivery *d, uint64_t index, struct err *e)

@@ -79,6 +79,7 @@ int delivery_settings_read(const struct opts *o, const char *dest, bool has_secr
         .keeps_last_line = opts_flag(o, "report-output"),
         .warns = opts_flag(o, "watch") || isatty(STDERR_FILENO) != 0,
     };
+    out->checks_in_place = out->check != NULL && strstr(out->check, "{}") == NULL;
 
     int rc = read_owner(opts_text(o, "owner"), &out->access, e);
 

@@ -21,6 +21,7 @@ struct delivery_settings {
     int64_t command_timeout_ms;
     struct files_access access;
     bool in_place;
+    bool checks_in_place; /* the check has no {} */
     bool watches;         /* --watch */
     bool keeps_last_line; /* --report-output */
     bool warns;           /* not from cron, which would send mail */

@@ -58,3 +58,36 @@ int state_file_read(int dir, const char *name, struct buf *out, struct err *e)
     buf_fini(&text);
     return rc;
 }
+
+void state_file_add_number(struct buf *out, uint64_t number)
+{
+    uint64_t little = htole64(number);
+
+    buf_add(out, &little, sizeof(little));
+}
+
+void state_file_add_text(struct buf *out, struct span text)
+{
+    state_file_add_number(out, text.len);
+    buf_span(out, text);
+}
+
+uint64_t state_file_take_number(struct reader *r, uint64_t max)
+{
+    uint64_t number = reader_uint(r, sizeof(number));
+
+    r->wrong = r->wrong || number > max;
+    return number > max ? 0 : number;
+}
+
+struct span state_file_take_text(struct reader *r)
+{
+    return reader_span(r, state_file_take_number(r, SIZE_MAX));
+}
+
+int state_file_check_end(const struct reader *r, const char *name, struct err *e)
+{
+    return r->wrong || r->short_of || r->rest.len > 0
+               ? err_set(e, ERR_MALFORMED, "its state file %s is damaged", name)
+               : 0;
+}

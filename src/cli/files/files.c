@@ -21,10 +21,21 @@ static struct files_rights wanted_rights(const struct files *f, const struct con
                                          const struct files_rights *is)
 {
     bool is_new = found_for(f, node)->status.stx_mode == 0;
+    const struct files_rights *restored =
+        f->restored != NULL ? &f->restored[node - f->content] : NULL;
     struct files_rights rights = *is;
 
     if (is_new && f->top_stays && (f->found[0].status.stx_mode & S_ISGID) != 0)
         rights.group = f->found[0].rights.group; /* that of a volume, whatever the modes are */
+    if (restored != NULL && restored->mode != 0 && (node != f->content || !f->top_stays)) {
+        rights = *restored;
+        is_new = false;
+        /* Only root can give a file away. That must not keep the content from returning. */
+        if (!files_rights_are_ours(rights.user))
+            rights.user = is->user;
+        if (geteuid() != 0 && group_member(rights.group) == 0 && rights.group != getegid())
+            rights.group = is->group;
+    }
     return files_access_apply(f->access, f->content, node, f->name, rights, is_new);
 }
 

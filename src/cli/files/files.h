@@ -16,6 +16,9 @@ struct files_found {
 struct files {
     const struct content *content; /* NULL: nothing, which can only be compared */
     const struct files_access *access;
+    /* For each node, the rights that it gets before `access` applies. With NULL, or the mode 0, a
+     * file keeps those that it has. */
+    const struct files_rights *restored;
     bool is_scratch; /* what is written need not survive a crash */
     /* set by files_compare */
     const char *name;

@@ -111,6 +111,17 @@ int content_require_values(const struct content *top, struct err *e)
                           "has no values; use --allow-empty if that is intended", e);
 }
 
+bool content_is_equal(const struct content *a, const struct content *b)
+{
+    bool is_equal = b != NULL && a->count == b->count;
+
+    for (size_t i = 0; is_equal && i < a->count; i++)
+        is_equal = a[i].is_dir == b[i].is_dir &&
+                   span_eq(content_path(a, &a[i]), content_path(b, &b[i])) &&
+                   (a[i].is_dir || span_eq(a[i].value, b[i].value));
+    return is_equal;
+}
+
 uint64_t content_hash(const struct content *top)
 {
     uint64_t hash = 0;

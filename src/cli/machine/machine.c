@@ -2,152 +2,104 @@
 #include "base/num.h"
 #include "cli/machine/machine_priv.h"
 
-/* ---- the health check ---- */
+/* ---- the judge's rulings ---- */
 
-static void prove(struct machine *m)
+/* This takes a round of one step, so that no read comes in between. */
+static void prove(struct machine *m, uint64_t now_ms)
 {
-    m->memory.standing = STANDING_PROVEN;
-    m->observes = OBSERVE_NOTHING;
-    m->is_probing = false;
-    m->inspect_ms = 0; /* files that were edited during the bake must not become the way back */
-    m->tasks[SUBJECT_SAVE].due_ms = 0;
-}
-
-static void fail_bake(struct machine *m, uint64_t now_ms)
-{
-    if (machine_is_trying(m)) { /* also one that is still waiting to begin */
-        bool is_to_blame = m->memory.standing == STANDING_TRIAL;
-
-        machine_fail_trial(m, m->health.text);
-        if (is_to_blame)
-            return;
-    }
-    if (m->memory.standing == STANDING_BAKING && m->has_way_back) {
-        m->memory.rejected.verdict = VERDICT_PENDING;
-        m->memory.rejected.version = m->memory.version;
-        m->memory.rejected.index = m->memory.index;
-        m->memory.rejected.why = m->health;
-        machine_abandon_files(m, false);
-        return;
-    }
-    m->memory.standing = STANDING_KEPT;
-    m->has_failed_bake = true;
-    m->bake = bake_begin(now_ms + BAKE_PERIOD_MS, m->rules.bake_ms);
-    if (!m->rules.watches)
-        m->observes = OBSERVE_NOTHING;
-}
-
-static void end_recovery(struct machine *m, bool has_passed, uint64_t now_ms)
-{
-    m->observes = OBSERVE_NOTHING;
-    if (m->memory.rejected.verdict != VERDICT_PENDING)
-        return;
-    m->memory.rejected.verdict = has_passed ? VERDICT_REFUSED : VERDICT_SUSPECT;
-    if (machine_has_verdict(m, VERDICT_SUSPECT))
-        machine_retry_later(m, SUBJECT_NEWEST, now_ms);
+    judge_end_bake(&m->judge, &m->rules, now_ms);
+    m->round.choice = CHOICE_NEWEST;
+    m->round.action = ACTION_PROVE;
+    m->round.began_ms = now_ms;
 }
 
 static void take_probe(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
-    bool has_passed = event->outcome != OUTCOME_FAILED;
+    const struct judge_run run = {event->outcome == OUTCOME_SAME ? NULL : event->why,
+                                  event->wall_s};
+    bool is_trial = m->memory.standing == STANDING_TRIAL;
 
-    m->is_probing = false;
-    if (!has_passed)
-        m->health = *event->why;
-    if (m->round.step == ROUND_PROBE) {
+    if (!machine_takes_read(m)) {
+        judge_count_run(&m->judge, &m->rules, run);
         machine_round_advance(m, event, now_ms);
-    } else if (m->observes == OBSERVE_RECOVERY) {
-        if (has_passed || m->bake.is_last_run)
-            end_recovery(m, has_passed, now_ms);
-    } else {
-        enum bake_result result = bake_end_run(&m->bake, has_passed);
-
-        if (result == BAKE_FAILED)
-            fail_bake(m, now_ms);
-        else if (result == BAKE_PASSED && m->memory.standing == STANDING_TRIAL)
+        return;
+    }
+    switch (judge_end_run(&m->judge, &m->rules, &m->memory, run)) {
+    case RULING_NONE:
+        break;
+    case RULING_PASSED:
+        if (is_trial)
             m->memory.trial.step = REPORT_STEP_PASSED;
-        else if (result == BAKE_PASSED)
-            prove(m);
+        else
+            prove(m, now_ms);
+        break;
+    case RULING_FAILED:
+        if (is_trial)
+            machine_fail_trial(m, event->why->text, now_ms);
+        else
+            machine_abandon_files(m, now_ms);
+        break;
+    case RULING_SECOND_ATTEMPT: /* a fleet must not try all at once; a single pull ends here */
+        if (m->rules.watches)
+            m->retry_ms = now_ms + event->random % (m->rules.bake_ms + 1);
+        break;
+    case RULING_KEEP_NEWEST:
+        machine_hurry(m);
+        break;
     }
 }
 
 /* ---- the servers ---- */
 
-static void adopt_trial(struct machine *m)
+/* The trial that is in place is over. `before` is the read before this one. */
+static void end_trial(struct machine *m, const struct machine_read *before, uint64_t now_ms)
 {
-    m->memory.index = m->newest.index;
-    if (!m->rules.has_health) {
-        m->memory.standing = STANDING_UNOBSERVED;
-        m->has_way_back = false;
-    } else if (m->memory.trial.step == REPORT_STEP_PASSED) {
-        prove(m);
-    } else {
-        m->memory.standing = STANDING_BAKING;
-    }
-    m->memory.trial.step = REPORT_STEP_NONE;
-}
-
-/* `before` is the read before this one. */
-static void end_trial(struct machine *m, const struct machine_read *before)
-{
+    struct machine_memory *memory = &m->memory;
     bool has_other_live = before->trial_id != 0 && before->trial_live != before->live &&
                           before->trial_live != m->newest.live;
 
-    if (m->newest.version != m->memory.version || has_other_live) {
-        machine_abandon_files(m, m->newest.version != m->way_back_version);
+    if (m->newest.version != memory->version || has_other_live) {
+        machine_abandon_files(m, now_ms);
         return;
     }
-    adopt_trial(m);
-    if (before->version != 0) /* else nobody has compared the files since the start */
-        machine_cancel(m, SUBJECT_NEWEST);
+    memory->index = m->newest.index;
+    memory->standing = m->rules.has_health ? STANDING_BAKING : STANDING_UNOBSERVED;
+    if (m->rules.has_health && memory->trial.step == REPORT_STEP_PASSED)
+        prove(m, now_ms);
+    memory->trial.step = REPORT_STEP_NONE;
 }
 
-static void follow_trial(struct machine *m, const struct machine_read *before)
+static void forget_failures(struct machine *m)
 {
-    const struct machine_read *read = &m->newest;
-    bool is_in_place = m->memory.standing == STANDING_TRIAL;
-    bool is_known = read->trial_id == m->memory.trial.id;
-
-    machine_cancel(m, SUBJECT_TRIAL);
-    if (is_in_place && !is_known)
-        end_trial(m, before);
-    if (read->trial_id != 0 && !is_known)
-        m->tasks[SUBJECT_TRIAL].due_ms = 0;
-    if (is_in_place && is_known &&
-        (read->trial_version != m->memory.version || before->version == 0))
-        m->tasks[SUBJECT_TRIAL].due_ms = 0;
-    if (!is_known && before->version != 0 && read->version != before->version &&
-        m->memory.trial.step > REPORT_STEP_FAILED)
-        m->memory.trial.step = REPORT_STEP_NONE;
+    m->newest_failure = (struct machine_failure){0};
+    m->retry_ms = MACHINE_NEVER;
+    m->pause_ms = m->patience_end_ms = 0;
 }
 
-static void take_read(struct machine *m, const struct machine_event *event)
+static void take_read(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
     const struct machine_read before = m->newest, *read = &event->read;
-    struct machine_task *newest = &m->tasks[SUBJECT_NEWEST];
+    struct machine_memory *memory = &m->memory;
     bool is_new = read->version != before.version;
-    bool is_live_new = m->rules.has_live && read->live != before.live;
-    bool keeps_inputs = m->rules.has_health || m->memory.standing == STANDING_TRIAL;
+    bool is_known_trial = read->trial_id == memory->trial.id;
 
+    CP_ASSERT(machine_takes_read(m));
     m->newest = *read;
-    m->inputs = INPUTS_HELD;
+    m->has_inputs = true;
     m->read_failure = (struct machine_failure){0};
     m->trial_contact_ms = event->asked_ms;
+    m->round_ms = num_min(m->round_ms, now_ms);
     if (is_new)
-        machine_cancel(m, SUBJECT_NEWEST);
-    if (read->version != m->memory.rejected.version)
-        m->memory.rejected.verdict = VERDICT_NONE;
-
-    /* A rendering that failed may have lacked the live inputs, and trying it touches nothing. */
-    bool is_only_live = !is_new && is_live_new && keeps_inputs &&
-                        (newest->failure.status == EXIT_FINE || newest->has_rendered);
-    bool is_only_trial = !is_new && !is_live_new && read->trial_id != before.trial_id;
-
-    if (!is_only_live && !is_only_trial)
-        newest->due_ms = is_new ? 0 : 1;
-    if (is_live_new && keeps_inputs && (before.version != 0 || read->version != m->memory.version))
-        m->tasks[SUBJECT_LIVE].due_ms = 1;
-    follow_trial(m, &before);
+        forget_failures(m);
+    if (is_new && machine_waits_for_boot(m, now_ms))
+        m->newest_failure =
+            (struct machine_failure){EXIT_COMMAND, memory->unchecked.why, OUTCOME_FAILED_IN_PLACE};
+    if (is_new || read->trial_id != before.trial_id)
+        machine_hurry(m);
+    if (memory->standing == STANDING_TRIAL && !is_known_trial)
+        end_trial(m, &before, now_ms);
+    if (is_new && before.version != 0 && !is_known_trial && memory->trial.step > REPORT_STEP_FAILED)
+        memory->trial.step = REPORT_STEP_NONE;
 }
 
 static void take_trial(struct machine *m, const struct machine_event *event, uint64_t now_ms)
@@ -156,12 +108,12 @@ static void take_trial(struct machine *m, const struct machine_event *event, uin
 
     if (is_chosen)
         m->trial_contact_ms = event->asked_ms;
-    if (m->round.step != ROUND_CONFIRM)
+    if (machine_takes_read(m) || m->round.action != ACTION_WAIT)
         return;
     if (!is_chosen) {
-        m->round.step = ROUND_NONE;
+        m->memory.trial.step = REPORT_STEP_BACK;
+        machine_round_cancel(m);
     } else if (event->has_stored_trying) {
-        m->is_probing = false;
         machine_round_advance(m, event, now_ms);
     }
 }
@@ -170,57 +122,75 @@ static void take_trial(struct machine *m, const struct machine_event *event, uin
 
 static void take_inspection(struct machine *m, enum machine_outcome outcome, uint64_t now_ms)
 {
-    m->inspect_ms = m->rules.watches ? now_ms + m->rules.heartbeat_ms : MACHINE_NEVER;
+    m->inspect_ms = now_ms + m->rules.heartbeat_ms;
     m->is_edited = outcome != OUTCOME_SAME;
-    if (outcome != OUTCOME_MISSING || !m->rules.watches)
-        return;
-    if (m->memory.standing == STANDING_TRIAL)
-        m->tasks[SUBJECT_TRIAL].due_ms = 0;
-    else if (m->memory.standing == STANDING_PROVEN && m->has_way_back)
-        m->tasks[SUBJECT_WAY_BACK].due_ms = 0;
-    else
-        m->tasks[SUBJECT_NEWEST].due_ms = 0;
+    if (outcome == OUTCOME_MISSING && m->memory.standing != STANDING_UNOBSERVED &&
+        m->memory.standing != STANDING_BAD)
+        machine_abandon_files(m, now_ms);
 }
 
 static void take_outcome(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
-    switch (m->action) {
-    case ACTION_INSPECT:
+    if (m->action == ACTION_INSPECT) {
         take_inspection(m, event->outcome, now_ms);
-        break;
-    case ACTION_REMEMBER: /* a delivery must not begin if a crash could hide it */
-        if (event->outcome == OUTCOME_FAILED && m->round.step == ROUND_DELIVER &&
-            m->memory.standing != m->round.before)
+    } else if (m->action == ACTION_REMEMBER) {
+        /* A delivery must not begin if a crash could hide it. */
+        if (event->outcome == OUTCOME_FAILED && !machine_takes_read(m) &&
+            m->round.action == ACTION_DELIVER && m->memory.standing != m->round.before)
             machine_round_advance(m, event, now_ms);
-        break;
-    case ACTION_RENDER:
-    case ACTION_SAVE:
-    case ACTION_DELIVER:
+    } else if (m->action != ACTION_PROBE) {
         machine_round_advance(m, event, now_ms);
-        break;
-    case ACTION_WAIT:
-    case ACTION_END:
-    case ACTION_READ:
-    case ACTION_PROBE:
-        break;
     }
 }
 
-static void stop(struct machine *m)
+static void forget_verdicts(struct machine *m)
+{
+    m->memory.suspect.verdict = VERDICT_NONE;
+    m->memory.unchecked.version = 0;
+}
+
+/* The caller reads the inputs again. */
+static void take_hangup(struct machine *m)
+{
+    forget_verdicts(m);
+    forget_failures(m);
+    m->boot.end_ms = m->boot.hold_end_ms = 0;
+    m->live = 0; /* a local template may have changed, too */
+    if (m->has_inputs && machine_takes_read(m))
+        machine_hurry(m);
+    else if (m->has_inputs || m->memory.standing == STANDING_BAD)
+        m->round_ms = 0;
+}
+
+static void give_up_trial(struct machine *m, const char *why, uint64_t now_ms)
+{
+    if (!machine_takes_read(m))
+        machine_round_cancel(m);
+    machine_fail_trial(m, why, now_ms);
+}
+
+static void stop(struct machine *m, uint64_t now_ms)
 {
     m->is_stopping = true;
-    m->round.step = ROUND_NONE;
-    if (machine_is_trying(m) && m->memory.standing != STANDING_BAD)
-        machine_fail_trial(m, "pull was stopped");
-    if (m->memory.standing == STANDING_BAD)
-        m->tasks[SUBJECT_WAY_BACK].due_ms = 0;
+    m->has_inputs = false; /* only the way back is left to choose */
+    if (machine_is_trying(m))
+        give_up_trial(m, "pull was stopped", now_ms);
+    machine_round_cancel(m);
+    judge_end_bake(&m->judge, &m->rules, now_ms);
 }
 
 static uint64_t trial_end_ms(const struct machine *m)
 {
-    bool needs_contact = m->memory.standing == STANDING_TRIAL || m->round.step == ROUND_CONFIRM;
+    return machine_is_trying(m) ? m->trial_contact_ms + MACHINE_TRIAL_CONTACT_MS : MACHINE_NEVER;
+}
 
-    return needs_contact ? m->trial_contact_ms + MACHINE_TRIAL_CONTACT_MS : MACHINE_NEVER;
+/* A round that has its inputs needs the servers only for a trial. */
+static uint64_t ready_due_ms(const struct machine *m)
+{
+    bool waits_for_servers =
+        m->newest.version == 0 || (!machine_takes_read(m) && m->round.action == ACTION_WAIT);
+
+    return waits_for_servers ? m->boot.ready_ms : MACHINE_NEVER;
 }
 
 static void take_event(struct machine *m, const struct machine_event *event, uint64_t now_ms)
@@ -228,16 +198,20 @@ static void take_event(struct machine *m, const struct machine_event *event, uin
     switch (event->kind) {
     case EVENT_TIME:
         if (now_ms >= trial_end_ms(m))
-            machine_fail_trial(m, "it has lost the servers");
+            give_up_trial(m, "it has lost the servers", now_ms);
+        if (now_ms >= ready_due_ms(m))
+            machine_become_ready(m, false, now_ms);
         break;
     case EVENT_DONE:
         take_outcome(m, event, now_ms);
         break;
     case EVENT_READ:
-        take_read(m, event);
+        take_read(m, event, now_ms);
         break;
     case EVENT_READ_FAILED:
-        m->read_failure = (struct machine_failure){event->status, *event->why};
+        m->read_failure = (struct machine_failure){event->status, *event->why, OUTCOME_FAILED};
+        if (event->status != EXIT_CONNECTION)
+            machine_become_ready(m, false, now_ms);
         break;
     case EVENT_TRIAL:
         take_trial(m, event, now_ms);
@@ -246,131 +220,142 @@ static void take_event(struct machine *m, const struct machine_event *event, uin
         take_probe(m, event, now_ms);
         break;
     case EVENT_HANGUP:
-        m->memory.rejected.verdict = VERDICT_NONE;
-        m->tasks[SUBJECT_NEWEST].due_ms = 0;
+        take_hangup(m);
         break;
     case EVENT_STOP:
-        stop(m);
+        stop(m, now_ms);
         break;
     }
 }
 
-/* ---- the next action ---- */
+/* ---- what follows from the state ---- */
 
 bool machine_is_settled(const struct machine *m)
 {
     enum machine_standing good = m->rules.has_health ? STANDING_PROVEN : STANDING_UNOBSERVED;
 
-    for (int subject = 0; subject < SUBJECT_COUNT; subject++) {
-        if (machine_is_due(m, subject) || m->tasks[subject].failure.status != EXIT_FINE)
-            return false;
-    }
     return m->memory.standing == good && m->newest.version != 0 &&
-           m->memory.version == m->newest.version && m->round.step == ROUND_NONE &&
-           m->observes == OBSERVE_NOTHING && m->memory.rejected.verdict == VERDICT_NONE;
+           m->memory.version == m->newest.version && m->memory.suspect.verdict == VERDICT_NONE &&
+           machine_takes_read(m) && m->round_ms == MACHINE_NEVER && !machine_has_failed_round(m) &&
+           !judge_is_baking(&m->judge);
+}
+
+/* A canary is back once its files are, and CMD has had its say on them. */
+static void conclude_trial(struct machine *m)
+{
+    struct machine_memory *memory = &m->memory;
+    bool is_leaving = (machine_has_open_trial(memory) && !machine_is_trying(m)) ||
+                      memory->trial.step == REPORT_STEP_FAILED;
+    bool awaits_health = memory->standing == STANDING_PROVEN && judge_is_baking(&m->judge) &&
+                         memory->suspect.verdict != VERDICT_FAILED_ONCE && !m->is_stopping;
+
+    if (memory->standing == STANDING_TRIAL)
+        return;
+    if (memory->standing == STANDING_BAD) {
+        if (is_leaving && machine_is_stuck(m) && m->round_ms == MACHINE_NEVER)
+            memory->trial.step = REPORT_STEP_FAILED;
+        return;
+    }
+    if (is_leaving && !awaits_health)
+        memory->trial.step = REPORT_STEP_BACK;
+    if (memory->way_back == WAY_BACK_FOR_TRIAL)
+        memory->way_back = WAY_BACK_NONE;
 }
 
 static void draw_conclusions(struct machine *m)
 {
-    enum machine_standing standing = m->memory.standing;
-    bool has_left_trial = standing != STANDING_TRIAL && standing != STANDING_BAD &&
-                          m->observes != OBSERVE_RECOVERY &&
-                          (m->round.step == ROUND_NONE || m->round.subject != SUBJECT_TRIAL);
+    struct machine_memory *memory = &m->memory;
 
-    if (has_left_trial && (machine_is_trying(m) || m->memory.trial.step == REPORT_STEP_FAILED))
-        m->memory.trial.step = REPORT_STEP_BACK;
+    if (m->newest.version != 0 && memory->suspect.version != m->newest.version)
+        memory->suspect.verdict = VERDICT_NONE;
+    if (!machine_takes_read(m))
+        return;
+    conclude_trial(m);
+    if (m->rules.reports && memory->fails_since == 0 && machine_is_failing(m))
+        memory->fails_since = m->newest.version != 0 ? m->newest.server_index : memory->index;
     if (machine_is_settled(m)) {
         m->index = m->newest.index;
-        m->inputs = INPUTS_DROPPED; /* an idle pull holds no content */
+        m->has_inputs = false; /* an idle pull holds no content */
+        if (!machine_is_failing(m))
+            memory->fails_since = 0;
     }
 }
 
-/* Without --health, a plain round leaves nothing to remember. */
+/* ---- the next action ---- */
+
+/* Without --health, a plain round that succeeds leaves nothing to remember. */
 static bool is_remembered(const struct machine *m)
 {
     const struct machine_memory *a = &m->memory, *b = &m->remembered;
 
-    return a->standing == b->standing && a->rejected.verdict == b->rejected.verdict &&
-           a->trial.id == b->trial.id && a->trial.step == b->trial.step &&
-           (a->version == b->version || a->standing == STANDING_UNOBSERVED);
+    return a->standing == b->standing && a->way_back == b->way_back &&
+           (a->version == b->version || a->standing == STANDING_UNOBSERVED) &&
+           a->was_unhealthy == b->was_unhealthy && a->fails_since == b->fails_since &&
+           a->suspect.verdict == b->suspect.verdict &&
+           a->unchecked.version == b->unchecked.version && a->trial.id == b->trial.id &&
+           a->trial.step == b->trial.step;
 }
 
-static uint64_t probe_due_ms(const struct machine *m)
+static bool is_idle(const struct machine *m)
 {
-    if (m->is_probing || m->is_stopping)
-        return MACHINE_NEVER;
-    if (m->round.step == ROUND_PROBE)
-        return 0;
-    return m->observes != OBSERVE_NOTHING ? m->bake.next_ms : MACHINE_NEVER;
+    return machine_takes_read(m) && !m->judge.is_running;
+}
+
+static uint64_t round_due_ms(const struct machine *m)
+{
+    return is_idle(m) ? num_min(m->round_ms, m->retry_ms) : MACHINE_NEVER;
+}
+
+static uint64_t run_due_ms(const struct machine *m)
+{
+    return is_idle(m) && !m->is_stopping ? m->judge.run_ms : MACHINE_NEVER;
 }
 
 static uint64_t inspect_due_ms(const struct machine *m)
 {
-    return m->is_probing || m->round.step != ROUND_NONE ? MACHINE_NEVER : m->inspect_ms;
+    return machine_takes_read(m) && !m->is_stopping ? m->inspect_ms : MACHINE_NEVER;
 }
 
 uint64_t machine_deadline_ms(const struct machine *m)
 {
-    uint64_t due_ms = num_min(trial_end_ms(m), num_min(probe_due_ms(m), inspect_due_ms(m)));
-
-    for (int subject = 0; subject < SUBJECT_COUNT; subject++)
-        due_ms = num_min(due_ms, machine_round_due_ms(m, subject));
-    return due_ms;
-}
-
-/* Returns SUBJECT_COUNT if no round is due. */
-static enum machine_subject choose_subject(const struct machine *m, uint64_t now_ms)
-{
-    bool is_due[SUBJECT_COUNT];
-    int subject = 0;
-
-    for (int i = 0; i < SUBJECT_COUNT; i++)
-        is_due[i] = machine_round_due_ms(m, i) <= now_ms;
-    /* After a trial, new inputs spare the service a moment with the old files. */
-    if (is_due[SUBJECT_NEWEST] && m->tasks[SUBJECT_WAY_BACK].due_ms > 0)
-        is_due[SUBJECT_WAY_BACK] = false;
-    /* Otherwise a change of the live inputs would look like one that needs a bake. */
-    if (is_due[SUBJECT_LIVE] && m->memory.version == m->newest.version)
-        is_due[SUBJECT_NEWEST] = false;
-    while (subject < SUBJECT_COUNT && !is_due[subject])
-        subject++;
-    return subject;
+    return num_min(num_min(trial_end_ms(m), ready_due_ms(m)),
+                   num_min(inspect_due_ms(m), num_min(round_due_ms(m), run_due_ms(m))));
 }
 
 static enum machine_action next_action(struct machine *m, uint64_t now_ms)
 {
-    if (!is_remembered(m)) {
+    bool is_in_round = !machine_takes_read(m);
+
+    /* On disk, the record of the files comes before their standing. */
+    if (!is_remembered(m) && !(is_in_round && m->round.action == ACTION_RECORD)) {
         m->remembered = m->memory;
         return ACTION_REMEMBER;
     }
+    if (is_in_round && m->round.action != ACTION_PROBE)
+        return m->round.action;
     if (inspect_due_ms(m) <= now_ms)
         return ACTION_INSPECT;
-
-    enum machine_subject subject = choose_subject(m, now_ms);
-
-    if (subject >= SUBJECT_NEWEST && subject < SUBJECT_COUNT && m->inputs == INPUTS_DROPPED) {
-        m->inputs = INPUTS_REQUESTED;
-        return ACTION_READ;
-    }
-    if (subject < SUBJECT_COUNT)
-        machine_round_begin(m, subject);
-    if (m->round.step == ROUND_RENDER)
-        return ACTION_RENDER;
-    if (m->round.step == ROUND_SAVE)
-        return ACTION_SAVE;
-    if (m->round.step == ROUND_DELIVER)
-        return ACTION_DELIVER;
-    if (probe_due_ms(m) <= now_ms) {
-        if (m->round.step != ROUND_PROBE)
-            bake_start_run(&m->bake, now_ms);
-        m->is_probing = true;
+    if (is_in_round ? !m->judge.is_running : run_due_ms(m) <= now_ms) {
+        judge_begin_run(&m->judge, now_ms);
         return ACTION_PROBE;
     }
 
     bool has_read = m->newest.version != 0 || m->read_failure.status != EXIT_FINE;
-    bool is_idle = !m->is_probing && machine_deadline_ms(m) == MACHINE_NEVER;
+    bool is_done = has_read && is_idle(m) && machine_deadline_ms(m) == MACHINE_NEVER;
 
-    return m->is_stopping || (!m->rules.watches && has_read && is_idle) ? ACTION_END : ACTION_WAIT;
+    return m->is_stopping || (!m->rules.watches && is_done) ? ACTION_END : ACTION_WAIT;
+}
+
+static void check_invariants(const struct machine *m)
+{
+    const struct machine_memory *memory = &m->memory;
+    bool is_observed = memory->standing == STANDING_PROVEN || memory->standing == STANDING_BAKING;
+
+    CP_ASSERT(m->rules.has_health || (!is_observed && memory->suspect.verdict == VERDICT_NONE));
+    CP_ASSERT(memory->standing != STANDING_TRIAL || machine_is_trying(m));
+    CP_ASSERT(memory->way_back == WAY_BACK_PROVEN || m->way_back_version == 0);
+    if (machine_takes_read(m))
+        CP_ASSERT(!judge_is_baking(&m->judge) || is_observed || memory->standing == STANDING_TRIAL);
 }
 
 enum machine_action machine_step(struct machine *m, const struct machine_event *event,
@@ -380,35 +365,60 @@ enum machine_action machine_step(struct machine *m, const struct machine_event *
         m->trial_passed_ms = now_ms;
     take_event(m, event, now_ms);
     draw_conclusions(m);
+    while (round_due_ms(m) <= num_min(now_ms, run_due_ms(m))) {
+        machine_round_begin(m, now_ms);
+        draw_conclusions(m);
+    }
+    check_invariants(m);
     m->action = next_action(m, now_ms);
     return m->action;
 }
 
-void machine_start(struct machine *m, uint64_t now_ms)
+/* --health was removed. Only a change that was cut off, or a trial, is still undone. */
+static void drop_health(struct machine *m)
 {
-    enum machine_standing standing = m->memory.standing;
+    struct machine_memory *memory = &m->memory;
 
-    m->remembered = m->memory;
+    if (memory->standing != STANDING_BAD && memory->standing != STANDING_TRIAL)
+        memory->standing = STANDING_UNOBSERVED;
+    if (memory->way_back == WAY_BACK_PROVEN)
+        memory->way_back = WAY_BACK_FOR_TRIAL;
+    memory->suspect.verdict = VERDICT_NONE;
+    memory->was_unhealthy = false;
+}
+
+void machine_start(struct machine *m, bool is_awaited, uint64_t now_ms)
+{
+    struct machine_memory *memory = &m->memory;
+    bool watches = m->rules.watches;
+
+    m->remembered = *memory;
+    m->round.choice = CHOICE_NONE;
+    m->round_ms = m->retry_ms = MACHINE_NEVER;
     m->trial_contact_ms = m->trial_passed_ms = now_ms;
-    m->inspect_ms = m->rules.watches ? now_ms + m->rules.heartbeat_ms : MACHINE_NEVER;
-    for (int subject = 0; subject < SUBJECT_COUNT; subject++)
-        machine_cancel(m, subject);
+    m->inspect_ms = watches ? now_ms + m->rules.heartbeat_ms : MACHINE_NEVER;
+    m->boot.ready_ms = is_awaited ? now_ms + MACHINE_READY_WAIT_MS : MACHINE_NEVER;
+    m->boot.end_ms = watches ? now_ms + MACHINE_BOOT_MS : 0;
+    if (memory->options != 0 && memory->options != m->rules.options)
+        forget_verdicts(m);
+    memory->options = m->rules.options;
     if (!m->rules.has_health)
-        m->memory.rejected.verdict = VERDICT_NONE;
-    if (machine_is_trying(m) && (standing != STANDING_TRIAL || !m->rules.watches))
-        machine_fail_trial(m, "pull was interrupted");
+        drop_health(m);
+    if (memory->way_back != WAY_BACK_PROVEN)
+        m->way_back_version = 0;
+    if (memory->way_back == WAY_BACK_NONE && memory->suspect.verdict != VERDICT_KEPT)
+        memory->suspect.verdict = VERDICT_NONE;
+    if (memory->standing == STANDING_UNOBSERVED)
+        memory->version = 0; /* it is not kept up to date on disk */
 
-    standing = m->memory.standing;
-    if (standing == STANDING_BAD) {
-        machine_abandon_files(m, false);
-    } else if (!m->rules.has_health && standing != STANDING_TRIAL) {
-        m->memory.standing = STANDING_UNOBSERVED;
-        m->has_way_back = false;
-    } else if (standing == STANDING_PROVEN) {
-        machine_begin_recovery(m, now_ms);
-    } else if (m->rules.has_health && standing != STANDING_UNOBSERVED) {
-        machine_begin_bake(m, now_ms);
-        if (standing == STANDING_TRIAL)
-            m->memory.trial.step = REPORT_STEP_TRYING;
-    }
+    bool resumes_trial =
+        memory->standing == STANDING_TRIAL && machine_has_open_trial(memory) && watches;
+
+    judge_start(&m->judge, &m->rules, memory, now_ms);
+    if (resumes_trial && m->rules.has_health)
+        memory->trial.step = REPORT_STEP_TRYING;
+    if (!resumes_trial && machine_has_open_trial(memory))
+        machine_fail_trial(m, "pull was interrupted", now_ms);
+    if (memory->standing == STANDING_BAD || (memory->standing == STANDING_TRIAL && !resumes_trial))
+        machine_abandon_files(m, now_ms);
 }

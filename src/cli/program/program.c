@@ -37,7 +37,7 @@ void program_fatal_signals(sigset_t *out)
         add_unless_ignored(out, sig);
 }
 
-int program_stop_signals_open(void)
+static sigset_t stop_signals(void)
 {
     sigset_t signals, blocked;
 
@@ -45,7 +45,23 @@ int program_stop_signals_open(void)
     program_fatal_signals(&signals);
     sigandset(&signals, &signals, &blocked);
     sigdelset(&signals, SIGHUP);
+    return signals;
+}
+
+int program_stop_signals_open(void)
+{
+    sigset_t signals = stop_signals();
+
     return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+bool program_is_told_to_stop(void)
+{
+    sigset_t signals = stop_signals(), pending;
+
+    sigpending(&pending);
+    sigandset(&pending, &pending, &signals);
+    return sigisemptyset(&pending) == 0;
 }
 
 static void set_fatal_action(struct sigaction action)

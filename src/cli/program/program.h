@@ -50,6 +50,8 @@ void program_fatal_signals(sigset_t *out);
 /* Returns a descriptor that is readable while a signal is pending that the caller has blocked and
  * that tells us to stop: a fatal one other than SIGHUP. Or -1, with errno set. */
 int program_stop_signals_open(void);
+/* Whether such a signal is pending now. */
+bool program_is_told_to_stop(void);
 /* From now on a fatal signal first goes to the running programs and their descendants. With
  * `interrupt_succeeds`, the exit status after SIGINT is 0. */
 void program_supervise(bool interrupt_succeeds);

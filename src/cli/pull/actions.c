@@ -2,6 +2,8 @@
 #include "cli/pull/actions.h"
 
 #include "base/mem.h"
+#include "cli/program/program.h"
+#include "cli/pull/kept_memory.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -17,172 +19,257 @@ static struct machine_event failed(struct actions *a, enum exit_status status)
         .kind = EVENT_DONE, .outcome = OUTCOME_FAILED, .status = status, .why = &a->why};
 }
 
-/* ---- inputs ---- */
-
-static const struct inputs *inputs_in(const struct link_news *read, uint64_t version)
+static void warn_once(struct actions *a, const char *what, const char *so)
 {
-    if (read != NULL && read->event.read.version == version)
-        return read->real;
-    return read != NULL && read->event.read.trial_version == version ? read->trial : NULL;
-}
+    struct err e;
 
-/* Returns NULL if they are not known. */
-static const struct inputs *inputs_in_place(struct actions *a, const struct machine *m)
-{
-    uint64_t version = m->memory.version;
-    const struct inputs *inputs = inputs_in(a->newest, version);
-
-    if (inputs == NULL)
-        inputs = inputs_in(a->earlier, version);
-    if (inputs != NULL || !m->has_way_back || m->way_back_version != version)
-        return inputs;
-    if (a->way_back.files == NULL &&
-        way_back_read(a->delivery.destination.work, &a->way_back, &a->why) != 0)
-        way_back_fini(&a->way_back); /* going back would report it */
-    return a->way_back.inputs;
+    err_set(&e, ERR_USAGE, "%.300s; %s", what, so);
+    if (strcmp(e.text, a->warning.text) != 0)
+        fprintf(stderr, "Warning: %s: %s\n", a->settings->dest, e.text);
+    a->warning = e;
 }
 
 void actions_take_read(struct actions *a, const struct machine *m, struct link_news *read)
 {
-    uint64_t version = m->memory.version;
+    bool may_go_back = m->rules.has_health || m->memory.way_back != WAY_BACK_NONE;
 
-    if (inputs_in(a->newest, version) != NULL && inputs_in(read, version) == NULL) {
-        link_news_free(a->earlier);
-        a->earlier = a->newest;
-    } else {
-        link_news_free(a->newest);
-    }
+    link_news_free(a->newest);
     a->newest = read;
+    if (!m->rules.has_live || !may_go_back)
+        return;
+    if (delivery_open(&a->delivery, &a->why) != 0 ||
+        way_back_keep_live(&a->delivery.destination, read->real, a->settings->recipe.is_live,
+                           &a->why) != 0)
+        warn_once(a, a->why.text, "going back after a restart may use older live data");
 }
 
-/* Returns false if the inputs in place are not known. */
-static bool merge_live(struct actions *a, const struct machine *m, struct inputs *out)
-{
-    const struct inputs *in_place = inputs_in_place(a, m);
-    bool is_trial = m->memory.standing == STANDING_TRIAL && a->newest->trial != NULL;
-    const struct inputs *newest = is_trial ? a->newest->trial : a->newest->real;
+/* ---- rendering ---- */
 
-    if (in_place == NULL || in_place->count != newest->count)
-        return false;
-    for (size_t i = 0; i < newest->count; i++) {
-        if (!span_eq(in_place->items[i].key, newest->items[i].key)) /* the options have changed */
-            return false;
-        a->merged[i] = (a->settings->recipe.is_live[i] ? newest : in_place)->items[i];
-    }
-    *out = (struct inputs){.items = a->merged, .count = newest->count, .index = newest->index};
-    return true;
-}
-
-/* ---- a round ---- */
-
-static void end_round(struct actions *a)
+static void drop_rendering(struct actions *a)
 {
     rendering_fini(&a->rendering);
     a->rendering = (struct rendering){0};
     way_back_fini(&a->way_back);
 }
 
-static struct machine_event load_way_back(struct actions *a)
+/* Fails with -ENOENT if the way back is lost. */
+static int find_way_back(struct actions *a, bool reads)
 {
-    int rc = delivery_open(&a->delivery, &a->why);
+    const struct destination *destination = &a->delivery.destination;
 
-    if (rc != 0)
+    if (delivery_open(&a->delivery, &a->why) != 0)
+        return ERR_USAGE;
+    if (!reads)
+        return way_back_is_missing(destination) ? -ENOENT : 0;
+
+    int rc = way_back_read(destination, &a->way_back, &a->why);
+
+    if (rc == ERR_MALFORMED)
+        warn_once(a, a->why.text, "there is no way back");
+    return rc == ERR_MALFORMED ? -ENOENT : rc;
+}
+
+static bool has_saved_inputs(const struct actions *a)
+{
+    const struct recipe *recipe = &a->settings->recipe;
+    const struct inputs *saved = a->way_back.inputs;
+    bool fits = saved != NULL && saved->count == recipe->count;
+
+    for (size_t i = 0; fits && i < recipe->count; i++)
+        fits = span_eq(saved->items[i].key, span_of(recipe->keys[i]));
+    return fits;
+}
+
+/* The rendering is of the proven version. Its files can be compared with the saved ones only for
+ * the live data that those were made with. If these no longer render, that shows no local change.
+ */
+static bool is_proven(struct actions *a)
+{
+    const bool *is_live = a->settings->recipe.is_live;
+    const struct content *saved = a->way_back.files->items[0].content;
+    struct rendering again;
+
+    if (!has_saved_inputs(a) ||
+        inputs_hash(a->way_back.inputs, is_live, true) == inputs_hash(a->inputs, is_live, true))
+        return content_is_equal(a->content, saved);
+
+    bool is_same =
+        render_run(&a->renderer, a->way_back.inputs, &again, &(struct err){0}) != EXIT_FINE ||
+        content_is_equal(again.content, saved);
+
+    rendering_fini(&again);
+    return is_same;
+}
+
+/* Returns NULL if the inputs of the proven version are not known. */
+static const struct inputs *chosen_inputs(struct actions *a, enum choice choice)
+{
+    if (choice != CHOICE_PROVEN)
+        return choice == CHOICE_TRIAL ? a->newest->trial : a->newest->real;
+    if (!has_saved_inputs(a))
+        return NULL;
+    way_back_merge(&a->way_back, a->newest != NULL ? a->newest->real : NULL,
+                   a->settings->recipe.is_live, a->merged_items);
+    a->merged = (struct inputs){.items = a->merged_items, .count = a->way_back.inputs->count};
+    return &a->merged;
+}
+
+static struct machine_event render_inputs(struct actions *a, const struct machine *m)
+{
+    enum exit_status status = render_run(&a->renderer, a->inputs, &a->rendering, &a->why);
+    struct machine_event event = failed(a, status);
+    bool differs = true;
+
+    if (a->rendering.layers.lacks_live_data)
+        event.outcome = OUTCOME_NO_LIVE_DATA;
+    if (status != EXIT_FINE)
+        return event;
+    a->content = a->rendering.content;
+    if (machine_needs_comparison(m) &&
+        delivery_would_change(&a->delivery, a->content, &differs, &a->why) != 0)
         return failed(a, EXIT_ARGUMENTS);
-    rc = way_back_read(a->delivery.destination.work, &a->way_back, &a->why);
-    if (rc == -ENOENT || rc == ERR_MALFORMED) {
-        fprintf(stderr, "Warning: %s: %s; there is no way back\n", a->settings->dest, a->why.text);
-        return (struct machine_event){.kind = EVENT_DONE, .lacks_way_back = true};
-    }
-    if (rc != 0)
-        return failed(a, EXIT_ARGUMENTS);
-    a->content = a->way_back.files->items[0].content;
-    return done(OUTCOME_CHANGED);
+    event = done(differs ? OUTCOME_CHANGED : OUTCOME_SAME);
+    event.is_proven = machine_needs_proof(m) && is_proven(a);
+    return event;
 }
 
 static struct machine_event render(struct actions *a, const struct machine *m)
 {
-    enum machine_subject subject = m->round.subject;
-    struct inputs merged;
-    bool differs = true;
+    enum choice choice = m->round.choice;
+    int rc = 0;
 
-    end_round(a);
-    if (subject == SUBJECT_WAY_BACK)
-        return load_way_back(a);
-    if (subject == SUBJECT_LIVE && !merge_live(a, m, &merged))
-        return done(OUTCOME_MISSING);
-    if (subject == SUBJECT_NEWEST && a->newest->why.text[0] != '\0') {
+    drop_rendering(a);
+    if (m->memory.way_back != WAY_BACK_NONE)
+        rc = find_way_back(a, choice == CHOICE_SAVED || machine_needs_proof(m));
+    if (rc != 0)
+        return rc == -ENOENT ? done(OUTCOME_MISSING) : failed(a, EXIT_ARGUMENTS);
+    if (choice == CHOICE_SAVED) {
+        a->content = a->way_back.files->items[0].content;
+        return done(OUTCOME_CHANGED);
+    }
+    if (choice == CHOICE_NEWEST && a->newest->why.text[0] != '\0') {
         a->why = a->newest->why;
         return failed(a, EXIT_SERVER);
     }
+    a->inputs = chosen_inputs(a, choice);
 
-    const struct inputs *inputs = subject == SUBJECT_LIVE    ? &merged
-                                  : subject == SUBJECT_TRIAL ? a->newest->trial
-                                                             : a->newest->real;
-    enum exit_status status = render_run(&a->renderer, inputs, &a->rendering, &a->why);
+    struct machine_event event = a->inputs != NULL ? render_inputs(a, m) : done(OUTCOME_SAME);
 
-    if (status != EXIT_FINE)
-        return failed(a, status);
-    a->content = a->rendering.content;
-    if (m->round.compares &&
-        delivery_would_change(&a->delivery, a->content, &differs, &a->why) != 0)
-        return failed(a, EXIT_ARGUMENTS);
-
-    struct machine_event event = done(differs ? OUTCOME_CHANGED : OUTCOME_SAME);
-
-    event.lacks_way_back =
-        m->round.compares && m->has_way_back && way_back_is_missing(a->delivery.destination.work);
+    if (choice == CHOICE_PROVEN && event.status == EXIT_FINE && !event.is_proven &&
+        m->rules.has_live && m->way_back_version != 0)
+        warn_once(a, "the saved inputs no longer render to the saved files",
+                  "these get no live data until a change has passed its bake");
     return event;
 }
 
-static struct machine_event save(struct actions *a, const struct machine *m)
-{
-    struct inputs *files = NULL;
-    int rc = delivery_read_current(&a->delivery, &files, &a->why);
+/* ---- delivering ---- */
 
-    if (rc == 0)
-        rc = way_back_write(a->delivery.destination.work, m->memory.version, files,
-                            inputs_in_place(a, m), &a->why);
-    inputs_free(files);
+static struct machine_event fail_delivery(struct actions *a, const struct machine *m,
+                                          enum exit_status status)
+{
+    struct delivery *d = &a->delivery;
+    struct machine_event event = failed(a, status);
+    const char *empty_live = a->rendering.layers.empty_live;
+
+    if (d->last_line.len > 0) {
+        err_add(&a->why, ": ");
+        err_add(&a->why, buf_cstr(&d->last_line));
+    }
+    if (d->failed_step == DELIVERY_CHECK && empty_live != NULL) {
+        struct err hint;
+
+        content_refuse(span_of(empty_live), "the live input is empty", &hint);
+        err_add(&a->why, "; ");
+        err_add(&a->why, hint.text);
+    }
+    if (d->failed_step == DELIVERY_CHECK && m->rules.checks_in_place)
+        event.outcome = OUTCOME_FAILED_IN_PLACE;
+    if (d->failed_step == DELIVERY_TURN)
+        event.outcome = OUTCOME_BUSY;
+    return event;
+}
+
+static struct machine_event deliver(struct actions *a, const struct machine *m)
+{
+    struct delivery *d = &a->delivery;
+
+    /* Somebody may have put the old files back by hand, without a reload. */
+    if (m->round.change == CHANGE_BACK && delivery_inspect(d) != DELIVERY_INTACT &&
+        delivery_require_reload(d, &a->why) != 0)
+        return failed(a, EXIT_ARGUMENTS);
+
+    size_t count = machine_restores_rights(m) && a->content != NULL ? a->content->count : 0;
+    struct files_rights *rights = count > 0 ? mem_zalloc(count * sizeof(*rights)) : NULL;
+
+    if (rights != NULL)
+        way_back_read_rights(&d->destination, a->content, rights);
+    d->turn_limit_ms = machine_is_ready(m) ? 0 : MACHINE_READY_WAIT_MS;
+
+    enum exit_status status = delivery_put(d, a->content, rights, &a->why);
+
+    for (size_t i = 0; i < count; i++)
+        files_rights_fini(&rights[i]);
+    mem_free(rights);
+    a->has_replaced = a->has_replaced || d->has_replaced;
+    if (status != EXIT_FINE)
+        return fail_delivery(a, m, status);
+    return done(d->has_replaced || delivery_must_reload(d) ? OUTCOME_CHANGED : OUTCOME_SAME);
+}
+
+static struct machine_event reload(struct actions *a, const struct machine *m)
+{
+    enum exit_status status = delivery_reload(&a->delivery, &a->why);
+
+    return status == EXIT_FINE ? done(OUTCOME_SAME) : fail_delivery(a, m, status);
+}
+
+/* ---- the state directory ---- */
+
+static int save(struct actions *a, const struct machine *m)
+{
+    const struct destination *destination = &a->delivery.destination;
+    int rc = way_back_save_rights(destination, m->memory.standing != STANDING_PROVEN, &a->why);
+
+    if (rc == 0 && m->round.saves != WAY_BACK_NONE)
+        rc = way_back_save_files(destination, a->newest->real, &a->why);
+    return rc;
+}
+
+static struct machine_event write_way_back(struct actions *a, const struct machine *m)
+{
+    const struct destination *destination = &a->delivery.destination;
+    const struct machine_memory *memory = &m->memory;
+    int rc = delivery_open(&a->delivery, &a->why);
+
+    if (rc == 0 && m->action == ACTION_SAVE)
+        rc = save(a, m);
+    else if (rc == 0 && m->action == ACTION_PROVE)
+        rc = way_back_prove(destination, memory->version, &a->why);
+    else if (rc == 0)
+        rc = way_back_record(destination, memory->standing == STANDING_PROVEN, memory->version,
+                             a->content, a->inputs, &a->why);
     if (rc == 0)
         return done(OUTCOME_SAME);
     err_wrap(&a->why, "save the way back");
     return failed(a, EXIT_ARGUMENTS);
 }
 
-static struct machine_event deliver(struct actions *a)
-{
-    struct delivery *d = &a->delivery;
-    enum exit_status status = delivery_apply(d, a->content, &a->why);
-    struct machine_event event = failed(a, status);
-
-    end_round(a);
-    a->has_replaced = a->has_replaced || d->has_replaced;
-    if (status == EXIT_FINE)
-        return done(d->has_replaced || d->has_reloaded ? OUTCOME_CHANGED : OUTCOME_SAME);
-    if (d->last_line.len > 0) {
-        err_add(&a->why, ": ");
-        err_add(&a->why, buf_cstr(&d->last_line));
-    }
-    if (d->has_replaced || d->failed_step == DELIVERY_RELOAD)
-        event.outcome = OUTCOME_RELOAD_FAILED;
-    return event;
-}
-
-/* ---- the rest ---- */
-
 static struct machine_event remember(struct actions *a, const struct machine *m)
 {
+    const struct destination *destination = &a->delivery.destination;
     int rc = delivery_open(&a->delivery, &a->why);
 
     if (rc == 0)
-        rc = kept_memory_write(a->delivery.destination.work, &m->memory, &a->why);
-    if (rc == 0 && !m->has_way_back)
-        rc = way_back_remove(a->delivery.destination.work, &a->why);
+        rc = kept_memory_write(destination->work, &m->memory, &a->why);
+    if (rc == 0 && m->memory.way_back == WAY_BACK_NONE)
+        rc = way_back_remove(destination, !m->rules.has_health, &a->why);
     if (rc == 0)
         return done(OUTCOME_SAME);
     fprintf(stderr, "Error:  %s: %s\n", a->settings->dest, a->why.text);
     return failed(a, EXIT_ARGUMENTS);
 }
+
+/* ---- the interface ---- */
 
 struct machine_event actions_perform(struct actions *a, const struct machine *m)
 {
@@ -194,24 +281,25 @@ struct machine_event actions_perform(struct actions *a, const struct machine *m)
         return remember(a, m);
     if (m->action == ACTION_INSPECT)
         return done(inspected[delivery_inspect(&a->delivery)]);
-    if (m->action == ACTION_RENDER)
-        return render(a, m);
-    return m->action == ACTION_SAVE ? save(a, m) : deliver(a);
-}
+    if (m->action == ACTION_SAVE || m->action == ACTION_RECORD || m->action == ACTION_PROVE)
+        return write_way_back(a, m);
 
-static void drop_inputs(struct actions *a)
-{
-    link_news_free(a->newest);
-    link_news_free(a->earlier);
-    a->newest = a->earlier = NULL;
+    struct machine_event event = m->action == ACTION_RENDER    ? render(a, m)
+                                 : m->action == ACTION_DELIVER ? deliver(a, m)
+                                                               : reload(a, m);
+
+    if (event.status != EXIT_FINE && program_is_told_to_stop()) /* that has ended the command */
+        event.outcome = OUTCOME_INTERRUPTED;
+    return event;
 }
 
 int actions_rest(struct actions *a, const struct machine *m, struct err *e)
 {
-    if (m->round.step == ROUND_NONE)
-        end_round(a);
-    if (m->inputs == INPUTS_DROPPED && a->newest != NULL) {
-        drop_inputs(a);
+    if (machine_takes_read(m))
+        drop_rendering(a);
+    if (machine_is_settled(m) && a->newest != NULL) {
+        link_news_free(a->newest);
+        a->newest = NULL;
         mem_trim();
     }
     return machine_is_settled(m) ? delivery_set_index(&a->delivery, m->index, e) : 0;
@@ -235,20 +323,26 @@ int actions_open(struct actions *a, const struct pull_settings *settings, struct
 
     /* Damaged state must not keep a fix from arriving. */
     if (kept_memory_read(a->delivery.destination.work, &m->memory, e) != 0)
-        fprintf(stderr, "Warning: %s: %s; starting without it\n", settings->dest, e->text);
-    rc = way_back_read(a->delivery.destination.work, &a->way_back, e);
+        warn_once(a, e->text, "starting without it");
+    rc = way_back_read(&a->delivery.destination, &a->way_back, e);
     if (rc != 0 && rc != -ENOENT)
-        fprintf(stderr, "Warning: %s: %s; there is no way back\n", settings->dest, e->text);
-    m->has_way_back = rc == 0;
+        warn_once(a, e->text, "there is no way back");
+    /* The file counts: the memory is written after it, and that of version 1.0.0 does not say. */
+    if (rc != 0 || m->memory.way_back == WAY_BACK_NONE || a->way_back.version != 0)
+        m->memory.way_back = rc == 0 ? WAY_BACK_PROVEN : WAY_BACK_NONE;
     m->way_back_version = a->way_back.version;
+    if (m->memory.standing != STANDING_UNOBSERVED && m->memory.version != 0 &&
+        delivery_is_missing(&a->delivery))
+        m->memory.standing = STANDING_BAD;
     way_back_fini(&a->way_back);
     return 0;
 }
 
 void actions_close(struct actions *a)
 {
-    end_round(a);
-    drop_inputs(a);
+    drop_rendering(a);
+    link_news_free(a->newest);
+    a->newest = NULL;
     renderer_fini(&a->renderer);
     delivery_close(&a->delivery);
 }

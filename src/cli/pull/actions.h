@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/delivery/delivery.h"
-#include "cli/pull/kept_state.h"
+#include "cli/delivery/way_back.h"
 #include "cli/pull/link.h"
 #include "cli/render/render.h"
 
@@ -10,15 +10,16 @@ struct actions {
     const struct pull_settings *settings;
     struct delivery delivery;
     struct renderer renderer;
-    bool has_replaced; /* files; the caller clears it */
-    struct err why;    /* of the last failure */
+    bool has_replaced;        /* files; the caller clears it */
+    struct err why;           /* of the last failure */
+    struct err warning;       /* as last logged */
+    struct link_news *newest; /* or NULL */
 
-    struct link_news *newest;
-    struct link_news *earlier; /* has the inputs of the files in place, if `newest` does not */
-
-    /* Of the round. */
+    /* Of the round's current choice. */
     struct way_back way_back;
-    struct input merged[LIMIT_WATCH_KEYS];
+    struct input merged_items[LIMIT_WATCH_KEYS];
+    struct inputs merged;
+    const struct inputs *inputs;
     struct rendering rendering;
     const struct content *content;
 };

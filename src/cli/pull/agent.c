@@ -2,6 +2,7 @@
 #include "cli/pull/agent.h"
 
 #include "base/clock.h"
+#include "base/hash.h"
 #include "base/num.h"
 
 #include <inttypes.h>
@@ -14,28 +15,49 @@
 
 /* ---- telling ---- */
 
+/* A delay is told even while there is nothing new to report. */
+static const char *describe_delay(const struct machine *m)
+{
+    uint64_t now_ms = clock_mono_ms();
+
+    if (machine_waits_for_boot(m, now_ms))
+        return "this change has failed its check, and is not tried again in the first minute of "
+               "pull, unless SIGHUP comes";
+    if (now_ms < m->boot.hold_end_ms && m->round_ms == m->boot.hold_end_ms)
+        return "the service may be starting, so the change waits for up to 30 s, unless SIGHUP "
+               "comes";
+    return NULL;
+}
+
+/* `report` is NULL if there is none. */
 static void show_progress(struct agent *a, const struct report *report)
 {
     const struct machine *m = &a->machine;
+    const char *delay = describe_delay(m);
+    bool is_current = report != NULL && report->state == REPORT_CURRENT;
     struct err line = {0};
 
-    if (report->state == REPORT_CURRENT)
+    if (report == NULL && delay == NULL)
+        return;
+    if (is_current)
         snprintf(line.text, sizeof(line.text), "index %" PRIu64, report->index);
-    else if (m->memory.standing == STANDING_TRIAL)
+    else if (report != NULL && m->memory.standing == STANDING_TRIAL)
         snprintf(line.text, sizeof(line.text), "trial %" PRIu64 ": %s", report->trial.id,
                  report->trial.step == REPORT_STEP_PASSED ? "passed" : "trying");
-    else if (report->trial.step == REPORT_STEP_FAILED)
+    else if (report != NULL && report->trial.step == REPORT_STEP_FAILED)
         snprintf(line.text, sizeof(line.text), "trial %" PRIu64 ": %.400s; going back",
                  report->trial.id, report->trial.error);
-    else if (m->observes == OBSERVE_BAKE && !m->has_failed_bake)
+    else if (delay != NULL)
+        snprintf(line.text, sizeof(line.text), "%s", delay);
+    else if (report->state == REPORT_BAKING && m->memory.standing == STANDING_BAKING)
         snprintf(line.text, sizeof(line.text), "baking index %" PRIu64, m->memory.index);
     else if (a->problem.text[0] == '\0')
         return;
     if (m->read_failure.status != EXIT_FINE)
         line.text[0] = '\0'; /* so that the end of an outage shows */
 
-    bool is_news = strcmp(line.text, a->progress.text) != 0 ||
-                   (report->state == REPORT_CURRENT && a->actions.has_replaced);
+    bool is_news =
+        strcmp(line.text, a->progress.text) != 0 || (is_current && a->actions.has_replaced);
 
     if (line.text[0] != '\0' && is_news) {
         printf("%s: %s\n", a->settings->dest, line.text);
@@ -64,6 +86,13 @@ static void send_report(struct agent *a, struct report *report)
     a->report = text;
 }
 
+static void tell_systemd(const struct agent *a)
+{
+    if (machine_is_ready(&a->machine))
+        systemd_tell(a->systemd, "READY=1\nSTATUS=index %" PRIu64 " %.160s", a->machine.index,
+                     a->problem.text);
+}
+
 /* Returns the exit status that a single pull would have now. */
 static enum exit_status tell(struct agent *a)
 {
@@ -73,21 +102,20 @@ static enum exit_status tell(struct agent *a)
     struct err e;
 
     if (actions_rest(&a->actions, m, &e) != 0 && problem.status == EXIT_FINE)
-        problem = (struct machine_failure){EXIT_ARGUMENTS, e};
+        problem = (struct machine_failure){EXIT_ARGUMENTS, e, OUTCOME_FAILED};
     if (!m->is_stopping || m->memory.standing == STANDING_BAD) /* else the signal is the cause */
         link_log_once(a->settings->dest, &a->problem, &problem.why);
-    if (machine_report(m, &report, &e)) {
-        show_progress(a, &report);
-        if (a->settings->report != NULL && !a->is_silent)
-            send_report(a, &report);
-    }
+
+    bool has_report = machine_report(m, &report, &e);
+
+    show_progress(a, has_report ? &report : NULL);
+    if (has_report && a->settings->report != NULL && !a->is_silent)
+        send_report(a, &report);
     if (machine_takes_read(m) && a->read == NULL && a->owes_read) {
         a->owes_read = false;
         link_allow_read(&a->link);
     }
-    if (a->has_read && machine_takes_read(m))
-        systemd_tell(a->systemd, "READY=1\nSTATUS=index %" PRIu64 " %.160s", m->index,
-                     a->problem.text);
+    tell_systemd(a);
     return problem.status;
 }
 
@@ -103,7 +131,9 @@ static struct machine_event probed(struct agent *a, enum prober_result result)
     return (struct machine_event){.kind = EVENT_PROBED,
                                   .outcome =
                                       result == PROBER_PASSED ? OUTCOME_SAME : OUTCOME_FAILED,
-                                  .why = &a->why};
+                                  .why = &a->why,
+                                  .wall_s = (uint64_t)(clock_wall_ns(&clock_system) / NS_PER_S),
+                                  .random = rand_u64()};
 }
 
 /* Gives the machine an event, and performs its actions until it waits or ends. */
@@ -112,18 +142,20 @@ static void step(struct agent *a, struct machine_event event)
     for (;;) {
         enum machine_action action = machine_step(&a->machine, &event, clock_mono_ms());
 
-        if (!a->machine.is_probing)
+        if (!a->machine.judge.is_running)
             prober_cancel(&a->prober);
         if (action == ACTION_WAIT || action == ACTION_END)
             return;
-        a->has_inspected = a->has_inspected || action == ACTION_INSPECT;
+        if (action == ACTION_RELOAD && delivery_must_reload(&a->actions.delivery))
+            tell_systemd(a);
         event = (struct machine_event){.kind = EVENT_DONE};
-        if (action == ACTION_READ)
-            link_force_read(&a->link, false);
-        else if (action != ACTION_PROBE)
+        if (action != ACTION_PROBE)
             event = actions_perform(&a->actions, &a->machine);
         else if (prober_start(&a->prober, a->settings->health) == PROBER_FAILED)
             event = probed(a, PROBER_FAILED);
+        a->has_inspected = a->has_inspected || action == ACTION_INSPECT;
+        if (action == ACTION_INSPECT && event.outcome == OUTCOME_MISSING)
+            link_force_read(&a->link, false);
     }
 }
 
@@ -135,7 +167,7 @@ static void take_read(struct agent *a)
     struct machine_event event = read->event;
 
     a->read = NULL;
-    a->owes_read = a->has_read = true;
+    a->owes_read = true;
     if (event.kind == EVENT_READ) {
         for (size_t i = 0; i < read->real->count; i++)
             a->inputs[i].stamp = read->real->items[i].stamp;
@@ -215,7 +247,7 @@ void agent_begin_again(struct agent *a)
     step(a, (struct machine_event){.kind = EVENT_HANGUP});
 }
 
-bool agent_start(struct agent *a, struct session *s)
+bool agent_start(struct agent *a, struct session *s, bool is_awaited)
 {
     const struct recipe *recipe = &a->settings->recipe;
     struct err e;
@@ -230,7 +262,7 @@ bool agent_start(struct agent *a, struct session *s)
     }
     for (size_t i = 0; i < recipe->count; i++)
         a->inputs[i] = (struct report_input){.key = recipe->keys[i], .is_live = recipe->is_live[i]};
-    machine_start(&a->machine, clock_mono_ms());
+    machine_start(&a->machine, is_awaited, clock_mono_ms());
     step(a, (struct machine_event){.kind = EVENT_TIME});
     return true;
 }

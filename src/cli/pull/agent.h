@@ -25,7 +25,6 @@ struct agent {
     struct prober prober;
     struct mail *news;      /* from the link, and not yet taken */
     struct link_news *read; /* waits for the end of a round */
-    bool has_read;          /* or has failed to */
     bool owes_read;         /* the link waits for link_allow_read */
     bool has_inspected;     /* so a heartbeat is due */
     bool is_silent;         /* sends no more reports */
@@ -38,8 +37,9 @@ struct agent {
     struct err problem, progress;
 };
 
-/* Set the first three fields, and zero the rest. The session must be open. Prints why it fails. */
-bool agent_start(struct agent *a, struct session *s) CP_MUST_CHECK;
+/* Set the first three fields, and zero the rest. The session must be open. `is_awaited` is as for
+ * machine_start. Prints why it fails. */
+bool agent_start(struct agent *a, struct session *s, bool is_awaited) CP_MUST_CHECK;
 /* Returns false when a single pull is done, and true when a signal has come. */
 bool agent_run(struct agent *a);
 /* Lifts a refusal, reads the password again, and starts a round. */

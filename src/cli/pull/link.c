@@ -158,6 +158,7 @@ static struct machine_read describe(const struct link *l, const struct link_news
 {
     const bool *is_live = l->settings->recipe.is_live;
     struct machine_read read = {.index = news->real->index,
+                                .server_index = l->source.server_index,
                                 .version = inputs_hash(news->real, is_live, false),
                                 .live = inputs_hash(news->real, is_live, true)};
 

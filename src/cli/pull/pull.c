@@ -158,6 +158,8 @@ static bool asks_to_reload(const struct pull *p, const struct signalfd_siginfo *
 
 static bool start_agent(struct pull *p, struct setup *setup)
 {
+    bool is_first = p->agent.settings == NULL;
+
     /* Output without a terminal would make cron send mail. */
     if (setup->file.host.len > 0 && (setup->settings.rules.watches || isatty(STDOUT_FILENO) != 0)) {
         printf("%s: {host} is %s\n", setup->settings.dest, buf_cstr(&setup->file.host));
@@ -165,7 +167,7 @@ static bool start_agent(struct pull *p, struct setup *setup)
     }
     p->agent =
         (struct agent){.settings = &setup->settings, .systemd = &p->systemd, .signals = p->signals};
-    return agent_start(&p->agent, &setup->session);
+    return agent_start(&p->agent, &setup->session, is_first && p->systemd.fd >= 0);
 }
 
 /* Settings that do not work leave the old ones in use. Returns false if those fail, too. */

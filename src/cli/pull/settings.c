@@ -1,6 +1,7 @@
 /* The options of pull, checked. */
 #include "cli/pull/settings.h"
 
+#include "base/hash.h"
 #include "base/json/jsonw.h"
 #include "cli/common/fetch_tree.h"
 #include "cli/common/when.h"
@@ -77,6 +78,34 @@ static int check_report(const struct pull_settings *s, struct err *e)
     return rc;
 }
 
+static uint64_t hash_more(uint64_t hash, uint64_t number, const char *text)
+{
+    return hash_keyed((const uint64_t[]){hash, number}, span_of(text));
+}
+
+/* Of the options that make, check, reload or judge the files. It is stored, so it does not depend
+ * on the order of the table, or on options that are not given. */
+static uint64_t hash_options(const struct opts *o)
+{
+    static const char *const others[] = {"watch",  "config-file",   "heartbeat", "interval",
+                                         "report", "report-output", "host",      "at"};
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < o->count; i++) {
+        const struct opt_value *value = &o->values[i];
+        bool counts = is_on(o, o->defs[i].name);
+        uint64_t hash = hash_more(0, (uint64_t)value->number, o->defs[i].name);
+
+        for (size_t k = 0; k < CP_COUNT(others); k++)
+            counts = counts && strcmp(o->defs[i].name, others[k]) != 0;
+        hash = hash_more(hash, 0, opts_text(o, o->defs[i].name));
+        for (size_t k = 0; k < value->items_count; k++)
+            hash = hash_more(hash, 0, value->items[k]);
+        sum ^= counts ? hash : 0;
+    }
+    return sum | 1;
+}
+
 enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *out)
 {
     struct err e;
@@ -90,12 +119,14 @@ enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *
     out->reports_output = opts_flag(o, "report-output");
     out->rules = (struct machine_rules){
         .watches = opts_flag(o, "watch"),
+        .reports = out->report != NULL,
         .has_health = out->health != NULL,
         .has_live = opts_get(o, "live")->set,
         .interval_ms = (uint64_t)opts_ms(o, "interval"),
         .grace_ms = (uint64_t)opts_ms(o, "grace"),
         .bake_ms = (uint64_t)opts_ms(o, "bake"),
         .heartbeat_ms = (uint64_t)opts_ms(o, "heartbeat"),
+        .options = hash_options(o),
     };
     if (check_combinations(o, out, &e) != 0 ||
         recipe_read(o, o->args[0], out->prints, &out->recipe, &e) != 0 ||
@@ -103,6 +134,7 @@ enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *
             0 ||
         (out->report != NULL && check_report(out, &e) != 0))
         return session_refuse(e.text);
+    out->rules.checks_in_place = out->delivery.checks_in_place;
     return when_option(o, "at", &out->at);
 }
 

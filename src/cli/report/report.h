@@ -38,15 +38,17 @@ enum report_state {
     REPORT_UNKNOWN,   /* never stored: the reader cannot read an input */
 };
 
-/* How far a machine is in a trial. */
+/* How far a machine is in a trial. The machine stores these numbers on disk. */
 enum report_step {
-    REPORT_STEP_NONE,
-    REPORT_STEP_TRYING,
-    REPORT_STEP_PASSED,
-    REPORT_STEP_FAILED,    /* it is going back */
-    REPORT_STEP_BACK,      /* the real tree is in place again */
-    REPORT_STEP_SAME,      /* its files would stay the same */
-    REPORT_STEP_UNHEALTHY, /* only from 1.0.0: it was unhealthy before, and has touched nothing */
+    REPORT_STEP_NONE = 0,
+    REPORT_STEP_TRYING = 1,
+    REPORT_STEP_PASSED = 2,
+    REPORT_STEP_FAILED = 3, /* it is going back */
+    REPORT_STEP_BACK = 4,   /* the real tree is in place again */
+    REPORT_STEP_SAME = 5,   /* its files would stay the same */
+    /* It cannot try, and has touched nothing: a live input is empty. Version 1.0.0 says this if its
+     * health check fails before the trial. */
+    REPORT_STEP_UNHEALTHY = 6,
 };
 
 struct report_input {
@@ -79,8 +81,8 @@ struct report {
     uint64_t heartbeat_ms; /* 0: a single pull, or an older one */
     uint64_t read;         /* the index of the inputs that the state is about */
     uint64_t refused;      /* the index of the inputs that the health check refused, or 0 */
-    /* What `read` was when the machine became failed or unhealthy. It stays until the machine is
-     * current again. 0: the machine is well, or does not say. */
+    /* The index of the servers at the machine's last read before it became failed or unhealthy. It
+     * stays until the machine is current again. 0: the machine is well, or does not say. */
     uint64_t fails_since;
     bool tries_again; /* it went back, its health check passes, and a second attempt follows */
     struct report_unhealthy unhealthy;

@@ -1,5 +1,6 @@
 /* The parts of pull that touch the machine, without a server: programs, the prober, delivery. */
 #include "cli/delivery/delivery.h"
+#include "cli/files/files_survey.h"
 #include "cli/program/prober.h"
 #include "cli/program/shell.h"
 
@@ -172,6 +173,13 @@ static bool would_change(struct delivery *d, const struct content *content)
     return changes;
 }
 
+static enum exit_status deliver(struct delivery *d, const struct content *content)
+{
+    enum exit_status status = delivery_put(d, content, NULL, &e);
+
+    return status == EXIT_FINE ? delivery_reload(d, &e) : status;
+}
+
 START_TEST(edits_are_found)
 {
     static const struct {
@@ -193,7 +201,7 @@ START_TEST(edits_are_found)
 
     sh("mkdir r1 r2; ln -s r1 now");
     for (size_t i = 0; i < CP_COUNT(cases); i++) {
-        ck_assert_int_eq(delivery_apply(&d, tree, &e), EXIT_FINE);
+        ck_assert_int_eq(deliver(&d, tree), EXIT_FINE);
         ck_assert_int_eq(delivery_inspect(&d), DELIVERY_INTACT);
         sh(cases[i].command);
         ck_assert_msg(delivery_inspect(&d) == cases[i].state, "%s", cases[i].command);
@@ -211,21 +219,21 @@ START_TEST(what_was_read_is_a_way_back)
     struct delivery d = {.settings = &settings};
     struct inputs *nothing, *before;
 
-    ck_assert_int_eq(delivery_read_current(&d, &nothing, &e), 0);
+    ck_assert_int_eq(files_survey_read(AT_FDCWD, "dest", &nothing, &e), 0);
     ck_assert_ptr_null(nothing->items[0].content);
-    ck_assert_int_eq(delivery_apply(&d, tree, &e), EXIT_FINE);
-    ck_assert_int_eq(delivery_read_current(&d, &before, &e), 0);
+    ck_assert_int_eq(deliver(&d, tree), EXIT_FINE);
+    ck_assert_int_eq(files_survey_read(AT_FDCWD, "dest", &before, &e), 0);
     sh("touch broken");
-    ck_assert_int_eq(delivery_apply(&d, &empty, &e), EXIT_COMMAND);
+    ck_assert_int_eq(deliver(&d, &empty), EXIT_COMMAND);
     ck_assert(d.has_replaced && d.failed_step == DELIVERY_RELOAD && would_change(&d, &empty));
     sh("rm broken");
-    ck_assert_int_eq(delivery_apply(&d, before->items[0].content, &e), EXIT_FINE);
-    ck_assert(d.has_reloaded && !would_change(&d, tree) && would_change(&d, NULL));
+    ck_assert_int_eq(deliver(&d, before->items[0].content), EXIT_FINE);
+    ck_assert(!delivery_must_reload(&d) && !would_change(&d, tree) && would_change(&d, NULL));
     sh("touch dest/mine");
-    ck_assert_int_eq(delivery_apply(&d, NULL, &e), EXIT_ARGUMENTS);
+    ck_assert_int_eq(deliver(&d, NULL), EXIT_ARGUMENTS);
     sh("rm dest/mine");
-    ck_assert_int_eq(delivery_apply(&d, NULL, &e), EXIT_FINE);
-    ck_assert(d.has_reloaded && delivery_inspect(&d) == DELIVERY_INTACT);
+    ck_assert_int_eq(deliver(&d, NULL), EXIT_FINE);
+    ck_assert(!delivery_must_reload(&d) && delivery_inspect(&d) == DELIVERY_INTACT);
     sh("test ! -e dest");
     inputs_free(nothing);
     inputs_free(before);

@@ -77,8 +77,10 @@ def refused_content_is_tried_again_soon():
     with Machine() as m:
         index = m.store("names a certificate")
         (m.home / "elsewhere").mkdir()
-        with m.watch("--check", "test -e elsewhere/certificate") as pull:
-            pull.says("check ended with 1")
+        with m.watch("--check", "echo checking; test -e elsewhere/certificate") as pull:
+            pull.says("not tried again in the first minute")
+            pull.send_signal(signal.SIGHUP)
+            pull.says("checking", 2)
             (m.home / "elsewhere/certificate").touch()
             pull.says("index %d" % index)
 
@@ -87,11 +89,14 @@ def refused_content_then_waits_for_a_neighbour():
     with Machine() as m:
         m.store("bad")
         with m.watch("--render", "echo rendering >&2; cat", "--check", "echo checking; test -e neighbour") as pull:
-            for rounds in range(1, 9):
+            pull.says("first minute")
+            pull.send_signal(signal.SIGHUP)
+            pull.says("checking", 2)
+            for rounds in range(2, 11):
                 pull.says("rendering", rounds)
                 m.store("bad")
             checks = pull.text().count("checking")
-            assert 5 <= checks < rounds - 1 and content(m.dest) is None  # on a busy machine, the first wait may be over
+            assert 6 <= checks < rounds - 1 and content(m.dest) is None  # on a busy machine, the first wait may be over
             (m.home / "neighbour").touch()
             pull.says("index %d" % m.store("bad"))
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`copse pull --health`, and what a watching pull says of itself. The service is the file `loaded`, which the reload copies."""
+"""`copse pull --health`, and what a watching pull says of itself."""
 import json
 import os
 import pty
@@ -10,34 +10,8 @@ import sys
 
 from lib.background import Background
 from lib.harness import PATIENCE_S, run, wait_for
-from system.pull.machine import REPORT, Machine, content
-
-# The service is healthy unless it has loaded "bad", or the file `sick` exists.
-HEALTH = "echo >>probes; echo probed; ! test -e sick && ! grep -qs bad loaded"
-SERVICE = "--reload", "cp dest loaded && cat dest >>reloads", "--health", HEALTH
-SHORT = "--bake", "0"
-LONG = "--bake", "1h"
-REFUSED = "health ended with 1; went back, and refuses"
-
-
-class Service(Machine):
-    def loads(self):
-        return (content(self.home / "reloads") or b"").decode()
-
-    def probes(self):
-        return len(content(self.home / "probes") or b"")
-
-    def becomes(self, state, error="", **fields):
-        def is_there():
-            report = self.report()
-            return report.get("state") == state and error in report["error"] and fields.items() <= report.items() and report
-        return wait_for(is_there, "no report %s %r %r" % (state, error, fields))
-
-    def settle(self, value, *options):
-        """A single pull makes VALUE the way back."""
-        index = self.store(value)
-        self.pull(*SERVICE, *SHORT, *REPORT, *options)
-        return index
+from system.pull.machine import REPORT, content
+from system.pull.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
 
 
 def bad_change_is_refused_until_an_input_changes_or_sighup_comes():
@@ -46,15 +20,15 @@ def bad_change_is_refused_until_an_input_changes_or_sighup_comes():
         with m.watch(*SERVICE, *SHORT, *REPORT) as pull:
             bad = m.store("bad,")
             m.becomes("failed", REFUSED, index=good, refused=bad)
-            assert m.loads() == "good,bad,good," and content(m.dest) == b"good," and "probed" not in json.dumps(m.report())
+            assert m.loads() == "good,bad,good,bad,good," and content(m.dest) == b"good," and "probed" not in json.dumps(m.report())
         m.ask("DELETE", "/v2/keys/status/m")
         assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr
         with m.watch(*SERVICE, *SHORT, *REPORT, "--report-output") as pull:
             m.becomes("failed", REFUSED, refused=bad)
-            assert m.loads() == "good,bad,good,"
+            assert m.loads().count("bad") == 2
             pull.send_signal(signal.SIGHUP)
-            m.becomes("failed", "health ended with 1: probed; went back")
-            assert m.loads() == "good,bad,good,bad,good,"
+            m.becomes("failed", "health ended with 1: probed; went back, and refuses")
+            assert m.loads() == "good," + "bad,good," * 4
             m.becomes("current", index=m.store("fixed,"))
 
 
@@ -63,7 +37,8 @@ def three_failures_end_a_bake_in_a_row_or_not():
         m.settle("good,")
         m.store("flaky,")
         flaky = "grep -q good loaded || { echo >>runs; test $(($(wc -l <runs) % 2)) = 0; }"
-        assert REFUSED in m.pull(*SERVICE, "--health", flaky, *LONG, status=6).stderr
+        with m.watch(*SERVICE, "--health", flaky, *LONG, *REPORT):
+            m.becomes("failed", WENT_BACK)
         assert content(m.home / "runs") == b"\n" * 5 and m.loads() == "good,flaky,good,"
 
 
@@ -103,12 +78,22 @@ def baking_is_reported_only_once_the_change_is_in_place():
             m.becomes("baking", read=index)
 
 
+def single_pull_makes_the_second_attempt_in_its_next_run():
+    with Service() as m:
+        m.settle("good,")
+        m.store("bad,")
+        assert "went back, and the next pull tries" in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,"
+        for _ in range(2):
+            assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,bad,good,"
+        m.pull(*SERVICE, *SHORT, "--health", "true")  # another option forgets the refusal
+
+
 def innocent_change_is_retried_only_while_health_passes():
     with Service() as m:
         m.settle("good,")
         with m.watch(*SERVICE, "--reload", SERVICE[1] + " && { test -e once || touch once sick; }", *SHORT, *REPORT):
             index = m.store("new,")
-            assert "refused" not in m.becomes("failed", "tried again once it passes")
+            assert not {"refused", "tries_again"} & set(m.becomes("failed", "once more when the old files have passed"))
             probes = m.probes()
             wait_for(lambda: m.probes() > probes, "health is not asked again")
             assert m.loads() == "good,new,good,"
@@ -117,29 +102,33 @@ def innocent_change_is_retried_only_while_health_passes():
             assert m.loads() == "good,new,good,new,"
 
 
-def failed_reload_goes_back_and_is_retried():
+def reload_that_fails_once_gets_a_second_attempt():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*SERVICE, "--reload", "{ test -e once || ! touch once; } && " + SERVICE[1], *SHORT, *REPORT) as pull:
+            m.becomes("current", index=m.store("new,"))
+            assert m.loads() == "good,good,new," and "reload ended with 1; went back" in pull.text()
+
+
+def content_that_breaks_the_reload_is_refused():
     with Service() as m:
         good = m.settle("good,")
-        with m.watch(*SERVICE, "--reload", "{ grep -q good dest || test -e mended; } && " + SERVICE[1], *SHORT, *REPORT):
-            index = m.store("new,")
-            assert "refused" not in m.becomes("failed", "reload ended with 1", index=good)
-            assert m.loads().startswith("good,good,")
-            (m.home / "mended").touch()
-            m.becomes("current", index=index)
+        with m.watch(*SERVICE, "--reload", SERVICE[1] + " && grep -q good dest", *SHORT, *REPORT):
+            m.becomes("failed", "reload ended with 1; went back, and refuses", index=good, refused=m.store("new,"))
+            assert m.loads() == "good,new,good,new,good,"
 
 
 def sick_machine_keeps_a_new_change_and_its_way_back():
     with Service() as m:
         good = m.settle("good,")
         (m.home / "sick").touch()
-        m.store("kept,")
+        kept = m.store("kept,")
         assert "the files stay" in m.pull(*SERVICE, *SHORT, *REPORT, status=6).stderr
-        assert m.loads() == "good,kept," and m.becomes("failed")["index"] == good
-        (m.home / "sick").unlink()
+        assert m.loads() == "good,kept,good,kept," and m.becomes("failed", index=good)["fails_since"] < kept
         m.store("bad,")
-        with m.watch(*SERVICE, *LONG, *REPORT):
-            m.becomes("failed", REFUSED)
-            assert m.loads() == "good,kept,bad,good,"
+        with m.watch(*SERVICE, *SHORT, *REPORT, "--check", "! grep -q bad {}"):
+            m.becomes("failed", "check ended with 1")
+            assert m.loads() == "good,kept,good,kept,good,"
 
 
 def kept_change_is_current_after_a_bake():
@@ -178,7 +167,8 @@ def live_change_restarts_no_bake_and_lifts_no_refusal():
     with Service() as m:
         m.store({"a": "1"}, "/pool")
         good = m.settle({"v": "good"}, *live)
-        with m.watch(*SERVICE, *SHORT, *REPORT, *live):
+        with m.watch(*SERVICE, *SHORT, *REPORT, *live, "--heartbeat", "1h"):
+            m.becomes("current", heartbeat=3600)
             wait_for(m.watchers, "pull does not watch")
             probes = m.probes()
             index = m.store({"a": "2"}, "/pool")
@@ -190,7 +180,7 @@ def live_change_restarts_no_bake_and_lifts_no_refusal():
             m.store({"a": "3"}, "/pool")
             wait_for(lambda: content(m.home / "loaded") == b"v:good,pool:a:3\n", "the way back gets no live change")
             m.becomes("failed", REFUSED, refused=refused)
-            assert m.loads().count("bad") == 1
+            assert m.loads().count("bad") == 2
 
 
 def killed_during_the_bake_it_goes_back_without_a_server():
@@ -211,7 +201,7 @@ def killed_during_the_reload_it_begins_again():
         m.store("bad,")
         m.pull(*SERVICE, "--reload", "kill -9 $PPID", *SHORT, status=-signal.SIGKILL)
         assert content(m.dest) == b"bad,"
-        assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,good,bad,good,"
+        assert WENT_BACK in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,good,bad,good,"
 
 
 def without_health_nothing_is_kept_and_damage_is_no_obstacle():
@@ -239,7 +229,7 @@ def removed_state_gets_a_new_way_back():
             shutil.rmtree(m.home / ".dest.copse")
             m.store("bad,")
             m.becomes("failed", REFUSED)
-            assert m.loads() == "good,bad,good,"
+            assert m.loads() == "good,bad,good,bad,good,"
 
 
 def heartbeat_sees_edits_and_a_stop_is_reported():
@@ -353,12 +343,13 @@ def wrong_options():
 
 TESTS = [slow_run_has_failed, three_failures_end_a_bake_in_a_row_or_not, innocent_change_is_retried_only_while_health_passes,
          sick_machine_keeps_a_new_change_and_its_way_back, bad_change_is_refused_until_an_input_changes_or_sighup_comes,
-         grace_comes_first_and_a_change_does_not_wait_for_it, failed_reload_goes_back_and_is_retried, kept_change_is_current_after_a_bake,
+         grace_comes_first_and_a_change_does_not_wait_for_it, reload_that_fails_once_gets_a_second_attempt, kept_change_is_current_after_a_bake,
          files_from_before_the_first_round_are_a_way_back, live_change_restarts_no_bake_and_lifts_no_refusal,
          killed_during_the_bake_it_goes_back_without_a_server, killed_during_the_reload_it_begins_again,
          without_health_nothing_is_kept_and_damage_is_no_obstacle, heartbeat_sees_edits_and_a_stop_is_reported,
          switched_link_moves_the_destination, hangup_of_a_terminal_ends_it, settings_come_from_a_file, wrong_options,
          removed_state_gets_a_new_way_back, fix_for_a_sick_machine_is_no_failure,
+         content_that_breaks_the_reload_is_refused, single_pull_makes_the_second_attempt_in_its_next_run,
          baking_is_reported_only_once_the_change_is_in_place]
 
 if __name__ == "__main__":

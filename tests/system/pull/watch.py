@@ -177,7 +177,8 @@ def systemd_unit_is_ready_after_the_first_round():
             manager.settimeout(PATIENCE_S)
             m.store("1")
             with Background(words, cwd=m.home, env=environment(NOTIFY_SOCKET=m.dir + "/notify", COPSE_ENDPOINTS=m.url, **conf)):
-                assert manager.recv(1000).startswith(b"READY=1\n") and content(m.dest) == b"1" and m.reloads() == 1
+                assert manager.recv(1000).startswith(b"READY=1\n") and content(m.dest) == b"1"
+                wait_for(lambda: content(m.home / "reloads") == b"\n", "no reload, or it has the socket")
 
 
 def rollback_reaches_every_pull_with_one_reload():

@@ -1,7 +1,8 @@
-# fleets of simulated machines, with push --canary
+# simulated machines: each rule by itself, and fleets under faults
 if HAVE_CHECK
-SINGLE_THREADED_BINARIES += %D%/test_fleets
-SINGLE_THREADED_TESTS += %D%/test_fleets
-%C%_test_fleets_SOURCES = %D%/test_fleets.c %D%/world.h %D%/world_host.c %D%/world_pusher.c
-%C%_test_fleets_LDADD = $(CLI_ARCHIVES) $(CHECK_LIBS)
+SINGLE_THREADED_BINARIES += %D%/test_machines
+SINGLE_THREADED_TESTS += %D%/test_machines
+%C%_test_machines_SOURCES = %D%/test_machines.c %D%/test_machines.h %D%/test_fleets.c %D%/test_rules.c %D%/world.h \
+	%D%/world_host.c %D%/world_invariants.c %D%/world_pusher.c
+%C%_test_machines_LDADD = $(CLI_ARCHIVES) $(CHECK_LIBS)
 endif

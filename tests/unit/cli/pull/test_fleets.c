@@ -1,7 +1,9 @@
-/* Simulated fleets under pushes, trials, kills, pauses and outages.
+/* Simulated fleets under pushes, trials, kills, boots, pauses and outages.
  *
- * FLEET_SEEDS=N runs more of them. FLEET_SEED=N runs one, and prints each step. */
+ * FLEET_SEEDS=N runs up to that seed, and FLEET_FIRST=N from that one.
+ * FLEET_SEED=N runs one, and prints each step. */
 #include "base/mem.h"
+#include "test_machines.h"
 #include "world.h"
 
 #include <stdio.h>
@@ -9,7 +11,7 @@
 
 #define SEEDS_DEFAULT 200
 #define FAULTS_MS     120000
-#define CALM_MS       150000 /* longer than all pauses and the longest retry together */
+#define CALM_MS       200000 /* longer than all pauses and the longest retry together */
 
 static uint64_t number_of(const char *variable, uint64_t fallback)
 {
@@ -20,12 +22,10 @@ static uint64_t number_of(const char *variable, uint64_t fallback)
 
 static int make_change(struct world *w, enum flaw flaw)
 {
-    int change = ++w->changes_count;
-    bool is_comment = flaw == FLAW_NONE && w->tree != 0 && world_below(w, 5) == 0;
+    int change = world_make_change(w, flaw);
 
-    WORLD_ASSERT(w, change < CHANGES_MAX);
-    w->changes[change] =
-        (struct change){.text = is_comment ? w->changes[w->tree].text : change, .flaw = flaw};
+    if (flaw == FLAW_NONE && w->tree != 0 && world_below(w, 5) == 0) /* only a comment changes */
+        w->changes[change].text = w->changes[w->tree].text;
     return change;
 }
 
@@ -41,14 +41,27 @@ static void set_up(struct world *w)
     bool has_health = world_below(w, 5) > 0, has_live = world_below(w, 2) == 0;
 
     w->hosts_count = 2 + (unsigned)world_below(w, HOSTS_MAX - 1);
-    for (unsigned i = 0; i < w->hosts_count; i++)
-        w->hosts[i].rules = (struct machine_rules){.watches = true,
-                                                   .has_health = has_health,
-                                                   .has_live = has_live,
-                                                   .interval_ms = 1000 * world_below(w, 4),
-                                                   .grace_ms = 1000 * world_below(w, 2),
-                                                   .bake_ms = 1000 * world_below(w, 6),
-                                                   .heartbeat_ms = HEARTBEAT_MS};
+    w->live = has_live ? ++w->index : 0;
+    for (unsigned i = 0; i < w->hosts_count; i++) {
+        struct host *h = &w->hosts[i];
+
+        h->rules = (struct machine_rules){.watches = true,
+                                          .has_health = has_health,
+                                          .has_live = has_live,
+                                          .interval_ms = 1000 * world_below(w, 4),
+                                          .grace_ms = 1000 * world_below(w, 2),
+                                          .bake_ms = 1000 * world_below(w, 6),
+                                          .reports = true,
+                                          .checks_in_place = world_below(w, 2) == 0,
+                                          .options = 1,
+                                          .heartbeat_ms = HEARTBEAT_MS};
+        h->service.start_ms = h->rules.grace_ms;
+        h->may_refuse_good = has_live && h->rules.grace_ms > 0; /* a live change shares a grace */
+        if (world_below(w, 6) == 0) { /* it starts more slowly than --grace says */
+            h->service.start_ms += world_below(w, 8000);
+            h->may_refuse_good = true;
+        }
+    }
     world_write(w, make_change(w, FLAW_NONE));
 }
 
@@ -56,7 +69,8 @@ static void disturb_host(struct world *w, struct host *h)
 {
     uint64_t until_ms = w->now_ms + world_below(w, 25000);
 
-    switch (world_below(w, 8)) {
+    h->ledger.excuses++;
+    switch (world_below(w, 13)) {
     case 0:
         host_kill(w, h);
         break;
@@ -67,7 +81,7 @@ static void disturb_host(struct world *w, struct host *h)
         h->cut_until_ms = until_ms;
         break;
     case 3:
-        h->sick_until_ms = until_ms;
+        h->service.sick_until_ms = until_ms;
         h->may_refuse_good = true;
         break;
     case 4:
@@ -75,6 +89,27 @@ static void disturb_host(struct world *w, struct host *h)
         break;
     case 5:
         h->files = (struct files){0};
+        break;
+    case 6:
+        h->service.blips = 1;
+        h->may_refuse_good = true;
+        break;
+    case 7:
+        h->service.reload_fails_until_ms = until_ms;
+        h->may_refuse_good = true;
+        break;
+    case 8:
+        host_reboot(w, h, until_ms - w->now_ms);
+        break;
+    case 9:
+        h->local += 2; /* then only the saved files can return, and the check may refuse them */
+        h->may_refuse_good = true;
+        break;
+    case 10:
+        h->way_back.exists = h->candidate.exists = false;
+        h->memory = (struct machine_memory){0};
+        h->may_refuse_good = h->has_lost_state = true;
+        h->ledger.excuses++;
         break;
     default:
         host_signal(w, h, world_below(w, 2) == 0);
@@ -85,6 +120,14 @@ static void disturb(struct world *w)
 {
     if (world_below(w, 60) == 0)
         disturb_host(w, &w->hosts[world_below(w, w->hosts_count)]);
+    if (world_below(w, 3000) == 0) { /* an outage that no version causes */
+        uint64_t until_ms = w->now_ms + world_below(w, 40000);
+
+        for (struct host *h = w->hosts; h < w->hosts + w->hosts_count; h++) {
+            h->service.sick_until_ms = until_ms;
+            h->may_refuse_good = true;
+        }
+    }
     if (w->now_ms < w->down_until_ms)
         return;
     if (world_below(w, 800) == 0) {
@@ -94,92 +137,48 @@ static void disturb(struct world *w)
     }
     if (world_below(w, 400) == 0)
         world_write(w, make_change(w, some_flaw(w)));
-    if (w->hosts[0].rules.has_live && world_below(w, 30) == 0)
+    if (w->hosts[0].rules.has_live && world_below(w, 30) == 0) {
         w->live = ++w->index;
+        if (world_below(w, 4) == 0)
+            w->retired_live = w->live;
+    }
     if (!w->pusher.is_running && world_below(w, 60) == 0)
         pusher_start(w, make_change(w, world_below(w, 8) == 0 ? FLAW_NETWORK : some_flaw(w)));
 }
 
-/* As rollout judges. */
-static bool seems_current(const struct world *w, const struct host *h)
-{
-    const struct report *r = &h->parsed;
-
-    return h->stored.len > 0 && r->state == REPORT_CURRENT &&
-           !report_is_gone(r, world_ttl_s(w, h)) && r->inputs[0].stamp == (uint32_t)w->tree &&
-           (r->inputs_count == 1 || r->inputs[1].stamp == w->live);
-}
-
-static bool has_tree(const struct world *w, const struct host *h)
-{
-    int text = w->changes[w->tree].text;
-
-    return h->files.text == text && h->loaded.text == text && h->files.live == w->live &&
-           h->loaded.live == w->live;
-}
-
-static void check_host(struct world *w, struct host *h)
-{
-    bool is_alive = h->is_running && w->now_ms >= h->paused_until_ms;
-    unsigned bit = 1U << (h - w->hosts);
-    struct change *loaded = &w->changes[h->loaded.text > 0 ? h->loaded.text : 0];
-
-    if (loaded->flaw == FLAW_NONE && w->now_ms >= h->loaded_ms + h->rules.bake_ms)
-        loaded->baked |= bit;
-
-    bool is_baked = !h->rules.has_health || (loaded->baked & bit) != 0;
-    bool is_on_trial = h->files.text > 0 && !w->changes[h->files.text].is_written;
-    bool is_over = !world_has_trial(w) || w->trial.change != h->files.text;
-
-    h->false_ms = seems_current(w, h) && !(is_alive && has_tree(w, h) && is_baked)
-                      ? h->false_ms + TICK_MS
-                      : 0;
-    WORLD_ASSERT(w, h->false_ms <= REPORT_MISSED_HEARTBEATS * HEARTBEAT_MS + 1000);
-    h->stale_ms = is_alive && is_on_trial && is_over ? h->stale_ms + TICK_MS : 0;
-    WORLD_ASSERT(w, h->stale_ms <= MACHINE_TRIAL_CONTACT_MS + TICK_MS);
-}
-
-static void check_pusher(struct world *w)
-{
-    const struct change *change = &w->changes[w->pusher.change];
-
-    if (change->flaw != FLAW_NONE && (change->flaw != FLAW_HEALTH || w->hosts[0].rules.has_health))
-        WORLD_ASSERT(w,
-                     (size_t)__builtin_popcount(change->reached) <= w->pusher.settings.stages[0]);
-}
-
 static void run_until(struct world *w, uint64_t end_ms)
 {
-    for (; w->now_ms < end_ms; w->now_ms += TICK_MS) {
+    while (w->now_ms < end_ms) {
         if (w->has_faults)
             disturb(w);
-        pusher_tick(w);
-        for (unsigned i = 0; i < w->hosts_count; i++) {
-            host_tick(w, &w->hosts[i]);
-            check_host(w, &w->hosts[i]);
-        }
-        check_pusher(w);
+        world_tick(w);
     }
 }
 
+/* With CMD passing on the newest version, and without faults, each machine gets there. */
 static void check_end(struct world *w, struct host *h)
 {
     enum flaw flaw = w->changes[w->changes[w->tree].text].flaw;
+    enum flaw loaded = world_flaw(w, h->service.loaded);
 
-    if (h->loaded.text > 0 && w->changes[h->loaded.text].flaw == FLAW_NETWORK) {
+    if (h->has_lost_state && h->way_back.version == 0 &&
+        world_flaw(w, h->way_back.files) != FLAW_NONE)
+        return; /* it has taken bad files for its way back, as the service still ran on good ones */
+    if (loaded == FLAW_NETWORK) {
         /* Only a way back that cannot be loaded leaves a machine cut off. */
-        WORLD_ASSERT(w, h->files.text > 0 && w->changes[h->files.text].flaw == FLAW_RELOAD);
+        WORLD_ASSERT(w, h->machine.memory.standing == STANDING_BAD || h->has_lost_state);
         return;
     }
     if (flaw == FLAW_NONE || (flaw == FLAW_HEALTH && !h->rules.has_health)) {
-        WORLD_ASSERT(w, has_tree(w, h) && seems_current(w, h) && h->parsed.index >= h->seen_index);
+        WORLD_ASSERT(w, world_has_tree(w, h) && world_seems_current(w, h));
+        WORLD_ASSERT(w, h->parsed.index >= h->seen_index && h->parsed.fails_since == 0);
     } else {
         WORLD_ASSERT(w, h->parsed.state == REPORT_FAILED && h->parsed.error[0] != '\0');
-        WORLD_ASSERT(w, h->files.text <= 0 || w->changes[h->files.text].is_written);
+        WORLD_ASSERT(w, h->parsed.fails_since != 0);
     }
     /* A machine that was never sick by itself has healed, unless it began with a bad change. */
-    if (h->rules.has_health && !h->may_refuse_good && h->has_way_back && h->loaded.text > 0)
-        WORLD_ASSERT(w, w->changes[h->loaded.text].flaw == FLAW_NONE);
+    if (h->rules.has_health && !h->may_refuse_good && h->ledger.proven_text != 0)
+        WORLD_ASSERT(w, loaded == FLAW_NONE || h->machine.other_failure.status != EXIT_FINE);
 }
 
 static void run_fleet(struct world *w)
@@ -208,9 +207,10 @@ START_TEST(fleets_stay_safe)
 {
     uint64_t only = number_of("FLEET_SEED", 0), written = 0, stopped = 0;
     uint64_t last = only != 0 ? only : number_of("FLEET_SEEDS", SEEDS_DEFAULT);
+    uint64_t first = only != 0 ? only : number_of("FLEET_FIRST", 1), count = last - first + 1;
     struct world *w = mem_alloc(sizeof(*w));
 
-    for (uint64_t seed = only != 0 ? only : 1; seed <= last; seed++) {
+    for (uint64_t seed = first; seed <= last; seed++) {
         *w = (struct world){
             .seed = seed, .random = seed, .now_ms = 1000, .trace = only != 0 ? stdout : NULL};
         run_fleet(w);
@@ -219,24 +219,14 @@ START_TEST(fleets_stay_safe)
     }
     mem_free(w);
     printf("%" PRIu64 " trials were written, and %" PRIu64 " stopped\n", written, stopped);
-    ck_assert(only != 0 || (written >= last / 2 && stopped >= last / 2));
+    ck_assert(only != 0 || (written >= count / 2 && stopped >= count / 2));
 }
 END_TEST
 
-int main(void)
+TCase *fleets_cases(void)
 {
-    Suite *suite = suite_create("fleets");
-    TCase *tcase = tcase_create("seeds");
+    TCase *tcase = tcase_create("fleets");
 
     tcase_add_test(tcase, fleets_stay_safe);
-    suite_add_tcase(suite, tcase);
-
-    SRunner *runner = srunner_create(suite);
-
-    srunner_run_all(runner, CK_ENV);
-
-    int failed = srunner_ntests_failed(runner);
-
-    srunner_free(runner);
-    return failed > 0;
+    return tcase;
 }

@@ -35,22 +35,60 @@ struct change {
 struct files {
     int text; /* 0: there are none */
     uint64_t live;
+    int local; /* the edition of the host's local template */
+};
+
+/* The way back or the candidate. Its inputs are the text and the live data of its files. */
+struct record {
+    bool exists;
+    uint64_t version;
+    struct files files;
+};
+
+struct service {
+    /* Its nature. */
+    uint64_t start_ms; /* it does not answer for this long after a reload or a boot */
+    uint64_t run_ms;   /* that CMD takes */
+    int needs_text;    /* it is unhealthy with any earlier one */
+
+    struct files loaded;
+    uint64_t loaded_ms; /* when it got this text */
+    uint64_t up_ms;     /* MACHINE_NEVER: it waits at boot until pull is ready */
+    uint64_t sick_until_ms, reload_fails_until_ms;
+    unsigned blips; /* the next runs of CMD that fail */
+};
+
+/* What the invariants have seen of a host. */
+struct ledger {
+    uint64_t seen_live;
+    int proven_text;    /* the last one that has passed a bake */
+    uint64_t passed_ms; /* the first pass with the loaded files; MACHINE_NEVER: none */
+    bool has_just_passed, has_tried_proven;
+    uint64_t version;        /* the last written one that was loaded */
+    unsigned loads, excuses; /* of that version; events that may cost one more load each */
+    uint64_t false_ms;       /* for how long it has been `current` without being so */
+    uint64_t sick_ms;        /* for how long it has been `current` while CMD would fail */
+    uint64_t stale_ms;       /* for how long it has run on a trial that is over */
+    unsigned runs, checks, reloads;
+    struct buf history; /* the texts that were loaded: "1 2 1" */
 };
 
 struct host {
     struct machine_rules rules;
-    uint64_t dead_until_ms, paused_until_ms, cut_until_ms, sick_until_ms;
-    bool may_refuse_good; /* its health has failed for reasons of its own */
+    uint64_t dead_until_ms, paused_until_ms, cut_until_ms, busy_until_ms;
+    bool may_refuse_good; /* its health or its reload has failed for reasons of its own */
+    bool has_lost_state;  /* so it may not know that its files are those of a trial */
+    bool is_booting;
+    int local; /* odd editions of the template fail the health check */
+    struct service service;
+    struct ledger ledger;
 
     /* On disk. */
-    struct files files, way_back;
+    struct files files;
+    struct record way_back, candidate;
     struct machine_memory memory;
-    uint64_t way_back_version, index;
-    bool has_way_back, is_reload_due;
-
-    /* The service. */
-    struct files loaded;
-    uint64_t loaded_ms; /* when it got this text */
+    uint64_t kept_live, index;
+    bool is_reload_due;
 
     /* The process. */
     bool is_running;
@@ -65,9 +103,6 @@ struct host {
     struct buf stored;
     struct report parsed;
     uint64_t stored_ms;
-
-    uint64_t false_ms; /* for how long it has been `current` without being so */
-    uint64_t stale_ms; /* for how long it has run on a trial that is over */
 };
 
 struct world {
@@ -78,6 +113,7 @@ struct world {
     struct change changes[CHANGES_MAX];
     int changes_count, tree;
     uint64_t live, index, down_until_ms;
+    uint64_t retired_live; /* the check refuses live data before it, as their backends are gone */
     struct {
         uint64_t id, end_ms;
         int base, change;
@@ -127,6 +163,43 @@ static inline void world_write(struct world *w, int change)
     w->index++;
 }
 
+static inline unsigned world_bit(const struct world *w, const struct host *h)
+{
+    return 1U << (h - w->hosts);
+}
+
+static inline enum flaw world_flaw(const struct world *w, struct files files)
+{
+    return files.text > 0 ? w->changes[files.text].flaw : FLAW_NONE;
+}
+
+static inline bool files_are_equal(struct files a, struct files b)
+{
+    return a.text == b.text && a.live == b.live && a.local == b.local;
+}
+
+static inline int world_make_change(struct world *w, enum flaw flaw)
+{
+    int change = ++w->changes_count;
+
+    WORLD_ASSERT(w, change < CHANGES_MAX);
+    w->changes[change] = (struct change){.text = change, .flaw = flaw};
+    return change;
+}
+
+/* Advances the time by one tick, and checks the invariants. */
+void world_tick(struct world *w);
+/* As rollout judges. */
+bool world_seems_current(const struct world *w, const struct host *h);
+bool world_has_tree(const struct world *w, const struct host *h);
+/* Checks the action that the machine has just returned. */
+void world_check_step(struct world *w, struct host *h);
+/* Notes that the service has loaded the files in place. */
+void world_check_load(struct world *w, struct host *h);
+
+bool host_is_healthy(const struct world *w, const struct host *h);
+/* Switches it off for `off_ms`. At boot, its service waits until pull is ready. */
+void host_reboot(struct world *w, struct host *h, uint64_t off_ms);
 void host_tick(struct world *w, struct host *h);
 void host_signal(struct world *w, struct host *h, bool stops);
 void host_kill(struct world *w, struct host *h);

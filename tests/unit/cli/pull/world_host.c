@@ -5,29 +5,24 @@
 
 static const struct err broken = {.text = "it failed"};
 
-static unsigned bit_of(const struct world *w, const struct host *h)
-{
-    return 1U << (h - w->hosts);
-}
-
-static bool are_equal(struct files a, struct files b)
-{
-    return a.text == b.text && a.live == b.live;
-}
-
-static enum flaw flaw_of(const struct world *w, struct files files)
-{
-    return files.text > 0 ? w->changes[files.text].flaw : FLAW_NONE;
-}
-
 void host_kill(struct world *w, struct host *h)
 {
     h->is_running = false;
+    h->ledger.excuses++;
     h->dead_until_ms = w->now_ms + world_below(w, 2) * world_below(w, 30000);
+}
+
+void host_reboot(struct world *w, struct host *h, uint64_t off_ms)
+{
+    host_kill(w, h);
+    h->dead_until_ms = w->now_ms + off_ms;
+    h->is_booting = true;
+    h->service.up_ms = MACHINE_NEVER;
 }
 
 void host_fini(struct host *h)
 {
+    buf_fini(&h->ledger.history);
     buf_fini(&h->report);
     buf_fini(&h->stored);
     report_fini(&h->parsed);
@@ -36,7 +31,7 @@ void host_fini(struct host *h)
 static bool is_connected(const struct world *w, const struct host *h)
 {
     return w->now_ms >= w->down_until_ms && w->now_ms >= h->cut_until_ms &&
-           flaw_of(w, h->loaded) != FLAW_NETWORK;
+           world_flaw(w, h->service.loaded) != FLAW_NETWORK;
 }
 
 static void store_report(struct world *w, struct host *h)
@@ -52,103 +47,158 @@ static void store_report(struct world *w, struct host *h)
     h->is_heartbeat_due = false;
 }
 
-/* ---- actions ---- */
+/* ---- the service ---- */
 
-static enum machine_outcome render(struct world *w, struct host *h)
+bool host_is_healthy(const struct world *w, const struct host *h)
 {
-    const struct machine *m = &h->machine;
-    enum machine_subject subject = m->round.subject;
-    uint64_t version = subject == SUBJECT_NEWEST  ? m->newest.version
-                       : subject == SUBJECT_TRIAL ? m->newest.trial_version
-                                                  : m->memory.version;
+    const struct service *s = &h->service;
 
-    if (subject == SUBJECT_WAY_BACK) {
-        WORLD_ASSERT(w, h->has_way_back);
-        h->rendered = h->way_back;
-        return OUTCOME_CHANGED;
-    }
-    WORLD_ASSERT(w, m->inputs == INPUTS_HELD);
-    if (version == 0) {
-        WORLD_ASSERT(w, subject == SUBJECT_LIVE);
-        return OUTCOME_MISSING;
-    }
-    h->rendered = (struct files){w->changes[version].text, h->rules.has_live ? m->newest.live : 0};
-    if (flaw_of(w, h->rendered) == FLAW_RENDER)
-        return OUTCOME_FAILED;
-    return m->round.compares && !h->is_reload_due && are_equal(h->rendered, h->files)
-               ? OUTCOME_SAME
-               : OUTCOME_CHANGED;
+    return w->now_ms >= s->up_ms && w->now_ms >= s->sick_until_ms &&
+           s->loaded.text >= s->needs_text && s->loaded.local % 2 == 0 &&
+           world_flaw(w, s->loaded) != FLAW_HEALTH && world_flaw(w, s->loaded) != FLAW_RELOAD;
 }
 
-static void replace(struct world *w, struct host *h)
+static void load(struct world *w, struct host *h)
 {
-    struct change *change = &w->changes[h->rendered.text > 0 ? h->rendered.text : 0];
-
-    if (h->rendered.text > 0 && !change->is_written && (change->reached & bit_of(w, h)) == 0) {
-        WORLD_ASSERT(w, h->parsed.trial.step == REPORT_STEP_TRYING);
-        WORLD_ASSERT(w, h->parsed.trial.id == h->machine.newest.trial_id);
-    }
-    change->reached |= bit_of(w, h);
-    h->files = h->rendered;
-    h->is_reload_due = true;
+    world_check_load(w, h);
+    if (h->service.loaded.text != h->files.text)
+        h->service.loaded_ms = w->now_ms;
+    h->service.loaded = h->files;
+    h->service.up_ms = w->now_ms + h->service.start_ms;
 }
 
-static enum machine_outcome deliver(struct world *w, struct host *h)
+static enum machine_outcome reload(struct world *w, struct host *h)
 {
-    bool differs = !are_equal(h->rendered, h->files);
+    const struct service *s = &h->service;
 
-    if (differs && flaw_of(w, h->rendered) == FLAW_CHECK)
-        return OUTCOME_FAILED;
-    if (differs)
-        replace(w, h);
     h->delivered = h->files;
     if (!h->is_reload_due)
         return OUTCOME_SAME;
-    if (world_fault(w, 30)) {
-        host_kill(w, h);
+    h->ledger.reloads++;
+    if (world_fault(w, 50)) {
+        h->may_refuse_good = true;
+        h->ledger.excuses++;
         return OUTCOME_FAILED;
     }
-    if (flaw_of(w, h->files) == FLAW_RELOAD || world_fault(w, 50))
-        return OUTCOME_RELOAD_FAILED;
-    if (h->loaded.text != h->files.text)
-        h->loaded_ms = w->now_ms;
-    h->loaded = h->files;
+    if (world_flaw(w, h->files) == FLAW_RELOAD || w->now_ms < s->reload_fails_until_ms)
+        return OUTCOME_FAILED;
+    load(w, h);
     h->is_reload_due = false;
     if (h->report.len > 0 && !h->is_stored && is_connected(w, h)) { /* the link does not wait */
         store_report(w, h);
         h->paused_until_ms = w->now_ms + (world_fault(w, 2) ? 1000 : 0); /* a slow reload */
     }
+    return OUTCOME_SAME;
+}
+
+/* ---- actions ---- */
+
+static enum machine_outcome render(struct world *w, struct host *h, bool *is_proven)
+{
+    const struct machine *m = &h->machine;
+    enum choice choice = m->round.choice;
+    uint64_t version = choice == CHOICE_TRIAL ? m->newest.trial_version : m->newest.version;
+
+    if (m->memory.way_back != WAY_BACK_NONE && !h->way_back.exists)
+        return OUTCOME_MISSING;
+    if (choice == CHOICE_SAVED) {
+        h->rendered = h->way_back.files;
+        return OUTCOME_CHANGED;
+    }
+    if (choice == CHOICE_PROVEN && h->way_back.files.text <= 0) /* it has no inputs */
+        return OUTCOME_SAME;
+    h->rendered =
+        (struct files){choice == CHOICE_PROVEN ? h->way_back.files.text : w->changes[version].text,
+                       h->kept_live != 0 ? h->kept_live : h->way_back.files.live, h->local};
+    if (m->newest.version != 0 && h->rules.has_live)
+        h->rendered.live = m->newest.live;
+    if (world_flaw(w, h->rendered) == FLAW_RENDER)
+        return OUTCOME_FAILED;
+    *is_proven = machine_needs_proof(m) && h->way_back.files.text == h->rendered.text &&
+                 h->way_back.files.local == h->local;
+    return machine_needs_comparison(m) && !h->is_reload_due &&
+                   files_are_equal(h->rendered, h->files)
+               ? OUTCOME_SAME
+               : OUTCOME_CHANGED;
+}
+
+static enum machine_outcome deliver(struct world *w, struct host *h)
+{
+    struct change *change = &w->changes[h->rendered.text > 0 ? h->rendered.text : 0];
+    bool is_stale = h->rendered.live != 0 && h->rendered.live < w->retired_live;
+
+    if (h->machine.round.change == CHANGE_BACK && h->delivered.text != 0 &&
+        !files_are_equal(h->delivered, h->files))
+        h->is_reload_due = true;
+    if (files_are_equal(h->rendered, h->files))
+        return h->is_reload_due ? OUTCOME_CHANGED : OUTCOME_SAME;
+    if (w->now_ms < h->busy_until_ms && !machine_is_ready(&h->machine))
+        return OUTCOME_BUSY;
+    h->ledger.checks++;
+    h->ledger.excuses += is_stale;
+    if (is_stale || world_flaw(w, h->rendered) == FLAW_CHECK)
+        return h->rules.checks_in_place ? OUTCOME_FAILED_IN_PLACE : OUTCOME_FAILED;
+    if (h->rendered.text > 0 && !change->is_written && (change->reached & world_bit(w, h)) == 0) {
+        WORLD_ASSERT(w, h->parsed.trial.step == REPORT_STEP_TRYING);
+        WORLD_ASSERT(w, h->parsed.trial.id == h->machine.newest.trial_id);
+    }
+    change->reached |= world_bit(w, h);
+    h->files = h->rendered;
+    h->is_reload_due = true;
     return OUTCOME_CHANGED;
 }
 
-static enum machine_outcome perform(struct world *w, struct host *h, enum machine_action action)
+static enum machine_outcome inspect(struct host *h)
+{
+    h->is_heartbeat_due = true;
+    if (h->delivered.text == 0 || files_are_equal(h->delivered, h->files))
+        return OUTCOME_SAME;
+    h->must_read = h->must_read || h->files.text == 0;
+    return h->files.text == 0 ? OUTCOME_MISSING : OUTCOME_CHANGED;
+}
+
+static void write_state(struct host *h, enum machine_action action)
 {
     const struct machine *m = &h->machine;
+    const struct record rendering = {true, m->memory.version, h->rendered};
 
-    if (action == ACTION_RENDER)
-        return render(w, h);
-    if (action == ACTION_DELIVER)
-        return deliver(w, h);
-    if (action == ACTION_INSPECT) {
-        h->is_heartbeat_due = true;
-        if (h->delivered.text == 0 || are_equal(h->delivered, h->files))
-            return OUTCOME_SAME;
-        return h->files.text == 0 ? OUTCOME_MISSING : OUTCOME_CHANGED;
-    }
-    if (action == ACTION_SAVE) {
-        WORLD_ASSERT(w, h->files.text <= 0 || w->changes[h->files.text].is_written);
-        h->has_way_back = true;
-        h->way_back = h->files;
-        h->way_back_version = m->memory.version;
+    if (action == ACTION_SAVE && m->round.saves != WAY_BACK_NONE) {
+        h->way_back = (struct record){true, 0, h->files};
+    } else if (action == ACTION_RECORD && m->memory.standing != STANDING_PROVEN) {
+        h->candidate = rendering;
+    } else if (action == ACTION_RECORD || action == ACTION_PROVE) {
+        if (action == ACTION_RECORD)
+            h->way_back = rendering;
+        else if (h->candidate.exists && h->candidate.version == m->memory.version)
+            h->way_back = h->candidate;
+        else if (!h->way_back.exists || h->way_back.version != m->memory.version)
+            h->way_back = (struct record){true, m->memory.version, h->files};
+        h->candidate.exists = false;
     } else if (action == ACTION_REMEMBER) {
         h->memory = m->memory;
-        h->has_way_back = h->has_way_back && m->has_way_back;
-    } else if (action == ACTION_PROBE) {
-        h->probe_end_ms = w->now_ms + (world_below(w, 20) == 0 ? world_below(w, 5000) : 0);
-    } else {
-        h->must_read = true;
+        h->way_back.exists = h->way_back.exists && m->memory.way_back != WAY_BACK_NONE;
+        h->kept_live = h->rules.has_health || h->way_back.exists ? h->kept_live : 0;
     }
-    return OUTCOME_SAME;
+}
+
+static struct machine_event perform(struct world *w, struct host *h, enum machine_action action)
+{
+    struct machine_event event = {.kind = EVENT_DONE, .why = &broken, .status = EXIT_COMMAND};
+
+    if (action == ACTION_RENDER)
+        event.outcome = render(w, h, &event.is_proven);
+    else if (action == ACTION_DELIVER)
+        event.outcome = deliver(w, h);
+    else if (action == ACTION_RELOAD)
+        event.outcome = reload(w, h);
+    else if (action == ACTION_INSPECT)
+        event.outcome = inspect(h);
+    else if (action == ACTION_PROBE)
+        h->probe_end_ms =
+            w->now_ms + (world_fault(w, 20) ? world_below(w, 5000) : h->service.run_ms);
+    else
+        write_state(h, action);
+    return event;
 }
 
 static void make_report(struct host *h)
@@ -184,23 +234,23 @@ static void step(struct world *w, struct host *h, struct machine_event event)
         WORLD_ASSERT(w, i < STEPS_MAX);
         if (w->trace != NULL)
             fprintf(w->trace,
-                    "%" PRIu64
-                    " host %td: event %d outcome %d -> action %d subject %d; standing %d "
-                    "version %" PRIu64 " newest %" PRIu64 " step %d files %d\n",
-                    w->now_ms, h - w->hosts, event.kind, event.outcome, action, m->round.subject,
-                    m->memory.standing, m->memory.version, m->newest.version, m->memory.trial.step,
-                    h->files.text);
-        if (action == ACTION_WAIT || action == ACTION_END) {
+                    "%" PRIu64 " host %td: event %d outcome %d -> action %d choice %d; standing %d "
+                    "version %" PRIu64 " newest %" PRIu64 " verdict %d step %d files %d\n",
+                    w->now_ms, h - w->hosts, event.kind, event.outcome, action, m->round.choice,
+                    m->memory.standing, m->memory.version, m->newest.version,
+                    m->memory.suspect.verdict, m->memory.trial.step, h->files.text);
+        bool waits = action == ACTION_WAIT || action == ACTION_END;
+
+        if (!waits && world_fault(w, action == ACTION_RELOAD && h->is_reload_due ? 30 : 300)) {
+            host_kill(w, h);
+            return;
+        }
+        world_check_step(w, h);
+        if (waits) {
             make_report(h);
             return;
         }
-        if (world_fault(w, 300))
-            host_kill(w, h);
-        else
-            event = (struct machine_event){.kind = EVENT_DONE,
-                                           .outcome = perform(w, h, action),
-                                           .why = &broken,
-                                           .status = EXIT_COMMAND};
+        event = perform(w, h, action);
     }
 }
 
@@ -210,21 +260,28 @@ static void step(struct world *w, struct host *h, struct machine_event event)
 static void use_link(struct world *w, struct host *h)
 {
     uint64_t offer_id =
-        world_has_trial(w) && (w->trial.chosen & bit_of(w, h)) != 0 ? w->trial.id : 0;
+        world_has_trial(w) && (w->trial.chosen & world_bit(w, h)) != 0 ? w->trial.id : 0;
+    uint64_t live = h->rules.has_live ? w->live : 1;
     struct machine_event event = {.read.trial_id = offer_id, .asked_ms = w->now_ms};
 
     h->must_read = h->must_read || offer_id != h->offer_id;
     if (h->report.len > 0 && (!h->is_stored || h->is_heartbeat_due) && !world_fault(w, 8)) {
         store_report(w, h);
     } else if (machine_takes_read(&h->machine) &&
+               (h->rules.watches || h->machine.newest.version == 0) &&
                (h->must_read || (h->seen_index != w->index && w->now_ms >= h->read_ms))) {
         event.kind = EVENT_READ;
-        event.read = (struct machine_read){w->index,
-                                           (uint64_t)w->tree,
-                                           w->live,
-                                           offer_id,
-                                           offer_id != 0 ? (uint64_t)w->trial.change : 0,
-                                           offer_id != 0 ? w->live : 0};
+        event.read =
+            (struct machine_read){.index = w->index,
+                                  .server_index = w->index,
+                                  .version = (uint64_t)w->tree,
+                                  .live = live,
+                                  .trial_id = offer_id,
+                                  .trial_version = offer_id != 0 ? (uint64_t)w->trial.change : 0,
+                                  .trial_live = offer_id != 0 ? live : 0};
+        h->ledger.seen_live = h->rules.has_live ? live : 0;
+        if (h->rules.has_health || h->way_back.exists)
+            h->kept_live = h->ledger.seen_live;
         h->offer_id = offer_id;
         h->seen_index = w->index;
         h->must_read = false;
@@ -244,15 +301,18 @@ static void start(struct world *w, struct host *h)
 {
     h->machine = (struct machine){.rules = h->rules,
                                   .memory = h->memory,
-                                  .has_way_back = h->has_way_back,
-                                  .way_back_version = h->way_back_version,
+                                  .way_back_version = h->way_back.exists ? h->way_back.version : 0,
                                   .index = h->index};
+    if (!h->way_back.exists || h->memory.way_back == WAY_BACK_NONE || h->way_back.version != 0)
+        h->machine.memory.way_back = h->way_back.exists ? WAY_BACK_PROVEN : WAY_BACK_NONE;
+    if (h->files.text == 0 && h->memory.standing != STANDING_UNOBSERVED && h->memory.version != 0)
+        h->machine.memory.standing = STANDING_BAD;
     h->is_running = h->must_read = true;
     h->is_stored = false;
-    h->offer_id = h->stale_ms = 0; /* a new process waits for the servers again */
+    h->offer_id = h->ledger.stale_ms = 0; /* a new process waits for the servers again */
     h->delivered = (struct files){0};
     buf_clear(&h->report);
-    machine_start(&h->machine, w->now_ms);
+    machine_start(&h->machine, h->is_booting, w->now_ms);
     step(w, h, (struct machine_event){.kind = EVENT_TIME});
 }
 
@@ -261,6 +321,7 @@ void host_signal(struct world *w, struct host *h, bool stops)
     if (!h->is_running)
         return;
     h->must_read = true;
+    h->ledger.excuses += 2;
     step(w, h, (struct machine_event){.kind = stops ? EVENT_STOP : EVENT_HANGUP});
     if (!stops || !h->is_running)
         return;
@@ -271,26 +332,42 @@ void host_signal(struct world *w, struct host *h, bool stops)
     host_kill(w, h);
 }
 
+static void end_run(struct world *w, struct host *h)
+{
+    bool passes = host_is_healthy(w, h) && h->service.blips == 0;
+
+    h->service.blips -= h->service.blips > 0;
+    h->ledger.runs++;
+    h->ledger.has_just_passed = passes;
+    if (passes && h->ledger.passed_ms == MACHINE_NEVER)
+        h->ledger.passed_ms = h->machine.judge.run_ms;
+    step(w, h,
+         (struct machine_event){.kind = EVENT_PROBED,
+                                .outcome = passes ? OUTCOME_SAME : OUTCOME_FAILED,
+                                .why = &broken,
+                                .wall_s = w->now_ms / 1000,
+                                .random = world_below(w, UINT32_MAX)});
+}
+
 void host_tick(struct world *w, struct host *h)
 {
     if (w->now_ms < h->paused_until_ms || (!h->is_running && w->now_ms < h->dead_until_ms))
         return;
     if (!h->is_running)
         start(w, h);
-    if (h->is_running && h->machine.is_probing && w->now_ms >= h->probe_end_ms) {
-        bool passes = flaw_of(w, h->loaded) != FLAW_HEALTH && w->now_ms >= h->sick_until_ms;
-
-        step(w, h,
-             (struct machine_event){.kind = EVENT_PROBED,
-                                    .outcome = passes ? OUTCOME_SAME : OUTCOME_FAILED,
-                                    .why = &broken});
+    if (h->is_running && h->is_booting && machine_is_ready(&h->machine)) {
+        h->is_booting = false;
+        h->ledger.excuses++;
+        load(w, h);
     }
+    if (h->is_running && h->machine.judge.is_running && w->now_ms >= h->probe_end_ms)
+        end_run(w, h);
     if (!is_connected(w, h))
         h->must_read = true;
     else if (h->is_running && !world_fault(w, 2))
         use_link(w, h);
-    if (h->is_running && machine_deadline_ms(&h->machine) <= w->now_ms) {
+    for (int i = 0; h->is_running && machine_deadline_ms(&h->machine) <= w->now_ms; i++) {
+        WORLD_ASSERT(w, i < 2); /* it does not spin */
         step(w, h, (struct machine_event){.kind = EVENT_TIME});
-        WORLD_ASSERT(w, !h->is_running || machine_deadline_ms(&h->machine) > w->now_ms);
     }
 }

@@ -1,0 +1,19 @@
+/* The rules of a machine, on simulated services. */
+#include "test_machines.h"
+
+int main(void)
+{
+    Suite *suite = suite_create("machines");
+
+    suite_add_tcase(suite, rules_cases());
+    suite_add_tcase(suite, fleets_cases());
+
+    SRunner *runner = srunner_create(suite);
+
+    srunner_run_all(runner, CK_ENV);
+
+    int failed = srunner_ntests_failed(runner);
+
+    srunner_free(runner);
+    return failed > 0;
+}

@@ -1,0 +1,5 @@
+#pragma once
+
+#include <check.h>
+
+TCase *rules_cases(void), *fleets_cases(void);
