@@ -78,7 +78,7 @@ static void hear_asked(struct canary *c, struct fleet_machine *machine, const st
     if (news->step == REPORT_STEP_SAME)
         why = was_unhealthy ? "would keep its files, but is unhealthy" : "would keep its files";
     else if (news->step == REPORT_STEP_UNHEALTHY)
-        why = "is unhealthy already";
+        why = "cannot try the change";
     else if (news->step != REPORT_STEP_NONE)
         begin_trying(c, machine, was_unhealthy);
     else if (news->is_gone)
@@ -91,6 +91,8 @@ static void hear_asked(struct canary *c, struct fleet_machine *machine, const st
     machine->standing = FLEET_LEAVING;
     machine->leaves_as = news->step == REPORT_STEP_SAME ? FLEET_SAME : FLEET_UNABLE;
     machine->absence = why;
+    buf_clear(&machine->obstacle);
+    buf_span(&machine->obstacle, span_of(news->error));
     if (news->step == REPORT_STEP_SAME)
         machine->is_unhealthy = was_unhealthy;
 }
@@ -103,7 +105,7 @@ static void hear_trying(struct canary *c, struct fleet_machine *machine, const s
     /* After the end of the trial, the step `failed` alone only says that it is going back. */
     if (news->error[0] != '\0' || (news->step == REPORT_STEP_FAILED && c->phase == CANARY_TRYING)) {
         machine->standing = FLEET_FAILED;
-        canary_say(&c->lines, machine, news->error[0] != '\0' ? "failed: " : "failed", news->error);
+        canary_say(&c->lines, machine, "failed", news->error);
         if (c->failed_count > 0)
             count_failures(c, 1);
     } else if (c->phase != CANARY_TRYING) {
@@ -131,7 +133,7 @@ static void fail_those_who_left(struct canary *c)
         if (canary_is_in(machine, STANDING(FLEET_TRYING) | STANDING(FLEET_PASSED)) &&
             machine->absence != NULL) {
             machine->standing = FLEET_FAILED;
-            canary_say(&c->lines, machine, "failed: ", machine->absence);
+            canary_say(&c->lines, machine, "failed", machine->absence);
         }
     }
     c->is_in_doubt = false;
@@ -143,7 +145,7 @@ static void hear_returning(struct canary *c, struct fleet_machine *machine, cons
         canary_say(&c->warnings, machine, "is gone, and may keep the change until its pull starts",
                    "");
     } else if (news->step == REPORT_STEP_FAILED && news->report.state == REPORT_FAILED) {
-        canary_say(&c->warnings, machine, "cannot go back: ", news->report.error);
+        canary_say(&c->warnings, machine, "cannot go back", news->report.error);
     } else if (news->step == REPORT_STEP_BACK || news->step == REPORT_STEP_NONE) {
         preview_text(&c->lines, span_of(machine->name));
         buf_printf(&c->lines, " is back at index %" PRIu64 "%s", news->report.index,
@@ -199,7 +201,7 @@ static void take_choice(struct canary *c, uint64_t now_ms)
 
         if (machine->standing == FLEET_LEAVING) {
             machine->standing = machine->leaves_as;
-            canary_say(&c->lines, machine, machine->absence, "");
+            canary_say(&c->lines, machine, machine->absence, buf_cstr(&machine->obstacle));
         } else {
             c->chosen[kept++] = machine;
         }

@@ -75,6 +75,7 @@ struct canary {
     uint64_t end_ms;            /* of this wave */
     struct buf lines, warnings; /* the caller prints and clears them */
     enum exit_status status;    /* EXIT_FINE: the change was written */
+    size_t failed_count;        /* 0 unless a failure has ended the trial */
     struct buf error;           /* empty if the failure of the last refused request says it all */
 
     /* Private. */
@@ -90,11 +91,10 @@ struct canary {
     } phase;
     enum canary_action action; /* the last one */
     size_t step, wave;
-    size_t failed_count; /* 0 unless a failure has ended the trial */
-    size_t reads_left;   /* of this pass over `chosen` */
-    bool has_news;       /* a pass is complete, and not yet judged */
-    bool must_choose;    /* the servers may have other machines than `chosen` */
-    bool is_in_doubt;    /* a machine has left without a reason: ask whether the trial is over */
+    size_t reads_left; /* of this pass over `chosen` */
+    bool has_news;     /* a pass is complete, and not yet judged */
+    bool must_choose;  /* the servers may have other machines than `chosen` */
+    bool is_in_doubt;  /* a machine has left without a reason: ask whether the trial is over */
     bool is_interrupted;
     uint64_t renew_ms, read_ms, pause_ms, contact_ms;
 };

@@ -15,7 +15,7 @@ static inline bool canary_is_in(const struct fleet_machine *machine, unsigned st
 }
 
 size_t canary_count_chosen(const struct canary *c, unsigned standings);
-/* Appends the line "NAME WORDS REASON". */
+/* Appends the line "NAME WORDS: REASON". The reason may be "". */
 void canary_say(struct buf *out, const struct fleet_machine *machine, const char *words,
                 const char *reason);
 /* Ends the trial without writing. The caller appends the reason to the result. */

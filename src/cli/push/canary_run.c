@@ -12,6 +12,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #define REQUEST_MIN_MS 1000
 
@@ -303,6 +304,8 @@ enum exit_status canary_run_try(struct canary_run *run, struct span key, const j
 
     enum exit_status status = run->canary.status;
 
+    if (run->canary.failed_count > 0 && isatty(STDERR_FILENO))
+        fputs(REPORT_OUTPUT_HINT, stderr);
     if (run->canary.error.len > 0) {
         buf_span(&f->text, buf_as_span(&run->canary.error));
     } else {

@@ -37,7 +37,7 @@ void canary_say(struct buf *out, const struct fleet_machine *machine, const char
                 const char *reason)
 {
     preview_text(out, span_of(machine->name));
-    buf_printf(out, " %s", words);
+    buf_printf(out, " %s%s", words, reason[0] != '\0' ? ": " : "");
     preview_text(out, span_of(reason));
     buf_char(out, '\n');
 }

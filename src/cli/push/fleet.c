@@ -135,14 +135,11 @@ void fleet_add_report(struct fleet *fleet, struct span key, struct span text, ui
 
 /* ---- pools ---- */
 
-/* An unhealthy machine may fail whatever the change is. Of the others, one with a health check
- * tells the most, and one that is current is likely to be able to try. */
+/* A machine with a health check tells the most. One that is current is likely to be able to try. */
 static int best_first(const void *left, const void *right)
 {
     const struct fleet_machine *a = left, *b = right;
 
-    if (a->is_unhealthy != b->is_unhealthy)
-        return a->is_unhealthy ? 1 : -1;
     if (a->has_health != b->has_health)
         return a->has_health ? -1 : 1;
     if (a->is_current != b->is_current)
@@ -256,6 +253,7 @@ void fleet_fini(struct fleet *fleet)
         mem_free(fleet->machines[i].key);
         json_decref(fleet->machines[i].inputs);
         buf_fini(&fleet->machines[i].report);
+        buf_fini(&fleet->machines[i].obstacle);
     }
     mem_free(fleet->pools);
     mem_free(fleet->machines);

@@ -18,7 +18,7 @@ enum fleet_standing {
     FLEET_FAILED, /* and not yet back */
     FLEET_BACK,   /* or no longer waited for: it is gone, or cannot go back */
     FLEET_SAME,   /* replaced: its files would stay */
-    FLEET_UNABLE, /* replaced: silent, or a pull of 1.0.0 that is unhealthy */
+    FLEET_UNABLE, /* replaced: it is silent, or declines */
     FLEET_ABSENT, /* affected, but no candidate */
 };
 
@@ -37,7 +37,8 @@ struct fleet_machine {
     bool follows;                  /* chosen only for an input that the others lack */
     size_t wave;                   /* in which it was asked */
     uint64_t asked_ms;
-    struct buf report; /* as last read in the trial */
+    struct buf report;   /* as last read in the trial */
+    struct buf obstacle; /* what it gave as the reason when it declined */
 };
 
 enum fleet_pool_kind { FLEET_BY_NAME, FLEET_BY_DIRECTORY, FLEET_BY_INPUT };

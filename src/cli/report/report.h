@@ -25,6 +25,10 @@
 #define REPORT_TTL_S             (UINT64_C(10) * 365 * 86400)
 #define REPORT_MISSED_HEARTBEATS 3 /* then the machine is gone */
 #define REPORT_DIRECTORY         "/status"
+/* For people who see that a machine has failed. */
+#define REPORT_OUTPUT_HINT                                                                         \
+    "The output of a failed command is in the log of pull on that machine. With pull "             \
+    "--report-output, its last line is shown here.\n"
 
 enum report_state {
     REPORT_CURRENT, /* for the inputs at `read` */

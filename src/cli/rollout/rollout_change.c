@@ -15,9 +15,7 @@ static void put(json_t *set, const struct rollout_machine *machine, uint64_t tim
 
 static bool has_failed_before(const struct rollout_states *r, const struct rollout_machine *machine)
 {
-    uint64_t since = machine->report.fails_since;
-
-    return since != 0 && since < (machine->change_index != 0 ? machine->change_index : r->change);
+    return machine->report.fails_since != 0 && machine->report.fails_since < r->change;
 }
 
 /* Whether a machine that was well has this state with the change, and with no later one. */

@@ -49,6 +49,14 @@ static const char *input_of(const struct rollout_machine *machine)
                                                                                : NULL;
 }
 
+/* Why its last trial has failed, or NULL. A machine that declines gives a reason, too. */
+static const char *failed_trial_of(const struct rollout_machine *machine)
+{
+    const struct report_trial *trial = &machine->report.trial;
+
+    return trial->step != REPORT_STEP_UNHEALTHY ? trial->error : NULL;
+}
+
 static void add_field(struct buf *out, const char *name, const char *text)
 {
     if (!has_text(text))
@@ -70,7 +78,7 @@ static void add_json(struct buf *out, const struct rollout_machine *machine)
     }
     add_field(out, "input", input_of(machine));
     add_field(out, "unhealthy", machine->report.unhealthy.reason);
-    add_field(out, "failedTrial", machine->report.trial.error);
+    add_field(out, "failedTrial", failed_trial_of(machine));
     add_field(out, "notCounted", machine->excuse);
     buf_lit(out, "}\n");
 }
@@ -123,9 +131,12 @@ static void print_remarks(const struct rollout_states *r)
     for (size_t i = 0; i < r->count; i++) {
         const struct rollout_machine *machine = &r->machines[i];
 
-        add_remark(&out, machine, "failed its last trial", machine->report.trial.error);
+        add_remark(&out, machine, "failed its last trial", failed_trial_of(machine));
         add_remark(&out, machine, "does not count", machine->excuse);
     }
+    if (rollout_states_count(r, REPORT_FAILED) + rollout_states_count(r, REPORT_UNHEALTHY) > 0 &&
+        isatty(STDERR_FILENO))
+        buf_lit(&out, REPORT_OUTPUT_HINT);
     fflush(stdout);
     fputs(buf_cstr(&out), stderr);
     buf_fini(&out);

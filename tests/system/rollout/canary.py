@@ -11,7 +11,7 @@ from lib.member import Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
 from lib.ports import free_port
 from lib.proxy import Proxy as Link
-from system.rollout.machines import HEALTH, RELOAD, RENDER, Site, pull_once, store
+from system.rollout.machines import HEALTH, OUTPUT_HINT, RELOAD, RENDER, Site, on_a_terminal, pull_once, store
 
 ONE = "--canary", "1"
 
@@ -104,6 +104,7 @@ def test_stages_names_and_machines_without_health():
         assert site.push("81", "--canary", "1,2")[:4] == ["trying on b", "b passed", "trying on c", "c passed"]
         site.settles()
         assert site.push("82", "--canary-on", "a")[:2] == ["trying on a", "a passed only check and reload: it has no --health"]
+        assert OUTPUT_HINT in on_a_terminal(site.words(*site.push_words("bad", *ONE)))[1]
         assert "d has no report" in site.push("83", "--canary-on", "d", status=5)[0]
 
 

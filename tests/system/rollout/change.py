@@ -107,7 +107,9 @@ def test_second_attempt_is_awaited_while_health_passes():
 
 def test_fail_fast_ends_at_the_first_trouble():
     with a_change() as c:
-        c.judge(6, c.failed, "--wait", "1h", "--fail-fast")
+        store(c.site, "m", c.failed, 0)
+        done = c.site.ctl("--debug", "rollout", "--change", str(c.index), "--wait", "1h", "--fail-fast", status=6)
+        assert "/v2/watch" not in done.stderr, "it has waited"
         c.judge(5, c.unhealthy, "--wait", "1h", "--fail-fast")
 
 

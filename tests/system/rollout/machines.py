@@ -17,6 +17,7 @@ TTL_S = 10 * 365 * 86400
 RELOAD = "--reload", "cat dest >>loaded; while test -e hold; do sleep 0.1; done", "--command-timeout", "0"
 HEALTH = "--health", "test ! -e sick && ! grep -qs bad dest", "--bake", "100ms"
 RENDER = "--render", "sed -n 's/.*\"port\": *\"\\([a-z0-9]*\\)\".*/\\1/p'"
+OUTPUT_HINT = "The output of a failed command is in the log of pull on that machine. With pull --report-output, its last line is shown here.\n"
 
 
 class Site(contextlib.ExitStack):

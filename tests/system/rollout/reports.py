@@ -15,7 +15,7 @@ import urllib.parse
 from lib.harness import run, wait_for
 from lib.member import Member, copse, environment
 from lib.plain_program import plain_program
-from system.rollout.machines import HEALTH, RENDER, TTL_S, Site, on_a_terminal, pull_once, rollout, store, waiting_rollout
+from system.rollout.machines import HEALTH, OUTPUT_HINT, RENDER, TTL_S, Site, on_a_terminal, pull_once, rollout, store, waiting_rollout
 
 
 def test_every_state_at_every_depth():
@@ -103,7 +103,7 @@ def test_last_failed_trial_is_named():
     with Member() as m, Site(m) as site:
         good = pull_once(site, "m")
         store(site, "m", dict(good, trial={"id": 7, "step": "back", "error": "health ended with 1\x1b"}))
-        store(site, "n", dict(good, trial={"id": 7, "step": "back"}))
+        store(site, "n", dict(good, trial={"id": 7, "step": "unhealthy", "error": "it has declined"}))
         done = site.ctl("rollout")
         assert done.stdout == "m %d current\nn %d current\n" % (good["index"], good["index"])
         assert done.stderr == 'Note: m failed its last trial: "health ended with 1\\x1b"\n'
@@ -170,7 +170,7 @@ def test_terminal_gets_progress_and_a_summary():
         assert on_a_terminal(site.words("rollout"))[1].count("current\n") == 20
         store(site, "z", dict(good, state="failed", error="no"))
         status, text = on_a_terminal(site.words("rollout"))
-        assert (status, text) == (5, "z %d failed: no\n21 machines: 1 failed, 20 current\n" % good["index"])
+        assert (status, text) == (5, "z %d failed: no\n21 machines: 1 failed, 20 current\n" % good["index"] + OUTPUT_HINT)
         for n in range(21):
             store(site, "b%02d" % n, dict(good, state="baking"), 0)
         assert len(rollout(site)) == 42

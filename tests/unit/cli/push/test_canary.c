@@ -24,6 +24,7 @@ enum script {
     BEGINS_LATE, /* just before the request that would replace it */
     HANGS,       /* after `trying`, with heartbeats */
     DIES,        /* after `trying` */
+    RESTARTS,    /* it bakes again after each choice */
     LEAVES,      /* goes back by itself, without an error */
 };
 
@@ -31,7 +32,7 @@ struct machine {
     const char *name;
     enum script script;
     const char *own_input; /* besides COMMON */
-    bool lacks_common, lacks_health, is_single, is_gone;
+    bool lacks_common, lacks_health, is_single, is_gone, is_foreign;
     bool is_unhealthy;      /* its report says so, and so does its answer */
     bool has_just_got_sick; /* only its answer says so */
     bool cannot_go_back;
@@ -82,7 +83,7 @@ static struct report_trial trial_of(const struct machine *m)
     if (m->began_ms == 0 && m->is_chosen && m->script == IS_SAME)
         trial.step = REPORT_STEP_SAME;
     else if (m->began_ms == 0 && m->is_chosen && m->script == DECLINES)
-        trial.step = REPORT_STEP_UNHEALTHY;
+        trial = (struct report_trial){.id = TRIAL, .step = REPORT_STEP_UNHEALTHY, .error = HEALTH};
     else if (m->began_ms == 0) /* what an earlier trial has left */
         trial = (struct report_trial){.id = TRIAL - 1, .step = REPORT_STEP_PASSED};
     else if (m->script == HANGS || m->script == DIES)
@@ -105,6 +106,7 @@ static uint64_t write_report(const struct machine *m, struct buf *out)
     const struct report report = {
         .key = COMMON,
         .index = 57,
+        .cluster = m->is_foreign ? "other" : "ours",
         .error = is_stuck ? "reload ended with 1" : "",
         .state = is_stuck ? REPORT_FAILED : m->state,
         .unhealthy = {.reason = m->is_unhealthy ? HEALTH : ""},
@@ -151,7 +153,7 @@ static enum canary_result choose(const struct canary *c, struct buf *text)
         bool begins = m->script < IS_SAME || m->script > BEGINS_LATE;
 
         m->is_chosen = c->chosen[i]->standing != FLEET_LEAVING;
-        if (m->is_chosen && begins && m->began_ms == 0)
+        if (m->is_chosen && begins && (m->began_ms == 0 || m->script == RESTARTS))
             m->began_ms = w.now_ms;
     }
     return w.loses_responses && w.chooses++ % 2 == 0 && w.chooses < 12 ? CANARY_UNKNOWN : CANARY_OK;
@@ -190,7 +192,7 @@ static void make_fleet(struct fleet *fleet, struct buf *text)
 
     for (size_t i = 0; i < CP_COUNT(w.changes) && w.changes[i] != NULL; i++)
         json_array_append_new(operations, json_pack("{ss}", "key", w.changes[i]));
-    fleet_init(fleet, "/status", "", operations);
+    fleet_init(fleet, "/status", "ours", operations);
     fleet->pushed = SPAN("/cfg");
     fleet_add_report(fleet, SPAN("/status/junk"), SPAN("{"), 0);
     for (size_t i = 0; i < w.count; i++) {
@@ -304,7 +306,7 @@ START_TEST(those_that_have_not_begun_are_replaced)
 {
     w.loses_responses = _i == 1;
     EXPECT(EXIT_FINE,
-           "a does not answer\nb is unhealthy already\nc would keep its files\n"
+           "a does not answer\nb cannot try the change: " HEALTH "\nc would keep its files\n"
            "trying on d\nd passed\n",
            {.name = "a", .script = IS_SILENT}, {.name = "b", .script = DECLINES},
            {.name = "c", .script = IS_SAME}, {.name = "d"}, {.name = "e"});
@@ -316,6 +318,13 @@ START_TEST(one_that_begins_at_the_last_moment_stays)
     EXPECT(EXIT_FINE, "trying on a\na passed\n", {.name = "a", .script = BEGINS_LATE},
            {.name = "b"});
     ck_assert_uint_ge(w.written_ms, CANARY_SILENCE_MS + BAKE_MS);
+}
+
+START_TEST(one_that_restarts_at_the_last_moment_must_pass_again)
+{
+    w.settings.stages[0] = 2;
+    EXPECT(EXIT_FINE, "trying on a\na passed\nb does not answer\na passed\n",
+           {.name = "a", .script = RESTARTS}, {.name = "b", .script = IS_SILENT});
 }
 
 START_TEST(silence_after_trying_is_no_pass)
@@ -492,6 +501,7 @@ START_TEST(nothing_is_written_if_no_machine_reads_below_the_key)
     EXPECT(EXIT_UNHEALTHY,
            "no machine in /status reads a key that changes, so push without a canary",
            {.name = "a", .lacks_common = true, .own_input = "/cfg2/all"},
+           {.name = "b", .is_foreign = true},
            {.name = "too old to name its layers", .lacks_common = true});
 }
 
@@ -518,7 +528,7 @@ START_TEST(failures_after_the_first_are_counted)
 START_TEST(a_directory_of_unable_machines_stops_it)
 {
     EXPECT(EXIT_UNHEALTHY,
-           "trying on web/a\ndb/a is unhealthy already\nweb/a is back at index 57\n"
+           "trying on web/a\ndb/a cannot try the change: " HEALTH "\nweb/a is back at index 57\n"
            "no machine in /status/db can try the change",
            {.name = "db/a", .script = DECLINES}, {.name = "web/a"});
 }
@@ -550,7 +560,7 @@ START_TEST(names_pick_machines)
         {"b", "trying on web/b\nweb/b passed\n" OTHER},
         {"a", "a can mean 2 machines; give a whole name, such as web/x/a"},
         {"c", "c cannot try the change: it is gone"},
-        {"d", "web/d is unhealthy already\nweb/d cannot try the change"},
+        {"d", "web/d cannot try the change: " HEALTH "\nweb/d cannot try the change"},
         {"eb/b", "eb/b has no report in /status, or reads no key that changes"},
     };
 
@@ -620,6 +630,7 @@ int main(void)
     tcase_add_test(rules, health_comes_first_and_failed_counts);
     tcase_add_loop_test(rules, those_that_have_not_begun_are_replaced, 0, 2);
     tcase_add_loop_test(rules, one_that_begins_at_the_last_moment_stays, 0, 2);
+    tcase_add_test(rules, one_that_restarts_at_the_last_moment_must_pass_again);
     tcase_add_test(rules, silence_after_trying_is_no_pass);
     tcase_add_test(rules, a_machine_that_dies_has_failed);
     tcase_add_test(rules, a_machine_that_goes_back_by_itself_has_failed);
