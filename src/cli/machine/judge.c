@@ -78,7 +78,7 @@ static void plan_run(struct judge *j, const struct machine_rules *rules, uint64_
         j->run_ms = MACHINE_NEVER;
 }
 
-void judge_begin_grace(struct judge *j, uint64_t end_ms)
+static void begin_grace(struct judge *j, uint64_t end_ms)
 {
     j->grace_end_ms = end_ms;
     j->run_ms = num_max(j->run_ms, end_ms);
@@ -101,6 +101,42 @@ void judge_end_bake(struct judge *j, const struct machine_rules *rules, uint64_t
     plan_run(j, rules, now_ms);
 }
 
+bool judge_allows_change(struct judge *j, const struct machine_rules *rules,
+                         struct machine_memory *memory, bool has_run, uint64_t now_ms)
+{
+    bool has_failed = j->row.failures > 0;
+
+    if (has_failed && memory->suspect.verdict == VERDICT_SECOND_ATTEMPT &&
+        memory->standing == STANDING_PROVEN) {
+        memory->suspect.verdict = VERDICT_FAILED_ONCE; /* the attempt would show nothing now */
+        judge_begin_bake(j, rules, judge_patience_ms(memory, STANDING_PROVEN), now_ms);
+        return false;
+    }
+    memory->was_unhealthy = has_failed || (memory->was_unhealthy && !has_run);
+    return true;
+}
+
+void judge_take_change(struct judge *j, const struct machine_rules *rules,
+                       const struct machine_memory *memory, const struct judge_change *change,
+                       uint64_t now_ms)
+{
+    bool is_first_attempt =
+        memory->standing == STANDING_BAKING && memory->suspect.verdict == VERDICT_NONE;
+    bool shares_grace =
+        change->began_ms < j->grace_end_ms && (change->is_minor || is_first_attempt);
+    unsigned failures = shares_grace && change->before == STANDING_BAKING ? j->bake.failures : 0;
+    uint64_t patience_ms = judge_patience_ms(memory, memory->standing);
+
+    if (change->has_reloaded && !shares_grace)
+        begin_grace(j, now_ms + rules->grace_ms);
+    if (change->is_minor || memory->standing == STANDING_UNOBSERVED)
+        return;
+    if (change->patience_end_ms != 0)
+        patience_ms = num_min(patience_ms, num_excess(change->patience_end_ms, now_ms));
+    judge_begin_bake(j, rules, patience_ms, now_ms);
+    j->bake.failures = failures;
+}
+
 void judge_start(struct judge *j, const struct machine_rules *rules,
                  const struct machine_memory *memory, uint64_t now_ms)
 {
@@ -117,7 +153,7 @@ void judge_start(struct judge *j, const struct machine_rules *rules,
     if (standing == STANDING_BAKING && memory->suspect.verdict == VERDICT_SECOND_ATTEMPT)
         patience_ms = num_max(patience_ms, JUDGE_PATIENCE_MS);
     if (was_baking)
-        judge_begin_grace(j, now_ms + rules->grace_ms);
+        begin_grace(j, now_ms + rules->grace_ms);
     if (was_baking || (standing == STANDING_PROVEN && rules->watches))
         judge_begin_bake(j, rules, patience_ms, now_ms);
 }

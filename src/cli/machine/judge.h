@@ -19,6 +19,9 @@
  * kept may be the fix, so it bakes until it passes. A trial has one attempt, and gets no verdict.
  * If the machine cannot go back, and CMD passes all the same, that also earns the second attempt.
  *
+ * A stream of changes must not keep CMD from running. So a live change or a first attempt during a
+ * grace does not prolong the grace, and takes over the failures. Other changes get a whole grace.
+ *
  * The proven version needs a whole bake only to earn the second attempt. At other times its bake
  * ends with the first pass, or with the third failure.
  *
@@ -64,6 +67,15 @@ struct judge_run {
     uint64_t wall_s;
 };
 
+/* A round whose files are in place and loaded. */
+struct judge_change {
+    uint64_t began_ms;
+    uint64_t patience_end_ms; /* if a reload that failed has started that time; else 0 */
+    enum machine_standing before;
+    bool is_minor; /* nothing has changed, or only live data */
+    bool has_reloaded;
+};
+
 static inline bool judge_is_baking(const struct judge *j)
 {
     return j->bake.start_ms != MACHINE_NEVER;
@@ -79,8 +91,14 @@ void judge_start(struct judge *j, const struct machine_rules *rules,
                  const struct machine_memory *memory, uint64_t now_ms);
 /* How long the bake of files with this standing is patient. */
 uint64_t judge_patience_ms(const struct machine_memory *memory, enum machine_standing standing);
-/* No run begins until `end_ms`. */
-void judge_begin_grace(struct judge *j, uint64_t end_ms);
+/* Call it just before the newest version is put in place. `has_run` is false if a grace has kept
+ * CMD from running. Returns false if the version must wait for the proven one to pass again. */
+bool judge_allows_change(struct judge *j, const struct machine_rules *rules,
+                         struct machine_memory *memory, bool has_run, uint64_t now_ms);
+/* Begins the grace and the bake that a round needs. `memory` has the new standing. */
+void judge_take_change(struct judge *j, const struct machine_rules *rules,
+                       const struct machine_memory *memory, const struct judge_change *change,
+                       uint64_t now_ms);
 /* The bake starts at the end of the grace, or now if that is over. */
 void judge_begin_bake(struct judge *j, const struct machine_rules *rules, uint64_t patience_ms,
                       uint64_t now_ms);

@@ -103,7 +103,7 @@ struct machine_failure {
     enum machine_outcome outcome;
 };
 
-/* Only machine.c and machine_round.c change it. */
+/* Only the files of this folder change it. */
 struct machine {
     struct machine_rules rules;
     struct machine_memory memory, remembered;

@@ -30,11 +30,23 @@ void machine_abandon_files(struct machine *m, uint64_t now_ms);
 void machine_fail_trial(struct machine *m, const char *why, uint64_t now_ms);
 void machine_become_ready(struct machine *m, bool has_checked, uint64_t now_ms);
 
+/* Whether a failure is to be repeated. The first one starts the time. */
+bool machine_has_patience(struct machine *m, uint64_t patience_ms, uint64_t now_ms);
+
 void machine_round_begin(struct machine *m, uint64_t now_ms);
-/* Takes the result of the round's current step. */
-void machine_round_advance(struct machine *m, const struct machine_event *event, uint64_t now_ms);
+/* Takes the first allowed choice from `first` on, or ends the round. */
+void machine_round_go_on(struct machine *m, enum choice first, uint64_t now_ms);
+/* Plans a retry if something has failed. */
+void machine_round_end(struct machine *m, uint64_t now_ms);
+/* Drops the round without a failure. */
+void machine_round_postpone(struct machine *m, uint64_t due_ms);
 /* Drops a round that waits for CMD or for the servers. Another one is due at once. */
 void machine_round_cancel(struct machine *m);
+
+/* ---- machine_steps.c ---- */
+
+/* Takes the result of the round's current step. */
+void machine_round_advance(struct machine *m, const struct machine_event *event, uint64_t now_ms);
 
 /* ---- machine_report.c ---- */
 
