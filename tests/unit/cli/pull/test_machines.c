@@ -5,7 +5,11 @@ int main(void)
 {
     Suite *suite = suite_create("machines");
 
-    suite_add_tcase(suite, rules_cases());
+    suite_add_tcase(suite, choice_cases());
+    suite_add_tcase(suite, blame_cases());
+    suite_add_tcase(suite, health_cases());
+    suite_add_tcase(suite, boot_cases());
+    suite_add_tcase(suite, trial_cases());
     suite_add_tcase(suite, fleets_cases());
 
     SRunner *runner = srunner_create(suite);

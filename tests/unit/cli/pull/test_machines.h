@@ -2,4 +2,9 @@
 
 #include <check.h>
 
-TCase *rules_cases(void), *fleets_cases(void);
+TCase *choice_cases(void);
+TCase *blame_cases(void);
+TCase *health_cases(void);
+TCase *boot_cases(void);
+TCase *trial_cases(void);
+TCase *fleets_cases(void);

@@ -113,6 +113,7 @@ struct world {
     struct change changes[CHANGES_MAX];
     int changes_count, tree;
     uint64_t live, index, down_until_ms;
+    uint64_t trial_live;   /* if a trial changes the live data; else 0 */
     uint64_t retired_live; /* the check refuses live data before it, as their backends are gone */
     struct {
         uint64_t id, end_ms;

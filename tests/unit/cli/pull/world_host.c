@@ -111,7 +111,7 @@ static enum machine_outcome render(struct world *w, struct host *h, bool *is_pro
         (struct files){choice == CHOICE_PROVEN ? h->way_back.files.text : w->changes[version].text,
                        h->kept_live != 0 ? h->kept_live : h->way_back.files.live, h->local};
     if (m->newest.version != 0 && h->rules.has_live)
-        h->rendered.live = m->newest.live;
+        h->rendered.live = choice == CHOICE_TRIAL ? m->newest.trial_live : m->newest.live;
     if (world_flaw(w, h->rendered) == FLAW_RENDER)
         return OUTCOME_FAILED;
     *is_proven = machine_needs_proof(m) && h->way_back.files.text == h->rendered.text &&
@@ -278,7 +278,9 @@ static void use_link(struct world *w, struct host *h)
                                   .live = live,
                                   .trial_id = offer_id,
                                   .trial_version = offer_id != 0 ? (uint64_t)w->trial.change : 0,
-                                  .trial_live = offer_id != 0 ? live : 0};
+                                  .trial_live = offer_id == 0        ? 0
+                                                : w->trial_live != 0 ? w->trial_live
+                                                                     : live};
         h->ledger.seen_live = h->rules.has_live ? live : 0;
         if (h->rules.has_health || h->way_back.exists)
             h->kept_live = h->ledger.seen_live;

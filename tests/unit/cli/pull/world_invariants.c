@@ -43,7 +43,7 @@ static void check_delivery(struct world *w, struct host *h)
 
     if (m->round.choice >= CHOICE_PROVEN)
         check_going_back(w, h);
-    else
+    else if (m->round.choice == CHOICE_NEWEST || w->trial_live == 0)
         WORLD_ASSERT(w, h->rendered.live == h->ledger.seen_live);
     if (is_new && m->round.choice == CHOICE_TRIAL) /* a crash must not hide it */
         WORLD_ASSERT(w, h->machine.remembered.standing == STANDING_BAD ||

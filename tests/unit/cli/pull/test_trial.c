@@ -1,0 +1,119 @@
+/* A machine as a canary. */
+#include "one_machine.h"
+
+START_TEST(sick_machine_tries_a_fix)
+{
+    h->service.needs_text = 2;
+    h->service.start_ms = 8 * S;
+    begin_trial(FLAW_NONE);
+    UNTIL(has_step(REPORT_STEP_PASSED));
+    ck_assert(h->parsed.trial.was_unhealthy);
+    world_write(w, 2);
+    TAKES(UNTIL(is_current()), 0, S);
+    LOADED("1 2");
+}
+END_TEST
+
+START_TEST(trial_that_is_written_early_finishes_its_bake)
+{
+    begin_trial(FLAW_NONE);
+    UNTIL(has(2));
+    world_write(w, 2);
+    TAKES(UNTIL(is_current()), BAKE_MS - S, BAKE_MS + S);
+    LOADED("1 2");
+}
+END_TEST
+
+START_TEST(trial_of_live_data_that_is_not_written_is_undone)
+{
+    w->trial_live = w->live + 1;
+    begin_trial(FLAW_NONE);
+    w->trial.change = 1;
+    UNTIL(has_step(REPORT_STEP_PASSED));
+    w->trial.end_ms = 0;
+    UNTIL(has_step(REPORT_STEP_BACK));
+    ck_assert(h->service.loaded.live == w->live && h->way_back.files.live == w->live);
+}
+END_TEST
+
+START_TEST(trial_gets_no_second_attempt)
+{
+    begin_trial(_i == 0 ? FLAW_HEALTH : FLAW_RELOAD);
+    UNTIL(has_step(REPORT_STEP_BACK));
+    ck_assert(is_current() && h->parsed.trial.error[0] != '\0' && !h->parsed.trial.was_unhealthy);
+    pass(100 * S);
+    LOADED(_i == 0 ? "1 2 1" : "1");
+}
+END_TEST
+
+START_TEST(trial_saves_files_that_have_never_passed)
+{
+    start_without_files();
+    h->service.sick_until_ms = MACHINE_NEVER;
+    push(FLAW_NONE);
+    UNTIL(says("the files stay"));
+    begin_trial(FLAW_NONE);
+    UNTIL(has(2));
+    w->down_until_ms = w->now_ms + 100 * S;
+    restart();
+    UNTIL(has(1));
+    w->trial.id = 0;
+    pass(100 * S);
+    push(FLAW_NONE);
+    pass(100 * S);
+    ck_assert(!h->way_back.exists);
+    LOADED("1 2 1 3"); /* they are no way back for a plain change */
+}
+END_TEST
+
+START_TEST(canary_that_cannot_go_back_is_failed_and_takes_the_fix)
+{
+    begin_trial(_i == 0 ? FLAW_HEALTH : FLAW_NONE);
+    UNTIL(has(2));
+    w->changes[1].flaw = FLAW_CHECK;
+    w->trial.end_ms = _i == 0 ? MACHINE_NEVER : 0;
+    UNTIL(says("cannot go back"));
+    ck_assert(h->parsed.state == REPORT_FAILED && has_step(REPORT_STEP_FAILED));
+    begin_trial(FLAW_NONE);
+    UNTIL(has_step(REPORT_STEP_PASSED));
+    LOADED("1 2 3");
+}
+END_TEST
+
+START_TEST(next_trial_is_not_compared_with_the_last_one)
+{
+    begin_trial(FLAW_HEALTH);
+    UNTIL(has(2));
+    w->trial.id = ++w->index;
+    UNTIL(has_step(REPORT_STEP_BACK));
+    LOADED("1 2 1 2 1");
+}
+END_TEST
+
+START_TEST(revert_keeps_the_files_and_says_whether_they_are_healthy)
+{
+    push(FLAW_HEALTH);
+    UNTIL(h->parsed.refused != 0);
+    pass(10 * S);
+    h->service.blips = (unsigned)_i;
+    begin_trial(FLAW_NONE);
+    w->changes[3].text = 1;
+    UNTIL(has_step(REPORT_STEP_SAME));
+    ck_assert_int_eq(h->parsed.trial.was_unhealthy, _i);
+}
+END_TEST
+
+TCase *trial_cases(void)
+{
+    TCase *tcase = one_machine_cases("trial");
+
+    tcase_add_test(tcase, sick_machine_tries_a_fix);
+    tcase_add_test(tcase, trial_that_is_written_early_finishes_its_bake);
+    tcase_add_test(tcase, trial_of_live_data_that_is_not_written_is_undone);
+    tcase_add_loop_test(tcase, trial_gets_no_second_attempt, 0, 2);
+    tcase_add_test(tcase, trial_saves_files_that_have_never_passed);
+    tcase_add_loop_test(tcase, canary_that_cannot_go_back_is_failed_and_takes_the_fix, 0, 2);
+    tcase_add_test(tcase, next_trial_is_not_compared_with_the_last_one);
+    tcase_add_loop_test(tcase, revert_keeps_the_files_and_says_whether_they_are_healthy, 0, 2);
+    return tcase;
+}
