@@ -135,6 +135,17 @@ def saved_files_return_when_a_local_template_is_to_blame():
             assert content(m.dest) == b"mended2"
 
 
+def local_template_is_found_out_although_live_data_have_changed():
+    template = "--live", "pool=/pool", "--render", "cat template; tr -dc 0-9"
+    with Service() as m:
+        (m.home / "template").write_text("good")
+        m.store({"a": "1"}, "/pool")
+        m.settle({"v": "1"}, *template)
+        (m.home / "template").write_text("bad")
+        m.store({"a": "2"}, "/pool")
+        assert "get no live data" in m.pull(*SERVICE, *SHORT, *template, status=6).stderr and m.loads() == "good11bad12good11"
+
+
 def whole_tree_can_be_a_way_back():
     with Service() as m:
         def pull(status):
@@ -223,7 +234,7 @@ TESTS = [bad_change_that_arrives_at_boot_is_not_kept, slow_service_gets_its_chan
          going_back_restores_modes_and_owners, newest_live_data_outlast_a_restart_without_servers,
          saved_files_return_when_a_local_template_is_to_blame, whole_tree_can_be_a_way_back, stop_during_a_reload_blames_no_version,
          deleted_files_return_at_a_start_without_servers, empty_live_input_is_not_the_fault_of_a_trial,
-         files_that_were_put_back_by_hand_are_reloaded]
+         files_that_were_put_back_by_hand_are_reloaded, local_template_is_found_out_although_live_data_have_changed]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:], jobs=8))
