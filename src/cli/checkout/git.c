@@ -69,7 +69,11 @@ static const char *locate(const char *real, struct buf *directory)
 
 static void add_path(json_t *paths, struct span path)
 {
-    CP_ASSERT(json_object_setn_new_nocheck(paths, path.ptr, path.len, json_null()) == 0);
+    struct buf text = {0};
+
+    buf_span(&text, path);
+    CP_ASSERT(json_object_set_new_nocheck(paths, buf_cstr(&text), json_null()) == 0);
+    buf_fini(&text);
 }
 
 static bool is_checked_out(const char *submodule)

@@ -22,11 +22,6 @@ struct merge {
     size_t count, room;
 };
 
-static bool is_within(struct span key, struct span dir)
-{
-    return span_eq(key, dir) || key_path_is_below(key, dir);
-}
-
 static int by_key(const void *a, const void *b)
 {
     const struct item *x = a, *y = b;
@@ -51,7 +46,7 @@ static void append_with_parents(struct merge *m, const struct content *node)
         struct span dir = span_make(node->key.ptr, len);
 
         if (node->key.ptr[len] == '/' &&
-            (m->count == 0 || !is_within(m->nodes[m->count - 1].key, dir)))
+            (m->count == 0 || !key_path_is_within(m->nodes[m->count - 1].key, dir)))
             append(m, dir, SPAN(""), true);
     }
     append(m, node->key, node->value, node->is_dir);
@@ -64,7 +59,7 @@ static bool merge_items(struct merge *m, const struct item *items, size_t count)
 
     for (const struct item *item = items; item < items + count; item++) {
         struct span key = item->node.key;
-        bool is_deleted = deleted != NULL && is_within(key, deleted->node.key);
+        bool is_deleted = deleted != NULL && key_path_is_within(key, deleted->node.key);
         const struct listing_node *last = m->count > 0 ? &m->nodes[m->count - 1] : NULL;
 
         if (item->origin == ORIGIN_DELETE) {
@@ -103,7 +98,7 @@ static int apply_to_input(struct inputs *out, size_t at, const struct input *rea
     for (size_t i = 0; i < json_array_size(operations); i++) {
         struct item item = item_of(json_array_get(operations, i));
 
-        if (item.origin == ORIGIN_DELETE || is_within(item.node.key, m.top))
+        if (item.origin == ORIGIN_DELETE || key_path_is_within(item.node.key, m.top))
             items[count++] = item;
     }
     qsort(items, count, sizeof(*items), by_key);

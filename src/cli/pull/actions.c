@@ -169,19 +169,13 @@ static struct machine_event fail_delivery(struct actions *a, const struct machin
 {
     struct delivery *d = &a->delivery;
     struct machine_event event = failed(a, status);
-    const char *empty_live = a->rendering.layers.empty_live;
 
     if (d->last_line.len > 0) {
         err_add(&a->why, ": ");
         err_add(&a->why, buf_cstr(&d->last_line));
     }
-    if (d->failed_step == DELIVERY_CHECK && empty_live != NULL) {
-        struct err hint;
-
-        content_refuse(span_of(empty_live), "the live input is empty", &hint);
-        err_add(&a->why, "; ");
-        err_add(&a->why, hint.text);
-    }
+    if (d->failed_step == DELIVERY_CHECK)
+        rendering_mention_empty_live(&a->rendering, &a->why);
     if (d->failed_step == DELIVERY_CHECK && m->rules.checks_in_place)
         event.outcome = OUTCOME_FAILED_IN_PLACE;
     if (d->failed_step == DELIVERY_TURN)

@@ -118,18 +118,13 @@ static struct span node_key(const char *key)
     return strcmp(key, "/") == 0 ? SPAN("") : span_of(key);
 }
 
-static bool is_within(struct span key, struct span dir)
-{
-    return span_eq(key, dir) || key_path_is_below(key, dir);
-}
-
 /* Returns NULL for the server. */
 static const struct local_source *owner_of(const struct local_inputs *local, struct span key)
 {
     const struct local_source *owner = NULL;
 
     for (const struct local_source *s = local->sources; s < local->sources + local->count; s++) {
-        if (is_within(key, buf_as_span(&s->key)) &&
+        if (key_path_is_within(key, buf_as_span(&s->key)) &&
             (owner == NULL || s->key.len > owner->key.len) &&
             !exclude_has(&local->exclude, span_from(key, s->key.len)))
             owner = s;
@@ -157,7 +152,7 @@ static void add_source(struct nodes *nodes, const struct local_inputs *local,
          entry++) {
         struct span key = source->is_sample ? buf_as_span(&source->key) : tree_entry_key(entry);
 
-        if (is_within(key, top) && owner_of(local, key) == source)
+        if (key_path_is_within(key, top) && owner_of(local, key) == source)
             add_node(nodes, tree_entry_key(entry), tree_entry_value(entry),
                      entry->kind == TREE_DIR);
     }
@@ -183,7 +178,8 @@ static int add_with_parents(struct nodes *tree, const struct nodes *sorted, stru
         for (size_t bytes = top.len; bytes < node->key.len; bytes++) {
             struct span dir = span_make(node->key.ptr, bytes);
 
-            if (node->key.ptr[bytes] == '/' && (last == NULL || !is_within(last->key, dir)))
+            if (node->key.ptr[bytes] == '/' &&
+                (last == NULL || !key_path_is_within(last->key, dir)))
                 add_node(tree, dir, SPAN(""), true);
         }
         add_node(tree, node->key, node->value, node->dir);

@@ -67,7 +67,7 @@ static int check_report(const struct pull_settings *s, struct err *e)
     for (size_t i = 0; rc == 0 && i < s->recipe.count; i++) {
         struct span key = span_of(s->recipe.keys[i]);
 
-        if (span_eq(buf_as_span(&report), key) || key_path_is_below(buf_as_span(&report), key))
+        if (key_path_is_within(buf_as_span(&report), key))
             rc = err_set(e, ERR_USAGE,
                          "--report must be outside %s, or each report would start another round",
                          s->recipe.keys[i]);

@@ -156,8 +156,7 @@ static void take_entry(struct planner *p, const struct listing_node *old)
 /* A submodule that is not checked out, or a volume that is not mounted, is an empty directory. */
 static void warn_of_empty_directory(struct planner *p, struct span deleted)
 {
-    if (p->empty_dir.len == 0 ||
-        (!span_eq(deleted, p->empty_dir) && !key_path_is_below(deleted, p->empty_dir)))
+    if (p->empty_dir.len == 0 || !key_path_is_within(deleted, p->empty_dir))
         return;
     warn(p, "an empty directory replaces the values of ", p->empty_dir,
          "; if that is a mistake, push the right files, or use copse rollback");

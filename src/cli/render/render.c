@@ -142,12 +142,13 @@ static enum exit_status render_text(struct renderer *r, const struct inputs *inp
     return status;
 }
 
-/* A template may fail or print nothing only because a list of services is empty. */
-static void mention_empty_live(const char *key, struct err *e)
+void rendering_mention_empty_live(const struct rendering *rendering, struct err *e)
 {
     struct err remark;
 
-    content_refuse(span_of(key), "the live input is empty", &remark);
+    if (rendering->layers.empty_live == NULL)
+        return;
+    content_refuse(span_of(rendering->layers.empty_live), "the live input is empty", &remark);
     err_add(e, "; ");
     err_add(e, remark.text);
 }
@@ -167,8 +168,8 @@ enum exit_status render_run(struct renderer *r, const struct inputs *inputs, str
         status = render_text(r, inputs, out, e);
     if (status == EXIT_FINE)
         secrets_end_round(&r->secrets);
-    else if (is_rendered(r->recipe) && out->layers.empty_live != NULL)
-        mention_empty_live(out->layers.empty_live, e);
+    else if (is_rendered(r->recipe))
+        rendering_mention_empty_live(out, e);
     return status;
 }
 

@@ -31,6 +31,9 @@ struct rendering {
 /* `inputs` has one item for each key of the recipe. Call rendering_fini in any case. */
 enum exit_status render_run(struct renderer *r, const struct inputs *inputs, struct rendering *out,
                             struct err *e) CP_MUST_CHECK;
+/* Adds to the error of a template or a check that a live input is empty, if one is. That may be the
+ * only cause. */
+void rendering_mention_empty_live(const struct rendering *rendering, struct err *e);
 void rendering_fini(struct rendering *rendering);
 /* Only the first step, with its warnings. Call layers_fini in any case. */
 enum exit_status render_merge(struct renderer *r, const struct inputs *inputs, struct layers *out,

@@ -11,3 +11,8 @@ bool key_path_is_below(struct span key, struct span dir);
  * begins with an underscore. */
 bool key_path_is_listed(struct span key, struct span dir);
 size_t key_path_depth(struct span key);
+
+static inline bool key_path_is_within(struct span key, struct span dir)
+{
+    return span_eq(key, dir) || key_path_is_below(key, dir);
+}

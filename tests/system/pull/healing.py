@@ -229,12 +229,20 @@ def empty_live_input_is_not_the_fault_of_a_trial():
             assert "the live input is empty" in text and "failed" not in text.splitlines()[0], text
 
 
+def failed_check_names_an_empty_live_input():
+    with Service() as m:
+        m.store({"v": "1"})
+        done = m.pull(*LIVE, "--optional", "/pool", "--check", "grep -q pool:. {}", status=6)
+        assert 'check ended with 1; "/pool": the live input is empty' in done.stderr
+
+
 TESTS = [bad_change_that_arrives_at_boot_is_not_kept, slow_service_gets_its_change_and_a_hint, current_means_healthy_now,
          retired_backend_does_not_block_the_way_back, edit_during_the_bake_is_no_part_of_the_way_back,
          going_back_restores_modes_and_owners, newest_live_data_outlast_a_restart_without_servers,
          saved_files_return_when_a_local_template_is_to_blame, whole_tree_can_be_a_way_back, stop_during_a_reload_blames_no_version,
          deleted_files_return_at_a_start_without_servers, empty_live_input_is_not_the_fault_of_a_trial,
-         files_that_were_put_back_by_hand_are_reloaded, local_template_is_found_out_although_live_data_have_changed]
+         files_that_were_put_back_by_hand_are_reloaded, local_template_is_found_out_although_live_data_have_changed,
+         failed_check_names_an_empty_live_input]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:], jobs=8))
