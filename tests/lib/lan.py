@@ -23,7 +23,7 @@ for source; do
 done
 """
 SSH = r"""read -r pid <"$LAN/$1/holder"; shift
-exec env -i LAN="$LAN" PATH="$PATH" LD_PRELOAD="$LD_PRELOAD" nsenter -t "$pid" -n -m -u sh -c "$*"
+exec env -i LAN="$LAN" PATH="$PATH" LD_PRELOAD="$LD_PRELOAD" setsid -w nsenter -t "$pid" -n -m -u sh -c "$*"
 """
 # nginx has started or reloaded when its log says so. Waiting for that keeps a short health check from seeing the old workers.
 SYSTEMCTL = r"""for unit; do :; done

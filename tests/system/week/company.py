@@ -61,7 +61,7 @@ OPTIONS="--health 'curl -fsS localhost:8080/ready'"
 class Company:
     def __init__(self, lan, balancers, language, timing, patient=False):
         """LANGUAGE is that of the template. TIMING has lines for the settings of every pull. PATIENT is for a busy machine."""
-        missing = [name for name in ("nginx", "age", "jq", "curl", "openssl", language) if not shutil.which(name)]
+        missing = [name for name in ("nginx", "age", "jq", "curl", "openssl") if not shutil.which(name)]
         if missing:
             raise Impossible("not installed: " + ", ".join(missing))
         self.lan, self.language, self.timing = lan, language, timing
