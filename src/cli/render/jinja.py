@@ -141,6 +141,11 @@ def env(name: str, default: Any = None) -> Any:
     return os.environ[name] if default is None else os.getenv(name, default)
 
 
+def length(value: Any) -> int:
+    """Written has no __len__, because a template would then take it for a sequence."""
+    return len(value.text if isinstance(value, Written) else value)
+
+
 def docker_link(value: Any, format: str = "{addr}:{port}") -> Any:
     if jinja2.is_undefined(value):
         return value
@@ -169,7 +174,7 @@ def make_environment() -> Any:
         loader=jinja2.FunctionLoader(load), undefined=jinja2.StrictUndefined, keep_trailing_newline=True, optimized=False,
         extensions=["jinja2.ext.i18n", "jinja2.ext.do", "jinja2.ext.loopcontrols"])
     environment.globals["env"] = env
-    environment.filters.update(env=env, docker_link=docker_link)
+    environment.filters.update(env=env, docker_link=docker_link, length=length, count=length)
     environment.policies["json.dumps_function"] = write_json
     # Each import of a file begins with new variables, as in j2. Only its code is used again.
     environment.compile = functools.lru_cache(maxsize=None)(environment.compile)

@@ -70,6 +70,7 @@ def test_a_number_stays_a_number_and_prints_as_written(r):
         "{{ v == '1.10' }} {{ v != '1.10' }} {{ '1.1' == v }} {{ v in ['1.10'] }} {{ names[v] }}": "True False False True ten",
         "{{ 'php' + v }} {{ v ~ 'x' }} {{ v.split('.')[1] }} {{ v[:1] }} {{ v|replace('.', '') }} {{ v is iterable }}":
             "php1.10 1.10x 10 1 110 False",
+        "{{ v|length }} {{ odd|count }} {{ v is sequence }}": "4 3 False",
         "{{ '{:>5} {:.3f}'.format(v, v) }} {{ 'vX'.replace('X', v) }} {{ '-'.join([v, weight]) }}": " 1.10 1.100 v1.10 1.10-2.0",
     }
     values = "weight: 2.0\nzero: 0.0\nv: 1.10\nbig: 9007199254740993\nodd: [1e3, -0, 1E400]\nnames: {'1.10': ten}"
