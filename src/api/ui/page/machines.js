@@ -5,7 +5,7 @@ import {find, top} from './tree.js';
 
 const ROWS_MAX = 1000;
 const KINDS = {failed: 'error', unhealthy: 'error', gone: 'error', edited: 'ttl', behind: 'ttl', unknown: 'hint', trying: 'ttl', baking: 'ttl', current: 'good'};
-const STEPS = {trying: 'trying', passed: 'passed', failed: 'failed, going back', back: 'back', same: 'its files would stay', unhealthy: 'cannot try it'};
+const STEPS = {trying: 'trying', passed: 'passed', failed: 'failed, going back', back: 'went back', same: 'its files would stay', unhealthy: 'cannot try it'};
 const FAILING = ['failed', 'unhealthy'];
 const pullsOf = ({report}) => (report ? inputsOf(report).map(input => input.key).join(' ') : '');
 const COLUMNS = {
