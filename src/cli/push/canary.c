@@ -145,7 +145,7 @@ static void hear_returning(struct canary *c, struct fleet_machine *machine, cons
         canary_say(&c->warnings, machine, "is gone, and may keep the change until its pull starts",
                    "");
     } else if (news->step == REPORT_STEP_FAILED && news->report.state == REPORT_FAILED) {
-        canary_say(&c->warnings, machine, "cannot go back", news->report.error);
+        canary_say(&c->warnings, machine, "is not back", news->report.error);
     } else if (news->step == REPORT_STEP_BACK || news->step == REPORT_STEP_NONE) {
         preview_text(&c->lines, span_of(machine->name));
         buf_printf(&c->lines, " is back at index %" PRIu64 "%s", news->report.index,

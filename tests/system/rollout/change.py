@@ -6,7 +6,7 @@ import sys
 import time
 
 from lib.harness import run, wait_for
-from lib.member import Member
+from lib.member import Member, Proxy
 from lib.plain_program import plain_program
 from system.rollout.machines import Site, pull_once, store, waiting_rollout
 
@@ -156,6 +156,15 @@ def test_every_index_of_a_transaction_belongs_to_the_change():
             c.judge(6 if has_history else 5, first)  # as 1.0.0 reports
             c.judge(5 if has_history else 6, untouched)
             c.judge(5, dict(untouched, fails_since=0))
+
+
+def test_verdict_needs_no_right_to_the_history_and_passes_a_proxy():
+    with a_change() as c, Proxy(of=[c.site.server]) as proxy:
+        m = c.site.server
+        store(c.site, "m", dict(c.fresh_report(key="/web/port"), state="failed", error="no", refused=c.index), 0)
+        m.enable_accounts(ci=(["/web/port", "/status/*"], []))
+        c.site.connection = "--no-sync", "--endpoints", proxy.url, "-u", "ci:cipw"
+        c.judge(6)
 
 
 def test_index_must_be_that_of_a_change():

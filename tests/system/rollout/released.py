@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""released.py [TEST...] - pull, rollout and push beside the programs and servers of the last release."""
+"""released.py [TEST...] - pull, rollout and push beside the programs and servers of earlier releases."""
 import sys
 
 from lib.cluster import Cluster
@@ -8,10 +8,10 @@ from lib.member import Member
 from lib.released_program import released_program
 from system.rollout.machines import HEALTH, RENDER, Site
 
-RELEASED = "ee633a2"
+RELEASED = "ee633a2", "6890be6"  # without trials, and with them
 
 
-def old_clients_beside_new_ones(old):
+def old_clients_beside_new_ones(old, _):
     def old_rollout(*options, status=0):
         return site.ctl("rollout", *options, "/status", program=old, status=status).stdout.splitlines()
     with Member() as m, Site(m) as site:
@@ -26,7 +26,7 @@ def old_clients_beside_new_ones(old):
         assert " failed: " in old_rollout(status=5)[1]
 
 
-def new_clients_with_an_old_server(old):
+def new_clients_with_an_old_server(old, _):
     with Member(program=old) as m, Site(m) as site:
         site.start("a", *RENDER, *HEALTH, "--heartbeat", "200ms")
         site.shows("a", "current")
@@ -42,7 +42,7 @@ def new_clients_with_an_old_server(old):
         assert site.loaded("a") == ["80", "81"]
 
 
-def old_member_of_a_cluster_is_named(old):
+def old_member_of_a_cluster_is_named(old, _):
     with Cluster(2, "--election-timeout", "1000") as cluster:
         new, other = cluster.all
         other.program = old
@@ -54,10 +54,52 @@ def old_member_of_a_cluster_is_named(old):
                 assert other.name in line and "too old" in line and "nothing was written" in line, line
 
 
+def new_push_and_rollout_with_a_mixed_fleet(_, old):
+    with Member() as m, Site(m) as site:
+        site.start("a", program=old)
+        site.start_all("b")
+        assert site.push("bad", "--canary", "1", status=6)[:2] == ["trying on a", "a failed: health ended with 1"]
+        assert "a failed its last trial" in site.ctl("rollout", "--wait", str(PATIENCE_S)).stderr
+        site.file("a", "sick").touch()
+        assert site.push("81", "--canary-on", "a", status=5)[0] == "a cannot try the change: health ended with 1"
+        site.file("a", "sick").unlink()
+        assert {"a passed", "b passed"} < set(site.push("81", "--canary", "2"))
+        site.ctl("rollout", "--change", str(m.node("/web/port")["modifiedIndex"]), "--wait", str(PATIENCE_S))
+        change = m.put("/web/port", "bad")
+        for name in "ab":
+            site.ctl("rollout", "--change", str(change), "--wait", str(PATIENCE_S), "/status/" + name, status=6)
+
+
+def old_push_and_rollout_with_a_mixed_fleet(_, old):
+    def old_push(port, *options, status=0):
+        return site.ctl(*site.push_words(port, *options), program=old, status=status).stdout.splitlines()
+
+    def old_rollout(*options, status=0):
+        return site.ctl("rollout", *options, program=old, status=status).stdout.splitlines()
+
+    with Member() as m, Site(m) as site:
+        site.start("a", *RENDER, *HEALTH, "--heartbeat", "5")
+        site.start("b", program=old)
+        site.settles()
+        lines = old_push("bad", "--canary-on", "a", status=6)
+        assert lines[:2] == ["trying on a", "a failed: health ended with 1"] and lines[2].startswith("a is back at index"), lines
+        site.settles()
+        assert {"a passed", "b passed"} < set(old_push("81", "--canary", "2"))
+        assert [line.split()[2] for line in old_rollout("--wait", str(PATIENCE_S))] == ["current"] * 2
+        site.file("a", "sick").touch()
+        site.shows("a", "unhealthy")
+        wait_for(lambda: "failed: " in (line := old_rollout(status=5)[0]) and "health ended with 1" in line, "it is no failure")
+        site.file("a", "sick").unlink()
+        site.settles()
+        old_push("bad")
+        wait_for(lambda: site.report("a").get("refused"), "the change is not refused")
+        assert " failed: " in old_rollout("--wait", "1h", "/status/a", status=5)[0]
+
+
 if __name__ == "__main__":
-    released = released_program(RELEASED)
-    if released is None:
-        print("skipped: git does not have commit " + RELEASED)
+    released = [released_program(commit) for commit in RELEASED]
+    if None in released:
+        print("skipped: git does not have the commits %s and %s" % RELEASED)
         sys.exit(77)
-    sys.exit(run([old_clients_beside_new_ones, new_clients_with_an_old_server, old_member_of_a_cluster_is_named], sys.argv[1:],
-                 jobs=3, args=[released]))
+    sys.exit(run([old_clients_beside_new_ones, new_clients_with_an_old_server, old_member_of_a_cluster_is_named,
+                  new_push_and_rollout_with_a_mixed_fleet, old_push_and_rollout_with_a_mixed_fleet], sys.argv[1:], jobs=5, args=released))

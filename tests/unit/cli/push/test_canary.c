@@ -509,7 +509,7 @@ START_TEST(a_machine_that_cannot_go_back_is_not_waited_for)
 {
     EXPECT(EXIT_COMMAND,
            "trying on db/a\ntrying on web/a\nweb/a failed: " HEALTH "\n"
-           "web/a cannot go back: reload ended with 1\ndb/a cannot go back: reload ended with 1\n"
+           "web/a is not back: reload ended with 1\ndb/a is not back: reload ended with 1\n"
            "the change failed on 1 machine",
            {.name = "db/a", .cannot_go_back = true},
            {.name = "web/a", .script = FAILS, .cannot_go_back = true});

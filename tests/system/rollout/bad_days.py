@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""bad_days.py [TEST...] - push --canary and rollout with real machines that are down, stuck, or have refused a change."""
+import json
+import sys
+
+from lib.harness import PATIENCE_S, run, wait_for
+from lib.member import Member
+from system.rollout.machines import HEALTH, RELOAD, RENDER, Site, waiting_rollout
+
+ONE = "--canary", "1"
+
+
+def start_with_backend(site, *names):
+    """Each machine is healthy while there is a file that is named after its port."""
+    for name in names:
+        site.file(name, "80").touch()
+        site.start(name, *RENDER, *HEALTH, "--health", 'test -e "$(cat dest)"', "--heartbeat", "5")
+    site.settles()
+
+
+def lose_backend(site, *names):
+    for name in names:
+        site.file(name, "80").unlink()
+    for name in names:
+        assert site.shows(name, "unhealthy").endswith(": health ended with 1\n")
+
+
+def test_fix_gets_through_to_a_fleet_that_is_down():
+    with Member() as m, Site(m) as site:
+        start_with_backend(site, "a", "b")
+        lose_backend(site, "a", "b")
+        wait_for(lambda: 'copse_rollout_machines{state="unhealthy"} 2\n' in site.ctl("rollout", "--metrics").stdout, "the metric is wrong")
+        with waiting_rollout(site, "--fail-fast"):
+            pass
+        assert site.push("82", *ONE, status=6)[:3] == ["trying on a", "a was unhealthy before the change", "a failed: health ended with 1"]
+        assert "a failed its last trial: health ended with 1" in site.ctl("rollout", status=5).stderr
+        for name in "ab":
+            site.file(name, "81").touch()
+        assert site.push("81", *ONE)[:3] == ["trying on a", "a was unhealthy before the change", "a passed"]
+        site.settles()
+        assert site.loaded("b") == ["80", "81"]
+
+
+def test_unhealthy_machine_is_passed_over_and_blames_no_change():
+    with Member() as m, Site(m) as site:
+        start_with_backend(site, "a", "b")
+        lose_backend(site, "a")
+        site.file("b", "81").touch()
+        done = site.ctl("-o", "json", *site.push_words("81", "--canary", "2"))
+        assert done.stderr == "trying on b\nb passed\n"
+        judged = site.ctl("rollout", "--change", str(json.loads(done.stdout)["change"]), "--wait", str(PATIENCE_S))
+        assert judged.stderr == "Note: a does not count: it has failed since before the change\n"
+
+
+def test_revert_gets_through():
+    with Member() as m, Site(m) as site:
+        site.start_all("a", "b", "off")
+        site.pulls["off"].terminate()
+        site.shows("off", "gone")
+        site.push("bad")
+        wait_for(lambda: site.report("a").get("refused") and site.report("b").get("refused"), "the change is not refused")
+        loads = site.loaded("a")
+        assert site.push("80", *ONE)[:2] == ["a would keep its files", "b would keep its files"]
+        site.ctl("rollout", "--change", str(m.node("/web/port")["modifiedIndex"]), "--wait", str(PATIENCE_S))
+        assert site.shows("a", "current") and site.shows("b", "current") and site.loaded("a") == loads
+
+
+def test_host_files_go_in_waves():
+    def push(*options, status=0, **ports):
+        for name, port in ports.items():
+            site.file("hosts", name).write_text(port + "\n")
+        return site.ctl("-o", "json", "push", *options, "hosts", "/hosts", status=status)
+
+    with Member() as m, Site(m) as site:
+        m.ctl("history", "--keep", "1d", "/hosts")
+        push(**dict.fromkeys("abcde", "80"))
+        for name in "abcde":
+            site.start(name, *HEALTH, key="/hosts/" + name)
+        site.settles()
+        said = push(*ONE, status=6, a="81", **dict.fromkeys("bcde", "bad")).stderr
+        assert said.splitlines()[:4] == ["trying on a", "a passed", "trying on b", "b failed: health ended with 1"], said
+        assert [site.loaded(name) for name in "cde"] == [["80"]] * 3
+        site.settles()
+        lines = push(*ONE, **dict.fromkeys("abcde", "82")).stderr.splitlines()
+        assert lines[:4] + lines[8:] == ["trying on a", "a passed", "trying on b", "b passed", "trying on e", "e passed"], lines
+        site.settles()
+        change = json.loads(push(a="bad", e="83").stdout)["change"]  # the file of a has the index before it
+        assert "has failed on a" in site.ctl("rollout", "--change", str(change), "--wait", str(PATIENCE_S), status=6).stderr
+
+
+def test_canary_that_cannot_go_back_is_failed():
+    with Member() as m, Site(m) as site:
+        site.start("a", *RENDER, *HEALTH, "--reload", RELOAD[1] + "; if grep -q bad dest; then touch stuck; else test ! -e stuck; fi")
+        site.settles()
+        lines = site.push("bad", *ONE, "--wait", "1h", status=6)
+        assert lines[-2:] == ["a is not back: reload ended with 1; cannot go back",
+                              "Error:  the change failed on 1 machine; nothing was written"], lines
+        assert "reload ended with 1" in site.shows("a", "failed")
+        site.file("a", "stuck").unlink()
+        site.settles()
+
+
+if __name__ == "__main__":
+    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=5))
