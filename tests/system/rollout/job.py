@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""job.py [TEST...] - the job for CI of doc/rollout.md, with real machines and inside copse lock."""
+"""job.py [TEST...] - the job for CI of doc/guide.md, with real machines and inside copse lock."""
 import os
 import pathlib
 import shlex
@@ -12,12 +12,14 @@ from lib.harness import run
 from lib.member import Member
 from system.rollout.machines import RENDER, Site
 
-SCRIPT = pathlib.Path(os.environ["TOP_SRCDIR"], "doc/rollout.md").read_text().split("```sh\n#!")[1].split("```")[0]
+SCRIPT = pathlib.Path(os.environ["TOP_SRCDIR"], "doc/guide.md").read_text().split("<!-- file deploy -->\n```sh\n")[1].split("```")[0]
+# Here it deploys one file to /web.
+SCRIPT = SCRIPT.replace("staging prod", "web").replace(" --git ", " ").replace(" . /$env", " web.yaml /$env")
 
 
 def job(site, port):
     site.file("", "web.yaml").write_text("port: %s\n" % port)
-    commands = 'git() { echo a1b2c3; }; copse() { %s "$@"; }; #' % shlex.join(site.words())
+    commands = 'copse() { %s "$@"; }\n' % shlex.join(site.words())
     return site.enter_context(Background(site.words("lock", "--ttl", "180", "/locks/deploy", "--", "sh", "-c", commands + SCRIPT), cwd=site.dir))
 
 
