@@ -176,6 +176,14 @@ bool machine_restores_rights(const struct machine *m);
 /* Whether the newest version waits for the end of the first minute. */
 bool machine_waits_for_boot(const struct machine *m, uint64_t now_ms);
 
+/* For ACTION_REMEMBER: whether to send the report now. Going back may take long, and other canaries
+ * must not keep a bad change for that time. */
+static inline bool machine_reports_at_once(const struct machine *m)
+{
+    return m->memory.trial.step == REPORT_STEP_FAILED && m->memory.standing == STANDING_BAD &&
+           !m->is_stopping;
+}
+
 /* The files are those of the newest inputs, and nothing about them is open. */
 bool machine_is_settled(const struct machine *m);
 /* What is wrong, for the log and the exit status. */

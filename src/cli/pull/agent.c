@@ -146,6 +146,8 @@ static void step(struct agent *a, struct machine_event event)
             prober_cancel(&a->prober);
         if (action == ACTION_WAIT || action == ACTION_END)
             return;
+        if (action == ACTION_REMEMBER && machine_reports_at_once(&a->machine))
+            (void)tell(a);
         if (action == ACTION_RELOAD && delivery_must_reload(&a->actions.delivery))
             tell_systemd(a);
         event = (struct machine_event){.kind = EVENT_DONE};

@@ -139,6 +139,24 @@ def test_machine_that_has_passed_goes_on_probing():
         assert push.ended() == 6 and site.loaded("web/a") == site.loaded("db/a") == ["80", "81", "80"]
 
 
+def test_failure_is_reported_before_a_slow_way_back():
+    with Member() as m, Site(m) as site:
+        site.start("web/a", *RENDER, *HEALTH, "--reload", RELOAD[1] + "; while test -e stay && grep -q 80 dest; do sleep 0.1; done")
+        site.start_all("db/a")
+        site.file("web/a", "stay").touch()
+        site.hold("web/a")
+        push = site.start_push("81", *ONE)
+        site.loads("db/a", "80", "81")
+        site.loads("web/a", "80", "81")
+        site.file("web/a", "sick").touch()
+        site.release("web/a")
+        push.says("web/a failed: health ended with 1")
+        site.loads("db/a", "80", "81", "80")
+        for name in "sick", "stay":
+            site.file("web/a", name).unlink()
+        assert push.ended() == 6
+
+
 def test_plain_write_wins_and_a_second_trial_is_refused():
     with Member() as m, Site(m) as site:
         site.start_all("web/a", "db/a")

@@ -250,6 +250,8 @@ static void step(struct world *w, struct host *h, struct machine_event event)
             make_report(h);
             return;
         }
+        if (action == ACTION_REMEMBER && machine_reports_at_once(m))
+            make_report(h);
         event = perform(w, h, action);
     }
 }
