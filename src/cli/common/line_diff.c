@@ -1,6 +1,7 @@
 #include "cli/common/line_diff.h"
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "cli/common/preview.h"
 
 /* One of the two texts. The lines from `start` to before `at` are those of the current hunk. */
@@ -125,14 +126,14 @@ static bool fill_row(const struct diff *d, uint32_t *table, size_t row, size_t *
 /* Passes the lines ahead, or none if they have too many changes. */
 static void pass_fewest_changes(struct diff *d)
 {
-    uint32_t *table = NULL;
+    size_t lines = d->before.count - d->before.at + d->after.count - d->after.at;
+    size_t rows_max = num_min(lines, LINE_DIFF_CHANGES_MAX) + 1;
+    uint32_t *table = mem_alloc(cell(rows_max, 0) * sizeof(*table)); /* few rows are touched */
     size_t rows = 0, i = 0;
     bool is_found = false;
 
-    while (!is_found && rows <= LINE_DIFF_CHANGES_MAX) {
-        table = mem_realloc(table, cell(rows + 1, 0) * sizeof(*table));
+    while (!is_found && rows < rows_max)
         is_found = fill_row(d, table, rows++, &i);
-    }
     for (size_t row = rows - 1; is_found && row > 0; row--) {
         while (d->before.count - d->before.at > passed_at_change(table, row, i))
             pass_common_line(d);
