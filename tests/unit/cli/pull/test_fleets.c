@@ -161,9 +161,10 @@ static void check_end(struct world *w, struct host *h)
     enum flaw flaw = w->changes[w->changes[w->tree].text].flaw;
     enum flaw loaded = world_flaw(w, h->service.loaded);
 
-    if (h->has_lost_state && h->way_back.version == 0 &&
-        world_flaw(w, h->way_back.files) != FLAW_NONE)
-        return; /* it has taken bad files for its way back, as the service still ran on good ones */
+    /* Without its state it may have taken bad files, which were never loaded, for its way back. */
+    if (h->has_lost_state &&
+        (h->way_back.files.text == EDITED || world_flaw(w, h->way_back.files) != FLAW_NONE))
+        return;
     if (loaded == FLAW_NETWORK) {
         /* Only a way back that cannot be loaded leaves a machine cut off. */
         WORLD_ASSERT(w, h->machine.memory.standing == STANDING_BAD || h->has_lost_state);
