@@ -10,6 +10,7 @@ const REPORT_TTL_S = 10 * 365 * 86400;
 const MISSED_HEARTBEATS = 3;
 const INPUTS_AT_ONCE = 50;
 const INPUT_KEPT_MS = 60000; // a refresh can change a stamp without changing the ETag
+const KEY = /^\/\P{Cs}*$/u; // half of a surrogate pair cannot be put into an address
 const ANY_ETAG = '"18446744073709551615"'; // servers send the ETag only in response to a condition
 
 const textOf = value => (typeof value === 'string' ? value : '');
@@ -24,7 +25,7 @@ export function parseReport(value) {
 			unhealthy: {reason: textOf(unhealthy?.reason), since: numberOf(unhealthy?.since)},
 			trial: {id: numberOf(trial?.id), step: textOf(trial?.step), error: textOf(trial?.error)}};
 		const isGood = Number.isInteger(index) && index >= 0 && typeof error === 'string' && report.heartbeat >= 0
-			&& [report, ...report.inputs].every(part => textOf(part.key)[0] === '/' && part.key.isWellFormed());
+			&& [report, ...report.inputs].every(part => KEY.test(textOf(part.key)));
 		return isGood ? report : null;
 	} catch {
 		return null;
