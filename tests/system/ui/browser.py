@@ -120,6 +120,7 @@ class Page:
             self.command(domain + ".enable")
         self.look(width, height, dark)
         self.go(address)
+        self.wait("location.href !== 'about:blank' && document.readyState !== 'loading'", "the document")
 
     def command(self, method, **params):
         return self.browser.command(method, self.session, **params)
