@@ -1,16 +1,21 @@
-"""Renders Jinja templates as `j2 -f json` does, all in one process. jinja.h has the protocol.
+"""Renders Jinja templates as `j2 -f json` does, with one start of Python. jinja.h has the protocol.
 
 copse contains this file, and runs it with whichever python3 the machine has. It needs only Python 3.6.
 """
+import contextlib
 import functools
 import gc
 import json
+import marshal
 import operator
 import os
 import re
+import signal
 import sys
 import traceback
-from typing import Any, Callable, Dict, List, Tuple
+from typing import Any, Callable, Dict, Generator, List, Tuple
+
+FORK_MIN_TEMPLATES = 16  # with fewer, a second process saves no time
 
 gc.disable()  # it would only slow the imports down
 try:
@@ -196,21 +201,51 @@ def send(data: bytes) -> None:
     sys.stdout.buffer.flush()
 
 
+def render(environment: Any, path: str, values: bytes) -> Any:
+    os.environ["COPSE_TEMPLATE"] = path
+    # A template can change its values, so each gets its own.
+    own = json.loads(values.decode(), parse_float=read_number, parse_int=read_number)
+    return environment.get_template(path).render(own).encode()
+
+
+def render_ahead(environment: Any, paths: List[str], values: bytes) -> Generator[Any, None, None]:
+    """Yields the outputs from a forked child, on another processor. After any failure it ends early, in silence."""
+    with contextlib.suppress(OSError, EOFError):
+        source, sink = os.pipe()
+        child = os.fork()
+        if child == 0:
+            try:
+                os.close(source)
+                with open(sink, "wb") as pipe:
+                    for path in paths:
+                        marshal.dump(render(environment, path, values), pipe)
+                        pipe.flush()
+            finally:
+                os._exit(0)
+        try:
+            os.close(sink)
+            with open(source, "rb") as pipe:
+                while True:
+                    yield marshal.load(pipe)
+        finally:
+            os.kill(child, signal.SIGKILL)
+            os.waitpid(child, 0)
+
+
 def main() -> int:
-    *paths, values = sys.stdin.buffer.read().split(b"\0")
-    environment = make_environment()
+    *names, values = sys.stdin.buffer.read().split(b"\0")
+    paths, environment = list(map(os.fsdecode, names)), make_environment()
     gc.enable()
     send(b"ready\n")
-    for path in map(os.fsdecode, paths):
-        os.environ["COPSE_TEMPLATE"] = path
-        try:
-            # A template can change its values, so each gets its own.
-            own = json.loads(values.decode(), parse_float=read_number, parse_int=read_number)
-            output = environment.get_template(path).render(own).encode()
-        except Exception as error:
-            send(b"failed %d\n" % explain(error, os.path.normpath(path)))
-            return 1
-        send(b"bytes %d\n" % len(output) + output)
+    with contextlib.closing(render_ahead(environment, paths[1::2], values)) as ahead:
+        for i, path in enumerate(paths):
+            output = next(ahead, None) if i % 2 == 1 and len(paths) >= FORK_MIN_TEMPLATES else None
+            try:
+                output = render(environment, path, values) if output is None else output
+            except Exception as error:
+                send(b"failed %d\n" % explain(error, os.path.normpath(path)))
+                return 1
+            send(b"bytes %d\n" % len(output) + output)
     return 0
 
 

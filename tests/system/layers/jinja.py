@@ -106,6 +106,21 @@ def test_an_error_names_template_and_line(r):
         assert ("hunter2" in r.member.get(r.key + "/report")) == is_shown
 
 
+def test_many_templates_keep_their_order_and_their_errors(r):
+    """A forked child renders every second one."""
+    if lacks_jinja():
+        return
+    templates = {"%d {{ env('COPSE_TEMPLATE') }} {{ 'x' * %d }}" % (i, i * 5000): "%d ./%02d.j2 %s" % (i, i, "x" * i * 5000) for i in range(40)}
+    assert rendered(r, "a: 1", templates) == templates
+    for name in "30.j2", "21.j2":
+        r.store({"t/" + name: "\n{{ nope }}"})
+        said = r.fails(6, "@/t/%s:2: Jinja ended with 1" % name, *TEMPLATES)
+        assert said.startswith(name + ":2: UndefinedError") and said.count("UndefinedError") == 1, said
+    # An endless template in the child must not hold up the error of an earlier one.
+    r.store({"t/20.j2": "{{ nope }}", "t/21.j2": "{% for i in range(10 ** 15) %}{% endfor %}"})
+    r.fails(6, "@/t/20.j2:1: Jinja ended with 1", *TEMPLATES)
+
+
 def test_no_template_is_imported_as_a_module(r):
     if lacks_jinja():
         return
