@@ -6,6 +6,7 @@ from system.week.guide import GIT, read_guide, type_guide
 from system.week.systemd_machines import (MEMBERS, all_members_are_up, attempt, eventually, mark_this_boot, on, reboot, run_steps, sh,
                                           sign_in, ssh, wait_for_the_next_boot, write)
 
+HOME = os.path.expanduser("~root")
 DOCUMENTS = "/usr/local/share/doc/copse"
 TEMPLATE = "nginx/site.conf.j2"
 # The check of pull finds this script before the real nginx. It stops the machine at once, and only once.
@@ -34,9 +35,9 @@ def alert_fires(name):
 
 
 def the_guide_works_as_typed():
-    type_guide(read_guide(), "/root", os.environ)
-    os.environ.update(sign_in("/root/cluster/admin/env"), **GIT)
-    os.chdir("/root/repo")
+    type_guide(read_guide(), HOME, os.environ)
+    os.environ.update(sign_in(HOME + "/cluster/admin/env"), **GIT)
+    os.chdir(HOME + "/repo")
 
 
 def no_reload_has_waited_for_its_own_unit():
