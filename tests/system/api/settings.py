@@ -198,11 +198,11 @@ def a_full_device_is_told():
 
 def few_threads(top):
     """Run in the child: root is not held to the limit."""
-    resource.setrlimit(resource.RLIMIT_NPROC, (1, 1))
     if os.getuid() == 0:
         os.chown(top, NOBODY, NOBODY)
         os.setgid(NOBODY)
         os.setuid(NOBODY)
+    resource.setrlimit(resource.RLIMIT_NPROC, (1, 1))  # before setuid, other processes of that user would make exec fail
 
 
 def a_limit_of_threads_is_named():

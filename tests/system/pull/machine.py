@@ -18,6 +18,8 @@ def content(path):
         return {p.name: content(p) for p in path.iterdir()} if path.is_dir() else path.read_bytes()
     except FileNotFoundError:
         return None
+    except (IsADirectoryError, NotADirectoryError):  # pull has replaced it, or its parent, in this moment
+        return content(path) if path.exists() else None
 
 
 class Machine(Member):
