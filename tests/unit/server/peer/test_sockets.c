@@ -12,7 +12,6 @@
 
 #define KEPT_MAX 32
 
-/* Each test is a process of its own. */
 struct keeper {
     atomic_bool on;
     atomic_uint n; /* streams that were dialled */
@@ -46,13 +45,15 @@ int setsockopt(int fd, int level, int name, const void *value, socklen_t n)
     return libc(fd, level, name, value, n);
 }
 
+/* It also forgets them, since the next test may run in this process and reuse their numbers. */
 static void close_kept(void)
 {
     struct keeper *k = keeper();
 
     atomic_store(&k->on, false);
     for (unsigned i = 0; i < atomic_load(&k->n) && i < KEPT_MAX; i++)
-        close(k->fds[i]);
+        ck_assert_int_eq(close(k->fds[i]), 0);
+    atomic_store(&k->n, 0);
 }
 
 /* A dials anew because B's stream to it ends; B then hangs up the old one. */
