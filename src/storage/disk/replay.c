@@ -466,6 +466,7 @@ static int read_log(struct reading *r, struct kept *kept, struct replay_result *
                                          .salt = r->head.salt,
                                          .prev = r->prev,
                                          .at = r->at,
+                                         .bytes = r->head.bytes,
                                          .owed = r->owed,
                                          .owed_at = r->batch};
             r->owed = (struct buf){0};

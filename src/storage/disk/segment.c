@@ -10,10 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Each of the first ones is made while the one before it, a quarter as long, is filled: so making
- * has to be only four times as fast as the log grows. */
-#define FIRST_BYTES  (UINT64_C(1) << 20)
-#define FIRST_GROWTH 4u
+#define FIRST_BYTES (UINT64_C(1) << 20)
 
 char *segment_path(const char *dir, uint64_t sequence, uint64_t first_index)
 {
@@ -50,7 +47,7 @@ uint64_t segment_bytes(uint64_t full, uint64_t sequence)
     CP_ASSERT(sequence > 0);
     uint64_t bytes = FIRST_BYTES;
     while (--sequence > 0 && bytes < full)
-        bytes *= FIRST_GROWTH;
+        bytes *= 2;
     return bytes < full ? bytes : full;
 }
 

@@ -26,8 +26,8 @@ char *segment_temporary_path(const char *dir, uint64_t sequence);
 bool segment_parse_name(const char *name, uint64_t *sequence, uint64_t *first_index);
 bool segment_is_temporary(const char *name);
 
-/* How long the segment SEQUENCE is made where FULL is what segments have in the end: the first ones
- * of a log are shorter, so that a new one is there at once. */
+/* Returns the size for a new segment SEQUENCE. The first is short, so that a member starts at once.
+ * Each next one is twice as long, up to FULL, so that a small log needs few zeros written ahead. */
 uint64_t segment_bytes(uint64_t full, uint64_t sequence);
 /* How soon one that is being made will be needed. Any thread. */
 struct segment_haste {

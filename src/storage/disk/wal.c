@@ -204,12 +204,11 @@ static int write_placed(struct wal *w)
 }
 
 /* The next segment is made when a quarter of this one is used, and twice as fast as the rest of it
- * fills; behind a short one, which is full sooner, when it is clear that there is more to come than
- * what every start writes. */
+ * fills. */
 static void want_next(struct wal *w)
 {
     const struct segment *s = &w->segment;
-    uint64_t begin = s->bytes / (s->bytes < w->conf.segment_bytes ? 16 : 4);
+    uint64_t begin = s->bytes / 4;
     if (s->at < begin)
         return;
     uint64_t due = (s->at - begin) * 2 * SEGMENT_DUE_ALL / (s->bytes - begin);
@@ -363,7 +362,7 @@ int wal_open(struct wal **out, const struct wal_conf *conf, struct wal_info *inf
     if (rv < 0)
         goto fail;
     w->segment = replayed.last;
-    if (!found.fresh)
+    if (!found.fresh && w->segment.bytes == 0)
         w->segment.bytes = segment_bytes(w->conf.segment_bytes, w->segment.sequence);
     w->tail = replayed.tail;
     w->conf.cluster_id = found.cluster_id;

@@ -1,8 +1,10 @@
 /* wal: segments of the usual size: the short ones at the front, and files that are read piece by
  * piece. */
 #include "rig.h"
+#include "storage/disk/record.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -26,8 +28,9 @@ START_TEST(the_first_segments_are_short)
     ck_assert_uint_eq(faultio_files(r.io), 1);
     ck_assert_uint_eq(size_of(&r, 0), MIB);
     uint64_t i = 1;
-    static const size_t sizes[] = {MIB, 4 * MIB, 16 * MIB, 64 * MIB};
-    for (size_t n = 1; n < CP_COUNT(sizes) - (rig_step() > 1); n++) {
+    static const size_t sizes[] = {MIB,      2 * MIB,  4 * MIB, 8 * MIB,
+                                   16 * MIB, 32 * MIB, 64 * MIB};
+    for (size_t n = 1; n < (rig_step() > 1 ? 4 : CP_COUNT(sizes)); n++) {
         for (; rig_segment(&r, n) == NULL; i++) {
             rig_entry(&r, i, 1, payload, MIB / 4);
             wal_sync(r.wal);
@@ -50,12 +53,13 @@ START_TEST(full_behind_a_short_segment)
     struct rig r;
     char *payload = mem_zalloc(MIB / 8);
     rig_init(&r, 1, WAL_SEGMENT_BYTES);
-    faultio_space(r.io, 3 * MIB);
+    faultio_space(r.io, 2 * MIB);
     ck_assert_int_eq(rig_open(&r), 0);
     rig_entry(&r, 1, 1, payload, MIB / 8);
-    rig_wait(&r, 1);
+    rig_entry(&r, 2, 1, payload, MIB / 8);
+    rig_wait(&r, 2);
     rig_wait_full(&r, true);
-    for (uint64_t i = 2; i <= 7; i++)
+    for (uint64_t i = 3; i <= 7; i++)
         rig_entry(&r, i, 1, payload, MIB / 8);
     rig_wait(&r, 7);
     rig_entry(&r, 8, 1, payload, MIB / 8);
@@ -71,8 +75,41 @@ START_TEST(full_behind_a_short_segment)
 }
 END_TEST
 
-/* Logs of earlier versions have a first segment of full length. It is used no further than a short
- * one, and nothing else changes. */
+/* Version 1.0.0 made its second to sixth segments longer. Such a segment is used to its end, so an
+ * upgrade needs no more disk space. */
+START_TEST(a_segment_keeps_the_size_in_its_head)
+{
+    struct rig r;
+    struct segment_head head;
+    size_t len;
+    char *payload = mem_zalloc(MIB);
+    rig_init(&r, 1, WAL_SEGMENT_BYTES);
+    ck_assert_int_eq(rig_open(&r), 0);
+    rig_close(&r);
+    int fd = r.calls.open(r.calls.ctx, rig_segment(&r, 0), O_RDWR, 0);
+    ck_assert_int_eq(r.calls.allocate(r.calls.ctx, fd, 4 * MIB), 0);
+    ck_assert_int_eq(r.calls.close(r.calls.ctx, fd), 0);
+    uint8_t *bytes = faultio_bytes(r.io, rig_segment(&r, 0), &len);
+    ck_assert_int_eq(segment_head_decode(bytes, len, &head), SEGMENT_GOOD);
+    head.bytes = len;
+    segment_head_encode(bytes, &head);
+
+    ck_assert_int_eq(rig_open(&r), 0);
+    for (uint64_t i = 1; i <= 4; i++) {
+        rig_entry(&r, i, 1, payload, MIB);
+        wal_sync(r.wal);
+        ck_assert_int_eq(rig_segment(&r, 1) != NULL, i == 4);
+    }
+    ck_assert_uint_eq(size_of(&r, 0), 4 * MIB);
+    rig_close(&r);
+    ck_assert_int_eq(rig_open(&r), 0);
+    ck_assert_uint_eq(r.found.n, 4);
+    mem_free(payload);
+    rig_fini(&r);
+}
+END_TEST
+
+/* A record has made the segment longer than its head says. The next record begins a new one. */
 START_TEST(a_long_first_segment)
 {
     struct rig r;
@@ -144,7 +181,7 @@ START_TEST(a_proof_far_behind)
     ck_assert_int_eq(rig_open(&r), 0);
     /* Past the short segments first. */
     uint64_t i = 1;
-    for (; rig_segment(&r, 2) == NULL; i++) {
+    for (; rig_segment(&r, 4) == NULL; i++) {
         rig_entry(&r, i, 1, payload, MIB / 2);
         wal_sync(r.wal);
     }
@@ -158,8 +195,8 @@ START_TEST(a_proof_far_behind)
     rig_entry(&r, i + 2, 1, "proof", 5);
     wal_sync(r.wal);
     rig_close(&r);
-    ck_assert_ptr_null(rig_segment(&r, 3));
-    uint8_t *bytes = faultio_bytes(r.io, rig_segment(&r, 2), &len);
+    ck_assert_ptr_null(rig_segment(&r, 5));
+    uint8_t *bytes = faultio_bytes(r.io, rig_segment(&r, 4), &len);
     bytes[start + 100] ^= 1;
     ck_assert_int_eq(rig_open(&r), ERR_CORRUPT);
     snprintf(text, sizeof(text), "damaged at offset %zu: a bad record, with good ones", start);
@@ -170,13 +207,13 @@ START_TEST(a_proof_far_behind)
     ck_assert_int_eq(wal_look(&look, &info, &r.err), ERR_CORRUPT);
     ck_assert_msg(strstr(r.err.text, text) != NULL, "%s", r.err.text);
     /* A byte somewhere in the zeros at the end: remains of a write. */
-    bytes = faultio_bytes(r.io, rig_segment(&r, 2), &len);
+    bytes = faultio_bytes(r.io, rig_segment(&r, 4), &len);
     bytes[start + 100] ^= 1;
     bytes[15 * MIB + 77] = 1;
     ck_assert_int_eq(rig_open(&r), 0);
     ck_assert_uint_gt(r.info.torn_bytes, 8 * MIB);
     ck_assert_uint_eq(r.found.v[r.found.n - 1].a, i + 2);
-    ck_assert_uint_eq(faultio_bytes(r.io, rig_segment(&r, 2), &len)[15 * MIB + 77], 0);
+    ck_assert_uint_eq(faultio_bytes(r.io, rig_segment(&r, 4), &len)[15 * MIB + 77], 0);
     mem_free(payload);
     rig_fini(&r);
 }
@@ -227,6 +264,7 @@ TCase *wal_large_cases(void)
     tcase_set_timeout(c, 120);
     tcase_add_test(c, the_first_segments_are_short);
     tcase_add_test(c, full_behind_a_short_segment);
+    tcase_add_test(c, a_segment_keeps_the_size_in_its_head);
     tcase_add_test(c, a_long_first_segment);
     tcase_add_test(c, records_across_the_pieces);
     tcase_add_test(c, a_proof_far_behind);
