@@ -205,7 +205,6 @@ static void turn(struct engine *e, bool follows_log)
     membership_sync_turn(&e->membership_sync);
     if (!leadership_turn(&e->leadership, e->log.last_lsn))
         end_stale_reads(e);
-    consensus_announce(env->consensus);
     peer_addresses_turn(&e->peer_addresses);
     quorum_reads_turn(&e->quorum_reads);
     wal_flush(env->wal);
@@ -219,6 +218,8 @@ static void turn(struct engine *e, bool follows_log)
     engine_publish(e);
     if (e->conf.turn_end != NULL)
         e->conf.turn_end(e->conf.ctx, store_index(e->state.store));
+    /* Last, because waking the followers would delay the answers. */
+    consensus_announce(env->consensus);
 
     leave_if_removed(e);
     if ((env->now_ms >= e->memory_use.look_ms ||
