@@ -8,7 +8,7 @@ struct blob *blob_new(size_t len)
 {
     CP_ASSERT(len <= SIZE_MAX - sizeof(struct blob));
 
-    struct blob *b = mem_alloc(sizeof(*b) + len);
+    struct blob *b = mem_alloc_cached(sizeof(*b) + len);
 
     atomic_init(&b->refs, 1);
     b->len = len;
@@ -42,5 +42,5 @@ void blob_unref(struct blob *b)
 
     CP_ASSERT(before > 0);
     if (before == 1)
-        mem_free(b);
+        mem_free_cached(b, sizeof(*b) + b->len);
 }

@@ -11,6 +11,18 @@
 #define CP_LIKELY(x)          __builtin_expect(!!(x), 1)
 #define CP_UNLIKELY(x)        __builtin_expect(!!(x), 0)
 
+/* 1 in a build with the address sanitizer, else 0. gcc and clang each tell it in their own way. */
+#if defined(__SANITIZE_ADDRESS__)
+#define CP_ADDRESS_SANITIZER 1
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define CP_ADDRESS_SANITIZER 1
+#endif
+#endif
+#ifndef CP_ADDRESS_SANITIZER
+#define CP_ADDRESS_SANITIZER 0
+#endif
+
 /* The struct of TYPE whose MEMBER is at PTR. */
 #define CP_CONTAINER_OF(ptr, type, member) ((type *)(void *)((char *)(ptr)-offsetof(type, member)))
 

@@ -100,7 +100,112 @@ void mem_free(void *p)
     free(p);
 }
 
+/* ---- the cache ---- */
+
+/* A class has the blocks of one size: 8, 24, 40 bytes and so on. These are the sizes that glibc
+ * rounds to, so a cached block takes no more memory than an ordinary one. */
+#define CLASS_OF(bytes) (((bytes) + 7) / 16)
+
+/* A thread that finds a class busy does not wait, but uses glibc. */
+static struct size_class {
+    _Alignas(64) atomic_bool busy;
+    size_t bytes; /* of all blocks */
+    void *first;  /* each block begins with a pointer to the next */
+} classes[CLASS_OF(MEM_CACHED_BLOCK_BYTES) + 1];
+
+/* The address sanitizer must see every free and every exact size. */
+static bool is_cached(size_t n)
+{
+    return !CP_ADDRESS_SANITIZER && n <= MEM_CACHED_BLOCK_BYTES;
+}
+
+static size_t class_block_bytes(size_t n)
+{
+    return CLASS_OF(n) * 16 + 8;
+}
+
+static bool class_try_lock(struct size_class *c)
+{
+    return !atomic_exchange_explicit(&c->busy, true, memory_order_acquire);
+}
+
+static void class_unlock(struct size_class *c)
+{
+    atomic_store_explicit(&c->busy, false, memory_order_release);
+}
+
+/* Returns a block for N bytes, or NULL. */
+static void *class_take(size_t n)
+{
+    struct size_class *c = &classes[CLASS_OF(n)];
+
+    if (!class_try_lock(c))
+        return NULL;
+
+    void *p = c->first;
+
+    if (p != NULL) {
+        memcpy(&c->first, p, sizeof(c->first));
+        c->bytes -= class_block_bytes(n);
+        __builtin_prefetch(c->first, 1);
+    }
+    class_unlock(c);
+    return p;
+}
+
+/* Returns false if P, a block for N bytes, stays the caller's. */
+static bool class_keep(size_t n, void *p)
+{
+    struct size_class *c = &classes[CLASS_OF(n)];
+
+    if (!class_try_lock(c))
+        return false;
+
+    bool has_room = c->bytes + class_block_bytes(n) <= MEM_CACHED_CLASS_BYTES;
+
+    if (has_room) {
+        memcpy(p, &c->first, sizeof(c->first));
+        c->first = p;
+        c->bytes += class_block_bytes(n);
+    }
+    class_unlock(c);
+    return has_room;
+}
+
+void *mem_alloc_cached(size_t n)
+{
+    if (!is_cached(n))
+        return mem_alloc(n);
+
+    void *p = class_take(n);
+
+    return p != NULL ? p : mem_alloc(class_block_bytes(n));
+}
+
+void *mem_shrink_cached(void *p, size_t n)
+{
+    if (!is_cached(n))
+        return mem_realloc(p, n);
+
+    void *q = memcpy(mem_alloc_cached(n), p, n);
+
+    free(p);
+    return q;
+}
+
+void mem_free_cached(void *p, size_t n)
+{
+    /* With the cache on, a wrong size would corrupt the heap. */
+    CP_ASSERT(!CP_ADDRESS_SANITIZER || malloc_usable_size(p) >= n);
+    if (!is_cached(n) || !class_keep(n, p))
+        free(p);
+}
+
 void mem_trim(void)
 {
+    for (size_t n = 8; n <= MEM_CACHED_BLOCK_BYTES; n += 16) {
+        for (void *p; (p = class_take(n)) != NULL;)
+            free(p);
+    }
     (void)malloc_trim(0);
 }

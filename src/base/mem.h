@@ -25,5 +25,18 @@ void mem_free(void *p);
 /* Gives what is free back to the system, as far as the heap can; walks all of it. */
 void mem_trim(void);
 
+/* The cache is for the small blocks that every write allocates and frees. Writes come in batches,
+ * and one thread frees what another has allocated. glibc is slow at this, because it caches only
+ * seven blocks of a size for each thread. All threads share this cache; mem_trim empties it. */
+#define MEM_CACHED_BLOCK_BYTES 1032  /* larger blocks bypass the cache */
+#define MEM_CACHED_CLASS_BYTES 65536 /* kept of each size, at most */
+
+/* Returns N bytes (mem_free_cached); never NULL. */
+void *mem_alloc_cached(size_t n) __attribute__((malloc));
+/* Takes P, an ordinary block, and returns its first N bytes as a block for mem_free_cached. */
+void *mem_shrink_cached(void *p, size_t n) CP_MUST_CHECK;
+/* N is the size that P was allocated with. */
+void mem_free_cached(void *p, size_t n);
+
 /* Tests: let the N-th mem_try from now on (1 = the next) and all after it fail; 0 ends that. */
 void mem_fail_after(unsigned n);

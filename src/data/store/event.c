@@ -25,6 +25,11 @@ static char *put(char *at, const void *bytes, size_t n)
     return at + n;
 }
 
+static size_t block_bytes(const struct event *e)
+{
+    return sizeof(*e) + e->path_len + e->line_len + e->json_len + sizeof(EVENT_CHUNK_END) - 1;
+}
+
 size_t event_head_bytes(struct span path)
 {
     return sizeof(struct event) + path.len + LINE_BYTES;
@@ -36,7 +41,6 @@ struct event *event_of_line(struct buf *b, enum v2_action action, uint64_t index
     CP_ASSERT(path.len <= UINT32_MAX && json_len <= UINT32_MAX);
     char line[LINE_BYTES];
     size_t line_len = write_line(line, json_len);
-    size_t bytes = sizeof(struct event) + path.len + line_len + json_len + end_len;
     buf_reserve(b, end_len);
     struct event *e = (void *)b->ptr;
     *e = (struct event){
@@ -52,7 +56,7 @@ struct event *event_of_line(struct buf *b, enum v2_action action, uint64_t index
     memmove(at, b->ptr + event_head_bytes(path), json_len);
     put(at + json_len, EVENT_CHUNK_END, end_len);
     *b = (struct buf){0};
-    return mem_realloc(e, bytes);
+    return mem_shrink_cached(e, block_bytes(e));
 }
 
 struct event *event_new(enum v2_action action, uint64_t index, struct span path, struct span json)
@@ -77,5 +81,5 @@ void event_unref(struct event *e)
     unsigned before = atomic_fetch_sub_explicit(&e->refs, 1, memory_order_acq_rel);
     CP_ASSERT(before > 0);
     if (before == 1)
-        mem_free(e);
+        mem_free_cached(e, block_bytes(e));
 }

@@ -126,7 +126,7 @@ struct past_change *past_change_finish(struct buf *b, struct pool *pool)
         c = memcpy(pool_get(pool, bytes), b->ptr, bytes);
         buf_clear(b);
     } else {
-        c = pool_adopt(pool, mem_realloc(b->ptr, bytes), bytes);
+        c = pool_adopt(pool, mem_shrink_cached(b->ptr, bytes), bytes);
         *b = (struct buf){0};
     }
     c->block = (struct pool_block){.born = c->index, .bytes = bytes};

@@ -19,7 +19,7 @@ struct pool_block {
     size_t bytes;
 };
 
-/* Counts BLOCK, N bytes from mem_alloc, as the pool's. Returns it. */
+/* Counts BLOCK, N bytes from mem_shrink_cached, as the pool's. Returns it. */
 static inline void *pool_adopt(struct pool *p, void *block, size_t n)
 {
     p->live_bytes += n;
@@ -30,7 +30,7 @@ static inline void *pool_adopt(struct pool *p, void *block, size_t n)
 /* Gives N bytes, aligned to 16 (pool_put); never NULL. */
 static inline void *pool_get(struct pool *p, size_t n)
 {
-    return pool_adopt(p, mem_alloc(n), n);
+    return pool_adopt(p, mem_alloc_cached(n), n);
 }
 
 static inline void pool_put(struct pool *p, void *block, size_t n)
@@ -38,5 +38,5 @@ static inline void pool_put(struct pool *p, void *block, size_t n)
     CP_ASSERT(p->live_bytes >= n);
     p->live_bytes -= n;
     p->blocks--;
-    mem_free(block);
+    mem_free_cached(block, n);
 }

@@ -13,6 +13,7 @@ TESTS += %D%/test_base
 	%D%/test_linelog.c \
 	%D%/test_log.c \
 	%D%/test_mailbox.c \
+	%D%/test_mem_cache.c \
 	%D%/test_memory.c \
 	%D%/test_metric.c \
 	%D%/test_num.c \

@@ -15,6 +15,7 @@ int main(void)
     suite_add_tcase(suite, linelog_case());
     suite_add_tcase(suite, log_case());
     suite_add_tcase(suite, mailbox_case());
+    suite_add_tcase(suite, mem_cache_case());
     suite_add_tcase(suite, memory_case());
     suite_add_tcase(suite, metric_case());
     suite_add_tcase(suite, num_case());

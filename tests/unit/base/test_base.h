@@ -14,6 +14,7 @@ TCase *jsonw_case(void);
 TCase *linelog_case(void);
 TCase *log_case(void);
 TCase *mailbox_case(void);
+TCase *mem_cache_case(void);
 TCase *memory_case(void);
 TCase *metric_case(void);
 TCase *num_case(void);
