@@ -10,7 +10,7 @@ def plain_program(program=None):
         return program
     plain = os.path.join(os.environ["TOP_BUILDDIR"], "..", "src", "copse")
     sources = os.path.join(os.environ["TOP_SRCDIR"], "src")
-    if not os.path.exists(plain):
+    if not os.access(plain, os.X_OK):  # it may be being linked right now, and becomes executable only at the end
         return program
     newest = max(os.path.getmtime(os.path.join(folder, name)) for folder, _, names in os.walk(sources) for name in names)
     return plain if os.path.getmtime(plain) > newest else program
