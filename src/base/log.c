@@ -257,24 +257,28 @@ void log_render(struct buf *b, const char *level, const char *event, const struc
 
 /* ---- events ---- */
 
-/* May one more line leave here? *TOLD: how many did not before it, to be told with it. */
+static pthread_mutex_t sites_lock = PTHREAD_MUTEX_INITIALIZER; /* guards their periods */
+
+/* May one more line leave here? *TOLD: how many did not before it, to be told with it. A period
+ * begins with its first line. In fixed slots of the clock, two seldom lines could come at once. */
 static bool admit(struct log_site *site, unsigned *told)
 {
-    uint64_t now_s = clock_mono_ns(&clock_system) / (uint64_t)NS_PER_S;
-    uint64_t now = (site->seldom ? now_s / LOG_SELDOM_S : now_s) + 1;
-    uint64_t period = atomic_load_explicit(&site->period, memory_order_relaxed);
-    unsigned most = site->seldom ? 1 : LOG_LINES_A_SECOND;
+    uint64_t now_ms = clock_mono_ms();
 
-    *told = 0;
-    if (period != now && atomic_compare_exchange_strong(&site->period, &period, now))
-        atomic_store_explicit(&site->lines, 0, memory_order_relaxed);
-    if (atomic_fetch_add_explicit(&site->lines, 1, memory_order_relaxed) >= most) {
-        atomic_fetch_add_explicit(&site->left_out, 1, memory_order_relaxed);
-        return false;
+    pthread_mutex_lock(&sites_lock);
+    if (now_ms >= site->period_end_ms) {
+        site->period_end_ms = now_ms + (site->seldom ? LOG_SELDOM_S * 1000 : 1000);
+        site->lines_left = site->seldom ? 1 : LOG_LINES_A_SECOND;
     }
-    if (atomic_load_explicit(&site->left_out, memory_order_relaxed) > 0)
+    bool admitted = site->lines_left > 0;
+    site->lines_left -= admitted;
+    pthread_mutex_unlock(&sites_lock);
+
+    if (admitted)
         *told = atomic_exchange(&site->left_out, 0);
-    return true;
+    else
+        atomic_fetch_add_explicit(&site->left_out, 1, memory_order_relaxed);
+    return admitted;
 }
 
 /* The line, with what was left out behind the pairs. */

@@ -41,9 +41,9 @@ struct log_pair {
 
 /* One for each place in the code. */
 struct log_site {
-    _Atomic uint64_t period; /* monotonic; of a second, or of LOG_SELDOM_S */
-    atomic_uint lines;       /* in that */
-    atomic_uint left_out;    /* and not told yet */
+    uint64_t period_end_ms; /* monotonic; a period lasts a second, or LOG_SELDOM_S */
+    unsigned lines_left;    /* in this period */
+    atomic_uint left_out;   /* and not told yet */
     const bool seldom;
 };
 

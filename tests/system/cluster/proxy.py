@@ -13,6 +13,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 
 from discovery import Seeker, ask, listens, new_token, registered
 
@@ -25,6 +26,7 @@ from lib.ports import free_port, refusing_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 RECORDED = os.path.join(HERE, "proxy.jsonl")
+LOG_SELDOM_S = 10  # as in src/base/log.h
 KINDS = ["head", "methods", "form", "multipart", "chunked", "expect-100", "big-value", "post", "watch-two", "stream"]
 
 
@@ -238,9 +240,10 @@ def test_a_list_with_the_proxy_in_it():
             p.url = own[0]
             g.all.append(p)
             p.serves()
+            began = time.monotonic()
             response = p.ask("GET", "/v2/keys/")
             assert (response.status, response.json["message"]) == (502, "httpproxy: unable to get response from 3 endpoint(s)"), response.text
-            assert p.log().count("proxy.calls_itself") == 1, p.log()
+            assert 1 <= p.log().count("warn proxy.calls_itself") <= 1 + (time.monotonic() - began) // LOG_SELDOM_S, p.log()
             fake.urls = own + [g.all[0].url]
 
 

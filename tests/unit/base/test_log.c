@@ -2,6 +2,7 @@
 #include "base/log.h"
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "test_base.h"
 
@@ -194,8 +195,25 @@ static unsigned count_words(struct buf *b, const char *word)
 static const struct {
     const char *name;
     bool seldom;
-    unsigned most;
-} sites[] = {{"often", false, LOG_LINES_A_SECOND}, {"seldom", true, 1}};
+    unsigned most, period_ms;
+} sites[] = {{"often", false, LOG_LINES_A_SECOND, 1000}, {"seldom", true, 1, LOG_SELDOM_S * 1000}};
+
+START_TEST(a_period_begins_with_its_first_line)
+{
+    struct log_site site = {.seldom = sites[_i].seldom};
+    struct capture c;
+    struct buf out = {0};
+    uint64_t before_ms = clock_mono_ms();
+
+    capture_begin(&c);
+    log_event(&site, LOG_WARN, "said.once", (const struct log_pair[]){{0}});
+    capture_end(&c, &out);
+    ck_assert_uint_eq(count_words(&out, "warn said.once\n"), 1);
+    ck_assert_uint_ge(site.period_end_ms, before_ms + sites[_i].period_ms);
+    ck_assert_uint_le(site.period_end_ms, clock_mono_ms() + sites[_i].period_ms);
+    buf_fini(&out);
+}
+END_TEST
 
 /* As many as may be in a period, and in the next one how many were left out. */
 START_TEST(a_place_that_says_too_much_is_cut_short)
@@ -212,11 +230,11 @@ START_TEST(a_place_that_says_too_much_is_cut_short)
 
         capture_begin(&c);
         log_event(&site, LOG_WARN, "said.often", none);
-        first = site.period;
+        first = site.period_end_ms;
         for (unsigned i = 1; i < most + 3; i++)
             log_event(&site, LOG_WARN, "said.often", none);
-        within = site.period == first;
-        site.period = 0;
+        within = site.period_end_ms == first;
+        site.period_end_ms = 0;
         log_event(&site, LOG_WARN, "said.often", none);
         capture_end(&c, &out);
         if (within) {
@@ -291,6 +309,7 @@ TCase *log_case(void)
     tcase_add_test(tc, err_words_for_all_codes);
     tcase_add_test(tc, log_line);
     tcase_add_test(tc, log_lines_of_threads_stay_whole);
+    tcase_add_loop_test(tc, a_period_begins_with_its_first_line, 0, CP_COUNT(sites));
     tcase_add_loop_test(tc, a_place_that_says_too_much_is_cut_short, 0, CP_COUNT(sites));
     tcase_add_test(tc, a_library_is_quoted);
     tcase_add_test(tc, a_broken_assertion_ends_the_process);

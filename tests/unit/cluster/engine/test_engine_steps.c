@@ -335,12 +335,6 @@ static unsigned lines_with(FILE *log, const char *word)
     return n;
 }
 
-/* In each of them the log says it once. */
-static uint64_t log_period(void)
-{
-    return clock_mono_ns(&clock_system) / (uint64_t)NS_PER_S / LOG_SELDOM_S;
-}
-
 /* It is tried again fifty times a second, for as long as the disk stands still. */
 START_TEST(log_that_is_behind_says_so_seldom)
 {
@@ -350,7 +344,7 @@ START_TEST(log_that_is_behind_says_so_seldom)
     memset(large, 'x', LARGE_BYTES);
     large[LARGE_BYTES] = '\0';
     int before = log_set_fd(fileno(log));
-    uint64_t first = log_period();
+    uint64_t began_ms = clock_mono_ms();
     for (unsigned i = 0; i < n; i++)
         fx_propose(fx_refused(large));
     for (unsigned i = 0; i < 20; i++)
@@ -358,7 +352,8 @@ START_TEST(log_that_is_behind_says_so_seldom)
     (void)log_set_fd(before);
     /* Not even once if another case of this process has just said it. "log.left_out of=wal.behind"
      * tells of lines that such a case did not get. */
-    ck_assert_uint_le(lines_with(log, "wal.behind bytes="), log_period() - first + 1);
+    ck_assert_uint_le(lines_with(log, "wal.behind bytes="),
+                      1 + (clock_mono_ms() - began_ms) / 1000 / LOG_SELDOM_S);
     ck_assert_uint_gt(wal_pending(fx.engine->env.wal), WAL_PENDING_BYTES / 3); /* it was behind */
     turns();
     ck_assert_uint_eq(fx.n_done, n);
