@@ -2,6 +2,7 @@
 #include "base/mem.h"
 
 #include <malloc.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -203,9 +204,15 @@ void mem_free_cached(void *p, size_t n)
 
 void mem_trim(void)
 {
+    /* glibc sets up its allocator at the first call, without a lock. Under a sanitizer or another
+     * allocator, that first call can be this malloc_trim, and two at once would crash. */
+    static pthread_mutex_t trim_lock = PTHREAD_MUTEX_INITIALIZER;
+
     for (size_t n = 8; n <= MEM_CACHED_BLOCK_BYTES; n += 16) {
         for (void *p; (p = class_take(n)) != NULL;)
             free(p);
     }
+    pthread_mutex_lock(&trim_lock);
     (void)malloc_trim(0);
+    pthread_mutex_unlock(&trim_lock);
 }
