@@ -10,9 +10,8 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#define EVENTS     64
-#define IDLE_MAX   64L   /* connections that are kept for reads */
-#define CONNECT_MS 1000L /* then the next member is asked */
+#define EVENTS   64
+#define IDLE_MAX 64L /* connections that are kept for reads */
 
 struct calls {
     struct httpd_event ready;
@@ -150,10 +149,10 @@ static curl_socket_t open_socket(void *ctx, curlsocktype purpose, struct curl_so
     return fd;
 }
 
-void calls_begin(struct calls *s, struct call *c, void (*done)(struct call *c))
+void calls_begin(struct calls *s, struct call *c, long connect_ms, void (*done)(struct call *c))
 {
     c->on_end = done;
-    curl_easy_setopt(c->easy, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
+    curl_easy_setopt(c->easy, CURLOPT_CONNECTTIMEOUT_MS, connect_ms);
     curl_easy_setopt(c->easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
     curl_easy_setopt(c->easy, CURLOPT_OPENSOCKETDATA, s->self);
     call_start(c, s->multi);

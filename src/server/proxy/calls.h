@@ -6,6 +6,8 @@
 #include "net/httpd/httpd.h"
 #include "server/proxy/addresses.h"
 
+#define CALLS_CONNECT_MS 1000L /* then the next member is asked */
+
 struct calls;
 
 /* SELF is never called. */
@@ -16,6 +18,6 @@ int calls_attach(struct calls *s, struct httpd_worker *w) CP_MUST_CHECK;
 void calls_free(struct calls *s);
 
 /* Starts C. DONE is called when it is over; it may call call_fini, and begin others. */
-void calls_begin(struct calls *s, struct call *c, void (*done)(struct call *c));
+void calls_begin(struct calls *s, struct call *c, long connect_ms, void (*done)(struct call *c));
 /* Could the member not be reached? False: it may have got the request. */
 bool call_was_not_sent(CURLcode rc);

@@ -48,21 +48,34 @@ bool endpoints_are(const struct endpoints *s, const struct span *urls, unsigned 
     return all;
 }
 
-unsigned endpoints_next(const struct endpoints *s, unsigned at, uint64_t now_s)
+struct endpoint *endpoints_next(struct endpoints *s, struct endpoints_walk *walk, uint64_t now_s)
 {
-    while (at < s->n && s->all[at].back_s > now_s)
-        at++;
-    return at;
+    if (walk->passed == 0)
+        walk->first = s->first;
+    while (walk->passed < s->n) {
+        struct endpoint *e = &s->all[(walk->first + walk->passed++) % s->n];
+
+        if (e->back_s <= now_s)
+            return e;
+    }
+    return NULL;
 }
 
-void endpoints_json(const struct endpoints *s, uint64_t now_s, struct buf *out)
+void endpoints_put_last(struct endpoints *s, const struct endpoint *e)
 {
+    if (e == &s->all[s->first])
+        s->first = (s->first + 1) % s->n;
+}
+
+void endpoints_json(struct endpoints *s, uint64_t now_s, struct buf *out)
+{
+    struct endpoints_walk walk = {0};
     const char *before = "";
 
     buf_lit(out, "{\"endpoints\":[");
-    for (unsigned i = 0; (i = endpoints_next(s, i, now_s)) < s->n; i++) {
+    for (const struct endpoint *e; (e = endpoints_next(s, &walk, now_s)) != NULL;) {
         buf_span(out, span_of(before));
-        jsonw_str(out, span_of(s->all[i].url));
+        jsonw_str(out, span_of(e->url));
         before = ",";
     }
     buf_lit(out, "]}\n");

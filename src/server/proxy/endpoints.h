@@ -1,5 +1,5 @@
-/* endpoints: the client URLs of the members. A list does not change, except for who is left out; a
- * request keeps the one it began with. Pure. */
+/* endpoints: the client URLs of the members. The URLs of a list do not change; a request keeps the
+ * list that it began with. Pure. */
 #pragma once
 
 #include "base/buf.h"
@@ -9,13 +9,21 @@
 #define ENDPOINT_LEFT_OUT_S 5 /* after a failure */
 
 struct endpoint {
-    char *url;       /* owned */
-    uint64_t back_s; /* left out before this time */
+    char *url;            /* owned */
+    uint64_t back_s;      /* left out before this time */
+    uint64_t probe_due_s; /* see probe.h */
+    unsigned freezes;     /* how often a probe got no response */
 };
 
 struct endpoints {
     unsigned refs, n;
+    unsigned first; /* the place where a walk begins */
     struct endpoint all[];
+};
+
+/* Goes once around a list. Begins zeroed. */
+struct endpoints_walk {
+    unsigned first, passed;
 };
 
 /* In random order; one reference. */
@@ -25,7 +33,9 @@ struct endpoints *endpoints_ref(struct endpoints *s);
 void endpoints_unref(struct endpoints *s);
 /* The same URLs, in any order? */
 bool endpoints_are(const struct endpoints *s, const struct span *urls, unsigned n);
-/* The first from place AT on that is not left out; s->n: none. */
-unsigned endpoints_next(const struct endpoints *s, unsigned at, uint64_t now_s);
+/* Returns the next endpoint that is not left out, or NULL. */
+struct endpoint *endpoints_next(struct endpoints *s, struct endpoints_walk *walk, uint64_t now_s);
+/* If new walks begin with E, they now end with it. For an endpoint whose failure took time. */
+void endpoints_put_last(struct endpoints *s, const struct endpoint *e);
 /* {"endpoints":["URL",…]} of those that are not left out, and a newline. */
-void endpoints_json(const struct endpoints *s, uint64_t now_s, struct buf *out);
+void endpoints_json(struct endpoints *s, uint64_t now_s, struct buf *out);

@@ -6,6 +6,7 @@
 #include "server/proxy/proxy_priv.h"
 
 #define WATCH_LINGER_S 1 /* enough for an event that is ready */
+#define PROBE_AFTER_S  2 /* of waiting for a member */
 #define USUAL_HEAD_BYTES 2048 /* a longer head counts as a body does */
 #define HEAD_COPIES      4    /* here, in httpd and in libcurl */
 
@@ -67,25 +68,40 @@ void exchange_on_body(struct httpd_conn *c, struct span bytes)
 
 static void on_call_end(struct call *call);
 
-/* False: there is no endpoint left to ask. */
-static bool call_next(struct exchange *x)
+static void call_endpoint(struct exchange *x)
 {
     struct proxy *p = proxy_of(x);
 
-    x->at = endpoints_next(x->endpoints, x->at, x->conn.worker->now_s);
-    if (x->at == x->endpoints->n)
-        return false;
-    x->tried++;
-    call_init(&x->call, &p->conf.to_clients, x->endpoints->all[x->at].url, "", 0);
+    x->freezes_before = x->endpoint->freezes;
+    x->called_s = x->conn.worker->now_s;
+    call_init(&x->call, &p->conf.to_clients, x->endpoint->url, "", 0);
     request_head_forward(&x->head, buf_as_span(&x->body), &x->call);
     answer_init(&x->answer, &x->conn, &x->call, &x->head);
-    calls_begin(p->calls, &x->call, on_call_end);
+    calls_begin(p->calls, &x->call, CALLS_CONNECT_MS, on_call_end);
+}
+
+/* False: there is no endpoint left to ask. */
+static bool call_next(struct exchange *x)
+{
+    x->endpoint = endpoints_next(x->endpoints, &x->walk, x->conn.worker->now_s);
+    if (x->endpoint == NULL)
+        return false;
+    x->tried++;
+    x->was_repeated = false;
+    call_endpoint(x);
     return true;
 }
 
-static void refuse_unanswered(struct exchange *x)
+/* Ends a call that got no response. A write that may have been sent goes to no other member. */
+static void fail_over(struct exchange *x, bool may_be_sent)
 {
-    page_message(x, 502, "httpproxy: unable to get response from %u endpoint(s)", x->tried);
+    proxy_of(x)->failures++;
+    call_fini(&x->call);
+    if (may_be_sent && !x->head.is_read)
+        page_message(x, 502, "httpproxy: no answer from %s; the write may have been done",
+                     x->endpoint->url);
+    else if (!call_next(x))
+        page_message(x, 502, "httpproxy: unable to get response from %u endpoint(s)", x->tried);
 }
 
 static void on_call_end(struct call *call)
@@ -98,26 +114,16 @@ static void on_call_end(struct call *call)
     }
     if (call->deserves_repeat && !x->was_repeated) {
         x->was_repeated = true;
-        x->tried--;
         call_fini(call);
-        if (!call_next(x))
-            refuse_unanswered(x);
+        call_endpoint(x);
         return;
     }
-
-    struct endpoint *at = &x->endpoints->all[x->at++];
-    bool again = x->head.is_read || call_was_not_sent(call->result);
-
-    log_seldom(LOG_WARN, "proxy.no_answer", LOG_S("url", at->url),
+    log_seldom(LOG_WARN, "proxy.no_answer", LOG_S("url", x->endpoint->url),
                LOG_S("reason", call_error(call)), LOG_S("do", "check that member: copse status"));
-    proxy_of(x)->failures++;
-    at->back_s = x->conn.worker->now_s + ENDPOINT_LEFT_OUT_S;
-    x->was_repeated = false;
-    call_fini(call);
-    if (!again)
-        page_message(x, 502, "httpproxy: no answer from %s; the write may have been done", at->url);
-    else if (!call_next(x))
-        refuse_unanswered(x);
+    x->endpoint->back_s = x->conn.worker->now_s + ENDPOINT_LEFT_OUT_S;
+    if (call->result == CURLE_OPERATION_TIMEDOUT)
+        endpoints_put_last(x->endpoints, x->endpoint);
+    fail_over(x, !call_was_not_sent(call->result));
 }
 
 void exchange_on_end(struct httpd_conn *c)
@@ -159,10 +165,15 @@ void exchange_on_done(struct httpd_conn *c)
     memset((char *)x + sizeof(x->conn), 0, sizeof(*x) - sizeof(x->conn));
 }
 
+static bool is_calling(const struct exchange *x)
+{
+    return x->call.easy != NULL && !x->answer.ended;
+}
+
 /* Ends the call, if one is under way; the client gets no more than has come. */
 static void leave(struct exchange *x)
 {
-    if (x->call.easy == NULL || x->answer.ended)
+    if (!is_calling(x))
         return;
     call_fini(&x->call);
     if (x->answer.begun)
@@ -177,14 +188,29 @@ void exchange_on_hangup(struct httpd_conn *c)
 }
 
 /* A client that sends no more may still read, but has probably left. */
+static bool has_left(const struct exchange *x)
+{
+    uint64_t since_s = x->conn.moved_s > x->hung_up_s ? x->conn.moved_s : x->hung_up_s;
+
+    return x->hung_up_s != 0 && !x->answer.lent &&
+           x->conn.worker->now_s - since_s > (x->head.is_watch ? WATCH_LINGER_S : LIMIT_LINGER_S);
+}
+
 void exchange_on_second(struct httpd_conn *c)
 {
     struct exchange *x = of(c);
-    uint64_t since_s = c->moved_s > x->hung_up_s ? c->moved_s : x->hung_up_s;
 
-    if (x->hung_up_s != 0 && !x->answer.lent &&
-        c->worker->now_s - since_s > (x->head.is_watch ? WATCH_LINGER_S : LIMIT_LINGER_S))
+    if (!is_calling(x))
+        return;
+
+    bool is_frozen = x->endpoint->freezes != x->freezes_before;
+
+    if (has_left(x) || (is_frozen && x->answer.begun))
         leave(x);
+    else if (is_frozen)
+        fail_over(x, true);
+    else if (c->worker->now_s - x->called_s >= PROBE_AFTER_S)
+        probe_start_if_due(&proxy_of(x)->probe, x->endpoints, x->endpoint);
 }
 
 void exchange_drain(struct httpd_conn *c)

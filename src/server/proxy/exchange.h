@@ -17,8 +17,12 @@ struct exchange {
 
     /* The call. While there are endpoints, the worker does not end. */
     struct endpoints *endpoints;
-    unsigned at, tried; /* place of the one that is asked; how many were */
-    bool was_repeated;  /* the call to that one */
+    struct endpoints_walk walk;
+    unsigned tried;            /* endpoints */
+    struct endpoint *endpoint; /* that is asked */
+    unsigned freezes_before;   /* of that endpoint, when the call began */
+    uint64_t called_s;
+    bool was_repeated; /* the call to that endpoint */
     struct call call;
     struct answer answer;
 };

@@ -140,7 +140,7 @@ static void round_begin(struct member_list *l)
         a->list = l;
         call_init(&a->call, l->conf.trust, l->peers->all[i].url, "/members", ROSTER_BYTES_MAX);
         curl_easy_setopt(a->call.easy, CURLOPT_TIMEOUT_MS, ASK_MS);
-        calls_begin(l->conf.calls, &a->call, on_done);
+        calls_begin(l->conf.calls, &a->call, CALLS_CONNECT_MS, on_done);
     }
 }
 

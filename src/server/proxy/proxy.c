@@ -136,6 +136,7 @@ static int prepare(struct proxy *p, struct err *e)
     int rc = calls_new(&p->calls, &p->own, e);
 
     members.calls = p->calls;
+    p->probe = (struct probe){.calls = p->calls, .trust = &p->conf.to_clients};
     if (rc == 0)
         rc = member_list_new(&p->members, &members, conf->peer_urls, conf->n_peer_urls, e);
     return rc == 0 ? httpd_new(&p->httpd, &httpd, e) : rc;
@@ -145,6 +146,7 @@ static void proxy_free(struct proxy *p)
 {
     httpd_free(p->httpd);
     member_list_free(p->members);
+    probe_stop(&p->probe);
     calls_free(p->calls);
     sem_destroy(&p->asked);
     mem_free(p);

@@ -4,6 +4,7 @@
 #include "server/proxy/addresses.h"
 #include "server/proxy/calls.h"
 #include "server/proxy/member_list.h"
+#include "server/proxy/probe.h"
 #include "server/proxy/proxy.h"
 
 #include <semaphore.h>
@@ -17,6 +18,7 @@ struct proxy {
     /* The worker only. */
     struct calls *calls;
     struct member_list *members;
+    struct probe probe;
     bool has_asked;    /* the members, at least once; requests wait for it */
     size_t bodies;     /* bytes of requests that are kept */
     uint64_t drain_ns; /* when what is still under way is cut off; 0: the proxy does not stop */

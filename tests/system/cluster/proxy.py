@@ -9,6 +9,7 @@ import contextlib
 import json
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -177,6 +178,55 @@ def test_a_write_has_its_own_connection():
         assert p.ask("GET", "/v2/keys/q") == (200, b"ok")
         assert p.ask("POST", "/v2/keys/q", "value=1")[0] == 502
         assert len([x for x in fake.got if x.startswith(b"POST")]) == 1, fake.got
+
+
+def order_of(proxy):
+    """The endpoints that are not left out, in the order in which a request tries them."""
+    return proxy.read("/v2/config/local/proxy")["endpoints"]
+
+
+def test_a_frozen_member_is_given_up():
+    """Its watch ends, its read goes to another member, and its write goes nowhere else. From then on it is asked last."""
+    with Cluster(3, *FAST) as g:
+        g.start()
+        members = g.all[:]
+        p = proxy_of(g)
+        p.knows(members)
+        p.insist("/a", "1")
+        for m in members:
+            m.has("/a", "1")
+        frozen = wait_for(lambda: next((m for m in members if order_of(p)[:1] == [m.url]), None), "no member is asked first")
+        with open_stream(p, "/v2/keys/a?wait=true") as watch, p.connect() as write:
+            read_to(watch, b"\r\n\r\n")
+            assert frozen.watchers() == 1
+            frozen.signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, frozen.process.pid, os.WSTOPPED)
+            write.sendall(b"PUT /v2/keys/a?value=2 HTTP/1.1\r\nHost: x\r\n\r\n")
+            assert p.get("/a") == "1"
+            assert read_to(watch, b"0\r\n\r\n") == b"0\r\n\r\n"
+            response = read_to(write, b'"}')
+            assert response.startswith(b"HTTP/1.1 502") and frozen.url.encode() + b"; the write may have been done" in response, response
+        p.logs("proxy.member_frozen url=" + frozen.url)
+        wait_for(lambda: order_of(p)[2:] == [frozen.url], "it does not come back in the last place")
+        assert p.get("/a") == "1"
+        p.insist("/b", "1")
+
+
+def test_a_slow_member_is_waited_for():
+    """It responds to a write only after it was asked for its version twice. Any response to that question will do."""
+    probes = threading.Semaphore(0)
+
+    def slow(connection, request):
+        if request.startswith(b"GET /version "):
+            connection.sendall(b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n")
+            probes.release()
+        elif all(probes.acquire(timeout=harness.PATIENCE_S) for _ in range(2)):
+            connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+    with Cluster(0) as g, FakeMember(slow) as a, FakeMember(slow) as b:
+        a.urls = [a.url, b.url]
+        p = proxy_of(g, "--initial-cluster", "m=" + a.url)
+        assert p.ask("PUT", "/v2/keys/a", "value=1") == (200, b"ok")
+        assert "proxy.member_frozen" not in p.log(), p.log()
 
 
 def test_a_token_is_asked_for_once():

@@ -20,13 +20,31 @@ START_TEST(endpoints_come_back)
     ck_assert(!endpoints_are(s, urls, 2));
     ck_assert(!endpoints_are(s, (struct span[]){urls[0], urls[0], urls[1]}, 3));
     s->all[0].back_s = s->all[1].back_s = 10;
-    ck_assert_uint_eq(endpoints_next(s, 0, 9), 2);
-    ck_assert_uint_eq(endpoints_next(s, 0, 10), 0);
-    ck_assert_uint_eq(endpoints_next(s, 3, 10), 3);
+    struct endpoints_walk early = {0}, late = {0};
+    ck_assert_ptr_eq(endpoints_next(s, &early, 9), &s->all[2]);
+    ck_assert_ptr_null(endpoints_next(s, &early, 10));
+    ck_assert_ptr_eq(endpoints_next(s, &late, 10), &s->all[0]);
     s->all[2].back_s = 11;
     endpoints_json(s, 9, &text);
     ck_assert_str_eq(buf_cstr(&text), "{\"endpoints\":[]}\n");
     buf_fini(&text);
+    endpoints_unref(s);
+}
+END_TEST
+
+START_TEST(an_endpoint_is_put_last_only_for_new_walks)
+{
+    struct endpoints *s = endpoints_new(urls, 3);
+    struct endpoints_walk begun = {0}, fresh = {0};
+
+    ck_assert_ptr_eq(endpoints_next(s, &begun, 0), &s->all[0]);
+    endpoints_put_last(s, &s->all[0]);
+    endpoints_put_last(s, &s->all[0]); /* as a second request does that waited for it */
+    for (unsigned i = 1; i <= 3; i++) {
+        ck_assert_ptr_eq(endpoints_next(s, &begun, 0), i < 3 ? &s->all[i] : NULL);
+        ck_assert_ptr_eq(endpoints_next(s, &fresh, 0), &s->all[i % 3]);
+    }
+    ck_assert_ptr_null(endpoints_next(s, &fresh, 0));
     endpoints_unref(s);
 }
 END_TEST
@@ -115,6 +133,7 @@ int main(void)
     Suite *s = suite_create("proxy");
     TCase *t = tcase_create("proxy");
     tcase_add_test(t, endpoints_come_back);
+    tcase_add_test(t, an_endpoint_is_put_last_only_for_new_walks);
     tcase_add_test(t, own_addresses);
     tcase_add_test(t, cluster_files);
     suite_add_tcase(s, t);

@@ -1,0 +1,25 @@
+/* A frozen member keeps its connections open and never responds. To a request, it looks like a slow
+ * member or a quiet watch. So while a request waits, the proxy asks that member for its version,
+ * over a new connection. Any response will do. Without one, the endpoint's `freezes` goes up, and
+ * the requests that wait there give up.
+ *
+ * One member is asked at a time. Only the worker's thread may use this. */
+#pragma once
+
+#include "server/proxy/calls.h"
+#include "server/proxy/endpoints.h"
+
+struct probe {
+    struct calls *calls;
+    const struct peer_trust *trust;
+    /* private */
+    struct call call;
+    struct endpoints *endpoints; /* a reference; NULL while no member is asked */
+    struct endpoint *endpoint;
+};
+
+/* Asks `endpoint`, which is one of `endpoints`, unless it was asked recently or is the only one. */
+void probe_start_if_due(struct probe *probe, struct endpoints *endpoints,
+                        struct endpoint *endpoint);
+/* Ends the call, if one is under way. */
+void probe_stop(struct probe *probe);
