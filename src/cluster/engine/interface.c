@@ -60,6 +60,7 @@ void engine_poke(struct engine *e)
 void engine_receive(struct engine *e, struct frame *f)
 {
     peer_messages_leave(&e->peer_messages, f);
+    engine_ring(e);
 }
 
 void engine_lost(struct engine *e, uint64_t peer)

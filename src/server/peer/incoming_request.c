@@ -135,7 +135,6 @@ static void give(void *ctx, struct frame *f)
 
     if (!must_be_told(g, f)) {
         engine_receive(g->api->engine, f);
-        g->unrung = true;
         return;
     }
 

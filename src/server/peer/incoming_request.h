@@ -25,7 +25,6 @@ struct peer_server {
     unsigned n_senders;
     struct sender senders[LIMIT_PEER_SENDERS];
     struct snapshot_receiver *snapshot; /* the newest */
-    bool unrung;                        /* the engine has frames that it was not woken for */
 };
 
 /* A snapshot that comes in. */

@@ -3,7 +3,6 @@
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/engine/engine.h"
 #include "net/call/call.h"
 #include "server/peer/incoming_request.h"
 
@@ -55,17 +54,6 @@ static void on_pass(struct httpd_worker *w)
         snapshot_receiver_cut(g->snapshot);
 }
 
-/* All frames that were read together share one turn of the engine, and so one sync. */
-static void on_served(struct httpd_worker *w)
-{
-    struct peer_server *g = w->ctx;
-
-    if (!g->unrung)
-        return;
-    g->unrung = false;
-    engine_ring(g->api->engine);
-}
-
 static const struct httpd_service service = {
     .worker_bytes = sizeof(struct httpd_worker),
     .conn_bytes = sizeof(struct incoming_request),
@@ -75,7 +63,6 @@ static const struct httpd_service service = {
     .on_done = incoming_request_on_done,
     .on_second = incoming_request_on_second,
     .on_pass = on_pass,
-    .on_served = on_served,
     .on_mail = on_mail,
     .on_refused = on_refused,
 };

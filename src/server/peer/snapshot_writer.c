@@ -34,7 +34,6 @@ static int finish(struct snapshot_writer *d, struct incoming *in)
              LOG_U("bytes", in->size));
     engine_receive(d->conf.engine, in->frame);
     in->frame = NULL;
-    engine_ring(d->conf.engine);
     return 0;
 }
 

@@ -73,7 +73,6 @@ static void *deliver(void *arg)
             next = mail->next;
             engine_receive(m->receiver, CP_CONTAINER_OF(mail, struct frame, mail));
         }
-        engine_ring(m->receiver);
         if (!last && mailbox_sleep_begin(&m->arrived)) {
             CP_ASSERT(poll(&woken, 1, -1) == 1);
             mailbox_sleep_end(&m->arrived);

@@ -23,16 +23,7 @@ void engine_receive(struct engine *e, struct frame *f)
     f->mail.next = NULL;
     *e->last = &f->mail;
     e->last = &f->mail.next;
-    e->unrung++;
-    pthread_mutex_unlock(&e->lock);
-}
-
-void engine_ring(struct engine *e)
-{
-    pthread_mutex_lock(&e->lock);
-    e->n += e->unrung;
-    e->unrung = 0;
-    e->rings++;
+    e->n++;
     pthread_cond_broadcast(&e->more);
     pthread_mutex_unlock(&e->lock);
 }
@@ -244,7 +235,7 @@ struct frame *node_take(struct node *n)
     struct engine *e = &n->engine;
 
     pthread_mutex_lock(&e->lock);
-    while (e->n == 0)
+    while (e->first == NULL)
         wait_more(e);
 
     struct mail *m = e->first;

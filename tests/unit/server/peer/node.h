@@ -14,9 +14,7 @@ struct engine {
     pthread_mutex_t lock;
     pthread_cond_t more;
     struct mail *first, **last; /* frames */
-    unsigned n, unrung;         /* of those: only the first n were rung for, and can be taken */
-    unsigned removed;
-    atomic_uint rings;
+    unsigned n, removed;
     _Atomic uint64_t closed;
     uint64_t lost;     /* the last one */
     uint64_t level_of; /* who opened the last stream, */

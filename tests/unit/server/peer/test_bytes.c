@@ -135,32 +135,6 @@ START_TEST(frames_may_be_cut_anywhere)
 }
 END_TEST
 
-START_TEST(frames_of_one_read_share_a_turn)
-{
-    struct buf frames = {0}, chunk = {0};
-
-    node_open(&b);
-
-    int fd = raw_stream();
-
-    for (uint64_t number = 1; number <= 5; number++) {
-        struct frame *f = frame_numbered(1, 2, number);
-
-        frame_encode(f, &frames);
-        frame_free(f);
-    }
-    buf_printf(&chunk, "%zx\r\n", frames.len);
-    buf_span(&chunk, buf_as_span(&frames));
-    buf_lit(&chunk, "\r\n");
-    raw_send(fd, chunk.ptr, chunk.len);
-    node_take_run(&b, 1, 1, 5);
-    ck_assert_uint_eq(b.engine.rings, 1);
-    close(fd);
-    buf_fini(&frames);
-    buf_fini(&chunk);
-}
-END_TEST
-
 START_TEST(a_newer_stream_takes_the_place)
 {
     struct buf f = bytes_of(frame_numbered(1, 2, 1));
@@ -192,7 +166,6 @@ TCase *tcase_bytes(void)
 
     tcase_add_loop_test(t, nonsense_ends_the_stream, 0, CP_COUNT(nonsense));
     tcase_add_test(t, frames_may_be_cut_anywhere);
-    tcase_add_test(t, frames_of_one_read_share_a_turn);
     tcase_add_test(t, a_newer_stream_takes_the_place);
     return t;
 }
