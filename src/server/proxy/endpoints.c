@@ -63,8 +63,7 @@ struct endpoint *endpoints_next(struct endpoints *s, struct endpoints_walk *walk
 
 void endpoints_put_last(struct endpoints *s, const struct endpoint *e)
 {
-    if (e == &s->all[s->first])
-        s->first = (s->first + 1) % s->n;
+    s->first = (unsigned)(e - s->all + 1) % s->n;
 }
 
 void endpoints_json(struct endpoints *s, uint64_t now_s, struct buf *out)

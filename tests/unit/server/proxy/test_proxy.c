@@ -49,6 +49,20 @@ START_TEST(an_endpoint_is_put_last_only_for_new_walks)
 }
 END_TEST
 
+/* The first member refuses connections, which costs no time. The second is frozen. */
+START_TEST(an_endpoint_is_put_last_from_any_place)
+{
+    struct endpoints *s = endpoints_new(urls, 3);
+    struct endpoints_walk walk = {0};
+
+    endpoints_put_last(s, &s->all[1]);
+    ck_assert_ptr_eq(endpoints_next(s, &walk, 0), &s->all[2]);
+    ck_assert_ptr_eq(endpoints_next(s, &walk, 0), &s->all[0]);
+    ck_assert_ptr_eq(endpoints_next(s, &walk, 0), &s->all[1]);
+    endpoints_unref(s);
+}
+END_TEST
+
 static struct sockaddr_storage address(const char *host, unsigned port)
 {
     struct sockaddr_storage out = {.ss_family = AF_INET};
@@ -134,6 +148,7 @@ int main(void)
     TCase *t = tcase_create("proxy");
     tcase_add_test(t, endpoints_come_back);
     tcase_add_test(t, an_endpoint_is_put_last_only_for_new_walks);
+    tcase_add_test(t, an_endpoint_is_put_last_from_any_place);
     tcase_add_test(t, own_addresses);
     tcase_add_test(t, cluster_files);
     suite_add_tcase(s, t);
