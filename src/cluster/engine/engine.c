@@ -1,7 +1,7 @@
-/* engine: the turn. Everything that waits is taken at once; writes go to consensus as one batch and
- * to the log thread at once; what is committed is applied, published, announced and answered, in
- * this order; then the engine sleeps until mail, durability or a deadline wakes it. One fdatasync
- * therefore covers all requests that came during the previous one. */
+/* engine: the turn. Everything that waits is taken at once, and what is committed is applied. New
+ * writes go to consensus as one batch, and to the log thread. What was applied is then published,
+ * answered and announced, in this order. The engine sleeps until mail, durability or a deadline
+ * wakes it. One fdatasync therefore covers all requests that came during the previous one. */
 #include "cluster/engine/parts_priv.h"
 
 #include "base/log.h"
@@ -185,9 +185,14 @@ static void turn(struct engine *e, bool follows_log)
     const struct engine_env *env = &e->env;
     env_begin_turn(&e->env);
     clock_steps_turn(&e->clock_steps);
+
+    /* Consensus hears what is durable and what the others say, and applies what is committed
+     * (consensus_ops.c). This comes first, because new writes may be waiting for that commit. */
+    if (follows_log)
+        consensus_durable(env->consensus, wal_durable(env->wal), env->now_ms);
     take_mail(e);
 
-    /* All writes that came go into the log, or to the leader, as one batch. */
+    /* The writes that came go into the log, or to the leader, as one batch. */
     renewals_turn(&e->renewals);
     if (lost_leases_are_possible(&e->lost_leases))
         lost_leases_turn(&e->lost_leases);
@@ -197,9 +202,6 @@ static void turn(struct engine *e, bool follows_log)
     feature_level_turn(&e->feature_level);
     writes_submit(&e->writes, e->state.term);
 
-    /* Consensus hears what is durable, and applies what is committed: consensus_ops.c. */
-    if (follows_log)
-        consensus_durable(env->consensus, wal_durable(env->wal), env->now_ms);
     if (env->now_ms >= consensus_deadline_ms(env->consensus))
         consensus_tick(env->consensus, env->now_ms);
     membership_sync_turn(&e->membership_sync);

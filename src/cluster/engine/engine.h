@@ -183,9 +183,8 @@ bool engine_dump(struct engine *e, struct engine_dump *out) CP_MUST_CHECK;
 void engine_leases(struct engine *e, struct lease_list *out);
 /* The same for the trials. False: the state is about to be replaced. */
 bool engine_trials(struct engine *e, struct trial_list *out) CP_MUST_CHECK;
-/* Behind one or more of engine_propose, engine_watch and engine_read, which do not wake an engine
- * that sleeps. May run a short turn here, with callbacks, so the caller holds no lock. Any thread.
- */
+/* Call this after engine_propose, engine_watch or engine_read, which do not wake the engine. It may
+ * run a short turn with its callbacks, so the caller must hold no lock. Any thread. */
 void engine_ring(struct engine *e);
 /* What a peer sent; takes F. When too much waits, writes that it forwards are refused, and all else
  * is dropped. Any thread. */

@@ -12,6 +12,7 @@
 #include "cluster/engine/env.h"
 
 #define SUBMIT_MAX 8192 /* entries in one submit */
+#define GATHER_MS  4    /* a batch waits for more writes, at most */
 #define RETRY_MS   20
 #define FOREIGN_MS 1000 /* a forwarded write waits for admission; then it goes back */
 
@@ -267,6 +268,27 @@ static size_t admit(struct writes *w)
     return n;
 }
 
+/* Each batch costs every follower a message and a sync. A batch that is smaller than what is still
+ * uncommitted would mostly wait behind that anyway, so it waits here, where it can grow. */
+static bool should_gather(const struct writes *w)
+{
+    const struct consensus *c = w->env->consensus;
+    return w->batch.n > 0 && consensus_role(c) == CONSENSUS_LEADER && !is_alone(w) &&
+           w->batch.n < consensus_last_index(c) - consensus_commit_index(c);
+}
+
+/* Returns whether the batch waits for more writes. Without GATHER_MS, it could lose a whole round
+ * trip between distant members. */
+static bool gather(struct writes *w)
+{
+    uint64_t *until_ms = &w->batch.gathers_until_ms, now = w->env->now_ms;
+    if (*until_ms == 0)
+        *until_ms = now + GATHER_MS;
+    if (now >= *until_ms || !should_gather(w))
+        *until_ms = 0;
+    return *until_ms != 0;
+}
+
 /* True when all of it is settled, or waits for admission. */
 static bool submit(struct writes *w)
 {
@@ -467,7 +489,7 @@ void writes_submit(struct writes *w, uint64_t applied_term)
     uint64_t leader = consensus_leader(w->env->consensus), now = w->env->now_ms;
     if (w->forwarding.lost)
         send_lost_again(w, applied_term);
-    if (w->batch.n == 0)
+    if (gather(w) || w->batch.n == 0)
         return;
     w->batch.judged_index = UINT64_MAX;
     if (leader == w->env->self && submit(w))
@@ -500,5 +522,7 @@ uint64_t writes_deadline_ms(const struct writes *w)
 {
     if (w->batch.n == 0 || consensus_leader(w->env->consensus) == 0)
         return UINT64_MAX;
+    if (w->batch.gathers_until_ms != 0)
+        return w->batch.gathers_until_ms;
     return w->admission->use->state->index > w->batch.judged_index ? 0 : w->forwarding.retry_ms;
 }

@@ -29,7 +29,8 @@ struct batch {
     struct log_entry *entries;
     struct ticket *tickets; /* one each */
     size_t n, cap;
-    uint64_t judged_index; /* what was applied when admission last made some of them wait */
+    uint64_t judged_index;     /* what was applied when admission last made some of them wait */
+    uint64_t gathers_until_ms; /* the leader waits for more writes; 0: it does not */
 };
 
 struct forwarding {
@@ -74,7 +75,7 @@ struct frame *writes_refusal(const struct frame *f);
 void writes_refused(struct writes *w, const struct frame *f);
 /* The same for good, by a FRAME_NO_MEMORY. */
 void writes_no_memory(struct writes *w, const struct frame *f);
-/* Submits, forwards or keeps the batch. */
+/* Submits, forwards or keeps the batch. A busy leader first gathers more writes. */
 void writes_submit(struct writes *w, uint64_t applied_term);
 /* Leadership may have moved, or an entry of another term was applied. */
 void writes_look_again(struct writes *w);

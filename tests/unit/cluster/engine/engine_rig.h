@@ -87,6 +87,7 @@ Suite *clock_steps_suite(void);
 Suite *cluster_time_suite(void);
 Suite *engine_suite(void);
 Suite *engine_events_suite(void);
+Suite *engine_gather_suite(void);
 Suite *engine_hold_suite(void);
 Suite *engine_inbox_suite(void);
 Suite *engine_parts_suite(void);

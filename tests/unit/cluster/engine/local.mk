@@ -8,6 +8,7 @@ TESTS += %D%/test_engine
 	%D%/test_cluster_time.c \
 	%D%/test_engine.c \
 	%D%/test_engine_events.c \
+	%D%/test_engine_gather.c \
 	%D%/test_engine_hold.c \
 	%D%/test_engine_inbox.c \
 	%D%/test_engine_parts.c \

@@ -186,6 +186,7 @@ int main(void)
     srunner_add_suite(r, clock_steps_suite());
     srunner_add_suite(r, cluster_time_suite());
     srunner_add_suite(r, engine_events_suite());
+    srunner_add_suite(r, engine_gather_suite());
     srunner_add_suite(r, engine_hold_suite());
     srunner_add_suite(r, engine_inbox_suite());
     srunner_add_suite(r, engine_parts_suite());

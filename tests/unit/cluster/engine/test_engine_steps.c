@@ -317,8 +317,7 @@ START_TEST(expiry_of_long_ago_is_due)
     ck_assert_int_eq(fx.done[0]->code, V2_OK);
     fx_free_done();
     ck_assert(store_next_expiry(fx.engine->state.store) < 0);
-    ck_assert(!fx.engine->reclaiming);
-    ck_assert_uint_le(engine_deadline_ns(fx.engine), fx_fake.mono);
+    ck_assert(fx.engine->writes.expiring);
     turns();
     char value[16];
     ck_assert(!fx_get("/a", value, sizeof(value)));
