@@ -268,8 +268,8 @@ static size_t admit(struct writes *w)
     return n;
 }
 
-/* Each batch costs every follower a message and a sync. A batch that is smaller than what is still
- * uncommitted would mostly wait behind that anyway, so it waits here, where it can grow. */
+/* Each batch is a message to every follower. While more entries are uncommitted than the batch has,
+ * the followers are probably still syncing those. So the batch waits here, where it can grow. */
 static bool should_gather(const struct writes *w)
 {
     const struct consensus *c = w->env->consensus;
@@ -277,8 +277,8 @@ static bool should_gather(const struct writes *w)
            w->batch.n < consensus_last_index(c) - consensus_commit_index(c);
 }
 
-/* Returns whether the batch waits for more writes. Without GATHER_MS, it could lose a whole round
- * trip between distant members. */
+/* Returns whether the batch waits for more writes. The wait is limited, because between distant
+ * members it would otherwise add up to a round trip. */
 static bool gather(struct writes *w)
 {
     uint64_t *until_ms = &w->batch.gathers_until_ms, now = w->env->now_ms;
