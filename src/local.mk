@@ -7,15 +7,16 @@ CLUSTER_ARCHIVES = src/libcluster.a $(STORAGE_ARCHIVES)
 API_ARCHIVES = src/libapi.a $(CLUSTER_ARCHIVES)
 NET_ARCHIVES = src/libnet.a $(BASE_ARCHIVES)
 SERVER_ARCHIVES = src/libserver.a src/libnet.a $(API_ARCHIVES)
-CLI_ARCHIVES = src/libcli.a $(CLUSTER_ARCHIVES)
+# The table of all commands in cli calls deliver, and deliver calls what the commands share in cli.
+CLI_ARCHIVES = src/libcli.a src/libdeliver.a src/libcli.a $(CLUSTER_ARCHIVES)
 # A program gets only those that it calls.
 LIBS = @LIBS@ -Wl,--as-needed $(MHD_LIBS) $(URING_LIBS) $(RAFT_LIBS) $(JANSSON_LIBS) $(CURL_LIBS) $(GNUTLS_LIBS) $(YAML_LIBS) $(CRYPT_LIBS)
 
 bin_PROGRAMS += src/copse
 src_copse_SOURCES = src/main.c
-src_copse_LDADD = src/libcli.a $(SERVER_ARCHIVES)
+src_copse_LDADD = $(CLI_ARCHIVES) $(SERVER_ARCHIVES)
 
-groups = base data storage cluster api net server cli
+groups = base data storage cluster api net server cli deliver
 # $(call files_in,FOLDER,PATTERN): the files in src/FOLDER and in its subfolders.
 files_in = $(patsubst $(srcdir)/%,%,$(sort $(wildcard $(srcdir)/src/$1/$2 $(srcdir)/src/$1/*/$2)))
 EXTRA_DIST += $(call files_in,*,*.[ch]) $(call files_in,*,*.def) $(call files_in,*,*.md)
@@ -55,9 +56,9 @@ src/api/ui/ui.$(OBJEXT): $(UI_FILES)
 src/api/ui/ui.$(OBJEXT): AM_CPPFLAGS += -DUI_DIR='"$(abs_top_srcdir)/src/api/ui/page/"'
 
 # The script that renders Jinja templates.
-EXTRA_DIST += src/cli/render/jinja.py
-src/cli/render/jinja.$(OBJEXT): src/cli/render/jinja.py
-src/cli/render/jinja.$(OBJEXT): AM_CPPFLAGS += -DJINJA_SCRIPT='"$(abs_top_srcdir)/src/cli/render/jinja.py"'
+EXTRA_DIST += src/deliver/templates/jinja.py
+src/deliver/templates/jinja.$(OBJEXT): src/deliver/templates/jinja.py
+src/deliver/templates/jinja.$(OBJEXT): AM_CPPFLAGS += -DJINJA_SCRIPT='"$(abs_top_srcdir)/src/deliver/templates/jinja.py"'
 
 # Only the version report knows the commit. Its header is written only when that changes.
 src/commit.h: compile-again

@@ -9,9 +9,9 @@ include tests/system/trials/local.mk
 include tests/system/connections/local.mk
 include tests/system/register/local.mk
 include tests/system/init/local.mk
-include tests/system/layers/local.mk
-include tests/system/preview/local.mk
-include tests/system/delivery/local.mk
+include tests/system/templates/local.mk
+include tests/system/render/local.mk
+include tests/system/destination/local.mk
 include tests/system/history/local.mk
 include tests/sim/local.mk
 include tests/unit/storage/disk/local.mk
@@ -44,9 +44,9 @@ include tests/unit/server/serve/local.mk
 include tests/unit/cli/httpc/local.mk
 include tests/unit/cli/tree/local.mk
 include tests/unit/cli/common/local.mk
-include tests/unit/cli/document/local.mk
-include tests/unit/cli/pull/local.mk
-include tests/unit/cli/push/local.mk
+include tests/unit/deliver/document/local.mk
+include tests/unit/deliver/machine/local.mk
+include tests/unit/deliver/push/local.mk
 include tests/build/local.mk
 include tests/fuzz/local.mk
 EXTRA_DIST += $(wildcard $(srcdir)/tests/lib/*.py) tests/lib/page_members.sh tests/lib/server.sh

@@ -6,12 +6,12 @@
 #include "cli/keys/commands.h"
 #include "cli/lock/commands.h"
 #include "cli/manage/commands.h"
-#include "cli/pull/commands.h"
-#include "cli/push/commands.h"
 #include "cli/register/commands.h"
-#include "cli/rollout/commands.h"
-#include "cli/run/commands.h"
 #include "cli/watch/commands.h"
+#include "deliver/pull/commands.h"
+#include "deliver/push/commands.h"
+#include "deliver/rollout/commands.h"
+#include "deliver/run/commands.h"
 
 #include <string.h>
 

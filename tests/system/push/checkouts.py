@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import sys
 
-from system.layers.repository import lacks, main
+from system.templates.repository import lacks, main
 from system.push.sources import stored
 
 from lib.member import Member

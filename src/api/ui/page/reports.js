@@ -1,4 +1,4 @@
-/* The reports of copse pull, judged as copse rollout does: see cli/report/report.h and cli/rollout/rollout_states.c. */
+/* The reports of copse pull, judged as copse rollout does: see deliver/report/report.h and deliver/rollout/rollout_states.c. */
 import {address, ifMissing, readText, request} from './base.js';
 import {readable} from './rights.js';
 import {parentOf} from './tree.js';

@@ -1,7 +1,7 @@
 /* The inputs that a trial makes of the real ones. */
 #include "test_ctl.h"
 
-#include "cli/inputs/trial_inputs.h"
+#include "deliver/inputs/trial_inputs.h"
 
 #define NODES_MAX 8
 

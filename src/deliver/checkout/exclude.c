@@ -1,0 +1,34 @@
+#include "deliver/checkout/exclude.h"
+
+#include "deliver/files/files_access.h"
+
+int exclude_check(const struct exclude *exclude, struct err *e)
+{
+    for (size_t i = 0; i < exclude->count; i++) {
+        const char *pattern = exclude->patterns[i];
+        size_t bytes = strlen(pattern);
+
+        if (bytes == 0 || bytes > FILES_PATTERN_MAX_BYTES)
+            return err_set(e, ERR_USAGE, "--exclude: a pattern must have from 1 to %d bytes",
+                           FILES_PATTERN_MAX_BYTES);
+        if (pattern[0] == '/' || strncmp(pattern, "./", 2) == 0 || pattern[bytes - 1] == '/')
+            return err_set(e, ERR_USAGE,
+                           "--exclude takes a name or a path below the source, with no slash at "
+                           "either end, such as '*.md' or hosts/test");
+    }
+    return 0;
+}
+
+bool exclude_has(const struct exclude *exclude, struct span path)
+{
+    for (size_t i = 0; i < exclude->count; i++) {
+        const struct files_rule rule = {.pattern = span_of(exclude->patterns[i])};
+
+        for (size_t end = 2; end <= path.len; end++) {
+            if ((end == path.len || path.ptr[end] == '/') &&
+                files_rule_matches(&rule, span_make(path.ptr + 1, end - 1)))
+                return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,21 @@
+/* Asks git about the files of a work tree. Git finds the repository from the path alone. */
+#pragma once
+
+#include "base/buf.h"
+#include "deliver/checkout/exclude.h"
+
+#include <jansson.h>
+
+/* `paths` is a set: an object whose names are absolute paths without links. `real` is such a path,
+ * and `place` is where the push puts it, as exclude_has takes it. */
+
+/* Adds the tracked files at or below `real`, also those of submodules, and their directories. Fails
+ * if there are none, or if a part that is not excluded is not checked out. */
+int git_add_tracked(json_t *paths, const char *real, struct span place,
+                    const struct exclude *exclude, struct err *e) CP_MUST_CHECK;
+/* Adds the ignored files below `real`. Adds nothing without git, or outside of a work tree. */
+void git_add_ignored(json_t *paths, const char *real);
+
+/* Appends the id and subject of the commit, and whether the tracked files at `path` differ from it.
+ * The text is UTF-8 of at most `max_bytes`. */
+void git_describe(const char *path, size_t max_bytes, struct buf *out);

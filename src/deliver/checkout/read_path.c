@@ -1,0 +1,316 @@
+#include "deliver/checkout/read_path.h"
+
+#include "base/file.h"
+#include "cli/common/preview.h"
+#include "cli/tree/key_path.h"
+#include "deliver/checkout/git.h"
+#include "deliver/document/read.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define IGNORED_SHOWN 3
+
+/* A file or directory that is being read. */
+struct level {
+    const struct level *parent; /* or NULL */
+    const char *path;
+    const char *real; /* the path without links */
+    struct stat status;
+};
+
+struct reader {
+    const struct read_path *source;
+    struct document *out;
+    const struct level *top;
+    json_t *tracked, *ignored; /* as git.h fills them */
+    size_t ignored_count;      /* of the files that were read */
+    struct buf ignored_names;  /* the first of those */
+};
+
+static bool refuse_errno(struct document *d, int number)
+{
+    return number == EFBIG ? document_refuse_size(d) : document_refuse(d, "%s", strerror(number));
+}
+
+/* ---- files ---- */
+
+/* The file is stored in any case: it may be meant for another reader than pull --typed. */
+static void check_document(struct document *d, document_reader *read, struct span bytes)
+{
+    struct document trial = {.place = d->place, .is_layer = true};
+
+    if (document_read(&trial, read, SPAN(""), bytes))
+        buf_span(&d->warnings, buf_as_span(&trial.warnings));
+    else
+        buf_printf(&d->warnings, "%s; the file is stored, but pull --typed cannot read it\n",
+                   buf_cstr(&trial.error));
+    document_fini(&trial);
+}
+
+static bool add_bytes(struct document *d, struct span name, struct span bytes)
+{
+    return document_add(d, (struct document_node){.name = name, .text = document_keep(d, bytes)});
+}
+
+static bool read_inner_file(const struct reader *r, struct span name, const char *path)
+{
+    struct document *d = r->out;
+    document_reader *read = r->source->checks_documents ? document_reader_for(name) : NULL;
+    struct buf bytes = {0};
+    int rc = file_read(path, DOCUMENT_BYTES_MAX, &bytes);
+    bool good = rc == 0 ? add_bytes(d, name, buf_as_span(&bytes)) : refuse_errno(d, -rc);
+
+    if (good && read != NULL)
+        check_document(d, read, buf_as_span(&bytes));
+    buf_fini(&bytes);
+    return good;
+}
+
+static bool add_only_value(const struct read_path *source, struct document *d, bool is_regular,
+                           struct span bytes)
+{
+    document_reader *read = document_reader_for(span_of(source->key));
+
+    /* That is what a pipe gets from a command that has failed. */
+    if (bytes.len == 0 && !is_regular && !source->allows_empty)
+        return document_refuse(d, "the input is empty; add --allow-empty if that is right");
+    if (read != NULL && source->checks_documents)
+        check_document(d, read, bytes);
+    else if (source->checks_documents && source->format == NULL &&
+             fnmatch("*.env.*", basename(source->path), FNM_CASEFOLD) == 0 &&
+             fnmatch("*.age", source->path, 0) != 0)
+        document_warn(d, "the file becomes one value; give --format env for a key for each line, "
+                         "or --format raw if that is right");
+    return add_bytes(d, SPAN(""), bytes);
+}
+
+static bool read_only_file(const struct read_path *source, struct document *d, bool is_regular)
+{
+    document_reader *read = source->format != NULL ? document_reader_named(source->format)
+                                                   : document_reader_for(span_of(source->path));
+    struct buf bytes = {0};
+    int rc = file_read_argument(source->path, DOCUMENT_BYTES_MAX, &bytes);
+    bool good;
+
+    if (rc != 0) {
+        good = refuse_errno(d, -rc);
+    } else if (read == NULL) {
+        good = add_only_value(source, d, is_regular, buf_as_span(&bytes));
+    } else {
+        good = document_read(d, read, SPAN(""), buf_as_span(&bytes));
+        if (!good)
+            buf_lit(&d->error, "; if the file is right, --format raw stores it as one value");
+    }
+    buf_fini(&bytes);
+    return good;
+}
+
+/* ---- what is taken ---- */
+
+/* The path below the source, as exclude_has takes it. */
+static struct span place_of(const struct reader *r, const struct level *level)
+{
+    size_t bytes = strlen(r->top->path);
+
+    if (level == r->top)
+        return SPAN("");
+    return span_from(span_of(level->path), bytes - (r->top->path[bytes - 1] == '/'));
+}
+
+static bool is_tracked(const struct reader *r, const struct level *level)
+{
+    return r->source->selection != READ_PATH_TRACKED ||
+           json_object_get(r->tracked, level->real) != NULL;
+}
+
+/* For the source itself, and for the target of a link. A directory may be known by only some of its
+ * files, so git is always asked about one. */
+static bool require_tracked(const struct reader *r, const struct level *level)
+{
+    struct err e;
+
+    return r->source->selection != READ_PATH_TRACKED ||
+           (!S_ISDIR(level->status.st_mode) && is_tracked(r, level)) ||
+           git_add_tracked(r->tracked, level->real, place_of(r, level), &r->source->exclude, &e) ==
+               0 ||
+           document_refuse(r->out, "%s", e.text);
+}
+
+static void note_ignored(struct reader *r, const struct level *level)
+{
+    if (json_object_get(r->ignored, level->real) == NULL || r->ignored_count++ >= IGNORED_SHOWN)
+        return;
+    buf_span(&r->ignored_names, r->ignored_count > 1 ? SPAN(", ") : SPAN(""));
+    preview_text(&r->ignored_names, span_from(place_of(r, level), 1));
+}
+
+/* Goes before the other warnings, and is not among those that can be too many. */
+static void warn_of_ignored(struct reader *r)
+{
+    struct buf text = {0};
+
+    if (r->ignored_count == 0)
+        return;
+    preview_text(&text, span_of(r->top->path));
+    buf_printf(&text, " has files that git ignores: %s", buf_cstr(&r->ignored_names));
+    if (r->ignored_count > IGNORED_SHOWN)
+        buf_printf(&text, " and %zu more", r->ignored_count - IGNORED_SHOWN);
+    buf_lit(&text, "; add --git to leave them out, or --git=false if they are meant\n");
+    buf_span(&text, buf_as_span(&r->out->warnings));
+    buf_fini(&r->out->warnings);
+    r->out->warnings = text;
+}
+
+/* ---- directories ---- */
+
+/* Returns a string that lasts as long as the document. */
+static const char *join(struct document *d, const char *dir, const char *name)
+{
+    struct buf path = {0};
+
+    buf_printf(&path, "%s%s%s", dir, name[0] == '\0' || dir[strlen(dir) - 1] == '/' ? "" : "/",
+               name);
+
+    const char *kept = text_store_add(&d->texts, buf_as_span(&path), span_make("", 1));
+
+    buf_fini(&path);
+    return kept;
+}
+
+/* Replaces the status and the real path by those of the link's target. */
+static bool follow_link(const struct reader *r, struct level *link)
+{
+    char *target = realpath(link->path, NULL);
+    bool good = true;
+
+    if (target == NULL || stat(target, &link->status) < 0)
+        good = document_refuse(r->out, "cannot follow the link: %s", strerror(errno));
+    else if (!r->source->follows_links && S_ISDIR(link->status.st_mode))
+        good = document_refuse(r->out, "a link to a directory needs --follow-links");
+    else if (!r->source->follows_links &&
+             !key_path_is_below(span_of(target), span_of(r->top->real)))
+        good = document_refuse(r->out, "the link leads out of the source; add --follow-links");
+    else
+        link->real = join(r->out, target, "");
+    free(target);
+    return good && require_tracked(r, link);
+}
+
+static bool read_directory(struct reader *r, struct span name, const struct level *dir);
+
+static bool read_entry(struct reader *r, const struct level *dir, const char *entry)
+{
+    struct document *d = r->out;
+    struct level level = {
+        .parent = dir, .path = join(d, dir->path, entry), .real = join(d, dir->real, entry)};
+    struct span name = span_from(span_of(level.path), strlen(level.path) - strlen(entry));
+
+    if (!is_tracked(r, &level) || exclude_has(&r->source->exclude, place_of(r, &level)))
+        return true;
+    note_ignored(r, &level);
+    d->place.origin = span_of(level.path);
+    if (lstat(level.path, &level.status) < 0)
+        return refuse_errno(d, errno);
+    if (S_ISLNK(level.status.st_mode) && !follow_link(r, &level))
+        return false;
+    if (S_ISDIR(level.status.st_mode))
+        return read_directory(r, name, &level);
+    if (!S_ISREG(level.status.st_mode))
+        return document_refuse(d, "a special file cannot be pushed");
+    return read_inner_file(r, name, level.path);
+}
+
+static int is_pushed(const struct dirent *entry)
+{
+    const char *name = entry->d_name;
+
+    return strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, ".git") != 0 &&
+           fnmatch(".*.copse", name, 0) != 0;
+}
+
+static bool read_directory(struct reader *r, struct span name, const struct level *dir)
+{
+    struct dirent **entries;
+    bool is_volume = false;
+
+    for (const struct level *up = dir->parent; up != NULL; up = up->parent) {
+        if (up->status.st_dev == dir->status.st_dev && up->status.st_ino == dir->status.st_ino)
+            return document_refuse(r->out, "a link leads back to a directory that it is in");
+    }
+    if (r->source->selection == READ_PATH_DEFAULT &&
+        (dir == r->top || access(join(r->out, dir->real, ".git"), F_OK) == 0))
+        git_add_ignored(r->ignored, dir->real);
+
+    int count = scandir(dir->path, &entries, is_pushed, alphasort);
+
+    if (count < 0)
+        return refuse_errno(r->out, errno);
+    /* Kubernetes keeps the files of a volume under names that begin with "..", and links to them.
+     */
+    for (int i = 0; r->source->follows_links && i < count; i++)
+        is_volume = is_volume || strcmp(entries[i]->d_name, "..data") == 0;
+
+    bool good = document_add(r->out, (struct document_node){.name = name, .kind = DOCUMENT_MAP});
+
+    for (int i = 0; i < count; i++) {
+        if (good && !(is_volume && strncmp(entries[i]->d_name, "..", 2) == 0))
+            good = read_entry(r, dir, entries[i]->d_name);
+        free(entries[i]);
+    }
+    free(entries);
+    if (good)
+        document_close(r->out);
+    return good;
+}
+
+static bool read_top(const struct read_path *source, struct level top, struct document *out)
+{
+    char *real = realpath(source->path, NULL);
+
+    if (real == NULL)
+        return refuse_errno(out, errno);
+    top.real = real;
+
+    struct reader r = {.source = source,
+                       .out = out,
+                       .top = &top,
+                       .tracked = json_object(),
+                       .ignored = json_object()};
+    bool good = require_tracked(&r, &top) &&
+                (S_ISDIR(top.status.st_mode) ? read_directory(&r, SPAN(""), &top)
+                                             : read_only_file(source, out, true));
+
+    warn_of_ignored(&r);
+    json_decref(r.tracked);
+    json_decref(r.ignored);
+    buf_fini(&r.ignored_names);
+    free(real);
+    return good;
+}
+
+bool read_path(const struct read_path *source, struct document *out)
+{
+    const char *format = source->format;
+    bool is_input = strcmp(source->path, "-") == 0;
+    bool is_parsed = format != NULL && strcmp(format, "raw") != 0;
+    struct level top = {.path = source->path};
+
+    out->place.origin = span_of(source->path);
+    if (is_parsed ? document_reader_named(format) == NULL : is_input && format == NULL)
+        return document_refuse(out, "give --format json, yaml, env or raw");
+    if (!is_input && stat(source->path, &top.status) < 0)
+        return refuse_errno(out, errno);
+    if (is_input && source->selection == READ_PATH_TRACKED)
+        return document_refuse(out, "git does not track standard input; omit --git");
+    if (!S_ISDIR(top.status.st_mode) && source->selection != READ_PATH_TRACKED)
+        return read_only_file(source, out, S_ISREG(top.status.st_mode));
+    if (S_ISDIR(top.status.st_mode) && is_parsed)
+        return document_refuse(out,
+                               "the files of a directory are pushed as they are; omit --format");
+    return read_top(source, top, out);
+}

@@ -1,0 +1,21 @@
+/* The source of a push in the file system: one file in its format, or a directory of files. */
+#pragma once
+
+#include "deliver/checkout/exclude.h"
+#include "deliver/document/document.h"
+
+struct read_path {
+    const char *path;   /* "-" is standard input */
+    const char *format; /* the value of --format, or NULL */
+    const char *key;    /* its suffix says whether one value is a document */
+    struct exclude exclude;
+    /* The default is all files, with a warning of ignored ones; --git=false says that all are
+     * meant. */
+    enum { READ_PATH_DEFAULT, READ_PATH_ALL, READ_PATH_TRACKED } selection;
+    bool follows_links, allows_empty;
+    bool checks_documents; /* warns of files that pull --typed cannot read */
+};
+
+/* Fills the empty `out`. A directory is a map, and a file that is taken as it is a string. Their
+ * nodes have the line 0. */
+bool read_path(const struct read_path *source, struct document *out) CP_MUST_CHECK;

@@ -1,0 +1,233 @@
+#include "deliver/checkout/source_tree.h"
+
+#include "base/json/jsonw.h"
+#include "base/num.h"
+#include "base/proto/limits.h"
+
+#include <limits.h>
+#include <stdio.h>
+
+#define USE_RAW "--format raw stores the file as one value, and pull --typed reads that"
+
+/* What keys cannot keep. */
+enum loss { LOSS_EMPTY_LIST, LOSS_NULL, LOSS_NUMBERED_MAP, LOSS_COUNT };
+
+struct walk {
+    struct document *document;
+    struct tree_input *out;
+    const struct exclude *exclude;
+    struct buf key;   /* empty for the root */
+    size_t depth;     /* of that key */
+    size_t top_bytes; /* of the key of the push */
+    size_t bytes;
+    uint32_t first_line[LOSS_COUNT]; /* 0: there is none */
+};
+
+/* NULL if the name is good. pull must be able to make a file of it. */
+static const char *find_fault(struct span name)
+{
+    if (name.len == 0)
+        return " is empty";
+    if (span_eq(name, SPAN(".")) || span_eq(name, SPAN("..")))
+        return " cannot be a part of a key";
+    if (name.len > NAME_MAX)
+        return " is too long: the limit is 255 bytes";
+    if (memchr(name.ptr, '/', name.len) != NULL)
+        return " contains a slash";
+    if (memchr(name.ptr, '\0', name.len) != NULL)
+        return " contains NUL";
+    return jsonw_is_utf8(name) ? NULL : " is not UTF-8";
+}
+
+static bool enter(struct walk *w, struct span name)
+{
+    const char *fault = find_fault(name);
+    char limit[80];
+
+    if (fault != NULL)
+        return document_refuse_text(w->document, "the name ", name, fault);
+    buf_char(&w->key, '/');
+    buf_span(&w->key, name);
+    if (++w->depth <= LIMIT_PATH_DEPTH && w->key.len <= LIMIT_PATH_BYTES)
+        return true;
+    snprintf(limit, sizeof(limit), " is too long: the limit is %d bytes and %d levels",
+             LIMIT_PATH_BYTES, LIMIT_PATH_DEPTH);
+    return document_refuse_text(w->document, "the key ", buf_as_span(&w->key), limit);
+}
+
+static bool has_numbered_names(const struct document_node *map)
+{
+    size_t count = 0, end = 0, position;
+
+    DOCUMENT_EACH (child, map) {
+        if (!document_position_of(child->name, &position))
+            return false;
+        end = num_max(end, position + 1);
+        count++;
+    }
+    return count > 0 && end == count;
+}
+
+static void note_loss(struct walk *w, const struct document_node *node)
+{
+    enum loss loss;
+
+    if (node->kind == DOCUMENT_LIST && node->count == 1)
+        loss = LOSS_EMPTY_LIST;
+    else if (node->kind == DOCUMENT_NULL && !span_eq(node->text, SPAN("null")))
+        loss = LOSS_NULL;
+    else if (node->kind == DOCUMENT_MAP && has_numbered_names(node))
+        loss = LOSS_NUMBERED_MAP;
+    else
+        return;
+    if (w->first_line[loss] == 0)
+        w->first_line[loss] = node->place.line;
+}
+
+static void warn_of_losses(struct walk *w)
+{
+    static const char *const names[LOSS_COUNT] = {
+        [LOSS_EMPTY_LIST] = "an empty list",
+        [LOSS_NULL] = "a null that is not spelt null",
+        [LOSS_NUMBERED_MAP] = "a map with the names 0 to n",
+    };
+    struct buf text = {0};
+
+    for (size_t i = 0; i < LOSS_COUNT; i++) {
+        if (w->first_line[i] > 0)
+            buf_printf(&text, "%s %s (line %u)", text.len == 0 ? "keys cannot keep" : " or",
+                       names[i], w->first_line[i]);
+    }
+    if (text.len > 0) {
+        buf_lit(&text, "; " USE_RAW);
+        w->document->place.line = 0;
+        document_warn(w->document, buf_cstr(&text));
+    }
+    buf_fini(&text);
+}
+
+static bool add_node(struct walk *w, const struct document_node *node)
+{
+    bool is_list = node->kind == DOCUMENT_LIST;
+    size_t key_bytes = w->key.len, position = 0;
+
+    if (exclude_has(w->exclude, span_from(buf_as_span(&w->key), w->top_bytes)))
+        return true;
+    w->bytes += key_bytes + node->text.len;
+    if (w->bytes > DOCUMENT_BYTES_MAX)
+        return document_refuse_size(w->document);
+    note_loss(w, node);
+    tree_input_add(w->out, document_is_container(node) ? TREE_DIR : TREE_FILE, buf_as_span(&w->key),
+                   node->text, node->place.line)
+        ->is_list = is_list;
+    DOCUMENT_EACH (child, node) {
+        char number[24];
+
+        snprintf(number, sizeof(number), "%zu", position++);
+        w->document->place = child->place;
+        if (!enter(w, is_list ? span_of(number) : child->name) || !add_node(w, child))
+            return false;
+        w->key.len = key_bytes;
+        w->depth--;
+    }
+    return true;
+}
+
+/* `key` is as the user has typed it. */
+static bool enter_top(struct walk *w, struct span key)
+{
+    w->document->place = (struct document_place){.origin = SPAN("KEY")};
+    /* An unset variable in a script must not replace all keys. */
+    if (key.len == 0)
+        return document_refuse(w->document, "it is empty; the root is /");
+    while (key.len > 0) {
+        struct span name = span_cut(&key, '/');
+
+        if (name.len > 0 && !enter(w, name))
+            return false;
+    }
+    return true;
+}
+
+static bool add_top(struct walk *w)
+{
+    struct document *d = w->document;
+    const struct document_node *top = d->nodes;
+    bool is_parsed = top->place.line > 0;
+
+    w->top_bytes = w->key.len;
+    d->place = top->place;
+    if (is_parsed && top->kind != DOCUMENT_MAP)
+        return document_refuse(d, "the top must be a map to become keys; " USE_RAW);
+    if (w->depth == 0 && top->kind != DOCUMENT_MAP)
+        return document_refuse(d, "this is one value, but / is a directory; name another key");
+    if (add_node(w, top))
+        return true;
+    if (is_parsed)
+        buf_lit(&d->error, "; " USE_RAW);
+    return false;
+}
+
+bool source_tree_add_keys(struct tree_input *out, struct document *d, struct span key,
+                          const struct exclude *exclude)
+{
+    struct walk w = {.document = d, .out = out, .exclude = exclude};
+    bool good = enter_top(&w, key) && add_top(&w);
+
+    if (good) {
+        warn_of_losses(&w);
+        tree_input_sort(out);
+    }
+    buf_fini(&w.key);
+    return good;
+}
+
+int source_tree_read_options(const struct opts *o, struct read_path *out, struct err *e)
+{
+    const struct opt_value *patterns = opts_get(o, "exclude");
+
+    out->follows_links = opts_flag(o, "follow-links");
+    if (opts_get(o, "git")->set)
+        out->selection = opts_flag(o, "git") ? READ_PATH_TRACKED : READ_PATH_ALL;
+    out->exclude = (struct exclude){patterns->items, patterns->items_count};
+    return exclude_check(&out->exclude, e);
+}
+
+static bool has_values(const struct tree_input *input)
+{
+    for (size_t i = 0; i < input->count; i++) {
+        if (input->entries[i].kind == TREE_FILE)
+            return true;
+    }
+    return false;
+}
+
+bool source_tree_read(struct source_tree *t, const struct read_path *source)
+{
+    struct document d = {0};
+
+    *t = (struct source_tree){0};
+
+    bool good = read_path(source, &d) &&
+                source_tree_add_keys(&t->input, &d, span_of(source->key), &source->exclude);
+
+    if (good && !source->allows_empty && !has_values(&t->input)) {
+        d.place = (struct document_place){.origin = span_of(source->path)};
+        good = document_refuse(&d, "it has no values; add --allow-empty if that is right");
+    }
+    buf_span(&t->error, buf_as_span(&d.error));
+    for (struct span rest = buf_as_span(&d.warnings); rest.len > 0;) {
+        struct span line = span_cut(&rest, '\n');
+
+        buf_printf(&t->warnings, "Warning: %.*s\n", (int)line.len, line.ptr);
+    }
+    document_fini(&d);
+    return good;
+}
+
+void source_tree_fini(struct source_tree *t)
+{
+    tree_input_fini(&t->input);
+    buf_fini(&t->error);
+    buf_fini(&t->warnings);
+}

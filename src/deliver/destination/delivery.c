@@ -1,0 +1,366 @@
+/* Takes content to its destination: see delivery.h. */
+#include "deliver/destination/delivery.h"
+
+#include "base/clock.h"
+#include "base/num.h"
+#include "cli/program/program.h"
+#include "cli/program/shell.h"
+#include "deliver/files/files_survey.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+/* Anybody who can read a directory can lock it, so a pull does not wait for ever. */
+#define TURN_WAIT_MS 300000
+
+/* ---- warnings ---- */
+
+enum warning { WARN_BRACES, WARN_ONE_FILE, WARN_PATTERN, WARN_IN_PLACE };
+
+static void warn_once(struct delivery *d, enum warning which, const char *text)
+{
+    if ((d->warned >> which & 1) == 0)
+        fprintf(stderr, "Warning: %s: %s\n", d->settings->dest, text);
+    d->warned |= 1U << which;
+}
+
+static bool matches_a_file(const struct files_rule *rule, const struct files *files)
+{
+    const struct content *top = files->content;
+
+    for (const struct content *node = top; node < top + top->count; node++) {
+        struct span path = node == top ? span_of(files->name) : content_path(top, node);
+
+        if (!node->is_dir && files_rule_matches(rule, path))
+            return true;
+    }
+    return false;
+}
+
+static void warn_of_idle_options(struct delivery *d, const struct files *files)
+{
+    const struct delivery_settings *s = d->settings;
+    struct buf patterns = {0};
+
+    if (!s->warns || files->content == NULL)
+        return;
+    if (s->reload != NULL && strstr(s->reload, "{}") != NULL)
+        warn_once(d, WARN_BRACES, "only --check replaces {}; in --reload, write the path itself");
+    if (s->in_place && !files->content->is_dir)
+        warn_once(d, WARN_ONE_FILE, "--in-place is for a directory; one file is always renamed");
+    for (size_t i = 0; i < s->access.rules_count; i++) {
+        const struct files_rule *rule = &s->access.rules[i];
+
+        if (!matches_a_file(rule, files))
+            buf_printf(&patterns, "%s%.*s", patterns.len > 0 ? ", " : "--mode: no file matches ",
+                       (int)rule->pattern.len, rule->pattern.ptr);
+    }
+    if (patterns.len > 0)
+        warn_once(d, WARN_PATTERN, buf_cstr(&patterns));
+    buf_fini(&patterns);
+}
+
+/* ---- looking ---- */
+
+int delivery_open(struct delivery *d, struct err *e)
+{
+    if (destination_is_open(&d->destination))
+        return 0;
+    destination_close(&d->destination);
+    return destination_open(&d->destination, d->settings->dest, e);
+}
+
+void delivery_close(struct delivery *d)
+{
+    destination_close(&d->destination);
+    buf_fini(&d->last_line);
+    buf_fini(&d->refused.last_line);
+}
+
+static uint32_t survey(const struct delivery *d, enum files_survey what)
+{
+    const char *name = what == FILES_SURVEY_NAMES ? "." : d->destination.name.ptr;
+
+    return files_survey_sum(d->destination.parent, name, what, &d->settings->access);
+}
+
+/* Reads the disk and not the content, since a check or a reload may have changed the files. */
+static void note_delivered(struct delivery *d)
+{
+    d->delivered.is_known = d->settings->watches;
+    if (!d->delivered.is_known)
+        return;
+    d->delivered.status = survey(d, FILES_SURVEY_STATUS);
+    d->delivered.bytes = survey(d, FILES_SURVEY_BYTES);
+}
+
+bool delivery_is_missing(const struct delivery *d)
+{
+    return survey(d, FILES_SURVEY_STATUS) == 0;
+}
+
+enum delivery_state delivery_inspect(struct delivery *d)
+{
+    if (!d->delivered.is_known)
+        return DELIVERY_INTACT;
+    if (!destination_is_open(&d->destination))
+        return DELIVERY_MISSING;
+
+    uint32_t status = survey(d, FILES_SURVEY_STATUS);
+
+    if (status == d->delivered.status)
+        return DELIVERY_INTACT;
+    if (status == 0)
+        return DELIVERY_MISSING;
+    if (survey(d, FILES_SURVEY_BYTES) != d->delivered.bytes)
+        return DELIVERY_EDITED;
+    d->delivered.status = status;
+    return DELIVERY_INTACT;
+}
+
+bool delivery_must_reload(const struct delivery *d)
+{
+    return d->destination.marks.reload_due && d->settings->reload != NULL;
+}
+
+int delivery_would_change(struct delivery *d, const struct content *content, bool *changes,
+                          struct err *e)
+{
+    struct files files = {.content = content, .access = &d->settings->access};
+    int rc = delivery_open(d, e);
+
+    if (rc == 0)
+        rc = files_compare(&files, d->destination.parent, d->destination.name.ptr, e);
+    *changes = rc != 0 || files.differ || delivery_must_reload(d);
+    files_fini(&files);
+    return rc;
+}
+
+/* ---- content that has failed the check in place ---- */
+
+static void copy_line(struct buf *to, const struct buf *from)
+{
+    buf_clear(to);
+    buf_span(to, buf_as_span(from));
+    (void)buf_cstr(to);
+}
+
+static void note_refusal(struct delivery *d, const struct content *content, const struct err *e)
+{
+    uint64_t hash = content_hash(content);
+
+    if (hash != d->refused.hash)
+        delivery_forget_refusal(d);
+    if (++d->refused.attempts >= DELIVERY_FREE_ATTEMPTS)
+        d->refused.wait_ms =
+            num_min(num_max(2 * d->refused.wait_ms, DELIVERY_WAIT_MIN_MS), DELIVERY_WAIT_MAX_MS);
+    d->refused.hash = hash;
+    d->refused.until_ms = clock_mono_ms() + d->refused.wait_ms;
+    d->refused.neighbours = survey(d, FILES_SURVEY_NAMES);
+    d->refused.error = *e;
+    copy_line(&d->refused.last_line, &d->last_line);
+}
+
+static bool must_wait(const struct delivery *d, const struct content *content)
+{
+    return clock_mono_ms() < d->refused.until_ms && content_hash(content) == d->refused.hash &&
+           survey(d, FILES_SURVEY_NAMES) == d->refused.neighbours;
+}
+
+void delivery_forget_refusal(struct delivery *d)
+{
+    d->refused.attempts = 0;
+    d->refused.wait_ms = d->refused.until_ms = 0;
+}
+
+/* ---- a round: each step returns the one that has failed ---- */
+
+static enum delivery_step run_command(struct delivery *d, enum delivery_step step, struct err *e)
+{
+    const struct delivery_settings *s = d->settings;
+    const struct shell_command command = {
+        .purpose = step == DELIVERY_CHECK ? "check" : "reload",
+        .text = step == DELIVERY_CHECK ? s->check : s->reload,
+        .path = step == DELIVERY_CHECK ? d->destination.staged_path.ptr : NULL,
+        .timeout_ms = s->command_timeout_ms,
+        .variables = (const char *const[]){d->turn.fd > 0 ? d->turn.variable : NULL, NULL},
+        .last_line = s->keeps_last_line ? &d->last_line : NULL,
+        .lock = d->turn.fd,
+    };
+
+    if (shell_run(&command, e) != 0)
+        return step;
+    copy_line(&d->last_line, &(struct buf){0});
+    return DELIVERY_NONE;
+}
+
+/* A pull that neither shows unchecked content nor reloads cannot disturb another one. */
+static enum delivery_step take_turn(struct delivery *d, struct err *e)
+{
+    struct err why;
+
+    if (!d->settings->checks_in_place && d->settings->reload == NULL)
+        return DELIVERY_NONE;
+
+    int rc = turn_take(&d->turn, d->destination.parent,
+                       d->turn_limit_ms > 0 ? d->turn_limit_ms : TURN_WAIT_MS, &why);
+
+    if (rc == -EINTR || (rc == -ETIMEDOUT && d->turn_limit_ms > 0)) {
+        *e = why;
+        return DELIVERY_TURN;
+    }
+    if (rc != 0 && (rc == -ETIMEDOUT || d->settings->warns))
+        fprintf(stderr, "Warning: %s: %s; going on all the same\n", d->settings->dest, why.text);
+    return DELIVERY_NONE;
+}
+
+static enum delivery_step stage(struct delivery *d, const struct files *files, struct err *e)
+{
+    bool checks = d->settings->check != NULL && !d->settings->checks_in_place;
+
+    if (destination_stage(&d->destination, files, checks, e) != 0)
+        return DELIVERY_WRITE;
+    if (!checks)
+        return DELIVERY_NONE;
+    if (run_command(d, DELIVERY_CHECK, e) != DELIVERY_NONE)
+        return DELIVERY_CHECK;
+    return destination_seal(&d->destination, files, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
+}
+
+static enum delivery_step replace(struct delivery *d, struct files *files, struct err *e)
+{
+    struct destination *destination = &d->destination;
+    bool is_unchecked = d->settings->checks_in_place;
+
+    destination->is_in_place = d->settings->in_place;
+    if (destination_replace(destination, files, is_unchecked, e) != 0)
+        return DELIVERY_WRITE;
+    if (destination->is_in_place && !d->settings->in_place)
+        warn_once(d, WARN_IN_PLACE,
+                  "the directory cannot be exchanged here, so its files are replaced one by one, "
+                  "as with --in-place");
+    if (!is_unchecked || run_command(d, DELIVERY_CHECK, e) == DELIVERY_NONE)
+        return DELIVERY_NONE;
+    if (destination_finish(destination, e) != 0 || files_repair(files, destination->parent, e) != 0)
+        return DELIVERY_WRITE;
+    note_refusal(d, files->content, e);
+    return DELIVERY_CHECK;
+}
+
+static enum delivery_step change_files(struct delivery *d, struct files *files, struct err *e)
+{
+    struct destination *destination = &d->destination;
+    enum delivery_step failed = DELIVERY_NONE;
+
+    if (destination_compare(destination, files, e) != 0)
+        return DELIVERY_WRITE;
+    warn_of_idle_options(d, files);
+    if ((files->differ || delivery_must_reload(d)) && take_turn(d, e) != DELIVERY_NONE)
+        return DELIVERY_TURN;
+    if (files->differ && files->content == NULL)
+        failed = destination_remove(destination, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
+    else if (files->differ && (failed = stage(d, files, e)) == DELIVERY_NONE)
+        failed = replace(d, files, e);
+    if (failed != DELIVERY_NONE)
+        return failed;
+
+    int rc = destination_accept(destination, files, e);
+
+    d->has_replaced = files->differ && destination->marks.undo == DESTINATION_NO_UNDO;
+    if (d->has_replaced)
+        delivery_forget_refusal(d);
+    return rc == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
+}
+
+/* A signal ends us only after unchecked content is taken back. */
+static enum delivery_step update(struct delivery *d, const struct content *content,
+                                 const struct files_rights *rights, struct err *e)
+{
+    struct files files = {.content = content, .access = &d->settings->access, .restored = rights};
+    sigset_t fatal, before;
+
+    program_fatal_signals(&fatal);
+    pthread_sigmask(SIG_BLOCK, &fatal, &before);
+
+    enum delivery_step failed = change_files(d, &files, e);
+
+    if (destination_finish(&d->destination, e) != 0)
+        failed = DELIVERY_WRITE;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    files_fini(&files);
+    return failed;
+}
+
+static enum delivery_step reload(struct delivery *d, struct err *e)
+{
+    struct destination_marks marks = d->destination.marks;
+
+    if (run_command(d, DELIVERY_RELOAD, e) != DELIVERY_NONE)
+        return DELIVERY_RELOAD;
+    marks.reload_due = false;
+    return destination_mark(&d->destination, marks, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
+}
+
+static enum delivery_step put(struct delivery *d, const struct content *content,
+                              const struct files_rights *rights, struct err *e)
+{
+    const char *dest = d->settings->dest;
+
+    if (content != NULL && !content->is_dir && dest[strlen(dest) - 1] == '/') {
+        err_set(e, ERR_USAGE, "names a directory, but the content is one file; add its name");
+        return DELIVERY_WRITE;
+    }
+    if (delivery_open(d, e) != 0)
+        return DELIVERY_WRITE;
+    if (content != NULL && must_wait(d, content)) {
+        *e = d->refused.error;
+        copy_line(&d->last_line, &d->refused.last_line);
+        return DELIVERY_CHECK;
+    }
+    return update(d, content, rights, e);
+}
+
+static enum exit_status status_of(enum delivery_step failed)
+{
+    if (failed == DELIVERY_NONE)
+        return EXIT_FINE;
+    return failed == DELIVERY_CHECK || failed == DELIVERY_RELOAD ? EXIT_COMMAND : EXIT_ARGUMENTS;
+}
+
+enum exit_status delivery_put(struct delivery *d, const struct content *content,
+                              const struct files_rights *rights, struct err *e)
+{
+    d->has_replaced = false;
+    copy_line(&d->last_line, &(struct buf){0});
+    d->failed_step = put(d, content, rights, e);
+    if (d->failed_step == DELIVERY_NONE || d->has_replaced)
+        return EXIT_FINE;
+    turn_end(&d->turn);
+    return status_of(d->failed_step);
+}
+
+enum exit_status delivery_reload(struct delivery *d, struct err *e)
+{
+    if (d->failed_step == DELIVERY_NONE && delivery_must_reload(d))
+        d->failed_step = reload(d, e);
+    turn_end(&d->turn);
+    note_delivered(d);
+    return status_of(d->failed_step);
+}
+
+int delivery_require_reload(struct delivery *d, struct err *e)
+{
+    struct destination_marks marks = d->destination.marks;
+
+    marks.reload_due = true;
+    return destination_mark(&d->destination, marks, e);
+}
+
+int delivery_set_index(struct delivery *d, uint64_t index, struct err *e)
+{
+    int rc = delivery_open(d, e);
+    struct destination_marks marks = d->destination.marks;
+
+    marks.index = index;
+    return rc == 0 ? destination_mark(&d->destination, marks, e) : rc;
+}

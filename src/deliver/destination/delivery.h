@@ -1,0 +1,83 @@
+/* Takes content to its destination, without asking a server:
+ *
+ *     put:     compare -> take the turn -> stage -> check with {} -> replace -> check in place
+ *     reload:  reload -> end the turn
+ */
+#pragma once
+
+#include "cli/common/session.h"
+#include "deliver/destination/delivery_settings.h"
+#include "deliver/destination/destination.h"
+#include "deliver/destination/turn.h"
+
+/* Each attempt at content that has failed the check in place shows it to the service for a moment.
+ * But the cause may be a file that is about to arrive. So the first attempts are free. Later ones
+ * wait, twice as long each time, unless a file beside the destination was replaced. */
+#define DELIVERY_FREE_ATTEMPTS 5
+#define DELIVERY_WAIT_MIN_MS   30000
+#define DELIVERY_WAIT_MAX_MS   600000
+
+enum delivery_step {
+    DELIVERY_NONE,
+    DELIVERY_TURN,
+    DELIVERY_WRITE,
+    DELIVERY_CHECK,
+    DELIVERY_RELOAD
+};
+enum delivery_state { DELIVERY_INTACT, DELIVERY_EDITED, DELIVERY_MISSING };
+
+/* The caller sets `settings`, and leaves the rest zero. */
+struct delivery {
+    const struct delivery_settings *settings;
+    struct destination destination;
+    /* For the caller to set. After this time without the turn, the step DELIVERY_TURN fails. With
+     * 0, the delivery waits for five minutes, and then goes on all the same. */
+    uint64_t turn_limit_ms;
+    /* of the last delivery */
+    bool has_replaced;
+    enum delivery_step failed_step;
+    struct buf last_line; /* that a failed command printed, with --report-output */
+    /* private */
+    struct turn turn;
+    struct {
+        unsigned attempts; /* 0: nothing is refused */
+        uint64_t hash, wait_ms, until_ms;
+        uint32_t neighbours;
+        struct err error;
+        struct buf last_line;
+    } refused;
+    struct {
+        bool is_known;
+        uint32_t status, bytes; /* checksums of files_survey.h */
+    } delivered;
+    unsigned warned; /* a bit for each warning */
+};
+
+/* Does nothing if the destination is open, and its path still leads there. */
+int delivery_open(struct delivery *d, struct err *e) CP_MUST_CHECK;
+void delivery_close(struct delivery *d);
+
+/* Opens the destination if necessary. NULL as content removes it, without a check. `rights` is
+ * `restored` of files.h. It succeeds once the content is in place. Then delivery_reload must
+ * follow, with the same `e`. */
+enum exit_status delivery_put(struct delivery *d, const struct content *content,
+                              const struct files_rights *rights, struct err *e) CP_MUST_CHECK;
+bool delivery_must_reload(const struct delivery *d);
+/* Reloads if that is due. Also fails if delivery_put has met an error after replacing the files. */
+enum exit_status delivery_reload(struct delivery *d, struct err *e) CP_MUST_CHECK;
+/* Makes the next delivery reload even if it replaces nothing. The destination must be open. */
+int delivery_require_reload(struct delivery *d, struct err *e) CP_MUST_CHECK;
+/* Stores the index of the last successful round. */
+int delivery_set_index(struct delivery *d, uint64_t index, struct err *e) CP_MUST_CHECK;
+/* Content that has failed the check in place gets its free attempts again. */
+void delivery_forget_refusal(struct delivery *d);
+
+/* Whether a delivery would replace the files or reload. It changes none of them. */
+int delivery_would_change(struct delivery *d, const struct content *content, bool *changes,
+                          struct err *e) CP_MUST_CHECK;
+/* Whether there is nothing in place. The destination must be open. */
+bool delivery_is_missing(const struct delivery *d);
+/* Compares with the last content that this process has put or found in place; intact if there was
+ * none. The files are also missing if their path leads elsewhere now. Reads no file unless the
+ * status of one has changed. */
+enum delivery_state delivery_inspect(struct delivery *d);

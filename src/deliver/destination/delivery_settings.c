@@ -1,0 +1,89 @@
+/* The options that say how content reaches its destination. */
+#include "deliver/destination/delivery_settings.h"
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "cli/program/system_user.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#define SECRET_MODE 0600
+
+static int read_id(const char *kind, const char *name, id_t *out, struct err *e)
+{
+    uint64_t number = 0;
+
+    if (!num_u64(span_of(name), &number) || number >= (id_t)-1)
+        return err_set(e, ERR_USAGE, "--owner: there is no %s \"%s\"", kind, name);
+    *out = (id_t)number;
+    return 0;
+}
+
+static int read_owner(const char *text, struct files_access *out, struct err *e)
+{
+    char *group = mem_strdup(text);
+    char *user = strsep(&group, ":");
+    int rc = 0;
+
+    out->has_user = user[0] != '\0';
+    out->has_group = group != NULL;
+    if (out->has_user && !system_user_find(user, &out->user))
+        rc = read_id("user", user, &out->user, e);
+    if (rc == 0 && group != NULL && !system_user_find_group(group, &out->group))
+        rc = read_id("group", group, &out->group, e);
+    mem_free(user);
+    return rc;
+}
+
+static int read_mode(const char *text, struct files_access *out, struct err *e)
+{
+    const char *sign = strrchr(text, '='), *digits = sign != NULL ? sign + 1 : text;
+    unsigned long mode = strtoul(digits, NULL, 8);
+
+    if (text[0] == '\0')
+        return err_set(e, ERR_USAGE, "--mode is empty");
+    if (digits[strspn(digits, "01234567")] != '\0' || mode < S_IRUSR || mode > ACCESSPERMS)
+        return err_set(e, ERR_USAGE,
+                       "--mode must be an octal number from 400 to 777, as in 600 or '*.sh=755'");
+    if (sign == NULL) {
+        out->mode = (mode_t)mode;
+        return 0;
+    }
+    if (sign == text || sign - text > FILES_PATTERN_MAX_BYTES)
+        return err_set(e, ERR_USAGE, "--mode: a pattern must have from 1 to %d bytes",
+                       FILES_PATTERN_MAX_BYTES);
+    if (text[0] == '/' || strncmp(text, "./", 2) == 0 || sign[-1] == '/')
+        return err_set(e, ERR_USAGE,
+                       "--mode: a pattern names files below the destination, as in 'bin/*=755'");
+    if (out->rules_count == FILES_RULES_MAX)
+        return err_set(e, ERR_USAGE, "--mode takes at most %d patterns", FILES_RULES_MAX);
+    out->rules[out->rules_count++] =
+        (struct files_rule){span_make(text, (size_t)(sign - text)), (mode_t)mode};
+    return 0;
+}
+
+int delivery_settings_read(const struct opts *o, const char *dest, bool has_secrets,
+                           struct delivery_settings *out, struct err *e)
+{
+    const struct opt_value *modes = opts_get(o, "mode");
+
+    *out = (struct delivery_settings){
+        .dest = dest,
+        .check = opts_get(o, "check")->text,
+        .reload = opts_get(o, "reload")->text,
+        .command_timeout_ms = opts_ms(o, "command-timeout"),
+        .access.mode = has_secrets ? SECRET_MODE : 0,
+        .in_place = opts_flag(o, "in-place"),
+        .watches = opts_flag(o, "watch"),
+        .keeps_last_line = opts_flag(o, "report-output"),
+        .warns = opts_flag(o, "watch") || isatty(STDERR_FILENO) != 0,
+    };
+    out->checks_in_place = out->check != NULL && strstr(out->check, "{}") == NULL;
+
+    int rc = read_owner(opts_text(o, "owner"), &out->access, e);
+
+    for (size_t i = 0; rc == 0 && i < modes->items_count; i++)
+        rc = read_mode(modes->items[i], &out->access, e);
+    return rc;
+}

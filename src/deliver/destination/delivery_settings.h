@@ -1,0 +1,32 @@
+/* The options that say how content reaches its destination. */
+#pragma once
+
+#include "cli/common/opts.h"
+#include "deliver/files/files_access.h"
+
+/* clang-format off */
+#define DELIVERY_OPTIONS                                                                           \
+    {"check", NULL, OPT_TEXT, "command",                                                           \
+     "keep the old content if this fails; {} is the path of the new content", NULL},               \
+    {"reload", NULL, OPT_TEXT, "command", "run this after a change, until it succeeds", NULL},     \
+    {"owner", NULL, OPT_TEXT, "user:group", "owner and group of the files", NULL},                 \
+    {"mode", NULL, OPT_LIST, "[pattern=]mode",                                                     \
+     "mode of the files, or of those that match; secrets need 600", NULL},                         \
+    {"in-place", NULL, OPT_BOOL, NULL, "keep the directory, and replace its files one by one", NULL}
+/* clang-format on */
+
+struct delivery_settings {
+    const char *dest;
+    const char *check, *reload; /* or NULL */
+    int64_t command_timeout_ms;
+    struct files_access access;
+    bool in_place;
+    bool checks_in_place; /* the check has no {} */
+    bool watches;         /* --watch */
+    bool keeps_last_line; /* --report-output */
+    bool warns;           /* not from cron, which would send mail */
+};
+
+/* `out` borrows from `o`. `has_secrets` is true with --decrypt. */
+int delivery_settings_read(const struct opts *o, const char *dest, bool has_secrets,
+                           struct delivery_settings *out, struct err *e) CP_MUST_CHECK;

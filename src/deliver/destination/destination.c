@@ -1,0 +1,459 @@
+/* The path that pull keeps up to date: see destination.h. */
+#include "deliver/destination/destination.h"
+
+#include "base/num.h"
+#include "deliver/destination/mirror.h"
+#include "deliver/destination/written_names.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define OPEN_DIRECTORY (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+#define OLD            "old"
+#define NOT_PRIVATE    ((mode_t)(S_IRWXG | S_IRWXO))
+
+/* The three places that content can be in. stx_mode is 0 for an empty one. */
+struct places {
+    struct statx in_place, staged, old;
+};
+
+static int look(const struct destination *d, struct places *out, struct err *e)
+{
+    int rc = file_tree_status(d->parent, d->name.ptr, &out->in_place);
+
+    if (rc == 0)
+        rc = file_tree_status(d->stage, d->name.ptr, &out->staged);
+    if (rc == 0)
+        rc = file_tree_status(d->work, OLD, &out->old);
+    if (rc != 0)
+        err_sys(e, -rc, "look at the files");
+    return rc;
+}
+
+/* ---- marks ----
+ *
+ * The line has a fixed size within one sector, and is overwritten in place. That takes one sync,
+ * and needs no free space when a change is undone. It is `# INDEX OLD_INODE UNDO RELOAD_DUE`. */
+
+enum { DIGITS = 20, AT_INDEX = 2, AT_INODE = 23, AT_UNDO = 40, AT_RELOAD = 42, MARKS_BYTES = 44 };
+
+static void print_marks(struct destination_marks marks, char line[MARKS_BYTES + 1])
+{
+    snprintf(line, MARKS_BYTES + 1, "# %020" PRIu64 " %016" PRIx64 " %c %d\n", marks.index,
+             marks.old_inode, (char)marks.undo, marks.reload_due);
+}
+
+static int write_marks(struct destination *d, struct destination_marks marks, struct err *e)
+{
+    char line[MARKS_BYTES + 1];
+
+    print_marks(marks, line);
+    errno = ENOSPC; /* for a short write */
+    if (pwrite(d->marks_file, line, MARKS_BYTES, 0) != MARKS_BYTES || fdatasync(d->marks_file) != 0)
+        return err_sys(e, errno, "write %s", d->marks_path.ptr);
+    d->marks = marks;
+    return 0;
+}
+
+int destination_mark(struct destination *d, struct destination_marks marks, struct err *e)
+{
+    bool is_same = marks.index == d->marks.index && marks.reload_due == d->marks.reload_due &&
+                   marks.undo == d->marks.undo && marks.old_inode == d->marks.old_inode;
+
+    return is_same ? 0 : write_marks(d, marks, e);
+}
+
+static bool parse_marks(const char *line, struct destination_marks *out)
+{
+    static const char undos[] = {DESTINATION_NO_UNDO, DESTINATION_REMOVE, DESTINATION_RENAME,
+                                 DESTINATION_EXCHANGE, DESTINATION_MIRROR};
+    char printed[MARKS_BYTES + 1];
+
+    *out = (struct destination_marks){.index = strtoull(line + AT_INDEX, NULL, 10),
+                                      .old_inode = strtoull(line + AT_INODE, NULL, 16),
+                                      .undo = (enum destination_undo)line[AT_UNDO],
+                                      .reload_due = line[AT_RELOAD] == '1'};
+    print_marks(*out, printed);
+    return strcmp(line, printed) == 0 && memchr(undos, line[AT_UNDO], sizeof(undos)) != NULL;
+}
+
+/* Earlier versions wrote `INDEX INODE RELOAD_DUE`, with the inode of unchecked content, or 0. */
+static bool parse_first_marks(const char *line, const struct places *now,
+                              struct destination_marks *out)
+{
+    uint64_t unchecked;
+
+    *out = (struct destination_marks){.undo = DESTINATION_NO_UNDO};
+    if (!num_u64(span_make(line, DIGITS), &out->index) ||
+        !num_u64(span_make(line + DIGITS + 1, DIGITS), &unchecked) ||
+        !num_bool(span_make(line + AT_RELOAD, 1), &out->reload_due))
+        return false;
+    if (unchecked != 0 && now->old.stx_mode != 0) {
+        out->undo = DESTINATION_RENAME;
+    } else if (unchecked != 0 && unchecked == now->in_place.stx_ino) {
+        out->undo = now->staged.stx_mode != 0 ? DESTINATION_EXCHANGE : DESTINATION_REMOVE;
+        out->old_inode = now->staged.stx_ino;
+    }
+    return true;
+}
+
+static int read_marks(struct destination *d, struct err *e)
+{
+    char line[MARKS_BYTES + 2] = "";
+    ssize_t bytes = pread(d->marks_file, line, MARKS_BYTES + 1, 0);
+    struct destination_marks marks;
+    struct places now;
+
+    d->marks.undo = DESTINATION_NO_UNDO;
+    if (bytes <= 0)
+        return bytes == 0 ? 0 : err_sys(e, errno, "read %s", d->marks_path.ptr);
+    if (bytes == MARKS_BYTES && parse_marks(line, &d->marks))
+        return 0;
+
+    int rc = look(d, &now, e);
+
+    if (rc != 0)
+        return rc;
+    if (bytes == MARKS_BYTES && parse_first_marks(line, &now, &marks))
+        return write_marks(d, marks, e);
+    return err_set(e, ERR_MALFORMED, "%s is damaged; remove it, and reload the service",
+                   d->marks_path.ptr);
+}
+
+/* ---- a change ---- */
+
+/* Kubernetes opens all directories of a volume to a group. We close ours again, but trust none that
+ * everybody could write to. */
+static int keep_private(int dir, const char *path, struct err *e)
+{
+    struct stat status;
+
+    if (fstat(dir, &status) != 0)
+        return err_sys(e, errno, "open %s", path);
+    if (status.st_uid != geteuid() || (status.st_mode & S_IWOTH) != 0)
+        return err_set(e, ERR_USAGE, "%s must belong to this user and have mode 700", path);
+    if ((status.st_mode & NOT_PRIVATE) != 0 &&
+        fchmod(dir, status.st_mode & ALLPERMS & ~NOT_PRIVATE) != 0)
+        return err_sys(e, errno, "set mode 700 for %s", path);
+    return 0;
+}
+
+int destination_compare(struct destination *d, struct files *files, struct err *e)
+{
+    int rc = keep_private(d->work, d->work_path.ptr, e);
+
+    if (rc == 0)
+        rc = destination_finish(d, e); /* the last attempt may have failed */
+    if (rc == 0)
+        rc = files_compare(files, d->parent, d->name.ptr, e);
+    return rc == 0 ? written_names_check(d->work, buf_as_span(&files->paths), e) : rc;
+}
+
+int destination_stage(struct destination *d, const struct files *files, bool for_check,
+                      struct err *e)
+{
+    return for_check ? files_write(files, d->stage, d->name.ptr, e)
+                     : files_write_linked(files, d->stage, d->parent, e);
+}
+
+int destination_seal(struct destination *d, const struct files *files, struct err *e)
+{
+    return files_link(files, d->stage, d->parent, e);
+}
+
+static int keep_old(const struct destination *d, struct err *e)
+{
+    const struct mirror_end in_place = {d->parent, d->name.ptr}, old = {d->work, OLD};
+
+    return mirror_run(d->work, in_place, old, e) == 0 ? 0 : err_wrap(e, "keep the old content");
+}
+
+static int mark_undo(struct destination *d, enum destination_undo undo, uint64_t old_inode,
+                     struct err *e)
+{
+    struct destination_marks marks = d->marks;
+
+    marks.undo = undo;
+    marks.old_inode = old_inode;
+    return destination_mark(d, marks, e);
+}
+
+static int mark_reload_due(struct destination *d, struct err *e)
+{
+    struct destination_marks marks = d->marks;
+
+    marks.reload_due = true;
+    return destination_mark(d, marks, e);
+}
+
+static int replace_in_place(struct destination *d, struct err *e)
+{
+    const struct mirror_end staged = {d->stage, d->name.ptr}, in_place = {d->parent, d->name.ptr};
+    int rc = keep_old(d, e);
+
+    if (rc == 0)
+        rc = mark_undo(d, DESTINATION_MIRROR, 0, e);
+    return rc == 0 ? mirror_run(d->work, staged, in_place, e) : rc;
+}
+
+static int prepare_one_step(struct destination *d, const struct statx *old, bool unchecked,
+                            struct err *e)
+{
+    if (!unchecked)
+        return mark_reload_due(d, e);
+    if (old->stx_mode == 0)
+        return mark_undo(d, DESTINATION_REMOVE, 0, e);
+    if (S_ISDIR(old->stx_mode))
+        return mark_undo(d, DESTINATION_EXCHANGE, old->stx_ino, e);
+
+    int rc = keep_old(d, e);
+
+    return rc == 0 ? mark_undo(d, DESTINATION_RENAME, 0, e) : rc;
+}
+
+/* Files get a plain rename, which all file systems have and all watchers of files understand. */
+static int replace_in_one_step(struct destination *d, const struct statx *old, bool unchecked,
+                               struct err *e)
+{
+    const struct destination_marks before = d->marks;
+    const char *name = d->name.ptr;
+    bool exchanges = S_ISDIR(old->stx_mode);
+    int rc = prepare_one_step(d, old, unchecked, e);
+
+    if (rc != 0)
+        return rc;
+    if (renameat2(d->stage, name, d->parent, name, exchanges ? RENAME_EXCHANGE : 0) == 0)
+        return fsync(d->parent) == 0 ? 0 : err_sys(e, errno, "sync its directory");
+
+    int errnum = errno;
+    bool is_impossible = errnum == EBUSY || errnum == EXDEV || errnum == EINVAL ||
+                         errnum == ENOSYS || errnum == EOPNOTSUPP;
+
+    rc = destination_mark(d, before, e);
+    if (rc == 0 && is_impossible && exchanges) {
+        d->is_in_place = true;
+        return replace_in_place(d, e);
+    }
+    err_sys(e, errnum, "cannot be replaced");
+    if (is_impossible && !exchanges)
+        err_add(e, "; " FILES_NOT_REPLACEABLE);
+    if (rc != 0)
+        err_add(e, "; a reload stays due");
+    return -errnum;
+}
+
+int destination_replace(struct destination *d, struct files *files, bool unchecked, struct err *e)
+{
+    /* Somebody may have added a file while we wrote and checked. */
+    int rc = files_list_again(files, d->parent, e);
+    struct places now;
+
+    if (rc == 0)
+        rc = written_names_check(d->work, buf_as_span(&files->paths), e);
+    if (rc == 0)
+        rc = written_names_store(d->work, files->content, buf_as_span(&files->paths), e);
+    if (rc == 0)
+        rc = look(d, &now, e);
+    if (rc != 0)
+        return rc;
+    d->is_in_place = d->is_in_place || files->top_stays;
+    if (d->is_in_place && S_ISDIR(now.in_place.stx_mode))
+        return replace_in_place(d, e);
+    return replace_in_one_step(d, &now.in_place, unchecked, e);
+}
+
+int destination_remove(struct destination *d, struct err *e)
+{
+    int rc = mark_reload_due(d, e);
+
+    if (rc != 0)
+        return rc;
+    if (renameat(d->parent, d->name.ptr, d->stage, d->name.ptr) != 0 || fsync(d->parent) != 0)
+        return err_sys(e, errno, "cannot be removed");
+    return 0;
+}
+
+int destination_accept(struct destination *d, const struct files *files, struct err *e)
+{
+    const struct destination_marks marks = {.index = d->marks.index,
+                                            .reload_due = d->marks.reload_due ||
+                                                          d->marks.undo != DESTINATION_NO_UNDO,
+                                            .undo = DESTINATION_NO_UNDO};
+    int rc = destination_mark(d, marks, e);
+
+    return rc != 0 ? rc : written_names_store(d->work, files->content, SPAN(""), e);
+}
+
+/* Returns false with errno set. */
+static bool undo_one_step(const struct destination *d, const struct places *now)
+{
+    const char *name = d->name.ptr;
+    bool is_occupied = now->in_place.stx_mode != 0;
+
+    if (d->marks.undo == DESTINATION_RENAME && now->old.stx_mode != 0)
+        return renameat(d->work, OLD, d->parent, name) == 0;
+    if (d->marks.undo == DESTINATION_REMOVE && is_occupied && now->staged.stx_mode == 0)
+        return renameat(d->parent, name, d->stage, name) == 0;
+    if (d->marks.undo == DESTINATION_EXCHANGE && now->staged.stx_ino == d->marks.old_inode)
+        return renameat2(d->stage, name, d->parent, name, is_occupied ? RENAME_EXCHANGE : 0) == 0;
+    return true;
+}
+
+static int undo(const struct destination *d, struct err *e)
+{
+    const struct mirror_end old = {d->work, OLD}, in_place = {d->parent, d->name.ptr};
+    struct places now;
+    int rc = look(d, &now, e);
+
+    if (rc != 0)
+        return rc;
+    if (d->marks.undo == DESTINATION_MIRROR && now.old.stx_mode != 0)
+        return mirror_run(d->work, old, in_place, e);
+    return undo_one_step(d, &now) && fsync(d->parent) == 0 ? 0 : err_sys(e, errno, "cannot write");
+}
+
+int destination_finish(struct destination *d, struct err *e)
+{
+    if (d->marks.undo != DESTINATION_NO_UNDO && undo(d, e) != 0)
+        return err_wrap(e, "restore the old content");
+
+    int rc = mark_undo(d, DESTINATION_NO_UNDO, 0, e);
+
+    if (rc != 0)
+        return rc;
+    rc = files_remove(d->work, OLD);
+    if (rc == 0)
+        rc = files_remove(d->stage, d->name.ptr);
+    return rc != 0 ? err_sys(e, -rc, "remove %s", d->staged_path.ptr) : 0;
+}
+
+/* ---- opening ---- */
+
+static void split_path(const char *path, struct buf *parent, struct buf *name)
+{
+    size_t end = strlen(path);
+
+    while (end > 0 && path[end - 1] == '/')
+        end--;
+
+    const char *slash = memrchr(path, '/', end);
+    size_t start = slash != NULL ? (size_t)(slash - path) + 1 : 0;
+
+    buf_span(parent, start > 0 ? span_make(path, start) : SPAN("."));
+    buf_add(name, path + start, end - start);
+}
+
+static void set_path(struct buf *path, const char *parent, const char *name, const char *below)
+{
+    buf_printf(path, "%s/.%s.copse%s", strcmp(parent, "/") == 0 ? "" : parent, name, below);
+    (void)buf_cstr(path);
+}
+
+/* Sets the name, the parent and the paths. */
+static int locate(struct destination *d, const char *path, struct err *e)
+{
+    struct buf parent = {0};
+    char absolute[PATH_MAX];
+    int rc = 0;
+
+    split_path(path, &parent, &d->name);
+
+    const char *name = buf_cstr(&d->name);
+
+    if (realpath(buf_cstr(&parent), absolute) != NULL)
+        d->parent = open(absolute, OPEN_DIRECTORY);
+    if (d->parent < 0) {
+        rc = err_sys(e, errno, "open the directory %s", parent.ptr);
+    } else if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || name[0] == '\0') {
+        rc = err_set(e, ERR_USAGE, "give the name of the file or directory that pull replaces");
+    } else {
+        set_path(&d->work_path, absolute, name, "");
+        set_path(&d->marks_path, absolute, name, "/marks");
+        set_path(&d->given_marks_path, parent.ptr, name, "/marks");
+        buf_printf(&d->staged_path, "%s/new/%s", d->work_path.ptr, name);
+        (void)buf_cstr(&d->staged_path);
+    }
+    buf_fini(&parent);
+    return rc;
+}
+
+static int open_private_directory(int dir, const char *name, const char *path, int *fd,
+                                  struct err *e)
+{
+    if (mkdirat(dir, name, S_IRWXU) == 0 || errno == EEXIST)
+        *fd = openat(dir, name, OPEN_DIRECTORY);
+    return *fd < 0 ? err_sys(e, errno, "open %s", path) : keep_private(*fd, path, e);
+}
+
+static int lock_state(struct destination *d, struct err *e)
+{
+    const char *work = d->work_path.ptr;
+    int rc = open_private_directory(d->parent, strrchr(work, '/') + 1, work, &d->work, e);
+
+    if (rc == 0)
+        rc = open_private_directory(d->work, "new", work, &d->stage, e);
+    if (rc != 0)
+        return rc;
+    d->marks_file = openat(d->work, "marks", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (d->marks_file < 0 || fsync(d->work) != 0 || fsync(d->parent) != 0)
+        return err_sys(e, errno, "write to %s", work);
+    if (flock(d->marks_file, LOCK_EX | LOCK_NB) == 0)
+        return 0;
+    return errno == EWOULDBLOCK ? err_set(e, ERR_USAGE, "is locked by another pull")
+                                : err_sys(e, errno, "lock %s", work);
+}
+
+static const struct destination closed = {.parent = -1, .work = -1, .stage = -1, .marks_file = -1};
+
+int destination_open(struct destination *d, const char *path, struct err *e)
+{
+    *d = closed;
+
+    int rc = locate(d, path, e);
+
+    if (rc == 0)
+        rc = lock_state(d, e);
+    if (rc == 0)
+        rc = read_marks(d, e);
+    if (rc == 0)
+        rc = destination_finish(d, e);
+    if (rc != 0)
+        destination_close(d);
+    return rc;
+}
+
+static bool leads_to(const char *path, int fd)
+{
+    struct stat opened, named;
+
+    return fstat(fd, &opened) == 0 && stat(path, &named) == 0 && opened.st_dev == named.st_dev &&
+           opened.st_ino == named.st_ino;
+}
+
+bool destination_is_open(const struct destination *d)
+{
+    return d->name.ptr != NULL && leads_to(d->marks_path.ptr, d->marks_file) &&
+           leads_to(d->given_marks_path.ptr, d->marks_file);
+}
+
+void destination_close(struct destination *d)
+{
+    const int fds[] = {d->parent, d->work, d->stage, d->marks_file};
+
+    for (size_t i = 0; i < CP_COUNT(fds); i++) {
+        if (d->name.ptr != NULL && fds[i] >= 0)
+            close(fds[i]);
+    }
+    buf_fini(&d->name);
+    buf_fini(&d->work_path);
+    buf_fini(&d->staged_path);
+    buf_fini(&d->marks_path);
+    buf_fini(&d->given_marks_path);
+    *d = closed;
+}

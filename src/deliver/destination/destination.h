@@ -1,0 +1,72 @@
+/* The path that pull keeps up to date. A change of it can be undone, also after a crash. All state
+ * is beside it, in .NAME.copse:
+ *
+ *     marks      struct destination_marks as one line; holds the flock
+ *     names      the paths that pull has written into a directory
+ *     new/NAME   the new content; after an exchange, the old content
+ *     old        links to the old content, or copies, if it is not exchanged
+ *
+ * Between changes, all files there read as comments: see state_file.h.
+ *
+ * A change is: compare, stage, replace, perhaps accept, and in any case finish. A file is replaced
+ * by a rename, and a directory by an exchange. A directory that must stay is changed in place, file
+ * by file. Before the first step that may have to be undone, the marks say how to undo it. Undoing
+ * can be repeated, and does not depend on what a check has done to the new content. */
+#pragma once
+
+#include "deliver/files/files.h"
+
+/* How to get the old content back. The letters are stored. */
+enum destination_undo {
+    DESTINATION_NO_UNDO = '-',
+    DESTINATION_REMOVE = 'r',   /* there was none */
+    DESTINATION_RENAME = 'f',   /* `old` is the file */
+    DESTINATION_EXCHANGE = 'x', /* new/NAME is the directory, if it has `old_inode` */
+    DESTINATION_MIRROR = 'm',   /* `old` is a tree with the files */
+};
+
+struct destination_marks {
+    uint64_t index;  /* of the last successful round */
+    bool reload_due; /* not counting content that would be undone */
+    enum destination_undo undo;
+    uint64_t old_inode;
+};
+
+struct destination {
+    struct buf name;
+    struct buf work_path, staged_path, marks_path; /* absolute */
+    struct buf given_marks_path; /* through the links of the path that was given */
+    int parent, work, stage, marks_file;
+    struct destination_marks marks;
+    bool is_in_place; /* set by the caller, or by destination_replace if it cannot exchange */
+};
+
+/* Locks the destination, and finishes the change of a pull that was killed. A failure leaves it
+ * closed. */
+int destination_open(struct destination *d, const char *path, struct err *e) CP_MUST_CHECK;
+/* False if opening failed, if the state was removed or moved since, or if the path leads elsewhere
+ * now. A zeroed destination is closed. */
+bool destination_is_open(const struct destination *d);
+void destination_close(struct destination *d);
+
+/* Finishes an earlier change, and sets `files->differ`. Fails if others have files there. */
+int destination_compare(struct destination *d, struct files *files, struct err *e) CP_MUST_CHECK;
+/* Writes the new content to `staged_path`. With `for_check` it shares no file with the old content,
+ * so a command may change it. */
+int destination_stage(struct destination *d, const struct files *files, bool for_check,
+                      struct err *e) CP_MUST_CHECK;
+/* After that command: makes the staged content durable. */
+int destination_seal(struct destination *d, const struct files *files, struct err *e) CP_MUST_CHECK;
+/* Puts the staged content in place. A reload becomes due now, or when it is accepted. */
+int destination_replace(struct destination *d, struct files *files, bool unchecked,
+                        struct err *e) CP_MUST_CHECK;
+/* In place of stage and replace, if there is no content. A reload becomes due. */
+int destination_remove(struct destination *d, struct err *e) CP_MUST_CHECK;
+/* Keeps the content that is in place, which must be that of `files`. */
+int destination_accept(struct destination *d, const struct files *files,
+                       struct err *e) CP_MUST_CHECK;
+/* Undoes a change that was not accepted, and removes the content that is not in place. */
+int destination_finish(struct destination *d, struct err *e) CP_MUST_CHECK;
+/* Stores the marks durably. */
+int destination_mark(struct destination *d, struct destination_marks marks,
+                     struct err *e) CP_MUST_CHECK;

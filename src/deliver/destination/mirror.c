@@ -1,0 +1,265 @@
+/* Makes one file or tree equal to another: see mirror.h. */
+#include "deliver/destination/mirror.h"
+
+#include "base/durable_file.h"
+#include "base/file.h"
+#include "deliver/destination/written_names.h"
+#include "deliver/files/file_tree.h"
+#include "deliver/files/files_access.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define DRAFT ".copse-draft" /* a link in the state directory, or a copy beside its target */
+
+struct mirror {
+    int work;
+    json_t *written;
+    struct buf path; /* below the top */
+    size_t depth;
+    struct err *e;
+};
+
+/* A file or directory of either tree. */
+struct side {
+    struct mirror_end at;
+    struct statx status;
+    int fd; /* -1 unless it is a regular file or a directory */
+    struct files_rights rights;
+};
+
+/* `m->e` has the problem. */
+static int blame(const struct mirror *m)
+{
+    const struct err problem = *m->e;
+
+    return m->depth == 0 ? problem.code : content_refuse(buf_as_span(&m->path), problem.text, m->e);
+}
+
+static int fail(const struct mirror *m, int errnum)
+{
+    err_sys(m->e, errnum, "cannot write");
+    return blame(m);
+}
+
+static int side_open(const struct mirror *m, struct side *s)
+{
+    int rc = file_tree_status(s->at.dir, s->at.name, &s->status);
+
+    if (S_ISREG(s->status.stx_mode) || S_ISDIR(s->status.stx_mode)) {
+        s->fd = file_tree_open(s->at.dir, s->at.name);
+        rc = s->fd < 0 ? -errno : files_rights_read(s->fd, &s->status, &s->rights);
+    }
+    return rc != 0 ? fail(m, -rc) : 0;
+}
+
+static void side_close(struct side *s)
+{
+    if (s->fd >= 0)
+        close(s->fd);
+    files_rights_fini(&s->rights);
+    *s = (struct side){.at = s->at, .fd = -1};
+}
+
+/* A step for one name in the directories `from` and `to`. */
+typedef int name_step(struct mirror *m, struct mirror_end from, struct mirror_end to);
+
+static int for_names(struct mirror *m, int listed, int from, int to, name_step *step)
+{
+    size_t path_bytes = m->path.len;
+    struct buf names = {0};
+    int rc = m->depth > FILES_DEPTH_MAX ? -ELOOP : file_tree_list(listed, &names);
+
+    if (rc != 0)
+        return fail(m, -rc);
+    m->depth++;
+    for (size_t at = 0; rc == 0 && at < names.len; at += strlen(names.ptr + at) + 1) {
+        const char *name = names.ptr + at;
+
+        buf_printf(&m->path, "%s%s", path_bytes > 0 ? "/" : "", name);
+        rc = step(m, (struct mirror_end){from, name}, (struct mirror_end){to, name});
+        m->path.len = path_bytes;
+    }
+    m->depth--;
+    buf_fini(&names);
+    return rc;
+}
+
+/* ---- removing ---- */
+
+/* `from.dir` is -1 if the source has no such directory. */
+static int remove_surplus(struct mirror *m, struct mirror_end from, struct mirror_end to)
+{
+    struct statx source = {0};
+    int rc = from.dir >= 0 ? file_tree_status(from.dir, from.name, &source) : 0;
+
+    if (rc != 0)
+        return fail(m, -rc);
+    if (source.stx_mode != 0 ||
+        (json_object_get(m->written, buf_cstr(&m->path)) == NULL && strcmp(to.name, DRAFT) != 0))
+        return 0;
+    if (unlinkat(to.dir, to.name, 0) == 0)
+        return 0;
+
+    int dir = errno == EISDIR ? file_tree_open(to.dir, to.name) : -1;
+
+    if (dir < 0)
+        return fail(m, errno);
+    (void)fchmod(dir, S_IRWXU); /* if this fails and matters, the next step says so */
+    rc = for_names(m, dir, -1, dir, remove_surplus);
+    close(dir);
+    if (rc == 0 && unlinkat(to.dir, to.name, AT_REMOVEDIR) != 0 && errno != ENOTEMPTY)
+        return fail(m, errno);
+    return rc;
+}
+
+/* ---- files ---- */
+
+/* Returns false with errno set, which is EXDEV if only a copy will do. */
+static bool link_into_place(const struct mirror *m, struct mirror_end from, struct mirror_end to)
+{
+    if (linkat(from.dir, from.name, m->work, DRAFT, 0) != 0) {
+        errno = EXDEV;
+        return false;
+    }
+    if (renameat(m->work, DRAFT, to.dir, to.name) == 0)
+        return true;
+
+    int errnum = errno;
+
+    (void)unlinkat(m->work, DRAFT, 0); /* otherwise the next mirror removes it */
+    errno = errnum;
+    return false;
+}
+
+static int copy_into_place(const struct mirror *m, const struct side *from, struct span bytes,
+                           struct mirror_end to)
+{
+    const struct timespec times[] = {
+        {.tv_nsec = UTIME_OMIT}, {from->status.stx_mtime.tv_sec, from->status.stx_mtime.tv_nsec}};
+    int rc = files_remove(to.dir, DRAFT);
+    int fd = rc == 0 ? openat(to.dir, DRAFT, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
+
+    if (fd < 0)
+        return fail(m, rc != 0 ? -rc : errno);
+    rc = file_write_fd(fd, bytes);
+    if (rc != 0 || futimens(fd, times) != 0)
+        rc = fail(m, rc != 0 ? -rc : errno);
+    else if (files_rights_set(fd, &from->rights, m->e) != 0)
+        rc = blame(m);
+
+    int closed = durable_file_close(fd);
+
+    if (rc == 0 && (closed != 0 || renameat(to.dir, DRAFT, to.dir, to.name) != 0))
+        rc = fail(m, closed != 0 ? -closed : errno);
+    if (rc != 0)
+        (void)unlinkat(to.dir, DRAFT, 0); /* otherwise the next mirror removes it */
+    return rc;
+}
+
+/* A file that cannot be read is equal to none. */
+static bool are_equal(const struct side *from, const struct side *to)
+{
+    struct buf ours = {0}, theirs = {0};
+    size_t bytes = from->status.stx_size;
+    bool are = S_ISREG(to->status.stx_mode) && to->status.stx_size == bytes &&
+               files_rights_equal(&to->rights, &from->rights) &&
+               file_read_fd(from->fd, bytes, &ours) == 0 &&
+               file_read_fd(to->fd, bytes, &theirs) == 0 &&
+               span_eq(buf_as_span(&ours), buf_as_span(&theirs));
+
+    buf_fini(&ours);
+    buf_fini(&theirs);
+    return are;
+}
+
+static int mirror_file(const struct mirror *m, const struct side *from, const struct side *to)
+{
+    if (file_tree_is_same(&from->status, &to->status) || are_equal(from, to) ||
+        link_into_place(m, from->at, to->at))
+        return 0;
+    if (errno != EXDEV || lseek(from->fd, 0, SEEK_SET) != 0)
+        return fail(m, errno);
+
+    struct buf bytes = {0};
+    int rc = file_read_fd(from->fd, from->status.stx_size, &bytes);
+
+    rc = rc == 0 ? copy_into_place(m, from, buf_as_span(&bytes), to->at) : fail(m, -rc);
+    buf_fini(&bytes);
+    return rc;
+}
+
+/* ---- directories ---- */
+
+static name_step mirror_name;
+
+static int mirror_directory(struct mirror *m, const struct side *from, const struct side *to)
+{
+    bool sets_rights = m->depth > 0 || (files_rights_are_ours(from->rights.user) &&
+                                        files_rights_are_ours(to->rights.user));
+    struct files_rights writable = from->rights;
+
+    if (geteuid() != 0)
+        writable.mode |= S_IRWXU;
+    if (sets_rights && files_rights_set(to->fd, &writable, m->e) != 0)
+        return blame(m);
+
+    int rc = for_names(m, from->fd, from->fd, to->fd, mirror_name);
+
+    if (rc == 0)
+        rc = for_names(m, to->fd, from->fd, to->fd, remove_surplus);
+    if (rc == 0 && sets_rights && files_rights_set(to->fd, &from->rights, m->e) != 0)
+        return blame(m);
+    return rc == 0 && fsync(to->fd) != 0 ? fail(m, errno) : rc;
+}
+
+/* Afterwards `to` is a directory exactly if `from` is one. */
+static int match_kind(struct mirror *m, const struct side *from, struct side *to)
+{
+    bool is_dir = S_ISDIR(from->status.stx_mode);
+    int rc = 0;
+
+    if (is_dir == S_ISDIR(to->status.stx_mode))
+        return 0;
+    if (to->status.stx_mode != 0)
+        rc = remove_surplus(m, (struct mirror_end){.dir = -1}, to->at);
+    if (rc == 0 && is_dir && mkdirat(to->at.dir, to->at.name, S_IRWXU) != 0)
+        rc = fail(m, errno);
+    side_close(to);
+    return rc == 0 ? side_open(m, to) : rc;
+}
+
+static int mirror_name(struct mirror *m, struct mirror_end from, struct mirror_end to)
+{
+    struct side source = {.at = from, .fd = -1}, target = {.at = to, .fd = -1};
+    int rc = side_open(m, &source);
+
+    if (rc == 0 && source.fd < 0)
+        rc = fail(m, source.status.stx_mode == 0 ? ENOENT : EOPNOTSUPP);
+    if (rc == 0)
+        rc = side_open(m, &target);
+    if (rc == 0)
+        rc = match_kind(m, &source, &target);
+    if (rc == 0)
+        rc = S_ISDIR(source.status.stx_mode) ? mirror_directory(m, &source, &target)
+                                             : mirror_file(m, &source, &target);
+    side_close(&source);
+    side_close(&target);
+    return rc;
+}
+
+int mirror_run(int work, struct mirror_end from, struct mirror_end to, struct err *e)
+{
+    struct mirror m = {.work = work, .e = e};
+    int rc = files_remove(work, DRAFT);
+
+    rc = rc == 0 ? written_names_read(work, &m.written, e) : fail(&m, -rc);
+    if (rc == 0)
+        rc = mirror_name(&m, from, to);
+    if (rc == 0 && fsync(to.dir) != 0)
+        rc = fail(&m, errno);
+    json_decref(m.written);
+    buf_fini(&m.path);
+    return rc;
+}

@@ -1,0 +1,391 @@
+/* What a machine needs to go back: see way_back.h. Each file begins with the number of its format.
+ */
+#include "deliver/destination/way_back.h"
+
+#include "base/durable_file.h"
+#include "base/mem.h"
+#include "base/proto/limits.h"
+#include "deliver/destination/state_file.h"
+#include "deliver/files/files_survey.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define WAY_BACK_FILE  "way-back"
+#define CANDIDATE_FILE "candidate"
+#define LIVE_FILE      "live"
+#define RIGHTS_FILE    "rights"
+#define FORMAT         1
+#define NODE_MIN_BYTES 24
+
+/* ---- files ---- */
+
+static int begin_reading(const struct destination *d, const char *name, struct buf *bytes,
+                         struct reader *r, struct err *e)
+{
+    int rc = state_file_read(d->work, name, bytes, e);
+
+    *r = (struct reader){.rest = buf_as_span(bytes)};
+    r->wrong = rc != 0 || state_file_take_number(r, FORMAT) != FORMAT;
+    return rc;
+}
+
+static struct buf begin_writing(void)
+{
+    struct buf bytes = {0};
+
+    state_file_add_number(&bytes, FORMAT);
+    return bytes;
+}
+
+/* Writes nothing if the file says the same. Finishes `bytes`. */
+static int end_writing(const struct destination *d, const char *name, struct buf *bytes,
+                       struct err *e)
+{
+    struct buf before = {0};
+    int rc = 0;
+
+    if (state_file_read(d->work, name, &before, NULL) != 0 ||
+        !span_eq(buf_as_span(&before), buf_as_span(bytes)))
+        rc = state_file_write(d->work, name, buf_as_span(bytes), e);
+    buf_fini(&before);
+    buf_fini(bytes);
+    return rc;
+}
+
+/* The same, for a file that would mislead if it were out of date. */
+static int end_writing_or_remove(const struct destination *d, const char *name, struct buf *bytes,
+                                 struct err *e)
+{
+    int rc = end_writing(d, name, bytes, e);
+
+    if (rc != 0 && durable_file_remove(d->work, name, NULL) != 0)
+        err_add(e, "; the old one stays");
+    return rc;
+}
+
+/* ---- inputs ---- */
+
+static void add_input(struct buf *out, struct span key, const struct content *top)
+{
+    size_t nodes = top != NULL ? top->count : 0;
+
+    state_file_add_text(out, key);
+    state_file_add_number(out, nodes);
+    for (size_t i = 0; i < nodes; i++) {
+        state_file_add_number(out, top[i].is_dir);
+        state_file_add_text(out, top[i].key);
+        state_file_add_text(out, top[i].value);
+    }
+}
+
+/* `inputs` may be NULL. `wanted` says which of them to add; NULL: all. */
+static void add_inputs(struct buf *out, const struct inputs *inputs, const bool *wanted)
+{
+    size_t total = inputs != NULL ? inputs->count : 0, count = 0;
+
+    for (size_t i = 0; i < total; i++)
+        count += wanted == NULL || wanted[i];
+    state_file_add_number(out, count);
+    for (size_t i = 0; i < total; i++) {
+        if (wanted == NULL || wanted[i])
+            add_input(out, inputs->items[i].key, inputs->items[i].content);
+    }
+}
+
+static struct inputs *take_inputs(struct reader *r)
+{
+    size_t count = state_file_take_number(r, LIMIT_WATCH_KEYS);
+    struct inputs *inputs = count > 0 ? inputs_new(count) : NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        struct span key = state_file_take_text(r);
+        size_t total = state_file_take_number(r, r->rest.len / NODE_MIN_BYTES);
+        struct listing_node *nodes = mem_zalloc((total + 1) * sizeof(*nodes));
+
+        for (size_t k = 0; k < total; k++) {
+            nodes[k].dir = state_file_take_number(r, 1) != 0;
+            nodes[k].key = state_file_take_text(r);
+            nodes[k].value = state_file_take_text(r);
+        }
+        r->wrong = inputs_set(inputs, i, key, nodes, total, &(struct err){0}) != 0 || r->wrong;
+        mem_free(nodes);
+    }
+    return inputs;
+}
+
+int way_back_keep_live(const struct destination *d, const struct inputs *inputs,
+                       const bool *is_live, struct err *e)
+{
+    struct buf bytes = begin_writing();
+
+    add_inputs(&bytes, inputs, is_live);
+    return end_writing_or_remove(d, LIVE_FILE, &bytes, e);
+}
+
+/* Returns NULL unless the file is whole. Older live data are better than no way back. */
+static struct inputs *read_live(const struct destination *d)
+{
+    struct buf bytes = {0};
+    struct reader r;
+    struct inputs *live =
+        begin_reading(d, LIVE_FILE, &bytes, &r, NULL) == 0 ? take_inputs(&r) : NULL;
+
+    if (state_file_check_end(&r, LIVE_FILE, NULL) != 0) {
+        inputs_free(live);
+        live = NULL;
+    }
+    buf_fini(&bytes);
+    return live;
+}
+
+void way_back_merge(const struct way_back *way_back, const struct inputs *newest,
+                    const bool *is_live, struct input *items)
+{
+    const struct inputs *live = newest != NULL ? newest : way_back->live;
+
+    for (size_t i = 0; i < way_back->inputs->count; i++) {
+        items[i] = way_back->inputs->items[i];
+        for (size_t k = 0; is_live[i] && live != NULL && k < live->count; k++) {
+            if (span_eq(live->items[k].key, items[i].key))
+                items[i] = live->items[k];
+        }
+    }
+}
+
+/* ---- records: the way back and the candidate ---- */
+
+static struct buf encode_record(uint64_t version, const struct content *files,
+                                const struct inputs *inputs)
+{
+    struct buf bytes = begin_writing();
+
+    state_file_add_number(&bytes, version);
+    state_file_add_number(&bytes, 1);
+    add_input(&bytes, files != NULL ? files->key : SPAN(""), files);
+    add_inputs(&bytes, inputs, NULL);
+    return bytes;
+}
+
+static int read_record(const struct destination *d, const char *name, struct way_back *out,
+                       struct err *e)
+{
+    struct buf bytes = {0};
+    struct reader r;
+    int rc = begin_reading(d, name, &bytes, &r, e);
+
+    *out = (struct way_back){0};
+    if (rc == 0) {
+        out->version = state_file_take_number(&r, UINT64_MAX);
+        out->files = take_inputs(&r);
+        out->inputs = take_inputs(&r);
+        r.wrong = r.wrong || out->files == NULL;
+        rc = state_file_check_end(&r, name, e);
+    }
+    buf_fini(&bytes);
+    return rc;
+}
+
+int way_back_read(const struct destination *d, struct way_back *out, struct err *e)
+{
+    int rc = read_record(d, WAY_BACK_FILE, out, e);
+
+    if (rc == 0)
+        out->live = read_live(d);
+    return rc;
+}
+
+void way_back_fini(struct way_back *way_back)
+{
+    inputs_free(way_back->files);
+    inputs_free(way_back->inputs);
+    inputs_free(way_back->live);
+    *way_back = (struct way_back){0};
+}
+
+bool way_back_is_missing(const struct destination *d)
+{
+    return faccessat(d->work, WAY_BACK_FILE, F_OK, 0) != 0 && errno == ENOENT;
+}
+
+int way_back_record(const struct destination *d, bool is_proven, uint64_t version,
+                    const struct content *content, const struct inputs *inputs, struct err *e)
+{
+    struct buf bytes = encode_record(version, content, inputs);
+
+    if (!is_proven)
+        return end_writing_or_remove(d, CANDIDATE_FILE, &bytes, e);
+
+    int rc = end_writing(d, WAY_BACK_FILE, &bytes, e);
+
+    return rc == 0 ? durable_file_remove(d->work, CANDIDATE_FILE, e) : rc;
+}
+
+static int save_files(const struct destination *d, uint64_t version, const struct inputs *inputs,
+                      struct err *e)
+{
+    struct inputs *files = NULL;
+    int rc = files_survey_read(d->parent, d->name.ptr, &files, e);
+
+    if (rc == 0) {
+        struct buf bytes = encode_record(version, files->items[0].content, inputs);
+
+        rc = end_writing(d, WAY_BACK_FILE, &bytes, e);
+    }
+    inputs_free(files);
+    return rc;
+}
+
+int way_back_save_files(const struct destination *d, const struct inputs *inputs, struct err *e)
+{
+    struct way_back candidate;
+    bool has_candidate = read_record(d, CANDIDATE_FILE, &candidate, NULL) == 0;
+    int rc = save_files(d, 0, has_candidate ? candidate.inputs : inputs, e);
+
+    way_back_fini(&candidate);
+    return rc;
+}
+
+static bool has_record(const struct destination *d, const char *name, uint64_t version)
+{
+    struct way_back record;
+    bool has_it = read_record(d, name, &record, NULL) == 0 && record.version == version;
+
+    way_back_fini(&record);
+    return has_it;
+}
+
+/* There is no candidate if a crash came just after the rename, if the disk was full, or if version
+ * 1.0.0 has begun the bake. */
+int way_back_prove(const struct destination *d, uint64_t version, struct err *e)
+{
+    if (!has_record(d, CANDIDATE_FILE, version))
+        return has_record(d, WAY_BACK_FILE, version) ? 0 : save_files(d, version, NULL, e);
+    if (renameat(d->work, CANDIDATE_FILE, d->work, WAY_BACK_FILE) != 0 || fsync(d->work) != 0)
+        return err_sys(e, errno, "rename the state file \"%s\"", CANDIDATE_FILE);
+    return 0;
+}
+
+int way_back_remove(const struct destination *d, bool all, struct err *e)
+{
+    static const char *const names[] = {WAY_BACK_FILE, CANDIDATE_FILE, LIVE_FILE, RIGHTS_FILE};
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < (all ? CP_COUNT(names) : 1); i++)
+        rc = durable_file_remove(d->work, names[i], e);
+    return rc;
+}
+
+/* ---- rights ---- */
+
+struct saved_rights {
+    struct span path, acl, default_acl;
+    bool is_dir;
+    mode_t mode;
+    uid_t user;
+    gid_t group;
+};
+
+static void add_rights(struct buf *out, const struct saved_rights *rights)
+{
+    state_file_add_text(out, rights->path);
+    state_file_add_number(out, rights->is_dir);
+    state_file_add_number(out, rights->mode);
+    state_file_add_number(out, rights->user);
+    state_file_add_number(out, rights->group);
+    state_file_add_text(out, rights->acl);
+    state_file_add_text(out, rights->default_acl);
+}
+
+/* Returns false at the end, and where the file is damaged. */
+static bool take_rights(struct reader *r, struct saved_rights *out)
+{
+    out->path = state_file_take_text(r);
+    out->is_dir = state_file_take_number(r, 1) != 0;
+    out->mode = (mode_t)state_file_take_number(r, ALLPERMS);
+    out->user = (uid_t)state_file_take_number(r, UINT32_MAX);
+    out->group = (gid_t)state_file_take_number(r, UINT32_MAX);
+    out->acl = state_file_take_text(r);
+    out->default_acl = state_file_take_text(r);
+    return !r->wrong && !r->short_of;
+}
+
+/* Returns 0 or -errno. */
+static int add_rights_in_place(struct buf *out, const struct file_walk *w)
+{
+    struct files_rights rights = {0};
+    int fd = file_tree_open(w->dir, w->name);
+    int rc = fd < 0 ? -errno : files_rights_read(fd, &w->status, &rights);
+
+    if (fd >= 0)
+        close(fd);
+    add_rights(out,
+               &(struct saved_rights){buf_as_span(&w->path), buf_as_span(&rights.acl),
+                                      buf_as_span(&rights.default_acl), S_ISDIR(w->status.stx_mode),
+                                      rights.mode, rights.user, rights.group});
+    files_rights_fini(&rights);
+    return rc;
+}
+
+int way_back_save_rights(const struct destination *d, bool keeps_missing, struct err *e)
+{
+    struct buf bytes = begin_writing(), before = {0}, path = {0};
+    json_t *in_place = json_object();
+    struct saved_rights old;
+    struct file_walk w;
+    struct reader r;
+    int rc = 0;
+
+    file_walk_begin(&w, d->parent, d->name.ptr);
+    while (rc == 0 && file_walk_next(&w)) {
+        if (!S_ISDIR(w.status.stx_mode) && !S_ISREG(w.status.stx_mode))
+            continue;
+        rc = add_rights_in_place(&bytes, &w);
+        if (rc == 0 && json_object_set_new_nocheck(in_place, w.path.ptr, json_true()) != 0)
+            rc = -ENOMEM;
+        if (rc != 0)
+            rc = file_walk_refuse(&w, strerror(-rc), e);
+    }
+    rc = file_walk_end(&w, rc, e);
+    if (keeps_missing && begin_reading(d, RIGHTS_FILE, &before, &r, NULL) == 0) {
+        while (take_rights(&r, &old)) {
+            buf_clear(&path);
+            buf_span(&path, old.path);
+            if (json_object_get(in_place, buf_cstr(&path)) == NULL)
+                add_rights(&bytes, &old);
+        }
+    }
+    if (rc == 0)
+        rc = end_writing(d, RIGHTS_FILE, &bytes, e);
+    json_decref(in_place);
+    buf_fini(&path);
+    buf_fini(&before);
+    buf_fini(&bytes);
+    return rc;
+}
+
+void way_back_read_rights(const struct destination *d, const struct content *content,
+                          struct files_rights *out)
+{
+    struct buf bytes = {0};
+    struct saved_rights saved;
+    struct reader r;
+    int rc = begin_reading(d, RIGHTS_FILE, &bytes, &r, NULL);
+
+    while (rc == 0 && take_rights(&r, &saved)) {
+        const struct content *node = content_find(content, saved.path);
+
+        if (node == NULL || node->is_dir != saved.is_dir || out[node - content].mode != 0)
+            continue;
+
+        struct files_rights *rights = &out[node - content];
+
+        *rights =
+            (struct files_rights){.mode = saved.mode, .user = saved.user, .group = saved.group};
+        buf_span(&rights->acl, saved.acl);
+        buf_span(&rights->default_acl, saved.default_acl);
+    }
+    buf_fini(&bytes);
+}

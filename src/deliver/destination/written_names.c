@@ -1,0 +1,73 @@
+/* The list of what pull has written: see written_names.h. */
+#include "deliver/destination/written_names.h"
+
+#include "deliver/destination/state_file.h"
+
+#include <errno.h>
+
+#define LIST "names"
+
+/* Earlier versions wrote the list as it is. Such a file is converted. */
+static int read_list(int work, struct buf *list, struct err *e)
+{
+    struct err why;
+    int rc = state_file_read(work, LIST, list, &why);
+
+    if (rc == ERR_MALFORMED && list->ptr[list->len - 1] == '\0')
+        rc = state_file_write(work, LIST, buf_as_span(list), &why);
+    (void)buf_cstr(list);
+    return rc == 0 || rc == -ENOENT ? 0 : err_set(e, rc, "%s", why.text);
+}
+
+int written_names_read(int work, json_t **set, struct err *e)
+{
+    struct buf list = {0};
+    int rc = read_list(work, &list, e);
+
+    *set = json_object();
+    for (size_t at = 0; rc == 0 && at < list.len; at += strlen(list.ptr + at) + 1) {
+        if (json_object_set_new_nocheck(*set, list.ptr + at, json_true()) != 0)
+            rc = err_sys(e, ENOMEM, "read the list of written files");
+    }
+    buf_fini(&list);
+    return rc;
+}
+
+int written_names_check(int work, struct span paths, struct err *e)
+{
+    json_t *known;
+    int rc = written_names_read(work, &known, e);
+
+    for (size_t at = 0; rc == 0 && at < paths.len; at += strlen(paths.ptr + at) + 1) {
+        if (json_object_get(known, paths.ptr + at) == NULL)
+            rc = content_refuse(
+                span_of(paths.ptr + at),
+                "was not written by pull; move it away, or choose another directory", e);
+    }
+    json_decref(known);
+    return rc;
+}
+
+int written_names_store(int work, const struct content *content, struct span old_paths,
+                        struct err *e)
+{
+    struct buf before = {0}, list = {0};
+    int rc = read_list(work, &before, e);
+
+    for (size_t i = 1; content != NULL && i < content->count; i++) {
+        buf_span(&list, content_path(content, &content[i]));
+        buf_char(&list, '\0');
+    }
+    for (size_t at = 0; at < old_paths.len; at += strlen(old_paths.ptr + at) + 1) {
+        struct span path = span_of(old_paths.ptr + at);
+
+        if (content == NULL || content_find(content, path) == NULL)
+            buf_add(&list, path.ptr, path.len + 1);
+    }
+    if (rc == 0 && !span_eq(buf_as_span(&before), buf_as_span(&list)) &&
+        state_file_write(work, LIST, buf_as_span(&list), e) != 0)
+        rc = err_wrap(e, "keep the list of written files");
+    buf_fini(&before);
+    buf_fini(&list);
+    return rc;
+}

@@ -1,0 +1,70 @@
+#include "deliver/document/read.h"
+
+#include "base/json/jsonw.h"
+#include "base/saved_text.h"
+
+static const struct format {
+    const char *name, *suffix;
+    document_reader *read;
+} formats[] = {
+    {"json", ".json", document_read_json},
+    {"yaml", ".yaml", document_read_yaml},
+    {"yaml", ".yml", document_read_yaml},
+    {"env", ".env", document_read_env},
+};
+
+document_reader *document_reader_named(const char *format)
+{
+    for (const struct format *f = formats; f < formats + CP_COUNT(formats); f++) {
+        if (strcmp(format, f->name) == 0)
+            return f->read;
+    }
+    return NULL;
+}
+
+document_reader *document_reader_for(struct span name)
+{
+    for (const struct format *f = formats; f < formats + CP_COUNT(formats); f++) {
+        size_t bytes = strlen(f->suffix);
+
+        if (name.len >= bytes && span_eq_nocase(span_from(name, name.len - bytes), f->suffix))
+            return f->read;
+    }
+    return NULL;
+}
+
+static bool prepare(struct document *d, struct buf *text)
+{
+    d->place.line = 0;
+    if (text->len > DOCUMENT_BYTES_MAX)
+        return document_refuse_size(d);
+    d->place.line = 1;
+    if (!saved_text_clean(text))
+        return document_refuse(d, SAVED_TEXT_DAMAGED);
+    if (text->len == 0 || text->ptr[text->len - 1] != '\n')
+        buf_char(text, '\n');
+    (void)buf_cstr(text);
+    for (struct span rest = buf_as_span(text); rest.len > 0; d->place.line++) {
+        struct span line = span_cut(&rest, '\n');
+
+        if (!jsonw_is_utf8(line) || memchr(line.ptr, '\0', line.len) != NULL)
+            return document_refuse(d, "this is not UTF-8 text; convert it");
+    }
+    d->place.line = 1;
+    return true;
+}
+
+bool document_read(struct document *d, document_reader *read, struct span name, struct span text)
+{
+    struct buf clean = {0};
+    size_t first = d->count;
+
+    buf_span(&clean, text);
+
+    bool good = prepare(d, &clean) && read(d, name, buf_as_span(&clean));
+
+    for (size_t i = first; good && i < d->count; i++)
+        good = d->nodes[i].kind != DOCUMENT_MAP || document_check_names(d, &d->nodes[i]);
+    buf_fini(&clean);
+    return good;
+}

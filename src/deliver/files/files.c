@@ -1,0 +1,417 @@
+/* Content as files and directories: see files.h. */
+#include "deliver/files/files.h"
+
+#include "base/durable_file.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "cli/tree/key_path.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static struct files_found *found_for(const struct files *f, const struct content *node)
+{
+    return &f->found[node - f->content];
+}
+
+/* The rights that the file of `node` must have, if it has `is` without the options. */
+static struct files_rights wanted_rights(const struct files *f, const struct content *node,
+                                         const struct files_rights *is)
+{
+    bool is_new = found_for(f, node)->status.stx_mode == 0;
+    const struct files_rights *restored =
+        f->restored != NULL ? &f->restored[node - f->content] : NULL;
+    struct files_rights rights = *is;
+
+    if (is_new && f->top_stays && (f->found[0].status.stx_mode & S_ISGID) != 0)
+        rights.group = f->found[0].rights.group; /* that of a volume, whatever the modes are */
+    if (restored != NULL && restored->mode != 0 && (node != f->content || !f->top_stays)) {
+        rights = *restored;
+        is_new = false;
+        /* Only root can give a file away. That must not keep the content from returning. */
+        if (!files_rights_are_ours(rights.user))
+            rights.user = is->user;
+        if (geteuid() != 0 && group_member(rights.group) == 0 && rights.group != getegid())
+            rights.group = is->group;
+    }
+    return files_access_apply(f->access, f->content, node, f->name, rights, is_new);
+}
+
+/* ---- comparing ---- */
+
+static int check_names(const struct content *top, struct err *e)
+{
+    for (const struct content *node = top + 1; node < top + top->count; node++) {
+        struct span name = content_name(node);
+
+        if (name.len == 0 || span_eq(name, SPAN(".")) || span_eq(name, SPAN("..")) ||
+            memchr(name.ptr, '\0', name.len) != NULL)
+            return content_refuse(node->key, "no file can have this name", e);
+        if (name.len > NAME_MAX)
+            return content_refuse(node->key, "the name is too long for a file (255 bytes)", e);
+        if (key_path_depth(node->key) - key_path_depth(top->key) > FILES_DEPTH_MAX)
+            return content_refuse(node->key, "is more than 100 levels deep", e);
+    }
+    return 0;
+}
+
+/* Fills the rest of `found` from its status. Returns 0 or -errno. */
+static int examine(const struct content *node, int dir, const char *name, struct files_found *found)
+{
+    int fd = file_tree_open(dir, name);
+    struct buf bytes = {0};
+
+    if (fd < 0)
+        return -errno;
+
+    int rc = files_rights_read(fd, &found->status, &found->rights);
+
+    if (rc == 0 && !node->is_dir && found->status.stx_size == node->value.len) {
+        rc = file_read_fd(fd, node->value.len, &bytes);
+        found->has_same_bytes = rc == 0 && span_eq(buf_as_span(&bytes), node->value);
+    }
+    buf_fini(&bytes);
+    close(fd);
+    return rc;
+}
+
+/* Why a file cannot be replaced, or NULL. */
+static const char *obstacle(const struct files *f, const struct file_walk *w)
+{
+    bool is_dir = S_ISDIR(w->status.stx_mode);
+
+    if (S_ISLNK(w->status.stx_mode))
+        return "is a symbolic link, which pull does not replace";
+    if (!is_dir && !S_ISREG(w->status.stx_mode))
+        return "is a special file, which pull does not replace";
+    if (file_tree_is_mount(&w->status) && (!is_dir || w->depth > 0))
+        return "is a mount point; " FILES_NOT_REPLACEABLE;
+    if (w->depth == 0 && f->content != NULL && is_dir != f->content->is_dir)
+        return is_dir ? "is a directory, but the content is one file"
+                      : "is a file, but the key is a directory; use --format or --render";
+    return w->depth > FILES_DEPTH_MAX ? "was not written by pull" : NULL;
+}
+
+static int compare_entry(struct files *f, const struct file_walk *w, struct err *e)
+{
+    const struct content *node = content_find(f->content, buf_as_span(&w->path));
+
+    if (node == NULL || node->is_dir != S_ISDIR(w->status.stx_mode)) {
+        f->differ = true;
+        return 0;
+    }
+
+    struct files_found *found = found_for(f, node);
+
+    found->status = w->status;
+
+    int rc = examine(node, w->dir, w->name, found);
+    struct files_rights wanted = wanted_rights(f, node, &found->rights);
+
+    found->is_unchanged =
+        (node->is_dir || found->has_same_bytes) && files_rights_equal(&found->rights, &wanted);
+    return rc == 0 ? 0 : file_walk_refuse(w, strerror(-rc), e);
+}
+
+static int walk(struct files *f, int dir, bool compares, struct err *e)
+{
+    struct file_walk w;
+    int rc = 0;
+
+    buf_clear(&f->paths);
+    file_walk_begin(&w, dir, f->name);
+    while (rc == 0 && file_walk_next(&w)) {
+        const char *problem = obstacle(f, &w);
+
+        if (w.depth > 0)
+            buf_add(&f->paths, w.path.ptr, w.path.len + 1);
+        if (problem != NULL)
+            rc = file_walk_refuse(&w, problem, e);
+        else if (f->content == NULL)
+            f->differ = true;
+        else if (compares)
+            rc = compare_entry(f, &w, e);
+    }
+    return file_walk_end(&w, rc, e);
+}
+
+/* A directory of another user, such as a volume of a container, stays as it is. Our own copy of it
+ * only has to pass on its group. */
+static void find_whether_top_stays(struct files *f)
+{
+    struct files_found *top = &f->found[0];
+
+    if (!S_ISDIR(top->status.stx_mode))
+        return;
+    f->top_stays = file_tree_is_mount(&top->status);
+    if (files_rights_are_ours(top->rights.user) || (f->access->has_user && !f->top_stays))
+        return;
+    f->top_stays = top->is_unchanged = true;
+    top->rights.user = geteuid();
+    top->rights.mode |= S_IRWXU;
+    if (group_member(top->rights.group) == 0)
+        top->rights.group = getegid();
+}
+
+int files_compare(struct files *f, int dir, const char *name, struct err *e)
+{
+    f->name = name;
+    if (f->content == NULL)
+        return walk(f, dir, false, e);
+
+    int rc = check_names(f->content, e);
+
+    f->found = mem_zalloc(f->content->count * sizeof(*f->found));
+    if (rc == 0)
+        rc = walk(f, dir, true, e);
+    find_whether_top_stays(f);
+    for (size_t i = 0; i < f->content->count; i++)
+        f->differ = f->differ || !f->found[i].is_unchanged;
+    return rc;
+}
+
+int files_list_again(struct files *f, int dir, struct err *e)
+{
+    return walk(f, dir, false, e);
+}
+
+void files_fini(struct files *f)
+{
+    for (size_t i = 0; f->found != NULL && i < f->content->count; i++)
+        files_rights_fini(&f->found[i].rights);
+    mem_free(f->found);
+    buf_fini(&f->paths);
+}
+
+/* ---- writing ---- */
+
+/* Where the file of one node goes. */
+struct place {
+    const struct files *files;
+    const struct content *node;
+    int dir;
+    int compared; /* the directory with the file that was compared; -1: none */
+    const char *name;
+    bool syncs_unchanged;
+};
+
+typedef int place_step(const struct place *at, struct err *e);
+
+/* `e` has the problem. */
+static int blame(const struct place *at, struct err *e)
+{
+    const struct err problem = *e;
+
+    return content_refuse(at->node->key, problem.text, e);
+}
+
+static int cannot_write(const struct place *at, int errnum, struct err *e)
+{
+    err_sys(e, errnum, "cannot write");
+    return blame(at, e);
+}
+
+/* `dir` is the directory at that place. */
+static int for_children(const struct place *at, int dir, place_step *step, struct err *e)
+{
+    char name[NAME_MAX + 1];
+    struct place below = *at;
+    int rc = 0;
+
+    below.dir = dir;
+    below.compared = at->compared >= 0 ? file_tree_open(at->compared, at->name) : -1;
+    below.name = name;
+    for (below.node = at->node + 1; rc == 0 && below.node < at->node + at->node->count;
+         below.node += below.node->count) {
+        struct span text = content_name(below.node);
+
+        snprintf(name, sizeof(name), "%.*s", (int)text.len, text.ptr);
+        rc = step(&below, e);
+    }
+    if (below.compared >= 0)
+        close(below.compared);
+    return rc;
+}
+
+static int close_synced(const struct place *at, int fd, int rc, struct err *e)
+{
+    int closed = durable_file_close(fd);
+
+    return rc == 0 && closed != 0 ? cannot_write(at, -closed, e) : rc;
+}
+
+static struct timespec time_of(struct statx_timestamp time)
+{
+    return (struct timespec){.tv_sec = time.tv_sec, .tv_nsec = time.tv_nsec};
+}
+
+/* Returns false if the file must be written: there are no links here, or it has changed since. */
+static bool link_file(const struct place *at)
+{
+    const struct statx *compared = &found_for(at->files, at->node)->status;
+    struct statx linked;
+
+    if (at->compared < 0 || linkat(at->compared, at->name, at->dir, at->name, 0) != 0)
+        return false;
+    if (file_tree_status(at->dir, at->name, &linked) == 0 && file_tree_is_same(&linked, compared) &&
+        linked.stx_size == compared->stx_size &&
+        linked.stx_mtime.tv_sec == compared->stx_mtime.tv_sec &&
+        linked.stx_mtime.tv_nsec == compared->stx_mtime.tv_nsec)
+        return true;
+    (void)unlinkat(at->dir, at->name, 0); /* if this fails, so does the next step */
+    return false;
+}
+
+static int fill_file(const struct place *at, int fd, struct err *e)
+{
+    const struct files_found *found = found_for(at->files, at->node);
+    const struct timespec times[] = {time_of(found->status.stx_atime),
+                                     time_of(found->status.stx_mtime)};
+    int rc = file_write_fd(fd, at->node->value);
+
+    if (rc == 0 && found->has_same_bytes && futimens(fd, times) != 0)
+        rc = -errno;
+    return rc != 0 ? cannot_write(at, -rc, e) : 0;
+}
+
+static place_step write_node;
+
+/* New files may inherit the group and the ACL of their directory, so it gets them first. */
+static int fill_directory(const struct place *at, int fd, struct files_rights rights, struct err *e)
+{
+    rights.mode |= S_IRWXU;
+    return files_rights_set(fd, &rights, e) == 0 ? for_children(at, fd, write_node, e)
+                                                 : blame(at, e);
+}
+
+static int fill(const struct place *at, int fd, struct err *e)
+{
+    const struct files_found *found = found_for(at->files, at->node);
+    bool is_new = found->status.stx_mode == 0;
+    struct files_rights inherited = {0};
+    struct statx status;
+    int rc = is_new ? file_tree_status(fd, "", &status) : 0;
+
+    if (is_new && rc == 0)
+        rc = files_rights_read(fd, &status, &inherited);
+
+    struct files_rights rights =
+        wanted_rights(at->files, at->node, is_new ? &inherited : &found->rights);
+
+    if (rc != 0)
+        rc = cannot_write(at, -rc, e);
+    else
+        rc = at->node->is_dir ? fill_directory(at, fd, rights, e) : fill_file(at, fd, e);
+    if (rc == 0 && files_rights_set(fd, &rights, e) != 0)
+        rc = blame(at, e);
+    files_rights_fini(&inherited);
+    return rc;
+}
+
+static bool is_unchanged_file(const struct place *at)
+{
+    return !at->node->is_dir && found_for(at->files, at->node)->is_unchanged;
+}
+
+static int write_node(const struct place *at, struct err *e)
+{
+    if (is_unchanged_file(at) && link_file(at))
+        return 0;
+    if (at->node->is_dir && mkdirat(at->dir, at->name, ACCESSPERMS) != 0)
+        return cannot_write(at, errno, e);
+
+    /* Nobody else may open a file before it has its rights. A new one is in a private directory. */
+    mode_t mode =
+        found_for(at->files, at->node)->status.stx_mode != 0 ? S_IRUSR | S_IWUSR : DEFFILEMODE;
+    int fd = at->node->is_dir
+                 ? file_tree_open(at->dir, at->name)
+                 : openat(at->dir, at->name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+
+    if (fd < 0)
+        return cannot_write(at, errno, e);
+
+    int rc = fill(at, fd, e);
+
+    if (!at->files->is_scratch && (at->syncs_unchanged || !is_unchanged_file(at)))
+        return close_synced(at, fd, rc, e);
+    return close(fd) != 0 && rc == 0 ? cannot_write(at, errno, e) : rc;
+}
+
+int files_write(const struct files *f, int dir, const char *name, struct err *e)
+{
+    return write_node(&(struct place){f, f->content, dir, -1, name, false}, e);
+}
+
+int files_write_linked(const struct files *f, int dir, int compared, struct err *e)
+{
+    return write_node(&(struct place){f, f->content, dir, compared, f->name, true}, e);
+}
+
+/* ---- unchanged files, after a check ---- */
+
+static bool is_still_unchanged(const struct place *at, const struct statx *status)
+{
+    struct files_found now = {.status = *status};
+    bool is_unchanged = examine(at->node, at->dir, at->name, &now) == 0 && now.has_same_bytes &&
+                        files_rights_equal(&now.rights, &found_for(at->files, at->node)->rights);
+
+    files_rights_fini(&now.rights);
+    return is_unchanged;
+}
+
+/* Takes `step` for what is in a directory, and syncs the directory or file. */
+static int descend_and_sync(const struct place *at, place_step *step, struct err *e)
+{
+    int fd = file_tree_open(at->dir, at->name);
+
+    if (fd < 0)
+        return cannot_write(at, errno, e);
+    return close_synced(at, fd, for_children(at, fd, step, e), e);
+}
+
+/* Sets stx_mode to 0 unless the place has the kind of file that its node is. */
+static int look_again(const struct place *at, struct statx *status, struct err *e)
+{
+    int rc = file_tree_status(at->dir, at->name, status);
+
+    if (at->node->is_dir ? !S_ISDIR(status->stx_mode) : !S_ISREG(status->stx_mode))
+        status->stx_mode = 0;
+    return rc != 0 ? cannot_write(at, -rc, e) : 0;
+}
+
+static int link_node(const struct place *at, struct err *e)
+{
+    struct statx status;
+    int rc = look_again(at, &status, e);
+
+    if (status.stx_mode == 0)
+        return rc;
+    if (is_unchanged_file(at) && is_still_unchanged(at, &status) &&
+        unlinkat(at->dir, at->name, 0) == 0)
+        return write_node(at, e);
+    return descend_and_sync(at, link_node, e);
+}
+
+int files_link(const struct files *f, int dir, int compared, struct err *e)
+{
+    return link_node(&(struct place){f, f->content, dir, compared, f->name, true}, e);
+}
+
+static int repair_node(const struct place *at, struct err *e)
+{
+    struct statx status;
+    int rc = look_again(at, &status, e);
+
+    if (S_ISDIR(status.stx_mode))
+        return descend_and_sync(at, repair_node, e);
+    if (status.stx_mode == 0 || !is_unchanged_file(at) || is_still_unchanged(at, &status))
+        return rc;
+    return unlinkat(at->dir, at->name, 0) == 0 ? write_node(at, e) : cannot_write(at, errno, e);
+}
+
+int files_repair(const struct files *f, int compared, struct err *e)
+{
+    return repair_node(&(struct place){f, f->content, compared, -1, f->name, true}, e);
+}

@@ -1,0 +1,50 @@
+/* Content as files and directories: compares and writes them. */
+#pragma once
+
+#include "deliver/files/file_tree.h"
+#include "deliver/files/files_access.h"
+
+/* What exists in the place of one node. */
+struct files_found {
+    struct statx status; /* stx_mode is 0 if there is nothing of that kind */
+    struct files_rights rights;
+    bool has_same_bytes;
+    bool is_unchanged; /* also in its rights */
+};
+
+/* Existing files beside the content that is to replace them. */
+struct files {
+    const struct content *content; /* NULL: nothing, which can only be compared */
+    const struct files_access *access;
+    /* For each node, the rights that it gets before `access` applies. With NULL, or the mode 0, a
+     * file keeps those that it has. */
+    const struct files_rights *restored;
+    bool is_scratch; /* what is written need not survive a crash */
+    /* set by files_compare */
+    const char *name;
+    struct files_found *found; /* one for each node */
+    struct buf paths;          /* all that exist below the top, each with a NUL */
+    bool differ;
+    bool top_stays; /* it is a directory that cannot be exchanged: a mount point, or not ours */
+};
+
+/* Looks at `name` in `dir`, which may be missing. Fails for a key that no file can be named after,
+ * and for what cannot be replaced: a link, a special file, a mount point other than a directory at
+ * the top, a top of the other kind. `f` borrows the name. */
+int files_compare(struct files *f, int dir, const char *name, struct err *e) CP_MUST_CHECK;
+/* Looks again, but only for `paths` and for what cannot be replaced. */
+int files_list_again(struct files *f, int dir, struct err *e) CP_MUST_CHECK;
+void files_fini(struct files *f);
+
+/* Writes the content as the new `name` in `dir`, and syncs it. Unchanged files are not synced: call
+ * files_link for them. */
+int files_write(const struct files *f, int dir, const char *name, struct err *e) CP_MUST_CHECK;
+/* Replaces these files with links to those in `compared`, the directory of files_compare. One that
+ * was edited since files_write stays, and is synced. */
+int files_link(const struct files *f, int dir, int compared, struct err *e) CP_MUST_CHECK;
+/* Both in one step, without the copies. */
+int files_write_linked(const struct files *f, int dir, int compared, struct err *e) CP_MUST_CHECK;
+/* Writes those of the unchanged files in `compared` anew that were edited through such a link. */
+int files_repair(const struct files *f, int compared, struct err *e) CP_MUST_CHECK;
+
+#define FILES_NOT_REPLACEABLE "pull to another path, and copy from there with --reload"

@@ -1,0 +1,159 @@
+/* Who may use a file: see files_access.h. */
+#include "deliver/files/files_access.h"
+
+#include "deliver/files/file_tree.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#define ACL         "system.posix_acl_access"
+#define DEFAULT_ACL "system.posix_acl_default"
+#define ALL_READ    (S_IRUSR | S_IRGRP | S_IROTH)
+
+/* ---- the rights of a file ---- */
+
+static int read_acl(int fd, const char *kind, struct buf *out)
+{
+    ssize_t bytes = fgetxattr(fd, kind, NULL, 0);
+
+    if (bytes <= 0) /* it has none, or the file system has none */
+        return 0;
+    buf_reserve(out, (size_t)bytes);
+    bytes = fgetxattr(fd, kind, out->ptr, (size_t)bytes);
+    if (bytes < 0)
+        return -errno;
+    out->len = (size_t)bytes;
+    return 0;
+}
+
+int files_rights_read(int fd, const struct statx *status, struct files_rights *out)
+{
+    *out = (struct files_rights){
+        .mode = status->stx_mode & ALLPERMS, .user = status->stx_uid, .group = status->stx_gid};
+
+    int rc = read_acl(fd, ACL, &out->acl);
+
+    return rc == 0 && S_ISDIR(status->stx_mode) ? read_acl(fd, DEFAULT_ACL, &out->default_acl) : rc;
+}
+
+static bool set_acl(int fd, const char *kind, const struct buf *is, const struct buf *wanted)
+{
+    if (span_eq(buf_as_span(is), buf_as_span(wanted)))
+        return true;
+    if (wanted->len == 0)
+        return fremovexattr(fd, kind) == 0;
+    return fsetxattr(fd, kind, wanted->ptr, wanted->len, 0) == 0;
+}
+
+static int change_rights(int fd, const struct files_rights *is, const struct files_rights *wanted,
+                         struct err *e)
+{
+    if (files_rights_equal(is, wanted))
+        return 0;
+    if ((is->user != wanted->user || is->group != wanted->group) &&
+        fchown(fd, wanted->user, wanted->group) != 0)
+        return err_sys(e, errno, "cannot set the owner");
+    /* The mode alone would give the rights of a lost ACL's mask to the group, and those of the
+     * group to all that an inherited ACL names. */
+    if (!set_acl(fd, ACL, &is->acl, &wanted->acl) ||
+        !set_acl(fd, DEFAULT_ACL, &is->default_acl, &wanted->default_acl))
+        return err_sys(e, errno, "cannot keep the ACL");
+    return fchmod(fd, wanted->mode) == 0 ? 0 : err_sys(e, errno, "cannot set the mode");
+}
+
+int files_rights_set(int fd, const struct files_rights *rights, struct err *e)
+{
+    struct files_rights is = {0};
+    struct statx status;
+    int rc = file_tree_status(fd, "", &status);
+
+    if (rc == 0)
+        rc = files_rights_read(fd, &status, &is);
+    rc = rc == 0 ? change_rights(fd, &is, rights, e) : err_sys(e, -rc, "cannot read the mode");
+    files_rights_fini(&is);
+    return rc;
+}
+
+bool files_rights_equal(const struct files_rights *a, const struct files_rights *b)
+{
+    return a->mode == b->mode && a->user == b->user && a->group == b->group &&
+           span_eq(buf_as_span(&a->acl), buf_as_span(&b->acl)) &&
+           span_eq(buf_as_span(&a->default_acl), buf_as_span(&b->default_acl));
+}
+
+bool files_rights_are_ours(uid_t user)
+{
+    return geteuid() == 0 || geteuid() == user;
+}
+
+void files_rights_fini(struct files_rights *rights)
+{
+    buf_fini(&rights->acl);
+    buf_fini(&rights->default_acl);
+}
+
+/* ---- the options ---- */
+
+bool files_rule_matches(const struct files_rule *rule, struct span path)
+{
+    char pattern[FILES_PATTERN_MAX_BYTES + 1];
+    struct buf text = {0};
+
+    snprintf(pattern, sizeof(pattern), "%.*s", (int)rule->pattern.len, rule->pattern.ptr);
+    buf_span(&text, path);
+
+    const char *slash = strrchr(buf_cstr(&text), '/');
+    const char *subject = slash != NULL && strchr(pattern, '/') == NULL ? slash + 1 : text.ptr;
+    bool matches = fnmatch(pattern, subject, FNM_PATHNAME | FNM_LEADING_DIR) == 0;
+
+    buf_fini(&text);
+    return matches;
+}
+
+mode_t files_access_mode(const struct files_access *access, struct span path)
+{
+    for (size_t i = access->rules_count; i-- > 0;) {
+        if (files_rule_matches(&access->rules[i], path))
+            return access->rules[i].mode;
+    }
+    return access->mode;
+}
+
+/* Whoever may read a file must be able to reach it. */
+static mode_t directory_mode(const struct files_access *access, const struct content *top,
+                             const struct content *dir)
+{
+    mode_t mode = access->mode;
+
+    if (mode == 0)
+        return 0;
+    for (size_t i = 1; access->rules_count > 0 && i < dir->count; i++) {
+        if (!dir[i].is_dir)
+            mode |= files_access_mode(access, content_path(top, &dir[i])) & ALL_READ;
+    }
+    if (dir == top && geteuid() != 0)
+        mode |= S_IWUSR; /* only root can move a read-only directory */
+    return mode | (mode & ALL_READ) >> 2;
+}
+
+struct files_rights files_access_apply(const struct files_access *access, const struct content *top,
+                                       const struct content *node, const char *name,
+                                       struct files_rights rights, bool is_new)
+{
+    struct span path = node == top ? span_of(name) : content_path(top, node);
+    mode_t mode =
+        node->is_dir ? directory_mode(access, top, node) : files_access_mode(access, path);
+
+    if (access->has_user)
+        rights.user = access->user;
+    if (access->has_group)
+        rights.group = access->group;
+    if (mode != 0)
+        rights.mode = mode;
+    if (mode != 0 && is_new) /* an inherited ACL would let in more than the mode says */
+        rights.acl = rights.default_acl = (struct buf){0};
+    return rights;
+}

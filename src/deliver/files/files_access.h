@@ -1,0 +1,48 @@
+/* Who may use a file: what it has, and what --owner and --mode make of that. */
+#pragma once
+
+#include "deliver/inputs/content.h"
+
+#include <sys/stat.h>
+
+#define FILES_RULES_MAX         64
+#define FILES_PATTERN_MAX_BYTES 255
+
+struct files_rights {
+    mode_t mode; /* without the type */
+    uid_t user;
+    gid_t group;
+    struct buf acl, default_acl; /* empty: none */
+};
+
+/* Overrides what existing files have, and what new ones would get. */
+struct files_access {
+    bool has_user, has_group;
+    uid_t user;
+    gid_t group;
+    mode_t mode; /* of files without a rule; 0: none. Directories get x with each r */
+    struct files_rule {
+        struct span pattern; /* with a slash: of a path or its start; otherwise of a name */
+        mode_t mode;
+    } rules[FILES_RULES_MAX];
+    size_t rules_count;
+};
+
+/* `status` is that of `fd`. Returns 0 or -errno. */
+int files_rights_read(int fd, const struct statx *status, struct files_rights *out) CP_MUST_CHECK;
+/* Changes only what differs. Fails with a text such as "cannot set the owner: ...". */
+int files_rights_set(int fd, const struct files_rights *rights, struct err *e) CP_MUST_CHECK;
+bool files_rights_equal(const struct files_rights *a, const struct files_rights *b);
+/* Whether this process may change the rights of a file of `user`. */
+bool files_rights_are_ours(uid_t user);
+void files_rights_fini(struct files_rights *rights);
+
+/* `path` is relative to a pulled directory, or it is the name of a single file. */
+bool files_rule_matches(const struct files_rule *rule, struct span path);
+/* The mode that the options give to a file, or 0. The last rule that matches wins. */
+mode_t files_access_mode(const struct files_access *access, struct span path);
+/* Returns `rights` with the options for `node` applied; it borrows their lists. `name` is that of
+ * the destination. */
+struct files_rights files_access_apply(const struct files_access *access, const struct content *top,
+                                       const struct content *node, const char *name,
+                                       struct files_rights rights, bool is_new);

@@ -1,0 +1,131 @@
+/* Finds out what is at a destination: see files_survey.h. */
+#include "deliver/files/files_survey.h"
+
+#include "base/crc32c.h"
+#include "base/file.h"
+#include "deliver/files/file_tree.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#define STEP_BYTES 65536
+#define TOP_KEY    "/files"
+
+/* ---- checksums ---- */
+
+static uint32_t add_status(uint32_t sum, const struct statx *s)
+{
+    const uint64_t fields[] = {s->stx_ino, s->stx_size, (uint64_t)s->stx_ctime.tv_sec,
+                               s->stx_ctime.tv_nsec};
+
+    return crc32c(sum, fields, sizeof(fields));
+}
+
+static uint32_t add_bytes(uint32_t sum, const struct file_walk *w,
+                          const struct files_access *access)
+{
+    const struct statx *s = &w->status;
+    struct span path = w->depth > 0 ? buf_as_span(&w->path) : span_of(w->name);
+    mode_t set = S_ISREG(s->stx_mode) ? files_access_mode(access, path) : access->mode;
+    const uint64_t fields[] = {
+        set != 0 ? s->stx_mode : s->stx_mode & S_IFMT, access->has_user ? s->stx_uid : 0,
+        access->has_group ? s->stx_gid : 0, S_ISREG(s->stx_mode) ? s->stx_size : 0};
+    int fd = S_ISREG(s->stx_mode) ? file_tree_open(w->dir, w->name) : -1;
+    char step[STEP_BYTES];
+    ssize_t bytes;
+
+    while (fd >= 0 && (bytes = read(fd, step, sizeof(step))) > 0)
+        sum = crc32c(sum, step, (size_t)bytes);
+    if (fd >= 0)
+        close(fd);
+    return crc32c(sum, fields, sizeof(fields));
+}
+
+uint32_t files_survey_sum(int dir, const char *name, enum files_survey what,
+                          const struct files_access *access)
+{
+    struct file_walk w;
+    bool exists = false;
+    uint32_t sum = 0;
+
+    file_walk_begin(&w, dir, name);
+    while (file_walk_next(&w)) {
+        exists = true;
+        sum = crc32c(sum, w.path.ptr, w.path.len + 1);
+        if (what == FILES_SURVEY_BYTES) {
+            sum = add_bytes(sum, &w, access);
+        } else if (what == FILES_SURVEY_STATUS) {
+            sum = add_status(sum, &w.status);
+        } else {
+            sum = crc32c(sum, &w.status.stx_ino, sizeof(w.status.stx_ino));
+            w.descends = w.depth == 0;
+        }
+    }
+    if (file_walk_end(&w, 0, NULL) != 0)
+        return ~sum | 1;
+    return exists && sum == 0 ? 1 : sum;
+}
+
+/* ---- reading ---- */
+
+struct reading {
+    struct buf nodes; /* struct listing_node */
+    struct text_store texts;
+    size_t left_bytes;
+};
+
+static int read_value(struct reading *r, const struct file_walk *w, struct span *out)
+{
+    int fd = file_tree_open(w->dir, w->name);
+    struct buf bytes = {0};
+    int rc = fd < 0 ? -errno : file_read_fd(fd, r->left_bytes, &bytes);
+
+    if (fd >= 0)
+        close(fd);
+    if (rc == 0 && bytes.len > 0)
+        *out = span_make(text_store_add(&r->texts, buf_as_span(&bytes), SPAN("")), bytes.len);
+    r->left_bytes -= bytes.len;
+    buf_fini(&bytes);
+    return rc;
+}
+
+static int read_entry(struct reading *r, const struct file_walk *w, struct err *e)
+{
+    struct span start = w->depth > 0 ? SPAN(TOP_KEY "/") : SPAN(TOP_KEY);
+    struct listing_node node = {.dir = S_ISDIR(w->status.stx_mode)};
+
+    if (!node.dir && !S_ISREG(w->status.stx_mode))
+        return file_walk_refuse(w, "is a link or a special file, which pull does not replace", e);
+
+    int rc = node.dir ? 0 : read_value(r, w, &node.value);
+
+    if (rc == -EFBIG)
+        return err_set(e, rc, "has more than %d MiB, which is too much to keep as a way back",
+                       FILES_SURVEY_MAX_MIB);
+    node.key =
+        span_make(text_store_add(&r->texts, start, buf_as_span(&w->path)), start.len + w->path.len);
+    buf_add(&r->nodes, &node, sizeof(node));
+    return rc == 0 ? 0 : file_walk_refuse(w, strerror(-rc), e);
+}
+
+int files_survey_read(int dir, const char *name, struct inputs **out, struct err *e)
+{
+    struct reading r = {.left_bytes = (size_t)FILES_SURVEY_MAX_MIB << 20};
+    struct inputs *inputs = inputs_new(1);
+    struct file_walk w;
+    int rc = 0;
+
+    file_walk_begin(&w, dir, name);
+    while (rc == 0 && file_walk_next(&w))
+        rc = read_entry(&r, &w, e);
+    rc = file_walk_end(&w, rc, e);
+    if (rc == 0)
+        rc = inputs_set(inputs, 0, SPAN(TOP_KEY), (const void *)r.nodes.ptr,
+                        r.nodes.len / sizeof(struct listing_node), e);
+    if (rc != 0)
+        inputs_free(inputs);
+    *out = rc == 0 ? inputs : NULL;
+    buf_fini(&r.nodes);
+    text_store_fini(&r.texts);
+    return rc;
+}

@@ -1,0 +1,199 @@
+#include "deliver/inputs/watched_keys.h"
+
+#include "base/base64.h"
+#include "base/json/gojson.h"
+#include "base/mem.h"
+#include "base/proto/v2.h"
+#include "cli/common/change_stream.h"
+#include "cli/common/preview.h"
+
+void watched_keys_init(struct watched_keys *keys, const char *const *words, size_t count)
+{
+    *keys = (struct watched_keys){mem_zalloc(count * sizeof(*keys->items)), count};
+    for (size_t i = 0; i < count; i++)
+        fetch_tree_clean_key(words[i], &keys->items[i].key);
+}
+
+void watched_keys_fini(struct watched_keys *keys)
+{
+    for (size_t i = 0; i < keys->count; i++)
+        buf_fini(&keys->items[i].key);
+    mem_free(keys->items);
+}
+
+static bool is_root(const struct watched_key *key)
+{
+    return key->key.len == 1;
+}
+
+static void add_pair(const struct watched_key *key, struct buf *query)
+{
+    pair_text(query, key->is_alone ? "key" : "tree", buf_as_span(&key->key));
+    if (!key->is_alone && !is_root(key)) /* the right to all below /app covers only /app/ */
+        buf_lit(query, "%2F");
+}
+
+void watched_keys_add_query(const struct watched_keys *keys, struct buf *query)
+{
+    for (size_t i = 0; i < keys->count; i++)
+        add_pair(&keys->items[i], query);
+}
+
+/* A watch that ends at once. It finishes `query`. */
+static int ask(struct client *c, struct buf *query, struct http_reply *reply, struct fail *f)
+{
+    pair_number(query, "timeout", 0);
+
+    int rc = change_stream_ask(c, (struct client_request){.query = buf_cstr(query)}, reply, f);
+
+    buf_fini(query);
+    if (rc != 0)
+        return rc;
+    return reply->status == 404 ? reply_too_old("has no /v2/watch", f) : reply_check(reply, f);
+}
+
+/* ---- rights ---- */
+
+static int try_key(struct client *c, struct watched_key *key, bool is_alone, struct fail *f)
+{
+    struct http_reply reply = {0};
+    struct buf query = {0};
+
+    key->is_alone = is_alone;
+    add_pair(key, &query);
+    pair_text(&query, "since", SPAN("now"));
+
+    int rc = ask(c, &query, &reply, f);
+
+    http_reply_fini(&reply);
+    return rc;
+}
+
+/* Puts the key before the text, if the failure is a refusal. */
+static int name_key(const struct watched_key *key, int rc, struct fail *f)
+{
+    struct buf text = {0};
+
+    if (f->code != V2_UNAUTHORIZED)
+        return rc;
+    preview_text(&text, buf_as_span(&key->key));
+    buf_lit(&text, ": ");
+    f->index_at += text.len;
+    buf_span(&text, buf_as_span(&f->text));
+    buf_fini(&f->text);
+    f->text = text;
+    return rc;
+}
+
+int watched_keys_fit_rights(struct watched_keys *keys, struct client *c, struct fail *f)
+{
+    for (size_t i = 0; i < keys->count; i++) {
+        struct watched_key *key = &keys->items[i];
+        int rc = try_key(c, key, false, f);
+
+        if (f->code == V2_UNAUTHORIZED)
+            rc = try_key(c, key, true, f);
+        if (rc != 0) {
+            key->is_alone = false;
+            return name_key(key, rc, f);
+        }
+    }
+    return 0;
+}
+
+/* ---- the state ---- */
+
+/* A value that stays damaged is fetched by itself later: older servers send no `value64`. */
+static void add_node(struct span line, struct listing_node node, struct fetched_tree *out)
+{
+    json_t *root = node.damaged_value ? json_loadb(line.ptr, line.len, JSON_ALLOW_NUL, NULL) : NULL;
+    struct span encoded = node_text(root, "value64");
+    struct buf value = {0};
+
+    if (encoded.len > 0 && base64_decode(&value, encoded, BASE64_STRICT)) {
+        node.value = buf_as_span(&value);
+        node.damaged_value = false;
+    }
+    fetched_tree_add(out, &node);
+    buf_fini(&value);
+    json_decref(root);
+}
+
+static int take_line(struct span line, struct fetched_tree *out, bool *is_last, struct fail *f)
+{
+    struct listing listing;
+    struct listing_node node;
+    struct event_reply event;
+
+    if (!gojson_check(line, &f->text))
+        return reply_invalid_json(f);
+
+    bool has_node = listing_begin(&listing, line) && listing_next(&listing, &node);
+
+    if (has_node)
+        add_node(line, node, out);
+    listing_fini(&listing);
+    if (has_node)
+        return 0;
+
+    int rc = reply_line(line, &event, f);
+
+    *is_last = rc == 0 && strcmp(event.action, "sync") == 0;
+    out->index = out->server_index = node_number(event.root, "index");
+    event_reply_fini(&event);
+    return rc;
+}
+
+static int fetch_state(void *watched_keys, struct client *c, struct fetched_tree *out,
+                       struct fail *f)
+{
+    const struct watched_keys *keys = watched_keys;
+    struct http_reply reply = {0};
+    struct buf query = {0};
+    bool is_complete = false;
+
+    watched_keys_add_query(keys, &query);
+    buf_lit(&query, "&hidden=true&quorum=true&value64=true");
+
+    int rc = ask(c, &query, &reply, f);
+
+    for (size_t i = 0; i < keys->count && out->count == 0; i++) {
+        if (is_root(&keys->items[i])) /* it has no line */
+            fetched_tree_add(out, &(struct listing_node){.dir = true});
+    }
+    for (struct span rest = buf_as_span(&reply.body); rc == 0 && !is_complete;)
+        rc = take_line(span_cut(&rest, '\n'), out, &is_complete, f);
+    fetched_tree_take_cluster(out, &reply);
+    http_reply_fini(&reply);
+    return rc;
+}
+
+/* Returns a key that is a directory, but was read without what is below it; or NULL. */
+static struct watched_key *find_partial(struct watched_keys *keys, const struct fetched_tree *tree)
+{
+    for (size_t i = 0; i < keys->count; i++) {
+        struct watched_key *key = &keys->items[i];
+        const struct listing_node *node = fetched_tree_find(tree, buf_as_span(&key->key));
+
+        if (key->is_alone && node != NULL && node->dir)
+            return key;
+    }
+    return NULL;
+}
+
+int watched_keys_fetch(struct watched_keys *keys, struct client *c, struct fetched_tree *out,
+                       struct fail *f)
+{
+    struct watched_key *partial;
+    int rc = fetch_tree_with(fetch_state, keys, c, out, f);
+
+    if (f->code == V2_UNAUTHORIZED && (rc = watched_keys_fit_rights(keys, c, f)) == 0)
+        rc = fetch_tree_with(fetch_state, keys, c, out, f);
+    while (rc == 0 && (partial = find_partial(keys, out)) != NULL) {
+        rc = try_key(c, partial, false, f);
+        if (rc != 0)
+            return name_key(partial, rc, f);
+        rc = fetch_tree_with(fetch_state, keys, c, out, f);
+    }
+    return rc;
+}

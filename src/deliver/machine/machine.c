@@ -1,0 +1,424 @@
+/* What each event does to the machine, and which action follows: see machine.h. */
+#include "base/num.h"
+#include "deliver/machine/machine_priv.h"
+
+/* ---- the judge's rulings ---- */
+
+/* This takes a round of one step, so that no read comes in between. */
+static void prove(struct machine *m, uint64_t now_ms)
+{
+    judge_end_bake(&m->judge, &m->rules, now_ms);
+    m->round.choice = CHOICE_NEWEST;
+    m->round.action = ACTION_PROVE;
+    m->round.began_ms = now_ms;
+}
+
+static void take_probe(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    const struct judge_run run = {event->outcome == OUTCOME_SAME ? NULL : event->why,
+                                  event->wall_s};
+    bool is_trial = m->memory.standing == STANDING_TRIAL;
+
+    if (!machine_takes_read(m)) {
+        judge_count_run(&m->judge, &m->rules, run);
+        machine_round_advance(m, event, now_ms);
+        return;
+    }
+    switch (judge_end_run(&m->judge, &m->rules, &m->memory, run)) {
+    case RULING_NONE:
+        break;
+    case RULING_PASSED:
+        if (is_trial)
+            m->memory.trial.step = REPORT_STEP_PASSED;
+        else
+            prove(m, now_ms);
+        break;
+    case RULING_FAILED:
+        if (is_trial)
+            machine_fail_trial(m, event->why->text, now_ms);
+        else
+            machine_abandon_files(m, now_ms);
+        break;
+    case RULING_SECOND_ATTEMPT: /* a fleet must not try all at once; a single pull ends here */
+        if (m->rules.watches)
+            m->retry_ms = now_ms + event->random % (m->rules.bake_ms + 1);
+        break;
+    case RULING_KEEP_NEWEST:
+        machine_hurry(m);
+        break;
+    }
+}
+
+/* ---- the servers ---- */
+
+/* The trial that is in place is over. `before` is the read before this one. */
+static void end_trial(struct machine *m, const struct machine_read *before, uint64_t now_ms)
+{
+    struct machine_memory *memory = &m->memory;
+    bool has_other_live = before->trial_id != 0 && before->trial_live != before->live &&
+                          before->trial_live != m->newest.live;
+
+    if (m->newest.version != memory->version || has_other_live) {
+        machine_abandon_files(m, now_ms);
+        return;
+    }
+    memory->index = m->newest.index;
+    memory->standing = m->rules.has_health ? STANDING_BAKING : STANDING_UNOBSERVED;
+    if (m->rules.has_health && memory->trial.step == REPORT_STEP_PASSED)
+        prove(m, now_ms);
+    memory->trial.step = REPORT_STEP_NONE;
+}
+
+static void forget_failures(struct machine *m)
+{
+    m->newest_failure = (struct machine_failure){0};
+    m->retry_ms = MACHINE_NEVER;
+    m->pause_ms = m->patience_end_ms = 0;
+}
+
+static void take_read(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    const struct machine_read before = m->newest, *read = &event->read;
+    struct machine_memory *memory = &m->memory;
+    bool is_new = read->version != before.version;
+    bool is_known_trial = read->trial_id == memory->trial.id;
+
+    CP_ASSERT(machine_takes_read(m));
+    m->newest = *read;
+    m->has_inputs = true;
+    m->read_failure = (struct machine_failure){0};
+    m->trial_contact_ms = event->asked_ms;
+    m->round_ms = num_min(m->round_ms, now_ms);
+    if (is_new)
+        forget_failures(m);
+    if (is_new && machine_waits_for_boot(m, now_ms))
+        m->newest_failure =
+            (struct machine_failure){EXIT_COMMAND, memory->unchecked.why, OUTCOME_FAILED_IN_PLACE};
+    if (is_new || read->trial_id != before.trial_id)
+        machine_hurry(m);
+    if (memory->standing == STANDING_TRIAL && !is_known_trial)
+        end_trial(m, &before, now_ms);
+    if (is_new && before.version != 0 && !is_known_trial && memory->trial.step > REPORT_STEP_FAILED)
+        memory->trial.step = REPORT_STEP_NONE;
+}
+
+static void take_trial(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    bool is_chosen = event->read.trial_id == m->newest.trial_id;
+
+    if (is_chosen)
+        m->trial_contact_ms = event->asked_ms;
+    if (machine_takes_read(m) || m->round.action != ACTION_WAIT)
+        return;
+    if (!is_chosen) {
+        m->memory.trial.step = REPORT_STEP_BACK;
+        machine_round_cancel(m);
+    } else if (event->has_stored_trying) {
+        machine_round_advance(m, event, now_ms);
+    }
+}
+
+/* ---- other events ---- */
+
+static void take_inspection(struct machine *m, enum machine_outcome outcome, uint64_t now_ms)
+{
+    m->inspect_ms = now_ms + m->rules.heartbeat_ms;
+    m->is_edited = outcome != OUTCOME_SAME;
+    if (outcome == OUTCOME_MISSING && m->memory.standing != STANDING_UNOBSERVED &&
+        m->memory.standing != STANDING_BAD)
+        machine_abandon_files(m, now_ms);
+}
+
+static void take_outcome(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    if (m->action == ACTION_INSPECT) {
+        take_inspection(m, event->outcome, now_ms);
+    } else if (m->action == ACTION_REMEMBER) {
+        /* A delivery must not begin if a crash could hide it. */
+        if (event->outcome == OUTCOME_FAILED && !machine_takes_read(m) &&
+            m->round.action == ACTION_DELIVER && m->memory.standing != m->round.before)
+            machine_round_advance(m, event, now_ms);
+    } else if (m->action != ACTION_PROBE) {
+        machine_round_advance(m, event, now_ms);
+    }
+}
+
+static void forget_verdicts(struct machine *m)
+{
+    m->memory.suspect.verdict = VERDICT_NONE;
+    m->memory.unchecked.version = 0;
+}
+
+/* The caller reads the inputs again. */
+static void take_hangup(struct machine *m)
+{
+    forget_verdicts(m);
+    forget_failures(m);
+    m->boot.end_ms = m->boot.hold_end_ms = 0;
+    m->live = 0; /* a local template may have changed, too */
+    if (m->has_inputs && machine_takes_read(m))
+        machine_hurry(m);
+    else if (m->has_inputs || m->memory.standing == STANDING_BAD)
+        m->round_ms = 0;
+}
+
+static void give_up_trial(struct machine *m, const char *why, uint64_t now_ms)
+{
+    if (!machine_takes_read(m))
+        machine_round_cancel(m);
+    machine_fail_trial(m, why, now_ms);
+}
+
+static void stop(struct machine *m, uint64_t now_ms)
+{
+    m->is_stopping = true;
+    m->has_inputs = false; /* only the way back is left to choose */
+    if (machine_is_trying(m))
+        give_up_trial(m, "pull was stopped", now_ms);
+    machine_round_cancel(m);
+    judge_end_bake(&m->judge, &m->rules, now_ms);
+}
+
+static uint64_t trial_end_ms(const struct machine *m)
+{
+    return machine_is_trying(m) ? m->trial_contact_ms + MACHINE_TRIAL_CONTACT_MS : MACHINE_NEVER;
+}
+
+/* A round that has its inputs needs the servers only for a trial. */
+static uint64_t ready_due_ms(const struct machine *m)
+{
+    bool waits_for_servers =
+        m->newest.version == 0 || (!machine_takes_read(m) && m->round.action == ACTION_WAIT);
+
+    return waits_for_servers ? m->boot.ready_ms : MACHINE_NEVER;
+}
+
+static void take_event(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    switch (event->kind) {
+    case EVENT_TIME:
+        if (now_ms >= trial_end_ms(m))
+            give_up_trial(m, "it has lost the servers", now_ms);
+        if (now_ms >= ready_due_ms(m))
+            machine_become_ready(m, false, now_ms);
+        break;
+    case EVENT_DONE:
+        take_outcome(m, event, now_ms);
+        break;
+    case EVENT_READ:
+        take_read(m, event, now_ms);
+        break;
+    case EVENT_READ_FAILED:
+        m->read_failure = (struct machine_failure){event->status, *event->why, OUTCOME_FAILED};
+        if (event->status != EXIT_CONNECTION)
+            machine_become_ready(m, false, now_ms);
+        break;
+    case EVENT_TRIAL:
+        take_trial(m, event, now_ms);
+        break;
+    case EVENT_PROBED:
+        take_probe(m, event, now_ms);
+        break;
+    case EVENT_HANGUP:
+        take_hangup(m);
+        break;
+    case EVENT_STOP:
+        stop(m, now_ms);
+        break;
+    }
+}
+
+/* ---- what follows from the state ---- */
+
+bool machine_is_settled(const struct machine *m)
+{
+    enum machine_standing good = m->rules.has_health ? STANDING_PROVEN : STANDING_UNOBSERVED;
+
+    return m->memory.standing == good && m->newest.version != 0 &&
+           m->memory.version == m->newest.version && m->memory.suspect.verdict == VERDICT_NONE &&
+           machine_takes_read(m) && m->round_ms == MACHINE_NEVER && !machine_has_failed_round(m) &&
+           !judge_is_baking(&m->judge);
+}
+
+/* A canary is back once its files are, and CMD has had its say on them. */
+static void conclude_trial(struct machine *m)
+{
+    struct machine_memory *memory = &m->memory;
+    bool is_leaving = (machine_has_open_trial(memory) && !machine_is_trying(m)) ||
+                      memory->trial.step == REPORT_STEP_FAILED;
+    bool awaits_health = memory->standing == STANDING_PROVEN && judge_is_baking(&m->judge) &&
+                         memory->suspect.verdict != VERDICT_FAILED_ONCE && !m->is_stopping;
+
+    if (memory->standing == STANDING_TRIAL)
+        return;
+    if (memory->standing == STANDING_BAD) {
+        if (is_leaving && machine_is_stuck(m) && m->round_ms == MACHINE_NEVER)
+            memory->trial.step = REPORT_STEP_FAILED;
+        return;
+    }
+    if (is_leaving && !awaits_health)
+        memory->trial.step = REPORT_STEP_BACK;
+    if (memory->way_back == WAY_BACK_FOR_TRIAL)
+        memory->way_back = WAY_BACK_NONE;
+}
+
+static void draw_conclusions(struct machine *m)
+{
+    struct machine_memory *memory = &m->memory;
+
+    if (m->newest.version != 0 && memory->suspect.version != m->newest.version)
+        memory->suspect.verdict = VERDICT_NONE;
+    if (!machine_takes_read(m))
+        return;
+    conclude_trial(m);
+    if (m->rules.reports && memory->fails_since == 0 && machine_is_failing(m))
+        memory->fails_since = m->newest.version != 0 ? m->newest.server_index : memory->index;
+    if (machine_is_settled(m)) {
+        m->index = m->newest.index;
+        m->has_inputs = false; /* an idle pull holds no content */
+        if (!machine_is_failing(m))
+            memory->fails_since = 0;
+    }
+}
+
+/* ---- the next action ---- */
+
+/* Without --health, a plain round that succeeds leaves nothing to remember. */
+static bool is_remembered(const struct machine *m)
+{
+    const struct machine_memory *a = &m->memory, *b = &m->remembered;
+
+    return a->standing == b->standing && a->way_back == b->way_back &&
+           (a->version == b->version || a->standing == STANDING_UNOBSERVED) &&
+           a->was_unhealthy == b->was_unhealthy && a->fails_since == b->fails_since &&
+           a->suspect.verdict == b->suspect.verdict &&
+           a->unchecked.version == b->unchecked.version && a->trial.id == b->trial.id &&
+           a->trial.step == b->trial.step;
+}
+
+static bool is_idle(const struct machine *m)
+{
+    return machine_takes_read(m) && !m->judge.is_running;
+}
+
+static uint64_t round_due_ms(const struct machine *m)
+{
+    return is_idle(m) ? num_min(m->round_ms, m->retry_ms) : MACHINE_NEVER;
+}
+
+static uint64_t run_due_ms(const struct machine *m)
+{
+    return is_idle(m) && !m->is_stopping ? m->judge.run_ms : MACHINE_NEVER;
+}
+
+static uint64_t inspect_due_ms(const struct machine *m)
+{
+    return machine_takes_read(m) && !m->is_stopping ? m->inspect_ms : MACHINE_NEVER;
+}
+
+uint64_t machine_deadline_ms(const struct machine *m)
+{
+    return num_min(num_min(trial_end_ms(m), ready_due_ms(m)),
+                   num_min(inspect_due_ms(m), num_min(round_due_ms(m), run_due_ms(m))));
+}
+
+static enum machine_action next_action(struct machine *m, uint64_t now_ms)
+{
+    bool is_in_round = !machine_takes_read(m);
+
+    /* On disk, the record of the files comes before their standing. */
+    if (!is_remembered(m) && !(is_in_round && m->round.action == ACTION_RECORD)) {
+        m->remembered = m->memory;
+        return ACTION_REMEMBER;
+    }
+    if (is_in_round && m->round.action != ACTION_PROBE)
+        return m->round.action;
+    if (inspect_due_ms(m) <= now_ms)
+        return ACTION_INSPECT;
+    if (is_in_round ? !m->judge.is_running : run_due_ms(m) <= now_ms) {
+        judge_begin_run(&m->judge, now_ms);
+        return ACTION_PROBE;
+    }
+
+    bool has_read = m->newest.version != 0 || m->read_failure.status != EXIT_FINE;
+    bool is_done = has_read && is_idle(m) && machine_deadline_ms(m) == MACHINE_NEVER;
+
+    return m->is_stopping || (!m->rules.watches && is_done) ? ACTION_END : ACTION_WAIT;
+}
+
+static void check_invariants(const struct machine *m)
+{
+    const struct machine_memory *memory = &m->memory;
+    bool is_observed = memory->standing == STANDING_PROVEN || memory->standing == STANDING_BAKING;
+
+    CP_ASSERT(m->rules.has_health || (!is_observed && memory->suspect.verdict == VERDICT_NONE));
+    CP_ASSERT(memory->standing != STANDING_TRIAL || machine_is_trying(m));
+    CP_ASSERT(memory->way_back == WAY_BACK_PROVEN || m->way_back_version == 0);
+    if (machine_takes_read(m))
+        CP_ASSERT(!judge_is_baking(&m->judge) || is_observed || memory->standing == STANDING_TRIAL);
+}
+
+enum machine_action machine_step(struct machine *m, const struct machine_event *event,
+                                 uint64_t now_ms)
+{
+    if (m->memory.trial.step != REPORT_STEP_PASSED) /* this event may make it pass */
+        m->trial_passed_ms = now_ms;
+    take_event(m, event, now_ms);
+    draw_conclusions(m);
+    while (round_due_ms(m) <= num_min(now_ms, run_due_ms(m))) {
+        machine_round_begin(m, now_ms);
+        draw_conclusions(m);
+    }
+    check_invariants(m);
+    m->action = next_action(m, now_ms);
+    return m->action;
+}
+
+/* --health was removed. Only a change that was cut off, or a trial, is still undone. */
+static void drop_health(struct machine *m)
+{
+    struct machine_memory *memory = &m->memory;
+
+    if (memory->standing != STANDING_BAD && memory->standing != STANDING_TRIAL)
+        memory->standing = STANDING_UNOBSERVED;
+    if (memory->way_back == WAY_BACK_PROVEN)
+        memory->way_back = WAY_BACK_FOR_TRIAL;
+    memory->suspect.verdict = VERDICT_NONE;
+    memory->was_unhealthy = false;
+}
+
+void machine_start(struct machine *m, bool is_awaited, uint64_t now_ms)
+{
+    struct machine_memory *memory = &m->memory;
+    bool watches = m->rules.watches;
+
+    m->remembered = *memory;
+    m->round.choice = CHOICE_NONE;
+    m->round_ms = m->retry_ms = MACHINE_NEVER;
+    m->trial_contact_ms = m->trial_passed_ms = now_ms;
+    m->inspect_ms = watches ? now_ms + m->rules.heartbeat_ms : MACHINE_NEVER;
+    m->boot.ready_ms = is_awaited ? now_ms + MACHINE_READY_WAIT_MS : MACHINE_NEVER;
+    m->boot.end_ms = watches ? now_ms + MACHINE_BOOT_MS : 0;
+    if (memory->options != 0 && memory->options != m->rules.options)
+        forget_verdicts(m);
+    memory->options = m->rules.options;
+    if (!m->rules.has_health)
+        drop_health(m);
+    if (memory->way_back != WAY_BACK_PROVEN)
+        m->way_back_version = 0;
+    if (memory->way_back == WAY_BACK_NONE && memory->suspect.verdict != VERDICT_KEPT)
+        memory->suspect.verdict = VERDICT_NONE;
+    if (memory->standing == STANDING_UNOBSERVED)
+        memory->version = 0; /* it is not kept up to date on disk */
+
+    bool resumes_trial =
+        memory->standing == STANDING_TRIAL && machine_has_open_trial(memory) && watches;
+
+    judge_start(&m->judge, &m->rules, memory, now_ms);
+    if (resumes_trial && m->rules.has_health)
+        memory->trial.step = REPORT_STEP_TRYING;
+    if (!resumes_trial && machine_has_open_trial(memory))
+        machine_fail_trial(m, "pull was interrupted", now_ms);
+    if (memory->standing == STANDING_BAD || (memory->standing == STANDING_TRIAL && !resumes_trial))
+        machine_abandon_files(m, now_ms);
+}

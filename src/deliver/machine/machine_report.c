@@ -1,0 +1,185 @@
+/* What the machine says of itself: see machine.h. */
+#include "deliver/machine/machine_priv.h"
+
+#include <inttypes.h>
+
+#define SLOW_START_MS 2000 /* a bake has that long without a grace */
+
+static struct machine_failure failure(enum exit_status status, const char *what, const char *so)
+{
+    struct machine_failure f = {.status = status};
+
+    err_set(&f.why, ERR_USAGE, "%.300s; %s", what, so);
+    return f;
+}
+
+static bool is_in_second_attempt(const struct machine *m)
+{
+    return m->memory.suspect.verdict == VERDICT_SECOND_ATTEMPT &&
+           m->memory.standing != STANDING_PROVEN;
+}
+
+/* Scripts look for the words "went back". */
+static const char *consequence(const struct machine *m)
+{
+    enum machine_verdict verdict = m->memory.suspect.verdict;
+
+    if (verdict == VERDICT_KEPT)
+        return "going back would not help, so the files stay, and must still pass a bake";
+    if (m->memory.standing == STANDING_BAD)
+        return "going back";
+    if (verdict == VERDICT_FAILED_ONCE)
+        return "went back, and tries the change once more when the old files have passed a bake";
+    if (verdict == VERDICT_SECOND_ATTEMPT)
+        return m->rules.watches ? "went back, and is about to try the change once more"
+                                : "went back, and the next pull tries the change once more";
+    return m->rules.watches
+               ? "went back, and refuses this change until an input changes or SIGHUP comes"
+               : "went back, and refuses this change until an input or an option changes";
+}
+
+static struct machine_failure explain_verdict(const struct machine *m)
+{
+    struct machine_failure f = failure(EXIT_COMMAND, m->memory.suspect.why.text, consequence(m));
+    uint64_t needed_ms = m->memory.suspect.patience_ms;
+    struct err more;
+
+    if (needed_ms > SLOW_START_MS) {
+        err_set(&more, ERR_USAGE,
+                "; the old files needed %" PRIu64 " s to pass, so try --grace %" PRIu64,
+                (needed_ms + 500) / 1000, (m->rules.grace_ms + needed_ms + SLOW_START_MS) / 1000);
+        err_add(&f.why, more.text);
+    }
+    if (m->other_failure.status != EXIT_FINE && m->rules.has_live) {
+        err_add(&f.why, "; the newest live data are not in place: ");
+        err_add(&f.why, m->other_failure.why.text);
+    }
+    return f;
+}
+
+static bool cannot_go_back(const struct machine *m)
+{
+    if (!machine_is_stuck(m) || machine_is_trying(m))
+        return false;
+    return m->other_failure.status != EXIT_FINE || m->memory.trial.step == REPORT_STEP_FAILED;
+}
+
+/* What keeps the newest inputs from being in place and proven. The gravest comes first. */
+static struct machine_failure delivery_problem(const struct machine *m)
+{
+    const struct machine_failure *last =
+        m->other_failure.status != EXIT_FINE ? &m->other_failure : &m->newest_failure;
+
+    if (cannot_go_back(m))
+        return failure(last->status, last->why.text, "cannot go back");
+    if (m->newest_failure.status != EXIT_FINE)
+        return m->newest_failure;
+    if (m->memory.suspect.verdict != VERDICT_NONE && !is_in_second_attempt(m))
+        return explain_verdict(m);
+    return m->other_failure;
+}
+
+/* An outage is over by the time that a report arrives. */
+static bool is_refused_by_servers(const struct machine *m)
+{
+    return m->read_failure.status != EXIT_FINE && m->read_failure.status != EXIT_CONNECTION;
+}
+
+static bool has_failed(const struct machine *m)
+{
+    return is_refused_by_servers(m) || delivery_problem(m).status != EXIT_FINE;
+}
+
+bool machine_is_failing(const struct machine *m)
+{
+    return has_failed(m) || judge_is_unhealthy(&m->judge);
+}
+
+static struct machine_failure local_problem(const struct machine *m)
+{
+    struct machine_failure problem = delivery_problem(m);
+
+    if (problem.status != EXIT_FINE)
+        return problem;
+    if (m->is_edited)
+        return failure(EXIT_ARGUMENTS, "changed by hand", "the next round repairs it");
+    if (judge_is_unhealthy(&m->judge) && m->memory.standing == STANDING_PROVEN &&
+        !judge_is_baking(&m->judge))
+        return (struct machine_failure){EXIT_COMMAND, m->judge.row.why, OUTCOME_FAILED};
+    return problem;
+}
+
+struct machine_failure machine_problem(const struct machine *m)
+{
+    return m->read_failure.status != EXIT_FINE ? m->read_failure : local_problem(m);
+}
+
+static enum report_state state_of(const struct machine *m)
+{
+    if (m->is_stopping)
+        return m->rules.watches ? REPORT_GONE : REPORT_FAILED;
+    if (cannot_go_back(m))
+        return REPORT_FAILED;
+    if (machine_has_open_trial(&m->memory) || m->memory.trial.step == REPORT_STEP_FAILED)
+        return REPORT_TRYING;
+    if (has_failed(m))
+        return REPORT_FAILED;
+    if (m->is_edited)
+        return REPORT_EDITED;
+    if (!machine_is_settled(m))
+        return REPORT_BAKING;
+    return judge_is_unhealthy(&m->judge) ? REPORT_UNHEALTHY : REPORT_CURRENT;
+}
+
+static bool tries_again(const struct machine *m)
+{
+    enum machine_verdict verdict = m->memory.suspect.verdict;
+
+    if (verdict == VERDICT_FAILED_ONCE)
+        return m->memory.standing == STANDING_PROVEN && m->judge.row.failures == 0;
+    return verdict == VERDICT_SECOND_ATTEMPT &&
+           (m->newest_failure.status == EXIT_FINE || m->patience_end_ms != 0);
+}
+
+/* `baking` promises that the newest inputs are in place. Proven files wait for one run of CMD,
+ * which is worth no report unless a grace or a failure comes first. */
+static bool is_worth_baking(const struct machine *m)
+{
+    const struct judge *judge = &m->judge;
+
+    if (!machine_takes_read(m) || m->round_ms != MACHINE_NEVER || !judge_is_baking(judge))
+        return false;
+    return m->memory.standing != STANDING_PROVEN || judge->row.failures > 0 || !judge->is_running;
+}
+
+bool machine_report(const struct machine *m, struct report *out, struct err *error)
+{
+    const struct machine_memory *memory = &m->memory;
+
+    *error = is_refused_by_servers(m) ? m->read_failure.why : local_problem(m).why;
+    if (m->is_stopping)
+        err_set(error, ERR_USAGE, "pull was stopped");
+    *out = (struct report){
+        .index = m->index,
+        .error = error->text,
+        .state = state_of(m),
+        .has_health = m->rules.has_health,
+        .heartbeat_ms = m->rules.watches ? m->rules.heartbeat_ms : 0,
+        .read = m->newest.index,
+        .refused = memory->suspect.verdict == VERDICT_REFUSED ? memory->suspect.index : 0,
+        .fails_since = memory->fails_since,
+        .tries_again = tries_again(m),
+    };
+    if (judge_is_unhealthy(&m->judge))
+        out->unhealthy = (struct report_unhealthy){m->judge.row.why.text, m->judge.row.since_s};
+    if (memory->trial.step != REPORT_STEP_NONE)
+        out->trial = (struct report_trial){memory->trial.id, memory->trial.step,
+                                           memory->trial.why.text, memory->trial.was_unhealthy};
+    /* A report can arrive late, when going back has mended the network that the change had cut. So
+     * a pass counts only once the servers have answered with the change in place. */
+    if (out->trial.step == REPORT_STEP_PASSED && m->trial_contact_ms <= m->trial_passed_ms)
+        out->trial.step = REPORT_STEP_TRYING;
+    if (out->state == REPORT_BAKING && !is_worth_baking(m))
+        return false;
+    return m->newest.version != 0 || is_refused_by_servers(m);
+}

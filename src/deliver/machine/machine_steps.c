@@ -1,0 +1,365 @@
+/* The steps of a round for one choice, and what their result makes of the files: see machine.h. */
+#include "deliver/machine/machine_priv.h"
+
+/* ---- what the round is about ---- */
+
+static uint64_t chosen_version(const struct machine *m)
+{
+    if (m->round.choice == CHOICE_TRIAL)
+        return m->newest.trial_version;
+    return m->round.choice == CHOICE_NEWEST ? m->newest.version : m->way_back_version;
+}
+
+static uint64_t chosen_live(const struct machine *m)
+{
+    if (m->round.choice == CHOICE_TRIAL)
+        return m->newest.trial_live;
+    return m->round.choice == CHOICE_SAVED ? 0 : m->newest.live;
+}
+
+static bool begins_trial(const struct machine *m)
+{
+    return m->round.choice == CHOICE_TRIAL && m->memory.trial.id != m->newest.trial_id;
+}
+
+static bool is_live_change(const struct machine *m)
+{
+    return m->memory.standing != STANDING_BAD && !begins_trial(m) &&
+           chosen_version(m) == m->memory.version && m->live != 0 && chosen_live(m) != m->live;
+}
+
+/* Without --health, only a trial is ever undone. */
+static bool may_be_undone(const struct machine *m)
+{
+    return m->rules.has_health || m->round.choice == CHOICE_TRIAL;
+}
+
+static bool began_in_grace(const struct machine *m)
+{
+    return m->round.began_ms < m->judge.grace_end_ms;
+}
+
+static enum machine_standing next_standing(const struct machine *m)
+{
+    if (m->round.change == CHANGE_MINOR)
+        return m->round.before;
+    if (m->round.change == CHANGE_BACK)
+        return m->memory.way_back == WAY_BACK_PROVEN ? STANDING_PROVEN : STANDING_UNOBSERVED;
+    if (m->round.choice == CHOICE_TRIAL)
+        return STANDING_TRIAL;
+    return m->rules.has_health ? STANDING_BAKING : STANDING_UNOBSERVED;
+}
+
+bool machine_needs_comparison(const struct machine *m)
+{
+    return may_be_undone(m) || m->round.began_ms < m->boot.hold_end_ms;
+}
+
+bool machine_needs_proof(const struct machine *m)
+{
+    return m->round.choice == CHOICE_PROVEN ||
+           (m->round.choice == CHOICE_NEWEST && m->memory.way_back == WAY_BACK_PROVEN &&
+            m->newest.version == m->way_back_version && !is_live_change(m));
+}
+
+bool machine_restores_rights(const struct machine *m)
+{
+    return m->round.before == STANDING_BAD || m->round.change == CHANGE_BACK;
+}
+
+/* ---- failures ---- */
+
+static void note_failure(struct machine *m, const struct machine_event *event)
+{
+    *(m->round.choice == CHOICE_NEWEST ? &m->newest_failure : &m->other_failure) =
+        (struct machine_failure){event->status, *event->why, event->outcome};
+}
+
+/* Unless the trial itself empties a live input, it is not to blame for that. */
+static void reject_trial(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    struct machine_memory *memory = &m->memory;
+    bool is_new = begins_trial(m);
+
+    if (is_new)
+        memory->trial.was_unhealthy = m->judge.row.failures > 0;
+    memory->trial.id = m->newest.trial_id;
+    machine_fail_trial(m, event->why->text, now_ms);
+    if (is_new && event->outcome == OUTCOME_NO_LIVE_DATA && m->newest.trial_live == m->newest.live)
+        memory->trial.step = REPORT_STEP_UNHEALTHY;
+}
+
+/* The files are as they were. */
+static void fail_choice(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    struct machine_memory *memory = &m->memory;
+    enum choice choice = m->round.choice;
+
+    memory->standing = m->round.before;
+    if (choice == CHOICE_TRIAL && !is_live_change(m))
+        reject_trial(m, event, now_ms);
+    else
+        note_failure(m, event);
+    if (choice == CHOICE_NEWEST && event->outcome == OUTCOME_FAILED_IN_PLACE && m->rules.watches &&
+        m->newest.version != memory->version) {
+        memory->unchecked.version = m->newest.version;
+        memory->unchecked.why = *event->why;
+    }
+    machine_round_go_on(m, choice + 1, now_ms);
+}
+
+/* The new files are in place, but the service has not loaded them. */
+static void fail_reload(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    enum choice choice = m->round.choice;
+    bool has_failed_attempt =
+        m->round.change == CHANGE_NEW && may_be_undone(m) &&
+        !machine_has_patience(m, judge_patience_ms(&m->memory, next_standing(m)), now_ms);
+
+    if (has_failed_attempt && choice == CHOICE_TRIAL) {
+        machine_fail_trial(m, event->why->text, now_ms);
+        machine_round_go_on(m, CHOICE_NEWEST, now_ms);
+    } else if (has_failed_attempt &&
+               judge_blame(&m->memory, m->newest.version, m->newest.index, event->why)) {
+        m->newest_failure = (struct machine_failure){0};
+        machine_abandon_files(m, now_ms);
+        machine_round_go_on(m, CHOICE_PROVEN, now_ms);
+    } else {
+        note_failure(m, event);
+        machine_round_end(m, now_ms);
+    }
+}
+
+/* ---- the steps before the delivery ---- */
+
+static void begin_delivery(struct machine *m)
+{
+    if (m->round.change != CHANGE_MINOR && m->round.differs && may_be_undone(m))
+        m->memory.standing = STANDING_BAD;
+    m->round.action = ACTION_DELIVER;
+}
+
+/* The rights of the files are saved each time, since somebody may have changed them by hand. */
+static void save_or_deliver(struct machine *m)
+{
+    enum machine_standing standing = m->memory.standing;
+    bool leaves_good_files = m->round.change == CHANGE_NEW
+                                 ? standing != STANDING_BAD && standing != STANDING_TRIAL
+                                 : m->round.change == CHANGE_BACK && standing == STANDING_PROVEN;
+
+    if (m->round.saves != WAY_BACK_NONE ||
+        (leaves_good_files && m->round.differs && may_be_undone(m)))
+        m->round.action = ACTION_SAVE;
+    else
+        begin_delivery(m);
+}
+
+static void answer_trial(struct machine *m, uint64_t now_ms)
+{
+    struct machine_memory *memory = &m->memory;
+    bool is_same = !m->round.differs && memory->standing != STANDING_BAD;
+
+    memory->trial.id = m->newest.trial_id;
+    memory->trial.step = is_same ? REPORT_STEP_SAME : REPORT_STEP_TRYING;
+    memory->trial.was_unhealthy = m->judge.row.failures > 0;
+    memory->trial.why = (struct err){0};
+    if (is_same) {
+        machine_round_go_on(m, CHOICE_NEWEST, now_ms);
+        return;
+    }
+    if (memory->way_back == WAY_BACK_NONE && m->round.saves == WAY_BACK_NONE)
+        m->round.saves = WAY_BACK_FOR_TRIAL;
+    m->patience_end_ms = 0;
+    m->round.action = ACTION_WAIT;
+}
+
+/* CMD has just run, or the grace has kept it from running. */
+static void after_probe(struct machine *m, uint64_t now_ms)
+{
+    struct machine_memory *memory = &m->memory;
+    bool has_run = !began_in_grace(m);
+
+    if (has_run && m->judge.row.failures == 0 && memory->way_back == WAY_BACK_NONE &&
+        memory->standing != STANDING_BAD)
+        m->round.saves = WAY_BACK_PROVEN;
+    if (begins_trial(m)) {
+        answer_trial(m, now_ms);
+    } else if (judge_allows_change(&m->judge, &m->rules, memory, has_run, now_ms)) {
+        save_or_deliver(m);
+    } else {
+        machine_round_go_on(m, CHOICE_PROVEN, now_ms);
+    }
+}
+
+/* If files that are not proven are in place, CMD says nothing about the way back. Then what it said
+ * before them still holds. */
+static bool needs_probe(const struct machine *m)
+{
+    enum machine_standing standing = m->memory.standing;
+
+    if (m->round.choice == CHOICE_TRIAL)
+        return begins_trial(m);
+    return m->round.change == CHANGE_NEW && m->round.differs && standing != STANDING_BAD &&
+           (standing != STANDING_BAKING || m->memory.way_back != WAY_BACK_PROVEN);
+}
+
+static void after_rendering(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    enum machine_standing standing = m->memory.standing;
+    bool is_proven = m->round.choice == CHOICE_SAVED || event->is_proven;
+    /* Files that were only found in place pass on no proof to a version that renders to them. */
+    bool is_observed = standing != STANDING_BAD && standing != STANDING_UNOBSERVED &&
+                       (m->memory.version != 0 || is_proven);
+
+    m->round.differs = event->outcome == OUTCOME_CHANGED;
+    if (m->round.choice == CHOICE_PROVEN && !is_proven) {
+        machine_round_go_on(m, CHOICE_SAVED, now_ms);
+        return;
+    }
+    if (m->round.differs && now_ms < m->boot.hold_end_ms && standing != STANDING_BAD) {
+        machine_round_postpone(m, m->boot.hold_end_ms);
+        return;
+    }
+    if (is_observed && (!m->round.differs || is_live_change(m)) &&
+        (!is_proven || standing == STANDING_PROVEN))
+        m->round.change = CHANGE_MINOR;
+    else
+        m->round.change = is_proven ? CHANGE_BACK : CHANGE_NEW;
+
+    if (!m->rules.has_health && begins_trial(m))
+        answer_trial(m, now_ms);
+    else if (!m->rules.has_health || !needs_probe(m))
+        save_or_deliver(m);
+    else if (began_in_grace(m))
+        after_probe(m, now_ms);
+    else
+        m->round.action = ACTION_PROBE;
+}
+
+/* Somebody has removed the state directory, or it is damaged. */
+static void lose_way_back(struct machine *m, uint64_t now_ms)
+{
+    m->memory.way_back = WAY_BACK_NONE;
+    m->memory.suspect.verdict = VERDICT_NONE; /* nothing else can be delivered */
+    m->way_back_version = 0;
+    machine_round_go_on(m, CHOICE_TRIAL, now_ms);
+}
+
+/* ---- the steps after the delivery ---- */
+
+static void after_delivery(struct machine *m, enum machine_outcome outcome, uint64_t now_ms)
+{
+    struct machine_memory *memory = &m->memory;
+
+    m->round.differs = outcome == OUTCOME_CHANGED;
+    m->round.action = ACTION_RELOAD;
+    m->is_edited = false;
+    if (m->round.change != CHANGE_MINOR)
+        judge_end_bake(&m->judge, &m->rules, now_ms);
+    if (m->round.choice == CHOICE_TRIAL)
+        memory->was_unhealthy = memory->was_unhealthy || memory->trial.was_unhealthy;
+    if (m->round.choice == CHOICE_NEWEST)
+        memory->unchecked.version = 0;
+    if (m->round.differs) /* the reload may start the service, which waits for this machine */
+        machine_become_ready(m, m->newest.version != 0, now_ms);
+}
+
+static void after_reload(struct machine *m, uint64_t now_ms)
+{
+    struct machine_memory *memory = &m->memory;
+    enum choice choice = m->round.choice;
+    const struct judge_change change = {
+        .began_ms = m->round.began_ms,
+        .patience_end_ms = m->round.change == CHANGE_NEW ? m->patience_end_ms : 0,
+        .before = m->round.before,
+        .is_minor = m->round.change == CHANGE_MINOR,
+        .has_reloaded = m->round.differs,
+    };
+
+    memory->standing = next_standing(m);
+    memory->version = chosen_version(m);
+    memory->index = choice <= CHOICE_NEWEST ? m->newest.index : 0;
+    m->live = chosen_live(m);
+    if (choice == CHOICE_NEWEST)
+        m->newest_failure = (struct machine_failure){0};
+    if (choice == CHOICE_NEWEST && memory->standing == STANDING_PROVEN)
+        memory->suspect.verdict = VERDICT_NONE;
+    if (choice == CHOICE_TRIAL && m->round.change == CHANGE_NEW)
+        memory->trial.step = m->rules.has_health ? REPORT_STEP_TRYING : REPORT_STEP_PASSED;
+    if (m->rules.has_health)
+        judge_take_change(&m->judge, &m->rules, memory, &change, now_ms);
+    m->patience_end_ms = 0;
+    if (m->rules.has_health && choice != CHOICE_SAVED && memory->standing != STANDING_UNOBSERVED)
+        m->round.action = ACTION_RECORD;
+    else
+        machine_round_end(m, now_ms);
+}
+
+/* Without a record, the files stay in place. A retry makes the record, or bakes again. */
+static void after_record(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    struct machine_memory *memory = &m->memory;
+    bool proves = m->round.action == ACTION_PROVE;
+
+    if (event->outcome != OUTCOME_SAME) {
+        m->other_failure = (struct machine_failure){event->status, *event->why, event->outcome};
+        if (proves && m->rules.watches)
+            judge_begin_bake(&m->judge, &m->rules, 0, now_ms + MACHINE_RETRY_MIN_MS);
+    } else if (proves || memory->standing == STANDING_PROVEN) {
+        memory->standing = STANDING_PROVEN;
+        memory->way_back = WAY_BACK_PROVEN;
+        m->way_back_version = memory->version;
+    }
+    if (proves && event->outcome == OUTCOME_SAME) {
+        memory->was_unhealthy = false;
+        memory->suspect.verdict = VERDICT_NONE;
+        m->round.choice = CHOICE_NONE;
+    } else {
+        machine_round_end(m, now_ms);
+    }
+}
+
+static void take_failure(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    bool has_replaced = m->round.action == ACTION_RELOAD;
+
+    if (event->outcome != OUTCOME_BUSY && event->outcome != OUTCOME_INTERRUPTED) {
+        if (has_replaced)
+            fail_reload(m, event, now_ms);
+        else
+            fail_choice(m, event, now_ms);
+        return;
+    }
+    if (!has_replaced)
+        m->memory.standing = m->round.before;
+    if (event->outcome == OUTCOME_BUSY)
+        machine_become_ready(m, false, now_ms);
+    machine_round_postpone(m, now_ms + MACHINE_RETRY_MIN_MS);
+}
+
+void machine_round_advance(struct machine *m, const struct machine_event *event, uint64_t now_ms)
+{
+    enum machine_action action = m->round.action;
+
+    if (action == ACTION_PROBE) {
+        after_probe(m, now_ms);
+    } else if (action == ACTION_WAIT) {
+        save_or_deliver(m);
+    } else if (action == ACTION_RECORD || action == ACTION_PROVE) {
+        after_record(m, event, now_ms);
+    } else if (event->outcome == OUTCOME_MISSING) {
+        lose_way_back(m, now_ms);
+    } else if (event->outcome != OUTCOME_SAME && event->outcome != OUTCOME_CHANGED) {
+        take_failure(m, event, now_ms);
+    } else if (action == ACTION_RENDER) {
+        after_rendering(m, event, now_ms);
+    } else if (action == ACTION_SAVE) {
+        if (m->round.saves != WAY_BACK_NONE)
+            m->memory.way_back = m->round.saves;
+        begin_delivery(m);
+    } else if (action == ACTION_DELIVER) {
+        after_delivery(m, event->outcome, now_ms);
+    } else {
+        after_reload(m, now_ms);
+    }
+}

@@ -1,0 +1,76 @@
+/* What a machine is told by its options, and what it remembers over a restart.
+ *
+ * A version is the inputs that are not live. Here it is their hash, which is never 0. A version is
+ * proven once it has passed a whole bake on this machine. CMD is the health command.
+ *
+ * The numbers of the enums are stored on disk. Never change or reuse one. */
+#pragma once
+
+#include "base/err.h"
+#include "deliver/report/report.h"
+
+#define MACHINE_NEVER UINT64_MAX
+
+struct machine_rules {
+    bool watches, reports, has_health, has_live, checks_in_place;
+    uint64_t interval_ms, grace_ms, bake_ms, heartbeat_ms;
+    uint64_t options; /* a hash of those that make, check, reload or judge the files; never 0 */
+};
+
+/* What the files in place are. */
+enum machine_standing {
+    STANDING_UNOBSERVED = 0, /* there is no --health, or no round has seen them yet */
+    STANDING_PROVEN = 1,     /* they are the way back */
+    STANDING_BAKING = 2,
+    STANDING_TRIAL = 4,
+    STANDING_BAD = 5, /* they must not stay: they have failed, are missing, or were never loaded */
+};
+
+enum machine_way_back {
+    WAY_BACK_NONE = 0,
+    WAY_BACK_PROVEN = 1,    /* a proven version, or else files that CMD has passed with */
+    WAY_BACK_FOR_TRIAL = 2, /* whatever a trial has replaced; it ends with the trial */
+};
+
+/* See judge.h. */
+enum machine_verdict {
+    VERDICT_NONE = 0,
+    VERDICT_FAILED_ONCE = 1,
+    VERDICT_REFUSED = 3,
+    VERDICT_SECOND_ATTEMPT = 4,
+    VERDICT_KEPT = 5,
+};
+
+struct machine_memory {
+    enum machine_standing standing;
+    uint64_t version, index; /* of the files in place; 0: unknown */
+    enum machine_way_back way_back;
+    bool was_unhealthy;   /* CMD failed just before the last change */
+    uint64_t options;     /* as in the rules, for the next two; 0: unknown */
+    uint64_t fails_since; /* as in the report */
+
+    /* The newest version, if it has failed a bake or a reload. */
+    struct {
+        enum machine_verdict verdict;
+        uint64_t version, index;
+        uint64_t patience_ms; /* of the second attempt */
+        struct err why;
+    } suspect;
+    /* The last version that has failed its check in place, or 0. */
+    struct {
+        uint64_t version;
+        struct err why;
+    } unchecked;
+    struct {
+        uint64_t id; /* of the last trial; 0: none */
+        enum report_step step;
+        bool was_unhealthy;
+        struct err why;
+    } trial;
+};
+
+/* Whether the machine has begun its last trial, and has neither failed it nor left it. */
+static inline bool machine_has_open_trial(const struct machine_memory *memory)
+{
+    return memory->trial.step == REPORT_STEP_TRYING || memory->trial.step == REPORT_STEP_PASSED;
+}

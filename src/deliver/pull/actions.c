@@ -1,0 +1,342 @@
+/* The actions of the machine that work on files: see actions.h. */
+#include "deliver/pull/actions.h"
+
+#include "base/mem.h"
+#include "cli/program/program.h"
+#include "deliver/pull/kept_memory.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+static struct machine_event done(enum machine_outcome outcome)
+{
+    return (struct machine_event){.kind = EVENT_DONE, .outcome = outcome};
+}
+
+static struct machine_event failed(struct actions *a, enum exit_status status)
+{
+    return (struct machine_event){
+        .kind = EVENT_DONE, .outcome = OUTCOME_FAILED, .status = status, .why = &a->why};
+}
+
+static void warn_once(struct actions *a, const char *what, const char *so)
+{
+    struct err e;
+
+    err_set(&e, ERR_USAGE, "%.300s; %s", what, so);
+    if (strcmp(e.text, a->warning.text) != 0)
+        fprintf(stderr, "Warning: %s: %s\n", a->settings->dest, e.text);
+    a->warning = e;
+}
+
+void actions_take_read(struct actions *a, const struct machine *m, struct link_news *read)
+{
+    bool may_go_back = m->rules.has_health || m->memory.way_back != WAY_BACK_NONE;
+
+    link_news_free(a->newest);
+    a->newest = read;
+    if (!m->rules.has_live || !may_go_back)
+        return;
+    if (delivery_open(&a->delivery, &a->why) != 0 ||
+        way_back_keep_live(&a->delivery.destination, read->real, a->settings->recipe.is_live,
+                           &a->why) != 0)
+        warn_once(a, a->why.text, "going back after a restart may use older live data");
+}
+
+/* ---- rendering ---- */
+
+static void drop_rendering(struct actions *a)
+{
+    rendering_fini(&a->rendering);
+    a->rendering = (struct rendering){0};
+    way_back_fini(&a->way_back);
+}
+
+/* Fails with -ENOENT if the way back is lost. */
+static int find_way_back(struct actions *a, bool reads)
+{
+    const struct destination *destination = &a->delivery.destination;
+
+    if (delivery_open(&a->delivery, &a->why) != 0)
+        return ERR_USAGE;
+    if (!reads)
+        return way_back_is_missing(destination) ? -ENOENT : 0;
+
+    int rc = way_back_read(destination, &a->way_back, &a->why);
+
+    if (rc == ERR_MALFORMED)
+        warn_once(a, a->why.text, "there is no way back");
+    return rc == ERR_MALFORMED ? -ENOENT : rc;
+}
+
+static bool has_saved_inputs(const struct actions *a)
+{
+    const struct recipe *recipe = &a->settings->recipe;
+    const struct inputs *saved = a->way_back.inputs;
+    bool fits = saved != NULL && saved->count == recipe->count;
+
+    for (size_t i = 0; fits && i < recipe->count; i++)
+        fits = span_eq(saved->items[i].key, span_of(recipe->keys[i]));
+    return fits;
+}
+
+/* The rendering is of the proven version. Its files can be compared with the saved ones only for
+ * the live data that those were made with. If these no longer render, that shows no local change.
+ */
+static bool is_proven(struct actions *a)
+{
+    const bool *is_live = a->settings->recipe.is_live;
+    const struct content *saved = a->way_back.files->items[0].content;
+    struct rendering again;
+
+    if (!has_saved_inputs(a) ||
+        inputs_hash(a->way_back.inputs, is_live, true) == inputs_hash(a->inputs, is_live, true))
+        return content_is_equal(a->content, saved);
+
+    bool is_same =
+        render_run(&a->renderer, a->way_back.inputs, &again, &(struct err){0}) != EXIT_FINE ||
+        content_is_equal(again.content, saved);
+
+    rendering_fini(&again);
+    return is_same;
+}
+
+/* Returns NULL if the inputs of the proven version are not known. */
+static const struct inputs *chosen_inputs(struct actions *a, enum choice choice)
+{
+    if (choice != CHOICE_PROVEN)
+        return choice == CHOICE_TRIAL ? a->newest->trial : a->newest->real;
+    if (!has_saved_inputs(a))
+        return NULL;
+    way_back_merge(&a->way_back, a->newest != NULL ? a->newest->real : NULL,
+                   a->settings->recipe.is_live, a->merged_items);
+    a->merged = (struct inputs){.items = a->merged_items, .count = a->way_back.inputs->count};
+    return &a->merged;
+}
+
+static struct machine_event render_inputs(struct actions *a, const struct machine *m)
+{
+    enum exit_status status = render_run(&a->renderer, a->inputs, &a->rendering, &a->why);
+    struct machine_event event = failed(a, status);
+    bool differs = true;
+
+    if (a->rendering.layers.lacks_live_data)
+        event.outcome = OUTCOME_NO_LIVE_DATA;
+    if (status != EXIT_FINE)
+        return event;
+    a->content = a->rendering.content;
+    if (machine_needs_comparison(m) &&
+        delivery_would_change(&a->delivery, a->content, &differs, &a->why) != 0)
+        return failed(a, EXIT_ARGUMENTS);
+    event = done(differs ? OUTCOME_CHANGED : OUTCOME_SAME);
+    event.is_proven = machine_needs_proof(m) && is_proven(a);
+    return event;
+}
+
+static struct machine_event render(struct actions *a, const struct machine *m)
+{
+    enum choice choice = m->round.choice;
+    int rc = 0;
+
+    drop_rendering(a);
+    if (m->memory.way_back != WAY_BACK_NONE)
+        rc = find_way_back(a, choice == CHOICE_SAVED || machine_needs_proof(m));
+    if (rc != 0)
+        return rc == -ENOENT ? done(OUTCOME_MISSING) : failed(a, EXIT_ARGUMENTS);
+    if (choice == CHOICE_SAVED) {
+        a->content = a->way_back.files->items[0].content;
+        return done(OUTCOME_CHANGED);
+    }
+    if (choice == CHOICE_NEWEST && a->newest->why.text[0] != '\0') {
+        a->why = a->newest->why;
+        return failed(a, EXIT_SERVER);
+    }
+    a->inputs = chosen_inputs(a, choice);
+
+    struct machine_event event = a->inputs != NULL ? render_inputs(a, m) : done(OUTCOME_SAME);
+
+    if (choice == CHOICE_PROVEN && event.status == EXIT_FINE && !event.is_proven &&
+        m->rules.has_live && m->way_back_version != 0)
+        warn_once(a, "the saved inputs no longer render to the saved files",
+                  "these get no live data until a change has passed its bake");
+    return event;
+}
+
+/* ---- delivering ---- */
+
+static struct machine_event fail_delivery(struct actions *a, const struct machine *m,
+                                          enum exit_status status)
+{
+    struct delivery *d = &a->delivery;
+    struct machine_event event = failed(a, status);
+
+    if (d->last_line.len > 0) {
+        err_add(&a->why, ": ");
+        err_add(&a->why, buf_cstr(&d->last_line));
+    }
+    if (d->failed_step == DELIVERY_CHECK)
+        rendering_mention_empty_live(&a->rendering, &a->why);
+    if (d->failed_step == DELIVERY_CHECK && m->rules.checks_in_place)
+        event.outcome = OUTCOME_FAILED_IN_PLACE;
+    if (d->failed_step == DELIVERY_TURN)
+        event.outcome = OUTCOME_BUSY;
+    return event;
+}
+
+static struct machine_event deliver(struct actions *a, const struct machine *m)
+{
+    struct delivery *d = &a->delivery;
+
+    /* Somebody may have put the old files back by hand, without a reload. */
+    if (m->round.change == CHANGE_BACK && delivery_inspect(d) != DELIVERY_INTACT &&
+        delivery_require_reload(d, &a->why) != 0)
+        return failed(a, EXIT_ARGUMENTS);
+
+    size_t count = machine_restores_rights(m) && a->content != NULL ? a->content->count : 0;
+    struct files_rights *rights = count > 0 ? mem_zalloc(count * sizeof(*rights)) : NULL;
+
+    if (rights != NULL)
+        way_back_read_rights(&d->destination, a->content, rights);
+    d->turn_limit_ms = machine_is_ready(m) ? 0 : MACHINE_READY_WAIT_MS;
+
+    enum exit_status status = delivery_put(d, a->content, rights, &a->why);
+
+    for (size_t i = 0; i < count; i++)
+        files_rights_fini(&rights[i]);
+    mem_free(rights);
+    a->has_replaced = a->has_replaced || d->has_replaced;
+    if (status != EXIT_FINE)
+        return fail_delivery(a, m, status);
+    return done(d->has_replaced || delivery_must_reload(d) ? OUTCOME_CHANGED : OUTCOME_SAME);
+}
+
+static struct machine_event reload(struct actions *a, const struct machine *m)
+{
+    enum exit_status status = delivery_reload(&a->delivery, &a->why);
+
+    return status == EXIT_FINE ? done(OUTCOME_SAME) : fail_delivery(a, m, status);
+}
+
+/* ---- the state directory ---- */
+
+static int save(struct actions *a, const struct machine *m)
+{
+    const struct destination *destination = &a->delivery.destination;
+    int rc = way_back_save_rights(destination, m->memory.standing != STANDING_PROVEN, &a->why);
+
+    if (rc == 0 && m->round.saves != WAY_BACK_NONE)
+        rc = way_back_save_files(destination, a->newest->real, &a->why);
+    return rc;
+}
+
+static struct machine_event write_way_back(struct actions *a, const struct machine *m)
+{
+    const struct destination *destination = &a->delivery.destination;
+    const struct machine_memory *memory = &m->memory;
+    int rc = delivery_open(&a->delivery, &a->why);
+
+    if (rc == 0 && m->action == ACTION_SAVE)
+        rc = save(a, m);
+    else if (rc == 0 && m->action == ACTION_PROVE)
+        rc = way_back_prove(destination, memory->version, &a->why);
+    else if (rc == 0)
+        rc = way_back_record(destination, memory->standing == STANDING_PROVEN, memory->version,
+                             a->content, a->inputs, &a->why);
+    if (rc == 0)
+        return done(OUTCOME_SAME);
+    err_wrap(&a->why, "save the way back");
+    return failed(a, EXIT_ARGUMENTS);
+}
+
+static struct machine_event remember(struct actions *a, const struct machine *m)
+{
+    const struct destination *destination = &a->delivery.destination;
+    int rc = delivery_open(&a->delivery, &a->why);
+
+    if (rc == 0)
+        rc = kept_memory_write(destination->work, &m->memory, &a->why);
+    if (rc == 0 && m->memory.way_back == WAY_BACK_NONE)
+        rc = way_back_remove(destination, !m->rules.has_health, &a->why);
+    if (rc == 0)
+        return done(OUTCOME_SAME);
+    fprintf(stderr, "Error:  %s: %s\n", a->settings->dest, a->why.text);
+    return failed(a, EXIT_ARGUMENTS);
+}
+
+/* ---- the interface ---- */
+
+struct machine_event actions_perform(struct actions *a, const struct machine *m)
+{
+    static const enum machine_outcome inspected[] = {[DELIVERY_INTACT] = OUTCOME_SAME,
+                                                     [DELIVERY_EDITED] = OUTCOME_CHANGED,
+                                                     [DELIVERY_MISSING] = OUTCOME_MISSING};
+
+    if (m->action == ACTION_REMEMBER)
+        return remember(a, m);
+    if (m->action == ACTION_INSPECT)
+        return done(inspected[delivery_inspect(&a->delivery)]);
+    if (m->action == ACTION_SAVE || m->action == ACTION_RECORD || m->action == ACTION_PROVE)
+        return write_way_back(a, m);
+
+    struct machine_event event = m->action == ACTION_RENDER    ? render(a, m)
+                                 : m->action == ACTION_DELIVER ? deliver(a, m)
+                                                               : reload(a, m);
+
+    if (event.status != EXIT_FINE && program_is_told_to_stop()) /* that has ended the command */
+        event.outcome = OUTCOME_INTERRUPTED;
+    return event;
+}
+
+int actions_rest(struct actions *a, const struct machine *m, struct err *e)
+{
+    if (machine_takes_read(m))
+        drop_rendering(a);
+    if (machine_is_settled(m) && a->newest != NULL) {
+        link_news_free(a->newest);
+        a->newest = NULL;
+        mem_trim();
+    }
+    return machine_is_settled(m) ? delivery_set_index(&a->delivery, m->index, e) : 0;
+}
+
+int actions_open(struct actions *a, const struct pull_settings *settings, struct machine *m,
+                 struct err *e)
+{
+    *a = (struct actions){
+        .settings = settings,
+        .delivery.settings = &settings->delivery,
+        .renderer = {.recipe = &settings->recipe, .watches = settings->rules.watches},
+    };
+    *m = (struct machine){.rules = settings->rules};
+
+    int rc = delivery_open(&a->delivery, e);
+
+    if (rc != 0)
+        return rc;
+    m->index = a->delivery.destination.marks.index;
+
+    /* Damaged state must not keep a fix from arriving. */
+    if (kept_memory_read(a->delivery.destination.work, &m->memory, e) != 0)
+        warn_once(a, e->text, "starting without it");
+    rc = way_back_read(&a->delivery.destination, &a->way_back, e);
+    if (rc != 0 && rc != -ENOENT)
+        warn_once(a, e->text, "there is no way back");
+    /* The file counts: the memory is written after it, and that of version 1.0.0 does not say. */
+    if (rc != 0 || m->memory.way_back == WAY_BACK_NONE || a->way_back.version != 0)
+        m->memory.way_back = rc == 0 ? WAY_BACK_PROVEN : WAY_BACK_NONE;
+    m->way_back_version = a->way_back.version;
+    if (m->memory.standing != STANDING_UNOBSERVED && m->memory.version != 0 &&
+        delivery_is_missing(&a->delivery))
+        m->memory.standing = STANDING_BAD;
+    way_back_fini(&a->way_back);
+    return 0;
+}
+
+void actions_close(struct actions *a)
+{
+    drop_rendering(a);
+    link_news_free(a->newest);
+    a->newest = NULL;
+    renderer_fini(&a->renderer);
+    delivery_close(&a->delivery);
+}

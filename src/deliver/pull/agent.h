@@ -1,0 +1,49 @@
+/* The main thread of a pull into files. It brings the machine its events, has its actions carried
+ * out, and tells the log, the servers and systemd what comes of it.
+ *
+ *     link ──── reads, trials ─┐             ┌─► actions: render, deliver, save the way back
+ *     prober ── results ───────┼─► machine ──┼─► prober
+ *     signals, time ───────────┘             └─► link: the report
+ */
+#pragma once
+
+#include "base/systemd.h"
+#include "cli/program/prober.h"
+#include "deliver/pull/actions.h"
+
+#include <sys/signalfd.h>
+
+struct agent {
+    const struct pull_settings *settings;
+    const struct systemd *systemd;
+    int signals;                    /* a signalfd */
+    struct signalfd_siginfo signal; /* the last one that came */
+
+    struct machine machine;
+    struct actions actions;
+    struct link link;
+    struct prober prober;
+    struct mail *news;      /* from the link, and not yet taken */
+    struct link_news *read; /* waits for the end of a round */
+    bool owes_read;         /* the link waits for link_allow_read */
+    bool has_inspected;     /* so a heartbeat is due */
+    bool is_silent;         /* sends no more reports */
+    struct err why;         /* of the event that the machine is taking */
+
+    /* What was last told. */
+    struct report_input inputs[LIMIT_WATCH_KEYS];
+    char cluster[INPUTS_CLUSTER_BYTES];
+    struct buf report;
+    struct err problem, progress;
+};
+
+/* Set the first three fields, and zero the rest. The session must be open. `is_awaited` is as for
+ * machine_start. Prints why it fails. */
+bool agent_start(struct agent *a, struct session *s, bool is_awaited) CP_MUST_CHECK;
+/* Returns false when a single pull is done, and true when a signal has come. */
+bool agent_run(struct agent *a);
+/* Lifts a refusal, reads the password again, and starts a round. */
+void agent_begin_again(struct agent *a);
+/* Goes back from a trial, and releases everything. A watching pull that `is_gone` says so in its
+ * report. After a signal, the link may be left running: then the process must end. */
+enum exit_status agent_stop(struct agent *a, bool is_gone);

@@ -1,0 +1,107 @@
+/* The memory of a machine on disk: see kept_memory.h.
+ *
+ * Format 1 is that of version 1.0.0. Format 2 adds fields at the end. */
+#include "deliver/pull/kept_memory.h"
+
+#include "deliver/destination/state_file.h"
+
+#include <errno.h>
+
+#define MEMORY_FILE "machine"
+#define FORMAT      2
+
+/* Only format 1 has these. */
+#define STANDING_KEPT   3 /* baking, and CMD failed before the change */
+#define VERDICT_SUSPECT 2 /* failed once, and CMD fails with the way back, too */
+
+static void take_why(struct reader *r, struct err *why)
+{
+    struct span text = state_file_take_text(r);
+
+    err_set(why, ERR_USAGE, "%.*s", (int)text.len, text.ptr);
+}
+
+static void take_format_1(struct reader *r, struct machine_memory *m)
+{
+    uint64_t standing = state_file_take_number(r, STANDING_BAD);
+
+    m->was_unhealthy = standing == STANDING_KEPT;
+    m->standing = m->was_unhealthy ? STANDING_BAKING : (enum machine_standing)standing;
+    m->version = state_file_take_number(r, UINT64_MAX);
+    m->index = state_file_take_number(r, UINT64_MAX);
+
+    uint64_t verdict = state_file_take_number(r, VERDICT_KEPT);
+
+    m->suspect.verdict =
+        verdict == VERDICT_SUSPECT ? VERDICT_FAILED_ONCE : (enum machine_verdict)verdict;
+    m->suspect.version = state_file_take_number(r, UINT64_MAX);
+    m->suspect.index = state_file_take_number(r, UINT64_MAX);
+    take_why(r, &m->suspect.why);
+    m->trial.id = state_file_take_number(r, UINT64_MAX);
+    m->trial.step = (enum report_step)state_file_take_number(r, REPORT_STEP_UNHEALTHY);
+    take_why(r, &m->trial.why);
+}
+
+static void take_format_2(struct reader *r, struct machine_memory *m)
+{
+    m->way_back = (enum machine_way_back)state_file_take_number(r, WAY_BACK_FOR_TRIAL);
+    m->was_unhealthy = state_file_take_number(r, 1) != 0;
+    m->options = state_file_take_number(r, UINT64_MAX);
+    m->fails_since = state_file_take_number(r, UINT64_MAX);
+    m->suspect.patience_ms = state_file_take_number(r, UINT32_MAX);
+    m->unchecked.version = state_file_take_number(r, UINT64_MAX);
+    take_why(r, &m->unchecked.why);
+    m->trial.was_unhealthy = state_file_take_number(r, 1) != 0;
+}
+
+int kept_memory_read(int dir, struct machine_memory *out, struct err *e)
+{
+    struct machine_memory m = {0};
+    struct buf bytes = {0};
+    int rc = state_file_read(dir, MEMORY_FILE, &bytes, e);
+
+    if (rc == 0) {
+        struct reader r = {.rest = buf_as_span(&bytes)};
+        uint64_t format = state_file_take_number(&r, FORMAT);
+
+        r.wrong = format == 0;
+        take_format_1(&r, &m);
+        if (format >= 2)
+            take_format_2(&r, &m);
+        rc = state_file_check_end(&r, MEMORY_FILE, e);
+    }
+    buf_fini(&bytes);
+    *out = rc == 0 ? m : (struct machine_memory){0};
+    return rc == -ENOENT ? 0 : rc;
+}
+
+int kept_memory_write(int dir, const struct machine_memory *memory, struct err *e)
+{
+    struct buf bytes = {0};
+
+    state_file_add_number(&bytes, FORMAT);
+    state_file_add_number(&bytes, memory->standing);
+    state_file_add_number(&bytes, memory->version);
+    state_file_add_number(&bytes, memory->index);
+    state_file_add_number(&bytes, memory->suspect.verdict);
+    state_file_add_number(&bytes, memory->suspect.version);
+    state_file_add_number(&bytes, memory->suspect.index);
+    state_file_add_text(&bytes, span_of(memory->suspect.why.text));
+    state_file_add_number(&bytes, memory->trial.id);
+    state_file_add_number(&bytes, memory->trial.step);
+    state_file_add_text(&bytes, span_of(memory->trial.why.text));
+
+    state_file_add_number(&bytes, memory->way_back);
+    state_file_add_number(&bytes, memory->was_unhealthy);
+    state_file_add_number(&bytes, memory->options);
+    state_file_add_number(&bytes, memory->fails_since);
+    state_file_add_number(&bytes, memory->suspect.patience_ms);
+    state_file_add_number(&bytes, memory->unchecked.version);
+    state_file_add_text(&bytes, span_of(memory->unchecked.why.text));
+    state_file_add_number(&bytes, memory->trial.was_unhealthy);
+
+    int rc = state_file_write(dir, MEMORY_FILE, buf_as_span(&bytes), e);
+
+    buf_fini(&bytes);
+    return rc;
+}

@@ -1,0 +1,68 @@
+/* The thread of pull that talks to the servers: it reads and watches the inputs, asks for trials,
+ * and stores reports and heartbeats. So a slow server never delays a health check or the way back,
+ * and a slow reload never costs a heartbeat.
+ *
+ * After each read it waits for link_allow_read. So reads do not pile up. */
+#pragma once
+
+#include "base/mailbox.h"
+#include "deliver/inputs/source.h"
+#include "deliver/inputs/trial_inputs.h"
+#include "deliver/machine/machine.h"
+#include "deliver/pull/report_store.h"
+#include "deliver/pull/settings.h"
+
+#include <pthread.h>
+
+/* Mail from the link. The receiver frees it with link_news_free. */
+struct link_news {
+    struct mail mail;
+    struct machine_event event; /* EVENT_READ, EVENT_READ_FAILED or EVENT_TRIAL */
+    struct err why; /* of a failed read; or which key is missing, if it is the only one */
+    struct inputs *real, *trial;
+};
+
+struct link {
+    struct mailbox news; /* for the caller */
+
+    /* Private: the thread's own, once it runs. */
+    const struct pull_settings *settings;
+    struct mailbox orders;
+    int cancel_fd; /* an eventfd that ends a read */
+    pthread_t thread;
+    struct source source;
+    bool may_read, is_stopping;
+    uint64_t pause_end_ms; /* of --interval */
+    uint64_t read_ms, read_pause_ms;
+
+    struct report_store store;
+    struct buf report;
+    uint64_t trying_id; /* the trial that `report` says `trying` of */
+    bool is_stored;
+    uint64_t report_ms, report_pause_ms;
+
+    struct trial_offer offer;
+    uint64_t ask_ms, asked_ms; /* the next time, and the last one that got an answer */
+
+    struct err report_error, watch_error, trial_error; /* as last logged */
+};
+
+/* The session must be open, and belongs to the link until link_stop has returned true.
+ * `is_in_trial` makes the first read tell of the trial. */
+int link_start(struct link *l, struct session *s, const struct pull_settings *settings,
+               bool is_in_trial, struct err *e) CP_MUST_CHECK;
+/* The next read comes when an input changes, but not within --interval from now. */
+void link_allow_read(struct link *l);
+/* Makes the next read come without a change. */
+void link_force_read(struct link *l, bool reloads_password);
+/* `trying_id` is the trial that the report says `trying` of, or 0. */
+void link_send_report(struct link *l, struct span text, uint64_t trying_id);
+/* Sends a heartbeat now. The link sends one by itself if this is late by half a period. */
+void link_send_heartbeat(struct link *l);
+/* Lets the thread store the last report, and end. Returns false if that takes longer than
+ * `wait_ms`; then the process must end. `l->report_error` says whether the report was stored. */
+bool link_stop(struct link *l, uint64_t wait_ms) CP_MUST_CHECK;
+
+void link_news_free(struct link_news *news);
+/* Logs `e` unless it is empty or the same as `last`. `dest` may be NULL. */
+void link_log_once(const char *dest, struct err *last, const struct err *e);

@@ -1,0 +1,245 @@
+/* copse pull: keeps a file or directory equal to its inputs. This file reads the settings, again at
+ * SIGHUP, and hands them to the agent. */
+#include "base/mem.h"
+#include "cli/common/when.h"
+#include "cli/program/program.h"
+#include "deliver/pull/agent.h"
+#include "deliver/pull/commands.h"
+#include "deliver/pull/reload_script.h"
+#include "deliver/pull/settings_file.h"
+#include "deliver/pull/view.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+/* All that follows from one reading of the settings. */
+struct setup {
+    struct settings_file file;
+    struct pull_settings settings;
+    struct reload_script reload;
+    struct session session;
+};
+
+struct pull {
+    struct session *session; /* of the command line; never opened */
+    const struct opts *opts;
+    struct setup *setup;
+    struct agent agent;
+    struct systemd systemd;
+    int signals;
+    bool had_terminal, ignores_hangup;
+};
+
+static void setup_free(struct setup *setup)
+{
+    session_close(&setup->session);
+    pull_settings_fini(&setup->settings);
+    reload_script_fini(&setup->reload);
+    settings_file_fini(&setup->file);
+    mem_free(setup);
+}
+
+static enum exit_status connect_reload(struct setup *setup)
+{
+    const char **command = &setup->settings.delivery.reload;
+    struct err e;
+
+    if (*command == NULL)
+        return EXIT_FINE;
+    if (reload_script_make(&setup->reload, *command, &setup->file.global, &e) != 0)
+        return session_refuse(e.text);
+    *command = buf_cstr(&setup->reload.text);
+    return EXIT_FINE;
+}
+
+/* Prints why it returns NULL. */
+static struct setup *setup_read(const struct pull *p)
+{
+    struct setup *setup = mem_zalloc(sizeof(*setup));
+    struct err e;
+    int rc = settings_file_read(&setup->file, p->session->global, p->opts, &e);
+
+    if (rc == 0 && strcmp(opts_text(&setup->file.global, "output"), "simple") != 0)
+        rc =
+            err_set(&e, ERR_USAGE, "pull has no --output; --format json delivers the keys as JSON");
+    if (rc != 0)
+        session_refuse(e.text);
+    if (rc != 0 || pull_settings_read(&setup->file.own, &setup->settings) != EXIT_FINE ||
+        connect_reload(setup) != EXIT_FINE) {
+        setup_free(setup);
+        return NULL;
+    }
+    setup->session = *p->session;
+    setup->session.global = &setup->file.global;
+    return setup;
+}
+
+static enum exit_status setup_open(struct setup *setup)
+{
+    const struct recipe *recipe = &setup->settings.recipe;
+    struct session *s = &setup->session;
+    enum exit_status status =
+        setup->settings.rules.watches ? session_open_lasting(s) : session_open(s, false);
+
+    for (size_t i = 0; i < recipe->count && status == EXIT_FINE; i++)
+        status = when_check_index(s, &setup->file.own, "at", recipe->keys[i]);
+    return status;
+}
+
+/* ---- printing ---- */
+
+static enum exit_status print_once(struct setup *setup)
+{
+    const struct recipe *recipe = &setup->settings.recipe;
+    struct renderer renderer = {.recipe = recipe};
+    struct rendering rendering = {0};
+    struct source source;
+    struct inputs *inputs;
+    struct err e;
+
+    source_init(&source, &setup->session, (const char *const *)recipe->keys, recipe->count);
+    buf_span(&source.at, buf_as_span(&setup->settings.at));
+
+    enum exit_status status = source_read(&source, &inputs, &e);
+
+    if (status == EXIT_FINE)
+        status = render_run(&renderer, inputs, &rendering, &e);
+    if (status != EXIT_FINE)
+        session_fail_text(e.text, status);
+    else
+        view_print_text(rendering.content->value);
+    rendering_fini(&rendering);
+    renderer_fini(&renderer);
+    inputs_free(inputs);
+    source_fini(&source);
+    return status;
+}
+
+/* ---- delivering ---- */
+
+static bool has_terminal(void)
+{
+    int fd = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+
+    return fd >= 0 && close(fd) == 0;
+}
+
+/* From now on, the signals that stop pull or reload its settings wait in `p->signals`. */
+static bool hold_signals(struct pull *p)
+{
+    sigset_t fatal, held;
+
+    program_fatal_signals(&fatal);
+    sigemptyset(&held);
+    sigaddset(&held, SIGINT);
+    sigaddset(&held, SIGTERM);
+    sigandset(&held, &held, &fatal);
+    if (p->setup->settings.rules.watches) {
+        sigaddset(&held, SIGHUP);
+        p->had_terminal = has_terminal();
+        p->ignores_hangup = sigismember(&fatal, SIGHUP) != 1;
+    }
+    sigprocmask(SIG_BLOCK, &held, NULL);
+    p->signals = signalfd(-1, &held, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (p->signals < 0)
+        fprintf(stderr, "Error:  wait for signals: %s\n", strerror(errno));
+    return p->signals >= 0;
+}
+
+/* A shell passes the hangup of its terminal on as a plain SIGHUP. */
+static bool asks_to_reload(const struct pull *p, const struct signalfd_siginfo *signal)
+{
+    bool has_hung_up = signal->ssi_code == SI_KERNEL || (p->had_terminal && !has_terminal());
+
+    return signal->ssi_signo == SIGHUP && (!has_hung_up || p->ignores_hangup);
+}
+
+static bool start_agent(struct pull *p, struct setup *setup)
+{
+    bool is_first = p->agent.settings == NULL;
+
+    /* Output without a terminal would make cron send mail. */
+    if (setup->file.host.len > 0 && (setup->settings.rules.watches || isatty(STDOUT_FILENO) != 0)) {
+        printf("%s: {host} is %s\n", setup->settings.dest, buf_cstr(&setup->file.host));
+        (void)fflush(stdout);
+    }
+    p->agent =
+        (struct agent){.settings = &setup->settings, .systemd = &p->systemd, .signals = p->signals};
+    return agent_start(&p->agent, &setup->session, is_first && p->systemd.fd >= 0);
+}
+
+/* Settings that do not work leave the old ones in use. Returns false if those fail, too. */
+static bool reload_settings(struct pull *p)
+{
+    struct setup *next = setup_read(p);
+    bool is_same = next != NULL &&
+                   span_eq(buf_as_span(&next->file.text), buf_as_span(&p->setup->file.text)) &&
+                   span_eq(buf_as_span(&next->file.host), buf_as_span(&p->setup->file.host));
+    bool is_running = true, is_taken = false;
+
+    if (next != NULL && !is_same && !next->settings.rules.watches) {
+        session_refuse("a running pull cannot turn watch off");
+    } else if (next != NULL && !is_same && setup_open(next) == EXIT_FINE) {
+        (void)agent_stop(&p->agent, false);
+        is_taken = start_agent(p, next);
+        is_running = is_taken || start_agent(p, p->setup);
+    }
+    if (!is_same && !is_taken)
+        fprintf(stderr, "Error:  %s: the new settings are not in use\n", p->setup->settings.dest);
+    if (next != NULL)
+        setup_free(is_taken ? p->setup : next);
+    if (is_taken)
+        p->setup = next;
+    return is_running;
+}
+
+static enum exit_status deliver(struct pull *p)
+{
+    signal(SIGPIPE, SIG_IGN); /* a closed log must not stop a delivery */
+    if (p->setup->settings.rules.watches)
+        systemd_start(&p->systemd);
+    if (!hold_signals(p) || !start_agent(p, p->setup))
+        return EXIT_ARGUMENTS;
+    while (agent_run(&p->agent)) {
+        int sig = (int)p->agent.signal.ssi_signo;
+
+        if (!asks_to_reload(p, &p->agent.signal)) {
+            sigset_t none;
+
+            (void)agent_stop(&p->agent, true);
+            sigemptyset(&none);
+            sigprocmask(SIG_SETMASK, &none, NULL);
+            raise(sig); /* for the handlers of program_supervise */
+            program_die_of(sig);
+        }
+        if (!reload_settings(p))
+            return EXIT_ARGUMENTS;
+        agent_begin_again(&p->agent);
+    }
+    return agent_stop(&p->agent, true);
+}
+
+enum exit_status pull_run(struct session *s, const struct opts *o)
+{
+    struct pull p = {.session = s, .opts = o, .systemd.fd = -1, .signals = -1};
+
+    p.setup = setup_read(&p);
+    if (p.setup == NULL)
+        return EXIT_ARGUMENTS;
+
+    enum exit_status status = setup_open(p.setup);
+
+    if (status == EXIT_FINE) {
+        program_supervise(p.setup->settings.rules.watches);
+        status = p.setup->settings.prints ? print_once(p.setup) : deliver(&p);
+    }
+    /* The caller closes it, after it has explained a refusal. */
+    s->client = p.setup->session.client;
+    p.setup->session.client = (struct client){0};
+    setup_free(p.setup);
+    if (p.signals >= 0)
+        close(p.signals);
+    return status;
+}

@@ -1,0 +1,145 @@
+/* The options of pull, checked. */
+#include "deliver/pull/settings.h"
+
+#include "base/hash.h"
+#include "base/json/jsonw.h"
+#include "cli/common/fetch_tree.h"
+#include "cli/common/when.h"
+#include "cli/tree/key_path.h"
+
+#define TIME_MAX_S       86400
+#define HEARTBEAT_MIN_MS 100
+
+/* Given, and not as --name=false. */
+static bool is_on(const struct opts *o, const char *name)
+{
+    const struct opt_def *def = opts_find(o, span_of(name));
+
+    return def != NULL && opts_get(o, name)->set && (def->kind != OPT_BOOL || opts_flag(o, name));
+}
+
+int pull_settings_check_options(const struct opts *o, const char *const needs[][2], size_t count,
+                                struct err *e)
+{
+    /* An unset shell variable must not turn a check off. */
+    for (size_t i = 0; i < o->count; i++) {
+        if (o->values[i].text != NULL && o->values[i].text[0] == '\0')
+            return err_set(e, ERR_USAGE, "--%s is empty", o->defs[i].name);
+        if (o->defs[i].kind == OPT_TIME && o->values[i].number > TIME_MAX_S * NS_PER_S)
+            return err_set(e, ERR_USAGE, "--%s must be from 0 to %d seconds", o->defs[i].name,
+                           TIME_MAX_S);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (is_on(o, needs[i][0]) && !is_on(o, needs[i][1]))
+            return err_set(e, ERR_USAGE, "--%s needs --%s", needs[i][0], needs[i][1]);
+    }
+    return 0;
+}
+
+static int check_combinations(const struct opts *o, const struct pull_settings *s, struct err *e)
+{
+    static const char *const need_file[] = {"watch", "check", "reload",   "report",
+                                            "owner", "mode",  "in-place", "health"};
+    static const char *const needs[][2] = {
+        {"interval", "watch"}, {"heartbeat", "watch"},      {"bake", "health"},
+        {"grace", "health"},   {"report-output", "report"}, {"host", "config-file"},
+    };
+
+    if (pull_settings_check_options(o, needs, CP_COUNT(needs), e) != 0)
+        return ERR_USAGE;
+    for (size_t i = 0; s->prints && i < CP_COUNT(need_file); i++) {
+        if (is_on(o, need_file[i]))
+            return err_set(e, ERR_USAGE, "--%s needs a file: - only prints, once", need_file[i]);
+    }
+    if (s->rules.watches && opts_get(o, "at")->set)
+        return err_set(e, ERR_USAGE, "--at and --watch exclude each other");
+    if (s->rules.heartbeat_ms < HEARTBEAT_MIN_MS)
+        return err_set(e, ERR_USAGE, "--heartbeat must be at least %dms", HEARTBEAT_MIN_MS);
+    return 0;
+}
+
+static int check_report(const struct pull_settings *s, struct err *e)
+{
+    struct buf report = {0};
+    int rc = 0;
+
+    fetch_tree_clean_key(s->report, &report);
+    for (size_t i = 0; rc == 0 && i < s->recipe.count; i++) {
+        struct span key = span_of(s->recipe.keys[i]);
+
+        if (key_path_is_within(buf_as_span(&report), key))
+            rc = err_set(e, ERR_USAGE,
+                         "--report must be outside %s, or each report would start another round",
+                         s->recipe.keys[i]);
+    }
+    if (rc == 0 && !jsonw_is_utf8(buf_as_span(&report)))
+        rc = err_set(e, ERR_USAGE, "--report must be UTF-8");
+    buf_fini(&report);
+    return rc;
+}
+
+static uint64_t hash_more(uint64_t hash, uint64_t number, const char *text)
+{
+    return hash_keyed((const uint64_t[]){hash, number}, span_of(text));
+}
+
+/* Of the options that make, check, reload or judge the files. It is stored, so it does not depend
+ * on the order of the table, or on options that are not given. */
+static uint64_t hash_options(const struct opts *o)
+{
+    static const char *const others[] = {"watch",  "config-file",   "heartbeat", "interval",
+                                         "report", "report-output", "host",      "at"};
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < o->count; i++) {
+        const struct opt_value *value = &o->values[i];
+        bool counts = is_on(o, o->defs[i].name);
+        uint64_t hash = hash_more(0, (uint64_t)value->number, o->defs[i].name);
+
+        for (size_t k = 0; k < CP_COUNT(others); k++)
+            counts = counts && strcmp(o->defs[i].name, others[k]) != 0;
+        hash = hash_more(hash, 0, opts_text(o, o->defs[i].name));
+        for (size_t k = 0; k < value->items_count; k++)
+            hash = hash_more(hash, 0, value->items[k]);
+        sum ^= counts ? hash : 0;
+    }
+    return sum | 1;
+}
+
+enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *out)
+{
+    struct err e;
+
+    if (o->args_count != 2 || o->args[0][0] == '\0' || o->args[1][0] == '\0')
+        return session_refuse("give a key and a path: copse pull [options] KEY DEST");
+    out->dest = o->args[1];
+    out->report = opts_get(o, "report")->text;
+    out->health = opts_get(o, "health")->text;
+    out->prints = strcmp(out->dest, "-") == 0;
+    out->reports_output = opts_flag(o, "report-output");
+    out->rules = (struct machine_rules){
+        .watches = opts_flag(o, "watch"),
+        .reports = out->report != NULL,
+        .has_health = out->health != NULL,
+        .has_live = opts_get(o, "live")->set,
+        .interval_ms = (uint64_t)opts_ms(o, "interval"),
+        .grace_ms = (uint64_t)opts_ms(o, "grace"),
+        .bake_ms = (uint64_t)opts_ms(o, "bake"),
+        .heartbeat_ms = (uint64_t)opts_ms(o, "heartbeat"),
+        .options = hash_options(o),
+    };
+    if (check_combinations(o, out, &e) != 0 ||
+        recipe_read(o, o->args[0], out->prints, &out->recipe, &e) != 0 ||
+        delivery_settings_read(o, out->dest, out->recipe.decrypt != NULL, &out->delivery, &e) !=
+            0 ||
+        (out->report != NULL && check_report(out, &e) != 0))
+        return session_refuse(e.text);
+    out->rules.checks_in_place = out->delivery.checks_in_place;
+    return when_option(o, "at", &out->at);
+}
+
+void pull_settings_fini(struct pull_settings *settings)
+{
+    recipe_fini(&settings->recipe);
+    buf_fini(&settings->at);
+}

@@ -1,0 +1,331 @@
+/* --config-file: see settings_file.h. */
+#include "deliver/pull/settings_file.h"
+
+#include "base/file.h"
+#include "base/flags.h"
+#include "base/mem.h"
+#include "base/proto/limits.h"
+#include "base/spelling.h"
+#include "deliver/document/read.h"
+#include "deliver/pull/commands.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define HOST "{host}"
+/* The settings that can have it. In a command, it means what the shell or jq makes of it. */
+#define INPUT_NAMES   "key layer live optional template"
+#define MACHINE_NAMES "report username"
+#define COMMAND_NAMES "check reload health render decrypt"
+
+static const char *const arguments[] = {"key", "dest"};
+
+static void consider(struct span name, const char *known, const char **nearest, unsigned *least)
+{
+    unsigned distance = spelling_distance(name, span_of(known));
+
+    if (distance < *least) {
+        *least = distance;
+        *nearest = known;
+    }
+}
+
+static bool refuse_name(struct settings_file *file, struct span name)
+{
+    const char *nearest = NULL;
+    unsigned least = SPELLING_BYTES;
+    struct buf hint = {0};
+
+    for (size_t i = 0; i < CP_COUNT(arguments); i++)
+        consider(name, arguments[i], &nearest, &least);
+    for (size_t i = 0; i < file->machine.count; i++)
+        consider(name, file->machine.defs[i].name, &nearest, &least);
+    for (size_t i = 0; i < file->global.count; i++)
+        consider(name, file->global.defs[i].name, &nearest, &least);
+    if (spelling_is_near(name, least))
+        buf_printf(&hint, "; did you mean %s?", nearest);
+    else
+        buf_lit(&hint, "; `copse help pull` lists the options");
+    document_refuse_text(&file->document, "unknown name ", name, buf_cstr(&hint));
+    buf_fini(&hint);
+    return false;
+}
+
+/* ---- {host} ---- */
+
+static bool is_host_name(struct span name)
+{
+    for (size_t i = 0; i < name.len; i++) {
+        char c = name.ptr[i];
+
+        if (!isalnum((unsigned char)c) && (i == 0 || (c != '.' && c != '-' && c != '_')))
+            return false;
+    }
+    return name.len > 0;
+}
+
+static bool find_host(struct settings_file *file)
+{
+    const char *given = opts_get(&file->own, "host")->text;
+    char own[HOST_NAME_MAX + 1] = "";
+
+    if (given == NULL && file->is_for_render)
+        return document_refuse(&file->document, "for {host}, name a machine with --host");
+    if (given == NULL && gethostname(own, sizeof(own)) != 0)
+        return document_refuse(&file->document, "read the host name: %s", strerror(errno));
+
+    struct span whole = span_of(given != NULL ? given : own), rest = whole;
+    struct span first = span_cut(&rest, '.'), name = given != NULL ? whole : first;
+
+    /* A cloned image can have that name at boot, and would get the files of no machine. */
+    if (span_eq_nocase(first, "localhost") || !is_host_name(name))
+        return document_refuse_text(&file->document, "{host} cannot be ", name,
+                                    "; give the machine a name of its own, or use --host");
+    buf_span(&file->host, name);
+    return true;
+}
+
+/* Appends `text`, with the name in place of each {host}. */
+static bool expand_host(struct settings_file *file, struct span text, struct buf *out)
+{
+    const char *at;
+
+    while ((at = memmem(text.ptr, text.len, HOST, strlen(HOST))) != NULL) {
+        if (file->host.len == 0 && !find_host(file))
+            return false;
+        buf_add(out, text.ptr, (size_t)(at - text.ptr));
+        buf_span(out, buf_as_span(&file->host));
+        text = span_from(text, (size_t)(at - text.ptr) + strlen(HOST));
+    }
+    buf_span(out, text);
+    return true;
+}
+
+/* ---- values ---- */
+
+static bool is_among(struct span word, const char *words)
+{
+    for (struct span rest = span_of(words); rest.len > 0;) {
+        if (span_eq(span_cut(&rest, ' '), word))
+            return true;
+    }
+    return false;
+}
+
+/* Appends the text of a node that must be one value. render needs no host for the machine's own
+ * settings, which it does not use. */
+static bool add_text(struct settings_file *file, struct span name, const struct document_node *node,
+                     struct buf *out)
+{
+    struct document *d = &file->document;
+
+    d->place = node->place;
+    if (document_is_container(node))
+        return document_refuse_text(d, "", name, " takes one value; put quotes around [ and {");
+    if (node->text.len == 0) /* an unset variable in a generated file must not turn a check off */
+        return document_refuse_text(d, "", name, " is empty; write ~ to leave it out");
+    if (memchr(node->text.ptr, '\0', node->text.len) != NULL)
+        return document_refuse_text(d, "", name, " has a NUL");
+    if (is_among(name, INPUT_NAMES) || (is_among(name, MACHINE_NAMES) && !file->is_for_render))
+        return expand_host(file, node->text, out);
+    if (!is_among(name, MACHINE_NAMES " " COMMAND_NAMES) && span_contains(node->text, SPAN(HOST)))
+        document_warn(d,
+                      "{host} is not replaced in this setting; copse-config(1) lists where it is");
+    buf_span(out, node->text);
+    return true;
+}
+
+/* Returns NULL, with the error set, unless the node is one value or a list of endpoints. */
+static const char *text_of(struct settings_file *file, struct span name,
+                           const struct document_node *node)
+{
+    struct buf text = {0};
+    bool is_list = node->kind == DOCUMENT_LIST && is_among(name, "endpoints endpoint peers");
+    bool good = is_list || add_text(file, name, node, &text);
+
+    DOCUMENT_EACH (item, node) {
+        buf_span(&text, text.len > 0 ? SPAN(",") : SPAN(""));
+        good = good && add_text(file, name, item, &text);
+    }
+
+    const char *kept = text_store_add(&file->document.texts, buf_as_span(&text), span_make("", 1));
+
+    buf_fini(&text);
+    return good ? kept : NULL;
+}
+
+static bool take_value(struct settings_file *file, struct opts *o, const struct opt_def *def,
+                       const struct document_node *node)
+{
+    const char *text = text_of(file, span_of(def->name), node);
+    struct buf why = {0};
+
+    if (text == NULL)
+        return false;
+
+    bool is_taken =
+        opts_set(o, def, def->kind == OPT_BOOL ? flags_plain_bool(text) : text, &why) == 0 ||
+        document_refuse(&file->document, "%s", buf_cstr(&why));
+
+    buf_fini(&why);
+    return is_taken;
+}
+
+/* ---- settings ---- */
+
+/* The options that a name of the file belongs to, if it is known. */
+static struct opts *options_for(struct settings_file *file, struct span name)
+{
+    if (opts_find(&file->machine, name) == NULL)
+        return &file->global;
+    if (opts_find(&file->own, name) == NULL ||
+        (file->is_for_render && is_among(name, "check decrypt")))
+        return &file->machine;
+    return &file->own;
+}
+
+/* ~ and null leave a setting out, as in the server's file. So does an empty value, but only for the
+ * options before the command. */
+static bool is_left_out(const struct document_node *node, bool may_be_empty)
+{
+    return node->text.len > 0 ? node->kind == DOCUMENT_NULL
+                              : may_be_empty && !document_is_container(node);
+}
+
+static bool take_option(struct settings_file *file, const struct document_node *node)
+{
+    struct opts *o = options_for(file, node->name);
+    const struct opt_def *def = opts_find(o, node->name);
+
+    if (def == NULL)
+        return refuse_name(file, node->name);
+    if (strcmp(def->name, "config-file") == 0)
+        return document_refuse(&file->document, "a file of settings cannot name another one");
+    if (opts_get(o, def->name)->set || is_left_out(node, o == &file->global))
+        return true; /* the command line wins */
+    if (def->kind != OPT_LIST || node->kind != DOCUMENT_LIST)
+        return take_value(file, o, def, node);
+    DOCUMENT_EACH (item, node) {
+        if (!take_value(file, o, def, item))
+            return false;
+    }
+    return true;
+}
+
+/* The arguments of pull replace key and dest. */
+static bool needs_arguments(const struct settings_file *file)
+{
+    return file->is_for_render || file->own.args_count == 0;
+}
+
+static bool take_setting(struct settings_file *file, const struct document_node *node)
+{
+    const char **argument = span_eq(node->name, SPAN("key"))    ? &file->key
+                            : span_eq(node->name, SPAN("dest")) ? &file->dest
+                                                                : NULL;
+
+    file->document.place = node->place;
+    if (argument == NULL)
+        return take_option(file, node);
+    if (!needs_arguments(file) || is_left_out(node, false))
+        return true;
+    *argument = text_of(file, node->name, node);
+    return *argument != NULL;
+}
+
+static bool take_all(struct settings_file *file)
+{
+    struct document *d = &file->document;
+
+    if (d->nodes->kind != DOCUMENT_MAP)
+        return document_refuse(d, "write one NAME: VALUE a line");
+    DOCUMENT_EACH (node, d->nodes) { /* other settings depend on it */
+        if (span_eq(node->name, SPAN("host")) && !take_setting(file, node))
+            return false;
+    }
+    DOCUMENT_EACH (node, d->nodes) {
+        if (!take_setting(file, node))
+            return false;
+    }
+    d->place.line = 0;
+    if (needs_arguments(file) &&
+        (file->key == NULL || (file->dest == NULL && !file->is_for_render)))
+        return document_refuse(d, "%s is missing", arguments[file->key != NULL]);
+    return true;
+}
+
+static struct opts no_options(const struct opt_def *defs, size_t count)
+{
+    return (struct opts){.defs = defs, .count = count};
+}
+
+static int read_file(struct settings_file *file, struct err *e)
+{
+    const char *path = opts_get(&file->own, "config-file")->text;
+    struct document *d = &file->document;
+
+    if (path == NULL)
+        return 0;
+
+    int rc = file_read(path, LIMIT_CONFIG_BYTES, &file->text);
+
+    if (rc == -EFBIG)
+        return err_set(e, rc, "--config-file %s: larger than %d bytes", path, LIMIT_CONFIG_BYTES);
+    if (rc != 0)
+        return err_sys(e, -rc, "--config-file %s", path);
+    file->machine = no_options(pull_commands[0].defs, pull_commands[0].defs_count);
+    d->place.origin = span_of(path);
+    if (!document_read(d, document_read_yaml, SPAN(""), buf_as_span(&file->text)))
+        return err_set(e, ERR_USAGE, "%s%s", buf_cstr(&d->error),
+                       strstr(buf_cstr(&file->text), HOST) != NULL
+                           ? "; in [ ], a value with {host} needs quotes"
+                           : "");
+    buf_clear(&d->warnings); /* those of the reader are about values for templates */
+    if (!take_all(file))
+        return err_set(e, ERR_USAGE, "%s", buf_cstr(&d->error));
+    for (struct span rest = buf_as_span(&d->warnings); rest.len > 0;) {
+        struct span line = span_cut(&rest, '\n');
+
+        fprintf(stderr, "Warning: %.*s\n", (int)line.len, line.ptr);
+    }
+    return 0;
+}
+
+int settings_file_read(struct settings_file *out, const struct opts *global, const struct opts *own,
+                       struct err *e)
+{
+    *out = (struct settings_file){.global = opts_copy(global), .own = opts_copy(own)};
+
+    int rc = read_file(out, e);
+
+    if (rc == 0 && out->key != NULL) {
+        const char *args[] = {out->key, out->dest};
+
+        mem_free(out->own.args);
+        out->own.args = mem_dup(args, sizeof(args));
+        out->own.args_count = CP_COUNT(args);
+    }
+    return rc;
+}
+
+int settings_file_read_for_render(struct settings_file *out, const struct opts *global,
+                                  const struct opts *own, struct err *e)
+{
+    *out = (struct settings_file){.global = no_options(global->defs, global->count),
+                                  .own = opts_copy(own),
+                                  .is_for_render = true};
+    return read_file(out, e);
+}
+
+void settings_file_fini(struct settings_file *file)
+{
+    opts_fini(&file->global);
+    opts_fini(&file->own);
+    opts_fini(&file->machine);
+    buf_fini(&file->host);
+    document_fini(&file->document);
+    buf_fini(&file->text);
+}

@@ -1,0 +1,28 @@
+/* --config-file of pull and render: YAML with the names of pull's options, and `key` and `dest`. */
+#pragma once
+
+#include "base/err.h"
+#include "cli/common/opts.h"
+#include "deliver/document/document.h"
+
+/* The options of a command line, and below them those of the file. */
+struct settings_file {
+    struct buf text;
+    struct opts global, own;
+    const char *key, *dest;   /* of the file; NULL if they are not needed */
+    struct buf host;          /* what {host} stands for; empty if no setting in use has it */
+    struct document document; /* holds the strings */
+    bool is_for_render;
+    struct opts
+        machine; /* all options of pull; set are those of the file that render leaves alone */
+};
+
+/* Without --config-file, `out` has the options as they are. It borrows from them. Call
+ * settings_file_fini in any case. */
+int settings_file_read(struct settings_file *out, const struct opts *global, const struct opts *own,
+                       struct err *e) CP_MUST_CHECK;
+/* The same for the options of render, which takes only those that make content. The arguments of
+ * `own` stay as they are, and `out->global` is the machine's: render must not use it. */
+int settings_file_read_for_render(struct settings_file *out, const struct opts *global,
+                                  const struct opts *own, struct err *e) CP_MUST_CHECK;
+void settings_file_fini(struct settings_file *file);

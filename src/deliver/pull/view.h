@@ -1,0 +1,18 @@
+/* Prints what was rendered. On a terminal, lines with control characters are quoted. */
+#pragma once
+
+#include "deliver/inputs/content.h"
+
+/* The result of a rendering. */
+struct view {
+    const struct content *content; /* NULL: there is none */
+    struct span name;              /* that it gets as a file, if it is one */
+};
+
+void view_print_text(struct span text);
+/* An only file is printed as it is. Each of several gets a heading. */
+void view_print_files(const struct view *view);
+/* Prints a unified diff. Returns true if there is a difference. */
+bool view_print_diff(const struct view *before, const struct view *after);
+/* Prints each value with its path and the key that has set it. `separator` joins the names. */
+void view_print_origins(const struct document_node *top, char separator);

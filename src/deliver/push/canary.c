@@ -1,0 +1,383 @@
+#include "deliver/push/canary_priv.h"
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/proto/limits.h"
+#include "cli/common/preview.h"
+#include "deliver/report/trial.h"
+
+#include <inttypes.h>
+
+/* Between passes over the reports. It doubles while nothing happens. */
+#define PAUSE_MIN_MS 10
+#define PAUSE_MAX_MS 160
+
+/* ---- the verdict ---- */
+
+static void count_failures(struct canary *c, size_t more)
+{
+    c->failed_count += more;
+    buf_clear(&c->error);
+    buf_printf(&c->error, "the change failed on %zu machine%s", c->failed_count,
+               c->failed_count == 1 ? "" : "s");
+}
+
+/* After a pass over all reports. */
+static void judge(struct canary *c, uint64_t now_ms)
+{
+    size_t failed = canary_count_chosen(c, STANDING(FLEET_FAILED));
+
+    if (failed > 0) {
+        (void)canary_give_up(c, EXIT_COMMAND);
+        count_failures(c, failed);
+    } else if (canary_count_chosen(c, STANDING(FLEET_LEAVING)) > 0) {
+        c->must_choose = true;
+    } else {
+        canary_advance(c, now_ms);
+    }
+}
+
+static void run_out_of_time(struct canary *c)
+{
+    size_t trying = canary_count_chosen(c, STANDING(FLEET_TRYING));
+
+    for (size_t i = 0; i < c->chosen_count; i++) {
+        if (canary_is_in(c->chosen[i], PENDING))
+            canary_say(&c->lines, c->chosen[i], "has not passed", "");
+    }
+    buf_lit(canary_give_up(c, trying > 0 ? EXIT_COMMAND : EXIT_UNHEALTHY),
+            "the trial has not passed within the time of --wait");
+}
+
+/* ---- reports ---- */
+
+/* A report, as far as it is about this trial. */
+struct news {
+    struct report report;
+    enum report_step step;
+    const char *error;
+    bool is_gone;
+};
+
+static void begin_trying(struct canary *c, struct fleet_machine *machine, bool was_unhealthy)
+{
+    machine->standing = FLEET_TRYING;
+    buf_lit(&c->lines, "trying on ");
+    preview_text(&c->lines, span_of(machine->name));
+    buf_char(&c->lines, '\n');
+    if (was_unhealthy)
+        canary_say(&c->lines, machine, "was unhealthy before the change", "");
+}
+
+static void hear_asked(struct canary *c, struct fleet_machine *machine, const struct news *news,
+                       uint64_t now_ms)
+{
+    bool was_unhealthy = news->report.trial.was_unhealthy;
+    const char *why = NULL;
+
+    if (news->step == REPORT_STEP_SAME)
+        why = was_unhealthy ? "would keep its files, but is unhealthy" : "would keep its files";
+    else if (news->step == REPORT_STEP_UNHEALTHY)
+        why = "cannot try the change";
+    else if (news->step != REPORT_STEP_NONE)
+        begin_trying(c, machine, was_unhealthy);
+    else if (news->is_gone)
+        why = "is gone";
+    else if (now_ms >= machine->asked_ms + CANARY_SILENCE_MS)
+        why = "does not answer";
+    if (why == NULL || c->phase != CANARY_TRYING ||
+        canary_count_chosen(c, STANDING(FLEET_LEAVING)) == LIMIT_TXN_CONDITIONS)
+        return;
+    machine->standing = FLEET_LEAVING;
+    machine->leaves_as = news->step == REPORT_STEP_SAME ? FLEET_SAME : FLEET_UNABLE;
+    machine->absence = why;
+    buf_clear(&machine->obstacle);
+    buf_span(&machine->obstacle, span_of(news->error));
+    if (news->step == REPORT_STEP_SAME)
+        machine->is_unhealthy = was_unhealthy;
+}
+
+/* Of a machine that is trying, or has passed. */
+static void hear_trying(struct canary *c, struct fleet_machine *machine, const struct news *news)
+{
+    bool goes_on = news->step == REPORT_STEP_TRYING || news->step == REPORT_STEP_PASSED;
+
+    /* After the end of the trial, the step `failed` alone only says that it is going back. */
+    if (news->error[0] != '\0' || (news->step == REPORT_STEP_FAILED && c->phase == CANARY_TRYING)) {
+        machine->standing = FLEET_FAILED;
+        canary_say(&c->lines, machine, "failed", news->error);
+        if (c->failed_count > 0)
+            count_failures(c, 1);
+    } else if (c->phase != CANARY_TRYING) {
+        return;
+    } else if (news->is_gone || !goes_on) {
+        machine->absence = news->is_gone ? "it is gone" : "it has left the trial";
+        c->is_in_doubt = true;
+    } else if (news->step == REPORT_STEP_TRYING) {
+        machine->standing = FLEET_TRYING; /* after a restart, it bakes again */
+    } else if (machine->standing == FLEET_TRYING) {
+        machine->standing = FLEET_PASSED;
+        canary_say(&c->lines, machine,
+                   machine->has_health ? "passed"
+                                       : "passed only check and reload: it has no --health",
+                   "");
+    }
+}
+
+/* The trial lasts, so the machines that have left it did so by themselves. */
+static void fail_those_who_left(struct canary *c)
+{
+    for (size_t i = 0; i < c->chosen_count; i++) {
+        struct fleet_machine *machine = c->chosen[i];
+
+        if (canary_is_in(machine, STANDING(FLEET_TRYING) | STANDING(FLEET_PASSED)) &&
+            machine->absence != NULL) {
+            machine->standing = FLEET_FAILED;
+            canary_say(&c->lines, machine, "failed", machine->absence);
+        }
+    }
+    c->is_in_doubt = false;
+}
+
+static void hear_returning(struct canary *c, struct fleet_machine *machine, const struct news *news)
+{
+    if (news->is_gone && news->step != REPORT_STEP_BACK) {
+        canary_say(&c->warnings, machine, "is gone, and may keep the change until its pull starts",
+                   "");
+    } else if (news->step == REPORT_STEP_FAILED && news->report.state == REPORT_FAILED) {
+        canary_say(&c->warnings, machine, "is not back", news->report.error);
+    } else if (news->step == REPORT_STEP_BACK || news->step == REPORT_STEP_NONE) {
+        preview_text(&c->lines, span_of(machine->name));
+        buf_printf(&c->lines, " is back at index %" PRIu64 "%s", news->report.index,
+                   news->report.error[0] != '\0' ? ", but: " : "");
+        preview_text(&c->lines, span_of(news->report.error));
+        buf_char(&c->lines, '\n');
+    } else {
+        return;
+    }
+    machine->standing = FLEET_BACK;
+}
+
+void canary_take_report(struct canary *c, struct span text, uint64_t ttl_s, uint64_t now_ms)
+{
+    struct fleet_machine *machine = c->reading;
+    enum fleet_standing before = machine->standing;
+    struct news news = {.error = ""};
+
+    news.is_gone = !report_parse(text, &news.report) || report_is_gone(&news.report, ttl_s);
+    if (news.report.trial.id == c->trial_id) {
+        news.step = news.report.trial.step;
+        news.error = news.report.trial.error;
+    }
+    buf_clear(&machine->report);
+    buf_span(&machine->report, text);
+    if (machine->standing == FLEET_ASKED)
+        hear_asked(c, machine, &news, now_ms);
+    if (canary_is_in(machine, STANDING(FLEET_TRYING) | STANDING(FLEET_PASSED)))
+        hear_trying(c, machine, &news);
+    if (c->phase == CANARY_RETURNING && canary_is_in(machine, HAS_CHANGE))
+        hear_returning(c, machine, &news);
+    report_fini(&news.report);
+
+    c->contact_ms = now_ms;
+    if (machine->standing != before)
+        c->pause_ms = PAUSE_MIN_MS;
+    if (--c->reads_left == 0) {
+        c->has_news = true;
+        c->read_ms = now_ms + c->pause_ms;
+        c->pause_ms = num_min(2 * c->pause_ms, PAUSE_MAX_MS);
+    }
+}
+
+/* ---- results ---- */
+
+/* The servers have the chosen, without those that were leaving. */
+static void take_choice(struct canary *c, uint64_t now_ms)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < c->chosen_count; i++) {
+        struct fleet_machine *machine = c->chosen[i];
+
+        if (machine->standing == FLEET_LEAVING) {
+            machine->standing = machine->leaves_as;
+            canary_say(&c->lines, machine, machine->absence, buf_cstr(&machine->obstacle));
+        } else {
+            c->chosen[kept++] = machine;
+        }
+    }
+    c->has_news = kept < c->chosen_count;
+    c->chosen_count = kept;
+    c->must_choose = false;
+    c->pause_ms = PAUSE_MIN_MS;
+    c->read_ms = now_ms + PAUSE_MIN_MS;
+}
+
+/* One of those that were leaving may have begun. An earlier request without a response may have
+ * dropped them all the same, so they are chosen again. */
+static void keep_the_leaving(struct canary *c)
+{
+    for (size_t i = 0; i < c->chosen_count; i++) {
+        if (c->chosen[i]->standing == FLEET_LEAVING) {
+            c->chosen[i]->standing = FLEET_ASKED;
+            c->chosen[i]->absence = NULL;
+        }
+    }
+}
+
+static void take_success(struct canary *c, uint64_t now_ms)
+{
+    c->renew_ms = now_ms + TRIAL_RENEW_MS;
+    if (c->action == CANARY_START) {
+        c->phase = CANARY_TRYING;
+        c->has_news = true;
+    } else if (c->action == CANARY_CHOOSE) {
+        take_choice(c, now_ms);
+    } else if (c->action == CANARY_RENEW && c->is_in_doubt) {
+        fail_those_who_left(c);
+    } else if (c->action == CANARY_WRITE) {
+        c->phase = CANARY_ENDING;
+    }
+}
+
+static void take_outage(struct canary *c, uint64_t now_ms)
+{
+    c->wake_ms = now_ms + PAUSE_MAX_MS;
+    c->reads_left = 0;
+    for (size_t i = 0; i < c->chosen_count; i++)
+        c->chosen[i]->asked_ms = now_ms; /* they cannot answer either */
+    if (now_ms < c->contact_ms + CANARY_OUTAGE_MS)
+        return;
+    if (c->phase == CANARY_RETURNING)
+        c->end_ms = now_ms;
+    else
+        buf_lit(canary_give_up(c, EXIT_CONNECTION),
+                "the servers do not answer, so the trial is over");
+}
+
+/* A trial that cannot be ended expires. Only a failed one is worth waiting for. */
+static void take_end(struct canary *c, uint64_t now_ms)
+{
+    keep_the_leaving(c);
+    c->phase = c->status == EXIT_FINE || c->is_interrupted || c->chosen_count == 0
+                   ? CANARY_OVER
+                   : CANARY_RETURNING;
+    c->has_news = false;
+    c->read_ms = now_ms;
+}
+
+void canary_take_result(struct canary *c, enum canary_result result, uint64_t now_ms)
+{
+    if (result != CANARY_UNKNOWN)
+        c->contact_ms = now_ms;
+    if (c->action == CANARY_END)
+        take_end(c, now_ms);
+    else if (result == CANARY_OK)
+        take_success(c, now_ms);
+    else if (result == CANARY_UNKNOWN && c->action != CANARY_WRITE)
+        take_outage(c, now_ms);
+    else if (result == CANARY_MISMATCH)
+        keep_the_leaving(c);
+    else if (c->phase == CANARY_RETURNING)
+        c->end_ms = now_ms;
+    else if (result == CANARY_OVERTAKEN)
+        buf_lit(canary_give_up(c, EXIT_SERVER), CANARY_OVERTAKEN_TEXT);
+    else if (result == CANARY_EXPIRED)
+        buf_lit(canary_give_up(c, EXIT_SERVER), "the trial has expired, or somebody has ended it");
+    else
+        (void)canary_give_up(c, EXIT_SERVER);
+}
+
+/* ---- actions ---- */
+
+static enum canary_action read_or_pause(struct canary *c, uint64_t now_ms)
+{
+    if (c->reads_left == 0 && now_ms < c->read_ms) {
+        c->wake_ms = num_min(c->read_ms, c->end_ms);
+        return CANARY_PAUSE;
+    }
+    if (c->reads_left == 0)
+        c->reads_left = c->chosen_count;
+    c->reading = c->chosen[c->chosen_count - c->reads_left];
+    return CANARY_READ;
+}
+
+static void finish_returning(struct canary *c)
+{
+    for (size_t i = 0; i < c->chosen_count; i++) {
+        if (canary_is_in(c->chosen[i], HAS_CHANGE))
+            canary_say(&c->warnings, c->chosen[i], "is not back yet; it goes back by itself", "");
+    }
+    c->phase = CANARY_OVER;
+}
+
+/* Makes the changes of phase that need no request. */
+static void decide(struct canary *c, uint64_t now_ms)
+{
+    if (c->phase == CANARY_TRYING && c->has_news && !c->is_in_doubt) {
+        c->has_news = false;
+        judge(c, now_ms);
+    }
+    if (c->phase <= CANARY_TRYING && now_ms >= c->end_ms)
+        run_out_of_time(c);
+    if (c->phase == CANARY_RETURNING &&
+        (now_ms >= c->end_ms ||
+         (c->has_news && c->reads_left == 0 && canary_count_chosen(c, HAS_CHANGE) == 0)))
+        finish_returning(c);
+}
+
+static enum canary_action next_action(struct canary *c, uint64_t now_ms)
+{
+    if (c->phase == CANARY_OVER)
+        return CANARY_DONE;
+    if (c->phase == CANARY_ENDING)
+        return CANARY_END;
+    if (now_ms < c->wake_ms)
+        return CANARY_PAUSE;
+    if (c->phase == CANARY_STARTING)
+        return CANARY_START;
+    if (c->phase == CANARY_WRITING)
+        return CANARY_WRITE;
+    if (c->phase == CANARY_TRYING && c->must_choose)
+        return CANARY_CHOOSE;
+    if (c->phase == CANARY_TRYING && (c->is_in_doubt || now_ms >= c->renew_ms))
+        return CANARY_RENEW;
+    return read_or_pause(c, now_ms);
+}
+
+enum canary_action canary_next(struct canary *c, uint64_t now_ms)
+{
+    decide(c, now_ms);
+    c->action = next_action(c, now_ms);
+    return c->action;
+}
+
+void canary_interrupt(struct canary *c)
+{
+    c->is_interrupted = true;
+    if (c->phase == CANARY_RETURNING)
+        finish_returning(c);
+    else if (c->phase < CANARY_ENDING)
+        buf_lit(canary_give_up(c, EXIT_SERVER), "the trial was interrupted");
+}
+
+void canary_init(struct canary *c, const struct canary_settings *settings, struct fleet *fleet,
+                 uint64_t now_ms)
+{
+    *c = (struct canary){
+        .chosen = mem_alloc((fleet->count + 1) * sizeof(struct fleet_machine *)),
+        .settings = *settings,
+        .fleet = fleet,
+        .contact_ms = now_ms,
+    };
+    canary_begin_wave(c, now_ms);
+    canary_check_fleet(c);
+}
+
+void canary_fini(struct canary *c)
+{
+    mem_free(c->chosen);
+    buf_fini(&c->lines);
+    buf_fini(&c->warnings);
+    buf_fini(&c->error);
+}

@@ -1,0 +1,111 @@
+/* The rules of push --canary, as a state machine without input or output.
+ *
+ *     fleet_init, fleet_add_report for each report, fleet_make_pools; canary_init
+ *     loop:  canary_next ─► do that ─► canary_take_report or canary_take_result; print the lines
+ *
+ * The trial goes through steps. The machines of --canary-on are the first. Each stage N of --canary
+ * has two more: N machines of each directory, then N readers of each touched input that those lack.
+ * Machines of earlier steps count, and keep the change.
+ *
+ * A step has one or more waves, and each wave has the time of --wait. In a wave, no more machines
+ * of a directory begin than have passed there, or than N. So a change of every host's file is tried
+ * on 1, 1, 2 and then 4 machines. A wave ends when all its machines have passed.
+ *
+ * An unhealthy machine is asked only if its pool has no healthy one, for the change may be the fix.
+ * A machine whose files would stay the same is replaced. If no healthy machine is left to replace
+ * it, as after the revert of a change that all have refused, it counts as a pass if it is healthy.
+ *
+ *     idle ─► asked ─► trying ─► passed        after the end:  trying, passed, failed ─► back
+ *               │ ▲       └─────────┴─► failed
+ *               ▼ │
+ *             leaving ─► same, unable
+ *
+ * A machine that has stored `trying` is never replaced. So a machine leaves only by a request that
+ * depends on its report, and the next one is asked only after that has succeeded. Whatever becomes
+ * of a request without a response, no more machines try than were asked for. */
+#pragma once
+
+#include "cli/common/session.h"
+#include "deliver/push/fleet.h"
+
+#define CANARY_STAGES_MAX 16
+#define CANARY_SILENCE_MS 15000 /* then a machine that has not begun is replaced */
+#define CANARY_OUTAGE_MS  30000 /* without the servers; by then all machines have gone back */
+
+#define CANARY_OVERTAKEN_TEXT "another write has changed the keys during the trial"
+
+struct canary_settings {
+    size_t stages[CANARY_STAGES_MAX]; /* rising */
+    size_t stages_count;
+    const char *const *names; /* of --canary-on */
+    size_t names_count;
+    uint64_t wait_ms;  /* for each wave */
+    uint64_t limit_ms; /* when the whole trial must end; 0: no limit */
+};
+
+enum canary_action {
+    CANARY_START,  /* trial_start; set `trial_id`, then take the result */
+    CANARY_CHOOSE, /* trial_choose with `chosen`; then take the result. A machine that is
+                      FLEET_LEAVING is not chosen, and its `report` is a condition */
+    CANARY_RENEW,  /* trial_renew; then take the result */
+    CANARY_READ,   /* read the report of `reading`, linearizably; take it, or take the failure */
+    CANARY_WRITE,  /* send the transaction, until it is written or has failed; then take the result
+                    */
+    CANARY_END,    /* trial_end; then take the result */
+    CANARY_PAUSE,  /* until `wake_ms` */
+    CANARY_DONE,   /* see `status` and `error` */
+};
+
+enum canary_result {
+    CANARY_OK,
+    CANARY_UNKNOWN,   /* no response; the request may still be carried out */
+    CANARY_MISMATCH,  /* of CANARY_CHOOSE: a report has changed */
+    CANARY_OVERTAKEN, /* a plain write came first */
+    CANARY_EXPIRED,   /* the trial is over */
+    CANARY_REFUSED,   /* the servers have another reason */
+};
+
+struct canary {
+    /* For the caller. */
+    uint64_t trial_id;
+    struct fleet_machine **chosen; /* in the order in which they were asked */
+    size_t chosen_count;
+    struct fleet_machine *reading;
+    uint64_t wake_ms;
+    uint64_t end_ms;            /* of this wave */
+    struct buf lines, warnings; /* the caller prints and clears them */
+    enum exit_status status;    /* EXIT_FINE: the change was written */
+    size_t failed_count;        /* 0 unless a failure has ended the trial */
+    struct buf error;           /* empty if the failure of the last refused request says it all */
+
+    /* Private. */
+    struct canary_settings settings;
+    struct fleet *fleet;
+    enum {
+        CANARY_STARTING,
+        CANARY_TRYING,
+        CANARY_WRITING,
+        CANARY_ENDING,
+        CANARY_RETURNING, /* until the machines are back */
+        CANARY_OVER
+    } phase;
+    enum canary_action action; /* the last one */
+    size_t step, wave;
+    size_t reads_left; /* of this pass over `chosen` */
+    bool has_news;     /* a pass is complete, and not yet judged */
+    bool must_choose;  /* the servers may have other machines than `chosen` */
+    bool is_in_doubt;  /* a machine has left without a reason: ask whether the trial is over */
+    bool is_interrupted;
+    uint64_t renew_ms, read_ms, pause_ms, contact_ms;
+};
+
+/* Times are those of any monotonic clock. `fleet` and the names must outlive the canary. */
+void canary_init(struct canary *canary, const struct canary_settings *settings, struct fleet *fleet,
+                 uint64_t now_ms);
+enum canary_action canary_next(struct canary *canary, uint64_t now_ms);
+void canary_take_result(struct canary *canary, enum canary_result result, uint64_t now_ms);
+/* `text` is empty if the key is missing. */
+void canary_take_report(struct canary *canary, struct span text, uint64_t ttl_s, uint64_t now_ms);
+/* Ends the trial without waiting for the machines. Call it before canary_next. */
+void canary_interrupt(struct canary *canary);
+void canary_fini(struct canary *canary);

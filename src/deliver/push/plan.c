@@ -1,0 +1,286 @@
+#include "deliver/push/plan.h"
+
+#include "base/base64.h"
+#include "base/json/jsonw.h"
+#include "base/mem.h"
+#include "base/proto/limits.h"
+#include "cli/common/preview.h"
+#include "cli/tree/key_path.h"
+#include "deliver/document/read.h"
+
+#define OPERATIONS_MAX 4096 /* that servers take in one transaction */
+#define USE_RAW        "--format raw stores the file as one value"
+
+struct planner {
+    struct push_plan *plan;
+    json_t *operations;
+    const struct push_rules *rules;
+    const struct tree_entry *top, *entry, *entries_end; /* of the source */
+    const struct fetched_tree *present;
+    size_t at;             /* in its nodes */
+    struct span list;      /* the last list that is in no other one; empty: none yet */
+    struct span empty_dir; /* the last one of the file system, until it has got its warning */
+    bool shares_a_key;     /* below the top, the source and the server have a key in common */
+};
+
+struct span push_key(const struct tree_input *wanted)
+{
+    struct span key = tree_entry_key(&wanted->entries[0]);
+
+    return key.len > 0 ? key : SPAN("/");
+}
+
+static bool is_in_list(const struct planner *p, struct span key)
+{
+    return p->list.len > 0 && key_path_is_below(key, p->list);
+}
+
+static bool may_delete(const struct planner *p, struct span key)
+{
+    return p->rules->deletes || is_in_list(p, key);
+}
+
+/* Whether the node ahead, or one below it, is excluded. */
+static bool holds_excluded(const struct planner *p)
+{
+    const struct listing_node *top = &p->present->nodes[p->at], *n = top;
+
+    do {
+        if (exclude_has(&p->rules->exclude, span_from(n->key, p->top->key_bytes)))
+            return true;
+    } while (++n < p->present->nodes + p->present->count && key_path_is_below(n->key, top->key));
+    return false;
+}
+
+/* Whether the entry ahead is a document that becomes keys below a name such as prod.yaml. */
+static bool is_split_document(const struct planner *p)
+{
+    return p->entry == p->top && p->top->line > 0 &&
+           document_reader_for(tree_entry_key(p->top)) != NULL;
+}
+
+static void warn(struct planner *p, const char *before, struct span key, const char *after)
+{
+    buf_printf(&p->plan->warnings, "Warning: %s", before);
+    preview_text(&p->plan->warnings, key);
+    buf_printf(&p->plan->warnings, "%s\n", after);
+}
+
+static bool refuse(struct planner *p, struct span key, const char *reason)
+{
+    preview_text(&p->plan->error, key);
+    buf_printf(&p->plan->error, " %s", reason);
+    return false;
+}
+
+static json_t *add_operation(struct planner *p, const char *action, struct span key)
+{
+    json_t *operation = json_pack("{s:s, s:s%}", "action", action, "key", key.ptr, key.len);
+
+    CP_ASSERT(json_array_append_new(p->operations, operation) == 0);
+    return operation;
+}
+
+static void set_field(json_t *operation, const char *name, json_t *value)
+{
+    CP_ASSERT(json_object_set_new(operation, name, value) == 0);
+}
+
+/* A NUL is valid UTF-8, but takes six bytes in JSON. */
+void push_set_text(json_t *object, const char *name, struct span text)
+{
+    if (jsonw_is_utf8(text) && memchr(text.ptr, '\0', text.len) == NULL) {
+        set_field(object, name, json_stringn_nocheck(text.ptr, text.len));
+        return;
+    }
+
+    struct buf name64 = {0}, text64 = {0};
+
+    buf_printf(&name64, "%s64", name);
+    base64_encode(&text64, text);
+    set_field(object, buf_cstr(&name64), json_stringn_nocheck(text64.ptr, text64.len));
+    buf_fini(&name64);
+    buf_fini(&text64);
+}
+
+static void add_change(struct push_plan *plan, struct push_change change)
+{
+    plan->changes = mem_grow(plan->changes, plan->changes_count, sizeof(change));
+    plan->changes[plan->changes_count++] = change;
+    if (change.kind == PUSH_DELETE)
+        plan->counts.deleted++;
+    else
+        plan->counts.written++;
+}
+
+static bool has_content(const struct planner *p, const struct tree_entry *e)
+{
+    return e + 1 < p->entries_end && key_path_is_below(tree_entry_key(e + 1), tree_entry_key(e));
+}
+
+/* Passes the entry ahead. `old` is the node of the same kind at its key, or NULL. */
+static void take_entry(struct planner *p, const struct listing_node *old)
+{
+    if (old == NULL && is_split_document(p))
+        warn(p, "", tree_entry_key(p->top), " becomes a directory of keys; " USE_RAW);
+
+    const struct tree_entry *e = p->entry++;
+    struct span key = tree_entry_key(e), value = tree_entry_value(e);
+    bool is_dir = e->kind == TREE_DIR;
+
+    if (e->is_list && !is_in_list(p, key))
+        p->list = key;
+    /* A transaction cannot change both a directory and what is in it. */
+    if (is_dir && old != NULL && old->has_expiration)
+        warn(p, "", key, " will expire with all its keys; copse updatedir removes its ttl");
+    if (has_content(p, e)) /* directories appear with their content */
+        return;
+    if (old != NULL && (is_dir || (span_eq(old->value, value) && !old->has_expiration))) {
+        p->plan->counts.unchanged += !is_dir || old->empty;
+        return;
+    }
+    if (old != NULL && e->line == 0 && value.len == 0 && old->value.len > 0) /* a whole file */
+        warn(p, "an empty file replaces the value of ", key,
+             "; if that is a mistake, push the right file, or use copse rollback");
+    if (is_dir)
+        set_field(add_operation(p, "set", key), "dir", json_true());
+    else
+        push_set_text(add_operation(p, "set", key), "value", value);
+    add_change(p->plan, (struct push_change){.kind = old != NULL ? PUSH_UPDATE : PUSH_CREATE,
+                                             .is_dir = is_dir,
+                                             .key = key,
+                                             .before = old != NULL ? old->value : SPAN(""),
+                                             .after = value});
+}
+
+/* A submodule that is not checked out, or a volume that is not mounted, is an empty directory. */
+static void warn_of_empty_directory(struct planner *p, struct span deleted)
+{
+    if (p->empty_dir.len == 0 || !key_path_is_within(deleted, p->empty_dir))
+        return;
+    warn(p, "an empty directory replaces the values of ", p->empty_dir,
+         "; if that is a mistake, push the right files, or use copse rollback");
+    p->empty_dir = SPAN("");
+}
+
+/* Passes the node ahead, and all below it. */
+static bool delete_node(struct planner *p)
+{
+    const struct listing_node *nodes = p->present->nodes, *top = &nodes[p->at];
+
+    if (top->damaged_key)
+        return refuse(p, top->key, "has a name that is not UTF-8; delete it with copse rm first");
+
+    json_t *operation = add_operation(p, "delete", top->key);
+
+    if (top->dir)
+        set_field(operation, "recursive", json_true());
+    do {
+        const struct listing_node *n = &nodes[p->at];
+
+        if (!n->dir)
+            warn_of_empty_directory(p, n->key);
+        if (!n->dir || n->empty)
+            add_change(p->plan,
+                       (struct push_change){.kind = PUSH_DELETE, .is_dir = n->dir, .key = n->key});
+    } while (++p->at < p->present->count && key_path_is_below(nodes[p->at].key, top->key));
+    return true;
+}
+
+/* The node ahead has the key of the entry ahead, but is of the other kind. */
+static bool change_kind(struct planner *p, const struct listing_node *n)
+{
+    if (holds_excluded(p))
+        return refuse(p, n->key, "cannot become a value, because it has excluded keys");
+    if (may_delete(p, n->key))
+        return delete_node(p);
+    if (n->dir)
+        return refuse(p, n->key, "is a directory on the server; add --delete to make it a value");
+    return refuse(p, n->key,
+                  p->entry == p->top && p->top->line > 0
+                      ? "is a value on the server; " USE_RAW ", and --delete makes it a directory"
+                      : "is a value on the server; add --delete to make it a directory");
+}
+
+/* Passes the node ahead, or an entry before it. */
+static bool compare(struct planner *p)
+{
+    const struct listing_node *n = &p->present->nodes[p->at];
+    bool is_surplus = p->entry == p->entries_end || n->damaged_key;
+    int order = is_surplus ? 1 : key_path_order(tree_entry_key(p->entry), n->key);
+
+    if (order < 0) {
+        take_entry(p, NULL);
+        return true;
+    }
+    if (order == 0 && p->entry != p->top) {
+        p->shares_a_key = true;
+        if (p->entry->kind == TREE_DIR && p->entry->line == 0 && !has_content(p, p->entry))
+            p->empty_dir = n->key;
+    }
+    if (order == 0 && n->dir != (p->entry->kind == TREE_DIR))
+        return change_kind(p, n);
+    if (order == 0)
+        take_entry(p, n);
+    else if (may_delete(p, n->key) && !holds_excluded(p))
+        return delete_node(p);
+    p->at++;
+    return true;
+}
+
+static bool check_size(struct push_plan *plan, size_t operations)
+{
+    size_t bytes = json_dumpb(plan->transaction, NULL, 0, JSON_COMPACT);
+
+    if (operations <= OPERATIONS_MAX && bytes <= LIMIT_FORM_BYTES)
+        return true;
+    buf_printf(&plan->error,
+               "the push is too large: %zu changes in %zu bytes; the limit is %d changes and %d "
+               "bytes. Push its parts one by one, or a file as one value with --format raw",
+               operations, bytes, OPERATIONS_MAX, LIMIT_FORM_BYTES);
+    return false;
+}
+
+bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
+                    const struct fetched_tree *present, const struct push_rules *rules)
+{
+    struct planner p = {.plan = plan,
+                        .operations = json_array(),
+                        .rules = rules,
+                        .top = wanted->entries,
+                        .entry = wanted->entries,
+                        .entries_end = wanted->entries + wanted->count,
+                        .present = present};
+    struct span key = push_key(wanted), message = rules->message;
+    bool good = true;
+
+    *plan = (struct push_plan){0};
+    while (good && p.at < present->count)
+        good = compare(&p);
+    while (good && p.entry < p.entries_end)
+        take_entry(&p, NULL);
+    /* That is what a script does whose key is "/$UNSET". */
+    if (good && span_eq(key, SPAN("/")) && plan->counts.deleted > 0 && !p.shares_a_key)
+        good = refuse(&p, key,
+                      "has none of the names of the source, so --delete would empty the store; "
+                      "name another key, or remove the old keys with copse rm -r");
+    if (good && json_array_size(p.operations) > 0) {
+        plan->transaction =
+            json_pack("{s:[{s:s%, s:I}], s:O}", "if", "key", key.ptr, key.len, "treeIndex",
+                      (json_int_t)present->index, "then", p.operations);
+        CP_ASSERT(plan->transaction != NULL);
+        if (message.len > 0)
+            set_field(plan->transaction, "message", json_stringn(message.ptr, message.len));
+        good = check_size(plan, json_array_size(p.operations));
+    }
+    json_decref(p.operations);
+    return good;
+}
+
+void push_plan_fini(struct push_plan *plan)
+{
+    json_decref(plan->transaction);
+    mem_free(plan->changes);
+    buf_fini(&plan->warnings);
+    buf_fini(&plan->error);
+}

@@ -1,0 +1,366 @@
+/* One push: read the tree, plan, send; again if the tree has changed or the response was lost. */
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/hash.h"
+#include "base/num.h"
+#include "base/proto/v2.h"
+#include "cli/common/message.h"
+#include "cli/common/preview.h"
+#include "cli/common/print.h"
+#include "cli/common/transaction.h"
+#include "deliver/checkout/git.h"
+#include "deliver/checkout/source_tree.h"
+#include "deliver/push/canary_run.h"
+#include "deliver/push/commands.h"
+#include "deliver/push/dry_run.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define RETRIES           5
+#define CONFLICT_PAUSE_MS 20 /* at most, at first; it doubles */
+#define ELECTION_PAUSE_MS 1000
+
+struct push {
+    struct session *session;
+    const struct opts *options;
+    struct read_path source;
+    const struct tree_input *wanted;
+    struct push_rules rules;
+    struct buf
+        commit; /* the message, if the user has given none; it is dropped where it cannot be kept */
+    struct canary_run canaries;
+    bool has_passed;     /* the canaries have the change that was planned for `index` */
+    bool may_be_written; /* a transaction got no clear response */
+
+    /* Of the last attempt. */
+    enum { RETRY_NEVER, RETRY_SOON, RETRY_OUTAGE } retry;
+    struct fail fail;
+    struct push_counts counts;
+    uint64_t index;  /* of the tree */
+    uint64_t change; /* of the own transaction; 0 if there is none, or its response was lost */
+    bool makes_directory;
+};
+
+/* Error 101 also comes when the lock of COPSE_FENCE is lost. */
+static void judge_mismatch(struct push *p)
+{
+    if (!reply_names_condition(&p->fail, push_key(p->wanted)))
+        return;
+    p->retry = RETRY_SOON;
+    fail_clear(&p->fail);
+    preview_text(&p->fail.text, push_key(p->wanted));
+    buf_lit(&p->fail.text, " keeps changing; move keys that others write out of it");
+}
+
+static void judge_refusal(struct push *p, const struct http_reply *reply)
+{
+    const struct client *c = &p->session->client;
+    struct fail *f = &p->fail;
+
+    if (p->rules.message.len > 0 && message_explain_refusal(c, f)) {
+        if (p->commit.len > 0) {
+            p->rules.message = SPAN("");
+            p->retry = RETRY_SOON;
+        }
+        return;
+    }
+    if (f->code == V2_TEST_FAILED) {
+        judge_mismatch(p);
+    } else if (f->code == V2_INVALID_FIELD && f->cause == FAIL_TOO_OLD) {
+        fail_clear(f);
+        buf_printf(&f->text, "the member at %s is too old for push; upgrade it",
+                   c->endpoints.items[c->pinned].text);
+    } else if (f->code == V2_NOT_SUPPORTED) {
+        buf_lit(&f->text, "; that member is too old for push, or cannot be reached");
+    } else if (f->sent || fail_is_unanswered(f) || reply->status == 503) {
+        p->retry = RETRY_OUTAGE;
+        p->may_be_written = p->may_be_written || f->sent;
+    }
+}
+
+/* Only a message can get a warning: that no history keeps it. */
+static void show_warning(const struct http_reply *reply)
+{
+    json_t *root = json_loadb(reply->body.ptr, reply->body.len, JSON_ALLOW_NUL, NULL);
+    struct buf text = {0};
+
+    preview_text(&text, node_text(root, "warning"));
+    if (text.len > 0)
+        fprintf(stderr, "Warning: %s\n", buf_cstr(&text));
+    buf_fini(&text);
+    json_decref(root);
+}
+
+static enum exit_status send_plan(struct push *p, const struct push_plan *plan)
+{
+    struct http_reply reply = {0};
+    int rc = transaction_send(p->session, plan->transaction, &reply, &p->fail);
+
+    if (rc == 0)
+        rc = reply_check(&reply, &p->fail);
+    if (rc == 0 && !num_u64(buf_as_span(&reply.etcd_index), &p->change)) {
+        rc = reply_invalid_json(&p->fail);
+        p->fail.sent = true;
+    }
+    if (rc != 0)
+        judge_refusal(p, &reply);
+    else if (p->rules.message.len > 0 && p->commit.len == 0)
+        show_warning(&reply);
+    http_reply_fini(&reply);
+    return rc == 0 ? EXIT_FINE : rc == ERR_USAGE ? EXIT_ARGUMENTS : session_status_of(&p->fail);
+}
+
+static enum exit_status try_plan(struct push *p, const struct push_plan *plan)
+{
+    enum exit_status status =
+        canary_run_try(&p->canaries, push_key(p->wanted), plan->transaction, &p->fail);
+
+    p->has_passed = status == EXIT_FINE;
+    if (p->fail.code == V2_TEST_FAILED)
+        judge_mismatch(p);
+    return status;
+}
+
+static json_t *result_as_json(const struct push *p)
+{
+    const struct push_counts *n = &p->counts;
+
+    return json_pack("{sIsIsIsI}", "written", (json_int_t)n->written, "deleted",
+                     (json_int_t)n->deleted, "unchanged", (json_int_t)n->unchanged, "index",
+                     (json_int_t)num_max(p->index, p->change));
+}
+
+static void show_plan(struct push *p, const struct push_plan *plan)
+{
+    enum dry_run_values values = opts_flag(p->options, "keys") ? DRY_RUN_KEYS
+                                 : isatty(STDOUT_FILENO)       ? DRY_RUN_DIFFS
+                                                               : DRY_RUN_SHORT;
+
+    if (session_wants_json(p->session)) {
+        json_t *result = result_as_json(p);
+
+        CP_ASSERT(json_object_set_new(result, "changes", dry_run_json(plan, values)) == 0);
+        print_json(result);
+        json_decref(result);
+    } else {
+        struct buf lines = {0};
+
+        dry_run_lines(&lines, plan, values);
+        print_out(&lines);
+        buf_fini(&lines);
+    }
+}
+
+static enum exit_status carry_out(struct push *p, const struct push_plan *plan, uint64_t index)
+{
+    if (plan->transaction == NULL && p->may_be_written) { /* the attempt before has succeeded */
+        p->index = index;
+        return EXIT_FINE;
+    }
+    if (p->has_passed && index != p->index) {
+        buf_lit(&p->fail.text, CANARY_OVERTAKEN_TEXT);
+        return EXIT_SERVER;
+    }
+    p->index = index;
+    p->counts = plan->counts;
+    if (opts_flag(p->options, "dry-run")) {
+        show_plan(p, plan);
+        return EXIT_FINE;
+    }
+    if (plan->transaction == NULL)
+        return EXIT_FINE;
+
+    bool needs_trial = canary_run_is_wanted(&p->canaries) && !p->has_passed;
+    enum exit_status status = needs_trial ? try_plan(p, plan) : EXIT_FINE;
+
+    return status == EXIT_FINE ? send_plan(p, plan) : status;
+}
+
+static enum exit_status push_onto(struct push *p, const struct fetched_tree *present)
+{
+    enum exit_status status = EXIT_ARGUMENTS;
+    struct push_plan plan;
+
+    if (push_plan_make(&plan, p->wanted, present, &p->rules))
+        status = carry_out(p, &plan, present->index);
+    else
+        buf_span(&p->fail.text, buf_as_span(&plan.error));
+    if (plan.transaction != NULL)
+        p->makes_directory = present->count == 0 && p->wanted->entries[0].kind == TREE_DIR;
+    if (status == EXIT_FINE)
+        fputs(buf_cstr(&plan.warnings), stderr);
+    push_plan_fini(&plan);
+    return status;
+}
+
+static enum exit_status attempt(struct push *p)
+{
+    struct fetched_tree present = {0};
+    int rc = fetch_tree_exact(&p->session->client, push_key(p->wanted), NULL, &present, &p->fail);
+    enum exit_status status = session_status_of(&p->fail);
+
+    if (rc == 0 || p->fail.code == V2_KEY_NOT_FOUND) {
+        fail_clear(&p->fail);
+        p->retry = RETRY_NEVER;
+        status = push_onto(p, &present);
+    }
+    fetched_tree_fini(&present);
+    return status;
+}
+
+/* Says nothing if the server cannot tell. */
+static void suggest_history(const struct push *p)
+{
+    struct buf path = {0}, key = {0};
+    struct http_reply reply = {0};
+    struct fail f = {0};
+    json_t *root = NULL;
+
+    preview_text(&key, push_key(p->wanted));
+    buf_lit(&path, "/v2/history");
+    buf_span(&path, push_key(p->wanted));
+
+    const struct client_request r = {
+        .method = "GET", .path = buf_as_span(&path), .query = "limit=1"};
+
+    if (client_do(&p->session->client, &r, &reply, &f) == 0 && reply_json(&reply, &root, &f) == 0 &&
+        (reply.status == 200 || node_number(root, "errorCode") == V2_NO_HISTORY) &&
+        json_array_size(json_object_get(root, "rules")) == 0)
+        fprintf(stderr, "To be able to undo later pushes: %s history --keep 90d %s\n",
+                p->session->program, buf_cstr(&key));
+    json_decref(root);
+    http_reply_fini(&reply);
+    fail_fini(&f);
+    buf_fini(&path);
+    buf_fini(&key);
+}
+
+static void report_success(const struct push *p)
+{
+    const struct push_counts *n = &p->counts;
+
+    if (session_wants_json(p->session)) {
+        json_t *result = result_as_json(p);
+
+        if (p->change != 0)
+            json_object_set_new(result, "change", json_integer((json_int_t)p->change));
+        else if (p->may_be_written)
+            fputs("Warning: the response was lost, so the index of the change is unknown; copse "
+                  "history shows it\n",
+                  stderr);
+        print_json(result);
+        json_decref(result);
+    } else {
+        printf("%zu written, %zu deleted, %zu unchanged, index %" PRIu64 "\n", n->written,
+               n->deleted, n->unchanged, num_max(p->index, p->change));
+    }
+    if (p->makes_directory && isatty(STDERR_FILENO))
+        suggest_history(p);
+}
+
+static enum exit_status report_failure(struct push *p, enum exit_status status)
+{
+    struct buf *text = &p->fail.text;
+
+    while (text->len > 0 && text->ptr[text->len - 1] == '\n')
+        text->len--;
+    buf_clear(&p->fail.detail); /* it repeats the text, and would hide the outcome */
+    buf_printf(text, p->may_be_written
+                         ? "; the outcome is unknown: all or nothing was written. Push again"
+                         : "; nothing was written");
+    if (status == EXIT_ARGUMENTS && !p->may_be_written)
+        return session_fail_bare(&p->fail);
+    return session_fail(&p->fail, p->may_be_written ? EXIT_SERVER : status);
+}
+
+static enum exit_status push_with_retries(struct push *p)
+{
+    session_limit_time(p->session);
+
+    enum exit_status status = fetch_tree_open(p->session);
+
+    if (status != EXIT_FINE)
+        return status;
+    status = attempt(p);
+    for (unsigned i = 0;
+         i < RETRIES && p->retry != RETRY_NEVER && client_has_time(&p->session->client); i++) {
+        uint64_t pause_ms = rand_u64() % ((unsigned)CONFLICT_PAUSE_MS << i);
+
+        clock_sleep_ms(p->retry == RETRY_OUTAGE && i > 0 ? ELECTION_PAUSE_MS : pause_ms);
+        status = attempt(p);
+    }
+    if (p->has_passed)
+        canary_run_end(&p->canaries, status == EXIT_FINE);
+    if (status != EXIT_FINE) {
+        status = report_failure(p, status);
+        canary_run_raise();
+    } else if (!opts_flag(p->options, "dry-run")) {
+        report_success(p);
+    } else if (opts_flag(p->options, "exit-code") && p->counts.written + p->counts.deleted > 0) {
+        status = EXIT_UNHEALTHY;
+    }
+    return status;
+}
+
+static enum exit_status push_source(struct push *p)
+{
+    struct source_tree source;
+    enum exit_status status;
+
+    p->wanted = &source.input;
+    if (source_tree_read(&source, &p->source)) {
+        if (p->source.selection == READ_PATH_TRACKED && !opts_get(p->options, "message")->set) {
+            git_describe(p->source.path, MESSAGE_BYTES_MAX, &p->commit);
+            p->rules.message = buf_as_span(&p->commit);
+        }
+        fputs(buf_cstr(&source.warnings), stderr);
+        status = push_with_retries(p);
+    } else {
+        buf_span(&p->fail.text, buf_as_span(&source.error));
+        status = report_failure(p, EXIT_ARGUMENTS);
+    }
+    p->wanted = NULL;
+    source_tree_fini(&source);
+    return status;
+}
+
+static enum exit_status read_options(struct push *p)
+{
+    const struct opts *o = p->options;
+    struct err e;
+
+    if (o->args_count != 2)
+        return session_refuse("push takes a source and a key, such as: copse push web.yaml /web");
+    p->source = (struct read_path){.path = o->args[0],
+                                   .format = opts_get(o, "format")->text,
+                                   .key = o->args[1],
+                                   .allows_empty = opts_flag(o, "allow-empty"),
+                                   .checks_documents = true};
+    if (source_tree_read_options(o, &p->source, &e) != 0)
+        return session_refuse(e.text);
+    p->rules = (struct push_rules){.deletes = opts_flag(o, "delete"), .exclude = p->source.exclude};
+    if (session_check_output(p->session) != EXIT_FINE ||
+        message_option(o, &p->rules.message) != EXIT_FINE ||
+        canary_run_init(&p->canaries, p->session, o) != EXIT_FINE)
+        return EXIT_ARGUMENTS;
+    if (!opts_flag(o, "dry-run") && (opts_flag(o, "exit-code") || opts_flag(o, "keys")))
+        return session_refuse("--exit-code and --keys need --dry-run");
+    if (opts_flag(o, "dry-run") && canary_run_is_wanted(&p->canaries))
+        return session_refuse("--dry-run changes no machine; omit --canary and --canary-on");
+    return EXIT_FINE;
+}
+
+enum exit_status push_run(struct session *s, const struct opts *o)
+{
+    struct push p = {.session = s, .options = o};
+    enum exit_status status = read_options(&p);
+
+    if (status == EXIT_FINE)
+        status = push_source(&p);
+    canary_run_fini(&p.canaries);
+    fail_fini(&p.fail);
+    buf_fini(&p.commit);
+    return status;
+}

@@ -1,0 +1,215 @@
+/* Each key has one owner: the --from with the longest key above it, or else the server. An input is
+ * made of the nodes that each of them owns, and of the directories between those. */
+#include "deliver/render/local_inputs.h"
+
+#include "base/mem.h"
+#include "cli/common/fetch_tree.h"
+#include "cli/tree/key_path.h"
+#include "deliver/document/read.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#define SECRET_SUFFIX ".age"
+
+struct nodes {
+    struct listing_node *items;
+    size_t count;
+};
+
+/* ---- reading the paths ---- */
+
+static bool is_encrypted(const char *name)
+{
+    return fnmatch("*?" SECRET_SUFFIX, basename(name), 0) == 0;
+}
+
+/* The key of the tree, which a sample has without its suffix. */
+static struct span plain_key(const struct local_source *source)
+{
+    return span_make(source->key.ptr,
+                     source->key.len - (source->is_sample ? strlen(SECRET_SUFFIX) : 0));
+}
+
+/* The key is absolute as a rule, so a path may have a = of its own. */
+static int split_word(const char *word, struct local_source *out, struct err *e)
+{
+    const char *sign = strstr(word, "=/") != NULL ? strstr(word, "=/") : strchr(word, '=');
+
+    if (sign == NULL || sign == word || sign[1] == '\0')
+        return err_set(e, ERR_USAGE, "--from takes PATH=KEY, such as repo=/cfg");
+    buf_add(&out->path, word, (size_t)(sign - word));
+    fetch_tree_clean_key(sign + 1, &out->key);
+    return 0;
+}
+
+static int read_source(struct local_source *source, struct read_path how, bool has_secrets,
+                       struct err *e)
+{
+    struct stat status;
+    struct buf key = {0};
+
+    how.path = buf_cstr(&source->path);
+
+    bool is_file = stat(how.path, &status) != 0 || !S_ISDIR(status.st_mode);
+
+    source->is_sample =
+        has_secrets && is_file && is_encrypted(buf_cstr(&source->key)) && !is_encrypted(how.path);
+    buf_span(&key, plain_key(source));
+    how.key = buf_cstr(&key);
+
+    document_reader *read = document_reader_for(span_of(how.path));
+
+    if (source->is_sample || read == NULL || read == document_reader_for(plain_key(source)))
+        how.format = "raw";
+    if (is_file) /* it was named, and a sample need not be in the repository */
+        how.selection = READ_PATH_ALL;
+
+    bool good = source_tree_read(&source->tree, &how);
+
+    buf_fini(&key);
+    if (!good)
+        return err_set(e, ERR_USAGE, "%s", buf_cstr(&source->tree.error));
+    fputs(buf_cstr(&source->tree.warnings), stderr);
+    source->key.len = source->key.len > 1 ? source->key.len : 0;
+    return 0;
+}
+
+int local_inputs_read(const struct opts *o, bool has_secrets, struct local_inputs *out,
+                      struct err *e)
+{
+    const struct opt_value *words = opts_get(o, "from");
+    struct read_path how = {.allows_empty = true};
+    int rc = source_tree_read_options(o, &how, e);
+
+    out->exclude = how.exclude;
+    out->sources = mem_zalloc((words->items_count + 1) * sizeof(*out->sources));
+    while (rc == 0 && out->count < words->items_count) {
+        struct local_source *source = &out->sources[out->count];
+
+        rc = split_word(words->items[out->count++], source, e);
+        if (rc == 0)
+            rc = read_source(source, how, has_secrets, e);
+        for (const struct local_source *other = out->sources; rc == 0 && other < source; other++) {
+            if (span_eq(buf_as_span(&other->key), buf_as_span(&source->key)))
+                rc = content_refuse(buf_as_span(&source->key), "--from names this key twice", e);
+        }
+    }
+    return rc;
+}
+
+void local_inputs_fini(struct local_inputs *local)
+{
+    for (size_t i = 0; i < local->count; i++) {
+        buf_fini(&local->sources[i].path);
+        buf_fini(&local->sources[i].key);
+        source_tree_fini(&local->sources[i].tree);
+    }
+    mem_free(local->sources);
+}
+
+/* ---- making an input ---- */
+
+/* In nodes, the key of the root is empty. */
+static struct span node_key(const char *key)
+{
+    return strcmp(key, "/") == 0 ? SPAN("") : span_of(key);
+}
+
+/* Returns NULL for the server. */
+static const struct local_source *owner_of(const struct local_inputs *local, struct span key)
+{
+    const struct local_source *owner = NULL;
+
+    for (const struct local_source *s = local->sources; s < local->sources + local->count; s++) {
+        if (key_path_is_within(key, buf_as_span(&s->key)) &&
+            (owner == NULL || s->key.len > owner->key.len) &&
+            !exclude_has(&local->exclude, span_from(key, s->key.len)))
+            owner = s;
+    }
+    return owner;
+}
+
+bool local_inputs_cover(const struct local_inputs *local, const char *key)
+{
+    return owner_of(local, node_key(key)) != NULL;
+}
+
+static void add_node(struct nodes *nodes, struct span key, struct span value, bool is_dir)
+{
+    nodes->items = mem_grow(nodes->items, nodes->count, sizeof(*nodes->items));
+    nodes->items[nodes->count++] = (struct listing_node){.key = key, .value = value, .dir = is_dir};
+}
+
+static void add_source(struct nodes *nodes, const struct local_inputs *local,
+                       const struct local_source *source, struct span top)
+{
+    const struct tree_input *tree = &source->tree.input;
+
+    for (const struct tree_entry *entry = tree->entries; entry < tree->entries + tree->count;
+         entry++) {
+        struct span key = source->is_sample ? buf_as_span(&source->key) : tree_entry_key(entry);
+
+        if (key_path_is_within(key, top) && owner_of(local, key) == source)
+            add_node(nodes, tree_entry_key(entry), tree_entry_value(entry),
+                     entry->kind == TREE_DIR);
+    }
+}
+
+static int by_key(const void *a, const void *b)
+{
+    const struct listing_node *x = a, *y = b;
+
+    return key_path_order(x->key, y->key);
+}
+
+/* Adds the `sorted` nodes to `tree`, each after those directories from `top` on that it lacks. */
+static int add_with_parents(struct nodes *tree, const struct nodes *sorted, struct span top,
+                            struct err *e)
+{
+    for (size_t i = 0; i < sorted->count; i++) {
+        const struct listing_node *node = &sorted->items[i], *last = i > 0 ? node - 1 : NULL;
+
+        if (last != NULL && (span_eq(node->key, last->key) ||
+                             (!last->dir && key_path_is_below(node->key, last->key))))
+            return content_refuse(last->key, "--from cannot put a key at or below this one", e);
+        for (size_t bytes = top.len; bytes < node->key.len; bytes++) {
+            struct span dir = span_make(node->key.ptr, bytes);
+
+            if (node->key.ptr[bytes] == '/' &&
+                (last == NULL || !key_path_is_within(last->key, dir)))
+                add_node(tree, dir, SPAN(""), true);
+        }
+        add_node(tree, node->key, node->value, node->dir);
+    }
+    return 0;
+}
+
+int local_inputs_set(const struct local_inputs *local, enum local_inputs_side side, const char *key,
+                     const struct content *stored, struct inputs *out, size_t at, struct err *e)
+{
+    struct nodes nodes = {0}, tree = {0};
+
+    for (size_t i = 0; stored != NULL && i < stored->count; i++) {
+        const struct local_source *owner = owner_of(local, stored[i].key);
+
+        if (owner == NULL || (side == LOCAL_INPUTS_STORED && !owner->is_sample))
+            add_node(&nodes, stored[i].key, stored[i].value, stored[i].is_dir);
+        else if (side == LOCAL_INPUTS_STORED)
+            add_source(&nodes, local, owner, stored[i].key);
+    }
+    for (size_t i = 0; side == LOCAL_INPUTS_PUSHED && i < local->count; i++)
+        add_source(&nodes, local, &local->sources[i], node_key(key));
+    if (nodes.count > 0)
+        qsort(nodes.items, nodes.count, sizeof(*nodes.items), by_key);
+
+    int rc = add_with_parents(&tree, &nodes, node_key(key), e);
+
+    if (rc == 0)
+        rc = inputs_set(out, at, span_of(key), tree.items, tree.count, e);
+    mem_free(nodes.items);
+    mem_free(tree.items);
+    return rc;
+}

@@ -1,0 +1,36 @@
+/* render --from: the inputs as they would be after `push --delete` of each path. */
+#pragma once
+
+#include "deliver/checkout/source_tree.h"
+#include "deliver/inputs/inputs.h"
+
+struct local_source {
+    struct buf path, key; /* the key is clean, and empty for the root */
+    struct source_tree tree;
+    bool is_sample; /* plain text in place of an encrypted value: its entry has no .age */
+};
+
+struct local_inputs {
+    struct local_source *sources;
+    size_t count;
+    struct exclude exclude;
+};
+
+enum local_inputs_side {
+    LOCAL_INPUTS_PUSHED,
+    LOCAL_INPUTS_STORED, /* only samples replace what is stored, so they make no difference */
+};
+
+/* Reads each --from, and prints its warnings. `has_secrets` says that values named *.age count as
+ * encrypted. `out` is zeroed, and borrows from `o`. Finish it in any case. */
+int local_inputs_read(const struct opts *o, bool has_secrets, struct local_inputs *out,
+                      struct err *e) CP_MUST_CHECK;
+void local_inputs_fini(struct local_inputs *local);
+
+/* Whether the paths say what is at `key`, so that no server need be asked. */
+bool local_inputs_cover(const struct local_inputs *local, const char *key);
+/* Sets the input `at` of `out` to what is at `key`. `stored` is what the server has there, or NULL.
+ */
+int local_inputs_set(const struct local_inputs *local, enum local_inputs_side side, const char *key,
+                     const struct content *stored, struct inputs *out, size_t at,
+                     struct err *e) CP_MUST_CHECK;

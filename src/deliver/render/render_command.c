@@ -1,0 +1,263 @@
+/* copse render: the first half of a round of pull, with inputs that need not be pushed yet.
+ *
+ *     --from ──┬─► pushed inputs ─► render.h ─┬─► OUT, --check, or standard output
+ *     server ──┴─► stored inputs ─► render.h ─┴─► --diff
+ */
+#include "cli/common/preview.h"
+#include "cli/common/when.h"
+#include "cli/program/program.h"
+#include "deliver/inputs/source.h"
+#include "deliver/pull/commands.h"
+#include "deliver/pull/settings.h"
+#include "deliver/pull/settings_file.h"
+#include "deliver/render/local_inputs.h"
+#include "deliver/render/render_output.h"
+#include "deliver/templates/render.h"
+
+#include <stdio.h>
+
+struct job {
+    struct settings_file file;
+    const struct opts *options; /* of the command line and the file */
+    struct recipe recipe;
+    struct delivery_settings output; /* `dest` is NULL without OUT */
+    struct local_inputs local;
+    struct inputs *pushed, *stored; /* `stored` only with --diff */
+    struct renderer renderer;
+};
+
+/* ---- options ---- */
+
+static int check_options(const struct opts *o, struct err *e)
+{
+    static const char *const needs[][2] = {
+        {"exit-code", "diff"}, {"diff", "from"},         {"git", "from"},
+        {"exclude", "from"},   {"follow-links", "from"}, {"host", "config-file"},
+    };
+    const char *check = opts_get(o, "check")->text;
+
+    if (pull_settings_check_options(o, needs, CP_COUNT(needs), e) != 0)
+        return ERR_USAGE;
+    if (check != NULL && strstr(check, "{}") == NULL)
+        return err_set(e, ERR_USAGE, "--check needs {}, since render puts no files in place");
+    return 0;
+}
+
+static int read_options(struct job *job, const struct session *s, const struct opts *line,
+                        struct err *e)
+{
+    size_t keys = opts_get(line, "config-file")->set ? 0 : 1;
+    const char *out = line->args_count > keys ? line->args[keys] : NULL;
+    const struct opts *o = job->options = &job->file.own;
+
+    if (line->args_count < keys || line->args_count > keys + 1 ||
+        (keys > 0 && line->args[0][0] == '\0') || (out != NULL && out[0] == '\0'))
+        return err_set(e, ERR_USAGE,
+                       "give a key or a settings file: copse render [options] KEY [OUT], or copse "
+                       "render --config-file FILE [options] [OUT]");
+    if (strcmp(s->output, "simple") != 0)
+        return err_set(e, ERR_USAGE, "render has no --output; --format json makes JSON");
+    if (out != NULL && strcmp(out, "-") == 0)
+        out = NULL;
+    if (settings_file_read_for_render(&job->file, s->global, line, e) != 0 ||
+        check_options(o, e) != 0 ||
+        recipe_read(o, keys > 0 ? line->args[0] : job->file.key, false, &job->recipe, e) != 0)
+        return ERR_USAGE;
+    if (job->recipe.decrypt == NULL) {
+        job->recipe.decrypt = opts_get(&job->file.machine, "decrypt")->text;
+        job->recipe.hides_secrets = job->recipe.decrypt != NULL;
+    }
+    if (delivery_settings_read(o, out, job->recipe.decrypt != NULL, &job->output, e) != 0 ||
+        (out != NULL && render_output_check_path(out, e) != 0))
+        return ERR_USAGE;
+    return local_inputs_read(o, job->recipe.decrypt != NULL, &job->local, e);
+}
+
+/* ---- inputs ---- */
+
+/* `*out` stays NULL if there is one key, and that is missing. Prints why it fails. */
+static enum exit_status fetch(struct session *s, const struct opts *o, const char *const *keys,
+                              size_t count, struct inputs **out)
+{
+    struct source source;
+    struct err e;
+
+    source_init(&source, s, keys, count);
+
+    enum exit_status status = when_option(o, "at", &source.at);
+
+    if (status == EXIT_FINE)
+        status = session_open(s, false);
+    for (size_t i = 0; status == EXIT_FINE && i < count; i++)
+        status = when_check_index(s, o, "at", keys[i]);
+    if (status == EXIT_FINE && (status = source_read(&source, out, &e)) != EXIT_FINE)
+        status = source.is_missing ? EXIT_FINE : session_fail_text(e.text, status);
+    if (status == EXIT_CONNECTION && !opts_flag(o, "diff"))
+        fprintf(stderr, "To render without a server, give --from PATH=%s\n", keys[0]);
+    source_fini(&source);
+    return status;
+}
+
+static bool asks_server(const struct job *job, const char *key)
+{
+    return opts_flag(job->options, "diff") || !local_inputs_cover(&job->local, key);
+}
+
+/* Both sides get the same live data. */
+static int set_input(struct job *job, size_t at, const struct content *stored, struct err *e)
+{
+    const char *key = job->recipe.keys[at];
+    int rc = local_inputs_set(&job->local, LOCAL_INPUTS_PUSHED, key, stored, job->pushed, at, e);
+
+    if (rc != 0 || job->stored == NULL)
+        return rc;
+    return local_inputs_set(&job->local,
+                            job->recipe.is_live[at] ? LOCAL_INPUTS_PUSHED : LOCAL_INPUTS_STORED,
+                            key, stored, job->stored, at, e);
+}
+
+static enum exit_status read_inputs(struct job *job, struct session *s)
+{
+    const struct recipe *recipe = &job->recipe;
+    const char *asked[LIMIT_WATCH_KEYS];
+    size_t count = 0;
+    struct inputs *fetched = NULL;
+    struct err e;
+
+    for (size_t i = 0; i < recipe->count; i++) {
+        if (asks_server(job, recipe->keys[i]))
+            asked[count++] = recipe->keys[i];
+    }
+
+    enum exit_status status =
+        count > 0 ? fetch(s, job->options, asked, count, &fetched) : EXIT_FINE;
+
+    job->pushed = inputs_new(recipe->count);
+    job->stored = opts_flag(job->options, "diff") ? inputs_new(recipe->count) : NULL;
+    for (size_t i = 0, next = 0; status == EXIT_FINE && i < recipe->count; i++) {
+        bool is_fetched = fetched != NULL && asks_server(job, recipe->keys[i]);
+
+        if (set_input(job, i, is_fetched ? fetched->items[next++].content : NULL, &e) != 0)
+            status = session_fail_text(e.text, EXIT_ARGUMENTS);
+    }
+    inputs_free(fetched);
+    return status;
+}
+
+/* pull passes over them in silence. */
+static void name_missing_layers(const struct job *job)
+{
+    struct buf text = {0};
+
+    for (size_t i = 0; i < job->recipe.layers_count; i++) {
+        const struct recipe_layer *layer = &job->recipe.layers[i];
+        const struct input *input = &job->pushed->items[layer->input];
+
+        if (!layer->is_optional || input->content != NULL)
+            continue;
+        buf_lit(&text, "Warning: ");
+        preview_text(&text, input->key);
+        buf_lit(&text, ": this optional layer is missing\n");
+    }
+    fputs(buf_cstr(&text), stderr);
+    buf_fini(&text);
+}
+
+/* ---- showing ---- */
+
+/* An only file is named after its template or key, without the suffixes that pull removes. */
+static struct view view_of(const struct recipe *recipe, const struct rendering *rendering)
+{
+    struct span name = recipe->has_template        ? rendering->rendered.nodes->name
+                       : recipe->layers_count == 1 ? rendering->layers.result->nodes->name
+                                                   : content_name(rendering->content);
+
+    return (struct view){rendering->content, name.len > 0 ? name : SPAN("result")};
+}
+
+/* It is a step of its own, so that it also helps when a template fails. */
+static enum exit_status explain(struct job *job, struct err *e)
+{
+    struct layers layers;
+    enum exit_status status = render_merge(&job->renderer, job->pushed, &layers, e);
+
+    if (status == EXIT_FINE)
+        view_print_origins(layers.result->nodes, job->recipe.format == RECIPE_FILES ? '/' : '.');
+    layers_fini(&layers);
+    return status;
+}
+
+static bool print_diff(struct job *job, const struct view *after)
+{
+    struct rendering rendering;
+    struct view before = {0};
+    struct err e;
+
+    job->renderer.is_quiet = true; /* the change may be the answer to a warning */
+    if (render_run(&job->renderer, job->stored, &rendering, &e) == EXIT_FINE)
+        before = view_of(&job->recipe, &rendering);
+    else
+        fprintf(stderr, "Warning: the stored inputs cannot be rendered, so all files are new: %s\n",
+                e.text);
+
+    bool differs = view_print_diff(&before, after);
+
+    rendering_fini(&rendering);
+    return differs;
+}
+
+static enum exit_status show(struct job *job, const struct view *view, struct err *e)
+{
+    const struct opts *o = job->options;
+    bool differs = false;
+
+    if (opts_flag(o, "diff"))
+        differs = print_diff(job, view);
+    else if (job->output.dest == NULL && !opts_flag(o, "explain"))
+        view_print_files(view);
+
+    enum exit_status status = render_output_write(&job->output, view, e);
+
+    return status == EXIT_FINE && differs && opts_flag(o, "exit-code") ? EXIT_UNHEALTHY : status;
+}
+
+static enum exit_status render(struct job *job)
+{
+    struct rendering rendering = {0};
+    struct err e;
+
+    job->renderer = (struct renderer){.recipe = &job->recipe, .watches = true};
+    program_supervise(false);
+    name_missing_layers(job);
+
+    enum exit_status status = opts_flag(job->options, "explain") ? explain(job, &e) : EXIT_FINE;
+
+    if (status == EXIT_FINE)
+        status = render_run(&job->renderer, job->pushed, &rendering, &e);
+    if (status == EXIT_FINE) {
+        const struct view view = view_of(&job->recipe, &rendering);
+
+        status = show(job, &view, &e);
+    }
+    rendering_fini(&rendering);
+    return status == EXIT_FINE || status == EXIT_UNHEALTHY ? status
+                                                           : session_fail_text(e.text, status);
+}
+
+enum exit_status render_command_run(struct session *s, const struct opts *o)
+{
+    struct job job = {0};
+    struct err e;
+    enum exit_status status =
+        read_options(&job, s, o, &e) == 0 ? read_inputs(&job, s) : session_refuse(e.text);
+
+    if (status == EXIT_FINE)
+        status = render(&job);
+    renderer_fini(&job.renderer);
+    inputs_free(job.pushed);
+    inputs_free(job.stored);
+    local_inputs_fini(&job.local);
+    recipe_fini(&job.recipe);
+    settings_file_fini(&job.file);
+    return status;
+}

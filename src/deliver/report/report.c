@@ -1,0 +1,231 @@
+#include "deliver/report/report.h"
+
+#include "base/json/jsonw.h"
+#include "base/mem.h"
+#include "cli/common/reply.h"
+
+#include <inttypes.h>
+
+#define HEARTBEAT_MAX_S 1e9
+
+static const char *const state_names[] = {
+    [REPORT_CURRENT] = "current", [REPORT_BAKING] = "baking",       [REPORT_TRYING] = "trying",
+    [REPORT_FAILED] = "failed",   [REPORT_EDITED] = "edited",       [REPORT_GONE] = "gone",
+    [REPORT_BEHIND] = "behind",   [REPORT_UNHEALTHY] = "unhealthy", [REPORT_UNKNOWN] = "unknown",
+};
+
+static const char *const step_names[] = {
+    [REPORT_STEP_NONE] = "",
+    [REPORT_STEP_TRYING] = "trying",
+    [REPORT_STEP_PASSED] = "passed",
+    [REPORT_STEP_FAILED] = "failed",
+    [REPORT_STEP_BACK] = "back",
+    [REPORT_STEP_SAME] = "same",
+    [REPORT_STEP_UNHEALTHY] = "unhealthy",
+};
+
+const char *report_state_name(enum report_state state)
+{
+    return state_names[state];
+}
+
+/* ---- writing ---- */
+
+static void write_string(struct buf *out, const char *before, const char *text)
+{
+    buf_span(out, span_of(before));
+    jsonw_str(out, span_of(text != NULL ? text : ""));
+}
+
+static void write_inputs(struct buf *out, const struct report *report)
+{
+    buf_lit(out, ",\"inputs\":[");
+    for (size_t i = 0; i < report->inputs_count; i++) {
+        const struct report_input *input = &report->inputs[i];
+
+        write_string(out, i == 0 ? "{\"key\":" : ",{\"key\":", input->key);
+        buf_printf(out, ",\"stamp\":%" PRIu32 "%s}", input->stamp,
+                   input->is_live ? ",\"live\":true" : "");
+    }
+    buf_char(out, ']');
+}
+
+static void write_trial(struct buf *out, const struct report_trial *trial)
+{
+    buf_printf(out, ",\"trial\":{\"id\":%" PRIu64 ",\"step\":\"%s\"", trial->id,
+               step_names[trial->step]);
+    if (trial->error != NULL && trial->error[0] != '\0')
+        write_string(out, ",\"error\":", trial->error);
+    if (trial->was_unhealthy)
+        buf_lit(out, ",\"was_unhealthy\":true");
+    buf_char(out, '}');
+}
+
+void report_write(struct buf *out, const struct report *report)
+{
+    write_string(out, "{\"key\":", report->key);
+    buf_printf(out, ",\"index\":%" PRIu64, report->index);
+    write_string(out, ",\"error\":", report->error);
+    write_string(out, ",\"state\":", state_names[report->state]);
+    if (report->cluster != NULL && report->cluster[0] != '\0')
+        write_string(out, ",\"cluster\":", report->cluster);
+    if (report->has_health)
+        buf_lit(out, ",\"health\":true");
+    if (report->heartbeat_ms > 0)
+        buf_printf(out, ",\"heartbeat\":%.12g", (double)report->heartbeat_ms / 1000);
+    if (report->read > 0)
+        buf_printf(out, ",\"read\":%" PRIu64, report->read);
+    if (report->refused > 0)
+        buf_printf(out, ",\"refused\":%" PRIu64, report->refused);
+    if (report->fails_since > 0)
+        buf_printf(out, ",\"fails_since\":%" PRIu64, report->fails_since);
+    if (report->tries_again)
+        buf_lit(out, ",\"tries_again\":true");
+    if (report->unhealthy.reason != NULL && report->unhealthy.reason[0] != '\0') {
+        write_string(out, ",\"unhealthy\":{\"reason\":", report->unhealthy.reason);
+        buf_printf(out, ",\"since\":%" PRIu64 "}", report->unhealthy.since_s);
+    }
+    if (report->inputs_count > 0)
+        write_inputs(out, report);
+    if (report->trial.id != 0)
+        write_trial(out, &report->trial);
+    buf_char(out, '}');
+}
+
+/* ---- reading ---- */
+
+static const char *text_of(const json_t *object, const char *name)
+{
+    return json_text(json_object_get(object, name));
+}
+
+static size_t find_name(const char *const *names, size_t count, const char *name, size_t fallback)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(names[i], name) == 0)
+            return i;
+    }
+    return fallback;
+}
+
+static enum report_state parse_state(const json_t *root)
+{
+    const char *name = text_of(root, "state");
+
+    if (name[0] == '\0')
+        return text_of(root, "error")[0] == '\0' ? REPORT_CURRENT : REPORT_FAILED;
+    return (enum report_state)find_name(state_names, REPORT_BEHIND, name, REPORT_FAILED);
+}
+
+static struct report_trial parse_trial(const json_t *trial)
+{
+    return (struct report_trial){
+        .id = node_number(trial, "id"),
+        .step = (enum report_step)find_name(step_names, CP_COUNT(step_names),
+                                            text_of(trial, "step"), REPORT_STEP_FAILED),
+        .error = text_of(trial, "error"),
+        .was_unhealthy = json_is_true(json_object_get(trial, "was_unhealthy")),
+    };
+}
+
+/* Returns false if an input has no key. */
+static bool parse_inputs(const json_t *list, struct report *out)
+{
+    size_t count = json_array_size(list);
+    struct report_input *inputs = count > 0 ? mem_alloc(count * sizeof(*inputs)) : NULL;
+
+    out->inputs = inputs;
+    out->inputs_count = count;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *item = json_array_get(list, i);
+
+        inputs[i] = (struct report_input){.key = text_of(item, "key"),
+                                          .stamp = (uint32_t)node_number(item, "stamp"),
+                                          .is_live = json_is_true(json_object_get(item, "live"))};
+        if (inputs[i].key[0] != '/')
+            return false;
+    }
+    return true;
+}
+
+bool report_parse(struct span text, struct report *out)
+{
+    json_t *root = json_loadb(text.ptr, text.len, 0, NULL);
+    double heartbeat_s = json_number_value(json_object_get(root, "heartbeat"));
+    const json_t *unhealthy = json_object_get(root, "unhealthy");
+    json_int_t index;
+
+    *out = (struct report){
+        .state = parse_state(root),
+        .cluster = text_of(root, "cluster"),
+        .has_health = json_is_true(json_object_get(root, "health")),
+        .read = node_number(root, "read"),
+        .refused = node_number(root, "refused"),
+        .fails_since = node_number(root, "fails_since"),
+        .tries_again = json_is_true(json_object_get(root, "tries_again")),
+        .unhealthy = {text_of(unhealthy, "reason"), node_number(unhealthy, "since")},
+        .trial = parse_trial(json_object_get(root, "trial")),
+        .parsed = root,
+    };
+    if (json_unpack(root, "{sssIss}", "key", &out->key, "index", &index, "error", &out->error) !=
+            0 ||
+        index < 0 || heartbeat_s < 0 || heartbeat_s > HEARTBEAT_MAX_S ||
+        !parse_inputs(json_object_get(root, "inputs"), out)) {
+        report_fini(out);
+        return false;
+    }
+    out->index = (uint64_t)index;
+    out->heartbeat_ms = (uint64_t)(heartbeat_s * 1000 + 0.5);
+    return true;
+}
+
+void report_fini(struct report *report)
+{
+    mem_free((void *)(uintptr_t)report->inputs);
+    json_decref(report->parsed);
+    *report = (struct report){0};
+}
+
+/* ---- what a report means ---- */
+
+struct span report_name(struct span key, struct span directory)
+{
+    if (key.len > directory.len)
+        return span_from(key, directory.len > 1 ? directory.len + 1 : 1);
+
+    const char *slash = memrchr(key.ptr, '/', key.len);
+
+    return span_from(key, slash != NULL ? (size_t)(slash + 1 - key.ptr) : 0);
+}
+
+size_t report_inputs_count(const struct report *report)
+{
+    return report->inputs_count > 0 ? report->inputs_count : 1;
+}
+
+struct report_input report_input_at(const struct report *report, size_t at)
+{
+    return report->inputs_count > 0 ? report->inputs[at]
+                                    : (struct report_input){.key = report->key};
+}
+
+bool report_is_foreign(const struct report *report, const char *cluster)
+{
+    return report->cluster[0] != '\0' && cluster[0] != '\0' &&
+           strcmp(report->cluster, cluster) != 0;
+}
+
+uint64_t report_age_s(uint64_t ttl_s)
+{
+    return ttl_s > 0 && ttl_s < REPORT_TTL_S ? REPORT_TTL_S - ttl_s : 0;
+}
+
+bool report_is_gone(const struct report *report, uint64_t ttl_s)
+{
+    if (report->state == REPORT_GONE)
+        return true;
+    /* Without a ttl, somebody else has written the report. A live pull would write it again. */
+    return report->heartbeat_ms > 0 &&
+           (ttl_s == 0 ||
+            report_age_s(ttl_s) * 1000 >= REPORT_MISSED_HEARTBEATS * report->heartbeat_ms);
+}

@@ -1,0 +1,247 @@
+#include "deliver/report/trial.h"
+
+#include "base/base64.h"
+#include "base/err.h"
+#include "base/hash.h"
+#include "base/proto/v2.h"
+#include "cli/common/key_request.h"
+#include "cli/common/preview.h"
+#include "cli/common/transaction.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define ROUTE     "/v2/trials"
+#define NOT_FOUND 404
+
+/* Replaces the bare words of the server by what the user has to know. */
+static void explain(const struct http_reply *reply, struct fail *f)
+{
+    static const struct {
+        enum v2_code code;
+        const char *before, *after; /* the cause */
+    } texts[] = {
+        {V2_TRIAL_OVERLAPS, "", " is under way; wait until it ends"},
+        {V2_TRIAL_OVERTAKEN, "another write has overtaken the trial: ", ""},
+        {V2_NO_TRIAL, "trial ", " has expired, or somebody has ended it"},
+        {V2_NOT_SUPPORTED, "", "; that member is too old for trials, or cannot be reached"},
+    };
+
+    for (size_t i = 0; i < CP_COUNT(texts); i++) {
+        struct buf reason = {0};
+
+        if ((int)texts[i].code != f->code)
+            continue;
+        buf_clear(&f->text);
+        buf_span(&f->text, span_of(texts[i].before));
+        reply_reason(reply, &reason);
+        preview_text(&f->text, buf_as_span(&reason)); /* it can hold another user's key */
+        buf_span(&f->text, span_of(texts[i].after));
+        buf_fini(&reason);
+    }
+}
+
+static int read_reply(const struct client *c, const struct http_reply *reply, json_t **root,
+                      struct fail *f)
+{
+    if (reply->status == NOT_FOUND && !span_starts(buf_as_span(&reply->body), SPAN("{"))) {
+        buf_printf(&f->text, "the member at %s is too old for trials; upgrade it",
+                   c->endpoints.items[c->pinned].text);
+        f->code = V2_NOT_SUPPORTED;
+        return ERR_NET;
+    }
+
+    int rc = reply_check(reply, f);
+
+    if (rc != 0) {
+        explain(reply, f);
+        return rc;
+    }
+    rc = reply_json(reply, root, f);
+    return rc != 0 || json_is_integer(json_object_get(*root, "id")) ? rc : reply_invalid_json(f);
+}
+
+/* `body` may be NULL. `*root` gets the response, which has an id; json_decref it in any case. */
+static int exchange(struct session *s, struct client_request r, const json_t *body, json_t **root,
+                    struct fail *f)
+{
+    char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
+    struct http_reply reply = {0};
+
+    r.body = text;
+    r.body_bytes = text != NULL ? strlen(text) : 0;
+    r.content_type = "application/json";
+    r.bare_failure = true;
+
+    int rc = client_do(&s->client, &r, &reply, f);
+
+    if (rc == 0)
+        rc = read_reply(&s->client, &reply, root, f);
+    http_reply_fini(&reply);
+    free(text);
+    return rc;
+}
+
+int trial_start(struct session *s, struct trial *trial, const json_t *transaction, struct fail *f)
+{
+    json_t *body = json_deep_copy(transaction), *root = NULL;
+    struct buf query = {0};
+
+    if (trial->token == 0)
+        trial->token = rand_u64() | 1;
+    pair_number(&query, "token", trial->token);
+    fail_clear(f);
+
+    const struct client_request r = {
+        .method = "POST", .path = SPAN(ROUTE), .query = buf_cstr(&query)};
+    int rc = transaction_add_fence(body, f);
+
+    if (rc == 0)
+        rc = exchange(s, r, body, &root, f);
+    if (rc == 0)
+        trial->id = node_number(root, "id");
+    json_decref(root);
+    json_decref(body);
+    buf_fini(&query);
+    return rc;
+}
+
+/* `choice` may be NULL. */
+static int change(struct session *s, const struct trial *trial, const char *method,
+                  const json_t *choice, struct fail *f)
+{
+    struct buf path = {0}, query = {0};
+    json_t *root = NULL;
+
+    buf_printf(&path, ROUTE "/%" PRIu64, trial->id);
+    if (choice != NULL)
+        pair_number(&query, "sequence", trial->sequence);
+
+    const struct client_request r = {
+        .method = method, .path = buf_as_span(&path), .query = buf_cstr(&query)};
+    int rc = exchange(s, r, choice, &root, f);
+
+    json_decref(root);
+    buf_fini(&path);
+    buf_fini(&query);
+    return rc;
+}
+
+int trial_renew(struct session *s, const struct trial *trial, struct fail *f)
+{
+    return change(s, trial, "PUT", NULL, f);
+}
+
+static json_t *condition_of(const struct trial_machine *m)
+{
+    struct buf encoded = {0};
+
+    base64_encode(&encoded, m->value);
+
+    json_t *condition = json_pack("{s:s%, s:s}", "key", m->report.ptr, m->report.len, "value64",
+                                  buf_cstr(&encoded));
+
+    buf_fini(&encoded);
+    return condition;
+}
+
+int trial_choose(struct session *s, struct trial *trial, const struct trial_machine *machines,
+                 size_t count, struct fail *f)
+{
+    json_t *chosen = json_array(), *conditions = json_array();
+    json_t *body = json_pack("{s:o, s:o}", "machines", chosen, "if", conditions);
+    int rc = 0;
+
+    for (const struct trial_machine *m = machines; rc == 0 && m < machines + count; m++) {
+        if (m->is_chosen)
+            rc = json_array_append_new(chosen, json_stringn(m->report.ptr, m->report.len));
+        if (rc == 0 && m->value.ptr != NULL)
+            rc = json_array_append_new(conditions, condition_of(m));
+    }
+    if (rc == 0) {
+        trial->sequence++;
+        rc = change(s, trial, "PUT", body, f);
+    } else {
+        fail_clear(f);
+        buf_lit(&f->text, "the key of a report is not UTF-8");
+        rc = ERR_USAGE;
+    }
+    json_decref(body);
+    return rc;
+}
+
+int trial_end(struct session *s, const struct trial *trial, struct fail *f)
+{
+    int rc = change(s, trial, "DELETE", NULL, f);
+
+    if (rc == 0 || f->code != V2_NO_TRIAL)
+        return rc;
+    fail_clear(f);
+    return 0;
+}
+
+static bool decode_value(json_t *operation)
+{
+    struct buf value = {0};
+
+    if (json_object_get(operation, "value64") == NULL)
+        return true;
+
+    bool good = base64_decode(&value, node_text(operation, "value64"), BASE64_LENIENT) &&
+                json_object_set_new(operation, "value",
+                                    json_stringn_nocheck(buf_cstr(&value), value.len)) == 0 &&
+                json_object_del(operation, "value64") == 0;
+
+    buf_fini(&value);
+    return good;
+}
+
+static int take_offer(json_t *root, struct trial_offer *offer, struct fail *f)
+{
+    uint64_t id = node_number(root, "id");
+    json_t *operations = json_object_get(root, "then");
+
+    if (id == offer->id)
+        return 0;
+    if (id != 0 && !json_is_array(operations))
+        return reply_invalid_json(f);
+    for (size_t i = 0; i < json_array_size(operations); i++)
+        if (!decode_value(json_array_get(operations, i)))
+            return reply_invalid_json(f);
+    trial_offer_fini(offer);
+    *offer = (struct trial_offer){.id = id, .operations = json_incref(operations)};
+    return 0;
+}
+
+int trial_ask(struct session *s, struct span report, const struct span *keys, size_t count,
+              struct trial_offer *offer, struct fail *f)
+{
+    struct buf query = {0};
+    json_t *root = NULL;
+
+    pair_text(&query, "report", report);
+    for (size_t i = 0; i < count; i++)
+        pair_text(&query, "key", keys[i].len > 0 ? keys[i] : SPAN("/"));
+    pair_number(&query, "known", offer->id);
+
+    const struct client_request r = {
+        .method = "GET", .path = SPAN(ROUTE "/offer"), .query = buf_cstr(&query)};
+    int rc = exchange(s, r, NULL, &root, f);
+
+    if (rc == 0) {
+        rc = take_offer(root, offer, f);
+    } else if (f->code == V2_NOT_SUPPORTED) {
+        fail_clear(f);
+        trial_offer_fini(offer);
+        rc = 0;
+    }
+    json_decref(root);
+    buf_fini(&query);
+    return rc;
+}
+
+void trial_offer_fini(struct trial_offer *offer)
+{
+    json_decref(offer->operations);
+    *offer = (struct trial_offer){0};
+}

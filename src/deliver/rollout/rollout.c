@@ -1,0 +1,226 @@
+/* copse rollout: shows the states of the machines, and waits until they have taken a change. */
+#include "base/num.h"
+#include "cli/common/change_stream.h"
+#include "cli/common/preview.h"
+#include "deliver/rollout/commands.h"
+#include "deliver/rollout/rollout_change.h"
+#include "deliver/rollout/rollout_print.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define PAUSE_MS 200  /* between reads, while a fleet reports */
+#define POLL_MS  2000 /* at most, since a heartbeat wakes no watcher */
+
+struct rollout {
+    struct rollout_states states;
+    struct rollout_change change; /* has --fail-fast also without --change */
+    struct rollout_verdict verdict;
+    struct err error; /* of a look that has found no machine */
+};
+
+/* ---- judging ---- */
+
+/* Without --change, all machines must be current. */
+static struct rollout_verdict judge_all(const struct rollout_states *r, bool fails_fast)
+{
+    size_t current = rollout_states_count(r, REPORT_CURRENT);
+    bool is_final = r->count > 0 && current + rollout_states_count(r, REPORT_UNKNOWN) == r->count;
+
+    for (size_t i = 0; i < r->count; i++) {
+        if (rollout_is_now(&r->machines[i], REPORT_FAILED) &&
+            (fails_fast || r->machines[i].report.refused != 0))
+            is_final = true;
+    }
+    return (struct rollout_verdict){
+        r->count > 0 && current == r->count ? EXIT_FINE : EXIT_UNHEALTHY, is_final, NULL};
+}
+
+static struct rollout_verdict read_and_judge(struct rollout *run, uint64_t now_ms)
+{
+    struct rollout_states *r = &run->states;
+    enum exit_status status = rollout_states_read(r, &run->error);
+
+    if (status != EXIT_FINE)
+        return (struct rollout_verdict){status, !r->is_unreachable, NULL};
+    if (r->change > r->server_index) {
+        err_set(&run->error, ERR_USAGE,
+                "there is no change %" PRIu64 ": the servers are at index %" PRIu64, r->change,
+                r->server_index);
+        return (struct rollout_verdict){EXIT_ARGUMENTS, true, NULL};
+    }
+    if (r->count == 0)
+        err_set(&run->error, ERR_USAGE,
+                "there are no reports in %.*s; pull writes them with --report",
+                (int)r->directory.len, r->directory.ptr);
+    return r->change != 0 ? rollout_change_judge(&run->change, r, now_ms)
+                          : judge_all(r, run->change.fails_fast);
+}
+
+/* Returns whether to look again. */
+static bool look(struct rollout *run)
+{
+    uint64_t now_ms = clock_mono_ms();
+
+    run->verdict = read_and_judge(run, now_ms);
+    if (run->verdict.evidence != NULL) { /* a later change may have come since the first look */
+        rollout_states_forget_inputs(&run->states);
+        run->verdict = read_and_judge(run, now_ms);
+    }
+    return !run->verdict.is_final && now_ms < run->states.end_ms;
+}
+
+/* ---- waiting ---- */
+
+/* Returns when a report has changed since the last read, or at `end_ms`. */
+static void wait_for_report(struct rollout_states *r, uint64_t end_ms)
+{
+    struct session *s = r->session;
+    struct change_stream stream = {.hidden = true, .deadline_ns = end_ms * NS_PER_MS};
+    struct change_line line = {.kind = LINE_SYNC};
+    struct buf key = {0}, since = {0};
+    struct fail f = {0};
+
+    buf_span(&key, r->directory);
+    buf_char(&key, '/');
+    buf_u64(&since, r->server_index);
+    s->client.limit_ns = stream.deadline_ns;
+
+    int rc = change_stream_open(s, &stream, buf_cstr(&key), true, buf_cstr(&since), &f);
+
+    while (rc == 0 && stream.open && line.kind == LINE_SYNC) {
+        rc = change_stream_next(s, &stream, &line, &f);
+        if (rc == 0)
+            event_reply_fini(&line.event);
+    }
+    change_stream_close(s, &stream);
+    fail_fini(&f);
+    buf_fini(&key);
+    buf_fini(&since);
+}
+
+static void look_until_final(struct rollout *run)
+{
+    struct rollout_states *r = &run->states;
+    bool shows_progress = r->end_ms != 0 && isatty(STDERR_FILENO);
+
+    while (look(run)) {
+        if (shows_progress)
+            rollout_print_progress(r);
+        clock_sleep_ms(num_min(PAUSE_MS, num_excess(r->end_ms, clock_mono_ms())));
+        if (!r->is_unreachable)
+            wait_for_report(r, num_min(clock_mono_ms() + POLL_MS, r->end_ms));
+        else if (clock_mono_ms() >= r->end_ms)
+            break;
+    }
+    if (shows_progress)
+        fputs("\r\033[K", stderr);
+}
+
+/* ---- the command ---- */
+
+static enum exit_status explain_change(const struct rollout *run)
+{
+    const struct rollout_verdict *verdict = &run->verdict;
+    struct buf text = {0};
+
+    if (verdict->evidence != NULL) {
+        buf_printf(&text, "change %" PRIu64 " has failed on ", run->states.change);
+        preview_text(&text, span_of(verdict->evidence->name));
+    } else {
+        buf_printf(&text, "not every machine has confirmed change %" PRIu64, run->states.change);
+    }
+    session_fail_text(buf_cstr(&text), verdict->status);
+    buf_fini(&text);
+    return verdict->status;
+}
+
+static enum exit_status show_states(struct rollout *run)
+{
+    look_until_final(run);
+    if (run->states.count == 0 || run->verdict.status == EXIT_ARGUMENTS)
+        return session_fail_text(run->error.text, run->verdict.status);
+    rollout_print_machines(&run->states);
+    return run->states.change != 0 && run->verdict.status != EXIT_FINE ? explain_change(run)
+                                                                       : run->verdict.status;
+}
+
+static enum exit_status show_metrics(struct rollout *run)
+{
+    enum exit_status status = rollout_states_read(&run->states, &run->error);
+
+    if (status != EXIT_FINE)
+        return session_fail_text(run->error.text, status);
+    rollout_print_metrics(&run->states);
+    return EXIT_FINE;
+}
+
+static enum exit_status check_options(const struct session *s, const struct opts *o)
+{
+    bool waits = opts_get(o, "wait")->set, has_change = opts_get(o, "change")->set;
+
+    if (o->args_count > 1 || (o->args_count == 1 && o->args[0][0] == '\0'))
+        return session_refuse("give one directory of reports: copse rollout [--wait 60] [/status]");
+    if (opts_flag(o, "fail-fast") && !waits)
+        return session_refuse("--fail-fast needs --wait");
+    if (has_change && opts_int(o, "change") < 1)
+        return session_refuse("--change takes the index that push has printed");
+    if (opts_flag(o, "metrics") && (waits || has_change || session_wants_json(s)))
+        return session_refuse("--metrics cannot be used with --wait, --change or -o json");
+    return session_check_output(s);
+}
+
+static enum exit_status rollout_run(struct session *s, const struct opts *o)
+{
+    uint64_t wait_ms = (uint64_t)opts_ms(o, "wait");
+    struct buf directory = {0};
+    enum exit_status status = check_options(s, o);
+
+    if (status == EXIT_FINE)
+        status = session_open(s, false);
+    if (status != EXIT_FINE)
+        return status;
+    fetch_tree_clean_key(o->args_count > 0 ? o->args[0] : REPORT_DIRECTORY, &directory);
+
+    struct rollout run = {.states = {.session = s,
+                                     .directory = buf_as_span(&directory),
+                                     .end_ms = wait_ms > 0 ? clock_mono_ms() + wait_ms : 0,
+                                     .change = (uint64_t)opts_int(o, "change")},
+                          .change = {.fails_fast = opts_flag(o, "fail-fast")}};
+
+    status = opts_flag(o, "metrics") ? show_metrics(&run) : show_states(&run);
+    rollout_change_fini(&run.change);
+    rollout_states_fini(&run.states);
+    buf_fini(&directory);
+    return status;
+}
+
+static const struct opt_def rollout_options[] = {
+    {"change", NULL, OPT_INT, "index",
+     "judge only this change: exit with 0 if the machines have taken it, 6 if it has failed, and "
+     "else 5",
+     NULL},
+    {"wait", NULL, OPT_TIME, "time",
+     "wait this long for all machines to be current, unless a health check refuses the change",
+     NULL},
+    {"fail-fast", NULL, OPT_BOOL, NULL, "end --wait at any failure on the newest change", NULL},
+    {"metrics", NULL, OPT_BOOL, NULL, "print the states in the text format of Prometheus", NULL},
+};
+
+const struct ctl_command rollout_commands[] = {
+    {.name = "rollout",
+     .text = "show which machines have pulled the latest change",
+     .example = "rollout --wait 5m /status/web",
+     .arguments = "[<directory>]",
+     .description =
+         "Reads the reports of pull --report at every depth of <directory>, or of " REPORT_DIRECTORY
+         ".\n"
+         "   A machine is current, baking, trying, behind, unhealthy, failed, edited, gone or "
+         "unknown.\n"
+         "   Without --change and --metrics, exits with 5 unless all are current.",
+     DEFS(rollout_options),
+     .takes = 1,
+     .run = rollout_run},
+    {0},
+};

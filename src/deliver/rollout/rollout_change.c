@@ -1,0 +1,125 @@
+#include "deliver/rollout/rollout_change.h"
+
+#include "base/num.h"
+
+static const json_t *find(const json_t *set, const struct rollout_machine *machine)
+{
+    return json_object_get(set, machine->name);
+}
+
+static void put(json_t *set, const struct rollout_machine *machine, uint64_t time_ms)
+{
+    CP_ASSERT(json_object_set_new_nocheck(set, machine->name, json_integer((json_int_t)time_ms)) ==
+              0);
+}
+
+static bool has_failed_before(const struct rollout_states *r, const struct rollout_machine *machine)
+{
+    return machine->report.fails_since != 0 && machine->report.fails_since < r->change;
+}
+
+/* Whether a machine that was well has this state with the change, and with no later one. */
+static bool is_on_change(const struct rollout_states *r, const struct rollout_machine *machine,
+                         enum report_state state)
+{
+    return rollout_is_now(machine, state) && machine->change_index != 0 &&
+           num_max(machine->report.read, machine->report.fails_since) >= machine->change_index &&
+           !machine->has_later_change && !has_failed_before(r, machine);
+}
+
+static bool will_try_again(const struct report *report)
+{
+    return report->tries_again && report->unhealthy.reason[0] == '\0';
+}
+
+static const char *excuse_of(const struct rollout_change *c, const struct rollout_states *r,
+                             const struct rollout_machine *machine)
+{
+    if (machine->state == REPORT_CURRENT || machine->report.key == NULL)
+        return NULL;
+    if (find(c->gone, machine) != NULL)
+        return "it was gone when rollout began";
+    if (machine->report.heartbeat_ms == 0)
+        return "it runs pull without --watch";
+    return has_failed_before(r, machine) ? "it has failed since before the change" : NULL;
+}
+
+/* A machine that failed before is awaited too, since the change may be its fix. */
+static bool is_awaited(const struct rollout_states *r, const struct rollout_machine *machine)
+{
+    if (machine->report.heartbeat_ms == 0 || machine->state == REPORT_GONE ||
+        machine->state == REPORT_CURRENT || machine->state == REPORT_UNKNOWN)
+        return false;
+
+    bool has_result = rollout_is_now(machine, REPORT_UNHEALTHY) ||
+                      (rollout_is_now(machine, REPORT_FAILED) && !will_try_again(&machine->report));
+
+    return !has_result || !has_failed_before(r, machine);
+}
+
+/* Returns the first machine whose failure condemns the change, or NULL. */
+static const struct rollout_machine *find_evidence(struct rollout_change *c,
+                                                   const struct rollout_states *r, uint64_t now_ms)
+{
+    const struct rollout_machine *found = NULL;
+    json_t *failing = json_object();
+
+    for (size_t i = 0; i < r->count; i++) {
+        const struct rollout_machine *machine = &r->machines[i];
+
+        if (!is_on_change(r, machine, REPORT_FAILED))
+            continue;
+
+        const json_t *known = find(c->failing, machine);
+        uint64_t since_ms = known != NULL ? (uint64_t)json_integer_value(known) : now_ms;
+        bool is_over = now_ms >= num_min(since_ms + ROLLOUT_FAILING_MS, r->end_ms) || c->fails_fast;
+
+        put(failing, machine, since_ms);
+        if (found == NULL &&
+            (machine->report.refused != 0 || (is_over && !will_try_again(&machine->report))))
+            found = machine;
+    }
+    json_decref(c->failing);
+    c->failing = failing;
+    return found;
+}
+
+static json_t *find_gone(const struct rollout_states *r)
+{
+    json_t *gone = json_object();
+
+    for (size_t i = 0; i < r->count; i++) {
+        if (r->machines[i].state == REPORT_GONE)
+            put(gone, &r->machines[i], 0);
+    }
+    return gone;
+}
+
+struct rollout_verdict rollout_change_judge(struct rollout_change *c, struct rollout_states *r,
+                                            uint64_t now_ms)
+{
+    const struct rollout_machine *evidence = find_evidence(c, r, now_ms);
+    bool is_taken = rollout_states_count(r, REPORT_CURRENT) > 0;
+    bool awaits = r->count == 0, has_unhealthy = false;
+
+    if (evidence != NULL)
+        return (struct rollout_verdict){EXIT_COMMAND, true, evidence};
+    if (c->gone == NULL)
+        c->gone = find_gone(r);
+    for (size_t i = 0; i < r->count; i++) {
+        struct rollout_machine *machine = &r->machines[i];
+
+        machine->excuse = excuse_of(c, r, machine);
+        is_taken = is_taken && (machine->state == REPORT_CURRENT || machine->excuse != NULL);
+        awaits = awaits || is_awaited(r, machine);
+        has_unhealthy = has_unhealthy || is_on_change(r, machine, REPORT_UNHEALTHY);
+    }
+    return (struct rollout_verdict){is_taken ? EXIT_FINE : EXIT_UNHEALTHY,
+                                    !awaits || (c->fails_fast && has_unhealthy), NULL};
+}
+
+void rollout_change_fini(struct rollout_change *c)
+{
+    json_decref(c->gone);
+    json_decref(c->failing);
+}

@@ -1,0 +1,251 @@
+#include "deliver/rollout/rollout_print.h"
+
+#include "base/json/jsonw.h"
+#include "base/metric.h"
+#include "base/num.h"
+#include "cli/common/preview.h"
+#include "cli/common/print.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#define LINES_MAX  20 /* on a terminal; more machines are summed up */
+#define TIME_MAX_S ((uint64_t)INT64_MAX / NS_PER_S)
+
+/* What needs attention comes first. */
+static const enum report_state state_order[] = {
+    REPORT_FAILED,  REPORT_UNHEALTHY, REPORT_EDITED, REPORT_GONE,    REPORT_BEHIND,
+    REPORT_UNKNOWN, REPORT_TRYING,    REPORT_BAKING, REPORT_CURRENT,
+};
+
+/* ---- one machine ---- */
+
+static bool has_text(const char *text)
+{
+    return text != NULL && text[0] != '\0';
+}
+
+static uint64_t now_s(void)
+{
+    return (uint64_t)(clock_wall_ns(&clock_system) / NS_PER_S);
+}
+
+/* When it became gone or unhealthy, as Unix time; 0 in other states. */
+static uint64_t since_s(const struct rollout_machine *machine)
+{
+    if (machine->state == REPORT_GONE)
+        return num_excess(now_s(), machine->age_s);
+    return machine->state == REPORT_UNHEALTHY
+               ? num_min(machine->report.unhealthy.since_s, TIME_MAX_S)
+               : 0;
+}
+
+/* The input that makes it behind or unknown, or NULL. */
+static const char *input_of(const struct rollout_machine *machine)
+{
+    return machine->state == REPORT_BEHIND || machine->state == REPORT_UNKNOWN ? machine->input
+                                                                               : NULL;
+}
+
+/* Why its last trial has failed, or NULL. A machine that declines gives a reason, too. */
+static const char *failed_trial_of(const struct rollout_machine *machine)
+{
+    const struct report_trial *trial = &machine->report.trial;
+
+    return trial->step != REPORT_STEP_UNHEALTHY ? trial->error : NULL;
+}
+
+static void add_field(struct buf *out, const char *name, const char *text)
+{
+    if (!has_text(text))
+        return;
+    buf_printf(out, ",\"%s\":", name);
+    jsonw_str(out, span_of(text));
+}
+
+static void add_json(struct buf *out, const struct rollout_machine *machine)
+{
+    buf_lit(out, "{\"name\":");
+    jsonw_str(out, span_of(machine->name));
+    buf_printf(out, ",\"index\":%" PRIu64 ",\"state\":\"%s\",\"error\":", machine->report.index,
+               report_state_name(machine->state));
+    jsonw_str(out, span_of(machine->reason));
+    if (since_s(machine) != 0) {
+        buf_lit(out, ",\"since\":");
+        jsonw_time(out, (int64_t)since_s(machine) * NS_PER_S);
+    }
+    add_field(out, "input", input_of(machine));
+    add_field(out, "unhealthy", machine->report.unhealthy.reason);
+    add_field(out, "failedTrial", failed_trial_of(machine));
+    add_field(out, "notCounted", machine->excuse);
+    buf_lit(out, "}\n");
+}
+
+static void add_line(struct buf *out, const struct rollout_machine *machine)
+{
+    time_t since = (time_t)since_s(machine);
+    struct tm local;
+    char text[32];
+
+    preview_text(out, span_of(machine->name));
+    buf_printf(out, " %" PRIu64 " %s", machine->report.index, report_state_name(machine->state));
+    if (since != 0 && localtime_r(&since, &local) != NULL &&
+        strftime(text, sizeof(text), "%F %T", &local) > 0)
+        buf_printf(out, " since %s", text);
+    if (machine->reason[0] != '\0')
+        buf_lit(out, ": ");
+    preview_text(out, span_of(machine->reason));
+    if (input_of(machine) != NULL) {
+        buf_lit(out, " (");
+        preview_text(out, span_of(machine->input));
+        buf_printf(out, " %s)", machine->state == REPORT_BEHIND ? "has changed" : "cannot be read");
+    } else if (has_text(machine->report.unhealthy.reason) && since == 0) {
+        buf_lit(out, " (unhealthy: ");
+        preview_text(out, span_of(machine->report.unhealthy.reason));
+        buf_char(out, ')');
+    }
+    buf_char(out, '\n');
+}
+
+static void add_remark(struct buf *out, const struct rollout_machine *machine, const char *words,
+                       const char *reason)
+{
+    if (!has_text(reason))
+        return;
+    buf_lit(out, "Note: ");
+    preview_text(out, span_of(machine->name));
+    buf_printf(out, " %s: ", words);
+    preview_text(out, span_of(reason));
+    buf_char(out, '\n');
+}
+
+/* ---- all machines ---- */
+
+/* They go to stderr, because scripts expect one line a machine, and "current" at its end. */
+static void print_remarks(const struct rollout_states *r)
+{
+    struct buf out = {0};
+
+    for (size_t i = 0; i < r->count; i++) {
+        const struct rollout_machine *machine = &r->machines[i];
+
+        add_remark(&out, machine, "failed its last trial", failed_trial_of(machine));
+        add_remark(&out, machine, "does not count", machine->excuse);
+    }
+    if (rollout_states_count(r, REPORT_FAILED) + rollout_states_count(r, REPORT_UNHEALTHY) > 0 &&
+        isatty(STDERR_FILENO))
+        buf_lit(&out, REPORT_OUTPUT_HINT);
+    fflush(stdout);
+    fputs(buf_cstr(&out), stderr);
+    buf_fini(&out);
+}
+
+/* "200 machines: 1 failed, 19 behind, 180 current" */
+static void add_counts(struct buf *out, const struct rollout_states *r)
+{
+    char separator = ':';
+
+    buf_printf(out, "%zu machine%s", r->count, r->count == 1 ? "" : "s");
+    for (size_t i = 0; i < CP_COUNT(state_order); i++) {
+        size_t count = rollout_states_count(r, state_order[i]);
+
+        if (count > 0) {
+            buf_printf(out, "%c %zu %s", separator, count, report_state_name(state_order[i]));
+            separator = ',';
+        }
+    }
+}
+
+static void add_summary(struct buf *out, const struct rollout_states *r)
+{
+    size_t found = 0;
+
+    for (size_t at = 0; state_order[at] != REPORT_CURRENT; at++) {
+        for (size_t i = 0; i < r->count; i++) {
+            if (r->machines[i].state == state_order[at] && found++ < LINES_MAX)
+                add_line(out, &r->machines[i]);
+        }
+    }
+    if (found > LINES_MAX)
+        buf_printf(out, "and %zu more; add `| less` to see all\n", found - LINES_MAX);
+    add_counts(out, r);
+    buf_char(out, '\n');
+}
+
+void rollout_print_machines(const struct rollout_states *r)
+{
+    bool as_json = session_wants_json(r->session);
+    struct buf out = {0};
+
+    if (!as_json && r->count > LINES_MAX && isatty(STDOUT_FILENO)) {
+        add_summary(&out, r);
+    } else {
+        for (size_t i = 0; i < r->count; i++)
+            (as_json ? add_json : add_line)(&out, &r->machines[i]);
+    }
+    print_out(&out);
+    buf_fini(&out);
+    if (!as_json)
+        print_remarks(r);
+}
+
+void rollout_print_progress(const struct rollout_states *r)
+{
+    struct buf line = {0};
+
+    if (r->is_unreachable)
+        buf_lit(&line, "the servers");
+    else if (r->count == 0)
+        buf_lit(&line, "the first report");
+    else
+        add_counts(&line, r);
+    fprintf(stderr, "\r\033[K\033[?7lwaiting for %s\033[?7h", buf_cstr(&line));
+    buf_fini(&line);
+}
+
+/* ---- for Prometheus ---- */
+
+static const char *machine_label(struct buf *label, const struct rollout_machine *machine)
+{
+    buf_clear(label);
+    buf_lit(label, "machine=\"");
+    for (const char *c = machine->name; *c != '\0'; c++) {
+        if (*c == '\n')
+            buf_lit(label, "\\n");
+        else
+            buf_printf(label, "%s%c", *c == '\\' || *c == '"' ? "\\" : "", *c);
+    }
+    buf_char(label, '"');
+    return buf_cstr(label);
+}
+
+void rollout_print_metrics(const struct rollout_states *r)
+{
+    static const char current[] = "copse_rollout_machine_current",
+                      state[] = "copse_rollout_machine_state", counts[] = "copse_rollout_machines";
+    struct buf out = {0}, label = {0};
+
+    metric_head(&out, current, "gauge", "Whether the machine is current.");
+    for (size_t i = 0; i < r->count; i++)
+        metric_u64(&out, current, machine_label(&label, &r->machines[i]),
+                   r->machines[i].state == REPORT_CURRENT);
+    metric_head(&out, state, "gauge", "The present state of the machine.");
+    for (size_t i = 0; i < r->count; i++) {
+        (void)machine_label(&label, &r->machines[i]);
+        buf_printf(&label, ",state=\"%s\"", report_state_name(r->machines[i].state));
+        metric_u64(&out, state, buf_cstr(&label), 1);
+    }
+    metric_head(&out, counts, "gauge", "The number of machines in this state.");
+    for (size_t i = 0; i < CP_COUNT(state_order); i++) {
+        buf_clear(&label);
+        buf_printf(&label, "state=\"%s\"", report_state_name(state_order[i]));
+        metric_u64(&out, counts, buf_cstr(&label), rollout_states_count(r, state_order[i]));
+    }
+    metric_gauge(&out, "copse_rollout_timestamp_seconds",
+                 "When the reports were read, as Unix time.", now_s());
+    print_out(&out);
+    buf_fini(&out);
+    buf_fini(&label);
+}

@@ -1,0 +1,10 @@
+/* The states of the machines, for people, for scripts and for Prometheus. */
+#pragma once
+
+#include "deliver/rollout/rollout_states.h"
+
+/* Prints a line or a JSON object for each machine. A terminal gets a summary of many. */
+void rollout_print_machines(const struct rollout_states *states);
+/* Replaces the last line of the terminal, and cuts off what does not fit. */
+void rollout_print_progress(const struct rollout_states *states);
+void rollout_print_metrics(const struct rollout_states *states);

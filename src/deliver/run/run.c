@@ -1,0 +1,128 @@
+/* copse run: starts a program with the values below a key as its environment. */
+#include "base/mem.h"
+#include "cli/program/program.h"
+#include "deliver/inputs/source.h"
+#include "deliver/run/commands.h"
+#include "deliver/templates/render.h"
+#include "deliver/templates/variables.h"
+
+#include <unistd.h>
+
+/* Linux allows that much for NAME=VALUE and its NUL. */
+#define VARIABLE_MAX_BYTES 131072
+
+static int check_sizes(const struct variables *variables, struct err *e)
+{
+    for (size_t i = 0; i < variables->count; i++) {
+        const struct variable *v = &variables->items[i];
+
+        if (v->name.len + v->value.len + sizeof("=") > VARIABLE_MAX_BYTES)
+            return content_refuse_at(
+                &v->node->place, "is too large for a variable (128 KiB); deliver it with pull", e);
+    }
+    return 0;
+}
+
+/* Returns only if the command cannot start. */
+static enum exit_status execute(const char *const *command, const struct variables *variables)
+{
+    size_t inherited = 0, count = 0;
+
+    while (environ[inherited] != NULL)
+        inherited++;
+
+    char **environment = mem_zalloc((variables->count + inherited + 1) * sizeof(char *));
+
+    for (; count < variables->count; count++) {
+        struct buf entry = {0};
+
+        buf_span(&entry, buf_as_span(&variables->items[count].name));
+        buf_char(&entry, '=');
+        buf_span(&entry, variables->items[count].value);
+        buf_char(&entry, '\0');
+        environment[count] = entry.ptr;
+    }
+    for (size_t i = 0; i < inherited; i++) {
+        if (!variables_have(variables, span_make(environ[i], strcspn(environ[i], "="))))
+            environment[count++] = environ[i];
+    }
+
+    int errnum = program_exec(&(struct program){.command = command, .environment = environment});
+
+    for (size_t i = 0; i < variables->count; i++)
+        mem_free(environment[i]);
+    mem_free(environment);
+    return (enum exit_status)program_explain(command[0], errnum);
+}
+
+static enum exit_status run_with(const struct recipe *recipe, const struct inputs *inputs,
+                                 const char *const *command)
+{
+    struct renderer renderer = {.recipe = recipe};
+    struct variables variables = {0};
+    struct layers layers;
+    struct err e;
+    enum exit_status status = render_merge(&renderer, inputs, &layers, &e);
+
+    if (status != EXIT_FINE)
+        status = session_fail_text(e.text, status);
+    else if (variables_from(layers.result->nodes, recipe->upcase, &variables, &e) != 0 ||
+             check_sizes(&variables, &e) != 0)
+        status = session_fail_text(e.text, EXIT_ARGUMENTS);
+    else
+        status = execute(command, &variables);
+    variables_fini(&variables);
+    layers_fini(&layers);
+    renderer_fini(&renderer);
+    return status;
+}
+
+static enum exit_status read_and_run(struct session *s, const struct recipe *recipe,
+                                     const char *const *command)
+{
+    struct source source;
+    struct inputs *inputs;
+    struct err e;
+    enum exit_status status = session_open(s, false);
+
+    if (status != EXIT_FINE)
+        return status;
+    source_init(&source, s, (const char *const *)recipe->keys, recipe->count);
+    status = source_read(&source, &inputs, &e);
+    session_close(s);
+    status =
+        status == EXIT_FINE ? run_with(recipe, inputs, command) : session_fail_text(e.text, status);
+    inputs_free(inputs);
+    source_fini(&source);
+    return status;
+}
+
+static enum exit_status run_run(struct session *s, const struct opts *o)
+{
+    struct recipe recipe;
+    struct err e;
+
+    if (o->dashes_at != 1 || o->args_count < 2 || o->args[0][0] == '\0')
+        return session_refuse("give a key and a command: copse run [options] KEY -- COMMAND...");
+
+    enum exit_status status = recipe_read_run(o, o->args[0], &recipe, &e) == 0
+                                  ? read_and_run(s, &recipe, o->args + 1)
+                                  : session_fail_text(e.text, EXIT_ARGUMENTS);
+
+    recipe_fini(&recipe);
+    return status;
+}
+
+static const struct opt_def run_options[] = {RECIPE_RUN_OPTIONS};
+
+const struct ctl_command run_commands[] = {
+    {.name = "run",
+     .text = "start a program with keys as its environment",
+     .arguments = "<key> -- <command> [args...]",
+     .description =
+         "<key>/db/host becomes the variable db_host. Keys override inherited variables.",
+     DEFS(run_options),
+     .takes = 1,
+     .run = run_run},
+    {0},
+};

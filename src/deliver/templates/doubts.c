@@ -1,0 +1,103 @@
+#include "deliver/templates/doubts.h"
+
+#include "base/json/jsonw.h"
+#include "deliver/templates/nested_json.h"
+#include "deliver/templates/secrets.h"
+
+/* A whole value that was a secret has no text that a warning could show. */
+static void warn_at(struct document *d, const struct document_node *node, const char *text)
+{
+    d->place = node->place;
+    d->place.is_secret = d->place.is_secret && d->place.line > 0;
+    document_warn(d, text);
+}
+
+void doubts_of_ciphertext(const struct recipe *recipe, struct document *d)
+{
+    bool has_sops = false; /* then its data key is no secret to decrypt */
+
+    for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        if (node->place.is_live || has_sops)
+            continue;
+        has_sops = span_starts(node->text, SECRETS_SOPS_START);
+        if (has_sops)
+            warn_at(d, node,
+                    "sops has encrypted this value, and it stays so; " SECRETS_SOPS_ADVICE);
+        else if (!span_starts(node->text, SECRETS_AGE_START) &&
+                 !span_contains(node->text, SECRETS_ARMOR_LINE))
+            continue;
+        else if (recipe->decrypt == NULL)
+            warn_at(d, node, "this secret stays encrypted; add --decrypt");
+        else
+            warn_at(d, node,
+                    "this secret stays encrypted; --decrypt takes only a value that "
+                    "begins with -----BEGIN AGE, or whose name ends in .age");
+    }
+}
+
+static const char *find_false_string(const struct recipe *recipe, const struct document_node *node)
+{
+    if (node->place.is_secret && node->place.line == 0)
+        return NULL;
+    if (node->is_unquoted && span_eq_nocase(node->text, "no"))
+        return "no is a string, which a template takes as true; write false, or \"no\" in quotes";
+    if (node->is_unquoted && span_eq_nocase(node->text, "off"))
+        return "off is a string, which a template takes as true; write false, or \"off\" in quotes";
+    if ((node->is_unquoted || node->is_variable) && node->kind == DOCUMENT_STRING &&
+        span_eq_nocase(node->text, "false"))
+        return "this is a string, which a template takes as true; write false in small letters "
+               "and without quotes";
+    if (recipe->typing == RECIPE_UNTYPED &&
+        (span_eq(node->text, SPAN("false")) || span_eq(node->text, SPAN("null"))))
+        return "--render gets false and null as strings, which count as true; add --typed, or "
+               "--typed=false if that is meant";
+    return NULL;
+}
+
+void doubts_of_truth(const struct recipe *recipe, struct document *d)
+{
+    for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        const char *doubt = find_false_string(recipe, node);
+
+        if (doubt == NULL)
+            continue;
+        warn_at(d, node, doubt);
+        if (recipe->typing == RECIPE_UNTYPED)
+            break; /* one option mends them all */
+    }
+}
+
+void doubts_of_numbers(struct document *d)
+{
+    for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        if (node->kind == DOCUMENT_NUMBER && !nested_json_survives_double(node->text))
+            warn_at(d, node,
+                    "jq, j2 and --render get this number as a string, so that it keeps its digits; "
+                    "write it in its shortest form, such as 2 for 2.0, or put it in quotes");
+    }
+}
+
+/* systemd takes U+FDD0 to U+FDEF, and the last two codes of each plane, as broken UTF-8. */
+static bool suits_systemd(struct span text)
+{
+    uint32_t code = 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        unsigned char c = (unsigned char)text.ptr[i];
+
+        code = (c & 0xc0) == 0x80 ? code << 6 | (c & 0x3fU) : c & (c >= 0xf0 ? 0x07U : 0x1fU);
+        if ((code & 0xfffe) == 0xfffe || (code >= 0xfdd0 && code <= 0xfdef))
+            return false;
+    }
+    return jsonw_is_utf8(text);
+}
+
+void doubts_of_variables(const struct document_node *top, struct document *out)
+{
+    for (const struct document_node *node = top; node < top + top->count; node++) {
+        if (!suits_systemd(node->text))
+            warn_at(out, node,
+                    "the value is not UTF-8, so systemd loads no variable from this file; "
+                    "deliver the value as a file of its own");
+    }
+}

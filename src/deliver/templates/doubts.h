@@ -1,0 +1,15 @@
+/* Warns of values that the reader of the result may take otherwise than they are meant. Each
+ * function adds to the warnings of a document. Pure. */
+#pragma once
+
+#include "deliver/document/document.h"
+#include "deliver/templates/recipe.h"
+
+/* Secrets that are still encrypted after --decrypt has run, or because it is missing. */
+void doubts_of_ciphertext(const struct recipe *recipe, struct document *d);
+/* Strings such as "no", which a template or --render takes as true. */
+void doubts_of_truth(const struct recipe *recipe, struct document *d);
+/* Numbers such as 2.0, which jq, j2 and --render get as strings. */
+void doubts_of_numbers(struct document *d);
+/* Values that make systemd refuse a whole file of variables. Adds to the warnings of `out`. */
+void doubts_of_variables(const struct document_node *top, struct document *out);

@@ -1,0 +1,169 @@
+/* The options that say how keys become content: see recipe.h. */
+#include "deliver/templates/recipe.h"
+
+#include "base/json/jsonw.h"
+#include "base/mem.h"
+#include "cli/common/fetch_tree.h"
+
+/* Returns the position of the key that `word` means, or the count if it is no input. */
+static size_t find_key(const struct recipe *r, const char *word, struct buf *clean)
+{
+    size_t at = 0;
+
+    fetch_tree_clean_key(word, clean);
+    while (at < r->count && strcmp(r->keys[at], buf_cstr(clean)) != 0)
+        at++;
+    return at;
+}
+
+static size_t add_key(struct recipe *r, const char *word, bool is_live)
+{
+    struct buf clean = {0};
+    size_t at = find_key(r, word, &clean);
+
+    if (at == r->count) {
+        r->keys[r->count] = mem_strdup(buf_cstr(&clean));
+        r->is_live[r->count++] = true;
+    }
+    r->is_live[at] = r->is_live[at] && is_live;
+    buf_fini(&clean);
+    return at;
+}
+
+/* A name has no slash, so /a=b is a key. */
+static int add_layer(struct recipe *r, const char *word, bool is_live, struct err *e)
+{
+    const char *option = is_live ? "--live" : "--layer";
+    size_t end = strcspn(word, "=/");
+    bool has_name = word[end] == '=';
+    const char *key = has_name ? word + end + 1 : word;
+    struct span name = span_make(word, has_name ? end : 0);
+
+    if (key[0] == '\0' || ((has_name || is_live) && name.len == 0))
+        return err_set(e, ERR_USAGE, "%s takes %s, such as backends=/services/web", option,
+                       is_live ? "NAME=KEY" : "KEY or NAME=KEY");
+    if (!jsonw_is_utf8(span_of(word)))
+        return err_set(e, ERR_USAGE, "%s must be UTF-8", option);
+    r->layers[r->layers_count++] =
+        (struct recipe_layer){.input = add_key(r, key, is_live), .name = name, .is_live = is_live};
+    return 0;
+}
+
+static int make_optional(struct recipe *r, const char *word, struct err *e)
+{
+    struct buf clean = {0};
+    size_t input = find_key(r, word, &clean);
+    bool is_layer = false;
+
+    buf_fini(&clean);
+    for (size_t i = 0; i < r->layers_count; i++) {
+        if (r->layers[i].input == input)
+            is_layer = r->layers[i].is_optional = true;
+    }
+    if (!is_layer || word[0] == '\0' || r->layers_count == 1)
+        return err_set(e, ERR_USAGE, "--optional \"%s\": no --layer or --live has that key", word);
+    return 0;
+}
+
+static int read_layers(const struct opts *o, const char *key, struct recipe *r, struct err *e)
+{
+    const struct opt_value *layers = opts_get(o, "layer"), *live = opts_get(o, "live");
+    const struct opt_value *optional = opts_get(o, "optional");
+    size_t count = layers->items_count + live->items_count;
+    int rc = 0;
+
+    if (count > RECIPE_LAYERS_MAX)
+        return err_set(e, ERR_USAGE, "too many layers: the limit is %d", RECIPE_LAYERS_MAX);
+    r->keys = mem_alloc((count + 2) * sizeof(*r->keys)); /* also KEY and a template */
+    r->is_live = mem_alloc((count + 2) * sizeof(*r->is_live));
+    r->layers = mem_alloc((count + 1) * sizeof(*r->layers));
+    r->layers[r->layers_count++] = (struct recipe_layer){.input = add_key(r, key, false)};
+    for (size_t i = 0; rc == 0 && i < layers->items_count; i++)
+        rc = add_layer(r, layers->items[i], false, e);
+    for (size_t i = 0; rc == 0 && i < live->items_count; i++)
+        rc = add_layer(r, live->items[i], true, e);
+    for (size_t i = 0; rc == 0 && i < optional->items_count; i++)
+        rc = make_optional(r, optional->items[i], e);
+    return rc;
+}
+
+static int read_shared(const struct opts *o, const char *key, struct recipe *out, struct err *e)
+{
+    const struct opt_value *typed = opts_get(o, "typed");
+
+    *out = (struct recipe){
+        .decrypt = opts_get(o, "decrypt")->text,
+        .upcase = opts_flag(o, "upcase"),
+        .allow_empty = opts_flag(o, "allow-empty"),
+        .command_timeout_ms = opts_ms(o, "command-timeout"),
+    };
+    if (typed->set)
+        out->typing = typed->number != 0 ? RECIPE_TYPED : RECIPE_STRINGS;
+    if (out->decrypt != NULL && out->decrypt[0] == '\0')
+        return err_set(e, ERR_USAGE, "--decrypt is empty");
+    return read_layers(o, key, out, e);
+}
+
+static int read_template(const char *key, struct recipe *out, struct err *e)
+{
+    if (key == NULL)
+        return 0;
+    if (out->typing == RECIPE_STRINGS)
+        return err_set(e, ERR_USAGE, "--template and --typed=false exclude each other");
+    out->has_template = true;
+    out->template = add_key(out, key, false);
+    out->typing = RECIPE_TYPED;
+    return 0;
+}
+
+static int read_format(const char *text, struct recipe *out, struct err *e)
+{
+    bool renders = out->render != NULL || out->has_template;
+
+    if (text[0] != '\0' && renders)
+        return err_set(e, ERR_USAGE, "--format and %s exclude each other",
+                       out->has_template ? "--template" : "--render");
+    if (strcmp(text, "json") == 0 || renders)
+        out->format = RECIPE_JSON;
+    else if (strcmp(text, "env") == 0)
+        out->format = RECIPE_ENV;
+    else if (text[0] != '\0')
+        return err_set(e, ERR_USAGE, "--format must be json or env");
+    if (out->upcase && out->format != RECIPE_ENV)
+        return err_set(e, ERR_USAGE, "--upcase needs --format env");
+    if (out->prints && out->format == RECIPE_FILES)
+        return err_set(e, ERR_USAGE,
+                       "- needs --format or --render; `copse get --raw` prints one value");
+    if (out->typing == RECIPE_TYPED && out->format == RECIPE_FILES)
+        return err_set(e, ERR_USAGE, "--typed needs --format or --render; files stay as they are");
+    return 0;
+}
+
+int recipe_read(const struct opts *o, const char *key, bool prints, struct recipe *out,
+                struct err *e)
+{
+    if (read_shared(o, key, out, e) != 0 ||
+        read_template(opts_get(o, "template")->text, out, e) != 0)
+        return ERR_USAGE;
+    out->prints = prints;
+    out->reports_output = opts_flag(o, "report-output");
+    out->render = opts_get(o, "render")->text;
+    return read_format(opts_text(o, "format"), out, e);
+}
+
+int recipe_read_run(const struct opts *o, const char *key, struct recipe *out, struct err *e)
+{
+    int rc = read_shared(o, key, out, e);
+
+    out->format = RECIPE_ENV;
+    return rc;
+}
+
+void recipe_fini(struct recipe *recipe)
+{
+    for (size_t i = 0; i < recipe->count; i++)
+        mem_free(recipe->keys[i]);
+    mem_free(recipe->keys);
+    mem_free(recipe->is_live);
+    mem_free(recipe->layers);
+}

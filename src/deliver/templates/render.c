@@ -1,0 +1,191 @@
+/* Makes the content of inputs: see render.h. */
+#include "deliver/templates/render.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "deliver/templates/doubts.h"
+#include "deliver/templates/nested_json.h"
+#include "deliver/templates/template.h"
+#include "deliver/templates/variables.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define WARNINGS_MAX 1000 /* of one process */
+
+/* ---- warnings ---- */
+
+static void print_warnings(struct renderer *r, const struct document *d)
+{
+    for (struct span rest = buf_as_span(&d->warnings); !r->is_quiet && rest.len > 0;) {
+        struct span line = span_cut(&rest, '\n');
+        uint64_t hash = hash_bytes(line);
+
+        if (r->warned.len == WARNINGS_MAX * sizeof(hash) ||
+            (r->warned.len > 0 &&
+             memmem(r->warned.ptr, r->warned.len, &hash, sizeof(hash)) != NULL))
+            continue;
+        buf_add(&r->warned, &hash, sizeof(hash));
+        fprintf(stderr, "Warning: %.*s\n", (int)line.len, line.ptr);
+    }
+}
+
+/* Output without a terminal would make cron send mail. */
+static void show_warnings(struct renderer *r, const struct document *d)
+{
+    if (r->watches || isatty(STDERR_FILENO) == 1)
+        print_warnings(r, d);
+}
+
+/* Also without a terminal: the service would start with none of its variables. */
+static void warn_of_variables(struct renderer *r, const struct document_node *top)
+{
+    struct document d = {0};
+
+    doubts_of_variables(top, &d);
+    print_warnings(r, &d);
+    document_fini(&d);
+}
+
+static bool is_rendered(const struct recipe *recipe)
+{
+    return recipe->has_template || recipe->render != NULL;
+}
+
+/* ---- the steps ---- */
+
+enum exit_status render_merge(struct renderer *r, const struct inputs *inputs, struct layers *out,
+                              struct err *e)
+{
+    enum exit_status status = layers_merge(r->recipe, inputs, &r->secrets, out, e);
+
+    if (status == EXIT_FINE)
+        doubts_of_ciphertext(r->recipe, out->result);
+    for (size_t i = 0; i < out->count; i++)
+        show_warnings(r, &out->each[i]);
+    show_warnings(r, &out->merged);
+    return status;
+}
+
+static int format(const struct recipe *recipe, const struct document_node *top, struct buf *text,
+                  struct err *e)
+{
+    struct variables variables;
+
+    if (recipe->format == RECIPE_JSON)
+        return nested_json_write(top, is_rendered(recipe), text, e);
+
+    int rc = variables_from(top, recipe->upcase, &variables, e);
+
+    if (rc == 0)
+        variables_write(&variables, text);
+    variables_fini(&variables);
+    return rc;
+}
+
+static void set_content(struct rendering *out, const struct document_node *top, struct span key)
+{
+    out->content = out->nodes = content_from_document(top, key, &out->keys);
+}
+
+static enum exit_status render_templates(struct renderer *r, const struct inputs *inputs,
+                                         const struct template_input *input, struct rendering *out,
+                                         struct err *e)
+{
+    enum exit_status status =
+        layers_read_templates(r->recipe, inputs, &r->secrets, &out->templates, e);
+
+    if (status != EXIT_FINE)
+        return status;
+    doubts_of_ciphertext(r->recipe, &out->templates);
+    show_warnings(r, &out->templates);
+    status = template_render(input, out->templates.nodes, &out->rendered, e);
+    if (status == EXIT_FINE)
+        set_content(out, out->rendered.nodes, inputs->items[r->recipe->template].key);
+    return status;
+}
+
+/* `out->text` has the values as JSON. */
+static enum exit_status render_json(struct renderer *r, const struct inputs *inputs,
+                                    struct rendering *out, struct err *e)
+{
+    struct buf json = out->text;
+    const struct template_input input = {r->recipe, out->layers.result, buf_as_span(&json),
+                                         &r->python};
+
+    out->text = (struct buf){0};
+    doubts_of_truth(r->recipe, input.values);
+
+    enum exit_status status = r->recipe->has_template
+                                  ? render_templates(r, inputs, &input, out, e)
+                                  : template_render_command(&input, &out->text, &out->rendered, e);
+
+    show_warnings(r, input.values);
+    show_warnings(r, &out->rendered);
+    buf_fini(&json);
+    return status;
+}
+
+static enum exit_status render_text(struct renderer *r, const struct inputs *inputs,
+                                    struct rendering *out, struct err *e)
+{
+    if (format(r->recipe, out->layers.result->nodes, &out->text, e) != 0)
+        return EXIT_ARGUMENTS;
+    if (r->recipe->format == RECIPE_ENV)
+        warn_of_variables(r, out->layers.result->nodes);
+
+    enum exit_status status = is_rendered(r->recipe) ? render_json(r, inputs, out, e) : EXIT_FINE;
+
+    if (!r->recipe->has_template)
+        set_content(out, &(struct document_node){.text = buf_as_span(&out->text), .count = 1},
+                    inputs->items[0].key);
+    return status;
+}
+
+void rendering_mention_empty_live(const struct rendering *rendering, struct err *e)
+{
+    struct err remark;
+
+    if (rendering->layers.empty_live == NULL)
+        return;
+    content_refuse(span_of(rendering->layers.empty_live), "the live input is empty", &remark);
+    err_add(e, "; ");
+    err_add(e, remark.text);
+}
+
+enum exit_status render_run(struct renderer *r, const struct inputs *inputs, struct rendering *out,
+                            struct err *e)
+{
+    *out = (struct rendering){0};
+
+    enum exit_status status = render_merge(r, inputs, &out->layers, e);
+
+    if (status != EXIT_FINE)
+        return status;
+    if (r->recipe->format == RECIPE_FILES)
+        set_content(out, out->layers.result->nodes, inputs->items[0].key);
+    else
+        status = render_text(r, inputs, out, e);
+    if (status == EXIT_FINE)
+        secrets_end_round(&r->secrets);
+    else if (is_rendered(r->recipe))
+        rendering_mention_empty_live(out, e);
+    return status;
+}
+
+void rendering_fini(struct rendering *rendering)
+{
+    mem_free(rendering->nodes);
+    text_store_fini(&rendering->keys);
+    layers_fini(&rendering->layers);
+    document_fini(&rendering->templates);
+    document_fini(&rendering->rendered);
+    buf_fini(&rendering->text);
+}
+
+void renderer_fini(struct renderer *r)
+{
+    secrets_fini(&r->secrets);
+    buf_fini(&r->python);
+    buf_fini(&r->warned);
+}

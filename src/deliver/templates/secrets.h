@@ -1,0 +1,32 @@
+/* Runs the command of --decrypt, and remembers what it has printed. */
+#pragma once
+
+#include "cli/common/session.h"
+#include "deliver/document/document.h"
+#include "deliver/templates/recipe.h"
+
+#define SECRETS_ARMOR_LINE SPAN("-----BEGIN AGE ENCRYPTED FILE-----")
+#define SECRETS_AGE_START  SPAN("age-encryption.org/v1\n") /* without armor */
+#define SECRETS_SOPS_START SPAN("ENC[AES256_GCM,")
+#define SECRETS_SOPS_ADVICE                                                                        \
+    "add .age to the name of the file, and use --decrypt 'sops -d --input-type yaml "              \
+    "--output-type yaml /dev/stdin', with json or dotenv for those formats"
+
+struct secret;
+
+/* A zeroed struct is an empty one. */
+struct secrets {
+    struct secret *known;
+    size_t count;
+    uint64_t round;
+};
+
+/* Whether the text begins with the armor of age, perhaps after blank lines. */
+bool secrets_is_armored(struct span text);
+/* Replaces `*text` with its plain text, which is valid until secrets_end_round. */
+enum exit_status secrets_decrypt(struct secrets *s, const struct recipe *recipe,
+                                 const struct document_place *place, struct span *text,
+                                 struct err *e) CP_MUST_CHECK;
+/* After a round that has succeeded: forgets what several rounds have not needed. */
+void secrets_end_round(struct secrets *s);
+void secrets_fini(struct secrets *s);

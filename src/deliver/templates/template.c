@@ -1,0 +1,462 @@
+#include "deliver/templates/template.h"
+
+#include "base/mem.h"
+#include "cli/program/program.h"
+#include "deliver/files/files.h"
+#include "deliver/inputs/content.h"
+#include "deliver/templates/doubts.h"
+#include "deliver/templates/jinja.h"
+#include "deliver/templates/jq.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define SUFFIX_BYTES 3
+
+static const struct engine {
+    const char *suffix;
+    const char *words[3]; /* the file follows them */
+    const char *missing;
+} engines[] = {
+    /* j2 is used only if no Python has Jinja2. */
+    {".j2", {"j2", "-f", "json"}, "no python3 has Jinja2; install the package python3-jinja2"},
+    {".jq", {"jq", "-r", "-f"}, "the program jq is missing; install the package jq"},
+};
+
+#define JINJA (&engines[0])
+#define JQ    (&engines[1])
+
+struct job {
+    const struct template_input *in;
+    const struct document_node *top;
+    struct buf directory; /* of the templates */
+    struct buf path;      /* of the node at hand, from there: "./a/b" */
+    struct buf last_line; /* of the last program, with --report-output */
+    struct jinja jinja;
+    bool has_jinja; /* it has run for all .j2 files */
+    bool has_warned_of_numbers;
+    size_t files_rendered;
+    struct document *out;
+    struct err *e;
+};
+
+static void job_fini(struct job *job)
+{
+    buf_fini(&job->directory);
+    buf_fini(&job->path);
+    buf_fini(&job->last_line);
+    jinja_fini(&job->jinja);
+}
+
+/* NULL for what is copied. */
+static const struct engine *find_engine(const struct document_node *node)
+{
+    if (node->kind == DOCUMENT_MAP || node->name.len <= SUFFIX_BYTES)
+        return NULL;
+    for (const struct engine *engine = engines; engine < engines + CP_COUNT(engines); engine++) {
+        if (span_eq(span_from(node->name, node->name.len - SUFFIX_BYTES), span_of(engine->suffix)))
+            return engine;
+    }
+    return NULL;
+}
+
+bool template_has_suffix(struct span name)
+{
+    return find_engine(&(struct document_node){.name = name}) != NULL;
+}
+
+static bool is_for_inclusion(const struct document_node *node)
+{
+    return span_starts(node->name, SPAN("_"));
+}
+
+static void enter(struct job *job, const struct document_node *node)
+{
+    buf_char(&job->path, '/');
+    buf_span(&job->path, node->name);
+}
+
+/* ---- the directory of the templates ---- */
+
+/* Leaves out the secrets that are only copied. */
+static bool add_needed(struct document *out, const struct document_node *node, bool is_needed)
+{
+    is_needed = is_needed || is_for_inclusion(node) || find_engine(node) != NULL;
+    if (node->kind != DOCUMENT_MAP)
+        return (node->place.is_secret && !is_needed) || document_add(out, *node);
+    if (!document_add(out, *node))
+        return false;
+    DOCUMENT_EACH (child, node) {
+        if (!add_needed(out, child, is_needed))
+            return false;
+    }
+    document_close(out);
+    return true;
+}
+
+/* Makes the directory `name` in `dir`. */
+static int write_templates(const struct job *job, int dir, const char *name)
+{
+    const struct document_node *top = job->top;
+    struct document needed = {.has_no_limits = true};
+    struct text_store keys = {0};
+
+    CP_ASSERT(document_add(&needed, (struct document_node){.kind = DOCUMENT_MAP}));
+    if (top->kind != DOCUMENT_MAP)
+        CP_ASSERT(add_needed(&needed, top, true));
+    DOCUMENT_EACH (child, top)
+        CP_ASSERT(add_needed(&needed, child, false));
+    document_close(&needed);
+
+    struct content *content = content_from_document(needed.nodes, top->place.origin, &keys);
+    struct files files = {
+        .content = content, .access = &(struct files_access){0}, .is_scratch = true};
+    int rc = files_compare(&files, dir, name, job->e);
+
+    if (rc == 0)
+        rc = files_write(&files, dir, name, job->e);
+    files_fini(&files);
+    mem_free(content);
+    text_store_fini(&keys);
+    document_fini(&needed);
+    return rc;
+}
+
+/* ---- rendering ---- */
+
+static bool is_blank(struct span text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (!isspace((unsigned char)text.ptr[i]))
+            return false;
+    }
+    return true;
+}
+
+static struct shell_command prepare_command(struct job *job, const char *purpose)
+{
+    const struct recipe *recipe = job->in->recipe;
+
+    return (struct shell_command){
+        .purpose = purpose,
+        .directory = job->directory.len > 0 ? buf_cstr(&job->directory) : NULL,
+        .timeout_ms = recipe->command_timeout_ms,
+        .last_line = recipe->reports_output ? &job->last_line : NULL,
+    };
+}
+
+/* Completes the error of a program that has failed. */
+static enum exit_status explain_failure(struct job *job, struct err *e)
+{
+    if (job->last_line.len > 0) {
+        err_add(e, ": ");
+        err_add(e, buf_cstr(&job->last_line));
+    } else {
+        err_add(e, RECIPE_OUTPUT_HINT);
+    }
+    return EXIT_COMMAND;
+}
+
+static enum exit_status check_output(const struct job *job, const char *purpose, struct span output,
+                                     struct err *e)
+{
+    if (job->in->recipe->allow_empty || !is_blank(output))
+        return EXIT_FINE;
+    err_set(e, ERR_USAGE, "%s printed nothing; use --allow-empty if that is intended", purpose);
+    return EXIT_ARGUMENTS;
+}
+
+static enum exit_status check_jq_output(const struct job *job, struct span output, struct err *e)
+{
+    uint32_t line = jq_find_null(output);
+    char text[120];
+
+    if (span_eq(output, SPAN("null\n")) || span_eq(output, SPAN("null"))) {
+        err_set(e, ERR_USAGE, "jq printed only null; is a name misspelt, or its value missing?");
+        return EXIT_ARGUMENTS;
+    }
+    snprintf(text, sizeof(text),
+             "line %u of the output has the word null, which jq prints for a "
+             "name that is misspelt or missing",
+             line);
+    if (line > 0)
+        document_warn(job->out, text);
+    return EXIT_FINE;
+}
+
+/* Runs --render if it is given, and else the program of `engine`, for the file at hand. */
+static enum exit_status run_program(struct job *job, const struct engine *engine,
+                                    struct buf *output, struct err *e)
+{
+    const char *render = job->in->recipe->render;
+    const char *words[CP_COUNT(engine->words) + 2] = {[CP_COUNT(engine->words)] =
+                                                          buf_cstr(&job->path)};
+    struct buf variable = {0};
+
+    if (render == NULL)
+        memcpy(words, engine->words, sizeof(engine->words));
+    buf_printf(&variable, "COPSE_TEMPLATE=%s", buf_cstr(&job->path));
+    if (!job->has_warned_of_numbers)
+        doubts_of_numbers(job->in->values);
+    job->has_warned_of_numbers = true;
+
+    const char *const variables[] = {job->path.len > 0 ? buf_cstr(&variable) : NULL, NULL};
+    struct shell_command command = prepare_command(job, render != NULL ? "render" : words[0]);
+
+    command.text = render;
+    command.words = words;
+    command.variables = variables;
+    command.input = job->in->json;
+    command.output = output;
+
+    int rc = shell_run(&command, e);
+
+    buf_fini(&variable);
+    if (rc == -ENOENT && render == NULL) {
+        err_set(e, rc, "%s", engine->missing);
+        return EXIT_COMMAND;
+    }
+    if (rc != 0)
+        return explain_failure(job, e);
+
+    struct span text = buf_as_span(output);
+    enum exit_status status = check_output(job, command.purpose, text, e);
+
+    if (span_contains(text, SPAN("<built-in method ")))
+        document_warn(job->out, "the output has <built-in method ...>; write a[\"items\"] for a "
+                                "key such as a.items");
+    if (status == EXIT_FINE && (render != NULL ? strstr(render, "jq ") != NULL : engine == JQ))
+        status = check_jq_output(job, text, e);
+    return status;
+}
+
+enum exit_status template_render_command(const struct template_input *in, struct buf *text,
+                                         struct document *out, struct err *e)
+{
+    struct job job = {.in = in, .out = out};
+
+    out->place.origin = SPAN("--render");
+
+    enum exit_status status = run_program(&job, NULL, text, e);
+
+    job_fini(&job);
+    return status;
+}
+
+static enum exit_status take_from_jinja(struct job *job, struct buf *output, uint32_t *line,
+                                        struct err *e)
+{
+    struct span text;
+
+    if (!jinja_take(&job->jinja, &text, line)) {
+        *e = job->jinja.failure;
+        return EXIT_COMMAND;
+    }
+    buf_span(output, text);
+    return check_output(job, "Jinja", text, e);
+}
+
+static enum exit_status render_file(struct job *job, const struct engine *engine,
+                                    const struct document_node *node, struct buf *output)
+{
+    struct document_place place = node->place;
+    enum exit_status status;
+    struct err cause;
+
+    if (engine == JINJA && job->has_jinja)
+        status = take_from_jinja(job, output, &place.line, &cause);
+    else if (engine == JQ && !jq_has_expression(node->text))
+        status = check_output(job, "the template has no expression, and so it", SPAN(""), &cause);
+    else
+        status = run_program(job, engine, output, &cause);
+    if (status != EXIT_FINE)
+        content_refuse_at(&place, cause.text, job->e);
+    return status;
+}
+
+/* These suffixes look like those of templates. */
+static void warn_if_not_rendered(struct job *job, const struct document_node *node)
+{
+    static const char *const patterns[] = {"*.tmpl", "*.tpl", "*.jinja", "*.jinja2", "*.j2"};
+
+    if (!span_contains(node->text, SPAN("{{")) && !span_contains(node->text, SPAN("{%")))
+        return;
+    for (size_t i = 0; i < CP_COUNT(patterns); i++) {
+        if (fnmatch(patterns[i], buf_cstr(&job->path), FNM_CASEFOLD) == 0)
+            document_warn(job->out, "this file is copied with its braces; only names that end in "
+                                    ".j2 or .jq are rendered");
+    }
+}
+
+static enum exit_status refuse_result(const struct job *job)
+{
+    err_set(job->e, ERR_USAGE, "%s", buf_cstr(&job->out->error));
+    return EXIT_ARGUMENTS;
+}
+
+static enum exit_status add_file(struct job *job, const struct document_node *node)
+{
+    const struct engine *engine = find_engine(node);
+    struct document_node file = *node;
+    struct buf output = {0};
+    enum exit_status status = EXIT_FINE;
+
+    if (engine != NULL || node == job->top) {
+        status = render_file(job, engine, node, &output);
+        job->files_rendered++;
+        file.name.len -= engine != NULL ? SUFFIX_BYTES : 0;
+        file.text = document_keep(job->out, buf_as_span(&output));
+    } else {
+        warn_if_not_rendered(job, node);
+    }
+    buf_fini(&output);
+    return status != EXIT_FINE || document_add(job->out, file) ? status : refuse_result(job);
+}
+
+static enum exit_status add_node(struct job *job, const struct document_node *node)
+{
+    size_t bytes = job->path.len, at = job->out->count;
+
+    job->out->place = (struct document_place){.origin = node->place.origin};
+    if (node->kind != DOCUMENT_MAP)
+        return add_file(job, node);
+    if (!document_add(job->out, *node))
+        return refuse_result(job);
+    DOCUMENT_EACH (child, node) {
+        enter(job, child);
+
+        enum exit_status status = is_for_inclusion(child) ? EXIT_FINE : add_node(job, child);
+
+        if (status != EXIT_FINE)
+            return status;
+        job->path.len = bytes;
+    }
+    document_close(job->out);
+    return document_check_names(job->out, &job->out->nodes[at]) ? EXIT_FINE : refuse_result(job);
+}
+
+/* Lists the .j2 files in the order of add_node, each with a NUL after it. */
+static void list_jinja_paths(struct job *job, const struct document_node *node, struct buf *paths)
+{
+    size_t bytes = job->path.len;
+
+    if (find_engine(node) == JINJA) {
+        buf_span(paths, buf_as_span(&job->path));
+        buf_char(paths, '\0');
+    }
+    DOCUMENT_EACH (child, node) {
+        enter(job, child);
+        if (!is_for_inclusion(child))
+            list_jinja_paths(job, child, paths);
+        job->path.len = bytes;
+    }
+}
+
+static void run_jinja(struct job *job)
+{
+    struct buf paths = {0};
+
+    list_jinja_paths(job, job->top, &paths);
+    job->has_jinja =
+        paths.len > 0 && jinja_run(&job->jinja, job->in->python, prepare_command(job, "Jinja"),
+                                   buf_as_span(&paths), job->in->values->nodes);
+    /* Now, since the next program replaces the last line. It is used only if a template fails. */
+    (void)explain_failure(job, &job->jinja.failure);
+    buf_fini(&paths);
+}
+
+static enum exit_status render_below(struct job *job, const char *scratch)
+{
+    int dir = open(scratch, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (dir < 0) {
+        err_sys(job->e, errno, "cannot open the directory for templates");
+        return EXIT_ARGUMENTS;
+    }
+
+    int rc = write_templates(job, dir, "templates");
+
+    close(dir);
+    if (rc != 0) {
+        err_wrap(job->e, "templates in $TMPDIR");
+        return EXIT_ARGUMENTS;
+    }
+    buf_printf(&job->directory, "%s/templates", scratch);
+    buf_char(&job->path, '.');
+    if (job->top->kind != DOCUMENT_MAP)
+        enter(job, job->top);
+    if (job->in->recipe->render == NULL)
+        run_jinja(job);
+    return add_node(job, job->top);
+}
+
+static enum exit_status render_in_scratch(struct job *job)
+{
+    const char *parent = getenv("TMPDIR");
+    char scratch[PATH_MAX];
+
+    parent = parent != NULL && parent[0] != '\0' ? parent : "/tmp";
+    snprintf(scratch, sizeof(scratch), "%s/copse-XXXXXX", parent);
+    if (mkdtemp(scratch) == NULL) {
+        err_sys(job->e, errno, "templates need a writable $TMPDIR: %s", parent);
+        return EXIT_ARGUMENTS;
+    }
+
+    enum exit_status status = render_below(job, scratch);
+    int rc = files_remove(AT_FDCWD, scratch);
+
+    if (rc == 0 || status != EXIT_FINE)
+        return status;
+    err_sys(job->e, -rc, "cannot remove %s", scratch);
+    return EXIT_ARGUMENTS;
+}
+
+/* NULL if the templates suit the recipe. */
+static const char *find_fault(const struct recipe *recipe, const struct document_node *top)
+{
+    if (top->kind == DOCUMENT_MAP)
+        return recipe->prints ? "a directory of templates needs a destination; - prints one" : NULL;
+    if (find_engine(top) == NULL && recipe->render == NULL)
+        return "the name of a template must end in .j2 or .jq, unless you give --render";
+    return NULL;
+}
+
+enum exit_status template_render(const struct template_input *in,
+                                 const struct document_node *templates, struct document *out,
+                                 struct err *e)
+{
+    const struct recipe *recipe = in->recipe;
+    struct job job = {.in = in, .top = templates, .out = out, .e = e};
+    const char *fault = find_fault(recipe, templates);
+    sigset_t fatal, before;
+
+    if (fault != NULL) {
+        content_refuse_at(&templates->place, fault, e);
+        return EXIT_ARGUMENTS;
+    }
+    /* A signal ends us only after the directory is removed. */
+    program_fatal_signals(&fatal);
+    pthread_sigmask(SIG_BLOCK, &fatal, &before);
+
+    enum exit_status status = render_in_scratch(&job);
+
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    job_fini(&job);
+    if (status != EXIT_FINE)
+        return status;
+    if (!document_has_values(out->nodes))
+        fault = recipe->allow_empty ? NULL : "makes no file; use --allow-empty if that is intended";
+    else if (recipe->render != NULL && job.files_rendered == 0)
+        fault =
+            "--render has run on no file; in a directory, it runs on names that end in .j2 or .jq";
+    if (fault == NULL)
+        return EXIT_FINE;
+    content_refuse_at(&templates->place, fault, e);
+    return EXIT_ARGUMENTS;
+}

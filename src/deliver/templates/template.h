@@ -1,0 +1,28 @@
+/* Renders the files of --template with Jinja, jq or the command of --render.
+ *
+ * They are written to a private directory below $TMPDIR, where the programs run, and which is
+ * removed afterwards. A secret gets there only if it is a template, or is for inclusion. */
+#pragma once
+
+#include "cli/common/session.h"
+#include "deliver/document/document.h"
+#include "deliver/templates/recipe.h"
+
+struct template_input {
+    const struct recipe *recipe;
+    struct document *values; /* gets the warnings about them */
+    struct span json;        /* the values, for a program that reads numbers as doubles */
+    struct buf *python;      /* see jinja_run */
+};
+
+/* Whether the name ends in .j2 or .jq. */
+bool template_has_suffix(struct span name);
+/* `templates` is one file or a map of them. Adds the result and its warnings to the empty `out`,
+ * which borrows from `templates`. */
+enum exit_status template_render(const struct template_input *in,
+                                 const struct document_node *templates, struct document *out,
+                                 struct err *e) CP_MUST_CHECK;
+/* The same for --render without --template. The result is the one file `text`, and `out` gets only
+ * the warnings. */
+enum exit_status template_render_command(const struct template_input *in, struct buf *text,
+                                         struct document *out, struct err *e) CP_MUST_CHECK;

@@ -1,0 +1,267 @@
+/* The parts of pull that touch the machine, without a server: programs, the prober, delivery. */
+#include "cli/program/prober.h"
+#include "cli/program/shell.h"
+#include "deliver/destination/delivery.h"
+#include "deliver/files/files_survey.h"
+
+#include <check.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static char home[32];
+static struct err e;
+
+static void enter_home(void)
+{
+    strcpy(home, "/tmp/copse-test-XXXXXX");
+    ck_assert_int_eq(chdir(mkdtemp(home)), 0);
+}
+
+static void leave_home(void)
+{
+    ck_assert_int_eq(chdir("/"), 0);
+    ck_assert_int_eq(files_remove(AT_FDCWD, home), 0);
+}
+
+static void sh(const char *text)
+{
+    ck_assert_msg(shell_run(&(struct shell_command){.purpose = "sh", .text = text}, &e) == 0,
+                  "%s: %s", text, e.text);
+}
+
+static enum prober_result finish(struct prober *p)
+{
+    enum prober_result result = PROBER_RUNNING;
+
+    while (result == PROBER_RUNNING) {
+        ck_assert_int_eq(poll(&(struct pollfd){.fd = prober_fd(p), .events = POLLIN}, 1, -1), 1);
+        result = prober_check(p);
+    }
+    return result;
+}
+
+START_TEST(prober_has_the_status_and_the_last_line)
+{
+    static const struct {
+        const char *command, *failure, *line;
+    } cases[] = {
+        {"echo 1; printf '2\\r\\n\\n'; exit 22", "health ended with 22", "2"},
+        {"seq 50000 >&2; kill -9 $$", "health ended with signal 9", "50000"},
+        {"printf 'a\\033b'; false", "health ended with 1", "\"a\\x1bb\""},
+        {"cat", "", ""},
+    };
+    struct prober p = {0};
+
+    signal(SIGCHLD, SIG_IGN); /* as program_supervise does */
+    for (size_t i = 0; i < CP_COUNT(cases); i++) {
+        ck_assert_int_eq(prober_start(&p, cases[i].command), PROBER_RUNNING);
+        sh("true"); /* must take neither its status nor its signal */
+        ck_assert_int_eq(finish(&p), cases[i].failure[0] != '\0' ? PROBER_FAILED : PROBER_PASSED);
+        ck_assert_str_eq(p.failure.text, cases[i].failure);
+        ck_assert_str_eq(p.last_line.ptr, cases[i].line);
+    }
+    ck_assert(signal(SIGCHLD, SIG_DFL) == SIG_IGN);
+    ck_assert_int_eq(prober_start(&p, "printf '%0199dé' 0"), PROBER_RUNNING);
+    ck_assert_int_eq(finish(&p), PROBER_PASSED);
+    ck_assert_str_eq(p.last_line.ptr + PROGRAM_LINE_MAX_BYTES - 2, "0...");
+    ck_assert_int_eq(prober_fd(&p), -1);
+    prober_fini(&p);
+}
+END_TEST
+
+START_TEST(prober_kills_a_slow_command)
+{
+    struct prober p = {0};
+
+    ck_assert_int_eq(prober_start(&p, "sleep 600"), PROBER_RUNNING);
+    ck_assert_int_eq(prober_check(&p), PROBER_RUNNING);
+    ck_assert_int_eq(finish(&p), PROBER_FAILED);
+    ck_assert_str_eq(p.failure.text, "health was killed after 5 s");
+    prober_fini(&p);
+}
+END_TEST
+
+static void *wait_for_close(void *fd)
+{
+    (void)poll(&(struct pollfd){.fd = *(int *)fd}, 1, -1);
+    return NULL;
+}
+
+START_TEST(only_a_hangup_lets_a_command_go_on)
+{
+    const struct shell_command stopped = {.purpose = "sh", .text = "kill $PPID; sleep 600"};
+    sigset_t all, before, taken;
+    pthread_t other;
+    int ends[2];
+
+    sigfillset(&all);
+    sigemptyset(&taken);
+    sigaddset(&taken, SIGHUP);
+    sigaddset(&taken, SIGTERM);
+    ck_assert_int_eq(pipe2(ends, O_CLOEXEC), 0);
+    pthread_sigmask(SIG_BLOCK, &all, &before);
+    ck_assert_int_eq(pthread_create(&other, NULL, wait_for_close, &ends[0]), 0);
+    sh("kill -HUP $PPID; sleep 0.1; exec grep -q '^SigBlk:.0*$' /proc/self/status");
+    ck_assert_int_eq(sigwaitinfo(&taken, NULL), SIGHUP);
+    ck_assert_int_eq(shell_run(&stopped, &e), -EINTR);
+    ck_assert_int_eq(sigwaitinfo(&taken, NULL), SIGTERM);
+    close(ends[1]);
+    pthread_join(other, NULL);
+    close(ends[0]);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+END_TEST
+
+START_TEST(output_reaches_the_log_also_from_a_daemon)
+{
+    struct buf output = {0}, line = {0};
+    const struct shell_command command = {
+        .purpose = "reload",
+        .text = "(until test -e go; do sleep 0.05; done; echo late >&2) & "
+                "echo $HOME in ${PWD##*/} >&2; echo content; exit 127",
+        .directory = "d",
+        .variables = (const char *const[]){"HOME=other", NULL},
+        .output = &output,
+        .last_line = &line};
+    int log = open("log", O_WRONLY | O_CREAT | O_CLOEXEC, 0600), errors = dup(STDERR_FILENO);
+
+    sh("mkdir d");
+    dup2(log, STDERR_FILENO);
+
+    int rc = shell_run(&command, &e);
+
+    dup2(errors, STDERR_FILENO);
+    ck_assert_int_eq(rc, -ENOENT);
+    ck_assert_str_eq(line.ptr, "other in d");
+    ck_assert_str_eq(buf_cstr(&output), "content\n");
+    sh("touch d/go; until grep -q late log; do sleep 0.05; done; grep -q other log");
+    close(log);
+    close(errors);
+    buf_fini(&output);
+    buf_fini(&line);
+}
+END_TEST
+
+START_TEST(wait_for_a_turn_is_limited)
+{
+    int dir = open(".", O_RDONLY | O_CLOEXEC);
+    struct turn first = {0}, second = {0};
+
+    ck_assert_int_eq(turn_take(&first, dir, 0, &e), 0);
+    ck_assert_int_eq(turn_take(&second, dir, 20, &e), -ETIMEDOUT);
+    turn_end(&first);
+    ck_assert_int_eq(turn_take(&second, dir, 0, &e), 0);
+    turn_end(&second);
+    close(dir);
+}
+END_TEST
+
+static const struct content tree[] = {{.key = SPAN("/web"), .is_dir = true, .count = 4},
+                                      {.key = SPAN("/web/d"), .is_dir = true, .count = 2},
+                                      {.key = SPAN("/web/d/a"), .value = SPAN("1"), .count = 1},
+                                      {.key = SPAN("/web/d.b"), .count = 1}};
+
+static bool would_change(struct delivery *d, const struct content *content)
+{
+    bool changes;
+
+    ck_assert_int_eq(delivery_would_change(d, content, &changes, &e), 0);
+    return changes;
+}
+
+static enum exit_status deliver(struct delivery *d, const struct content *content)
+{
+    enum exit_status status = delivery_put(d, content, NULL, &e);
+
+    return status == EXIT_FINE ? delivery_reload(d, &e) : status;
+}
+
+START_TEST(edits_are_found)
+{
+    static const struct {
+        const char *command;
+        enum delivery_state state;
+    } cases[] = {
+        {"touch now/dest/d/a; chmod 600 now/dest/d.b", DELIVERY_INTACT},
+        {"printf 2 >two; mv two now/dest/d/a", DELIVERY_EDITED},
+        {"chmod 666 now/dest/d/a", DELIVERY_EDITED},
+        {"rm now/dest/d.b", DELIVERY_EDITED},
+        {"rm -r now/dest", DELIVERY_MISSING},
+        {"ln -sfn r2 now", DELIVERY_MISSING},
+    };
+    const struct delivery_settings settings = {
+        .dest = "now/dest",
+        .watches = true,
+        .access = {.rules = {{SPAN("a"), 0600}}, .rules_count = 1}};
+    struct delivery d = {.settings = &settings};
+
+    sh("mkdir r1 r2; ln -s r1 now");
+    for (size_t i = 0; i < CP_COUNT(cases); i++) {
+        ck_assert_int_eq(deliver(&d, tree), EXIT_FINE);
+        ck_assert_int_eq(delivery_inspect(&d), DELIVERY_INTACT);
+        sh(cases[i].command);
+        ck_assert_msg(delivery_inspect(&d) == cases[i].state, "%s", cases[i].command);
+        ck_assert(would_change(&d, tree) == (cases[i].state != DELIVERY_INTACT));
+    }
+    delivery_close(&d);
+}
+END_TEST
+
+START_TEST(what_was_read_is_a_way_back)
+{
+    const struct content empty = {.key = SPAN("/web"), .is_dir = true, .count = 1};
+    const struct delivery_settings settings = {
+        .dest = "dest", .reload = "test ! -e broken", .watches = true};
+    struct delivery d = {.settings = &settings};
+    struct inputs *nothing, *before;
+
+    ck_assert_int_eq(files_survey_read(AT_FDCWD, "dest", &nothing, &e), 0);
+    ck_assert_ptr_null(nothing->items[0].content);
+    ck_assert_int_eq(deliver(&d, tree), EXIT_FINE);
+    ck_assert_int_eq(files_survey_read(AT_FDCWD, "dest", &before, &e), 0);
+    sh("touch broken");
+    ck_assert_int_eq(deliver(&d, &empty), EXIT_COMMAND);
+    ck_assert(d.has_replaced && d.failed_step == DELIVERY_RELOAD && would_change(&d, &empty));
+    sh("rm broken");
+    ck_assert_int_eq(deliver(&d, before->items[0].content), EXIT_FINE);
+    ck_assert(!delivery_must_reload(&d) && !would_change(&d, tree) && would_change(&d, NULL));
+    sh("touch dest/mine");
+    ck_assert_int_eq(deliver(&d, NULL), EXIT_ARGUMENTS);
+    sh("rm dest/mine");
+    ck_assert_int_eq(deliver(&d, NULL), EXIT_FINE);
+    ck_assert(!delivery_must_reload(&d) && delivery_inspect(&d) == DELIVERY_INTACT);
+    sh("test ! -e dest");
+    inputs_free(nothing);
+    inputs_free(before);
+    delivery_close(&d);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("delivery");
+    TCase *all = tcase_create("delivery");
+
+    tcase_add_checked_fixture(all, enter_home, leave_home);
+    tcase_add_test(all, prober_has_the_status_and_the_last_line);
+    tcase_add_test(all, prober_kills_a_slow_command);
+    tcase_add_test(all, only_a_hangup_lets_a_command_go_on);
+    tcase_add_test(all, output_reaches_the_log_also_from_a_daemon);
+    tcase_add_test(all, wait_for_a_turn_is_limited);
+    tcase_add_test(all, edits_are_found);
+    tcase_add_test(all, what_was_read_is_a_way_back);
+    suite_add_tcase(suite, all);
+
+    SRunner *runner = srunner_create(suite);
+
+    srunner_run_all(runner, CK_NORMAL);
+
+    int failed = srunner_ntests_failed(runner);
+
+    srunner_free(runner);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}

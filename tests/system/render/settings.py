@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+"""settings.py [TEST...] - one settings file for many machines: {host}, the words of YAML, and what the reload inherits."""
+import json
+import os
+import shlex
+import signal
+import subprocess
+
+from system.templates.repository import main
+from system.pull.machine import Machine, content
+from system.push.checkouts import write
+
+from lib.background import Background
+from lib.harness import wait_for
+from lib.member import PATIENT, environment
+
+PULL = "pull", "--config-file", "web.yaml"
+BY_HOST = """key: "@/{host}/base"
+layer: ["@/{host}/{host}", "@/{host}/none"]
+optional: ["@/{host}/none"]
+live: ["l=@/{host}/live"]
+template: "@/{host}/t"
+render: "cat $COPSE_TEMPLATE; tr -d ' \\\\n'; echo {host}"
+report: "@/status/{host}"
+dest: dest
+"""
+
+
+def settle(r, text):
+    write(r.home, {"web.yaml": text.replace("@", r.key)})
+
+
+def store_for(r, host):
+    r.store({host + "/" + name: value for name, value in {"base/a": "1", host + "/b": host, "live/c": "3", "t": "T"}.items()})
+    return b'T{"a":1,"b":"%s","l":{"c":3}}{host}\n' % host.encode()
+
+
+def test_host_is_replaced(r):
+    wanted = store_for(r, "lb2.example")
+    settle(r, BY_HOST)
+    done = r.ctl(*PULL, "--host", "lb2.example")
+    assert content(r.dest) == wanted and r.member.get(r.key + "/status/lb2.example") and "{host}" not in done.stdout + done.stderr
+    wanted = store_for(r, "lb3")
+    settle(r, BY_HOST + "host: lb3\n")
+    r.ctl(*PULL)
+    assert content(r.dest) == wanted
+    for name in "localhost", "LocalHost.localdomain", "..", "a/b", "a:b", "(none)":
+        assert "{host} cannot be" in r.ctl(*PULL, "--host", name, status=1).stderr
+    assert "--host needs --config-file" in r.ctl("pull", "--host", "a", "@", "dest", status=1).stderr
+    settle(r, "layer: [@/{host}]\n")
+    assert "needs quotes" in r.ctl(*PULL, status=1).stderr
+    settle(r, "key: @/lb3/t\ndest: to-{host}\n")
+    assert "web.yaml:2: {host} is not replaced in this setting" in r.ctl(*PULL).stderr
+
+
+def test_host_is_the_short_name_of_the_machine(r):
+    def named(name, *words):
+        return ["unshare", "-ru", "sh", "-c", 'hostname "$0" && exec "$@"', name, *words]
+    if subprocess.run(["sh", "-c", shlex.join(named("a", "true"))], capture_output=True, check=False).returncode != 0:
+        print("skipped: no namespace for a host name")
+        return
+    wanted = store_for(r, "lb2")
+    settle(r, BY_HOST)
+    with Background(named("lb2.example.com", *r.member.ctl_words(*PULL, "--watch")), cwd=r.home, env=r.env) as pull:
+        pull.says("dest: {host} is lb2\n")
+        wait_for(lambda: content(r.dest) == wanted, "the files of lb2 do not come")
+        wanted = store_for(r, "lb3")
+        subprocess.run(["nsenter", "-t", str(pull.pid), "-U", "-u", "--preserve-credentials", "hostname", "lb3"], check=True)
+        pull.send_signal(signal.SIGHUP)
+        wait_for(lambda: content(r.dest) == wanted, "SIGHUP does not read the name again")
+    with Background(named("localhost.localdomain", *r.member.ctl_words(*PULL)), cwd=r.home, env=r.env) as pull:
+        assert pull.ended() == 1 and '{host} cannot be "localhost"' in pull.text()
+
+
+def test_a_variable_in_an_optional_layer_gets_a_warning(r):
+    r.store({"base/a": "1"})
+    for key in "@/$HOSTNAME", "@/{host}":
+        assert "variables are not expanded" in r.warnings("--layer", key, "--optional", key, "@/base")[0]
+
+
+def test_the_file_takes_what_the_servers_takes(r):
+    r.store({"a": "1"})
+    common = "key: @\ndest: '-'\nformat: env\nendpoints: [%s, %s]\nca-file:\nusername: ''\ncheck: ~\nlayer: null\n" % (r.member.url, r.member.url)
+    for word, printed in ("yes", "A=1\n"), ("On", "A=1\n"), ("no", "a=1\n"), ("off", "a=1\n"), ("~", "a=1\n"):
+        settle(r, common + "upcase: %s\n" % word)
+        done = subprocess.run([os.environ["COPSE"], *PATIENT, *PULL], cwd=r.home, env=r.env, capture_output=True, text=True, check=False)
+        assert (done.stdout, done.stderr) == (printed, ""), done
+    for text, message in ("upcase: maybe", "invalid boolean"), ("template:", "is empty; write ~"), ("key: ~", "key is missing"):
+        settle(r, text)
+        assert message in r.ctl(*PULL, status=1).stderr
+    settle(r, "endpoints: [[a]]")
+    assert "takes one value" in subprocess.run([os.environ["COPSE"], *PULL], cwd=r.home, capture_output=True, text=True, check=False).stderr
+
+
+def test_only_the_reload_signs_in_as_the_machine(_):
+    def pull(account, **variables):
+        m.store({"a": str(m.reloads())})
+        settings = {"endpoints": [m.url], "key": "/web", "dest": "dest", "render": "env >render.env; cat", "check": "env >check.env",
+                    "reload": shlex.join([os.environ["COPSE"], *PATIENT]) + " lock /locks/web -- sh -c 'env >reload.env; echo >>reloads'"}
+        write(m.home, {"web.yaml": json.dumps({**settings, **account}), "it's": "lb2pw\n"})
+        subprocess.run([os.environ["COPSE"], *PATIENT, *PULL, "--host", "lb2"], cwd=m.home, env=environment(**variables), check=True,
+                       stdout=subprocess.DEVNULL)
+        assert all(b"COPSE_PASSWORD" not in content(m.home / name) for name in ("render.env", "check.env"))
+        assert b"lb2pw" not in content(m.home / "reload.env")
+        return content(m.home / "reload.env")
+    with Machine() as m:
+        m.enable_accounts(lb2=(["/web", "/web/*", "/locks/web"], ["/locks/web"]))
+        pull({"username": "{host}", "password-file": "it's"})
+        pull({"username": "lb2:lb2pw"})
+        assert b"COPSE_USERNAME" not in pull({"username": "lb2:lb2pw"}, ETCDCTL_USERNAME="root:rootpw"), "a variable that is set stays"
+        assert m.reloads() == 3
+
+
+if __name__ == "__main__":
+    main(globals())

@@ -1,0 +1,162 @@
+#!/usr/bin/env python3
+"""jinja.py [TEST...] - Jinja templates in one python3, beside the program j2."""
+import json
+import shlex
+import shutil
+import subprocess
+
+from lib.harness import wait_for
+from system.templates.repository import lacks, main
+from system.pull.machine import content
+
+PYTHON = "/usr/bin/python3"  # Debian's has python3-jinja2
+TEMPLATES = "--template", "@/t", "@/a.yaml"
+
+VALUES = {"name": "é <b>", "port": 80, "half": 0.5, "none": None, "list": [3, 1], "map": {"z": 1, "a": {"b": [0.25]}, "items": 2}}
+PARTS = {"_base": "<{% block b %}base{% endblock %}>\n", "_part": "{{ port }}\n",
+         "_lib": "{% set seen = [] %}{% macro m(x) %}{% do seen.append(x) %}{{ seen }}{% endmacro %}"}
+AS_J2 = [
+    "{{ name }} {{ port + 1 }} {{ half }} {{ none }} {{ list }} {{ map }} {{ map|tojson(indent=1) }} {{ name|tojson }} {{ map|pprint }}",
+    "a\r\nb\rc\n  {% if true %}\n  x\n  {%- endif %}\n{# no #}\n\n",
+    "{% for i in list|sort %}{% if i == 3 %}{% break %}{% endif %}{{ loop.index }}{% endfor %} {{ {0.5: 'x'}[half] }} {{ half is float }}",
+    "{{ env('TMPDIR') }} {{ 'NONE'|env('-') }} {{ env('COPSE_TEMPLATE') }} {{ 'tcp://a:1'|docker_link }} {{ nope|default(1) }}",
+    "{% extends '_base' %}{% block b %}{{ super() }} {% include '_part' %}{% include 'none' ignore missing %}{% endblock %}",
+    "{% import '_lib' as a %}{% import '_lib' as b %}{{ a.m(1) }}{{ a.m(2) }}{{ b.m(3) }}",
+    "{% for k, v in map.items() %}{{ k }}{% endfor %} {% set get = map.get %}{{ get('z') }} {{ map.keys is defined }} {{ name.split() }}",
+    "{{ '{} {x:5}'.format(port, x=half) }} {{ '%.2f'|format(half) }} {{ _ is defined }} {{ [half, 1]|sum }} {{ half|round }}",
+]
+
+
+def lacks_jinja():
+    found = shutil.which(PYTHON) and subprocess.run([PYTHON, "-Ic", "import importlib.util as u; exit(not u.find_spec('jinja2'))"],
+                                                    check=False).returncode == 0
+    if not found:
+        print("skipped: python3-jinja2 is not installed")
+    return not found
+
+
+def use_programs(r, **scripts):
+    """Each script becomes a program in a directory of its own. Underscores at the end of its name are dropped."""
+    for name, text in scripts.items():
+        path = r.home / name / name.rstrip("_")
+        path.parent.mkdir()
+        path.write_text("#!/bin/sh\necho %s >>%s\n%s\n" % (name, shlex.quote(str(r.home / "runs")), text))
+        path.chmod(0o755)
+    r.env["PATH"] = ":".join(str(r.home / name) for name in scripts)
+
+
+def rendered(r, values, templates):
+    """`templates` maps each text to its output."""
+    r.store({"a.yaml": values, **{"t/%02d.j2" % i: text for i, text in enumerate(templates)}})
+    return dict(zip(templates, (text.decode() for _, text in sorted(r.delivered(*TEMPLATES).items()))))
+
+
+def test_the_output_is_that_of_j2(r):
+    if lacks("j2") or lacks_jinja():
+        return
+    parts = {"_%d" % i: text for i, text in enumerate(AS_J2)}
+    r.store({"a.yaml": json.dumps(VALUES), **{"t/" + name: text for name, text in {**PARTS, **parts}.items()},
+             "t/all.j2": "\ufeff" + "|".join("{%% include '%s' %%}" % name for name in parts) + "\n\n"})
+    assert r.delivered(*TEMPLATES) == r.delivered("--render", 'j2 -f json "$COPSE_TEMPLATE"', *TEMPLATES)
+
+
+def test_a_number_stays_a_number_and_prints_as_written(r):
+    if lacks_jinja():
+        return
+    wanted = {
+        "{{ weight * 3 }} {{ weight + 1 }} {{ weight > 1 }} {{ weight == 2 }} {{ weight is number }}": "6.0 3.0 True True True",
+        "{{ 'on' if zero else 'off' }} {{ big + 1 }} {{ [weight, v, 10]|sort }}": "off 9007199254740994 [1.10, 2.0, 10]",
+        "{{ v }} {{ odd }} {{ odd|tojson }} {{ {'v': v}|tojson }}": '1.10 [1e3, -0, 1E400] [1e3, -0, 1E400] {"v": 1.10}',
+        "{{ v == '1.10' }} {{ v != '1.10' }} {{ '1.1' == v }} {{ v in ['1.10'] }} {{ names[v] }}": "True False False True ten",
+        "{{ 'php' + v }} {{ v ~ 'x' }} {{ v.split('.')[1] }} {{ v[:1] }} {{ v|replace('.', '') }} {{ v is iterable }}":
+            "php1.10 1.10x 10 1 110 False",
+        "{{ v|length }} {{ odd|count }} {{ v is sequence }}": "4 3 False",
+        "{{ '{:>5} {:.3f}'.format(v, v) }} {{ 'vX'.replace('X', v) }} {{ '-'.join([v, weight]) }}": " 1.10 1.100 v1.10 1.10-2.0",
+    }
+    values = "weight: 2.0\nzero: 0.0\nv: 1.10\nbig: 9007199254740993\nodd: [1e3, -0, 1E400]\nnames: {'1.10': ten}"
+    assert rendered(r, values, wanted) == wanted
+    r.warns([], *TEMPLATES)
+
+
+def test_a_key_wins_over_a_method_and_no_template_changes_the_values_of_another(r):
+    if lacks_jinja():
+        return
+    wanted = {"{{ a.items }} {{ a.values.x }} {{ a.items()|length }}": "[1] 2 2", "{% do a.items.append(2) %}{{ a.items }}": "[1, 2]",
+              "{{ a.items }}": "[1]"}
+    assert rendered(r, "a: {items: [1], values: {x: 2}}", wanted) == wanted
+
+
+def test_an_error_names_template_and_line(r):
+    if lacks_jinja():
+        return
+    r.store({"a.yaml": "a: {b: hunter2}", "t/a.j2": "good", "t/_part": "\n\n{{ nope }}", "t/_broken": "\n\n\n{% if %}"})
+    for text, line, said in [
+        ("\n{{ nope }}", 2, "b.j2:2: UndefinedError: 'nope' is undefined"),
+        ("\n\n{% if %}", 3, "b.j2:3: TemplateSyntaxError: Expected an expression"),
+        ("\n{% include '_part' %}", 2, "_part:3: UndefinedError"),
+        ("{% include '_broken' %}", 1, "_broken:4: TemplateSyntaxError"),
+        ("{{ 'x' ~ a.items }}", 1, "b.j2:1: UndefinedError: there is no key 'items'"),
+        ("{% if a.b.title %}x{% endif %}", 1, "b.j2:1: UndefinedError: there is no key 'title'"),
+    ]:
+        r.store({"t/b.j2": text})
+        assert r.fails(6, "@/t/b.j2:%d: Jinja ended with 1; its output is on standard error" % line, *TEMPLATES).startswith(said)
+    r.store({"t/b.j2": "{{ a[a.b] }}"})
+    for options, is_shown in ([], False), (["--report-output"], True):
+        r.fails(6, "hunter2", "--report", "@/report", *options, *TEMPLATES)
+        assert ("hunter2" in r.member.get(r.key + "/report")) == is_shown
+
+
+def test_many_templates_keep_their_order_and_their_errors(r):
+    """A forked child renders every second one."""
+    if lacks_jinja():
+        return
+    templates = {"%d {{ env('COPSE_TEMPLATE') }} {{ 'x' * %d }}" % (i, i * 5000): "%d ./%02d.j2 %s" % (i, i, "x" * i * 5000) for i in range(40)}
+    assert rendered(r, "a: 1", templates) == templates
+    for name in "30.j2", "21.j2":
+        r.store({"t/" + name: "\n{{ nope }}"})
+        said = r.fails(6, "@/t/%s:2: Jinja ended with 1" % name, *TEMPLATES)
+        assert said.startswith(name + ":2: UndefinedError") and said.count("UndefinedError") == 1, said
+    # An endless template in the child must not hold up the error of an earlier one.
+    r.store({"t/20.j2": "{{ nope }}", "t/21.j2": "{% for i in range(10 ** 15) %}{% endfor %}"})
+    r.fails(6, "@/t/20.j2:1: Jinja ended with 1", *TEMPLATES)
+
+
+def test_no_template_is_imported_as_a_module(r):
+    if lacks_jinja():
+        return
+    r.env["PYTHONPATH"] = "."
+    r.store({"a.yaml": "a: 1", "t/a.j2": "{{ a|pprint }}", **{"t/%s.py" % name: "exit(3)" for name in ("jinja2", "json", "pprint")}})
+    assert r.delivered(*TEMPLATES)["a"] == b"1"
+
+
+def test_one_python_renders_all_and_is_remembered(r):
+    if lacks_jinja():
+        return
+    use_programs(r, python3='exec %s -S "$@"' % PYTHON, python3_='exec %s "$@"' % PYTHON)  # -S: without packages
+    r.store({"a.yaml": "a: 1", **{"t/%d.j2" % i: "{{ a }}" for i in range(20)}})
+    with r.watch(*TEMPLATES) as pull:
+        pull.says("index")
+        r.store({"a.yaml": "a: 2"})
+        wait_for(lambda: content(r.dest) == {str(i): b"2" for i in range(20)}, "not delivered")
+        assert content(r.home / "runs").split() == [b"python3", b"python3_", b"python3_"] and "Error" not in pull.text()
+
+
+def test_j2_is_used_if_no_python_has_jinja(r):
+    if lacks("j2") or lacks_jinja():
+        return
+    use_programs(r, python3='exec %s -S "$@"' % PYTHON, j2='exec %s "$@"' % shutil.which("j2"))
+    r.store({"a.yaml": "a: {}\nv: 1.10", "t/a.j2": "{{ v }} {{ a.items }}"})
+    r.warns(["@/a.yaml:2: jq, j2 and --render get this number as a string", "@/t/a.j2: the output has <built-in method"], *TEMPLATES)
+    assert content(r.dest / "a").startswith(b"1.10 <")
+
+
+def test_a_python_that_dies_or_hangs_fails_the_round(r):
+    use_programs(r, python3='printf "ready\\nbytes 1\\nabytes 9\\nb"; eval "$END"')
+    r.store({"a.yaml": "a: 1", "t/a.j2": "a", "t/b.j2": "b"})
+    for end, message in ("kill -9 $$", '"@/t/b.j2": Jinja ended with signal 9'), ("exit 0", '"@/t/b.j2": Jinja has ended too early'):
+        r.fails(6, message, *TEMPLATES, env={**r.env, "END": end})
+    r.fails(6, "Jinja was killed", "--command-timeout", "50ms", *TEMPLATES, env={**r.env, "END": shutil.which("sleep") + " 1000"})
+
+
+if __name__ == "__main__":
+    main(globals())

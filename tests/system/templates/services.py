@@ -1,0 +1,134 @@
+#!/usr/bin/env python3
+"""services.py [TEST...] - a repository reaches real programs: nginx, HAProxy and Prometheus."""
+import json
+import os
+import ssl
+import subprocess
+import sys
+
+from lib.background import Background
+from lib.client import Client
+from lib.harness import run, wait_for
+from lib.member import Member, environment
+from lib.ports import free_port
+from system.templates.repository import Repository, lacks
+from system.pull.machine import content
+
+NGINX_CONF = """daemon off; pid nginx.pid; error_log stderr;
+events {}
+http {
+    access_log off; client_body_temp_path nginx; proxy_temp_path nginx; fastcgi_temp_path nginx; uwsgi_temp_path nginx; scgi_temp_path nginx;
+    include site/*.conf;
+}
+"""
+SITE = """upstream web {
+{% for address in backends.values() %}    server {{ address }};
+{% endfor %}}
+server {
+    listen 127.0.0.1:{{ site.port }}{% if site.tls %} ssl{% endif %};
+    ssl_certificate site/site.crt;
+    ssl_certificate_key site/site.key;
+    location / { return 200 "{{ site.greeting }}{% if site.debug %} debug{% endif %} {{ backends|length }}"; }
+    location /version { proxy_pass http://web; }
+}
+"""
+PULL_YAML = """key: /cfg/defaults.yaml
+layer: [/cfg/prod.yaml, /cfg/hosts/lb2.yaml]
+optional: [/cfg/hosts/lb2.yaml]
+live: [backends=/services/web]
+template: /cfg/nginx
+decrypt: age -d -i age.key
+dest: site
+check: nginx -e stderr -p "$PWD" -c nginx.conf -t
+reload: test ! -s nginx.pid || nginx -e stderr -p "$PWD" -c nginx.conf -s reload
+report: /status/web/lb2
+"""
+HAPROXY = r'''"defaults", "  mode http", (.timeouts | to_entries[] | "  timeout \(.key) \(.value)"),
+"frontend web", "  bind 127.0.0.1:\(.port)", "  default_backend web",
+if .maintenance then "  http-request return status 503" else empty end,
+"backend web", "  http-response set-header X-Version \(.version)", (.backends | to_entries[] | "  server \(.key) \(.value)")
+'''
+PROMETHEUS = """global: {scrape_interval: 1m, external_labels: {zone: "010", stage: test}}
+rule_files: []
+scrape_configs:
+  - &job {job_name: a, honor_labels: false, sample_limit: 1000, static_configs: [{targets: ["a:9100"]}]}
+  - {<<: *job, job_name: b, params: {"match[]": ["{job='a/b'}"]}, relabel_configs: []}
+"""
+
+
+def push(r, files):
+    for name, text in files.items():
+        path = r.home / "repo" / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(os.fsencode(text))
+    assert r.ctl("push", "--delete", "repo", "/cfg").stderr == ""
+
+
+def nginx_with_jinja_age_and_an_account():
+    if lacks("nginx", "j2", "age", "age-keygen", "openssl"):
+        return
+    with Member() as m:
+        r, port = Repository(m), free_port()
+        key = subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=site -keyout - -out site.crt "
+                             "-addext subjectAltName=IP:127.0.0.1".split(), cwd=r.home, check=True, capture_output=True).stdout
+        site = Client("https://127.0.0.1:%d" % port, tls=ssl.create_default_context(cafile=r.home / "site.crt"))
+
+        def answers(text):
+            wait_for(lambda: site.try_ask("GET", "/").body == text, "nginx does not answer %r" % text)
+        inputs = ["/cfg/defaults.yaml", "/cfg/prod.yaml", "/cfg/hosts/lb2.yaml", "/cfg/nginx*", "/services/web*"]
+        m.enable_accounts(lb2=(inputs, ["/status/web/lb2"]))
+        m.put("/services/web/a", "127.0.0.1:%d" % m.port)
+        push(r, {"defaults.yaml": "site: {port: %d, tls: false, debug: true, greeting: hello}" % port, "test.yaml": "a: 1",
+                 "prod.yaml": "site:\n  tls: true\n  debug: false  # never here\n", "nginx/site.conf.j2": SITE,
+                 "nginx/site.crt": content(r.home / "site.crt"), "nginx/site.key.age": r.encrypt(key)})
+        (r.home / "nginx.conf").write_text(NGINX_CONF)
+        (r.home / "web.yaml").write_text(PULL_YAML)
+        machine = [os.environ["COPSE"], "--endpoints", m.url, "-u", "lb2:lb2pw", "pull"]
+        with Background(machine + ["--watch", "--interval", "0", "--config-file", "web.yaml"], cwd=r.home, env=r.env):
+            wait_for(lambda: json.loads(m.get("/status/web/lb2") or "{}").get("index"), "no first round")
+            with Background(["nginx", "-e", "stderr", "-p", r.home, "-c", "nginx.conf"], cwd=r.home):
+                answers(b"hello 1")
+                assert site.ask("GET", "/version").json == m.read("/version")
+                push(r, {"hosts/lb2.yaml": "site: {greeting: lb2}"})
+                answers(b"lb2 1")
+                m.put("/services/web/b", "127.0.0.1:%d" % m.port)
+                answers(b"lb2 2")
+                r.ctl("rollout", "--wait", "180", "/status/web")
+                push(r, {"nginx/site.conf.j2": SITE + "nonsense;"})
+                wait_for(lambda: "check ended with 1" in m.get("/status/web/lb2"), "no failed check")
+                assert b"nonsense" not in content(r.home / "site/site.conf")
+        assert content(r.home / "site/site.key") == key and (r.home / "site/site.key").stat().st_mode & 0o777 == 0o600
+        forbidden = subprocess.run(machine + "--typed --format json --layer /cfg/test.yaml --optional /cfg/test.yaml /cfg/prod.yaml -".split(),
+                                   env=environment(), capture_output=True, check=False)
+        assert (forbidden.returncode, forbidden.stdout) == (4, b""), forbidden
+
+
+def haproxy_with_jq():
+    if lacks("haproxy", "jq"):
+        return
+    with Member() as m:
+        r, port = Repository(m), free_port()
+        m.put("/services/web/a", "127.0.0.1:%d" % m.port)
+        push(r, {"defaults.yaml": "port: 80\nmaintenance: true\nversion: 1.10\ntimeouts: {connect: 3m, client: 3m}",
+                 "prod.yaml": "port: %d\nmaintenance: false\ntimeouts: {server: 3m}" % port, "haproxy.cfg.jq": HAPROXY})
+        r.delivered("--layer", "/cfg/prod.yaml", "--live", "backends=/services/web", "--template", "/cfg/haproxy.cfg.jq",
+                    "--check", "haproxy -c -f {}", "/cfg/defaults.yaml")
+        with Background(["haproxy", "-db", "-n", "20", "-f", r.dest]):
+            proxy = Client("http://127.0.0.1:%d" % port)
+            assert wait_for(lambda: proxy.read("/version"), "HAProxy does not answer") == m.read("/version")
+            assert proxy.ask("GET", "/version").headers["X-Version"] == "1.10"
+
+
+def prometheus_accepts_merged_layers():
+    if lacks("promtool"):
+        return
+    with Member() as m:
+        r = Repository(m)
+        push(r, {"prometheus.yml": PROMETHEUS, "prod.yml": "global: {external_labels: {stage: prod}}"})
+        merged = json.loads(r.delivered("--typed", "--format", "json", "--layer", "/cfg/prod.yml", "--check", "promtool check config {}",
+                                        "/cfg/prometheus.yml"))
+        assert merged["global"] == {"scrape_interval": "1m", "external_labels": {"zone": "010", "stage": "prod"}}
+
+
+if __name__ == "__main__":
+    sys.exit(run([nginx_with_jinja_age_and_an_account, haproxy_with_jq, prometheus_accepts_merged_layers], sys.argv[1:], jobs=3))

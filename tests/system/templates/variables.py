@@ -1,0 +1,91 @@
+#!/usr/bin/env python3
+"""variables.py [TEST...] - what the readers of --format env get, and the variables of run."""
+import glob
+import json
+import subprocess
+import sys
+
+from system.templates.repository import main
+from system.pull.machine import content
+
+ENV = "--typed", "--format", "env"
+FOR_ALL = ["", "plain", "a b", "it's", "ab$cd", "$2y$10$abc", 'say "hi"', "C:\\new\\table", "`id`", "a #b", "é", "1\n2", '{\n"a": 1}']
+NOT_FOR_DOTENV = ["it's $5", "'\"", "${HOME}", "a\\\\b", "end\\", "a\\\nb"]
+
+# Each prints the variables of the file `dest` as JSON, or ends with 77 if its library is missing.
+SYSTEMD = """import ctypes, json, sys
+found = ctypes.POINTER(ctypes.c_char_p)()
+assert ctypes.CDLL(sys.argv[1]).load_env_file(None, b"dest", ctypes.byref(found)) == 0
+print(json.dumps(dict(line.decode().split("=", 1) for line in iter(iter(found).__next__, None))))"""
+PYTHON_DOTENV = """import json, sys
+try:
+    import dotenv
+except ImportError:
+    sys.exit(77)
+print(json.dumps(dotenv.dotenv_values("dest")))"""
+NODE_DOTENV = """try { require.resolve("dotenv") } catch { process.exit(77) }
+console.log(JSON.stringify(require("dotenv").parse(require("fs").readFileSync("dest"))))"""
+
+
+def assert_reads(r, reader, command, values):
+    wanted = {"V%d" % i: value for i, value in enumerate(values)}
+    r.store({"a.json": json.dumps(wanted)})
+    r.delivered(*ENV, "@/a.json")
+    done = subprocess.run(["env", *command], cwd=r.home, capture_output=True, check=False)
+    if done.returncode in (77, 127):
+        print("skipped: %s is not installed" % reader)
+    else:
+        assert done.returncode == 0 and wanted.items() <= json.loads(done.stdout).items(), done
+
+
+def test_single_quotes_save_an_escape(r):
+    r.store({"a.json": json.dumps({"A": "ab$cd", "B": "a b", "C": "it's $5", "D": 'a"\\`'})})
+    assert r.printed(*ENV, "@/a.json").splitlines() == ["A='ab$cd'", 'B="a b"', '''C="it's \\$5"''', """D='a"\\`'"""]
+
+
+def test_sh_reads_every_value(r):
+    show = "import json, os; print(json.dumps(dict(os.environ)))"
+    assert_reads(r, "sh", ["sh", "-ac", '. ./dest; exec "$0" -c "$1"', sys.executable, show], FOR_ALL + NOT_FOR_DOTENV)
+    r.store({"again.env": content(r.dest)})
+    assert r.typed("@/again.env") == r.typed("@/a.json")
+
+
+def test_systemd_reads_every_value(r):
+    libraries = glob.glob("/usr/lib/*/systemd/libsystemd-shared-*.so")
+    command = [sys.executable, "-c", SYSTEMD, libraries[0]] if libraries else ["sh", "-c", "exit 77"]
+    assert_reads(r, "systemd", command, FOR_ALL + NOT_FOR_DOTENV)
+
+
+def test_dotenv_of_python_reads_common_values(r):
+    assert_reads(r, "python3-dotenv", ["/usr/bin/python3", "-c", PYTHON_DOTENV], FOR_ALL)
+
+
+def test_dotenv_of_node_reads_common_values(r):
+    assert_reads(r, "dotenv for Node", ["node", "-e", NODE_DOTENV], FOR_ALL)
+
+
+def test_a_value_that_is_not_utf8_gets_a_warning_also_in_a_script(r):
+    r.store({"good": "\ufffd\ufdf0\u3fff\U0010fffd"})
+    r.printed("--format", "env", "@/good")
+    for value in "\ufffe", "a\ufdd0", "\U0001ffff", b"\xff":
+        r.store({"bytes": value})
+        assert "/bytes: the value is not UTF-8, so systemd" in r.ctl("pull", "--format", "env", "@/bytes", "dest").stderr
+    assert content(r.dest) == b'bytes="\xff"\n'
+    assert r.ctl("run", "@/bytes", "--", "true").stderr == ""
+
+
+def test_null_is_empty(r):
+    r.store({"a.yaml": "A: ~\nB: null\nC:\nD: 'null'", "b.json": '{"E": null}', "c.env": "F=null"})
+    layers = "--layer", "@/b.json", "--layer", "@/c.env", "@/a.yaml"
+    assert r.printed(*ENV, *layers).split() == ["A=", "B=", "C=", "D=null", "E=", "F=null"]
+    assert r.ctl("run", "--typed", *layers, "--", "printenv", "A", "B", "D").stdout == "\n\nnull\n"
+
+
+def test_a_layer_named_env_production_is_a_document(r):
+    r.store({".env.production": "A=1\nB=two\n", "app.env.local": "B=three", "dir/.env.example": "A=${B}", ".env.age": "x"})
+    assert r.ctl("run", "--typed", "--layer", "@/app.env.local", "@/.env.production", "--", "printenv", "A", "B").stdout == "1\nthree\n"
+    assert r.typed("@/dir") == {".env.example": "A=${B}"} and r.typed("@/.env.age") == "x"
+
+
+if __name__ == "__main__":
+    main(globals())
