@@ -10,6 +10,7 @@
 #include "cli/watch/commands.h"
 #include "deliver/pull/commands.h"
 #include "deliver/push/commands.h"
+#include "deliver/render/commands.h"
 #include "deliver/rollout/commands.h"
 #include "deliver/run/commands.h"
 
@@ -37,6 +38,7 @@ static const struct {
     {keys_commands, "read and change keys"},
     {push_commands, "deliver configuration"},
     {pull_commands, NULL},
+    {render_commands, NULL},
     {run_commands, NULL},
     {rollout_commands, NULL},
     {history_commands, "look back and undo"},

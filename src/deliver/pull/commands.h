@@ -1,8 +1,8 @@
-/* The commands that bring keys to files: pull, and render, which shows what pull would make. */
+/* The command that brings keys to files: pull. */
 #pragma once
 
 #include "cli/common/command.h"
 
-extern const struct ctl_command pull_commands[]; /* pull is the first */
+extern const struct ctl_command pull_commands[];
 
-ctl_run pull_run, render_command_run;
+ctl_run pull_run;

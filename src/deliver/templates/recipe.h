@@ -22,6 +22,8 @@
     {"decrypt", NULL, OPT_TEXT, "command",                                                         \
      "pass .age values and armored strings through this command", NULL},                           \
     {"upcase", NULL, OPT_BOOL, NULL, "write the names of variables in capitals", NULL}
+/* Those that the help lists under WHAT TO MAKE. */
+#define RECIPE_STEP "format typed decrypt upcase template render allow-empty"
 #define RECIPE_OPTIONS                                                                             \
     {"format", NULL, OPT_TEXT, "format", "write one file: json or env", NULL},                     \
     RECIPE_LAYER_OPTIONS,                                                                          \

@@ -1,0 +1,8 @@
+/* The command that shows what pull would make: render. */
+#pragma once
+
+#include "cli/common/command.h"
+
+extern const struct ctl_command render_commands[];
+
+ctl_run render_command_run;
