@@ -9,6 +9,10 @@ import traceback
 PATIENCE_S = 180  # how long a condition may take to come true before a test fails
 
 
+class Skipped(Exception):
+    """Raised by a case that cannot run here. Its text says why."""
+
+
 def wait_for(condition, what, patience_s=PATIENCE_S, pause_s=None):
     """Gives the first true value of condition(); its time is no part of what is tested. Without PAUSE_S it asks less often the
     longer it takes: what it asks needs the processor, too."""
@@ -94,12 +98,16 @@ def open_watch(server, path, query="wait=true&stream=true", **how):
 
 
 def run(tests, names, jobs=1, args=()):
-    """Calls the functions of TESTS (all, or those named) with ARGS, JOBS of them side by side; prints "N
-    passed, N failed" and gives the exit code."""
+    """Calls the functions of TESTS (all, or those named) with ARGS, JOBS of them side by side. Prints "N passed, N failed, N
+    skipped" and returns the exit code: 77 if all were skipped."""
+    unknown = sorted(set(names) - {t.__name__ for t in tests})
+    if unknown:
+        print("there is no case %s. The cases are:\n  %s" % (", ".join(unknown), "\n  ".join(t.__name__ for t in tests)))
+        return 2
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
         jobs = (jobs + 1) // 2  # with many slow members at a time, none finds the time to become leader
     left = [t for t in reversed(tests) if not names or t.__name__ in names]
-    passed, failed = [], []
+    passed, failed, skipped = [], [], []
 
     def work():
         while True:
@@ -112,6 +120,9 @@ def run(tests, names, jobs=1, args=()):
                 test(*args)
                 passed.append(test)
                 sys.stdout.write("ok   %s (%.1f s)\n" % (test.__name__, time.monotonic() - begin))
+            except Skipped as why:
+                skipped.append(test)
+                sys.stdout.write("skipped: %s: %s\n" % (test.__name__, why))
             except Exception as e:  # pylint: disable=broad-except  # whatever it is, this has not passed
                 failed.append(test)
                 sys.stdout.write("%sFAIL %s: %s\n" % (traceback.format_exc(), test.__name__, e or repr(e)))
@@ -122,5 +133,5 @@ def run(tests, names, jobs=1, args=()):
     work()
     for t in threads:
         t.join()
-    print("%d passed, %d failed" % (len(passed), len(failed)))
-    return 1 if failed or not passed else 0
+    print("%d passed, %d failed, %d skipped" % (len(passed), len(failed), len(skipped)))
+    return 1 if failed else 0 if passed else 77 if skipped else 1
