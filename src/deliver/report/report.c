@@ -5,6 +5,7 @@
 #include "cli/common/reply.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #define HEARTBEAT_MAX_S 1e9
 
@@ -24,6 +25,9 @@ static const char *const step_names[] = {
     [REPORT_STEP_UNHEALTHY] = "unhealthy",
 };
 
+static const char *const lock_use_names[] = {
+    [REPORT_LOCK_IDLE] = "", [REPORT_LOCK_WAITING] = "waiting", [REPORT_LOCK_HELD] = "held"};
+
 const char *report_state_name(enum report_state state)
 {
     return state_names[state];
@@ -35,6 +39,15 @@ static void write_string(struct buf *out, const char *before, const char *text)
 {
     buf_span(out, span_of(before));
     jsonw_str(out, span_of(text != NULL ? text : ""));
+}
+
+static bool write_if_set(struct buf *out, const char *before, const char *text)
+{
+    bool is_set = text != NULL && text[0] != '\0';
+
+    if (is_set)
+        write_string(out, before, text);
+    return is_set;
 }
 
 static void write_inputs(struct buf *out, const struct report *report)
@@ -54,8 +67,7 @@ static void write_trial(struct buf *out, const struct report_trial *trial)
 {
     buf_printf(out, ",\"trial\":{\"id\":%" PRIu64 ",\"step\":\"%s\"", trial->id,
                step_names[trial->step]);
-    if (trial->error != NULL && trial->error[0] != '\0')
-        write_string(out, ",\"error\":", trial->error);
+    write_if_set(out, ",\"error\":", trial->error);
     if (trial->was_unhealthy)
         buf_lit(out, ",\"was_unhealthy\":true");
     buf_char(out, '}');
@@ -66,9 +78,14 @@ void report_write(struct buf *out, const struct report *report)
     write_string(out, "{\"key\":", report->key);
     buf_printf(out, ",\"index\":%" PRIu64, report->index);
     write_string(out, ",\"error\":", report->error);
-    write_string(out, ",\"state\":", state_names[report->state]);
-    if (report->cluster != NULL && report->cluster[0] != '\0')
-        write_string(out, ",\"cluster\":", report->cluster);
+    write_string(out, ",\"state\":",
+                 state_names[report->state == REPORT_BEHIND ? REPORT_BAKING : report->state]);
+    write_if_set(out, ",\"cluster\":", report->cluster);
+    write_if_set(out, ",\"template\":", report->template);
+    if (report->writer != 0)
+        buf_printf(out, ",\"writer\":\"%016" PRIx64 "\"", report->writer);
+    if (report->has_two_writers)
+        buf_lit(out, ",\"two_writers\":true");
     if (report->has_health)
         buf_lit(out, ",\"health\":true");
     if (report->heartbeat_ms > 0)
@@ -81,9 +98,14 @@ void report_write(struct buf *out, const struct report *report)
         buf_printf(out, ",\"fails_since\":%" PRIu64, report->fails_since);
     if (report->tries_again)
         buf_lit(out, ",\"tries_again\":true");
-    if (report->unhealthy.reason != NULL && report->unhealthy.reason[0] != '\0') {
-        write_string(out, ",\"unhealthy\":{\"reason\":", report->unhealthy.reason);
+    if (report->state == REPORT_FAILED)
+        buf_printf(out, ",\"blames_change\":%s", report->blames_change ? "true" : "false");
+    if (write_if_set(out, ",\"unhealthy\":{\"reason\":", report->unhealthy.reason))
         buf_printf(out, ",\"since\":%" PRIu64 "}", report->unhealthy.since_s);
+    if (write_if_set(out, ",\"lock\":{\"key\":", report->lock.key)) {
+        write_if_set(out, ",\"use\":", lock_use_names[report->lock.use]);
+        write_if_set(out, ",\"holder\":", report->lock.holder);
+        buf_char(out, '}');
     }
     if (report->inputs_count > 0)
         write_inputs(out, report);
@@ -128,6 +150,16 @@ static struct report_trial parse_trial(const json_t *trial)
     };
 }
 
+static struct report_lock parse_lock(const json_t *lock)
+{
+    return (struct report_lock){
+        .key = text_of(lock, "key"),
+        .use = (enum report_lock_use)find_name(lock_use_names, CP_COUNT(lock_use_names),
+                                               text_of(lock, "use"), REPORT_LOCK_IDLE),
+        .holder = text_of(lock, "holder"),
+    };
+}
+
 /* Returns false if an input has no key. */
 static bool parse_inputs(const json_t *list, struct report *out)
 {
@@ -163,6 +195,11 @@ bool report_parse(struct span text, struct report *out)
         .refused = node_number(root, "refused"),
         .fails_since = node_number(root, "fails_since"),
         .tries_again = json_is_true(json_object_get(root, "tries_again")),
+        .blames_change = !json_is_false(json_object_get(root, "blames_change")),
+        .has_two_writers = json_is_true(json_object_get(root, "two_writers")),
+        .writer = strtoull(text_of(root, "writer"), NULL, 16),
+        .template = text_of(root, "template"),
+        .lock = parse_lock(json_object_get(root, "lock")),
         .unhealthy = {text_of(unhealthy, "reason"), node_number(unhealthy, "since")},
         .trial = parse_trial(json_object_get(root, "trial")),
         .parsed = root,
@@ -174,6 +211,8 @@ bool report_parse(struct span text, struct report *out)
         report_fini(out);
         return false;
     }
+    if (out->state == REPORT_BAKING && out->lock.use == REPORT_LOCK_WAITING)
+        out->state = REPORT_BEHIND;
     out->index = (uint64_t)index;
     out->heartbeat_ms = (uint64_t)(heartbeat_s * 1000 + 0.5);
     return true;

@@ -14,6 +14,11 @@
  * A canary that is going back has the state `trying` and the step `failed`. If it cannot go back,
  * both are `failed`, and `error` says why.
  *
+ * A machine that waits for the lock of `pull --lock` is `behind`. It stores that state as `baking`,
+ * because older programs take an unknown state for a failure:
+ *
+ *     "state":"baking","lock":{"key":"/locks/app","use":"waiting","holder":"/status/app/h1"}
+ *
  * The report of a `pull --watch` has a ttl of ten years, and each heartbeat refreshes it. What the
  * ttl has lost is the time since the last heartbeat, by the clock of the servers. */
 #pragma once
@@ -38,7 +43,7 @@ enum report_state {
     REPORT_EDITED,
     REPORT_GONE,
     REPORT_UNHEALTHY, /* it would be current, but its health check fails */
-    REPORT_BEHIND,    /* never stored: only a reader can know it */
+    REPORT_BEHIND,    /* it waits for its lock, or a reader sees that an input has changed */
     REPORT_UNKNOWN,   /* never stored: the reader cannot read an input */
 };
 
@@ -50,8 +55,8 @@ enum report_step {
     REPORT_STEP_FAILED = 3, /* it is going back */
     REPORT_STEP_BACK = 4,   /* the real tree is in place again */
     REPORT_STEP_SAME = 5,   /* its files would stay the same */
-    /* It cannot try, and has touched nothing: a live input is empty. Version 1.0.0 says this if its
-     * health check fails before the trial. */
+    /* It declines, and no file has changed. This may follow `trying`. Version 1.0.0 also declines
+     * if its health check fails before the trial. */
     REPORT_STEP_UNHEALTHY = 6,
 };
 
@@ -73,6 +78,14 @@ struct report_unhealthy {
     uint64_t since_s;   /* Unix time, by the machine's clock */
 };
 
+enum report_lock_use { REPORT_LOCK_IDLE, REPORT_LOCK_WAITING, REPORT_LOCK_HELD };
+
+struct report_lock {
+    const char *key; /* clean; "" without --lock */
+    enum report_lock_use use;
+    const char *holder; /* the value of the lock when the waiting machine last saw it, or "" */
+};
+
 /* For report_write, the strings are borrowed, and NULL is the same as "". After report_parse, no
  * string is NULL. */
 struct report {
@@ -88,7 +101,14 @@ struct report {
     /* The index of the servers at the machine's last read before it became failed or unhealthy. It
      * stays until the machine is current again. 0: the machine is well, or does not say. */
     uint64_t fails_since;
-    bool tries_again; /* it went back, its health check passes, and a second attempt follows */
+    bool tries_again; /* it is failed, but its verdict on the newest version is still open */
+    /* It is failed because the newest version fails its rendering or its check, or its reload if
+     * there is no health check. An older pull does not say, and then this reads as true. */
+    bool blames_change;
+    bool has_two_writers; /* another pull that is running writes this report too */
+    uint64_t writer;      /* random for each run of pull --watch, or 0 */
+    const char *template; /* its key or path, as the user wrote it; "" without one */
+    struct report_lock lock;
     struct report_unhealthy unhealthy;
     const struct report_input *inputs; /* as they were at `read`; none from an older pull */
     size_t inputs_count;
