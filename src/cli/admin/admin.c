@@ -12,6 +12,11 @@ static const struct admin_command *const table[] = {
     &admin_restore,
 };
 
+const struct admin_command *admin_command_at(size_t n)
+{
+    return n < CP_COUNT(table) ? table[n] : NULL;
+}
+
 static const struct admin_command *find(const char *word)
 {
     for (size_t i = 0; i < CP_COUNT(table); i++)

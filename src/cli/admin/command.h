@@ -17,3 +17,6 @@ struct admin_command {
 };
 
 extern const struct admin_command admin_verify, admin_dump, admin_backup, admin_restore;
+
+/* Returns command number N, or NULL after the last. */
+const struct admin_command *admin_command_at(size_t n);
