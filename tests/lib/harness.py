@@ -1,16 +1,28 @@
 """Waiting for conditions, HTTP byte by byte, and running the cases of a test."""
+import atexit
 import os
+import shutil
 import socket
 import sys
 import threading
 import time
 import traceback
 
+from lib import threads
+
 PATIENCE_S = 180  # how long a condition may take to come true before a test fails
+atexit.register(threads.end_all, PATIENCE_S)
 
 
 class Skipped(Exception):
     """Raised by a case that cannot run here. Its text says why."""
+
+
+def needs(*programs):
+    """Skips the case unless all these programs are installed."""
+    for program in programs:
+        if not shutil.which(program):
+            raise Skipped("%s is not installed" % program)
 
 
 def wait_for(condition, what, patience_s=PATIENCE_S, pause_s=None):
@@ -97,13 +109,17 @@ def open_watch(server, path, query="wait=true&stream=true", **how):
     return s
 
 
+def check_names(names, cases=()):
+    """Ends the test if one of NAMES is not among the names of its CASES."""
+    unknown = [name for name in names if name not in cases]
+    if unknown:
+        sys.exit("there is no case %s. The cases are:\n  %s" % (", ".join(unknown), "\n  ".join(cases) or "none; the test runs as a whole"))
+
+
 def run(tests, names, jobs=1, args=()):
     """Calls the functions of TESTS (all, or those named) with ARGS, JOBS of them side by side. Prints "N passed, N failed, N
     skipped" and returns the exit code: 77 if all were skipped."""
-    unknown = sorted(set(names) - {t.__name__ for t in tests})
-    if unknown:
-        print("there is no case %s. The cases are:\n  %s" % (", ".join(unknown), "\n  ".join(t.__name__ for t in tests)))
-        return 2
+    check_names(names, [t.__name__ for t in tests])
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
         jobs = (jobs + 1) // 2  # with many slow members at a time, none finds the time to become leader
     left = [t for t in reversed(tests) if not names or t.__name__ in names]
@@ -127,11 +143,11 @@ def run(tests, names, jobs=1, args=()):
                 failed.append(test)
                 sys.stdout.write("%sFAIL %s: %s\n" % (traceback.format_exc(), test.__name__, e or repr(e)))
             sys.stdout.flush()
-    threads = [threading.Thread(target=work) for _ in range(jobs - 1)]
-    for t in threads:
+    workers = [threading.Thread(target=work) for _ in range(jobs - 1)]
+    for t in workers:
         t.start()
     work()
-    for t in threads:
+    for t in workers:
         t.join()
     print("%d passed, %d failed, %d skipped" % (len(passed), len(failed), len(skipped)))
     return 1 if failed else 0 if passed else 77 if skipped else 1

@@ -55,6 +55,8 @@ class NameServer(threading.Thread):
     def run(self):
         while True:
             query, sender = self.socket.recvfrom(4096)
+            if not query:
+                return  # the socket was shut down
             end = query.index(b"\0", 12) + 5
             kind = struct.unpack("!H", query[end - 4:end - 2])[0]
             at, name = 12, []

@@ -5,6 +5,7 @@
 # A script ends with `finish`.
 # shellcheck shell=sh
 
+[ $# = 0 ] || { echo "there is no case $1: the test runs as a whole" >&2; exit 1; }
 : "${TOP_SRCDIR:=$(cd "$(dirname "$0")/../.." && pwd)}"
 : "${SERVER:=${COPSE:?the program to test} serve}"
 passed=0 failed=0

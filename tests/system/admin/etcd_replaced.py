@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 from etcd_dirs import ask, copse, without_ttl
 
-from lib.harness import PATIENCE_S, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.member import Etcd, Member
 
 ROOT, ANN = "root:top secret", "ann:a secret"
@@ -60,8 +60,7 @@ def etcdctl(server, *words, user=ROOT):
 
 def clients_go_on():
     if shutil.which("etcd") is None or shutil.which("etcdctl") is None:
-        print("skipped: no etcd")
-        return
+        raise Skipped("no etcd")
     with tempfile.TemporaryDirectory() as top:
         old, new = os.path.join(top, "old"), os.path.join(top, "new")
         acknowledged, seen, last, after = [], [], [None], [None]
@@ -147,8 +146,7 @@ def event_at(server, key, index):
 def any_writes_come_over():
     """From the log and from snapshots, after kill -9: the same nodes, index and events."""
     if shutil.which("etcd") is None:
-        print("skipped: no etcd")
-        return
+        raise Skipped("no etcd")
     seed = random.randrange(10**6)
     draw = random.Random(seed)
     with tempfile.TemporaryDirectory() as top:

@@ -12,7 +12,7 @@ import tempfile
 
 from lib import page
 from lib.client import Client
-from lib.harness import PATIENCE_S, run
+from lib.harness import PATIENCE_S, Skipped, run
 from lib.member import Member
 
 TOP = os.environ["TOP_SRCDIR"]
@@ -143,8 +143,7 @@ def all_flags_of_etcd_are_known():
         done = subprocess.run([*words, "--help"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S)
         return set(re.findall(r"^ *--([a-z0-9-]+)", done.stdout, re.M))
     if not shutil.which("etcd"):
-        print("skipped: etcd is not installed")
-        return
+        raise Skipped("etcd is not installed")
     missing = flags("etcd") - flags(os.environ["COPSE"], "serve")
     assert not missing, missing
 

@@ -15,7 +15,7 @@ import tempfile
 
 from lib.background import Background
 from lib.client import Client
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import Member, Proxy, free_url
 
 HOST = b"Host: a\r\n"
@@ -225,8 +225,7 @@ def trailers_do_not_run_as_a_request():
 
 def behind_nginx_with_only_proxy_pass():
     if not shutil.which("nginx"):
-        print("skipped: nginx is not installed")
-        return
+        raise Skipped("nginx is not installed")
     with Member() as s, Proxy(of=[s]) as proxy:
         for server in s, proxy:
             with tempfile.TemporaryDirectory() as home:

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from lib.harness import PATIENCE_S, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.member import Member
 from lib.ports import free_port
 
@@ -235,9 +235,8 @@ def a_seccomp_filter_is_named():
         m.launch()
         wait_for(lambda: not m.is_running() or "server.serving" in m.log(), "it neither starts nor ends")
         if m.is_running():
-            print("skipped: this C library does not use clone3")
-        else:
-            assert m.ended() == 1 and "Operation not permitted; a seccomp filter may forbid clone3" in m.log(), m.log()
+            raise Skipped("this C library does not use clone3")
+        assert m.ended() == 1 and "Operation not permitted; a seccomp filter may forbid clone3" in m.log(), m.log()
     finally:
         m.__exit__()
 

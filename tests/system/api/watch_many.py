@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import Member
 
 BIG = 6000000  # bytes; more than the buffers of two sockets take while the client does not read
@@ -342,8 +342,7 @@ def resume_beside_others(s, connect):
 
 def over_tls():
     if not shutil.which("openssl"):
-        print("skipped over_tls: no openssl")
-        return
+        raise Skipped("no openssl")
     import tls_server  # it makes a directory
     try:
         tls_server.make(os.path.join(tls_server.here, "ours"))

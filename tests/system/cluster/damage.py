@@ -21,6 +21,7 @@ import tempfile
 import recovery
 
 from lib import harness
+from lib.harness import check_names
 
 KEYS = 60
 FLAGS = ["--snapshot-count", "20"]
@@ -334,6 +335,7 @@ def main():
         bases = {"large": large, "purged": purged}
         cases = list(flips_of_log(base, r)) + list(flips_of_snapshot(base, r)) + list(files_of_log(base, large, purged)) + \
             list(files_of_snapshots(base)) + list(others(base, foreign))
+        check_names([a for a in sys.argv[1:] if not any(a in c[0] for c in cases)], [c[0] for c in cases])
         cases = [c for c in cases if not sys.argv[1:] or any(a in c[0] for a in sys.argv[1:])]
         if os.environ.get("COPSE_SANITIZE", "no") not in ("", "no"):
             cases = cases[::6]  # each start takes several times as long

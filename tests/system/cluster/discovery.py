@@ -19,7 +19,7 @@ import urllib.parse
 from lib import harness
 from lib.client import Client
 from lib.cluster import Cluster
-from lib.harness import wait_for
+from lib.harness import Skipped, wait_for
 from lib.member import Etcd, Member, copse
 from lib.ports import free_port
 
@@ -98,8 +98,7 @@ def test_recorded_members():
 def test_members_of_etcd():
     """Three found a cluster, a fourth becomes their proxy."""
     if not Etcd.program:
-        print("skipped: no etcd")
-        return
+        raise Skipped("no etcd")
     with service() as s, Cluster(4, member=Etcd) as g:
         s.start()
         url = new_token(s.all[0].url, 3)
@@ -287,8 +286,7 @@ def test_a_strange_service():
 def test_over_tls():
     """With the authority that SSL_CERT_FILE names, and without it."""
     if not shutil.which("openssl"):
-        print("skipped: no openssl")
-        return
+        raise Skipped("no openssl")
     with seekers(2) as g:
         s, m = g.all
         certificates = os.path.join(g.top, "certificates")
@@ -340,8 +338,7 @@ def test_the_manager_is_told():
 
 def test_a_token_on_etcd():
     if not Etcd.program:
-        print("skipped: no etcd")
-        return
+        raise Skipped("no etcd")
     with Cluster(1, member=Etcd) as s, seekers(3) as g:
         s.start()
         url = s.all[0].url + "/v2/keys/any/where/t"
@@ -360,8 +357,7 @@ def test_a_token_of_etcd_discovery():
     """Debian's package, in front of copse. It reads its settings in /etc only, so it gets one of its own."""
     program = shutil.which("discovery.etcd.io")
     if not program or subprocess.run(["unshare", "-Urm", "true"], stderr=subprocess.DEVNULL, check=False).returncode != 0:
-        print("skipped: no etcd-discovery, or no way to give it settings")
-        return
+        raise Skipped("no etcd-discovery, or no way to give it settings")
     with service() as s, seekers(3) as g:
         s.start()
         own, settings = "127.0.0.1:%d" % free_port(), os.path.join(s.top, "settings")

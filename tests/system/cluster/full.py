@@ -15,6 +15,7 @@ import threading
 import recovery
 
 from lib import harness
+from lib.harness import check_names
 
 ROOM_MIB = 48  # for the data, of which the log takes 5 at first and 16 soon
 INSIDE = "COPSE_TEST_INSIDE"
@@ -24,6 +25,7 @@ SKIPPED = 77
 def enter(program, disks=1):
     """Starts PROGRAM anew where it may mount, on a small file system that INSIDE names, or with several: 1 and so on in
     that. Gives the exit code."""
+    check_names(sys.argv[1:])
     top = tempfile.mkdtemp(prefix="copse-full-")
     mount = 'mount -t tmpfs -o size=%dm copse-test "$0"' % ROOM_MIB
     for i in range(1, disks + 1 if disks > 1 else 1):

@@ -20,7 +20,7 @@ from discovery import Seeker, ask, listens, new_token, registered
 
 from lib import harness
 from lib.cluster import Cluster, FAST
-from lib.harness import wait_for
+from lib.harness import Skipped, wait_for
 from lib.member import Etcd, Member, Proxy, copse
 from lib.plain_program import plain_program
 from lib.ports import free_port, refusing_port
@@ -587,8 +587,7 @@ def test_pages_of_its_own():
 def over_tls(member):
     """Member and proxies with certificates for clients and for peers; a proxy without them gets nowhere."""
     if not shutil.which("openssl") or not member.program:
-        print("skipped: no openssl, or no etcd")
-        return
+        raise Skipped("no openssl, or no etcd")
     with Cluster(1, member=member) as g:
         certificates = os.path.join(g.top, "certificates")
         tool = os.path.join(os.environ.get("TOP_SRCDIR", os.path.join(HERE, "..", "..", "..")), "tools", "dev-certs")
@@ -637,8 +636,7 @@ def test_over_tls_to_etcd():
 
 def test_etcd_in_front():
     if not Etcd.program:
-        print("skipped: no etcd")
-        return
+        raise Skipped("no etcd")
     with Cluster(1) as g:
         g.start()
         p = EtcdProxy(top=g.top, name="etcd")

@@ -9,6 +9,7 @@ from proxy import proxy_of, replay
 
 from lib import harness, quick_passwords
 from lib.cluster import Cluster
+from lib.harness import Skipped
 from lib.member import Etcd
 
 
@@ -22,14 +23,12 @@ def test_in_front_of_a_member():
 
 def test_in_front_of_etcd():
     if not Etcd.program:
-        print("skipped: no etcd")
-        return
+        raise Skipped("no etcd")
     with Cluster(1, member=Etcd) as g:
         g.all[0].name = "default"
         g.start()
         if not g.all[0].read("/version")["etcdserver"].startswith("3.4."):
-            print("skipped: the responses were recorded from etcd 3.4")
-            return
+            raise Skipped("the responses were recorded from etcd 3.4")
         p = proxy_of(g)
         p.knows(g.all[:1])
         replay(p.url, "--etcd", "--few")

@@ -7,7 +7,7 @@ import signal
 import sys
 
 from lib.cluster import Cluster
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.released_program import released_program
 
 
@@ -46,8 +46,7 @@ def test_an_older_member_is_seen_without_reports():
         *newer, old = cluster.all
         old.program = released_program("54470cf")
         if old.program is None:
-            print("skipped: git does not have commit 54470cf")
-            return
+            raise Skipped("git does not have commit 54470cf")
         cluster.start(*newer)
         cluster.start(old)
 

@@ -24,6 +24,7 @@ import urllib.parse
 import recovery
 
 from lib import forks, harness
+from lib.harness import check_names
 from lib.ports import refusing_port
 
 ODD = {"empty": b"", "quotes": b'"\\/\n\t\x01', "wide": "\u00fc\u2028\U0001f600".encode(), "broken": b"\xff\xfe\xc3",
@@ -534,6 +535,7 @@ def main():
     parser.add_argument("--flips", type=int, default=12 if os.environ.get("COPSE_SANITIZE", "no") == "no" else 2)
     parser.add_argument("names", nargs="*")
     a = parser.parse_args()
+    check_names(a.names, [n[5:] for n in globals() if n.startswith("test_")])
     print("seed %d" % a.seed)
     passed = failed = 0
     for name, test in [(n[5:], t) for n, t in globals().items() if n.startswith("test_")]:

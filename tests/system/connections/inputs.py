@@ -12,7 +12,7 @@ import threading
 from lib import quick_passwords
 from lib.background import Background
 from lib.client import Client
-from lib.harness import PATIENCE_S, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.member import PATIENT, Proxy, copse, environment, free_url
 from lib.released_program import released_program
 from system.connections.relay import Relay
@@ -81,8 +81,7 @@ def least_rights_through_the_proxy():
 def least_rights_at_a_released_server():
     program = released_program("ee633a2")
     if program is None:
-        print("skipped: git does not have ee633a2")
-        return
+        raise Skipped("git does not have ee633a2")
     with Machine(program=program) as m:
         follows_with_the_least_rights(m, m.address)
 

@@ -8,7 +8,7 @@ import sys
 import tempfile
 
 from lib.background import Background
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import PATIENT, copse, environment, free_url
 from lib.plain_program import plain_program
 from system.connections.relay import Relay
@@ -97,8 +97,7 @@ def refusal_that_comes_just_before_a_write():
     """strace holds each write back, so the server's reset arrives while libcurl is about to write."""
     slowly = "strace", "-e", "trace=sendto", "-e", "inject=sendto:delay_enter=300000"
     if not shutil.which("strace") or subprocess.run([*slowly, "true"], capture_output=True, check=False).returncode != 0:
-        print("skipped: strace is not installed, or may not trace")
-        return
+        raise Skipped("strace is not installed, or may not trace")
     with socket.create_server(("127.0.0.1", 0)) as server, tempfile.TemporaryFile() as value:
         value.write(b"v" * 8000000)
         value.seek(0)

@@ -12,6 +12,7 @@ import tempfile
 from writes import Mock
 
 TOP = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
+from lib import harness
 from lib.own_network import NameServer, own_network
 
 CLIENT = os.environ.get("ETCDCTL") or os.path.abspath(os.environ.get("COPSE", "src/copse"))
@@ -91,13 +92,9 @@ def main():
         if not own_network(scratch):
             print("skipped: no network of its own")
             return 77
-        names = NameServer()
-        for case in discovered_over_tls, proxies:
-            case(scratch, names)
-            print("ok   %s" % case.__name__)
+        return harness.run([discovered_over_tls, proxies], sys.argv[1:], args=(scratch, NameServer()))
     finally:
         shutil.rmtree(scratch)
-    return 0
 
 
 if __name__ == "__main__":

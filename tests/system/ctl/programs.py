@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from lib.background import Background, state_of
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import Member
 from lib.plain_program import plain_program
 
@@ -72,8 +72,7 @@ def inherited_children_are_no_part_of_the_job():
 def inherited_children_are_spared_if_the_group_leader_is_outside_the_pid_namespace():
     unshare = ["unshare", "--map-root-user", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
     if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
-        print("skipped: no PID namespace can be made here")
-        return
+        raise Skipped("no PID namespace can be made here")
     # The child ends by itself only after it has said that it is alive.
     script = """cd "$0"; mkfifo go alive
         sh -c '(read -r _ <go; echo spared >alive) & exec "$@"' sh "$@"

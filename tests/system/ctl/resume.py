@@ -14,6 +14,7 @@ import threading
 import time
 from urllib.parse import parse_qs, urlencode, urlsplit
 
+from lib.harness import check_names
 from system.ctl.replay import Api, Failure, PATIENCE_S, PATIENT, Running, plain_program
 
 from lib.member import Member
@@ -480,6 +481,8 @@ def main(cases):
     if not os.access(COPSE, os.X_OK):
         print("no program at " + COPSE)
         return 77
+    check_names(sys.argv[1:], [name for name, _ in cases])
+    cases = [(name, case) for name, case in cases if name in sys.argv[1:] or not sys.argv[1:]]
     failed = []
     jobs = [threading.Thread(target=run, args=(name, case, failed)) for name, case in cases]
     for at in range(0, len(jobs), 4):

@@ -7,6 +7,7 @@ import signal
 import sys
 import termios
 
+from lib.harness import check_names
 from system.ctl.replay import DEAD
 
 CTL = os.environ.get("CTL", "tests/system/ctl/ctl_only")
@@ -88,6 +89,7 @@ def main():
     except OSError as error:
         print("skipped: this system has no terminals to give: %s" % error)
         return 77
+    check_names(sys.argv[1:])
     failed = 0
     for row in ROWS:
         reason = wrong(row)

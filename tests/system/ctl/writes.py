@@ -7,6 +7,7 @@ import os
 import sys
 import threading
 
+from lib import harness
 from system.ctl.replay import DEAD, PATIENCE_S, PATIENT, forks
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
@@ -138,10 +139,8 @@ def main():
     if not os.access(COPSE, os.X_OK):
         print("no program at " + COPSE)
         return 77
-    for case in kept_connection_closed, other_endpoint, answers_that_leave_it_open, refused_by_one, member_is_down, unreachable_endpoint, long_key:
-        case()
-        print("ok   %s" % case.__name__)
-    return 0
+    return harness.run([kept_connection_closed, other_endpoint, answers_that_leave_it_open, refused_by_one, member_is_down,
+                        unreachable_endpoint, long_key], sys.argv[1:])
 
 
 if __name__ == "__main__":

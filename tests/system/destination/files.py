@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from lib.background import Background
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import environment
 from system.pull.machine import RELOAD, Machine, content
 
@@ -87,8 +87,7 @@ def inherited_acl_does_not_widen_a_mode():
         try:
             os.setxattr(m.home, DEFAULT_ACL, acl)
         except OSError as e:
-            print("skipped: no ACLs in the temporary directory:", e)
-            return
+            raise Skipped("no ACLs in the temporary directory: %s" % e) from e
         m.store({"d": {"a": "1"}})
         m.ctl("pull", "/web/d/a", "old")
         m.ctl("pull", "/web/d/a", "ordinary")
@@ -209,8 +208,7 @@ def missing_shell_is_named():
         hide = 'mount -t tmpfs none "$(dirname "$(realpath /bin/sh)")" && exec "$@"'
         words = ["unshare", "-rm", "sh", "-c", hide, "sh"]
         if not shutil.which("unshare") or subprocess.run(words, check=False).returncode != 0:
-            print("skipped: this user cannot have a mount namespace")
-            return
+            raise Skipped("this user cannot have a mount namespace")
         with Background(words + m.ctl_words("pull", "--check", "true", "/web", "dest"), cwd=m.home) as pull:
             assert pull.ended() == 6 and "check needs /bin/sh, which is missing" in pull.text()
 

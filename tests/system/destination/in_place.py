@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 from lib.background import Background
-from lib.harness import run
+from lib.harness import Skipped, run
 from system.pull.machine import RELOAD, Machine, content
 
 FIRST = {"same": b"1", "changed": b"2", "gone": {"d": {"a": b"3"}}, "file": b"4", "directory": {"a": b"5"}}
@@ -47,8 +47,7 @@ def changes_by_itself(mount, dest):
         for name in "image/conf", "upper", "work", "root":
             (m.home / name).mkdir(parents=True)
         if not shutil.which("unshare") or subprocess.run(words + [mount], cwd=m.home, check=False).returncode != 0:
-            print("skipped: this user cannot run:", mount)
-            return
+            raise Skipped("this user cannot run: " + mount)
         script = """%s; d=%s
             "$@" /web/1 $d; cp -r $d first
             "$@" --check false /web/2 $d || cp -r $d refused
@@ -68,8 +67,7 @@ def mount_point():
 
 def volume_of_another_user():
     if os.geteuid() != 0 or not shutil.which("setpriv"):
-        print("skipped: needs root and setpriv")
-        return
+        raise Skipped("needs root and setpriv")
     with Machine() as m:
         m.dest.mkdir()
         os.chown(m.dest, 0, 8)
@@ -78,8 +76,7 @@ def volume_of_another_user():
         # The capability only lets it reach the program and its home.
         user = ["setpriv", "--reuid=7", "--regid=7", "--groups=8", "--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
         if subprocess.run(user + ["true"], check=False).returncode != 0:
-            print("skipped: cannot change the user")
-            return
+            raise Skipped("cannot change the user")
         for tree in FIRST, SECOND:
             m.replace(tree)
             with Background(["env", "ASAN_OPTIONS=detect_leaks=0", *user, *m.ctl_words("pull", "--mode", "440", "/web", "dest")],

@@ -6,7 +6,7 @@ import sys
 import urllib.parse
 
 from lib.background import Background
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import Etcd, Member, environment
 from lib.released_program import released_program
 from system.pull.machine import content
@@ -41,16 +41,14 @@ def this_version():
 def first_release():
     program = released_program("5a1ec76")
     if program is None:
-        print("skipped: git does not have the first release")
-        return
+        raise Skipped("git does not have the first release")
     with Member(program=program) as m:
         files_follow_keys(m)
 
 
 def etcd():
     if Etcd.program is None:
-        print("skipped: etcd is not installed")
-        return
+        raise Skipped("etcd is not installed")
     with Etcd() as m:
         files_follow_keys(m)
 

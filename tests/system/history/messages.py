@@ -5,7 +5,7 @@ import os
 import sys
 
 from lib.cluster import Cluster
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import Member, copse
 from lib.released_program import released_program
 
@@ -64,7 +64,7 @@ def a_message_is_kept_in_log_and_snapshot():
 def a_member_that_is_too_old_is_named():
     program = released_program("ee633a2")
     if program is None:
-        return
+        raise Skipped("git does not have commit ee633a2")
     with Cluster(2) as cluster:
         new, old = cluster.all
         old.program = program

@@ -14,7 +14,7 @@ import tempfile
 from guest import Guest, try_everything
 from lib.client import Client
 from lib.cluster import FAST, Cluster
-from lib.harness import PATIENCE_S, head_of, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, head_of, needs, run, wait_for
 from lib.member import PATIENT, Member, copse, environment
 
 
@@ -128,17 +128,14 @@ def certificates_are_accepted_and_renewed():
         assert p.shell("copse get /a").stdout == "1\n"
         for program, words in (("curl", "-fs --noproxy '*' --cacert first-ca.pem -u %s %s/v2/keys/a" % (p.root, m.url)),
                                ("etcdctl", "%s --ca-file first-ca.pem -u %s --endpoints %s get /a" % (" ".join(PATIENT), p.root, m.url))):
-            if shutil.which(program):
-                done = p.shell("ETCDCTL_API=2 %s %s" % (program, words))
-                assert done.returncode == 0, done
-            else:
-                print("skipped: no " + program)
+            needs(program)
+            done = p.shell("ETCDCTL_API=2 %s %s" % (program, words))
+            assert done.returncode == 0, done
 
 
 def a_client_is_no_member():
     if not shutil.which("openssl"):
-        print("skipped: no openssl")
-        return
+        raise Skipped("no openssl")
     with Prod() as p:
         m, = p.init("m1")
         m.start()

@@ -11,7 +11,7 @@ import sys
 import tempfile
 
 from lib import forks
-from lib.harness import run
+from lib.harness import Skipped, run
 from lib.member import environment
 
 
@@ -57,8 +57,7 @@ def a_new_cluster(top):
     for m, url in ("m1", "10.0.0.1:2380"), ("m2", "[fd00::2]:3001"), ("m3", "0.0.0.0:5000"):
         assert "\nlisten-peer-urls: https://%s\n" % url in files["p/%s/copse.yaml" % m]
     if not shutil.which("openssl"):
-        print("skipped: no openssl")
-        return
+        raise Skipped("no openssl")
     for m, host in ("m1", "ip 10.0.0.1"), ("m2", "ip fd00::2"), ("m3", "hostname db3.example.com"):
         for purpose in "sslserver", "sslclient":
             subprocess.run("openssl verify -x509_strict -purpose %s -verify_%s -CAfile p/ca.pem p/%s/cert.pem" % (purpose, host, m),
@@ -130,8 +129,7 @@ def days_of(top, member):
 
 def hosts_and_days_are_kept(top):
     if not shutil.which("openssl"):
-        print("skipped: no openssl")
-        return
+        raise Skipped("no openssl")
     assert "Apple" not in init(top, "p", "a=h:1,DB_1.example.com,[::1]", "--extra-hosts", "lb,10.0.0.9", "--days", "825").stdout
     init(top, "p", "b=fd00::2,i")
     init(top, "p", "c=j", "--days", "30")
@@ -150,8 +148,7 @@ def hosts_and_days_are_kept(top):
 
 def other_authorities_are_kept(top):
     if not shutil.which("openssl"):
-        print("skipped: no openssl")
-        return
+        raise Skipped("no openssl")
     init(top, "p", "a=h", "b=i", "c=j")
     for name in "second", "third":
         openssl(top, f"req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={name} -out {name}.pem -keyout {name}.key")

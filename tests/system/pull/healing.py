@@ -7,7 +7,7 @@ import sys
 
 from lib.background import Background
 from lib.client import Client
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.ports import free_port
 from system.pull.machine import REPORT, content
 from system.pull.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
@@ -71,8 +71,7 @@ def going_back_restores_modes_and_owners():
 def retired_backend_does_not_block_the_way_back():
     """nginx -t refuses a backend whose file is gone, as it refuses a name that no longer resolves."""
     if not all(map(shutil.which, ("nginx", "jq", "curl"))):
-        print("skipped: nginx, jq or curl is not installed")
-        return
+        raise Skipped("nginx, jq or curl is not installed")
     front = Client("http://127.0.0.1:%d" % free_port())
     template = '"include \\(.pool.x); return \\(.status) \\(.pool.x);"'
     with Service() as m:

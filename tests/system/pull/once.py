@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from lib.background import Background, state_of
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import Etcd, copse, environment
 from system.pull.machine import RELOAD, REPORT, Machine, content
 
@@ -83,8 +83,7 @@ def access_list_is_kept():
         try:
             os.setxattr(m.dest, "system.posix_acl_access", acl)
         except OSError as e:
-            print("skipped: no ACLs in the temporary directory:", e)
-            return
+            raise Skipped("no ACLs in the temporary directory: %s" % e) from e
         m.store("new")
         m.pull()
         assert content(m.dest) == b"new" and os.getxattr(m.dest, "system.posix_acl_access") == acl
@@ -188,8 +187,7 @@ def mount_point_and_full_disk():
         m.dest.mkdir()
         mounted = ["unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o size=128k none dest && eval "$0"']
         if subprocess.run(mounted + ["true"], cwd=m.home, check=False).returncode != 0:
-            print("skipped: this user cannot have a mount namespace")
-            return
+            raise Skipped("this user cannot have a mount namespace")
         script = 'touch f; mount --bind f f; "$@" /web/small f; echo $?; "$@" /web/small dest/f; "$@" /web/large dest/f; echo $? $(cat dest/f; ls dest/.f.copse/new)'
         with Background(mounted + [script, *m.ctl_words("pull")], cwd=m.home) as shell:
             shell.says("is a mount point; pull to another path, and copy from there with --reload\n1\n")
@@ -247,8 +245,7 @@ def report_depends_on_the_fence():
 
 def etcd_is_refused():
     if not Etcd.program:
-        print("skipped: etcd is not installed")
-        return
+        raise Skipped("etcd is not installed")
     with Etcd() as etcd:
         etcd.put("/web/a")
         done = etcd.ctl("pull", "--format", "json", "/web", "-", status=4)

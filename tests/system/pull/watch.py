@@ -16,7 +16,7 @@ import threading
 from lib.background import Background, state_of
 from lib.client import Client
 from lib.cluster import Cluster
-from lib.harness import PATIENCE_S, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.member import PATIENT, Proxy, copse, environment, free_url
 from system.pull.machine import RELOAD, REPORT, Machine, content
 
@@ -210,8 +210,7 @@ def rollback_reaches_every_pull_with_one_reload():
 
 def nginx_follows_pushes_and_survives_a_broken_one():
     if not shutil.which("nginx") or not shutil.which("jq"):
-        print("skipped: nginx or jq is not installed")
-        return
+        raise Skipped("nginx or jq is not installed")
     front, a, b = (free_url()[len("http://"):] for _ in range(3))
     nginx = "nginx -p . -c nginx.conf -e stderr"
     with Machine() as m:

@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import sys
 
-from system.templates.repository import lacks, main
+from system.templates.repository import main
 from system.push.sources import stored
 
 from lib.member import Member
@@ -159,6 +159,7 @@ def test_a_push_to_the_root_cannot_empty_the_store(r):
 
 
 if __name__ == "__main__":
-    if lacks("git"):
+    if not shutil.which("git"):
+        print("skipped: git is not installed")
         sys.exit(77)
     main(globals())

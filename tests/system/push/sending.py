@@ -12,7 +12,7 @@ import threading
 from sources import save, stored
 
 from lib.client import Response
-from lib.harness import run
+from lib.harness import Skipped, run
 from lib.member import Etcd, Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
 from system.rollout.machines import on_a_terminal
@@ -218,8 +218,7 @@ def test_hint_about_history():
 
 def test_etcd_is_refused():
     if not Etcd.program:
-        print("skipped: no etcd")
-        return
+        raise Skipped("no etcd")
     with Etcd() as etcd:
         for _ in "missing", "present":
             assert "it is etcd" in push(etcd, {"a": "1"}, status=4).stderr

@@ -6,7 +6,8 @@ import random
 import shutil
 import subprocess
 
-from system.templates.repository import lacks, main
+from lib.harness import needs
+from system.templates.repository import main
 from system.pull.machine import content
 from system.push.checkouts import commit, write
 
@@ -131,8 +132,7 @@ def test_the_longest_key_wins_and_the_server_has_the_rest(r):
 
 
 def test_git_applies(r):
-    if lacks("git"):
-        return
+    needs("git")
     commit(r.home / "repo", {".gitignore": "*.key\n", "cfg": {"a": "1", "site.key": "secret"}})
     write(r.home, {"sample": "2"})
     done = offline(r, "--git", "--from", "repo/cfg=@", "--from", "sample=@/b", "--format", "env", "@")
@@ -176,8 +176,7 @@ Binary files logo and logo differ
 
 
 def test_patch_takes_the_diff(r):
-    if lacks("patch"):
-        return
+    needs("patch")
     rng = random.Random(1)
 
     def texts():
@@ -239,8 +238,7 @@ def test_warnings_need_no_terminal(r):
 
 
 def test_no_secret_is_shown_without_decrypt(r):
-    if lacks("age"):
-        return
+    needs("age")
 
     def encrypt_all(plain):
         armored = r.encrypt(plain, "--armor").decode()
@@ -282,6 +280,7 @@ def test_wrong_options(r):
 
 
 if __name__ == "__main__":
-    if lacks("jq"):
+    if not shutil.which("jq"):
+        print("skipped: jq is not installed")
         raise SystemExit(77)
     main(globals())

@@ -11,7 +11,7 @@ from system.pull.machine import Machine, content
 from system.push.checkouts import write
 
 from lib.background import Background
-from lib.harness import wait_for
+from lib.harness import Skipped, wait_for
 from lib.member import PATIENT, environment
 
 PULL = "pull", "--config-file", "web.yaml"
@@ -57,8 +57,7 @@ def test_host_is_the_short_name_of_the_machine(r):
     def named(name, *words):
         return ["unshare", "-ru", "sh", "-c", 'hostname "$0" && exec "$@"', name, *words]
     if subprocess.run(["sh", "-c", shlex.join(named("a", "true"))], capture_output=True, check=False).returncode != 0:
-        print("skipped: no namespace for a host name")
-        return
+        raise Skipped("no namespace for a host name")
     wanted = store_for(r, "lb2")
     settle(r, BY_HOST)
     with Background(named("lb2.example.com", *r.member.ctl_words(*PULL, "--watch")), cwd=r.home, env=r.env) as pull:

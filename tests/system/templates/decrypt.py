@@ -3,8 +3,8 @@
 import json
 import pathlib
 
-from lib.harness import wait_for
-from system.templates.repository import lacks, main
+from lib.harness import needs, wait_for
+from system.templates.repository import main
 from system.pull.machine import content
 
 ARMOR = "-----BEGIN AGE ENCRYPTED FILE-----\n"
@@ -100,8 +100,7 @@ def test_a_copied_secret_is_not_among_the_templates(r):
 
 
 def test_plain_text_is_only_in_the_destination(r):
-    if lacks("age", "age-keygen"):
-        return
+    needs("age", "age-keygen")
     plain = b"correct-horse-battery"
     r.ctl("history", "--keep", "1h", "@/cfg")
     (r.home / "repo/t").mkdir(parents=True)

@@ -5,8 +5,8 @@ import shlex
 import shutil
 import subprocess
 
-from lib.harness import wait_for
-from system.templates.repository import lacks, main
+from lib.harness import Skipped, needs, wait_for
+from system.templates.repository import main
 from system.pull.machine import content
 
 PYTHON = "/usr/bin/python3"  # Debian's has python3-jinja2
@@ -27,12 +27,11 @@ AS_J2 = [
 ]
 
 
-def lacks_jinja():
+def needs_jinja():
     found = shutil.which(PYTHON) and subprocess.run([PYTHON, "-Ic", "import importlib.util as u; exit(not u.find_spec('jinja2'))"],
                                                     check=False).returncode == 0
     if not found:
-        print("skipped: python3-jinja2 is not installed")
-    return not found
+        raise Skipped("python3-jinja2 is not installed")
 
 
 def use_programs(r, **scripts):
@@ -52,8 +51,8 @@ def rendered(r, values, templates):
 
 
 def test_the_output_is_that_of_j2(r):
-    if lacks("j2") or lacks_jinja():
-        return
+    needs("j2")
+    needs_jinja()
     parts = {"_%d" % i: text for i, text in enumerate(AS_J2)}
     r.store({"a.yaml": json.dumps(VALUES), **{"t/" + name: text for name, text in {**PARTS, **parts}.items()},
              "t/all.j2": "\ufeff" + "|".join("{%% include '%s' %%}" % name for name in parts) + "\n\n"})
@@ -61,8 +60,7 @@ def test_the_output_is_that_of_j2(r):
 
 
 def test_a_number_stays_a_number_and_prints_as_written(r):
-    if lacks_jinja():
-        return
+    needs_jinja()
     wanted = {
         "{{ weight * 3 }} {{ weight + 1 }} {{ weight > 1 }} {{ weight == 2 }} {{ weight is number }}": "6.0 3.0 True True True",
         "{{ 'on' if zero else 'off' }} {{ big + 1 }} {{ [weight, v, 10]|sort }}": "off 9007199254740994 [1.10, 2.0, 10]",
@@ -79,16 +77,14 @@ def test_a_number_stays_a_number_and_prints_as_written(r):
 
 
 def test_a_key_wins_over_a_method_and_no_template_changes_the_values_of_another(r):
-    if lacks_jinja():
-        return
+    needs_jinja()
     wanted = {"{{ a.items }} {{ a.values.x }} {{ a.items()|length }}": "[1] 2 2", "{% do a.items.append(2) %}{{ a.items }}": "[1, 2]",
               "{{ a.items }}": "[1]"}
     assert rendered(r, "a: {items: [1], values: {x: 2}}", wanted) == wanted
 
 
 def test_an_error_names_template_and_line(r):
-    if lacks_jinja():
-        return
+    needs_jinja()
     r.store({"a.yaml": "a: {b: hunter2}", "t/a.j2": "good", "t/_part": "\n\n{{ nope }}", "t/_broken": "\n\n\n{% if %}"})
     for text, line, said in [
         ("\n{{ nope }}", 2, "b.j2:2: UndefinedError: 'nope' is undefined"),
@@ -108,8 +104,7 @@ def test_an_error_names_template_and_line(r):
 
 def test_many_templates_keep_their_order_and_their_errors(r):
     """A forked child renders every second one."""
-    if lacks_jinja():
-        return
+    needs_jinja()
     templates = {"%d {{ env('COPSE_TEMPLATE') }} {{ 'x' * %d }}" % (i, i * 5000): "%d ./%02d.j2 %s" % (i, i, "x" * i * 5000) for i in range(40)}
     assert rendered(r, "a: 1", templates) == templates
     for name in "30.j2", "21.j2":
@@ -122,16 +117,14 @@ def test_many_templates_keep_their_order_and_their_errors(r):
 
 
 def test_no_template_is_imported_as_a_module(r):
-    if lacks_jinja():
-        return
+    needs_jinja()
     r.env["PYTHONPATH"] = "."
     r.store({"a.yaml": "a: 1", "t/a.j2": "{{ a|pprint }}", **{"t/%s.py" % name: "exit(3)" for name in ("jinja2", "json", "pprint")}})
     assert r.delivered(*TEMPLATES)["a"] == b"1"
 
 
 def test_one_python_renders_all_and_is_remembered(r):
-    if lacks_jinja():
-        return
+    needs_jinja()
     use_programs(r, python3='exec %s -S "$@"' % PYTHON, python3_='exec %s "$@"' % PYTHON)  # -S: without packages
     r.store({"a.yaml": "a: 1", **{"t/%d.j2" % i: "{{ a }}" for i in range(20)}})
     with r.watch(*TEMPLATES) as pull:
@@ -142,8 +135,8 @@ def test_one_python_renders_all_and_is_remembered(r):
 
 
 def test_j2_is_used_if_no_python_has_jinja(r):
-    if lacks("j2") or lacks_jinja():
-        return
+    needs("j2")
+    needs_jinja()
     use_programs(r, python3='exec %s -S "$@"' % PYTHON, j2='exec %s "$@"' % shutil.which("j2"))
     r.store({"a.yaml": "a: {}\nv: 1.10", "t/a.j2": "{{ v }} {{ a.items }}"})
     r.warns(["@/a.yaml:2: jq, j2 and --render get this number as a string", "@/t/a.j2: the output has <built-in method"], *TEMPLATES)

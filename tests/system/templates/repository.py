@@ -4,7 +4,6 @@ import json
 import os
 import pathlib
 import pty
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -14,13 +13,6 @@ from lib.harness import PATIENCE_S, run
 from lib.member import Member, environment
 from lib.plain_program import plain_program
 from system.pull.machine import content
-
-
-def lacks(*programs):
-    missing = [name for name in programs if shutil.which(name) is None]
-    if missing:
-        print("skipped: %s is not installed" % missing[0])
-    return bool(missing)
 
 
 class Repository:

@@ -8,10 +8,10 @@ import sys
 
 from lib.background import Background
 from lib.client import Client
-from lib.harness import run, wait_for
+from lib.harness import needs, run, wait_for
 from lib.member import Member, environment
 from lib.ports import free_port
-from system.templates.repository import Repository, lacks
+from system.templates.repository import Repository
 from system.pull.machine import content
 
 NGINX_CONF = """daemon off; pid nginx.pid; error_log stderr;
@@ -65,8 +65,7 @@ def push(r, files):
 
 
 def nginx_with_jinja_age_and_an_account():
-    if lacks("nginx", "j2", "age", "age-keygen", "openssl"):
-        return
+    needs("nginx", "j2", "age", "age-keygen", "openssl")
     with Member() as m:
         r, port = Repository(m), free_port()
         key = subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=site -keyout - -out site.crt "
@@ -104,8 +103,7 @@ def nginx_with_jinja_age_and_an_account():
 
 
 def haproxy_with_jq():
-    if lacks("haproxy", "jq"):
-        return
+    needs("haproxy", "jq")
     with Member() as m:
         r, port = Repository(m), free_port()
         m.put("/services/web/a", "127.0.0.1:%d" % m.port)
@@ -120,8 +118,7 @@ def haproxy_with_jq():
 
 
 def prometheus_accepts_merged_layers():
-    if lacks("promtool"):
-        return
+    needs("promtool")
     with Member() as m:
         r = Repository(m)
         push(r, {"prometheus.yml": PROMETHEUS, "prod.yml": "global: {external_labels: {stage: prod}}"})

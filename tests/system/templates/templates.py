@@ -4,8 +4,8 @@ import json
 import shutil
 import signal
 
-from lib.harness import wait_for
-from system.templates.repository import lacks, main
+from lib.harness import needs, wait_for
+from system.templates.repository import main
 from system.pull.machine import content
 
 SHELL = "--render", 'sh "$COPSE_TEMPLATE"'
@@ -13,15 +13,13 @@ HINT = "; its output is on standard error, or in the machine's log"
 
 
 def test_one_jinja_template_gets_types(r):
-    if lacks("j2"):
-        return
+    needs("j2")
     r.store({"a.yaml": "tls: false\nversion: 1.10\nport: 80", "t.j2": "{% if tls %}ssl on;{% endif %}{{ version }} {{ port + 1 }} {{ tls|tojson }}\n"})
     assert r.printed("--template", "@/t.j2", "@/a.yaml") == "1.10 81 false\n"
 
 
 def test_a_directory_of_templates(r):
-    if lacks("j2", "jq"):
-        return
+    needs("j2", "jq")
     r.store({"a.yaml": "name: é", "t/_lib.jq": 'def hello: "hello " + .name;', "t/_parts/head": "head", "t/sub/a b.jq": 'include "_lib"; hello',
              "t/-site.conf.j2": '{% include "_parts/head" %} {{ name }}', "t/logo": b"\xff\0", "t/copied.yaml": "a: [", "t/empty": {}})
     assert r.delivered("--template", "@/t", "@/a.yaml") == {
@@ -29,8 +27,7 @@ def test_a_directory_of_templates(r):
 
 
 def test_jq_without_an_expression_does_not_deliver_all_values(r):
-    if lacks("jq"):
-        return
+    needs("jq")
     r.store({"a.yaml": "password: hunter2"})
     for text in "", " \r\n", "# .password", 'def f: "#\\(")#")";  # later\n', 'include "_lib";':
         r.store({"t.jq": text})
@@ -41,8 +38,7 @@ def test_jq_without_an_expression_does_not_deliver_all_values(r):
 
 
 def test_null_from_jq_is_refused_or_gets_a_warning(r):
-    if lacks("jq"):
-        return
+    needs("jq")
     r.store({"a.yaml": "password: x", "only.jq": ".pasword", "t/a.jq": '"log /dev/null nullable", "password \\(.pasword)"'})
     r.fails(1, '"@/only.jq": jq printed only null', "--allow-empty", "--template", "@/only.jq", "@/a.yaml")
     r.fails(1, "jq printed only null", "--typed", "--render", "jq -r .pasword", "@/a.yaml")
@@ -53,9 +49,9 @@ def test_a_number_that_arrives_as_a_string_gets_a_warning(r):
     r.store({"a.yaml": "a: 0.5\nb: 2.0\nc: '1.10'", "t.jq": ".b"})
     warning = "@/a.yaml:2: jq, j2 and --render get this number as a string"
     r.warns([warning], "--typed", "--render", "cat", "@/a.yaml")
-    if not lacks("jq"):
-        r.warns([warning], "--template", "@/t.jq", "@/a.yaml")
-        assert content(r.dest) == b"2.0\n"
+    needs("jq")
+    r.warns([warning], "--template", "@/t.jq", "@/a.yaml")
+    assert content(r.dest) == b"2.0\n"
 
 
 def test_a_template_with_another_suffix_gets_a_warning(r):

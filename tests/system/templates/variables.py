@@ -5,6 +5,7 @@ import json
 import subprocess
 import sys
 
+from lib.harness import Skipped
 from system.templates.repository import main
 from system.pull.machine import content
 
@@ -33,9 +34,8 @@ def assert_reads(r, reader, command, values):
     r.delivered(*ENV, "@/a.json")
     done = subprocess.run(["env", *command], cwd=r.home, capture_output=True, check=False)
     if done.returncode in (77, 127):
-        print("skipped: %s is not installed" % reader)
-    else:
-        assert done.returncode == 0 and wanted.items() <= json.loads(done.stdout).items(), done
+        raise Skipped("%s is not installed" % reader)
+    assert done.returncode == 0 and wanted.items() <= json.loads(done.stdout).items(), done
 
 
 def test_single_quotes_save_an_escape(r):
