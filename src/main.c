@@ -3,7 +3,9 @@
 #include "base/env.h"
 #include "base/name_service.h"
 #include "cli/admin/admin.h"
+#include "cli/complete.h"
 #include "cli/ctl.h"
+#include "server/serve/options_show.h"
 #include "server/serve/serve.h"
 #include "server/serve/version.h"
 
@@ -74,6 +76,10 @@ int main(int argc, char **argv)
     }
     const char *called = argc > 0 ? base_name(argv[0]) : "copse";
     const char *word = argc > 1 ? argv[1] : "";
+    if (strcmp(word, "__complete") == 0) {
+        complete_print(argv + 2, argc - 2, options_next_flag);
+        return end(0);
+    }
     if (strcmp(called, "etcdctl") == 0)
         return end(ctl_main(argc, argv, admin_main));
     if (strcmp(called, "etcd") == 0)
@@ -84,6 +90,10 @@ int main(int argc, char **argv)
         serve_main(argc - 1, argv + 1);
     if (argc == 2 && (is(word, "help", "h") || is(word, "--help", "-h")))
         return end(help());
+    if (argc == 3 && is(word, "help", "h") && strcmp(argv[2], "etcd-flags") == 0) {
+        options_help_etcd(stdout);
+        return end(0);
+    }
     if (argc == 2 && (is(word, "--version", "-version") || is(word, "-v", "--v") ||
                       strcmp(word, "version") == 0)) {
         version_print(stdout);

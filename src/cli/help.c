@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-static const struct opt_def help_def = {
+const struct opt_def help_option = {
     .name = "help", .alias = "h", .kind = OPT_BOOL, .text = "show help"};
-static const struct opt_def version_def = {
+const struct opt_def version_option = {
     .name = "version", .alias = "v", .kind = OPT_BOOL, .text = "print the version"};
 
 /* "--output simple, -o simple" */
@@ -128,8 +128,8 @@ void help_global_options(struct buf *out)
 
     for (; n < commands_options_count; n++)
         defs[n] = &commands_options[n];
-    defs[n++] = &help_def;
-    defs[n++] = &version_def;
+    defs[n++] = &help_option;
+    defs[n++] = &version_option;
     add_options(out, defs, n);
 }
 
@@ -181,7 +181,7 @@ void help_command(struct buf *out, const char *program, const struct ctl_command
 void help_group(struct buf *out, const char *program, const struct ctl_command *group,
                 bool as_program)
 {
-    const struct opt_def *defs[] = {&help_def};
+    const struct opt_def *defs[] = {&help_option};
 
     add_title(out, program, NULL, group);
     if (as_program)

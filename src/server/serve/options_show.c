@@ -1,4 +1,6 @@
 /* options_show: the table for people: --help, and a configuration file of all settings. */
+#include "server/serve/options_show.h"
+
 #include "server/serve/options_priv.h"
 
 static const char *const headings[GROUPS] = {
@@ -30,22 +32,49 @@ static void help_row(FILE *out, const struct option_def *d)
     fputc('\n', out);
 }
 
+static void help_groups(FILE *out, enum option_group first, enum option_group end)
+{
+    for (enum option_group g = first; g < end; g++) {
+        fprintf(out, "\n%s:\n", headings[g]);
+        for (size_t i = 0; i < options_count; i++)
+            if (options_table[i].group == g)
+                help_row(out, &options_table[i]);
+    }
+}
+
 void options_help(FILE *out, const char *program)
 {
     fprintf(out,
             "%s serves the etcd v2 API.\n\nusage: %s [serve] [flags]     start a member\n"
             "       %s COMMAND [...]       be a client; %s help lists the commands\n",
             program, program, program, program);
-    for (enum option_group g = 0; g < GROUPS; g++) {
-        fprintf(out, "\n%s:\n", headings[g]);
-        for (size_t i = 0; i < options_count; i++)
-            if (options_table[i].group == g)
-                help_row(out, &options_table[i]);
+    help_groups(out, 0, GROUP_IDLE);
+    fprintf(
+        out,
+        "\nA flag can also be set as COPSE_FLAG_NAME or ETCD_FLAG_NAME in the environment, "
+        "or as flag-name in a\nconfiguration file; the command line wins over the "
+        "environment, and that over the file.\n\n"
+        "`copse help etcd-flags` lists the flags of etcd that have no effect or are refused.\n");
+}
+
+void options_help_etcd(FILE *out)
+{
+    fputs("`copse serve --help` lists the flags that have an effect.\n", out);
+    help_groups(out, GROUP_IDLE, GROUPS);
+}
+
+bool options_next_flag(size_t *row, const char **flag, const char **argument, const char **text)
+{
+    while (*row < options_count) {
+        const struct option_def *d = &options_table[(*row)++];
+        if (d->group < GROUP_IDLE) {
+            *flag = d->flag;
+            *argument = d->argument;
+            *text = d->text;
+            return true;
+        }
     }
-    fprintf(out,
-            "\nA flag can also be set as COPSE_FLAG_NAME or ETCD_FLAG_NAME in the environment, "
-            "or as flag-name in a\nconfiguration file; the command line wins over the "
-            "environment, and that over the file.\n");
+    return false;
 }
 
 /* As YAML reads it back: what is more than a plain word stands in quotes. */

@@ -140,11 +140,11 @@ def pages_give_what_they_say():
 
 def all_flags_of_etcd_are_known():
     def flags(*words):
-        done = subprocess.run([*words, "--help"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S)
+        done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S)
         return set(re.findall(r"^ *--([a-z0-9-]+)", done.stdout, re.M))
     if not shutil.which("etcd"):
         raise Skipped("etcd is not installed")
-    missing = flags("etcd") - flags(os.environ["COPSE"], "serve")
+    missing = flags("etcd", "--help") - flags(os.environ["COPSE"], "serve", "--help") - flags(os.environ["COPSE"], "help", "etcd-flags")
     assert not missing, missing
 
 

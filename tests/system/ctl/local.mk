@@ -30,3 +30,6 @@ SINGLE_THREADED_TESTS += %D%/history.py
 # where copse does more than etcdctl
 dist_check_SCRIPTS += %D%/beyond_etcdctl.py
 SINGLE_THREADED_TESTS += %D%/beyond_etcdctl.py
+# the Tab key in three shells
+dist_check_SCRIPTS += %D%/completion.py
+PLAIN_TESTS += %D%/completion.py

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
-"""The help texts, the man pages and the completions of the three shells name the same commands and options. The bash one is
-also tried: on options, and on keys of a server. Standard library only; the program is $COPSE, or src/copse, the sources
-are in $TOP_SRCDIR."""
+"""The help texts, the man pages and the completion name the same commands and options. Standard library only; the program is
+$COPSE, or src/copse, the sources are in $TOP_SRCDIR."""
 import os
 import re
 import shutil
@@ -9,9 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-from system.ctl.replay import DEAD, Api, forks
-
-from lib.member import Member
+from system.ctl.replay import DEAD, forks
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 SOURCE = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
@@ -93,50 +90,9 @@ def of_manuals():
     return options
 
 
-def of_bash(commands):
-    """Long names only; the table is asked."""
-    options = {}
-    for command in commands:
-        shown = bash('_copse_options "$@"', *command.split())
-        options[command] = spelled(shown.split())
-    return options
-
-
-def of_fish(commands):
-    options = {command: set() for command in commands}
-    for line in read("contrib", "completion", "fish", "copse.fish").splitlines():
-        names = spelled(a + b for a, b in re.findall(r" -(?:l ([a-z0-9-]+)|s (\w))", line.split(" -d ")[0]))
-        at = re.search(r"-n '(?:__copse_at \"?([a-z -]+?)\"?|(__copse_none))' ", line)
-        if names and at:
-            options.setdefault(at.group(1) or "", set()).update(names)
-    return options
-
-
-def of_zsh(commands):
-    text = read("contrib", "completion", "zsh", "_copse")
-    options = {command: set() for command in commands}
-
-    def take(command, part):
-        for names in re.findall(r"(?:'\([^)]*\)'\{([^}]*)\}|'\*?(--?[A-Za-z0-9-]+)\[)", part):
-            options.setdefault(command, set()).update(spelled((names[0] or names[1]).split(",")))
-
-    table = re.search(r"^_copse_arguments\(\).*?^\}", text, re.M | re.S).group(0)
-    for command, part in re.findall(r"^        '?([a-z-]+(?: [a-z]+)?)'?\)\n(.*?);;", table, re.M | re.S):
-        take(command, part)
-    take("", text[text.rindex("_arguments -C"):])
-    return options
-
-
-def bash(script, *words):
-    path = os.path.join(SOURCE, "contrib", "completion", "bash", "copse")
-    return subprocess.run(["bash", "-c", '. "$0"; compopt() { :; }; %s' % script, path] + list(words),
-                          stdin=subprocess.DEVNULL, capture_output=True, text=True, check=True).stdout
-
-
-def complete(*words):
-    """What the bash completion offers for the last of the words."""
-    return bash('COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); _copse; [ ${#COMPREPLY[@]} = 0 ] || printf "%s\\n" "${COMPREPLY[@]}"',
-                *words).splitlines()
+def offered(*words):
+    """The words that the shells are told to offer for the last of WORDS."""
+    return [line.split("\t")[0] for line in forks.run([COPSE, "__complete", *words]).stdout.splitlines()[1:]]
 
 
 class Count:
@@ -153,58 +109,16 @@ class Count:
 
 
 def compare(count, told):
-    long_only = {command: {o for o in names if len(o) > 1 or o == "p"} - {"rw"} for command, names in told.options.items()}
-    everywhere = {"serve", "help"}
-    sources = [("man page", of_manuals(), told.options), ("fish completion", of_fish(told.options), told.options),
-               ("zsh completion", of_zsh(told.options), told.options)]
-    if shutil.which("bash"):
-        sources.append(("bash completion", of_bash(told.options), long_only))
-        count.same("bash: commands", sorted(set(told.names) | everywhere), sorted(bash("_copse_commands").split()))
-        for group, subs in told.groups.items():
-            count.same("bash: %s" % group, sorted(subs), sorted(bash('_copse_commands "$1"', group).split()))
-    for name, options, wanted in sources:
-        count.same(name + ": commands with options", sorted(wanted), sorted(options))
-        for command, want in wanted.items():
-            count.same("%s: options of %r" % (name, command), sorted(want), sorted(options.get(command, set())))
-    fish, zsh = (read("contrib", "completion", *path) for path in (("fish", "copse.fish"), ("zsh", "_copse")))
-    count.same("fish: commands", sorted(set(told.names) | everywhere),
-               sorted(re.findall(r"^complete -c copse -n __copse_none -a (\S+)", fish, re.M)))
-    listed = zsh[zsh.index("    commands=("):zsh.index("    local before")]
-    count.same("zsh: commands", sorted(set(told.names) | everywhere), sorted(re.findall(r"'([a-z-]+):", listed)))
+    manuals = of_manuals()
+    count.same("man page: commands with options", sorted(told.options), sorted(manuals))
+    for command, want in told.options.items():
+        count.same("man page: options of %r" % command, sorted(want), sorted(manuals.get(command, set())))
+        count.same("completion: options of %r" % command, sorted(want), sorted(spelled(offered(*command.split(), "-"))))
+    count.same("completion: commands", sorted({*told.names, "serve", "help"}), sorted(offered("")))
     for group, subs in told.groups.items():
-        count.same("fish: %s" % group, sorted(subs), sorted(re.findall(r"'__copse_group %s' -a (\S+)" % group, fish)))
-        part = re.search(r"^        %s\)\n            subs=\((.*?)\) ;;" % group, zsh, re.M | re.S).group(1)
-        count.same("zsh: %s" % group, sorted(subs), sorted(re.findall(r"'([a-z]+):", part)))
-
-
-def try_bash(count, url):
-    api = Api(url)
-    for key in ("/dir/one", "/dir/two%20words", "/k"):
-        api.ask("PUT", "/v2/keys" + key, "value=1")
-    at = [COPSE, "--no-sync", "--endpoint", url, "-o", "json"]
-    for words, want in [
-            ([COPSE, "update"], ["update", "updatedir"]),
-            ([COPSE, "user", "re"], ["remove", "revoke"]),
-            ([COPSE, "role", "grant", "--re"], ["--read", "--readwrite"]),
-            ([COPSE, "--output", "e"], ["extended"]),
-            (at + ["get", "/"], ["/dir/", "/k"]),
-            (at + ["get", "/dir/"], ["/dir/one", "/dir/two\\ words"]),
-            (at + ["watch", "--after-index", "7", "di"], ["dir/"]),
-            (at + ["push", "--delete", "/etc/os-rel"], ["/etc/os-release"]),
-            (at + ["push", "--format", "raw", "file", "/d"], ["/dir/"]),
-            (at + ["pull", "--mode", "600", "/k", "/etc/os-rel"], ["/etc/os-release"]),
-            (at + ["user", "add", "ci", "--write", "/d"], ["/dir/"]),
-            (at + ["set", "/k", ""], []),
-            (at + ["cluster-health", ""], []),
-            ([COPSE, "--endpoints", DEAD, "get", "/"], []),
-            ([COPSE, "serve", "--data-d"], ["--data-dir"]),
-            ([COPSE, "v"], ["verify"]),
-            ([COPSE, "backup", "--b"], ["--backup-dir", "--backup-wal-dir"]),
-            ([COPSE, "dump", "/us"], ["/usr"]),
-            ([COPSE, "restore", "--data-dir", "/us"], ["/usr"]),
-            ([COPSE, "restore", "/etc/os-rel"], ["/etc/os-release"]),
-            ([COPSE, "serve", "--config-file", "/etc/os-rel"], ["/etc/os-release"])]:
-        count.same("bash: " + " ".join(words[1:]), want, complete(*words))
+        count.same("completion: %s" % group, sorted([*subs, "help"]), sorted(offered(group, "")))
+    count.same("completion: serve", sorted(re.findall(r"^  (--\S+)", forks.run([COPSE, "serve", "--help"]).stdout, re.M)),
+               sorted(offered("serve", "-")))
 
 
 def misspell(count, told):
@@ -238,9 +152,6 @@ def main():
         misspell(count, told)
     finally:
         shutil.rmtree(links)
-    if shutil.which("bash"):
-        with Member(program=COPSE) as server:
-            try_bash(count, server.url)
     print("%d passed, %d failed" % (count.passed, count.failed))
     return 1 if count.failed else 0
 

@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""The Tab key in bash, zsh and fish, on a terminal, with the scripts of contrib/completion and the keys of a server."""
+import os
+import pty
+import select
+import shutil
+import subprocess
+import sys
+import tempfile
+
+from lib.harness import PATIENCE_S, needs, run
+from lib.member import Member
+from system.ctl.replay import DEAD, Api
+
+SCRIPTS = os.path.join(os.environ["TOP_SRCDIR"], "contrib", "completion")
+# A line as it is typed, then | and what Tab adds. ASK is copse with the address of the server.
+LINES = r"""
+copse v|erify
+copse updated|ir
+copse user rem|ove
+copse help rollb|ack
+copse user help pa|sswd
+copse --no-s|ync
+copse role grant --readw|rite
+copse backup --backup-w|al-dir
+copse serve --data-d|ir
+copse rm --dir --di|
+copse push --exclude a --excl|ude
+copse --output e|xtended
+copse --output=e|xtended
+copse push --format y|aml
+copse pull --format y|
+ASK get /d|ir/
+ASK get /dir/o|ne
+ASK get /dir/t|wo\ words
+ASK get /dir/two\ w|ords
+ASK get /dir/a:|b
+ASK -o json watch --after-index 7 /d|ir/
+ASK push --delete sett|ings.yaml
+ASK push --format raw file /d|ir/
+ASK pull --mode 600 /k sett|ings.yaml
+ASK pull --layer /d|ir/
+ASK pull --layer=/d|ir/
+ASK rollout /d|ir/
+ASK export /k /d|ir/
+ASK user add ci --write /d|ir/
+ASK role grant ci --write --pa|th
+ASK set /k /d|
+ASK cluster-health /d|
+ASK lock /k -- cops|e
+ASK lock /k -- cat sett|ings.yaml
+ASK lock /k -- cat --tt|
+copse --endpoints DEAD get /d|
+copse --ca-file sett|ings.yaml
+copse init st|ate/
+copse dump st|ate/
+copse restore --data-dir s|tate/
+copse restore sett|ings.yaml
+copse serve --config-file sett|ings.yaml
+""".strip().splitlines()
+WITHOUT_SLASH = ["ASK get di|r/"]
+
+
+def press_tab(server, shell, setup, lines):
+    """SETUP loads the completion, and makes Ctrl-T print the line between << and >> and clear it."""
+    needs(shell[0])
+    with tempfile.TemporaryDirectory() as home:
+        for folder in "bin", "state":
+            os.mkdir(os.path.join(home, folder))
+        os.symlink(os.environ["COPSE"], os.path.join(home, "bin", "copse"))
+        for name, text in ("settings.yaml", ""), ("rc", setup):
+            with open(os.path.join(home, name), "w", encoding="utf-8") as f:
+                f.write(text)
+        ours, theirs = pty.openpty()
+        env = {"HOME": home, "PATH": home + "/bin:/usr/bin:/bin", "TERM": "xterm", "COLUMNS": "500", "LANG": "C.UTF-8"}
+        os.makedirs(home + "/.local/share/fish/generated_completions")  # or fish reads all manual pages, in the background
+        with subprocess.Popen(["setsid", "--ctty", shutil.which(shell[0]), *shell[1:]], stdin=theirs, stdout=theirs, stderr=theirs,
+                              cwd=home, env=env) as process:
+            os.close(theirs)
+
+            def read_until(end):
+                data = b""
+                while end not in data:
+                    assert select.select([ours], [], [], PATIENCE_S)[0], data
+                    data += os.read(ours, 4096)
+                return data.split(end)[0].decode()
+
+            try:
+                os.write(ours, b"source ./rc\n")
+                read_until(b"ready>")
+                wrong = []
+                for line in lines:
+                    line = line.replace("ASK", "copse --no-sync --endpoint " + server.url).replace("DEAD", DEAD)
+                    os.write(ours, line.split("|")[0].encode() + b"\t\x14")
+                    got = read_until(b">>").split("<<")[-1]
+                    if got.rstrip() != line.replace("|", "") or got.endswith("/ "):
+                        wrong.append((line, got))
+                assert not wrong, wrong
+            finally:
+                process.kill()
+                os.close(ours)
+
+
+def bash(server):
+    press_tab(server, ["bash", "--norc"], f"""PS1='ready> '; source {SCRIPTS}/bash/copse
+        bind -x '"\\C-t": echo "<<$READLINE_LINE>>"; READLINE_LINE='""", LINES + WITHOUT_SLASH)
+
+
+def zsh(server):
+    press_tab(server, ["zsh", "-f"], f"""PS1='ready> '; fpath=({SCRIPTS}/zsh $fpath); autoload compinit; compinit -u -D
+        show() {{ print -r "<<$BUFFER>>"; BUFFER=; }}; zle -N show; bindkey '^T' show
+        unsetopt auto_remove_slash""", LINES + WITHOUT_SLASH)
+
+
+def fish(server):
+    press_tab(server, ["fish", "--no-config"], f"""function fish_prompt; echo 'ready> '; end; source {SCRIPTS}/fish/copse.fish
+        set fish_autosuggestion_enabled 0; bind \\ct 'echo "<<"(commandline)">>"; commandline ""'""", LINES)
+
+
+def main():
+    with Member() as server:
+        for key in "/dir/one", "/dir/two%20words", "/dir/a:b", "/k":
+            Api(server.url).ask("PUT", "/v2/keys" + key, "value=1")
+        return run([bash, zsh, fish], sys.argv[1:], args=(server,))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
