@@ -7,6 +7,7 @@
 #include "cli/httpc/http_priv.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -84,6 +85,11 @@ void http_wake_on(struct http *h, int fd)
     h->wake_fd = fd;
 }
 
+bool http_pause(const struct http *h, int pause_ms)
+{
+    return poll(&(struct pollfd){.fd = h->wake_fd, .events = POLLIN}, 1, pause_ms) <= 0;
+}
+
 void http_reply_fini(struct http_reply *r)
 {
     if (r->stream != NULL) {
@@ -98,6 +104,7 @@ void http_reply_fini(struct http_reply *r)
     buf_fini(&r->pulse);
     buf_fini(&r->lacks);
     buf_fini(&r->location);
+    buf_fini(&r->retry_after);
     buf_fini(&r->warning);
     *r = (struct http_reply){0};
 }

@@ -48,7 +48,7 @@ struct http_reply {
     struct buf cluster_id, etcd_index; /* X-Etcd-…; empty when absent */
     struct buf etag;
     struct buf at, pulse, lacks; /* X-Copse-… */
-    struct buf location;
+    struct buf location, retry_after;
     struct buf warning; /* the header, as it came */
 };
 
@@ -58,6 +58,8 @@ struct http *http_new(const struct http_tls *tls);
 void http_end_with_reader(struct http *h);
 /* Calls and waits for lines fail with FAIL_WOKEN while FD is readable. -1 ends that. */
 void http_wake_on(struct http *h, int fd);
+/* Waits for that time. Returns false if the descriptor of http_wake_on has ended it. */
+bool http_pause(const struct http *h, int pause_ms);
 void http_free(struct http *h);
 /* 0, or ERR_NET with F set; OUT (zeroed or used before) is emptied first and to be finished by the
  * caller. */

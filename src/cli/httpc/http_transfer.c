@@ -89,6 +89,7 @@ static size_t take_header(char *bytes, size_t size, size_t n, void *ctx)
         !take_field(line, "X-Etcd-Cluster-Id", &t->reply->cluster_id) &&
         !take_field(line, "ETag", &t->reply->etag) &&
         !take_field(line, "X-Copse-At", &t->reply->at) &&
+        !take_field(line, "Retry-After", &t->reply->retry_after) &&
         !take_field(line, "Location", &t->reply->location))
         take_field(line, "Warning", &t->reply->warning);
     if (line.len <= 2 && status >= 200)
