@@ -237,23 +237,34 @@ static int send_read(struct session *s, const struct opts *o, const char *key, s
     return rc;
 }
 
-/* An old value with a warning is more useful during an outage than none. */
+/* After a read that ended with RC: whether no member has served it, and there is time for another. */
+static bool may_read_again(struct session *s, int rc)
+{
+    if (rc == 0 || s->client.last_status != 0)
+        return false;
+    if (!opts_get(s->global, "total-timeout")->set)
+        session_start_clock(s);
+    return client_has_time(&s->client);
+}
+
+/* An old value with a warning is more useful during an outage than none. Silence says nothing
+ * about the majority, so a slow member is asked twice. */
 static int read_latest(struct session *s, const struct opts *o, const char *key,
                        struct http_reply *reply, struct fail *f)
 {
     int rc = send_read(s, o, key, SPAN(""), READ_LATEST, reply, f);
 
-    if (rc == 0 || s->client.last_status != 0)
+    if (f->cause == FAIL_SILENT && may_read_again(s, rc))
+        rc = send_read(s, o, key, SPAN(""), READ_LATEST, reply, f);
+    if (!may_read_again(s, rc))
         return rc;
-    if (!opts_get(s->global, "total-timeout")->set)
-        session_start_clock(s);
-    if (!client_has_time(&s->client))
-        return rc;
+
+    const char *why = f->cause == FAIL_SILENT ? "the members were too slow to confirm this"
+                                              : "no majority of the members has confirmed this";
+
     rc = send_read(s, o, key, SPAN(""), READ_AS_ASKED, reply, f);
     if (rc == 0)
-        fprintf(stderr,
-                "Warning: no majority of the members has confirmed this, so it may be out of date. "
-                "See `%s status`.\n",
+        fprintf(stderr, "Warning: %s, so it may be out of date. See `%s status`.\n", why,
                 s->program);
     return rc;
 }
