@@ -1,5 +1,6 @@
 #include "deliver/checkout/git.h"
 
+#include "base/file.h"
 #include "base/json/jsonw.h"
 #include "base/num.h"
 #include "cli/program/program_job.h"
@@ -9,10 +10,16 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define GIT         "git", "--no-optional-locks", "--literal-pathspecs"
 #define UNCOMMITTED " (with uncommitted changes)"
+
+#define GIT_STATUS_USAGE      129
+#define LFS_POINTER_START     SPAN("version https://git-lfs.github.com/spec/v1\n")
+#define LFS_POINTER_MAX_BYTES 1024
+#define GIT_CRYPT_START       SPAN("\0GITCRYPT\0")
 
 /* ---- running git ---- */
 
@@ -25,10 +32,11 @@ static bool names_repository(const char *variable)
            span_eq(name, SPAN("GIT_INDEX_FILE"));
 }
 
-/* Without `e`, the messages of git are not shown. */
-static int run(const char *directory, const char *const *words, struct buf *out, struct err *e)
+/* A quiet git shows no messages, and its last line becomes part of the error. */
+static int run(const char *directory, const char *const *words, bool is_quiet, struct buf *out,
+               struct err *e)
 {
-    struct buf environment = {0};
+    struct buf environment = {0}, last_line = {0};
     int status = 0;
 
     for (char **variable = environ; *variable != NULL; variable++) {
@@ -43,13 +51,20 @@ static int run(const char *directory, const char *const *words, struct buf *out,
                                     .input = PROGRAM_NO_INPUT,
                                     .output = out,
                                     .output_max_bytes = DOCUMENT_BYTES_MAX,
-                                    .is_quiet = e == NULL};
+                                    .last_line = is_quiet ? &last_line : NULL,
+                                    .is_quiet = is_quiet};
     int errnum = program_run(&program, &status);
+    int rc = program_judge(&program, "git", errnum, status, e);
 
-    buf_fini(&environment);
     if (errnum == ENOENT)
-        return err_set(e, -errnum, "--git needs the program git; install it");
-    return program_judge(&program, "git", errnum, status, e);
+        err_set(e, rc, "--git needs the program git; install it");
+    else if (WEXITSTATUS(status) == GIT_STATUS_USAGE)
+        err_set(e, rc, "git is too old; install 2.15 or later");
+    else if (rc != 0 && last_line.len > 0)
+        err_set(e, rc, "its last line is \"%s\"", last_line.ptr + strspn(last_line.ptr, "\t "));
+    buf_fini(&environment);
+    buf_fini(&last_line);
+    return rc;
 }
 
 /* Sets `directory` to where git must run to see `real`. Returns the name that it has there. */
@@ -65,6 +80,116 @@ static const char *locate(const char *real, struct buf *directory)
     return name;
 }
 
+static bool has_entry(struct span directory, const char *name)
+{
+    struct buf path = {0};
+
+    buf_printf(&path, "%.*s/%s", (int)directory.len, directory.ptr, name);
+
+    bool exists = access(buf_cstr(&path), F_OK) == 0;
+
+    buf_fini(&path);
+    return exists;
+}
+
+/* Returns the innermost work tree that `path` is in, with a slash at its end; or an empty span. */
+static struct span find_work_tree(struct span path)
+{
+    while (path.len > 0 && (path.ptr[path.len - 1] != '/' || !has_entry(path, ".git")))
+        path.len--;
+    return path;
+}
+
+/* ---- unfinished checkouts ---- */
+
+/* Checks the work tree around `directory`, and those of which it is a submodule. */
+static int check_submodule_commits(struct span directory, struct err *e)
+{
+    struct span inner = find_work_tree(directory);
+    struct buf outer = {0}, name = {0}, changes = {0};
+    int rc = 0;
+
+    while (rc == 0 && inner.len > 0) {
+        buf_clear(&name);
+        buf_add(&name, inner.ptr, inner.len - 1);
+        inner = find_work_tree(span_make(inner.ptr, name.len));
+        buf_clear(&outer);
+        buf_span(&outer, inner);
+
+        const char *const words[] = {GIT,  "diff-files",    "--raw", "--ignore-submodules=dirty",
+                                     "--", buf_cstr(&name), NULL};
+
+        /* If git cannot read the outer repository, that is an unrelated one. */
+        if (outer.len > 0 && run(buf_cstr(&outer), words, true, &changes, NULL) == 0 &&
+            span_starts(buf_as_span(&changes), SPAN(":160000 160000 ")))
+            rc = content_refuse(buf_as_span(&name),
+                                "the submodule is not at its recorded commit; run git submodule "
+                                "update --recursive, or git add it if this commit is meant",
+                                e);
+        buf_clear(&changes);
+    }
+    buf_fini(&outer);
+    buf_fini(&name);
+    buf_fini(&changes);
+    return rc;
+}
+
+/* A rebase that has stopped lacks its later commits, even if no file here has a conflict. */
+static int check_rebase(const char *directory, struct err *e)
+{
+    const char *const words[] = {GIT, "rev-parse", "--absolute-git-dir", NULL};
+    struct buf line = {0};
+    int rc = run(directory, words, false, &line, e);
+    struct span git_dir = span_make(line.ptr, line.len - (line.len > 0));
+
+    if (rc == 0 && (has_entry(git_dir, "rebase-merge/stopped-sha") ||
+                    has_entry(git_dir, "rebase-apply/rebasing")))
+        rc = err_set(e, ERR_USAGE, "a rebase has stopped; run git rebase --continue, or --abort");
+    buf_fini(&line);
+    return rc;
+}
+
+/* Git is asked file by file, since it would fetch what a partial clone lacks, even if excluded. */
+static int check_line_ends(const char *real, struct err *e)
+{
+    struct buf directory = {0}, line = {0};
+    const char *const words[] = {GIT, "ls-files", "--eol", "--", locate(real, &directory), NULL};
+    int rc = run(buf_cstr(&directory), words, false, &line, e);
+    struct span rest = buf_as_span(&line), ends = span_cut(&rest, '\t');
+
+    if (rc == 0 && span_starts(ends, SPAN("i/lf ")) && !span_contains(ends, SPAN("eol=crlf")) &&
+        !span_contains(ends, SPAN("attr/-text")))
+        rc = content_refuse(span_of(real),
+                            "this has CRLF here, but LF in git; clone again with git clone -c "
+                            "core.autocrlf=false -c core.eol=lf, or give it eol=crlf in "
+                            ".gitattributes if CRLF is meant",
+                            e);
+    buf_fini(&directory);
+    buf_fini(&line);
+    return rc;
+}
+
+/* Refuses a file that only stands in for the committed one. */
+static int check_content(const char *real, struct err *e)
+{
+    struct buf file = {0};
+    /* The reader of the source reports a file that it needs and cannot read. */
+    struct span bytes =
+        file_read(real, DOCUMENT_BYTES_MAX, &file) == 0 ? buf_as_span(&file) : SPAN("");
+    int rc = 0;
+
+    if (span_starts(bytes, LFS_POINTER_START) && bytes.len < LFS_POINTER_MAX_BYTES)
+        rc = content_refuse(
+            span_of(real), "this is only a pointer of Git LFS; run git lfs install && git lfs pull",
+            e);
+    else if (span_starts(bytes, GIT_CRYPT_START))
+        rc = content_refuse(span_of(real), "this is still locked; run git-crypt unlock", e);
+    else if (span_contains(bytes, SPAN("\r\n")) && memchr(bytes.ptr, '\0', bytes.len) == NULL)
+        rc = check_line_ends(real, e);
+    buf_fini(&file);
+    return rc;
+}
+
 /* ---- files ---- */
 
 static void add_path(json_t *paths, struct span path)
@@ -76,39 +201,38 @@ static void add_path(json_t *paths, struct span path)
     buf_fini(&text);
 }
 
-static bool is_checked_out(const char *submodule)
-{
-    struct buf path = {0};
-
-    buf_printf(&path, "%s/.git", submodule);
-
-    bool exists = access(buf_cstr(&path), F_OK) == 0;
-
-    buf_fini(&path);
-    return exists;
-}
-
 /* `status` is "TAG MODE ID STAGE". A sparse checkout leaves out files with the tag S. */
 static int add_entry(json_t *paths, struct span status, const char *real, struct span place,
                      const struct exclude *exclude, struct err *e)
 {
     bool is_sparse = span_eq(span_cut(&status, ' '), SPAN("S"));
-    bool is_submodule = span_eq(span_cut(&status, ' '), SPAN("160000"));
+    struct span mode = span_cut(&status, ' ');
+    bool is_submodule = span_eq(mode, SPAN("160000"));
     struct stat file;
+    bool exists = lstat(real, &file) == 0, is_regular = exists && S_ISREG(file.st_mode);
+    const char *fault = NULL;
 
-    for (size_t end = 1; real[end - 1] != '\0'; end++) {
-        if (real[end] == '/' || real[end] == '\0')
+    for (size_t end = 1; real[end] != '\0'; end++) {
+        if (real[end] == '/')
             add_path(paths, span_make(real, end));
     }
-    if (exclude_has(exclude, place))
+    if (exclude_has(exclude, place)) /* it is checked later, if a link leads to it */
         return 0;
-    if (is_sparse && lstat(real, &file) != 0)
-        return content_refuse(span_of(real),
-                              "the sparse checkout lacks this; check it out, or use --exclude", e);
-    if (is_submodule && !is_checked_out(real))
-        return content_refuse(
-            span_of(real), "the submodule is not checked out; run git submodule update --init", e);
-    return is_submodule ? git_add_tracked(paths, real, place, exclude, e) : 0;
+    add_path(paths, span_of(real));
+    if (status.ptr[status.len - 1] != '0')
+        fault = "this has an open conflict; resolve it, and run git add";
+    else if (is_sparse && !exists)
+        fault = "the sparse checkout lacks this; run git sparse-checkout disable, or use --exclude";
+    else if (is_submodule && !has_entry(span_of(real), ".git"))
+        fault = "the submodule is not checked out; run git submodule update --init --recursive";
+    else if (is_regular && span_eq(mode, SPAN("120000")))
+        fault = "this is a file here, but a link in git; clone again with git clone -c "
+                "core.symlinks=true, or git add it if a file is meant";
+    if (fault != NULL)
+        return content_refuse(span_of(real), fault, e);
+    if (is_submodule)
+        return git_add_tracked(paths, real, place, exclude, e);
+    return is_regular ? check_content(real, e) : 0;
 }
 
 int git_add_tracked(json_t *paths, const char *real, struct span place,
@@ -118,8 +242,12 @@ int git_add_tracked(json_t *paths, const char *real, struct span place,
     const char *const words[] = {GIT,  "ls-files",          "-z", "-t", "--stage",
                                  "--", locate(real, &path), NULL};
     size_t directory_bytes = path.len;
-    int rc = run(buf_cstr(&path), words, &list, e);
+    int rc = run(buf_cstr(&path), words, false, &list, e);
 
+    if (rc == 0)
+        rc = check_submodule_commits(buf_as_span(&path), e);
+    if (rc == 0)
+        rc = check_rebase(buf_cstr(&path), e);
     if (rc == 0 && list.len == 0)
         rc = content_refuse(span_of(real), "git does not track this; add it, or omit --git", e);
     for (struct span rest = buf_as_span(&list); rc == 0 && rest.len > 0;) {
@@ -128,7 +256,9 @@ int git_add_tracked(json_t *paths, const char *real, struct span place,
         path.len = directory_bytes;
         buf_span(&path, name);
         buf_clear(&inner);
-        buf_printf(&inner, "%.*s/%.*s", (int)place.len, place.ptr, (int)name.len, name.ptr);
+        buf_span(&inner, place);
+        if (strcmp(buf_cstr(&path), real) != 0)
+            buf_printf(&inner, "/%.*s", (int)name.len, name.ptr);
         rc = add_entry(paths, status, buf_cstr(&path), buf_as_span(&inner), exclude, e);
     }
     buf_fini(&path);
@@ -137,22 +267,25 @@ int git_add_tracked(json_t *paths, const char *real, struct span place,
     return rc;
 }
 
-void git_add_ignored(json_t *paths, const char *real)
+int git_add_ignored(json_t *paths, const char *real, struct err *e)
 {
     struct buf path = {0}, list = {0};
     const char *const words[] = {
         GIT, "ls-files", "-z", "--others", "--ignored", "--exclude-standard", locate(real, &path),
         NULL};
     size_t directory_bytes = path.len;
+    int rc = run(buf_cstr(&path), words, true, &list, e);
 
-    if (run(buf_cstr(&path), words, &list, NULL) != 0)
-        buf_clear(&list);
+    if (rc == -ENOENT || find_work_tree(buf_as_span(&path)).len == 0)
+        rc = 0;
     for (struct span rest = buf_as_span(&list); rest.len > 0; path.len = directory_bytes) {
         buf_span(&path, span_cut(&rest, '\0'));
+        path.len -= path.ptr[path.len - 1] == '/'; /* a clone is listed as "NAME/" */
         add_path(paths, buf_as_span(&path));
     }
     buf_fini(&path);
     buf_fini(&list);
+    return rc;
 }
 
 /* ---- the commit ---- */
@@ -165,10 +298,10 @@ static void describe(const char *real, size_t max_bytes, struct buf *out)
     const char *const status[] = {
         GIT, "status", "--porcelain", "--untracked-files=no", "--", locate(real, &directory), NULL};
 
-    if (run(buf_cstr(&directory), log, &commit, NULL) != 0)
+    if (run(buf_cstr(&directory), log, true, &commit, NULL) != 0)
         buf_lit(&commit, "no commit");
 
-    bool differs = run(buf_cstr(&directory), status, &changes, NULL) != 0 || changes.len > 0;
+    bool differs = run(buf_cstr(&directory), status, true, &changes, NULL) != 0 || changes.len > 0;
     struct span rest = buf_as_span(&commit), line = span_cut(&rest, '\n');
 
     line.len = num_min(line.len, max_bytes - (differs ? strlen(UNCOMMITTED) : 0));

@@ -10,11 +10,13 @@
  * and `place` is where the push puts it, as exclude_has takes it. */
 
 /* Adds the tracked files at or below `real`, also those of submodules, and their directories. Fails
- * if there are none, or if a part that is not excluded is not checked out. */
+ * if there are none, if git's work is unfinished, or if a part that is not excluded is missing or
+ * only stands in for what was committed. */
 int git_add_tracked(json_t *paths, const char *real, struct span place,
                     const struct exclude *exclude, struct err *e) CP_MUST_CHECK;
-/* Adds the ignored files below `real`. Adds nothing without git, or outside of a work tree. */
-void git_add_ignored(json_t *paths, const char *real);
+/* Adds the ignored files and clones below `real`. Adds nothing without git, or outside of a work
+ * tree. Fails if git refuses the work tree. */
+int git_add_ignored(json_t *paths, const char *real, struct err *e) CP_MUST_CHECK;
 
 /* Appends the id and subject of the commit, and whether the tracked files at `path` differ from it.
  * The text is UTF-8 of at most `max_bytes`. */

@@ -141,6 +141,17 @@ static bool require_tracked(const struct reader *r, const struct level *level)
            document_refuse(r->out, "%s", e.text);
 }
 
+static void find_ignored(const struct reader *r, const struct level *dir)
+{
+    struct err e;
+
+    if (git_add_ignored(r->ignored, dir->real, &e) == 0)
+        return;
+    err_wrap(&e, "git cannot say which files it ignores, so all are taken");
+    err_add(&e, "; add --git=false if they are meant");
+    document_warn(r->out, e.text);
+}
+
 static void note_ignored(struct reader *r, const struct level *level)
 {
     if (json_object_get(r->ignored, level->real) == NULL || r->ignored_count++ >= IGNORED_SHOWN)
@@ -244,7 +255,7 @@ static bool read_directory(struct reader *r, struct span name, const struct leve
     }
     if (r->source->selection == READ_PATH_DEFAULT &&
         (dir == r->top || access(join(r->out, dir->real, ".git"), F_OK) == 0))
-        git_add_ignored(r->ignored, dir->real);
+        find_ignored(r, dir);
 
     int count = scandir(dir->path, &entries, is_pushed, alphasort);
 

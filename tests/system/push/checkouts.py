@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """checkouts.py [TEST...] - push takes what belongs to the repository: --git, --exclude, and the guards against mistakes."""
+import contextlib
 import json
 import shutil
 import subprocess
@@ -90,6 +91,107 @@ def test_parts_that_are_not_checked_out(r):
     refused(r, 'hosts/lb1": the sparse checkout lacks this', "--git", "--delete", "clone", "@")
     r.ctl("push", "--git", "--delete", "--exclude", "hosts", "--exclude", "library", "--exclude", ".git*", "clone", "@")
     assert stored(r.member, r.key) == whole
+
+
+def test_the_index_of_a_hook_is_not_used(r):
+    commit(r.home / "other", {"a": "1"})
+    commit(r.home / "repo", {"a": "1", "b": "2"})
+    r.ctl("push", "--git", "repo", "@", env=dict(r.env, GIT_INDEX_FILE=str(r.home / "other/.git/index")))
+    assert stored(r.member, r.key) == {"a": "1", "b": "2"}
+
+
+def test_a_submodule_at_its_old_commit_is_refused(r):
+    commit(r.home / "library", {"sub": {"old": "1"}})
+    commit(r.home / "repo", {"cfg": {"a": "1"}})
+    git(r.home / "repo", "submodule", "add", "../library", "library")
+    git(r.home / "repo", "config", "-f", ".gitmodules", "submodule.library.ignore", "all")
+    (r.home / "repo/cfg/link").symlink_to("../library/sub")
+    commit(r.home / "repo", {})
+    git(r.home, "clone", "--recursive", "repo", "clone")
+    newer = commit(r.home / "library", {"sub": {"new": "2"}})
+    git(r.home / "repo", "update-index", "--cacheinfo", "160000," + git(r.home / "library", "rev-parse", newer) + ",library")
+    git(r.home / "repo", "commit", "-m", "newer")
+    git(r.home / "clone", "pull")
+    words = "--git", "--delete", "--follow-links"
+    for source in "clone", "clone/library", "clone/library/sub", "clone/cfg":
+        refused(r, 'clone/library": the submodule is not at its recorded commit; run git submodule update --recursive', *words, source, "@")
+    r.ctl("push", *words, "--exclude", "library", "--exclude", "link", "clone", "@")
+    git(r.home / "clone", "submodule", "update", "--recursive")
+    write(r.home / "clone/library/sub", {"old": "edited"})
+    r.ctl("push", *words, "clone", "@")
+    assert stored(r.member, r.key + "/library/sub") == {"old": "edited", "new": "2"}
+
+
+def test_a_file_that_stands_in_for_another_is_refused(r):
+    pointer = "version https://git-lfs.github.com/spec/v1\noid sha256:%s\nsize 3000\n" % ("0" * 64)
+    commit(r.home / "repo", {"cfg": {"a": "1", "logo": pointer}, "key": b"\0GITCRYPT\0ciphertext", "notes": "See\n" + pointer})
+    for source in "repo/cfg", "repo/cfg/logo":
+        refused(r, 'logo": this is only a pointer of Git LFS; run git lfs install && git lfs pull', "--git", source, "@")
+    refused(r, 'key": this is still locked; run git-crypt unlock', "--git", "--exclude", "logo", "repo", "@")
+    (r.home / "repo/link").symlink_to("cfg/logo")
+    git(r.home / "repo", "add", "link")
+    refused(r, 'logo": this is only a pointer', "--git", "--exclude", "logo", "--exclude", "key", "repo", "@")
+    write(r.home / "repo/cfg", {"logo": "x" * 3000})
+    r.ctl("push", "--git", "--exclude", "key", "repo", "@")
+    assert stored(r.member, r.key) == {"cfg": {"a": "1", "logo": "x" * 3000}, "link": "x" * 3000, "notes": "See\n" + pointer}
+
+
+def test_an_open_conflict_and_a_stopped_rebase_are_refused(r):
+    repo = r.home / "repo"
+    commit(repo, {"a": "1\n", "cfg": {"b": "1"}})
+    git(repo, "branch", "theirs")
+    commit(repo, {"a": "2\n"})
+    commit(repo, {"cfg": {"later": "2"}})
+    git(repo, "branch", "ours")
+    git(repo, "checkout", "theirs")
+    commit(repo, {"a": "3\n"})
+    git(repo, "checkout", "ours")
+    with contextlib.suppress(subprocess.CalledProcessError):
+        git(repo, "rebase", "theirs")
+    refused(r, "a rebase has stopped; run git rebase --continue, or --abort", "--git", "--delete", "repo/cfg", "@")
+    git(repo, "rebase", "--abort")
+    with contextlib.suppress(subprocess.CalledProcessError):
+        git(repo, "merge", "theirs")
+    refused(r, 'repo/a": this has an open conflict; resolve it, and run git add', "--git", "--delete", "repo", "@")
+    write(repo, {"a": "4\n"})
+    git(repo, "add", "a")
+    r.ctl("push", "--git", "repo", "@")
+    assert stored(r.member, r.key) == {"a": "4\n", "cfg": {"b": "1", "later": "2"}}
+
+
+def test_what_the_settings_of_git_have_changed_is_refused(r):
+    write(r.home / "repo", {"run.sh": "#!/bin/sh\n", "dos": "a\r\n", "run.bat": "b\n", ".gitattributes": "*.bat eol=crlf\n"})
+    (r.home / "repo/link").symlink_to("run.sh")
+    commit(r.home / "repo", {})
+    for setting, message in [("core.autocrlf=true", 'run.sh": this has CRLF here, but LF in git; clone again with git clone -c core.autocrlf=false'),
+                             ("core.symlinks=false", 'link": this is a file here, but a link in git; clone again with git clone -c core.symlinks=true')]:
+        git(r.home, "clone", "-c", setting, "repo", setting)
+        refused(r, message, "--git", "--exclude", ".git*", setting, "@")
+    git(r.home, "clone", "-c", "core.autocrlf=false", "-c", "core.eol=lf", "-c", "core.symlinks=true", "repo", "clone")
+    r.ctl("push", "--git", "--exclude", ".git*", "clone", "@")
+    assert stored(r.member, r.key) == {"run.sh": "#!/bin/sh\n", "link": "#!/bin/sh\n", "dos": "a\r\n", "run.bat": "b\r\n"}
+
+
+def test_an_ignored_clone_gets_a_warning(r):
+    commit(r.home / "repo", {".gitignore": "private/\n", "a": "1"})
+    commit(r.home / "repo/private", {"site.key": "secret"})
+    assert r.ctl("push", "repo", "@").stderr.startswith("Warning: repo has files that git ignores: private;")
+
+
+def test_a_git_that_fails_gets_a_warning(r):
+    def with_git(script):
+        write(r.home / "bin", {"git": "#!/bin/sh\n" + script})
+        (r.home / "bin/git").chmod(0o755)
+        return dict(r.env, PATH=str(r.home / "bin"))
+    commit(r.home / "repo", {"cfg": {"a": "1"}})
+    warning = "Warning: repo/cfg: git cannot say which files it ignores, so all are taken: %s; add --git=false if they are meant\n"
+    advice = "git config --global --add safe.directory /repo"
+    env = with_git("printf 'fatal: detected dubious ownership\\n\\n\\t%s\\n' >&2; exit 128" % advice)
+    assert r.ctl("push", "repo/cfg", "@", env=env).stderr == warning % ('its last line is "%s"' % advice)
+    assert r.ctl("push", "--git=false", "repo/cfg", "@", env=env).stderr == ""
+    env = with_git("echo 'Unknown option: --no-optional-locks' >&2; exit 129")
+    assert r.ctl("push", "repo/cfg", "@", env=env).stderr == warning % "git is too old; install 2.15 or later"
+    refused(r, "git is too old; install 2.15 or later", "--git", "repo/cfg", "@", env=env)
 
 
 def test_the_commit_is_the_default_message(r):
