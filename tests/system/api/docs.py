@@ -68,7 +68,7 @@ def named_files_exist():
             assert os.path.exists(os.path.join(TOP, name)) or re.search("[A-Z]{4}", name), (path, name)
         for name in re.findall(r"\b(copse[\w.-]*)\(([1-8])\)", text):
             assert os.path.exists(os.path.join(TOP, "man", "%s.%s" % name)), (path, name)
-        for case, folder in re.findall(r"CK_RUN_CASE=(\w+) build/asan/([\w/]+)/", text):
+        for folder, case in re.findall(r"TEST=(tests/unit/[\w/]+)/\w+ CASES=(\w+)", text):
             sources = "".join(map(read, glob.glob(os.path.join(TOP, folder, "*.c"))))
             assert 'tcase_create("%s")' % case in sources, (path, case)
         for name in re.findall(r"\bman (copse[a-z-]*)", text):
