@@ -54,20 +54,26 @@ SINGLE_THREADED_TESTS =
 SINGLE_THREADED_BINARIES =
 # Tests of the program under load, for the thread sanitizer: the address sanitizer sees the same code in others.
 LOAD_TESTS =
-# Tests that do less under a sanitizer, whichever list they are in, and the programs that they need.
+# Tests that do less under a sanitizer, whichever list they are in.
 REDUCED_TESTS =
-REDUCED_BINARIES =
 if !SANITIZE
 TESTS += $(PLAIN_TESTS) $(LOAD_TESTS)
 endif
 if SANITIZE_THREAD
 TESTS += $(LOAD_TESTS)
 endif
-# What ./bootstrap check runs in the plain build: there the others would show what they show under the address sanitizer.
-PLAIN_SUITE = $(REDUCED_TESTS) $(LOAD_TESTS) $(PLAIN_TESTS)
+if SANITIZE
+SUITE = all
+else
+if COVERAGE
+SUITE = all
+else
+SUITE = quick
+endif
+endif
 EXTRA_DIST = bootstrap .ci/run .clang-format .clang-tidy .commit .eslintrc.json .editorconfig LICENSE \
 	$(call in_tree,tools/* contrib/container/* contrib/debian/* contrib/release/* contrib/systemd/*.in) \
-	tests/driver tests/run-suite tests/run-summary tests/suites.mk
+	tests/driver tests/quick.mk tests/run-one tests/run-suite tests/run-summary tests/suites.mk
 CLEANFILES = $(nodist_systemdunit_DATA)
 BUILT_SOURCES =
 
@@ -83,6 +89,7 @@ AM_TESTS_ENVIRONMENT = \
 	COPSE='$(abs_top_builddir)/src/copse$(EXEEXT)'; export COPSE; \
 	PYTHONPATH='$(abs_top_srcdir)/tests' PYTHONDONTWRITEBYTECODE=1; export PYTHONPATH PYTHONDONTWRITEBYTECODE; \
 	COPSE_SANITIZE='@enable_sanitize@'; export COPSE_SANITIZE; \
+	COPSE_SUITE='$(SUITE)'; export COPSE_SUITE; \
 	CK_DEFAULT_TIMEOUT=60; export CK_DEFAULT_TIMEOUT; \
 	CK_TIMEOUT_MULTIPLIER=10; export CK_TIMEOUT_MULTIPLIER;
 if SANITIZE
@@ -113,6 +120,9 @@ check_PROGRAMS += $(SINGLE_THREADED_BINARIES)
 TESTS += $(SINGLE_THREADED_TESTS)
 endif
 
+# Automake needs the whole list, and must not read this file.
+-include $(srcdir)/tests/quick.mk
+
 LOG_DRIVER = $(SHELL) $(top_srcdir)/tests/driver
 TEST_LOG_DRIVER = $(LOG_DRIVER)
 AM_LOG_DRIVER_FLAGS = --suite '@enable_sanitize@' --logs '$(TEST_LOGS)'
@@ -120,11 +130,11 @@ AM_TEST_LOG_DRIVER_FLAGS = $(AM_LOG_DRIVER_FLAGS)
 
 # --- comforts -----------------------------------------------------------------------------------
 
-# One test script, or some of its cases, without all test programs: make one TEST=tests/system/api/txn.py CASES='a b'
+# Builds and runs one test, or some of its cases: make one TEST=tests/system/api/txn.py CASES='a b'
 one: src/copse$(EXEEXT)
 	@test -n '$(TEST)' || { echo "usage: make one TEST=tests/system/api/txn.py [CASES='NAME...']" >&2; exit 2; }
-	@$(AM_TESTS_ENVIRONMENT) servers='$(abs_top_srcdir)/build/servers/usr'; \
-	  PATH="$$PATH:/usr/sbin:$$servers/bin:$$servers/sbin" '$(abs_top_srcdir)/$(TEST)' $(CASES)
+	@test -z '$(filter $(TEST),$(check_PROGRAMS))' || $(MAKE) $(AM_MAKEFLAGS) '$(TEST)'
+	@$(AM_TESTS_ENVIRONMENT) COPSE_SUITE=all; '$(abs_top_srcdir)/tests/run-one' '$(TEST)' $(CASES)
 
 dist-hook:
 	@rm -f '$(distdir)/.commit' && $(srcdir)/tools/print-commit >'$(distdir)/.commit'

@@ -87,6 +87,12 @@ inside() {
         DEBIAN_FRONTEND=noninteractive "$@"
 }
 
+with_backports() { # ROOT: libraft is in there on bookworm
+    [ "$release" != bookworm ] ||
+        echo "deb $mirror bookworm-backports main" >"$1/etc/apt/sources.list.d/backports.list"
+    inside "$1" apt-get -qq update
+}
+
 # clone_into DIR COMMIT: the repository, and nothing that is not committed.
 clone_into() {
     git clone -q --no-hardlinks "$top" "$1"

@@ -2,7 +2,10 @@
 import fcntl
 import os
 import re
+import shutil
 import subprocess
+
+from lib.harness import Skipped
 
 SOURCES = """set -e
 rm -rf "$2"
@@ -56,10 +59,13 @@ def run(script, *words):
 
 def released_program(commit):
     """Its path; None where git does not have the commit. Built once for each build directory."""
+    if os.environ.get("COPSE_SUITE") == "quick":
+        raise Skipped("the quick tests build no old commit")
     top, build = (os.path.abspath(os.environ[name]) for name in ("TOP_SRCDIR", "TOP_BUILDDIR"))
     here = os.path.join(build, "tests", "released", commit)
     program = os.path.join(here, "src", "copse")
-    if subprocess.run(["git", "-C", top, "cat-file", "-e", commit + "^{commit}"], stderr=subprocess.DEVNULL, check=False).returncode != 0:
+    if not shutil.which("git") or subprocess.run(["git", "-C", top, "cat-file", "-e", commit + "^{commit}"],
+                                                 stderr=subprocess.DEVNULL, check=False).returncode != 0:
         return None
     os.makedirs(os.path.dirname(here), exist_ok=True)
     with open(here + ".lock", "w", encoding="ascii") as lock:

@@ -8,7 +8,6 @@ TESTS += %D%/stress_store
 SINGLE_THREADED_BINARIES += %D%/model_store %D%/model_store_narrow %D%/model_txn
 SINGLE_THREADED_TESTS += %D%/model_store %D%/model_store_narrow %D%/model_txn
 REDUCED_TESTS += %D%/model_store %D%/model_store_narrow %D%/model_txn
-REDUCED_BINARIES += %D%/model_store %D%/model_store_narrow %D%/model_txn
 
 %C%_model_store_SOURCES = %D%/model_store.c $(model_twin)
 %C%_model_store_LDADD = $(DATA_ARCHIVES)

@@ -1,6 +1,5 @@
 # simulation: members of a cluster on virtual disks, wires and clocks
 SINGLE_THREADED_BINARIES += %D%/sim_consensus
-REDUCED_BINARIES += %D%/sim_consensus
 dist_check_SCRIPTS += %D%/seeds.test %D%/guards.test
 SINGLE_THREADED_TESTS += %D%/seeds.test
 REDUCED_TESTS += %D%/seeds.test
@@ -25,11 +24,9 @@ EXTRA_DIST += tools/simulate
 
 # whole members; --wrap puts the simulation's eyes between their parts
 SINGLE_THREADED_BINARIES += %D%/sim_engines
-REDUCED_BINARIES += %D%/sim_engines
-dist_check_SCRIPTS += %D%/engines.test %D%/planted.test
+dist_check_SCRIPTS += %D%/engines.test %D%/engines_more.test %D%/planted.test
 SINGLE_THREADED_TESTS += %D%/engines.test
-REDUCED_TESTS += %D%/engines.test
-PLAIN_TESTS += %D%/planted.test
+PLAIN_TESTS += %D%/engines_more.test %D%/planted.test
 %C%_sim_engines_SOURCES = \
 	%D%/engines.c %D%/engines.h \
 	%D%/engines_chaos.c \

@@ -2,7 +2,6 @@
 SINGLE_THREADED_BINARIES += %D%/matrix
 SINGLE_THREADED_TESTS += %D%/matrix
 REDUCED_TESTS += %D%/matrix
-REDUCED_BINARIES += %D%/matrix
 %C%_matrix_SOURCES = \
 	%D%/books.c \
 	%D%/gate.c %D%/gate.h \

@@ -5,7 +5,6 @@ SINGLE_THREADED_BINARIES += %D%/ctl_only
 
 # the program for many short runs
 SINGLE_THREADED_BINARIES += tests/lib/fork_server
-REDUCED_BINARIES += tests/lib/fork_server
 tests_lib_fork_server_SOURCES = src/main.c tests/lib/fork_server.c
 tests_lib_fork_server_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=main
 tests_lib_fork_server_LDADD = $(src_copse_LDADD)
@@ -32,4 +31,4 @@ dist_check_SCRIPTS += %D%/beyond_etcdctl.py
 SINGLE_THREADED_TESTS += %D%/beyond_etcdctl.py
 # the Tab key in three shells
 dist_check_SCRIPTS += %D%/completion.py
-PLAIN_TESTS += %D%/completion.py
+SINGLE_THREADED_TESTS += %D%/completion.py

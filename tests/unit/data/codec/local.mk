@@ -3,7 +3,6 @@ if HAVE_CHECK
 SINGLE_THREADED_BINARIES += %D%/test_codec
 SINGLE_THREADED_TESTS += %D%/test_codec
 REDUCED_TESTS += %D%/test_codec
-REDUCED_BINARIES += %D%/test_codec
 %C%_test_codec_SOURCES = \
 	%D%/snap.c %D%/snap.h \
 	%D%/test_codec.c %D%/test_codec.h \

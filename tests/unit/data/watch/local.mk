@@ -3,7 +3,6 @@ if HAVE_CHECK
 SINGLE_THREADED_BINARIES += %D%/test_watch
 SINGLE_THREADED_TESTS += %D%/test_watch
 REDUCED_TESTS += %D%/test_watch
-REDUCED_BINARIES += %D%/test_watch
 %C%_test_watch_SOURCES = \
 	%D%/test_history.c \
 	%D%/test_hub.c \

@@ -3,7 +3,6 @@ if HAVE_CHECK
 check_PROGRAMS += %D%/test_disk
 TESTS += %D%/test_disk
 REDUCED_TESTS += %D%/test_disk
-REDUCED_BINARIES += %D%/test_disk
 %C%_test_disk_SOURCES = \
 	%D%/rig.c %D%/rig.h \
 	%D%/test_datadir.c \

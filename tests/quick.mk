@@ -1,0 +1,43 @@
+# quick.mk - which tests `make check` runs.
+#
+#   make check              the quick tests: all C tests, and the scripts below. With a sanitizer or coverage: all tests
+#   make check SUITE=all    all tests
+#   make check SUITE=slow   all but the quick tests
+#
+# The quick tests must end within four minutes on two processors, build included, and touch every feature. A case of
+# theirs that needs an old commit or a foreign server is skipped, so its script must also run under a sanitizer.
+quick_scripts = \
+	$(addprefix tests/sim/,engines.test guards.test seeds.test) \
+	$(addprefix tests/build/,bootstrap dist driver layers manual) \
+	tests/lib/test_linear.py \
+	$(addprefix tests/system/, \
+		$(addprefix admin/,etcd_dirs.py mistakes.py) \
+		$(addprefix api/,auth.py backup.py copies.py counters.py docs.py history.py life metrics.py replay.py rights.py \
+			settings.py status.py tls_clients.py txn.py) \
+		$(addprefix cluster/,discovery_dns.py faults.py full.py members.py proxy.py reads.py recovery.py released_data.py \
+			tls.py txn.py) \
+		connections/outages.py \
+		$(addprefix ctl/,access.py completion.py history.py links lock.py options.py replay.py resume.py status.py writes.py) \
+		destination/files.py \
+		history/undo.py \
+		$(addprefix init/,backup.py cluster.py) \
+		$(addprefix pull/,healing.py once.py watch.py) \
+		$(addprefix push/,checkouts.py sending.py) \
+		register/register.py \
+		render/render.py \
+		$(addprefix rollout/,canary.py change.py) \
+		$(addprefix templates/,decrypt.py jinja.py templates.py variables.py) \
+		trials/routes.py \
+		ui/files.py)
+
+ifneq ($(filter-out $(dist_check_SCRIPTS),$(quick_scripts)),)
+$(error tests/quick.mk names a test that does not exist: $(filter-out $(dist_check_SCRIPTS),$(quick_scripts)))
+endif
+
+slow_scripts := $(filter-out $(quick_scripts),$(dist_check_SCRIPTS))
+tests_all := $(TESTS)
+tests_quick := $(filter-out $(slow_scripts),$(TESTS))
+tests_slow := $(filter $(slow_scripts),$(TESTS))
+# The other slow tests show nothing here that they do not show under the address sanitizer.
+tests_slow_plain := $(filter $(REDUCED_TESTS) $(LOAD_TESTS) $(PLAIN_TESTS),$(tests_slow))
+TESTS = $(or $(tests_$(SUITE)),$(error SUITE is quick, slow or all, not $(SUITE)))
