@@ -18,7 +18,7 @@ struct reading {
     struct form *form;
     struct buf *scratch;
     size_t room; /* no decoding of the whole request takes more */
-    size_t pairs, taken;
+    size_t pairs;
     bool semicolon;
     struct span bad; /* the first bad escape; ptr NULL: none */
 };
@@ -73,8 +73,7 @@ static void take_pair(struct reading *r, struct url_pair pair)
         r->scratch->len = kept;
     } else {
         r->form->value[which] = value;
-        r->taken++;
-        r->form->extended = r->form->extended || which >= FORM_RAW;
+        r->form->names |= FORM_BIT(which);
     }
 }
 
@@ -154,6 +153,6 @@ bool form_read(const struct api_request *rq, struct span query, struct form *out
     if (has_body && !out->body_is_value && !read_body(&r, rq, cause))
         return false;
     out->body_ignored =
-        has_body && !out->body_is_value && r.taken == 0 && (rq->body.len > 0 || rq->body_too_large);
+        has_body && !out->body_is_value && out->names == 0 && (rq->body.len > 0 || rq->body_too_large);
     return read_pairs(&r, query, cause);
 }

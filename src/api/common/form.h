@@ -49,13 +49,16 @@ enum form_name {
         FORM_COUNT
 };
 
+#define FORM_BIT(name) (UINT64_C(1) << (name))
+_Static_assert(FORM_COUNT <= 64, "a set of names is one number");
+
 /* The first value of each name, body before query; ptr NULL: the name did not come. */
 struct form {
     struct span value[FORM_COUNT];
+    uint64_t names;      /* those that came, as FORM_BIT */
     struct span unknown; /* one of the other names that came, still encoded; ptr NULL: none */
     bool body_is_value;  /* the query of a PUT asks for raw: no pairs were looked for in the body */
     bool body_ignored;   /* there was a body, but none of these names in it */
-    bool extended;       /* there is a name that v2 does not have */
 };
 
 extern const struct span form_text[FORM_COUNT];

@@ -189,17 +189,12 @@ static bool read_at(struct keys_draft *d, bool reads)
 
 static bool read_increment(struct keys_draft *d, const struct api_request *rq)
 {
-    static const enum form_name allowed[] = {FORM_INCR, FORM_TTL, FORM_RAW};
     const struct form *f = &d->form;
     int64_t by;
-    unsigned others = 0;
+    uint64_t others = f->names & ~(FORM_BIT(FORM_INCR) | FORM_BIT(FORM_TTL) | FORM_BIT(FORM_RAW));
     if (d->method != V2_M_PATCH)
         return refuse(d->k, V2_INVALID_FIELD, "\"incr\" can only be used with PATCH");
-    for (unsigned i = 0; i < FORM_COUNT; i++)
-        others += form_has(f, (enum form_name)i);
-    for (unsigned i = 0; i < CP_COUNT(allowed); i++)
-        others -= form_has(f, allowed[i]);
-    if (others > 0 || rq->if_match.ptr != NULL || rq->if_none_match.ptr != NULL)
+    if (others != 0 || rq->if_match.ptr != NULL || rq->if_none_match.ptr != NULL)
         return refuse(d->k, V2_INVALID_FIELD,
                       "\"incr\" can only be used with \"ttl\" and \"raw\", without a condition");
     return num_i64(f->value[FORM_INCR], &by) || refuse_value(d->k, V2_INVALID_FIELD, FORM_INCR);
@@ -323,7 +318,10 @@ enum v2_code keys_parse(const struct api_request *rq, struct span key_path, stru
     if (!read_indexes_and_flags(&d))
         return out->code;
     out->scope.depth = out->recursive ? RENDER_ALL : 1;
-    if ((d.form.extended && !read_extensions(&d, rq)) || !read_conditions(&d) || !read_tags(&d, rq))
+    out->names = d.form.names;
+
+    bool beyond_v2 = d.form.names >= FORM_BIT(FORM_RAW);
+    if ((beyond_v2 && !read_extensions(&d, rq)) || !read_conditions(&d) || !read_tags(&d, rq))
         return out->code;
 
     if (rq->method == V2_M_GET || rq->method == V2_M_HEAD) {

@@ -19,7 +19,7 @@ static void list(const struct api_call *call, struct found *found, const struct 
                  struct api_result *out)
 {
     if (found->past == NULL)
-        out->reply.shared = listing_cache_get(call->api->listings, found->node, k->path, &k->scope);
+        out->reply.shared = listing_cache_get(call->api->listings, found->node, k);
     if (out->reply.shared != NULL)
         return;
     struct buf *body = &out->reply.body;

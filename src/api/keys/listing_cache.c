@@ -1,5 +1,6 @@
 #include "api/keys/listing_cache.h"
 
+#include "api/common/form.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "data/store/node.h"
@@ -142,11 +143,12 @@ static struct blob *render(const struct node *dir, struct span path,
     return body;
 }
 
-static bool is_worth_sharing(const struct node *node, const struct render_scope *s)
-{
-    bool is_page = s->limit > 0 || s->after.len > 0 || s->before.len > 0 || s->prefix.len > 0;
-    return !is_page && node_is_dir(node) && node_file_count(node) >= LISTING_CACHE_FILES_MIN;
-}
+/* A request with any other parameter is not shared, so a new parameter is safe without a line here.
+ * Each of these is part of options_of, or does not change the bytes of a listing. */
+static const uint64_t known_names =
+    FORM_BIT(FORM_SORTED) | FORM_BIT(FORM_QUORUM) | FORM_BIT(FORM_WAIT) | FORM_BIT(FORM_MIN_INDEX) |
+    FORM_BIT(FORM_TIMEOUT) | FORM_BIT(FORM_RECURSIVE) | FORM_BIT(FORM_DEPTH) |
+    FORM_BIT(FORM_HIDDEN) | FORM_BIT(FORM_KEYS) | FORM_BIT(FORM_RAW);
 
 static uint64_t options_of(const struct render_scope *s)
 {
@@ -155,11 +157,12 @@ static uint64_t options_of(const struct render_scope *s)
 }
 
 struct blob *listing_cache_get(struct listing_cache *cache, const struct node *node,
-                               struct span path, const struct render_scope *scope)
+                               const struct keys_request *k)
 {
-    if (cache == NULL || !is_worth_sharing(node, scope))
+    if (cache == NULL || (k->names & ~known_names) != 0 || !node_is_dir(node) ||
+        node_file_count(node) < LISTING_CACHE_FILES_MIN)
         return NULL;
-    const struct listing_id id = {path, options_of(scope), node_born(node)};
+    const struct listing_id id = {k->path, options_of(&k->scope), node_born(node)};
 
     pthread_mutex_lock(&cache->lock);
     struct entry *e = find(cache, &id);
@@ -173,7 +176,8 @@ struct blob *listing_cache_get(struct listing_cache *cache, const struct node *n
     if (!renders || body != NULL)
         return body;
 
-    body = render(node, path, scope, num_min(cache->capacity_bytes, LISTING_CACHE_BODY_BYTES));
+    body =
+        render(node, k->path, &k->scope, num_min(cache->capacity_bytes, LISTING_CACHE_BODY_BYTES));
     if (body == NULL)
         return NULL;
     pthread_mutex_lock(&cache->lock);

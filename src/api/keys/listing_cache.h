@@ -8,8 +8,8 @@
  * One cache for all workers; nothing is rendered under its lock. */
 #pragma once
 
+#include "api/keys/keys_parse.h"
 #include "base/blob.h"
-#include "data/codec/render.h"
 
 #define LISTING_CACHE_ENTRIES    64
 #define LISTING_CACHE_FILES_MIN  16 /* fewer are rendered about as fast as they are found */
@@ -22,7 +22,7 @@ struct listing_cache;
 struct listing_cache *listing_cache_new(size_t bytes);
 void listing_cache_free(struct listing_cache *cache);
 
-/* Returns a reference to the listing of `node`, which is at `path` in a pinned version. Returns
+/* Returns a reference to the listing of `node`, which is at `k->path` in a pinned version. Returns
  * NULL if the caller has to render it. `cache` may be NULL. */
 struct blob *listing_cache_get(struct listing_cache *cache, const struct node *node,
-                               struct span path, const struct render_scope *scope);
+                               const struct keys_request *k);

@@ -85,6 +85,16 @@ START_TEST(each_option_has_its_own)
 }
 END_TEST
 
+/* A listing ignores `age`, so it stands for the next parameter that somebody adds. */
+START_TEST(only_known_parameters_are_shared)
+{
+    ck_assert(becomes_shared(DIR));
+    ck_assert(is_shared(DIR "?quorum=false&recursive=false&sorted=true&wait=false"));
+    ck_assert(is_shared(DIR "?minIndex=1&timeout=1"));
+    ck_assert(!becomes_shared(DIR "?age=1"));
+}
+END_TEST
+
 START_TEST(changes_and_ttl)
 {
     const char *all = DIR "?recursive=true";
@@ -121,6 +131,7 @@ Suite *listing_cache_suite(void)
     TCase *t = tcase_create("listing_cache");
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, each_option_has_its_own);
+    tcase_add_test(t, only_known_parameters_are_shared);
     tcase_add_test(t, changes_and_ttl);
     tcase_add_test(t, slow_readers_count);
     suite_add_tcase(s, t);
