@@ -39,6 +39,65 @@ def background_tabs_are_silent():
             tab.__exit__(None)
 
 
+def a_tab_is_shown_while_it_loads():
+    """The stream that begins then belongs to a tree that the page is about to drop. Its events must not count for the next tree."""
+    with Member() as server:
+        put(server, "/k", "1")
+        with Tab(server) as page:
+            change_requests(page, "/", """
+                if (path.includes('/rights') && !window.goOn) await new Promise(resolve => { window.goOn = resolve; });
+                if (path.includes('/keys/?') && window.isCut) {
+                    window.isCut = false;
+                    await new Promise((_, reject) => { window.fail = () => reject(new TypeError('cut off')); });
+                }
+                if (path.includes('/watch')) {
+                    const response = await real(path, options), [ours, theirs] = response.body.tee();
+                    (async () => {
+                        for await (const part of ours) window.heard += new TextDecoder().decode(part);
+                    })().catch(() => {});
+                    return new Response(theirs, response);
+                }""")
+            page.wait("!!window.goOn")
+            page.run(HIDE + ";" + SHOW)
+            page.wait("document.querySelector('.row .name')?.textContent === 'k' && !document.getElementById('live').hidden")
+            page.run("window.isCut = true; goOn()")
+            page.wait("!!window.fail")
+            put(server, "/k2", "2")
+            page.wait("window.heard?.includes('/k2')")
+            page.run("fail()")
+            page.wait_text("k2")
+
+
+def changes_are_shown_without_frames():
+    """A browser may give no animation frames to a tab that it calls visible."""
+    with Member() as server:
+        put(server, "/k", "1")
+        with Tab(server) as page:
+            page.wait_text("Choose a key")
+            page.run("window.requestAnimationFrame = () => 1; " + HIDE)
+            put(server, "/k2", "2")
+            page.run(SHOW)
+            page.wait_text("k2")
+
+
+def a_loading_page_claims_nothing():
+    """It says neither that there are no keys, nor that it is live."""
+    below_rows = "getComputedStyle(document.getElementById('rows'), '::after').content"
+    with Member() as server:
+        put(server, "/k", "1")
+        server.ask("DELETE", "/v2/keys/k")
+        with Tab(server) as page:
+            change_requests(page, "/v2/", "if (/keys|watch/.test(path)) await new Promise(resolve => { window.goOn = resolve; });")
+            page.wait("!!window.goOn")
+            assert page.run(below_rows) == "none"
+            page.run("goOn(); window.goOn = null")
+            page.wait("!!window.goOn && %s.includes('Nothing here')" % below_rows)
+            page.run("document.getElementById('live').hidden = false")  # until the next tick
+            page.wait("document.getElementById('live').hidden")
+            page.run("goOn()")
+            page.wait("!document.getElementById('live').hidden")
+
+
 def failures_are_shown():
     with Cluster(3) as group:
         group.start()
@@ -232,7 +291,8 @@ def other_data_replaces_what_is_shown():
             page.wait("[...document.querySelectorAll('.row .name')].map(e => e.textContent).join() === 'app/,version'")
 
 
-TESTS = [background_tabs_are_silent, hidden_tabs_ask_nothing, refreshed_keys_count_on_out_of_sight, failures_are_shown,
+TESTS = [a_tab_is_shown_while_it_loads, changes_are_shown_without_frames, a_loading_page_claims_nothing,
+         background_tabs_are_silent, hidden_tabs_ask_nothing, refreshed_keys_count_on_out_of_sight, failures_are_shown,
          a_slow_link_shows_no_other_key, a_failed_read_is_tried_again, other_data_replaces_what_is_shown,
          users_sign_in_without_a_leader, users_see_what_they_may]
 

@@ -27,12 +27,14 @@ export async function showKey(newKey) {
 	await drawPanel();
 }
 
+function drawNow() {
+	drawTree();
+	drawPanel();
+}
+
 /* Once a frame, however many events come. */
 export function draw() {
-	frame ||= requestAnimationFrame(() => {
-		drawTree();
-		drawPanel();
-	});
+	frame ||= requestAnimationFrame(drawNow);
 }
 
 /* A key whose time is over is read again: it may have been refreshed. */
@@ -41,7 +43,7 @@ export function countDown() {
 		if (node?.expires && !secondsLeft(node) && !node.removed) readExpiry(node).catch(() => {});
 	}
 	panel.querySelector('.hint .ttl')?.replaceWith(expiry(find(key)));
-	draw();
+	drawNow(); // also if the browser gives this tab no frames
 }
 
 export const press = kind => panel.querySelector(`button.${kind}`)?.click();
@@ -67,6 +69,7 @@ function drawTree() {
 	rows = listRows(wantedName());
 	const first = Math.max(Math.floor(tree.scrollTop / ROW_HEIGHT) - 5, 0);
 	const inSight = rows.slice(first, first + rowsInSight() + 11);
+	box.classList.toggle('read', Boolean(top.children));
 	box.style.height = `${rows.length * ROW_HEIGHT}px`;
 	box.style.paddingTop = `${first * ROW_HEIGHT}px`;
 	place(inSight.map(row => {

@@ -202,25 +202,29 @@ export async function startStream(changed) {
 			await readTree();
 			changed();
 			if (!roots().length && mine === stream) return stopStream();
-			await follow(mine.signal, changed);
+			await follow(mine, changed);
 		} catch (error) {
 			if (error.status === 401 && mine === stream) return stopStream();
 		}
+		mine.isLive = false;
 		await pause(1000);
 	}
 }
 
-async function follow(signal, changed) {
+/* Ends when the tree is cleared: the index of an event must not pass for that of a tree that is not read yet. */
+async function follow(mine, changed) {
+	const tree = top;
 	const watched = new URLSearchParams(roots().map(({path, isTree}) => [isTree ? 'tree' : 'key', path]));
-	const response = await request(`/v2/watch?hidden&since=${index}&${watched}`, {signal});
+	const response = await request(`/v2/watch?hidden&since=${index}&${watched}`, {signal: mine.signal});
 	if (!response.ok) await readText(response);
+	mine.isLive = true;
 	let rest = '';
 	for await (const part of partsOf(response)) {
 		const lines = part.split('\n');
 		lines[0] = rest + lines[0];
 		rest = lines.pop();
 		for (const event of lines.map(line => JSON.parse(line))) {
-			if (event.errorCode) return;
+			if (event.errorCode || tree !== top) return;
 			index = event.index ?? event.node.modifiedIndex;
 			if (!index) return forget(top); // it does not know what changed since
 			if (event.node) receive(event);

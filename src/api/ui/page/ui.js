@@ -125,7 +125,7 @@ function tick() {
 	const text = session.lost ? `No answer from this server. What you see is of ${session.answered.toLocaleTimeString()}.`
 		: status?.leader === null ? 'The cluster has no leader. Values may be old, and nothing can be saved.' : '';
 	if (bar.textContent !== text) bar.textContent = text;
-	byId('live').hidden = text || !stream;
+	byId('live').hidden = text || !stream?.isLive;
 }
 
 /* Calls READ again and again while somebody looks. Calls never overlap. */
