@@ -21,6 +21,7 @@ include tests/unit/server/clients/local.mk
 include tests/unit/net/httpd/local.mk
 include tests/system/api/local.mk
 include tests/system/push/local.mk
+include tests/system/durable/local.mk
 include tests/system/admin/local.mk
 include tests/system/examples/local.mk
 include tests/model/local.mk
