@@ -55,15 +55,26 @@ static bool admits(const struct api_route *r, const struct api_call *call, struc
            api_admit(call, &(struct grant_ask){.need = GRANT_ROOT}, out);
 }
 
-static struct span not_found_text(struct span path)
+/* A page of any site can send a GET or a POST. For other methods the browser asks first, and --cors
+ * answers. */
+static bool is_foreign_write(const struct api_route *r, const struct api_request *rq)
+{
+    return rq->foreign && (rq->method == V2_M_POST ||
+                           (rq->method == V2_M_GET && (r->flags & ROUTE_GET_WRITES) != 0));
+}
+
+static void not_found(const struct api *a, struct span path, struct api_reply *reply)
 {
     struct span rest = span_from(path, path.len > 0);
-    struct span version = span_cut(&rest, '/');
+    struct span version = span_cut(&rest, '/'), text = SPAN("404 page not found\n");
     if (span_eq(version, SPAN("v3")) || span_eq(version, SPAN("v3alpha")) ||
         span_eq(version, SPAN("v3beta")))
-        return SPAN("404 page not found: copse serves the etcd v2 API at /v2/keys, and not the v3 "
+        text = SPAN("404 page not found: copse serves the etcd v2 API at /v2/keys, and not the v3 "
                     "API\n");
-    return SPAN("404 page not found\n");
+    api_fixed(reply, 404, API_TYPE_TEXT_NOSNIFF, text);
+    /* Programs get etcd's status and body. Only a browser follows this header. */
+    if (span_eq(path, SPAN("/")) && !a->health_only)
+        buf_lit(&reply->headers, "Refresh: 0; url=ui/\r\n");
 }
 
 static void dispatch(struct api_call *call, struct api_result *out)
@@ -71,9 +82,12 @@ static void dispatch(struct api_call *call, struct api_result *out)
     struct span path = call->path;
     const struct api_route *r = find_route(path, &call->path);
     if (r == NULL || (call->api->health_only && (r->flags & ROUTE_HEALTH) == 0)) {
-        api_fixed(&out->reply, 404, API_TYPE_TEXT_NOSNIFF, not_found_text(path));
+        not_found(call->api, path, &out->reply);
     } else if ((r->flags & (1u << call->rq->method)) == 0) {
         api_not_allowed(&out->reply, r->allow);
+    } else if (is_foreign_write(r, call->rq)) {
+        api_message(&out->reply, 403,
+                    SPAN("a web page of another origin may not write here: allow it with --cors"));
     } else if (admits(r, call, out)) {
         r->handle(call, out);
         if ((r->flags & ROUTE_COUNTED) != 0 && out->outcome != API_SECRET)

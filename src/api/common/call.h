@@ -30,6 +30,7 @@ enum api_route_flags {
     ROUTE_BELOW = 1u << 8,    /* also matches the paths below its own */
     ROUTE_HEALTH = 1u << 9,   /* also served with api.health_only */
     ROUTE_COUNTED = 1u << 10, /* counted by method in etcd's metrics of requests */
+    ROUTE_GET_WRITES = 1u << 11,
 };
 
 enum api_access {

@@ -173,7 +173,7 @@ static void change(const struct api_call *call, enum lease_verb verb, struct api
 void leases_handle(const struct api_call *call, struct api_result *out)
 {
     enum v2_method method = call->rq->method;
-    if (api_refuse_foreign(call, out) || api_refuse_long_key(call, out))
+    if (api_refuse_long_key(call, out))
         return;
     if (method == V2_M_GET && call->path.len > 1) {
         api_not_allowed(&out->reply, "POST,PUT,DELETE");

@@ -94,8 +94,6 @@ static void propose(const struct api_call *call, const struct txn *t, struct api
 
 void txn_handle(const struct api_call *call, struct api_result *out)
 {
-    if (api_refuse_foreign(call, out))
-        return;
     if (call->rq->body_too_large) {
         api_error(&out->reply, V2_INVALID_FORM, SPAN("http: POST too large"), 0);
         return;

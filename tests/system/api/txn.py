@@ -214,7 +214,8 @@ def leases_end():
 def pages_of_others():
     with Member("--cors", "http://friend") as server:
         own = "http://127.0.0.1:%d" % server.port
-        for path, body in (("/v2/txn", "{}"), ("/v2/leases/l", "ttl=5")):
+        for path, body in (("/v2/txn", "{}"), ("/v2/leases/l", "ttl=5"), ("/v2/keys/web", "value=1"), ("/new", "size=3"),
+                           ("/v2/members", "{}"), ("/v2/trials", "{}"), ("/v2/history/web", "")):
             for origin, allowed in ((own, True), ("http://friend", True), ("http://evil", False), ("null", False)):
                 headers = {"Origin": origin, "Content-Type": "application/x-www-form-urlencoded"}
                 status = server.ask("POST", path, body, headers)[0]
@@ -222,6 +223,9 @@ def pages_of_others():
         for site, status in (("same-origin", 200), ("same-site", 403), ("cross-site", 403)):  # a proxy has changed Host
             assert server.ask("POST", "/v2/txn", "{}", {"Origin": "https://site", "Sec-Fetch-Site": site}).status == status
         assert server.ask("GET", "/v2/leases", None, {"Origin": "http://evil"})[0] == 200
+        assert server.ask("POST", "/v2/keys/web", "value=1")[0] == 201  # no browser
+        # A browser has asked before a PUT. This is the page behind a proxy without TLS that has changed Host.
+        assert server.ask("PUT", "/v2/keys/k?value=1", None, {"Origin": "http://site"})[0] == 201
 
 
 def rights():
