@@ -1,8 +1,11 @@
 #include "deliver/templates/doubts.h"
 
 #include "base/json/jsonw.h"
+#include "cli/tree/key_path.h"
 #include "deliver/templates/nested_json.h"
 #include "deliver/templates/secrets.h"
+
+#include <ctype.h>
 
 /* A whole value that was a secret has no text that a warning could show. */
 static void warn_at(struct document *d, const struct document_node *node, const char *text)
@@ -64,6 +67,67 @@ void doubts_of_truth(const struct recipe *recipe, struct document *d)
         warn_at(d, node, doubt);
         if (recipe->typing == RECIPE_UNTYPED)
             break; /* one option mends them all */
+    }
+}
+
+static bool is_in_word(char c)
+{
+    return isalnum((unsigned char)c) || c == '_' || c == '.' || c == '$';
+}
+
+/* Whether `word`, such as base or site.port, begins with a name at the top other than `own`. */
+static bool names_other_value(const struct document_node *top, const struct document_node *own,
+                              struct span word)
+{
+    struct span name = span_cut(&word, '.');
+
+    DOCUMENT_EACH (child, top) {
+        if (name.len > 0 && child != own && span_eq(child->name, name))
+            return true;
+    }
+    return false;
+}
+
+/* Looks at the words between {{ and }}, or {% and %}, but not at strings and filters. */
+static bool has_reference(const struct document_node *top, const struct document_node *node)
+{
+    const char *text = node->text.ptr;
+    bool is_in_braces = false;
+    char before = '\0', quote = '\0';
+
+    for (size_t i = 1, word_bytes = 0; i < node->text.len; i++) {
+        char c = text[i];
+
+        if (!is_in_braces) {
+            is_in_braces = text[i - 1] == '{' && (c == '{' || c == '%');
+        } else if (quote != '\0') {
+            quote = c == quote ? '\0' : quote;
+        } else if (is_in_word(c)) {
+            word_bytes++;
+        } else {
+            if (word_bytes > 0 && before != '|' &&
+                names_other_value(top, node, span_make(text + i - word_bytes, word_bytes)))
+                return true;
+            before = c == ' ' && word_bytes == 0 ? before : c;
+            quote = c == '"' || c == '\'' ? c : '\0';
+            is_in_braces = c != '}';
+            word_bytes = 0;
+        }
+    }
+    return false;
+}
+
+void doubts_of_references(const struct recipe *recipe, struct document *d)
+{
+    for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        bool is_template =
+            recipe->has_template &&
+            key_path_is_within(node->place.origin, span_of(recipe->keys[recipe->template]));
+
+        if (!is_template && has_reference(d->nodes, node))
+            warn_at(d, node,
+                    "this value names another one in braces, but values are not rendered; "
+                    "combine them in the template");
     }
 }
 

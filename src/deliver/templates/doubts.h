@@ -9,6 +9,8 @@
 void doubts_of_ciphertext(const struct recipe *recipe, struct document *d);
 /* Strings such as "no", which a template or --render takes as true. */
 void doubts_of_truth(const struct recipe *recipe, struct document *d);
+/* Strings such as "{{ base }}/conf", which Ansible would render. */
+void doubts_of_references(const struct recipe *recipe, struct document *d);
 /* Numbers such as 2.0, which jq, j2 and --render get as strings. */
 void doubts_of_numbers(struct document *d);
 /* Values that make systemd refuse a whole file of variables. Adds to the warnings of `out`. */

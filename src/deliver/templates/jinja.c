@@ -1,6 +1,7 @@
 #include "deliver/templates/jinja.h"
 
 #include "base/num.h"
+#include "cli/common/preview.h"
 #include "deliver/templates/nested_json.h"
 
 #include <errno.h>
@@ -66,11 +67,19 @@ bool jinja_run(struct jinja *j, struct buf *python, struct shell_command command
 
 bool jinja_take(struct jinja *j, struct span *output, uint32_t *line)
 {
-    struct span digits = span_cut(&j->rest, '\n'), word = span_cut(&digits, ' ');
+    struct span word = span_cut(&j->rest, ' ');
+    bool has_failed = span_eq(word, SPAN("failed"));
     uint64_t number = 0;
-    bool has_number = num_u64(digits, &number);
+    bool has_number = num_u64(span_cut(&j->rest, has_failed ? ' ' : '\n'), &number);
 
-    *line = has_number && span_eq(word, SPAN("failed")) ? (uint32_t)number : 0;
+    *line = has_number && has_failed ? (uint32_t)number : 0;
+    if (has_failed) {
+        struct buf remark = {0};
+
+        preview_text(&remark, j->rest);
+        err_add(&j->failure, buf_cstr(&remark));
+        buf_fini(&remark);
+    }
     if (!has_number || !span_eq(word, SPAN("bytes")) || number > j->rest.len)
         return false;
     *output = span_make(j->rest.ptr, number);

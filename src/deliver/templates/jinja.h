@@ -2,7 +2,7 @@
  *
  * The script reads the paths, each with a NUL after it, and then the values as JSON. It prints the
  * line "ready" if that Python has Jinja2. For each template it then prints the line "bytes N" and
- * the output, or the line "failed LINE", after which it ends. */
+ * the output, or "failed LINE REMARK", after which it ends. */
 #pragma once
 
 #include "cli/program/shell.h"
@@ -21,6 +21,7 @@ struct jinja {
 bool jinja_run(struct jinja *j, struct buf *python, struct shell_command command, struct span paths,
                const struct document_node *values) CP_MUST_CHECK;
 /* Takes the output of the next template, which borrows from `j`. If there is none, it returns false
- * and sets `*line` to that of the mistake, or 0. `j->failure` then says how python3 has ended. */
+ * and sets `*line` to that of the mistake, or 0. `j->failure` then says how python3 has ended,
+ * and names an included file that has the mistake. */
 bool jinja_take(struct jinja *j, struct span *output, uint32_t *line) CP_MUST_CHECK;
 void jinja_fini(struct jinja *j);

@@ -2,6 +2,7 @@
 
 copse contains this file, and runs it with whichever python3 the machine has. It needs only Python 3.6.
 """
+import ast
 import contextlib
 import functools
 import gc
@@ -16,6 +17,13 @@ import traceback
 from typing import Any, Callable, Dict, Generator, List, Tuple
 
 FORK_MIN_TEMPLATES = 16  # with fewer, a second process saves no time
+HEADER = "#jinja2:"
+HEADER_SWITCH = r"(trim_blocks|lstrip_blocks|keep_trailing_newline)\s*:\s*['\"]?([Tt]rue|[Ff]alse)['\"]?"
+HEADER_TEXT = r"((?:block|variable|comment)_(?:start|end)_string|line_(?:statement|comment)_prefix|newline_sequence)\s*:\s*('.+?'|\".+?\")"
+NUMBER_FILTERS = {"abs", "attr", "d", "default", "filesizeformat", "float", "int", "pprint", "round", "tojson"}
+READING_METHODS = {"copy", "count", "get", "index", "items", "keys", "values"}
+OF_ANSIBLE = re.compile(r"ansible\.[\w.]+|b64..code|basename|bool|combine|comment|dict2items|difference|dirname|flatten|(from|to|to_nice)_(json|yaml)"
+                        r"|hash|intersect|ipaddr|mandatory|match|password_hash|quote|regex(_\w+)?|search|split|ternary|union|version(_compare)?|zip")
 
 gc.disable()  # it would only slow the imports down
 try:
@@ -36,7 +44,6 @@ class Written:
     value = 0.0
     __eq__, __ne__, __lt__, __le__, __gt__, __ge__, __add__, __radd__ = map(either, (
         operator.eq, operator.ne, operator.lt, operator.le, operator.gt, operator.ge, operator.add, lambda a, b: b + a))
-    __iter__ = None  # in spite of __getitem__
 
     def __repr__(self) -> str:
         return self.text
@@ -61,11 +68,26 @@ class Written:
     def __getitem__(self, part: Any) -> str:
         return self.text[part]
 
-    def __contains__(self, part: str) -> bool:
-        return part in self.text
+    def __iter__(self) -> Any:
+        return iter(self._for_j2())
 
 
 WRITTEN = {kind: type(kind.__name__, (Written, kind), {}) for kind in (int, float)}
+
+
+class Digits(str):
+    """A name in a map, such as 443. JSON has made text of it, but it also equals its number."""
+    __hash__ = str.__hash__
+
+    def __eq__(self, other: Any) -> Any:
+        return str.__eq__(self, str(other) if type(other) is int else other)
+
+    def __ne__(self, other: Any) -> bool:
+        return not self == other
+
+
+def read_map(pairs: List[Tuple[str, Any]]) -> Dict[str, Any]:
+    return {Digits(name) if name.lstrip("-").isdigit() else name: value for name, value in pairs}
 
 
 def read_number(text: str) -> Any:
@@ -97,28 +119,63 @@ def as_text(value: Any) -> Any:
     return value.text if isinstance(value, Written) else value
 
 
-class Method:
-    """Stands for a method, such as a.items. It can be called, but is no value."""
+def taking_text(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Makes a filter that takes 1.10 as its text. Jinja passes its own state to some filters first."""
+    @functools.wraps(function)
+    def call(*args: Any, **named: Any) -> Any:
+        at = int(isinstance(args[0], (jinja2.Environment, jinja2.runtime.Context, jinja2.nodes.EvalContext)))
+        if isinstance(args[at], Written):
+            args = (*args[:at], args[at].text, *args[at + 1:])
+        return function(*args, **named)
+    return call
+
+
+def find_name(names: Any, name: Any) -> Any:
+    """The names of the values are text, so 443 and true find "443" and "true"."""
+    if isinstance(names, (dict, type({}.keys()))) and isinstance(name, (int, float, type(None))) and name not in names:
+        text = getattr(name, "text", None) or json.dumps(name)
+        return text if text in names else name
+    return name
+
+
+def is_in(value: Any, seq: Any) -> bool:
+    seq = seq.text if isinstance(seq, Written) else seq
+    return (as_text(value) if isinstance(seq, str) else find_name(seq, value)) in seq
+
+
+class Method(jinja2.StrictUndefined):
+    """A method, such as a.items. It is undefined, unless it is called."""
     def __init__(self, method: Any) -> None:
+        super().__init__("there is no key {0!r}; to call the method, write {0}()".format(method.__name__))
         self._method = method
-
-    def __call__(self, *args: Any, **named: Any) -> Any:
-        if isinstance(self._method.__self__, str) and self._method.__name__ != "format":
-            args = tuple(map(as_text, args))  # as in name.replace("X", version)
-        return self._method(*args, **named)
-
-    def _fail(self, *_: Any) -> Any:
-        raise jinja2.UndefinedError("there is no key {0!r}; to call the method, write {0}()".format(self._method.__name__))
-
-    __repr__ = __bool__ = __eq__ = __iter__ = __len__ = __int__ = __float__ = _fail
 
 
 def guard(value: Any) -> Any:
     return Method(value) if isinstance(value, type(len)) else value
 
 
+changed: Dict[int, Tuple[Any, Any]] = {}  # by id: each map or list that the template has changed, and its content before
+
+
+class Context(jinja2.runtime.Context):
+    def call(*words: Any, **named: Any) -> Any:
+        """Each call of a template comes here. No parameter has a name, since the template may use any."""
+        self, callee, *args = words
+        callee = callee._method if isinstance(callee, Method) else callee
+        if type(callee) in (type(len), type({}.__setitem__)):
+            owner, name = callee.__self__, callee.__name__
+            if isinstance(owner, str) and name != "format":  # as in name.replace("X", version)
+                args = [as_text(list(each) if name == "join" else each) for each in args]
+                named = {key: as_text(each) for key, each in named.items()}
+            elif isinstance(owner, dict) and name in ("get", "pop", "setdefault") and args:
+                args[0] = find_name(owner, args[0])
+            if isinstance(owner, (dict, list)) and name not in READING_METHODS and id(owner) not in changed:
+                changed[id(owner)] = owner, owner.copy()
+        return jinja2.runtime.Context.call(self, callee, *args, **named)
+
+
 class Compiler(jinja2.compiler.CodeGenerator):
-    """Makes a.items mean a["items"], which prefers the key. a.items() stays the method."""
+    """Makes a.items mean a["items"], which prefers the key. a.items() stays the method. Makes `in` call is_in."""
     callee = None
 
     def visit_Call(self, node: Any, *args: Any, **named: Any) -> None:
@@ -131,24 +188,32 @@ class Compiler(jinja2.compiler.CodeGenerator):
         else:
             self.visit_Getitem(jinja2.nodes.Getitem(node.node, jinja2.nodes.Const(node.attr), "load"), frame)
 
+    def visit_Compare(self, node: Any, frame: Any) -> None:
+        operand, *more = node.ops
+        if more or operand.op not in ("in", "notin"):
+            super().visit_Compare(node, frame)
+            return
+        self.write("({}environment.tests['in'](".format("not " if operand.op == "notin" else ""))
+        self.visit(node.expr, frame)
+        self.write(", ")
+        self.visit(operand.expr, frame)
+        self.write("))")
+
 
 class Environment(jinja2.Environment):
     code_generator_class = Compiler
+    context_class = Context
 
     def getattr(self, obj: Any, attribute: str) -> Any:
         return guard(super().getattr(obj, attribute))
 
     def getitem(self, obj: Any, argument: Any) -> Any:
-        return guard(super().getitem(obj, argument))
+        return guard(super().getitem(obj, find_name(obj, argument)))
 
 
-def env(name: str, default: Any = None) -> Any:
-    return os.environ[name] if default is None else os.getenv(name, default)
-
-
-def length(value: Any) -> int:
-    """Written has no __len__, because a template would then take it for a sequence."""
-    return len(value.text if isinstance(value, Written) else value)
+def env(varname: str = "", default: Any = None, name: str = "") -> Any:
+    """The first parameter can be given by either name."""
+    return os.environ[varname or name] if default is None else os.getenv(varname or name, default)
 
 
 def docker_link(value: Any, format: str = "{addr}:{port}") -> Any:
@@ -160,40 +225,74 @@ def docker_link(value: Any, format: str = "{addr}:{port}") -> Any:
     return format.format(**parts.groupdict())
 
 
-loaded: Dict[str, str] = {}  # the short name of each file
+def read_header(text: str) -> Dict[str, Any]:
+    """Reads what follows #jinja2: in a first line, such as `trim_blocks: True, variable_start_string: '[%'`."""
+    settings = {}
+    while text.strip():
+        pair = re.match(r"\s*(?:{}|{})\s*(,|$)".format(HEADER_SWITCH, HEADER_TEXT), text)
+        if not pair:
+            raise ValueError("#jinja2: takes settings such as trim_blocks: True, but not " + text.strip())
+        settings[pair[1] or pair[3]] = pair[2].lower() == "true" if pair[1] else ast.literal_eval(pair[4])
+        text = text[pair.end():]
+    return settings
 
 
-def load(name: str) -> Any:
-    try:
-        with open(name, encoding="utf-8") as file:
-            text = file.read()
-    except OSError:
-        return None
-    path = os.path.abspath(name)
-    loaded[path] = os.path.normpath(name)
-    return text, path, lambda: False
+loaded: Dict[str, Tuple[str, int]] = {}  # the short name of each file, and the number of lines that Jinja does not see
 
 
-def make_environment() -> Any:
+class Loader(jinja2.BaseLoader):
+    def load(self, environment: Any, name: str, globals: Any = None) -> Any:
+        try:
+            with open(name, encoding="utf-8") as file:
+                text = file.read()
+        except OSError:
+            raise jinja2.TemplateNotFound(name) from None
+        path, has_header = os.path.abspath(name), text.startswith(HEADER)
+        loaded[path] = os.path.normpath(name), int(has_header)
+        if has_header:
+            header, _, text = text[len(HEADER):].partition("\n")
+            try:
+                environment = make_environment(**{**environment.settings, **read_header(header)})
+            except (ValueError, SyntaxError, AssertionError) as error:
+                raise jinja2.TemplateSyntaxError(str(error), 0, name, path) from None
+        # Each import of a file begins with new variables, as in j2. Only its code is used again.
+        return jinja2.Template.from_code(environment, environment.compile(text, name, path), globals)
+
+
+@functools.lru_cache(maxsize=None)
+def make_environment(**settings: Any) -> Any:
+    settings.setdefault("keep_trailing_newline", True)
     environment: Any = Environment(
-        loader=jinja2.FunctionLoader(load), undefined=jinja2.StrictUndefined, keep_trailing_newline=True, optimized=False,
-        extensions=["jinja2.ext.i18n", "jinja2.ext.do", "jinja2.ext.loopcontrols"])
+        loader=Loader(), cache_size=0, undefined=jinja2.StrictUndefined, optimized=False,
+        extensions=["jinja2.ext.i18n", "jinja2.ext.do", "jinja2.ext.loopcontrols"], **settings)
+    environment.settings = settings
     environment.globals["env"] = env
-    environment.filters.update(env=env, docker_link=docker_link, length=length, count=length)
+    environment.filters.update(env=env, docker_link=docker_link)
+    environment.filters.update({name: taking_text(each) for name, each in environment.filters.items() if name not in NUMBER_FILTERS})
+    is_iterable = environment.tests["iterable"]
+    environment.tests.update({"in": is_in, "iterable": lambda value: not isinstance(value, Written) and is_iterable(value)})
     environment.policies["json.dumps_function"] = write_json
-    # Each import of a file begins with new variables, as in j2. Only its code is used again.
     environment.compile = functools.lru_cache(maxsize=None)(environment.compile)
     return environment
 
 
-def explain(error: Exception, name: str) -> int:
-    """Prints the error with the file that has it. Returns the line of the template `name` that has led there."""
-    places: List[Tuple[str, int]] = [(name, 0)]
-    places += [(loaded[frame[0]], frame[1]) for frame in traceback.extract_tb(error.__traceback__) if frame[0] in loaded]
+def explain(error: Exception, name: str) -> str:
+    """Prints the error with the file that has it. Returns the line of the template `name` that has led there, and a remark.
+    The remark goes into reports, so it shows no value."""
+    frames = [(frame[0], frame[1]) for frame in traceback.extract_tb(error.__traceback__)]
+    reason = str(error)
+    if isinstance(error, jinja2.TemplateSyntaxError):
+        frames.append((str(error.filename), error.lineno))
+        reason = str(error.message)
+    places = [(name, 0)] + [(loaded[path][0], loaded[path][1] + (line or 0)) for path, line in frames if path in loaded]
     file, line = places[-1]
-    reason = error.message if isinstance(error, jinja2.TemplateSyntaxError) else error
-    print("{}{}: {}: {}".format(file, ":%d" % line if line else "", type(error).__name__, reason), file=sys.stderr, flush=True)
-    return [line for file, line in places if file == name][-1]
+    place = file + (":%d" % line if line else "")
+    remark = "" if file == name else "; the mistake is in " + place
+    missing = re.match(r"[Nn]o (filter|test) named '(.+?)'", reason)
+    if missing and OF_ANSIBLE.fullmatch(missing[2]):
+        remark += "; the {} {} is Ansible's, and doc/from-etcd.md says what to write instead".format(*missing.groups())
+    print("{}: {}: {}".format(place, type(error).__name__, reason), file=sys.stderr, flush=True)
+    return "{} {}".format([line for file, line in places if file == name][-1], remark)
 
 
 def send(data: bytes) -> None:
@@ -201,14 +300,17 @@ def send(data: bytes) -> None:
     sys.stdout.buffer.flush()
 
 
-def render(environment: Any, path: str, values: bytes) -> Any:
+def render(path: str, values: Any) -> Any:
     os.environ["COPSE_TEMPLATE"] = path
-    # A template can change its values, so each gets its own.
-    own = json.loads(values.decode(), parse_float=read_number, parse_int=read_number)
-    return environment.get_template(path).render(own).encode()
+    output = make_environment().get_template(path).render(values).encode()
+    while changed:  # the next template must not see that
+        part, before = changed.popitem()[1]
+        part.clear()
+        (part.update if isinstance(part, dict) else part.extend)(before)
+    return output
 
 
-def render_ahead(environment: Any, paths: List[str], values: bytes) -> Generator[Any, None, None]:
+def render_ahead(paths: List[str], values: Any) -> Generator[Any, None, None]:
     """Yields the outputs from a forked child, on another processor. After any failure it ends early, in silence."""
     with contextlib.suppress(OSError, EOFError):
         source, sink = os.pipe()
@@ -218,7 +320,7 @@ def render_ahead(environment: Any, paths: List[str], values: bytes) -> Generator
                 os.close(source)
                 with open(sink, "wb") as pipe:
                     for path in paths:
-                        marshal.dump(render(environment, path, values), pipe)
+                        marshal.dump(render(path, values), pipe)
                         pipe.flush()
             finally:
                 os._exit(0)
@@ -233,17 +335,19 @@ def render_ahead(environment: Any, paths: List[str], values: bytes) -> Generator
 
 
 def main() -> int:
-    *names, values = sys.stdin.buffer.read().split(b"\0")
-    paths, environment = list(map(os.fsdecode, names)), make_environment()
+    *names, text = sys.stdin.buffer.read().split(b"\0")
+    paths = list(map(os.fsdecode, names))
+    make_environment()  # a Jinja2 that is too old fails here
     gc.enable()
     send(b"ready\n")
-    with contextlib.closing(render_ahead(environment, paths[1::2], values)) as ahead:
+    values = json.loads(text.decode(), parse_float=read_number, parse_int=read_number, object_pairs_hook=read_map)
+    with contextlib.closing(render_ahead(paths[1::2], values)) as ahead:
         for i, path in enumerate(paths):
             output = next(ahead, None) if i % 2 == 1 and len(paths) >= FORK_MIN_TEMPLATES else None
             try:
-                output = render(environment, path, values) if output is None else output
+                output = render(path, values) if output is None else output
             except Exception as error:
-                send(b"failed %d\n" % explain(error, os.path.normpath(path)))
+                send(b"failed " + os.fsencode(explain(error, os.path.normpath(path))))
                 return 1
             send(b"bytes %d\n" % len(output) + output)
     return 0

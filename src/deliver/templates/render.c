@@ -115,6 +115,7 @@ static enum exit_status render_json(struct renderer *r, const struct inputs *inp
 
     out->text = (struct buf){0};
     doubts_of_truth(r->recipe, input.values);
+    doubts_of_references(r->recipe, input.values);
 
     enum exit_status status = r->recipe->has_template
                                   ? render_templates(r, inputs, &input, out, e)

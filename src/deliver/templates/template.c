@@ -231,6 +231,9 @@ static enum exit_status run_program(struct job *job, const struct engine *engine
     if (span_contains(text, SPAN("<built-in method ")))
         document_warn(job->out, "the output has <built-in method ...>; write a[\"items\"] for a "
                                 "key such as a.items");
+    if (span_starts(text, SPAN("#jinja2:")))
+        document_warn(job->out, "j2 copies the line #jinja2: and does not obey it; install the "
+                                "package python3-jinja2, and omit --render");
     if (status == EXIT_FINE && (render != NULL ? strstr(render, "jq ") != NULL : engine == JQ))
         status = check_jq_output(job, text, e);
     return status;

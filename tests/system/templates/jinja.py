@@ -22,7 +22,7 @@ AS_J2 = [
     "{{ env('TMPDIR') }} {{ 'NONE'|env('-') }} {{ env('COPSE_TEMPLATE') }} {{ 'tcp://a:1'|docker_link }} {{ nope|default(1) }}",
     "{% extends '_base' %}{% block b %}{{ super() }} {% include '_part' %}{% include 'none' ignore missing %}{% endblock %}",
     "{% import '_lib' as a %}{% import '_lib' as b %}{{ a.m(1) }}{{ a.m(2) }}{{ b.m(3) }}",
-    "{% for k, v in map.items() %}{{ k }}{% endfor %} {% set get = map.get %}{{ get('z') }} {{ map.keys is defined }} {{ name.split() }}",
+    "{% for k, v in map.items() %}{{ k }}{% endfor %} {% set get = map.get %}{{ get('z') }} {{ map.z is defined }} {{ name.split() }}",
     "{{ '{} {x:5}'.format(port, x=half) }} {{ '%.2f'|format(half) }} {{ _ is defined }} {{ [half, 1]|sum }} {{ half|round }}",
 ]
 
@@ -83,6 +83,100 @@ def test_a_key_wins_over_a_method_and_no_template_changes_the_values_of_another(
     assert rendered(r, "a: {items: [1], values: {x: 2}}", wanted) == wanted
 
 
+def test_a_method_that_is_not_called_is_undefined(r):
+    needs_jinja()
+    wanted = {"{{ u.NAME is defined }} {{ u.NAME|default([]) }} {{ u['NAME']|default(1) }} {{ [u]|selectattr('NAME', 'defined')|list }}"
+              .replace("NAME", name): "False [] 1 []" for name in ("keys", "items", "values", "update")}
+    wanted["{{ w.keys is defined }} {{ w.keys|default([]) }} {{ u.keys()|list }} {{ u.name.title is defined }}"] = "True [1] ['name'] False"
+    assert rendered(r, "u: {name: ann}\nw: {keys: [1]}", wanted) == wanted
+
+
+def test_a_number_finds_its_name_in_a_map(r):
+    needs_jinja()
+    wanted = {
+        "{{ port in certs }} {{ port not in certs }} {{ 80 in certs }} {{ '443' in certs }}": "True False False True",
+        "{{ certs[port] }} {{ certs.get(port) }} {{ certs.get(80, '-') }} {{ certs[80] is defined }} {{ words[on] }}": "x x - False up",
+        "{{ port in certs.keys() }} {{ port in certs|list }} {{ [80, port]|select('in', certs)|list }}": "True True [443]",
+        "{% for p in certs %}{{ p == port }} {{ p != port }} {{ p + '/tcp' }}{% endfor %} {{ certs|tojson }}": 'True False 443/tcp {"443": "x"}',
+        "{{ port in ['443'] }} {{ {443: 'a', '443': 'b'}[port] }} {{ 1 < 2 in [2] }}": "False a True",
+    }
+    assert rendered(r, "certs: {443: x}\nport: 443\non: true\nwords: {true: up}", wanted) == wanted
+
+
+def test_a_number_serves_where_its_text_does(r):
+    needs_jinja()
+    wanted = {
+        "{{ ','.join(m.values()) }} {{ ','.join(m.values()|reverse) }} {{ ','.join(m) }} {{ 'a1.10b'.split(sep=v) }}": "1.10,x x,1.10 a,b ['a', 'b']",
+        "{{ v in '1.10 1.11' }} {{ v not in '1.1 1.11' }} {{ '.' in v }} {{ [v]|select('in', '1.10')|list }}": "True True True [1.10]",
+        "{{ v|first }} {{ v|last }} {{ v|reverse }} {{ v|list|join('-') }} {{ [v]|map('last')|join }}": "1 0 01.1 1-.-1-0 0",
+        "{{ v|truncate(9) }} {{ v|indent }} {{ v|wordwrap }} {{ v|urlencode }} {% for c in v %}{{ c }},{% endfor %}": "1.10 1.10 1.10 1.10 1,.,1,0,",
+        "{{ v|round }} {{ v|abs }} {{ v|default(1) * 2 }} {{ [0.5, v]|select('gt', v - 1)|list }}": "1.0 1.1 2.2 [0.5, 1.10]",
+        "{{ env(varname='NONE', default='a') }} {{ env(name='NONE', default='b') }}": "a b",
+    }
+    assert rendered(r, "v: 1.10\nm: {a: 1.10, b: x}", wanted) == wanted
+
+
+def test_the_values_are_read_once_and_each_change_is_undone(r):
+    """The first template leaves its m with lipsum, an object that all templates share."""
+    needs_jinja()
+    changes = "m.update(c=3)", "m.pop('a')", "m.__setitem__('a', 9)", "m.clear()", "m.b.sort()", "(m.b|attr('append'))(5)", "m.b.pop()"
+    wanted = {"{%% do lipsum.__dict__.setdefault('m', m) %%}{{ m is sameas lipsum.m }} {{ m }}{%% do %s %%}" % change:
+              "True {'a': 1, 'b': [2, 1]}" for change in (*changes, "0")}
+    assert rendered(r, "m: {a: 1, b: [2, 1]}", wanted) == wanted
+
+
+def test_a_first_line_sets_the_options_of_jinja(r):
+    needs_jinja()
+    block = "  {% if a %}\nx\n  {% endif %}\n"
+    r.store({"t/_block": block})
+    wanted = {"#jinja2: trim_blocks: True\n" + block: "  x\n  ",
+              '#jinja2:lstrip_blocks: "true", trim_blocks:True\r\n\n{% include "_block" %}': "\nx\n",
+              "#jinja2: trim_blocks: False\n" + block: "  \nx\n  \n",
+              "#jinja2:variable_start_string:'[,', variable_end_string:':]'\n{{ a }} [, a :]": "{{ a }} 1",
+              '{% include "_block" %}#jinja2: x': "  \nx\n  \n#jinja2: x"}
+    assert rendered(r, "a: 1", wanted) == wanted
+    for text, line, said in [("trim_blocks: True\n\n{{ nope }}", 3, "'nope' is undefined"), ("trim_blocks: True\n{% if %}", 2, "Expected an"),
+                             ("trim_block: True\nx", 1, "but not trim_block: True"), ("trim_blocks: 7\nx", 1, "but not trim_blocks: 7")]:
+        r.store({"t/00.j2": "#jinja2: " + text})
+        assert said in r.fails(6, "@/t/00.j2:%d: Jinja ended with 1" % line, *TEMPLATES)
+
+
+def test_the_filters_of_ansible_are_named_and_can_be_replaced(r):
+    needs_jinja()
+    wanted = {"{{ word|string|lower in ['true', 'yes', 'on', '1'] }} {{ 'a' if word else 'b' }}": "True a",
+              "{{ (v|string).split('.')|map('int')|list >= [1, 9] }} {{ [v]|tojson(indent=2) }}": "True [\n  1.10\n]"}
+    assert rendered(r, "word: Yes\nv: 1.10", wanted) == wanted
+    for text, name in [("{{ v|comment }}", "filter comment"), ("{% if v|bool %}{% endif %}", "filter bool"), ("{{ v|ternary(1, 2) }}", "filter ternary"),
+                       ("{{ v is version('1', '>') }}", "test version"), ("{{ [v]|map('to_nice_yaml')|list }}", "filter to_nice_yaml")]:
+        r.store({"t/00.j2": text})
+        r.fails(6, "; the %s is Ansible's, and doc/from-etcd.md says what to write instead" % name, *TEMPLATES)
+    r.store({"t/00.j2": "{{ v|uper }}"})
+    assert "Ansible" not in r.fails(6, "uper", *TEMPLATES)
+
+
+def test_a_value_that_names_another_gets_a_warning(r):
+    needs_jinja()
+    named = "{{ base }}/conf", "x{{site.port}}", "{{ (1 + base)|string }}", "{% if base %}x{% endif %}"
+    quiet = "{{ $labels.base }} {{ $base }}", "{{ .base }} base", "{{ other|base }} {{ x | base }}", "{{ 'base' }}", '{"a": {"base": 1}}'
+    values = "base: /etc\nsite: {port: 1}\nown: '{{ own }}'\nall:\n" + "".join("- %s\n" % json.dumps(text) for text in named + quiet)
+    r.store({"a.yaml": values, "t/a.j2": "{{ base }}"})
+    warnings = ["@/a.yaml:%d: this value names another one in braces" % line for line in (5, 6, 7, 8)]
+    r.warns(warnings, *TEMPLATES)
+    r.warns(warnings, "--layer", "t=@/t", *TEMPLATES)  # the template is among the values
+
+
+def test_a_failed_trial_names_the_included_file_but_no_value(r):
+    needs_jinja()
+    r.store({"cfg/a.yaml": "a: {b: hunter2}", "cfg/t/a.j2": "\n{% include '_part' %}", "cfg/t/_part": "good"})
+    (r.home / "part").write_text("\n\n{{ a[a.b] }}")
+    with r.watch("--report", "@/status/web1", "--health", "true", "--bake", "0", "--template", "@/cfg/t", "@/cfg/a.yaml") as pull:
+        pull.says("index")
+        r.ctl("rollout", "--wait", "5m", "@/status")
+        done = r.ctl("push", "--canary", "1", "--reports", "@/status", "part", "@/cfg/t/_part", status=6)
+    said = done.stdout + done.stderr
+    assert "/cfg/t/a.j2:2: Jinja ended with 1" in said and "; the mistake is in _part:3" in said and "hunter2" not in said, said
+
+
 def test_an_error_names_template_and_line(r):
     needs_jinja()
     r.store({"a.yaml": "a: {b: hunter2}", "t/a.j2": "good", "t/_part": "\n\n{{ nope }}", "t/_broken": "\n\n\n{% if %}"})
@@ -141,6 +235,8 @@ def test_j2_is_used_if_no_python_has_jinja(r):
     r.store({"a.yaml": "a: {}\nv: 1.10", "t/a.j2": "{{ v }} {{ a.items }}"})
     r.warns(["@/a.yaml:2: jq, j2 and --render get this number as a string", "@/t/a.j2: the output has <built-in method"], *TEMPLATES)
     assert content(r.dest / "a").startswith(b"1.10 <")
+    r.store({"a.yaml": "a: 1", "t/a.j2": "#jinja2: trim_blocks: True\nx"})
+    r.warns(["@/t/a.j2: j2 copies the line #jinja2:"], *TEMPLATES)
 
 
 def test_a_python_that_dies_or_hangs_fails_the_round(r):
