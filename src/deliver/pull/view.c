@@ -86,12 +86,44 @@ void view_print_files(const struct view *view)
 
 /* ---- differences ---- */
 
-/* One of the leaves may be NULL. */
-static void add_diff(struct buf *out, const struct view *before, const struct content *old,
-                     const struct view *after, const struct content *new)
+/* Appends a name as patch reads it: in the quotes of C, if it has a blank or needs an escape. */
+static void add_diff_name(struct buf *out, const char *before, const struct view *view,
+                          const struct content *leaf)
+{
+    struct buf name = {0};
+
+    add_path(&name, "", view, leaf, "");
+    buf_span(out, span_of(before));
+    if (strpbrk(buf_cstr(&name), " \t\"") == NULL) {
+        buf_span(out, buf_as_span(&name));
+    } else {
+        struct span path = path_of(view, leaf);
+        bool has_controls = name.ptr[0] == '"';
+
+        buf_char(out, '"');
+        for (size_t i = 0; i < path.len; i++) {
+            unsigned char c = (unsigned char)path.ptr[i];
+
+            if (c < ' ' || c == '"' || c == '\\' || (c > '~' && has_controls))
+                buf_printf(out, "\\%03o", c);
+            else
+                buf_char(out, path.ptr[i]);
+        }
+        buf_printf(out, "%s\"", leaf->is_dir ? "/" : "");
+    }
+    buf_fini(&name);
+}
+
+/* One of the leaves may be NULL. An empty file has no hunk, so patch needs the header of git to
+ * make or remove it. That goes to `last`, since patch would take a plain header as more of the
+ * same. */
+static void add_diff(struct buf *out, struct buf *last, const struct view *before,
+                     const struct content *old, const struct view *after, const struct content *new)
 {
     struct span old_value = old != NULL ? old->value : SPAN("");
     struct span new_value = new != NULL ? new->value : SPAN("");
+    const struct view *view = new != NULL ? after : before;
+    const struct content *leaf = new != NULL ? new : old;
 
     if (old != NULL && new != NULL && old->is_dir == new->is_dir &&span_eq(old_value, new_value))
         return;
@@ -100,14 +132,22 @@ static void add_diff(struct buf *out, const struct view *before, const struct co
         add_path(out, " and ", after, new, " differ\n");
         return;
     }
-    add_path(out, "--- ", before, old, "\n");
-    add_path(out, "+++ ", after, new, "\n");
+    if ((old == NULL || new == NULL) && !leaf->is_dir && leaf->value.len == 0) {
+        out = last;
+        add_diff_name(out, "diff --git ", view, leaf);
+        add_diff_name(out, " ", view, leaf);
+        buf_span(out, old == NULL ? SPAN("\nnew file mode 100644\n")
+                                  : SPAN("\ndeleted file mode 100644\nindex e69de29..0000000\n"));
+    }
+    add_diff_name(out, "--- ", before, old);
+    add_diff_name(out, "\n+++ ", after, new);
+    buf_char(out, '\n');
     line_diff_unified(out, old_value, new_value);
 }
 
 bool view_print_diff(const struct view *before, const struct view *after)
 {
-    struct buf text = {0};
+    struct buf text = {0}, last = {0};
 
     for (size_t i = 0, k = 0;;) {
         const struct content *old = find_leaf(before, &i), *new = find_leaf(after, &k);
@@ -119,10 +159,12 @@ bool view_print_diff(const struct view *before, const struct view *after)
                     : new == NULL ? -1
                                   : key_path_order(path_of(before, old), path_of(after, new));
 
-        add_diff(&text, before, order <= 0 ? old : NULL, after, order >= 0 ? new : NULL);
+        add_diff(&text, &last, before, order <= 0 ? old : NULL, after, order >= 0 ? new : NULL);
         i += order <= 0;
         k += order >= 0;
     }
+    buf_span(&text, buf_as_span(&last));
+    buf_fini(&last);
 
     bool differs = text.len > 0;
 

@@ -3,9 +3,11 @@
 #include "deliver/render/local_inputs.h"
 
 #include "base/mem.h"
+#include "base/proto/limits.h"
 #include "cli/common/fetch_tree.h"
 #include "cli/tree/key_path.h"
 #include "deliver/document/read.h"
+#include "deliver/push/plan.h"
 
 #include <fnmatch.h>
 #include <stdio.h>
@@ -45,6 +47,25 @@ static int split_word(const char *word, struct local_source *out, struct err *e)
     return 0;
 }
 
+/* A push sends only what has changed, so only a value that is too large by itself must fail. */
+static int check_sizes(const struct tree_input *tree, struct err *e)
+{
+    enum { ESCAPE_MAX_BYTES = 6 }; /* of one byte in JSON */
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < tree->count; i++) {
+        const struct tree_input one = {.entries = &tree->entries[i], .count = 1};
+        struct push_plan plan;
+
+        if (one.entries->value_bytes < LIMIT_FORM_BYTES / (ESCAPE_MAX_BYTES + 1))
+            continue;
+        if (!push_plan_make(&plan, &one, &(struct fetched_tree){0}, &(struct push_rules){0}))
+            rc = content_refuse(push_key(&one), buf_cstr(&plan.error), e);
+        push_plan_fini(&plan);
+    }
+    return rc;
+}
+
 static int read_source(struct local_source *source, struct read_path how, bool has_secrets,
                        struct err *e)
 {
@@ -74,10 +95,51 @@ static int read_source(struct local_source *source, struct read_path how, bool h
         return err_set(e, ERR_USAGE, "%s", buf_cstr(&source->tree.error));
     fputs(buf_cstr(&source->tree.warnings), stderr);
     source->key.len = source->key.len > 1 ? source->key.len : 0;
+    return check_sizes(&source->tree.input, e);
+}
+
+/* In nodes, the key of the root is empty. */
+static struct span node_key(const char *key)
+{
+    return strcmp(key, "/") == 0 ? SPAN("") : span_of(key);
+}
+
+static bool feeds(const struct local_source *source, const char *input)
+{
+    struct span key = buf_as_span(&source->key);
+
+    return key_path_is_within(node_key(input), key) || key_path_is_within(key, node_key(input));
+}
+
+/* Without this, a mistake in a key would show the files of the server, or an empty diff. */
+static int check_use(const struct local_inputs *local, const struct recipe *recipe, bool is_diff,
+                     struct err *e)
+{
+    bool can_differ = false;
+
+    for (const struct local_source *s = local->sources; s < local->sources + local->count; s++) {
+        bool is_used = false;
+
+        for (size_t i = 0; i < recipe->count; i++) {
+            if (!feeds(s, recipe->keys[i]))
+                continue;
+            is_used = true;
+            can_differ = can_differ || (!recipe->is_live[i] && !s->is_sample);
+        }
+        if (!is_used)
+            return content_refuse(buf_as_span(&s->key),
+                                  "this key of --from is no part of any input; give the key that "
+                                  "the path is pushed to, or omit this --from",
+                                  e);
+    }
+    if (is_diff && !can_differ)
+        return err_set(e, ERR_USAGE,
+                       "--diff has nothing to compare, since both sides get the same live data and "
+                       "samples; add --from for the checkout");
     return 0;
 }
 
-int local_inputs_read(const struct opts *o, bool has_secrets, struct local_inputs *out,
+int local_inputs_read(const struct opts *o, const struct recipe *recipe, struct local_inputs *out,
                       struct err *e)
 {
     const struct opt_value *words = opts_get(o, "from");
@@ -91,13 +153,13 @@ int local_inputs_read(const struct opts *o, bool has_secrets, struct local_input
 
         rc = split_word(words->items[out->count++], source, e);
         if (rc == 0)
-            rc = read_source(source, how, has_secrets, e);
+            rc = read_source(source, how, recipe->decrypt != NULL, e);
         for (const struct local_source *other = out->sources; rc == 0 && other < source; other++) {
             if (span_eq(buf_as_span(&other->key), buf_as_span(&source->key)))
                 rc = content_refuse(buf_as_span(&source->key), "--from names this key twice", e);
         }
     }
-    return rc;
+    return rc == 0 ? check_use(out, recipe, opts_flag(o, "diff"), e) : rc;
 }
 
 void local_inputs_fini(struct local_inputs *local)
@@ -111,12 +173,6 @@ void local_inputs_fini(struct local_inputs *local)
 }
 
 /* ---- making an input ---- */
-
-/* In nodes, the key of the root is empty. */
-static struct span node_key(const char *key)
-{
-    return strcmp(key, "/") == 0 ? SPAN("") : span_of(key);
-}
 
 /* Returns NULL for the server. */
 static const struct local_source *owner_of(const struct local_inputs *local, struct span key)

@@ -3,6 +3,7 @@
 
 #include "deliver/checkout/source_tree.h"
 #include "deliver/inputs/inputs.h"
+#include "deliver/templates/recipe.h"
 
 struct local_source {
     struct buf path, key; /* the key is clean, and empty for the root */
@@ -21,9 +22,9 @@ enum local_inputs_side {
     LOCAL_INPUTS_STORED, /* only samples replace what is stored, so they make no difference */
 };
 
-/* Reads each --from, and prints its warnings. `has_secrets` says that values named *.age count as
- * encrypted. `out` is zeroed, and borrows from `o`. Finish it in any case. */
-int local_inputs_read(const struct opts *o, bool has_secrets, struct local_inputs *out,
+/* Reads each --from, and prints its warnings. Refuses one that `recipe` has no use for. `out` is
+ * zeroed, and borrows from `o`. Finish it in any case. */
+int local_inputs_read(const struct opts *o, const struct recipe *recipe, struct local_inputs *out,
                       struct err *e) CP_MUST_CHECK;
 void local_inputs_fini(struct local_inputs *local);
 

@@ -70,7 +70,7 @@ static int read_options(struct job *job, const struct session *s, const struct o
     if (delivery_settings_read(o, out, job->recipe.decrypt != NULL, &job->output, e) != 0 ||
         (out != NULL && render_output_check_path(out, e) != 0))
         return ERR_USAGE;
-    return local_inputs_read(o, job->recipe.decrypt != NULL, &job->local, e);
+    return local_inputs_read(o, &job->recipe, &job->local, e);
 }
 
 /* ---- inputs ---- */

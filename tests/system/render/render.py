@@ -164,13 +164,15 @@ def test_diff(r):
 @@ -1 +0,0 @@
 -1
 Binary files logo and logo differ
---- /dev/null
-+++ new
 --- site.conf
 +++ site.conf
 @@ -2 +2 @@
 -listen 8443;
 +listen 443;
+diff --git new new
+new file mode 100644
+--- /dev/null
++++ new
 """
     assert content(r.home / "out/end") == b"a"
 
@@ -190,6 +192,40 @@ def test_patch_takes_the_diff(r):
     subprocess.run(["patch", "--binary", "-s", "-p0", "-i", "../diff"], cwd=r.home / "old", check=True)
     assert content(r.home / "old") == content(r.home / "new")
     assert b"+++ long\n@@ -1 +1 @@\n-0\n+a\n@@ -9000 +8999,0 @@\n-8999\n--- other\n" in content(r.home / "diff")
+
+
+def test_patch_takes_odd_names_and_empty_files(r):
+    needs("patch")
+    names = "a b", " lead", "trail ", "é x", "t\tab", "line\nend", '"quoted"', "back\\slash", "back \\n", "esc\x1b\u0085", "plain"
+    write(r.home, {"old": {"edit": dict.fromkeys(names, "1\n"), "gone": dict.fromkeys(names, "1\n") | {"z": "1"},
+                           "gone empty": dict.fromkeys(names, "") | {"z": "1"}, "emptied": "1\n", "filled": ""},
+                   "new": {"edit": dict.fromkeys(names, "2\n"), "gone": {"z": "1"}, "gone empty": {"z": "1"}, "emptied": "", "filled": "1\n",
+                           "added": dict.fromkeys(names, "1\n"), "added empty": dict.fromkeys(names, ""), "directory": {}}})
+    r.ctl("push", "old", "@")
+    diff = r.ctl("render", "--from", "new=@", "--diff", "@").stdout
+    subprocess.run(["patch", "-s", "-t", "-p0"], cwd=r.home / "old", input=diff.encode(), check=True)
+    (r.home / "new/directory").rmdir()  # patch makes only files
+    assert content(r.home / "old") == content(r.home / "new") and '--- "edit/é x"\n' in diff and "\x1b" not in diff
+
+
+def test_a_from_that_changes_nothing_is_refused(r):
+    r.store({"prod/site.yaml": "a: 1", "live/a": "1"})
+    write(r.home, {"repo": {"site.yaml": "a: 2"}, "sample": {"a": "2"}})
+    words = "--diff", "--exit-code", "--typed", "--format", "json", "--live", "l=@/live", "@/prod/site.yaml"
+    for key in "@/staging", "@/pro", "@/prod/other.yaml":
+        for more in (), ("--from", "repo=@/prod"):
+            assert '"%s": this key of --from is no part of any input' % key in offline(r, "--from", "repo=" + key, *more, *words, status=1).stderr
+    assert "--diff has nothing to compare" in offline(r, "--from", "sample=@/live", *words, status=1).stderr
+    assert '+  "a": 2' in r.ctl("render", "--from", "repo=@/prod", "--from", "sample=@/live", *words, status=5).stdout
+
+
+def test_a_file_that_push_refuses_is_refused(r):
+    for big in b"x" * (11 << 20), b"\xff" * (8 << 20):  # base64 makes the second one too large
+        write(r.home, {"repo": {"a": "1", "big": big}})
+        assert "the push is too large" in r.ctl("push", "repo", "@", status=1).stderr
+        assert '"@/big": the push is too large' in offline(r, "--from", "repo=@", "@/a", status=1).stderr
+    write(r.home, {"repo": dict.fromkeys(["big", "too"], b"x" * (6 << 20))})
+    assert offline(r, "--from", "repo=@", "@/a").stdout == "1", "these can be pushed one by one"
 
 
 def test_diff_needs_only_the_right_to_read_and_takes_the_past(r):
