@@ -10,7 +10,7 @@
 #include "cluster/membership/initial_cluster.h"
 #include "data/codec/command.h"
 #include "storage/disk/datadir.h"
-#include "storage/disk/restore_id.h"
+#include "storage/disk/founding_id.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -102,7 +102,7 @@ static int copy(const struct words *w, const struct datadir *from, struct load_r
         progress_line_clear(line);
     }
     if (rv == 0)
-        rv = restore_id_write(to.data.path, info->hash, e);
+        rv = founding_id_write(to.data.path, info->hash, e);
     if (rv == 0)
         return target_commit(&to, e);
     target_abort(&to);

@@ -13,6 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define FOUNDING_TERM 1 /* of the entries that a new cluster begins with; it has no leader */
+
 struct consensus;
 struct peer_message; /* message.h */
 

@@ -10,8 +10,7 @@
  * leader, never agrees. If a founder is missing, the election timeout applies as usual. */
 #include "cluster/consensus/consensus_priv.h"
 
-#define FOUNDING_TERM 1 /* it has no leader */
-#define ASK_AGAIN_MS  10
+#define ASK_AGAIN_MS 10
 
 void consensus_hurry_first_election(struct consensus *c)
 {

@@ -47,13 +47,15 @@ static void take_frame(struct engine *e, struct frame *f)
             writes_no_memory(&e->writes, f);
             break;
         case FRAME_MESSAGE:
-            peer_messages_receive(&e->peer_messages, f, e->memory_use.pauses_log);
+            if (!founding_forbids_vote(&e->founding, f->message))
+                peer_messages_receive(&e->peer_messages, f, e->memory_use.pauses_log);
             break;
         case FRAME_FORWARD:
             writes_receive(&e->writes, f);
             break;
         case FRAME_REFUSED:
-            writes_refused(&e->writes, f);
+            if (!founding_hear(&e->founding, f))
+                writes_refused(&e->writes, f);
             break;
         case FRAME_READ:
         case FRAME_READ_INDEX:
@@ -207,6 +209,8 @@ static void turn(struct engine *e, bool follows_log)
     membership_sync_turn(&e->membership_sync);
     if (!leadership_turn(&e->leadership, e->log.last_lsn))
         end_stale_reads(e);
+    if (founding_turn(&e->founding))
+        peer_addresses_reconnect(&e->peer_addresses);
     peer_addresses_turn(&e->peer_addresses);
     quorum_reads_turn(&e->quorum_reads);
     wal_flush(env->wal);
@@ -444,6 +448,8 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
         (struct peer_addresses){.env = env, .conf = &e->conf, .members = &e->state.members};
     peer_messages_init(&e->peer_messages, env);
     member_reports_init(&e->reports, env, &e->state.members);
+    e->founding = (struct founding){
+        .conf = &e->conf, .state = &e->state, .reports = &e->reports, .id = conf->founding_id};
     for (unsigned i = 0; i < conf->n_founders; i++)
         log_name_member(conf->founders[i].id, conf->founders[i].name);
     log_name_member(env->self, conf->name);

@@ -34,6 +34,7 @@ struct wire;  /* cluster/wire/transport.h */
 struct engine_conf {
     const struct datadir *dir; /* open; outlives the engine */
     uint64_t cluster_id, member_id;
+    uint64_t founding_id; /* founding.h; 0: none yet */
     /* The members as this one is told at its start, itself too, in any order: with joins false
      * those of a new cluster, each of which is started with the same; else those that are there
      * already and where to find them, until it finds itself in its own log. Outlives the engine.
@@ -69,6 +70,8 @@ struct engine_conf {
     /* Engine thread: the cluster goes on without this member, for good; the process should end. May
      * be NULL. */
     void (*removed)(void *ctx);
+    /* Engine thread, once: the member has got its founding id. NULL: it never gets one. */
+    void (*keep_founding)(void *ctx, uint64_t id);
     void *ctx;
     /* No threads, for simulation: whoever started it calls engine_step, and wal_step,
      * wal_spare_step and job_step for those beside it. */

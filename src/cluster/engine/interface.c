@@ -370,6 +370,7 @@ void engine_publish(struct engine *e)
     if (member_reports_due(&e->reports)) {
         struct member_report own = own_report(e);
         member_reports_send(&e->reports, &own);
+        founding_tell(&e->founding);
     }
     uint64_t now_ms = e->env.now_ms;
     if (now_ms - e->published.looked_ms < LOOK_MS)

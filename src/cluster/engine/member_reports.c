@@ -21,7 +21,7 @@ void member_reports_fini(struct member_reports *reports)
     pthread_mutex_destroy(&reports->lock);
 }
 
-static struct known_peer *find(struct member_reports *reports, uint64_t id)
+struct known_peer *member_reports_find(struct member_reports *reports, uint64_t id)
 {
     for (unsigned i = 0; i < reports->n; i++)
         if (reports->peers[i].id == id)
@@ -32,7 +32,7 @@ static struct known_peer *find(struct member_reports *reports, uint64_t id)
 /* In a full table, the peer that has been silent longest makes way. */
 static struct known_peer *find_or_add(struct member_reports *reports, uint64_t id)
 {
-    struct known_peer *peer = find(reports, id);
+    struct known_peer *peer = member_reports_find(reports, id);
     if (peer != NULL)
         return peer;
     if (reports->n < CP_COUNT(reports->peers)) {
@@ -82,6 +82,8 @@ void member_reports_stream(struct member_reports *reports, uint64_t id, uint32_t
         peer->level = level;
         peer->has_report = peer->has_report && level >= REPORT_LEVEL;
         peer->lag = REPORT_UNKNOWN;
+        peer->has_told_founding = false;
+        peer->founding_id = 0;
         reports->due_ms = 0;
     }
     pthread_mutex_unlock(&reports->lock);
@@ -150,7 +152,7 @@ void member_reports_send(struct member_reports *reports, const struct member_rep
 
 bool member_reports_understood(struct member_reports *reports, uint64_t id)
 {
-    const struct known_peer *peer = find(reports, id);
+    const struct known_peer *peer = member_reports_find(reports, id);
     return peer != NULL && peer->level >= REPORT_LEVEL;
 }
 
@@ -190,9 +192,9 @@ bool member_reports_have_quorum(struct member_reports *reports, uint64_t leader)
         if (all->m[i].role != MEMBER_VOTER)
             continue;
         voters++;
-        closed += has_closed(find(reports, all->m[i].id));
+        closed += has_closed(member_reports_find(reports, all->m[i].id));
     }
-    bool has_leader = leader != 0 && !has_closed(find(reports, leader));
+    bool has_leader = leader != 0 && !has_closed(member_reports_find(reports, leader));
     pthread_mutex_unlock(&reports->lock);
     return has_leader && (closed == 0 || 2 * closed < voters);
 }
@@ -207,7 +209,7 @@ unsigned member_reports_voters_up(struct member_reports *reports, unsigned *vote
             continue;
         ++*voters;
         up += all->m[i].id == reports->env->self ||
-              reach_of(find(reports, all->m[i].id), reports->env->now_ms) == MEMBER_UP;
+              reach_of(member_reports_find(reports, all->m[i].id), reports->env->now_ms) == MEMBER_UP;
     }
     return up;
 }
@@ -218,7 +220,7 @@ void member_reports_status(struct member_reports *reports, uint64_t id, struct m
     uint64_t now_ms = clock_mono_ns(reports->env->clock) / NS_PER_MS;
     uint64_t since_ms = reports->start_ms;
     pthread_mutex_lock(&reports->lock);
-    const struct known_peer *peer = find(reports, id);
+    const struct known_peer *peer = member_reports_find(reports, id);
     out->reach = reach_of(peer, now_ms);
     out->lag = REPORT_UNKNOWN;
     out->standby = true;

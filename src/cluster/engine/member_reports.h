@@ -17,6 +17,8 @@ struct known_peer {
     bool has_report;
     struct member_report report; /* stays while it is down: it has to catch up later */
     uint64_t lag;                /* when the report came */
+    bool has_told_founding;      /* on its last stream: see founding.h */
+    uint64_t founding_id;
 };
 
 struct member_reports {
@@ -34,6 +36,9 @@ struct member_reports {
 void member_reports_init(struct member_reports *reports, const struct engine_env *env,
                          struct known_members *members);
 void member_reports_fini(struct member_reports *reports);
+
+/* Returns NULL for a peer that is not known. */
+struct known_peer *member_reports_find(struct member_reports *reports, uint64_t id);
 
 /* A peer that knows LEVEL has opened its stream. LEVEL 0: the stream has closed. */
 void member_reports_stream(struct member_reports *reports, uint64_t id, uint32_t level);

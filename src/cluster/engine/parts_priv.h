@@ -12,6 +12,7 @@
 #include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
 #include "cluster/engine/feature_level.h"
+#include "cluster/engine/founding.h"
 #include "cluster/engine/install_snapshot.h"
 #include "cluster/engine/leadership.h"
 #include "cluster/engine/lost_leases.h"
@@ -87,6 +88,7 @@ struct engine {
     struct peer_addresses peer_addresses;
     struct peer_messages peer_messages;
     struct member_reports reports;
+    struct founding founding;
     struct memory_use memory_use;
     struct admission admission;
     struct watches watches;

@@ -408,6 +408,10 @@ static void apply_trial(struct state_machine *s, const struct command *c, struct
 static void apply_level(struct state_machine *s, const struct command *c)
 {
     uint32_t *level = &s->members.table.level;
+    /* Requests are numbered from a random start. A restored snapshot may lack the level, but its
+     * members have their id already. */
+    if (*level == 0 && !s->was_loaded)
+        s->founding_id = (c->request ^ (uint64_t)c->stamp_ns) | 1;
     if (c->level <= 1)
         burn(s, 1);
     if (c->level > *level)

@@ -105,6 +105,7 @@ void state_machine_restore(struct state_machine *s, struct load_result *r,
         atomic_store_explicit(&s->counters[i], head->counters[i], memory_order_relaxed);
     s->clocks = head->clocks;
     cluster_time_set_wall_offset(s->time, s->clocks.wall_ns);
+    s->was_loaded = true;
     s->index = head->raft_index;
     s->term = head->raft_term;
     read_mark(head, mark);
@@ -159,6 +160,7 @@ void state_machine_replace(struct state_machine *s, struct load_result *r,
     s->clocks = r->head.clocks;
     cluster_time_set_wall_offset(s->time, s->clocks.wall_ns);
     cluster_time_saw(s->time, s->clocks.last_stamp_ns); /* the head's time is only its writer's */
+    s->was_loaded = true;
     s->index = r->head.raft_index;
     s->term = r->head.raft_term;
     known_members_applied(&s->members, s->index);

@@ -18,7 +18,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define REASON_BYTES     160
+#define REASON_BYTES     200
 #define SNAPSHOT_STALL_S 60
 
 static struct incoming_request *of(struct httpd_conn *conn)
@@ -71,7 +71,7 @@ bool incoming_request_number(const struct httpd_head *head, const char *name, ui
 static bool check_caller(struct incoming_request *v, const struct httpd_head *head, uint64_t *from)
 {
     const struct peer_conf *conf = server_of(v)->conf;
-    uint64_t wire, cluster, to, restore_id;
+    uint64_t wire, cluster, to, founding_id;
 
     if (!incoming_request_number(head, PROTOCOL_H_WIRE, &wire) ||
         !incoming_request_number(head, PROTOCOL_H_CLUSTER, &cluster) ||
@@ -88,12 +88,12 @@ static bool check_caller(struct incoming_request *v, const struct httpd_head *he
     else if (*from == conf->member_id)
         refuse(v, 412, "member %" PRIx64 " is this one; two processes run with the same identity",
                *from);
-    else if (conf->restore_id != 0 &&
-             incoming_request_number(head, PROTOCOL_H_RESTORE, &restore_id) &&
-             restore_id != conf->restore_id)
+    else if (conf->founding_id != 0 &&
+             incoming_request_number(head, PROTOCOL_H_FOUNDING, &founding_id) &&
+             founding_id != conf->founding_id)
         refuse(v, 412,
-               "members %" PRIx64 " and %" PRIx64 " were restored from different backups; "
-               "restore all from the same one",
+               "members %" PRIx64 " and %" PRIx64 " were restored from different backups, "
+               "or the cluster was founded twice; only one side can keep its data",
                *from, conf->member_id);
     else if (conf->is_removed != NULL && conf->is_removed(conf->ctx, *from))
         refuse(v, 410, "member %" PRIx64 " was removed from the cluster", *from);

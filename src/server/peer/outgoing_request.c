@@ -55,14 +55,16 @@ void outgoing_request_header(struct outgoing_request *d, const char *name, uint6
 void outgoing_request_init(struct outgoing_request *d, const struct caller *by, uint64_t to,
                            const char *url, const char *path)
 {
+    uint64_t founding_id = *by->founding_id;
+
     *d = (struct outgoing_request){.accepted = false};
     call_init(&d->call, by->trust, url, path, REPLY_BYTES);
     outgoing_request_header(d, PROTOCOL_H_WIRE, PROTOCOL_VERSION);
     outgoing_request_header(d, PROTOCOL_H_CLUSTER, by->cluster_id);
     outgoing_request_header(d, PROTOCOL_H_FROM, by->member_id);
     outgoing_request_header(d, PROTOCOL_H_TO, to);
-    if (by->restore_id != 0)
-        outgoing_request_header(d, PROTOCOL_H_RESTORE, by->restore_id);
+    if (founding_id != 0)
+        outgoing_request_header(d, PROTOCOL_H_FOUNDING, founding_id);
     call_header(&d->call, "Content-Type: application/octet-stream");
     /* The peer's word that it wants the body; only then anything counts as sent. */
     call_header(&d->call, "Expect: 100-continue");

@@ -12,7 +12,7 @@
 /* What all calls of a member have in common. */
 struct caller {
     uint64_t cluster_id, member_id;
-    uint64_t restore_id; /* 0: none */
+    const _Atomic uint64_t *founding_id; /* 0: none yet */
     const struct peer_trust *trust;
 };
 

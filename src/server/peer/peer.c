@@ -122,6 +122,11 @@ static bool on_send_snapshot(void *ctx, uint64_t to, struct frame **f, uint64_t 
 
 /* ---- any thread ---- */
 
+void peer_set_founding_id(struct peer *p, uint64_t id)
+{
+    atomic_store(&p->conf.founding_id, id);
+}
+
 uint64_t peer_connected_ns(struct peer *p, uint64_t id)
 {
     uint64_t now = clock_mono_ns(&clock_system), since = now;
@@ -253,7 +258,7 @@ int peer_new(struct peer **out, const struct peer_conf *conf, struct err *e)
     struct peer *p = mem_zalloc(sizeof(*p));
     struct caller by = {.cluster_id = conf->cluster_id,
                         .member_id = conf->member_id,
-                        .restore_id = conf->restore_id,
+                        .founding_id = &p->conf.founding_id,
                         .trust = &p->conf.trust};
     struct stream_sender_conf streams = {
         .by = by, .removed = on_removed, .lost = on_lost, .ctx = p};

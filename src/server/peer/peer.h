@@ -22,7 +22,7 @@ struct peer;
 
 struct peer_conf {
     uint64_t cluster_id, member_id;
-    uint64_t restore_id;    /* storage/disk/restore_id.h; 0: none */
+    _Atomic uint64_t founding_id; /* 0: none yet */
     const int *listen_fds;  /* copied; stay the caller's to close */
     const bool *listen_tls; /* which of them speak TLS, copied; NULL: none */
     unsigned n_listen;
@@ -42,6 +42,8 @@ struct peer_conf {
 int peer_new(struct peer **out, const struct peer_conf *conf, struct err *e) CP_MUST_CHECK;
 /* Valid until peer_free. */
 const struct wire *peer_wire(struct peer *p);
+/* From now on, new requests to and from members of another founding are refused. Any thread. */
+void peer_set_founding_id(struct peer *p, uint64_t id);
 /* For how long frames to member ID have found a way; 0: they do not. Any thread. */
 uint64_t peer_connected_ns(struct peer *p, uint64_t id);
 /* Others have taken this member's calls for some seconds, and none of them calls it: they do not

@@ -20,9 +20,8 @@
 #define PROTOCOL_H_CLUSTER "X-Copse-Cluster"
 #define PROTOCOL_H_FROM    "X-Copse-From"
 #define PROTOCOL_H_TO      "X-Copse-To"
-/* Of a member whose directory was restored: a hash of the state it was restored with
- * (storage/disk/restore_id.h). Who has another one is refused; who has none is let in. */
-#define PROTOCOL_H_RESTORE "X-Copse-Restore"
+/* The sender's founding id (cluster/engine/founding.h), if it has one. */
+#define PROTOCOL_H_FOUNDING "X-Copse-Restore"
 /* Of a stream: one life of the sender, and the number of the stream in it, from 1. An older one
  * than was seen is refused, so that frames never come in another order than they were sent in. */
 #define PROTOCOL_H_SESSION "X-Copse-Session"

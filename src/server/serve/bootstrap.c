@@ -9,6 +9,7 @@
 #include "storage/disk/advice.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/etcd_dir.h"
+#include "storage/disk/founding_id.h"
 #include "storage/disk/wal.h"
 
 #include <errno.h>
@@ -333,6 +334,8 @@ int bootstrap_begin(struct bootstrap *b, const struct options *o, struct err *e)
     rv = check_force(o, &f, e);
     if (rv == 0)
         rv = take_flags(b, o, &self, e);
+    if (rv == 0) /* it may be left from data that was removed */
+        rv = founding_id_remove(o->data_dir, e);
     if (rv != 0)
         return rv;
     return strcmp(o->initial_cluster_state, "new") == 0 ? found(b, self, e) : join(b, self, 0, e);

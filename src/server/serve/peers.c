@@ -1,7 +1,8 @@
 #include "server/serve/peers.h"
 
+#include "base/log.h"
 #include "cluster/engine/status.h"
-#include "storage/disk/restore_id.h"
+#include "storage/disk/founding_id.h"
 
 /* Gate thread, while it is open. */
 static bool is_removed(void *ctx, uint64_t id)
@@ -14,9 +15,10 @@ int peers_start(struct peers *p, const struct datadir *dir, const struct secure 
                 const struct listen_set *sockets, uint64_t cluster_id, uint64_t member_id,
                 struct err *e)
 {
+    p->founding_id = founding_id_read(dir->path);
     struct peer_conf conf = {.cluster_id = cluster_id,
                              .member_id = member_id,
-                             .restore_id = restore_id_read(dir->path),
+                             .founding_id = p->founding_id,
                              .listen_fds = sockets->fds,
                              .listen_tls = sockets->tls,
                              .n_listen = sockets->n,
@@ -29,6 +31,18 @@ int peers_start(struct peers *p, const struct datadir *dir, const struct secure 
                              .is_removed = is_removed,
                              .ctx = p};
     return peer_new(&p->peer, &conf, e);
+}
+
+void peers_keep_founding(struct peers *p, const struct datadir *dir, uint64_t id)
+{
+    struct buf member_dir = {0};
+    struct err e;
+    peer_set_founding_id(p->peer, id);
+    buf_printf(&member_dir, "%s/member", dir->path);
+    if (founding_id_write(buf_cstr(&member_dir), id, &e) != 0)
+        log_warn("founding.not_noted", LOG_S("error", e.text),
+                 LOG_S("do", "check the space and the permissions; the next start tries again"));
+    buf_fini(&member_dir);
 }
 
 int peers_open(struct peers *p, struct api *api, struct err *e)

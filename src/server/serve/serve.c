@@ -121,6 +121,12 @@ static void on_removed(void *server)
     kill(getpid(), SIGTERM);
 }
 
+static void keep_founding(void *server, uint64_t id)
+{
+    struct server *s = server;
+    peers_keep_founding(&s->peers, &s->dir, id);
+}
+
 static uint64_t connected_ns(void *peer, uint64_t id)
 {
     return peer_connected_ns(peer, id);
@@ -143,6 +149,7 @@ static int start_engine(struct server *s, struct err *e)
     struct engine_conf conf = {.dir = &s->dir,
                                .cluster_id = b->cluster_id,
                                .member_id = b->member_id,
+                               .founding_id = s->peers.founding_id,
                                .joins = b->joins,
                                .n_founders = b->n_founders,
                                .founders = b->founders,
@@ -165,6 +172,7 @@ static int start_engine(struct server *s, struct err *e)
                                .io = &diskio_system,
                                .turn_end = on_turn_end,
                                .removed = on_removed,
+                               .keep_founding = keep_founding,
                                .ctx = s};
     return engine_start(&s->engine, &conf, e);
 }
@@ -230,7 +238,6 @@ static int server_start(struct server *s, struct err *e)
                                     .n_listen = s->listeners.clients.n,
                                     .tls = s->secure.clients,
                                     .cert_is_user = o->client_tls.cert_auth,
-                                    .library_only = o->library_only,
                                     .connections_max = o->connections_max,
                                     .descriptors_kept = DESCRIPTORS_NOT_CLIENTS,
                                     .cors = o->cors,

@@ -12,6 +12,7 @@ import sys
 import threading
 
 from clocks import Lease
+from founded_twice import founding_id
 from level import replace, start_known
 
 from lib.cluster import Cluster
@@ -80,6 +81,7 @@ def test_one_member_at_a_time(old):
                 w.join()
         for m in g.all:
             check_queue(m, writers)
+        assert len({founding_id(m) for m in g.all}) == 1 and not any("peer.refused" in m.log() for m in g.all)
         print("%d writes were acknowledged, %d had no clear answer" %
               tuple(sum(len(x) for x in lists) for lists in zip(*((w.acknowledged, w.uncertain) for w in writers))))
 

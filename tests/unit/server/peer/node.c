@@ -113,7 +113,7 @@ static void begin(struct node *n)
     bool yes = true;
     struct peer_conf conf = {.cluster_id = n->cluster_id,
                              .member_id = n->id,
-                             .restore_id = 7,
+                             .founding_id = 7,
                              .listen_fds = &n->fd,
                              .listen_tls = n->tls != NULL ? &yes : NULL,
                              .n_listen = 1,

@@ -1,4 +1,4 @@
-#include "storage/disk/restore_id.h"
+#include "storage/disk/founding_id.h"
 
 #include "base/buf.h"
 #include "base/durable_file.h"
@@ -14,7 +14,7 @@
 #define NAME      "restore-id"
 #define ID_DIGITS 16
 
-int restore_id_write(const char *member_dir, uint64_t id, struct err *e)
+int founding_id_write(const char *member_dir, uint64_t id, struct err *e)
 {
     struct buf path = {0}, text = {0};
     buf_printf(&path, "%s/" NAME, member_dir);
@@ -33,7 +33,7 @@ static bool parse(const char *text, ssize_t n, uint64_t *id)
     return true;
 }
 
-uint64_t restore_id_read(const char *data_dir)
+uint64_t founding_id_read(const char *data_dir)
 {
     struct buf path = {0};
     char text[ID_DIGITS + 2] = "";
@@ -46,11 +46,22 @@ uint64_t restore_id_read(const char *data_dir)
         close(fd);
         if (!parse(text, n, &id))
             log_warn("restore_id.unreadable", LOG_S("file", buf_cstr(&path)),
-                     LOG_S("effect", "members restored from another backup are not noticed"));
+                     LOG_S("effect", "members with another past are not noticed"));
     } else if (opened != ENOENT) {
         log_warn("restore_id.unreadable", LOG_S("file", buf_cstr(&path)),
                  LOG_S("error", strerror(opened)));
     }
     buf_fini(&path);
     return id;
+}
+
+int founding_id_remove(const char *data_dir, struct err *e)
+{
+    struct buf path = {0};
+    buf_printf(&path, "%s/member/" NAME, data_dir);
+    int rv = unlink(buf_cstr(&path)) == 0 || errno == ENOENT
+                 ? 0
+                 : err_sys(e, errno, "remove %s", buf_cstr(&path));
+    buf_fini(&path);
+    return rv;
 }

@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""Members with the same ids but different pasts refuse each other. Members of one founding never do."""
+import os
+import shutil
+import sys
+
+from lib.cluster import Cluster
+from lib.harness import run, wait_for
+from lib.member import copse
+
+REFUSAL = "or the cluster was founded twice"
+
+
+def founding_file(m):
+    return os.path.join(m.data, "member", "restore-id")
+
+
+def founding_id(m):
+    wait_for(lambda: os.path.exists(founding_file(m)), "%s gets no founding id" % m.name)
+    with open(founding_file(m), encoding="ascii") as f:
+        return f.read()
+
+
+def fill(c):
+    """Gives all members /old, and a snapshot."""
+    c.start()
+    wait_for(lambda: c.all[0].insist("/old", "x" * 1000) or all("snapshot.taken" in m.log() for m in c.all), "no snapshots")
+    for m in c.all:
+        founding_id(m)
+
+
+def empty_two(c):
+    for m in c.all:
+        m.kill()
+    for m in c.all[:2]:
+        shutil.rmtree(m.data)
+
+
+def found_again(c):
+    m1, m2, m3 = c.all
+    empty_two(c)
+    c.start(m1, m2)
+    for n in range(30):
+        m1.insist("/new", str(n))
+    c.launch(m3)
+    for m in c.all:
+        m.logs(REFUSAL)
+    assert not m3.is_healthy() and m1.get("/old") is None
+    wait_for(lambda: "m3 runs, but refuses calls" in copse("--endpoints", ",".join(m.url for m in c.all), "status")[1], "status is silent")
+    m1.insist("/new", "goes on")
+    assert m3.stop() == 0
+    code, text = copse("dump", m3.data)
+    assert code == 0 and '"/old"' in text and '"/new"' not in text, text
+
+
+def a_member_of_the_first_founding_is_refused():
+    with Cluster(3, "--snapshot-count", "10") as c:
+        fill(c)
+        found_again(c)
+
+
+def a_cluster_from_an_older_version_gets_an_id():
+    """Its logs no longer reach back to the founding. A member that is down may have an id, so the others wait for it."""
+    with Cluster(3, "--snapshot-count", "10") as c:
+        m1, m2, m3 = c.all
+        fill(c)
+        first = founding_id(m3)
+        for lacking in [m1, m2], c.all:
+            for m in c.all:
+                m.kill()
+            for m in lacking:
+                os.remove(founding_file(m))
+            c.start(m1, m2)
+            m1.insist("/a", "1")
+            assert not any(os.path.exists(founding_file(m)) for m in lacking)
+            c.start(m3)
+            ids = {founding_id(m) for m in c.all}
+            assert len(ids) == 1 and (first in ids) == (m3 not in lacking), ids
+        assert not any(REFUSAL in m.log() for m in c.all)
+        found_again(c)
+
+
+def empty_members_do_not_outvote_the_data():
+    """They start first, so they cannot ask the third. It is then too slow to win the election by itself."""
+    with Cluster(3, "--snapshot-count", "10") as c:
+        m1, m2, m3 = c.all
+        fill(c)
+        empty_two(c)
+        c.launch(m1)
+        wait_for(lambda: m1.try_ask("GET", "/livez").status == 200, "m1 does not start")
+        m1.kill()
+        m2.launch(c.initial(), "--election-timeout", "50000")
+        wait_for(lambda: m2.try_ask("GET", "/livez").status == 200, "m2 does not start")
+        m3.launch(c.initial(), "--election-timeout", "3000")
+        wait_for(lambda: m2.ask("GET", "/v2/status").json["up"] == 2, "m2 does not hear m3")
+        c.launch(m1)
+        for m in c.all:
+            m.has("/old", "x" * 1000)
+        assert len({founding_id(m) for m in c.all}) == 1
+
+
+def the_id_of_removed_data_is_forgotten():
+    with Cluster(1) as c:
+        m, = c.all
+        c.start()
+        first = founding_id(m)
+        assert m.stop() == 0
+        for name in "wal", "snap":
+            shutil.rmtree(os.path.join(m.data, "member", name))
+        c.start()
+        assert founding_id(m) != first
+
+
+if __name__ == "__main__":
+    sys.exit(run([a_cluster_from_an_older_version_gets_an_id, a_member_of_the_first_founding_is_refused,
+                  empty_members_do_not_outvote_the_data, the_id_of_removed_data_is_forgotten], sys.argv[1:], jobs=2))
