@@ -172,7 +172,7 @@ static void serve(const struct api_call *call, const struct history_request *h,
 static void history_handle(const struct api_call *call, struct api_result *out)
 {
     struct history_request h;
-    if (api_refuse_foreign(call, out) || api_refuse_long_key(call, out))
+    if (api_refuse_long_key(call, out))
         return;
     if (history_parse(call, &h, &out->reply) && admit(call, h.key, out))
         serve(call, &h, out);
