@@ -145,6 +145,8 @@ def is_in(value: Any, seq: Any) -> bool:
 
 class Method(jinja2.StrictUndefined):
     """A method, such as a.items. It is undefined, unless it is called."""
+    __repr__ = jinja2.StrictUndefined.__str__  # it fails inside a list too
+
     def __init__(self, method: Any) -> None:
         super().__init__("there is no key {0!r}; to call the method, write {0}()".format(method.__name__))
         self._method = method

@@ -186,6 +186,7 @@ def test_an_error_names_template_and_line(r):
         ("\n{% include '_part' %}", 2, "_part:3: UndefinedError"),
         ("{% include '_broken' %}", 1, "_broken:4: TemplateSyntaxError"),
         ("{{ 'x' ~ a.items }}", 1, "b.j2:1: UndefinedError: there is no key 'items'"),
+        ("{{ [a.keys] }}", 1, "b.j2:1: UndefinedError: there is no key 'keys'"),
         ("{% if a.b.title %}x{% endif %}", 1, "b.j2:1: UndefinedError: there is no key 'title'"),
     ]:
         r.store({"t/b.j2": text})
