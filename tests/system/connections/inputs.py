@@ -12,7 +12,7 @@ import threading
 from lib import quick_passwords
 from lib.background import Background
 from lib.client import Client
-from lib.harness import PATIENCE_S, Skipped, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
 from lib.member import PATIENT, Proxy, copse, environment, free_url
 from lib.released_program import released_program
 from system.connections.relay import Relay
@@ -115,6 +115,7 @@ def binary_value_that_changes_before_each_request():
 
 
 def rounds_over_tls_need_no_new_connection():
+    needs("openssl")
     def is_reported(index):
         wait_for(lambda: json.loads(m.get("/status/m") or "{}").get("index") == index, "no report")
     m, url = Machine(), free_url().replace("http", "https")

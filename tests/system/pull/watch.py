@@ -16,7 +16,7 @@ import threading
 from lib.background import Background, state_of
 from lib.client import Client
 from lib.cluster import Cluster
-from lib.harness import PATIENCE_S, Skipped, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
 from lib.member import PATIENT, Proxy, copse, environment, free_url
 from system.pull.machine import RELOAD, REPORT, Machine, content
 
@@ -153,6 +153,7 @@ def accounts_through_the_proxy():
 
 
 def accounts_over_tls():
+    needs("openssl")
     m, url = Machine(), free_url().replace("http", "https")
     cert, key = m.dir + "/cert", m.dir + "/key"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",

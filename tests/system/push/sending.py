@@ -12,7 +12,7 @@ import threading
 from sources import save, stored
 
 from lib.client import Response
-from lib.harness import Skipped, run
+from lib.harness import Skipped, needs, run
 from lib.member import Etcd, Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
 from system.rollout.machines import on_a_terminal
@@ -183,6 +183,7 @@ def test_fence():
 
 
 def test_accounts_tls_and_proxy():
+    needs("openssl")
     https, m = free_url().replace("http", "https"), Member()
     certificate, key = m.dir + "/certificate", m.dir + "/key"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",

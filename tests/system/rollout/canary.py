@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 from lib.cluster import Cluster
-from lib.harness import run, wait_for
+from lib.harness import needs, run, wait_for
 from lib.member import Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
 from lib.ports import free_port
@@ -200,6 +200,7 @@ def test_change_of_leader_ends_no_trial():
 
 
 def test_layers_and_templates_with_accounts_tls_and_proxy():
+    needs("openssl")
     https, m = free_url().replace("http", "https"), Member()
     certificate, key = m.dir + "/certificate", m.dir + "/key"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
