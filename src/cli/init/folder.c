@@ -22,8 +22,8 @@ struct planned_file {
 
 /* They do not depend on the umask: scp passes them on, and the service must read the files. */
 static const mode_t modes[] = {
-    [FILE_PUBLIC] = 0644,   [FILE_SECRET] = 0600,   [FILE_REPLACED] = 0644,
-    [FOLDER_PUBLIC] = 0755, [FOLDER_SECRET] = 0700,
+    [FILE_PUBLIC] = 0644,          [FILE_SECRET] = 0600,   [FILE_REPLACED] = 0644,
+    [FILE_REPLACED_SECRET] = 0600, [FOLDER_PUBLIC] = 0755, [FOLDER_SECRET] = 0700,
 };
 
 static bool is_folder(const struct planned_file *file)
@@ -126,7 +126,7 @@ static int write_one(int dir, const struct planned_file *file, struct err *e)
 static void remove_first(const struct folder *f, size_t n)
 {
     while (n-- > 0)
-        if (f->files[n].kind != FILE_REPLACED)
+        if (f->files[n].kind != FILE_REPLACED && f->files[n].kind != FILE_REPLACED_SECRET)
             (void)unlinkat(f->fd, f->files[n].name, is_folder(&f->files[n]) ? AT_REMOVEDIR : 0);
 }
 

@@ -9,6 +9,7 @@ enum file_kind {
     FILE_PUBLIC,   /* new, and everybody may read it */
     FILE_SECRET,   /* new, with mode 600 */
     FILE_REPLACED, /* takes the place of a public one, in one step */
+    FILE_REPLACED_SECRET,
     FOLDER_PUBLIC,
     FOLDER_SECRET,
 };

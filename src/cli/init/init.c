@@ -135,21 +135,38 @@ static int plan_new_members(struct init *in, const char *password, struct err *e
     return rc;
 }
 
-static int plan_cluster(struct init *in, struct err *e)
+/* In an admin/env that exists, only the endpoints change: the user may have edited the rest. */
+static int plan_shell(struct init *in, struct err *e)
 {
     struct folder *f = &in->folder;
     char absolute[PATH_MAX];
+    struct buf before = {0};
 
     if (realpath(f->path, absolute) == NULL)
         return err_sys(e, errno, "find %s", f->path);
 
+    int rc = folder_read(f, "admin", "env", &before, e);
+
+    if (rc == -ENOENT)
+        settings_shell(folder_plan(f, "admin", "env", FILE_SECRET), &in->list, absolute);
+    else
+        settings_shell_update(folder_plan(f, "admin", "env", FILE_REPLACED_SECRET), &in->list,
+                              buf_as_span(&before));
+    buf_fini(&before);
+    return rc == -ENOENT ? 0 : rc;
+}
+
+static int plan_cluster(struct init *in, struct err *e)
+{
+    struct folder *f = &in->folder;
     char *password = password_generate();
     int rc = certificates_make_key(&in->authority.key, e);
 
     folder_plan(f, "admin", "", FOLDER_SECRET);
     buf_span(folder_plan(f, "admin", "ca-key.pem", FILE_SECRET), buf_as_span(&in->authority.key));
     buf_printf(folder_plan(f, "admin", "password", FILE_SECRET), "%s\n", password);
-    settings_shell(folder_plan(f, "admin", "env", FILE_SECRET), &in->list, absolute);
+    if (rc == 0)
+        rc = plan_shell(in, e);
     if (rc == 0)
         rc = certify_authority(in, FILE_PUBLIC, e);
     if (rc == 0)
@@ -183,6 +200,8 @@ static int plan_addition(struct init *in, struct err *e)
     int rc = password != NULL ? plan_new_members(in, password, e)
                               : err_set(e, ERR_USAGE, "%s", buf_cstr(&why));
 
+    if (rc == 0)
+        rc = plan_shell(in, e);
     settings_steps_join(&in->steps, &in->list, in->known, in->folder.path);
     mem_free(password);
     buf_fini(&path);

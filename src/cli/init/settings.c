@@ -79,12 +79,26 @@ static void add_endpoints(struct buf *out, const struct member_list *list)
     }
 }
 
+void settings_shell_update(struct buf *out, const struct member_list *list, struct span before)
+{
+    const struct span setting = SPAN("export COPSE_ENDPOINTS=");
+
+    while (before.len > 0) {
+        struct span line = span_cut(&before, '\n');
+
+        if (!span_starts(line, setting))
+            buf_printf(out, "%.*s\n", (int)line.len, line.ptr);
+    }
+    buf_printf(out, "%s'", setting.ptr);
+    add_endpoints(out, list);
+    buf_lit(out, "'\n");
+}
+
 void settings_shell(struct buf *out, const struct member_list *list, const char *dir)
 {
-    buf_lit(out, "# Read this with the shell's \".\" to use copse as root.\n"
-                 "export COPSE_ENDPOINTS='");
-    add_endpoints(out, list);
-    buf_lit(out, "'\nexport COPSE_CLIENT_CA_FILE=");
+    settings_shell_update(out, list,
+                          SPAN("# Read this with the shell's \".\" to use copse as root."));
+    buf_lit(out, "export COPSE_CLIENT_CA_FILE=");
     add_path(out, dir, "", "ca.pem");
     buf_lit(out, "\nexport COPSE_USERNAME=root\nexport COPSE_PASSWORD_FILE=");
     add_path(out, dir, "admin", "password");
@@ -161,10 +175,14 @@ void settings_steps_join(struct buf *out, const struct member_list *list, size_t
         buf_lit(out, "'\n");
         add_start(out, list, i, dir);
     }
-    buf_lit(out, "\nThe settings that member add prints are in copse.yaml already.\n"
-                 "A client starts with only the endpoints that it is given. So in ");
+    buf_lit(out, "\nThe settings that member add prints are in copse.yaml already. If it prints "
+                 "fewer members,\ncorrect initial-cluster there, and delete the lost members from "
+                 "admin/members.\n"
+                 "A running pull or register finds the new members by itself, but starts with only "
+                 "the\nendpoints that it is given. So put these into the settings of your "
+                 "machines.\n");
     add_path(out, dir, "admin", "env");
-    buf_lit(out, " and on your machines, make them:\n\n  ");
+    buf_lit(out, " has them already.\n\n  ");
     add_endpoints(out, list);
     buf_char(out, '\n');
 }

@@ -13,6 +13,8 @@ void settings_member(struct buf *out, const struct member_list *list, size_t sel
                      const char *root_hash);
 /* admin/env. `dir` is absolute. */
 void settings_shell(struct buf *out, const struct member_list *list, const char *dir);
+/* Appends the text `before` of admin/env, with the endpoints of `list` in place of its own. */
+void settings_shell_update(struct buf *out, const struct member_list *list, struct span before);
 
 /* The next steps: for a new cluster, for the members from number `first` on, and after --renew. */
 void settings_steps_found(struct buf *out, const struct member_list *list, const char *dir);

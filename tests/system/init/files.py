@@ -101,7 +101,7 @@ def later_runs_overwrite_only_certificates(top):
         f.write(before["p/admin/members"] + "\n")
     assert "copse member add b 'https://i:2380'" in init(top, "p", "a=h", "b=i", "c=j").stdout
     after = contents(top)
-    assert changed(before, after) & set(before) == {"p/admin/members"}
+    assert changed(before, after) & set(before) == {"p/admin/members", "p/admin/env"}
     assert "initial-cluster: a=https://h:2380,b=https://i:2380\ninitial-cluster-state: existing\n" in after["p/b/copse.yaml"]
 
     init(top, "p", "--renew")
@@ -171,7 +171,11 @@ def other_authorities_are_kept(top):
 
 def addition_names_the_new_endpoints(top):
     init(top, "p", "a=h")
-    assert init(top, "p", "b=i:4379").stdout.endswith("p/admin/env and on your machines, make them:\n\n  https://h:2379,https://i:4379\n")
+    env = pathlib.Path(top, "p/admin/env")
+    env.write_text(env.read_text("ascii") + "export MINE=kept", "ascii")
+    assert init(top, "p", "b=i:4379").stdout.endswith("p/admin/env has them already.\n\n  https://h:2379,https://i:4379\n")
+    said = subprocess.check_output(f'. {env} && echo "$COPSE_ENDPOINTS $COPSE_USERNAME $MINE"', shell=True, text=True)
+    assert said == "https://h:2379,https://i:4379 root kept\n" and env.stat().st_mode & 0o777 == 0o600
 
 
 def odd_directories_are_quoted(top):
