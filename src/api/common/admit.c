@@ -4,6 +4,7 @@
 #include "api/common/reply.h"
 
 #include "base/log.h"
+#include "cluster/engine/status.h"
 #include "data/auth/basic.h"
 #include "data/store/read.h"
 
@@ -171,7 +172,10 @@ static bool identify(const struct api_call *call, const struct grant_ask *ask,
                      struct api_result *out)
 {
     if (api_awaits_accounts(call)) {
-        api_try_later(&out->reply, API_AWAITS_ACCOUNTS);
+        bool is_current = engine_has_quorum(call->api->engine) && api_is_ready(call);
+        api_try_later(&out->reply, is_current ? API_AWAITS_ACCOUNTS
+                                              : "this member needs a leader to learn the accounts: "
+                                                "are most of the members up?");
         return false;
     }
     if (!api_is_ready(call) && waits_to_catch_up(call, out)) /* its keys and accounts are old */
