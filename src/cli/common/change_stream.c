@@ -144,6 +144,8 @@ int change_stream_next(struct session *s, struct change_stream *c, struct change
 
     *out = (struct change_line){.kind = LINE_SYNC};
     fail_clear(f);
+    if (s->client.is_lasting)
+        session_follow_members(s);
 
     int rc = is_polled ? polled_changes_next(s, &c->polled, &out->event, f)
                        : read_line(&s->client, c, &line, f);

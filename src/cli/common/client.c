@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 
 #define REDIRECTS_MAX 10
+#define SYNC_EACH_S   30
 #define UNCERTAIN     "; the change may have been made: look before you repeat it"
 
 void client_start_clock(struct client *c, int64_t timeout_ns)
@@ -110,6 +111,17 @@ void client_show_call(const struct client *c, const struct http_call *call)
     }
     fprintf(stderr, "%s\n", buf_cstr(&line));
     buf_fini(&line);
+}
+
+void client_show_endpoints(const struct client *c)
+{
+    struct buf list = {0};
+
+    if (!c->debug)
+        return;
+    endpoints_join(&c->endpoints, ", ", &list);
+    fprintf(stderr, "Cluster-Endpoints: %s\n", buf_cstr(&list));
+    buf_fini(&list);
 }
 
 /* The scheme of a URL if it is none we speak, as a message; libcurl would try some of them. */
@@ -322,17 +334,28 @@ static int refuse_page(const struct http_reply *reply, struct fail *f)
     return ERR_NET;
 }
 
-static void add_failure(struct fail *all, size_t i, const struct fail *one)
+static void add_failure(const struct client *c, const struct endpoint *to, struct fail *one,
+                        size_t number, struct fail *all)
 {
-    buf_printf(&all->text, "; error #%zu: ", i);
-    buf_span(&all->text, buf_as_span(&one->text));
-    buf_char(&all->text, '\n');
-    buf_printf(&all->detail, "error #%zu: ", i);
-    buf_span(&all->detail, buf_as_span(&one->text));
-    buf_char(&all->detail, '\n');
+    const char *cause = buf_cstr(&one->text), *slashes = strstr(to->root, "//");
+
+    buf_printf(&all->text, "; error #%zu: %s", number, cause);
     all->connection = all->connection && one->connection;
     if (!fail_is_unanswered(one) && all->cause != FAIL_BUSY)
         all->cause = one->cause;
+    if (c->is_etcdctl) { /* quirk: each cause is told twice */
+        buf_char(&all->text, '\n');
+        buf_printf(&all->detail, "error #%zu: %s\n", number, cause);
+        return;
+    }
+    if (slashes != NULL && strstr(cause, slashes + 2) == NULL)
+        buf_printf(&all->text, " (%s)", to->text);
+    buf_clear(&all->detail);
+    buf_printf(&all->detail, "%s",
+               fail_is_unanswered(all)
+                   ? "Is the server running? Start one with `copse serve`, or name yours with "
+                     "--endpoints or COPSE_ENDPOINTS."
+                   : "Check --endpoints or COPSE_ENDPOINTS, and see what `copse status` says.");
 }
 
 void client_turn(struct client *c)
@@ -352,12 +375,20 @@ static int ask_endpoint(struct client *c, const struct endpoint *to, const struc
     return rc != 0 ? rc : refuse_server_error(to, out, f);
 }
 
+void client_name_refused_user(const struct client *c, const struct http_reply *reply,
+                              struct fail *f)
+{
+    if (c->user != NULL && (reply->status == 401 || reply->status == 429) && reply->lacks.len == 0)
+        buf_printf(&f->lack, ": check the password of the user %s", c->user);
+}
+
 static int take_response(struct client *c, const struct http_reply *reply, struct fail *f)
 {
     c->last_status = reply->status;
     buf_clear(&c->lacks);
     buf_span(&c->lacks, buf_as_span(&reply->lacks));
     show_warning(&reply->warning);
+    client_name_refused_user(c, reply, f);
 
     int rc = refuse_long_url(reply, f);
 
@@ -404,7 +435,7 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
             fail_fini(&all);
             return ERR_NET;
         }
-        add_failure(&all, failures++, f);
+        add_failure(c, &c->endpoints.items[at], f, failures++, &all);
         if (is_begun(r, out, &all)) {
             c->pinned = (at + 1) % count;
             break;
@@ -438,6 +469,7 @@ int client_sync(struct client *c, struct fail *f)
     struct endpoints found = {0};
     int rc = list_client_urls(c, &found, f);
 
+    c->synced_ns = clock_mono_ns(&clock_system);
     /* A member that has just started may know none yet. */
     for (size_t i = 1; i < c->endpoints.count && rc == 0 && found.count == 0; i++) {
         client_turn(c);
@@ -467,4 +499,20 @@ int client_find_members(struct client *c, struct fail *f)
     int rc = c->given.count > 0 ? 0 : endpoints_add_missing(&c->given, &c->endpoints, &f->text);
 
     return rc != 0 ? rc : client_sync(c, f);
+}
+
+void client_follow_members(struct client *c, int64_t timeout_ns)
+{
+    const struct client before = *c;
+    struct fail f = {0};
+
+    if (clock_mono_ns(&clock_system) < c->synced_ns + SYNC_EACH_S * (uint64_t)NS_PER_S)
+        return;
+    client_start_clock(c, timeout_ns);
+    if (client_sync(c, &f) != 0)
+        client_turn(c);
+    client_show_endpoints(c);
+    c->has_deadline = before.has_deadline;
+    c->deadline_ns = before.deadline_ns;
+    fail_fini(&f);
 }

@@ -20,12 +20,14 @@ struct client {
     int64_t header_timeout_ns; /* of each exchange; 0 or less: none */
     bool is_patient;           /* responses may take long: no time limit while the server lives */
     bool is_lasting;           /* see session_open_lasting */
+    bool is_etcdctl;           /* failures are worded exactly as etcdctl words them */
     char *user, *password;     /* or NULL */
     const char *password_file; /* where the password is from; or NULL */
     struct buf lacks;          /* the right that the last request lacked, if the server has said */
     bool has_deadline;
     uint64_t deadline_ns;
     uint64_t limit_ns; /* no request goes on after it, whatever the clock says; 0: no limit */
+    uint64_t synced_ns; /* when it last asked for the members */
 };
 
 struct client_request {
@@ -62,6 +64,10 @@ bool client_reload_password(struct client *c);
 int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
               struct fail *f) CP_MUST_CHECK;
 
+/* Sets `f->lack` if the response refuses the password. client_do calls it by itself. */
+void client_name_refused_user(const struct client *c, const struct http_reply *reply,
+                              struct fail *f);
+
 /* The next request begins with another endpoint than the last one. */
 void client_turn(struct client *c);
 
@@ -69,11 +75,16 @@ void client_turn(struct client *c);
 void client_add_url(struct buf *url, const struct endpoint *to, const struct client_request *r);
 /* With --debug: prints CALL as a command line of curl. */
 void client_show_call(const struct client *c, const struct http_call *call);
+/* With --debug: prints the endpoints. */
+void client_show_endpoints(const struct client *c);
 
 /* Asks for the members and takes their client URLs for endpoints. */
 int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;
 /* The same, but the endpoints that it had at first stay, after the members: an advertised URL may
  * be out of reach, and a name or a proxy outlives the addresses of all members. */
 int client_find_members(struct client *c, struct fail *f) CP_MUST_CHECK;
+/* For a process that keeps running while members come and go: calls client_sync if that was last
+ * done half a minute ago. Takes `timeout_ns` at most. After a failure the known endpoints remain. */
+void client_follow_members(struct client *c, int64_t timeout_ns);
 
 void client_fini(struct client *c);

@@ -159,8 +159,8 @@ static int refused(const struct http_reply *r, struct fail *f)
     int rc = reply_json(r, &root, f) == 0 && json_is_object(root) ? explain(root, f)
                                                                   : reply_invalid_json(f);
 
-    buf_clear(&f->lack);
     if (r->lacks.len > 0) {
+        buf_clear(&f->lack);
         buf_lit(&f->lack, ": the user lacks ");
         reply_add_lack(&f->lack, buf_as_span(&r->lacks));
     }

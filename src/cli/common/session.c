@@ -167,17 +167,6 @@ enum exit_status session_check_output(const struct session *s)
     return session_fail_text("this command has the output formats simple and json", EXIT_ARGUMENTS);
 }
 
-void session_show_endpoints(const struct session *s)
-{
-    struct buf list = {0};
-
-    if (!s->client.debug)
-        return;
-    endpoints_join(&s->client.endpoints, ", ", &list);
-    fprintf(stderr, "Cluster-Endpoints: %s\n", buf_cstr(&list));
-    buf_fini(&list);
-}
-
 static void show_sync(const struct session *s, const char *before, const char *after)
 {
     struct buf list = {0};
@@ -250,6 +239,7 @@ enum exit_status session_open(struct session *s, bool with_sync)
     tell_left_out(s, &left_out);
     endpoints_shuffle(&s->client.endpoints);
     s->client.http = http_new(&tls);
+    s->client.is_etcdctl = session_is_etcdctl(s);
     s->client.debug = opts_flag(s->global, "debug");
     s->client.header_timeout_ns = opts_int(s->global, "timeout");
     s->opened = true;
@@ -259,7 +249,7 @@ enum exit_status session_open(struct session *s, bool with_sync)
         if (status != EXIT_FINE)
             return status;
     }
-    session_show_endpoints(s);
+    client_show_endpoints(&s->client);
     return EXIT_FINE;
 }
 
@@ -267,6 +257,27 @@ enum exit_status session_open_lasting(struct session *s)
 {
     s->client.is_lasting = true;
     return session_open(s, false);
+}
+
+void session_copy(const struct session *s, struct session *out)
+{
+    const struct client *c = &s->client;
+    struct buf ignored = {0};
+    struct http_tls tls = tls_of(s, &ignored);
+
+    *out = *s;
+    out->client = (struct client){
+        .http = http_new(&tls),
+        .debug = c->debug,
+        .header_timeout_ns = c->header_timeout_ns,
+        .is_lasting = c->is_lasting,
+        .is_etcdctl = c->is_etcdctl,
+        .user = c->user != NULL ? mem_strdup(c->user) : NULL,
+        .password = c->password != NULL ? mem_strdup(c->password) : NULL,
+        .password_file = c->password_file,
+    };
+    CP_ASSERT(endpoints_add_missing(&out->client.endpoints, &c->endpoints, &ignored) == 0);
+    buf_fini(&ignored);
 }
 
 int session_find_members(struct session *s, struct fail *f)
@@ -293,6 +304,12 @@ int session_find_members(struct session *s, struct fail *f)
     if (rc == 0)
         show_sync(s, "got endpoints", " after sync");
     return rc;
+}
+
+void session_follow_members(struct session *s)
+{
+    if (!opts_flag(s->global, "no-sync"))
+        client_follow_members(&s->client, opts_int(s->global, "total-timeout"));
 }
 
 enum exit_status session_open_with_fallback(struct session *s)

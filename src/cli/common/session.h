@@ -37,9 +37,14 @@ enum exit_status session_open_with_fallback(struct session *s) CP_MUST_CHECK;
  * is open, and one without a response sends the next request to another member. If the DNS does not
  * answer for --discovery-srv, requests fail until session_find_members has asked it again. */
 enum exit_status session_open_lasting(struct session *s) CP_MUST_CHECK;
+/* Opens `out` like the open session `s`, for another thread. It asks for no password, and makes no
+ * request. */
+void session_copy(const struct session *s, struct session *out);
 /* Calls client_find_members, unless --no-sync was given. After a failure the known endpoints
  * remain, and are worth trying unless F->connection is set. */
 int session_find_members(struct session *s, struct fail *f) CP_MUST_CHECK;
+/* Calls client_follow_members, unless --no-sync was given. */
+void session_follow_members(struct session *s);
 /* Opens the session for a command with exactly ARGS arguments, and starts its clock. Another number
  * is refused with WRONG. */
 enum exit_status session_begin(struct session *s, const struct opts *o, size_t args,
@@ -62,8 +67,6 @@ bool session_is_etcdctl(const struct session *s);
 enum exit_status session_check_output(const struct session *s) CP_MUST_CHECK;
 bool session_wants_json(const struct session *s);
 
-/* "Cluster-Endpoints: …" on err, with --debug. */
-void session_show_endpoints(const struct session *s);
 /* "Error:  …" on err, as key commands say it; returns STATUS. */
 enum exit_status session_fail(const struct fail *f, enum exit_status status);
 enum exit_status session_fail_text(const char *text, enum exit_status status);

@@ -136,6 +136,10 @@ enum exit_status registration_end(struct registration *r)
 static void claim(struct registration *r, struct fail *f)
 {
     if (lease_claim(&r->lease, r->session, r->value, f) == 0) {
+        fprintf(stderr,
+                "%s had this value already, and is taken over. If another machine registers it "
+                "too, put {host} into the key.\n",
+                r->key);
         tell_registered(r);
         return;
     }
@@ -181,11 +185,9 @@ static enum exit_status add_key(struct registration *r, struct fail *f)
 {
     struct session *s = r->session;
 
-    if (!r->knows_members && !opts_flag(s->global, "no-sync")) {
-        session_start_clock(s);
-        r->knows_members = client_sync(&s->client, f) == 0;
-        fail_clear(f);
-    }
+    if (!r->knows_members)
+        r->knows_members = session_find_members(s, f) == 0;
+    fail_clear(f);
 
     uint64_t sent_ns = lease_clock_ns();
 
@@ -256,6 +258,8 @@ void registration_wait(struct registration *r, const int *fds, size_t count)
         wait_for_renewal(r, fds, count);
         return;
     }
+    if (r->knows_members)
+        session_follow_members(r->session);
     CP_ASSERT(count <= FDS_MAX);
     for (size_t i = 0; i < count; i++)
         polled[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};

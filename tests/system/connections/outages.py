@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Connections that go silent, members that freeze, and URLs that cannot be reached."""
 import os
+import pathlib
 import shutil
 import socket
 import subprocess
@@ -8,6 +9,7 @@ import sys
 import tempfile
 
 from lib.background import Background
+from lib.cluster import Cluster
 from lib.harness import Skipped, run, wait_for
 from lib.member import PATIENT, copse, environment, free_url
 from lib.plain_program import plain_program
@@ -126,6 +128,45 @@ def silent_server_is_status_2():
                 assert status == 2, (words, limits, status, text)
 
 
+def unreachable_server_is_named_once_with_advice():
+    url = free_url()
+    with Machine() as m, Relay(m.address, lambda data: b"no HTTP\n") as broken:
+        status, text = copse("--endpoints", f"{url},{broken.url}", "get", "/k")
+    first, advice = text.splitlines()
+    assert status == 2 and "etcd cluster is unavailable or misconfigured; error #0: " in first and "--endpoints" in advice, text
+    assert [text.count(words) for words in ("connection refused", url[len("http://"):], broken.url[len("http://"):])] == [1, 1, 1], text
+
+
+def running_clients_learn_of_new_members():
+    """They were given only the first member, which is gone in the end. One register is unhealthy meanwhile."""
+    with Cluster(1) as cluster:
+        cluster.start()
+        first, top = cluster.all[0], pathlib.Path(cluster.top)
+        first.put("/web", "1")
+        (top / "well").touch()
+        words = os.environ["COPSE"], *PATIENT, "--debug", "--endpoints", first.url
+        with Background([*words, "pull", "--watch", "/web", "dest"], cwd=top) as pull, \
+             Background([*words, "register", "--ttl", "6", "/always", "v"]) as always, \
+             Background([*words, "register", "--health", "test -e well", "/later", "v"], cwd=top) as later:
+            later.says("is registered")
+            always.says("is registered")
+            wait_for(lambda: content(top / "dest") == b"1", "pull does not deliver")
+            (top / "well").unlink()
+            later.says("is removed")
+            cluster.add(first, second := cluster.more())
+            cluster.add(first, cluster.more())
+            for client in pull, later:
+                client.says(cluster.all[2].url)
+            first.stop()
+            second.insist("/web", "2")
+            (top / "well").touch()
+            wait_for(lambda: content(top / "dest") == b"2", "pull does not find the new members")
+            second.has("/later", "v")
+            second.ask("DELETE", "/v2/keys/always")
+            always.says("was removed or replaced")
+            second.has("/always", "v")
+
+
 def given_endpoint_is_used_if_the_advertised_one_is_out_of_reach():
     with Machine("--advertise-client-urls", free_url()) as m:
         m.ctl("history", "--keep", "1d", "/web")
@@ -136,7 +177,8 @@ def given_endpoint_is_used_if_the_advertised_one_is_out_of_reach():
         assert content(m.dest) == {"a": b"2"} and m.get("/web/a") == "1"
 
 
-TESTS = [firewall_forgets_the_connections, watch_and_reports_leave_a_frozen_member, pulse_is_announced_and_sent,
+TESTS = [running_clients_learn_of_new_members, unreachable_server_is_named_once_with_advice,
+         firewall_forgets_the_connections, watch_and_reports_leave_a_frozen_member, pulse_is_announced_and_sent,
          read_leaves_a_dead_connection_although_the_server_answers, content_type_with_a_charset, silent_server_is_status_2,
          given_endpoint_is_used_if_the_advertised_one_is_out_of_reach, busy_member_is_asked_again, refusal_that_comes_just_before_a_write]
 
