@@ -27,7 +27,7 @@ static enum exit_status begin(struct session *s, const struct opts *o, size_t ar
     enum exit_status status = session_begin(s, o, args, wrong);
 
     if (status == EXIT_FINE)
-        session_show_endpoints(s); /* quirk: a second time (debug) */
+        client_show_endpoints(&s->client); /* quirk: a second time (debug) */
     return status;
 }
 
@@ -274,8 +274,16 @@ static int check_new(struct session *s, const struct kind *kind, const char *nam
 {
     if (ask(s, "GET", kind->path, name, NULL, VALUE, NULL, f) != 0)
         return s->client.last_status == 404 ? 0 : ERR_NET;
-    buf_printf(&f->text, "%s%s already exists. Choose another name, or first run: %s %s remove %s",
-               kind->title, name, s->program, kind->member, name);
+    if (kind == &users)
+        buf_printf(&f->text,
+                   "User %s already exists. To give it more rights, run: %s user grant --read DIR "
+                   "--write DIR %s\nTo give it a new password, run: %s user passwd %s",
+                   name, s->program, name, s->program, name);
+    else
+        buf_printf(&f->text,
+                   "Role %s already exists, and the user would get its rights. If nobody needs "
+                   "that role, first run: %s role remove %s",
+                   name, s->program, name);
     return ERR_USAGE;
 }
 
@@ -313,7 +321,7 @@ enum exit_status user_add_run(struct session *s, const struct opts *o)
     struct fail f = {0};
     struct buf role = {0};
     char *given = mem_strdup(o->args[0]), *name = strsep(&given, ":"), *password = NULL;
-    int rc = own_role_body(&role, name, o, &f.text);
+    int rc = own_role_body(&role, name, o, NULL, &f.text);
 
     if (rc == 0 && (generates || role.len > 0))
         rc = check_new(s, &users, name, &f);
@@ -333,31 +341,72 @@ enum exit_status user_add_run(struct session *s, const struct opts *o)
 }
 
 /* grant and revoke, which the body names as the command line does. */
+static int change_roles(struct session *s, const char *user, const char *const *names, size_t count,
+                        struct fail *f)
+{
+    struct buf body = {0};
+
+    add_user(&body, user, "", false);
+    buf_printf(&body, ",\"%s\":[", s->command);
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0)
+            buf_char(&body, ',');
+        jsonw_str(&body, span_of(names[i]));
+    }
+    buf_lit(&body, "]}");
+
+    int rc = ask(s, "PUT", "users", user, &body, VALUE, NULL, f);
+
+    buf_fini(&body);
+    return rc;
+}
+
+/* Adds rights to the user's own role, which is made if the user has none. Can be repeated. */
+static int grant_rights(struct session *s, const char *name, const struct opts *o, struct fail *f)
+{
+    json_t *user = NULL, *role, *held = NULL;
+    struct buf body = {0};
+    size_t i;
+    int rc = ask(s, "GET", "users", name, NULL, VALUE, &user, f);
+
+    json_array_foreach(json_object_get(user, "roles"), i, role)
+    {
+        if (span_eq(node_text(role, "role"), span_of(name)))
+            held = role;
+    }
+    if (rc == 0)
+        rc = own_role_body(&body, name, o, held, &f->text);
+    if (rc == 0 && held == NULL)
+        rc = check_new(s, &roles, name, f);
+    if (rc == 0 && body.len > 0)
+        rc = ask(s, "PUT", "roles", name, &body, CHANGED, NULL, f);
+    if (rc == 0 && held == NULL)
+        rc = change_roles(s, name, &name, 1, f);
+    json_decref(user);
+    buf_fini(&body);
+    return rc;
+}
+
 enum exit_status user_roles_run(struct session *s, const struct opts *o)
 {
     const struct opt_value *names = opts_get(o, "roles");
+    bool has_rights = strcmp(s->command, "grant") == 0 && own_role_is_wanted(o);
     struct fail f = {0};
-    struct buf body = {0};
 
-    if (names->items_count == 0)
+    if (names->items_count == 0 && !has_rights)
         return session_refuse("No roles specified; please use `--roles`");
+    if (names->items_count > 0 && has_rights)
+        return session_refuse("Give --roles in another command than --read, --write or --backup");
 
     enum exit_status status = begin(s, o, 1, users.wrong_count);
 
     if (status != EXIT_FINE)
         return status;
-    add_user(&body, o->args[0], "", false);
-    buf_printf(&body, ",\"%s\":[", s->command);
-    for (size_t i = 0; i < names->items_count; i++) {
-        if (i > 0)
-            buf_char(&body, ',');
-        jsonw_str(&body, span_of(names->items[i]));
-    }
-    buf_lit(&body, "]}");
 
-    int rc = ask(s, "PUT", "users", o->args[0], &body, VALUE, NULL, &f);
+    int rc = has_rights ? grant_rights(s, o->args[0], o, &f)
+                        : change_roles(s, o->args[0], (const char *const *)names->items,
+                                       names->items_count, &f);
 
-    buf_fini(&body);
     return end(rc, &f, "User ", o->args[0], " updated");
 }
 

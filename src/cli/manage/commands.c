@@ -2,23 +2,23 @@
 
 #define GENERATE                                                                                   \
     {.name = "generate", .kind = OPT_BOOL, .text = "make a random password, and print it once"}
+#define ROLES {.name = "roles", .kind = OPT_LIST, .text = "List of roles to grant or revoke"}
+#define READ                                                                                       \
+    {"read", NULL, OPT_LIST, "dir", "let the user read this directory; may be repeated", NULL}
+#define WRITE                                                                                      \
+    {                                                                                              \
+        "write",                                                                                   \
+        NULL,                                                                                      \
+        OPT_LIST,                                                                                  \
+        "dir",                                                                                     \
+        "let the user read and write this directory; may be repeated",                             \
+        NULL}
+#define BACKUP {.name = "backup", .kind = OPT_BOOL, .text = "let the user fetch backups"}
 
-static const struct opt_def user_add_defs[] = {
-    {.name = "read",
-     .kind = OPT_LIST,
-     .value_name = "dir",
-     .text = "let the user read this directory; may be repeated"},
-    {.name = "write",
-     .kind = OPT_LIST,
-     .value_name = "dir",
-     .text = "let the user read and write this directory; may be repeated"},
-    {.name = "backup", .kind = OPT_BOOL, .text = "let the user fetch backups"},
-    GENERATE,
-};
+static const struct opt_def user_add_defs[] = {READ, WRITE, BACKUP, GENERATE};
+static const struct opt_def user_grant_defs[] = {ROLES, READ, WRITE, BACKUP};
 static const struct opt_def passwd_defs[] = {GENERATE};
-static const struct opt_def roles_defs[] = {
-    {.name = "roles", .kind = OPT_LIST, .text = "List of roles to grant or revoke"},
-};
+static const struct opt_def roles_defs[] = {ROLES};
 static const struct opt_def grant_defs[] = {
     {.name = "path", .kind = OPT_TEXT, .text = "Path granted for the role to access"},
     {.name = "read", .kind = OPT_BOOL, .text = "Grant read-only access"},
@@ -59,7 +59,7 @@ static const struct ctl_command user_subs[] = {
     {"list", "list all current users", " ", .run = account_list_run},
     {"remove", "remove a user for the etcd cluster", "<user>", .takes = 1,
      .run = account_remove_run, .is_no_transaction = true},
-    {"grant", "grant roles to an etcd user", "<user>", DEFS(roles_defs), .takes = 1,
+    {"grant", "grant roles to an etcd user", "<user>", DEFS(user_grant_defs), .takes = 1,
      .run = user_roles_run, .is_no_transaction = true},
     {"revoke", "revoke roles for an etcd user", "<user>", DEFS(roles_defs), .takes = 1,
      .run = user_roles_run, .is_no_transaction = true},

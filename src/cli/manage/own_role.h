@@ -1,9 +1,13 @@
-/* The role that `user add --read DIR --write DIR` makes for a user. */
+/* A user's own role: it has the user's name, and the rights of --read, --write and --backup. */
 #pragma once
 
 #include "cli/common/opts.h"
 
-/* Appends the role as JSON, or nothing without these options. Returns 0, or ERR_USAGE with `why`.
- */
-int own_role_body(struct buf *body, const char *name, const struct opts *o,
+#include <jansson.h>
+
+/* Whether one of these options is given. */
+bool own_role_is_wanted(const struct opts *o);
+/* Appends the JSON that creates the role. If `held` is the role as it exists, the JSON grants what
+ * that lacks. Appends nothing if there is no right to add. Returns 0, or ERR_USAGE with `why`. */
+int own_role_body(struct buf *body, const char *name, const struct opts *o, const json_t *held,
                   struct buf *why) CP_MUST_CHECK;

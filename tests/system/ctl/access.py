@@ -38,6 +38,34 @@ def one_command_gives_a_job_its_directories(m):
     assert as_root(m, "user", "add", "other", "--generate").stdout != printed
 
 
+def a_user_gets_one_more_right(m):
+    as_root(m, "user", "add", "h4:pw", "--read", "/web")
+    as_root(m, "user", "add", "h5:pw")
+    said = as_root(m, "user", "add", "h4", "--read", "/db", "--generate", status=1).stderr
+    assert "user grant --read DIR --write DIR h4" in said and "remove" not in said, said
+    for user in "h4", "h5":
+        for words in "--read /web --read /db", "--read /web --write /db", "--read /web --write /db":
+            assert as_root(m, "user", "grant", user, *words.split()).stdout == "User %s updated\n" % user
+        assert as_root(m, "role", "get", user).stdout.split() == f"Role: {user} KV Read: /db /db/* /web /web/* KV Write: /db /db/*".split()
+        m.ctl("-u", user + ":pw", "set", "/db/" + user, "1")
+
+
+def a_grant_gives_no_rights_by_surprise(m):
+    as_root(m, "user", "add", "h6:pw")
+    as_root(m, "role", "add", "h6")
+    for words, text in (("h6 --read /a", "Role h6 already exists"), ("h7 --read /a", "User h7 does not exist"),
+                        ("root --read /a", "meaning of its own"), ("h6 --read /a --roles h6", "in another command")):
+        assert text in as_root(m, "user", "grant", *words.split(), status=1).stderr, words
+    assert as_root(m, "user", "get", "h6").stdout.split() == ["User:", "h6", "Roles:"]
+    as_root(m, "role", "get", "h7", status=1)
+
+
+def pull_names_the_user_of_a_wrong_password(m):
+    assert "check the password of the user stranger" in m.ctl("-u", "stranger:wrong", "pull", "/db", m.dir + "/never", status=4).stderr
+    with Background(m.ctl_words("-u", "stranger:wrong", "pull", "--watch", "/db", m.dir + "/never")) as pull:
+        pull.says("check the password of the user stranger")
+
+
 def nothing_that_exists_is_changed(m):
     as_root(m, "role", "add", "taken")
     before = [as_root(m, kind, "list").stdout for kind in ("user", "role")]
@@ -117,7 +145,8 @@ if __name__ == "__main__":
         member.enable_accounts(ann=(["/*"], []))
         member.user = None
         os.symlink(os.environ["COPSE"], member.dir + "/etcdctl")
-        failed = run([one_command_gives_a_job_its_directories, nothing_that_exists_is_changed,
+        failed = run([a_user_gets_one_more_right, a_grant_gives_no_rights_by_surprise, pull_names_the_user_of_a_wrong_password,
+                      one_command_gives_a_job_its_directories, nothing_that_exists_is_changed,
                       a_role_is_changed_through_a_member_that_lags, password_files_as_people_save_them,
                       a_new_password_is_generated, a_missing_right_is_named_in_scripts_and_logs,
                       a_refusal_is_explained_on_a_terminal, an_empty_file_is_a_value, the_page_of_a_proxy_is_named_by_its_status,
