@@ -5,6 +5,10 @@ static const struct opt_def register_defs[] = {
     {.name = "health",
      .kind = OPT_TEXT,
      .text = "shell command that must succeed for the key to exist; runs once a second"},
+    {.name = "host",
+     .kind = OPT_TEXT,
+     .value_name = "name",
+     .text = "what {host} means (default: the short host name)"},
     {.name = "ttl",
      .kind = OPT_TIME,
      .text = "time after which the key goes if this machine has died",
@@ -15,7 +19,9 @@ const struct ctl_command register_commands[] = {
     {"register", "keep a key while a service is healthy", "<key> <value>",
      "Holds <key> as a lease until it is stopped. With --health, the key appears at the first\n"
      "   pass, goes after three failures in a row, and returns at the next pass. SIGTERM removes\n"
-     "   the key at once.",
+     "   the key at once. {host} in <key>, <value> or the user's name is this machine's name: "
+     "with\n"
+     "   it, a cloned machine gets a key of its own.",
      DEFS(register_defs), .takes = 2, .run = register_run, .is_no_transaction = true},
     {0},
 };

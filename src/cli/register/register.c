@@ -1,6 +1,8 @@
 /* register: keeps a key while a service is healthy. */
 #include "base/clock.h"
 #include "base/json/jsonw.h"
+#include "base/mem.h"
+#include "cli/common/host_name.h"
 #include "cli/program/prober.h"
 #include "cli/register/commands.h"
 #include "cli/register/registration.h"
@@ -98,6 +100,51 @@ static enum exit_status check_arguments(const struct opts *o)
     return lease_check_arguments(o);
 }
 
+/* Replaces each {host} in the texts, which are for mem_free or NULL. */
+static enum exit_status fill_in_host(const struct opts *o, char **const *texts, size_t count)
+{
+    const char *given = opts_get(o, "host")->text;
+    struct buf name = {0}, filled = {0};
+    bool is_valid = host_name_find(given, &name), is_used = false;
+
+    for (size_t i = 0; i < count; i++) {
+        if (*texts[i] == NULL || strstr(*texts[i], HOST_NAME_MARK) == NULL)
+            continue;
+        is_used = true;
+        buf_clear(&filled);
+        host_name_fill(span_of(*texts[i]), buf_as_span(&name), &filled);
+        mem_free(*texts[i]);
+        *texts[i] = mem_strdup(buf_cstr(&filled));
+    }
+    if (is_used && !is_valid)
+        fprintf(stderr,
+                "{host} cannot be \"%s\"; give the machine a name of its own, or use --host\n",
+                buf_cstr(&name));
+    buf_fini(&name);
+    buf_fini(&filled);
+    if (given != NULL && !is_used)
+        return session_refuse("--host needs {host} in the key, the value or the user's name");
+    return is_used && !is_valid ? EXIT_ARGUMENTS : EXIT_FINE;
+}
+
+static enum exit_status keep_registered(struct session *s, const struct opts *o, const char *key,
+                                        const char *value)
+{
+    const char *command = opts_get(o, "health")->text;
+    struct health h = {.command = command, .state = command != NULL ? HEALTH_UNKNOWN : HEALTH_GOOD};
+    struct registration r = {
+        .session = s, .key = key, .value = value, .ttl_s = opts_int(o, "ttl") / NS_PER_S};
+    int signals = catch_signals();
+    enum exit_status status = follow_health(&r, &h, signals);
+
+    prober_fini(&h.prober);
+    close(signals);
+
+    enum exit_status ended = registration_end(&r);
+
+    return status != EXIT_FINE ? status : ended;
+}
+
 enum exit_status register_run(struct session *s, const struct opts *o)
 {
     enum exit_status status = check_arguments(o);
@@ -107,19 +154,13 @@ enum exit_status register_run(struct session *s, const struct opts *o)
     if (status != EXIT_FINE)
         return status;
 
-    const char *command = opts_get(o, "health")->text;
-    struct health h = {.command = command, .state = command != NULL ? HEALTH_UNKNOWN : HEALTH_GOOD};
-    struct registration r = {.session = s,
-                             .key = o->args[0],
-                             .value = o->args[1],
-                             .ttl_s = opts_int(o, "ttl") / NS_PER_S};
-    int signals = catch_signals();
+    char *key = mem_strdup(o->args[0]), *value = mem_strdup(o->args[1]);
+    char **const texts[] = {&key, &value, &s->client.user};
 
-    status = follow_health(&r, &h, signals);
-    prober_fini(&h.prober);
-    close(signals);
-
-    enum exit_status ended = registration_end(&r);
-
-    return status != EXIT_FINE ? status : ended;
+    status = fill_in_host(o, texts, CP_COUNT(texts));
+    if (status == EXIT_FINE)
+        status = keep_registered(s, o, key, value);
+    mem_free(key);
+    mem_free(value);
+    return status;
 }

@@ -3,10 +3,11 @@
 import os
 import pathlib
 import signal
+import socket
 import sys
 
 from lib.background import Background, state_of
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import Member
 from lib.plain_program import plain_program
 
@@ -101,9 +102,31 @@ def predecessor_leaves_the_key_to_its_successor(m):
         lease = lease_of(m, "/relay")
         with register(m, "/relay") as new:
             new.says("is registered")
+            assert "put {host} into the key" in new.text()
             old.terminate()
             assert old.ended() == 0 and "is left alone" in old.text() and lease_of(m, "/relay") == lease
     assert m.node("/relay") is None
+
+
+def clone_gets_a_key_of_its_own(m):
+    with register(m, "/clones/{host}", "{host}:80", "--host", "web1") as original:
+        original.says("/clones/web1 is registered")
+        node = m.node("/clones/web1")
+        with register(m, "/clones/{host}", "{host}:80", "--host", "web2") as clone:
+            clone.says("/clones/web2 is registered")
+            assert m.get("/clones/web2") == "web2:80"
+        assert m.node("/clones/web2") is None and m.node("/clones/web1")["modifiedIndex"] == node["modifiedIndex"]
+
+
+def host_is_the_short_name_also_in_the_user(_):
+    host = socket.gethostname().partition(".")[0]
+    if host.lower() == "localhost":
+        raise Skipped("this machine has no name")
+    with Member() as m:
+        m.enable_accounts(**{host: ([], ["/" + host])})
+        m.user = "{host}:%spw" % host
+        with register(m, "/{host}") as client:
+            client.says("/%s is registered" % host)
 
 
 def successor_gets_its_own_ttl(m):
@@ -195,6 +218,8 @@ def wrong_arguments_are_refused(m):
     for words, text in ((["/k"], "give a key and a value"), (["", "v"], "give a key and a value"),
                         (["--health", "", "/k", "v"], "--health needs a command"), (["/k", "\udcff"], "must be UTF-8"),
                         (["--ttl", "0", "/k", "v"], "from 1 to 86400"), (["--ttl", "1d1s", "/k", "v"], "from 1 to 86400"),
+                        (["--host", "localhost", "/{host}", "v"], 'cannot be "localhost"'), (["--host", "a/b", "/{host}", "v"], "cannot be"),
+                        (["--host", "web1", "/k", "v"], "--host needs {host}"),
                         (["--ttl", "1500ms", "/k", "v"], "whole number of seconds")):
         assert text in m.ctl("register", *words, status=1).stderr, words
 
@@ -209,7 +234,7 @@ TESTS = [failures_that_are_not_in_a_row_keep_the_key, probe_that_hangs_is_killed
          key_goes_after_three_failures_and_returns, removal_waits_for_the_servers, unhealthy_successor_removes_the_key,
          sigterm_removes_the_key, key_is_absent_until_the_first_pass, deleted_key_returns, keys_of_others_are_left_alone,
          killed_predecessor_is_taken_over_without_a_gap, successor_gets_its_own_ttl, right_to_write_is_enough,
-         predecessor_leaves_the_key_to_its_successor,
+         predecessor_leaves_the_key_to_its_successor, clone_gets_a_key_of_its_own, host_is_the_short_name_also_in_the_user,
          renewals_take_a_new_password_from_the_file, wrong_arguments_are_refused, lock_takes_times_with_units]
 
 if __name__ == "__main__":
