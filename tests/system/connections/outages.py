@@ -13,6 +13,7 @@ from lib.cluster import Cluster
 from lib.harness import Skipped, run, wait_for
 from lib.member import PATIENT, copse, environment, free_url
 from lib.plain_program import plain_program
+from lib.ports import free_port
 from system.connections.relay import Relay
 from system.pull.machine import Machine, content
 
@@ -130,7 +131,7 @@ def silent_server_is_status_2():
 
 def unreachable_server_is_named_once_with_advice():
     url = free_url()
-    with Machine() as m, Relay(m.address, lambda data: b"no HTTP\n") as broken:
+    with Relay(("127.0.0.1", free_port())) as broken:  # it hangs up
         status, text = copse("--endpoints", f"{url},{broken.url}", "get", "/k")
     first, advice = text.splitlines()
     assert status == 2 and "etcd cluster is unavailable or misconfigured; error #0: " in first and "--endpoints" in advice, text
