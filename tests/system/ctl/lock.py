@@ -82,6 +82,7 @@ class Link:
         self.is_up, self.is_mute = True, False
 
     def close(self):
+        self.socket.shutdown(socket.SHUT_RDWR)  # close alone does not wake accept
         self.socket.close()
         self.cut()
 

@@ -164,6 +164,7 @@ class Relay(threading.Thread):
                         self.waiting.set()
 
     def close(self):
+        self.listener.shutdown(socket.SHUT_RDWR)  # close alone does not wake accept
         self.listener.close()
 
 
@@ -213,6 +214,7 @@ class Scripted(threading.Thread):
             conn.sendall("\r\n".join(lines).encode() + b"\r\n\r\n" + body)
 
     def close(self):
+        self.listener.shutdown(socket.SHUT_RDWR)  # close alone does not wake accept
         self.listener.close()
 
 

@@ -103,6 +103,7 @@ class Link:
         wait_until(lambda: self.watches + sum(o.watches for o in others) >= count, "a watch at the server")
 
     def close(self):
+        self.socket.shutdown(socket.SHUT_RDWR)  # close alone does not wake accept
         self.socket.close()
         self.cut()
 
