@@ -330,6 +330,19 @@ static bool was_made_temporary(const struct copy *then, const struct copy *last,
     return !is_temporary(then, path, key) && find(last, path)->temporary;
 }
 
+/* The entry after BEFORE has made a directory above PATH permanent again. */
+static bool is_below_restored(const struct copy *then, const struct copy *before, struct span path,
+                              struct span key)
+{
+    while (path_below(path, key)) {
+        path = path_parent(path);
+        const struct copied *dir = find(before + 1, path);
+        if (dir != NULL && !dir->temporary && was_made_temporary(then, before, path, key))
+            return true;
+    }
+    return false;
+}
+
 /* The last entry has rolled KEY back to THEN. */
 static void compare_rollback(struct span key, const struct copy *then)
 {
@@ -343,6 +356,9 @@ static void compare_rollback(struct span key, const struct copy *then)
                 continue;
             if (path_within(path, key) && was_made_temporary(then, before, path, key))
                 REQUIRE(stayed || is_same(find(after, path), find(then, path)));
+            else if (is_below_restored(then, before, path, key))
+                REQUIRE(stayed || (is_same(find(after, path), find(then, path)) &&
+                                   (find(before, path) == NULL || !find(before, path)->temporary)));
             else if (!path_within(path, key) || is_temporary(then, path, key) ||
                      is_temporary(before, path, key))
                 REQUIRE(stayed);

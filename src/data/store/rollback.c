@@ -111,13 +111,40 @@ static const struct page *children_of(const struct node *n)
     return node_is_dir(n) && node_child_count(n) > 0 ? node_body(n)->kids : NULL;
 }
 
-/* For two nodes of which at least one is temporary. A directory in which something has changed
- * since may belong to a service. */
+/* Whether a key in the directory at the current path has changed since that got its ttl. */
+static bool is_in_use(const struct planner *p)
+{
+    for (size_t i = p->rule->n_changes; i-- > 0;) {
+        const struct past_change *c = p->rule->changes[i];
+        if (!path_within(past_change_path(c), buf_as_span(&p->path)))
+            continue;
+        const struct node *old = past_change_replaced(c);
+        if (c->path_len > p->path.len || old == NULL)
+            return true;
+        if (!node_is_temporary(old))
+            return false;
+    }
+    return true;
+}
+
+/* For two nodes of which at least one is temporary. A directory that is in use may belong to a
+ * service. */
 static bool can_be_made_permanent(const struct planner *p, const struct node *then,
                                   const struct node *now)
 {
     return then != NULL && now != NULL && !node_is_temporary(then) &&
-           children_of(then) == children_of(now) && descends_from(p, then, now);
+           descends_from(p, then, now) &&
+           (children_of(then) == children_of(now) ||
+            (node_is_dir(then) && node_is_dir(now) && !is_in_use(p)));
+}
+
+/* A transaction cannot write both a directory and its keys, unless it deletes the directory first.
+ * That must not end a temporary key, or leave the directory half written between two steps. */
+static bool can_be_written_anew(const struct planner *p, const struct node *then,
+                                const struct node *now)
+{
+    return children_of(then) != children_of(now) && node_file_count(then) < TXN_OPS_MAX &&
+           !holds_what_stays(p, then) && !holds_what_stays(p, now);
 }
 
 /* Either node may be NULL. */
@@ -132,13 +159,15 @@ static void compare(struct planner *p, const struct node *then, const struct nod
                 p->out->is_blocked = true;
             return;
         }
-        if (node_is_dir(then)) {
+        if (node_is_dir(then) && !can_be_written_anew(p, then, now)) {
             add_op(p, (struct store_op){.verb = OP_PUT, .exist = OP_EXIST_YES, .flags = OP_DIR},
                    NULL);
+            p->out->left_alone += children_of(then) != children_of(now);
             return;
         }
     }
-    if (now != NULL && (then == NULL || node_is_dir(then) != node_is_dir(now))) {
+    if (now != NULL && (then == NULL || node_is_dir(then) != node_is_dir(now) ||
+                        (node_is_dir(now) && node_is_temporary(now)))) {
         if (node_is_dir(now) && holds_what_stays(p, now)) {
             descend(p, NULL, now);
             return;

@@ -96,6 +96,33 @@ def making_a_key_temporary_is_undone(m):
     assert values_of(m, "/m") == wanted
 
 
+def keys_that_changed_before_a_ttl_are_undone_with_it(m):
+    keep(m, "/q")
+    good = write(m, {"/q/h/old": "1", "/q/h/sub/k": "1", "/q/h/gone": "1"})
+    wanted = values_of(m, "/q")
+
+    def make_mistakes():
+        write(m, {"/q/h/a": "1", "/q/h/sub/k": "2", "/q/h/gone": None})
+        for ttl in "500", "600":
+            m.ctl("updatedir", "--ttl", ttl, "/q/h")
+    make_mistakes()
+    assert not m.ctl("rollback", "--to", str(good), "/q").stderr
+    assert values_of(m, "/q") == wanted and "ttl" not in m.ask("GET", "/v2/keys/q?recursive=true").text
+
+    good = m.index()
+    m.put("/q/h/beat", "up&ttl=600")
+    make_mistakes()
+    assert "ttl or a lease: 1" in m.ctl("rollback", "--to", str(good), "/q").stderr and "ttl" not in m.node("/q/h")
+    m.ctl("rollback", "--to", str(good), "/q")
+    assert values_of(m, "/q") == {**wanted, "/q/h/beat": "up"}
+
+    # A service writes its keys after the ttl, and then renews the ttl.
+    make_mistakes()
+    m.put("/q/h/a", "2")
+    m.ctl("updatedir", "--ttl", "700", "/q/h")
+    assert " 0 written, 0 deleted" in m.ctl("rollback", "--to", str(good), "/q").stdout and "ttl" in m.node("/q/h")
+
+
 def a_service_in_the_place_of_a_key_stops_the_search(m):
     keep(m, "/n")
     write(m, {"/n/lock": "permanent", "/n/dir/k": "1"})
@@ -325,6 +352,7 @@ if __name__ == "__main__":
         member.enable_accounts(ann=(["/app/*"],) * 2)
         failed = run([the_newest_change_with_an_effect_is_undone, a_write_between_plan_and_rollback,
                       making_a_key_temporary_is_undone, a_service_in_the_place_of_a_key_stops_the_search,
+                      keys_that_changed_before_a_ttl_are_undone_with_it,
                       a_rollback_depends_on_the_fence, an_index_in_the_place_of_the_key_is_explained,
                       the_search_for_an_effect_has_a_limit, a_refresh_is_not_kept,
                       a_ttl_above_the_rule_spares_what_was_permanent, one_change_is_undone_and_later_ones_stay,
