@@ -37,6 +37,8 @@ struct api {
     enum peer_refusal (*refusal)(void *peers, uint64_t id);
     void *peers;
     const char *listen_peer_urls; /* for people; NULL: none */
+    const struct span *peer_urls; /* advertised; none unless the settings name them */
+    unsigned n_peer_urls;
     struct span client_url;       /* the first that is advertised */
     bool health_only;             /* /metrics, /health, /livez and /readyz, nothing else */
     /* Adds what the floors above know to /metrics; any thread. */

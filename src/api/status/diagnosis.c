@@ -2,6 +2,7 @@
 
 #include "base/json/jsonw.h"
 #include "base/num.h"
+#include "cluster/membership/initial_cluster.h"
 
 #include <inttypes.h>
 
@@ -34,6 +35,12 @@ static void add_name(struct buf *b, const struct survey_member *m)
         buf_printf(b, "%" PRIx64, m->row->id);
 }
 
+static void add_urls(struct buf *b, const struct span *urls, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        buf_printf(b, "%s%.*s", i > 0 ? "," : "", (int)urls[i].len, urls[i].ptr);
+}
+
 /* ---- one member: the message will follow its name ---- */
 
 #define CERTIFICATE_REMEDY                                                                         \
@@ -59,24 +66,35 @@ static void explain_refusal(const struct survey *s, enum peer_refusal refusal, s
             add_name(&p->message, &s->members[i]);
 }
 
+/* Members can be changed only through a leader. */
+static void offer_command(const struct survey *s, const struct survey_member *m, const char *before,
+                          const char *after, struct problem *p)
+{
+    if (s->leader != 0)
+        buf_printf(&p->remedy, "%s %" PRIx64 "%s", before, m->row->id, after);
+}
+
 static void check_state(const struct survey *s, const struct survey_member *m, struct problem *p)
 {
     if (m->refusal != REFUSAL_NONE) {
         explain_refusal(s, m->refusal, p);
+    } else if (m->only_calls) {
+        p->kind = "address";
+        buf_lit(&p->message, " runs, but cannot be reached at ");
+        add_urls(&p->message, m->row->info.peer_urls, m->row->info.n_peer_urls);
+        buf_lit(&p->remedy, "Check its network.");
+        offer_command(s, m, " If it has moved: copse member update", " URL", p);
     } else if (m->state == SURVEY_UNREACHABLE) {
         p->kind = "unreachable";
         buf_lit(&p->message, " has been unreachable for ");
         add_duration(&p->message, (int64_t)m->unreachable_s);
-        buf_printf(&p->remedy,
-                   "Start it, or check its network. If it is lost: copse member remove %" PRIx64,
-                   m->row->id);
+        buf_lit(&p->remedy, "Start it, or check its network.");
+        offer_command(s, m, " If it is lost: copse member remove", "", p);
     } else if (m->state == SURVEY_UNSTARTED) {
         p->kind = "unstarted";
         buf_lit(&p->message, " was added but has not started");
-        buf_printf(
-            &p->remedy,
-            "Start it with --initial-cluster-state existing, or: copse member remove %" PRIx64,
-            m->row->id);
+        buf_lit(&p->remedy, "Start it with --initial-cluster-state existing");
+        offer_command(s, m, ", or: copse member remove", "", p);
     } else if (m->state == SURVEY_STARTING) {
         p->kind = "starting";
         buf_lit(&p->message, " is starting, and serves no requests yet");
@@ -155,6 +173,34 @@ static void check_leader(const struct survey *s, struct problem *p)
                    s->majority);
 }
 
+bool diagnosis_has_moved(const struct api *api, struct buf *message, struct buf *remedy)
+{
+    struct roll roll;
+    roll_read(&roll, api->engine);
+    const struct roll_row *self = roll_find(&roll, engine_member_id(api->engine));
+    bool has_moved = self != NULL && self->info.n_peer_urls > 0 && api->n_peer_urls > 0 &&
+                     !initial_cluster_same_urls(self->info.peer_urls, self->info.n_peer_urls,
+                                                api->peer_urls, api->n_peer_urls);
+    for (const struct roll_row *row = roll.rows; has_moved && row < roll.rows + roll.n; row++) {
+        struct member_status other;
+        engine_member_status(api->engine, row->id, &other);
+        has_moved = row == self || other.reach != MEMBER_UP;
+    }
+    if (has_moved) {
+        buf_printf(message, "%.*s has the peer URL ", (int)self->info.name.len, self->info.name.ptr);
+        add_urls(message, api->peer_urls, api->n_peer_urls);
+        buf_lit(message, " in its settings, but the cluster knows it at ");
+        add_urls(message, self->info.peer_urls, self->info.n_peer_urls);
+        buf_printf(remedy, "Correct the setting, or run: copse member update %" PRIx64 " ", self->id);
+        add_urls(remedy, api->peer_urls, api->n_peer_urls);
+        if (!engine_has_leader(api->engine))
+            buf_lit(remedy, ". Only a member with a leader can do that. If there is none, see "
+                            "'All addresses have changed' in repair.md.");
+    }
+    roll_fini(&roll);
+    return has_moved;
+}
+
 /* NULL if it is not known. */
 static const char *version_of(const struct survey_member *m)
 {
@@ -182,7 +228,7 @@ static void check_versions(const struct survey *s, struct problem *p)
 
 static void check_size(const struct survey *s, struct problem *p)
 {
-    if (s->roll.n == 0 || s->roll.n % 2 != 0)
+    if (s->leader == 0 || s->roll.n == 0 || s->roll.n % 2 != 0)
         return;
     p->kind = "even_members";
     buf_printf(&p->message, "%u members survive no more failures than %u", s->roll.n,
@@ -232,6 +278,9 @@ void diagnosis_make(struct diagnosis *d, const struct survey *s)
     *d = (struct diagnosis){0};
     add_verdict(&d->verdict, s);
     check_leader(s, &p);
+    report(&d->problems, NULL, &p);
+    if (diagnosis_has_moved(s->api, &p.message, &p.remedy))
+        p.kind = "address";
     report(&d->problems, NULL, &p);
     for (unsigned i = 0; i < s->roll.n; i++) {
         const struct survey_member *m = &s->members[i];

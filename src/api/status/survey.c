@@ -51,7 +51,8 @@ void survey_take(struct survey *s, const struct api_call *call)
     struct engine_status own;
     engine_status(e, &own);
     blob_unref(own.name);
-    *s = (struct survey){.self = own.member_id,
+    *s = (struct survey){.api = api,
+                         .self = own.member_id,
                          .leader = engine_has_quorum(e) ? own.leader_id : 0,
                          .wall_ns = clock_wall_ns(&clock_system)};
     roll_read(&s->roll, e);
@@ -60,6 +61,8 @@ void survey_take(struct survey *s, const struct api_call *call)
         *m = look_at(e, &s->roll.rows[i], s->wall_ns);
         if (m->state != SURVEY_UP && api->refusal != NULL)
             m->refusal = api->refusal(api->peers, m->row->id);
+        m->only_calls = m->status.awaits_call && api->connected_ns != NULL &&
+                        api->connected_ns(api->peers, m->row->id) == 0;
         s->refused += m->refusal != REFUSAL_NONE;
         s->up += m->state == SURVEY_UP;
         s->unknown += m->state == SURVEY_UNKNOWN;

@@ -16,11 +16,13 @@ struct survey_member {
     const struct roll_row *row;
     enum survey_state state;
     enum peer_refusal refusal;
+    bool only_calls;             /* it reaches this member, which does not reach it */
     uint64_t unreachable_s;      /* or REPORT_UNKNOWN */
     struct member_status status; /* has no report and no lag unless it is up or starting */
 };
 
 struct survey {
+    const struct api *api;
     struct roll roll;
     struct survey_member members[LIMIT_MEMBERS]; /* roll.n of them, sorted by name */
     unsigned up, unknown, refused;

@@ -223,6 +223,7 @@ void member_reports_status(struct member_reports *reports, uint64_t id, struct m
     const struct known_peer *peer = member_reports_find(reports, id);
     out->reach = reach_of(peer, now_ms);
     out->lag = REPORT_UNKNOWN;
+    out->awaits_call = peer != NULL && peer->open && peer->lag == REPORT_UNKNOWN;
     out->standby = true;
     for (unsigned i = 0; i < all->n; i++)
         if (all->m[i].id == id)

@@ -2,6 +2,7 @@
 
 #include "api/api.h"
 #include "api/keys/listing_cache.h"
+#include "api/status/diagnosis.h"
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/num.h"
@@ -58,6 +59,7 @@ struct server {
     struct listeners listeners;
     struct proxy *proxy; /* not NULL: this is no member, and there is no engine */
     uint64_t turns;      /* of the engine, when the watchdog was last told */
+    bool has_moved;      /* the log has said so */
 };
 
 /* Each connection is a descriptor. */
@@ -77,7 +79,8 @@ static void warn_of_old_data(const struct server *s)
     const struct initial_cluster *initial = &s->bootstrap.initial;
     struct engine_figures f;
 
-    if (initial->n < 2 || initial->cluster_id == s->bootstrap.cluster_id || s->bootstrap.joins)
+    if (initial->n < 2 || initial->cluster_id == s->bootstrap.cluster_id || s->bootstrap.joins ||
+        strcmp(s->options.initial_cluster_state, "new") != 0)
         return;
     engine_figures(s->engine, &f);
     if (f.now[FIGURE_VOTERS] + f.now[FIGURE_STANDBYS] == 1)
@@ -86,6 +89,17 @@ static void warn_of_old_data(const struct server *s)
                                  "run, so --initial-cluster is ignored"),
                  LOG_S("do", "to join the members that it names, stop this server, move the "
                              "folder member out of that directory, and start again"));
+}
+
+static void warn_of_new_address(struct server *s)
+{
+    struct buf message = {0}, remedy = {0};
+    if (s->engine == NULL || s->has_moved || !diagnosis_has_moved(&s->api, &message, &remedy))
+        return;
+    s->has_moved = true;
+    log_warn("member.moved", LOG_S("reason", buf_cstr(&message)), LOG_S("do", buf_cstr(&remedy)));
+    buf_fini(&message);
+    buf_fini(&remedy);
 }
 
 /* Slow readers must not fill the memory: the replies that are kept for them get a quarter of it. */
@@ -283,10 +297,13 @@ static int server_start(struct server *s, struct err *e)
                           .refusal = refusal,
                           .peers = s->peers.peer,
                           .listen_peer_urls = o->listen_peer_urls,
+                          .peer_urls = o->advertise_peer.text,
                           .client_url = o->advertise_client.text[0],
                           .metrics = metrics_add,
                           .metrics_ctx = &s->metrics,
                           .caught_up_index = API_NOT_CAUGHT_UP};
+    if (OPTIONS_GIVEN(o, initial_advertise_peer_urls))
+        s->api.n_peer_urls = o->advertise_peer.n;
     rv = peers_open(&s->peers, &s->api, e);
     if (rv == 0)
         rv = http_server_start(s->http, &s->api, e);
@@ -377,6 +394,8 @@ static int next_end(struct server *s, const sigset_t *set)
 {
     uint64_t look_ns = next_look_ns(s), looked_ns = clock_mono_ns(&s->clock);
     tell_manager(s);
+    if (s->engine != NULL && engine_has_leader(s->engine)) /* else the others may still call */
+        warn_of_new_address(s);
     for (;;) {
         uint64_t ns = num_excess(look_ns, clock_mono_ns(&s->clock) - looked_ns);
         if (s->engine != NULL) {
@@ -392,6 +411,7 @@ static int next_end(struct server *s, const sigset_t *set)
             continue;
         looked_ns = clock_mono_ns(&s->clock);
         tell_manager(s);
+        warn_of_new_address(s);
         secure_refresh(&s->secure, sig == SIGHUP);
         logs_rotate(&s->logs);
         if (sig != SIGHUP)

@@ -1,0 +1,142 @@
+#!/usr/bin/env python3
+"""Outages from doc/repair.md: the advice is right, and its steps work on a cluster from copse init."""
+import http.server
+import json
+import os
+import re
+import shutil
+import sys
+import threading
+
+from lib.cluster import Cluster
+from lib.harness import run, wait_for
+from lib.member import Member, free_url
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "init"))
+from cluster import Prod
+
+
+def status_says(m, text):
+    """Returns all that it prints."""
+    def said():
+        done = m.ctl("status", status=None)
+        return done.returncode == 5 and text in done.stdout and done.stdout
+    return wait_for(said, "status does not say " + text, pause_s=0.1)
+
+
+def move(m):
+    assert m.stop() == 0
+    old, m.peer = m.peer, free_url()
+    return "%s has the peer URL %s in its settings, but the cluster knows it at %s" % (m.name, m.peer, old)
+
+
+def a_single_member_on_a_new_address():
+    with Member() as m:
+        warning = move(m)
+        m.start().logs(warning)
+        command = re.search(r"copse (member update .*)", status_says(m, warning)).group(1)
+        m.ctl(*command.split())
+        m.ctl("status")
+
+
+def members_on_new_addresses():
+    with Cluster(3) as c:
+        m1, m2, m3 = c.all
+        c.start()
+        wait_for(lambda: all(x["clientURLs"] for m in c.all for x in m.members()), "the members do not know each other")
+        initial, old = c.initial(), m3.peer
+        move(m3)
+        m3.launch(initial)
+        status_says(m1, "m3 runs, but cannot be reached at %s\n  Check its network. If it has moved: copse member update" % old)
+        warning = move(m1)
+        move(m2)
+        for m in m1, m2:
+            m.launch(initial)
+        assert "All addresses have changed" in status_says(m1, warning)
+        m1.logs(warning)
+
+
+def without_a_leader_no_change_of_members_is_advised():
+    with Cluster(3) as c:
+        m1, m2, m3 = c.all
+        c.start()
+        m3.kill()
+        status_says(m1, "If it is lost: copse member remove")
+        m2.kill()
+        assert "member remove" not in status_says(m1, "no leader")
+
+
+def add_again(p, name):
+    m, = p.init(name)
+    p.says(re.search(r"copse member add .*", p.printed).group(), "Added member")
+    m.start().has("/a", "1")
+    p.says("copse status", "2 of 2 members up")
+    return m
+
+
+def go_on_alone(p, survivor, *lost):
+    """Steps 1 to 3 of "The majority is lost"."""
+    for m in lost:
+        m.kill()
+    assert survivor.stop() == 0
+    survivor.launch().is_up()
+    refusal = survivor.ask("GET", "/v2/keys/a")
+    assert refusal.status == 503 and "needs a leader" in refusal.text and "auth-root-hash" not in refusal.text, refusal
+    assert survivor.stop() == 0
+    survivor.launch(None, COPSE_FORCE_NEW_CLUSTER="true").wait_healthy()
+    assert survivor.stop() == 0
+    survivor.start()
+    with open(p.path("admin", "members"), encoding="ascii") as f:
+        lines = [line for line in f if not line.startswith(tuple(m.name + "=" for m in lost))]
+    with open(p.path("admin", "members"), "w", encoding="ascii") as f:
+        f.writelines(lines)
+    for m in lost:
+        shutil.rmtree(m.folder)
+    assert "member.alone" not in survivor.log()
+
+
+def the_majority_is_lost_after_init():
+    with Prod() as p:
+        m1, m2, m3 = p.init("m1", "m2", "m3")
+        for m in p.all:
+            m.launch()
+        m1.wait_healthy().insist("/a", "1")
+        go_on_alone(p, m1, m2, m3)
+        joined = add_again(p, "m2")
+        go_on_alone(p, joined, m1)
+        joined.has("/a", "1")
+
+
+def a_slow_response_is_not_blamed_on_the_majority():
+    class Slow(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            if "quorum=true" in self.path and stalls:
+                stalls.pop()
+                self.rfile.read()  # until the client gives up
+                return
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(json.dumps({"action": "get", "node": {"key": "/k", "value": "v"}}).encode())
+
+        def log_message(self, *_):
+            pass
+
+    def warning_after(n):
+        stalls[:] = [True] * n
+        done = client.ctl("--timeout", "1s", "--endpoints", "http://127.0.0.1:%d" % server.server_port, "get", "/k", status=None)
+        assert "no majority" not in done.stderr, done
+        return done.stderr if done.stdout == "v\n" else "no value"
+    stalls = []
+    with Cluster(1) as c, http.server.ThreadingHTTPServer(("127.0.0.1", 0), Slow) as server:
+        client = c.all[0]
+        threading.Thread(target=server.serve_forever, args=[0.05]).start()
+        try:
+            wait_for(lambda: warning_after(1) == "", "a second read is not enough")
+            wait_for(lambda: "too slow to confirm" in warning_after(2), "no warning")
+        finally:
+            server.shutdown()
+
+
+if __name__ == "__main__":
+    sys.exit(run([the_majority_is_lost_after_init, members_on_new_addresses, a_single_member_on_a_new_address,
+                  without_a_leader_no_change_of_members_is_advised, a_slow_response_is_not_blamed_on_the_majority], sys.argv[1:], jobs=3))
