@@ -387,7 +387,7 @@ static void handle_all(const struct api_call *call, struct api_result *out)
 {
     bool starts = call->rq->method == V2_M_POST;
 
-    if (starts && (api_refuse_foreign(call, out) || refuse_large_body(call, out)))
+    if (starts && refuse_large_body(call, out))
         return;
 
     const struct trial_list *trials = fetch(call, out);
