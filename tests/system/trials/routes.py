@@ -4,6 +4,7 @@
   routes.py [NAME ...]    all tests, or those named
 """
 import base64
+import contextlib
 import json
 import os
 import sys
@@ -174,6 +175,18 @@ def a_narrow_user_blocks_and_learns_nothing_else(_):
             assert start(ci, "/web", "/web/port").status == 201
 
 
+def a_user_has_32_trials_and_no_more(_):
+    with Member() as m, contextlib.ExitStack() as trials:
+        m.enable_accounts(ci=(["/b/*"], ["/b/*"]))
+        ci = Client(m.url, "ci:cipw")
+        bodies = [transaction(m, "/b/%d" % n, ("k", "1")) for n in range(33)]
+        held = [trials.enter_context(Trial(body, ci)) for body in bodies[:32]]
+        assert refusal(ci.ask("POST", "/v2/trials", bodies[32])) == (403, 603)
+        assert ci.ask("PUT", held[-1].path).status == 200
+        assert ci.ask("DELETE", held[0].path).status == 200
+        assert ci.ask("POST", "/v2/trials", bodies[32]).status == 201
+
+
 def trials_are_limited(_):
     def data_bytes():
         return float(next(x for x in m.ask("GET", "/metrics").text.split("\n") if x.startswith("copse_data_bytes ")).split()[1])
@@ -249,7 +262,7 @@ if __name__ == "__main__":
     with Member() as shared:
         status = run([a_trial_expires, a_trial_outlives_leaders_and_restarts, only_the_chosen_see_the_change, a_plain_write_wins,
                       a_lost_lock_ends_the_trial, an_overlap_is_refused, a_machine_that_tries_is_not_replaced, mistakes_are_refused,
-                      rights_are_those_of_the_push, a_narrow_user_blocks_and_learns_nothing_else, trials_are_limited,
+                      rights_are_those_of_the_push, a_narrow_user_blocks_and_learns_nothing_else, a_user_has_32_trials_and_no_more, trials_are_limited,
                       heartbeats_wake_nobody_and_displace_nothing],
                      sys.argv[1:], jobs=6, args=[shared])
     sys.exit(status)
