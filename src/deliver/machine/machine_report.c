@@ -169,12 +169,15 @@ bool machine_report(const struct machine *m, struct report *out, struct err *err
         .refused = memory->suspect.verdict == VERDICT_REFUSED ? memory->suspect.index : 0,
         .fails_since = memory->fails_since,
         .tries_again = tries_again(m),
+        .blames_change = true,
     };
     if (judge_is_unhealthy(&m->judge))
         out->unhealthy = (struct report_unhealthy){m->judge.row.why.text, m->judge.row.since_s};
     if (memory->trial.step != REPORT_STEP_NONE)
-        out->trial = (struct report_trial){memory->trial.id, memory->trial.step,
-                                           memory->trial.why.text, memory->trial.was_unhealthy};
+        out->trial = (struct report_trial){.id = memory->trial.id,
+                                           .step = memory->trial.step,
+                                           .error = memory->trial.why.text,
+                                           .was_unhealthy = memory->trial.was_unhealthy};
     /* A report can arrive late, when going back has mended the network that the change had cut. So
      * a pass counts only once the servers have answered with the change in place. */
     if (out->trial.step == REPORT_STEP_PASSED && m->trial_contact_ms <= m->trial_passed_ms)

@@ -2,7 +2,10 @@
 
 #include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/proto/fence_line.h"
+#include "cli/common/preview.h"
 #include "cli/common/reply.h"
+#include "cli/tree/key_path.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -68,6 +71,7 @@ static void write_trial(struct buf *out, const struct report_trial *trial)
     buf_printf(out, ",\"trial\":{\"id\":%" PRIu64 ",\"step\":\"%s\"", trial->id,
                step_names[trial->step]);
     write_if_set(out, ",\"error\":", trial->error);
+    write_if_set(out, ",\"hint\":", trial->hint);
     if (trial->was_unhealthy)
         buf_lit(out, ",\"was_unhealthy\":true");
     buf_char(out, '}');
@@ -146,6 +150,7 @@ static struct report_trial parse_trial(const json_t *trial)
         .step = (enum report_step)find_name(step_names, CP_COUNT(step_names),
                                             text_of(trial, "step"), REPORT_STEP_FAILED),
         .error = text_of(trial, "error"),
+        .hint = text_of(trial, "hint"),
         .was_unhealthy = json_is_true(json_object_get(trial, "was_unhealthy")),
     };
 }
@@ -252,6 +257,37 @@ bool report_is_foreign(const struct report *report, const char *cluster)
 {
     return report->cluster[0] != '\0' && cluster[0] != '\0' &&
            strcmp(report->cluster, cluster) != 0;
+}
+
+bool report_is_unhealthy(const struct report *report)
+{
+    return report->state == REPORT_UNHEALTHY || report->unhealthy.reason[0] != '\0';
+}
+
+bool report_lock_is_in(const char *lock, struct span fence)
+{
+    struct span key;
+    uint64_t index;
+
+    while (fence.len > 0) {
+        if (fence_line_read(span_cut(&fence, '\n'), &key, &index) && span_eq(key, span_of(lock)))
+            return true;
+    }
+    return false;
+}
+
+void report_say_waiting(struct buf *out, const char *lock, const char *holder,
+                        struct span directory)
+{
+    struct span name = span_of(holder);
+
+    buf_lit(out, "waits for the lock ");
+    preview_text(out, span_of(lock));
+    if (name.len == 0)
+        return;
+    buf_lit(out, ", which ");
+    preview_text(out, key_path_is_below(name, directory) ? report_name(name, directory) : name);
+    buf_lit(out, " holds");
 }
 
 uint64_t report_age_s(uint64_t ttl_s)

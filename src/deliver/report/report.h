@@ -71,6 +71,7 @@ struct report_trial {
     enum report_step step;
     const char *error;  /* stays from `failed` to `back` */
     bool was_unhealthy; /* its health check failed just before the trial */
+    const char *hint;   /* what the user might do about the error */
 };
 
 struct report_unhealthy {
@@ -131,6 +132,14 @@ size_t report_inputs_count(const struct report *report);
 struct report_input report_input_at(const struct report *report, size_t at);
 /* Whether the report was made for another cluster than the one with this id, which may be "". */
 bool report_is_foreign(const struct report *report, const char *cluster);
+/* Whether its health check fails, in whatever state. */
+bool report_is_unhealthy(const struct report *report);
+/* Whether `lock` is one of those in `fence`, the text of COPSE_FENCE. */
+bool report_lock_is_in(const char *lock, struct span fence);
+/* Appends "waits for the lock KEY, which NAME holds". `holder` is a report's key, any other value
+ * of the lock, or "". `directory` is that of the reports. */
+void report_say_waiting(struct buf *out, const char *lock, const char *holder,
+                        struct span directory);
 /* The time since the last heartbeat. `ttl_s` is that of the report's key, 0 if it has none. */
 uint64_t report_age_s(uint64_t ttl_s);
 /* Whether a `pull --watch` has stopped, or has missed its heartbeats. */
