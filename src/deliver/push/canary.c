@@ -11,6 +11,47 @@
 /* Between passes over the reports. It doubles while nothing happens. */
 #define PAUSE_MIN_MS 10
 #define PAUSE_MAX_MS 160
+/* It also grows with the trial, so that one pass finds the news of many machines. */
+#define PAUSE_FOR_MACHINE_MS      2
+#define PAUSE_FOR_MACHINES_MAX_MS 1000
+
+/* ---- locks ---- */
+
+/* Appends "NAME waits for the lock KEY, which HOLDER holds". `holder` may be "". */
+static void say_waiting(const struct canary *c, struct buf *out,
+                        const struct fleet_machine *machine, const char *holder)
+{
+    preview_text(out, span_of(machine->name));
+    buf_char(out, ' ');
+    report_say_waiting(out, machine->lock, holder, span_of(c->fleet->directory));
+}
+
+/* Returns the report's key of an unhealthy machine that keeps `machine` waiting, or NULL. A canary
+ * is none, because its answer is still to come. */
+static const char *blocker_of(const struct canary *c, const struct fleet_machine *machine)
+{
+    const char *holder = machine->waits ? fleet_unhealthy_holder(c->fleet, machine->lock) : NULL;
+
+    for (size_t i = 0; i < c->chosen_count && holder != NULL; i++) {
+        if (canary_is_in(c->chosen[i], STANDING(FLEET_ASKED) | HAS_CHANGE) &&
+            strcmp(c->chosen[i]->key, holder) == 0)
+            return NULL;
+    }
+    return holder;
+}
+
+static void give_up_if_blocked(struct canary *c)
+{
+    for (size_t i = 0; i < c->chosen_count && c->phase == CANARY_TRYING; i++) {
+        const char *holder =
+            c->chosen[i]->standing == FLEET_ASKED ? blocker_of(c, c->chosen[i]) : NULL;
+
+        if (holder != NULL) {
+            say_waiting(c, canary_give_up(c, EXIT_UNHEALTHY), c->chosen[i], holder);
+            buf_lit(&c->error, ". That machine is unhealthy: repair it, or stop its pull");
+        }
+    }
+}
 
 /* ---- the verdict ---- */
 
@@ -33,19 +74,26 @@ static void judge(struct canary *c, uint64_t now_ms)
     } else if (canary_count_chosen(c, STANDING(FLEET_LEAVING)) > 0) {
         c->must_choose = true;
     } else {
-        canary_advance(c, now_ms);
+        give_up_if_blocked(c);
+        if (c->phase == CANARY_TRYING)
+            canary_advance(c, now_ms);
     }
 }
 
+/* Only a machine that had all the time is evidence against the change. */
 static void run_out_of_time(struct canary *c)
 {
-    size_t trying = canary_count_chosen(c, STANDING(FLEET_TRYING));
+    bool is_evidence = false;
 
     for (size_t i = 0; i < c->chosen_count; i++) {
-        if (canary_is_in(c->chosen[i], PENDING))
-            canary_say(&c->lines, c->chosen[i], "has not passed", "");
+        const struct fleet_machine *machine = c->chosen[i];
+
+        if (canary_is_in(machine, PENDING))
+            canary_say(&c->lines, machine, "has not passed",
+                       machine->has_waited ? "it had to wait for its lock" : "");
+        is_evidence = is_evidence || (machine->standing == FLEET_TRYING && !machine->has_waited);
     }
-    buf_lit(canary_give_up(c, trying > 0 ? EXIT_COMMAND : EXIT_UNHEALTHY),
+    buf_lit(canary_give_up(c, is_evidence ? EXIT_COMMAND : EXIT_UNHEALTHY),
             "the trial has not passed within the time of --wait");
 }
 
@@ -67,6 +115,23 @@ static void begin_trying(struct canary *c, struct fleet_machine *machine, bool w
     buf_char(&c->lines, '\n');
     if (was_unhealthy)
         canary_say(&c->lines, machine, "was unhealthy before the change", "");
+}
+
+static void hear_of_lock(struct canary *c, struct fleet_machine *machine, const struct news *news,
+                         uint64_t now_ms)
+{
+    bool waited = machine->waits;
+
+    machine->waits = !news->is_gone && news->report.lock.use == REPORT_LOCK_WAITING;
+    if (!machine->waits)
+        return;
+    machine->asked_ms = now_ms; /* it is not silent */
+    machine->has_waited = true;
+    if (!waited &&
+        canary_is_in(machine, c->phase == CANARY_TRYING ? STANDING(FLEET_ASKED) : HAS_CHANGE)) {
+        say_waiting(c, &c->lines, machine, news->report.lock.holder);
+        buf_char(&c->lines, '\n');
+    }
 }
 
 static void hear_asked(struct canary *c, struct fleet_machine *machine, const struct news *news,
@@ -106,6 +171,10 @@ static void hear_trying(struct canary *c, struct fleet_machine *machine, const s
     if (news->error[0] != '\0' || (news->step == REPORT_STEP_FAILED && c->phase == CANARY_TRYING)) {
         machine->standing = FLEET_FAILED;
         canary_say(&c->lines, machine, "failed", news->error);
+        if (news->report.trial.hint[0] != '\0') {
+            buf_lit(&c->warnings, "Note: ");
+            canary_say(&c->warnings, machine, "says", news->report.trial.hint);
+        }
         if (c->failed_count > 0)
             count_failures(c, 1);
     } else if (c->phase != CANARY_TRYING) {
@@ -152,6 +221,11 @@ static void hear_returning(struct canary *c, struct fleet_machine *machine, cons
                    news->report.error[0] != '\0' ? ", but: " : "");
         preview_text(&c->lines, span_of(news->report.error));
         buf_char(&c->lines, '\n');
+    } else if (blocker_of(c, machine) != NULL) {
+        say_waiting(c, &c->warnings, machine, blocker_of(c, machine));
+        buf_lit(
+            &c->warnings,
+            ". That machine is unhealthy, so this one keeps the change until the lock is free\n");
     } else {
         return;
     }
@@ -171,6 +245,10 @@ void canary_take_report(struct canary *c, struct span text, uint64_t ttl_s, uint
     }
     buf_clear(&machine->report);
     buf_span(&machine->report, text);
+    hear_of_lock(c, machine, &news, now_ms);
+    if (news.step == REPORT_STEP_UNHEALTHY &&
+        canary_is_in(machine, STANDING(FLEET_TRYING) | STANDING(FLEET_PASSED)))
+        machine->standing = FLEET_ASKED; /* it declines after all, and no file has changed */
     if (machine->standing == FLEET_ASKED)
         hear_asked(c, machine, &news, now_ms);
     if (canary_is_in(machine, STANDING(FLEET_TRYING) | STANDING(FLEET_PASSED)))
@@ -184,7 +262,8 @@ void canary_take_report(struct canary *c, struct span text, uint64_t ttl_s, uint
         c->pause_ms = PAUSE_MIN_MS;
     if (--c->reads_left == 0) {
         c->has_news = true;
-        c->read_ms = now_ms + c->pause_ms;
+        c->read_ms = now_ms + num_max(c->pause_ms, num_min(PAUSE_FOR_MACHINE_MS * c->chosen_count,
+                                                           PAUSE_FOR_MACHINES_MAX_MS));
         c->pause_ms = num_min(2 * c->pause_ms, PAUSE_MAX_MS);
     }
 }
@@ -264,6 +343,7 @@ static void take_end(struct canary *c, uint64_t now_ms)
                    : CANARY_RETURNING;
     c->has_news = false;
     c->read_ms = now_ms;
+    c->renew_ms = UINT64_MAX;
 }
 
 void canary_take_result(struct canary *c, enum canary_result result, uint64_t now_ms)

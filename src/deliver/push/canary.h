@@ -3,13 +3,15 @@
  *     fleet_init, fleet_add_report for each report, fleet_make_pools; canary_init
  *     loop:  canary_next ─► do that ─► canary_take_report or canary_take_result; print the lines
  *
- * The trial goes through steps. The machines of --canary-on are the first. Each stage N of --canary
- * has two more: N machines of each directory, then N readers of each touched input that those lack.
- * Machines of earlier steps count, and keep the change.
+ * The trial goes through steps. Unhealthy machines that hold a lock are the first, since the others
+ * of that lock cannot begin. The machines of --canary-on are the second. Each stage N of --canary
+ * has three more: N machines of each directory, N of each template, and N readers of each touched
+ * input that those lack. Machines of earlier steps count, and keep the change.
  *
- * A step has one or more waves, and each wave has the time of --wait. In a wave, no more machines
- * of a directory begin than have passed there, or than N. So a change of every host's file is tried
- * on 1, 1, 2 and then 4 machines. A wave ends when all its machines have passed.
+ * A step has one or more waves, and each wave has the time of --wait. With --canary 1, a change of
+ * every host's file is tried on 1, 1, 2 and then 4 machines. Each template counts by itself: a wave
+ * takes N of its machines, or as many as have passed if that is more. A wave ends when all its
+ * machines have passed.
  *
  * An unhealthy machine is asked only if its pool has no healthy one, for the change may be the fix.
  * A machine whose files would stay the same is replaced. If no healthy machine is left to replace
@@ -20,9 +22,14 @@
  *               ▼ │
  *             leaving ─► same, unable
  *
- * A machine that has stored `trying` is never replaced. So a machine leaves only by a request that
- * depends on its report, and the next one is asked only after that has succeeded. Whatever becomes
- * of a request without a response, no more machines try than were asked for. */
+ * A machine that has stored `trying` is replaced only if it then declines. So a machine leaves only
+ * by a request that depends on its report, and the next one is asked only after that has succeeded.
+ * Whatever becomes of a request without a response, no more machines try than were asked for.
+ *
+ * A machine that waits for its lock is not silent. But if the holder is unhealthy and no canary,
+ * the lock may never be free, and the trial ends.
+ *
+ * A pass reads the reports in the order of `chosen`, so one listing can serve all of it. */
 #pragma once
 
 #include "cli/common/session.h"
@@ -41,6 +48,7 @@ struct canary_settings {
     size_t names_count;
     uint64_t wait_ms;  /* for each wave */
     uint64_t limit_ms; /* when the whole trial must end; 0: no limit */
+    struct span fence; /* the text of COPSE_FENCE: the locks that push runs in */
 };
 
 enum canary_action {
@@ -73,6 +81,7 @@ struct canary {
     struct fleet_machine *reading;
     uint64_t wake_ms;
     uint64_t end_ms;            /* of this wave */
+    uint64_t renew_ms;          /* when the trial is to be renewed; UINT64_MAX after its end */
     struct buf lines, warnings; /* the caller prints and clears them */
     enum exit_status status;    /* EXIT_FINE: the change was written */
     size_t failed_count;        /* 0 unless a failure has ended the trial */
@@ -96,7 +105,7 @@ struct canary {
     bool must_choose;  /* the servers may have other machines than `chosen` */
     bool is_in_doubt;  /* a machine has left without a reason: ask whether the trial is over */
     bool is_interrupted;
-    uint64_t renew_ms, read_ms, pause_ms, contact_ms;
+    uint64_t read_ms, pause_ms, contact_ms;
 };
 
 /* Times are those of any monotonic clock. `fleet` and the names must outlive the canary. */

@@ -21,7 +21,8 @@ void canary_say(struct buf *out, const struct fleet_machine *machine, const char
 /* Ends the trial without writing. The caller appends the reason to the result. */
 struct buf *canary_give_up(struct canary *c, enum exit_status status);
 
-/* Finds the machines of --canary-on. Gives up if the fleet cannot try the change. */
+/* Finds the machines of --canary-on. Gives up if the fleet cannot try the change, or needs too many
+ * machines for it. */
 void canary_check_fleet(struct canary *c);
 void canary_begin_wave(struct canary *c, uint64_t now_ms);
 /* Asks the machines that the wave lacks, begins the next wave, or lets the change be written. */

@@ -5,16 +5,18 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
-#include "cli/common/fetch_tree.h"
-#include "cli/common/key_request.h"
+#include "cli/common/fence.h"
 #include "cli/program/program.h"
 #include "cli/tree/key_path.h"
+#include "deliver/report/key_set.h"
+#include "deliver/report/report_wait.h"
 
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#define REQUEST_MIN_MS 1000
+#define REQUEST_MIN_MS  1000
+#define LISTING_KEPT_MS 5000 /* only a listing shows that heartbeats have ended */
 
 static volatile sig_atomic_t caught_signal;
 
@@ -47,7 +49,8 @@ enum exit_status canary_run_init(struct canary_run *run, struct session *s, cons
     *run = (struct canary_run){.session = s,
                                .settings = {.names = names->items,
                                             .names_count = names->items_count,
-                                            .wait_ms = (uint64_t)opts_ms(o, "wait")}};
+                                            .wait_ms = (uint64_t)opts_ms(o, "wait"),
+                                            .fence = fence_text()}};
     if (stages->set && !read_stages(span_of(stages->text), &run->settings)) {
         fprintf(stderr,
                 "--canary takes up to %d rising numbers of machines from 1 to %d, such as 1 or "
@@ -182,23 +185,67 @@ static enum canary_result result_of(struct canary_run *run, int rc, struct fail 
     return CANARY_REFUSED;
 }
 
+static bool has_lock(const struct canary *c)
+{
+    for (size_t i = 0; i < c->chosen_count; i++) {
+        if (c->chosen[i]->lock[0] != '\0')
+            return true;
+    }
+    return false;
+}
+
+/* The lowest key that has all chosen reports. The holder of a lock can be any machine. */
+static struct span scope_of(const struct canary_run *run)
+{
+    const struct canary *c = &run->canary;
+    struct span scope = span_of(c->chosen[0]->key);
+
+    for (size_t i = 0; i < c->chosen_count; i++) {
+        while (!key_path_is_within(span_of(c->chosen[i]->key), scope))
+            scope = key_set_parent(scope);
+    }
+    return has_lock(c) ? buf_as_span(&run->reports) : scope;
+}
+
+/* Lists the reports for a pass. While the last listing is still good, this waits for news first. */
+static int begin_pass(struct canary_run *run, struct fail *f)
+{
+    struct fetched_tree *tree = &run->listing;
+    struct span scope = scope_of(run);
+    uint64_t end_ms = num_min(num_min(run->canary.renew_ms, run->end_ms), run->listing_end_ms);
+
+    client_stop_clock(&run->session->client);
+    if (clock_mono_ms() < end_ms &&
+        !report_wait(run->session, scope, tree->server_index, end_ms, &caught_signal))
+        return 0;
+    limit_time(run);
+    session_start_clock(run->session);
+
+    int rc = fetch_tree_exact(&run->session->client, scope, NULL, tree, f);
+
+    run->listing_end_ms = rc == 0 ? clock_mono_ms() + LISTING_KEPT_MS : 0;
+    if (rc != 0)
+        return fail_is_missing(f) ? 0 : rc;
+    if (!has_lock(&run->canary))
+        return 0;
+    fleet_forget_holders(&run->fleet);
+    for (size_t i = 0; i < tree->count; i++)
+        fleet_note_holder(&run->fleet, tree->nodes[i].key, tree->nodes[i].value,
+                          tree->nodes[i].ttl_s);
+    return 0;
+}
+
 static void read_report(struct canary_run *run, struct fail *f)
 {
-    struct key_request request = {.method = "GET", .key = run->canary.reading->key};
-    struct event_reply reply = {0};
-    bool empty;
+    struct canary *c = &run->canary;
+    int rc = c->reading == c->chosen[0] ? begin_pass(run, f) : 0;
+    const struct listing_node *node = fetched_tree_find(&run->listing, span_of(c->reading->key));
 
-    pair_bool(&request.query, "quorum", true);
-
-    int rc = key_request_send(run->session, &request, &reply, &empty, f);
-
-    if (rc == 0 || fail_is_missing(f))
-        canary_take_report(&run->canary, node_text(reply.node, "value"),
-                           node_number(reply.node, "ttl"), clock_mono_ms());
+    if (rc != 0)
+        canary_take_result(c, result_of(run, rc, f), clock_mono_ms());
     else
-        canary_take_result(&run->canary, result_of(run, rc, f), clock_mono_ms());
-    event_reply_fini(&reply);
-    key_request_fini(&request);
+        canary_take_report(c, node != NULL ? node->value : SPAN(""), node != NULL ? node->ttl_s : 0,
+                           clock_mono_ms());
 }
 
 static int send_to_trial(struct canary_run *run, enum canary_action action, struct fail *f)
@@ -216,13 +263,16 @@ static void request(struct canary_run *run, enum canary_action action)
 {
     struct fail f = {0};
 
-    limit_time(run);
-    session_start_clock(run->session);
     if (action == CANARY_READ) {
         read_report(run, &f);
     } else {
+        limit_time(run);
+        session_start_clock(run->session);
+
         enum canary_result result = result_of(run, send_to_trial(run, action, &f), &f);
 
+        if (action != CANARY_RENEW || result != CANARY_OK)
+            run->listing_end_ms = 0;
         run->canary.trial_id = run->trial.id;
         canary_take_result(&run->canary, result, clock_mono_ms());
     }
@@ -273,6 +323,7 @@ static void release(struct canary_run *run)
 {
     canary_fini(&run->canary);
     fleet_fini(&run->fleet);
+    fetched_tree_fini(&run->listing);
     fail_clear(&run->refusal);
     run->trial = (struct trial){0};
 }
@@ -283,7 +334,7 @@ enum exit_status canary_run_try(struct canary_run *run, struct span key, const j
     struct span reports = buf_as_span(&run->reports);
     uint64_t limit_ms = run->session->client.limit_ns / NS_PER_MS; /* of --total-timeout */
 
-    if (span_eq(reports, key) || key_path_is_below(reports, key)) {
+    if (key_path_is_within(reports, key)) {
         buf_printf(&f->text,
                    "the reports in %s are part of the pushed tree, so each would end the trial. "
                    "Push a tree that is beside them",

@@ -5,6 +5,7 @@
  * SIGINT, SIGTERM and SIGHUP end the trial. */
 #pragma once
 
+#include "cli/common/fetch_tree.h"
 #include "deliver/push/canary.h"
 #include "deliver/report/trial.h"
 
@@ -12,8 +13,8 @@
     {.name = "canary",                                                                             \
      .kind = OPT_TEXT,                                                                             \
      .value_name = "n[,n...]",                                                                     \
-     .text = "first try the change on n machines of each directory of reports; 1,10 tries it on "  \
-             "one, then on ten in all"},                                                           \
+     .text = "first try the change on n machines of each directory of reports and of each "        \
+             "template; 1,10 tries it on one, then on ten in all"},                                \
         {.name = "canary-on",                                                                      \
          .kind = OPT_LIST,                                                                         \
          .value_name = "name",                                                                     \
@@ -40,6 +41,8 @@ struct canary_run {
     struct trial trial;
     struct fail refusal;
     uint64_t end_ms;
+    struct fetched_tree listing; /* of the last pass over the reports */
+    uint64_t listing_end_ms;     /* it is good until then, unless a report changes */
 };
 
 /* Reads the options, and prints what is wrong with them. Call canary_run_fini in any case. */

@@ -5,6 +5,10 @@
 #include "base/proto/limits.h"
 #include "cli/common/preview.h"
 
+#define FIRST_STAGE_STEP FLEET_BY_DIRECTORY
+#define STEPS_OF_STAGE   3
+#define WARNINGS_MAX     20
+
 static size_t count_among(struct fleet_machine *const *machines, size_t count, unsigned standings)
 {
     size_t found = 0;
@@ -52,20 +56,30 @@ struct buf *canary_give_up(struct canary *c, enum exit_status status)
 
 /* ---- who tries ---- */
 
+static bool is_in_stage(const struct canary *c)
+{
+    return c->step >= FIRST_STAGE_STEP;
+}
+
 static enum fleet_pool_kind step_kind(const struct canary *c)
 {
-    if (c->step == 0)
-        return FLEET_BY_NAME;
-    return c->step % 2 == 1 ? FLEET_BY_DIRECTORY : FLEET_BY_INPUT;
+    return (enum fleet_pool_kind)(is_in_stage(c) ? FIRST_STAGE_STEP +
+                                                       (c->step - FIRST_STAGE_STEP) % STEPS_OF_STAGE
+                                                 : c->step);
 }
 
 /* How many machines of each pool this step wants. */
 static size_t step_size(const struct canary *c)
 {
-    return c->step == 0 ? 1 : c->settings.stages[(c->step - 1) / 2];
+    return is_in_stage(c) ? c->settings.stages[(c->step - FIRST_STAGE_STEP) / STEPS_OF_STAGE] : 1;
 }
 
-/* Whether a machine that was chosen for itself, or for its directory, has this input. */
+static bool has_step(const struct canary *c)
+{
+    return c->step < FIRST_STAGE_STEP + STEPS_OF_STAGE * c->settings.stages_count;
+}
+
+/* Whether a machine that was chosen for another reason than an input has this input. */
 static bool is_covered(const struct fleet_pool *readers)
 {
     for (size_t i = 0; i < readers->count; i++) {
@@ -75,15 +89,15 @@ static bool is_covered(const struct fleet_pool *readers)
     return false;
 }
 
-/* Machines that the user has named begin together, however many they are. */
-static size_t room_in(const struct canary *c, const struct fleet_pool *directory)
+/* Holders and machines that the user has named begin together, however many they are. */
+static size_t room_in(const struct canary *c, const struct fleet_pool *template)
 {
     size_t passed = 0, begun = 0;
 
-    if (step_kind(c) == FLEET_BY_NAME)
-        return directory->count;
-    for (size_t i = 0; i < directory->count; i++) {
-        const struct fleet_machine *machine = directory->members[i];
+    if (!is_in_stage(c))
+        return template->count;
+    for (size_t i = 0; i < template->count; i++) {
+        const struct fleet_machine *machine = template->members[i];
 
         if (machine->wave == c->wave)
             begun += canary_is_in(machine, PENDING | STANDING(FLEET_PASSED));
@@ -99,18 +113,31 @@ static void ask(struct canary *c, struct fleet_machine *machine, uint64_t now_ms
     machine->follows = step_kind(c) == FLEET_BY_INPUT;
     machine->wave = c->wave;
     machine->asked_ms = now_ms;
-    c->fleet->pools[machine->directory].room--;
+    c->fleet->pools[machine->template_pool].room--;
     c->chosen[c->chosen_count++] = machine;
     c->must_choose = true;
+}
+
+/* Appends words such as "no machine in /status/web". */
+static void say_none_of(struct buf *out, const struct fleet_pool *pool)
+{
+    const char *words = pool->kind == FLEET_BY_INPUT      ? "that reads "
+                        : pool->kind != FLEET_BY_TEMPLATE ? "in "
+                        : pool->name[0] != '\0'           ? "with the template "
+                                                          : "without a template";
+
+    buf_printf(out, "no machine %s", words);
+    preview_text(out, span_of(pool->name));
 }
 
 static void refuse_pool(struct canary *c, const struct fleet_pool *pool)
 {
     struct buf *why = canary_give_up(c, EXIT_UNHEALTHY);
 
-    if (pool->kind != FLEET_BY_NAME)
-        buf_printf(why, "no machine %s ", pool->kind == FLEET_BY_INPUT ? "that reads" : "in");
-    preview_text(why, span_of(pool->name));
+    if (pool->kind == FLEET_BY_NAME)
+        preview_text(why, span_of(pool->name));
+    else
+        say_none_of(why, pool);
     buf_printf(why, " %s try the change", pool->kind == FLEET_BY_NAME ? "cannot" : "can");
 }
 
@@ -128,12 +155,12 @@ static bool fill(struct canary *c, const struct fleet_pool *pool, uint64_t now_m
 
         if (machine->standing != FLEET_IDLE || (machine->is_unhealthy && !needs_unhealthy))
             continue;
-        if (c->fleet->pools[machine->directory].room == 0)
+        if (c->fleet->pools[machine->template_pool].room == 0)
             return false;
         ask(c, machine, now_ms);
         taken++;
     }
-    if (taken == 0 && !has_healthy(pool, STANDING(FLEET_SAME)) &&
+    if (taken == 0 && pool->kind != FLEET_BY_LOCK && !has_healthy(pool, STANDING(FLEET_SAME)) &&
         count_members(pool, STANDING(FLEET_UNABLE)) > 0)
         refuse_pool(c, pool);
     return true;
@@ -146,7 +173,7 @@ static bool fill_wave(struct canary *c, uint64_t now_ms)
     bool is_last = true;
 
     for (size_t i = 0; i < fleet->pools_count; i++) {
-        if (fleet->pools[i].kind == FLEET_BY_DIRECTORY)
+        if (fleet->pools[i].kind == FLEET_BY_TEMPLATE)
             fleet->pools[i].room = room_in(c, &fleet->pools[i]);
     }
     for (size_t i = 0; i < fleet->pools_count && c->phase == CANARY_TRYING; i++) {
@@ -155,12 +182,30 @@ static bool fill_wave(struct canary *c, uint64_t now_ms)
         if (pool->kind == step_kind(c) && (pool->kind != FLEET_BY_INPUT || !is_covered(pool)))
             is_last = fill(c, pool, now_ms) && is_last;
     }
-    if (c->phase == CANARY_TRYING && c->chosen_count > LIMIT_TRIAL_MACHINES)
-        buf_printf(canary_give_up(c, EXIT_UNHEALTHY),
-                   "the trial needs %zu machines, and the limit is %d; ask for fewer, or push the "
-                   "change in parts",
-                   c->chosen_count, LIMIT_TRIAL_MACHINES);
     return is_last;
+}
+
+/* Gives up if the chosen machines cannot all try. */
+static void check_choice(struct canary *c)
+{
+    if (c->phase == CANARY_TRYING && c->chosen_count > LIMIT_TRIAL_MACHINES)
+        buf_printf(
+            canary_give_up(c, EXIT_UNHEALTHY),
+            "the trial needs %zu machines, and the limit is %d. Each directory of reports and "
+            "each changed input needs its own, so change fewer inputs at once, or name a few "
+            "machines with --canary-on in place of --canary",
+            c->chosen_count, LIMIT_TRIAL_MACHINES);
+    for (size_t i = 0; i < c->chosen_count && c->phase == CANARY_TRYING; i++) {
+        if (!report_lock_is_in(c->chosen[i]->lock, c->settings.fence))
+            continue;
+
+        struct buf *why = canary_give_up(c, EXIT_UNHEALTHY);
+
+        preview_text(why, span_of(c->chosen[i]->name));
+        buf_lit(why, " needs the lock ");
+        preview_text(why, span_of(c->chosen[i]->lock));
+        buf_lit(why, ", and this push runs inside it; give copse lock another key");
+    }
 }
 
 void canary_begin_wave(struct canary *c, uint64_t now_ms)
@@ -204,20 +249,30 @@ static void refuse_untried(struct canary *c, const struct fleet_machine *example
 
 static void warn_of_untried_pools(struct canary *c)
 {
+    const struct fleet_machine *example = NULL;
+    size_t count = 0;
+
     for (size_t i = 0; i < c->fleet->pools_count; i++) {
         const struct fleet_pool *pool = &c->fleet->pools[i];
 
-        if (count_members(pool, STANDING(FLEET_PASSED)) > 0 ||
+        if (pool->kind == FLEET_BY_LOCK || count_members(pool, STANDING(FLEET_PASSED)) > 0 ||
             has_healthy(pool, STANDING(FLEET_SAME)))
             continue;
-        buf_printf(&c->warnings, "Warning: no machine %s ",
-                   pool->kind == FLEET_BY_INPUT ? "that reads" : "in");
-        preview_text(&c->warnings, span_of(pool->name));
+        if (pool->kind == FLEET_BY_TEMPLATE && pool->members[0] == example)
+            continue; /* the warning for its directory has said it */
+        example = pool->members[0];
+        if (count++ >= WARNINGS_MAX)
+            continue;
+        buf_lit(&c->warnings, "Warning: ");
+        say_none_of(&c->warnings, pool);
         buf_lit(&c->warnings, " has tried the change: ");
-        canary_say(&c->warnings, pool->members[0],
-                   pool->members[0]->absence != NULL ? pool->members[0]->absence : "was not asked",
-                   "");
+        canary_say(&c->warnings, example,
+                   example->absence != NULL ? example->absence : "was not asked", "");
     }
+    if (count > WARNINGS_MAX)
+        buf_printf(&c->warnings,
+                   "Warning: the same holds for %zu more directories, templates or inputs\n",
+                   count - WARNINGS_MAX);
 }
 
 /* After the last wave. The machines that are still chosen have passed. */
@@ -239,9 +294,10 @@ static void conclude(struct canary *c)
 
 void canary_advance(struct canary *c, uint64_t now_ms)
 {
-    while (c->step <= 2 * c->settings.stages_count) {
+    while (has_step(c)) {
         bool is_last = fill_wave(c, now_ms);
 
+        check_choice(c);
         if (c->phase != CANARY_TRYING || canary_count_chosen(c, PENDING) > 0)
             return;
         c->step += is_last;
@@ -252,11 +308,31 @@ void canary_advance(struct canary *c, uint64_t now_ms)
         conclude(c);
 }
 
+/* Goes through all waves as if every machine passed, to refuse a trial before it has begun. */
+static void rehearse(struct canary *c)
+{
+    struct canary copy = *c;
+
+    for (copy.phase = CANARY_TRYING; has_step(&copy); copy.wave++) {
+        copy.step += fill_wave(&copy, 0);
+        for (size_t i = 0; i < copy.chosen_count; i++)
+            copy.chosen[i]->standing = FLEET_PASSED;
+    }
+    check_choice(&copy);
+    for (size_t i = 0; i < copy.chosen_count; i++)
+        copy.chosen[i]->standing = FLEET_IDLE;
+    c->error = copy.error;
+    if (copy.phase != CANARY_TRYING)
+        (void)canary_give_up(c, copy.status);
+}
+
 void canary_check_fleet(struct canary *c)
 {
     const struct canary_settings *settings = &c->settings;
     struct fleet *fleet = c->fleet;
 
+    if (fleet->count > 0 || fleet->has_readers)
+        fleet_name_unread(fleet, &c->warnings);
     if (fleet->count == 0 && fleet->has_readers)
         return; /* the trial still starts, so that the write overtakes no other trial */
     if (fleet->count == 0)
@@ -271,4 +347,6 @@ void canary_check_fleet(struct canary *c)
     }
     if (c->phase == CANARY_STARTING && !has_candidate(fleet))
         refuse_untried(c, &fleet->machines[0]);
+    if (c->phase == CANARY_STARTING)
+        rehearse(c);
 }

@@ -4,8 +4,11 @@
 #include "cli/common/preview.h"
 #include "cli/common/reply.h"
 #include "cli/tree/key_path.h"
+#include "deliver/report/key_set.h"
 
 #include <stdlib.h>
+
+#define UNREAD_NAMED_MAX 20
 
 static char *copy_text(struct span text)
 {
@@ -14,71 +17,42 @@ static char *copy_text(struct span text)
     return memcpy(copy, text.ptr, text.len);
 }
 
-/* The root is its own parent. */
-static struct span parent_of(struct span key)
-{
-    const char *slash = memrchr(key.ptr, '/', key.len);
-
-    return slash != NULL && slash > key.ptr ? span_make(key.ptr, (size_t)(slash - key.ptr))
-                                            : SPAN("/");
-}
-
-static const json_t *find(const json_t *set, struct span key)
-{
-    char *name = copy_text(key);
-    const json_t *value = json_object_get(set, name);
-
-    mem_free(name);
-    return value;
-}
-
-static void put(json_t *set, struct span key, json_t *value)
-{
-    char *name = copy_text(key);
-
-    CP_ASSERT(json_object_set_new_nocheck(set, name, value) == 0);
-    mem_free(name);
-}
-
 void fleet_init(struct fleet *fleet, const char *directory, const char *cluster,
                 const json_t *operations)
 {
     *fleet = (struct fleet){.directory = mem_strdup(directory),
                             .cluster = mem_strdup(cluster),
-                            .touched = json_object()};
+                            .values = json_array(),
+                            .touched = json_object(),
+                            .read = json_object(),
+                            .holders = json_object()};
     for (size_t i = 0; i < json_array_size(operations); i++) {
-        struct span key = node_text(json_array_get(operations, i), "key");
+        const json_t *operation = json_array_get(operations, i);
 
-        put(fleet->touched, key, json_true());
-        for (key = parent_of(key); find(fleet->touched, key) == NULL; key = parent_of(key))
-            put(fleet->touched, key, json_false());
+        key_set_add(fleet->touched, node_text(operation, "key"));
+        if (json_object_get(operation, "value") != NULL ||
+            json_object_get(operation, "value64") != NULL)
+            CP_ASSERT(json_array_append(fleet->values, json_object_get(operation, "key")) == 0);
     }
 }
 
 /* ---- machines ---- */
 
-static bool is_touched(const struct fleet *fleet, struct span input)
-{
-    if (find(fleet->touched, input) != NULL)
-        return true;
-    while (input.len > 1) {
-        input = parent_of(input);
-        if (json_is_true(find(fleet->touched, input)))
-            return true;
-    }
-    return false;
-}
-
-static json_t *touched_inputs(const struct fleet *fleet, const struct report *report)
+/* Returns those that the change touches. */
+static json_t *note_inputs(struct fleet *fleet, const struct report *report)
 {
     json_t *inputs = json_object();
 
     for (size_t i = 0; i < report_inputs_count(report); i++) {
-        struct span key = span_of(report_input_at(report, i).key);
+        const char *key = report_input_at(report, i).key;
 
-        if (is_touched(fleet, key))
-            put(inputs, key, json_null());
+        if (!report_is_foreign(report, fleet->cluster))
+            key_set_add(fleet->read, span_of(key));
+        if (key_set_meets(fleet->touched, span_of(key)))
+            CP_ASSERT(json_object_set_new(inputs, key, json_null()) == 0);
     }
+    if (report->inputs_count == 0 && key_path_is_below(span_of(report->key), fleet->pushed))
+        fleet->has_unknown_inputs = true;
     return inputs;
 }
 
@@ -99,9 +73,41 @@ static const char *absence_of(const struct fleet *fleet, const struct report *re
         return "has a report from another cluster";
     if (report_is_gone(report, ttl_s))
         return "is gone";
+    if (report->has_two_writers)
+        return "shares its report with another pull";
     if (report->heartbeat_ms > 0)
         return NULL;
     return report->inputs_count > 0 ? "runs pull without --watch" : "runs a pull that is too old";
+}
+
+static void note_holder(struct fleet *fleet, struct span key, const struct report *report,
+                        uint64_t ttl_s)
+{
+    if (report->lock.use == REPORT_LOCK_HELD && !report->tries_again &&
+        (report->state == REPORT_FAILED || report_is_unhealthy(report)) &&
+        !report_is_gone(report, ttl_s) && !report_is_foreign(report, fleet->cluster))
+        CP_ASSERT(json_object_set_new(fleet->holders, report->lock.key,
+                                      json_stringn_nocheck(key.ptr, key.len)) == 0);
+}
+
+void fleet_note_holder(struct fleet *fleet, struct span key, struct span text, uint64_t ttl_s)
+{
+    struct report report;
+
+    if (!report_parse(text, &report))
+        return;
+    note_holder(fleet, key, &report, ttl_s);
+    report_fini(&report);
+}
+
+void fleet_forget_holders(struct fleet *fleet)
+{
+    CP_ASSERT(json_object_clear(fleet->holders) == 0);
+}
+
+const char *fleet_unhealthy_holder(const struct fleet *fleet, const char *lock)
+{
+    return json_string_value(json_object_get(fleet->holders, lock));
 }
 
 void fleet_add_report(struct fleet *fleet, struct span key, struct span text, uint64_t ttl_s)
@@ -112,25 +118,47 @@ void fleet_add_report(struct fleet *fleet, struct span key, struct span text, ui
         return;
     fleet->reports++;
     fleet->has_readers = fleet->has_readers || reads_below_pushed(fleet, &report);
+    note_holder(fleet, key, &report, ttl_s);
 
     struct fleet_machine machine = {
         .absence = absence_of(fleet, &report, ttl_s),
-        .inputs = touched_inputs(fleet, &report),
+        .inputs = note_inputs(fleet, &report),
         .has_health = report.has_health,
         .is_current = report.state == REPORT_CURRENT,
-        .is_unhealthy = report.state == REPORT_UNHEALTHY || report.unhealthy.reason[0] != '\0',
+        .is_unhealthy = report_is_unhealthy(&report),
     };
 
-    report_fini(&report);
     if (json_object_size(machine.inputs) == 0) {
         json_decref(machine.inputs);
+        report_fini(&report);
         return;
     }
+    machine.template = mem_strdup(report.template);
+    machine.lock = mem_strdup(report.lock.key);
+    report_fini(&report);
     machine.standing = machine.absence != NULL ? FLEET_ABSENT : FLEET_IDLE;
     machine.key = copy_text(key);
     machine.name = report_name(span_of(machine.key), span_of(fleet->directory)).ptr;
     fleet->machines = mem_grow(fleet->machines, fleet->count, sizeof(machine));
     fleet->machines[fleet->count++] = machine;
+}
+
+void fleet_name_unread(const struct fleet *fleet, struct buf *out)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < json_array_size(fleet->values) && !fleet->has_unknown_inputs; i++) {
+        struct span key = span_of(json_text(json_array_get(fleet->values, i)));
+
+        if (key_set_meets(fleet->read, key) || count++ >= UNREAD_NAMED_MAX)
+            continue;
+        buf_span(out, count == 1 ? SPAN("Warning: no machine reads ") : SPAN(", "));
+        preview_text(out, key);
+    }
+    if (count > UNREAD_NAMED_MAX)
+        buf_printf(out, " and %zu more", count - UNREAD_NAMED_MAX);
+    if (count > 0)
+        buf_char(out, '\n');
 }
 
 /* ---- pools ---- */
@@ -164,33 +192,48 @@ static void add_member(struct fleet_pool *pool, struct fleet_machine *machine)
 static struct fleet_pool *pool_named(struct fleet *fleet, json_t *numbers,
                                      enum fleet_pool_kind kind, struct span name)
 {
-    const json_t *number = find(numbers, name);
+    char *text = copy_text(name);
 
-    if (number != NULL)
-        return &fleet->pools[json_integer_value(number)];
-    put(numbers, name, json_integer((json_int_t)fleet->pools_count));
-    return add_pool(fleet, kind, name);
+    if (json_object_get(numbers, text) == NULL) {
+        CP_ASSERT(json_object_set_new_nocheck(numbers, text,
+                                              json_integer((json_int_t)fleet->pools_count)) == 0);
+        add_pool(fleet, kind, name);
+    }
+
+    struct fleet_pool *pool = &fleet->pools[json_integer_value(json_object_get(numbers, text))];
+
+    mem_free(text);
+    return pool;
 }
 
 void fleet_make_pools(struct fleet *fleet)
 {
-    json_t *directories = json_object(), *inputs = json_object();
+    json_t *directories = json_object(), *templates = json_object(), *inputs = json_object();
 
     if (fleet->count > 0)
         qsort(fleet->machines, fleet->count, sizeof(*fleet->machines), best_first);
     for (size_t i = 0; i < fleet->count; i++) {
         struct fleet_machine *machine = &fleet->machines[i];
-        struct fleet_pool *directory =
-            pool_named(fleet, directories, FLEET_BY_DIRECTORY, parent_of(span_of(machine->key)));
+        const char *holder = fleet_unhealthy_holder(fleet, machine->lock);
         const char *input;
         json_t *unused;
 
-        add_member(directory, machine);
-        machine->directory = (size_t)(directory - fleet->pools);
+        if (holder != NULL && strcmp(holder, machine->key) == 0)
+            add_member(add_pool(fleet, FLEET_BY_LOCK, span_of(machine->name)), machine);
+        add_member(pool_named(fleet, directories, FLEET_BY_DIRECTORY,
+                              key_set_parent(span_of(machine->key))),
+                   machine);
+
+        struct fleet_pool *template =
+            pool_named(fleet, templates, FLEET_BY_TEMPLATE, span_of(machine->template));
+
+        add_member(template, machine);
+        machine->template_pool = (size_t)(template - fleet->pools);
         json_object_foreach(machine->inputs, input, unused)
             add_member(pool_named(fleet, inputs, FLEET_BY_INPUT, span_of(input)), machine);
     }
     json_decref(directories);
+    json_decref(templates);
     json_decref(inputs);
 }
 
@@ -251,6 +294,8 @@ void fleet_fini(struct fleet *fleet)
     }
     for (size_t i = 0; i < fleet->count; i++) {
         mem_free(fleet->machines[i].key);
+        mem_free(fleet->machines[i].template);
+        mem_free(fleet->machines[i].lock);
         json_decref(fleet->machines[i].inputs);
         buf_fini(&fleet->machines[i].report);
         buf_fini(&fleet->machines[i].obstacle);
@@ -259,5 +304,8 @@ void fleet_fini(struct fleet *fleet)
     mem_free(fleet->machines);
     mem_free(fleet->directory);
     mem_free(fleet->cluster);
+    json_decref(fleet->values);
     json_decref(fleet->touched);
+    json_decref(fleet->read);
+    json_decref(fleet->holders);
 }

@@ -2,8 +2,11 @@
  * output.
  *
  * A machine is affected if the change touches one of its inputs. It is a candidate if it also runs
- * `pull --watch` and is alive. Each directory of reports is a pool of candidates, and so are the
- * readers of each touched input. A machine is in several pools. */
+ * `pull --watch` and is alive. Each directory of reports is a pool of candidates. So are the
+ * machines with one template, and the readers of each touched input. A machine is in several pools.
+ *
+ * An unhealthy machine that holds the lock of `pull --lock` keeps all others of that lock waiting.
+ * The fleet knows these holders, affected or not. */
 #pragma once
 
 #include "deliver/report/report.h"
@@ -27,28 +30,38 @@ struct fleet_machine {
     const char *name;    /* the key below the directory of reports */
     const char *absence; /* why it takes no part in the trial, or no longer; else NULL */
     json_t *inputs;      /* the keys of those that the change touches */
+    char *template;      /* or "" */
+    char *lock;          /* of pull --lock, or "" */
     bool has_health;
     bool is_current;
-    bool is_unhealthy; /* by its report; once it would keep its files, by that answer */
-    size_t directory;  /* the position of that pool */
+    bool is_unhealthy;    /* by its report; once it would keep its files, by that answer */
+    size_t template_pool; /* its position */
 
     enum fleet_standing standing;
     enum fleet_standing leaves_as; /* FLEET_SAME or FLEET_UNABLE */
     bool follows;                  /* chosen only for an input that the others lack */
     size_t wave;                   /* in which it was asked */
     uint64_t asked_ms;
-    struct buf report;   /* as last read in the trial */
-    struct buf obstacle; /* what it gave as the reason when it declined */
+    bool waits, has_waited; /* for its lock */
+    struct buf report;      /* as last read in the trial */
+    struct buf obstacle;    /* what it gave as the reason when it declined */
 };
 
-enum fleet_pool_kind { FLEET_BY_NAME, FLEET_BY_DIRECTORY, FLEET_BY_INPUT };
+/* In the order of the steps of a trial. The first two are pools of one machine. */
+enum fleet_pool_kind {
+    FLEET_BY_LOCK,
+    FLEET_BY_NAME,
+    FLEET_BY_DIRECTORY,
+    FLEET_BY_TEMPLATE,
+    FLEET_BY_INPUT
+};
 
 struct fleet_pool {
     enum fleet_pool_kind kind;
-    char *name;                     /* of the machine; or the key of the directory or input */
+    char *name;                     /* of the machine, directory, template or input */
     struct fleet_machine **members; /* the best choice first */
     size_t count;
-    size_t room; /* of a directory: how many more machines may begin in this wave */
+    size_t room; /* of a template: how many more machines may begin in this wave */
 };
 
 struct fleet {
@@ -56,8 +69,11 @@ struct fleet {
     bool has_readers;   /* of an input below that key, affected or not */
 
     char *directory, *cluster;
-    json_t *touched; /* true for each key that is written, false for the directories above */
-    size_t reports;  /* all that were added, affected or not */
+    json_t *values;          /* the keys that the change sets to a value */
+    json_t *touched, *read;  /* key sets: what the change writes, and all inputs */
+    bool has_unknown_inputs; /* an older pull may read more than it says */
+    json_t *holders;         /* by lock, the report's key of an unhealthy machine that holds it */
+    size_t reports;          /* all that were added, affected or not */
     struct fleet_machine *machines;
     size_t count;
     struct fleet_pool *pools;
@@ -70,6 +86,13 @@ void fleet_init(struct fleet *fleet, const char *directory, const char *cluster,
                 const json_t *operations);
 /* Takes each value below the directory. What is no report is passed over. */
 void fleet_add_report(struct fleet *fleet, struct span key, struct span text, uint64_t ttl_s);
+/* To keep `holders` up to date in a trial, forget them, and note each report again. */
+void fleet_forget_holders(struct fleet *fleet);
+void fleet_note_holder(struct fleet *fleet, struct span key, struct span text, uint64_t ttl_s);
+/* Returns the key of the report of the unhealthy machine that holds `lock`, or NULL. */
+const char *fleet_unhealthy_holder(const struct fleet *fleet, const char *lock);
+/* Appends a line for the keys that the change sets and no machine reads, if there are any. */
+void fleet_name_unread(const struct fleet *fleet, struct buf *out);
 /* Call this once, after the last report. */
 void fleet_make_pools(struct fleet *fleet);
 /* Then adds a pool of one for --canary-on. `name` is a key, its part below the directory, or an end

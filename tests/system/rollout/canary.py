@@ -14,12 +14,13 @@ from lib.proxy import Proxy as Link
 from system.rollout.machines import HEALTH, OUTPUT_HINT, RELOAD, RENDER, Site, on_a_terminal, pull_once, store
 
 ONE = "--canary", "1"
+TWO = "--canary", "2"
 
 
 def in_a_long_trial(site, port="81"):
     """Starts a trial that web/a has passed, and db/a holds up. Returns the push."""
     site.hold("db/a")
-    push = site.start_push(port, *ONE)
+    push = site.start_push(port, *TWO)
     push.says("web/a passed")
     site.loads("db/a", "80", port)
     return push
@@ -108,6 +109,21 @@ def test_stages_names_and_machines_without_health():
         assert "d has no report" in site.push("83", "--canary-on", "d", status=5)[0]
 
 
+def test_directory_for_each_host_gets_waves():
+    with Member() as m, Site(m) as site:
+        site.start_all("a/app", "b/app", "c/app")
+        assert site.push("bad", *ONE, status=6)[:2] == ["trying on a/app", "a/app failed: health ended with 1"]
+        assert site.loaded("b/app") == site.loaded("c/app") == ["80"]
+
+
+def test_file_that_no_machine_reads_is_named():
+    with Member() as m, Site(m) as site:
+        site.start("a", *HEALTH, key="/web/port")
+        site.settles()
+        lines = site.push("81", *ONE, prot="81")
+        assert lines[:2] == ["trying on a", "a passed"] and lines[3:] == ["Warning: no machine reads /web/prot"], lines
+
+
 def test_unchanged_machines_are_replaced():
     with Member() as m, Site(m) as site:
         site.start_all("a", "b")
@@ -145,7 +161,7 @@ def test_failure_is_reported_before_a_slow_way_back():
         site.start_all("db/a")
         site.file("web/a", "stay").touch()
         site.hold("web/a")
-        push = site.start_push("81", *ONE)
+        push = site.start_push("81", *TWO)
         site.loads("db/a", "80", "81")
         site.loads("web/a", "80", "81")
         site.file("web/a", "sick").touch()

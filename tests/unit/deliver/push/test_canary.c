@@ -13,6 +13,8 @@
 #define BAKE_MS 10000
 #define HEALTH  "health ended with 22"
 #define COMMON  "/cfg/all"
+#define LOCK    "/locks/app"
+#define FULL    "No space left on device"
 
 enum script {
     PASSES,
@@ -21,17 +23,25 @@ enum script {
     IS_SAME,
     DECLINES, /* as a pull of 1.0.0 that is unhealthy */
     IS_SILENT,
-    BEGINS_LATE, /* just before the request that would replace it */
-    HANGS,       /* after `trying`, with heartbeats */
-    DIES,        /* after `trying` */
-    RESTARTS,    /* it bakes again after each choice */
-    LEAVES,      /* goes back by itself, without an error */
+    BEGINS_LATE,   /* just before the request that would replace it */
+    HANGS,         /* after `trying`, with heartbeats */
+    DIES,          /* after `trying` */
+    RESTARTS,      /* it bakes again after each choice */
+    LEAVES,        /* goes back by itself, without an error */
+    DECLINES_LATE, /* after `trying` */
 };
 
 struct machine {
     const char *name;
     enum script script;
     const char *own_input; /* besides COMMON */
+    const char *template;  /* NULL: each directory has its own */
+    bool has_lock;
+    uint64_t lock_ms;     /* once asked, it waits for the lock until then */
+    bool holds;           /* until it passes a trial */
+    bool keeps_lock_busy; /* from the end of the trial on, it waits to go back */
+    const char *hint;
+    bool has_two_writers, tries_again;
     bool lacks_common, lacks_health, is_single, is_gone, is_foreign;
     bool is_unhealthy;      /* its report says so, and so does its answer */
     bool has_just_got_sick; /* only its answer says so */
@@ -78,6 +88,7 @@ static struct report_trial trial_of(const struct machine *m)
                       (m->script == FAILS_AFTER_PASSING && for_ms >= bake_ms + 1000);
     struct report_trial trial = {.id = TRIAL,
                                  .error = has_failed ? HEALTH : "",
+                                 .hint = m->hint,
                                  .was_unhealthy = m->is_unhealthy || m->has_just_got_sick};
 
     if (m->began_ms == 0 && m->is_chosen && m->script == IS_SAME)
@@ -86,7 +97,9 @@ static struct report_trial trial_of(const struct machine *m)
         trial = (struct report_trial){.id = TRIAL, .step = REPORT_STEP_UNHEALTHY, .error = HEALTH};
     else if (m->began_ms == 0) /* what an earlier trial has left */
         trial = (struct report_trial){.id = TRIAL - 1, .step = REPORT_STEP_PASSED};
-    else if (m->script == HANGS || m->script == DIES)
+    else if (m->script == DECLINES_LATE && for_ms >= 1000)
+        trial = (struct report_trial){.id = TRIAL, .step = REPORT_STEP_UNHEALTHY, .error = FULL};
+    else if (m->script == HANGS || m->script == DIES || (m->keeps_lock_busy && w.now_ms > over_ms))
         trial.step = REPORT_STEP_TRYING;
     else if ((w.now_ms > over_ms && (w.now_ms > over_ms + 500 || w.ended_ms == NEVER)) ||
              (m->script == LEAVES && for_ms >= 5000))
@@ -98,9 +111,26 @@ static struct report_trial trial_of(const struct machine *m)
     return trial;
 }
 
-/* Returns the ttl. */
-static uint64_t write_report(const struct machine *m, struct buf *out)
+static struct report_lock lock_of(const struct machine *m)
 {
+    if (m->holds && (m->began_ms == 0 || trial_of(m).step != REPORT_STEP_PASSED))
+        return (struct report_lock){LOCK, REPORT_LOCK_HELD, NULL};
+    if ((m->is_chosen && w.now_ms < m->lock_ms) || (m->keeps_lock_busy && w.now_ms > w.ended_ms))
+        return (struct report_lock){LOCK, REPORT_LOCK_WAITING, "/status/holder"};
+    return (struct report_lock){.key = m->has_lock || m->holds ? LOCK : NULL};
+}
+
+/* Returns the ttl. */
+static uint64_t write_report(struct machine *m, struct buf *out)
+{
+    const char *slash = strrchr(m->name, '/');
+    char directory[32];
+
+    snprintf(directory, sizeof(directory), "%.*s", slash != NULL ? (int)(slash - m->name) : 0,
+             m->name);
+    if (m->is_chosen && m->began_ms == 0 && m->lock_ms != 0 && w.now_ms >= m->lock_ms)
+        m->began_ms = w.now_ms;
+
     const struct report_input inputs[] = {{.key = COMMON}, {.key = m->own_input}};
     bool is_stuck = m->cannot_go_back && w.now_ms > w.ended_ms;
     const struct report report = {
@@ -115,6 +145,10 @@ static uint64_t write_report(const struct machine *m, struct buf *out)
         .inputs = inputs + m->lacks_common,
         .inputs_count = (size_t)(1 + (m->own_input != NULL) - m->lacks_common),
         .trial = trial_of(m),
+        .template = m->template != NULL ? m->template : directory,
+        .lock = lock_of(m),
+        .has_two_writers = m->has_two_writers,
+        .tries_again = m->tries_again,
     };
 
     buf_clear(out);
@@ -150,7 +184,7 @@ static enum canary_result choose(const struct canary *c, struct buf *text)
     }
     for (size_t i = 0; i < c->chosen_count; i++) {
         struct machine *m = machine_of(c->chosen[i]);
-        bool begins = m->script < IS_SAME || m->script > BEGINS_LATE;
+        bool begins = (m->script < IS_SAME || m->script > BEGINS_LATE) && m->lock_ms == 0;
 
         m->is_chosen = c->chosen[i]->standing != FLEET_LEAVING;
         if (m->is_chosen && begins && (m->began_ms == 0 || m->script == RESTARTS))
@@ -191,7 +225,7 @@ static void make_fleet(struct fleet *fleet, struct buf *text)
     char key[64];
 
     for (size_t i = 0; i < CP_COUNT(w.changes) && w.changes[i] != NULL; i++)
-        json_array_append_new(operations, json_pack("{ss}", "key", w.changes[i]));
+        json_array_append_new(operations, json_pack("{ssss}", "key", w.changes[i], "value", "1"));
     fleet_init(fleet, "/status", "ours", operations);
     fleet->pushed = SPAN("/cfg");
     fleet_add_report(fleet, SPAN("/status/junk"), SPAN("{"), 0);
@@ -446,7 +480,7 @@ START_TEST(host_files_go_in_waves_that_double)
            HOST("g"), HOST("h"), HOST("i"), HOST("j"));
 }
 
-START_TEST(a_wave_has_the_size_of_its_stage_and_its_own_directory)
+START_TEST(a_wave_has_the_size_of_its_stage_and_its_own_template)
 {
     w.changes[0] = "/cfg/hosts";
     w.settings.stages[0] = 2;
@@ -491,7 +525,9 @@ START_TEST(each_stage_takes_more_readers_of_an_input)
 START_TEST(what_no_machine_reads_is_written)
 {
     w.changes[0] = "/cfg/README";
-    EXPECT(EXIT_FINE, "no machine reads a key that changes, so there is nothing to try\n",
+    EXPECT(EXIT_FINE,
+           "Warning: no machine reads /cfg/README\nno machine reads a key that changes, so there "
+           "is nothing to try\n",
            {.name = "a"});
 }
 
@@ -615,6 +651,173 @@ START_TEST(the_limit_of_machines_holds)
     mem_free(names);
 }
 
+/* As with reports that are named /status/{host}/app. */
+START_TEST(directories_of_one_template_go_in_waves)
+{
+    const char *template = _i == 0 ? "" : "/cfg/t";
+
+    EXPECT(EXIT_COMMAND,
+           "trying on a/app\na/app passed\ntrying on b/app\nb/app passed\n"
+           "trying on c/app\ntrying on d/app\nd/app failed: " HEALTH "\n"
+           "a/app is back at index 57\nb/app is back at index 57\nc/app is back at index 57\n"
+           "d/app is back at index 57\nthe change failed on 1 machine",
+           {.name = "a/app", .template = template}, {.name = "b/app", .template = template},
+           {.name = "c/app", .template = template},
+           {.name = "d/app", .template = template, .script = FAILS},
+           {.name = "e/app", .template = template});
+}
+
+START_TEST(each_template_of_a_directory_gets_a_canary)
+{
+    EXPECT(EXIT_FINE, "trying on a\na passed\ntrying on c\ntrying on e\nc passed\ne passed\n",
+           {.name = "a", .template = "cache"}, {.name = "b", .template = "cache"},
+           {.name = "c", .template = "app"}, {.name = "d", .template = "app"}, {.name = "e"},
+           {.name = "f", .template = "db", .lacks_common = true, .own_input = "/cfg/db"});
+}
+
+START_TEST(a_template_that_nobody_has_tried_is_named)
+{
+    EXPECT(_i == 0 ? EXIT_FINE : EXIT_UNHEALTHY,
+           _i == 0 ? "trying on a\na passed\n"
+                     "Warning: no machine with the template app has tried the change: b is gone\n"
+                   : "trying on a\na passed\nb does not answer\na is back at index 57\n"
+                     "no machine with the template app can try the change",
+           {.name = "a"},
+           {.name = "b", .template = "app", .is_gone = _i == 0, .script = IS_SILENT});
+}
+
+START_TEST(too_many_host_files_are_refused_before_the_first_wave)
+{
+    size_t count = LIMIT_TRIAL_MACHINES + 1;
+    struct machine *machines = mem_zalloc(count * sizeof(*machines));
+    char(*inputs)[24] = mem_alloc(count * sizeof(*inputs));
+
+    for (size_t i = 0; i < count; i++) {
+        snprintf(inputs[i], sizeof(inputs[i]), "/cfg/hosts/h%zu", i);
+        machines[i] = (struct machine){.name = strrchr(inputs[i], '/') + 1, .own_input = inputs[i]};
+    }
+    w.changes[0] = "/cfg/hosts";
+    if (_i == 1) /* the advice */
+        w.settings = (struct canary_settings){
+            .names = &machines[7].name, .names_count = 1, .wait_ms = WAIT_MS};
+    ck_assert_int_eq(push(machines, count), _i == 0 ? EXIT_UNHEALTHY : EXIT_FINE);
+    ck_assert_ptr_nonnull(strstr(buf_cstr(&w.text), _i == 0 ? "needs 1001 machines" : "980 more"));
+    ck_assert(_i == 1 || w.renewed_ms == 0);
+    mem_free(machines);
+    mem_free(inputs);
+}
+
+START_TEST(one_that_declines_after_trying_is_replaced)
+{
+    w.loses_responses = _i == 1;
+    EXPECT(EXIT_FINE, "trying on a\na cannot try the change: " FULL "\ntrying on b\nb passed\n",
+           {.name = "a", .script = DECLINES_LATE}, {.name = "b"}, {.name = "c"});
+}
+
+START_TEST(a_report_with_two_writers_is_no_candidate)
+{
+    EXPECT(EXIT_UNHEALTHY, "no machine can try the change: a shares its report with another pull",
+           {.name = "a", .has_two_writers = true});
+}
+
+START_TEST(the_hint_of_a_failure_is_shown_once)
+{
+    EXPECT(EXIT_COMMAND,
+           "trying on a\na failed: " HEALTH "\nNote: a says: try --grace\na is back at index 57\n"
+           "the change failed on 1 machine",
+           {.name = "a", .script = FAILS, .hint = "try --grace"});
+}
+
+START_TEST(unread_keys_are_named_beside_a_trial)
+{
+    w.changes[1] = "/cfg/hosts/a.yml";
+    w.changes[2] = "/cfg/hosts/b";
+    EXPECT(EXIT_FINE,
+           "Warning: no machine reads /cfg/hosts/a.yml\ntrying on a\na passed\n"
+           "Warning: no machine that reads /cfg/hosts/b has tried the change: b is gone\n",
+           HOST("a"), HOST("b", .is_gone = true));
+}
+
+#define WAITS      " waits for the lock " LOCK ", which holder holds"
+#define STUCK(...) {.name = "holder", .holds = true, .is_unhealthy = true, __VA_ARGS__}
+#define ELSEWHERE  .lacks_common = true, .own_input = "/cfg/other"
+
+START_TEST(one_that_waits_for_its_lock_is_not_silent)
+{
+    EXPECT(EXIT_FINE, "a" WAITS "\ntrying on a\na passed\n",
+           {.name = "a", .has_lock = true, .lock_ms = 5 * CANARY_SILENCE_MS}, {.name = "b"},
+           {.name = "holder",
+            .holds = true,
+            .is_unhealthy = _i == 1,
+            .tries_again = _i == 1,
+            ELSEWHERE});
+}
+
+/* It gets the lock never, or too late for its bake. */
+START_TEST(waiting_for_the_lock_is_no_evidence)
+{
+    w.settings.wait_ms = 60000;
+    EXPECT(EXIT_UNHEALTHY,
+           _i == 0 ? "a" WAITS "\na has not passed: it had to wait for its lock\n"
+                     "the trial has not passed within the time of --wait"
+                   : "a" WAITS "\ntrying on a\na has not passed: it had to wait for its lock\n"
+                     "a is not back yet; it goes back by itself\n"
+                     "the trial has not passed within the time of --wait",
+           {.name = "a", .has_lock = true, .lock_ms = _i == 0 ? NEVER : 55000});
+}
+
+START_TEST(an_unhealthy_holder_is_asked_first)
+{
+    w.settings.names = (const char *[]){"b"};
+    w.settings.names_count = (size_t)_i;
+    EXPECT(EXIT_FINE,
+           _i == 0 ? "trying on holder\nholder was unhealthy before the change\nholder passed\n"
+                   : "trying on holder\nholder was unhealthy before the change\nholder passed\n"
+                     "trying on b\nb passed\n",
+           {.name = "a", .has_lock = true}, {.name = "b", .has_lock = true}, STUCK());
+}
+
+START_TEST(any_other_unhealthy_holder_ends_it_at_once)
+{
+#define BLOCKED "a" WAITS "\na" WAITS ". That machine is unhealthy: repair it, or stop its pull"
+    const struct machine holders[] = {STUCK(ELSEWHERE), STUCK(.script = IS_SAME)};
+
+    EXPECT(EXIT_UNHEALTHY,
+           _i == 0 ? BLOCKED : "holder would keep its files, but is unhealthy\n" BLOCKED,
+           {.name = "a", .has_lock = true, .lock_ms = NEVER}, holders[_i]);
+    ck_assert_uint_le(w.now_ms, 500);
+}
+
+START_TEST(an_unhealthy_holder_stops_no_trial_that_needs_no_lock)
+{
+    EXPECT(EXIT_FINE, _i == 0 ? "trying on a\na passed\n" : "a would keep its files\n",
+           {.name = "a", .has_lock = _i == 1, .script = _i == 0 ? PASSES : IS_SAME},
+           STUCK(ELSEWHERE));
+}
+
+START_TEST(one_that_cannot_get_the_lock_to_go_back_is_not_waited_for)
+{
+    w.settings.stages[0] = 2;
+    EXPECT(EXIT_COMMAND,
+           "trying on a\ntrying on b\nb failed: " HEALTH "\na" WAITS "\na" WAITS
+           ". That machine is unhealthy, so this one keeps the change until the lock is free\n"
+           "b is back at index 57\nthe change failed on 1 machine",
+           {.name = "a", .has_lock = true, .keeps_lock_busy = true}, {.name = "b", .script = FAILS},
+           STUCK(ELSEWHERE));
+}
+
+/* Also if only a later wave has such a machine. */
+START_TEST(nothing_starts_inside_the_lock_of_a_canary)
+{
+    w.changes[0] = "/cfg/hosts";
+    w.settings.fence = _i == 0 ? SPAN("/locks/deploy@3\n" LOCK "@5") : SPAN(LOCK "2@5");
+    EXPECT(_i == 0 ? EXIT_UNHEALTHY : EXIT_FINE,
+           _i == 0 ? "b needs the lock " LOCK
+                     ", and this push runs inside it; give copse lock another key"
+                   : "trying on a\na passed\ntrying on b\nb passed\n",
+           HOST("a"), HOST("b", .has_lock = true));
+}
+
 int main(void)
 {
     Suite *suite = suite_create("canary");
@@ -644,7 +847,7 @@ int main(void)
     tcase_add_test(rules, a_fix_is_tried_where_no_healthy_machine_is_left);
     tcase_add_test(rules, an_unhealthy_machine_tries_the_input_that_only_it_reads);
     tcase_add_test(rules, host_files_go_in_waves_that_double);
-    tcase_add_test(rules, a_wave_has_the_size_of_its_stage_and_its_own_directory);
+    tcase_add_test(rules, a_wave_has_the_size_of_its_stage_and_its_own_template);
     tcase_add_test(rules, named_machines_begin_together);
     tcase_add_test(rules, total_timeout_limits_all_waves);
     tcase_add_test(rules, each_stage_takes_more_readers_of_an_input);
@@ -660,6 +863,21 @@ int main(void)
     tcase_add_test(rules, a_signal_ends_it_at_once);
     tcase_add_loop_test(rules, an_outage_ends_it_only_if_it_lasts, 0, 2);
     tcase_add_loop_test(rules, the_limit_of_machines_holds, 0, 2);
+    tcase_add_loop_test(rules, directories_of_one_template_go_in_waves, 0, 2);
+    tcase_add_test(rules, each_template_of_a_directory_gets_a_canary);
+    tcase_add_loop_test(rules, a_template_that_nobody_has_tried_is_named, 0, 2);
+    tcase_add_loop_test(rules, too_many_host_files_are_refused_before_the_first_wave, 0, 2);
+    tcase_add_loop_test(rules, one_that_declines_after_trying_is_replaced, 0, 2);
+    tcase_add_test(rules, a_report_with_two_writers_is_no_candidate);
+    tcase_add_test(rules, the_hint_of_a_failure_is_shown_once);
+    tcase_add_test(rules, unread_keys_are_named_beside_a_trial);
+    tcase_add_loop_test(rules, one_that_waits_for_its_lock_is_not_silent, 0, 2);
+    tcase_add_loop_test(rules, waiting_for_the_lock_is_no_evidence, 0, 2);
+    tcase_add_loop_test(rules, an_unhealthy_holder_is_asked_first, 0, 2);
+    tcase_add_loop_test(rules, any_other_unhealthy_holder_ends_it_at_once, 0, 2);
+    tcase_add_loop_test(rules, an_unhealthy_holder_stops_no_trial_that_needs_no_lock, 0, 2);
+    tcase_add_test(rules, one_that_cannot_get_the_lock_to_go_back_is_not_waited_for);
+    tcase_add_loop_test(rules, nothing_starts_inside_the_lock_of_a_canary, 0, 2);
     suite_add_tcase(suite, rules);
 
     SRunner *runner = srunner_create(suite);
