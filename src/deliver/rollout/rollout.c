@@ -1,7 +1,8 @@
 /* copse rollout: shows the states of the machines, and waits until they have taken a change. */
 #include "base/num.h"
-#include "cli/common/change_stream.h"
+#include "cli/common/fence.h"
 #include "cli/common/preview.h"
+#include "deliver/report/report_wait.h"
 #include "deliver/rollout/commands.h"
 #include "deliver/rollout/rollout_change.h"
 #include "deliver/rollout/rollout_print.h"
@@ -23,18 +24,24 @@ struct rollout {
 /* ---- judging ---- */
 
 /* Without --change, all machines must be current. */
-static struct rollout_verdict judge_all(const struct rollout_states *r, bool fails_fast)
+static struct rollout_verdict judge_all(const struct rollout_states *r,
+                                        const struct rollout_change *options)
 {
     size_t current = rollout_states_count(r, REPORT_CURRENT);
     bool is_final = r->count > 0 && current + rollout_states_count(r, REPORT_UNKNOWN) == r->count;
 
     for (size_t i = 0; i < r->count; i++) {
-        if (rollout_is_now(&r->machines[i], REPORT_FAILED) &&
-            (fails_fast || r->machines[i].report.refused != 0))
+        const struct rollout_machine *machine = &r->machines[i];
+
+        if (rollout_is_now(machine, REPORT_FAILED) &&
+            (options->fails_fast || machine->report.refused != 0))
             is_final = true;
+        if (rollout_waits(machine) && report_lock_is_in(machine->report.lock.key, options->fence))
+            is_final = true; /* it waits for this command */
     }
-    return (struct rollout_verdict){
-        r->count > 0 && current == r->count ? EXIT_FINE : EXIT_UNHEALTHY, is_final, NULL};
+    return (struct rollout_verdict){.status = r->count > 0 && current == r->count ? EXIT_FINE
+                                                                                  : EXIT_UNHEALTHY,
+                                    .is_final = is_final};
 }
 
 static struct rollout_verdict read_and_judge(struct rollout *run, uint64_t now_ms)
@@ -43,62 +50,40 @@ static struct rollout_verdict read_and_judge(struct rollout *run, uint64_t now_m
     enum exit_status status = rollout_states_read(r, &run->error);
 
     if (status != EXIT_FINE)
-        return (struct rollout_verdict){status, !r->is_unreachable, NULL};
+        return (struct rollout_verdict){.status = status, .is_final = !r->is_unreachable};
     if (r->change > r->server_index) {
         err_set(&run->error, ERR_USAGE,
                 "there is no change %" PRIu64 ": the servers are at index %" PRIu64, r->change,
                 r->server_index);
-        return (struct rollout_verdict){EXIT_ARGUMENTS, true, NULL};
+        return (struct rollout_verdict){.status = EXIT_ARGUMENTS, .is_final = true};
     }
     if (r->count == 0)
         err_set(&run->error, ERR_USAGE,
                 "there are no reports in %.*s; pull writes them with --report",
                 (int)r->directory.len, r->directory.ptr);
     return r->change != 0 ? rollout_change_judge(&run->change, r, now_ms)
-                          : judge_all(r, run->change.fails_fast);
+                          : judge_all(r, &run->change);
 }
 
 /* Returns whether to look again. */
 static bool look(struct rollout *run)
 {
     uint64_t now_ms = clock_mono_ms();
+    bool is_first = run->states.input_numbers == NULL;
 
     run->verdict = read_and_judge(run, now_ms);
-    if (run->verdict.evidence != NULL) { /* a later change may have come since the first look */
-        rollout_states_forget_inputs(&run->states);
+
+    bool is_decided = run->verdict.evidence != NULL || run->verdict.status == EXIT_FINE;
+
+    /* A later change may have come since the first look. */
+    if (is_decided && run->states.change != 0 && !is_first) {
+        rollout_states_forget_change(&run->states);
         run->verdict = read_and_judge(run, now_ms);
     }
     return !run->verdict.is_final && now_ms < run->states.end_ms;
 }
 
 /* ---- waiting ---- */
-
-/* Returns when a report has changed since the last read, or at `end_ms`. */
-static void wait_for_report(struct rollout_states *r, uint64_t end_ms)
-{
-    struct session *s = r->session;
-    struct change_stream stream = {.hidden = true, .deadline_ns = end_ms * NS_PER_MS};
-    struct change_line line = {.kind = LINE_SYNC};
-    struct buf key = {0}, since = {0};
-    struct fail f = {0};
-
-    buf_span(&key, r->directory);
-    buf_char(&key, '/');
-    buf_u64(&since, r->server_index);
-    s->client.limit_ns = stream.deadline_ns;
-
-    int rc = change_stream_open(s, &stream, buf_cstr(&key), true, buf_cstr(&since), &f);
-
-    while (rc == 0 && stream.open && line.kind == LINE_SYNC) {
-        rc = change_stream_next(s, &stream, &line, &f);
-        if (rc == 0)
-            event_reply_fini(&line.event);
-    }
-    change_stream_close(s, &stream);
-    fail_fini(&f);
-    buf_fini(&key);
-    buf_fini(&since);
-}
 
 static void look_until_final(struct rollout *run)
 {
@@ -110,7 +95,8 @@ static void look_until_final(struct rollout *run)
             rollout_print_progress(r);
         clock_sleep_ms(num_min(PAUSE_MS, num_excess(r->end_ms, clock_mono_ms())));
         if (!r->is_unreachable)
-            wait_for_report(r, num_min(clock_mono_ms() + POLL_MS, r->end_ms));
+            (void)report_wait(r->session, r->directory, r->server_index,
+                              num_min(clock_mono_ms() + POLL_MS, r->end_ms), NULL);
         else if (clock_mono_ms() >= r->end_ms)
             break;
     }
@@ -123,13 +109,30 @@ static void look_until_final(struct rollout *run)
 static enum exit_status explain_change(const struct rollout *run)
 {
     const struct rollout_verdict *verdict = &run->verdict;
+    uint64_t change = run->states.change;
     struct buf text = {0};
 
+    if (verdict->status == EXIT_FINE) {
+        if (verdict->reach == ROLLOUT_UNTOUCHED)
+            fprintf(stderr, "Note: no machine reads change %" PRIu64 "\n", change);
+        else if (verdict->reach == ROLLOUT_UNKNOWN)
+            fprintf(stderr,
+                    "Note: no machine reads change %" PRIu64
+                    ", judged by the last key that it wrote; only a history would tell its other "
+                    "keys\n",
+                    change);
+        return EXIT_FINE;
+    }
     if (verdict->evidence != NULL) {
-        buf_printf(&text, "change %" PRIu64 " has failed on ", run->states.change);
+        buf_printf(&text, "change %" PRIu64 " has failed on ", change);
         preview_text(&text, span_of(verdict->evidence->name));
+    } else if (verdict->reach == ROLLOUT_REPLACED || verdict->reach == ROLLOUT_PERHAPS_REPLACED) {
+        buf_printf(&text, "a later change %s undone or overwritten change %" PRIu64,
+                   verdict->reach == ROLLOUT_REPLACED ? "has" : "may have", change);
+    } else if (verdict->lacks_reader) {
+        buf_printf(&text, "no machine that reads change %" PRIu64 " is current", change);
     } else {
-        buf_printf(&text, "not every machine has confirmed change %" PRIu64, run->states.change);
+        buf_printf(&text, "not every machine has confirmed change %" PRIu64, change);
     }
     session_fail_text(buf_cstr(&text), verdict->status);
     buf_fini(&text);
@@ -142,8 +145,7 @@ static enum exit_status show_states(struct rollout *run)
     if (run->states.count == 0 || run->verdict.status == EXIT_ARGUMENTS)
         return session_fail_text(run->error.text, run->verdict.status);
     rollout_print_machines(&run->states);
-    return run->states.change != 0 && run->verdict.status != EXIT_FINE ? explain_change(run)
-                                                                       : run->verdict.status;
+    return run->states.change != 0 ? explain_change(run) : run->verdict.status;
 }
 
 static enum exit_status show_metrics(struct rollout *run)
@@ -152,6 +154,9 @@ static enum exit_status show_metrics(struct rollout *run)
 
     if (status != EXIT_FINE)
         return session_fail_text(run->error.text, status);
+    if (run->states.count == 0)
+        fprintf(stderr, "Warning: there are no reports in %.*s\n", (int)run->states.directory.len,
+                run->states.directory.ptr);
     rollout_print_metrics(&run->states);
     return EXIT_FINE;
 }
@@ -183,11 +188,12 @@ static enum exit_status rollout_run(struct session *s, const struct opts *o)
         return status;
     fetch_tree_clean_key(o->args_count > 0 ? o->args[0] : REPORT_DIRECTORY, &directory);
 
-    struct rollout run = {.states = {.session = s,
-                                     .directory = buf_as_span(&directory),
-                                     .end_ms = wait_ms > 0 ? clock_mono_ms() + wait_ms : 0,
-                                     .change = (uint64_t)opts_int(o, "change")},
-                          .change = {.fails_fast = opts_flag(o, "fail-fast")}};
+    struct rollout run = {
+        .states = {.session = s,
+                   .directory = buf_as_span(&directory),
+                   .end_ms = wait_ms > 0 ? clock_mono_ms() + wait_ms : 0,
+                   .change = (uint64_t)opts_int(o, "change")},
+        .change = {.fails_fast = opts_flag(o, "fail-fast"), .fence = fence_text()}};
 
     status = opts_flag(o, "metrics") ? show_metrics(&run) : show_states(&run);
     rollout_change_fini(&run.change);

@@ -27,9 +27,10 @@ static bool is_on_change(const struct rollout_states *r, const struct rollout_ma
            !machine->has_later_change && !has_failed_before(r, machine);
 }
 
+/* An older pull makes no second attempt while it is unhealthy, whatever it says. */
 static bool will_try_again(const struct report *report)
 {
-    return report->tries_again && report->unhealthy.reason[0] == '\0';
+    return report->tries_again && !(report->blames_change && report_is_unhealthy(report));
 }
 
 static const char *excuse_of(const struct rollout_change *c, const struct rollout_states *r,
@@ -44,28 +45,44 @@ static const char *excuse_of(const struct rollout_change *c, const struct rollou
     return has_failed_before(r, machine) ? "it has failed since before the change" : NULL;
 }
 
-/* A machine that failed before is awaited too, since the change may be its fix. */
-static bool is_awaited(const struct rollout_states *r, const struct rollout_machine *machine)
+/* Whether a machine has done what it can with the change, and has failed. One that failed before
+ * gets its attempt too, since the change may be its fix. */
+static bool has_given_up(const struct rollout_states *r, const struct rollout_machine *machine)
+{
+    bool has_result = rollout_is_now(machine, REPORT_UNHEALTHY) ||
+                      (rollout_is_now(machine, REPORT_FAILED) && !will_try_again(&machine->report));
+
+    return machine->keeps_failing || (has_result && has_failed_before(r, machine));
+}
+
+static bool waits_in_vain(const struct rollout_change *c, const struct rollout_states *r,
+                          const struct rollout_machine *machine)
+{
+    const struct rollout_machine *holder = machine->holder;
+
+    if (holder != NULL && report_is_unhealthy(&holder->report) && has_given_up(r, holder))
+        return true;
+    return rollout_waits(machine) && report_lock_is_in(machine->report.lock.key, c->fence);
+}
+
+static bool is_awaited(const struct rollout_change *c, const struct rollout_states *r,
+                       const struct rollout_machine *machine)
 {
     if (machine->report.heartbeat_ms == 0 || machine->state == REPORT_GONE ||
         machine->state == REPORT_CURRENT || machine->state == REPORT_UNKNOWN)
         return false;
-
-    bool has_result = rollout_is_now(machine, REPORT_UNHEALTHY) ||
-                      (rollout_is_now(machine, REPORT_FAILED) && !will_try_again(&machine->report));
-
-    return !has_result || !has_failed_before(r, machine);
+    return !has_given_up(r, machine) && !waits_in_vain(c, r, machine);
 }
 
 /* Returns the first machine whose failure condemns the change, or NULL. */
 static const struct rollout_machine *find_evidence(struct rollout_change *c,
-                                                   const struct rollout_states *r, uint64_t now_ms)
+                                                   struct rollout_states *r, uint64_t now_ms)
 {
     const struct rollout_machine *found = NULL;
     json_t *failing = json_object();
 
     for (size_t i = 0; i < r->count; i++) {
-        const struct rollout_machine *machine = &r->machines[i];
+        struct rollout_machine *machine = &r->machines[i];
 
         if (!is_on_change(r, machine, REPORT_FAILED))
             continue;
@@ -75,8 +92,9 @@ static const struct rollout_machine *find_evidence(struct rollout_change *c,
         bool is_over = now_ms >= num_min(since_ms + ROLLOUT_FAILING_MS, r->end_ms) || c->fails_fast;
 
         put(failing, machine, since_ms);
-        if (found == NULL &&
-            (machine->report.refused != 0 || (is_over && !will_try_again(&machine->report))))
+        machine->keeps_failing = is_over && !will_try_again(&machine->report);
+        if (found == NULL && (machine->report.refused != 0 ||
+                              (machine->keeps_failing && machine->report.blames_change)))
             found = machine;
     }
     json_decref(c->failing);
@@ -98,24 +116,34 @@ static json_t *find_gone(const struct rollout_states *r)
 struct rollout_verdict rollout_change_judge(struct rollout_change *c, struct rollout_states *r,
                                             uint64_t now_ms)
 {
-    const struct rollout_machine *evidence = find_evidence(c, r, now_ms);
+    struct rollout_verdict verdict = {
+        .status = EXIT_COMMAND, .is_final = true, .evidence = find_evidence(c, r, now_ms)};
     bool is_taken = rollout_states_count(r, REPORT_CURRENT) > 0;
-    bool awaits = r->count == 0, has_unhealthy = false;
+    bool awaits = r->count == 0, has_trouble = false, has_reader = false;
 
-    if (evidence != NULL)
-        return (struct rollout_verdict){EXIT_COMMAND, true, evidence};
+    if (verdict.evidence != NULL)
+        return verdict;
     if (c->gone == NULL)
         c->gone = find_gone(r);
     for (size_t i = 0; i < r->count; i++) {
         struct rollout_machine *machine = &r->machines[i];
+        bool is_current = machine->state == REPORT_CURRENT;
 
         machine->excuse = excuse_of(c, r, machine);
-        is_taken = is_taken && (machine->state == REPORT_CURRENT || machine->excuse != NULL);
-        awaits = awaits || is_awaited(r, machine);
-        has_unhealthy = has_unhealthy || is_on_change(r, machine, REPORT_UNHEALTHY);
+        is_taken = is_taken && (is_current || machine->excuse != NULL);
+        awaits = awaits || is_awaited(c, r, machine);
+        has_trouble =
+            has_trouble || machine->keeps_failing || is_on_change(r, machine, REPORT_UNHEALTHY);
+        has_reader = has_reader || (is_current && machine->reach == ROLLOUT_WRITTEN);
+        if (machine->reach > verdict.reach)
+            verdict.reach = machine->reach;
     }
-    return (struct rollout_verdict){is_taken ? EXIT_FINE : EXIT_UNHEALTHY,
-                                    !awaits || (c->fails_fast && has_unhealthy), NULL};
+    verdict.lacks_reader = is_taken && verdict.reach == ROLLOUT_WRITTEN && !has_reader;
+    is_taken = is_taken &&
+               (verdict.reach == ROLLOUT_WRITTEN ? has_reader : verdict.reach <= ROLLOUT_UNKNOWN);
+    verdict.status = is_taken ? EXIT_FINE : EXIT_UNHEALTHY;
+    verdict.is_final = !awaits || (c->fails_fast && has_trouble);
+    return verdict;
 }
 
 void rollout_change_fini(struct rollout_change *c)

@@ -57,6 +57,13 @@ static const char *failed_trial_of(const struct rollout_machine *machine)
     return trial->step != REPORT_STEP_UNHEALTHY ? trial->error : NULL;
 }
 
+/* Of the lock that it waits for. The holder's own report is fresher than what the waiter has seen.
+ */
+static const char *holder_of(const struct rollout_machine *machine)
+{
+    return machine->holder != NULL ? machine->holder->name : machine->report.lock.holder;
+}
+
 static void add_field(struct buf *out, const char *name, const char *text)
 {
     if (!has_text(text))
@@ -77,13 +84,18 @@ static void add_json(struct buf *out, const struct rollout_machine *machine)
         jsonw_time(out, (int64_t)since_s(machine) * NS_PER_S);
     }
     add_field(out, "input", input_of(machine));
+    if (rollout_waits(machine)) {
+        add_field(out, "lock", machine->report.lock.key);
+        add_field(out, "holder", holder_of(machine));
+    }
     add_field(out, "unhealthy", machine->report.unhealthy.reason);
     add_field(out, "failedTrial", failed_trial_of(machine));
     add_field(out, "notCounted", machine->excuse);
     buf_lit(out, "}\n");
 }
 
-static void add_line(struct buf *out, const struct rollout_machine *machine)
+static void add_line(struct buf *out, const struct rollout_states *r,
+                     const struct rollout_machine *machine)
 {
     time_t since = (time_t)since_s(machine);
     struct tm local;
@@ -104,6 +116,11 @@ static void add_line(struct buf *out, const struct rollout_machine *machine)
     } else if (has_text(machine->report.unhealthy.reason) && since == 0) {
         buf_lit(out, " (unhealthy: ");
         preview_text(out, span_of(machine->report.unhealthy.reason));
+        buf_char(out, ')');
+    }
+    if (rollout_waits(machine)) {
+        buf_lit(out, " (");
+        report_say_waiting(out, machine->report.lock.key, holder_of(machine), r->directory);
         buf_char(out, ')');
     }
     buf_char(out, '\n');
@@ -165,7 +182,7 @@ static void add_summary(struct buf *out, const struct rollout_states *r)
     for (size_t at = 0; state_order[at] != REPORT_CURRENT; at++) {
         for (size_t i = 0; i < r->count; i++) {
             if (r->machines[i].state == state_order[at] && found++ < LINES_MAX)
-                add_line(out, &r->machines[i]);
+                add_line(out, r, &r->machines[i]);
         }
     }
     if (found > LINES_MAX)
@@ -182,8 +199,12 @@ void rollout_print_machines(const struct rollout_states *r)
     if (!as_json && r->count > LINES_MAX && isatty(STDOUT_FILENO)) {
         add_summary(&out, r);
     } else {
-        for (size_t i = 0; i < r->count; i++)
-            (as_json ? add_json : add_line)(&out, &r->machines[i]);
+        for (size_t i = 0; i < r->count; i++) {
+            if (as_json)
+                add_json(&out, &r->machines[i]);
+            else
+                add_line(&out, r, &r->machines[i]);
+        }
     }
     print_out(&out);
     buf_fini(&out);
@@ -207,45 +228,55 @@ void rollout_print_progress(const struct rollout_states *r)
 
 /* ---- for Prometheus ---- */
 
-static const char *machine_label(struct buf *label, const struct rollout_machine *machine)
+static void add_label(struct buf *labels, const char *name, struct span value)
 {
-    buf_clear(label);
-    buf_lit(label, "machine=\"");
-    for (const char *c = machine->name; *c != '\0'; c++) {
+    buf_printf(labels, "%s%s=\"", labels->len > 0 ? "," : "", name);
+    for (const char *c = value.ptr; c < value.ptr + value.len; c++) {
         if (*c == '\n')
-            buf_lit(label, "\\n");
+            buf_lit(labels, "\\n");
         else
-            buf_printf(label, "%s%c", *c == '\\' || *c == '"' ? "\\" : "", *c);
+            buf_printf(labels, "%s%c", *c == '\\' || *c == '"' ? "\\" : "", *c);
     }
-    buf_char(label, '"');
-    return buf_cstr(label);
+    buf_char(labels, '"');
+}
+
+/* `machine` and `state` may be NULL. The label `reports` keeps the series of two directories apart.
+ */
+static void add_sample(struct buf *out, const struct rollout_states *r, const char *name,
+                       const char *machine, const char *state, uint64_t value)
+{
+    struct buf labels = {0};
+
+    if (machine != NULL)
+        add_label(&labels, "machine", span_of(machine));
+    if (state != NULL)
+        add_label(&labels, "state", span_of(state));
+    if (!span_eq(r->directory, SPAN(REPORT_DIRECTORY)))
+        add_label(&labels, "reports", r->directory);
+    metric_u64(out, name, labels.len > 0 ? buf_cstr(&labels) : NULL, value);
+    buf_fini(&labels);
 }
 
 void rollout_print_metrics(const struct rollout_states *r)
 {
     static const char current[] = "copse_rollout_machine_current",
-                      state[] = "copse_rollout_machine_state", counts[] = "copse_rollout_machines";
-    struct buf out = {0}, label = {0};
+                      state[] = "copse_rollout_machine_state", counts[] = "copse_rollout_machines",
+                      timestamp[] = "copse_rollout_timestamp_seconds";
+    struct buf out = {0};
 
     metric_head(&out, current, "gauge", "Whether the machine is current.");
     for (size_t i = 0; i < r->count; i++)
-        metric_u64(&out, current, machine_label(&label, &r->machines[i]),
+        add_sample(&out, r, current, r->machines[i].name, NULL,
                    r->machines[i].state == REPORT_CURRENT);
     metric_head(&out, state, "gauge", "The present state of the machine.");
-    for (size_t i = 0; i < r->count; i++) {
-        (void)machine_label(&label, &r->machines[i]);
-        buf_printf(&label, ",state=\"%s\"", report_state_name(r->machines[i].state));
-        metric_u64(&out, state, buf_cstr(&label), 1);
-    }
+    for (size_t i = 0; i < r->count; i++)
+        add_sample(&out, r, state, r->machines[i].name, report_state_name(r->machines[i].state), 1);
     metric_head(&out, counts, "gauge", "The number of machines in this state.");
-    for (size_t i = 0; i < CP_COUNT(state_order); i++) {
-        buf_clear(&label);
-        buf_printf(&label, "state=\"%s\"", report_state_name(state_order[i]));
-        metric_u64(&out, counts, buf_cstr(&label), rollout_states_count(r, state_order[i]));
-    }
-    metric_gauge(&out, "copse_rollout_timestamp_seconds",
-                 "When the reports were read, as Unix time.", now_s());
+    for (size_t i = 0; i < CP_COUNT(state_order); i++)
+        add_sample(&out, r, counts, NULL, report_state_name(state_order[i]),
+                   rollout_states_count(r, state_order[i]));
+    metric_head(&out, timestamp, "gauge", "When the reports were read, as Unix time.");
+    add_sample(&out, r, timestamp, NULL, NULL, now_s());
     print_out(&out);
     buf_fini(&out);
-    buf_fini(&label);
 }

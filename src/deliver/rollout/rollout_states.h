@@ -8,6 +8,18 @@
 #include "cli/common/fetch_tree.h"
 #include "deliver/report/report.h"
 
+#define ROLLOUT_OPERATIONS_MAX 4096 /* of one change */
+
+/* What the change of --change has done to some inputs. Of several, the highest holds. */
+enum rollout_reach {
+    ROLLOUT_UNTOUCHED,
+    ROLLOUT_UNKNOWN,          /* there is no history, and no sign of the change */
+    ROLLOUT_PERHAPS_REPLACED, /* the same, but a later change may have removed those signs */
+    ROLLOUT_WRITTEN,
+    ROLLOUT_REPLACED, /* a later change has undone or overwritten a key of it; not in a live input
+                       */
+};
+
 struct rollout_machine {
     char *name;
     struct report report; /* zeroed if the value is none */
@@ -16,14 +28,19 @@ struct rollout_machine {
     /* The input that has changed since the report, or else one that cannot be read; or NULL. Inputs
      * are compared only if the report says current, unhealthy or failed. */
     const char *input;
-    uint64_t age_s; /* since the last heartbeat */
+    uint64_t age_s;                       /* since the last heartbeat */
+    uint64_t stored;                      /* the index of the report itself */
+    const struct rollout_machine *holder; /* of the lock that it waits for, if that has a report */
 
-    /* For --change, if it is failed or unhealthy. Each operation of a transaction has an index of
+    /* For --change. Each operation of a transaction has an index of
      * its own, so the change can reach a machine below the index that names it. */
     uint64_t change_index; /* where the change begins for its inputs; 0 if it touches none */
     bool has_later_change; /* of an input that is not live */
+    enum rollout_reach reach;
 
-    const char *excuse; /* why rollout_change.h does not count it; or NULL */
+    /* rollout_change.h sets these. */
+    const char *excuse; /* why it does not count; or NULL */
+    bool keeps_failing; /* on the change, for whatever reason */
 };
 
 /* Whether the machine has this state with the inputs that rollout waits for, not with older ones.
@@ -31,6 +48,13 @@ struct rollout_machine {
 static inline bool rollout_is_now(const struct rollout_machine *machine, enum report_state state)
 {
     return machine->state == state && machine->input == NULL;
+}
+
+/* Whether it has yet to get its lock. */
+static inline bool rollout_waits(const struct rollout_machine *machine)
+{
+    return machine->report.lock.use == REPORT_LOCK_WAITING && machine->state != REPORT_CURRENT &&
+           machine->state != REPORT_GONE;
 }
 
 /* Set the first four fields, and zero the rest. */
@@ -54,11 +78,20 @@ struct rollout_states {
     struct fetched_tree reports;
     json_t *input_numbers; /* the position in `inputs` of each key */
     struct rollout_input *inputs;
+    bool is_near_change[ROLLOUT_OPERATIONS_MAX]; /* whether an input has the index `change` - N */
 };
+
+/* Whether its report names inputs on these servers. */
+static inline bool rollout_has_inputs(const struct rollout_states *states,
+                                      const struct rollout_machine *machine)
+{
+    return machine->report.key != NULL &&
+           !report_is_foreign(&machine->report, states->reports.cluster);
+}
 
 /* Reads and judges all reports. A missing directory has none, and so has a failure. */
 enum exit_status rollout_states_read(struct rollout_states *states, struct err *e) CP_MUST_CHECK;
-/* Makes the next read fetch the inputs again. */
-void rollout_states_forget_inputs(struct rollout_states *states);
+/* Makes the next read ask again what has become of the change. */
+void rollout_states_forget_change(struct rollout_states *states);
 size_t rollout_states_count(const struct rollout_states *states, enum report_state state);
 void rollout_states_fini(struct rollout_states *states);

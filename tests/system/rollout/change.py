@@ -6,7 +6,7 @@ import sys
 import time
 
 from lib.harness import run, wait_for
-from lib.member import Member, Proxy
+from lib.member import Member, Proxy, environment
 from lib.plain_program import plain_program
 from system.rollout.machines import Site, pull_once, store, waiting_rollout
 
@@ -51,6 +51,86 @@ def test_failure_that_lasts_30_s_condemns_the_change():
         start = time.monotonic()
         with c.waiting(c.failed) as waiting:
             assert waiting.ended() == 6 and time.monotonic() - start >= 30
+
+
+def test_own_trouble_that_lasts_30_s_ends_the_wait_for_all_of_its_lock():
+    with a_change() as c:
+        store(c.site, "next", dict(c.before, state="baking", lock={"key": "/lock", "use": "waiting"}), 0)
+        with c.waiting(dict(c.failed, blames_change=False, unhealthy=SICK, lock={"key": "/lock", "use": "held"})) as waiting:
+            assert waiting.ended() == 5 and "which m holds" in waiting.text()
+
+
+def test_own_trouble_is_no_evidence():
+    with a_change() as c:
+        full = dict(c.failed, error="No space left on device", blames_change=False)
+        for options in (), ("--wait", "100ms"), ("--wait", "1h", "--fail-fast"):
+            c.judge(5, full, *options)
+        c.judge(6, dict(full, refused=c.index))
+        with c.waiting(dict(full, tries_again=True, unhealthy=SICK), "--fail-fast") as waiting:
+            store(c.site, "m", c.after, 0)
+            assert waiting.ended() == 0
+
+
+def test_waiter_is_awaited_unless_it_waits_in_vain():
+    with a_change() as c:
+        waiter = dict(c.before, state="baking", lock={"key": "/lock", "use": "waiting"})
+        holder = dict(c.failed, blames_change=False, fails_since=c.before["read"], lock={"key": "/lock", "use": "held"})
+        store(c.site, "holder", holder, 0)
+        with c.waiting(waiter) as waiting:
+            store(c.site, "m", c.after, 0)
+            assert waiting.ended() == 0
+        store(c.site, "m", waiter, 0)
+        c.site.ctl("rollout", "--change", str(c.index), "--wait", "1h", status=5, env=environment(COPSE_FENCE="/lock@1"))
+        store(c.site, "holder", dict(holder, unhealthy=SICK), 0)
+        c.judge(5, waiter, "--wait", "1h")
+
+
+def with_and_without_history(check):
+    """Makes a test of check(change, server, has_history)."""
+    def test():
+        for has_history in False, True:
+            with a_change() as c:
+                if has_history:
+                    c.site.server.ctl("history", "--keep", "1d", "/")
+                check(c, c.site.server, has_history)
+    test.__name__ = check.__name__
+    return test
+
+
+@with_and_without_history
+def test_change_that_is_undone_meanwhile_is_not_taken(c, m, _):
+    for key, status in ("/web/other", 0), ("/web/port", 5):
+        before, c.index = c.fresh_report(), m.put("/web/port", "82")
+        c.fresh_report()
+        with c.waiting(before) as waiting:
+            m.put(key, "81")
+            store(c.site, "m", c.fresh_report(), 0)
+            assert waiting.ended() == status, waiting.text()
+            assert ("a later change has undone or overwritten" in waiting.text()) == (status == 5), waiting.text()
+        assert ("undone or overwritten" in c.judge(status)) == (status == 5)
+
+
+@with_and_without_history
+def test_change_needs_a_reader_that_is_current(c, m, has_history):
+    m.put("/db/port")
+    c.fresh_report(key="/db")
+    c.index = m.put("/web/port", "82")
+    reader = dict(pull_once(c.site, "m"), heartbeat=3600)
+    failed = dict(reader, state="failed", error="no", fails_since=c.index - 1)
+    assert c.judge(5, failed, "--wait", "1h").endswith("Error:  no machine that reads change %d is current\n" % c.index)
+    assert c.judge(0, reader) == ""
+    c.index = m.put("/readme")
+    note = c.judge(0)
+    assert note.startswith("Note: no machine reads change %d" % c.index) and ("history" in note) != has_history, note
+
+
+@with_and_without_history
+def test_reader_of_any_key_of_a_transaction_will_do(c, m, _):
+    m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": key, "value": "2"} for key in ("/web/port", "/host/m")]})
+    c.index = m.index()
+    last = c.fresh_report(key="/host/m")
+    c.fresh_report()
+    assert "does not count" in c.judge(0, last, age_s=GONE_S)
 
 
 def test_machines_that_do_not_count_are_listed():

@@ -1,5 +1,6 @@
 """What the tests of rollout and push --canary share: machines that pull /web from a server."""
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -17,6 +18,7 @@ TTL_S = 10 * 365 * 86400
 RELOAD = "--reload", "cat dest >>loaded; while test -e hold; do sleep 0.1; done", "--command-timeout", "0"
 HEALTH = "--health", "test ! -e sick && ! grep -qs bad dest", "--bake", "100ms"
 RENDER = "--render", "sed -n 's/.*\"port\": *\"\\([a-z0-9]*\\)\".*/\\1/p'"
+CRC_TABLE = [functools.reduce(lambda crc, _: crc >> 1 ^ (0x82f63b78 if crc & 1 else 0), range(8), byte) for byte in range(256)]
 OUTPUT_HINT = "The output of a failed command is in the log of pull on that machine. With pull --report-output, its last line is shown here.\n"
 
 
@@ -101,6 +103,15 @@ class Site(contextlib.ExitStack):
 
     def release(self, name):
         self.file(name, "hold").unlink()
+
+
+def stamp(nodes):
+    """That of an input with these nodes of the key API, in the order of a sorted listing."""
+    fields = ((node["key"], "" if node.get("dir") else node["value"] if "ttl" in node else node["modifiedIndex"]) for node in nodes)
+    crc = 0xffffffff
+    for byte in "".join("%s\0%s\0" % pair for pair in fields).encode():
+        crc = CRC_TABLE[(crc ^ byte) & 255] ^ crc >> 8
+    return crc ^ 0xffffffff
 
 
 def store(site, name, report, age_s=None):

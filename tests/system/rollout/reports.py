@@ -148,6 +148,38 @@ def test_metrics_tell_the_states_and_the_time():
         assert site.ctl("-u", "ann:annpw", "rollout", "--metrics", status=4).stdout == ""
 
 
+def test_metrics_of_two_directories_differ_and_an_empty_one_warns():
+    with Member() as m, Site(m) as site:
+        def series(directory):
+            done = site.ctl("rollout", "--metrics", directory)
+            return {line.rsplit(" ", 1)[0] for line in done.stdout.splitlines() if line[0] != "#"}, done.stderr
+        good = pull_once(site, "web1")
+        for directory in "a", "b":
+            store(site, directory + "/web1", good)
+        (whole, _), (a, warning), (b, _) = map(series, ("/status", "/status/a/", "/status/b"))
+        assert 'copse_rollout_machine_current{machine="web1",reports="/status/a"}' in a and not warning
+        assert not a & b and not a & whole, (whole, a, b)
+        empty, warning = series("/stauts")
+        assert 'copse_rollout_machines{state="current",reports="/stauts"}' in empty and warning == "Warning: there are no reports in /stauts\n"
+
+
+def test_waiter_is_behind_and_names_the_holder():
+    with Member() as m, Site(m) as site:
+        good = dict(pull_once(site, "m"), heartbeat=3600)
+        waiting = dict(good, state="baking", lock={"key": "/locks/app", "use": "waiting", "holder": "/status/earlier"})
+        store(site, "m", waiting, 0)
+        store(site, "n", dict(waiting, state="failed", error="no", lock={"key": "/locks/db", "use": "waiting"}), 0)
+        assert rollout(site) == ["m %d behind (waits for the lock /locks/app, which earlier holds)" % good["index"],
+                                 "n %d failed: no (waits for the lock /locks/db)" % good["index"]]
+        store(site, "n", dict(good, state="baking", lock={"key": "/locks/app", "use": "held"}), 0)
+        assert json.loads(site.ctl("-o", "json", "rollout", status=5).stdout.splitlines()[0]) == {
+            "name": "m", "index": good["index"], "state": "behind", "error": "", "lock": "/locks/app", "holder": "n"}
+        site.ctl("rollout", "--wait", "1h", status=5, env=environment(COPSE_FENCE="/locks/app@1"))
+        with waiting_rollout(site, "/status/m") as waits:  # it has delivered a later change, and waits for the next
+            store(site, "m", dict(waiting, index=m.put("/web/port", "81")), 0)
+            assert waits.ended() == 0
+
+
 def test_wait_notices_a_heartbeat():
     with Member() as m, Site(m) as site:
         store(site, "m", dict(pull_once(site, "m"), heartbeat=3600), 86400)
@@ -191,7 +223,13 @@ class Delay(socket.socket):
         self.bind(("127.0.0.1", 0))
         self.listen()
         self.url = "http://127.0.0.1:%d" % self.getsockname()[1]
-        threading.Thread(target=self.serve, daemon=True).start()
+        self.thread = threading.Thread(target=self.serve)
+        self.thread.start()
+
+    def __exit__(self, *_):
+        self.shutdown(socket.SHUT_RDWR)
+        self.thread.join()
+        self.close()
 
     def serve(self):
         try:

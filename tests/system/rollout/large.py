@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+"""large.py [TEST...] - the requests of rollout and push --canary in a large fleet, with the rights of the guide. The test writes the reports."""
+import json
+import sys
+
+from lib.background import Background
+from lib.harness import run, wait_for
+from lib.member import Member
+from system.rollout.machines import TTL_S, Site, stamp
+
+FEW_DOZEN = 48
+
+
+def write(server, values, **more):
+    """Returns the nodes by key."""
+    then = [{"action": "set", "key": key, "value": value, **more} for key, value in values.items()]
+    results = (result for at in range(0, len(then), 4000) for result in server.ask("POST", "/v2/txn", {"then": then[at:at + 4000]}).json["results"])
+    return {result["node"]["key"]: result["node"] for result in results}
+
+
+class Fleet:
+    """Each host reads /web/port, and a file that `layout` names. With a slash at the end, that is a directory with one key.
+    Each tenth host has none."""
+
+    def __init__(self, server, count, layout="/web/hosts/%s.yaml"):
+        self.server, self.layout, self.hosts = server, layout, ["h%04d" % n for n in range(count)]
+        self.nodes = write(server, {"/web/port": "80", **{self.file(host): "a: 1" for host in self.hosts if host[-1] != "9"}})
+        self.report(self.hosts)
+
+    def file(self, host):
+        return self.layout % host + ("a" if self.layout.endswith("/") else "")
+
+    def report(self, hosts, **fields):
+        def inputs(host):
+            key, node = (self.layout % host).rstrip("/"), self.nodes.get(self.file(host))
+            nodes = [] if node is None else [node] if node["key"] == key else [{"key": key, "dir": True}, node]
+            return [{"key": "/web/port", "stamp": stamp([self.nodes["/web/port"]])}, {"key": key, "stamp": stamp(nodes)}]
+        index = self.server.index()
+        report = {"key": "/web/port", "index": index, "error": "", "state": "current", "health": True, "heartbeat": 3600, "read": index, **fields}
+        write(self.server, {"/status/web/" + host: json.dumps({**report, "inputs": inputs(host)}) for host in hosts}, ttl=TTL_S)
+
+
+def sign_in(site, read=("/web", "/web/*")):
+    site.server.enable_accounts(ci=([*read, "/status", "/status/*"], ["/web", "/web/*"]))
+    site.connection += "-u", "ci:cipw"
+
+
+def count_requests(text):
+    return text.count("cURL Command")
+
+
+def test_rollout_reads_5000_hosts_with_few_requests():
+    with Member() as m, Site(m) as site:
+        m.ctl("history", "--keep", "1d", "/web")
+        fleet = Fleet(m, 5000)
+        fleet.nodes.update(write(m, {fleet.file(host): "a: 2" for host in fleet.hosts[:300]}))
+        change = str(m.index())
+        fleet.report(fleet.hosts[1:300])
+        sign_in(site)
+        for options, status in ((), 5), (("--metrics",), 0), (("--change", change), 5):
+            done = site.ctl("--debug", "rollout", *options, status=status)
+            assert 0 < count_requests(done.stderr) <= 8, done.stderr
+            assert 'copse_rollout_machines{state="current"} 4999\n' in done.stdout or done.stdout.count(" current\n") == 4999
+        fleet.report(["h0000"], state="failed", error="no", refused=int(change))
+        assert "has failed on web/h0000" in site.ctl("rollout", "--change", change, status=6).stderr
+        fleet.report(["h0000"])
+        site.ctl("rollout", "--change", change)
+        m.put(fleet.file("h0007"), "undone")
+        fleet.nodes[fleet.file("h0007")] = m.node(fleet.file("h0007"))
+        fleet.report(["h0007"])
+        assert "has undone" in site.ctl("rollout", "--change", change, status=5).stderr
+
+
+def test_every_layout_is_read_together_and_exactly():
+    for layout in "/web/hosts/%s/", "/web/hosts/%s/etc/_app":
+        with Member() as m, Site(m) as site:
+            fleet = Fleet(m, 60, layout)
+            fleet.nodes.update(write(m, {fleet.file("h0001"): "with a ttl"}, ttl=3600))
+            fleet.report(["h0001"])
+            m.ask("PUT", "/v2/keys" + fleet.file("h0001"), "refresh=true&ttl=3600&prevExist=true")
+            m.ask("DELETE", "/v2/keys" + fleet.file("h0002"))
+            m.put(fleet.file("h0009"))
+            done = site.ctl("--debug", "rollout", status=5)
+            assert [line.split()[0] for line in done.stdout.splitlines() if "current" not in line] == ["web/h0002", "web/h0009"], done.stdout
+            assert count_requests(done.stderr) <= 8, done.stderr
+
+
+def test_rights_to_single_inputs_are_enough():
+    with Member() as m, Site(m) as site:
+        fleet = Fleet(m, 20)
+        sign_in(site, read=())
+        m.ask("PUT", "/v2/auth/roles/ci", {"role": "ci", "grant": {"kv": {"read": ["/web/port", *map(fleet.file, fleet.hosts[1:])]}}})
+        assert [line.split()[2] for line in site.ctl("rollout", status=5).stdout.splitlines()] == ["unknown"] + ["current"] * 19
+
+
+def test_push_follows_100_canaries_of_5000_hosts_with_few_requests():
+    def chosen(count):
+        def trial():
+            return next((t for t in m.ask("GET", "/v2/trials").json["trials"] if len(t["machines"]) == count), None)
+        found = wait_for(trial, "%d machines are not chosen" % count)
+        return found["id"], [key.rsplit("/", 1)[1] for key in found["machines"]]
+
+    with Member() as m, Site(m) as site:
+        fleet = Fleet(m, 5000)
+        sign_in(site)
+        with Background(site.words("--debug", *site.push_words("81", "--canary", "1,100"))) as push:
+            for count in 1, 100:
+                trial, hosts = chosen(count)
+                fleet.report(hosts, state="trying", trial={"id": trial, "step": "passed"})
+            assert push.ended() == 0 and push.text().count(" passed\n") == 100, push.text()
+            assert 0 < push.text().count("/v2/keys/status") <= FEW_DOZEN, push.text()
+
+
+if __name__ == "__main__":
+    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=2))
