@@ -6,6 +6,8 @@ import sys
 from tab import Tab, go, look_at, main, put
 
 from lib.member import Member
+from system.rollout import machines
+from system.rollout.large import Fleet
 from system.trials.trying import Trial, transaction
 
 TTL_S = 10 * 365 * 86400
@@ -14,17 +16,10 @@ SICK = {"reason": "health ended with 22", "since": 1798300000}
 
 
 def stamp(server, key):
-    def fields(node):
-        yield node["key"]
-        yield "" if node.get("dir") else node["value"] if "ttl" in node else str(node["modifiedIndex"])
-        for child in node.get("nodes", []):
-            yield from fields(child)
-    crc, top = 0xffffffff, server.node(key + "?recursive=true&sorted=true&hidden")
-    for byte in "".join(field + "\0" for field in (fields(top) if top else [])).encode():
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
-    return crc ^ 0xffffffff
+    def nodes(node):
+        return [node, *(below for child in node.get("nodes", []) for below in nodes(child))]
+    top = server.node(key + "?recursive=true&sorted=true&hidden")
+    return machines.stamp(nodes(top) if top else [])
 
 
 def report(server, *keys, **fields):
@@ -139,6 +134,36 @@ def header_and_rows_tell_of_trouble():
             page.wait("document.querySelector('#failing').hidden && %s === %s" % (dot, green))
 
 
+def waiter_names_the_lock_and_its_holder():
+    with Member() as server:
+        put(server, "/web/port", "80")
+        baking = report(server, "/web", state="baking")
+        store(server, {"a": {**baking, "lock": {"key": "/locks/app", "use": "held"}},
+                       "b": {**baking, "lock": {"key": "/locks/app", "use": "waiting", "holder": "/status/earlier"}},
+                       "c": {**baking, "lock": {"key": "/locks/db", "use": "waiting", "holder": "backup"}}})
+        with Tab(server, "#machines") as page, Trial(transaction(server, "/web", ("port", "81")), server) as trial:
+            page.wait_text("3 machines: 2 behind, 1 baking")
+            assert [row[2].strip() for row in page.run(ROWS)] == [
+                "waits for the lock /locks/app, which a holds", "waits for the lock /locks/db, which backup holds", ""]
+            assert trial.choose("/status/b").status == 200
+            page.wait_text("b: waits for the lock /locks/app, which a holds")
+
+
+def files_of_5000_hosts_take_few_requests():
+    with Member() as server:
+        fleet = Fleet(server, 5000)
+        put(server, fleet.file("h0001"), "with a ttl", ttl=3600)
+        fleet.nodes[fleet.file("h0001")] = server.node(fleet.file("h0001"))
+        fleet.report(["h0001"])
+        with Tab(server, "#machines") as page:
+            page.wait_text("5,000 machines: 5,000 current")
+            put(server, fleet.file("h0009"), "new")
+            server.ask("DELETE", "/v2/keys" + fleet.file("h0002"))
+            page.wait_text("5,000 machines: 2 behind, 4,998 current")
+            asked = page.run("performance.getEntriesByType('resource').map(entry => entry.name).filter(name => name.includes('/web/hosts/'))")
+            assert {url.split("?")[0].split("/web/hosts/")[1] for url in asked} == {"", "h0001.yaml/"}, asked
+
+
 def odd_report_hides_no_other():
     with Member() as server:
         put(server, "/web/port", "80")
@@ -154,4 +179,4 @@ def odd_report_hides_no_other():
 
 if __name__ == "__main__":
     sys.exit(main([a_fleet_is_judged_as_rollout_does, what_cannot_be_read_is_not_current, header_and_rows_tell_of_trouble,
-                   odd_report_hides_no_other], sys.argv[1:]))
+                   waiter_names_the_lock_and_its_holder, files_of_5000_hosts_take_few_requests, odd_report_hides_no_other], sys.argv[1:]))

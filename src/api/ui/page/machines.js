@@ -51,9 +51,9 @@ function drawRows() {
 
 function drawTrial({id, key, user, message, started, changes, machines: chosen}) {
 	const stepOf = reportKey => {
-		const {name = reportKey, report} = machines.find(machine => machine.key === reportKey) ?? {};
+		const {name = reportKey, report, waits} = machines.find(machine => machine.key === reportKey) ?? {};
 		const {step, error} = report?.trial.id === id ? report.trial : {};
-		const words = step === 'failed' && report.state === 'failed' ? 'failed, and cannot go back' : Object.hasOwn(STEPS, step) ? STEPS[step] : 'chosen';
+		const words = step === 'failed' && report.state === 'failed' ? 'failed, and cannot go back' : Object.hasOwn(STEPS, step) ? STEPS[step] : waits ?? 'chosen';
 		return el('li', `${name}: `, el(error ? 'span.error' : step === 'passed' ? 'span.good' : 'span.ttl', words, error && ` (${error})`));
 	};
 	return el('section.trial', el('h2', 'Trial of ', linkTo(key)), el('p.message', message),

@@ -9,6 +9,8 @@ const STORED_STATES = ['current', 'baking', 'trying', 'failed', 'edited', 'gone'
 const REPORT_TTL_S = 10 * 365 * 86400;
 const MISSED_HEARTBEATS = 3;
 const INPUTS_AT_ONCE = 50;
+const GROUP_INPUTS_MIN = 16;
+const GROUP_LEVELS_MAX = 3;
 const INPUT_KEPT_MS = 60000; // a refresh can change a stamp without changing the ETag
 const KEY = /^\/\P{Cs}*$/u; // half of a surrogate pair cannot be put into an address
 const ANY_ETAG = '"18446744073709551615"'; // servers send the ETag only in response to a condition
@@ -19,10 +21,11 @@ const numberOf = value => (typeof value === 'number' ? value : 0);
 /* Anybody may have written VALUE. The result has every field, with the right type; or it is null. */
 export function parseReport(value) {
 	try {
-		const {key, index, error, state, cluster, heartbeat, read, inputs, unhealthy, trial} = value?.[0] === '{' && JSON.parse(value);
+		const {key, index, error, state, cluster, heartbeat, read, inputs, unhealthy, trial, lock} = value?.[0] === '{' && JSON.parse(value);
 		const report = {key, index, error, state: textOf(state), cluster: textOf(cluster), heartbeat: numberOf(heartbeat), read: numberOf(read),
 			inputs: (Array.isArray(inputs) ? inputs : []).map(input => ({key: input.key, stamp: numberOf(input.stamp)})),
 			unhealthy: {reason: textOf(unhealthy?.reason), since: numberOf(unhealthy?.since)},
+			lock: {key: textOf(lock?.key), use: textOf(lock?.use), holder: textOf(lock?.holder)},
 			trial: {id: numberOf(trial?.id), step: textOf(trial?.step), error: textOf(trial?.error)}};
 		const isGood = Number.isInteger(index) && index >= 0 && typeof error === 'string' && report.heartbeat >= 0
 			&& [report, ...report.inputs].every(part => KEY.test(textOf(part.key)));
@@ -55,32 +58,57 @@ async function get(key, query, options) {
 }
 
 const LISTING = 'recursive=true&sorted=true&hidden';
-const known = new Map(); // inputs by key
+const known = new Map(), listings = new Map(); // inputs by key, and names by directory
+const keptUntil = () => performance.now() + INPUT_KEPT_MS * (1 + Math.random());
+const fresh = kept => (performance.now() < kept?.until ? kept : undefined);
+const isMissing = read => read.code === 100 || read.code === 104;
 
 /* PARENT_ETAG was read before: while it stays, so does the input. Undefined if it cannot be read. */
 async function readInput(key, parentEtag) {
-	const old = performance.now() < known.get(key)?.until ? known.get(key) : undefined;
+	const old = fresh(known.get(key));
 	if (parentEtag && old?.parentEtag === parentEtag) return old;
 	const response = await get(key, LISTING, {headers: {'If-None-Match': old?.etag ?? ANY_ETAG}});
 	if (response?.status === 304) return Object.assign(old, {parentEtag});
 	if (!response) return undefined;
-	const read = await readText(response).catch(error => error), isMissing = read.code === 100 || read.code === 104;
+	const read = await readText(response).catch(error => error);
 	const top = read.text && JSON.parse(read.text).node, etag = response.headers.get('ETag') ?? undefined;
-	if (!isMissing && (!top || (top.dir && !response.url.includes('?')))) return undefined;
-	const nodes = isMissing ? [] : nodesOf(top);
-	known.set(key, {etag, parentEtag, stamp: stampOf(nodes), index: isMissing ? Infinity : Number(etag?.replace(/\D/g, '')),
-		hasTtl: nodes.some(node => node.expiration), until: performance.now() + INPUT_KEPT_MS * (1 + Math.random())});
+	if (!isMissing(read) && (!top || (top.dir && !response.url.includes('?')))) return undefined;
+	const nodes = isMissing(read) ? [] : nodesOf(top);
+	known.set(key, {etag, parentEtag, stamp: stampOf(nodes), index: isMissing(read) ? Infinity : Number(etag?.replace(/\D/g, '')),
+		hasTtl: nodes.some(node => node.expiration), until: keptUntil()});
 	return known.get(key);
 }
 
-/* A fleet may have an input for each host. One look at their directory then tells that none has changed. */
-async function readInputs(keys) {
-	const inputs = new Map();
-	for (const [parent, group] of Map.groupBy(keys, parentOf)) {
-		const look = group.length > 1 ? await get(parent, 'keys&depth=0', {method: 'HEAD', headers: {'If-None-Match': ANY_ETAG}}) : null;
-		while (group.length) {
-			await Promise.all(group.splice(0, INPUTS_AT_ONCE).map(async key => inputs.set(key, await readInput(key, look?.headers.get('ETag')))));
+/* The names below DIRECTORY, as {etag, nodes by key}. Undefined if it cannot be read. */
+async function readNames(directory) {
+	const old = fresh(listings.get(directory));
+	const response = await get(directory, `keys&${LISTING}`, {headers: {'If-None-Match': old?.etag ?? ANY_ETAG}});
+	if (response?.status === 304) return old;
+	if (!response?.url.includes('?')) return undefined;
+	const read = await readText(response).catch(error => error);
+	if (!read.text && !isMissing(read)) return undefined;
+	const nodes = new Map((read.text ? nodesOf(JSON.parse(read.text).node) : []).map(node => [node.key, node]));
+	return listings.set(directory, {etag: response.headers.get('ETag') ?? undefined, nodes, until: keptUntil()}).get(directory);
+}
+
+const above = (key, levels) => (levels ? above(parentOf(key), levels - 1) : key);
+
+/* A fleet may have an input for each host. So many inputs below one directory are read with one listing of it.
+ * That lacks the values of keys with a ttl, and the exact index, which the reports of older pulls need for the keys in ALONE. */
+async function readInputs(keys, alone) {
+	const inputs = new Map(), etags = new Map(), left = () => [...keys].filter(key => !inputs.has(key));
+	for (let levels = 1; levels <= GROUP_LEVELS_MAX; levels++) {
+		for (const [directory, group] of Map.groupBy(left().filter(key => !etags.has(key)), key => above(key, levels))) {
+			const names = directory.length > 1 && group.length >= GROUP_INPUTS_MIN && await readNames(directory);
+			for (const key of names ? group : []) {
+				const nodes = names.nodes.has(key) ? nodesOf(names.nodes.get(key)) : [];
+				if (alone.has(key) || nodes.some(node => node.expiration)) etags.set(key, names.etag);
+				else inputs.set(key, {stamp: stampOf(nodes)});
+			}
 		}
+	}
+	for (const rest = left(); rest.length;) {
+		await Promise.all(rest.splice(0, INPUTS_AT_ONCE).map(async key => inputs.set(key, await readInput(key, etags.get(key)))));
 	}
 	return inputs;
 }
@@ -106,14 +134,25 @@ function judge({key, value, ttl, modifiedIndex: stored}, directory, cluster) {
 	if (report.cluster && cluster && report.cluster !== cluster) return {...machine, state: 'behind', reason: 'the report is from another cluster'};
 	const {error, heartbeat} = report, state = report.state || 'current';
 	if (state !== 'gone' && heartbeat > 0 && !(machine.age < MISSED_HEARTBEATS * heartbeat)) return {...machine, state: 'gone', reason: 'no heartbeat'};
+	if (state === 'baking' && report.lock.use === 'waiting') return {...machine, state: 'behind', reason: error};
 	if (state === 'unhealthy') return {...machine, state, reason: report.unhealthy.reason || error};
 	return {...machine, state: STORED_STATES.includes(state) && !(state === 'current' && error) ? state : 'failed', reason: error};
 }
 
+/* Sets `waits` of those that wait for their lock. The holder's own report is fresher than what a waiter has seen. */
+function nameHolders(machines, directory) {
+	const using = use => machines.filter(({state, report}) => state !== 'gone' && report?.lock.use === use);
+	const holders = new Map(using('held').map(({name, report}) => [report.lock.key, name])), prefix = directory.replace(/\/?$/, '/');
+	for (const machine of using('waiting')) {
+		const {key, holder} = machine.report.lock, name = holders.get(key) ?? (holder.startsWith(prefix) ? holder.slice(prefix.length) : holder);
+		machine.waits = `waits for the lock ${key}${name && `, which ${name} holds`}`;
+	}
+}
+
 /* What is to be said of a machine besides its state and its reason. */
-export function notesOf({state, report, input}) {
+export function notesOf({state, report, input, waits}) {
 	const {reason, since} = report?.unhealthy ?? {}, time = since > 0 ? ` since ${new Date(since * 1000).toLocaleString()}` : '';
-	return [input, reason && (state === 'unhealthy' ? time.trim() : `unhealthy${time}: ${reason}`),
+	return [input, waits, reason && (state === 'unhealthy' ? time.trim() : `unhealthy${time}: ${reason}`),
 		report?.trial.error && report.trial.step !== 'unhealthy' && `failed its last trial: ${report.trial.error}`].filter(Boolean);
 }
 
@@ -122,10 +161,11 @@ export async function readMachines(directory, wanted = () => true) {
 	const response = await get(directory, LISTING);
 	if (!response || response.status === 401) return null;
 	const read = await readText(response).catch(ifMissing), cluster = response.headers.get('X-Etcd-Cluster-Id');
-	const machines = (read ? nodesOf(JSON.parse(read.text).node) : []).filter(node => !node.dir)
-		.map(node => judge(node, directory, cluster)).filter(machine => wanted(machine.report));
-	const claimants = machines.filter(machine => machine.state === 'current');
-	const inputs = await readInputs(new Set(claimants.flatMap(({report}) => inputsOf(report).map(input => input.key))));
+	const all = (read ? nodesOf(JSON.parse(read.text).node) : []).filter(node => !node.dir).map(node => judge(node, directory, cluster));
+	const machines = all.filter(machine => wanted(machine.report)), claimants = machines.filter(machine => machine.state === 'current');
+	const keysOf = list => new Set(list.flatMap(({report}) => inputsOf(report).map(input => input.key)));
+	const inputs = await readInputs(keysOf(claimants), keysOf(claimants.filter(({report}) => !report.inputs.length)));
+	nameHolders(all, directory);
 	claimants.forEach(machine => judgeInputs(machine, inputs));
 	return machines.sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
 }
