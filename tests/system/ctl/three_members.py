@@ -1,0 +1,40 @@
+#!/usr/bin/env python3
+"""The section "Three members" of the README. Its block is no console block, because it needs other ports than one server."""
+import os
+import pathlib
+import sys
+import tempfile
+
+from lib import page
+from lib.background import Background
+from lib.client import Client
+from lib.harness import PATIENCE_S, run, wait_for
+from lib.member import environment
+from lib.ports import free_port
+
+TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
+
+
+def a_write_works_after_a_kill():
+    section = (TOP / "README.md").read_text().split("## Three members")[1].split("\n## ")[0]
+    steps = page.steps_of(section.replace("```sh-session", "```console"))
+    ports = [free_port(2) for _ in range(3)]
+    words = [TOP / "tools/dev-cluster", "--ports", ",".join(map(str, ports))]
+    with tempfile.TemporaryDirectory() as home, Background(words, cwd=home, env=environment()) as cluster:
+        try:
+            for port in ports:
+                wait_for(Client("http://127.0.0.1:%d" % port).is_healthy, "a member")
+            page.write_patient_copse(home + "/copse")
+            env = environment(PATH=home + ":" + os.environ["PATH"], COPSE_ENDPOINTS="http://127.0.0.1:%d" % ports[0])
+            killed, _ = page.outputs_of(steps[:1], home, env, page.SamePorts(), PATIENCE_S)
+            cluster.says("has ended")  # a write that reaches a dying member has an unknown result
+            written, _ = page.outputs_of(steps[1:], home, env, page.SamePorts(), PATIENCE_S)
+            assert len(steps) == 2 and not page.wrong_steps(steps, killed + written), (killed, written)
+        finally:
+            cluster.terminate()
+            cluster.ended()
+        assert not list(pathlib.Path(home).glob("*/*/pid"))
+
+
+if __name__ == "__main__":
+    sys.exit(run([a_write_works_after_a_kill], sys.argv[1:]))
