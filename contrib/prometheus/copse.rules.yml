@@ -3,8 +3,9 @@
 groups:
   - name: copse
     rules:
+      # The name counts also for members that have never answered.
       - alert: CopseDown
-        expr: up{job=~".*copse.*"} == 0
+        expr: up == 0 and on (job) (up{job=~".*(copse|etcd).*"} or last_over_time(copse_build_info[1w]))
         for: 1m
         labels:
           severity: critical
@@ -102,7 +103,7 @@ groups:
           summary: "a reader of {{ $labels.instance }} has kept old data in memory for {{ $value }} s"
           description: "A client takes a large listing very slowly."
       - alert: CopseFewDescriptors
-        expr: process_open_fds{job=~".*copse.*"} > 0.8 * process_max_fds
+        expr: process_open_fds > 0.8 * process_max_fds and on (job, instance) copse_build_info
         for: 5m
         labels:
           severity: warning
@@ -118,15 +119,32 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.machine }} has not been current for ten minutes"
+          summary: '{{ $labels.machine }} in {{ or $labels.reports "/status" }} has not been current for ten minutes'
           description: "It lacks the newest files, is unhealthy, or is gone. copse rollout says which, and why."
       - alert: CopseRolloutStale
         expr: time() - copse_rollout_timestamp_seconds > 300
         labels:
           severity: warning
         annotations:
-          summary: "The states of the machines on {{ $labels.instance }} are more than five minutes old"
+          summary: 'The states of the machines in {{ or $labels.reports "/status" }} on {{ $labels.instance }} are more than five minutes old'
           description: "No alert can tell of a machine meanwhile. See systemctl status copse-metrics.timer copse-metrics.service."
+      # Those two alerts end when their series vanish. This one follows them, for a week.
+      - alert: CopseRolloutMissing
+        expr: last_over_time(copse_rollout_timestamp_seconds[1w]) unless copse_rollout_timestamp_seconds
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The states of the machines in {{ or $labels.reports "/status" }} no longer come from {{ $labels.instance }}'
+          description: "No alert can tell of a machine meanwhile. Does node_exporter run there, and can it read the file of copse-metrics.service?"
+      - alert: CopseNoMachines
+        expr: sum without (state) (copse_rollout_machines) == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'No machine reports in {{ or $labels.reports "/status" }}'
+          description: "Compare REPORTS in /etc/copse/metrics.conf on {{ $labels.instance }} with the --report of the machines."
       - alert: CopseTimerFailed
         expr: node_systemd_unit_state{name=~"copse-(backup|metrics).service",state="failed"} == 1
         for: 5m

@@ -23,17 +23,6 @@ PROMETHEUS = """global: {scrape_interval: 200ms, evaluation_interval: 200ms}
 rule_files: [rules.yml]
 scrape_configs: [{job_name: node, static_configs: [{targets: ["%s"]}]}]
 """
-# The machine is not current from minute 1 to minute 14. The file is last written at minute 20.
-TIMELINE = """rule_files: [%s]
-tests:
-  - interval: 1m
-    input_series:
-      - {series: 'copse_rollout_machine_current{machine="web1"}', values: 1 0x13 1x20}
-      - {series: copse_rollout_timestamp_seconds, values: 0+60x20 1200x20}
-    promql_expr_test:
-"""
-FIRING = """      - {expr: 'count(ALERTS{alertname="%s",alertstate="firing"}) or vector(0)', eval_time: %dm, exp_samples: [{value: %d}]}
-"""
 
 
 def write_metrics(top, url):
@@ -86,15 +75,50 @@ def the_alert_fires_and_ends():
         wait_for(lambda: ("CopseRolloutStale", None) in firing(), "nothing tells of the old file")
 
 
+def check_timeline(series, *expected):
+    """SERIES has values by the minute. Each of EXPECTED is an alert, perhaps with labels, a minute, and how many fire then."""
+    test = {"interval": "1m", "input_series": [{"series": name, "values": values} for name, values in series.items()],
+            "promql_expr_test": [{"expr": 'count(ALERTS{alertstate="firing",alertname="%s",%s}) or vector(0)' % alert.partition(" ")[::2],
+                                  "eval_time": "%dm" % minute, "exp_samples": [{"value": count}]} for alert, minute, count in expected]}
+    subprocess.run(["promtool", "test", "rules", "/dev/stdin"], input=json.dumps({"rule_files": [str(RULES)], "tests": [test]}), text=True, check=True)
+
+
 def the_alerts_wait_as_long_as_they_say():
-    expected = [("CopseMachineNotCurrent", 10, 0), ("CopseMachineNotCurrent", 11, 1), ("CopseMachineNotCurrent", 15, 0),
-                ("CopseRolloutStale", 25, 0), ("CopseRolloutStale", 26, 1)]
-    subprocess.run(["promtool", "test", "rules", "/dev/stdin"], input=TIMELINE % RULES + "".join(FIRING % row for row in expected),
-                   text=True, check=True)
+    """The machine is not current from minute 1 to minute 14. The file is last written at minute 20."""
+    check_timeline({'copse_rollout_machine_current{machine="web1"}': "1 0x13 1x20", "copse_rollout_timestamp_seconds": "0+60x20 1200x20"},
+                   ("CopseMachineNotCurrent", 10, 0), ("CopseMachineNotCurrent", 11, 1), ("CopseMachineNotCurrent", 15, 0),
+                   ("CopseRolloutStale", 25, 0), ("CopseRolloutStale", 26, 1), ("CopseRolloutMissing", 30, 0))
+
+
+def vanished_series_raise_an_alert():
+    """The file for /status is away from minute 21 to minute 200. That for /other stays."""
+    check_timeline({'copse_rollout_machine_current{machine="web1"}': "0x20 stale",
+                    "copse_rollout_timestamp_seconds": "0+60x20 stale _x179 12060+60x10",
+                    'copse_rollout_timestamp_seconds{reports="/other"}': "0+60x210"},
+                   ("CopseMachineNotCurrent", 20, 1), ("CopseMachineNotCurrent", 21, 0), ("CopseRolloutMissing", 25, 0),
+                   ("CopseRolloutMissing", 26, 1), ('CopseRolloutMissing reports=""', 200, 1), ("CopseRolloutMissing", 201, 0))
+    check_timeline({'up{job="copse"}': "1x30"}, ("CopseRolloutMissing", 30, 0), ("CopseNoMachines", 30, 0))
+
+
+def a_directory_without_machines_raises_an_alert():
+    check_timeline({'copse_rollout_machines{state="current"}': "0x20", 'copse_rollout_machines{state="behind"}': "1x20",
+                    'copse_rollout_machines{state="current",reports="/stauts"}': "0x20",
+                    'copse_rollout_machines{state="behind",reports="/stauts"}': "0x20"},
+                   ("CopseNoMachines", 9, 0), ("CopseNoMachines", 10, 1), ('CopseNoMachines reports="/stauts"', 10, 1))
+
+
+def the_name_of_the_job_does_not_matter():
+    check_timeline({'up{job="copse"}': "0x20", 'up{job="etcd"}': "0x20", 'up{job="node"}': "0x20", 'up{job="store"}': "1x4 0x15",
+                    'copse_build_info{job="store"}': "1x4 stale"},
+                   ("CopseDown", 2, 2), ('CopseDown job="etcd"', 2, 1), ('CopseDown job="store"', 20, 1), ('CopseDown job="node"', 20, 0))
+    check_timeline({'copse_build_info{job="etcd"}': "1x9", 'process_open_fds{job="etcd"}': "9x9", 'process_max_fds{job="etcd"}': "10x9",
+                    'process_open_fds{job="node"}': "9x9", 'process_max_fds{job="node"}': "10x9"},
+                   ("CopseFewDescriptors", 9, 1), ('CopseFewDescriptors job="etcd"', 9, 1))
 
 
 if __name__ == "__main__":
     if not all(map(shutil.which, ("prometheus", "promtool", "prometheus-node-exporter"))):
         print("skipped: Prometheus or node_exporter is not installed")
         sys.exit(77)
-    sys.exit(run([the_alert_fires_and_ends, the_alerts_wait_as_long_as_they_say], sys.argv[1:]))
+    sys.exit(run([the_alert_fires_and_ends, the_alerts_wait_as_long_as_they_say, vanished_series_raise_an_alert,
+                  a_directory_without_machines_raises_an_alert, the_name_of_the_job_does_not_matter], sys.argv[1:]))
