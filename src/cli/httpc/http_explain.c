@@ -1,4 +1,5 @@
 /* http_explain: why an exchange failed, in the words of Go's net package. */
+#include "base/authorities.h"
 #include "base/clock.h"
 #include "base/dns.h"
 #include "base/err.h"
@@ -64,6 +65,8 @@ static void add_distrust(struct http_transfer *t, struct buf *b, const char *url
         buf_printf(b, "x509: certificate has expired or is not yet valid: current time %s", now);
     } else {
         buf_lit(b, "x509: certificate signed by unknown authority");
+        if (t->http->tls.ca_file[0] == '\0')
+            authorities_explain(b);
     }
 }
 
@@ -138,10 +141,8 @@ static int explain(struct http_transfer *t, const struct http_call *call, CURLco
         add_broken(t, &f->text, "write", errnum);
         break;
     case CURLE_PEER_FAILED_VERIFICATION:
-        add_distrust(t, &f->text, call->url);
-        break;
     case CURLE_SSL_CACERT_BADFILE: /* no certificate in it */
-        buf_lit(&f->text, "x509: certificate signed by unknown authority");
+        add_distrust(t, &f->text, call->url);
         break;
     default:
         buf_printf(&f->text, "%s", t->words[0] != '\0' ? t->words : curl_easy_strerror(rc));

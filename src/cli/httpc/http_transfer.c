@@ -1,7 +1,6 @@
 /* http_transfer: sets up one exchange for libcurl, and takes in its response. */
 #include "base/authorities.h"
 #include "base/clock.h"
-#include "base/env.h"
 #include "cli/httpc/http_priv.h"
 #include "cli/httpc/http_proxy.h"
 
@@ -11,7 +10,6 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #define DIAL_S 30L
 
@@ -97,12 +95,19 @@ static size_t take_header(char *bytes, size_t size, size_t n, void *ctx)
     return size * n;
 }
 
-static void set_tls(struct http_transfer *t)
+static void set_tls(struct http_transfer *t, const char *url)
 {
-    /* As in Go, a file that cannot be read is passed over: the variable is for all programs. */
-    const char *named = env_text("SSL_CERT_FILE");
-    const char *trusted = named[0] != '\0' && access(named, R_OK) == 0 ? named : authorities_file();
+    const char *proxy = http_proxy_for(url);
+    bool needs_system = (strncasecmp(url, "https:", 6) == 0 && t->http->tls.ca_file[0] == '\0') ||
+                        (proxy != NULL && strncasecmp(proxy, "https:", 6) == 0);
+    struct authorities system = needs_system ? authorities_find() : (struct authorities){0};
 
+    if (system.file != NULL) {
+        curl_easy_setopt(t->easy, CURLOPT_CAINFO, system.file);
+        curl_easy_setopt(t->easy, CURLOPT_CAPATH, system.dir);
+        curl_easy_setopt(t->easy, CURLOPT_PROXY_CAINFO, system.file);
+        curl_easy_setopt(t->easy, CURLOPT_PROXY_CAPATH, system.dir);
+    }
     if (t->http->tls.cert_file[0] != '\0') {
         curl_easy_setopt(t->easy, CURLOPT_SSLCERT, t->http->tls.cert_file);
         curl_easy_setopt(t->easy, CURLOPT_SSLKEY, t->http->tls.key_file);
@@ -110,11 +115,7 @@ static void set_tls(struct http_transfer *t)
     if (t->http->tls.ca_file[0] != '\0') {
         curl_easy_setopt(t->easy, CURLOPT_CAINFO, t->http->tls.ca_file);
         curl_easy_setopt(t->easy, CURLOPT_CAPATH, NULL); /* else the system's would do, too */
-    } else if (trusted != NULL) {
-        curl_easy_setopt(t->easy, CURLOPT_CAINFO, trusted);
     }
-    if (trusted != NULL)
-        curl_easy_setopt(t->easy, CURLOPT_PROXY_CAINFO, trusted);
 }
 
 /* Lets the certificate be checked for another name than the host's: the one that was given, or the
@@ -208,7 +209,7 @@ static void set_up(struct http_transfer *t, const struct http_call *call)
     }
     curl_easy_setopt(e, CURLOPT_PROXY, http_proxy_for(call->url));
     curl_easy_setopt(e, CURLOPT_NOPROXY, http_proxy_exceptions());
-    set_tls(t);
+    set_tls(t, call->url);
 }
 
 void http_begin(struct http_transfer *t, const struct http_call *call, struct http_reply *out)

@@ -1,7 +1,6 @@
 #include "server/serve/discover.h"
 
 #include "base/clock.h"
-#include "base/env.h"
 #include "base/log.h"
 #include "cluster/membership/initial_cluster.h"
 #include "server/discovery/claim.h"
@@ -267,8 +266,7 @@ static int find_members(struct options *o, const struct discovery_calls *calls,
 int discover_members(struct options *o, const struct systemd *systemd,
                      const struct activated *given, struct buf *proxied, struct err *e)
 {
-    struct caller c = {.http = {.url = o->discovery, .ca_file = env_text("SSL_CERT_FILE")},
-                       .systemd = systemd};
+    struct caller c = {.http = {.url = o->discovery}, .systemd = systemd};
     const struct discovery_calls calls = {.ask = ask, .sleep_s = sleep_s, .tell = tell, .ctx = &c};
     bool is_member, wants_proxy = strcmp(o->proxy, "off") != 0;
     int rv = bootstrap_is_member(o->data_dir, &is_member, e);
