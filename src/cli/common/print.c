@@ -8,9 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define BLUE  "\033[1;34m"
-#define PLAIN "\033[0m"
-
 static void add_member(struct buf *out, const char *name, uint64_t number)
 {
     buf_printf(out, ",\"%s\":%llu", name, (unsigned long long)number);
@@ -115,35 +112,6 @@ void print_show_event(const struct event_reply *e, const char *format)
     else
         fprintf(stderr, "Unsupported output format: %s\n", format);
     buf_fini(&text);
-}
-
-static void add_name(struct buf *out, const json_t *node, struct print_marks marks)
-{
-    bool dir = node_is_dir(node);
-
-    buf_printf(out, "%s", dir && marks.colour ? BLUE : "");
-    buf_span(out, node_text(node, "key"));
-    buf_printf(out, "%s%s\n", dir && marks.colour ? PLAIN : "", dir && marks.slash ? "/" : "");
-}
-
-static void add_names(struct buf *out, const json_t *node, struct print_marks marks)
-{
-    add_name(out, node, marks);
-
-    const json_t *nodes = json_object_get(node, "nodes");
-
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        add_names(out, json_array_get(nodes, i), marks);
-}
-
-void print_listing(struct buf *out, const json_t *node, struct print_marks marks)
-{
-    const json_t *nodes = json_object_get(node, "nodes");
-
-    if (!node_is_dir(node))
-        add_line(out, "", node_text(node, "key"));
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        add_names(out, json_array_get(nodes, i), marks);
 }
 
 bool print_may_colour(void)

@@ -90,6 +90,11 @@ bool http_pause(const struct http *h, int pause_ms)
     return poll(&(struct pollfd){.fd = h->wake_fd, .events = POLLIN}, 1, pause_ms) <= 0;
 }
 
+void http_read_in_pieces(struct http *h, bool on)
+{
+    h->in_pieces = on;
+}
+
 void http_reply_fini(struct http_reply *r)
 {
     if (r->stream != NULL) {
@@ -261,6 +266,11 @@ static bool take_line(struct http_transfer *t, struct span *line)
     struct buf *body = &t->reply->body;
     const char *end = NULL;
 
+    if (t->http->in_pieces && body->len > t->read) {
+        *line = span_from(buf_as_span(body), t->read);
+        t->searched = t->read = body->len;
+        return true;
+    }
     if (body->len > t->searched)
         end = memchr(body->ptr + t->searched, '\n', body->len - t->searched);
     if (end == NULL) {

@@ -60,6 +60,9 @@ void http_end_with_reader(struct http *h);
 void http_wake_on(struct http *h, int fd);
 /* Waits for that time. Returns false if the descriptor of http_wake_on has ended it. */
 bool http_pause(const struct http *h, int pause_ms);
+/* While this is on, a response with status 200 that comes in chunks is a stream, and http_read_line
+ * returns whatever has come of it. */
+void http_read_in_pieces(struct http *h, bool on);
 void http_free(struct http *h);
 /* 0, or ERR_NET with F set; OUT (zeroed or used before) is emptied first and to be finished by the
  * caller. */

@@ -16,7 +16,7 @@ struct http {
     struct http_transfer *transfer; /* for the next call, with its connection; or NULL */
     struct list uploads;            /* transfers with a body; see http_early.c */
     int wake_fd;
-    bool ends_with_reader;
+    bool ends_with_reader, in_pieces;
 };
 
 /* One exchange after the other. */

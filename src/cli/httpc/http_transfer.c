@@ -81,6 +81,8 @@ static size_t take_header(char *bytes, size_t size, size_t n, void *ctx)
     t->reply->status = (int)status;
     if (t->lines && status == 200 && http_field(line, "Content-Type", &type))
         t->has_lines = is_ndjson(type);
+    if (t->http->in_pieces && status == 200 && http_field(line, "Transfer-Encoding", &type))
+        t->has_lines = true;
     if (!take_field(line, "X-Copse-Pulse", &t->reply->pulse) &&
         !take_field(line, "X-Copse-Lacks", &t->reply->lacks) &&
         !take_field(line, "X-Etcd-Index", &t->reply->etcd_index) &&

@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/json/gojson.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
@@ -10,7 +11,10 @@
 #include "cli/common/when.h"
 #include "cli/keys/commands.h"
 #include "cli/keys/key_transaction.h"
+#include "cli/tree/listed_names.h"
 
+#include <limits.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -207,6 +211,11 @@ enum read_kind {
     READ_LATEST,   /* with a quorum, but a member that has none gives up soon */
 };
 
+static bool lists_names(const struct session *s)
+{
+    return strcmp(s->command, "ls") == 0 && strcmp(s->output, "simple") == 0;
+}
+
 /* AT may be empty. A server that waits gives up before the client does, as it can say why. */
 static int send_read(struct session *s, const struct opts *o, const char *key, struct span at,
                      enum read_kind kind, struct http_reply *reply, struct fail *f)
@@ -218,6 +227,8 @@ static int send_read(struct session *s, const struct opts *o, const char *key, s
 
     if (waits)
         buf_printf(&r.query, "minIndex=%lld", (long long)opts_int(o, "min-index"));
+    if (lists_names(s) && !session_is_etcdctl(s)) /* etcd ignores it, and sends the values too */
+        pair_bool(&r.query, "keys", true);
     pair_bool(&r.query, "quorum",
               kind == READ_LATEST || opts_flag(o, "quorum") || opts_flag(o, "consistent"));
     if (opts_flag(o, "raw"))
@@ -293,7 +304,54 @@ static int take_value(struct http_reply *reply, struct fail *f)
     return ERR_NET;
 }
 
-/* Fills OUT. With --raw, it prints the value instead. Prints the reason of a failure. */
+/* Prints as much of TEXT from *PRINTED on as is possible without waiting. A slow reader of ours
+ * must not hold the server up, which would end the response. */
+static void print_some(struct buf *text, size_t *printed)
+{
+    struct pollfd out = {.fd = STDOUT_FILENO, .events = POLLOUT};
+
+    while (*printed < text->len && poll(&out, 1, 0) > 0) {
+        size_t bytes = num_min(text->len - *printed, PIPE_BUF);
+
+        print_out(&(struct buf){.ptr = text->ptr + *printed, .len = bytes});
+        *printed += bytes;
+    }
+    if (*printed == text->len)
+        text->len = *printed = 0;
+}
+
+/* Prints the names while they come. The default time limit counts from the last piece. */
+static int take_names(struct session *s, const struct opts *o, struct http_reply *reply,
+                      struct fail *f)
+{
+    struct listed_names names = {.slash = opts_flag(o, "p"), .colour = print_may_colour()};
+    struct span piece = buf_as_span(&reply->body);
+    struct buf text = {0};
+    size_t printed = 0;
+    int rc = reply_check(reply, f);
+
+    if (rc == 0 && reply->stream == NULL && gojson_check(piece, &f->text))
+        listed_names_take(&names, piece, &text);
+    while (rc == 0 && reply->stream != NULL && !names.is_complete) {
+        print_some(&text, &printed);
+        if (!opts_get(s->global, "total-timeout")->set)
+            session_start_clock(s);
+        rc = http_read_line(reply, s->client.deadline_ns, &piece, f);
+        if (rc == 0)
+            listed_names_take(&names, piece, &text);
+        else
+            buf_lit(&f->text, ": the list of names is incomplete");
+    }
+    if (rc == 0 && !names.is_complete)
+        rc = reply_invalid_json(f);
+    if (text.len > printed)
+        print_out(&(struct buf){.ptr = text.ptr + printed, .len = text.len - printed});
+    listed_names_fini(&names);
+    buf_fini(&text);
+    return rc;
+}
+
+/* Fills OUT, or prints a raw value or names instead. Prints the reason of a failure. */
 static enum exit_status read_key(struct session *s, const struct opts *o, const char *key,
                                  struct event_reply *out)
 {
@@ -307,14 +365,20 @@ static enum exit_status read_key(struct session *s, const struct opts *o, const 
     struct http_reply reply = {0};
     struct fail f = {0};
     bool is_raw = opts_flag(o, "raw"), empty;
+
+    http_read_in_pieces(s->client.http, lists_names(s));
+
     int rc = session_is_etcdctl(s) || says_how_fresh(o)
                  ? send_read(s, o, key, buf_as_span(&at), READ_AS_ASKED, &reply, &f)
                  : read_latest(s, o, key, &reply, &f);
 
-    if (rc == 0)
+    if (rc == 0 && lists_names(s))
+        rc = take_names(s, o, &reply, &f);
+    else if (rc == 0)
         rc = is_raw ? take_value(&reply, &f) : reply_event(&reply, out, &empty, &f);
     if (rc == 0 && is_raw)
         print_out(&reply.body);
+    http_read_in_pieces(s->client.http, false);
 
     enum exit_status status = rc == 0 ? EXIT_FINE : session_fail(&f, EXIT_SERVER);
 
@@ -355,18 +419,8 @@ enum exit_status ls_run(struct session *s, const struct opts *o)
         return status;
     session_start_clock(s);
     status = read_key(s, o, o->args_count > 0 ? o->args[0] : "/", &e);
-    if (status != EXIT_FINE)
-        return status;
-    if (strcmp(s->output, "simple") == 0) {
-        struct print_marks marks = {.slash = opts_flag(o, "p"), .colour = print_may_colour()};
-        struct buf text = {0};
-
-        print_listing(&text, e.node, marks);
-        print_out(&text);
-        buf_fini(&text);
-    } else {
+    if (status == EXIT_FINE && !lists_names(s))
         print_show_event(&e, s->output);
-    }
     event_reply_fini(&e);
-    return EXIT_FINE;
+    return status;
 }

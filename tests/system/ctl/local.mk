@@ -32,3 +32,9 @@ SINGLE_THREADED_TESTS += %D%/beyond_etcdctl.py
 # the Tab key in three shells
 dist_check_SCRIPTS += %D%/completion.py
 SINGLE_THREADED_TESTS += %D%/completion.py
+# ls of many keys; SSL_CERT_FILE and SSL_CERT_DIR
+dist_check_SCRIPTS += %D%/long_lists.py %D%/authorities.py
+SINGLE_THREADED_TESTS += %D%/long_lists.py %D%/authorities.py
+# the cluster of the README
+dist_check_SCRIPTS += %D%/three_members.py
+PLAIN_TESTS += %D%/three_members.py

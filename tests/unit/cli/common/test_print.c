@@ -1,6 +1,7 @@
 /* Answers of the key API taken apart and printed in the three forms. */
 #include "base/err.h"
 #include "cli/common/print.h"
+#include "cli/tree/listed_names.h"
 #include "test_ctl.h"
 
 #define SET                                                                                        \
@@ -82,24 +83,38 @@ START_TEST(formats)
 }
 END_TEST
 
+/* The result is the same wherever the response is cut. */
+static void check_names(struct listed_names marks, const char *response, const char *lines)
+{
+    for (size_t cut = 0; cut < strlen(response); cut++) {
+        struct listed_names names = marks;
+        struct buf text = {0};
+
+        listed_names_take(&names, span_make(response, cut), &text);
+        ck_assert(!names.is_complete || response[cut] == '\n');
+        listed_names_take(&names, span_of(response + cut), &text);
+        ck_assert(names.is_complete);
+        ck_assert_str_eq(buf_cstr(&text), lines);
+        listed_names_fini(&names);
+        buf_fini(&text);
+    }
+}
+
 START_TEST(listing)
 {
-    struct event_reply e;
-    struct fail f = {0};
-    struct buf text = {0};
-    bool empty;
+    const struct listed_names plain = {0}, slash = {.slash = true};
 
-    ck_assert_int_eq(take(200, DIRECTORY, "", &e, &empty, &f), 0);
-    print_listing(&text, e.node, (struct print_marks){0});
-    ck_assert_str_eq(buf_cstr(&text), "/d/a\n/d/e\n");
-    buf_clear(&text);
-    print_listing(&text, e.node, (struct print_marks){.slash = true});
-    ck_assert_str_eq(buf_cstr(&text), "/d/a\n/d/e/\n");
-    buf_clear(&text);
-    print_listing(&text, e.node, (struct print_marks){.slash = true, .colour = true});
-    ck_assert_str_eq(buf_cstr(&text), "/d/a\n\033[1;34m/d/e\033[0m/\n");
-    event_reply_fini(&e);
-    buf_fini(&text);
+    check_names(plain, DIRECTORY, "/d/a\n/d/e\n");
+    check_names(slash, DIRECTORY, "/d/a\n/d/e/\n");
+    check_names((struct listed_names){.slash = true, .colour = true}, DIRECTORY,
+                "/d/a\n\033[1;34m/d/e\033[0m/\n");
+    check_names(slash, "{ \"node\" : { \"key\" : \"/k\", \"dir\" : false } }", "/k\n");
+    check_names(slash, "{\"node\":{\"dir\":true}}\n", "");
+    check_names(slash,
+                "{\"node\":{\"dir\":true,\"nodes\":[{\"key\":\"/d\",\"dir\":true,\"nodes\":["
+                "{\"key\":\"/d/\\\"{\\u003c\\\\\",\"value\":\"{\\\"key\\\":\\\"/x\\\"}}}\"}]},"
+                "{\"value\":\"key\",\"key\":\"/dir\"}]}}",
+                "/d/\n/d/\"{<\\\n/dir\n");
 }
 END_TEST
 

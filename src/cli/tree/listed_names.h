@@ -1,0 +1,22 @@
+/* The names in a response of the key API, for `ls`. It reads the JSON in pieces of any size, and
+ * keeps only one name, so a listing may be larger than memory. Pure. */
+#pragma once
+
+#include "base/buf.h"
+
+#include <stdbool.h>
+
+/* Zeroed at first, but for the marks. */
+struct listed_names {
+    bool slash, colour; /* how directories are marked */
+    bool is_complete;   /* the response had a node, and has ended */
+    enum { MEMBER_OTHER, MEMBER_KEY, MEMBER_DIR } member;
+    bool in_string, is_escaped, is_value, has_node, is_dir;
+    size_t depth;           /* objects that are open */
+    struct buf string, key; /* as JSON; as bytes, until its line is written */
+};
+
+/* Appends a line to `out` for each name that ends in this piece. The directory that is listed gets
+ * none. */
+void listed_names_take(struct listed_names *n, struct span piece, struct buf *out);
+void listed_names_fini(struct listed_names *n);
