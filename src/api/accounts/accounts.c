@@ -161,8 +161,14 @@ static bool take_hash(const struct api_call *call, const struct account_body *bo
         refuse(&out->reply, 400, "auth: A password cannot have a NUL byte");
         return false;
     }
+    bool is_random = span_eq(call->query, SPAN("random=true"));
+    if (is_random && password.len < LIMIT_RANDOM_PASSWORD_BYTES) {
+        refuse(&out->reply, 400, "auth: A random password has at least 32 bytes");
+        return false;
+    }
     if (s == NULL || s->task != SECRET_HASH || !span_eq(buf_as_span(&s->password), password)) {
         out->secret = secret_new(SECRET_HASH, password);
+        out->secret->is_quick = is_random;
         out->outcome = API_SECRET;
         return false;
     }

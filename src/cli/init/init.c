@@ -126,7 +126,9 @@ static int plan_new_members(struct init *in, const char *password, struct err *e
 {
     int rc = 0;
 
-    if (strlen(password) > LIMIT_PASSWORD_BYTES || !secret_hash(span_of(password), in->root_hash))
+    /* After the first run, a person may have chosen it. */
+    if (strlen(password) > LIMIT_PASSWORD_BYTES ||
+        !secret_hash(span_of(password), in->known == 0, in->root_hash))
         return err_set(e, ERR_USAGE, "cannot hash root's password; it may have up to %d bytes",
                        LIMIT_PASSWORD_BYTES);
     for (size_t i = in->known; i < in->list.n && rc == 0; i++)

@@ -13,6 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Lets the server take a quick hash. A server that does not know the query takes the slow one. */
+#define RANDOM "random=true"
+
 /* ---- requests ---- */
 
 enum answer {
@@ -33,8 +36,9 @@ static enum exit_status begin(struct session *s, const struct opts *o, size_t ar
 
 /* METHOD on /v2/auth/KIND[/NAME], with a JSON body or NULL. 0, or an error with F set. *ROOT is
  * given unless ANSWER is CHANGED; ROOT may be NULL. */
-static int ask(struct session *s, const char *method, const char *kind, const char *name,
-               const struct buf *body, enum answer answer, json_t **root, struct fail *f)
+static int ask_with(struct session *s, const char *method, const char *kind, const char *name,
+                    const char *query, const struct buf *body, enum answer answer, json_t **root,
+                    struct fail *f)
 {
     struct buf path = {0};
     struct http_reply reply = {0};
@@ -45,6 +49,7 @@ static int ask(struct session *s, const char *method, const char *kind, const ch
     struct client_request r = {
         .method = method,
         .path = buf_as_span(&path),
+        .query = query,
         .body = body != NULL ? body->ptr : NULL,
         .body_bytes = body != NULL ? body->len : 0,
         .content_type = "application/json",
@@ -62,6 +67,12 @@ static int ask(struct session *s, const char *method, const char *kind, const ch
     http_reply_fini(&reply);
     buf_fini(&path);
     return rc;
+}
+
+static int ask(struct session *s, const char *method, const char *kind, const char *name,
+               const struct buf *body, enum answer answer, json_t **root, struct fail *f)
+{
+    return ask_with(s, method, kind, name, NULL, body, answer, root, f);
 }
 
 /* Ends a command: what was done on out when RC is 0, else the failure on err. Finishes F. */
@@ -259,7 +270,8 @@ enum exit_status user_password_run(struct session *s, const struct opts *o)
     add_user(&body, o->args[0], password, false);
     buf_char(&body, '}');
 
-    int rc = ask(s, "PUT", "users", o->args[0], &body, VALUE, NULL, &f);
+    int rc =
+        ask_with(s, "PUT", "users", o->args[0], generates ? RANDOM : NULL, &body, VALUE, NULL, &f);
 
     if (rc == 0 && generates)
         fprintf(stderr, "Password updated. It is shown only once.\n");
@@ -288,7 +300,7 @@ static int check_new(struct session *s, const struct kind *kind, const char *nam
 }
 
 /* Creates the user and, unless ROLE is empty, its role of the same name. */
-static int create_user(struct session *s, const char *name, const char *password,
+static int create_user(struct session *s, const char *name, const char *password, bool is_random,
                        const struct buf *role, struct fail *f)
 {
     struct buf body = {0};
@@ -299,7 +311,7 @@ static int create_user(struct session *s, const char *name, const char *password
         return rc;
     add_user(&body, name, password, role->len > 0);
     buf_char(&body, '}');
-    rc = ask(s, "PUT", "users", name, &body, CHANGED, NULL, f);
+    rc = ask_with(s, "PUT", "users", name, is_random ? RANDOM : NULL, &body, CHANGED, NULL, f);
     if (rc != 0 && role->len > 0 &&
         (f->sent || ask(s, "DELETE", "roles", name, NULL, CHANGED, NULL, &cleanup) != 0))
         buf_printf(&f->text, "\nThe role %s was created.", name);
@@ -330,7 +342,7 @@ enum exit_status user_add_run(struct session *s, const struct opts *o)
     if (rc == 0 && given == NULL)
         given = password = generates ? password_generate() : ask_new_password(s);
     if (rc == 0)
-        rc = create_user(s, name, given, &role, &f);
+        rc = create_user(s, name, given, generates, &role, &f);
     if (rc == 0 && generates)
         fprintf(stderr, "User %s created. Its password is shown only once.\n", name);
     status = generates ? end(rc, &f, "", password, "") : end(rc, &f, "User ", name, " created");

@@ -11,20 +11,25 @@
 
 #define THREADS_MAX 4
 
+struct queue {
+    struct guard *guard;
+    pthread_cond_t more;
+    struct mail *first, **last;
+    unsigned waiting, waiting_max;
+};
+
 struct guard {
     struct proven proven;
 
     pthread_mutex_t lock; /* guards what follows; never held during a task */
-    pthread_cond_t more;
-    struct mail *first, **last;
-    unsigned waiting;
+    struct queue slow, quick;
     struct secret *open; /* the checks that wait or are under way, without their twins */
     bool ending;
     struct throttle users, addresses;
     struct guard_stats stats;
 
     unsigned n_threads; /* fixed */
-    pthread_t threads[THREADS_MAX];
+    pthread_t threads[THREADS_MAX + 1];
 };
 
 struct secret *secret_new(enum secret_task task, struct span password)
@@ -47,10 +52,37 @@ void secret_free(struct secret *s)
     mem_free(s);
 }
 
+/* ---- queues, which need the lock ---- */
+
+static void queue_init(struct queue *q, struct guard *g, unsigned waiting_max)
+{
+    *q = (struct queue){.guard = g, .last = &q->first, .waiting_max = waiting_max};
+    pthread_cond_init(&q->more, NULL);
+}
+
+static struct queue *queue_of(struct guard *g, const struct secret *s)
+{
+    return s->is_quick ? &g->quick : &g->slow;
+}
+
+/* Returns false if the queue is full, or the guard ends. */
+static bool queue_add(struct queue *q, struct secret *s)
+{
+    if (q->guard->ending || q->waiting >= q->waiting_max)
+        return false;
+    *q->last = &s->mail;
+    q->last = &s->mail.next;
+    q->waiting++;
+    pthread_cond_signal(&q->more);
+    return true;
+}
+
 /* ---- equal checks ---- */
 
-static void set_mark(const struct guard *g, struct secret *s)
+static void prepare(const struct guard *g, struct secret *s)
 {
+    if (s->task == SECRET_CHECK)
+        s->is_quick = secret_is_quick(s->hash);
     s->mark =
         proven_mark(&g->proven, buf_as_span(&s->user), buf_as_span(&s->password), span_of(s->hash));
 }
@@ -65,6 +97,15 @@ static struct secret **find_open(struct guard *g, const struct secret *s)
     return link;
 }
 
+/* Needs the lock. */
+static void give_try_back(struct guard *g, const struct secret *s)
+{
+    if (s->has_taken_try) {
+        throttle_give_back(&g->users, buf_as_span(&s->user));
+        throttle_give_back(&g->addresses, buf_as_span(&s->address));
+    }
+}
+
 /* Gives S and its twins back. */
 static void finish(struct guard *g, struct secret *s)
 {
@@ -73,12 +114,8 @@ static void finish(struct guard *g, struct secret *s)
     pthread_mutex_lock(&g->lock);
     if (s->task == SECRET_CHECK)
         *find_open(g, s) = s->next_open;
-    for (struct secret *twin = s; ok && twin != NULL; twin = twin->next_twin) {
-        if (twin->has_taken_try) {
-            throttle_give_back(&g->users, buf_as_span(&twin->user));
-            throttle_give_back(&g->addresses, buf_as_span(&twin->address));
-        }
-    }
+    for (struct secret *twin = s; ok && twin != NULL; twin = twin->next_twin)
+        give_try_back(g, twin);
     pthread_mutex_unlock(&g->lock);
     for (struct secret *next_twin; s != NULL; s = next_twin) {
         next_twin = s->next_twin;
@@ -99,34 +136,53 @@ static void settle_check(struct guard *g, struct secret *s)
     pthread_mutex_unlock(&g->lock);
 }
 
-static void run(struct guard *g, struct secret *s)
+/* A wrong password must take as long as an unknown name, or its time would tell that the user
+ * exists. Returns true if the slow queue has taken S. */
+static bool delay_refusal(struct guard *g, struct secret *s)
+{
+    pthread_mutex_lock(&g->lock);
+    s->is_quick = s->known = false;
+
+    bool is_taken = queue_add(&g->slow, s);
+
+    pthread_mutex_unlock(&g->lock);
+    return is_taken;
+}
+
+/* Returns false if S is not finished, and belongs to another thread now. */
+static bool run(struct guard *g, struct secret *s)
 {
     struct span password = buf_as_span(&s->password);
 
     if (s->task == SECRET_HASH) {
-        s->ok = secret_hash(password, s->hash);
-        return;
+        s->ok = secret_hash(password, s->is_quick, s->hash);
+        return true;
     }
     /* also for a user that is not there: the answer must not tell by its time */
-    s->ok = secret_check(password, span_of(s->hash)) && s->known;
+    s->ok = secret_check(password, span_of(s->known ? s->hash : ""));
+    if (!s->ok && s->is_quick && delay_refusal(g, s))
+        return false;
     settle_check(g, s);
+    return true;
 }
 
 /* SKIP: it is to be given back as it is. */
-static struct secret *next(struct guard *g, bool *skip)
+static struct secret *next(struct queue *q, bool *skip)
 {
-    pthread_mutex_lock(&g->lock);
-    while (g->first == NULL && !g->ending)
-        pthread_cond_wait(&g->more, &g->lock);
+    struct guard *g = q->guard;
 
-    struct mail *m = g->first;
+    pthread_mutex_lock(&g->lock);
+    while (q->first == NULL && !g->ending)
+        pthread_cond_wait(&q->more, &g->lock);
+
+    struct mail *m = q->first;
 
     *skip = g->ending;
     if (m != NULL) {
-        g->first = m->next;
-        if (g->first == NULL)
-            g->last = &g->first;
-        g->waiting--;
+        q->first = m->next;
+        if (q->first == NULL)
+            q->last = &q->first;
+        q->waiting--;
         m->next = NULL;
     }
     pthread_mutex_unlock(&g->lock);
@@ -135,14 +191,13 @@ static struct secret *next(struct guard *g, bool *skip)
 
 static void *guard_main(void *arg)
 {
-    struct guard *g = arg;
+    struct queue *q = arg;
     struct secret *s;
     bool skip;
 
-    while ((s = next(g, &skip)) != NULL) {
-        if (!skip)
-            run(g, s);
-        finish(g, s);
+    while ((s = next(q, &skip)) != NULL) {
+        if (skip || run(q->guard, s))
+            finish(q->guard, s);
     }
     return NULL;
 }
@@ -163,13 +218,14 @@ int guard_new(struct guard **out, struct err *e)
 
     proven_init(&g->proven);
     pthread_mutex_init(&g->lock, NULL);
-    pthread_cond_init(&g->more, NULL);
-    g->last = &g->first;
+    queue_init(&g->slow, g, LIMIT_SECRETS);
+    queue_init(&g->quick, g, LIMIT_QUICK_SECRETS);
     throttle_init(&g->users, LIMIT_WRONG_BY_USER, LIMIT_WRONG_USER_MS * (uint64_t)NS_PER_MS);
     throttle_init(&g->addresses, LIMIT_WRONG_BY_ADDRESS,
                   LIMIT_WRONG_ADDRESS_MS * (uint64_t)NS_PER_MS);
-    for (unsigned want = threads_wanted(); g->n_threads < want; g->n_threads++) {
-        int rc = pthread_create(&g->threads[g->n_threads], NULL, guard_main, g);
+    for (unsigned want = threads_wanted() + 1; g->n_threads < want; g->n_threads++) {
+        struct queue *q = g->n_threads == 0 ? &g->quick : &g->slow;
+        int rc = pthread_create(&g->threads[g->n_threads], NULL, guard_main, q);
 
         if (rc != 0) {
             guard_free(g);
@@ -184,7 +240,8 @@ void guard_end(struct guard *g)
 {
     pthread_mutex_lock(&g->lock);
     g->ending = true;
-    pthread_cond_broadcast(&g->more);
+    pthread_cond_broadcast(&g->slow.more);
+    pthread_cond_broadcast(&g->quick.more);
     pthread_mutex_unlock(&g->lock);
 }
 
@@ -200,8 +257,9 @@ void guard_free(struct guard *g)
         return;
     guard_end(g);
     guard_join(g);
-    CP_ASSERT(g->first == NULL);
-    pthread_cond_destroy(&g->more);
+    CP_ASSERT(g->slow.first == NULL && g->quick.first == NULL);
+    pthread_cond_destroy(&g->slow.more);
+    pthread_cond_destroy(&g->quick.more);
     pthread_mutex_destroy(&g->lock);
     explicit_bzero(&g->proven, sizeof(g->proven));
     mem_free(g);
@@ -214,16 +272,27 @@ bool guard_knows(struct guard *g, struct span user, struct span password, struct
     return proven_has(&g->proven, proven_mark(&g->proven, user, password, hash));
 }
 
+/* Whether a check from this address is open, whose try may yet come back. Needs the lock. */
+static bool is_open_from(const struct guard *g, struct span address)
+{
+    const struct secret *s = g->open;
+
+    while (s != NULL && !span_eq(buf_as_span(&s->address), address))
+        s = s->next_open;
+    return s != NULL;
+}
+
 /* Needs the lock. */
 static enum guard_answer take_try(struct guard *g, struct secret *s)
 {
     uint64_t now_ns = clock_mono_ns(&clock_system);
     struct span address = buf_as_span(&s->address);
+    const struct queue *q = queue_of(g, s);
 
-    if (g->waiting >= LIMIT_SECRETS)
+    if (q->waiting >= q->waiting_max)
         return GUARD_FULL;
-    if (!throttle_take(&g->addresses, address, now_ns))
-        return GUARD_TOO_MANY;
+    if (!throttle_take(&g->addresses, address, now_ns)) /* a fleet can share one address */
+        return is_open_from(g, address) ? GUARD_FULL : GUARD_TOO_MANY;
     if (!throttle_take(&g->users, buf_as_span(&s->user), now_ns)) {
         throttle_give_back(&g->addresses, address);
         return GUARD_TOO_MANY;
@@ -234,7 +303,7 @@ static enum guard_answer take_try(struct guard *g, struct secret *s)
 
 enum guard_answer guard_admit(struct guard *g, struct secret *s)
 {
-    set_mark(g, s);
+    prepare(g, s);
     pthread_mutex_lock(&g->lock);
 
     enum guard_answer answer = *find_open(g, s) != NULL ? GUARD_TAKEN : take_try(g, s);
@@ -255,14 +324,10 @@ static bool take_task(struct guard *g, struct secret *s)
         (*open)->next_twin = s;
         return true;
     }
-    if (g->waiting >= LIMIT_SECRETS)
+    if (!queue_add(queue_of(g, s), s))
         return false;
     if (open != NULL)
         *open = s;
-    *g->last = &s->mail;
-    g->last = &s->mail.next;
-    g->waiting++;
-    pthread_cond_signal(&g->more);
     return true;
 }
 
@@ -270,11 +335,13 @@ bool guard_ask(struct guard *g, struct secret *s)
 {
     CP_ASSERT(s->done != NULL);
     s->mail.next = NULL;
-    set_mark(g, s);
+    prepare(g, s);
     pthread_mutex_lock(&g->lock);
 
     bool taken = !g->ending && take_task(g, s);
 
+    if (!taken)
+        give_try_back(g, s);
     g->stats.refused += !taken;
     pthread_mutex_unlock(&g->lock);
     return taken;
@@ -284,6 +351,6 @@ void guard_stats(struct guard *g, struct guard_stats *out)
 {
     pthread_mutex_lock(&g->lock);
     *out = g->stats;
-    out->waiting = g->waiting;
+    out->waiting = g->slow.waiting + g->quick.waiting;
     pthread_mutex_unlock(&g->lock);
 }

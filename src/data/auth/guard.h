@@ -1,6 +1,7 @@
 /* guard: proves passwords and hashes new ones, on a few threads of its own (bcrypt takes some 50 ms
  * of a processor); remembers what was proven; and keeps those who guess from using them up.
- * Any thread. */
+ * Random passwords have a queue and a thread of their own: a fleet that signs in after a restart
+ * and a person with a slow hash do not wait for each other. Any thread. */
 #pragma once
 
 #include "base/buf.h"
@@ -18,6 +19,7 @@ struct secret {
     struct mail mail; /* the caller's, and the guard's while it has the task */
     void *owner;      /* the caller's own */
     enum secret_task task;
+    bool is_quick;       /* of a random password. For a CHECK, the guard sets it */
     bool known;          /* CHECK: there is such a user; of another one no password is right */
     struct buf user;     /* CHECK: who it is said to be */
     struct buf address;  /* CHECK: where from */
@@ -53,7 +55,7 @@ bool guard_knows(struct guard *g, struct span user, struct span password, struct
 enum guard_answer {
     GUARD_TAKEN,
     GUARD_TOO_MANY, /* wrong passwords, from this user's name or this address */
-    GUARD_FULL,     /* tasks wait already */
+    GUARD_FULL,     /* tasks wait already, in all or from this address */
 };
 /* Before it is asked to do a CHECK, which costs a try; a right password costs none in the end. A
  * check that equals an open one costs neither a try nor a place: it shares that outcome. So a crowd

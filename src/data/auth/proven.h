@@ -9,7 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define PROVEN_WAYS 4
+/* With 10 000 users, a set has ten marks on average. So none overflows. */
+#define PROVEN_WAYS 32
 #define PROVEN_SETS 1024 /* a power of two */
 
 struct proven_mark {

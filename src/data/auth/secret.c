@@ -38,6 +38,11 @@ bool secret_is_hash(struct span text)
            cost <= COST_MAX && hash[6] == '$' && strspn(hash + 7, DIGITS) == text.len - 7;
 }
 
+bool secret_is_quick(const char *hash)
+{
+    return secret_is_hash(span_of(hash)) && strncmp(hash + 4, "04", 2) == 0;
+}
+
 static void wipe(struct crypt_data *d)
 {
     explicit_bzero(d, sizeof(*d));
@@ -54,7 +59,7 @@ static void to_text(struct span password, char text[LIMIT_PASSWORD_BYTES + 1])
     text[n] = '\0';
 }
 
-bool secret_hash(struct span password, char out[LIMIT_HASH_BYTES])
+bool secret_hash(struct span password, bool is_random, char out[LIMIT_HASH_BYTES])
 {
     struct crypt_data *d = mem_zalloc(sizeof(*d));
     char salt[SALT_BYTES], setting[CRYPT_GENSALT_OUTPUT_SIZE], text[LIMIT_PASSWORD_BYTES + 1];
@@ -64,7 +69,8 @@ bool secret_hash(struct span password, char out[LIMIT_HASH_BYTES])
     CP_ASSERT(password.len == 0 || memchr(password.ptr, '\0', password.len) == NULL);
     to_text(password, text);
     rand_bytes(salt, sizeof(salt));
-    if (crypt_gensalt_rn("$2b$", COST, salt, sizeof(salt), setting, sizeof(setting)) != NULL) {
+    if (crypt_gensalt_rn("$2b$", is_random ? COST_MIN : COST, salt, sizeof(salt), setting,
+                         sizeof(setting)) != NULL) {
         const char *hash = crypt_rn(text, setting, d, sizeof(*d));
 
         ok = hash != NULL && hash[0] == '$' && strlen(hash) < LIMIT_HASH_BYTES;

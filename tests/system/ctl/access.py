@@ -100,6 +100,16 @@ def a_new_password_is_generated(m):
     assert "bbo" not in as_root(m, "user", "list").stdout
 
 
+def only_generated_passwords_get_the_quick_hash(m):
+    as_root(m, "user", "add", "made", "--generate")
+    as_root(m, "user", "add", "chosen:" + "0" * 32)
+    as_root(m, "user", "add", "renewed:pw")
+    as_root(m, "user", "passwd", "--generate", "renewed")
+    costs = dict(re.findall(r'"user":"(\w+)".*"hash":"\$2a\$(\d+)', m.ask("GET", "/v2/backup", user="root:rootpw").body.decode()))
+    assert [costs[user] for user in ("made", "chosen", "renewed")] == ["04", "10", "04"], costs
+    assert m.ask("PUT", "/v2/auth/users/made?random=true", {"user": "made", "password": "x" * 31}, user="root:rootpw").status == 400
+
+
 def a_missing_right_is_named_in_scripts_and_logs(m):
     assert "The password is right, but ann lacks the right to write /k." in m.ctl("-u", "ann:annpw", "set", "/k", "1", status=4).stderr
     assert "lacks" not in m.ctl("-u", "ann:wrong", "set", "/k", "1", status=4).stderr
@@ -148,6 +158,7 @@ if __name__ == "__main__":
         failed = run([a_user_gets_one_more_right, a_grant_gives_no_rights_by_surprise, pull_names_the_user_of_a_wrong_password,
                       one_command_gives_a_job_its_directories, nothing_that_exists_is_changed,
                       a_role_is_changed_through_a_member_that_lags, password_files_as_people_save_them,
+                      only_generated_passwords_get_the_quick_hash,
                       a_new_password_is_generated, a_missing_right_is_named_in_scripts_and_logs,
                       a_refusal_is_explained_on_a_terminal, an_empty_file_is_a_value, the_page_of_a_proxy_is_named_by_its_status,
                       etcdctl_has_the_version_of_etcd], sys.argv[1:], args=[member])

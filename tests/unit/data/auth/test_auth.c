@@ -74,8 +74,9 @@ START_TEST(a_hash_of_our_own)
     char longest[LIMIT_PASSWORD_BYTES], hash[LIMIT_HASH_BYTES];
 
     memset(longest, 'x', sizeof(longest));
-    ck_assert(secret_hash(span_make(longest, sizeof(longest)), hash));
-    ck_assert(strncmp(hash, "$2a$10$", 7) == 0);
+    ck_assert(secret_hash(span_make(longest, sizeof(longest)), _i, hash));
+    ck_assert(strncmp(hash, _i ? "$2a$04$" : "$2a$10$", 7) == 0);
+    ck_assert(secret_is_quick(hash) == _i);
     ck_assert(secret_check(span_make(longest, sizeof(longest)), span_of(hash)));
     longest[sizeof(longest) - 1] = 'y';
     ck_assert(!secret_check(span_make(longest, sizeof(longest)), span_of(hash)));
@@ -106,6 +107,24 @@ START_TEST(proven_pairs)
         proven_add(p, (struct proven_mark){{m.half[0], m.half[1] + 1 + i}});
     ck_assert(!proven_has(p, m));
     ck_assert(proven_has(p, (struct proven_mark){{m.half[0], m.half[1] + PROVEN_WAYS}}));
+    mem_free(p);
+}
+END_TEST
+
+START_TEST(all_users_stay_proven)
+{
+    struct proven *p = mem_alloc(sizeof(*p));
+    unsigned known = 0;
+
+    proven_init(p);
+    for (uint32_t i = 0; i < 2 * 10000; i++) {
+        uint32_t user = i % 10000;
+        struct proven_mark m = proven_mark(p, span_make(&user, sizeof(user)), SPAN("b"), SPAN("h"));
+
+        known += proven_has(p, m);
+        proven_add(p, m);
+    }
+    ck_assert_uint_eq(known, 10000);
     mem_free(p);
 }
 END_TEST
@@ -305,6 +324,83 @@ START_TEST(equal_checks_share_one_outcome)
 }
 END_TEST
 
+static void hold_the_slow_threads(struct guard *g, struct crowd *c)
+{
+    for (unsigned i = 0; i < guard_threads(); i++)
+        ck_assert(ask(g, c));
+    pthread_mutex_lock(&c->lock);
+    while (c->came_back < guard_threads())
+        pthread_cond_wait(&c->came, &c->lock);
+    pthread_mutex_unlock(&c->lock);
+}
+
+static void let_come_back(struct crowd *c, unsigned count)
+{
+    pthread_mutex_lock(&c->lock);
+    c->hold = false;
+    pthread_cond_broadcast(&c->go);
+    while (c->done < count)
+        pthread_cond_wait(&c->came, &c->lock);
+    pthread_mutex_unlock(&c->lock);
+}
+
+#define CROWD {PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, PTHREAD_COND_INITIALIZER, 0, 0, 0, 0, true}
+
+/* The wrong one is asked first, but then waits among the slow ones, as an unknown name does. */
+START_TEST(random_passwords_pass_the_slow_ones)
+{
+    struct crowd slow = CROWD, quick = CROWD;
+    struct guard *g;
+    struct err e;
+    struct guard_stats stats;
+
+    ck_assert_int_eq(guard_new(&g, &e), 0);
+    hold_the_slow_threads(g, &slow);
+    for (unsigned i = 0; i < 2; i++) {
+        struct secret *s = check_of(SPAN("web"), i == 0 ? SPAN("wrong") : SPAN("right"), SPAN("1"));
+
+        ck_assert(secret_hash(SPAN("right"), true, s->hash));
+        s->owner = &quick;
+        ck_assert(guard_ask(g, s));
+    }
+    let_come_back(&quick, 1);
+    guard_stats(g, &stats);
+    ck_assert_uint_eq(stats.right, 1);
+    ck_assert_uint_eq(stats.waiting, 1);
+    let_come_back(&slow, guard_threads());
+    let_come_back(&quick, 2);
+    ck_assert_uint_eq(quick.right, 1);
+    guard_free(g);
+}
+END_TEST
+
+START_TEST(a_fleet_behind_one_address_is_not_accused_of_guessing)
+{
+    struct crowd c = CROWD;
+    struct guard *g;
+    struct err e;
+    enum guard_answer answer = GUARD_TAKEN;
+    uint32_t taken = 0;
+
+    ck_assert_int_eq(guard_new(&g, &e), 0);
+    hold_the_slow_threads(g, &c);
+    for (; answer == GUARD_TAKEN; taken += answer == GUARD_TAKEN) {
+        struct secret *s = check_of(span_make(&taken, sizeof(taken)), SPAN("U*U"), SPAN("1"));
+
+        s->owner = &c;
+        answer = guard_admit(g, s);
+        if (answer == GUARD_TAKEN)
+            ck_assert(guard_ask(g, s));
+        else
+            secret_free(s);
+    }
+    ck_assert_int_eq(answer, GUARD_FULL);
+    let_come_back(&c, guard_threads() + taken);
+    ck_assert_uint_eq(c.right, taken);
+    guard_free(g);
+}
+END_TEST
+
 /* A stop does not wait until all that waits was worked off: it is given back, and no more is taken.
  */
 START_TEST(an_ending_guard)
@@ -378,11 +474,14 @@ int main(void)
     tcase_set_timeout(tc, 60);
     tcase_add_loop_test(tc, basic, 0, CP_COUNT(headers));
     tcase_add_loop_test(tc, check_of_hashes, 0, CP_COUNT(hashes));
-    tcase_add_test(tc, a_hash_of_our_own);
+    tcase_add_loop_test(tc, a_hash_of_our_own, 0, 2);
     tcase_add_test(tc, proven_pairs);
     tcase_add_test(tc, throttle_at_its_limit);
     tcase_add_test(tc, a_full_guard);
     tcase_add_loop_test(tc, equal_checks_share_one_outcome, 0, 2);
+    tcase_add_test(tc, all_users_stay_proven);
+    tcase_add_test(tc, random_passwords_pass_the_slow_ones);
+    tcase_add_test(tc, a_fleet_behind_one_address_is_not_accused_of_guessing);
     tcase_add_test(tc, an_ending_guard);
     tcase_add_test(tc, tries_of_names_and_addresses);
     tcase_add_test(tc, nothing_said_is_refused);
