@@ -2,6 +2,7 @@
 #include "cli/common/client.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/proto/url.h"
@@ -17,6 +18,9 @@
 
 #define REDIRECTS_MAX 10
 #define SYNC_EACH_S   30
+#define PAUSES_MAX    30  /* of one request */
+#define PAUSE_MAX_S   60  /* a longer Retry-After is taken as a refusal */
+#define SPREAD_MS     250 /* so that a fleet does not come back all at once */
 #define UNCERTAIN     "; the change may have been made: look before you repeat it"
 
 void client_start_clock(struct client *c, int64_t timeout_ns)
@@ -254,16 +258,34 @@ static void judge_refusal(int status, struct span reason, struct fail *f)
     }
 }
 
-/* The member is well, and the others would say the same. */
-static bool is_refusal_of_all(const struct http_reply *reply)
+static uint64_t error_code(const struct http_reply *reply)
 {
-    json_t *root = reply->status == 503 || reply->status == 507
-                       ? json_loadb(reply->body.ptr, reply->body.len, 0, NULL)
-                       : NULL;
+    json_t *root = json_loadb(reply->body.ptr, reply->body.len, 0, NULL);
     uint64_t code = node_number(root, "errorCode");
 
     json_decref(root);
+    return code;
+}
+
+/* The member is well, and the others would say the same. */
+static bool is_refusal_of_all(const struct http_reply *reply)
+{
+    uint64_t code = reply->status == 503 || reply->status == 507 ? error_code(reply) : 0;
+
     return code == V2_NOT_SUPPORTED || code == V2_NO_MEMORY;
+}
+
+/* The pause after which the server wants the request again, or 0. A process that keeps running has
+ * its own ways to go on, such as reading in place of watching. It waits only to sign in. */
+static uint64_t asked_pause_ms(const struct client *c, const struct http_reply *reply)
+{
+    uint64_t pause_s;
+
+    if ((reply->status != 429 && reply->status != 503) || is_refusal_of_all(reply) ||
+        !num_u64(buf_as_span(&reply->retry_after), &pause_s) || pause_s > PAUSE_MAX_S ||
+        (c->is_lasting && error_code(reply) != V2_UNAUTHORIZED))
+        return 0;
+    return pause_s * 1000 + 1 + rand_u64() % SPREAD_MS;
 }
 
 static int refuse_server_error(const struct endpoint *to, const struct http_reply *reply,
@@ -403,8 +425,9 @@ static bool deserves_new_connection(const struct client *c, const struct client_
     return f->stale && !is_change(r) && (c->is_lasting || c->is_patient || r->wait);
 }
 
-int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
-              struct fail *f)
+/* Sets `pause_ms` if a server wants the request again after that time. */
+static int ask_in_turn(struct client *c, const struct client_request *r, struct http_reply *out,
+                       uint64_t *pause_ms, struct fail *f)
 {
     struct fail all = {.connection = true, .cause = FAIL_SILENT};
     size_t count = c->endpoints.count, turns = count, failures = 0;
@@ -415,7 +438,11 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
         size_t at = (c->pinned + i) % count;
 
         fail_clear(f);
-        if (ask_endpoint(c, &c->endpoints.items[at], r, out, f) == 0) {
+
+        int rc = ask_endpoint(c, &c->endpoints.items[at], r, out, f);
+
+        *pause_ms = num_max(rc == 0 ? 0 : *pause_ms, asked_pause_ms(c, out));
+        if (rc == 0) {
             c->pinned = at;
             fail_fini(&all);
             return take_response(c, out, f);
@@ -444,6 +471,26 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
     fail_fini(f);
     *f = all;
     return ERR_NET;
+}
+
+int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
+              struct fail *f)
+{
+    for (unsigned pauses = 0;; pauses++) {
+        uint64_t pause_ms = 0;
+        int rc = ask_in_turn(c, r, out, &pause_ms, f);
+        bool can_repeat = !(is_change(r) && f->sent) && !f->final && !f->begun;
+
+        if (pause_ms == 0 || !can_repeat || pauses == PAUSES_MAX ||
+            clock_mono_ns(&clock_system) + pause_ms * NS_PER_MS >= deadline_ns(c))
+            return rc;
+        if (!http_pause(c->http, (int)pause_ms)) {
+            fail_clear(f);
+            buf_lit(&f->text, "context canceled");
+            f->cause = FAIL_WOKEN;
+            return ERR_NET;
+        }
+    }
 }
 
 static int list_client_urls(struct client *c, struct endpoints *found, struct fail *f)

@@ -60,7 +60,7 @@ bool client_reload_password(struct client *c);
 
 /* 0 with OUT filled (any status but 5xx), or ERR_NET with F set (cleared first). What is no GET is
  * sent a second time only where the first cannot have had an effect; a message says so when that is
- * not known. */
+ * not known. After Retry-After it waits and asks again, while it has time. */
 int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
               struct fail *f) CP_MUST_CHECK;
 

@@ -96,6 +96,23 @@ def busy_member_is_asked_again():
         assert status == 0 and content(m.dest) == {"a": b"1", "b": b"1"}, text
 
 
+def client_waits_when_the_server_says_retry_after():
+    body = b'{"errorCode":110,"message":"The request requires user authentication","cause":"try again in a second"}'
+    with Machine() as m:
+        m.store("1")
+        for status in 503, 429:
+            refusal = b"HTTP/1.1 %d x\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (status, len(body), body)
+            with Relay(m.address, lambda data, refusal=refusal: refusal if relay.accepted == 1 else data) as relay:
+                assert copse("--endpoints", relay.url, "--no-sync", "set", "/k", "v") == (0, "v\n") and relay.count("PUT") == 2
+            with Relay(m.address, lambda data, refusal=refusal: refusal) as relay:
+                code, text = copse("--total-timeout", "1s", "--endpoints", relay.url, "--no-sync", "set", "/k", "v")
+                assert code != 0 and relay.count("PUT") <= 1, text
+            with Relay(m.address, lambda data, refusal=refusal: refusal if relay.accepted == 1 else data) as relay, \
+                 Background(m.ctl_words("--endpoints", relay.url, "pull", "--watch", "/web", "dest"), cwd=m.home) as pull:
+                arrives(m, str(status))
+                assert "try again" not in pull.text(), pull.text()
+
+
 def refusal_that_comes_just_before_a_write():
     """strace holds each write back, so the server's reset arrives while libcurl is about to write."""
     slowly = "strace", "-e", "trace=sendto", "-e", "inject=sendto:delay_enter=300000"
@@ -178,7 +195,8 @@ def given_endpoint_is_used_if_the_advertised_one_is_out_of_reach():
         assert content(m.dest) == {"a": b"2"} and m.get("/web/a") == "1"
 
 
-TESTS = [running_clients_learn_of_new_members, unreachable_server_is_named_once_with_advice,
+TESTS = [running_clients_learn_of_new_members, client_waits_when_the_server_says_retry_after,
+         unreachable_server_is_named_once_with_advice,
          firewall_forgets_the_connections, watch_and_reports_leave_a_frozen_member, pulse_is_announced_and_sent,
          read_leaves_a_dead_connection_although_the_server_answers, content_type_with_a_charset, silent_server_is_status_2,
          given_endpoint_is_used_if_the_advertised_one_is_out_of_reach, busy_member_is_asked_again, refusal_that_comes_just_before_a_write]
