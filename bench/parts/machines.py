@@ -1,7 +1,9 @@
 """Simulated machines. Each makes the requests of `pull --watch --report`, on the same two connections."""
 import collections
 import contextlib
+import heapq
 import json
+import random
 import re
 import select
 import socket
@@ -13,19 +15,21 @@ from typing import Generator, Iterable
 REPORT_TTL_S = 10 * 365 * 86400
 PATIENCE_S = 60
 
-# A task yields the socket and the event that it waits for.
-Task = Generator[tuple[socket.socket, int], None, None]
+# A task yields the socket and the event that it waits for, or the seconds that it sleeps.
+Task = Generator[tuple[socket.socket, int] | float, None, None]
 
 
 class Connection:
     def __init__(self, source: str, port: int, tls: ssl.SSLContext | None, headers: str) -> None:
         self.socket, self.tls, self.headers, self.received = socket.socket(), tls, headers, b""
-        self.port, self.is_chunked = port, False
-        self.socket.setblocking(False)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.socket.bind((source, 0))
+        self.source, self.port, self.is_chunked = source, port, False
 
     def open(self) -> Task:
+        self.socket.close()
+        self.socket = socket.socket()
+        self.socket.setblocking(False)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.socket.bind((self.source, 0))
         self.socket.connect_ex(("127.0.0.1", self.port))
         yield self.socket, select.EPOLLOUT
         if self.tls:
@@ -54,16 +58,20 @@ class Connection:
 
     def ask(self, head: str) -> Task:
         """Leaves the body in self.received; of a chunked one, what has come so far."""
-        self.received = b""
-        self.socket.sendall(f"{head}\r\nHost: copse\r\n{self.headers}\r\n".encode())
-        yield self.socket, select.EPOLLIN
-        while b"\r\n\r\n" not in self.received:
-            yield from self.receive()
-        answer, _, self.received = self.received.partition(b"\r\n\r\n")
-        length = re.search(rb"Content-Length: (\d+)", answer)
-        self.is_chunked = length is None
-        while length and len(self.received) < int(length[1]):
-            yield from self.receive()
+        while True:
+            self.received = b""
+            self.socket.sendall(f"{head}\r\nHost: copse\r\n{self.headers}\r\n".encode())
+            yield self.socket, select.EPOLLIN
+            while b"\r\n\r\n" not in self.received:
+                yield from self.receive()
+            answer, _, self.received = self.received.partition(b"\r\n\r\n")
+            length = re.search(rb"Content-Length: (\d+)", answer)
+            self.is_chunked = length is None
+            while length and len(self.received) < int(length[1]):
+                yield from self.receive()
+            if b"Retry-After" not in answer or b'"errorCode":110' not in self.received:  # pull waits only to sign in
+                break
+            yield random.uniform(1, 1.25)
         if not answer.startswith(b"HTTP/1.1 20"):
             raise ConnectionError(f"{head[:16]}: {answer[9:12]!r} {self.received[:100]!r}")
 
@@ -73,6 +81,7 @@ class Machine:
         source = f"127.1.{number // 250}.{number % 250 + 1}"  # one address would run out of ports
         self.watch, self.requests = (Connection(source, port, tls, headers) for _ in range(2))
         self.key, self.index = f"/status/web/m{number}", 0
+        self.inputs = f"/v2/watch?tree=/web/&key=/hosts/m{number}&hidden"
 
     def put(self, **fields: object) -> Task:
         condition = {"prevIndex": str(self.index)} if self.index else {"prevExist": "false"}
@@ -83,17 +92,30 @@ class Machine:
     def start(self, report: str) -> Task:
         yield from self.requests.open()
         yield from self.put(value=report)
+        yield from self.open_watch()
+
+    def open_watch(self) -> Task:
         yield from self.watch.open()
-        yield from self.watch.ask(f"GET /v2/watch?tree=/web/&hidden&pulse&since=now&trial={self.key} HTTP/1.1")
+        yield from self.watch.ask(f"GET {self.inputs}&pulse&since=now&trial={self.key} HTTP/1.1")
+
+    def read(self) -> Task:
+        yield from self.requests.ask(f"GET {self.inputs}&quorum=true&value64=true&timeout=0 HTTP/1.1")
+        yield from self.requests.read_past(b'"action":"sync"')
+        if self.requests.is_chunked:
+            yield from self.requests.read_past(b"\r\n0\r\n\r\n")
+
+    def come_back(self) -> Task:
+        """After its connections are lost."""
+        yield random.random()
+        yield from self.open_watch()
+        yield from self.requests.open()
+        yield from self.read()
+        yield from self.heartbeat()
 
     def round(self, mark: bytes, report: str) -> Task:
         """MARK is in the value of the push's last key."""
         yield from self.watch.read_past(mark)
-        yield from self.requests.ask("GET /v2/keys/web/?recursive=true&sorted=true&hidden&quorum=true HTTP/1.1\r\n"
-                                     'If-None-Match: "18446744073709551615"')
-        yield from self.requests.read_past(mark)
-        if self.requests.is_chunked:
-            yield from self.requests.read_past(b"\r\n0\r\n\r\n")
+        yield from self.read()
         yield from self.put(value=report)
 
     def heartbeat(self) -> Task:
@@ -101,28 +123,36 @@ class Machine:
 
 
 class Tasks:
-    """Runs tasks side by side, and counts their errors. None tries again."""
+    """Runs tasks side by side, and counts their errors. None tries again after one."""
 
     def __init__(self) -> None:
         self.poll = select.epoll()
         self.waiting: dict[int, Task] = {}
+        self.sleeping: list[tuple[float, int, Task]] = []  # a heap
         self.errors: collections.Counter[str] = collections.Counter()
 
     def advance(self, task: Task) -> None:
         try:
-            s, event = next(task)
+            awaited = next(task)
         except StopIteration:
             return
         except OSError as e:
             self.errors[str(e)] += 1
             return
-        self.waiting[s.fileno()] = task
-        self.poll.register(s, event)
+        if isinstance(awaited, float):
+            heapq.heappush(self.sleeping, (time.monotonic() + awaited, id(task), task))
+            return
+        self.waiting[awaited[0].fileno()] = task
+        self.poll.register(*awaited)
 
     def step(self, seconds: float) -> None:
+        if self.sleeping:
+            seconds = min(seconds, max(0, self.sleeping[0][0] - time.monotonic()))
         for fd, _ in self.poll.poll(seconds):
             self.poll.unregister(fd)
             self.advance(self.waiting.pop(fd))
+        if self.sleeping and self.sleeping[0][0] <= time.monotonic():
+            self.advance(heapq.heappop(self.sleeping)[2])
 
     def begin(self, tasks: Iterable[Task], gap_s: float = 0) -> None:
         due = time.monotonic()
@@ -134,7 +164,7 @@ class Tasks:
 
     def finish(self) -> None:
         end = time.monotonic() + PATIENCE_S
-        while self.waiting and time.monotonic() < end:
+        while (self.waiting or self.sleeping) and time.monotonic() < end:
             self.step(1)
-        if self.waiting or self.errors:
-            raise ConnectionError(f"{len(self.waiting)} without an answer, {self.errors.total()} refused: {self.errors.most_common(3)}")
+        if self.waiting or self.sleeping or self.errors:
+            raise ConnectionError(f"{len(self.waiting) + len(self.sleeping)} without an answer, {self.errors.total()} refused: {self.errors.most_common(3)}")
