@@ -73,16 +73,6 @@ bool api_refuse_long_key(const struct api_call *call, struct api_result *out)
     return true;
 }
 
-/* Other methods are asked for first by browsers, and --cors answers that. */
-bool api_refuse_foreign(const struct api_call *call, struct api_result *out)
-{
-    bool refused = call->rq->foreign && call->rq->method == V2_M_POST;
-    if (refused)
-        api_message(&out->reply, 403,
-                    SPAN("a web page of another origin may not write here: allow it with --cors"));
-    return refused;
-}
-
 bool api_refuse_loading(const struct api_call *call, struct api_result *out)
 {
     (void)view_version(call->view); /* the engine's answer holds only for an earlier pin */

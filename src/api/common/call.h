@@ -67,8 +67,6 @@ bool api_is_clean_path(struct span path);
 
 /* These return true if they have refused the request. */
 bool api_refuse_long_key(const struct api_call *call, struct api_result *out);
-/* A POST from a page of another site. */
-bool api_refuse_foreign(const struct api_call *call, struct api_result *out);
 /* The view has no tree, because the member is replacing it by a snapshot. */
 bool api_refuse_loading(const struct api_call *call, struct api_result *out);
 
