@@ -7,6 +7,7 @@ function __copse_complete
     set -l option (string match -r -- '^-[^=]*=' "$word")
     set -l typed (string replace -r -- '^-[^=]*=' '' "$word")
     set -l offers $lines[2..]
+    test "$lines[1]" = words; or set offers (string match -- '/*' $offers) # without the prompt for a password
     switch "$lines[1]"
         case directories
             set offers (__fish_complete_directories "$typed")

@@ -51,6 +51,7 @@ ASK lock /k -- cops|e
 ASK lock /k -- cat sett|ings.yaml
 ASK lock /k -- cat --tt|
 copse --endpoints DEAD get /d|
+copse --endpoints DEAD -u ann get Pass|
 copse --ca-file sett|ings.yaml
 copse init st|ate/
 copse dump st|ate/
