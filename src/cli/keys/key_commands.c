@@ -336,7 +336,12 @@ static int take_names(struct session *s, const struct opts *o, struct http_reply
         print_some(&text, &printed);
         if (!opts_get(s->global, "total-timeout")->set)
             session_start_clock(s);
-        rc = http_read_line(reply, s->client.deadline_ns, &piece, f);
+        if (client_has_time(&s->client)) {
+            rc = http_read_line(reply, s->client.deadline_ns, &piece, f);
+        } else {
+            buf_lit(&f->text, "context deadline exceeded");
+            rc = ERR_NET;
+        }
         if (rc == 0)
             listed_names_take(&names, piece, &text);
         else

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """`ls` asks only for names, and prints them while they come."""
+import contextlib
 import json
 import socket
 import subprocess
@@ -37,11 +38,11 @@ def the_first_release_is_listed():
         lists_all(old)
 
 
-def listing(script):
+def listing(script, *options):
     """Runs `ls`, and calls SCRIPT with the process and a function that sends it a chunk. Returns the status and the output."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(PATIENCE_S)
-        words = [Member.program, *PATIENT, "--no-sync", "--endpoints", "127.0.0.1:%d" % listener.getsockname()[1], "ls"]
+        words = [Member.program, *PATIENT, *options, "--no-sync", "--endpoints", "127.0.0.1:%d" % listener.getsockname()[1], "ls"]
         with subprocess.Popen(words, env=environment(), stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as ls:
             with listener.accept()[0] as s:
                 s.settimeout(PATIENCE_S)
@@ -67,6 +68,16 @@ def a_list_that_breaks_off_is_an_error():
         assert (status, out) == (4, b"/first\n") and b"the list of names is incomplete" in errors, (status, out, errors)
 
 
+def a_time_limit_ends_an_endless_list():
+    def script(_, send):
+        with contextlib.suppress(ConnectionError):
+            send(BEGIN)
+            while True:
+                send(b" " * 65536)
+    status, _, errors = listing(script, "--total-timeout", "3s")
+    assert status == 4 and b"deadline exceeded" in errors, errors
+
+
 def a_slow_reader_does_not_hold_the_server_up():
     """Nobody reads the output until the server has sent more than all buffers between them hold."""
     name = b"/" + b"x" * 1000
@@ -76,4 +87,4 @@ def a_slow_reader_does_not_hold_the_server_up():
 
 if __name__ == "__main__":
     sys.exit(run([only_names_are_asked_for, etcd_sends_values_too, the_first_release_is_listed, names_are_printed_while_they_come,
-                  a_list_that_breaks_off_is_an_error, a_slow_reader_does_not_hold_the_server_up], sys.argv[1:]))
+                  a_list_that_breaks_off_is_an_error, a_time_limit_ends_an_endless_list, a_slow_reader_does_not_hold_the_server_up], sys.argv[1:]))
