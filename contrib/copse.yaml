@@ -88,9 +88,6 @@
 # comma-separated Host names accepted without TLS, * for all
 #host-whitelist: "*"
 
-# let libmicrohttpd parse every request, and not only unusual ones; slower
-#libmicrohttpd-only: false
-
 # server certificate for https client URLs, PEM, with intermediate certificates
 #cert-file: ""
 

@@ -130,10 +130,6 @@ AC_DEFUN([COPSE_LIBRARIES], [
   COPSE_LIBRARY([GNUTLS], [gnutls >= 3.7], [libgnutls28-dev])
   COPSE_LIBRARY([CRYPT], [libxcrypt >= 4.4], [libcrypt-dev])
   COPSE_LIBRARY([YAML], [yaml-0.1 >= 0.2], [libyaml-dev])
-  PKG_CHECK_MODULES([URING], [liburing >= 2.2],
-    [AC_DEFINE([HAVE_LIBURING], [1], [Many sockets may be read and written with one system call.])
-      AC_DEFINE_UNQUOTED([LIBURING_VERSION], ["`$PKG_CONFIG --modversion liburing`"], [The library does not tell it.])],
-    [AC_MSG_WARN([without liburing (Debian: liburing-dev), requests take half as much time again])])
   AC_ARG_ENABLE([unit-tests], [AS_HELP_STRING([--enable-unit-tests],
     [stop when the library of the unit tests is missing (default: leave them out then)])],
     [], [enable_unit_tests=auto])

@@ -10,7 +10,7 @@ SERVER_ARCHIVES = src/libserver.a src/libnet.a $(API_ARCHIVES)
 # The table of all commands in cli calls deliver, and deliver calls what the commands share in cli.
 CLI_ARCHIVES = src/libcli.a src/libdeliver.a src/libcli.a $(CLUSTER_ARCHIVES)
 # A program gets only those that it calls.
-LIBS = @LIBS@ -Wl,--as-needed $(MHD_LIBS) $(URING_LIBS) $(RAFT_LIBS) $(JANSSON_LIBS) $(CURL_LIBS) $(GNUTLS_LIBS) $(YAML_LIBS) $(CRYPT_LIBS)
+LIBS = @LIBS@ -Wl,--as-needed $(MHD_LIBS) $(RAFT_LIBS) $(JANSSON_LIBS) $(CURL_LIBS) $(GNUTLS_LIBS) $(YAML_LIBS) $(CRYPT_LIBS)
 
 bin_PROGRAMS += src/copse
 src_copse_SOURCES = src/main.c

@@ -8,7 +8,7 @@
  * must come in one piece.
  */
 #define _GNU_SOURCE
-#include "net/httpd/socket_batch.h"
+#include "../load/socket_calls.h"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -31,17 +31,17 @@ static char chunk[1024];
 static size_t chunk_bytes;
 static pthread_barrier_t barrier; /* before and after each event */
 
-static void write_share(struct socket_batch *sockets, int thread)
+static void write_share(int thread)
 {
-    struct socket_call calls[SOCKET_BATCH_MAX];
+    struct socket_call calls[SOCKET_CALLS_MAX];
     unsigned n = 0;
 
     pthread_barrier_wait(&barrier);
     for (int i = thread; i < n_streams; i += n_threads) {
         calls[n++] = (struct socket_call){
             .fd = streams[i], .sends = true, .bytes = chunk, .len = chunk_bytes};
-        if (n == SOCKET_BATCH_MAX || i + n_threads >= n_streams) {
-            socket_batch_run(sockets, calls, n);
+        if (n == SOCKET_CALLS_MAX || i + n_threads >= n_streams) {
+            socket_calls_run(calls, n);
             n = 0;
         }
     }
@@ -50,10 +50,9 @@ static void write_share(struct socket_batch *sockets, int thread)
 
 static void *help(void *thread)
 {
-    struct socket_batch *sockets = socket_batch_new();
 
     for (;;)
-        write_share(sockets, (int)(intptr_t)thread);
+        write_share((int)(intptr_t)thread);
     return NULL;
 }
 
@@ -65,7 +64,7 @@ static void forget(int fd)
     close(fd);
 }
 
-static void serve(struct socket_batch *sockets, int fd)
+static void serve(int fd)
 {
     static unsigned long index;
     char request[4096], event[512];
@@ -91,7 +90,7 @@ static void serve(struct socket_batch *sockets, int fd)
                      "{\"action\":\"set\",\"node\":" NODE ",\"prevNode\":" NODE "}\n", value, index,
                      index, value, index - 1, index - 1);
         chunk_bytes = (size_t)snprintf(chunk, sizeof(chunk), "%zx\r\n%s\r\n", (size_t)n, event);
-        write_share(sockets, 0);
+        write_share(0);
     }
     send(fd, reply, sizeof(reply) - 1, MSG_NOSIGNAL);
 }
@@ -101,7 +100,6 @@ int main(int argc, char **argv)
     int on = 1, listener = socket(AF_INET, SOCK_STREAM, 0), ep = epoll_create1(0);
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     struct epoll_event e = {.events = EPOLLIN, .data.fd = listener};
-    struct socket_batch *sockets = socket_batch_new();
     pthread_t thread;
 
     if (argc == 4 && strcmp(argv[2], "-t") == 0)
@@ -126,7 +124,7 @@ int main(int argc, char **argv)
         if (epoll_wait(ep, &e, 1, -1) < 1)
             continue;
         if (e.data.fd != listener)
-            serve(sockets, e.data.fd);
+            serve(e.data.fd);
         else if ((e.data.fd = accept(listener, NULL, NULL)) >= 0)
             epoll_ctl(ep, EPOLL_CTL_ADD, e.data.fd, &e);
     }

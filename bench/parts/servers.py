@@ -5,10 +5,6 @@ HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 SRC2 = "127.0.0.2"            # source address of load, away from server ports
 NOW = time.monotonic
 LIBC = ctypes.CDLL(None)
-COPSE = os.path.join(os.path.dirname(HERE), "src")
-SOCKETS = ["-I" + COPSE] + [os.path.join(COPSE, name) for name in ("net/httpd/socket_batch.c", "base/mem.c", "base/check.c")]
-if shutil.which("pkg-config") and subprocess.run(["pkg-config", "--exists", "liburing"]).returncode == 0:
-    SOCKETS += ["-DHAVE_LIBURING", "-luring"]
 
 
 def say(*a):
@@ -30,11 +26,11 @@ class NoStart(NA):
 class Tools:
     """Compiles the C programs on first use."""
     SRC = {
-        "hload": ("load/hload.c", SOCKETS),
-        "watch": ("load/watch.c", SOCKETS),
+        "hload": ("load/hload.c", []),
+        "watch": ("load/watch.c", []),
         "mhd_fixed": ("limits/mhd_fixed.c", ["-lmicrohttpd", "-lpthread"]),
         "epoll_fixed": ("limits/epoll_fixed.c", ["-lpthread"]),
-        "fan_fixed": ("limits/fan_fixed.c", SOCKETS + ["-lpthread"]),
+        "fan_fixed": ("limits/fan_fixed.c", ["-lpthread"]),
         "disk": ("limits/disk.c", []),
     }
 

@@ -15,8 +15,3 @@ struct authorities {
 struct authorities authorities_find(void);
 /* Appends the variables that are set, for the message about an unknown authority. */
 void authorities_explain(struct buf *out);
-
-static inline const char *authorities_file(void)
-{
-    return authorities_find().file;
-}

@@ -59,6 +59,7 @@ void memory_budget_measured(struct memory_budget *budget, uint64_t resident_byte
     uint64_t ceiling_bytes = memory_ceiling(budget);
     uint64_t usual_bytes = memory_data_limit(budget->limit_bytes);
     bool lowered = atomic_load(&budget->data_limit_bytes) < usual_bytes;
+    resident_bytes += atomic_load(&budget->promised_bytes);
     if (resident_bytes < ceiling_bytes / 100 * RELIEVED_PERCENT)
         atomic_store(&budget->data_limit_bytes, usual_bytes);
     else if (resident_bytes > ceiling_bytes / 100 * CROWDED_PERCENT && !lowered)

@@ -20,15 +20,16 @@
 
 /* The value is the divisor of the spare memory. */
 enum memory_share {
-    SHARE_BODIES = 6,     /* of requests and responses */
-    SHARE_EVENTS = 10,    /* kept for waitIndex */
-    SHARE_LOG = 10,       /* entries between two snapshots; three times as much may be cached */
-    SHARE_PINNED = 8,     /* old versions, beyond the data limit */
-    SHARE_HELD = 4,       /* struct memory_hold */
-    SHARE_WATCHERS = 16,  /* events queued for watchers that do not read */
-    SHARE_LISTINGS = 16,  /* the cache of rendered listings */
-    SHARE_PEER = 16,      /* one queue of frames */
-    SHARE_UNAPPLIED = 48, /* entries on their way, each of which is copied several times */
+    SHARE_CONNECTIONS = 2, /* of clients */
+    SHARE_BODIES = 6,      /* of requests and responses */
+    SHARE_EVENTS = 10,     /* kept for waitIndex */
+    SHARE_LOG = 10,        /* entries between two snapshots; three times as much may be cached */
+    SHARE_PINNED = 8,      /* old versions, beyond the data limit */
+    SHARE_HELD = 4,        /* struct memory_hold */
+    SHARE_WATCHERS = 16,   /* events queued for watchers that do not read */
+    SHARE_LISTINGS = 16,   /* the cache of rendered listings */
+    SHARE_PEER = 16,       /* one queue of frames */
+    SHARE_UNAPPLIED = 48,  /* entries on their way, each of which is copied several times */
 };
 
 struct memory_budget {
@@ -36,6 +37,7 @@ struct memory_budget {
     _Atomic uint64_t spare_bytes; /* the engine writes */
     atomic_bool wants_pins_back;  /* the engine writes */
     atomic_size_t held_bytes;     /* by all of struct memory_hold */
+    atomic_size_t promised_bytes; /* buffers of connections that are not resident yet */
     /* memory_budget_measured writes: */
     _Atomic uint64_t
         data_limit_bytes; /* memory_data_limit(), or less if the process is too large */
@@ -43,7 +45,7 @@ struct memory_budget {
 };
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes);
-/* One thread, now and then. The shares know nothing of connections, or of holes in the heap, which
+/* One thread, now and then. The shares know nothing of each other, or of holes in the heap, which
  * add up to a third to small keys. So near the limit, the present data becomes the data limit: what
  * is deleted can still be written again. Above the ceiling nothing may grow. */
 void memory_budget_measured(struct memory_budget *budget, uint64_t resident_bytes,

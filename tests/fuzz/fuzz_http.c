@@ -9,8 +9,7 @@
  *
  * Whatever comes: all that is sent back is HTTP, each plain request in front of anything else is
  * answered once and in order, other connections are served meanwhile, and in the end nothing is
- * left. The same bytes on a connection that libmicrohttpd has from the start get the same answers,
- * as far as that does not depend on which of several connections is served first. */
+ * left. */
 #include "fuzz.h"
 #include "http_engine.h"
 #include "http_oracle.h"
@@ -35,8 +34,6 @@
 #define TICK_NS    (NS_PER_S * 10)
 #define HEAD_BYTES LIMIT_HEAD_BYTES_MIN
 #define PROBE_TEXT "GET /version HTTP/1.1\r\nHost: probe\r\n\r\n"
-/* A name that is not plain (net/httpd/plain_head.h): libmicrohttpd keeps the connection. */
-#define UNUSUAL_TEXT "GET /version HTTP/1.1\r\nHost: h\r\nNot_plain: 1\r\n\r\n"
 
 struct client {
     int fd;             /* -1: none */
@@ -55,8 +52,6 @@ struct scene {
     struct sockaddr_in at;
     struct client clients[CLIENTS + 1];
     bool closed_down;
-    bool library; /* the connections are libmicrohttpd's */
-    bool alone;   /* nothing but the bytes of one client so far */
 };
 
 /* -- connections -- */
@@ -260,11 +255,8 @@ static void say(struct scene *s, struct span piece)
 {
     struct client *c = client_named(s, piece, 0);
 
-    if (!c->opened) {
+    if (!c->opened)
         client_open(s, c);
-        if (s->library)
-            ask(s, c, SPAN(UNUSUAL_TEXT));
-    }
     client_send(c, span_from(piece, piece.len > 0 ? 1 : 0));
 }
 
@@ -283,8 +275,6 @@ static void close_down(struct scene *s)
 
 static void play(struct scene *s, struct span piece)
 {
-    s->alone = s->alone && client_named(s, piece, 0) == s->clients &&
-               strchr("SXHRBTD", piece.len > 0 ? piece.ptr[0] : 'R') == NULL;
     switch (piece.len > 0 ? piece.ptr[0] : 'R') {
     case 'S':
         client_shut(client_named(s, piece, 1));
@@ -341,12 +331,12 @@ static void finish(struct scene *s)
     close_down(s);
 }
 
-static void scene_begin(struct scene *s, bool library)
+static void scene_begin(struct scene *s)
 {
     struct err e = {0};
     socklen_t len = sizeof(s->at);
 
-    *s = (struct scene){.listen_fd = -1, .library = library, .alone = true};
+    *s = (struct scene){.listen_fd = -1};
     for (unsigned i = 0; i <= CLIENTS; i++)
         s->clients[i].fd = -1;
     CP_ASSERT(listen_open(&(struct listen_at){"127.0.0.1", "0", "listen-client-urls", false},
@@ -368,39 +358,13 @@ static void scene_begin(struct scene *s, bool library)
     client_open(s, &s->clients[PROBE]);
 }
 
-/* Figures of the process or of its requests: no two runs have the same. */
-static bool tells_figures(struct span request)
-{
-    return span_starts(request, SPAN("GET /metrics")) || span_starts(request, SPAN("GET /debug")) ||
-           span_starts(request, SPAN("GET /v2/stats"));
-}
-
-/* What the plain requests of C were answered. */
-static void add_answers(const struct client *c, struct buf *out)
-{
-    struct span sent = buf_as_span(&c->sent), got = buf_as_span(&c->got);
-    struct plain_request rq;
-    struct answer a;
-
-    for (; plain_request(sent, &rq); sent = span_from(sent, rq.bytes)) {
-        if (got.len == 0 || answer_read(got, rq.head, c->ended, &a) != ANSWER_WHOLE)
-            return;
-        if (!tells_figures(sent))
-            answer_add_text(got, &a, out);
-        got = span_from(got, a.bytes);
-    }
-}
-
-/* ANSWERS: those that any run must give. */
-static void scene_end(struct scene *s, struct buf *answers)
+static void scene_end(struct scene *s)
 {
     for (unsigned i = 0; i <= CLIENTS; i++) {
         struct client *c = &s->clients[i];
 
         UNTIL(s, c->ended || !c->opened);
         CP_ASSERT(is_answered(c) || c->lossy || i == PROBE);
-        if (s->alone && !c->lossy && i == 0)
-            add_answers(c, answers);
         client_close(c);
         buf_fini(&c->sent);
         buf_fini(&c->got);
@@ -408,12 +372,13 @@ static void scene_end(struct scene *s, struct buf *answers)
     http_engine_fini(&s->engine);
 }
 
-static void run(struct span rest, bool library, struct buf *answers)
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 {
-    struct span piece;
+    struct span rest = span_make(bytes, n), piece;
     struct scene s;
 
-    scene_begin(&s, library);
+    log_set_level(LOG_ERROR);
+    scene_begin(&s);
     for (unsigned i = 0; i < PIECES_MAX && !s.closed_down && take_piece(&rest, &piece); i++)
         play(&s, piece);
     if (s.closed_down) {
@@ -422,22 +387,6 @@ static void run(struct span rest, bool library, struct buf *answers)
     } else {
         finish(&s);
     }
-    scene_end(&s, answers);
-}
-
-int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
-{
-    struct buf direct = {0}, library = {0};
-
-    log_set_level(LOG_ERROR);
-    run(span_make(bytes, n), false, &direct);
-    run(span_make(bytes, n), true, &library);
-    if (!span_eq(buf_as_span(&direct), buf_as_span(&library))) {
-        fprintf(stderr, "directly:\n%s\nlibmicrohttpd:\n%s\n", buf_cstr(&direct),
-                buf_cstr(&library));
-        abort();
-    }
-    buf_fini(&direct);
-    buf_fini(&library);
+    scene_end(&s);
     return 0;
 }

@@ -89,8 +89,8 @@ static bool number(struct span s, int base, size_t *out)
     return s.len > 0 && s.len <= 6;
 }
 
-/* Takes a chunked body off S; appends its data to OUT (NULL: drops it). */
-static enum answer_kind take_chunks(struct span *s, struct buf *out)
+/* Takes a chunked body off S. */
+static enum answer_kind take_chunks(struct span *s)
 {
     for (;;) {
         struct span line;
@@ -104,8 +104,6 @@ static enum answer_kind take_chunks(struct span *s, struct buf *out)
             return ANSWER_PART;
         if (!span_starts(span_from(*s, n), CRLF))
             return ANSWER_NONE;
-        if (out != NULL)
-            buf_add(out, s->ptr, n);
         *s = span_from(*s, n + 2);
         if (n == 0)
             return ANSWER_WHOLE;
@@ -214,7 +212,7 @@ bool plain_request(struct span s, struct plain_request *out)
     if (s.len - rest.len > HEAD_MAX || f.hosts != 1 || f.lengths + f.codings > 1 ||
         f.connections > 1 || f.expects > 1)
         return false;
-    if (f.codings > 0 && take_chunks(&rest, NULL) != ANSWER_WHOLE)
+    if (f.codings > 0 && take_chunks(&rest) != ANSWER_WHOLE)
         return false;
     if (f.length > rest.len)
         return false;
@@ -301,7 +299,7 @@ enum answer_kind answer_read(struct span s, bool head_only, bool ended, struct a
     if (head_only || status == 204 || status == 304) {
         out->body.len = 0;
     } else if (h.chunked) {
-        enum answer_kind kind = take_chunks(&rest, NULL);
+        enum answer_kind kind = take_chunks(&rest);
 
         if (kind != ANSWER_WHOLE)
             return kind;
@@ -317,26 +315,4 @@ enum answer_kind answer_read(struct span s, bool head_only, bool ended, struct a
     }
     out->bytes = (size_t)(out->body.ptr - s.ptr) + out->body.len;
     return ANSWER_WHOLE;
-}
-
-void answer_add_text(struct span s, const struct answer *a, struct buf *out)
-{
-    struct span head = span_make(s.ptr, (size_t)(a->body.ptr - s.ptr)), body = a->body, line;
-    struct span interim = SPAN("HTTP/1.1 100 Continue\r\n\r\n");
-    bool chunked = false;
-
-    /* libmicrohttpd 1.0 leaves it out if the body has come by then, which is a matter of timing. */
-    if (span_starts(head, interim))
-        head = span_from(head, interim.len);
-    while (take_line(&head, &line)) {
-        chunked = chunked || fold_eq(line, "Transfer-Encoding: chunked");
-        if (span_starts(line, SPAN("Date: ")))
-            line.len = 4;
-        buf_span(out, line);
-        buf_char(out, '\n');
-    }
-    if (chunked && body.len > 0)
-        (void)take_chunks(&body, out);
-    else
-        buf_span(out, body);
 }

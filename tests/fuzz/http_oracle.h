@@ -28,5 +28,3 @@ struct answer {
 };
 /* HEAD_ONLY: no body follows. ENDED: no byte comes after S. */
 enum answer_kind answer_read(struct span s, bool head_only, bool ended, struct answer *out);
-/* Appends what A, a whole answer that S begins with, says: not when, nor in which chunks. */
-void answer_add_text(struct span s, const struct answer *a, struct buf *out);

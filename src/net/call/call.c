@@ -70,8 +70,9 @@ static void set_trust(struct call *c, struct peer_trust t)
     if (is_set(t.ca_file)) {
         curl_easy_setopt(e, CURLOPT_CAINFO, t.ca_file);
         curl_easy_setopt(e, CURLOPT_CAPATH, NULL); /* else those of the system would do, too */
-    } else if (!t.anybody && authorities_file() != NULL) {
-        curl_easy_setopt(e, CURLOPT_CAINFO, authorities_file());
+    } else if (!t.anybody && authorities_find().file != NULL) {
+        curl_easy_setopt(e, CURLOPT_CAINFO, authorities_find().file);
+        curl_easy_setopt(e, CURLOPT_CAPATH, authorities_find().dir);
     }
     certificate_check_init(&c->check, e, &t);
     if (t.anybody) {

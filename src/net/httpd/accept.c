@@ -5,6 +5,7 @@
 #include "net/httpd/httpd_priv.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <linux/filter.h>
 #include <netinet/tcp.h>
 #include <string.h>
@@ -240,9 +241,12 @@ static void shut(int fd)
         BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
     };
     struct sock_fprog filter = {.len = CP_COUNT(code), .filter = code};
+    int no_device = INT_MAX;
 
-    /* Without it, there is a gap of microseconds. */
-    (void)setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
+    /* Newer kernels let only root filter TCP. They refuse who comes to a socket that listens on no
+     * device. Without either, there is a gap of microseconds. */
+    if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) < 0)
+        (void)setsockopt(fd, SOL_SOCKET, SO_BINDTOIFINDEX, &no_device, sizeof(no_device));
 }
 
 bool accept_end(struct httpd *h)

@@ -1,4 +1,4 @@
-/* What both kinds of connection share: the steps of a request, and the time limits. */
+/* connection: a client's socket from MHD_add_connection to its close, and the time limits. */
 #include "base/mem.h"
 #include "base/num.h"
 #include "net/httpd/httpd_priv.h"
@@ -9,42 +9,23 @@
 /* So long, a stopping server waits for a client that has just connected, and again for one that has
  * just gone on with its handshake: its request follows at once. */
 #define NEW_MS 250
+/* Beside the library's buffer, as measured: our records, its own and a watch; a session of TLS. */
+#define RECORDS_BYTES 4096
+#define TLS_BYTES     12288
 
-struct conn *conn_new(struct loop *w, int fd, const union address *from)
+size_t httpd_connection_bytes(size_t head_bytes, bool tls)
 {
-    struct conn *c = mem_zalloc(offsetof(struct conn, pub) + w->service->conn_bytes);
-
-    c->loop = w;
-    c->from = *from;
-    c->came_ms = worker_now_ms(w);
-    c->pub.worker = &w->pub;
-    c->fd = c->pub.fd = fd;
-    c->pub.since_s = w->pub.now_s;
-    list_init(&c->pub.place);
-    return c;
+    return head_bytes + LIMIT_HEAD_ROOM + RECORDS_BYTES + (tls ? TLS_BYTES : 0);
 }
 
-void conn_free(struct conn *c)
+void conn_set_promised(struct conn *c, bool promised)
 {
-    CP_ASSERT(c->pub.stage == HTTPD_IDLE);
-    buf_fini(&c->head);
-    list_del(&c->pub.place);
-    mem_free(c);
-}
+    const struct httpd_conf *conf = &c->loop->server->conf;
 
-bool conn_watch(struct conn *c, uint32_t events)
-{
-    struct epoll_event ev = {.events = events, .data.ptr = &c->event};
-
-    c->watched = epoll_ctl(c->loop->epoll_fd, EPOLL_CTL_ADD, c->fd, &ev) == 0;
-    return c->watched;
-}
-
-void conn_unwatch(struct conn *c)
-{
-    if (c->watched)
-        (void)epoll_ctl(c->loop->epoll_fd, EPOLL_CTL_DEL, c->fd, NULL);
-    c->watched = false;
+    if (conf->memory != NULL && promised != c->promised)
+        atomic_fetch_add(&conf->memory->promised_bytes,
+                         promised ? conf->head_bytes : -conf->head_bytes);
+    c->promised = promised;
 }
 
 bool conn_is_new_since(const struct loop *w, uint64_t came_ms)
@@ -57,25 +38,76 @@ bool conn_is_new(const struct conn *c)
     return !c->had_request && conn_is_new_since(c->loop, c->came_ms);
 }
 
-/* Closing it now might take answers from the client that it has not read yet: for what it sends, or
- * has sent, behind them is answered with a reset. */
-bool conn_would_reset(const struct conn *c)
-{
-    /* After httpd_close, reading the rest would leave a blocked sender without a reset. */
-    if (c->aborted && !c->lingers)
-        return false;
-    return c->lingers || socket_is_busy(c->pub.fd);
-}
-
 const struct sockaddr *httpd_client_address(struct httpd_conn *conn)
 {
     return &conn_of(conn)->from.any;
 }
 
+/* ---- waiting ---- */
+
+bool conn_watch(struct conn *c, uint32_t events)
+{
+    struct epoll_event ev = {.events = events, .data.ptr = &c->event};
+    int op = c->watched ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
+
+    if (epoll_ctl(c->loop->epoll_fd, op, c->pub.fd, &ev) < 0)
+        return false;
+    c->watched = true;
+    return true;
+}
+
+void conn_watch_end(struct conn *c)
+{
+    /* Without it (the kernel is out of memory) such a connection stays until it is idle too long,
+     * and a watch until its next event. */
+    (void)conn_watch(c, EPOLLRDHUP | EPOLLET);
+}
+
+/* Makes the end of the input news again, as long as libmicrohttpd reads. */
+static void repeat_end(struct conn *c)
+{
+    if (c->pub.input_ended && c->pub.stage < HTTPD_WAITING && !c->suspended)
+        shutdown(c->pub.fd, SHUT_RD);
+}
+
+void conn_suspend(struct conn *c)
+{
+    c->suspended = true;
+    MHD_suspend_connection(c->mhd);
+}
+
+void conn_resume(struct conn *c)
+{
+    if (!c->suspended)
+        return;
+    c->suspended = false;
+    MHD_resume_connection(c->mhd);
+    daemon_wake(c->daemon);
+    if (c->in_handshake)
+        list_add_tail(&c->daemon->handshakes, &c->handshake);
+    repeat_end(c);
+}
+
+static void on_event(struct httpd_event *e, uint32_t events)
+{
+    struct conn *c = CP_CONTAINER_OF(e, struct conn, event);
+
+    (void)events;
+    if (c->in_handshake) {
+        conn_resume(c);
+        return;
+    }
+    if (!c->pub.input_ended) {
+        c->pub.input_ended = true;
+        request_tell_hangup(c);
+    }
+    repeat_end(c);
+}
+
 void conn_end_input(struct conn *c)
 {
     shutdown(c->pub.fd, SHUT_RD);
-    c->ops->wake(c);
+    conn_resume(c);
 }
 
 void httpd_close(struct httpd_conn *conn)
@@ -86,116 +118,126 @@ void httpd_close(struct httpd_conn *conn)
         return;
     c->aborted = true;
     shutdown(conn->fd, SHUT_RDWR);
-    c->ops->wake(c);
+    conn_resume(c);
 }
 
-/* ---- the request ---- */
+/* ---- to libmicrohttpd and back ---- */
 
-struct span httpd_find_header(const struct httpd_head *head, const char *name)
+/* libmicrohttpd closes the descriptor, or has done so. */
+static void conn_free(struct conn *c)
 {
-    for (size_t i = 0; i < head->n_headers; i++) {
-        if (span_eq_nocase(head->headers[i].name, name))
-            return head->headers[i].value;
+    struct httpd *h = c->loop->server;
+
+    CP_ASSERT(c->pub.stage == HTTPD_IDLE);
+    if (c->in_handshake)
+        atomic_fetch_add_explicit(&h->handshakes_failed, 1, memory_order_relaxed);
+    if (c->is_refused)
+        atomic_fetch_sub(&h->refusing, 1);
+    atomic_fetch_sub(&h->connections, 1);
+    c->loop->n_sockets--;
+    c->daemon->n_conns--;
+    if (c->daemon->last_seen == c)
+        c->daemon->last_seen = NULL;
+    conn_set_promised(c, false);
+    tls_visit_end(c->pub.tls);
+    buf_fini(&c->target);
+    list_del(&c->pub.place);
+    list_del(&c->in_daemon);
+    list_del(&c->handshake);
+    mem_free(c);
+}
+
+static socklen_t address_bytes(const union address *from)
+{
+    if (from->any.sa_family == AF_INET)
+        return sizeof(from->v4);
+    return from->any.sa_family == AF_INET6 ? sizeof(from->v6) : sizeof(sa_family_t);
+}
+
+void conn_begin(struct loop *w, const struct accepted *s, bool tls)
+{
+    struct conn *c = mem_zalloc(offsetof(struct conn, pub) + w->service->conn_bytes);
+    struct httpd_daemon *d = daemon_with_room(w, tls);
+    unsigned n_conns = ++d->n_conns;
+
+    c->loop = w;
+    c->daemon = d;
+    c->event.ready = on_event;
+    c->from = s->from;
+    c->is_refused = s->is_refused;
+    c->came_ms = worker_now_ms(w);
+    c->pub.worker = &w->pub;
+    c->pub.fd = s->fd;
+    c->pub.since_s = w->pub.now_s;
+    list_init(&c->pub.place);
+    list_init(&c->in_daemon);
+    list_init(&c->handshake);
+    conn_set_promised(c, true);
+    list_add_tail(&d->coming, &c->in_daemon);
+    daemon_wake(d);
+    /* It closes what it cannot take; if it was that far, conn_on_notify has freed C. */
+    if (MHD_add_connection(d->mhd, s->fd, &s->from.any, address_bytes(&s->from)) != MHD_YES &&
+        d->n_conns == n_conns)
+        conn_free(c);
+}
+
+void conn_forget_refused(struct httpd_daemon *d)
+{
+    while (!list_empty(&d->coming))
+        conn_free(CP_CONTAINER_OF(d->coming.next, struct conn, in_daemon));
+}
+
+static struct conn *started(struct httpd_daemon *d, struct MHD_Connection *mhd)
+{
+    int fd = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+
+    LIST_FOREACH (at, &d->coming) {
+        struct conn *c = CP_CONTAINER_OF(at, struct conn, in_daemon);
+
+        if (c->pub.fd != fd)
+            continue;
+        c->mhd = mhd;
+        list_del(at);
+        list_add_tail(&d->conns, at);
+        list_add_tail(&d->worker->pub.conns, &c->pub.place);
+        if (d->tls)
+            handshake_begin(c);
+        else
+            conn_watch_end(c);
+        return c;
     }
-    return (struct span){0};
+    CP_NEVER("a descriptor that was not added");
 }
 
-struct span httpd_path(struct span target)
+/* Closing it now might take answers from the client that it has not read yet: for what it sends, or
+ * has sent, after them is answered with a reset. */
+static bool would_reset(const struct conn *c)
 {
-    return span_cut(&target, '?');
+    /* After httpd_close, reading the rest would leave a blocked sender without a reset. */
+    return c->lingers || (!c->aborted && socket_is_busy(c->pub.fd));
 }
 
-void conn_take_head(struct conn *c, struct httpd_head *head)
+/* libmicrohttpd closes its descriptor when this returns. */
+static void closed(struct conn *c)
 {
-    size_t max = c->loop->server->conf.head_bytes;
+    struct loop *w = c->loop;
 
-    c->pub.stage = HTTPD_BODY;
-    c->pub.moved_s = c->loop->pub.now_s;
-    c->http10 = head->http10;
-    c->is_head = span_eq(head->method, SPAN("HEAD"));
-    head->bytes = head->target.len;
-    for (size_t i = 0; i < head->n_headers; i++) {
-        struct span *value = &head->headers[i].value;
+    if (c->watched)
+        (void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, c->pub.fd, NULL);
+    if (would_reset(c))
+        linger_begin(w, c->pub.fd);
+    conn_free(c);
+}
 
-        head->bytes += head->headers[i].name.len + value->len + LIMIT_HEAD_COST;
-        while (value->len > 0 &&
-               (value->ptr[value->len - 1] == ' ' || value->ptr[value->len - 1] == '\t'))
-            value->len--;
+void conn_on_notify(void *daemon, struct MHD_Connection *mhd, void **context,
+                    enum MHD_ConnectionNotificationCode what)
+{
+    if (what == MHD_CONNECTION_NOTIFY_STARTED) {
+        *context = started(daemon, mhd);
+    } else if (*context != NULL) {
+        closed(*context);
+        *context = NULL;
     }
-    if (head->bytes > max)
-        httpd_refuse(&c->pub, head->target.len > max ? 414 : 431, "");
-    else
-        c->loop->service->on_head(&c->pub, head);
-}
-
-void conn_take_body(struct conn *c, struct span bytes)
-{
-    c->pub.body_bytes += bytes.len;
-    c->pub.moved_s = c->loop->pub.now_s;
-    c->loop->service->on_body(&c->pub, bytes);
-}
-
-void httpd_skip_body(struct httpd_conn *conn)
-{
-    struct conn *c = conn_of(conn);
-
-    c->skips_body = c->closes = c->lingers = true;
-}
-
-void httpd_pause_body(struct httpd_conn *conn)
-{
-    conn_of(conn)->paused = true;
-}
-
-void httpd_continue_body(struct httpd_conn *conn)
-{
-    struct conn *c = conn_of(conn);
-
-    if (!c->paused)
-        return;
-    c->paused = false;
-    c->ops->wake(c);
-}
-
-static void tell_hangup(struct conn *c)
-{
-    if (c->pub.stage >= HTTPD_WAITING && !c->aborted && c->loop->service->on_hangup != NULL)
-        c->loop->service->on_hangup(&c->pub);
-}
-
-void conn_take_end(struct conn *c)
-{
-    c->pub.stage = HTTPD_WAITING;
-    c->paused = false;
-    c->loop->service->on_end(&c->pub);
-    if (c->pub.input_ended)
-        tell_hangup(c);
-}
-
-void conn_input_ended(struct conn *c)
-{
-    if (c->pub.input_ended)
-        return;
-    c->pub.input_ended = true;
-    tell_hangup(c);
-}
-
-void conn_request_done(struct conn *c)
-{
-    c->cut_short =
-        c->pub.stage == HTTPD_RESPONDING && (c->next != HTTPD_END || c->piece.span.len > 0);
-    response_release_piece(c);
-    c->loop->service->on_done(&c->pub);
-    c->had_request = true;
-    buf_shrink(&c->head, CONN_KEEP_BYTES);
-    c->pub.body_bytes = 0;
-    c->pub.stage = HTTPD_IDLE;
-    c->pub.since_s = c->loop->pub.now_s;
-    /* libmicrohttpd may have missed the client's end of input. */
-    if (c->pub.input_ended)
-        shutdown(c->fd, SHUT_RD);
-    else if (c->loop->pub.draining)
-        shutdown(c->pub.fd, SHUT_RD);
 }
 
 /* ---- time limits ---- */
@@ -232,7 +274,12 @@ void conn_tick(struct conn *c)
 
     if (c->aborted)
         return;
-    c->ops->tick(c);
+    if (c->in_handshake || c->is_refused) {
+        if (w->pub.now_s - c->pub.since_s > LIMIT_HANDSHAKE_S)
+            httpd_close(&c->pub);
+        return;
+    }
+    library_refusal_tick(c);
     if (c->paused)
         c->pub.moved_s = w->pub.now_s;
     else if (w->server->conf.idle_timeout_s > 0)

@@ -1,6 +1,6 @@
 /* httpd: the HTTP server under the services for clients, for members and of the proxy. It accepts
  * connections, does TLS handshakes, refuses malformed requests, writes responses and closes slow
- * connections. A struct httpd_service says what is served; it never learns how a request was read.
+ * connections. libmicrohttpd parses every request. A struct httpd_service says what is served.
  *
  * Each worker is a thread with an epoll loop. One pass of the loop:
  *
@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "base/list.h"
 #include "base/mailbox.h"
+#include "base/memory_budget.h"
 #include "base/span.h"
 #include "net/tls/tls.h"
 
@@ -99,7 +100,6 @@ struct httpd_bytes {
     struct span span;
     void (*release)(void *owner);
     void *owner;
-    struct span chunk; /* optional: SPAN with the framing of a chunk, which saves a copy */
 };
 
 /* Takes the memory of B, which is empty afterwards. */
@@ -161,7 +161,8 @@ struct httpd_service {
 
     /* All others may be NULL. */
 
-    /* A stream has room. May set PIECE, which becomes one chunk. The last piece was released. */
+    /* A stream has room. May set PIECE, which becomes one chunk if it fits into the connection's
+     * buffer. The last piece was released. */
     enum httpd_next (*on_room)(struct httpd_conn *conn, struct httpd_bytes *piece);
     /* The client sends no more, and has probably left. Once, between on_end and on_done. */
     void (*on_hangup)(struct httpd_conn *conn);
@@ -189,17 +190,16 @@ struct httpd_conf {
      * NULL: none */
     const bool *listen_kept;
     unsigned n_listen;
-    bool answers_last;    /* who connects while the server stops gets an answer, not a reset */
-    struct tls *tls;      /* for those; borrowed */
+    bool answers_last; /* who connects while the server stops gets an answer, not a reset */
+    struct tls *tls;   /* for those; borrowed */
     unsigned connections_max;
-    size_t handshakes_max;        /* under way in each worker; further ones wait. 0: no limit */
     const char *crowded_response; /* head and body for a connection beyond that; NULL: none */
     unsigned descriptors_kept;    /* from connections: base/descriptors.h */
     /* For silence, and for a head. After it, bodies must move at LIMIT_RATE. 0: no limits. */
     unsigned idle_timeout_s;
-    size_t head_bytes;         /* a longer head gets 414 or 431 */
-    bool direct;               /* httpd itself reads ordinary requests: faster */
-    const struct clock *clock; /* NULL: the system's */
+    size_t head_bytes;            /* a longer head gets 414 or 431 */
+    struct memory_budget *memory; /* learns of buffers that are not resident yet; may be NULL */
+    const struct clock *clock;    /* NULL: the system's */
 };
 
 /* Strings, tls and service stay the caller's until httpd_free. */
@@ -222,6 +222,8 @@ struct httpd_stats {
 };
 /* Any thread. */
 void httpd_stats(struct httpd *h, struct httpd_stats *out);
+/* The memory that one connection takes at most, without bodies. */
+size_t httpd_connection_bytes(size_t head_bytes, bool tls);
 /* Of libmicrohttpd, as it runs. */
 const char *httpd_library_version(void);
 

@@ -2,6 +2,7 @@
 #include "net/httpd/httpd_priv.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/sockios.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
@@ -42,24 +43,41 @@ static void end(struct lingering *g)
     mem_free(g);
 }
 
-static void on_input(struct httpd_event *e, uint32_t events)
+/* Returns true if more may come. */
+static bool discard_input(int fd)
 {
-    struct lingering *g = CP_CONTAINER_OF(e, struct lingering, event);
     char rest[16384];
     ssize_t n = 1;
 
-    (void)events;
     for (unsigned i = 0; i < READS_MAX && n > 0; i++)
-        n = recv(g->fd, rest, sizeof(rest), MSG_DONTWAIT);
-    if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
+        n = recv(fd, rest, sizeof(rest), MSG_DONTWAIT);
+    return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
+}
+
+static void on_input(struct httpd_event *e, uint32_t events)
+{
+    struct lingering *g = CP_CONTAINER_OF(e, struct lingering, event);
+
+    (void)events;
+    if (!discard_input(g->fd))
         end(g);
 }
 
 void linger_begin(struct loop *w, int fd)
 {
+    if (!discard_input(fd) || w->pub.draining)
+        return;
+    fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    if (fd >= w->server->descriptors_max)
+        close(fd);
+    if (fd < 0 || fd >= w->server->descriptors_max)
+        return;
+
     struct lingering *g = mem_alloc(sizeof(*g));
     struct epoll_event ev = {.events = EPOLLIN | EPOLLRDHUP, .data.ptr = &g->event};
 
+    w->n_sockets++;
+    atomic_fetch_add(&w->server->connections, 1);
     g->event.ready = on_input;
     g->worker = w;
     g->fd = fd;

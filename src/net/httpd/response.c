@@ -1,12 +1,15 @@
-/* response: what a service answers, on its way to either kind of connection. */
+/* response: what a service answers, as a response of libmicrohttpd. */
 #include "base/mem.h"
+#include "base/num.h"
 #include "net/httpd/httpd_priv.h"
 
-#include <microhttpd.h>
 #include <time.h>
 
 /* A stream that had room within so many passes is not held up by its client. */
 #define KEEPS_UP_PASSES 2
+/* Allocated with a streamed response that has no chunks. Chunks use the connection's buffer. */
+#define BLOCK_BYTES      16384
+#define LIVE_BLOCK_BYTES 1024
 
 struct httpd_bytes httpd_bytes_of(struct buf *b)
 {
@@ -43,59 +46,33 @@ static struct span date_line(struct loop *w)
     return buf_as_span(&w->date);
 }
 
-static struct span status_line(struct loop *w, int status)
+/* Cuts the lines of HEADERS into strings. */
+static void add_headers(struct MHD_Response *m, struct buf *headers)
 {
-    if (status != w->status) {
-        w->status = status;
-        buf_clear(&w->status_line);
-        buf_u64(&w->status_line, (uint64_t)status);
-        buf_char(&w->status_line, ' ');
-        buf_span(&w->status_line, span_of(MHD_get_reason_phrase_for((unsigned)status)));
-        buf_lit(&w->status_line, "\r\n");
-    }
-    return buf_as_span(&w->status_line);
-}
+    const char *end = buf_cstr(headers) + headers->len;
 
-static bool status_has_body(int status)
-{
-    return status != MHD_HTTP_NO_CONTENT && status != MHD_HTTP_NOT_MODIFIED;
-}
+    for (char *line = headers->ptr; line < end;) {
+        char *value = strchr(line, ':'), *next = strchr(value, '\r');
 
-void response_add_head(struct buf *out, const struct conn *c, const struct httpd_response *r,
-                       uint64_t length)
-{
-    buf_span(out, c->http10 ? SPAN("HTTP/1.0 ") : SPAN("HTTP/1.1 "));
-    buf_span(out, status_line(c->loop, r->status));
-    if (c->closes)
-        buf_lit(out, "Connection: close\r\n");
-    else if (c->http10)
-        buf_lit(out, "Connection: Keep-Alive\r\n");
-    buf_span(out, buf_as_span(r->headers));
-    if (c->chunked) {
-        buf_lit(out, "Transfer-Encoding: chunked\r\n");
-    } else if (length != HTTPD_LENGTH_UNKNOWN && status_has_body(r->status)) {
-        buf_lit(out, "Content-Length: ");
-        buf_u64(out, length);
-        buf_lit(out, "\r\n");
+        *value = *next = '\0';
+        /* Refused are only control characters, which no value has, and a lack of memory. */
+        (void)MHD_add_response_header(m, line, value + 2);
+        line = next + 2;
     }
-    buf_lit(out, "\r\n");
 }
 
 /* ---- refusals ---- */
 
-/* libmicrohttpd takes no response in the middle of a request, or if its buffer is full. So TEXT is
- * sent past it, as much as the socket takes, and freed. */
-static void send_last_words(struct conn *c, struct buf *text)
+void response_send_last(struct conn *c, struct span text)
 {
-    if (c->pub.tls != NULL && c->tunnel == NULL) {
-        tls_visit_encrypt(c->pub.tls, buf_as_span(text));
-        tls_socket_bye(c->pub.tls, c->fd);
+    if (c->pub.tls != NULL) {
+        tls_visit_send(c->pub.tls, text);
+        tls_visit_bye(c->pub.tls);
     } else {
-        (void)!send(c->fd, text->ptr, text->len, MSG_DONTWAIT | MSG_NOSIGNAL);
+        (void)!send(c->pub.fd, text.ptr, text.len, MSG_DONTWAIT | MSG_NOSIGNAL);
     }
-    shutdown(c->fd, SHUT_WR);
+    shutdown(c->pub.fd, SHUT_WR);
     c->aborted = c->lingers = true;
-    buf_fini(text);
 }
 
 void httpd_refuse(struct httpd_conn *conn, int status, const char *reason)
@@ -120,35 +97,134 @@ void httpd_refuse(struct httpd_conn *conn, int status, const char *reason)
                    "value goes into the body: curl -X PUT URL -d value=...\n",
                    c->loop->server->conf.head_bytes);
     conn->refusal = status;
-    send_last_words(c, &out);
+    response_send_last(c, buf_as_span(&out));
+    buf_fini(&out);
 }
 
 static void respond_early(struct conn *c, const struct httpd_response *r, uint64_t length)
 {
     struct buf out = {0};
 
-    c->closes = true;
-    c->chunked = false;
-    response_add_head(&out, c, r, length);
+    buf_printf(&out, "HTTP/1.%d %d %s\r\nConnection: close\r\n%sContent-Length: %llu\r\n\r\n",
+               !c->http10, r->status, MHD_get_reason_phrase_for((unsigned)r->status),
+               buf_cstr(r->headers), (unsigned long long)length);
     buf_span(&out, c->piece.span);
-    send_last_words(c, &out);
+    response_send_last(c, buf_as_span(&out));
+    buf_fini(&out);
 }
 
 /* ---- the body ---- */
 
+static void release_piece(struct conn *c)
+{
+    if (c->piece.release != NULL)
+        c->piece.release(c->piece.owner);
+    c->piece = (struct httpd_bytes){0};
+}
+
+/* libmicrohttpd 0.9.75 forgets that there is something left to do. A connection that is to be
+ * closed is freed when it is looked at the next time: if it is ready, if it is the one that was
+ * silent longest, or if it has a time-out of its own. */
+static ssize_t end_body(struct conn *c, bool complete)
+{
+    if (c->closes || !complete)
+        (void)MHD_set_connection_option(c->mhd, MHD_CONNECTION_OPTION_TIMEOUT,
+                                        c->loop->server->conf.idle_timeout_s + 1);
+    daemon_wake(c->daemon);
+    return complete ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
+}
+
+/* The MHD_ContentReaderCallback. */
+static ssize_t read_body(void *conn, uint64_t position, char *out, size_t max)
+{
+    struct conn *c = conn;
+
+    (void)position;
+    if (c->aborted)
+        return end_body(c, false);
+    c->asked_pass = c->loop->passes;
+    c->pub.moved_s = c->loop->pub.now_s;
+    if (c->piece.span.len == 0 && c->next == HTTPD_MORE)
+        c->next = c->loop->service->on_room(&c->pub, &c->piece);
+
+    size_t n = num_min(c->piece.span.len, max);
+
+    if (n > 0) {
+        memcpy(out, c->piece.span.ptr, n);
+        c->piece.span = span_from(c->piece.span, n);
+        c->sent_bytes += n;
+    }
+    if (c->piece.span.len == 0)
+        release_piece(c);
+    if (n > 0 || c->next == HTTPD_MORE || c->aborted)
+        return (ssize_t)n;
+    if (c->next != HTTPD_WAIT)
+        return end_body(c, c->next == HTTPD_END);
+    c->idle = true;
+    conn_suspend(c);
+    return 0;
+}
+
+/* A large body is read in pieces, too: that shows how fast the client takes it. */
+static struct MHD_Response *create(struct conn *c, uint64_t length, bool chunked)
+{
+    if (c->next != HTTPD_END || length != c->piece.span.len || length > LIMIT_BODY_SMALL_BYTES) {
+        size_t block_bytes = c->live ? LIVE_BLOCK_BYTES : BLOCK_BYTES;
+
+        return MHD_create_response_from_callback(
+            chunked || length == HTTPD_LENGTH_UNKNOWN ? MHD_SIZE_UNKNOWN : length,
+            chunked ? 1 : block_bytes, read_body, c, NULL);
+    }
+
+    struct MHD_Response *m = MHD_create_response_from_buffer_with_free_callback_cls(
+        length, (void *)(uintptr_t)c->piece.span.ptr, c->piece.release, c->piece.owner);
+
+    if (m != NULL) {
+        c->piece = (struct httpd_bytes){0};
+        c->idle = true; /* libmicrohttpd has a time-out for the rest */
+    }
+    return m;
+}
+
+/* Returns NULL if there is no memory. */
+static struct MHD_Response *response_new(struct conn *c, const struct httpd_response *r,
+                                         uint64_t length, bool chunked)
+{
+    struct MHD_Response *m = create(c, length, chunked);
+    unsigned flags = c->http10 ? MHD_RF_HTTP_1_0_SERVER : MHD_RF_NONE;
+
+    if (m == NULL)
+        return NULL;
+    if (c->closes)
+        (void)MHD_add_response_header(m, "Connection", "close");
+    add_headers(m, r->headers);
+    if (chunked)
+        (void)MHD_add_response_header(m, "Transfer-Encoding", "chunked");
+    else if (length == HTTPD_LENGTH_UNKNOWN)
+        flags |= MHD_RF_HTTP_1_0_COMPATIBLE_STRICT;
+#if MHD_VERSION >= 0x00097701
+    /* Else "Content-Length: 0" would say that the body which the client has is empty. */
+    if (r->status == MHD_HTTP_NOT_MODIFIED)
+        flags |= MHD_RF_HEAD_ONLY_RESPONSE;
+#endif
+    (void)MHD_set_response_options(m, (enum MHD_ResponseFlags)flags, MHD_RO_END);
+    return m;
+}
+
 static void begin(struct conn *c, const struct httpd_response *r, uint64_t length)
 {
     struct loop *w = c->loop;
-    bool has_body = !c->is_head && status_has_body(r->status);
+    bool status_has_body = r->status != MHD_HTTP_NO_CONTENT && r->status != MHD_HTTP_NOT_MODIFIED;
+    bool has_body = !c->is_head && status_has_body;
 
     if (c->aborted)
         return;
     if (!r->has_date)
         buf_span(r->headers, date_line(w));
-    if (!status_has_body(r->status))
+    if (!status_has_body)
         length = 0;
     if (!has_body) {
-        response_release_piece(c);
+        release_piece(c);
         c->next = HTTPD_END;
     }
     if (c->pub.stage == HTTPD_BODY) {
@@ -157,15 +233,25 @@ static void begin(struct conn *c, const struct httpd_response *r, uint64_t lengt
     }
     CP_ASSERT(c->pub.stage == HTTPD_WAITING);
     /* No word of chunks for HEAD: libmicrohttpd 0.9.75 would send the final one. */
-    c->chunked = has_body && !c->http10 && (r->chunked || length == HTTPD_LENGTH_UNKNOWN);
-    c->closes = c->closes || w->pub.draining || (length == HTTPD_LENGTH_UNKNOWN && !c->chunked);
+    bool chunked = has_body && !c->http10 && (r->chunked || length == HTTPD_LENGTH_UNKNOWN);
+    c->closes = c->closes || w->pub.draining || (length == HTTPD_LENGTH_UNKNOWN && !chunked);
     c->live = r->live;
     c->idle = false;
     c->sent_bytes = 0;
     c->asked_pass = w->passes;
     c->pub.stage = HTTPD_RESPONDING;
     c->pub.since_s = c->pub.moved_s = w->pub.now_s;
-    c->ops->respond(c, r, length);
+    c->status = (unsigned)r->status;
+    c->response = response_new(c, r, length, chunked);
+    conn_resume(c);
+}
+
+void response_end(struct conn *c)
+{
+    if (c->response != NULL)
+        MHD_destroy_response(c->response);
+    c->response = NULL;
+    release_piece(c);
 }
 
 void httpd_respond(struct httpd_conn *conn, const struct httpd_response *r, struct httpd_bytes body)
@@ -184,7 +270,7 @@ void httpd_stream(struct httpd_conn *conn, const struct httpd_response *r, uint6
     c->next = HTTPD_MORE;
     begin(c, r, length);
     if (r->live)
-        buf_fini(&c->head);
+        buf_fini(&c->target);
 }
 
 void httpd_stream_wake(struct httpd_conn *conn)
@@ -199,7 +285,7 @@ void httpd_stream_wake(struct httpd_conn *conn)
     c->idle = false;
     c->asked_pass = c->loop->passes;
     conn->moved_s = c->loop->pub.now_s;
-    c->ops->wake(c);
+    conn_resume(c);
 }
 
 bool httpd_stream_is_stalled(struct httpd_conn *conn)

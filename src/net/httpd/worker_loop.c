@@ -11,9 +11,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#define LOOK_MS  1000 /* how often time-outs are looked at */
-#define DRAIN_MS 20   /* the same while draining */
-#define STUCK_MS (2 * LIMIT_DEADLINE_MS)
+#define EVENTS_A_PASS 64
+#define LOOK_MS       1000 /* how often time-outs are looked at */
+#define DRAIN_MS      20   /* the same while draining */
+#define STUCK_MS      (2 * LIMIT_DEADLINE_MS)
 
 /* Messages of libmicrohttpd about this machine or this program. All others are about what a client
  * sent, or that it left: anybody can cause them. */
@@ -31,13 +32,12 @@ static enum phase phase_of(const struct httpd *h)
 
 static int wait_ms(struct loop *w)
 {
-    int wait = daemon_wait_ms(w), pause = w->pub.number == 0 ? accept_resume(w->server) : -1;
+    int wait = w->n_sockets > 0 ? LOOK_MS : -1;
+    int pause = w->pub.number == 0 ? accept_resume(w->server) : -1;
 
-    if (tls_can_begin(w) || !list_empty(&w->direct_ready) || !list_empty(&w->tunnels_ready))
+    if (!list_empty(&w->tls_ready) || !list_empty(&w->daemons_due))
         return 0;
-    if (w->n_sockets > 0 && (wait < 0 || wait > LOOK_MS))
-        wait = LOOK_MS;
-    if (w->pub.draining && (wait < 0 || wait > DRAIN_MS))
+    if (w->pub.draining)
         wait = DRAIN_MS;
     return pause >= 0 && (wait < 0 || wait > pause) ? pause : wait;
 }
@@ -61,7 +61,7 @@ static void look_at_clock(struct loop *w)
         conn_tick(CP_CONTAINER_OF(at, struct conn, pub.place));
     }
     tls_cut_slow(w);
-    tunnels_wake(w);
+    daemons_tick(w);
 }
 
 static void raise_phase(struct httpd *h, enum phase to)
@@ -87,7 +87,8 @@ static void follow_phase(struct loop *w)
         LIST_FOREACH (at, &w->pub.conns) {
             struct conn *c = CP_CONTAINER_OF(at, struct conn, pub.place);
 
-            if (c->pub.stage == HTTPD_IDLE && !conn_is_new(c))
+            if (c->in_handshake ? !h->conf.answers_last
+                                : c->pub.stage == HTTPD_IDLE && !conn_is_new(c))
                 conn_end_input(c);
         }
     }
@@ -107,7 +108,7 @@ static void take_socket(struct loop *w, struct accepted *s)
     if (closes)
         socket_close(w, s->fd);
     else
-        direct_begin(conn_new(w, s->fd, &s->from));
+        conn_begin(w, s, false);
     mem_free(s);
 }
 
@@ -160,13 +161,11 @@ static void pass(struct loop *w)
     if (service->on_pass != NULL)
         service->on_pass(&w->pub);
     take_mail(w);
-    direct_run(w);
     if (service->on_served != NULL)
         service->on_served(&w->pub);
     w->passes++;
-    tunnels_run(w);
-    daemon_run(w);
     tls_begin_next(w);
+    daemons_run(w);
     linger_cut(w);
 }
 
@@ -191,8 +190,6 @@ static void *worker_main(void *worker)
     uint64_t stopped_ns = 0;
     bool closed = false; /* before the last pass: it has taken all connections */
 
-    if (h->conf.direct)
-        direct_init(w);
     while (!closed || has_work(w)) {
         closed = phase_of(h) == PHASE_CLOSED;
         pass(w);
@@ -210,17 +207,13 @@ static void *worker_main(void *worker)
     tls_end(w);
     if (h->conf.service->on_pass != NULL)
         h->conf.service->on_pass(&w->pub);
-    daemon_run(w); /* sends the last responses */
-    direct_run(w);
-    tunnels_wake(w);
-    tunnels_run(w);
+    daemons_tick(w);
+    daemons_run(w); /* sends the last responses */
     LIST_FOREACH (at, &w->pub.conns) {
         httpd_close(CP_CONTAINER_OF(at, struct httpd_conn, place));
     }
-    daemon_run(w); /* libmicrohttpd's list of suspended connections must be empty */
-    direct_run(w);
-    daemon_stop(w);
-    tunnels_end(w);
+    daemons_run(w); /* libmicrohttpd's lists of suspended connections must be empty */
+    daemons_stop(w);
     return NULL;
 }
 
@@ -243,11 +236,9 @@ static int worker_new(struct httpd *h, unsigned number, struct err *e)
     list_init(&w->pub.conns);
     list_init(&w->tls_accepted);
     list_init(&w->tls_ready);
-    list_init(&w->handshakes);
-    list_init(&w->tunnels);
-    list_init(&w->tunnels_ready);
     list_init(&w->lingering);
-    list_init(&w->direct_ready);
+    list_init(&w->daemons);
+    list_init(&w->daemons_due);
     return 0;
 }
 
@@ -263,15 +254,13 @@ static void worker_free(struct loop *w)
         close(s->fd);
         mem_free(s);
     }
-    daemon_stop(w);
-    CP_ASSERT(list_empty(&w->pub.conns) && list_empty(&w->handshakes));
+    daemons_stop(w);
+    CP_ASSERT(list_empty(&w->pub.conns));
     if (w->epoll_fd >= 0)
         close(w->epoll_fd);
     mailbox_fini(&w->pub.mailbox);
     buf_fini(&w->headers);
     buf_fini(&w->date);
-    buf_fini(&w->status_line);
-    direct_fini(w);
     mem_free(w);
 }
 
@@ -282,7 +271,7 @@ static int worker_prepare(struct loop *w, struct err *e)
     w->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     if (w->epoll_fd < 0 || epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, w->pub.mailbox.wake_fd, &ev) < 0)
         return err_sys(e, errno, "%s: epoll", w->server->conf.name);
-    return daemon_start(w, e);
+    return daemons_start(w, e);
 }
 
 static int worker_start(struct loop *w, struct err *e)

@@ -3,13 +3,13 @@
  * connection. Knows gnutls and files; neither sockets nor HTTP. */
 #pragma once
 
-#include "base/buf.h"
 #include "base/err.h"
 #include "base/span.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 struct tls;
 struct tls_set;
@@ -50,44 +50,46 @@ void tls_let_go(struct tls_set *s);
 /* "" for what is not wanted. */
 const char *tls_path(const struct tls_set *s, enum tls_file which);
 
-#define TLS_RECORD_BYTES 16384 /* of text, at most */
-
-enum tls_state {
-    TLS_HANDSHAKE,
-    TLS_OPEN,  /* the client is verified, also if it has resumed a session */
-    TLS_ENDED, /* it has said that it sends no more, and may still read */
-    TLS_FAILED /* the output may hold an alert that says why */
+/* What a visit asks of its owner, and tells it, while gnutls runs. */
+struct tls_visit_ops {
+    ssize_t (*read)(void *ctx, void *out, size_t max); /* as recv */
+    void (*on_open)(void *ctx); /* the client is verified, also if it has resumed a session */
+    void (*on_new_key)(void *ctx);
 };
 
-/* One connection of a client, from before its handshake to its end; one thread. It works in memory:
- * the caller brings what the socket has, and takes from the front of both buffers. */
+/* One connection of a client, from before its handshake to its end; one thread. */
 struct tls_visit {
-    enum tls_state state;
-    struct buf input;  /* what the client has said, decrypted; none before TLS_OPEN */
-    struct buf output; /* records that are to be sent */
-    char *cn;          /* of the client's certificate, from TLS_OPEN on; NULL without one */
+    char *cn; /* of the client's certificate, from on_open on; NULL without one */
 
     /* Private. */
     struct tls *tls;
     struct tls_set *set; /* counted */
     struct gnutls_session_int *session;
-    struct span records; /* during tls_visit_decrypt: what gnutls has not read yet */
+    const struct tls_visit_ops *ops;
+    void *ctx;
     int fd;
-    bool verified;
-    bool old_version; /* the client offers only versions before TLS 1.2 */
+    int alert; /* for a client whose handshake fails now */
+    bool is_open;
 };
 
-/* FD only tells the log who was refused. Returns NULL if gnutls has no memory. */
-struct tls_visit *tls_visit_begin(struct tls *t, int fd);
-/* NULL is fine. */
+/* Prepares SESSION, which writes to FD, for its handshake. Returns NULL if gnutls has no memory: no
+ * handshake can succeed then. */
+struct tls_visit *tls_visit_begin(struct tls *t, struct gnutls_session_int *session, int fd,
+                                  const struct tls_visit_ops *ops, void *ctx);
+/* After the session was freed. NULL is fine. */
 void tls_visit_end(struct tls_visit *v);
-/* Takes the next bytes from the client, cut anywhere. May change the state and add to both buffers.
- */
-void tls_visit_decrypt(struct tls_visit *v, struct span records);
-/* Adds BYTES to the output, after the handshake. May change the state to TLS_FAILED. */
-void tls_visit_encrypt(struct tls_visit *v, struct span bytes);
-/* Adds to the output that nothing more will be sent. */
+/* Does the handshake wait for room in the socket, and not for the client's next message? */
+bool tls_visit_is_sending(const struct tls_visit *v);
+/* Each of these three sends as much as the socket takes. The alert says why the handshake has
+ * failed; the bye says that nothing more will be sent. */
+void tls_visit_send(struct tls_visit *v, struct span bytes);
+void tls_visit_send_alert(struct tls_visit *v);
 void tls_visit_bye(struct tls_visit *v);
+/* A gnutls_certificate_retrieve_function2 that has none, for a server that will not start without a
+ * certificate: each session gets its own from tls_visit_begin. */
+int tls_no_certificate(struct gnutls_session_int *session, const void *requests, int n_requests,
+                       const void *algorithms, int n_algorithms, void *certs, unsigned *n_certs,
+                       void *key);
 
 /* Checks what another library leaves to us when it calls a server. PEM: the certificates that the
  * server showed, its own first. ALLOWED_CN: the common names it may have; CRL_FILE: revocation

@@ -6,9 +6,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/num.h"
 
-#include <errno.h>
 #include <gnutls/x509.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -166,24 +164,36 @@ static bool is_welcome(const struct tls_visit *v)
     return why == NULL;
 }
 
-static int on_verify(gnutls_session_t session)
+/* The client is judged at its last message of the handshake. gnutls's own place for that leaves out
+ * resumed sessions, whose certificate may be revoked by now. */
+static int on_finished(struct tls_visit *v)
 {
-    struct tls_visit *v = gnutls_session_get_ptr(session);
-
-    v->verified = is_welcome(v);
-    return v->verified ? 0 : GNUTLS_E_CERTIFICATE_ERROR;
+    if (v->set->has_authorities) {
+        if (!is_welcome(v)) {
+            v->alert = GNUTLS_A_BAD_CERTIFICATE;
+            return GNUTLS_E_CERTIFICATE_ERROR;
+        }
+        v->cn = read_cn(v->session);
+    }
+    v->is_open = true;
+    v->ops->on_open(v->ctx);
+    return 0;
 }
 
-/* gnutls would tell a client of an old version that no cipher fits. */
-static int on_hello(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
-                    const gnutls_datum_t *msg)
+static int on_message(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
+                      const gnutls_datum_t *msg)
 {
     struct tls_visit *v = gnutls_session_get_ptr(session);
 
-    (void)type;
-    (void)when;
-    (void)incoming;
-    v->old_version = msg->size >= 2 && (msg->data[0] << 8 | msg->data[1]) < VERSION_1_2;
+    if (incoming == 0)
+        return 0;
+    if (type == GNUTLS_HANDSHAKE_CLIENT_HELLO && msg->size >= 2 &&
+        (msg->data[0] << 8 | msg->data[1]) < VERSION_1_2)
+        v->alert = GNUTLS_A_PROTOCOL_VERSION;
+    if (type == GNUTLS_HANDSHAKE_KEY_UPDATE && when == GNUTLS_HOOK_POST)
+        v->ops->on_new_key(v->ctx);
+    if (type == GNUTLS_HANDSHAKE_FINISHED && when == GNUTLS_HOOK_POST && !v->is_open)
+        return on_finished(v);
     return 0;
 }
 
@@ -206,72 +216,34 @@ static void ignore_server_name(gnutls_session_t session)
                                       on_server_name, NULL, NULL, NULL, NULL, 0);
 }
 
-/* ---- gnutls reads and writes memory ---- */
-
-static ssize_t pull(gnutls_transport_ptr_t visit, void *out, size_t max)
+struct tls_visit *tls_visit_begin(struct tls *t, gnutls_session_t session, int fd,
+                                  const struct tls_visit_ops *ops, void *ctx)
 {
-    struct tls_visit *v = visit;
-    size_t n = num_min(v->records.len, max);
-
-    if (n == 0) {
-        gnutls_transport_set_errno(v->session, EAGAIN);
-        return -1;
-    }
-    memcpy(out, v->records.ptr, n);
-    v->records = span_from(v->records, n);
-    return (ssize_t)n;
-}
-
-static int can_pull(gnutls_transport_ptr_t visit, unsigned wait_ms)
-{
-    const struct tls_visit *v = visit;
-
-    (void)wait_ms;
-    return v->records.len > 0;
-}
-
-static ssize_t push(gnutls_transport_ptr_t visit, const void *bytes, size_t n)
-{
-    struct tls_visit *v = visit;
-
-    buf_add(&v->output, bytes, n);
-    return (ssize_t)n;
-}
-
-/* ---- the visit ---- */
-
-struct tls_visit *tls_visit_begin(struct tls *t, int fd)
-{
-    static const gnutls_datum_t protocols[] = {{(unsigned char *)(uintptr_t)"http/1.1", 8},
-                                               {(unsigned char *)(uintptr_t)"http/1.0", 8}};
-    gnutls_session_t session;
-
-    if (gnutls_init(&session, GNUTLS_SERVER | GNUTLS_NONBLOCK) < 0)
-        return NULL;
-
     struct tls_visit *v = mem_alloc(sizeof(*v));
+    gnutls_transport_ptr_t reader, writer;
 
-    *v = (struct tls_visit){.tls = t, .set = tls_current(t), .session = session, .fd = fd};
+    *v = (struct tls_visit){.tls = t,
+                            .set = tls_current(t),
+                            .session = session,
+                            .ops = ops,
+                            .ctx = ctx,
+                            .fd = fd,
+                            .alert = GNUTLS_A_HANDSHAKE_FAILURE};
+    /* The credentials last: without them the session cannot finish a handshake. */
     if (gnutls_priority_set(session, t->priority) < 0 ||
         gnutls_session_ticket_enable_server(session, &t->tickets) < 0 ||
-        gnutls_alpn_set_protocols(session, protocols, CP_COUNT(protocols), 0) < 0 ||
         gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, v->set->credentials) < 0) {
         tls_visit_end(v);
         return NULL;
     }
     ignore_server_name(session);
     gnutls_session_set_ptr(session, v);
-    gnutls_transport_set_ptr(session, v);
-    gnutls_transport_set_pull_function(session, pull);
-    gnutls_transport_set_pull_timeout_function(session, can_pull);
-    gnutls_transport_set_push_function(session, push);
-    gnutls_handshake_set_hook_function(session, GNUTLS_HANDSHAKE_CLIENT_HELLO, GNUTLS_HOOK_PRE,
-                                       on_hello);
-    if (v->set->has_authorities) {
-        /* Not "require": on_verify is to log a client that has none. */
+    gnutls_transport_get_ptr2(session, &reader, &writer);
+    gnutls_transport_set_ptr2(session, ctx, writer);
+    gnutls_transport_set_pull_function(session, ops->read);
+    gnutls_handshake_set_hook_function(session, GNUTLS_HANDSHAKE_ANY, GNUTLS_HOOK_BOTH, on_message);
+    if (v->set->has_authorities) /* not "require": a client that has none is to be logged */
         gnutls_certificate_server_set_request(session, GNUTLS_CERT_REQUEST);
-        gnutls_session_set_verify_function(session, on_verify);
-    }
     return v;
 }
 
@@ -279,95 +251,50 @@ void tls_visit_end(struct tls_visit *v)
 {
     if (v == NULL)
         return;
-    gnutls_deinit(v->session);
     set_unref(v->set);
-    buf_fini(&v->input);
-    buf_fini(&v->output);
     mem_free(v->cn);
     mem_free(v);
 }
 
-/* Returns 1 when the handshake is done, or an error of gnutls. */
-static ssize_t shake_hands(struct tls_visit *v)
+bool tls_visit_is_sending(const struct tls_visit *v)
 {
-    int rc = gnutls_handshake(v->session);
-
-    if (rc < 0)
-        return rc != GNUTLS_E_AGAIN && v->old_version ? GNUTLS_E_UNSUPPORTED_VERSION_PACKET : rc;
-    if (v->set->has_authorities) {
-        /* gnutls does not verify a resumed session, whose certificate may be revoked by now. */
-        if (!v->verified && !is_welcome(v))
-            return GNUTLS_E_CERTIFICATE_ERROR;
-        v->cn = read_cn(v->session);
-    }
-    v->state = TLS_OPEN;
-    return 1;
+    return gnutls_record_get_direction(v->session) == 1;
 }
 
-/* Returns the bytes of one record, 0 at the client's end, or an error of gnutls. */
-static ssize_t read_record(struct tls_visit *v)
+void tls_visit_send(struct tls_visit *v, struct span bytes)
 {
-    char bytes[TLS_RECORD_BYTES];
-    ssize_t n = gnutls_record_recv(v->session, bytes, sizeof(bytes));
-
-    if (n > 0)
-        buf_add(&v->input, bytes, (size_t)n);
-    return n;
-}
-
-static bool has_unread(const struct tls_visit *v)
-{
-    return v->records.len > 0 || gnutls_record_check_pending(v->session) > 0;
-}
-
-/* Does RC end the client's input without an error? Then the requests before it count. */
-static bool is_orderly_end(const struct tls_visit *v, ssize_t rc)
-{
-    if (v->state != TLS_OPEN)
-        return false;
-    /* Java sends this alert before each close. In TLS 1.3, gnutls takes all alerts as fatal. */
-    if (rc == GNUTLS_E_FATAL_ALERT_RECEIVED)
-        return gnutls_alert_get(v->session) == GNUTLS_A_USER_CANCELED;
-    return rc == 0 || rc == GNUTLS_E_REHANDSHAKE; /* we do not renegotiate */
-}
-
-/* Three of gnutls's errors that are not fatal can occur here: AGAIN, WARNING_ALERT_RECEIVED and
- * REHANDSHAKE. The others need a signal, DTLS, heartbeats, or a second handshake. */
-void tls_visit_decrypt(struct tls_visit *v, struct span records)
-{
-    v->records = records;
-    while (v->state == TLS_HANDSHAKE || (v->state == TLS_OPEN && has_unread(v))) {
-        size_t before = v->records.len;
-        ssize_t rc = v->state == TLS_HANDSHAKE ? shake_hands(v) : read_record(v);
-
-        /* gnutls also says "again" after a record that is not for us, such as a new key. */
-        if (rc > 0 || rc == GNUTLS_E_WARNING_ALERT_RECEIVED ||
-            (rc == GNUTLS_E_AGAIN && v->records.len < before))
-            continue;
-        if (rc == GNUTLS_E_AGAIN && before == 0)
-            break;
-        v->state = is_orderly_end(v, rc) ? TLS_ENDED : TLS_FAILED;
-        if (rc < 0 && rc != GNUTLS_E_FATAL_ALERT_RECEIVED)
-            (void)gnutls_alert_send_appropriate(v->session, (int)rc); /* a courtesy */
-    }
-    v->records = (struct span){0};
-}
-
-void tls_visit_encrypt(struct tls_visit *v, struct span bytes)
-{
-    CP_ASSERT(v->state != TLS_HANDSHAKE);
-    while (bytes.len > 0 && v->state != TLS_FAILED) {
+    while (bytes.len > 0) {
         ssize_t n = gnutls_record_send(v->session, bytes.ptr, bytes.len);
 
-        if (n > 0)
-            bytes = span_from(bytes, (size_t)n);
-        else
-            v->state = TLS_FAILED;
+        if (n <= 0)
+            return;
+        bytes = span_from(bytes, (size_t)n);
     }
+}
+
+/* The end of the socket follows both of these, and says much the same. */
+void tls_visit_send_alert(struct tls_visit *v)
+{
+    (void)gnutls_alert_send(v->session, GNUTLS_AL_FATAL, (gnutls_alert_description_t)v->alert);
 }
 
 void tls_visit_bye(struct tls_visit *v)
 {
-    if (v->state == TLS_OPEN || v->state == TLS_ENDED)
-        (void)gnutls_bye(v->session, GNUTLS_SHUT_WR); /* the end of the socket says it, too */
+    if (v->is_open)
+        (void)gnutls_bye(v->session, GNUTLS_SHUT_WR);
+}
+
+int tls_no_certificate(gnutls_session_t session, const void *requests, int n_requests,
+                       const void *algorithms, int n_algorithms, void *certs, unsigned *n_certs,
+                       void *key)
+{
+    (void)session;
+    (void)requests;
+    (void)n_requests;
+    (void)algorithms;
+    (void)n_algorithms;
+    (void)certs;
+    (void)n_certs;
+    (void)key;
+    return -1;
 }

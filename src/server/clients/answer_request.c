@@ -28,6 +28,14 @@ static struct span address_of(const struct request *k)
     return SPAN("");
 }
 
+/* A browser sends no Origin for an image or a link. */
+static bool is_foreign(const struct request *k)
+{
+    struct span origin = k->origin.len == 0 && k->other_site ? SPAN("null") : k->origin;
+
+    return !k->same_origin && cors_is_foreign(k->worker->server->conf.cors, origin, k->host);
+}
+
 static struct api_request request_of(const struct request *k)
 {
     return (struct api_request){
@@ -45,8 +53,7 @@ static struct api_request request_of(const struct request *k)
         .body = buf_as_span(&k->body),
         .has_body = k->conn->body_bytes > 0 || k->too_large,
         .body_too_large = k->too_large,
-        .foreign =
-            !k->same_origin && cors_is_foreign(k->worker->server->conf.cors, k->origin, k->host),
+        .foreign = is_foreign(k),
     };
 }
 

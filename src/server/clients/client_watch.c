@@ -271,7 +271,7 @@ enum httpd_next client_watch_next_line(struct client_watch *s, struct httpd_byte
     if (!has_lines(s))
         return s->stream.broken ? HTTPD_ABORT : HTTPD_WAIT;
     s->sending = watch_queue_take(&s->stream.queue);
-    *piece = (struct httpd_bytes){event_json(s->sending), release_line, s, event_chunk(s->sending)};
+    *piece = (struct httpd_bytes){event_json(s->sending), release_line, s};
     if (watch_line_is_end(s->sending) || !s->stream.spec.stream)
         return HTTPD_END;
     if (s->stream.queue.n == 0 && s->stream.phase == WATCH_LIVE && !is_timed_out(s))
@@ -360,8 +360,7 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
 {
     struct worker *w = k->worker;
 
-    if (atomic_fetch_add_explicit(&w->server->watches, 1, memory_order_relaxed) >=
-        w->server->conf.watchers_max) {
+    if (!http_server_takes_watch(w->server, atomic_fetch_add(&w->server->watches, 1))) {
         atomic_fetch_sub_explicit(&w->server->watches, 1, memory_order_relaxed);
         watch_spec_fini(spec);
         reply_unavailable(k, "etcdserver: too many watches");

@@ -1,6 +1,7 @@
 /* http_server: start, drain and stop. */
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "server/clients/host.h"
 #include "server/clients/worker.h"
 
@@ -9,7 +10,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#define HANDSHAKE_BYTES 16384 /* as measured */
+/* So many connections that do not watch get in even when memory ends, unless a quarter of those
+ * that fit is less: somebody has to delete keys. */
+#define WRITERS_WITHOUT_MEMORY 256
 
 static const char crowded[] = "HTTP/1.1 503 Service Unavailable\r\n"
                               "Content-Type: text/plain; charset=utf-8\r\n"
@@ -27,10 +30,30 @@ static unsigned count_workers(unsigned asked)
     return n > WORKERS_MAX ? WORKERS_MAX : (unsigned)n;
 }
 
-/* Memory is measured too seldom to stop a burst of handshakes. So they get a quarter of it. */
-static size_t handshakes_max(const struct memory_budget *memory, unsigned workers)
+static size_t connections_that_fit(const struct http_server *s)
 {
-    return memory != NULL ? memory->limit_bytes / 4 / HANDSHAKE_BYTES / workers : 0;
+    return memory_share(s->conf.memory, SHARE_CONNECTIONS) / s->connection_bytes;
+}
+
+bool http_server_is_full(const struct http_server *s, unsigned connections)
+{
+    size_t fit = connections_that_fit(s);
+    size_t writers = num_excess(connections, atomic_load(&s->watches));
+
+    return writers >= num_min(WRITERS_WITHOUT_MEMORY, fit / 4) &&
+           (connections >= fit || memory_is_exhausted(s->conf.memory));
+}
+
+bool http_server_takes_watch(const struct http_server *s, unsigned watches)
+{
+    if (watches >= s->conf.watchers_max)
+        return false;
+    if (watches < connections_that_fit(s) / 4 * 3 &&
+        (watches < WRITERS_WITHOUT_MEMORY || !memory_is_exhausted(s->conf.memory)))
+        return true;
+    log_seldom(LOG_WARN, "http.crowded", LOG_S("effect", "new watches are refused"),
+               LOG_S("do", "raise --max-memory"));
+    return false;
 }
 
 int http_server_new(struct http_server **out, const struct http_server_conf *conf, struct err *e)
@@ -54,6 +77,7 @@ int http_server_new(struct http_server **out, const struct http_server_conf *con
         s->conf.idle_timeout_s = LIMIT_IDLE_S;
     if (host_allowed(conf->host_names, SPAN("")))
         s->conf.host_names = NULL; /* every name is */
+    s->connection_bytes = httpd_connection_bytes(s->conf.head_bytes, conf->tls != NULL);
     shared_pins_init(&s->shared_pins);
     pthread_mutex_init(&s->lock, NULL);
     pthread_condattr_init(&attr);
@@ -71,13 +95,12 @@ int http_server_new(struct http_server **out, const struct http_server_conf *con
                                .n_listen = conf->n_listen,
                                .tls = conf->tls,
                                .connections_max = s->conf.connections_max,
-                               .handshakes_max = handshakes_max(conf->memory, n),
+                               .memory = conf->memory,
                                .descriptors_kept = conf->descriptors_kept,
                                .idle_timeout_s = s->conf.idle_timeout_s,
                                .head_bytes = s->conf.head_bytes,
                                .crowded_response = crowded,
-                               .answers_last = true,
-                               .direct = !conf->library_only};
+                               .answers_last = true};
 
     rc = httpd_new(&s->httpd, &httpd, e);
     if (rc != 0) {

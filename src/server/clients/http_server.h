@@ -18,15 +18,14 @@ struct http_server_conf {
     unsigned n_listen;
     struct tls *tls;   /* for those; borrowed until http_server_stop */
     bool cert_is_user; /* the common name of a client certificate stands for a password */
-    bool library_only; /* libmicrohttpd reads every request */
     unsigned connections_max, head_bytes,
-        idle_timeout_s;                 /* 0: the default of base/proto/limits.h */
-    const char *cors;                   /* origins, as cors.h; stays the caller's */
-    const char *host_names;             /* as host.h; stays the caller's */
-    unsigned descriptors_kept;          /* from connections: base/descriptors.h */
-    size_t bodies_bytes;                /* 0: LIMIT_BODIES_BYTES */
-    const struct memory_budget *memory; /* NULL: no limit */
-    unsigned watchers_max;              /* 0: as many as connections */
+        idle_timeout_s;           /* 0: the default of base/proto/limits.h */
+    const char *cors;             /* origins, as cors.h; stays the caller's */
+    const char *host_names;       /* as host.h; stays the caller's */
+    unsigned descriptors_kept;    /* from connections: base/descriptors.h */
+    size_t bodies_bytes;          /* 0: LIMIT_BODIES_BYTES */
+    struct memory_budget *memory; /* NULL: no limit */
+    unsigned watchers_max;        /* 0: as many as connections */
     /* A line for each request, and one for each that would change something; NULL: none. Borrowed
      * until http_server_stop. */
     struct linelog *access_log, *audit_log;

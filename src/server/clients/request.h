@@ -20,6 +20,7 @@ struct request {
     bool http10;
     bool asks_more;         /* a preflight: for what cors_names_condition or PATCH stands for */
     bool same_origin;       /* a browser says that the page is this site's own */
+    bool other_site;        /* or that it is of another origin */
     bool takes_events;      /* a browser wants /v2/watch as server-sent events */
     size_t head_bytes;      /* as LIMIT_HEAD_BYTES counts */
     struct span path_query; /* without scheme and host */

@@ -65,6 +65,7 @@ static void take_header(struct request *k, struct headers *h, struct span name, 
         keep_first(&k->origin, value);
     } else if (IS(name, "Sec-Fetch-Site")) {
         k->same_origin = span_eq(value, SPAN("same-origin"));
+        k->other_site = span_eq(value, SPAN("cross-site")) || span_eq(value, SPAN("same-site"));
     } else if (IS(name, "If-Match")) {
         add_to_list(&k->if_match, value);
     } else if (IS(name, "If-None-Match")) {

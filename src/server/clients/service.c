@@ -7,16 +7,11 @@
 #include "server/clients/request_head.h"
 #include "server/clients/request_log.h"
 
-/* So many clients get in even when memory ends: somebody has to delete keys. */
-#define CONNECTIONS_WITHOUT_MEMORY 256
-
 /* ---- requests ---- */
 
 static bool is_full(void *server, unsigned connections)
 {
-    const struct http_server *s = server;
-
-    return connections >= CONNECTIONS_WITHOUT_MEMORY && memory_is_exhausted(s->conf.memory);
+    return http_server_is_full(server, connections);
 }
 
 static void on_refused(void *server)

@@ -85,7 +85,8 @@ struct http_server {
     struct httpd *httpd;
     unsigned n_workers;
     struct worker *workers[WORKERS_MAX];
-    char cluster_id[20]; /* lowercase hex, not padded */
+    char cluster_id[20];     /* lowercase hex, not padded */
+    size_t connection_bytes; /* the memory that each is charged */
     bool started, draining;
 
     /* Any thread. */
@@ -108,6 +109,13 @@ static inline struct worker *worker_of(struct httpd_worker *loop)
 {
     return CP_CONTAINER_OF(loop, struct worker, loop);
 }
+
+/* http_server.c */
+
+/* Is there no memory for another connection beside these? */
+bool http_server_is_full(const struct http_server *s, unsigned connections);
+/* Is there room for another watch beside these? */
+bool http_server_takes_watch(const struct http_server *s, unsigned watches);
 
 /* service.c */
 extern const struct httpd_service client_service;

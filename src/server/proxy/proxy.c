@@ -13,8 +13,8 @@
 
 #define DRAIN_MS 700 /* for what is under way when the proxy stops */
 
-/* The memory of a client with all buffers full, and what TLS adds on one side. */
-#define CLIENT_BYTES (64 * 1024U)
+/* The memory of a client with all buffers full but that for its head, and what TLS adds on one side. */
+#define CLIENT_BYTES (48 * 1024U)
 #define TLS_BYTES    (56 * 1024U)
 
 static void on_asked(void *ctx)
@@ -98,15 +98,15 @@ static bool expects_tls(const struct peer_trust *t)
     return t->tls != NULL || t->anybody || (t->ca_file != NULL && t->ca_file[0] != '\0');
 }
 
-/* Each client may need a connection to a member. With TLS, libmicrohttpd needs a socket pair, too. */
+/* Each client may need a connection to a member. */
 static unsigned clients_max(const struct proxy_conf *conf)
 {
     unsigned files = descriptors_max(0);
     unsigned usable =
         files > 2 * DESCRIPTORS_NOT_CLIENTS ? files - DESCRIPTORS_NOT_CLIENTS : files / 2;
-    unsigned fit = usable / (conf->library_only && conf->tls != NULL ? 4 : 2);
+    unsigned fit = usable / 2;
     uint64_t spare_bytes = num_excess(memory_spare(conf->memory_bytes, 0), conf->bodies_bytes);
-    uint64_t each_bytes = CLIENT_BYTES + (conf->tls != NULL ? TLS_BYTES : 0) +
+    uint64_t each_bytes = CLIENT_BYTES + conf->head_bytes + (conf->tls != NULL ? TLS_BYTES : 0) +
                           (expects_tls(&conf->to_clients) ? TLS_BYTES : 0);
 
     return (unsigned)num_min(num_min(fit, conf->connections_max), spare_bytes / each_bytes);
@@ -131,7 +131,6 @@ static int prepare(struct proxy *p, struct err *e)
                                .idle_timeout_s = conf->idle_timeout_s,
                                .answers_last = true,
                                .crowded_response = crowded_response,
-                               .direct = !conf->library_only,
                                .head_bytes = conf->head_bytes};
     int rc = calls_new(&p->calls, &p->own, e);
 

@@ -23,7 +23,6 @@ struct proxy_conf {
     const struct span *peer_urls; /* of members; needed until proxy_start returns */
     unsigned n_peer_urls;
     bool readonly;
-    bool library_only;                      /* libmicrohttpd reads every request */
     struct peer_trust to_peers, to_clients; /* for calls to peer URLs, and to client URLs */
     const int *listen_fds;
     const bool *listen_kept; /* as in httpd.h */

@@ -59,7 +59,6 @@ int metrics_start(struct metrics *m, const struct metrics_conf *conf, struct err
     if (conf->sockets->n == 0)
         return 0;
     struct http_server_conf dc = {.workers = 1,
-                                  .library_only = o->library_only,
                                   .listen_fds = conf->sockets->fds,
                                   .listen_tls = conf->sockets->tls,
                                   .listen_kept = conf->sockets->given,

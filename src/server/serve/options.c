@@ -286,7 +286,6 @@ void options_warn(const struct options *o)
             log_warn("option.no_effect", LOG_S("flag", options_table[i].flag),
                      LOG_S("reason", "it stands in a section of the settings file that has no such "
                                      "setting; write it outside of the section"));
-    options_warn_tls(o);
     for (char **at = environ; *at != NULL; at++)
         warn_of_variable(*at);
 }

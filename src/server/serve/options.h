@@ -49,7 +49,6 @@ struct options {
     unsigned workers, connections_max, watchers_max, idle_timeout_s;
     unsigned self_signed_years;
     bool quorum_reads, strict_reconfig, force_new_cluster, socket_reuse_port, log_rotation;
-    bool library_only;
     bool debug, enable_v2, help, version, print_config;
     unsigned char from[OPTIONS_MAX]; /* enum option_source, by row */
     bool misplaced[OPTIONS_MAX];     /* named in a section of the file where it has no meaning */
@@ -74,6 +73,8 @@ bool options_given(const struct options *o, size_t offset);
 /* One line of the log for each setting that is taken and has no effect, and for each variable of
  * the environment that looks like a setting and is none. */
 void options_warn(const struct options *o);
+/* The same for the settings of TLS. A proxy also uses them to call members. */
+void options_warn_tls(const struct options *o, bool is_proxy);
 /* Of the library that reads the file. */
 const char *options_yaml_version(void);
 void options_help(FILE *out, const char *program);

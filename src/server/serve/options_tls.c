@@ -112,7 +112,7 @@ int options_check_tls(struct options *o, struct err *e)
 }
 
 static void warn_of_side(const struct options_tls *t, const struct url_list *urls,
-                         const char *prefix)
+                         const char *prefix, bool is_proxy)
 {
     const struct span *plain = find_url(urls, false);
     bool certificates = is_set(t->cert_file) || is_set(t->key_file);
@@ -133,18 +133,20 @@ static void warn_of_side(const struct options_tls *t, const struct url_list *url
                      LOG_S("do", "remove it, or let only trusted hosts reach it"));
         return;
     }
+    if (is_proxy && !t->cert_auth)
+        return;
     snprintf(reason, sizeof(reason), "the scheme of %.*s is http: it has no TLS",
              (int)(plain->len < 200 ? plain->len : 200), plain->ptr);
     snprintf(flag, sizeof(flag), "%s%s", prefix,
-             certificates   ? "cert-file"
+             is_proxy ? "client-cert-auth" : certificates   ? "cert-file"
              : t->auto_tls  ? "auto-tls"
              : t->cert_auth ? "client-cert-auth"
                             : "trusted-ca-file");
     log_warn("option.no_effect", LOG_S("flag", flag), LOG_S("reason", reason));
 }
 
-void options_warn_tls(const struct options *o)
+void options_warn_tls(const struct options *o, bool is_proxy)
 {
-    warn_of_side(&o->client_tls, &o->listen_client, "");
-    warn_of_side(&o->peer_tls, &o->listen_peer, "peer-");
+    warn_of_side(&o->client_tls, &o->listen_client, "", is_proxy);
+    warn_of_side(&o->peer_tls, &o->listen_peer, "peer-", is_proxy);
 }

@@ -76,7 +76,6 @@ int proxy_start_from(struct proxy **out, const struct options *o, const struct a
                               .peer_urls = urls,
                               .n_peer_urls = split(peer_urls, urls),
                               .readonly = strcmp(o->proxy, "readonly") == 0,
-                              .library_only = o->library_only,
                               .to_peers = secure->trust,
                               .to_clients = trust_of_clients(o, secure),
                               .listen_fds = sockets->clients.fds,

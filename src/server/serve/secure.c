@@ -126,6 +126,7 @@ static int start_peers(struct secure *s, const struct options *o, struct err *e)
 
 int secure_start(struct secure *s, const struct options *o, struct err *e)
 {
+    options_warn_tls(o, o->listen_peer.n == 0); /* only a proxy has no peer URL */
     int rv = start_clients(s, o, e);
     return rv == 0 ? start_peers(s, o, e) : rv;
 }

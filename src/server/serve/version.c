@@ -22,12 +22,6 @@
 #define CRYPT_VERSION "libcrypt of the C library"
 #endif
 
-#ifdef HAVE_LIBURING
-#define URING_VERSION "liburing " LIBURING_VERSION " (built with)\n"
-#else
-#define URING_VERSION ""
-#endif
-
 void version_print(FILE *out)
 {
     const curl_version_info_data *curl = curl_version_info(CURLVERSION_NOW);
@@ -36,7 +30,7 @@ void version_print(FILE *out)
     fprintf(out, "features: tls auth cluster yaml systemd\n\n");
     fprintf(out, "libmicrohttpd %s\nlibraft %s\njansson %s\n", http_server_library_version(),
             consensus_library_version(), jansson_version_str());
-    fprintf(out, "libcurl %s (%s)\nGnuTLS %s\nlibyaml %s\n" URING_VERSION CRYPT_VERSION "\n",
+    fprintf(out, "libcurl %s (%s)\nGnuTLS %s\nlibyaml %s\n" CRYPT_VERSION "\n",
             curl->version, curl->ssl_version != NULL ? curl->ssl_version : "no TLS",
             gnutls_check_version(NULL), options_yaml_version());
 #ifdef COPSE_STATIC

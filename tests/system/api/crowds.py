@@ -10,7 +10,7 @@ import socket
 import sys
 
 from lib.client import Client
-from lib.harness import run, wait_for
+from lib.harness import head_of, open_watch, read_until, run, wait_for
 from lib.member import Member
 
 LIMIT_MIB = 96
@@ -18,12 +18,12 @@ LARGE = "x" * 2000000
 
 
 @contextlib.contextmanager
-def member():
-    with Member("--max-memory", "%dM" % LIMIT_MIB, "--workers", "2") as m:
+def member(limit_mib=LIMIT_MIB):
+    with Member("--max-memory", "%dM" % limit_mib, "--workers", "2") as m:
         yield m
         with open("/proc/%d/status" % m.process.pid, encoding="ascii") as f:
             peak_mib = next(int(line.split()[1]) for line in f if line.startswith("VmHWM")) // 1024
-        assert peak_mib <= LIMIT_MIB, "%d MiB" % peak_mib
+        assert peak_mib <= limit_mib, "%d MiB" % peak_mib
 
 
 @contextlib.contextmanager
@@ -32,7 +32,8 @@ def crowd(m, requests, body="", header=""):
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(m.connect(receive_bytes=4096)) for _ in requests]
         for request, c in zip(requests, clients):
-            c.sendall(("%s HTTP/1.1\r\nHost: a\r\n%sContent-Length: %d\r\n\r\n%s" % (request, header, len(body), body)).encode())
+            with contextlib.suppress(ConnectionError):
+                c.sendall(("%s HTTP/1.1\r\nHost: a\r\n%sContent-Length: %d\r\n\r\n%s" % (request, header, len(body), body)).encode())
         yield collections.Counter(status_of(c) for c in clients)
 
 
@@ -97,5 +98,31 @@ def lists_of_leases():
         assert len(wait_for(lambda: m.read("/v2/leases"), "no room again")["leases"]) == 200
 
 
+def clients_that_connect_and_then_all_ask():
+    """The buffer of a connection is touched only by its first request."""
+    with member(64) as m:
+        with crowd(m, ["GET /version"] * 4000) as statuses:
+            assert statuses[200] > 1000 and statuses[503] > 0 and set(statuses) <= {0, 200, 503}, statuses
+        wait_for(m.is_healthy, "no room again")
+
+
+def watchers_leave_room_for_writers():
+    """They are more than one daemon of libmicrohttpd takes. The further daemons end after them."""
+    with member(64) as m, contextlib.ExitStack() as stack:
+        before, watchers = m.descriptors(), []
+        while head_of(watcher := stack.enter_context(open_watch(m, "/w")))[0] == 200:
+            watchers.append(watcher)
+            assert len(watchers) < 1200
+        assert len(watchers) > 800
+        with crowd(m, ["PUT /v2/keys/other?value=1"] * 200) as statuses:
+            assert set(statuses) == {200, 201}, statuses
+        m.put("/w", "news")
+        for watcher in watchers:
+            read_until(watcher, b"news")
+        stack.close()
+        wait_for(lambda: m.descriptors() <= before, "files stay open")
+
+
 if __name__ == "__main__":
-    sys.exit(run([reads_of_the_past, copies_of_a_large_value, lists_of_leases], sys.argv[1:], jobs=3))
+    sys.exit(run([reads_of_the_past, copies_of_a_large_value, lists_of_leases, clients_that_connect_and_then_all_ask,
+                  watchers_leave_room_for_writers], sys.argv[1:], jobs=3))

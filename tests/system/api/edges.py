@@ -6,7 +6,6 @@ it. As etcd 3.4 does, but for what doc/from-etcd.md lists. $COPSE is the program
 """
 import os
 import re
-import shutil
 import socket
 import ssl
 import subprocess
@@ -15,7 +14,7 @@ import tempfile
 
 from lib.background import Background
 from lib.client import Client
-from lib.harness import Skipped, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, head_of, needs, run, wait_for
 from lib.member import Member, Proxy, free_url
 
 HOST = b"Host: a\r\n"
@@ -29,6 +28,14 @@ http {
     client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
     server { listen 127.0.0.1:%d; location / { proxy_pass %s; } }
 }
+"""
+HAPROXY = """listen copse
+    mode http
+    timeout connect 3m
+    timeout client 3m
+    timeout server 3m
+    bind 127.0.0.1:%d
+    server member 127.0.0.1:%d
 """
 
 
@@ -55,10 +62,13 @@ def answers(server, data, half=False, tls=False):
         return got
 
 
+def version():
+    return subprocess.run([os.environ["COPSE"], "--version"], stdout=subprocess.PIPE, check=True).stdout.decode()
+
+
 def library():
     """Of libmicrohttpd: (0, 9, 75), (1, 0, 1), ..."""
-    said = subprocess.run([os.environ["COPSE"], "--version"], stdout=subprocess.PIPE, check=True).stdout.decode()
-    return tuple(int(n) for n in re.search(r"^libmicrohttpd ([0-9.]+)", said, re.M)[1].split("."))
+    return tuple(int(n) for n in re.search(r"^libmicrohttpd ([0-9.]+)", version(), re.M)[1].split("."))
 
 
 NEWER = library() >= (1,)  # judges more by itself, in its own words (doc/from-etcd.md)
@@ -199,14 +209,46 @@ def a_body_never_runs_as_a_request():
                         assert got == [400] and s.index() == index, (request, got)
 
 
+FALSE_ENDS = b"\0\n", b":\n", b"X: y\n\0\r\n", b"X: y\n\0\0\n"
+
+
 def a_line_without_a_name_ends_no_head():
-    with Member() as s, Proxy(of=[s]) as proxy:
+    if not NEWER:
+        raise Skipped("libmicrohttpd 0.9 has this fault: see doc/security.md")
+    with with_tls(Member()) as s, Proxy(of=[s]) as proxy:
         s.put("/f")
-        for line in b"\0\n", b":\n", b"X: y\n\0\r\n", b"X: y\n\0\0\n":
-            for server in s, proxy:
-                got = statuses(answers(server, get(b"/version") + put(line + b"Content-Length: 7\r\n", b"value=1") + LAST))
+        for line in FALSE_ENDS:
+            for server, tls in (s, False), (s, True), (proxy, False):
+                got = statuses(answers(server, get(b"/version") + put(line + b"Content-Length: 7\r\n", b"value=1") + LAST, tls=tls))
                 assert got == [200, 400] and s.get("/f") == "x", (line, got)
         check(s, [("in a body", b"GET /version HTTP/1.1\nHost: a\nContent-Length: 2\n\n:\n")], [200, 200])
+
+
+def passes_no_false_end_on(command, configuration):
+    """The line hides the length of the body, which is a request that deletes a key."""
+    needs(command[0])
+    inner = get(b"/v2/keys/kept", method=b"DELETE")
+    with Member() as s, tempfile.TemporaryDirectory() as home:
+        s.put("/kept")
+        front = Client(free_url())
+        with open(home + "/conf", "w") as f:
+            f.write(configuration(front.port, s))
+        with Background(command, cwd=home):
+            wait_for(front.is_healthy, command[0] + " does not answer")
+            for line in FALSE_ENDS:
+                request = put(b"Connection: close\r\n" + line + b"Content-Length: %d\r\n" % len(inner), inner)
+                with socket.create_connection(("127.0.0.1", front.port), PATIENCE_S) as c:
+                    c.sendall(request)
+                    status = head_of(c)[0]
+                assert (status, s.get("/kept"), s.node("/f")) == (400, "x", None), (line, status)
+
+
+def nginx_passes_no_false_end_on():
+    passes_no_false_end_on("nginx -p . -c conf -e stderr".split(), lambda port, s: NGINX % (port, s.url))
+
+
+def haproxy_passes_no_false_end_on():
+    passes_no_false_end_on("haproxy -f conf".split(), lambda port, s: HAPROXY % (port, s.port))
 
 
 def trailers_do_not_run_as_a_request():
@@ -224,8 +266,7 @@ def trailers_do_not_run_as_a_request():
 
 
 def behind_nginx_with_only_proxy_pass():
-    if not shutil.which("nginx"):
-        raise Skipped("nginx is not installed")
+    needs("nginx")
     with Member() as s, Proxy(of=[s]) as proxy:
         for server in s, proxy:
             with tempfile.TemporaryDirectory() as home:
@@ -303,9 +344,25 @@ def answers_before_what_is_malformed():
                 assert before == "write" or got.count(b"v") >= 3000000, where
 
 
+def chunks_with_extensions():
+    if library() == (1, 0, 1) and "\nstatic, " not in version():
+        raise Skipped("libmicrohttpd 1.0.1 needs contrib/release/libmicrohttpd.patch")
+    with Member() as s:
+        body = b'6;x=y\r\nvalue=\r\n3;a;b="c"\r\nabc\r\n0;last\r\n\r\n'
+        check(s, [("extensions", put(b"Transfer-Encoding: chunked\r\n", body))], [201, 200])
+        assert s.get("/f") == "abc"
+
+
+def the_old_flag_for_the_parser_is_accepted():
+    with Member("--libmicrohttpd-only") as s:
+        s.put("/a")
+        s.logs("option.no_effect flag=libmicrohttpd-only")
+
+
 TESTS = [targets, methods, hosts_and_headers, connections_that_end, where_a_body_ends, expectations, half_closed,
          answers_before_what_is_malformed, http_and_https_on_one_address, a_body_never_runs_as_a_request, refused_waits_are_counted,
-         a_line_without_a_name_ends_no_head, trailers_do_not_run_as_a_request, behind_nginx_with_only_proxy_pass]
+         a_line_without_a_name_ends_no_head, trailers_do_not_run_as_a_request, behind_nginx_with_only_proxy_pass,
+         nginx_passes_no_false_end_on, haproxy_passes_no_false_end_on, chunks_with_extensions, the_old_flag_for_the_parser_is_accepted]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:]))

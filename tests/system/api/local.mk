@@ -40,9 +40,6 @@ dist_check_SCRIPTS += %D%/tls.py %D%/tls_clients.py %D%/tls_refusals.py %D%/tls_
 TESTS += %D%/tls_refusals.py
 SINGLE_THREADED_TESTS += %D%/tls.py %D%/tls_clients.py %D%/tls_streams.py
 EXTRA_DIST += %D%/tls_server.py
-# some of the above with --libmicrohttpd-only
-dist_check_SCRIPTS += %D%/library_only.py
-SINGLE_THREADED_TESTS += %D%/library_only.py
 # service manager and logs
 dist_check_SCRIPTS += %D%/service.py
 SINGLE_THREADED_TESTS += %D%/service.py

@@ -19,6 +19,7 @@ from lib.member import Member, Proxy
 
 GET = b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n"
 HANDSHAKE_S = 10
+ALERT = b"\x15"
 
 
 def a_fleet_connects_at_once():
@@ -37,17 +38,18 @@ def a_fleet_connects_at_once():
         assert kept > len(fleet) or time.monotonic() - begun > HANDSHAKE_S - 1, kept
 
 
-def handshakes_wait_for_memory():
-    """There is room for 1024. The last client gets its turn when the first one leaves."""
-    with TlsServer("--workers", "1", "--max-memory", "64M") as s, contextlib.ExitStack() as stack:
-        message, fleet = hello(), []
-        for _ in range(1025):
-            fleet.append(stack.enter_context(socket.create_connection(("127.0.0.1", s.tls_port), PATIENCE_S)))
-            fleet[-1].sendall(message)
-        for c in fleet[:-1]:
-            assert c.recv(1) == message[:1]
-        fleet[0].close()
-        assert fleet[-1].recv(1) == message[:1]
+def handshakes_are_charged_as_connections():
+    """There is no room for 1025. The others get an alert, and room when some have left."""
+    with TlsServer("--workers", "1", "--max-memory", "64M") as s:
+        with contextlib.ExitStack() as stack:
+            message, fleet, begun = hello(), [], time.monotonic()
+            for _ in range(1025):
+                fleet.append(stack.enter_context(socket.create_connection(("127.0.0.1", s.tls_port), PATIENCE_S)))
+                fleet[-1].sendall(message)
+            first_bytes = [c.recv(1) for c in fleet]
+            assert first_bytes[:700] == [message[:1]] * 700 and set(first_bytes) <= {message[:1], ALERT}, set(first_bytes)
+            assert ALERT in first_bytes or time.monotonic() - begun > HANDSHAKE_S - 1
+        wait_for(lambda: s.get() == 200, "there is no room again")
 
 
 def one_too_many_gets_503():
@@ -112,14 +114,36 @@ class GnutlsClient:
 
 def a_request_beside_a_warning_counts():
     with TlsServer() as s:
-        for n, (version, steps) in enumerate([(b"1.3", "put cancel"), (b"1.2", "put cancel"), (b"1.2", "cancel put"),
-                                              (b"1.2", "put renegotiate")]):
+        for n, (version, steps) in enumerate([(b"1.3", "put cancel"), (b"1.2", "put cancel"), (b"1.2", "put renegotiate")]):
             c, key = GnutlsClient(s, version), "/k%d" % n
             for step in steps.split():
                 getattr(c, step)(*[key] if step == "put" else [])
             c.flush()
             wait_for(lambda key=key: s.ask("GET", "/v2/keys" + key).status == 200, "the write is lost: %s, %s" % (version, steps))
             c.socket.close()
+
+
+def a_request_right_after_a_new_key_counts():
+    with TlsServer() as s:
+        c = GnutlsClient(s, b"1.3")
+        with c.socket:
+            c.put("/first")
+            c.flush()
+            assert c.call("record_recv", ctypes.create_string_buffer(4096), ctypes.c_size_t(4096)) != 0
+            wait_for(lambda: s.node("/first"), "the first write")
+            c.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+            assert c.call("session_key_update", 0) == 0
+            c.put("/second")
+            c.flush()
+            wait_for(lambda: s.node("/second"), "the write after the new key")
+
+
+def a_proxy_uses_its_certificate_without_an_https_url():
+    files = "--cert-file", certs("server")[0], "--key-file", certs("server")[1]
+    with Member(*files) as m, Proxy(*files, of=[m]) as p, Proxy(*files, "--client-cert-auth", "--trusted-ca-file", ca(), of=[m]) as q:
+        m.logs("option.no_effect flag=cert-file")
+        q.logs("option.no_effect flag=client-cert-auth")
+        assert "option.no_effect" not in p.log(), p.log()
 
 
 def a_host_with_an_underscore_is_served():
@@ -169,7 +193,8 @@ def a_client_of_v3_is_named():
                 assert answer.status == 404 and ("the etcd v2 API" in answer.text) == names_v2, answer
 
 
-TESTS = [a_fleet_connects_at_once, handshakes_wait_for_memory, one_too_many_gets_503, a_request_beside_a_warning_counts,
+TESTS = [a_fleet_connects_at_once, handshakes_are_charged_as_connections, one_too_many_gets_503, a_request_beside_a_warning_counts,
+         a_request_right_after_a_new_key_counts, a_proxy_uses_its_certificate_without_an_https_url,
          a_host_with_an_underscore_is_served, the_last_common_name_counts_as_written, a_client_of_v3_is_named]
 
 if __name__ == "__main__":

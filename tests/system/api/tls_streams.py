@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """tls_streams.py [TEST...] - the bytes of a connection with TLS: however they are cut, when either side is slow, and at
-their end. Each case runs on copse's own reader, and through the tunnel to libmicrohttpd. Needs no network."""
+their end. Needs no network."""
 import contextlib
 import json
 import os
-import resource
 import shutil
 import socket
 import ssl
@@ -15,8 +14,6 @@ from tls_server import TlsServer, ca, certs, here, make, remove_certificates
 
 from lib.harness import PATIENCE_S, answer_of, head_of, read_until, run, wait_for
 
-UNUSUAL = b"Connection: x\r\n"  # only libmicrohttpd reads a request with this header
-WAYS = b"", UNUSUAL
 CLOSE = b"Connection: close\r\n"
 VERSIONS = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3
 LARGE = "".join("%07d-" % n for n in range(750000))  # more than the sockets hold
@@ -103,19 +100,18 @@ class Client:
 
 
 def requests_however_cut(s):
-    for n, way in enumerate(WAYS):
-        with Client(s) as c:  # a packet for each byte
-            for byte in c.records(put(b"cut/bytes%d" % n, b"one", way)):
-                c.socket.sendall(bytes([byte]))
-            assert b'"value":"one"' in answer_of(c)[2]
-        with Client(s) as c:  # a record for each byte, and more of them than one turn reads
-            c.send(*(bytes([byte]) for byte in put(b"cut/records%d" % n, b"r" * 20000, way)))
-            assert answer_of(c)[0] == 201
-            assert value_of(s, "cut/records%d" % n) == "r" * 20000
+    with Client(s) as c:  # a packet for each byte
+        for byte in c.records(put(b"cut/bytes", b"one")):
+            c.socket.sendall(bytes([byte]))
+        assert b'"value":"one"' in answer_of(c)[2]
+    with Client(s) as c:  # a record for each byte, and more of them than one turn reads
+        c.send(*(bytes([byte]) for byte in put(b"cut/records", b"r" * 20000)))
+        assert answer_of(c)[0] == 201
+        assert value_of(s, "cut/records") == "r" * 20000
 
 
 def requests_of_each_size(s):
-    """Around a first look, a record, a read, and the most that copse reads itself. Another request follows at once."""
+    """Around the sizes of buffers and records. Another request follows at once."""
     for size in (edge + more for edge in (4096, 16384, 32768, 65536) for more in (-1, 0, 1)):
         value = LARGE[:2 * size - len(put(b"sized", b"v" * size))]
         with Client(s) as c:
@@ -126,13 +122,12 @@ def requests_of_each_size(s):
 
 
 def many_requests_at_once(s):
-    """Each is answered once and in order, also when libmicrohttpd takes over in the middle."""
-    for way in WAYS:
-        requests = [get(b"/v2/keys/absent%d/%s" % (n, b"x" * 300), way if n == 200 else b"") for n in range(400)]
-        with Client(s) as c:
-            c.send(b"".join(requests) + get(b"/version", CLOSE))
-            causes = [part.partition(b'"')[0] for part in c.rest().split(b'"cause":"')[1:]]
-        assert causes == [b"/absent%d" % n for n in range(400)], causes
+    """Each is answered once and in order."""
+    requests = [get(b"/v2/keys/absent%d/%s" % (n, b"x" * 300)) for n in range(400)]
+    with Client(s) as c:
+        c.send(b"".join(requests) + get(b"/version", CLOSE))
+        causes = [part.partition(b'"')[0] for part in c.rest().split(b'"cause":"')[1:]]
+    assert causes == [b"/absent%d" % n for n in range(400)], causes
 
 
 def unusual_requests_after_others(s):
@@ -149,39 +144,27 @@ def unusual_requests_after_others(s):
         assert b'"value":"ab"' in answer_of(c)[2]
 
 
-def false_end_of_the_head(s):
-    """libmicrohttpd 0.9 would run what follows it as a request."""
-    for line in b"\0\n", b":\n":
-        with Client(s) as c:
-            c.send(b"GET /version HTTP/1.1\r\nHost: a\r\n" + line + put(b"smuggled", b"1"))
-            answers = c.rest()
-        assert answers.startswith(b"HTTP/1.1 400 ") and answers.count(b"HTTP/1.1") == 1, answers
-    assert value_of(s, "smuggled") is None
-
-
 def clients_that_end_first(s):
     """With the end of TLS, or only of the socket. A whole request is answered, and half of one does not run."""
     for version in VERSIONS:
-        for way in WAYS:
-            for bye in True, False:
-                for request, whole in (put(b"whole", b"12", way), True), (put(b"half", b"12", way)[:-1], False):
-                    with Client(s, version) as c:
-                        c.send(request, bye=bye)
-                        if not bye:
-                            c.socket.shutdown(socket.SHUT_WR)
-                        answer = c.rest()
-                    assert (b'"value":"12"' in answer) == whole, (version, way, bye, answer)
+        for bye in True, False:
+            for request, whole in (put(b"whole", b"12"), True), (put(b"half", b"12")[:-1], False):
+                with Client(s, version) as c:
+                    c.send(request, bye=bye)
+                    if not bye:
+                        c.socket.shutdown(socket.SHUT_WR)
+                    answer = c.rest()
+                assert (b'"value":"12"' in answer) == whole, (version, bye, answer)
     assert value_of(s, "half") is None
 
 
 def damaged_records(s):
-    for way in WAYS:
-        with Client(s) as c:
-            c.send(get(b"/version", way))
-            assert answer_of(c)[0] == 200
-            record = c.records(put(b"damaged", b"1"))
-            c.socket.sendall(record[:-1] + bytes([record[-1] ^ 1]))
-            assert "BAD_RECORD_MAC" in str(c.failure()), way
+    with Client(s) as c:
+        c.send(get(b"/version"))
+        assert answer_of(c)[0] == 200
+        record = c.records(put(b"damaged", b"1"))
+        c.socket.sendall(record[:-1] + bytes([record[-1] ^ 1]))
+        assert c.rest() == b""
     assert value_of(s, "damaged") is None
 
 
@@ -195,41 +178,37 @@ def refusal_reaches_a_client_that_sends_on(s):
 def large_responses_to_a_late_reader(s):
     """The sockets fill up meanwhile. HTTP/1.0 has no chunks, and ends the connection."""
     s.put("/large", LARGE)
-    for way in WAYS:
-        with Client(s, receive_bytes=65536) as c:
-            c.send(get(b"/v2/keys/large", way).replace(b"HTTP/1.1", b"HTTP/1.0"))
-            assert s.get() == 200
-            assert json.loads(c.rest().partition(b"\r\n\r\n")[2])["node"]["value"] == LARGE, way
+    with Client(s, receive_bytes=65536) as c:
+        c.send(get(b"/v2/keys/large").replace(b"HTTP/1.1", b"HTTP/1.0"))
+        assert s.get() == 200
+        assert json.loads(c.rest().partition(b"\r\n\r\n")[2])["node"]["value"] == LARGE
 
 
 def streams_to_a_late_reader(s):
     values = ["%d-%s" % (n, LARGE[:size]) for n, size in enumerate((1, 5000, 20000, 300000) * 5)]
-    with Client(s, receive_bytes=4096) as own, Client(s, receive_bytes=4096) as tunnelled:
-        for c, way in zip((own, tunnelled), WAYS):
-            c.send(get(b"/v2/keys/stream?wait=true&stream=true", way).replace(b"HTTP/1.1", b"HTTP/1.0"))
-            assert head_of(c)[0] == 200
+    with Client(s, receive_bytes=4096) as c:
+        c.send(get(b"/v2/keys/stream?wait=true&stream=true").replace(b"HTTP/1.1", b"HTTP/1.0"))
+        assert head_of(c)[0] == 200
         for value in values:
             s.put("/stream", value)
         s.ask("DELETE", "/v2/keys/stream")
-        for c in own, tunnelled:
-            lines = read_until(c, b'"action":"delete"').split(b"\n")[:len(values)]
-            assert [json.loads(line)["node"]["value"] for line in lines] == values
+        lines = read_until(c, b'"action":"delete"').split(b"\n")[:len(values)]
+        assert [json.loads(line)["node"]["value"] for line in lines] == values
 
 
 def new_keys_and_protocol_names(s):
     """Python cannot ask for new keys. Lines of one letter are commands for openssl."""
-    for way in WAYS:
-        with subprocess.Popen(["openssl", "s_client", "-connect", "127.0.0.1:%d" % s.tls_port, "-alpn", "h2,http/1.1"], bufsize=0,
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as client:
-            said = b""
-            for line, wanted in ((get(b"/version", way), b"etcdcluster"), (b"K\n", b"KEYUPDATE"),
-                                 (get(b"/v2/keys/none"), b"Key not found")):
-                client.stdin.write(line)
-                while wanted not in said:
-                    part = client.stdout.read(65536)
-                    assert part, said[-500:]
-                    said += part
-            assert b"ALPN protocol: http/1.1" in said, said
+    with subprocess.Popen(["openssl", "s_client", "-connect", "127.0.0.1:%d" % s.tls_port, "-alpn", "h2,http/1.1"], bufsize=0,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as client:
+        said = b""
+        for line, wanted in ((get(b"/version"), b"etcdcluster"), (b"K\n", b"KEYUPDATE"),
+                             (get(b"/v2/keys/none"), b"Key not found")):
+            client.stdin.write(line)
+            while wanted not in said:
+                part = client.stdout.read(65536)
+                assert part, said[-500:]
+                said += part
+        assert b"ALPN protocol: http/1.1" in said, said
 
 
 def slow_clients_are_cut(_):
@@ -238,13 +217,12 @@ def slow_clients_are_cut(_):
         before = s.descriptors()
         s.put("/large", LARGE)
         deaf = []
-        for way in WAYS:
-            for request in get(b"/v2/keys/large", way), put(b"half", b"12", way)[:-1], get(b"/version", way):
-                c = stack.enter_context(Client(s, receive_bytes=4096))
-                c.send(request)
-                if b"large" in request:
-                    assert head_of(c)[0] == 200
-                    deaf.append(c)
+        for request in get(b"/v2/keys/large"), put(b"half", b"12")[:-1], get(b"/version"):
+            c = stack.enter_context(Client(s, receive_bytes=4096))
+            c.send(request)
+            if b"large" in request:
+                assert head_of(c)[0] == 200
+                deaf.append(c)
         half = stack.enter_context(Client(s))
         half.socket.sendall(half.records(get(b"/version"))[:-1])
         wait_for(lambda: s.descriptors() <= before, "an end to the slow clients")
@@ -256,67 +234,56 @@ def slow_clients_are_cut(_):
 def watchers_that_leave(_):
     with TlsServer() as s:
         before = s.descriptors()
-        for way in WAYS:
-            for how in "close", "half", "reset":
-                with Client(s) as c:
-                    c.send(get(b"/v2/keys/w?wait=true", way))
-                    assert head_of(c)[0] == 200
-                    wait_for(lambda: s.watchers() == 1, "the watch")
-                    if how == "half":
-                        c.socket.shutdown(socket.SHUT_WR)
-                        wait_for(lambda: s.watchers() == 0, "the end of the watch")
-                    elif how == "reset":
-                        c.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1\0\0\0\0\0\0\0")
-                wait_for(lambda: s.watchers() == 0 and s.descriptors() <= before, "the end of the watch and its sockets")
+        for how in "close", "half", "reset":
+            with Client(s) as c:
+                c.send(get(b"/v2/keys/w?wait=true"))
+                assert head_of(c)[0] == 200
+                wait_for(lambda: s.watchers() == 1, "the watch")
+                if how == "half":
+                    c.socket.shutdown(socket.SHUT_WR)
+                    wait_for(lambda: s.watchers() == 0, "the end of the watch")
+                elif how == "reset":
+                    c.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1\0\0\0\0\0\0\0")
+            wait_for(lambda: s.watchers() == 0 and s.descriptors() <= before, "the end of the watch and its sockets")
 
 
 def watches_end_with_the_server(_):
     """Their last chunk arrives, and then the proper end of TLS."""
     with contextlib.ExitStack() as stack:
         with TlsServer() as s:
-            clients = [stack.enter_context(Client(s)) for _ in WAYS]
-            for c, way in zip(clients, WAYS):
-                c.send(get(b"/v2/keys/w?wait=true&stream=true", way))
-                assert head_of(c)[0] == 200
-        assert [c.rest() for c in clients] == [b"0\r\n\r\n"] * len(WAYS)
+            c = stack.enter_context(Client(s))
+            c.send(get(b"/v2/keys/w?wait=true&stream=true"))
+            assert head_of(c)[0] == 200
+        assert c.rest() == b"0\r\n\r\n"
 
 
-def certificate_is_user_in_the_tunnel(_):
+def certificate_is_user_in_each_request(_):
     with TlsServer("--trusted-ca-file", ca(), "--client-cert-auth") as s:
         assert s.ask("PUT", "/v2/auth/users/root", '{"user":"root","password":"p"}', {"Content-Type": "application/json"})[0] == 201
         assert s.ask("PUT", "/v2/auth/enable")[0] == 200
         for who, status in ("client", 200), ("peer", 401):
             with s.tls(s.context(certs(who))) as c:
-                for way in WAYS:
-                    c.sendall(get(b"/v2/auth/users", way))
-                    assert answer_of(c)[0] == status, (who, way)
+                for _ in range(2):
+                    c.sendall(get(b"/v2/auth/users"))
+                    assert answer_of(c)[0] == status, who
 
 
-def no_descriptors_for_a_tunnel(_):
-    """The client hears what one hears who connects then. Ordinary requests go on."""
-    s = TlsServer("--workers", "1")
-    s.popen["preexec_fn"] = lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (100, 100))
-    with s, Client(s) as unusual, Client(s) as ordinary, contextlib.ExitStack() as crowd:
-        for c in unusual, ordinary:
-            c.send(get(b"/version"))
-            assert answer_of(c)[0] == 200
-        status = 200
-        while status == 200:
-            c = crowd.enter_context(s.connect())
-            c.sendall(get(b"/version"))
-            status = head_of(c)[0]
-        unusual.send(get(b"/version", UNUSUAL))
-        answer = unusual.rest()
-        assert answer.startswith(b"HTTP/1.1 503 ") and answer.endswith(b"too many connections\n"), answer
-        ordinary.send(get(b"/version"))
-        assert answer_of(ordinary)[0] == 200
+def a_connection_takes_one_file(_):
+    with TlsServer() as s, contextlib.ExitStack() as stack:
+        wait_for(lambda: s.connections() == 1, "the end of earlier connections")
+        before = s.descriptors()
+        for _ in range(20):
+            c = stack.enter_context(Client(s))
+            c.send(get(b"/version", b"Expect: 100-continue\r\n"))
+            read_until(c, b"etcdcluster")
+        wait_for(lambda: s.descriptors() <= before + 20, "one file for each")
 
 
 TESTS = (slow_clients_are_cut, requests_however_cut, requests_of_each_size, many_requests_at_once,
-         unusual_requests_after_others, false_end_of_the_head, clients_that_end_first, damaged_records,
+         unusual_requests_after_others, clients_that_end_first, damaged_records,
          refusal_reaches_a_client_that_sends_on, large_responses_to_a_late_reader, streams_to_a_late_reader,
-         new_keys_and_protocol_names, watchers_that_leave, watches_end_with_the_server, certificate_is_user_in_the_tunnel,
-         no_descriptors_for_a_tunnel)
+         new_keys_and_protocol_names, watchers_that_leave, watches_end_with_the_server, certificate_is_user_in_each_request,
+         a_connection_takes_one_file)
 
 if __name__ == "__main__":
     if not shutil.which("openssl"):

@@ -14,6 +14,8 @@ import sys
 import threading
 from urllib.parse import quote
 
+from edges import NEWER
+
 from lib.client import Client
 from lib.harness import PATIENCE_S, run
 from lib.member import Member, Proxy
@@ -75,7 +77,8 @@ def headers_arrive():
         tag = client.ask("GET", "/a?raw").headers["ETag"]
         response = client.ask("GET", "/a?raw", None, [("If-None-Match", tag)])
         assert (response.status, response.headers["ETag"], response.body) == (304, tag, b""), (response.status, response.headers.items(), response.body)
-        assert "Content-Length" not in response.headers, response.headers.items()  # a cache would take it for that of the value
+        # It would not be the length of the value. libmicrohttpd 0.9 cannot leave it out.
+        assert response.headers["Content-Length"] == (None if NEWER else "0"), response.headers.items()
         assert client.ask("PUT", "/a?raw", b"3", [("If-Match", tag), ("If-Match", tag)])[0] == 400  # a list
         assert client.ask("PUT", "/a?raw", b"3", [("If-Match", tag)])[0] == 200
         assert client.ask("PUT", "/a?raw", b"4", [("If-Match", tag)])[0] == 412

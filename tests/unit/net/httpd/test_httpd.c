@@ -1,5 +1,4 @@
-/* httpd: a service that answers with what its callbacks saw, driven through sockets. Most tests run
- * with direct connections and without. */
+/* httpd: a service that answers with what its callbacks saw, driven through sockets. */
 #include "base/listen.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -156,7 +155,7 @@ static const struct httpd_service service = {
 
 /* ---- the client ---- */
 
-static void start(bool direct, size_t head_bytes)
+static void start(size_t head_bytes)
 {
     struct sockaddr_in at;
     socklen_t len = sizeof(at);
@@ -178,7 +177,6 @@ static void start(bool direct, size_t head_bytes)
                               .connections_max = 2,
                               .idle_timeout_s = 60,
                               .head_bytes = head_bytes,
-                              .direct = direct,
                               .clock = &test_clock};
 
     ck_assert_msg(httpd_new(&f.httpd, &conf, &e) == 0, "%s", e.text);
@@ -187,18 +185,13 @@ static void start(bool direct, size_t head_bytes)
 
 static void setup(void)
 {
-    start(true, 8192);
-}
-
-static void setup_library(void)
-{
-    start(false, 8192);
+    start(8192);
 }
 
 /* libmicrohttpd gets no memory for a connection. */
 static void setup_without_memory(void)
 {
-    start(false, SIZE_MAX / 4);
+    start(SIZE_MAX / 4);
 }
 
 /* Then malloc gives NULL under the sanitizers, too. */
@@ -364,7 +357,7 @@ START_TEST(requests_that_come_together)
 
     for (unsigned i = 0; i < 1000; i++)
         buf_printf(&all, "GET /%u HTTP/1.1\r\nHost: x\r\n\r\n", i);
-    for (unsigned size = 4035; size < 4055; size++) /* at the end of the first look */
+    for (unsigned size = 4035; size < 4055; size++)
         buf_printf(&all, "POST /p HTTP/1.1\r\nHost: x\r\nContent-Length: %u\r\n\r\n%0*u", size,
                    (int)size, size);
 
@@ -409,7 +402,7 @@ START_TEST(an_unchanged_body_has_no_length)
     for (size_t n = 0; n < sizeof(text) - 1 && strstr(text, "\r\n\r\n") == NULL; n++)
         ck_assert_int_eq(recv(fd, text + n, 1, 0), 1);
     ck_assert_msg(strncmp(text, "HTTP/1.1 304", 12) == 0, "%s", text);
-    if (_i == 0 || httpd_library_version()[0] != '0')
+    if (httpd_library_version()[0] != '0')
         ck_assert_msg(strstr(text, "Content-Length") == NULL, "%s", text);
     say(fd, "GET /next HTTP/1.1\r\nHost: x\r\n\r\n");
     hear(fd, "head GET /next HTTP/1.1;end");
@@ -449,7 +442,7 @@ START_TEST(an_unreadable_request_beside_half_a_request)
     int slow = dial(), fd = dial();
 
     say(slow, "GET /slow HTTP/1.1\r\nHost");
-    for (unsigned i = 0; i < 4; i++) /* libmicrohttpd gets it after one or two */
+    for (unsigned i = 0; i < 4; i++) /* one of them after it was read */
         pass_a_second();
     say(fd, "GET / HTTP/3.0\r\nHost: a\r\n\r\n");
     hear_refusal(fd);
@@ -480,20 +473,19 @@ START_TEST(a_last_response_says_once_that_it_is_the_last)
 }
 END_TEST
 
-static TCase *both_ways(const char *name, void (*begin)(void))
+static TCase *requests_case(void)
 {
-    int way = begin == setup ? 0 : 1;
-    TCase *t = tcase_create(name);
+    TCase *t = tcase_create("requests");
 
     tcase_set_timeout(t, 120);
-    tcase_add_checked_fixture(t, begin, teardown);
+    tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, a_request_meets_its_callbacks);
     tcase_add_test(t, a_suspended_request_goes_on_after_mail);
     tcase_add_test(t, each_piece_of_a_stream_is_a_chunk);
     tcase_add_test(t, stopping_waits_for_the_mail);
     tcase_add_test(t, one_connection_too_many_is_refused);
     tcase_add_test(t, requests_that_come_together);
-    tcase_add_loop_test(t, an_unchanged_body_has_no_length, way, way + 1);
+    tcase_add_test(t, an_unchanged_body_has_no_length);
     tcase_add_test(t, unreadable_requests_that_come_together);
     tcase_add_test(t, an_unreadable_request_beside_half_a_request);
     tcase_add_test(t, a_last_response_says_once_that_it_is_the_last);
@@ -503,21 +495,16 @@ static TCase *both_ways(const char *name, void (*begin)(void))
 int main(void)
 {
     Suite *s = suite_create("httpd");
-    TCase *direct = both_ways("direct", setup);
 
     log_set_level(LOG_ERROR);
-    suite_add_tcase(s, direct);
+    suite_add_tcase(s, requests_case());
 
     TCase *poor = tcase_create("poor");
 
     tcase_add_checked_fixture(poor, setup_without_memory, teardown);
     tcase_add_test(poor, what_the_library_refuses_is_closed);
     suite_add_tcase(s, poor);
-    suite_add_tcase(s, both_ways("library", setup_library));
-    suite_add_tcase(s, plain_head_case());
     suite_add_tcase(s, stop_case());
-    suite_add_tcase(s, socket_batch_case("socket_batch_plain", false));
-    suite_add_tcase(s, socket_batch_case("socket_batch", true)); /* last: it may interrupt others */
 
     SRunner *r = srunner_create(s);
 

@@ -59,7 +59,9 @@ static void on_pass(struct httpd_worker *worker)
     const struct loop *w = CP_CONTAINER_OF(worker, struct loop, pub);
 
     atomic_store(&f.sockets, w->n_sockets);
-    atomic_store(&f.handshakes, w->n_handshakes);
+    if (!list_empty(&worker->conns))
+        atomic_store(&f.handshakes,
+                     CP_CONTAINER_OF(worker->conns.next, struct conn, pub.place)->in_handshake);
     atomic_fetch_add(&f.passes, 1);
 }
 
@@ -103,7 +105,6 @@ static void start(bool tls)
                               .connections_max = 2,
                               .idle_timeout_s = 3600,
                               .head_bytes = 8192,
-                              .direct = true,
                               .clock = &fake_clock};
 
     ck_assert_msg(httpd_new(&f.httpd, &conf, &e) == 0, "%s", e.text);

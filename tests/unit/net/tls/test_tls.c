@@ -13,12 +13,15 @@ int gnutls_session_ticket_enable_server(gnutls_session_t session, const gnutls_d
     return GNUTLS_E_MEMORY_ERROR;
 }
 
-/* The address sanitizer sees whether the session and the files are released. */
+/* The address sanitizer sees whether the files are released. */
 START_TEST(a_visit_that_cannot_begin_leaves_nothing)
 {
     struct tls *tls = own_tls(true);
+    gnutls_session_t session;
 
-    ck_assert_ptr_null(tls_visit_begin(tls, -1));
+    ck_assert_int_eq(gnutls_init(&session, GNUTLS_SERVER), 0);
+    ck_assert_ptr_null(tls_visit_begin(tls, session, -1, NULL, NULL));
+    gnutls_deinit(session);
     tls_free(tls);
 }
 END_TEST

@@ -15,7 +15,7 @@ struct bench {
     char port[8];
     const char *cors, *host_names; /* set before bench_start */
     bool listen_kept;              /* the same */
-    const struct memory_budget *memory; /* the same */
+    struct memory_budget *memory;       /* the same */
 };
 extern struct bench b;
 

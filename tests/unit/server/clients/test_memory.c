@@ -110,6 +110,7 @@ START_TEST(few_clients_get_in_without_memory)
 {
     int fds[257];
 
+    atomic_store(&budget.spare_bytes, MEMORY_LIMIT_MIN);
     atomic_store(&budget.exhausted, true);
     for (size_t i = 0; i < CP_COUNT(fds); i++) {
         fds[i] = client_open();

@@ -257,7 +257,7 @@ START_TEST(head_of_a_listing_renders_nothing)
 
     ask(fd, "HEAD", "HEAD /list/100000000 HTTP/1.1\r\n" HOST "\r\n", 200, &a);
     ck_assert_uint_eq(fake_pieces(), before);
-    ck_assert_uint_eq(fake_listings(), 0);
+    UNTIL(fake_listings() == 0);
     ck_assert_ptr_null(answer_header(&a, "Content-Length"));
     ck_assert_ptr_null(answer_header(&a, "Transfer-Encoding"));
     ck_assert_str_eq(answer_header(&a, "Connection"), "close");

@@ -14,16 +14,11 @@
 #define GET_ONE "GET /size/1 HTTP/1.1\r\nHost: x\r\n\r\n"
 #define KEY     "/a"
 
-/* How a watch waits: on a direct connection, or suspended in libmicrohttpd, for which anything but
- * a plain "Connection" is a reason. */
-enum { WAIT_DIRECT, WAIT_SUSPENDED, WAITS };
-
-static void watch(int fd, int wait, const char *query)
+static void watch(int fd, const char *query)
 {
     char text[256];
 
-    snprintf(text, sizeof(text), "GET /watch/a%s HTTP/1.1\r\nHost: x\r\n%s\r\n", query,
-             wait != WAIT_SUSPENDED ? "" : "Connection: keep-alive, x\r\n");
+    snprintf(text, sizeof(text), "GET /watch/a%s HTTP/1.1\r\nHost: x\r\n\r\n", query);
     client_send(fd, text);
 }
 
@@ -48,7 +43,7 @@ START_TEST(long_poll_sends_its_head_at_once)
     struct answer a = {0};
     int fd = client_open();
 
-    watch(fd, _i, "");
+    watch(fd, "");
     client_read_head(fd, &a);
     ck_assert_int_eq(a.status, 200);
     ck_assert(a.chunked);
@@ -60,7 +55,7 @@ START_TEST(long_poll_sends_its_head_at_once)
     ck_assert(span_eq(buf_as_span(&a.body), SPAN("{\"index\":1,\"pad\":\"\"}\n")));
     UNTIL(fake_watches(b.engine) == 0);
     ask(fd, "GET", GET_ONE, 200, &a); /* the connection can be used again */
-    watch(fd, _i, "");
+    watch(fd, "");
     client_read_head(fd, &a);
     fake_emit(b.engine, KEY, 1, 0);
     while (client_read_chunk(fd, &a))
@@ -76,7 +71,7 @@ START_TEST(long_poll_from_history)
     struct answer a = {0};
     int fd = client_open();
 
-    watch(fd, _i, "?past=1");
+    watch(fd, "?past=1");
     client_read(fd, "GET", &a);
     ck_assert_int_eq(a.status, 200);
     ck_assert(a.chunked && !a.cut);
@@ -100,7 +95,7 @@ START_TEST(long_polls_one_after_the_other)
         client_send(fd, "PUT /write HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nok");
         client_read(fd, "PUT", &a);
         ck_assert_int_eq(a.status, 201);
-        watch(fd, _i, "");
+        watch(fd, "");
         client_read_head(fd, &a);
         client_send(fd, GET_ONE);
         fake_emit(b.engine, KEY, 1, i * 100);
@@ -139,12 +134,12 @@ START_TEST(refused_watch)
     struct answer a = {0};
     int fd = client_open();
 
-    watch(fd, _i, "?bad");
+    watch(fd, "?bad");
     client_read(fd, "GET", &a);
     ck_assert_int_eq(a.status, 400);
     ck_assert(span_eq(buf_as_span(&a.body), SPAN("cleared\n")));
     fake_refuse(b.engine, 1);
-    watch(fd, _i, "");
+    watch(fd, "");
     client_read(fd, "GET", &a);
     ck_assert_int_eq(a.status, 503);
     ck_assert_str_eq(answer_header(&a, "Retry-After"), "1");
@@ -178,13 +173,13 @@ START_TEST(large_state_without_a_free_version)
         pins[n] = store_pin_keep(s, STORE_SLOTS - 1);
     } while (pins[n++] >= 0);
     store_unpin(s, STORE_SLOTS - 1);
-    watch(fd, _i, "?state");
+    watch(fd, "?state");
     client_read(fd, "GET", &a);
     ck_assert_int_eq(a.status, 503);
     ck_assert_str_eq(answer_header(&a, "Retry-After"), "1");
     for (n--; n > 0; n--)
         store_pin_release(s, pins[n - 1]);
-    watch(fd, _i, "?state");
+    watch(fd, "?state");
     client_read_head(fd, &a);
     ck_assert_int_eq(a.status, 200);
     close(fd);
@@ -200,7 +195,7 @@ START_TEST(stream_delivers_in_order)
     struct buf want = {0};
     int fd = client_open();
 
-    watch(fd, _i, "?stream");
+    watch(fd, "?stream");
     client_read_head(fd, &a);
     for (unsigned round = 0; round < 20; round++) {
         fake_emit(b.engine, KEY, 10, 0);
@@ -224,7 +219,7 @@ START_TEST(end_comes_behind_the_events)
     struct buf want = {0};
     int fd = client_open();
 
-    watch(fd, _i, "?stream");
+    watch(fd, "?stream");
     client_read_head(fd, &a);
     UNTIL(fake_watches(b.engine) == 1);
     fake_end(b.engine, KEY, 3);
@@ -248,7 +243,7 @@ START_TEST(bursts_reach_a_client_that_reads)
     struct answer a = {0};
     int fd = client_open();
 
-    watch(fd, _i, "?stream");
+    watch(fd, "?stream");
     client_read_head(fd, &a);
     fake_emit(b.engine, KEY, 10 * LIMIT_WATCHER_EVENTS, 20);
     for (unsigned lines = 0; lines < 10 * LIMIT_WATCHER_EVENTS;) {
@@ -308,7 +303,7 @@ START_TEST(half_close_ends_a_watch)
     struct answer a = {0};
     int fd = client_open();
 
-    watch(fd, _i, "?stream");
+    watch(fd, "?stream");
     client_read_head(fd, &a);
     shutdown(fd, SHUT_WR);
     ck_assert(!client_read_chunk(fd, &a));
@@ -327,10 +322,10 @@ START_TEST(half_close_loses_no_answer)
     int fd = client_open();
 
     fake_hold(b.engine, true);
-    watch(fd, _i, "?past=1");
+    watch(fd, "?past=1");
     client_send(fd, "PUT /write HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nok");
-    watch(fd, _i, "?past=1");
-    watch(fd, _i, "");
+    watch(fd, "?past=1");
+    watch(fd, "");
     client_send(fd, GET_ONE);
     UNTIL(fake_waiting(b.engine) == 1);
     shutdown(fd, SHUT_WR);
@@ -357,7 +352,7 @@ START_TEST(slow_stream_is_cut)
     unsigned sent = 0;
     int fd = client_open();
 
-    watch(fd, _i, "?stream");
+    watch(fd, "?stream");
     client_read_head(fd, &a);
     fake_forget(b.engine);
     while (overflows() == 0) {
@@ -385,7 +380,7 @@ START_TEST(events_reach_those_who_read)
 
     for (unsigned i = 0; i < CLIENTS; i++) {
         fds[i] = client_open();
-        watch(fds[i], _i, "?stream");
+        watch(fds[i], "?stream");
         client_read_head(fds[i], &a);
     }
     for (unsigned round = 0; round < ROUNDS; round++) {
@@ -444,7 +439,7 @@ START_TEST(crowd_comes_and_goes)
 
     for (unsigned i = 0; i < n; i++) {
         fds[i] = client_open();
-        watch(fds[i], _i, i % 2 == 0 ? "?stream" : "");
+        watch(fds[i], i % 2 == 0 ? "?stream" : "");
     }
     UNTIL(fake_watches(b.engine) == n && open_watches() == n);
     for (unsigned i = 0; i < n; i++)
@@ -475,7 +470,7 @@ START_TEST(clients_leave_at_any_time)
         int fd = client_open();
 
         seed = seed * 1103515245 + 12345;
-        watch(fd, _i, (seed >> 16) % 2 == 0 ? "?stream" : "");
+        watch(fd, (seed >> 16) % 2 == 0 ? "?stream" : "");
         if ((seed >> 17) % 3 == 0)
             fake_emit(b.engine, KEY, 2, 0);
         if ((seed >> 20) % 2 == 0)
@@ -494,22 +489,22 @@ TCase *case_watches(void)
 
     tcase_set_timeout(c, 120);
     tcase_add_checked_fixture(c, bench_up, bench_down);
-    tcase_add_loop_test(c, long_poll_sends_its_head_at_once, 0, WAITS);
-    tcase_add_loop_test(c, long_poll_from_history, 0, WAITS);
-    tcase_add_loop_test(c, long_polls_one_after_the_other, 0, WAITS);
+    tcase_add_test(c, long_poll_sends_its_head_at_once);
+    tcase_add_test(c, long_poll_from_history);
+    tcase_add_test(c, long_polls_one_after_the_other);
     tcase_add_test(c, request_behind_a_watch);
-    tcase_add_loop_test(c, refused_watch, 0, WAITS);
-    tcase_add_loop_test(c, large_state_without_a_free_version, 0, WAITS);
-    tcase_add_loop_test(c, stream_delivers_in_order, 0, WAITS);
-    tcase_add_loop_test(c, end_comes_behind_the_events, 0, WAITS);
-    tcase_add_loop_test(c, bursts_reach_a_client_that_reads, 0, WAITS);
+    tcase_add_test(c, refused_watch);
+    tcase_add_test(c, large_state_without_a_free_version);
+    tcase_add_test(c, stream_delivers_in_order);
+    tcase_add_test(c, end_comes_behind_the_events);
+    tcase_add_test(c, bursts_reach_a_client_that_reads);
     tcase_add_test(c, http10_stream_is_raw);
-    tcase_add_loop_test(c, half_close_ends_a_watch, 0, WAITS);
-    tcase_add_loop_test(c, half_close_loses_no_answer, 0, WAITS);
-    tcase_add_loop_test(c, slow_stream_is_cut, 0, WAITS);
-    tcase_add_loop_test(c, events_reach_those_who_read, 0, WAITS);
+    tcase_add_test(c, half_close_ends_a_watch);
+    tcase_add_test(c, half_close_loses_no_answer);
+    tcase_add_test(c, slow_stream_is_cut);
+    tcase_add_test(c, events_reach_those_who_read);
     tcase_add_test(c, long_history_is_no_overflow);
-    tcase_add_loop_test(c, crowd_comes_and_goes, 0, WAITS);
-    tcase_add_loop_test(c, clients_leave_at_any_time, 0, WAITS);
+    tcase_add_test(c, crowd_comes_and_goes);
+    tcase_add_test(c, clients_leave_at_any_time);
     return c;
 }

@@ -1,5 +1,5 @@
-/* Checks a head that libmicrohttpd has read. It lets much pass that Go's server refuses, and can
- * lose the length of the body, which would then run as a request.
+/* head: checks a head that libmicrohttpd has read. It lets much pass that Go's server refuses, and
+ * can lose the length of the body, which would then run as a request.
  *
  * libmicrohttpd cuts the head into strings where it lies. If these follow each other with nothing
  * but line ends between them, it has neither skipped nor moved anything. Version 0.9 skips what
@@ -7,7 +7,7 @@
 #include "base/ascii.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "net/httpd/mhd_priv.h"
+#include "net/httpd/httpd_priv.h"
 
 #include <ctype.h>
 
@@ -72,11 +72,11 @@ static const char *skip_folded(const char *at, const char *end)
 static bool is_read_whole(const struct conn *c, const struct httpd_head *head, const char *version)
 {
     const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(c->library.mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+        MHD_get_connection_info(c->mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
     const char *at = version + strlen(version);
     size_t line_end_bytes = 2;
 
-    if (info == NULL || (STOPS_AT_NUL && (uintptr_t)version != c->library.target_end + 1))
+    if (info == NULL || (STOPS_AT_NUL && (uintptr_t)version != c->target_end + 1))
         return false;
 
     const char *end = head->method.ptr + info->header_size;
@@ -102,7 +102,7 @@ static bool is_read_whole(const struct conn *c, const struct httpd_head *head, c
 }
 
 /* Sets the length of the body. Gives 0, or the status that refuses the request. */
-static int read_framing(struct httpd_head *head)
+static int read_framing(struct conn *c, struct httpd_head *head)
 {
     struct span length = {0}, coding = {0};
     unsigned codings = 0;
@@ -119,6 +119,7 @@ static int read_framing(struct httpd_head *head)
             codings++;
         }
     }
+    c->has_chunks = codings > 0;
     if (codings == 0)
         return length.ptr == NULL || num_u64(length, &head->body_bytes) ? 0 : MHD_HTTP_BAD_REQUEST;
     if (head->http10) /* which has no codings */
@@ -154,25 +155,47 @@ static enum MHD_Result add_header(void *ctx, enum MHD_ValueKind kind, const char
     return MHD_YES;
 }
 
-void library_take_head(struct conn *c, const char *method, const char *version)
+static void pass_on(struct conn *c, struct httpd_head *head)
 {
-    int n = MHD_get_connection_values_n(c->library.mhd, MHD_HEADER_KIND, NULL, NULL);
+    size_t max = c->loop->server->conf.head_bytes;
+
+    c->pub.stage = HTTPD_BODY;
+    c->pub.moved_s = c->loop->pub.now_s;
+    c->http10 = head->http10;
+    c->is_head = span_eq(head->method, SPAN("HEAD"));
+    head->bytes = head->target.len;
+    for (size_t i = 0; i < head->n_headers; i++) {
+        struct span *value = &head->headers[i].value;
+
+        head->bytes += head->headers[i].name.len + value->len + LIMIT_HEAD_COST;
+        while (value->len > 0 && isblank((unsigned char)value->ptr[value->len - 1]))
+            value->len--;
+    }
+    if (head->bytes > max)
+        httpd_refuse(&c->pub, head->target.len > max ? 414 : 431, "");
+    else
+        c->loop->service->on_head(&c->pub, head);
+}
+
+void head_take(struct conn *c, const char *method, const char *version)
+{
+    int n = MHD_get_connection_values_n(c->mhd, MHD_HEADER_KIND, NULL, NULL);
     struct httpd_head head = {.method = span_of(method),
-                              .target = buf_as_span(&c->head),
+                              .target = buf_as_span(&c->target),
                               .http10 = strcmp(version, MHD_HTTP_VERSION_1_0) == 0,
                               .headers = mem_alloc(((size_t)n + 1) * sizeof(head.headers[0]))};
 
-    (void)MHD_get_connection_values_n(c->library.mhd, MHD_HEADER_KIND, add_header, &head);
+    (void)MHD_get_connection_values_n(c->mhd, MHD_HEADER_KIND, add_header, &head);
 
     const char *fault = find_fault(c, &head, version);
-    int status = read_framing(&head);
+    int status = read_framing(c, &head);
 
     if (status != 0)
         httpd_refuse(&c->pub, status, "");
     else if (fault != NULL)
         httpd_refuse(&c->pub, MHD_HTTP_BAD_REQUEST, fault);
     else
-        conn_take_head(c, &head);
+        pass_on(c, &head);
     mem_free(head.headers);
 }
 
@@ -190,15 +213,15 @@ static enum MHD_Result skip_trailer(void *ctx, enum MHD_ValueKind kind, const ch
 
 /* Version 0.9 moves the trailers to the end of the head, and ends them at any line that begins with
  * a NUL or a colon. An empty line leaves exactly two NULs. */
-bool library_trailers_are_whole(const struct conn *c, const char *method)
+bool head_trailers_are_whole(const struct conn *c, const char *method)
 {
-    if (!STOPS_AT_NUL || !library_is_chunked(c))
+    if (!STOPS_AT_NUL || !c->has_chunks)
         return true;
 
     const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(c->library.mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+        MHD_get_connection_info(c->mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
     const char *line = method + info->header_size;
 
-    (void)MHD_get_connection_values(c->library.mhd, MHD_FOOTER_KIND, skip_trailer, &line);
+    (void)MHD_get_connection_values(c->mhd, MHD_FOOTER_KIND, skip_trailer, &line);
     return line != NULL && line[0] == '\0' && line[1] == '\0' && line[2] != '\0';
 }

@@ -1,0 +1,62 @@
+/* handshake: TLS on a connection. libmicrohttpd owns the session and runs the handshake; net/tls
+ * gives it the certificates and judges the client. */
+#include "net/httpd/httpd_priv.h"
+
+static ssize_t on_read(void *conn, void *out, size_t max)
+{
+    struct conn *c = conn;
+    ssize_t n = recv(c->pub.fd, out, max, MSG_DONTWAIT);
+    c->daemon->last_seen = n > 0 ? c : NULL;
+    c->tls_read_bytes += n > 0 ? (uint64_t)n : 0;
+    /* Without the client's close_notify, gnutls is about to give up the session. Ours goes first.
+     */
+    if (n == 0)
+        tls_visit_bye(c->pub.tls);
+    return n;
+}
+
+static void on_open(void *conn)
+{
+    struct conn *c = conn;
+    atomic_fetch_add_explicit(&c->loop->server->handshakes, 1, memory_order_relaxed);
+    list_del(&c->handshake);
+    c->in_handshake = false;
+    c->read_before = c->tls_read_bytes;
+    c->pub.since_s = c->loop->pub.now_s;
+    c->came_ms = worker_now_ms(c->loop);
+    conn_watch_end(c);
+}
+
+/* After a new key gnutls says "again", and the library takes the socket for empty. Setting this
+ * option makes the kernel report what is left in it. */
+static void on_new_key(void *conn)
+{
+    const struct conn *c = conn;
+    int one = 1;
+    (void)setsockopt(c->pub.fd, SOL_SOCKET, SO_RCVLOWAT, &one, sizeof(one));
+}
+
+void handshake_begin(struct conn *c)
+{
+    static const struct tls_visit_ops ops = {on_read, on_open, on_new_key};
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(c->mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+    c->in_handshake = true;
+    c->pub.tls = tls_visit_begin(c->loop->server->conf.tls, info->tls_session, c->pub.fd, &ops, c);
+    if (c->pub.tls != NULL)
+        list_add_tail(&c->daemon->handshakes, &c->handshake);
+    else
+        httpd_close(&c->pub);
+}
+
+void handshakes_suspend(struct httpd_daemon *d)
+{
+    LIST_FOREACH_SAFE (at, next, &d->handshakes) {
+        struct conn *c = CP_CONTAINER_OF(at, struct conn, handshake);
+        list_del(at);
+        if (conn_watch(c, tls_visit_is_sending(c->pub.tls) ? EPOLLOUT : EPOLLIN))
+            conn_suspend(c);
+        else
+            httpd_close(&c->pub);
+    }
+}

@@ -1,0 +1,153 @@
+/* request: libmicrohttpd's callbacks for a request, which become those of the service. */
+#include "net/httpd/httpd_priv.h"
+
+#include <string.h>
+
+#define KEEP_BYTES 1024 /* a copy of the target up to this size stays with an idle connection */
+
+struct span httpd_find_header(const struct httpd_head *head, const char *name)
+{
+    for (size_t i = 0; i < head->n_headers; i++) {
+        if (span_eq_nocase(head->headers[i].name, name))
+            return head->headers[i].value;
+    }
+    return (struct span){0};
+}
+
+struct span httpd_path(struct span target)
+{
+    return span_cut(&target, '?');
+}
+
+void httpd_skip_body(struct httpd_conn *conn)
+{
+    struct conn *c = conn_of(conn);
+    c->whole = c->closes = c->lingers = true;
+}
+
+void httpd_pause_body(struct httpd_conn *conn)
+{
+    conn_of(conn)->paused = true;
+}
+
+void httpd_continue_body(struct httpd_conn *conn)
+{
+    struct conn *c = conn_of(conn);
+    if (!c->paused)
+        return;
+    c->paused = false;
+    conn_resume(c);
+}
+
+void request_tell_hangup(struct conn *c)
+{
+    if (c->pub.stage >= HTTPD_WAITING && !c->aborted && c->loop->service->on_hangup != NULL)
+        c->loop->service->on_hangup(&c->pub);
+}
+
+void *request_on_target(void *daemon, const char *uri, struct MHD_Connection *mhd)
+{
+    (void)daemon;
+    struct conn *c =
+        MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    if (c->is_refused && !c->aborted)
+        response_send_last(c, span_of(c->loop->server->conf.crowded_response));
+    if (c->aborted || c->in_handshake)
+        return NULL; /* which closes the connection */
+    conn_set_promised(c, false);
+    if (uri == NULL)
+        uri = "";
+    buf_add(&c->target, uri, strlen(uri));
+    c->target_end = (uintptr_t)uri + c->target.len;
+    c->pub.stage = HTTPD_HEAD;
+    c->pub.since_s = c->loop->pub.now_s;
+
+    /* URI lies in the library's writable buffer. With an empty query it splits none into its pool,
+     * where many parameters would not fit. */
+    char *query = strchr((char *)(uintptr_t)uri, '?');
+    if (query != NULL)
+        query[1] = '\0';
+    return c;
+}
+
+/* Called when the request is whole, and again until there is a response. */
+static enum MHD_Result answer(struct conn *c)
+{
+    bool first = c->pub.stage == HTTPD_BODY;
+    if (first && !c->aborted) {
+        c->pub.stage = HTTPD_WAITING;
+        c->paused = false;
+        c->loop->service->on_end(&c->pub);
+        if (c->pub.input_ended)
+            request_tell_hangup(c);
+    }
+    if (c->aborted)
+        return MHD_NO;
+    if (c->pub.stage == HTTPD_RESPONDING)
+        return MHD_queue_response(c->mhd, c->status, c->response);
+    /* Suspended in the first call, the library would read when it is resumed, and drop the response
+     * to a client that has ended its input. */
+    if (!first)
+        conn_suspend(c);
+    return MHD_YES;
+}
+
+enum MHD_Result request_on_access(void *daemon, struct MHD_Connection *mhd, const char *url,
+                                  const char *method, const char *version, const char *data,
+                                  size_t *size, void **request)
+{
+    (void)daemon;
+    (void)mhd;
+    (void)url;
+    struct conn *c = *request;
+    if (c == NULL || c->aborted)
+        return MHD_NO;
+    if (c->whole)
+        return answer(c);
+    if (c->pub.stage == HTTPD_HEAD) {
+        head_take(c, method, version);
+    } else if (*size > 0) {
+        c->pub.body_bytes += *size;
+        c->pub.moved_s = c->loop->pub.now_s;
+        c->loop->service->on_body(&c->pub, span_make(data, *size));
+        *size = 0;
+        if (c->paused && !c->aborted)
+            conn_suspend(c);
+    } else if (data == NULL) { /* 0.9.75 shows the next request after a needless "100 Continue" */
+        c->whole = true;
+        if (!head_trailers_are_whole(c, method))
+            c->closes = c->lingers = true;
+    }
+    if (c->aborted)
+        return MHD_NO;
+    return c->whole ? answer(c) : MHD_YES;
+}
+
+void request_on_completed(void *daemon, struct MHD_Connection *mhd, void **request,
+                          enum MHD_RequestTerminationCode why)
+{
+    (void)daemon;
+    (void)mhd;
+    struct conn *c = *request;
+    if (c == NULL)
+        return;
+    *request = NULL;
+    CP_ASSERT(!c->suspended);
+    if (c->pub.stage < HTTPD_WAITING && !c->aborted && why == MHD_REQUEST_TERMINATED_WITH_ERROR)
+        c->lingers = true; /* the library has refused it, with a page of its own */
+    /* The library's close_notify would make a cut response look whole. */
+    if (c->pub.stage == HTTPD_RESPONDING && why != MHD_REQUEST_TERMINATED_COMPLETED_OK)
+        shutdown(c->pub.fd, SHUT_WR);
+    library_refusal_count_request(c);
+    response_end(c);
+    c->loop->service->on_done(&c->pub);
+    buf_shrink(&c->target, KEEP_BYTES);
+    c->had_request = true;
+    c->whole = false;
+    c->pub.body_bytes = 0;
+    c->pub.stage = HTTPD_IDLE;
+    c->pub.since_s = c->loop->pub.now_s;
+    /* The library may have missed the client's end of input. */
+    if (c->pub.input_ended || c->loop->pub.draining)
+        shutdown(c->pub.fd, SHUT_RD);
+}
