@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/proto/fence_line.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
 #include "cli/common/key_request.h"
@@ -19,7 +20,6 @@
 #define ATTEMPTS  6 /* one each sixth of the time to live */
 #define NOT_FOUND 404
 #define RETRY_MS  200
-#define SYNC_EACH 10 /* renewals */
 
 struct lease_attempt {
     bool is_running;
@@ -285,10 +285,10 @@ static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
     struct fail *f = &exchange->fail;
     struct event_reply e;
 
+    client_name_refused_user(l->client, &exchange->reply, f);
     if (exchange->rc == 0 && take_event(&exchange->reply, &e, f) == 0) {
         event_reply_fini(&e);
         l->failed = 0;
-        l->renewed++;
         return LEASE_RENEWED;
     }
     if (f->code == V2_UNAUTHORIZED)
@@ -328,18 +328,11 @@ enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count, uin
 
 void lease_follow_members(struct lease *l)
 {
-    struct fail f = {0};
-
-    if (l->renewed % SYNC_EACH != 0)
-        return;
     for (size_t i = 0; i < ATTEMPTS; i++) {
         if (l->attempts[i].is_running) /* it refers to an endpoint */
             return;
     }
-    client_start_clock(l->client, l->ttl_s * NS_PER_S / ATTEMPTS);
-    if (client_sync(l->client, &f) != 0)
-        client_turn(l->client); /* the next renewal goes to another one that is known */
-    fail_fini(&f);
+    client_follow_members(l->client, l->ttl_s * NS_PER_S / ATTEMPTS);
 }
 
 int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct fail *f)
@@ -370,21 +363,47 @@ int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct
     return rc;
 }
 
+/* Renews once, and leaves the outcome in `f`. */
+static void try_number(struct client *c, const char *key, uint64_t number, struct fail *f)
+{
+    struct lease l = {.client = c};
+    struct event_reply e;
+
+    buf_printf(&l.key, "/%s", key);
+    pair_number(&l.form, "createdIndex", number);
+    if (ask(&l, &(struct client_request){.method = "PUT", .query = buf_cstr(&l.form)}, &e, f) == 0)
+        event_reply_fini(&e);
+    lease_fini(&l);
+    fail_fini(f);
+}
+
 /* Renews with a number that no lease has. The list of all leases would cost much more. */
 bool lease_is_other_key(struct client *c, const char *key)
 {
-    const struct client_request renewal = {.method = "PUT",
-                                           .query = "createdIndex=18446744073709551615"};
-    struct lease l = {.client = c};
-    struct event_reply e;
     struct fail f = {0};
 
-    buf_printf(&l.key, "/%s", key);
-    if (ask(&l, &renewal, &e, &f) == 0)
-        event_reply_fini(&e);
-    lease_fini(&l);
-    fail_fini(&f);
+    try_number(c, key, UINT64_MAX, &f);
     return f.code == V2_NOT_A_LEASE;
+}
+
+bool lease_has_ended(struct client *c, const char *key, uint64_t number)
+{
+    struct fail f = {0};
+
+    try_number(c, key, number, &f);
+    return lease_is_gone(&f);
+}
+
+uint64_t lease_number_in(struct span lines, struct span key)
+{
+    struct span name;
+    uint64_t number;
+
+    while (lines.len > 0) {
+        if (fence_line_read(span_cut(&lines, '\n'), &name, &number) && span_eq(name, key))
+            return number;
+    }
+    return 0;
 }
 
 void lease_fini(struct lease *l)

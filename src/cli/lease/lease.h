@@ -4,6 +4,9 @@
 
 #include "cli/common/session.h"
 
+/* pull --lock sets it to KEY@N for its commands. N is the fencing number, or 0 without the lock. */
+#define LEASE_PULL_VARIABLE "COPSE_PULL_LOCK"
+
 struct lease {
     struct client *client;
     struct buf key;         /* as the server writes it */
@@ -14,7 +17,6 @@ struct lease {
     struct http_many *many;
     struct lease_attempt *attempts;
     size_t failed;   /* attempts since the last success */
-    size_t renewed;  /* successes */
     struct buf why;  /* of the last failure */
     struct buf form; /* of every renewal */
 };
@@ -67,4 +69,8 @@ void lease_follow_members(struct lease *l);
 int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct fail *f);
 /* True if the server says that `key` exists and is no lease. */
 bool lease_is_other_key(struct client *c, const char *key);
+/* True if the server says that `key` is not the lease with this number. Otherwise it renews it. */
+bool lease_has_ended(struct client *c, const char *key, uint64_t number);
+/* The number of the clean `key` in lines of KEY@N, or 0. */
+uint64_t lease_number_in(struct span lines, struct span key);
 void lease_fini(struct lease *l);

@@ -1,8 +1,10 @@
 /* lock: runs a command while it holds a lock. */
 #include "base/clock.h"
+#include "base/env.h"
 #include "base/err.h"
 #include "cli/lock/commands.h"
 #include "cli/common/fence.h"
+#include "cli/common/fetch_tree.h"
 #include "cli/program/program.h"
 #include "cli/lease/lease.h"
 #include "cli/lock/lock_job.h"
@@ -168,6 +170,24 @@ static enum exit_status check_arguments(const struct opts *o)
     return lease_check_arguments(o);
 }
 
+/* Whether this is a command of the pull that holds the lock. If so, it sets the fence. A daemon
+ * keeps the variable for longer than pull keeps the lock, so the servers have a say. */
+static bool joins_pull(struct session *s, const char *word)
+{
+    struct buf key = {0};
+
+    fetch_tree_clean_key(word, &key);
+    session_start_clock(s);
+
+    uint64_t number = lease_number_in(span_of(env_text(LEASE_PULL_VARIABLE)), buf_as_span(&key));
+    bool is_held = number != 0 && !lease_has_ended(&s->client, word, number);
+
+    if (is_held)
+        fence_add(buf_as_span(&key), number);
+    buf_fini(&key);
+    return is_held;
+}
+
 enum exit_status lock_run(struct session *s, const struct opts *o)
 {
     struct lease l = {0};
@@ -176,6 +196,9 @@ enum exit_status lock_run(struct session *s, const struct opts *o)
 
     if (status == EXIT_FINE)
         status = session_open(s, false);
+    if (status == EXIT_FINE && joins_pull(s, o->args[0]))
+        return (enum exit_status)program_explain(
+            o->args[1], program_exec(&(struct program){.command = o->args + 1}));
     if (status == EXIT_FINE)
         status = wait_for_lock(s, o, &l, &sent_ns);
     if (status == EXIT_FINE)

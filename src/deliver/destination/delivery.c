@@ -272,9 +272,19 @@ static enum delivery_step change_files(struct delivery *d, struct files *files, 
     return rc == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
 }
 
+static enum delivery_step check_files(struct delivery *d, struct files *files, struct err *e)
+{
+    if (destination_compare(&d->destination, files, e) != 0)
+        return DELIVERY_WRITE;
+    if (!files->differ || files->content == NULL || d->settings->check == NULL ||
+        d->settings->checks_in_place)
+        return DELIVERY_NONE;
+    return take_turn(d, e) == DELIVERY_NONE ? stage(d, files, e) : DELIVERY_TURN;
+}
+
 /* A signal ends us only after unchecked content is taken back. */
 static enum delivery_step update(struct delivery *d, const struct content *content,
-                                 const struct files_rights *rights, struct err *e)
+                                 const struct files_rights *rights, bool only_checks, struct err *e)
 {
     struct files files = {.content = content, .access = &d->settings->access, .restored = rights};
     sigset_t fatal, before;
@@ -282,7 +292,8 @@ static enum delivery_step update(struct delivery *d, const struct content *conte
     program_fatal_signals(&fatal);
     pthread_sigmask(SIG_BLOCK, &fatal, &before);
 
-    enum delivery_step failed = change_files(d, &files, e);
+    enum delivery_step failed =
+        only_checks ? check_files(d, &files, e) : change_files(d, &files, e);
 
     if (destination_finish(&d->destination, e) != 0)
         failed = DELIVERY_WRITE;
@@ -302,7 +313,7 @@ static enum delivery_step reload(struct delivery *d, struct err *e)
 }
 
 static enum delivery_step put(struct delivery *d, const struct content *content,
-                              const struct files_rights *rights, struct err *e)
+                              const struct files_rights *rights, bool only_checks, struct err *e)
 {
     const char *dest = d->settings->dest;
 
@@ -317,7 +328,7 @@ static enum delivery_step put(struct delivery *d, const struct content *content,
         copy_line(&d->last_line, &d->refused.last_line);
         return DELIVERY_CHECK;
     }
-    return update(d, content, rights, e);
+    return update(d, content, rights, only_checks, e);
 }
 
 static enum exit_status status_of(enum delivery_step failed)
@@ -332,9 +343,17 @@ enum exit_status delivery_put(struct delivery *d, const struct content *content,
 {
     d->has_replaced = false;
     copy_line(&d->last_line, &(struct buf){0});
-    d->failed_step = put(d, content, rights, e);
+    d->failed_step = put(d, content, rights, false, e);
     if (d->failed_step == DELIVERY_NONE || d->has_replaced)
         return EXIT_FINE;
+    turn_end(&d->turn);
+    return status_of(d->failed_step);
+}
+
+enum exit_status delivery_check(struct delivery *d, const struct content *content, struct err *e)
+{
+    copy_line(&d->last_line, &(struct buf){0});
+    d->failed_step = put(d, content, NULL, true, e);
     turn_end(&d->turn);
     return status_of(d->failed_step);
 }

@@ -62,6 +62,9 @@ void delivery_close(struct delivery *d);
  * follow, with the same `e`. */
 enum exit_status delivery_put(struct delivery *d, const struct content *content,
                               const struct files_rights *rights, struct err *e) CP_MUST_CHECK;
+/* Runs a check with {}, if there is one, and replaces nothing. */
+enum exit_status delivery_check(struct delivery *d, const struct content *content,
+                                struct err *e) CP_MUST_CHECK;
 bool delivery_must_reload(const struct delivery *d);
 /* Reloads if that is due. Also fails if delivery_put has met an error after replacing the files. */
 enum exit_status delivery_reload(struct delivery *d, struct err *e) CP_MUST_CHECK;

@@ -152,7 +152,7 @@ int destination_compare(struct destination *d, struct files *files, struct err *
         rc = destination_finish(d, e); /* the last attempt may have failed */
     if (rc == 0)
         rc = files_compare(files, d->parent, d->name.ptr, e);
-    return rc == 0 ? written_names_check(d->work, buf_as_span(&files->paths), e) : rc;
+    return rc == 0 ? written_names_check(destination_state(d), buf_as_span(&files->paths), e) : rc;
 }
 
 int destination_stage(struct destination *d, const struct files *files, bool for_check,
@@ -171,7 +171,9 @@ static int keep_old(const struct destination *d, struct err *e)
 {
     const struct mirror_end in_place = {d->parent, d->name.ptr}, old = {d->work, OLD};
 
-    return mirror_run(d->work, in_place, old, e) == 0 ? 0 : err_wrap(e, "keep the old content");
+    return mirror_run(destination_state(d), in_place, old, e) == 0
+               ? 0
+               : err_wrap(e, "keep the old content in %s", d->work_path.ptr);
 }
 
 static int mark_undo(struct destination *d, enum destination_undo undo, uint64_t old_inode,
@@ -199,7 +201,7 @@ static int replace_in_place(struct destination *d, struct err *e)
 
     if (rc == 0)
         rc = mark_undo(d, DESTINATION_MIRROR, 0, e);
-    return rc == 0 ? mirror_run(d->work, staged, in_place, e) : rc;
+    return rc == 0 ? mirror_run(destination_state(d), staged, in_place, e) : rc;
 }
 
 static int prepare_one_step(struct destination *d, const struct statx *old, bool unchecked,
@@ -255,9 +257,10 @@ int destination_replace(struct destination *d, struct files *files, bool uncheck
     struct places now;
 
     if (rc == 0)
-        rc = written_names_check(d->work, buf_as_span(&files->paths), e);
+        rc = written_names_check(destination_state(d), buf_as_span(&files->paths), e);
     if (rc == 0)
-        rc = written_names_store(d->work, files->content, buf_as_span(&files->paths), e);
+        rc = written_names_store(destination_state(d), files->content, buf_as_span(&files->paths),
+                                 e);
     if (rc == 0)
         rc = look(d, &now, e);
     if (rc != 0)
@@ -287,7 +290,7 @@ int destination_accept(struct destination *d, const struct files *files, struct 
                                             .undo = DESTINATION_NO_UNDO};
     int rc = destination_mark(d, marks, e);
 
-    return rc != 0 ? rc : written_names_store(d->work, files->content, SPAN(""), e);
+    return rc != 0 ? rc : written_names_store(destination_state(d), files->content, SPAN(""), e);
 }
 
 /* Returns false with errno set. */
@@ -314,7 +317,7 @@ static int undo(const struct destination *d, struct err *e)
     if (rc != 0)
         return rc;
     if (d->marks.undo == DESTINATION_MIRROR && now.old.stx_mode != 0)
-        return mirror_run(d->work, old, in_place, e);
+        return mirror_run(destination_state(d), old, in_place, e);
     return undo_one_step(d, &now) && fsync(d->parent) == 0 ? 0 : err_sys(e, errno, "cannot write");
 }
 

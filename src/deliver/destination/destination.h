@@ -14,6 +14,7 @@
  * can be repeated, and does not depend on what a check has done to the new content. */
 #pragma once
 
+#include "deliver/destination/state_file.h"
 #include "deliver/files/files.h"
 
 /* How to get the old content back. The letters are stored. */
@@ -40,6 +41,11 @@ struct destination {
     struct destination_marks marks;
     bool is_in_place; /* set by the caller, or by destination_replace if it cannot exchange */
 };
+
+static inline struct state_dir destination_state(const struct destination *d)
+{
+    return (struct state_dir){d->work, d->work_path.ptr};
+}
 
 /* Locks the destination, and finishes the change of a pull that was killed. A failure leaves it
  * closed. */

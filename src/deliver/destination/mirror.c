@@ -249,10 +249,10 @@ static int mirror_name(struct mirror *m, struct mirror_end from, struct mirror_e
     return rc;
 }
 
-int mirror_run(int work, struct mirror_end from, struct mirror_end to, struct err *e)
+int mirror_run(struct state_dir work, struct mirror_end from, struct mirror_end to, struct err *e)
 {
-    struct mirror m = {.work = work, .e = e};
-    int rc = files_remove(work, DRAFT);
+    struct mirror m = {.work = work.fd, .e = e};
+    int rc = files_remove(work.fd, DRAFT);
 
     rc = rc == 0 ? written_names_read(work, &m.written, e) : fail(&m, -rc);
     if (rc == 0)

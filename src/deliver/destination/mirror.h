@@ -5,7 +5,7 @@
  * mirror that was cut short can be repeated. */
 #pragma once
 
-#include "base/err.h"
+#include "deliver/destination/state_file.h"
 
 struct mirror_end {
     int dir;
@@ -14,4 +14,5 @@ struct mirror_end {
 
 /* `work` is the state directory. Of the files that the source lacks, only those are removed that
  * its list of written names has. The result is durable if the files of the source are. */
-int mirror_run(int work, struct mirror_end from, struct mirror_end to, struct err *e) CP_MUST_CHECK;
+int mirror_run(struct state_dir work, struct mirror_end from, struct mirror_end to,
+               struct err *e) CP_MUST_CHECK;

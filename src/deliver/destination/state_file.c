@@ -11,7 +11,7 @@
 
 #define LINE_BYTES 768 /* before they are encoded */
 
-int state_file_write(int dir, const char *name, struct span bytes, struct err *e)
+int state_file_write(struct state_dir dir, const char *name, struct span bytes, struct err *e)
 {
     struct buf text = {0};
 
@@ -21,10 +21,22 @@ int state_file_write(int dir, const char *name, struct span bytes, struct err *e
         buf_char(&text, '\n');
     }
 
-    int rc = durable_file_replace(dir, name, buf_as_span(&text), 0600, e);
+    int rc = durable_file_replace(dir.fd, name, buf_as_span(&text), 0600, NULL);
 
     buf_fini(&text);
-    return rc;
+    return rc == 0 ? 0 : err_sys(e, -rc, "write %s/%s", dir.path, name);
+}
+
+int state_file_remove(struct state_dir dir, const char *name, struct err *e)
+{
+    int rc = durable_file_remove(dir.fd, name, NULL);
+
+    return rc == 0 ? 0 : err_sys(e, -rc, "remove %s/%s", dir.path, name);
+}
+
+static int refuse_damaged(struct state_dir dir, const char *name, struct err *e)
+{
+    return err_set(e, ERR_MALFORMED, "%s/%s is damaged; remove it", dir.path, name);
 }
 
 static bool decode(struct span text, struct buf *out)
@@ -39,21 +51,21 @@ static bool decode(struct span text, struct buf *out)
 }
 
 /* The file has no limit, because only we can write it. */
-int state_file_read(int dir, const char *name, struct buf *out, struct err *e)
+int state_file_read(struct state_dir dir, const char *name, struct buf *out, struct err *e)
 {
     struct buf text = {0};
     size_t start = out->len;
-    int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int fd = openat(dir.fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int rc = fd < 0 ? -errno : file_read_fd(fd, SIZE_MAX, &text);
 
     if (fd >= 0)
         close(fd);
     if (rc != 0) {
-        err_sys(e, -rc, "read the state file \"%s\"", name);
+        err_sys(e, -rc, "read %s/%s", dir.path, name);
     } else if (!decode(buf_as_span(&text), out)) {
         out->len = start;
         buf_span(out, buf_as_span(&text));
-        rc = err_set(e, ERR_MALFORMED, "the state file \"%s\" is damaged; remove it", name);
+        rc = refuse_damaged(dir, name, e);
     }
     buf_fini(&text);
     return rc;
@@ -85,9 +97,8 @@ struct span state_file_take_text(struct reader *r)
     return reader_span(r, state_file_take_number(r, SIZE_MAX));
 }
 
-int state_file_check_end(const struct reader *r, const char *name, struct err *e)
+int state_file_check_end(const struct reader *r, struct state_dir dir, const char *name,
+                         struct err *e)
 {
-    return r->wrong || r->short_of || r->rest.len > 0
-               ? err_set(e, ERR_MALFORMED, "its state file %s is damaged", name)
-               : 0;
+    return r->wrong || r->short_of || r->rest.len > 0 ? refuse_damaged(dir, name, e) : 0;
 }

@@ -8,11 +8,21 @@
 #include "base/err.h"
 #include "base/reader.h"
 
+/* The open directory, and its path for messages. */
+struct state_dir {
+    int fd;
+    const char *path;
+};
+
 /* Replaces the file durably. Only we can read it. */
-int state_file_write(int dir, const char *name, struct span bytes, struct err *e) CP_MUST_CHECK;
+int state_file_write(struct state_dir dir, const char *name, struct span bytes,
+                     struct err *e) CP_MUST_CHECK;
+/* A file that is missing already is fine. */
+int state_file_remove(struct state_dir dir, const char *name, struct err *e) CP_MUST_CHECK;
 /* Appends the bytes. Fails with -ENOENT if the file is missing, and with ERR_MALFORMED if it is in
  * another format; `out` then has the file as it is. */
-int state_file_read(int dir, const char *name, struct buf *out, struct err *e) CP_MUST_CHECK;
+int state_file_read(struct state_dir dir, const char *name, struct buf *out,
+                    struct err *e) CP_MUST_CHECK;
 
 /* For files that are a sequence of numbers of eight bytes, and of texts with their length in front.
  * A number above `max` reads as 0, and marks the reader as wrong. */
@@ -21,4 +31,5 @@ void state_file_add_text(struct buf *out, struct span text);
 uint64_t state_file_take_number(struct reader *r, uint64_t max);
 struct span state_file_take_text(struct reader *r);
 /* Fails with ERR_MALFORMED unless the whole file was read, and nothing was wrong. */
-int state_file_check_end(const struct reader *r, const char *name, struct err *e) CP_MUST_CHECK;
+int state_file_check_end(const struct reader *r, struct state_dir dir, const char *name,
+                         struct err *e) CP_MUST_CHECK;

@@ -2,10 +2,8 @@
  */
 #include "deliver/destination/way_back.h"
 
-#include "base/durable_file.h"
 #include "base/mem.h"
 #include "base/proto/limits.h"
-#include "deliver/destination/state_file.h"
 #include "deliver/files/files_survey.h"
 
 #include <errno.h>
@@ -25,7 +23,7 @@
 static int begin_reading(const struct destination *d, const char *name, struct buf *bytes,
                          struct reader *r, struct err *e)
 {
-    int rc = state_file_read(d->work, name, bytes, e);
+    int rc = state_file_read(destination_state(d), name, bytes, e);
 
     *r = (struct reader){.rest = buf_as_span(bytes)};
     r->wrong = rc != 0 || state_file_take_number(r, FORMAT) != FORMAT;
@@ -47,9 +45,9 @@ static int end_writing(const struct destination *d, const char *name, struct buf
     struct buf before = {0};
     int rc = 0;
 
-    if (state_file_read(d->work, name, &before, NULL) != 0 ||
+    if (state_file_read(destination_state(d), name, &before, NULL) != 0 ||
         !span_eq(buf_as_span(&before), buf_as_span(bytes)))
-        rc = state_file_write(d->work, name, buf_as_span(bytes), e);
+        rc = state_file_write(destination_state(d), name, buf_as_span(bytes), e);
     buf_fini(&before);
     buf_fini(bytes);
     return rc;
@@ -61,7 +59,7 @@ static int end_writing_or_remove(const struct destination *d, const char *name, 
 {
     int rc = end_writing(d, name, bytes, e);
 
-    if (rc != 0 && durable_file_remove(d->work, name, NULL) != 0)
+    if (rc != 0 && state_file_remove(destination_state(d), name, NULL) != 0)
         err_add(e, "; the old one stays");
     return rc;
 }
@@ -133,7 +131,7 @@ static struct inputs *read_live(const struct destination *d)
     struct inputs *live =
         begin_reading(d, LIVE_FILE, &bytes, &r, NULL) == 0 ? take_inputs(&r) : NULL;
 
-    if (state_file_check_end(&r, LIVE_FILE, NULL) != 0) {
+    if (state_file_check_end(&r, destination_state(d), LIVE_FILE, NULL) != 0) {
         inputs_free(live);
         live = NULL;
     }
@@ -182,7 +180,7 @@ static int read_record(const struct destination *d, const char *name, struct way
         out->files = take_inputs(&r);
         out->inputs = take_inputs(&r);
         r.wrong = r.wrong || out->files == NULL;
-        rc = state_file_check_end(&r, name, e);
+        rc = state_file_check_end(&r, destination_state(d), name, e);
     }
     buf_fini(&bytes);
     return rc;
@@ -220,7 +218,7 @@ int way_back_record(const struct destination *d, bool is_proven, uint64_t versio
 
     int rc = end_writing(d, WAY_BACK_FILE, &bytes, e);
 
-    return rc == 0 ? durable_file_remove(d->work, CANDIDATE_FILE, e) : rc;
+    return rc == 0 ? state_file_remove(destination_state(d), CANDIDATE_FILE, e) : rc;
 }
 
 static int save_files(const struct destination *d, uint64_t version, const struct inputs *inputs,
@@ -264,7 +262,7 @@ int way_back_prove(const struct destination *d, uint64_t version, struct err *e)
     if (!has_record(d, CANDIDATE_FILE, version))
         return has_record(d, WAY_BACK_FILE, version) ? 0 : save_files(d, version, NULL, e);
     if (renameat(d->work, CANDIDATE_FILE, d->work, WAY_BACK_FILE) != 0 || fsync(d->work) != 0)
-        return err_sys(e, errno, "rename the state file \"%s\"", CANDIDATE_FILE);
+        return err_sys(e, errno, "rename %s/%s", d->work_path.ptr, CANDIDATE_FILE);
     return 0;
 }
 
@@ -274,7 +272,7 @@ int way_back_remove(const struct destination *d, bool all, struct err *e)
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < (all ? CP_COUNT(names) : 1); i++)
-        rc = durable_file_remove(d->work, names[i], e);
+        rc = state_file_remove(destination_state(d), names[i], e);
     return rc;
 }
 

@@ -1,14 +1,12 @@
 /* The list of what pull has written: see written_names.h. */
 #include "deliver/destination/written_names.h"
 
-#include "deliver/destination/state_file.h"
-
 #include <errno.h>
 
 #define LIST "names"
 
 /* Earlier versions wrote the list as it is. Such a file is converted. */
-static int read_list(int work, struct buf *list, struct err *e)
+static int read_list(struct state_dir work, struct buf *list, struct err *e)
 {
     struct err why;
     int rc = state_file_read(work, LIST, list, &why);
@@ -19,7 +17,7 @@ static int read_list(int work, struct buf *list, struct err *e)
     return rc == 0 || rc == -ENOENT ? 0 : err_set(e, rc, "%s", why.text);
 }
 
-int written_names_read(int work, json_t **set, struct err *e)
+int written_names_read(struct state_dir work, json_t **set, struct err *e)
 {
     struct buf list = {0};
     int rc = read_list(work, &list, e);
@@ -33,7 +31,7 @@ int written_names_read(int work, json_t **set, struct err *e)
     return rc;
 }
 
-int written_names_check(int work, struct span paths, struct err *e)
+int written_names_check(struct state_dir work, struct span paths, struct err *e)
 {
     json_t *known;
     int rc = written_names_read(work, &known, e);
@@ -48,7 +46,7 @@ int written_names_check(int work, struct span paths, struct err *e)
     return rc;
 }
 
-int written_names_store(int work, const struct content *content, struct span old_paths,
+int written_names_store(struct state_dir work, const struct content *content, struct span old_paths,
                         struct err *e)
 {
     struct buf before = {0}, list = {0};

@@ -16,10 +16,9 @@ static bool allows_trial(const struct choice_facts *facts)
 
 static bool allows_newest(const struct choice_facts *facts)
 {
-    enum machine_verdict verdict = facts->memory->suspect.verdict;
-
     return facts->newest_version != 0 && !facts->newest_must_wait &&
-           verdict != VERDICT_FAILED_ONCE && verdict != VERDICT_REFUSED;
+           !machine_is_proven_turn(facts->memory) &&
+           facts->memory->suspect.verdict != VERDICT_REFUSED;
 }
 
 static bool allows_saved(const struct choice_facts *facts)

@@ -3,50 +3,78 @@
 
 #include "base/num.h"
 
-#define HOPE_MS       (UINT64_C(2) * JUDGE_PATIENCE_MAX_MS)
+#define HOPE_MS       (UINT64_C(2) * JUDGE_START_MAX_MS)
 #define DOUBLINGS_MAX 20 /* of a second: more than the longest heartbeat */
 
 /* ---- verdicts ---- */
 
-bool judge_blame(struct machine_memory *memory, uint64_t version, uint64_t index,
-                 const struct err *why)
+void judge_blame_newest(struct machine_memory *memory, uint64_t version, uint64_t index,
+                        const struct err *why)
 {
-    enum machine_verdict before = memory->suspect.verdict;
+    bool has_proven_passed = memory->suspect.verdict == VERDICT_AGAIN &&
+                             memory->suspect.turns == 0 && memory->way_back == WAY_BACK_PROVEN;
 
-    if (memory->way_back != WAY_BACK_PROVEN || before == VERDICT_KEPT)
-        memory->suspect.verdict = VERDICT_KEPT;
-    else if (before == VERDICT_SECOND_ATTEMPT)
-        memory->suspect.verdict = VERDICT_REFUSED;
-    else
-        memory->suspect.verdict = VERDICT_FAILED_ONCE;
-    if (before == VERDICT_NONE)
-        memory->suspect.patience_ms = 0;
+    if (memory->suspect.verdict == VERDICT_NONE)
+        memory->suspect.turns = 0;
+    memory->suspect.verdict = has_proven_passed ? VERDICT_REFUSED : VERDICT_FAILED;
     memory->suspect.version = version;
     memory->suspect.index = index;
     memory->suspect.why = *why;
-    return memory->suspect.verdict != VERDICT_KEPT;
 }
 
-void judge_keep_newest(struct machine_memory *memory)
+void judge_blame_proven(struct machine_memory *memory)
 {
-    memory->suspect.verdict = VERDICT_KEPT;
-    if (memory->suspect.index > 1) /* the trouble is older than this change */
+    bool is_older_than_change = memory->suspect.turns == 0 && memory->was_unhealthy;
+
+    if (is_older_than_change && memory->suspect.index > 1)
         memory->fails_since = num_min(memory->fails_since, memory->suspect.index - 1);
+    memory->suspect.verdict = VERDICT_AGAIN;
+    memory->suspect.turns++;
 }
 
-uint64_t judge_patience_ms(const struct machine_memory *memory, enum machine_standing standing)
+/* ---- patience ---- */
+
+uint64_t judge_start_ms(const struct machine_rules *rules, const struct machine_memory *memory,
+                        uint64_t unknown_ms)
 {
-    enum machine_verdict verdict = memory->suspect.verdict;
+    uint64_t whole_ms =
+        memory->start_ms / JUDGE_PERIOD_MS * JUDGE_PERIOD_MS; /* the rest is noise */
+
+    if (memory->start_ms == 0)
+        return unknown_ms;
+    return num_min(num_excess(whole_ms, rules->grace_ms), JUDGE_START_MAX_MS);
+}
+
+/* The turns of the proven version double, but a single pull must not run for minutes. A service
+ * that has just been well, and whose start time is unknown, may be slow rather than broken. */
+static uint64_t turn_ms(const struct machine_rules *rules, const struct machine_memory *memory,
+                        enum machine_standing standing)
+{
+    bool doubles = standing == STANDING_PROVEN && rules->watches;
+    uint64_t doublings = doubles ? num_min(memory->suspect.turns, DOUBLINGS_MAX) : 0;
+    bool may_be_slow = !memory->was_unhealthy || memory->suspect.turns > 0;
+
+    return num_max(num_min((uint64_t)JUDGE_PATIENCE_MS << doublings, JUDGE_TURN_MAX_MS),
+                   judge_start_ms(rules, memory, may_be_slow ? JUDGE_START_MAX_MS : 0));
+}
+
+uint64_t judge_patience_ms(const struct machine_rules *rules, const struct machine_memory *memory,
+                           enum machine_standing standing)
+{
+    uint64_t start_ms = judge_start_ms(rules, memory, 0);
 
     if (standing == STANDING_TRIAL)
-        return memory->trial.was_unhealthy ? JUDGE_PATIENCE_MS : 0;
-    if (standing == STANDING_PROVEN && verdict == VERDICT_FAILED_ONCE)
-        return memory->was_unhealthy ? JUDGE_PATIENCE_MS : JUDGE_PATIENCE_MAX_MS;
-    if (standing != STANDING_BAKING || verdict == VERDICT_KEPT)
-        return 0;
-    if (verdict == VERDICT_SECOND_ATTEMPT)
-        return memory->suspect.patience_ms;
-    return memory->was_unhealthy ? JUDGE_PATIENCE_MS : 0;
+        return num_max(start_ms, memory->trial.was_unhealthy ? JUDGE_PATIENCE_MS : 0);
+    if (standing == STANDING_PROVEN)
+        return machine_is_proven_turn(memory) ? turn_ms(rules, memory, standing) : start_ms;
+    if (memory->suspect.verdict == VERDICT_NONE) /* the first attempt */
+        return memory->was_unhealthy ? JUDGE_PATIENCE_MS : 0;
+    return machine_takes_turns(memory) ? turn_ms(rules, memory, standing) : start_ms;
+}
+
+static bool is_within_patience(const struct judge *j, uint64_t began_ms)
+{
+    return began_ms < j->bake.start_ms + j->bake.patience_ms;
 }
 
 /* ---- when CMD runs ---- */
@@ -64,11 +92,11 @@ static uint64_t pause_between_bakes_ms(const struct judge *j, const struct machi
                    num_max(rules->heartbeat_ms, JUDGE_PERIOD_MS));
 }
 
-/* `last_ms` is when the last run began. A bake that still fails after HOPE_MS slows down. */
+/* `last_ms` is when the last run began. A bake that fails long after its patience slows down. */
 static void plan_run(struct judge *j, const struct machine_rules *rules, uint64_t last_ms)
 {
-    bool is_hopeless =
-        judge_is_unhealthy(j) && rules->watches && num_excess(last_ms, j->bake.start_ms) > HOPE_MS;
+    bool is_hopeless = judge_is_unhealthy(j) && rules->watches &&
+                       num_excess(last_ms, j->bake.start_ms) > j->bake.patience_ms + HOPE_MS;
 
     if (judge_is_baking(j) && !is_hopeless)
         j->run_ms = num_min(last_ms + JUDGE_PERIOD_MS, j->bake.end_ms);
@@ -91,7 +119,7 @@ void judge_begin_bake(struct judge *j, const struct machine_rules *rules, uint64
     j->bake.end_ms = j->bake.start_ms + rules->bake_ms;
     j->bake.patience_ms = patience_ms;
     j->bake.first_pass_ms = MACHINE_NEVER;
-    j->bake.failures = 0;
+    j->bake.failures = j->bake.inherited = 0;
 }
 
 void judge_end_bake(struct judge *j, const struct machine_rules *rules, uint64_t now_ms)
@@ -106,10 +134,10 @@ bool judge_allows_change(struct judge *j, const struct machine_rules *rules,
 {
     bool has_failed = j->row.failures > 0;
 
-    if (has_failed && memory->suspect.verdict == VERDICT_SECOND_ATTEMPT &&
+    if (has_failed && memory->suspect.verdict == VERDICT_AGAIN && !machine_takes_turns(memory) &&
         memory->standing == STANDING_PROVEN) {
-        memory->suspect.verdict = VERDICT_FAILED_ONCE; /* the attempt would show nothing now */
-        judge_begin_bake(j, rules, judge_patience_ms(memory, STANDING_PROVEN), now_ms);
+        memory->suspect.verdict = VERDICT_FAILED; /* the second attempt would show nothing now */
+        judge_begin_bake(j, rules, judge_patience_ms(rules, memory, STANDING_PROVEN), now_ms);
         return false;
     }
     memory->was_unhealthy = has_failed || (memory->was_unhealthy && !has_run);
@@ -124,33 +152,39 @@ void judge_take_change(struct judge *j, const struct machine_rules *rules,
         memory->standing == STANDING_BAKING && memory->suspect.verdict == VERDICT_NONE;
     bool shares_grace =
         change->began_ms < j->grace_end_ms && (change->is_minor || is_first_attempt);
-    unsigned failures = shares_grace && change->before == STANDING_BAKING ? j->bake.failures : 0;
-    uint64_t patience_ms = judge_patience_ms(memory, memory->standing);
+    bool inherits = is_first_attempt && change->before == STANDING_BAKING;
+    unsigned inherited =
+        inherits ? j->bake.inherited + (unsigned)num_max(j->bake.failures, j->row.failures > 0) : 0;
+    uint64_t patience_ms = judge_patience_ms(rules, memory, memory->standing);
 
     if (change->has_reloaded && !shares_grace)
         begin_grace(j, now_ms + rules->grace_ms);
+    if (change->has_reloaded && (!change->is_minor || j->reloaded_ms != MACHINE_NEVER))
+        j->reloaded_ms = now_ms;
     if (change->is_minor || memory->standing == STANDING_UNOBSERVED)
         return;
-    if (change->patience_end_ms != 0)
+    if (change->patience_end_ms != 0 && is_first_attempt)
         patience_ms = num_min(patience_ms, num_excess(change->patience_end_ms, now_ms));
-    judge_begin_bake(j, rules, patience_ms, now_ms);
-    j->bake.failures = failures;
+    judge_begin_bake(j, rules, inherited < JUDGE_FAILURES_MAX ? patience_ms : 0, now_ms);
+    j->bake.inherited = inherited;
+    j->needed_ms = 0;
+    j->row.failures = 0;
 }
 
 void judge_start(struct judge *j, const struct machine_rules *rules,
                  const struct machine_memory *memory, uint64_t now_ms)
 {
     enum machine_standing standing = memory->standing;
-    uint64_t patience_ms = judge_patience_ms(memory, standing);
+    uint64_t patience_ms = judge_patience_ms(rules, memory, standing);
     bool was_baking = standing == STANDING_BAKING || standing == STANDING_TRIAL ||
-                      (standing == STANDING_PROVEN && patience_ms > 0);
+                      (standing == STANDING_PROVEN && machine_is_proven_turn(memory));
 
-    *j = (struct judge){0};
+    *j = (struct judge){.reloaded_ms = MACHINE_NEVER};
     judge_end_bake(j, rules, now_ms);
     if (!rules->has_health)
         return;
     /* The start may be a boot, which must not be the failure that refuses a version. */
-    if (standing == STANDING_BAKING && memory->suspect.verdict == VERDICT_SECOND_ATTEMPT)
+    if (standing == STANDING_BAKING && memory->suspect.verdict == VERDICT_AGAIN)
         patience_ms = num_max(patience_ms, JUDGE_PATIENCE_MS);
     if (was_baking)
         begin_grace(j, now_ms + rules->grace_ms);
@@ -174,90 +208,125 @@ void judge_count_run(struct judge *j, const struct machine_rules *rules, struct 
 {
     j->is_running = false;
     if (run.why == NULL) {
-        j->row.failures = 0;
+        j->row.failures = j->bake.inherited = 0;
+        j->row.since_s = 0;
     } else if (j->row.failures++ == 0) {
-        j->row.since_s = run.wall_s;
+        j->row.since_s = j->row.since_s != 0 ? j->row.since_s : run.wall_s;
         j->row.why = *run.why;
+    }
+    if (run.why == NULL && j->reloaded_ms != MACHINE_NEVER) {
+        j->needed_ms = num_max(j->run_ms - j->reloaded_ms, 1);
+        j->reloaded_ms = MACHINE_NEVER;
     }
     if (!judge_is_baking(j))
         plan_run(j, rules, j->run_ms);
 }
 
-/* A whole bake begins with the next run. */
-static void start_over(struct judge *j, const struct machine_rules *rules, uint64_t began_ms)
+static enum judge_ruling go_on(struct judge *j, const struct machine_rules *rules,
+                               uint64_t began_ms)
 {
-    j->bake.end_ms = MACHINE_NEVER;
     plan_run(j, rules, began_ms);
-    j->bake.end_ms = j->run_ms + rules->bake_ms;
+    return RULING_NONE;
 }
 
-/* A watching machine waits for these files to pass. A single pull ends. */
-static enum judge_ruling bake_again(struct judge *j, const struct machine_rules *rules,
+/* A whole bake begins with the next run. */
+static enum judge_ruling start_over(struct judge *j, const struct machine_rules *rules,
                                     uint64_t began_ms)
 {
     j->bake.failures = 0;
-    if (rules->watches)
-        start_over(j, rules, began_ms);
-    else
-        judge_end_bake(j, rules, began_ms);
+    j->bake.end_ms = MACHINE_NEVER;
+    plan_run(j, rules, began_ms);
+    j->bake.end_ms = j->run_ms + rules->bake_ms;
     return RULING_NONE;
+}
+
+static enum judge_ruling end_with(enum judge_ruling ruling, struct judge *j,
+                                  const struct machine_rules *rules, uint64_t began_ms)
+{
+    judge_end_bake(j, rules, began_ms);
+    return ruling;
+}
+
+/* Files that have passed need no whole bake again. Only three failures in a row count for them. */
+static bool needs_whole_bake(const struct machine_memory *memory)
+{
+    if (memory->standing == STANDING_TRIAL)
+        return memory->trial.step != REPORT_STEP_PASSED;
+    return memory->standing == STANDING_BAKING || machine_is_proven_turn(memory);
 }
 
 static enum judge_ruling rule_on_pass(struct judge *j, const struct machine_rules *rules,
                                       struct machine_memory *memory, uint64_t began_ms)
 {
-    bool is_proven = memory->standing == STANDING_PROVEN;
-    bool earns_attempt = is_proven && memory->suspect.verdict == VERDICT_FAILED_ONCE;
-
     j->bake.first_pass_ms = num_min(j->bake.first_pass_ms, began_ms);
-    if (began_ms < j->bake.end_ms && (!is_proven || earns_attempt)) {
-        plan_run(j, rules, began_ms);
-        return RULING_NONE;
-    }
-    if (memory->standing == STANDING_TRIAL) { /* failures still count until the trial is over */
+    if (needs_whole_bake(memory) && began_ms < j->bake.end_ms)
+        return go_on(j, rules, began_ms);
+    if (j->needed_ms != 0)
+        memory->start_ms = j->needed_ms;
+    if (memory->standing == STANDING_TRIAL) { /* CMD goes on until the trial is over */
         j->bake.end_ms = MACHINE_NEVER;
         plan_run(j, rules, began_ms);
         return RULING_PASSED;
     }
-    if (earns_attempt) {
-        memory->suspect.verdict = VERDICT_SECOND_ATTEMPT;
-        memory->suspect.patience_ms =
-            num_min(j->bake.first_pass_ms - j->bake.start_ms, JUDGE_PATIENCE_MAX_MS);
-    }
-    judge_end_bake(j, rules, began_ms);
-    return earns_attempt ? RULING_SECOND_ATTEMPT : is_proven ? RULING_NONE : RULING_PASSED;
+    if (memory->standing == STANDING_BAKING)
+        return end_with(RULING_PASSED, j, rules, began_ms);
+    if (!machine_is_proven_turn(memory))
+        return end_with(RULING_NONE, j, rules, began_ms);
+    memory->suspect.verdict = VERDICT_AGAIN;
+    memory->suspect.turns = 0;
+    return end_with(RULING_SECOND_ATTEMPT, j, rules, began_ms);
+}
+
+/* Three failures fail a bake, in a row or not, and so does a failure of its last run. */
+static bool has_failed_bake(const struct judge *j, const struct machine_memory *memory,
+                            uint64_t began_ms)
+{
+    if (!needs_whole_bake(memory))
+        return judge_is_unhealthy(j);
+    return j->bake.failures + j->bake.inherited >= JUDGE_FAILURES_MAX || began_ms >= j->bake.end_ms;
+}
+
+/* The proven version returns. If there is none, the newest bakes until it passes. */
+static enum judge_ruling rule_on_newest(struct judge *j, const struct machine_rules *rules,
+                                        struct machine_memory *memory, const struct err *why,
+                                        uint64_t began_ms)
+{
+    judge_blame_newest(memory, memory->version, memory->index, why);
+    if (memory->way_back == WAY_BACK_PROVEN)
+        return end_with(RULING_FAILED, j, rules, began_ms);
+    return rules->watches ? start_over(j, rules, began_ms)
+                          : end_with(RULING_NONE, j, rules, began_ms);
+}
+
+/* It stays until its turn is over. Then the newest version has its turn. */
+static enum judge_ruling rule_on_proven(struct judge *j, const struct machine_rules *rules,
+                                        struct machine_memory *memory, uint64_t began_ms)
+{
+    if (!machine_is_proven_turn(memory))
+        return end_with(RULING_NONE, j, rules, began_ms);
+    if (is_within_patience(j, began_ms))
+        return start_over(j, rules, began_ms);
+    judge_blame_proven(memory);
+    return end_with(RULING_NEWEST_TURN, j, rules, began_ms);
 }
 
 static enum judge_ruling rule_on_failure(struct judge *j, const struct machine_rules *rules,
                                          struct machine_memory *memory, const struct err *why,
                                          uint64_t began_ms)
 {
-    bool is_proven = memory->standing == STANDING_PROVEN;
-    bool earns_attempt = is_proven && memory->suspect.verdict == VERDICT_FAILED_ONCE;
-    bool has_never_passed = j->bake.first_pass_ms == MACHINE_NEVER;
-
-    if (has_never_passed && began_ms < j->bake.start_ms + j->bake.patience_ms) {
-        start_over(j, rules, began_ms);
-        return RULING_NONE;
+    /* While a bake is patient, failures before the first pass do not count. */
+    if (j->bake.first_pass_ms == MACHINE_NEVER && is_within_patience(j, began_ms)) {
+        j->row.failures = 1;
+        return start_over(j, rules, began_ms);
     }
-    if (earns_attempt && has_never_passed && memory->was_unhealthy) {
-        judge_keep_newest(memory);
-        judge_end_bake(j, rules, began_ms);
-        return RULING_KEEP_NEWEST;
-    }
-    if (earns_attempt && has_never_passed)
-        return bake_again(j, rules, began_ms);
-    if (is_proven && !earns_attempt)
-        j->bake.end_ms = MACHINE_NEVER;
-    if (++j->bake.failures < JUDGE_FAILURES_MAX && began_ms < j->bake.end_ms) {
-        plan_run(j, rules, began_ms);
-        return RULING_NONE;
-    }
-    if (earns_attempt || (memory->standing == STANDING_BAKING &&
-                          !judge_blame(memory, memory->version, memory->index, why)))
-        return bake_again(j, rules, began_ms);
-    judge_end_bake(j, rules, began_ms);
-    return is_proven ? RULING_NONE : RULING_FAILED;
+    j->bake.failures++;
+    if (!has_failed_bake(j, memory, began_ms))
+        return go_on(j, rules, began_ms);
+    if (memory->standing == STANDING_TRIAL)
+        return end_with(RULING_FAILED, j, rules, began_ms);
+    if (memory->standing == STANDING_BAKING)
+        return rule_on_newest(j, rules, memory, why, began_ms);
+    return rule_on_proven(j, rules, memory, began_ms);
 }
 
 enum judge_ruling judge_end_run(struct judge *j, const struct machine_rules *rules,
@@ -268,13 +337,10 @@ enum judge_ruling judge_end_run(struct judge *j, const struct machine_rules *rul
     judge_count_run(j, rules, run);
     if (run.why == NULL && memory->standing == STANDING_PROVEN)
         memory->was_unhealthy = false;
-    if (run.why == NULL && memory->standing == STANDING_BAD &&
-        memory->suspect.verdict == VERDICT_FAILED_ONCE) {
-        memory->suspect.verdict = VERDICT_SECOND_ATTEMPT;
-        return RULING_SECOND_ATTEMPT;
-    }
     if (!judge_is_baking(j))
         return RULING_NONE;
+    if (!needs_whole_bake(memory))
+        j->bake.end_ms = MACHINE_NEVER; /* no run is the last */
     return run.why == NULL ? rule_on_pass(j, rules, memory, began_ms)
                            : rule_on_failure(j, rules, memory, run.why, began_ms);
 }

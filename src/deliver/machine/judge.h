@@ -4,59 +4,61 @@
  * failures fail the bake, in a row or not, and so does a failure of its last run. A bake can be
  * patient for some time: failures before the first pass do not count then.
  *
- * One failure may be a coincidence, so it takes two to refuse a version:
+ * One failure may be a coincidence, so it takes two to refuse a version. And while neither version
+ * passes, they take turns:
  *
- *              the bake or              the proven version                 it fails
- *              the reload fails         passes a whole bake                again
- *        none ─────────────► failed once ─────────────► second attempt ─────────────► refused
- *          │                      │
- *          │ there is             │ CMD failed before the change, and the
- *          │ no way back          │ proven version does not pass within 10 s
- *          └───────► kept ◄───────┘
+ *             the newest             the proven version passes          the newest fails after
+ *             version fails          a bake, or fails its turn          the proven one has passed
+ *        none ────────────► failed ──────────────────────────► again ─────────────────► refused
+ *                             ▲                                  │
+ *                             └──────────────────────────────────┘
+ *                              the newest fails after the proven one has failed
  *
- * If CMD failed just before the change, as it does at boot, the first attempt is patient for 10 s.
- * The second attempt is patient for as long as the proven version needed to pass. A version that is
- * kept may be the fix, so it bakes until it passes. A trial has one attempt, and gets no verdict.
- * If the machine cannot go back, and CMD passes all the same, that also earns the second attempt.
+ * A version that passes a bake stays. Without a proven version there are no turns: the newest bakes
+ * until it passes. A trial has one attempt, and gets no verdict. judge_patience_ms has the times.
  *
- * A stream of changes must not keep CMD from running. So a live change or a first attempt during a
- * grace does not prolong the grace, and takes over the failures. Other changes get a whole grace.
+ * A stream of changes must not keep a version from being judged. So a live change or a first
+ * attempt during a grace does not prolong the grace. And a version that replaces an unproven one
+ * takes over its failures, until CMD passes.
  *
- * The proven version needs a whole bake only to earn the second attempt. At other times its bake
- * ends with the first pass, or with the third failure.
+ * The proven version needs a whole bake only in its turn. At other times its bake ends with the
+ * first pass, or with the third failure.
  *
- * Between bakes, a watching machine runs CMD at each heartbeat. Three failures in a row make it
- * unhealthy, during a bake too, and one pass ends that. */
+ * Between bakes, a watching machine runs CMD at each heartbeat. Three failures in a row of the
+ * same version make it unhealthy, during a bake too, and one pass ends that. */
 #pragma once
 
 #include "deliver/machine/memory.h"
 
-#define JUDGE_PERIOD_MS       1000
-#define JUDGE_FAILURES_MAX    3
-#define JUDGE_PATIENCE_MS     10000
-#define JUDGE_PATIENCE_MAX_MS 60000
+#define JUDGE_PERIOD_MS    1000
+#define JUDGE_FAILURES_MAX 3
+#define JUDGE_PATIENCE_MS  10000
+#define JUDGE_START_MAX_MS 60000
+#define JUDGE_TURN_MAX_MS  600000
 
 enum judge_ruling {
     RULING_NONE,
     RULING_PASSED,         /* the files in place, which were not proven, have passed a bake */
     RULING_FAILED,         /* they must not stay */
     RULING_SECOND_ATTEMPT, /* the newest version may return, after a random pause */
-    RULING_KEEP_NEWEST,    /* it returns at once */
+    RULING_NEWEST_TURN,    /* it returns at once */
 };
 
 struct judge {
     uint64_t run_ms; /* when the next run is due, or when the running one began */
     bool is_running;
     uint64_t grace_end_ms;
+    uint64_t reloaded_ms; /* MACHINE_NEVER unless the next pass shows the start time */
+    uint64_t needed_ms;   /* that time, for the files in place; 0: unknown */
     struct {
         uint64_t start_ms; /* MACHINE_NEVER: there is no bake */
         uint64_t end_ms;   /* the first run that begins from then on is the last */
         uint64_t patience_ms, first_pass_ms;
-        unsigned failures;
+        unsigned failures, inherited;
     } bake;
     struct {
-        unsigned failures; /* since the last pass */
-        uint64_t since_s;  /* of the first of them, as Unix time */
+        unsigned failures; /* of the files in place, since the last pass */
+        uint64_t since_s;  /* Unix time of the first failure of any files since then, or 0 */
         struct err why;
     } row;
 };
@@ -89,8 +91,12 @@ static inline bool judge_is_unhealthy(const struct judge *j)
 /* Takes up the bake that a restart has cut off. */
 void judge_start(struct judge *j, const struct machine_rules *rules,
                  const struct machine_memory *memory, uint64_t now_ms);
+/* The start time, not counting the grace. */
+uint64_t judge_start_ms(const struct machine_rules *rules, const struct machine_memory *memory,
+                        uint64_t unknown_ms);
 /* How long the bake of files with this standing is patient. */
-uint64_t judge_patience_ms(const struct machine_memory *memory, enum machine_standing standing);
+uint64_t judge_patience_ms(const struct machine_rules *rules, const struct machine_memory *memory,
+                           enum machine_standing standing);
 /* Call it just before the newest version is put in place. `has_run` is false if a grace has kept
  * CMD from running. Returns false if the version must wait for the proven one to pass again. */
 bool judge_allows_change(struct judge *j, const struct machine_rules *rules,
@@ -112,8 +118,8 @@ void judge_count_run(struct judge *j, const struct machine_rules *rules, struct 
 enum judge_ruling judge_end_run(struct judge *j, const struct machine_rules *rules,
                                 struct machine_memory *memory, struct judge_run run);
 
-/* Sets the verdict on a version whose bake or reload has failed. Returns false if it is kept. */
-bool judge_blame(struct machine_memory *memory, uint64_t version, uint64_t index,
-                 const struct err *why);
-/* The proven version is no better than the newest. */
-void judge_keep_newest(struct machine_memory *memory);
+/* The bake or the reload of the newest version has failed. */
+void judge_blame_newest(struct machine_memory *memory, uint64_t version, uint64_t index,
+                        const struct err *why);
+/* The turn of the proven version is over, and it has not passed. */
+void judge_blame_proven(struct machine_memory *memory);

@@ -19,6 +19,7 @@ static void take_probe(struct machine *m, const struct machine_event *event, uin
                                   event->wall_s};
     bool is_trial = m->memory.standing == STANDING_TRIAL;
 
+    gate_count_run(&m->gate, run.why == NULL, m->judge.run_ms);
     if (!machine_takes_read(m)) {
         judge_count_run(&m->judge, &m->rules, run);
         machine_round_advance(m, event, now_ms);
@@ -34,6 +35,8 @@ static void take_probe(struct machine *m, const struct machine_event *event, uin
             prove(m, now_ms);
         break;
     case RULING_FAILED:
+        if (is_trial && m->judge.bake.first_pass_ms == MACHINE_NEVER)
+            m->unstarted_trial = m->memory.trial.id;
         if (is_trial)
             machine_fail_trial(m, event->why->text, now_ms);
         else
@@ -43,8 +46,9 @@ static void take_probe(struct machine *m, const struct machine_event *event, uin
         if (m->rules.watches)
             m->retry_ms = now_ms + event->random % (m->rules.bake_ms + 1);
         break;
-    case RULING_KEEP_NEWEST:
-        machine_hurry(m);
+    case RULING_NEWEST_TURN:
+        if (m->rules.watches)
+            machine_hurry(m);
         break;
     }
 }
@@ -118,6 +122,57 @@ static void take_trial(struct machine *m, const struct machine_event *event, uin
     }
 }
 
+/* ---- the lock ---- */
+
+static void refuse_lock(struct machine *m, enum exit_status status, const struct err *why)
+{
+    m->lock_failure = (struct machine_failure){status, *why, OUTCOME_UNABLE};
+    m->round_ms = 0;
+}
+
+static void take_lock(struct machine *m, const struct machine_event *event)
+{
+    if (event->lock_request != gate_request(&m->gate))
+        return;
+    gate_take_lock(&m->gate, event->outcome == OUTCOME_SAME, event->outcome == OUTCOME_BUSY);
+    if (m->gate.state != GATE_WAITING)
+        return;
+    if (event->outcome == OUTCOME_UNABLE)
+        refuse_lock(m, event->status, event->why);
+    if (event->outcome == OUTCOME_BUSY)
+        m->trial_contact_ms = num_max(m->trial_contact_ms, event->asked_ms);
+    if (event->outcome == OUTCOME_BUSY && m->gate.deferred == CHOICE_NEWEST)
+        m->newest_failure = (struct machine_failure){0}; /* now it only waits */
+}
+
+static uint64_t lock_wait_end_ms(const struct machine *m)
+{
+    bool has_limit = gate_is_waiting(&m->gate) && m->rules.lock_wait_ms != 0 &&
+                     m->lock_failure.status == EXIT_FINE;
+
+    return has_limit ? m->gate.since_ms + m->rules.lock_wait_ms : MACHINE_NEVER;
+}
+
+/* A holder keeps the lock until the newest version or the trial has passed, or is refused. */
+static bool is_judging(const struct machine *m)
+{
+    const struct machine_memory *memory = &m->memory;
+
+    if (memory->standing == STANDING_TRIAL)
+        return memory->trial.step != REPORT_STEP_PASSED;
+    return memory->standing == STANDING_BAKING || machine_is_proven_turn(memory) ||
+           (memory->suspect.verdict == VERDICT_AGAIN && m->newest_failure.status == EXIT_FINE) ||
+           (memory->standing == STANDING_BAD && m->patience_end_ms != 0);
+}
+
+static void conclude_lock(struct machine *m, uint64_t now_ms)
+{
+    if (gate_conclude(&m->gate, is_judging(m), now_ms))
+        m->round_ms = 0;
+    if (!gate_is_waiting(&m->gate))
+        m->lock_failure = (struct machine_failure){0};
+}
+
 /* ---- other events ---- */
 
 static void take_inspection(struct machine *m, enum machine_outcome outcome, uint64_t now_ms)
@@ -135,7 +190,7 @@ static void take_outcome(struct machine *m, const struct machine_event *event, u
         take_inspection(m, event->outcome, now_ms);
     } else if (m->action == ACTION_REMEMBER) {
         /* A delivery must not begin if a crash could hide it. */
-        if (event->outcome == OUTCOME_FAILED && !machine_takes_read(m) &&
+        if (event->outcome != OUTCOME_SAME && !machine_takes_read(m) &&
             m->round.action == ACTION_DELIVER && m->memory.standing != m->round.before)
             machine_round_advance(m, event, now_ms);
     } else if (m->action != ACTION_PROBE) {
@@ -162,18 +217,30 @@ static void take_hangup(struct machine *m)
         m->round_ms = 0;
 }
 
+/* Whether the files of a trial are in place, although it has failed or is over. */
+static bool is_leaving_trial(const struct machine *m)
+{
+    return m->memory.standing == STANDING_BAD &&
+           (machine_has_open_trial(&m->memory) || m->memory.trial.step == REPORT_STEP_FAILED);
+}
+
+/* The canary goes back, and does not wait for the lock. */
 static void give_up_trial(struct machine *m, const char *why, uint64_t now_ms)
 {
-    if (!machine_takes_read(m))
-        machine_round_cancel(m);
-    machine_fail_trial(m, why, now_ms);
+    if (machine_is_trying(m)) {
+        if (!machine_takes_read(m))
+            machine_round_cancel(m);
+        machine_fail_trial(m, why, now_ms);
+    }
+    m->gate.is_waived = is_leaving_trial(m);
+    m->round_ms = 0;
 }
 
 static void stop(struct machine *m, uint64_t now_ms)
 {
     m->is_stopping = true;
     m->has_inputs = false; /* only the way back is left to choose */
-    if (machine_is_trying(m))
+    if (machine_is_trying(m) || is_leaving_trial(m))
         give_up_trial(m, "pull was stopped", now_ms);
     machine_round_cancel(m);
     judge_end_bake(&m->judge, &m->rules, now_ms);
@@ -181,14 +248,18 @@ static void stop(struct machine *m, uint64_t now_ms)
 
 static uint64_t trial_end_ms(const struct machine *m)
 {
-    return machine_is_trying(m) ? m->trial_contact_ms + MACHINE_TRIAL_CONTACT_MS : MACHINE_NEVER;
+    if (machine_is_trying(m))
+        return m->trial_contact_ms + MACHINE_TRIAL_CONTACT_MS;
+    if (is_leaving_trial(m) && m->gate.state == GATE_WAITING && !m->gate.is_waived)
+        return num_max(m->trial_contact_ms, m->gate.since_ms) + MACHINE_TRIAL_CONTACT_MS;
+    return MACHINE_NEVER;
 }
 
-/* A round that has its inputs needs the servers only for a trial. */
+/* A round that has its inputs needs the servers only for a trial or the lock. */
 static uint64_t ready_due_ms(const struct machine *m)
 {
-    bool waits_for_servers =
-        m->newest.version == 0 || (!machine_takes_read(m) && m->round.action == ACTION_WAIT);
+    bool waits_for_servers = m->newest.version == 0 || m->gate.deferred != CHOICE_NONE ||
+                             (!machine_takes_read(m) && m->round.action == ACTION_WAIT);
 
     return waits_for_servers ? m->boot.ready_ms : MACHINE_NEVER;
 }
@@ -201,6 +272,9 @@ static void take_event(struct machine *m, const struct machine_event *event, uin
             give_up_trial(m, "it has lost the servers", now_ms);
         if (now_ms >= ready_due_ms(m))
             machine_become_ready(m, false, now_ms);
+        if (now_ms >= lock_wait_end_ms(m))
+            refuse_lock(m, EXIT_LOCK_BUSY,
+                        &(struct err){.text = "the lock was not free within --command-timeout"});
         break;
     case EVENT_DONE:
         take_outcome(m, event, now_ms);
@@ -218,6 +292,9 @@ static void take_event(struct machine *m, const struct machine_event *event, uin
         break;
     case EVENT_PROBED:
         take_probe(m, event, now_ms);
+        break;
+    case EVENT_LOCK:
+        take_lock(m, event);
         break;
     case EVENT_HANGUP:
         take_hangup(m);
@@ -237,7 +314,7 @@ bool machine_is_settled(const struct machine *m)
     return m->memory.standing == good && m->newest.version != 0 &&
            m->memory.version == m->newest.version && m->memory.suspect.verdict == VERDICT_NONE &&
            machine_takes_read(m) && m->round_ms == MACHINE_NEVER && !machine_has_failed_round(m) &&
-           !judge_is_baking(&m->judge);
+           !judge_is_baking(&m->judge) && m->gate.deferred == CHOICE_NONE;
 }
 
 /* A canary is back once its files are, and CMD has had its say on them. */
@@ -247,7 +324,7 @@ static void conclude_trial(struct machine *m)
     bool is_leaving = (machine_has_open_trial(memory) && !machine_is_trying(m)) ||
                       memory->trial.step == REPORT_STEP_FAILED;
     bool awaits_health = memory->standing == STANDING_PROVEN && judge_is_baking(&m->judge) &&
-                         memory->suspect.verdict != VERDICT_FAILED_ONCE && !m->is_stopping;
+                         !machine_is_proven_turn(memory) && !m->is_stopping;
 
     if (memory->standing == STANDING_TRIAL)
         return;
@@ -291,7 +368,8 @@ static bool is_remembered(const struct machine *m)
     return a->standing == b->standing && a->way_back == b->way_back &&
            (a->version == b->version || a->standing == STANDING_UNOBSERVED) &&
            a->was_unhealthy == b->was_unhealthy && a->fails_since == b->fails_since &&
-           a->suspect.verdict == b->suspect.verdict &&
+           a->start_ms == b->start_ms && a->suspect.verdict == b->suspect.verdict &&
+           machine_takes_turns(a) == machine_takes_turns(b) &&
            a->unchecked.version == b->unchecked.version && a->trial.id == b->trial.id &&
            a->trial.step == b->trial.step;
 }
@@ -308,7 +386,9 @@ static uint64_t round_due_ms(const struct machine *m)
 
 static uint64_t run_due_ms(const struct machine *m)
 {
-    return is_idle(m) && !m->is_stopping ? m->judge.run_ms : MACHINE_NEVER;
+    uint64_t gate_ms = num_max(gate_run_ms(&m->gate, &m->rules), m->judge.grace_end_ms);
+
+    return is_idle(m) && !m->is_stopping ? num_min(m->judge.run_ms, gate_ms) : MACHINE_NEVER;
 }
 
 static uint64_t inspect_due_ms(const struct machine *m)
@@ -318,8 +398,15 @@ static uint64_t inspect_due_ms(const struct machine *m)
 
 uint64_t machine_deadline_ms(const struct machine *m)
 {
-    return num_min(num_min(trial_end_ms(m), ready_due_ms(m)),
-                   num_min(inspect_due_ms(m), num_min(round_due_ms(m), run_due_ms(m))));
+    const uint64_t times_ms[] = {
+        ready_due_ms(m),     inspect_due_ms(m),
+        round_due_ms(m),     run_due_ms(m),
+        lock_wait_end_ms(m), machine_takes_read(m) ? gate_deadline_ms(&m->gate) : MACHINE_NEVER};
+    uint64_t first_ms = trial_end_ms(m);
+
+    for (size_t i = 0; i < CP_COUNT(times_ms); i++)
+        first_ms = num_min(first_ms, times_ms[i]);
+    return first_ms;
 }
 
 static enum machine_action next_action(struct machine *m, uint64_t now_ms)
@@ -341,7 +428,8 @@ static enum machine_action next_action(struct machine *m, uint64_t now_ms)
     }
 
     bool has_read = m->newest.version != 0 || m->read_failure.status != EXIT_FINE;
-    bool is_done = has_read && is_idle(m) && machine_deadline_ms(m) == MACHINE_NEVER;
+    bool is_done = has_read && is_idle(m) && machine_deadline_ms(m) == MACHINE_NEVER &&
+                   !gate_is_waiting(&m->gate);
 
     return m->is_stopping || (!m->rules.watches && is_done) ? ACTION_END : ACTION_WAIT;
 }
@@ -365,10 +453,14 @@ enum machine_action machine_step(struct machine *m, const struct machine_event *
         m->trial_passed_ms = now_ms;
     take_event(m, event, now_ms);
     draw_conclusions(m);
-    while (round_due_ms(m) <= num_min(now_ms, run_due_ms(m))) {
-        machine_round_begin(m, now_ms);
-        draw_conclusions(m);
-    }
+    do {
+        while (round_due_ms(m) <= num_min(now_ms, run_due_ms(m))) {
+            machine_round_begin(m, now_ms);
+            draw_conclusions(m);
+        }
+        if (machine_takes_read(m))
+            conclude_lock(m, now_ms);
+    } while (round_due_ms(m) <= num_min(now_ms, run_due_ms(m)));
     check_invariants(m);
     m->action = next_action(m, now_ms);
     return m->action;
@@ -393,7 +485,7 @@ void machine_start(struct machine *m, bool is_awaited, uint64_t now_ms)
     bool watches = m->rules.watches;
 
     m->remembered = *memory;
-    m->round.choice = CHOICE_NONE;
+    m->round.choice = m->gate.deferred = CHOICE_NONE;
     m->round_ms = m->retry_ms = MACHINE_NEVER;
     m->trial_contact_ms = m->trial_passed_ms = now_ms;
     m->inspect_ms = watches ? now_ms + m->rules.heartbeat_ms : MACHINE_NEVER;
@@ -406,8 +498,8 @@ void machine_start(struct machine *m, bool is_awaited, uint64_t now_ms)
         drop_health(m);
     if (memory->way_back != WAY_BACK_PROVEN)
         m->way_back_version = 0;
-    if (memory->way_back == WAY_BACK_NONE && memory->suspect.verdict != VERDICT_KEPT)
-        memory->suspect.verdict = VERDICT_NONE;
+    if (memory->way_back == WAY_BACK_NONE && memory->suspect.verdict != VERDICT_FAILED)
+        memory->suspect.verdict = VERDICT_NONE; /* nothing else can be delivered */
     if (memory->standing == STANDING_UNOBSERVED)
         memory->version = 0; /* it is not kept up to date on disk */
 

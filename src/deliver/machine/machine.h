@@ -1,14 +1,16 @@
 /* The rules of one machine: a function from state and event to state and action. Pure.
  *
- * The rules have three parts. choice.h says which version belongs here. judge.h runs the health
- * command, CMD, and says who is to blame if it fails. deliver/destination/way_back.h keeps on disk
- * what going back needs. This module joins them.
+ * The rules have four parts. choice.h says which version belongs here. judge.h runs the health
+ * command, CMD, and says who is to blame if it fails. gate.h says when the files may change under
+ * --lock. deliver/destination/way_back.h keeps on disk what going back needs. This module joins
+ * them.
  *
  * Files change only in a round. An event never says what the next round is to do. It changes what
  * is known, and makes a round due. The round asks for a choice, and skips the steps that it does
  * not need:
  *
  *     render ─► run CMD ─► wait until `trying` is stored ─► save ─► deliver ─► reload ─► record
+ *                  └─► if the gate is closed: check, and end. A new round comes when it opens
  *
  * From the delivery until the reload has succeeded, the standing of the files is bad, also on disk.
  * So the next start undoes a change that was cut off. Then the files have one of these standings:
@@ -30,12 +32,13 @@
 
 #include "cli/common/session.h"
 #include "deliver/machine/choice.h"
+#include "deliver/machine/gate.h"
 #include "deliver/machine/judge.h"
 
 #define MACHINE_RETRY_MIN_MS     1000
 #define MACHINE_RETRY_MAX_MS     60000
 #define MACHINE_TRIAL_CONTACT_MS 15000 /* without a word of the servers, a trial is over */
-#define MACHINE_READY_WAIT_MS    5000  /* at boot: for a server, or for the turn */
+#define MACHINE_READY_WAIT_MS    5000  /* at boot: for a server, the turn or the lock */
 #define MACHINE_CHECK_HOLD_MS    30000
 #define MACHINE_BOOT_MS          60000
 
@@ -56,6 +59,7 @@ enum machine_outcome {
     OUTCOME_FAILED,
     OUTCOME_FAILED_IN_PLACE, /* the check has failed, and the service could see the content */
     OUTCOME_NO_LIVE_DATA,    /* the rendering has failed because a live input is empty */
+    OUTCOME_UNABLE,          /* the machine's own trouble, such as a full disk */
     OUTCOME_BUSY,            /* another pull has the turn; only before the machine is ready */
     OUTCOME_INTERRUPTED,     /* by a signal, so nobody is to blame; EVENT_STOP follows */
 };
@@ -68,13 +72,18 @@ struct machine_event {
         EVENT_READ_FAILED,
         EVENT_TRIAL, /* the servers have said which trial is this machine's: read.trial_id */
         EVENT_PROBED,
+        /* About `lock_request`. SAME: it holds the lock. BUSY: another one does. MISSING: it has
+         * lost the lock. UNABLE: the servers refuse it. */
+        EVENT_LOCK,
         EVENT_HANGUP,
         EVENT_STOP,
     } kind;
     enum machine_outcome outcome;
     const struct err *why; /* of a failure */
     enum exit_status status;
-    bool is_proven;          /* of a rendering: see machine_needs_proof */
+    bool is_proven;    /* of a rendering: see machine_needs_proof */
+    bool has_no_files; /* of a rendering */
+    uint64_t lock_request;
     uint64_t wall_s, random; /* of EVENT_PROBED: Unix time, and any random number */
     struct machine_read read;
     uint64_t asked_ms;      /* when the servers were asked for the trial */
@@ -88,6 +97,7 @@ enum machine_action {
     ACTION_REMEMBER, /* store `memory`, and remove a way back that it does not have */
     ACTION_INSPECT,  /* if the files are missing, read the inputs again */
     ACTION_RENDER,   /* `round.choice` */
+    ACTION_CHECK,    /* what can be checked without replacing the files */
     ACTION_SAVE,     /* the rights of the files in place; with `round.saves`, also the files */
     ACTION_DELIVER,  /* replace and check the files. ACTION_RELOAD follows each success */
     ACTION_RELOAD,   /* if one is due */
@@ -108,6 +118,7 @@ struct machine {
     struct machine_rules rules;
     struct machine_memory memory, remembered;
     struct judge judge;
+    struct gate gate;
     uint64_t way_back_version; /* 0 if the way back has not passed a bake */
     uint64_t live;             /* of the files in place; 0: unknown */
     uint64_t index;            /* of the last round that has succeeded, with its bake */
@@ -115,8 +126,11 @@ struct machine {
     struct machine_read newest; /* the version is 0 before the first read */
     bool has_inputs;            /* the caller holds those of `newest` */
     bool is_edited, is_stopping;
+    bool has_frozen_live;     /* only the saved files are left, which get no live data */
+    uint64_t unstarted_trial; /* the last one that has failed before any pass */
     struct machine_failure read_failure, newest_failure;
     struct machine_failure other_failure; /* of another choice in the last round */
+    struct machine_failure lock_failure;  /* for the next round that needs the lock */
 
     struct {
         enum choice choice;         /* CHOICE_NONE: there is no round */
@@ -128,7 +142,7 @@ struct machine {
         } change;
         enum machine_standing before;
         enum machine_way_back saves;
-        bool differs;
+        bool differs, is_first; /* the machine has never had files */
         uint64_t began_ms;
     } round;
 

@@ -38,6 +38,8 @@ void machine_round_begin(struct machine *m, uint64_t now_ms);
 void machine_round_go_on(struct machine *m, enum choice first, uint64_t now_ms);
 /* Plans a retry if something has failed. */
 void machine_round_end(struct machine *m, uint64_t now_ms);
+/* Ends the round, because the gate is closed. */
+void machine_round_defer(struct machine *m, uint64_t now_ms);
 /* Drops the round without a failure. */
 void machine_round_postpone(struct machine *m, uint64_t due_ms);
 /* Drops a round that waits for CMD or for the servers. Another one is due at once. */

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#define GRACE_HINT    "it never passed; if the service needs time to start, give pull --grace"
 #define SLOW_START_MS 2000 /* a bake has that long without a grace */
 
 static struct machine_failure failure(enum exit_status status, const char *what, const char *so)
@@ -15,7 +16,7 @@ static struct machine_failure failure(enum exit_status status, const char *what,
 
 static bool is_in_second_attempt(const struct machine *m)
 {
-    return m->memory.suspect.verdict == VERDICT_SECOND_ATTEMPT &&
+    return m->memory.suspect.verdict == VERDICT_AGAIN && !machine_takes_turns(&m->memory) &&
            m->memory.standing != STANDING_PROVEN;
 }
 
@@ -24,13 +25,17 @@ static const char *consequence(const struct machine *m)
 {
     enum machine_verdict verdict = m->memory.suspect.verdict;
 
-    if (verdict == VERDICT_KEPT)
-        return "going back would not help, so the files stay, and must still pass a bake";
+    if (m->memory.way_back != WAY_BACK_PROVEN)
+        return "there is no way back, so the files stay, and must still pass a bake";
+    if (machine_takes_turns(&m->memory) && m->rules.watches)
+        return "the old files fail too, so old and new take turns until one passes a bake";
+    if (machine_takes_turns(&m->memory))
+        return "went back, but the old files fail too; the next pull tries the change again";
     if (m->memory.standing == STANDING_BAD)
         return "going back";
-    if (verdict == VERDICT_FAILED_ONCE)
+    if (verdict == VERDICT_FAILED)
         return "went back, and tries the change once more when the old files have passed a bake";
-    if (verdict == VERDICT_SECOND_ATTEMPT)
+    if (verdict == VERDICT_AGAIN)
         return m->rules.watches ? "went back, and is about to try the change once more"
                                 : "went back, and the next pull tries the change once more";
     return m->rules.watches
@@ -41,7 +46,7 @@ static const char *consequence(const struct machine *m)
 static struct machine_failure explain_verdict(const struct machine *m)
 {
     struct machine_failure f = failure(EXIT_COMMAND, m->memory.suspect.why.text, consequence(m));
-    uint64_t needed_ms = m->memory.suspect.patience_ms;
+    uint64_t needed_ms = judge_start_ms(&m->rules, &m->memory, 0);
     struct err more;
 
     if (needed_ms > SLOW_START_MS) {
@@ -50,9 +55,18 @@ static struct machine_failure explain_verdict(const struct machine *m)
                 (needed_ms + 500) / 1000, (m->rules.grace_ms + needed_ms + SLOW_START_MS) / 1000);
         err_add(&f.why, more.text);
     }
-    if (m->other_failure.status != EXIT_FINE && m->rules.has_live) {
+    return f;
+}
+
+/* For a machine that is on the proven version, and not on the newest. */
+static struct machine_failure mention_live(const struct machine *m, struct machine_failure f)
+{
+    bool has_failed = m->other_failure.status != EXIT_FINE && m->rules.has_live;
+
+    if (has_failed || m->has_frozen_live) {
         err_add(&f.why, "; the newest live data are not in place: ");
-        err_add(&f.why, m->other_failure.why.text);
+        err_add(&f.why, has_failed ? m->other_failure.why.text
+                                   : "the saved inputs no longer render to the saved files");
     }
     return f;
 }
@@ -73,9 +87,9 @@ static struct machine_failure delivery_problem(const struct machine *m)
     if (cannot_go_back(m))
         return failure(last->status, last->why.text, "cannot go back");
     if (m->newest_failure.status != EXIT_FINE)
-        return m->newest_failure;
+        return mention_live(m, m->newest_failure);
     if (m->memory.suspect.verdict != VERDICT_NONE && !is_in_second_attempt(m))
-        return explain_verdict(m);
+        return mention_live(m, explain_verdict(m));
     return m->other_failure;
 }
 
@@ -114,6 +128,11 @@ struct machine_failure machine_problem(const struct machine *m)
     return m->read_failure.status != EXIT_FINE ? m->read_failure : local_problem(m);
 }
 
+static bool waits_for_lock(const struct machine *m)
+{
+    return m->gate.is_busy && (m->gate.state == GATE_WAITING || m->gate.deferred != CHOICE_NONE);
+}
+
 static enum report_state state_of(const struct machine *m)
 {
     if (m->is_stopping)
@@ -124,6 +143,8 @@ static enum report_state state_of(const struct machine *m)
         return REPORT_TRYING;
     if (has_failed(m))
         return REPORT_FAILED;
+    if (waits_for_lock(m))
+        return REPORT_BEHIND;
     if (m->is_edited)
         return REPORT_EDITED;
     if (!machine_is_settled(m))
@@ -131,14 +152,32 @@ static enum report_state state_of(const struct machine *m)
     return judge_is_unhealthy(&m->judge) ? REPORT_UNHEALTHY : REPORT_CURRENT;
 }
 
+/* Until each version has failed once, or going back has failed. */
 static bool tries_again(const struct machine *m)
 {
-    enum machine_verdict verdict = m->memory.suspect.verdict;
-
-    if (verdict == VERDICT_FAILED_ONCE)
-        return m->memory.standing == STANDING_PROVEN && m->judge.row.failures == 0;
-    return verdict == VERDICT_SECOND_ATTEMPT &&
+    if (machine_takes_turns(&m->memory))
+        return false;
+    if (machine_is_proven_turn(&m->memory))
+        return !machine_is_stuck(m);
+    return m->memory.suspect.verdict == VERDICT_AGAIN &&
            (m->newest_failure.status == EXIT_FINE || m->patience_end_ms != 0);
+}
+
+static enum report_lock_use lock_use(const struct machine *m)
+{
+    if (m->is_stopping || m->action == ACTION_END)
+        return REPORT_LOCK_IDLE;
+    if (m->gate.is_held)
+        return REPORT_LOCK_HELD;
+    return waits_for_lock(m) ? REPORT_LOCK_WAITING : REPORT_LOCK_IDLE;
+}
+
+static bool blames_change(const struct machine *m)
+{
+    enum machine_outcome outcome = m->newest_failure.outcome;
+
+    return m->memory.suspect.verdict == VERDICT_REFUSED || outcome == OUTCOME_FAILED ||
+           outcome == OUTCOME_FAILED_IN_PLACE;
 }
 
 /* `baking` promises that the newest inputs are in place. Proven files wait for one run of CMD,
@@ -147,7 +186,8 @@ static bool is_worth_baking(const struct machine *m)
 {
     const struct judge *judge = &m->judge;
 
-    if (!machine_takes_read(m) || m->round_ms != MACHINE_NEVER || !judge_is_baking(judge))
+    if (!machine_takes_read(m) || m->round_ms != MACHINE_NEVER || !judge_is_baking(judge) ||
+        m->gate.deferred != CHOICE_NONE)
         return false;
     return m->memory.standing != STANDING_PROVEN || judge->row.failures > 0 || !judge->is_running;
 }
@@ -169,15 +209,18 @@ bool machine_report(const struct machine *m, struct report *out, struct err *err
         .refused = memory->suspect.verdict == VERDICT_REFUSED ? memory->suspect.index : 0,
         .fails_since = memory->fails_since,
         .tries_again = tries_again(m),
-        .blames_change = true,
+        .blames_change = blames_change(m),
+        .lock.use = lock_use(m),
     };
-    if (judge_is_unhealthy(&m->judge))
+    if (judge_is_unhealthy(&m->judge) || (machine_takes_turns(memory) && m->judge.row.since_s != 0))
         out->unhealthy = (struct report_unhealthy){m->judge.row.why.text, m->judge.row.since_s};
     if (memory->trial.step != REPORT_STEP_NONE)
-        out->trial = (struct report_trial){.id = memory->trial.id,
-                                           .step = memory->trial.step,
-                                           .error = memory->trial.why.text,
-                                           .was_unhealthy = memory->trial.was_unhealthy};
+        out->trial = (struct report_trial){
+            .id = memory->trial.id,
+            .step = memory->trial.step,
+            .error = memory->trial.why.text,
+            .was_unhealthy = memory->trial.was_unhealthy,
+        };
     /* A report can arrive late, when going back has mended the network that the change had cut. So
      * a pass counts only once the servers have answered with the change in place. */
     if (out->trial.step == REPORT_STEP_PASSED && m->trial_contact_ms <= m->trial_passed_ms)

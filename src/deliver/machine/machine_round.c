@@ -56,7 +56,7 @@ static bool newest_must_wait(const struct machine *m)
 
     return machine_waits_for_boot(m, m->round.began_ms) ||
            (is_early && memory->standing == STANDING_PROVEN &&
-            (memory->suspect.verdict == VERDICT_SECOND_ATTEMPT ||
+            (memory->suspect.verdict == VERDICT_AGAIN ||
              memory->unchecked.version == m->newest.version));
 }
 
@@ -83,8 +83,8 @@ static void plan_retry(struct machine *m, uint64_t now_ms)
     if (m->is_stopping || (!m->rules.watches && !is_patient)) {
         m->retry_ms = MACHINE_NEVER;
     } else if (!machine_has_failed_round(m)) {
-        bool waits = m->memory.suspect.verdict == VERDICT_SECOND_ATTEMPT &&
-                     m->memory.standing == STANDING_PROVEN;
+        bool waits =
+            m->memory.suspect.verdict == VERDICT_AGAIN && m->memory.standing == STANDING_PROVEN;
 
         m->retry_ms = waits ? planned_ms : MACHINE_NEVER;
         m->pause_ms = 0;
@@ -113,10 +113,11 @@ void machine_round_end(struct machine *m, uint64_t now_ms)
 
     m->round.choice = CHOICE_NONE;
     /* A proven version that cannot be loaded has not passed either. */
-    if (machine_is_stuck(m) && memory->suspect.verdict == VERDICT_FAILED_ONCE &&
-        memory->was_unhealthy && !machine_has_patience(m, JUDGE_PATIENCE_MS, now_ms)) {
-        judge_keep_newest(memory);
-        m->round_ms = now_ms;
+    if (machine_is_stuck(m) && machine_is_proven_turn(memory) &&
+        !machine_has_patience(m, judge_patience_ms(&m->rules, memory, STANDING_PROVEN), now_ms)) {
+        judge_blame_proven(memory);
+        m->patience_end_ms = 0;
+        m->round_ms = m->rules.watches ? now_ms : MACHINE_NEVER;
     }
     plan_retry(m, now_ms);
     if (m->newest.trial_id != memory->trial.id && choose(m, CHOICE_TRIAL) == CHOICE_TRIAL)
@@ -142,6 +143,7 @@ void machine_round_begin(struct machine *m, uint64_t now_ms)
 {
     m->round.began_ms = now_ms;
     m->round_ms = MACHINE_NEVER;
+    m->gate.deferred = CHOICE_NONE;
     machine_round_go_on(m, CHOICE_TRIAL, now_ms);
 }
 
@@ -149,6 +151,16 @@ void machine_round_cancel(struct machine *m)
 {
     m->round.choice = CHOICE_NONE;
     machine_hurry(m);
+}
+
+void machine_round_defer(struct machine *m, uint64_t now_ms)
+{
+    gate_defer(&m->gate, &m->rules, m->round.choice, now_ms);
+    if (m->round.choice == CHOICE_NEWEST) /* the round that the gate lets pass is its retry */
+        m->retry_ms = MACHINE_NEVER;
+    else
+        plan_retry(m, now_ms);
+    m->round.choice = CHOICE_NONE;
 }
 
 void machine_round_postpone(struct machine *m, uint64_t due_ms)

@@ -52,7 +52,7 @@ static enum machine_standing next_standing(const struct machine *m)
 
 bool machine_needs_comparison(const struct machine *m)
 {
-    return may_be_undone(m) || m->round.began_ms < m->boot.hold_end_ms;
+    return may_be_undone(m) || m->rules.has_lock || m->round.began_ms < m->boot.hold_end_ms;
 }
 
 bool machine_needs_proof(const struct machine *m)
@@ -75,17 +75,22 @@ static void note_failure(struct machine *m, const struct machine_event *event)
         (struct machine_failure){event->status, *event->why, event->outcome};
 }
 
-/* Unless the trial itself empties a live input, it is not to blame for that. */
+/* The machine declines a trial that has changed no file, if the trial is not to blame. It is to
+ * blame for a live input that it empties itself. */
 static void reject_trial(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
     struct machine_memory *memory = &m->memory;
     bool is_new = begins_trial(m);
+    bool is_untouched = is_new || (m->round.before != STANDING_TRIAL && m->patience_end_ms == 0);
+    bool is_innocent =
+        event->outcome == OUTCOME_UNABLE ||
+        (event->outcome == OUTCOME_NO_LIVE_DATA && m->newest.trial_live == m->newest.live);
 
     if (is_new)
         memory->trial.was_unhealthy = m->judge.row.failures > 0;
     memory->trial.id = m->newest.trial_id;
     machine_fail_trial(m, event->why->text, now_ms);
-    if (is_new && event->outcome == OUTCOME_NO_LIVE_DATA && m->newest.trial_live == m->newest.live)
+    if (is_untouched && is_innocent)
         memory->trial.step = REPORT_STEP_UNHEALTHY;
 }
 
@@ -112,22 +117,30 @@ static void fail_choice(struct machine *m, const struct machine_event *event, ui
 static void fail_reload(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
     enum choice choice = m->round.choice;
-    bool has_failed_attempt =
-        m->round.change == CHANGE_NEW && may_be_undone(m) &&
-        !machine_has_patience(m, judge_patience_ms(&m->memory, next_standing(m)), now_ms);
+    uint64_t patience_ms = judge_patience_ms(&m->rules, &m->memory, next_standing(m));
+    bool has_failed_attempt = m->round.change == CHANGE_NEW && may_be_undone(m) &&
+                              !machine_has_patience(m, patience_ms, now_ms);
 
     if (has_failed_attempt && choice == CHOICE_TRIAL) {
         machine_fail_trial(m, event->why->text, now_ms);
         machine_round_go_on(m, CHOICE_NEWEST, now_ms);
-    } else if (has_failed_attempt &&
-               judge_blame(&m->memory, m->newest.version, m->newest.index, event->why)) {
+        return;
+    }
+    if (has_failed_attempt)
+        judge_blame_newest(&m->memory, m->newest.version, m->newest.index, event->why);
+    if (has_failed_attempt && m->memory.way_back == WAY_BACK_PROVEN) {
         m->newest_failure = (struct machine_failure){0};
         machine_abandon_files(m, now_ms);
         machine_round_go_on(m, CHOICE_PROVEN, now_ms);
-    } else {
-        note_failure(m, event);
-        machine_round_end(m, now_ms);
+        return;
     }
+
+    struct machine_event failure = *event;
+
+    if (m->rules.has_health) /* then only a refusal blames a version for its reload */
+        failure.outcome = OUTCOME_UNABLE;
+    note_failure(m, &failure);
+    machine_round_end(m, now_ms);
 }
 
 /* ---- the steps before the delivery ---- */
@@ -173,6 +186,36 @@ static void answer_trial(struct machine *m, uint64_t now_ms)
     m->round.action = ACTION_WAIT;
 }
 
+static bool is_gate_open(struct machine *m)
+{
+    const struct gate_change change = {
+        .is_minor = m->round.change == CHANGE_MINOR,
+        .is_new = m->round.change == CHANGE_NEW && m->memory.suspect.verdict == VERDICT_NONE,
+        .replaces_bad_files = m->round.before == STANDING_BAD,
+    };
+
+    return !m->rules.has_lock || !m->round.differs || m->round.is_first ||
+           gate_enter(&m->gate, change);
+}
+
+static void pass_gate(struct machine *m, uint64_t now_ms)
+{
+    const struct machine_failure *f = &m->lock_failure;
+
+    if (is_gate_open(m)) {
+        if (begins_trial(m))
+            answer_trial(m, now_ms);
+        else
+            save_or_deliver(m);
+    } else if (f->status == EXIT_FINE) {
+        m->round.action = ACTION_CHECK;
+    } else {
+        fail_choice(
+            m, &(struct machine_event){.outcome = f->outcome, .why = &f->why, .status = f->status},
+            now_ms);
+    }
+}
+
 /* CMD has just run, or the grace has kept it from running. */
 static void after_probe(struct machine *m, uint64_t now_ms)
 {
@@ -182,13 +225,10 @@ static void after_probe(struct machine *m, uint64_t now_ms)
     if (has_run && m->judge.row.failures == 0 && memory->way_back == WAY_BACK_NONE &&
         memory->standing != STANDING_BAD)
         m->round.saves = WAY_BACK_PROVEN;
-    if (begins_trial(m)) {
-        answer_trial(m, now_ms);
-    } else if (judge_allows_change(&m->judge, &m->rules, memory, has_run, now_ms)) {
-        save_or_deliver(m);
-    } else {
+    if (begins_trial(m) || judge_allows_change(&m->judge, &m->rules, memory, has_run, now_ms))
+        pass_gate(m, now_ms);
+    else
         machine_round_go_on(m, CHOICE_PROVEN, now_ms);
-    }
 }
 
 /* If files that are not proven are in place, CMD says nothing about the way back. Then what it said
@@ -212,7 +252,9 @@ static void after_rendering(struct machine *m, const struct machine_event *event
                        (m->memory.version != 0 || is_proven);
 
     m->round.differs = event->outcome == OUTCOME_CHANGED;
+    m->round.is_first = event->has_no_files && m->index == 0 && standing == STANDING_UNOBSERVED;
     if (m->round.choice == CHOICE_PROVEN && !is_proven) {
+        m->has_frozen_live = m->rules.has_live;
         machine_round_go_on(m, CHOICE_SAVED, now_ms);
         return;
     }
@@ -226,10 +268,8 @@ static void after_rendering(struct machine *m, const struct machine_event *event
     else
         m->round.change = is_proven ? CHANGE_BACK : CHANGE_NEW;
 
-    if (!m->rules.has_health && begins_trial(m))
-        answer_trial(m, now_ms);
-    else if (!m->rules.has_health || !needs_probe(m))
-        save_or_deliver(m);
+    if (!m->rules.has_health || !needs_probe(m))
+        pass_gate(m, now_ms);
     else if (began_in_grace(m))
         after_probe(m, now_ms);
     else
@@ -260,6 +300,8 @@ static void after_delivery(struct machine *m, enum machine_outcome outcome, uint
         memory->was_unhealthy = memory->was_unhealthy || memory->trial.was_unhealthy;
     if (m->round.choice == CHOICE_NEWEST)
         memory->unchecked.version = 0;
+    if (m->round.differs)
+        gate_take_delivery(&m->gate);
     if (m->round.differs) /* the reload may start the service, which waits for this machine */
         machine_become_ready(m, m->newest.version != 0, now_ms);
 }
@@ -280,6 +322,7 @@ static void after_reload(struct machine *m, uint64_t now_ms)
     memory->version = chosen_version(m);
     memory->index = choice <= CHOICE_NEWEST ? m->newest.index : 0;
     m->live = chosen_live(m);
+    m->has_frozen_live = m->has_frozen_live && choice == CHOICE_SAVED;
     if (choice == CHOICE_NEWEST)
         m->newest_failure = (struct machine_failure){0};
     if (choice == CHOICE_NEWEST && memory->standing == STANDING_PROVEN)
@@ -288,6 +331,8 @@ static void after_reload(struct machine *m, uint64_t now_ms)
         memory->trial.step = m->rules.has_health ? REPORT_STEP_TRYING : REPORT_STEP_PASSED;
     if (m->rules.has_health)
         judge_take_change(&m->judge, &m->rules, memory, &change, now_ms);
+    if (m->round.differs)
+        gate_take_reload(&m->gate, &m->rules, memory, now_ms);
     m->patience_end_ms = 0;
     if (m->rules.has_health && choice != CHOICE_SAVED && memory->standing != STANDING_UNOBSERVED)
         m->round.action = ACTION_RECORD;
@@ -353,6 +398,8 @@ void machine_round_advance(struct machine *m, const struct machine_event *event,
         take_failure(m, event, now_ms);
     } else if (action == ACTION_RENDER) {
         after_rendering(m, event, now_ms);
+    } else if (action == ACTION_CHECK) {
+        machine_round_defer(m, now_ms);
     } else if (action == ACTION_SAVE) {
         if (m->round.saves != WAY_BACK_NONE)
             m->memory.way_back = m->round.saves;

@@ -12,8 +12,9 @@
 #define MACHINE_NEVER UINT64_MAX
 
 struct machine_rules {
-    bool watches, reports, has_health, has_live, checks_in_place;
+    bool watches, reports, has_health, has_live, has_lock, checks_in_place;
     uint64_t interval_ms, grace_ms, bake_ms, heartbeat_ms;
+    uint64_t lock_wait_ms; /* 0: for ever */
     uint64_t options; /* a hash of those that make, check, reload or judge the files; never 0 */
 };
 
@@ -35,10 +36,9 @@ enum machine_way_back {
 /* See judge.h. */
 enum machine_verdict {
     VERDICT_NONE = 0,
-    VERDICT_FAILED_ONCE = 1,
+    VERDICT_FAILED = 1, /* the proven version has its turn, if there is one */
     VERDICT_REFUSED = 3,
-    VERDICT_SECOND_ATTEMPT = 4,
-    VERDICT_KEPT = 5,
+    VERDICT_AGAIN = 4, /* the newest version has its turn, or its second attempt */
 };
 
 struct machine_memory {
@@ -48,12 +48,14 @@ struct machine_memory {
     bool was_unhealthy;   /* CMD failed just before the last change */
     uint64_t options;     /* as in the rules, for the next two; 0: unknown */
     uint64_t fails_since; /* as in the report */
+    /* What the proven version last needed to pass after a reload, with the grace; 0: unknown. */
+    uint64_t start_ms;
 
     /* The newest version, if it has failed a bake or a reload. */
     struct {
         enum machine_verdict verdict;
         uint64_t version, index;
-        uint64_t patience_ms; /* of the second attempt */
+        uint64_t turns; /* that the proven version has failed since its last whole bake */
         struct err why;
     } suspect;
     /* The last version that has failed its check in place, or 0. */
@@ -68,6 +70,18 @@ struct machine_memory {
         struct err why;
     } trial;
 };
+
+/* Whether both versions have failed, and neither has passed a bake since. */
+static inline bool machine_takes_turns(const struct machine_memory *memory)
+{
+    return memory->suspect.verdict != VERDICT_NONE && memory->suspect.turns > 0;
+}
+
+/* Whether the newest version has failed, and made way for the proven one. */
+static inline bool machine_is_proven_turn(const struct machine_memory *memory)
+{
+    return memory->suspect.verdict == VERDICT_FAILED && memory->way_back == WAY_BACK_PROVEN;
+}
 
 /* Whether the machine has begun its last trial, and has neither failed it nor left it. */
 static inline bool machine_has_open_trial(const struct machine_memory *memory)

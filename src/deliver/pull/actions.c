@@ -19,6 +19,15 @@ static struct machine_event failed(struct actions *a, enum exit_status status)
         .kind = EVENT_DONE, .outcome = OUTCOME_FAILED, .status = status, .why = &a->why};
 }
 
+/* The cause is on this machine, and says nothing about a version. */
+static struct machine_event unable(struct actions *a)
+{
+    struct machine_event event = failed(a, EXIT_ARGUMENTS);
+
+    event.outcome = OUTCOME_UNABLE;
+    return event;
+}
+
 static void warn_once(struct actions *a, const char *what, const char *so)
 {
     struct err e;
@@ -127,8 +136,9 @@ static struct machine_event render_inputs(struct actions *a, const struct machin
     a->content = a->rendering.content;
     if (machine_needs_comparison(m) &&
         delivery_would_change(&a->delivery, a->content, &differs, &a->why) != 0)
-        return failed(a, EXIT_ARGUMENTS);
+        return unable(a);
     event = done(differs ? OUTCOME_CHANGED : OUTCOME_SAME);
+    event.has_no_files = m->rules.has_lock && delivery_is_missing(&a->delivery);
     event.is_proven = machine_needs_proof(m) && is_proven(a);
     return event;
 }
@@ -142,7 +152,7 @@ static struct machine_event render(struct actions *a, const struct machine *m)
     if (m->memory.way_back != WAY_BACK_NONE)
         rc = find_way_back(a, choice == CHOICE_SAVED || machine_needs_proof(m));
     if (rc != 0)
-        return rc == -ENOENT ? done(OUTCOME_MISSING) : failed(a, EXIT_ARGUMENTS);
+        return rc == -ENOENT ? done(OUTCOME_MISSING) : unable(a);
     if (choice == CHOICE_SAVED) {
         a->content = a->way_back.files->items[0].content;
         return done(OUTCOME_CHANGED);
@@ -178,6 +188,8 @@ static struct machine_event fail_delivery(struct actions *a, const struct machin
         rendering_mention_empty_live(&a->rendering, &a->why);
     if (d->failed_step == DELIVERY_CHECK && m->rules.checks_in_place)
         event.outcome = OUTCOME_FAILED_IN_PLACE;
+    if (d->failed_step == DELIVERY_WRITE)
+        event.outcome = OUTCOME_UNABLE;
     if (d->failed_step == DELIVERY_TURN)
         event.outcome = OUTCOME_BUSY;
     return event;
@@ -190,14 +202,13 @@ static struct machine_event deliver(struct actions *a, const struct machine *m)
     /* Somebody may have put the old files back by hand, without a reload. */
     if (m->round.change == CHANGE_BACK && delivery_inspect(d) != DELIVERY_INTACT &&
         delivery_require_reload(d, &a->why) != 0)
-        return failed(a, EXIT_ARGUMENTS);
+        return unable(a);
 
     size_t count = machine_restores_rights(m) && a->content != NULL ? a->content->count : 0;
     struct files_rights *rights = count > 0 ? mem_zalloc(count * sizeof(*rights)) : NULL;
 
     if (rights != NULL)
         way_back_read_rights(&d->destination, a->content, rights);
-    d->turn_limit_ms = machine_is_ready(m) ? 0 : MACHINE_READY_WAIT_MS;
 
     enum exit_status status = delivery_put(d, a->content, rights, &a->why);
 
@@ -208,6 +219,13 @@ static struct machine_event deliver(struct actions *a, const struct machine *m)
     if (status != EXIT_FINE)
         return fail_delivery(a, m, status);
     return done(d->has_replaced || delivery_must_reload(d) ? OUTCOME_CHANGED : OUTCOME_SAME);
+}
+
+static struct machine_event check(struct actions *a, const struct machine *m)
+{
+    enum exit_status status = delivery_check(&a->delivery, a->content, &a->why);
+
+    return status == EXIT_FINE ? done(OUTCOME_SAME) : fail_delivery(a, m, status);
 }
 
 static struct machine_event reload(struct actions *a, const struct machine *m)
@@ -245,7 +263,7 @@ static struct machine_event write_way_back(struct actions *a, const struct machi
     if (rc == 0)
         return done(OUTCOME_SAME);
     err_wrap(&a->why, "save the way back");
-    return failed(a, EXIT_ARGUMENTS);
+    return unable(a);
 }
 
 static struct machine_event remember(struct actions *a, const struct machine *m)
@@ -254,13 +272,13 @@ static struct machine_event remember(struct actions *a, const struct machine *m)
     int rc = delivery_open(&a->delivery, &a->why);
 
     if (rc == 0)
-        rc = kept_memory_write(destination->work, &m->memory, &a->why);
+        rc = kept_memory_write(destination_state(destination), &m->memory, &a->why);
     if (rc == 0 && m->memory.way_back == WAY_BACK_NONE)
         rc = way_back_remove(destination, !m->rules.has_health, &a->why);
     if (rc == 0)
         return done(OUTCOME_SAME);
     fprintf(stderr, "Error:  %s: %s\n", a->settings->dest, a->why.text);
-    return failed(a, EXIT_ARGUMENTS);
+    return unable(a);
 }
 
 /* ---- the interface ---- */
@@ -277,8 +295,10 @@ struct machine_event actions_perform(struct actions *a, const struct machine *m)
         return done(inspected[delivery_inspect(&a->delivery)]);
     if (m->action == ACTION_SAVE || m->action == ACTION_RECORD || m->action == ACTION_PROVE)
         return write_way_back(a, m);
+    a->delivery.turn_limit_ms = machine_is_ready(m) ? 0 : MACHINE_READY_WAIT_MS;
 
     struct machine_event event = m->action == ACTION_RENDER    ? render(a, m)
+                                 : m->action == ACTION_CHECK   ? check(a, m)
                                  : m->action == ACTION_DELIVER ? deliver(a, m)
                                                                : reload(a, m);
 
@@ -316,7 +336,7 @@ int actions_open(struct actions *a, const struct pull_settings *settings, struct
     m->index = a->delivery.destination.marks.index;
 
     /* Damaged state must not keep a fix from arriving. */
-    if (kept_memory_read(a->delivery.destination.work, &m->memory, e) != 0)
+    if (kept_memory_read(destination_state(&a->delivery.destination), &m->memory, e) != 0)
         warn_once(a, e->text, "starting without it");
     rc = way_back_read(&a->delivery.destination, &a->way_back, e);
     if (rc != 0 && rc != -ENOENT)

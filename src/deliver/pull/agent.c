@@ -41,12 +41,17 @@ static void show_progress(struct agent *a, const struct report *report)
         return;
     if (is_current)
         snprintf(line.text, sizeof(line.text), "index %" PRIu64, report->index);
+    else if (report != NULL && report->lock.use == REPORT_LOCK_WAITING)
+        snprintf(line.text, sizeof(line.text), "waiting for the lock %.200s%s%.200s",
+                 a->settings->lock.ptr, a->holder.text[0] != '\0' ? ", held by " : "",
+                 a->holder.text);
     else if (report != NULL && m->memory.standing == STANDING_TRIAL)
         snprintf(line.text, sizeof(line.text), "trial %" PRIu64 ": %s", report->trial.id,
                  report->trial.step == REPORT_STEP_PASSED ? "passed" : "trying");
     else if (report != NULL && report->trial.step == REPORT_STEP_FAILED)
-        snprintf(line.text, sizeof(line.text), "trial %" PRIu64 ": %.400s; going back",
-                 report->trial.id, report->trial.error);
+        snprintf(line.text, sizeof(line.text), "trial %" PRIu64 ": %.300s%s%s; going back",
+                 report->trial.id, report->trial.error, report->trial.hint != NULL ? "; " : "",
+                 report->trial.hint != NULL ? report->trial.hint : "");
     else if (delay != NULL)
         snprintf(line.text, sizeof(line.text), "%s", delay);
     else if (report->state == REPORT_BAKING && m->memory.standing == STANDING_BAKING)
@@ -73,6 +78,10 @@ static void send_report(struct agent *a, struct report *report)
 
     report->key = a->settings->recipe.keys[0];
     report->cluster = a->cluster;
+    report->writer = a->writer;
+    report->template = a->settings->template;
+    report->lock.key = a->settings->lock.ptr;
+    report->lock.holder = report->lock.use == REPORT_LOCK_WAITING ? a->holder.text : NULL;
     report->inputs = a->inputs;
     report->inputs_count = a->settings->recipe.count;
     report_write(&text, report);
@@ -139,9 +148,12 @@ static struct machine_event probed(struct agent *a, enum prober_result result)
 /* Gives the machine an event, and performs its actions until it waits or ends. */
 static void step(struct agent *a, struct machine_event event)
 {
+    const struct gate *gate = &a->machine.gate;
+
     for (;;) {
         enum machine_action action = machine_step(&a->machine, &event, clock_mono_ms());
 
+        locker_follow(&a->locker, gate_request(gate), gate->is_held ? a->lock_number : 0);
         if (!a->machine.judge.is_running)
             prober_cancel(&a->prober);
         if (action == ACTION_WAIT || action == ACTION_END)
@@ -189,9 +201,13 @@ static void take_news(struct agent *a)
     struct link_news *news = CP_CONTAINER_OF(a->news, struct link_news, mail);
 
     a->news = a->news->next;
-    if (news->event.kind != EVENT_TRIAL) {
+    if (news->event.kind == EVENT_READ || news->event.kind == EVENT_READ_FAILED) {
         a->read = news;
         return;
+    }
+    if (news->event.kind == EVENT_LOCK) {
+        a->lock_number = news->lock_number;
+        a->holder = news->why;
     }
     step(a, news->event);
     link_news_free(news);
@@ -200,13 +216,13 @@ static void take_news(struct agent *a)
 static void wait_for_event(struct agent *a)
 {
     struct pollfd fds[] = {{.fd = a->signals, .events = POLLIN},
-                           {.fd = a->link.news.wake_fd, .events = POLLIN},
+                           {.fd = a->mailbox.wake_fd, .events = POLLIN},
                            {.fd = prober_fd(&a->prober), .events = POLLIN}};
     uint64_t left_ms = num_excess(machine_deadline_ms(&a->machine), clock_mono_ms());
 
-    if (mailbox_sleep_begin(&a->link.news)) {
+    if (mailbox_sleep_begin(&a->mailbox)) {
         (void)poll(fds, CP_COUNT(fds), (int)num_min(left_ms, INT_MAX));
-        mailbox_sleep_end(&a->link.news);
+        mailbox_sleep_end(&a->mailbox);
     }
 }
 
@@ -216,7 +232,7 @@ static bool take_event(struct agent *a)
     enum prober_result result = a->prober.is_running ? prober_check(&a->prober) : PROBER_RUNNING;
 
     if (a->news == NULL)
-        a->news = mailbox_take(&a->link.news);
+        a->news = mailbox_take(&a->mailbox);
     if (result != PROBER_RUNNING)
         step(a, probed(a, result));
     else if (a->read != NULL && machine_takes_read(&a->machine))
@@ -249,21 +265,46 @@ void agent_begin_again(struct agent *a)
     step(a, (struct machine_event){.kind = EVENT_HANGUP});
 }
 
+static void drop_news(struct mail *mail)
+{
+    for (struct mail *next; mail != NULL; mail = next) {
+        next = mail->next;
+        link_news_free(CP_CONTAINER_OF(mail, struct link_news, mail));
+    }
+}
+
+static int start_threads(struct agent *a, struct session *s, struct err *e)
+{
+    bool is_in_trial = a->machine.memory.standing == STANDING_TRIAL;
+    int rc = mailbox_init(&a->mailbox, SIZE_MAX);
+
+    if (rc != 0)
+        return err_sys(e, -rc, "start");
+    rc = locker_start(&a->locker, s, a->settings, &a->mailbox, e);
+    if (rc == 0)
+        rc = link_start(&a->link, s, a->settings, &a->mailbox, is_in_trial, e);
+    if (rc != 0) {
+        locker_stop(&a->locker);
+        locker_fini(&a->locker);
+        mailbox_fini(&a->mailbox);
+    }
+    return rc;
+}
+
 bool agent_start(struct agent *a, struct session *s, bool is_awaited)
 {
     const struct recipe *recipe = &a->settings->recipe;
     struct err e;
-    int rc = actions_open(&a->actions, a->settings, &a->machine, &e);
 
-    if (rc == 0)
-        rc = link_start(&a->link, s, a->settings, a->machine.memory.standing == STANDING_TRIAL, &e);
-    if (rc != 0) {
+    if (actions_open(&a->actions, a->settings, &a->machine, &e) != 0 ||
+        start_threads(a, s, &e) != 0) {
         link_log_once(a->settings->dest, &a->problem, &e);
         actions_close(&a->actions);
         return false;
     }
     for (size_t i = 0; i < recipe->count; i++)
         a->inputs[i] = (struct report_input){.key = recipe->keys[i], .is_live = recipe->is_live[i]};
+    a->writer = a->settings->rules.watches ? rand_u64() : 0;
     machine_start(&a->machine, is_awaited, clock_mono_ms());
     step(a, (struct machine_event){.kind = EVENT_TIME});
     return true;
@@ -279,13 +320,15 @@ enum exit_status agent_stop(struct agent *a, bool is_gone)
 
     enum exit_status status = tell(a);
 
-    if (link_stop(&a->link, is_interrupted && is_gone ? LAST_REPORT_WAIT_MS : MACHINE_NEVER) &&
-        status == EXIT_FINE && a->link.report_error.text[0] != '\0')
-        status = EXIT_SERVER;
-    for (struct mail *next; a->news != NULL; a->news = next) {
-        next = a->news->next;
-        link_news_free(CP_CONTAINER_OF(a->news, struct link_news, mail));
+    locker_stop(&a->locker);
+    if (link_stop(&a->link, is_interrupted && is_gone ? LAST_REPORT_WAIT_MS : MACHINE_NEVER)) {
+        if (status == EXIT_FINE && a->link.report_error.text[0] != '\0')
+            status = EXIT_SERVER;
+        locker_fini(&a->locker);
+        drop_news(mailbox_take(&a->mailbox));
+        mailbox_fini(&a->mailbox);
     }
+    drop_news(a->news);
     link_news_free(a->read);
     prober_fini(&a->prober);
     actions_close(&a->actions);

@@ -3,6 +3,7 @@
  *
  *     link ──── reads, trials ─┐             ┌─► actions: render, deliver, save the way back
  *     prober ── results ───────┼─► machine ──┼─► prober
+ *     locker ── the lock ──────┤             ├─► locker: whether the lock is wanted
  *     signals, time ───────────┘             └─► link: the report
  */
 #pragma once
@@ -10,6 +11,7 @@
 #include "base/systemd.h"
 #include "cli/program/prober.h"
 #include "deliver/pull/actions.h"
+#include "deliver/pull/locker.h"
 
 #include <sys/signalfd.h>
 
@@ -22,13 +24,17 @@ struct agent {
     struct machine machine;
     struct actions actions;
     struct link link;
+    struct locker locker;
     struct prober prober;
-    struct mail *news;      /* from the link, and not yet taken */
+    struct mailbox mailbox; /* from the link and the locker */
+    struct mail *news;      /* from there, and not yet taken */
     struct link_news *read; /* waits for the end of a round */
     bool owes_read;         /* the link waits for link_allow_read */
     bool has_inspected;     /* so a heartbeat is due */
     bool is_silent;         /* sends no more reports */
     struct err why;         /* of the event that the machine is taking */
+    struct err holder;      /* of the lock, while the machine waits */
+    uint64_t lock_number, writer;
 
     /* What was last told. */
     struct report_input inputs[LIMIT_WATCH_KEYS];

@@ -3,7 +3,7 @@
  * Format 1 is that of version 1.0.0. Format 2 adds fields at the end. */
 #include "deliver/pull/kept_memory.h"
 
-#include "deliver/destination/state_file.h"
+#include "base/num.h"
 
 #include <errno.h>
 
@@ -13,6 +13,8 @@
 /* Only format 1 has these. */
 #define STANDING_KEPT   3 /* baking, and CMD failed before the change */
 #define VERDICT_SUSPECT 2 /* failed once, and CMD fails with the way back, too */
+/* VERDICT_AGAIN in a turn. The number of turns is not kept. */
+#define VERDICT_TURN 5
 
 static void take_why(struct reader *r, struct err *why)
 {
@@ -30,10 +32,12 @@ static void take_format_1(struct reader *r, struct machine_memory *m)
     m->version = state_file_take_number(r, UINT64_MAX);
     m->index = state_file_take_number(r, UINT64_MAX);
 
-    uint64_t verdict = state_file_take_number(r, VERDICT_KEPT);
+    uint64_t verdict = state_file_take_number(r, VERDICT_TURN);
 
-    m->suspect.verdict =
-        verdict == VERDICT_SUSPECT ? VERDICT_FAILED_ONCE : (enum machine_verdict)verdict;
+    m->suspect.turns = verdict == VERDICT_TURN;
+    m->suspect.verdict = verdict == VERDICT_SUSPECT ? VERDICT_FAILED
+                         : verdict == VERDICT_TURN  ? VERDICT_AGAIN
+                                                    : (enum machine_verdict)verdict;
     m->suspect.version = state_file_take_number(r, UINT64_MAX);
     m->suspect.index = state_file_take_number(r, UINT64_MAX);
     take_why(r, &m->suspect.why);
@@ -48,13 +52,13 @@ static void take_format_2(struct reader *r, struct machine_memory *m)
     m->was_unhealthy = state_file_take_number(r, 1) != 0;
     m->options = state_file_take_number(r, UINT64_MAX);
     m->fails_since = state_file_take_number(r, UINT64_MAX);
-    m->suspect.patience_ms = state_file_take_number(r, UINT32_MAX);
+    m->start_ms = state_file_take_number(r, UINT32_MAX);
     m->unchecked.version = state_file_take_number(r, UINT64_MAX);
     take_why(r, &m->unchecked.why);
     m->trial.was_unhealthy = state_file_take_number(r, 1) != 0;
 }
 
-int kept_memory_read(int dir, struct machine_memory *out, struct err *e)
+int kept_memory_read(struct state_dir dir, struct machine_memory *out, struct err *e)
 {
     struct machine_memory m = {0};
     struct buf bytes = {0};
@@ -68,22 +72,23 @@ int kept_memory_read(int dir, struct machine_memory *out, struct err *e)
         take_format_1(&r, &m);
         if (format >= 2)
             take_format_2(&r, &m);
-        rc = state_file_check_end(&r, MEMORY_FILE, e);
+        rc = state_file_check_end(&r, dir, MEMORY_FILE, e);
     }
     buf_fini(&bytes);
     *out = rc == 0 ? m : (struct machine_memory){0};
     return rc == -ENOENT ? 0 : rc;
 }
 
-int kept_memory_write(int dir, const struct machine_memory *memory, struct err *e)
+int kept_memory_write(struct state_dir dir, const struct machine_memory *memory, struct err *e)
 {
+    bool is_turn = memory->suspect.verdict == VERDICT_AGAIN && machine_takes_turns(memory);
     struct buf bytes = {0};
 
     state_file_add_number(&bytes, FORMAT);
     state_file_add_number(&bytes, memory->standing);
     state_file_add_number(&bytes, memory->version);
     state_file_add_number(&bytes, memory->index);
-    state_file_add_number(&bytes, memory->suspect.verdict);
+    state_file_add_number(&bytes, is_turn ? VERDICT_TURN : memory->suspect.verdict);
     state_file_add_number(&bytes, memory->suspect.version);
     state_file_add_number(&bytes, memory->suspect.index);
     state_file_add_text(&bytes, span_of(memory->suspect.why.text));
@@ -95,7 +100,7 @@ int kept_memory_write(int dir, const struct machine_memory *memory, struct err *
     state_file_add_number(&bytes, memory->was_unhealthy);
     state_file_add_number(&bytes, memory->options);
     state_file_add_number(&bytes, memory->fails_since);
-    state_file_add_number(&bytes, memory->suspect.patience_ms);
+    state_file_add_number(&bytes, num_min(memory->start_ms, UINT32_MAX));
     state_file_add_number(&bytes, memory->unchecked.version);
     state_file_add_text(&bytes, span_of(memory->unchecked.why.text));
     state_file_add_number(&bytes, memory->trial.was_unhealthy);

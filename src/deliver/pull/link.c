@@ -109,7 +109,7 @@ static void ask_and_tell(struct link *l)
         .asked_ms = l->asked_ms,
         .has_stored_trying = l->is_stored && l->trying_id == l->offer.id,
     };
-    mailbox_post_chain(&l->news, &news->mail);
+    mailbox_post_chain(l->news, &news->mail);
 }
 
 /* ---- reading ---- */
@@ -189,7 +189,7 @@ static void read_and_tell(struct link *l)
         l->read_pause_ms = machine_next_pause_ms(l->read_pause_ms, l->settings->rules.interval_ms);
         l->read_ms = clock_mono_ms() + l->read_pause_ms;
     }
-    mailbox_post_chain(&l->news, &news->mail);
+    mailbox_post_chain(l->news, &news->mail);
 }
 
 /* ---- reports ---- */
@@ -210,6 +210,10 @@ static void store_report(struct link *l)
 
     if (rc == 0 || !l->source.is_unreachable) /* otherwise the read has told of the outage */
         link_log_once(l->settings->dest, &l->report_error, &e);
+    e = (struct err){0};
+    if (l->store.has_rival)
+        err_set(&e, ERR_USAGE, "%s: " REPORT_STORE_TWO_WRITERS, l->store.key);
+    link_log_once(l->settings->dest, &l->rival_error, &e);
     l->is_stored = rc == 0;
     l->report_pause_ms = rc == 0 ? 0 : machine_next_pause_ms(l->report_pause_ms, 0);
     l->report_ms = clock_mono_ms() + (rc == 0 ? rules->heartbeat_ms * 3 / 2 : l->report_pause_ms);
@@ -319,11 +323,6 @@ static void *run(void *arg)
 
 static void release(struct link *l)
 {
-    for (struct mail *mail = mailbox_take(&l->news), *next; mail != NULL; mail = next) {
-        next = mail->next;
-        link_news_free(CP_CONTAINER_OF(mail, struct link_news, mail));
-    }
-    mailbox_fini(&l->news);
     mailbox_fini(&l->orders);
     close(l->cancel_fd);
     source_fini(&l->source);
@@ -333,28 +332,28 @@ static void release(struct link *l)
 }
 
 int link_start(struct link *l, struct session *s, const struct pull_settings *settings,
-               bool is_in_trial, struct err *e)
+               struct mailbox *news, bool is_in_trial, struct err *e)
 {
     bool watches = settings->rules.watches;
 
     *l = (struct link){
+        .news = news,
         .settings = settings,
-        .store = {.session = s, .key = settings->report, .has_heartbeat = watches},
+        .store = {.session = s,
+                  .key = settings->report,
+                  .heartbeat_ms = watches ? settings->rules.heartbeat_ms : 0},
         .may_read = true,
         .report_ms = MACHINE_NEVER,
         .ask_ms = MACHINE_NEVER,
     };
 
-    int rc = mailbox_init(&l->news, SIZE_MAX);
+    int rc = mailbox_init(&l->orders, SIZE_MAX);
 
-    if (rc == 0 && (rc = mailbox_init(&l->orders, SIZE_MAX)) != 0)
-        mailbox_fini(&l->news);
     if (rc != 0)
         return err_sys(e, -rc, "start");
     l->cancel_fd = eventfd(0, EFD_CLOEXEC);
     if (l->cancel_fd < 0) {
         rc = err_sys(e, errno, "start");
-        mailbox_fini(&l->news);
         mailbox_fini(&l->orders);
         return rc;
     }

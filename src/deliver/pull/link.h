@@ -17,13 +17,14 @@
 /* Mail from the link. The receiver frees it with link_news_free. */
 struct link_news {
     struct mail mail;
-    struct machine_event event; /* EVENT_READ, EVENT_READ_FAILED or EVENT_TRIAL */
+    struct machine_event event; /* EVENT_READ, EVENT_READ_FAILED, EVENT_TRIAL or EVENT_LOCK */
     struct err why; /* of a failed read; or which key is missing, if it is the only one */
     struct inputs *real, *trial;
+    uint64_t lock_number;
 };
 
 struct link {
-    struct mailbox news; /* for the caller */
+    struct mailbox *news; /* the caller's */
 
     /* Private: the thread's own, once it runs. */
     const struct pull_settings *settings;
@@ -44,13 +45,13 @@ struct link {
     struct trial_offer offer;
     uint64_t ask_ms, asked_ms; /* the next time, and the last one that got an answer */
 
-    struct err report_error, watch_error, trial_error; /* as last logged */
+    struct err report_error, rival_error, watch_error, trial_error; /* as last logged */
 };
 
 /* The session must be open, and belongs to the link until link_stop has returned true.
  * `is_in_trial` makes the first read tell of the trial. */
 int link_start(struct link *l, struct session *s, const struct pull_settings *settings,
-               bool is_in_trial, struct err *e) CP_MUST_CHECK;
+               struct mailbox *news, bool is_in_trial, struct err *e) CP_MUST_CHECK;
 /* The next read comes when an input changes, but not within --interval from now. */
 void link_allow_read(struct link *l);
 /* Makes the next read come without a change. */

@@ -71,6 +71,8 @@ static struct setup *setup_read(const struct pull *p)
         setup_free(setup);
         return NULL;
     }
+    if (setup->file.template != NULL)
+        setup->settings.template = setup->file.template;
     setup->session = *p->session;
     setup->session.global = &setup->file.global;
     return setup;

@@ -1,5 +1,4 @@
-/* Lets copse in the command of --reload reach the servers as pull does, as in
- * `copse lock /locks/web -- nginx -s reload`.
+/* Lets copse in the command of --reload reach the servers as pull does.
  *
  * Only that command gets the settings: templates come from the store, and a check reads what comes
  * from there. Even it gets the password only as the name of a file, since a daemon that it starts

@@ -7,6 +7,9 @@
 #include "cli/common/when.h"
 #include "cli/tree/key_path.h"
 
+#include <limits.h>
+#include <unistd.h>
+
 #define TIME_MAX_S       86400
 #define HEARTBEAT_MIN_MS 100
 
@@ -38,11 +41,11 @@ int pull_settings_check_options(const struct opts *o, const char *const needs[][
 
 static int check_combinations(const struct opts *o, const struct pull_settings *s, struct err *e)
 {
-    static const char *const need_file[] = {"watch", "check", "reload",   "report",
-                                            "owner", "mode",  "in-place", "health"};
+    static const char *const need_file[] = {"watch", "check",    "reload", "report", "owner",
+                                            "mode",  "in-place", "health", "lock"};
     static const char *const needs[][2] = {
-        {"interval", "watch"}, {"heartbeat", "watch"},      {"bake", "health"},
-        {"grace", "health"},   {"report-output", "report"}, {"host", "config-file"},
+        {"interval", "watch"},       {"heartbeat", "watch"},  {"bake", "health"},
+        {"report-output", "report"}, {"host", "config-file"},
     };
 
     if (pull_settings_check_options(o, needs, CP_COUNT(needs), e) != 0)
@@ -51,6 +54,8 @@ static int check_combinations(const struct opts *o, const struct pull_settings *
         if (is_on(o, need_file[i]))
             return err_set(e, ERR_USAGE, "--%s needs a file: - only prints, once", need_file[i]);
     }
+    if (is_on(o, "grace") && !s->rules.has_health && !s->rules.has_lock)
+        return err_set(e, ERR_USAGE, "--grace needs --health or --lock");
     if (s->rules.watches && opts_get(o, "at")->set)
         return err_set(e, ERR_USAGE, "--at and --watch exclude each other");
     if (s->rules.heartbeat_ms < HEARTBEAT_MIN_MS)
@@ -58,24 +63,40 @@ static int check_combinations(const struct opts *o, const struct pull_settings *
     return 0;
 }
 
-static int check_report(const struct pull_settings *s, struct err *e)
+/* For a key that pull writes. Sets `clean`. */
+static int check_own_key(const struct pull_settings *s, const char *option, const char *text,
+                         struct buf *clean, struct err *e)
 {
-    struct buf report = {0};
-    int rc = 0;
-
-    fetch_tree_clean_key(s->report, &report);
-    for (size_t i = 0; rc == 0 && i < s->recipe.count; i++) {
-        struct span key = span_of(s->recipe.keys[i]);
-
-        if (key_path_is_within(buf_as_span(&report), key))
-            rc = err_set(e, ERR_USAGE,
-                         "--report must be outside %s, or each report would start another round",
-                         s->recipe.keys[i]);
+    fetch_tree_clean_key(text, clean);
+    for (size_t i = 0; i < s->recipe.count; i++) {
+        if (key_path_is_within(buf_as_span(clean), span_of(s->recipe.keys[i])))
+            return err_set(e, ERR_USAGE,
+                           "--%s must be outside %s, or each %s would start another round", option,
+                           s->recipe.keys[i], option);
     }
-    if (rc == 0 && !jsonw_is_utf8(buf_as_span(&report)))
-        rc = err_set(e, ERR_USAGE, "--report must be UTF-8");
-    buf_fini(&report);
-    return rc;
+    if (!jsonw_is_utf8(span_of(buf_cstr(clean))))
+        return err_set(e, ERR_USAGE, "--%s must be UTF-8", option);
+    return 0;
+}
+
+/* The value of the lock is the key of the report, or else the name of the host. */
+static int read_own_keys(const struct opts *o, struct pull_settings *s, struct err *e)
+{
+    char host[HOST_NAME_MAX + 1] = "";
+
+    if (s->report != NULL && check_own_key(s, "report", s->report, &s->holder, e) != 0)
+        return ERR_USAGE;
+    if (!s->rules.has_lock)
+        return 0;
+    if (check_own_key(s, "lock", opts_text(o, "lock"), &s->lock, e) != 0)
+        return ERR_USAGE;
+    if (s->lock.len == 1 || strchr(s->lock.ptr, '\n') != NULL ||
+        key_path_is_within(buf_as_span(&s->holder), buf_as_span(&s->lock)))
+        return err_set(e, ERR_USAGE, "--lock needs a key of its own, such as /locks/web");
+    if (s->report == NULL)
+        buf_printf(&s->holder, "%s", gethostname(host, sizeof(host)) == 0 ? host : "");
+    (void)buf_cstr(&s->holder);
+    return 0;
 }
 
 static uint64_t hash_more(uint64_t hash, uint64_t number, const char *text)
@@ -87,8 +108,9 @@ static uint64_t hash_more(uint64_t hash, uint64_t number, const char *text)
  * on the order of the table, or on options that are not given. */
 static uint64_t hash_options(const struct opts *o)
 {
-    static const char *const others[] = {"watch",  "config-file",   "heartbeat", "interval",
-                                         "report", "report-output", "host",      "at"};
+    static const char *const others[] = {"watch",    "config-file", "heartbeat",
+                                         "interval", "report",      "report-output",
+                                         "host",     "at",          "lock"};
     uint64_t sum = 0;
 
     for (size_t i = 0; i < o->count; i++) {
@@ -121,6 +143,8 @@ enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *
         .watches = opts_flag(o, "watch"),
         .reports = out->report != NULL,
         .has_health = out->health != NULL,
+        .has_lock = opts_get(o, "lock")->set,
+        .lock_wait_ms = opts_flag(o, "watch") ? 0 : (uint64_t)opts_ms(o, "command-timeout"),
         .has_live = opts_get(o, "live")->set,
         .interval_ms = (uint64_t)opts_ms(o, "interval"),
         .grace_ms = (uint64_t)opts_ms(o, "grace"),
@@ -132,8 +156,9 @@ enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *
         recipe_read(o, o->args[0], out->prints, &out->recipe, &e) != 0 ||
         delivery_settings_read(o, out->dest, out->recipe.decrypt != NULL, &out->delivery, &e) !=
             0 ||
-        (out->report != NULL && check_report(out, &e) != 0))
+        read_own_keys(o, out, &e) != 0)
         return session_refuse(e.text);
+    out->template = out->recipe.has_template ? out->recipe.keys[out->recipe.template] : NULL;
     out->rules.checks_in_place = out->delivery.checks_in_place;
     return when_option(o, "at", &out->at);
 }
@@ -142,4 +167,6 @@ void pull_settings_fini(struct pull_settings *settings)
 {
     recipe_fini(&settings->recipe);
     buf_fini(&settings->at);
+    buf_fini(&settings->lock);
+    buf_fini(&settings->holder);
 }

@@ -6,16 +6,16 @@
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "base/spelling.h"
+#include "cli/common/host_name.h"
 #include "deliver/document/read.h"
 #include "deliver/pull/commands.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#define HOST "{host}"
+#define HOST HOST_NAME_MARK
 /* The settings that can have it. In a command, it means what the shell or jq makes of it. */
 #define INPUT_NAMES   "key layer live optional template"
 #define MACHINE_NAMES "report username"
@@ -56,51 +56,24 @@ static bool refuse_name(struct settings_file *file, struct span name)
 
 /* ---- {host} ---- */
 
-static bool is_host_name(struct span name)
-{
-    for (size_t i = 0; i < name.len; i++) {
-        char c = name.ptr[i];
-
-        if (!isalnum((unsigned char)c) && (i == 0 || (c != '.' && c != '-' && c != '_')))
-            return false;
-    }
-    return name.len > 0;
-}
-
 static bool find_host(struct settings_file *file)
 {
     const char *given = opts_get(&file->own, "host")->text;
-    char own[HOST_NAME_MAX + 1] = "";
 
     if (given == NULL && file->is_for_render)
         return document_refuse(&file->document, "for {host}, name a machine with --host");
-    if (given == NULL && gethostname(own, sizeof(own)) != 0)
-        return document_refuse(&file->document, "read the host name: %s", strerror(errno));
-
-    struct span whole = span_of(given != NULL ? given : own), rest = whole;
-    struct span first = span_cut(&rest, '.'), name = given != NULL ? whole : first;
-
-    /* A cloned image can have that name at boot, and would get the files of no machine. */
-    if (span_eq_nocase(first, "localhost") || !is_host_name(name))
-        return document_refuse_text(&file->document, "{host} cannot be ", name,
-                                    "; give the machine a name of its own, or use --host");
-    buf_span(&file->host, name);
-    return true;
+    return host_name_find(given, &file->host) ||
+           document_refuse_text(&file->document, "{host} cannot be ", buf_as_span(&file->host),
+                                "; give the machine a name of its own, or use --host");
 }
 
 /* Appends `text`, with the name in place of each {host}. */
 static bool expand_host(struct settings_file *file, struct span text, struct buf *out)
 {
-    const char *at;
-
-    while ((at = memmem(text.ptr, text.len, HOST, strlen(HOST))) != NULL) {
-        if (file->host.len == 0 && !find_host(file))
-            return false;
-        buf_add(out, text.ptr, (size_t)(at - text.ptr));
-        buf_span(out, buf_as_span(&file->host));
-        text = span_from(text, (size_t)(at - text.ptr) + strlen(HOST));
-    }
-    buf_span(out, text);
+    if (file->host.len == 0 && memmem(text.ptr, text.len, HOST, strlen(HOST)) != NULL &&
+        !find_host(file))
+        return false;
+    host_name_fill(text, buf_as_span(&file->host), out);
     return true;
 }
 
@@ -129,6 +102,8 @@ static bool add_text(struct settings_file *file, struct span name, const struct 
         return document_refuse_text(d, "", name, " is empty; write ~ to leave it out");
     if (memchr(node->text.ptr, '\0', node->text.len) != NULL)
         return document_refuse_text(d, "", name, " has a NUL");
+    if (span_eq(name, SPAN("template")) && span_contains(node->text, SPAN(HOST)))
+        file->template = text_store_add(&d->texts, node->text, span_make("", 1));
     if (is_among(name, INPUT_NAMES) || (is_among(name, MACHINE_NAMES) && !file->is_for_render))
         return expand_host(file, node->text, out);
     if (!is_among(name, MACHINE_NAMES " " COMMAND_NAMES) && span_contains(node->text, SPAN(HOST)))

@@ -11,6 +11,7 @@ struct settings_file {
     struct opts global, own;
     const char *key, *dest;   /* of the file; NULL if they are not needed */
     struct buf host;          /* what {host} stands for; empty if no setting in use has it */
+    const char *template;     /* as it is written there, if it has {host}; or NULL */
     struct document document; /* holds the strings */
     bool is_for_render;
     struct opts

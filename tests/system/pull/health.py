@@ -93,7 +93,7 @@ def innocent_change_is_retried_only_while_health_passes():
         m.settle("good,")
         with m.watch(*SERVICE, "--reload", SERVICE[1] + " && { test -e once || touch once sick; }", *SHORT, *REPORT):
             index = m.store("new,")
-            assert not {"refused", "tries_again"} & set(m.becomes("failed", "once more when the old files have passed"))
+            assert "refused" not in m.becomes("failed", "once more when the old files have passed", tries_again=True)
             probes = m.probes()
             wait_for(lambda: m.probes() > probes, "health is not asked again")
             assert m.loads() == "good,new,good,"
@@ -118,20 +118,74 @@ def content_that_breaks_the_reload_is_refused():
             assert m.loads() == "good,new,good,new,good,"
 
 
-def sick_machine_keeps_a_new_change_and_its_way_back():
+def single_pull_on_a_sick_machine_tries_each_version_once():
     with Service() as m:
         good = m.settle("good,")
         (m.home / "sick").touch()
-        kept = m.store("kept,")
-        assert "the files stay" in m.pull(*SERVICE, *SHORT, *REPORT, status=6).stderr
-        assert m.loads() == "good,kept,good,kept," and m.becomes("failed", index=good)["fails_since"] < kept
+        new = m.store("new,")
+        assert "the old files fail too" in m.pull(*SERVICE, *SHORT, *REPORT, status=6).stderr
+        assert m.loads() == "good,new,good," and m.becomes("failed", index=good)["fails_since"] < new
+        (m.home / "sick").unlink()
+        m.pull(*SERVICE, *SHORT)
         m.store("bad,")
         with m.watch(*SERVICE, *SHORT, *REPORT, "--check", "! grep -q bad {}"):
             m.becomes("failed", "check ended with 1")
-            assert m.loads() == "good,kept,good,kept,good,"
+            assert m.loads() == "good,new,good,new,"
 
 
-def kept_change_is_current_after_a_bake():
+def password_that_comes_early_gets_another_turn():
+    with Service() as m:
+        m.settle("old,")
+        (m.home / "password").write_text("old,")
+        with m.watch(*SERVICE, "--health", "cmp loaded password", "--reload", SERVICE[1] + "; : >password", *SHORT, *REPORT):
+            index = m.store("new,")
+            wait_for(lambda: m.loads().startswith("old,new,old,new,"), "the new version gets no turn")
+            report = m.becomes("failed", "take turns")
+            assert report["unhealthy"]["since"] and not report["blames_change"] and "tries_again" not in report
+
+            def accepts():
+                (m.home / "password").write_text("new,")
+                return m.report()["index"] == index
+            wait_for(accepts, "the new version does not pass")
+
+
+def two_pulls_with_one_report_notice_it():
+    for rights in ["/web", "/status/m"], ["/web"]:
+        with Service() as m:
+            m.store("one")
+            m.enable_accounts(ann=(rights, ["/status/m"]))
+            words = m.ctl_words("-u", "ann:annpw", "pull", "--watch", "--heartbeat", "200ms", *REPORT, "/web")
+            with Background([*words, "a"], cwd=m.home) as restarted:
+                m.becomes("current")
+                restarted.kill()
+            writer = m.report()["writer"]
+            with Background([*words, "a"], cwd=m.home) as first:
+                wait_for(lambda m=m, writer=writer: m.report()["writer"] != writer, "no report after the restart")
+                assert m.report()["state"] == "current" and "Error" not in first.text()
+                with Background([*words, "b"], cwd=m.home) as second:
+                    for pull in first, second:
+                        pull.says("/status/m: another running pull writes this report too")
+                    m.becomes("failed", "another running pull", two_writers=True, blames_change=False)
+                assert "two_writers" not in m.becomes("current")
+
+
+def state_that_cannot_be_written_is_named():
+    with Service() as m:
+        m.settle("good,")
+        state = m.home.resolve() / ".dest.copse"
+        (m.home / "next").write_text("new,")
+        for name, what in ("rights", "save the way back: "), ("machine", ""):
+            (state / (name + ".new")).mkdir()
+            (state / "rights").unlink(missing_ok=True)
+            with m.watch(*SERVICE, *SHORT, *REPORT):
+                m.becomes("current", heartbeat=30)
+                done = m.ctl("push", "--canary", "1", "next", "/web", status=5)
+                assert "%swrite %s/%s: " % (what, state, name) in done.stdout + done.stderr, done
+            (state / (name + ".new")).rmdir()
+        assert m.loads() == "good,"
+
+
+def first_version_stays_until_it_passes():
     with Service() as m:
         (m.home / "sick").touch()
         index = m.store("first,")
@@ -342,8 +396,9 @@ def wrong_options():
 
 
 TESTS = [slow_run_has_failed, three_failures_end_a_bake_in_a_row_or_not, innocent_change_is_retried_only_while_health_passes,
-         sick_machine_keeps_a_new_change_and_its_way_back, bad_change_is_refused_until_an_input_changes_or_sighup_comes,
-         grace_comes_first_and_a_change_does_not_wait_for_it, reload_that_fails_once_gets_a_second_attempt, kept_change_is_current_after_a_bake,
+         single_pull_on_a_sick_machine_tries_each_version_once, password_that_comes_early_gets_another_turn,
+         two_pulls_with_one_report_notice_it, state_that_cannot_be_written_is_named, bad_change_is_refused_until_an_input_changes_or_sighup_comes,
+         grace_comes_first_and_a_change_does_not_wait_for_it, reload_that_fails_once_gets_a_second_attempt, first_version_stays_until_it_passes,
          files_from_before_the_first_round_are_a_way_back, live_change_restarts_no_bake_and_lifts_no_refusal,
          killed_during_the_bake_it_goes_back_without_a_server, killed_during_the_reload_it_begins_again,
          without_health_nothing_is_kept_and_damage_is_no_obstacle, heartbeat_sees_edits_and_a_stop_is_reported,

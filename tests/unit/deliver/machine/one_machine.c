@@ -81,7 +81,8 @@ static void set_up_new(void)
 
 static void tear_down(void)
 {
-    host_fini(h);
+    for (unsigned i = 0; i < w->hosts_count; i++)
+        host_fini(&w->hosts[i]);
     mem_free(w);
 }
 
@@ -97,6 +98,15 @@ void start_without_files(void)
 {
     tear_down();
     set_up_new();
+}
+
+void start_slowly(uint64_t start_ms)
+{
+    start_without_files();
+    h->service.start_ms = start_ms;
+    push(FLAW_NONE);
+    UNTIL(is_current());
+    pass(MACHINE_BOOT_MS);
 }
 
 void set_grace(uint64_t grace_ms)

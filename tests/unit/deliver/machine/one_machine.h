@@ -37,6 +37,8 @@ extern struct host *h; /* its only host */
 TCase *one_machine_cases(const char *name);
 /* Sets it up anew, with no version at all. */
 void start_without_files(void);
+/* Sets it up anew, with a service that needs this long after each reload. */
+void start_slowly(uint64_t start_ms);
 void set_grace(uint64_t grace_ms);
 
 void pass(uint64_t ms);

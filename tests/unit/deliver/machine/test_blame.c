@@ -48,10 +48,9 @@ START_TEST(one_coincidence_does_not_refuse_a_version)
     UNTIL(has(2));
     h->service.sick_until_ms = w->now_ms + 200 * S;
     pass(190 * S);
-    LOADED("1 2 1");
     ck_assert(h->parsed.state == REPORT_FAILED && !h->parsed.tries_again);
+    ck_assert(h->parsed.refused == 0 && !h->parsed.blames_change);
     UNTIL(is_current());
-    LOADED("1 2 1 2");
 }
 END_TEST
 
@@ -60,8 +59,8 @@ START_TEST(second_attempt_waits_while_the_machine_is_sick_again)
     push(FLAW_NONE);
     UNTIL(has(2));
     h->service.blips = 3;
-    UNTIL(h->machine.memory.suspect.verdict == VERDICT_SECOND_ATTEMPT);
-    h->service.sick_until_ms = w->now_ms + 30 * S;
+    UNTIL(h->machine.memory.suspect.verdict == VERDICT_AGAIN);
+    h->service.sick_until_ms = w->now_ms + 9 * S;
     UNTIL(is_current());
     LOADED("1 2 1 2");
 }
@@ -69,7 +68,7 @@ END_TEST
 
 START_TEST(second_attempt_is_patient_with_a_slow_start)
 {
-    h->service.start_ms = 20 * S;
+    start_slowly(20 * S);
     push(FLAW_NONE);
     UNTIL(says("needed 20 s to pass, so try --grace 22"));
     UNTIL(has(2));
@@ -78,14 +77,146 @@ START_TEST(second_attempt_is_patient_with_a_slow_start)
 }
 END_TEST
 
+/* It is down once for the first attempt and the way back, and once for the second attempt. */
+START_TEST(slow_service_takes_no_turns)
+{
+    start_slowly(36 * S);
+    if (_i == 1) { /* as after an upgrade */
+        h->memory.start_ms = 0;
+        restart();
+    }
+    h->ledger.down_ms = 0;
+    push(FLAW_NONE);
+    UNTIL(has(2));
+    UNTIL(is_current());
+    LOADED("1 2 1 2");
+    TAKES(h->ledger.down_ms, 72 * S, 75 * S);
+}
+END_TEST
+
 START_TEST(patience_ends_after_a_minute)
+{
+    start_slowly(100 * S);
+    h->service.start_ms = 0;
+    begin_trial(FLAW_HEALTH);
+    UNTIL(has(2));
+    TAKES(UNTIL(has(1)), 60 * S, 63 * S);
+}
+END_TEST
+
+START_TEST(three_failures_fail_a_bake_in_a_row_or_not)
+{
+    h->rules.bake_ms = 20 * S;
+    restart();
+    push(FLAW_NONE);
+    UNTIL(has(2));
+    for (int i = 0; i < 3; i++) {
+        pass(2 * S);
+        ck_assert(has(2) && h->machine.judge.row.failures == 0);
+        h->service.blips = 1;
+        UNTIL(h->service.blips == 0);
+    }
+    LOADED("1 2 1");
+}
+END_TEST
+
+START_TEST(new_password_that_comes_early_gets_another_turn)
 {
     push(FLAW_HEALTH);
     UNTIL(has(2));
-    h->service.sick_until_ms = w->now_ms + 200 * S;
     UNTIL(has(1));
+    pass(3 * S);
+    w->changes[2].flaw = FLAW_NONE;
+    h->service.needs_text = 2;
+    TAKES(UNTIL(is_current()), 7 * S + BAKE_MS, 11 * S + BAKE_MS);
+    LOADED("1 2 1 2");
+}
+END_TEST
+
+START_TEST(bad_change_during_an_outage_is_refused_after_it)
+{
+    h->service.sick_until_ms = w->now_ms + 25 * S;
+    push(FLAW_HEALTH);
+    UNTIL(h->parsed.refused != 0);
+    ck_assert(h->parsed.blames_change);
+    LOADED("1 2 1 2 1 2 1");
+}
+END_TEST
+
+START_TEST(turns_of_the_proven_version_double)
+{
+    set_grace(4 * S);
+    h->service.sick_until_ms = MACHINE_NEVER;
+
+    uint64_t index = (push(FLAW_NONE), w->index), since_s = w->now_ms / S;
+
     UNTIL(has(2));
-    TAKES(UNTIL(has(1)), 60 * S, 70 * S);
+    for (uint64_t turn_ms = 10 * S; turn_ms < 2000 * S; turn_ms *= 2) {
+        uint64_t wanted_ms = 4 * S + (turn_ms < 600 * S ? turn_ms : 600 * S);
+
+        TAKES(UNTIL(has(1)), 14 * S, 17 * S);
+        pass(wanted_ms);
+        ck_assert(has(1) && h->parsed.tries_again == (turn_ms == 10 * S));
+        TAKES(UNTIL(has(2)), 0, 3 * S);
+        pass(S / 2);
+        ck_assert(h->parsed.state == REPORT_FAILED && says("take turns") && !h->parsed.tries_again);
+        ck_assert(h->parsed.fails_since != 0 && h->parsed.fails_since < index);
+        ck_assert_uint_eq(h->parsed.unhealthy.since_s, since_s);
+    }
+    restart();
+    h->service.sick_until_ms = 0;
+    UNTIL(is_current());
+}
+END_TEST
+
+START_TEST(proven_version_that_dies_after_its_start_keeps_its_turn)
+{
+    push(FLAW_DIES);
+    UNTIL(has(2));
+    w->changes[1].flaw = FLAW_DIES;
+    for (uint64_t turn_ms = 10 * S; turn_ms < 50 * S; turn_ms *= 2) {
+        UNTIL(has(1));
+        TAKES(UNTIL(has(2)), turn_ms, turn_ms + 3 * S);
+    }
+}
+END_TEST
+
+START_TEST(failures_of_one_version_do_not_count_for_the_next)
+{
+    set_grace(33 * S);
+    push(FLAW_NONE);
+    UNTIL(has(2));
+    h->service.blips = 3;
+    UNTIL(has(1) && says("went back"));
+    while (!is_current()) {
+        ck_assert(h->parsed.tries_again && h->parsed.unhealthy.reason[0] == '\0');
+        world_tick(w);
+    }
+}
+END_TEST
+
+START_TEST(stream_of_changes_does_not_keep_a_bad_version)
+{
+    set_grace(3 * S);
+    h->service.blips = (unsigned)_i;
+    for (int i = 0; i < 5; i++) {
+        push(FLAW_HEALTH);
+        pass(4 * S);
+    }
+    ck_assert_ptr_nonnull(strstr(buf_cstr(&h->ledger.history), " 1"));
+}
+END_TEST
+
+START_TEST(pass_ends_the_failures_that_were_taken_over)
+{
+    push(FLAW_HEALTH);
+    UNTIL(h->machine.judge.bake.failures == 2);
+    push(FLAW_NONE);
+    UNTIL(has(3));
+    pass(S / 2);
+    h->service.blips = 2;
+    UNTIL(is_current());
+    LOADED("1 2 3");
 }
 END_TEST
 
@@ -170,33 +301,16 @@ START_TEST(fix_for_a_sick_machine_has_ten_seconds)
 }
 END_TEST
 
-START_TEST(newest_is_kept_if_the_proven_version_fails_too)
-{
-    set_grace(4 * S);
-    h->service.sick_until_ms = w->now_ms + 100 * S;
-
-    uint64_t index = (push(FLAW_NONE), w->index);
-
-    UNTIL(has(2));
-    UNTIL(has(1));
-    TAKES(UNTIL(has(2)), 14 * S, 15 * S);
-    UNTIL(says("the files stay"));
-    ck_assert(h->parsed.fails_since != 0 && h->parsed.fails_since < index);
-    restart();
-    UNTIL(is_current());
-    LOADED("1 2 1 2");
-}
-END_TEST
-
-START_TEST(newest_is_kept_if_no_reload_works)
+START_TEST(versions_take_turns_if_no_reload_works)
 {
     h->service.sick_until_ms = h->service.reload_fails_until_ms = w->now_ms + 100 * S;
     push(FLAW_NONE);
     UNTIL(h->files.text == 2);
     TAKES(UNTIL(h->files.text == 1), 10 * S, 11 * S);
     TAKES(UNTIL(h->files.text == 2), 10 * S, 11 * S);
+    TAKES(UNTIL(h->files.text == 1), 10 * S, 11 * S);
+    TAKES(UNTIL(h->files.text == 2), 20 * S, 21 * S);
     UNTIL(is_current());
-    LOADED("1 2");
 }
 END_TEST
 
@@ -286,7 +400,12 @@ START_TEST(single_pull_ends_on_a_sick_machine)
     h->service.sick_until_ms = MACHINE_NEVER;
     UNTIL(h->machine.action == ACTION_END);
     ck_assert_int_eq(machine_problem(&h->machine).status, EXIT_COMMAND);
-    LOADED(_i == 0 ? "1 2 1" : "1 2 1 2");
+    LOADED("1 2 1");
+    h->service.sick_until_ms = 0;
+    restart();
+    UNTIL(h->machine.action == ACTION_END);
+    ck_assert_int_eq(machine_problem(&h->machine).status, EXIT_FINE);
+    LOADED("1 2 1 2");
 }
 END_TEST
 
@@ -418,8 +537,16 @@ TCase *blame_cases(void)
     tcase_add_test(tcase, failed_probe_does_not_keep_a_bad_change);
     tcase_add_test(tcase, boot_does_not_keep_a_bad_change);
     tcase_add_test(tcase, fix_for_a_sick_machine_has_ten_seconds);
-    tcase_add_test(tcase, newest_is_kept_if_the_proven_version_fails_too);
-    tcase_add_test(tcase, newest_is_kept_if_no_reload_works);
+    tcase_add_test(tcase, three_failures_fail_a_bake_in_a_row_or_not);
+    tcase_add_test(tcase, new_password_that_comes_early_gets_another_turn);
+    tcase_add_test(tcase, bad_change_during_an_outage_is_refused_after_it);
+    tcase_add_test(tcase, turns_of_the_proven_version_double);
+    tcase_add_test(tcase, proven_version_that_dies_after_its_start_keeps_its_turn);
+    tcase_add_test(tcase, failures_of_one_version_do_not_count_for_the_next);
+    tcase_add_test(tcase, pass_ends_the_failures_that_were_taken_over);
+    tcase_add_test(tcase, versions_take_turns_if_no_reload_works);
+    tcase_add_loop_test(tcase, slow_service_takes_no_turns, 0, 2);
+    tcase_add_loop_test(tcase, stream_of_changes_does_not_keep_a_bad_version, 0, 2);
     tcase_add_test(tcase, patient_attempt_repeats_a_reload);
     tcase_add_test(tcase, content_that_breaks_the_reload_is_refused);
     tcase_add_loop_test(tcase, files_from_before_are_a_way_back_only_if_they_passed, 0, 2);

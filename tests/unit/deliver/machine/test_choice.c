@@ -93,6 +93,7 @@ START_TEST(saved_files_return_if_a_local_template_has_changed)
     w->live = ++w->index;
     pass(100 * S);
     LOADED("1 1! 1 1! 1");
+    ck_assert(says("live data are not in place: the saved inputs no longer render"));
     push(FLAW_NONE);
     pass(100 * S);
     LOADED("1 1! 1 1! 1 2! 1 2! 1");

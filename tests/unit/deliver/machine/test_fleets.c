@@ -11,7 +11,8 @@
 
 #define SEEDS_DEFAULT 200
 #define FAULTS_MS     120000
-#define CALM_MS       200000 /* longer than all pauses and the longest retry together */
+#define CALM_MS       200000  /* longer than all pauses and the longest retry together */
+#define LIMIT_MS      1500000 /* for the longest turn, and for each machine's time with the lock */
 
 static uint64_t number_of(const char *variable, uint64_t fallback)
 {
@@ -29,35 +30,53 @@ static int make_change(struct world *w, enum flaw flaw)
     return change;
 }
 
+/* No rule can find a service that dies after its bake. */
+static bool shows_late_deaths(const struct world *w)
+{
+    for (const struct host *h = w->hosts; h < w->hosts + w->hosts_count; h++) {
+        if (h->rules.bake_ms < DIES_MS + 3000)
+            return false;
+    }
+    return true;
+}
+
 static enum flaw some_flaw(struct world *w)
 {
-    return world_below(w, 2) == 0   ? FLAW_NONE
-           : world_below(w, 2) == 0 ? FLAW_HEALTH
-                                    : (enum flaw)world_below(w, FLAW_NETWORK);
+    enum flaw flaw = world_below(w, 2) == 0   ? FLAW_NONE
+                     : world_below(w, 2) == 0 ? FLAW_HEALTH
+                                              : (enum flaw)world_below(w, FLAW_NETWORK);
+
+    if (w->has_only_changes && flaw_needs_health(flaw) && !w->hosts[0].rules.has_health)
+        return FLAW_NONE;
+    return flaw == FLAW_DIES && !shows_late_deaths(w) ? FLAW_HEALTH : flaw;
 }
 
 static void set_up(struct world *w)
 {
     bool has_health = world_below(w, 5) > 0, has_live = world_below(w, 2) == 0;
+    bool has_lock = world_below(w, 2) == 0, has_long_bakes = world_below(w, 3) == 0;
 
     w->hosts_count = 2 + (unsigned)world_below(w, HOSTS_MAX - 1);
+    w->has_only_changes = has_lock && world_below(w, 2) == 0;
     w->live = has_live ? ++w->index : 0;
     for (unsigned i = 0; i < w->hosts_count; i++) {
         struct host *h = &w->hosts[i];
 
-        h->rules = (struct machine_rules){.watches = true,
-                                          .has_health = has_health,
-                                          .has_live = has_live,
-                                          .interval_ms = 1000 * world_below(w, 4),
-                                          .grace_ms = 1000 * world_below(w, 2),
-                                          .bake_ms = 1000 * world_below(w, 6),
-                                          .reports = true,
-                                          .checks_in_place = world_below(w, 2) == 0,
-                                          .options = 1,
-                                          .heartbeat_ms = HEARTBEAT_MS};
+        h->rules =
+            (struct machine_rules){.watches = true,
+                                   .has_health = has_health,
+                                   .has_live = has_live,
+                                   .has_lock = has_lock,
+                                   .interval_ms = 1000 * world_below(w, 4),
+                                   .grace_ms = 1000 * world_below(w, 2),
+                                   .bake_ms = 1000 * (has_long_bakes ? 5 : world_below(w, 6)),
+                                   .reports = true,
+                                   .checks_in_place = world_below(w, 2) == 0,
+                                   .options = 1,
+                                   .heartbeat_ms = HEARTBEAT_MS};
         h->service.start_ms = h->rules.grace_ms;
         h->may_refuse_good = has_live && h->rules.grace_ms > 0; /* a live change shares a grace */
-        if (world_below(w, 6) == 0) { /* it starts more slowly than --grace says */
+        if (world_below(w, 6) == 0 && (has_health || !has_lock)) { /* slower than --grace says */
             h->service.start_ms += world_below(w, 8000);
             h->may_refuse_good = true;
         }
@@ -70,7 +89,7 @@ static void disturb_host(struct world *w, struct host *h)
     uint64_t until_ms = w->now_ms + world_below(w, 25000);
 
     h->ledger.excuses++;
-    switch (world_below(w, 13)) {
+    switch (world_below(w, 15)) {
     case 0:
         host_kill(w, h);
         break;
@@ -111,48 +130,99 @@ static void disturb_host(struct world *w, struct host *h)
         h->may_refuse_good = h->has_lost_state = true;
         h->ledger.excuses++;
         break;
+    case 11:
+        h->full_until_ms = until_ms;
+        h->may_refuse_good = true;
+        break;
+    case 12: /* somebody removes the lock, or takes it for a while */
+        w->lock.holder = NULL;
+        w->lock.end_ms = world_below(w, 2) * until_ms;
+        break;
     default:
         host_signal(w, h, world_below(w, 2) == 0);
     }
 }
 
+/* The service of a fleet depends on a database. That goes away, or gets a new password, which is
+ * pushed at about the same time. */
+static void disturb_database(struct world *w)
+{
+    uint64_t until_ms = w->now_ms + world_below(w, 40000);
+    bool has_new_password = world_below(w, 3) == 0 && w->now_ms >= w->down_until_ms;
+
+    if (has_new_password)
+        world_write(w, world_make_change(w, FLAW_NONE));
+    for (struct host *h = w->hosts; h < w->hosts + w->hosts_count; h++) {
+        h->service.sick_until_ms =
+            has_new_password ? w->now_ms + (until_ms - w->now_ms) / 4 : until_ms;
+        h->service.needs_text = has_new_password ? w->tree : h->service.needs_text;
+        h->may_refuse_good = true;
+    }
+}
+
 static void disturb(struct world *w)
 {
-    if (world_below(w, 60) == 0)
+    if (world_fault(w, 60))
         disturb_host(w, &w->hosts[world_below(w, w->hosts_count)]);
-    if (world_below(w, 3000) == 0) { /* an outage that no version causes */
-        uint64_t until_ms = w->now_ms + world_below(w, 40000);
-
-        for (struct host *h = w->hosts; h < w->hosts + w->hosts_count; h++) {
-            h->service.sick_until_ms = until_ms;
-            h->may_refuse_good = true;
-        }
-    }
+    if (world_fault(w, 1500))
+        disturb_database(w);
     if (w->now_ms < w->down_until_ms)
         return;
-    if (world_below(w, 800) == 0) {
+    if (world_fault(w, 800)) {
         w->down_until_ms = w->now_ms + world_below(w, 20000);
         if (world_has_trial(w)) /* a new leader gives it its time again */
             w->trial.end_ms += w->down_until_ms - w->now_ms;
+        if (w->now_ms < w->lock.end_ms)
+            w->lock.end_ms += w->down_until_ms - w->now_ms;
     }
     if (world_below(w, 400) == 0)
         world_write(w, make_change(w, some_flaw(w)));
-    if (w->hosts[0].rules.has_live && world_below(w, 30) == 0) {
+    if (w->hosts[0].rules.has_live && world_below(w, w->seed % 2 == 0 ? 30 : 10) == 0) {
         w->live = ++w->index;
         if (world_below(w, 4) == 0)
             w->retired_live = w->live;
     }
     if (!w->pusher.is_running && world_below(w, 60) == 0)
-        pusher_start(w, make_change(w, world_below(w, 8) == 0 ? FLAW_NETWORK : some_flaw(w)));
+        pusher_start(w, make_change(w, world_fault(w, 8) ? FLAW_NETWORK : some_flaw(w)));
 }
 
-static void run_until(struct world *w, uint64_t end_ms)
+static void run_for(struct world *w, uint64_t ms)
 {
-    while (w->now_ms < end_ms) {
-        if (w->has_faults)
-            disturb(w);
+    for (uint64_t end_ms = w->now_ms + ms; w->now_ms < end_ms;)
         world_tick(w);
+}
+
+static bool is_all(const struct world *w, bool (*is_so)(const struct world *, const struct host *))
+{
+    for (const struct host *h = w->hosts; h < w->hosts + w->hosts_count; h++) {
+        if (!is_so(w, h))
+            return false;
     }
+    return true;
+}
+
+static void run_until_all(struct world *w, bool (*is_so)(const struct world *, const struct host *))
+{
+    for (uint64_t end_ms = w->now_ms + LIMIT_MS; !is_all(w, is_so) && w->now_ms < end_ms;)
+        world_tick(w);
+}
+
+static bool is_at_rest(const struct world *w, const struct host *h)
+{
+    return h->machine.gate.state == GATE_IDLE && !judge_is_baking(&h->machine.judge) &&
+           !w->pusher.is_running;
+}
+
+/* Only a way back that cannot be loaded leaves a machine cut off. */
+static bool is_cut_off(const struct world *w, const struct host *h)
+{
+    return world_flaw(w, h->service.loaded) == FLAW_NETWORK;
+}
+
+static bool has_fix(const struct world *w, const struct host *h)
+{
+    return is_cut_off(w, h) || (world_has_tree(w, h) && world_seems_current(w, h) &&
+                                host_is_healthy(w, h) && h->machine.gate.state == GATE_IDLE);
 }
 
 /* With CMD passing on the newest version, and without faults, each machine gets there. */
@@ -165,12 +235,16 @@ static void check_end(struct world *w, struct host *h)
     if (h->has_lost_state &&
         (h->way_back.files.text == EDITED || world_flaw(w, h->way_back.files) != FLAW_NONE))
         return;
-    if (loaded == FLAW_NETWORK) {
-        /* Only a way back that cannot be loaded leaves a machine cut off. */
+    if (is_cut_off(w, h)) {
         WORLD_ASSERT(w, h->machine.memory.standing == STANDING_BAD || h->has_lost_state);
         return;
     }
-    if (flaw == FLAW_NONE || (flaw == FLAW_HEALTH && !h->rules.has_health)) {
+    if (h->parsed.lock.use == REPORT_LOCK_WAITING) { /* a bad change has stopped at the holder */
+        WORLD_ASSERT(w, flaw != FLAW_NONE && w->lock.holder != NULL);
+        WORLD_ASSERT(w, w->lock.holder->parsed.state == REPORT_FAILED);
+        return;
+    }
+    if (flaw == FLAW_NONE || (flaw_needs_health(flaw) && !h->rules.has_health)) {
         WORLD_ASSERT(w, world_has_tree(w, h) && world_seems_current(w, h));
         WORLD_ASSERT(w, h->parsed.index >= h->seen_index && h->parsed.fails_since == 0);
     } else {
@@ -185,23 +259,34 @@ static void check_end(struct world *w, struct host *h)
 static void run_fleet(struct world *w)
 {
     set_up(w);
-    run_until(w, 10000);
-    w->has_faults = true;
-    run_until(w, FAULTS_MS);
+    run_for(w, 10000);
+    if (w->has_only_changes) /* the first files need no lock */
+        run_until_all(w, world_seems_current);
+    w->must_stay_up = w->has_only_changes;
+    w->has_faults = !w->has_only_changes;
+    for (uint64_t end_ms = w->now_ms + FAULTS_MS; w->now_ms < end_ms; world_tick(w))
+        disturb(w);
     w->has_faults = false;
-    run_until(w, w->now_ms + CALM_MS / 2);
+    run_for(w, CALM_MS / 2);
     for (unsigned i = 0; i < w->hosts_count; i++) {
         struct host *h = &w->hosts[i];
 
         if (h->may_refuse_good || h->files.text == EDITED) /* these wait for a person */
             host_signal(w, h, false);
     }
-    run_until(w, w->now_ms + CALM_MS / 2);
+    run_for(w, CALM_MS / 2);
+    run_until_all(w, is_at_rest);
+    run_for(w, 1000); /* for the reports */
     WORLD_ASSERT(w, !w->pusher.is_running);
-    for (unsigned i = 0; i < w->hosts_count; i++) {
+    for (unsigned i = 0; i < w->hosts_count; i++)
         check_end(w, &w->hosts[i]);
+
+    /* Once the faults have ended, a fix reaches every machine, without the help of a person. */
+    world_write(w, world_make_change(w, FLAW_NONE));
+    run_until_all(w, has_fix);
+    WORLD_ASSERT(w, is_all(w, has_fix));
+    for (unsigned i = 0; i < w->hosts_count; i++)
         host_fini(&w->hosts[i]);
-    }
 }
 
 START_TEST(fleets_stay_safe)

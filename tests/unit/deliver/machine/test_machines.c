@@ -10,6 +10,7 @@ int main(void)
     suite_add_tcase(suite, health_cases());
     suite_add_tcase(suite, boot_cases());
     suite_add_tcase(suite, trial_cases());
+    suite_add_tcase(suite, lock_cases());
     suite_add_tcase(suite, fleets_cases());
 
     SRunner *runner = srunner_create(suite);

@@ -7,4 +7,5 @@ TCase *blame_cases(void);
 TCase *health_cases(void);
 TCase *boot_cases(void);
 TCase *trial_cases(void);
+TCase *lock_cases(void);
 TCase *fleets_cases(void);

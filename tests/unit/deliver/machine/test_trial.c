@@ -103,6 +103,45 @@ START_TEST(revert_keeps_the_files_and_says_whether_they_are_healthy)
 }
 END_TEST
 
+START_TEST(trial_is_patient_for_the_start_time)
+{
+    start_slowly(8 * S);
+    begin_trial(FLAW_NONE);
+    while (!has_step(REPORT_STEP_PASSED)) {
+        ck_assert(h->parsed.unhealthy.reason[0] == '\0' && !has_step(REPORT_STEP_FAILED));
+        world_tick(w);
+    }
+}
+END_TEST
+
+START_TEST(after_its_pass_a_canary_fails_only_by_three_failures_in_a_row)
+{
+    begin_trial(FLAW_NONE);
+    UNTIL(has_step(REPORT_STEP_PASSED));
+    for (int i = 0; i < 5; i++) {
+        h->service.blips = 2;
+        pass(4 * S);
+    }
+    LOADED("1 2");
+    h->service.blips = 3;
+    TAKES(UNTIL(has(1)), 2 * S, 3 * S);
+}
+END_TEST
+
+START_TEST(machine_that_cannot_write_declines)
+{
+    h->full_until_ms = MACHINE_NEVER;
+    begin_trial(FLAW_NONE);
+    UNTIL(has_step(REPORT_STEP_TRYING));
+    UNTIL(has_step(REPORT_STEP_UNHEALTHY));
+    w->trial.end_ms = 0;
+    push(FLAW_NONE);
+    UNTIL(h->parsed.state == REPORT_FAILED);
+    ck_assert(!h->parsed.blames_change);
+    LOADED("1");
+}
+END_TEST
+
 TCase *trial_cases(void)
 {
     TCase *tcase = one_machine_cases("trial");
@@ -115,5 +154,8 @@ TCase *trial_cases(void)
     tcase_add_loop_test(tcase, canary_that_cannot_go_back_is_failed_and_takes_the_fix, 0, 2);
     tcase_add_test(tcase, next_trial_is_not_compared_with_the_last_one);
     tcase_add_loop_test(tcase, revert_keeps_the_files_and_says_whether_they_are_healthy, 0, 2);
+    tcase_add_test(tcase, trial_is_patient_for_the_start_time);
+    tcase_add_test(tcase, after_its_pass_a_canary_fails_only_by_three_failures_in_a_row);
+    tcase_add_test(tcase, machine_that_cannot_write_declines);
     return tcase;
 }

@@ -12,6 +12,8 @@
 #define CHANGES_MAX  256
 #define TICK_MS      100
 #define HEARTBEAT_MS UINT64_C(6000) /* three of them outlast a trial without the servers */
+#define DIES_MS      UINT64_C(2000)
+#define LOCK_TTL_MS  UINT64_C(10000)
 #define EDITED       (-1)
 
 #define WORLD_ASSERT(w, condition)                                                                 \
@@ -21,8 +23,15 @@
                          #condition);                                                              \
     } while (0)
 
-/* FLAW_NETWORK passes the health check, but cuts the machine off. Only trials have it. */
-enum flaw { FLAW_NONE, FLAW_RENDER, FLAW_CHECK, FLAW_RELOAD, FLAW_HEALTH, FLAW_NETWORK };
+enum flaw {
+    FLAW_NONE,
+    FLAW_RENDER,
+    FLAW_CHECK,
+    FLAW_RELOAD,
+    FLAW_HEALTH,
+    FLAW_DIES,    /* the service passes at first, and dies after DIES_MS */
+    FLAW_NETWORK, /* it passes, but cuts the machine off. Only trials have it */
+};
 
 /* A state of the inputs that are not live. Its position is its version; 0 is none. */
 struct change {
@@ -49,7 +58,7 @@ struct service {
     /* Its nature. */
     uint64_t start_ms; /* it does not answer for this long after a reload or a boot */
     uint64_t run_ms;   /* that CMD takes */
-    int needs_text;    /* it is unhealthy with any earlier one */
+    int needs_text;    /* it is unhealthy with any earlier one, as after a new password */
 
     struct files loaded;
     uint64_t loaded_ms; /* when it got this text */
@@ -69,13 +78,14 @@ struct ledger {
     uint64_t false_ms;       /* for how long it has been `current` without being so */
     uint64_t sick_ms;        /* for how long it has been `current` while CMD would fail */
     uint64_t stale_ms;       /* for how long it has run on a trial that is over */
+    uint64_t down_ms;        /* in all */
     unsigned runs, checks, reloads;
     struct buf history; /* the texts that were loaded: "1 2 1" */
 };
 
 struct host {
     struct machine_rules rules;
-    uint64_t dead_until_ms, paused_until_ms, cut_until_ms, busy_until_ms;
+    uint64_t dead_until_ms, paused_until_ms, cut_until_ms, busy_until_ms, full_until_ms;
     bool may_refuse_good; /* its health or its reload has failed for reasons of its own */
     bool has_lost_state;  /* so it may not know that its files are those of a trial */
     bool is_booting;
@@ -98,6 +108,8 @@ struct host {
     struct buf report;
     uint64_t trying_id, offer_id, seen_index, read_ms, ask_ms;
     bool is_stored, is_heartbeat_due, must_read;
+    uint64_t lock_request, lock_asked_ms, lock_renewed_ms;
+    bool may_not_lock;
 
     /* On the servers. */
     struct buf stored;
@@ -120,6 +132,13 @@ struct world {
         int base, change;
         unsigned chosen;
     } trial;
+
+    struct {
+        const struct host *holder; /* NULL with a later `end_ms`: another client */
+        uint64_t request, end_ms;
+    } lock;
+    bool has_only_changes; /* nothing else goes wrong */
+    bool must_stay_up;     /* so, once all machines serve, the lock leaves at most one down */
 
     struct host hosts[HOSTS_MAX];
     unsigned hosts_count;
@@ -172,6 +191,12 @@ static inline unsigned world_bit(const struct world *w, const struct host *h)
 static inline enum flaw world_flaw(const struct world *w, struct files files)
 {
     return files.text > 0 ? w->changes[files.text].flaw : FLAW_NONE;
+}
+
+/* Whether only the health check can show it. */
+static inline bool flaw_needs_health(enum flaw flaw)
+{
+    return flaw == FLAW_HEALTH || flaw == FLAW_DIES;
 }
 
 static inline bool files_are_equal(struct files a, struct files b)

@@ -53,6 +53,8 @@ bool host_is_healthy(const struct world *w, const struct host *h)
 {
     const struct service *s = &h->service;
 
+    if (world_flaw(w, s->loaded) == FLAW_DIES && w->now_ms - DIES_MS >= s->up_ms)
+        return false;
     return w->now_ms >= s->up_ms && w->now_ms >= s->sick_until_ms &&
            s->loaded.text >= s->needs_text && s->loaded.local % 2 == 0 &&
            world_flaw(w, s->loaded) != FLAW_HEALTH && world_flaw(w, s->loaded) != FLAW_RELOAD;
@@ -122,10 +124,20 @@ static enum machine_outcome render(struct world *w, struct host *h, bool *is_pro
                : OUTCOME_CHANGED;
 }
 
+static enum machine_outcome check(struct world *w, struct host *h)
+{
+    bool is_stale = h->rendered.live != 0 && h->rendered.live < w->retired_live;
+
+    h->ledger.checks++;
+    h->ledger.excuses += is_stale;
+    if (is_stale || world_flaw(w, h->rendered) == FLAW_CHECK)
+        return h->rules.checks_in_place ? OUTCOME_FAILED_IN_PLACE : OUTCOME_FAILED;
+    return OUTCOME_SAME;
+}
+
 static enum machine_outcome deliver(struct world *w, struct host *h)
 {
     struct change *change = &w->changes[h->rendered.text > 0 ? h->rendered.text : 0];
-    bool is_stale = h->rendered.live != 0 && h->rendered.live < w->retired_live;
 
     if (h->machine.round.change == CHANGE_BACK && h->delivered.text != 0 &&
         !files_are_equal(h->delivered, h->files))
@@ -134,10 +146,11 @@ static enum machine_outcome deliver(struct world *w, struct host *h)
         return h->is_reload_due ? OUTCOME_CHANGED : OUTCOME_SAME;
     if (w->now_ms < h->busy_until_ms && !machine_is_ready(&h->machine))
         return OUTCOME_BUSY;
-    h->ledger.checks++;
-    h->ledger.excuses += is_stale;
-    if (is_stale || world_flaw(w, h->rendered) == FLAW_CHECK)
-        return h->rules.checks_in_place ? OUTCOME_FAILED_IN_PLACE : OUTCOME_FAILED;
+
+    enum machine_outcome outcome = w->now_ms < h->full_until_ms ? OUTCOME_UNABLE : check(w, h);
+
+    if (outcome != OUTCOME_SAME)
+        return outcome;
     if (h->rendered.text > 0 && !change->is_written && (change->reached & world_bit(w, h)) == 0) {
         WORLD_ASSERT(w, h->parsed.trial.step == REPORT_STEP_TRYING);
         WORLD_ASSERT(w, h->parsed.trial.id == h->machine.newest.trial_id);
@@ -185,8 +198,11 @@ static struct machine_event perform(struct world *w, struct host *h, enum machin
 {
     struct machine_event event = {.kind = EVENT_DONE, .why = &broken, .status = EXIT_COMMAND};
 
+    event.has_no_files = h->files.text == 0;
     if (action == ACTION_RENDER)
         event.outcome = render(w, h, &event.is_proven);
+    else if (action == ACTION_CHECK)
+        event.outcome = h->rules.checks_in_place ? OUTCOME_SAME : check(w, h);
     else if (action == ACTION_DELIVER)
         event.outcome = deliver(w, h);
     else if (action == ACTION_RELOAD)
@@ -214,6 +230,7 @@ static void make_report(struct host *h)
     if (!machine_report(m, &report, &error))
         return;
     report.key = "/web";
+    report.lock.key = h->rules.has_lock ? "/lock" : NULL;
     report.inputs = inputs;
     report.inputs_count = h->rules.has_live ? 2 : 1;
     report_write(&text, &report);
@@ -221,6 +238,16 @@ static void make_report(struct host *h)
     h->trying_id = report.trial.step == REPORT_STEP_TRYING ? report.trial.id : 0;
     buf_fini(&h->report);
     h->report = text;
+}
+
+static void follow_gate(struct world *w, struct host *h, uint64_t request)
+{
+    if (request == h->lock_request)
+        return;
+    if (w->lock.holder == h && w->lock.request == h->lock_request && is_connected(w, h))
+        w->lock.end_ms = 0;
+    h->lock_request = request;
+    h->lock_asked_ms = w->now_ms;
 }
 
 /* The process may die before and after each action. */
@@ -233,18 +260,20 @@ static void step(struct world *w, struct host *h, struct machine_event event)
 
         WORLD_ASSERT(w, i < STEPS_MAX);
         if (w->trace != NULL)
-            fprintf(w->trace,
-                    "%" PRIu64 " host %td: event %d outcome %d -> action %d choice %d; standing %d "
-                    "version %" PRIu64 " newest %" PRIu64 " verdict %d step %d files %d\n",
-                    w->now_ms, h - w->hosts, event.kind, event.outcome, action, m->round.choice,
-                    m->memory.standing, m->memory.version, m->newest.version,
-                    m->memory.suspect.verdict, m->memory.trial.step, h->files.text);
+            fprintf(
+                w->trace,
+                "%" PRIu64 " host %td: event %d outcome %d -> action %d choice %d; standing %d "
+                "version %" PRIu64 " newest %" PRIu64 " verdict %d step %d files %d gate %d%s\n",
+                w->now_ms, h - w->hosts, event.kind, event.outcome, action, m->round.choice,
+                m->memory.standing, m->memory.version, m->newest.version, m->memory.suspect.verdict,
+                m->memory.trial.step, h->files.text, m->gate.state, m->gate.is_held ? " held" : "");
         bool waits = action == ACTION_WAIT || action == ACTION_END;
 
         if (!waits && world_fault(w, action == ACTION_RELOAD && h->is_reload_due ? 30 : 300)) {
             host_kill(w, h);
             return;
         }
+        follow_gate(w, h, action == ACTION_END ? 0 : gate_request(&m->gate));
         world_check_step(w, h);
         if (waits) {
             make_report(h);
@@ -299,6 +328,49 @@ static void use_link(struct world *w, struct host *h)
     }
 }
 
+/* ---- the locker ---- */
+
+static bool is_next(const struct world *w, const struct host *h)
+{
+    for (const struct host *other = w->hosts; other < w->hosts + w->hosts_count; other++) {
+        if (other->is_running && other->lock_request != 0 && is_connected(w, other) &&
+            !other->may_not_lock && other->lock_asked_ms < h->lock_asked_ms)
+            return false;
+    }
+    return true;
+}
+
+static void use_locker(struct world *w, struct host *h)
+{
+    const struct gate *gate = &h->machine.gate;
+    struct machine_event event = {.kind = EVENT_LOCK,
+                                  .outcome = h->may_not_lock ? OUTCOME_UNABLE : OUTCOME_BUSY,
+                                  .why = &broken,
+                                  .status = EXIT_SERVER,
+                                  .lock_request = h->lock_request,
+                                  .asked_ms = w->now_ms};
+    bool is_free = w->now_ms >= w->lock.end_ms;
+    bool is_own =
+        w->lock.holder == h && w->lock.request == h->lock_request && h->lock_renewed_ms != 0;
+
+    if (!is_connected(w, h)) {
+        if (!gate->is_held || w->now_ms < h->lock_renewed_ms + LOCK_TTL_MS)
+            return;
+        event.outcome = OUTCOME_MISSING;
+    } else if (is_free ? !h->may_not_lock && is_next(w, h) : is_own) {
+        w->lock.holder = h;
+        w->lock.request = h->lock_request;
+        w->lock.end_ms = w->now_ms + LOCK_TTL_MS;
+        h->lock_renewed_ms = w->now_ms;
+        if (gate->is_held)
+            return;
+        event.outcome = OUTCOME_SAME;
+    } else if (gate->is_busy && !h->may_not_lock && w->now_ms % 5000 != 0) {
+        return;
+    }
+    step(w, h, event);
+}
+
 /* ---- the process ---- */
 
 static void start(struct world *w, struct host *h)
@@ -313,6 +385,7 @@ static void start(struct world *w, struct host *h)
         h->machine.memory.standing = STANDING_BAD;
     h->is_running = h->must_read = true;
     h->is_stored = false;
+    h->lock_request = h->lock_renewed_ms = 0;
     h->offer_id = h->ledger.stale_ms = 0; /* a new process waits for the servers again */
     h->delivered = (struct files){0};
     buf_clear(&h->report);
@@ -370,6 +443,8 @@ void host_tick(struct world *w, struct host *h)
         h->must_read = true;
     else if (h->is_running && !world_fault(w, 2))
         use_link(w, h);
+    if (h->is_running && h->lock_request != 0)
+        use_locker(w, h);
     for (int i = 0; h->is_running && machine_deadline_ms(&h->machine) <= w->now_ms; i++) {
         WORLD_ASSERT(w, i < 2); /* it does not spin */
         step(w, h, (struct machine_event){.kind = EVENT_TIME});

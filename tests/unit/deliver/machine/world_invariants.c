@@ -85,6 +85,8 @@ void world_check_step(struct world *w, struct host *h)
         WORLD_ASSERT(w, h->ledger.has_just_passed && !h->way_back.exists);
     if (m->action == ACTION_SAVE && m->round.saves != WAY_BACK_NONE && h->files.text > 0)
         WORLD_ASSERT(w, w->changes[h->files.text].is_written || h->has_lost_state);
+    if (m->action == ACTION_RELOAD && h->is_reload_due && w->must_stay_up)
+        WORLD_ASSERT(w, w->lock.holder == h && w->now_ms < w->lock.end_ms);
     if (m->action == ACTION_PROBE)
         WORLD_ASSERT(w, h->rules.has_health && w->now_ms >= m->judge.grace_end_ms);
     if (m->action == ACTION_RELOAD && h->is_reload_due) /* the service waits for that */
@@ -93,7 +95,7 @@ void world_check_step(struct world *w, struct host *h)
         WORLD_ASSERT(w, h->way_back.files.text == w->changes[h->way_back.version].text);
 }
 
-/* A healthy machine loads a bad version at most twice. */
+/* A machine that is well loads a bad version at most twice. */
 void world_check_load(struct world *w, struct host *h)
 {
     struct ledger *ledger = &h->ledger;
@@ -114,6 +116,7 @@ void world_check_load(struct world *w, struct host *h)
     if (ledger->version != m->newest.version)
         ledger->loads = ledger->excuses = 0;
     ledger->version = m->newest.version;
+    ledger->excuses += machine_takes_turns(&m->memory);
     WORLD_ASSERT(w, ++ledger->loads <= 2 + ledger->excuses);
 }
 
@@ -127,7 +130,9 @@ static void check_host(struct world *w, struct host *h)
     bool is_baked = !h->rules.has_health || h->machine.memory.standing == STANDING_PROVEN;
     bool is_on_trial = h->files.text > 0 && !w->changes[h->files.text].is_written;
     bool is_over = !world_has_trial(w) || w->trial.change != h->files.text;
-    bool is_stuck = h->machine.other_failure.status != EXIT_FINE || h->has_lost_state;
+    bool is_stuck =
+        h->machine.other_failure.status != EXIT_FINE || h->has_lost_state ||
+        (gate_is_waiting(&h->machine.gate) && h->parsed.lock.use == REPORT_LOCK_WAITING);
     uint64_t gone_ms = REPORT_MISSED_HEARTBEATS * h->rules.heartbeat_ms + 1000;
 
     ledger->false_ms = is_current && !(is_alive && world_has_tree(w, h) && is_baked)
@@ -140,16 +145,28 @@ static void check_host(struct world *w, struct host *h)
     WORLD_ASSERT(w, ledger->sick_ms <= gone_ms + JUDGE_FAILURES_MAX * RUN_MAX_MS);
     ledger->stale_ms =
         is_alive && is_on_trial && is_over && !is_stuck ? ledger->stale_ms + TICK_MS : 0;
-    WORLD_ASSERT(w, ledger->stale_ms <= MACHINE_TRIAL_CONTACT_MS + TICK_MS);
+    WORLD_ASSERT(w, ledger->stale_ms <=
+                        (h->rules.has_lock ? 3 : 1) * MACHINE_TRIAL_CONTACT_MS + TICK_MS);
+    ledger->down_ms += host_is_healthy(w, h) ? 0 : TICK_MS;
 }
 
 static void check_pusher(struct world *w)
 {
     const struct change *change = &w->changes[w->pusher.change];
 
-    if (change->flaw != FLAW_NONE && (change->flaw != FLAW_HEALTH || w->hosts[0].rules.has_health))
+    if (change->flaw != FLAW_NONE &&
+        (!flaw_needs_health(change->flaw) || w->hosts[0].rules.has_health))
         WORLD_ASSERT(w,
                      (size_t)__builtin_popcount(change->reached) <= w->pusher.settings.stages[0]);
+}
+
+static void check_lock(struct world *w)
+{
+    unsigned down = 0;
+
+    for (const struct host *h = w->hosts; h < w->hosts + w->hosts_count; h++)
+        down += !host_is_healthy(w, h);
+    WORLD_ASSERT(w, down <= 1);
 }
 
 void world_tick(struct world *w)
@@ -160,5 +177,7 @@ void world_tick(struct world *w)
         check_host(w, &w->hosts[i]);
     }
     check_pusher(w);
+    if (w->must_stay_up)
+        check_lock(w);
     w->now_ms += TICK_MS;
 }

@@ -10,6 +10,18 @@ static struct host *host_of(struct world *w, const struct fleet_machine *machine
     return &w->hosts[machine->key[strlen(machine->key) - 1] - '0'];
 }
 
+static void note_holders(struct world *w)
+{
+    fleet_forget_holders(&w->pusher.fleet);
+    for (unsigned i = 0; i < w->hosts_count; i++) {
+        char key[32];
+
+        snprintf(key, sizeof(key), "/status/web/%u", i);
+        fleet_note_holder(&w->pusher.fleet, span_of(key), buf_as_span(&w->hosts[i].stored),
+                          world_ttl_s(w, &w->hosts[i]));
+    }
+}
+
 void pusher_start(struct world *w, int change)
 {
     json_t *operations = json_pack("[{ssss}]", "action", "set", "key", "/web");
@@ -93,7 +105,7 @@ static enum canary_result serve(struct world *w, enum canary_action action)
 
         /* Without --health, only the other flaws can show. */
         WORLD_ASSERT(w, change->flaw == FLAW_NONE ||
-                            (change->flaw == FLAW_HEALTH && !w->hosts[0].rules.has_health));
+                            (flaw_needs_health(change->flaw) && !w->hosts[0].rules.has_health));
         world_write(w, w->pusher.change);
         w->written++;
         return CANARY_OK;
@@ -125,6 +137,8 @@ void pusher_tick(struct world *w)
         } else if (action == CANARY_READ) {
             const struct host *h = host_of(w, c->reading);
 
+            if (c->reading == c->chosen[0])
+                note_holders(w);
             canary_take_report(c, buf_as_span(&h->stored), world_ttl_s(w, h), w->now_ms);
         } else {
             canary_take_result(c, serve(w, action), w->now_ms);

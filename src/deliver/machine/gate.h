@@ -1,0 +1,78 @@
+/* With --lock, the gate says when the files may change, and when the machine wants the lock. Pure.
+ *
+ *             a round is deferred        CMD passes          it holds the lock
+ *        idle ─────────────────► testing ────────► waiting ───────────────────► keeping
+ *          ▲                        │                 │                            │
+ *          └────────────────────────┴─────────────────┘                            │
+ *          ▲   CMD fails three times in a row, or the files can stay               │
+ *          └───────────────────────────────────────────────────────────────────────┘
+ *              the version is judged, and CMD passes; without CMD, the grace is over
+ *
+ * A machine that serves nobody changes its files without the lock. It does not even ask for it, or
+ * it would hold up the others for as long as it is broken. CMD runs once a second to find out.
+ * Its failures count once the service has had its start time.
+ *
+ * A holder must come to an end. So its live data wait for its next hold, and so do all but a few
+ * further versions, unless its service fails. A holder that has lost the lock asks for it again,
+ * and may still go back. */
+#pragma once
+
+#include "deliver/machine/choice.h"
+#include "deliver/machine/judge.h"
+
+#define GATE_RELOADS_MAX 3 /* then a further version waits for the next hold */
+
+enum gate_state { GATE_IDLE, GATE_TESTING, GATE_WAITING, GATE_KEEPING };
+
+struct gate_change {
+    bool is_minor; /* live data, or a repair */
+    bool is_new;   /* a trial, or the first attempt at a version */
+    bool replaces_bad_files;
+};
+
+/* Set `deferred`, and zero the rest. */
+struct gate {
+    enum gate_state state;
+    enum choice deferred;      /* of the last round, if it has found the gate closed */
+    struct gate_change change; /* the last one that came to the gate */
+    uint64_t request;          /* counts the times that it has asked for the lock */
+    bool is_held, is_busy;     /* by this machine; by another one */
+    bool is_waived;            /* bad files are replaced without the lock */
+    unsigned reloads;          /* in this hold */
+    unsigned failures;         /* of CMD, in a row */
+    uint64_t since_ms;         /* it has been testing or waiting */
+    uint64_t run_ms;           /* of the next run of CMD */
+    uint64_t started_ms;       /* failures count from then on */
+    uint64_t up_ms;            /* from when on the service is taken to serve, or MACHINE_NEVER */
+};
+
+/* Names the current wish for the lock, or is 0. A new number means that the lock must be given
+ * back, and taken again after those who wait. */
+static inline uint64_t gate_request(const struct gate *g)
+{
+    return g->state == GATE_WAITING || g->state == GATE_KEEPING ? g->request : 0;
+}
+
+static inline bool gate_is_waiting(const struct gate *g)
+{
+    return g->state == GATE_TESTING || g->state == GATE_WAITING;
+}
+
+/* Returns true if the change may be made now. */
+bool gate_enter(struct gate *g, struct gate_change change);
+/* A round has ended because gate_enter has refused this choice. */
+void gate_defer(struct gate *g, const struct machine_rules *rules, enum choice choice,
+                uint64_t now_ms);
+/* Call it between rounds. `is_judging` means that a version has neither passed nor been refused.
+ * Returns true if the deferred round is due. */
+bool gate_conclude(struct gate *g, bool is_judging, uint64_t now_ms);
+
+void gate_take_lock(struct gate *g, bool is_held, bool is_busy);
+void gate_take_delivery(struct gate *g);
+void gate_take_reload(struct gate *g, const struct machine_rules *rules,
+                      const struct machine_memory *memory, uint64_t now_ms);
+void gate_count_run(struct gate *g, bool has_passed, uint64_t began_ms);
+
+/* When the gate needs a run of CMD, and when it needs gate_conclude. */
+uint64_t gate_run_ms(const struct gate *g, const struct machine_rules *rules);
+uint64_t gate_deadline_ms(const struct gate *g);

@@ -1,0 +1,330 @@
+/* The thread of pull --lock: see locker.h. */
+#include "deliver/pull/locker.h"
+
+#include "base/clock.h"
+#include "base/env.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/proto/v2.h"
+#include "base/thread.h"
+#include "cli/common/fence.h"
+#include "cli/common/key_request.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define TTL_S        10
+#define PAUSE_MS     500
+#define PAUSES       2
+#define WATCH_NS     (5 * NS_PER_S) /* then another member is asked: this one may be cut off */
+#define REQUEST_NS   (3 * NS_PER_S) /* less than a third of the ttl, so a new lock is fresh */
+#define GIVE_BACK_NS NS_PER_S       /* for each member */
+#define NUMBER_BYTES 21
+
+struct order {
+    struct mail mail; /* its kind is true for a stop */
+    uint64_t request;
+};
+
+static void tell(struct locker *l, enum machine_outcome outcome, const struct err *why)
+{
+    struct link_news *news = mem_zalloc(sizeof(*news));
+
+    if (why != NULL)
+        news->why = *why;
+    news->lock_number = l->lease.client != NULL ? l->lease.created_index : l->inherited;
+    news->event = (struct machine_event){.kind = EVENT_LOCK,
+                                         .outcome = outcome,
+                                         .why = &news->why,
+                                         .status = EXIT_SERVER,
+                                         .lock_request = l->request,
+                                         .asked_ms = clock_mono_ms()};
+    l->has_told_held = outcome == OUTCOME_SAME;
+    mailbox_post_chain(l->news, &news->mail);
+}
+
+/* An order ends the pause, and also a request that is made with `is_wakeable`. */
+static void set_wakeable(struct locker *l, bool is_wakeable)
+{
+    http_wake_on(l->session.client.http, is_wakeable ? l->orders.wake_fd : -1);
+}
+
+static bool pause_a_moment(struct locker *l)
+{
+    set_wakeable(l, true);
+    return http_pause(l->session.client.http, PAUSE_MS);
+}
+
+/* ---- taking ---- */
+
+/* With an index, it waits for the first change after that. */
+static int get(struct locker *l, uint64_t index, struct event_reply *reply, struct fail *f)
+{
+    struct key_request request = {.method = "GET", .key = l->settings->lock.ptr, .wait = index > 0};
+    bool empty;
+
+    pair_bool(&request.query, index > 0 ? "wait" : "quorum", true);
+    if (index > 0)
+        pair_number(&request.query, "waitIndex", index + 1);
+    set_wakeable(l, true);
+    client_start_clock(&l->session.client, index > 0 ? WATCH_NS : REQUEST_NS);
+
+    int rc = key_request_send(&l->session, &request, reply, &empty, f);
+
+    key_request_fini(&request);
+    return rc;
+}
+
+static void find_taken(struct locker *l, struct span value)
+{
+    struct err holder;
+
+    err_set(&holder, ERR_USAGE, "%.*s", (int)num_min(value.len, 200), value.ptr);
+    tell(l, OUTCOME_BUSY, &holder);
+    l->pauses = l->is_in_batch ? 0 : PAUSES;
+}
+
+static void wait_for_change(struct locker *l, uint64_t index)
+{
+    struct event_reply reply;
+    struct fail f = {0};
+
+    if (get(l, index, &reply, &f) == 0)
+        event_reply_fini(&reply);
+    else if (f.final)
+        client_turn(&l->session.client);
+    else /* such as a history that no longer reaches back to the index */
+        (void)pause_a_moment(l);
+    fail_fini(&f);
+}
+
+static void take_failure(struct locker *l, const struct fail *f)
+{
+    bool is_refused = f->code != 0 ? f->code != V2_NO_MEMORY
+                                   : f->final && f->cause != FAIL_WOKEN && !fail_is_unanswered(f);
+    struct err e;
+
+    if (is_refused) {
+        fail_explain(f, &e);
+        err_wrap(&e, "take the lock %s", l->settings->lock.ptr);
+        tell(l, OUTCOME_UNABLE, &e);
+    }
+    client_turn(&l->session.client);
+    (void)pause_a_moment(l);
+}
+
+/* This is not cut short by an order, which would leave a lock that nobody knows of. */
+static void take(struct locker *l)
+{
+    struct fail f = {0};
+    uint64_t sent_ns = lease_clock_ns();
+
+    set_wakeable(l, false);
+    client_start_clock(&l->session.client, REQUEST_NS);
+    if (lease_take(&l->lease, &l->session.client, l->settings->lock.ptr, TTL_S,
+                   l->settings->holder.ptr, &f) == 0) {
+        lock_timing_begin(&l->timing, TTL_S, sent_ns);
+        tell(l, OUTCOME_SAME, NULL);
+    } else if (f.code == V2_NODE_EXIST) {
+        find_taken(l, SPAN(""));
+        (void)pause_a_moment(l);
+    } else {
+        take_failure(l, &f);
+    }
+    fail_fini(&f);
+}
+
+/* A machine that may write the lock, but not read it, just tries again and again. */
+static void try_to_take(struct locker *l)
+{
+    struct event_reply reply;
+    struct fail f = {0};
+
+    if (get(l, 0, &reply, &f) == 0) {
+        uint64_t index = node_number(reply.node, "modifiedIndex");
+
+        if (node_number(reply.node, "createdIndex") == l->inherited)
+            tell(l, OUTCOME_SAME, NULL);
+        else
+            find_taken(l, node_text(reply.node, "value"));
+        event_reply_fini(&reply);
+        wait_for_change(l, index);
+    } else if (f.code != V2_KEY_NOT_FOUND && f.code != V2_UNAUTHORIZED) {
+        take_failure(l, &f);
+    } else if (l->pauses == 0) {
+        take(l);
+    } else {
+        l->is_in_batch = l->pauses < PAUSES;
+        l->pauses -= pause_a_moment(l);
+    }
+    fail_fini(&f);
+}
+
+/* ---- holding ---- */
+
+/* The lock outlasts an outage of the servers. So renewals go on, also when it may be lost. */
+static void renew(struct locker *l)
+{
+    const int fds[] = {l->orders.wake_fd, l->timer};
+    uint64_t end_ns = l->timing.renewed_ns + l->timing.ttl_ns, sent_ns = 0;
+
+    if (l->has_told_held != (lease_clock_ns() < end_ns))
+        tell(l, l->has_told_held ? OUTCOME_MISSING : OUTCOME_SAME, NULL);
+    set_wakeable(l, false);
+    if (lock_timing_take_renewal(&l->timing, lease_clock_ns()))
+        lease_renew(&l->lease);
+    lease_timer_set(l->timer, num_min(l->timing.next_ns, l->has_told_held ? end_ns : UINT64_MAX));
+    switch (lease_wait(&l->lease, fds, CP_COUNT(fds), &sent_ns)) {
+    case LEASE_RENEWED:
+        lock_timing_renewed(&l->timing, sent_ns);
+        if (!opts_flag(l->session.global, "no-sync"))
+            lease_follow_members(&l->lease);
+        break;
+    case LEASE_FAILED:
+        lock_timing_failed(&l->timing, lease_clock_ns(), lease_has_other(&l->lease));
+        break;
+    case LEASE_REFUSED:
+        fprintf(stderr, "Warning: %s: the lock %s has expired, or was removed\n", l->settings->dest,
+                l->settings->lock.ptr);
+        lease_fini(&l->lease);
+        tell(l, OUTCOME_MISSING, NULL);
+        l->is_in_batch = false;
+        l->pauses = PAUSES;
+        break;
+    case LEASE_NOTHING:
+        break;
+    }
+}
+
+static void give_back(struct locker *l)
+{
+    struct fail f = {0};
+    struct err e;
+
+    set_wakeable(l, false);
+    if (lease_give_back(&l->lease, GIVE_BACK_NS, 0, &f) != 0 && !lease_is_gone(&f)) {
+        fail_explain(&f, &e);
+        fprintf(stderr, "Warning: %s: the lock %s stays for about %d s: %s\n", l->settings->dest,
+                l->settings->lock.ptr, TTL_S, e.text);
+    }
+    fail_fini(&f);
+    lease_fini(&l->lease);
+    l->given_back_ms = clock_mono_ms();
+}
+
+/* ---- the thread ---- */
+
+static void take_order(struct locker *l, struct order *order)
+{
+    struct fail f = {0};
+
+    if (l->lease.client != NULL)
+        give_back(l);
+    l->request = order->request;
+    l->is_stopping = order->mail.kind != 0;
+    l->is_in_batch = false;
+    l->pauses = clock_mono_ms() < l->given_back_ms + (uint64_t)PAUSES * PAUSE_MS ? PAUSES : 0;
+    set_wakeable(l, false);
+    if (l->request != 0 && session_find_members(&l->session, &f) != 0)
+        client_turn(&l->session.client); /* those that it knows may do */
+    fail_fini(&f);
+    mem_free(order);
+}
+
+static void *run(void *arg)
+{
+    struct locker *l = arg;
+
+    while (!l->is_stopping) {
+        if (!mailbox_sleep_begin(&l->orders)) {
+            for (struct mail *mail = mailbox_take(&l->orders), *next; mail != NULL; mail = next) {
+                next = mail->next;
+                take_order(l, CP_CONTAINER_OF(mail, struct order, mail));
+            }
+            continue;
+        }
+        if (l->lease.client != NULL)
+            renew(l);
+        else if (l->request != 0)
+            try_to_take(l);
+        else
+            (void)poll(&(struct pollfd){.fd = l->orders.wake_fd, .events = POLLIN}, 1, -1);
+        mailbox_sleep_end(&l->orders);
+    }
+    return NULL;
+}
+
+/* ---- the caller's side ---- */
+
+static void send_order(struct locker *l, uint64_t request, bool stops)
+{
+    const struct order order = {.mail.kind = stops, .request = request};
+
+    l->asked = request;
+    mailbox_post_chain(&l->orders, mem_dup(&order, sizeof(order)));
+}
+
+/* Other threads read the environment, so the number changes in place. */
+static void set_number(struct locker *l, uint64_t number)
+{
+    snprintf(l->variable.ptr + l->variable.len - NUMBER_BYTES, NUMBER_BYTES, "%" PRIu64, number);
+}
+
+int locker_start(struct locker *l, const struct session *s, const struct pull_settings *settings,
+                 struct mailbox *news, struct err *e)
+{
+    struct span key = buf_as_span(&settings->lock);
+
+    if (key.len == 0)
+        return 0;
+
+    int rc = mailbox_init(&l->orders, SIZE_MAX);
+
+    if (rc != 0)
+        return err_sys(e, -rc, "start");
+    l->settings = settings;
+    l->news = news;
+    l->timer = lease_timer_open();
+    l->inherited = num_max(lease_number_in(fence_text(), key),
+                           lease_number_in(span_of(env_text(LEASE_PULL_VARIABLE)), key));
+    buf_printf(&l->variable, LEASE_PULL_VARIABLE "=%s@%*d", key.ptr, NUMBER_BYTES, 0);
+    set_number(l, 0);
+    CP_ASSERT(putenv(l->variable.ptr) == 0);
+    session_copy(s, &l->session);
+    rc = thread_start(&l->thread, "locker", run, l, e);
+    if (rc != 0)
+        locker_fini(l);
+    return rc;
+}
+
+void locker_follow(struct locker *l, uint64_t request, uint64_t number)
+{
+    if (l->settings == NULL)
+        return;
+    set_number(l, number);
+    if (request != l->asked)
+        send_order(l, request, false);
+}
+
+void locker_stop(struct locker *l)
+{
+    if (l->settings == NULL)
+        return;
+    send_order(l, 0, true);
+    CP_ASSERT(pthread_join(l->thread, NULL) == 0);
+}
+
+void locker_fini(struct locker *l)
+{
+    if (l->settings == NULL)
+        return;
+    CP_ASSERT(unsetenv(LEASE_PULL_VARIABLE) == 0);
+    buf_fini(&l->variable);
+    session_close(&l->session);
+    mailbox_fini(&l->orders);
+    close(l->timer);
+    *l = (struct locker){0};
+}

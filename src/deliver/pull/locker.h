@@ -1,0 +1,45 @@
+/* The thread of pull --lock that takes, renews and gives back the lock. It has connections of its
+ * own, so neither a slow reload nor a large read costs a renewal.
+ *
+ * The lock is a lease, and has no queue. But no waiter starves, because they take it in batches. A
+ * machine that finds the lock taken, or has just had it, lets it lie free for a second before it
+ * tries. Whoever has seen it free for half of that time is in the batch, and from then on tries at
+ * once. So the lock does not lie free again before the whole batch has had it. */
+#pragma once
+
+#include "cli/lease/lease.h"
+#include "cli/lease/lock_timing.h"
+#include "deliver/pull/link.h"
+
+/* A zeroed locker does nothing. */
+struct locker {
+    /* The caller's. */
+    const struct pull_settings *settings;
+    uint64_t asked;      /* the last request */
+    struct buf variable; /* in the environment, for `copse lock` in the commands of pull */
+    pthread_t thread;
+
+    /* The thread's own, once it runs. */
+    struct mailbox orders, *news;
+    struct session session;
+    uint64_t inherited; /* the number of the lock, if a process above this one holds it; or 0 */
+    uint64_t request;   /* 0: the lock is not wanted */
+    bool is_stopping, is_in_batch, has_told_held;
+    unsigned pauses; /* that the lock must still lie free */
+    uint64_t given_back_ms;
+    struct lease lease; /* held if it has a client */
+    struct lock_timing timing;
+    int timer;
+};
+
+/* Does nothing without --lock. Call it while there is no other thread, as it changes the
+ * environment. `news` gets a struct link_news for each EVENT_LOCK; with OUTCOME_BUSY, its `why` is
+ * the value of the lock. */
+int locker_start(struct locker *l, const struct session *s, const struct pull_settings *settings,
+                 struct mailbox *news, struct err *e) CP_MUST_CHECK;
+/* Follows gate_request. `number` is that of the lock while the machine holds it, and else 0. */
+void locker_follow(struct locker *l, uint64_t request, uint64_t number);
+/* Gives the lock back, and ends the thread. */
+void locker_stop(struct locker *l);
+/* Call it once no other thread is left. */
+void locker_fini(struct locker *l);

@@ -1,0 +1,166 @@
+#!/usr/bin/env python3
+"""`copse pull --lock`."""
+import contextlib
+import signal
+import sys
+
+from lib.background import Background
+from lib.harness import run, wait_for
+from system.pull.machine import REPORT, content
+from system.pull.service import LONG, REFUSED, SERVICE, SHORT, Service
+
+LOCK = "--lock", "/locks/web"
+
+
+@contextlib.contextmanager
+def taken(m):
+    with Background(m.ctl_words("lock", "--value", "somebody", LOCK[1], "--", "sleep", "1000")):
+        m.has(LOCK[1], "somebody")
+        yield
+
+
+@contextlib.contextmanager
+def fleet(m, names, *options):
+    """A service is down from its reload until the second run of its health check. The file `events` has the order."""
+    with contextlib.ExitStack() as stack:
+        pulls = {}
+        for name in names:
+            reload = "echo down {0} >>events; cp {0} {0}.loaded; echo >{0}.state".format(name)
+            health = ("! grep -q bad {0}.loaded && case $(cat {0}.state) in up) ;; "
+                      "starting) echo up >{0}.state; echo up {0} >>events;; *) echo starting >{0}.state; false;; esac").format(name)
+            pulls[name] = stack.enter_context(m.watch(*LOCK, "--reload", reload, "--health", health, "--bake", "1100ms",
+                                                      "--report", "/status/" + name, *options, dest=name))
+        wait_for(lambda: all(m.report("/status/" + name).get("state") == "current" for name in names), "they do not start")
+        (m.home / "events").write_text("")
+        yield pulls
+        down = set()
+        for line in (m.home / "events").read_text().splitlines():
+            event, name = line.split()
+            (down.add if event == "down" else down.discard)(name)
+            assert len(down) <= 1, content(m.home / "events")
+
+
+def all_report(m, names, **fields):
+    wait_for(lambda: all(fields.items() <= m.report("/status/" + name).items() for name in names), "not all have %r" % fields)
+
+
+def one_machine_is_down_at_a_time():
+    with Service() as m:
+        m.store("good")
+        with fleet(m, "abc"):
+            all_report(m, "abc", state="current", index=m.store("new"))
+            all_report(m, "abc", refused=m.store("bad"))
+            wait_for(lambda: m.get(LOCK[1]) is None, "the lock stays")
+
+
+def dead_holder_stops_the_change_until_its_pull_is_stopped():
+    with Service() as m:
+        m.store("good")
+        with m.watch(*LOCK, "--health", "test ! -e a.dead", "--reload", "grep -q good a || touch a.dead", *SHORT,
+                     "--report", "/status/a", dest="a") as holder:
+            all_report(m, "a", state="current")
+            m.pull(*SERVICE, *SHORT)
+            index = m.store("new")
+            all_report(m, "a", state="failed", lock={"key": LOCK[1], "use": "held"})
+            with m.watch(*LOCK, *SERVICE, *SHORT, *REPORT) as waiter:
+                waiter.says("waiting for the lock /locks/web, held by /status/a")
+                m.becomes("baking", read=index, lock={"key": LOCK[1], "use": "waiting", "holder": "/status/a"})
+                assert content(m.dest) == b"good"
+                holder.terminate()
+                assert holder.ended() == -signal.SIGTERM and m.get(LOCK[1]) != "/status/a"
+                m.becomes("current", index=index)
+
+
+def no_waiter_starves():
+    with Service() as m:
+        m.store({"web": {"v": "1"}, "pool": {"n": "0"}}, "")
+        with contextlib.ExitStack() as stack:
+            for name in "abcd":
+                stack.enter_context(m.watch(*LOCK, "--live", "pool=/pool", "--format", "json", "--grace", "100ms",
+                                            "--reload", "printf %s >>reloads" % name, dest=name))
+
+            def all_had_three():
+                m.store({"n": str(m.index())}, "/pool")
+                return all(m.loads().count(name) > 3 for name in "abcd")
+            wait_for(all_had_three, "a machine starves")
+
+
+def single_pull_waits_for_its_time_and_checks_first():
+    with Service() as m:
+        m.store("good,")
+        with taken(m):
+            m.pull(*LOCK, *SERVICE, *SHORT)  # it has no files yet
+            m.pull(*LOCK, *SERVICE, *SHORT)
+            m.store("new,")
+            m.fails(6, "check ended with 1", *LOCK, "--check", "grep -q good {}", "--command-timeout", "0")
+            m.fails(75, "the lock was not free within --command-timeout", *LOCK, "--command-timeout", "200ms")
+            (m.home / "sick").touch()
+            m.pull(*LOCK, *SERVICE, "--reload", SERVICE[1] + "; rm sick", *SHORT)
+        m.store("next,")
+        m.pull(*LOCK, *SERVICE, *SHORT)
+        assert m.loads() == "good,new,next," and m.get(LOCK[1]) is None
+
+
+def nothing_waits_for_itself():
+    with Service() as m:
+        m.settle("good,")
+        m.store("one,")
+        inner = " ".join(m.ctl_words("lock", "--wait", "0", "locks//web", "--"))
+        m.pull(*LOCK, "--reload", inner + " sh -c 'echo $COPSE_FENCE >fence; echo $COPSE_PULL_LOCK >variable'",
+               "--health", "test ! -e fence || %s true" % inner, *SHORT)
+        assert content(m.home / "fence").startswith(b"/locks/web@")
+        with taken(m):  # a daemon that the reload has started
+            variable = "COPSE_PULL_LOCK=" + content(m.home / "variable").decode().strip()
+            with Background(["env", variable, *inner.split(), "true"]) as daemon:
+                assert daemon.ended() == 75
+        m.store("two,")
+        m.ctl("lock", LOCK[1], "--", *m.ctl_words("pull", *LOCK, "/web", "dest"))
+        assert content(m.dest) == b"two,"
+
+
+def lock_outlasts_a_restart_of_the_server_and_returns_after_a_removal():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*LOCK, *SERVICE, *LONG, *REPORT) as pull:
+            m.becomes("baking", read=m.store("new,"))
+            number = m.node(LOCK[1])["createdIndex"]
+            m.stop()
+            m.start()
+            assert m.node(LOCK[1])["createdIndex"] == number
+            m.ask("DELETE", "/v2/keys" + LOCK[1])
+            pull.says("the lock /locks/web has expired, or was removed")
+            m.has(LOCK[1], "/status/m")
+
+
+def rights():
+    with Service() as m:
+        m.settle("good,")
+        m.store("bad,")
+        m.enable_accounts(ann=(["/web"], ["/status/m"]), bob=(["/web"], ["/status/m", LOCK[1]]))
+
+        def pull(user, *options):
+            return Background(m.ctl_words("-u", "%s:%spw" % (user, user), "pull", *LOCK, *SERVICE, *SHORT, *REPORT, *options,
+                                          "/web", "dest"), cwd=m.home)
+        with pull("ann") as single:
+            assert single.ended() == 4 and "take the lock /locks/web: " in single.text()
+        with pull("ann", "--watch"):
+            m.becomes("failed", "take the lock /locks/web: ", heartbeat=30, blames_change=False)
+        assert m.loads() == "good,"
+        with pull("bob", "--watch"):
+            m.becomes("failed", REFUSED)
+
+
+def wrong_options():
+    with Service() as m:
+        for *options, message in (("--lock", "/web/lock", "must be outside /web"), ("--lock", "/", "a key of its own"),
+                                  ("--lock", "/status", *REPORT, "a key of its own"), ("--lock", "", "is empty")):
+            m.fails(1, message, *options)
+        assert "needs a file" in m.ctl("pull", "--format", "json", *LOCK, "/web", "-", status=1).stderr
+
+
+TESTS = [one_machine_is_down_at_a_time, dead_holder_stops_the_change_until_its_pull_is_stopped, no_waiter_starves,
+         single_pull_waits_for_its_time_and_checks_first, nothing_waits_for_itself, rights, wrong_options,
+         lock_outlasts_a_restart_of_the_server_and_returns_after_a_removal]
+
+if __name__ == "__main__":
+    sys.exit(run(TESTS, sys.argv[1:], jobs=8))

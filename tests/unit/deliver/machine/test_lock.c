@@ -1,0 +1,296 @@
+/* A machine with --lock. */
+#include "one_machine.h"
+
+static void use_lock(void)
+{
+    h->rules.has_lock = true;
+    restart();
+    pass(MACHINE_BOOT_MS);
+}
+
+/* Another client takes the lock, or gives it back. */
+static void set_taken(bool is_taken)
+{
+    w->lock.holder = NULL;
+    w->lock.end_ms = is_taken ? MACHINE_NEVER : 0;
+}
+
+static bool holds(void)
+{
+    return w->lock.holder == h && w->now_ms < w->lock.end_ms;
+}
+
+static bool waits(void)
+{
+    return h->parsed.lock.use == REPORT_LOCK_WAITING;
+}
+
+START_TEST(waiter_is_behind_and_delivers_what_is_newest)
+{
+    use_lock();
+    set_taken(true);
+    push(FLAW_NONE);
+    UNTIL(waits());
+    push(FLAW_NONE);
+    pass(LIMIT_MS);
+    ck_assert(h->parsed.state == REPORT_BEHIND && h->parsed.read == w->index);
+    set_taken(false);
+    UNTIL(holds());
+    TAKES(UNTIL(!holds()), BAKE_MS, BAKE_MS + S);
+    UNTIL(is_current());
+    LOADED("1 3");
+}
+END_TEST
+
+START_TEST(files_that_stay_need_no_lock)
+{
+    h->rules.checks_in_place = false;
+    use_lock();
+    set_taken(true);
+    push(FLAW_CHECK);
+    UNTIL(h->parsed.state == REPORT_FAILED);
+    ck_assert(h->parsed.blames_change && h->machine.gate.request == 0);
+    push(FLAW_NONE);
+    UNTIL(h->parsed.state == REPORT_BEHIND);
+    world_write(w, 1);
+    UNTIL(is_current());
+    ck_assert(!waits() && h->lock_request == 0);
+}
+END_TEST
+
+START_TEST(check_in_place_is_repeated_under_the_lock)
+{
+    use_lock();
+    push(FLAW_CHECK);
+    UNTIL(h->parsed.state == REPORT_FAILED);
+    ck_assert(!holds());
+    w->changes[2].flaw = FLAW_NONE;
+    UNTIL(is_current());
+}
+END_TEST
+
+START_TEST(holder_keeps_the_lock_until_the_refusal_and_a_pass)
+{
+    start_slowly(8 * S);
+    use_lock();
+    push(FLAW_HEALTH);
+    UNTIL(holds());
+    UNTIL(!holds());
+    LOADED("1 2 1 2 1");
+    ck_assert(host_is_healthy(w, h));
+}
+END_TEST
+
+START_TEST(holder_that_stays_down_keeps_the_lock_and_takes_the_fix)
+{
+    h->rules.has_health = _i == 0;
+    use_lock();
+    push(_i == 0 ? FLAW_HEALTH : FLAW_RELOAD);
+    UNTIL(h->files.text == 2);
+    h->service.needs_text = 3;
+    for (int i = 0; i < 200; i++) {
+        pass(S);
+        ck_assert(holds());
+    }
+    push(FLAW_NONE);
+    TAKES(UNTIL(has(3)), 0, S);
+    UNTIL(!holds());
+}
+END_TEST
+
+START_TEST(live_data_need_one_pass_or_the_grace)
+{
+    start_slowly(8 * S);
+    h->rules.has_health = _i == 0;
+    h->rules.grace_ms = _i == 0 ? 0 : 8 * S;
+    use_lock();
+    change_live();
+    UNTIL(holds());
+    TAKES(UNTIL(!holds()), 8 * S - TICK_MS, 9 * S);
+}
+END_TEST
+
+/* The changes are live data, or versions. */
+START_TEST(stream_of_changes_does_not_keep_the_lock)
+{
+    h->service.start_ms = _i == 0 ? 8 * S : 0;
+    h->rules.grace_ms = h->service.start_ms;
+    use_lock();
+    push(FLAW_NONE);
+    UNTIL(has(2));
+
+    uint64_t request = h->lock_request;
+
+    for (int i = 0; i < 15 && h->lock_request == request; i++) {
+        if (_i == 0)
+            change_live();
+        else
+            push(FLAW_NONE);
+        pass(S);
+    }
+    ck_assert(h->lock_request != request && h->way_back.version > 1);
+}
+END_TEST
+
+START_TEST(machine_that_serves_nobody_does_without)
+{
+    use_lock();
+    set_taken(_i > 0);
+    if (_i == 2) {
+        push(FLAW_NONE);
+        UNTIL(waits());
+    }
+    h->service.sick_until_ms = MACHINE_NEVER;
+    if (_i < 2)
+        push(FLAW_NONE);
+    TAKES(UNTIL(has(2)), 2 * S, 4 * S);
+    for (int i = 0; i < 1000; i++) {
+        world_tick(w);
+        ck_assert(h->lock_request == 0);
+    }
+}
+END_TEST
+
+START_TEST(old_failures_and_a_start_are_no_reason_to_do_without)
+{
+    use_lock();
+    set_taken(true);
+    h->service.sick_until_ms = MACHINE_NEVER;
+    UNTIL(h->machine.judge.row.failures > 6);
+    h->service.sick_until_ms = 0;
+    h->service.blips = 2;
+    push(FLAW_NONE);
+    pass(100 * S);
+    restart();
+    pass(100 * S);
+    LOADED("1");
+}
+END_TEST
+
+START_TEST(first_files_need_no_lock)
+{
+    start_without_files();
+    h->rules.has_lock = true;
+    h->rules.has_health = false;
+    set_taken(true);
+    push(FLAW_NONE);
+    UNTIL(is_current());
+    h->files = (struct files){0};
+    UNTIL(waits());
+}
+END_TEST
+
+START_TEST(waiter_is_ready_for_systemd)
+{
+    h->rules.has_health = false;
+    use_lock();
+    set_taken(true);
+    host_reboot(w, h, 0);
+    push(FLAW_NONE);
+    TAKES(UNTIL(!h->is_booting), 0, MACHINE_READY_WAIT_MS + S);
+    LOADED("1");
+}
+END_TEST
+
+START_TEST(holder_that_loses_the_lock_goes_back_and_then_waits)
+{
+    use_lock();
+    push(FLAW_NONE);
+    UNTIL(has(2));
+    set_taken(true);
+    pass(BAKE_MS - S / 2);
+    h->service.blips = 1;
+    pass(100 * S);
+    LOADED("1 2 1");
+    ck_assert(waits());
+    set_taken(false);
+    UNTIL(is_current());
+}
+END_TEST
+
+/* The trial ends; pull is stopped; the servers are lost; or the last two while it waits. */
+START_TEST(canary_needs_the_lock_to_go_back_unless_it_gives_up)
+{
+    use_lock();
+    set_taken(true);
+    begin_trial(FLAW_NONE);
+    UNTIL(waits());
+    ck_assert(h->parsed.trial.id == 0);
+    set_taken(false);
+    UNTIL(has_step(REPORT_STEP_PASSED));
+    ck_assert(!holds());
+    set_taken(true);
+    if (_i == 0 || _i > 2) {
+        w->trial.end_ms = 0;
+        pass(100 * S);
+        ck_assert(has(2) && waits());
+    }
+    if (_i == 0)
+        set_taken(false);
+    else if (_i % 2 == 1)
+        host_signal(w, h, true);
+    else
+        w->down_until_ms = MACHINE_NEVER;
+    TAKES(UNTIL(has(1)), 0, MACHINE_TRIAL_CONTACT_MS + S);
+}
+END_TEST
+
+START_TEST(without_the_right_it_fails_and_declines)
+{
+    use_lock();
+    h->may_not_lock = true;
+    begin_trial(FLAW_NONE);
+    UNTIL(has_step(REPORT_STEP_UNHEALTHY));
+    w->trial.end_ms = 0;
+    push(FLAW_NONE);
+    UNTIL(h->parsed.state == REPORT_FAILED);
+    for (int i = 0; i < 1000; i++) {
+        world_tick(w);
+        ck_assert(h->parsed.state == REPORT_FAILED && !h->parsed.blames_change);
+    }
+    h->may_not_lock = false;
+    UNTIL(is_current());
+    LOADED("1 3");
+}
+END_TEST
+
+START_TEST(single_pull_waits_for_its_time)
+{
+    h->rules.watches = false;
+    h->rules.has_lock = true;
+    h->rules.lock_wait_ms = 60 * S;
+    set_taken(true);
+    push(FLAW_NONE);
+    restart();
+    TAKES(UNTIL(h->machine.action == ACTION_END), 60 * S - TICK_MS, 61 * S);
+    ck_assert_int_eq(machine_problem(&h->machine).status, EXIT_LOCK_BUSY);
+    set_taken(false);
+    restart();
+    UNTIL(has(2));
+    h->service.sick_until_ms = MACHINE_NEVER;
+    UNTIL(h->machine.action == ACTION_END);
+    ck_assert(!holds());
+}
+END_TEST
+
+TCase *lock_cases(void)
+{
+    TCase *tcase = one_machine_cases("lock");
+
+    tcase_add_test(tcase, waiter_is_behind_and_delivers_what_is_newest);
+    tcase_add_test(tcase, files_that_stay_need_no_lock);
+    tcase_add_test(tcase, check_in_place_is_repeated_under_the_lock);
+    tcase_add_test(tcase, holder_keeps_the_lock_until_the_refusal_and_a_pass);
+    tcase_add_loop_test(tcase, holder_that_stays_down_keeps_the_lock_and_takes_the_fix, 0, 2);
+    tcase_add_loop_test(tcase, live_data_need_one_pass_or_the_grace, 0, 2);
+    tcase_add_loop_test(tcase, stream_of_changes_does_not_keep_the_lock, 0, 2);
+    tcase_add_loop_test(tcase, machine_that_serves_nobody_does_without, 0, 3);
+    tcase_add_test(tcase, old_failures_and_a_start_are_no_reason_to_do_without);
+    tcase_add_test(tcase, first_files_need_no_lock);
+    tcase_add_test(tcase, waiter_is_ready_for_systemd);
+    tcase_add_test(tcase, holder_that_loses_the_lock_goes_back_and_then_waits);
+    tcase_add_loop_test(tcase, canary_needs_the_lock_to_go_back_unless_it_gives_up, 0, 5);
+    tcase_add_test(tcase, without_the_right_it_fails_and_declines);
+    tcase_add_test(tcase, single_pull_waits_for_its_time);
+    return tcase;
+}
