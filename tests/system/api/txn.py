@@ -223,6 +223,9 @@ def pages_of_others():
         for site, status in (("same-origin", 200), ("same-site", 403), ("cross-site", 403)):  # a proxy has changed Host
             assert server.ask("POST", "/v2/txn", "{}", {"Origin": "https://site", "Sec-Fetch-Site": site}).status == status
         assert server.ask("GET", "/v2/leases", None, {"Origin": "http://evil"})[0] == 200
+        for site, status in (("cross-site", 403), ("same-site", 403), ("none", 200)):  # an image has no Origin; none: it was typed
+            assert server.ask("GET", "/new", None, {"Sec-Fetch-Site": site}).status == status
+        assert server.ask("GET", "/v2/keys/", None, {"Sec-Fetch-Site": "cross-site"}).status == 200
         assert server.ask("POST", "/v2/keys/web", "value=1")[0] == 201  # no browser
         # A browser has asked before a PUT. This is the page behind a proxy without TLS that has changed Host.
         assert server.ask("PUT", "/v2/keys/k?value=1", None, {"Origin": "http://site"})[0] == 201
