@@ -37,6 +37,10 @@ def find_program():
     return next(filter(None, map(shutil.which, PROGRAMS)), None)
 
 
+class Navigated(AssertionError):
+    """The tab went to another document during a command."""
+
+
 class Browser:
     """One process with a profile of its own. What its pages do is kept for the test to judge: see Page."""
 
@@ -98,6 +102,8 @@ class Browser:
             assert time.monotonic() < end, "the browser does not answer " + method
             self.read(1)
         answer = self.answers.pop(self.sent)
+        if "navigated" in answer.get("error", {}).get("message", ""):
+            raise Navigated(method)
         assert "error" not in answer, (method, answer)
         return answer["result"]
 
@@ -157,7 +163,10 @@ class Page:
         """Until the expression is true; gives its value."""
         begin = time.monotonic()
         while True:
-            value = self.run(script)
+            try:
+                value = self.run(script)
+            except Navigated:
+                value = None
             if value:
                 return value
             waited = time.monotonic() - begin

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """What a browser does at the server's address, and on a page of another site. The server under the name localhost is that site."""
+import contextlib
 import json
 import sys
 
+from browser import Navigated
 from tab import Tab, main
 
 from lib.member import Member
@@ -32,7 +34,8 @@ def a_form_writes_only_where_it_may():
         for site, text in ("localhost", "allow it with --cors"), ("127.0.0.1", '"action":"create"'):
             assert server.ask("GET", "/v2/keys/web")[0] == 404
             visit(page, "http://%s:%d/version" % (site, server.port))
-            page.run(POST % json.dumps(server.url + "/v2/keys/web"))
+            with contextlib.suppress(Navigated):
+                page.run(POST % json.dumps(server.url + "/v2/keys/web"))
             page.wait_text(text)
         page.addresses.clear()
 
