@@ -32,12 +32,12 @@ static uint64_t now_s(void)
     return (uint64_t)(clock_wall_ns(&clock_system) / NS_PER_S);
 }
 
-/* When it became gone or unhealthy, as Unix time; 0 in other states. */
+/* When it became gone, or its health check began to fail, as Unix time; 0 in other states. */
 static uint64_t since_s(const struct rollout_machine *machine)
 {
     if (machine->state == REPORT_GONE)
         return num_excess(now_s(), machine->age_s);
-    return machine->state == REPORT_UNHEALTHY
+    return machine->state == REPORT_UNHEALTHY || machine->state == REPORT_FAILED
                ? num_min(machine->report.unhealthy.since_s, TIME_MAX_S)
                : 0;
 }
@@ -97,7 +97,8 @@ static void add_json(struct buf *out, const struct rollout_machine *machine)
 static void add_line(struct buf *out, const struct rollout_states *r,
                      const struct rollout_machine *machine)
 {
-    time_t since = (time_t)since_s(machine);
+    /* Scripts look for "failed: ". */
+    time_t since = machine->state != REPORT_FAILED ? (time_t)since_s(machine) : 0;
     struct tm local;
     char text[32];
 

@@ -92,6 +92,8 @@ def test_unhealthy_is_shown_and_ends_no_wait():
         assert json.loads(site.ctl("-o", "json", "rollout", "/status/m", status=5).stdout) == {
             "name": "m", "index": good["index"], "state": "unhealthy", "error": "health ended with 7", "since": "1970-01-02T00:00:00Z",
             "unhealthy": "health ended with 7"}
+        store(site, "n", dict(sick, state="failed"), 0)
+        assert json.loads(site.ctl("-o", "json", "rollout", "/status/n", status=5).stdout)["since"] == "1970-01-02T00:00:00Z"
         store(site, "n", dict(sick, unhealthy={"reason": "x", "since": 2**63 - 1}), 0)
         site.ctl("-o", "json", "rollout", status=5)
         with waiting_rollout(site, "--fail-fast", "/status/m") as waiting:
