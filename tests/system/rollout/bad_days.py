@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """bad_days.py [TEST...] - push --canary and rollout with real machines that are down, stuck, or have refused a change."""
 import json
+import resource
+import signal
 import sys
 
 from lib.harness import PATIENCE_S, run, wait_for
@@ -98,6 +100,18 @@ def test_canary_that_cannot_go_back_is_failed():
         assert "reload ended with 1" in site.shows("a", "failed")
         site.file("a", "stuck").unlink()
         site.settles()
+
+
+def test_machine_that_cannot_write_declines_and_blames_no_change():
+    with Member() as m, Site(m) as site:
+        for name in "ab":
+            site.start(name, "--format", "env", *HEALTH, preexec_fn=lambda: signal.signal(signal.SIGXFSZ, signal.SIG_IGN))
+        site.settles()
+        resource.prlimit(site.pulls["a"].pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
+        done = site.ctl("-o", "json", *site.push_words("81", *ONE))
+        assert "a cannot try the change" in done.stderr and "b passed" in done.stderr, done.stderr
+        site.shows("a", "failed")
+        site.ctl("rollout", "--change", str(json.loads(done.stdout)["change"]), status=5)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ from lib.member import Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
 from lib.ports import free_port
 from lib.proxy import Proxy as Link
-from system.rollout.machines import HEALTH, OUTPUT_HINT, RELOAD, RENDER, Site, on_a_terminal, pull_once, store
+from system.rollout.machines import HEALTH, OUTPUT_HINT, RELOAD, RENDER, TEMPLATED, Site, on_a_terminal, pull_once, store
 
 ONE = "--canary", "1"
 TWO = "--canary", "2"
@@ -114,6 +114,16 @@ def test_directory_for_each_host_gets_waves():
         site.start_all("a/app", "b/app", "c/app")
         assert site.push("bad", *ONE, status=6)[:2] == ["trying on a/app", "a/app failed: health ended with 1"]
         assert site.loaded("b/app") == site.loaded("c/app") == ["80"]
+
+
+def test_each_service_of_a_directory_gets_a_canary():
+    with Member() as m, Site(m) as site:
+        for name, health in ("a-cache", "true"), ("b-app", HEALTH[1]), ("c-app", HEALTH[1]):
+            m.put("/templates/" + name[2:])
+            site.start(name, *HEALTH, "--health", health, *TEMPLATED, "/templates/" + name[2:])
+        site.settles()
+        assert site.push("bad", *ONE, status=6)[:4] == ["trying on a-cache", "a-cache passed", "trying on b-app", "b-app failed: health ended with 1"]
+        assert site.loaded("c-app") == ["80"]
 
 
 def test_file_that_no_machine_reads_is_named():

@@ -14,11 +14,13 @@ from lib.harness import PATIENCE_S, wait_for
 from lib.member import PATIENT, environment
 
 TTL_S = 10 * 365 * 86400
+LOCK = "/locks/app"
 # A reload notes the content, and waits while there is a file `hold`. Content with "bad" and a file `sick` are unhealthy.
 RELOAD = "--reload", "cat dest >>loaded; while test -e hold; do sleep 0.1; done", "--command-timeout", "0"
 HEALTH = "--health", "test ! -e sick && ! grep -qs bad dest", "--bake", "100ms"
 RENDER = "--render", "sed -n 's/.*\"port\": *\"\\([a-z0-9]*\\)\".*/\\1/p'"
 CRC_TABLE = [functools.reduce(lambda crc, _: crc >> 1 ^ (0x82f63b78 if crc & 1 else 0), range(8), byte) for byte in range(256)]
+TEMPLATED = "--render", "tr -dc a-z0-9 | sed s/port//; echo", "--template"  # any template, and the file is the port
 OUTPUT_HINT = "The output of a failed command is in the log of pull on that machine. With pull --report-output, its last line is shown here.\n"
 
 
@@ -44,11 +46,11 @@ class Site(contextlib.ExitStack):
         (self.dir / machine).mkdir(parents=True, exist_ok=True)
         return self.dir / machine / name
 
-    def start(self, name, *options, key="/web", **how):
+    def start(self, name, *options, key="/web", preexec_fn=None, **how):
         """Starts the pull of a machine, and does not wait. Without OPTIONS it has a health check, and its file is the port."""
         words = self.words("pull", "--watch", "--interval", "0", "--report", "/status/" + name, *RELOAD,
                            *(options or RENDER + HEALTH), key, "dest", **how)
-        self.pulls[name] = self.enter_context(Background(words, cwd=self.file(name, "dest").parent))
+        self.pulls[name] = self.enter_context(Background(words, cwd=self.file(name, "dest").parent, preexec_fn=preexec_fn))
         return self.pulls[name]
 
     def start_all(self, *names):
@@ -134,6 +136,16 @@ def waiting_rollout(site, *words):
     with Background(site.words("--debug", "rollout", "--wait", "1h", *words)) as waiting:
         waiting.says("/v2/watch")
         yield waiting
+
+
+@contextlib.contextmanager
+def hold_lock(site):
+    """A `copse lock` with the value "backup" holds LOCK."""
+    with Background(site.words("lock", "--ttl", "180", "--value", "backup", LOCK, "--", "sleep", "1000")) as lock:
+        wait_for(lambda: site.server.get(LOCK) == "backup", "the lock is not taken")
+        yield
+        lock.terminate()
+        lock.ended()
 
 
 def on_a_terminal(words, **how):

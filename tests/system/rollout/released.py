@@ -6,12 +6,12 @@ from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member
 from lib.released_program import released_program
-from system.rollout.machines import HEALTH, RENDER, Site
+from system.rollout.machines import HEALTH, LOCK, RENDER, TEMPLATED, Site, hold_lock
 
-RELEASED = "ee633a2", "6890be6"  # without trials, and with them
+RELEASED = "ee633a2", "6890be6", "ab427a2"  # without trials, with them, and without locks
 
 
-def old_clients_beside_new_ones(old, _):
+def old_clients_beside_new_ones(old, *_):
     def old_rollout(*options, status=0):
         return site.ctl("rollout", *options, "/status", program=old, status=status).stdout.splitlines()
     with Member() as m, Site(m) as site:
@@ -26,7 +26,7 @@ def old_clients_beside_new_ones(old, _):
         assert " failed: " in old_rollout(status=5)[1]
 
 
-def new_clients_with_an_old_server(old, _):
+def new_clients_with_an_old_server(old, *_):
     with Member(program=old) as m, Site(m) as site:
         site.start("a", *RENDER, *HEALTH, "--heartbeat", "200ms")
         site.shows("a", "current")
@@ -42,7 +42,7 @@ def new_clients_with_an_old_server(old, _):
         assert site.loaded("a") == ["80", "81"]
 
 
-def old_member_of_a_cluster_is_named(old, _):
+def old_member_of_a_cluster_is_named(old, *_):
     with Cluster(2, "--election-timeout", "1000") as cluster:
         new, other = cluster.all
         other.program = old
@@ -54,7 +54,7 @@ def old_member_of_a_cluster_is_named(old, _):
                 assert other.name in line and "too old" in line and "nothing was written" in line, line
 
 
-def new_push_and_rollout_with_a_mixed_fleet(_, old):
+def new_push_and_rollout_with_a_mixed_fleet(_, old, _later):
     with Member() as m, Site(m) as site:
         site.start("a", program=old)
         site.start_all("b")
@@ -70,7 +70,7 @@ def new_push_and_rollout_with_a_mixed_fleet(_, old):
             site.ctl("rollout", "--change", str(change), "--wait", str(PATIENCE_S), "/status/" + name, status=6)
 
 
-def old_push_and_rollout_with_a_mixed_fleet(_, old):
+def old_push_and_rollout_with_a_mixed_fleet(_, old, _later):
     def old_push(port, *options, status=0):
         return site.ctl(*site.push_words(port, *options), program=old, status=status).stdout.splitlines()
 
@@ -96,10 +96,32 @@ def old_push_and_rollout_with_a_mixed_fleet(_, old):
         assert " failed: " in old_rollout("--wait", "1h", "/status/a", status=5)[0]
 
 
+def pull_without_locks_beside_one_that_has_them(*released):
+    with Member() as m, Site(m) as site:
+        m.put("/template")
+        site.start("a", *HEALTH, *TEMPLATED, "/template", program=released[2])
+        site.start("b", *HEALTH, *TEMPLATED, "/template", "--lock", LOCK)
+        site.settles()
+        assert site.push("bad", "--canary", "1", status=6)[0] == "trying on a" and site.loaded("b") == ["80"]
+        site.settles()
+        assert site.push("81", "--canary", "1")[:4] == ["trying on a", "a passed", "trying on b", "b passed"]
+        site.settles()
+        with hold_lock(site):
+            change = str(m.put("/web/port", "82"))
+            wait_for(lambda: "which backup holds" in site.shows("b", "behind"), "the holder is not named")
+            assert " baking" in site.ctl("rollout", "--change", change, "/status/b", program=released[2], status=5).stdout
+        for program in released[2], None:
+            site.ctl("rollout", "--change", change, "--wait", str(PATIENCE_S), program=program)
+        assert "b passed" in site.ctl(*site.push_words("83", "--canary-on", "b"), program=released[2]).stdout
+        site.settles()
+        site.ctl("rollout", "--change", str(m.put("/web/port", "bad")), "--wait", str(PATIENCE_S), "/status/a", status=6)
+
+
 if __name__ == "__main__":
     released = [released_program(commit) for commit in RELEASED]
     if None in released:
-        print("skipped: git does not have the commits %s and %s" % RELEASED)
+        print("skipped: git does not have the commits %s, %s and %s" % RELEASED)
         sys.exit(77)
     sys.exit(run([old_clients_beside_new_ones, new_clients_with_an_old_server, old_member_of_a_cluster_is_named,
-                  new_push_and_rollout_with_a_mixed_fleet, old_push_and_rollout_with_a_mixed_fleet], sys.argv[1:], jobs=5, args=released))
+                  new_push_and_rollout_with_a_mixed_fleet, old_push_and_rollout_with_a_mixed_fleet,
+                  pull_without_locks_beside_one_that_has_them], sys.argv[1:], jobs=6, args=released))
