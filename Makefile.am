@@ -2,7 +2,7 @@ ACLOCAL_AMFLAGS = -I m4
 # The same for every source, so that tests share the objects that they have in common. tools/layers says which file may
 # include what.
 AM_CPPFLAGS = -I$(top_srcdir)/src -I$(top_srcdir)/tests/lib -include config.h $(DEPENDENCY_CPPFLAGS) $(HARD_CPPFLAGS) \
-	$(MHD_CFLAGS) $(URING_CFLAGS) $(RAFT_CFLAGS) $(JANSSON_CFLAGS) $(CURL_CFLAGS) $(GNUTLS_CFLAGS) $(CRYPT_CFLAGS) $(YAML_CFLAGS) \
+	$(MHD_CFLAGS) $(RAFT_CFLAGS) $(JANSSON_CFLAGS) $(CURL_CFLAGS) $(GNUTLS_CFLAGS) $(CRYPT_CFLAGS) $(YAML_CFLAGS) \
 	$(CHECK_CFLAGS)
 AM_CFLAGS = -std=gnu11 -pthread $(WARN_CFLAGS) $(HARD_CFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
 AM_LDFLAGS = -pthread $(HARD_LDFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
@@ -89,7 +89,7 @@ AM_TESTS_ENVIRONMENT = \
 	COPSE='$(abs_top_builddir)/src/copse$(EXEEXT)'; export COPSE; \
 	PYTHONPATH='$(abs_top_srcdir)/tests' PYTHONDONTWRITEBYTECODE=1; export PYTHONPATH PYTHONDONTWRITEBYTECODE; \
 	COPSE_SANITIZE='@enable_sanitize@'; export COPSE_SANITIZE; \
-	COPSE_SUITE='$(SUITE)'; export COPSE_SUITE; \
+	TESTS_SUITE='$(SUITE)'; export TESTS_SUITE; \
 	CK_DEFAULT_TIMEOUT=60; export CK_DEFAULT_TIMEOUT; \
 	CK_TIMEOUT_MULTIPLIER=10; export CK_TIMEOUT_MULTIPLIER;
 if SANITIZE
@@ -134,7 +134,7 @@ AM_TEST_LOG_DRIVER_FLAGS = $(AM_LOG_DRIVER_FLAGS)
 one: src/copse$(EXEEXT)
 	@test -n '$(TEST)' || { echo "usage: make one TEST=tests/system/api/txn.py [CASES='NAME...']" >&2; exit 2; }
 	@test -z '$(filter $(TEST),$(check_PROGRAMS))' || $(MAKE) $(AM_MAKEFLAGS) '$(TEST)'
-	@$(AM_TESTS_ENVIRONMENT) COPSE_SUITE=all; '$(abs_top_srcdir)/tests/run-one' '$(TEST)' $(CASES)
+	@$(AM_TESTS_ENVIRONMENT) TESTS_SUITE=all; '$(abs_top_srcdir)/tests/run-one' '$(TEST)' $(CASES)
 
 dist-hook:
 	@rm -f '$(distdir)/.commit' && $(srcdir)/tools/print-commit >'$(distdir)/.commit'

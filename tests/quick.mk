@@ -19,6 +19,7 @@ quick_scripts = \
 		connections/outages.py \
 		$(addprefix ctl/,access.py completion.py history.py links lock.py options.py replay.py resume.py status.py writes.py) \
 		destination/files.py \
+		durable/order.py \
 		history/undo.py \
 		$(addprefix init/,backup.py cluster.py) \
 		$(addprefix pull/,healing.py once.py watch.py) \

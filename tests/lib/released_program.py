@@ -18,7 +18,6 @@ cd "$1"
 page=src/api/ui/page
 [ -d $page ] || page=src/ui
 libraries='libmicrohttpd raft jansson libcurl gnutls yaml-0.1 libxcrypt'
-! pkg-config liburing || libraries="$libraries liburing"
 sed '/define PACKAGE_VERSION/s/".*"/"0.1.0"/' "$2/config.h" >config.h
 ${CC:-cc} -std=gnu11 -pthread -O0 -w -include config.h -I. -Isrc -DUI_DIR="\\"$page/\\"" $(pkg-config --cflags $libraries) \\
     unit*.c -o new $(pkg-config --libs $libraries) -lm
@@ -59,7 +58,7 @@ def run(script, *words):
 
 def released_program(commit):
     """Its path; None where git does not have the commit. Built once for each build directory."""
-    if os.environ.get("COPSE_SUITE") == "quick":
+    if os.environ.get("TESTS_SUITE") == "quick":
         raise Skipped("the quick tests build no old commit")
     top, build = (os.path.abspath(os.environ[name]) for name in ("TOP_SRCDIR", "TOP_BUILDDIR"))
     here = os.path.join(build, "tests", "released", commit)
