@@ -99,6 +99,29 @@ def empty_members_do_not_outvote_the_data():
         assert len({founding_id(m) for m in c.all}) == 1
 
 
+def a_member_that_joins_gets_the_same_id():
+    """With data of an older version, from a backup, and after a restore. One that starts from a snapshot cannot hand out the
+    first entries, from which the new member would derive another id."""
+    for source in "log", "snapshot", "backup", "restore":
+        with Cluster(1, "--snapshot-count", "10" if source == "snapshot" else "1000") as c:
+            m, = c.all
+            c.start()
+            wait_for(lambda: m.insist("/old", "x" * 1000) or source != "snapshot" or "snapshot.taken" in m.log(), "no snapshot")
+            founding_id(m)
+            assert m.stop() == 0
+            os.remove(founding_file(m))
+            old, m.data = m.data, m.data + ("-copy" if source in ("backup", "restore") else "")
+            if source == "backup":
+                assert copse("backup", "--data-dir", old, "--backup-dir", m.data)[0] == 0
+                m.start("--force-new-cluster")
+                assert m.stop() == 0
+            if source == "restore":
+                assert copse("restore", old, "--data-dir", m.data, "--name", m.name, "--initial-advertise-peer-urls", m.peer)[0] == 0
+            c.start()
+            c.add(m, c.more())
+            assert founding_id(c.all[1]) == founding_id(m), source
+
+
 def the_id_of_removed_data_is_forgotten():
     with Cluster(1) as c:
         m, = c.all
@@ -113,4 +136,5 @@ def the_id_of_removed_data_is_forgotten():
 
 if __name__ == "__main__":
     sys.exit(run([a_cluster_from_an_older_version_gets_an_id, a_member_of_the_first_founding_is_refused,
-                  empty_members_do_not_outvote_the_data, the_id_of_removed_data_is_forgotten], sys.argv[1:], jobs=2))
+                  empty_members_do_not_outvote_the_data, a_member_that_joins_gets_the_same_id, the_id_of_removed_data_is_forgotten],
+                 sys.argv[1:], jobs=2))
