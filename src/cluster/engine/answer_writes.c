@@ -20,8 +20,8 @@ uint64_t env_write_timeout_ns(const struct engine_env *env)
 
 struct proposal *writes_committed(struct writes *w, const struct command *c)
 {
-    if (c->kind == COMMAND_EXPIRE)
-        w->expiring = false;
+    if (c->kind == COMMAND_EXPIRE && w->expiring > 0)
+        w->expiring--;
     return c->origin == w->env->self ? pending_writes_take(&w->waiting, c->request) : NULL;
 }
 

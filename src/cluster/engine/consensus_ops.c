@@ -79,7 +79,7 @@ static void role(void *ctx, enum consensus_role role, uint64_t term, uint64_t le
     if (leads)
         peer_stats_forget_followers(&e->peer_messages.stats);
     else
-        e->writes.expiring = false; /* the next leader proposes what is due */
+        e->writes.expiring = 0; /* the next leader proposes what is due */
 }
 
 static void send_message(void *ctx, struct peer_message *m)

@@ -4,7 +4,8 @@
 #include "cluster/engine/writes.h"
 #include "cluster/state/state_machine.h"
 
-#define EXPIRE_MAX 500 /* nodes one command may remove: 2 to 3 ms of the engine */
+#define EXPIRE_MAX   500 /* nodes one command may remove: 2 to 3 ms of the engine */
+#define COMMANDS_MAX 8 /* under way at once */
 
 /* The lease clock only counts the time between two commands of one term. So while there are leases,
  * an idle leader writes a command when its term begins, and again at intervals. The end of a term
@@ -39,7 +40,7 @@ uint64_t expiry_deadline_ns(const struct engine_env *env, const struct state_mac
                             const struct writes *writes)
 {
     int64_t expiry = earlier(state_machine_next_expiry(state), past_rules_next_trim(state->store));
-    if (writes->expiring || expiry == STORE_NEVER ||
+    if (writes->expiring > 0 || expiry == STORE_NEVER ||
         consensus_role(env->consensus) != CONSENSUS_LEADER)
         return UINT64_MAX;
     expiry = earlier(expiry, next_tick(env, state, writes));
@@ -51,12 +52,49 @@ uint64_t expiry_deadline_ns(const struct engine_env *env, const struct state_mac
     return due > retry ? due : retry;
 }
 
+/* Returns the first time from FROM_NS to TO_NS at which N keys are due. */
+static int64_t when_due(const struct store *store, uint32_t n, int64_t from_ns, int64_t to_ns)
+{
+    while (from_ns < to_ns) {
+        int64_t middle_ns = from_ns + (to_ns - from_ns) / 2;
+        if (store_count_due(store, middle_ns, n) == n)
+            to_ns = middle_ns;
+        else
+            from_ns = middle_ns + 1;
+    }
+    return to_ns;
+}
+
+/* A command removes the keys that are due at its stamp, and only then the leases. Older members
+ * apply it too, so that order is fixed. When a stall has left many keys and a lease due, the
+ * commands therefore get the stamps that they would have had without the stall. The first one ends
+ * the leases that were due before any key. Each later one gets half its room in keys. */
+static void catch_up_in_order(const struct state_machine *state, struct writes *writes,
+                              int64_t now_ns)
+{
+    struct command c = {.kind = COMMAND_EXPIRE, .expire_max = EXPIRE_MAX};
+    int64_t last_ns = state->clocks.last_stamp_ns;
+    for (unsigned i = COMMANDS_MAX; i-- > 0;) {
+        c.stamp_ns = i > 0 ? when_due(state->store, i * EXPIRE_MAX / 2, last_ns, now_ns)
+                           : when_due(state->store, 1, last_ns, now_ns) - 1;
+        writes_add_backdated(writes, command_encode(&c));
+    }
+    writes->expiring = COMMANDS_MAX;
+}
+
 void expiry_turn(const struct engine_env *env, const struct state_machine *state,
                  struct writes *writes)
 {
     if (expiry_deadline_ns(env, state, writes) > env->now_ns)
         return;
-    struct command c = {.kind = COMMAND_EXPIRE, .expire_max = EXPIRE_MAX};
-    writes_add_own(writes, command_encode(&c));
-    writes->expiring = true;
+    int64_t now_ns = cluster_time_now(env->time);
+    uint32_t due = store_count_due(state->store, now_ns, (COMMANDS_MAX - 1) * EXPIRE_MAX);
+    if (due >= EXPIRE_MAX && state_machine_next_lease_end(state) <= now_ns &&
+        state->clocks.last_term == consensus_term(env->consensus)) {
+        catch_up_in_order(state, writes, now_ns);
+        return;
+    }
+    const struct command c = {.kind = COMMAND_EXPIRE, .expire_max = EXPIRE_MAX};
+    for (; writes->expiring <= due / EXPIRE_MAX; writes->expiring++)
+        writes_add_own(writes, command_encode(&c));
 }

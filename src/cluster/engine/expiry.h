@@ -1,6 +1,6 @@
-/* expiry: the leader has the keys removed whose time is up: one command a time, which removes what
- * is due at its stamp. The same command trims kept history by age, and keeps the lease clock
- * running while nobody writes. Engine thread only. */
+/* expiry: the leader has the keys removed whose time is up: a command removes what is due at its
+ * stamp, up to a limit, and several go at once if that is much. The same command trims kept history
+ * by age, and keeps the lease clock running while nobody writes. Engine thread only. */
 #pragma once
 
 #include <stdint.h>

@@ -76,6 +76,19 @@ void writes_add_own(struct writes *w, struct blob *command)
     push(w, command, &t);
 }
 
+void writes_add_backdated(struct writes *w, struct blob *command)
+{
+    struct batch *b = &w->batch;
+    writes_add_own(w, command);
+    struct log_entry entry = b->entries[b->n - 1];
+    struct ticket t = b->tickets[b->n - 1];
+    memmove(b->entries + 1, b->entries, (b->n - 1) * sizeof(*b->entries));
+    memmove(b->tickets + 1, b->tickets, (b->n - 1) * sizeof(*b->tickets));
+    t.is_backdated = true;
+    b->entries[0] = entry;
+    b->tickets[0] = t;
+}
+
 /* Once more, in bytes of its own: those sent before may be in a log or on a wire. */
 static void add_again(struct writes *w, struct proposal *p, uint64_t request)
 {
@@ -98,7 +111,7 @@ static void keep(struct writes *w, size_t from, bool own)
         bool stays = t->origin == w->env->self ? pending_writes_get(&w->waiting, t->request) != NULL
                                                : t->origin == 0 && own;
         if (t->origin == 0 && !stays)
-            w->expiring = false; /* it may have been that */
+            w->expiring = 0; /* it may have been that */
         if (i >= from && stays) {
             b->entries[n] = b->entries[i];
             b->tickets[n++] = *t;
@@ -302,8 +315,14 @@ static bool submit(struct writes *w)
                                           ready < SUBMIT_MAX ? (unsigned)ready : SUBMIT_MAX);
         if (n == 0)
             return false;
-        for (size_t i = 0; i < n; i++)
-            command_stamp(b->entries[i].payload, stamp_ns);
+        for (size_t i = 0; i < n; i++) {
+            struct blob *command = b->entries[i].payload;
+            if (!b->tickets[i].is_backdated)
+                w->stamp_ns = stamp_ns;
+            else if (command_stamp_of(command) > w->stamp_ns) /* leases count each step forward */
+                w->stamp_ns = command_stamp_of(command);
+            command_stamp(command, w->stamp_ns);
+        }
         uint64_t first;
         int rv =
             consensus_submit(w->env->consensus, b->entries, (unsigned)n, w->env->now_ms, &first);
@@ -312,7 +331,7 @@ static bool submit(struct writes *w)
         if (rv != 0) {
             refuse_foreign(w, n);
             fail(w, n, err_text(rv));
-            w->expiring = false;
+            w->expiring = 0;
         } else if (!alone) {
             submitted(w, n);
         }

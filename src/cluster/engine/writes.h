@@ -23,6 +23,7 @@ struct ticket {
     uint64_t session, number, term; /* from another member: of the frame it came in */
     uint64_t until_ms;              /* and how long it may wait here */
     bool admitted;
+    bool is_backdated;
 };
 
 struct batch {
@@ -53,7 +54,8 @@ struct writes {
     struct mail *answers, **answers_end; /* of this turn, given after the publish */
     size_t answered;                     /* in the last turn that had answers */
     uint64_t failed;                     /* since the start */
-    bool expiring;                       /* an expire entry is in the log and not yet applied */
+    unsigned expiring;                   /* expire entries that are not applied yet */
+    int64_t stamp_ns;                    /* of the last command that this member submitted */
     uint32_t level_asked;                /* the feature level that another member needs; 0: none */
 };
 
@@ -67,6 +69,9 @@ void writes_add(struct writes *w, struct proposal *p);
 /* A command of the engine's own, which nobody waits for: dropped when it cannot go its way now.
  * Takes the reference. */
 void writes_add_own(struct writes *w, struct blob *command);
+/* The same, but ahead of the batch. It keeps its stamp, unless the log has a later one. Only for a
+ * leader that has submitted a command in its term. */
+void writes_add_backdated(struct writes *w, struct blob *command);
 /* Another member's commands join the batch of the leader, or are refused. */
 void writes_receive(struct writes *w, struct frame *f);
 /* The refusal of all that a FRAME_FORWARD brings (frame_free). Any thread. */

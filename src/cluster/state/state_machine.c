@@ -212,13 +212,17 @@ static void apply_expire(struct state_machine *s, const struct command *c)
     trials_expire(store_trials(s->store), s->clocks.lease_ns);
 }
 
-int64_t state_machine_next_expiry(const struct state_machine *s)
+int64_t state_machine_next_lease_end(const struct state_machine *s)
 {
-    int64_t keys = store_next_expiry(s->store);
     uint64_t end_ns = store_next_lease_end(s->store), now_ns = s->clocks.lease_ns;
     if (end_ns == UINT64_MAX)
-        return keys;
-    int64_t leases = s->clocks.last_stamp_ns + (end_ns > now_ns ? (int64_t)(end_ns - now_ns) : 0);
+        return STORE_NEVER;
+    return s->clocks.last_stamp_ns + (end_ns > now_ns ? (int64_t)(end_ns - now_ns) : 0);
+}
+
+int64_t state_machine_next_expiry(const struct state_machine *s)
+{
+    int64_t keys = store_next_expiry(s->store), leases = state_machine_next_lease_end(s);
     return leases < keys ? leases : keys;
 }
 

@@ -95,6 +95,8 @@ void state_machine_publish(struct state_machine *s);
 /* When the first key or lease expires, by the cluster's time; STORE_NEVER: none does. May be early,
  * never late: a lease is due later if there was no leader for a while. */
 int64_t state_machine_next_expiry(const struct state_machine *s);
+/* The same for leases and trials alone. */
+int64_t state_machine_next_lease_end(const struct state_machine *s);
 
 /* About how much store_stats.data_bytes would grow if C were applied now. Changes nothing. */
 uint64_t state_machine_growth(struct state_machine *s, const struct command *c);

@@ -97,6 +97,8 @@ bool store_expire_next(struct store *s, int64_t cutoff_ns, struct store_result *
 /* Expiration of the node due first, or STORE_NEVER. A lower bound is fine: it may be early, never
  * late. */
 int64_t store_next_expiry(const struct store *s);
+/* Counts the nodes that are due at CUTOFF_NS, up to MOST. May count too many, never too few. */
+uint32_t store_count_due(const struct store *s, int64_t cutoff_ns, uint32_t most);
 
 /* Raises the index by one without a change to the tree (member and cluster entries count, as in
  * v2). */

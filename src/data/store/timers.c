@@ -158,6 +158,22 @@ int64_t timers_next(const struct timers *t)
     return t->count > 0 ? t->heap[0].expires_ns : INT64_MAX;
 }
 
+/* Recursion as deep as the heap is high. */
+static uint32_t count_due(const struct timers *t, uint64_t at, int64_t cutoff_ns, uint32_t most)
+{
+    if (most == 0 || at >= t->count || t->heap[at].expires_ns > cutoff_ns)
+        return 0;
+    uint32_t n = 1;
+    for (unsigned child = 1; child <= ARITY; child++)
+        n += count_due(t, at * ARITY + child, cutoff_ns, most - n);
+    return n;
+}
+
+uint32_t timers_count_due(const struct timers *t, int64_t cutoff_ns, uint32_t most)
+{
+    return count_due(t, 0, cutoff_ns, most);
+}
+
 uint64_t timers_bytes(const struct timers *t)
 {
     return t->room * (uint64_t)(sizeof *t->record + sizeof *t->heap);

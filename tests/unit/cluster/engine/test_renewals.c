@@ -6,6 +6,8 @@
 #include "cluster/engine/parts_priv.h"
 #include "data/codec/command.h"
 
+#include <stdio.h>
+
 #define MS       (uint64_t)NS_PER_MS
 #define TTL_S    30
 #define GATHERED (100 * MS)
@@ -183,6 +185,61 @@ START_TEST(a_lease_ends_in_time_despite_restarts)
 }
 END_TEST
 
+#define DUE_KEYS 6000
+
+/* Writes N keys, a hundred in each millisecond. */
+static void write_keys(const char *dir, unsigned n, uint64_t ttl_s)
+{
+    for (unsigned i = 0; i < n; i++) {
+        char path[32];
+        (void)snprintf(path, sizeof(path), "/%s/%u", dir, i);
+        struct command c = {.kind = COMMAND_STORE, .op = fx_put(path, "")};
+        c.op.flags = OP_HAS_TTL;
+        c.op.ttl_s = ttl_s;
+        leave(c);
+        if (i % 100 == 99)
+            (void)turn_after(MS);
+    }
+    await_answers(answers + n);
+}
+
+static void commit(void)
+{
+    uint64_t last = consensus_last_index(fx.engine->env.consensus);
+    while (fx.engine->state.index < last) {
+        (void)wal_step(fx.engine->env.wal);
+        (void)turn_after(0);
+    }
+}
+
+START_TEST(many_keys_expire_with_one_commit)
+{
+    write_keys("k", 3000, 1);
+    ck_assert_uint_eq(turn_after(2000 * MS), 7);
+    commit();
+    ck_assert_uint_eq(engine_count(fx.engine, COUNT_EXPIRE), 3000);
+}
+END_TEST
+
+/* The lease is due in 23.75 s. The write that waits must not spoil the order. */
+START_TEST(a_lease_does_not_wait_for_keys_that_were_due_later)
+{
+    char value[8];
+    unsigned earlier = 300 * (unsigned)_i;
+    write_keys("earlier", earlier, 20);
+    write_keys("later", DUE_KEYS, 25);
+    fx_fake.mono += 30000 * MS;
+    leave((struct command){.kind = COMMAND_STORE, .op = fx_put("/waits", "")});
+    (void)turn_after(0);
+    commit();
+    ck_assert(!fx_get("/l", value, sizeof(value)));
+    ck_assert_uint_lt(engine_count(fx.engine, COUNT_EXPIRE), DUE_KEYS);
+    while (engine_count(fx.engine, COUNT_EXPIRE) < earlier + DUE_KEYS + 1)
+        commit();
+    ck_assert_uint_le(fx.engine->state.clocks.lease_ns, fx_fake.mono);
+}
+END_TEST
+
 Suite *renewals_suite(void)
 {
     Suite *s = suite_create("renewals");
@@ -196,6 +253,8 @@ Suite *renewals_suite(void)
     tcase_add_test(t, a_late_one_does_not_wait);
     tcase_add_test(t, they_are_answered_when_the_engine_stops);
     tcase_add_loop_test(t, a_lease_ends_in_time_despite_restarts, 0, 3);
+    tcase_add_test(t, many_keys_expire_with_one_commit);
+    tcase_add_loop_test(t, a_lease_does_not_wait_for_keys_that_were_due_later, 0, 2);
     suite_add_tcase(s, t);
     return s;
 }
