@@ -187,11 +187,13 @@ bool diagnosis_has_moved(const struct api *api, struct buf *message, struct buf 
         has_moved = row == self || other.reach != MEMBER_UP;
     }
     if (has_moved) {
-        buf_printf(message, "%.*s has the peer URL ", (int)self->info.name.len, self->info.name.ptr);
+        buf_printf(message, "%.*s has the peer URL ", (int)self->info.name.len,
+                   self->info.name.ptr);
         add_urls(message, api->peer_urls, api->n_peer_urls);
         buf_lit(message, " in its settings, but the cluster knows it at ");
         add_urls(message, self->info.peer_urls, self->info.n_peer_urls);
-        buf_printf(remedy, "Correct the setting, or run: copse member update %" PRIx64 " ", self->id);
+        buf_printf(remedy, "Correct the setting, or run: copse member update %" PRIx64 " ",
+                   self->id);
         add_urls(remedy, api->peer_urls, api->n_peer_urls);
         if (!engine_has_leader(api->engine))
             buf_lit(remedy, ". Only a member with a leader can do that. If there is none, see "

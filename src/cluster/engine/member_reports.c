@@ -208,8 +208,9 @@ unsigned member_reports_voters_up(struct member_reports *reports, unsigned *vote
         if (all->m[i].role != MEMBER_VOTER)
             continue;
         ++*voters;
-        up += all->m[i].id == reports->env->self ||
-              reach_of(member_reports_find(reports, all->m[i].id), reports->env->now_ms) == MEMBER_UP;
+        up +=
+            all->m[i].id == reports->env->self ||
+            reach_of(member_reports_find(reports, all->m[i].id), reports->env->now_ms) == MEMBER_UP;
     }
     return up;
 }

@@ -132,8 +132,7 @@ static bool is_in_use(const struct planner *p)
 static bool can_be_made_permanent(const struct planner *p, const struct node *then,
                                   const struct node *now)
 {
-    return then != NULL && now != NULL && !node_is_temporary(then) &&
-           descends_from(p, then, now) &&
+    return then != NULL && now != NULL && !node_is_temporary(then) && descends_from(p, then, now) &&
            (children_of(then) == children_of(now) ||
             (node_is_dir(then) && node_is_dir(now) && !is_in_use(p)));
 }
