@@ -220,6 +220,7 @@ bool machine_report(const struct machine *m, struct report *out, struct err *err
             .step = memory->trial.step,
             .error = memory->trial.why.text,
             .was_unhealthy = memory->trial.was_unhealthy,
+            .hint = m->unstarted_trial == memory->trial.id ? GRACE_HINT : NULL,
         };
     /* A report can arrive late, when going back has mended the network that the change had cut. So
      * a pass counts only once the servers have answered with the change in place. */

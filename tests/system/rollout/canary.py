@@ -85,6 +85,7 @@ def test_bad_change_reaches_one_machine_and_a_good_one_all():
         before, other = m.node("/web/port"), m.node("/status/web/b")["value"]
         assert site.push("bad", *ONE, status=6) == [
             "trying on web/a", "web/a failed: health ended with 1", "web/a is back at index %d" % before["modifiedIndex"],
+            "Note: web/a says: it never passed; if the service needs time to start, give pull --grace",
             "Error:  the change failed on 1 machine; nothing was written"]
         assert m.node("/web/port") == before and m.node("/status/web/b")["value"] == other
         assert site.loaded("web/a") == ["80", "bad", "80"] and site.loaded("web/b") == ["80"]

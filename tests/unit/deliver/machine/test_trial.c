@@ -114,6 +114,14 @@ START_TEST(trial_is_patient_for_the_start_time)
 }
 END_TEST
 
+START_TEST(trial_that_never_passes_names_the_grace)
+{
+    begin_trial(_i == 0 ? FLAW_HEALTH : FLAW_DIES);
+    UNTIL(has_step(REPORT_STEP_BACK));
+    ck_assert_int_eq(strstr(h->parsed.trial.hint, "--grace") != NULL, _i == 0);
+}
+END_TEST
+
 START_TEST(after_its_pass_a_canary_fails_only_by_three_failures_in_a_row)
 {
     begin_trial(FLAW_NONE);
@@ -155,6 +163,7 @@ TCase *trial_cases(void)
     tcase_add_test(tcase, next_trial_is_not_compared_with_the_last_one);
     tcase_add_loop_test(tcase, revert_keeps_the_files_and_says_whether_they_are_healthy, 0, 2);
     tcase_add_test(tcase, trial_is_patient_for_the_start_time);
+    tcase_add_loop_test(tcase, trial_that_never_passes_names_the_grace, 0, 2);
     tcase_add_test(tcase, after_its_pass_a_canary_fails_only_by_three_failures_in_a_row);
     tcase_add_test(tcase, machine_that_cannot_write_declines);
     return tcase;
