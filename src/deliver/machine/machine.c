@@ -274,7 +274,7 @@ static void take_event(struct machine *m, const struct machine_event *event, uin
             machine_become_ready(m, false, now_ms);
         if (now_ms >= lock_wait_end_ms(m))
             refuse_lock(m, EXIT_LOCK_BUSY,
-                        &(struct err){.text = "the lock was not free within --command-timeout"});
+                        &(struct err){ERR_USAGE, "the lock was not free within --command-timeout"});
         break;
     case EVENT_DONE:
         take_outcome(m, event, now_ms);

@@ -11,7 +11,6 @@
 #include "cli/common/key_request.h"
 
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -22,6 +21,7 @@
 #define WATCH_NS     (5 * NS_PER_S) /* then another member is asked: this one may be cut off */
 #define REQUEST_NS   (3 * NS_PER_S) /* less than a third of the ttl, so a new lock is fresh */
 #define GIVE_BACK_NS NS_PER_S       /* for each member */
+#define IDLE_MS      300000         /* between looks at the members */
 #define NUMBER_BYTES 21
 
 struct order {
@@ -46,7 +46,7 @@ static void tell(struct locker *l, enum machine_outcome outcome, const struct er
     mailbox_post_chain(l->news, &news->mail);
 }
 
-/* An order ends the pause, and also a request that is made with `is_wakeable`. */
+/* Whether an order ends the next requests and pauses. */
 static void set_wakeable(struct locker *l, bool is_wakeable)
 {
     http_wake_on(l->session.client.http, is_wakeable ? l->orders.wake_fd : -1);
@@ -56,6 +56,17 @@ static bool pause_a_moment(struct locker *l)
 {
     set_wakeable(l, true);
     return http_pause(l->session.client.http, PAUSE_MS);
+}
+
+/* Returns false, with `f` set, if no server can be asked. */
+static bool follow_members(struct locker *l, struct fail *f)
+{
+    set_wakeable(l, true);
+    if (!l->knows_members)
+        l->knows_members = session_find_members(&l->session, f) == 0;
+    else if (!opts_flag(l->session.global, "no-sync"))
+        client_follow_members(&l->session.client, REQUEST_NS);
+    return !f->connection;
 }
 
 /* ---- taking ---- */
@@ -69,6 +80,7 @@ static int get(struct locker *l, uint64_t index, struct event_reply *reply, stru
     pair_bool(&request.query, index > 0 ? "wait" : "quorum", true);
     if (index > 0)
         pair_number(&request.query, "waitIndex", index + 1);
+    fail_clear(f);
     set_wakeable(l, true);
     client_start_clock(&l->session.client, index > 0 ? WATCH_NS : REQUEST_NS);
 
@@ -101,16 +113,22 @@ static void wait_for_change(struct locker *l, uint64_t index)
     fail_fini(&f);
 }
 
+static void refuse(struct locker *l, struct err *why)
+{
+    err_wrap(why, "take the lock %s", l->settings->lock.ptr);
+    tell(l, OUTCOME_UNABLE, why);
+}
+
 static void take_failure(struct locker *l, const struct fail *f)
 {
-    bool is_refused = f->code != 0 ? f->code != V2_NO_MEMORY
-                                   : f->final && f->cause != FAIL_WOKEN && !fail_is_unanswered(f);
+    bool is_lasting = f->cause == FAIL_OTHER || f->cause == FAIL_TOO_OLD;
+    bool is_refused =
+        f->code != 0 ? f->code != V2_NO_MEMORY : f->final && is_lasting && !f->connection;
     struct err e;
 
     if (is_refused) {
         fail_explain(f, &e);
-        err_wrap(&e, "take the lock %s", l->settings->lock.ptr);
-        tell(l, OUTCOME_UNABLE, &e);
+        refuse(l, &e);
     }
     client_turn(&l->session.client);
     (void)pause_a_moment(l);
@@ -143,11 +161,13 @@ static void try_to_take(struct locker *l)
     struct event_reply reply;
     struct fail f = {0};
 
-    if (get(l, 0, &reply, &f) == 0) {
+    if (follow_members(l, &f) && get(l, 0, &reply, &f) == 0) {
         uint64_t index = node_number(reply.node, "modifiedIndex");
 
         if (node_number(reply.node, "createdIndex") == l->inherited)
             tell(l, OUTCOME_SAME, NULL);
+        else if (node_is_dir(reply.node))
+            refuse(l, &(struct err){ERR_USAGE, "it is a directory; choose another key"});
         else
             find_taken(l, node_text(reply.node, "value"));
         event_reply_fini(&reply);
@@ -219,19 +239,23 @@ static void give_back(struct locker *l)
 
 static void take_order(struct locker *l, struct order *order)
 {
-    struct fail f = {0};
-
     if (l->lease.client != NULL)
         give_back(l);
     l->request = order->request;
     l->is_stopping = order->mail.kind != 0;
     l->is_in_batch = false;
     l->pauses = clock_mono_ms() < l->given_back_ms + (uint64_t)PAUSES * PAUSE_MS ? PAUSES : 0;
-    set_wakeable(l, false);
-    if (l->request != 0 && session_find_members(&l->session, &f) != 0)
-        client_turn(&l->session.client); /* those that it knows may do */
-    fail_fini(&f);
     mem_free(order);
+}
+
+static void rest(struct locker *l)
+{
+    struct fail f = {0};
+
+    set_wakeable(l, true);
+    if (http_pause(l->session.client.http, IDLE_MS))
+        (void)follow_members(l, &f); /* a failure shows when the lock is needed */
+    fail_fini(&f);
 }
 
 static void *run(void *arg)
@@ -251,7 +275,7 @@ static void *run(void *arg)
         else if (l->request != 0)
             try_to_take(l);
         else
-            (void)poll(&(struct pollfd){.fd = l->orders.wake_fd, .events = POLLIN}, 1, -1);
+            rest(l);
         mailbox_sleep_end(&l->orders);
     }
     return NULL;

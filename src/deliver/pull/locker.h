@@ -24,7 +24,7 @@ struct locker {
     struct session session;
     uint64_t inherited; /* the number of the lock, if a process above this one holds it; or 0 */
     uint64_t request;   /* 0: the lock is not wanted */
-    bool is_stopping, is_in_batch, has_told_held;
+    bool is_stopping, knows_members, is_in_batch, has_told_held;
     unsigned pauses; /* that the lock must still lie free */
     uint64_t given_back_ms;
     struct lease lease; /* held if it has a client */

@@ -5,6 +5,7 @@ import signal
 import sys
 
 from lib.background import Background
+from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from system.pull.machine import REPORT, content
 from system.pull.service import LONG, REFUSED, SERVICE, SHORT, Service
@@ -132,6 +133,24 @@ def lock_outlasts_a_restart_of_the_server_and_returns_after_a_removal():
             m.has(LOCK[1], "/status/m")
 
 
+def frozen_member_and_lost_majority_are_no_failure():
+    with Cluster(3, member=Service) as cluster:
+        cluster.start()
+        m, *others = cluster.all
+        m.settle("good,")
+        with m.watch(*LOCK, *SERVICE, *SHORT, *REPORT) as pull:
+            with taken(m):
+                m.store("new,")
+                pull.says("waiting for the lock")
+                for other in others:
+                    other.signal(signal.SIGSTOP)
+                wait_for(lambda: not m.is_healthy(), "it does not notice the loss of the majority")
+                others[0].signal(signal.SIGCONT)
+            wait_for(lambda: m.loads() == "good,new,", "the change does not arrive")
+            others[1].signal(signal.SIGCONT)
+            assert "take the lock" not in pull.text(), pull.text()
+
+
 def rights():
     with Service() as m:
         m.settle("good,")
@@ -155,10 +174,14 @@ def wrong_options():
         for *options, message in (("--lock", "/web/lock", "must be outside /web"), ("--lock", "/", "a key of its own"),
                                   ("--lock", "/status", *REPORT, "a key of its own"), ("--lock", "", "is empty")):
             m.fails(1, message, *options)
+        m.settle("good,")
+        m.store({"web": "new,", "locks": {"db": "x"}}, "")
+        m.fails(4, "take the lock /locks: it is a directory", "--lock", "/locks")
         assert "needs a file" in m.ctl("pull", "--format", "json", *LOCK, "/web", "-", status=1).stderr
 
 
-TESTS = [one_machine_is_down_at_a_time, dead_holder_stops_the_change_until_its_pull_is_stopped, no_waiter_starves,
+TESTS = [one_machine_is_down_at_a_time, frozen_member_and_lost_majority_are_no_failure,
+         dead_holder_stops_the_change_until_its_pull_is_stopped, no_waiter_starves,
          single_pull_waits_for_its_time_and_checks_first, nothing_waits_for_itself, rights, wrong_options,
          lock_outlasts_a_restart_of_the_server_and_returns_after_a_removal]
 
