@@ -45,7 +45,7 @@ def unobserved(*programs):
             heals(m, "good,bad,good,bad,good,")
 
 
-def proven_with_live_data(old, _):
+def proven_with_live_data(old, *_):
     with Service() as m:
         m.store({"web": {"v": "good"}, "pool": {"a": "1"}}, "")
         old_run(m, old, *LIVE)
@@ -54,7 +54,7 @@ def proven_with_live_data(old, _):
         assert m.loads().split() == ["v:good,pool:a:1", "v:bad,pool:a:2", "v:good,pool:a:2"]
 
 
-def baking(old, _):
+def baking(old, *_):
     for value, loads in ("bad,", "good,bad,good,bad,good,"), ("new,", "good,new,bad,new,bad,new,"):
         with Service() as m:
             proven(m, old)
@@ -65,7 +65,7 @@ def baking(old, _):
             heals(m, loads)
 
 
-def kept(old, _):
+def kept(old, *_):
     """1.0.0 keeps a bad change for good if one run of the health check fails before it."""
     with Service() as m:
         proven(m, old)
@@ -76,7 +76,7 @@ def kept(old, _):
         heals(m, "good,bad,good,bad,good,")
 
 
-def refused(old, _):
+def refused(old, *_):
     with Service() as m:
         proven(m, old)
         m.store("bad,")
@@ -84,7 +84,7 @@ def refused(old, _):
         heals(m, "good,bad,good,")
 
 
-def suspect(old, _):
+def suspect(old, *_):
     with Service() as m:
         proven(m, old)
         m.store("new,")
@@ -93,7 +93,7 @@ def suspect(old, _):
         heals(m, "good,new,good,new,bad,new,bad,new,")
 
 
-def cut_off(old, _):
+def cut_off(old, *_):
     with Service() as m:
         proven(m, old)
         m.store("bad,")
@@ -102,7 +102,7 @@ def cut_off(old, _):
         heals(m, "good,good,bad,good,bad,good,")
 
 
-def in_a_trial(old, _):
+def in_a_trial(old, *_):
     for health in SERVICE[2:], ():
         with Service() as m:
             m.store("good,")
@@ -121,10 +121,53 @@ def in_a_trial(old, _):
                 assert m.becomes("current") and "Warning" not in pull.text()
 
 
+def kept_by_its_verdict(*programs):
+    """1.1.0 keeps a bad change for good if the proven version fails too."""
+    with Service() as m:
+        proven(m, programs[2])
+        (m.home / "sick").touch()
+        m.store("bad,")
+        old_run(m, programs[2], status=6)
+        (m.home / "sick").unlink()
+        heals(m, "good,bad,good,bad,good,bad,good,")
+
+
+def second_attempt_in_both_directions(*programs):
+    """Each of the two programs goes on from the state of the other."""
+    for first, second in (programs[2], Service.program), (Service.program, programs[2]):
+        with Service() as m:
+            proven(m, first)
+            m.store("bad,")
+            old_run(m, first, status=6)
+            old_run(m, second, status=6)
+            heals(m, "good,bad,good,bad,good,")
+
+
+def old_clients_beside_a_lock(*programs):
+    """The push and the rollout of 1.1.0 wait for a machine that waits."""
+    with Service() as m:
+        def old(*words):
+            return Background([programs[2], *m.ctl_words(*words)[1:]], cwd=m.home)
+        m.settle("good,")
+        (m.home / "new").write_text("new,")
+        with m.watch(*SERVICE, *SHORT, *REPORT, "--lock", "/lock") as pull:
+            m.becomes("current", heartbeat=30)
+            with old("push", "--canary", "1", "new", "/web") as push:
+                assert push.ended() == 0, push.text()
+            with old("lock", "--value", "old", "/lock", "--", "sleep", "1000") as holder:
+                m.has("/lock", "old")
+                index = m.store("next,")
+                pull.says("held by old")
+                with old("rollout", "--change", str(index), "--wait", "1h", "--fail-fast") as rollout:
+                    m.becomes("baking", read=index)
+                    holder.terminate()
+                    assert rollout.ended() == 0 and m.loads() == "good,new,next,", rollout.text()
+
+
 if __name__ == "__main__":
-    released = [released_program(commit) for commit in ("6890be6", "ee633a2")]
+    released = [released_program(commit) for commit in ("6890be6", "ee633a2", "ab427a2")]
     if None in released:
         print("skipped: git does not have the released commits")
         sys.exit(77)
-    sys.exit(run([kept, in_a_trial, baking, unobserved, proven_with_live_data, refused, suspect, cut_off], sys.argv[1:], jobs=8,
-                 args=released))
+    sys.exit(run([kept, in_a_trial, baking, unobserved, proven_with_live_data, refused, suspect, cut_off,
+                  kept_by_its_verdict, second_attempt_in_both_directions, old_clients_beside_a_lock], sys.argv[1:], jobs=8, args=released))
