@@ -45,17 +45,28 @@ uint64_t judge_start_ms(const struct machine_rules *rules, const struct machine_
     return num_min(num_excess(whole_ms, rules->grace_ms), JUDGE_START_MAX_MS);
 }
 
-/* The turns of the proven version double, but a single pull must not run for minutes. A service
- * that has just been well, and whose start time is unknown, may be slow rather than broken. */
-static uint64_t turn_ms(const struct machine_rules *rules, const struct machine_memory *memory,
-                        enum machine_standing standing)
+static uint64_t doubled_ms(uint64_t times, uint64_t most_ms)
 {
-    bool doubles = standing == STANDING_PROVEN && rules->watches;
-    uint64_t doublings = doubles ? num_min(memory->suspect.turns, DOUBLINGS_MAX) : 0;
-    bool may_be_slow = !memory->was_unhealthy || memory->suspect.turns > 0;
+    return num_min((uint64_t)JUDGE_PATIENCE_MS << num_min(times, DOUBLINGS_MAX), most_ms);
+}
 
-    return num_max(num_min((uint64_t)JUDGE_PATIENCE_MS << doublings, JUDGE_TURN_MAX_MS),
-                   judge_start_ms(rules, memory, may_be_slow ? JUDGE_START_MAX_MS : 0));
+/* A service that has just been well, and whose start time is unknown, may only be slow. */
+static uint64_t proven_turn_ms(const struct machine_rules *rules,
+                               const struct machine_memory *memory)
+{
+    bool was_well = !memory->was_unhealthy && memory->suspect.turns == 0;
+
+    return num_max(doubled_ms(memory->suspect.turns, JUDGE_TURN_MAX_MS),
+                   judge_start_ms(rules, memory, was_well ? JUDGE_START_MAX_MS : 0));
+}
+
+/* It grows only while the start time is unknown. */
+static uint64_t newest_turn_ms(const struct machine_rules *rules,
+                               const struct machine_memory *memory)
+{
+    uint64_t guess_ms = doubled_ms(memory->suspect.turns - 1, JUDGE_START_MAX_MS);
+
+    return num_max(JUDGE_PATIENCE_MS, judge_start_ms(rules, memory, guess_ms));
 }
 
 uint64_t judge_patience_ms(const struct machine_rules *rules, const struct machine_memory *memory,
@@ -66,10 +77,10 @@ uint64_t judge_patience_ms(const struct machine_rules *rules, const struct machi
     if (standing == STANDING_TRIAL)
         return num_max(start_ms, memory->trial.was_unhealthy ? JUDGE_PATIENCE_MS : 0);
     if (standing == STANDING_PROVEN)
-        return machine_is_proven_turn(memory) ? turn_ms(rules, memory, standing) : start_ms;
+        return machine_is_proven_turn(memory) ? proven_turn_ms(rules, memory) : start_ms;
     if (memory->suspect.verdict == VERDICT_NONE) /* the first attempt */
         return memory->was_unhealthy ? JUDGE_PATIENCE_MS : 0;
-    return machine_takes_turns(memory) ? turn_ms(rules, memory, standing) : start_ms;
+    return machine_takes_turns(memory) ? newest_turn_ms(rules, memory) : start_ms;
 }
 
 static bool is_within_patience(const struct judge *j, uint64_t began_ms)

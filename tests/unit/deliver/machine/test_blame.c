@@ -94,6 +94,18 @@ START_TEST(slow_service_takes_no_turns)
 }
 END_TEST
 
+START_TEST(slow_fix_passes_although_the_start_time_is_unknown)
+{
+    h->memory.start_ms = 0;
+    restart();
+    h->service.needs_text = 2;
+    h->service.start_ms = 36 * S;
+    push(FLAW_NONE);
+    UNTIL(is_current());
+    LOADED("1 2 1 2 1 2 1 2");
+}
+END_TEST
+
 START_TEST(patience_ends_after_a_minute)
 {
     start_slowly(100 * S);
@@ -529,6 +541,7 @@ TCase *blame_cases(void)
     tcase_add_test(tcase, one_coincidence_does_not_refuse_a_version);
     tcase_add_test(tcase, second_attempt_waits_while_the_machine_is_sick_again);
     tcase_add_test(tcase, second_attempt_is_patient_with_a_slow_start);
+    tcase_add_test(tcase, slow_fix_passes_although_the_start_time_is_unknown);
     tcase_add_test(tcase, patience_ends_after_a_minute);
     tcase_add_test(tcase, boot_does_not_refuse_a_second_attempt);
     tcase_add_test(tcase, last_run_of_a_bake_must_pass);
