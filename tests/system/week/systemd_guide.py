@@ -2,7 +2,7 @@
 import os
 import re
 
-from system.week.guide import GIT, read_guide, type_guide
+from system.week.guide import APP_UNIT, GIT, read_guide, type_guide
 from system.week.systemd_machines import (MEMBERS, all_members_are_up, attempt, eventually, mark_this_boot, on, reboot, run_steps, sh,
                                           sign_in, ssh, wait_for_the_next_boot, write)
 
@@ -35,6 +35,8 @@ def alert_fires(name):
 
 
 def the_guide_works_as_typed():
+    for host in "test1", "web1", "web2":
+        write(host, "/etc/systemd/system/app.service", APP_UNIT)
     type_guide(read_guide(), HOME, os.environ)
     os.environ.update(sign_in(HOME + "/cluster/admin/env"), **GIT)
     os.chdir(HOME + "/repo")
@@ -42,7 +44,7 @@ def the_guide_works_as_typed():
 
 def no_reload_has_waited_for_its_own_unit():
     for host in "test1", "web1", "web2":
-        assert "--command-timeout" not in on(host, "journalctl -u copse-pull@web"), host
+        assert "--command-timeout" not in on(host, "journalctl -u 'copse-pull@*'"), host
 
 
 def secrets_are_for_their_owner_alone():
@@ -78,7 +80,7 @@ def nginx_starts_although_a_bad_change_is_stored():
         reboot("web1", "web2")
         serves_its_site("web1")
         serves_its_site("web2")
-    assert " current" not in sh("copse rollout /status/prod", status=5)
+    assert " current" not in sh("copse rollout /status/prod/nginx", status=5)
 
 
 def the_alert_fires_and_ends():
@@ -96,7 +98,7 @@ def cut_the_power_during_a_check(last_command=""):
     store("other nonsense;")
     wait_for_the_next_boot("web1")
     serves_its_site("web1")
-    ready = on("web1", "systemctl show -P ActiveEnterTimestampMonotonic copse-pull@web")
+    ready = on("web1", "systemctl show -P ActiveEnterTimestampMonotonic copse-pull@nginx")
     assert int(ready) <= int(on("web1", "systemctl show -P InactiveExitTimestampMonotonic nginx")), "nginx has not waited for pull"
 
 
@@ -113,16 +115,16 @@ def nginx_starts_after_such_a_power_cut_without_servers():
 
 
 def a_pull_that_is_stopped_goes_back_from_its_trial():
-    on("test1", "sed -i 's/^bake:.*/bake: 10m/' /etc/copse/pull/web.yaml && systemctl restart copse-pull@web")
+    on("test1", "sed -i 's/^bake:.*/bake: 10m/' /etc/copse/pull/nginx.yaml && systemctl restart copse-pull@nginx")
     sh("copse rollout --wait 2m && sed -i s/Welcome/Trying/ defaults.yaml")
     sh("copse push --git --canary 1 --reports /status/staging . /staging >../trial.log 2>&1 &")
     eventually("curl -s test1:8080 | grep Trying")
     sh("git checkout -q .")
-    on("test1", "systemctl stop copse-pull@web")
+    on("test1", "systemctl stop copse-pull@nginx")
     no_reload_has_waited_for_its_own_unit()
-    assert on("test1", "systemctl show -P Result copse-pull@web") == "success\n"
+    assert on("test1", "systemctl show -P Result copse-pull@nginx") == "success\n"
     eventually("curl -s test1:8080 | grep Welcome")
-    on("test1", "systemctl start copse-pull@web")
+    on("test1", "systemctl start copse-pull@nginx")
 
 
 def a_daemon_that_a_locked_reload_starts_outlives_pull():
@@ -147,12 +149,12 @@ def logs_are_rotated():
 
 
 def a_machine_takes_at_boot_what_it_has_missed():
-    on("web1", "systemctl stop copse-pull@web")
+    on("web1", "systemctl stop copse-pull@nginx")
     sh("sed -i s/shop/market/ prod.yaml && copse push --git . /prod")
     reboot("web1")
     sh("copse rollout --wait 2m /status/prod")
     assert sh("curl -sS web1:8080") == "Welcome from the market\n"
-    assert "went back" not in on("web1", "journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID copse-pull@web)")
+    assert "went back" not in on("web1", "journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID copse-pull@nginx)")
 
 
 def a_member_that_was_an_open_server_warns():
@@ -167,6 +169,7 @@ def all_come_back_after_a_reboot():
     all_members_are_up()
     sh("sed -i s/Welcome/Again/ defaults.yaml && copse push --git . /prod && copse rollout --wait 2m /status/prod")
     assert sh("curl -sS web1:8080").startswith("Again from")
+    eventually("curl -s web1:9000 | grep Sale")
     on("ops", "systemctl is-active copse-metrics.timer copse-backup.timer")
 
 
