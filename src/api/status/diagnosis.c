@@ -281,9 +281,6 @@ void diagnosis_make(struct diagnosis *d, const struct survey *s)
     add_verdict(&d->verdict, s);
     check_leader(s, &p);
     report(&d->problems, NULL, &p);
-    if (diagnosis_has_moved(s->api, &p.message, &p.remedy))
-        p.kind = "address";
-    report(&d->problems, NULL, &p);
     for (unsigned i = 0; i < s->roll.n; i++) {
         const struct survey_member *m = &s->members[i];
         check_state(s, m, &p);
@@ -300,6 +297,11 @@ void diagnosis_make(struct diagnosis *d, const struct survey *s)
     check_versions(s, &p);
     report(&d->problems, NULL, &p);
     check_size(s, &p);
+    report(&d->problems, NULL, &p);
+    d->is_healthy = d->problems.len == 0;
+    /* This is only a warning: a single server works at any peer URL. */
+    if (diagnosis_has_moved(s->api, &p.message, &p.remedy))
+        p.kind = "address";
     report(&d->problems, NULL, &p);
 }
 

@@ -9,6 +9,7 @@
 #define DIAGNOSIS_DISK_BYTES (UINT64_C(256) << 20)
 
 struct diagnosis {
+    bool is_healthy;
     struct buf verdict;
     struct buf problems; /* JSON objects with commas in between; empty if all is well */
 };

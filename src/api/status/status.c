@@ -77,7 +77,7 @@ static void status_handle(const struct api_call *call, struct api_result *out)
     diagnosis_make(&d, &s);
 
     struct buf *b = &out->reply.body;
-    buf_printf(b, "{\"healthy\":%s", d.problems.len == 0 ? "true" : "false");
+    buf_printf(b, "{\"healthy\":%s", d.is_healthy ? "true" : "false");
     add_text(b, "verdict", buf_cstr(&d.verdict));
     add_number(b, "up", s.up);
     add_number(b, "total", s.roll.n);

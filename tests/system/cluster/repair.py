@@ -16,11 +16,11 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from cluster import Prod
 
 
-def status_says(m, text):
+def status_says(m, text, status=5):
     """Returns all that it prints."""
     def said():
         done = m.ctl("status", status=None)
-        return done.returncode == 5 and text in done.stdout and done.stdout
+        return done.returncode == status and text in done.stdout and done.stdout
     return wait_for(said, "status does not say " + text, pause_s=0.1)
 
 
@@ -34,9 +34,9 @@ def a_single_member_on_a_new_address():
     with Member() as m:
         warning = move(m)
         m.start().logs(warning)
-        command = re.search(r"copse (member update .*)", status_says(m, warning)).group(1)
+        command = re.search(r"copse (member update .*)", status_says(m, warning, status=0)).group(1)
         m.ctl(*command.split())
-        m.ctl("status")
+        assert "peer URL" not in m.ctl("status").stdout
 
 
 def members_on_new_addresses():
