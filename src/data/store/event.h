@@ -1,6 +1,4 @@
-/* event: one change as watchers, history and the reply see it: counted, immutable, rendered once.
- * Its bytes stand as a chunk of HTTP/1.1, which is how nearly all of them leave: so one piece of
- * memory is what each watcher is sent. */
+/* event: one change as watchers, history and the reply see it: counted, immutable, rendered once. */
 #pragma once
 
 #include "base/buf.h"
@@ -11,18 +9,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define EVENT_CHUNK_END "\r\n"
-
 struct event {
     atomic_uint refs;
     enum v2_action action;
     bool dir;      /* the node is (was) a directory */
     bool refresh;  /* nobody is told; keeps its place in the history */
     bool replaced; /* a node stood there before: decides 200 or 201 */
-    uint8_t line_len;
     uint64_t index;
     uint32_t path_len, json_len;
-    char bytes[]; /* path; length line; the whole JSON line with its newline; EVENT_CHUNK_END */
+    char bytes[]; /* the path, then the JSON line with its newline */
 };
 
 /* For a JSON line that is written where it stays: B begins with so many bytes of anything. */
@@ -41,13 +36,5 @@ static inline struct span event_path(const struct event *e)
 
 static inline struct span event_json(const struct event *e)
 {
-    return (struct span){e->bytes + e->path_len + e->line_len, e->json_len};
-}
-
-/* The JSON as a chunk. */
-static inline struct span event_chunk(const struct event *e)
-{
-    size_t end = sizeof(EVENT_CHUNK_END) - 1;
-
-    return (struct span){e->bytes + e->path_len, e->line_len + (size_t)e->json_len + end};
+    return (struct span){e->bytes + e->path_len, e->json_len};
 }
