@@ -3,7 +3,7 @@
 Each on one server of its own. Look along a series: "cpu us/op" should stay flat, or grow as the
 logarithm of the number of keys.
 """
-import json, select, socket, subprocess
+import json, select, subprocess
 
 from parts.keys import PUT
 from parts.run import one_key
@@ -61,28 +61,6 @@ class Idle:
         self.p.wait()
 
 
-class Suspended:
-    """N streams that stay with the HTTP library, as those over TLS do: an odd header keeps them there."""
-
-    def __init__(self, s, n):
-        self.all = []
-        try:
-            for i in range(n):
-                c = socket.create_connection(("127.0.0.1", s.port), 10, (SRC2, 0))
-                self.all.append(c)
-                c.sendall(b"GET /v2/keys/idle/%d?wait=true&stream=true HTTP/1.1\r\nHost: x\r\nConnection: x\r\n\r\n" % i)
-            for c in self.all:
-                if not c.recv(4096).startswith(b"HTTP/1.1 200"):
-                    raise NA("a watch was refused")
-        except (OSError, NA):
-            self.end()
-            raise
-
-    def end(self):
-        for c in self.all:
-            c.close()
-
-
 def w19(ctx, spec):
     s = Node(ctx, spec).start()
     try:
@@ -91,13 +69,6 @@ def w19(ctx, spec):
             w = Idle(ctx, s, n)
             try:
                 yield from cost(ctx.load(s, PUT), f"{n} idle watchers: PUT")
-            finally:
-                w.end()
-        for n in (0, 1000, ctx.a.idle):
-            w = Suspended(s, n)
-            try:
-                yield from cost(ctx.load(s, PUT), f"{n} suspended watchers: PUT")
-                yield from cost(ctx.load(s, PUT, conns=1), f"{n} suspended watchers: PUT 1 conn")
             finally:
                 w.end()
         for n in (1, 10, 100, 1000, 10000):

@@ -12,7 +12,7 @@ def w7(ctx, spec):
     w = None
     try:
         one_key(s)
-        before = ctx.load(s, PUT)
+        before, alone_before = ctx.load(s, PUT), ctx.load(s, PUT, conns=1)
         time.sleep(1.0)
         rss0 = s.stat()[1]
         t0 = NOW()
@@ -25,7 +25,7 @@ def w7(ctx, spec):
         rss1, c0 = s.stat()[1], s.stat()[0]
         time.sleep(ctx.a.rest)
         idle_cpu = (s.stat()[0] - c0) / ctx.a.rest * 1000
-        after = ctx.load(s, PUT)
+        after, alone = ctx.load(s, PUT), ctx.load(s, PUT, conns=1)
         for i in range(20):                         # are they alive?
             rq(s.port, "PUT", f"/v2/keys/idle/{i * (n // 20)}", "value=v")
         time.sleep(0.2)
@@ -38,6 +38,8 @@ def w7(ctx, spec):
         yield f"{n} idle watchers: idle cpu ms per s", idle_cpu
         yield f"{n} idle watchers: PUT 64 conns req/s", after["rps"]
         yield f"{n} idle watchers: PUT speed kept %", 100 * after["rps"] / before["rps"]
+        yield f"{n} idle watchers: PUT 1 conn, times as long", alone["p50_us"] / alone_before["p50_us"]
+        yield f"{n} idle watchers: PUT 1 conn, times the cpu", alone["cpu_us"] / alone_before["cpu_us"]
     finally:
         if w:
             w.stdin.close()
@@ -50,6 +52,11 @@ def w7(ctx, spec):
 
 
 def w23(ctx, spec):
+    for tls in True, False:
+        yield from watchers_after_a_get(ctx, spec, tls)
+
+
+def watchers_after_a_get(ctx, spec, tls):
     """Each watcher has read its key first, on the same connection. The first ones do not count: they warm the server."""
     n, first = ctx.a.watchers, 50
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -63,7 +70,8 @@ def w23(ctx, spec):
         for i in range(first + n):
             if i == first:
                 cpu0, rss0, _ = s.stat()
-            c = stack.enter_context(context.wrap_socket(socket.create_connection(("127.0.0.1", port), 10, (SRC2, 0))))
+            c = socket.create_connection(("127.0.0.1", port if tls else s.port), 10, (SRC2, 0))
+            c = stack.enter_context(context.wrap_socket(c) if tls else c)
             c.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             for target, end in (("k", b"}\n"), (f"idle/{i}?wait=true", b"\r\n\r\n")):
                 c.sendall(f"GET /v2/keys/{target} HTTP/1.1\r\nHost: bench\r\n\r\n".encode())
@@ -73,8 +81,8 @@ def w23(ctx, spec):
                 if not answer.startswith(b"HTTP/1.1 200"):
                     raise NA(f"GET {target} answered {answer[:100]!r}")
         cpu, rss, _ = s.stat()
-        yield f"{n} idle watchers over TLS: RSS bytes each", (rss - rss0) / n
-        yield f"{n} idle watchers over TLS: set-up cpu us each", (cpu - cpu0) / n * 1e6
+        yield f"{n} idle watchers{' over TLS' * tls}: RSS bytes each", (rss - rss0) / n
+        yield f"{n} idle watchers{' over TLS' * tls}: set-up cpu us each", (cpu - cpu0) / n * 1e6
 
 
 # 64 bytes of key: "/m/", 2 digits, "/", 38 letters, 20 digits

@@ -10,7 +10,7 @@ TITLE = {
     "w16": "GET over TLS",
     "w17": "growth: children of a directory", "w18": "growth: connections", "w19": "growth: watchers",
     "w20": "growth: bytes of a value", "w21": "one snapshot of many keys", "w22": "transactions and leases",
-    "w23": "idle watchers over TLS", "w24": "three nodes, 40 ms apart", "w25": "three nodes: the cost of a request",
+    "w23": "idle watchers after a GET", "w24": "three nodes, 40 ms apart", "w25": "three nodes: the cost of a request",
     "wrk": "64 connections: kept, new, TLS"}
 
 
