@@ -213,14 +213,18 @@ FALSE_ENDS = b"\0\n", b":\n", b"X: y\n\0\r\n", b"X: y\n\0\0\n"
 
 
 def a_line_without_a_name_ends_no_head():
+    """It is skipped or refused. The body stays a body."""
     if not NEWER:
         raise Skipped("libmicrohttpd 0.9 has this fault: see doc/security.md")
     with with_tls(Member()) as s, Proxy(of=[s]) as proxy:
-        s.put("/f")
+        s.put("/kept")
+        inner = get(b"/v2/keys/kept", method=b"DELETE")
         for line in FALSE_ENDS:
             for server, tls in (s, False), (s, True), (proxy, False):
-                got = statuses(answers(server, get(b"/version") + put(line + b"Content-Length: 7\r\n", b"value=1") + LAST, tls=tls))
-                assert got == [200, 400] and s.get("/f") == "x", (line, got)
+                hidden = get(b"/version", HOST + line + b"Content-Length: %d\r\n" % len(inner)) + inner
+                for request in hidden, get(b"/version", HOST + line)[:-2] + inner:
+                    got = statuses(answers(server, request + LAST, tls=tls))
+                    assert got in ([400], [200, 200]) and s.get("/kept") == "x", (request, got)
         check(s, [("in a body", b"GET /version HTTP/1.1\nHost: a\nContent-Length: 2\n\n:\n")], [200, 200])
 
 
@@ -345,12 +349,12 @@ def answers_before_what_is_malformed():
 
 
 def chunks_with_extensions():
-    if library() == (1, 0, 1) and "\nstatic, " not in version():
-        raise Skipped("libmicrohttpd 1.0.1 needs contrib/release/libmicrohttpd.patch")
     with Member() as s:
         body = b'6;x=y\r\nvalue=\r\n3;a;b="c"\r\nabc\r\n0;last\r\n\r\n'
-        check(s, [("extensions", put(b"Transfer-Encoding: chunked\r\n", body))], [201, 200])
-        assert s.get("/f") == "abc"
+        got = statuses(answers(s, put(b"Transfer-Encoding: chunked\r\n", body) + LAST))
+        if got == [400] and library() == (1, 0, 1) and "\nstatic, " not in version():
+            raise Skipped("this libmicrohttpd lacks contrib/release/libmicrohttpd.patch")
+        assert got == [201, 200] and s.get("/f") == "abc", got
 
 
 def the_old_flag_for_the_parser_is_accepted():
