@@ -163,8 +163,12 @@ class Tasks:
             due += gap_s
 
     def finish(self) -> None:
-        end = time.monotonic() + PATIENCE_S
-        while (self.waiting or self.sleeping) and time.monotonic() < end:
-            self.step(1)
+        """Gives up when no task has ended for a long time."""
+        while (left := len(self.waiting) + len(self.sleeping)) > 0:
+            end = time.monotonic() + PATIENCE_S
+            while len(self.waiting) + len(self.sleeping) == left and time.monotonic() < end:
+                self.step(1)
+            if time.monotonic() >= end:
+                break
         if self.waiting or self.sleeping or self.errors:
             raise ConnectionError(f"{len(self.waiting) + len(self.sleeping)} without an answer, {self.errors.total()} refused: {self.errors.most_common(3)}")

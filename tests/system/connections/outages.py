@@ -173,7 +173,7 @@ def running_clients_learn_of_new_members():
             later.says("is removed")
             cluster.add(first, second := cluster.more())
             cluster.add(first, cluster.more())
-            for client in pull, later:
+            for client in pull, always, later:
                 client.says(cluster.all[2].url)
             first.stop()
             second.insist("/web", "2")
