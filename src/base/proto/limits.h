@@ -125,7 +125,7 @@
 /* Passwords that wait to be proven or hashed; more are refused with 503. */
 #define LIMIT_SECRETS 64
 /* The same for random passwords, which wait apart and take a 64th of the time. */
-#define LIMIT_QUICK_SECRETS 512
+#define LIMIT_QUICK_SECRETS 256
 /* A password that is said to be random has at least so many bytes. */
 #define LIMIT_RANDOM_PASSWORD_BYTES 32
 /* Wrong passwords at a stretch, for one user name and from one address (of IPv6 its first 64 bits);

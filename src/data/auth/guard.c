@@ -65,16 +65,17 @@ static struct queue *queue_of(struct guard *g, const struct secret *s)
     return s->is_quick ? &g->quick : &g->slow;
 }
 
-/* Returns false if the queue is full, or the guard ends. */
-static bool queue_add(struct queue *q, struct secret *s)
+static bool queue_is_full(const struct queue *q)
 {
-    if (q->guard->ending || q->waiting >= q->waiting_max)
-        return false;
+    return q->waiting >= q->waiting_max;
+}
+
+static void queue_add(struct queue *q, struct secret *s)
+{
     *q->last = &s->mail;
     q->last = &s->mail.next;
     q->waiting++;
     pthread_cond_signal(&q->more);
-    return true;
 }
 
 /* ---- equal checks ---- */
@@ -97,15 +98,6 @@ static struct secret **find_open(struct guard *g, const struct secret *s)
     return link;
 }
 
-/* Needs the lock. */
-static void give_try_back(struct guard *g, const struct secret *s)
-{
-    if (s->has_taken_try) {
-        throttle_give_back(&g->users, buf_as_span(&s->user));
-        throttle_give_back(&g->addresses, buf_as_span(&s->address));
-    }
-}
-
 /* Gives S and its twins back. */
 static void finish(struct guard *g, struct secret *s)
 {
@@ -114,8 +106,12 @@ static void finish(struct guard *g, struct secret *s)
     pthread_mutex_lock(&g->lock);
     if (s->task == SECRET_CHECK)
         *find_open(g, s) = s->next_open;
-    for (struct secret *twin = s; ok && twin != NULL; twin = twin->next_twin)
-        give_try_back(g, twin);
+    for (struct secret *twin = s; ok && twin != NULL; twin = twin->next_twin) {
+        if (twin->has_taken_try) {
+            throttle_give_back(&g->users, buf_as_span(&twin->user));
+            throttle_give_back(&g->addresses, buf_as_span(&twin->address));
+        }
+    }
     pthread_mutex_unlock(&g->lock);
     for (struct secret *next_twin; s != NULL; s = next_twin) {
         next_twin = s->next_twin;
@@ -143,8 +139,10 @@ static bool delay_refusal(struct guard *g, struct secret *s)
     pthread_mutex_lock(&g->lock);
     s->is_quick = s->known = false;
 
-    bool is_taken = queue_add(&g->slow, s);
+    bool is_taken = !g->ending && !queue_is_full(&g->slow);
 
+    if (is_taken)
+        queue_add(&g->slow, s);
     pthread_mutex_unlock(&g->lock);
     return is_taken;
 }
@@ -287,9 +285,8 @@ static enum guard_answer take_try(struct guard *g, struct secret *s)
 {
     uint64_t now_ns = clock_mono_ns(&clock_system);
     struct span address = buf_as_span(&s->address);
-    const struct queue *q = queue_of(g, s);
 
-    if (q->waiting >= q->waiting_max)
+    if (queue_is_full(queue_of(g, s)))
         return GUARD_FULL;
     if (!throttle_take(&g->addresses, address, now_ns)) /* a fleet can share one address */
         return is_open_from(g, address) ? GUARD_FULL : GUARD_TOO_MANY;
@@ -324,8 +321,10 @@ static bool take_task(struct guard *g, struct secret *s)
         (*open)->next_twin = s;
         return true;
     }
-    if (!queue_add(queue_of(g, s), s))
+    /* An admitted check keeps its place, also if another worker has filled the queue since. */
+    if (!s->has_taken_try && queue_is_full(queue_of(g, s)))
         return false;
+    queue_add(queue_of(g, s), s);
     if (open != NULL)
         *open = s;
     return true;
@@ -340,8 +339,6 @@ bool guard_ask(struct guard *g, struct secret *s)
 
     bool taken = !g->ending && take_task(g, s);
 
-    if (!taken)
-        give_try_back(g, s);
     g->stats.refused += !taken;
     pthread_mutex_unlock(&g->lock);
     return taken;

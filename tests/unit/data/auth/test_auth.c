@@ -374,6 +374,26 @@ START_TEST(random_passwords_pass_the_slow_ones)
 }
 END_TEST
 
+START_TEST(an_admitted_check_keeps_its_place)
+{
+    struct crowd c = CROWD;
+    struct guard *g;
+    struct err e;
+    struct secret *s = check_of(SPAN("web"), SPAN("U*U"), SPAN("1"));
+
+    s->owner = &c;
+    ck_assert_int_eq(guard_new(&g, &e), 0);
+    hold_the_slow_threads(g, &c);
+    ck_assert_int_eq(guard_admit(g, s), GUARD_TAKEN);
+    for (unsigned i = 0; i < LIMIT_SECRETS; i++)
+        ck_assert(ask(g, &c));
+    ck_assert(guard_ask(g, s));
+    let_come_back(&c, guard_threads() + LIMIT_SECRETS + 1);
+    ck_assert_uint_eq(c.right, 1);
+    guard_free(g);
+}
+END_TEST
+
 START_TEST(a_fleet_behind_one_address_is_not_accused_of_guessing)
 {
     struct crowd c = CROWD;
@@ -482,6 +502,7 @@ int main(void)
     tcase_add_test(tc, all_users_stay_proven);
     tcase_add_test(tc, random_passwords_pass_the_slow_ones);
     tcase_add_test(tc, a_fleet_behind_one_address_is_not_accused_of_guessing);
+    tcase_add_test(tc, an_admitted_check_keeps_its_place);
     tcase_add_test(tc, an_ending_guard);
     tcase_add_test(tc, tries_of_names_and_addresses);
     tcase_add_test(tc, nothing_said_is_refused);
