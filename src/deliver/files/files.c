@@ -204,7 +204,9 @@ static int blame(const struct place *at, struct err *e)
 {
     const struct err problem = *e;
 
-    return content_refuse(at->node->key, problem.text, e);
+    content_refuse(at->node->key, problem.text, e);
+    e->code = problem.code; /* it tells a full disk from content that cannot be written */
+    return e->code;
 }
 
 static int cannot_write(const struct place *at, int errnum, struct err *e)

@@ -15,17 +15,22 @@ static struct machine_event done(enum machine_outcome outcome)
 
 static struct machine_event failed(struct actions *a, enum exit_status status)
 {
-    return (struct machine_event){
-        .kind = EVENT_DONE, .outcome = OUTCOME_FAILED, .status = status, .why = &a->why};
+    int code = a->why.code;
+    bool has_command_run =
+        status == EXIT_COMMAND && (code == -ENOENT || code == -ETIMEDOUT || code == -EMSGSIZE);
+    bool is_unable = err_is_system(code) && !has_command_run; /* as with a full $TMPDIR */
+
+    return (struct machine_event){.kind = EVENT_DONE,
+                                  .outcome = is_unable ? OUTCOME_UNABLE : OUTCOME_FAILED,
+                                  .status = status,
+                                  .why = &a->why};
 }
 
-/* The cause is on this machine, and says nothing about a version. */
+/* The destination or its state cannot be used, which says nothing about a version. */
 static struct machine_event unable(struct actions *a)
 {
-    struct machine_event event = failed(a, EXIT_ARGUMENTS);
-
-    event.outcome = OUTCOME_UNABLE;
-    return event;
+    return (struct machine_event){
+        .kind = EVENT_DONE, .outcome = OUTCOME_UNABLE, .status = EXIT_ARGUMENTS, .why = &a->why};
 }
 
 static void warn_once(struct actions *a, const char *what, const char *so)

@@ -10,6 +10,7 @@ import sys
 
 from lib.background import Background
 from lib.harness import PATIENCE_S, run, wait_for
+from lib.member import environment
 from system.pull.machine import REPORT, content
 from system.pull.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
 
@@ -167,6 +168,21 @@ def two_pulls_with_one_report_notice_it():
                         pull.says("/status/m: another running pull writes this report too")
                     m.becomes("failed", "another running pull", two_writers=True, blames_change=False)
                 assert "two_writers" not in m.becomes("current")
+
+
+def trouble_with_the_directory_for_templates_blames_no_change():
+    with Service() as m:
+        m.store({"web": {"v": "1"}, "template": "text"}, "")
+        scratch = m.home / "scratch"
+        scratch.mkdir()
+        with m.watch("--template", "/template", "--render", "! grep -q bad && echo fine", *REPORT, env=environment(TMPDIR=str(scratch))):
+            m.becomes("current", template="/template")
+            scratch.rmdir()
+            m.store({"v": "2"})
+            m.becomes("failed", "need a writable $TMPDIR", blames_change=False)
+            scratch.mkdir()
+            m.store({"v": "bad"})
+            m.becomes("failed", "render ended with 1", blames_change=True)
 
 
 def state_that_cannot_be_written_is_named():
@@ -397,7 +413,8 @@ def wrong_options():
 
 TESTS = [slow_run_has_failed, three_failures_end_a_bake_in_a_row_or_not, innocent_change_is_retried_only_while_health_passes,
          single_pull_on_a_sick_machine_tries_each_version_once, password_that_comes_early_gets_another_turn,
-         two_pulls_with_one_report_notice_it, state_that_cannot_be_written_is_named, bad_change_is_refused_until_an_input_changes_or_sighup_comes,
+         two_pulls_with_one_report_notice_it, state_that_cannot_be_written_is_named,
+         trouble_with_the_directory_for_templates_blames_no_change, bad_change_is_refused_until_an_input_changes_or_sighup_comes,
          grace_comes_first_and_a_change_does_not_wait_for_it, reload_that_fails_once_gets_a_second_attempt, first_version_stays_until_it_passes,
          files_from_before_the_first_round_are_a_way_back, live_change_restarts_no_bake_and_lifts_no_refusal,
          killed_during_the_bake_it_goes_back_without_a_server, killed_during_the_reload_it_begins_again,
