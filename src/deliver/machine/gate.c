@@ -14,7 +14,8 @@ static bool may_use_lock(const struct gate *g)
         return g->up_ms != MACHINE_NEVER;
     if (g->change.is_minor)
         return g->reloads == 0;
-    return !g->change.is_new || g->reloads < GATE_RELOADS_MAX || g->failures > 0;
+    return !g->change.is_new || g->change.replaces_bad_files || g->failures > 0 ||
+           g->reloads < GATE_RELOADS_MAX;
 }
 
 static bool is_open(const struct gate *g)

@@ -213,7 +213,8 @@ static bool is_at_rest(const struct world *w, const struct host *h)
            !w->pusher.is_running;
 }
 
-/* Only a way back that cannot be loaded leaves a machine cut off. */
+/* Only a way back that cannot be loaded leaves a machine cut off. Or it has no files, and somebody
+ * has removed those of the trial, so that going back changes nothing. */
 static bool is_cut_off(const struct world *w, const struct host *h)
 {
     return world_flaw(w, h->service.loaded) == FLAW_NETWORK;
@@ -236,7 +237,8 @@ static void check_end(struct world *w, struct host *h)
         (h->way_back.files.text == EDITED || world_flaw(w, h->way_back.files) != FLAW_NONE))
         return;
     if (is_cut_off(w, h)) {
-        WORLD_ASSERT(w, h->machine.memory.standing == STANDING_BAD || h->has_lost_state);
+        WORLD_ASSERT(w, h->machine.memory.standing == STANDING_BAD || h->has_lost_state ||
+                            (h->way_back.files.text == 0 && h->files.text == 0));
         return;
     }
     if (h->parsed.lock.use == REPORT_LOCK_WAITING) { /* a bad change has stopped at the holder */

@@ -132,6 +132,24 @@ START_TEST(stream_of_changes_does_not_keep_the_lock)
 }
 END_TEST
 
+START_TEST(holder_does_not_leave_the_files_of_a_trial_behind)
+{
+    use_lock();
+    for (int text = 2; text <= GATE_RELOADS_MAX; text++) {
+        push(FLAW_NONE);
+        UNTIL(has(text));
+    }
+    begin_trial(FLAW_NONE);
+    UNTIL(has(w->trial.change));
+
+    uint64_t request = h->lock_request;
+    int next = push(FLAW_NONE);
+
+    UNTIL(has(next));
+    ck_assert_uint_eq(h->lock_request, request);
+}
+END_TEST
+
 START_TEST(machine_that_serves_nobody_does_without)
 {
     use_lock();
@@ -284,6 +302,7 @@ TCase *lock_cases(void)
     tcase_add_loop_test(tcase, holder_that_stays_down_keeps_the_lock_and_takes_the_fix, 0, 2);
     tcase_add_loop_test(tcase, live_data_need_one_pass_or_the_grace, 0, 2);
     tcase_add_loop_test(tcase, stream_of_changes_does_not_keep_the_lock, 0, 2);
+    tcase_add_test(tcase, holder_does_not_leave_the_files_of_a_trial_behind);
     tcase_add_loop_test(tcase, machine_that_serves_nobody_does_without, 0, 3);
     tcase_add_test(tcase, old_failures_and_a_start_are_no_reason_to_do_without);
     tcase_add_test(tcase, first_files_need_no_lock);

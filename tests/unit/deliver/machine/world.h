@@ -29,7 +29,7 @@ enum flaw {
     FLAW_CHECK,
     FLAW_RELOAD,
     FLAW_HEALTH,
-    FLAW_DIES,    /* the service passes at first, and dies after DIES_MS */
+    FLAW_DIES,    /* the service passes at first, and dies DIES_MS after the grace */
     FLAW_NETWORK, /* it passes, but cuts the machine off. Only trials have it */
 };
 

@@ -53,7 +53,8 @@ bool host_is_healthy(const struct world *w, const struct host *h)
 {
     const struct service *s = &h->service;
 
-    if (world_flaw(w, s->loaded) == FLAW_DIES && w->now_ms - DIES_MS >= s->up_ms)
+    if (world_flaw(w, s->loaded) == FLAW_DIES &&
+        w->now_ms >= s->loaded_ms + h->rules.grace_ms + DIES_MS)
         return false;
     return w->now_ms >= s->up_ms && w->now_ms >= s->sick_until_ms &&
            s->loaded.text >= s->needs_text && s->loaded.local % 2 == 0 &&

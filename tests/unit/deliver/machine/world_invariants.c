@@ -138,7 +138,8 @@ static void check_host(struct world *w, struct host *h)
     ledger->false_ms = is_current && !(is_alive && world_has_tree(w, h) && is_baked)
                            ? ledger->false_ms + TICK_MS
                            : 0;
-    WORLD_ASSERT(w, ledger->false_ms <= gone_ms);
+    /* A pull may die after a late heartbeat, before it has seen an edit. */
+    WORLD_ASSERT(w, ledger->false_ms <= gone_ms + (is_alive ? 0 : h->rules.heartbeat_ms));
     ledger->sick_ms = is_current && h->rules.has_health && !host_is_healthy(w, h) && is_alive
                           ? ledger->sick_ms + TICK_MS
                           : 0;
