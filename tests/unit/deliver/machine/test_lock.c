@@ -185,6 +185,23 @@ START_TEST(old_failures_and_a_start_are_no_reason_to_do_without)
 }
 END_TEST
 
+START_TEST(service_that_starts_is_not_taken_to_be_down)
+{
+    start_slowly(8 * S);
+    use_lock();
+    change_live();
+    UNTIL(!host_is_healthy(w, h));
+
+    unsigned reloads = h->ledger.reloads;
+
+    for (int i = 0; i < 7; i++) {
+        change_live();
+        pass(S);
+    }
+    ck_assert_uint_eq(h->ledger.reloads, reloads);
+}
+END_TEST
+
 START_TEST(first_files_need_no_lock)
 {
     start_without_files();
@@ -305,6 +322,7 @@ TCase *lock_cases(void)
     tcase_add_test(tcase, holder_does_not_leave_the_files_of_a_trial_behind);
     tcase_add_loop_test(tcase, machine_that_serves_nobody_does_without, 0, 3);
     tcase_add_test(tcase, old_failures_and_a_start_are_no_reason_to_do_without);
+    tcase_add_test(tcase, service_that_starts_is_not_taken_to_be_down);
     tcase_add_test(tcase, first_files_need_no_lock);
     tcase_add_test(tcase, waiter_is_ready_for_systemd);
     tcase_add_test(tcase, holder_that_loses_the_lock_goes_back_and_then_waits);
