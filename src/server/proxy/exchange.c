@@ -112,7 +112,11 @@ static void on_call_end(struct call *call)
         answer_end(&x->answer, call->result == CURLE_OK);
         return;
     }
-    if (call->deserves_repeat && !x->was_repeated) {
+    /* On a busy machine the proxy itself may have been too slow, and nobody else is left to ask. */
+    bool is_last_too_slow =
+        call->result == CURLE_OPERATION_TIMEDOUT && x->walk.passed == x->endpoints->n;
+
+    if ((call->deserves_repeat || is_last_too_slow) && !x->was_repeated) {
         x->was_repeated = true;
         call_fini(call);
         call_endpoint(x);

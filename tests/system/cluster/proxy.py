@@ -229,6 +229,16 @@ def test_a_slow_member_is_waited_for():
         assert "proxy.member_frozen" not in p.log(), p.log()
 
 
+def test_the_last_member_gets_a_second_connection():
+    """It never answers the handshake."""
+    with Cluster(0) as g, FakeMember(None) as fake, socket.create_server(("127.0.0.1", 0)) as mute:
+        fake.urls = ["https://127.0.0.1:%d" % mute.getsockname()[1]]
+        assert proxy_of(g, "--initial-cluster", "m=" + fake.url).ask("PUT", "/v2/keys/a", "value=1").status == 502
+        mute.setblocking(False)
+        for _ in range(2):
+            mute.accept()[0].close()
+
+
 def test_a_token_is_asked_for_once():
     with fronted(lambda *_: None) as (p, _):
         assert "the write may have been done" in p.ask("GET", "/new").text
