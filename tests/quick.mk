@@ -12,7 +12,7 @@ quick_scripts = \
 	tests/lib/test_linear.py \
 	$(addprefix tests/system/, \
 		$(addprefix admin/,etcd_dirs.py mistakes.py) \
-		$(addprefix api/,auth.py backup.py copies.py counters.py docs.py history.py life metrics.py replay.py rights.py \
+		$(addprefix api/,auth.py backup.py copies.py counters.py history.py life metrics.py replay.py rights.py \
 			settings.py status.py tls_clients.py txn.py) \
 		$(addprefix cluster/,discovery_dns.py faults.py full.py members.py proxy.py reads.py recovery.py released_data.py \
 			tls.py txn.py) \
