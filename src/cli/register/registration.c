@@ -200,6 +200,8 @@ static enum exit_status add_key(struct registration *r, struct fail *f)
         meet_existing_key(r, f);
     } else if (is_refusal(f) && !r->has_worked) {
         forget(r);
+        if (s->client.lacks.len == 0) /* a missing right is explained at the exit */
+            buf_span(&f->text, buf_as_span(&f->lack));
         return session_fail(f, EXIT_SERVER);
     } else {
         r->state = REGISTRATION_UNKNOWN;

@@ -203,6 +203,8 @@ def renewals_take_a_new_password_from_the_file(_):
         m.enable_accounts(ann=([], ["/k"]))
         file = pathlib.Path(m.dir, "password")
         file.write_text("annpw\n")
+        m.user = "ann:wrong"
+        assert "check the password of the user ann" in m.ctl("register", "/k", "v", status=4).stderr
         m.user = "ann"
         with Background(m.ctl_words("--password-file", file, "register", "--ttl", "3", "/k", "v")) as client:
             client.says("is registered")
