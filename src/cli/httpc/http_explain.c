@@ -115,7 +115,10 @@ static int explain(struct http_transfer *t, const struct http_call *call, CURLco
         f->connection = true;
         break;
     case CURLE_OPERATION_TIMEDOUT:
-        buf_printf(&f->text, "dial tcp %s: i/o timeout", t->dialled);
+        buf_printf(&f->text, "dial tcp %s", t->dialled);
+        if (t->dialled[0] == '\0')
+            add_host(&f->text, call->url);
+        buf_lit(&f->text, ": i/o timeout");
         f->connection = true;
         break;
     case CURLE_COULDNT_RESOLVE_HOST:

@@ -293,6 +293,7 @@ static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
     }
     if (f->code == V2_UNAUTHORIZED)
         (void)client_reload_password(l->client); /* for the next renewal */
+    l->code = f->code;
     buf_clear(&l->why);
     buf_span(&l->why, buf_as_span(&f->text));
     buf_span(&l->why, buf_as_span(&f->lack));

@@ -18,6 +18,7 @@ struct lease {
     struct lease_attempt *attempts;
     size_t failed;   /* attempts since the last success */
     struct buf why;  /* of the last failure */
+    int code;        /* its error code, or 0 if no server gave one */
     struct buf form; /* of every renewal */
 };
 

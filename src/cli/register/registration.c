@@ -15,7 +15,7 @@ static int first_line_bytes(struct buf *text)
     return (int)strcspn(buf_cstr(text), "\n");
 }
 
-static void tell_obstacle(struct registration *r, enum registration_obstacle obstacle,
+static void tell_obstacle(struct registration *r, enum registration_obstacle obstacle, int code,
                           struct buf *why)
 {
     static const char *const texts[] = {
@@ -25,9 +25,11 @@ static void tell_obstacle(struct registration *r, enum registration_obstacle obs
                                     "gone",
     };
 
-    if (obstacle == r->told)
+    /* An outage must not hide a refusal that follows it, such as that of a wrong password. */
+    if (obstacle == r->told && (code == 0 || code == r->told_code))
         return;
     r->told = obstacle;
+    r->told_code = code;
     if (obstacle == OBSTACLE_CLUSTER)
         fprintf(stderr, "Waiting for the cluster:  %.*s\n", first_line_bytes(why), buf_cstr(why));
     else
@@ -44,7 +46,7 @@ static void tell_registered(struct registration *r)
 static void retry_later(struct registration *r, enum registration_obstacle obstacle, struct fail *f)
 {
     buf_span(&f->text, buf_as_span(&f->lack));
-    tell_obstacle(r, obstacle, &f->text);
+    tell_obstacle(r, obstacle, f->code, &f->text);
     if (obstacle == OBSTACLE_CLUSTER)
         client_turn(&r->session->client);
     r->retry_ns = lease_clock_ns() + RETRY_NS;
@@ -241,7 +243,7 @@ static void wait_for_renewal(struct registration *r, const int *fds, size_t coun
     case LEASE_FAILED:
         lock_timing_failed(&r->timing, lease_clock_ns(), lease_has_other(&r->lease));
         if (!lease_has_other(&r->lease))
-            tell_obstacle(r, OBSTACLE_CLUSTER, &r->lease.why);
+            tell_obstacle(r, OBSTACLE_CLUSTER, r->lease.code, &r->lease.why);
         break;
     case LEASE_REFUSED:
         fprintf(stderr, "Warning: %s has expired, or was removed or replaced.\n", r->key);

@@ -26,6 +26,7 @@ struct registration {
         OBSTACLE_OTHER_KEY,
         OBSTACLE_UNREADABLE_KEY,
     } told;
+    int told_code; /* the error code that came with it, or 0 */
 };
 
 /* Adds or renews the key, if that is due. Sets `next_ns` to when it is due again. Fails, with the

@@ -209,7 +209,12 @@ def renewals_take_a_new_password_from_the_file(_):
         with Background(m.ctl_words("--password-file", file, "register", "--ttl", "3", "/k", "v")) as client:
             client.says("is registered")
             m.user = "root:rootpw"
+            m.signal(signal.SIGSTOP)  # an outage comes first, and must not hide the refusal
+            client.says("Waiting for the cluster")
+            client.send_signal(signal.SIGSTOP)
+            m.signal(signal.SIGCONT)
             assert m.ask("PUT", "/v2/auth/users/ann", {"user": "ann", "password": "second"}).status == 200
+            client.send_signal(signal.SIGCONT)
             client.says("Waiting for the cluster:  110")
             before = client.text().count("is registered")
             file.write_text("second\n")
