@@ -9,7 +9,8 @@ import subprocess
 import sys
 import time
 
-from lib.harness import open_watch, run, wait_for
+from lib.cluster import Cluster
+from lib.harness import needs, open_watch, run, wait_for
 from lib.member import Member
 from lib.ports import free_port
 
@@ -164,7 +165,16 @@ def contrib_names_what_is_there():
             subprocess.run(["promtool", "check", "rules", rules], check=True, stdout=subprocess.DEVNULL)
 
 
+def promtool_accepts_the_metrics_of_peers():
+    needs("promtool")
+    with Cluster(2) as g:
+        g.start()
+        for m in g.all:
+            text = wait_for(lambda m=m: "etcd_network_peer_received_bytes_total{" in (t := m.ask("GET", "/metrics").text) and t, "no peer")
+            subprocess.run(["promtool", "check", "metrics"], input=text, text=True, check=True)
+
+
 if __name__ == "__main__":
     sys.exit(run([figures_follow_requests, refused_hosts_are_named, watches_are_counted, well,
                   load_balancers_may_ask_with_head, own_address,
-                  contrib_names_what_is_there], sys.argv[1:]))
+                  contrib_names_what_is_there, promtool_accepts_the_metrics_of_peers], sys.argv[1:]))
