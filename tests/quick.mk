@@ -22,7 +22,7 @@ quick_scripts = \
 		durable/order.py \
 		history/undo.py \
 		$(addprefix init/,backup.py cluster.py) \
-		$(addprefix pull/,healing.py once.py watch.py) \
+		$(addprefix pull/,lock.py once.py watch.py) \
 		$(addprefix push/,checkouts.py sending.py) \
 		register/register.py \
 		render/render.py \
