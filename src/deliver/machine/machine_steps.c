@@ -300,10 +300,11 @@ static void after_delivery(struct machine *m, enum machine_outcome outcome, uint
         memory->was_unhealthy = memory->was_unhealthy || memory->trial.was_unhealthy;
     if (m->round.choice == CHOICE_NEWEST)
         memory->unchecked.version = 0;
-    if (m->round.differs)
-        gate_take_delivery(&m->gate);
-    if (m->round.differs) /* the reload may start the service, which waits for this machine */
-        machine_become_ready(m, m->newest.version != 0, now_ms);
+    if (!m->round.differs)
+        return;
+    gate_take_delivery(&m->gate);
+    /* The reload may start the service, which waits for this machine. */
+    machine_become_ready(m, m->newest.version != 0, now_ms);
 }
 
 static void after_reload(struct machine *m, uint64_t now_ms)
