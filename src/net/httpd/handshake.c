@@ -6,8 +6,8 @@ static ssize_t on_read(void *conn, void *out, size_t max)
 {
     struct conn *c = conn;
     ssize_t n = recv(c->pub.fd, out, max, MSG_DONTWAIT);
-    c->daemon->last_seen = n > 0 ? c : NULL;
-    c->tls_read_bytes += n > 0 ? (uint64_t)n : 0;
+    c->daemon->last_seen = c;
+    c->has_tls_input = n > 0;
     /* Without the client's close_notify, gnutls is about to give up the session. Ours goes first.
      */
     if (n == 0)
@@ -21,7 +21,6 @@ static void on_open(void *conn)
     atomic_fetch_add_explicit(&c->loop->server->handshakes, 1, memory_order_relaxed);
     list_del(&c->handshake);
     c->in_handshake = false;
-    c->read_before = c->tls_read_bytes;
     c->pub.since_s = c->loop->pub.now_s;
     c->came_ms = worker_now_ms(c->loop);
     conn_watch_end(c);
@@ -54,7 +53,7 @@ void handshakes_suspend(struct httpd_daemon *d)
     LIST_FOREACH_SAFE (at, next, &d->handshakes) {
         struct conn *c = CP_CONTAINER_OF(at, struct conn, handshake);
         list_del(at);
-        if (conn_watch(c, tls_visit_is_sending(c->pub.tls) ? EPOLLOUT : EPOLLIN))
+        if (!c->aborted && conn_watch(c, tls_visit_is_sending(c->pub.tls) ? EPOLLOUT : EPOLLIN))
             conn_suspend(c);
         else
             httpd_close(&c->pub);

@@ -140,6 +140,8 @@ bool httpd_stream_is_stalled(struct httpd_conn *conn);
 /* In on_head or on_body: refuses a malformed request as Go's server does, and closes. The body is
  * the status line's text and then REASON, such as "" or ": too many Host headers". */
 void httpd_refuse(struct httpd_conn *conn, int status, const char *reason);
+/* Before a response: the connection closes after it. */
+void httpd_close_after_response(struct httpd_conn *conn);
 /* Closes the connection, at any time. Of a request under way only on_done comes, soon. A response
  * that is given meanwhile is dropped. */
 void httpd_close(struct httpd_conn *conn);

@@ -124,10 +124,11 @@ struct conn {
     bool aborted;     /* it closes now */
     bool lingers;     /* the client may still be sending then: see linger.c */
 
-    /* Bytes taken from the socket, for library_refusal.c. */
-    uint64_t tls_read_bytes; /* all, if it has TLS */
-    uint64_t read_before;    /* for earlier requests */
-    uint64_t read_seen;      /* all, at the last look */
+    /* For library_refusal.c. */
+    uint64_t read_before; /* without TLS: bytes that earlier requests took from the socket */
+    uint64_t read_seen;   /* all that were taken, at the last look */
+    bool had_chunks;      /* whose framing nobody counts */
+    bool has_tls_input;   /* with TLS: the library may not have parsed all that has come */
 
     /* The request. */
     struct buf target;

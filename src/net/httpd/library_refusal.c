@@ -6,7 +6,6 @@
 
 #include <linux/sockios.h>
 #include <linux/tcp.h>
-#include <string.h>
 #include <sys/ioctl.h>
 
 /* What libmicrohttpd has taken from the socket. */
@@ -16,8 +15,6 @@ static uint64_t read_bytes(const struct conn *c)
     socklen_t len = sizeof(info);
     int waiting;
 
-    if (c->pub.tls != NULL)
-        return c->tls_read_bytes;
     if (getsockopt(c->pub.fd, IPPROTO_TCP, TCP_INFO, &info, &len) < 0 ||
         ioctl(c->pub.fd, SIOCINQ, &waiting) < 0 ||
         len < offsetof(struct tcp_info, tcpi_bytes_received) + sizeof(info.tcpi_bytes_received))
@@ -27,22 +24,27 @@ static uint64_t read_bytes(const struct conn *c)
 
 void library_refusal_count_request(struct conn *c)
 {
-    if (c->pub.tls != NULL || c->has_chunks) {
-        /* This may include the next request, which the library looks at right now. */
-        c->read_before = read_bytes(c);
-        c->daemon->last_seen = c;
-        return;
-    }
-
     const union MHD_ConnectionInfo *head =
         MHD_get_connection_info(c->mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
 
-    c->read_before += (head != NULL ? head->header_size : 0) + c->pub.body_bytes;
+    c->read_seen = 0;
+    c->had_chunks = c->had_chunks || c->has_chunks;
+    if (c->pub.tls == NULL && !c->had_chunks) {
+        c->read_before += (head != NULL ? head->header_size : 0) + c->pub.body_bytes;
+        return;
+    }
+    /* Nothing tells whether the library has the next request. If so, it parses that right now. */
+    c->daemon->last_seen = c;
+    if (c->pub.tls != NULL)
+        c->has_tls_input = tls_visit_has_input(c->pub.tls);
+    else
+        c->read_before = read_bytes(c);
 }
 
 void library_refusal_tick(struct conn *c)
 {
-    if (!c->suspended && (c->pub.stage == HTTPD_HEAD || c->pub.stage == HTTPD_BODY))
+    if (c->pub.tls == NULL && !c->suspended &&
+        (c->pub.stage == HTTPD_HEAD || c->pub.stage == HTTPD_BODY))
         c->read_seen = read_bytes(c);
 }
 
@@ -65,7 +67,9 @@ static bool may_be_refused(const struct conn *c, unsigned status)
         return false;
     if (c == c->daemon->last_seen)
         return true;
-    if (is_too_long(status) && c->pub.tls == NULL)
+    if (c->pub.tls != NULL)
+        return c->has_tls_input;
+    if (is_too_long(status))
         least += c->loop->server->conf.head_bytes;
 
     uint64_t read = read_bytes(c);
@@ -119,7 +123,7 @@ void library_refusal_find(struct httpd_daemon *d, const char *fmt, va_list args)
         refuse_request(d, va_arg(copy, unsigned));
         va_end(copy);
     } else if (span_starts(text, SPAN("Error: received handshake message out of context")) &&
-               c != NULL && c->in_handshake) {
+               c != NULL && c->in_handshake && c->has_tls_input) {
         tls_visit_send_alert(c->pub.tls);
         c->lingers = !c->is_refused;
     }

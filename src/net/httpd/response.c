@@ -254,6 +254,11 @@ void response_end(struct conn *c)
     release_piece(c);
 }
 
+void httpd_close_after_response(struct httpd_conn *conn)
+{
+    conn_of(conn)->closes = true;
+}
+
 void httpd_respond(struct httpd_conn *conn, const struct httpd_response *r, struct httpd_bytes body)
 {
     struct conn *c = conn_of(conn);

@@ -80,6 +80,8 @@ struct tls_visit *tls_visit_begin(struct tls *t, struct gnutls_session_int *sess
 void tls_visit_end(struct tls_visit *v);
 /* Does the handshake wait for room in the socket, and not for the client's next message? */
 bool tls_visit_is_sending(const struct tls_visit *v);
+/* Is there a rest of a record that is decrypted, and not yet taken? */
+bool tls_visit_has_input(const struct tls_visit *v);
 /* Each of these three sends as much as the socket takes. The alert says why the handshake has
  * failed; the bye says that nothing more will be sent. */
 void tls_visit_send(struct tls_visit *v, struct span bytes);

@@ -261,6 +261,11 @@ bool tls_visit_is_sending(const struct tls_visit *v)
     return gnutls_record_get_direction(v->session) == 1;
 }
 
+bool tls_visit_has_input(const struct tls_visit *v)
+{
+    return gnutls_record_check_pending(v->session) > 0;
+}
+
 void tls_visit_send(struct tls_visit *v, struct span bytes)
 {
     while (bytes.len > 0) {

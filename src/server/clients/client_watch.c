@@ -359,8 +359,12 @@ static void run(struct client_watch *s)
 void client_watch_open(struct request *k, struct watch_spec *spec)
 {
     struct worker *w = k->worker;
+    unsigned others = atomic_fetch_add_explicit(&w->server->watches, 1, memory_order_relaxed);
+    bool fits = http_server_fits_watch(w->server, others);
 
-    if (!http_server_takes_watch(w->server, atomic_fetch_add(&w->server->watches, 1))) {
+    if (!fits) /* else those who try again would take the room of writers */
+        httpd_close_after_response(k->conn);
+    if (!fits || others >= w->server->conf.watchers_max) {
         atomic_fetch_sub_explicit(&w->server->watches, 1, memory_order_relaxed);
         watch_spec_fini(spec);
         reply_unavailable(k, "etcdserver: too many watches");

@@ -44,10 +44,8 @@ bool http_server_is_full(const struct http_server *s, unsigned connections)
            (connections >= fit || memory_is_exhausted(s->conf.memory));
 }
 
-bool http_server_takes_watch(const struct http_server *s, unsigned watches)
+bool http_server_fits_watch(const struct http_server *s, unsigned watches)
 {
-    if (watches >= s->conf.watchers_max)
-        return false;
     if (watches < connections_that_fit(s) / 4 * 3 &&
         (watches < WRITERS_WITHOUT_MEMORY || !memory_is_exhausted(s->conf.memory)))
         return true;

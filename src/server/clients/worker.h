@@ -114,8 +114,8 @@ static inline struct worker *worker_of(struct httpd_worker *loop)
 
 /* Is there no memory for another connection beside these? */
 bool http_server_is_full(const struct http_server *s, unsigned connections);
-/* Is there room for another watch beside these? */
-bool http_server_takes_watch(const struct http_server *s, unsigned watches);
+/* Is there memory for another watch beside these? */
+bool http_server_fits_watch(const struct http_server *s, unsigned watches);
 
 /* service.c */
 extern const struct httpd_service client_service;

@@ -9,13 +9,13 @@
 #define TEXT_(n)  #n
 
 #define PROXY_TIMES "the proxy uses etcd's default times"
-#define NO_V3      "there is no v3 API"
-#define ZERO_4     "a flag of etcd 0.4"
-#define GO_HTTP2   "there is no gRPC"
-#define NO_GATEWAY "there is no gRPC gateway"
-#define NO_TRACING "there is no tracing; --access-log shows the duration of each request"
-#define PEER_TIMES "connections between members have fixed time-outs"
-#define ETCD_TESTS "only for etcd's own tests"
+#define NO_V3       "there is no v3 API"
+#define ZERO_4      "a flag of etcd 0.4"
+#define GO_HTTP2    "there is no gRPC"
+#define NO_GATEWAY  "there is no gRPC gateway"
+#define NO_TRACING  "there is no tracing; --access-log shows the duration of each request"
+#define PEER_TIMES  "connections between members have fixed time-outs"
+#define ETCD_TESTS  "only for etcd's own tests"
 
 const struct option_def options_table[] = {
     {GROUP_MEMBER, "name", OPTION_STRING, AT(name), "default", "NAME", "name of this member", NULL},

@@ -138,7 +138,8 @@ static void warn_of_side(const struct options_tls *t, const struct url_list *url
     snprintf(reason, sizeof(reason), "the scheme of %.*s is http: it has no TLS",
              (int)(plain->len < 200 ? plain->len : 200), plain->ptr);
     snprintf(flag, sizeof(flag), "%s%s", prefix,
-             is_proxy ? "client-cert-auth" : certificates   ? "cert-file"
+             is_proxy       ? "client-cert-auth"
+             : certificates ? "cert-file"
              : t->auto_tls  ? "auto-tls"
              : t->cert_auth ? "client-cert-auth"
                             : "trusted-ca-file");

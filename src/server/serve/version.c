@@ -30,9 +30,9 @@ void version_print(FILE *out)
     fprintf(out, "features: tls auth cluster yaml systemd\n\n");
     fprintf(out, "libmicrohttpd %s\nlibraft %s\njansson %s\n", http_server_library_version(),
             consensus_library_version(), jansson_version_str());
-    fprintf(out, "libcurl %s (%s)\nGnuTLS %s\nlibyaml %s\n" CRYPT_VERSION "\n",
-            curl->version, curl->ssl_version != NULL ? curl->ssl_version : "no TLS",
-            gnutls_check_version(NULL), options_yaml_version());
+    fprintf(out, "libcurl %s (%s)\nGnuTLS %s\nlibyaml %s\n" CRYPT_VERSION "\n", curl->version,
+            curl->ssl_version != NULL ? curl->ssl_version : "no TLS", gnutls_check_version(NULL),
+            options_yaml_version());
 #ifdef COPSE_STATIC
     fprintf(out, "\nstatic, with these packages of Debian:\n" COPSE_STATIC);
 #endif

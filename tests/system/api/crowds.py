@@ -6,11 +6,12 @@
 import collections
 import contextlib
 import json
+import resource
 import socket
 import sys
 
 from lib.client import Client
-from lib.harness import head_of, open_watch, read_until, run, wait_for
+from lib.harness import Skipped, head_of, open_watch, read_until, run, wait_for
 from lib.member import Member
 
 LIMIT_MIB = 96
@@ -35,6 +36,11 @@ def crowd(m, requests, body="", header=""):
             with contextlib.suppress(ConnectionError):
                 c.sendall(("%s HTTP/1.1\r\nHost: a\r\n%sContent-Length: %d\r\n\r\n%s" % (request, header, len(body), body)).encode())
         yield collections.Counter(status_of(c) for c in clients)
+
+
+def needs_files(count):
+    if resource.getrlimit(resource.RLIMIT_NOFILE)[0] < count + 90:
+        raise Skipped("the limit of open files is too low")
 
 
 def status_of(client):
@@ -100,6 +106,7 @@ def lists_of_leases():
 
 def clients_that_connect_and_then_all_ask():
     """The buffer of a connection is touched only by its first request."""
+    needs_files(4000)
     with member(64) as m:
         with crowd(m, ["GET /version"] * 4000) as statuses:
             assert statuses[200] > 1000 and statuses[503] > 0 and set(statuses) <= {0, 200, 503}, statuses
@@ -108,12 +115,14 @@ def clients_that_connect_and_then_all_ask():
 
 def watchers_leave_room_for_writers():
     """They are more than one daemon of libmicrohttpd takes. The further daemons end after them."""
+    needs_files(1400)
     with member(64) as m, contextlib.ExitStack() as stack:
         before, watchers = m.descriptors(), []
-        while head_of(watcher := stack.enter_context(open_watch(m, "/w")))[0] == 200:
-            watchers.append(watcher)
-            assert len(watchers) < 1200
-        assert len(watchers) > 800
+        for _ in range(1200):  # those that are refused do not leave
+            watcher = stack.enter_context(open_watch(m, "/w"))
+            if head_of(watcher)[0] == 200:
+                watchers.append(watcher)
+        assert 800 < len(watchers) < 900, len(watchers)
         with crowd(m, ["PUT /v2/keys/other?value=1"] * 200) as statuses:
             assert set(statuses) == {200, 201}, statuses
         m.put("/w", "news")
@@ -124,5 +133,6 @@ def watchers_leave_room_for_writers():
 
 
 if __name__ == "__main__":
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     sys.exit(run([reads_of_the_past, copies_of_a_large_value, lists_of_leases, clients_that_connect_and_then_all_ask,
                   watchers_leave_room_for_writers], sys.argv[1:], jobs=3))

@@ -198,6 +198,7 @@ TESTS = [a_fleet_connects_at_once, handshakes_are_charged_as_connections, one_to
          a_host_with_an_underscore_is_served, the_last_common_name_counts_as_written, a_client_of_v3_is_named]
 
 if __name__ == "__main__":
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     if not shutil.which("openssl"):
         print("skipped: openssl is needed")
         sys.exit(77)

@@ -144,6 +144,20 @@ def unusual_requests_after_others(s):
         assert b'"value":"ab"' in answer_of(c)[2]
 
 
+def a_refusal_reaches_nobody_else(s):
+    """The library reads a large record in parts, and refuses what is in the second. Others are being answered meanwhile."""
+    padded = get(b"/version", b"X: %s\r\n" % (b"x" * 3000))
+    with Client(s) as other:
+        for _ in range(30):
+            with Client(s) as c:
+                c.send(padded)
+                assert answer_of(c)[0] == 200
+                other.send(get(b"/version") * 20)
+                c.send(padded * 4 + b"GET / HTTP/3.0\r\n\r\n")
+                assert c.rest().count(b"HTTP/1.1 505 ") == 1
+            assert [answer_of(other)[0] for _ in range(20)] == [200] * 20
+
+
 def clients_that_end_first(s):
     """With the end of TLS, or only of the socket. A whole request is answered, and half of one does not run."""
     for version in VERSIONS:
@@ -280,7 +294,7 @@ def a_connection_takes_one_file(_):
 
 
 TESTS = (slow_clients_are_cut, requests_however_cut, requests_of_each_size, many_requests_at_once,
-         unusual_requests_after_others, clients_that_end_first, damaged_records,
+         unusual_requests_after_others, a_refusal_reaches_nobody_else, clients_that_end_first, damaged_records,
          refusal_reaches_a_client_that_sends_on, large_responses_to_a_late_reader, streams_to_a_late_reader,
          new_keys_and_protocol_names, watchers_that_leave, watches_end_with_the_server, certificate_is_user_in_each_request,
          a_connection_takes_one_file)
