@@ -144,6 +144,7 @@ struct machine {
         enum machine_way_back saves;
         bool differs, is_first; /* the machine has never had files */
         uint64_t began_ms;
+        struct machine_failure last_failure; /* `other_failure` before this round */
     } round;
 
     uint64_t round_ms;           /* a round is due because of news */

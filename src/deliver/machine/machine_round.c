@@ -142,6 +142,7 @@ void machine_round_go_on(struct machine *m, enum choice first, uint64_t now_ms)
 void machine_round_begin(struct machine *m, uint64_t now_ms)
 {
     m->round.began_ms = now_ms;
+    m->round.last_failure = m->other_failure;
     m->round_ms = MACHINE_NEVER;
     m->gate.deferred = CHOICE_NONE;
     machine_round_go_on(m, CHOICE_TRIAL, now_ms);
@@ -156,6 +157,8 @@ void machine_round_cancel(struct machine *m)
 void machine_round_defer(struct machine *m, uint64_t now_ms)
 {
     gate_defer(&m->gate, &m->rules, m->round.choice, now_ms);
+    if (m->round.choice >= CHOICE_PROVEN && m->other_failure.status == EXIT_FINE)
+        m->other_failure = m->round.last_failure; /* the way back has not been tried again yet */
     if (m->round.choice == CHOICE_NEWEST) /* the round that the gate lets pass is its retry */
         m->retry_ms = MACHINE_NEVER;
     else

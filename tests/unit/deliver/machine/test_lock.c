@@ -270,6 +270,23 @@ START_TEST(canary_needs_the_lock_to_go_back_unless_it_gives_up)
 }
 END_TEST
 
+START_TEST(canary_that_cannot_go_back_stays_failed)
+{
+    use_lock();
+    push(FLAW_HEALTH);
+    UNTIL(h->parsed.refused != 0);
+    begin_trial(FLAW_NONE);
+    UNTIL(has_step(REPORT_STEP_PASSED));
+    w->changes[1].flaw = FLAW_CHECK;
+    w->trial.end_ms = 0;
+    UNTIL(says("cannot go back"));
+    for (int i = 0; i < 1000; i++) {
+        world_tick(w);
+        ck_assert(says("cannot go back"));
+    }
+}
+END_TEST
+
 START_TEST(without_the_right_it_fails_and_declines)
 {
     use_lock();
@@ -327,6 +344,7 @@ TCase *lock_cases(void)
     tcase_add_test(tcase, waiter_is_ready_for_systemd);
     tcase_add_test(tcase, holder_that_loses_the_lock_goes_back_and_then_waits);
     tcase_add_loop_test(tcase, canary_needs_the_lock_to_go_back_unless_it_gives_up, 0, 5);
+    tcase_add_test(tcase, canary_that_cannot_go_back_stays_failed);
     tcase_add_test(tcase, without_the_right_it_fails_and_declines);
     tcase_add_test(tcase, single_pull_waits_for_its_time);
     return tcase;
