@@ -4,16 +4,18 @@ import os
 import pathlib
 import shutil
 import socket
+import socketserver
 import subprocess
 import sys
 import tempfile
+import threading
 
 from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import Skipped, run, wait_for
 from lib.member import PATIENT, copse, environment, free_url
 from lib.plain_program import plain_program
-from lib.ports import free_port
+from lib.ports import refusing_port
 from system.connections.relay import Relay
 from system.pull.machine import Machine, content
 
@@ -147,12 +149,21 @@ def silent_server_is_status_2():
 
 
 def unreachable_server_is_named_once_with_advice():
-    url = free_url()
-    with Relay(("127.0.0.1", free_port())) as broken:  # it hangs up
-        status, text = copse("--endpoints", f"{url},{broken.url}", "get", "/k")
-    first, advice = text.splitlines()
-    assert status == 2 and "etcd cluster is unavailable or misconfigured; error #0: " in first and "--endpoints" in advice, text
-    assert [text.count(words) for words in ("connection refused", url[len("http://"):], broken.url[len("http://"):])] == [1, 1, 1], text
+    class HangsUp(socketserver.StreamRequestHandler):
+        def handle(self):
+            for _ in iter(self.rfile.readline, b"\r\n"):  # with unread bytes, the close would be a reset
+                pass
+    dead = "127.0.0.1:%d" % refusing_port()
+    with socketserver.TCPServer(("127.0.0.1", 0), HangsUp) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        broken = "%s:%d" % server.server_address
+        results = [(addresses, wanted, *copse("--endpoints", ",".join("http://" + a for a in addresses), "get", "/k"))
+                   for addresses, wanted in (([dead], 2), ([dead, broken], 4))]
+        server.shutdown()
+    for addresses, wanted, status, text in results:
+        first, advice = text.splitlines()
+        assert status == wanted and "etcd cluster is unavailable or misconfigured; error #0: " in first, (status, text)
+        assert "--endpoints" in advice and all(text.count(words) == 1 for words in ("connection refused", *addresses)), text
 
 
 def running_clients_learn_of_new_members():
