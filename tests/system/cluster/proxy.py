@@ -233,7 +233,8 @@ def test_the_last_member_gets_a_second_connection():
     """It never answers the handshake."""
     with Cluster(0) as g, FakeMember(None) as fake, socket.create_server(("127.0.0.1", 0)) as mute:
         fake.urls = ["https://127.0.0.1:%d" % mute.getsockname()[1]]
-        assert proxy_of(g, "--initial-cluster", "m=" + fake.url).ask("PUT", "/v2/keys/a", "value=1").status == 502
+        p = proxy_of(g, "--initial-cluster", "m=" + fake.url, "--auto-tls")  # so it needs no authorities
+        assert p.ask("PUT", "/v2/keys/a", "value=1").status == 502
         mute.setblocking(False)
         for _ in range(2):
             mute.accept()[0].close()
