@@ -7,17 +7,15 @@
 # The quick tests must end within four minutes on two processors, build included, and touch every feature. A case of
 # theirs that needs an old commit or a foreign server is skipped, so its script must also run under a sanitizer.
 quick_scripts = \
-	$(addprefix tests/sim/,engines.test guards.test seeds.test) \
+	$(addprefix tests/sim/,engines.test guards.test) \
 	$(addprefix tests/build/,bootstrap dist driver layers manual) \
 	tests/lib/test_linear.py \
 	$(addprefix tests/system/, \
 		$(addprefix admin/,etcd_dirs.py mistakes.py) \
-		$(addprefix api/,auth.py backup.py copies.py counters.py history.py life metrics.py replay.py rights.py \
+		$(addprefix api/,auth.py backup.py copies.py counters.py history.py life metrics.py replay.py \
 			settings.py status.py tls_clients.py txn.py) \
-		$(addprefix cluster/,discovery_dns.py faults.py full.py members.py proxy.py reads.py recovery.py released_data.py \
-			tls.py txn.py) \
-		connections/outages.py \
-		$(addprefix ctl/,access.py completion.py history.py links lock.py options.py replay.py resume.py status.py writes.py) \
+		$(addprefix cluster/,discovery_dns.py faults.py full.py members.py proxy.py recovery.py released_data.py txn.py) \
+		$(addprefix ctl/,access.py history.py links options.py replay.py resume.py status.py writes.py) \
 		destination/files.py \
 		durable/order.py \
 		history/undo.py \
@@ -28,7 +26,6 @@ quick_scripts = \
 		render/render.py \
 		$(addprefix rollout/,canary.py change.py) \
 		$(addprefix templates/,decrypt.py jinja.py templates.py variables.py) \
-		trials/routes.py \
 		ui/files.py)
 
 ifneq ($(filter-out $(dist_check_SCRIPTS),$(quick_scripts)),)
