@@ -35,6 +35,7 @@ def test_push_and_rollout_name_the_holder_and_wait():
         start_fleet(site, "a", "b")
         with hold_lock(site):
             wait_for(lambda: "a has not passed: it had to wait for its lock" in site.push("81", *ONE, "--wait", "2", status=5), "it does not wait")
+            site.settles()  # push prefers a machine that is not still waiting
             push = site.start_push("81", *ONE)
             push.says("a waits for the lock %s, which backup holds\n" % LOCK)
             assert site.loaded("a") == ["80"]
