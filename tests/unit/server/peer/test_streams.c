@@ -79,13 +79,17 @@ START_TEST(a_full_socket_keeps_the_order_and_goes_on)
 {
     enum { PAIRS = 300 };
     size_t bytes = _i == 0 ? 60000 : 70000;
+    struct frame *frames[PAIRS];
 
+    /* Filling them is slow, and a stream whose reader stops for CALL_SILENCE_MS is given up. */
+    for (size_t i = 0; i < PAIRS; i++)
+        frames[i] = frame_sized(1, 2, bytes);
     node_open(&b);
     node_meet(&a, &b);
     node_reach(&a, &b, 0);
     pthread_mutex_lock(&b.engine.lock); /* B reads no more */
     for (uint64_t i = 0; i < PAIRS; i++) {
-        node_send(&a, 2, frame_sized(1, 2, bytes));
+        node_send(&a, 2, frames[i]);
         node_send(&a, 2, frame_numbered(1, 2, i));
     }
     pthread_mutex_unlock(&b.engine.lock);
