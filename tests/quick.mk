@@ -11,20 +11,18 @@ quick_scripts = \
 	$(addprefix tests/build/,bootstrap dist driver layers manual) \
 	tests/lib/test_linear.py \
 	$(addprefix tests/system/, \
-		$(addprefix admin/,etcd_dirs.py mistakes.py) \
-		$(addprefix api/,auth.py backup.py copies.py counters.py history.py life metrics.py replay.py \
-			settings.py status.py tls_clients.py txn.py) \
-		$(addprefix cluster/,discovery_dns.py faults.py full.py members.py proxy.py recovery.py released_data.py txn.py) \
-		$(addprefix ctl/,access.py history.py links options.py replay.py resume.py status.py writes.py) \
+		admin/etcd_dirs.py \
+		$(addprefix api/,auth.py backup.py copies.py counters.py life metrics.py replay.py settings.py txn.py) \
+		$(addprefix cluster/,discovery_dns.py faults.py full.py proxy.py recovery.py released_data.py) \
+		$(addprefix ctl/,access.py links options.py replay.py status.py) \
 		destination/files.py \
-		durable/order.py \
 		history/undo.py \
-		$(addprefix init/,backup.py cluster.py) \
-		$(addprefix pull/,lock.py once.py watch.py) \
-		$(addprefix push/,checkouts.py sending.py) \
+		init/cluster.py \
+		$(addprefix pull/,lock.py once.py) \
+		push/checkouts.py \
 		register/register.py \
 		render/render.py \
-		$(addprefix rollout/,canary.py change.py) \
+		rollout/canary.py \
 		$(addprefix templates/,decrypt.py jinja.py templates.py variables.py) \
 		ui/files.py)
 
