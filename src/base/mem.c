@@ -3,31 +3,13 @@
 
 #include <malloc.h>
 #include <pthread.h>
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-/* 0: no failures asked for; 1: every try fails; n: the n-th try from now is the first to fail. */
-static atomic_uint fail_countdown;
-
-static bool try_must_fail(void)
-{
-    unsigned n = atomic_load_explicit(&fail_countdown, memory_order_relaxed);
-
-    while (CP_UNLIKELY(n > 1)) {
-        if (atomic_compare_exchange_weak(&fail_countdown, &n, n - 1))
-            return false;
-    }
-    return n == 1;
-}
-
-void mem_fail_after(unsigned n)
-{
-    atomic_store(&fail_countdown, n);
-}
 
 CP_NORETURN static void out_of_memory(size_t n)
 {
@@ -67,12 +49,12 @@ void *mem_realloc(void *p, size_t n)
 
 void *mem_try(size_t n)
 {
-    return try_must_fail() ? NULL : malloc(n > 0 ? n : 1);
+    return malloc(n > 0 ? n : 1);
 }
 
 void *mem_try_realloc(void *p, size_t n)
 {
-    return try_must_fail() ? NULL : realloc(p, n > 0 ? n : 1);
+    return realloc(p, n > 0 ? n : 1);
 }
 
 void *mem_grow(void *items, size_t count, size_t item_bytes)
@@ -94,6 +76,19 @@ void *mem_dup(const void *p, size_t n)
 char *mem_strdup(const char *s)
 {
     return mem_dup(s, strlen(s) + 1);
+}
+
+char *mem_printf(const char *fmt, ...)
+{
+    char *text;
+    va_list args;
+
+    va_start(args, fmt);
+    int n = vasprintf(&text, fmt, args);
+    va_end(args);
+    if (n < 0)
+        out_of_memory(strlen(fmt));
+    return text;
 }
 
 void mem_free(void *p)

@@ -15,12 +15,14 @@ void *mem_realloc(void *p, size_t n);
 void *mem_try(size_t n) CP_MUST_CHECK;
 /* As realloc; NULL leaves P as it was. */
 void *mem_try_realloc(void *p, size_t n) CP_MUST_CHECK;
-/* Returns `items`, an array that only grows by this function, with room for one more than `count`.
- * Its capacity is the next power of two, so nobody has to store it. */
+/* Returns `items`, an array that only this function allocates, with room for one more than `count`.
+ * Its capacity is the next power of two, so nobody has to store it. `count` may also go down. */
 void *mem_grow(void *items, size_t count, size_t item_bytes) CP_MUST_CHECK;
 void *mem_dup(const void *p, size_t n);
 /* Gives a NUL-terminated copy. */
 char *mem_strdup(const char *s);
+/* Returns the formatted text (mem_free); never NULL. */
+char *mem_printf(const char *fmt, ...) CP_PRINTF(1, 2);
 void mem_free(void *p);
 /* Gives what is free back to the system, as far as the heap can; walks all of it. */
 void mem_trim(void);
@@ -37,6 +39,3 @@ void *mem_alloc_cached(size_t n) __attribute__((malloc));
 void *mem_shrink_cached(void *p, size_t n) CP_MUST_CHECK;
 /* N is the size that P was allocated with. */
 void mem_free_cached(void *p, size_t n);
-
-/* Tests: let the N-th mem_try from now on (1 = the next) and all after it fail; 0 ends that. */
-void mem_fail_after(unsigned n);

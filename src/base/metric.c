@@ -6,13 +6,6 @@
 #define NS_A_SECOND UINT64_C(1000000000)
 #define BOUND_NS    UINT64_C(62500) /* the first */
 
-/* In the shortest form, as Prometheus' own libraries write them. */
-static const char *const bounds[] = {"6.25e-05", "0.000125", "0.00025", "0.0005", "0.001", "0.002",
-                                     "0.004",    "0.008",    "0.016",   "0.032",  "0.064", "0.128",
-                                     "0.256",    "0.512",    "1.024",   "2.048",  "4.096", "8.192"};
-
-_Static_assert(CP_COUNT(bounds) == HISTOGRAM_BOUNDS, "a text for each bound");
-
 void histogram_note(struct histogram *h, uint64_t ns)
 {
     unsigned i = 0;
@@ -20,13 +13,6 @@ void histogram_note(struct histogram *h, uint64_t ns)
         i++;
     metric_count(&h->n[i], 1);
     metric_count(&h->sum_ns, ns);
-}
-
-void histogram_add(struct histogram *to, const struct histogram *from)
-{
-    for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++)
-        metric_count(&to->n[i], metric_get(&from->n[i]));
-    metric_count(&to->sum_ns, metric_get(&from->sum_ns));
 }
 
 void metric_head(struct buf *b, const char *name, const char *type, const char *help)
@@ -75,7 +61,8 @@ void metric_histogram(struct buf *b, const char *name, const char *labels,
     uint64_t sum_ns = metric_get(&h->sum_ns), n = 0;
     for (unsigned i = 0; i < HISTOGRAM_BOUNDS; i++) {
         n += metric_get(&h->n[i]);
-        buf_printf(b, "%s_bucket{%s%sle=\"%s\"} %" PRIu64 "\n", name, own, comma, bounds[i], n);
+        buf_printf(b, "%s_bucket{%s%sle=\"%g\"} %" PRIu64 "\n", name, own, comma,
+                   (double)(BOUND_NS << i) / (double)NS_A_SECOND, n);
     }
     n += metric_get(&h->n[HISTOGRAM_BOUNDS]);
     buf_printf(b, "%s_bucket{%s%sle=\"+Inf\"} %" PRIu64 "\n", name, own, comma, n);

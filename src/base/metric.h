@@ -17,8 +17,6 @@ struct histogram {
 
 /* The histogram's one writer. */
 void histogram_note(struct histogram *h, uint64_t ns);
-/* TO becomes the sum of TO and FROM; TO is the caller's alone. */
-void histogram_add(struct histogram *to, const struct histogram *from);
 
 /* Raises a counter that only this thread writes; without a bus lock. */
 static inline void metric_count(_Atomic uint64_t *counter, uint64_t by)

@@ -141,61 +141,13 @@ START_TEST(blob_counts_across_threads)
 }
 END_TEST
 
-START_TEST(mem_fails_when_asked)
+START_TEST(mem_prints)
 {
-    void *p;
+    char *text = mem_printf("%s/%0300d", "dir", 7);
 
-    mem_fail_after(3);
-    p = mem_try(1);
-    ck_assert_ptr_nonnull(p);
-    void *q = mem_try_realloc(p, 100);
-    ck_assert_ptr_nonnull(q);
-    ck_assert_ptr_null(mem_try(1));
-    ck_assert_ptr_null(mem_try_realloc(q, 200));
-    memset(q, 1, 100); /* still ours */
-    mem_free(mem_alloc(1));
-    mem_fail_after(0);
-    p = mem_try(0);
-    ck_assert_ptr_nonnull(p);
-    mem_free(p);
-    mem_free(q);
-}
-END_TEST
-
-struct tries {
-    unsigned n, given;
-};
-
-static void *try_many(void *arg)
-{
-    struct tries *t = arg;
-
-    for (unsigned i = 0; i < t->n; i++) {
-        void *p = mem_try(1);
-
-        t->given += p != NULL;
-        mem_free(p);
-    }
-    return NULL;
-}
-
-START_TEST(mem_counts_tries_of_all_threads)
-{
-    struct tries tries[4];
-    pthread_t threads[4];
-    unsigned given = 0;
-
-    mem_fail_after(501);
-    for (size_t i = 0; i < CP_COUNT(threads); i++) {
-        tries[i] = (struct tries){.n = 500};
-        ck_assert_int_eq(pthread_create(&threads[i], NULL, try_many, &tries[i]), 0);
-    }
-    for (size_t i = 0; i < CP_COUNT(threads); i++) {
-        pthread_join(threads[i], NULL);
-        given += tries[i].given;
-    }
-    mem_fail_after(0);
-    ck_assert_uint_eq(given, 500);
+    ck_assert_uint_eq(strlen(text), 304);
+    ck_assert_str_eq(text + 302, "07");
+    mem_free(text);
 }
 END_TEST
 
@@ -253,8 +205,7 @@ TCase *bytes_case(void)
     tcase_add_test(tc, buf_printf_of_any_length);
     tcase_add_test(tc, buf_numbers);
     tcase_add_test(tc, blob_counts_across_threads);
-    tcase_add_test(tc, mem_fails_when_asked);
-    tcase_add_test(tc, mem_counts_tries_of_all_threads);
+    tcase_add_test(tc, mem_prints);
     tcase_add_test(tc, mem_copies);
     tcase_add_test(tc, list_keeps_order);
     return tc;

@@ -16,10 +16,6 @@ START_TEST(bounds)
     ck_assert_uint_eq(metric_get(&h.n[HISTOGRAM_BOUNDS - 1]), 1);
     ck_assert_uint_eq(metric_get(&h.n[HISTOGRAM_BOUNDS]), 1);
     ck_assert_uint_eq(metric_get(&h.sum_ns), UINT64_C(16384125002));
-    struct histogram twice = {.sum_ns = 0};
-    histogram_add(&twice, &h);
-    histogram_add(&twice, &h);
-    ck_assert_uint_eq(metric_get(&twice.n[0]), 4);
 }
 END_TEST
 
