@@ -81,8 +81,8 @@ static void add_dirs(struct buf *bundle, struct span dirs)
     buf_fini(&path);
 }
 
-/* libcurl takes only one directory, and with OpenSSL only files with hashed names. So it gets one
- * file in memory. Returns NULL if there can be none, as without /proc. */
+/* libcurl takes only one directory, and with OpenSSL only files with hashed names. So all
+ * certificates go into one file in memory. Returns its path, or NULL, as when /proc is missing. */
 static const char *keep_in_memory(struct span bundle)
 {
     static char path[32];

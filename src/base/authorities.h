@@ -1,12 +1,12 @@
-/* The certificate authorities that the machine trusts. As in Go, they are those of one file and of
- * some directories. SSL_CERT_FILE replaces the file, and SSL_CERT_DIR the directories. What cannot
- * be read is passed over, because the variables are for all programs. */
+/* The certificate authorities that the machine trusts. As in Go, they come from one file and some
+ * directories. SSL_CERT_FILE replaces the file, and SSL_CERT_DIR the directories. A path that
+ * cannot be read is no error, because the variables may be meant for other programs. */
 #pragma once
 
 #include "base/buf.h"
 
-/* For CURLOPT_CAINFO and CURLOPT_CAPATH. With a file, set both. Without one, set neither: a shared
- * libcurl knows where its distribution keeps them. */
+/* For CURLOPT_CAINFO and CURLOPT_CAPATH. Set both options, unless `file` is NULL: a shared libcurl
+ * then uses the authorities of its distribution. */
 struct authorities {
     const char *file, *dir;
 };

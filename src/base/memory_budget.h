@@ -45,9 +45,10 @@ struct memory_budget {
 };
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes);
-/* One thread, now and then. The shares know nothing of each other, or of holes in the heap, which
- * add up to a third to small keys. So near the limit, the present data becomes the data limit: what
- * is deleted can still be written again. Above the ceiling nothing may grow. */
+/* Corrects the budget by the real size of the process. Call it now and then, from one thread.
+ * The shares do not count holes in the heap, which add up to a third to small keys. So when the
+ * process nears its ceiling, the data may not grow beyond its present size. Above the ceiling,
+ * memory is exhausted. */
 void memory_budget_measured(struct memory_budget *budget, uint64_t resident_bytes,
                             uint64_t data_bytes);
 /* The memory that is spare beside DATA_BYTES. Never less than at the data limit. */

@@ -124,9 +124,9 @@
 #define LIMIT_SNAPSHOT_WAITING (4 * 1048576)
 /* Passwords that wait to be proven or hashed; more are refused with 503. */
 #define LIMIT_SECRETS 64
-/* The same for random passwords, which wait apart and take a 64th of the time. */
+/* The same for random passwords. They have their own queue, and each takes a 64th of the time. */
 #define LIMIT_QUICK_SECRETS 256
-/* A password that is said to be random has at least so many bytes. */
+/* The shortest password that a client may declare to be random. */
 #define LIMIT_RANDOM_PASSWORD_BYTES 32
 /* Wrong passwords at a stretch, for one user name and from one address (of IPv6 its first 64 bits);
  * more are 429. One more is allowed after each of these times. */
