@@ -48,27 +48,15 @@ void buf_printf(struct buf *b, const char *fmt, ...)
     }
 }
 
-/* "00" to "99": half as many divisions. */
-static const char pairs[] = "00010203040506070809101112131415161718192021222324"
-                            "25262728293031323334353637383940414243444546474849"
-                            "50515253545556575859606162636465666768697071727374"
-                            "75767778798081828384858687888990919293949596979899";
-
 void buf_u64(struct buf *b, uint64_t v)
 {
     char digits[20];
     size_t at = sizeof(digits);
 
-    for (; v >= 100; v /= 100) {
-        at -= 2;
-        memcpy(digits + at, pairs + 2 * (v % 100), 2);
-    }
-    if (v >= 10) {
-        at -= 2;
-        memcpy(digits + at, pairs + 2 * v, 2);
-    } else {
-        digits[--at] = (char)('0' + v);
-    }
+    do {
+        digits[--at] = (char)('0' + v % 10);
+        v /= 10;
+    } while (v > 0);
     buf_add(b, digits + at, sizeof(digits) - at);
 }
 

@@ -139,23 +139,17 @@ static void *linelog_main(void *arg)
 
 int linelog_new(struct linelog **out, const char *name, const char *path, struct err *e)
 {
-    struct linelog *l = mem_zalloc(sizeof(*l));
+    int fd = log_open_file(path);
+    if (fd < 0)
+        return err_sys(e, -fd, "%s log: open %s", name, path);
 
+    struct linelog *l = mem_zalloc(sizeof(*l));
     l->name = name;
     l->path = mem_strdup(path);
-    l->fd = log_open_file(path);
+    l->fd = fd;
     pthread_mutex_init(&l->lock, NULL);
     pthread_cond_init(&l->work, NULL);
-    if (l->fd < 0) {
-        int rv = err_sys(e, -l->fd, "%s log: open %s", name, path);
-
-        mem_free(l->path);
-        mem_free(l);
-        return rv;
-    }
-
     int rv = thread_start(&l->thread, "linelog", linelog_main, l, e);
-
     if (rv != 0) {
         close(l->fd);
         mem_free(l->path);

@@ -1,11 +1,8 @@
 #include "base/spelling.h"
 
-#include <string.h>
+#include "base/num.h"
 
-static unsigned least(unsigned a, unsigned b)
-{
-    return a < b ? a : b;
-}
+#include <string.h>
 
 /* Row I of the table of distances between prefixes; ROWS[0] becomes it, the two before follow. */
 static void next_row(unsigned rows[3][SPELLING_BYTES + 1], struct span a, struct span b, size_t i)
@@ -14,11 +11,11 @@ static void next_row(unsigned rows[3][SPELLING_BYTES + 1], struct span a, struct
     rows[0][0] = (unsigned)i;
     for (size_t j = 1; j <= b.len; j++) {
         bool same = a.ptr[i - 1] == b.ptr[j - 1];
-        unsigned best = least(rows[1][j], rows[0][j - 1]) + 1;
-        best = least(best, rows[1][j - 1] + !same);
+        uint64_t best = num_min(rows[1][j], rows[0][j - 1]) + 1;
+        best = num_min(best, rows[1][j - 1] + !same);
         if (i > 1 && j > 1 && a.ptr[i - 1] == b.ptr[j - 2] && a.ptr[i - 2] == b.ptr[j - 1])
-            best = least(best, rows[2][j - 2] + 1);
-        rows[0][j] = best;
+            best = num_min(best, rows[2][j - 2] + 1);
+        rows[0][j] = (unsigned)best;
     }
 }
 

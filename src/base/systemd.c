@@ -116,12 +116,8 @@ int systemd_sockets(struct activated *a, struct err *e)
         struct span names = span_of(text != NULL ? text : "");
         if (n > SYSTEMD_SOCKETS)
             return err_set(e, ERR_USAGE, "LISTEN_FDS: more than %d sockets", SYSTEMD_SOCKETS);
-        for (unsigned i = 0; rv == 0 && i < n; i++) {
-            const char *colon = names.len > 0 ? memchr(names.ptr, ':', names.len) : NULL;
-            struct span name = {names.ptr, colon != NULL ? (size_t)(colon - names.ptr) : names.len};
-            names = span_from(names, colon != NULL ? name.len + 1 : name.len);
-            rv = take_socket(a, FIRST_SOCKET + (int)i, name, e);
-        }
+        for (unsigned i = 0; rv == 0 && i < n; i++)
+            rv = take_socket(a, FIRST_SOCKET + (int)i, span_cut(&names, ':'), e);
     }
     unsetenv("LISTEN_PID");
     unsetenv("LISTEN_FDS");

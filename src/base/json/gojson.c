@@ -3,6 +3,7 @@
 
 #include "base/json/jsonw.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -28,12 +29,8 @@ struct scan {
 static bool fail_with(struct scan *p, unsigned char c, const char *context)
 {
     buf_lit(p->why, "invalid character ");
-    if (c == '\'')
-        buf_lit(p->why, "'\\''");
-    else if (c == '"')
-        buf_lit(p->why, "'\"'");
-    else if (c == '\\')
-        buf_lit(p->why, "'\\\\'");
+    if (c == '\'' || c == '\\')
+        buf_printf(p->why, "'\\%c'", c);
     else if (c == '\n' || c == '\r' || c == '\t')
         buf_printf(p->why, "'\\%c'", c == '\n' ? 'n' : c == '\r' ? 'r' : 't');
     else if (c < 0x20 || c == 0x7f)
@@ -68,16 +65,6 @@ static int peek(const struct scan *p)
     return p->at < p->s.len ? (unsigned char)p->s.ptr[p->at] : -1;
 }
 
-static bool is_digit(int c)
-{
-    return c >= '0' && c <= '9';
-}
-
-static bool is_hex(int c)
-{
-    return is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-}
-
 static bool scan_string(struct scan *p)
 {
     p->at++;
@@ -93,7 +80,7 @@ static bool scan_string(struct scan *p)
             continue;
         for (int i = 0; i < 4; i++) {
             p->at++;
-            if (!is_hex(peek(p)))
+            if (!isxdigit(peek(p)))
                 return fail_in(p, "in \\u hexadecimal character escape");
         }
     }
@@ -103,9 +90,9 @@ static bool scan_string(struct scan *p)
 
 static bool scan_digits(struct scan *p, const char *context)
 {
-    if (!is_digit(peek(p)))
+    if (!isdigit(peek(p)))
         return fail_in(p, context);
-    while (is_digit(peek(p)))
+    while (isdigit(peek(p)))
         p->at++;
     return true;
 }
@@ -160,7 +147,7 @@ static bool scan_value(struct scan *p, enum state *next)
     }
     if (c == '"')
         return scan_string(p);
-    if (c == '-' || is_digit(c))
+    if (c == '-' || isdigit(c))
         return scan_number(p);
     if (c == 't' || c == 'f' || c == 'n')
         return scan_word(p, c == 't' ? "true" : c == 'f' ? "false" : "null");

@@ -1,6 +1,7 @@
 /* gojson_walk: no tree is built: the caller takes what it wants as it comes by. */
 #include "base/json/gojson_walk.h"
 
+#include "base/hex.h"
 #include "base/json/jsonw.h"
 #include "base/num.h"
 
@@ -87,14 +88,11 @@ void gojson_skip(struct gojson_walk *w)
 /* The number of \uXXXX ahead; UINT32_MAX when something else is there. */
 static uint32_t escaped_unit(struct span s)
 {
-    uint32_t unit = 0;
-    if (s.len < 6 || s.ptr[0] != '\\' || s.ptr[1] != 'u')
+    uint64_t unit;
+
+    if (s.len < 6 || !span_starts(s, SPAN("\\u")) || !hex_u64(span_make(s.ptr + 2, 4), &unit))
         return UINT32_MAX;
-    for (size_t i = 2; i < 6; i++) {
-        uint32_t c = (unsigned char)s.ptr[i];
-        unit = unit << 4 | (c <= '9' ? c - '0' : (c | 0x20) - 'a' + 10);
-    }
-    return unit;
+    return (uint32_t)unit;
 }
 
 static void read_escape(struct gojson_walk *w, struct buf *out)

@@ -3,6 +3,8 @@
 #include "base/hex.h"
 #include "base/text_quote.h"
 
+#include <ctype.h>
+
 enum part { PART_USER, PART_HOST, PART_ZONE, PART_PATH }; /* what may stand, or be escaped, in it */
 
 struct check {
@@ -15,30 +17,14 @@ struct parts {
     bool opaque; /* something else than a path follows the scheme */
 };
 
-static bool is_alpha(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static bool is_one_of(char c, const char *set)
 {
     return c != '\0' && strchr(set, c) != NULL;
 }
 
-static char lower(char c)
+static size_t first_of(struct span s, char c) /* s.len: none */
 {
-    return c >= 'A' && c <= 'Z' ? (char)(c | 0x20) : c;
-}
-
-static size_t first_of(struct span s, char c)
-{
-    const char *at = s.len > 0 ? memchr(s.ptr, c, s.len) : NULL;
-    return at != NULL ? (size_t)(at - s.ptr) : s.len;
+    return span_cut(&s, c).len;
 }
 
 static size_t last_of(struct span s, char c) /* s.len: none */
@@ -86,15 +72,14 @@ static bool escape_fits(struct span s, enum part part)
         return true;
     if (part == PART_HOST)
         return hex_value(s.ptr[1]) >= 8; /* ASCII is not to be escaped */
-    return byte == ' ' || is_alpha(byte) || is_digit(byte) ||
-           is_one_of(byte, "!$&'()*+,;=:[]<>\"-_.~");
+    return byte == ' ' || isalnum((unsigned char)byte) || is_one_of(byte, "!$&'()*+,;=:[]<>\"-_.~");
 }
 
 static bool may_stand(char c, enum part part)
 {
     if ((part != PART_HOST && part != PART_ZONE) || (unsigned char)c >= 0x80)
         return true;
-    return is_alpha(c) || is_digit(c) || is_one_of(c, "!$&'()*+,;=:[]<>\"-_.~");
+    return isalnum((unsigned char)c) || is_one_of(c, "!$&'()*+,;=:[]<>\"-_.~");
 }
 
 static bool check_escapes(const struct check *c, struct span s, enum part part)
@@ -117,7 +102,7 @@ static bool check_port(const struct check *c, struct span port)
 {
     bool good = port.len == 0 || port.ptr[0] == ':';
     for (size_t i = 1; good && i < port.len; i++)
-        good = is_digit(port.ptr[i]);
+        good = isdigit((unsigned char)port.ptr[i]);
     return good || fail(c, "invalid port ", port, " after host");
 }
 
@@ -149,8 +134,7 @@ static bool check_host(const struct check *c, struct span host)
 static bool check_user(const struct check *c, struct span user)
 {
     for (size_t i = 0; i < user.len; i++)
-        if (!is_alpha(user.ptr[i]) && !is_digit(user.ptr[i]) &&
-            !is_one_of(user.ptr[i], "-._:~!$&'()*+,;=%@"))
+        if (!isalnum((unsigned char)user.ptr[i]) && !is_one_of(user.ptr[i], "-._:~!$&'()*+,;=%@"))
             return fail(c, "net/url: invalid userinfo", (struct span){0}, "");
     size_t colon = first_of(user, ':');
     return check_escapes(c, head_of(user, colon), PART_USER) &&
@@ -168,7 +152,7 @@ static bool split_scheme(const struct check *c, struct span url, struct parts *o
             out->path = span_from(url, i + 1);
             return true;
         }
-        if (!is_alpha(b) && (i == 0 || (!is_digit(b) && !is_one_of(b, "+-."))))
+        if (!isalpha((unsigned char)b) && (i == 0 || !is_one_of(b, "0123456789+-.")))
             break;
     }
     out->path = url;
@@ -264,16 +248,13 @@ bool peer_url_check(struct span s, struct buf *why)
 bool peer_url_same(struct span a, struct span b)
 {
     size_t colon = first_of(a, ':');
-    if (a.len != b.len || colon != first_of(b, ':'))
-        return false;
-    for (size_t i = 0; i < colon; i++)
-        if (lower(a.ptr[i]) != lower(b.ptr[i]))
-            return false;
-    return span_eq(span_from(a, colon), span_from(b, colon));
+
+    return a.len == b.len && (colon == 0 || strncasecmp(a.ptr, b.ptr, colon) == 0) &&
+           span_eq(span_from(a, colon), span_from(b, colon));
 }
 
 void peer_url_fold(char *url, size_t n)
 {
     for (size_t i = 0; i < n && url[i] != ':'; i++)
-        url[i] = lower(url[i]);
+        url[i] = (char)tolower((unsigned char)url[i]);
 }

@@ -85,28 +85,15 @@ void url_escape_query(struct buf *out, struct span s)
     }
 }
 
-/* Offset of C in S, or the length of S. */
-static size_t find(struct span s, char c)
-{
-    const char *at = s.len > 0 ? memchr(s.ptr, c, s.len) : NULL;
-
-    return at != NULL ? (size_t)(at - s.ptr) : s.len;
-}
-
 bool url_next_pair(struct span *rest, struct url_pair *pair)
 {
     while (rest->len > 0) {
-        size_t end = find(*rest, '&');
-        struct span one = {rest->ptr, end};
+        struct span one = span_cut(rest, '&');
 
-        *rest = span_from(*rest, end < rest->len ? end + 1 : end);
         if (one.len == 0)
             continue;
-
-        size_t equals = find(one, '=');
-
-        pair->name = (struct span){one.ptr, equals};
-        pair->value = span_from(one, equals < one.len ? equals + 1 : equals);
+        pair->name = span_cut(&one, '=');
+        pair->value = one;
         return true;
     }
     return false;
@@ -125,11 +112,9 @@ bool url_clean_path(struct buf *out, struct span s)
 {
     size_t start = out->len;
 
-    for (size_t at = 0; at < s.len;) {
-        struct span name = span_from(s, at);
+    for (struct span rest = s; rest.len > 0;) {
+        struct span name = span_cut(&rest, '/');
 
-        name.len = find(name, '/');
-        at += name.len + 1;
         if (name.len == 0 || span_eq(name, SPAN(".")))
             continue;
         if (span_eq(name, SPAN(".."))) {

@@ -1,6 +1,8 @@
 /* v2: the words of the etcd v2 API: error codes, statuses, actions, methods. */
 #pragma once
 
+#include <stdbool.h>
+
 enum v2_code {
     V2_OK = 0,
 #define X(name, code, status, message) V2_##name = (code),
@@ -26,6 +28,11 @@ enum v2_action {
 
 /* The word in an event: "get", "set", "compareAndSwap" … */
 const char *v2_action_name(enum v2_action action);
+
+static inline bool v2_action_removes(enum v2_action action)
+{
+    return action == V2_DELETE || action == V2_COMPARE_AND_DELETE || action == V2_EXPIRE;
+}
 
 enum v2_method {
     V2_M_GET,
