@@ -3,7 +3,7 @@
 groups:
   - name: copse
     rules:
-      # The name counts also for members that have never answered.
+      # A member that has never answered has no copse_build_info, so the job's name is matched too.
       - alert: CopseDown
         expr: up == 0 and on (job) (up{job=~".*(copse|etcd).*"} or last_over_time(copse_build_info[1w]))
         for: 1m
@@ -128,7 +128,7 @@ groups:
         annotations:
           summary: 'The states of the machines in {{ or $labels.reports "/status" }} on {{ $labels.instance }} are more than five minutes old'
           description: "No alert can tell of a machine meanwhile. See systemctl status copse-metrics.timer copse-metrics.service."
-      # Those two alerts end when their series vanish. This one follows them, for a week.
+      # The two alerts above end when their series vanish. This one then fires, for up to a week.
       - alert: CopseRolloutMissing
         expr: last_over_time(copse_rollout_timestamp_seconds[1w]) unless copse_rollout_timestamp_seconds
         for: 5m
