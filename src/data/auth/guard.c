@@ -132,8 +132,8 @@ static void settle_check(struct guard *g, struct secret *s)
     pthread_mutex_unlock(&g->lock);
 }
 
-/* A wrong password must take as long as an unknown name, or its time would tell that the user
- * exists. Returns true if the slow queue has taken S. */
+/* A wrong random password is checked again in the slow queue, as if its user were unknown.
+ * Otherwise the quick refusal would reveal that the user exists. Returns true if S is queued. */
 static bool delay_refusal(struct guard *g, struct secret *s)
 {
     pthread_mutex_lock(&g->lock);
@@ -270,7 +270,8 @@ bool guard_knows(struct guard *g, struct span user, struct span password, struct
     return proven_has(&g->proven, proven_mark(&g->proven, user, password, hash));
 }
 
-/* Whether a check from this address is open, whose try may yet come back. Needs the lock. */
+/* Whether a check from this address is still open. If it succeeds, the address gets a try back.
+ * Needs the lock. */
 static bool is_open_from(const struct guard *g, struct span address)
 {
     const struct secret *s = g->open;

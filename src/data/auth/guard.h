@@ -1,7 +1,7 @@
 /* guard: proves passwords and hashes new ones, on a few threads of its own (bcrypt takes some 50 ms
  * of a processor); remembers what was proven; and keeps those who guess from using them up.
- * Random passwords have a queue and a thread of their own: a fleet that signs in after a restart
- * and a person with a slow hash do not wait for each other. Any thread. */
+ * Random passwords have their own queue and thread. So a fleet that signs in after a restart does
+ * not delay people, and their slow hashes do not delay the fleet. Any thread. */
 #pragma once
 
 #include "base/buf.h"
@@ -19,7 +19,7 @@ struct secret {
     struct mail mail; /* the caller's, and the guard's while it has the task */
     void *owner;      /* the caller's own */
     enum secret_task task;
-    bool is_quick;       /* of a random password. For a CHECK, the guard sets it */
+    bool is_quick;       /* the password is random. For a CHECK, the guard sets this */
     bool known;          /* CHECK: there is such a user; of another one no password is right */
     struct buf user;     /* CHECK: who it is said to be */
     struct buf address;  /* CHECK: where from */

@@ -11,38 +11,20 @@ void proven_init(struct proven *p)
     rand_bytes(p->key, sizeof(p->key));
 }
 
-/* On the stack where it fits, which is nearly always. */
-#define SHORT_BYTES 512
-
-static char *add(char *at, struct span s)
+/* Each text is hashed alone, so that the password is never copied. */
+static uint64_t hash_texts(const uint64_t key[2], struct span a, struct span b, struct span c)
 {
-    uint64_t len = s.len;
+    const uint64_t parts[] = {hash_keyed(key, a), hash_keyed(key, b), hash_keyed(key, c)};
 
-    memcpy(at, &len, sizeof(len));
-    if (s.len > 0)
-        memcpy(at + sizeof(len), s.ptr, s.len);
-    return at + sizeof(len) + s.len;
+    return hash_keyed(key, span_make(parts, sizeof(parts)));
 }
 
 struct proven_mark proven_mark(const struct proven *p, struct span user, struct span password,
                                struct span hash)
 {
-    char text[SHORT_BYTES];
-    struct buf longer = {0};
-    size_t n = 3 * sizeof(uint64_t) + user.len + password.len + hash.len;
-    char *from = text;
+    struct proven_mark m = {
+        {hash_texts(p->key[0], user, password, hash), hash_texts(p->key[1], user, password, hash)}};
 
-    if (n > sizeof(text)) {
-        buf_reserve(&longer, n);
-        from = longer.ptr;
-    }
-    (void)add(add(add(from, user), password), hash);
-
-    struct span all = span_make(from, n);
-    struct proven_mark m = {{hash_keyed(p->key[0], all), hash_keyed(p->key[1], all)}};
-
-    explicit_bzero(from, n);
-    buf_fini(&longer);
     m.half[1] += m.half[0] == 0 && m.half[1] == 0; /* an empty place is no mark */
     return m;
 }

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* With 10 000 users, a set has ten marks on average. So none overflows. */
+/* 10 000 users put ten marks into a set on average, so a full set is very unlikely. */
 #define PROVEN_WAYS 32
 #define PROVEN_SETS 1024 /* a power of two */
 

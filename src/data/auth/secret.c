@@ -97,21 +97,13 @@ static bool same(const char *a, const char *b, size_t n)
 bool secret_check(struct span password, struct span hash)
 {
     struct crypt_data *d = mem_zalloc(sizeof(*d));
-    char text[LIMIT_PASSWORD_BYTES + 1], setting[LIMIT_HASH_BYTES + 1] = NOBODY;
-    bool possible = hash.len <= LIMIT_HASH_BYTES &&
-                    (password.len == 0 || memchr(password.ptr, '\0', password.len) == NULL);
+    char text[LIMIT_PASSWORD_BYTES + 1], setting[LIMIT_HASH_BYTES + 1] = "";
 
-    if (possible && hash.len > 0) {
-        char given[LIMIT_HASH_BYTES + 1];
-
-        memcpy(given, hash.ptr, hash.len);
-        given[hash.len] = '\0';
-        possible = rename_to(given, 'b');
-        if (possible)
-            memcpy(setting, given, sizeof(given));
-    } else {
-        possible = false;
-    }
+    if (hash.len > 0 && hash.len <= LIMIT_HASH_BYTES)
+        memcpy(setting, hash.ptr, hash.len);
+    bool possible = rename_to(setting, 'b') && !span_contains(password, SPAN("\0"));
+    if (!possible)
+        memcpy(setting, NOBODY, sizeof(NOBODY));
     to_text(password, text);
 
     const char *made = crypt_rn(text, setting, d, sizeof(*d));

@@ -1,5 +1,5 @@
 /* secret: bcrypt, as etcd has it: $2a$, cost 10. Slow on purpose: not for the threads that answer.
- * Nobody can guess a random password however fast the hash is, so that gets the lowest cost. */
+ * A random password gets the lowest cost, because it cannot be guessed even with a fast hash. */
 #pragma once
 
 #include "base/proto/limits.h"
