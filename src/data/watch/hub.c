@@ -106,11 +106,6 @@ size_t hub_watchers(const struct hub *h)
 
 /* ---- who is told */
 
-static bool removes(const struct event *e)
-{
-    return e->action == V2_DELETE || e->action == V2_COMPARE_AND_DELETE || e->action == V2_EXPIRE;
-}
-
 /* Offset of the '/' before the last hidden name of PATH; -1 when it has none. A watcher above that
  * name is not told. */
 static ptrdiff_t hidden_from(struct span path)
@@ -138,7 +133,7 @@ bool watcher_covers(const struct watcher *w, struct span path)
 bool hub_matches(const struct subscription *s, const struct event *e)
 {
     struct span path = event_path(e);
-    bool dir_removed = e->dir && removes(e);
+    bool dir_removed = e->dir && v2_action_removes(e->action);
     for (unsigned i = 0; i < s->n_watchers; i++) {
         const struct watcher *w = &s->watchers[i];
         if (watcher_covers(w, path) || (dir_removed && !w->for_trials && path_below(w->path, path)))
@@ -235,7 +230,7 @@ static void deliver(struct hub *h, struct event *e)
     size_t len = 0;
     bool whole = true;
 
-    while (registry_next_name(&rest, &name)) {
+    while (path_next(&rest, &name)) {
         struct hub_path *child = registry_child(&h->registry, p, name);
         if (child == NULL) {
             whole = false;
@@ -245,7 +240,7 @@ static void deliver(struct hub *h, struct event *e)
         len += name.len + 1;
         set_exists(h, p, true); /* whatever happened here or below: it stood, or stands now */
     }
-    if (whole && removes(e)) {
+    if (whole && v2_action_removes(e->action)) {
         if (e->dir && h->existed != NULL)
             tell_below(h, p, e);
         set_exists(h, p, false);
@@ -281,7 +276,7 @@ void subscription_tell_trial(struct subscription *s)
 void hub_announce_trial(struct hub *h, struct span report)
 {
     const struct hub_path *p = h->registry.root;
-    for (struct span name; p != NULL && registry_next_name(&report, &name);)
+    for (struct span name; p != NULL && path_next(&report, &name);)
         p = registry_child(&h->registry, p, name);
     if (p == NULL)
         return;

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "data/store/path.h"
 
 #define FIRST_BUCKETS 64
 
@@ -94,7 +95,7 @@ static struct hub_path *child_or_new(struct registry *r, struct hub_path *parent
 struct hub_path *registry_place(struct registry *r, struct span path)
 {
     struct hub_path *p = r->root;
-    for (struct span name; registry_next_name(&path, &name);)
+    for (struct span name; path_next(&path, &name);)
         p = child_or_new(r, p, name);
     return p;
 }
@@ -122,16 +123,4 @@ void registry_trim_up(struct registry *r, struct hub_path *p)
         if (r->paths == before)
             break;
     }
-}
-
-bool registry_next_name(struct span *path, struct span *name)
-{
-    if (path->len <= 1) /* "" or "/" */
-        return false;
-    CP_ASSERT(path->ptr[0] == '/');
-    const char *begin = path->ptr + 1;
-    const char *end = memchr(begin, '/', path->len - 1);
-    *name = (struct span){begin, end != NULL ? (size_t)(end - begin) : path->len - 1};
-    *path = span_from(*path, name->len + 1);
-    return true;
 }

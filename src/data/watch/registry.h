@@ -45,10 +45,6 @@ struct hub_path *registry_trim(struct registry *r, struct hub_path *p);
 /* As registry_trim, then its parents as far as they are needless. */
 void registry_trim_up(struct registry *r, struct hub_path *p);
 
-/* Cuts the next name off the front of a clean path: "/a/b" gives "a" and leaves "/b". False at the
- * end. */
-bool registry_next_name(struct span *path, struct span *name);
-
 static inline struct span hub_path_name(const struct hub_path *p)
 {
     return (struct span){p->name, p->name_len};
