@@ -4,6 +4,7 @@
 #include "api/accounts/account_body.h"
 #include "api/accounts/account_render.h"
 #include "base/json/gojson.h"
+#include "base/json/jsonw.h"
 #include "data/codec/command.h"
 #include "data/codec/lines.h"
 #include "fuzz.h"
@@ -13,7 +14,7 @@ static void check_json(struct buf *b)
 {
     struct buf why = {0};
     CP_ASSERT(gojson_check(buf_as_span(b), &why));
-    CP_ASSERT(lines_is_text(buf_as_span(b)));
+    CP_ASSERT(jsonw_is_utf8(buf_as_span(b)));
     buf_clear(b);
 }
 

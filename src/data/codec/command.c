@@ -3,11 +3,11 @@
  * encodes to the same bytes. */
 #include "data/codec/command.h"
 
+#include "base/json/jsonw.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/put.h"
 #include "base/reader.h"
-#include "data/codec/lines.h"
 #include "data/codec/trial.h"
 #include "data/codec/txn.h"
 #include "data/store/path.h"
@@ -19,19 +19,6 @@
 #define STAMP_AT   4
 #define ORIGIN_AT  12
 #define REQUEST_AT 20
-
-#define STORE_FIXED_BYTES                                                                          \
-    36 /* verb u8, exist u8, reserved u16, flags u32, prev_index, ttl_s, three lengths u32 */
-#define MEMBER_FIXED_BYTES                                                                         \
-    16 /* id, number of peer URLs u8, of client URLs u8, reserved u16, length of the name u32 */
-
-#define LEASE_FIXED_BYTES 24 /* verb u8, reserved u24, ttl_s u32, created u64, two lengths u32 */
-
-#define TRIAL_FIXED_BYTES 17 /* verb u8, id or token, sequence; each part has a length u32 */
-
-#define HISTORY_FIXED_BYTES 29 /* verb u8, age_s, bytes, before, length of the key u32 */
-#define ACCOUNT_FIXED_BYTES                                                                        \
-    60 /* verb u8, open u8, nulls u8, reserved u8, two lengths u32; of six lists: n, length u32 */
 
 _Static_assert(REQUEST_AT + 8 == COMMAND_HEAD_BYTES, "the head ends with the request");
 
@@ -49,16 +36,11 @@ static unsigned first_format_of(enum command_kind kind)
     return kind >= COMMAND_TXN ? 2 : 1;
 }
 
-static bool needs_level_5(const struct command *c)
-{
-    if (c->kind == COMMAND_TXN || c->kind == COMMAND_LARGE_TXN)
-        return txn_has_message(c->kind, c->txn);
-    return c->kind == COMMAND_TRIAL;
-}
-
 static inline unsigned oldest_format(const struct command *c)
 {
-    if (c->kind >= COMMAND_TXN && needs_level_5(c))
+    bool is_txn = c->kind == COMMAND_TXN || c->kind == COMMAND_LARGE_TXN;
+
+    if (c->kind == COMMAND_TRIAL || (is_txn && txn_has_message(c->kind, c->txn)))
         return 5;
     if (c->user.len > 0 || c->memory_full)
         return 4;
@@ -69,189 +51,173 @@ static inline unsigned oldest_format(const struct command *c)
     return first_format_of(c->kind);
 }
 
-static size_t body_bytes(const struct command *c)
+/* ---- writing ---- */
+
+/* A command is written twice: first without `to`, to count its bytes. */
+struct writer {
+    char *to;
+    size_t len;
+};
+
+static inline void add_span(struct writer *w, struct span s)
 {
-    switch (c->kind) {
-    case COMMAND_STORE:
-        return STORE_FIXED_BYTES + c->op.path.len + c->op.value.len + c->op.prev_value.len;
-    case COMMAND_EXPIRE:
-    case COMMAND_LEVEL:
-        return 4;
-    case COMMAND_MEMBER:
-    case COMMAND_MEMBER_ADD:
-    case COMMAND_MEMBER_REMOVE:
-    case COMMAND_MEMBER_UPDATE: {
-        size_t n = MEMBER_FIXED_BYTES + c->member.name.len;
-
-        for (unsigned i = 0; i < c->member.n_peer_urls; i++)
-            n += 4 + c->member.peer_urls[i].len;
-        for (unsigned i = 0; i < c->member.n_client_urls; i++)
-            n += 4 + c->member.client_urls[i].len;
-        return n;
-    }
-    case COMMAND_ACCOUNT: {
-        size_t n = ACCOUNT_FIXED_BYTES + c->account.name.len + c->account.hash.len;
-
-        for (unsigned i = 0; i < ACCOUNT_LISTS; i++)
-            n += c->account.list[i].packed.len;
-        return n;
-    }
-    case COMMAND_TXN:
-    case COMMAND_LARGE_TXN:
-        return c->txn.len;
-    case COMMAND_LEASE:
-        return LEASE_FIXED_BYTES + c->lease.key.len + c->lease.value.len;
-    case COMMAND_HISTORY:
-        return HISTORY_FIXED_BYTES + c->history.key.len;
-    case COMMAND_TRIAL: {
-        size_t n = TRIAL_FIXED_BYTES;
-
-        for (unsigned i = 0; i < TRIAL_PARTS; i++)
-            n += 4 + c->trial.part[i].len;
-        return n;
-    }
-    case COMMAND_RAISE:
-    case COMMAND_CLOCK:
-        return 8;
-    }
-    CP_NEVER("a command of no kind");
+    if (w->to != NULL && s.len > 0)
+        memcpy(w->to + w->len, s.ptr, s.len);
+    w->len += s.len;
 }
 
-static void put_account(char **at, const struct account_op *op)
+static inline void add_uint(struct writer *w, uint64_t v, size_t bytes)
+{
+    CP_ASSERT(bytes == 8 || v >> 8 * bytes == 0);
+    v = htole64(v);
+    add_span(w, span_make(&v, bytes));
+}
+
+static void add_counted(struct writer *w, struct span s)
+{
+    add_uint(w, s.len, 4);
+    add_span(w, s);
+}
+
+static void add_account(struct writer *w, const struct account_op *op)
 {
     unsigned nulls = 0;
 
     for (unsigned i = 0; i < ACCOUNT_LISTS; i++)
         nulls |= (unsigned)op->list[i].null << i;
-    put_u8(at, op->verb);
-    put_u8(at, op->guest_open);
-    put_u8(at, nulls);
-    put_u8(at, 0);
-    put_counted(at, op->name);
-    put_counted(at, op->hash);
+    add_uint(w, op->verb, 1);
+    add_uint(w, op->guest_open, 1);
+    add_uint(w, nulls, 1);
+    add_uint(w, 0, 1);
+    add_counted(w, op->name);
+    add_counted(w, op->hash);
     for (unsigned i = 0; i < ACCOUNT_LISTS; i++) {
-        put_u32(at, op->list[i].n);
-        put_counted(at, op->list[i].packed);
+        add_uint(w, op->list[i].n, 4);
+        add_counted(w, op->list[i].packed);
     }
 }
 
-static void put_store(char **at, const struct store_op *op)
+static void add_store(struct writer *w, const struct store_op *op)
 {
     CP_ASSERT(op->path.len > 0 && op->path.ptr[0] == '/');
     CP_ASSERT(op->path.len <= LIMIT_PATH_BYTES);
     CP_ASSERT((op->flags & ~(unsigned)OP_FLAGS_KNOWN) == 0);
-    put_u8(at, op->verb);
-    put_u8(at, op->exist);
-    put_u16(at, 0);
-    put_u32(at, op->flags);
-    put_u64(at, op->prev_index);
-    put_u64(at, op->ttl_s);
-    put_u32(at, op->path.len);
-    put_u32(at, op->value.len);
-    put_u32(at, op->prev_value.len);
-    put_span(at, op->path);
-    put_span(at, op->value);
-    put_span(at, op->prev_value);
+    add_uint(w, op->verb, 1);
+    add_uint(w, op->exist, 1);
+    add_uint(w, 0, 2);
+    add_uint(w, op->flags, 4);
+    add_uint(w, op->prev_index, 8);
+    add_uint(w, op->ttl_s, 8);
+    add_uint(w, op->path.len, 4);
+    add_uint(w, op->value.len, 4);
+    add_uint(w, op->prev_value.len, 4);
+    add_span(w, op->path);
+    add_span(w, op->value);
+    add_span(w, op->prev_value);
 }
 
-static void put_member(char **at, const struct command_member *m)
+static void add_member(struct writer *w, const struct command_member *m)
 {
     CP_ASSERT(m->n_peer_urls <= COMMAND_MEMBER_URLS);
     CP_ASSERT(m->n_client_urls <= COMMAND_MEMBER_URLS);
-    put_u64(at, m->id);
-    put_u8(at, m->n_peer_urls);
-    put_u8(at, m->n_client_urls);
-    put_u16(at, 0);
-    put_counted(at, m->name);
+    add_uint(w, m->id, 8);
+    add_uint(w, m->n_peer_urls, 1);
+    add_uint(w, m->n_client_urls, 1);
+    add_uint(w, 0, 2);
+    add_counted(w, m->name);
     for (unsigned i = 0; i < m->n_peer_urls; i++)
-        put_counted(at, m->peer_urls[i]);
+        add_counted(w, m->peer_urls[i]);
     for (unsigned i = 0; i < m->n_client_urls; i++)
-        put_counted(at, m->client_urls[i]);
+        add_counted(w, m->client_urls[i]);
 }
 
-static void put_lease(char **at, const struct lease_op *op)
+static void add_lease(struct writer *w, const struct lease_op *op)
 {
-    put_u8(at, op->verb);
-    put_u8(at, 0);
-    put_u16(at, 0);
-    put_u32(at, op->ttl_s);
-    put_u64(at, op->created);
-    put_counted(at, op->key);
-    put_counted(at, op->value);
+    add_uint(w, op->verb, 1);
+    add_uint(w, 0, 3);
+    add_uint(w, op->ttl_s, 4);
+    add_uint(w, op->created, 8);
+    add_counted(w, op->key);
+    add_counted(w, op->value);
 }
 
-static void put_history(char **at, const struct past_op *op)
+static void add_history(struct writer *w, const struct past_op *op)
 {
-    put_u8(at, op->verb);
-    put_u64(at, op->age_s);
-    put_u64(at, op->bytes);
-    put_u64(at, op->before);
-    put_counted(at, op->key);
+    add_uint(w, op->verb, 1);
+    add_uint(w, op->age_s, 8);
+    add_uint(w, op->bytes, 8);
+    add_uint(w, op->before, 8);
+    add_counted(w, op->key);
 }
 
-static void put_trial(char **at, const struct trial_op *op)
+static void add_trial(struct writer *w, const struct trial_op *op)
 {
-    put_u8(at, op->verb);
-    put_u64(at, op->id);
-    put_u64(at, op->sequence);
+    add_uint(w, op->verb, 1);
+    add_uint(w, op->id, 8);
+    add_uint(w, op->sequence, 8);
     for (unsigned i = 0; i < TRIAL_PARTS; i++)
-        put_counted(at, op->part[i]);
+        add_counted(w, op->part[i]);
 }
 
-struct blob *command_encode(const struct command *c)
+static void add_command(struct writer *w, const struct command *c)
 {
-    struct blob *b = blob_new(COMMAND_HEAD_BYTES + body_bytes(c) + c->user.len);
-    char *at = b->data;
-
     CP_ASSERT(c->format == 0 || c->format >= oldest_format(c));
-    put_u8(&at, c->kind);
-    put_u8(&at, c->format != 0 ? c->format : oldest_format(c));
+    add_uint(w, c->kind, 1);
+    add_uint(w, c->format != 0 ? c->format : oldest_format(c), 1);
     CP_ASSERT(c->user.len < MEMORY_FULL);
-    put_u16(&at, (uint16_t)(c->user.len | (c->memory_full ? MEMORY_FULL : 0)));
-    put_u64(&at, (uint64_t)c->stamp_ns);
-    put_u64(&at, c->origin);
-    put_u64(&at, c->request);
+    add_uint(w, c->user.len | (c->memory_full ? MEMORY_FULL : 0), 2);
+    add_uint(w, (uint64_t)c->stamp_ns, 8);
+    add_uint(w, c->origin, 8);
+    add_uint(w, c->request, 8);
     switch (c->kind) {
     case COMMAND_STORE:
-        put_store(&at, &c->op);
+        add_store(w, &c->op);
         break;
     case COMMAND_EXPIRE:
-        put_u32(&at, c->expire_max);
+        add_uint(w, c->expire_max, 4);
         break;
     case COMMAND_LEVEL:
-        put_u32(&at, c->level);
+        add_uint(w, c->level, 4);
         break;
     case COMMAND_MEMBER:
     case COMMAND_MEMBER_ADD:
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_MEMBER_UPDATE:
-        put_member(&at, &c->member);
+        add_member(w, &c->member);
         break;
     case COMMAND_ACCOUNT:
-        put_account(&at, &c->account);
+        add_account(w, &c->account);
         break;
     case COMMAND_TXN:
     case COMMAND_LARGE_TXN:
-        put_span(&at, c->txn);
+        add_span(w, c->txn);
         break;
     case COMMAND_LEASE:
-        put_lease(&at, &c->lease);
+        add_lease(w, &c->lease);
         break;
     case COMMAND_HISTORY:
-        put_history(&at, &c->history);
+        add_history(w, &c->history);
         break;
     case COMMAND_TRIAL:
-        put_trial(&at, &c->trial);
+        add_trial(w, &c->trial);
         break;
     case COMMAND_RAISE:
-        put_u64(&at, c->raise_by);
+        add_uint(w, c->raise_by, 8);
         break;
     case COMMAND_CLOCK:
-        put_u64(&at, (uint64_t)c->wall_offset_ns);
+        add_uint(w, (uint64_t)c->wall_offset_ns, 8);
         break;
     }
-    put_span(&at, c->user);
-    CP_ASSERT(at == b->data + b->len);
+    add_span(w, c->user);
+}
+
+struct blob *command_encode(const struct command *c)
+{
+    struct writer counter = {0};
+
+    add_command(&counter, c);
+    struct blob *b = blob_new(counter.len);
+    add_command(&(struct writer){.to = b->data}, c);
     return b;
 }
 
@@ -259,11 +225,9 @@ int64_t command_stamp_of(const struct blob *b)
 {
     CP_ASSERT(b->len >= COMMAND_HEAD_BYTES);
 
-    uint64_t stamp = 0;
+    struct reader r = {.rest = span_from(blob_span(b), STAMP_AT)};
 
-    for (unsigned i = 0; i < 8; i++)
-        stamp |= (uint64_t)(unsigned char)b->data[STAMP_AT + i] << (8 * i);
-    return (int64_t)stamp;
+    return (int64_t)reader_uint(&r, 8);
 }
 
 void command_mark_memory_full(struct blob *b)
@@ -403,7 +367,7 @@ static bool texts_are_text(struct texts t)
     struct span text;
 
     while (texts_next(&t, &text)) {
-        if (!lines_is_text(text))
+        if (!jsonw_is_utf8(text))
             return false;
     }
     return true;
@@ -438,7 +402,7 @@ static bool get_account(struct reader *r, struct account_op *op)
     /* What is to go may have any name a request can have; there is none whose name is no text. */
     bool goes = op->verb == ACCOUNT_DELETE_USER || op->verb == ACCOUNT_DELETE_ROLE;
     return ok && op->name.len <= LIMIT_ACCOUNT_NAME && op->hash.len <= LIMIT_HASH_BYTES &&
-           (goes || lines_is_text(op->name)) && lines_is_text(op->hash);
+           (goes || jsonw_is_utf8(op->name)) && jsonw_is_utf8(op->hash);
 }
 
 static bool get_body(struct reader *r, struct command *out)

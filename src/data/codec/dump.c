@@ -83,7 +83,6 @@ static void add_node(struct dump *d, struct buf *b, struct span path, const stru
 {
     dump_write_node(b, path, n);
     buf_char(b, '\n');
-    d->sums.lines++;
     d->sums.bytes += n->name_len + (uint64_t)n->value_len;
 }
 
@@ -134,11 +133,10 @@ static void add_start(struct dump *d, struct buf *b)
         dump_write_member(b, &d->head.members[i]);
     for (unsigned i = 0; i < d->head.n_removed; i++)
         dump_write_removed(b, d->head.removed[i]);
-    d->sums.lines = 1 + d->head.n_members + d->head.n_removed;
-    if (d->accounts != NULL) {
+    if (d->accounts != NULL)
         dump_write_auth(b, d->accounts->enabled);
-        d->sums.lines++;
-    }
+    /* dump_more adds one for each step, here for the head. */
+    d->sums.lines = d->head.n_members + d->head.n_removed + (d->accounts != NULL);
     d->part = DUMPING_ACCOUNTS;
 }
 
@@ -149,10 +147,8 @@ static void step_account(struct dump *d, struct buf *b)
 
     if (a != NULL && d->users_done < a->n_users) {
         dump_write_user(b, a->users[d->users_done++]);
-        d->sums.lines++;
     } else if (a != NULL && d->roles_done < a->n_roles) {
         dump_write_role(b, a->roles[d->roles_done++]);
-        d->sums.lines++;
     } else {
         d->part = DUMPING_NODES;
         add_node(d, b, SPAN("/"), d->root);
@@ -176,18 +172,14 @@ static bool step(struct dump *d, struct buf *b)
         if (d->leases_done == 0)
             lease_list_sort(&d->leases);
         dump_write_lease(b, lease_list_get(&d->leases, d->leases_done++));
-        d->sums.lines++;
         return true;
     }
     if (d->trials_done < d->trials.n) {
         trial_write_line(b, &d->trials.records[d->trials_done++]);
-        d->sums.lines++;
         return true;
     }
-    if (dump_past_line(&d->past, b)) {
-        d->sums.lines++;
+    if (dump_past_line(&d->past, b))
         return true;
-    }
     const struct event *e;
 
     do
@@ -197,7 +189,6 @@ static bool step(struct dump *d, struct buf *b)
         return false;
     CP_ASSERT(e->index >= d->head.history_oldest && e->index <= d->head.index);
     add_event(b, e);
-    d->sums.lines++;
     d->sums.events++;
     return true;
 }
@@ -207,9 +198,10 @@ bool dump_more(struct dump *d, struct buf *out, size_t max)
     size_t before = out->len;
     bool more = true;
 
-    do
+    do {
         more = step(d, out);
-    while (more && out->len - before < max);
+        d->sums.lines += more;
+    } while (more && out->len - before < max);
     d->sums.crc = crc32c(d->sums.crc, out->ptr + before, out->len - before);
     if (!more)
         lines_end(out, &d->sums);

@@ -3,25 +3,20 @@
 #include "data/store/leases.h"
 #include "data/store/path.h"
 
+#include <inttypes.h>
+
 void dump_write_lease(struct buf *b, struct lease_view l)
 {
     struct lease_bound bound;
     bool first = true;
     buf_lit(b, "{\"lease");
     lines_bytes(b, l.key);
-    buf_lit(b, ",\"c\":");
-    buf_u64(b, l.created);
-    buf_lit(b, ",\"ttl\":");
-    buf_u64(b, l.ttl_s);
-    buf_lit(b, ",\"end\":");
-    buf_u64(b, l.end_ns);
-    buf_lit(b, ",\"keys\":[");
+    buf_printf(b, ",\"c\":%" PRIu64 ",\"ttl\":%" PRIu32 ",\"end\":%" PRIu64 ",\"keys\":[",
+               l.created, l.ttl_s, l.end_ns);
     for (; lease_next_bound(&l.bound, &bound); first = false) {
         buf_span(b, first ? SPAN("{\"key") : SPAN(",{\"key"));
         lines_bytes(b, bound.key);
-        buf_lit(b, ",\"c\":");
-        buf_u64(b, bound.created);
-        buf_char(b, '}');
+        buf_printf(b, ",\"c\":%" PRIu64 "}", bound.created);
     }
     buf_lit(b, "]}\n");
 }
@@ -30,8 +25,7 @@ void dump_write_lease(struct buf *b, struct lease_view l)
 static bool read_key(struct line *l, const struct dump_head *head, struct buf *scratch,
                      struct lease_bound *out)
 {
-    if (!line_bytes(l, scratch, &out->key) || !line_text(l, ",\"c\":") ||
-        !line_u64(l, &out->created))
+    if (!line_bytes(l, scratch, &out->key) || !line_named_u64(l, ",\"c\":", &out->created))
         return false;
     return (path_is_clean(out->key) && out->created > 0 && out->created <= head->index) ||
            line_fault(l, "a key that an index of the store created");
@@ -54,8 +48,8 @@ static bool read_lease(struct line *l, const struct dump_head *head, struct buf 
 {
     struct lease_bound own;
     uint64_t ttl_s, end_ns;
-    if (!read_key(l, head, scratch, &own) || !line_text(l, ",\"ttl\":") || !line_u64(l, &ttl_s) ||
-        !line_text(l, ",\"end\":") || !line_u64(l, &end_ns))
+    if (!read_key(l, head, scratch, &own) || !line_named_u64(l, ",\"ttl\":", &ttl_s) ||
+        !line_named_u64(l, ",\"end\":", &end_ns))
         return false;
     if (own.created <= *last_created || lease_table_find(t, own.key) != NULL)
         return line_fault(l, "a lease behind the last one, with a key of its own");

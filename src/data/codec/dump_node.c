@@ -6,10 +6,7 @@ void dump_write_node(struct buf *b, struct span path, const struct node *n)
 {
     bool dir = node_is_dir(n);
     buf_reserve(b, 128 + path.len + n->value_len);
-    if (dir)
-        buf_lit(b, "{\"dir");
-    else
-        buf_lit(b, "{\"file");
+    buf_span(b, dir ? SPAN("{\"dir") : SPAN("{\"file"));
     lines_bytes(b, path);
     buf_lit(b, ",\"c\":");
     buf_u64(b, n->created);
@@ -38,8 +35,8 @@ static bool read_numbers(struct line *line, struct bulk_node *n)
 {
     uint64_t version = 1;
 
-    if (!line_text(line, ",\"c\":") || !line_u64(line, &n->created) ||
-        !line_text(line, ",\"m\":") || !line_u64(line, &n->modified))
+    if (!line_named_u64(line, ",\"c\":", &n->created) ||
+        !line_named_u64(line, ",\"m\":", &n->modified))
         return false;
     if (line_opt(line, ",\"n\":") &&
         (!line_u64(line, &version) || version == 1 || version > UINT32_MAX))
@@ -57,6 +54,6 @@ bool load_node(struct line *l, struct buf *path, struct buf *value, struct bulk_
         !read_numbers(l, out))
         return false;
     if (out->dir)
-        return line_text(l, ",\"t\":") && line_u64(l, &out->tree) && line_text(l, "}");
+        return line_named_u64(l, ",\"t\":", &out->tree) && line_text(l, "}");
     return line_text(l, ",\"v") && line_bytes(l, value, &out->value) && line_text(l, "}");
 }

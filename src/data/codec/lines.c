@@ -6,40 +6,6 @@
 
 #include <inttypes.h>
 
-#define EVERY(byte) (UINT64_C(0x0101010101010101) * (byte))
-
-static bool is_plain(unsigned char c)
-{
-    return c >= 0x20 && c < 0x80 && c != '"' && c != '\\';
-}
-
-/* The first byte that is not plain ASCII that a JSON string holds as it is. Eight at a time: the
- * high bit of a byte in the mask says that it is not; a borrow may set it in bytes behind the first
- * such one too, which are looked at one by one. */
-static const char *skip_plain(const char *at, const char *end)
-{
-    for (; end - at >= 8; at += 8) {
-        uint64_t w;
-        memcpy(&w, at, sizeof(w));
-
-        uint64_t quote = w ^ EVERY('"'), slash = w ^ EVERY('\\');
-        uint64_t odd = (w - EVERY(0x20)) | (quote - EVERY(1)) | (slash - EVERY(1)) | w;
-
-        if ((odd & EVERY(0x80)) != 0)
-            break;
-    }
-    while (at < end && is_plain((unsigned char)*at))
-        at++;
-    return at;
-}
-
-bool lines_is_text(struct span s)
-{
-    return jsonw_is_utf8(s);
-}
-
-static const char hex_digits[] = "0123456789abcdef";
-
 void lines_text(struct buf *b, struct span s)
 {
     jsonw_text(b, s);
@@ -55,11 +21,11 @@ void lines_base64(struct buf *b, struct span s)
 void lines_bytes(struct buf *b, struct span s)
 {
     buf_reserve(b, s.len + 4);
-    if (s.len == 0 || skip_plain(s.ptr, s.ptr + s.len) == s.ptr + s.len) {
+    if (jsonw_clean_bytes(s) == s.len) {
         buf_lit(b, "\":\"");
         buf_span(b, s);
         buf_char(b, '"');
-    } else if (lines_is_text(s)) {
+    } else if (jsonw_is_utf8(s)) {
         buf_lit(b, "\":");
         lines_text(b, s);
     } else {
@@ -70,10 +36,7 @@ void lines_bytes(struct buf *b, struct span s)
 
 void lines_hex(struct buf *b, uint64_t v, unsigned digits)
 {
-    buf_char(b, '"');
-    while (digits-- > 0)
-        buf_char(b, hex_digits[v >> 4 * digits & 15]);
-    buf_char(b, '"');
+    buf_printf(b, "\"%0*" PRIx64 "\"", (int)digits, v);
 }
 
 void lines_end(struct buf *b, const struct lines_sums *s)
@@ -96,7 +59,7 @@ bool lines_is_object(struct span json)
         if ((unsigned char)json.ptr[i] < 0x20)
             return false;
     }
-    return lines_is_text(json);
+    return jsonw_is_utf8(json);
 }
 
 bool line_fault(struct line *l, const char *want)
@@ -149,6 +112,16 @@ bool line_i64(struct line *l, int64_t *out)
     return true;
 }
 
+bool line_named_u64(struct line *l, const char *text, uint64_t *out)
+{
+    return line_text(l, text) && line_u64(l, out);
+}
+
+bool line_named_i64(struct line *l, const char *text, int64_t *out)
+{
+    return line_text(l, text) && line_i64(l, out);
+}
+
 bool line_hex(struct line *l, unsigned digits, uint64_t *out)
 {
     if (!line_text(l, "\""))
@@ -162,36 +135,26 @@ bool line_hex(struct line *l, unsigned digits, uint64_t *out)
 /* Behind the backslash; gives the byte that is meant, or -1. */
 static int escaped(struct line *l)
 {
+    static const char letters[] = "\"\\nrt", bytes[] = "\"\\\n\r\t";
     char c = l->at < l->end ? *l->at++ : '\0';
+    const char *letter = memchr(letters, c, sizeof(letters) - 1);
+    uint64_t byte;
 
-    switch (c) {
-    case '"':
-    case '\\':
-        return c;
-    case 'n':
-        return '\n';
-    case 'r':
-        return '\r';
-    case 't':
-        return '\t';
-    case 'u':
-        break;
-    default:
+    if (letter != NULL)
+        return bytes[letter - letters];
+    if (c != 'u' || l->end - l->at < 4 || !hex_fixed(l->at, 4, &byte))
         return -1;
-    }
-    if (l->end - l->at < 4 || l->at[0] != '0' || l->at[1] != '0')
-        return -1;
-
-    int high = hex_lower_value(l->at[2]), low = hex_lower_value(l->at[3]);
-    int byte = high * 16 + low;
-
     l->at += 4;
-    if (high < 0 || high > 1 || low < 0 || byte == '\n' || byte == '\r' || byte == '\t')
-        return -1;
-    return byte;
+    return byte >= 0x20 || byte == '\n' || byte == '\r' || byte == '\t' ? -1 : (int)byte;
 }
 
-/* Behind the opening quote, at the first byte that is not plain. */
+/* Passes the bytes that need no closer look. */
+static void skip_clean(struct line *l)
+{
+    l->at += jsonw_clean_bytes(span_make(l->at, (size_t)(l->end - l->at)));
+}
+
+/* Behind the opening quote, at the first byte that is not clean. */
 static bool string_slow(struct line *l, const char *from, struct buf *scratch, struct span *out)
 {
     buf_clear(scratch);
@@ -219,6 +182,8 @@ static bool string_slow(struct line *l, const char *from, struct buf *scratch, s
             from = l->at;
         } else if (c < 0x20) {
             return line_fault(l, "no control byte");
+        } else if (c < 0x80) {
+            l->at++;
         } else {
             size_t n = jsonw_wide_len((const unsigned char *)l->at, (size_t)(l->end - l->at));
 
@@ -226,7 +191,7 @@ static bool string_slow(struct line *l, const char *from, struct buf *scratch, s
                 return line_fault(l, "UTF-8");
             l->at += n;
         }
-        l->at = skip_plain(l->at, l->end);
+        skip_clean(l);
     }
 }
 
@@ -237,7 +202,7 @@ bool line_string(struct line *l, struct buf *scratch, struct span *out)
 
     const char *from = l->at;
 
-    l->at = skip_plain(from, l->end);
+    skip_clean(l);
     if (l->at == l->end || *l->at != '"')
         return string_slow(l, from, scratch, out);
     *out = span_make(from, (size_t)(l->at - from));
@@ -245,7 +210,7 @@ bool line_string(struct line *l, struct buf *scratch, struct span *out)
     return true;
 }
 
-bool line_base64(struct line *l, struct buf *scratch, struct span *out)
+static bool line_base64(struct line *l, struct buf *scratch, struct span *out)
 {
     if (!line_text(l, "\""))
         return false;
@@ -267,7 +232,7 @@ bool line_bytes(struct line *l, struct buf *scratch, struct span *out)
         return line_text(l, "\":") && line_string(l, scratch, out);
     if (!line_base64(l, scratch, out))
         return false;
-    return !lines_is_text(*out) || line_fault(l, "text, which is not written as base64");
+    return !jsonw_is_utf8(*out) || line_fault(l, "text, which is not written as base64");
 }
 
 bool line_action(struct line *line, enum v2_action *out)

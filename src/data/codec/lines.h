@@ -12,7 +12,6 @@
 
 /* ---- writing ---- */
 
-bool lines_is_text(struct span s);
 /* What follows the name of a key: `":"text"`, or `64":"base64"`. */
 void lines_bytes(struct buf *b, struct span s);
 /* "text", which must be UTF-8. */
@@ -53,11 +52,13 @@ bool line_action(struct line *line, enum v2_action *out);
 bool line_text(struct line *l, const char *text);
 bool line_u64(struct line *l, uint64_t *out);
 bool line_i64(struct line *l, int64_t *out);
+/* TEXT, and then the number. */
+bool line_named_u64(struct line *l, const char *text, uint64_t *out);
+bool line_named_i64(struct line *l, const char *text, int64_t *out);
 bool line_hex(struct line *l, unsigned digits, uint64_t *out);
-/* The counterparts of lines_text, lines_base64 and lines_bytes. OUT borrows from the line or from
- * SCRATCH, which is written anew. */
+/* The counterparts of lines_text and lines_bytes. OUT borrows from the line or from SCRATCH, which
+ * is written anew. */
 bool line_string(struct line *l, struct buf *scratch, struct span *out);
-bool line_base64(struct line *l, struct buf *scratch, struct span *out);
 bool line_bytes(struct line *l, struct buf *scratch, struct span *out);
 /* The JSON of an event, which is the last member of its line. OUT has the newline too. */
 bool line_object(struct line *l, struct buf *scratch, struct span *out);

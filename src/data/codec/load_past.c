@@ -47,16 +47,6 @@ void load_past_give(struct load_past *p, struct store *s)
     store_take_past(s, &p->draft);
 }
 
-static bool read_u64(struct line *l, const char *name, uint64_t *out)
-{
-    return line_text(l, name) && line_u64(l, out);
-}
-
-static bool read_time(struct line *l, const char *name, int64_t *out)
-{
-    return line_text(l, name) && line_i64(l, out);
-}
-
 /* Not path_is_clean: a POST can make a key that is longer than a request may name. */
 static bool is_key(struct span path)
 {
@@ -73,9 +63,9 @@ static bool read_rule(struct load_past *p, struct line *l)
     struct span key;
     uint64_t age_s, bytes, oldest;
     int64_t oldest_ns;
-    if (!line_bytes(l, &p->path, &key) || !read_u64(l, ",\"age\":", &age_s) ||
-        !read_u64(l, ",\"bytes\":", &bytes) || !read_u64(l, ",\"oldest\":", &oldest) ||
-        !read_time(l, ",\"time\":", &oldest_ns))
+    if (!line_bytes(l, &p->path, &key) || !line_named_u64(l, ",\"age\":", &age_s) ||
+        !line_named_u64(l, ",\"bytes\":", &bytes) || !line_named_u64(l, ",\"oldest\":", &oldest) ||
+        !line_named_i64(l, ",\"time\":", &oldest_ns))
         return false;
     const struct past *past = p->draft.past;
     unsigned at;
@@ -129,9 +119,11 @@ static bool read_change(struct load_past *p, struct line *l)
     enum v2_action action;
     struct span path, user, message;
     uint64_t top_len;
-    if (!read_u64(l, "{\"change\":", &c.index) || !read_u64(l, ",\"txn\":", &c.txn_first) ||
-        !read_u64(l, ",\"last\":", &c.txn_last) || !read_time(l, ",\"stamp\":", &c.stamp_ns) ||
-        !read_time(l, ",\"time\":", &c.wall_ns) || !read_u64(l, ",\"top\":", &top_len) ||
+    if (!line_named_u64(l, "{\"change\":", &c.index) ||
+        !line_named_u64(l, ",\"txn\":", &c.txn_first) ||
+        !line_named_u64(l, ",\"last\":", &c.txn_last) ||
+        !line_named_i64(l, ",\"stamp\":", &c.stamp_ns) ||
+        !line_named_i64(l, ",\"time\":", &c.wall_ns) || !line_named_u64(l, ",\"top\":", &top_len) ||
         !line_text(l, ",\"action\":\"") || !line_action(l, &action) || !line_text(l, ",\"key") ||
         !line_bytes(l, &p->path, &path) || !line_text(l, ",\"by") ||
         !line_bytes(l, &p->bytes, &user) || !read_message(p, l, &c, &message))
@@ -202,8 +194,9 @@ static bool read_gap(struct load_past *p, struct line *l)
 {
     const struct past *past = p->draft.past;
     struct past_gap gap;
-    if (!line_u64(l, &gap.from) || !read_u64(l, ",\"to\":", &gap.to) ||
-        !read_time(l, ",\"time\":", &gap.from_ns) || !read_time(l, ",\"until\":", &gap.to_ns))
+    if (!line_u64(l, &gap.from) || !line_named_u64(l, ",\"to\":", &gap.to) ||
+        !line_named_i64(l, ",\"time\":", &gap.from_ns) ||
+        !line_named_i64(l, ",\"until\":", &gap.to_ns))
         return false;
     if (past == NULL || gap.from >= gap.to || gap.to > p->draft.index ||
         (past->n_gaps > 0 && gap.from < past->gaps[past->n_gaps - 1].to))

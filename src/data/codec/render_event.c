@@ -64,28 +64,6 @@ void render_node_tail(struct buf *b, uint64_t modified, uint64_t created)
     buf_char(b, '}');
 }
 
-static bool removes(enum v2_action action)
-{
-    return action == V2_DELETE || action == V2_COMPARE_AND_DELETE || action == V2_EXPIRE;
-}
-
-/* The node of an event that removes: no value, no deadline. */
-static void add_removed_node(struct buf *b, struct span key, const struct node_view *n)
-{
-    buf_lit(b, "{\"key\":");
-    jsonw_str(b, key);
-    if (n->dir)
-        buf_lit(b, ",\"dir\":true");
-    render_node_tail(b, n->modified, n->created);
-}
-
-static void add_node(struct buf *b, struct span key, const struct node_view *n,
-                     struct render_time time)
-{
-    render_node_head(b, key, n, true, time);
-    render_node_tail(b, n->modified, n->created);
-}
-
 static void add_action(struct buf *b, enum v2_action action)
 {
     buf_lit(b, "{\"action\":\"");
@@ -105,13 +83,16 @@ void render_result(struct buf *b, const struct store_result *r, struct render_ti
     buf_reserve(b, likely_bytes(r));
     add_action(b, r->action);
     buf_lit(b, ",\"node\":");
-    if (removes(r->action))
-        add_removed_node(b, r->path, &r->node);
-    else
-        add_node(b, r->path, &r->node, time);
+    struct node_view node = r->node;
+    bool removes = v2_action_removes(r->action);
+    if (removes) /* then it shows neither value nor deadline */
+        node.expires_ns = 0;
+    render_node_head(b, r->path, &node, !removes, time);
+    render_node_tail(b, node.modified, node.created);
     if (r->has_prev) {
         buf_lit(b, ",\"prevNode\":");
-        add_node(b, r->path, &r->prev, time);
+        render_node_head(b, r->path, &r->prev, true, time);
+        render_node_tail(b, r->prev.modified, r->prev.created);
     }
     buf_lit(b, "}\n");
 }

@@ -25,7 +25,7 @@ struct render_get {
     struct render_time time;
     struct buf key; /* of the current node; empty for the root */
     struct level *levels;
-    size_t n_levels, cap_levels;
+    size_t n_levels;
     char names[]; /* of the scope */
 };
 
@@ -66,10 +66,7 @@ void render_get_free(struct render_get *g)
 
 static void push_level(struct render_get *g, const struct node *dir, const struct node_view *view)
 {
-    if (g->n_levels == g->cap_levels) {
-        g->cap_levels = g->cap_levels > 0 ? 2 * g->cap_levels : 4;
-        g->levels = mem_realloc(g->levels, g->cap_levels * sizeof(*g->levels));
-    }
+    g->levels = mem_grow(g->levels, g->n_levels, sizeof(*g->levels));
 
     struct level *l = &g->levels[g->n_levels++];
 

@@ -3,6 +3,8 @@
 #include "data/codec/txn.h"
 #include "data/store/path.h"
 
+#include <inttypes.h>
+
 /* What comes before each part in a line. */
 static const char *const part_names[TRIAL_PARTS] = {
     [TRIAL_KEY] = ",\"key",       [TRIAL_USER] = ",\"by",         [TRIAL_MESSAGE] = ",\"message",
@@ -94,16 +96,10 @@ bool trial_op_is_good(const struct trial_op *op)
 
 void trial_write_line(struct buf *b, const struct trial_record *r)
 {
-    buf_lit(b, "{\"trial\":");
-    buf_u64(b, r->id);
-    buf_lit(b, ",\"token\":");
-    buf_u64(b, r->token);
-    buf_lit(b, ",\"sequence\":");
-    buf_u64(b, r->sequence);
-    buf_lit(b, ",\"started\":");
-    buf_i64(b, r->started_ns);
-    buf_lit(b, ",\"end\":");
-    buf_u64(b, r->end_ns);
+    buf_printf(b,
+               "{\"trial\":%" PRIu64 ",\"token\":%" PRIu64 ",\"sequence\":%" PRIu64
+               ",\"started\":%" PRId64 ",\"end\":%" PRIu64,
+               r->id, r->token, r->sequence, r->started_ns, r->end_ns);
     for (enum trial_part i = 0; i < TRIAL_PARTS; i++) {
         buf_span(b, span_of(part_names[i]));
         lines_bytes(b, trial_record_part(r, i));
@@ -114,10 +110,10 @@ void trial_write_line(struct buf *b, const struct trial_record *r)
 static bool read_numbers(struct line *l, const struct dump_head *head, const struct trial_table *t,
                          struct trial_record *r)
 {
-    if (!line_text(l, "{\"trial\":") || !line_u64(l, &r->id) || !line_text(l, ",\"token\":") ||
-        !line_u64(l, &r->token) || !line_text(l, ",\"sequence\":") || !line_u64(l, &r->sequence) ||
-        !line_text(l, ",\"started\":") || !line_i64(l, &r->started_ns) ||
-        !line_text(l, ",\"end\":") || !line_u64(l, &r->end_ns))
+    if (!line_named_u64(l, "{\"trial\":", &r->id) || !line_named_u64(l, ",\"token\":", &r->token) ||
+        !line_named_u64(l, ",\"sequence\":", &r->sequence) ||
+        !line_named_i64(l, ",\"started\":", &r->started_ns) ||
+        !line_named_u64(l, ",\"end\":", &r->end_ns))
         return false;
     if (t->n == LIMIT_TRIALS)
         return line_fault(l, "fewer trials");
