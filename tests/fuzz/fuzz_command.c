@@ -1,6 +1,7 @@
 /* Bytes of the log: whatever decodes encodes to the same bytes, and can be applied and rendered. */
 #include "data/codec/command.h"
 #include "data/codec/render.h"
+#include "store_look.h"
 #include "fuzz.h"
 
 static void check_within(struct span part, struct span whole)

@@ -4,6 +4,7 @@
 #include "base/json/gojson.h"
 #include "storage/etcd/log_files.h"
 #include "storage/etcd/replay.h"
+#include "store_look.h"
 #include "fuzz.h"
 
 #define NOW INT64_C(1790000000000000000)

@@ -2,6 +2,7 @@
  * without an end get the right one, so that sums and checksum need not be guessed; lines with one
  * must also be right by themselves. The length tells in which pieces they come. */
 #include "data/codec/load.h"
+#include "store_look.h"
 #include "fuzz.h"
 
 static void check_same(const struct load_result *r, struct span want)

@@ -5,6 +5,7 @@
 
 #include "base/json/gojson.h"
 #include "data/store/read.h"
+#include "store_look.h"
 #include "fuzz.h"
 
 #define REQUESTS_MAX 64

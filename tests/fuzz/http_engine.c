@@ -3,6 +3,7 @@
 #include "data/codec/command.h"
 #include "data/codec/render.h"
 #include "data/store/read.h"
+#include "store_look.h"
 
 #define EXISTED_SLOT   63
 #define HISTORY_EVENTS 8 /* few: so that watches come too late for it */

@@ -52,18 +52,21 @@ endif
 %C%_fuzz_basic_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 %C%_fuzz_basic_LDADD = $(DATA_ARCHIVES)
 
-%C%_fuzz_command_SOURCES = %D%/fuzz_command.c $(FUZZ_SOURCES)
+%C%_fuzz_command_SOURCES = %D%/fuzz_command.c $(FUZZ_SOURCES) \
+	tests/lib/store_look.c tests/lib/store_look.h
 %C%_fuzz_command_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 %C%_fuzz_command_LDADD = $(DATA_ARCHIVES)
 
 %C%_fuzz_http_SOURCES = %D%/fuzz_http.c $(FUZZ_SOURCES) \
 	%D%/http_engine.c %D%/http_engine.h \
 	%D%/http_oracle.c %D%/http_oracle.h \
-	tests/unit/api/fake_engine.c tests/unit/api/fake_engine.h
+	tests/unit/api/fake_engine.c tests/unit/api/fake_engine.h \
+	tests/lib/store_look.c tests/lib/store_look.h
 %C%_fuzz_http_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 %C%_fuzz_http_LDADD = $(SERVER_ARCHIVES)
 
-%C%_fuzz_etcd_SOURCES = %D%/fuzz_etcd.c $(FUZZ_SOURCES)
+%C%_fuzz_etcd_SOURCES = %D%/fuzz_etcd.c $(FUZZ_SOURCES) \
+	tests/lib/store_look.c tests/lib/store_look.h
 %C%_fuzz_etcd_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 %C%_fuzz_etcd_LDADD = $(STORAGE_ARCHIVES)
 
@@ -79,7 +82,8 @@ endif
 %C%_fuzz_keys_parse_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 %C%_fuzz_keys_parse_LDADD = $(API_ARCHIVES)
 
-%C%_fuzz_load_SOURCES = %D%/fuzz_load.c $(FUZZ_SOURCES)
+%C%_fuzz_load_SOURCES = %D%/fuzz_load.c $(FUZZ_SOURCES) \
+	tests/lib/store_look.c tests/lib/store_look.h
 %C%_fuzz_load_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 %C%_fuzz_load_LDADD = $(DATA_ARCHIVES)
 
@@ -89,7 +93,8 @@ endif
 
 %C%_fuzz_request_SOURCES = %D%/fuzz_request.c $(FUZZ_SOURCES) \
 	tests/unit/api/fake_engine.c tests/unit/api/fake_engine.h \
-	tests/unit/api/fake_submit.c
+	tests/unit/api/fake_submit.c \
+	tests/lib/store_look.c tests/lib/store_look.h
 %C%_fuzz_request_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 %C%_fuzz_request_LDADD = $(API_ARCHIVES)
 

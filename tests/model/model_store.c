@@ -6,6 +6,7 @@
 #include "blocks.h"
 #include "data/store/read.h"
 #include "data/store/store_priv.h"
+#include "store_look.h"
 #include "twin.h"
 
 #include <inttypes.h>

@@ -7,6 +7,7 @@
 #include "data/store/read.h"
 #include "data/store/store_priv.h"
 #include "data/store/txn.h"
+#include "store_look.h"
 #include "twin.h"
 
 #include <inttypes.h>

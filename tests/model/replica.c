@@ -2,6 +2,7 @@
 
 #include "cluster/state/proposal.h"
 #include "data/codec/load.h"
+#include "store_look.h"
 
 static uint64_t zero(void *ctx CP_UNUSED)
 {

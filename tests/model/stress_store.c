@@ -9,6 +9,7 @@
 #include "data/store/past_tree.h"
 #include "data/store/read.h"
 #include "data/store/store_priv.h"
+#include "store_look.h"
 
 #include <inttypes.h>
 #include <pthread.h>

@@ -5,6 +5,7 @@
 #include "data/codec/dump_past.h"
 #include "data/store/lease_list.h"
 #include "data/store/read.h"
+#include "store_look.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -45,7 +45,8 @@ PLAIN_TESTS += %D%/engines_more.test %D%/planted.test
 	%D%/engines_world.c \
 	tests/lib/consensus_look.c tests/lib/consensus_look.h \
 	tests/lib/faultfile.c tests/lib/faultfile.h \
-	tests/lib/faultio.c tests/lib/faultio.h
+	tests/lib/faultio.c tests/lib/faultio.h \
+	tests/lib/store_look.c tests/lib/store_look.h
 %C%_sim_engines_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=_exit,--wrap=rand_u64,--wrap=consensus_new,--wrap=consensus_start \
 	-Wl,--wrap=consensus_submit,--wrap=consensus_durable,--wrap=consensus_installed \

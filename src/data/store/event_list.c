@@ -48,18 +48,6 @@ unsigned event_block_behind(const struct event_block *b, uint64_t after)
     return at;
 }
 
-struct event_list event_list_of(struct event *const *events, size_t n)
-{
-    struct event_list l = {.n_blocks = (n + EVENT_BLOCK - 1) / EVENT_BLOCK};
-    l.blocks = mem_alloc((l.n_blocks + 1) * sizeof(struct event_block *));
-    for (size_t i = 0; i < n; i++) {
-        if (i % EVENT_BLOCK == 0)
-            l.blocks[i / EVENT_BLOCK] = event_block_new();
-        event_block_add(l.blocks[i / EVENT_BLOCK], events[i]);
-    }
-    return l;
-}
-
 void event_list_fini(struct event_list *l)
 {
     for (size_t i = 0; i < l->n_blocks; i++)

@@ -31,8 +31,6 @@ struct event_list {
     unsigned skipped; /* events at the front of the first block that do not belong to the list */
 };
 
-/* A list that shares the N events. */
-struct event_list event_list_of(struct event *const *events, size_t n);
 void event_list_fini(struct event_list *l);
 
 /* Starts zeroed. */

@@ -140,24 +140,3 @@ void past_edit_drop_oldest(struct draft *d, unsigned at)
     if (rule->slots->room > 8 * (SLOTS_MIN + rule->n_changes))
         move_changes(d, rule);
 }
-
-uint64_t past_edit_audit(const struct past *past)
-{
-    if (past == NULL)
-        return 0;
-    uint64_t bytes = past->block.bytes, all_used = 0;
-    for (unsigned i = 0; i < past->n_rules; i++) {
-        const struct past_rule *rule = past->rules[i];
-        uint64_t used = 0;
-        for (size_t k = 0; k < rule->n_changes; k++) {
-            CP_ASSERT(rule->changes[k]->txn_first > rule->oldest);
-            used += rule->changes[k]->size;
-            bytes += rule->changes[k]->block.bytes;
-        }
-        CP_ASSERT(used == rule->used && used <= rule->bytes);
-        all_used += used;
-        bytes += rule->block.bytes + rule->slots->block.bytes;
-    }
-    CP_ASSERT(all_used == past->used);
-    return bytes;
-}

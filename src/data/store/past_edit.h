@@ -20,6 +20,3 @@ void past_edit_append(struct draft *d, unsigned at, struct past_change *c);
 void past_edit_drop_oldest(struct draft *d, unsigned at);
 /* Drops everything. */
 void past_edit_clear(struct draft *d);
-
-/* Tests: checks the sums, and returns the bytes of all blocks. */
-uint64_t past_edit_audit(const struct past *past);

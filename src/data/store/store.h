@@ -142,5 +142,3 @@ struct store_stats {
     uint64_t dead_items; /* waiting to be freed */
 };
 void store_stats(const struct store *s, struct store_stats *out);
-/* Tests: walks the whole open version and asserts every invariant. */
-void store_check(const struct store *s);

@@ -227,7 +227,7 @@ bool engine_dump(struct engine *e, struct engine_dump *out)
         return false;
     }
     *out = (struct engine_dump){
-        .dump = dump_new(&head, v, event_list_of(NULL, 0)), .version = v, .pin = pin};
+        .dump = dump_new(&head, v, (struct event_list){0}), .version = v, .pin = pin};
     return true;
 }
 

@@ -6,6 +6,7 @@
 #include "data/codec/render_past.h"
 #include "data/codec/txn.h"
 #include "data/store/rollback.h"
+#include "store_look.h"
 
 #include <check.h>
 #include <stdio.h>

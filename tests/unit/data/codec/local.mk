@@ -12,6 +12,7 @@ REDUCED_TESTS += %D%/test_codec
 	%D%/test_event.c \
 	%D%/test_get.c \
 	%D%/test_leases.c \
-	%D%/test_txn.c
+	%D%/test_txn.c \
+	tests/lib/store_look.c tests/lib/store_look.h
 %C%_test_codec_LDADD = $(DATA_ARCHIVES) $(CHECK_LIBS)
 endif

@@ -1,4 +1,5 @@
 #include "snap.h"
+#include "store_look.h"
 
 void snap_dump(struct store *s, const struct dump_head *head, struct event *const *events, size_t n,
                size_t piece, struct buf *out)

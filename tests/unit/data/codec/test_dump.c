@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "data/codec/command.h"
+#include "store_look.h"
 #include "snap.h"
 #include "test_codec.h"
 

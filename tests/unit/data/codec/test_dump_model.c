@@ -2,6 +2,7 @@
  * store goes on just as the first one does. */
 #include "base/clock.h"
 #include "data/codec/render.h"
+#include "store_look.h"
 #include "snap.h"
 #include "test_codec.h"
 

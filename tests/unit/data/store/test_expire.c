@@ -1,5 +1,6 @@
 /* TTLs: what a deadline is, who goes first, what goes along. */
 #include "suite.h"
+#include "store_look.h"
 
 #include <stdio.h>
 

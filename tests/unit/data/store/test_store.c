@@ -1,4 +1,5 @@
 #include "suite.h"
+#include "store_look.h"
 
 #include <stdlib.h>
 

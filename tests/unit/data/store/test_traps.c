@@ -5,6 +5,7 @@
 #include "data/store/read.h"
 #include "data/store/store_priv.h"
 #include "data/store/tree.h"
+#include "store_look.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -7,6 +7,7 @@ SINGLE_THREADED_TESTS += %D%/test_etcd
 	%D%/test_etcd.c %D%/test_etcd.h \
 	%D%/test_log_files.c \
 	%D%/test_replay.c \
-	%D%/test_snapshot.c
+	%D%/test_snapshot.c \
+	tests/lib/store_look.c tests/lib/store_look.h
 %C%_test_etcd_LDADD = $(STORAGE_ARCHIVES) $(CHECK_LIBS)
 endif

@@ -3,6 +3,7 @@
 #include "data/store/read.h"
 #include "storage/etcd/etcd_store.h"
 #include "storage/etcd/summary.h"
+#include "store_look.h"
 #include "test_etcd.h"
 
 #define NEVER "\"ExpireTime\":\"0001-01-01T00:00:00Z\""

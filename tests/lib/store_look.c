@@ -1,5 +1,5 @@
-/* audit: store_check, every invariant of the open version and of the memory around it. For tests.
- */
+#include "store_look.h"
+
 #include "data/store/past_edit.h"
 #include "data/store/store_priv.h"
 #include "data/store/tree.h"
@@ -148,6 +148,29 @@ static void check_dropped(void *ctx, struct bag_item item)
     add_item(a, item);
 }
 
+/* Checks the sums, and returns the bytes of all blocks. */
+static uint64_t check_past(const struct past *past)
+{
+    if (past == NULL)
+        return 0;
+    uint64_t bytes = past->block.bytes, all_used = 0;
+    for (unsigned i = 0; i < past->n_rules; i++) {
+        const struct past_rule *rule = past->rules[i];
+        uint64_t used = 0;
+        for (size_t k = 0; k < rule->n_changes; k++) {
+            CP_ASSERT(rule->changes[k]->txn_first > rule->oldest);
+            used += rule->changes[k]->size;
+            bytes += rule->changes[k]->block.bytes;
+        }
+        CP_ASSERT(used == rule->used && used <= rule->bytes);
+        all_used += used;
+        const struct pool_block *slots = (const void *)rule->slots; /* it begins with one */
+        bytes += rule->block.bytes + slots->bytes;
+    }
+    CP_ASSERT(all_used == past->used);
+    return bytes;
+}
+
 /* Every block belongs to the open version or waits in exactly one list: the sizes add up to what
  * was allocated. */
 static void check_memory(struct audit *a)
@@ -158,11 +181,13 @@ static void check_memory(struct audit *a)
     if (s->draft.grave != NULL)
         add_item(a, bag_item(s->draft.grave, BAG_NODE, 0));
     bag_each(&s->draft.dropped, check_dropped, a);
-    pins_each(&s->pins, add_item, a);
+    bag_each(&s->pins.work, add_item, a);
+    for (size_t i = 0; i < s->pins.dead_count; i++)
+        bag_each(&s->pins.dead[i].items, add_item, a);
     struct bag_item item;
     while (bag_pop(&a->pending, &item))
         measure(a, item);
-    CP_ASSERT(a->bytes + past_edit_audit(s->draft.past) == s->draft.pool.live_bytes);
+    CP_ASSERT(a->bytes + check_past(s->draft.past) == s->draft.pool.live_bytes);
 }
 
 void store_check(const struct store *s)
@@ -170,4 +195,16 @@ void store_check(const struct store *s)
     struct audit a = {.s = s};
     check_open_version(&a);
     check_memory(&a);
+}
+
+struct event_list event_list_of(struct event *const *events, size_t n)
+{
+    struct event_list l = {.n_blocks = (n + EVENT_BLOCK - 1) / EVENT_BLOCK};
+    l.blocks = mem_alloc((l.n_blocks + 1) * sizeof(struct event_block *));
+    for (size_t i = 0; i < n; i++) {
+        if (i % EVENT_BLOCK == 0)
+            l.blocks[i / EVENT_BLOCK] = event_block_new();
+        event_block_add(l.blocks[i / EVENT_BLOCK], events[i]);
+    }
+    return l;
 }
