@@ -15,105 +15,38 @@ struct plan {
     const struct store_op *op;
     int64_t now_ns;
     enum v2_action action;
-    const struct action *how;
     struct span path;   /* of the node in question, in the store's buffer */
     enum v2_code found; /* what looking it up gave: V2_OK, KEY_NOT_FOUND, NOT_DIR */
     struct node *node;  /* with V2_OK */
     size_t cause_len;   /* otherwise */
 };
 
-/* Which action a request is: verb x prevExist x (prevValue or prevIndex given). As etcd
- * 3.4. */
-static const struct {
-    enum op_verb verb;
-    enum op_exist exist;
-    bool compare;
-    enum v2_action action;
-} decisions[] = {
-    {OP_PUT, OP_EXIST_ANY, false, V2_SET},
-    {OP_PUT, OP_EXIST_ANY, true, V2_COMPARE_AND_SWAP},
-    {OP_PUT, OP_EXIST_YES, false, V2_UPDATE},
-    {OP_PUT, OP_EXIST_YES, true, V2_COMPARE_AND_SWAP},
-    {OP_PUT, OP_EXIST_NO, false, V2_CREATE},
-    {OP_PUT, OP_EXIST_NO, true, V2_CREATE}, /* quirk: nothing is compared (cas-prevexist) */
-    {OP_POST, OP_EXIST_ANY, false, V2_CREATE},
-    {OP_POST, OP_EXIST_ANY, true, V2_CREATE}, /* quirk: POST ignores prev… (post-params-ignored) */
-    {OP_POST, OP_EXIST_YES, false, V2_CREATE},
-    {OP_POST, OP_EXIST_YES, true, V2_CREATE},
-    {OP_POST, OP_EXIST_NO, false, V2_CREATE},
-    {OP_POST, OP_EXIST_NO, true, V2_CREATE},
-    {OP_DELETE, OP_EXIST_ANY, false, V2_DELETE},
-    {OP_DELETE, OP_EXIST_ANY, true, V2_COMPARE_AND_DELETE},
-    {OP_DELETE, OP_EXIST_YES, false, V2_DELETE}, /* quirk: DELETE ignores prevExist */
-    {OP_DELETE, OP_EXIST_YES, true, V2_COMPARE_AND_DELETE},
-    {OP_DELETE, OP_EXIST_NO, false, V2_DELETE},
-    {OP_DELETE, OP_EXIST_NO, true, V2_COMPARE_AND_DELETE},
-    {OP_GET, OP_EXIST_ANY, false, V2_GET},
-};
-
-static enum v2_action decide(const struct store_op *op)
+/* Which action a request is, as in etcd 3.4. quirk: a create compares nothing (cas-prevexist,
+ * post-params-ignored), and DELETE ignores prevExist. */
+static enum v2_action decide(const struct store_op *op, bool exists)
 {
     bool compare = op->prev_index > 0 || (op->flags & OP_HAS_PREV_VALUE) != 0;
-    for (size_t i = 0; i < CP_COUNT(decisions); i++)
-        if (decisions[i].verb == op->verb && decisions[i].exist == op->exist &&
-            decisions[i].compare == compare)
-            return decisions[i].action;
-    check_failed(__FILE__, __LINE__, "an operation that the decoder does not let through");
+
+    if (op->verb == OP_GET)
+        return V2_GET;
+    if (op->verb == OP_INCR)
+        return exists ? V2_UPDATE : V2_CREATE;
+    if (op->verb == OP_DELETE)
+        return compare ? V2_COMPARE_AND_DELETE : V2_DELETE;
+    if (op->verb == OP_POST || op->exist == OP_EXIST_NO)
+        return V2_CREATE;
+    if (compare)
+        return V2_COMPARE_AND_SWAP;
+    return op->exist == OP_EXIST_YES ? V2_UPDATE : V2_SET;
 }
 
-static bool has_flag(const struct plan *p, enum op_flags flag)
+/* At least one of FLAGS. */
+static bool has_flag(const struct plan *p, unsigned flags)
 {
-    return (p->op->flags & flag) != 0;
+    return (p->op->flags & flags) != 0;
 }
 
-/* ---- what refuses; each gives V2_OK or a code with its cause ---- */
-
-/* Nothing stands at the path: where the way ended. */
-static enum v2_code not_there(const struct plan *p, struct span *cause)
-{
-    *cause = span_make(p->path.ptr, p->cause_len);
-    return p->found;
-}
-
-static enum v2_code refuse_key(const struct plan *p, enum v2_code code, struct span *cause)
-{
-    *cause = p->path;
-    return code;
-}
-
-static enum v2_code check_set(struct store *s, const struct plan *p, struct span *cause)
-{
-    (void)s;
-    if (path_is_root(p->path))
-        return refuse_key(p, V2_ROOT_READ_ONLY, cause);
-    if (p->found == V2_KEY_NOT_FOUND && !has_flag(p, OP_REFRESH))
-        return V2_OK;
-    if (p->found != V2_OK)
-        return not_there(p, cause);
-    return node_is_dir(p->node) ? refuse_key(p, V2_NOT_FILE, cause) : V2_OK;
-}
-
-static enum v2_code check_create(struct store *s, const struct plan *p, struct span *cause)
-{
-    (void)s;
-    if (path_is_root(p->path))
-        return refuse_key(p, V2_ROOT_READ_ONLY, cause);
-    if (p->found == V2_NOT_DIR)
-        return not_there(p, cause);
-    return p->found == V2_OK ? refuse_key(p, V2_NODE_EXIST, cause) : V2_OK;
-}
-
-static enum v2_code check_update(struct store *s, const struct plan *p, struct span *cause)
-{
-    (void)s;
-    if (path_is_root(p->path))
-        return refuse_key(p, V2_ROOT_READ_ONLY, cause);
-    if (p->found != V2_OK)
-        return not_there(p, cause);
-    if (node_is_dir(p->node) && p->op->value.len > 0)
-        return refuse_key(p, V2_NOT_FILE, cause);
-    return V2_OK;
-}
+/* ---- what refuses ---- */
 
 /* False: the old value is no integer, or the sum needs more than 64 bits. */
 static bool add_up(const struct plan *p, int64_t *sum)
@@ -123,15 +56,6 @@ static bool add_up(const struct plan *p, int64_t *sum)
     CP_ASSERT(ok); /* the decoder has read it */
     return (p->found != V2_OK || num_i64(node_value(p->node), &old)) &&
            !__builtin_add_overflow(old, by, sum);
-}
-
-static enum v2_code check_increment(struct store *s, const struct plan *p, struct span *cause)
-{
-    int64_t sum;
-    enum v2_code code = p->found == V2_OK ? check_set(s, p, cause) : check_create(s, p, cause);
-    if (code != V2_OK)
-        return code;
-    return add_up(p, &sum) ? V2_OK : refuse_key(p, V2_NOT_INTEGER, cause);
 }
 
 /* V2_OK when the node is as the operation wants it. The cause names what differs, value first. */
@@ -158,60 +82,45 @@ static enum v2_code compare(struct store *s, const struct plan *p, struct span *
     return V2_TEST_FAILED;
 }
 
-static enum v2_code check_swap(struct store *s, const struct plan *p, struct span *cause)
+/* The node at the path is a directory. */
+static enum v2_code check_dir(const struct plan *p)
 {
-    if (path_is_root(p->path))
-        return refuse_key(p, V2_ROOT_READ_ONLY, cause);
-    if (p->found != V2_OK)
-        return not_there(p, cause);
-    if (node_is_dir(p->node))
-        return refuse_key(p, V2_NOT_FILE, cause);
-    return compare(s, p, cause);
+    if (p->action == V2_UPDATE)
+        return p->op->value.len > 0 ? V2_NOT_FILE : V2_OK;
+    if (p->action != V2_DELETE || !has_flag(p, OP_DIR | OP_RECURSIVE))
+        return V2_NOT_FILE;
+    return node_body(p->node)->children == 0 || has_flag(p, OP_RECURSIVE) ? V2_OK
+                                                                          : V2_DIR_NOT_EMPTY;
 }
 
-static enum v2_code check_delete(struct store *s, const struct plan *p, struct span *cause)
+/* Returns V2_OK or the refusal. *CAUSE is the path, unless this sets another one. */
+static enum v2_code check(struct store *s, const struct plan *p, struct span *cause)
 {
-    (void)s;
-    bool recursive = has_flag(p, OP_RECURSIVE);
-    if (path_is_root(p->path))
-        return refuse_key(p, V2_ROOT_READ_ONLY, cause);
-    if (p->found != V2_OK)
-        return not_there(p, cause);
-    if (!node_is_dir(p->node) || recursive)
-        return V2_OK;
-    if (!has_flag(p, OP_DIR))
-        return refuse_key(p, V2_NOT_FILE, cause);
-    return node_body(p->node)->children > 0 ? refuse_key(p, V2_DIR_NOT_EMPTY, cause) : V2_OK;
-}
+    bool may_be_new = p->action == V2_CREATE || (p->action == V2_SET && !has_flag(p, OP_REFRESH));
+    int64_t sum;
 
-static enum v2_code check_compare_delete(struct store *s, const struct plan *p, struct span *cause)
-{
-    if (path_is_root(p->path)) {
+    if (path_is_root(p->path) && p->action == V2_COMPARE_AND_DELETE) {
         *cause = (struct span){0}; /* quirk: not 107, and without a cause (root-readonly) */
         return V2_NOT_FILE;
     }
-    if (p->found != V2_OK)
-        return not_there(p, cause);
+    if (path_is_root(p->path) && p->action != V2_GET)
+        return V2_ROOT_READ_ONLY;
+    if (p->found == V2_KEY_NOT_FOUND && may_be_new)
+        return V2_OK;
+    if (p->found != V2_OK) {
+        *cause = span_make(p->path.ptr, p->cause_len); /* where the way ended */
+        return p->found;
+    }
+    if (p->action == V2_CREATE)
+        return V2_NODE_EXIST;
     if (node_is_dir(p->node))
-        return refuse_key(p, V2_NOT_FILE, cause);
-    return compare(s, p, cause);
-}
-
-static enum v2_code check_get(struct store *s, const struct plan *p, struct span *cause)
-{
-    (void)s;
-    if (p->found != V2_OK)
-        return not_there(p, cause);
-    return node_is_dir(p->node) ? refuse_key(p, V2_NOT_FILE, cause) : V2_OK;
+        return check_dir(p);
+    if (p->action == V2_COMPARE_AND_SWAP || p->action == V2_COMPARE_AND_DELETE)
+        return compare(s, p, cause);
+    return p->op->verb != OP_INCR || add_up(p, &sum) ? V2_OK : V2_NOT_INTEGER;
 }
 
 /* ---- what is done ---- */
-
-static void run_get(struct store *s, const struct plan *p, struct store_result *out)
-{
-    (void)s;
-    node_view(p->node, &out->node);
-}
 
 /* When the node is to expire; 0: never. */
 static int64_t deadline_ns(const struct plan *p)
@@ -272,7 +181,7 @@ static void run_increment(struct store *s, const struct plan *p, struct store_re
     char text[24];
     int64_t sum;
     bool ok = add_up(p, &sum);
-    CP_ASSERT(ok); /* check_increment */
+    CP_ASSERT(ok); /* checked before */
     struct store_op op = *p->op;
     op.value = span_make(text, (size_t)snprintf(text, sizeof(text), "%" PRId64, sum));
     struct plan put = *p;
@@ -294,27 +203,6 @@ static void remove_node(struct store *s, struct span path, struct node *n, struc
     edit_remove(d, path, n);
 }
 
-static void run_remove(struct store *s, const struct plan *p, struct store_result *out)
-{
-    remove_node(s, p->path, p->node, out);
-}
-
-struct action {
-    enum v2_code (*check)(struct store *s, const struct plan *p, struct span *cause);
-    void (*run)(struct store *s, const struct plan *p, struct store_result *out);
-};
-
-static const struct action increment = {check_increment, run_increment};
-static const struct action actions[] = {
-    [V2_GET] = {check_get, run_get},
-    [V2_SET] = {check_set, run_put},
-    [V2_CREATE] = {check_create, run_put},
-    [V2_UPDATE] = {check_update, run_put},
-    [V2_COMPARE_AND_SWAP] = {check_swap, run_put},
-    [V2_DELETE] = {check_delete, run_remove},
-    [V2_COMPARE_AND_DELETE] = {check_compare_delete, run_remove},
-};
-
 /* The path of the node in question; of a POST its name is the index that the event would get. */
 static struct span plan_path(struct store *s, const struct store_op *op)
 {
@@ -335,13 +223,13 @@ static enum v2_code judge(struct store *s, const struct store_op *op, struct pla
     buf_clear(&s->cause);
     *p = (struct plan){.op = op, .path = plan_path(s, op)};
     p->found = edit_find(s->draft.root, p->path, &p->node, &p->cause_len);
-    if (op->verb == OP_INCR)
-        p->action = p->found == V2_OK ? V2_UPDATE : V2_CREATE;
-    else
-        p->action = decide(op);
-    p->how = op->verb == OP_INCR ? &increment : &actions[p->action];
+    p->action = decide(op, p->found == V2_OK);
     *out = (struct store_result){.action = p->action, .path = p->path, .index = s->draft.index};
-    return out->code = p->how->check(s, p, &out->cause);
+    struct span cause = p->path;
+    out->code = check(s, p, &cause);
+    if (out->code != V2_OK)
+        out->cause = cause;
+    return out->code;
 }
 
 enum v2_code store_judge(struct store *s, const struct store_op *op, struct store_result *out)
@@ -358,21 +246,28 @@ enum v2_code store_apply(struct store *s, const struct store_op *op, int64_t now
                          struct store_result *out)
 {
     struct plan p;
-    if (judge(s, op, &p, out) == V2_OK) {
-        p.now_ns = now_ns;
-        p.how->run(s, &p, out);
-        out->index = s->draft.index;
-    }
-    return out->code;
+    if (judge(s, op, &p, out) != V2_OK)
+        return out->code;
+    p.now_ns = now_ns;
+    if (op->verb == OP_GET)
+        node_view(p.node, &out->node);
+    else if (op->verb == OP_DELETE)
+        remove_node(s, p.path, p.node, out);
+    else if (op->verb == OP_INCR)
+        run_increment(s, &p, out);
+    else
+        run_put(s, &p, out);
+    out->index = s->draft.index;
+    return V2_OK;
 }
 
 bool store_remove(struct store *s, struct span path, uint64_t created, enum v2_action action,
                   struct store_result *out)
 {
-    struct node *n = NULL;
-    size_t cause_len;
+    struct node *n = edit_node_at(s->draft.root, path);
+
     draft_bury(&s->draft);
-    if (edit_find(s->draft.root, path, &n, &cause_len) != V2_OK || n->created != created)
+    if (n == NULL || n->created != created)
         return false;
     buf_clear(&s->path);
     buf_span(&s->path, path);
@@ -396,9 +291,8 @@ bool store_expire_next(struct store *s, int64_t cutoff_ns, struct store_result *
             buf_char(&s->path, '/');
         buf_span(&s->path, node_key(r->node));
         struct span path = buf_as_span(&s->path);
-        struct node *there = NULL;
-        size_t cause_len;
-        if (edit_find(d->root, path, &there, &cause_len) != V2_OK || there != r->node) {
+        struct node *there = edit_node_at(d->root, path);
+        if (there != r->node) {
             timers_remove(&d->timers, &d->pool, record); /* went with a directory above it */
             continue;
         }

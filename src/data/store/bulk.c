@@ -2,6 +2,7 @@
 
 #include "data/store/footprint.h"
 #include "data/store/outline.h"
+#include "data/store/path.h"
 #include "data/store/store_priv.h"
 #include "data/store/tree.h"
 
@@ -10,8 +11,8 @@ struct level {
     struct node *dir;
     struct node *leaf[STORE_FANOUT]; /* the newest children, not yet in a page */
     unsigned leaf_n;
-    void **page; /* full leaves; the room is kept for the next directory at this depth */
-    size_t page_n, page_room;
+    void **page; /* full leaves */
+    size_t page_n;
 };
 
 struct bulk {
@@ -19,7 +20,6 @@ struct bulk {
     struct level *level;
     size_t depth, room; /* open directories; levels that have ever been used */
     struct outline outline;
-    struct bulk_sums sums;
     bool sum_trees;
 };
 
@@ -43,11 +43,6 @@ static void raise_tree(const struct bulk *b, struct node_body *dir, uint64_t ind
         dir->tree = index;
 }
 
-struct bulk_sums bulk_sums(const struct bulk *b)
-{
-    return b->sums;
-}
-
 static struct page *pack(struct bulk *b, void *const *entries, unsigned n, unsigned height)
 {
     struct draft *d = &b->store->draft;
@@ -63,10 +58,7 @@ static struct page *pack(struct bulk *b, void *const *entries, unsigned n, unsig
 
 static void close_leaf(struct bulk *b, struct level *l)
 {
-    if (l->page_n == l->page_room) {
-        l->page_room = l->page_room > 0 ? 2 * l->page_room : 4;
-        l->page = mem_realloc(l->page, l->page_room * sizeof *l->page);
-    }
+    l->page = mem_grow(l->page, l->page_n, sizeof *l->page);
     l->page[l->page_n++] = pack(b, (void **)l->leaf, l->leaf_n, 0);
     l->leaf_n = 0;
 }
@@ -144,19 +136,6 @@ static void set_timer(struct bulk *b, struct node *n, struct node *dir, struct s
     timers_add(&d->timers, n, body->place);
 }
 
-static void add_root(struct bulk *b, const struct bulk_node *n)
-{
-    struct node *root = make_node(b, n, (struct span){0});
-    b->store->draft.root = root;
-    open_dir(b, root);
-}
-
-/* The path of the directory that PATH, which ends with NAME, stands in. */
-static struct span parent_of(struct span path, struct span name)
-{
-    return span_make(path.ptr, path.len > name.len + 1 ? path.len - name.len - 1 : 1);
-}
-
 static void add_node(struct bulk *b, const struct bulk_node *n, struct span name)
 {
     struct level *l = &b->level[b->depth - 1];
@@ -166,14 +145,11 @@ static void add_node(struct bulk *b, const struct bulk_node *n, struct span name
         close_leaf(b, l);
     l->leaf[l->leaf_n++] = node;
     body->children++;
-    b->sums.bytes += name.len + n->value.len;
     if (n->expires_ns != 0)
-        set_timer(b, node, l->dir, parent_of(n->path, name));
+        set_timer(b, node, l->dir, path_parent(n->path));
     if (n->dir) {
-        b->sums.dirs++;
         open_dir(b, node);
     } else {
-        b->sums.files++;
         body->files++;
         body->bytes += name.len + n->value.len;
         raise_tree(b, body, n->modified);
@@ -188,10 +164,12 @@ int bulk_add(struct bulk *b, const struct bulk_node *n, struct err *e)
         return rv;
     while (place.closed-- > 0)
         close_dir(b);
-    if (b->depth == 0)
-        add_root(b, n);
-    else
+    if (b->depth > 0) {
         add_node(b, n, place.name);
+    } else {
+        b->store->draft.root = make_node(b, n, place.name);
+        open_dir(b, b->store->draft.root);
+    }
     return 0;
 }
 

@@ -19,11 +19,6 @@ struct bulk_node {
     int64_t expires_ns; /* 0: permanent */
 };
 
-struct bulk_sums {
-    uint64_t files, dirs; /* the root is not counted */
-    uint64_t bytes;       /* values and names */
-};
-
 /* The store is to be at INDEX. */
 struct bulk *bulk_new(uint64_t index);
 /* Nodes come without tree indexes: a directory gets the largest modified index in or below it.
@@ -33,8 +28,6 @@ void bulk_sum_trees(struct bulk *b);
 void bulk_free(struct bulk *b);
 /* 0 or ERR_CORRUPT; after that only bulk_free will do. */
 int bulk_add(struct bulk *b, const struct bulk_node *n, struct err *e) CP_MUST_CHECK;
-/* Of what was added so far. */
-struct bulk_sums bulk_sums(const struct bulk *b);
 /* Takes the reference; at most once. */
 void bulk_accounts(struct bulk *b, const struct accounts *a);
 /* Gives the store, published at the index, and frees B; NULL when not even the root was added, and

@@ -30,6 +30,14 @@ enum v2_code edit_find(const struct node *root, struct span path, struct node **
     return V2_OK;
 }
 
+struct node *edit_node_at(const struct node *root, struct span path)
+{
+    struct node *n;
+    size_t cause_len;
+
+    return edit_find(root, path, &n, &cause_len) == V2_OK ? n : NULL;
+}
+
 /* What a node and all below it count for in the directories above. */
 static struct delta weight(const struct node *n)
 {

@@ -8,6 +8,8 @@
 /* As read_find, from any root: V2_OK with *OUT, else KEY_NOT_FOUND or NOT_DIR with *CAUSE_LEN. */
 enum v2_code edit_find(const struct node *root, struct span path, struct node **out,
                        size_t *cause_len);
+/* The node at PATH, or NULL. */
+struct node *edit_node_at(const struct node *root, struct span path);
 
 /* What edit_put is to do. Spans and pointers are borrowed. */
 struct edit {

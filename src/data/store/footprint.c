@@ -56,9 +56,8 @@ uint64_t footprint_of_change(const struct store *s, const struct store_op *op)
     if (rule == NULL || op->verb == OP_GET || op->verb == OP_DELETE)
         return 0;
     uint64_t bytes = op->path.len + past_change_written_size(op->path, op->value.len);
-    struct node *old;
-    size_t missing;
-    if (edit_find(s->draft.root, op->path, &old, &missing) == V2_OK) {
+    const struct node *old = edit_node_at(s->draft.root, op->path);
+    if (old != NULL) {
         bytes += past_change_written_size(op->path, old->value_len);
         bytes += (op->flags & OP_REFRESH) != 0 ? old->value_len : 0;
     }

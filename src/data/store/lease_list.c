@@ -38,32 +38,26 @@ static struct head head_at(const struct lease_list *l, size_t at)
     return h;
 }
 
-struct place {
-    uint64_t created;
-    size_t at;
-};
-
-static int by_created(const void *a, const void *b)
+static int by_created(const void *a, const void *b, void *list)
 {
-    const struct place *x = a, *y = b;
-    return (x->created > y->created) - (x->created < y->created);
+    uint64_t x = head_at(list, *(const size_t *)a).created;
+    uint64_t y = head_at(list, *(const size_t *)b).created;
+
+    return (x > y) - (x < y);
 }
 
 void lease_list_sort(struct lease_list *l)
 {
-    struct place *places = mem_alloc(l->n * sizeof *places);
     size_t at = 0;
+
+    l->at = mem_realloc(l->at, l->n * sizeof *l->at);
     for (uint32_t i = 0; i < l->n; i++) {
         struct head h = head_at(l, at);
-        places[i] = (struct place){h.created, at};
+
+        l->at[i] = at;
         at += sizeof h + h.key_len + h.bound_len;
     }
-    if (l->n > 1)
-        qsort(places, l->n, sizeof *places, by_created);
-    l->at = mem_realloc(l->at, (l->n + 1) * sizeof *l->at);
-    for (uint32_t i = 0; i < l->n; i++)
-        l->at[i] = places[i].at;
-    mem_free(places);
+    qsort_r(l->at, l->n, sizeof *l->at, by_created, l);
 }
 
 struct lease_view lease_list_get(const struct lease_list *l, uint32_t i)

@@ -12,18 +12,10 @@ uint64_t lease_end_ns(uint32_t ttl_s, uint64_t clock_ns)
     return clock_ns + ttl_s * UINT64_C(1125000000);
 }
 
-/* NULL: nothing stands there. */
-static struct node *node_at(const struct store *s, struct span path)
-{
-    struct node *n;
-    size_t cause_len;
-    return edit_find(s->draft.root, path, &n, &cause_len) == V2_OK ? n : NULL;
-}
-
 /* No reader can see the node yet. */
 static void mark(struct store *s, struct span key, uint64_t created)
 {
-    struct node *n = node_at(s, key);
+    struct node *n = edit_node_at(s->draft.root, key);
     if (n != NULL && n->created == created)
         n->flags |= NODE_TIED;
 }
@@ -62,7 +54,7 @@ enum v2_code store_judge_lease(struct store *s, const struct lease_op *op, struc
     if (op->verb == LEASE_CREATE)
         return judge_create(s, op, ends, out);
     struct lease *l = lease_table_find(&s->leases, op->key);
-    enum v2_code code = judge_holder(l, node_at(s, op->key), op->key, out);
+    enum v2_code code = judge_holder(l, edit_node_at(s->draft.root, op->key), op->key, out);
     bool named = l != NULL && l->created == op->created;
     if (named && (code != V2_OK || op->verb == LEASE_END))
         *ends = l;
@@ -91,7 +83,7 @@ void store_renew_lease(struct store *s, const struct lease_op *op, uint64_t cloc
     struct lease *l = lease_table_find(&s->leases, op->key);
     lease_table_renew(&s->leases, l, lease_end_ns(l->ttl_s, clock_ns));
     *out = (struct store_result){.action = V2_RENEW, .index = s->draft.index, .path = lease_key(l)};
-    node_view(node_at(s, op->key), &out->node);
+    node_view(edit_node_at(s->draft.root, op->key), &out->node);
 }
 
 bool store_end_lease(struct store *s, struct lease *l, enum v2_action action,
@@ -112,7 +104,7 @@ bool store_end_lease(struct store *s, struct lease *l, enum v2_action action,
 
 bool store_has_lost(const struct store *s, const struct lease *l)
 {
-    const struct node *n = node_at(s, lease_key(l));
+    const struct node *n = edit_node_at(s->draft.root, lease_key(l));
     return n == NULL || n->created != l->created;
 }
 
@@ -152,7 +144,7 @@ static void drop_gone(struct store *s, struct lease *l)
     l->bound = (struct buf){0};
     l->n_bound = 0;
     while (lease_next_bound(&rest, &b)) {
-        const struct node *n = node_at(s, b.key);
+        const struct node *n = edit_node_at(s->draft.root, b.key);
         if (n != NULL && n->created == b.created)
             lease_bind(&s->leases, l, &b);
     }
@@ -174,7 +166,7 @@ enum v2_code store_judge_binding(struct store *s, struct span key, const struct 
                                  unsigned n, struct store_result *out)
 {
     struct lease *l = lease_table_find(&s->leases, key);
-    enum v2_code code = judge_holder(l, node_at(s, key), key, out);
+    enum v2_code code = judge_holder(l, edit_node_at(s->draft.root, key), key, out);
     if (code != V2_OK || l->n_bound + n <= LIMIT_LEASE_KEYS)
         return code;
     drop_gone(s, l);

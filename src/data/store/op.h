@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 enum op_verb {
-    OP_PUT = 1,  /* set, create, update or compareAndSwap: the decision table of apply.c chooses */
-    OP_POST = 2, /* create a child named by the event's index */
+    OP_PUT = 1,    /* set, create, update or compareAndSwap: apply.c decides which */
+    OP_POST = 2,   /* create a child named by the event's index */
     OP_DELETE = 3, /* delete or compareAndDelete */
     OP_INCR = 4,   /* add the decimal number in value to the one at the path; keeps the TTL */
     OP_GET = 5,    /* of a file; only within a transaction */

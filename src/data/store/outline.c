@@ -1,6 +1,7 @@
 #include "data/store/outline.h"
 
 #include "base/mem.h"
+#include "data/store/path.h"
 
 #include <string.h>
 
@@ -30,10 +31,7 @@ static int check_numbers(const struct outline *o, const struct bulk_node *n, str
 
 static void open_dir(struct outline *o, size_t path_len, uint64_t tree)
 {
-    if (o->depth == o->room) {
-        o->room = o->room > 0 ? 2 * o->room : 8;
-        o->level = mem_realloc(o->level, o->room * sizeof(*o->level));
-    }
+    o->level = mem_grow(o->level, o->depth, sizeof(*o->level));
     o->level[o->depth++] = (struct outline_level){.path_len = path_len, .tree = tree};
 }
 
@@ -64,11 +62,10 @@ static bool is_below(const struct outline *o, struct span path)
 static struct span last_child(const struct outline *o)
 {
     struct span rest = span_from(buf_as_span(&o->last), innermost(o).len);
-    if (rest.len == 0)
-        return rest;
-    rest = span_from(rest, 1);
-    const char *end = memchr(rest.ptr, '/', rest.len);
-    return end != NULL ? span_make(rest.ptr, (size_t)(end - rest.ptr)) : rest;
+    struct span name = {0};
+
+    (void)path_next(&rest, &name);
+    return name;
 }
 
 /* Closes the directories that are complete, and gives the name. */

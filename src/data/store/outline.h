@@ -15,7 +15,7 @@ struct outline_level {
 struct outline {
     uint64_t index;              /* of the store; set by the caller, all else zero at first */
     struct outline_level *level; /* directories that are open, each in the one before it */
-    size_t depth, room;
+    size_t depth;
     struct buf last; /* path of the last node; the innermost open directory is at its front */
 };
 

@@ -53,7 +53,7 @@ static inline struct span past_change_message(const struct past_change *c)
 
 static inline bool past_change_removes(const struct past_change *c)
 {
-    return c->action == V2_DELETE || c->action == V2_COMPARE_AND_DELETE || c->action == V2_EXPIRE;
+    return v2_action_removes((enum v2_action)c->action);
 }
 
 /* The node at its path after the change, and before it. NULL: there was none. The written one

@@ -116,20 +116,16 @@ void past_keep_put(struct store *s, const struct store_result *r, const struct n
 
 uint64_t past_keep_removal_size(const struct store *s, struct span path)
 {
-    struct node *n;
-    size_t missing;
-    if (edit_find(s->draft.root, path, &n, &missing) != V2_OK)
-        return 0;
-    return path.len + past_change_tree_size(n);
+    const struct node *n = edit_node_at(s->draft.root, path);
+    return n != NULL ? path.len + past_change_tree_size(n) : 0;
 }
 
 static void keep_removal(struct store *s, unsigned at, const struct store_result *r)
 {
     const struct past_rule *rule = s->draft.past->rules[at];
     struct span path = rule->key_len > r->path.len ? past_rule_key(rule) : r->path;
-    struct node *top;
-    size_t missing;
-    if (edit_find(s->draft.root, path, &top, &missing) != V2_OK)
+    const struct node *top = edit_node_at(s->draft.root, path);
+    if (top == NULL)
         return;
     begin_change(s, rule, r->action, path, path.len);
     const struct node *parent = temporary_parent(s, rule);

@@ -1,7 +1,9 @@
 #include "data/store/pins.h"
 
 #include "base/check.h"
+#include "base/num.h"
 #include "data/store/store.h"
+#include "data/store/store_priv.h"
 
 #ifdef STORE_PIN_PAUSE
 __attribute__((weak)) void store_pin_pause(void)
@@ -68,8 +70,11 @@ void pins_init(struct pins *p, struct draft *d)
     atomic_init(&p->front->done, d->index);
 }
 
-const struct version *pins_take(struct pins *p, unsigned slot)
+const struct version *store_pin(struct store *s, unsigned slot)
 {
+    struct pins *p = &s->pins;
+
+    CP_ASSERT(slot < STORE_SLOTS);
     /* The announced number must be exactly that of the version that is read: an older one does not
      * protect what was born after it. The writer stores begun, now, done in this order, so done
      * (before) and begun (after) being equal brackets the load of now. It repeats only when a
@@ -85,20 +90,28 @@ const struct version *pins_take(struct pins *p, unsigned slot)
     }
 }
 
-void pins_release(struct pins *p, unsigned slot)
+void store_unpin(struct store *s, unsigned slot)
 {
-    atomic_store_explicit(&p->slot[slot].at, PIN_NONE, memory_order_release);
+    CP_ASSERT(slot < STORE_SLOTS);
+    atomic_store_explicit(&s->pins.slot[slot].at, PIN_NONE, memory_order_release);
 }
 
-int pins_keep(struct pins *p, unsigned slot)
+void store_pin_release(struct store *s, int long_pin)
 {
-    uint64_t pin = atomic_load(&p->slot[slot].at);
+    CP_ASSERT(long_pin >= 0 && long_pin < STORE_LONG_PINS);
+    atomic_store_explicit(&s->pins.slot[STORE_SLOTS + long_pin].at, PIN_NONE, memory_order_release);
+}
+
+int store_pin_keep(struct store *s, unsigned slot)
+{
+    CP_ASSERT(slot < STORE_SLOTS);
+    uint64_t pin = atomic_load(&s->pins.slot[slot].at);
     CP_ASSERT(pin != PIN_NONE);
     for (unsigned i = 0; i < STORE_LONG_PINS; i++) {
         uint64_t none = PIN_NONE;
-        if (!atomic_compare_exchange_strong(&p->slot[STORE_SLOTS + i].at, &none, pin))
+        if (!atomic_compare_exchange_strong(&s->pins.slot[STORE_SLOTS + i].at, &none, pin))
             continue;
-        pins_release(p, slot);
+        store_unpin(s, slot);
         return (int)i;
     }
     return -1;
@@ -129,10 +142,7 @@ static struct bag *dead_list(struct pins *p, uint64_t pin)
         i--;
     if (i > 0 && p->dead[i - 1].pin == pin)
         return &p->dead[i - 1].items;
-    if (p->dead_count == p->dead_room) {
-        p->dead_room = p->dead_room > 0 ? 2 * p->dead_room : 8;
-        p->dead = mem_realloc(p->dead, p->dead_room * sizeof *p->dead);
-    }
+    p->dead = mem_grow(p->dead, p->dead_count, sizeof *p->dead);
     memmove(p->dead + i + 1, p->dead + i, (p->dead_count - i) * sizeof *p->dead);
     p->dead_count++;
     p->dead[i] = (struct dead){.pin = pin};
@@ -277,22 +287,9 @@ size_t pins_waiting(const struct pins *p)
     return n;
 }
 
-void pins_each(const struct pins *p, void (*visit)(void *ctx, struct bag_item item), void *ctx)
-{
-    bag_each(&p->work, visit, ctx);
-    for (size_t i = 0; i < p->dead_count; i++)
-        bag_each(&p->dead[i].items, visit, ctx);
-}
-
-static void assert_no_pin(const struct pins *p)
-{
-    for (unsigned i = 0; i < ALL_SLOTS; i++)
-        CP_ASSERT(atomic_load(&p->slot[i].at) == PIN_NONE);
-}
-
 void pins_discard(struct pins *p, struct draft *d)
 {
-    assert_no_pin(p);
+    CP_ASSERT(!pins_any(p));
     CP_ASSERT(pins_waiting(p) == 0);
     struct version *only = atomic_load(&p->front->now);
     accounts_unref(only->accounts);
@@ -303,7 +300,7 @@ void pins_discard(struct pins *p, struct draft *d)
 
 void pins_fini(struct pins *p, struct draft *d)
 {
-    assert_no_pin(p);
+    CP_ASSERT(!pins_any(p));
     struct bag_item item;
     while (bag_pop(&d->dropped, &item))
         bag_push(&p->work, item);
@@ -315,13 +312,10 @@ void pins_fini(struct pins *p, struct draft *d)
     mem_free(p->shared_block);
 }
 
-bool pins_oldest(const struct pins *p, uint64_t *at)
+bool store_oldest_pin(const struct store *s, uint64_t *index)
 {
-    *at = PIN_NONE;
-    for (unsigned i = 0; i < ALL_SLOTS; i++) {
-        uint64_t pin = atomic_load_explicit(&p->slot[i].at, memory_order_relaxed);
-        if (pin < *at)
-            *at = pin;
-    }
-    return *at < atomic_load_explicit(&p->front->done, memory_order_relaxed);
+    *index = PIN_NONE;
+    for (unsigned i = 0; i < ALL_SLOTS; i++)
+        *index = num_min(*index, atomic_load_explicit(&s->pins.slot[i].at, memory_order_relaxed));
+    return *index < atomic_load_explicit(&s->pins.front->done, memory_order_relaxed);
 }

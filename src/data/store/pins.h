@@ -5,7 +5,9 @@
  * at each publish the writer looks at the slots once. What a pin p still sees goes into p's dead
  * list; when p has gone, each item of the list is freed, or goes into the list of the next older
  * pin that sees it. Newer pins need no look: the item was dropped before them. A dropped subtree is
- * one item and is taken apart bit by bit, for things below it may be older than its top. */
+ * one item and is taken apart bit by bit, for things below it may be older than its top.
+ *
+ * This header is the writer's side. The functions for readers are declared in store.h. */
 #pragma once
 
 #include "data/store/draft.h"
@@ -18,7 +20,7 @@ struct pin_slot {
 };
 
 /* Stored by the writer in this order, loaded by readers; all sequentially consistent, see
- * pins_take. */
+ * store_pin. */
 struct pin_front {
     _Alignas(64) _Atomic uint64_t begun;
     _Atomic(struct version *) now;
@@ -40,7 +42,7 @@ struct pins {
     struct pin_slot *slot; /* STORE_SLOTS short ones, then STORE_LONG_PINS */
     /* writer only */
     struct dead *dead; /* ascending by pin */
-    size_t dead_count, dead_room;
+    size_t dead_count;
     struct bag work; /* being taken apart or freed */
 };
 
@@ -71,13 +73,3 @@ bool pins_reclaim(struct pins *p, struct draft *d, unsigned budget);
 /* The number of the version that what waits was born in. */
 uint64_t pins_item_born(struct bag_item item);
 size_t pins_waiting(const struct pins *p);
-/* Calls VISIT for each item that waits. */
-void pins_each(const struct pins *p, void (*visit)(void *ctx, struct bag_item item), void *ctx);
-
-/* Any thread, each with a slot of its own. */
-const struct version *pins_take(struct pins *p, unsigned slot);
-void pins_release(struct pins *p, unsigned slot);
-/* Moves the pin of SLOT to a long slot and gives its number, or -1. */
-int pins_keep(struct pins *p, unsigned slot);
-/* Any thread: the oldest pin, when it is of a version that is not the newest. */
-bool pins_oldest(const struct pins *p, uint64_t *at);

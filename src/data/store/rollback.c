@@ -1,5 +1,6 @@
 #include "data/store/rollback.h"
 
+#include "data/store/edit.h"
 #include "data/store/node.h"
 #include "data/store/path.h"
 #include "data/store/walk.h"
@@ -21,7 +22,7 @@ struct planner {
     uint64_t kept_after;
     struct buf path; /* of the nodes that are compared; empty for the root */
     struct level *levels;
-    size_t depth, room;
+    size_t depth;
     uint64_t sent_bytes, replaced_bytes; /* a transaction limits both */
 };
 
@@ -65,10 +66,7 @@ static void open_side(struct side *side, const struct node *dir)
 
 static void descend(struct planner *p, const struct node *then, const struct node *now)
 {
-    if (p->depth == p->room) {
-        p->room = p->room > 0 ? 2 * p->room : 4;
-        p->levels = mem_realloc(p->levels, p->room * sizeof *p->levels);
-    }
+    p->levels = mem_grow(p->levels, p->depth, sizeof *p->levels);
     struct level *level = &p->levels[p->depth++];
     level->path_len = p->path.len;
     open_side(&level->then, then);
@@ -111,7 +109,7 @@ static const struct page *children_of(const struct node *n)
     return node_is_dir(n) && node_child_count(n) > 0 ? node_body(n)->kids : NULL;
 }
 
-/* Whether a key in the directory at the current path has changed since that got its ttl. */
+/* Whether any key below the current path has changed since the directory there got its ttl. */
 static bool is_in_use(const struct planner *p)
 {
     for (size_t i = p->rule->n_changes; i-- > 0;) {
@@ -137,8 +135,9 @@ static bool can_be_made_permanent(const struct planner *p, const struct node *th
             (node_is_dir(then) && node_is_dir(now) && !is_in_use(p)));
 }
 
-/* A transaction cannot write both a directory and its keys, unless it deletes the directory first.
- * That must not end a temporary key, or leave the directory half written between two steps. */
+/* To restore both a directory and its keys, a transaction must delete the directory and write all
+ * of it again. That is safe only if it holds no key that has to stay, and fits in one transaction.
+ */
 static bool can_be_written_anew(const struct planner *p, const struct node *then,
                                 const struct node *now)
 {
@@ -234,13 +233,6 @@ static void finish_txn(struct rollback *r, struct span key, const struct node *n
     CP_ASSERT(apart);
 }
 
-const struct node *rollback_find_now(const struct version *v, struct span path)
-{
-    const struct node *now;
-    size_t missing;
-    return read_find(v, path, &now, &missing) == V2_OK ? now : NULL;
-}
-
 void rollback_plan_paths(struct rollback *out, const struct version *v, struct span key,
                          const struct past_tree *past, const struct span *paths, size_t n,
                          uint64_t kept_after)
@@ -249,7 +241,7 @@ void rollback_plan_paths(struct rollback *out, const struct version *v, struct s
         .out = out, .rule = past_rule_of(version_past(v), key), .kept_after = kept_after};
     *out = (struct rollback){.complete = true};
     for (const struct span *path = paths; path < paths + n; path++) {
-        const struct node *then, *now = rollback_find_now(v, *path);
+        const struct node *then, *now = edit_node_at(version_root(v), *path);
         size_t missing;
         if (past_tree_find(past, *path, &then, &missing) != V2_OK)
             then = NULL;
@@ -259,7 +251,7 @@ void rollback_plan_paths(struct rollback *out, const struct version *v, struct s
         else
             compare_trees(&p, *path, then, now);
     }
-    finish_txn(out, key, rollback_find_now(v, key));
+    finish_txn(out, key, edit_node_at(version_root(v), key));
     buf_fini(&p.path);
     mem_free(p.levels);
 }

@@ -30,6 +30,3 @@ void rollback_plan_paths(struct rollback *out, const struct version *v, struct s
                          const struct past_tree *past, const struct span *paths, size_t n,
                          uint64_t kept_after);
 void rollback_fini(struct rollback *r);
-
-/* The node at PATH, or NULL. */
-const struct node *rollback_find_now(const struct version *v, struct span path);

@@ -1,6 +1,7 @@
 #include "data/store/rollback_change.h"
 
 #include "base/num.h"
+#include "data/store/edit.h"
 #include "data/store/node.h"
 #include "data/store/path.h"
 
@@ -12,7 +13,7 @@
 static bool may_have_effect(const struct version *v, const struct past_item *item)
 {
     const struct node *old = item->replaced, *written = past_change_written(item->change);
-    const struct node *now = rollback_find_now(v, item->path);
+    const struct node *now = edit_node_at(version_root(v), item->path);
     bool is_permanent = now != NULL && !node_is_temporary(now);
     if (read_is_below_temporary(version_root(v), item->path))
         return false;
@@ -110,7 +111,7 @@ static size_t drop_overlaps(struct span *paths, size_t n)
 static bool is_lasting(const struct version *v, const struct past_item *item)
 {
     const struct node *old = item->replaced, *written = past_change_written(item->change);
-    const struct node *now = rollback_find_now(v, item->path);
+    const struct node *now = edit_node_at(version_root(v), item->path);
     bool has_bound = now != NULL && node_is_tied(now) && now->created == item->change->index;
     if (old == NULL)
         return !node_is_temporary(written);

@@ -180,35 +180,6 @@ bool store_reclaim(struct store *s, unsigned budget)
     return pins_reclaim(&s->pins, &s->draft, budget);
 }
 
-const struct version *store_pin(struct store *s, unsigned slot)
-{
-    CP_ASSERT(slot < STORE_SLOTS);
-    return pins_take(&s->pins, slot);
-}
-
-void store_unpin(struct store *s, unsigned slot)
-{
-    CP_ASSERT(slot < STORE_SLOTS);
-    pins_release(&s->pins, slot);
-}
-
-int store_pin_keep(struct store *s, unsigned slot)
-{
-    CP_ASSERT(slot < STORE_SLOTS);
-    return pins_keep(&s->pins, slot);
-}
-
-void store_pin_release(struct store *s, int long_pin)
-{
-    CP_ASSERT(long_pin >= 0 && long_pin < STORE_LONG_PINS);
-    pins_release(&s->pins, STORE_SLOTS + (unsigned)long_pin);
-}
-
-bool store_oldest_pin(const struct store *s, uint64_t *index)
-{
-    return pins_oldest(&s->pins, index);
-}
-
 void store_stats(const struct store *s, struct store_stats *out)
 {
     const struct node_body *root = node_body(s->draft.root);

@@ -1,28 +1,19 @@
 #include "data/store/texts.h"
 
 #include "base/check.h"
+#include "base/reader.h"
 
 #include <endian.h>
 
-static size_t next_len(struct span packed)
-{
-    uint32_t len;
-
-    memcpy(&len, packed.ptr, sizeof(len));
-    return le32toh(len);
-}
-
 bool texts_next(struct texts *t, struct span *out)
 {
+    struct reader r = {.rest = t->packed};
+
     if (t->n == 0)
         return false;
-    CP_ASSERT(t->packed.len >= 4);
-
-    size_t len = next_len(t->packed);
-
-    CP_ASSERT(len <= t->packed.len - 4);
-    *out = span_make(t->packed.ptr + 4, len);
-    t->packed = span_from(t->packed, 4 + len);
+    *out = reader_span(&r, reader_uint(&r, 4));
+    CP_ASSERT(!r.short_of);
+    t->packed = r.rest;
     t->n--;
     return true;
 }
@@ -45,19 +36,13 @@ bool texts_same(struct texts a, struct texts b)
 
 bool texts_good(const struct texts *t, size_t text_max)
 {
-    struct span rest = t->packed;
+    struct reader r = {.rest = t->packed};
 
     for (uint32_t i = 0; i < t->n; i++) {
-        if (rest.len < 4)
+        if (reader_span(&r, reader_uint(&r, 4)).len > text_max || r.short_of)
             return false;
-
-        size_t len = next_len(rest);
-
-        if (len > text_max || len > rest.len - 4)
-            return false;
-        rest = span_from(rest, 4 + len);
     }
-    return rest.len == 0 && !(t->null && t->n > 0);
+    return r.rest.len == 0 && !(t->null && t->n > 0);
 }
 
 void texts_pack(struct buf *b, struct span text)

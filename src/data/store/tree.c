@@ -5,24 +5,6 @@
 #define MERGE_BELOW (STORE_FANOUT / 4)     /* a page with fewer entries looks for a neighbour … */
 #define MERGE_UP_TO (STORE_FANOUT * 3 / 4) /* … with which it has no more than these */
 
-struct node *tree_find(const struct page *root, struct span name)
-{
-    if (root == NULL)
-        return NULL;
-    /* First hopefully: no node is touched on the way down. A hit is right, since a name stands in
-     * one place; a miss is confirmed by the sure way. */
-    for (int sure = 0; sure < 2; sure++) {
-        const struct page *p = root;
-        while (p->level > 0)
-            p = page_child(p, page_branch(p, name, sure));
-        bool hit;
-        unsigned i = page_lower(p, name, sure, &hit);
-        if (hit)
-            return page_node(p, i);
-    }
-    return NULL;
-}
-
 void tree_seek(struct way *w, struct page *root, struct span name)
 {
     w->height = 0;
@@ -30,6 +12,8 @@ void tree_seek(struct way *w, struct page *root, struct span name)
     if (root == NULL)
         return;
     CP_ASSERT(root->level < TREE_LEVELS);
+    /* First hopefully: no node is touched on the way down. A hit is right, since a name stands in
+     * one place; a miss is confirmed by the sure way. */
     for (int sure = 0; sure < 2 && !w->hit; sure++) {
         struct page *p = root;
         w->height = 0;
@@ -42,6 +26,14 @@ void tree_seek(struct way *w, struct page *root, struct span name)
         w->step[w->height].page = p;
         w->step[w->height++].at = page_lower(p, name, sure, &w->hit);
     }
+}
+
+struct node *tree_find(struct page *root, struct span name)
+{
+    struct way w;
+
+    tree_seek(&w, root, name);
+    return w.hit ? way_node(&w) : NULL;
 }
 
 /* Gives P, or a copy of it, private and with room for ROOM more entries. A copy gets just the room

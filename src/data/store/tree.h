@@ -24,7 +24,7 @@ struct way {
 };
 
 /* NULL when there is no such name. For readers too. */
-struct node *tree_find(const struct page *root, struct span name);
+struct node *tree_find(struct page *root, struct span name);
 void tree_seek(struct way *w, struct page *root, struct span name);
 
 /* The node that a hit leads to. */

@@ -22,10 +22,7 @@ void txn_fini(struct txn *t)
 struct txn_op *txn_list_add(struct txn_list *l)
 {
     CP_ASSERT(l->n < TXN_OPS_MAX);
-    if (l->n == l->room) {
-        l->room = l->room > 0 ? 2 * l->room : 4;
-        l->op = mem_realloc(l->op, l->room * sizeof *l->op);
-    }
+    l->op = mem_grow(l->op, l->n, sizeof *l->op);
     l->op[l->n] = (struct txn_op){0};
     return &l->op[l->n++];
 }
@@ -118,12 +115,6 @@ bool txn_keys_apart(struct txn_list *l, unsigned *at)
 
 /* ---- conditions ---- */
 
-static void add_number(struct buf *b, bool there, uint64_t v)
-{
-    if (there)
-        buf_u64(b, v);
-}
-
 /* Appends "asked != found" for the first thing that differs; a missing key has nothing to show.
  * False: all is equal. */
 static bool differs(struct buf *b, const struct txn_condition *c, const struct node *n)
@@ -140,10 +131,12 @@ static bool differs(struct buf *b, const struct txn_condition *c, const struct n
         buf_span(b, value);
     } else if ((c->asks & TXN_CREATED) != 0 && (!there || n->created != c->created)) {
         buf_printf(b, "%" PRIu64 " != ", c->created);
-        add_number(b, there, there ? n->created : 0);
+        if (there)
+            buf_u64(b, n->created);
     } else if ((c->asks & TXN_MODIFIED) != 0 && (!there || n->modified != c->modified)) {
         buf_printf(b, "%" PRIu64 " != ", c->modified);
-        add_number(b, there, there ? n->modified : 0);
+        if (there)
+            buf_u64(b, n->modified);
     } else if ((c->asks & TXN_TREE) != 0 && tree != c->tree) {
         buf_printf(b, "%" PRIu64 " != %" PRIu64, c->tree, tree);
     } else {
@@ -157,10 +150,7 @@ static bool conditions_hold(struct store *s, const struct txn *t)
 {
     for (unsigned i = 0; i < t->n_conditions; i++) {
         const struct txn_condition *c = &t->condition[i];
-        struct node *n = NULL;
-        size_t cause_len;
-        if (edit_find(s->draft.root, c->key, &n, &cause_len) != V2_OK)
-            n = NULL;
+        const struct node *n = edit_node_at(s->draft.root, c->key);
         buf_clear(&s->cause);
         buf_span(&s->cause, c->key);
         buf_lit(&s->cause, " [");

@@ -41,7 +41,7 @@ struct txn_op {
 };
 
 struct txn_list {
-    unsigned n, room;
+    unsigned n;
     struct txn_op *op;
 };
 

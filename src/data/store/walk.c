@@ -10,10 +10,7 @@ struct walk_level {
 
 static void enter(struct walk *w, const struct node *dir)
 {
-    if (w->depth == w->room) {
-        w->room = w->room > 0 ? 2 * w->room : 4;
-        w->levels = mem_realloc(w->levels, w->room * sizeof *w->levels);
-    }
+    w->levels = mem_grow(w->levels, w->depth, sizeof *w->levels);
     struct walk_level *level = &w->levels[w->depth++];
     level->path_len = w->path.len;
     read_children(&level->cursor, dir);

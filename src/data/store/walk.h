@@ -8,7 +8,7 @@
 struct walk {
     struct buf path; /* of the node returned last */
     struct walk_level *levels;
-    size_t depth, room;
+    size_t depth;
 };
 
 /* TOP is the node at PATH. It is not visited itself. */

@@ -1,5 +1,6 @@
 /* Stores made at once, and a store that takes over another. */
 #include "data/store/bulk.h"
+#include "store_look.h"
 #include "suite.h"
 
 #include <stdio.h>
@@ -42,7 +43,6 @@ START_TEST(wide_directories)
         snprintf(path, sizeof path, "/%05d", i);
         add(b, path, "x", 7);
     }
-    ck_assert_uint_eq(bulk_sums(b).files, (uint64_t)width);
     struct store *s = bulk_finish(b);
     store_check(s);
     ck_assert_uint_eq(store_index(s), 10);
