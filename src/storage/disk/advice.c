@@ -56,13 +56,8 @@ void disk_advise(struct err *e)
 
 int disk_full_or_die(const char *path, const char *what, int rv)
 {
-    if (rv < 0 && !disk_is_full(rv))
-        disk_die(path, what, rv);
-    return rv;
-}
-
-void disk_die(const char *path, const char *what, int rv)
-{
+    if (rv >= 0 || disk_is_full(rv))
+        return rv;
     log_error("wal.failed", LOG_S("file", path), LOG_S("what", what), LOG_S("reason", err_text(rv)),
               LOG_S("effect", "the process ends; nothing was acknowledged that is not there"),
               LOG_S("do", disk_advice_for_log(rv)), LOG_S("then", "start again"));

@@ -14,8 +14,7 @@ const char *disk_advice_for_log(int code);
 bool disk_is_full(int code);
 /* Puts it behind the text of E. */
 void disk_advise(struct err *e);
-/* A write or sync of the log at PATH failed, so what the disk holds is not known any more: ends the
- * process with WAL_EXIT_CODE. */
-CP_NORETURN void disk_die(const char *path, const char *what, int rv);
-/* The same, but gives RV where it is 0 or the disk is only full: then nothing was lost. */
+/* RV is the result of a write or sync of the log at PATH. Returns it if it is 0, or if the disk is
+ * only full. After any other failure nobody knows what the disk holds, so this ends the process
+ * with WAL_EXIT_CODE. */
 int disk_full_or_die(const char *path, const char *what, int rv) CP_MUST_CHECK;

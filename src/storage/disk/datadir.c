@@ -1,6 +1,5 @@
 #include "storage/disk/datadir.h"
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -11,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,29 +23,15 @@
 
 char *datadir_join(const char *dir, const char *name)
 {
-    struct buf b = {0};
-    buf_printf(&b, "%s/%s", dir, name);
-    char *path = mem_strdup(buf_cstr(&b));
-    buf_fini(&b);
-    return path;
+    return mem_printf("%s/%s", dir, name);
 }
 
 /* Fsyncs the directory that PATH stands in. */
 static int sync_parent(const char *path, struct err *e)
 {
-    char *parent = mem_strdup(path);
-    char *slash = strrchr(parent, '/');
-    const char *dir = ".";
-    if (slash == parent)
-        dir = "/";
-    else if (slash != NULL) {
-        *slash = '\0';
-        dir = parent;
-    }
-    int rv = diskio_system.sync_dir(NULL, dir);
-    if (rv < 0)
-        err_sys(e, -rv, "sync directory %s", dir);
-    mem_free(parent);
+    char *copy = mem_strdup(path);
+    int rv = diskio_sync_dir(&diskio_system, dirname(copy), e);
+    mem_free(copy);
     return rv;
 }
 
@@ -153,28 +139,18 @@ static int lock_log(struct datadir *d, struct err *e)
     return rv == -EBADF || rv == -EINVAL || rv == -EOPNOTSUPP || rv == -ENOLCK ? 0 : rv;
 }
 
-struct names {
-    char *member, *lock;
-};
-
-static int name_all(struct datadir *d, struct names *names, const char *path, struct err *e)
+static int name_all(struct datadir *d, const char *path, struct err *e)
 {
     *d = (struct datadir){.path = mem_strdup(path)};
     size_t n = strlen(d->path);
     while (n > 1 && d->path[n - 1] == '/')
         d->path[--n] = '\0';
-    names->member = datadir_join(d->path, "member");
-    names->lock = datadir_join(names->member, "lock");
-    d->wal = datadir_join(names->member, "wal");
-    d->snap = datadir_join(names->member, "snap");
-    d->time = datadir_join(names->member, "time");
+    d->member = datadir_join(d->path, "member");
+    d->lock = datadir_join(d->member, "lock");
+    d->wal = datadir_join(d->member, "wal");
+    d->snap = datadir_join(d->member, "snap");
+    d->time = datadir_join(d->member, "time");
     return n > 0 ? 0 : err_set(e, ERR_USAGE, "the path is empty");
-}
-
-static void names_fini(struct names *names)
-{
-    mem_free(names->member);
-    mem_free(names->lock);
 }
 
 /* Of a log that stands apart, whose directory another member could be given as well. Before the
@@ -189,23 +165,21 @@ static int lock_apart(struct datadir *d, struct err *e)
 
 int datadir_open(struct datadir *d, const char *path, struct err *e)
 {
-    struct names names;
-    int rv = name_all(d, &names, path, e);
+    int rv = name_all(d, path, e);
     if (rv == 0)
         rv = datadir_make(d->path, e);
     if (rv == 0)
-        rv = make_dir(names.member, e);
+        rv = make_dir(d->member, e);
     if (rv == 0)
         rv = lock_apart(d, e);
     if (rv == 0)
-        rv = lock_file(d, names.lock, e);
+        rv = lock_file(d, d->lock, e);
     if (rv == 0)
         rv = make_dir(d->wal, e);
     if (rv == 0)
         rv = lock_log(d, e);
     if (rv == 0)
         rv = make_dir(d->snap, e);
-    names_fini(&names);
     if (rv < 0) {
         err_wrap(e, "open data directory %s", path);
         disk_advise(e);
@@ -269,10 +243,9 @@ static int no_datadir(const char *path, struct err *e)
 
 int datadir_look(struct datadir *d, const char *path, long *holder, struct err *e)
 {
-    struct names names;
     struct stat st;
     *holder = 0;
-    int rv = name_all(d, &names, path, e);
+    int rv = name_all(d, path, e);
     if (rv == 0 && stat(d->path, &st) < 0)
         rv = err_sys(e, errno, "open %s", d->path);
     if (rv == 0)
@@ -282,10 +255,9 @@ int datadir_look(struct datadir *d, const char *path, long *holder, struct err *
     if (rv == 0)
         rv = waldir_check(d->wal, e);
     if (rv == 0)
-        rv = find_holder(names.lock, holder, e);
+        rv = find_holder(d->lock, holder, e);
     if (rv == 0 && *holder == 0) /* the lock file may have been removed */
         rv = find_holder(d->wal, holder, e);
-    names_fini(&names);
     if (rv < 0)
         datadir_close(d);
     return rv;
@@ -296,6 +268,8 @@ void datadir_close(struct datadir *d)
     while (d->n_locks > 0)
         close(d->locks[--d->n_locks]);
     mem_free(d->path);
+    mem_free(d->member);
+    mem_free(d->lock);
     mem_free(d->wal);
     mem_free(d->snap);
     mem_free(d->time);

@@ -8,7 +8,7 @@
 #define DATADIR_LOCKS 3u
 
 struct datadir {
-    char *path, *wal, *snap; /* owned */
+    char *path, *member, *lock, *wal, *snap; /* owned */
     char *time;              /* owned; the file of time_note.h */
     int locks[DATADIR_LOCKS];
     unsigned n_locks;

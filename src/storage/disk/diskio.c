@@ -1,5 +1,7 @@
 #include "storage/disk/diskio.h"
 
+#include "base/mem.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -8,13 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define LOOK_STEP_BYTES ((size_t)256 << 10)
+
 static int system_open(void *ctx, const char *path, int flags, mode_t mode)
 {
     (void)ctx;
-    int fd;
-    do
-        fd = open(path, flags | O_CLOEXEC, mode);
-    while (fd < 0 && errno == EINTR);
+    int fd = (int)TEMP_FAILURE_RETRY(open(path, flags | O_CLOEXEC, mode));
     return fd < 0 ? -errno : fd;
 }
 
@@ -86,11 +87,7 @@ static int system_allocate(void *ctx, int fd, uint64_t bytes)
 static int system_truncate(void *ctx, int fd, uint64_t bytes)
 {
     (void)ctx;
-    int rv;
-    do
-        rv = ftruncate(fd, (off_t)bytes);
-    while (rv < 0 && errno == EINTR);
-    return rv < 0 ? -errno : 0;
+    return TEMP_FAILURE_RETRY(ftruncate(fd, (off_t)bytes)) < 0 ? -errno : 0;
 }
 
 static int system_size(void *ctx, int fd, uint64_t *bytes)
@@ -180,3 +177,33 @@ const struct diskio diskio_system = {
     .sync_dir = system_sync_dir,
     .list = system_list,
 };
+
+int diskio_sync_dir(const struct diskio *io, const char *dir, struct err *e)
+{
+    int rv = io->sync_dir(io->ctx, dir);
+    return rv < 0 ? err_sys(e, -rv, "sync directory %s", dir) : 0;
+}
+
+static bool all_zero(const uint8_t *p, size_t n)
+{
+    return n == 0 || (p[0] == 0 && memcmp(p, p + 1, n - 1) == 0);
+}
+
+int diskio_find_end(const struct diskio *io, int fd, uint64_t at, uint64_t *end)
+{
+    uint8_t *piece = mem_alloc(LOOK_STEP_BYTES);
+    ssize_t k;
+    *end = at;
+    do {
+        k = io->pread(io->ctx, fd, piece, LOOK_STEP_BYTES, at);
+        if (k > 0 && !all_zero(piece, (size_t)k)) {
+            size_t n = (size_t)k;
+            while (piece[n - 1] == 0)
+                n--;
+            *end = at + n;
+        }
+        at += k > 0 ? (uint64_t)k : 0;
+    } while (k == (ssize_t)LOOK_STEP_BYTES);
+    mem_free(piece);
+    return k < 0 ? (int)k : 0;
+}

@@ -2,6 +2,8 @@
  * simulation replace. Each gives 0 or more, or -errno; any thread. */
 #pragma once
 
+#include "base/err.h"
+
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -34,3 +36,9 @@ struct diskio {
 };
 
 extern const struct diskio diskio_system;
+
+/* IO's sync_dir, with a message. */
+int diskio_sync_dir(const struct diskio *io, const char *dir, struct err *e) CP_MUST_CHECK;
+/* Where the last byte ends that is not zero, from AT to the end of the file; AT: none. 0 or -errno.
+ */
+int diskio_find_end(const struct diskio *io, int fd, uint64_t at, uint64_t *end) CP_MUST_CHECK;

@@ -2,13 +2,14 @@
 
 #include "base/buf.h"
 #include "base/durable_file.h"
+#include "base/file.h"
+#include "base/hex.h"
 #include "base/log.h"
+#include "base/mem.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #define NAME      "restore-id"
@@ -25,43 +26,29 @@ int founding_id_write(const char *member_dir, uint64_t id, struct err *e)
     return rv;
 }
 
-static bool parse(const char *text, ssize_t n, uint64_t *id)
-{
-    if (n != ID_DIGITS + 1 || strspn(text, "0123456789abcdef") != ID_DIGITS)
-        return false;
-    *id = strtoull(text, NULL, 16);
-    return true;
-}
-
 uint64_t founding_id_read(const char *data_dir)
 {
-    struct buf path = {0};
-    char text[ID_DIGITS + 2] = "";
+    char *path = mem_printf("%s/member/" NAME, data_dir);
+    struct buf text = {0};
     uint64_t id = 0;
-    buf_printf(&path, "%s/member/" NAME, data_dir);
-    int fd = open(buf_cstr(&path), O_RDONLY | O_CLOEXEC);
-    int opened = errno;
-    if (fd >= 0) {
-        ssize_t n = read(fd, text, sizeof(text) - 1);
-        close(fd);
-        if (!parse(text, n, &id))
-            log_warn("restore_id.unreadable", LOG_S("file", buf_cstr(&path)),
-                     LOG_S("effect", "members with another past are not noticed"));
-    } else if (opened != ENOENT) {
-        log_warn("restore_id.unreadable", LOG_S("file", buf_cstr(&path)),
-                 LOG_S("error", strerror(opened)));
-    }
-    buf_fini(&path);
+    int rv = file_read(path, ID_DIGITS + 1, &text);
+    bool is_line = text.len == ID_DIGITS + 1 && text.ptr[ID_DIGITS] == '\n';
+
+    if (rv == 0 && !(is_line && hex_fixed(text.ptr, ID_DIGITS, &id)))
+        rv = ERR_CORRUPT;
+    if (rv != 0 && rv != -ENOENT)
+        log_warn("restore_id.unreadable", LOG_S("file", path), LOG_S("error", err_text(rv)),
+                 LOG_S("effect", "this member cannot tell if another one began with other data"));
+    buf_fini(&text);
+    mem_free(path);
     return id;
 }
 
 int founding_id_remove(const char *data_dir, struct err *e)
 {
-    struct buf path = {0};
-    buf_printf(&path, "%s/member/" NAME, data_dir);
-    int rv = unlink(buf_cstr(&path)) == 0 || errno == ENOENT
-                 ? 0
-                 : err_sys(e, errno, "remove %s", buf_cstr(&path));
-    buf_fini(&path);
+    char *path = mem_printf("%s/member/" NAME, data_dir);
+    int rv = unlink(path) == 0 || errno == ENOENT ? 0 : err_sys(e, errno, "remove %s", path);
+
+    mem_free(path);
     return rv;
 }

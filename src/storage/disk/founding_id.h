@@ -1,6 +1,5 @@
-/* founding_id: the file that keeps a member's founding id (cluster/engine/founding.h). Its name is
- * DATA-DIR/member/restore-id, because versions that knew such an id only after a restore read it
- * there. */
+/* founding_id: the file that keeps a member's founding id (cluster/engine/founding.h). It is called
+ * DATA-DIR/member/restore-id, because earlier versions wrote it only for a restore. */
 #pragma once
 
 #include "base/err.h"

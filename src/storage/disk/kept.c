@@ -23,10 +23,7 @@ void kept_fini(struct kept *k)
 void kept_add(struct kept *k, uint64_t sequence, uint64_t first_index)
 {
     pthread_mutex_lock(&k->lock);
-    if (k->n == k->cap) {
-        k->cap = k->cap * 2 + 16;
-        k->v = mem_realloc(k->v, k->cap * sizeof(*k->v));
-    }
+    k->v = mem_grow(k->v, k->n, sizeof(*k->v));
     CP_ASSERT(k->n == 0 || k->v[k->n - 1].sequence + 1 == sequence);
     k->v[k->n++] = (struct kept_segment){sequence, first_index};
     pthread_mutex_unlock(&k->lock);

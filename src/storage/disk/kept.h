@@ -15,7 +15,7 @@ struct kept {
     /* Guarded by lock. */
     pthread_mutex_t lock;
     struct kept_segment *v; /* in order; owned */
-    size_t n, cap;
+    size_t n;
     /* The system reports a failed write of the directory to one sync only. While this is held, that
      * is the sync which makes the name of a new segment durable, and not one after a removal. */
     pthread_mutex_t dir_sync;

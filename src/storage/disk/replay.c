@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdlib.h>
 
 #define WHAT_TO_DO                                                                                 \
     "restore this member from a backup, or remove it from the cluster and add it again with an "   \
@@ -16,22 +15,11 @@
 
 #define BAD_AMONG_GOOD "a bad record, with good ones behind it"
 
-struct name {
-    uint64_t sequence, first_index;
-};
-
-struct names {
-    struct name *v;
-    size_t n, cap;
-    char *temporary; /* one that was seen, owned */
-};
-
 struct reading {
     const struct wal_conf *conf;
     struct wal_info *info;
     struct err *e;
-    bool read_only;
-    const struct wal_look *look; /* whom to tell, read_only; else NULL */
+    const struct wal_look *look; /* NULL: the owner reads, and may write */
     const char *path;            /* of the present segment */
     bool last;
     size_t done, all; /* segments, with the present one */
@@ -51,55 +39,43 @@ static int damaged(struct reading *r, uint64_t at, const char *what)
                    at, what);
 }
 
+/* Keeps the first temporary name in *ARG. */
 static int on_name(void *arg, const char *name)
 {
-    struct names *names = arg;
-    struct name found;
-    if (segment_is_temporary(name) && names->temporary == NULL)
-        names->temporary = mem_strdup(name);
-    if (!segment_parse_name(name, &found.sequence, &found.first_index))
-        return 0;
-    if (names->n == names->cap) {
-        names->cap = names->cap * 2 + 16;
-        names->v = mem_realloc(names->v, names->cap * sizeof(*names->v));
-    }
-    names->v[names->n++] = found;
+    char **temporary = arg;
+    if (*temporary == NULL && segment_is_temporary(name))
+        *temporary = mem_strdup(name);
     return 0;
 }
 
-static int by_sequence(const void *a, const void *b)
-{
-    const struct name *x = a, *y = b;
-    return (x->sequence > y->sequence) - (x->sequence < y->sequence);
-}
-
-/* Segments in order. A temporary file was never part of the log: it goes, unless READ_ONLY. */
-static int find_segments(const struct wal_conf *conf, bool read_only, struct names *names,
-                         struct err *e)
+/* A temporary file was never part of the log. */
+static int remove_temporaries(const struct wal_conf *conf, struct err *e)
 {
     const struct diskio *io = conf->io;
     for (;;) {
-        names->n = 0;
-        int rv = io->list(io->ctx, conf->dir, on_name, names);
+        char *name = NULL;
+        int rv = io->list(io->ctx, conf->dir, on_name, &name);
+        if (name == NULL)
+            return rv < 0 ? err_sys(e, -rv, "list %s", conf->dir) : 0;
+        char *path = mem_printf("%s/%s", conf->dir, name);
+        rv = io->unlink(io->ctx, path);
         if (rv < 0)
-            return err_sys(e, -rv, "list %s", conf->dir);
-        if (names->temporary == NULL || read_only)
-            break;
-        struct buf path = {0};
-        buf_printf(&path, "%s/%s", conf->dir, names->temporary);
-        rv = io->unlink(io->ctx, buf_cstr(&path));
-        if (rv < 0)
-            err_sys(e, -rv, "remove %s", path.ptr);
-        buf_fini(&path);
-        mem_free(names->temporary);
-        names->temporary = NULL;
+            err_sys(e, -rv, "remove %s", path);
+        mem_free(path);
+        mem_free(name);
         if (rv < 0)
             return rv;
     }
-    if (names->n > 0)
-        qsort(names->v, names->n, sizeof(*names->v), by_sequence);
+}
+
+/* Segments in order. */
+static int find_segments(const struct wal_conf *conf, struct file_names *names, struct err *e)
+{
+    int rv = file_names_read(names, conf->io, conf->dir, SEGMENT_SUFFIX);
+    if (rv < 0)
+        return err_sys(e, -rv, "list %s", conf->dir);
     for (size_t i = 1; i < names->n; i++) {
-        uint64_t sequence = names->v[i].sequence, want = names->v[i - 1].sequence + 1;
+        uint64_t sequence = names->v[i].first, want = names->v[i - 1].first + 1;
         if (sequence < want)
             return err_set(e, ERR_CORRUPT,
                            "%s: two segments have the sequence %016" PRIx64 "; " WHAT_TO_DO,
@@ -120,7 +96,7 @@ static int cannot_read(struct reading *r, int rv)
 /* The N bytes at the end of the good records, if the file has them. */
 static int need(struct reading *r, size_t n)
 {
-    uint64_t keep = r->last && !r->read_only ? r->batch : r->at;
+    uint64_t keep = r->last && r->look == NULL ? r->batch : r->at;
     int rv = window_need(&r->window, keep, r->at, n);
     return rv < 0 ? cannot_read(r, rv) : 0;
 }
@@ -184,7 +160,7 @@ static int replay_head(struct reading *r)
     return rv;
 }
 
-static int read_head(struct reading *r, const struct name *name, bool first)
+static int read_head(struct reading *r, const struct file_name *name, bool first)
 {
     struct segment_head *h = &r->head;
     r->at = r->batch = 0;
@@ -215,7 +191,7 @@ static int read_head(struct reading *r, const struct name *name, bool first)
     rv = check_owner(r);
     if (rv < 0)
         return rv;
-    if (h->sequence != name->sequence || h->tail.last_index + 1 != name->first_index)
+    if (h->sequence != name->first || h->tail.last_index + 1 != name->second)
         return damaged(r, 0, "it was renamed: its head names another place in the log");
     if (first) {
         r->tail = h->tail;
@@ -333,7 +309,7 @@ static int settle_end(struct reading *r)
 {
     const struct diskio *io = r->conf->io;
     uint64_t end;
-    int rv = window_find_end(&r->window, r->at, &end);
+    int rv = diskio_find_end(io, r->fd, r->at, &end);
     if (rv < 0)
         return cannot_read(r, rv);
     rv = end > r->at ? check_torn(r, end) : 0;
@@ -353,10 +329,7 @@ static int settle_end(struct reading *r)
         return err_sys(r->e, -rv, "write %s", r->path);
     if (!full)
         buf_fini(&r->owed);
-    rv = io->sync_dir(io->ctx, r->conf->dir);
-    if (rv < 0)
-        return err_sys(r->e, -rv, "sync directory %s", r->conf->dir);
-    return 0;
+    return diskio_sync_dir(io, r->conf->dir, r->e);
 }
 
 /* The same for one who only reads. The owner of the log may be writing there at this moment, so
@@ -369,7 +342,7 @@ static int look_end(struct reading *r)
     do {
         at = r->at;
         proof = false;
-        int rv = window_find_end(&r->window, at, &end);
+        int rv = diskio_find_end(r->conf->io, r->fd, at, &end);
         if (rv < 0)
             return cannot_read(r, rv);
         if (end > at) {
@@ -388,11 +361,11 @@ static int look_end(struct reading *r)
     return 0;
 }
 
-static void tell_segment(const struct reading *r, const struct name *name, uint64_t records)
+static void tell_segment(const struct reading *r, const struct file_name *name, uint64_t records)
 {
     struct wal_segment segment = {.file = r->path,
-                                  .sequence = name->sequence,
-                                  .first_index = name->first_index,
+                                  .sequence = name->first,
+                                  .first_index = name->second,
                                   .last_index = r->tail.last_index,
                                   .records = records,
                                   .bytes = r->at,
@@ -404,11 +377,11 @@ static void tell_segment(const struct reading *r, const struct name *name, uint6
 }
 
 /* The last segment stays open, for writing. */
-static int read_segment(struct reading *r, const struct name *name, bool first)
+static int read_segment(struct reading *r, const struct file_name *name, bool first)
 {
     const struct diskio *io = r->conf->io;
     uint64_t records = r->info->records;
-    bool writes = r->last && !r->read_only;
+    bool writes = r->last && r->look == NULL;
     r->fd = io->open(io->ctx, r->path, writes ? O_RDWR : O_RDONLY, 0);
     if (r->fd < 0)
         return err_sys(r->e, -r->fd, "open %s", r->path);
@@ -442,27 +415,27 @@ static int passed_away(struct reading *r)
 static int read_log(struct reading *r, struct kept *kept, struct replay_result *out)
 {
     const struct wal_conf *conf = r->conf;
-    struct names names = {0};
+    struct file_names names;
     *r->info = (struct wal_info){.cluster_id = conf->cluster_id, .member_id = conf->member_id};
-    int rv = find_segments(conf, r->read_only, &names, r->e);
+    int rv = find_segments(conf, &names, r->e);
     r->info->fresh = rv == 0 && names.n == 0;
     for (size_t i = 0; rv == 0 && i < names.n; i++) {
-        struct name *name = &names.v[i];
-        char *path = segment_path(conf->dir, name->sequence, name->first_index);
+        struct file_name *name = &names.v[i];
+        char *path = segment_path(conf->dir, name->first, name->second);
         r->path = path;
         r->done = i + 1;
         r->all = names.n;
         r->last = r->done == r->all;
         rv = read_segment(r, name, r->info->segments == 0);
-        if (rv == -ENOENT && r->read_only)
+        if (rv == -ENOENT && r->look != NULL)
             rv = passed_away(r);
         if (rv == 0 && kept != NULL)
-            kept_add(kept, name->sequence, name->first_index);
+            kept_add(kept, name->first, name->second);
         if (rv == 0 && r->last && out != NULL) {
             out->tail = r->tail;
             out->last = (struct segment){.fd = r->fd,
                                          .path = path,
-                                         .sequence = name->sequence,
+                                         .sequence = name->first,
                                          .salt = r->head.salt,
                                          .prev = r->prev,
                                          .at = r->at,
@@ -477,7 +450,6 @@ static int read_log(struct reading *r, struct kept *kept, struct replay_result *
     window_fini(&r->window);
     buf_fini(&r->owed);
     mem_free(names.v);
-    mem_free(names.temporary);
     return rv;
 }
 
@@ -486,13 +458,13 @@ int replay_log(const struct wal_conf *conf, struct kept *kept, struct replay_res
 {
     struct reading r = {.conf = conf, .info = info, .e = e, .fd = -1};
     *out = (struct replay_result){.last.fd = -1};
-    return read_log(&r, kept, out);
+    int rv = remove_temporaries(conf, e);
+    return rv < 0 ? rv : read_log(&r, kept, out);
 }
 
 int wal_look(const struct wal_look *look, struct wal_info *info, struct err *e)
 {
     const struct wal_conf conf = {.dir = look->dir, .io = look->io};
-    struct reading r = {
-        .conf = &conf, .info = info, .e = e, .read_only = true, .look = look, .fd = -1};
+    struct reading r = {.conf = &conf, .info = info, .e = e, .look = look, .fd = -1};
     return read_log(&r, NULL, NULL);
 }

@@ -43,19 +43,10 @@ void room_note(struct room *r, enum room_use use, int trouble, uint64_t bytes)
     pthread_mutex_unlock(&r->lock);
 }
 
-void room_cond_init(pthread_cond_t *cond)
-{
-    pthread_condattr_t attr;
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(cond, &attr);
-    pthread_condattr_destroy(&attr);
-}
-
 void room_wait(pthread_cond_t *cond, pthread_mutex_t *lock)
 {
     struct timespec until;
     clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec += RETRY_S;
-    (void)pthread_cond_timedwait(cond, lock, &until); /* why it ends does not matter */
+    (void)pthread_cond_clockwait(cond, lock, CLOCK_MONOTONIC, &until);
 }

@@ -22,6 +22,5 @@ void room_fini(struct room *r);
 /* TROUBLE: 0, or why there is no room for BYTES of this use. */
 void room_note(struct room *r, enum room_use use, int trouble, uint64_t bytes);
 
-/* A condition to wait at before the next try; room_wait ends after a second at the latest. */
-void room_cond_init(pthread_cond_t *cond);
+/* Waits for the next try: until COND is signalled, or for a second. */
 void room_wait(pthread_cond_t *cond, pthread_mutex_t *lock);

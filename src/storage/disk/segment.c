@@ -14,26 +14,12 @@
 
 char *segment_path(const char *dir, uint64_t sequence, uint64_t first_index)
 {
-    struct buf b = {0};
-    buf_printf(&b, "%s/%016" PRIx64 "-%016" PRIx64 ".wal", dir, sequence, first_index);
-    char *path = mem_strdup(buf_cstr(&b));
-    buf_fini(&b);
-    return path;
+    return file_name_path(dir, (struct file_name){sequence, first_index}, SEGMENT_SUFFIX);
 }
 
 char *segment_temporary_path(const char *dir, uint64_t sequence)
 {
-    struct buf b = {0};
-    buf_printf(&b, "%s/%016" PRIx64 ".tmp", dir, sequence);
-    char *path = mem_strdup(buf_cstr(&b));
-    buf_fini(&b);
-    return path;
-}
-
-bool segment_parse_name(const char *name, uint64_t *sequence, uint64_t *first_index)
-{
-    return strlen(name) == 37 && hex_fixed(name, 16, sequence) && name[16] == '-' &&
-           hex_fixed(name + 17, 16, first_index) && strcmp(name + 33, ".wal") == 0;
+    return mem_printf("%s/%016" PRIx64 ".tmp", dir, sequence);
 }
 
 bool segment_is_temporary(const char *name)

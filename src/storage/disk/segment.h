@@ -1,6 +1,7 @@
 /* segment: files of the log by name, and making one. Private to disk. */
 #pragma once
 
+#include "storage/disk/file_names.h"
 #include "storage/disk/record.h"
 
 /* A segment that is written to. */
@@ -19,11 +20,11 @@ struct segment {
     uint64_t owed_at;
 };
 
-/* "<sequence>-<first index>.wal" and "<sequence>.tmp", 16 hexadecimal digits each; give a path
- * (mem_free). */
+/* Its name is a file_name of its sequence and its first index, or "<sequence>.tmp". These return a
+ * path (mem_free). */
+#define SEGMENT_SUFFIX ".wal"
 char *segment_path(const char *dir, uint64_t sequence, uint64_t first_index);
 char *segment_temporary_path(const char *dir, uint64_t sequence);
-bool segment_parse_name(const char *name, uint64_t *sequence, uint64_t *first_index);
 bool segment_is_temporary(const char *name);
 
 /* Returns the size for a new segment SEQUENCE. The first is short, so that a member starts at once.

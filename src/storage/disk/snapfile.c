@@ -1,33 +1,19 @@
 #include "storage/disk/snapfile.h"
 
 #include "base/buf.h"
-#include "base/hex.h"
 #include "base/mem.h"
+#include "storage/disk/file_names.h"
 #include "storage/disk/pace.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 
 /* Written between two syncs at full speed. */
 #define SYNC_STEP_BYTES ((uint64_t)2 << 20)
-#define ID_CHARS        33 /* of a name: index, '-', term */
 
 static char *path_with(const char *dir, struct snapfile_id id, const char *suffix)
 {
-    struct buf b = {0};
-    buf_printf(&b, "%s/%016" PRIx64 "-%016" PRIx64 "%s", dir, id.index, id.term, suffix);
-    char *path = mem_strdup(buf_cstr(&b));
-    buf_fini(&b);
-    return path;
-}
-
-static bool parse_with(const char *name, struct snapfile_id *id, const char *suffix)
-{
-    return strlen(name) > ID_CHARS && hex_fixed(name, 16, &id->index) && name[16] == '-' &&
-           hex_fixed(name + 17, 16, &id->term) && strcmp(name + ID_CHARS, suffix) == 0;
+    return file_name_path(dir, (struct file_name){id.index, id.term}, suffix);
 }
 
 char *snapfile_path(const char *dir, struct snapfile_id id)
@@ -35,47 +21,16 @@ char *snapfile_path(const char *dir, struct snapfile_id id)
     return path_with(dir, id, ".jsonl");
 }
 
-struct finding {
-    const char *suffix;
-    struct snapfile_list *list;
-    size_t cap;
-};
-
-static int on_name(void *arg, const char *name)
-{
-    struct finding *f = arg;
-    struct snapfile_id id;
-    if (!parse_with(name, &id, f->suffix))
-        return 0;
-    if (f->list->n == f->cap) {
-        f->cap = f->cap * 2 + 8;
-        f->list->v = mem_realloc(f->list->v, f->cap * sizeof(*f->list->v));
-    }
-    f->list->v[f->list->n++] = id;
-    return 0;
-}
-
-static int newest_first(const void *a, const void *b)
-{
-    const struct snapfile_id *x = a, *y = b;
-    if (x->index != y->index)
-        return x->index < y->index ? 1 : -1;
-    return (x->term < y->term) - (x->term > y->term);
-}
-
 static int find(const struct diskio *io, const char *dir, const char *suffix,
                 struct snapfile_list *out, struct err *e)
 {
-    *out = (struct snapfile_list){0};
-    struct finding f = {.suffix = suffix, .list = out};
-    int rv = io->list(io->ctx, dir, on_name, &f);
-    if (rv == -ENOENT)
-        rv = 0;
-    if (rv < 0)
-        return err_sys(e, -rv, "list %s", dir);
-    if (out->n > 0)
-        qsort(out->v, out->n, sizeof(*out->v), newest_first);
-    return 0;
+    struct file_names names;
+    int rv = file_names_read(&names, io, dir, suffix);
+    *out = (struct snapfile_list){mem_alloc(names.n * sizeof(*out->v)), names.n};
+    for (size_t i = 0; i < names.n; i++)
+        out->v[names.n - 1 - i] = (struct snapfile_id){names.v[i].first, names.v[i].second};
+    mem_free(names.v);
+    return rv < 0 && rv != -ENOENT ? err_sys(e, -rv, "list %s", dir) : 0;
 }
 
 int snapfile_find(const struct diskio *io, const char *dir, struct snapfile_list *out,
@@ -88,12 +43,6 @@ void snapfile_list_fini(struct snapfile_list *list)
 {
     mem_free(list->v);
     *list = (struct snapfile_list){0};
-}
-
-static int sync_dir(const struct diskio *io, const char *dir, struct err *e)
-{
-    int rv = io->sync_dir(io->ctx, dir);
-    return rv < 0 ? err_sys(e, -rv, "sync directory %s", dir) : 0;
 }
 
 /* Removes all of LIST but the first KEEP, the oldest first. */
@@ -121,7 +70,7 @@ int snapfile_clean(const struct diskio *io, const char *dir, struct err *e)
         rv = remove_behind(io, dir, ".tmp", &list, 0, e);
     snapfile_list_fini(&list);
     /* The process before may have ended between the rename of a snapshot and the sync of it. */
-    return rv == 0 ? sync_dir(io, dir, e) : rv;
+    return rv == 0 ? diskio_sync_dir(io, dir, e) : rv;
 }
 
 int snapfile_purge(const struct diskio *io, const char *dir, size_t keep, struct err *e)
@@ -132,7 +81,7 @@ int snapfile_purge(const struct diskio *io, const char *dir, size_t keep, struct
     if (rv == 0)
         rv = remove_behind(io, dir, ".jsonl", &list, keep, e);
     snapfile_list_fini(&list);
-    return rv == 0 && any ? sync_dir(io, dir, e) : rv;
+    return rv == 0 && any ? diskio_sync_dir(io, dir, e) : rv;
 }
 
 int snapfile_set_aside(const struct diskio *io, const char *dir, struct snapfile_id id,
@@ -144,7 +93,7 @@ int snapfile_set_aside(const struct diskio *io, const char *dir, struct snapfile
         err_sys(e, -rv, "rename %s to %s", path, bad);
     mem_free(path);
     mem_free(bad);
-    return rv == 0 ? sync_dir(io, dir, e) : rv;
+    return rv == 0 ? diskio_sync_dir(io, dir, e) : rv;
 }
 
 struct snapfile_writer {
@@ -304,7 +253,7 @@ int snapfile_commit(struct snapfile_writer **wp, struct err *e)
         snapfile_abort(wp);
         return rv;
     }
-    rv = sync_dir(io, w->dir, e);
+    rv = diskio_sync_dir(io, w->dir, e);
     writer_free(w);
     *wp = NULL;
     return rv;
@@ -331,28 +280,18 @@ struct snapfile_reader {
 int snapfile_open(struct snapfile_reader **out, const struct diskio *io, const char *dir,
                   struct snapfile_id id, struct err *e)
 {
-    struct snapfile_reader *r = mem_zalloc(sizeof(*r));
-    int rv;
-    r->io = io;
-    r->path = snapfile_path(dir, id);
+    struct snapfile_reader r = {.io = io, .path = snapfile_path(dir, id)};
     *out = NULL;
-    r->fd = io->open(io->ctx, r->path, O_RDONLY, 0);
-    if (r->fd < 0) {
-        rv = err_sys(e, -r->fd, "open %s", r->path);
-        goto free_reader;
+    r.fd = io->open(io->ctx, r.path, O_RDONLY, 0);
+    int rv = r.fd < 0 ? r.fd : io->size(io->ctx, r.fd, &r.bytes);
+    if (rv >= 0) {
+        *out = mem_dup(&r, sizeof(r));
+        return 0;
     }
-    rv = io->size(io->ctx, r->fd, &r->bytes);
-    if (rv < 0) {
-        err_sys(e, -rv, "read the size of %s", r->path);
-        goto close_fd;
-    }
-    *out = r;
-    return 0;
-close_fd:
-    io->close(io->ctx, r->fd);
-free_reader:
-    mem_free(r->path);
-    mem_free(r);
+    err_sys(e, -rv, "%s %s", r.fd < 0 ? "open" : "read the size of", r.path);
+    if (r.fd >= 0)
+        io->close(io->ctx, r.fd);
+    mem_free(r.path);
     return rv;
 }
 

@@ -132,7 +132,7 @@ int spare_start(struct spare **out, const struct spare_conf *conf, struct err *e
     s->fd = -1;
     pthread_mutex_init(&s->lock, NULL);
     pthread_cond_init(&s->ready, NULL);
-    room_cond_init(&s->wake);
+    pthread_cond_init(&s->wake, NULL);
     *out = s;
     if (conf->stepped)
         return 0;

@@ -234,9 +234,7 @@ static bool write_batch(struct wal *w)
     }
     want_next(w);
     w->written = 0;
-    buf_clear(&w->writing);
-    if (w->writing.cap > BUFFER_KEPT_BYTES)
-        buf_fini(&w->writing);
+    buf_shrink(&w->writing, BUFFER_KEPT_BYTES);
     return true;
 }
 
@@ -351,7 +349,7 @@ int wal_open(struct wal **out, const struct wal_conf *conf, struct wal_info *inf
     w->conf.dir = w->dir;
     w->segment.fd = -1;
     pthread_mutex_init(&w->lock, NULL);
-    room_cond_init(&w->work);
+    pthread_cond_init(&w->work, NULL);
     pthread_cond_init(&w->moved, NULL);
     kept_init(&w->kept);
     room_init(&w->room, w->dir, on_space, w);
@@ -379,8 +377,7 @@ int wal_open(struct wal **out, const struct wal_conf *conf, struct wal_info *inf
     return 0;
 fail:
     wal_free(w);
-    if (e != NULL)
-        err_wrap(e, "open the log");
+    err_wrap(e, "open the log");
     return rv;
 }
 

@@ -35,8 +35,8 @@ struct content {
 static int on_name(void *arg, const char *name)
 {
     struct content *c = arg;
-    uint64_t sequence, first_index;
-    if (segment_parse_name(name, &sequence, &first_index))
+    struct file_name numbers;
+    if (file_name_parse(name, SEGMENT_SUFFIX, &numbers))
         c->segments = true;
     else
         c->others = true;
@@ -77,10 +77,7 @@ static int mark(const char *target, struct err *e)
     if (rv == 0 && (rv = diskio_system.close(NULL, fd)) < 0)
         err_sys(e, -rv, "close %s", lock);
     mem_free(lock);
-    if (rv != 0)
-        return rv;
-    rv = diskio_system.sync_dir(NULL, target);
-    return rv < 0 ? err_sys(e, -rv, "sync directory %s", target) : 0;
+    return rv != 0 ? rv : diskio_sync_dir(&diskio_system, target, e);
 }
 
 static int make_link(const char *member, const char *wal, const char *target, struct err *e)
@@ -92,8 +89,7 @@ static int make_link(const char *member, const char *wal, const char *target, st
         return rv;
     if (symlink(target, wal) < 0)
         return err_sys(e, errno, "make link %s", wal);
-    rv = diskio_system.sync_dir(NULL, member);
-    return rv < 0 ? err_sys(e, -rv, "sync directory %s", member) : 0;
+    return diskio_sync_dir(&diskio_system, member, e);
 }
 
 /* There is no log in the data directory. One in TARGET is its own when the snapshots are here, as

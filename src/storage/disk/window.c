@@ -8,15 +8,13 @@
 #include <string.h>
 
 #define READ_STEP_BYTES ((size_t)1 << 20)
-#define LOOK_STEP_BYTES ((size_t)256 << 10)
 #define CAP_MAX         ((size_t)1 << 31)
 
 void window_begin(struct window *w, const struct diskio *io, int fd)
 {
     w->io = io;
     w->fd = fd;
-    w->base = 0;
-    w->len = 0;
+    window_restart(w, 0);
 }
 
 void window_restart(struct window *w, uint64_t at)
@@ -45,8 +43,10 @@ static int reserve(struct window *w, size_t n)
     return 0;
 }
 
-int window_load(struct window *w, uint64_t keep, uint64_t at, size_t n)
+int window_need(struct window *w, uint64_t keep, uint64_t at, size_t n)
 {
+    if (window_have(w, at) >= n)
+        return 0;
     CP_ASSERT(keep >= w->base && keep <= at);
     CP_ASSERT(at <= w->base + w->len);
     size_t drop = (size_t)(keep - w->base);
@@ -66,28 +66,4 @@ int window_load(struct window *w, uint64_t keep, uint64_t at, size_t n)
         return (int)k;
     w->len += (size_t)k;
     return 0;
-}
-
-static bool all_zero(const uint8_t *p, size_t n)
-{
-    return n == 0 || (p[0] == 0 && memcmp(p, p + 1, n - 1) == 0);
-}
-
-int window_find_end(const struct window *w, uint64_t at, uint64_t *end)
-{
-    uint8_t *piece = mem_alloc(LOOK_STEP_BYTES);
-    ssize_t k;
-    *end = at;
-    do {
-        k = w->io->pread(w->io->ctx, w->fd, piece, LOOK_STEP_BYTES, at);
-        if (k > 0 && !all_zero(piece, (size_t)k)) {
-            size_t n = (size_t)k;
-            while (piece[n - 1] == 0)
-                n--;
-            *end = at + n;
-        }
-        at += k > 0 ? (uint64_t)k : 0;
-    } while (k == (ssize_t)LOOK_STEP_BYTES);
-    mem_free(piece);
-    return k < 0 ? (int)k : 0;
 }

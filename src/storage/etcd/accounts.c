@@ -2,6 +2,7 @@
 
 #include "base/json/gojson_object.h"
 #include "base/proto/limits.h"
+#include "data/store/edit.h"
 #include "data/store/read.h"
 
 /* A list of JSON as copse has it. */
@@ -62,14 +63,10 @@ static void add_all(const struct version *v, struct span path, struct accounts *
                     bool (*add)(struct accounts *a, struct span name, struct span value),
                     struct name_list *left_out)
 {
-    const struct node *dir, *n;
+    const struct node *dir = edit_node_at(version_root(v), path), *n;
     struct read_cursor cursor;
     struct node_view view;
-    size_t cause_len;
-    if (read_find(v, path, &dir, &cause_len) != V2_OK)
-        return;
-    node_view(dir, &view);
-    if (!view.dir)
+    if (dir == NULL)
         return;
     read_children(&cursor, dir);
     while ((n = read_next(&cursor)) != NULL) {
@@ -82,14 +79,10 @@ static void add_all(const struct version *v, struct span path, struct accounts *
 const struct accounts *accounts_read(struct store *system, struct name_list *left_out)
 {
     const struct version *v = store_pin(system, 0);
-    const struct node *n;
-    size_t cause_len;
     struct accounts *a = NULL;
-    if (read_find(v, SPAN("/2"), &n, &cause_len) == V2_OK) {
-        struct node_view enabled = {.dir = true};
-        if (read_find(v, SPAN("/2/enabled"), &n, &cause_len) == V2_OK)
-            node_view(n, &enabled);
-        a = accounts_new(span_eq(enabled.value, SPAN("true")));
+    if (edit_node_at(version_root(v), SPAN("/2")) != NULL) {
+        const struct node *enabled = edit_node_at(version_root(v), SPAN("/2/enabled"));
+        a = accounts_new(enabled != NULL && span_eq(node_value(enabled), SPAN("true")));
         add_all(v, SPAN("/2/users"), a, add_user, left_out);
         add_all(v, SPAN("/2/roles"), a, add_role, left_out);
     }

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "data/store/edit.h"
 #include "storage/etcd/accounts.h"
 #include "storage/etcd/load_events.h"
 #include "storage/etcd/load_tree.h"
@@ -45,14 +46,12 @@ bool etcd_store_key_path(struct span path, struct span *key)
 bool etcd_store_find(struct etcd_store *s, struct span path, struct node_view *out)
 {
     struct store *store = etcd_store_key_path(path, &path) ? s->keys : s->system;
-    const struct node *n;
-    size_t cause_len;
     store_publish(store);
-    bool found = read_find(store_pin(store, 0), path, &n, &cause_len) == V2_OK;
-    if (found)
+    const struct node *n = edit_node_at(version_root(store_pin(store, 0)), path);
+    if (n != NULL)
         node_view(n, out);
     store_unpin(store, 0);
-    return found;
+    return n != NULL;
 }
 
 bool etcd_store_path_too_long(struct span path)
@@ -84,11 +83,6 @@ static bool find_index(struct span json, uint64_t *out)
         return num_u64(span_make(rest.ptr, digits), out) && *out <= LIMIT_ETCD_INDEX;
     }
     return false;
-}
-
-static bool contains(struct span text, const char *what)
-{
-    return memmem(text.ptr, text.len, what, strlen(what)) != NULL;
 }
 
 struct passing {
@@ -181,7 +175,7 @@ int etcd_store_load(struct etcd_store *s, const struct snapshot_file *file,
     struct tree_loader l = {.walk = {json},
                             .keys = bulk_new(index),
                             .system = bulk_new(index),
-                            .unordered = contains(json, "\\ufffd"),
+                            .unordered = span_contains(json, SPAN("\\ufffd")),
                             .too_long = &s->long_keys,
                             .passed = on_passed,
                             .ctx = &passing};
@@ -190,7 +184,7 @@ int etcd_store_load(struct etcd_store *s, const struct snapshot_file *file,
     store_free(s->keys);
     store_free(s->system);
     s->keys = s->system = NULL;
-    s->may_be_damaged = l.unordered || contains(json, REPLACEMENT);
+    s->may_be_damaged = l.unordered || span_contains(json, SPAN(REPLACEMENT));
     s->loaded_index = index;
     history_reset(&s->history, index);
     int rv = load_parts(s, &l, e);

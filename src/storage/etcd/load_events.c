@@ -156,17 +156,13 @@ static void loading_fini(struct loading *l)
 
 static void take_events(struct loading *l)
 {
-    size_t cap = 0;
     gojson_enter(l->walk);
     while (gojson_next_item(l->walk)) {
         if (gojson_kind(l->walk) != GOJSON_OBJECT) {
             gojson_skip(l->walk); /* null: a place that was never taken */
             continue;
         }
-        if (l->n == cap) {
-            cap = cap > 0 ? 2 * cap : 64;
-            l->places = mem_realloc(l->places, cap * sizeof(*l->places));
-        }
+        l->places = mem_grow(l->places, l->n, sizeof(*l->places));
         take_event(l);
     }
 }

@@ -103,13 +103,10 @@ static int load_unordered(struct tree_loader *l, struct err *e)
 {
     struct buf names = {0};
     struct child *child = NULL;
-    size_t n = 0, cap = 0;
+    size_t n = 0;
     int rv = 0;
     while (gojson_next_member(&l->walk, &l->name)) {
-        if (n == cap) {
-            cap = cap > 0 ? 2 * cap : 16;
-            child = mem_realloc(child, cap * sizeof(*child));
-        }
+        child = mem_grow(child, n, sizeof(*child));
         child[n++] = (struct child){names.len, l->name.len, l->walk.rest};
         buf_span(&names, buf_as_span(&l->name));
         gojson_skip(&l->walk);

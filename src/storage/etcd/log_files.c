@@ -1,12 +1,11 @@
 #include "storage/etcd/log_files.h"
 
-#include "base/buf.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
-#include "storage/etcd/file_names.h"
+#include "base/reader.h"
+#include "storage/disk/file_names.h"
 #include "storage/etcd/protobuf.h"
 
-#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -32,19 +31,13 @@ struct record {
 
 /* ---- records ---- */
 
-static uint64_t read_head(const char *at)
-{
-    uint64_t head;
-    memcpy(&head, at, sizeof(head));
-    return le64toh(head);
-}
-
 /* False: no record is at AT. Its checksum is for the caller. */
 static bool read_record(struct span file, size_t at, struct record *out)
 {
     if (file.len < HEAD_BYTES || at > file.len - HEAD_BYTES)
         return false;
-    uint64_t head = read_head(file.ptr + at), len = head & ((UINT64_C(1) << 56) - 1);
+    struct reader r = {.rest = span_from(file, at)};
+    uint64_t head = reader_uint(&r, HEAD_BYTES), len = head & ((UINT64_C(1) << 56) - 1);
     size_t begin = at + HEAD_BYTES, padding = head >> 63 != 0 ? head >> 56 & 7 : 0;
     struct protobuf m;
     if (len == 0 || len > LIMIT_ENTRY_BYTES || len > file.len - begin ||
@@ -101,10 +94,7 @@ static int take_entry(struct log_files *log, struct span data, struct err *e)
     if (index > last_index(log) + 1)
         return err_set(e, ERR_CORRUPT, "entry %" PRIu64 " is missing", last_index(log) + 1);
     log->n = (size_t)(index - log->base - 1);
-    if (log->n == log->cap) {
-        log->cap = log->cap > 0 ? 2 * log->cap : 1024;
-        log->entries = mem_realloc(log->entries, log->cap * sizeof(*log->entries));
-    }
+    log->entries = mem_grow(log->entries, log->n, sizeof(*log->entries));
     log->entries[log->n++] = data;
     return 0;
 }
@@ -121,14 +111,6 @@ static int take_record(struct log_files *log, const struct record *r, struct err
 
 /* ---- files ---- */
 
-static void note_incomplete(const struct etcd_conf *conf, const char *path, size_t at)
-{
-    struct buf text = {0};
-    buf_printf(&text, "%s: the last write, at offset %zu, is incomplete and was ignored", path, at);
-    conf->note(conf->ctx, buf_cstr(&text));
-    buf_fini(&text);
-}
-
 int log_files_take(struct log_files *log, const struct mapped_file *file, const char *path,
                    bool is_last, const struct etcd_conf *conf, struct err *e)
 {
@@ -144,7 +126,7 @@ int log_files_take(struct log_files *log, const struct mapped_file *file, const 
         return rv;
     if (!is_last || has_more_records(file, at))
         return err_set(e, ERR_CORRUPT, "damaged at offset %zu", at);
-    note_incomplete(conf, path, at);
+    etcd_note(conf, "%s: the last write, at offset %zu, is incomplete and was ignored", path, at);
     return 0;
 }
 
@@ -152,17 +134,12 @@ int log_files_take(struct log_files *log, const struct mapped_file *file, const 
 static int on_damage(const struct log_files *log, const char *path, const struct etcd_conf *conf,
                      struct err *e)
 {
-    struct buf text = {0};
-    int rv = 0;
-    buf_printf(&text, "%s: %s; entries up to %" PRIu64 " are readable. ", path, e->text,
-               last_index(log));
-    if (conf->salvage) {
-        buf_lit(&text, "All later writes are lost");
-        conf->note(conf->ctx, buf_cstr(&text));
-    } else {
-        rv = err_set(e, ERR_CORRUPT, "%s" WHAT_TO_DO, buf_cstr(&text));
-    }
-    buf_fini(&text);
+    char *text = mem_printf("%s: %s; entries up to %" PRIu64 " are readable", path, e->text,
+                            last_index(log));
+    int rv = conf->salvage ? 0 : err_set(e, ERR_CORRUPT, "%s. " WHAT_TO_DO, text);
+    if (conf->salvage)
+        etcd_note(conf, "%s. All later writes are lost", text);
+    mem_free(text);
     return rv;
 }
 
@@ -192,8 +169,9 @@ int log_files_read(struct log_files *log, const char *dir, uint64_t base,
                    const struct etcd_conf *conf, struct err *e)
 {
     struct file_names names;
-    struct buf path = {0};
-    int rv = file_names_read(&names, dir, ".wal", e);
+    int rv = file_names_read(&names, &diskio_system, dir, ".wal");
+    if (rv != 0)
+        err_sys(e, -rv, "open %s", dir);
     if (rv == -ENOENT)
         err_add(e, "; if the log is elsewhere, add --wal-dir");
     *log = (struct log_files){.base = base};
@@ -202,22 +180,20 @@ int log_files_read(struct log_files *log, const char *dir, uint64_t base,
         err_set(e, ERR_CORRUPT, "there is no log");
         rv = on_damage(log, dir, conf, e);
     }
-    for (size_t i = first_needed(&names, base); rv == 0 && i < names.n; i++) {
+    bool damaged = false;
+    for (size_t i = first_needed(&names, base); rv == 0 && !damaged && i < names.n; i++) {
         struct mapped_file *file = &log->files[log->n_files++];
-        buf_clear(&path);
-        buf_printf(&path, "%s/%s", dir, names.v[i].text);
-        rv = mapped_file_open(file, buf_cstr(&path), e);
-        if (rv != 0)
-            break;
-        rv = log_files_take(log, file, buf_cstr(&path), i + 1 == names.n, conf, e);
-        log->in_use = i + 1 == names.n && is_locked(buf_cstr(&path));
-        if (rv == ERR_CORRUPT) {
-            rv = on_damage(log, buf_cstr(&path), conf, e);
-            break;
-        }
+        char *path = file_name_path(dir, names.v[i], ".wal");
+        rv = mapped_file_open(file, path, e);
+        if (rv == 0)
+            rv = log_files_take(log, file, path, i + 1 == names.n, conf, e);
+        log->in_use = i + 1 == names.n && is_locked(path);
+        damaged = rv == ERR_CORRUPT;
+        if (damaged)
+            rv = on_damage(log, path, conf, e);
+        mem_free(path);
     }
-    file_names_fini(&names);
-    buf_fini(&path);
+    mem_free(names.v);
     return rv;
 }
 

@@ -9,7 +9,7 @@ struct log_files {
     size_t n_files;
     uint64_t base;        /* entries up to this one are in a snapshot, and not here */
     struct span *entries; /* those after BASE, as messages; they borrow from the files */
-    size_t n, cap;
+    size_t n;
     uint32_t crc; /* over the data of all records so far */
     bool begun;   /* the first record was read */
     uint64_t member_id;

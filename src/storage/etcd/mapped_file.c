@@ -1,6 +1,6 @@
 #include "storage/etcd/mapped_file.h"
 
-#include "base/mem.h"
+#include "storage/disk/diskio.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,44 +9,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PIECE_BYTES ((size_t)1 << 20)
-
-static size_t used_of(const char *bytes, size_t n)
-{
-    if (bytes[0] == 0 && memcmp(bytes, bytes + 1, n - 1) == 0)
-        return 0;
-    while (bytes[n - 1] == 0)
-        n--;
-    return n;
-}
-
-/* Gives where the last byte ends that is not zero. 0 or -errno. */
-static int read_through(int fd, size_t *used)
-{
-    char *piece = mem_alloc(PIECE_BYTES);
-    size_t at = 0;
-    ssize_t n;
-    *used = 0;
-    while ((n = read(fd, piece, PIECE_BYTES)) != 0) {
-        if (n < 0 && errno != EINTR)
-            break;
-        size_t in_piece = n > 0 ? used_of(piece, (size_t)n) : 0;
-        if (in_piece > 0)
-            *used = at + in_piece;
-        at += n > 0 ? (size_t)n : 0;
-    }
-    int rv = n < 0 ? -errno : 0;
-    mem_free(piece);
-    return rv;
-}
-
 static int map(struct mapped_file *f, int fd)
 {
     struct stat st;
-    size_t used;
+    uint64_t used;
     if (fstat(fd, &st) < 0)
         return -errno;
-    int rv = read_through(fd, &used);
+    int rv = diskio_find_end(&diskio_system, fd, 0, &used);
     if (rv < 0 || st.st_size == 0)
         return rv;
     void *at = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);

@@ -1,6 +1,7 @@
 #include "storage/etcd/member_changes.h"
 
 #include "base/json/gojson_object.h"
+#include "data/store/edit.h"
 #include "data/store/read.h"
 #include "storage/etcd/protobuf.h"
 #include "storage/etcd/replay.h"
@@ -15,20 +16,6 @@
 #define PATH_MAX_BYTES  64
 
 enum change_type { CHANGE_ADD = 0, CHANGE_REMOVE = 1, CHANGE_UPDATE = 2, CHANGE_ADD_LEARNER = 3 };
-
-/* The newest version, also of what has not been published. */
-static const struct version *look(struct etcd_store *s)
-{
-    store_publish(s->system);
-    return store_pin(s->system, 0);
-}
-
-static const struct node *find(const struct version *v, struct span path)
-{
-    const struct node *n;
-    size_t cause_len;
-    return read_find(v, path, &n, &cause_len) == V2_OK ? n : NULL;
-}
 
 static bool exists(struct etcd_store *s, const char *path)
 {
@@ -81,8 +68,9 @@ static bool share_url(const struct peers *a, const struct peers *b)
 /* Whether a member other than ID has one of the URLs. */
 static bool is_taken(struct etcd_store *s, const char *id, const struct peers *peers)
 {
-    const struct version *v = look(s);
-    const struct node *members = find(v, SPAN(MEMBERS)), *n;
+    store_publish(s->system);
+    const struct node *root = version_root(store_pin(s->system, 0));
+    const struct node *members = edit_node_at(root, SPAN(MEMBERS)), *n;
     struct read_cursor cursor;
     struct buf path = {0};
     bool taken = false;
@@ -95,7 +83,7 @@ static bool is_taken(struct etcd_store *s, const char *id, const struct peers *p
         buf_lit(&path, MEMBERS "/");
         buf_span(&path, node_name(n));
         buf_lit(&path, RAFT_ATTRIBUTES);
-        n = span_eq(node_name(n), span_of(id)) ? NULL : find(v, buf_as_span(&path));
+        n = span_eq(node_name(n), span_of(id)) ? NULL : edit_node_at(root, buf_as_span(&path));
         if (n == NULL)
             continue;
         node_view(n, &view);

@@ -1,17 +1,19 @@
 #include "storage/etcd/read_dir.h"
 
-#include "base/buf.h"
 #include "base/mem.h"
+#include "storage/disk/file_names.h"
 #include "storage/etcd/etcd_store.h"
-#include "storage/etcd/file_names.h"
 #include "storage/etcd/log_files.h"
 #include "storage/etcd/replay.h"
 #include "storage/etcd/summary.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
 
 #define PROGRESS_ENTRIES 1024 /* after so many the progress is told */
+#define NOTE_BYTES       8192 /* enough for the longest path and a reason */
 
 struct reading {
     const struct etcd_conf *conf;
@@ -20,12 +22,14 @@ struct reading {
     struct log_files log;
 };
 
-static void note_bad_snapshot(const struct etcd_conf *conf, const struct err *why)
+void etcd_note(const struct etcd_conf *conf, const char *fmt, ...)
 {
-    struct buf text = {0};
-    buf_printf(&text, "%s; the snapshot before it and the log are used", why->text);
-    conf->note(conf->ctx, buf_cstr(&text));
-    buf_fini(&text);
+    char text[NOTE_BYTES];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof(text), fmt, args);
+    va_end(args);
+    conf->note(conf->ctx, text);
 }
 
 /* The snapshot takes most of the time, if there is one; then the log. */
@@ -66,34 +70,31 @@ static int load_snapshot(struct reading *r, const char *path, struct err *e)
 static int load_newest_snapshot(struct reading *r, struct err *e)
 {
     struct file_names names;
-    struct buf dir = {0}, path = {0};
-    buf_printf(&dir, "%s/member/snap", r->conf->dir);
-    int rv = file_names_read(&names, buf_cstr(&dir), ".snap", e);
+    char *dir = mem_printf("%s/member/snap", r->conf->dir);
+    int rv = file_names_read(&names, &diskio_system, dir, ".snap");
     bool found = rv != 0;
+    if (rv != 0)
+        err_sys(e, -rv, "open %s", dir);
     for (size_t i = names.n; !found && i-- > 0;) {
-        buf_clear(&path);
-        buf_printf(&path, "%s/%s", buf_cstr(&dir), names.v[i].text);
-        rv = load_snapshot(r, buf_cstr(&path), e);
+        char *path = file_name_path(dir, names.v[i], ".snap");
+        rv = load_snapshot(r, path, e);
         found = rv != ERR_CORRUPT;
         if (!found)
-            note_bad_snapshot(r->conf, e);
+            etcd_note(r->conf, "%s; the snapshot before it and the log are used", e->text);
+        mem_free(path);
     }
-    file_names_fini(&names);
-    buf_fini(&dir);
-    buf_fini(&path);
+    mem_free(names.v);
+    mem_free(dir);
     return rv == ERR_CORRUPT || rv == -ENOENT ? 0 : rv;
 }
 
 static int read_log(struct reading *r, struct err *e)
 {
-    struct buf dir = {0};
-    if (r->conf->wal_dir != NULL)
-        buf_printf(&dir, "%s", r->conf->wal_dir);
-    else
-        buf_printf(&dir, "%s/member/wal", r->conf->dir);
-    int rv = log_files_read(&r->log, buf_cstr(&dir), r->last_index, r->conf, e);
+    char *usual = mem_printf("%s/member/wal", r->conf->dir);
+    const char *dir = r->conf->wal_dir != NULL ? r->conf->wal_dir : usual;
+    int rv = log_files_read(&r->log, dir, r->last_index, r->conf, e);
     log_files_drop_outdated(&r->log, r->last_term);
-    buf_fini(&dir);
+    mem_free(usual);
     return rv;
 }
 

@@ -28,3 +28,6 @@ struct etcd_info {
  * no v2 data. */
 int etcd_read_dir(const struct etcd_conf *conf, struct load_result *out, struct etcd_info *info,
                   struct err *e) CP_MUST_CHECK;
+
+/* For this folder: calls conf->note. */
+void etcd_note(const struct etcd_conf *conf, const char *fmt, ...) CP_PRINTF(2, 3);

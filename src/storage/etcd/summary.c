@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define REPLACEMENT "\xef\xbf\xbd" /* U+FFFD */
+#define REPLACEMENT SPAN("\xef\xbf\xbd") /* U+FFFD */
 
 struct survey {
     int64_t now_ns;
@@ -19,11 +19,8 @@ struct survey {
 
 static bool is_damaged(const struct survey *s, struct span name, const struct node_view *view)
 {
-    size_t n = sizeof(REPLACEMENT) - 1;
     return view->modified <= s->damaged_to &&
-           (memmem(name.ptr, name.len, REPLACEMENT, n) != NULL ||
-            (view->value.len > 0 &&
-             memmem(view->value.ptr, view->value.len, REPLACEMENT, n) != NULL));
+           (span_contains(name, REPLACEMENT) || span_contains(view->value, REPLACEMENT));
 }
 
 /* As deep as paths may be: LIMIT_PATH_DEPTH. */
@@ -48,43 +45,28 @@ static void survey_dir(struct survey *s, const struct node *dir, bool expired)
     }
 }
 
-static void note_losses(const struct etcd_store *s, const struct survey *survey,
-                        const struct etcd_conf *conf)
+static void note_losses(struct etcd_store *s, struct survey *survey, const struct etcd_conf *conf)
 {
-    struct buf text = {0};
-    if (survey->damaged.n > 0) {
-        buf_printf(&text, "%zu %s damaged by etcd's snapshot: ", survey->damaged.n,
-                   survey->damaged.n == 1 ? "value was" : "values were");
-        buf_span(&text, buf_as_span(&survey->damaged.text));
-        conf->note(conf->ctx, buf_cstr(&text));
-    }
-    if (survey->expired > 0) {
-        buf_clear(&text);
-        buf_printf(&text, "%" PRIu64 " %s expired and will be removed when the server starts",
-                   survey->expired, survey->expired == 1 ? "key has" : "keys have");
-        conf->note(conf->ctx, buf_cstr(&text));
-    }
-    const struct name_list *left_out[] = {&s->long_keys, &s->left_accounts};
-    for (size_t i = 0; i < CP_COUNT(left_out); i++) {
-        if (left_out[i]->n == 0)
-            continue;
-        buf_clear(&text);
-        buf_lit(&text, "left out, too long: ");
-        buf_span(&text, buf_as_span(&left_out[i]->text));
-        conf->note(conf->ctx, buf_cstr(&text));
-    }
-    buf_fini(&text);
+    if (survey->damaged.n > 0)
+        etcd_note(conf, "%zu %s damaged by etcd's snapshot: %s", survey->damaged.n,
+                  survey->damaged.n == 1 ? "value was" : "values were",
+                  buf_cstr(&survey->damaged.text));
+    if (survey->expired > 0)
+        etcd_note(conf, "%" PRIu64 " %s expired and will be removed when the server starts",
+                  survey->expired, survey->expired == 1 ? "key has" : "keys have");
+    if (s->long_keys.n > 0)
+        etcd_note(conf, "left out, too long: %s", buf_cstr(&s->long_keys.text));
+    if (s->left_accounts.n > 0)
+        etcd_note(conf, "left out, too long: %s", buf_cstr(&s->left_accounts.text));
 }
 
 /* "3.4" of "3.4.0". */
-static void read_version(struct store *system, struct etcd_info *info)
+static void read_version(struct etcd_store *s, struct etcd_info *info)
 {
-    const struct version *v = store_pin(system, 0);
-    const struct node *n;
-    struct node_view view = {.dir = true};
-    size_t cause_len, len = 0;
-    if (read_find(v, SPAN("/0/version"), &n, &cause_len) == V2_OK)
-        node_view(n, &view);
+    struct node_view view;
+    size_t len = 0;
+    if (!etcd_store_find(s, SPAN("/0/version"), &view))
+        return;
     for (unsigned dots = 0; len < view.value.len; len++) {
         char c = view.value.ptr[len];
         dots += c == '.';
@@ -93,7 +75,6 @@ static void read_version(struct store *system, struct etcd_info *info)
     }
     if (len > 0 && len < sizeof(info->version))
         memcpy(info->version, view.value.ptr, len);
-    store_unpin(system, 0);
 }
 
 int summary_make(struct etcd_store *s, const struct etcd_conf *conf, struct etcd_info *info,
@@ -111,7 +92,7 @@ int summary_make(struct etcd_store *s, const struct etcd_conf *conf, struct etcd
         info->roles = accounts->n_roles;
     }
     store_unpin(s->keys, 0);
-    read_version(s->system, info);
+    read_version(s, info);
     note_losses(s, &survey, conf);
     name_list_fini(&survey.damaged);
     buf_fini(&survey.path);
