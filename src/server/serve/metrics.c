@@ -1,5 +1,5 @@
 /* metrics: the second HTTP server has one thread of its own, so that a scrape is answered whatever
- * clients do. Its api never pins, writes or watches, so it needs no reader slot and no turns. */
+ * clients do. Its api never writes or watches, so it needs no turns of the engine. */
 #include "server/serve/metrics.h"
 
 #include "base/descriptors.h"

@@ -184,6 +184,22 @@ START_TEST(health_only)
 }
 END_TEST
 
+START_TEST(health_only_leaves_the_pin_of_a_worker)
+{
+    struct engine e;
+    fake_engine_init(&e);
+    struct api a = {.engine = &e, .health_only = true};
+    struct api_request rq = {.method = V2_M_GET, .target = SPAN("/health")};
+    struct api_result out;
+    (void)store_pin(e.store, 0);
+    api_handle(&a, 0, &rq, &out);
+    ck_assert_int_eq(out.reply.status, 200);
+    store_pin_release(e.store, store_pin_keep(e.store, 0)); /* aborts if the pin is gone */
+    api_reply_fini(&out.reply);
+    fake_engine_fini(&e);
+}
+END_TEST
+
 /* Every path of up to eight bytes out of three: clean is what the cleaning leaves as it is. */
 START_TEST(clean_is_what_cleaning_leaves)
 {
@@ -214,6 +230,7 @@ Suite *route_suite(void)
     tcase_add_test(t, not_ready);
     tcase_add_test(t, nobody_calls);
     tcase_add_test(t, health_only);
+    tcase_add_test(t, health_only_leaves_the_pin_of_a_worker);
     tcase_add_loop_test(t, routes, 0, (int)CP_COUNT(rows));
     tcase_add_test(t, health_without_leader);
     tcase_add_test(t, clean_is_what_cleaning_leaves);
