@@ -63,7 +63,7 @@ const keptUntil = () => performance.now() + INPUT_KEPT_MS * (1 + Math.random());
 const fresh = kept => (performance.now() < kept?.until ? kept : undefined);
 const isMissing = read => read.code === 100 || read.code === 104;
 
-/* PARENT_ETAG was read before: while it stays, so does the input. Undefined if it cannot be read. */
+/* Returns undefined if the input cannot be read. If PARENT_ETAG is the same as last time, the input has not changed either. */
 async function readInput(key, parentEtag) {
 	const old = fresh(known.get(key));
 	if (parentEtag && old?.parentEtag === parentEtag) return old;
@@ -93,8 +93,9 @@ async function readNames(directory) {
 
 const above = (key, levels) => (levels ? above(parentOf(key), levels - 1) : key);
 
-/* A fleet may have an input for each host. So many inputs below one directory are read with one listing of it.
- * That lacks the values of keys with a ttl, and the exact index, which the reports of older pulls need for the keys in ALONE. */
+/* A fleet may have an input for each host, so one listing of names stands in for many inputs in the same directory.
+ * Two kinds are still read singly: inputs with a ttl, whose stamp needs their values, and those in ALONE.
+ * These come from the reports of older pulls, which are compared by the exact index. */
 async function readInputs(keys, alone) {
 	const inputs = new Map(), etags = new Map(), left = () => [...keys].filter(key => !inputs.has(key));
 	for (let levels = 1; levels <= GROUP_LEVELS_MAX; levels++) {
@@ -139,7 +140,8 @@ function judge({key, value, ttl, modifiedIndex: stored}, directory, cluster) {
 	return {...machine, state: STORED_STATES.includes(state) && !(state === 'current' && error) ? state : 'failed', reason: error};
 }
 
-/* Sets `waits` of those that wait for their lock. The holder's own report is fresher than what a waiter has seen. */
+/* Sets `waits` for each machine that waits for its lock. The holder's name comes from the holder's own report if there is one,
+ * since the waiter's report may be older. */
 function nameHolders(machines, directory) {
 	const using = use => machines.filter(({state, report}) => state !== 'gone' && report?.lock.use === use);
 	const holders = new Map(using('held').map(({name, report}) => [report.lock.key, name])), prefix = directory.replace(/\/?$/, '/');
