@@ -1,16 +1,9 @@
 /* route: method and path to a handler, and what is answered before any: OPTIONS, broken and unclean
  * paths, 404, 405. */
-#include "api/accounts/accounts.h"
 #include "api/common/admit.h"
 #include "api/common/reply.h"
-#include "api/history/history.h"
-#include "api/keys/keys.h"
-#include "api/members/members.h"
-#include "api/operations/operations.h"
-#include "api/status/status.h"
+#include "api/routes.h"
 #include "api/target.h"
-#include "api/ui/ui.h"
-#include "api/watch/watch.h"
 #include "base/mem.h"
 
 /* The server of --listen-metrics-urls has one worker. Its number, 0, is also that of a worker for
@@ -19,8 +12,8 @@
 
 /* Searched in this order: the busiest come first. */
 static const struct api_route *const features[] = {
-    keys_routes,     watch_routes,  history_routes,    members_routes,
-    accounts_routes, status_routes, trials_routes, operations_routes, ui_routes,
+    keys_routes,   watch_routes,  history_routes,    members_routes, accounts_routes,
+    status_routes, trials_routes, operations_routes, ui_routes,
 };
 
 static bool leads_to(const struct api_route *r, struct span path, struct span *rest)
@@ -30,17 +23,6 @@ static bool leads_to(const struct api_route *r, struct span path, struct span *r
         return false;
     *rest = span_from(path, pattern.len);
     return rest->len == 0 || ((r->flags & ROUTE_BELOW) != 0 && rest->ptr[0] == '/');
-}
-
-static void redirect(const struct api_request *rq, const struct target *t, struct api_reply *reply)
-{
-    reply->status = 301;
-    target_header(&reply->location, buf_as_span(&t->location));
-    if (rq->method != V2_M_GET && rq->method != V2_M_HEAD)
-        return;
-    reply->type = API_TYPE_HTML;
-    if (rq->method == V2_M_GET)
-        target_page(&reply->body, buf_as_span(&t->location));
 }
 
 static const struct api_route *find_route(struct span path, struct span *rest)
@@ -112,7 +94,7 @@ void api_handle(struct api *a, unsigned slot, const struct api_request *rq, stru
         api_fixed(&out->reply, 400, API_TYPE_TEXT, SPAN("400 Bad Request"));
         break;
     case TARGET_REDIRECT:
-        redirect(rq, &t, &out->reply);
+        target_redirect(&t, rq->method, &out->reply);
         break;
     case TARGET_CLEAN: {
         struct view view = {.engine = a->engine, .slot = a->health_only ? HEALTH_SLOT : slot};

@@ -2,17 +2,6 @@
 
 #include "base/proto/url.h"
 
-static void split(struct span raw, struct span *path, struct span *query)
-{
-    const char *mark = raw.len > 0 ? memchr(raw.ptr, '?', raw.len) : NULL;
-    *path = raw;
-    *query = (struct span){0};
-    if (mark != NULL) {
-        path->len = (size_t)(mark - raw.ptr);
-        *query = span_from(raw, path->len + 1);
-    }
-}
-
 /* Is PATH its own clean form? Nearly every one is: no need to build it then. */
 static bool is_clean(struct span path)
 {
@@ -31,10 +20,9 @@ static bool is_clean(struct span path)
 
 enum target_kind target_parse(struct span raw, struct target *out)
 {
-    struct span path, bad;
-    *out = (struct target){0};
-    struct span local = url_without_authority(raw);
-    split(local, &path, &out->query);
+    struct span local = url_without_authority(raw), bad;
+    *out = (struct target){.query = local};
+    struct span path = span_cut(&out->query, '?');
     /* behind an authority the path may be empty: the cleaning makes it "/" */
     if (path.len > 0 ? path.ptr[0] != '/' : local.len == raw.len)
         return TARGET_BAD;
@@ -66,31 +54,19 @@ void target_fini(struct target *t)
 
 static void add_html(struct buf *b, struct span s)
 {
+    static const char *const entities[] = {
+        ['&'] = "&amp;", ['<'] = "&lt;", ['>'] = "&gt;", ['"'] = "&#34;", ['\''] = "&#39;"};
     for (size_t i = 0; i < s.len; i++) {
-        switch (s.ptr[i]) {
-        case '&':
-            buf_lit(b, "&amp;");
-            break;
-        case '<':
-            buf_lit(b, "&lt;");
-            break;
-        case '>':
-            buf_lit(b, "&gt;");
-            break;
-        case '"':
-            buf_lit(b, "&#34;");
-            break;
-        case '\'':
-            buf_lit(b, "&#39;");
-            break;
-        default:
+        unsigned char c = (unsigned char)s.ptr[i];
+        if (c < CP_COUNT(entities) && entities[c] != NULL)
+            buf_span(b, span_of(entities[c]));
+        else
             buf_char(b, s.ptr[i]);
-        }
     }
 }
 
 /* Headers hold ASCII only: other bytes become lower-case escapes, as in Go's Redirect. */
-void target_header(struct buf *b, struct span location)
+static void add_header(struct buf *b, struct span location)
 {
     for (size_t i = 0; i < location.len; i++) {
         if ((unsigned char)location.ptr[i] >= 0x80)
@@ -100,9 +76,15 @@ void target_header(struct buf *b, struct span location)
     }
 }
 
-void target_page(struct buf *b, struct span location)
+void target_redirect(const struct target *t, enum v2_method method, struct api_reply *reply)
 {
-    buf_lit(b, "<a href=\"");
-    add_html(b, location);
-    buf_lit(b, "\">Moved Permanently</a>.\n\n");
+    reply->status = 301;
+    add_header(&reply->location, buf_as_span(&t->location));
+    if (method == V2_M_GET || method == V2_M_HEAD)
+        reply->type = API_TYPE_HTML;
+    if (method != V2_M_GET)
+        return;
+    buf_lit(&reply->body, "<a href=\"");
+    add_html(&reply->body, buf_as_span(&t->location));
+    buf_lit(&reply->body, "\">Moved Permanently</a>.\n\n");
 }

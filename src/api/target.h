@@ -6,7 +6,7 @@
 
 enum target_kind {
     TARGET_CLEAN,    /* go on */
-    TARGET_REDIRECT, /* location and page are set */
+    TARGET_REDIRECT, /* location is set */
     TARGET_BAD,      /* not a path, or a bad escape in it */
 };
 
@@ -20,7 +20,5 @@ struct target {
 /* OUT is zeroed first; target_fini frees it. */
 enum target_kind target_parse(struct span raw, struct target *out);
 void target_fini(struct target *t);
-/* The same as a header's value. */
-void target_header(struct buf *b, struct span location);
-/* The page that a GET of an unclean path gets. */
-void target_page(struct buf *b, struct span location);
+/* The reply for TARGET_REDIRECT. */
+void target_redirect(const struct target *t, enum v2_method method, struct api_reply *reply);

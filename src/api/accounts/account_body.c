@@ -12,32 +12,6 @@ struct reading {
     bool too_long;
 };
 
-/* Go's decoder stops behind the first value: the length of the object that BODY begins with, or all
- * of it when it begins with something else or has no end. */
-static struct span first_value(struct span body)
-{
-    size_t depth = 0, from = 0;
-    bool quoted = false;
-    while (from < body.len && memchr(" \t\r\n", body.ptr[from], 4) != NULL)
-        from++;
-    if (from == body.len || body.ptr[from] != '{')
-        return body;
-    for (size_t i = from; i < body.len; i++) {
-        char c = body.ptr[i];
-        if (quoted) {
-            i += c == '\\';
-            quoted = c != '"';
-        } else if (c == '"') {
-            quoted = true;
-        } else if (c == '{' || c == '[') {
-            depth++;
-        } else if ((c == '}' || c == ']') && --depth == 0) {
-            return span_make(body.ptr, i + 1);
-        }
-    }
-    return body;
-}
-
 static bool is_named(const struct reading *r, const char *word)
 {
     return span_eq_nocase(buf_as_span(&r->name), word);
@@ -162,12 +136,14 @@ enum account_fault account_body_read(struct span body, bool is_role, struct acco
     *out = (struct account_body){.is_role = is_role};
     for (unsigned i = 0; i < ACCOUNT_LISTS; i++)
         out->list[i].null = true;
-    struct span value = first_value(body);
-    bool whole = gojson_check(value, &why);
+    struct gojson_walk w = {body};
+    size_t end;
+    /* Go's decoder stops after the object that the body begins with. */
+    bool valid = gojson_check(body, &why) ||
+                 (gojson_check_first(body, &end, &why) && gojson_kind(&w) == GOJSON_OBJECT);
     buf_fini(&why);
-    if (!whole)
+    if (!valid)
         return BODY_INVALID;
-    struct gojson_walk w = {value};
     if (expect(&r, &w, GOJSON_OBJECT)) {
         gojson_enter(&w);
         while (gojson_next_member(&w, &r.name)) {

@@ -1,10 +1,10 @@
 /* accounts: /v2/auth: users, roles, and whether they count. */
-#include "api/accounts/accounts.h"
 #include "api/accounts/account_body.h"
 #include "api/accounts/account_render.h"
 #include "api/common/admit.h"
 #include "api/common/reply.h"
 #include "api/common/write.h"
+#include "api/routes.h"
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -33,13 +33,8 @@ static void begin_json(struct api_reply *reply)
 static void say(struct api_reply *reply, int status, const char *before, struct span name,
                 const char *after)
 {
-    struct buf b = {0};
-    buf_span(&b, span_of(before));
-    buf_span(&b, name);
-    buf_span(&b, span_of(after));
-    api_message(reply, status, buf_as_span(&b));
+    api_message_about(reply, status, before, name, after);
     reply->cluster_id = true;
-    buf_fini(&b);
 }
 
 static void refuse(struct api_reply *reply, int status, const char *text)
@@ -85,20 +80,14 @@ static void list_roles(const struct api_call *call, struct api_reply *reply)
 {
     const struct accounts *a = accounts_of(call);
     struct buf *b = &reply->body;
-    bool root = false;
+    uint32_t i = 0, n = a != NULL ? a->n_roles : 0;
     begin_json(reply);
     buf_lit(b, "{\"roles\":[");
-    for (uint32_t i = 0; a != NULL && i < a->n_roles; i++) {
-        if (!root && span_cmp(ACCOUNT_ROOT, a->roles[i]->name) < 0) {
-            root = account_render_role_named(b, a, ACCOUNT_ROOT);
-            buf_char(b, ',');
-        }
+    for (; i < n && span_cmp(a->roles[i]->name, ACCOUNT_ROOT) <= 0; i++)
         (void)account_render_role_named(b, a, a->roles[i]->name);
-        if (!root || i + 1 < a->n_roles)
-            buf_char(b, ',');
-    }
-    if (!root)
-        (void)account_render_role_named(b, a, ACCOUNT_ROOT);
+    (void)account_render_role_named(b, a, ACCOUNT_ROOT); /* it is not stored */
+    for (; i < n; i++)
+        (void)account_render_role_named(b, a, a->roles[i]->name);
     buf_lit(b, "]}\n");
 }
 
@@ -290,7 +279,6 @@ static void auth_enable_handle(const struct api_call *call, struct api_result *o
 
 /* ---- what became of a change ---- */
 
-/* WHAT stands where the text has a %. */
 static void refused(const struct api_write *write, struct api_reply *reply)
 {
     const struct proposal *p = &write->proposal;
@@ -391,10 +379,7 @@ static void done(const struct api_write *write, struct api_reply *reply)
         buf_char(&reply->body, '\n');
     if (write->variant == ACCOUNT_ENABLE)
         warn_of_guest(p, reply);
-    struct buf text = {0};
-    buf_span(&text, name);
-    log_info("auth.changed", LOG_S("by", verbs[write->variant]), LOG_S("name", buf_cstr(&text)));
-    buf_fini(&text);
+    log_info("auth.changed", LOG_S("by", verbs[write->variant]), LOG_SPAN("name", name));
 }
 
 /* The variant of WRITE is the verb, and its text the name of the user or role. */

@@ -10,24 +10,13 @@
 
 #include <arpa/inet.h>
 
-enum claim {
-    CLAIM_SETTLED, /* the caller is known, be it as nobody */
-    CLAIM_OPEN,    /* a password has to be proven */
-};
-
 struct claiming {
     const struct api_call *call;
     const struct accounts *accounts;
     struct buf text; /* of the header; holds the password */
-    struct span user, password;
+    struct span user, password, hash;
     struct caller caller;
 };
-
-static struct span hash_of(const struct claiming *c)
-{
-    const struct user *u = accounts_user(c->accounts, c->user);
-    return u != NULL ? u->hash : SPAN("");
-}
 
 /* What the guard has said of just this pair. */
 static bool is_answered(const struct claiming *c)
@@ -50,41 +39,38 @@ static const char *address_text(struct span address, char out[INET6_ADDRSTRLEN])
 }
 
 /* The name only of a user that there is: of another it may be a password in the wrong place. */
-static void tell_wrong(const struct claiming *c, bool known)
+static void tell_wrong(const struct claiming *c)
 {
     char text[INET6_ADDRSTRLEN];
-    log_warn("auth.wrong_password", LOG_SPAN("user", known ? c->user : SPAN("")),
+    log_warn("auth.wrong_password", LOG_SPAN("user", c->hash.len > 0 ? c->user : SPAN("")),
              LOG_S("client", address_text(c->call->rq->address, text)));
 }
 
-static enum claim settle(struct claiming *c, bool is_user)
+/* Sets the caller, who stays nobody if the password is wrong. Returns false if the guard has to
+ * prove it first. A header that claims something never falls back to guest. */
+static bool look_at_password(struct claiming *c)
 {
-    const struct user *u = is_user ? accounts_user(c->accounts, c->user) : NULL;
-    if (u != NULL)
-        c->caller = (struct caller){.kind = CALLER_USER, .user = u->name};
-    return CLAIM_SETTLED;
-}
-
-/* A header that claims something never falls back to guest, whatever is wrong with it. */
-static enum claim look_at_password(struct claiming *c)
-{
-    if (!basic_parse(c->call->rq->authorization, &c->text, &c->user, &c->password) ||
-        c->call->api->guard == NULL)
-        return settle(c, false);
-    struct span hash = hash_of(c);
-    if (hash.len > 0 && guard_knows(c->call->api->guard, c->user, c->password, hash))
-        return settle(c, true);
-    if (!is_answered(c))
-        return CLAIM_OPEN;
-    /* what was proven was the hash of then */
-    const struct secret *s = c->call->rq->secret;
-    bool right = s->ok && span_eq(span_of(s->hash), hash);
+    struct guard *guard = c->call->api->guard;
+    if (!basic_parse(c->call->rq->authorization, &c->text, &c->user, &c->password) || guard == NULL)
+        return true;
+    const struct user *u = accounts_user(c->accounts, c->user);
+    c->hash = u != NULL ? u->hash : SPAN("");
+    bool right = c->hash.len > 0 && guard_knows(guard, c->user, c->password, c->hash);
+    if (!right) {
+        if (!is_answered(c))
+            return false;
+        /* what was proven was the hash of then */
+        const struct secret *s = c->call->rq->secret;
+        right = s->ok && span_eq(span_of(s->hash), c->hash);
+    }
     if (!right)
-        tell_wrong(c, hash.len > 0);
-    return settle(c, right);
+        tell_wrong(c);
+    else if (u != NULL)
+        c->caller = (struct caller){.kind = CALLER_USER, .user = u->name};
+    return true;
 }
 
-static enum claim look(struct claiming *c)
+static bool look(struct claiming *c)
 {
     const struct api_request *rq = c->call->rq;
     if (rq->authorization.len > 0)
@@ -92,7 +78,7 @@ static enum claim look(struct claiming *c)
     c->caller.kind = CALLER_GUEST;
     if (rq->cert_user.ptr != NULL && accounts_user(c->accounts, rq->cert_user) != NULL)
         c->caller = (struct caller){.kind = CALLER_USER, .user = rq->cert_user};
-    return CLAIM_SETTLED;
+    return true;
 }
 
 /* As v2 words it: errors of /v2/keys have a form of their own. */
@@ -120,11 +106,10 @@ static void slow_down(const struct grant_ask *ask, enum guard_answer answer,
 /* Takes the password to the guard. */
 static void prove(const struct claiming *c, const struct grant_ask *ask, struct api_result *out)
 {
-    struct span hash = hash_of(c);
     struct secret *s = secret_new(SECRET_CHECK, c->password);
-    CP_ASSERT(hash.len <= LIMIT_HASH_BYTES);
-    memcpy(s->hash, hash.ptr, hash.len);
-    s->known = hash.len > 0;
+    CP_ASSERT(c->hash.len <= LIMIT_HASH_BYTES);
+    memcpy(s->hash, c->hash.ptr, c->hash.len);
+    s->known = c->hash.len > 0;
     buf_span(&s->user, c->user);
     buf_span(&s->address, c->call->rq->address);
     enum guard_answer answer = guard_admit(c->call->api->guard, s);
@@ -184,7 +169,7 @@ static bool identify(const struct api_call *call, const struct grant_ask *ask,
     if (!accounts_enabled(accounts) || call->view->caller.kind != CALLER_NOBODY)
         return true;
     struct claiming c = {.call = call, .accounts = accounts};
-    if (look(&c) == CLAIM_OPEN)
+    if (!look(&c))
         prove(&c, ask, out);
     else if (c.caller.kind == CALLER_NOBODY)
         refuse(ask, SPAN(API_NOT_ADMITTED), &out->reply);

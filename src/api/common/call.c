@@ -62,6 +62,13 @@ bool api_is_clean_path(struct span path)
     return clean;
 }
 
+bool api_refuse_large_body(const struct api_call *call, struct api_result *out)
+{
+    if (call->rq->body_too_large)
+        api_error(&out->reply, V2_INVALID_FORM, SPAN("http: POST too large"), 0);
+    return call->rq->body_too_large;
+}
+
 bool api_refuse_long_key(const struct api_call *call, struct api_result *out)
 {
     if (within_limits(call->path))

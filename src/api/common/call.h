@@ -1,5 +1,5 @@
 /* What a feature of the API is built from. A feature is a folder that exports a table of routes;
- * api/route.c lists these tables. A handler admits the caller (admit.h), and then replies
+ * api/routes.h lists these tables. A handler admits the caller (admit.h), and then replies
  * (reply.h), proposes a write (write.h), or waits for the engine and is called again. */
 #pragma once
 
@@ -66,6 +66,7 @@ struct span api_key_of(struct span path);
 bool api_is_clean_path(struct span path);
 
 /* These return true if they have refused the request. */
+bool api_refuse_large_body(const struct api_call *call, struct api_result *out);
 bool api_refuse_long_key(const struct api_call *call, struct api_result *out);
 /* The view has no tree, because the member is replacing it by a snapshot. */
 bool api_refuse_loading(const struct api_call *call, struct api_result *out);

@@ -23,11 +23,6 @@ static bool is_token_char(char c)
     return c > 0x20 && c < 0x7f && !is_special(c);
 }
 
-static char lower(char c)
-{
-    return c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
-}
-
 static struct span skip_space(struct span s)
 {
     while (s.len > 0 && is_space(s.ptr[0]))
@@ -59,17 +54,6 @@ static bool take_char(struct span *s, char c)
     if (s->len == 0 || s->ptr[0] != c)
         return false;
     *s = span_from(*s, 1);
-    return true;
-}
-
-static bool equal_nocase(struct span s, const char *lower_case)
-{
-    if (s.len != strlen(lower_case))
-        return false;
-    for (size_t i = 0; i < s.len; i++) {
-        if (lower(s.ptr[i]) != lower_case[i])
-            return false;
-    }
     return true;
 }
 
@@ -128,13 +112,9 @@ static bool take_param(struct span *s, struct span *name)
 static int by_name(const void *a, const void *b)
 {
     const struct span *x = a, *y = b;
-    size_t n = x->len < y->len ? x->len : y->len;
-    for (size_t i = 0; i < n; i++) {
-        int c = lower(x->ptr[i]) - lower(y->ptr[i]);
-        if (c != 0)
-            return c;
-    }
-    return (x->len > y->len) - (x->len < y->len);
+    if (x->len != y->len)
+        return x->len < y->len ? -1 : 1;
+    return strncasecmp(x->ptr, y->ptr, x->len);
 }
 
 static bool has_twins(struct buf *names)
@@ -175,12 +155,10 @@ const char *mime_parse(struct span value, bool *is_form)
     *is_form = span_eq(value, SPAN(FORM_TYPE)); /* as nearly all clients write it */
     if (*is_form || value.len == 0)
         return NULL;
-    const char *semicolon = memchr(value.ptr, ';', value.len);
-    size_t n = semicolon != NULL ? (size_t)(semicolon - value.ptr) : value.len;
-    struct span type = trim_space((struct span){value.ptr, n});
+    struct span rest = value, before = span_cut(&rest, ';'), type = trim_space(before);
     const char *wrong = check_type(type);
     if (wrong != NULL)
         return wrong;
-    *is_form = equal_nocase(type, FORM_TYPE);
-    return check_params(span_from(value, n));
+    *is_form = span_eq_nocase(type, FORM_TYPE);
+    return check_params(span_from(value, before.len));
 }

@@ -6,6 +6,10 @@
 #include "base/proto/url.h"
 #include "data/codec/render.h"
 
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
 #define LACKED_KEY_BYTES 128 /* a head has little room */
 
 void api_reply_fini(struct api_reply *r)
@@ -43,6 +47,17 @@ void api_message(struct api_reply *out, int status, struct span text)
     buf_char(&out->body, '}');
 }
 
+void api_message_about(struct api_reply *out, int status, const char *before, struct span subject,
+                       const char *after)
+{
+    struct buf text = {0};
+    buf_span(&text, span_of(before));
+    buf_span(&text, subject);
+    buf_span(&text, span_of(after));
+    api_message(out, status, buf_as_span(&text));
+    buf_fini(&text);
+}
+
 void api_error(struct api_reply *out, enum v2_code code, struct span cause, uint64_t index)
 {
     out->status = v2_status(code);
@@ -51,6 +66,16 @@ void api_error(struct api_reply *out, enum v2_code code, struct span cause, uint
     out->has_etcd_index = true;
     out->etcd_index = index;
     render_error(&out->body, code, cause, index);
+}
+
+void api_errorf(struct api_reply *out, enum v2_code code, uint64_t index, const char *fmt, ...)
+{
+    char cause[256];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(cause, sizeof cause, fmt, args);
+    va_end(args);
+    api_error(out, code, span_of(cause), index);
 }
 
 void api_tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask)
@@ -108,17 +133,24 @@ bool api_watch_head(const struct watch_head *w, const struct watch_spec *spec,
             buf_printf(&out->headers, "X-Copse-Pulse: %d\r\n", WATCH_PULSE_S);
         return true;
     }
-    if (w->code != V2_EVENT_INDEX_CLEARED) {
+    if (w->code == V2_EVENT_INDEX_CLEARED)
+        api_errorf(out, w->code, w->etcd_index,
+                   "the requested history has been cleared [%" PRIu64 "/%" PRIu64 "]", w->oldest,
+                   spec->after + 1);
+    else
         api_error(out, w->code, span_of(w->cause), 0);
-        return false;
-    }
-    struct buf cause = {0};
-    buf_lit(&cause, "the requested history has been cleared [");
-    buf_u64(&cause, w->oldest);
-    buf_char(&cause, '/');
-    buf_u64(&cause, spec->after + 1);
-    buf_char(&cause, ']');
-    api_error(out, w->code, buf_as_span(&cause), w->etcd_index);
-    buf_fini(&cause);
     return false;
+}
+
+void api_json_comma(struct buf *b)
+{
+    if (b->len > 0 && b->ptr[b->len - 1] != '[' && b->ptr[b->len - 1] != '{')
+        buf_char(b, ',');
+}
+
+void api_json_text(struct buf *b, const char *name, struct span text)
+{
+    api_json_comma(b);
+    buf_printf(b, "\"%s\":", name);
+    jsonw_str(b, text);
 }

@@ -9,6 +9,12 @@ void api_fixed(struct api_reply *out, int status, enum api_type type, struct spa
 void api_not_allowed(struct api_reply *out, const char *allow);
 /* An error outside of /v2/keys: {"message":"TEXT"}. */
 void api_message(struct api_reply *out, int status, struct span text);
+/* The same with `subject` in the middle of the text. It may hold any bytes. */
+void api_message_about(struct api_reply *out, int status, const char *before, struct span subject,
+                       const char *after);
+/* api_error with a short, formatted cause. */
+void api_errorf(struct api_reply *out, enum v2_code code, uint64_t index, const char *fmt, ...)
+    CP_PRINTF(4, 5);
 /* Adds to a refusal which right a user lacks, as in `X-Copse-Lacks: read /web/a`. The body, which
  * is etcd's, does not tell that from a wrong password. */
 void api_tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask);
@@ -17,3 +23,8 @@ void api_try_later(struct api_reply *out, const char *cause);
 /* The head of a JSON reply with status 200. */
 void api_success(struct api_reply *out, uint64_t etcd_index, uint64_t raft_index,
                  uint64_t raft_term);
+
+/* Call it before each item of a JSON array or object: adds a comma unless the item is the first. */
+void api_json_comma(struct buf *b);
+/* Adds "NAME":"TEXT" to the object that is open. */
+void api_json_text(struct buf *b, const char *name, struct span text);

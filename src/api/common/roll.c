@@ -1,5 +1,6 @@
 #include "api/common/roll.h"
 
+#include "api/common/reply.h"
 #include "base/json/jsonw.h"
 
 #include <inttypes.h>
@@ -47,12 +48,17 @@ const struct roll_row *roll_find(const struct roll *t, uint64_t id)
     return NULL;
 }
 
+void roll_join_urls(struct buf *b, const struct span *urls, unsigned n, const char *separator)
+{
+    for (unsigned i = 0; i < n; i++)
+        buf_printf(b, "%s%.*s", i > 0 ? separator : "", (int)urls[i].len, urls[i].ptr);
+}
+
 void roll_render_urls(struct buf *b, const struct span *urls, unsigned n)
 {
     buf_char(b, '[');
     for (unsigned i = 0; i < n; i++) {
-        if (i > 0)
-            buf_char(b, ',');
+        api_json_comma(b);
         jsonw_str(b, urls[i]);
     }
     buf_char(b, ']');

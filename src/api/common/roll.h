@@ -22,6 +22,8 @@ const struct roll_row *roll_find(const struct roll *t, uint64_t id);
 /* What INFO, an encoded COMMAND_MEMBER or NULL, says of member ID; borrows from it. */
 void roll_row_read(struct roll_row *row, uint64_t id, struct blob *info);
 void roll_sort_urls(struct span *urls, unsigned n);
+/* As plain text. */
+void roll_join_urls(struct buf *b, const struct span *urls, unsigned n, const char *separator);
 /* As /v2/members writes them. */
 void roll_render_urls(struct buf *b, const struct span *urls, unsigned n);
 void roll_render(struct buf *b, const struct roll_row *m);

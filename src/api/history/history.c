@@ -1,9 +1,11 @@
-#include "api/history/history.h"
-
+/* /v2/history/KEY. GET lists changes, PUT and DELETE change the rule, and POST rolls back.
+ * history_parse.h reads the request, this file admits and answers it, and history_rollback.h turns
+ * a rollback into a transaction. Earlier states are read with /v2/keys?at=. */
 #include "api/common/admit.h"
 #include "api/common/reply.h"
 #include "api/common/write.h"
 #include "api/history/history_rollback.h"
+#include "api/routes.h"
 #include "base/num.h"
 #include "cluster/engine/status.h"
 #include "data/codec/render_past.h"
@@ -26,8 +28,7 @@ static void list(const struct api_call *call, const struct history_request *h,
     unsigned first, n = past_rules_near(past, h->key, &first);
     buf_lit(b, "{\"rules\":[");
     for (unsigned i = 0; i < n; i++) {
-        if (i > 0)
-            buf_char(b, ',');
+        api_json_comma(b);
         render_past_rule(b, past->rules[first + i], api_may(call, &root_only));
     }
 

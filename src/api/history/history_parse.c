@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-#define NAME(name)       (UINT64_C(1) << FORM_##name)
+#define NAME(name)       FORM_BIT(FORM_##name)
 #define SHOWN_NAME_BYTES 64
 
 static const uint64_t names_of[] = {

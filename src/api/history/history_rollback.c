@@ -4,7 +4,6 @@
 #include "api/common/etag.h"
 #include "api/common/reply.h"
 #include "api/common/write.h"
-#include "base/json/jsonw.h"
 #include "base/num.h"
 #include "base/proto/fence_line.h"
 #include "data/codec/render_past.h"
@@ -18,14 +17,12 @@
 static void add_node(struct buf *b, const char *name, struct span key, bool dir,
                      const struct span *value)
 {
-    buf_printf(b, ",\"%s\":{\"key\":", name);
-    jsonw_str(b, key);
-    if (dir) {
+    buf_printf(b, ",\"%s\":{", name);
+    api_json_text(b, "key", key);
+    if (dir)
         buf_lit(b, ",\"dir\":true");
-    } else if (value != NULL) {
-        buf_lit(b, ",\"value\":");
-        jsonw_str(b, *value);
-    }
+    else if (value != NULL)
+        api_json_text(b, "value", *value);
     buf_char(b, '}');
 }
 
@@ -70,8 +67,7 @@ static void add_plan(struct buf *b, const struct version *v, const struct histor
     buf_lit(b, ",\"changes\":[");
     unsigned shown = 0;
     for (; shown < ops->n && b->len < HISTORY_PAGE_BYTES; shown++) {
-        if (shown > 0)
-            buf_char(b, ',');
+        api_json_comma(b);
         add_change(b, v, &ops->op[shown], !h->keys);
     }
     buf_printf(b, "],\"more\":%s", shown < counted ? "true" : "false");
@@ -174,8 +170,7 @@ static void add_conflicts(struct buf *b, const struct api_call *call,
     b->len -= strlen("}\n");
     buf_lit(b, ",\"conflicts\":[");
     for (size_t i = 0; i < num_min(r->n_conflicts, CP_COUNT(r->conflicts)); i++) {
-        if (i > 0)
-            buf_char(b, ',');
+        api_json_comma(b);
         render_past_change(b, &r->conflicts[i], &scope);
     }
     buf_lit(b, "]}\n");

@@ -2,8 +2,7 @@
 #include "api/keys/keys.h"
 #include "api/common/admit.h"
 #include "api/common/reply.h"
-#include "api/keys/keys_read.h"
-#include "api/keys/keys_write.h"
+#include "api/routes.h"
 #include "base/num.h"
 
 /* Methods of /v2/keys as v2 has them. PATCH is not among them: without incr it is refused. */

@@ -1,11 +1,12 @@
-/* Keys, transactions, leases and trials. */
+/* Keys, transactions, leases and trials: what the files of this folder call of each other. */
 #pragma once
 
-#include "api/common/call.h"
-#include "data/store/txn.h"
+#include "api/common/write.h"
+#include "api/keys/keys_parse.h"
 
-extern const struct api_route keys_routes[];
-extern const struct api_route trials_routes[];
+void keys_read(const struct api_call *call, const struct keys_request *k, struct api_result *out);
+void keys_write(const struct api_call *call, const struct keys_request *k, struct api_result *out);
+api_write_replier keys_write_reply;
 
 /* Admits the caller to all that the transaction reads and writes, as api_admit does. */
 bool txn_admit(const struct api_call *call, const struct txn *t, struct api_result *out);

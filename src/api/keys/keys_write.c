@@ -1,4 +1,5 @@
-#include "api/keys/keys_write.h"
+/* A write to one key: from the request to a proposal, and from its event to the reply. */
+#include "api/keys/keys.h"
 
 #include "base/log.h"
 #include "base/mem.h"

@@ -3,7 +3,6 @@
 #include "api/common/form.h"
 #include "api/common/reply.h"
 #include "api/keys/keys.h"
-#include "api/keys/keys_write.h"
 
 #include "base/json/jsonw.h"
 #include "base/mem.h"
@@ -12,6 +11,8 @@
 #include "data/codec/command.h"
 #include "data/store/lease_list.h"
 #include "data/store/read.h"
+
+#include <inttypes.h>
 
 /* ---- the list ---- */
 
@@ -70,20 +71,14 @@ static void add_lease(struct buf *b, const struct lease_view *l, const struct ap
 {
     struct span rest = l->bound;
     struct lease_bound bound;
-    bool any = false;
     buf_lit(b, "{\"key\":");
     jsonw_str(b, l->key);
-    buf_lit(b, ",\"createdIndex\":");
-    buf_u64(b, l->created);
-    buf_lit(b, ",\"ttl\":");
-    buf_u64(b, l->ttl_s);
+    buf_printf(b, ",\"createdIndex\":%" PRIu64 ",\"ttl\":%" PRIu32, l->created, l->ttl_s);
     buf_lit(b, ",\"keys\":[");
     while (lease_next_bound(&rest, &bound)) {
         if (!is_shown(call, bound.key, bound.created))
             continue;
-        if (any)
-            buf_char(b, ',');
-        any = true;
+        api_json_comma(b);
         jsonw_str(b, bound.key);
     }
     buf_lit(b, "]}");
@@ -94,7 +89,6 @@ static void show_list(const struct api_call *call, struct api_result *out)
     struct taken_leases *l = CP_CONTAINER_OF(call->rq->taken, struct taken_leases, taken);
     const struct version *v = view_version(call->view);
     struct buf *b = &out->reply.body;
-    bool any = false;
     if (!l->has_room) {
         api_no_room(&out->reply, false);
         return;
@@ -105,9 +99,7 @@ static void show_list(const struct api_call *call, struct api_result *out)
         struct lease_view lease = lease_list_get(&l->list, i);
         if (!is_shown(call, lease.key, lease.created))
             continue;
-        if (any)
-            buf_char(b, ',');
-        any = true;
+        api_json_comma(b);
         add_lease(b, &lease, call);
     }
     buf_lit(b, "]}\n");
@@ -131,10 +123,7 @@ static void list(const struct api_call *call, struct api_result *out)
 
 static bool refuse(struct api_reply *reply, enum form_name name, const char *what)
 {
-    struct buf cause = {0};
-    buf_printf(&cause, "\"%s\" must be %s", form_text[name].ptr, what);
-    api_error(reply, V2_INVALID_FIELD, buf_as_span(&cause), 0);
-    buf_fini(&cause);
+    api_errorf(reply, V2_INVALID_FIELD, 0, "\"%s\" must be %s", form_text[name].ptr, what);
     return false;
 }
 

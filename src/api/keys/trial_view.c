@@ -16,19 +16,6 @@ static void succeed(const struct api_call *call, struct api_reply *reply)
                 call->view->raft_term);
 }
 
-static void add_text(struct buf *b, const char *name, struct span text)
-{
-    buf_printf(b, ",\"%s\":", name);
-    jsonw_str(b, text);
-}
-
-/* For an item of the array that is open. */
-static void add_comma(struct buf *b)
-{
-    if (b->ptr[b->len - 1] != '[')
-        buf_char(b, ',');
-}
-
 /* Whether the caller may read the key, or list it as a directory. */
 static bool may_see(const struct api_call *call, struct span key)
 {
@@ -75,14 +62,14 @@ static void add_trial(struct buf *b, const struct api_call *call, const struct t
     struct span machines = trial_record_part(r, TRIAL_MACHINES);
     struct txn t;
 
-    add_comma(b);
+    api_json_comma(b);
     buf_lit(b, "{\"id\":");
     buf_u64(b, r->id);
-    add_text(b, "key", trial_record_part(r, TRIAL_KEY));
+    api_json_text(b, "key", trial_record_part(r, TRIAL_KEY));
     if (shows_user(call, r))
-        add_text(b, "user", trial_record_part(r, TRIAL_USER));
+        api_json_text(b, "user", trial_record_part(r, TRIAL_USER));
     if (r->part[TRIAL_MESSAGE]->len > 0 && may_see_message(call, r))
-        add_text(b, "message", trial_record_part(r, TRIAL_MESSAGE));
+        api_json_text(b, "message", trial_record_part(r, TRIAL_MESSAGE));
     buf_lit(b, ",\"started\":");
     jsonw_time(b, r->started_ns);
     trial_unpack(trial_record_part(r, TRIAL_OPERATIONS), &t);
@@ -91,7 +78,7 @@ static void add_trial(struct buf *b, const struct api_call *call, const struct t
     for (struct span report; trial_next_machine(&machines, &report);) {
         if (!api_may(call, &(struct grant_ask){.need = GRANT_READ, .key = report}))
             continue;
-        add_comma(b);
+        api_json_comma(b);
         jsonw_str(b, report);
     }
     buf_lit(b, "]}");
@@ -218,9 +205,9 @@ static bool add_operation(const struct api_call *call, const struct store_op *op
         buf_clear(b);
         return api_admit(call, &read, out);
     }
-    add_comma(b);
+    api_json_comma(b);
     buf_printf(b, "{\"action\":\"%s\"", op->verb == OP_DELETE ? "delete" : "set");
-    add_text(b, "key", key);
+    api_json_text(b, "key", key);
     if (has_value)
         add_value(b, op->value);
     else

@@ -6,10 +6,10 @@
  * versions must do that in the same way. */
 #include "api/common/admit.h"
 #include "api/common/reply.h"
-#include "api/common/write.h"
 #include "api/keys/keys.h"
 #include "api/keys/trial_view.h"
 #include "api/keys/txn_body.h"
+#include "api/routes.h"
 #include "base/json/gojson.h"
 #include "base/json/gojson_walk.h"
 #include "base/mem.h"
@@ -83,18 +83,10 @@ static bool read_txn(const struct api_call *call, struct span text, struct txn_b
 static bool read_number(struct span query, const char *name, uint64_t *number,
                         struct api_result *out)
 {
-    struct buf text = {0};
-
-    buf_printf(&text, "%s=", name);
-
-    bool good = query.len == 0 || (span_starts(query, buf_as_span(&text)) &&
-                                   num_u64(span_from(query, text.len), number));
-
-    buf_lit(&text, "NUMBER is the only parameter");
-    if (!good)
-        refuse(out, buf_cstr(&text));
-    buf_fini(&text);
-    return good;
+    if (query.len == 0 || (span_eq(span_cut(&query, '='), span_of(name)) && num_u64(query, number)))
+        return true;
+    api_errorf(&out->reply, V2_INVALID_FIELD, 0, "%s=NUMBER is the only parameter", name);
+    return false;
 }
 
 /* ---- the start ---- */
@@ -108,8 +100,9 @@ static const struct store_op *first_write(const struct txn_list *l)
     return NULL;
 }
 
-/* A trial keeps all others off its key. For a caller who may not write all of that key, it occupies
- * only the first key that it writes. */
+/* Finds the key that the trial reserves, so that no other trial can use it. Usually this is the key
+ * of the first "treeIndex" condition, such as /web. But a caller who may write only /web/a must not
+ * block all of /web, so such a trial reserves only the key of its first write. */
 static bool find_key(const struct api_call *call, const struct txn *t, struct span *key,
                      struct api_result *out)
 {
@@ -138,16 +131,14 @@ static bool find_key(const struct api_call *call, const struct txn *t, struct sp
 static bool has_room(const struct api_call *call, const struct trial_table *t, size_t count,
                      struct span user, struct api_result *out)
 {
-    struct buf cause = {0};
     unsigned own = 0;
 
     for (size_t i = 0; i < count; i++)
         own += span_eq(trial_record_part(&t->records[i], TRIAL_USER), user);
     if (own < LIMIT_USER_TRIALS || api_may(call, &(struct grant_ask){.need = GRANT_ROOT}))
         return true;
-    buf_printf(&cause, "this user has %d trials already; wait until one ends", LIMIT_USER_TRIALS);
-    api_error(&out->reply, V2_TOO_MANY_KEYS, buf_as_span(&cause), 0);
-    buf_fini(&cause);
+    api_errorf(&out->reply, V2_TOO_MANY_KEYS, 0,
+               "this user has %d trials already; wait until one ends", LIMIT_USER_TRIALS);
     return false;
 }
 
@@ -202,7 +193,7 @@ static void start(const struct api_call *call, const struct trial_list *trials,
 
 #define CHOICE_HINT "the body must be as in {\"machines\":[\"/status/a\"]}, and may have an \"if\""
 
-/* Finds the text of the two members. That of a missing "if" stays as it is. */
+/* Finds the JSON text of "machines" and of "if". Without an "if", `conditions` is not changed. */
 static bool split_choice(struct span body, struct span *machines, struct span *conditions)
 {
     struct gojson_walk walk = {body};
@@ -248,8 +239,8 @@ static bool read_machines(const struct api_call *call, struct span array, struct
     for (unsigned n = 0; good && gojson_next_item(&walk); n++) {
         buf_clear(&report);
         if (n == LIMIT_TRIAL_MACHINES) {
-            buf_printf(&report, "more than %d machines", LIMIT_TRIAL_MACHINES);
-            api_error(&out->reply, V2_TOO_MANY_KEYS, buf_as_span(&report), 0);
+            api_errorf(&out->reply, V2_TOO_MANY_KEYS, 0, "more than %d machines",
+                       LIMIT_TRIAL_MACHINES);
             good = false;
             break;
         }
@@ -376,18 +367,11 @@ static const struct trial_list *fetch(const struct api_call *call, struct api_re
     return NULL;
 }
 
-static bool refuse_large_body(const struct api_call *call, struct api_result *out)
-{
-    if (call->rq->body_too_large)
-        api_error(&out->reply, V2_INVALID_FORM, SPAN("http: POST too large"), 0);
-    return call->rq->body_too_large;
-}
-
 static void handle_all(const struct api_call *call, struct api_result *out)
 {
     bool starts = call->rq->method == V2_M_POST;
 
-    if (starts && refuse_large_body(call, out))
+    if (starts && api_refuse_large_body(call, out))
         return;
 
     const struct trial_list *trials = fetch(call, out);
@@ -415,7 +399,7 @@ static void handle_one(const struct api_call *call, struct api_result *out)
         return;
     }
 
-    const struct trial_list *trials = refuse_large_body(call, out) ? NULL : fetch(call, out);
+    const struct trial_list *trials = api_refuse_large_body(call, out) ? NULL : fetch(call, out);
 
     if (trials != NULL)
         change(call, trials, id, out);

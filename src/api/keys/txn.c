@@ -1,6 +1,6 @@
 /* txn: POST /v2/txn. Several operations at once, if conditions hold. */
 #include "api/common/admit.h"
-#include "api/common/write.h"
+#include "api/common/reply.h"
 #include "api/keys/keys.h"
 #include "api/keys/txn_body.h"
 
@@ -71,8 +71,7 @@ static void reply(struct api_write *write, struct api_reply *out)
                                               : SPAN("{\"succeeded\":false,\"results\":["));
     for (unsigned i = 0; i < out->n_results; i++) {
         struct span json = event_json(out->results[i]);
-        if (i > 0)
-            buf_char(b, ',');
+        api_json_comma(b);
         buf_span(b, span_make(json.ptr, json.len - 1)); /* without its newline */
     }
     buf_char(b, ']');
@@ -94,10 +93,8 @@ static void propose(const struct api_call *call, const struct txn *t, struct api
 
 void txn_handle(const struct api_call *call, struct api_result *out)
 {
-    if (call->rq->body_too_large) {
-        api_error(&out->reply, V2_INVALID_FORM, SPAN("http: POST too large"), 0);
+    if (api_refuse_large_body(call, out))
         return;
-    }
     struct txn_body body;
     if (txn_body_read(call->rq->body, &body) != V2_OK)
         api_error(&out->reply, body.code, buf_as_span(&body.cause), 0);

@@ -5,6 +5,7 @@
 #include "base/json/gojson.h"
 #include "base/json/gojson_walk.h"
 #include "base/json/jsonw.h"
+#include "base/saved_text.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -242,7 +243,6 @@ static bool read_operation(struct reading *r, struct txn_op *out)
 
 static bool begin_list(struct reading *r, const char *name)
 {
-    r->list = NULL;
     if (!expect(r, GOJSON_ARRAY, name))
         return false;
     gojson_enter(&r->walk);
@@ -326,9 +326,8 @@ static bool read_lists(struct reading *r)
 
 enum v2_code txn_body_read(struct span body, struct txn_body *out)
 {
-    const struct span byte_order_mark = SPAN("\xef\xbb\xbf");
-    if (span_starts(body, byte_order_mark))
-        body = span_from(body, byte_order_mark.len);
+    if (span_starts(body, BYTE_ORDER_MARK))
+        body = span_from(body, BYTE_ORDER_MARK.len);
     struct reading r = {.out = out, .walk = {body}};
     *out = (struct txn_body){.code = V2_OK};
     if (!jsonw_is_utf8(body)) {

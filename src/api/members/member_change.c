@@ -10,160 +10,103 @@
 #include "base/json/gojson.h"
 #include "base/json/gojson_walk.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/proto/peer_url.h"
 #include "cluster/membership/etcd_ids.h"
 #include "cluster/membership/member_table.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 
 /* ---- what it asks for ---- */
 
-struct change {
-    uint64_t id;      /* PUT, DELETE */
-    struct buf bytes; /* of the URLs */
-    size_t n_urls;
-    struct buf ends; /* size_t each: where in bytes an URL ends */
-};
-
-static struct span change_url(const struct change *c, size_t i)
-{
-    const size_t *ends = (const size_t *)(const void *)c->ends.ptr;
-    size_t from = i > 0 ? ends[i - 1] : 0;
-    struct span url = span_from(buf_as_span(&c->bytes), from);
-    url.len = ends[i] - from;
-    return peer_url_trim(url);
-}
-
-static void change_add_url(struct change *c)
-{
-    buf_add(&c->ends, &c->bytes.len, sizeof(c->bytes.len));
-    c->n_urls++;
-}
-
-static void change_fini(struct change *c)
-{
-    buf_fini(&c->bytes);
-    buf_fini(&c->ends);
-}
-
-static void no_such_member(struct api_reply *reply, struct span id)
-{
-    struct buf text = {0};
-    buf_lit(&text, "No such member: ");
-    buf_span(&text, id);
-    api_message(reply, 404, buf_as_span(&text));
-    buf_fini(&text);
-}
-
-static bool read_id(struct span name, struct change *c, struct api_reply *reply)
+static bool read_id(struct span name, uint64_t *id, struct api_reply *reply)
 {
     if (name.len == 0) /* quirk: 405 without Allow (version-like) */
-        api_fixed(reply, 405, API_TYPE_TEXT_NOSNIFF, SPAN("Method Not Allowed\n"));
-    else if (hex_u64(name, &c->id))
+        api_not_allowed(reply, NULL);
+    else if (hex_u64(name, id))
         return true;
     else
-        no_such_member(reply, name);
+        api_message_about(reply, 404, "No such member: ", name, "");
     return false;
 }
 
 static bool check_type(struct span type, struct api_reply *reply)
 {
     struct buf given = {0};
-    const char *semicolon = type.len > 0 ? memchr(type.ptr, ';', type.len) : NULL;
-    if (semicolon == NULL) {
-        buf_span(&given, type);
-    } else {
-        struct span media = peer_url_trim(span_make(type.ptr, (size_t)(semicolon - type.ptr)));
-        for (size_t i = 0; i < media.len; i++) /* quirk: lower case only counts with a parameter */
-            buf_char(&given, media.ptr[i] >= 'A' && media.ptr[i] <= 'Z' ? media.ptr[i] | 0x20
-                                                                        : media.ptr[i]);
-    }
+    struct span rest = type, media = span_cut(&rest, ';');
+    bool has_parameter = media.len < type.len;
+    buf_span(&given, has_parameter ? peer_url_trim(media) : type);
+    /* quirk: upper case is only accepted with a parameter */
+    for (size_t i = 0; has_parameter && i < given.len; i++)
+        given.ptr[i] = (char)tolower((unsigned char)given.ptr[i]);
     bool good = span_eq(buf_as_span(&given), SPAN("application/json"));
-    if (!good) {
-        struct buf text = {0};
-        buf_lit(&text, "Bad Content-Type ");
-        buf_span(&text, buf_as_span(&given));
-        buf_lit(&text, ", accept application/json");
-        api_message(reply, 415, buf_as_span(&text));
-        buf_fini(&text);
-    }
+    if (!good)
+        api_message_about(reply, 415, "Bad Content-Type ", buf_as_span(&given),
+                          ", accept application/json");
     buf_fini(&given);
     return good;
 }
 
-static void note_kind(struct buf *why, struct gojson_walk *w, const char *place)
+/* Whether the value ahead is of KIND. If it is not, and not null either, WHY gets Go's words. */
+static bool expect(struct gojson_walk *w, enum gojson_kind kind, const char *place, struct buf *why)
 {
-    if (why->len == 0) /* the first is what Go tells */
-        buf_printf(why, "json: cannot unmarshal %s into Go %s", gojson_kind_name(gojson_kind(w)),
-                   place);
+    enum gojson_kind found = gojson_kind(w);
+    if (found != kind && found != GOJSON_NULL && why->len == 0) /* Go tells the first */
+        buf_printf(why, "json: cannot unmarshal %s into Go %s", gojson_kind_name(found), place);
+    return found == kind;
 }
 
-static void read_urls(struct gojson_walk *w, struct change *c, struct buf *why)
+/* Returns the items of the list of URLs that W holds. */
+static struct gojson_walk check_list(struct gojson_walk w, struct buf *why)
 {
-    c->n_urls = c->bytes.len = c->ends.len = 0; /* a second list takes the place of the first */
-    enum gojson_kind kind = gojson_kind(w);
-    if (kind != GOJSON_ARRAY) {
-        if (kind != GOJSON_NULL)
-            note_kind(why, w, "struct field .peerURLs of type []string");
-        gojson_skip(w);
-        return;
-    }
-    for (gojson_enter(w); gojson_next_item(w); change_add_url(c)) {
-        kind = gojson_kind(w);
-        if (kind == GOJSON_STRING) {
-            gojson_string(w, &c->bytes);
-            continue;
-        }
-        if (kind != GOJSON_NULL)
-            note_kind(why, w, "struct field .peerURLs of type string");
-        gojson_skip(w);
-    }
+    if (!expect(&w, GOJSON_ARRAY, "struct field .peerURLs of type []string", why))
+        return (struct gojson_walk){0};
+    gojson_enter(&w);
+    for (struct gojson_walk item = w; gojson_next_item(&item); gojson_skip(&item))
+        (void)expect(&item, GOJSON_STRING, "struct field .peerURLs of type string", why);
+    return w;
 }
 
-/* False: WHY has Go's or etcd's words. */
-static bool read_body(struct span body, struct change *c, struct buf *why)
+/* Returns the items of the last "peerURLs" in BODY. What is wrong is added to WHY. */
+static struct gojson_walk find_urls(struct span body, struct buf *why)
 {
-    if (!gojson_check(body, why))
-        return false;
-    struct gojson_walk w = {body};
+    static const char type[] =
+        "value of type struct { PeerURLs []string \"json:\\\"peerURLs\\\"\" }";
+    struct gojson_walk w = {body}, urls = {0};
     struct buf name = {0};
-    enum gojson_kind kind = gojson_kind(&w);
-    if (kind == GOJSON_OBJECT) {
-        gojson_enter(&w);
-        while (gojson_next_member(&w, &name)) {
-            if (span_eq_nocase(buf_as_span(&name), "peerURLs"))
-                read_urls(&w, c, why);
-            else
-                gojson_skip(&w);
-        }
-    } else if (kind != GOJSON_NULL) {
-        note_kind(why, &w, "value of type struct { PeerURLs []string \"json:\\\"peerURLs\\\"\" }");
+    if (!gojson_check(body, why) || !expect(&w, GOJSON_OBJECT, type, why))
+        return urls;
+    for (gojson_enter(&w); gojson_next_member(&w, &name);) {
+        struct gojson_walk value = {gojson_raw(&w)};
+        if (span_eq_nocase(buf_as_span(&name), "peerURLs"))
+            urls = check_list(value, why);
     }
     buf_fini(&name);
-    if (why->len > 0)
-        return false;
-    if (c->n_urls == 0)
-        buf_lit(why, "no valid URLs given");
-    for (size_t i = 0; why->len == 0 && i < c->n_urls; i++)
-        (void)peer_url_check(change_url(c, i), why);
-    if (why->len == 0 && c->n_urls > COMMAND_MEMBER_URLS)
-        buf_printf(why, "more than %d URLs", COMMAND_MEMBER_URLS);
-    return why->len == 0;
+    return urls;
 }
 
-static bool check_body(const struct api_request *rq, struct change *c, struct api_reply *reply)
+/* The URLs of M borrow from TEXT. False: WHY has Go's or etcd's words. */
+static bool read_urls(struct span body, struct command_member *m, struct buf *text, struct buf *why)
 {
-    struct buf why = {0};
-    bool good = false;
-    if (rq->body_too_large)
-        api_message(reply, 413, SPAN("request body too large"));
-    else if (read_body(rq->body, c, &why))
-        good = true;
-    else
-        api_message(reply, 400, buf_as_span(&why));
-    buf_fini(&why);
-    return good;
+    struct gojson_walk urls = find_urls(body, why);
+    size_t n = 0;
+    buf_reserve(text,
+                3 * urls.rest.len); /* it never moves; a byte that is not UTF-8 becomes three */
+    for (; why->len == 0 && gojson_next_item(&urls); n++) {
+        size_t from = text->len;
+        if (gojson_kind(&urls) == GOJSON_STRING) /* null is an empty URL, which ends the loop */
+            gojson_string(&urls, text);
+        struct span url = peer_url_trim(span_from(buf_as_span(text), from));
+        if (peer_url_check(url, why) && n < COMMAND_MEMBER_URLS) {
+            peer_url_fold(text->ptr + (url.ptr - text->ptr), url.len);
+            m->peer_urls[m->n_peer_urls++] = url;
+        }
+    }
+    if (why->len == 0 && n == 0)
+        buf_lit(why, "no valid URLs given");
+    else if (why->len == 0 && n > COMMAND_MEMBER_URLS)
+        buf_printf(why, "more than %d URLs", COMMAND_MEMBER_URLS);
+    return why->len == 0;
 }
 
 /* ---- whether the cluster can bear it ---- */
@@ -285,41 +228,42 @@ static void member_change_reply(struct api_write *write, struct api_reply *reply
     reply->cluster_id = true;
 }
 
-static void propose(const struct api_call *call, struct change *c, struct api_result *out)
+static void propose(const struct api_call *call, struct command *c, struct api_result *out)
 {
-    static const enum command_kind kinds[] = {[V2_M_POST] = COMMAND_MEMBER_ADD,
-                                              [V2_M_PUT] = COMMAND_MEMBER_UPDATE,
-                                              [V2_M_DELETE] = COMMAND_MEMBER_REMOVE};
-    struct command command = {.kind = kinds[call->rq->method], .member = {.id = c->id}};
-    struct command_member *m = &command.member;
-    for (size_t i = 0; i < c->n_urls; i++) {
-        struct span url = change_url(c, i);
-        peer_url_fold(c->bytes.ptr + (url.ptr - c->bytes.ptr), url.len);
-        m->peer_urls[m->n_peer_urls++] = url;
-    }
-    if (call->rq->method == V2_M_POST)
+    struct command_member *m = &c->member;
+    if (c->kind == COMMAND_MEMBER_ADD)
         m->id = etcd_member_id(m->peer_urls, m->n_peer_urls, SPAN(""),
                                engine_now_ns(call->api->engine) / NS_PER_S);
-    struct api_write *write = api_propose(call, &command, member_change_reply, out);
+    struct api_write *write = api_propose(call, c, member_change_reply, out);
     if (write == NULL)
         return;
-    write->variant = command.kind;
-    if (!call->api->strict_reconfig || command.kind == COMMAND_MEMBER_UPDATE)
+    write->variant = c->kind;
+    if (!call->api->strict_reconfig || c->kind == COMMAND_MEMBER_UPDATE)
         return;
     write->proposal.objection = objection;
     write->proposal.judge = call->api;
-    write->proposal.member.id = c->id;
+    write->proposal.member.id = m->id;
 }
 
 void member_change(const struct api_call *call, struct span name, struct api_result *out)
 {
-    struct change c = {0};
-    enum v2_method method = call->rq->method;
-    bool good = method == V2_M_POST || read_id(name, &c, &out->reply);
-    if (good && method != V2_M_DELETE)
-        good = check_type(call->rq->content_type, &out->reply) &&
-               check_body(call->rq, &c, &out->reply);
-    if (good)
+    static const enum command_kind kinds[] = {[V2_M_POST] = COMMAND_MEMBER_ADD,
+                                              [V2_M_PUT] = COMMAND_MEMBER_UPDATE,
+                                              [V2_M_DELETE] = COMMAND_MEMBER_REMOVE};
+    const struct api_request *rq = call->rq;
+    struct command c = {.kind = kinds[rq->method], .member = {.id = 0}};
+    struct buf text = {0}, why = {0};
+    bool has_urls = rq->method != V2_M_DELETE;
+    if (rq->method != V2_M_POST && !read_id(name, &c.member.id, &out->reply))
+        return;
+    if (has_urls && !check_type(rq->content_type, &out->reply))
+        return;
+    if (has_urls && rq->body_too_large)
+        api_message(&out->reply, 413, SPAN("request body too large"));
+    else if (has_urls && !read_urls(rq->body, &c.member, &text, &why))
+        api_message(&out->reply, 400, buf_as_span(&why));
+    else
         propose(call, &c, out);
-    change_fini(&c);
+    buf_fini(&text);
+    buf_fini(&why);
 }

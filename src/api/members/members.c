@@ -3,8 +3,7 @@
 #include "api/members/members.h"
 #include "api/common/reply.h"
 #include "api/common/roll.h"
-
-#include "base/json/jsonw.h"
+#include "api/routes.h"
 
 #include <inttypes.h>
 
@@ -15,8 +14,7 @@ static void list(const struct roll *t, struct api_reply *reply)
     reply->type = API_TYPE_JSON;
     buf_lit(b, "{\"members\":[");
     for (unsigned i = 0; i < t->n; i++) {
-        if (i > 0)
-            buf_char(b, ',');
+        api_json_comma(b);
         roll_render(b, &t->rows[i]);
     }
     buf_lit(b, "]}\n");
@@ -72,14 +70,6 @@ static void members_handle(const struct api_call *call, struct api_result *out)
     reply->cluster_id = true;
 }
 
-static void add_urls(struct buf *b, const char *name, const struct span *urls, unsigned n)
-{
-    if (n == 0)
-        return;
-    buf_printf(b, ",\"%s\":", name);
-    roll_render_urls(b, urls, n);
-}
-
 /* As a peer of etcd writes it: ids are numbers, and what is empty is left out, the peer URLs
  * excepted. */
 void api_members_for_peers(struct engine *e, struct buf *b)
@@ -91,11 +81,12 @@ void api_members_for_peers(struct engine *e, struct buf *b)
         const struct command_member *m = &t.rows[i].info;
         buf_printf(b, "%s{\"id\":%" PRIu64 ",\"peerURLs\":", i > 0 ? "," : "", t.rows[i].id);
         roll_render_urls(b, m->peer_urls, m->n_peer_urls);
-        if (m->name.len > 0) {
-            buf_lit(b, ",\"name\":");
-            jsonw_str(b, m->name);
+        if (m->name.len > 0)
+            api_json_text(b, "name", m->name);
+        if (m->n_client_urls > 0) {
+            buf_lit(b, ",\"clientURLs\":");
+            roll_render_urls(b, m->client_urls, m->n_client_urls);
         }
-        add_urls(b, "clientURLs", m->client_urls, m->n_client_urls);
         buf_char(b, '}');
     }
     buf_lit(b, "]\n");
@@ -116,11 +107,7 @@ static void machines_handle(const struct api_call *call, struct api_result *out)
     roll_sort_urls(urls, n);
     out->reply.status = 200;
     out->reply.type = API_TYPE_TEXT;
-    for (unsigned i = 0; i < n; i++) {
-        if (i > 0)
-            buf_lit(&out->reply.body, ", ");
-        buf_span(&out->reply.body, urls[i]);
-    }
+    roll_join_urls(&out->reply.body, urls, n, ", ");
     roll_fini(&t);
 }
 

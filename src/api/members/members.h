@@ -3,8 +3,6 @@
 
 #include "api/common/call.h"
 
-extern const struct api_route members_routes[];
-
 api_handler new_token_handle;
 /* POST, PUT and DELETE. `name` is what follows /v2/members/. */
 void member_change(const struct api_call *call, struct span name, struct api_result *out);

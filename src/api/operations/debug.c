@@ -22,10 +22,8 @@ static void command_line(struct buf *b)
     int rv = file_read("/proc/self/cmdline", CMDLINE_BYTES, &text);
     (void)rv; /* what there is of it */
     buf_lit(b, "\"cmdline\": [");
-    struct span rest = buf_as_span(&text);
-    for (bool first = true; rest.len > 0; first = false) {
-        if (!first)
-            buf_char(b, ',');
+    for (struct span rest = buf_as_span(&text); rest.len > 0;) {
+        api_json_comma(b);
         jsonw_str(b, span_cut(&rest, '\0'));
     }
     buf_char(b, ']');
@@ -136,11 +134,7 @@ void log_level_handle(const struct api_call *call, struct api_result *out)
         set_level(level, buf_as_span(&word));
         out->reply.status = 204;
     } else {
-        struct buf text = {0};
-        buf_lit(&text, "Invalid log level ");
-        buf_span(&text, buf_as_span(&word));
-        api_message(&out->reply, 400, buf_as_span(&text));
-        buf_fini(&text);
+        api_message_about(&out->reply, 400, "Invalid log level ", buf_as_span(&word), "");
     }
     buf_fini(&word);
 }

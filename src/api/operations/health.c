@@ -19,24 +19,6 @@ void health_handle(const struct api_call *call, struct api_result *out)
         api_fixed(&out->reply, 503, API_TYPE_TEXT_NOSNIFF, SPAN("{\"health\":\"false\"}\n"));
 }
 
-struct check {
-    const char *name;
-    bool live; /* part of /livez too */
-    /* NULL: well; else what is wrong and what to look at, in WORDS perhaps. */
-    const char *(*wrong)(const struct api_call *call, const struct engine_figures *f,
-                         struct buf *words);
-};
-
-/* Whoever reads this was served by a worker; and the engine answers or ends the process. */
-static const char *serving(const struct api_call *call, const struct engine_figures *f,
-                           struct buf *words)
-{
-    (void)call;
-    (void)f;
-    (void)words;
-    return NULL;
-}
-
 /* Its address has changed, or something stands in between that lets calls out and none in. */
 static const char *say_not_called(const struct api *a, struct buf *words)
 {
@@ -56,11 +38,10 @@ static const char *say_not_called(const struct api *a, struct buf *words)
     return buf_cstr(words);
 }
 
-static const char *leader(const struct api_call *call, const struct engine_figures *f,
-                          struct buf *words)
+/* Returns NULL if there is none. The text may be in WORDS. */
+static const char *leader_problem(const struct api_call *call, struct buf *words)
 {
     const struct api *a = call->api;
-    (void)f;
     if (engine_is_loading(a->engine))
         return "this member is loading the leader's snapshot";
     if (engine_has_quorum(a->engine) && !api_is_ready(call))
@@ -72,78 +53,56 @@ static const char *leader(const struct api_call *call, const struct engine_figur
     return "no leader is known: are most of the other members reachable?";
 }
 
-static const char *log_space(const struct api_call *call, const struct engine_figures *f,
-                             struct buf *words)
+/* VALUE NULL: any. */
+static bool query_has(struct span query, const char *name, const char *value)
 {
-    (void)call;
-    (void)words;
-    return f->log_full ? "no room for the log: make room on the disk of the data directory" : NULL;
+    for (struct url_pair pair; url_next_pair(&query, &pair);)
+        if (span_eq(pair.name, span_of(name)) &&
+            (value == NULL || span_eq(pair.value, span_of(value))))
+            return true;
+    return false;
 }
 
-static const struct check checks[] = {
-    {"serving", true, serving},
-    {"leader", false, leader},
-    {"log_space", false, log_space},
-};
-
-/* ?verbose, and which checks are left out. */
-struct asked {
-    bool verbose;
-    bool without[CP_COUNT(checks)];
-};
-
-static void parse(struct span query, struct asked *a)
+/* Adds the line of a check, unless it is excluded. Returns false if it fails. */
+static bool check(const struct api_call *call, const char *name, const char *problem, struct buf *b)
 {
-    *a = (struct asked){.verbose = false};
-    while (query.len > 0) {
-        struct span part = span_cut(&query, '&');
-        if (span_eq(part, SPAN("verbose")) || span_starts(part, SPAN("verbose=")))
-            a->verbose = true;
-        if (!span_starts(part, SPAN("exclude=")))
-            continue;
-        for (size_t i = 0; i < CP_COUNT(checks); i++)
-            if (span_eq(span_from(part, strlen("exclude=")), span_of(checks[i].name)))
-                a->without[i] = true;
-    }
-}
-
-static void look(const struct api_call *call, struct api_result *out, const char *name,
-                 bool live_only)
-{
-    struct buf *b = &out->reply.body;
-    struct engine_figures f;
-    struct asked asked;
-    bool well = true;
-    parse(call->query, &asked);
-    engine_figures(call->api->engine, &f);
-    for (size_t i = 0; i < CP_COUNT(checks); i++) {
-        if (asked.without[i] || (live_only && !checks[i].live))
-            continue;
-        struct buf words = {0};
-        const char *wrong = checks[i].wrong(call, &f, &words);
-        well = well && wrong == NULL;
-        if (wrong != NULL)
-            buf_printf(b, "[-]%s failed: %s\n", checks[i].name, wrong);
-        else
-            buf_printf(b, "[+]%s ok\n", checks[i].name);
-        buf_fini(&words);
-    }
-    if (well && !asked.verbose)
-        buf_clear(b);
-    if (well && !asked.verbose)
-        buf_lit(b, "ok\n");
+    if (query_has(call->query, "exclude", name))
+        return true;
+    if (problem != NULL)
+        buf_printf(b, "[-]%s failed: %s\n", name, problem);
     else
-        buf_printf(b, "%s check %s\n", name, well ? "passed" : "failed");
-    out->reply.status = well ? 200 : 503;
-    out->reply.type = API_TYPE_TEXT_NOSNIFF;
+        buf_printf(b, "[+]%s ok\n", name);
+    return problem == NULL;
 }
 
+static void conclude(const struct api_call *call, const char *name, bool well,
+                     struct api_reply *reply)
+{
+    if (well && !query_has(call->query, "verbose", NULL)) {
+        buf_clear(&reply->body);
+        buf_lit(&reply->body, "ok\n");
+    } else {
+        buf_printf(&reply->body, "%s check %s\n", name, well ? "passed" : "failed");
+    }
+    reply->status = well ? 200 : 503;
+    reply->type = API_TYPE_TEXT_NOSNIFF;
+}
+
+/* "serving" cannot fail: a worker is answering, and the engine answers or ends the process. */
 void livez_handle(const struct api_call *call, struct api_result *out)
 {
-    look(call, out, "livez", true);
+    conclude(call, "livez", check(call, "serving", NULL, &out->reply.body), &out->reply);
 }
 
 void readyz_handle(const struct api_call *call, struct api_result *out)
 {
-    look(call, out, "readyz", false);
+    static const char full[] = "no room for the log: make room on the disk of the data directory";
+    struct buf *b = &out->reply.body, words = {0};
+    struct engine_figures f;
+    engine_figures(call->api->engine, &f);
+    bool well = check(call, "serving", NULL, b);
+    well &= check(call, "leader", leader_problem(call, &words), b);
+    well &= check(call, "log_space", f.log_full ? full : NULL, b);
+    conclude(call, "readyz", well, &out->reply);
+    buf_fini(&words);
 }

@@ -164,27 +164,19 @@ static void store(struct buf *b, struct engine *e, const struct engine_figures *
 
 static void leases(struct buf *b, const struct engine *e, const struct engine_figures *f)
 {
-    static const struct {
-        const char *name, *labels;
-        enum engine_counter which;
-    } counters[] = {
-        {"copse_lease_operations_total", "action=\"create\"", COUNT_LEASE_CREATED},
-        {"copse_lease_operations_total", "action=\"renew\"", COUNT_LEASE_RENEWED},
-        {"copse_lease_operations_total", "action=\"delete\"", COUNT_LEASE_ENDED},
-        {"copse_lease_operations_total", "action=\"expire\"", COUNT_LEASE_EXPIRED},
-        {"copse_transactions_total", "outcome=\"then\"", COUNT_TXN_THEN},
-        {"copse_transactions_total", "outcome=\"else\"", COUNT_TXN_ELSE},
-        {"copse_transactions_total", "outcome=\"refused\"", COUNT_TXN_REFUSED},
-    };
+    const char *name = "copse_lease_operations_total";
     metric_gauge(b, "copse_leases", "Leases that have not ended.", f->now[FIGURE_LEASES]);
-    for (size_t i = 0; i < CP_COUNT(counters); i++) {
-        if (i == 0)
-            metric_head(b, counters[i].name, "counter", "What was done with leases.");
-        else if (counters[i].which == COUNT_TXN_THEN)
-            metric_head(b, counters[i].name, "counter",
-                        "Transactions by the list that was done; refused: none.");
-        metric_u64(b, counters[i].name, counters[i].labels, engine_count(e, counters[i].which));
-    }
+    metric_head(b, name, "counter", "What was done with leases.");
+    metric_u64(b, name, "action=\"create\"", engine_count(e, COUNT_LEASE_CREATED));
+    metric_u64(b, name, "action=\"renew\"", engine_count(e, COUNT_LEASE_RENEWED));
+    metric_u64(b, name, "action=\"delete\"", engine_count(e, COUNT_LEASE_ENDED));
+    metric_u64(b, name, "action=\"expire\"", engine_count(e, COUNT_LEASE_EXPIRED));
+
+    name = "copse_transactions_total";
+    metric_head(b, name, "counter", "Transactions by the list that was done; refused: none.");
+    metric_u64(b, name, "outcome=\"then\"", engine_count(e, COUNT_TXN_THEN));
+    metric_u64(b, name, "outcome=\"else\"", engine_count(e, COUNT_TXN_ELSE));
+    metric_u64(b, name, "outcome=\"refused\"", engine_count(e, COUNT_TXN_REFUSED));
 }
 
 static void passwords(struct buf *b, struct guard *g)

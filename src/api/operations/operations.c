@@ -1,5 +1,6 @@
 #include "api/operations/operations.h"
 #include "api/common/reply.h"
+#include "api/routes.h"
 #include "base/proto/compat.h"
 
 static void version_handle(const struct api_call *call, struct api_result *out)

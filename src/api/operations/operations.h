@@ -3,8 +3,6 @@
 
 #include "api/common/call.h"
 
-extern const struct api_route operations_routes[];
-
 api_handler backup_handle;
 api_handler health_handle;
 api_handler livez_handle;

@@ -126,6 +126,7 @@ void stats_self_handle(const struct api_call *call, struct api_result *out)
 
 static void render_ms(struct buf *b, const char *name, uint64_t ns)
 {
+    api_json_comma(b);
     buf_printf(b, "\"%s\":", name);
     render_fixed(b, ns, MS_DIGITS);
 }
@@ -139,13 +140,9 @@ static void render_follower(struct buf *b, const struct follower_status *f)
 {
     buf_printf(b, "\"%" PRIx64 "\":{\"latency\":{", f->id);
     render_ms(b, "current", f->now_ns);
-    buf_char(b, ',');
     render_ms(b, "average", to_ns(f->mean_ms));
-    buf_char(b, ',');
     render_ms(b, "standardDeviation", to_ns(f->deviation_ms));
-    buf_char(b, ',');
     render_ms(b, "minimum", f->least_ns);
-    buf_char(b, ',');
     render_ms(b, "maximum", f->most_ns);
     buf_printf(b, "},\"counts\":{\"fail\":%" PRIu64 ",\"success\":%" PRIu64 "}}", f->fail,
                f->success);
@@ -176,8 +173,7 @@ void stats_leader_handle(const struct api_call *call, struct api_result *out)
     qsort(followers, n, sizeof followers[0], by_text);
     buf_printf(b, "{\"leader\":\"%" PRIx64 "\",\"followers\":{", s.leader_id);
     for (unsigned i = 0; i < n; i++) {
-        if (i > 0)
-            buf_char(b, ',');
+        api_json_comma(b);
         render_follower(b, &followers[i]);
     }
     buf_lit(b, "}}");

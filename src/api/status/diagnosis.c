@@ -1,6 +1,6 @@
 #include "api/status/diagnosis.h"
 
-#include "base/json/jsonw.h"
+#include "api/common/reply.h"
 #include "base/num.h"
 #include "cluster/membership/initial_cluster.h"
 
@@ -33,12 +33,6 @@ static void add_name(struct buf *b, const struct survey_member *m)
         buf_span(b, m->row->info.name);
     else
         buf_printf(b, "%" PRIx64, m->row->id);
-}
-
-static void add_urls(struct buf *b, const struct span *urls, unsigned n)
-{
-    for (unsigned i = 0; i < n; i++)
-        buf_printf(b, "%s%.*s", i > 0 ? "," : "", (int)urls[i].len, urls[i].ptr);
 }
 
 /* ---- one member: the message will follow its name ---- */
@@ -81,7 +75,7 @@ static void check_state(const struct survey *s, const struct survey_member *m, s
     } else if (m->only_calls) {
         p->kind = "address";
         buf_lit(&p->message, " runs, but cannot be reached at ");
-        add_urls(&p->message, m->row->info.peer_urls, m->row->info.n_peer_urls);
+        roll_join_urls(&p->message, m->row->info.peer_urls, m->row->info.n_peer_urls, ",");
         buf_lit(&p->remedy, "Check its network.");
         offer_command(s, m, " If it has moved: copse member update", " URL", p);
     } else if (m->state == SURVEY_UNREACHABLE) {
@@ -189,12 +183,12 @@ bool diagnosis_has_moved(const struct api *api, struct buf *message, struct buf 
     if (has_moved) {
         buf_printf(message, "%.*s has the peer URL ", (int)self->info.name.len,
                    self->info.name.ptr);
-        add_urls(message, api->peer_urls, api->n_peer_urls);
+        roll_join_urls(message, api->peer_urls, api->n_peer_urls, ",");
         buf_lit(message, " in its settings, but the cluster knows it at ");
-        add_urls(message, self->info.peer_urls, self->info.n_peer_urls);
+        roll_join_urls(message, self->info.peer_urls, self->info.n_peer_urls, ",");
         buf_printf(remedy, "Correct the setting, or run: copse member update %" PRIx64 " ",
                    self->id);
-        add_urls(remedy, api->peer_urls, api->n_peer_urls);
+        roll_join_urls(remedy, api->peer_urls, api->n_peer_urls, ",");
         if (!engine_has_leader(api->engine))
             buf_lit(remedy, ". Only a member with a leader can do that. If there is none, see "
                             "'All addresses have changed' in repair.md.");
@@ -262,10 +256,10 @@ static void report(struct buf *list, const struct survey_member *m, struct probl
         if (m != NULL)
             add_name(&message, m);
         buf_span(&message, buf_as_span(&p->message));
-        buf_printf(list, "%s{\"kind\":\"%s\",\"message\":", list->len > 0 ? "," : "", p->kind);
-        jsonw_str(list, buf_as_span(&message));
-        buf_lit(list, ",\"remedy\":");
-        jsonw_str(list, buf_as_span(&p->remedy));
+        api_json_comma(list);
+        buf_printf(list, "{\"kind\":\"%s\"", p->kind);
+        api_json_text(list, "message", buf_as_span(&message));
+        api_json_text(list, "remedy", buf_as_span(&p->remedy));
         buf_char(list, '}');
         buf_fini(&message);
     }

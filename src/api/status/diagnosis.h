@@ -15,7 +15,7 @@ struct diagnosis {
 };
 
 void diagnosis_make(struct diagnosis *d, const struct survey *s);
-/* Whether this member advertises other peer URLs than the cluster knows, and no member calls it.
- * Appends what is wrong, and what to do. Any thread. */
+/* Returns true if this member's peer URLs differ from those that the cluster has for it, and no
+ * other member is up. It then appends what is wrong, and what to do. Any thread. */
 bool diagnosis_has_moved(const struct api *api, struct buf *message, struct buf *remedy);
 void diagnosis_fini(struct diagnosis *d);

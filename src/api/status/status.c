@@ -1,5 +1,7 @@
-#include "api/status/status.h"
-
+/* GET /v2/status: the state of the cluster as this member sees it, for `copse status` and the page.
+ * survey.h gathers the facts, diagnosis.h judges them, and this file renders both. No waiting. */
+#include "api/common/reply.h"
+#include "api/routes.h"
 #include "api/status/diagnosis.h"
 #include "base/json/jsonw.h"
 
@@ -7,11 +9,10 @@
 
 static void add_text(struct buf *b, const char *name, const char *text)
 {
-    buf_printf(b, ",\"%s\":", name);
     if (text != NULL)
-        jsonw_str(b, span_of(text));
+        api_json_text(b, name, span_of(text));
     else
-        buf_lit(b, "null");
+        buf_printf(b, ",\"%s\":null", name);
 }
 
 static void add_number(struct buf *b, const char *name, uint64_t number)
@@ -85,8 +86,7 @@ static void status_handle(const struct api_call *call, struct api_result *out)
     add_id(b, "leader", s.leader);
     buf_lit(b, ",\"members\":[");
     for (unsigned i = 0; i < s.roll.n; i++) {
-        if (i > 0)
-            buf_char(b, ',');
+        api_json_comma(b);
         add_member(b, &s, &s.members[i]);
     }
     buf_printf(b, "],\"problems\":[%s]}\n", buf_cstr(&d.problems));
@@ -94,7 +94,7 @@ static void status_handle(const struct api_call *call, struct api_result *out)
     out->reply.type = API_TYPE_JSON;
     out->reply.cluster_id = true;
     diagnosis_fini(&d);
-    survey_fini(&s);
+    roll_fini(&s.roll);
 }
 
 const struct api_route status_routes[] = {

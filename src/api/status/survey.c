@@ -79,8 +79,3 @@ void survey_take(struct survey *s, const struct api_call *call)
         find_starting(s, call);
     qsort(s->members, s->roll.n, sizeof(s->members[0]), by_name);
 }
-
-void survey_fini(struct survey *s)
-{
-    roll_fini(&s->roll);
-}

@@ -32,5 +32,5 @@ struct survey {
     int64_t wall_ns;
 };
 
+/* Free the roll afterwards. */
 void survey_take(struct survey *s, const struct api_call *call);
-void survey_fini(struct survey *s);

@@ -1,67 +1,52 @@
 /* ui: the page at /ui/. Its files lie in src/api/ui/page; the program contains them as they are. */
-#include "api/ui/ui.h"
-
 #include "api/common/admit.h"
 #include "api/common/reply.h"
+#include "api/routes.h"
 #include "base/json/jsonw.h"
 #include "data/store/read.h"
 
+#define FILES(X)                                                                                   \
+    X(ui_index_html, "index.html", API_TYPE_PAGE)                                                  \
+    X(ui_css, "ui.css", API_TYPE_PAGE_STYLE)                                                       \
+    X(ui_icon_svg, "icon.svg", API_TYPE_PAGE_IMAGE)                                                \
+    X(ui_js, "ui.js", API_TYPE_PAGE_SCRIPT)                                                        \
+    X(ui_base_js, "base.js", API_TYPE_PAGE_SCRIPT)                                                 \
+    X(ui_figures_js, "figures.js", API_TYPE_PAGE_SCRIPT)                                           \
+    X(ui_keys_js, "keys.js", API_TYPE_PAGE_SCRIPT)                                                 \
+    X(ui_tree_js, "tree.js", API_TYPE_PAGE_SCRIPT)                                                 \
+    X(ui_editor_js, "editor.js", API_TYPE_PAGE_SCRIPT)                                             \
+    X(ui_files_js, "files.js", API_TYPE_PAGE_SCRIPT)                                               \
+    X(ui_history_js, "history.js", API_TYPE_PAGE_SCRIPT)                                           \
+    X(ui_json_text_js, "json_text.js", API_TYPE_PAGE_SCRIPT)                                       \
+    X(ui_line_diff_js, "line_diff.js", API_TYPE_PAGE_SCRIPT)                                       \
+    X(ui_machines_js, "machines.js", API_TYPE_PAGE_SCRIPT)                                         \
+    X(ui_members_js, "members.js", API_TYPE_PAGE_SCRIPT)                                           \
+    X(ui_panel_js, "panel.js", API_TYPE_PAGE_SCRIPT)                                               \
+    X(ui_reports_js, "reports.js", API_TYPE_PAGE_SCRIPT)                                           \
+    X(ui_rights_js, "rights.js", API_TYPE_PAGE_SCRIPT)                                             \
+    X(ui_rollout_js, "rollout.js", API_TYPE_PAGE_SCRIPT)                                           \
+    X(ui_values_js, "values.js", API_TYPE_PAGE_SCRIPT)
+
 /* Puts FILE into the program, from NAME to NAME_end. Its path is absolute, for with LTO the linker
  * looks for it. */
-#define EMBED(name, file)                                                                          \
+#define EMBED(name, file, type)                                                                    \
     __asm__(".pushsection .rodata\n"                                                               \
             ".global " #name ", " #name "_end\n"                                                   \
             ".hidden " #name ", " #name "_end\n" #name ": .incbin \"" UI_DIR file "\"\n" #name     \
             "_end: .byte 0\n"                                                                      \
             ".popsection\n");                                                                      \
-    extern const char name[], name##_end[]
+    extern const char name[], name##_end[];
+FILES(EMBED)
 
-EMBED(ui_index_html, "index.html");
-EMBED(ui_css, "ui.css");
-EMBED(ui_icon_svg, "icon.svg");
-EMBED(ui_js, "ui.js");
-EMBED(ui_base_js, "base.js");
-EMBED(ui_figures_js, "figures.js");
-EMBED(ui_keys_js, "keys.js");
-EMBED(ui_tree_js, "tree.js");
-EMBED(ui_editor_js, "editor.js");
-EMBED(ui_files_js, "files.js");
-EMBED(ui_history_js, "history.js");
-EMBED(ui_json_text_js, "json_text.js");
-EMBED(ui_line_diff_js, "line_diff.js");
-EMBED(ui_machines_js, "machines.js");
-EMBED(ui_members_js, "members.js");
-EMBED(ui_panel_js, "panel.js");
-EMBED(ui_reports_js, "reports.js");
-EMBED(ui_rights_js, "rights.js");
-EMBED(ui_rollout_js, "rollout.js");
-EMBED(ui_values_js, "values.js");
-
+/* The page itself is served only as /ui/. */
 static const struct ui_file {
     const char *path;
     enum api_type type;
     const char *begin, *end;
 } files[] = {
-    {"/", API_TYPE_PAGE, ui_index_html, ui_index_html_end},
-    {"/ui.css", API_TYPE_PAGE_STYLE, ui_css, ui_css_end},
-    {"/icon.svg", API_TYPE_PAGE_IMAGE, ui_icon_svg, ui_icon_svg_end},
-    {"/ui.js", API_TYPE_PAGE_SCRIPT, ui_js, ui_js_end},
-    {"/base.js", API_TYPE_PAGE_SCRIPT, ui_base_js, ui_base_js_end},
-    {"/figures.js", API_TYPE_PAGE_SCRIPT, ui_figures_js, ui_figures_js_end},
-    {"/keys.js", API_TYPE_PAGE_SCRIPT, ui_keys_js, ui_keys_js_end},
-    {"/tree.js", API_TYPE_PAGE_SCRIPT, ui_tree_js, ui_tree_js_end},
-    {"/editor.js", API_TYPE_PAGE_SCRIPT, ui_editor_js, ui_editor_js_end},
-    {"/files.js", API_TYPE_PAGE_SCRIPT, ui_files_js, ui_files_js_end},
-    {"/history.js", API_TYPE_PAGE_SCRIPT, ui_history_js, ui_history_js_end},
-    {"/json_text.js", API_TYPE_PAGE_SCRIPT, ui_json_text_js, ui_json_text_js_end},
-    {"/line_diff.js", API_TYPE_PAGE_SCRIPT, ui_line_diff_js, ui_line_diff_js_end},
-    {"/members.js", API_TYPE_PAGE_SCRIPT, ui_members_js, ui_members_js_end},
-    {"/panel.js", API_TYPE_PAGE_SCRIPT, ui_panel_js, ui_panel_js_end},
-    {"/rights.js", API_TYPE_PAGE_SCRIPT, ui_rights_js, ui_rights_js_end},
-    {"/rollout.js", API_TYPE_PAGE_SCRIPT, ui_rollout_js, ui_rollout_js_end},
-    {"/machines.js", API_TYPE_PAGE_SCRIPT, ui_machines_js, ui_machines_js_end},
-    {"/reports.js", API_TYPE_PAGE_SCRIPT, ui_reports_js, ui_reports_js_end},
-    {"/values.js", API_TYPE_PAGE_SCRIPT, ui_values_js, ui_values_js_end},
+#define ROW(name, file, type) {(type) == API_TYPE_PAGE ? "/" : "/" file, type, name, name##_end},
+    FILES(ROW)
+#undef ROW
 };
 
 static void ui_handle(const struct api_call *call, struct api_result *out)
@@ -88,8 +73,7 @@ static void add_read_patterns(struct buf *list, const struct role *role)
     struct texts patterns = role != NULL ? role->read : (struct texts){0};
     struct span pattern;
     while (texts_next(&patterns, &pattern)) {
-        if (list->ptr[list->len - 1] != '[')
-            buf_char(list, ',');
+        api_json_comma(list);
         jsonw_str(list, pattern);
     }
 }

@@ -1,8 +1,7 @@
 /* watch: GET /v2/watch, from its parameters to a watch_spec. */
-#include "api/watch/watch.h"
-
 #include "api/common/admit.h"
 #include "api/common/form.h"
+#include "api/routes.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/url.h"

@@ -3,13 +3,8 @@
 #include "api/api.h"
 #include "base/buf.h"
 
-static struct event *line_of(enum v2_action action, uint64_t index, struct buf *text)
-{
-    struct event *line = event_new(action, index, SPAN(""), buf_as_span(text));
-
-    buf_fini(text);
-    return line;
-}
+#include <inttypes.h>
+#include <stdio.h>
 
 /* JSON ends with a newline. */
 static struct event *frame(enum v2_action action, uint64_t index, bool has_id, struct span json)
@@ -25,7 +20,11 @@ static struct event *frame(enum v2_action action, uint64_t index, bool has_id, s
     buf_lit(&text, "data: ");
     buf_span(&text, json);
     buf_char(&text, '\n');
-    return line_of(action, index, &text);
+
+    struct event *line = event_new(action, index, SPAN(""), buf_as_span(&text));
+
+    buf_fini(&text);
+    return line;
 }
 
 struct event *watch_line_text(struct span text)
@@ -35,20 +34,11 @@ struct event *watch_line_text(struct span text)
 
 static struct event *index_line(const char *action, uint64_t index, bool framed)
 {
-    struct buf json = {0};
+    char json[64];
 
-    buf_lit(&json, "{\"action\":\"");
-    buf_span(&json, span_of(action));
-    buf_lit(&json, "\",\"index\":");
-    buf_u64(&json, index);
-    buf_lit(&json, "}\n");
-    if (!framed)
-        return line_of(V2_GET, index, &json);
-
-    struct event *line = frame(V2_GET, index, true, buf_as_span(&json));
-
-    buf_fini(&json);
-    return line;
+    snprintf(json, sizeof(json), "{\"action\":\"%s\",\"index\":%" PRIu64 "}\n", action, index);
+    return framed ? frame(V2_GET, index, true, span_of(json))
+                  : event_new(V2_GET, index, SPAN(""), span_of(json));
 }
 
 struct event *watch_line_reset(bool framed)

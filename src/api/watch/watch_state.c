@@ -144,12 +144,10 @@ static void enter_hidden(struct watch_state *s)
 {
     struct span path = buf_as_span(&s->path);
     unsigned root = 0;
-    while (root < s->n_roots && !span_eq(s->roots[root]->path, path) &&
-           !path_below(s->roots[root]->path, path))
+    while (root < s->n_roots && !path_within(s->roots[root]->path, path))
         root++;
     unsigned end = root;
-    while (end < s->n_roots &&
-           (span_eq(s->roots[end]->path, path) || path_below(s->roots[end]->path, path)))
+    while (end < s->n_roots && path_within(s->roots[end]->path, path))
         end++;
     if (root < end)
         push_roots(s, root, end);

@@ -145,11 +145,10 @@ static void end_state(struct watch_stream *s, uint64_t index)
     s->phase = WATCH_CATCH_UP;
 }
 
-static void add_text(struct watch_stream *s, struct buf *text)
+static void add_text(struct watch_stream *s, const struct buf *text)
 {
     if (text->len > 0)
         watch_queue_add(&s->queue, watch_line_text(buf_as_span(text)));
-    buf_fini(text);
 }
 
 /* Keeps a version that others may have kept earlier in this second, but none so old that the events
@@ -190,28 +189,22 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
     free_state(s);
     if (large)
         s->pin = keep_version(s, now_s);
-    if (!allowed || (large && (s->pin == NULL || engine_is_loading(s->engine)))) {
-        buf_fini(&text);
-        if (allowed)
-            watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
-        else
-            watch_stream_fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
-        return;
+    if (!allowed) {
+        watch_stream_fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
+    } else if (large && (s->pin == NULL || engine_is_loading(s->engine))) {
+        watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+    } else if (large || hold_line(s, text.len)) {
+        s->head.code = V2_OK;
+        watch_queue_add(&s->queue, watch_line_reset(s->spec.framed));
+        if (large) {
+            read_state(s, s->pin->version);
+            s->phase = WATCH_STATE;
+        } else {
+            add_text(s, &text);
+            end_state(s, index);
+        }
     }
-    if (!large && !hold_line(s, text.len)) {
-        buf_fini(&text);
-        return;
-    }
-    s->head.code = V2_OK;
-    watch_queue_add(&s->queue, watch_line_reset(s->spec.framed));
-    if (large) {
-        buf_fini(&text);
-        read_state(s, s->pin->version);
-        s->phase = WATCH_STATE;
-    } else {
-        add_text(s, &text);
-        end_state(s, index);
-    }
+    buf_fini(&text);
 }
 
 static void add_piece(struct watch_stream *s)
@@ -219,13 +212,12 @@ static void add_piece(struct watch_stream *s)
     struct buf text = {0};
     bool more = watch_state_more(s->state, &text, PIECE_BYTES);
 
-    if (!hold_line(s, text.len)) {
-        buf_fini(&text);
-        return;
+    if (hold_line(s, text.len)) {
+        add_text(s, &text);
+        if (!more)
+            end_state(s, version_index(s->pin->version));
     }
-    add_text(s, &text);
-    if (!more)
-        end_state(s, version_index(s->pin->version));
+    buf_fini(&text);
 }
 
 /* ---- events ---- */
