@@ -68,11 +68,8 @@ static void take_clients(struct member_list *l, const struct span *urls, unsigne
         return;
     endpoints_unref(l->endpoints);
     l->endpoints = endpoints_new(urls, n);
-    for (unsigned i = 0; i < n; i++) {
-        buf_span(&text, urls[i]);
-        if (i + 1 < n)
-            buf_char(&text, ',');
-    }
+    for (unsigned i = 0; i < n; i++)
+        buf_printf(&text, "%s%.*s", i > 0 ? "," : "", (int)urls[i].len, urls[i].ptr);
     log_info("proxy.endpoints", LOG_S("urls", buf_cstr(&text)));
     buf_fini(&text);
 }

@@ -13,9 +13,8 @@
 
 #define DRAIN_MS 700 /* for what is under way when the proxy stops */
 
-/* The memory of a client with all buffers full but that for its head, and what TLS adds on one side. */
-#define CLIENT_BYTES (48 * 1024U)
-#define TLS_BYTES    (56 * 1024U)
+#define CLIENT_BYTES (48 * 1024U) /* of a client with full buffers, without --max-head-bytes */
+#define TLS_BYTES    (56 * 1024U) /* more for each side that uses TLS */
 
 static void on_asked(void *ctx)
 {
@@ -32,12 +31,9 @@ static void on_asked(void *ctx)
 }
 
 /* The first mail only wakes the worker: what has to happen in its thread begins here. */
-static void on_mail(struct httpd_worker *w, struct mail *first)
+static void on_mail(struct httpd_worker *w, struct mail *first CP_UNUSED)
 {
     struct proxy *p = w->ctx;
-
-    mem_free(first);
-
     int rc = calls_attach(p->calls, w);
 
     if (rc == 0)
@@ -154,9 +150,8 @@ static void proxy_free(struct proxy *p)
 int proxy_start(struct proxy **out, const struct proxy_conf *conf, struct err *e)
 {
     struct proxy *p = mem_zalloc(sizeof(*p));
-    struct mail *begin = mem_zalloc(sizeof(*begin));
 
-    begin->kind = 1;
+    p->begin.kind = 1;
     p->conf = *conf;
     sem_init(&p->asked, 0, 0);
     addresses_take(&p->own, conf->listen_fds, conf->n_listen);
@@ -167,11 +162,10 @@ int proxy_start(struct proxy **out, const struct proxy_conf *conf, struct err *e
     if (rc == 0)
         rc = httpd_start(p->httpd, e);
     if (rc != 0) {
-        mem_free(begin);
         proxy_free(p);
         return rc;
     }
-    mailbox_post_chain(&httpd_worker(p->httpd, 0)->mailbox, begin);
+    mailbox_post_chain(&httpd_worker(p->httpd, 0)->mailbox, &p->begin);
     while (sem_wait(&p->asked) < 0 && errno == EINTR)
         ;
     *out = p;

@@ -14,7 +14,8 @@ struct proxy {
     struct proxy_conf conf;
     struct addresses own, metrics;
     struct httpd *httpd;
-    sem_t asked; /* the first round of the member list is over */
+    struct mail begin; /* wakes the worker */
+    sem_t asked;       /* the first round of the member list is over */
     /* The worker only. */
     struct calls *calls;
     struct member_list *members;

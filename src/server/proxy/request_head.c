@@ -90,13 +90,6 @@ static bool waits_for_key(struct span query)
     return false;
 }
 
-static bool accepts_events(const struct httpd_head *head)
-{
-    struct span types = httpd_find_header(head, "Accept"), events = SPAN("text/event-stream");
-
-    return types.len > 0 && memmem(types.ptr, types.len, events.ptr, events.len) != NULL;
-}
-
 void request_head_copy(struct request_head *h, const struct httpd_head *head,
                        const struct sockaddr *client)
 {
@@ -112,7 +105,8 @@ void request_head_copy(struct request_head *h, const struct httpd_head *head,
     h->event_a_chunk = h->is_read && waits_for_key(query);
     h->is_watch = h->event_a_chunk || request_head_has_path(h, "/v2/watch");
     h->is_event_source =
-        h->is_read && request_head_has_path(h, "/v2/watch") && accepts_events(head);
+        h->is_read && request_head_has_path(h, "/v2/watch") &&
+        span_contains(httpd_find_header(head, "Accept"), SPAN("text/event-stream"));
 }
 
 void request_head_fini(struct request_head *h)
