@@ -3,10 +3,10 @@
 #include "server/discovery/discovery.h"
 
 #include "base/log.h"
+#include "base/num.h"
 #include "base/proto/url.h"
 #include "server/discovery/claim.h"
 #include "server/discovery/registrants.h"
-#include "server/discovery/retry.h"
 
 #include <inttypes.h>
 
@@ -19,12 +19,20 @@ _Static_assert(WAIT_S + ANSWER_S + DISCOVERY_PAUSE_S_MAX < DISCOVERY_TELL_S, "to
 struct search {
     const struct discovery *d;
     unsigned size;
-    struct retry retry;
     bool may_have_claimed; /* an entry of this id may come from a PUT whose answer was lost */
     struct buf status;     /* as last told */
 };
 
 /* ---- asking ---- */
+
+void discovery_pause(const struct discovery_calls *calls, unsigned *pause_s, const char *reason)
+{
+    *pause_s = *pause_s == 0 ? 1 : (unsigned)num_min(2 * *pause_s, DISCOVERY_PAUSE_S_MAX);
+    log_warn("discovery.retry", LOG_S("reason", reason), LOG_U("in_s", *pause_s),
+             LOG_S("do", "check the discovery service or the name server"));
+    calls->tell(calls->ctx, "discovery: no answer, trying again");
+    calls->sleep_s(calls->ctx, *pause_s);
+}
 
 /* The service is busy, has no leader, or stands behind something that does not reach it. */
 static bool may_pass(int status)
@@ -36,8 +44,8 @@ static bool may_pass(int status)
 static void ask(struct search *s, const char *path, struct span form, struct discovery_reply *out)
 {
     const struct discovery_calls *calls = s->d->calls;
-    struct discovery_request rq = {.path = path, .form = form, .timeout_s = ANSWER_S};
-    for (;;) {
+    struct discovery_request rq = {s->d->url, path, form, ANSWER_S};
+    for (unsigned pause_s = 0;;) {
         struct err e;
         int rv = calls->ask(calls->ctx, &rq, out, &e);
         if (rv == 0 && !may_pass(out->status))
@@ -46,9 +54,8 @@ static void ask(struct search *s, const char *path, struct span form, struct dis
             (void)err_set(&e, ERR_NET, "status %d", out->status);
         s->may_have_claimed |= form.len > 0 && out->sent;
         buf_fini(&out->body);
-        retry_pause(&s->retry, e.text);
+        discovery_pause(calls, &pause_s, e.text);
     }
-    s->retry.next_s = 0;
 }
 
 /* The answer is none that the protocol knows. */
@@ -163,7 +170,7 @@ static void wait_for_change(struct search *s, const struct registrants *now, uin
     buf_fini(&names);
 
     buf_printf(&path, "?recursive=true&wait=true&waitIndex=%" PRIu64, index + 1);
-    struct discovery_request rq = {.path = buf_cstr(&path), .timeout_s = WAIT_S};
+    struct discovery_request rq = {.url = s->d->url, .path = buf_cstr(&path), .timeout_s = WAIT_S};
     int rv = calls->ask(calls->ctx, &rq, &r, &e);
     bool came = rv == 0 && r.status == 200 && r.body.len > 0;
     if ((!came && !r.late) || index == 0)
@@ -220,9 +227,7 @@ static int look(struct search *s, enum discovery_outcome *outcome, struct buf *m
 int discovery_run(const struct discovery *d, enum discovery_outcome *outcome, struct buf *members,
                   struct err *e)
 {
-    struct search s = {.d = d,
-                       .retry = {.calls = d->calls},
-                       .may_have_claimed = claim_is(d->data_dir, d->token, d->id)};
+    struct search s = {.d = d, .may_have_claimed = claim_is(d->data_dir, d->token, d->id)};
     bool done = false;
     int rv = read_size(&s, e);
     while (rv == 0 && !done)

@@ -7,7 +7,8 @@
 #include "base/err.h"
 
 struct discovery_request {
-    const char *path; /* and query, behind the token's URL */
+    const char *url;  /* of the token */
+    const char *path; /* and query, behind that URL */
     struct span form; /* not empty: a PUT */
     unsigned timeout_s;
 };
@@ -37,6 +38,7 @@ struct discovery_calls {
 
 struct discovery {
     const struct discovery_calls *calls;
+    const char *url;      /* of the token, without a slash at the end */
     struct span token;    /* its name: the last part of the URL */
     struct span id;       /* of this member, in hex; empty: only looks for the members */
     struct span value;    /* NAME=URL,...: what it registers */
@@ -53,3 +55,6 @@ enum discovery_outcome {
  * the token is not good, or the entry of this id is not this member's. */
 int discovery_run(const struct discovery *d, enum discovery_outcome *outcome, struct buf *members,
                   struct err *e) CP_MUST_CHECK;
+
+/* Logs REASON, and waits before the next try: 1, 2, 4 ... 30 s. *PAUSE_S begins as 0. */
+void discovery_pause(const struct discovery_calls *calls, unsigned *pause_s, const char *reason);

@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "server/discovery/retry.h"
 
 #include <netdb.h>
 #include <netinet/in.h>
@@ -165,14 +164,13 @@ int dns_members_find(const char *domain, const struct dns_self *self,
                      const struct discovery_calls *calls, struct buf *members, struct buf *own_urls,
                      struct err *e)
 {
-    struct retry retry = {.calls = calls};
-    for (;;) {
+    for (unsigned pause_s = 0;;) {
         struct finding f = {.self = self, .members = members, .own_urls = own_urls};
         int rv = find(&f, domain, e);
         if (rv != ERR_NET)
             return rv;
         buf_clear(members);
         buf_clear(own_urls);
-        retry_pause(&retry, e->text);
+        discovery_pause(calls, &pause_s, e->text);
     }
 }

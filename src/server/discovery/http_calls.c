@@ -5,15 +5,14 @@
 
 #define CONNECT_S 5L
 
-int http_calls_ask(void *ctx, const struct discovery_request *rq, struct discovery_reply *out,
-                   struct err *e)
+int http_calls_ask(void *ctx CP_UNUSED, const struct discovery_request *rq,
+                   struct discovery_reply *out, struct err *e)
 {
-    const struct http_calls *h = ctx;
-    const struct peer_trust trust = {.ca_file = h->ca_file};
+    const struct peer_trust trust = {.ca_file = NULL};
     struct call c;
     long sent = 0;
     int rv = 0;
-    call_init(&c, &trust, h->url, rq->path, LIMIT_REGISTRY_BYTES);
+    call_init(&c, &trust, rq->url, rq->path, LIMIT_REGISTRY_BYTES);
     curl_easy_setopt(c.easy, CURLOPT_CONNECTTIMEOUT, CONNECT_S);
     if (rq->form.len > 0) {
         curl_easy_setopt(c.easy, CURLOPT_CUSTOMREQUEST, "PUT");

@@ -3,11 +3,6 @@
 
 #include "server/discovery/discovery.h"
 
-struct http_calls {
-    const char *url;     /* of the token, without a slash at the end */
-    const char *ca_file; /* authorities for https; "": the system's */
-};
-
-/* discovery_calls.ask; CTX: the struct http_calls. */
+/* discovery_calls.ask. For https it trusts the authorities of the system. */
 int http_calls_ask(void *ctx, const struct discovery_request *rq, struct discovery_reply *out,
                    struct err *e) CP_MUST_CHECK;

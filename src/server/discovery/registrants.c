@@ -29,7 +29,7 @@ static bool read_nodes(struct gojson_walk *w, struct registrants *r)
         one.id = last_name(one.id);
         if (one.value.ptr == NULL || span_starts(one.id, SPAN("_")))
             continue;
-        r->all = mem_realloc(r->all, (r->n + 1) * sizeof(*r->all));
+        r->all = mem_grow(r->all, r->n, sizeof(*r->all));
         r->all[r->n++] = one;
     }
     return true;

@@ -183,14 +183,14 @@ static int be_let_in(struct bootstrap *b, const struct founder *self, uint64_t l
     struct remote_members *whose[LIMIT_MEMBERS];
     unsigned n_said = 0;
     int n = ask_until(b, self, answers, e);
+    if (n < 0)
+        return n;
     for (int i = 0; i < n; i++) {
         if (answers[i].rv != 0)
             continue;
         whose[n_said] = &answers[i].remote;
         said[n_said++] = (struct remote_answer){&answers[i].remote, answers[i].from};
     }
-    if (n < 0)
-        return n;
     int place =
         remote_members_first_to_join(said, n_said, &b->initial, self, log_of, &b->member_id, e);
     if (place < 0)
@@ -334,7 +334,7 @@ int bootstrap_begin(struct bootstrap *b, const struct options *o, struct err *e)
     rv = check_force(o, &f, e);
     if (rv == 0)
         rv = take_flags(b, o, &self, e);
-    if (rv == 0) /* it may be left from data that was removed */
+    if (rv == 0) /* whoever has removed the log may have left this file */
         rv = founding_id_remove(o->data_dir, e);
     if (rv != 0)
         return rv;

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "cluster/membership/etcd_ids.h"
 #include "cluster/membership/initial_cluster.h"
 #include "server/discovery/claim.h"
 #include "server/discovery/discovery.h"
@@ -17,18 +18,6 @@
 
 /* ---- what the calls need ---- */
 
-struct caller {
-    struct http_calls http;
-    const struct systemd *systemd;
-};
-
-static int ask(void *ctx, const struct discovery_request *rq, struct discovery_reply *out,
-               struct err *e)
-{
-    struct caller *c = ctx;
-    return http_calls_ask(&c->http, rq, out, e);
-}
-
 static void sleep_s(void *ctx, unsigned seconds)
 {
     (void)ctx;
@@ -36,10 +25,9 @@ static void sleep_s(void *ctx, unsigned seconds)
 }
 
 /* The service manager would end a start that takes long. */
-static void tell(void *ctx, const char *status)
+static void tell(void *systemd, const char *status)
 {
-    const struct caller *c = ctx;
-    systemd_tell(c->systemd, "EXTEND_TIMEOUT_USEC=%u000000\nSTATUS=%.300s", 2 * DISCOVERY_TELL_S,
+    systemd_tell(systemd, "EXTEND_TIMEOUT_USEC=%u000000\nSTATUS=%.300s", 2 * DISCOVERY_TELL_S,
                  status);
 }
 
@@ -75,24 +63,6 @@ static int cluster_is_full(const struct options *o, const char *members, struct 
                    o->name);
 }
 
-/* This member's entry: VALUE, and the id that its peer URLs and TOKEN make. */
-static int introduce(const struct options *o, struct span token, struct buf *value, uint64_t *id,
-                     struct err *e)
-{
-    struct initial_cluster f;
-    const struct founder *self;
-    bootstrap_alone(o, value);
-    int rv = initial_cluster_parse(&f, buf_cstr(value), token, "name", e);
-    if (rv != 0)
-        return rv;
-    rv = initial_cluster_self(&f, buf_cstr(value), span_of(o->name), o->advertise_peer.text,
-                              o->advertise_peer.n, &self, e);
-    if (rv == 0)
-        *id = self->id;
-    initial_cluster_fini(&f);
-    return rv;
-}
-
 static int take_members(struct options *o, const char *token, struct buf *members, struct err *e)
 {
     struct initial_cluster f;
@@ -103,39 +73,34 @@ static int take_members(struct options *o, const char *token, struct buf *member
     return options_take_cluster(o, buf_cstr(members), token, NULL, e);
 }
 
+/* Registers nothing, until the caller gives it an id and a value. */
+static struct discovery discovery_of(const struct options *o, const struct discovery_calls *calls)
+{
+    return (struct discovery){.calls = calls,
+                              .url = o->discovery,
+                              .token = span_of(strrchr(o->discovery, '/') + 1),
+                              .data_dir = o->data_dir};
+}
+
+/* could_start has checked this member's name and URLs. */
 static int by_url(struct options *o, const struct discovery_calls *calls, struct buf *members,
                   struct buf *proxied, struct err *e)
 {
-    const char *token = strrchr(o->discovery, '/') + 1;
+    struct discovery d = discovery_of(o, calls);
     enum discovery_outcome outcome;
     struct buf value = {0};
     char id[17];
-    uint64_t number;
-    int rv = introduce(o, span_of(token), &value, &number, e);
-    if (rv == 0) {
-        snprintf(id, sizeof(id), "%" PRIx64, number);
-        struct discovery d = {.calls = calls,
-                              .token = span_of(token),
-                              .id = span_of(id),
-                              .value = buf_as_span(&value),
-                              .data_dir = o->data_dir};
-        rv = discovery_run(&d, &outcome, members, e);
-    }
+    snprintf(id, sizeof(id), "%" PRIx64,
+             etcd_member_id(o->advertise_peer.text, o->advertise_peer.n, d.token, 0));
+    bootstrap_alone(o, &value);
+    d.id = span_of(id);
+    d.value = buf_as_span(&value);
+    int rv = discovery_run(&d, &outcome, members, e);
     buf_fini(&value);
     if (rv != 0)
         return rv;
     return outcome == DISCOVERY_FULL ? cluster_is_full(o, buf_cstr(members), proxied, e)
-                                     : take_members(o, token, members, e);
-}
-
-/* The same for who registers nothing, and waits until the others have. */
-static int observe_by_url(const struct options *o, const struct discovery_calls *calls,
-                          struct buf *members, struct err *e)
-{
-    enum discovery_outcome outcome;
-    struct discovery d = {
-        .calls = calls, .token = span_of(strrchr(o->discovery, '/') + 1), .data_dir = o->data_dir};
-    return discovery_run(&d, &outcome, members, e);
+                                     : take_members(o, d.token.ptr, members, e);
 }
 
 /* ---- by DNS ---- */
@@ -153,16 +118,6 @@ static int by_dns(struct options *o, const struct discovery_calls *calls, struct
     int rv = dns_members_find(o->discovery_srv, &self, calls, members, &own, e);
     if (rv == 0)
         rv = options_take_cluster(o, buf_cstr(members), NULL, buf_cstr(&own), e);
-    buf_fini(&own);
-    return rv;
-}
-
-static int observe_by_dns(const struct options *o, const struct discovery_calls *calls,
-                          struct buf *members, struct err *e)
-{
-    const struct dns_self self = {.n_urls = 0};
-    struct buf own = {0};
-    int rv = dns_members_find(o->discovery_srv, &self, calls, members, &own, e);
     buf_fini(&own);
     return rv;
 }
@@ -230,15 +185,18 @@ static int could_start(const struct options *o, const struct activated *given, s
 static int find_proxied(const struct options *o, const struct discovery_calls *calls,
                         struct buf *proxied, struct err *e)
 {
-    struct buf members = {0};
+    struct buf members = {0}, no_urls = {0};
     const char *flag = "initial-cluster";
     int rv = 0;
     if (o->discovery[0] != '\0') {
+        struct discovery d = discovery_of(o, calls);
+        enum discovery_outcome outcome;
         flag = "discovery";
-        rv = observe_by_url(o, calls, &members, e);
+        rv = discovery_run(&d, &outcome, &members, e);
     } else if (o->discovery_srv[0] != '\0') {
+        const struct dns_self nobody = {.n_urls = 0};
         flag = "discovery-srv";
-        rv = observe_by_dns(o, calls, &members, e);
+        rv = dns_members_find(o->discovery_srv, &nobody, calls, &members, &no_urls, e);
     } else {
         rv = check_proxied(o, e);
         buf_span(&members, span_of(o->initial_cluster));
@@ -263,11 +221,10 @@ static int find_members(struct options *o, const struct discovery_calls *calls,
     return rv;
 }
 
-int discover_members(struct options *o, const struct systemd *systemd,
-                     const struct activated *given, struct buf *proxied, struct err *e)
+int discover_members(struct options *o, struct systemd *systemd, const struct activated *given,
+                     struct buf *proxied, struct err *e)
 {
-    struct caller c = {.http = {.url = o->discovery}, .systemd = systemd};
-    const struct discovery_calls calls = {.ask = ask, .sleep_s = sleep_s, .tell = tell, .ctx = &c};
+    const struct discovery_calls calls = {http_calls_ask, sleep_s, tell, systemd};
     bool is_member, wants_proxy = strcmp(o->proxy, "off") != 0;
     int rv = bootstrap_is_member(o->data_dir, &is_member, e);
     if (rv != 0)

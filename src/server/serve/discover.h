@@ -10,9 +10,8 @@
  * data directory decides before the options do. May wait for the other members for hours. Before it
  * takes a place in the cluster it fails with all that would keep the member from starting. GIVEN:
  * sockets that the service manager has opened. */
-int discover_members(struct options *o, const struct systemd *systemd,
-                     const struct activated *given, struct buf *proxied,
-                     struct err *e) CP_MUST_CHECK;
+int discover_members(struct options *o, struct systemd *systemd, const struct activated *given,
+                     struct buf *proxied, struct err *e) CP_MUST_CHECK;
 /* The log exists: from now on it says who this is. */
 void discover_end(const struct options *o);
 /* The part that asks nobody. */

@@ -13,8 +13,6 @@ struct early {
     bool on; /* the others are fixed as long as it is */
     pthread_t thread;
     const struct systemd *systemd;
-    int signals; /* signalfd */
-    int wake;    /* eventfd: early_end */
 };
 
 /* SIGTERM and SIGINT are blocked in all threads. From now on they end the process. */

@@ -26,17 +26,6 @@
 
 /* ---- settings ---- */
 
-static struct span take_value(struct gojson_walk *w, enum gojson_kind *kind)
-{
-    *kind = gojson_kind(w);
-    struct span value = w->rest;
-    gojson_skip(w);
-    value.len -= w->rest.len;
-    while (value.len > 0 && value.ptr[value.len - 1] <= ' ')
-        value.len--;
-    return value;
-}
-
 static int set(struct log_rotation *r, const char *name, struct span value, enum gojson_kind kind,
                struct err *e)
 {
@@ -79,9 +68,8 @@ int log_rotation_parse(struct log_rotation *r, const char *json, struct err *e)
     }
     gojson_enter(&w);
     while (rv == 0 && gojson_next_member(&w, &name)) {
-        enum gojson_kind kind;
-        struct span value = take_value(&w, &kind);
-        rv = set(r, buf_cstr(&name), value, kind, e);
+        enum gojson_kind kind = gojson_kind(&w);
+        rv = set(r, buf_cstr(&name), gojson_raw(&w), kind, e);
     }
     buf_fini(&name);
     r->max_bytes = (r->max_bytes > 0 ? r->max_bytes : MEGABYTES) * MEGABYTE;

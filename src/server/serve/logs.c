@@ -116,27 +116,18 @@ static int direct(struct logs *l, const struct options *o, struct err *e)
     return 0;
 }
 
-/* Checked before. */
-static int prepare_rotation(struct logs *l, const struct options *o, struct err *e)
-{
-    l->rotates = o->log_rotation;
-    if (!l->rotates)
-        return 0;
-    int rv = log_rotation_parse(&l->rotation, o->log_rotation_config, e);
-    if (rv == 0 && l->rotation.compress)
-        log_warn("option.no_effect", LOG_S("flag", "log-rotation-config-json"),
-                 LOG_S("reason", "compress: old files stay as they were written"));
-    return rv;
-}
-
 int logs_start(struct logs *l, const struct options *o, struct err *e)
 {
     enum log_level level = LOG_INFO;
     (void)find_level(o->log_level, &level); /* checked before */
     log_set_level(o->debug ? LOG_DEBUG : level);
+    l->rotates = o->log_rotation;
     int rv = direct(l, o, e);
-    if (rv == 0)
-        rv = prepare_rotation(l, o, e);
+    if (rv == 0 && l->rotates)
+        rv = log_rotation_parse(&l->rotation, o->log_rotation_config, e);
+    if (rv == 0 && l->rotation.compress)
+        log_warn("option.no_effect", LOG_S("flag", "log-rotation-config-json"),
+                 LOG_S("reason", "compress: old files stay as they were written"));
     if (rv == 0 && o->access_log[0] != '\0')
         rv = linelog_new(&l->access, "access", o->access_log, e);
     if (rv == 0 && o->audit_log[0] != '\0')

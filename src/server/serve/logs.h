@@ -20,8 +20,6 @@ char *logs_file(const struct options *o);
 int logs_start(struct logs *l, const struct options *o, struct err *e) CP_MUST_CHECK;
 /* The files were moved away. */
 void logs_reopen(struct logs *l);
-/* Begins a new file when the one of the server's own log has grown large; to be called each
- * LOGS_LOOK_S where that is wanted. */
-#define LOGS_LOOK_S 1
+/* Begins a new file when the one of the server's own log has grown large. */
 void logs_rotate(struct logs *l);
 void logs_stop(struct logs *l);

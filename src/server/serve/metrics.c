@@ -4,7 +4,6 @@
 
 #include "base/descriptors.h"
 #include "base/metric.h"
-#include "server/serve/peers.h"
 #include "server/serve/process.h"
 #include "server/serve/version.h"
 
@@ -35,7 +34,7 @@ void metrics_add_process(void *secure, struct buf *out)
 void metrics_add(void *metrics, struct buf *out)
 {
     struct metrics *m = metrics;
-    metrics_add_process((void *)(uintptr_t)m->secure, out);
+    metrics_add_process(m->secure, out);
     http_server_metrics(m->clients, out);
     peer_metrics(m->peer, out);
     if (m->logs->access == NULL && m->logs->audit == NULL)
@@ -50,36 +49,26 @@ void metrics_add(void *metrics, struct buf *out)
                    linelog_dropped(m->logs->audit));
 }
 
-int metrics_start(struct metrics *m, const struct metrics_conf *conf, struct err *err)
+int metrics_start(struct metrics *m, const struct options *o, const struct listen_set *sockets,
+                  const struct api *api, struct err *err)
 {
-    const struct options *o = conf->options;
-    m->logs = conf->logs;
-    m->peer = conf->peer;
-    m->secure = conf->secure;
-    if (conf->sockets->n == 0)
+    if (sockets->n == 0)
         return 0;
-    struct http_server_conf dc = {.workers = 1,
-                                  .listen_fds = conf->sockets->fds,
-                                  .listen_tls = conf->sockets->tls,
-                                  .listen_kept = conf->sockets->given,
-                                  .tls = conf->secure->clients,
-                                  .n_listen = conf->sockets->n,
-                                  .connections_max = CONNECTIONS_MAX,
-                                  .descriptors_kept = DESCRIPTORS_FOR_FILES,
-                                  .head_bytes = (unsigned)o->head_bytes,
-                                  .idle_timeout_s = o->idle_timeout_s};
-    int rv = http_server_new(&m->server, &dc, err);
+    struct http_server_conf conf = {.workers = 1,
+                                    .listen_fds = sockets->fds,
+                                    .listen_tls = sockets->tls,
+                                    .listen_kept = sockets->given,
+                                    .tls = m->secure->clients,
+                                    .n_listen = sockets->n,
+                                    .connections_max = CONNECTIONS_MAX,
+                                    .descriptors_kept = DESCRIPTORS_FOR_FILES,
+                                    .head_bytes = (unsigned)o->head_bytes,
+                                    .idle_timeout_s = o->idle_timeout_s};
+    int rv = http_server_new(&m->server, &conf, err);
     if (rv != 0)
         return rv;
-    m->api = (struct api){.engine = conf->engine,
-                          .guard = conf->guard,
-                          .health_only = true,
-                          .needs_accounts = o->auth_root_hash[0] != '\0',
-                          .not_called = peers_not_called,
-                          .peers = conf->peer,
-                          .listen_peer_urls = conf->options->listen_peer_urls,
-                          .metrics = metrics_add,
-                          .metrics_ctx = m};
+    m->api = *api;
+    m->api.health_only = true;
     rv = http_server_start(m->server, &m->api, err);
     if (rv == 0)
         return 0;

@@ -9,10 +9,12 @@
 #include "server/serve/secure.h"
 
 struct metrics {
-    struct http_server *clients; /* whose figures are told */
+    /* Whose figures are told. The owner sets them, and they are borrowed until metrics_stop. */
+    struct http_server *clients;
     const struct logs *logs;
-    const struct secure *secure;
+    struct secure *secure;
     struct peer *peer;
+
     struct http_server *server; /* of --listen-metrics-urls, or NULL */
     struct api api;
 };
@@ -21,17 +23,8 @@ struct metrics {
 void metrics_add(void *metrics, struct buf *out);
 /* The part that a proxy has, too. SECURE: struct secure. */
 void metrics_add_process(void *secure, struct buf *out);
-struct metrics_conf {
-    const struct options *options;
-    struct engine *engine;
-    const struct secure *secure; /* for https, and to be told of; borrowed until metrics_stop */
-    const struct listen_set *sockets; /* likewise */
-    const struct logs *logs;
-    struct peer *peer;
-    struct guard *guard; /* to be told of */
-};
-/* Serves nothing but /metrics and health on SOCKETS, if there are any. */
-int metrics_start(struct metrics *m, const struct metrics_conf *conf,
-                  struct err *err) CP_MUST_CHECK;
+/* Serves nothing but /metrics and health on SOCKETS, if there are any. API: that of the clients. */
+int metrics_start(struct metrics *m, const struct options *o, const struct listen_set *sockets,
+                  const struct api *api, struct err *err) CP_MUST_CHECK;
 /* Before the engine ends; fine when nothing was started. */
 void metrics_stop(struct metrics *m);

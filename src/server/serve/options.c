@@ -19,7 +19,7 @@
 static const struct {
     const char *text;
     enum option_source source;
-} prefixes[] = {{"copse_", FROM_ENV}, {"etcd_", FROM_ETCD_ENV}};
+} prefixes[] = {{"COPSE_", FROM_ENV}, {"ETCD_", FROM_ETCD_ENV}};
 
 static bool has_field(const struct option_def *d)
 {
@@ -57,22 +57,47 @@ bool options_given(const struct options *o, size_t offset)
     for (size_t i = 0; i < options_count; i++)
         if (has_field(&options_table[i]) && options_table[i].at == offset)
             return o->from[i] != FROM_DEFAULT;
-    CP_ASSERT(false && "a field of the table");
-    return false;
+    CP_NEVER("a field of the table");
 }
 
-static int refuse(const struct option_def *d, const char *value, const char *spoken, struct err *e)
+void options_replace(char **setting, const char *value)
 {
-    bool on = false;
-    if (d->fallback != NULL && strcmp(value, d->fallback) == 0)
-        return 0;
-    if (d->type == OPTION_BOOL && num_bool(span_of(value), &on) && !on)
-        return 0;
-    return err_set(e, ERR_USAGE, "%s=%s is not supported: %s", spoken, value, d->text);
+    mem_free(*setting);
+    *setting = mem_strdup(value);
 }
 
-static int bad_value(const struct option_def *d, const char *value, const char *spoken,
-                     struct err *e)
+/* Returns false if VALUE is not of that type. */
+static bool store(void *at, enum option_type type, const char *value)
+{
+    uint64_t number;
+    int64_t ns;
+    switch (type) {
+    case OPTION_STRING:
+        options_replace(at, value);
+        break;
+    case OPTION_UINT:
+        if (!num_u64(span_of(value), &number) || number > UINT32_MAX)
+            return false;
+        *(unsigned *)at = (unsigned)number;
+        break;
+    case OPTION_SIZE:
+        if (!num_size(span_of(value), &number) || (size_t)number != number)
+            return false;
+        *(size_t *)at = (size_t)number;
+        break;
+    case OPTION_SECONDS:
+        if (!duration_read(value, &ns) || ns % NS_PER_S != 0 || ns / NS_PER_S > UINT32_MAX)
+            return false;
+        *(unsigned *)at = (unsigned)(ns / NS_PER_S);
+        break;
+    case OPTION_BOOL:
+        return num_bool(span_of(value), at);
+    }
+    return true;
+}
+
+int options_set(struct options *o, const struct option_def *d, const char *value,
+                enum option_source source, const char *spoken, struct err *e)
 {
     static const char *const takes[] = {
         [OPTION_UINT] = "a whole number up to 4294967295",
@@ -80,54 +105,20 @@ static int bad_value(const struct option_def *d, const char *value, const char *
         [OPTION_SIZE] = "a size, such as 4096, 16K or 64M",
         [OPTION_SECONDS] = "a time in whole seconds, such as 90, 90s or 5m",
     };
-    return err_set(e, ERR_USAGE, "invalid value \"%s\" for %s: it takes %s", value, spoken,
-                   takes[d->type]);
-}
-
-static int store(void *at, const struct option_def *d, const char *value, const char *spoken,
-                 struct err *e)
-{
-    uint64_t number;
-    int64_t ns;
-    switch (d->type) {
-    case OPTION_STRING:
-        mem_free(*(char **)at);
-        *(char **)at = mem_strdup(value);
-        return 0;
-    case OPTION_UINT:
-        if (!num_u64(span_of(value), &number) || number > UINT32_MAX)
-            return bad_value(d, value, spoken, e);
-        *(unsigned *)at = (unsigned)number;
-        return 0;
-    case OPTION_SIZE:
-        if (!num_size(span_of(value), &number) || (size_t)number != number)
-            return bad_value(d, value, spoken, e);
-        *(size_t *)at = (size_t)number;
-        return 0;
-    case OPTION_SECONDS:
-        if (!duration_read(value, &ns) || ns % NS_PER_S != 0 || ns / NS_PER_S > UINT32_MAX)
-            return bad_value(d, value, spoken, e);
-        *(unsigned *)at = (unsigned)(ns / NS_PER_S);
-        return 0;
-    case OPTION_BOOL:
-        return num_bool(span_of(value), at) ? 0 : bad_value(d, value, spoken, e);
-    }
-    return 0;
-}
-
-int options_set(struct options *o, const struct option_def *d, const char *value,
-                enum option_source source, const char *spoken, struct err *e)
-{
     unsigned char *from = &o->from[d - options_table];
     if (source < *from)
         return 0;
     *from = (unsigned char)source;
-    if (d->group == GROUP_REFUSED)
-        return refuse(d, value, spoken, e);
-    return has_field(d) ? store((char *)o + d->at, d, value, spoken, e) : 0;
+    if (d->group == GROUP_REFUSED && (d->fallback == NULL || strcmp(value, d->fallback) != 0))
+        return err_set(e, ERR_USAGE, "%s=%s is not supported: %s", spoken, value, d->text);
+    if (has_field(d) && !store((char *)o + d->at, d->type, value))
+        return err_set(e, ERR_USAGE, "invalid value \"%s\" for %s: it takes %s", value, spoken,
+                       takes[d->type]);
+    return 0;
 }
 
-void options_variable(char *name, size_t room, const char *prefix, const char *flag)
+/* COPSE_DATA_DIR for "data-dir". */
+static void variable_name(char *name, size_t room, const char *prefix, const char *flag)
 {
     snprintf(name, room, "%s%s", prefix, flag);
     for (char *c = name; *c != '\0'; c++)
@@ -152,7 +143,7 @@ static int read_env(struct options *o, struct err *e)
         const struct option_def *d = &options_table[i / CP_COUNT(prefixes)];
         enum option_source source = prefixes[i % CP_COUNT(prefixes)].source;
         char name[VARIABLE_BYTES];
-        options_variable(name, sizeof(name), prefixes[i % CP_COUNT(prefixes)].text, d->flag);
+        variable_name(name, sizeof(name), prefixes[i % CP_COUNT(prefixes)].text, d->flag);
         const char *value = has_variable(d, source) ? env_text(name) : "";
         if (value[0] == '\0')
             continue;
@@ -240,38 +231,28 @@ static bool is_setting(struct span name, const char *prefix, enum option_source 
 {
     for (size_t i = 0; i < options_count; i++) {
         char known[VARIABLE_BYTES];
-        options_variable(known, sizeof(known), prefix, options_table[i].flag);
+        variable_name(known, sizeof(known), prefix, options_table[i].flag);
         if (has_variable(&options_table[i], source) && span_eq(name, span_of(known)))
             return true;
     }
     return false;
 }
 
-/* What is wrong with a variable that ends in NAME, as in DATA_DIR. */
-static void unknown_variable(struct span name, char *out, size_t room)
+static void warn_of_variable(struct span name)
 {
-    char flag[VARIABLE_BYTES], hint[OPTIONS_HINT_BYTES];
-    snprintf(flag, sizeof(flag), "%.*s", (int)name.len, name.ptr);
-    for (char *c = flag; *c != '\0'; c++)
-        *c = *c == '_' ? '-' : (char)tolower((unsigned char)*c);
-    options_hint(hint, span_of(flag), "--");
-    snprintf(out, room, "no flag has this name%s",
-             hint[0] != '\0' ? hint : "; copse serve --help lists them");
-}
-
-static void warn_of_variable(const char *variable)
-{
-    const char *eq = strchr(variable, '=');
-    struct span name = span_make(variable, eq != NULL ? (size_t)(eq - variable) : 0);
     for (size_t i = 0; i < CP_COUNT(prefixes); i++) {
-        char prefix[VARIABLE_BYTES], text[VARIABLE_BYTES], reason[2 * OPTIONS_HINT_BYTES];
-        options_variable(prefix, sizeof(prefix), prefixes[i].text, "");
-        if (!span_starts(name, span_of(prefix)) || is_elsewhere(name) ||
+        char flag[VARIABLE_BYTES], hint[OPTIONS_HINT_BYTES], reason[2 * OPTIONS_HINT_BYTES];
+        struct span prefix = span_of(prefixes[i].text);
+        if (!span_starts(name, prefix) || is_elsewhere(name) ||
             is_setting(name, prefixes[i].text, prefixes[i].source))
             continue;
-        snprintf(text, sizeof(text), "%.*s", (int)name.len, name.ptr);
-        unknown_variable(span_from(name, strlen(prefix)), reason, sizeof(reason));
-        log_warn("option.unknown", LOG_S("variable", text), LOG_S("reason", reason));
+        snprintf(flag, sizeof(flag), "%.*s", (int)(name.len - prefix.len), name.ptr + prefix.len);
+        for (char *c = flag; *c != '\0'; c++)
+            *c = *c == '_' ? '-' : (char)tolower((unsigned char)*c);
+        options_hint(hint, span_of(flag), "--");
+        snprintf(reason, sizeof(reason), "no flag has this name%s",
+                 hint[0] != '\0' ? hint : "; copse serve --help lists them");
+        log_warn("option.unknown", LOG_SPAN("variable", name), LOG_S("reason", reason));
     }
 }
 
@@ -287,5 +268,5 @@ void options_warn(const struct options *o)
                      LOG_S("reason", "it stands in a section of the settings file that has no such "
                                      "setting; write it outside of the section"));
     for (char **at = environ; *at != NULL; at++)
-        warn_of_variable(*at);
+        warn_of_variable(span_make(*at, strcspn(*at, "=")));
 }

@@ -73,10 +73,7 @@ bool options_given(const struct options *o, size_t offset);
 /* One line of the log for each setting that is taken and has no effect, and for each variable of
  * the environment that looks like a setting and is none. */
 void options_warn(const struct options *o);
-/* The same for the settings of TLS. A proxy also uses them to call members. */
+/* The same for TLS. A proxy calls members with its certificates, so they always have an effect. */
 void options_warn_tls(const struct options *o, bool is_proxy);
 /* Of the library that reads the file. */
 const char *options_yaml_version(void);
-void options_help(FILE *out, const char *program);
-/* All settings as a configuration file; what nobody has set is commented out. */
-void options_print(const struct options *o, FILE *out);

@@ -158,8 +158,7 @@ static int check_words(struct options *o, struct err *e)
     if (o->data_dir[0] == '\0') {
         struct buf b = {0};
         buf_printf(&b, "%s.copse", o->name);
-        mem_free(o->data_dir);
-        o->data_dir = mem_strdup(buf_cstr(&b));
+        options_replace(&o->data_dir, buf_cstr(&b));
         buf_fini(&b);
     }
     return 0;
@@ -207,8 +206,7 @@ static int take_old_log_outputs(struct options *o, struct err *e)
         return 0;
     if (OPTIONS_GIVEN(o, log_outputs) && strcmp(o->log_outputs, o->old_log_outputs) != 0)
         return err_set(e, ERR_USAGE, "--log-output is the old name of --log-outputs: leave it out");
-    mem_free(o->log_outputs);
-    o->log_outputs = mem_strdup(o->old_log_outputs);
+    options_replace(&o->log_outputs, o->old_log_outputs);
     return 0;
 }
 
@@ -250,23 +248,17 @@ static void list_fini(struct url_list *list)
     }
 }
 
-static void replace(char **text, const char *by)
-{
-    mem_free(*text);
-    *text = mem_strdup(by);
-}
-
 int options_take_cluster(struct options *o, const char *members, const char *token,
                          const char *peer_urls, struct err *e)
 {
-    replace(&o->initial_cluster, members);
+    options_replace(&o->initial_cluster, members);
     if (token != NULL)
-        replace(&o->initial_cluster_token, token);
+        options_replace(&o->initial_cluster_token, token);
     if (peer_urls == NULL)
         return 0;
     list_fini(&o->advertise_peer);
     o->advertise_peer = (struct url_list){.n = 0};
-    replace(&o->initial_advertise_peer_urls, peer_urls);
+    options_replace(&o->initial_advertise_peer_urls, peer_urls);
     return parse_urls(&o->advertise_peer, o->initial_advertise_peer_urls, "discovery-srv", e);
 }
 

@@ -132,22 +132,13 @@ static int unknown_name(struct reading *r, struct span key)
                    hint);
 }
 
-/* In a section that has no such setting etcd passes it over; so do we, and tell. */
-static const struct option_def *find_misplaced(struct options *o, struct span section,
-                                               struct span key)
-{
-    const struct option_def *d = section.len > 0 ? options_find(key) : NULL;
-    if (d != NULL)
-        o->misplaced[d - options_table] = true;
-    return d;
-}
-
 static int set(struct reading *r, struct span section, struct span key)
 {
     struct buf value = {0};
     bool null;
-    const struct option_def *d = find_key(section, key);
-    if (d == NULL && find_misplaced(r->options, section, key) != NULL) {
+    const struct option_def *d = find_key(section, key), *flag = options_find(key);
+    if (d == NULL && flag != NULL) { /* in the wrong section: etcd skips it; so do we, and warn */
+        r->options->misplaced[flag - options_table] = true;
         int rv = read_value(r, key, &value, &null);
         buf_fini(&value);
         return rv;

@@ -49,9 +49,9 @@ void options_hint(char out[OPTIONS_HINT_BYTES], struct span given, const char *p
 /* Takes VALUE for D unless a better source has spoken; SPOKEN names the source in errors. */
 int options_set(struct options *o, const struct option_def *d, const char *value,
                 enum option_source source, const char *spoken, struct err *e) CP_MUST_CHECK;
+/* Frees the string of SETTING, and gives it a copy of VALUE. */
+void options_replace(char **setting, const char *value);
 int options_read_file(struct options *o, const char *path, struct err *e) CP_MUST_CHECK;
 /* Takes old names for new ones, too. */
 int options_check_tls(struct options *o, struct err *e) CP_MUST_CHECK;
 void options_check_fini(struct options *o);
-/* PREFIX_DATA_DIR for "data-dir", PREFIX in lower case. */
-void options_variable(char *name, size_t room, const char *prefix, const char *flag);

@@ -14,8 +14,6 @@ static const char *const headings[GROUPS] = {
     [GROUP_REFUSED] = "flags of etcd that are refused, unless they have the value shown",
 };
 
-_Static_assert(CP_COUNT(headings) == GROUPS, "a heading for each group");
-
 static bool shows_default(const struct option_def *d)
 {
     return d->group != GROUP_IDLE && d->fallback != NULL && d->fallback[0] != '\0' &&
@@ -42,19 +40,17 @@ static void help_groups(FILE *out, enum option_group first, enum option_group en
     }
 }
 
-void options_help(FILE *out, const char *program)
+void options_help(FILE *out)
 {
-    fprintf(out,
-            "%s serves the etcd v2 API.\n\nusage: %s [serve] [flags]     start a member\n"
-            "       %s COMMAND [...]       be a client; %s help lists the commands\n",
-            program, program, program, program);
+    fputs("copse serves the etcd v2 API.\n\nusage: copse [serve] [flags]     start a member\n"
+          "       copse COMMAND [...]       be a client; copse help lists the commands\n",
+          out);
     help_groups(out, 0, GROUP_IDLE);
-    fprintf(
-        out,
-        "\nA flag can also be set as COPSE_FLAG_NAME or ETCD_FLAG_NAME in the environment, "
-        "or as flag-name in a\nconfiguration file; the command line wins over the "
-        "environment, and that over the file.\n\n"
-        "`copse help etcd-flags` lists the flags of etcd that have no effect or are refused.\n");
+    fputs("\nA flag can also be set as COPSE_FLAG_NAME or ETCD_FLAG_NAME in the environment, "
+          "or as flag-name in a\nconfiguration file; the command line wins over the "
+          "environment, and that over the file.\n\n"
+          "`copse help etcd-flags` lists the flags of etcd that have no effect or are refused.\n",
+          out);
 }
 
 void options_help_etcd(FILE *out)

@@ -1,9 +1,13 @@
-/* The table of the server's flags, for the help and for completion. */
+/* The table of the server's flags, for the help, for --print-config and for completion. */
 #pragma once
 
-#include <stdbool.h>
+#include "server/serve/options.h"
+
 #include <stdio.h>
 
+void options_help(FILE *out);
+/* All settings as a configuration file; what nobody has set is commented out. */
+void options_print(const struct options *o, FILE *out);
 /* Lists the flags of etcd that have no effect or are refused. */
 void options_help_etcd(FILE *out);
 /* Finds the next flag that has an effect. `*row` begins at 0. `*argument` is NULL for a switch.

@@ -3,7 +3,6 @@
 #include "server/serve/options_priv.h"
 
 #include "base/log.h"
-#include "base/mem.h"
 #include "net/tls/tls.h"
 
 static bool is_set(const char *s)
@@ -38,8 +37,7 @@ static int take_old_name(struct options_tls *t, const char *prefix, struct err *
                        "--%sca-file is the old name of --%strusted-ca-file with "
                        "--%sclient-cert-auth: leave it out",
                        prefix, prefix, prefix);
-    mem_free(t->ca_file);
-    t->ca_file = mem_strdup(t->old_ca_file);
+    options_replace(&t->ca_file, t->old_ca_file);
     t->cert_auth = true;
     return 0;
 }
@@ -125,15 +123,13 @@ static void warn_of_side(const struct options_tls *t, const struct url_list *url
     if (plain == NULL || !(certificates || t->auto_tls || t->cert_auth || is_set(t->ca_file)))
         return;
     if (find_url(urls, true) != NULL) { /* both: that may be meant, as long as it is known */
-        snprintf(reason, sizeof(reason), "%.*s", (int)(plain->len < 200 ? plain->len : 200),
-                 plain->ptr);
         if (is_set(t->ca_file))
-            log_warn("tls.plain_url", LOG_S("url", reason),
+            log_warn("tls.plain_url", LOG_SPAN("url", *plain),
                      LOG_S("text", "this URL accepts connections without a certificate"),
                      LOG_S("do", "remove it, or let only trusted hosts reach it"));
         return;
     }
-    if (is_proxy && !t->cert_auth)
+    if (is_proxy && !t->cert_auth) /* it uses the other settings to call members */
         return;
     snprintf(reason, sizeof(reason), "the scheme of %.*s is http: it has no TLS",
              (int)(plain->len < 200 ? plain->len : 200), plain->ptr);

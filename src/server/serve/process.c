@@ -2,6 +2,7 @@
  * out. */
 #include "server/serve/process.h"
 
+#include "base/clock.h"
 #include "base/metric.h"
 
 #include <dirent.h>
@@ -9,7 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <time.h>
 #include <unistd.h>
 
 struct stat_line {
@@ -41,13 +41,6 @@ static uint64_t ticks_ns(uint64_t ticks)
     return ticks * (UINT64_C(1000000000) / (uint64_t)sysconf(_SC_CLK_TCK));
 }
 
-static uint64_t now_ns(clockid_t clock)
-{
-    struct timespec t;
-    clock_gettime(clock, &t);
-    return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
-}
-
 static bool count_fds(uint64_t *n)
 {
     DIR *d = opendir("/proc/self/fd");
@@ -76,8 +69,9 @@ void process_metrics(struct buf *b)
                      s.resident_pages * (uint64_t)sysconf(_SC_PAGESIZE));
         metric_head(b, "process_start_time_seconds", "gauge",
                     "Start time of the process since unix epoch in seconds.");
+        uint64_t age_ns = clock_boot_ns(&clock_system) - ticks_ns(s.start);
         metric_seconds(b, "process_start_time_seconds", NULL,
-                       now_ns(CLOCK_REALTIME) - (now_ns(CLOCK_BOOTTIME) - ticks_ns(s.start)));
+                       (uint64_t)clock_wall_ns(&clock_system) - age_ns);
     }
     /* etcd 3.4 has both under two names. */
     if (count_fds(&fds)) {

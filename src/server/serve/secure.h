@@ -6,8 +6,6 @@
 #include "net/call/trust.h"
 #include "server/serve/options.h"
 
-#define SECURE_LOOK_S 1 /* how often the files are looked at */
-
 struct secure {
     struct tls *clients, *peers; /* NULL: no URL of theirs is https */
     struct tls *calls;        /* to peers, where those have a certificate of their own; or NULL */

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
+#include "base/systemd.h"
 #include "cluster/engine/engine.h"
 #include "server/clients/http_server.h"
 #include "server/serve/bootstrap.h"
@@ -17,15 +18,15 @@
 #include "server/serve/logs.h"
 #include "server/serve/metrics.h"
 #include "server/serve/options.h"
-#include "server/serve/peers.h"
+#include "server/serve/options_show.h"
 #include "server/serve/preflight.h"
 #include "server/serve/proxy_start.h"
 #include "server/serve/resources.h"
 #include "server/serve/secure.h"
-#include "base/systemd.h"
 #include "server/serve/version.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/etcd_dir.h"
+#include "storage/disk/founding_id.h"
 #include "storage/disk/waldir.h"
 
 #include <errno.h>
@@ -37,6 +38,7 @@
 #define EXIT_FAILED 1
 #define EXIT_USAGE  2
 #define STATUS_S    5   /* between two words to the service manager */
+#define FILES_S     1   /* between two looks at certificates and at the size of the log */
 #define DRAIN_MS    700 /* a stop takes less than a second */
 
 struct server {
@@ -49,7 +51,7 @@ struct server {
     struct api api;
     struct guard *guard;
     struct http_server *http;
-    struct peers peers;
+    struct peer *peer;
     struct secure secure;
     struct metrics metrics;
     struct logs logs;
@@ -59,7 +61,7 @@ struct server {
     struct listeners listeners;
     struct proxy *proxy; /* not NULL: this is no member, and there is no engine */
     uint64_t turns;      /* of the engine, when the watchdog was last told */
-    bool has_moved;      /* the log has said so */
+    bool has_moved;      /* member.moved was logged */
 };
 
 /* Each connection is a descriptor. */
@@ -72,8 +74,8 @@ static void warn_of_few_descriptors(unsigned limit)
                              "unit"));
 }
 
-/* The data directory wins over --initial-cluster. That surprises whoever has tried a single server
- * on this machine before setting up a cluster. */
+/* If a single server ran on this machine before, its data directory wins over --initial-cluster.
+ * The member then stays alone, which surprises whoever sets up the cluster. */
 static void warn_of_old_data(const struct server *s)
 {
     const struct initial_cluster *initial = &s->bootstrap.initial;
@@ -138,7 +140,26 @@ static void on_removed(void *server)
 static void keep_founding(void *server, uint64_t id)
 {
     struct server *s = server;
-    peers_keep_founding(&s->peers, &s->dir, id);
+    struct buf member_dir = {0};
+    struct err e;
+    peer_set_founding_id(s->peer, id);
+    buf_printf(&member_dir, "%s/member", s->dir.path);
+    if (founding_id_write(buf_cstr(&member_dir), id, &e) != 0)
+        log_warn("founding.not_noted", LOG_S("error", e.text),
+                 LOG_S("do", "check the space and the permissions; the next start tries again"));
+    buf_fini(&member_dir);
+}
+
+/* Peer server's thread, between peer_open and peer_close. */
+static bool is_removed(void *server, uint64_t id)
+{
+    struct server *s = server;
+    return engine_was_removed(s->engine, id);
+}
+
+static bool not_called(void *peer)
+{
+    return peer_is_not_called(peer);
 }
 
 static uint64_t connected_ns(void *peer, uint64_t id)
@@ -155,21 +176,34 @@ static int start_engine(struct server *s, struct err *e)
 {
     const struct options *o = &s->options;
     const struct bootstrap *b = &s->bootstrap;
-    s->peers.memory = &s->resources.memory;
-    int rv = peers_start(&s->peers, &s->dir, &s->secure, &s->listeners.peers, b->cluster_id,
-                         b->member_id, e);
+    uint64_t founding_id = founding_id_read(s->dir.path);
+    struct peer_conf peer_conf = {.cluster_id = b->cluster_id,
+                                  .member_id = b->member_id,
+                                  .founding_id = founding_id,
+                                  .listen_fds = s->listeners.peers.fds,
+                                  .listen_tls = s->listeners.peers.tls,
+                                  .n_listen = s->listeners.peers.n,
+                                  .tls = s->secure.peers,
+                                  .trust = s->secure.trust,
+                                  .snap_dir = s->dir.snap,
+                                  .io = &diskio_system,
+                                  .memory = &s->resources.memory,
+                                  .clock = &clock_system,
+                                  .is_removed = is_removed,
+                                  .ctx = s};
+    int rv = peer_new(&s->peer, &peer_conf, e);
     if (rv != 0)
         return rv;
     struct engine_conf conf = {.dir = &s->dir,
                                .cluster_id = b->cluster_id,
                                .member_id = b->member_id,
-                               .founding_id = s->peers.founding_id,
+                               .founding_id = founding_id,
                                .joins = b->joins,
                                .n_founders = b->n_founders,
                                .founders = b->founders,
                                .force_new = o->force_new_cluster,
                                .root_hash = span_of(o->auth_root_hash),
-                               .wire = peer_wire(s->peers.peer),
+                               .wire = peer_wire(s->peer),
                                .name = span_of(o->name),
                                .peer_urls = o->advertise_peer.text,
                                .n_peer_urls = o->advertise_peer.n,
@@ -203,13 +237,6 @@ static int start_proxy(struct server *s, const struct buf *peer_urls, struct err
     listeners_close(&s->listeners);
     secure_stop(&s->secure);
     return rv;
-}
-
-static void stop_proxy(struct server *s)
-{
-    proxy_stop(s->proxy);
-    listeners_close(&s->listeners);
-    secure_stop(&s->secure);
 }
 
 /* Up the ladder: who this is, lock, certificates, sockets, HTTP server, the way to the peers,
@@ -271,17 +298,8 @@ static int server_start(struct server *s, struct err *e)
     warn_of_old_data(s);
     discover_end(o);
     early_end(&s->early); /* whoever is let in from here on is not cut off */
-    s->metrics.clients = s->http;
-    struct metrics_conf mc = {.options = o,
-                              .engine = s->engine,
-                              .secure = &s->secure,
-                              .sockets = &s->listeners.metrics,
-                              .logs = &s->logs,
-                              .peer = s->peers.peer,
-                              .guard = s->guard};
-    rv = metrics_start(&s->metrics, &mc, e);
-    if (rv != 0)
-        goto stop_engine;
+    s->metrics = (struct metrics){
+        .clients = s->http, .logs = &s->logs, .secure = &s->secure, .peer = s->peer};
     uint64_t least_spare_bytes = memory_spare(s->resources.memory.limit_bytes, UINT64_MAX);
     s->api = (struct api){.engine = s->engine,
                           .memory = &s->resources.memory,
@@ -293,9 +311,9 @@ static int server_start(struct server *s, struct err *e)
                           .quorum_reads = o->quorum_reads,
                           .strict_reconfig = o->strict_reconfig,
                           .connected_ns = connected_ns,
-                          .not_called = peers_not_called,
+                          .not_called = not_called,
                           .refusal = refusal,
-                          .peers = s->peers.peer,
+                          .peers = s->peer,
                           .listen_peer_urls = o->listen_peer_urls,
                           .peer_urls = o->advertise_peer.text,
                           .client_url = o->advertise_client.text[0],
@@ -304,19 +322,22 @@ static int server_start(struct server *s, struct err *e)
                           .caught_up_index = API_NOT_CAUGHT_UP};
     if (OPTIONS_GIVEN(o, initial_advertise_peer_urls))
         s->api.n_peer_urls = o->advertise_peer.n;
-    rv = peers_open(&s->peers, &s->api, e);
+    rv = metrics_start(&s->metrics, o, &s->listeners.metrics, &s->api, e);
+    if (rv != 0)
+        goto stop_engine;
+    rv = peer_open(s->peer, &s->api, e);
     if (rv == 0)
         rv = http_server_start(s->http, &s->api, e);
     if (rv == 0)
         return 0;
-    peers_close(&s->peers);
+    peer_close(s->peer);
     metrics_stop(&s->metrics);
 stop_engine:
     engine_stop(s->engine);
 stop_http:
     http_server_stop(s->http);
 close_sockets:
-    peers_stop(&s->peers);
+    peer_free(s->peer);
     listeners_close(&s->listeners);
     guard_free(s->guard);
     listing_cache_free(s->api.listings);
@@ -331,16 +352,18 @@ forget:
 static void server_stop(struct server *s)
 {
     if (s->proxy != NULL) {
-        stop_proxy(s);
+        proxy_stop(s->proxy);
+        listeners_close(&s->listeners);
+        secure_stop(&s->secure);
         return;
     }
     http_server_drain(s->http, DRAIN_MS);
     guard_end(s->guard); /* whoever waits for it is answered that the server stops */
     engine_hand_over(s->engine);
     metrics_stop(&s->metrics);
-    peers_close(&s->peers);
+    peer_close(s->peer);
     engine_halt(s->engine); /* its last turns still speak to the HTTP server and to the peers */
-    peers_stop(&s->peers);
+    peer_free(s->peer);
     guard_join(s->guard);      /* its threads speak to the HTTP server to their end */
     http_server_stop(s->http); /* waits for what the guard has, too */
     guard_free(s->guard);
@@ -379,14 +402,9 @@ static void tell_manager(struct server *s)
 /* Nanoseconds until something is to be looked at. */
 static uint64_t next_look_ns(const struct server *s)
 {
-    uint64_t ns = secure_has_files(&s->secure) ? SECURE_LOOK_S * (uint64_t)NS_PER_S : 0;
-    if (s->logs.rotates)
-        ns = LOGS_LOOK_S * (uint64_t)NS_PER_S;
-    if (ns == 0)
-        ns = STATUS_S * (uint64_t)NS_PER_S;
-    if (s->systemd.watchdog_ns > 0 && s->systemd.watchdog_ns / 3 < ns)
-        ns = s->systemd.watchdog_ns / 3;
-    return ns;
+    bool has_files = secure_has_files(&s->secure) || s->logs.rotates;
+    uint64_t ns = (has_files ? FILES_S : STATUS_S) * (uint64_t)NS_PER_S;
+    return s->systemd.watchdog_ns > 0 ? num_min(ns, s->systemd.watchdog_ns / 3) : ns;
 }
 
 /* Until a signal comes that ends the server; SIGHUP has the files read and opened again. */
@@ -394,7 +412,8 @@ static int next_end(struct server *s, const sigset_t *set)
 {
     uint64_t look_ns = next_look_ns(s), looked_ns = clock_mono_ns(&s->clock);
     tell_manager(s);
-    if (s->engine != NULL && engine_has_leader(s->engine)) /* else the others may still call */
+    /* Without a leader it is too early to warn: the other members may not have called yet. */
+    if (s->engine != NULL && engine_has_leader(s->engine))
         warn_of_new_address(s);
     for (;;) {
         uint64_t ns = num_excess(look_ns, clock_mono_ns(&s->clock) - looked_ns);
@@ -471,12 +490,6 @@ static int run(struct server *s, struct err *e)
     return rv;
 }
 
-static int fail(const struct err *e, int code)
-{
-    fprintf(stderr, "copse: %s\n", e->text);
-    return code;
-}
-
 /* Prints the settings as they were given, if a server would start with them. */
 static int print_config(struct options *o, struct err *e)
 {
@@ -498,31 +511,27 @@ static int print_config(struct options *o, struct err *e)
     return rv;
 }
 
-static int exit_code(const struct err *e)
-{
-    return e->code == ERR_USAGE ? EXIT_USAGE : EXIT_FAILED;
-}
-
 void serve_main(int argc, char **argv)
 {
     struct server s = {.dir = {.n_locks = 0}};
     struct err e = {.code = 0};
-    int code = 0;
+    int rv = 0;
     if (options_read(&s.options, argc, argv, &e) != 0)
-        code = fail(&e, EXIT_USAGE);
+        rv = e.code = ERR_USAGE;
     else if (s.options.help)
-        options_help(stdout, "copse");
+        options_help(stdout);
     else if (s.options.version)
         version_print(stdout);
     else if (s.options.print_config)
-        code = print_config(&s.options, &e) == 0 ? 0 : fail(&e, exit_code(&e));
-    else if (run(&s, &e) != 0)
-        code = fail(&e, exit_code(&e));
+        rv = print_config(&s.options, &e);
+    else
+        rv = run(&s, &e);
     bool written = ferror(stdout) == 0;
-    if ((fclose(stdout) != 0 || !written) && code == 0) {
-        (void)err_set(&e, -EIO, "the output could not be written");
-        code = fail(&e, EXIT_FAILED);
-    }
+    if ((fclose(stdout) != 0 || !written) && rv == 0)
+        rv = err_set(&e, -EIO, "the output could not be written");
+    if (rv != 0)
+        fprintf(stderr, "copse: %s\n", e.text);
     options_fini(&s.options);
-    exit(code); /* not back: the engine was left, and from here it can still be reached */
+    /* No return: the engine was left, and from here it can still be reached. */
+    exit(rv == 0 ? EXIT_SUCCESS : e.code == ERR_USAGE ? EXIT_USAGE : EXIT_FAILED);
 }
