@@ -1,0 +1,96 @@
+/* Canaries that share the lock of pull --lock. */
+#include "scripted_fleet.h"
+
+#define WAITS      " waits for the lock " LOCK ", which holder holds"
+#define STUCK(...) {.name = "holder", .holds = true, .is_unhealthy = true, __VA_ARGS__}
+#define ELSEWHERE  .lacks_common = true, .own_input = "/cfg/other"
+
+START_TEST(one_that_waits_for_its_lock_is_not_silent)
+{
+    EXPECT(EXIT_FINE, "a" WAITS "\ntrying on a\na passed\n",
+           {.name = "a", .has_lock = true, .lock_ms = 5 * CANARY_SILENCE_MS}, {.name = "b"},
+           {.name = "holder",
+            .holds = true,
+            .is_unhealthy = _i == 1,
+            .tries_again = _i == 1,
+            ELSEWHERE});
+}
+
+/* It gets the lock never, or too late for its bake. */
+START_TEST(waiting_for_the_lock_is_no_evidence)
+{
+    w.settings.wait_ms = 60000;
+    EXPECT(EXIT_UNHEALTHY,
+           _i == 0 ? "a" WAITS "\na has not passed: it had to wait for its lock\n"
+                     "the trial has not passed within the time of --wait"
+                   : "a" WAITS "\ntrying on a\na has not passed: it had to wait for its lock\n"
+                     "a is not back yet; it goes back by itself\n"
+                     "the trial has not passed within the time of --wait",
+           {.name = "a", .has_lock = true, .lock_ms = _i == 0 ? NEVER : 55000});
+}
+
+START_TEST(an_unhealthy_holder_is_asked_first)
+{
+    w.settings.names = (const char *[]){"b"};
+    w.settings.names_count = (size_t)_i;
+    EXPECT(EXIT_FINE,
+           _i == 0 ? "trying on holder\nholder was unhealthy before the change\nholder passed\n"
+                   : "trying on holder\nholder was unhealthy before the change\nholder passed\n"
+                     "trying on b\nb passed\n",
+           {.name = "a", .has_lock = true}, {.name = "b", .has_lock = true}, STUCK());
+}
+
+START_TEST(any_other_unhealthy_holder_ends_it_at_once)
+{
+#define BLOCKED "a" WAITS "\na" WAITS ". That machine is unhealthy: repair it, or stop its pull"
+    const struct machine holders[] = {STUCK(ELSEWHERE), STUCK(.script = IS_SAME)};
+
+    EXPECT(EXIT_UNHEALTHY,
+           _i == 0 ? BLOCKED : "holder would keep its files, but is unhealthy\n" BLOCKED,
+           {.name = "a", .has_lock = true, .lock_ms = NEVER}, holders[_i]);
+    ck_assert_uint_le(w.now_ms, 500);
+}
+
+START_TEST(an_unhealthy_holder_stops_no_trial_that_needs_no_lock)
+{
+    EXPECT(EXIT_FINE, _i == 0 ? "trying on a\na passed\n" : "a would keep its files\n",
+           {.name = "a", .has_lock = _i == 1, .script = _i == 0 ? PASSES : IS_SAME},
+           STUCK(ELSEWHERE));
+}
+
+START_TEST(one_that_cannot_get_the_lock_to_go_back_is_not_waited_for)
+{
+    w.settings.stages[0] = 2;
+    EXPECT(EXIT_COMMAND,
+           "trying on a\ntrying on b\nb failed: " HEALTH "\na" WAITS "\na" WAITS
+           ". That machine is unhealthy, so this one keeps the change until the lock is free\n"
+           "b is back at index 57\nthe change failed on 1 machine",
+           {.name = "a", .has_lock = true, .keeps_lock_busy = true}, {.name = "b", .script = FAILS},
+           STUCK(ELSEWHERE));
+}
+
+/* Also if only a later wave has such a machine. */
+START_TEST(nothing_starts_inside_the_lock_of_a_canary)
+{
+    w.changes[0] = "/cfg/hosts";
+    w.settings.fence = _i == 0 ? SPAN("/locks/deploy@3\n" LOCK "@5") : SPAN(LOCK "2@5");
+    EXPECT(_i == 0 ? EXIT_UNHEALTHY : EXIT_FINE,
+           _i == 0 ? "b needs the lock " LOCK
+                     ", and this push runs inside it; give copse lock another key"
+                   : "trying on a\na passed\ntrying on b\nb passed\n",
+           HOST("a"), HOST("b", .has_lock = true));
+}
+
+TCase *locks_cases(void)
+{
+    TCase *tcase = scripted_cases("locks");
+
+    tcase_add_loop_test(tcase, one_that_waits_for_its_lock_is_not_silent, 0, 2);
+    tcase_add_loop_test(tcase, waiting_for_the_lock_is_no_evidence, 0, 2);
+    tcase_add_loop_test(tcase, an_unhealthy_holder_is_asked_first, 0, 2);
+    tcase_add_loop_test(tcase, any_other_unhealthy_holder_ends_it_at_once, 0, 2);
+    tcase_add_loop_test(tcase, an_unhealthy_holder_stops_no_trial_that_needs_no_lock, 0, 2);
+    tcase_add_test(tcase, one_that_cannot_get_the_lock_to_go_back_is_not_waited_for);
+    tcase_add_loop_test(tcase, nothing_starts_inside_the_lock_of_a_canary, 0, 2);
+    return tcase;
+}
