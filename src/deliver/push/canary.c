@@ -21,16 +21,16 @@
 static void say_waiting(const struct canary *c, struct buf *out,
                         const struct fleet_machine *machine, const char *holder)
 {
-    preview_text(out, span_of(machine->name));
-    buf_char(out, ' ');
-    report_say_waiting(out, machine->lock, holder, span_of(c->fleet->directory));
+    buf_printf(out, "%s ", machine->name);
+    report_say_waiting(out, machine->before.lock.key, holder, span_of(c->fleet->directory));
 }
 
-/* Returns the report's key of an unhealthy machine that keeps `machine` waiting, or NULL. A canary
- * is none, because its answer is still to come. */
+/* If `machine` waits for an unhealthy holder of its lock, returns the holder's report key. Returns
+ * NULL if the holder is a canary, since the trial may repair it. */
 static const char *blocker_of(const struct canary *c, const struct fleet_machine *machine)
 {
-    const char *holder = machine->waits ? fleet_unhealthy_holder(c->fleet, machine->lock) : NULL;
+    const char *holder =
+        machine->waits ? fleet_unhealthy_holder(c->fleet, machine->before.lock.key) : NULL;
 
     for (size_t i = 0; i < c->chosen_count && holder != NULL; i++) {
         if (canary_is_in(c->chosen[i], STANDING(FLEET_ASKED) | HAS_CHANGE) &&
@@ -80,7 +80,7 @@ static void judge(struct canary *c, uint64_t now_ms)
     }
 }
 
-/* Only a machine that had all the time is evidence against the change. */
+/* A machine that has lost time waiting for its lock is no evidence against the change. */
 static void run_out_of_time(struct canary *c)
 {
     bool is_evidence = false;
@@ -110,9 +110,7 @@ struct news {
 static void begin_trying(struct canary *c, struct fleet_machine *machine, bool was_unhealthy)
 {
     machine->standing = FLEET_TRYING;
-    buf_lit(&c->lines, "trying on ");
-    preview_text(&c->lines, span_of(machine->name));
-    buf_char(&c->lines, '\n');
+    buf_printf(&c->lines, "trying on %s\n", machine->name);
     if (was_unhealthy)
         canary_say(&c->lines, machine, "was unhealthy before the change", "");
 }
@@ -187,13 +185,13 @@ static void hear_trying(struct canary *c, struct fleet_machine *machine, const s
     } else if (machine->standing == FLEET_TRYING) {
         machine->standing = FLEET_PASSED;
         canary_say(&c->lines, machine,
-                   machine->has_health ? "passed"
-                                       : "passed only check and reload: it has no --health",
+                   machine->before.has_health ? "passed"
+                                              : "passed only check and reload: it has no --health",
                    "");
     }
 }
 
-/* The trial lasts, so the machines that have left it did so by themselves. */
+/* The servers still have the trial, so a machine that has left it has failed. */
 static void fail_those_who_left(struct canary *c)
 {
     for (size_t i = 0; i < c->chosen_count; i++) {
@@ -216,9 +214,8 @@ static void hear_returning(struct canary *c, struct fleet_machine *machine, cons
     } else if (news->step == REPORT_STEP_FAILED && news->report.state == REPORT_FAILED) {
         canary_say(&c->warnings, machine, "is not back", news->report.error);
     } else if (news->step == REPORT_STEP_BACK || news->step == REPORT_STEP_NONE) {
-        preview_text(&c->lines, span_of(machine->name));
-        buf_printf(&c->lines, " is back at index %" PRIu64 "%s", news->report.index,
-                   news->report.error[0] != '\0' ? ", but: " : "");
+        buf_printf(&c->lines, "%s is back at index %" PRIu64 "%s", machine->name,
+                   news->report.index, news->report.error[0] != '\0' ? ", but: " : "");
         preview_text(&c->lines, span_of(news->report.error));
         buf_char(&c->lines, '\n');
     } else if (blocker_of(c, machine) != NULL) {
@@ -270,7 +267,7 @@ void canary_take_report(struct canary *c, struct span text, uint64_t ttl_s, uint
 
 /* ---- results ---- */
 
-/* The servers have the chosen, without those that were leaving. */
+/* The servers have accepted the choice, so the leaving machines are out. */
 static void take_choice(struct canary *c, uint64_t now_ms)
 {
     size_t kept = 0;
@@ -292,8 +289,8 @@ static void take_choice(struct canary *c, uint64_t now_ms)
     c->read_ms = now_ms + PAUSE_MIN_MS;
 }
 
-/* One of those that were leaving may have begun. An earlier request without a response may have
- * dropped them all the same, so they are chosen again. */
+/* A leaving machine may have begun after all, so all of them stay chosen. The next request says so
+ * again, in case an unanswered request has dropped them. */
 static void keep_the_leaving(struct canary *c)
 {
     for (size_t i = 0; i < c->chosen_count; i++) {
@@ -334,7 +331,7 @@ static void take_outage(struct canary *c, uint64_t now_ms)
                 "the servers do not answer, so the trial is over");
 }
 
-/* A trial that cannot be ended expires. Only a failed one is worth waiting for. */
+/* The result does not matter, as a trial also expires. After a failure, wait for the machines. */
 static void take_end(struct canary *c, uint64_t now_ms)
 {
     keep_the_leaving(c);

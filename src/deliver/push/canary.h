@@ -3,31 +3,35 @@
  *     fleet_init, fleet_add_report for each report, fleet_make_pools; canary_init
  *     loop:  canary_next ─► do that ─► canary_take_report or canary_take_result; print the lines
  *
- * The trial goes through steps. Unhealthy machines that hold a lock are the first, since the others
- * of that lock cannot begin. The machines of --canary-on are the second. Each stage N of --canary
- * has three more: N machines of each directory, N of each template, and N readers of each touched
- * input that those lack. Machines of earlier steps count, and keep the change.
+ * A trial goes through these steps. Machines of earlier steps count, and keep the change.
  *
- * A step has one or more waves, and each wave has the time of --wait. With --canary 1, a change of
- * every host's file is tried on 1, 1, 2 and then 4 machines. Each template counts by itself: a wave
- * takes N of its machines, or as many as have passed if that is more. A wave ends when all its
- * machines have passed.
+ *     1. Unhealthy machines that hold a lock. They block all other users of that lock.
+ *     2. The machines of --canary-on.
+ *     3. N machines of each directory of reports, where N is the first stage of --canary.
+ *     4. N machines of each template.
+ *     5. N readers of each touched input, unless a machine of steps 1 to 4 reads it.
  *
- * An unhealthy machine is asked only if its pool has no healthy one, for the change may be the fix.
- * A machine whose files would stay the same is replaced. If no healthy machine is left to replace
- * it, as after the revert of a change that all have refused, it counts as a pass if it is healthy.
+ * Steps 3 to 5 repeat for each further stage, and ask their machines in waves. With --canary 1, a
+ * change of eight hosts' files is tried on 1, 1, 2 and 4 machines: the first wave has N machines,
+ * and later waves double the number that have passed. Each template has its own count. A wave ends
+ * when all its machines have passed, and has the time of --wait for that.
+ *
+ * An unhealthy machine is asked only if its pool has no healthy one: the change may be its fix.
+ * A machine whose files would stay the same is replaced by another one. If that is so for all
+ * healthy machines of a pool, the pool passes. This lets through the revert of a refused change.
  *
  *     idle ─► asked ─► trying ─► passed        after the end:  trying, passed, failed ─► back
  *               │ ▲       └─────────┴─► failed
  *               ▼ │
  *             leaving ─► same, unable
  *
- * A machine that has stored `trying` is replaced only if it then declines. So a machine leaves only
- * by a request that depends on its report, and the next one is asked only after that has succeeded.
- * Whatever becomes of a request without a response, no more machines try than were asked for.
+ * A machine may begin just as it is being replaced. So the request that drops it has its report as
+ * a condition, and its successor is asked only after that request has succeeded. Even if responses
+ * are lost, no more machines try than were asked for. A machine that has begun is replaced only if
+ * it declines.
  *
- * A machine that waits for its lock is not silent. But if the holder is unhealthy and no canary,
- * the lock may never be free, and the trial ends.
+ * A machine that waits for its lock does not count as silent. If the holder is unhealthy and no
+ * canary, the lock may never become free, so the trial ends.
  *
  * A pass reads the reports in the order of `chosen`, so one listing can serve all of it. */
 #pragma once
@@ -57,8 +61,7 @@ enum canary_action {
                       FLEET_LEAVING is not chosen, and its `report` is a condition */
     CANARY_RENEW,  /* trial_renew; then take the result */
     CANARY_READ,   /* read the report of `reading`, linearizably; take it, or take the failure */
-    CANARY_WRITE,  /* send the transaction, until it is written or has failed; then take the result
-                    */
+    CANARY_WRITE,  /* send the transaction, with retries; then take the result */
     CANARY_END,    /* trial_end; then take the result */
     CANARY_PAUSE,  /* until `wake_ms` */
     CANARY_DONE,   /* see `status` and `error` */
@@ -99,7 +102,8 @@ struct canary {
         CANARY_OVER
     } phase;
     enum canary_action action; /* the last one */
-    size_t step, wave;
+    enum fleet_pool_kind step; /* the pools that it asks now */
+    size_t stage, wave;
     size_t reads_left; /* of this pass over `chosen` */
     bool has_news;     /* a pass is complete, and not yet judged */
     bool must_choose;  /* the servers may have other machines than `chosen` */

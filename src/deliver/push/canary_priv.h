@@ -1,5 +1,4 @@
-/* What the two halves of canary.h share: canary_waves.c chooses the machines, and canary.c follows
- * their reports. */
+/* Shared by canary_waves.c, which chooses the machines, and canary.c, which follows them. */
 #pragma once
 
 #include "deliver/push/canary.h"

@@ -104,12 +104,10 @@ void canary_run_raise(void)
 
 /* ---- requests ---- */
 
-/* Limits the next requests to the time of the wave. Even after that, the trial must be ended. */
-static void limit_time(struct canary_run *run)
+/* Requests end with the wave. Later ones still get a moment, since the trial must be ended. */
+static void limit_time(struct client *client, uint64_t end_ms)
 {
-    struct client *client = &run->session->client;
-
-    client->limit_ns = num_max(run->end_ms, clock_mono_ms() + REQUEST_MIN_MS) * NS_PER_MS;
+    client->limit_ns = num_max(end_ms, clock_mono_ms() + REQUEST_MIN_MS) * NS_PER_MS;
 }
 
 static int read_fleet(struct canary_run *run, struct span pushed, struct fail *f)
@@ -147,7 +145,7 @@ static int choose(struct canary_run *run, struct fail *f)
         const struct fleet_machine *machine = c->chosen[i];
         bool leaves = machine->standing == FLEET_LEAVING;
 
-        /* A report that is missing has no value to depend on. Its machine still asks again. */
+        /* A missing report has no value that could be a condition. */
         machines[i] = (struct trial_machine){
             .report = span_of(machine->key),
             .is_chosen = !leaves,
@@ -188,13 +186,14 @@ static enum canary_result result_of(struct canary_run *run, int rc, struct fail 
 static bool has_lock(const struct canary *c)
 {
     for (size_t i = 0; i < c->chosen_count; i++) {
-        if (c->chosen[i]->lock[0] != '\0')
+        if (c->chosen[i]->before.lock.key[0] != '\0')
             return true;
     }
     return false;
 }
 
-/* The lowest key that has all chosen reports. The holder of a lock can be any machine. */
+/* The key to list: the closest one above all chosen reports. With locks it is the whole directory,
+ * since any machine may be the holder. */
 static struct span scope_of(const struct canary_run *run)
 {
     const struct canary *c = &run->canary;
@@ -210,15 +209,16 @@ static struct span scope_of(const struct canary_run *run)
 /* Lists the reports for a pass. While the last listing is still good, this waits for news first. */
 static int begin_pass(struct canary_run *run, struct fail *f)
 {
+    const struct canary *c = &run->canary;
     struct fetched_tree *tree = &run->listing;
     struct span scope = scope_of(run);
-    uint64_t end_ms = num_min(num_min(run->canary.renew_ms, run->end_ms), run->listing_end_ms);
+    uint64_t end_ms = num_min(num_min(c->renew_ms, c->end_ms), run->listing_end_ms);
 
     client_stop_clock(&run->session->client);
     if (clock_mono_ms() < end_ms &&
         !report_wait(run->session, scope, tree->server_index, end_ms, &caught_signal))
         return 0;
-    limit_time(run);
+    limit_time(&run->session->client, c->end_ms);
     session_start_clock(run->session);
 
     int rc = fetch_tree_exact(&run->session->client, scope, NULL, tree, f);
@@ -226,7 +226,7 @@ static int begin_pass(struct canary_run *run, struct fail *f)
     run->listing_end_ms = rc == 0 ? clock_mono_ms() + LISTING_KEPT_MS : 0;
     if (rc != 0)
         return fail_is_missing(f) ? 0 : rc;
-    if (!has_lock(&run->canary))
+    if (!has_lock(c))
         return 0;
     fleet_forget_holders(&run->fleet);
     for (size_t i = 0; i < tree->count; i++)
@@ -266,7 +266,7 @@ static void request(struct canary_run *run, enum canary_action action)
     if (action == CANARY_READ) {
         read_report(run, &f);
     } else {
-        limit_time(run);
+        limit_time(&run->session->client, run->canary.end_ms);
         session_start_clock(run->session);
 
         enum canary_result result = result_of(run, send_to_trial(run, action, &f), &f);
@@ -283,8 +283,6 @@ static void request(struct canary_run *run, enum canary_action action)
 
 static void print_lines(struct buf *lines, FILE *out)
 {
-    if (lines->len == 0)
-        return;
     fputs(buf_cstr(lines), out);
     fflush(out);
     buf_clear(lines);
@@ -303,7 +301,6 @@ static enum canary_action run_actions(struct canary_run *run)
         if (caught_signal != 0)
             canary_interrupt(c);
         action = canary_next(c, clock_mono_ms());
-        run->end_ms = c->end_ms;
         print_lines(&c->lines, session_wants_json(run->session) ? stderr : stdout);
         print_lines(&c->warnings, stderr);
         if (action == CANARY_WRITE || action == CANARY_DONE)
@@ -315,7 +312,7 @@ static enum canary_action run_actions(struct canary_run *run)
     }
     client->is_patient = was_patient;
     client_stop_clock(client);
-    limit_time(run);
+    limit_time(client, c->end_ms);
     return action;
 }
 
@@ -342,9 +339,8 @@ enum exit_status canary_run_try(struct canary_run *run, struct span key, const j
         return EXIT_ARGUMENTS;
     }
     run->transaction = transaction;
-    run->end_ms =
-        num_min(clock_mono_ms() + run->settings.wait_ms, limit_ms > 0 ? limit_ms : UINT64_MAX);
-    limit_time(run);
+    limit_time(&run->session->client, num_min(clock_mono_ms() + run->settings.wait_ms,
+                                              limit_ms > 0 ? limit_ms : UINT64_MAX));
     if (read_fleet(run, key, f) != 0)
         return session_status_of(f);
     catch_signals();

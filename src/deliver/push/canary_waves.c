@@ -5,9 +5,7 @@
 #include "base/proto/limits.h"
 #include "cli/common/preview.h"
 
-#define FIRST_STAGE_STEP FLEET_BY_DIRECTORY
-#define STEPS_OF_STAGE   3
-#define WARNINGS_MAX     20
+#define WARNINGS_MAX 20
 
 static size_t count_among(struct fleet_machine *const *machines, size_t count, unsigned standings)
 {
@@ -40,8 +38,7 @@ static bool has_healthy(const struct fleet_pool *pool, unsigned standings)
 void canary_say(struct buf *out, const struct fleet_machine *machine, const char *words,
                 const char *reason)
 {
-    preview_text(out, span_of(machine->name));
-    buf_printf(out, " %s%s", words, reason[0] != '\0' ? ": " : "");
+    buf_printf(out, "%s %s%s", machine->name, words, reason[0] != '\0' ? ": " : "");
     preview_text(out, span_of(reason));
     buf_char(out, '\n');
 }
@@ -58,28 +55,28 @@ struct buf *canary_give_up(struct canary *c, enum exit_status status)
 
 static bool is_in_stage(const struct canary *c)
 {
-    return c->step >= FIRST_STAGE_STEP;
-}
-
-static enum fleet_pool_kind step_kind(const struct canary *c)
-{
-    return (enum fleet_pool_kind)(is_in_stage(c) ? FIRST_STAGE_STEP +
-                                                       (c->step - FIRST_STAGE_STEP) % STEPS_OF_STAGE
-                                                 : c->step);
+    return c->step >= FLEET_BY_DIRECTORY;
 }
 
 /* How many machines of each pool this step wants. */
 static size_t step_size(const struct canary *c)
 {
-    return is_in_stage(c) ? c->settings.stages[(c->step - FIRST_STAGE_STEP) / STEPS_OF_STAGE] : 1;
+    return is_in_stage(c) ? c->settings.stages[c->stage] : 1;
 }
 
 static bool has_step(const struct canary *c)
 {
-    return c->step < FIRST_STAGE_STEP + STEPS_OF_STAGE * c->settings.stages_count;
+    return !is_in_stage(c) || c->stage < c->settings.stages_count;
 }
 
-/* Whether a machine that was chosen for another reason than an input has this input. */
+static void next_step(struct canary *c)
+{
+    if (c->step == FLEET_BY_INPUT)
+        c->stage++;
+    c->step = c->step == FLEET_BY_INPUT ? FLEET_BY_DIRECTORY : c->step + 1;
+}
+
+/* Whether one of these readers has already passed in a step other than that of the inputs. */
 static bool is_covered(const struct fleet_pool *readers)
 {
     for (size_t i = 0; i < readers->count; i++) {
@@ -89,7 +86,7 @@ static bool is_covered(const struct fleet_pool *readers)
     return false;
 }
 
-/* Holders and machines that the user has named begin together, however many they are. */
+/* How many more machines of a template may begin in this wave. Only stages have a limit. */
 static size_t room_in(const struct canary *c, const struct fleet_pool *template)
 {
     size_t passed = 0, begun = 0;
@@ -110,7 +107,7 @@ static size_t room_in(const struct canary *c, const struct fleet_pool *template)
 static void ask(struct canary *c, struct fleet_machine *machine, uint64_t now_ms)
 {
     machine->standing = FLEET_ASKED;
-    machine->follows = step_kind(c) == FLEET_BY_INPUT;
+    machine->follows = c->step == FLEET_BY_INPUT;
     machine->wave = c->wave;
     machine->asked_ms = now_ms;
     c->fleet->pools[machine->template_pool].room--;
@@ -118,27 +115,14 @@ static void ask(struct canary *c, struct fleet_machine *machine, uint64_t now_ms
     c->must_choose = true;
 }
 
-/* Appends words such as "no machine in /status/web". */
-static void say_none_of(struct buf *out, const struct fleet_pool *pool)
-{
-    const char *words = pool->kind == FLEET_BY_INPUT      ? "that reads "
-                        : pool->kind != FLEET_BY_TEMPLATE ? "in "
-                        : pool->name[0] != '\0'           ? "with the template "
-                                                          : "without a template";
-
-    buf_printf(out, "no machine %s", words);
-    preview_text(out, span_of(pool->name));
-}
-
 static void refuse_pool(struct canary *c, const struct fleet_pool *pool)
 {
     struct buf *why = canary_give_up(c, EXIT_UNHEALTHY);
 
     if (pool->kind == FLEET_BY_NAME)
-        preview_text(why, span_of(pool->name));
+        buf_printf(why, "%s cannot try the change", pool->members[0]->name);
     else
-        say_none_of(why, pool);
-    buf_printf(why, " %s try the change", pool->kind == FLEET_BY_NAME ? "cannot" : "can");
+        buf_printf(why, "no machine %s can try the change", pool->words);
 }
 
 /* Asks as many as the pool lacks. Returns false if some must wait for a later wave. Gives up if the
@@ -179,7 +163,7 @@ static bool fill_wave(struct canary *c, uint64_t now_ms)
     for (size_t i = 0; i < fleet->pools_count && c->phase == CANARY_TRYING; i++) {
         const struct fleet_pool *pool = &fleet->pools[i];
 
-        if (pool->kind == step_kind(c) && (pool->kind != FLEET_BY_INPUT || !is_covered(pool)))
+        if (pool->kind == c->step && (pool->kind != FLEET_BY_INPUT || !is_covered(pool)))
             is_last = fill(c, pool, now_ms) && is_last;
     }
     return is_last;
@@ -192,18 +176,19 @@ static void check_choice(struct canary *c)
         buf_printf(
             canary_give_up(c, EXIT_UNHEALTHY),
             "the trial needs %zu machines, and the limit is %d. Each directory of reports and "
-            "each changed input needs its own, so change fewer inputs at once, or name a few "
-            "machines with --canary-on in place of --canary",
+            "each changed input needs a canary. Change fewer inputs at once, or replace --canary "
+            "with --canary-on for a few machines",
             c->chosen_count, LIMIT_TRIAL_MACHINES);
     for (size_t i = 0; i < c->chosen_count && c->phase == CANARY_TRYING; i++) {
-        if (!report_lock_is_in(c->chosen[i]->lock, c->settings.fence))
+        const char *lock = c->chosen[i]->before.lock.key;
+
+        if (!report_lock_is_in(lock, c->settings.fence))
             continue;
 
         struct buf *why = canary_give_up(c, EXIT_UNHEALTHY);
 
-        preview_text(why, span_of(c->chosen[i]->name));
-        buf_lit(why, " needs the lock ");
-        preview_text(why, span_of(c->chosen[i]->lock));
+        buf_printf(why, "%s needs the lock ", c->chosen[i]->name);
+        preview_text(why, span_of(lock));
         buf_lit(why, ", and this push runs inside it; give copse lock another key");
     }
 }
@@ -238,13 +223,15 @@ static bool has_candidate(const struct fleet *fleet)
     return false;
 }
 
+static const char *why_untried(const struct fleet_machine *machine)
+{
+    return machine->absence != NULL ? machine->absence : "was not asked";
+}
+
 static void refuse_untried(struct canary *c, const struct fleet_machine *example)
 {
-    struct buf *why = canary_give_up(c, EXIT_UNHEALTHY);
-
-    buf_lit(why, "no machine can try the change: ");
-    preview_text(why, span_of(example->name));
-    buf_printf(why, " %s", example->absence != NULL ? example->absence : "was not asked");
+    buf_printf(canary_give_up(c, EXIT_UNHEALTHY), "no machine can try the change: %s %s",
+               example->name, why_untried(example));
 }
 
 static void warn_of_untried_pools(struct canary *c)
@@ -261,13 +248,9 @@ static void warn_of_untried_pools(struct canary *c)
         if (pool->kind == FLEET_BY_TEMPLATE && pool->members[0] == example)
             continue; /* the warning for its directory has said it */
         example = pool->members[0];
-        if (count++ >= WARNINGS_MAX)
-            continue;
-        buf_lit(&c->warnings, "Warning: ");
-        say_none_of(&c->warnings, pool);
-        buf_lit(&c->warnings, " has tried the change: ");
-        canary_say(&c->warnings, example,
-                   example->absence != NULL ? example->absence : "was not asked", "");
+        if (count++ < WARNINGS_MAX)
+            buf_printf(&c->warnings, "Warning: no machine %s has tried the change: %s %s\n",
+                       pool->words, example->name, why_untried(example));
     }
     if (count > WARNINGS_MAX)
         buf_printf(&c->warnings,
@@ -300,10 +283,11 @@ void canary_advance(struct canary *c, uint64_t now_ms)
         check_choice(c);
         if (c->phase != CANARY_TRYING || canary_count_chosen(c, PENDING) > 0)
             return;
-        c->step += is_last;
+        if (is_last)
+            next_step(c);
         canary_begin_wave(c, now_ms);
     }
-    /* Only on reports that are fresh. A machine that has restarted since its pass bakes again. */
+    /* Conclude only right after a read: a machine may have restarted since it passed. */
     if ((c->action == CANARY_READ || c->chosen_count == 0) && canary_count_chosen(c, PENDING) == 0)
         conclude(c);
 }
@@ -314,7 +298,8 @@ static void rehearse(struct canary *c)
     struct canary copy = *c;
 
     for (copy.phase = CANARY_TRYING; has_step(&copy); copy.wave++) {
-        copy.step += fill_wave(&copy, 0);
+        if (fill_wave(&copy, 0))
+            next_step(&copy);
         for (size_t i = 0; i < copy.chosen_count; i++)
             copy.chosen[i]->standing = FLEET_PASSED;
     }

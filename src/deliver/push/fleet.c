@@ -10,13 +10,6 @@
 
 #define UNREAD_NAMED_MAX 20
 
-static char *copy_text(struct span text)
-{
-    char *copy = mem_zalloc(text.len + 1);
-
-    return memcpy(copy, text.ptr, text.len);
-}
-
 void fleet_init(struct fleet *fleet, const char *directory, const char *cluster,
                 const json_t *operations)
 {
@@ -25,7 +18,8 @@ void fleet_init(struct fleet *fleet, const char *directory, const char *cluster,
                             .values = json_array(),
                             .touched = json_object(),
                             .read = json_object(),
-                            .holders = json_object()};
+                            .holders = json_object(),
+                            .pool_positions = json_object()};
     for (size_t i = 0; i < json_array_size(operations); i++) {
         const json_t *operation = json_array_get(operations, i);
 
@@ -38,32 +32,25 @@ void fleet_init(struct fleet *fleet, const char *directory, const char *cluster,
 
 /* ---- machines ---- */
 
-/* Returns those that the change touches. */
-static json_t *note_inputs(struct fleet *fleet, const struct report *report)
+/* Returns whether the change touches one of the inputs. */
+static bool note_inputs(struct fleet *fleet, const struct report *report)
 {
-    json_t *inputs = json_object();
+    bool is_ours = !report_is_foreign(report, fleet->cluster), is_affected = false;
 
     for (size_t i = 0; i < report_inputs_count(report); i++) {
-        const char *key = report_input_at(report, i).key;
+        struct span key = span_of(report_input_at(report, i).key);
+        bool is_below_pushed = key_path_is_below(key, fleet->pushed);
 
-        if (!report_is_foreign(report, fleet->cluster))
-            key_set_add(fleet->read, span_of(key));
-        if (key_set_meets(fleet->touched, span_of(key)))
-            CP_ASSERT(json_object_set_new(inputs, key, json_null()) == 0);
+        if (is_ours)
+            key_set_add(fleet->read, key);
+        /* An older pull names only its first input. It may also read keys that change. */
+        if (is_below_pushed && report->inputs_count == 0)
+            fleet->has_unknown_inputs = true;
+        else if (is_below_pushed && is_ours && fleet->pushed.len > 0)
+            fleet->has_readers = true;
+        is_affected = is_affected || key_set_meets(fleet->touched, key);
     }
-    if (report->inputs_count == 0 && key_path_is_below(span_of(report->key), fleet->pushed))
-        fleet->has_unknown_inputs = true;
-    return inputs;
-}
-
-/* An older pull names only its first input, so nobody knows that a change leaves it alone. */
-static bool reads_below_pushed(const struct fleet *fleet, const struct report *report)
-{
-    for (size_t i = 0; i < report->inputs_count && fleet->pushed.len > 0; i++) {
-        if (key_path_is_below(span_of(report->inputs[i].key), fleet->pushed))
-            return !report_is_foreign(report, fleet->cluster);
-    }
-    return false;
+    return is_affected;
 }
 
 static const char *absence_of(const struct fleet *fleet, const struct report *report,
@@ -80,23 +67,17 @@ static const char *absence_of(const struct fleet *fleet, const struct report *re
     return report->inputs_count > 0 ? "runs pull without --watch" : "runs a pull that is too old";
 }
 
-static void note_holder(struct fleet *fleet, struct span key, const struct report *report,
-                        uint64_t ttl_s)
-{
-    if (report->lock.use == REPORT_LOCK_HELD && !report->tries_again &&
-        (report->state == REPORT_FAILED || report_is_unhealthy(report)) &&
-        !report_is_gone(report, ttl_s) && !report_is_foreign(report, fleet->cluster))
-        CP_ASSERT(json_object_set_new(fleet->holders, report->lock.key,
-                                      json_stringn_nocheck(key.ptr, key.len)) == 0);
-}
-
 void fleet_note_holder(struct fleet *fleet, struct span key, struct span text, uint64_t ttl_s)
 {
     struct report report;
 
     if (!report_parse(text, &report))
         return;
-    note_holder(fleet, key, &report, ttl_s);
+    if (report.lock.use == REPORT_LOCK_HELD && !report.tries_again &&
+        (report.state == REPORT_FAILED || report_is_unhealthy(&report)) &&
+        !report_is_gone(&report, ttl_s) && !report_is_foreign(&report, fleet->cluster))
+        CP_ASSERT(json_object_set_new(fleet->holders, report.lock.key,
+                                      json_stringn_nocheck(key.ptr, key.len)) == 0);
     report_fini(&report);
 }
 
@@ -117,30 +98,26 @@ void fleet_add_report(struct fleet *fleet, struct span key, struct span text, ui
     if (!report_parse(text, &report))
         return;
     fleet->reports++;
-    fleet->has_readers = fleet->has_readers || reads_below_pushed(fleet, &report);
-    note_holder(fleet, key, &report, ttl_s);
-
-    struct fleet_machine machine = {
-        .absence = absence_of(fleet, &report, ttl_s),
-        .inputs = note_inputs(fleet, &report),
-        .has_health = report.has_health,
-        .is_current = report.state == REPORT_CURRENT,
-        .is_unhealthy = report_is_unhealthy(&report),
-    };
-
-    if (json_object_size(machine.inputs) == 0) {
-        json_decref(machine.inputs);
+    fleet_note_holder(fleet, key, text, ttl_s);
+    if (!note_inputs(fleet, &report)) {
         report_fini(&report);
         return;
     }
-    machine.template = mem_strdup(report.template);
-    machine.lock = mem_strdup(report.lock.key);
-    report_fini(&report);
-    machine.standing = machine.absence != NULL ? FLEET_ABSENT : FLEET_IDLE;
-    machine.key = copy_text(key);
-    machine.name = report_name(span_of(machine.key), span_of(fleet->directory)).ptr;
-    fleet->machines = mem_grow(fleet->machines, fleet->count, sizeof(machine));
-    fleet->machines[fleet->count++] = machine;
+
+    const char *absence = absence_of(fleet, &report, ttl_s);
+    struct buf name = {0};
+
+    preview_text(&name, report_name(key, span_of(fleet->directory)));
+    fleet->machines = mem_grow(fleet->machines, fleet->count, sizeof(*fleet->machines));
+    fleet->machines[fleet->count++] = (struct fleet_machine){
+        .key = mem_printf("%.*s", (int)key.len, key.ptr),
+        .name = mem_strdup(buf_cstr(&name)),
+        .before = report,
+        .absence = absence,
+        .is_unhealthy = report_is_unhealthy(&report),
+        .standing = absence != NULL ? FLEET_ABSENT : FLEET_IDLE,
+    };
+    buf_fini(&name);
 }
 
 void fleet_name_unread(const struct fleet *fleet, struct buf *out)
@@ -168,73 +145,67 @@ static int best_first(const void *left, const void *right)
 {
     const struct fleet_machine *a = left, *b = right;
 
-    if (a->has_health != b->has_health)
-        return a->has_health ? -1 : 1;
-    if (a->is_current != b->is_current)
-        return a->is_current ? -1 : 1;
+    if (a->before.has_health != b->before.has_health)
+        return a->before.has_health ? -1 : 1;
+    if ((a->before.state == REPORT_CURRENT) != (b->before.state == REPORT_CURRENT))
+        return a->before.state == REPORT_CURRENT ? -1 : 1;
     return key_path_order(span_of(a->key), span_of(b->key));
 }
 
-static struct fleet_pool *add_pool(struct fleet *fleet, enum fleet_pool_kind kind, struct span name)
+/* Adds the machine to the pool for `subject`, which may be new. Returns the pool's position. */
+static size_t join_pool(struct fleet *fleet, struct fleet_machine *machine,
+                        enum fleet_pool_kind kind, struct span subject)
 {
-    fleet->pools = mem_grow(fleet->pools, fleet->pools_count, sizeof(*fleet->pools));
-    fleet->pools[fleet->pools_count] = (struct fleet_pool){.kind = kind, .name = copy_text(name)};
-    return &fleet->pools[fleet->pools_count++];
-}
+    static const char *const relations[] = {
+        [FLEET_BY_LOCK] = "that holds ",  [FLEET_BY_NAME] = "with the report ",
+        [FLEET_BY_DIRECTORY] = "in ",     [FLEET_BY_TEMPLATE] = "with the template ",
+        [FLEET_BY_INPUT] = "that reads ",
+    };
+    bool lacks_template = kind == FLEET_BY_TEMPLATE && subject.len == 0;
+    struct buf words = {0};
 
-static void add_member(struct fleet_pool *pool, struct fleet_machine *machine)
-{
+    buf_printf(&words, "%s", lacks_template ? "without a template" : relations[kind]);
+    preview_text(&words, subject);
+
+    json_t *position = json_object_get(fleet->pool_positions, buf_cstr(&words));
+
+    if (position == NULL) {
+        position = json_integer((json_int_t)fleet->pools_count);
+        CP_ASSERT(json_object_set_new_nocheck(fleet->pool_positions, words.ptr, position) == 0);
+        fleet->pools = mem_grow(fleet->pools, fleet->pools_count, sizeof(*fleet->pools));
+        fleet->pools[fleet->pools_count++] =
+            (struct fleet_pool){.kind = kind, .words = mem_strdup(words.ptr)};
+    }
+    buf_fini(&words);
+
+    struct fleet_pool *pool = &fleet->pools[json_integer_value(position)];
+
     pool->members = mem_grow(pool->members, pool->count, sizeof(struct fleet_machine *));
     pool->members[pool->count++] = machine;
-}
-
-/* `numbers` has the position of each pool of this kind. */
-static struct fleet_pool *pool_named(struct fleet *fleet, json_t *numbers,
-                                     enum fleet_pool_kind kind, struct span name)
-{
-    char *text = copy_text(name);
-
-    if (json_object_get(numbers, text) == NULL) {
-        CP_ASSERT(json_object_set_new_nocheck(numbers, text,
-                                              json_integer((json_int_t)fleet->pools_count)) == 0);
-        add_pool(fleet, kind, name);
-    }
-
-    struct fleet_pool *pool = &fleet->pools[json_integer_value(json_object_get(numbers, text))];
-
-    mem_free(text);
-    return pool;
+    return (size_t)(pool - fleet->pools);
 }
 
 void fleet_make_pools(struct fleet *fleet)
 {
-    json_t *directories = json_object(), *templates = json_object(), *inputs = json_object();
-
     if (fleet->count > 0)
         qsort(fleet->machines, fleet->count, sizeof(*fleet->machines), best_first);
     for (size_t i = 0; i < fleet->count; i++) {
         struct fleet_machine *machine = &fleet->machines[i];
-        const char *holder = fleet_unhealthy_holder(fleet, machine->lock);
-        const char *input;
-        json_t *unused;
+        const struct report *report = &machine->before;
+        const char *holder = fleet_unhealthy_holder(fleet, report->lock.key);
 
         if (holder != NULL && strcmp(holder, machine->key) == 0)
-            add_member(add_pool(fleet, FLEET_BY_LOCK, span_of(machine->name)), machine);
-        add_member(pool_named(fleet, directories, FLEET_BY_DIRECTORY,
-                              key_set_parent(span_of(machine->key))),
-                   machine);
+            join_pool(fleet, machine, FLEET_BY_LOCK, span_of(report->lock.key));
+        join_pool(fleet, machine, FLEET_BY_DIRECTORY, key_set_parent(span_of(machine->key)));
+        machine->template_pool =
+            join_pool(fleet, machine, FLEET_BY_TEMPLATE, span_of(report->template));
+        for (size_t k = 0; k < report_inputs_count(report); k++) {
+            struct span input = span_of(report_input_at(report, k).key);
 
-        struct fleet_pool *template =
-            pool_named(fleet, templates, FLEET_BY_TEMPLATE, span_of(machine->template));
-
-        add_member(template, machine);
-        machine->template_pool = (size_t)(template - fleet->pools);
-        json_object_foreach(machine->inputs, input, unused)
-            add_member(pool_named(fleet, inputs, FLEET_BY_INPUT, span_of(input)), machine);
+            if (key_set_meets(fleet->touched, input))
+                join_pool(fleet, machine, FLEET_BY_INPUT, input);
+        }
     }
-    json_decref(directories);
-    json_decref(templates);
-    json_decref(inputs);
 }
 
 static bool ends_with_name(const struct fleet_machine *machine, const char *name)
@@ -271,32 +242,30 @@ bool fleet_pick(struct fleet *fleet, const char *name, struct buf *why)
     size_t count = find_machine(fleet, name, &machine);
 
     if (count == 1 && machine->absence == NULL) {
-        add_member(add_pool(fleet, FLEET_BY_NAME, span_of(machine->name)), machine);
+        join_pool(fleet, machine, FLEET_BY_NAME, span_of(machine->key));
         return true;
     }
     preview_text(why, span_of(name));
-    if (count == 0) {
+    if (count == 0)
         buf_printf(why, " has no report in %s, or reads no key that changes", fleet->directory);
-    } else if (count == 1) {
+    else if (count == 1)
         buf_printf(why, " cannot try the change: it %s", machine->absence);
-    } else {
-        buf_printf(why, " can mean %zu machines; give a whole name, such as ", count);
-        preview_text(why, span_of(machine->name));
-    }
+    else
+        buf_printf(why, " can mean %zu machines; give a whole name, such as %s", count,
+                   machine->name);
     return false;
 }
 
 void fleet_fini(struct fleet *fleet)
 {
     for (size_t i = 0; i < fleet->pools_count; i++) {
-        mem_free(fleet->pools[i].name);
+        mem_free(fleet->pools[i].words);
         mem_free(fleet->pools[i].members);
     }
     for (size_t i = 0; i < fleet->count; i++) {
         mem_free(fleet->machines[i].key);
-        mem_free(fleet->machines[i].template);
-        mem_free(fleet->machines[i].lock);
-        json_decref(fleet->machines[i].inputs);
+        mem_free(fleet->machines[i].name);
+        report_fini(&fleet->machines[i].before);
         buf_fini(&fleet->machines[i].report);
         buf_fini(&fleet->machines[i].obstacle);
     }
@@ -308,4 +277,5 @@ void fleet_fini(struct fleet *fleet)
     json_decref(fleet->touched);
     json_decref(fleet->read);
     json_decref(fleet->holders);
+    json_decref(fleet->pool_positions);
 }

@@ -2,11 +2,11 @@
  * output.
  *
  * A machine is affected if the change touches one of its inputs. It is a candidate if it also runs
- * `pull --watch` and is alive. Each directory of reports is a pool of candidates. So are the
- * machines with one template, and the readers of each touched input. A machine is in several pools.
+ * `pull --watch` and is alive. There is a pool for each directory of reports, for each template,
+ * and for each touched input, so every machine is in at least three pools.
  *
- * An unhealthy machine that holds the lock of `pull --lock` keeps all others of that lock waiting.
- * The fleet knows these holders, affected or not. */
+ * An unhealthy machine that holds the lock of `pull --lock` blocks all other users of that lock.
+ * The fleet knows these holders, even those that the change does not affect. */
 #pragma once
 
 #include "deliver/report/report.h"
@@ -26,16 +26,12 @@ enum fleet_standing {
 };
 
 struct fleet_machine {
-    char *key;           /* of its report */
-    const char *name;    /* the key below the directory of reports */
-    const char *absence; /* why it takes no part in the trial, or no longer; else NULL */
-    json_t *inputs;      /* the keys of those that the change touches */
-    char *template;      /* or "" */
-    char *lock;          /* of pull --lock, or "" */
-    bool has_health;
-    bool is_current;
-    bool is_unhealthy;    /* by its report; once it would keep its files, by that answer */
-    size_t template_pool; /* its position */
+    char *key;            /* of its report */
+    char *name;           /* the key below the directory of reports, safe for a terminal */
+    struct report before; /* its report before the trial */
+    const char *absence;  /* why it takes no part in the trial, or no longer; else NULL */
+    bool is_unhealthy;    /* from `before`, or from its answer that it would keep its files */
+    size_t template_pool; /* position in `pools` */
 
     enum fleet_standing standing;
     enum fleet_standing leaves_as; /* FLEET_SAME or FLEET_UNABLE */
@@ -44,7 +40,7 @@ struct fleet_machine {
     uint64_t asked_ms;
     bool waits, has_waited; /* for its lock */
     struct buf report;      /* as last read in the trial */
-    struct buf obstacle;    /* what it gave as the reason when it declined */
+    struct buf obstacle;    /* its reason for declining */
 };
 
 /* In the order of the steps of a trial. The first two are pools of one machine. */
@@ -58,7 +54,7 @@ enum fleet_pool_kind {
 
 struct fleet_pool {
     enum fleet_pool_kind kind;
-    char *name;                     /* of the machine, directory, template or input */
+    char *words;                    /* they follow "no machine": "in /status/web" */
     struct fleet_machine **members; /* the best choice first */
     size_t count;
     size_t room; /* of a template: how many more machines may begin in this wave */
@@ -66,7 +62,7 @@ struct fleet_pool {
 
 struct fleet {
     struct span pushed; /* the key of the push; the caller may set it before the first report */
-    bool has_readers;   /* of an input below that key, affected or not */
+    bool has_readers;   /* some machine reads below that key, even if nothing changes there */
 
     char *directory, *cluster;
     json_t *values;          /* the keys that the change sets to a value */
@@ -78,13 +74,14 @@ struct fleet {
     size_t count;
     struct fleet_pool *pools;
     size_t pools_count;
+    json_t *pool_positions; /* by their words */
 };
 
 /* `directory` is the clean key of the reports. `cluster` is the id of the servers, or "".
  * `operations` is the list `then` of the transaction. */
 void fleet_init(struct fleet *fleet, const char *directory, const char *cluster,
                 const json_t *operations);
-/* Takes each value below the directory. What is no report is passed over. */
+/* Takes each value below the directory, and ignores values that are no reports. */
 void fleet_add_report(struct fleet *fleet, struct span key, struct span text, uint64_t ttl_s);
 /* To keep `holders` up to date in a trial, forget them, and note each report again. */
 void fleet_forget_holders(struct fleet *fleet);
@@ -95,8 +92,8 @@ const char *fleet_unhealthy_holder(const struct fleet *fleet, const char *lock);
 void fleet_name_unread(const struct fleet *fleet, struct buf *out);
 /* Call this once, after the last report. */
 void fleet_make_pools(struct fleet *fleet);
-/* Then adds a pool of one for --canary-on. `name` is a key, its part below the directory, or an end
- * of that which only one machine has. Returns false, with the reason in `why`, if that is no
- * candidate. */
+/* Adds a pool for a machine of --canary-on, after fleet_make_pools. For the report /status/web/lb1,
+ * `name` is that key, or web/lb1, or lb1 if no other report ends so. Returns false, with the reason
+ * in `why`, unless it names a candidate. */
 bool fleet_pick(struct fleet *fleet, const char *name, struct buf *why) CP_MUST_CHECK;
 void fleet_fini(struct fleet *fleet);

@@ -107,6 +107,17 @@ START_TEST(names_pick_machines)
            {.name = "web/d", .script = DECLINES}, {.name = "web/x/a", .script = IS_SAME});
 }
 
+START_TEST(a_named_machine_is_not_called_a_directory)
+{
+    w.settings.names = (const char *[]){"a"};
+    w.settings.names_count = 1;
+    EXPECT(EXIT_FINE,
+           "a would keep its files, but is unhealthy\ntrying on b\nb passed\n"
+           "Warning: no machine with the report /status/a has tried the change: a would keep its "
+           "files, but is unhealthy\n",
+           {.name = "a", .script = IS_SAME, .has_just_got_sick = true}, {.name = "b"});
+}
+
 START_TEST(each_template_of_a_directory_gets_a_canary)
 {
     EXPECT(EXIT_FINE, "trying on a\na passed\ntrying on c\ntrying on e\nc passed\ne passed\n",
@@ -156,6 +167,7 @@ TCase *choosing_cases(void)
     tcase_add_test(tcase, a_directory_without_candidates_gets_a_warning);
     tcase_add_test(tcase, nothing_starts_without_a_candidate);
     tcase_add_loop_test(tcase, names_pick_machines, 0, 7);
+    tcase_add_test(tcase, a_named_machine_is_not_called_a_directory);
     tcase_add_test(tcase, each_template_of_a_directory_gets_a_canary);
     tcase_add_loop_test(tcase, a_template_that_nobody_has_tried_is_named, 0, 2);
     tcase_add_test(tcase, a_report_with_two_writers_is_no_candidate);
