@@ -4,9 +4,11 @@
 #include "base/crc32c.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "cli/tree/key_path.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 struct inputs *inputs_new(size_t count)
 {
@@ -71,6 +73,50 @@ int inputs_set(struct inputs *inputs, size_t at, struct span key, const struct l
     return content_link(input->content, count)
                ? 0
                : err_set(e, ERR_MALFORMED, "the listing of the server is no sorted tree");
+}
+
+void input_nodes_add(struct input_nodes *nodes, struct span key, struct span value, bool is_dir)
+{
+    nodes->items = mem_grow(nodes->items, nodes->count, sizeof(*nodes->items));
+    nodes->items[nodes->count++] = (struct listing_node){.key = key, .value = value, .dir = is_dir};
+}
+
+static int by_key(const void *a, const void *b)
+{
+    const struct listing_node *x = a, *y = b;
+
+    return key_path_order(x->key, y->key);
+}
+
+int inputs_assemble(struct inputs *inputs, size_t at, struct span key, struct input_nodes *nodes,
+                    const char *clash, struct err *e)
+{
+    size_t top_bytes = key.len > 1 ? key.len : 0; /* in nodes, the key of the root is empty */
+    struct input_nodes tree = {0};
+    int rc = 0;
+
+    if (nodes->count > 0)
+        qsort(nodes->items, nodes->count, sizeof(*nodes->items), by_key);
+    for (size_t i = 0; rc == 0 && i < nodes->count; i++) {
+        const struct listing_node *node = &nodes->items[i], *last = i > 0 ? node - 1 : NULL;
+
+        if (last != NULL && (span_eq(node->key, last->key) ||
+                             (!last->dir && key_path_is_below(node->key, last->key))))
+            rc = content_refuse(last->key, clash, e);
+        for (size_t bytes = top_bytes; bytes < node->key.len; bytes++) {
+            struct span dir = span_make(node->key.ptr, bytes);
+
+            if (node->key.ptr[bytes] == '/' &&
+                (last == NULL || !key_path_is_within(last->key, dir)))
+                input_nodes_add(&tree, dir, SPAN(""), true);
+        }
+        input_nodes_add(&tree, node->key, node->value, node->dir);
+    }
+    if (rc == 0)
+        rc = inputs_set(inputs, at, key, tree.items, tree.count, e);
+    mem_free(nodes->items);
+    mem_free(tree.items);
+    return rc;
 }
 
 static uint64_t hash_more(uint64_t hash, uint64_t kind, struct span text)

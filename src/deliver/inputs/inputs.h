@@ -33,6 +33,19 @@ void inputs_free(struct inputs *inputs);
  * with ERR_USAGE for a damaged name, and with ERR_MALFORMED unless the nodes are a sorted tree. */
 int inputs_set(struct inputs *inputs, size_t at, struct span key, const struct listing_node *nodes,
                size_t count, struct err *e) CP_MUST_CHECK;
+
+/* The nodes of one input, in any order. It begins zeroed, and borrows the spans. */
+struct input_nodes {
+    struct listing_node *items;
+    size_t count;
+};
+
+void input_nodes_add(struct input_nodes *nodes, struct span key, struct span value, bool is_dir);
+/* As inputs_set, but first sorts the nodes and adds the directories that they need. If a key is
+ * there twice or lies below a value, it fails with the text `clash`. Frees the list. */
+int inputs_assemble(struct inputs *inputs, size_t at, struct span key, struct input_nodes *nodes,
+                    const char *clash, struct err *e) CP_MUST_CHECK;
+
 /* A hash of the content of those inputs whose `is_live` equals `live`. It is never 0, and the same
  * in every process. */
 uint64_t inputs_hash(const struct inputs *inputs, const bool *is_live, bool live);

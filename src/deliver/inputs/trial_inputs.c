@@ -1,5 +1,5 @@
 /* The nodes of an input and the operations on it are sorted together. One pass then drops what is
- * deleted or replaced, and adds the directories that new keys need. */
+ * deleted or replaced. */
 #include "deliver/inputs/trial_inputs.h"
 
 #include "base/mem.h"
@@ -16,12 +16,6 @@ struct item {
     enum origin origin;
 };
 
-struct merge {
-    struct span top; /* the key of the input; empty for the root, as in its nodes */
-    struct listing_node *nodes;
-    size_t count, room;
-};
-
 static int by_key(const void *a, const void *b)
 {
     const struct item *x = a, *y = b;
@@ -30,50 +24,22 @@ static int by_key(const void *a, const void *b)
     return order != 0 ? order : (int)x->origin - (int)y->origin;
 }
 
-static void append(struct merge *m, struct span key, struct span value, bool is_dir)
-{
-    if (m->count == m->room) {
-        m->room = 2 * m->room + 16;
-        m->nodes = mem_realloc(m->nodes, m->room * sizeof(*m->nodes));
-    }
-    m->nodes[m->count++] = (struct listing_node){.key = key, .value = value, .dir = is_dir};
-}
-
-/* Directories that hold the last node are there already. */
-static void append_with_parents(struct merge *m, const struct content *node)
-{
-    for (size_t len = m->top.len; len < node->key.len; len++) {
-        struct span dir = span_make(node->key.ptr, len);
-
-        if (node->key.ptr[len] == '/' &&
-            (m->count == 0 || !key_path_is_within(m->nodes[m->count - 1].key, dir)))
-            append(m, dir, SPAN(""), true);
-    }
-    append(m, node->key, node->value, node->is_dir);
-}
-
-/* Returns false if a key would lie below a value. */
-static bool merge_items(struct merge *m, const struct item *items, size_t count)
+static struct input_nodes find_remaining(const struct item *sorted, size_t count)
 {
     const struct item *deleted = NULL;
+    struct input_nodes nodes = {0};
 
-    for (const struct item *item = items; item < items + count; item++) {
+    for (const struct item *item = sorted; item < sorted + count; item++) {
         struct span key = item->node.key;
         bool is_deleted = deleted != NULL && key_path_is_within(key, deleted->node.key);
-        const struct listing_node *last = m->count > 0 ? &m->nodes[m->count - 1] : NULL;
+        bool is_replaced = item > sorted && span_eq(item[-1].node.key, key);
 
-        if (item->origin == ORIGIN_DELETE) {
+        if (item->origin == ORIGIN_DELETE)
             deleted = is_deleted ? deleted : item;
-            continue;
-        }
-        if (item->origin == ORIGIN_REAL &&
-            (is_deleted || (last != NULL && span_eq(last->key, key))))
-            continue;
-        if (last != NULL && !last->dir && key_path_is_below(key, last->key))
-            return false;
-        append_with_parents(m, &item->node);
+        else if (item->origin == ORIGIN_SET || (!is_deleted && !is_replaced))
+            input_nodes_add(&nodes, key, item->node.value, item->node.is_dir);
     }
-    return true;
+    return nodes;
 }
 
 static struct item item_of(const json_t *operation)
@@ -89,7 +55,6 @@ static struct item item_of(const json_t *operation)
 static int apply_to_input(struct inputs *out, size_t at, const struct input *real,
                           const json_t *operations, struct err *e)
 {
-    struct merge m = {.top = real->key.len > 1 ? real->key : SPAN("")};
     size_t count = real->content != NULL ? real->content->count : 0;
     struct item *items = mem_alloc((count + json_array_size(operations) + 1) * sizeof(*items));
 
@@ -98,18 +63,16 @@ static int apply_to_input(struct inputs *out, size_t at, const struct input *rea
     for (size_t i = 0; i < json_array_size(operations); i++) {
         struct item item = item_of(json_array_get(operations, i));
 
-        if (item.origin == ORIGIN_DELETE || key_path_is_within(item.node.key, m.top))
+        if (item.origin == ORIGIN_DELETE || key_path_is_within(item.node.key, real->key))
             items[count++] = item;
     }
     qsort(items, count, sizeof(*items), by_key);
 
-    int rc = merge_items(&m, items, count)
-                 ? inputs_set(out, at, real->key, m.nodes, m.count, e)
-                 : content_refuse(real->key, "it has changed since the trial began", e);
+    struct input_nodes nodes = find_remaining(items, count);
+    int rc = inputs_assemble(out, at, real->key, &nodes, "it has changed since the trial began", e);
 
     out->items[at].index = real->index;
     out->items[at].stamp = real->stamp;
-    mem_free(m.nodes);
     mem_free(items);
     return rc;
 }
