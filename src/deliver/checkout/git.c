@@ -2,6 +2,7 @@
 
 #include "base/file.h"
 #include "base/json/jsonw.h"
+#include "base/mem.h"
 #include "base/num.h"
 #include "cli/program/program_job.h"
 #include "deliver/document/document.h"
@@ -23,7 +24,7 @@
 
 /* ---- running git ---- */
 
-/* A hook of git has these. In another directory they would make git list other files. */
+/* Git sets these for its hooks. They would override the repository that our path is in. */
 static bool names_repository(const char *variable)
 {
     struct span text = span_of(variable), name = span_cut(&text, '=');
@@ -82,13 +83,10 @@ static const char *locate(const char *real, struct buf *directory)
 
 static bool has_entry(struct span directory, const char *name)
 {
-    struct buf path = {0};
+    char *path = mem_printf("%.*s/%s", (int)directory.len, directory.ptr, name);
+    bool exists = access(path, F_OK) == 0;
 
-    buf_printf(&path, "%.*s/%s", (int)directory.len, directory.ptr, name);
-
-    bool exists = access(buf_cstr(&path), F_OK) == 0;
-
-    buf_fini(&path);
+    mem_free(path);
     return exists;
 }
 
@@ -102,7 +100,7 @@ static struct span find_work_tree(struct span path)
 
 /* ---- unfinished checkouts ---- */
 
-/* Checks the work tree around `directory`, and those of which it is a submodule. */
+/* Refuses `directory` if it is inside a submodule that is not at its recorded commit. */
 static int check_submodule_commits(struct span directory, struct err *e)
 {
     struct span inner = find_work_tree(directory);
@@ -119,7 +117,7 @@ static int check_submodule_commits(struct span directory, struct err *e)
         const char *const words[] = {GIT,  "diff-files",    "--raw", "--ignore-submodules=dirty",
                                      "--", buf_cstr(&name), NULL};
 
-        /* If git cannot read the outer repository, that is an unrelated one. */
+        /* An outer repository that git cannot read is taken to be unrelated. */
         if (outer.len > 0 && run(buf_cstr(&outer), words, true, &changes, NULL) == 0 &&
             span_starts(buf_as_span(&changes), SPAN(":160000 160000 ")))
             rc = content_refuse(buf_as_span(&name),
@@ -149,7 +147,7 @@ static int check_rebase(const char *directory, struct err *e)
     return rc;
 }
 
-/* Git is asked file by file, since it would fetch what a partial clone lacks, even if excluded. */
+/* Asks about one file. For a whole partial clone, git would download even the excluded files. */
 static int check_line_ends(const char *real, struct err *e)
 {
     struct buf directory = {0}, line = {0};
@@ -169,7 +167,7 @@ static int check_line_ends(const char *real, struct err *e)
     return rc;
 }
 
-/* Refuses a file that only stands in for the committed one. */
+/* Refuses pointers of Git LFS, files that git-crypt has locked, and converted line ends. */
 static int check_content(const char *real, struct err *e)
 {
     struct buf file = {0};
@@ -194,11 +192,10 @@ static int check_content(const char *real, struct err *e)
 
 static void add_path(json_t *paths, struct span path)
 {
-    struct buf text = {0};
+    char *text = mem_printf("%.*s", (int)path.len, path.ptr);
 
-    buf_span(&text, path);
-    CP_ASSERT(json_object_set_new_nocheck(paths, buf_cstr(&text), json_null()) == 0);
-    buf_fini(&text);
+    CP_ASSERT(json_object_set_new_nocheck(paths, text, json_null()) == 0);
+    mem_free(text);
 }
 
 /* `status` is "TAG MODE ID STAGE". A sparse checkout leaves out files with the tag S. */
@@ -290,8 +287,13 @@ int git_add_ignored(json_t *paths, const char *real, struct err *e)
 
 /* ---- the commit ---- */
 
-static void describe(const char *real, size_t max_bytes, struct buf *out)
+void git_describe(const char *path, size_t max_bytes, struct buf *out)
 {
+    char *real = realpath(path, NULL);
+
+    if (real == NULL)
+        return;
+
     struct buf directory = {0}, commit = {0}, changes = {0};
     const char *const log[] = {
         GIT, "log", "-1", "--no-show-signature", "--encoding=UTF-8", "--format=%h %s", NULL};
@@ -313,13 +315,5 @@ static void describe(const char *real, size_t max_bytes, struct buf *out)
     buf_fini(&directory);
     buf_fini(&commit);
     buf_fini(&changes);
-}
-
-void git_describe(const char *path, size_t max_bytes, struct buf *out)
-{
-    char *real = realpath(path, NULL);
-
-    if (real != NULL)
-        describe(real, max_bytes, out);
     free(real);
 }

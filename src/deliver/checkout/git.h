@@ -10,8 +10,8 @@
  * and `place` is where the push puts it, as exclude_has takes it. */
 
 /* Adds the tracked files at or below `real`, also those of submodules, and their directories. Fails
- * if there are none, if git's work is unfinished, or if a part that is not excluded is missing or
- * only stands in for what was committed. */
+ * if there are none, or if the checkout is unfinished: an open conflict, a stopped rebase, a
+ * missing submodule, a pointer of Git LFS, and the like. Excluded files are not checked. */
 int git_add_tracked(json_t *paths, const char *real, struct span place,
                     const struct exclude *exclude, struct err *e) CP_MUST_CHECK;
 /* Adds the ignored files and clones below `real`. Adds nothing without git, or outside of a work

@@ -160,7 +160,7 @@ static void note_ignored(struct reader *r, const struct level *level)
     preview_text(&r->ignored_names, span_from(place_of(r, level), 1));
 }
 
-/* Goes before the other warnings, and is not among those that can be too many. */
+/* This warning comes first, and does not count toward DOCUMENT_WARNINGS_MAX. */
 static void warn_of_ignored(struct reader *r)
 {
     struct buf text = {0};
@@ -261,8 +261,7 @@ static bool read_directory(struct reader *r, struct span name, const struct leve
 
     if (count < 0)
         return refuse_errno(r->out, errno);
-    /* Kubernetes keeps the files of a volume under names that begin with "..", and links to them.
-     */
+    /* A Kubernetes volume has its real files under names that begin with "..". Skip those. */
     for (int i = 0; r->source->follows_links && i < count; i++)
         is_volume = is_volume || strcmp(entries[i]->d_name, "..data") == 0;
 

@@ -193,41 +193,25 @@ int source_tree_read_options(const struct opts *o, struct read_path *out, struct
     return exclude_check(&out->exclude, e);
 }
 
-static bool has_values(const struct tree_input *input)
-{
-    for (size_t i = 0; i < input->count; i++) {
-        if (input->entries[i].kind == TREE_FILE)
-            return true;
-    }
-    return false;
-}
-
-bool source_tree_read(struct source_tree *t, const struct read_path *source)
+bool source_tree_read(struct tree_input *out, const struct read_path *source, struct buf *why)
 {
     struct document d = {0};
-
-    *t = (struct source_tree){0};
-
     bool good = read_path(source, &d) &&
-                source_tree_add_keys(&t->input, &d, span_of(source->key), &source->exclude);
+                source_tree_add_keys(out, &d, span_of(source->key), &source->exclude);
+    bool has_values = false;
 
-    if (good && !source->allows_empty && !has_values(&t->input)) {
+    for (size_t i = 0; i < out->count; i++)
+        has_values = has_values || out->entries[i].kind == TREE_FILE;
+    if (good && !source->allows_empty && !has_values) {
         d.place = (struct document_place){.origin = span_of(source->path)};
         good = document_refuse(&d, "it has no values; add --allow-empty if that is right");
     }
-    buf_span(&t->error, buf_as_span(&d.error));
-    for (struct span rest = buf_as_span(&d.warnings); rest.len > 0;) {
+    buf_span(why, buf_as_span(&d.error));
+    for (struct span rest = buf_as_span(&d.warnings); good && rest.len > 0;) {
         struct span line = span_cut(&rest, '\n');
 
-        buf_printf(&t->warnings, "Warning: %.*s\n", (int)line.len, line.ptr);
+        fprintf(stderr, "Warning: %.*s\n", (int)line.len, line.ptr);
     }
     document_fini(&d);
     return good;
-}
-
-void source_tree_fini(struct source_tree *t)
-{
-    tree_input_fini(&t->input);
-    buf_fini(&t->error);
-    buf_fini(&t->warnings);
 }

@@ -15,18 +15,13 @@
      NULL}
 /* clang-format on */
 
-struct source_tree {
-    struct tree_input input;
-    struct buf error;    /* why a function has returned false */
-    struct buf warnings; /* lines for the user */
-};
-
 /* Sets the fields of `out` that SOURCE_TREE_OPTIONS stand for. It borrows from `o`. */
 int source_tree_read_options(const struct opts *o, struct read_path *out,
                              struct err *e) CP_MUST_CHECK;
-/* Finish the tree in any case. */
-bool source_tree_read(struct source_tree *t, const struct read_path *source) CP_MUST_CHECK;
-void source_tree_fini(struct source_tree *t);
+/* Fills the zeroed `out`, and prints the warnings; or returns false, with the reason in `why`. Call
+ * tree_input_fini in any case. */
+bool source_tree_read(struct tree_input *out, const struct read_path *source,
+                      struct buf *why) CP_MUST_CHECK;
 
 /* Adds the nodes of `d` as entries, the top at `key`. The error and warnings go to `d`. */
 bool source_tree_add_keys(struct tree_input *out, struct document *d, struct span key,

@@ -3,12 +3,9 @@
  *     SOURCE ─► document ─► source_tree ─┬─► plan ─► POST /v2/txn, if the tree is still the same
  *     server ─► fetch_tree ──────────────┘
  *
- * With --dry-run the plan goes to dry_run.h instead. With --canary it first goes to canary_run.h.
- */
+ * With --dry-run the plan goes to dry_run.h instead. With --canary, canary_run.h tries it first. */
 #pragma once
 
 #include "cli/common/command.h"
 
 extern const struct ctl_command push_commands[];
-
-ctl_run push_run;

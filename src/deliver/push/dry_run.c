@@ -3,6 +3,7 @@
 #include "base/json/jsonw.h"
 #include "cli/common/line_diff.h"
 #include "cli/common/preview.h"
+#include "cli/common/print.h"
 
 static const struct {
     char sign;
@@ -25,20 +26,24 @@ static bool suits_a_diff(const struct push_change *change)
            jsonw_is_utf8(change->before) && jsonw_is_utf8(change->after);
 }
 
-void dry_run_lines(struct buf *out, const struct push_plan *plan, enum dry_run_values values)
+void dry_run_print(const struct push_plan *plan, enum dry_run_values values)
 {
+    struct buf out = {0};
+
     for (size_t i = 0; i < plan->changes_count; i++) {
         const struct push_change *change = &plan->changes[i];
         bool shows_diff = values == DRY_RUN_DIFFS && suits_a_diff(change);
         bool shows_values =
             values != DRY_RUN_KEYS && !shows_diff && !change->is_dir && change->kind != PUSH_DELETE;
 
-        preview_change(out, kinds[change->kind].sign, change->key,
+        preview_change(&out, kinds[change->kind].sign, change->key,
                        shows_values && change->kind == PUSH_UPDATE ? &change->before : NULL,
                        shows_values ? &change->after : NULL);
         if (shows_diff)
-            line_diff(out, change->before, change->after);
+            line_diff(&out, change->before, change->after);
     }
+    print_out(&out);
+    buf_fini(&out);
 }
 
 static json_t *change_as_json(const struct push_change *change, enum dry_run_values values)

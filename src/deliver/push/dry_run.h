@@ -9,7 +9,7 @@ enum dry_run_values {
     DRY_RUN_DIFFS, /* texts of several lines also get the lines that differ */
 };
 
-void dry_run_lines(struct buf *out, const struct push_plan *plan, enum dry_run_values values);
+void dry_run_print(const struct push_plan *plan, enum dry_run_values values);
 /* Returns an array with an object for each change, such as
  * {"action":"update","key":"/web/port","value":"81","prevValue":"80"}. */
 json_t *dry_run_json(const struct push_plan *plan, enum dry_run_values values);

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
+#include "cli/common/key_request.h"
 #include "cli/common/message.h"
 #include "cli/common/preview.h"
 #include "cli/common/print.h"
@@ -26,10 +27,9 @@ struct push {
     struct session *session;
     const struct opts *options;
     struct read_path source;
-    const struct tree_input *wanted;
+    struct tree_input wanted;
     struct push_rules rules;
-    struct buf
-        commit; /* the message, if the user has given none; it is dropped where it cannot be kept */
+    struct buf commit; /* the default message; dropped if the servers cannot keep it */
     struct canary_run canaries;
     bool has_passed;     /* the canaries have the change that was planned for `index` */
     bool may_be_written; /* a transaction got no clear response */
@@ -46,11 +46,11 @@ struct push {
 /* Error 101 also comes when the lock of COPSE_FENCE is lost. */
 static void judge_mismatch(struct push *p)
 {
-    if (!reply_names_condition(&p->fail, push_key(p->wanted)))
+    if (!reply_names_condition(&p->fail, push_key(&p->wanted)))
         return;
     p->retry = RETRY_SOON;
     fail_clear(&p->fail);
-    preview_text(&p->fail.text, push_key(p->wanted));
+    preview_text(&p->fail.text, push_key(&p->wanted));
     buf_lit(&p->fail.text, " keeps changing; move keys that others write out of it");
 }
 
@@ -115,7 +115,7 @@ static enum exit_status send_plan(struct push *p, const struct push_plan *plan)
 static enum exit_status try_plan(struct push *p, const struct push_plan *plan)
 {
     enum exit_status status =
-        canary_run_try(&p->canaries, push_key(p->wanted), plan->transaction, &p->fail);
+        canary_run_try(&p->canaries, push_key(&p->wanted), plan->transaction, &p->fail);
 
     p->has_passed = status == EXIT_FINE;
     if (p->fail.code == V2_TEST_FAILED)
@@ -145,11 +145,7 @@ static void show_plan(struct push *p, const struct push_plan *plan)
         print_json(result);
         json_decref(result);
     } else {
-        struct buf lines = {0};
-
-        dry_run_lines(&lines, plan, values);
-        print_out(&lines);
-        buf_fini(&lines);
+        dry_run_print(plan, values);
     }
 }
 
@@ -183,12 +179,12 @@ static enum exit_status push_onto(struct push *p, const struct fetched_tree *pre
     enum exit_status status = EXIT_ARGUMENTS;
     struct push_plan plan;
 
-    if (push_plan_make(&plan, p->wanted, present, &p->rules))
+    if (push_plan_make(&plan, &p->wanted, present, &p->rules))
         status = carry_out(p, &plan, present->index);
     else
         buf_span(&p->fail.text, buf_as_span(&plan.error));
     if (plan.transaction != NULL)
-        p->makes_directory = present->count == 0 && p->wanted->entries[0].kind == TREE_DIR;
+        p->makes_directory = present->count == 0 && p->wanted.entries[0].kind == TREE_DIR;
     if (status == EXIT_FINE)
         fputs(buf_cstr(&plan.warnings), stderr);
     push_plan_fini(&plan);
@@ -198,7 +194,7 @@ static enum exit_status push_onto(struct push *p, const struct fetched_tree *pre
 static enum exit_status attempt(struct push *p)
 {
     struct fetched_tree present = {0};
-    int rc = fetch_tree_exact(&p->session->client, push_key(p->wanted), NULL, &present, &p->fail);
+    int rc = fetch_tree_exact(&p->session->client, push_key(&p->wanted), NULL, &present, &p->fail);
     enum exit_status status = session_status_of(&p->fail);
 
     if (rc == 0 || p->fail.code == V2_KEY_NOT_FOUND) {
@@ -213,19 +209,16 @@ static enum exit_status attempt(struct push *p)
 /* Says nothing if the server cannot tell. */
 static void suggest_history(const struct push *p)
 {
-    struct buf path = {0}, key = {0};
+    struct key_request request = {.method = "GET", .route = "/v2/history", .key = p->source.key};
     struct http_reply reply = {0};
+    struct buf key = {0};
     struct fail f = {0};
     json_t *root = NULL;
 
-    preview_text(&key, push_key(p->wanted));
-    buf_lit(&path, "/v2/history");
-    buf_span(&path, push_key(p->wanted));
-
-    const struct client_request r = {
-        .method = "GET", .path = buf_as_span(&path), .query = "limit=1"};
-
-    if (client_do(&p->session->client, &r, &reply, &f) == 0 && reply_json(&reply, &root, &f) == 0 &&
+    preview_text(&key, push_key(&p->wanted));
+    pair_number(&request.query, "limit", 1);
+    if (key_request_exchange(p->session, &request, &reply, &f) == 0 &&
+        reply_json(&reply, &root, &f) == 0 &&
         (reply.status == 200 || node_number(root, "errorCode") == V2_NO_HISTORY) &&
         json_array_size(json_object_get(root, "rules")) == 0)
         fprintf(stderr, "To be able to undo later pushes: %s history --keep 90d %s\n",
@@ -233,7 +226,7 @@ static void suggest_history(const struct push *p)
     json_decref(root);
     http_reply_fini(&reply);
     fail_fini(&f);
-    buf_fini(&path);
+    key_request_fini(&request);
     buf_fini(&key);
 }
 
@@ -306,24 +299,13 @@ static enum exit_status push_with_retries(struct push *p)
 
 static enum exit_status push_source(struct push *p)
 {
-    struct source_tree source;
-    enum exit_status status;
-
-    p->wanted = &source.input;
-    if (source_tree_read(&source, &p->source)) {
-        if (p->source.selection == READ_PATH_TRACKED && !opts_get(p->options, "message")->set) {
-            git_describe(p->source.path, MESSAGE_BYTES_MAX, &p->commit);
-            p->rules.message = buf_as_span(&p->commit);
-        }
-        fputs(buf_cstr(&source.warnings), stderr);
-        status = push_with_retries(p);
-    } else {
-        buf_span(&p->fail.text, buf_as_span(&source.error));
-        status = report_failure(p, EXIT_ARGUMENTS);
+    if (!source_tree_read(&p->wanted, &p->source, &p->fail.text))
+        return report_failure(p, EXIT_ARGUMENTS);
+    if (p->source.selection == READ_PATH_TRACKED && !opts_get(p->options, "message")->set) {
+        git_describe(p->source.path, MESSAGE_BYTES_MAX, &p->commit);
+        p->rules.message = buf_as_span(&p->commit);
     }
-    p->wanted = NULL;
-    source_tree_fini(&source);
-    return status;
+    return push_with_retries(p);
 }
 
 static enum exit_status read_options(struct push *p)
@@ -352,7 +334,7 @@ static enum exit_status read_options(struct push *p)
     return EXIT_FINE;
 }
 
-enum exit_status push_run(struct session *s, const struct opts *o)
+static enum exit_status push_run(struct session *s, const struct opts *o)
 {
     struct push p = {.session = s, .options = o};
     enum exit_status status = read_options(&p);
@@ -360,7 +342,42 @@ enum exit_status push_run(struct session *s, const struct opts *o)
     if (status == EXIT_FINE)
         status = push_source(&p);
     canary_run_fini(&p.canaries);
+    tree_input_fini(&p.wanted);
     fail_fini(&p.fail);
     buf_fini(&p.commit);
     return status;
 }
+
+static const struct opt_def push_options[] = {
+    {"format", NULL, OPT_TEXT, "format",
+     "json, yaml, env, or raw for one value (default: by the suffix, else raw)", NULL},
+    {"delete", NULL, OPT_BOOL, NULL, "delete the keys that the source lacks", NULL},
+    {"allow-empty", NULL, OPT_BOOL, NULL, "accept a source without values, or empty standard input",
+     NULL},
+    SOURCE_TREE_OPTIONS,
+    {"dry-run", NULL, OPT_BOOL, NULL, "show the changes, and write nothing", NULL},
+    {"exit-code", NULL, OPT_BOOL, NULL, "with --dry-run: exit with 5 if there are changes", NULL},
+    {"keys", NULL, OPT_BOOL, NULL, "with --dry-run: show no values", NULL},
+    MESSAGE_OPTION,
+    {"canary", NULL, OPT_TEXT, "n[,n...]",
+     "first try the change on n machines of each directory of reports and of each template; 1,10 "
+     "tries it on one, then on ten in all",
+     NULL},
+    {"canary-on", NULL, OPT_LIST, "name",
+     "first try the change on this machine, such as web/lb1; repeatable", NULL},
+    {"reports", NULL, OPT_TEXT, "directory", "where the canaries have their reports",
+     REPORT_DIRECTORY},
+    {"wait", NULL, OPT_TIME, "time",
+     "end the trial if a wave of machines has not passed after this time", "10m"},
+};
+
+const struct ctl_command push_commands[] = {
+    {"push", "store a file or directory as keys, in one step", "<source> <key>",
+     "Turns a JSON, YAML or .env file, or a directory of files, into keys below <key>. Any\n"
+     "   other file becomes one value, and - is standard input. Only differences are written.\n"
+     "   Readers see all of them or none. With --canary, machines that run pull --watch try the\n"
+     "   change first, and it is written only if all of them pass.",
+     DEFS(push_options), .takes = 2, .run = push_run,
+     .example = "push --git --delete --canary 1 repo /cfg"},
+    {0},
+};

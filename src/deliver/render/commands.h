@@ -4,5 +4,3 @@
 #include "cli/common/command.h"
 
 extern const struct ctl_command render_commands[];
-
-ctl_run render_command_run;

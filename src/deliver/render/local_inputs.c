@@ -10,16 +10,9 @@
 #include "deliver/push/plan.h"
 
 #include <fnmatch.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 
 #define SECRET_SUFFIX ".age"
-
-struct nodes {
-    struct listing_node *items;
-    size_t count;
-};
 
 /* ---- reading the paths ---- */
 
@@ -47,7 +40,7 @@ static int split_word(const char *word, struct local_source *out, struct err *e)
     return 0;
 }
 
-/* A push sends only what has changed, so only a value that is too large by itself must fail. */
+/* Refuses a value that no push could send. The sum does not matter: a push sends only changes. */
 static int check_sizes(const struct tree_input *tree, struct err *e)
 {
     enum { ESCAPE_MAX_BYTES = 6 }; /* of one byte in JSON */
@@ -70,7 +63,7 @@ static int read_source(struct local_source *source, struct read_path how, bool h
                        struct err *e)
 {
     struct stat status;
-    struct buf key = {0};
+    struct buf key = {0}, why = {0};
 
     how.path = buf_cstr(&source->path);
 
@@ -88,14 +81,14 @@ static int read_source(struct local_source *source, struct read_path how, bool h
     if (is_file) /* it was named, and a sample need not be in the repository */
         how.selection = READ_PATH_ALL;
 
-    bool good = source_tree_read(&source->tree, &how);
+    int rc = source_tree_read(&source->tree, &how, &why)
+                 ? check_sizes(&source->tree, e)
+                 : err_set(e, ERR_USAGE, "%s", buf_cstr(&why));
 
-    buf_fini(&key);
-    if (!good)
-        return err_set(e, ERR_USAGE, "%s", buf_cstr(&source->tree.error));
-    fputs(buf_cstr(&source->tree.warnings), stderr);
     source->key.len = source->key.len > 1 ? source->key.len : 0;
-    return check_sizes(&source->tree.input, e);
+    buf_fini(&key);
+    buf_fini(&why);
+    return rc;
 }
 
 /* In nodes, the key of the root is empty. */
@@ -167,7 +160,7 @@ void local_inputs_fini(struct local_inputs *local)
     for (size_t i = 0; i < local->count; i++) {
         buf_fini(&local->sources[i].path);
         buf_fini(&local->sources[i].key);
-        source_tree_fini(&local->sources[i].tree);
+        tree_input_fini(&local->sources[i].tree);
     }
     mem_free(local->sources);
 }
@@ -193,79 +186,36 @@ bool local_inputs_cover(const struct local_inputs *local, const char *key)
     return owner_of(local, node_key(key)) != NULL;
 }
 
-static void add_node(struct nodes *nodes, struct span key, struct span value, bool is_dir)
-{
-    nodes->items = mem_grow(nodes->items, nodes->count, sizeof(*nodes->items));
-    nodes->items[nodes->count++] = (struct listing_node){.key = key, .value = value, .dir = is_dir};
-}
-
-static void add_source(struct nodes *nodes, const struct local_inputs *local,
+static void add_source(struct input_nodes *nodes, const struct local_inputs *local,
                        const struct local_source *source, struct span top)
 {
-    const struct tree_input *tree = &source->tree.input;
+    const struct tree_input *tree = &source->tree;
 
     for (const struct tree_entry *entry = tree->entries; entry < tree->entries + tree->count;
          entry++) {
         struct span key = source->is_sample ? buf_as_span(&source->key) : tree_entry_key(entry);
 
         if (key_path_is_within(key, top) && owner_of(local, key) == source)
-            add_node(nodes, tree_entry_key(entry), tree_entry_value(entry),
-                     entry->kind == TREE_DIR);
+            input_nodes_add(nodes, tree_entry_key(entry), tree_entry_value(entry),
+                            entry->kind == TREE_DIR);
     }
-}
-
-static int by_key(const void *a, const void *b)
-{
-    const struct listing_node *x = a, *y = b;
-
-    return key_path_order(x->key, y->key);
-}
-
-/* Adds the `sorted` nodes to `tree`, each after those directories from `top` on that it lacks. */
-static int add_with_parents(struct nodes *tree, const struct nodes *sorted, struct span top,
-                            struct err *e)
-{
-    for (size_t i = 0; i < sorted->count; i++) {
-        const struct listing_node *node = &sorted->items[i], *last = i > 0 ? node - 1 : NULL;
-
-        if (last != NULL && (span_eq(node->key, last->key) ||
-                             (!last->dir && key_path_is_below(node->key, last->key))))
-            return content_refuse(last->key, "--from cannot put a key at or below this one", e);
-        for (size_t bytes = top.len; bytes < node->key.len; bytes++) {
-            struct span dir = span_make(node->key.ptr, bytes);
-
-            if (node->key.ptr[bytes] == '/' &&
-                (last == NULL || !key_path_is_within(last->key, dir)))
-                add_node(tree, dir, SPAN(""), true);
-        }
-        add_node(tree, node->key, node->value, node->dir);
-    }
-    return 0;
 }
 
 int local_inputs_set(const struct local_inputs *local, enum local_inputs_side side, const char *key,
                      const struct content *stored, struct inputs *out, size_t at, struct err *e)
 {
-    struct nodes nodes = {0}, tree = {0};
+    struct input_nodes nodes = {0};
 
     for (size_t i = 0; stored != NULL && i < stored->count; i++) {
         const struct local_source *owner = owner_of(local, stored[i].key);
 
         if (owner == NULL || (side == LOCAL_INPUTS_STORED && !owner->is_sample))
-            add_node(&nodes, stored[i].key, stored[i].value, stored[i].is_dir);
+            input_nodes_add(&nodes, stored[i].key, stored[i].value, stored[i].is_dir);
         else if (side == LOCAL_INPUTS_STORED)
             add_source(&nodes, local, owner, stored[i].key);
     }
     for (size_t i = 0; side == LOCAL_INPUTS_PUSHED && i < local->count; i++)
         add_source(&nodes, local, &local->sources[i], node_key(key));
-    if (nodes.count > 0)
-        qsort(nodes.items, nodes.count, sizeof(*nodes.items), by_key);
-
-    int rc = add_with_parents(&tree, &nodes, node_key(key), e);
-
-    if (rc == 0)
-        rc = inputs_set(out, at, span_of(key), tree.items, tree.count, e);
-    mem_free(nodes.items);
-    mem_free(tree.items);
-    return rc;
+    return inputs_assemble(out, at, span_of(key), &nodes,
+                           "--from cannot put a key at or below this one", e);
 }

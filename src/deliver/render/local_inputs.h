@@ -7,8 +7,8 @@
 
 struct local_source {
     struct buf path, key; /* the key is clean, and empty for the root */
-    struct source_tree tree;
-    bool is_sample; /* plain text in place of an encrypted value: its entry has no .age */
+    struct tree_input tree;
+    bool is_sample; /* a plain file for an encrypted key; in `tree` the key lacks its .age */
 };
 
 struct local_inputs {
@@ -19,7 +19,7 @@ struct local_inputs {
 
 enum local_inputs_side {
     LOCAL_INPUTS_PUSHED,
-    LOCAL_INPUTS_STORED, /* only samples replace what is stored, so they make no difference */
+    LOCAL_INPUTS_STORED, /* the server's keys, but with the samples, so that --diff omits those */
 };
 
 /* Reads each --from, and prints its warnings. Refuses one that `recipe` has no use for. `out` is
@@ -30,8 +30,7 @@ void local_inputs_fini(struct local_inputs *local);
 
 /* Whether the paths say what is at `key`, so that no server need be asked. */
 bool local_inputs_cover(const struct local_inputs *local, const char *key);
-/* Sets the input `at` of `out` to what is at `key`. `stored` is what the server has there, or NULL.
- */
+/* Sets input number `at` of `out`. `stored` is what the server has at `key`, or NULL. */
 int local_inputs_set(const struct local_inputs *local, enum local_inputs_side side, const char *key,
                      const struct content *stored, struct inputs *out, size_t at,
                      struct err *e) CP_MUST_CHECK;

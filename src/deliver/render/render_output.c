@@ -2,6 +2,7 @@
 
 #include "base/env.h"
 #include "base/file.h"
+#include "base/mem.h"
 #include "cli/program/program.h"
 #include "cli/program/shell.h"
 #include "deliver/files/files.h"
@@ -48,30 +49,25 @@ static int write_new(const struct delivery_settings *settings, const struct cont
 static int fill_directory(const struct delivery_settings *settings, const struct content *content,
                           const char *path, struct err *e)
 {
-    struct buf stage = {0}, from = {0}, to = {0};
-
-    buf_printf(&stage, "%s/" STAGE, path);
-
-    int rc = write_new(settings, content, buf_cstr(&stage), e);
+    char *stage = mem_printf("%s/" STAGE, path);
+    int rc = write_new(settings, content, stage, e);
 
     for (size_t i = 1; rc == 0 && i < content->count; i += content[i].count) {
         struct span name = content_name(&content[i]);
+        char *from = mem_printf("%s/%.*s", stage, (int)name.len, name.ptr);
+        char *to = mem_printf("%s/%.*s", path, (int)name.len, name.ptr);
 
-        buf_clear(&from);
-        buf_clear(&to);
-        buf_printf(&from, "%s/%.*s", stage.ptr, (int)name.len, name.ptr);
-        buf_printf(&to, "%s/%.*s", path, (int)name.len, name.ptr);
-        if (rename(buf_cstr(&from), buf_cstr(&to)) != 0)
+        if (rename(from, to) != 0)
             rc = err_sys(e, errno, "cannot move the files into the directory");
+        mem_free(from);
+        mem_free(to);
     }
 
-    int removed = files_remove(AT_FDCWD, stage.ptr);
+    int removed = files_remove(AT_FDCWD, stage);
 
     if (rc == 0 && removed != 0)
         rc = err_sys(e, -removed, "cannot remove " STAGE);
-    buf_fini(&stage);
-    buf_fini(&from);
-    buf_fini(&to);
+    mem_free(stage);
     return rc;
 }
 
