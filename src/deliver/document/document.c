@@ -88,10 +88,7 @@ bool document_add(struct document *d, struct document_node node)
         return document_refuse_size(d);
     if (!d->has_no_limits && d->depth > LIMIT_PATH_DEPTH)
         return document_refuse(d, "more than %d levels", LIMIT_PATH_DEPTH);
-    if (d->count == d->room) {
-        d->room = 2 * d->room + 16;
-        d->nodes = mem_realloc(d->nodes, d->room * sizeof(*d->nodes));
-    }
+    d->nodes = mem_grow(d->nodes, d->count, sizeof(*d->nodes));
     node.place = d->place;
     node.count = 1;
     if (document_is_container(&node)) {

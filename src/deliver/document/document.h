@@ -57,7 +57,7 @@ struct document {
     bool has_no_limits;
     bool is_layer; /* it will be merged, so it may have the tag !reset */
 
-    size_t room, bytes, path_bytes, depth, warnings_count;
+    size_t bytes, path_bytes, depth, warnings_count;
     uint32_t open; /* the innermost map or list that is not closed */
     struct text_store texts;
 };

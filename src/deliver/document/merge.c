@@ -8,8 +8,7 @@
 /* A value in one of the maps that are merged. */
 struct member {
     const struct document_node *node;
-    size_t position;      /* among all members, layer after layer */
-    size_t name_position; /* of the first member with that name */
+    size_t position; /* among all members, layer after layer */
 };
 
 static int by_name(const void *a, const void *b)
@@ -18,49 +17,6 @@ static int by_name(const void *a, const void *b)
     int order = span_cmp(x->node->name, y->node->name);
 
     return order != 0 ? order : (x->position > y->position) - (x->position < y->position);
-}
-
-static int by_name_position(const void *a, const void *b)
-{
-    const struct member *x = a, *y = b;
-
-    if (x->name_position != y->name_position)
-        return x->name_position > y->name_position ? 1 : -1;
-    return (x->position > y->position) - (x->position < y->position);
-}
-
-/* Returns the values of all maps. Those with one name follow each other, the lowest layer first. */
-static const struct document_node **group_by_name(const struct document_node *const *maps,
-                                                  size_t maps_count, size_t *count)
-{
-    size_t total = 0;
-
-    for (size_t i = 0; i < maps_count; i++) {
-        DOCUMENT_EACH (child, maps[i])
-            total++;
-    }
-
-    struct member *members = mem_alloc((total + 1) * sizeof(*members));
-    const struct document_node **grouped =
-        mem_alloc((total + 1) * sizeof(const struct document_node *));
-
-    for (size_t i = 0, at = 0; i < maps_count; i++) {
-        DOCUMENT_EACH (child, maps[i]) {
-            members[at] = (struct member){child, at, at};
-            at++;
-        }
-    }
-    qsort(members, total, sizeof(*members), by_name);
-    for (size_t i = 1; i < total; i++) {
-        if (span_eq(members[i].node->name, members[i - 1].node->name))
-            members[i].name_position = members[i - 1].name_position;
-    }
-    qsort(members, total, sizeof(*members), by_name_position);
-    for (size_t i = 0; i < total; i++)
-        grouped[i] = members[i].node;
-    mem_free(members);
-    *count = total;
-    return grouped;
 }
 
 /* In YAML, `site:` with only comments below it is a null. */
@@ -73,19 +29,45 @@ static void warn_if_wiped(struct document *out, const struct document_node *befo
                            "below it; remove the line, or write null or !reset if that is meant");
 }
 
+/* Sorting brings the values of each name together, the lowest layer first. The names are then
+ * merged in the order of their first appearance. */
 static bool merge_members(struct document *out, const struct document_node *const *maps,
                           size_t maps_count)
 {
-    size_t count;
-    const struct document_node **grouped = group_by_name(maps, maps_count, &count);
+    struct member *members = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < maps_count; i++) {
+        DOCUMENT_EACH (child, maps[i]) {
+            members = mem_grow(members, count, sizeof(*members));
+            members[count] = (struct member){child, count};
+            count++;
+        }
+    }
+    if (count == 0)
+        return true;
+    qsort(members, count, sizeof(*members), by_name);
+
+    const struct document_node **sorted = mem_alloc(count * sizeof(const struct document_node *));
+    size_t *sorted_at = mem_alloc(count * sizeof(*sorted_at)); /* by position */
     bool good = true;
 
-    for (size_t start = 0, end = 0; good && start < count; start = end) {
-        while (end < count && span_eq(grouped[end]->name, grouped[start]->name))
-            end++;
-        good = document_merge(out, grouped + start, end - start);
+    for (size_t i = 0; i < count; i++) {
+        sorted[i] = members[i].node;
+        sorted_at[members[i].position] = i;
     }
-    mem_free(grouped);
+    mem_free(members);
+    for (size_t position = 0; good && position < count; position++) {
+        size_t start = sorted_at[position], end = start + 1;
+
+        if (start > 0 && span_eq(sorted[start - 1]->name, sorted[start]->name))
+            continue; /* the name has appeared before */
+        while (end < count && span_eq(sorted[end]->name, sorted[start]->name))
+            end++;
+        good = document_merge(out, sorted + start, end - start);
+    }
+    mem_free(sorted);
+    mem_free(sorted_at);
     return good;
 }
 

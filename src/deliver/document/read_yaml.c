@@ -37,7 +37,7 @@ struct pair {
 
 struct pairs {
     struct pair *all;
-    size_t count, room;
+    size_t count;
 };
 
 static void note_place(struct reader *r, yaml_mark_t mark)
@@ -257,10 +257,7 @@ static bool collect_pairs(struct reader *r, const yaml_node_t *map, unsigned dep
         r->steps += text_of(name).len / STEP_BYTES;
         if (r->steps > STEPS_MAX)
             return document_refuse_size(r->out);
-        if (out->count == out->room) {
-            out->room = 2 * out->room + 8;
-            out->all = mem_realloc(out->all, out->room * sizeof(*out->all));
-        }
+        out->all = mem_grow(out->all, out->count, sizeof(*out->all));
         out->all[out->count] = (struct pair){name, value, rank, out->count};
         out->count++;
     }
