@@ -101,16 +101,6 @@ const struct content *content_find(const struct content *top, struct span path)
     return NULL;
 }
 
-int content_require_values(const struct content *top, struct err *e)
-{
-    for (size_t i = 0; i < top->count; i++) {
-        if (!top[i].is_dir)
-            return 0;
-    }
-    return content_refuse(top->key.len > 0 ? top->key : SPAN("/"),
-                          "has no values; use --allow-empty if that is intended", e);
-}
-
 bool content_is_equal(const struct content *a, const struct content *b)
 {
     bool is_equal = b != NULL && a->count == b->count;

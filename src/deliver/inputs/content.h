@@ -27,8 +27,6 @@ struct span content_name(const struct content *node);
 struct span content_path(const struct content *top, const struct content *node);
 /* The node with that relative path, or NULL. */
 const struct content *content_find(const struct content *top, struct span path);
-/* Fails if there are only directories. */
-int content_require_values(const struct content *top, struct err *e) CP_MUST_CHECK;
 /* Compares paths and values, but not the keys of the tops. `b` may be NULL. */
 bool content_is_equal(const struct content *a, const struct content *b);
 /* Equal for equal content, within one process. */

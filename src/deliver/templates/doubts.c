@@ -17,24 +17,21 @@ static void warn_at(struct document *d, const struct document_node *node, const 
 
 void doubts_of_ciphertext(const struct recipe *recipe, struct document *d)
 {
-    bool has_sops = false; /* then its data key is no secret to decrypt */
-
     for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
-        if (node->place.is_live || has_sops)
+        if (node->place.is_live)
             continue;
-        has_sops = span_starts(node->text, SECRETS_SOPS_START);
-        if (has_sops)
+        if (span_starts(node->text, SECRETS_SOPS_START)) {
             warn_at(d, node,
                     "sops has encrypted this value, and it stays so; " SECRETS_SOPS_ADVICE);
-        else if (!span_starts(node->text, SECRETS_AGE_START) &&
-                 !span_contains(node->text, SECRETS_ARMOR_LINE))
-            continue;
-        else if (recipe->decrypt == NULL)
-            warn_at(d, node, "this secret stays encrypted; add --decrypt");
-        else
+            return; /* the armor that follows is the data key of sops, not a secret of ours */
+        }
+        if (span_starts(node->text, SECRETS_AGE_START) ||
+            span_contains(node->text, SECRETS_ARMOR_LINE))
             warn_at(d, node,
-                    "this secret stays encrypted; --decrypt takes only a value that "
-                    "begins with -----BEGIN AGE, or whose name ends in .age");
+                    recipe->decrypt == NULL
+                        ? "this secret stays encrypted; add --decrypt"
+                        : "this secret stays encrypted; --decrypt takes only a value that "
+                          "begins with -----BEGIN AGE, or whose name ends in .age");
     }
 }
 

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#ifndef JINJA_SCRIPT /* the build gives an absolute path, since with LTO the linker looks for it   \
-                      */
+/* The build defines an absolute path, since with LTO the linker looks for the file. */
+#ifndef JINJA_SCRIPT
 #define JINJA_SCRIPT "src/deliver/templates/jinja.py"
 #endif
 #define READY SPAN("ready\n")

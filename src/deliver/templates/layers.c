@@ -7,7 +7,9 @@
 
 #include <fnmatch.h>
 
-#define SECRET_SUFFIX SPAN(".age")
+#define SECRET_SUFFIX    SPAN(".age")
+#define EMPTY_KEY_TEXT   "has no values; use --allow-empty if that is intended"
+#define EMPTY_LAYER_TEXT "has no values; name it with --optional if that is intended"
 
 /* Adds content to a document. Its functions return false after they have set either the error of
  * the document, or `status` and `e`. */
@@ -184,11 +186,20 @@ static bool add_content(struct loader *l, const struct content *node, struct spa
 
 /* ---- layers ---- */
 
+static bool has_values(const struct content *top)
+{
+    for (size_t i = 0; top != NULL && i < top->count; i++) {
+        if (!top[i].is_dir)
+            return true;
+    }
+    return false;
+}
+
 static enum exit_status check_live_input(const struct recipe_layer *layer, const char *key,
                                          const struct content *content, struct layers *out,
                                          struct err *e)
 {
-    if (content != NULL && content_require_values(content, &(struct err){0}) == 0)
+    if (has_values(content))
         return EXIT_FINE;
     out->empty_live = key;
     if (layer->is_optional)
@@ -210,11 +221,9 @@ static enum exit_status check_input(const struct recipe *recipe, const struct re
             err_add(e, "; name it with --optional if that is intended");
         return EXIT_SERVER;
     }
-    if ((layer == recipe->layers && recipe->allow_empty) ||
-        content_require_values(input->content, e) == 0)
+    if ((layer == recipe->layers && recipe->allow_empty) || has_values(input->content))
         return EXIT_FINE;
-    if (layer != recipe->layers)
-        content_refuse(input->key, "has no values; name it with --optional if that is intended", e);
+    content_refuse(input->key, layer == recipe->layers ? EMPTY_KEY_TEXT : EMPTY_LAYER_TEXT, e);
     return EXIT_ARGUMENTS;
 }
 
@@ -381,7 +390,7 @@ enum exit_status layers_merge(const struct recipe *recipe, const struct inputs *
     status = conclude(&l, (!merges || merge_each(out)) && decrypt_values(&l));
     if (status != EXIT_FINE || recipe->allow_empty || !is_empty(recipe, out->result->nodes))
         return status;
-    content_refuse(inputs->items[0].key, "has no values; use --allow-empty if that is intended", e);
+    content_refuse(inputs->items[0].key, EMPTY_KEY_TEXT, e);
     return EXIT_ARGUMENTS;
 }
 

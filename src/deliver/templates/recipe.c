@@ -69,14 +69,10 @@ static int read_layers(const struct opts *o, const char *key, struct recipe *r, 
 {
     const struct opt_value *layers = opts_get(o, "layer"), *live = opts_get(o, "live");
     const struct opt_value *optional = opts_get(o, "optional");
-    size_t count = layers->items_count + live->items_count;
     int rc = 0;
 
-    if (count > RECIPE_LAYERS_MAX)
+    if (layers->items_count + live->items_count > RECIPE_LAYERS_MAX)
         return err_set(e, ERR_USAGE, "too many layers: the limit is %d", RECIPE_LAYERS_MAX);
-    r->keys = mem_alloc((count + 2) * sizeof(*r->keys)); /* also KEY and a template */
-    r->is_live = mem_alloc((count + 2) * sizeof(*r->is_live));
-    r->layers = mem_alloc((count + 1) * sizeof(*r->layers));
     r->layers[r->layers_count++] = (struct recipe_layer){.input = add_key(r, key, false)};
     for (size_t i = 0; rc == 0 && i < layers->items_count; i++)
         rc = add_layer(r, layers->items[i], false, e);
@@ -163,7 +159,4 @@ void recipe_fini(struct recipe *recipe)
 {
     for (size_t i = 0; i < recipe->count; i++)
         mem_free(recipe->keys[i]);
-    mem_free(recipe->keys);
-    mem_free(recipe->is_live);
-    mem_free(recipe->layers);
 }

@@ -5,8 +5,8 @@
 #include "base/proto/limits.h"
 #include "cli/common/opts.h"
 
-#define RECIPE_LAYERS_MAX                                                                          \
-    (LIMIT_WATCH_KEYS - 2) /* with KEY and a template, one watch can follow them */
+/* One watch must cover the layers, KEY and a template. */
+#define RECIPE_LAYERS_MAX (LIMIT_WATCH_KEYS - 2)
 
 /* Follows an error such as "jq ended with 5", which a report may carry to another machine. */
 #define RECIPE_OUTPUT_HINT "; its output is on standard error, or in the machine's log"
@@ -47,11 +47,11 @@ struct recipe_layer {
 
 struct recipe {
     /* The inputs: clean keys, each once. The first is KEY of the command. */
-    char **keys;
-    bool *is_live; /* only --live names it */
+    char *keys[LIMIT_WATCH_KEYS];
+    bool is_live[LIMIT_WATCH_KEYS]; /* only --live names it */
     size_t count;
 
-    struct recipe_layer *layers; /* KEY, then --layer, then --live */
+    struct recipe_layer layers[RECIPE_LAYERS_MAX + 1]; /* KEY, then --layer, then --live */
     size_t layers_count;
     bool has_template;
     size_t template; /* its position in the keys */

@@ -83,11 +83,6 @@ static int format(const struct recipe *recipe, const struct document_node *top, 
     return rc;
 }
 
-static void set_content(struct rendering *out, const struct document_node *top, struct span key)
-{
-    out->content = out->nodes = content_from_document(top, key, &out->keys);
-}
-
 static enum exit_status render_templates(struct renderer *r, const struct inputs *inputs,
                                          const struct template_input *input, struct rendering *out,
                                          struct err *e)
@@ -101,7 +96,8 @@ static enum exit_status render_templates(struct renderer *r, const struct inputs
     show_warnings(r, &out->templates);
     status = template_render(input, out->templates.nodes, &out->rendered, e);
     if (status == EXIT_FINE)
-        set_content(out, out->rendered.nodes, inputs->items[r->recipe->template].key);
+        out->content = content_from_document(out->rendered.nodes,
+                                             inputs->items[r->recipe->template].key, &out->keys);
     return status;
 }
 
@@ -136,10 +132,10 @@ static enum exit_status render_text(struct renderer *r, const struct inputs *inp
         warn_of_variables(r, out->layers.result->nodes);
 
     enum exit_status status = is_rendered(r->recipe) ? render_json(r, inputs, out, e) : EXIT_FINE;
+    const struct document_node file = {.text = buf_as_span(&out->text), .count = 1};
 
     if (!r->recipe->has_template)
-        set_content(out, &(struct document_node){.text = buf_as_span(&out->text), .count = 1},
-                    inputs->items[0].key);
+        out->content = content_from_document(&file, inputs->items[0].key, &out->keys);
     return status;
 }
 
@@ -164,7 +160,8 @@ enum exit_status render_run(struct renderer *r, const struct inputs *inputs, str
     if (status != EXIT_FINE)
         return status;
     if (r->recipe->format == RECIPE_FILES)
-        set_content(out, out->layers.result->nodes, inputs->items[0].key);
+        out->content =
+            content_from_document(out->layers.result->nodes, inputs->items[0].key, &out->keys);
     else
         status = render_text(r, inputs, out, e);
     if (status == EXIT_FINE)
@@ -176,7 +173,7 @@ enum exit_status render_run(struct renderer *r, const struct inputs *inputs, str
 
 void rendering_fini(struct rendering *rendering)
 {
-    mem_free(rendering->nodes);
+    mem_free(rendering->content);
     text_store_fini(&rendering->keys);
     layers_fini(&rendering->layers);
     document_fini(&rendering->templates);

@@ -20,8 +20,7 @@ struct renderer {
 };
 
 struct rendering {
-    const struct content *content; /* borrows from the inputs, and from the other fields */
-    struct content *nodes;
+    struct content *content; /* borrows from the inputs, and from the other fields */
     struct text_store keys;
     struct layers layers;
     struct document templates, rendered;

@@ -13,7 +13,6 @@
 #define ROUNDS_KEPT 4
 
 struct secret {
-    uint64_t hash; /* of the ciphertext */
     struct buf ciphertext, plain;
     uint64_t last_round;
 };
@@ -66,14 +65,12 @@ enum exit_status secrets_decrypt(struct secrets *s, const struct recipe *recipe,
     if (secrets_is_armored(*text)) /* age wants the armor on the first line */
         *text = skip_blank_lines(*text);
 
-    uint64_t hash = hash_bytes(*text);
     size_t at = 0;
 
-    while (at < s->count &&
-           (s->known[at].hash != hash || !span_eq(buf_as_span(&s->known[at].ciphertext), *text)))
+    while (at < s->count && !span_eq(buf_as_span(&s->known[at].ciphertext), *text))
         at++;
     if (at == s->count) {
-        struct secret secret = {.hash = hash};
+        struct secret secret = {0};
         enum exit_status status = EXIT_FINE;
 
         buf_span(&secret.ciphertext, *text);

@@ -35,7 +35,7 @@ static const struct engine {
 struct job {
     const struct template_input *in;
     const struct document_node *top;
-    struct buf directory; /* of the templates */
+    char *directory;      /* of the templates; or NULL */
     struct buf path;      /* of the node at hand, from there: "./a/b" */
     struct buf last_line; /* of the last program, with --report-output */
     struct jinja jinja;
@@ -48,7 +48,7 @@ struct job {
 
 static void job_fini(struct job *job)
 {
-    buf_fini(&job->directory);
+    mem_free(job->directory);
     buf_fini(&job->path);
     buf_fini(&job->last_line);
     jinja_fini(&job->jinja);
@@ -100,8 +100,7 @@ static bool add_needed(struct document *out, const struct document_node *node, b
     return true;
 }
 
-/* Makes the directory `name` in `dir`. */
-static int write_templates(const struct job *job, int dir, const char *name)
+static int write_templates(const struct job *job)
 {
     const struct document_node *top = job->top;
     struct document needed = {.has_no_limits = true};
@@ -117,10 +116,10 @@ static int write_templates(const struct job *job, int dir, const char *name)
     struct content *content = content_from_document(needed.nodes, top->place.origin, &keys);
     struct files files = {
         .content = content, .access = &(struct files_access){0}, .is_scratch = true};
-    int rc = files_compare(&files, dir, name, job->e);
+    int rc = files_compare(&files, AT_FDCWD, job->directory, job->e);
 
     if (rc == 0)
-        rc = files_write(&files, dir, name, job->e);
+        rc = files_write(&files, AT_FDCWD, job->directory, job->e);
     files_fini(&files);
     mem_free(content);
     text_store_fini(&keys);
@@ -145,7 +144,7 @@ static struct shell_command prepare_command(struct job *job, const char *purpose
 
     return (struct shell_command){
         .purpose = purpose,
-        .directory = job->directory.len > 0 ? buf_cstr(&job->directory) : NULL,
+        .directory = job->directory,
         .timeout_ms = recipe->command_timeout_ms,
         .last_line = recipe->reports_output ? &job->last_line : NULL,
     };
@@ -369,28 +368,18 @@ static void run_jinja(struct job *job)
     job->has_jinja =
         paths.len > 0 && jinja_run(&job->jinja, job->in->python, prepare_command(job, "Jinja"),
                                    buf_as_span(&paths), job->in->values->nodes);
-    /* Now, since the next program replaces the last line. It is used only if a template fails. */
+    /* Prepare the error now, in case a template has failed: the next program resets last_line. */
     (void)explain_failure(job, &job->jinja.failure);
     buf_fini(&paths);
 }
 
 static enum exit_status render_below(struct job *job, const char *scratch)
 {
-    int dir = open(scratch, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    if (dir < 0) {
-        err_sys(job->e, errno, "cannot open the directory for templates");
-        return EXIT_ARGUMENTS;
-    }
-
-    int rc = write_templates(job, dir, "templates");
-
-    close(dir);
-    if (rc != 0) {
+    job->directory = mem_printf("%s/templates", scratch);
+    if (write_templates(job) != 0) {
         err_wrap(job->e, "templates in $TMPDIR");
         return EXIT_ARGUMENTS;
     }
-    buf_printf(&job->directory, "%s/templates", scratch);
     buf_char(&job->path, '.');
     if (job->top->kind != DOCUMENT_MAP)
         enter(job, job->top);
@@ -420,14 +409,10 @@ static enum exit_status render_in_scratch(struct job *job)
     return EXIT_ARGUMENTS;
 }
 
-/* NULL if the templates suit the recipe. */
-static const char *find_fault(const struct recipe *recipe, const struct document_node *top)
+static enum exit_status refuse(const struct job *job, const char *problem)
 {
-    if (top->kind == DOCUMENT_MAP)
-        return recipe->prints ? "a directory of templates needs a destination; - prints one" : NULL;
-    if (find_engine(top) == NULL && recipe->render == NULL)
-        return "the name of a template must end in .j2 or .jq, unless you give --render";
-    return NULL;
+    content_refuse_at(&job->top->place, problem, job->e);
+    return EXIT_ARGUMENTS;
 }
 
 enum exit_status template_render(const struct template_input *in,
@@ -436,13 +421,13 @@ enum exit_status template_render(const struct template_input *in,
 {
     const struct recipe *recipe = in->recipe;
     struct job job = {.in = in, .top = templates, .out = out, .e = e};
-    const char *fault = find_fault(recipe, templates);
     sigset_t fatal, before;
 
-    if (fault != NULL) {
-        content_refuse_at(&templates->place, fault, e);
-        return EXIT_ARGUMENTS;
-    }
+    if (templates->kind == DOCUMENT_MAP && recipe->prints)
+        return refuse(&job, "a directory of templates needs a destination; - prints one");
+    if (templates->kind != DOCUMENT_MAP && find_engine(templates) == NULL && recipe->render == NULL)
+        return refuse(&job,
+                      "the name of a template must end in .j2 or .jq, unless you give --render");
     /* A signal ends us only after the directory is removed. */
     program_fatal_signals(&fatal);
     pthread_sigmask(SIG_BLOCK, &fatal, &before);
@@ -453,13 +438,10 @@ enum exit_status template_render(const struct template_input *in,
     job_fini(&job);
     if (status != EXIT_FINE)
         return status;
-    if (!document_has_values(out->nodes))
-        fault = recipe->allow_empty ? NULL : "makes no file; use --allow-empty if that is intended";
-    else if (recipe->render != NULL && job.files_rendered == 0)
-        fault =
-            "--render has run on no file; in a directory, it runs on names that end in .j2 or .jq";
-    if (fault == NULL)
-        return EXIT_FINE;
-    content_refuse_at(&templates->place, fault, e);
-    return EXIT_ARGUMENTS;
+    if (!document_has_values(out->nodes) && !recipe->allow_empty)
+        return refuse(&job, "makes no file; use --allow-empty if that is intended");
+    if (document_has_values(out->nodes) && recipe->render != NULL && job.files_rendered == 0)
+        return refuse(&job, "--render has run on no file; in a directory, it runs on names that "
+                            "end in .j2 or .jq");
+    return EXIT_FINE;
 }

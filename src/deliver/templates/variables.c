@@ -120,8 +120,7 @@ bool variables_have(const struct variables *v, struct span name)
     return bsearch(&name, v->items, v->count, sizeof(*v->items), compare_name) != NULL;
 }
 
-/* dotenv libraries keep the backslash of an escape, so single quotes are used where they save one.
- */
+/* Prefers single quotes to escapes, since dotenv libraries keep the backslash of an escape. */
 static const char *choose_quote(struct span value)
 {
     bool is_plain = true, needs_escape = false;
