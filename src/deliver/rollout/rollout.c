@@ -14,9 +14,11 @@
 #define PAUSE_MS 200  /* between reads, while a fleet reports */
 #define POLL_MS  2000 /* at most, since a heartbeat wakes no watcher */
 
+#define WITHOUT_HISTORY ", judged by its last key; its other keys are unknown without a history"
+
 struct rollout {
     struct rollout_states states;
-    struct rollout_change change; /* has --fail-fast also without --change */
+    struct rollout_change change; /* its options also apply without --change */
     struct rollout_verdict verdict;
     struct err error; /* of a look that has found no machine */
 };
@@ -51,10 +53,10 @@ static struct rollout_verdict read_and_judge(struct rollout *run, uint64_t now_m
 
     if (status != EXIT_FINE)
         return (struct rollout_verdict){.status = status, .is_final = !r->is_unreachable};
-    if (r->change > r->server_index) {
+    if (r->change > r->reports.server_index) {
         err_set(&run->error, ERR_USAGE,
                 "there is no change %" PRIu64 ": the servers are at index %" PRIu64, r->change,
-                r->server_index);
+                r->reports.server_index);
         return (struct rollout_verdict){.status = EXIT_ARGUMENTS, .is_final = true};
     }
     if (r->count == 0)
@@ -95,7 +97,7 @@ static void look_until_final(struct rollout *run)
             rollout_print_progress(r);
         clock_sleep_ms(num_min(PAUSE_MS, num_excess(r->end_ms, clock_mono_ms())));
         if (!r->is_unreachable)
-            (void)report_wait(r->session, r->directory, r->server_index,
+            (void)report_wait(r->session, r->directory, r->reports.server_index,
                               num_min(clock_mono_ms() + POLL_MS, r->end_ms), NULL);
         else if (clock_mono_ms() >= r->end_ms)
             break;
@@ -113,14 +115,9 @@ static enum exit_status explain_change(const struct rollout *run)
     struct buf text = {0};
 
     if (verdict->status == EXIT_FINE) {
-        if (verdict->reach == ROLLOUT_UNTOUCHED)
-            fprintf(stderr, "Note: no machine reads change %" PRIu64 "\n", change);
-        else if (verdict->reach == ROLLOUT_UNKNOWN)
-            fprintf(stderr,
-                    "Note: no machine reads change %" PRIu64
-                    ", judged by the last key that it wrote; only a history would tell its other "
-                    "keys\n",
-                    change);
+        if (verdict->reach <= ROLLOUT_UNKNOWN)
+            fprintf(stderr, "Note: no machine reads change %" PRIu64 "%s\n", change,
+                    verdict->reach == ROLLOUT_UNKNOWN ? WITHOUT_HISTORY : "");
         return EXIT_FINE;
     }
     if (verdict->evidence != NULL) {

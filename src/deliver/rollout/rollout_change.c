@@ -2,11 +2,6 @@
 
 #include "base/num.h"
 
-static const json_t *find(const json_t *set, const struct rollout_machine *machine)
-{
-    return json_object_get(set, machine->name);
-}
-
 static void put(json_t *set, const struct rollout_machine *machine, uint64_t time_ms)
 {
     CP_ASSERT(json_object_set_new_nocheck(set, machine->name, json_integer((json_int_t)time_ms)) ==
@@ -18,7 +13,8 @@ static bool has_failed_before(const struct rollout_states *r, const struct rollo
     return machine->report.fails_since != 0 && machine->report.fails_since < r->change;
 }
 
-/* Whether a machine that was well has this state with the change, and with no later one. */
+/* Whether the change can be the cause of `state`: the machine was well before, has read the change,
+ * and has no later one. */
 static bool is_on_change(const struct rollout_states *r, const struct rollout_machine *machine,
                          enum report_state state)
 {
@@ -38,15 +34,15 @@ static const char *excuse_of(const struct rollout_change *c, const struct rollou
 {
     if (machine->state == REPORT_CURRENT || machine->report.key == NULL)
         return NULL;
-    if (find(c->gone, machine) != NULL)
+    if (json_object_get(c->gone, machine->name) != NULL)
         return "it was gone when rollout began";
     if (machine->report.heartbeat_ms == 0)
         return "it runs pull without --watch";
     return has_failed_before(r, machine) ? "it has failed since before the change" : NULL;
 }
 
-/* Whether a machine has done what it can with the change, and has failed. One that failed before
- * gets its attempt too, since the change may be its fix. */
+/* Whether the machine has tried the change and failed for good. A machine that was failing before
+ * is waited for too, since the change may be its fix. */
 static bool has_given_up(const struct rollout_states *r, const struct rollout_machine *machine)
 {
     bool has_result = rollout_is_now(machine, REPORT_UNHEALTHY) ||
@@ -87,7 +83,7 @@ static const struct rollout_machine *find_evidence(struct rollout_change *c,
         if (!is_on_change(r, machine, REPORT_FAILED))
             continue;
 
-        const json_t *known = find(c->failing, machine);
+        const json_t *known = json_object_get(c->failing, machine->name);
         uint64_t since_ms = known != NULL ? (uint64_t)json_integer_value(known) : now_ms;
         bool is_over = now_ms >= num_min(since_ms + ROLLOUT_FAILING_MS, r->end_ms) || c->fails_fast;
 
@@ -102,17 +98,6 @@ static const struct rollout_machine *find_evidence(struct rollout_change *c,
     return found;
 }
 
-static json_t *find_gone(const struct rollout_states *r)
-{
-    json_t *gone = json_object();
-
-    for (size_t i = 0; i < r->count; i++) {
-        if (r->machines[i].state == REPORT_GONE)
-            put(gone, &r->machines[i], 0);
-    }
-    return gone;
-}
-
 struct rollout_verdict rollout_change_judge(struct rollout_change *c, struct rollout_states *r,
                                             uint64_t now_ms)
 {
@@ -120,15 +105,18 @@ struct rollout_verdict rollout_change_judge(struct rollout_change *c, struct rol
         .status = EXIT_COMMAND, .is_final = true, .evidence = find_evidence(c, r, now_ms)};
     bool is_taken = rollout_states_count(r, REPORT_CURRENT) > 0;
     bool awaits = r->count == 0, has_trouble = false, has_reader = false;
+    bool is_first_look = c->gone == NULL;
 
     if (verdict.evidence != NULL)
         return verdict;
-    if (c->gone == NULL)
-        c->gone = find_gone(r);
+    if (is_first_look)
+        c->gone = json_object();
     for (size_t i = 0; i < r->count; i++) {
         struct rollout_machine *machine = &r->machines[i];
         bool is_current = machine->state == REPORT_CURRENT;
 
+        if (is_first_look && machine->state == REPORT_GONE)
+            put(c->gone, machine, 0);
         machine->excuse = excuse_of(c, r, machine);
         is_taken = is_taken && (is_current || machine->excuse != NULL);
         awaits = awaits || is_awaited(c, r, machine);

@@ -1,13 +1,16 @@
 /* The verdict of rollout --change: have the machines taken one change? No input or output.
  *
- * A job undoes the change after status 6, so that needs evidence: a machine that was well has
- * refused this change, or keeps failing on it and blames it. Silence is no evidence. Neither is a
- * machine's own trouble, nor a failure that began earlier or that a later change may have caused.
+ * After status 6, a CI job undoes the change. So 6 needs evidence: a machine that was well has
+ * refused this change, or keeps failing on it and blames it. These are no evidence: silence, a
+ * machine's own trouble, an older failure, and a failure that a later change may have caused.
  *
- * A job goes on to production after status 0. So the change must still be in place, and a machine
- * that reads it must be current. If none reads it, any machine will do. Each other machine is
- * current or has an excuse: it was gone at the first look, runs without --watch, or has failed
- * since before the change. The rest is status 5. */
+ * After status 0, a CI job goes on to production. So 0 needs all of this:
+ *   - The change is still in place.
+ *   - A machine that reads it is current. If no machine reads it, any current machine will do.
+ *   - Every other machine is current or excused. It is excused if it was gone at the first look,
+ *     runs without --watch, or has failed since before the change.
+ *
+ * Everything else is status 5. */
 #pragma once
 
 #include "deliver/rollout/rollout_states.h"
@@ -19,7 +22,7 @@ struct rollout_change {
     bool fails_fast;
     struct span fence; /* the text of COPSE_FENCE: the locks that rollout runs in */
     json_t *gone;      /* the names of the machines that were gone at the first look */
-    json_t *failing;   /* by name, since when a machine is failed on the change, in ms */
+    json_t *failing;   /* by name: when rollout first saw the machine fail on the change, in ms */
 };
 
 struct rollout_verdict {
@@ -27,7 +30,7 @@ struct rollout_verdict {
     bool is_final;                          /* waiting is in vain */
     const struct rollout_machine *evidence; /* of EXIT_COMMAND */
     enum rollout_reach reach;               /* for the whole fleet */
-    bool lacks_reader;                      /* that alone makes it EXIT_UNHEALTHY */
+    bool lacks_reader;                      /* it would be EXIT_FINE if a reader were current */
 };
 
 /* Judges one look at the reports, and sets each machine's `excuse` and `keeps_failing`. `now_ms` is

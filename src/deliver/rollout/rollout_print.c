@@ -57,8 +57,7 @@ static const char *failed_trial_of(const struct rollout_machine *machine)
     return trial->step != REPORT_STEP_UNHEALTHY ? trial->error : NULL;
 }
 
-/* Of the lock that it waits for. The holder's own report is fresher than what the waiter has seen.
- */
+/* Who holds the lock that it waits for. The holder's own report is fresher than the waiter's. */
 static const char *holder_of(const struct rollout_machine *machine)
 {
     return machine->holder != NULL ? machine->holder->name : machine->report.lock.holder;
@@ -94,6 +93,16 @@ static void add_json(struct buf *out, const struct rollout_machine *machine)
     buf_lit(out, "}\n");
 }
 
+/* Appends `text` between two words, safe for a terminal. An empty text appends nothing. */
+static void add_between(struct buf *out, const char *before, const char *text, const char *after)
+{
+    if (!has_text(text))
+        return;
+    buf_span(out, span_of(before));
+    preview_text(out, span_of(text));
+    buf_span(out, span_of(after));
+}
+
 static void add_line(struct buf *out, const struct rollout_states *r,
                      const struct rollout_machine *machine)
 {
@@ -107,18 +116,12 @@ static void add_line(struct buf *out, const struct rollout_states *r,
     if (since != 0 && localtime_r(&since, &local) != NULL &&
         strftime(text, sizeof(text), "%F %T", &local) > 0)
         buf_printf(out, " since %s", text);
-    if (machine->reason[0] != '\0')
-        buf_lit(out, ": ");
-    preview_text(out, span_of(machine->reason));
-    if (input_of(machine) != NULL) {
-        buf_lit(out, " (");
-        preview_text(out, span_of(machine->input));
-        buf_printf(out, " %s)", machine->state == REPORT_BEHIND ? "has changed" : "cannot be read");
-    } else if (has_text(machine->report.unhealthy.reason) && since == 0) {
-        buf_lit(out, " (unhealthy: ");
-        preview_text(out, span_of(machine->report.unhealthy.reason));
-        buf_char(out, ')');
-    }
+    add_between(out, ": ", machine->reason, "");
+    if (input_of(machine) != NULL)
+        add_between(out, " (", machine->input,
+                    machine->state == REPORT_BEHIND ? " has changed)" : " cannot be read)");
+    else if (since == 0)
+        add_between(out, " (unhealthy: ", machine->report.unhealthy.reason, ")");
     if (rollout_waits(machine)) {
         buf_lit(out, " (");
         report_say_waiting(out, machine->report.lock.key, holder_of(machine), r->directory);
@@ -132,11 +135,8 @@ static void add_remark(struct buf *out, const struct rollout_machine *machine, c
 {
     if (!has_text(reason))
         return;
-    buf_lit(out, "Note: ");
-    preview_text(out, span_of(machine->name));
-    buf_printf(out, " %s: ", words);
-    preview_text(out, span_of(reason));
-    buf_char(out, '\n');
+    add_between(out, "Note: ", machine->name, " ");
+    add_between(out, words, reason, "\n");
 }
 
 /* ---- all machines ---- */
@@ -149,8 +149,8 @@ static void print_remarks(const struct rollout_states *r)
     for (size_t i = 0; i < r->count; i++) {
         const struct rollout_machine *machine = &r->machines[i];
 
-        add_remark(&out, machine, "failed its last trial", failed_trial_of(machine));
-        add_remark(&out, machine, "does not count", machine->excuse);
+        add_remark(&out, machine, "failed its last trial: ", failed_trial_of(machine));
+        add_remark(&out, machine, "does not count: ", machine->excuse);
     }
     if (rollout_states_count(r, REPORT_FAILED) + rollout_states_count(r, REPORT_UNHEALTHY) > 0 &&
         isatty(STDERR_FILENO))
@@ -241,8 +241,7 @@ static void add_label(struct buf *labels, const char *name, struct span value)
     buf_char(labels, '"');
 }
 
-/* `machine` and `state` may be NULL. The label `reports` keeps the series of two directories apart.
- */
+/* `machine` and `state` may be NULL. The label `reports` keeps two directories apart. */
 static void add_sample(struct buf *out, const struct rollout_states *r, const char *name,
                        const char *machine, const char *state, uint64_t value)
 {

@@ -9,9 +9,8 @@
 #include "deliver/inputs/inputs.h"
 #include "deliver/report/key_set.h"
 
-#define GROUP_INPUTS_MIN                                                                           \
-    16                     /* for fewer, a listing of their directory may cost more than it saves */
-#define GROUP_LEVELS_MAX 3 /* from an input up to that directory */
+#define GROUP_INPUTS_MIN 16 /* fewer are read one by one: their directory may be large */
+#define GROUP_LEVELS_MAX 3  /* from an input up to that directory */
 
 /* ---- requests ---- */
 
@@ -55,20 +54,17 @@ static enum exit_status find_members(struct rollout_states *r, struct err *e)
     return conclude(r, f.connection ? rc : 0, &f, e);
 }
 
-/* Lists a directory without its values. Only the stamp of a key with a ttl needs one. */
+/* Lists a directory without its values. */
 static int list_keys(struct client *client, struct span directory, struct fetched_tree *out,
                      struct fail *f)
 {
-    struct buf path = {0};
+    char *path = mem_printf("/v2/keys%.*s/", (int)directory.len, directory.ptr);
     struct http_reply reply = {0};
     struct listing nodes = {0};
     struct listing_node node;
-
-    buf_printf(&path, "/v2/keys%.*s/", (int)directory.len, directory.ptr);
-
     const struct client_request request = {
         .method = "GET",
-        .path = buf_as_span(&path),
+        .path = span_of(path),
         .keep_slash = true,
         .query = "hidden&keys&quorum=true&recursive=true&sorted=true"};
     int rc = client_do(client, &request, &reply, f);
@@ -83,7 +79,7 @@ static int list_keys(struct client *client, struct span directory, struct fetche
         fetched_tree_add(out, &node);
     listing_fini(&nodes);
     http_reply_fini(&reply);
-    buf_fini(&path);
+    mem_free(path);
     return rc;
 }
 
@@ -127,10 +123,10 @@ enum exit_status rollout_read_reports(struct rollout_states *r, struct err *e)
 struct trace {
     bool is_complete;
     uint64_t first;                 /* index of its transaction */
-    json_t *own, *later, *replaced; /* key sets; the last has those of `own` that `later` meets */
+    json_t *own, *later, *replaced; /* keys of the change, of later changes, and of both */
 };
 
-/* Returns the index before which the history is still needed, or 0. */
+/* Returns the `before` of the next page, or 0 if no more pages are needed. */
 static uint64_t trace_page(struct trace *t, const char *key, uint64_t change, const json_t *history)
 {
     const json_t *rule = json_array_get(json_object_get(history, "rules"), 0);
@@ -215,7 +211,7 @@ static void note_index(struct rollout_states *r, struct rollout_place *place, ui
     place->written = num_max(place->written, index);
 }
 
-/* Without a history, an earlier index or a deletion may belong to the change. */
+/* Without a history, only the indexes of the keys are known. Deletions leave no trace in them. */
 static struct rollout_place place_by_indexes(struct rollout_states *r, uint64_t index,
                                              const struct listing_node *nodes, size_t count)
 {
@@ -231,8 +227,8 @@ static struct rollout_place place_by_indexes(struct rollout_states *r, uint64_t 
     return place;
 }
 
-/* The operations of a transaction have successive indexes. So those that lead up to the change
- * without a gap are taken to be its own. */
+/* The operations of a transaction have successive indexes. So if the change is 50, and keys have
+ * the indexes 50, 49 and 47, it is taken to have written the first two. */
 static void find_written(struct rollout_states *r)
 {
     size_t run = 0;
@@ -257,7 +253,7 @@ struct rollout_input *rollout_read_find(const struct rollout_states *r, const ch
     return number != NULL ? &r->inputs[json_integer_value(number)] : NULL;
 }
 
-/* An input that is known keeps all but its place. */
+/* For a known input, only `place` is updated. */
 static void keep_input(struct rollout_states *r, const char *key, struct rollout_input input)
 {
     struct rollout_input *known = rollout_read_find(r, key);
@@ -275,8 +271,8 @@ static void keep_input(struct rollout_states *r, const char *key, struct rollout
     CP_ASSERT(json_object_set_new(r->input_numbers, key, json_integer((json_int_t)count)) == 0);
 }
 
-/* `tree` is the input with its values, or a directory above it without them. Returns false if the
- * input needs them. */
+/* `tree` is the input with its values, or a directory above it without values. Returns false if the
+ * values are lacking but needed, which they are for the stamp of a key with a ttl. */
 static bool take_input(struct rollout_states *r, const char *key, const struct fetched_tree *tree,
                        bool has_values, const struct trace *trace)
 {
@@ -310,8 +306,8 @@ static bool take_input(struct rollout_states *r, const char *key, const struct f
     return true;
 }
 
-/* Reads `source`: an input, or the directory of all `members`. Removes from `wanted` each of the
- * members that it has read. */
+/* Reads `source`: one input if `members` is NULL, else the directory of these inputs. The members
+ * that it has read are removed from `wanted`. */
 static enum exit_status read_source(struct rollout_states *r, const char *source, json_t *members,
                                     json_t *wanted, struct err *e)
 {
@@ -369,7 +365,7 @@ static json_t *find_wanted(const struct rollout_states *r)
     return wanted;
 }
 
-/* Returns the wanted keys by the directory that is `levels` above them. The root is too large. */
+/* Groups the wanted keys by the directory `levels` above them. The root is too large to list. */
 static json_t *group(json_t *wanted, size_t levels)
 {
     json_t *groups = json_object(), *is_alone;

@@ -1,21 +1,22 @@
 /* The requests of rollout_states.h: the reports, the inputs that they name, and what the change of
  * --change has done to these inputs.
  *
- * A fleet may have an input for each host. So many inputs below one directory are read with one
- * listing of it, and one look at its history. Without the right to that, each is read by itself. */
+ * A fleet may have an input for each host. If a directory has many inputs, one listing and one
+ * request for its history cover them all. If the user may not list it, they are read one by one. */
 #pragma once
 
 #include "deliver/rollout/rollout_states.h"
 
 struct rollout_input {
     uint32_t stamp;
-    /* Of its last change; UINT64_MAX if it is missing. It can overlook a deletion, unless the input
-     * has a ttl or the report has no stamps. */
+    /* Of its last change; UINT64_MAX if it is missing. A listing of its directory does not show
+     * deletions, so inputs that need the exact index are read by themselves. */
     uint64_t index;
     uint64_t server_index; /* when it was read */
     bool has_ttl;          /* somewhere in it */
     bool is_unreadable;
 
+    /* What --change has done to it. */
     struct rollout_place {
         bool is_set; /* the next three are as in struct rollout_machine */
         enum rollout_reach reach;
@@ -27,7 +28,7 @@ struct rollout_input {
 
 /* Fills `reports`. */
 enum exit_status rollout_read_reports(struct rollout_states *states, struct err *e) CP_MUST_CHECK;
-/* Reads the inputs of `machines` that are not known yet, or not placed. */
+/* Reads the inputs of `machines` that are new, or whose `place` is not set. */
 enum exit_status rollout_read_inputs(struct rollout_states *states, struct err *e) CP_MUST_CHECK;
 /* Returns NULL if it has not been read. */
 struct rollout_input *rollout_read_find(const struct rollout_states *states, const char *key);

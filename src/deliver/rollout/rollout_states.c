@@ -3,8 +3,8 @@
 #include "base/mem.h"
 #include "deliver/rollout/rollout_read.h"
 
-/* Whether the machine has read `input` as rollout did, or later. `stored` is the index of the
- * report itself. No report of this cluster's history can tell of an index after that. */
+/* Whether the machine has read the same version of `input` as rollout, or a later one. `stored` is
+ * the index of the report itself: a report that claims a later read is from before a restore. */
 static bool has_seen(const struct report *report, uint32_t stamp, uint64_t stored,
                      const struct rollout_input *input)
 {
@@ -15,13 +15,13 @@ static bool has_seen(const struct report *report, uint32_t stamp, uint64_t store
         return true;
     if (read >= stored)
         return false;
-    /* A refresh that adds a ttl changes the stamp, though nothing that a machine gets. */
+    /* A refresh that adds a ttl changes the stamp, but not the content. So compare indexes too. */
     return read > input->server_index || ((!has_stamps || input->has_ttl) && read >= input->index);
 }
 
-/* Sets `input`, and makes a current machine behind or unknown. A failure is about the change that
- * rollout waits for even if live inputs have moved on. An older pull does not say what it has
- * failed on, only when. */
+/* Sets `input`. A current machine then becomes behind or unknown. For a failing machine, changes of
+ * live inputs are ignored. An older pull does not report which inputs have failed, so the index of
+ * its report is used instead. */
 static void compare(const struct rollout_states *r, struct rollout_machine *machine)
 {
     const struct report *report = &machine->report;
@@ -90,12 +90,11 @@ static void read_machine(const struct rollout_states *r, const struct listing_no
     const struct report *report = &machine->report;
     struct span name = report_name(node->key, r->directory);
 
-    *machine =
-        (struct rollout_machine){.name = memcpy(mem_zalloc(name.len + 1), name.ptr, name.len),
-                                 .state = REPORT_FAILED,
-                                 .reason = "this is not a report of pull",
-                                 .age_s = report_age_s(node->ttl_s),
-                                 .stored = node->modified};
+    *machine = (struct rollout_machine){.name = mem_printf("%.*s", (int)name.len, name.ptr),
+                                        .state = REPORT_FAILED,
+                                        .reason = "this is not a report of pull",
+                                        .age_s = report_age_s(node->ttl_s),
+                                        .stored = node->modified};
     if (!report_parse(node->value, &machine->report))
         return;
     machine->state = report->state;
@@ -166,7 +165,6 @@ enum exit_status rollout_states_read(struct rollout_states *r, struct err *e)
 
     enum exit_status status = rollout_read_reports(r, e);
 
-    r->server_index = r->reports.server_index;
     for (size_t i = 0; i < r->reports.count && status == EXIT_FINE; i++) {
         if (r->reports.nodes[i].dir)
             continue;

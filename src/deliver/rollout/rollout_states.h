@@ -10,19 +10,18 @@
 
 #define ROLLOUT_OPERATIONS_MAX 4096 /* of one change */
 
-/* What the change of --change has done to some inputs. Of several, the highest holds. */
+/* What --change has done to an input. For several inputs, the highest value counts. */
 enum rollout_reach {
     ROLLOUT_UNTOUCHED,
     ROLLOUT_UNKNOWN,          /* there is no history, and no sign of the change */
     ROLLOUT_PERHAPS_REPLACED, /* the same, but a later change may have removed those signs */
     ROLLOUT_WRITTEN,
-    ROLLOUT_REPLACED, /* a later change has undone or overwritten a key of it; not in a live input
-                       */
+    ROLLOUT_REPLACED, /* a later change has undone or overwritten it; never for live inputs */
 };
 
 struct rollout_machine {
     char *name;
-    struct report report; /* zeroed if the value is none */
+    struct report report; /* zeroed if the value is no report */
     enum report_state state;
     const char *reason; /* or "" */
     /* The input that has changed since the report, or else one that cannot be read; or NULL. Inputs
@@ -32,8 +31,8 @@ struct rollout_machine {
     uint64_t stored;                      /* the index of the report itself */
     const struct rollout_machine *holder; /* of the lock that it waits for, if that has a report */
 
-    /* For --change. Each operation of a transaction has an index of
-     * its own, so the change can reach a machine below the index that names it. */
+    /* For --change. Each operation of a transaction has its own index, and --change is the last of
+     * them. So a machine can have the change at a lower index. */
     uint64_t change_index; /* where the change begins for its inputs; 0 if it touches none */
     bool has_later_change; /* of an input that is not live */
     enum rollout_reach reach;
@@ -43,8 +42,7 @@ struct rollout_machine {
     bool keeps_failing; /* on the change, for whatever reason */
 };
 
-/* Whether the machine has this state with the inputs that rollout waits for, not with older ones.
- */
+/* Whether the machine has this state, and has read the inputs that rollout waits for. */
 static inline bool rollout_is_now(const struct rollout_machine *machine, enum report_state state)
 {
     return machine->state == state && machine->input == NULL;
@@ -61,15 +59,14 @@ static inline bool rollout_waits(const struct rollout_machine *machine)
 struct rollout_states {
     struct session *session;
     struct span directory; /* clean */
-    /* Of --wait, by clock_mono_ms; 0: none. Requests end then, but servers that have answered so
-     * far get the time of --timeout for each. */
+    /* Of --wait, by clock_mono_ms; 0: none. Requests end at that time, but while the servers
+     * answer, each request gets at least --timeout. */
     uint64_t end_ms;
     uint64_t change; /* of --change; 0: none */
 
     /* Of the last read. */
     struct rollout_machine *machines;
     size_t count;
-    uint64_t server_index;
     bool is_unreachable; /* it failed, but may succeed later */
 
     bool is_refused;         /* the last request that failed would fail again */
@@ -89,7 +86,7 @@ static inline bool rollout_has_inputs(const struct rollout_states *states,
            !report_is_foreign(&machine->report, states->reports.cluster);
 }
 
-/* Reads and judges all reports. A missing directory has none, and so has a failure. */
+/* Reads and judges all reports. `count` is 0 after a failure, or if the directory is missing. */
 enum exit_status rollout_states_read(struct rollout_states *states, struct err *e) CP_MUST_CHECK;
 /* Makes the next read ask again what has become of the change. */
 void rollout_states_forget_change(struct rollout_states *states);
