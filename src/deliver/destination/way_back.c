@@ -257,13 +257,19 @@ static bool has_record(const struct destination *d, const char *name, uint64_t v
 
 /* There is no candidate if a crash came just after the rename, if the disk was full, or if version
  * 1.0.0 has begun the bake. */
-int way_back_prove(const struct destination *d, uint64_t version, struct err *e)
+int way_back_prove(const struct destination *d, uint64_t version, bool are_files_intact,
+                   struct err *e)
 {
-    if (!has_record(d, CANDIDATE_FILE, version))
-        return has_record(d, WAY_BACK_FILE, version) ? 0 : save_files(d, version, NULL, e);
-    if (renameat(d->work, CANDIDATE_FILE, d->work, WAY_BACK_FILE) != 0 || fsync(d->work) != 0)
-        return err_sys(e, errno, "rename %s/%s", d->work_path.ptr, CANDIDATE_FILE);
-    return 0;
+    if (has_record(d, CANDIDATE_FILE, version)) {
+        if (renameat(d->work, CANDIDATE_FILE, d->work, WAY_BACK_FILE) != 0 || fsync(d->work) != 0)
+            return err_sys(e, errno, "rename %s/%s", d->work_path.ptr, CANDIDATE_FILE);
+        return 0;
+    }
+    if (has_record(d, WAY_BACK_FILE, version))
+        return 0;
+    if (!are_files_intact)
+        return err_set(e, -ENOENT, "its record is lost, and the files may have been edited");
+    return save_files(d, version, NULL, e);
 }
 
 int way_back_remove(const struct destination *d, bool all, struct err *e)

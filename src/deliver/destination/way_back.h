@@ -39,8 +39,10 @@ void way_back_read_rights(const struct destination *d, const struct content *con
 int way_back_record(const struct destination *d, bool is_proven, uint64_t version,
                     const struct content *content, const struct inputs *inputs,
                     struct err *e) CP_MUST_CHECK;
-/* The candidate becomes the way back. If this version has no record, the files in place do. */
-int way_back_prove(const struct destination *d, uint64_t version, struct err *e) CP_MUST_CHECK;
+/* The candidate becomes the way back. If this version has no record, the files in place do, but
+ * only if `are_files_intact`: they are known to be as they were rendered. */
+int way_back_prove(const struct destination *d, uint64_t version, bool are_files_intact,
+                   struct err *e) CP_MUST_CHECK;
 /* The files in place become the way back, with version 0. They are taken to be made of the
  * candidate's inputs, or else of `inputs`. */
 int way_back_save_files(const struct destination *d, const struct inputs *inputs,

@@ -145,9 +145,15 @@ static void fail_reload(struct machine *m, const struct machine_event *event, ui
 
 /* ---- the steps before the delivery ---- */
 
+/* A version that renders to the files in place replaces no file, but it does replace the record of
+ * the version that is baking. After a crash, that bake must not go on without its record. */
 static void begin_delivery(struct machine *m)
 {
-    if (m->round.change != CHANGE_MINOR && m->round.differs && may_be_undone(m))
+    bool replaces_files = m->round.change != CHANGE_MINOR && m->round.differs && may_be_undone(m);
+    bool replaces_record =
+        m->memory.standing == STANDING_BAKING && chosen_version(m) != m->memory.version;
+
+    if (replaces_files || replaces_record)
         m->memory.standing = STANDING_BAD;
     m->round.action = ACTION_DELIVER;
 }
@@ -294,6 +300,8 @@ static void after_delivery(struct machine *m, enum machine_outcome outcome, uint
     m->round.differs = outcome == OUTCOME_CHANGED;
     m->round.action = ACTION_RELOAD;
     m->is_edited = false;
+    if (m->round.change == CHANGE_MINOR && m->round.differs && memory->standing == STANDING_BAD)
+        m->round.change = CHANGE_NEW; /* somebody has edited the files since the rendering */
     if (m->round.change != CHANGE_MINOR)
         judge_end_bake(&m->judge, &m->rules, now_ms);
     if (m->round.choice == CHOICE_TRIAL)

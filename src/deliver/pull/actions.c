@@ -252,6 +252,12 @@ static int save(struct actions *a, const struct machine *m)
     return rc;
 }
 
+/* Only after a round of this process is it known what the files should be. */
+static bool are_files_intact(struct actions *a, const struct machine *m)
+{
+    return m->live != 0 && delivery_inspect(&a->delivery) == DELIVERY_INTACT;
+}
+
 static struct machine_event write_way_back(struct actions *a, const struct machine *m)
 {
     const struct destination *destination = &a->delivery.destination;
@@ -261,7 +267,7 @@ static struct machine_event write_way_back(struct actions *a, const struct machi
     if (rc == 0 && m->action == ACTION_SAVE)
         rc = save(a, m);
     else if (rc == 0 && m->action == ACTION_PROVE)
-        rc = way_back_prove(destination, memory->version, &a->why);
+        rc = way_back_prove(destination, memory->version, are_files_intact(a, m), &a->why);
     else if (rc == 0)
         rc = way_back_record(destination, memory->standing == STANDING_PROVEN, memory->version,
                              a->content, a->inputs, &a->why);

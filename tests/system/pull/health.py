@@ -265,6 +265,22 @@ def killed_during_the_bake_it_goes_back_without_a_server():
             wait_for(lambda: m.loads() == "good,bad,good,", "it does not go back")
 
 
+def edit_does_not_replace_a_lost_record():
+    with Service() as m:
+        m.settle("good,")
+        m.store("next,")
+        with m.watch(*SERVICE, "--grace", "1h") as pull:
+            pull.says("baking")
+        state = m.home / ".dest.copse"
+        way_back = content(state / "way-back")
+        (state / "candidate").unlink()
+        m.dest.write_text("by hand,")
+        m.stop()
+        with m.watch(*SERVICE, "--health", "echo >>runs", "--bake", "0"):
+            wait_for(lambda: len(content(m.home / "runs") or b"") > 1, "it does not bake again")
+        assert content(state / "way-back") == way_back
+
+
 def killed_during_the_reload_it_begins_again():
     with Service() as m:
         m.settle("good,")
@@ -420,7 +436,7 @@ TESTS = [slow_run_has_failed, three_failures_end_a_bake_in_a_row_or_not, innocen
          killed_during_the_bake_it_goes_back_without_a_server, killed_during_the_reload_it_begins_again,
          without_health_nothing_is_kept_and_damage_is_no_obstacle, heartbeat_sees_edits_and_a_stop_is_reported,
          switched_link_moves_the_destination, hangup_of_a_terminal_ends_it, settings_come_from_a_file, wrong_options,
-         removed_state_gets_a_new_way_back, fix_for_a_sick_machine_is_no_failure,
+         removed_state_gets_a_new_way_back, edit_does_not_replace_a_lost_record, fix_for_a_sick_machine_is_no_failure,
          content_that_breaks_the_reload_is_refused, single_pull_makes_the_second_attempt_in_its_next_run,
          baking_is_reported_only_once_the_change_is_in_place]
 

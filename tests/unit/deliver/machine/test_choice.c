@@ -125,6 +125,24 @@ START_TEST(edit_during_the_bake_leaves_a_way_back)
 }
 END_TEST
 
+/* The second change renders to the same files, so the bake goes on under its version. */
+START_TEST(crash_after_a_record_makes_no_edit_the_way_back)
+{
+    push(FLAW_NONE);
+    UNTIL(has(2));
+    w->changes[push(FLAW_NONE)].text = 2;
+    h->dies_after_record = true;
+    UNTIL(!h->is_running);
+    h->files.text = EDITED;
+    w->down_until_ms = w->now_ms + 4 * BAKE_MS;
+    restart();
+    pass(2 * BAKE_MS);
+    ck_assert_int_eq(h->way_back.files.text, 1);
+    UNTIL(is_current());
+    ck_assert_int_eq(h->way_back.files.text, 2);
+}
+END_TEST
+
 START_TEST(missing_files_return_without_servers)
 {
     w->down_until_ms = MACHINE_NEVER;
@@ -159,6 +177,7 @@ TCase *choice_cases(void)
     tcase_add_test(tcase, saved_files_return_if_a_local_template_has_changed);
     tcase_add_test(tcase, hangup_bakes_a_local_template_also_with_new_live_data);
     tcase_add_test(tcase, edit_during_the_bake_leaves_a_way_back);
+    tcase_add_test(tcase, crash_after_a_record_makes_no_edit_the_way_back);
     tcase_add_test(tcase, missing_files_return_without_servers);
     tcase_add_test(tcase, change_that_was_cut_off_is_undone);
     return tcase;

@@ -298,6 +298,7 @@ START_TEST(fleets_stay_safe)
     uint64_t first = only != 0 ? only : number_of("FLEET_FIRST", 1), count = last - first + 1;
     struct world *w = mem_alloc(sizeof(*w));
 
+    setlinebuf(stdout); /* a failed assertion does not flush the trace */
     for (uint64_t seed = first; seed <= last; seed++) {
         *w = (struct world){
             .seed = seed, .random = seed, .now_ms = 1000, .trace = only != 0 ? stdout : NULL};

@@ -195,6 +195,15 @@ static void write_state(struct host *h, enum machine_action action)
     }
 }
 
+static bool can_prove(const struct host *h)
+{
+    const struct machine *m = &h->machine;
+
+    return (h->candidate.exists && h->candidate.version == m->memory.version) ||
+           (h->way_back.exists && h->way_back.version == m->memory.version) ||
+           (m->live != 0 && files_are_equal(h->delivered, h->files));
+}
+
 static struct machine_event perform(struct world *w, struct host *h, enum machine_action action)
 {
     struct machine_event event = {.kind = EVENT_DONE, .why = &broken, .status = EXIT_COMMAND};
@@ -213,6 +222,8 @@ static struct machine_event perform(struct world *w, struct host *h, enum machin
     else if (action == ACTION_PROBE)
         h->probe_end_ms =
             w->now_ms + (world_fault(w, 20) ? world_below(w, 5000) : h->service.run_ms);
+    else if (action == ACTION_PROVE && !can_prove(h))
+        event.outcome = OUTCOME_UNABLE;
     else
         write_state(h, action);
     return event;
@@ -283,6 +294,10 @@ static void step(struct world *w, struct host *h, struct machine_event event)
         if (action == ACTION_REMEMBER && machine_reports_at_once(m))
             make_report(h);
         event = perform(w, h, action);
+        if (action == ACTION_RECORD && h->dies_after_record) {
+            h->dies_after_record = false;
+            host_kill(w, h);
+        }
     }
 }
 
