@@ -70,13 +70,6 @@ int delivery_open(struct delivery *d, struct err *e)
     return destination_open(&d->destination, d->settings->dest, e);
 }
 
-void delivery_close(struct delivery *d)
-{
-    destination_close(&d->destination);
-    buf_fini(&d->last_line);
-    buf_fini(&d->refused.last_line);
-}
-
 static uint32_t survey(const struct delivery *d, enum files_survey what)
 {
     const char *name = what == FILES_SURVEY_NAMES ? "." : d->destination.name.ptr;
@@ -138,13 +131,6 @@ int delivery_would_change(struct delivery *d, const struct content *content, boo
 
 /* ---- content that has failed the check in place ---- */
 
-static void copy_line(struct buf *to, const struct buf *from)
-{
-    buf_clear(to);
-    buf_span(to, buf_as_span(from));
-    (void)buf_cstr(to);
-}
-
 static void note_refusal(struct delivery *d, const struct content *content, const struct err *e)
 {
     uint64_t hash = content_hash(content);
@@ -158,7 +144,6 @@ static void note_refusal(struct delivery *d, const struct content *content, cons
     d->refused.until_ms = clock_mono_ms() + d->refused.wait_ms;
     d->refused.neighbours = survey(d, FILES_SURVEY_NAMES);
     d->refused.error = *e;
-    copy_line(&d->refused.last_line, &d->last_line);
 }
 
 static bool must_wait(const struct delivery *d, const struct content *content)
@@ -178,20 +163,24 @@ void delivery_forget_refusal(struct delivery *d)
 static enum delivery_step run_command(struct delivery *d, enum delivery_step step, struct err *e)
 {
     const struct delivery_settings *s = d->settings;
+    struct buf last_line = {0};
     const struct shell_command command = {
         .purpose = step == DELIVERY_CHECK ? "check" : "reload",
         .text = step == DELIVERY_CHECK ? s->check : s->reload,
         .path = step == DELIVERY_CHECK ? d->destination.staged_path.ptr : NULL,
         .timeout_ms = s->command_timeout_ms,
         .variables = (const char *const[]){d->turn.fd > 0 ? d->turn.variable : NULL, NULL},
-        .last_line = s->keeps_last_line ? &d->last_line : NULL,
+        .last_line = s->keeps_last_line ? &last_line : NULL,
         .lock = d->turn.fd,
     };
+    int rc = shell_run(&command, e);
 
-    if (shell_run(&command, e) != 0)
-        return step;
-    copy_line(&d->last_line, &(struct buf){0});
-    return DELIVERY_NONE;
+    if (rc != 0 && last_line.len > 0) {
+        err_add(e, ": ");
+        err_add(e, buf_cstr(&last_line));
+    }
+    buf_fini(&last_line);
+    return rc == 0 ? DELIVERY_NONE : step;
 }
 
 /* A pull that neither shows unchecked content nor reloads cannot disturb another one. */
@@ -214,17 +203,18 @@ static enum delivery_step take_turn(struct delivery *d, struct err *e)
     return DELIVERY_NONE;
 }
 
+/* A check may change the staged files, so it gets no links to the files in place. */
 static enum delivery_step stage(struct delivery *d, const struct files *files, struct err *e)
 {
-    bool checks = d->settings->check != NULL && !d->settings->checks_in_place;
+    int staged = d->destination.stage, in_place = d->destination.parent;
 
-    if (destination_stage(&d->destination, files, checks, e) != 0)
+    if (d->settings->check == NULL || d->settings->checks_in_place)
+        return files_write_linked(files, staged, in_place, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
+    if (files_write(files, staged, files->name, e) != 0)
         return DELIVERY_WRITE;
-    if (!checks)
-        return DELIVERY_NONE;
     if (run_command(d, DELIVERY_CHECK, e) != DELIVERY_NONE)
         return DELIVERY_CHECK;
-    return destination_seal(&d->destination, files, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
+    return files_link(files, staged, in_place, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
 }
 
 static enum delivery_step replace(struct delivery *d, struct files *files, struct err *e)
@@ -252,8 +242,6 @@ static enum delivery_step change_files(struct delivery *d, struct files *files, 
     struct destination *destination = &d->destination;
     enum delivery_step failed = DELIVERY_NONE;
 
-    if (destination_compare(destination, files, e) != 0)
-        return DELIVERY_WRITE;
     warn_of_idle_options(d, files);
     if ((files->differ || delivery_must_reload(d)) && take_turn(d, e) != DELIVERY_NONE)
         return DELIVERY_TURN;
@@ -274,48 +262,19 @@ static enum delivery_step change_files(struct delivery *d, struct files *files, 
 
 static enum delivery_step check_files(struct delivery *d, struct files *files, struct err *e)
 {
-    if (destination_compare(&d->destination, files, e) != 0)
-        return DELIVERY_WRITE;
     if (!files->differ || files->content == NULL || d->settings->check == NULL ||
         d->settings->checks_in_place)
         return DELIVERY_NONE;
     return take_turn(d, e) == DELIVERY_NONE ? stage(d, files, e) : DELIVERY_TURN;
 }
 
-/* A signal ends us only after unchecked content is taken back. */
-static enum delivery_step update(struct delivery *d, const struct content *content,
-                                 const struct files_rights *rights, bool only_checks, struct err *e)
-{
-    struct files files = {.content = content, .access = &d->settings->access, .restored = rights};
-    sigset_t fatal, before;
-
-    program_fatal_signals(&fatal);
-    pthread_sigmask(SIG_BLOCK, &fatal, &before);
-
-    enum delivery_step failed =
-        only_checks ? check_files(d, &files, e) : change_files(d, &files, e);
-
-    if (destination_finish(&d->destination, e) != 0)
-        failed = DELIVERY_WRITE;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    files_fini(&files);
-    return failed;
-}
-
-static enum delivery_step reload(struct delivery *d, struct err *e)
-{
-    struct destination_marks marks = d->destination.marks;
-
-    if (run_command(d, DELIVERY_RELOAD, e) != DELIVERY_NONE)
-        return DELIVERY_RELOAD;
-    marks.reload_due = false;
-    return destination_mark(&d->destination, marks, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
-}
-
 static enum delivery_step put(struct delivery *d, const struct content *content,
                               const struct files_rights *rights, bool only_checks, struct err *e)
 {
+    struct files files = {.content = content, .access = &d->settings->access, .restored = rights};
     const char *dest = d->settings->dest;
+    enum delivery_step failed = DELIVERY_WRITE;
+    sigset_t fatal, before;
 
     if (content != NULL && !content->is_dir && dest[strlen(dest) - 1] == '/') {
         err_set(e, ERR_USAGE, "names a directory, but the content is one file; add its name");
@@ -325,10 +284,19 @@ static enum delivery_step put(struct delivery *d, const struct content *content,
         return DELIVERY_WRITE;
     if (content != NULL && must_wait(d, content)) {
         *e = d->refused.error;
-        copy_line(&d->last_line, &d->refused.last_line);
         return DELIVERY_CHECK;
     }
-    return update(d, content, rights, only_checks, e);
+
+    /* A signal ends us only after unchecked content is taken back. */
+    program_fatal_signals(&fatal);
+    pthread_sigmask(SIG_BLOCK, &fatal, &before);
+    if (destination_compare(&d->destination, &files, e) == 0)
+        failed = only_checks ? check_files(d, &files, e) : change_files(d, &files, e);
+    if (destination_finish(&d->destination, e) != 0)
+        failed = DELIVERY_WRITE;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    files_fini(&files);
+    return failed;
 }
 
 static enum exit_status status_of(enum delivery_step failed)
@@ -342,7 +310,6 @@ enum exit_status delivery_put(struct delivery *d, const struct content *content,
                               const struct files_rights *rights, struct err *e)
 {
     d->has_replaced = false;
-    copy_line(&d->last_line, &(struct buf){0});
     d->failed_step = put(d, content, rights, false, e);
     if (d->failed_step == DELIVERY_NONE || d->has_replaced)
         return EXIT_FINE;
@@ -352,7 +319,6 @@ enum exit_status delivery_put(struct delivery *d, const struct content *content,
 
 enum exit_status delivery_check(struct delivery *d, const struct content *content, struct err *e)
 {
-    copy_line(&d->last_line, &(struct buf){0});
     d->failed_step = put(d, content, NULL, true, e);
     turn_end(&d->turn);
     return status_of(d->failed_step);
@@ -360,26 +326,13 @@ enum exit_status delivery_check(struct delivery *d, const struct content *conten
 
 enum exit_status delivery_reload(struct delivery *d, struct err *e)
 {
-    if (d->failed_step == DELIVERY_NONE && delivery_must_reload(d))
-        d->failed_step = reload(d, e);
+    if (d->failed_step == DELIVERY_NONE && delivery_must_reload(d)) {
+        d->failed_step = run_command(d, DELIVERY_RELOAD, e);
+        if (d->failed_step == DELIVERY_NONE &&
+            destination_mark_reload(&d->destination, false, e) != 0)
+            d->failed_step = DELIVERY_WRITE;
+    }
     turn_end(&d->turn);
     note_delivered(d);
     return status_of(d->failed_step);
-}
-
-int delivery_require_reload(struct delivery *d, struct err *e)
-{
-    struct destination_marks marks = d->destination.marks;
-
-    marks.reload_due = true;
-    return destination_mark(&d->destination, marks, e);
-}
-
-int delivery_set_index(struct delivery *d, uint64_t index, struct err *e)
-{
-    int rc = delivery_open(d, e);
-    struct destination_marks marks = d->destination.marks;
-
-    marks.index = index;
-    return rc == 0 ? destination_mark(&d->destination, marks, e) : rc;
 }

@@ -26,7 +26,7 @@ enum delivery_step {
 };
 enum delivery_state { DELIVERY_INTACT, DELIVERY_EDITED, DELIVERY_MISSING };
 
-/* The caller sets `settings`, and leaves the rest zero. */
+/* The caller sets `settings`, and leaves the rest zero. In the end it closes `destination`. */
 struct delivery {
     const struct delivery_settings *settings;
     struct destination destination;
@@ -36,7 +36,6 @@ struct delivery {
     /* of the last delivery */
     bool has_replaced;
     enum delivery_step failed_step;
-    struct buf last_line; /* that a failed command printed, with --report-output */
     /* private */
     struct turn turn;
     struct {
@@ -44,7 +43,6 @@ struct delivery {
         uint64_t hash, wait_ms, until_ms;
         uint32_t neighbours;
         struct err error;
-        struct buf last_line;
     } refused;
     struct {
         bool is_known;
@@ -55,7 +53,6 @@ struct delivery {
 
 /* Does nothing if the destination is open, and its path still leads there. */
 int delivery_open(struct delivery *d, struct err *e) CP_MUST_CHECK;
-void delivery_close(struct delivery *d);
 
 /* Opens the destination if necessary. NULL as content removes it, without a check. `rights` is
  * `restored` of files.h. It succeeds once the content is in place. Then delivery_reload must
@@ -68,10 +65,6 @@ enum exit_status delivery_check(struct delivery *d, const struct content *conten
 bool delivery_must_reload(const struct delivery *d);
 /* Reloads if that is due. Also fails if delivery_put has met an error after replacing the files. */
 enum exit_status delivery_reload(struct delivery *d, struct err *e) CP_MUST_CHECK;
-/* Makes the next delivery reload even if it replaces nothing. The destination must be open. */
-int delivery_require_reload(struct delivery *d, struct err *e) CP_MUST_CHECK;
-/* Stores the index of the last successful round. */
-int delivery_set_index(struct delivery *d, uint64_t index, struct err *e) CP_MUST_CHECK;
 /* Content that has failed the check in place gets its free attempts again. */
 void delivery_forget_refusal(struct delivery *d);
 

@@ -61,12 +61,38 @@ static int write_marks(struct destination *d, struct destination_marks marks, st
     return 0;
 }
 
-int destination_mark(struct destination *d, struct destination_marks marks, struct err *e)
+static int mark(struct destination *d, struct destination_marks marks, struct err *e)
 {
     bool is_same = marks.index == d->marks.index && marks.reload_due == d->marks.reload_due &&
                    marks.undo == d->marks.undo && marks.old_inode == d->marks.old_inode;
 
     return is_same ? 0 : write_marks(d, marks, e);
+}
+
+int destination_mark_index(struct destination *d, uint64_t index, struct err *e)
+{
+    struct destination_marks marks = d->marks;
+
+    marks.index = index;
+    return mark(d, marks, e);
+}
+
+int destination_mark_reload(struct destination *d, bool is_due, struct err *e)
+{
+    struct destination_marks marks = d->marks;
+
+    marks.reload_due = is_due;
+    return mark(d, marks, e);
+}
+
+static int mark_undo(struct destination *d, enum destination_undo undo, uint64_t old_inode,
+                     struct err *e)
+{
+    struct destination_marks marks = d->marks;
+
+    marks.undo = undo;
+    marks.old_inode = old_inode;
+    return mark(d, marks, e);
 }
 
 static bool parse_marks(const char *line, struct destination_marks *out)
@@ -155,18 +181,6 @@ int destination_compare(struct destination *d, struct files *files, struct err *
     return rc == 0 ? written_names_check(destination_state(d), buf_as_span(&files->paths), e) : rc;
 }
 
-int destination_stage(struct destination *d, const struct files *files, bool for_check,
-                      struct err *e)
-{
-    return for_check ? files_write(files, d->stage, d->name.ptr, e)
-                     : files_write_linked(files, d->stage, d->parent, e);
-}
-
-int destination_seal(struct destination *d, const struct files *files, struct err *e)
-{
-    return files_link(files, d->stage, d->parent, e);
-}
-
 static int keep_old(const struct destination *d, struct err *e)
 {
     const struct mirror_end in_place = {d->parent, d->name.ptr}, old = {d->work, OLD};
@@ -174,24 +188,6 @@ static int keep_old(const struct destination *d, struct err *e)
     return mirror_run(destination_state(d), in_place, old, e) == 0
                ? 0
                : err_wrap(e, "keep the old content in %s", d->work_path.ptr);
-}
-
-static int mark_undo(struct destination *d, enum destination_undo undo, uint64_t old_inode,
-                     struct err *e)
-{
-    struct destination_marks marks = d->marks;
-
-    marks.undo = undo;
-    marks.old_inode = old_inode;
-    return destination_mark(d, marks, e);
-}
-
-static int mark_reload_due(struct destination *d, struct err *e)
-{
-    struct destination_marks marks = d->marks;
-
-    marks.reload_due = true;
-    return destination_mark(d, marks, e);
 }
 
 static int replace_in_place(struct destination *d, struct err *e)
@@ -208,7 +204,7 @@ static int prepare_one_step(struct destination *d, const struct statx *old, bool
                             struct err *e)
 {
     if (!unchecked)
-        return mark_reload_due(d, e);
+        return destination_mark_reload(d, true, e);
     if (old->stx_mode == 0)
         return mark_undo(d, DESTINATION_REMOVE, 0, e);
     if (S_ISDIR(old->stx_mode))
@@ -237,7 +233,7 @@ static int replace_in_one_step(struct destination *d, const struct statx *old, b
     bool is_impossible = errnum == EBUSY || errnum == EXDEV || errnum == EINVAL ||
                          errnum == ENOSYS || errnum == EOPNOTSUPP;
 
-    rc = destination_mark(d, before, e);
+    rc = mark(d, before, e);
     if (rc == 0 && is_impossible && exchanges) {
         d->is_in_place = true;
         return replace_in_place(d, e);
@@ -273,7 +269,7 @@ int destination_replace(struct destination *d, struct files *files, bool uncheck
 
 int destination_remove(struct destination *d, struct err *e)
 {
-    int rc = mark_reload_due(d, e);
+    int rc = destination_mark_reload(d, true, e);
 
     if (rc != 0)
         return rc;
@@ -288,7 +284,7 @@ int destination_accept(struct destination *d, const struct files *files, struct 
                                             .reload_due = d->marks.reload_due ||
                                                           d->marks.undo != DESTINATION_NO_UNDO,
                                             .undo = DESTINATION_NO_UNDO};
-    int rc = destination_mark(d, marks, e);
+    int rc = mark(d, marks, e);
 
     return rc != 0 ? rc : written_names_store(destination_state(d), files->content, SPAN(""), e);
 }

@@ -57,13 +57,8 @@ void destination_close(struct destination *d);
 
 /* Finishes an earlier change, and sets `files->differ`. Fails if others have files there. */
 int destination_compare(struct destination *d, struct files *files, struct err *e) CP_MUST_CHECK;
-/* Writes the new content to `staged_path`. With `for_check` it shares no file with the old content,
- * so a command may change it. */
-int destination_stage(struct destination *d, const struct files *files, bool for_check,
-                      struct err *e) CP_MUST_CHECK;
-/* After that command: makes the staged content durable. */
-int destination_seal(struct destination *d, const struct files *files, struct err *e) CP_MUST_CHECK;
-/* Puts the staged content in place. A reload becomes due now, or when it is accepted. */
+/* Puts the content in place that the caller has written to `stage`. A reload becomes due now, or
+ * when the content is accepted. */
 int destination_replace(struct destination *d, struct files *files, bool unchecked,
                         struct err *e) CP_MUST_CHECK;
 /* In place of stage and replace, if there is no content. A reload becomes due. */
@@ -73,6 +68,6 @@ int destination_accept(struct destination *d, const struct files *files,
                        struct err *e) CP_MUST_CHECK;
 /* Undoes a change that was not accepted, and removes the content that is not in place. */
 int destination_finish(struct destination *d, struct err *e) CP_MUST_CHECK;
-/* Stores the marks durably. */
-int destination_mark(struct destination *d, struct destination_marks marks,
-                     struct err *e) CP_MUST_CHECK;
+/* Both store their mark durably. */
+int destination_mark_index(struct destination *d, uint64_t index, struct err *e) CP_MUST_CHECK;
+int destination_mark_reload(struct destination *d, bool is_due, struct err *e) CP_MUST_CHECK;

@@ -49,7 +49,7 @@ static int side_open(const struct mirror *m, struct side *s)
 
     if (S_ISREG(s->status.stx_mode) || S_ISDIR(s->status.stx_mode)) {
         s->fd = file_tree_open(s->at.dir, s->at.name);
-        rc = s->fd < 0 ? -errno : files_rights_read(s->fd, &s->status, &s->rights);
+        rc = s->fd < 0 ? -errno : files_rights_read(s->fd, &s->rights);
     }
     return rc != 0 ? fail(m, -rc) : 0;
 }

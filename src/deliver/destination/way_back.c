@@ -321,7 +321,7 @@ static int add_rights_in_place(struct buf *out, const struct file_walk *w)
 {
     struct files_rights rights = {0};
     int fd = file_tree_open(w->dir, w->name);
-    int rc = fd < 0 ? -errno : files_rights_read(fd, &w->status, &rights);
+    int rc = fd < 0 ? -errno : files_rights_read(fd, &rights);
 
     if (fd >= 0)
         close(fd);

@@ -66,7 +66,7 @@ static int examine(const struct content *node, int dir, const char *name, struct
     if (fd < 0)
         return -errno;
 
-    int rc = files_rights_read(fd, &found->status, &found->rights);
+    int rc = files_rights_read(fd, &found->rights);
 
     if (rc == 0 && !node->is_dir && found->status.stx_size == node->value.len) {
         rc = file_read_fd(fd, node->value.len, &bytes);
@@ -293,12 +293,7 @@ static int fill(const struct place *at, int fd, struct err *e)
     const struct files_found *found = found_for(at->files, at->node);
     bool is_new = found->status.stx_mode == 0;
     struct files_rights inherited = {0};
-    struct statx status;
-    int rc = is_new ? file_tree_status(fd, "", &status) : 0;
-
-    if (is_new && rc == 0)
-        rc = files_rights_read(fd, &status, &inherited);
-
+    int rc = is_new ? files_rights_read(fd, &inherited) : 0;
     struct files_rights rights =
         wanted_rights(at->files, at->node, is_new ? &inherited : &found->rights);
 

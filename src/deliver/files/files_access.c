@@ -1,8 +1,6 @@
 /* Who may use a file: see files_access.h. */
 #include "deliver/files/files_access.h"
 
-#include "deliver/files/file_tree.h"
-
 #include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
@@ -29,14 +27,18 @@ static int read_acl(int fd, const char *kind, struct buf *out)
     return 0;
 }
 
-int files_rights_read(int fd, const struct statx *status, struct files_rights *out)
+int files_rights_read(int fd, struct files_rights *out)
 {
+    struct stat status;
+
+    if (fstat(fd, &status) != 0)
+        return -errno;
     *out = (struct files_rights){
-        .mode = status->stx_mode & ALLPERMS, .user = status->stx_uid, .group = status->stx_gid};
+        .mode = status.st_mode & ALLPERMS, .user = status.st_uid, .group = status.st_gid};
 
     int rc = read_acl(fd, ACL, &out->acl);
 
-    return rc == 0 && S_ISDIR(status->stx_mode) ? read_acl(fd, DEFAULT_ACL, &out->default_acl) : rc;
+    return rc == 0 && S_ISDIR(status.st_mode) ? read_acl(fd, DEFAULT_ACL, &out->default_acl) : rc;
 }
 
 static bool set_acl(int fd, const char *kind, const struct buf *is, const struct buf *wanted)
@@ -67,11 +69,8 @@ static int change_rights(int fd, const struct files_rights *is, const struct fil
 int files_rights_set(int fd, const struct files_rights *rights, struct err *e)
 {
     struct files_rights is = {0};
-    struct statx status;
-    int rc = file_tree_status(fd, "", &status);
+    int rc = files_rights_read(fd, &is);
 
-    if (rc == 0)
-        rc = files_rights_read(fd, &status, &is);
     rc = rc == 0 ? change_rights(fd, &is, rights, e) : err_sys(e, -rc, "cannot read the mode");
     files_rights_fini(&is);
     return rc;

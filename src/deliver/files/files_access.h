@@ -28,8 +28,8 @@ struct files_access {
     size_t rules_count;
 };
 
-/* `status` is that of `fd`. Returns 0 or -errno. */
-int files_rights_read(int fd, const struct statx *status, struct files_rights *out) CP_MUST_CHECK;
+/* Returns 0 or -errno. Finish the zeroed `out` in any case. */
+int files_rights_read(int fd, struct files_rights *out) CP_MUST_CHECK;
 /* Changes only what differs. Fails with a text such as "cannot set the owner: ...". */
 int files_rights_set(int fd, const struct files_rights *rights, struct err *e) CP_MUST_CHECK;
 bool files_rights_equal(const struct files_rights *a, const struct files_rights *b);

@@ -179,19 +179,19 @@ static struct machine_event render(struct actions *a, const struct machine *m)
 
 /* ---- delivering ---- */
 
-static struct machine_event fail_delivery(struct actions *a, const struct machine *m,
-                                          enum exit_status status)
+/* `status` is the result of a check, a delivery or a reload. */
+static struct machine_event outcome_of(struct actions *a, enum exit_status status)
 {
-    struct delivery *d = &a->delivery;
+    const struct delivery *d = &a->delivery;
+
+    if (status == EXIT_FINE)
+        return done(OUTCOME_SAME);
+
     struct machine_event event = failed(a, status);
 
-    if (d->last_line.len > 0) {
-        err_add(&a->why, ": ");
-        err_add(&a->why, buf_cstr(&d->last_line));
-    }
     if (d->failed_step == DELIVERY_CHECK)
         rendering_mention_empty_live(&a->rendering, &a->why);
-    if (d->failed_step == DELIVERY_CHECK && m->rules.checks_in_place)
+    if (d->failed_step == DELIVERY_CHECK && d->settings->checks_in_place)
         event.outcome = OUTCOME_FAILED_IN_PLACE;
     if (d->failed_step == DELIVERY_WRITE)
         event.outcome = OUTCOME_UNABLE;
@@ -206,7 +206,7 @@ static struct machine_event deliver(struct actions *a, const struct machine *m)
 
     /* Somebody may have put the old files back by hand, without a reload. */
     if (m->round.change == CHANGE_BACK && delivery_inspect(d) != DELIVERY_INTACT &&
-        delivery_require_reload(d, &a->why) != 0)
+        destination_mark_reload(&d->destination, true, &a->why) != 0)
         return unable(a);
 
     size_t count = machine_restores_rights(m) && a->content != NULL ? a->content->count : 0;
@@ -221,23 +221,9 @@ static struct machine_event deliver(struct actions *a, const struct machine *m)
         files_rights_fini(&rights[i]);
     mem_free(rights);
     a->has_replaced = a->has_replaced || d->has_replaced;
-    if (status != EXIT_FINE)
-        return fail_delivery(a, m, status);
-    return done(d->has_replaced || delivery_must_reload(d) ? OUTCOME_CHANGED : OUTCOME_SAME);
-}
-
-static struct machine_event check(struct actions *a, const struct machine *m)
-{
-    enum exit_status status = delivery_check(&a->delivery, a->content, &a->why);
-
-    return status == EXIT_FINE ? done(OUTCOME_SAME) : fail_delivery(a, m, status);
-}
-
-static struct machine_event reload(struct actions *a, const struct machine *m)
-{
-    enum exit_status status = delivery_reload(&a->delivery, &a->why);
-
-    return status == EXIT_FINE ? done(OUTCOME_SAME) : fail_delivery(a, m, status);
+    if (status == EXIT_FINE && (d->has_replaced || delivery_must_reload(d)))
+        return done(OUTCOME_CHANGED);
+    return outcome_of(a, status);
 }
 
 /* ---- the state directory ---- */
@@ -308,11 +294,16 @@ struct machine_event actions_perform(struct actions *a, const struct machine *m)
         return write_way_back(a, m);
     a->delivery.turn_limit_ms = machine_is_ready(m) ? 0 : MACHINE_READY_WAIT_MS;
 
-    struct machine_event event = m->action == ACTION_RENDER    ? render(a, m)
-                                 : m->action == ACTION_CHECK   ? check(a, m)
-                                 : m->action == ACTION_DELIVER ? deliver(a, m)
-                                                               : reload(a, m);
+    struct machine_event event;
 
+    if (m->action == ACTION_RENDER)
+        event = render(a, m);
+    else if (m->action == ACTION_CHECK)
+        event = outcome_of(a, delivery_check(&a->delivery, a->content, &a->why));
+    else if (m->action == ACTION_DELIVER)
+        event = deliver(a, m);
+    else
+        event = outcome_of(a, delivery_reload(&a->delivery, &a->why));
     if (event.status != EXIT_FINE && program_is_told_to_stop()) /* that has ended the command */
         event.outcome = OUTCOME_INTERRUPTED;
     return event;
@@ -322,12 +313,17 @@ int actions_rest(struct actions *a, const struct machine *m, struct err *e)
 {
     if (machine_takes_read(m))
         drop_rendering(a);
-    if (machine_is_settled(m) && a->newest != NULL) {
+    if (!machine_is_settled(m))
+        return 0;
+    if (a->newest != NULL) {
         link_news_free(a->newest);
         a->newest = NULL;
         mem_trim();
     }
-    return machine_is_settled(m) ? delivery_set_index(&a->delivery, m->index, e) : 0;
+
+    int rc = delivery_open(&a->delivery, e);
+
+    return rc == 0 ? destination_mark_index(&a->delivery.destination, m->index, e) : rc;
 }
 
 int actions_open(struct actions *a, const struct pull_settings *settings, struct machine *m,
@@ -369,5 +365,5 @@ void actions_close(struct actions *a)
     link_news_free(a->newest);
     a->newest = NULL;
     renderer_fini(&a->renderer);
-    delivery_close(&a->delivery);
+    destination_close(&a->delivery.destination);
 }

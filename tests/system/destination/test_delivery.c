@@ -207,7 +207,7 @@ START_TEST(edits_are_found)
         ck_assert_msg(delivery_inspect(&d) == cases[i].state, "%s", cases[i].command);
         ck_assert(would_change(&d, tree) == (cases[i].state != DELIVERY_INTACT));
     }
-    delivery_close(&d);
+    destination_close(&d.destination);
 }
 END_TEST
 
@@ -237,7 +237,7 @@ START_TEST(what_was_read_is_a_way_back)
     sh("test ! -e dest");
     inputs_free(nothing);
     inputs_free(before);
-    delivery_close(&d);
+    destination_close(&d.destination);
 }
 END_TEST
 
