@@ -89,7 +89,7 @@ static void send_report(struct agent *a, struct report *report)
         link_send_report(&a->link, buf_as_span(&text),
                          report->trial.step == REPORT_STEP_TRYING ? report->trial.id : 0);
     else if (a->has_inspected && a->settings->rules.watches)
-        link_send_heartbeat(&a->link);
+        link_order(&a->link, LINK_HEARTBEAT);
     a->has_inspected = false;
     buf_fini(&a->report);
     a->report = text;
@@ -122,7 +122,7 @@ static enum exit_status tell(struct agent *a)
         send_report(a, &report);
     if (machine_takes_read(m) && a->read == NULL && a->owes_read) {
         a->owes_read = false;
-        link_allow_read(&a->link);
+        link_order(&a->link, LINK_ALLOW_READ);
     }
     tell_systemd(a);
     return problem.status;
@@ -132,15 +132,16 @@ static enum exit_status tell(struct agent *a)
 
 static struct machine_event probed(struct agent *a, enum prober_result result)
 {
-    a->why = a->prober.failure;
-    if (a->settings->reports_output && a->prober.last_line.len > 0) {
-        err_add(&a->why, ": ");
-        err_add(&a->why, a->prober.last_line.ptr);
+    struct err *why = &a->prober.failure;
+
+    if (result == PROBER_FAILED && a->settings->reports_output && a->prober.last_line.len > 0) {
+        err_add(why, ": ");
+        err_add(why, a->prober.last_line.ptr);
     }
     return (struct machine_event){.kind = EVENT_PROBED,
                                   .outcome =
                                       result == PROBER_PASSED ? OUTCOME_SAME : OUTCOME_FAILED,
-                                  .why = &a->why,
+                                  .why = why,
                                   .wall_s = (uint64_t)(clock_wall_ns(&clock_system) / NS_PER_S),
                                   .random = rand_u64()};
 }
@@ -169,7 +170,7 @@ static void step(struct agent *a, struct machine_event event)
             event = probed(a, PROBER_FAILED);
         a->has_inspected = a->has_inspected || action == ACTION_INSPECT;
         if (action == ACTION_INSPECT && event.outcome == OUTCOME_MISSING)
-            link_force_read(&a->link, false);
+            link_order(&a->link, LINK_READ);
     }
 }
 
@@ -178,22 +179,20 @@ static void step(struct agent *a, struct machine_event event)
 static void take_read(struct agent *a)
 {
     struct link_news *read = a->read;
-    struct machine_event event = read->event;
 
     a->read = NULL;
     a->owes_read = true;
-    if (event.kind == EVENT_READ) {
-        for (size_t i = 0; i < read->real->count; i++)
-            a->inputs[i].stamp = read->real->items[i].stamp;
-        if (read->real->cluster[0] != '\0')
-            memcpy(a->cluster, read->real->cluster, sizeof(a->cluster));
-        actions_take_read(&a->actions, &a->machine, read);
-    } else {
-        a->why = read->why;
-        event.why = &a->why;
+    if (read->event.kind == EVENT_READ_FAILED) {
+        step(a, read->event);
         link_news_free(read);
+        return;
     }
-    step(a, event);
+    for (size_t i = 0; i < read->real->count; i++)
+        a->inputs[i].stamp = read->real->items[i].stamp;
+    if (read->real->cluster[0] != '\0')
+        memcpy(a->cluster, read->real->cluster, sizeof(a->cluster));
+    actions_take_read(&a->actions, &a->machine, read);
+    step(a, read->event);
 }
 
 static void take_news(struct agent *a)
@@ -261,7 +260,7 @@ bool agent_run(struct agent *a)
 void agent_begin_again(struct agent *a)
 {
     delivery_forget_refusal(&a->actions.delivery);
-    link_force_read(&a->link, true);
+    link_order(&a->link, LINK_RELOAD);
     step(a, (struct machine_event){.kind = EVENT_HANGUP});
 }
 

@@ -29,10 +29,9 @@ struct agent {
     struct mailbox mailbox; /* from the link and the locker */
     struct mail *news;      /* from there, and not yet taken */
     struct link_news *read; /* waits for the end of a round */
-    bool owes_read;         /* the link waits for link_allow_read */
+    bool owes_read;         /* the link waits for LINK_ALLOW_READ */
     bool has_inspected;     /* so a heartbeat is due */
     bool is_silent;         /* sends no more reports */
-    struct err why;         /* of the event that the machine is taking */
     struct err holder;      /* of the lock, while the machine waits */
     uint64_t lock_number, writer;
 

@@ -17,15 +17,6 @@
 #define ASK_PERIOD_MS 500
 #define NO_PAUSE_END  (UINT64_MAX / 2)
 
-enum order_kind {
-    ORDER_ALLOW_READ,
-    ORDER_READ,
-    ORDER_RELOAD,
-    ORDER_REPORT,
-    ORDER_HEARTBEAT,
-    ORDER_STOP
-};
-
 struct order {
     struct mail mail;
     struct buf report;
@@ -35,8 +26,7 @@ struct order {
 void link_log_once(const char *dest, struct err *last, const struct err *e)
 {
     if (e->text[0] != '\0' && strcmp(e->text, last->text) != 0)
-        fprintf(stderr, "Error:  %s%s%s\n", dest != NULL ? dest : "", dest != NULL ? ": " : "",
-                e->text);
+        fprintf(stderr, "Error:  %s: %s\n", dest, e->text);
     *last = *e;
 }
 
@@ -66,15 +56,10 @@ static void begin_asking(struct link *l)
 static bool ask(struct link *l, struct err *e)
 {
     const struct recipe *recipe = &l->settings->recipe;
-    struct span keys[LIMIT_WATCH_KEYS];
     uint64_t now_ms = clock_mono_ms(), before = l->offer.id;
     struct fail f = {0};
-
-    for (size_t i = 0; i < recipe->count; i++)
-        keys[i] = span_of(recipe->keys[i]);
-
-    bool is_known = trial_ask(l->source.session, span_of(l->store.key), keys, recipe->count,
-                              &l->offer, &f) == 0;
+    bool is_known = trial_ask(l->source.session, l->store.key, (const char *const *)recipe->keys,
+                              recipe->count, &l->offer, &f) == 0;
 
     if (is_known)
         l->asked_ms = now_ms;
@@ -97,17 +82,16 @@ static bool ask(struct link *l, struct err *e)
 
 static void ask_and_tell(struct link *l)
 {
+    if (!ask(l, &(struct err){0}))
+        return;
+
     struct link_news *news = mem_zalloc(sizeof(*news));
 
-    if (!ask(l, &news->why)) {
-        link_news_free(news);
-        return;
-    }
     news->event = (struct machine_event){
         .kind = EVENT_TRIAL,
         .read.trial_id = l->offer.id,
         .asked_ms = l->asked_ms,
-        .has_stored_trying = l->is_stored && l->trying_id == l->offer.id,
+        .has_stored_trying = l->store.is_stored && l->trying_id == l->offer.id,
     };
     mailbox_post_chain(l->news, &news->mail);
 }
@@ -196,7 +180,7 @@ static void read_and_tell(struct link *l)
 
 static void hasten_report(struct link *l)
 {
-    if (l->report.len > 0)
+    if (l->store.text.len > 0)
         l->report_ms = 0;
 }
 
@@ -204,9 +188,8 @@ static void store_report(struct link *l)
 {
     const struct machine_rules *rules = &l->settings->rules;
     struct err e = {0};
-    bool was_stored = l->is_stored;
-    int rc = was_stored ? report_store_heartbeat(&l->store, &e)
-                        : report_store_put(&l->store, buf_as_span(&l->report), &e);
+    bool was_stored = l->store.is_stored;
+    int rc = report_store_write(&l->store, &e);
 
     if (rc == 0 || !l->source.is_unreachable) /* otherwise the read has told of the outage */
         link_log_once(l->settings->dest, &l->report_error, &e);
@@ -214,7 +197,6 @@ static void store_report(struct link *l)
     if (l->store.has_rival)
         err_set(&e, ERR_USAGE, "%s: " REPORT_STORE_TWO_WRITERS, l->store.key);
     link_log_once(l->settings->dest, &l->rival_error, &e);
-    l->is_stored = rc == 0;
     l->report_pause_ms = rc == 0 ? 0 : machine_next_pause_ms(l->report_pause_ms, 0);
     l->report_ms = clock_mono_ms() + (rc == 0 ? rules->heartbeat_ms * 3 / 2 : l->report_pause_ms);
     if (!rules->watches)
@@ -227,29 +209,27 @@ static void store_report(struct link *l)
 
 static void take_order(struct link *l, struct order *order)
 {
-    switch ((enum order_kind)order->mail.kind) {
-    case ORDER_ALLOW_READ:
-        l->may_read = true;
+    switch ((enum link_order)order->mail.kind) {
+    case LINK_ALLOW_READ:
+        l->may_read = l->settings->rules.watches;
         l->pause_end_ms = clock_mono_ms() + l->settings->rules.interval_ms;
         break;
-    case ORDER_RELOAD:
+    case LINK_RELOAD:
         client_reload_password(&l->source.session->client);
         l->read_ms = 0;
         break;
-    case ORDER_READ:
+    case LINK_READ:
         l->read_ms = 0;
         break;
-    case ORDER_REPORT:
-        buf_fini(&l->report);
-        l->report = order->report;
+    case LINK_REPORT:
+        report_store_set(&l->store, order->report);
         l->trying_id = order->trying_id;
-        l->is_stored = false;
         l->report_ms = 0;
         break;
-    case ORDER_HEARTBEAT:
+    case LINK_HEARTBEAT:
         hasten_report(l);
         break;
-    case ORDER_STOP:
+    case LINK_STOP:
         l->is_stopping = true;
         break;
     }
@@ -293,7 +273,7 @@ static bool take_turn(struct link *l)
 
     uint64_t now_ms = clock_mono_ms();
 
-    if (l->report_ms <= now_ms && !(l->is_stopping && l->is_stored))
+    if (l->report_ms <= now_ms && !(l->is_stopping && l->store.is_stored))
         store_report(l);
     if (l->is_stopping)
         return false;
@@ -328,7 +308,6 @@ static void release(struct link *l)
     source_fini(&l->source);
     report_store_fini(&l->store);
     trial_offer_fini(&l->offer);
-    buf_fini(&l->report);
 }
 
 int link_start(struct link *l, struct session *s, const struct pull_settings *settings,
@@ -372,39 +351,24 @@ int link_start(struct link *l, struct session *s, const struct pull_settings *se
     return rc;
 }
 
-static void send_order(struct link *l, enum order_kind kind, struct order order)
+void link_order(struct link *l, enum link_order kind)
 {
-    order.mail.kind = kind;
+    const struct order order = {.mail.kind = kind};
+
     mailbox_post_chain(&l->orders, mem_dup(&order, sizeof(order)));
-}
-
-void link_allow_read(struct link *l)
-{
-    if (l->settings->rules.watches)
-        send_order(l, ORDER_ALLOW_READ, (struct order){0});
-}
-
-void link_force_read(struct link *l, bool reloads_password)
-{
-    send_order(l, reloads_password ? ORDER_RELOAD : ORDER_READ, (struct order){0});
 }
 
 void link_send_report(struct link *l, struct span text, uint64_t trying_id)
 {
-    struct order order = {.trying_id = trying_id};
+    struct order order = {.mail.kind = LINK_REPORT, .trying_id = trying_id};
 
     buf_span(&order.report, text);
-    send_order(l, ORDER_REPORT, order);
-}
-
-void link_send_heartbeat(struct link *l)
-{
-    send_order(l, ORDER_HEARTBEAT, (struct order){0});
+    mailbox_post_chain(&l->orders, mem_dup(&order, sizeof(order)));
 }
 
 bool link_stop(struct link *l, uint64_t wait_ms)
 {
-    send_order(l, ORDER_STOP, (struct order){0});
+    link_order(l, LINK_STOP);
     CP_ASSERT(eventfd_write(l->cancel_fd, 1) == 0);
     if (wait_ms == MACHINE_NEVER) {
         CP_ASSERT(pthread_join(l->thread, NULL) == 0);

@@ -2,7 +2,7 @@
  * and stores reports and heartbeats. So a slow server never delays a health check or the way back,
  * and a slow reload never costs a heartbeat.
  *
- * After each read it waits for link_allow_read. So reads do not pile up. */
+ * After each read it waits for LINK_ALLOW_READ. So reads do not pile up. */
 #pragma once
 
 #include "base/mailbox.h"
@@ -13,6 +13,15 @@
 #include "deliver/pull/settings.h"
 
 #include <pthread.h>
+
+enum link_order {
+    LINK_ALLOW_READ, /* the next read comes when an input changes, but not within --interval */
+    LINK_READ,       /* it comes without a change */
+    LINK_RELOAD,     /* the same, after the password has been read again */
+    LINK_HEARTBEAT,  /* the link sends one by itself if this is late by half a period */
+    LINK_REPORT,     /* only for link_send_report */
+    LINK_STOP,       /* only for link_stop */
+};
 
 /* Mail from the link. The receiver frees it with link_news_free. */
 struct link_news {
@@ -37,9 +46,7 @@ struct link {
     uint64_t read_ms, read_pause_ms;
 
     struct report_store store;
-    struct buf report;
-    uint64_t trying_id; /* the trial that `report` says `trying` of */
-    bool is_stored;
+    uint64_t trying_id; /* the trial that the newest report says `trying` of */
     uint64_t report_ms, report_pause_ms;
 
     struct trial_offer offer;
@@ -52,18 +59,13 @@ struct link {
  * `is_in_trial` makes the first read tell of the trial. */
 int link_start(struct link *l, struct session *s, const struct pull_settings *settings,
                struct mailbox *news, bool is_in_trial, struct err *e) CP_MUST_CHECK;
-/* The next read comes when an input changes, but not within --interval from now. */
-void link_allow_read(struct link *l);
-/* Makes the next read come without a change. */
-void link_force_read(struct link *l, bool reloads_password);
+void link_order(struct link *l, enum link_order kind);
 /* `trying_id` is the trial that the report says `trying` of, or 0. */
 void link_send_report(struct link *l, struct span text, uint64_t trying_id);
-/* Sends a heartbeat now. The link sends one by itself if this is late by half a period. */
-void link_send_heartbeat(struct link *l);
 /* Lets the thread store the last report, and end. Returns false if that takes longer than
  * `wait_ms`; then the process must end. `l->report_error` says whether the report was stored. */
 bool link_stop(struct link *l, uint64_t wait_ms) CP_MUST_CHECK;
 
 void link_news_free(struct link_news *news);
-/* Logs `e` unless it is empty or the same as `last`. `dest` may be NULL. */
+/* Logs `e` unless it is empty or the same as `last`. */
 void link_log_once(const char *dest, struct err *last, const struct err *e);

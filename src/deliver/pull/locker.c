@@ -10,9 +10,11 @@
 #include "cli/common/fence.h"
 #include "cli/common/key_request.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #define TTL_S        10
@@ -23,11 +25,7 @@
 #define GIVE_BACK_NS NS_PER_S       /* for each member */
 #define IDLE_MS      300000         /* between looks at the members */
 #define NUMBER_BYTES 21
-
-struct order {
-    struct mail mail; /* its kind is true for a stop */
-    uint64_t request;
-};
+#define REQUEST_STOP UINT64_MAX
 
 static void tell(struct locker *l, enum machine_outcome outcome, const struct err *why)
 {
@@ -46,10 +44,10 @@ static void tell(struct locker *l, enum machine_outcome outcome, const struct er
     mailbox_post_chain(l->news, &news->mail);
 }
 
-/* Whether an order ends the next requests and pauses. */
+/* Whether locker_follow and locker_stop cut the next calls and pauses short. */
 static void set_wakeable(struct locker *l, bool is_wakeable)
 {
-    http_wake_on(l->session.client.http, is_wakeable ? l->orders.wake_fd : -1);
+    http_wake_on(l->session.client.http, is_wakeable ? l->wake_fd : -1);
 }
 
 static bool pause_a_moment(struct locker *l)
@@ -134,7 +132,7 @@ static void take_failure(struct locker *l, const struct fail *f)
     (void)pause_a_moment(l);
 }
 
-/* This is not cut short by an order, which would leave a lock that nobody knows of. */
+/* This call is never cut short: that could leave a lock that nobody knows of. */
 static void take(struct locker *l)
 {
     struct fail f = {0};
@@ -188,7 +186,7 @@ static void try_to_take(struct locker *l)
 /* The lock outlasts an outage of the servers. So renewals go on, also when it may be lost. */
 static void renew(struct locker *l)
 {
-    const int fds[] = {l->orders.wake_fd, l->timer};
+    const int fds[] = {l->wake_fd, l->timer};
     uint64_t end_ns = l->timing.renewed_ns + l->timing.ttl_ns, sent_ns = 0;
 
     if (l->has_told_held != (lease_clock_ns() < end_ns))
@@ -237,15 +235,13 @@ static void give_back(struct locker *l)
 
 /* ---- the thread ---- */
 
-static void take_order(struct locker *l, struct order *order)
+static void take_request(struct locker *l, uint64_t request)
 {
     if (l->lease.client != NULL)
         give_back(l);
-    l->request = order->request;
-    l->is_stopping = order->mail.kind != 0;
+    l->request = request;
     l->is_in_batch = false;
     l->pauses = clock_mono_ms() < l->given_back_ms + (uint64_t)PAUSES * PAUSE_MS ? PAUSES : 0;
-    mem_free(order);
 }
 
 static void rest(struct locker *l)
@@ -262,33 +258,29 @@ static void *run(void *arg)
 {
     struct locker *l = arg;
 
-    while (!l->is_stopping) {
-        if (!mailbox_sleep_begin(&l->orders)) {
-            for (struct mail *mail = mailbox_take(&l->orders), *next; mail != NULL; mail = next) {
-                next = mail->next;
-                take_order(l, CP_CONTAINER_OF(mail, struct order, mail));
-            }
-            continue;
-        }
-        if (l->lease.client != NULL)
+    while (l->request != REQUEST_STOP) {
+        (void)eventfd_read(l->wake_fd, &(eventfd_t){0}); /* first, so that no change is missed */
+
+        uint64_t asked = atomic_load(&l->asked);
+
+        if (asked != l->request)
+            take_request(l, asked);
+        else if (l->lease.client != NULL)
             renew(l);
         else if (l->request != 0)
             try_to_take(l);
         else
             rest(l);
-        mailbox_sleep_end(&l->orders);
     }
     return NULL;
 }
 
 /* ---- the caller's side ---- */
 
-static void send_order(struct locker *l, uint64_t request, bool stops)
+static void ask(struct locker *l, uint64_t request)
 {
-    const struct order order = {.mail.kind = stops, .request = request};
-
-    l->asked = request;
-    mailbox_post_chain(&l->orders, mem_dup(&order, sizeof(order)));
+    if (atomic_exchange(&l->asked, request) != request)
+        CP_ASSERT(eventfd_write(l->wake_fd, 1) == 0);
 }
 
 /* Other threads read the environment, so the number changes in place. */
@@ -304,11 +296,9 @@ int locker_start(struct locker *l, const struct session *s, const struct pull_se
 
     if (key.len == 0)
         return 0;
-
-    int rc = mailbox_init(&l->orders, SIZE_MAX);
-
-    if (rc != 0)
-        return err_sys(e, -rc, "start");
+    l->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    if (l->wake_fd < 0)
+        return err_sys(e, errno, "start");
     l->settings = settings;
     l->news = news;
     l->timer = lease_timer_open();
@@ -318,7 +308,9 @@ int locker_start(struct locker *l, const struct session *s, const struct pull_se
     set_number(l, 0);
     CP_ASSERT(putenv(l->variable.ptr) == 0);
     session_copy(s, &l->session);
-    rc = thread_start(&l->thread, "locker", run, l, e);
+
+    int rc = thread_start(&l->thread, "locker", run, l, e);
+
     if (rc != 0)
         locker_fini(l);
     return rc;
@@ -329,15 +321,14 @@ void locker_follow(struct locker *l, uint64_t request, uint64_t number)
     if (l->settings == NULL)
         return;
     set_number(l, number);
-    if (request != l->asked)
-        send_order(l, request, false);
+    ask(l, request);
 }
 
 void locker_stop(struct locker *l)
 {
     if (l->settings == NULL)
         return;
-    send_order(l, 0, true);
+    ask(l, REQUEST_STOP);
     CP_ASSERT(pthread_join(l->thread, NULL) == 0);
 }
 
@@ -348,7 +339,7 @@ void locker_fini(struct locker *l)
     CP_ASSERT(unsetenv(LEASE_PULL_VARIABLE) == 0);
     buf_fini(&l->variable);
     session_close(&l->session);
-    mailbox_fini(&l->orders);
+    close(l->wake_fd);
     close(l->timer);
     *l = (struct locker){0};
 }

@@ -1,10 +1,14 @@
 /* The thread of pull --lock that takes, renews and gives back the lock. It has connections of its
  * own, so neither a slow reload nor a large read costs a renewal.
  *
- * The lock is a lease, and has no queue. But no waiter starves, because they take it in batches. A
- * machine that finds the lock taken, or has just had it, lets it lie free for a second before it
- * tries. Whoever has seen it free for half of that time is in the batch, and from then on tries at
- * once. So the lock does not lie free again before the whole batch has had it. */
+ * The lock is a lease, and has no queue. So that no waiter starves, machines take it in batches:
+ *
+ * - A machine that finds the lock taken, or has just had it, tries only after the lock has been
+ *   free for a second.
+ * - A machine that has seen it free for half a second joins the batch. If another one is faster, it
+ *   does not wait again, but tries as soon as the lock is free.
+ *
+ * So the lock is not free for a second before the whole batch has had it. */
 #pragma once
 
 #include "cli/lease/lease.h"
@@ -15,17 +19,20 @@
 struct locker {
     /* The caller's. */
     const struct pull_settings *settings;
-    uint64_t asked;      /* the last request */
     struct buf variable; /* in the environment, for `copse lock` in the commands of pull */
     pthread_t thread;
 
+    /* From the caller to the thread. */
+    _Atomic uint64_t asked; /* the newest request */
+    int wake_fd;            /* an eventfd, written after each change of `asked` */
+
     /* The thread's own, once it runs. */
-    struct mailbox orders, *news;
+    struct mailbox *news;
     struct session session;
     uint64_t inherited; /* the number of the lock, if a process above this one holds it; or 0 */
     uint64_t request;   /* 0: the lock is not wanted */
-    bool is_stopping, knows_members, is_in_batch, has_told_held;
-    unsigned pauses; /* that the lock must still lie free */
+    bool knows_members, is_in_batch, has_told_held;
+    unsigned pauses; /* of half a second, for which the lock must still be free */
     uint64_t given_back_ms;
     struct lease lease; /* held if it has a client */
     struct lock_timing timing;

@@ -41,16 +41,28 @@ static void setup_free(struct setup *setup)
     mem_free(setup);
 }
 
-static enum exit_status connect_reload(struct setup *setup)
+/* Prints why it fails. */
+static enum exit_status setup_fill(struct setup *setup, const struct pull *p)
 {
-    const char **command = &setup->settings.delivery.reload;
+    struct pull_settings *settings = &setup->settings;
+    const char **reload = &settings->delivery.reload;
     struct err e;
 
-    if (*command == NULL)
-        return EXIT_FINE;
-    if (reload_script_make(&setup->reload, *command, &setup->file.global, &e) != 0)
+    if (settings_file_read(&setup->file, p->session->global, p->opts, &e) != 0)
         return session_refuse(e.text);
-    *command = buf_cstr(&setup->reload.text);
+    if (strcmp(opts_text(&setup->file.global, "output"), "simple") != 0)
+        return session_refuse("pull has no --output; --format json delivers the keys as JSON");
+    if (pull_settings_read(&setup->file.own, settings) != EXIT_FINE)
+        return EXIT_ARGUMENTS;
+    if (*reload != NULL) {
+        if (reload_script_make(&setup->reload, *reload, &setup->file.global, &e) != 0)
+            return session_refuse(e.text);
+        *reload = buf_cstr(&setup->reload.text);
+    }
+    if (setup->file.template != NULL)
+        settings->template = setup->file.template;
+    setup->session = *p->session;
+    setup->session.global = &setup->file.global;
     return EXIT_FINE;
 }
 
@@ -58,24 +70,11 @@ static enum exit_status connect_reload(struct setup *setup)
 static struct setup *setup_read(const struct pull *p)
 {
     struct setup *setup = mem_zalloc(sizeof(*setup));
-    struct err e;
-    int rc = settings_file_read(&setup->file, p->session->global, p->opts, &e);
 
-    if (rc == 0 && strcmp(opts_text(&setup->file.global, "output"), "simple") != 0)
-        rc =
-            err_set(&e, ERR_USAGE, "pull has no --output; --format json delivers the keys as JSON");
-    if (rc != 0)
-        session_refuse(e.text);
-    if (rc != 0 || pull_settings_read(&setup->file.own, &setup->settings) != EXIT_FINE ||
-        connect_reload(setup) != EXIT_FINE) {
-        setup_free(setup);
-        return NULL;
-    }
-    if (setup->file.template != NULL)
-        setup->settings.template = setup->file.template;
-    setup->session = *p->session;
-    setup->session.global = &setup->file.global;
-    return setup;
+    if (setup_fill(setup, p) == EXIT_FINE)
+        return setup;
+    setup_free(setup);
+    return NULL;
 }
 
 static enum exit_status setup_open(struct setup *setup)

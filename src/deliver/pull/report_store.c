@@ -16,27 +16,31 @@ static bool is_mismatch(const struct fail *f)
     return f->code == V2_TEST_FAILED || f->code == V2_KEY_NOT_FOUND || f->code == V2_NODE_EXIST;
 }
 
-/* Takes `reply` over. */
-static void note_index(struct report_store *store, struct event_reply *reply)
+/* Takes `reply` over if the write has succeeded. Returns `rc`. */
+static int note_write(struct report_store *store, int rc, struct event_reply *reply,
+                      const struct fail *f)
 {
-    store->index = node_number(reply->node, "modifiedIndex");
-    event_reply_fini(reply);
+    store->has_written = true;
+    if (rc == 0) {
+        store->own_index = store->index = node_number(reply->node, "modifiedIndex");
+        event_reply_fini(reply);
+    } else if (!is_mismatch(f)) {
+        store->own_index = 0;
+    }
+    return rc;
 }
 
-static void note_write(struct report_store *store, int rc, const struct fail *f)
-{
-    if (rc == 0 || !is_mismatch(f))
-        store->own_index = rc == 0 ? store->index : 0;
-}
-
-/* Somebody else has written `value`, which is NULL without the right to read it. One write may be
- * that of a person. The clone of a running machine even has the same writer. */
-static void note_foreign_write(struct report_store *store, const struct span *value)
+/* Looks for a rival in the key, which has `value` at `store->index`. Without the right to read it,
+ * `value` is NULL. A report with another `writer` proves a rival. Otherwise it takes two foreign
+ * writes: one may come from a person, and the clone of a running machine has our `writer`. */
+static void look_for_rival(struct report_store *store, const struct span *value)
 {
     uint64_t now_ms = clock_mono_ms(), heartbeat_ms = store->heartbeat_ms;
     bool may_be_rival = value == NULL, is_rival = false;
     struct report own, other;
 
+    if (heartbeat_ms == 0 || store->own_index == 0 || store->index == store->own_index)
+        return;
     if (value != NULL && report_parse(*value, &other)) {
         CP_ASSERT(report_parse(buf_as_span(&store->text), &own));
         may_be_rival = other.heartbeat_ms > 0 && other.state != REPORT_GONE;
@@ -73,26 +77,28 @@ static void compose(struct report_store *store, struct buf *out)
     report_fini(&report);
 }
 
-/* Sends and finishes `request`, a PUT that depends on the index that is known. */
-static int put_if_unchanged(struct report_store *store, struct key_request *request, struct fail *f)
+/* A PUT that depends on the known index. Without `text`, it only refreshes the ttl. */
+static int put_if_unchanged(struct report_store *store, const struct buf *text, struct fail *f)
 {
+    struct key_request request = {.method = "PUT", .key = store->key, .has_form = true};
     struct event_reply reply;
     bool empty;
 
-    if (store->index > 0)
-        pair_number(&request->form, "prevIndex", store->index);
+    if (text != NULL)
+        pair_value(&request.form, buf_as_span(text));
     else
-        pair_bool(&request->form, "prevExist", false);
+        pair_bool(&request.form, "refresh", true);
+    if (store->index > 0)
+        pair_number(&request.form, "prevIndex", store->index);
+    else
+        pair_bool(&request.form, "prevExist", false);
     if (store->heartbeat_ms > 0)
-        pair_number(&request->form, "ttl", REPORT_TTL_S);
+        pair_number(&request.form, "ttl", REPORT_TTL_S);
 
-    int rc = key_request_send(store->session, request, &reply, &empty, f);
+    int rc = key_request_send(store->session, &request, &reply, &empty, f);
 
-    if (rc == 0)
-        note_index(store, &reply);
-    note_write(store, rc, f);
-    key_request_fini(request);
-    return rc;
+    key_request_fini(&request);
+    return note_write(store, rc, &reply, f);
 }
 
 static int write_fenced(struct report_store *store, struct span text, struct fail *f)
@@ -112,23 +118,17 @@ static int write_fenced(struct report_store *store, struct span text, struct fai
 
     int rc = transaction_send_one(store->session, condition, set, &reply, f);
 
-    if (rc == 0)
-        note_index(store, &reply);
-    note_write(store, rc, f);
-    return rc;
+    return note_write(store, rc, &reply, f);
 }
 
 static int write_text(struct report_store *store, struct fail *f)
 {
-    struct key_request request = {.method = "PUT", .key = store->key, .has_form = true};
     struct buf text = {0};
 
     compose(store, &text);
-    if (!fence_is_set())
-        pair_value(&request.form, buf_as_span(&text));
 
     int rc = fence_is_set() ? write_fenced(store, buf_as_span(&text), f)
-                            : put_if_unchanged(store, &request, f);
+                            : put_if_unchanged(store, &text, f);
 
     buf_fini(&text);
     return rc;
@@ -164,11 +164,6 @@ static int learn_by_writing(struct report_store *store, struct fail *f)
     return rc;
 }
 
-static bool is_foreign(const struct report_store *store, uint64_t index)
-{
-    return store->heartbeat_ms > 0 && store->own_index != 0 && index != store->own_index;
-}
-
 /* Finds the index of the key. `*has_text` tells whether it has the newest report, without a ttl. */
 static int learn_index(struct report_store *store, bool *has_text, struct fail *f)
 {
@@ -187,16 +182,16 @@ static int learn_index(struct report_store *store, bool *has_text, struct fail *
 
         *has_text =
             span_eq(value, buf_as_span(&store->text)) && json_object_get(reply.node, "ttl") == NULL;
-        if (is_foreign(store, node_number(reply.node, "modifiedIndex")))
-            note_foreign_write(store, &value);
-        note_index(store, &reply);
+        store->index = node_number(reply.node, "modifiedIndex");
+        look_for_rival(store, &value);
+        event_reply_fini(&reply);
     } else if (f->code == V2_UNAUTHORIZED && fence_is_set()) {
         store->knowledge = REPORT_INDEX_FORBIDDEN;
         return 0;
     } else if (f->code == V2_UNAUTHORIZED) {
         rc = learn_by_writing(store, f);
-        if (rc == 0 && is_foreign(store, store->index))
-            note_foreign_write(store, NULL);
+        if (rc == 0)
+            look_for_rival(store, NULL);
     }
     if (rc != 0 && f->code != V2_KEY_NOT_FOUND)
         return rc;
@@ -205,64 +200,50 @@ static int learn_index(struct report_store *store, bool *has_text, struct fail *
     return 0;
 }
 
-/* `may_skip`: no write of this process can be under way, so an equal value is enough. */
-static int store_text(struct report_store *store, bool may_skip, struct err *e)
+static int store_text(struct report_store *store, struct fail *f)
 {
-    struct fail f = {0};
+    /* An equal value is enough for a single pull, unless one of its writes may be under way. */
+    bool may_skip = store->heartbeat_ms == 0 && !store->has_written;
     int rc = 0;
 
-    for (int i = 0; i < ATTEMPTS_MAX && (i == 0 || is_mismatch(&f)); i++) {
+    for (int i = 0; i < ATTEMPTS_MAX && (i == 0 || is_mismatch(f)); i++) {
         bool has_text = false;
 
-        fail_clear(&f);
-        rc = store->knowledge == REPORT_INDEX_KNOWN ? 0 : learn_index(store, &has_text, &f);
+        fail_clear(f);
+        rc = store->knowledge == REPORT_INDEX_KNOWN ? 0 : learn_index(store, &has_text, f);
         if (rc != 0)
             break;
-        fail_clear(&f);
+        fail_clear(f);
         if (!may_skip || !has_text)
-            rc = write_text(store, &f);
+            rc = write_text(store, f);
         if (rc != 0)
             store->knowledge = REPORT_INDEX_UNKNOWN;
     }
     store->is_stored = rc == 0;
-    if (rc != 0) {
-        fail_explain(&f, e);
-        rc = err_wrap(e, "write the report %s", store->key);
-    }
-    fail_fini(&f);
     return rc;
 }
 
-int report_store_put(struct report_store *store, struct span text, struct err *e)
+void report_store_set(struct report_store *store, struct buf text)
 {
-    bool is_first = store->text.len == 0;
-
-    if (store->is_stored && span_eq(text, buf_as_span(&store->text)))
-        return store->heartbeat_ms > 0 ? report_store_heartbeat(store, e) : 0;
-    buf_clear(&store->text);
-    buf_span(&store->text, text);
-    return store_text(store, is_first && store->heartbeat_ms == 0, e);
+    buf_fini(&store->text);
+    store->text = text;
+    store->is_stored = false;
 }
 
-int report_store_heartbeat(struct report_store *store, struct err *e)
+int report_store_write(struct report_store *store, struct err *e)
 {
-    struct key_request request = {.method = "PUT", .key = store->key, .has_form = true};
+    bool has_rival_left = store->has_rival && clock_mono_ms() >= store->rival_end_ms;
+    bool refreshes = store->is_stored && !has_rival_left;
     struct fail f = {0};
 
-    if (store->text.len == 0)
-        return 0;
-    if (!store->is_stored || (store->has_rival && clock_mono_ms() >= store->rival_end_ms))
-        return store_text(store, false, e);
-
     /* A transaction cannot refresh. This needs no fence: it only keeps what a fenced write left. */
-    pair_bool(&request.form, "refresh", true);
+    int rc = refreshes ? put_if_unchanged(store, NULL, &f) : store_text(store, &f);
 
-    int rc = put_if_unchanged(store, &request, &f);
-
-    if (is_mismatch(&f)) {
+    if (refreshes && is_mismatch(&f)) {
         store->knowledge = REPORT_INDEX_UNKNOWN;
-        rc = store_text(store, false, e);
-    } else if (rc != 0) {
+        rc = store_text(store, &f);
+    }
+    if (rc != 0) {
         fail_explain(&f, e);
         rc = err_wrap(e, "write the report %s", store->key);
     }

@@ -5,8 +5,8 @@
  * does that condition need the right to read it; without that right, the next heartbeat repairs
  * what a late write has done.
  *
- * The same condition shows when another pull writes this key. Each of the two then stores its
- * reports as failed, until the other has missed three heartbeats. */
+ * The same condition reveals a rival: another running pull that writes this key. Both then store
+ * their reports as failed, until the other one has missed three heartbeats. */
 #pragma once
 
 #include "base/err.h"
@@ -21,19 +21,20 @@ struct report_store {
     const char *key;
     uint64_t heartbeat_ms; /* of a pull --watch, whose report gets REPORT_TTL_S; else 0 */
 
-    struct buf text; /* the newest report */
-    bool is_stored;  /* the key had `text` at `index` */
+    struct buf text;  /* the newest report */
+    bool is_stored;   /* the key had `text` at `index` */
+    bool has_written; /* this process has sent a write */
     enum { REPORT_INDEX_UNKNOWN, REPORT_INDEX_KNOWN, REPORT_INDEX_FORBIDDEN } knowledge;
-    uint64_t index;     /* modifiedIndex of the key; 0 if it is missing */
-    uint64_t own_index; /* of the last write, unless a later one may have been carried out; or 0 */
-    uint64_t suspicion_end_ms, rival_end_ms; /* after one foreign write; after one of a pull */
-    bool has_rival;                          /* the stored report says so */
+    uint64_t index;            /* modifiedIndex of the key; 0 if it is missing */
+    uint64_t own_index;        /* of our last write; 0 if a later one may have been carried out */
+    uint64_t suspicion_end_ms; /* until then, a second foreign write proves a rival */
+    uint64_t rival_end_ms;     /* until then, the rival counts as running */
+    bool has_rival;            /* the stored report says so */
 };
 
-/* Stores `text`, from report_write. Returns 0 only once the servers have it. If it is stored
- * already, this is a heartbeat. */
-int report_store_put(struct report_store *store, struct span text, struct err *e) CP_MUST_CHECK;
-/* Shows that the machine is alive, without waking a watcher. If the key does not have the newest
- * report, also after a failed put, this writes it again. Does nothing before the first put. */
-int report_store_heartbeat(struct report_store *store, struct err *e) CP_MUST_CHECK;
+/* Takes over `text`, from report_write, as the newest report. */
+void report_store_set(struct report_store *store, struct buf text);
+/* Returns 0 only once the servers have the newest report. If they have it already, this is a
+ * heartbeat, which wakes no watcher. */
+int report_store_write(struct report_store *store, struct err *e) CP_MUST_CHECK;
 void report_store_fini(struct report_store *store);

@@ -11,9 +11,7 @@
 #include "deliver/pull/commands.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #define HOST HOST_NAME_MARK
 /* The settings that can have it. In a command, it means what the shell or jq makes of it. */
@@ -67,16 +65,6 @@ static bool find_host(struct settings_file *file)
                                 "; give the machine a name of its own, or use --host");
 }
 
-/* Appends `text`, with the name in place of each {host}. */
-static bool expand_host(struct settings_file *file, struct span text, struct buf *out)
-{
-    if (file->host.len == 0 && memmem(text.ptr, text.len, HOST, strlen(HOST)) != NULL &&
-        !find_host(file))
-        return false;
-    host_name_fill(text, buf_as_span(&file->host), out);
-    return true;
-}
-
 /* ---- values ---- */
 
 static bool is_among(struct span word, const char *words)
@@ -94,6 +82,7 @@ static bool add_text(struct settings_file *file, struct span name, const struct 
                      struct buf *out)
 {
     struct document *d = &file->document;
+    bool has_host = span_contains(node->text, SPAN(HOST));
 
     d->place = node->place;
     if (document_is_container(node))
@@ -102,11 +91,15 @@ static bool add_text(struct settings_file *file, struct span name, const struct 
         return document_refuse_text(d, "", name, " is empty; write ~ to leave it out");
     if (memchr(node->text.ptr, '\0', node->text.len) != NULL)
         return document_refuse_text(d, "", name, " has a NUL");
-    if (span_eq(name, SPAN("template")) && span_contains(node->text, SPAN(HOST)))
+    if (span_eq(name, SPAN("template")) && has_host)
         file->template = text_store_add(&d->texts, node->text, span_make("", 1));
-    if (is_among(name, INPUT_NAMES) || (is_among(name, MACHINE_NAMES) && !file->is_for_render))
-        return expand_host(file, node->text, out);
-    if (!is_among(name, MACHINE_NAMES " " COMMAND_NAMES) && span_contains(node->text, SPAN(HOST)))
+    if (is_among(name, INPUT_NAMES) || (is_among(name, MACHINE_NAMES) && !file->is_for_render)) {
+        if (has_host && file->host.len == 0 && !find_host(file))
+            return false;
+        host_name_fill(node->text, buf_as_span(&file->host), out);
+        return true;
+    }
+    if (!is_among(name, MACHINE_NAMES " " COMMAND_NAMES) && has_host)
         document_warn(d,
                       "{host} is not replaced in this setting; copse-config(1) lists where it is");
     buf_span(out, node->text);
@@ -232,11 +225,6 @@ static bool take_all(struct settings_file *file)
     return true;
 }
 
-static struct opts no_options(const struct opt_def *defs, size_t count)
-{
-    return (struct opts){.defs = defs, .count = count};
-}
-
 static int read_file(struct settings_file *file, struct err *e)
 {
     const char *path = opts_get(&file->own, "config-file")->text;
@@ -251,7 +239,7 @@ static int read_file(struct settings_file *file, struct err *e)
         return err_set(e, rc, "--config-file %s: larger than %d bytes", path, LIMIT_CONFIG_BYTES);
     if (rc != 0)
         return err_sys(e, -rc, "--config-file %s", path);
-    file->machine = no_options(pull_commands[0].defs, pull_commands[0].defs_count);
+    file->machine = (struct opts){.defs = pull_commands->defs, .count = pull_commands->defs_count};
     d->place.origin = span_of(path);
     if (!document_read(d, document_read_yaml, SPAN(""), buf_as_span(&file->text)))
         return err_set(e, ERR_USAGE, "%s%s", buf_cstr(&d->error),
@@ -289,7 +277,7 @@ int settings_file_read(struct settings_file *out, const struct opts *global, con
 int settings_file_read_for_render(struct settings_file *out, const struct opts *global,
                                   const struct opts *own, struct err *e)
 {
-    *out = (struct settings_file){.global = no_options(global->defs, global->count),
+    *out = (struct settings_file){.global = {.defs = global->defs, .count = global->count},
                                   .own = opts_copy(own),
                                   .is_for_render = true};
     return read_file(out, e);

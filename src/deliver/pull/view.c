@@ -86,7 +86,7 @@ void view_print_files(const struct view *view)
 
 /* ---- differences ---- */
 
-/* Appends a name as patch reads it: in the quotes of C, if it has a blank or needs an escape. */
+/* Appends a name for patch. It is quoted as in C if it has a blank or needs an escape. */
 static void add_diff_name(struct buf *out, const char *before, const struct view *view,
                           const struct content *leaf)
 {
@@ -114,33 +114,36 @@ static void add_diff_name(struct buf *out, const char *before, const struct view
     buf_fini(&name);
 }
 
-/* One of the leaves may be NULL. An empty file has no hunk, so patch needs the header of git to
- * make or remove it. That goes to `last`, since patch would take a plain header as more of the
- * same. */
+/* One of the leaves may be NULL.
+ *
+ * An empty file has no hunk, so patch creates or removes it only with a header as git writes it.
+ * Such files go to `last`, because patch would read a plain header after them as part of theirs. */
 static void add_diff(struct buf *out, struct buf *last, const struct view *before,
-                     const struct content *old, const struct view *after, const struct content *new)
+                     const struct content *older, const struct view *after,
+                     const struct content *newer)
 {
-    struct span old_value = old != NULL ? old->value : SPAN("");
-    struct span new_value = new != NULL ? new->value : SPAN("");
-    const struct view *view = new != NULL ? after : before;
-    const struct content *leaf = new != NULL ? new : old;
+    struct span old_value = older != NULL ? older->value : SPAN("");
+    struct span new_value = newer != NULL ? newer->value : SPAN("");
+    const struct view *view = newer != NULL ? after : before;
+    const struct content *leaf = newer != NULL ? newer : older;
 
-    if (old != NULL && new != NULL && old->is_dir == new->is_dir &&span_eq(old_value, new_value))
+    if (older != NULL && newer != NULL && older->is_dir == newer->is_dir &&
+        span_eq(old_value, new_value))
         return;
     if (is_binary(old_value) || is_binary(new_value)) {
-        add_path(out, "Binary files ", before, old, "");
-        add_path(out, " and ", after, new, " differ\n");
+        add_path(out, "Binary files ", before, older, "");
+        add_path(out, " and ", after, newer, " differ\n");
         return;
     }
-    if ((old == NULL || new == NULL) && !leaf->is_dir && leaf->value.len == 0) {
+    if ((older == NULL || newer == NULL) && !leaf->is_dir && leaf->value.len == 0) {
         out = last;
         add_diff_name(out, "diff --git ", view, leaf);
         add_diff_name(out, " ", view, leaf);
-        buf_span(out, old == NULL ? SPAN("\nnew file mode 100644\n")
-                                  : SPAN("\ndeleted file mode 100644\nindex e69de29..0000000\n"));
+        buf_span(out, older == NULL ? SPAN("\nnew file mode 100644\n")
+                                    : SPAN("\ndeleted file mode 100644\nindex e69de29..0000000\n"));
     }
-    add_diff_name(out, "--- ", before, old);
-    add_diff_name(out, "\n+++ ", after, new);
+    add_diff_name(out, "--- ", before, older);
+    add_diff_name(out, "\n+++ ", after, newer);
     buf_char(out, '\n');
     line_diff_unified(out, old_value, new_value);
 }
@@ -150,16 +153,16 @@ bool view_print_diff(const struct view *before, const struct view *after)
     struct buf text = {0}, last = {0};
 
     for (size_t i = 0, k = 0;;) {
-        const struct content *old = find_leaf(before, &i), *new = find_leaf(after, &k);
+        const struct content *older = find_leaf(before, &i), *newer = find_leaf(after, &k);
 
-        if (old == NULL && new == NULL)
+        if (older == NULL && newer == NULL)
             break;
 
-        int order = old == NULL   ? 1
-                    : new == NULL ? -1
-                                  : key_path_order(path_of(before, old), path_of(after, new));
+        int order = older == NULL   ? 1
+                    : newer == NULL ? -1
+                                    : key_path_order(path_of(before, older), path_of(after, newer));
 
-        add_diff(&text, &last, before, order <= 0 ? old : NULL, after, order >= 0 ? new : NULL);
+        add_diff(&text, &last, before, order <= 0 ? older : NULL, after, order >= 0 ? newer : NULL);
         i += order <= 0;
         k += order >= 0;
     }

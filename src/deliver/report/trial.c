@@ -213,15 +213,15 @@ static int take_offer(json_t *root, struct trial_offer *offer, struct fail *f)
     return 0;
 }
 
-int trial_ask(struct session *s, struct span report, const struct span *keys, size_t count,
+int trial_ask(struct session *s, const char *report, const char *const *keys, size_t count,
               struct trial_offer *offer, struct fail *f)
 {
     struct buf query = {0};
     json_t *root = NULL;
 
-    pair_text(&query, "report", report);
+    pair_text(&query, "report", span_of(report));
     for (size_t i = 0; i < count; i++)
-        pair_text(&query, "key", keys[i].len > 0 ? keys[i] : SPAN("/"));
+        pair_text(&query, "key", span_of(keys[i][0] != '\0' ? keys[i] : "/"));
     pair_number(&query, "known", offer->id);
 
     const struct client_request r = {

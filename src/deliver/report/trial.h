@@ -62,7 +62,7 @@ struct trial_offer {
  * and stays as it is after an error. While that trial lasts, no other is offered and its operations
  * are not sent again. So finish the offer if the keys change. A server without trials offers none.
  */
-int trial_ask(struct session *s, struct span report, const struct span *keys, size_t count,
+int trial_ask(struct session *s, const char *report, const char *const *keys, size_t count,
               struct trial_offer *offer, struct fail *f) CP_MUST_CHECK;
 /* Leaves it zeroed. */
 void trial_offer_fini(struct trial_offer *offer);
