@@ -1,54 +1,59 @@
 /* Which version belongs on this machine: see choice.h. */
-#include "deliver/machine/choice.h"
+#include "deliver/machine/machine_priv.h"
 
-static bool allows_trial(const struct choice_facts *facts)
+static bool allows_trial(const struct machine *m)
 {
-    const struct machine_memory *memory = facts->memory;
-
-    if (facts->newest_version == 0 || facts->trial_id == 0)
+    if (!m->has_inputs || m->newest.trial_id == 0)
         return false;
-    if (facts->trial_id == memory->trial.id)
-        return machine_has_open_trial(memory);
+    if (m->newest.trial_id == m->memory.trial.id)
+        return machine_has_open_trial(&m->memory);
     /* A trial is compared with the files in place, so bad ones go first. If they cannot, the trial
      * may be the fix. */
-    return memory->standing != STANDING_BAD || facts->is_stuck;
+    return m->memory.standing != STANDING_BAD || machine_is_stuck(m);
 }
 
-static bool allows_newest(const struct choice_facts *facts)
+static bool allows_newest(const struct machine *m)
 {
-    return facts->newest_version != 0 && !facts->newest_must_wait &&
-           !machine_is_proven_turn(facts->memory) &&
-           facts->memory->suspect.verdict != VERDICT_REFUSED;
+    const struct machine_memory *memory = &m->memory;
+    bool has_failed =
+        memory->suspect.verdict == VERDICT_AGAIN || memory->unchecked.version == m->newest.version;
+    bool is_before_retry = m->retry_ms != MACHINE_NEVER && m->round.began_ms < m->retry_ms;
+
+    /* Live data can change often. They must not show the service bad content each time. */
+    if (has_failed && is_before_retry && memory->standing == STANDING_PROVEN)
+        return false;
+    return m->has_inputs && !machine_waits_for_boot(m, m->round.began_ms) &&
+           !machine_is_proven_turn(memory) && memory->suspect.verdict != VERDICT_REFUSED;
 }
 
-static bool allows_saved(const struct choice_facts *facts)
+static bool allows_saved(const struct machine *m)
 {
-    return facts->memory->standing == STANDING_BAD && facts->memory->way_back != WAY_BACK_NONE;
+    return m->memory.standing == STANDING_BAD && m->memory.way_back != WAY_BACK_NONE;
 }
 
-static bool allows_proven(const struct choice_facts *facts)
+static bool allows_proven(const struct machine *m)
 {
-    const struct machine_memory *memory = facts->memory;
+    bool has_new_live = m->rules.has_live && m->live != m->newest.live;
 
-    if (allows_saved(facts))
+    if (allows_saved(m))
         return true;
-    if (memory->way_back != WAY_BACK_PROVEN || facts->newest_version == 0)
+    if (m->memory.way_back != WAY_BACK_PROVEN || !m->has_inputs)
         return false;
     /* If it is in place, only live data are a reason to render it. And if it is also the newest
      * version, that choice has just failed with the same data. */
-    return memory->standing != STANDING_PROVEN ||
-           (facts->has_new_live && memory->version != facts->newest_version);
+    return m->memory.standing != STANDING_PROVEN ||
+           (has_new_live && m->memory.version != m->newest.version);
 }
 
-enum choice choice_next(const struct choice_facts *facts, enum choice first)
+enum choice choice_next(const struct machine *m, enum choice first)
 {
-    if (first <= CHOICE_TRIAL && allows_trial(facts))
+    if (first <= CHOICE_TRIAL && allows_trial(m))
         return CHOICE_TRIAL;
-    if (facts->memory->standing == STANDING_TRIAL) /* it becomes bad when the trial ends */
+    if (m->memory.standing == STANDING_TRIAL) /* it becomes bad when the trial ends */
         return CHOICE_NONE;
-    if (first <= CHOICE_NEWEST && allows_newest(facts))
+    if (first <= CHOICE_NEWEST && allows_newest(m))
         return CHOICE_NEWEST;
-    if (first <= CHOICE_PROVEN && allows_proven(facts))
+    if (first <= CHOICE_PROVEN && allows_proven(m))
         return CHOICE_PROVEN;
-    return first <= CHOICE_SAVED && allows_saved(facts) ? CHOICE_SAVED : CHOICE_NONE;
+    return first <= CHOICE_SAVED && allows_saved(m) ? CHOICE_SAVED : CHOICE_NONE;
 }

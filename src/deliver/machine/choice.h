@@ -7,7 +7,7 @@
  * rules out the newest version, and the next round arrives at the proven one. */
 #pragma once
 
-#include "deliver/machine/memory.h"
+struct machine;
 
 /* Each version is rendered with the newest live data that the machine has seen. */
 enum choice {
@@ -18,14 +18,5 @@ enum choice {
     CHOICE_NONE,
 };
 
-struct choice_facts {
-    const struct machine_memory *memory;
-    uint64_t newest_version; /* 0 if its inputs are not at hand */
-    uint64_t trial_id;       /* of the trial that has chosen this machine, or 0 */
-    bool newest_must_wait;   /* it has failed, and the time for another attempt has not come */
-    bool has_new_live;       /* the files in place may lack the newest live data */
-    bool is_stuck;           /* the last round could not replace files that must not stay */
-};
-
 /* Returns the first allowed choice from `first` on. */
-enum choice choice_next(const struct choice_facts *facts, enum choice first);
+enum choice choice_next(const struct machine *m, enum choice first);

@@ -10,7 +10,7 @@ static bool may_use_lock(const struct gate *g)
 {
     if (!g->is_held)
         return false;
-    if (g->state == GATE_WAITING) /* it must not take the lock into trouble of its own */
+    if (g->state == GATE_WAITING) /* a failing service would keep the lock from the others */
         return g->up_ms != MACHINE_NEVER;
     if (g->change.is_minor)
         return g->reloads == 0;
@@ -117,7 +117,7 @@ void gate_count_run(struct gate *g, bool has_passed, uint64_t began_ms)
         ask(g);
 }
 
-/* A single pull must end, also if its service stays down. */
+/* A single pull stops waiting for a pass once its service is down, because it must end. */
 uint64_t gate_run_ms(const struct gate *g, const struct machine_rules *rules)
 {
     bool awaits_pass =

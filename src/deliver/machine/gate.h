@@ -8,19 +8,19 @@
  *          └───────────────────────────────────────────────────────────────────────┘
  *              the version is judged, and CMD passes; without CMD, the grace is over
  *
- * A machine that serves nobody changes its files without the lock. It does not even ask for it, or
- * it would hold up the others for as long as it is broken. CMD runs once a second to find out.
- * Its failures count once the service has had its start time.
+ * A machine whose service is down changes its files without the lock. It does not ask for the lock
+ * either, because it would hold up the others for as long as it is broken. To find out whether the
+ * service is down, CMD runs once a second. Failures count once the service has had its start time.
  *
- * A holder must come to an end. So its live data wait for its next hold, and so do all but a few
- * further versions, unless its service fails. A holder that has lost the lock asks for it again,
- * and may still go back. */
+ * A holder must give the lock back some time. So once it has reloaded, new live data wait until it
+ * has the lock again. New versions wait after GATE_RELOADS_MAX reloads, unless the service fails.
+ * A holder that loses the lock asks for it again, but may go back without it. */
 #pragma once
 
 #include "deliver/machine/choice.h"
 #include "deliver/machine/judge.h"
 
-#define GATE_RELOADS_MAX 3 /* then a further version waits for the next hold */
+#define GATE_RELOADS_MAX 3
 
 enum gate_state { GATE_IDLE, GATE_TESTING, GATE_WAITING, GATE_KEEPING };
 
@@ -33,17 +33,17 @@ struct gate_change {
 /* Set `deferred`, and zero the rest. */
 struct gate {
     enum gate_state state;
-    enum choice deferred;      /* of the last round, if it has found the gate closed */
+    enum choice deferred;      /* what the last round could not deliver, or CHOICE_NONE */
     struct gate_change change; /* the last one that came to the gate */
     uint64_t request;          /* counts the times that it has asked for the lock */
     bool is_held, is_busy;     /* by this machine; by another one */
     bool is_waived;            /* bad files are replaced without the lock */
-    unsigned reloads;          /* in this hold */
+    unsigned reloads;          /* since it asked for the lock */
     unsigned failures;         /* of CMD, in a row */
-    uint64_t since_ms;         /* it has been testing or waiting */
+    uint64_t since_ms;         /* when the testing began */
     uint64_t run_ms;           /* of the next run of CMD */
     uint64_t started_ms;       /* failures count from then on */
-    uint64_t up_ms;            /* from when on the service is taken to serve, or MACHINE_NEVER */
+    uint64_t up_ms;            /* when the service counts as up; MACHINE_NEVER: not known yet */
 };
 
 /* Names the current wish for the lock, or is 0. A new number means that the lock must be given

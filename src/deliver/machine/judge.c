@@ -3,7 +3,7 @@
 
 #include "base/num.h"
 
-#define HOPE_MS       (UINT64_C(2) * JUDGE_START_MAX_MS)
+#define HOPE_MS       (UINT64_C(2) * JUDGE_START_MAX_MS) /* see plan_run */
 #define DOUBLINGS_MAX 20 /* of a second: more than the longest heartbeat */
 
 /* ---- verdicts ---- */
@@ -37,8 +37,8 @@ void judge_blame_proven(struct machine_memory *memory)
 uint64_t judge_start_ms(const struct machine_rules *rules, const struct machine_memory *memory,
                         uint64_t unknown_ms)
 {
-    uint64_t whole_ms =
-        memory->start_ms / JUDGE_PERIOD_MS * JUDGE_PERIOD_MS; /* the rest is noise */
+    /* CMD runs once a period, so the measurement is no finer than that. */
+    uint64_t whole_ms = memory->start_ms / JUDGE_PERIOD_MS * JUDGE_PERIOD_MS;
 
     if (memory->start_ms == 0)
         return unknown_ms;
@@ -50,7 +50,8 @@ static uint64_t doubled_ms(uint64_t times, uint64_t most_ms)
     return num_min((uint64_t)JUDGE_PATIENCE_MS << num_min(times, DOUBLINGS_MAX), most_ms);
 }
 
-/* A service that has just been well, and whose start time is unknown, may only be slow. */
+/* If the start time is unknown, a service that was well before the change may just be slow. So its
+ * first turn allows for the longest start time. */
 static uint64_t proven_turn_ms(const struct machine_rules *rules,
                                const struct machine_memory *memory)
 {
@@ -60,7 +61,7 @@ static uint64_t proven_turn_ms(const struct machine_rules *rules,
                    judge_start_ms(rules, memory, was_well ? JUDGE_START_MAX_MS : 0));
 }
 
-/* It grows only while the start time is unknown. */
+/* The turns of the newest version double only while the start time is unknown. */
 static uint64_t newest_turn_ms(const struct machine_rules *rules,
                                const struct machine_memory *memory)
 {
@@ -103,7 +104,8 @@ static uint64_t pause_between_bakes_ms(const struct judge *j, const struct machi
                    num_max(rules->heartbeat_ms, JUDGE_PERIOD_MS));
 }
 
-/* `last_ms` is when the last run began. A bake that fails long after its patience slows down. */
+/* `last_ms` is when the last run began. If CMD still fails HOPE_MS after the patience of a bake has
+ * ended, it runs only as often as between bakes. */
 static void plan_run(struct judge *j, const struct machine_rules *rules, uint64_t last_ms)
 {
     bool is_hopeless = judge_is_unhealthy(j) && rules->watches &&
@@ -194,7 +196,7 @@ void judge_start(struct judge *j, const struct machine_rules *rules,
     judge_end_bake(j, rules, now_ms);
     if (!rules->has_health)
         return;
-    /* The start may be a boot, which must not be the failure that refuses a version. */
+    /* The machine may be booting. A service that is not up yet must not get a version refused. */
     if (standing == STANDING_BAKING && memory->suspect.verdict == VERDICT_AGAIN)
         patience_ms = num_max(patience_ms, JUDGE_PATIENCE_MS);
     if (was_baking)
@@ -309,7 +311,7 @@ static enum judge_ruling rule_on_newest(struct judge *j, const struct machine_ru
                           : end_with(RULING_NONE, j, rules, began_ms);
 }
 
-/* It stays until its turn is over. Then the newest version has its turn. */
+/* The proven version stays until its turn is over. Then the newest version has its turn. */
 static enum judge_ruling rule_on_proven(struct judge *j, const struct machine_rules *rules,
                                         struct machine_memory *memory, uint64_t began_ms)
 {

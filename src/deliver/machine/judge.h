@@ -17,9 +17,11 @@
  * A version that passes a bake stays. Without a proven version there are no turns: the newest bakes
  * until it passes. A trial has one attempt, and gets no verdict. judge_patience_ms has the times.
  *
- * A stream of changes must not keep a version from being judged. So a live change or a first
- * attempt during a grace does not prolong the grace. And a version that replaces an unproven one
- * takes over its failures, until CMD passes.
+ * Frequent changes must not keep a version from being judged. So neither live data nor a new
+ * version prolongs a grace that is running. And a version that replaces an unproven one inherits
+ * that version's count of failures, until CMD passes.
+ *
+ * The start time is how long the proven version last took from its reload to its first pass.
  *
  * The proven version needs a whole bake only in its turn. At other times its bake ends with the
  * first pass, or with the third failure.
@@ -48,8 +50,8 @@ struct judge {
     uint64_t run_ms; /* when the next run is due, or when the running one began */
     bool is_running;
     uint64_t grace_end_ms;
-    uint64_t reloaded_ms; /* MACHINE_NEVER unless the next pass shows the start time */
-    uint64_t needed_ms;   /* that time, for the files in place; 0: unknown */
+    uint64_t reloaded_ms; /* MACHINE_NEVER once CMD has passed after that reload */
+    uint64_t needed_ms;   /* from there to that pass, for the files in place; 0: unknown */
     struct {
         uint64_t start_ms; /* MACHINE_NEVER: there is no bake */
         uint64_t end_ms;   /* the first run that begins from then on is the last */
@@ -72,7 +74,7 @@ struct judge_run {
 /* A round whose files are in place and loaded. */
 struct judge_change {
     uint64_t began_ms;
-    uint64_t patience_end_ms; /* if a reload that failed has started that time; else 0 */
+    uint64_t patience_end_ms; /* if the patience began with a failed reload; else 0 */
     enum machine_standing before;
     bool is_minor; /* nothing has changed, or only live data */
     bool has_reloaded;
@@ -91,7 +93,7 @@ static inline bool judge_is_unhealthy(const struct judge *j)
 /* Takes up the bake that a restart has cut off. */
 void judge_start(struct judge *j, const struct machine_rules *rules,
                  const struct machine_memory *memory, uint64_t now_ms);
-/* The start time, not counting the grace. */
+/* Returns the start time without the grace, or `unknown_ms` if it was never measured. */
 uint64_t judge_start_ms(const struct machine_rules *rules, const struct machine_memory *memory,
                         uint64_t unknown_ms);
 /* How long the bake of files with this standing is patient. */

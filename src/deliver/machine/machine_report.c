@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #define GRACE_HINT    "it never passed; if the service needs time to start, give pull --grace"
-#define SLOW_START_MS 2000 /* a bake has that long without a grace */
+#define SLOW_START_MS 2000 /* a slower service fails its bake unless it has a grace */
 
 static struct machine_failure failure(enum exit_status status, const char *what, const char *so)
 {
@@ -152,7 +152,7 @@ static enum report_state state_of(const struct machine *m)
     return judge_is_unhealthy(&m->judge) ? REPORT_UNHEALTHY : REPORT_CURRENT;
 }
 
-/* Until each version has failed once, or going back has failed. */
+/* The verdict is open until each version has failed once, or going back has failed. */
 static bool tries_again(const struct machine *m)
 {
     if (machine_takes_turns(&m->memory))

@@ -48,32 +48,6 @@ bool machine_waits_for_boot(const struct machine *m, uint64_t now_ms)
 
 /* ---- going down the list of choices ---- */
 
-/* Live data can change often. They must not show the service bad content each time. */
-static bool newest_must_wait(const struct machine *m)
-{
-    const struct machine_memory *memory = &m->memory;
-    bool is_early = m->retry_ms != MACHINE_NEVER && m->round.began_ms < m->retry_ms;
-
-    return machine_waits_for_boot(m, m->round.began_ms) ||
-           (is_early && memory->standing == STANDING_PROVEN &&
-            (memory->suspect.verdict == VERDICT_AGAIN ||
-             memory->unchecked.version == m->newest.version));
-}
-
-static enum choice choose(const struct machine *m, enum choice first)
-{
-    const struct choice_facts facts = {
-        .memory = &m->memory,
-        .newest_version = m->has_inputs ? m->newest.version : 0,
-        .trial_id = m->newest.trial_id,
-        .newest_must_wait = newest_must_wait(m),
-        .has_new_live = m->rules.has_live && m->live != m->newest.live,
-        .is_stuck = machine_is_stuck(m),
-    };
-
-    return choice_next(&facts, first);
-}
-
 static void plan_retry(struct machine *m, uint64_t now_ms)
 {
     bool is_bad = m->memory.standing == STANDING_BAD;
@@ -112,7 +86,7 @@ void machine_round_end(struct machine *m, uint64_t now_ms)
     struct machine_memory *memory = &m->memory;
 
     m->round.choice = CHOICE_NONE;
-    /* A proven version that cannot be loaded has not passed either. */
+    /* The proven version also fails its turn if it cannot be loaded in that time. */
     if (machine_is_stuck(m) && machine_is_proven_turn(memory) &&
         !machine_has_patience(m, judge_patience_ms(&m->rules, memory, STANDING_PROVEN), now_ms)) {
         judge_blame_proven(memory);
@@ -120,7 +94,7 @@ void machine_round_end(struct machine *m, uint64_t now_ms)
         m->round_ms = m->rules.watches ? now_ms : MACHINE_NEVER;
     }
     plan_retry(m, now_ms);
-    if (m->newest.trial_id != memory->trial.id && choose(m, CHOICE_TRIAL) == CHOICE_TRIAL)
+    if (m->newest.trial_id != memory->trial.id && choice_next(m, CHOICE_TRIAL) == CHOICE_TRIAL)
         m->round_ms = now_ms; /* it has waited for this round to go back */
     if (m->newest.version != 0)
         machine_become_ready(m, true, now_ms);
@@ -128,7 +102,7 @@ void machine_round_end(struct machine *m, uint64_t now_ms)
 
 void machine_round_go_on(struct machine *m, enum choice first, uint64_t now_ms)
 {
-    m->round.choice = choose(m, first);
+    m->round.choice = choice_next(m, first);
     m->round.action = ACTION_RENDER;
     m->round.before = m->memory.standing;
     m->round.change = CHANGE_MINOR;
@@ -158,8 +132,8 @@ void machine_round_defer(struct machine *m, uint64_t now_ms)
 {
     gate_defer(&m->gate, &m->rules, m->round.choice, now_ms);
     if (m->round.choice >= CHOICE_PROVEN && m->other_failure.status == EXIT_FINE)
-        m->other_failure = m->round.last_failure; /* the way back has not been tried again yet */
-    if (m->round.choice == CHOICE_NEWEST) /* the round that the gate lets pass is its retry */
+        m->other_failure = m->round.last_failure; /* it stands until the way back is tried again */
+    if (m->round.choice == CHOICE_NEWEST)         /* the retry comes when the gate opens */
         m->retry_ms = MACHINE_NEVER;
     else
         plan_retry(m, now_ms);

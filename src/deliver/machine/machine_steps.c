@@ -75,8 +75,8 @@ static void note_failure(struct machine *m, const struct machine_event *event)
         (struct machine_failure){event->status, *event->why, event->outcome};
 }
 
-/* The machine declines a trial that has changed no file, if the trial is not to blame. It is to
- * blame for a live input that it empties itself. */
+/* The machine declines the trial instead of failing it if no file has changed and the cause lies
+ * elsewhere: in the machine's own trouble, or in a live input that is empty without the trial. */
 static void reject_trial(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
     struct machine_memory *memory = &m->memory;
@@ -137,7 +137,7 @@ static void fail_reload(struct machine *m, const struct machine_event *event, ui
 
     struct machine_event failure = *event;
 
-    if (m->rules.has_health) /* then only a refusal blames a version for its reload */
+    if (m->rules.has_health) /* the change is blamed only once it is refused */
         failure.outcome = OUTCOME_UNABLE;
     note_failure(m, &failure);
     machine_round_end(m, now_ms);

@@ -55,7 +55,7 @@ struct machine_memory {
     struct {
         enum machine_verdict verdict;
         uint64_t version, index;
-        uint64_t turns; /* that the proven version has failed since its last whole bake */
+        uint64_t turns; /* failed turns of the proven version since its last whole bake */
         struct err why;
     } suspect;
     /* The last version that has failed its check in place, or 0. */

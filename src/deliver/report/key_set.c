@@ -1,4 +1,4 @@
-/* The members are true, and the directories above them false. */
+/* In the object, each key of the set has the value true, and each directory above one has false. */
 #include "deliver/report/key_set.h"
 
 #include "base/check.h"

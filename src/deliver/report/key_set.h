@@ -1,5 +1,6 @@
-/* A set of clean keys that tells whether another key is at, above or below one of them. That is how
- * a change meets an input. The set is a JSON object, so start with json_object(). */
+/* A set of clean keys. Another key meets the set if it is at, above or below one of them. For
+ * example, a change touches an input if the input meets the changed keys. The set is a JSON object,
+ * so start with json_object(). */
 #pragma once
 
 #include "base/buf.h"

@@ -90,7 +90,7 @@ struct host {
     bool has_lost_state;  /* so it may not know that its files are those of a trial */
     bool is_booting;
     bool dies_after_record; /* once */
-    int local; /* odd editions of the template fail the health check */
+    int local;              /* odd editions of the template fail the health check */
     struct service service;
     struct ledger ledger;
 
