@@ -183,6 +183,7 @@ void fx_setup_clocked(void)
 
 void fx_teardown(void)
 {
+    fx_hold_syncs(false); /* a case that failed may have left them held */
     fx_stop();
     for (unsigned i = 0; i < fx.n_seen; i++)
         event_unref(fx.seen[i]);

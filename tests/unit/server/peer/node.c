@@ -20,6 +20,8 @@
 void engine_receive(struct engine *e, struct frame *f)
 {
     pthread_mutex_lock(&e->lock);
+    while (e->is_held)
+        pthread_cond_wait(&e->more, &e->lock);
     f->mail.next = NULL;
     *e->last = &f->mail;
     e->last = &f->mail.next;
@@ -167,8 +169,17 @@ void node_open(struct node *n)
     ck_assert_msg(peer_open(n->peer, &n->api, &e) == 0, "%s", e.text);
 }
 
+void node_hold(struct node *n, bool is_held)
+{
+    pthread_mutex_lock(&n->engine.lock);
+    n->engine.is_held = is_held;
+    pthread_cond_broadcast(&n->engine.more);
+    pthread_mutex_unlock(&n->engine.lock);
+}
+
 static void end(struct node *n)
 {
+    node_hold(n, false); /* a case that failed may have left it held */
     peer_close(n->peer);
     peer_free(n->peer);
     n->peer = NULL;
@@ -221,13 +232,17 @@ void node_meet(struct node *a, const struct node *b)
     node_tell(a, &peer, 1);
 }
 
+/* With CK_FORK=no the teardown also follows a failure, and it needs the lock. */
 static void wait_more(struct engine *e)
 {
     struct timespec until;
 
     clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec += PATIENCE_S;
-    ck_assert_int_eq(pthread_cond_timedwait(&e->more, &e->lock, &until), 0);
+    if (pthread_cond_timedwait(&e->more, &e->lock, &until) == 0)
+        return;
+    pthread_mutex_unlock(&e->lock);
+    ck_abort_msg("nothing came within %d s", PATIENCE_S);
 }
 
 struct frame *node_take(struct node *n)

@@ -15,6 +15,7 @@ struct engine {
     pthread_cond_t more;
     struct mail *first, **last; /* frames */
     unsigned n, removed;
+    bool is_held; /* see node_hold */
     _Atomic uint64_t closed;
     uint64_t lost;     /* the last one */
     uint64_t level_of; /* who opened the last stream, */
@@ -50,6 +51,8 @@ void node_close(struct node *n);
 void node_meet(struct node *a, const struct node *b);
 void node_tell(struct node *n, const struct wire_peer *peers, unsigned count);
 
+/* While a node is held, its server stops at the next frame and reads nothing more. */
+void node_hold(struct node *n, bool is_held);
 /* The next frame; waits for it. */
 struct frame *node_take(struct node *n);
 /* Takes COUNT numbered frames of FROM, which must come in order. */

@@ -87,12 +87,12 @@ START_TEST(a_full_socket_keeps_the_order_and_goes_on)
     node_open(&b);
     node_meet(&a, &b);
     node_reach(&a, &b, 0);
-    pthread_mutex_lock(&b.engine.lock); /* B reads no more */
+    node_hold(&b, true);
     for (uint64_t i = 0; i < PAIRS; i++) {
         node_send(&a, 2, frames[i]);
         node_send(&a, 2, frame_numbered(1, 2, i));
     }
-    pthread_mutex_unlock(&b.engine.lock);
+    node_hold(&b, false);
     for (uint64_t i = 0; i < PAIRS; i++) {
         struct frame *f = node_take(&b);
 
