@@ -29,9 +29,7 @@ void writes_queue_answer(struct writes *w, struct proposal *p)
 {
     blob_unref(p->command);
     p->command = NULL;
-    p->mail.next = NULL;
-    *w->answers_end = &p->mail;
-    w->answers_end = &p->mail.next;
+    mail_queue_add(&w->answers, &p->mail);
 }
 
 void writes_fail(struct writes *w, struct proposal *p, const char *cause)
@@ -46,18 +44,10 @@ void writes_fail(struct writes *w, struct proposal *p, const char *cause)
 
 void writes_answer(struct writes *w)
 {
-    struct mail *mail = w->answers;
-    if (mail != NULL)
+    if (w->answers.first != NULL)
         w->answered = 0;
-    w->answers = NULL;
-    w->answers_end = &w->answers;
-    while (mail != NULL) {
-        struct mail *next = mail->next;
-        struct proposal *p = CP_CONTAINER_OF(mail, struct proposal, mail);
+    for (struct proposal *p; (p = writes_dequeue(&w->answers)) != NULL; w->answered++)
         p->done(p);
-        w->answered++;
-        mail = next;
-    }
 }
 
 void writes_answer_own_removal(struct writes *w)
@@ -92,12 +82,18 @@ void writes_fail_no_room(struct writes *w, struct proposal *p, int trouble)
     fail_without_room(w, p, CAUSE_NO_ROOM, trouble);
 }
 
+void writes_fail_queue(struct writes *w, struct mail_queue *q, const char *cause)
+{
+    for (struct proposal *p; (p = writes_dequeue(q)) != NULL;)
+        writes_fail(w, p, cause);
+}
+
 void writes_fail_all(struct writes *w, const char *cause)
 {
     struct proposal *p;
     while ((p = pending_writes_expired(&w->waiting, UINT64_MAX - 1)) != NULL)
         writes_fail(w, p, cause);
-    postponed_writes_fail(w, cause);
+    writes_fail_queue(w, &w->postponed, cause);
 }
 
 /* How long before its deadline a write is answered that is in the log while that has no room:

@@ -4,6 +4,7 @@
  * wakes it. One fdatasync therefore covers all requests that came during the previous one. */
 #include "cluster/engine/parts_priv.h"
 
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -30,7 +31,7 @@ static void take_proposal(struct engine *e, struct proposal *p)
     else if (renewals_hold(&e->renewals, p))
         return;
     else if (p->objection != NULL)
-        postponed_writes_add(&e->writes, p);
+        mail_queue_add(&e->writes.postponed, &p->mail);
     else
         writes_add(&e->writes, p);
 }
@@ -113,7 +114,7 @@ static void take_mail(struct engine *e)
             install_ended(&e->install);
             break;
         default:
-            watches_add(&e->watches, mail);
+            mail_queue_add(&e->watches, mail);
         }
     }
 }
@@ -341,7 +342,7 @@ static void engine_end(struct engine *e)
     install_stop(&e->install);
     drop_mail(e);
     install_finish(&e->install);
-    feature_level_fail(&e->feature_level, CAUSE_STOPPED);
+    writes_fail_queue(&e->writes, &e->feature_level.held, CAUSE_STOPPED);
     writes_fail_all(&e->writes, CAUSE_STOPPED);
     writes_answer(&e->writes);
     quorum_reads_fail(&e->quorum_reads, CAUSE_STOPPED);
@@ -434,11 +435,12 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
     e->admission = (struct admission){.use = &e->memory_use};
     writes_init(&e->writes, env, &e->admission);
     feature_level_init(&e->feature_level, env, &e->state, &e->writes);
-    renewals_init(&e->renewals, env, &e->state, &e->writes);
+    e->renewals = (struct renewals){.env = env, .state = &e->state, .writes = &e->writes};
     e->lost_leases = (struct lost_leases){.env = env, .state = &e->state, .writes = &e->writes};
     e->clock_steps = (struct clock_steps){
         .env = env, .state = &e->state, .level = &e->feature_level, .writes = &e->writes};
-    quorum_reads_init(&e->quorum_reads, env);
+    e->quorum_reads =
+        (struct quorum_reads){.env = env, .session = rand_u64(), .look_ns = UINT64_MAX};
     e->announcement = (struct announcement){
         .env = env, .conf = &e->conf, .members = &e->state.members.table, .writes = &e->writes,
         .state = &e->state};

@@ -16,7 +16,6 @@ void feature_level_init(struct feature_level *l, const struct engine_env *env,
                         const struct state_machine *state, struct writes *writes)
 {
     *l = (struct feature_level){.env = env, .state = state, .writes = writes};
-    l->held_end = &l->held;
     feature_level_said(l, env->self, FEATURE_LEVEL);
 }
 
@@ -85,20 +84,13 @@ static struct laggard find_laggard(const struct feature_level *l, uint32_t neede
 
 /* ---- commands ---- */
 
-static void hold(struct feature_level *l, struct proposal *p)
-{
-    p->mail.next = NULL;
-    *l->held_end = &p->mail;
-    l->held_end = &p->mail.next;
-}
-
 /* Level 1 is what every program knows, also before the cluster has any. */
 bool feature_level_hold(struct feature_level *l, struct proposal *p)
 {
     uint32_t level = command_level(p->command);
     if (level <= 1 || level <= cluster_level(l))
         return false;
-    hold(l, p);
+    mail_queue_add(&l->held, &p->mail);
     return true;
 }
 
@@ -197,18 +189,14 @@ static bool can_raise(const struct feature_level *l, uint32_t level)
 /* Raises no further than a command needs: each level closes the way back to another version. */
 void feature_level_turn(struct feature_level *l)
 {
-    struct mail *mail = l->held;
-    if (mail == NULL && l->writes->level_asked == 0 && l->wanted == 0)
+    if (l->held.first == NULL && l->writes->level_asked == 0 && l->wanted == 0)
         return;
     uint32_t requested = can_raise(l, l->writes->level_asked) ? l->writes->level_asked : 0;
-    l->held = NULL;
-    l->held_end = &l->held;
-    while (mail != NULL) {
-        struct proposal *p = CP_CONTAINER_OF(mail, struct proposal, mail);
-        mail = mail->next;
+    struct mail_queue all = mail_queue_take_all(&l->held);
+    for (struct proposal *p; (p = writes_dequeue(&all)) != NULL;) {
         if (settle(l, p))
             continue;
-        hold(l, p);
+        mail_queue_add(&l->held, &p->mail);
         uint32_t level = command_level(p->command);
         if (level > requested && can_raise(l, level))
             requested = level;
@@ -222,14 +210,5 @@ void feature_level_turn(struct feature_level *l)
 
 uint64_t feature_level_deadline_ms(const struct feature_level *l)
 {
-    return l->held != NULL ? l->env->now_ms + LOOK_MS : UINT64_MAX;
-}
-
-void feature_level_fail(struct feature_level *l, const char *cause)
-{
-    while (l->held != NULL) {
-        struct proposal *p = CP_CONTAINER_OF(l->held, struct proposal, mail);
-        l->held = l->held->next;
-        writes_fail(l->writes, p, cause);
-    }
+    return l->held.first != NULL ? l->env->now_ms + LOOK_MS : UINT64_MAX;
 }

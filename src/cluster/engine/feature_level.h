@@ -6,6 +6,7 @@
  * only. */
 #pragma once
 
+#include "cluster/engine/mail_queue.h"
 #include "cluster/wire/transport.h"
 
 #include <stdbool.h>
@@ -25,7 +26,7 @@ struct feature_level {
         uint32_t level;
     } said[WIRE_PEERS + 1]; /* by this member, and by each peer when it last opened a stream */
     unsigned n_said;
-    struct mail *held, **held_end; /* proposals, oldest first */
+    struct mail_queue held;        /* proposals */
     uint32_t wanted;               /* the level for the clock, in this turn; 0: none */
     uint64_t retry_ms;             /* not before this is the level proposed again */
     uint32_t proposed;             /* the level that this member proposed last */
@@ -45,5 +46,3 @@ bool feature_level_reached(struct feature_level *l, uint32_t level);
 void feature_level_turn(struct feature_level *l);
 /* When a turn is due for it, monotonic ms; UINT64_MAX: nothing is held. */
 uint64_t feature_level_deadline_ms(const struct feature_level *l);
-/* Refuses all that is held. */
-void feature_level_fail(struct feature_level *l, const char *cause);

@@ -91,7 +91,7 @@ struct engine {
     struct founding founding;
     struct memory_use memory_use;
     struct admission admission;
-    struct watches watches;
+    struct mail_queue watches;  /* those that begin or end: watches.h */
     struct published published; /* for other threads: interface.c */
     bool reclaiming;            /* there is more memory to free */
     uint64_t applied_bytes;     /* since the memory was last divided: consensus_ops.c */

@@ -7,12 +7,6 @@
 #define HOLD_NS (1500 * (uint64_t)NS_PER_MS)
 #define LOOK_MS 20
 
-void postponed_writes_add(struct writes *w, struct proposal *p)
-{
-    p->mail.next = w->held;
-    w->held = &p->mail;
-}
-
 static bool is_over(const struct writes *w, const struct proposal *p)
 {
     uint64_t since_ns = p->deadline_ns - env_write_timeout_ns(w->env);
@@ -21,31 +15,19 @@ static bool is_over(const struct writes *w, const struct proposal *p)
 
 void postponed_writes_turn(struct writes *w)
 {
-    struct mail *mail = w->held;
-    w->held = NULL;
-    while (mail != NULL) {
-        struct proposal *p = CP_CONTAINER_OF(mail, struct proposal, mail);
-        mail = mail->next;
+    struct mail_queue all = mail_queue_take_all(&w->postponed);
+    for (struct proposal *p; (p = writes_dequeue(&all)) != NULL;) {
         const char *why = p->objection(p);
         if (why == NULL)
             writes_add(w, p);
         else if (is_over(w, p))
             writes_fail(w, p, why);
         else
-            postponed_writes_add(w, p);
-    }
-}
-
-void postponed_writes_fail(struct writes *w, const char *cause)
-{
-    while (w->held != NULL) {
-        struct proposal *p = CP_CONTAINER_OF(w->held, struct proposal, mail);
-        w->held = w->held->next;
-        writes_fail(w, p, cause);
+            mail_queue_add(&w->postponed, &p->mail);
     }
 }
 
 uint64_t postponed_writes_deadline_ms(const struct writes *w)
 {
-    return w->held != NULL ? w->env->now_ms + LOOK_MS : UINT64_MAX;
+    return w->postponed.first != NULL ? w->env->now_ms + LOOK_MS : UINT64_MAX;
 }

@@ -1,10 +1,10 @@
 #include "cluster/engine/quorum_reads.h"
 
-#include "base/hash.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
+#include "cluster/engine/writes.h"
 
 #define RETRY_MS 20
 #define LOOK_MS  200 /* an abandoned read keeps its connection that long */
@@ -12,82 +12,48 @@
  * serves more reads with fewer frames. Also the time that the quick voters have to answer. */
 #define GAP_MS 2
 
-#define CAUSE_TIMEOUT "etcdserver: request timed out"
-
 /* ---- queues ---- */
 
-static void queue_init(struct read_queue *q)
-{
-    q->first = NULL;
-    q->last = &q->first;
-}
-
-static void queue_add(struct read_queue *q, struct quorum_read *r)
-{
-    r->mail.next = NULL;
-    *q->last = &r->mail;
-    q->last = &r->mail.next;
-}
-
-static struct quorum_read *queue_head(const struct read_queue *q)
+static struct quorum_read *queue_head(const struct mail_queue *q)
 {
     return q->first != NULL ? CP_CONTAINER_OF(q->first, struct quorum_read, mail) : NULL;
 }
 
-static struct quorum_read *queue_take(struct read_queue *q)
+static struct quorum_read *queue_take(struct mail_queue *q)
 {
     struct quorum_read *r = queue_head(q);
-    if (r == NULL)
-        return NULL;
-    q->first = r->mail.next;
-    if (q->first == NULL)
-        q->last = &q->first;
+    (void)mail_queue_take(q);
     return r;
 }
 
-/* Moves all of FROM behind what is in TO. */
-static void queue_move(struct read_queue *to, struct read_queue *from)
+/* Appends all of FROM to TO. */
+static void queue_move(struct mail_queue *to, struct mail_queue *from)
 {
-    if (from->first == NULL)
-        return;
-    *to->last = from->first;
-    to->last = from->last;
-    queue_init(from);
-}
-
-void quorum_reads_init(struct quorum_reads *q, const struct engine_env *env)
-{
-    *q = (struct quorum_reads){.env = env, .session = rand_u64()};
-    queue_init(&q->fresh);
-    queue_init(&q->asked);
-    queue_init(&q->ready);
-    queue_init(&q->behind);
-    q->look_ns = UINT64_MAX;
+    while (from->first != NULL)
+        mail_queue_add(to, mail_queue_take(from));
 }
 
 static void add_behind(struct quorum_reads *q, struct quorum_read *r)
 {
     if (q->behind.first == NULL || r->min_index < q->next_index)
         q->next_index = r->min_index;
-    queue_add(&q->behind, r);
+    mail_queue_add(&q->behind, &r->mail);
 }
 
-/* When R has to be looked at, whatever else happens. */
-static uint64_t look_at_ns(const struct quorum_read *r, uint64_t now_ns)
+/* R has to be looked at soon, whatever else happens. */
+static void plan_look(struct quorum_reads *q, const struct quorum_read *r)
 {
-    uint64_t soon_ns = now_ns + LOOK_MS * (uint64_t)NS_PER_MS;
-    return r->deadline_ns < soon_ns ? r->deadline_ns : soon_ns;
+    uint64_t soon_ns = q->env->now_ns + LOOK_MS * (uint64_t)NS_PER_MS;
+    q->look_ns = num_min(q->look_ns, num_min(r->deadline_ns, soon_ns));
 }
 
 void quorum_reads_add(struct quorum_reads *q, struct quorum_read *r)
 {
-    uint64_t look_ns = look_at_ns(r, q->env->now_ns);
-    if (look_ns < q->look_ns)
-        q->look_ns = look_ns;
+    plan_look(q, r);
     if (r->any_state)
         add_behind(q, r);
     else
-        queue_add(&q->fresh, r);
+        mail_queue_add(&q->fresh, &r->mail);
 }
 
 static void give_back(struct quorum_read *r, enum v2_code code, const char *cause)
@@ -134,7 +100,7 @@ static void answered(struct quorum_reads *q, uint64_t number, uint64_t index)
         if (r->done == answer_asker) /* the index need not be applied here */
             give_back(r, V2_OK, NULL);
         else
-            queue_add(&q->ready, r);
+            mail_queue_add(&q->ready, &r->mail);
     }
 }
 
@@ -217,7 +183,7 @@ static void begin_question(struct quorum_reads *q, uint64_t index)
     while ((r = queue_take(&q->fresh)) != NULL) {
         r->question = q->number;
         r->index = index;
-        queue_add(&q->asked, r);
+        mail_queue_add(&q->asked, &r->mail);
     }
 }
 
@@ -337,32 +303,26 @@ void quorum_reads_turn(struct quorum_reads *q)
         ask_leader(q);
 }
 
-static void fail_overdue(struct quorum_reads *q, struct read_queue *from, uint64_t now_ns)
+static void fail_overdue(struct quorum_reads *q, struct mail_queue *from)
 {
-    struct read_queue all;
+    struct mail_queue all = mail_queue_take_all(from);
     struct quorum_read *r;
-    queue_init(&all);
-    queue_move(&all, from);
     while ((r = queue_take(&all)) != NULL) {
-        if (r->deadline_ns <= now_ns || atomic_load(&r->abandoned)) {
+        if (r->deadline_ns <= q->env->now_ns || atomic_load(&r->abandoned)) {
             give_back(r, V2_RAFT_INTERNAL, CAUSE_TIMEOUT);
             continue;
         }
-        uint64_t look_ns = look_at_ns(r, now_ns);
-        if (look_ns < q->look_ns)
-            q->look_ns = look_ns;
-        queue_add(from, r);
+        plan_look(q, r);
+        mail_queue_add(from, &r->mail);
     }
 }
 
 static void finish_behind(struct quorum_reads *q, uint64_t store_index)
 {
-    struct read_queue all;
     struct quorum_read *r;
     if (q->behind.first == NULL || store_index < q->next_index)
         return;
-    queue_init(&all);
-    queue_move(&all, &q->behind);
+    struct mail_queue all = mail_queue_take_all(&q->behind);
     while ((r = queue_take(&all)) != NULL) {
         if (r->min_index <= store_index)
             give_back(r, V2_OK, NULL);
@@ -385,14 +345,13 @@ void quorum_reads_finish(struct quorum_reads *q, uint64_t applied_index, uint64_
         give_back(r, V2_OK, NULL);
     }
     finish_behind(q, store_index);
-    uint64_t now_ns = q->env->now_ns;
-    if (now_ns < q->look_ns)
+    if (q->env->now_ns < q->look_ns)
         return;
     q->look_ns = UINT64_MAX;
-    fail_overdue(q, &q->ready, now_ns);
-    fail_overdue(q, &q->asked, now_ns);
-    fail_overdue(q, &q->fresh, now_ns);
-    fail_overdue(q, &q->behind, now_ns);
+    fail_overdue(q, &q->ready);
+    fail_overdue(q, &q->asked);
+    fail_overdue(q, &q->fresh);
+    fail_overdue(q, &q->behind);
 }
 
 void quorum_reads_fail(struct quorum_reads *q, const char *cause)

@@ -16,17 +16,12 @@
  * too. Engine thread only. */
 #pragma once
 
-#include "base/mailbox.h"
 #include "base/proto/limits.h"
+#include "cluster/engine/mail_queue.h"
 #include "cluster/wire/frame.h"
 
 struct engine_env;
 struct quorum_read; /* engine.h */
-
-/* Oldest first. */
-struct read_queue {
-    struct mail *first, **last;
-};
 
 /* The newest question that a voter has confirmed. */
 struct read_confirmation {
@@ -36,10 +31,10 @@ struct read_confirmation {
 
 struct quorum_reads {
     const struct engine_env *env;
-    struct read_queue fresh;  /* no index is asked for yet */
-    struct read_queue asked;  /* the index is on its way */
-    struct read_queue ready;  /* each waits until its index is applied */
-    struct read_queue behind; /* each waits until the store has its min_index */
+    struct mail_queue fresh;  /* no index is asked for yet */
+    struct mail_queue asked;  /* the index is on its way */
+    struct mail_queue ready;  /* each waits until its index is applied */
+    struct mail_queue behind; /* each waits until the store has its min_index */
     uint64_t next_index;      /* the smallest min_index in behind, or less */
     uint64_t look_ns;         /* not before this can a read be overdue or abandoned */
     uint64_t session, number; /* of the newest question, to the leader or to the voters */
@@ -50,7 +45,6 @@ struct quorum_reads {
     struct read_confirmation confirmed[LIMIT_MEMBERS]; /* leader */
 };
 
-void quorum_reads_init(struct quorum_reads *q, const struct engine_env *env);
 /* Takes R until its done(). */
 void quorum_reads_add(struct quorum_reads *q, struct quorum_read *r);
 /* FRAME_READ, FRAME_READ_INDEX, FRAME_CONFIRM, FRAME_CONFIRMED. */

@@ -9,13 +9,6 @@
 #define WAIT_NS (100 * (uint64_t)NS_PER_MS)
 #define ENOUGH  16 /* for one write of the log: more would hardly make each cheaper */
 
-void renewals_init(struct renewals *r, const struct engine_env *env,
-                   const struct state_machine *state, struct writes *writes)
-{
-    *r = (struct renewals){.env = env, .state = state, .writes = writes};
-    r->held_end = &r->held;
-}
-
 /* Whether two thirds of the time to live are left. A client that renews many leases one after the
  * other is slowed down by each wait, and would lose them if late renewals waited, too. */
 static bool has_time(const struct renewals *r, const struct lease_op *op)
@@ -41,9 +34,7 @@ bool renewals_hold(struct renewals *r, struct proposal *p)
     }
     if (!p->is_heartbeat && !has_time(r, &c.lease))
         return false;
-    p->mail.next = NULL;
-    *r->held_end = &p->mail;
-    r->held_end = &p->mail.next;
+    mail_queue_add(&r->held, &p->mail);
     r->n_held++;
     return true;
 }
@@ -56,21 +47,14 @@ static bool must_wait(const struct renewals *r)
 
 void renewals_turn(struct renewals *r)
 {
-    struct mail *mail = r->held;
-    if (mail == NULL || must_wait(r))
+    if (r->n_held == 0 || must_wait(r))
         return;
     r->next_ns = r->env->now_ns + WAIT_NS;
-    r->n_held = 0;
-    r->held = NULL;
-    r->held_end = &r->held;
-    while (mail != NULL) {
-        struct proposal *p = CP_CONTAINER_OF(mail, struct proposal, mail);
-        mail = mail->next;
-        writes_add(r->writes, p);
-    }
+    for (; r->n_held > 0; r->n_held--)
+        writes_add(r->writes, writes_dequeue(&r->held));
 }
 
 uint64_t renewals_deadline_ns(const struct renewals *r)
 {
-    return r->held != NULL ? r->next_ns : UINT64_MAX;
+    return r->n_held > 0 ? r->next_ns : UINT64_MAX;
 }

@@ -2,11 +2,9 @@
  * write of the log. One that comes alone goes at once. Engine thread only. */
 #pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "cluster/engine/mail_queue.h"
 
 struct engine_env;
-struct mail;
 struct proposal;
 struct state_machine;
 struct writes;
@@ -15,13 +13,11 @@ struct renewals {
     const struct engine_env *env;
     const struct state_machine *state;
     struct writes *writes;
-    struct mail *held, **held_end; /* proposals, oldest first */
+    struct mail_queue held; /* proposals */
     unsigned n_held;
     uint64_t next_ns; /* monotonic: when they go at the latest */
 };
 
-void renewals_init(struct renewals *r, const struct engine_env *env,
-                   const struct state_machine *state, struct writes *writes);
 /* Takes P if it is a renewal that can wait. */
 bool renewals_hold(struct renewals *r, struct proposal *p);
 /* Once a turn, before anything can expire: lets all go if their time has come, if they are many, or

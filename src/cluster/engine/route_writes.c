@@ -21,7 +21,6 @@
 void writes_init(struct writes *w, const struct engine_env *env, struct admission *admission)
 {
     *w = (struct writes){.env = env, .admission = admission, .forwarding.session = rand_u64()};
-    w->answers_end = &w->answers;
     pending_writes_init(&w->waiting, rand_u64() >> 1);
 }
 

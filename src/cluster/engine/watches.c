@@ -26,39 +26,21 @@ static void open_watch(struct hub *hub, const struct watch_begin *now, struct wa
         subscription_tell_trial(&w->subscription);
 }
 
-static void close_watch(struct hub *hub, struct watch *w)
+unsigned watches_serve(struct mail_queue *waiting, struct hub *hub, const struct watch_begin *now)
 {
-    hub_cancel(hub, &w->subscription);
-    w->closed(w);
-}
-
-void watches_add(struct watches *w, struct mail *mail)
-{
-    mail->next = NULL;
-    if (w->first == NULL)
-        w->first = mail;
-    else
-        w->last->next = mail;
-    w->last = mail;
-}
-
-unsigned watches_serve(struct watches *w, struct hub *hub, const struct watch_begin *now)
-{
-    struct mail *mail = w->first;
+    struct mail_queue all = mail_queue_take_all(waiting);
     unsigned opened = 0;
-    *w = (struct watches){0};
-    while (mail != NULL) {
-        struct mail *next = mail->next;
+    for (struct mail *mail; (mail = mail_queue_take(&all)) != NULL;) {
         struct watch *watch = CP_CONTAINER_OF(mail, struct watch, mail);
         if (mail->kind == MAIL_UNWATCH) {
-            close_watch(hub, watch);
+            hub_cancel(hub, &watch->subscription);
+            watch->closed(watch);
         } else if (opened < LIMIT_WATCHES_A_TURN || now->last_turn) {
             open_watch(hub, now, watch);
             opened++;
         } else {
-            watches_add(w, mail);
+            mail_queue_add(waiting, mail);
         }
-        mail = next;
     }
     return opened;
 }

@@ -3,15 +3,10 @@
  * takes time, so there are LIMIT_WATCHES_A_TURN at most; the others wait. Engine thread only. */
 #pragma once
 
-#include "base/mailbox.h"
+#include "cluster/engine/mail_queue.h"
 #include "data/watch/hub.h"
 
-/* MAIL_WATCH and MAIL_UNWATCH, oldest first. */
 struct store;
-struct watch;
-struct watches {
-    struct mail *first, *last;
-};
 
 /* What a watch that begins now is told. */
 struct watch_begin {
@@ -21,10 +16,9 @@ struct watch_begin {
     bool last_turn;  /* nobody may wait for the next one */
 };
 
-/* Keeps MAIL until this turn has published its changes. */
-void watches_add(struct watches *w, struct mail *mail);
-/* Returns how many have begun. */
-unsigned watches_serve(struct watches *w, struct hub *hub, const struct watch_begin *now);
+/* WAITING holds MAIL_WATCH and MAIL_UNWATCH; what has to wait for the next turn stays in it.
+ * Call after the publish. Returns how many watches have begun. */
+unsigned watches_serve(struct mail_queue *waiting, struct hub *hub, const struct watch_begin *now);
 /* There has been no leader for long: ends all. */
 void watches_end(struct hub *hub);
 /* Ends S: events that it should have seen are lost. */

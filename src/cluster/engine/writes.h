@@ -6,6 +6,7 @@
 
 #include "base/proto/limits.h"
 #include "cluster/consensus/log_entry.h"
+#include "cluster/engine/mail_queue.h"
 #include "cluster/engine/pending_writes.h"
 #include "cluster/wire/frame.h"
 
@@ -50,14 +51,20 @@ struct writes {
     struct pending_writes waiting; /* submitted or kept, and not answered yet */
     struct batch batch;            /* commands of this turn, and those that could not go yet */
     struct forwarding forwarding;
-    struct mail *held;                   /* postponed_writes.c */
-    struct mail *answers, **answers_end; /* of this turn, given after the publish */
-    size_t answered;                     /* in the last turn that had answers */
-    uint64_t failed;                     /* since the start */
-    unsigned expiring;                   /* expire entries that are not applied yet */
-    int64_t stamp_ns;                    /* of the last command that this member submitted */
-    uint32_t level_asked;                /* the feature level that another member needs; 0: none */
+    struct mail_queue postponed; /* postponed_writes.c */
+    struct mail_queue answers;   /* of this turn, given after the publish */
+    size_t answered;             /* in the last turn that had answers */
+    uint64_t failed;             /* since the start */
+    unsigned expiring;           /* expire entries that are not applied yet */
+    int64_t stamp_ns;            /* of the last command that this member submitted */
+    uint32_t level_asked;        /* the feature level that another member needs; 0: none */
 };
+
+/* Removes and returns the oldest proposal of Q, or NULL. */
+static inline struct proposal *writes_dequeue(struct mail_queue *q)
+{
+    return q->first != NULL ? CP_CONTAINER_OF(mail_queue_take(q), struct proposal, mail) : NULL;
+}
 
 void writes_init(struct writes *w, const struct engine_env *env, struct admission *admission);
 void writes_fini(struct writes *w);
@@ -91,12 +98,8 @@ uint64_t writes_deadline_ms(const struct writes *w);
 
 /* ---- postponed_writes.c ---- */
 
-/* Takes P, which has an objection. */
-void postponed_writes_add(struct writes *w, struct proposal *p);
 /* Lets go what nothing stands against any more, and refuses what has waited long enough. */
 void postponed_writes_turn(struct writes *w);
-/* Refuses all. */
-void postponed_writes_fail(struct writes *w, const char *cause);
 /* When a turn is due for it, monotonic ms; UINT64_MAX: nothing is held. */
 uint64_t postponed_writes_deadline_ms(const struct writes *w);
 
@@ -113,6 +116,8 @@ void writes_fail_no_room(struct writes *w, struct proposal *p, int trouble);
 /* This member was removed: whoever asked it for that gets an answer, for the entry may never reach
  * it. */
 void writes_answer_own_removal(struct writes *w);
+/* Fails and removes all proposals of Q. */
+void writes_fail_queue(struct writes *w, struct mail_queue *q, const char *cause);
 /* Fails all that waits. */
 void writes_fail_all(struct writes *w, const char *cause);
 /* Fails what waits beyond its time. */

@@ -27,7 +27,6 @@ struct peer_link *peer_link_new(const struct wire_peer *peer)
     list_init(&l->place);
     pthread_mutex_init(&l->lock, NULL);
     l->socket = -1;
-    l->last = &l->first;
     return l;
 }
 
@@ -79,22 +78,9 @@ bool peer_link_has_snapshot(const struct peer_link *l, const struct sent_snapsho
 
 /* ---- frames: with the lock, or without a socket ---- */
 
-static void append(struct peer_link *l, struct frame *f)
-{
-    f->mail.next = NULL;
-    *l->last = &f->mail;
-    l->last = &f->mail.next;
-}
-
 static struct frame *take(struct peer_link *l)
 {
-    struct mail *m = l->first;
-
-    l->first = m->next;
-    if (l->first == NULL)
-        l->last = &l->first;
-
-    struct frame *f = CP_CONTAINER_OF(m, struct frame, mail);
+    struct frame *f = CP_CONTAINER_OF(mail_queue_take(&l->frames), struct frame, mail);
 
     atomic_fetch_sub_explicit(&l->waiting, frame_bytes(f), memory_order_relaxed);
     return f;
@@ -102,7 +88,7 @@ static struct frame *take(struct peer_link *l)
 
 static bool is_idle(const struct peer_link *l)
 {
-    return l->first == NULL && l->out_at == l->out.len;
+    return l->frames.first == NULL && l->out_at == l->out.len;
 }
 
 /* Encodes about ROOM bytes. For the socket they become one chunk; libcurl makes its own. */
@@ -113,11 +99,11 @@ static void refill(struct peer_link *l, size_t room)
 
     buf_shrink(&l->out, KEEP_BYTES);
     l->out_at = 0;
-    for (end = l->first; end != NULL && bytes < room; end = end->next)
+    for (end = l->frames.first; end != NULL && bytes < room; end = end->next)
         bytes += frame_bytes(CP_CONTAINER_OF(end, struct frame, mail));
     if (l->socket >= 0)
         buf_printf(&l->out, "%zx\r\n", bytes);
-    while (l->first != end) {
+    while (l->frames.first != end) {
         struct frame *f = take(l);
 
         frame_encode(f, &l->out);
@@ -154,7 +140,7 @@ bool peer_link_send_now(struct peer_link *l, struct frame *f)
     bool takes = l->socket >= 0 && is_idle(l);
 
     if (takes) {
-        append(l, f);
+        mail_queue_add(&l->frames, &f->mail);
         write_socket(l);
     }
     pthread_mutex_unlock(&l->lock);
@@ -180,7 +166,7 @@ void peer_link_write(struct peer_link *l)
 void peer_link_queue(struct peer_link *l, struct frame *f)
 {
     pthread_mutex_lock(&l->lock);
-    append(l, f);
+    mail_queue_add(&l->frames, &f->mail);
     pthread_mutex_unlock(&l->lock);
 }
 
@@ -200,7 +186,7 @@ void peer_link_clear(struct peer_link *l)
     if (l->socket >= 0)
         close(l->socket);
     l->socket = -1;
-    while (l->first != NULL)
+    while (l->frames.first != NULL)
         frame_free(take(l));
     buf_clear(&l->out);
     l->out_at = 0;

@@ -8,6 +8,7 @@
 
 #include "api/api.h"
 #include "base/list.h"
+#include "cluster/engine/mail_queue.h"
 #include "cluster/wire/transport.h"
 #include "server/peer/outgoing_request.h"
 
@@ -41,7 +42,7 @@ struct peer_link {
     /* Guarded by lock. The engine thread only tries it, and touches nothing without a socket. */
     pthread_mutex_t lock;
     int socket;                 /* owned, set by the sender's thread; -1: libcurl sends */
-    struct mail *first, **last; /* frames, oldest first */
+    struct mail_queue frames;   /* not encoded yet */
     struct buf out;             /* encoded */
     size_t out_at;              /* how much of it is sent */
     /* Sender's thread only. */

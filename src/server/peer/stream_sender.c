@@ -318,7 +318,7 @@ static void attend(struct stream_sender *n)
     LIST_FOREACH (at, &n->links) {
         struct peer_link *l = CP_CONTAINER_OF(at, struct peer_link, place);
 
-        if (l->socket < 0 && l->starved && l->first != NULL) {
+        if (l->socket < 0 && l->starved && l->frames.first != NULL) {
             l->starved = false;
             (void)curl_easy_pause(l->request.call.easy, CURLPAUSE_CONT);
         }

@@ -43,7 +43,7 @@ struct post {
 struct engine {
     struct store *store;
     struct hub *hub;
-    struct watches watches;
+    struct mail_queue watches;
     struct post out[MAIL_MAX], box[MAIL_MAX]; /* of this turn; for the worker */
     size_t n_out, n_box;
     uint64_t told;
@@ -299,7 +299,7 @@ static void leave_unless_live(struct client *c)
         return;
     c->leaving = true;
     c->stream.watch.mail.kind = MAIL_UNWATCH;
-    watches_add(&c->engine->watches, &c->stream.watch.mail);
+    mail_queue_add(&c->engine->watches, &c->stream.watch.mail);
 }
 
 static void take_post(struct client *c, struct post *p)
@@ -334,7 +334,7 @@ static void ask(struct client *c)
     c->opened = false;
     c->stream.watch.subscription.after = c->stream.at;
     c->stream.watch.mail.kind = MAIL_WATCH;
-    watches_add(&c->engine->watches, &c->stream.watch.mail);
+    mail_queue_add(&c->engine->watches, &c->stream.watch.mail);
 }
 
 static void pass(struct client *c)
