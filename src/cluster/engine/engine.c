@@ -79,7 +79,7 @@ static void take_peer_level(struct engine *e, struct peer_level *l)
 {
     member_reports_stream(&e->reports, l->id, l->level);
     if (l->level != 0)
-        feature_level_said(&e->feature_level, l->id, l->level);
+        feature_level_check(&e->feature_level, l->id, l->level);
     mem_free(l);
 }
 
@@ -434,7 +434,8 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
                                         .snapshots = &e->snapshots};
     e->admission = (struct admission){.use = &e->memory_use};
     writes_init(&e->writes, env, &e->admission);
-    feature_level_init(&e->feature_level, env, &e->state, &e->writes);
+    e->feature_level = (struct feature_level){
+        .env = env, .state = &e->state, .writes = &e->writes, .reports = &e->reports};
     e->renewals = (struct renewals){.env = env, .state = &e->state, .writes = &e->writes};
     e->lost_leases = (struct lost_leases){.env = env, .state = &e->state, .writes = &e->writes};
     e->clock_steps = (struct clock_steps){

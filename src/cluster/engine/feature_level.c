@@ -1,7 +1,7 @@
 #include "cluster/engine/feature_level.h"
 
 #include "base/log.h"
-#include "cluster/engine/env.h"
+#include "cluster/engine/member_reports.h"
 #include "cluster/engine/writes.h"
 #include "cluster/state/state_machine.h"
 
@@ -12,13 +12,6 @@
 #define LOOK_MS  20
 #define RETRY_MS 100
 
-void feature_level_init(struct feature_level *l, const struct engine_env *env,
-                        const struct state_machine *state, struct writes *writes)
-{
-    *l = (struct feature_level){.env = env, .state = state, .writes = writes};
-    feature_level_said(l, env->self, FEATURE_LEVEL);
-}
-
 static uint32_t cluster_level(const struct feature_level *l)
 {
     return l->state->members.table.level;
@@ -28,25 +21,14 @@ static uint32_t cluster_level(const struct feature_level *l)
 
 static uint32_t level_of(const struct feature_level *l, uint64_t id)
 {
-    for (unsigned i = 0; i < l->n_said; i++)
-        if (l->said[i].id == id)
-            return l->said[i].level;
-    return 0;
+    const struct known_peer *peer = member_reports_find(l->reports, id);
+    if (peer != NULL)
+        return peer->level;
+    return id == l->env->self ? FEATURE_LEVEL : 0;
 }
 
-void feature_level_said(struct feature_level *l, uint64_t peer, uint32_t level)
+void feature_level_check(const struct feature_level *l, uint64_t peer, uint32_t level)
 {
-    unsigned i = 0;
-    while (i < l->n_said && l->said[i].id != peer)
-        i++;
-    if (i == CP_COUNT(l->said)) /* members come and go: take the place of one that has gone */
-        for (i = 1; i < CP_COUNT(l->said) - 1; i++)
-            if (member_find(&l->state->members.table, l->said[i].id) == NULL)
-                break;
-    if (i == l->n_said)
-        l->n_said++;
-    l->said[i].id = peer;
-    l->said[i].level = level;
     if (level < cluster_level(l))
         log_warn("member.too_old", LOG_MEMBER("member", peer), LOG_U("level", level),
                  LOG_U("needed", cluster_level(l)),
@@ -105,9 +87,8 @@ bool feature_level_reached(struct feature_level *l, uint32_t level)
 static void refuse(const struct feature_level *l, struct proposal *p, uint64_t id)
 {
     const struct member *m = member_find(&l->state->members.table, id);
-    struct command_member info = {.id = id};
-    if (m != NULL)
-        member_read(m->info, &info);
+    struct command_member info;
+    member_read(m != NULL ? m->info : NULL, &info);
     writes_fail(l->writes, p, "");
     p->code = V2_NOT_SUPPORTED;
     p->etcd_index = store_index(l->state->store);

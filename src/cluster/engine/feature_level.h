@@ -7,12 +7,9 @@
 #pragma once
 
 #include "cluster/engine/mail_queue.h"
-#include "cluster/wire/transport.h"
-
-#include <stdbool.h>
-#include <stdint.h>
 
 struct engine_env;
+struct member_reports;
 struct proposal;
 struct state_machine;
 struct writes;
@@ -21,22 +18,16 @@ struct feature_level {
     const struct engine_env *env;
     const struct state_machine *state;
     struct writes *writes;
-    struct {
-        uint64_t id;
-        uint32_t level;
-    } said[WIRE_PEERS + 1]; /* by this member, and by each peer when it last opened a stream */
-    unsigned n_said;
-    struct mail_queue held;        /* proposals */
-    uint32_t wanted;               /* the level for the clock, in this turn; 0: none */
-    uint64_t retry_ms;             /* not before this is the level proposed again */
-    uint32_t proposed;             /* the level that this member proposed last */
-    uint32_t told;                 /* the highest level whose raise it has logged */
+    struct member_reports *reports; /* has the level that each peer said last */
+    struct mail_queue held;         /* proposals */
+    uint32_t wanted;                /* the level for the clock, in this turn; 0: none */
+    uint64_t retry_ms;              /* not before this is the level proposed again */
+    uint32_t proposed;              /* the level that this member proposed last */
+    uint32_t told;                  /* the highest level whose raise it has logged */
 };
 
-void feature_level_init(struct feature_level *l, const struct engine_env *env,
-                        const struct state_machine *state, struct writes *writes);
-/* PEER knows LEVEL. */
-void feature_level_said(struct feature_level *l, uint64_t peer, uint32_t level);
+/* PEER has opened a stream, and knows LEVEL: warns if that is too little. */
+void feature_level_check(const struct feature_level *l, uint64_t peer, uint32_t level);
 /* Takes P when its command needs a level that the cluster does not have yet. */
 bool feature_level_hold(struct feature_level *l, struct proposal *p);
 /* For a step of the clock: may an entry that needs LEVEL be written? Otherwise asks for it; ask
