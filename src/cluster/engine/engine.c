@@ -382,11 +382,6 @@ static void engine_free(struct engine *e)
         consensus_free(e->env.consensus);
     state_machine_fini(&e->state);
     writes_fini(&e->writes);
-    leadership_fini(&e->leadership);
-    member_reports_fini(&e->reports);
-    peer_messages_fini(&e->peer_messages);
-    pthread_mutex_destroy(&e->published.pins.lock);
-    turns_fini(&e->turns);
     mailbox_fini(&e->box);
     mem_free(e);
 }
@@ -403,7 +398,8 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
         (void)err_sys(err, -rv, "create the engine's mailbox");
         return NULL;
     }
-    turns_init(&e->turns, &e->box, conf->clock);
+    e->turns =
+        (struct turns){.box = &e->box, .clock = conf->clock, .lock = PTHREAD_MUTEX_INITIALIZER};
     e->conf = *conf;
     if (e->conf.snapshot_trailing == 0)
         e->conf.snapshot_trailing = ENGINE_TRAILING;
@@ -446,11 +442,18 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
         .env = env, .conf = &e->conf, .members = &e->state.members.table, .writes = &e->writes,
         .state = &e->state};
     e->membership_sync = (struct membership_sync){.env = env, .members = &e->state.members};
-    leadership_init(&e->leadership, env, &e->reports);
+    e->leadership = (struct leadership){.env = env,
+                                        .reports = &e->reports,
+                                        .lock = PTHREAD_MUTEX_INITIALIZER,
+                                        .changed = PTHREAD_COND_INITIALIZER};
     e->peer_addresses =
         (struct peer_addresses){.env = env, .conf = &e->conf, .members = &e->state.members};
-    peer_messages_init(&e->peer_messages, env);
-    member_reports_init(&e->reports, env, &e->state.members);
+    e->peer_messages = (struct peer_messages){
+        .env = env, .stats = {.clock = conf->clock, .lock = PTHREAD_MUTEX_INITIALIZER}};
+    e->reports = (struct member_reports){.env = env,
+                                         .members = &e->state.members,
+                                         .start_ms = clock_mono_ns(conf->clock) / NS_PER_MS,
+                                         .lock = PTHREAD_MUTEX_INITIALIZER};
     e->founding = (struct founding){
         .conf = &e->conf, .state = &e->state, .reports = &e->reports, .id = conf->founding_id};
     for (unsigned i = 0; i < conf->n_founders; i++)
@@ -458,7 +461,7 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
     log_name_member(env->self, conf->name);
     e->published.start_ns = clock_wall_ns(conf->clock);
     atomic_init(&e->published.ready_index, UINT64_MAX);
-    pthread_mutex_init(&e->published.pins.lock, NULL);
+    e->published.pins = (struct pin_watch){.lock = PTHREAD_MUTEX_INITIALIZER};
     return e;
 }
 

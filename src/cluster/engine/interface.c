@@ -16,7 +16,8 @@ bool engine_propose(struct engine *e, struct proposal **p)
     CP_ASSERT((*p)->command != NULL && (*p)->done != NULL);
     (*p)->mail.kind = MAIL_PROPOSAL;
     (*p)->deadline_ns = clock_mono_ns(e->conf.clock) + env_write_timeout_ns(&e->env);
-    if (!turns_post_write(&e->turns, &(*p)->mail, (*p)->command->len))
+    bool is_large = (*p)->command->len > TURNS_MAIL_BYTES; /* for a borrowed turn */
+    if (!(is_large ? mailbox_post(&e->box, &(*p)->mail) : mailbox_leave(&e->box, &(*p)->mail)))
         return false;
     *p = NULL;
     return true;

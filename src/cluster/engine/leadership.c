@@ -3,7 +3,6 @@
 #include "base/log.h"
 #include "cluster/engine/member_reports.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -11,24 +10,6 @@
 /* between two hand-overs because of a disk that does not move, and of one without room */
 #define REST_MS         30000
 #define NO_ROOM_REST_MS 5000
-
-void leadership_init(struct leadership *l, const struct engine_env *env,
-                     struct member_reports *reports)
-{
-    pthread_condattr_t monotonic;
-    *l = (struct leadership){.env = env, .reports = reports};
-    pthread_mutex_init(&l->lock, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&l->changed, &monotonic);
-    pthread_condattr_destroy(&monotonic);
-}
-
-void leadership_fini(struct leadership *l)
-{
-    pthread_cond_destroy(&l->changed);
-    pthread_mutex_destroy(&l->lock);
-}
 
 /* ---- who leads ---- */
 
@@ -123,14 +104,12 @@ void leadership_step_down(struct leadership *l)
 
 void leadership_wait(struct leadership *l)
 {
-    uint64_t most_ns = leadership_patience_ms(l) * (uint64_t)NS_PER_MS;
-    struct timespec until;
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    uint64_t ns = (uint64_t)until.tv_nsec + most_ns;
-    until.tv_sec += (time_t)(ns / (uint64_t)NS_PER_S);
-    until.tv_nsec = (long)(ns % (uint64_t)NS_PER_S);
+    uint64_t ms = clock_mono_ms() + leadership_patience_ms(l);
+    struct timespec until = {.tv_sec = (time_t)(ms / 1000),
+                             .tv_nsec = (long)(ms % 1000) * NS_PER_MS};
     pthread_mutex_lock(&l->lock);
-    while (!l->stepped_down && pthread_cond_timedwait(&l->changed, &l->lock, &until) != ETIMEDOUT)
+    while (!l->stepped_down &&
+           pthread_cond_clockwait(&l->changed, &l->lock, CLOCK_MONOTONIC, &until) == 0)
         continue;
     pthread_mutex_unlock(&l->lock);
 }

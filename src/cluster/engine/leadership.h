@@ -15,7 +15,7 @@ struct leadership {
     struct member_reports *reports;
     atomic_bool stopping; /* any thread sets: this member shall not lead any more */
     pthread_mutex_t lock;
-    pthread_cond_t changed; /* monotonic */
+    pthread_cond_t changed;
     /* guarded by lock */
     bool stepped_down; /* stopping was obeyed */
     uint64_t leader;   /* 0: none */
@@ -30,9 +30,6 @@ struct leadership {
     bool leaderless;    /* there has been none for longer than leaderless_timeout_ms() */
 };
 
-void leadership_init(struct leadership *l, const struct engine_env *env,
-                     struct member_reports *reports);
-void leadership_fini(struct leadership *l);
 /* From consensus: LEADER leads; 0: nobody. */
 void leadership_follow(struct leadership *l, uint64_t leader);
 /* Hands over where that is due. APPENDED: the newest record of the log. False while there has been

@@ -7,20 +7,6 @@
 #define SILENCE_MS   2000 /* after which a member counts as unreachable */
 #define REPORT_LEVEL 3    /* programs that know this feature level also know reports */
 
-void member_reports_init(struct member_reports *reports, const struct engine_env *env,
-                         struct known_members *members)
-{
-    reports->env = env;
-    reports->members = members;
-    reports->start_ms = clock_mono_ns(env->clock) / NS_PER_MS;
-    pthread_mutex_init(&reports->lock, NULL);
-}
-
-void member_reports_fini(struct member_reports *reports)
-{
-    pthread_mutex_destroy(&reports->lock);
-}
-
 struct known_peer *member_reports_find(struct member_reports *reports, uint64_t id)
 {
     for (unsigned i = 0; i < reports->n; i++)

@@ -33,10 +33,6 @@ struct member_reports {
     struct known_peer peers[LIMIT_PEER_SENDERS];
 };
 
-void member_reports_init(struct member_reports *reports, const struct engine_env *env,
-                         struct known_members *members);
-void member_reports_fini(struct member_reports *reports);
-
 /* Returns NULL for a peer that is not known. */
 struct known_peer *member_reports_find(struct member_reports *reports, uint64_t id);
 

@@ -7,17 +7,6 @@
 #include "cluster/engine/env.h"
 #include "cluster/engine/writes.h"
 
-void peer_messages_init(struct peer_messages *p, const struct engine_env *env)
-{
-    p->env = env;
-    peer_stats_init(&p->stats, env->clock);
-}
-
-void peer_messages_fini(struct peer_messages *p)
-{
-    peer_stats_fini(&p->stats);
-}
-
 /* ---- out ---- */
 
 /* Takes M. False: it is as good as lost on the way, and consensus sends it again. */

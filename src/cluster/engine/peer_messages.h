@@ -14,8 +14,6 @@ struct peer_messages {
     struct peer_stats stats;
 };
 
-void peer_messages_init(struct peer_messages *p, const struct engine_env *env);
-void peer_messages_fini(struct peer_messages *p);
 /* Consensus has a message for a member; takes it. */
 void peer_messages_send(struct peer_messages *p, struct peer_message *m);
 /* A FRAME_MESSAGE has come. PAUSED: its new entries are left for the leader to send again. */

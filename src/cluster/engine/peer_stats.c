@@ -157,14 +157,3 @@ struct follower_status peer_stats_follower(struct peer_stats *s, uint64_t id)
     pthread_mutex_unlock(&s->lock);
     return status;
 }
-
-void peer_stats_init(struct peer_stats *s, const struct clock *clock)
-{
-    *s = (struct peer_stats){.clock = clock};
-    pthread_mutex_init(&s->lock, NULL);
-}
-
-void peer_stats_fini(struct peer_stats *s)
-{
-    pthread_mutex_destroy(&s->lock);
-}

@@ -39,8 +39,6 @@ struct peer_stats {
     struct follower_stats followers[LIMIT_MEMBERS];
 };
 
-void peer_stats_init(struct peer_stats *s, const struct clock *clock);
-void peer_stats_fini(struct peer_stats *s);
 /* An append with so many entries went to TO, or could not. */
 void peer_stats_sent(struct peer_stats *s, uint64_t to, unsigned entries, size_t bytes, bool sent);
 /* A message has come; LEADS: this member is leader. */

@@ -5,17 +5,6 @@
 #include <errno.h>
 #include <poll.h>
 
-void turns_init(struct turns *t, struct mailbox *box, const struct clock *clock)
-{
-    *t = (struct turns){.box = box, .clock = clock};
-    pthread_mutex_init(&t->lock, NULL);
-}
-
-void turns_fini(struct turns *t)
-{
-    pthread_mutex_destroy(&t->lock);
-}
-
 void turns_begin(struct turns *t)
 {
     pthread_mutex_lock(&t->lock);
@@ -53,11 +42,6 @@ void turns_note_load(struct turns *t, uint64_t writes, size_t log_bytes)
 {
     bool calm = writes <= TURNS_WRITES && log_bytes < WAL_PENDING_BYTES / 2;
     atomic_store_explicit(&t->calm, calm, memory_order_relaxed);
-}
-
-bool turns_post_write(struct turns *t, struct mail *mail, size_t bytes)
-{
-    return bytes > TURNS_MAIL_BYTES ? mailbox_post(t->box, mail) : mailbox_leave(t->box, mail);
 }
 
 static bool borrow(struct turns *t)

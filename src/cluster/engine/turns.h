@@ -23,9 +23,6 @@ struct turns {
     uint64_t wake_ns; /* when the engine's thread wakes without mail, monotonic */
 };
 
-void turns_init(struct turns *t, struct mailbox *box, const struct clock *clock);
-void turns_fini(struct turns *t);
-
 /* The engine's own thread: all turns until turns_end are its own, except while it sleeps. */
 void turns_begin(struct turns *t);
 void turns_end(struct turns *t);
@@ -34,8 +31,6 @@ void turns_sleep(struct turns *t, uint64_t deadline_ns);
 
 /* In every turn: how many writes are under way, and the bytes that wait for the log thread. */
 void turns_note_load(struct turns *t, uint64_t writes, size_t log_bytes);
-/* Any thread: posts a write of that size. False if the mailbox is full. */
-bool turns_post_write(struct turns *t, struct mail *mail, size_t bytes) CP_MUST_CHECK;
 
 /* For a thread that has left mail, and for the log thread after a sync. Neither waits here.
  * True: the next turn is the caller's, up to turns_give_back. False: the engine's thread takes it. */
