@@ -52,33 +52,35 @@ static void turn_accounts_on(struct announcement *a)
 
 void announcement_turn(struct announcement *a)
 {
+    const struct member_table *members = &a->state->members.table;
     uint64_t now = a->env->now_ms;
     if (lacks_accounts(a) && now >= a->accounts_again_ms)
         turn_accounts_on(a);
     if (a->known || consensus_leader(a->env->consensus) == 0 || now < a->again_ms)
         return;
     /* A member that was removed is missing from the table, too. It has nothing left to say. */
-    a->known = member_was_removed(a->members, a->env->self);
+    a->known = member_was_removed(members, a->env->self);
     if (a->known)
         return;
     struct command self = publish_self(a);
     struct command level = {.kind = COMMAND_LEVEL, .level = FEATURE_LEVEL_FIRST};
-    bool published = member_has(a->members, &self.member);
+    bool published = member_has(members, &self.member);
     if (!published)
         writes_add_own(a->writes, command_encode(&self));
-    if (a->members->level == 0 && consensus_role(a->env->consensus) == CONSENSUS_LEADER)
+    if (members->level == 0 && consensus_role(a->env->consensus) == CONSENSUS_LEADER)
         writes_add_own(a->writes, command_encode(&level));
-    a->known = published && a->members->level != 0;
+    a->known = published && members->level != 0;
     a->again_ms = now + a->env->election_ms;
 }
 
 bool announcement_is_applied(const struct announcement *a)
 {
-    const struct member *known = member_find(a->members, a->env->self);
+    const struct member_table *members = &a->state->members.table;
+    const struct member *known = member_find(members, a->env->self);
     struct command self = publish_self(a);
     struct command_member info;
     member_read(known != NULL ? known->info : NULL, &info);
-    return info.n_client_urls > 0 || member_has(a->members, &self.member);
+    return info.n_client_urls > 0 || member_has(members, &self.member);
 }
 
 uint64_t announcement_deadline_ms(const struct announcement *a)

@@ -9,14 +9,12 @@
 
 struct engine_conf;
 struct engine_env;
-struct member_table;
 struct state_machine;
 struct writes;
 
 struct announcement {
     const struct engine_env *env;
     const struct engine_conf *conf; /* the name and the URLs */
-    const struct member_table *members;
     const struct state_machine *state;
     struct writes *writes;
     uint64_t again_ms; /* not before */

@@ -29,7 +29,6 @@ int job_start(struct job_runner *r, struct job *j)
     while (*last != NULL)
         last = &(*last)->next;
     j->next = NULL;
-    j->waits = true;
     *last = j;
     return 0;
 }
@@ -38,7 +37,6 @@ static void run_waiting(struct job **place)
 {
     struct job *j = *place;
     *place = j->next;
-    j->waits = false;
     run(j);
 }
 
@@ -49,9 +47,9 @@ void job_join(struct job *j)
         return;
     }
     struct job **place = &j->runner->waiting;
-    while (j->waits && *place != j)
+    while (*place != NULL && *place != j)
         place = &(*place)->next;
-    if (j->waits)
+    if (*place != NULL)
         run_waiting(place);
 }
 

@@ -20,7 +20,6 @@ struct job {
     struct job_runner *runner; /* from here on: background_job.c's own */
     pthread_t thread;
     struct job *next; /* stepped, behind this one */
-    bool waits;       /* stepped, and not run yet */
 };
 
 /* Not engine thread's business any more until its mail comes. 0 or -errno. */

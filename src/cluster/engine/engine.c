@@ -69,18 +69,15 @@ static void take_frame(struct engine *e, struct frame *f)
     frame_free(f);
 }
 
-static void take_lost_peer(struct engine *e, struct lost_peer *l)
+static void take_peer_news(struct engine *e, struct peer_news *news)
 {
-    consensus_lost(e->env.consensus, l->id, e->env.now_ms);
-    mem_free(l);
-}
-
-static void take_peer_level(struct engine *e, struct peer_level *l)
-{
-    member_reports_stream(&e->reports, l->id, l->level);
-    if (l->level != 0)
-        feature_level_check(&e->feature_level, l->id, l->level);
-    mem_free(l);
+    if (news->mail.kind == MAIL_LOST)
+        consensus_lost(e->env.consensus, news->id, e->env.now_ms);
+    else
+        member_reports_stream(&e->reports, news->id, news->level);
+    if (news->level != 0)
+        feature_level_check(&e->feature_level, news->id, news->level);
+    mem_free(news);
 }
 
 static void take_mail(struct engine *e)
@@ -101,10 +98,8 @@ static void take_mail(struct engine *e)
             (void)env_send(&e->env, CP_CONTAINER_OF(mail, struct frame, mail));
             break;
         case MAIL_LOST:
-            take_lost_peer(e, CP_CONTAINER_OF(mail, struct lost_peer, mail));
-            break;
         case MAIL_LEVEL:
-            take_peer_level(e, CP_CONTAINER_OF(mail, struct peer_level, mail));
+            take_peer_news(e, CP_CONTAINER_OF(mail, struct peer_news, mail));
             break;
         case MAIL_SNAPSHOT:
             snapshot_ended(&e->snapshots, mail);
@@ -197,8 +192,7 @@ static void turn(struct engine *e, bool follows_log)
 
     /* The writes that came go into the log, or to the leader, as one batch. */
     renewals_turn(&e->renewals);
-    if (lost_leases_are_possible(&e->lost_leases))
-        lost_leases_turn(&e->lost_leases);
+    lost_leases_turn(&e->lost_leases);
     expiry_turn(env, &e->state, &e->writes);
     announcement_turn(&e->announcement);
     postponed_writes_turn(&e->writes);
@@ -294,7 +288,7 @@ uint64_t engine_deadline_ns(struct engine *e)
     ms = num_min(ms, clock_steps_deadline_ms(&e->clock_steps));
     ms = num_min(ms, quorum_reads_deadline_ms(&e->quorum_reads));
     ms = num_min(ms, announcement_deadline_ms(&e->announcement));
-    ms = num_min(ms, e->install.job != NULL ? install_deadline_ms(&e->install)
+    ms = num_min(ms, e->install.job != NULL ? e->install.retry_ms
                                             : memory_use_deadline_ms(&e->memory_use));
     ms = num_min(ms, membership_sync_deadline_ms(&e->membership_sync));
     ms = num_min(ms, leadership_deadline_ms(&e->leadership));
@@ -302,8 +296,7 @@ uint64_t engine_deadline_ns(struct engine *e)
     uint64_t ns = ms < NS_NEVER / (uint64_t)NS_PER_MS ? ms * (uint64_t)NS_PER_MS : NS_NEVER;
     ns = num_min(ns, writes_overdue_ns(&e->writes));
     ns = num_min(ns, renewals_deadline_ns(&e->renewals));
-    if (lost_leases_are_possible(&e->lost_leases))
-        ns = num_min(ns, lost_leases_deadline_ns(&e->lost_leases));
+    ns = num_min(ns, lost_leases_deadline_ns(&e->lost_leases));
     return num_min(ns, expiry_deadline_ns(&e->env, &e->state, &e->writes));
 }
 
@@ -320,10 +313,8 @@ static void drop_mail(struct engine *e)
             frame_free(CP_CONTAINER_OF(mail, struct frame, mail));
             break;
         case MAIL_LOST:
-            mem_free(CP_CONTAINER_OF(mail, struct lost_peer, mail));
-            break;
         case MAIL_LEVEL:
-            mem_free(CP_CONTAINER_OF(mail, struct peer_level, mail));
+            mem_free(CP_CONTAINER_OF(mail, struct peer_news, mail));
             break;
         case MAIL_SNAPSHOT:
             snapshot_drop(mail);
@@ -439,8 +430,7 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
     e->quorum_reads =
         (struct quorum_reads){.env = env, .session = rand_u64(), .look_ns = UINT64_MAX};
     e->announcement = (struct announcement){
-        .env = env, .conf = &e->conf, .members = &e->state.members.table, .writes = &e->writes,
-        .state = &e->state};
+        .env = env, .conf = &e->conf, .state = &e->state, .writes = &e->writes};
     e->membership_sync = (struct membership_sync){.env = env, .members = &e->state.members};
     e->leadership = (struct leadership){.env = env,
                                         .reports = &e->reports,

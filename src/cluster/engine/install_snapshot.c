@@ -132,11 +132,6 @@ struct install_job *install_step(struct install *i)
     return NULL;
 }
 
-uint64_t install_deadline_ms(const struct install *i)
-{
-    return i->job != NULL ? i->retry_ms : UINT64_MAX;
-}
-
 void install_ended(struct install *i)
 {
     struct install_job *j = i->job;

@@ -42,7 +42,6 @@ void install_ended(struct install *i);
 /* While there is a job: starts it when it is time, again after an error that may pass. Returns it
  * once it has loaded the snapshot; call install_finish then. */
 struct install_job *install_step(struct install *i);
-uint64_t install_deadline_ms(const struct install *i);
 /* At the end of the engine, which the job has seen: waits for it. The next start finds the file. */
 void install_stop(struct install *i);
 /* Frees the job, if there is one. Its mail must have been taken. */

@@ -66,20 +66,17 @@ void engine_receive(struct engine *e, struct frame *f)
 
 void engine_lost(struct engine *e, uint64_t peer)
 {
-    struct lost_peer *l = mem_zalloc(sizeof(*l));
-    l->mail.kind = MAIL_LOST;
-    l->id = peer;
-    if (!mailbox_post(&e->box, &l->mail))
-        mem_free(l); /* an election timeout tells the same */
+    struct peer_news *news = mem_alloc(sizeof(*news));
+    *news = (struct peer_news){.mail.kind = MAIL_LOST, .id = peer};
+    if (!mailbox_post(&e->box, &news->mail))
+        mem_free(news); /* an election timeout tells the same */
 }
 
 void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level)
 {
-    struct peer_level *l = mem_zalloc(sizeof(*l));
-    l->mail.kind = MAIL_LEVEL;
-    l->id = peer;
-    l->level = level;
-    mailbox_post_chain(&e->box, &l->mail);
+    struct peer_news *news = mem_alloc(sizeof(*news));
+    *news = (struct peer_news){.mail.kind = MAIL_LEVEL, .id = peer, .level = level};
+    mailbox_post_chain(&e->box, &news->mail);
 }
 
 void engine_peer_closed(struct engine *e, uint64_t peer)

@@ -9,7 +9,10 @@
 
 uint64_t lost_leases_deadline_ns(const struct lost_leases *l)
 {
-    return consensus_role(l->env->consensus) == CONSENSUS_LEADER ? l->next_ns : UINT64_MAX;
+    if (l->seen_losses == l->state->lease_losses ||
+        consensus_role(l->env->consensus) != CONSENSUS_LEADER)
+        return UINT64_MAX;
+    return l->next_ns;
 }
 
 void lost_leases_turn(struct lost_leases *l)

@@ -16,12 +16,6 @@ struct lost_leases {
     uint64_t next_ns;     /* monotonic: no search before it */
 };
 
-/* Call the other two only while this is true. Every turn asks, so it is inline. */
-static inline bool lost_leases_are_possible(const struct lost_leases *l)
-{
-    return l->seen_losses != l->state->lease_losses;
-}
-
 /* Once a turn, before the writes are submitted. */
 void lost_leases_turn(struct lost_leases *l);
 /* When a turn is due for it, monotonic; UINT64_MAX: never. */

@@ -51,14 +51,9 @@ struct published {
     } pins;
 };
 
-/* Posted when nobody listens any more where a member was. */
-struct lost_peer {
-    struct mail mail;
-    uint64_t id;
-};
-
-/* Posted when a peer has opened a stream, and with level 0 when that has ended. */
-struct peer_level {
+/* MAIL_LOST: nobody listens any more where the peer was. MAIL_LEVEL: it has opened a stream, or,
+ * with level 0, that stream has ended. */
+struct peer_news {
     struct mail mail;
     uint64_t id;
     uint32_t level;

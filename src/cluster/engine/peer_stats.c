@@ -1,5 +1,6 @@
 #include "cluster/engine/peer_stats.h"
 
+#include "base/num.h"
 #include "cluster/consensus/peer_message.h"
 
 #include <math.h>
@@ -26,11 +27,11 @@ static void note(struct append_rate *r, uint64_t now_ns, size_t bytes)
 static struct follower_stats *follower_of(struct peer_stats *s, uint64_t id)
 {
     for (unsigned i = 0; i < s->n; i++)
-        if (s->followers[i].id == id)
+        if (s->followers[i].status.id == id)
             return &s->followers[i];
     if (s->n == LIMIT_MEMBERS)
         return NULL;
-    s->followers[s->n] = (struct follower_stats){.id = id, .least = UINT64_MAX};
+    s->followers[s->n] = (struct follower_stats){.status.id = id};
     return &s->followers[s->n++];
 }
 
@@ -50,7 +51,7 @@ void peer_stats_sent(struct peer_stats *s, uint64_t to, unsigned entries, size_t
     pthread_mutex_lock(&s->lock);
     struct follower_stats *f = follower_of(s, to);
     if (f != NULL && !sent)
-        f->fail++;
+        f->status.fail++;
     else if (f != NULL)
         begin(f, now);
     if (sent && entries > 0)
@@ -61,12 +62,12 @@ void peer_stats_sent(struct peer_stats *s, uint64_t to, unsigned entries, size_t
 static void time_answer(struct follower_stats *f, uint64_t ns)
 {
     double ms = (double)ns / (double)NS_PER_MS;
-    f->now = ns;
-    f->least = ns < f->least ? ns : f->least;
-    f->most = ns > f->most ? ns : f->most;
+    f->status.now_ns = ns;
+    f->status.least_ns = f->timed > 0 ? num_min(f->status.least_ns, ns) : ns;
+    f->status.most_ns = num_max(f->status.most_ns, ns);
     f->sum += ms;
     f->squares += ms * ms;
-    f->n++;
+    f->timed++;
 }
 
 static void answered(struct peer_stats *s, const struct peer_message *m, uint64_t now)
@@ -74,9 +75,9 @@ static void answered(struct peer_stats *s, const struct peer_message *m, uint64_
     struct follower_stats *f = follower_of(s, m->from);
     if (f == NULL)
         return;
-    f->success++;
+    f->status.success++;
     if (m->append_result.rejected == 0)
-        f->match = m->append_result.last_index;
+        f->status.match = m->append_result.last_index;
     if (f->sent_ns != 0)
         time_answer(f, now - f->sent_ns);
     f->sent_ns = 0;
@@ -131,29 +132,18 @@ void peer_stats_rates(struct peer_stats *s, struct engine_traffic *out)
     pthread_mutex_unlock(&s->lock);
 }
 
-static struct follower_status status_of(const struct follower_stats *f)
-{
-    double mean = f->n > 0 ? f->sum / (double)f->n : 0;
-    double spread = f->n > 0 ? f->squares / (double)f->n - mean * mean : 0;
-    return (struct follower_status){.id = f->id,
-                                    .match = f->match,
-                                    .success = f->success,
-                                    .fail = f->fail,
-                                    .now_ns = f->now,
-                                    .least_ns = f->n > 0 ? f->least : 0,
-                                    .most_ns = f->most,
-                                    .mean_ms = mean,
-                                    .deviation_ms = spread > 0 ? sqrt(spread) : 0};
-}
-
 struct follower_status peer_stats_follower(struct peer_stats *s, uint64_t id)
 {
-    const struct follower_stats none = {.id = id}, *f = &none;
+    struct follower_stats f = {.status.id = id};
     pthread_mutex_lock(&s->lock);
     for (unsigned i = 0; i < s->n; i++)
-        if (s->followers[i].id == id)
-            f = &s->followers[i];
-    struct follower_status status = status_of(f);
+        if (s->followers[i].status.id == id)
+            f = s->followers[i];
     pthread_mutex_unlock(&s->lock);
-    return status;
+    if (f.timed == 0)
+        return f.status;
+    double mean = f.sum / (double)f.timed, spread = f.squares / (double)f.timed - mean * mean;
+    f.status.mean_ms = mean;
+    f.status.deviation_ms = spread > 0 ? sqrt(spread) : 0;
+    return f.status;
 }

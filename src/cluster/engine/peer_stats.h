@@ -20,15 +20,14 @@ struct append_rate {
     } last[PEER_STATS_WINDOW]; /* append number k stands at k % PEER_STATS_WINDOW */
 };
 
-/* What a leader knows of one follower, times in ns. */
+/* What a leader knows of one follower. */
 struct follower_stats {
-    uint64_t id, match;
-    uint64_t sent_ns; /* of the append that is timed; 0: none */
-    uint64_t open;    /* appends that are not answered yet, … */
-    uint64_t open_ns; /* … since when; begun anew after a while: some may be lost */
-    uint64_t success, fail;
-    uint64_t n, now, least, most; /* answers that were timed */
-    double sum, squares;
+    struct follower_status status;
+    uint64_t sent_ns;    /* of the append that is timed; 0: none */
+    uint64_t open;       /* appends that are not answered yet, … */
+    uint64_t open_ns;    /* … since when; begun anew after a while: some may be lost */
+    uint64_t timed;      /* answers */
+    double sum, squares; /* of their times in ms */
 };
 
 struct peer_stats {

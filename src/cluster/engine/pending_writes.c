@@ -77,7 +77,7 @@ struct proposal *pending_writes_take(struct pending_writes *w, uint64_t request)
     if (p == NULL)
         return NULL;
     *place(w, request) = NULL;
-    w->waits -= p != NULL;
+    w->waits--;
     skip_taken(w);
     return p;
 }

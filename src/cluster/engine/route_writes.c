@@ -126,12 +126,8 @@ static void keep(struct writes *w, size_t from, bool own)
 static void refuse(struct writes *w, const struct ticket *t, uint64_t *requests, unsigned n)
 {
     struct frame *f = frame_new(FRAME_REFUSED, w->env->self, t->origin);
-    f->refused.session = t->session;
-    f->refused.number = t->number;
-    f->refused.n = n;
-    f->refused.requests = requests;
-    if (!w->env->wire->send(w->env->wire->ctx, t->origin, &f))
-        frame_free(f); /* they hear nothing, and their clients time out */
+    f->refused = (struct frame_refused){t->session, t->number, n, requests};
+    (void)env_send(w->env, f); /* or they hear nothing, and their clients time out */
 }
 
 /* Refuses what others have sent among the first N of the batch, a frame of theirs at a time. */
@@ -187,8 +183,7 @@ static void drop_other_terms(struct writes *w)
     for (size_t i = 0; i < b->n; i++) {
         struct ticket *t = &b->tickets[i];
         if (t->origin != 0 && t->origin != w->env->self && t->term != term) {
-            uint64_t *request = mem_dup(&t->request, sizeof(*request));
-            refuse(w, t, request, 1);
+            refuse(w, t, mem_dup(&t->request, sizeof(t->request)), 1);
             blob_unref(b->entries[i].payload);
             continue;
         }
@@ -358,10 +353,8 @@ static bool send_forward(struct writes *w, uint64_t leader, size_t from, size_t 
     f->forward.commands = mem_alloc((to - from) * sizeof(*f->forward.commands));
     for (size_t i = from; i < to; i++)
         f->forward.commands[i - from] = blob_ref(b->entries[i].payload);
-    if (!w->env->wire->send(w->env->wire->ctx, leader, &f)) {
-        frame_free(f);
+    if (!env_send(w->env, f))
         return false;
-    }
     for (size_t i = from; i < to; i++) {
         struct proposal *p = pending_writes_get(&w->waiting, b->tickets[i].request);
         if (p != NULL && p->command != NULL) {
@@ -395,22 +388,13 @@ static void forward_all(struct writes *w, uint64_t leader)
 static bool is_new(struct forwarding *w, const struct frame *f)
 {
     unsigned i = 0;
-    while (i < w->n_seen && w->seen[i].from != f->from)
+    while (i < LIMIT_MEMBERS && w->seen[i].from != 0 && w->seen[i].from != f->from)
         i++;
-    if (i == w->n_seen) {
-        if (i == LIMIT_MEMBERS)
-            i = 0; /* members come and go: a place is lost, not safety, for a stream never repeats
-                    */
-        else
-            w->n_seen++;
-        w->seen[i].from = f->from;
-        w->seen[i].session = f->forward.session;
-        w->seen[i].number = 0;
-    }
-    if (w->seen[i].session != f->forward.session) {
-        w->seen[i].session = f->forward.session;
-        w->seen[i].number = 0;
-    }
+    /* Members come and go. To forget one is safe, because a stream never repeats a frame. */
+    if (i == LIMIT_MEMBERS)
+        i = 0;
+    if (w->seen[i].from != f->from || w->seen[i].session != f->forward.session)
+        w->seen[i] = (struct seen_forward){.from = f->from, .session = f->forward.session};
     if (f->forward.number <= w->seen[i].number)
         return false;
     w->seen[i].number = f->forward.number;

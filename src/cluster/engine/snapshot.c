@@ -200,19 +200,14 @@ static bool due(const struct snapshotter *s)
            cluster_time_known(s->env->time) != 0;
 }
 
-/* One that takes its time, and may be of too long ago, makes way for the one that is owed. */
-static void make_way(struct snapshotter *s)
-{
-    if (s->job != NULL && !s->job->owed && consensus_snapshot_owed(s->env->consensus))
-        atomic_store(&s->job->stop, true);
-}
-
 void snapshot_turn(struct snapshotter *s)
 {
     struct snapshot_mark mark;
     const struct version *v;
     int pin;
-    make_way(s);
+    /* One that takes its time, and may be of too long ago, makes way for the one that is owed. */
+    if (s->job != NULL && !s->job->owed && consensus_snapshot_owed(s->env->consensus))
+        snapshot_cancel(s);
     if (!due(s) || !consensus_snapshot_begin(s->env->consensus, &mark))
         return;
     struct dump *dump = state_machine_dump(s->state, &mark, &v, &pin);
@@ -264,12 +259,12 @@ static void set_newest(struct snapshotter *s, const struct snapshot_mark *mark, 
     s->newest = *mark;
     s->bytes = bytes;
     s->log_bytes = log_bytes;
+    wal_purge(s->env->wal, s->before);
 }
 
 void snapshot_installed(struct snapshotter *s, const struct snapshot_mark *mark, uint64_t bytes)
 {
     set_newest(s, mark, bytes, s->log->payload_bytes, data_bytes_now(s));
-    wal_purge(s->env->wal, s->before);
 }
 
 /* How many entries up to INDEX stay in memory, for members that lag a little. */
@@ -303,7 +298,6 @@ void snapshot_ended(struct snapshotter *s, struct mail *mail)
     } else {
         set_newest(s, &j->mark, j->bytes, j->log_bytes, j->data_bytes);
         histogram_note(&s->duration, clock_mono_ns(s->env->clock) - j->begun_ns);
-        wal_purge(s->env->wal, s->before);
         log_info("snapshot.taken", LOG_U("index", s->newest.index), LOG_U("bytes", s->bytes));
     }
     mem_free(j);

@@ -39,10 +39,9 @@ struct forwarding {
     uint64_t session, number; /* of the newest frame this member sent */
     uint64_t retry_ms;        /* what is kept: not before this */
     bool lost;                /* an entry of a new term was applied */
-    unsigned n_seen;
-    struct {
+    struct seen_forward {
         uint64_t from, session, number;
-    } seen[LIMIT_MEMBERS]; /* the newest frame of each member */
+    } seen[LIMIT_MEMBERS]; /* the newest frame of each member; from 0: a free place */
 };
 
 struct writes {

@@ -291,13 +291,13 @@ END_TEST
 START_TEST(removed_member_does_not_announce_itself)
 {
     struct engine *e = fx.engine;
-    struct member_table table = {.level = FEATURE_LEVEL_FIRST};
+    struct state_machine state = {.members.table.level = FEATURE_LEVEL_FIRST};
     struct announcement a = {
-        .env = &e->env, .conf = &e->conf, .members = &table, .writes = &e->writes};
-    ck_assert(member_forbid(&table, e->env.self));
+        .env = &e->env, .conf = &e->conf, .state = &state, .writes = &e->writes};
+    ck_assert(member_forbid(&state.members.table, e->env.self));
     announcement_turn(&a);
     ck_assert_uint_eq(e->writes.batch.n, 0);
-    member_table_fini(&table);
+    member_table_fini(&state.members.table);
 }
 END_TEST
 
