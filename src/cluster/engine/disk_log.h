@@ -28,3 +28,13 @@ uint64_t disk_log_state(void *log, uint64_t term, uint64_t vote);
 uint64_t disk_log_entries(void *log, uint64_t first, const struct log_entry *entries, unsigned n);
 uint64_t disk_log_mark(void *log, uint64_t index, uint64_t term);
 int disk_log_sync(void *log, struct err *err);
+
+/* The engine never waits for the disk. What the log thread has not taken is bounded, and beyond the
+ * bound new entries are held back: writes wait in the batch, and of what a leader sends only so
+ * much is taken as fits; it sends the rest again. Terms and votes always fit. */
+
+/* How many of the N entries at ENTRIES the log has room for, from the front. */
+unsigned disk_log_fits(const struct engine_env *env, const struct log_entry *entries, unsigned n);
+/* Takes from an append what has no room: never what is in our log, so that what is left is a
+ * message the leader might have sent. PAUSED: no new entry has room. */
+void disk_log_cut(const struct engine_env *env, struct peer_message *m, bool paused);

@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/engine/disk_backpressure.h"
+#include "cluster/engine/disk_log.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
 #include "cluster/engine/writes.h"
@@ -138,6 +138,6 @@ void peer_messages_receive(struct peer_messages *p, struct frame *f, bool paused
     cluster_time_hear(p->env->time, m->time_ns, m->from, of_leader);
     peer_stats_received(&p->stats, m, consensus_role(p->env->consensus) == CONSENSUS_LEADER);
     if (m->type == PEER_APPEND && m->append.n > 0)
-        disk_backpressure_cut(p->env, m, paused);
+        disk_log_cut(p->env, m, paused);
     consensus_receive(p->env->consensus, m, p->env->now_ms);
 }

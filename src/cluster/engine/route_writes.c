@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/engine/admission.h"
-#include "cluster/engine/disk_backpressure.h"
+#include "cluster/engine/disk_log.h"
 #include "cluster/engine/env.h"
 
 #define SUBMIT_MAX 8192 /* entries in one submit */
@@ -305,8 +305,8 @@ static bool submit(struct writes *w)
         drop_other_terms(w);
     for (size_t ready = admit(w); ready > 0;) {
         int64_t stamp_ns = cluster_time_now(w->env->time);
-        size_t n = disk_backpressure_fits(w->env, b->entries,
-                                          ready < SUBMIT_MAX ? (unsigned)ready : SUBMIT_MAX);
+        size_t n =
+            disk_log_fits(w->env, b->entries, ready < SUBMIT_MAX ? (unsigned)ready : SUBMIT_MAX);
         if (n == 0)
             return false;
         for (size_t i = 0; i < n; i++) {
