@@ -5,6 +5,8 @@
  * answers heartbeats, which make up for a lost acknowledgement. */
 #include "cluster/consensus/consensus_priv.h"
 
+#include "base/num.h"
+
 static bool is_member(const struct consensus *c, uint64_t id)
 {
     for (unsigned i = 0; i < c->raft.configuration.n; i++)
@@ -26,16 +28,11 @@ struct follower *consensus_follower(struct consensus *c, uint64_t id)
     return f;
 }
 
-static uint64_t useful_commit(uint64_t commit, uint64_t match)
-{
-    return commit < match ? commit : match;
-}
-
 void consensus_told_commit(struct consensus *c, uint64_t id, uint64_t commit)
 {
     raft_index match;
     if (raft_match_index(&c->raft, id, &match) == 0)
-        consensus_follower(c, id)->told_commit = useful_commit(commit, match);
+        consensus_follower(c, id)->told_commit = num_min(commit, match);
 }
 
 /* An append without entries, behind the last one that is durable there. */
@@ -61,7 +58,7 @@ void consensus_announce(struct consensus *c)
             raft_match_index(&c->raft, s->id, &match) != 0 || match <= c->log.base)
             continue;
         struct follower *f = consensus_follower(c, s->id);
-        uint64_t useful = useful_commit(c->commit, match);
+        uint64_t useful = num_min(c->commit, match);
         if (useful <= f->told_commit)
             continue;
         f->told_commit = useful;
@@ -76,5 +73,5 @@ bool consensus_is_announcement(const struct consensus *c, const struct peer_mess
     if (a->n > 0 || append->term != consensus_term(c) || consensus_leader(c) != append->from)
         return false;
     return a->prev_index <= c->raft.follower_state.match && a->prev_index <= c->raft.last_stored &&
-           useful_commit(a->commit, a->prev_index) > c->commit;
+           num_min(a->commit, a->prev_index) > c->commit;
 }

@@ -1,9 +1,10 @@
 #include "cluster/consensus/consensus_priv.h"
 
-#include "base/mem.h"
+#include "base/reader.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 _Static_assert((int)MEMBER_STANDBY == RAFT_STANDBY && (int)MEMBER_VOTER == RAFT_VOTER &&
                    (int)MEMBER_SPARE == RAFT_SPARE,
@@ -36,6 +37,14 @@ void members_from_raft(const struct raft_configuration *conf, struct consensus_m
     }
 }
 
+struct raft_snapshot_metadata mark_to_raft(const struct snapshot_mark *mark)
+{
+    struct raft_snapshot_metadata metadata = {
+        .index = mark->index, .term = mark->term, .configuration_index = mark->members_index};
+    members_to_raft(&mark->members, &metadata.configuration);
+    return metadata;
+}
+
 struct blob *members_encode(const struct consensus_members *m)
 {
     struct raft_configuration conf;
@@ -49,18 +58,17 @@ struct blob *members_encode(const struct consensus_members *m)
     return b;
 }
 
+static int by_id(const void *a, const void *b)
+{
+    const struct consensus_member *x = a, *y = b;
+    return (x->id > y->id) - (x->id < y->id);
+}
+
 struct blob *consensus_bootstrap(const struct consensus_members *members)
 {
     struct consensus_members sorted = *members;
-    for (unsigned i = 1; i < sorted.n; i++)
-        for (unsigned j = i; j > 0 && sorted.m[j].id < sorted.m[j - 1].id; j--) {
-            uint64_t id = sorted.m[j].id;
-            enum member_role role = sorted.m[j].role;
-            sorted.m[j] = sorted.m[j - 1];
-            sorted.m[j - 1].id = id;
-            sorted.m[j - 1].role = role;
-        }
-    CP_ASSERT(members_valid(&sorted) && members_voters(&sorted) > 0);
+    qsort(sorted.m, sorted.n, sizeof(sorted.m[0]), by_id);
+    CP_ASSERT(members_valid(&sorted) && consensus_members_voters(&sorted) > 0);
     return members_encode(&sorted);
 }
 
@@ -77,48 +85,30 @@ bool members_valid(const struct consensus_members *m)
     return true;
 }
 
-/* Takes N bytes as a little-endian number off the front. */
-static bool take_number(struct span *s, unsigned n, uint64_t *out)
-{
-    if (s->len < n)
-        return false;
-    *out = 0;
-    for (unsigned i = n; i-- > 0;)
-        *out = *out << 8 | (unsigned char)s->ptr[i];
-    *s = span_from(*s, n);
-    return true;
-}
-
 /* The core's own decoder reads past the end of what is cut short, so its format is read here:
  * version 1 (1 byte), count (8), then id (8), address up to a NUL, role (1) each; zeroes up to a
  * multiple of 8. */
 int consensus_members_decode(struct span payload, struct consensus_members *out)
 {
-    uint64_t version, n, role;
-    struct span s = payload;
+    struct reader r = {.rest = payload};
+    uint64_t version = reader_uint(&r, 1);
+    uint64_t n = reader_uint(&r, 8);
     *out = (struct consensus_members){0};
-    if (!take_number(&s, 1, &version) || version != 1 || !take_number(&s, 8, &n) ||
-        n > LIMIT_MEMBERS)
+    if (version != 1 || n > LIMIT_MEMBERS)
         return ERR_MALFORMED;
-    for (out->n = 0; out->n < n; out->n++) {
+    for (; out->n < n; out->n++) {
         char address[ADDRESS_BYTES];
-        uint64_t id;
-        if (!take_number(&s, 8, &id) || s.len < ADDRESS_BYTES)
-            return ERR_MALFORMED;
+        uint64_t id = reader_uint(&r, 8);
         /* Ours are the only addresses there are; two different ids have two different ones. */
         member_address(id, address);
-        if (memcmp(s.ptr, address, ADDRESS_BYTES) != 0)
+        if (!span_eq(reader_span(&r, ADDRESS_BYTES), span_make(address, ADDRESS_BYTES)))
             return ERR_MALFORMED;
-        s = span_from(s, ADDRESS_BYTES);
-        if (!take_number(&s, 1, &role) || role > MEMBER_SPARE)
-            return ERR_MALFORMED;
-        out->m[out->n].id = id;
-        out->m[out->n].role = (enum member_role)role;
+        out->m[out->n] = (struct consensus_member){id, (enum member_role)reader_uint(&r, 1)};
     }
-    return members_valid(out) && s.len < 8 ? 0 : ERR_MALFORMED;
+    return !r.short_of && r.rest.len < 8 && members_valid(out) ? 0 : ERR_MALFORMED;
 }
 
-unsigned members_voters(const struct consensus_members *m)
+unsigned consensus_members_voters(const struct consensus_members *m)
 {
     unsigned voters = 0;
     for (unsigned i = 0; i < m->n; i++)
@@ -134,10 +124,15 @@ unsigned members_find(const struct consensus_members *m, uint64_t id)
     return i;
 }
 
+bool consensus_members_include(const struct consensus_members *m, uint64_t id)
+{
+    return members_find(m, id) < m->n;
+}
+
 bool members_sole_voter(const struct consensus_members *m, uint64_t id)
 {
     unsigned i = members_find(m, id);
-    return i < m->n && m->m[i].role == MEMBER_VOTER && members_voters(m) == 1;
+    return i < m->n && m->m[i].role == MEMBER_VOTER && consensus_members_voters(m) == 1;
 }
 
 /* A voter that is far behind would hold up commits. And one that does not have the change that
@@ -155,7 +150,7 @@ int members_change(const struct consensus *c, const struct consensus_members *fr
                    const struct consensus_members *to, struct consensus_members *out)
 {
     unsigned differences = 0;
-    if (!members_valid(to) || members_voters(to) == 0)
+    if (!members_valid(to) || consensus_members_voters(to) == 0)
         return ERR_USAGE;
     /* The core keeps progress by position: those that stay keep their order, a new one goes to the
      * end. */
@@ -175,7 +170,7 @@ int members_change(const struct consensus *c, const struct consensus_members *fr
             out->m[out->n++] = to->m[k];
     }
     for (unsigned i = 0; i < to->n; i++) {
-        if (members_find(from, to->m[i].id) < from->n)
+        if (consensus_members_include(from, to->m[i].id))
             continue;
         differences++;
         if (to->m[i].role == MEMBER_VOTER && guard_on(c, RULE_STANDBY_FIRST))

@@ -125,19 +125,14 @@ static int refusal(const struct consensus *c, int rv)
 int consensus_submit(struct consensus *c, struct log_entry *entries, unsigned n, uint64_t now_ms,
                      uint64_t *first)
 {
-    struct raft_event ev = {.type = RAFT_SUBMIT};
     consensus_at(c, now_ms);
     if (raft_state(&c->raft) != RAFT_LEADER)
         return ERR_NOT_LEADER;
     CP_ASSERT(n > 0);
-    for (unsigned i = 0; i < n; i++) {
+    for (unsigned i = 0; i < n; i++)
         CP_ASSERT(entries[i].type != ENTRY_CHANGE);
-        entries[i].term = raft_current_term(&c->raft);
-    }
     *first = c->log.last + 1;
-    ev.submit.entries = consensus_raw_entries(c, entries, n, c);
-    ev.submit.n = n;
-    int rv = refusal(c, consensus_feed(c, &ev, entries));
+    int rv = refusal(c, consensus_feed_entries(c, entries, n));
     if (rv == 0)
         consensus_settle(c);
     return rv;
@@ -161,7 +156,7 @@ int consensus_change(struct consensus *c, const struct consensus_members *to, ui
     /* Alone in its event: refused together with others it would leave them in the core's table. */
     struct log_entry change = {.type = ENTRY_CHANGE, .payload = members_encode(&next)};
     *index = c->log.last + 1;
-    rv = refusal(c, consensus_submit_one(c, &change));
+    rv = refusal(c, consensus_feed_entries(c, &change, 1));
     blob_unref(change.payload);
     if (rv == 0)
         consensus_settle(c);
@@ -270,18 +265,10 @@ bool consensus_applied_mark(const struct consensus *c, struct snapshot_mark *mar
     return c->members_index != 0;
 }
 
-static void metadata_of(const struct snapshot_mark *mark, struct raft_snapshot_metadata *out)
-{
-    out->index = mark->index;
-    out->term = mark->term;
-    out->configuration_index = mark->members_index;
-    members_to_raft(&mark->members, &out->configuration);
-}
-
 static void feed_snapshot(struct consensus *c, const struct snapshot_mark *mark, unsigned trailing)
 {
     struct raft_event ev = {.type = RAFT_SNAPSHOT};
-    metadata_of(mark, &ev.snapshot.metadata);
+    ev.snapshot.metadata = mark_to_raft(mark);
     ev.snapshot.trailing = trailing;
     consensus_feed(c, &ev, NULL);
     c->snapshot_index = mark->index;
@@ -413,16 +400,9 @@ bool consensus_settled(const struct consensus *c)
 
 bool consensus_sole_voter(const struct consensus *c)
 {
-    const struct raft_configuration *conf = &c->raft.configuration;
-    bool self = false;
-    for (unsigned i = 0; i < conf->n; i++) {
-        if (conf->servers[i].role != RAFT_VOTER)
-            continue;
-        if (conf->servers[i].id != c->conf.self)
-            return false;
-        self = true;
-    }
-    return self;
+    struct consensus_members now;
+    consensus_members(c, &now);
+    return members_sole_voter(&now, c->conf.self);
 }
 
 void consensus_members(const struct consensus *c, struct consensus_members *out)

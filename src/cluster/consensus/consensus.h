@@ -23,7 +23,7 @@ enum member_role { MEMBER_STANDBY, MEMBER_VOTER, MEMBER_SPARE };
 
 struct consensus_members {
     unsigned n;
-    struct {
+    struct consensus_member {
         uint64_t id;
         enum member_role role;
     } m[LIMIT_MEMBERS];
@@ -92,6 +92,8 @@ const char *consensus_library_version(void);
 struct blob *consensus_bootstrap(const struct consensus_members *members);
 /* Reads a payload of ENTRY_CHANGE. 0 or ERR_MALFORMED. */
 int consensus_members_decode(struct span payload, struct consensus_members *out) CP_MUST_CHECK;
+unsigned consensus_members_voters(const struct consensus_members *m);
+bool consensus_members_include(const struct consensus_members *m, uint64_t id);
 
 struct consensus *consensus_new(const struct consensus_conf *conf, const struct consensus_ops *ops,
                                 void *ctx);

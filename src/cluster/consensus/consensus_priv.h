@@ -111,7 +111,8 @@ struct raft_entry consensus_raw_entry(const struct log_entry *e, void *batch);
 /* The core's form of N entries, valid until the next call. */
 struct raft_entry *consensus_raw_entries(struct consensus *c, const struct log_entry *entries,
                                          size_t n, void *batch);
-int consensus_submit_one(struct consensus *c, struct log_entry *e);
+/* Leader: gives the entries its term, and feeds them. Returns the core's answer. */
+int consensus_feed_entries(struct consensus *c, struct log_entry *entries, unsigned n);
 
 void consensus_tell_role(struct consensus *c);
 
@@ -139,9 +140,9 @@ void consensus_take_over(struct consensus *c);
 /* configuration.c */
 void members_to_raft(const struct consensus_members *m, struct raft_configuration *out);
 void members_from_raft(const struct raft_configuration *conf, struct consensus_members *out);
+struct raft_snapshot_metadata mark_to_raft(const struct snapshot_mark *mark);
 struct blob *members_encode(const struct consensus_members *m);
 bool members_valid(const struct consensus_members *m);
-unsigned members_voters(const struct consensus_members *m);
 /* Position of ID; m->n when it is not in. */
 unsigned members_find(const struct consensus_members *m, uint64_t id);
 bool members_sole_voter(const struct consensus_members *m, uint64_t id);

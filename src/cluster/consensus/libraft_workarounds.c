@@ -55,9 +55,7 @@ bool guard_sole_tick_due(const struct consensus *c)
     /* The core itself does not stand while it has something to store. */
     if (c->installing || c->raft.last_stored != c->log.last)
         return false;
-    struct consensus_members now;
-    members_from_raft(&c->raft.configuration, &now);
-    if (!members_sole_voter(&now, c->conf.self))
+    if (!consensus_sole_voter(c))
         return false;
     bool raised = c->raised_term == raft_current_term(&c->raft) &&
                   raft_voted_for(&c->raft) == c->conf.self && c->durable >= c->gate;
@@ -70,7 +68,7 @@ bool guard_sole_timeout_now(const struct consensus *c)
 {
     struct consensus_members now;
     members_from_raft(&c->raft.configuration, &now);
-    return members_voters(&now) != 1 || !guard_on(c, GUARD_SOLE_TIMEOUT_NOW);
+    return consensus_members_voters(&now) != 1 || !guard_on(c, GUARD_SOLE_TIMEOUT_NOW);
 }
 
 /* 31, ingress. The leader takes a follower for up to date once the last entries are on their way to
@@ -165,12 +163,6 @@ int *guard_non_voter_votes(struct consensus *c, int *saved)
             return &conf->servers[i].role;
         }
     return NULL;
-}
-
-void guard_non_voter_restore(int *role, int saved)
-{
-    if (role != NULL)
-        *role = saved;
 }
 
 /* 6, tick. A non-voter keeps the leader it once heard for ever, and denies votes because of it.

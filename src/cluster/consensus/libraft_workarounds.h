@@ -82,10 +82,9 @@ unsigned guard_split_append(const struct consensus *c, const struct peer_message
 unsigned long long guard_pending_change(const struct consensus *c, unsigned long long term,
                                         unsigned long long prev_index,
                                         unsigned long long prev_term);
-/* Our own entry in the core's configuration for one REQUEST_VOTE; restored with
- * guard_non_voter_restore. */
+/* Makes this member a voter for one REQUEST_VOTE. Unless it returns NULL, the caller writes *SAVED
+ * back there afterwards. */
 int *guard_non_voter_votes(struct consensus *c, int *saved);
-void guard_non_voter_restore(int *role, int saved);
 
 /* Egress: corrects one message M of ours; FED_TERM is the term of the append or snapshot just
  * answered. */

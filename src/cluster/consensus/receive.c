@@ -126,7 +126,8 @@ static void receive_vote(struct consensus *c, struct raft_message *q, const stru
                                                  .pre_vote = m->vote.pre_vote};
     int *role = guard_non_voter_votes(c, &saved);
     feed_message(c, q, NULL);
-    guard_non_voter_restore(role, saved);
+    if (role != NULL)
+        *role = saved;
 }
 
 /* 2. Raises the term and votes for ourselves, so that the sole voter leads in a term of its own.

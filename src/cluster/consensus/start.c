@@ -120,10 +120,7 @@ static int feed_start(struct consensus *c, uint64_t term, uint64_t vote,
     if (n > 0)
         ev.start.entries = raw_entries(boot, n, token);
     if (boot->snapshot != NULL) {
-        metadata.index = boot->snapshot->index;
-        metadata.term = boot->snapshot->term;
-        metadata.configuration_index = boot->snapshot->members_index;
-        members_to_raft(&boot->snapshot->members, &metadata.configuration);
+        metadata = mark_to_raft(boot->snapshot);
         ev.start.metadata = &metadata;
     }
     int rv = consensus_feed(c, &ev, NULL);

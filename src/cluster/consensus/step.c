@@ -276,17 +276,7 @@ int consensus_feed(struct consensus *c, struct raft_event *ev, const struct log_
     return 0;
 }
 
-/* A change was applied: the core gets it back as committed. It ignores those it does not wait for.
- */
-static void feed_configuration(struct consensus *c, uint64_t index,
-                               const struct consensus_members *members)
-{
-    struct raft_event ev = {.type = RAFT_CONFIGURATION};
-    ev.configuration.index = index;
-    members_to_raft(members, &ev.configuration.conf);
-    consensus_feed(c, &ev, NULL);
-}
-
+/* The core ignores a change that it does not wait for. */
 void consensus_feed_committed_change(struct consensus *c, uint64_t index)
 {
     struct consensus_members members;
@@ -294,7 +284,9 @@ void consensus_feed_committed_change(struct consensus *c, uint64_t index)
     CP_ASSERT(e != NULL);
     int rv = consensus_members_decode(blob_span(e->entry.payload), &members);
     CONSENSUS_CHECK(c, rv == 0, "damaged change of membership");
-    feed_configuration(c, index, &members);
+    struct raft_event ev = {.type = RAFT_CONFIGURATION, .configuration.index = index};
+    members_to_raft(&members, &ev.configuration.conf);
+    consensus_feed(c, &ev, NULL);
 }
 
 static void apply_one(struct consensus *c, uint64_t index)
@@ -312,17 +304,18 @@ static void apply_one(struct consensus *c, uint64_t index)
     CONSENSUS_CHECK(c, rv == 0, "damaged change of membership");
     c->members_index = index;
     c->ops.apply(c->ctx, index, &entry);
-    feed_configuration(c, index, &c->members);
+    consensus_feed_committed_change(c, index);
 }
 
-int consensus_submit_one(struct consensus *c, struct log_entry *e)
+int consensus_feed_entries(struct consensus *c, struct log_entry *entries, unsigned n)
 {
     struct raft_event ev = {.type = RAFT_SUBMIT};
-    e->term = raft_current_term(&c->raft);
+    for (unsigned i = 0; i < n; i++)
+        entries[i].term = raft_current_term(&c->raft);
     /* The core only asks that the token is not NULL, and does not free it. */
-    ev.submit.entries = consensus_raw_entries(c, e, 1, c);
-    ev.submit.n = 1;
-    return consensus_feed(c, &ev, e);
+    ev.submit.entries = consensus_raw_entries(c, entries, n, c);
+    ev.submit.n = n;
+    return consensus_feed(c, &ev, entries);
 }
 
 /* 13. Without an entry of the own term nothing tells what is committed: the known flaw of one
@@ -335,7 +328,7 @@ static bool submit_barrier(struct consensus *c)
         return false;
     struct log_entry barrier = {.type = ENTRY_BARRIER, .payload = c->nothing};
     uint64_t index = c->log.last + 1;
-    if (consensus_submit_one(c, &barrier) != 0)
+    if (consensus_feed_entries(c, &barrier, 1) != 0)
         return false;
     c->barrier = index;
     return true;

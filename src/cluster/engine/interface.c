@@ -326,10 +326,8 @@ void engine_publish_store(struct engine *e)
 static void publish_quorum(struct engine *e)
 {
     struct consensus_members now;
-    unsigned voters = 0;
     consensus_members(e->env.consensus, &now);
-    for (unsigned i = 0; i < now.n; i++)
-        voters += now.m[i].role == MEMBER_VOTER;
+    unsigned voters = consensus_members_voters(&now);
     set(e, FIGURE_VOTERS, voters);
     set(e, FIGURE_STANDBYS, now.n - voters);
 }

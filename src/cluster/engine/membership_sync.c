@@ -6,14 +6,6 @@
 
 #define RETRY_MS 20
 
-static bool is_in(const struct consensus_members *is, uint64_t id)
-{
-    for (unsigned i = 0; i < is->n; i++)
-        if (is->m[i].id == id)
-            return true;
-    return false;
-}
-
 void membership_sync_want(struct membership_sync *s)
 {
     s->wanted = true;
@@ -48,11 +40,10 @@ static bool add_one(struct membership_sync *s, const struct consensus_members *i
 {
     for (unsigned i = 0; i < s->members->table.n && is->n < LIMIT_MEMBERS; i++) {
         uint64_t id = s->members->table.m[i].id;
-        if (is_in(is, id))
+        if (consensus_members_include(is, id))
             continue;
         struct consensus_members to = *is;
-        to.m[to.n].id = id;
-        to.m[to.n++].role = MEMBER_STANDBY;
+        to.m[to.n++] = (struct consensus_member){id, MEMBER_STANDBY};
         if (change(s, &to, "add", id))
             return true;
     }
@@ -119,7 +110,7 @@ static bool can_go(const struct membership_sync *s)
 {
     struct consensus_members is;
     consensus_members(s->env->consensus, &is);
-    if (atomic_load(&s->told) || !is_in(&is, s->env->self))
+    if (atomic_load(&s->told) || !consensus_members_include(&is, s->env->self))
         return true;
     if (consensus_role(s->env->consensus) == CONSENSUS_LEADER)
         return s->members->table.n == 0;

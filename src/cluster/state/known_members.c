@@ -15,21 +15,14 @@ void known_members_fini(struct known_members *k)
     pthread_mutex_destroy(&k->lock);
 }
 
-static bool is_in(const struct consensus_members *now, uint64_t id)
-{
-    for (unsigned i = 0; i < now->n; i++)
-        if (now->m[i].id == id)
-            return true;
-    return false;
-}
-
 enum member_outcome known_members_apply(struct known_members *k, const struct command *c,
                                         const struct consensus_members *now, unsigned *indexes)
 {
     pthread_mutex_lock(&k->lock);
     enum member_outcome outcome = member_apply(&k->table, c, indexes);
     /* One that was removed before it ever came into the configuration leaves nothing behind. */
-    if (outcome == MEMBER_DONE && c->kind == COMMAND_MEMBER_REMOVE && !is_in(now, c->member.id))
+    if (outcome == MEMBER_DONE && c->kind == COMMAND_MEMBER_REMOVE &&
+        !consensus_members_include(now, c->member.id))
         member_left(&k->table, c->member.id);
     pthread_mutex_unlock(&k->lock);
     k->changes += outcome == MEMBER_DONE;
@@ -44,7 +37,7 @@ unsigned known_members_configure(struct known_members *k, const struct consensus
     for (unsigned i = 0; i < now->n; i++)
         added += !member_was_removed(t, now->m[i].id) && member_add(t, now->m[i].id);
     for (unsigned i = t->n_leaving; i-- > 0;)
-        if (!is_in(now, t->leaving[i].id))
+        if (!consensus_members_include(now, t->leaving[i].id))
             member_left(t, t->leaving[i].id);
     pthread_mutex_unlock(&k->lock);
     k->changes++;

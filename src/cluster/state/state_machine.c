@@ -440,12 +440,10 @@ void state_machine_raise(struct state_machine *s, uint64_t by)
 static void apply_change(struct state_machine *s, const struct log_entry *entry)
 {
     struct consensus_members now;
-    unsigned voters = 0;
     int rv = consensus_members_decode(blob_span(entry->payload), &now);
     CP_ASSERT(rv == 0); /* consensus itself has read it */
     burn(s, known_members_configure(&s->members, &now));
-    for (unsigned i = 0; i < now.n; i++)
-        voters += now.m[i].role == MEMBER_VOTER;
+    unsigned voters = consensus_members_voters(&now);
     if (is_news(s))
         log_info("members.quorum", LOG_U("voters", voters), LOG_U("standbys", now.n - voters));
 }
