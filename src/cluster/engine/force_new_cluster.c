@@ -1,7 +1,6 @@
 #include "cluster/engine/force_new_cluster.h"
 
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/proto/index_gap.h"
 #include "cluster/engine/disk_log.h"
 #include "cluster/engine/snapshot.h"
@@ -9,33 +8,18 @@
 #include "cluster/state/state_machine.h"
 #include "data/codec/command.h"
 
-/* The last configuration there is. */
-static void find_last(const struct startup *s, const struct log_entries *log,
-                      struct consensus_members *last)
+bool is_alone_already(const struct startup *s, const struct log_entries *log)
 {
-    struct consensus_members m;
-    *last = s->snapshots->newest.members;
+    struct consensus_members last = s->snapshots->newest.members, m;
     for (size_t i = 0; i < log->n; i++)
         if (log->entries[i].type == ENTRY_CHANGE &&
             consensus_members_decode(blob_span(log->entries[i].payload), &m) == 0)
-            *last = m;
-}
-
-static bool is_alone(const struct startup *s, const struct log_entries *log,
-                     const struct member_table *t)
-{
-    struct consensus_members last;
-    find_last(s, log, &last);
-    return t->n == 1 && t->m[0].id == s->env->self && last.n == 1 && last.m[0].id == s->env->self &&
-           last.m[0].role == MEMBER_VOTER;
-}
-
-static void append(struct log_entries *log, uint64_t term, enum entry_type type,
-                   struct blob *payload)
-{
-    log->entries = mem_realloc(log->entries, (log->n + 1) * sizeof(*log->entries));
-    log->cap = log->n + 1;
-    log->entries[log->n++] = (struct log_entry){.term = term, .type = type, .payload = payload};
+            last = m;
+    struct member_table t = {.n = 0};
+    known_members_foresee(&s->state->members, log->entries, log->n, &t);
+    bool alone = t.n == 1 && t.m[0].id == s->env->self;
+    member_table_fini(&t);
+    return alone && last.n == 1 && last.m[0].id == s->env->self && last.m[0].role == MEMBER_VOTER;
 }
 
 /* The others may have had newer data, which clients have seen. The entry needs feature level 2, and
@@ -46,38 +30,42 @@ static void append_raise(struct log_entries *log, uint64_t term)
         .kind = COMMAND_RAISE, .stamp_ns = log->last_stamp_ns, .raise_by = INDEX_GAP});
     const struct command level = {
         .kind = COMMAND_LEVEL, .stamp_ns = log->last_stamp_ns, .level = command_level(raise)};
-    append(log, term, ENTRY_COMMAND, command_encode(&level));
-    append(log, term, ENTRY_COMMAND, raise);
+    log_entries_push(log, (struct log_entry){term, ENTRY_COMMAND, command_encode(&level)});
+    log_entries_push(log, (struct log_entry){term, ENTRY_COMMAND, raise});
 }
 
-/* All of T but this member. */
-static unsigned append_removals(const struct startup *s, struct log_entries *log, uint64_t term,
-                                const struct member_table *t)
+/* Removes all members but this one, and returns their number. */
+static unsigned append_removals(const struct startup *s, struct log_entries *log, uint64_t term)
 {
+    struct member_table t = {.n = 0};
+    known_members_foresee(&s->state->members, log->entries, log->n, &t);
     unsigned n = 0;
-    for (unsigned i = 0; i < t->n; i++) {
+    for (unsigned i = 0; i < t.n; i++) {
         struct command c = {.kind = COMMAND_MEMBER_REMOVE,
                             .stamp_ns = log->last_stamp_ns,
-                            .member = {.id = t->m[i].id}};
-        if (t->m[i].id == s->env->self)
+                            .member = {.id = t.m[i].id}};
+        if (t.m[i].id == s->env->self)
             continue;
-        append(log, term, ENTRY_COMMAND, command_encode(&c));
+        log_entries_push(log, (struct log_entry){term, ENTRY_COMMAND, command_encode(&c)});
         n++;
     }
+    member_table_fini(&t);
     return n;
 }
 
-static int force(const struct startup *s, struct log_entries *log, const struct member_table *t,
-                 struct err *err)
+int force_new_cluster(const struct startup *s, struct log_entries *log, struct err *err)
 {
+    if (is_alone_already(s, log)) {
+        log_info("member.is_alone_already", LOG_X("member", s->env->self),
+                 LOG_S("do", "--force-new-cluster is not needed any more"));
+        return 0;
+    }
     size_t before = log->n;
     uint64_t term = log->end.term + 1;
     append_raise(log, term);
-    unsigned removed = append_removals(s, log, term, t);
-    struct consensus_members self = {.n = 1};
-    self.m[0].id = s->env->self;
-    self.m[0].role = MEMBER_VOTER;
-    append(log, term, ENTRY_CHANGE, consensus_bootstrap(&self));
+    unsigned removed = append_removals(s, log, term);
+    const struct consensus_members self = {.n = 1, .m = {{s->env->self, MEMBER_VOTER}}};
+    log_entries_push(log, (struct log_entry){term, ENTRY_CHANGE, consensus_bootstrap(&self)});
     disk_log_state(s->log, term, s->env->self);
     disk_log_entries(s->log, log->end.base_index + before + 1, log->entries + before,
                      (unsigned)(log->n - before));
@@ -91,27 +79,4 @@ static int force(const struct startup *s, struct log_entries *log, const struct 
              LOG_S("do", "take --force-new-cluster away: members that are added now would be "
                          "removed again by the next start with it"));
     return 0;
-}
-
-bool is_alone_already(const struct startup *s, const struct log_entries *log)
-{
-    struct member_table t = {.n = 0};
-    known_members_foresee(&s->state->members, log->entries, log->n, &t);
-    bool alone = is_alone(s, log, &t);
-    member_table_fini(&t);
-    return alone;
-}
-
-int force_new_cluster(const struct startup *s, struct log_entries *log, struct err *err)
-{
-    int rv = 0;
-    struct member_table t = {.n = 0};
-    known_members_foresee(&s->state->members, log->entries, log->n, &t);
-    if (is_alone(s, log, &t))
-        log_info("member.is_alone_already", LOG_X("member", s->env->self),
-                 LOG_S("do", "--force-new-cluster is not needed any more"));
-    else
-        rv = force(s, log, &t, err);
-    member_table_fini(&t);
-    return rv;
 }

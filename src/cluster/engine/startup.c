@@ -19,12 +19,9 @@
 static struct log_entry initial_cluster_members(const struct engine_conf *conf)
 {
     struct consensus_members members = {.n = conf->n_founders};
-    for (unsigned i = 0; i < members.n; i++) {
-        members.m[i].id = conf->founders[i].id;
-        members.m[i].role = MEMBER_VOTER;
-    }
-    return (struct log_entry){
-        .term = 1, .type = ENTRY_CHANGE, .payload = consensus_bootstrap(&members)};
+    for (unsigned i = 0; i < members.n; i++)
+        members.m[i] = (struct consensus_member){conf->founders[i].id, MEMBER_VOTER};
+    return (struct log_entry){FOUNDING_TERM, ENTRY_CHANGE, consensus_bootstrap(&members)};
 }
 
 /* Its name, and where the others find it, until it says so itself. */
@@ -33,7 +30,7 @@ static struct log_entry initial_cluster_urls(const struct founder *f)
     struct command c = {.kind = COMMAND_MEMBER_ADD, .member = {.id = f->id, .name = f->name}};
     for (unsigned i = 0; i < f->n_peer_urls; i++)
         c.member.peer_urls[c.member.n_peer_urls++] = f->peer_urls[i];
-    return (struct log_entry){.term = 1, .type = ENTRY_COMMAND, .payload = command_encode(&c)};
+    return (struct log_entry){FOUNDING_TERM, ENTRY_COMMAND, command_encode(&c)};
 }
 
 static int by_id(const void *a, const void *b)
@@ -49,20 +46,18 @@ static int found_cluster(const struct startup *s, struct log_entries *r, struct 
     CP_ASSERT(r->entries == NULL && conf->n_founders > 0 && conf->n_founders <= LIMIT_MEMBERS);
     struct founder *sorted = mem_dup(conf->founders, conf->n_founders * sizeof(*sorted));
     qsort(sorted, conf->n_founders, sizeof(*sorted), by_id);
-    r->cap = conf->n_founders + 1;
-    r->entries = mem_alloc(r->cap * sizeof(*r->entries));
-    r->entries[r->n++] = initial_cluster_members(conf);
+    log_entries_push(r, initial_cluster_members(conf));
     /* nobody looks for a member alone */
     for (unsigned i = 0; conf->n_founders > 1 && i < conf->n_founders; i++)
-        r->entries[r->n++] = initial_cluster_urls(&sorted[i]);
+        log_entries_push(r, initial_cluster_urls(&sorted[i]));
     mem_free(sorted);
 
-    disk_log_state(s->log, 1, 0);
+    disk_log_state(s->log, FOUNDING_TERM, 0);
     disk_log_entries(s->log, 1, r->entries, (unsigned)r->n);
     int rv = disk_log_sync(s->log, err);
     if (rv != 0)
         return rv;
-    r->end.term = 1;
+    r->end.term = FOUNDING_TERM;
     r->end.entries = r->n;
     log_info("member.founded", LOG_MEMBER("member", conf->member_id), LOG_X("cluster", conf->cluster_id),
              LOG_U("members", conf->n_founders), LOG_S("dir", conf->dir->path));

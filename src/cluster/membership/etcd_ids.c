@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 
+#include <endian.h>
 #include <gnutls/crypto.h>
 #include <stdlib.h>
 
@@ -11,10 +12,9 @@ static uint64_t first_eight(const void *bytes, size_t n)
     uint8_t digest[20];
     int rv = gnutls_hash_fast(GNUTLS_DIG_SHA1, bytes, n, digest);
     CP_ASSERT(rv == 0);
-    uint64_t id = 0;
-    for (int i = 0; i < 8; i++)
-        id = id << 8 | digest[i];
-    return id;
+    uint64_t id;
+    memcpy(&id, digest, sizeof(id));
+    return be64toh(id);
 }
 
 static int by_bytes(const void *a, const void *b)
@@ -51,13 +51,9 @@ uint64_t etcd_cluster_id(const uint64_t *members, size_t n)
     CP_ASSERT(n > 0);
     uint64_t *sorted = mem_dup(members, n * sizeof(*members));
     qsort(sorted, n, sizeof(*sorted), by_value);
-    struct buf b = {0};
-    for (size_t i = 0; i < n; i++) {
-        for (int shift = 56; shift >= 0; shift -= 8)
-            buf_char(&b, (char)(sorted[i] >> shift));
-    }
-    uint64_t id = first_eight(b.ptr, b.len);
-    buf_fini(&b);
+    for (size_t i = 0; i < n; i++)
+        sorted[i] = htobe64(sorted[i]);
+    uint64_t id = first_eight(sorted, n * sizeof(*sorted));
     mem_free(sorted);
     return id;
 }

@@ -55,7 +55,7 @@ bool member_was_removed(const struct member_table *t, uint64_t id)
 bool member_forbid(struct member_table *t, uint64_t id)
 {
     unsigned at = removed_place(t, id);
-    if (at < t->n_removed && t->removed[at] == id)
+    if (member_was_removed(t, id))
         return true;
     if (t->n_removed == LIMIT_REMOVED)
         return false;
@@ -105,14 +105,6 @@ static void keep_leaving(struct member_table *t, struct member m)
     t->leaving[t->n_leaving++] = m;
 }
 
-static void drop(struct member_table *t, struct member *m)
-{
-    unsigned at = (unsigned)(m - t->m);
-    keep_leaving(t, *m);
-    memmove(m, m + 1, (t->n - at - 1) * sizeof(*m));
-    t->n--;
-}
-
 void member_restore(struct member_table *t, uint64_t id, struct blob *info)
 {
     struct member *m = find(t, id);
@@ -137,17 +129,11 @@ void member_read(struct blob *info, struct command_member *out)
     *out = c.member;
 }
 
-/* The command in the table's form: address and stamp stay those of the entry. */
-static struct blob *as_info(const struct command *c)
+/* Keeps C in the table's form: address and stamp stay those of the entry. */
+static void replace(struct member *m, struct command c)
 {
-    struct command info = *c;
-    info.kind = COMMAND_MEMBER;
-    return command_encode(&info);
-}
-
-static void replace(struct member *m, const struct command *c)
-{
-    struct blob *info = as_info(c); /* may borrow from the one before */
+    c.kind = COMMAND_MEMBER;
+    struct blob *info = command_encode(&c); /* may borrow from the one before */
     blob_unref(m->info);
     m->info = info;
 }
@@ -188,7 +174,7 @@ static enum member_outcome apply_add(struct member_table *t, const struct comman
         m = find(t, c->member.id);
         *indexes = 1;
     }
-    replace(m, c);
+    replace(m, *c);
     return MEMBER_DONE;
 }
 
@@ -206,7 +192,7 @@ static enum member_outcome apply_update(struct member_table *t, const struct com
     member_read(m->info, &now.member);
     now.member.id = m->id;
     take_peer_urls(&now.member, &c->member);
-    replace(m, &now);
+    replace(m, now);
     *indexes = 1;
     return MEMBER_DONE;
 }
@@ -219,7 +205,9 @@ static enum member_outcome apply_remove(struct member_table *t, const struct com
         return MEMBER_GONE;
     if (m == NULL)
         return MEMBER_UNKNOWN;
-    drop(t, m);
+    keep_leaving(t, *m);
+    t->n--;
+    memmove(m, m + 1, (size_t)(t->m + t->n - m) * sizeof(*m));
     (void)member_forbid(t, c->member.id); /* there is room: ADD sees to it */
     *indexes = 2;
     return MEMBER_DONE;
@@ -237,7 +225,7 @@ static enum member_outcome apply_publish(struct member_table *t, const struct co
     member_read(m->info, &before);
     if (before.n_peer_urls > 0)
         take_peer_urls(&now.member, &before);
-    replace(m, &now);
+    replace(m, now);
     return MEMBER_DONE;
 }
 

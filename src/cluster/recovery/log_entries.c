@@ -9,16 +9,18 @@ void log_entries_cut(struct log_entries *r, size_t keep)
         blob_unref(r->entries[--r->n].payload);
 }
 
+void log_entries_push(struct log_entries *r, struct log_entry entry)
+{
+    r->entries = mem_grow(r->entries, r->n, sizeof(entry));
+    r->entries[r->n++] = entry;
+}
+
 static void keep_entry(struct log_entries *r, const struct wal_record *rec)
 {
     log_entries_cut(r, (size_t)(rec->entry.index - r->end.base_index - 1));
-    if (r->n == r->cap) {
-        r->cap = r->cap > 0 ? r->cap * 2 : 1024;
-        r->entries = mem_realloc(r->entries, r->cap * sizeof(*r->entries));
-    }
-    r->entries[r->n++] = (struct log_entry){.term = rec->entry.term,
-                                            .type = (enum entry_type)rec->entry.kind,
-                                            .payload = blob_copy(rec->entry.payload)};
+    log_entries_push(r, (struct log_entry){.term = rec->entry.term,
+                                           .type = (enum entry_type)rec->entry.kind,
+                                           .payload = blob_copy(rec->entry.payload)});
 }
 
 /* Refuses what this program does not know, before anything is applied. */

@@ -15,7 +15,7 @@
 struct log_entries {
     struct log_after_snapshot end;
     struct log_entry *entries; /* those behind the snapshot */
-    size_t n, cap;
+    size_t n;
     int64_t last_stamp_ns;
     int64_t wall_offset_ns; /* as the newest command about it says */
 };
@@ -23,6 +23,8 @@ struct log_entries {
 /* Refuses what this program does not know, before anything is applied. */
 int log_entries_add(struct log_entries *r, const struct wal_record *rec,
                     struct err *err) CP_MUST_CHECK;
+/* Appends ENTRY, and takes its payload. */
+void log_entries_push(struct log_entries *r, struct log_entry entry);
 /* Drops all but the first KEEP entries. */
 void log_entries_cut(struct log_entries *r, size_t keep);
 /* Frees the entries. */

@@ -35,11 +35,6 @@ static int read_at(const struct source *f, uint64_t at, char *bytes, size_t n, s
     return 0;
 }
 
-static bool is_stopped(const struct source *f)
-{
-    return f->of->stop != NULL && atomic_load(f->of->stop);
-}
-
 /* DONE bytes are loaded. The rest is taken to need as much memory for each byte. */
 static int check_memory(const struct source *f, uint64_t done, struct err *e)
 {
@@ -62,7 +57,7 @@ static int feed(struct load *load, const struct source *f, struct err *e)
             (void)progress_note(&progress, at, f->size);
         size_t n = f->size - at < PIECE_BYTES ? (size_t)(f->size - at) : PIECE_BYTES;
         rv = read_at(f, at, piece, n, e);
-        if (rv == 0 && is_stopped(f))
+        if (rv == 0 && f->of->stop != NULL && atomic_load(f->of->stop))
             rv = err_set(e, ERR_STOPPED, "broken off");
         if (rv == 0)
             rv = load_feed(load, span_make(piece, n), e);
@@ -133,9 +128,8 @@ static int load_from(const struct source *f, struct load *load, struct load_resu
                                               : rv;
 }
 
-/* Into LOAD. */
-static int load_file(const struct snapload *what, struct load *load, struct load_result *out,
-                     uint64_t *bytes, struct err *e)
+static int load_file(const struct snapload *what, struct load *(*new_load)(void),
+                     struct load_result *out, uint64_t *bytes, struct err *e)
 {
     const struct diskio *io = what->io;
     struct source f = {.of = what, .fd = io->open(io->ctx, what->path, O_RDONLY, 0)};
@@ -143,11 +137,13 @@ static int load_file(const struct snapload *what, struct load *load, struct load
     *bytes = 0;
     if (f.fd < 0)
         return err_sys(e, -f.fd, "open snapshot %s", what->path);
+    struct load *load = new_load();
     int rv = io->size(io->ctx, f.fd, &f.size);
     if (rv < 0)
         err_sys(e, -rv, "read");
     else
         rv = load_from(&f, load, out, e);
+    load_free(load);
     io->close(io->ctx, f.fd);
     *bytes = f.size;
     if (rv == 0)
@@ -159,17 +155,11 @@ static int load_file(const struct snapload *what, struct load *load, struct load
 int snapshot_file_load(const struct snapload *what, struct load_result *out, uint64_t *bytes,
                        struct err *e)
 {
-    struct load *load = load_new();
-    int rv = load_file(what, load, out, bytes, e);
-    load_free(load);
-    return rv;
+    return load_file(what, load_new, out, bytes, e);
 }
 
 int snapshot_file_check(const struct snapload *what, struct load_result *out, uint64_t *bytes,
                         struct err *e)
 {
-    struct load *load = load_new_check();
-    int rv = load_file(what, load, out, bytes, e);
-    load_free(load);
-    return rv;
+    return load_file(what, load_new_check, out, bytes, e);
 }
