@@ -127,8 +127,7 @@ static bool read_file(struct sim_member *m, struct parcel *p)
     return ok;
 }
 
-static bool wire_send_snapshot(void *ctx, uint64_t to_id, struct frame **fp, uint64_t index,
-                               uint64_t term)
+static bool wire_send_snapshot(void *ctx, uint64_t to_id, struct frame **fp)
 {
     struct sim_member *m = ctx, *to = member_by_id(to_id);
     if (to == NULL || !usable(m, to, stream_of(m->n, to->n)))
@@ -137,8 +136,8 @@ static bool wire_send_snapshot(void *ctx, uint64_t to_id, struct frame **fp, uin
     if (s->sending)
         return false;
     struct parcel *p = parcel_new(s, NULL);
-    p->index = index;
-    p->term = term;
+    p->index = (*fp)->message->snapshot.mark->index;
+    p->term = (*fp)->message->snapshot.mark->term;
     if (!read_file(m, p)) {
         parcel_free(p);
         return false;

@@ -20,10 +20,8 @@ static bool send_one(struct peer_messages *p, struct peer_message *m)
     struct frame *f = frame_new(FRAME_MESSAGE, p->env->self, to);
     f->message = m;
     m->time_ns = cluster_time_known(p->env->time);
-    bool sent = m->type == PEER_SNAPSHOT
-                    ? wire->send_snapshot(wire->ctx, to, &f, m->snapshot.mark->index,
-                                          m->snapshot.mark->term)
-                    : wire->send(wire->ctx, to, &f);
+    bool sent = m->type == PEER_SNAPSHOT ? wire->send_snapshot(wire->ctx, to, &f)
+                                         : wire->send(wire->ctx, to, &f);
     if (!sent)
         frame_free(f);
     if (append)

@@ -25,9 +25,9 @@ struct wire {
      * sent in, each at most once, or not at all. False: certainly not sent (no stream, or its queue
      * is full), *F stays with the caller. */
     bool (*send)(void *ctx, uint64_t to, struct frame **f);
-    /* The same for a PEER_SNAPSHOT message, with the snapshot file of INDEX and TERM ahead of it
+    /* The same for a PEER_SNAPSHOT message, with the snapshot file that it names ahead of it
      * on a connection of its own: the peer's engine gets the message once the file is durable
      * there. One at a time for each peer; false also while one is running. */
-    bool (*send_snapshot)(void *ctx, uint64_t to, struct frame **f, uint64_t index, uint64_t term);
+    bool (*send_snapshot)(void *ctx, uint64_t to, struct frame **f);
     void *ctx;
 };

@@ -80,11 +80,6 @@ int frame_reader_feed(struct frame_reader *in, struct span bytes, struct err *e)
     return 0;
 }
 
-bool frame_reader_is_partial(const struct frame_reader *in)
-{
-    return in->have > 0;
-}
-
 void frame_reader_fini(struct frame_reader *in)
 {
     mem_free(in->part);

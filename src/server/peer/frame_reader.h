@@ -21,6 +21,4 @@ struct frame_reader {
 /* Takes any number of bytes; 0, or why the stream must end: as frame_decode, -ENOMEM, ERR_FOREIGN
  * (of or for another member). */
 int frame_reader_feed(struct frame_reader *in, struct span bytes, struct err *e) CP_MUST_CHECK;
-/* True in the middle of a frame. */
-bool frame_reader_is_partial(const struct frame_reader *in);
 void frame_reader_fini(struct frame_reader *in);

@@ -58,13 +58,7 @@ bool incoming_request_number(const struct httpd_head *head, const char *name, ui
 {
     struct span text = httpd_find_header(head, name);
 
-    *out = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        if (hex_value(text.ptr[i]) < 0)
-            return false;
-        *out = *out << 4 | (uint64_t)hex_value(text.ptr[i]);
-    }
-    return text.len > 0 && text.len <= 16;
+    return text.len <= 16 && hex_u64(text, out);
 }
 
 /* Who speaks, and to whom. False: the request was refused. */
@@ -208,7 +202,7 @@ static void stream_take(struct incoming_request *v, struct span bytes)
 
 static void stream_end(struct incoming_request *v)
 {
-    if (frame_reader_is_partial(&v->reader))
+    if (v->reader.have > 0)
         log_warn("peer.stream_broken", LOG_MEMBER("from", v->reader.from),
                  LOG_S("reason", "it ended within a frame"));
     incoming_request_reply(v, 200, "");

@@ -1,6 +1,7 @@
 #include "server/peer/outgoing_request.h"
 
 #include "base/proto/limits.h"
+#include "server/peer/peer.h"
 #include "server/peer/protocol.h"
 
 #include <inttypes.h>
@@ -52,13 +53,13 @@ void outgoing_request_header(struct outgoing_request *d, const char *name, uint6
     call_header(&d->call, "%s: %" PRIx64, name, value);
 }
 
-void outgoing_request_init(struct outgoing_request *d, const struct caller *by, uint64_t to,
+void outgoing_request_init(struct outgoing_request *d, const struct peer_conf *by, uint64_t to,
                            const char *url, const char *path)
 {
-    uint64_t founding_id = *by->founding_id;
+    uint64_t founding_id = by->founding_id;
 
     *d = (struct outgoing_request){.accepted = false};
-    call_init(&d->call, by->trust, url, path, REPLY_BYTES);
+    call_init(&d->call, &by->trust, url, path, REPLY_BYTES);
     outgoing_request_header(d, PROTOCOL_H_WIRE, PROTOCOL_VERSION);
     outgoing_request_header(d, PROTOCOL_H_CLUSTER, by->cluster_id);
     outgoing_request_header(d, PROTOCOL_H_FROM, by->member_id);

@@ -9,14 +9,7 @@
 
 #define REQUEST_SOCKETS 8
 
-/* What all calls of a member have in common. */
-struct caller {
-    uint64_t cluster_id, member_id;
-    const _Atomic uint64_t *founding_id; /* 0: none yet */
-    const struct peer_trust *trust;
-};
-
-struct outgoing_request;
+struct peer_conf;
 
 /* Gives up to N bytes of the body, 0 at its end, CURL_READFUNC_PAUSE or CURL_READFUNC_ABORT. Called
  * only when the peer wants the body. */
@@ -38,7 +31,7 @@ struct outgoing_request {
 
 /* Makes a POST ready for URL (scheme, host, port) and PATH; then call_start and call_fini. BYTES:
  * of the body, -1: as many as READ gives. */
-void outgoing_request_init(struct outgoing_request *d, const struct caller *by, uint64_t to,
+void outgoing_request_init(struct outgoing_request *d, const struct peer_conf *by, uint64_t to,
                            const char *url, const char *path);
 void outgoing_request_header(struct outgoing_request *d, const char *name, uint64_t value);
 void outgoing_request_body(struct outgoing_request *d, int64_t bytes, outgoing_request_read *read,

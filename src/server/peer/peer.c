@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metric.h"
+#include "base/num.h"
 #include "base/proto/limits.h"
 #include "server/peer/peer_server.h"
 #include "server/peer/snapshot_sender.h"
@@ -13,13 +14,10 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
-#include <string.h>
 
 struct peer {
     /* Fixed after peer_new. */
     struct peer_conf conf;
-    int *listen_fds;
-    bool *listen_tls;
     struct wire wire;
     struct stream_sender *streams;
     struct snapshot_sender *snapshots;
@@ -101,22 +99,23 @@ static bool on_send(void *ctx, uint64_t to, struct frame **f)
     return stream_sender_send(p->streams, l, f);
 }
 
-static bool on_send_snapshot(void *ctx, uint64_t to, struct frame **f, uint64_t index,
-                             uint64_t term)
+static bool on_send_snapshot(void *ctx, uint64_t to, struct frame **f)
 {
     struct peer *p = ctx;
     struct peer_link *l = find(p, to);
 
     if (l == NULL || l->n_urls == 0 || atomic_exchange(&l->uploading, true))
         return false;
-    const struct sent_snapshot s = {index, term, (*f)->message->term};
+    const struct peer_message *m = (*f)->message;
+    const struct sent_snapshot s = {m->snapshot.mark->index, m->snapshot.mark->term, m->term};
 
     /* Consensus repeats its wish until the peer has loaded the snapshot. */
     if (peer_link_has_snapshot(l, &s, clock_mono_ms())) {
         atomic_store(&l->uploading, false);
         return false;
     }
-    snapshot_sender_begin(p->snapshots, l, f, (struct snapfile_id){.index = index, .term = term});
+    snapshot_sender_begin(p->snapshots, l, *f);
+    *f = NULL;
     return true;
 }
 
@@ -127,31 +126,31 @@ void peer_set_founding_id(struct peer *p, uint64_t id)
     atomic_store(&p->conf.founding_id, id);
 }
 
+/* L may be NULL. */
+static uint64_t connected_ns(const struct peer_link *l)
+{
+    if (l == NULL || !atomic_load(&l->up))
+        return 0;
+    return num_excess(clock_mono_ns(&clock_system), atomic_load(&l->up_ns));
+}
+
 uint64_t peer_connected_ns(struct peer *p, uint64_t id)
 {
-    uint64_t now = clock_mono_ns(&clock_system), since = now;
-
     pthread_mutex_lock(&p->lock);
-    struct peer_link *l = find(p, id);
-    if (l != NULL && atomic_load_explicit(&l->up, memory_order_acquire))
-        since = atomic_load_explicit(&l->up_ns, memory_order_relaxed);
+    uint64_t ns = connected_ns(find(p, id));
     pthread_mutex_unlock(&p->lock);
-    return since < now ? now - since : 0;
+    return ns;
 }
 
 #define CALLED_WITHIN_NS (3 * (uint64_t)NS_PER_S) /* by whoever is there */
 
 bool peer_is_not_called(struct peer *p)
 {
-    uint64_t now = clock_mono_ns(&clock_system);
     bool reaches = false;
 
     pthread_mutex_lock(&p->lock);
     for (unsigned i = 0; i < p->n_links; i++)
-        reaches = reaches || (atomic_load_explicit(&p->links[i]->up, memory_order_acquire) &&
-                              atomic_load_explicit(&p->links[i]->up_ns, memory_order_relaxed) +
-                                      CALLED_WITHIN_NS <=
-                                  now);
+        reaches = reaches || connected_ns(p->links[i]) >= CALLED_WITHIN_NS;
     pthread_mutex_unlock(&p->lock);
     return reaches && atomic_load(&p->inbound.streams) == 0;
 }
@@ -168,25 +167,6 @@ enum peer_refusal peer_refusal(struct peer *p, uint64_t id)
     return refusal;
 }
 
-/* The figures of a link. */
-struct sample {
-    uint64_t id, sent_bytes, downs;
-    bool up;
-};
-
-static unsigned look(struct peer *p, struct sample out[WIRE_PEERS])
-{
-    pthread_mutex_lock(&p->lock);
-    unsigned n = p->n_links;
-    for (unsigned i = 0; i < n; i++)
-        out[i] = (struct sample){.id = p->links[i]->id,
-                                 .sent_bytes = metric_get(&p->links[i]->sent_bytes),
-                                 .downs = metric_get(&p->links[i]->downs),
-                                 .up = atomic_load(&p->links[i]->up)};
-    pthread_mutex_unlock(&p->lock);
-    return n;
-}
-
 #define BOTH_LABELS_BYTES 96
 static const char *both_labels(const struct peer *p, char label[BOTH_LABELS_BYTES], uint64_t id)
 {
@@ -195,28 +175,26 @@ static const char *both_labels(const struct peer *p, char label[BOTH_LABELS_BYTE
     return label;
 }
 
-void peer_metrics(struct peer *p, struct buf *out)
+/* With the lock. */
+static void add_metrics(const struct peer *p, struct buf *out)
 {
-    struct sample s[WIRE_PEERS];
-    unsigned n = look(p, s);
+    struct peer_link *const *l = p->links;
     char both[BOTH_LABELS_BYTES], label[METRIC_LABEL_BYTES];
 
-    if (n == 0)
-        return;
     metric_head(out, "etcd_network_active_peers", "gauge",
                 "The current number of active peer connections.");
-    for (unsigned i = 0; i < n; i++)
-        metric_u64(out, "etcd_network_active_peers", both_labels(p, both, s[i].id), s[i].up);
+    for (unsigned i = 0; i < p->n_links; i++)
+        metric_u64(out, "etcd_network_active_peers", both_labels(p, both, l[i]->id), l[i]->up);
     metric_head(out, "etcd_network_disconnected_peers_total", "counter",
                 "The total number of disconnected peers.");
-    for (unsigned i = 0; i < n; i++)
-        metric_u64(out, "etcd_network_disconnected_peers_total", both_labels(p, both, s[i].id),
-                   s[i].downs);
+    for (unsigned i = 0; i < p->n_links; i++)
+        metric_u64(out, "etcd_network_disconnected_peers_total", both_labels(p, both, l[i]->id),
+                   l[i]->downs);
     metric_head(out, "etcd_network_peer_sent_bytes_total", "counter",
                 "The total number of bytes sent to peers, snapshots excepted.");
-    for (unsigned i = 0; i < n; i++)
-        metric_u64(out, "etcd_network_peer_sent_bytes_total", metric_label_id(label, "To", s[i].id),
-                   s[i].sent_bytes);
+    for (unsigned i = 0; i < p->n_links; i++)
+        metric_u64(out, "etcd_network_peer_sent_bytes_total",
+                   metric_label_id(label, "To", l[i]->id), l[i]->sent_bytes);
     metric_head(out, "etcd_network_peer_received_bytes_total", "counter",
                 "The total number of bytes received from peers, snapshots excepted.");
     for (unsigned i = 0; i < CP_COUNT(p->inbound.from); i++) {
@@ -226,6 +204,14 @@ void peer_metrics(struct peer *p, struct buf *out)
             metric_u64(out, "etcd_network_peer_received_bytes_total",
                        metric_label_id(label, "From", id), metric_get(&p->inbound.from[i].bytes));
     }
+}
+
+void peer_metrics(struct peer *p, struct buf *out)
+{
+    pthread_mutex_lock(&p->lock);
+    if (p->n_links > 0)
+        add_metrics(p, out);
+    pthread_mutex_unlock(&p->lock);
 }
 
 /* ---- start and stop ---- */
@@ -256,22 +242,11 @@ static void on_lost(void *ctx, uint64_t id)
 int peer_new(struct peer **out, const struct peer_conf *conf, struct err *e)
 {
     struct peer *p = mem_zalloc(sizeof(*p));
-    struct caller by = {.cluster_id = conf->cluster_id,
-                        .member_id = conf->member_id,
-                        .founding_id = &p->conf.founding_id,
-                        .trust = &p->conf.trust};
     struct stream_sender_conf streams = {
-        .by = by, .removed = on_removed, .lost = on_lost, .ctx = p};
-    struct snapshot_sender_conf snapshots = {.by = by, .snap_dir = conf->snap_dir, .io = conf->io};
+        .by = &p->conf, .removed = on_removed, .lost = on_lost, .ctx = p};
     int rc;
 
     p->conf = *conf;
-    p->listen_fds = mem_dup(conf->listen_fds, conf->n_listen * sizeof(int));
-    p->conf.listen_fds = p->listen_fds;
-    p->listen_tls = mem_zalloc(conf->n_listen * sizeof(bool) + 1);
-    if (conf->listen_tls != NULL)
-        memcpy(p->listen_tls, conf->listen_tls, conf->n_listen * sizeof(bool));
-    p->conf.listen_tls = p->listen_tls;
     p->wire = (struct wire){
         .peers = on_peers, .send = on_send, .send_snapshot = on_send_snapshot, .ctx = p};
     pthread_mutex_init(&p->lock, NULL);
@@ -279,7 +254,7 @@ int peer_new(struct peer **out, const struct peer_conf *conf, struct err *e)
     if (rc == 0)
         rc = stream_sender_start(&p->streams, &streams, e);
     if (rc == 0)
-        rc = snapshot_sender_start(&p->snapshots, &snapshots, e);
+        rc = snapshot_sender_start(&p->snapshots, &p->conf, e);
     if (rc != 0) {
         peer_free(p);
         return rc;
@@ -328,7 +303,5 @@ void peer_free(struct peer *p)
     while (p->n_links > 0)
         peer_link_unref(p->links[--p->n_links]);
     pthread_mutex_destroy(&p->lock);
-    mem_free(p->listen_fds);
-    mem_free(p->listen_tls);
     mem_free(p);
 }

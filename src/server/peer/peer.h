@@ -23,8 +23,8 @@ struct peer;
 struct peer_conf {
     uint64_t cluster_id, member_id;
     _Atomic uint64_t founding_id; /* 0: none yet */
-    const int *listen_fds;  /* copied; stay the caller's to close */
-    const bool *listen_tls; /* which of them speak TLS, copied; NULL: none */
+    const int *listen_fds;  /* borrowed until peer_free; stay the caller's to close */
+    const bool *listen_tls; /* which of them speak TLS, borrowed too; NULL: none */
     unsigned n_listen;
     struct tls *tls;         /* for those; borrowed until peer_free */
     struct peer_trust trust; /* for calls to https URLs; the strings stay the caller's */

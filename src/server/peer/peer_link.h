@@ -47,7 +47,6 @@ struct peer_link {
     size_t out_at;              /* how much of it is sent */
     /* Sender's thread only. */
     struct list place;
-    struct mail mail; /* stream_sender.c */
     bool active;
     struct outgoing_request request;
     uint64_t stream;            /* its number, from 1 */

@@ -11,12 +11,14 @@
 #include <errno.h>
 #include <string.h>
 
+/* The frame of a snapshot has 76 bytes, and 12 for each member. */
+_Static_assert(LIMIT_SMALL_FRAME >= 76 + 12 * LIMIT_MEMBERS, "it fits into head");
+
 struct snapshot_receiver {
     struct incoming in;
     struct incoming_request *request; /* NULL: it has gone */
-    char *head;                       /* the frame; owned */
-    size_t head_have, head_need;
-    char length[4];
+    char head[LIMIT_SMALL_FRAME];     /* the frame */
+    size_t head_have;
     uint64_t left; /* of the file */
     char crc[PROTOCOL_CRC_BYTES];
     size_t crc_have;
@@ -105,30 +107,18 @@ static struct span cut_off(struct span *s, uint64_t n)
     return first;
 }
 
-/* The frame: true when BYTES may go on to the file. */
+/* Takes what belongs to the frame. Returns false if the frame is too long. */
 static bool take_head(struct snapshot_receiver *a, struct span *bytes)
 {
-    struct span s;
+    for (;;) {
+        int64_t length = frame_length(span_make(a->head, a->head_have)); /* 0: not known yet */
 
-    if (a->head == NULL) {
-        s = cut_off(bytes, sizeof(a->length) - a->head_have);
-        memcpy(a->length + a->head_have, s.ptr, s.len);
-        a->head_have += s.len;
-        if (a->head_have < sizeof(a->length))
-            return true;
-
-        int64_t n = frame_length(span_make(a->length, sizeof(a->length)));
-
-        a->head = n > 0 ? mem_try((size_t)n) : NULL;
-        if (a->head == NULL)
+        if (length < 0 || (size_t)length > sizeof(a->head))
             return false;
-        a->head_need = (size_t)n;
-        memcpy(a->head, a->length, sizeof(a->length));
+        if (bytes->len == 0 || (length > 0 && (size_t)length == a->head_have))
+            return true;
+        a->head[a->head_have++] = *cut_off(bytes, 1).ptr;
     }
-    s = cut_off(bytes, a->head_need - a->head_have);
-    memcpy(a->head + a->head_have, s.ptr, s.len);
-    a->head_have += s.len;
-    return true;
 }
 
 bool snapshot_receiver_take(struct incoming_request *v, struct span bytes)
@@ -136,7 +126,7 @@ bool snapshot_receiver_take(struct incoming_request *v, struct span bytes)
     struct snapshot_receiver *a = v->snapshot;
     struct span s;
 
-    if ((a->head == NULL || a->head_have < a->head_need) && !take_head(a, &bytes))
+    if (!take_head(a, &bytes))
         return false;
     s = cut_off(&bytes, a->left);
     a->left -= s.len;
@@ -163,7 +153,7 @@ static const char *check(struct incoming_request *v)
 
     if (a->crc_have < sizeof(a->crc))
         return "snapshot cut off";
-    if (frame_decode(span_make(a->head, a->head_need), &f, &e) != 0)
+    if (frame_decode(span_make(a->head, a->head_have), &f, &e) != 0)
         return "message of the snapshot not understood";
     a->in.frame = f;
     if (f->from != a->in.from || f->to != server_of(v)->conf->member_id ||
@@ -196,7 +186,6 @@ static void snapshot_receiver_free(struct peer_server *g, struct snapshot_receiv
         g->snapshot = NULL;
     httpd_worker(g->httpd, 0)->awaited--;
     frame_free(a->in.frame);
-    mem_free(a->head);
     mem_free(a);
 }
 

@@ -8,7 +8,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "server/peer/peer.h"
 #include "server/peer/protocol.h"
+#include "storage/disk/snapfile.h"
 
 #include <endian.h>
 
@@ -34,7 +36,7 @@ struct job {
 
 struct snapshot_sender {
     /* Fixed. */
-    struct snapshot_sender_conf conf;
+    const struct peer_conf *conf;
     pthread_t thread;
     struct mailbox mailbox;
     /* Atomic: snapshot_sender_stop sets. */
@@ -90,7 +92,7 @@ static void begin_request(struct snapshot_sender *u, struct job *j)
 {
     j->sent = 0;
     j->crc = 0;
-    outgoing_request_init(&j->request, &u->conf.by, j->link->id, j->link->urls[j->url],
+    outgoing_request_init(&j->request, u->conf, j->link->id, j->link->urls[j->url],
                           PROTOCOL_SNAPSHOT);
     outgoing_request_header(&j->request, PROTOCOL_H_INDEX, j->id.index);
     outgoing_request_header(&j->request, PROTOCOL_H_TERM, j->id.term);
@@ -123,7 +125,7 @@ static void fail(struct job *j, const char *reason)
 static void begin(struct snapshot_sender *u, struct job *j)
 {
     list_add_tail(&u->jobs, &j->place);
-    if (snapfile_open(&j->reader, u->conf.io, u->conf.snap_dir, j->id, &j->err) != 0) {
+    if (snapfile_open(&j->reader, u->conf->io, u->conf->snap_dir, j->id, &j->err) != 0) {
         j->reader = NULL;
         fail(j, j->err.text);
         return;
@@ -174,13 +176,9 @@ static void drop_lost(struct snapshot_sender *u)
 
 static void take_mail(struct snapshot_sender *u)
 {
-    struct mail *m = mailbox_take(&u->mailbox);
-
-    while (m != NULL) {
-        struct mail *next = m->next;
-
+    for (struct mail *m = mailbox_take(&u->mailbox), *next; m != NULL; m = next) {
+        next = m->next;
         begin(u, CP_CONTAINER_OF(m, struct job, mail));
-        m = next;
     }
 }
 
@@ -208,13 +206,12 @@ static void *snapshot_sender_main(void *sender)
     return NULL;
 }
 
-int snapshot_sender_start(struct snapshot_sender **out, const struct snapshot_sender_conf *conf,
-                          struct err *e)
+int snapshot_sender_start(struct snapshot_sender **out, const struct peer_conf *conf, struct err *e)
 {
     struct snapshot_sender *u = mem_zalloc(sizeof(*u));
     int rc;
 
-    u->conf = *conf;
+    u->conf = conf;
     list_init(&u->jobs);
     rc = mailbox_init(&u->mailbox, LIMIT_MEMBERS);
     if (rc < 0) {
@@ -245,15 +242,13 @@ void snapshot_sender_stop(struct snapshot_sender *u)
     mem_free(u);
 }
 
-void snapshot_sender_begin(struct snapshot_sender *u, struct peer_link *l, struct frame **f,
-                           struct snapfile_id id)
+void snapshot_sender_begin(struct snapshot_sender *u, struct peer_link *l, struct frame *f)
 {
+    const struct snapshot_mark *mark = f->message->snapshot.mark;
     struct job *j = mem_zalloc(sizeof(*j));
 
     j->link = peer_link_ref(l);
-    j->frame = *f;
-    j->id = id;
-    list_init(&j->place);
-    *f = NULL;
+    j->frame = f;
+    j->id = (struct snapfile_id){.index = mark->index, .term = mark->term};
     mailbox_post_chain(&u->mailbox, &j->mail);
 }

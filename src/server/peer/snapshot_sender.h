@@ -4,21 +4,14 @@
 
 #include "base/err.h"
 #include "server/peer/peer_link.h"
-#include "storage/disk/snapfile.h"
 
 struct snapshot_sender;
 
-struct snapshot_sender_conf {
-    struct caller by;
-    const char *snap_dir; /* stays the caller's */
-    const struct diskio *io;
-};
-
-int snapshot_sender_start(struct snapshot_sender **out, const struct snapshot_sender_conf *conf,
+/* CONF stays until snapshot_sender_stop. */
+int snapshot_sender_start(struct snapshot_sender **out, const struct peer_conf *conf,
                           struct err *e) CP_MUST_CHECK;
 /* Breaks off what is on its way; frees. NULL is fine. */
 void snapshot_sender_stop(struct snapshot_sender *u);
 /* Any thread, with link->uploading set, which is cleared at the end. Takes F, refers to the link.
  */
-void snapshot_sender_begin(struct snapshot_sender *u, struct peer_link *l, struct frame **f,
-                           struct snapfile_id id);
+void snapshot_sender_begin(struct snapshot_sender *u, struct peer_link *l, struct frame *f);

@@ -64,16 +64,13 @@ static int work(struct snapshot_writer *d, struct piece *p)
 
 static void take_pieces(struct snapshot_writer *d)
 {
-    struct mail *m = mailbox_take(&d->mailbox);
-
-    while (m != NULL) {
-        struct mail *next = m->next;
+    for (struct mail *m = mailbox_take(&d->mailbox), *next; m != NULL; m = next) {
         struct piece *p = CP_CONTAINER_OF(m, struct piece, mail);
 
+        next = m->next;
         p->rc = work(d, p);
         m->next = NULL;
         mailbox_post_chain(d->conf.back, m);
-        m = next;
     }
 }
 

@@ -7,6 +7,7 @@
 #include "server/peer/stream_sender.h"
 
 #include "base/clock.h"
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metric.h"
@@ -18,7 +19,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/epoll.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #define BACKOFF_MIN_MS 50
@@ -54,17 +54,11 @@ struct stream_sender {
     uint64_t now_ms;
 };
 
-/* A link is added and dropped once each, maybe before the first is taken: so each has mail of its
- * own. */
-struct drop {
+/* All mail but frames. */
+struct order {
     struct mail mail;
-    struct peer_link *link;
-};
-
-/* Of SENDER_PROBE and SENDER_CALL_BACK. */
-struct peer_mail {
-    struct mail mail;
-    uint64_t id;
+    struct peer_link *link; /* SENDER_ADD, SENDER_DROP */
+    uint64_t id;            /* SENDER_PROBE, SENDER_CALL_BACK */
 };
 
 static struct peer_link *find(struct stream_sender *n, uint64_t id)
@@ -83,7 +77,7 @@ static struct peer_link *find(struct stream_sender *n, uint64_t id)
 static void begin_request(struct stream_sender *n, struct peer_link *l)
 {
     l->stream = ++n->streams;
-    outgoing_request_init(&l->request, &n->conf.by, l->id, l->urls[l->url], PROTOCOL_STREAM);
+    outgoing_request_init(&l->request, n->conf.by, l->id, l->urls[l->url], PROTOCOL_STREAM);
     outgoing_request_header(&l->request, PROTOCOL_H_SESSION, n->session);
     outgoing_request_header(&l->request, PROTOCOL_H_NUMBER, l->stream);
     outgoing_request_header(&l->request, PROTOCOL_H_LEVEL, FEATURE_LEVEL);
@@ -268,40 +262,27 @@ static void take_call_back(struct stream_sender *n, uint64_t id)
         l->retry_ms = l->backoff_ms = 0;
 }
 
+static void take_order(struct stream_sender *n, struct order *o)
+{
+    if (o->mail.kind == SENDER_ADD)
+        list_add_tail(&n->links, &o->link->place);
+    else if (o->mail.kind == SENDER_DROP)
+        take_drop(o->link);
+    else if (o->mail.kind == SENDER_PROBE)
+        take_probe(n, o->id);
+    else
+        take_call_back(n, o->id);
+    mem_free(o);
+}
+
 static void take_mail(struct stream_sender *n)
 {
-    struct mail *m = mailbox_take(&n->mailbox);
-
-    while (m != NULL) {
-        struct mail *next = m->next;
-
-        switch ((enum stream_sender_mail)m->kind) {
-        case SENDER_FRAME:
+    for (struct mail *m = mailbox_take(&n->mailbox), *next; m != NULL; m = next) {
+        next = m->next;
+        if (m->kind == SENDER_FRAME)
             take_frame(n, CP_CONTAINER_OF(m, struct frame, mail));
-            break;
-        case SENDER_ADD:
-            list_add_tail(&n->links, &CP_CONTAINER_OF(m, struct peer_link, mail)->place);
-            break;
-        case SENDER_DROP: {
-            struct drop *d = CP_CONTAINER_OF(m, struct drop, mail);
-
-            take_drop(d->link);
-            mem_free(d);
-            break;
-        }
-        case SENDER_PROBE:
-        case SENDER_CALL_BACK: {
-            struct peer_mail *p = CP_CONTAINER_OF(m, struct peer_mail, mail);
-
-            if (m->kind == SENDER_PROBE)
-                take_probe(n, p->id);
-            else
-                take_call_back(n, p->id);
-            mem_free(p);
-            break;
-        }
-        }
-        m = next;
+        else
+            take_order(n, CP_CONTAINER_OF(m, struct order, mail));
     }
 }
 
@@ -415,21 +396,11 @@ static void *stream_sender_main(void *sender)
 
 static void stream_sender_free(struct stream_sender *n)
 {
-    if (n->multi != NULL)
-        curl_multi_cleanup(n->multi);
+    curl_multi_cleanup(n->multi);
     if (n->events >= 0)
         close(n->events);
     mailbox_fini(&n->mailbox);
     mem_free(n);
-}
-
-static int prepare(struct stream_sender *n, struct err *e)
-{
-    n->events = epoll_create1(EPOLL_CLOEXEC);
-    if (n->events < 0)
-        return err_sys(e, errno, "peer: epoll");
-    n->multi = call_multi_new();
-    return 0;
 }
 
 int stream_sender_start(struct stream_sender **out, const struct stream_sender_conf *conf,
@@ -440,15 +411,17 @@ int stream_sender_start(struct stream_sender **out, const struct stream_sender_c
 
     n->conf = *conf;
     list_init(&n->links);
-    if (getrandom(&n->session, sizeof(n->session), 0) != sizeof(n->session))
-        n->session = (uint64_t)clock_wall_ns(&clock_system);
+    n->session = rand_u64();
     rc = mailbox_init(&n->mailbox, LIMIT_ENGINE_MAIL);
     if (rc < 0) {
         mem_free(n);
         return err_sys(e, -rc, "peer: eventfd");
     }
-    rc = prepare(n, e);
-    if (rc == 0)
+    n->multi = call_multi_new();
+    n->events = epoll_create1(EPOLL_CLOEXEC);
+    if (n->events < 0)
+        rc = err_sys(e, errno, "peer: epoll");
+    else
         rc = thread_start(&n->thread, "stream-sender", stream_sender_main, n, e);
     if (rc != 0) {
         stream_sender_free(n);
@@ -470,24 +443,21 @@ void stream_sender_stop(struct stream_sender *n)
 
 /* ---- other threads ---- */
 
-static void post(struct stream_sender *n, struct mail *m, enum stream_sender_mail kind)
+static void post(struct stream_sender *n, struct order order)
 {
-    m->kind = kind;
-    m->next = NULL;
-    mailbox_post_chain(&n->mailbox, m);
+    struct order *copy = mem_dup(&order, sizeof(order));
+
+    mailbox_post_chain(&n->mailbox, &copy->mail);
 }
 
 void stream_sender_add(struct stream_sender *n, struct peer_link *l)
 {
-    post(n, &peer_link_ref(l)->mail, SENDER_ADD);
+    post(n, (struct order){.mail.kind = SENDER_ADD, .link = peer_link_ref(l)});
 }
 
 void stream_sender_drop(struct stream_sender *n, struct peer_link *l)
 {
-    struct drop *d = mem_zalloc(sizeof(*d));
-
-    d->link = l;
-    post(n, &d->mail, SENDER_DROP);
+    post(n, (struct order){.mail.kind = SENDER_DROP, .link = l});
 }
 
 bool stream_sender_send(struct stream_sender *n, struct peer_link *l, struct frame **f)
@@ -507,20 +477,12 @@ bool stream_sender_send(struct stream_sender *n, struct peer_link *l, struct fra
     return true;
 }
 
-static void post_about(struct stream_sender *n, uint64_t id, enum stream_sender_mail kind)
-{
-    struct peer_mail *p = mem_zalloc(sizeof(*p));
-
-    p->id = id;
-    post(n, &p->mail, kind);
-}
-
 void stream_sender_probe(struct stream_sender *n, uint64_t id)
 {
-    post_about(n, id, SENDER_PROBE);
+    post(n, (struct order){.mail.kind = SENDER_PROBE, .id = id});
 }
 
 void stream_sender_call_back(struct stream_sender *n, uint64_t id)
 {
-    post_about(n, id, SENDER_CALL_BACK);
+    post(n, (struct order){.mail.kind = SENDER_CALL_BACK, .id = id});
 }

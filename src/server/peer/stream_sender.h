@@ -7,7 +7,7 @@
 struct stream_sender;
 
 struct stream_sender_conf {
-    struct caller by;
+    const struct peer_conf *by; /* stays until stream_sender_stop */
     /* Sender's thread: a peer says that this member was removed. */
     void (*removed)(void *ctx, uint64_t by);
     /* Sender's thread: nobody listens any more at any URL of ID. */

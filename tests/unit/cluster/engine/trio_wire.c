@@ -136,8 +136,9 @@ static void copy_file(const char *from, const char *to)
 }
 
 /* Nobody takes a file for one that is down: its next start looks through the directory. */
-static bool pass_snapshot(void *ctx, uint64_t to, struct frame **f, uint64_t index, uint64_t term)
+static bool pass_snapshot(void *ctx, uint64_t to, struct frame **f)
 {
+    uint64_t index = (*f)->message->snapshot.mark->index, term = (*f)->message->snapshot.mark->term;
     struct trio_member *from = ctx, *m = by_id(to);
     char source[160], target[160];
     if (m == NULL || from->cut[place(m)])

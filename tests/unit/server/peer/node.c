@@ -112,7 +112,7 @@ static bool was_removed(void *ctx, uint64_t id)
 
 static void begin(struct node *n)
 {
-    bool yes = true;
+    static const bool yes = true;
     struct peer_conf conf = {.cluster_id = n->cluster_id,
                              .member_id = n->id,
                              .founding_id = 7,

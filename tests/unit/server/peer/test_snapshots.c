@@ -9,6 +9,7 @@
 #include "storage/disk/snapfile.h"
 
 #include <dirent.h>
+#include <endian.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -92,7 +93,7 @@ static void send_it(struct snapfile_id id)
 {
     struct frame *f = message(a.id, b.id, id);
 
-    while (!a.wire->send_snapshot(a.wire->ctx, b.id, &f, id.index, id.term))
+    while (!a.wire->send_snapshot(a.wire->ctx, b.id, &f))
         pause_ms(1);
     ck_assert_ptr_null(f);
 }
@@ -152,7 +153,7 @@ START_TEST(one_at_a_time)
     write_snapshot(&a, id, PIECE);
     send_it(id);
     f = message(1, 2, id);
-    ck_assert(!a.wire->send_snapshot(a.wire->ctx, 2, &f, id.index, id.term));
+    ck_assert(!a.wire->send_snapshot(a.wire->ctx, 2, &f));
     frame_free(f);
     node_open(&b);
     check_message(&b, id);
@@ -446,6 +447,23 @@ START_TEST(the_newest_goes_on)
 }
 END_TEST
 
+START_TEST(a_message_too_long_ends_the_connection)
+{
+    struct snapshot_sender u;
+    uint32_t length = htole32(LIMIT_SMALL_FRAME);
+
+    node_open(&b);
+    upload_init(&u, (struct snapfile_id){.index = 9, .term = 1});
+
+    int fd = begin(&u, 9, sizeof(u.body));
+
+    raw_send(fd, &length, sizeof(length));
+    raw_wait_end(fd);
+    ck_assert_uint_eq(node_count(&b), 0);
+    buf_fini(&u.head);
+}
+END_TEST
+
 START_TEST(there_is_a_largest)
 {
     struct snapshot_sender u;
@@ -479,6 +497,7 @@ TCase *tcase_snapshots(void)
     tcase_add_test(t, a_lost_receiver_is_given_up);
     tcase_add_test(t, only_what_is_whole_is_kept);
     tcase_add_test(t, the_newest_goes_on);
+    tcase_add_test(t, a_message_too_long_ends_the_connection);
     tcase_add_test(t, there_is_a_largest);
     return t;
 }

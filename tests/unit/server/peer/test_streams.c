@@ -126,7 +126,7 @@ START_TEST(nothing_is_taken_for_nobody)
     ck_assert(!a.wire->send(a.wire->ctx, 2, &f));
     node_tell(&a, &homeless, 1);
     ck_assert(!a.wire->send(a.wire->ctx, 2, &f));
-    ck_assert(!a.wire->send_snapshot(a.wire->ctx, 2, &f, 1, 1));
+    ck_assert(!a.wire->send_snapshot(a.wire->ctx, 2, &f));
     frame_free(f);
 }
 END_TEST
