@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define FOUNDING_TERM 1 /* of the entries that a new cluster begins with; it has no leader */
+#define FOUNDING_TERM 1 /* of the first entries of a new cluster. Nobody leads in this term */
 
 struct consensus;
 struct peer_message; /* message.h */

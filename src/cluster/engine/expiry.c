@@ -5,7 +5,7 @@
 #include "cluster/state/state_machine.h"
 
 #define EXPIRE_MAX   500 /* nodes one command may remove: 2 to 3 ms of the engine */
-#define COMMANDS_MAX 8 /* under way at once */
+#define COMMANDS_MAX 8   /* in the log and not applied yet */
 
 /* The lease clock only counts the time between two commands of one term. So while there are leases,
  * an idle leader writes a command when its term begins, and again at intervals. The end of a term
@@ -65,10 +65,13 @@ static int64_t when_due(const struct store *store, uint32_t n, int64_t from_ns, 
     return to_ns;
 }
 
-/* A command removes the keys that are due at its stamp, and only then the leases. Older members
- * apply it too, so that order is fixed. When a stall has left many keys and a lease due, the
- * commands therefore get the stamps that they would have had without the stall. The first one ends
- * the leases that were due before any key. Each later one gets half its room in keys. */
+/* A command removes due keys first, and ends leases only if it is still below its limit. After a
+ * stall, thousands of due keys would therefore delay the end of a lease. That order cannot change,
+ * because members of older versions apply the command too.
+ *
+ * So these commands get stamps in the past, as if there had been no stall. The first stamp is just
+ * before any key was due. Each later one makes EXPIRE_MAX / 2 more keys due, which leaves the other
+ * half for leases. They are added last to first, because each goes to the front of the batch. */
 static void catch_up_in_order(const struct state_machine *state, struct writes *writes,
                               int64_t now_ns)
 {

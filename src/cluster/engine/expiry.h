@@ -1,6 +1,7 @@
-/* expiry: the leader has the keys removed whose time is up: a command removes what is due at its
- * stamp, up to a limit, and several go at once if that is much. The same command trims kept history
- * by age, and keeps the lease clock running while nobody writes. Engine thread only. */
+/* expiry: the leader writes the commands that remove expired keys. One command removes a limited
+ * number of the keys that are due at its stamp, so the leader writes several if many are due. The
+ * same command trims kept history by age, and keeps the lease clock running while nobody writes.
+ * Engine thread only. */
 #pragma once
 
 #include <stdint.h>

@@ -1,7 +1,7 @@
 #include "cluster/engine/founding.h"
 
-/* The message is a FRAME_REFUSED with a number that no forwarded frame has, and with the id as its
- * session. Older versions ignore that, but would close the stream at a new type of frame. */
+/* The id travels in the session field of a FRAME_REFUSED, under a number that no forwarded frame
+ * has. Older versions ignore such a frame; a new type of frame would make them close the stream. */
 #define NO_FORWARD 0
 
 static bool has_data(const struct founding *f)

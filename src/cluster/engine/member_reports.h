@@ -17,7 +17,7 @@ struct known_peer {
     bool has_report;
     struct member_report report; /* stays while it is down: it has to catch up later */
     uint64_t lag;                /* when the report came */
-    bool has_told_founding;      /* on its last stream: see founding.h */
+    bool has_told_founding;      /* on its last stream, it has sent founding_id: see founding.h */
     uint64_t founding_id;
 };
 

@@ -313,7 +313,7 @@ static bool submit(struct writes *w)
             struct blob *command = b->entries[i].payload;
             if (!b->tickets[i].is_backdated)
                 w->stamp_ns = stamp_ns;
-            else if (command_stamp_of(command) > w->stamp_ns) /* leases count each step forward */
+            else if (command_stamp_of(command) > w->stamp_ns) /* stamps must not go back */
                 w->stamp_ns = command_stamp_of(command);
             command_stamp(command, w->stamp_ns);
         }

@@ -87,7 +87,7 @@ struct member_status {
     int64_t since_ns; /* wall clock; not before the start of this member */
     bool standby;     /* it has no vote yet */
     bool older;       /* it runs a version that sends no reports */
-    bool awaits_call; /* its stream is open, but has brought no report: those follow our call */
+    bool awaits_call; /* it is connected to us, but sends no report until we connect to it */
     uint64_t lag;     /* in log entries, or REPORT_UNKNOWN */
     bool has_report;  /* false: everything in the report is unknown */
     struct member_report report;

@@ -75,8 +75,8 @@ void writes_add(struct writes *w, struct proposal *p);
 /* A command of the engine's own, which nobody waits for: dropped when it cannot go its way now.
  * Takes the reference. */
 void writes_add_own(struct writes *w, struct blob *command);
-/* The same, but ahead of the batch. It keeps its stamp, unless the log has a later one. Only for a
- * leader that has submitted a command in its term. */
+/* The same, but COMMAND goes to the front of the batch and keeps its own stamp. If the log has a
+ * later stamp, it gets that one. Only for a leader that has submitted a command in its term. */
 void writes_add_backdated(struct writes *w, struct blob *command);
 /* Another member's commands join the batch of the leader, or are refused. */
 void writes_receive(struct writes *w, struct frame *f);

@@ -412,8 +412,8 @@ static void apply_trial(struct state_machine *s, const struct command *c, struct
 static void apply_level(struct state_machine *s, const struct command *c)
 {
     uint32_t *level = &s->members.table.level;
-    /* Requests are numbered from a random start. A restored snapshot may lack the level, but its
-     * members have their id already. */
+    /* The request number is random, so each founding gets another id. A member that was restored
+     * from a backup without a level has got its id from the restore. */
     if (*level == 0 && !s->was_loaded)
         s->founding_id = (c->request ^ (uint64_t)c->stamp_ns) | 1;
     if (c->level <= 1)

@@ -58,8 +58,8 @@ enum engine_counter {
 
 struct state_machine {
     uint64_t cluster_id;
-    uint64_t founding_id; /* from the first entry that set the level; 0 unless that was applied */
-    bool was_loaded;      /* from a snapshot */
+    uint64_t founding_id; /* cluster/engine/founding.h; 0 until the first level entry is applied */
+    bool was_loaded;      /* from a snapshot; founding_id is then not set any more */
     struct cluster_time *time;         /* hears of the stamps */
     const struct consensus *consensus; /* NULL while a log is only copied */
     struct store *store;               /* any thread: see data/store/store.h */
