@@ -10,7 +10,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,9 +28,12 @@ char *datadir_join(const char *dir, const char *name)
 /* Fsyncs the directory that PATH stands in. */
 static int sync_parent(const char *path, struct err *e)
 {
-    char *copy = mem_strdup(path);
-    int rv = diskio_sync_dir(&diskio_system, dirname(copy), e);
-    mem_free(copy);
+    const char *slash = strrchr(path, '/');
+    if (slash == NULL || slash == path)
+        return diskio_sync_dir(&diskio_system, slash == NULL ? "." : "/", e);
+    char *parent = mem_printf("%.*s", (int)(slash - path), path);
+    int rv = diskio_sync_dir(&diskio_system, parent, e);
+    mem_free(parent);
     return rv;
 }
 
