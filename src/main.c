@@ -5,6 +5,7 @@
 #include "cli/admin/admin.h"
 #include "cli/complete.h"
 #include "cli/ctl.h"
+#include "cli/help.h"
 #include "server/serve/options_show.h"
 #include "server/serve/serve.h"
 #include "server/serve/version.h"
@@ -17,12 +18,6 @@
 #include <string.h>
 #include <unistd.h>
 
-static const char *base_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    return slash != NULL ? slash + 1 : path;
-}
-
 static bool is(const char *word, const char *a, const char *b)
 {
     return strcmp(word, a) == 0 || strcmp(word, b) == 0;
@@ -30,6 +25,8 @@ static bool is(const char *word, const char *a, const char *b)
 
 static int help(void)
 {
+    struct buf options = {0};
+
     printf(
         "copse - a server and client of the etcd v2 API\n\n"
         "usage:\n"
@@ -42,7 +39,9 @@ static int help(void)
     printf("\ncommands that work on a data directory:\n");
     admin_list_commands(stdout);
     printf("\noptions to talk to a member, before the command:\n");
-    ctl_list_options(stdout);
+    help_global_options(&options);
+    fputs(buf_cstr(&options), stdout);
+    buf_fini(&options);
     return 0;
 }
 
@@ -74,7 +73,7 @@ int main(int argc, char **argv)
                 strerror(errno));
         return EXIT_FAILURE;
     }
-    const char *called = argc > 0 ? base_name(argv[0]) : "copse";
+    const char *called = argc > 0 ? basename(argv[0]) : "copse";
     const char *word = argc > 1 ? argv[1] : "";
     if (strcmp(word, "__complete") == 0) {
         complete_print(argv + 2, argc - 2, options_next_flag);

@@ -4,14 +4,13 @@
 #include "cli/admin/command.h"
 #include "cli/commands.h"
 #include "cli/ctl.h"
-#include "cli/help.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #define LINE_OPTIONS_MAX 256
 
-/* What to offer for a value, by its name in the help. The first row that matches counts. */
+/* What to offer for a value, by the name that the help gives it. The first matching row wins. */
 static const struct {
     const char *command; /* NULL: any */
     const char *names, *offer;
@@ -34,7 +33,7 @@ struct line {
     int global_words;    /* how many come before the command */
     const char *command; /* "" before it */
     bool wants_command, wants_topic;
-    const struct ctl_command *group; /* of the command that is wanted, or NULL */
+    const struct ctl_command *group; /* whose subcommand comes next, or NULL */
     struct span arguments;           /* the rest of the usage line */
     struct opt_def options[LINE_OPTIONS_MAX];
     size_t options_count;
@@ -56,7 +55,7 @@ static void add_options(struct line *l, const struct opt_def *defs, size_t count
 static void enter_command(struct line *l, const char *name)
 {
     const struct ctl_command *c = commands_find(l->group, name);
-    const struct admin_command *admin = NULL;
+    const struct admin_command *admin = l->group == NULL ? admin_command_find(name) : NULL;
     const char *flag, *value, *text;
 
     l->options_count = 0;
@@ -65,10 +64,6 @@ static void enter_command(struct line *l, const char *name)
         return;
     }
     l->wants_command = c != NULL && c->subs != NULL && !l->wants_topic;
-    for (size_t i = 0; l->group == NULL && (admin = admin_command_at(i)) != NULL; i++) {
-        if (strcmp(admin->name, name) == 0)
-            break;
-    }
     l->command = name;
     l->group = c;
     if (l->wants_topic || l->wants_command)
@@ -89,17 +84,12 @@ static void enter_command(struct line *l, const char *name)
 /* Returns the option that `word` names, or NULL. */
 static struct opt_def *find_option(struct line *l, const char *word)
 {
-    struct span rest = span_of(word + strspn(word, "-")), name = span_cut(&rest, '=');
+    const struct opt_def *found = opts_named_by(l->options, l->options_count, word);
 
-    for (struct opt_def *o = l->options; o < l->options + l->options_count; o++) {
-        if (span_eq(name, span_of(o->name)) ||
-            (o->alias != NULL && span_eq(name, span_of(o->alias))))
-            return o;
-    }
-    return NULL;
+    return found != NULL ? &l->options[found - l->options] : NULL;
 }
 
-/* Removes the next argument from a usage line, unless it repeats. Returns it. */
+/* Returns the next argument of a usage line, and removes it unless it can be repeated. */
 static struct span next_argument(struct span *usage)
 {
     struct span rest = *usage, name = span_cut(&rest, ' ');

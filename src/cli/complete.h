@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Lists the flags of `serve`, which the client cannot see: options_next_flag. */
+/* The type of options_next_flag, which lists the flags of `serve`. cli must not include server. */
 typedef bool complete_next_flag(size_t *row, const char **flag, const char **argument,
                                 const char **text);
 

@@ -14,7 +14,6 @@
 #include <string.h>
 
 #define BACKUP_WORDS_MAX 16
-#define BEFORE           ": it stands before the command"
 
 static bool is_help(const char *word)
 {
@@ -36,31 +35,6 @@ void ctl_list_commands(FILE *out)
         if (c->run != backup_run) /* listed with the commands for data directories */
             fprintf(out, "  %-14s  %s\n", c->name, c->text);
     }
-}
-
-void ctl_list_options(FILE *out)
-{
-    struct buf text = {0};
-
-    help_global_options(&text);
-    fputs(buf_cstr(&text), out);
-    buf_fini(&text);
-}
-
-/* Words the option takes with it, itself included; 0 if it is none of ours. */
-static size_t option_words(const char *word)
-{
-    const char *name = word + (word[1] == '-' ? 2 : 1);
-    size_t n = strcspn(name, "=");
-
-    for (size_t i = 0; i < commands_options_count; i++) {
-        const struct opt_def *def = &commands_options[i];
-
-        if ((strlen(def->name) == n && strncmp(def->name, name, n) == 0) ||
-            (def->alias != NULL && strlen(def->alias) == n && strncmp(def->alias, name, n) == 0))
-            return def->kind == OPT_BOOL || name[n] == '=' ? 1 : 2;
-    }
-    return 0;
 }
 
 /* The option of DEFS that WORD may be a slip for, or NULL. */
@@ -100,24 +74,17 @@ bool ctl_claims(int argc, char **argv)
             break;
         }
 
-        size_t taken = option_words(argv[i]);
+        const struct opt_def *def = opts_named_by(commands_options, commands_options_count, argv[i]);
 
-        if (taken == 0)
+        if (def == NULL)
             return is_slip(argv + i, count - i);
-        i += taken;
+        i += def->kind == OPT_BOOL || strchr(argv[i], '=') != NULL ? 1 : 2;
     }
     if (i >= count)
         return false;
     if (i > 1) /* a word behind options of ours is a command, be it an unknown one */
         return true;
     return ctl_knows(argv[i]) || (is_help(argv[i]) && i + 1 < count && ctl_knows(argv[i + 1]));
-}
-
-static const char *base_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash != NULL ? slash + 1 : path;
 }
 
 static int show(struct buf *text)
@@ -202,28 +169,24 @@ static void add_advice(const struct session *s, const struct opts *o, const char
     const char *own = near_option(o->defs, o->count, word);
     const char *global = near_option(commands_options, commands_options_count, word);
 
-    if (s->command[0] != '\0' && option_words(word) > 0)
-        buf_lit(why, BEFORE);
+    if (s->command[0] != '\0' &&
+        opts_named_by(commands_options, commands_options_count, word) != NULL)
+        buf_lit(why, ": it stands before the command");
     else if (!session_is_etcdctl(s) && (own != NULL || global != NULL))
         buf_printf(why, "; did you mean --%s%s?", own != NULL ? own : global,
                    own != NULL ? "" : ", before the command");
 }
 
 /* etcdctl prints `Incorrect Usage: WHY` and the whole HELP; SEPARATOR is ": " or ". ". */
-static int wrong_usage(const struct session *s, const struct buf *why, const char *separator,
+static int wrong_usage(const struct session *s, struct buf *why, const char *separator,
                        struct buf *help)
 {
-    struct buf text = {0};
-
     if (session_is_etcdctl(s)) {
-        buf_printf(&text, "Incorrect Usage%s", separator);
-        buf_span(&text, buf_as_span(why));
-        buf_lit(&text, "\n\n");
-        buf_span(&text, buf_as_span(help));
-        show(&text);
+        printf("Incorrect Usage%s%s\n\n", separator, buf_cstr(why));
+        print_out(help);
     }
     buf_fini(help);
-    fprintf(stderr, "%.*s\n", (int)why->len, why->ptr);
+    fprintf(stderr, "%s\n", buf_cstr(why));
     if (!session_is_etcdctl(s))
         fprintf(stderr, "`%s %s%s%s%s--help` lists the options.\n", s->program, s->group,
                 s->group[0] != '\0' ? " " : "", s->command, s->command[0] != '\0' ? " " : "");
@@ -288,19 +251,6 @@ static bool read_options(const struct session *s, const struct ctl_command *c, c
     return stray == NULL;
 }
 
-/* Returns C with --output as one more option. Its options are in DEFS. */
-static struct ctl_command with_output(const struct session *s, const struct ctl_command *c,
-                                      struct opt_def defs[OPTS_MAX])
-{
-    struct ctl_command copy = *c;
-
-    for (size_t i = 0; i < c->defs_count; i++)
-        defs[i] = c->defs[i];
-    defs[copy.defs_count++] = *opts_find(s->global, SPAN("output"));
-    copy.defs = defs;
-    return copy;
-}
-
 static int run_command(struct session *s, const struct ctl_command *group,
                        const struct ctl_command *c, char **words, size_t count)
 {
@@ -313,10 +263,14 @@ static int run_command(struct session *s, const struct ctl_command *group,
 
     bool is_valid = read_options(s, c, words, count, &o, &why);
 
-    /* Only as a second reading, because `set KEY -o` has the value -o. */
+    /* copse also takes --output here. Only in a second reading: `set KEY -o` has the value -o. */
     if (!is_valid && !session_is_etcdctl(s) && c->defs_count < OPTS_MAX) {
-        const struct ctl_command wider = with_output(s, c, defs);
+        struct ctl_command wider = *c;
 
+        for (size_t i = 0; i < c->defs_count; i++)
+            defs[i] = c->defs[i];
+        defs[wider.defs_count++] = *opts_find(s->global, SPAN("output"));
+        wider.defs = defs;
         opts_fini(&o);
         buf_clear(&why);
         is_valid = read_options(s, &wider, words, count, &o, &why);
@@ -345,21 +299,57 @@ static int run_command(struct session *s, const struct ctl_command *group,
     return status;
 }
 
-static int help_in_group(struct session *s, const struct ctl_command *group, const struct opts *o)
+/* GROUP is NULL for the program itself. */
+static void add_overview(const struct session *s, const struct ctl_command *group, bool as_program,
+                         struct buf *help)
+{
+    if (group != NULL)
+        help_group(help, s->program, group, as_program);
+    else
+        help_program(help, s->program);
+}
+
+/* `help TOPIC`. TOPIC may be NULL. */
+static int run_help(const struct session *s, const struct ctl_command *group, const char *topic)
+{
+    const struct ctl_command *c = topic != NULL ? commands_find(group, topic) : NULL;
+    struct buf help = {0};
+
+    if (topic == NULL)
+        add_overview(s, group, true, &help);
+    else if (c == NULL)
+        return no_topic(s, group, topic);
+    else if (c->subs != NULL)
+        help_group_short(&help, s->program, c);
+    else
+        help_command(&help, s->program, group, c);
+    return show(&help);
+}
+
+static int run_group(struct session *s, const struct ctl_command *group, char **words,
+                     size_t count);
+
+/* O has the options before a command of GROUP. Its arguments are the words up to END. */
+static int dispatch(struct session *s, const struct ctl_command *group, const struct opts *o,
+                    char **end)
 {
     struct buf help = {0};
 
-    if (o->args_count < 2) {
-        help_group(&help, s->program, group, true);
+    if (o->help || o->args_count == 0) {
+        add_overview(s, group, false, &help);
         return show(&help);
     }
+    if (is_help(o->args[0]))
+        return run_help(s, group, o->args[1]);
 
-    const struct ctl_command *c = commands_find(group, o->args[1]);
+    const struct ctl_command *c = commands_find(group, o->args[0]);
+    size_t count = o->args_count - 1;
 
     if (c == NULL)
-        return no_topic(s, group, o->args[1]);
-    help_command(&help, s->program, group, c);
-    return show(&help);
+        return no_topic(s, group, o->args[0]);
+    if (c->subs != NULL)
+        return run_group(s, c, end - count, count);
+    return run_command(s, group, c, end - count, count);
 }
 
 static int run_group(struct session *s, const struct ctl_command *group, char **words, size_t count)
@@ -372,63 +362,12 @@ static int run_group(struct session *s, const struct ctl_command *group, char **
     if (opts_parse(&o, NULL, 0, OPTS_LEADING, words, count, &why) != 0) {
         help_group(&help, s->program, group, false);
         status = wrong_usage(s, &why, ". ", &help);
-    } else if (o.help || o.args_count == 0) {
-        help_group(&help, s->program, group, false);
-        status = show(&help);
-    } else if (is_help(o.args[0])) {
-        status = help_in_group(s, group, &o);
     } else {
-        const struct ctl_command *c = commands_find(group, o.args[0]);
-        size_t skip = count - o.args_count + 1;
-
-        status = c != NULL ? run_command(s, group, c, words + skip, count - skip)
-                           : no_topic(s, group, o.args[0]);
+        status = dispatch(s, group, &o, words + count);
     }
     buf_fini(&why);
     opts_fini(&o);
     return status;
-}
-
-static int help_in_program(struct session *s, const struct opts *o)
-{
-    struct buf help = {0};
-
-    if (o->args_count < 2) {
-        help_program(&help, s->program);
-        return show(&help);
-    }
-
-    const struct ctl_command *c = commands_find(NULL, o->args[1]);
-
-    if (c == NULL)
-        return no_topic(s, NULL, o->args[1]);
-    if (c->subs != NULL)
-        help_group_short(&help, s->program, c);
-    else
-        help_command(&help, s->program, NULL, c);
-    return show(&help);
-}
-
-/* COUNT words, the first of which O->args[0] stands for the command. */
-static int dispatch(struct session *s, const struct opts *o, char **words, size_t count)
-{
-    struct buf help = {0};
-
-    if (o->help || o->args_count == 0) {
-        help_program(&help, s->program);
-        return show(&help);
-    }
-    if (is_help(o->args[0]))
-        return help_in_program(s, o);
-
-    const struct ctl_command *c = commands_find(NULL, o->args[0]);
-    size_t skip = count - o->args_count + 1;
-
-    if (c == NULL)
-        return no_topic(s, NULL, o->args[0]);
-    if (c->subs != NULL)
-        return run_group(s, c, words + skip, count - skip);
-    return run_command(s, NULL, c, words + skip, count - skip);
 }
 
 /* A value that went into a full disk must not look as if it had been read. */
@@ -443,7 +382,7 @@ static int check_output(const struct session *s, int status)
 int ctl_main(int argc, char **argv, int (*backup)(int argc, char **argv))
 {
     struct opts global;
-    struct session s = {.program = base_name(argc > 0 ? argv[0] : "copse"),
+    struct session s = {.program = argc > 0 ? basename(argv[0]) : "copse",
                         .group = "",
                         .command = "",
                         .global = &global,
@@ -463,7 +402,7 @@ int ctl_main(int argc, char **argv, int (*backup)(int argc, char **argv))
         status = EXIT_FINE;
     } else {
         s.output = opts_text(&global, "output");
-        status = dispatch(&s, &global, argv + 1, count);
+        status = dispatch(&s, NULL, &global, argv + 1 + count);
     }
     status = check_output(&s, status);
     session_close(&s);

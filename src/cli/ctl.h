@@ -31,5 +31,3 @@ bool ctl_claims(int argc, char **argv);
 
 /* Writes one line a command, with what it is for, indented by two blanks. */
 void ctl_list_commands(FILE *out);
-/* The same of the options that stand before a command. */
-void ctl_list_options(FILE *out);

@@ -1,12 +1,9 @@
 /* help: see help.h. */
 #include "cli/help.h"
 
-#include <string.h>
+#include "base/num.h"
 
-const struct opt_def help_option = {
-    .name = "help", .alias = "h", .kind = OPT_BOOL, .text = "show help"};
-const struct opt_def version_option = {
-    .name = "version", .alias = "v", .kind = OPT_BOOL, .text = "print the version"};
+#include <string.h>
 
 /* "--output simple, -o simple" */
 static void add_spelling(struct buf *out, const struct opt_def *def)
@@ -32,52 +29,33 @@ static size_t spelling_width(const struct opt_def *def)
     return n;
 }
 
-static void pad(struct buf *out, size_t n)
-{
-    while (n-- > 0)
-        buf_char(out, ' ');
-}
-
-static void add_option(struct buf *out, const struct opt_def *def, size_t width)
-{
-    buf_lit(out, "   ");
-    add_spelling(out, def);
-    pad(out, width - spelling_width(def) + 2);
-    buf_printf(out, "%s", def->text);
-    if (def->fallback != NULL)
-        buf_printf(out, def->kind == OPT_TEXT ? " (default: \"%s\")" : " (default: %s)",
-                   def->fallback);
-    buf_char(out, '\n');
-}
-
 static void add_options(struct buf *out, const struct opt_def *const *defs, size_t count)
 {
     size_t width = 0;
 
-    for (size_t i = 0; i < count; i++) {
-        size_t n = spelling_width(defs[i]);
-
-        width = n > width ? n : width;
-    }
     for (size_t i = 0; i < count; i++)
-        add_option(out, defs[i], width);
-}
+        width = num_max(width, spelling_width(defs[i]));
+    for (size_t i = 0; i < count; i++) {
+        const struct opt_def *def = defs[i];
 
-static bool is_in_group(const struct opt_def *def, const struct option_group *group)
-{
-    for (struct span rest = span_of(group->names); rest.len > 0;) {
-        if (span_eq(span_cut(&rest, ' '), span_of(def->name)))
-            return true;
+        buf_lit(out, "   ");
+        add_spelling(out, def);
+        buf_printf(out, "%*s  %s", (int)(width - spelling_width(def)), "", def->text);
+        if (def->fallback != NULL)
+            buf_printf(out, def->kind == OPT_TEXT ? " (default: \"%s\")" : " (default: %s)",
+                       def->fallback);
+        buf_char(out, '\n');
     }
-    return false;
 }
 
 /* Returns NULL for an option without a group. */
 static const struct option_group *group_of(const struct ctl_command *c, const struct opt_def *def)
 {
     for (const struct option_group *g = c->option_groups; g != NULL && g->heading != NULL; g++) {
-        if (is_in_group(def, g))
-            return g;
+        for (struct span rest = span_of(g->names); rest.len > 0;) {
+            if (span_eq(span_cut(&rest, ' '), span_of(def->name)))
+                return g;
+        }
     }
     return NULL;
 }
@@ -97,28 +75,19 @@ static void add_option_group(struct buf *out, const struct ctl_command *c,
     add_options(out, defs, count);
 }
 
-static void add_commands(struct buf *out, const struct ctl_command *group,
-                         const char *last, const char *last_text)
+static void add_commands(struct buf *out, const struct ctl_command *group)
 {
     const struct ctl_command *c;
-    size_t width = strlen(last);
+    size_t width = 0;
 
-    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++) {
-        size_t n = strlen(c->name);
-
-        width = n > width ? n : width;
-    }
+    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++)
+        width = num_max(width, strlen(c->name));
     buf_lit(out, "\nCOMMANDS:\n");
-    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++) {
-        buf_printf(out, "   %s", c->name);
-        pad(out, width - strlen(c->name) + 2);
-        buf_printf(out, "%s\n", c->text);
-    }
-    if (last[0] != '\0') {
-        buf_printf(out, "   %s", last);
-        pad(out, width - strlen(last) + 2);
-        buf_printf(out, "%s\n", last_text);
-    }
+    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++)
+        buf_printf(out, "   %-*s  %s\n", (int)width, c->name, c->text);
+    if (group == NULL)
+        buf_printf(out, "   %-*s  Shows a list of commands or help for one command\n", (int)width,
+                   "help, h");
 }
 
 void help_global_options(struct buf *out)
@@ -139,26 +108,18 @@ void help_program(struct buf *out, const char *program)
     buf_printf(out, "USAGE:\n   %s [global options] command [command options] [arguments...]\n\n",
                program);
     buf_lit(out, "VERSION:\n   " PACKAGE_VERSION "\n");
-    add_commands(out, NULL, "help, h",
-                 "Shows a list of commands or help for one command");
+    add_commands(out, NULL);
     buf_lit(out, "\nGLOBAL OPTIONS:\n");
     help_global_options(out);
-}
-
-static void add_name(struct buf *out, const char *program, const struct ctl_command *group,
-                     const struct ctl_command *c)
-{
-    buf_printf(out, "%s %s%s%s", program, group != NULL ? group->name : "",
-               group != NULL ? " " : "", c->name);
 }
 
 static void add_title(struct buf *out, const char *program, const struct ctl_command *group,
                       const struct ctl_command *c)
 {
-    buf_lit(out, "NAME:\n   ");
-    add_name(out, program, group, c);
-    buf_printf(out, " - %s\n\nUSAGE:\n   ", c->text);
-    add_name(out, program, group, c);
+    const char *first = group != NULL ? group->name : "", *gap = group != NULL ? " " : "";
+
+    buf_printf(out, "NAME:\n   %s %s%s%s - %s\n\n", program, first, gap, c->name, c->text);
+    buf_printf(out, "USAGE:\n   %s %s%s%s", program, first, gap, c->name);
 }
 
 void help_command(struct buf *out, const char *program, const struct ctl_command *group,
@@ -189,7 +150,7 @@ void help_group(struct buf *out, const char *program, const struct ctl_command *
                      " " PACKAGE_VERSION "\n");
     else
         buf_lit(out, " command [command options] [arguments...]\n");
-    add_commands(out, group, "", "");
+    add_commands(out, group);
     buf_printf(out, as_program ? "\nGLOBAL OPTIONS:\n" : "\nOPTIONS:\n");
     add_options(out, defs, 1);
     if (!as_program)

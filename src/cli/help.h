@@ -7,8 +7,6 @@
 
 #include <stdbool.h>
 
-extern const struct opt_def help_option, version_option;
-
 void help_program(struct buf *out, const char *program);
 /* The options before the command, a line each. */
 void help_global_options(struct buf *out);

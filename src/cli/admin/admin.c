@@ -17,17 +17,12 @@ const struct admin_command *admin_command_at(size_t n)
     return n < CP_COUNT(table) ? table[n] : NULL;
 }
 
-static const struct admin_command *find(const char *word)
+const struct admin_command *admin_command_find(const char *word)
 {
     for (size_t i = 0; i < CP_COUNT(table); i++)
         if (strcmp(table[i]->name, word) == 0)
             return table[i];
     return NULL;
-}
-
-bool admin_knows(const char *word)
-{
-    return find(word) != NULL;
 }
 
 static bool is_help(const char *word)
@@ -39,16 +34,16 @@ static bool is_help(const char *word)
 static bool fetches_backup(int argc, char **argv)
 {
     struct words w;
-    return find(argv[1]) == &admin_backup &&
+    return admin_command_find(argv[1]) == &admin_backup &&
            words_parse(&w, admin_backup.options, 1, argv + 2, argc - 2, NULL) == 0 &&
            w.argument != NULL && !w.help;
 }
 
 bool admin_claims(int argc, char **argv)
 {
-    if (argc > 1 && admin_knows(argv[1]))
+    if (argc > 1 && admin_command_find(argv[1]) != NULL)
         return !fetches_backup(argc, argv);
-    return argc > 2 && is_help(argv[1]) && admin_knows(argv[2]);
+    return argc > 2 && is_help(argv[1]) && admin_command_find(argv[2]) != NULL;
 }
 
 void admin_list_commands(FILE *out)
@@ -75,8 +70,8 @@ static int help(const struct admin_command *c)
 int admin_main(int argc, char **argv)
 {
     if (argc > 2 && is_help(argv[1]))
-        return help(find(argv[2]));
-    const struct admin_command *c = find(argv[1]);
+        return help(admin_command_find(argv[2]));
+    const struct admin_command *c = admin_command_find(argv[1]);
     struct words w;
     struct err e = {.code = 0};
     int rv = words_parse(&w, c->options, c->arguments, argv + 2, argc - 2, &e);

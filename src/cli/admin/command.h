@@ -20,3 +20,5 @@ extern const struct admin_command admin_verify, admin_dump, admin_backup, admin_
 
 /* Returns command number N, or NULL after the last. */
 const struct admin_command *admin_command_at(size_t n);
+/* Returns NULL if there is no such command. */
+const struct admin_command *admin_command_find(const char *word);

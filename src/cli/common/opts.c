@@ -9,8 +9,10 @@
 
 #include <string.h>
 
-static const struct opt_def help_def = {.name = "help", .alias = "h", .kind = OPT_BOOL};
-static const struct opt_def version_def = {.name = "version", .alias = "v", .kind = OPT_BOOL};
+const struct opt_def help_option = {
+    .name = "help", .alias = "h", .kind = OPT_BOOL, .text = "show help"};
+const struct opt_def version_option = {
+    .name = "version", .alias = "v", .kind = OPT_BOOL, .text = "print the version"};
 
 static bool is_named(const struct opt_def *def, struct span name)
 {
@@ -18,13 +20,25 @@ static bool is_named(const struct opt_def *def, struct span name)
            (def->alias != NULL && span_eq(name, span_of(def->alias)));
 }
 
-const struct opt_def *opts_find(const struct opts *o, struct span name)
+static const struct opt_def *find_in(const struct opt_def *defs, size_t count, struct span name)
 {
-    for (size_t i = 0; i < o->count; i++) {
-        if (is_named(&o->defs[i], name))
-            return &o->defs[i];
+    for (size_t i = 0; i < count; i++) {
+        if (is_named(&defs[i], name))
+            return &defs[i];
     }
     return NULL;
+}
+
+const struct opt_def *opts_named_by(const struct opt_def *defs, size_t count, const char *word)
+{
+    struct span rest = span_of(word + (word[1] == '-' ? 2 : 1));
+
+    return find_in(defs, count, span_cut(&rest, '='));
+}
+
+const struct opt_def *opts_find(const struct opts *o, struct span name)
+{
+    return find_in(o->defs, o->count, name);
 }
 
 static const struct opt_def *find_def(const struct opts *o, enum opts_place place, struct span name)
@@ -33,10 +47,10 @@ static const struct opt_def *find_def(const struct opts *o, enum opts_place plac
 
     if (def != NULL)
         return def;
-    if (is_named(&help_def, name))
-        return &help_def;
-    if (place == OPTS_LEADING && is_named(&version_def, name))
-        return &version_def;
+    if (is_named(&help_option, name))
+        return &help_option;
+    if (place == OPTS_LEADING && is_named(&version_option, name))
+        return &version_option;
     return NULL;
 }
 
@@ -54,7 +68,7 @@ static int set_value(struct opts *o, const struct opt_def *def, struct span name
 {
     struct opt_value scratch = {0};
     struct opt_value *v =
-        def == &help_def || def == &version_def ? &scratch : &o->values[def - o->defs];
+        def == &help_option || def == &version_option ? &scratch : &o->values[def - o->defs];
     enum text_number outcome;
     bool flag = true;
 
@@ -89,8 +103,8 @@ static int set_value(struct opts *o, const struct opt_def *def, struct span name
         break;
     }
     v->set = true;
-    o->help = o->help || (def == &help_def && flag);
-    o->version = o->version || (def == &version_def && flag);
+    o->help = o->help || (def == &help_option && flag);
+    o->version = o->version || (def == &version_option && flag);
     return 0;
 }
 

@@ -25,6 +25,8 @@ struct opt_def {
     const char *fallback; /* parsed at first, shown as the default; or NULL */
 };
 
+extern const struct opt_def help_option, version_option;
+
 struct opt_value {
     bool set;
     int64_t number;     /* OPT_BOOL 0 or 1, OPT_INT, OPT_DURATION and OPT_TIME in ns */
@@ -57,6 +59,8 @@ void opts_fini(struct opts *o);
 
 /* Returns a copy for opts_fini, which borrows the same words. */
 struct opts opts_copy(const struct opts *o);
+/* Returns the option of DEFS that a word such as -o or --output=json names, or NULL. */
+const struct opt_def *opts_named_by(const struct opt_def *defs, size_t count, const char *word);
 /* The option with this name or alias, or NULL. */
 const struct opt_def *opts_find(const struct opts *o, struct span name);
 /* As if the command line had it. `text` is borrowed. Errors are those of opts_parse. */
