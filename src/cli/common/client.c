@@ -85,7 +85,7 @@ void client_fini(struct client *c)
     *c = (struct client){0};
 }
 
-void client_add_url(struct buf *url, const struct endpoint *to, const struct client_request *r)
+static void add_url(struct buf *url, const struct endpoint *to, const struct client_request *r)
 {
     struct buf path = {0}, clean = {0};
 
@@ -102,19 +102,40 @@ void client_add_url(struct buf *url, const struct endpoint *to, const struct cli
     buf_fini(&clean);
 }
 
-void client_show_call(const struct client *c, const struct http_call *call)
+/* Fills in what CALL takes from the request, and prints it with --debug. */
+static void describe(const struct client *c, const struct endpoint *to, const char *url,
+                     const struct client_request *r, struct http_call *call)
 {
     struct buf line = {0};
 
+    call->method = r->method;
+    call->url = url;
+    call->endpoint = to->text;
+    call->body = r->body;
+    call->body_bytes = r->body_bytes;
+    call->content_type = r->content_type;
+    call->lines = r->lines;
+    call->header = r->header;
+    call->user = c->user;
+    call->password = c->password;
     if (!c->debug)
         return;
-    buf_printf(&line, "cURL Command: curl -X %s %s", call->method, call->url);
-    if (call->body != NULL) {
+    buf_printf(&line, "cURL Command: curl -X %s %s", r->method, url);
+    if (r->body != NULL) {
         buf_lit(&line, " -d ");
-        text_quote(&line, span_make(call->body, call->body_bytes));
+        text_quote(&line, span_make(r->body, r->body_bytes));
     }
     fprintf(stderr, "%s\n", buf_cstr(&line));
     buf_fini(&line);
+}
+
+void client_begin(const struct client *c, const struct endpoint *to, const struct client_request *r,
+                  struct http_many *many, struct http_exchange *x)
+{
+    buf_clear(&x->url);
+    add_url(&x->url, to, r);
+    describe(c, to, buf_cstr(&x->url), r, &x->call);
+    http_many_begin(many, x);
 }
 
 void client_show_endpoints(const struct client *c)
@@ -159,27 +180,16 @@ static int one_exchange(struct client *c, const struct endpoint *to, const char 
     uint64_t timeout_ns = c->header_timeout_ns > 0 ? (uint64_t)c->header_timeout_ns : 0;
     bool may_wait = (r->wait || c->is_patient) && !r->prompt;
     struct http_call call = {
-        .method = r->method,
-        .url = url,
-        .endpoint = to->text,
-        .body = r->body,
-        .body_bytes = r->body_bytes,
-        .content_type = r->content_type,
         .changes = is_change(r),
         .keeps_connection = c->is_lasting,
-        .lines = r->lines,
-        .header = r->header,
-        .user = c->user,
-        .password = c->password,
-        .has_deadline = deadline_ns(c) < UINT64_MAX,
-        .deadline_ns = deadline_ns(c),
-        .has_header_deadline = timeout_ns > 0 && !may_wait,
+        .deadline_ns = deadline_ns(c) < UINT64_MAX ? deadline_ns(c) : 0,
         .patience_ns = c->is_patient || !c->has_deadline ? timeout_ns : 0,
         .idles = r->wait,
     };
 
-    client_show_call(c, &call);
-    call.header_deadline_ns = clock_mono_ns(&clock_system) + timeout_ns;
+    describe(c, to, url, r, &call);
+    if (!may_wait)
+        call.header_deadline_ns = http_deadline_ns(c->header_timeout_ns);
 
     int rc = refuse_scheme(url, f);
 
@@ -193,7 +203,7 @@ static int follow(struct client *c, const struct endpoint *to, const struct clie
     struct buf url = {0};
     int rc = 0;
 
-    client_add_url(&url, to, r);
+    add_url(&url, to, r);
     for (int hops = 0;; hops++) {
         if (hops > REDIRECTS_MAX) {
             buf_lit(&f->text, "client: too many redirects");

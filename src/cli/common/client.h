@@ -4,8 +4,7 @@
 
 #include "base/span.h"
 #include "cli/common/endpoints.h"
-#include "cli/httpc/fail.h"
-#include "cli/httpc/http.h"
+#include "cli/httpc/http_many.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -71,10 +70,10 @@ void client_name_refused_user(const struct client *c, const struct http_reply *r
 /* The next request begins with another endpoint than the last one. */
 void client_turn(struct client *c);
 
-/* Appends the URL of R's path and query at the endpoint TO. */
-void client_add_url(struct buf *url, const struct endpoint *to, const struct client_request *r);
-/* With --debug: prints CALL as a command line of curl. */
-void client_show_call(const struct client *c, const struct http_call *call);
+/* Sends R to the endpoint TO as an exchange of MANY, without redirects or other endpoints. The
+ * caller has set the time limits of `x->call`. The body of R must stay until the exchange ends. */
+void client_begin(const struct client *c, const struct endpoint *to, const struct client_request *r,
+                  struct http_many *many, struct http_exchange *x);
 /* With --debug: prints the endpoints. */
 void client_show_endpoints(const struct client *c);
 

@@ -89,30 +89,19 @@ static void add_pairs(const struct plan_step *s, struct buf *pairs)
 }
 
 /* The body, if R has a content type, is in EXCHANGE. */
-static void send_request(struct sender *s, struct http_exchange *exchange,
-                         const struct client_request *r)
+static void send_request(struct sender *s, struct http_exchange *exchange, struct client_request r)
 {
     struct client *c = s->client;
-    const struct endpoint *to = &c->endpoints.items[c->pinned];
 
-    buf_clear(&exchange->url);
-    client_add_url(&exchange->url, to, r);
+    if (r.content_type != NULL) {
+        r.body = exchange->body.ptr;
+        r.body_bytes = exchange->body.len;
+    }
     exchange->call = (struct http_call){
-        .method = r->method,
-        .url = buf_cstr(&exchange->url),
-        .endpoint = to->text,
         .changes = true,
         .keeps_connection = true,
-        .patience_ns = c->header_timeout_ns > 0 ? (uint64_t)c->header_timeout_ns : 0,
-        .user = c->user,
-        .password = c->password};
-    if (r->content_type != NULL) {
-        exchange->call.body = exchange->body.ptr;
-        exchange->call.body_bytes = exchange->body.len;
-        exchange->call.content_type = r->content_type;
-    }
-    client_show_call(c, &exchange->call);
-    http_many_begin(s->many, exchange);
+        .patience_ns = c->header_timeout_ns > 0 ? (uint64_t)c->header_timeout_ns : 0};
+    client_begin(c, &c->endpoints.items[c->pinned], &r, s->many, exchange);
 }
 
 static void begin(struct sender *s, struct plan_step *step)
@@ -130,7 +119,7 @@ static void begin(struct sender *s, struct plan_step *step)
     buf_span(&path, plan_step_key(step));
     r.path = buf_as_span(&path);
     exchange->user = step;
-    send_request(s, exchange, &r);
+    send_request(s, exchange, r);
     buf_fini(&path);
 }
 
@@ -225,7 +214,7 @@ static void finish(struct sender *s, struct http_exchange *exchange)
         count(s, step);
     } else if (exchange->rc != 0) {
         fail_with(s, step, exchange->rc, &exchange->fail);
-    } else if (exchange->reply.status == 503 && http_many_retire(s->many, exchange)) {
+    } else if (exchange->reply.status == 503 && http_many_retire(s->many)) {
         s->retries[s->retry_count++] = step; /* the server allows fewer connections */
         return;
     } else {
@@ -328,7 +317,7 @@ static bool begin_batch(struct sender *s, const struct plan_list *l, size_t *nex
     buf_printf(body, "],\"if\":[%s]}", buf_cstr(&conditions));
     buf_fini(&conditions);
     exchange->user = mem_dup(&batch, sizeof(batch));
-    send_request(s, exchange, &request);
+    send_request(s, exchange, request);
     return true;
 }
 

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "cli/httpc/http_priv.h"
 
 #include <fcntl.h>
@@ -116,6 +117,11 @@ void http_reply_fini(struct http_reply *r)
 
 /* ---- waiting ---- */
 
+uint64_t http_deadline_ns(int64_t timeout_ns)
+{
+    return timeout_ns > 0 ? clock_mono_ns(&clock_system) + (uint64_t)timeout_ns : 0;
+}
+
 /* Whether the call went over a connection that was open before, and nothing has come back. */
 static bool is_stale(const struct http_transfer *t)
 {
@@ -125,15 +131,21 @@ static bool is_stale(const struct http_transfer *t)
     return t->dialled[0] == '\0' && t->sends && head_bytes == 0;
 }
 
+/* Whether the head has a time limit, and is still to come. */
+static bool awaits_head(const struct http_transfer *t, const struct http_call *call)
+{
+    return call->header_deadline_ns > 0 && !t->headers_done;
+}
+
 static int out_of_time(const struct http_transfer *t, const struct http_call *call, struct fail *f)
 {
     uint64_t now = clock_mono_ns(&clock_system);
 
-    if (call->has_deadline && now >= call->deadline_ns) {
+    if (call->deadline_ns > 0 && now >= call->deadline_ns) {
         buf_lit(&f->text, "context deadline exceeded");
         f->connection = true;
         f->final = true;
-    } else if (call->has_header_deadline && !t->headers_done && now >= call->header_deadline_ns) {
+    } else if (awaits_head(t, call) && now >= call->header_deadline_ns) {
         buf_printf(&f->text, "client: endpoint %s exceeded header timeout", call->endpoint);
         f->stale = is_stale(t);
     } else {
@@ -146,7 +158,7 @@ static int out_of_time(const struct http_transfer *t, const struct http_call *ca
 
 static bool is_checked(const struct http_transfer *t, const struct http_call *call)
 {
-    return call->patience_ns > 0 && (t->headers_done || !call->has_header_deadline);
+    return call->patience_ns > 0 && !awaits_head(t, call);
 }
 
 /* Fails if the server is silent and no longer answers anything. If it does answer, a read gives up
@@ -174,15 +186,13 @@ static int wait_ms(const struct http_transfer *t, const struct http_call *call)
     uint64_t now = clock_mono_ns(&clock_system);
     uint64_t until = now + 60 * (uint64_t)NS_PER_S;
 
-    if (call->has_deadline && call->deadline_ns < until)
-        until = call->deadline_ns;
-    if (call->has_header_deadline && !t->headers_done && call->header_deadline_ns < until)
-        until = call->header_deadline_ns;
-    if (is_checked(t, call) && t->check_ns < until)
-        until = t->check_ns;
-    if (until <= now)
-        return 0;
-    return (int)((until - now + (uint64_t)NS_PER_MS - 1) / (uint64_t)NS_PER_MS);
+    if (call->deadline_ns > 0)
+        until = num_min(until, call->deadline_ns);
+    if (awaits_head(t, call))
+        until = num_min(until, call->header_deadline_ns);
+    if (is_checked(t, call))
+        until = num_min(until, t->check_ns);
+    return (int)((num_excess(until, now) + NS_PER_MS - 1) / NS_PER_MS);
 }
 
 /* The transfer has ended. */
@@ -296,19 +306,10 @@ static void forget_read(struct http_transfer *t)
         buf_shrink(body, KEPT_BYTES);
 }
 
-/* The response has ended, properly or not. */
-static int ended(struct http_transfer *t, const struct http_call *call, struct fail *f)
-{
-    if (result_of(t, call, f) == 0)
-        buf_lit(&f->text, "EOF");
-    return ERR_NET;
-}
-
 int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *line,
                    struct fail *f)
 {
-    const struct http_call call = {
-        .method = "GET", .url = "", .has_deadline = true, .deadline_ns = deadline_ns};
+    const struct http_call call = {.method = "GET", .url = "", .deadline_ns = num_max(deadline_ns, 1)};
     struct http_transfer *t = reply->stream;
     int running = 1, rc = 0;
 
@@ -322,7 +323,12 @@ int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *
         t->heard = false;
         if (take_line(t, line))
             return 0;
-        rc = running == 0 ? ended(t, &call, f) : out_of_time(t, &call, f);
+        if (running == 0) {
+            if (result_of(t, &call, f) == 0)
+                buf_lit(&f->text, "EOF");
+            return ERR_NET;
+        }
+        rc = out_of_time(t, &call, f);
         if (rc == 0)
             rc = wait_for_more(t, &call, f);
     }

@@ -31,8 +31,7 @@ struct http_call {
                                  one, nobody knows whether the request took effect */
     const char *user;         /* or NULL; with password, sent as Basic authentication */
     const char *password;
-    bool has_header_deadline, has_deadline; /* times in ns of clock_system's monotonic clock */
-    uint64_t header_deadline_ns, deadline_ns;
+    uint64_t header_deadline_ns, deadline_ns; /* of the monotonic clock; 0: none */
     uint64_t patience_ns; /* 0, or for a response that may take for ever: a server that is silent is
                              checked (http_check.c), for the first time after so long */
     bool idles;           /* pauses within the response are usual, so they are checked less often */
@@ -52,16 +51,19 @@ struct http_reply {
     struct buf warning; /* the header, as it came */
 };
 
+/* The deadline for a timeout that begins now. A timeout of 0 or less is none. */
+uint64_t http_deadline_ns(int64_t timeout_ns);
+
 struct http *http_new(const struct http_tls *tls);
 /* Ends the process with SIGPIPE, as a write would, when nobody reads standard output any more while
  * an exchange waits. */
 void http_end_with_reader(struct http *h);
 /* Calls and waits for lines fail with FAIL_WOKEN while FD is readable. -1 ends that. */
 void http_wake_on(struct http *h, int fd);
-/* Waits for that time. Returns false if the descriptor of http_wake_on has ended it. */
+/* Sleeps. Returns false if the descriptor of http_wake_on has ended the pause early. */
 bool http_pause(const struct http *h, int pause_ms);
-/* While this is on, a response with status 200 that comes in chunks is a stream, and http_read_line
- * returns whatever has come of it. */
+/* While this is on, a chunked response with status 200 is a stream, and http_read_line returns all
+ * bytes that have arrived in place of a line. */
 void http_read_in_pieces(struct http *h, bool on);
 void http_free(struct http *h);
 /* 0, or ERR_NET with F set; OUT (zeroed or used before) is emptied first and to be finished by the

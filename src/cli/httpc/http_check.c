@@ -15,7 +15,7 @@
 
 static uint64_t patience_ns(const struct http_call *call)
 {
-    return call->patience_ns < PATIENCE_MAX_NS ? call->patience_ns : PATIENCE_MAX_NS;
+    return num_min(call->patience_ns, PATIENCE_MAX_NS);
 }
 
 uint64_t http_silence_ns(const struct http_call *call)
@@ -28,7 +28,7 @@ static uint64_t answer_deadline_ns(const struct http_call *call)
 {
     uint64_t now_ns = clock_mono_ns(&clock_system), limit_ns = ANSWER * patience_ns(call);
 
-    if (call->has_deadline)
+    if (call->deadline_ns > 0)
         limit_ns = num_min(limit_ns, num_excess(call->deadline_ns, now_ns) / 2);
     return now_ns + limit_ns;
 }
@@ -44,7 +44,6 @@ bool http_answers(const struct http *like, const struct http_call *call)
         .method = "GET",
         .url = buf_cstr(&url),
         .endpoint = call->endpoint,
-        .has_deadline = true,
         .deadline_ns = answer_deadline_ns(call),
     };
     struct http *h = http_new(&like->tls);

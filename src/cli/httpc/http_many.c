@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "cli/httpc/http_priv.h"
 
 #define WAIT_MS    60000
@@ -12,7 +13,6 @@
 struct slot {
     struct http_exchange exchange;
     struct http_transfer transfer;
-    struct slot *next_idle;
 };
 
 struct http_many {
@@ -20,8 +20,8 @@ struct http_many {
     int silence_ms;          /* after which the server is checked; -1: never */
     struct http *http;
     CURLM *multi;
-    struct slot *slots, *idle;
-    unsigned count, running;
+    struct slot *slots;
+    unsigned count, running, running_max;
 };
 
 struct http_many *http_many_new_servers(struct http *like, unsigned connections)
@@ -33,24 +33,13 @@ struct http_many *http_many_new_servers(struct http *like, unsigned connections)
     m->http = like;
     m->silence_ms = -1;
     m->slots = mem_zalloc(connections * sizeof(*m->slots));
-    m->count = connections;
-    for (unsigned i = connections; i-- > 0;) {
-        struct slot *slot = &m->slots[i];
-
-        slot->transfer =
+    m->count = m->running_max = connections;
+    for (unsigned i = 0; i < connections; i++) {
+        m->slots[i].transfer =
             (struct http_transfer){.http = like, .easy = curl_easy_init(), .multi = m->multi};
-        CP_ASSERT(slot->transfer.easy != NULL);
-        slot->next_idle = m->idle;
-        m->idle = slot;
+        CP_ASSERT(m->slots[i].transfer.easy != NULL);
     }
     return m;
-}
-
-static void clear_outcome(struct http_exchange *e)
-{
-    http_reply_fini(&e->reply);
-    fail_clear(&e->fail);
-    e->rc = 0;
 }
 
 void http_many_free(struct http_many *m)
@@ -63,7 +52,8 @@ void http_many_free(struct http_many *m)
         if (slot->transfer.reply != NULL)
             http_end(&slot->transfer);
         curl_easy_cleanup(slot->transfer.easy);
-        clear_outcome(&slot->exchange);
+        http_reply_fini(&slot->exchange.reply);
+        fail_fini(&slot->exchange.fail);
         buf_fini(&slot->exchange.url);
         buf_fini(&slot->exchange.body);
     }
@@ -72,37 +62,54 @@ void http_many_free(struct http_many *m)
     mem_free(m);
 }
 
-struct http_exchange *http_many_idle(struct http_many *m)
+/* Returns the first slot that is running, or the first that is not. There must be one. */
+static struct slot *find_slot(const struct http_many *m, bool is_running)
 {
-    return m->idle != NULL ? &m->idle->exchange : NULL;
+    struct slot *slot = m->slots;
+
+    while ((slot->transfer.reply != NULL) != is_running)
+        slot++;
+    return slot;
 }
 
-/* At least 1: 0 is no limit to libcurl. */
-static long left_ms(const struct http_call *call)
+struct http_exchange *http_many_idle(struct http_many *m)
 {
-    int64_t left_ns = (int64_t)(call->deadline_ns - clock_mono_ns(&clock_system));
+    return m->running < m->running_max ? &find_slot(m, false)->exchange : NULL;
+}
 
-    return left_ns >= NS_PER_MS ? (long)(left_ns / NS_PER_MS) : 1;
+bool http_many_is_busy(const struct http_many *m)
+{
+    return m->running > 0;
 }
 
 void http_many_begin(struct http_many *m, struct http_exchange *exchange)
 {
     struct slot *slot = CP_CONTAINER_OF(exchange, struct slot, exchange);
+    const struct http_call *call = &exchange->call;
+    uint64_t left_ms = num_excess(call->deadline_ns, clock_mono_ns(&clock_system)) / NS_PER_MS;
 
-    CP_ASSERT(slot == m->idle);
-    m->idle = slot->next_idle;
     m->running++;
-    clear_outcome(exchange);
-    if (exchange->call.patience_ns > 0)
-        m->silence_ms = (int)(http_silence_ns(&exchange->call) / (uint64_t)NS_PER_MS);
-    http_begin(&slot->transfer, &exchange->call, &exchange->reply);
+    fail_clear(&exchange->fail);
+    if (call->patience_ns > 0)
+        m->silence_ms = (int)(http_silence_ns(call) / (uint64_t)NS_PER_MS);
+    http_begin(&slot->transfer, call, &exchange->reply);
     curl_easy_setopt(slot->transfer.easy, CURLOPT_PRIVATE, slot);
-    if (exchange->call.has_deadline)
-        curl_easy_setopt(slot->transfer.easy, CURLOPT_TIMEOUT_MS, left_ms(&exchange->call));
+    if (call->deadline_ns > 0) /* 0 ms would be no limit to libcurl */
+        curl_easy_setopt(slot->transfer.easy, CURLOPT_TIMEOUT_MS, (long)num_max(left_ms, 1));
+}
+
+static struct http_exchange *release(struct http_many *m, struct slot *slot, int rc)
+{
+    http_end(&slot->transfer);
+    if (slot->exchange.body.cap > KEPT_BYTES)
+        buf_fini(&slot->exchange.body);
+    slot->exchange.rc = rc;
+    m->running--;
+    return &slot->exchange;
 }
 
 /* NULL: no exchange has ended. */
-static struct slot *take_from_curl(struct http_many *m)
+static struct http_exchange *take_ended(struct http_many *m)
 {
     struct slot *slot = NULL;
     int left = 0;
@@ -110,72 +117,44 @@ static struct slot *take_from_curl(struct http_many *m)
 
     if (msg == NULL)
         return NULL;
-
-    CURLcode result = msg->data.result;
-
     curl_easy_getinfo(msg->easy_handle, CURLINFO_PRIVATE, &slot);
-    slot->exchange.rc =
-        http_explain(&slot->transfer, &slot->exchange.call, result, &slot->exchange.fail);
-    http_end(&slot->transfer);
-    return slot;
+
+    struct http_exchange *x = &slot->exchange;
+
+    return release(m, slot, http_explain(&slot->transfer, &x->call, msg->data.result, &x->fail));
 }
 
 /* NULL: the server was silent. */
-static struct slot *wait_curl(struct http_many *m)
+static struct http_exchange *wait_for_end(struct http_many *m)
 {
-    uint64_t end_ns = clock_mono_ns(&clock_system) + (uint64_t)m->silence_ms * (uint64_t)NS_PER_MS;
-    struct slot *slot;
+    uint64_t end_ms = clock_mono_ms() + (uint64_t)m->silence_ms;
+    struct http_exchange *ended;
     int active = 0;
 
-    while ((slot = take_from_curl(m)) == NULL) {
-        if (m->silence_ms >= 0 && (m->is_dead || clock_mono_ns(&clock_system) >= end_ns))
+    while ((ended = take_ended(m)) == NULL) {
+        if (m->silence_ms >= 0 && (m->is_dead || clock_mono_ms() >= end_ms))
             return NULL;
         CP_ASSERT(curl_multi_perform(m->multi, &active) == CURLM_OK);
         if (active == (int)m->running)
             (void)curl_multi_poll(m->multi, NULL, 0, m->silence_ms >= 0 ? m->silence_ms : WAIT_MS,
                                   NULL);
     }
-    return slot;
-}
-
-/* Ends one of the exchanges if the server no longer answers. NULL: it does. */
-static struct slot *check_server(struct http_many *m)
-{
-    struct slot *slot = m->slots;
-
-    while (slot->transfer.reply == NULL)
-        slot++;
-    m->is_dead = m->is_dead || !http_answers(m->http, &slot->exchange.call);
-    if (!m->is_dead)
-        return NULL;
-    slot->exchange.rc =
-        http_fail_silent(&slot->transfer, &slot->exchange.call, &slot->exchange.fail);
-    http_end(&slot->transfer);
-    return slot;
-}
-
-static struct http_exchange *release(struct http_many *m, struct slot *slot)
-{
-    if (slot->exchange.body.cap > KEPT_BYTES)
-        buf_fini(&slot->exchange.body);
-    slot->next_idle = m->idle;
-    m->idle = slot;
-    m->running--;
-    return &slot->exchange;
+    return ended;
 }
 
 struct http_exchange *http_many_wait(struct http_many *m)
 {
-    struct slot *slot = NULL;
+    struct http_exchange *x = NULL;
 
-    if (m->running == 0)
-        return NULL;
-    while (slot == NULL) {
-        slot = wait_curl(m);
-        if (slot == NULL)
-            slot = check_server(m);
+    while (m->running > 0 && (x = wait_for_end(m)) == NULL) {
+        struct slot *slot = find_slot(m, true);
+
+        x = &slot->exchange;
+        m->is_dead = m->is_dead || !http_answers(m->http, &x->call);
+        if (m->is_dead)
+            return release(m, slot, http_fail_silent(&slot->transfer, &x->call, &x->fail));
     }
-    return release(m, slot);
+    return x;
 }
 
 struct http_exchange *http_many_poll(struct http_many *m, const int *fds, size_t count)
@@ -186,23 +165,20 @@ struct http_exchange *http_many_poll(struct http_many *m, const int *fds, size_t
     CP_ASSERT(count <= POLLED_MAX);
     CP_ASSERT(curl_multi_perform(m->multi, &active) == CURLM_OK);
 
-    struct slot *slot = take_from_curl(m);
+    struct http_exchange *ended = take_ended(m);
 
-    if (slot != NULL)
-        return release(m, slot);
+    if (ended != NULL)
+        return ended;
     for (size_t i = 0; i < count; i++)
         polled[i] = (struct curl_waitfd){.fd = fds[i], .events = CURL_WAIT_POLLIN};
     (void)curl_multi_poll(m->multi, polled, (unsigned)count, WAIT_MS, NULL);
     return NULL;
 }
 
-bool http_many_retire(struct http_many *m, struct http_exchange *exchange)
+bool http_many_retire(struct http_many *m)
 {
-    struct slot *slot = CP_CONTAINER_OF(exchange, struct slot, exchange);
-
-    CP_ASSERT(slot == m->idle);
-    if (m->running == 0 && slot->next_idle == NULL)
+    if (m->running_max == 1)
         return false;
-    m->idle = slot->next_idle;
+    m->running_max--;
     return true;
 }

@@ -10,6 +10,7 @@ struct http_exchange {
     struct http_call call;
     struct buf url, body; /* memory that CALL may point to */
     void *user;           /* for the caller */
+    uint64_t sent_ns;     /* for the caller */
     /* valid once it has ended */
     int rc; /* 0, or ERR_NET with FAIL set */
     struct http_reply reply;
@@ -23,6 +24,7 @@ struct http_many *http_many_new_servers(struct http *like, unsigned connections)
 void http_many_free(struct http_many *m);
 /* Returns an exchange to fill in, or NULL while all connections are in use. */
 struct http_exchange *http_many_idle(struct http_many *m);
+bool http_many_is_busy(const struct http_many *m);
 /* Sends the call of EXCHANGE, which http_many_idle has just returned. */
 void http_many_begin(struct http_many *m, struct http_exchange *exchange);
 /* Waits until an exchange ends. Its fields stay valid until the next http_many_begin. Returns NULL
@@ -31,6 +33,6 @@ struct http_exchange *http_many_wait(struct http_many *m);
 /* Gives an exchange that has ended, as http_many_wait does. If there is none, waits until one might
  * have or one of the descriptors is readable, and returns NULL. */
 struct http_exchange *http_many_poll(struct http_many *m, const int *fds, size_t count);
-/* Uses one connection less from now on: that of EXCHANGE, which http_many_wait has just returned.
- * Returns false, and keeps the connection, if it is the last one. */
-bool http_many_retire(struct http_many *m, struct http_exchange *exchange);
+/* After an exchange has ended: uses one connection less from now on. Returns false, and keeps the
+ * connection, if it is the last one. */
+bool http_many_retire(struct http_many *m);

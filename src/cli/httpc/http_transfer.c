@@ -4,7 +4,6 @@
 #include "cli/httpc/http_priv.h"
 #include "cli/httpc/http_proxy.h"
 
-#include <ctype.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,12 +12,11 @@
 
 #define DIAL_S 30L
 
-static curl_socket_t open_socket(void *ctx, curlsocktype purpose, struct curl_sockaddr *a)
+static curl_socket_t open_socket(void *ctx, curlsocktype purpose CP_UNUSED, struct curl_sockaddr *a)
 {
     struct http_transfer *t = ctx;
     char host[NI_MAXHOST], port[NI_MAXSERV];
 
-    (void)purpose;
     if (t->dialled[0] == '\0' && getnameinfo(&a->addr, a->addrlen, host, sizeof(host), port,
                                              sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV) == 0)
         snprintf(t->dialled, sizeof(t->dialled),
@@ -35,73 +33,55 @@ static size_t take_body(char *bytes, size_t size, size_t n, void *ctx)
     return size * n;
 }
 
-/* Whether LINE of a head is the field NAME, and its value without blanks around it. */
-static bool http_field(struct span line, const char *name, struct span *value)
+/* Empty if the response has no such field. */
+static struct span field(const struct http_transfer *t, const char *name)
 {
-    size_t n = strlen(name);
+    struct curl_header *header;
 
-    if (line.len <= n || strncasecmp(line.ptr, name, n) != 0 || line.ptr[n] != ':')
-        return false;
-    line = span_from(line, n + 1);
-    while (line.len > 0 && (*line.ptr == ' ' || *line.ptr == '\t'))
-        line = span_from(line, 1);
-    while (line.len > 0 && isspace((unsigned char)line.ptr[line.len - 1]))
-        line.len--;
-    *value = line;
-    return true;
+    if (curl_easy_header(t->easy, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
+        return SPAN("");
+    return span_of(header->value);
 }
 
-static bool take_field(struct span line, const char *name, struct buf *out)
+static void take_head(struct http_transfer *t)
 {
-    struct span value;
+    struct http_reply *r = t->reply;
+    struct span type = field(t, "Content-Type");
+    struct span media = span_cut(&type, ';'); /* a proxy may add a charset */
+    bool is_ndjson = span_eq_nocase(span_cut(&media, ' '), "application/x-ndjson");
+    bool is_chunked = field(t, "Transfer-Encoding").len > 0;
 
-    if (!http_field(line, name, &value))
-        return false;
-    buf_clear(out);
-    buf_span(out, value);
-    return true;
+    t->headers_done = true;
+    t->has_lines =
+        r->status == 200 && ((t->lines && is_ndjson) || (t->http->in_pieces && is_chunked));
+    buf_span(&r->pulse, field(t, "X-Copse-Pulse"));
+    buf_span(&r->lacks, field(t, "X-Copse-Lacks"));
+    buf_span(&r->at, field(t, "X-Copse-At"));
+    buf_span(&r->etcd_index, field(t, "X-Etcd-Index"));
+    buf_span(&r->cluster_id, field(t, "X-Etcd-Cluster-Id"));
+    buf_span(&r->etag, field(t, "ETag"));
+    buf_span(&r->retry_after, field(t, "Retry-After"));
+    buf_span(&r->location, field(t, "Location"));
+    buf_span(&r->warning, field(t, "Warning"));
 }
 
-/* A proxy may add parameters, such as a charset. */
-static bool is_ndjson(struct span type)
-{
-    struct span media = span_cut(&type, ';');
-
-    return span_eq_nocase(span_cut(&media, ' '), "application/x-ndjson");
-}
-
-static size_t take_header(char *bytes, size_t size, size_t n, void *ctx)
+static size_t take_header(char *bytes CP_UNUSED, size_t size, size_t n, void *ctx)
 {
     struct http_transfer *t = ctx;
-    struct span line = {bytes, size * n}, type;
     long status = 0;
 
     t->heard = true;
     curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
     t->reply->status = (int)status;
-    if (t->lines && status == 200 && http_field(line, "Content-Type", &type))
-        t->has_lines = is_ndjson(type);
-    if (t->http->in_pieces && status == 200 && http_field(line, "Transfer-Encoding", &type))
-        t->has_lines = true;
-    if (!take_field(line, "X-Copse-Pulse", &t->reply->pulse) &&
-        !take_field(line, "X-Copse-Lacks", &t->reply->lacks) &&
-        !take_field(line, "X-Etcd-Index", &t->reply->etcd_index) &&
-        !take_field(line, "X-Etcd-Cluster-Id", &t->reply->cluster_id) &&
-        !take_field(line, "ETag", &t->reply->etag) &&
-        !take_field(line, "X-Copse-At", &t->reply->at) &&
-        !take_field(line, "Retry-After", &t->reply->retry_after) &&
-        !take_field(line, "Location", &t->reply->location))
-        take_field(line, "Warning", &t->reply->warning);
-    if (line.len <= 2 && status >= 200)
-        t->headers_done = true;
+    if (size * n <= 2 && status >= 200 && !t->headers_done) /* the empty line */
+        take_head(t);
     return size * n;
 }
 
 static void set_tls(struct http_transfer *t, const char *url)
 {
-    const char *proxy = http_proxy_for(url);
     bool needs_system = (strncasecmp(url, "https:", 6) == 0 && t->http->tls.ca_file[0] == '\0') ||
-                        (proxy != NULL && strncasecmp(proxy, "https:", 6) == 0);
+                        strncasecmp(http_proxy_for(url), "https:", 6) == 0;
     struct authorities system = needs_system ? authorities_find() : (struct authorities){0};
 
     if (system.file != NULL) {
@@ -121,11 +101,8 @@ static void set_tls(struct http_transfer *t, const char *url)
 }
 
 /* Lets the certificate be checked for another name than the host's: the one that was given, or the
- * host without the dot behind it. Connects to the host all the same. *TO is for
- * curl_slist_free_all.
- */
-static void set_server_name(struct http_transfer *t, const char *url, struct curl_slist **to,
-                            struct curl_slist **headers)
+ * host without the dot behind it. Connects to the host all the same. */
+static void set_server_name(struct http_transfer *t, const char *url)
 {
     CURLU *u = curl_url();
     char *host = NULL, *port = NULL, *renamed = NULL;
@@ -143,12 +120,12 @@ static void set_server_name(struct http_transfer *t, const char *url, struct cur
         if (strcmp(buf_cstr(&name), host) != 0 &&
             curl_url_set(u, CURLUPART_HOST, buf_cstr(&name), 0) == CURLUE_OK &&
             curl_url_get(u, CURLUPART_URL, &renamed, 0) == CURLUE_OK) {
-            *headers = curl_slist_append(*headers, buf_cstr(&line));
+            t->headers = curl_slist_append(t->headers, buf_cstr(&line));
             buf_clear(&line);
             buf_printf(&line, "::%s:%s", host, port);
-            *to = curl_slist_append(*to, buf_cstr(&line));
+            t->connect_to = curl_slist_append(t->connect_to, buf_cstr(&line));
             curl_easy_setopt(t->easy, CURLOPT_URL, renamed);
-            curl_easy_setopt(t->easy, CURLOPT_CONNECT_TO, *to);
+            curl_easy_setopt(t->easy, CURLOPT_CONNECT_TO, t->connect_to);
         }
     }
     curl_free(host);
@@ -160,14 +137,12 @@ static void set_server_name(struct http_transfer *t, const char *url, struct cur
 }
 
 /* libcurl repeats a request when a connection that was open before is closed without an answer. */
-static int note_sending(void *ctx, char *remote, char *local, int remote_port, int local_port)
+static int note_sending(void *ctx, char *remote CP_UNUSED, char *local CP_UNUSED,
+                        int remote_port CP_UNUSED, int local_port)
 {
     struct http_transfer *t = ctx;
     bool again = t->sends && t->sends_once;
 
-    (void)remote;
-    (void)local;
-    (void)remote_port;
     t->local_port = local_port;
     t->sends = true;
     return again ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
@@ -219,11 +194,11 @@ void http_begin(struct http_transfer *t, const struct http_call *call, struct ht
     char type[128];
 
     http_reply_fini(out);
-    snprintf(type, sizeof(type), "Content-Type: %s",
-             call->content_type != NULL ? call->content_type : "");
     t->headers = t->connect_to = NULL;
-    if (call->body != NULL)
+    if (call->body != NULL) {
+        snprintf(type, sizeof(type), "Content-Type: %s", call->content_type);
         t->headers = curl_slist_append(t->headers, type);
+    }
     t->headers = curl_slist_append(t->headers, "Accept:");
     if (call->header != NULL)
         t->headers = curl_slist_append(t->headers, call->header);
@@ -236,7 +211,7 @@ void http_begin(struct http_transfer *t, const struct http_call *call, struct ht
     t->dialled[0] = t->words[0] = '\0';
     set_up(t, call);
     http_early_begin(t, call);
-    set_server_name(t, call->url, &t->connect_to, &t->headers);
+    set_server_name(t, call->url);
     curl_easy_setopt(t->easy, CURLOPT_HTTPHEADER, t->headers);
     curl_multi_add_handle(t->multi, t->easy);
 }

@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json/jsonw.h"
-#include "base/mem.h"
 #include "base/proto/fence_line.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
@@ -20,11 +19,6 @@
 #define ATTEMPTS  6 /* one each sixth of the time to live */
 #define NOT_FOUND 404
 #define RETRY_MS  200
-
-struct lease_attempt {
-    bool is_running;
-    uint64_t sent_ns;
-};
 
 uint64_t lease_clock_ns(void)
 {
@@ -111,7 +105,6 @@ static void hold(struct lease *l, const json_t *node)
     l->written_index = node_number(node, "modifiedIndex");
     pair_number(&l->form, "createdIndex", l->created_index);
     l->many = http_many_new_servers(l->client->http, ATTEMPTS);
-    l->attempts = mem_zalloc(ATTEMPTS * sizeof(*l->attempts));
 }
 
 int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s, const char *value,
@@ -237,37 +230,23 @@ void lease_renew(struct lease *l)
 {
     struct client *c = l->client;
     struct http_exchange *exchange = http_many_idle(l->many);
-    const struct endpoint *to = &c->endpoints.items[c->pinned];
-    struct lease_attempt *attempt = l->attempts;
+    struct client_request r = {.method = "PUT",
+                               .body = l->form.ptr,
+                               .body_bytes = l->form.len,
+                               .content_type = "application/x-www-form-urlencoded"};
     struct buf path = {0};
 
     if (exchange == NULL)
         return;
-    while (attempt->is_running)
-        attempt++;
-    *attempt = (struct lease_attempt){.is_running = true, .sent_ns = lease_clock_ns()};
     buf_lit(&path, "/v2/leases");
     buf_span(&path, buf_as_span(&l->key));
-    buf_clear(&exchange->url);
-    client_add_url(&exchange->url, to, &(struct client_request){.path = buf_as_span(&path)});
-    buf_fini(&path);
-    exchange->user = attempt;
+    r.path = buf_as_span(&path);
+    exchange->sent_ns = lease_clock_ns();
     /* Renewals may be repeated: they need no care about being sent once. */
-    exchange->call = (struct http_call){
-        .method = "PUT",
-        .url = buf_cstr(&exchange->url),
-        .endpoint = to->text,
-        .body = l->form.ptr,
-        .body_bytes = l->form.len,
-        .content_type = "application/x-www-form-urlencoded",
-        .user = c->user,
-        .password = c->password,
-        .has_deadline = true,
-        .deadline_ns = clock_mono_ns(&clock_system) + (uint64_t)(l->ttl_s * NS_PER_S),
-    };
-    client_show_call(c, &exchange->call);
-    http_many_begin(l->many, exchange);
-    c->pinned = (c->pinned + 1) % c->endpoints.count;
+    exchange->call = (struct http_call){.deadline_ns = http_deadline_ns(l->ttl_s * NS_PER_S)};
+    client_begin(c, &c->endpoints.items[c->pinned], &r, l->many, exchange);
+    buf_fini(&path);
+    client_turn(c);
 }
 
 bool lease_has_other(const struct lease *l)
@@ -317,11 +296,9 @@ enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count, uin
     if (exchange == NULL)
         return LEASE_NOTHING;
 
-    struct lease_attempt *attempt = exchange->user;
     enum lease_outcome outcome = judge(l, exchange);
 
-    attempt->is_running = false;
-    *sent_ns = attempt->sent_ns;
+    *sent_ns = exchange->sent_ns;
     if (outcome == LEASE_RENEWED)
         pin(l->client, exchange->call.endpoint);
     return outcome;
@@ -329,11 +306,8 @@ enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count, uin
 
 void lease_follow_members(struct lease *l)
 {
-    for (size_t i = 0; i < ATTEMPTS; i++) {
-        if (l->attempts[i].is_running) /* it refers to an endpoint */
-            return;
-    }
-    client_follow_members(l->client, l->ttl_s * NS_PER_S / ATTEMPTS);
+    if (!http_many_is_busy(l->many)) /* a renewal under way refers to an endpoint */
+        client_follow_members(l->client, l->ttl_s * NS_PER_S / ATTEMPTS);
 }
 
 int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct fail *f)
@@ -359,7 +333,7 @@ int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct
         }
         if (f->code != 0 || (f->final && (!f->connection || lease_clock_ns() >= end_ns)))
             break;
-        c->pinned = (c->pinned + 1) % c->endpoints.count;
+        client_turn(c);
     }
     return rc;
 }
@@ -410,7 +384,6 @@ uint64_t lease_number_in(struct span lines, struct span key)
 void lease_fini(struct lease *l)
 {
     http_many_free(l->many);
-    mem_free(l->attempts);
     buf_fini(&l->key);
     buf_fini(&l->why);
     buf_fini(&l->form);

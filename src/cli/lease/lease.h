@@ -15,7 +15,6 @@ struct lease {
     int64_t ttl_s;
     /* of renewals */
     struct http_many *many;
-    struct lease_attempt *attempts;
     size_t failed;   /* attempts since the last success */
     struct buf why;  /* of the last failure */
     int code;        /* its error code, or 0 if no server gave one */

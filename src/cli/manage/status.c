@@ -25,6 +25,7 @@ static const struct {
 
 static struct http_many *ask_all(const struct session *s)
 {
+    const struct client_request request = {.method = "GET", .path = SPAN("/v2/status")};
     const struct client *c = &s->client;
     struct http_many *calls = http_many_new_servers(c->http, (unsigned)c->endpoints.count);
     int64_t patience_ns = opts_get(s->global, "timeout")->set ? c->header_timeout_ns : PATIENCE_NS;
@@ -32,19 +33,8 @@ static struct http_many *ask_all(const struct session *s)
     for (size_t i = 0; i < c->endpoints.count; i++) {
         struct http_exchange *x = http_many_idle(calls);
 
-        client_add_url(&x->url, &c->endpoints.items[i],
-                       &(struct client_request){.path = SPAN("/v2/status")});
-        x->call = (struct http_call){
-            .method = "GET",
-            .url = buf_cstr(&x->url),
-            .endpoint = c->endpoints.items[i].text,
-            .user = c->user,
-            .password = c->password,
-            .has_deadline = patience_ns > 0,
-            .deadline_ns = clock_mono_ns(&clock_system) + (uint64_t)patience_ns,
-        };
-        client_show_call(c, &x->call);
-        http_many_begin(calls, x);
+        x->call.deadline_ns = http_deadline_ns(patience_ns);
+        client_begin(c, &c->endpoints.items[i], &request, calls, x);
     }
     return calls;
 }
