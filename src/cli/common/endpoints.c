@@ -1,21 +1,20 @@
 /* endpoints: see endpoints.h. The reading of an entry is Go's url.Parse as far as entries can tell.
  */
+#include "base/ascii.h"
 #include "base/err.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/proto/url.h"
+#include "base/text_quote.h"
 #include "cli/common/endpoints.h"
-#include "cli/common/go_text.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 void endpoints_fini(struct endpoints *e)
 {
     for (size_t i = 0; i < e->count; i++) {
         mem_free(e->items[i].text);
-        mem_free(e->items[i].scheme);
         mem_free(e->items[i].root);
         mem_free(e->items[i].path);
     }
@@ -25,19 +24,21 @@ void endpoints_fini(struct endpoints *e)
 
 static char *copy(struct span s)
 {
-    char *p = mem_alloc(s.len + 1);
+    struct buf text = {0};
 
-    if (s.len > 0)
-        memcpy(p, s.ptr, s.len);
-    p[s.len] = '\0';
-    return p;
+    buf_span(&text, s);
+    buf_char(&text, '\0');
+    return text.ptr;
 }
 
-static int unreadable(struct buf *why, struct span entry, const char *reason)
+/* Go's message: the entry, and a reason that may end with a PART of it in quotes. */
+static int unreadable(struct buf *why, struct span entry, const char *reason, struct span part)
 {
     buf_lit(why, "parse ");
     text_quote(why, entry);
     buf_printf(why, ": %s", reason);
+    if (part.len > 0)
+        text_quote(why, part);
     return ERR_USAGE;
 }
 
@@ -61,46 +62,24 @@ static size_t scheme_length(struct span s)
 
 static size_t find(struct span s, char c)
 {
-    const char *at = s.len > 0 ? memchr(s.ptr, c, s.len) : NULL;
-
-    return at != NULL ? (size_t)(at - s.ptr) : s.len;
+    return span_cut(&s, c).len;
 }
 
 /* `h:abc` has a bad port; `[::1]:1` is fine. */
 static int check_port(struct span entry, struct span authority, struct buf *why)
 {
-    size_t from = 0;
-    size_t bracket = find(authority, ']');
+    if (span_starts(authority, SPAN("[")) && span_contains(authority, SPAN("]")))
+        span_cut(&authority, ']');
 
-    if (authority.len > 0 && authority.ptr[0] == '[' && bracket < authority.len)
-        from = bracket + 1;
+    struct span port = span_from(authority, find(authority, ':'));
 
-    struct span tail = span_from(authority, from);
-    size_t colon = find(tail, ':');
-
-    for (size_t i = colon + 1; i < tail.len; i++) {
-        struct buf reason = {0};
-
-        if (isdigit((unsigned char)tail.ptr[i]))
-            continue;
-        buf_lit(&reason, "invalid port ");
-        text_quote(&reason, span_from(tail, colon));
-        buf_lit(&reason, " after host");
-        (void)unreadable(why, entry, buf_cstr(&reason));
-        buf_fini(&reason);
-        return ERR_USAGE;
+    for (size_t i = 1; i < port.len; i++) {
+        if (!isdigit((unsigned char)port.ptr[i])) {
+            (void)unreadable(why, entry, "invalid port ", port);
+            buf_lit(why, " after host");
+            return ERR_USAGE;
+        }
     }
-    return 0;
-}
-
-static int check_entry(struct span entry, size_t scheme, struct buf *why)
-{
-    for (size_t i = 0; i < entry.len; i++) {
-        if ((unsigned char)entry.ptr[i] < 0x20 || entry.ptr[i] == 0x7f)
-            return unreadable(why, entry, "net/url: invalid control character in URL");
-    }
-    if (scheme == SIZE_MAX)
-        return unreadable(why, entry, "missing protocol scheme");
     return 0;
 }
 
@@ -122,14 +101,8 @@ static int divide(struct endpoint *one, struct span entry, struct span text, siz
 
     int rc = check_port(entry, authority, why);
 
-    if (rc == 0 && !url_unescape(&path, rest, URL_PATH, &bad)) {
-        struct buf reason = {0};
-
-        buf_lit(&reason, "invalid URL escape ");
-        text_quote(&reason, bad);
-        rc = unreadable(why, entry, buf_cstr(&reason));
-        buf_fini(&reason);
-    }
+    if (rc == 0 && !url_unescape(&path, rest, URL_PATH, &bad))
+        rc = unreadable(why, entry, "invalid URL escape ", bad);
     one->root = copy((struct span){text.ptr, (size_t)(authority.ptr + authority.len - text.ptr)});
     one->path = copy(buf_as_span(&path));
     buf_fini(&path);
@@ -147,10 +120,11 @@ int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
         entry.len--;
 
     size_t scheme = scheme_length(entry);
-    int rc = check_entry(entry, scheme, why);
 
-    if (rc != 0)
-        return rc;
+    if ((ascii_odd(entry.ptr, entry.len, ' ') & ASCII_CONTROL) != 0)
+        return unreadable(why, entry, "net/url: invalid control character in URL", SPAN(""));
+    if (scheme == SIZE_MAX)
+        return unreadable(why, entry, "missing protocol scheme", SPAN(""));
     if (scheme == 0) {
         scheme = 4;
         buf_lit(&text, "http:");
@@ -159,10 +133,9 @@ int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
             buf_lit(&text, "//");
     }
     buf_span(&text, entry);
-    rc = divide(&one, entry, buf_as_span(&text), scheme, why);
-    one.scheme = copy((struct span){text.ptr, scheme});
-    for (char *p = one.scheme; *p != '\0'; p++)
-        *p = (char)tolower((unsigned char)*p);
+
+    int rc = divide(&one, entry, buf_as_span(&text), scheme, why);
+
     one.text = copy(buf_as_span(&text));
     buf_fini(&text);
     e->items = mem_realloc(e->items, (e->count + 1) * sizeof(*e->items));
@@ -187,13 +160,7 @@ int endpoints_add_list(struct endpoints *e, const char *list, struct buf *why)
 void endpoints_shuffle(struct endpoints *e)
 {
     for (size_t i = e->count; i > 1; i--) {
-        uint32_t r = 0;
-
-        /* Without randomness the order given is as good as any. */
-        if (getrandom(&r, sizeof(r), 0) != (ssize_t)sizeof(r))
-            return;
-
-        size_t j = r % i;
+        size_t j = rand_u64() % i;
         struct endpoint kept = e->items[i - 1];
 
         e->items[i - 1] = e->items[j];

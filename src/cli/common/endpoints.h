@@ -10,10 +10,9 @@
 #include <stddef.h>
 
 struct endpoint {
-    char *text;   /* as messages show it: the entry, with a scheme */
-    char *scheme; /* in lower case */
-    char *root;   /* scheme and authority, "http://127.0.0.1:2379" */
-    char *path;   /* decoded path of the entry, mostly "" or "/" */
+    char *text; /* as messages show it: the entry, with a scheme */
+    char *root; /* scheme and authority, "http://127.0.0.1:2379" */
+    char *path; /* decoded path of the entry, mostly "" or "/" */
 };
 
 struct endpoints {

@@ -118,7 +118,7 @@ static void tell_left_out(const struct session *s, struct buf *left_out)
     bool https = false;
 
     for (size_t i = 0; i < s->client.endpoints.count; i++)
-        https = https || strcmp(s->client.endpoints.items[i].scheme, "https") == 0;
+        https = https || strncasecmp(s->client.endpoints.items[i].root, "https:", 6) == 0;
     if (https && left_out->len > 0)
         fprintf(stderr,
                 "COPSE_CERT_FILE and COPSE_KEY_FILE are left out: %s; the client's own are "

@@ -3,6 +3,8 @@
 #include "base/num.h"
 #include "base/proto/v2.h"
 
+#include <ctype.h>
+
 bool fail_is_missing(const struct fail *f)
 {
     return f->code == V2_KEY_NOT_FOUND || f->code == V2_NOT_DIR;
@@ -21,4 +23,11 @@ int fail_explain(const struct fail *f, struct err *e)
     err_set(e, ERR_NET, "%s", buf_cstr(&line));
     buf_fini(&line);
     return ERR_NET;
+}
+
+void fail_add_errno(struct buf *out, int errnum)
+{
+    const char *words = strerror(errnum);
+
+    buf_printf(out, "%c%s", tolower((unsigned char)words[0]), words + 1);
 }

@@ -45,6 +45,9 @@ bool fail_is_missing(const struct fail *f);
 /* Puts the failure into one line that stays the same when it repeats. Returns ERR_NET. */
 int fail_explain(const struct fail *f, struct err *e);
 
+/* Appends the text of an errno as Go has it: in lower case. */
+void fail_add_errno(struct buf *out, int errnum);
+
 static inline void fail_fini(struct fail *f)
 {
     buf_fini(&f->text);

@@ -3,24 +3,13 @@
 #include "base/clock.h"
 #include "base/dns.h"
 #include "base/err.h"
+#include "base/json/jsonw.h"
 #include "cli/httpc/http_priv.h"
 #include "cli/httpc/tls_files.h"
 
-#include <ctype.h>
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
-
-static void add_os_words(struct buf *b, int errnum)
-{
-    char words[128];
-
-    snprintf(words, sizeof(words), "%s", strerror(errnum));
-    words[0] = (char)tolower((unsigned char)words[0]);
-    buf_printf(b, "%s", words);
-}
 
 static void add_host(struct buf *b, const char *url)
 {
@@ -32,15 +21,6 @@ static void add_host(struct buf *b, const char *url)
     buf_printf(b, "%s", host != NULL ? host : "");
     curl_free(host);
     curl_url_cleanup(u);
-}
-
-static void add_lookup_failure(struct buf *b, const char *url)
-{
-    buf_lit(b, "dial tcp: lookup ");
-    add_host(b, url);
-    buf_lit(b, " on ");
-    dns_add_server(b);
-    buf_lit(b, ": no such host");
 }
 
 /* Why the server's certificate is not taken. libcurl hands out the status that GnuTLS gives; over
@@ -57,12 +37,8 @@ static void add_distrust(struct http_transfer *t, struct buf *b, const char *url
             add_host(b, url);
     } else if (tls_files_out_of_date((unsigned)status) || strstr(t->words, "expired") != NULL ||
                strstr(t->words, "not yet valid") != NULL) {
-        char now[32];
-        time_t seconds = (time_t)(clock_wall_ns(&clock_system) / NS_PER_S);
-        struct tm utc;
-
-        strftime(now, sizeof(now), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&seconds, &utc));
-        buf_printf(b, "x509: certificate has expired or is not yet valid: current time %s", now);
+        buf_lit(b, "x509: certificate has expired or is not yet valid: current time ");
+        jsonw_utc(b, clock_wall_ns(&clock_system), 0);
     } else {
         buf_lit(b, "x509: certificate signed by unknown authority");
         if (t->http->tls.ca_file[0] == '\0')
@@ -82,7 +58,7 @@ static void add_broken(struct http_transfer *t, struct buf *b, const char *verb,
     curl_easy_getinfo(t->easy, CURLINFO_PRIMARY_PORT, &remote_port);
     buf_printf(b, "%s tcp %s:%ld->%s:%ld: %s: ", verb, local, local_port, remote, remote_port,
                verb);
-    add_os_words(b, errnum != 0 ? (int)errnum : ECONNRESET);
+    fail_add_errno(b, errnum != 0 ? (int)errnum : ECONNRESET);
 }
 
 /* Whether the server took the handshake's end for refusing us. With TLS 1.3 that shows only when we
@@ -98,7 +74,7 @@ static bool is_certificate_refused(const struct http_transfer *t, const struct h
     return strstr(t->words, "alert") != NULL || (rc == CURLE_SEND_ERROR && connects > 0);
 }
 
-static int explain(struct http_transfer *t, const struct http_call *call, CURLcode rc,
+static void explain(struct http_transfer *t, const struct http_call *call, CURLcode rc,
                    struct fail *f)
 {
     long errnum = 0;
@@ -106,12 +82,12 @@ static int explain(struct http_transfer *t, const struct http_call *call, CURLco
     curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &errnum);
     if ((rc == CURLE_SEND_ERROR || rc == CURLE_RECV_ERROR) && is_certificate_refused(t, call, rc)) {
         buf_lit(&f->text, "remote error: tls: bad certificate");
-        return ERR_NET;
+        return;
     }
     switch (rc) {
     case CURLE_COULDNT_CONNECT:
         buf_printf(&f->text, "dial tcp %s: connect: ", t->dialled);
-        add_os_words(&f->text, errnum != 0 ? (int)errnum : ECONNREFUSED);
+        fail_add_errno(&f->text, errnum != 0 ? (int)errnum : ECONNREFUSED);
         f->connection = true;
         break;
     case CURLE_OPERATION_TIMEDOUT:
@@ -122,7 +98,11 @@ static int explain(struct http_transfer *t, const struct http_call *call, CURLco
         f->connection = true;
         break;
     case CURLE_COULDNT_RESOLVE_HOST:
-        add_lookup_failure(&f->text, call->url);
+        buf_lit(&f->text, "dial tcp: lookup ");
+        add_host(&f->text, call->url);
+        buf_lit(&f->text, " on ");
+        dns_add_server(&f->text);
+        buf_lit(&f->text, ": no such host");
         f->connection = true;
         break;
     case CURLE_ABORTED_BY_CALLBACK: /* note_sending */
@@ -151,7 +131,6 @@ static int explain(struct http_transfer *t, const struct http_call *call, CURLco
         buf_printf(&f->text, "%s", t->words[0] != '\0' ? t->words : curl_easy_strerror(rc));
         break;
     }
-    return ERR_NET;
 }
 
 /* libcurl counts what it sent, in vain or not; a write that failed has left something behind. */
@@ -169,5 +148,6 @@ int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode
     if (result == CURLE_OK || (result == CURLE_SEND_ERROR && http_early_take_refusal(t)))
         return 0;
     f->sent = http_is_sent(t, call, result);
-    return explain(t, call, result, f);
+    explain(t, call, result, f);
+    return ERR_NET;
 }

@@ -8,7 +8,6 @@
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 
-#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 
@@ -36,11 +35,8 @@ static int read_file(const char *path, struct buf *out, struct buf *why)
     (void)buf_cstr(out);
     if (rc == 0)
         return 0;
-
-    const char *words = strerror(-rc);
-
-    buf_printf(why, "%s %s: %c%s", rc == -EISDIR ? "read" : "open", path,
-               tolower((unsigned char)words[0]), words + 1);
+    buf_printf(why, "%s %s: ", rc == -EISDIR ? "read" : "open", path);
+    fail_add_errno(why, -rc);
     return ERR_USAGE;
 }
 
@@ -89,89 +85,43 @@ static bool ends_with(struct span s, struct span tail)
     return s.len >= tail.len && span_eq(span_from(s, s.len - tail.len), tail);
 }
 
-/* The first block that WANTED fits. The types of those before are gathered in SKIPPED. */
-static bool find_block(const char *pem, struct span wanted, struct block *out, struct buf *skipped,
-                       size_t *skips)
+/* One of the two files of an identity, and Go's words for what it may lack. */
+static const struct input {
+    const char *name, *type, *other_type;
+    const char *switched, *skipped;
+} certificate_input = {"certificate", "CERTIFICATE", "PRIVATE KEY",
+                       "failed to find certificate PEM data in certificate input, but did find a "
+                       "private key; PEM inputs may have been switched",
+                       "\"CERTIFICATE\" PEM block"},
+  key_input = {"key", "PRIVATE KEY", "CERTIFICATE",
+               "found a certificate rather than a key in the PEM for the private key",
+               "PEM block with type ending in \"PRIVATE KEY\""};
+
+/* Finds the first block whose type fits. */
+static int find_block(const char *pem, const struct input *in, struct block *out, struct buf *why)
 {
-    *skips = 0;
+    struct buf skipped = {0};
+    size_t skips = 0;
+
     while (next_block(&pem, out)) {
-        if (ends_with(out->type, wanted))
-            return true;
-        buf_printf(skipped, "%s", *skips > 0 ? " " : "");
-        buf_span(skipped, out->type);
-        *skips += 1;
+        if (ends_with(out->type, span_of(in->type))) {
+            buf_fini(&skipped);
+            return 0;
+        }
+        buf_printf(&skipped, "%s%.*s", skips++ > 0 ? " " : "", (int)out->type.len, out->type.ptr);
         gnutls_free(out->der.data);
     }
-    return false;
-}
-
-static int import_certificate(const gnutls_datum_t *der, gnutls_x509_crt_t *out, struct buf *why)
-{
-    if (gnutls_x509_crt_init(out) != 0)
-        return refuse(why, "x509: out of memory");
-    if (gnutls_x509_crt_import(*out, der, GNUTLS_X509_FMT_DER) == 0)
-        return 0;
-    gnutls_x509_crt_deinit(*out);
-    return refuse(why, "x509: malformed certificate");
-}
-
-static int load_certificate(const char *pem, gnutls_x509_crt_t *out, struct buf *why)
-{
-    struct buf skipped = {0};
-    struct block block;
-    size_t skips;
-    int rc = ERR_USAGE;
-
-    if (find_block(pem, SPAN("CERTIFICATE"), &block, &skipped, &skips)) {
-        rc = import_certificate(&block.der, out, why);
-        gnutls_free(block.der.data);
-    } else if (skips == 0) {
-        buf_lit(why, "tls: failed to find any PEM data in certificate input");
-    } else if (skips == 1 && ends_with(buf_as_span(&skipped), SPAN("PRIVATE KEY"))) {
-        buf_lit(why, "tls: failed to find certificate PEM data in certificate input, but did find "
-                     "a private key; PEM inputs may have been switched");
-    } else {
+    if (skips == 0)
+        buf_printf(why, "tls: failed to find any PEM data in %s input", in->name);
+    else if (skips == 1 && ends_with(buf_as_span(&skipped), span_of(in->other_type)))
+        buf_printf(why, "tls: %s", in->switched);
+    else
         buf_printf(why,
-                   "tls: failed to find \"CERTIFICATE\" PEM block in certificate input after "
-                   "skipping PEM blocks of the following types: [%s]",
-                   buf_cstr(&skipped));
-    }
+                   "tls: failed to find %s in %s input after skipping PEM blocks of the following "
+                   "types: [%s]",
+                   in->skipped, in->name, buf_cstr(&skipped));
     buf_fini(&skipped);
-    return rc;
-}
-
-static int import_key(const gnutls_datum_t *der, gnutls_x509_privkey_t *out, struct buf *why)
-{
-    if (gnutls_x509_privkey_init(out) != 0)
-        return refuse(why, "tls: out of memory");
-    if (gnutls_x509_privkey_import2(*out, der, GNUTLS_X509_FMT_DER, NULL, GNUTLS_PKCS_PLAIN) == 0)
-        return 0;
-    gnutls_x509_privkey_deinit(*out);
-    return refuse(why, "tls: failed to parse private key");
-}
-
-static int load_key(const char *pem, gnutls_x509_privkey_t *out, struct buf *why)
-{
-    struct buf skipped = {0};
-    struct block block;
-    size_t skips;
-    int rc = ERR_USAGE;
-
-    if (find_block(pem, SPAN("PRIVATE KEY"), &block, &skipped, &skips)) {
-        rc = import_key(&block.der, out, why);
-        gnutls_free(block.der.data);
-    } else if (skips == 0) {
-        buf_lit(why, "tls: failed to find any PEM data in key input");
-    } else if (skips == 1 && span_eq(buf_as_span(&skipped), SPAN("CERTIFICATE"))) {
-        buf_lit(why, "tls: found a certificate rather than a key in the PEM for the private key");
-    } else {
-        buf_printf(why,
-                   "tls: failed to find PEM block with type ending in \"PRIVATE KEY\" in key input "
-                   "after skipping PEM blocks of the following types: [%s]",
-                   buf_cstr(&skipped));
-    }
-    buf_fini(&skipped);
-    return rc;
+    return ERR_USAGE;
 }
 
 static int check_pair(gnutls_x509_crt_t certificate, gnutls_x509_privkey_t key, struct buf *why)
@@ -189,19 +139,45 @@ static int check_pair(gnutls_x509_crt_t certificate, gnutls_x509_privkey_t key, 
     return 0;
 }
 
+/* Frees the block. Call gnutls_x509_crt_deinit in any case. */
+static int import_certificate(struct block *block, gnutls_x509_crt_t *out, struct buf *why)
+{
+    int rc = gnutls_x509_crt_init(out);
+
+    if (rc == 0)
+        rc = gnutls_x509_crt_import(*out, &block->der, GNUTLS_X509_FMT_DER);
+    gnutls_free(block->der.data);
+    return rc == 0 ? 0 : refuse(why, "x509: malformed certificate");
+}
+
+/* The same for a key. */
+static int import_key(struct block *block, gnutls_x509_privkey_t *out, struct buf *why)
+{
+    int rc = gnutls_x509_privkey_init(out);
+
+    if (rc == 0)
+        rc = gnutls_x509_privkey_import2(*out, &block->der, GNUTLS_X509_FMT_DER, NULL,
+                                         GNUTLS_PKCS_PLAIN);
+    gnutls_free(block->der.data);
+    return rc == 0 ? 0 : refuse(why, "tls: failed to parse private key");
+}
+
 static int check_identity(const char *certificate_pem, const char *key_pem, struct buf *why)
 {
-    gnutls_x509_crt_t certificate;
-    gnutls_x509_privkey_t key;
-    int rc = load_certificate(certificate_pem, &certificate, why);
+    gnutls_x509_crt_t certificate = NULL;
+    gnutls_x509_privkey_t key = NULL;
+    struct block block;
+    int rc = find_block(certificate_pem, &certificate_input, &block, why);
 
-    if (rc != 0)
-        return rc;
-    rc = load_key(key_pem, &key, why);
-    if (rc == 0) {
+    if (rc == 0)
+        rc = import_certificate(&block, &certificate, why);
+    if (rc == 0)
+        rc = find_block(key_pem, &key_input, &block, why);
+    if (rc == 0)
+        rc = import_key(&block, &key, why);
+    if (rc == 0)
         rc = check_pair(certificate, key, why);
-        gnutls_x509_privkey_deinit(key);
-    }
+    gnutls_x509_privkey_deinit(key);
     gnutls_x509_crt_deinit(certificate);
     return rc;
 }
@@ -213,12 +189,10 @@ static int check_authorities(const char *pem, struct buf *why)
     int rc = 0;
 
     while (rc == 0 && next_block(&pem, &block)) {
-        gnutls_x509_crt_t certificate;
+        gnutls_x509_crt_t certificate = NULL;
 
-        rc = import_certificate(&block.der, &certificate, why);
-        if (rc == 0)
-            gnutls_x509_crt_deinit(certificate);
-        gnutls_free(block.der.data);
+        rc = import_certificate(&block, &certificate, why);
+        gnutls_x509_crt_deinit(certificate);
     }
     return rc;
 }
