@@ -14,18 +14,6 @@
 #define PULSE_SILENCE_MAX_S 25
 #define NOT_FOUND           404
 
-/* The key as the route wants it: clean, with the slash that it begins and perhaps ends with. */
-static void add_key(struct buf *query, const char *key, bool tree)
-{
-    struct buf given = {0}, clean = {0};
-
-    buf_printf(&given, "/%s", key);
-    (void)url_clean_path(&clean, buf_as_span(&given));
-    pair_text(query, tree ? "tree" : "key", buf_as_span(&clean));
-    buf_fini(&given);
-    buf_fini(&clean);
-}
-
 /* Members of older versions do not have the route: asks the next one, until all were asked. */
 int change_stream_ask(struct client *client, struct client_request request,
                       struct http_reply *reply, struct fail *f)
@@ -84,9 +72,11 @@ int change_stream_open_keys(struct session *s, struct change_stream *c, struct s
 int change_stream_open(struct session *s, struct change_stream *c, const char *key, bool tree,
                        const char *since, struct fail *f)
 {
-    struct buf keys = {0};
+    struct buf clean = {0}, keys = {0};
 
-    add_key(&keys, key, tree);
+    (void)url_clean_path(&clean, span_of(key)); /* keeps a slash at the end */
+    pair_text(&keys, tree ? "tree" : "key", buf_as_span(&clean));
+    buf_fini(&clean);
 
     int rc = change_stream_open_keys(s, c, buf_as_span(&keys), since, f);
 
@@ -171,9 +161,8 @@ int change_stream_next(struct session *s, struct change_stream *c, struct change
     return rc;
 }
 
-void change_stream_close(struct session *s, struct change_stream *c)
+void change_stream_close(struct session *s CP_UNUSED, struct change_stream *c)
 {
-    (void)s;
     http_reply_fini(&c->reply);
     polled_changes_fini(&c->polled);
     c->open = false;

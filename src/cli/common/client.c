@@ -268,19 +268,10 @@ static void judge_refusal(int status, struct span reason, struct fail *f)
     }
 }
 
-static uint64_t error_code(const struct http_reply *reply)
-{
-    json_t *root = json_loadb(reply->body.ptr, reply->body.len, 0, NULL);
-    uint64_t code = node_number(root, "errorCode");
-
-    json_decref(root);
-    return code;
-}
-
 /* The member is well, and the others would say the same. */
 static bool is_refusal_of_all(const struct http_reply *reply)
 {
-    uint64_t code = reply->status == 503 || reply->status == 507 ? error_code(reply) : 0;
+    uint64_t code = reply->status == 503 || reply->status == 507 ? reply_code(reply) : 0;
 
     return code == V2_NOT_SUPPORTED || code == V2_NO_MEMORY;
 }
@@ -293,7 +284,7 @@ static uint64_t asked_pause_ms(const struct client *c, const struct http_reply *
 
     if ((reply->status != 429 && reply->status != 503) || is_refusal_of_all(reply) ||
         !num_u64(buf_as_span(&reply->retry_after), &pause_s) || pause_s > PAUSE_MAX_S ||
-        (c->is_lasting && error_code(reply) != V2_UNAUTHORIZED))
+        (c->is_lasting && reply_code(reply) != V2_UNAUTHORIZED))
         return 0;
     return pause_s * 1000 + 1 + rand_u64() % SPREAD_MS;
 }

@@ -16,9 +16,8 @@
 /* Servers send the ETag only in response to a condition. */
 #define ASK_ETAG "If-None-Match: \"18446744073709551615\""
 #define LISTING  "quorum=true&recursive=true&sorted=true"
-#define ATTEMPTS_MAX                                                                               \
-    10 /* while binary values change between the listing and their own requests                    \
-        */
+/* Of a listing, while binary values change between it and their own requests. */
+#define ATTEMPTS_MAX 10
 
 enum exit_status fetch_tree_open(struct session *s)
 {
@@ -26,19 +25,6 @@ enum exit_status fetch_tree_open(struct session *s)
 
     s->client.is_patient = true; /* the server may need long for a large listing */
     return status;
-}
-
-/* The response is a failure: F gets its words. */
-static int refused(const struct http_reply *reply, struct fail *f)
-{
-    struct event_reply e;
-    bool empty;
-    int rc = reply_event(reply, &e, &empty, f);
-
-    if (rc != 0)
-        return rc;
-    event_reply_fini(&e);
-    return reply_unexpected(reply, f);
 }
 
 /* `r` has the key as its path. With `keep_slash` it is read as a directory: who may read only what
@@ -63,9 +49,9 @@ static int get(struct client *c, struct client_request r, const char *at, struct
 
     buf_fini(&path);
     buf_fini(&query);
-    if (rc == 0 && at != NULL)
-        rc = reply_check_past(reply, f);
-    return rc == 0 && reply->status != 200 ? refused(reply, f) : rc;
+    if (rc == 0)
+        rc = at != NULL ? reply_check_past(reply, f) : reply_check(reply, f);
+    return rc == 0 && reply->status != 200 ? reply_unexpected(reply, f) : rc;
 }
 
 static int begin_listing(const struct http_reply *reply, struct listing *nodes, struct fail *f)
@@ -125,10 +111,7 @@ static struct span keep(struct fetched_tree *tree, struct span text)
 
 void fetched_tree_add(struct fetched_tree *tree, const struct listing_node *node)
 {
-    if (tree->count == tree->room) {
-        tree->room = 2 * tree->room + 1;
-        tree->nodes = mem_realloc(tree->nodes, tree->room * sizeof(*node));
-    }
+    tree->nodes = mem_grow(tree->nodes, tree->count, sizeof(*node));
 
     struct listing_node *copy = &tree->nodes[tree->count++];
 

@@ -23,7 +23,7 @@ int fetch_tree_value(struct client *c, const struct listing_node *node, const ch
 /* A value, or a directory with all that is below it, at one index. */
 struct fetched_tree {
     struct listing_node *nodes; /* in the order of key_path_order, the key itself first */
-    size_t count, room;
+    size_t count;
     uint64_t index;        /* of the last change at or below the key; or the one that `at` means */
     uint64_t server_index; /* X-Etcd-Index */
     bool is_past;          /* it was read with `at` */

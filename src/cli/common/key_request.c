@@ -80,14 +80,28 @@ int key_request_send(struct session *s, const struct key_request *r, struct even
                      bool *empty, struct fail *f)
 {
     struct http_reply reply = {0};
-
-    *empty = false;
-
     int rc = key_request_exchange(s, r, &reply, f);
 
+    if (empty != NULL)
+        *empty = rc == 0 && reply_is_empty(&reply);
     if (rc == 0)
-        rc = reply_event(&reply, out, empty, f);
+        rc = reply_event(&reply, out, f);
     http_reply_fini(&reply);
+    return rc;
+}
+
+int key_request_wait(struct session *s, const char *key, bool recursive, uint64_t index,
+                     struct event_reply *out, bool *empty, struct fail *f)
+{
+    struct key_request r = {.method = "GET", .key = key, .wait = true};
+
+    pair_bool(&r.query, "recursive", recursive);
+    pair_bool(&r.query, "wait", true);
+    pair_number(&r.query, "waitIndex", index);
+
+    int rc = key_request_send(s, &r, out, empty, f);
+
+    key_request_fini(&r);
     return rc;
 }
 

@@ -30,10 +30,13 @@ void pair_value(struct buf *form, struct span value);
  * finished in both cases. */
 int key_request_exchange(struct session *s, const struct key_request *r, struct http_reply *reply,
                          struct fail *f) CP_MUST_CHECK;
-/* The same for an event. 0 with OUT filled (event_reply_fini), or an error with F set. *EMPTY as
- * reply_event. */
+/* The same for an event. 0 with OUT filled (event_reply_fini), or an error with F set. *EMPTY is as
+ * reply_is_empty says; EMPTY may be NULL. */
 int key_request_send(struct session *s, const struct key_request *r, struct event_reply *out,
                      bool *empty, struct fail *f) CP_MUST_CHECK;
+/* Sends a request that waits for the first change of KEY from INDEX on. */
+int key_request_wait(struct session *s, const char *key, bool recursive, uint64_t index,
+                     struct event_reply *out, bool *empty, struct fail *f) CP_MUST_CHECK;
 void key_request_fini(struct key_request *r);
 
 /* Opens the session and takes the first argument for the key. EXIT_FINE with *KEY set, or a status

@@ -62,8 +62,7 @@ static int read_state(struct session *s, struct polled_changes *p, struct fail *
 {
     struct key_request r = read_request(p, p->tree);
     struct event_reply e = {0};
-    bool empty;
-    int rc = key_request_send(s, &r, &e, &empty, f);
+    int rc = key_request_send(s, &r, &e, NULL, f);
 
     key_request_fini(&r);
     if (rc != 0 && f->code != V2_KEY_NOT_FOUND)
@@ -92,16 +91,9 @@ static void next_of_state(struct polled_changes *p, struct event_reply *out)
 static int wait_for_change(struct session *s, struct polled_changes *p, struct event_reply *out,
                            struct fail *f)
 {
-    struct key_request r = {.method = "GET", .key = p->key, .wait = true};
     bool empty;
+    int rc = key_request_wait(s, p->key, p->tree, p->index + 1, out, &empty, f);
 
-    pair_bool(&r.query, "recursive", p->tree);
-    pair_bool(&r.query, "wait", true);
-    pair_number(&r.query, "waitIndex", p->index + 1);
-
-    int rc = key_request_send(s, &r, out, &empty, f);
-
-    key_request_fini(&r);
     if (rc == 0) {
         p->index = node_number(out->node, "modifiedIndex");
     } else if (empty) { /* the server's time limit: no change up to its index */

@@ -4,7 +4,7 @@
 #include "base/num.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
-#include "cli/common/go_text.h"
+#include "base/text_quote.h"
 #include "cli/common/preview.h"
 #include "cli/common/reply.h"
 
@@ -91,6 +91,15 @@ void reply_reason(const struct http_reply *r, struct buf *out)
     json_decref(root);
 }
 
+uint64_t reply_code(const struct http_reply *r)
+{
+    json_t *root = json_loadb(r->body.ptr, r->body.len, 0, NULL);
+    uint64_t code = node_number(root, "errorCode");
+
+    json_decref(root);
+    return code;
+}
+
 int reply_invalid_json(struct fail *f)
 {
     buf_clear(&f->text);
@@ -137,6 +146,11 @@ int reply_too_old(const char *lack, struct fail *f)
     return -ENOTSUP;
 }
 
+bool reply_lacks_route(const struct http_reply *r)
+{
+    return r->status == 404 && !span_starts(buf_as_span(&r->body), SPAN("{"));
+}
+
 void reply_add_lack(struct buf *out, struct span lacks)
 {
     struct span right = span_cut(&lacks, ' '), bad;
@@ -181,14 +195,12 @@ static int take_index(const struct http_reply *r, struct event_reply *out, struc
 /* Takes ROOT. */
 static void fill(struct event_reply *out, json_t *root)
 {
+    const json_t *previous = json_object_get(root, "prevNode");
+
     out->root = root;
-    out->action = json_string_value(json_object_get(out->root, "action"));
-    out->node = json_object_get(out->root, "node");
-    out->prev_node = json_object_get(out->root, "prevNode");
-    if (!json_is_object(out->prev_node))
-        out->prev_node = NULL;
-    if (out->action == NULL)
-        out->action = "";
+    out->action = json_text(json_object_get(root, "action"));
+    out->node = json_object_get(root, "node");
+    out->prev_node = json_is_object(previous) ? previous : NULL;
 }
 
 /* Fills OUT, and takes ROOT over. */
@@ -209,6 +221,13 @@ int reply_check(const struct http_reply *r, struct fail *f)
     return r->status == 200 || r->status == 201 ? 0 : refused(r, f);
 }
 
+int reply_check_json(const struct http_reply *r, json_t **root, struct fail *f)
+{
+    int rc = reply_check(r, f);
+
+    return rc != 0 ? rc : reply_json(r, root, f);
+}
+
 int reply_check_past(const struct http_reply *r, struct fail *f)
 {
     int rc = reply_check(r, f);
@@ -218,17 +237,20 @@ int reply_check_past(const struct http_reply *r, struct fail *f)
     return reply_too_old("cannot read the past", f);
 }
 
-int reply_event(const struct http_reply *r, struct event_reply *out, bool *empty, struct fail *f)
+bool reply_is_empty(const struct http_reply *r)
+{
+    return (r->status == 200 || r->status == 201) && r->body.len == 0;
+}
+
+int reply_event(const struct http_reply *r, struct event_reply *out, struct fail *f)
 {
     json_t *root = NULL;
     int rc = reply_check(r, f);
 
     *out = (struct event_reply){0};
-    *empty = false;
     if (rc != 0)
         return rc;
     if (r->body.len == 0) {
-        *empty = true;
         (void)take_index(r, out, f);
         buf_clear(&f->text);
         buf_lit(&f->text, "client: response body is empty");
@@ -260,11 +282,9 @@ int reply_line(struct span line, struct event_reply *out, struct fail *f)
 int reply_first_result(const struct http_reply *r, struct event_reply *out, struct fail *f)
 {
     json_t *root = NULL;
-    int rc = reply_check(r, f);
+    int rc = reply_check_json(r, &root, f);
 
     *out = (struct event_reply){0};
-    if (rc == 0)
-        rc = reply_json(r, &root, f);
     if (rc == 0)
         rc =
             take_event(r, json_incref(json_array_get(json_object_get(root, "results"), 0)), out, f);

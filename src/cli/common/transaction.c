@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NOT_FOUND 404
-
 int transaction_add_fence(json_t *body, struct fail *f)
 {
     json_t *conditions = json_object_get(body, "if");
@@ -43,8 +41,7 @@ int transaction_send(struct session *s, json_t *body, struct http_reply *reply, 
 
     rc = client_do(&s->client, &r, reply, f);
     free(text);
-    if (rc == 0 && reply->status == NOT_FOUND &&
-        (reply->body.len == 0 || reply->body.ptr[0] != '{')) {
+    if (rc == 0 && reply_lacks_route(reply)) {
         buf_lit(&f->text, "the server has no transactions: it is etcd, or a copse that is too old");
         rc = ERR_NET;
     }

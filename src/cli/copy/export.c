@@ -1,10 +1,12 @@
 /* export: directories of a server as lines of tree_line.h. */
 #include "base/mem.h"
 #include "base/progress_line.h"
+#include "base/proto/url.h"
+#include "base/proto/v2.h"
 #include "cli/common/fetch_tree.h"
+#include "cli/common/reply.h"
 #include "cli/common/when.h"
 #include "cli/copy/commands.h"
-#include "cli/copy/leases.h"
 #include "cli/tree/key_path.h"
 #include "cli/tree/listing.h"
 #include "cli/tree/tree_line.h"
@@ -17,13 +19,55 @@
 
 struct exporter {
     struct session *session;
-    struct leases leases;
+    json_t *lease_ttls; /* the seconds of each key that has a lease, by lease_name */
+    struct buf name;
     struct buf at; /* --at; empty: now */
     struct buf out;
     uint64_t lines;
     struct progress_line progress;
     bool shows_progress; /* not between lines on a terminal */
 };
+
+/* ---- leases ---- */
+
+/* Keys may contain NUL, and the names in a JSON object may not. Valid until the next call. */
+static const char *lease_name(struct exporter *x, struct span key)
+{
+    buf_clear(&x->name);
+    url_escape_path(&x->name, key);
+    return buf_cstr(&x->name);
+}
+
+static void note_lease(struct exporter *x, const json_t *key, const json_t *lease)
+{
+    struct span text = span_make(json_string_value(key), json_string_length(key));
+
+    json_object_set(x->lease_ttls, lease_name(x, text), json_object_get(lease, "ttl"));
+}
+
+static int fetch_leases(struct exporter *x, struct fail *f)
+{
+    const struct client_request r = {.method = "GET", .path = SPAN("/v2/leases")};
+    struct http_reply reply = {0};
+    json_t *root = NULL, *lease, *key;
+    size_t i, k;
+    int rc = client_do(&x->session->client, &r, &reply, f);
+    /* The server is too old for leases, or another member is. */
+    bool has_none = reply.status == 404 || (reply.status == 503 && reply_code(&reply) == V2_NOT_SUPPORTED);
+
+    if (rc == 0 && !has_none)
+        rc = reply.status == 200 ? reply_json(&reply, &root, f) : reply_unexpected(&reply, f);
+    json_array_foreach(json_object_get(root, "leases"), i, lease)
+    {
+        note_lease(x, json_object_get(lease, "key"), lease);
+        json_array_foreach(json_object_get(lease, "keys"), k, key) note_lease(x, key, lease);
+    }
+    json_decref(root);
+    http_reply_fini(&reply);
+    return rc;
+}
+
+/* ---- lines ---- */
 
 static void write_out(struct exporter *x)
 {
@@ -34,7 +78,7 @@ static void write_out(struct exporter *x)
 
 static void add_node(struct exporter *x, const struct listing_node *n)
 {
-    uint64_t ttl_s = leases_ttl_s(&x->leases, n->key);
+    uint64_t ttl_s = node_number(x->lease_ttls, lease_name(x, n->key));
     struct tree_line l;
 
     if (!tree_line_of_node(n, &l))
@@ -105,7 +149,7 @@ static enum exit_status export_dir(struct exporter *x, struct span dir)
     return status;
 }
 
-/* Clean keys of the arguments, an array for free_dirs. False: a key would be written twice. */
+/* Fills DIRS with the clean keys of the arguments. False: a key would be written twice. */
 static bool take_dirs(const struct opts *o, struct buf *dirs, size_t count)
 {
     for (size_t i = 0; i < count; i++)
@@ -132,7 +176,7 @@ static enum exit_status export_dirs(struct exporter *x, const struct opts *o, st
         status = when_check_index(x->session, o, "at", buf_cstr(&dirs[i]));
     progress_line_begin(&x->progress, "export");
     x->shows_progress = isatty(STDOUT_FILENO) == 0;
-    if (status == EXIT_FINE && leases_fetch(&x->session->client, &x->leases, &f) != 0)
+    if (status == EXIT_FINE && fetch_leases(x, &f) != 0)
         status = session_fail(&f, EXIT_SERVER);
     for (size_t i = 0; i < count && status == EXIT_FINE; i++)
         status = export_dir(x, buf_as_span(&dirs[i]));
@@ -148,7 +192,7 @@ static enum exit_status export_dirs(struct exporter *x, const struct opts *o, st
 
 enum exit_status export_run(struct session *s, const struct opts *o)
 {
-    struct exporter x = {.session = s};
+    struct exporter x = {.session = s, .lease_ttls = json_object()};
     size_t count = o->args_count > 0 ? o->args_count : 1;
     struct buf *dirs = mem_zalloc(count * sizeof(*dirs));
     enum exit_status status = EXIT_ARGUMENTS;
@@ -158,7 +202,8 @@ enum exit_status export_run(struct session *s, const struct opts *o)
     for (size_t i = 0; i < count; i++)
         buf_fini(&dirs[i]);
     mem_free(dirs);
-    leases_fini(&x.leases);
+    json_decref(x.lease_ttls);
+    buf_fini(&x.name);
     buf_fini(&x.at);
     buf_fini(&x.out);
     return status;

@@ -48,44 +48,28 @@ static uint64_t ttl_s(int64_t expires_ns)
     return left_ns > 0 ? (uint64_t)((left_ns + NS_PER_S - 1) / NS_PER_S) : 1;
 }
 
-static void add_ttl(struct buf *form, int64_t expires_ns)
+static bool is_deletion(const struct plan_step *s)
 {
-    if (expires_ns != NEVER_EXPIRES)
-        pair_number(form, "ttl", ttl_s(expires_ns));
+    return s->action == PLAN_DELETE_FILE || s->action == PLAN_DELETE_DIR;
 }
 
 /* Adds the parameters: of a deletion for the URL, of other steps for the form. */
 static void add_pairs(const struct plan_step *s, struct buf *pairs)
 {
-    int64_t expires_ns = s->entry != NULL ? s->entry->expires_ns : NEVER_EXPIRES;
-
-    switch (s->action) {
-    case PLAN_SET:
+    if (s->action == PLAN_SET)
         pair_value(pairs, tree_entry_value(s->entry));
-        add_ttl(pairs, expires_ns);
-        break;
-    case PLAN_REFRESH:
+    if (s->action == PLAN_REFRESH)
         pair_bool(pairs, "refresh", true);
+    if (s->action == PLAN_REFRESH || s->action == PLAN_SET_DIR_TIME)
         pair_bool(pairs, "prevExist", true);
-        add_ttl(pairs, expires_ns);
-        break;
-    case PLAN_SET_DIR_TIME:
-        pair_bool(pairs, "prevExist", true);
+    if (s->action == PLAN_MAKE_DIR || s->action == PLAN_SET_DIR_TIME || s->action == PLAN_DELETE_DIR)
         pair_bool(pairs, "dir", true);
-        add_ttl(pairs, expires_ns);
-        break;
-    case PLAN_MAKE_DIR:
-        pair_bool(pairs, "dir", true);
-        add_ttl(pairs, expires_ns);
-        break;
-    case PLAN_DELETE_FILE:
+    if (s->action == PLAN_DELETE_FILE)
         pair_number(pairs, "prevIndex", s->modified);
-        return;
-    case PLAN_DELETE_DIR:
-        pair_bool(pairs, "dir", true);
-        return;
-    }
-    pair_bool(pairs, "noValueOnSuccess", true);
+    if (s->entry != NULL && s->entry->expires_ns != NEVER_EXPIRES)
+        pair_number(pairs, "ttl", ttl_s(s->entry->expires_ns));
+    if (!is_deletion(s))
+        pair_bool(pairs, "noValueOnSuccess", true);
 }
 
 /* The body, if R has a content type, is in EXCHANGE. */
@@ -113,7 +97,7 @@ static void begin(struct sender *s, struct plan_step *step)
 
     buf_clear(&exchange->body);
     add_pairs(step, &exchange->body);
-    if (step->action == PLAN_DELETE_FILE || step->action == PLAN_DELETE_DIR)
+    if (is_deletion(step))
         r = (struct client_request){.method = "DELETE", .query = buf_cstr(&exchange->body)};
     buf_lit(&path, "/v2/keys");
     buf_span(&path, plan_step_key(step));
@@ -171,15 +155,12 @@ static bool accept_failed_deletion(struct sender *s, const struct plan_step *ste
 /* Describes a response without an error code of the key API, such as that of a proxy. */
 static void describe_status(const struct http_reply *reply, struct fail *f)
 {
-    struct span text = buf_as_span(&reply->body);
-    const char *newline = text.len > 0 ? memchr(text.ptr, '\n', text.len) : NULL;
+    struct span body = buf_as_span(&reply->body), text = span_cut(&body, '\n');
 
     if (f->code != 0)
         return;
     fail_clear(f);
     buf_printf(&f->text, "the server answers with status %d", reply->status);
-    if (newline != NULL)
-        text.len = (size_t)(newline - text.ptr);
     if (text.len > 0 && text.len <= SHOWN_BYTES)
         buf_printf(&f->text, ": %.*s", (int)text.len, text.ptr);
 }
@@ -207,8 +188,6 @@ static size_t value_bytes(const struct plan_step *step)
 static void finish(struct sender *s, struct http_exchange *exchange)
 {
     struct plan_step *step = exchange->user;
-    struct event_reply e;
-    bool empty;
 
     if (exchange->rc == 0 && (exchange->reply.status == 200 || exchange->reply.status == 201)) {
         count(s, step);
@@ -218,7 +197,7 @@ static void finish(struct sender *s, struct http_exchange *exchange)
         s->retries[s->retry_count++] = step; /* the server allows fewer connections */
         return;
     } else {
-        int rc = reply_event(&exchange->reply, &e, &empty, &exchange->fail);
+        int rc = reply_check(&exchange->reply, &exchange->fail);
 
         describe_status(&exchange->reply, &exchange->fail);
         if (s->rc == 0 && choose_other_action(step, exchange->fail.code)) {

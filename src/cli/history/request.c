@@ -42,12 +42,10 @@ json_t *history_ask(struct session *s, struct key_request *r, struct fail *f)
 
     int rc = key_request_exchange(s, r, &reply, f);
 
-    if (rc == 0 && reply.status == 404 && !span_starts(buf_as_span(&reply.body), SPAN("{")))
+    if (rc == 0 && reply_lacks_route(&reply))
         rc = reply_too_old("has no history", f);
     if (rc == 0)
-        rc = reply_check(&reply, f);
-    if (rc == 0)
-        rc = reply_json(&reply, &root, f);
+        rc = reply_check_json(&reply, &root, f);
     if (rc != 0 && f->code == V2_TEST_FAILED)
         add_conflicts(&reply, f);
     http_reply_fini(&reply);

@@ -23,20 +23,21 @@
 /* The longest wait of one member for a majority, unless --quorum is given. */
 #define QUORUM_WAIT_S_MAX 3
 
-static const struct key_change {
-    const char *command, *method;
-    enum { ANY, MUST_NOT_EXIST, MUST_EXIST } existence;
-    bool has_value, is_dir;
-} changes[] = {
-    {"set", "PUT", .has_value = true},
-    {"update", "PUT", MUST_EXIST, .has_value = true},
-    {"mk", "PUT", MUST_NOT_EXIST, .has_value = true},
-    {"setdir", "PUT", .is_dir = true},
-    {"updatedir", "PUT", MUST_EXIST, .is_dir = true},
-    {"mkdir", "PUT", MUST_NOT_EXIST, .is_dir = true},
-    {.command = "rm", .method = "DELETE"},
-    {"rmdir", "DELETE", .is_dir = true},
+static const struct key_change changes[] = {
+    {"set", "set", .has_value = true},
+    {"update", "update", .has_value = true},
+    {"mk", "create", .has_value = true},
+    {"setdir", "set", .is_dir = true},
+    {"updatedir", "update", .is_dir = true},
+    {"mkdir", "create", .is_dir = true},
+    {"rm", "delete", .is_dir = false},
+    {"rmdir", "delete", .is_dir = true},
 };
+
+static bool does(const struct key_change *c, const char *action)
+{
+    return strcmp(c->action, action) == 0;
+}
 
 static const struct key_change *find_change(const char *command)
 {
@@ -72,14 +73,14 @@ static enum exit_status read_value(const struct opts *o, struct buf *value)
 /* quirk: nothing and 0 mean "do not compare"; a negative index goes out as 2^64 less (swap). */
 static void add_conditions(const struct key_change *c, const struct opts *o, struct buf *query)
 {
-    bool removes = strcmp(c->method, "DELETE") == 0;
+    bool removes = does(c, "delete");
     int64_t index = opts_int(o, removes ? "with-index" : "swap-with-index");
     const char *value = opts_text(o, removes ? "with-value" : "swap-with-value");
 
     if (c->is_dir || opts_flag(o, "dir"))
         pair_bool(query, "dir", true);
-    if (c->existence != ANY && !opts_flag(o, "in-order"))
-        pair_bool(query, "prevExist", c->existence == MUST_EXIST);
+    if (does(c, "update") || (does(c, "create") && !opts_flag(o, "in-order")))
+        pair_bool(query, "prevExist", does(c, "update"));
     if (index != 0)
         pair_number(query, "prevIndex", (uint64_t)index);
     if (value[0] != '\0')
@@ -92,12 +93,12 @@ static void add_conditions(const struct key_change *c, const struct opts *o, str
 static int change_key(struct session *s, const struct opts *o, const struct key_change *c,
                       const char *key, struct span value, struct event_reply *out, struct fail *f)
 {
-    bool removes = strcmp(c->method, "DELETE") == 0, in_order = opts_flag(o, "in-order"), empty;
+    bool removes = does(c, "delete"), in_order = opts_flag(o, "in-order");
     struct key_request r = {
-        .method = in_order ? "POST" : c->method,
+        .method = removes ? "DELETE" : in_order ? "POST" : "PUT",
         .key = key,
         .has_form = !removes,
-        .bare_failure = removes || (c->existence == MUST_NOT_EXIST && !in_order),
+        .bare_failure = removes || (does(c, "create") && !in_order),
     };
 
     add_conditions(c, o, &r.query);
@@ -106,7 +107,7 @@ static int change_key(struct session *s, const struct opts *o, const struct key_
     if (c->has_value)
         pair_value(&r.form, value);
 
-    int rc = key_request_send(s, &r, out, &empty, f);
+    int rc = key_request_send(s, &r, out, NULL, f);
 
     key_request_fini(&r);
     return rc;
@@ -114,13 +115,12 @@ static int change_key(struct session *s, const struct opts *o, const struct key_
 
 static enum exit_status send_change(struct session *s, const struct opts *o,
                                     const struct key_change *c, const char *key,
-                                    const struct buf *value, struct event_reply *out)
+                                    struct span value, struct event_reply *out)
 {
     struct fail f = {0};
     bool is_transaction = key_transaction_is_needed(o);
-    int rc = is_transaction
-                 ? key_transaction_send(s, c->command, o, key, c->has_value ? value : NULL, out, &f)
-                 : change_key(s, o, c, key, buf_as_span(value), out, &f);
+    int rc = is_transaction ? key_transaction_send(s, o, c, key, value, out, &f)
+                            : change_key(s, o, c, key, value, out, &f);
     enum exit_status status = EXIT_FINE;
 
     if (f.code == V2_NOT_FILE && strcmp(c->command, "setdir") == 0 && opts_int(o, "ttl") > 0 &&
@@ -143,63 +143,46 @@ enum exit_status key_change_run(struct session *s, const struct opts *o)
     if (status == EXIT_FINE && c->has_value)
         status = read_value(o, &value);
     if (status == EXIT_FINE)
-        status = send_change(s, o, c, key, &value, &e);
+        status = send_change(s, o, c, key, buf_as_span(&value), &e);
     buf_fini(&value);
     if (status != EXIT_FINE)
         return status;
     if (c->has_value || strcmp(s->output, "simple") != 0 ||
-        (strcmp(c->method, "DELETE") == 0 && !node_is_dir(e.node)))
+        (does(c, "delete") && !node_is_dir(e.node)))
         print_show_event(&e, s->output);
     event_reply_fini(&e);
     return EXIT_FINE;
 }
 
-/* A server that does not know incr answers 405. */
-static int take_sum(const struct http_reply *reply, struct event_reply *out, struct fail *f)
-{
-    bool empty;
-
-    if (reply->status != 405)
-        return reply_event(reply, out, &empty, f);
-    buf_lit(&f->text, "the server does not support incr: a newer version of copse does");
-    return ERR_NET;
-}
-
 enum exit_status incr_run(struct session *s, const struct opts *o)
 {
     struct key_request r = {.method = "PATCH", .has_form = true};
-    struct http_reply reply = {0};
-    struct event_reply e;
+    struct event_reply e = {0};
     struct fail f = {0};
     const char *by = o->args_count > 1 ? o->args[1] : "1";
-    enum exit_status status;
     int64_t number;
 
     if (!num_i64(span_of(by), &number)) {
-        buf_printf(&f.text, "not a whole number: %s", by);
-        status = session_fail(&f, EXIT_ARGUMENTS);
-        fail_fini(&f);
-        return status;
+        fprintf(stderr, "Error:  not a whole number: %s\n", by);
+        return EXIT_ARGUMENTS;
     }
-    status = key_begin(s, o, &r.key);
+
+    enum exit_status status = key_begin(s, o, &r.key);
+
     if (status != EXIT_FINE)
         return status;
     pair_text(&r.form, "incr", span_of(by));
     if (opts_int(o, "ttl") > 0)
         pair_number(&r.form, "ttl", (uint64_t)opts_int(o, "ttl"));
-
-    int rc = key_request_exchange(s, &r, &reply, &f);
-
-    if (rc == 0)
-        rc = take_sum(&reply, &e, &f);
-    if (rc != 0) {
-        status = session_fail(&f, EXIT_SERVER);
-    } else {
+    if (key_request_send(s, &r, &e, NULL, &f) == 0)
         print_show_event(&e, s->output);
-        event_reply_fini(&e);
-    }
+    else if (s->client.last_status == 405)
+        status = session_fail_text("the server does not support incr: a newer version of copse does",
+                                   EXIT_SERVER);
+    else
+        status = session_fail(&f, EXIT_SERVER);
+    event_reply_fini(&e);
     key_request_fini(&r);
-    http_reply_fini(&reply);
     fail_fini(&f);
     return status;
 }
@@ -248,18 +231,23 @@ static int send_read(struct session *s, const struct opts *o, const char *key, s
     return rc;
 }
 
-/* After a read that ended with RC: whether no member has served it, and there is time for another. */
-static bool may_read_again(struct session *s, int rc)
+/* The default time limit starts again, but not one that the user has given. Returns whether there
+ * is time left. */
+static bool renew_time(struct session *s)
 {
-    if (rc == 0 || s->client.last_status != 0)
-        return false;
     if (!opts_get(s->global, "total-timeout")->set)
         session_start_clock(s);
     return client_has_time(&s->client);
 }
 
-/* An old value with a warning is more useful during an outage than none. Silence says nothing
- * about the majority, so a slow member is asked twice. */
+/* Whether the read has got no response from any member, and there is time for another. */
+static bool may_read_again(struct session *s, int rc)
+{
+    return rc != 0 && s->client.last_status == 0 && renew_time(s);
+}
+
+/* An old value with a warning is more useful during an outage than none. A timeout does not prove
+ * that the majority is lost, so the quorum read is then tried once more. */
 static int read_latest(struct session *s, const struct opts *o, const char *key,
                        struct http_reply *reply, struct fail *f)
 {
@@ -290,12 +278,11 @@ static bool says_how_fresh(const struct opts *o)
 static int take_value(struct http_reply *reply, struct fail *f)
 {
     struct event_reply e;
-    bool empty;
 
     if (reply->status == 200 && (reply->etag.len > 0 || reply->at.len > 0))
         return 0;
 
-    int rc = reply_event(reply, &e, &empty, f);
+    int rc = reply_event(reply, &e, f);
 
     if (rc != 0)
         return rc;
@@ -304,8 +291,8 @@ static int take_value(struct http_reply *reply, struct fail *f)
     return ERR_NET;
 }
 
-/* Prints as much of TEXT from *PRINTED on as is possible without waiting. A slow reader of ours
- * must not hold the server up, which would end the response. */
+/* Prints TEXT from *PRINTED on, as far as standard output takes it without blocking. If a slow pipe
+ * kept us from reading, the server would end the response. */
 static void print_some(struct buf *text, size_t *printed)
 {
     struct pollfd out = {.fd = STDOUT_FILENO, .events = POLLOUT};
@@ -334,9 +321,7 @@ static int take_names(struct session *s, const struct opts *o, struct http_reply
         listed_names_take(&names, piece, &text);
     while (rc == 0 && reply->stream != NULL && !names.is_complete) {
         print_some(&text, &printed);
-        if (!opts_get(s->global, "total-timeout")->set)
-            session_start_clock(s);
-        if (client_has_time(&s->client)) {
+        if (renew_time(s)) {
             rc = http_read_line(reply, s->client.deadline_ns, &piece, f);
         } else {
             buf_lit(&f->text, "context deadline exceeded");
@@ -369,7 +354,7 @@ static enum exit_status read_key(struct session *s, const struct opts *o, const 
 
     struct http_reply reply = {0};
     struct fail f = {0};
-    bool is_raw = opts_flag(o, "raw"), empty;
+    bool is_raw = opts_flag(o, "raw");
 
     http_read_in_pieces(s->client.http, lists_names(s));
 
@@ -380,7 +365,7 @@ static enum exit_status read_key(struct session *s, const struct opts *o, const 
     if (rc == 0 && lists_names(s))
         rc = take_names(s, o, &reply, &f);
     else if (rc == 0)
-        rc = is_raw ? take_value(&reply, &f) : reply_event(&reply, out, &empty, &f);
+        rc = is_raw ? take_value(&reply, &f) : reply_event(&reply, out, &f);
     if (rc == 0 && is_raw)
         print_out(&reply.body);
     http_read_in_pieces(s->client.http, false);

@@ -6,10 +6,16 @@
 #include "cli/common/reply.h"
 #include "cli/common/session.h"
 
+/* What a command such as `mk` does with its key. */
+struct key_change {
+    const char *command;
+    const char *action; /* as a transaction names it */
+    bool has_value, is_dir;
+};
+
 /* Whether the key API cannot do it. */
 bool key_transaction_is_needed(const struct opts *o);
-/* Does what COMMAND, such as "set", does with KEY. VALUE is NULL if the command has none. Returns 0
- * with OUT filled, or an error with F set: ERR_USAGE if no transaction can do it. */
-int key_transaction_send(struct session *s, const char *command, const struct opts *o,
-                         const char *key, const struct buf *value, struct event_reply *out,
+/* Returns 0 with OUT filled, or an error with F set: ERR_USAGE if no transaction can do it. */
+int key_transaction_send(struct session *s, const struct opts *o, const struct key_change *c,
+                         const char *key, struct span value, struct event_reply *out,
                          struct fail *f) CP_MUST_CHECK;

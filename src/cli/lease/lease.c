@@ -16,16 +16,12 @@
 #include <sys/timerfd.h>
 #include <time.h>
 
-#define ATTEMPTS  6 /* one each sixth of the time to live */
-#define NOT_FOUND 404
-#define RETRY_MS  200
+#define ATTEMPTS 6 /* one each sixth of the time to live */
+#define RETRY_MS 200
 
 uint64_t lease_clock_ns(void)
 {
-    struct timespec t;
-
-    CP_ASSERT(clock_gettime(CLOCK_BOOTTIME, &t) == 0);
-    return (uint64_t)t.tv_sec * (uint64_t)NS_PER_S + (uint64_t)t.tv_nsec;
+    return clock_boot_ns(&clock_system);
 }
 
 int lease_timer_open(void)
@@ -66,14 +62,12 @@ enum exit_status lease_check_arguments(const struct opts *o)
 /* Reads the event of a response. 0, or an error with F set. */
 static int take_event(const struct http_reply *reply, struct event_reply *e, struct fail *f)
 {
-    bool empty;
-
-    if (reply->status == NOT_FOUND && (reply->body.len == 0 || reply->body.ptr[0] != '{')) {
+    if (reply_lacks_route(reply)) {
         buf_lit(&f->text, "the server has no leases: it is etcd, or a copse that is too old");
         f->final = true;
         return ERR_NET;
     }
-    return reply_event(reply, e, &empty, f);
+    return reply_event(reply, e, f);
 }
 
 static int ask(struct lease *l, const struct client_request *like, struct event_reply *e,
@@ -145,9 +139,7 @@ static int read_ttl(struct lease *l, const json_t *node, struct fail *f)
     int rc = client_do(l->client, &list, &reply, f);
 
     if (rc == 0)
-        rc = reply_check(&reply, f);
-    if (rc == 0)
-        rc = reply_json(&reply, &root, f);
+        rc = reply_check_json(&reply, &root, f);
     json_array_foreach(json_object_get(root, "leases"), i, lease)
     {
         if (node_number(lease, "createdIndex") == node_number(node, "createdIndex"))
@@ -169,12 +161,11 @@ int lease_take_over(struct lease *l, struct session *s, const char *key, const c
 {
     struct key_request request = {.method = "GET", .key = key};
     struct event_reply e;
-    bool empty;
 
     *l = (struct lease){.client = &s->client};
     pair_bool(&request.query, "quorum", true);
 
-    int rc = key_request_send(s, &request, &e, &empty, f);
+    int rc = key_request_send(s, &request, &e, NULL, f);
 
     key_request_fini(&request);
     if (rc != 0)
@@ -197,12 +188,11 @@ int lease_claim(struct lease *l, struct session *s, const char *value, struct fa
 {
     struct key_request request = {.method = "PUT", .key = buf_cstr(&l->key), .has_form = true};
     struct event_reply e;
-    bool empty;
 
     pair_number(&request.query, "prevIndex", l->written_index);
     pair_value(&request.form, span_of(value));
 
-    int rc = key_request_send(s, &request, &e, &empty, f);
+    int rc = key_request_send(s, &request, &e, NULL, f);
 
     key_request_fini(&request);
     if (rc != 0)
@@ -338,7 +328,7 @@ int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct
     return rc;
 }
 
-/* Renews once, and leaves the outcome in `f`. */
+/* Tries to renew the lease with this number. Only the error code remains in `f`. */
 static void try_number(struct client *c, const char *key, uint64_t number, struct fail *f)
 {
     struct lease l = {.client = c};

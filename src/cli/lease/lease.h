@@ -69,8 +69,9 @@ void lease_follow_members(struct lease *l);
 int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct fail *f);
 /* True if the server says that `key` exists and is no lease. */
 bool lease_is_other_key(struct client *c, const char *key);
-/* True if the server says that `key` is not the lease with this number. Otherwise it renews it. */
+/* True if the server says that `key` is no longer the lease with this number. Asking renews the
+ * lease if it still exists. */
 bool lease_has_ended(struct client *c, const char *key, uint64_t number);
-/* The number of the clean `key` in lines of KEY@N, or 0. */
+/* Finds the clean `key` in lines of the form KEY@N. Returns N, or 0 if no line has it. */
 uint64_t lease_number_in(struct span lines, struct span key);
 void lease_fini(struct lease *l);

@@ -1,15 +1,11 @@
 /* lock_timing: see lock_timing.h. The server keeps a lock for at least its TTL after it received a
  * renewal. That was after the renewal was sent, so all times count from there. */
 #include "base/clock.h"
+#include "base/num.h"
 #include "cli/lease/lock_timing.h"
 
 #define GRACE_NS     NS_PER_S /* between SIGTERM and SIGKILL when the lock is gone already */
 #define PAUSE_MAX_NS NS_PER_S /* after all servers have failed */
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static uint64_t end_ns(const struct lock_timing *t)
 {
@@ -38,9 +34,9 @@ void lock_timing_renewed(struct lock_timing *t, uint64_t sent_ns)
 
 void lock_timing_failed(struct lock_timing *t, uint64_t now_ns, bool has_other)
 {
-    uint64_t pause_ns = has_other ? 0 : least(t->ttl_ns / 20, (uint64_t)PAUSE_MAX_NS);
+    uint64_t pause_ns = has_other ? 0 : num_min(t->ttl_ns / 20, (uint64_t)PAUSE_MAX_NS);
 
-    t->next_ns = least(t->next_ns, now_ns + pause_ns);
+    t->next_ns = num_min(t->next_ns, now_ns + pause_ns);
 }
 
 void lock_timing_refused(struct lock_timing *t, uint64_t now_ns)
@@ -48,7 +44,7 @@ void lock_timing_refused(struct lock_timing *t, uint64_t now_ns)
     if (t->state != LOCK_HELD)
         return;
     t->state = LOCK_LOST;
-    t->kill_ns = least(now_ns + (uint64_t)GRACE_NS, end_ns(t));
+    t->kill_ns = num_min(now_ns + (uint64_t)GRACE_NS, end_ns(t));
 }
 
 bool lock_timing_take_renewal(struct lock_timing *t, uint64_t now_ns)
@@ -82,7 +78,7 @@ uint64_t lock_timing_next(const struct lock_timing *t)
 {
     switch (t->state) {
     case LOCK_HELD:
-        return least(t->next_ns, terminate_ns(t));
+        return num_min(t->next_ns, terminate_ns(t));
     case LOCK_LOST:
         return 0;
     case LOCK_ENDING:

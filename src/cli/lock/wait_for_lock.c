@@ -1,4 +1,5 @@
 /* wait_for_lock: see wait_for_lock.h. */
+#include "base/num.h"
 #include "cli/lock/wait_for_lock.h"
 #include "base/clock.h"
 #include "base/err.h"
@@ -33,11 +34,9 @@ static bool is_over(const struct waiting *w)
 
 static void pause_a_moment(const struct waiting *w)
 {
-    int64_t ns = PAUSE_MS * NS_PER_MS;
+    uint64_t ns = w->has_end ? num_excess(w->end_ns, clock_mono_ns(&clock_system)) : INT64_MAX;
 
-    if (w->has_end && left_ns(w) < ns)
-        ns = left_ns(w) > 0 ? left_ns(w) : 0;
-    clock_sleep_ms((uint64_t)((ns + NS_PER_MS - 1) / NS_PER_MS));
+    clock_sleep_ms(num_min(PAUSE_MS, (ns + NS_PER_MS - 1) / NS_PER_MS));
 }
 
 /* Tells once that no server can be asked, if there is time to wait for one, and lets another one be
@@ -71,13 +70,12 @@ static void explain_obstacle(struct waiting *w)
     const struct key_request request = {.method = "GET", .key = w->key};
     struct event_reply e;
     struct fail f = {0};
-    bool empty;
 
     w->examined = true;
     session_start_clock(w->session);
     if (w->explained || !lease_is_other_key(&w->session->client, w->key))
         return;
-    if (key_request_send(w->session, &request, &e, &empty, &f) == 0) {
+    if (key_request_send(w->session, &request, &e, NULL, &f) == 0) {
         w->explained = node_is_dir(e.node) || node_text(e.node, "expiration").len == 0;
         if (w->explained)
             fprintf(stderr, "Warning: %s is %s, not a lock. Remove it, or choose another key.\n",
@@ -95,15 +93,12 @@ static void wait_for_end(struct waiting *w, uint64_t index)
     bool gone = false;
 
     for (uint64_t next = index + 1; !gone && !is_over(w);) {
-        struct key_request r = {.method = "GET", .key = w->key, .wait = true};
         struct event_reply e;
         struct fail f = {0};
         bool empty = false;
 
         client_start_clock(c, w->has_end && left_ns(w) < w->ttl_ns ? left_ns(w) : w->ttl_ns);
-        pair_bool(&r.query, "wait", true);
-        pair_number(&r.query, "waitIndex", next);
-        if (key_request_send(w->session, &r, &e, &empty, &f) == 0) {
+        if (key_request_wait(w->session, w->key, false, next, &e, &empty, &f) == 0) {
             gone = strcmp(e.action, "delete") == 0 || strcmp(e.action, "expire") == 0 ||
                    strcmp(e.action, "compareAndDelete") == 0;
             next = node_number(e.node, "modifiedIndex") + 1;
@@ -122,7 +117,6 @@ static void wait_for_end(struct waiting *w, uint64_t index)
             if (!empty && !f.begun && f.code != V2_EVENT_INDEX_CLEARED)
                 outlast(w, &f);
         }
-        key_request_fini(&r);
         fail_fini(&f);
     }
 }

@@ -34,7 +34,7 @@ struct roots {
 
 static void add_root(struct roots *r, struct span dir)
 {
-    r->dirs = mem_realloc(r->dirs, (r->count + 1) * sizeof(*r->dirs));
+    r->dirs = mem_grow(r->dirs, r->count, sizeof(*r->dirs));
     r->dirs[r->count++] = dir;
 }
 
@@ -144,10 +144,7 @@ static struct plan_step *add_step(struct import_plan *p, enum plan_list_name nam
 {
     struct plan_list *l = &p->lists[name];
 
-    if (l->count == l->room) {
-        l->room = l->room > 0 ? 2 * l->room : 64;
-        l->steps = mem_realloc(l->steps, l->room * sizeof(*l->steps));
-    }
+    l->steps = mem_grow(l->steps, l->count, sizeof(*l->steps));
     l->steps[l->count] = (struct plan_step){.action = action};
     return &l->steps[l->count++];
 }

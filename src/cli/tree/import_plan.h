@@ -39,7 +39,7 @@ enum plan_list_name {
 
 struct plan_list {
     struct plan_step *steps;
-    size_t count, room;
+    size_t count;
 };
 
 struct import_plan {

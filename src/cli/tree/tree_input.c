@@ -39,10 +39,7 @@ static int64_t expires_ns(const struct lifetime *life, int64_t now_ns)
 struct tree_entry *tree_input_add(struct tree_input *in, enum tree_line_kind kind, struct span key,
                                   struct span value, uint32_t line)
 {
-    if (in->count == in->room) {
-        in->room = in->room > 0 ? 2 * in->room : 64;
-        in->entries = mem_realloc(in->entries, in->room * sizeof(*in->entries));
-    }
+    in->entries = mem_grow(in->entries, in->count, sizeof(*in->entries));
     in->entries[in->count] = (struct tree_entry){.text = text_store_add(&in->texts, key, value),
                                                  .key_bytes = (uint32_t)key.len,
                                                  .value_bytes = (uint32_t)value.len,
@@ -57,9 +54,7 @@ static void add_line(struct input_reader *r, const struct tree_line *l)
     struct tree_input *in = r->in;
 
     if (l->kind == TREE_EXPORTED) {
-        size_t bytes = (in->exported_count + 1) * sizeof(*in->exported);
-
-        in->exported = mem_realloc(in->exported, bytes);
+        in->exported = mem_grow(in->exported, in->exported_count, sizeof(*in->exported));
         in->exported[in->exported_count++] =
             span_make(text_store_add(&in->texts, l->key, SPAN("")), l->key.len);
         return;
@@ -266,7 +261,7 @@ static int check_pairs(const struct tree_input *in, struct buf *why)
 static void apply_expirations(struct tree_input *in, int64_t now_ns)
 {
     struct tree_entry *dirs = NULL; /* that contain the entry and expire; the innermost last */
-    size_t depth = 0, room = 0, kept = 0;
+    size_t depth = 0, kept = 0;
 
     for (size_t i = 0; i < in->count; i++) {
         struct tree_entry *e = &in->entries[i];
@@ -275,10 +270,7 @@ static void apply_expirations(struct tree_input *in, int64_t now_ns)
             depth--;
         e->dir_expires_ns = depth > 0 ? dirs[depth - 1].dir_expires_ns : NEVER_EXPIRES;
         if (e->kind == TREE_DIR && e->expires_ns != NEVER_EXPIRES) {
-            if (depth == room) {
-                room = room > 0 ? 2 * room : 16;
-                dirs = mem_realloc(dirs, room * sizeof(*dirs));
-            }
+            dirs = mem_realloc(dirs, (depth + 1) * sizeof(*dirs));
             dirs[depth] = *e;
             if (e->expires_ns < e->dir_expires_ns)
                 dirs[depth].dir_expires_ns = e->expires_ns;

@@ -20,7 +20,7 @@ struct tree_entry {
 
 struct tree_input {
     struct tree_entry *entries;
-    size_t count, room;
+    size_t count;
     uint64_t expired;      /* entries whose time is over, which are left out */
     struct span *exported; /* directories that are complete */
     size_t exported_count;

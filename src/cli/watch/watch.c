@@ -31,15 +31,8 @@ uint64_t wait_first_index(int64_t after_index)
 static int wait_once(struct session *s, struct waiter *w, struct event_reply *out, bool *empty,
                      struct fail *f)
 {
-    struct key_request r = {.method = "GET", .key = w->key, .wait = true};
+    int rc = key_request_wait(s, w->key, w->recursive, w->next_index, out, empty, f);
 
-    pair_bool(&r.query, "recursive", w->recursive);
-    pair_bool(&r.query, "wait", true);
-    pair_number(&r.query, "waitIndex", w->next_index);
-
-    int rc = key_request_send(s, &r, out, empty, f);
-
-    key_request_fini(&r);
     if (rc == 0)
         w->next_index = node_number(out->node, "modifiedIndex") + 1;
     return rc;
@@ -274,20 +267,6 @@ void wait_end(struct session *s, struct waiter *w)
     buf_fini(&w->cluster_id);
 }
 
-static void show_change(const struct session *s, const struct event_reply *e, bool recursive)
-{
-    if (recursive) {
-        struct buf line = {0};
-
-        buf_printf(&line, "[%s] ", e->action);
-        buf_span(&line, node_text(e->node, "key"));
-        buf_char(&line, '\n');
-        print_out(&line);
-        buf_fini(&line);
-    }
-    print_show_event(e, s->output);
-}
-
 enum exit_status watch_run(struct session *s, const struct opts *o)
 {
     struct waiter w = {.recursive = opts_flag(o, "recursive"),
@@ -306,8 +285,16 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
         if (status != EXIT_FINE)
             break;
         shown = !node_is_dir(e.node);
+        if (shown && w.recursive) {
+            struct span key = node_text(e.node, "key");
+
+            printf("[%s] ", e.action);
+            fwrite(key.ptr, 1, key.len, stdout);
+            putchar('\n');
+            fflush(stdout);
+        }
         if (shown)
-            show_change(s, &e, w.recursive);
+            print_show_event(&e, s->output);
         event_reply_fini(&e);
     }
     wait_end(s, &w);

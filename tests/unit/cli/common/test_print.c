@@ -60,8 +60,9 @@ static int take(int status, const char *body, const char *index, struct event_re
     buf_span(&reply.body, span_of(body));
     buf_span(&reply.etcd_index, span_of(index));
 
-    int rc = reply_event(&reply, e, empty, f);
+    int rc = reply_event(&reply, e, f);
 
+    *empty = reply_is_empty(&reply);
     http_reply_fini(&reply);
     return rc;
 }
