@@ -1,4 +1,5 @@
 /* client: see client.h. */
+#include "base/text_quote.h"
 #include "cli/common/client.h"
 #include "base/clock.h"
 #include "base/err.h"
@@ -7,7 +8,6 @@
 #include "base/num.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
-#include "cli/common/go_text.h"
 #include "cli/common/members.h"
 #include "cli/common/password.h"
 #include "cli/common/reply.h"
@@ -152,20 +152,15 @@ void client_show_endpoints(const struct client *c)
 /* The scheme of a URL if it is none we speak, as a message; libcurl would try some of them. */
 static int refuse_scheme(const char *url, struct fail *f)
 {
-    const char *end = strstr(url, "://");
-    int n = end != NULL ? (int)(end - url) : (int)strcspn(url, ":");
+    const char *end = strstr(url, "://") != NULL ? strstr(url, "://") : strchr(url, ':');
+    struct span scheme = span_make(url, end != NULL ? (size_t)(end - url) : 0);
 
-    if (strchr(url, ':') == NULL)
-        n = 0;
-    if ((n == 4 && strncasecmp(url, "http", 4) == 0) ||
-        (n == 5 && strncasecmp(url, "https", 5) == 0)) {
-        if (url[n] == ':' && (end == NULL || end[3] == '\0' || end[3] == '/')) {
-            buf_lit(&f->text, "http: no Host in request URL");
-            return ERR_NET;
-        }
+    if (!span_eq_nocase(scheme, "http") && !span_eq_nocase(scheme, "https"))
+        buf_printf(&f->text, "unsupported protocol scheme \"%.*s\"", (int)scheme.len, url);
+    else if (strncmp(url + scheme.len, "://", 3) != 0 || strcspn(url + scheme.len + 3, "/") == 0)
+        buf_lit(&f->text, "http: no Host in request URL");
+    else
         return 0;
-    }
-    buf_printf(&f->text, "unsupported protocol scheme \"%.*s\"", n, url);
     return ERR_NET;
 }
 
@@ -227,20 +222,14 @@ static int follow(struct client *c, const struct endpoint *to, const struct clie
 
 static const char *status_words(int status)
 {
-    switch (status) {
-    case 501:
-        return "Not Implemented";
-    case 502:
-        return "Bad Gateway";
-    case 504:
-        return "Gateway Timeout";
-    case 505:
-        return "HTTP Version Not Supported";
-    case 507:
-        return "Insufficient Storage";
-    default:
-        return "";
-    }
+    static const char *const words[] = {[1] = "Not Implemented",
+                                        [2] = "Bad Gateway",
+                                        [4] = "Gateway Timeout",
+                                        [5] = "HTTP Version Not Supported",
+                                        [7] = "Insufficient Storage"};
+    size_t i = (size_t)status - 500;
+
+    return i < CP_COUNT(words) && words[i] != NULL ? words[i] : "";
 }
 
 /* What an error of the server means for a change: sent, or refused for certain, perhaps by all
@@ -276,8 +265,9 @@ static bool is_refusal_of_all(const struct http_reply *reply)
     return code == V2_NOT_SUPPORTED || code == V2_NO_MEMORY;
 }
 
-/* The pause after which the server wants the request again, or 0. A process that keeps running has
- * its own ways to go on, such as reading in place of watching. It waits only to sign in. */
+/* Returns the pause that Retry-After asks for, or 0 for no second try. A lasting client pauses only
+ * if its sign-in was postponed: it handles other refusals itself, as by reading when it may not
+ * watch. */
 static uint64_t asked_pause_ms(const struct client *c, const struct http_reply *reply)
 {
     uint64_t pause_s;
@@ -366,7 +356,7 @@ static void add_failure(const struct client *c, const struct endpoint *to, struc
     all->connection = all->connection && one->connection;
     if (!fail_is_unanswered(one) && all->cause != FAIL_BUSY)
         all->cause = one->cause;
-    if (c->is_etcdctl) { /* quirk: each cause is told twice */
+    if (c->is_etcdctl) { /* quirk: each cause is printed twice */
         buf_char(&all->text, '\n');
         buf_printf(&all->detail, "error #%zu: %s\n", number, cause);
         return;
@@ -540,13 +530,6 @@ int client_sync(struct client *c, struct fail *f)
     }
     endpoints_fini(&found);
     return rc;
-}
-
-int client_find_members(struct client *c, struct fail *f)
-{
-    int rc = c->given.count > 0 ? 0 : endpoints_add_missing(&c->given, &c->endpoints, &f->text);
-
-    return rc != 0 ? rc : client_sync(c, f);
 }
 
 void client_follow_members(struct client *c, int64_t timeout_ns)

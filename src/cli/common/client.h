@@ -11,7 +11,7 @@
 
 struct client {
     struct endpoints endpoints;
-    struct endpoints given; /* that stay as the last resort; see client_find_members */
+    struct endpoints given; /* that stay as the last resort; see session_find_members */
     size_t pinned; /* the endpoint that answered last */
     struct http *http;
     int last_status; /* HTTP status of the last request; 0 if it got no usable response */
@@ -26,7 +26,7 @@ struct client {
     bool has_deadline;
     uint64_t deadline_ns;
     uint64_t limit_ns; /* no request goes on after it, whatever the clock says; 0: no limit */
-    uint64_t synced_ns; /* when it last asked for the members */
+    uint64_t synced_ns; /* the time of the last client_sync */
 };
 
 struct client_request {
@@ -63,7 +63,7 @@ bool client_reload_password(struct client *c);
 int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
               struct fail *f) CP_MUST_CHECK;
 
-/* Sets `f->lack` if the response refuses the password. client_do calls it by itself. */
+/* If the response refuses the password, names the user in `f->lack`. client_do does this itself. */
 void client_name_refused_user(const struct client *c, const struct http_reply *reply,
                               struct fail *f);
 
@@ -79,11 +79,8 @@ void client_show_endpoints(const struct client *c);
 
 /* Asks for the members and takes their client URLs for endpoints. */
 int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;
-/* The same, but the endpoints that it had at first stay, after the members: an advertised URL may
- * be out of reach, and a name or a proxy outlives the addresses of all members. */
-int client_find_members(struct client *c, struct fail *f) CP_MUST_CHECK;
-/* For a process that keeps running while members come and go: calls client_sync if that was last
- * done half a minute ago. Takes `timeout_ns` at most. After a failure the known endpoints remain. */
+/* For a process that keeps running while members come and go: calls client_sync, at most twice
+ * a minute. Takes `timeout_ns` at most. After a failure the known endpoints remain. */
 void client_follow_members(struct client *c, int64_t timeout_ns);
 
 void client_fini(struct client *c);

@@ -167,15 +167,25 @@ enum exit_status session_check_output(const struct session *s)
     return session_fail_text("this command has the output formats simple and json", EXIT_ARGUMENTS);
 }
 
-static void show_sync(const struct session *s, const char *before, const char *after)
+static void print_endpoints(const struct session *s, const char *before, const char *after)
 {
     struct buf list = {0};
 
-    if (!s->client.debug)
-        return;
     endpoints_join(&s->client.endpoints, ",", &list);
     fprintf(stderr, "%s(%s)%s\n", before, buf_cstr(&list), after);
     buf_fini(&list);
+}
+
+static int sync_in_time(struct session *s, struct fail *f)
+{
+    if (s->client.debug)
+        print_endpoints(s, "start to sync cluster using endpoints", "");
+    session_start_clock(s);
+
+    int rc = client_sync(&s->client, f);
+
+    client_stop_clock(&s->client);
+    return rc;
 }
 
 /* Failures other than an unreachable cluster do not stop anything: the list given is used. */
@@ -183,27 +193,18 @@ static enum exit_status sync_endpoints(struct session *s)
 {
     struct fail f = {0};
     enum exit_status status = EXIT_FINE;
+    int rc = sync_in_time(s, &f);
 
-    show_sync(s, "start to sync cluster using endpoints", "");
-    session_start_clock(s);
-
-    int rc = client_sync(&s->client, &f);
-
-    client_stop_clock(&s->client);
     if (rc != 0 && f.no_endpoints) {
-        struct buf list = {0};
-
-        endpoints_join(&s->client.endpoints, ",", &list);
-        fprintf(stderr,
-                "etcd cluster has no published client endpoints.\n"
-                "Try '--no-sync' if you want to access non-published client endpoints(%s).\n",
-                buf_cstr(&list));
-        buf_fini(&list);
+        print_endpoints(s,
+                        "etcd cluster has no published client endpoints.\n"
+                        "Try '--no-sync' if you want to access non-published client endpoints",
+                        ".");
         status = session_fail(&f, EXIT_SERVER);
     } else if (rc != 0 && f.connection) {
         status = session_fail(&f, EXIT_CONNECTION);
-    } else {
-        show_sync(s, "got endpoints", " after sync");
+    } else if (s->client.debug) {
+        print_endpoints(s, "got endpoints", " after sync");
     }
     fail_fini(&f);
     return status;
@@ -213,7 +214,7 @@ enum exit_status session_open(struct session *s, bool with_sync)
 {
     struct buf why = {0};
 
-    if (s->opened)
+    if (s->client.http != NULL)
         return EXIT_FINE;
 
     int rc = read_endpoints(s, &why);
@@ -242,7 +243,6 @@ enum exit_status session_open(struct session *s, bool with_sync)
     s->client.is_etcdctl = session_is_etcdctl(s);
     s->client.debug = opts_flag(s->global, "debug");
     s->client.header_timeout_ns = opts_int(s->global, "timeout");
-    s->opened = true;
     if (with_sync && !opts_flag(s->global, "no-sync")) {
         enum exit_status status = sync_endpoints(s);
 
@@ -293,16 +293,15 @@ int session_find_members(struct session *s, struct fail *f)
     }
     if (opts_flag(s->global, "no-sync"))
         return 0;
-    show_sync(s, "start to sync cluster using endpoints", "");
-    session_start_clock(s);
 
-    int rc = client_find_members(c, f);
+    int rc = c->given.count > 0 ? 0 : endpoints_add_missing(&c->given, &c->endpoints, &f->text);
 
-    client_stop_clock(c);
+    if (rc == 0)
+        rc = sync_in_time(s, f);
     if (f->final && client_has_time(c)) /* only this step is out of time: others were not asked */
         f->connection = false;
-    if (rc == 0)
-        show_sync(s, "got endpoints", " after sync");
+    if (rc == 0 && c->debug)
+        print_endpoints(s, "got endpoints", " after sync");
     return rc;
 }
 
@@ -355,23 +354,22 @@ enum exit_status session_begin(struct session *s, const struct opts *o, size_t a
 void session_close(struct session *s)
 {
     client_fini(&s->client);
-    s->opened = false;
 }
 
-static void print_err(const char *before, const struct buf *text, const char *after)
+static void print_err(const char *before, const struct buf *text)
 {
     fflush(stdout);
-    fprintf(stderr, "%s", before);
+    fputs(before, stderr);
     if (text->len > 0)
         fwrite(text->ptr, 1, text->len, stderr);
-    fprintf(stderr, "%s", after);
+    fputc('\n', stderr);
 }
 
 enum exit_status session_fail(const struct fail *f, enum exit_status status)
 {
-    print_err("Error:  ", &f->text, "\n");
+    print_err("Error:  ", &f->text);
     if (f->detail.len > 0)
-        print_err("", &f->detail, "\n");
+        print_err("", &f->detail);
     return status;
 }
 
@@ -383,7 +381,7 @@ enum exit_status session_fail_text(const char *text, enum exit_status status)
 
 enum exit_status session_fail_bare(const struct fail *f)
 {
-    print_err("", &f->text, "\n");
+    print_err("", &f->text);
     return EXIT_ARGUMENTS;
 }
 
@@ -393,22 +391,10 @@ enum exit_status session_refuse(const char *text)
     return EXIT_ARGUMENTS;
 }
 
-static void explain_lack(const struct session *s)
-{
-    struct buf text = {0};
-
-    if (s->client.user != NULL)
-        buf_printf(&text, "The password is right, but %s lacks ", s->client.user);
-    else
-        buf_lit(&text, "The user of the certificate lacks ");
-    reply_add_lack(&text, buf_as_span(&s->client.lacks));
-    fprintf(stderr, "%s.", buf_cstr(&text));
-    buf_fini(&text);
-}
-
 void session_explain_denial(const struct session *s)
 {
     struct span lacks = buf_as_span(&s->client.lacks);
+    struct buf text = {0};
 
     if (isatty(STDERR_FILENO) == 0 && (lacks.len == 0 || session_is_etcdctl(s)))
         return;
@@ -416,10 +402,16 @@ void session_explain_denial(const struct session *s)
         fprintf(stderr, "Guests may not do this. Sign in with: %s -u NAME ...\n", s->program);
         return;
     }
+    if (lacks.len == 0) /* older servers do not say which */
+        buf_lit(&text, "The password is wrong, or the user lacks this right");
+    else if (s->client.user != NULL)
+        buf_printf(&text, "The password is right, but %s lacks ", s->client.user);
+    else
+        buf_lit(&text, "The user of the certificate lacks ");
     if (lacks.len > 0)
-        explain_lack(s);
-    else /* older servers do not say which */
-        fputs("The password is wrong, or the user lacks this right.", stderr);
+        reply_add_lack(&text, lacks);
+    fprintf(stderr, "%s.", buf_cstr(&text));
+    buf_fini(&text);
     if (lacks.len == 0 || memchr(lacks.ptr, '/', lacks.len) != NULL)
         fprintf(stderr, " A directory needs both /DIR and /DIR/*%s.",
                 strcmp(s->command, "rm") == 0 ? ", and a slash at its end: rm -r /DIR/" : "");
@@ -427,15 +419,12 @@ void session_explain_denial(const struct session *s)
             s->client.user != NULL ? s->client.user : "NAME");
 }
 
-static void on_interrupt(int sig)
+static void on_interrupt(int sig CP_UNUSED)
 {
-    (void)sig;
     _exit(EXIT_FINE);
 }
 
 void session_end_at_interrupt(void)
 {
-    struct sigaction action = {.sa_handler = on_interrupt};
-
-    sigaction(SIGINT, &action, NULL);
+    signal(SIGINT, on_interrupt);
 }

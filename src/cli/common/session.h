@@ -23,7 +23,6 @@ struct session {
     const char *output;                   /* --output */
     int (*backup)(int argc, char **argv); /* see ctl_main */
     struct client client;
-    bool opened;
 };
 
 /* Reads endpoints, certificates and credentials (asking for a password where one is missing) and,
@@ -40,8 +39,9 @@ enum exit_status session_open_lasting(struct session *s) CP_MUST_CHECK;
 /* Opens `out` like the open session `s`, for another thread. It asks for no password, and makes no
  * request. */
 void session_copy(const struct session *s, struct session *out);
-/* Calls client_find_members, unless --no-sync was given. After a failure the known endpoints
- * remain, and are worth trying unless F->connection is set. */
+/* Calls client_sync, unless --no-sync was given. The given endpoints stay, after the members: an
+ * advertised URL may be out of reach, and a name or a proxy outlives the addresses of all members.
+ * After a failure the known endpoints remain, and are worth trying unless F->connection is set. */
 int session_find_members(struct session *s, struct fail *f) CP_MUST_CHECK;
 /* Calls client_follow_members, unless --no-sync was given. */
 void session_follow_members(struct session *s);

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Lets the server take a quick hash. A server that does not know the query takes the slow one. */
+/* Says that the password is random, so that a fast hash is enough. Older servers ignore it. */
 #define RANDOM "random=true"
 
 /* ---- requests ---- */
@@ -96,54 +96,46 @@ static int compare_texts(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* The texts in an array, sorted by bytes (json_decref): strings, or the member NAME of objects. */
-static json_t *sorted(const json_t *array, const char *name)
+/* Returns the texts in an array, sorted by bytes and ended by NULL (mem_free): strings, or the
+ * member NAME of objects. */
+static const char **sorted(const json_t *array, const char *name)
 {
-    size_t count = json_array_size(array), n = 0;
-    const char **texts = mem_zalloc((count + 1) * sizeof(*texts));
-    json_t *out = json_array();
+    const char **texts = mem_zalloc((json_array_size(array) + 1) * sizeof(*texts));
+    const json_t *one;
+    size_t count = 0, i;
 
-    for (size_t i = 0; i < count; i++) {
-        const json_t *one = json_array_get(array, i);
-        const char *text =
-            json_string_value(json_is_object(one) ? json_object_get(one, name) : one);
-
-        if (text != NULL)
-            texts[n++] = text;
+    json_array_foreach(array, i, one)
+    {
+        texts[count] = json_string_value(json_is_object(one) ? json_object_get(one, name) : one);
+        count += texts[count] != NULL;
     }
-    qsort(texts, n, sizeof(*texts), compare_texts);
-    for (size_t i = 0; i < n; i++)
-        json_array_append_new(out, json_string(texts[i]));
-    mem_free(texts);
-    return out;
+    qsort(texts, count, sizeof(*texts), compare_texts);
+    return texts;
 }
 
 /* Each on a line of its own, with BEFORE in front. */
 static void print_sorted(const json_t *array, const char *name, const char *before)
 {
-    json_t *texts = sorted(array, name);
+    const char **texts = sorted(array, name);
 
-    for (size_t i = 0; i < json_array_size(texts); i++)
-        printf("%s%s\n", before, json_string_value(json_array_get(texts, i)));
-    json_decref(texts);
+    for (size_t i = 0; texts[i] != NULL; i++)
+        printf("%s%s\n", before, texts[i]);
+    mem_free(texts);
 }
 
-static void print_user(const json_t *user, const char *asked)
+static void print_user(const json_t *user)
 {
-    (void)asked;
-    json_t *roles = sorted(json_object_get(user, "roles"), "role");
-    size_t count = json_array_size(roles);
-    struct span name = node_text(user, "user");
+    const char **roles = sorted(json_object_get(user, "roles"), "role");
 
-    printf("User: %.*s\nRoles: ", (int)name.len, name.ptr);
+    printf("User: %s\nRoles: ", node_text(user, "user").ptr);
     /* quirk: as many blanks as roles in front, then the names with one blank between (users and
      * roles). */
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; roles[i] != NULL; i++)
         printf(" ");
-    for (size_t i = 0; i < count; i++)
-        printf("%s%s", i > 0 ? " " : "", json_string_value(json_array_get(roles, i)));
+    for (size_t i = 0; roles[i] != NULL; i++)
+        printf("%s%s", i > 0 ? " " : "", roles[i]);
     printf("\n");
-    json_decref(roles);
+    mem_free(roles);
 }
 
 static void print_role(const json_t *role, const char *asked)
@@ -159,46 +151,34 @@ static void print_role(const json_t *role, const char *asked)
 static const struct kind {
     const char *path, *member, *title, *wrong_count;
     enum answer list;
-    void (*print)(const json_t *one, const char *asked);
-} users = {"users", "user", "User ", "Please provide a username", VALUE, print_user},
-  roles = {"roles", "role", "Role ", "Please provide a role name", ROLES, print_role};
+} users = {"users", "user", "User ", "Please provide a username", VALUE},
+  roles = {"roles", "role", "Role ", "Please provide a role name", ROLES};
 
 static const struct kind *kind_of(const struct session *s)
 {
     return strcmp(s->group, "user") == 0 ? &users : &roles;
 }
 
-enum exit_status account_list_run(struct session *s, const struct opts *o)
+/* list and get */
+enum exit_status account_show_run(struct session *s, const struct opts *o)
 {
     const struct kind *kind = kind_of(s);
+    bool lists = strcmp(s->command, "list") == 0;
     struct fail f = {0};
     json_t *root = NULL;
-    enum exit_status status = begin(s, o, 0, "No arguments accepted");
+    enum exit_status status =
+        lists ? begin(s, o, 0, "No arguments accepted") : begin(s, o, 1, kind->wrong_count);
 
     if (status != EXIT_FINE)
         return status;
-    if (ask(s, "GET", kind->path, NULL, NULL, kind->list, &root, &f) != 0)
+    if (ask(s, "GET", kind->path, o->args[0], NULL, lists ? kind->list : VALUE, &root, &f) != 0)
         status = session_fail_bare(&f);
-    else
+    else if (lists)
         print_sorted(json_object_get(root, kind->path), kind->member, "");
-    json_decref(root);
-    fail_fini(&f);
-    return status;
-}
-
-enum exit_status account_get_run(struct session *s, const struct opts *o)
-{
-    const struct kind *kind = kind_of(s);
-    struct fail f = {0};
-    json_t *root = NULL;
-    enum exit_status status = begin(s, o, 1, kind->wrong_count);
-
-    if (status != EXIT_FINE)
-        return status;
-    if (ask(s, "GET", kind->path, o->args[0], NULL, VALUE, &root, &f) != 0)
-        status = session_fail_bare(&f);
+    else if (kind == &users)
+        print_user(root);
     else
-        kind->print(root, o->args[0]);
+        print_role(root, o->args[0]);
     json_decref(root);
     fail_fini(&f);
     return status;
@@ -220,8 +200,7 @@ enum exit_status account_remove_run(struct session *s, const struct opts *o)
 
 /* ---- users ---- */
 
-/* {"user":"U","password":"P","roles":null, without the closing brace; no password: no such member
- */
+/* Appends {"user":"U","password":"P","roles":null and no brace. Leaves an empty password out. */
 static void add_user(struct buf *body, const char *name, const char *password, bool has_own_role)
 {
     buf_lit(body, "{\"user\":");
@@ -373,7 +352,7 @@ static int change_roles(struct session *s, const char *user, const char *const *
     return rc;
 }
 
-/* Adds rights to the user's own role, which is made if the user has none. Can be repeated. */
+/* Adds rights to the user's own role, and first creates that role if the user lacks it. */
 static int grant_rights(struct session *s, const char *name, const struct opts *o, struct fail *f)
 {
     json_t *user = NULL, *role, *held = NULL;

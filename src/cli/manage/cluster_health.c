@@ -10,38 +10,13 @@
 
 #define CHECK_EVERY_S 10
 
-/* Whether the answer tells anything; *healthy what. */
-static bool read_health(const struct http_reply *reply, bool *healthy, struct fail *f)
-{
-    json_t *root = NULL;
-
-    if (reply_json(reply, &root, f) != 0)
-        return false;
-
-    const json_t *health = json_object_get(root, "health");
-
-    *healthy = json_is_true(health) ||
-               (json_is_string(health) && strcmp(json_string_value(health), "true") == 0);
-    json_decref(root);
-    return true;
-}
-
-static void say_failed(const char *id, const char *url, const struct fail *f, bool network)
-{
-    printf("failed to check the health of member %s on %s: ", id, url);
-    if (network)
-        printf("Get \"%s/health\": ", url);
-    if (f->text.len > 0)
-        fwrite(f->text.ptr, 1, f->text.len, stdout);
-    printf("\n");
-}
-
 /* Asks one URL; true when the answer is usable. */
 static bool probe(struct session *s, const char *id, const char *base, bool *healthy)
 {
     struct buf url = {0};
     struct http_reply reply = {0};
     struct fail f = {0};
+    json_t *root = NULL;
 
     buf_printf(&url, "%s/health", base);
 
@@ -51,10 +26,17 @@ static bool probe(struct session *s, const char *id, const char *base, bool *hea
                              .endpoint = base,
                              .header_deadline_ns = http_deadline_ns(s->client.header_timeout_ns)};
     bool network = http_do(s->client.http, &call, &reply, &f) != 0;
-    bool usable = !network && read_health(&reply, healthy, &f);
+    bool usable = !network && reply_json(&reply, &root, &f) == 0;
+    const json_t *health = json_object_get(root, "health");
 
-    if (!usable)
-        say_failed(id, base, &f, network);
+    *healthy = json_is_true(health) || strcmp(json_text(health), "true") == 0;
+    if (!usable) {
+        printf("failed to check the health of member %s on %s: ", id, base);
+        if (network)
+            printf("Get \"%s\": ", call.url);
+        printf("%s\n", buf_cstr(&f.text));
+    }
+    json_decref(root);
     http_reply_fini(&reply);
     fail_fini(&f);
     buf_fini(&url);
@@ -119,7 +101,6 @@ enum exit_status health_run(struct session *s, const struct opts *o)
         buf_fini(&why);
         return status;
     }
-    buf_fini(&why);
     status = session_open(s, false);
     if (status != EXIT_FINE)
         return status;

@@ -3,16 +3,9 @@
 #define GENERATE                                                                                   \
     {.name = "generate", .kind = OPT_BOOL, .text = "make a random password, and print it once"}
 #define ROLES {.name = "roles", .kind = OPT_LIST, .text = "List of roles to grant or revoke"}
-#define READ                                                                                       \
-    {"read", NULL, OPT_LIST, "dir", "let the user read this directory; may be repeated", NULL}
-#define WRITE                                                                                      \
-    {                                                                                              \
-        "write",                                                                                   \
-        NULL,                                                                                      \
-        OPT_LIST,                                                                                  \
-        "dir",                                                                                     \
-        "let the user read and write this directory; may be repeated",                             \
-        NULL}
+#define DIRS(name, text) {name, NULL, OPT_LIST, "dir", text "; may be repeated", NULL}
+#define READ             DIRS("read", "let the user read this directory")
+#define WRITE            DIRS("write", "let the user read and write this directory")
 #define BACKUP {.name = "backup", .kind = OPT_BOOL, .text = "let the user fetch backups"}
 
 static const struct opt_def user_add_defs[] = {READ, WRITE, BACKUP, GENERATE};
@@ -55,8 +48,8 @@ static const struct ctl_command member_subs[] = {
 static const struct ctl_command user_subs[] = {
     {"add", "add a new user for the etcd cluster", "<user>", DEFS(user_add_defs), .takes = 1,
      .run = user_add_run, .is_no_transaction = true},
-    {"get", "get details for a user", "<user>", .takes = 1, .run = account_get_run},
-    {"list", "list all current users", " ", .run = account_list_run},
+    {"get", "get details for a user", "<user>", .takes = 1, .run = account_show_run},
+    {"list", "list all current users", " ", .run = account_show_run},
     {"remove", "remove a user for the etcd cluster", "<user>", .takes = 1,
      .run = account_remove_run, .is_no_transaction = true},
     {"grant", "grant roles to an etcd user", "<user>", DEFS(user_grant_defs), .takes = 1,
@@ -70,8 +63,8 @@ static const struct ctl_command user_subs[] = {
 static const struct ctl_command role_subs[] = {
     {"add", "add a new role for the etcd cluster", "<role>", .takes = 1, .run = role_add_run,
      .is_no_transaction = true},
-    {"get", "get details for a role", "<role>", .takes = 1, .run = account_get_run},
-    {"list", "list all roles", " ", .run = account_list_run},
+    {"get", "get details for a role", "<role>", .takes = 1, .run = account_show_run},
+    {"list", "list all roles", " ", .run = account_show_run},
     {"remove", "remove a role from the etcd cluster", "<role>", .takes = 1,
      .run = account_remove_run, .is_no_transaction = true},
     {"grant", "grant path matches to an etcd role", "<role>", DEFS(grant_defs), .takes = 1,

@@ -3,8 +3,8 @@
 #include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/proto/peer_url.h"
+#include "base/text_quote.h"
 #include "cli/manage/commands.h"
-#include "cli/common/go_text.h"
 #include "cli/common/members.h"
 #include "cli/common/reply.h"
 

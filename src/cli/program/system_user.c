@@ -6,7 +6,6 @@
 
 #include <grp.h>
 #include <pwd.h>
-#include <string.h>
 
 #ifdef COPSE_STATIC
 #define ASKS_GETENT true
@@ -18,14 +17,13 @@
 #define GETENT_OUTPUT_MAX_BYTES ((size_t)16 << 20) /* a group lists its members */
 
 /* An entry is NAME:PASSWORD:ID:... in both databases. */
-static bool read_id(const char *entry, id_t *out)
+static bool read_id(struct span entry, id_t *out)
 {
-    const char *password = strchr(entry, ':');
-    const char *id = password != NULL ? strchr(password + 1, ':') : NULL;
     uint64_t number;
 
-    if (id == NULL || !num_u64(span_make(id + 1, strcspn(id + 1, ":")), &number) ||
-        number >= UINT32_MAX)
+    span_cut(&entry, ':');
+    span_cut(&entry, ':');
+    if (!num_u64(span_cut(&entry, ':'), &number) || number >= UINT32_MAX)
         return false;
     *out = (id_t)number;
     return true;
@@ -43,7 +41,7 @@ static bool ask_getent(const char *database, const char *name, id_t *out)
     };
     int status = 0;
     bool found = name[0] != '-' && program_run(&getent, &status) == 0 && status == 0 &&
-                 read_id(buf_cstr(&entry), out);
+                 read_id(buf_as_span(&entry), out);
 
     buf_fini(&entry);
     return found;

@@ -1,12 +1,11 @@
 /* exec_watch: a program run for each change. */
 #include "base/mem.h"
+#include "base/text_quote.h"
 #include "cli/watch/commands.h"
-#include "cli/common/go_text.h"
 #include "cli/program/program.h"
 #include "cli/watch/index_file.h"
 #include "cli/watch/watch.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,11 +37,6 @@ static char *variable(const char *name, struct span value)
     return b.ptr;
 }
 
-static bool is_ours(const char *entry)
-{
-    return strncmp(entry, "ETCD_WATCH_", strlen("ETCD_WATCH_")) == 0;
-}
-
 /* Gives a copy of the environment with the change in it; the last VARIABLES entries are owned. */
 static char **environment(const struct event_reply *e, size_t *owned_from)
 {
@@ -55,7 +49,7 @@ static char **environment(const struct event_reply *e, size_t *owned_from)
     char **env = mem_zalloc((n + VARIABLES + 1) * sizeof(*env));
 
     for (size_t i = 0; i < n; i++) {
-        if (!is_ours(environ[i]))
+        if (!span_starts(span_of(environ[i]), SPAN("ETCD_WATCH_")))
             env[kept++] = environ[i];
     }
     *owned_from = kept;
@@ -70,15 +64,14 @@ static char **environment(const struct event_reply *e, size_t *owned_from)
 
 static enum exit_status cannot_start(const char *program, int errnum)
 {
-    char words[128];
+    struct buf words = {0};
 
-    if (strchr(program, '/') == NULL && (errnum == ENOENT || errnum == EACCES)) {
+    fail_add_errno(&words, errnum);
+    if (strchr(program, '/') == NULL && (errnum == ENOENT || errnum == EACCES))
         fprintf(stderr, "exec: \"%s\": executable file not found in $PATH", program);
-        return EXIT_ARGUMENTS;
-    }
-    snprintf(words, sizeof(words), "%s", strerror(errnum));
-    words[0] = (char)tolower((unsigned char)words[0]);
-    fprintf(stderr, "fork/exec %s: %s", program, words);
+    else
+        fprintf(stderr, "fork/exec %s: %s", program, buf_cstr(&words));
+    buf_fini(&words);
     return EXIT_ARGUMENTS;
 }
 
@@ -151,18 +144,6 @@ static enum exit_status run_for_each(struct session *s, struct waiter *w, const 
     }
 }
 
-/* Where the run before this one has come to. Without any, the state comes first. */
-static bool resume(struct waiter *w, const char *index_file)
-{
-    uint64_t index;
-
-    if (!index_file_read(index_file, &index, &w->cluster_id))
-        return false;
-    w->resumes = true;
-    w->next_index = index + 1;
-    return true;
-}
-
 enum exit_status exec_watch_run(struct session *s, const struct opts *o)
 {
     struct waiter w = {.recursive = opts_flag(o, "recursive"),
@@ -184,10 +165,15 @@ enum exit_status exec_watch_run(struct session *s, const struct opts *o)
     if (o->args_count < 2)
         return session_fail_text("key and command to exec required", EXIT_ARGUMENTS);
 
-    if (index_file != NULL && !resume(&w, index_file)) {
+    uint64_t index = 0; /* of the run before this one. Without any, the state comes first */
+
+    w.resumes = index_file != NULL;
+    if (w.resumes && !index_file_read(index_file, &index, &w.cluster_id)) {
         wait_end(s, &w);
         return EXIT_ARGUMENTS;
     }
+    if (w.resumes)
+        w.next_index = index + 1;
 
     const char **command = divide(o, &w.key);
 

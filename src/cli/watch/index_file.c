@@ -5,35 +5,27 @@
 #include "base/num.h"
 #include "base/saved_text.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
 #define FILE_MAX 4096
+#define BLANKS   " \t\n\v\f\r"
 
-static struct span next_word(struct span *rest)
+static bool parse(struct buf *text, uint64_t *index, struct buf *cluster_id)
 {
-    size_t length = 0;
-
-    while (rest->len > 0 && isspace((unsigned char)rest->ptr[0]))
-        *rest = span_from(*rest, 1);
-    while (length < rest->len && !isspace((unsigned char)rest->ptr[length]))
-        length++;
-
-    struct span word = span_make(rest->ptr, length);
-
-    *rest = span_from(*rest, length);
-    return word;
-}
-
-static bool parse(struct span text, uint64_t *index, struct buf *cluster_id)
-{
-    if (!num_u64(next_word(&text), index) || *index == 0)
+    if (strlen(buf_cstr(text)) != text->len)
         return false;
-    buf_span(cluster_id, next_word(&text));
-    return cluster_id->len > 0 && next_word(&text).len == 0;
+
+    char *rest;
+    const char *number = strtok_r(text->ptr, BLANKS, &rest);
+    const char *id = strtok_r(NULL, BLANKS, &rest);
+
+    if (id == NULL || strtok_r(NULL, BLANKS, &rest) != NULL)
+        return false;
+    buf_span(cluster_id, span_of(id));
+    return num_u64(span_of(number), index) && *index > 0;
 }
 
 bool index_file_read(const char *path, uint64_t *index, struct buf *cluster_id)
@@ -41,7 +33,7 @@ bool index_file_read(const char *path, uint64_t *index, struct buf *cluster_id)
     struct buf text = {0};
     int rc = file_read(path, FILE_MAX, &text);
     bool good = rc == -ENOENT || (rc == 0 && saved_text_clean(&text) &&
-                                  parse(buf_as_span(&text), index, cluster_id));
+                                  parse(&text, index, cluster_id));
 
     if (rc == -ENOENT)
         *index = 0;
