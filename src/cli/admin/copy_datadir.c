@@ -249,16 +249,12 @@ static int write_snapshot(struct copying *c, struct err *e)
     return rv;
 }
 
-static void on_durable(void *ctx, uint64_t lsn)
+static void on_durable(void *ctx CP_UNUSED, uint64_t lsn CP_UNUSED)
 {
-    (void)ctx;
-    (void)lsn;
 }
 
-static void on_space(void *ctx, int trouble)
+static void on_space(void *ctx CP_UNUSED, int trouble CP_UNUSED)
 {
-    (void)ctx;
-    (void)trouble;
 }
 
 /* It begins behind the snapshot. */

@@ -2,12 +2,13 @@
 #include "base/mem.h"
 #include "cli/admin/command.h"
 #include "cli/admin/entry.h"
-#include "cluster/recovery/log_after_snapshot.h"
+#include "cli/admin/source.h"
 #include "cluster/recovery/read_snapshot_file.h"
 #include "storage/disk/datadir.h"
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define PIECE_BYTES ((size_t)1 << 20)
 
@@ -55,79 +56,46 @@ static int dump_log(struct dumping *d, const char *dir, struct err *e)
 
 /* ---- snapshots ---- */
 
-/* Each line of the file within one that says where it stands. */
-struct splitting {
-    struct dumping *d;
-    const char *name;
-    uint64_t at; /* of the line */
-    struct buf line;
-};
-
-static int split(struct splitting *s, struct span bytes, struct err *e)
+/* Puts each line of the file within one that says where it stands. */
+static int dump_lines(struct dumping *d, const char *path, struct err *e)
 {
-    while (bytes.len > 0) {
-        const char *end = memchr(bytes.ptr, '\n', bytes.len);
-        size_t n = end != NULL ? (size_t)(end - bytes.ptr) : bytes.len;
-        buf_add(&s->line, bytes.ptr, n);
-        if (end == NULL)
-            break;
-        size_t whole = s->line.len;
-        dump_redact(&s->line);
-        entry_place(&s->d->out, s->name, s->at);
-        buf_lit(&s->d->out, ",\"snapshot\":");
-        buf_span(&s->d->out, buf_as_span(&s->line));
-        buf_lit(&s->d->out, "}\n");
-        s->at += whole + 1;
-        buf_clear(&s->line);
-        bytes = span_from(bytes, n + 1);
-        int rv = flush(s->d, PIECE_BYTES, e);
-        if (rv != 0)
-            return rv;
-    }
-    return 0;
-}
-
-/* Feeds the file, piece by piece, to LOAD, or, with NULL, to the output. */
-static int read_through(const struct snapfile_reader *file, struct load *load, struct splitting *s,
-                        struct err *e)
-{
-    char *piece = mem_alloc(PIECE_BYTES);
-    uint64_t size = snapfile_bytes(file);
+    FILE *file = fopen(path, "re");
+    struct buf line = {0};
+    char *text = NULL;
+    size_t room = 0;
+    ssize_t n;
     int rv = 0;
-    for (uint64_t at = 0; rv == 0 && at < size;) {
-        size_t n = size - at < PIECE_BYTES ? (size_t)(size - at) : PIECE_BYTES;
-        rv = snapfile_read(file, at, piece, n, e);
-        if (rv == 0 && load != NULL)
-            rv = load_feed(load, span_make(piece, n), e);
-        else if (rv == 0)
-            rv = split(s, span_make(piece, n), e);
-        at += n;
+    if (file == NULL)
+        return err_sys(e, errno, "open snapshot %s", path);
+    for (uint64_t at = 0; rv == 0 && (n = getline(&text, &room, file)) > 0; at += (uint64_t)n) {
+        buf_clear(&line);
+        buf_add(&line, text, (size_t)n - 1);
+        dump_redact(&line);
+        entry_place(&d->out, path, at);
+        buf_lit(&d->out, ",\"snapshot\":");
+        buf_span(&d->out, buf_as_span(&line));
+        buf_lit(&d->out, "}\n");
+        rv = flush(d, PIECE_BYTES, e);
     }
-    mem_free(piece);
+    if (rv == 0 && !feof(file))
+        rv = err_sys(e, errno, "read snapshot %s", path);
+    (void)fclose(file);
+    free(text);
+    buf_fini(&line);
     return rv;
 }
 
 /* Read twice: nothing of a damaged one is written, it is no JSON, perhaps. */
 static int dump_snapshot(struct dumping *d, const char *dir, struct snapfile_id id, struct err *e)
 {
-    struct snapfile_reader *file;
-    int rv = snapfile_open(&file, &diskio_system, dir, id, e);
-    if (rv != 0)
-        return rv;
-    struct splitting s = {.d = d, .name = snapfile_name(file)};
-    struct load *load = load_new_check();
-    struct load_result r = {.store = NULL};
-    rv = read_through(file, load, NULL, e);
-    if (rv == 0)
-        rv = load_finish(load, &r, e);
+    char *path = snapfile_path(dir, id);
+    struct load_result r;
+    uint64_t bytes;
+    int rv = source_check_snapshot(path, NULL, NULL, &r, &bytes, e);
     load_result_fini(&r);
-    load_free(load);
     if (rv == 0)
-        rv = read_through(file, NULL, &s, e);
-    if (rv != 0)
-        err_wrap(e, "snapshot %s", snapfile_name(file));
-    buf_fini(&s.line);
-    snapfile_close(file);
+        rv = dump_lines(d, path, e);
+    mem_free(path);
     return rv;
 }
 

@@ -44,6 +44,19 @@ static void put_flag(struct buf *b, const char *name, bool on)
         buf_printf(b, ",\"%s\":true", name);
 }
 
+/* Begins the next item of an array. */
+static void item(struct buf *b)
+{
+    if (b->ptr[b->len - 1] != '[')
+        buf_char(b, ',');
+}
+
+static void open_array(struct buf *b, const char *name)
+{
+    key(b, name);
+    buf_char(b, '[');
+}
+
 static void put_op(struct buf *b, const struct store_op *op)
 {
     static const char *const verbs[] = {[OP_PUT] = "put",
@@ -121,11 +134,9 @@ static void close_object(struct buf *b, size_t from)
 
 static void put_txn_list(struct buf *b, const char *name, const struct txn_list *l)
 {
-    key(b, name);
-    buf_char(b, '[');
+    open_array(b, name);
     for (unsigned i = 0; i < l->n; i++) {
-        if (i > 0)
-            buf_char(b, ',');
+        item(b);
         size_t from = b->len;
         put_op(b, &l->op[i].op);
         if (l->op[i].lease.len > 0)
@@ -137,11 +148,9 @@ static void put_txn_list(struct buf *b, const char *name, const struct txn_list 
 
 static void put_conditions(struct buf *b, const struct txn *t)
 {
-    key(b, "if");
-    buf_char(b, '[');
+    open_array(b, "if");
     for (unsigned i = 0; i < t->n_conditions; i++) {
-        if (i > 0)
-            buf_char(b, ',');
+        item(b);
         size_t from = b->len;
         put_condition(b, &t->condition[i]);
         close_object(b, from);
@@ -165,12 +174,10 @@ static void put_txn(struct buf *b, const struct command *c)
 
 static void put_machines(struct buf *b, struct span machines)
 {
-    key(b, "machines");
-    buf_char(b, '[');
+    open_array(b, "machines");
     for (struct span report; trial_next_machine(&machines, &report);) {
+        item(b);
         jsonw_str(b, report);
-        if (machines.len > 0)
-            buf_char(b, ',');
     }
     buf_char(b, ']');
 }
@@ -204,11 +211,9 @@ static void put_trial(struct buf *b, const struct trial_op *op)
 
 static void put_list(struct buf *b, const char *name, const struct span *v, unsigned n)
 {
-    key(b, name);
-    buf_char(b, '[');
+    open_array(b, name);
     for (unsigned i = 0; i < n; i++) {
-        if (i > 0)
-            buf_char(b, ',');
+        item(b);
         jsonw_str(b, v[i]);
     }
     buf_char(b, ']');
@@ -217,14 +222,11 @@ static void put_list(struct buf *b, const char *name, const struct span *v, unsi
 static void put_texts(struct buf *b, const char *name, struct texts t)
 {
     struct span text;
-    bool first = true;
     if (t.n == 0)
         return;
-    key(b, name);
-    buf_char(b, '[');
-    for (; texts_next(&t, &text); first = false) {
-        if (!first)
-            buf_char(b, ',');
+    open_array(b, name);
+    while (texts_next(&t, &text)) {
+        item(b);
         jsonw_str(b, text);
     }
     buf_char(b, ']');
@@ -281,8 +283,7 @@ static void put_command(struct buf *b, const struct command *c)
     put_u64(b, "request", c->request);
     if (c->user.len > 0)
         put_bytes(b, "by", c->user);
-    if (c->memory_full)
-        buf_lit(b, ",\"memoryFull\":true");
+    put_flag(b, "memoryFull", c->memory_full);
     switch (c->kind) {
     case COMMAND_STORE:
         put_op(b, &c->op);
@@ -337,8 +338,7 @@ static bool put_members(struct buf *b, struct span payload)
     struct consensus_members m;
     if (consensus_members_decode(payload, &m) != 0)
         return false;
-    key(b, "members");
-    buf_char(b, '[');
+    open_array(b, "members");
     for (unsigned i = 0; i < m.n; i++) {
         buf_printf(b, "%s{\"id\":", i > 0 ? "," : "");
         lines_hex(b, m.m[i].id, 16);

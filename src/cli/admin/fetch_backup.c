@@ -1,8 +1,8 @@
 #include "cli/admin/fetch_backup.h"
 
 #include "base/file.h"
+#include "cli/admin/source.h"
 #include "cli/common/reply.h"
-#include "cluster/recovery/read_snapshot_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -122,22 +122,15 @@ static int put_in_place(const char *part, const char *path, struct err *e)
     return rc == 0 ? 0 : err_sys(e, -rc, "rename %s to %s", part, path);
 }
 
-/* Without this, the check would log how far it is. */
-static void ignore_progress(const void *ctx CP_UNUSED, uint64_t done CP_UNUSED,
-                            uint64_t all CP_UNUSED)
-{
-}
-
 /* `f` says how the response ended. */
 static enum exit_status verify_and_keep(const char *part, const char *path, struct fail *f)
 {
-    const struct snapload what = {.io = &diskio_system, .path = part, .progress = ignore_progress};
     struct load_result found;
     struct err e;
     uint64_t bytes;
     enum exit_status status = EXIT_FINE;
 
-    if (snapshot_file_check(&what, &found, &bytes, &e) != 0) {
+    if (source_check_snapshot(part, NULL, NULL, &found, &bytes, &e) != 0) {
         fprintf(stderr, "Error:  the backup cannot be verified, so %s is not written: %s\n", path,
                 e.text);
         fprintf(stderr, "The response ended with: %s\n", buf_cstr(&f->text));

@@ -109,25 +109,6 @@ static int copy(const struct words *w, const struct datadir *from, struct load_r
     return rv;
 }
 
-static int restore_etcd(const struct words *w, const struct source *source,
-                        const struct identity *id, const char *dir, struct copy_info *info,
-                        struct err *e)
-{
-    struct datadir none = {.n_locks = 0};
-    struct load_result loaded;
-    /* Two members have not always applied the same entries: each would restore other data. */
-    if (id->initial.n > 1)
-        return err_set(e, ERR_FOREIGN,
-                       "%s is the directory of one member; run copse backup --data-dir %s "
-                       "--backup-dir NEW once, then restore NEW on every machine",
-                       w->argument, w->argument);
-    int rv = source_read_etcd(source, true, &loaded, e);
-    if (rv == 0)
-        rv = copy(w, &none, &loaded, id, dir, source->line, info, e);
-    load_result_fini(&loaded);
-    return rv;
-}
-
 static int restore(const struct words *w, const struct identity *id, const char *dir,
                    struct copy_info *info, struct err *e)
 {
@@ -137,19 +118,28 @@ static int restore(const struct words *w, const struct identity *id, const char 
                             .wal_dir = text_or(w, "wal-dir", NULL),
                             .salvage = words_get(w, "salvage") != NULL,
                             .line = &line};
+    struct load_result loaded = {.store = NULL};
     struct datadir from = {.n_locks = 0};
     enum source_kind kind;
     long holder;
     progress_line_begin(&line, source.command);
     progress_line_part(&line, 0, COPY_READ_PERCENT);
     int rv = source_find(&source, &kind, e);
-    if (rv == 0 && kind == SOURCE_ETCD)
-        return restore_etcd(w, &source, id, dir, info, e);
-    if (rv == 0 && kind == SOURCE_COPSE)
-        rv = datadir_look(&from, w->argument, &holder, e);
     if (rv != 0)
         return rv;
-    rv = copy(w, &from, NULL, id, dir, &line, info, e);
+    /* Two members have not always applied the same entries: each would restore other data. */
+    if (kind == SOURCE_ETCD && id->initial.n > 1)
+        return err_set(e, ERR_FOREIGN,
+                       "%s is the directory of one member; run copse backup --data-dir %s "
+                       "--backup-dir NEW once, then restore NEW on every machine",
+                       w->argument, w->argument);
+    if (kind == SOURCE_ETCD)
+        rv = source_read_etcd(&source, true, &loaded, e);
+    else if (kind == SOURCE_COPSE)
+        rv = datadir_look(&from, w->argument, &holder, e);
+    if (rv == 0)
+        rv = copy(w, &from, kind == SOURCE_ETCD ? &loaded : NULL, id, dir, &line, info, e);
+    load_result_fini(&loaded);
     datadir_close(&from);
     return rv;
 }

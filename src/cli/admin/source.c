@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "cli/admin/wrong_source.h"
+#include "cluster/recovery/read_snapshot_file.h"
 #include "storage/disk/etcd_dir.h"
 #include "storage/etcd/read_dir.h"
 
@@ -61,6 +62,24 @@ int source_find(const struct source *s, enum source_kind *kind, struct err *e)
     if (rv == 0 && s->salvage && *kind != SOURCE_ETCD)
         rv = err_set(e, ERR_USAGE, "--salvage is only for directories of etcd");
     return rv;
+}
+
+/* ---- snapshots ---- */
+
+/* Without a callback, the check would log how far it is. */
+static void on_check_progress(const void *ctx, uint64_t done, uint64_t all)
+{
+    struct progress_line *const *line = ctx;
+    if (*line != NULL)
+        progress_line_update(*line, done, all);
+}
+
+int source_check_snapshot(const char *path, const struct snapfile_id *id, struct progress_line *line,
+                          struct load_result *out, uint64_t *bytes, struct err *e)
+{
+    struct snapload what = {
+        .io = &diskio_system, .path = path, .id = id, .progress = on_check_progress, .ctx = &line};
+    return snapshot_file_check(&what, out, bytes, e);
 }
 
 /* ---- etcd's ---- */

@@ -41,10 +41,18 @@ static void print_snapshot(const char *path, const struct load_result *r, uint64
                r->sums.changes);
 }
 
-static void on_progress(const void *ctx, uint64_t done, uint64_t all)
+/* Prints a sound one. Call load_result_fini in any case. */
+static int check_snapshot(const struct source *source, const char *path,
+                          const struct snapfile_id *id, struct load_result *r, struct err *e)
 {
-    const struct source *s = ctx;
-    progress_line_update(s->line, done, all);
+    uint64_t bytes;
+    int rv = source_check_snapshot(path, id, source->line, r, &bytes, e);
+    progress_line_clear(source->line);
+    if (rv == 0)
+        print_snapshot(path, r, bytes);
+    else
+        wrong_source_explain_edit(path, e);
+    return rv;
 }
 
 /* All of them; the newest sound one is what the log is held against. */
@@ -56,21 +64,10 @@ static int verify_snapshots(struct verifying *v, const struct source *source, co
     int rv = snapfile_find(&diskio_system, dir, &list, e);
     for (size_t i = 0; rv == 0 && i < list.n && i < SNAPSHOTS_MAX; i++) {
         struct load_result r;
-        uint64_t bytes;
         char *path = snapfile_path(dir, list.v[i]);
-        struct snapload what = {.io = &diskio_system,
-                                .path = path,
-                                .id = &list.v[i],
-                                .progress = on_progress,
-                                .ctx = source};
         progress_line_part(source->line, (unsigned)(100 * i / list.n),
                            (unsigned)(100 * (i + 1) / list.n));
-        int bad = snapshot_file_check(&what, &r, &bytes, e);
-        progress_line_clear(source->line);
-        if (bad == 0)
-            print_snapshot(path, &r, bytes);
-        else
-            wrong_source_explain_edit(path, e);
+        int bad = check_snapshot(source, path, &list.v[i], &r, e);
         if (bad != 0 && (bad != -ENOENT || !v->live)) /* a live member has purged it meanwhile */
             complain(v, e);
         if (bad == 0 && !found) {
@@ -164,29 +161,13 @@ static void print_reach(const struct verifying *v)
 
 /* These give an error if there is nothing to judge; what is damaged they count. */
 
-static int verify_file(struct verifying *v, const struct source *source, struct err *e)
+/* A snapshot file, or a directory of etcd. */
+static int verify_whole(struct verifying *v, const struct source *source, enum source_kind kind,
+                        struct err *e)
 {
     struct load_result r;
-    uint64_t bytes;
-    struct snapload what = {
-        .io = &diskio_system, .path = source->path, .progress = on_progress, .ctx = source};
-    int rv = snapshot_file_check(&what, &r, &bytes, e);
-    progress_line_clear(source->line);
-    if (rv == 0)
-        print_snapshot(source->path, &r, bytes);
-    else
-        wrong_source_explain_edit(source->path, e);
-    load_result_fini(&r);
-    if (rv != ERR_CORRUPT)
-        return rv;
-    complain(v, e);
-    return 0;
-}
-
-static int verify_etcd(struct verifying *v, const struct source *source, struct err *e)
-{
-    struct load_result r;
-    int rv = source_read_etcd(source, true, &r, e);
+    int rv = kind == SOURCE_ETCD ? source_read_etcd(source, true, &r, e)
+                                 : check_snapshot(source, source->path, NULL, &r, e);
     load_result_fini(&r);
     if (rv != ERR_CORRUPT)
         return rv;
@@ -222,9 +203,6 @@ static int verify_datadir(struct verifying *v, const struct source *source, stru
 
 static int run(const struct words *w, struct err *e)
 {
-    static int (*const verify[])(struct verifying * v, const struct source *source,
-                                 struct err *e) = {
-        [SOURCE_FILE] = verify_file, [SOURCE_COPSE] = verify_datadir, [SOURCE_ETCD] = verify_etcd};
     struct verifying v = {.live = false};
     struct progress_line line;
     struct source source = {.command = "verify",
@@ -240,7 +218,8 @@ static int run(const struct words *w, struct err *e)
     progress_line_begin(&line, source.command);
     int rv = source_find(&source, &kind, e);
     if (rv == 0)
-        rv = verify[kind](&v, &source, e);
+        rv = kind == SOURCE_COPSE ? verify_datadir(&v, &source, e)
+                                  : verify_whole(&v, &source, kind, e);
     if (rv == ERR_USAGE)
         return ADMIN_USAGE;
     if (rv != 0) {

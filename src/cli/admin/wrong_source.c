@@ -66,28 +66,23 @@ int wrong_source_refuse_part(const char *path, struct err *e)
     return 0;
 }
 
-static bool contains(struct span text, const char *part)
-{
-    return memmem(text.ptr, text.len, part, strlen(part)) != NULL;
-}
-
 /* Returns NULL if there is no sign of an edit. Values cannot mislead: JSON escapes line ends. */
 static const char *find_edit(struct span text)
 {
     size_t edge = text.len < EDGE_BYTES ? text.len : EDGE_BYTES;
     if (span_starts(text, SPAN("\xff\xfe{\0\"\0c\0o\0p\0s\0e\0")))
         return "it was converted to UTF-16";
-    if (!contains(span_make(text.ptr, edge), "{\"copse\":\"snapshot\""))
+    if (!span_contains(span_make(text.ptr, edge), SPAN("{\"copse\":\"snapshot\"")))
         return NULL;
     if (span_starts(text, SPAN("\xef\xbb\xbf")))
         return "it begins with a byte order mark";
-    if (contains(text, "}\r\n"))
+    if (span_contains(text, SPAN("}\r\n")))
         return "its lines end with CRLF";
-    if (text.ptr[0] == '\n' || contains(text, "}\n\n"))
+    if (text.ptr[0] == '\n' || span_contains(text, SPAN("}\n\n")))
         return "it has blank lines";
-    if (contains(text, " \n") || contains(text, "\t\n"))
+    if (span_contains(text, SPAN(" \n")) || span_contains(text, SPAN("\t\n")))
         return "it has spaces at the end of a line";
-    if (text.ptr[text.len - 1] == '}' && contains(span_from(text, text.len - edge), "\"crc32c\":"))
+    if (text.ptr[text.len - 1] == '}' && span_contains(span_from(text, text.len - edge), SPAN("\"crc32c\":")))
         return "its last line end is missing";
     return NULL;
 }
