@@ -3,11 +3,8 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "cli/admin/command.h"
-#include "cli/admin/copy_datadir.h"
 #include "cli/admin/source.h"
-#include "cli/admin/target.h"
 #include "cluster/membership/etcd_ids.h"
-#include "storage/disk/datadir.h"
 
 static void on_damaged(void *ctx, const struct err *e)
 {
@@ -21,38 +18,6 @@ static const char *or_here(const char *dir)
     return dir != NULL ? dir : ".";
 }
 
-/* From the directory FROM, or, if it is empty, what was read already: LOADED. */
-static int copy(const struct words *w, const struct datadir *from, struct load_result *loaded,
-                struct progress_line *line, struct copy_info *info, struct err *e)
-{
-    struct target to;
-    int rv =
-        target_begin(&to, or_here(words_get(w, "backup-dir")), words_get(w, "backup-wal-dir"), e);
-    if (rv == 0) {
-        const char *wal = words_get(w, "wal-dir");
-        struct founder self = {.id = rand_u64() | 1, .name = SPAN("")};
-        struct copy_conf conf = {.io = &diskio_system,
-                                 .from_wal = wal != NULL ? wal : from->wal,
-                                 .from_snap = from->snap,
-                                 .loaded = loaded,
-                                 .to_wal = to.wal,
-                                 .to_snap = to.snap,
-                                 .member_id = self.id,
-                                 .n_founders = 1,
-                                 .founders = &self,
-                                 .damaged = on_damaged,
-                                 .ctx = line,
-                                 .progress = line};
-        conf.cluster_id = etcd_cluster_id(&conf.member_id, 1);
-        rv = copy_state(&conf, info, e);
-        progress_line_clear(line);
-    }
-    if (rv == 0)
-        return target_commit(&to, e);
-    target_abort(&to);
-    return rv;
-}
-
 static int back_up(const struct words *w, struct copy_info *info, struct err *e)
 {
     struct progress_line line;
@@ -61,26 +26,20 @@ static int back_up(const struct words *w, struct copy_info *info, struct err *e)
                             .wal_dir = words_get(w, "wal-dir"),
                             .salvage = words_get(w, "salvage") != NULL,
                             .line = &line};
-    struct load_result loaded = {.store = NULL};
-    struct datadir from = {.n_locks = 0};
-    enum source_kind kind;
-    long holder;
+    struct founder self = {.id = rand_u64() | 1, .name = SPAN("")};
+    struct copy_conf conf = {.cluster_id = etcd_cluster_id(&self.id, 1),
+                             .member_id = self.id,
+                             .n_founders = 1,
+                             .founders = &self,
+                             .damaged = on_damaged};
     if (words_get(w, "with-v3") != NULL)
         return err_set(e, ERR_USAGE, "--with-v3: copse has no v3 data");
     progress_line_begin(&line, source.command);
-    progress_line_part(&line, 0, COPY_READ_PERCENT);
-    int rv = source_find(&source, &kind, e);
+    int rv = source_find(&source, e);
     if (rv != 0)
         return rv;
-    if (kind == SOURCE_ETCD)
-        rv = source_read_etcd(&source, false, &loaded, e);
-    else
-        rv = datadir_look(&from, source.path, &holder, e);
-    if (rv == 0)
-        rv = copy(w, &from, kind == SOURCE_ETCD ? &loaded : NULL, &line, info, e);
-    load_result_fini(&loaded);
-    datadir_close(&from);
-    return rv;
+    return source_copy(&source, conf, or_here(words_get(w, "backup-dir")),
+                       words_get(w, "backup-wal-dir"), info, e);
 }
 
 static int run(const struct words *w, struct err *e)

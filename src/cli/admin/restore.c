@@ -4,13 +4,9 @@
 #include "base/mem.h"
 #include "base/proto/peer_url.h"
 #include "cli/admin/command.h"
-#include "cli/admin/copy_datadir.h"
 #include "cli/admin/source.h"
-#include "cli/admin/target.h"
 #include "cluster/membership/initial_cluster.h"
 #include "data/codec/command.h"
-#include "storage/disk/datadir.h"
-#include "storage/disk/founding_id.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -74,41 +70,6 @@ static void on_damaged(void *ctx, const struct err *e)
     fprintf(stderr, "copse: restore: %s; the snapshot before it and the log are tried\n", e->text);
 }
 
-/* FROM is empty where there is a snapshot only, or what was read already: LOADED. */
-static int copy(const struct words *w, const struct datadir *from, struct load_result *loaded,
-                const struct identity *id, const char *dir, struct progress_line *line,
-                struct copy_info *info, struct err *e)
-{
-    struct target to;
-    int rv = target_begin(&to, dir, NULL, e);
-    if (rv == 0) {
-        struct copy_conf conf = {.io = &diskio_system,
-                                 .from_wal = text_or(w, "wal-dir", from->wal),
-                                 .from_snap = from->snap,
-                                 .snapshot = from->path == NULL ? w->argument : NULL,
-                                 .loaded = loaded,
-                                 .to_wal = to.wal,
-                                 .to_snap = to.snap,
-                                 .member_id = id->self->id,
-                                 .cluster_id = id->initial.cluster_id,
-                                 .raise_index =
-                                     loaded == NULL && words_get(w, "keep-index") == NULL,
-                                 .n_founders = id->initial.n,
-                                 .founders = id->initial.founders,
-                                 .damaged = on_damaged,
-                                 .ctx = line,
-                                 .progress = line};
-        rv = copy_state(&conf, info, e);
-        progress_line_clear(line);
-    }
-    if (rv == 0)
-        rv = founding_id_write(to.data.path, info->hash, e);
-    if (rv == 0)
-        return target_commit(&to, e);
-    target_abort(&to);
-    return rv;
-}
-
 static int restore(const struct words *w, const struct identity *id, const char *dir,
                    struct copy_info *info, struct err *e)
 {
@@ -118,30 +79,24 @@ static int restore(const struct words *w, const struct identity *id, const char 
                             .wal_dir = text_or(w, "wal-dir", NULL),
                             .salvage = words_get(w, "salvage") != NULL,
                             .line = &line};
-    struct load_result loaded = {.store = NULL};
-    struct datadir from = {.n_locks = 0};
-    enum source_kind kind;
-    long holder;
     progress_line_begin(&line, source.command);
-    progress_line_part(&line, 0, COPY_READ_PERCENT);
-    int rv = source_find(&source, &kind, e);
+    int rv = source_find(&source, e);
     if (rv != 0)
         return rv;
     /* Two members have not always applied the same entries: each would restore other data. */
-    if (kind == SOURCE_ETCD && id->initial.n > 1)
+    if (source.kind == SOURCE_ETCD && id->initial.n > 1)
         return err_set(e, ERR_FOREIGN,
                        "%s is the directory of one member; run copse backup --data-dir %s "
                        "--backup-dir NEW once, then restore NEW on every machine",
                        w->argument, w->argument);
-    if (kind == SOURCE_ETCD)
-        rv = source_read_etcd(&source, true, &loaded, e);
-    else if (kind == SOURCE_COPSE)
-        rv = datadir_look(&from, w->argument, &holder, e);
-    if (rv == 0)
-        rv = copy(w, &from, kind == SOURCE_ETCD ? &loaded : NULL, id, dir, &line, info, e);
-    load_result_fini(&loaded);
-    datadir_close(&from);
-    return rv;
+    struct copy_conf conf = {
+        .cluster_id = id->initial.cluster_id,
+        .member_id = id->self->id,
+        .raise_index = source.kind != SOURCE_ETCD && words_get(w, "keep-index") == NULL,
+        .n_founders = id->initial.n,
+        .founders = id->initial.founders,
+        .damaged = on_damaged};
+    return source_copy(&source, conf, dir, NULL, info, e);
 }
 
 static int run(const struct words *w, struct err *e)

@@ -2,9 +2,12 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "cli/admin/target.h"
 #include "cli/admin/wrong_source.h"
 #include "cluster/recovery/read_snapshot_file.h"
+#include "storage/disk/datadir.h"
 #include "storage/disk/etcd_dir.h"
+#include "storage/disk/founding_id.h"
 #include "storage/etcd/read_dir.h"
 
 #include <errno.h>
@@ -46,20 +49,20 @@ static int check_open(const char *dir, const char *below, struct err *e)
     return rv;
 }
 
-int source_find(const struct source *s, enum source_kind *kind, struct err *e)
+int source_find(struct source *s, struct err *e)
 {
     struct stat st;
     int rv = stat(s->path, &st) < 0 ? err_sys(e, errno, "open %s", s->path) : 0;
-    *kind = SOURCE_FILE;
+    s->kind = SOURCE_FILE;
     if (rv == 0)
         rv = wrong_source_refuse_part(s->path, e);
     if (rv == 0 && S_ISDIR(st.st_mode)) {
         rv = check_open(s->path, "/member", e);
         if (rv == 0)
             rv = check_open(s->path, "/member/wal", e);
-        *kind = rv == 0 && etcd_dir_is(s->path, s->wal_dir) ? SOURCE_ETCD : SOURCE_COPSE;
+        s->kind = rv == 0 && etcd_dir_is(s->path, s->wal_dir) ? SOURCE_ETCD : SOURCE_COPSE;
     }
-    if (rv == 0 && s->salvage && *kind != SOURCE_ETCD)
+    if (rv == 0 && s->salvage && s->kind != SOURCE_ETCD)
         rv = err_set(e, ERR_USAGE, "--salvage is only for directories of etcd");
     return rv;
 }
@@ -133,5 +136,53 @@ int source_read_etcd(const struct source *s, bool summary, struct load_result *o
         print_summary(out, &info);
     if (rv == 0 && info.in_use)
         on_note(conf.ctx, "etcd is running: later writes are missing; stop it and run this again");
+    return rv;
+}
+
+/* ---- into a new directory ---- */
+
+static int write_target(struct copy_conf *conf, bool restores, const char *dir, const char *log,
+                        struct copy_info *info, struct err *e)
+{
+    struct target to;
+    int rv = target_begin(&to, dir, log, e);
+    conf->to_wal = to.wal;
+    conf->to_snap = to.snap;
+    if (rv == 0)
+        rv = copy_state(conf, info, e);
+    progress_line_clear(conf->progress);
+    if (rv == 0 && restores)
+        rv = founding_id_write(to.data.path, info->hash, e);
+    if (rv == 0)
+        return target_commit(&to, e);
+    target_abort(&to);
+    return rv;
+}
+
+int source_copy(const struct source *s, struct copy_conf conf, const char *dir, const char *log,
+                struct copy_info *info, struct err *e)
+{
+    bool restores = strcmp(s->command, "restore") == 0;
+    struct load_result loaded = {.store = NULL};
+    struct datadir from = {.n_locks = 0};
+    long holder;
+    int rv = 0;
+    progress_line_part(s->line, 0, COPY_READ_PERCENT);
+    if (s->kind == SOURCE_ETCD) {
+        rv = source_read_etcd(s, restores, &loaded, e);
+        conf.loaded = &loaded;
+    } else if (s->kind == SOURCE_FILE && restores) {
+        conf.snapshot = s->path;
+    } else {
+        rv = datadir_look(&from, s->path, &holder, e);
+    }
+    conf.io = &diskio_system;
+    conf.from_wal = s->wal_dir != NULL ? s->wal_dir : from.wal;
+    conf.from_snap = from.snap;
+    conf.ctx = conf.progress = s->line;
+    if (rv == 0)
+        rv = write_target(&conf, restores, dir, log, info, e);
+    load_result_fini(&loaded);
+    datadir_close(&from);
     return rv;
 }

@@ -2,9 +2,7 @@
  * etcd. */
 #pragma once
 
-#include "base/err.h"
-#include "base/progress_line.h"
-#include "data/codec/load.h"
+#include "cli/admin/copy_datadir.h"
 #include "storage/disk/snapfile.h"
 
 enum source_kind { SOURCE_FILE, SOURCE_COPSE, SOURCE_ETCD };
@@ -15,10 +13,11 @@ struct source {
     const char *wal_dir; /* NULL: the log is within PATH */
     bool salvage;        /* --salvage */
     struct progress_line *line;
+    enum source_kind kind; /* set by source_find */
 };
 
 /* What there is at PATH. Refuses what cannot be opened, and --salvage where it means nothing. */
-int source_find(const struct source *s, enum source_kind *kind, struct err *e) CP_MUST_CHECK;
+int source_find(struct source *s, struct err *e) CP_MUST_CHECK;
 /* Reads a directory of etcd, with notes and progress on standard error and, if SUMMARY, two lines
  * on standard output about what is in it. load_result_fini. */
 int source_read_etcd(const struct source *s, bool summary, struct load_result *out,
@@ -26,3 +25,7 @@ int source_read_etcd(const struct source *s, bool summary, struct load_result *o
 /* As snapshot_file_check. ID and LINE, which shows the progress, may be NULL. */
 int source_check_snapshot(const char *path, const struct snapfile_id *id, struct progress_line *line,
                           struct load_result *out, uint64_t *bytes, struct err *e) CP_MUST_CHECK;
+/* Makes the data directory DIR from what source_find has found; LOG as for target_begin. CONF has
+ * the new members. A restore prints a summary of etcd's data, and notes the founding id. */
+int source_copy(const struct source *s, struct copy_conf conf, const char *dir, const char *log,
+                struct copy_info *info, struct err *e) CP_MUST_CHECK;

@@ -162,12 +162,11 @@ static void print_reach(const struct verifying *v)
 /* These give an error if there is nothing to judge; what is damaged they count. */
 
 /* A snapshot file, or a directory of etcd. */
-static int verify_whole(struct verifying *v, const struct source *source, enum source_kind kind,
-                        struct err *e)
+static int verify_whole(struct verifying *v, const struct source *source, struct err *e)
 {
     struct load_result r;
-    int rv = kind == SOURCE_ETCD ? source_read_etcd(source, true, &r, e)
-                                 : check_snapshot(source, source->path, NULL, &r, e);
+    int rv = source->kind == SOURCE_ETCD ? source_read_etcd(source, true, &r, e)
+                                         : check_snapshot(source, source->path, NULL, &r, e);
     load_result_fini(&r);
     if (rv != ERR_CORRUPT)
         return rv;
@@ -210,16 +209,15 @@ static int run(const struct words *w, struct err *e)
                             .wal_dir = words_get(w, "wal-dir"),
                             .salvage = words_get(w, "salvage") != NULL,
                             .line = &line};
-    enum source_kind kind;
     if (w->argument == NULL) {
         err_set(e, ERR_USAGE, "name the directory or snapshot to verify");
         return ADMIN_USAGE;
     }
     progress_line_begin(&line, source.command);
-    int rv = source_find(&source, &kind, e);
+    int rv = source_find(&source, e);
     if (rv == 0)
-        rv = kind == SOURCE_COPSE ? verify_datadir(&v, &source, e)
-                                  : verify_whole(&v, &source, kind, e);
+        rv = source.kind == SOURCE_COPSE ? verify_datadir(&v, &source, e)
+                                         : verify_whole(&v, &source, e);
     if (rv == ERR_USAGE)
         return ADMIN_USAGE;
     if (rv != 0) {
