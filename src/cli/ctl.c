@@ -207,12 +207,8 @@ static const char *stray_option(const struct ctl_command *c, const struct opts *
 /* With a file, fetches a backup. Otherwise passes the words on to whoever knows data directories. */
 enum exit_status backup_run(struct session *s, const struct opts *o)
 {
-    static const char *const options[][2] = {
-        {"data-dir", "--data-dir"},
-        {"wal-dir", "--wal-dir"},
-        {"backup-dir", "--backup-dir"},
-        {"backup-wal-dir", "--backup-wal-dir"},
-    };
+    static const char *const options[] = {"--data-dir", "--wal-dir", "--backup-dir",
+                                          "--backup-wal-dir"};
     const char *words[BACKUP_WORDS_MAX] = {s->program, "backup"};
     int n = 2;
 
@@ -221,11 +217,11 @@ enum exit_status backup_run(struct session *s, const struct opts *o)
     if (s->backup == NULL)
         return session_refuse("backup works on a data directory, which this program cannot read");
     for (size_t i = 0; i < CP_COUNT(options); i++) {
-        const char *value = opts_text(o, options[i][0]);
+        const char *value = opts_text(o, options[i] + strlen("--"));
 
         if (value[0] == '\0')
             continue;
-        words[n++] = options[i][1];
+        words[n++] = options[i];
         words[n++] = value;
     }
     if (opts_flag(o, "with-v3"))

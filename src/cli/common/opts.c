@@ -4,9 +4,12 @@
 #include "base/flags.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "cli/common/go_text.h"
+#include "base/text_quote.h"
 #include "cli/common/opts.h"
 
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 const struct opt_def help_option = {
@@ -54,6 +57,29 @@ static const struct opt_def *find_def(const struct opts *o, enum opts_place plac
     return NULL;
 }
 
+/* Go's strconv.ParseInt(s, 0, 64), but without `_` between digits. Returns 0, EINVAL or ERANGE. */
+static int read_int(const char *text, int64_t *out)
+{
+    bool is_negative = text[0] == '-';
+    const char *digits = text + (is_negative || text[0] == '+');
+    int base = 0; /* strtoull knows 0x, and 0 for octal */
+    char *end;
+
+    if (strncasecmp(digits, "0o", 2) == 0 || strncasecmp(digits, "0b", 2) == 0) {
+        base = tolower(digits[1]) == 'o' ? 8 : 2;
+        digits += 2;
+    }
+
+    uint64_t value = strtoull(digits, &end, base); /* UINT64_MAX if it is too large */
+
+    if (!isdigit((unsigned char)digits[0]) || *end != '\0')
+        return EINVAL;
+    if (value > (uint64_t)INT64_MAX + is_negative)
+        return ERANGE;
+    *out = (int64_t)(is_negative ? 0 - value : value);
+    return 0;
+}
+
 static int bad_value(struct buf *why, const char *value, struct span name, bool is_bool, bool range)
 {
     buf_printf(why, is_bool ? "invalid boolean value " : "invalid value ");
@@ -69,8 +95,8 @@ static int set_value(struct opts *o, const struct opt_def *def, struct span name
     struct opt_value scratch = {0};
     struct opt_value *v =
         def == &help_option || def == &version_option ? &scratch : &o->values[def - o->defs];
-    enum text_number outcome;
     bool flag = true;
+    int errnum;
 
     switch (def->kind) {
     case OPT_BOOL:
@@ -79,9 +105,9 @@ static int set_value(struct opts *o, const struct opt_def *def, struct span name
         v->number = flag;
         break;
     case OPT_INT:
-        outcome = text_int(text, &v->number);
-        if (outcome != TEXT_OK)
-            return bad_value(why, text, name, false, outcome == TEXT_RANGE);
+        errnum = read_int(text, &v->number);
+        if (errnum != 0)
+            return bad_value(why, text, name, false, errnum == ERANGE);
         break;
     case OPT_DURATION:
         if (!duration_read_go(text, &v->number))
@@ -121,7 +147,7 @@ static int no_value(struct opts *o, const struct opt_def *def, struct span name,
     if (o->args_count > 0 && (def->kind == OPT_INT || def->kind == OPT_DURATION)) {
         int64_t number;
 
-        if (text_int(o->args[0], &number) != TEXT_OK)
+        if (read_int(o->args[0], &number) != 0)
             return bad_value(why, o->args[0], name, false, false);
     }
     buf_printf(why, "flag needs an argument: -%.*s", (int)name.len, name.ptr);

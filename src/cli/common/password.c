@@ -68,11 +68,8 @@ char *password_ask(const char *prompt)
     fflush(stdout);
     if (line.len > 0 && line.ptr[line.len - 1] == '\r')
         line.len--;
-
-    char *password = mem_strdup(buf_cstr(&line));
-
-    buf_fini(&line);
-    return password;
+    buf_char(&line, '\0');
+    return line.ptr;
 }
 
 char *password_read(const char *path, struct buf *why)

@@ -1,10 +1,9 @@
 #include "cli/httpc/http_proxy.h"
 
+#include "base/span.h"
+
 #include <curl/curl.h>
-#include <stdbool.h>
 #include <stdlib.h>
-#include <string.h>
-#include <strings.h>
 
 /* Whether the URL's host is this machine: proxies are not asked then, whatever the environment
  * says. */
@@ -27,22 +26,17 @@ static const char *variable(const char *name, const char *other)
     return text != NULL ? text : "";
 }
 
-/* Whether ENTRY, of LEN bytes, is HOST:PORT and names this host, or with a dot in front or not, a
+/* Whether ENTRY is HOST:PORT and names this host, or with a dot in front or not, a
  * domain above it. */
-static bool names_port(const char *entry, size_t len, const char *host, const char *port)
+static bool names_port(struct span entry, const char *host, const char *port)
 {
-    size_t port_len = strlen(port), host_len = strlen(host);
+    const char *colon = memrchr(entry.ptr, ':', entry.len);
+    size_t len = colon != NULL ? (size_t)(colon - entry.ptr) : 0, host_len = strlen(host);
 
-    if (len <= port_len + 1 || entry[len - port_len - 1] != ':' ||
-        memcmp(entry + len - port_len, port, port_len) != 0)
+    if (len == 0 || !span_eq(span_from(entry, len + 1), span_of(port)) || host_len < len ||
+        strncasecmp(host + host_len - len, entry.ptr, len) != 0)
         return false;
-    len -= port_len + 1;
-
-    bool below = entry[0] == '.';
-
-    if (host_len < len || strncasecmp(host + host_len - len, entry, len) != 0)
-        return false;
-    return below || host_len == len || host[host_len - len - 1] == '.';
+    return entry.ptr[0] == '.' || host_len == len || host[host_len - len - 1] == '.';
 }
 
 /* Whether an exception with a port holds for URL: libcurl knows only those without. */
@@ -59,7 +53,7 @@ static bool is_excepted(const char *url)
         for (const char *at = http_proxy_exceptions(); *at != '\0' && !found;) {
             size_t len = strcspn(at, separators);
 
-            found = names_port(at, len, host, port);
+            found = names_port(span_make(at, len), host, port);
             at += len;
             at += strspn(at, separators);
         }

@@ -277,16 +277,12 @@ static bool says_how_fresh(const struct opts *o)
 /* The value as it is. A server that does not know raw sends JSON, and no tag. */
 static int take_value(struct http_reply *reply, struct fail *f)
 {
-    struct event_reply e;
+    int rc = reply_check(reply, f);
 
-    if (reply->status == 200 && (reply->etag.len > 0 || reply->at.len > 0))
-        return 0;
-
-    int rc = reply_event(reply, &e, f);
-
-    if (rc != 0)
+    if (rc != 0 || reply->etag.len > 0 || reply->at.len > 0)
         return rc;
-    event_reply_fini(&e);
+    if (!span_starts(buf_as_span(&reply->body), SPAN("{")))
+        return reply_invalid_json(f);
     buf_lit(&f->text, "the server does not support --raw: ask another member, or leave it out");
     return ERR_NET;
 }

@@ -26,11 +26,10 @@ static json_t *read_body(const char *name)
         body = json_loadb(text.ptr, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
         if (body == NULL)
             fprintf(stderr, "Error:  %s is no JSON: line %d: %s\n", name, error.line, error.text);
-        else if (!json_is_object(body))
-            fprintf(stderr, "Error:  %s must hold an object with `if`, `then` and `else`\n", name);
     }
     buf_fini(&text);
     if (body != NULL && !json_is_object(body)) {
+        fprintf(stderr, "Error:  %s must hold an object with `if`, `then` and `else`\n", name);
         json_decref(body);
         body = NULL;
     }

@@ -1,7 +1,8 @@
 /* Go's %q, integers and durations. */
 #include "base/duration.h"
 #include "base/check.h"
-#include "cli/common/go_text.h"
+#include "base/text_quote.h"
+#include "cli/common/opts.h"
 #include "test_ctl.h"
 
 static const struct {
@@ -30,34 +31,42 @@ END_TEST
 
 static const struct {
     const char *text;
-    enum text_number outcome;
+    const char *why; /* NULL: it is a number */
     int64_t value;
 } numbers[] = {
-    {"0", TEXT_OK, 0},
-    {"-1", TEXT_OK, -1},
-    {"+30", TEXT_OK, 30},
-    {"0x1F", TEXT_OK, 31},
-    {"-0b11", TEXT_OK, -3},
-    {"017", TEXT_OK, 15},
-    {"0o17", TEXT_OK, 15},
-    {"9223372036854775807", TEXT_OK, INT64_MAX},
-    {"-9223372036854775808", TEXT_OK, INT64_MIN},
-    {"9223372036854775808", TEXT_RANGE, 0},
-    {"99999999999999999999999", TEXT_RANGE, 0},
-    {"", TEXT_SYNTAX, 0},
-    {"-", TEXT_SYNTAX, 0},
-    {"0x", TEXT_SYNTAX, 0},
-    {"08", TEXT_SYNTAX, 0},
-    {"1 ", TEXT_SYNTAX, 0},
-    {"--1", TEXT_SYNTAX, 0},
+    {"0", NULL, 0},
+    {"-1", NULL, -1},
+    {"+30", NULL, 30},
+    {"0x1F", NULL, 31},
+    {"-0b11", NULL, -3},
+    {"017", NULL, 15},
+    {"0o17", NULL, 15},
+    {"9223372036854775807", NULL, INT64_MAX},
+    {"-9223372036854775808", NULL, INT64_MIN},
+    {"9223372036854775808", "value out of range", 0},
+    {"99999999999999999999999", "value out of range", 0},
+    {"", "parse error", 0},
+    {"-", "parse error", 0},
+    {"0x", "parse error", 0},
+    {"0o", "parse error", 0},
+    {"0b2", "parse error", 0},
+    {" 1", "parse error", 0},
+    {"08", "parse error", 0},
+    {"1 ", "parse error", 0},
+    {"--1", "parse error", 0},
 };
 
 START_TEST(integers)
 {
-    int64_t v = 0;
+    static const struct opt_def def = {.name = "n", .kind = OPT_INT};
+    struct opts o = {.defs = &def, .count = 1};
+    struct buf why = {0};
+    int rc = opts_set(&o, &def, numbers[_i].text, &why);
 
-    ck_assert_msg(text_int(numbers[_i].text, &v) == numbers[_i].outcome, "%s", numbers[_i].text);
-    ck_assert_int_eq(v, numbers[_i].value);
+    ck_assert_msg((rc == 0) == (numbers[_i].why == NULL), "%s", numbers[_i].text);
+    ck_assert(rc == 0 || strstr(buf_cstr(&why), numbers[_i].why) != NULL);
+    ck_assert_int_eq(opts_int(&o, "n"), numbers[_i].value);
+    buf_fini(&why);
 }
 END_TEST
 
