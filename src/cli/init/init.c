@@ -126,7 +126,7 @@ static int plan_new_members(struct init *in, const char *password, struct err *e
 {
     int rc = 0;
 
-    /* After the first run, a person may have chosen it. */
+    /* Only the password of the first run is known to be random, and gets the fast hash. */
     if (strlen(password) > LIMIT_PASSWORD_BYTES ||
         !secret_hash(span_of(password), in->known == 0, in->root_hash))
         return err_set(e, ERR_USAGE, "cannot hash root's password; it may have up to %d bytes",

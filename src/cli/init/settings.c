@@ -3,6 +3,8 @@
 #include "cli/init/certificates.h"
 #include "cli/program/shell.h"
 
+#define EXPORT_ENDPOINTS "export COPSE_ENDPOINTS="
+
 /* Appends DIR/SUBFOLDER/NAME as one word of a shell. */
 static void add_path(struct buf *out, const char *dir, const char *subfolder, const char *name)
 {
@@ -79,25 +81,35 @@ static void add_endpoints(struct buf *out, const struct member_list *list)
     }
 }
 
-void settings_shell_update(struct buf *out, const struct member_list *list, struct span before)
+static void add_export(struct buf *out, const struct member_list *list)
 {
-    const struct span setting = SPAN("export COPSE_ENDPOINTS=");
-
-    while (before.len > 0) {
-        struct span line = span_cut(&before, '\n');
-
-        if (!span_starts(line, setting))
-            buf_printf(out, "%.*s\n", (int)line.len, line.ptr);
-    }
-    buf_printf(out, "%s'", setting.ptr);
+    buf_lit(out, EXPORT_ENDPOINTS "'");
     add_endpoints(out, list);
     buf_lit(out, "'\n");
 }
 
+void settings_shell_update(struct buf *out, const struct member_list *list, struct span before)
+{
+    bool is_set = false;
+
+    while (before.len > 0) {
+        struct span line = span_cut(&before, '\n');
+
+        if (span_starts(line, SPAN(EXPORT_ENDPOINTS))) {
+            add_export(out, list);
+            is_set = true;
+        } else {
+            buf_printf(out, "%.*s\n", (int)line.len, line.ptr);
+        }
+    }
+    if (!is_set)
+        add_export(out, list);
+}
+
 void settings_shell(struct buf *out, const struct member_list *list, const char *dir)
 {
-    settings_shell_update(out, list,
-                          SPAN("# Read this with the shell's \".\" to use copse as root."));
+    buf_lit(out, "# Read this with the shell's \".\" to use copse as root.\n");
+    add_export(out, list);
     buf_lit(out, "export COPSE_CLIENT_CA_FILE=");
     add_path(out, dir, "", "ca.pem");
     buf_lit(out, "\nexport COPSE_USERNAME=root\nexport COPSE_PASSWORD_FILE=");
@@ -178,9 +190,8 @@ void settings_steps_join(struct buf *out, const struct member_list *list, size_t
     buf_lit(out, "\nThe settings that member add prints are in copse.yaml already. If it prints "
                  "fewer members,\ncorrect initial-cluster there, and delete the lost members from "
                  "admin/members.\n"
-                 "A running pull or register finds the new members by itself, but starts with only "
-                 "the\nendpoints that it is given. So put these into the settings of your "
-                 "machines.\n");
+                 "A running pull or register finds the new members by itself. After a restart it "
+                 "knows only\nthe endpoints in its settings, so put these there on each machine.\n");
     add_path(out, dir, "admin", "env");
     buf_lit(out, " has them already.\n\n  ");
     add_endpoints(out, list);

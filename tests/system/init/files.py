@@ -178,6 +178,14 @@ def addition_names_the_new_endpoints(top):
     assert said == "https://h:2379,https://i:4379 root kept\n" and env.stat().st_mode & 0o777 == 0o600
 
 
+def later_lines_of_env_see_the_endpoints(top):
+    init(top, "p", "a=h")
+    env = pathlib.Path(top, "p/admin/env")
+    env.write_text(env.read_text("ascii") + "MINE=$COPSE_ENDPOINTS\n", "ascii")
+    init(top, "p", "b=i")
+    assert subprocess.check_output(f'. {env} && echo "$MINE"', shell=True, text=True) == "https://h:2379,https://i:2379\n"
+
+
 def odd_directories_are_quoted(top):
     name = "it's $(a) b:c"
     sign_in = next(line for line in init(top, name + "/", "a=h").stdout.splitlines() if "admin/env" in line)
@@ -197,5 +205,6 @@ def in_new_directory(case):
 if __name__ == "__main__":
     os.umask(0o077)
     CASES = [a_new_cluster, mistakes_leave_nothing_behind, later_runs_overwrite_only_certificates, hosts_and_days_are_kept,
-             other_authorities_are_kept, addition_names_the_new_endpoints, odd_directories_are_quoted]
+             other_authorities_are_kept, addition_names_the_new_endpoints, later_lines_of_env_see_the_endpoints,
+             odd_directories_are_quoted]
     sys.exit(run([in_new_directory(case) for case in CASES], sys.argv[1:]))
