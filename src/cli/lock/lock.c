@@ -170,8 +170,8 @@ static enum exit_status check_arguments(const struct opts *o)
     return lease_check_arguments(o);
 }
 
-/* Whether this is a command of the pull that holds the lock. If so, it sets the fence. A daemon
- * keeps the variable for longer than pull keeps the lock, so the servers have a say. */
+/* Whether we were started by a pull that holds this lock. If so, sets the fence. The variable alone
+ * proves nothing, because a daemon keeps it after pull has released the lock: ask the servers. */
 static bool joins_pull(struct session *s, const char *word)
 {
     struct buf key = {0};

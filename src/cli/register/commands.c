@@ -19,9 +19,8 @@ const struct ctl_command register_commands[] = {
     {"register", "keep a key while a service is healthy", "<key> <value>",
      "Holds <key> as a lease until it is stopped. With --health, the key appears at the first\n"
      "   pass, goes after three failures in a row, and returns at the next pass. SIGTERM removes\n"
-     "   the key at once. {host} in <key>, <value> or the user's name is this machine's name: "
-     "with\n"
-     "   it, a cloned machine gets a key of its own.",
+     "   the key at once. {host} in <key>, <value> or the user's name becomes the name of this\n"
+     "   machine, so that each clone of a machine gets its own key.",
      DEFS(register_defs), .takes = 2, .run = register_run, .is_no_transaction = true},
     {0},
 };

@@ -5,7 +5,7 @@
 
 #define TOP_DEPTH 2 /* of the node that was asked for */
 
-/* Servers write "key" and "dir" before "nodes", so the next brace ends what a line needs. */
+/* Servers write "key" and "dir" before "nodes", so a name can be printed at the next brace. */
 static void add_line(struct listed_names *n, struct buf *out)
 {
     bool is_blue = n->is_dir && n->colour;

@@ -6,14 +6,15 @@
 
 #include <stdbool.h>
 
-/* Zeroed at first, but for the marks. */
+/* Set `slash` and `colour`, and zero the rest. */
 struct listed_names {
     bool slash, colour; /* how directories are marked */
     bool is_complete;   /* the response had a node, and has ended */
     enum { MEMBER_OTHER, MEMBER_KEY, MEMBER_DIR } member;
     bool in_string, is_escaped, is_value, has_node, is_dir;
     size_t depth;           /* objects that are open */
-    struct buf string, key; /* as JSON; as bytes, until its line is written */
+    struct buf string;      /* that is being read, as JSON */
+    struct buf key;         /* decoded, until its line is written */
 };
 
 /* Appends a line to `out` for each name that ends in this piece. The directory that is listed gets
