@@ -3,24 +3,18 @@
 #include "cli/common/client.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/hash.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/proto/url.h"
-#include "base/proto/v2.h"
-#include "cli/common/members.h"
 #include "cli/common/password.h"
-#include "cli/common/reply.h"
+#include "cli/common/refusal.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #define REDIRECTS_MAX 10
-#define SYNC_EACH_S   30
-#define PAUSES_MAX    30  /* of one request */
-#define PAUSE_MAX_S   60  /* a longer Retry-After is taken as a refusal */
-#define SPREAD_MS     250 /* so that a fleet does not come back all at once */
+#define PAUSES_MAX    30 /* of one request */
 #define UNCERTAIN     "; the change may have been made: look before you repeat it"
 
 void client_start_clock(struct client *c, int64_t timeout_ns)
@@ -138,17 +132,6 @@ void client_begin(const struct client *c, const struct endpoint *to, const struc
     http_many_begin(many, x);
 }
 
-void client_show_endpoints(const struct client *c)
-{
-    struct buf list = {0};
-
-    if (!c->debug)
-        return;
-    endpoints_join(&c->endpoints, ", ", &list);
-    fprintf(stderr, "Cluster-Endpoints: %s\n", buf_cstr(&list));
-    buf_fini(&list);
-}
-
 /* The scheme of a URL if it is none we speak, as a message; libcurl would try some of them. */
 static int refuse_scheme(const char *url, struct fail *f)
 {
@@ -220,85 +203,6 @@ static int follow(struct client *c, const struct endpoint *to, const struct clie
     return rc;
 }
 
-static const char *status_words(int status)
-{
-    static const char *const words[] = {[1] = "Not Implemented",
-                                        [2] = "Bad Gateway",
-                                        [4] = "Gateway Timeout",
-                                        [5] = "HTTP Version Not Supported",
-                                        [7] = "Insufficient Storage"};
-    size_t i = (size_t)status - 500;
-
-    return i < CP_COUNT(words) && words[i] != NULL ? words[i] : "";
-}
-
-/* What an error of the server means for a change: sent, or refused for certain, perhaps by all
- * members alike. */
-static void judge_refusal(int status, struct span reason, struct fail *f)
-{
-    static const struct {
-        const char *begin;
-        bool by_all;
-        enum fail_cause cause;
-    } refusals[] = {
-        {"etcdserver: the log has no room", false, FAIL_OTHER},
-        {REPLY_TOO_MANY, false, FAIL_BUSY},
-        {"re-configuration failed", true, FAIL_OTHER},
-        {"unhealthy cluster", true, FAIL_OTHER},
-    };
-
-    f->sent = status != 501 && status != 503 && status != 505;
-    for (size_t i = 0; i < CP_COUNT(refusals); i++) {
-        if (span_starts(reason, span_of(refusals[i].begin))) {
-            f->sent = false;
-            f->final = refusals[i].by_all;
-            f->cause = refusals[i].cause;
-        }
-    }
-}
-
-/* The member is well, and the others would say the same. */
-static bool is_refusal_of_all(const struct http_reply *reply)
-{
-    uint64_t code = reply->status == 503 || reply->status == 507 ? reply_code(reply) : 0;
-
-    return code == V2_NOT_SUPPORTED || code == V2_NO_MEMORY;
-}
-
-/* Returns the pause that Retry-After asks for, or 0 for no second try. A lasting client pauses only
- * if its sign-in was postponed: it handles other refusals itself, as by reading when it may not
- * watch. */
-static uint64_t asked_pause_ms(const struct client *c, const struct http_reply *reply)
-{
-    uint64_t pause_s;
-
-    if ((reply->status != 429 && reply->status != 503) || is_refusal_of_all(reply) ||
-        !num_u64(buf_as_span(&reply->retry_after), &pause_s) || pause_s > PAUSE_MAX_S ||
-        (c->is_lasting && reply_code(reply) != V2_UNAUTHORIZED))
-        return 0;
-    return pause_s * 1000 + 1 + rand_u64() % SPREAD_MS;
-}
-
-static int refuse_server_error(const struct endpoint *to, const struct http_reply *reply,
-                               struct fail *f)
-{
-    struct buf reason = {0};
-
-    if (reply->status / 100 != 5 || is_refusal_of_all(reply))
-        return 0;
-    reply_reason(reply, &reason);
-    buf_printf(&f->text, "client: etcd member %s ", to->text);
-    if (reason.len > 0)
-        buf_printf(&f->text, "answers: %s", buf_cstr(&reason));
-    else if (reply->status == 500 || reply->status == 503)
-        buf_lit(&f->text, "has no leader");
-    else
-        buf_printf(&f->text, "returns server error [%s]", status_words(reply->status));
-    judge_refusal(reply->status, buf_as_span(&reason), f);
-    buf_fini(&reason);
-    return ERR_NET;
-}
-
 /* Whether the server had taken the waiting request when the connection broke. */
 static bool is_begun(const struct client_request *r, const struct http_reply *reply, struct fail *f)
 {
@@ -315,36 +219,6 @@ static void show_warning(const struct buf *header)
 
     if (to > from)
         fprintf(stderr, "Warning: %.*s\n", (int)(to - from - 1), from + 1);
-}
-
-/* The key is in the URL, and so is a value that is compared. */
-static int refuse_long_url(const struct http_reply *reply, struct fail *f)
-{
-    if (reply->status != 414 && reply->status != 431)
-        return 0;
-    buf_lit(&f->text, "client: ");
-    reply_reason(reply, &f->text);
-    if (f->text.len == strlen("client: "))
-        buf_printf(
-            &f->text,
-            "the URL is too long for the server (status %d): take a shorter key, and compare "
-            "indexes instead of long values",
-            reply->status);
-    return ERR_NET;
-}
-
-/* A page of a proxy in front of the server. Callers take 404 for a route that is missing. */
-static int refuse_page(const struct http_reply *reply, struct fail *f)
-{
-    if (reply->status / 100 != 4 || reply->status == 404 ||
-        !span_starts(buf_as_span(&reply->body), SPAN("<")))
-        return 0;
-    buf_printf(&f->text, "client: a proxy or web server refused the request with status %d%s",
-               reply->status,
-               reply->status == 413 ? ": it is too large. In nginx, raise client_max_body_size"
-                                    : "");
-    f->final = true;
-    return ERR_NET;
 }
 
 static void add_failure(const struct client *c, const struct endpoint *to, struct fail *one,
@@ -385,7 +259,7 @@ static int ask_endpoint(struct client *c, const struct endpoint *to, const struc
 
     if (rc == 0 && (out->status == 401 || out->status == 429) && client_reload_password(c))
         rc = follow(c, to, r, out, f);
-    return rc != 0 ? rc : refuse_server_error(to, out, f);
+    return rc != 0 ? rc : refusal_of_member(to->text, out, f);
 }
 
 void client_name_refused_user(const struct client *c, const struct http_reply *reply,
@@ -402,10 +276,7 @@ static int take_response(struct client *c, const struct http_reply *reply, struc
     buf_span(&c->lacks, buf_as_span(&reply->lacks));
     show_warning(&reply->warning);
     client_name_refused_user(c, reply, f);
-
-    int rc = refuse_long_url(reply, f);
-
-    return rc != 0 ? rc : refuse_page(reply, f);
+    return refusal_of_request(reply, f);
 }
 
 /* Whether a new connection to the same endpoint is worth trying. A short command has made its
@@ -432,7 +303,7 @@ static int ask_in_turn(struct client *c, const struct client_request *r, struct 
 
         int rc = ask_endpoint(c, &c->endpoints.items[at], r, out, f);
 
-        *pause_ms = num_max(rc == 0 ? 0 : *pause_ms, asked_pause_ms(c, out));
+        *pause_ms = num_max(rc == 0 ? 0 : *pause_ms, refusal_pause_ms(out, c->is_lasting));
         if (rc == 0) {
             c->pinned = at;
             fail_fini(&all);
@@ -482,68 +353,4 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
             return ERR_NET;
         }
     }
-}
-
-static int list_client_urls(struct client *c, struct endpoints *found, struct fail *f)
-{
-    json_t *members = NULL, *m, *url;
-    size_t i, k;
-    int rc = members_list(c, &members, f);
-
-    json_array_foreach(members, i, m)
-    {
-        json_array_foreach(json_object_get(m, "clientURLs"), k, url)
-        {
-            if (rc == 0)
-                rc = endpoints_add(found, span_of(json_text(url)), &f->text);
-        }
-    }
-    json_decref(members);
-    return rc;
-}
-
-int client_sync(struct client *c, struct fail *f)
-{
-    struct endpoints found = {0};
-    int rc = list_client_urls(c, &found, f);
-
-    c->synced_ns = clock_mono_ns(&clock_system);
-    /* A member that has just started may know none yet. */
-    for (size_t i = 1; i < c->endpoints.count && rc == 0 && found.count == 0; i++) {
-        client_turn(c);
-        rc = list_client_urls(c, &found, f);
-    }
-    if (rc == 0 && found.count == 0) {
-        buf_lit(&f->text, "client: no endpoints available");
-        f->no_endpoints = true;
-        rc = ERR_NET;
-    }
-    endpoints_shuffle(&found);
-    if (rc == 0)
-        rc = endpoints_add_missing(&found, &c->given, &f->text);
-    if (rc == 0 && !endpoints_equal(&c->endpoints, &found)) {
-        struct endpoints old = c->endpoints;
-
-        c->endpoints = found;
-        c->pinned = 0;
-        found = old;
-    }
-    endpoints_fini(&found);
-    return rc;
-}
-
-void client_follow_members(struct client *c, int64_t timeout_ns)
-{
-    const struct client before = *c;
-    struct fail f = {0};
-
-    if (clock_mono_ns(&clock_system) < c->synced_ns + SYNC_EACH_S * (uint64_t)NS_PER_S)
-        return;
-    client_start_clock(c, timeout_ns);
-    if (client_sync(c, &f) != 0)
-        client_turn(c);
-    client_show_endpoints(c);
-    c->has_deadline = before.has_deadline;
-    c->deadline_ns = before.deadline_ns;
-    fail_fini(&f);
 }

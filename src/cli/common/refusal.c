@@ -1,0 +1,121 @@
+#include "cli/common/refusal.h"
+
+#include "base/hash.h"
+#include "base/num.h"
+#include "base/proto/v2.h"
+#include "cli/common/reply.h"
+
+#define PAUSE_MAX_S 60  /* a longer Retry-After is taken as a refusal */
+#define SPREAD_MS   250 /* so that a fleet does not come back all at once */
+
+static const char *status_words(int status)
+{
+    static const char *const words[] = {[1] = "Not Implemented",
+                                        [2] = "Bad Gateway",
+                                        [4] = "Gateway Timeout",
+                                        [5] = "HTTP Version Not Supported",
+                                        [7] = "Insufficient Storage"};
+    size_t i = (size_t)status - 500;
+
+    return i < CP_COUNT(words) && words[i] != NULL ? words[i] : "";
+}
+
+/* What an error of the server means for a change: sent, or refused for certain, perhaps by all
+ * members alike. */
+static void judge_refusal(int status, struct span reason, struct fail *f)
+{
+    static const struct {
+        const char *begin;
+        bool by_all;
+        enum fail_cause cause;
+    } refusals[] = {
+        {"etcdserver: the log has no room", false, FAIL_OTHER},
+        {REPLY_TOO_MANY, false, FAIL_BUSY},
+        {"re-configuration failed", true, FAIL_OTHER},
+        {"unhealthy cluster", true, FAIL_OTHER},
+    };
+
+    f->sent = status != 501 && status != 503 && status != 505;
+    for (size_t i = 0; i < CP_COUNT(refusals); i++) {
+        if (span_starts(reason, span_of(refusals[i].begin))) {
+            f->sent = false;
+            f->final = refusals[i].by_all;
+            f->cause = refusals[i].cause;
+        }
+    }
+}
+
+/* The member is well, and the others would say the same. */
+static bool is_refusal_of_all(const struct http_reply *reply)
+{
+    uint64_t code = reply->status == 503 || reply->status == 507 ? reply_code(reply) : 0;
+
+    return code == V2_NOT_SUPPORTED || code == V2_NO_MEMORY;
+}
+
+uint64_t refusal_pause_ms(const struct http_reply *reply, bool is_lasting)
+{
+    uint64_t pause_s;
+
+    if ((reply->status != 429 && reply->status != 503) || is_refusal_of_all(reply) ||
+        !num_u64(buf_as_span(&reply->retry_after), &pause_s) || pause_s > PAUSE_MAX_S ||
+        (is_lasting && reply_code(reply) != V2_UNAUTHORIZED))
+        return 0;
+    return pause_s * 1000 + 1 + rand_u64() % SPREAD_MS;
+}
+
+int refusal_of_member(const char *endpoint, const struct http_reply *reply, struct fail *f)
+{
+    struct buf reason = {0};
+
+    if (reply->status / 100 != 5 || is_refusal_of_all(reply))
+        return 0;
+    reply_reason(reply, &reason);
+    buf_printf(&f->text, "client: etcd member %s ", endpoint);
+    if (reason.len > 0)
+        buf_printf(&f->text, "answers: %s", buf_cstr(&reason));
+    else if (reply->status == 500 || reply->status == 503)
+        buf_lit(&f->text, "has no leader");
+    else
+        buf_printf(&f->text, "returns server error [%s]", status_words(reply->status));
+    judge_refusal(reply->status, buf_as_span(&reason), f);
+    buf_fini(&reason);
+    return ERR_NET;
+}
+
+/* The key is in the URL, and so is a value that is compared. */
+static int refuse_long_url(const struct http_reply *reply, struct fail *f)
+{
+    if (reply->status != 414 && reply->status != 431)
+        return 0;
+    buf_lit(&f->text, "client: ");
+    reply_reason(reply, &f->text);
+    if (f->text.len == strlen("client: "))
+        buf_printf(
+            &f->text,
+            "the URL is too long for the server (status %d): take a shorter key, and compare "
+            "indexes instead of long values",
+            reply->status);
+    return ERR_NET;
+}
+
+/* A page of a proxy in front of the server. Callers take 404 for a route that is missing. */
+static int refuse_page(const struct http_reply *reply, struct fail *f)
+{
+    if (reply->status / 100 != 4 || reply->status == 404 ||
+        !span_starts(buf_as_span(&reply->body), SPAN("<")))
+        return 0;
+    buf_printf(&f->text, "client: a proxy or web server refused the request with status %d%s",
+               reply->status,
+               reply->status == 413 ? ": it is too large. In nginx, raise client_max_body_size"
+                                    : "");
+    f->final = true;
+    return ERR_NET;
+}
+
+int refusal_of_request(const struct http_reply *reply, struct fail *f)
+{
+    int rc = refuse_long_url(reply, f);
+
+    return rc != 0 ? rc : refuse_page(reply, f);
+}

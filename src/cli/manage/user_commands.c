@@ -1,0 +1,214 @@
+/* user add, passwd, grant and revoke. */
+#include "base/json/jsonw.h"
+#include "base/mem.h"
+#include "cli/common/password.h"
+#include "cli/manage/account_commands.h"
+#include "cli/manage/own_role.h"
+
+#include <stdio.h>
+
+/* Says that the password is random, so that a fast hash is enough. Older servers ignore it. */
+#define RANDOM "random=true"
+
+/* Appends {"user":"U","password":"P","roles":null and no brace. Leaves an empty password out. */
+static void add_user(struct buf *body, const char *name, const char *password, bool has_own_role)
+{
+    buf_lit(body, "{\"user\":");
+    jsonw_str(body, span_of(name));
+    if (password[0] != '\0') {
+        buf_lit(body, ",\"password\":");
+        jsonw_str(body, span_of(password));
+    }
+    if (!has_own_role) {
+        buf_lit(body, ",\"roles\":null");
+        return;
+    }
+    buf_lit(body, ",\"roles\":[");
+    jsonw_str(body, span_of(name));
+    buf_char(body, ']');
+}
+
+/* Typing does not count towards --total-timeout. */
+static char *ask_new_password(struct session *s)
+{
+    char *password = password_ask("New password: ");
+
+    session_start_clock(s);
+    return password;
+}
+
+/* quirk: for a user that is not there, this makes one and fails with an empty message, since the
+ * answer is 201 and not 200 (users and roles). */
+enum exit_status user_password_run(struct session *s, const struct opts *o)
+{
+    struct fail f = {0};
+    struct buf body = {0};
+    enum exit_status status = account_begin(s, o, 1, ACCOUNT_NEEDS_USER);
+
+    if (status != EXIT_FINE)
+        return status;
+
+    bool generates = opts_flag(o, "generate");
+
+    /* A misspelt name must not make a user whose password nobody has seen. */
+    if (generates && account_ask(s, "GET", "users", o->args[0], NULL, VALUE, NULL, &f) != 0)
+        return account_end(ERR_NET, &f, "", "", "");
+
+    char *password = generates ? password_generate() : ask_new_password(s);
+
+    add_user(&body, o->args[0], password, false);
+    buf_char(&body, '}');
+
+    int rc = account_ask_with(s, "PUT", "users", o->args[0], generates ? RANDOM : NULL, &body,
+                              VALUE, NULL, &f);
+
+    if (rc == 0 && generates)
+        fprintf(stderr, "Password updated. It is shown only once.\n");
+    status = account_end(rc, &f, generates ? password : "Password updated", "", "");
+    buf_fini(&body);
+    mem_free(password);
+    return status;
+}
+
+/* Returns an error if that user or role exists: it would get rights or a password by surprise. */
+static int check_new(struct session *s, const char *kind, const char *name, struct fail *f)
+{
+    if (account_ask(s, "GET", kind, name, NULL, VALUE, NULL, f) != 0)
+        return s->client.last_status == 404 ? 0 : ERR_NET;
+    if (strcmp(kind, "users") == 0)
+        buf_printf(&f->text,
+                   "User %s already exists. To give it more rights, run: %s user grant --read DIR "
+                   "--write DIR %s\nTo give it a new password, run: %s user passwd %s",
+                   name, s->program, name, s->program, name);
+    else
+        buf_printf(&f->text,
+                   "Role %s already exists, and the user would get its rights. If nobody needs "
+                   "that role, first run: %s role remove %s",
+                   name, s->program, name);
+    return ERR_USAGE;
+}
+
+/* Creates the user and, unless ROLE is empty, its role of the same name. */
+static int create_user(struct session *s, const char *name, const char *password, bool is_random,
+                       const struct buf *role, struct fail *f)
+{
+    struct buf body = {0};
+    struct fail cleanup = {0};
+    int rc = role->len > 0 ? account_ask(s, "PUT", "roles", name, role, CHANGED, NULL, f) : 0;
+
+    if (rc != 0)
+        return rc;
+    add_user(&body, name, password, role->len > 0);
+    buf_char(&body, '}');
+    rc = account_ask_with(s, "PUT", "users", name, is_random ? RANDOM : NULL, &body, CHANGED, NULL,
+                          f);
+    if (rc != 0 && role->len > 0 &&
+        (f->sent || account_ask(s, "DELETE", "roles", name, NULL, CHANGED, NULL, &cleanup) != 0))
+        buf_printf(&f->text, "\nThe role %s was created.", name);
+    fail_fini(&cleanup);
+    buf_fini(&body);
+    return rc;
+}
+
+enum exit_status user_add_run(struct session *s, const struct opts *o)
+{
+    bool generates = opts_flag(o, "generate");
+    enum exit_status status = account_begin(s, o, 1, ACCOUNT_NEEDS_USER);
+
+    if (status != EXIT_FINE)
+        return status;
+    if (generates && strchr(o->args[0], ':') != NULL)
+        return session_refuse("Give either a password or --generate");
+
+    struct fail f = {0};
+    struct buf role = {0};
+    char *given = mem_strdup(o->args[0]), *name = strsep(&given, ":"), *password = NULL;
+    int rc = own_role_body(&role, name, o, NULL, &f.text);
+
+    if (rc == 0 && (generates || role.len > 0))
+        rc = check_new(s, "users", name, &f);
+    if (rc == 0 && role.len > 0)
+        rc = check_new(s, "roles", name, &f);
+    if (rc == 0 && given == NULL)
+        given = password = generates ? password_generate() : ask_new_password(s);
+    if (rc == 0)
+        rc = create_user(s, name, given, generates, &role, &f);
+    if (rc == 0 && generates)
+        fprintf(stderr, "User %s created. Its password is shown only once.\n", name);
+    status = generates ? account_end(rc, &f, "", password, "")
+                       : account_end(rc, &f, "User ", name, " created");
+    buf_fini(&role);
+    mem_free(name);
+    mem_free(password);
+    return status;
+}
+
+/* grant and revoke, which the body names as the command line does. */
+static int change_roles(struct session *s, const char *user, const char *const *names, size_t count,
+                        struct fail *f)
+{
+    struct buf body = {0};
+
+    add_user(&body, user, "", false);
+    buf_printf(&body, ",\"%s\":[", s->command);
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0)
+            buf_char(&body, ',');
+        jsonw_str(&body, span_of(names[i]));
+    }
+    buf_lit(&body, "]}");
+
+    int rc = account_ask(s, "PUT", "users", user, &body, VALUE, NULL, f);
+
+    buf_fini(&body);
+    return rc;
+}
+
+/* Adds rights to the user's own role, and first creates that role if the user lacks it. */
+static int grant_rights(struct session *s, const char *name, const struct opts *o, struct fail *f)
+{
+    json_t *user = NULL, *role, *held = NULL;
+    struct buf body = {0};
+    size_t i;
+    int rc = account_ask(s, "GET", "users", name, NULL, VALUE, &user, f);
+
+    json_array_foreach(json_object_get(user, "roles"), i, role)
+    {
+        if (span_eq(node_text(role, "role"), span_of(name)))
+            held = role;
+    }
+    if (rc == 0)
+        rc = own_role_body(&body, name, o, held, &f->text);
+    if (rc == 0 && held == NULL)
+        rc = check_new(s, "roles", name, f);
+    if (rc == 0 && body.len > 0)
+        rc = account_ask(s, "PUT", "roles", name, &body, CHANGED, NULL, f);
+    if (rc == 0 && held == NULL)
+        rc = change_roles(s, name, &name, 1, f);
+    json_decref(user);
+    buf_fini(&body);
+    return rc;
+}
+
+enum exit_status user_roles_run(struct session *s, const struct opts *o)
+{
+    const struct opt_value *names = opts_get(o, "roles");
+    bool has_rights = strcmp(s->command, "grant") == 0 && own_role_is_wanted(o);
+    struct fail f = {0};
+
+    if (names->items_count == 0 && !has_rights)
+        return session_refuse("No roles specified; please use `--roles`");
+    if (names->items_count > 0 && has_rights)
+        return session_refuse("Give --roles in another command than --read, --write or --backup");
+
+    enum exit_status status = account_begin(s, o, 1, ACCOUNT_NEEDS_USER);
+
+    if (status != EXIT_FINE)
+        return status;
+
+    int rc = has_rights ? grant_rights(s, o->args[0], o, &f)
+                        : change_roles(s, o->args[0], (const char *const *)names->items,
+                                       names->items_count, &f);
+
+    return account_end(rc, &f, "User ", o->args[0], " updated");
+}
