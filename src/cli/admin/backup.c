@@ -6,9 +6,8 @@
 #include "cli/admin/source.h"
 #include "cluster/membership/etcd_ids.h"
 
-static void on_damaged(void *ctx, const struct err *e)
+static void on_damaged(const struct err *e)
 {
-    progress_line_clear(ctx);
     log_warn("backup.snapshot_damaged", LOG_S("error", e->text),
              LOG_S("effect", "the one before it and the log are tried"));
 }

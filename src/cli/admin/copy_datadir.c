@@ -41,15 +41,7 @@ static void take(struct copying *c, struct load_result *r)
 static void on_progress(const void *ctx, uint64_t done, uint64_t all)
 {
     const struct copy_conf *conf = ctx;
-    if (conf->progress != NULL)
-        progress_line_update(conf->progress, done, all);
-}
-
-/* From now on progress is between these percentages of the whole. */
-static void begin_part(const struct copy_conf *conf, unsigned from, unsigned to)
-{
-    if (conf->progress != NULL)
-        progress_line_part(conf->progress, from, to);
+    progress_line_update(conf->progress, done, all);
 }
 
 static int adopt(struct copying *c, const char *path, const struct snapfile_id *id, struct err *e)
@@ -82,8 +74,8 @@ static int adopt_newest(struct copying *c, struct err *e)
         /* Gone: purged since the names were read. The log tells whether one before it will do. */
         if (rv != ERR_CORRUPT && rv != -ENOENT)
             continue;
-        if (conf->damaged != NULL)
-            conf->damaged(conf->ctx, e);
+        progress_line_clear(conf->progress);
+        conf->damaged(e);
         rv = 0;
     }
     snapfile_list_fini(&list);
@@ -220,7 +212,7 @@ static int write_lines(const struct copying *c, struct dump *dump, struct snapfi
     struct buf piece = {0};
     bool more = true;
     int rv = snapfile_begin(&w, conf->io, conf->to_snap, id, e);
-    begin_part(conf, COPY_READ_PERCENT, 100);
+    progress_line_part(conf->progress, COPY_READ_PERCENT, 100);
     while (rv == 0 && more) {
         buf_clear(&piece);
         more = dump_more(dump, &piece, PIECE_BYTES);
@@ -295,13 +287,13 @@ static int read_datadir(struct copying *c, struct err *e)
 {
     const struct copy_conf *conf = c->conf;
     int rv = 0;
-    begin_part(conf, 0, SNAPSHOT_PERCENT);
+    progress_line_part(conf->progress, 0, SNAPSHOT_PERCENT);
     if (conf->from_snap != NULL)
         rv = adopt_newest(c, e);
-    begin_part(conf, SNAPSHOT_PERCENT, LOG_PERCENT);
+    progress_line_part(conf->progress, SNAPSHOT_PERCENT, LOG_PERCENT);
     if (rv == 0)
         rv = gather_log(c, e);
-    begin_part(conf, LOG_PERCENT, COPY_READ_PERCENT);
+    progress_line_part(conf->progress, LOG_PERCENT, COPY_READ_PERCENT);
     return rv;
 }
 

@@ -25,10 +25,9 @@ struct copy_conf {
     /* All members of the new cluster; for each of them the same is to be copied. */
     unsigned n_founders;
     const struct founder *founders;
-    /* A snapshot was damaged; the one before it is tried. May be NULL. */
-    void (*damaged)(void *ctx, const struct err *e);
-    void *ctx;
-    struct progress_line *progress; /* NULL: nobody is told */
+    /* A snapshot was damaged; the one before it is tried. */
+    void (*damaged)(const struct err *e);
+    struct progress_line *progress;
 };
 
 struct copy_info {

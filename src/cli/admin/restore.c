@@ -64,9 +64,8 @@ static int identify(const struct words *w, struct identity *id, struct err *e)
     return rv;
 }
 
-static void on_damaged(void *ctx, const struct err *e)
+static void on_damaged(const struct err *e)
 {
-    progress_line_clear(ctx);
     fprintf(stderr, "copse: restore: %s; the snapshot before it and the log are tried\n", e->text);
 }
 

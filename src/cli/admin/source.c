@@ -179,7 +179,7 @@ int source_copy(const struct source *s, struct copy_conf conf, const char *dir, 
     conf.io = &diskio_system;
     conf.from_wal = s->wal_dir != NULL ? s->wal_dir : from.wal;
     conf.from_snap = from.snap;
-    conf.ctx = conf.progress = s->line;
+    conf.progress = s->line;
     if (rv == 0)
         rv = write_target(&conf, restores, dir, log, info, e);
     load_result_fini(&loaded);

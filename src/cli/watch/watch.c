@@ -40,20 +40,15 @@ static int wait_once(struct session *s, struct waiter *w, struct event_reply *ou
 
 /* ---- one connection for all changes ---- */
 
-static void tell_lost(const struct waiter *w)
-{
-    fprintf(stderr,
-            "changes of %s after index %llu are no longer known: %s shown as they are now\n",
-            w->key, (unsigned long long)w->next_index - 1,
-            w->was_restored ? "all keys are" : "keys that were changed since are");
-}
-
 /* The state comes. Cut within, the next stream begins where this one did: by then it may have the
  * changes themselves. */
 static void begin_state(struct waiter *w)
 {
     if (!w->in_state && w->next_index > 1)
-        tell_lost(w);
+        fprintf(stderr,
+                "changes of %s after index %llu are no longer known: %s shown as they are now\n",
+                w->key, (unsigned long long)w->next_index - 1,
+                w->was_restored ? "all keys are" : "keys that were changed since are");
     if (w->was_restored) /* a key that was not changed since may be older than what we know */
         w->next_index = 1;
     w->in_state = true;
@@ -183,14 +178,6 @@ static void note_begin(struct waiter *w, uint64_t index)
         w->next_index = index + 1;
 }
 
-/* The server's own time limit: up to the index of the answer there was no change. */
-static void note_empty(struct waiter *w, uint64_t index)
-{
-    w->connected = true;
-    if (index > 0 && index >= w->next_index)
-        w->next_index = index + 1;
-}
-
 /* Half of the pause is by chance: clients of a server that comes back are not to come at once. */
 static void pause_before_next(struct outage *o)
 {
@@ -239,8 +226,10 @@ enum exit_status wait_next(struct session *s, struct waiter *w, struct event_rep
 
         if (rc == 0)
             break;
-        if (empty) {
-            note_empty(w, out->index);
+        if (empty) { /* the server's own time limit: up to its index there was no change */
+            w->connected = true;
+            if (out->index > 0 && out->index >= w->next_index)
+                w->next_index = out->index + 1;
             continue;
         }
         if (f.begun)

@@ -186,7 +186,10 @@ static int copy(const struct diskio *io, struct copy_info *info, struct err *e)
     static const struct founder founders[] = {
         {.id = 12, .name = {"twelve", 6}, .n_peer_urls = 1, .peer_urls = &urls[0]},
         {.id = 10, .name = {"ten", 3}, .n_peer_urls = 1, .peer_urls = &urls[1]}};
+    struct progress_line line;
+    progress_line_begin(&line, "copy");
     struct copy_conf conf = {.io = io,
+                             .progress = &line,
                              .from_wal = "from",
                              .to_wal = "to",
                              .to_snap = "to",
