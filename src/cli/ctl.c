@@ -74,7 +74,8 @@ bool ctl_claims(int argc, char **argv)
             break;
         }
 
-        const struct opt_def *def = opts_named_by(commands_options, commands_options_count, argv[i]);
+        const struct opt_def *def =
+            opts_named_by(commands_options, commands_options_count, argv[i]);
 
         if (def == NULL)
             return is_slip(argv + i, count - i);

@@ -77,8 +77,9 @@ static void on_check_progress(const void *ctx, uint64_t done, uint64_t all)
         progress_line_update(*line, done, all);
 }
 
-int source_check_snapshot(const char *path, const struct snapfile_id *id, struct progress_line *line,
-                          struct load_result *out, uint64_t *bytes, struct err *e)
+int source_check_snapshot(const char *path, const struct snapfile_id *id,
+                          struct progress_line *line, struct load_result *out, uint64_t *bytes,
+                          struct err *e)
 {
     struct snapload what = {
         .io = &diskio_system, .path = path, .id = id, .progress = on_check_progress, .ctx = &line};

@@ -23,8 +23,9 @@ int source_find(struct source *s, struct err *e) CP_MUST_CHECK;
 int source_read_etcd(const struct source *s, bool summary, struct load_result *out,
                      struct err *e) CP_MUST_CHECK;
 /* As snapshot_file_check. ID and LINE, which shows the progress, may be NULL. */
-int source_check_snapshot(const char *path, const struct snapfile_id *id, struct progress_line *line,
-                          struct load_result *out, uint64_t *bytes, struct err *e) CP_MUST_CHECK;
+int source_check_snapshot(const char *path, const struct snapfile_id *id,
+                          struct progress_line *line, struct load_result *out, uint64_t *bytes,
+                          struct err *e) CP_MUST_CHECK;
 /* Makes the data directory DIR from what source_find has found; LOG as for target_begin. CONF has
  * the new members. A restore prints a summary of etcd's data, and notes the founding id. */
 int source_copy(const struct source *s, struct copy_conf conf, const char *dir, const char *log,

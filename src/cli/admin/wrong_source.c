@@ -82,7 +82,8 @@ static const char *find_edit(struct span text)
         return "it has blank lines";
     if (span_contains(text, SPAN(" \n")) || span_contains(text, SPAN("\t\n")))
         return "it has spaces at the end of a line";
-    if (text.ptr[text.len - 1] == '}' && span_contains(span_from(text, text.len - edge), SPAN("\"crc32c\":")))
+    if (text.ptr[text.len - 1] == '}' &&
+        span_contains(span_from(text, text.len - edge), SPAN("\"crc32c\":")))
         return "its last line end is missing";
     return NULL;
 }

@@ -53,7 +53,8 @@ static int fetch_leases(struct exporter *x, struct fail *f)
     size_t i, k;
     int rc = client_do(&x->session->client, &r, &reply, f);
     /* The server is too old for leases, or another member is. */
-    bool has_none = reply.status == 404 || (reply.status == 503 && reply_code(&reply) == V2_NOT_SUPPORTED);
+    bool has_none =
+        reply.status == 404 || (reply.status == 503 && reply_code(&reply) == V2_NOT_SUPPORTED);
 
     if (rc == 0 && !has_none)
         rc = reply.status == 200 ? reply_json(&reply, &root, f) : reply_unexpected(&reply, f);

@@ -62,7 +62,8 @@ static void add_pairs(const struct plan_step *s, struct buf *pairs)
         pair_bool(pairs, "refresh", true);
     if (s->action == PLAN_REFRESH || s->action == PLAN_SET_DIR_TIME)
         pair_bool(pairs, "prevExist", true);
-    if (s->action == PLAN_MAKE_DIR || s->action == PLAN_SET_DIR_TIME || s->action == PLAN_DELETE_DIR)
+    if (s->action == PLAN_MAKE_DIR || s->action == PLAN_SET_DIR_TIME ||
+        s->action == PLAN_DELETE_DIR)
         pair_bool(pairs, "dir", true);
     if (s->action == PLAN_DELETE_FILE)
         pair_number(pairs, "prevIndex", s->modified);

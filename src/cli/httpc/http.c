@@ -309,7 +309,8 @@ static void forget_read(struct http_transfer *t)
 int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *line,
                    struct fail *f)
 {
-    const struct http_call call = {.method = "GET", .url = "", .deadline_ns = num_max(deadline_ns, 1)};
+    const struct http_call call = {
+        .method = "GET", .url = "", .deadline_ns = num_max(deadline_ns, 1)};
     struct http_transfer *t = reply->stream;
     int running = 1, rc = 0;
 

@@ -187,11 +187,12 @@ void settings_steps_join(struct buf *out, const struct member_list *list, size_t
         buf_lit(out, "'\n");
         add_start(out, list, i, dir);
     }
-    buf_lit(out, "\nThe settings that member add prints are in copse.yaml already. If it prints "
-                 "fewer members,\ncorrect initial-cluster there, and delete the lost members from "
-                 "admin/members.\n"
-                 "A running pull or register finds the new members by itself. After a restart it "
-                 "knows only\nthe endpoints in its settings, so put these there on each machine.\n");
+    buf_lit(out,
+            "\nThe settings that member add prints are in copse.yaml already. If it prints "
+            "fewer members,\ncorrect initial-cluster there, and delete the lost members from "
+            "admin/members.\n"
+            "A running pull or register finds the new members by itself. After a restart it "
+            "knows only\nthe endpoints in its settings, so put these there on each machine.\n");
     add_path(out, dir, "admin", "env");
     buf_lit(out, " has them already.\n\n  ");
     add_endpoints(out, list);

@@ -177,8 +177,8 @@ enum exit_status incr_run(struct session *s, const struct opts *o)
     if (key_request_send(s, &r, &e, NULL, &f) == 0)
         print_show_event(&e, s->output);
     else if (s->client.last_status == 405)
-        status = session_fail_text("the server does not support incr: a newer version of copse does",
-                                   EXIT_SERVER);
+        status = session_fail_text(
+            "the server does not support incr: a newer version of copse does", EXIT_SERVER);
     else
         status = session_fail(&f, EXIT_SERVER);
     event_reply_fini(&e);

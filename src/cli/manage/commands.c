@@ -2,11 +2,11 @@
 
 #define GENERATE                                                                                   \
     {.name = "generate", .kind = OPT_BOOL, .text = "make a random password, and print it once"}
-#define ROLES {.name = "roles", .kind = OPT_LIST, .text = "List of roles to grant or revoke"}
+#define ROLES            {.name = "roles", .kind = OPT_LIST, .text = "List of roles to grant or revoke"}
 #define DIRS(name, text) {name, NULL, OPT_LIST, "dir", text "; may be repeated", NULL}
 #define READ             DIRS("read", "let the user read this directory")
 #define WRITE            DIRS("write", "let the user read and write this directory")
-#define BACKUP {.name = "backup", .kind = OPT_BOOL, .text = "let the user fetch backups"}
+#define BACKUP           {.name = "backup", .kind = OPT_BOOL, .text = "let the user fetch backups"}
 
 static const struct opt_def user_add_defs[] = {READ, WRITE, BACKUP, GENERATE};
 static const struct opt_def user_grant_defs[] = {ROLES, READ, WRITE, BACKUP};

@@ -2,8 +2,9 @@
  *
  * A lease with our value is ours: it was made by a predecessor, or by a request whose response was
  * lost. We take it over, so that no watcher sees the key go, and write its value again. Only the
- * client that wrote last removes the key, so a predecessor that is ending leaves it alone. Any other
- * key is left alone until it has gone. Each change, and each new reason to wait, is printed once. */
+ * client that wrote last removes the key, so a predecessor that is ending leaves it alone. Any
+ * other key is left alone until it has gone. Each change, and each new reason to wait, is printed
+ * once. */
 #pragma once
 
 #include "cli/lease/lease.h"

@@ -12,9 +12,9 @@ struct listed_names {
     bool is_complete;   /* the response had a node, and has ended */
     enum { MEMBER_OTHER, MEMBER_KEY, MEMBER_DIR } member;
     bool in_string, is_escaped, is_value, has_node, is_dir;
-    size_t depth;           /* objects that are open */
-    struct buf string;      /* that is being read, as JSON */
-    struct buf key;         /* decoded, until its line is written */
+    size_t depth;      /* objects that are open */
+    struct buf string; /* that is being read, as JSON */
+    struct buf key;    /* decoded, until its line is written */
 };
 
 /* Appends a line to `out` for each name that ends in this piece. The directory that is listed gets
