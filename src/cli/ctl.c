@@ -1,6 +1,4 @@
 /* ctl: from the words to the command. */
-#include "base/err.h"
-#include "base/mem.h"
 #include "base/proto/compat.h"
 #include "base/spelling.h"
 #include "cli/admin/fetch_backup.h"

@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/timerfd.h>
-#include <time.h>
 
 #define ATTEMPTS 6 /* one each sixth of the time to live */
 #define RETRY_MS 200
