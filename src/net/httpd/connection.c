@@ -45,7 +45,8 @@ const struct sockaddr *httpd_client_address(struct httpd_conn *conn)
 
 /* ---- waiting ---- */
 
-bool conn_watch(struct conn *c, uint32_t events)
+/* Returns false if the kernel is out of memory. */
+static bool watch(struct conn *c, uint32_t events)
 {
     struct epoll_event ev = {.events = events, .data.ptr = &c->event};
     int op = c->watched ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
@@ -56,11 +57,24 @@ bool conn_watch(struct conn *c, uint32_t events)
     return true;
 }
 
-void conn_watch_end(struct conn *c)
+/* libmicrohttpd spins on a handshake that waits for its client, so the worker waits instead.
+ *
+ * The library also misses the end of the client's input: on a suspended connection, and when it
+ * comes together with the last bytes. If the worker cannot watch for that, the connection stays
+ * until it is idle too long, and a watch until its next event. */
+void conn_watch_waiting(struct httpd_daemon *d)
 {
-    /* Without it (the kernel is out of memory) such a connection stays until it is idle too long,
-     * and a watch until its next event. */
-    (void)conn_watch(c, EPOLLRDHUP | EPOLLET);
+    LIST_FOREACH_SAFE (at, next, &d->unwatched) {
+        struct conn *c = CP_CONTAINER_OF(at, struct conn, unwatched);
+
+        list_del(at);
+        if (!c->in_handshake)
+            (void)watch(c, EPOLLRDHUP | EPOLLET);
+        else if (!c->aborted && watch(c, tls_visit_is_sending(c->pub.tls) ? EPOLLOUT : EPOLLIN))
+            conn_suspend(c);
+        else
+            httpd_close(&c->pub);
+    }
 }
 
 /* Makes the end of the input news again, as long as libmicrohttpd reads. */
@@ -84,7 +98,7 @@ void conn_resume(struct conn *c)
     MHD_resume_connection(c->mhd);
     daemon_wake(c->daemon);
     if (c->in_handshake)
-        list_add_tail(&c->daemon->handshakes, &c->handshake);
+        list_add_tail(&c->daemon->unwatched, &c->unwatched);
     repeat_end(c);
 }
 
@@ -143,7 +157,7 @@ static void conn_free(struct conn *c)
     buf_fini(&c->target);
     list_del(&c->pub.place);
     list_del(&c->in_daemon);
-    list_del(&c->handshake);
+    list_del(&c->unwatched);
     mem_free(c);
 }
 
@@ -171,7 +185,7 @@ void conn_begin(struct loop *w, const struct accepted *s, bool tls)
     c->pub.since_s = w->pub.now_s;
     list_init(&c->pub.place);
     list_init(&c->in_daemon);
-    list_init(&c->handshake);
+    list_init(&c->unwatched);
     conn_set_promised(c, true);
     list_add_tail(&d->coming, &c->in_daemon);
     daemon_wake(d);
@@ -200,10 +214,9 @@ static struct conn *started(struct httpd_daemon *d, struct MHD_Connection *mhd)
         list_del(at);
         list_add_tail(&d->conns, at);
         list_add_tail(&d->worker->pub.conns, &c->pub.place);
+        list_add_tail(&d->unwatched, &c->unwatched);
         if (d->tls)
             handshake_begin(c);
-        else
-            conn_watch_end(c);
         return c;
     }
     CP_NEVER("a descriptor that was not added");

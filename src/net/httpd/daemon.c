@@ -87,7 +87,7 @@ static struct httpd_daemon *daemon_new(struct loop *w, bool tls)
     list_init(&d->due);
     list_init(&d->coming);
     list_init(&d->conns);
-    list_init(&d->handshakes);
+    list_init(&d->unwatched);
     list_add_tail(&w->daemons, &d->place);
     d->mhd = start_library(d);
     if (d->mhd != NULL && httpd_watch_own(&w->pub, epoll_fd_of(d), &d->event, EPOLLIN) == 0)
@@ -154,7 +154,7 @@ static void run_round(struct httpd_daemon *d)
     /* With another time-out than 0 it could sleep on 128 ready events. */
     (void)MHD_run_wait(d->mhd, 0);
     conn_forget_refused(d);
-    handshakes_suspend(d);
+    conn_watch_waiting(d);
     if (w->service->on_served != NULL)
         w->service->on_served(&w->pub);
     if (MHD_get_timeout(d->mhd, &wait_ms) == MHD_YES && wait_ms == 0)

@@ -19,11 +19,9 @@ static void on_open(void *conn)
 {
     struct conn *c = conn;
     atomic_fetch_add_explicit(&c->loop->server->handshakes, 1, memory_order_relaxed);
-    list_del(&c->handshake);
     c->in_handshake = false;
     c->pub.since_s = c->loop->pub.now_s;
     c->came_ms = worker_now_ms(c->loop);
-    conn_watch_end(c);
 }
 
 /* After a new key gnutls says "again", and the library takes the socket for empty. Setting this
@@ -42,20 +40,6 @@ void handshake_begin(struct conn *c)
         MHD_get_connection_info(c->mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
     c->in_handshake = true;
     c->pub.tls = tls_visit_begin(c->loop->server->conf.tls, info->tls_session, c->pub.fd, &ops, c);
-    if (c->pub.tls != NULL)
-        list_add_tail(&c->daemon->handshakes, &c->handshake);
-    else
+    if (c->pub.tls == NULL)
         httpd_close(&c->pub);
-}
-
-void handshakes_suspend(struct httpd_daemon *d)
-{
-    LIST_FOREACH_SAFE (at, next, &d->handshakes) {
-        struct conn *c = CP_CONTAINER_OF(at, struct conn, handshake);
-        list_del(at);
-        if (!c->aborted && conn_watch(c, tls_visit_is_sending(c->pub.tls) ? EPOLLOUT : EPOLLIN))
-            conn_suspend(c);
-        else
-            httpd_close(&c->pub);
-    }
 }

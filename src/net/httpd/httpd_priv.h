@@ -71,7 +71,7 @@ struct httpd_daemon {
     struct list place, due; /* in the lists of its worker */
     struct list coming;     /* connections that it has not begun with */
     struct list conns;      /* the others */
-    struct list handshakes; /* those of them whose handshake goes on in the next round */
+    struct list unwatched;  /* those of them that conn_watch_waiting has yet to see */
     unsigned n_conns;       /* coming or not */
     bool tls;
     struct conn *last_seen; /* in this round, if that is known: see library_refusal.c */
@@ -110,7 +110,7 @@ struct conn {
     struct loop *loop;
     struct httpd_daemon *daemon;
     struct MHD_Connection *mhd;
-    struct list in_daemon, handshake; /* in the lists of its daemon */
+    struct list in_daemon, unwatched; /* in the lists of its daemon */
     struct httpd_event event;
     uint64_t came_ms; /* when the client connected, or was done with its handshake */
     union address from;
@@ -217,11 +217,8 @@ void conn_on_notify(void *daemon, struct MHD_Connection *mhd, void **context,
                     enum MHD_ConnectionNotificationCode what);
 /* D has run, and closed the connections that it has not begun with. */
 void conn_forget_refused(struct httpd_daemon *d);
-/* The worker looks for these EVENTS of the socket from now on. False: out of memory. */
-bool conn_watch(struct conn *c, uint32_t events);
-/* It looks for the end of the client's input. libmicrohttpd misses that on a suspended connection,
- * and when it comes together with the last bytes. */
-void conn_watch_end(struct conn *c);
+/* D has run. The worker now watches its new connections, and its unfinished handshakes. */
+void conn_watch_waiting(struct httpd_daemon *d);
 void conn_suspend(struct conn *c);
 /* Harmless if C is not suspended. */
 void conn_resume(struct conn *c);
@@ -288,9 +285,6 @@ bool tls_has_new(const struct loop *w);
 
 /* libmicrohttpd has made the session of C. */
 void handshake_begin(struct conn *c);
-/* D has run. It would spin on handshakes that wait for their client, so the worker waits instead.
- */
-void handshakes_suspend(struct httpd_daemon *d);
 
 /* linger.c: sockets whose client has had its last answer. Closing one while the client still sends
  * would reset the connection, and the client would lose the answer. So the server ends its own
