@@ -353,7 +353,7 @@ def chunks_with_extensions():
         body = b'6;x=y\r\nvalue=\r\n3;a;b="c"\r\nabc\r\n0;last\r\n\r\n'
         got = statuses(answers(s, put(b"Transfer-Encoding: chunked\r\n", body) + LAST))
         if got == [400] and library() == (1, 0, 1) and "\nstatic, " not in version():
-            raise Skipped("this libmicrohttpd lacks contrib/release/libmicrohttpd.patch")
+            raise Skipped("this libmicrohttpd lacks contrib/release/libmicrohttpd-chunk-extension.patch")
         assert got == [201, 200] and s.get("/f") == "abc", got
 
 
