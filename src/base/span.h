@@ -63,6 +63,16 @@ static inline struct span span_cut(struct span *rest, char separator)
     return part;
 }
 
+/* Has it an ASCII control character? TAB and DEL count. */
+static inline bool span_has_control(struct span s)
+{
+    for (size_t i = 0; i < s.len; i++) {
+        if ((unsigned char)s.ptr[i] < ' ' || s.ptr[i] == 0x7f)
+            return true;
+    }
+    return false;
+}
+
 /* Ignores the case of ASCII letters. */
 static inline bool span_eq_nocase(struct span s, const char *word)
 {

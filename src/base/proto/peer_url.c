@@ -163,9 +163,8 @@ static bool split_scheme(const struct check *c, struct span url, struct parts *o
 static bool parse(const struct check *c, struct parts *out)
 {
     struct span url = c->text;
-    for (size_t i = 0; i < url.len; i++)
-        if ((unsigned char)url.ptr[i] < ' ' || url.ptr[i] == 0x7f)
-            return fail(c, "net/url: invalid control character in URL", (struct span){0}, "");
+    if (span_has_control(url))
+        return fail(c, "net/url: invalid control character in URL", (struct span){0}, "");
     if (!split_scheme(c, url, out))
         return false;
     struct span rest = head_of(out->path, first_of(out->path, '?'));

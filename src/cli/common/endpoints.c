@@ -1,6 +1,5 @@
 /* endpoints: see endpoints.h. The reading of an entry is Go's url.Parse as far as entries can tell.
  */
-#include "base/ascii.h"
 #include "base/err.h"
 #include "base/hash.h"
 #include "base/mem.h"
@@ -121,7 +120,7 @@ int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
 
     size_t scheme = scheme_length(entry);
 
-    if ((ascii_odd(entry.ptr, entry.len, ' ') & ASCII_CONTROL) != 0)
+    if (span_has_control(entry))
         return unreadable(why, entry, "net/url: invalid control character in URL", SPAN(""));
     if (scheme == SIZE_MAX)
         return unreadable(why, entry, "missing protocol scheme", SPAN(""));

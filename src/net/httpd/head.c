@@ -4,7 +4,6 @@
  * libmicrohttpd cuts the head into strings where it lies. If these follow each other with nothing
  * but line ends between them, it has neither skipped nor moved anything. Version 0.9 skips what
  * follows a NUL, and loses a folded header: it appends the next lines to a copy of the name. */
-#include "base/ascii.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "net/httpd/httpd_priv.h"
@@ -29,9 +28,7 @@ static bool is_token(struct span s)
 static bool is_text(struct span s)
 {
     while (s.len > 0) {
-        struct span part = span_cut(&s, '\t');
-
-        if ((ascii_odd(part.ptr, part.len, ' ') & ASCII_CONTROL) != 0)
+        if (span_has_control(span_cut(&s, '\t')))
             return false;
     }
     return true;
@@ -131,8 +128,8 @@ static int read_framing(struct conn *c, struct httpd_head *head)
 static const char *find_fault(const struct conn *c, const struct httpd_head *head,
                               const char *version)
 {
-    if (!is_token(head->method) || head->target.len == 0 ||
-        (ascii_odd(head->target.ptr, head->target.len, ' ' + 1) & ASCII_CONTROL) != 0)
+    if (!is_token(head->method) || head->target.len == 0 || span_has_control(head->target) ||
+        memchr(head->target.ptr, ' ', head->target.len) != NULL)
         return "";
     for (size_t i = 0; i < head->n_headers; i++) {
         if (!is_token(head->headers[i].name))
