@@ -106,14 +106,6 @@ AC_DEFUN([COPSE_HARDENING], [
   AC_SUBST([HARD_LDFLAGS])
 ])
 
-AC_DEFUN([COPSE_DEEP_CHECKS], [
-  AC_ARG_ENABLE([deep-checks], [AS_HELP_STRING([--enable-deep-checks],
-      [let assertions walk whole structures (for tests: slow)])],
-    [], [enable_deep_checks=no])
-  AS_IF([test "x$enable_deep_checks" = xyes],
-    [AC_DEFINE([CP_DEEP_CHECKS], [1], [Let assertions walk whole structures.])])
-])
-
 # COPSE_LIBRARY(VARIABLE, pkg-config words, Debian package): asks, and remembers what is missing.
 AC_DEFUN([COPSE_LIBRARY], [
   PKG_CHECK_MODULES([$1], [$2], [], [copse_missing="$copse_missing

@@ -38,10 +38,3 @@ CP_NORETURN void check_failed(const char *file, int line, const char *what);
 
 /* For branches that no value of ours can reach. */
 #define CP_NEVER(what) check_failed(__FILE__, __LINE__, (what))
-
-/* Walks of whole structures: only in builds for tests (configure --enable-deep-checks). */
-#ifdef CP_DEEP_CHECKS
-#define CP_CHECK_DEEP(cond) CP_ASSERT(cond)
-#else
-#define CP_CHECK_DEEP(cond) ((void)0)
-#endif
