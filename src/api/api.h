@@ -87,6 +87,10 @@ struct api_result {
     struct api_listing *listing;
 };
 
+/* The reader slot of the server of --listen-metrics-urls. The workers for clients use the slots
+ * below it, and the engine the one above. */
+#define API_HEALTH_SLOT (STORE_SLOTS - 2)
+
 /* SLOT: the worker's reader slot. OUT is zeroed first. */
 void api_handle(struct api *a, unsigned slot, const struct api_request *rq, struct api_result *out);
 /* The reply to a completed write; frees the proposal. */

@@ -6,10 +6,6 @@
 #include "api/target.h"
 #include "base/mem.h"
 
-/* The server of --listen-metrics-urls has one worker. Its number, 0, is also that of a worker for
- * clients, so it cannot be its reader slot. The last slot is the engine's. */
-#define HEALTH_SLOT (STORE_SLOTS - 2)
-
 /* Searched in this order: the busiest come first. */
 static const struct api_route *const features[] = {
     keys_routes,   watch_routes,  history_routes,    members_routes, accounts_routes,
@@ -97,7 +93,7 @@ void api_handle(struct api *a, unsigned slot, const struct api_request *rq, stru
         target_redirect(&t, rq->method, &out->reply);
         break;
     case TARGET_CLEAN: {
-        struct view view = {.engine = a->engine, .slot = a->health_only ? HEALTH_SLOT : slot};
+        struct view view = {.engine = a->engine, .slot = a->health_only ? API_HEALTH_SLOT : slot};
         dispatch(
             &(struct api_call){.api = a, .rq = rq, .view = &view, .path = t.path, .query = t.query},
             out);

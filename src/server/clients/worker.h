@@ -18,6 +18,7 @@
 #include <stdatomic.h>
 
 #define WORKERS_MAX 16
+_Static_assert(WORKERS_MAX <= API_HEALTH_SLOT, "each worker needs a reader slot of its own");
 
 struct accounts;
 struct client_watch;
