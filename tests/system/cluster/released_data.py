@@ -50,8 +50,8 @@ class Released(Member):
 
 
 def answers(top, name):
-    """The recorded ones, in the order of ROUTES; the leases if that program had any, then likewise the history of
-    /web and its state at /pushed-at; last an event of the past."""
+    """The recorded ones, in the order of ROUTES; the leases if that program had any, then likewise the histories of
+    /web and /cfg5, and the state of /web at /pushed-at; last an event of the past."""
     with open(os.path.join(top, name + ".answers"), encoding="utf-8") as f:
         text, at, found = f.read(), 0, []
     while at < len(text.rstrip()):
@@ -59,7 +59,7 @@ def answers(top, name):
         while at < len(text) and text[at].isspace():
             at += 1
         found.append(value)
-    assert len(found) == len(ROUTES) + 1 + {"members": 0, "leases": 1, "action": 3}[min(found[-2])], len(found)
+    assert len(found) - len(ROUTES) - 1 in {"members": [0], "leases": [1], "action": [3, 4]}[min(found[-2])], len(found)
     return found
 
 
@@ -72,6 +72,9 @@ def take_expirations(node):
 def check_answers(member, expected):
     pushed_at = member.timeless("/v2/keys/pushed-at", "root:rootpw")[1].get("node", {}).get("value")
     later = ["/v2/leases", "/v2/history/web?hidden&limit=500", "/v2/keys/web?recursive=true&sorted=true&hidden&at=%s" % pushed_at]
+    has_cfg5 = len(expected) > len(ROUTES) + len(later) + 1
+    if has_cfg5:
+        later.insert(2, "/v2/history/cfg5?hidden&limit=500")
     for route, answer in zip(ROUTES + later, copy.deepcopy(expected[:-1])):
         got = member.timeless(route, "root:rootpw")
         if route == "/v2/leases":
@@ -80,8 +83,9 @@ def check_answers(member, expected):
             # That program noted its time. Without a synchronized clock, the time since then does not count: all expire later.
             now, then = take_expirations(got[1]["node"]), take_expirations(answer["node"])
             assert len(now) == len(then) and all(abs((a - now[0]) - (b - then[0])) <= 1 for a, b in zip(now, then)), (now, then)
-        for change in got[1].get("changes", []):
-            change.pop("last", None)  # that program did not show it
+        if not has_cfg5:
+            for change in got[1].get("changes", []):
+                change.pop("last", None)  # programs before 1.0.0 did not show it
         if route == "/v2/members":
             got[1]["members"].sort(key=lambda m: m["id"])
             answer["members"].sort(key=lambda m: m["id"])
