@@ -9,6 +9,7 @@
 #include "base/thread.h"
 #include "cli/common/fence.h"
 #include "cli/common/key_request.h"
+#include "cli/common/preview.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -90,9 +91,12 @@ static int get(struct locker *l, uint64_t index, struct event_reply *reply, stru
 
 static void find_taken(struct locker *l, struct span value)
 {
+    struct buf text = {0};
     struct err holder;
 
-    err_set(&holder, ERR_USAGE, "%.*s", (int)num_min(value.len, 200), value.ptr);
+    preview_text(&text, span_make(value.ptr, num_min(value.len, 200)));
+    err_set(&holder, ERR_USAGE, "%s", buf_cstr(&text));
+    buf_fini(&text);
     tell(l, OUTCOME_BUSY, &holder);
     l->pauses = l->is_in_batch ? 0 : PAUSES;
 }

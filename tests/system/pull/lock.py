@@ -72,6 +72,15 @@ def dead_holder_stops_the_change_until_its_pull_is_stopped():
                 m.becomes("current", index=index)
 
 
+def holder_cannot_control_the_terminal():
+    with Service() as m:
+        m.settle("good,")
+        m.store("new,")
+        m.ctl("set", "--ttl", "600", LOCK[1], "a\x1b[2J")
+        with m.watch(*LOCK, *SERVICE, *SHORT) as waiter:
+            waiter.says(r'held by "a\x1b[2J"')
+
+
 def no_waiter_starves():
     with Service() as m:
         m.store({"web": {"v": "1"}, "pool": {"n": "0"}}, "")
@@ -181,7 +190,7 @@ def wrong_options():
 
 
 TESTS = [one_machine_is_down_at_a_time, frozen_member_and_lost_majority_are_no_failure,
-         dead_holder_stops_the_change_until_its_pull_is_stopped, no_waiter_starves,
+         dead_holder_stops_the_change_until_its_pull_is_stopped, holder_cannot_control_the_terminal, no_waiter_starves,
          single_pull_waits_for_its_time_and_checks_first, nothing_waits_for_itself, rights, wrong_options,
          lock_outlasts_a_restart_of_the_server_and_returns_after_a_removal]
 
