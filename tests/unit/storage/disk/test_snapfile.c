@@ -473,6 +473,7 @@ START_TEST(gone_already)
     ck_assert_int_eq(snapfile_purge(&p.io, DIR, 1, &p.err), 0);
     ck_assert_int_eq(snapfile_find(&diskio_system, "/nowhere/at/all", &list, &p.err), 0);
     ck_assert_uint_eq(list.n, 0);
+    snapfile_list_fini(&list);
     faultio_free(p.f);
 }
 END_TEST
