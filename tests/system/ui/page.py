@@ -10,7 +10,7 @@ import socket
 import sys
 import threading
 
-from tab import Tab, fill, go, main, put
+from tab import Tab, fill, go, main, put, show_short_lived
 from browser import CTRL
 
 from lib.harness import wait_for
@@ -43,8 +43,7 @@ def rows_follow_the_server():
             page.wait("!!document.querySelector('.secret')")
 
             def is_refreshed():
-                put(server, "/a/late", "second", ttl=1)
-                page.wait_text("second")
+                show_short_lived(server, page, "/a/late", "second", "second")
                 return server.ask("PUT", "/v2/keys/a/late", "refresh=true&ttl=300")[0] == 200  # no event
             wait_for(is_refreshed, "each key expires before it is refreshed")
             page.wait("[...document.querySelectorAll('.row .ttl')].some(e => parseInt(e.textContent) > 20)")

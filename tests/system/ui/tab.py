@@ -21,6 +21,22 @@ def put(server, key, value, **more):
     return json.loads(body)["node"]
 
 
+def show_short_lived(server, page, key, value, text):
+    """Sets KEY for a few seconds, and waits until PAGE shows TEXT. If a busy browser misses the key, the next one lives longer."""
+    ttl = 2
+    put(server, key, value, ttl=ttl)
+
+    def is_shown():
+        nonlocal ttl
+        if text in page.text():
+            return True
+        if server.ask("GET", "/v2/keys" + key).status == 404:
+            ttl *= 2
+            put(server, key, value, ttl=ttl)
+        return False
+    harness.wait_for(is_shown, "the page shows %s of %s" % (text, key))
+
+
 def fill(server):
     for key, value in KEYS.items():
         put(server, key, value, **({"ttl": 300 + 7 * int(key[-1])} if "web/" in key else {}))

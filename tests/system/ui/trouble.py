@@ -9,7 +9,7 @@ import json
 import shutil
 import sys
 
-from tab import Tab, fill, go, look_at, main, put
+from tab import Tab, fill, go, look_at, main, put, show_short_lived
 
 from lib.client import JSON
 from lib.cluster import Cluster
@@ -212,8 +212,7 @@ def hidden_tabs_ask_nothing():
         fill(server)
         with Tab(server, "#/app/late") as page:
             page.wait_text("Members")
-            put(server, "/app/late", "x", ttl=2)
-            page.wait_text("expires in")
+            show_short_lived(server, page, "/app/late", "x", "expires in")
             page.run(HIDE)
             wait_for(lambda: server.ask("GET", "/v2/keys/app/late")[0] == 404, "the key expires")
             page.run("""(async () => { window.ticks = 0; setInterval(() => { window.ticks++; }, 1000); })()""")
@@ -233,8 +232,7 @@ def refreshed_keys_count_on_out_of_sight():
             page.wait_text("created")
 
             def is_refreshed():
-                put(server, "/k99", "x", ttl=2)
-                page.wait_text("expires in")
+                show_short_lived(server, page, "/k99", "x", "expires in")
                 page.run("document.getElementById('tree').scrollTop = 0")
                 return server.ask("PUT", "/v2/keys/k99", "refresh=true&ttl=300")[0] == 200  # no event
             wait_for(is_refreshed, "the key expires before it is refreshed")
