@@ -139,11 +139,6 @@ file that runs on any Linux and needs none of them])])
   AC_SEARCH_LIBS([sqrt], [m])
 ])
 
-# Only `make format', `make coverage' and some tests need these.
-AC_DEFUN([COPSE_TOOLS], [
-  AC_CHECK_PROGS([MANDOC], [mandoc])
-])
-
 # Debian 12 wants units below /lib.
 AC_DEFUN([COPSE_SYSTEMD], [
   AC_ARG_WITH([systemdunitdir], [AS_HELP_STRING([--with-systemdunitdir=DIR],
@@ -161,7 +156,6 @@ AC_DEFUN([COPSE_SUMMARY], [
     coverage      $enable_coverage
     hardening     $enable_hardening
     warnings      stop the build: $enable_werror
-    deep checks   $enable_deep_checks
     unit tests    $have_check (library check)
     prefix        $prefix])
 ])
