@@ -361,7 +361,7 @@ static const struct opt_def push_options[] = {
     MESSAGE_OPTION,
     {"canary", NULL, OPT_TEXT, "n[,n...]",
      "first try the change on n machines of each directory of reports and of each template; 1,10 "
-     "tries it on one, then on ten in all",
+     "tries it on one of each, then on more, until ten of each have passed",
      NULL},
     {"canary-on", NULL, OPT_LIST, "name",
      "first try the change on this machine, such as web/lb1; repeatable", NULL},
