@@ -7,6 +7,7 @@ import socket
 import ssl
 import sys
 import threading
+import time
 
 from lib.harness import PATIENCE_S, run, wait_for
 from tls_server import TlsServer, ca, certs, hello, here, make, remove_certificates
@@ -15,7 +16,6 @@ ROUNDS = 6  # each has every kind of client once, in each thread
 THREADS = 16
 SILENCE = b"\1\0\0\0\0\0\0\0"  # SO_LINGER: close with a reset
 HEAD = b"PUT /v2/keys/a HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 9\r\n\r\n"
-WARNINGS_MAX = 60  # lines of one server in all: at most one a second, and the machine may be slow
 
 
 def leave(s, reset):
@@ -89,7 +89,7 @@ def context_of(server, who, authority="ours", version=None):
 
 def all_at_once(server, clients):
     """Lets clients of every kind come in THREADS threads; each thread begins with another kind."""
-    failures = []
+    failures, begin = [], time.monotonic()
 
     def come(first):
         try:
@@ -109,7 +109,8 @@ def all_at_once(server, clients):
     assert not failures, failures
     wait_for(lambda: server.connections() == 1, "the end of all connections but the one that asks")
     warnings = [line for line in server.lines("warn") if " tls.plain_url " not in line]
-    assert len(warnings) <= WARNINGS_MAX and not any("library" in line for line in warnings), warnings[-5:]
+    assert len(warnings) <= time.monotonic() - begin + 2, warnings  # at most one in each second that has begun
+    assert not any("library" in line for line in warnings), warnings[-5:]
 
 
 def passers_by(message):
