@@ -102,6 +102,8 @@ enum MHD_Result request_on_access(void *daemon, struct MHD_Connection *mhd, cons
     struct conn *c = *request;
     if (c == NULL || c->aborted)
         return MHD_NO;
+    if (c->suspended) /* the library offers the next chunk anyway, and keeps what is not taken */
+        return MHD_YES;
     if (c->whole)
         return answer(c);
     if (c->pub.stage == HTTPD_HEAD) {

@@ -66,6 +66,11 @@ static void on_head(struct httpd_conn *c, const struct httpd_head *h)
 static void on_body(struct httpd_conn *c, struct span bytes)
 {
     buf_printf(&of(c)->seen, "body %.*s;", (int)bytes.len, bytes.ptr);
+    if (span_eq(bytes, SPAN("pause"))) {
+        httpd_pause_body(c);
+        c->worker->awaited++;
+        atomic_store(&f.waiting, of(c));
+    }
 }
 
 static void on_end(struct httpd_conn *c)
@@ -131,7 +136,10 @@ static void on_mail(struct httpd_worker *w, struct mail *first)
     ck_assert_uint_eq(first->kind, 1);
     w->awaited--;
     buf_lit(&r->seen, "mail;");
-    respond(r);
+    if (r->conn.stage == HTTPD_BODY)
+        httpd_continue_body(&r->conn);
+    else
+        respond(r);
 }
 
 static void on_refused(void *ctx)
@@ -271,6 +279,21 @@ START_TEST(a_suspended_request_goes_on_after_mail)
         usleep(1000);
     ck_assert(mailbox_post(&httpd_worker(f.httpd, 0)->mailbox, &f.mail));
     hear(fd, "head GET /wait HTTP/1.1;mail;end");
+    close(fd);
+}
+END_TEST
+
+/* libmicrohttpd goes on with the chunks that it has read, although the connection is suspended. */
+START_TEST(a_paused_body_holds_back_its_next_chunks)
+{
+    int fd = dial();
+
+    say(fd, "POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
+            "5\r\npause\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n");
+    while (atomic_load(&f.waiting) == NULL)
+        usleep(1000);
+    ck_assert(mailbox_post(&httpd_worker(f.httpd, 0)->mailbox, &f.mail));
+    hear(fd, "body pause;mail;body a;body b;end");
     close(fd);
 }
 END_TEST
@@ -481,6 +504,7 @@ static TCase *requests_case(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, a_request_meets_its_callbacks);
     tcase_add_test(t, a_suspended_request_goes_on_after_mail);
+    tcase_add_test(t, a_paused_body_holds_back_its_next_chunks);
     tcase_add_test(t, each_piece_of_a_stream_is_a_chunk);
     tcase_add_test(t, stopping_waits_for_the_mail);
     tcase_add_test(t, one_connection_too_many_is_refused);
