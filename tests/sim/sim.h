@@ -90,7 +90,7 @@ struct truth {
 };
 
 struct sim_options {
-    uint32_t workarounds_off;
+    uint64_t workarounds_off;
     bool reorder, small, calm;
     int verbose;
 };

@@ -127,8 +127,8 @@ static void how_to_repeat(void)
 {
     printf("seed %lu at %lu ms: %s\n  repeat: sim_consensus %lu %lu", sim->seed, sim->now, sim->why,
            sim->seed, sim->seed + 1);
-    for (unsigned i = 0, n = 0; i < 32; i++)
-        if (sim->opt.workarounds_off & 1u << i)
+    for (unsigned i = 0, n = 0; i < 64; i++)
+        if (sim->opt.workarounds_off & 1ull << i)
             printf("%s%u", n++ == 0 ? " --guards-off " : ",", i);
     printf("%s%s%s -v\n", sim->opt.reorder ? " --reorder" : "", sim->opt.small ? " --small" : "",
            sim->opt.calm ? " --calm" : "");
@@ -169,7 +169,7 @@ static bool parse_options(char **args)
             sim->opt.verbose++;
         else if (strcmp(*args, "--guards-off") == 0 && args[1] != NULL)
             for (char *p = *++args; *p != '\0'; p += *p == ',')
-                sim->opt.workarounds_off |= 1u << (strtoul(p, &p, 10) & 31);
+                sim->opt.workarounds_off |= 1ull << (strtoul(p, &p, 10) & 63);
         else
             return false;
     }

@@ -70,7 +70,7 @@ struct consensus_conf {
     unsigned max_inflight;    /* entries a follower */
     uint64_t seed;            /* randomness of elections */
 #ifdef CONSENSUS_SWITCHES     /* some tests */
-    uint32_t workarounds_off; /* bit k switches workaround k off: libraft_workarounds.h */
+    uint64_t workarounds_off; /* bit k switches workaround k off: libraft_workarounds.h */
 #endif
 };
 

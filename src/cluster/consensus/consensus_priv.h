@@ -47,6 +47,7 @@ struct consensus {
         uint64_t heard_ms;    /* when it answered last; 0: not yet, or it is gone */
         uint64_t told_commit; /* how far it knows what is committed of what it holds */
         uint64_t snapshot;    /* that the core last asked us to send, and waits for; 0: none */
+        uint64_t sent;        /* the last entry sent to it since its last rejection; 0: none */
     } followers[LIMIT_MEMBERS];
 
     /* Follower: a TIMEOUT_NOW that waits for what it is about to be durable (guard 31); from 0:

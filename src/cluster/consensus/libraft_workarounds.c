@@ -1,5 +1,6 @@
 #include "cluster/consensus/libraft_workarounds.h"
 
+#include "base/num.h"
 #include "cluster/consensus/consensus_priv.h"
 
 #ifdef CONSENSUS_SWITCHES
@@ -27,7 +28,7 @@ static enum guard whole_of(enum guard g)
 
 bool guard_on(const struct consensus *c, enum guard g)
 {
-    uint32_t bits = 1u << g | 1u << whole_of(g);
+    uint64_t bits = 1ull << g | 1ull << whole_of(g);
     return CP_LIKELY((c->conf.workarounds_off & bits) == 0);
 }
 #endif
@@ -201,6 +202,25 @@ void guard_change_durable(const struct consensus *c, struct peer_message *m)
         if (e != NULL && e->lsn > m->gate)
             m->gate = e->lsn;
     }
+}
+
+/* 32, egress. If a follower is silent for one heartbeat, the core repeats all unacknowledged
+ * entries with each further heartbeat. On a slow link the copies pile up in front of new entries,
+ * and the follower never catches up. So an append begins after what was sent already. If that was
+ * lost, the follower rejects the append, and receive_append_result lets it be sent again. */
+void guard_repeated_entries(struct consensus *c, unsigned long long to,
+                            struct raft_append_entries *a)
+{
+    if (a->n_entries == 0 || !guard_on(c, GUARD_REPEATED_ENTRIES))
+        return;
+    struct follower *f = consensus_follower(c, to);
+    uint64_t last = a->prev_log_index + a->n_entries;
+    if (f->sent > a->prev_log_index) {
+        a->prev_log_index = num_min(f->sent, last);
+        a->prev_log_term = log_cache_term(&c->log, a->prev_log_index);
+        a->n_entries = (unsigned)(last - a->prev_log_index);
+    }
+    f->sent = num_max(f->sent, last);
 }
 
 /* 10, ingress. A snapshot that comes while one is installed leaks. The leader repeats it if need

@@ -41,11 +41,12 @@ enum guard {
     /* found later */
     GUARD_SNAPSHOT_MOVED = 30,
     GUARD_EARLY_TIMEOUT_NOW = 31,
+    GUARD_REPEATED_ENTRIES = 32,
 };
 
 struct consensus;
 struct peer_message;
-struct raft_message;
+struct raft_append_entries;
 struct raft_append_entries_result;
 
 #ifdef CONSENSUS_SWITCHES
@@ -92,6 +93,8 @@ void guard_stale_result(const struct consensus *c, struct peer_message *m,
                         unsigned long long fed_term);
 void guard_pre_vote_term(const struct consensus *c, struct peer_message *m);
 void guard_change_durable(const struct consensus *c, struct peer_message *m);
+void guard_repeated_entries(struct consensus *c, unsigned long long to,
+                            struct raft_append_entries *a);
 
 /* Tick. */
 bool guard_sole_tick_due(const struct consensus *c);

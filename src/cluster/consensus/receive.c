@@ -199,8 +199,12 @@ static void receive_append_result(struct consensus *c, struct raft_message *q,
                                             .term = m->term,
                                             .rejected = m->append_result.rejected,
                                             .last_log_index = m->append_result.last_index};
-    if (raft_state(&c->raft) == RAFT_LEADER)
-        consensus_follower(c, m->from)->heard_ms = c->now;
+    if (raft_state(&c->raft) == RAFT_LEADER) {
+        struct follower *f = consensus_follower(c, m->from);
+        f->heard_ms = c->now;
+        if (m->append_result.rejected != 0)
+            f->sent = 0;
+    }
     remind(c, m->from, &q->append_entries_result);
     guard_snapshot_moved(c, m->from, &q->append_entries_result);
     if (guard_late_rejection(c, m->from, &q->append_entries_result))

@@ -101,16 +101,16 @@ static void handle_snapshot(struct consensus *c, const struct raft_update *u)
 /* The core only says how many entries; they come from the cache. */
 static struct peer_message *translate_append(struct consensus *c, const struct raft_message *m)
 {
-    const struct raft_append_entries *a = &m->append_entries;
-    struct peer_message *p =
-        peer_message_new(PEER_APPEND, c->conf.self, m->server_id, a->n_entries);
-    p->term = a->term;
-    p->append.prev_index = a->prev_log_index;
-    p->append.prev_term = a->prev_log_term;
-    p->append.commit = a->leader_commit;
-    consensus_told_commit(c, m->server_id, a->leader_commit);
-    for (unsigned i = 0; i < a->n_entries; i++) {
-        const struct cached_entry *e = log_cache_get(&c->log, a->prev_log_index + 1 + i);
+    struct raft_append_entries a = m->append_entries;
+    guard_repeated_entries(c, m->server_id, &a);
+    struct peer_message *p = peer_message_new(PEER_APPEND, c->conf.self, m->server_id, a.n_entries);
+    p->term = a.term;
+    p->append.prev_index = a.prev_log_index;
+    p->append.prev_term = a.prev_log_term;
+    p->append.commit = a.leader_commit;
+    consensus_told_commit(c, m->server_id, a.leader_commit);
+    for (unsigned i = 0; i < a.n_entries; i++) {
+        const struct cached_entry *e = log_cache_get(&c->log, a.prev_log_index + 1 + i);
         CONSENSUS_CHECK(c, e != NULL, "the core sends what the cache has not");
         p->append.entries[i] = e->entry;
         blob_ref(e->entry.payload);
@@ -240,6 +240,8 @@ static void handle_update(struct consensus *c, const struct raft_event *ev,
         barrier = handle_entries(c, ev, u);
     if (u->flags & RAFT_UPDATE_SNAPSHOT)
         handle_snapshot(c, u);
+    if (raft_state(&c->raft) == RAFT_LEADER && !led_before)
+        memset(c->followers, 0, sizeof(c->followers));
     if (u->flags & RAFT_UPDATE_MESSAGES)
         handle_messages(c, u);
     consensus_flush(c);
@@ -247,8 +249,6 @@ static void handle_update(struct consensus *c, const struct raft_event *ev,
         c->barrier = barrier;
     else if (raft_state(&c->raft) == RAFT_LEADER && !led_before)
         c->barrier = 0;
-    if (raft_state(&c->raft) == RAFT_LEADER && !led_before)
-        memset(c->followers, 0, sizeof(c->followers));
     uint64_t commit = raft_commit_index(&c->raft);
     if (!guard_on(c, RULE_COMMIT_MAX))
         CONSENSUS_CHECK(c, commit >= c->commit || c->installing, "the commit index went down");

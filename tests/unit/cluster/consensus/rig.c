@@ -117,7 +117,7 @@ struct blob *rig_members(unsigned n, unsigned voters)
     return consensus_bootstrap(&m);
 }
 
-void rig_init(struct rig *r, uint64_t self, unsigned n, unsigned voters, uint32_t workarounds_off)
+void rig_init(struct rig *r, uint64_t self, unsigned n, unsigned voters, uint64_t workarounds_off)
 {
     struct consensus_conf conf = {.self = self,
                                   .election_ms = 1000,

@@ -15,7 +15,7 @@ enum { RIG_SENT = 64 };
 
 struct rig {
     struct consensus *c;
-    uint32_t workarounds_off;
+    uint64_t workarounds_off;
     uint64_t now, lsn;
     uint64_t term, vote; /* as last written */
     uint64_t applied, installs;
@@ -29,7 +29,7 @@ struct rig {
 
 /* Member SELF of N members: the first VOTERS of them voters, the others standbys; ids from 1.
  * Fresh, started. */
-void rig_init(struct rig *r, uint64_t self, unsigned n, unsigned voters, uint32_t workarounds_off);
+void rig_init(struct rig *r, uint64_t self, unsigned n, unsigned voters, uint64_t workarounds_off);
 void rig_fini(struct rig *r);
 /* All that was written is durable. */
 void rig_sync(struct rig *r);

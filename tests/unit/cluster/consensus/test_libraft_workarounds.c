@@ -10,9 +10,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static uint32_t off(bool guarded, enum guard g)
+static uint64_t off(bool guarded, enum guard g)
 {
-    return guarded ? 0 : 1u << g;
+    return guarded ? 0 : 1ull << g;
 }
 
 /* Both ways: _i is 1 with the guard and 0 without. */
@@ -173,6 +173,55 @@ START_TEST(leader_rests_between_ticks)
     r.now += 10000;
     consensus_tick(r.c, r.now);
     ck_assert_int_eq(consensus_deadline_ms(r.c) > r.now, _i);
+    rig_fini(&r);
+}
+END_TEST
+
+/* Returns the append that member 3 gets when a heartbeat is due. */
+static struct peer_append next_heartbeat(struct rig *r)
+{
+    rig_acknowledge(r, 2);
+    rig_forget(r);
+    r->now += r->c->conf.heartbeat_ms;
+    consensus_tick(r->c, r->now);
+    const struct peer_message *m = rig_sent(r, PEER_APPEND, 3);
+    ck_assert_ptr_nonnull(m);
+    return m->append;
+}
+
+static void submit_one(struct rig *r)
+{
+    struct log_entry entry = rig_command("x");
+    uint64_t index;
+    ck_assert_int_eq(consensus_submit(r->c, &entry, 1, r->now, &index), 0);
+    blob_unref(entry.payload);
+    rig_sync(r);
+}
+
+START_TEST(entries_are_repeated_only_after_a_rejection)
+{
+    struct rig r;
+    rig_lead(&r);
+    r.c->conf.workarounds_off = off(_i, GUARD_REPEATED_ENTRIES);
+    rig_acknowledge(&r, 3);
+    uint64_t acknowledged = consensus_last_index(r.c);
+    submit_one(&r);
+    (void)next_heartbeat(&r);
+    ck_assert_uint_eq(next_heartbeat(&r).n, _i ? 0 : 1);
+
+    submit_one(&r);
+    struct peer_append append = next_heartbeat(&r);
+    ck_assert_uint_eq(append.n, _i ? 1 : 2);
+    ck_assert_uint_eq(append.prev_index + append.n, acknowledged + 2);
+
+    struct peer_message *rejection = peer_message_new(PEER_APPEND_RESULT, 3, 1, 0);
+    rejection->term = consensus_term(r.c);
+    rejection->append_result.rejected = acknowledged + 1;
+    rejection->append_result.last_index = acknowledged;
+    ck_assert(rig_receive(&r, rejection));
+    append = next_heartbeat(&r);
+    ck_assert_uint_eq(append.prev_index, acknowledged);
+    ck_assert_uint_eq(append.n, 2);
     rig_fini(&r);
 }
 END_TEST
@@ -417,6 +466,7 @@ Suite *guards_suite(void)
     GUARD_TEST(tc, denied_pre_vote_teaches_the_term);
     GUARD_TEST(tc, change_is_sent_when_durable);
     GUARD_TEST(tc, leader_rests_between_ticks);
+    GUARD_TEST(tc, entries_are_repeated_only_after_a_rejection);
     GUARD_TEST(tc, snapshot_during_an_install_is_dropped);
     GUARD_TEST(tc, second_leader_of_a_term_ends_all);
     GUARD_TEST(tc, rollback_goes_one_change_back);
