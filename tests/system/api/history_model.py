@@ -4,12 +4,12 @@ member, after kill -9, after a snapshot was sent, and after backup and restore. 
 import base64
 import os
 import random
-import re
 import sys
 
 from lib.client import Client
 from lib.cluster import Cluster
-from lib.harness import run, wait_for
+from lib.compaction import compact_log
+from lib.harness import run
 from lib.member import Member, copse
 
 WRITES = 25  # in each phase
@@ -97,22 +97,6 @@ def settle(members):
         m.insist("/elsewhere", "x")
 
 
-def heartbeats(member, count):
-    """Many small log entries, from many connections at once."""
-    connections = [member.connection() for _ in range(100)]
-    for _ in range(count // len(connections)):
-        for c in connections:
-            c.request("PUT", "/v2/keys/beat?value=1")
-        for c in connections:
-            assert b'"action":"set"' in c.getresponse().read()
-    for c in connections:
-        c.close()
-
-
-def snapshot_index(member):
-    return max(map(int, re.findall(r"snapshot.taken index=(\d+)", member.log())), default=0)
-
-
 def past_equals_copies():
     with Cluster(3, "--snapshot-count", "500", "--election-timeout", "2000") as cluster:
         cluster.start()
@@ -131,8 +115,7 @@ def past_equals_copies():
         late = next(m for m in cluster.all if m is not leader)
         late.kill()
         model.go_on(cluster.running())
-        heartbeats(leader, 6000)  # more than a leader keeps behind its snapshot
-        wait_for(lambda: snapshot_index(leader) > 5500 or heartbeats(leader, 100), "there is no new snapshot")
+        compact_log(cluster.running())
         cluster.start(late)
         late.logs("snapshot.received")
         settle([late])

@@ -13,6 +13,7 @@ import glob
 import http.client
 import os
 import random
+import re
 import shutil
 import signal
 import statistics
@@ -26,6 +27,7 @@ import urllib.parse
 from lib import harness
 from lib.client import Client, JSON
 from lib.cluster import Cluster, FAST
+from lib.compaction import compact_log
 from lib.harness import wait_for
 from lib.linear import Op, is_linearizable
 from lib.member import Member
@@ -386,12 +388,29 @@ def a_lagging_member_gets_a_snapshot(seed, full):
         late.kill()
         for i in range(600):
             assert call(leader.port, "PUT", "/v2/keys/fill/%d" % (i % 50), {"value": "x" * 1000})[0] in (200, 201)
+        compact_log(cluster.running())
         load.wait_writes(20)
         cluster.launch(late)
+        late.logs("snapshot.received")
         wait_ready(cluster)
 
     with running(3, flags=["--snapshot-count", "100"]) as c:
         under_load(c, seed, disturb)
+
+
+def a_member_behind_a_slow_link_catches_up(seed, full):
+    """What it lacks takes many heartbeats to arrive. The leader must not repeat that with each of them."""
+    count, value = 1100, "x" * 1000
+    with running(3, proxied=True, flags=["--election-timeout", "2000"]) as c:
+        leader, late = leader_first(c)[:2]
+        late.kill()
+        for i in range(count):
+            leader.insist("/fill/%d" % (i % 50), value)
+        late.proxy.delay_s = 0.05
+        c.launch(late)
+        wait_ready(c)
+        received = re.findall(r"^etcd_network_peer_received_bytes_total\S+ (\d+)", late.ask("GET", "/metrics").text, re.M)
+        assert 1 < sum(map(int, received)) / (count * len(value)) < 5, received
 
 
 def any_order_of_start_and_stop(seed, full):
@@ -499,7 +518,7 @@ def time_to_write_again(seed, full):
 
 # The longest first.
 QUICK = [the_tool_for_three_members, members_are_replaced, a_leader_is_cut_off, any_order_of_start_and_stop, a_leader_is_frozen,
-         upgrades_roll, a_lagging_member_gets_a_snapshot, leaders_are_killed]
+         a_member_behind_a_slow_link_catches_up, upgrades_roll, a_lagging_member_gets_a_snapshot, leaders_are_killed]
 SLOW = [five_are_cut_in_two, followers_are_killed, one_direction_is_cut, two_of_five_are_killed, without_quorum_nothing_is_written,
         time_to_write_again]
 
