@@ -226,8 +226,9 @@ static struct conn *started(struct httpd_daemon *d, struct MHD_Connection *mhd)
  * has sent, after them is answered with a reset. */
 static bool would_reset(const struct conn *c)
 {
-    /* After httpd_close, reading the rest would leave a blocked sender without a reset. */
-    return c->lingers || (!c->aborted && socket_is_busy(c->pub.fd));
+    /* After httpd_close, reading the rest would leave a blocked sender without a reset. The client
+     * of a corked response has said that it sends no more. */
+    return c->lingers || (!c->aborted && !c->corked && socket_is_busy(c->pub.fd));
 }
 
 /* libmicrohttpd closes its descriptor when this returns. */

@@ -160,6 +160,7 @@ static void pass_on(struct conn *c, struct httpd_head *head)
     c->pub.moved_s = c->loop->pub.now_s;
     c->http10 = head->http10;
     c->is_head = span_eq(head->method, SPAN("HEAD"));
+    c->is_last = span_eq_nocase(httpd_find_header(head, "Connection"), "close");
     head->bytes = head->target.len;
     for (size_t i = 0; i < head->n_headers; i++) {
         struct span *value = &head->headers[i].value;

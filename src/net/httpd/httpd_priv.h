@@ -134,7 +134,8 @@ struct conn {
     struct buf target;
     uintptr_t target_end; /* in libmicrohttpd's buffer, only to be compared */
     bool http10, is_head, has_chunks, paused;
-    bool whole; /* no more of it is read */
+    bool is_last; /* the client has asked to close the connection after it */
+    bool whole;   /* no more of it is read */
 
     /* The response. A whole body is a stream of one piece. */
     struct MHD_Response *response; /* held until libmicrohttpd asks for it */
@@ -144,7 +145,8 @@ struct conn {
     enum httpd_next next;
     unsigned asked_pass; /* in which the stream last had room, or was woken */
     bool live;
-    bool idle; /* all is sent, and the stream waits for the service */
+    bool idle;   /* all is sent, and the stream waits for the service */
+    bool corked; /* it leaves in one packet with the end of the connection */
 
     struct httpd_conn pub; /* last: the service continues it */
 };

@@ -138,7 +138,8 @@ void request_on_completed(void *daemon, struct MHD_Connection *mhd, void **reque
     if (c->pub.stage < HTTPD_WAITING && !c->aborted && why == MHD_REQUEST_TERMINATED_WITH_ERROR)
         c->lingers = true; /* the library has refused it, with a page of its own */
     /* The library's close_notify would make a cut response look whole. */
-    if (c->pub.stage == HTTPD_RESPONDING && why != MHD_REQUEST_TERMINATED_COMPLETED_OK)
+    bool is_cut = c->pub.stage == HTTPD_RESPONDING && why != MHD_REQUEST_TERMINATED_COMPLETED_OK;
+    if (is_cut || c->corked)
         shutdown(c->pub.fd, SHUT_WR);
     library_refusal_count_request(c);
     response_end(c);

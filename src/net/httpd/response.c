@@ -3,6 +3,7 @@
 #include "base/num.h"
 #include "net/httpd/httpd_priv.h"
 
+#include <netinet/tcp.h>
 #include <time.h>
 
 /* A stream that had room within so many passes is not held up by its client. */
@@ -10,6 +11,7 @@
 /* Allocated with a streamed response that has no chunks. Chunks use the connection's buffer. */
 #define BLOCK_BYTES      16384
 #define LIVE_BLOCK_BYTES 1024
+#define PACKET_BYTES     1024 /* of a body that fits into one packet with its head */
 
 struct httpd_bytes httpd_bytes_of(struct buf *b)
 {
@@ -211,6 +213,18 @@ static struct MHD_Response *response_new(struct conn *c, const struct httpd_resp
     return m;
 }
 
+/* Many clients connect for a single request, and one packet less saves a tenth of their cost. All
+ * others need TCP_NODELAY, which they have not inherited if they came before accept_begin. */
+static void set_up_socket(struct conn *c, uint64_t length)
+{
+    bool corks = c->is_last && c->pub.tls == NULL && c->next == HTTPD_END && length <= PACKET_BYTES;
+    int on = 1;
+
+    /* Fails for sockets that are not TCP's. */
+    if (setsockopt(c->pub.fd, IPPROTO_TCP, corks ? TCP_CORK : TCP_NODELAY, &on, sizeof(on)) == 0)
+        c->corked = corks;
+}
+
 static void begin(struct conn *c, const struct httpd_response *r, uint64_t length)
 {
     struct loop *w = c->loop;
@@ -232,6 +246,8 @@ static void begin(struct conn *c, const struct httpd_response *r, uint64_t lengt
         return;
     }
     CP_ASSERT(c->pub.stage == HTTPD_WAITING);
+    if (!c->had_request)
+        set_up_socket(c, length);
     /* No word of chunks for HEAD: libmicrohttpd 0.9.75 would send the final one. */
     bool chunked = has_body && !c->http10 && (r->chunked || length == HTTPD_LENGTH_UNKNOWN);
     c->closes = c->closes || w->pub.draining || (length == HTTPD_LENGTH_UNKNOWN && !chunked);

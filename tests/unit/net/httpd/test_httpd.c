@@ -496,6 +496,24 @@ START_TEST(a_last_response_says_once_that_it_is_the_last)
 }
 END_TEST
 
+/* The response is held back for the end of the connection. Stray bytes must not drop it. */
+START_TEST(a_single_request_gets_its_response_and_the_end)
+{
+    char byte;
+    int fd = dial();
+
+    say(fd, "GET /wait HTTP/1.1\r\nConnection: close\r\nHost: x\r\n\r\n");
+    while (atomic_load(&f.waiting) == NULL)
+        usleep(1000);
+    if (_i == 1)
+        say(fd, "\r\n");
+    ck_assert(mailbox_post(&httpd_worker(f.httpd, 0)->mailbox, &f.mail));
+    hear(fd, "head GET /wait HTTP/1.1;mail;end");
+    ck_assert_int_eq(recv(fd, &byte, 1, 0), 0);
+    close(fd);
+}
+END_TEST
+
 static TCase *requests_case(void)
 {
     TCase *t = tcase_create("requests");
@@ -513,6 +531,7 @@ static TCase *requests_case(void)
     tcase_add_test(t, unreadable_requests_that_come_together);
     tcase_add_test(t, an_unreadable_request_beside_half_a_request);
     tcase_add_test(t, a_last_response_says_once_that_it_is_the_last);
+    tcase_add_loop_test(t, a_single_request_gets_its_response_and_the_end, 0, 2);
     return t;
 }
 
