@@ -32,6 +32,19 @@ static void on_log(void *daemon, const char *fmt, va_list args)
     log_of_library(&d->worker->server->library, fmt, args);
 }
 
+/* conn_tick comes first. This ends what it cannot see: a short response that nobody takes. */
+static unsigned timeout_s(const struct httpd_conf *conf)
+{
+    return conf->idle_timeout_s > 0 ? conf->idle_timeout_s + 2 : 0;
+}
+
+/* The library does that for connections whose time-out differs from their daemon's. */
+void daemon_visit_first(struct conn *c, bool on)
+{
+    (void)MHD_set_connection_option(c->mhd, MHD_CONNECTION_OPTION_TIMEOUT,
+                                    timeout_s(&c->loop->server->conf) + on);
+}
+
 static struct MHD_Daemon *start_library(struct httpd_daemon *d)
 {
     const struct httpd_conf *conf = &d->worker->server->conf;
@@ -39,8 +52,6 @@ static struct MHD_Daemon *start_library(struct httpd_daemon *d)
     unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET |
                      MHD_USE_ERROR_LOG | MHD_USE_SUPPRESS_DATE_NO_CLOCK | ONE_THREAD |
                      (d->tls ? MHD_USE_TLS : MHD_USE_TURBO);
-    /* conn_tick comes first. This ends what it cannot see: a short response that nobody takes. */
-    unsigned timeout_s = conf->idle_timeout_s > 0 ? conf->idle_timeout_s + 2 : 0;
     /* clang-format off */
     return MHD_start_daemon(flags, 0, NULL, NULL, request_on_access, d,
         MHD_OPTION_EXTERNAL_LOGGER, on_log, d, /* first: the other options may complain */
@@ -49,7 +60,7 @@ static struct MHD_Daemon *start_library(struct httpd_daemon *d)
         MHD_OPTION_NOTIFY_COMPLETED, request_on_completed, d,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, conf->head_bytes + LIMIT_HEAD_ROOM,
         MHD_OPTION_CONNECTION_LIMIT, UINT32_MAX / 2, /* accept.c refuses */
-        MHD_OPTION_CONNECTION_TIMEOUT, timeout_s,
+        MHD_OPTION_CONNECTION_TIMEOUT, timeout_s(conf),
         STRICTNESS,
         d->tls ? MHD_OPTION_HTTPS_CERT_CALLBACK : MHD_OPTION_END, tls_no_certificate,
         MHD_OPTION_END);

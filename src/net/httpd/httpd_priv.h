@@ -201,6 +201,9 @@ void daemons_stop(struct loop *w);
 struct httpd_daemon *daemon_with_room(struct loop *w, bool tls);
 /* D has something to do of which no descriptor will tell. */
 void daemon_wake(struct httpd_daemon *d);
+/* While this is on, each round begins by advancing C, before any socket is read or written. Call it
+ * only while C is not suspended. */
+void daemon_visit_first(struct conn *c, bool on);
 /* Once a second, while there are no events to handle: wakes daemons for their time-outs, and stops
  * empty ones. */
 void daemons_tick(struct loop *w);

@@ -70,25 +70,26 @@ void *request_on_target(void *daemon, const char *uri, struct MHD_Connection *mh
     return c;
 }
 
-/* Called when the request is whole, and again until there is a response. */
+/* Called when the request is whole, and again when it is resumed. A request that waits must be
+ * suspended at once: otherwise the library may end it while the service still has it. */
 static enum MHD_Result answer(struct conn *c)
 {
-    bool first = c->pub.stage == HTTPD_BODY;
-    if (first && !c->aborted) {
+    if (c->pub.stage == HTTPD_BODY) {
         c->pub.stage = HTTPD_WAITING;
         c->paused = false;
         c->loop->service->on_end(&c->pub);
         if (c->pub.input_ended)
             request_tell_hangup(c);
+    } else {
+        daemon_visit_first(c, false);
     }
     if (c->aborted)
         return MHD_NO;
     if (c->pub.stage == HTTPD_RESPONDING)
         return MHD_queue_response(c->mhd, c->status, c->response);
-    /* Suspended in the first call, the library would read when it is resumed, and drop the response
-     * to a client that has ended its input. */
-    if (!first)
-        conn_suspend(c);
+    /* By reading first, the library would drop the response to a client that sends no more. */
+    daemon_visit_first(c, true);
+    conn_suspend(c);
     return MHD_YES;
 }
 
@@ -134,7 +135,7 @@ void request_on_completed(void *daemon, struct MHD_Connection *mhd, void **reque
     if (c == NULL)
         return;
     *request = NULL;
-    CP_ASSERT(!c->suspended);
+    CP_ASSERT(!c->suspended && (c->pub.stage != HTTPD_WAITING || c->aborted));
     if (c->pub.stage < HTTPD_WAITING && !c->aborted && why == MHD_REQUEST_TERMINATED_WITH_ERROR)
         c->lingers = true; /* the library has refused it, with a page of its own */
     /* The library's close_notify would make a cut response look whole. */

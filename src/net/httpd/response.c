@@ -124,14 +124,11 @@ static void release_piece(struct conn *c)
     c->piece = (struct httpd_bytes){0};
 }
 
-/* libmicrohttpd 0.9.75 forgets that there is something left to do. A connection that is to be
- * closed is freed when it is looked at the next time: if it is ready, if it is the one that was
- * silent longest, or if it has a time-out of its own. */
+/* libmicrohttpd 0.9.75 frees a closed connection only at its next visit, and does not plan one. */
 static ssize_t end_body(struct conn *c, bool complete)
 {
     if (c->closes || !complete)
-        (void)MHD_set_connection_option(c->mhd, MHD_CONNECTION_OPTION_TIMEOUT,
-                                        c->loop->server->conf.idle_timeout_s + 1);
+        daemon_visit_first(c, true);
     daemon_wake(c->daemon);
     return complete ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
 }

@@ -68,3 +68,6 @@ PLAIN_TESTS += %D%/status.py
 # history beside a model with full copies
 dist_check_SCRIPTS += %D%/history_model.py
 PLAIN_TESTS += %D%/history_model.py
+# clients that leave at any moment
+dist_check_SCRIPTS += %D%/leaving_clients.py
+TESTS += %D%/leaving_clients.py

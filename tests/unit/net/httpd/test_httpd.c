@@ -61,6 +61,8 @@ static void on_head(struct httpd_conn *c, const struct httpd_head *h)
     of(c)->target = h->target;
     buf_printf(&of(c)->seen, "head %.*s %.*s HTTP/1.%d;", (int)h->method.len, h->method.ptr,
                (int)h->target.len, h->target.ptr, !h->http10);
+    if (httpd_find_header(h, "Skip").ptr != NULL)
+        httpd_skip_body(c);
 }
 
 static void on_body(struct httpd_conn *c, struct span bytes)
@@ -73,9 +75,18 @@ static void on_body(struct httpd_conn *c, struct span bytes)
     }
 }
 
+static void stand_still(void)
+{
+    atomic_store(&f.paused, true);
+    while (!atomic_load(&f.go_on))
+        usleep(1000);
+}
+
 static void on_end(struct httpd_conn *c)
 {
-    if (span_eq(of(c)->target, SPAN("/wait"))) {
+    if (span_eq(of(c)->target, SPAN("/wait/slowly")))
+        stand_still();
+    if (span_starts(of(c)->target, SPAN("/wait"))) {
         c->worker->awaited++;
         atomic_store(&f.waiting, of(c));
     } else {
@@ -128,9 +139,7 @@ static void on_mail(struct httpd_worker *w, struct mail *first)
     struct request *r = atomic_load(&f.waiting);
 
     if (first == &f.pause) {
-        atomic_store(&f.paused, true);
-        while (!atomic_load(&f.go_on))
-            usleep(1000);
+        stand_still();
         return;
     }
     ck_assert_uint_eq(first->kind, 1);
@@ -294,6 +303,46 @@ START_TEST(a_paused_body_holds_back_its_next_chunks)
         usleep(1000);
     ck_assert(mailbox_post(&httpd_worker(f.httpd, 0)->mailbox, &f.mail));
     hear(fd, "body pause;mail;body a;body b;end");
+    close(fd);
+}
+END_TEST
+
+/* The reset comes while on_end runs, so libmicrohttpd learns of it in its very next round. */
+START_TEST(a_waiting_request_outlives_a_reset)
+{
+    int fds[2] = {dial(), dial()};
+    struct linger reset = {.l_onoff = 1};
+
+    for (unsigned i = 0; i < 2; i++) {
+        say(fds[i], "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+        hear(fds[i], "end");
+    }
+    say(fds[1], _i == 0 ? "GET /wait/slowly HTTP/1.1\r\nHost: x\r\n\r\n"
+                        : "PUT /wait/slowly HTTP/1.1\r\nHost: x\r\nSkip: 1\r\n"
+                          "Content-Length: 9\r\n\r\n");
+    while (!atomic_load(&f.paused))
+        usleep(1000);
+    ck_assert_int_eq(setsockopt(fds[1], SOL_SOCKET, SO_LINGER, &reset, sizeof(reset)), 0);
+    close(fds[1]);
+    atomic_store(&f.go_on, true);
+    pass_a_second();
+    ck_assert_uint_eq(atomic_load(&f.done), 2);
+    ck_assert(mailbox_post(&httpd_worker(f.httpd, 0)->mailbox, &f.mail));
+    while (atomic_load(&f.done) < 3)
+        usleep(1000);
+    close(fds[0]);
+}
+END_TEST
+
+START_TEST(a_request_whose_body_is_skipped_can_wait)
+{
+    int fd = dial();
+
+    say(fd, "PUT /wait HTTP/1.1\r\nHost: x\r\nSkip: 1\r\nContent-Length: 9\r\n\r\nsome");
+    while (atomic_load(&f.waiting) == NULL)
+        usleep(1000);
+    ck_assert(mailbox_post(&httpd_worker(f.httpd, 0)->mailbox, &f.mail));
+    hear(fd, "head PUT /wait HTTP/1.1;mail;end");
     close(fd);
 }
 END_TEST
@@ -523,6 +572,8 @@ static TCase *requests_case(void)
     tcase_add_test(t, a_request_meets_its_callbacks);
     tcase_add_test(t, a_suspended_request_goes_on_after_mail);
     tcase_add_test(t, a_paused_body_holds_back_its_next_chunks);
+    tcase_add_loop_test(t, a_waiting_request_outlives_a_reset, 0, 2);
+    tcase_add_test(t, a_request_whose_body_is_skipped_can_wait);
     tcase_add_test(t, each_piece_of_a_stream_is_a_chunk);
     tcase_add_test(t, stopping_waits_for_the_mail);
     tcase_add_test(t, one_connection_too_many_is_refused);
