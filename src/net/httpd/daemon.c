@@ -38,7 +38,7 @@ static unsigned timeout_s(const struct httpd_conf *conf)
     return conf->idle_timeout_s > 0 ? conf->idle_timeout_s + 2 : 0;
 }
 
-/* The library does that for connections whose time-out differs from their daemon's. */
+/* The library first visits the connections whose time-out differs from their daemon's. */
 void daemon_visit_first(struct conn *c, bool on)
 {
     (void)MHD_set_connection_option(c->mhd, MHD_CONNECTION_OPTION_TIMEOUT,
