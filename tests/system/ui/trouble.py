@@ -214,13 +214,53 @@ def hidden_tabs_ask_nothing():
             page.wait_text("Members")
             show_short_lived(server, page, "/app/late", "x", "expires in")
             page.run(HIDE)
+            known = len(page.addresses)
             wait_for(lambda: server.ask("GET", "/v2/keys/app/late")[0] == 404, "the key expires")
             page.run("""(async () => { window.ticks = 0; setInterval(() => { window.ticks++; }, 1000); })()""")
-            known = len(page.addresses)
             page.wait("window.ticks >= 3")
             assert page.addresses[known:] == [], page.addresses[known:]
             page.run(SHOW)
             page.wait_text("There is no such key any more.")
+
+
+def a_late_frame_asks_nothing():
+    """The frame that draws the last event comes after the tab is hidden."""
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/app/motd") as page:
+            page.wait_text("No history is kept")
+            page.run(HIDE)
+            known = len(page.addresses)
+            event = server.ask("PUT", "/v2/keys/app/motd", "value=%FF")[1]  # the panel reads a binary value by itself
+            page.run("""(async () => {
+                (await import('./tree.js')).receive(%s);
+                (await import('./keys.js')).countDown(); // draws as a frame does
+            })()""" % json.dumps(json.loads(event)))
+            page.wait("!document.getElementById('rows').textContent.includes('Maintenance')")
+            assert page.addresses[known:] == [], page.addresses[known:]
+            page.run(SHOW)
+            page.wait_text("This is binary")
+
+
+def a_late_panel_asks_nothing():
+    """The tab is hidden while the panel waits for the server."""
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/app/motd") as page:
+            change_requests(page, "/keys/services?keys&depth=0", """
+                const response = await real(path, options);
+                await new Promise(resolve => { window.goOn = resolve; });
+                return response;""")
+            page.wait_text("No history is kept")
+            go(page, "/services")
+            page.wait("!!window.goOn")
+            page.run(HIDE)
+            known = len(page.addresses)
+            page.run("goOn()")
+            page.wait_text("4 keys")
+            assert page.addresses[known:] == [], page.addresses[known:]
+            page.run(SHOW)
+            page.wait_text("No history is kept")
 
 
 def refreshed_keys_count_on_out_of_sight():
@@ -290,7 +330,8 @@ def other_data_replaces_what_is_shown():
 
 
 TESTS = [a_tab_is_shown_while_it_loads, changes_are_shown_without_frames, a_loading_page_claims_nothing,
-         background_tabs_are_silent, hidden_tabs_ask_nothing, refreshed_keys_count_on_out_of_sight, failures_are_shown,
+         background_tabs_are_silent, hidden_tabs_ask_nothing, a_late_frame_asks_nothing, a_late_panel_asks_nothing,
+         refreshed_keys_count_on_out_of_sight, failures_are_shown,
          a_slow_link_shows_no_other_key, a_failed_read_is_tried_again, other_data_replaces_what_is_shown,
          users_sign_in_without_a_leader, users_see_what_they_may]
 

@@ -116,8 +116,9 @@ filter.oninput = async () => {
 	draw();
 };
 
-/* Only if something has changed. */
+/* Only if something has changed. Drawing makes requests, so a hidden tab leaves it until it is shown. */
 async function drawPanel() {
+	if (document.hidden) return;
 	const node = find(key), editor = editors.get(key);
 	const state = editor ? `editing ${key}` : [key, node?.modified, node?.removed, top.children?.size === 0, session.user, rights.read].join();
 	if (state === drawn || !key || !top.children) return;
@@ -128,7 +129,7 @@ async function drawPanel() {
 	if (state !== drawn || !content) return;
 	panel.replaceChildren(el('a.back', {href: `#${encodeURI(parentOf(key))}`}, '‹ Keys'), content);
 	editor?.field.focus();
-	refreshPanel();
+	if (!document.hidden) refreshPanel();
 }
 
 /* History, values and machines can change without an event for the chosen key. Without the right to read them, they stay empty. */
