@@ -142,7 +142,6 @@ static void conn_free(struct conn *c)
 {
     struct httpd *h = c->loop->server;
 
-    CP_ASSERT(c->pub.stage == HTTPD_IDLE);
     if (c->in_handshake)
         atomic_fetch_add_explicit(&h->handshakes_failed, 1, memory_order_relaxed);
     if (c->is_refused)
@@ -236,6 +235,8 @@ static void closed(struct conn *c)
 {
     struct loop *w = c->loop;
 
+    c->suspended = false;
+    request_end(c); /* after some errors, the library does not report the end of the request */
     if (c->watched)
         (void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, c->pub.fd, NULL);
     if (would_reset(c))

@@ -71,7 +71,8 @@ struct httpd_header {
 };
 
 /* The head of a request: no control bytes, and no doubt where the body ends. The struct and its
- * array are valid during on_head; the text until on_done, or until a live stream begins. */
+ * array are valid during on_head; the text until the response is given, or the connection is lost.
+ * The target also lasts through on_done, unless a live stream begins. */
 struct httpd_head {
     struct span method, target;
     bool http10;

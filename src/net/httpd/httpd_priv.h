@@ -243,6 +243,8 @@ enum MHD_Result request_on_access(void *daemon, struct MHD_Connection *mhd, cons
                                   size_t *size, void **request);
 void request_on_completed(void *daemon, struct MHD_Connection *mhd, void **request,
                           enum MHD_RequestTerminationCode why);
+/* Ends the request of C in any stage, if there is one. The library's buffer may be gone. */
+void request_end(struct conn *c);
 /* The client sends no more: tells the service, if it has a whole request. */
 void request_tell_hangup(struct conn *c);
 

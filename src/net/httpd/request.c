@@ -126,6 +126,22 @@ enum MHD_Result request_on_access(void *daemon, struct MHD_Connection *mhd, cons
     return c->whole ? answer(c) : MHD_YES;
 }
 
+void request_end(struct conn *c)
+{
+    if (c->pub.stage == HTTPD_IDLE)
+        return;
+    if (c->pub.stage < HTTPD_WAITING && !c->aborted)
+        c->lingers = true; /* the library may have refused it, with a page of its own */
+    response_end(c);
+    c->loop->service->on_done(&c->pub);
+    buf_shrink(&c->target, KEEP_BYTES);
+    c->had_request = true;
+    c->whole = false;
+    c->pub.body_bytes = 0;
+    c->pub.stage = HTTPD_IDLE;
+    c->pub.since_s = c->loop->pub.now_s;
+}
+
 void request_on_completed(void *daemon, struct MHD_Connection *mhd, void **request,
                           enum MHD_RequestTerminationCode why)
 {
@@ -135,22 +151,13 @@ void request_on_completed(void *daemon, struct MHD_Connection *mhd, void **reque
     if (c == NULL)
         return;
     *request = NULL;
-    CP_ASSERT(!c->suspended && (c->pub.stage != HTTPD_WAITING || c->aborted));
-    if (c->pub.stage < HTTPD_WAITING && !c->aborted && why == MHD_REQUEST_TERMINATED_WITH_ERROR)
-        c->lingers = true; /* the library has refused it, with a page of its own */
+    conn_resume(c); /* otherwise the library would never free it */
     /* The library's close_notify would make a cut response look whole. */
     bool is_cut = c->pub.stage == HTTPD_RESPONDING && why != MHD_REQUEST_TERMINATED_COMPLETED_OK;
     if (is_cut || c->corked)
         shutdown(c->pub.fd, SHUT_WR);
     library_refusal_count_request(c);
-    response_end(c);
-    c->loop->service->on_done(&c->pub);
-    buf_shrink(&c->target, KEEP_BYTES);
-    c->had_request = true;
-    c->whole = false;
-    c->pub.body_bytes = 0;
-    c->pub.stage = HTTPD_IDLE;
-    c->pub.since_s = c->loop->pub.now_s;
+    request_end(c);
     /* The library may have missed the client's end of input. */
     if (c->pub.input_ended || c->loop->pub.draining)
         shutdown(c->pub.fd, SHUT_RD);

@@ -348,6 +348,18 @@ def answers_before_what_is_malformed():
                 assert before == "write" or got.count(b"v") >= 3000000, where
 
 
+def a_request_that_is_refused_twice():
+    """The library then closes the connection, and does not report the end of the request."""
+    twice = [put(b"Cookie: a=%s\r\nContent-Length: seven\r\n" % (b"v" * n)) for n in (9000, 16000, 100000)]
+    if NEWER:
+        twice.append(put(b"Transfer-Encoding: chunked\r\n", b"1;%s\r\nv\r\n0\r\n\r\n" % (b"e" * 140000)))
+    with Member() as s, Proxy(of=[s]) as proxy:
+        for server in s, proxy, Client(s.peer):
+            for request in twice:
+                assert all(status >= 400 for status in statuses(answers(server, request)))
+                assert statuses(answers(server, LAST)) == [200]
+
+
 def chunks_with_extensions():
     with Member() as s:
         body = b'6;x=y\r\nvalue=\r\n3;a;b="c"\r\nabc\r\n0;last\r\n\r\n'
@@ -366,7 +378,8 @@ def the_old_flag_for_the_parser_is_accepted():
 TESTS = [targets, methods, hosts_and_headers, connections_that_end, where_a_body_ends, expectations, half_closed,
          answers_before_what_is_malformed, http_and_https_on_one_address, a_body_never_runs_as_a_request, refused_waits_are_counted,
          a_line_without_a_name_ends_no_head, trailers_do_not_run_as_a_request, behind_nginx_with_only_proxy_pass,
-         nginx_passes_no_false_end_on, haproxy_passes_no_false_end_on, chunks_with_extensions, the_old_flag_for_the_parser_is_accepted]
+         nginx_passes_no_false_end_on, haproxy_passes_no_false_end_on, a_request_that_is_refused_twice, chunks_with_extensions,
+         the_old_flag_for_the_parser_is_accepted]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:]))
