@@ -25,6 +25,7 @@ struct engine_env {
     struct cluster_time *time;
     struct memory_budget *memory; /* NULL: no limit */
     atomic_int log_trouble; /* log thread writes: why the log has no room, or 0 */
+    atomic_uint troubles;   /* TROUBLE_OTHER_DATA bits; the engine writes, any thread reads */
     atomic_bool alone;      /* this member decides alone; the engine writes, any thread reads */
     atomic_bool stopping;   /* any thread writes: no turn follows but the last */
 };

@@ -222,7 +222,8 @@ static struct member_report own_report(const struct engine *e)
                               .disk_free_bytes = metric_get(&p->disk_free_bytes),
                               .certificate_end_s = atomic_load(&p->certificate_end_s),
                               .log_full = atomic_load(&e->env.log_trouble) != 0,
-                              .memory_exhausted = memory_is_exhausted(e->env.memory)};
+                              .memory_exhausted = memory_is_exhausted(e->env.memory),
+                              .troubles = (uint8_t)atomic_load(&e->env.troubles)};
     if (e->env.memory != NULL) {
         snprintf(r.version, sizeof(r.version), "%s", e->conf.version);
         r.memory_limit_bytes = e->env.memory->limit_bytes;

@@ -87,7 +87,7 @@ size_t frame_bytes(const struct frame *f)
     case FRAME_READ_INDEX:
         return n + 28;
     case FRAME_REPORT:
-        return n + REPORT_VERSION_BYTES + 60;
+        return n + REPORT_VERSION_BYTES + 62;
     case FRAME_NO_MEMORY:
         return n + 56;
     }
@@ -169,6 +169,9 @@ static void put_message(char **at, const struct peer_message *m)
 static void put_report(char **at, const struct member_report *r)
 {
     *at = mempcpy(*at, r->version, REPORT_VERSION_BYTES);
+    /* Older versions refuse new flags. They take these two bytes for padding of the version. */
+    *(*at)++ = (char)r->troubles;
+    *(*at)++ = '\0';
     put_u64(at, r->applied_index);
     put_u64(at, r->memory_bytes);
     put_u64(at, r->memory_limit_bytes);

@@ -157,7 +157,8 @@ static void get_report(struct reader *r, struct member_report *out)
     if (r->short_of)
         return;
     memcpy(out->version, version.ptr, REPORT_VERSION_BYTES);
-    if (out->version[REPORT_VERSION_BYTES - 1] != '\0')
+    out->troubles = (uint8_t)reader_uint(r, 1);
+    if (reader_uint(r, 1) != 0 || out->version[REPORT_VERSION_BYTES - 1] != '\0')
         r->wrong = true;
     out->applied_index = reader_uint(r, 8);
     out->memory_bytes = reader_uint(r, 8);

@@ -5,7 +5,16 @@
 #include <stdint.h>
 
 #define REPORT_UNKNOWN       UINT64_MAX
-#define REPORT_VERSION_BYTES 32
+#define REPORT_VERSION_BYTES 30
+
+/* Why a member that runs cannot do its part. */
+enum member_trouble {
+    TROUBLE_DISK_HANGS = 1,
+    TROUBLE_LOG_GONE = 2,       /* its files were deleted or replaced; log_full is set too */
+    TROUBLE_OTHER_HISTORY = 4,  /* it has applied entries that the leader does not have */
+    TROUBLE_OTHER_FOUNDING = 8, /* most members refuse it for its founding id */
+    TROUBLE_OTHER_DATA = TROUBLE_OTHER_HISTORY | TROUBLE_OTHER_FOUNDING,
+};
 
 struct member_report {
     char version[REPORT_VERSION_BYTES]; /* of copse; ends with NUL */
@@ -18,6 +27,7 @@ struct member_report {
     int64_t certificate_end_s; /* the earliest, since 1970; 0 without TLS */
     bool log_full;
     bool memory_exhausted; /* the data must not grow, even below its limit */
+    uint8_t troubles;      /* bits of enum member_trouble */
 };
 
 /* Why a write was refused: the figures of the member with the least room. */

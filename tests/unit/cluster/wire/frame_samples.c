@@ -166,7 +166,7 @@ static struct frame *a_confirmed(void)
 
 static struct frame *a_report(void)
 {
-    static const struct member_report report = {"1.2.3", 1, 2, 3, 4, 5, 6, -7, false, true};
+    static const struct member_report report = {"1.2.3", 1, 2, 3, 4, 5, 6, -7, false, true, 9};
     struct frame *f = frame_new(FRAME_REPORT, FROM, TO);
 
     memcpy(f->report, &report, sizeof(report));
