@@ -319,6 +319,11 @@ bool consensus_snapshot_owed(const struct consensus *c)
     return c->snapshot_index > c->saved_index && c->raft.configuration.n > 1;
 }
 
+void consensus_snapshot_lost(struct consensus *c)
+{
+    c->saved_index = 0;
+}
+
 bool consensus_reclaim(struct consensus *c, unsigned n)
 {
     return log_cache_reclaim(&c->log, n);

@@ -149,6 +149,8 @@ void consensus_forget(struct consensus *c, unsigned entries, uint64_t now_ms);
 /* Others may have to be sent what was forgotten: a snapshot is wanted at once, however short ago
  * the last one was. */
 bool consensus_snapshot_owed(const struct consensus *c);
+/* The file of the newest snapshot is gone. Another may be taken, even of the same entry. */
+void consensus_snapshot_lost(struct consensus *c);
 /* Frees up to N of the entries that were trimmed; true when there are more. */
 bool consensus_reclaim(struct consensus *c, unsigned n);
 /* The state was replaced by the snapshot of the install. */
