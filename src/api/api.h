@@ -14,6 +14,7 @@ enum peer_refusal {
     REFUSAL_ITS_CERTIFICATE,
     REFUSAL_OUR_CERTIFICATE,
     REFUSAL_OTHER, /* it belongs to another cluster, for example */
+    REFUSAL_TWIN,  /* two processes call with its id, and push each other out */
 };
 
 #define API_NOT_CAUGHT_UP UINT64_MAX
@@ -33,7 +34,7 @@ struct api {
     uint64_t (*connected_ns)(void *peers, uint64_t id);
     /* The others can be reached, and do not reach this member. NULL: there are none. Any thread. */
     bool (*not_called)(void *peers);
-    /* For a member that is not up. NULL: there are no peers. Any thread. */
+    /* Only REFUSAL_TWIN counts for a member that is up. NULL: there are no peers. Any thread. */
     enum peer_refusal (*refusal)(void *peers, uint64_t id);
     void *peers;
     const char *listen_peer_urls; /* for people; NULL: none */

@@ -20,6 +20,7 @@
 
 #define REASON_BYTES     200
 #define SNAPSHOT_STALL_S 60
+#define TWIN_RETURNS     4 /* a late call of a process that has ended causes two */
 
 static struct incoming_request *of(struct httpd_conn *conn)
 {
@@ -139,6 +140,25 @@ static void give(void *ctx, struct frame *f)
     frame_free(f);
 }
 
+/* A restart replaces a session for good. If the old one keeps coming back, the member runs twice.
+ * Nobody can tell which process is the right one, so both are let in. */
+static void change_session(struct incoming_request *v, struct sender *s, uint64_t session)
+{
+    char from[80];
+
+    s->returns = session == s->replaced_session ? s->returns + 1 : 0;
+    s->replaced_session = s->session;
+    s->session = session;
+    if (s->returns < TWIN_RETURNS)
+        return;
+    atomic_store(&server_of(v)->inbound->twin_id, s->id);
+    atomic_store(&server_of(v)->inbound->twin_ms, clock_mono_ms());
+    address_of(v, from, sizeof(from));
+    log_seldom(LOG_WARN, "peer.twin", LOG_MEMBER("peer", s->id), LOG_S("address", from),
+               LOG_S("reason", "two processes run as this member"),
+               LOG_S("do", "stop the one that does not listen at the member's peer URL"));
+}
+
 static void stream_begin(struct incoming_request *v, const struct httpd_head *head, uint64_t from)
 {
     uint64_t session, number, level;
@@ -161,7 +181,8 @@ static void stream_begin(struct incoming_request *v, const struct httpd_head *he
     /* What the old stream still holds would come behind newer frames. */
     if (s->request != NULL)
         httpd_close(&s->request->conn);
-    s->session = session;
+    if (s->session != session)
+        change_session(v, s, session);
     s->number = number;
     s->request = v;
     v->sender = s;

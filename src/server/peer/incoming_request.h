@@ -10,6 +10,8 @@
 /* A peer, as known by its last stream. */
 struct sender {
     uint64_t id, session, number;
+    uint64_t replaced_session;
+    unsigned returns;                 /* how often in a row the replaced session has come back */
     struct incoming_request *request; /* the stream, while it lasts */
 };
 

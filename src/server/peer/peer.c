@@ -155,8 +155,13 @@ bool peer_is_not_called(struct peer *p)
     return reaches && atomic_load(&p->inbound.streams) == 0;
 }
 
+#define TWIN_GONE_MS 3000 /* a process that was pushed out calls again sooner */
+
 enum peer_refusal peer_refusal(struct peer *p, uint64_t id)
 {
+    if (atomic_load(&p->inbound.twin_id) == id &&
+        clock_mono_ms() < atomic_load(&p->inbound.twin_ms) + TWIN_GONE_MS)
+        return REFUSAL_TWIN;
     /* It takes our calls, and its own fail in the handshake, before they say whose they are. */
     if (peer_connected_ns(p, id) > 0 && p->conf.tls != NULL && tls_refuses_lately(p->conf.tls))
         return REFUSAL_ITS_CERTIFICATE;

@@ -13,6 +13,7 @@ struct stream_sender;
  * are set once. Members beyond the last place are not counted. */
 struct inbound {
     atomic_uint streams; /* open now */
+    _Atomic uint64_t twin_id, twin_ms; /* the last member that was seen to run twice, and when */
     struct {
         _Atomic uint64_t id, bytes;
     } from[LIMIT_MEMBERS];
