@@ -13,17 +13,18 @@ void probe_stop(struct probe *probe)
     probe->endpoints = NULL;
 }
 
-/* Only silence counts. A member that refuses connections may be stopping, and still finish the
- * requests that it has. A slow name server says nothing about the member. */
+/* Only silence ends requests. A member that refuses connections may be stopping, and still finish
+ * the requests that it has. A slow name server says nothing about the member. */
 static void on_call_end(struct call *call)
 {
     struct probe *probe = CP_CONTAINER_OF(call, struct probe, call);
 
+    if (call->result != CURLE_OK && !call->deserves_repeat)
+        probe->endpoint->back_s = clock_mono_ms() / 1000 + ENDPOINT_LEFT_OUT_S;
     if (call->result == CURLE_OPERATION_TIMEDOUT && !call->deserves_repeat) {
         log_seldom(LOG_WARN, "proxy.member_frozen", LOG_S("url", probe->endpoint->url),
                    LOG_S("do", "check that member: copse status"));
         probe->endpoint->freezes++;
-        probe->endpoint->back_s = clock_mono_ms() / 1000 + ENDPOINT_LEFT_OUT_S;
         endpoints_put_last(probe->endpoints, probe->endpoint);
     }
     probe_stop(probe);

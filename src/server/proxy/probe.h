@@ -1,7 +1,7 @@
 /* A frozen member keeps its connections open and never responds. To a request, it looks like a slow
  * member or a quiet watch. So while a request waits, the proxy asks that member for its version,
- * over a new connection. Any response will do. Without one, the endpoint's `freezes` goes up, and
- * the requests that wait there give up.
+ * over a new connection. Any response will do. Without one, the endpoint is left out for a while.
+ * If it was silent, its `freezes` also goes up, and the requests that wait there give up.
  *
  * One member is asked at a time. Only the worker's thread may use this. */
 #pragma once

@@ -13,7 +13,7 @@
 
 #define DRAIN_MS 700 /* for what is under way when the proxy stops */
 
-#define CLIENT_BYTES (48 * 1024U) /* of a client with full buffers, without --max-head-bytes */
+#define CLIENT_BYTES (52 * 1024U) /* of a client with full buffers, without --max-head-bytes */
 #define TLS_BYTES    (56 * 1024U) /* more for each side that uses TLS */
 
 static void on_asked(void *ctx)
