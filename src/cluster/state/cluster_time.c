@@ -28,9 +28,6 @@ static int64_t guess(struct cluster_time *t, const struct time_found *found)
 {
     const struct time_note *note = &found->note;
     bool noted = note->at_ns != 0;
-    t->same_boot = noted && note->boot_id != 0 && note->boot_id == t->boot_id;
-    if (t->same_boot)
-        return latest(note->at_ns, note->offset_ns + (int64_t)clock_boot_ns(t->clock));
     int64_t last_ns = latest(found->stamp_ns, noted ? note->at_ns : EARLIEST_NS);
     bool confirmed = note->confirmed && clock_is_synced(t->clock);
     t->awaits_sync = note->confirmed && !confirmed;
@@ -48,9 +45,13 @@ void cluster_time_start(struct cluster_time *t, const struct clock *clock,
     t->told_by = 0;
     t->logged_ns = t->found_ns = found->logged_ns;
     t->awaits_sync = false;
-    t->at_ns = guess(t, found);
-    t->boot_ns = t->start_ns = clock_boot_ns(clock);
-    t->known = t->leads = false;
+    t->leads = false;
+    t->boot_ns = t->start_ns = t->heard_at = clock_boot_ns(clock);
+    /* Within one boot, the note is as good as if the member had kept running. */
+    const struct time_note *note = &found->note;
+    t->known = note->at_ns != 0 && note->boot_id != 0 && note->boot_id == t->boot_id;
+    t->at_ns = t->heard_ns =
+        t->known ? latest(note->at_ns, note->offset_ns + (int64_t)t->boot_ns) : guess(t, found);
     publish(t);
 }
 
@@ -116,7 +117,7 @@ void cluster_time_logged(struct cluster_time *t, int64_t stamp_ns)
 
 void cluster_time_hear(struct cluster_time *t, int64_t time_ns, uint64_t from, bool of_leader)
 {
-    if (time_ns == 0 || t->leads || (t->same_boot && !of_leader))
+    if (time_ns == 0 || t->leads)
         return;
     if (t->known && !of_leader && (from != t->told_by || time_ns <= cluster_time_now(t)))
         return;
@@ -126,6 +127,11 @@ void cluster_time_hear(struct cluster_time *t, int64_t time_ns, uint64_t from, b
     t->known = true;
     t->awaits_sync = false;
     (void)cluster_time_now(t);
+}
+
+void cluster_time_hear_candidate(struct cluster_time *t, int64_t time_ns, uint64_t from)
+{
+    cluster_time_hear(t, time_ns, from, t->known && time_ns < cluster_time_now(t));
 }
 
 void cluster_time_saw(struct cluster_time *t, int64_t stamp_ns)

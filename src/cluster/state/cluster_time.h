@@ -1,8 +1,9 @@
 /* cluster_time: the time that TTLs are counted in. It runs on by itself, on the leader's clock of
  * the time since boot, and never jumps when a wall clock is stepped. What people are shown is this
  * time plus the wall offset, which is replicated state. The other members follow what the leader's
- * messages say, so that each of them can take over; one that has just started only guesses until a
- * member that knows has spoken to it, or until it leads. Engine thread, except where said. */
+ * messages say, so that each of them can take over. A member that restarts within one boot still
+ * knows the time. After a reboot it only guesses, until a member that knows has spoken to it, or
+ * until it leads. Engine thread, except where said. */
 #pragma once
 
 #include "base/clock.h"
@@ -23,7 +24,6 @@ struct cluster_time {
     _Atomic int64_t
         wall_offset_ns; /* any thread reads: wall clock minus cluster time, replicated */
     bool known, leads;
-    bool same_boot;    /* it goes on by the note of its last run */
     bool awaits_sync;  /* see cluster_time_awaits_sync */
     uint64_t start_ns; /* when this member started … */
     int64_t found_ns;  /* … and logged_ns then */
@@ -43,7 +43,7 @@ struct time_found {
     struct time_note note;
 };
 
-/* A start: guesses the time. */
+/* A start: takes the time from a note of this boot, or guesses it. */
 void cluster_time_start(struct cluster_time *t, const struct clock *clock,
                         const struct time_found *found);
 /* This member leads, or does not any more: its time counts, a guess too. */
@@ -52,6 +52,9 @@ void cluster_time_lead(struct cluster_time *t, bool leads);
  * Another member may have been cut off. It is believed only in place of a guess by the wall clock,
  * and again if its first message proves late. */
 void cluster_time_hear(struct cluster_time *t, int64_t time_ns, uint64_t from, bool of_leader);
+/* The same for a request for a vote, which can also set the time back. The candidate may win, stamp
+ * entries and reboot before it sends any. Its voters must not tell it a later time then. */
+void cluster_time_hear_candidate(struct cluster_time *t, int64_t time_ns, uint64_t from);
 /* The time now, moved on. */
 int64_t cluster_time_now(struct cluster_time *t);
 /* The time now for others to go by; 0: this is a guess. */

@@ -169,6 +169,24 @@ def test_restarted_with_a_wrong_clock():
         lease.check(m)
 
 
+def test_rebooted_leader_takes_the_time_of_restarted_members():
+    with group_of(3, 0) as g:
+        g.start()
+        lease, rebooted = Lease(g.all[0], "/k"), g.leader()
+        others = [m for m in g.all if m is not rebooted]
+        for m in others:
+            m.has("/k", "x")
+        for m in others:
+            assert m.stop() == 0
+        rebooted.kill()
+        rebooted.reboot()
+        rebooted.set_clock(TTL + 200)
+        rebooted.launch(g.initial(), "--heartbeat-interval", "20", "--election-timeout", "200")  # so that it wins
+        g.start(*others)
+        rebooted.insist("/after", "x")
+        lease.check_ttl(rebooted)
+
+
 def test_rolling_restart():
     """All clocks are corrected one after the other, and so are the members restarted; each leads once."""
     with group_of(3, 2 * HOUR) as g:

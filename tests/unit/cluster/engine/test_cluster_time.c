@@ -245,6 +245,36 @@ START_TEST(a_restart_without_a_reboot_keeps_its_own_time)
 }
 END_TEST
 
+START_TEST(only_a_restart_within_one_boot_tells_its_time)
+{
+    struct cluster_time t = {.at_ns = 0};
+    struct time_found found = {.note = {1, BEGIN - 100 * S, BEGIN, false}};
+    set_clock(130 * S, BEGIN + 1200 * S);
+    cluster_time_start(&t, &fx_fake_clock, &found);
+    ck_assert_int_eq(cluster_time_known(&t), BEGIN + 30 * S);
+    fx_fake.boot_id = 2;
+    cluster_time_start(&t, &fx_fake_clock, &found);
+    ck_assert_int_eq(cluster_time_known(&t), 0);
+    cluster_time_hear(&t, BEGIN + 30 * S, 2, false);
+    cluster_time_lead(&t, true);
+    ck_assert_int_eq(cluster_time_now(&t), BEGIN + 30 * S);
+}
+END_TEST
+
+START_TEST(a_voter_is_never_ahead_of_its_candidate)
+{
+    struct cluster_time t = {.at_ns = 0};
+    set_clock(5 * S, BEGIN);
+    cluster_time_start(&t, &fx_fake_clock, &nothing);
+    cluster_time_hear(&t, 2000 * S, 1, true);
+    cluster_time_hear_candidate(&t, 0, 2); /* it only guesses */
+    cluster_time_hear_candidate(&t, 2005 * S, 2);
+    ck_assert_int_eq(cluster_time_known(&t), 2000 * S);
+    cluster_time_hear_candidate(&t, 1999 * S, 3);
+    ck_assert_int_eq(cluster_time_known(&t), 1999 * S);
+}
+END_TEST
+
 Suite *cluster_time_suite(void)
 {
     Suite *s = suite_create("cluster_time");
@@ -260,6 +290,8 @@ Suite *cluster_time_suite(void)
     tcase_add_test(tc, a_late_first_message_is_made_up_for);
     tcase_add_test(tc, time_goes_on_when_leaders_change);
     tcase_add_test(tc, a_restart_without_a_reboot_keeps_its_own_time);
+    tcase_add_test(tc, only_a_restart_within_one_boot_tells_its_time);
+    tcase_add_test(tc, a_voter_is_never_ahead_of_its_candidate);
     suite_add_tcase(s, tc);
     return s;
 }
