@@ -6,6 +6,7 @@
 #include "data/auth/secret.h"
 #include "data/auth/throttle.h"
 
+#include <limits.h>
 #include <pthread.h>
 #include <unistd.h>
 
@@ -23,13 +24,14 @@ struct guard {
 
     pthread_mutex_t lock; /* guards what follows; never held during a task */
     struct queue slow, quick;
-    struct secret *open; /* the checks that wait or are under way, without their twins */
+    struct queue refusals; /* wrong passwords that wait for their time; the earliest is first */
+    struct secret *open;   /* the checks that are not given back yet, without their twins */
     bool ending;
     struct throttle users, addresses;
     struct guard_stats stats;
 
     unsigned n_threads; /* fixed */
-    pthread_t threads[THREADS_MAX + 1];
+    pthread_t threads[THREADS_MAX + 2];
 };
 
 struct secret *secret_new(enum secret_task task, struct span password)
@@ -70,12 +72,33 @@ static bool queue_is_full(const struct queue *q)
     return q->waiting >= q->waiting_max;
 }
 
-static void queue_add(struct queue *q, struct secret *s)
+static struct secret *secret_of(struct mail *m)
 {
-    *q->last = &s->mail;
-    q->last = &s->mail.next;
+    return m != NULL ? CP_CONTAINER_OF(m, struct secret, mail) : NULL;
+}
+
+static void queue_insert(struct queue *q, struct mail **link, struct secret *s)
+{
+    s->mail.next = *link;
+    *link = &s->mail;
+    if (link == q->last)
+        q->last = &s->mail.next;
     q->waiting++;
     pthread_cond_signal(&q->more);
+}
+
+/* Returns true if S is a refusal whose time has not come. It then belongs to another thread. */
+static bool hold_refusal(struct guard *g, struct secret *s)
+{
+    struct mail **link = &g->refusals.first;
+
+    if (s->task != SECRET_CHECK || s->ok || g->ending ||
+        clock_mono_ns(&clock_system) >= s->refusal_ns)
+        return false;
+    while (*link != NULL && secret_of(*link)->refusal_ns < s->refusal_ns)
+        link = &(*link)->next;
+    queue_insert(&g->refusals, link, s);
+    return true;
 }
 
 /* ---- equal checks ---- */
@@ -98,32 +121,55 @@ static struct secret **find_open(struct guard *g, const struct secret *s)
     return link;
 }
 
-/* Gives S and its twins back. */
+/* Gives S and its twins back, each at its time. A held check stays open, so that the number of
+ * tries that equal checks cost does not depend on the user either. */
 static void finish(struct guard *g, struct secret *s)
 {
+    struct secret *due = NULL, *next_twin;
     bool ok = s->ok;
 
     pthread_mutex_lock(&g->lock);
-    if (s->task == SECRET_CHECK)
-        *find_open(g, s) = s->next_open;
-    for (struct secret *twin = s; ok && twin != NULL; twin = twin->next_twin) {
-        if (twin->has_taken_try) {
-            throttle_give_back(&g->users, buf_as_span(&twin->user));
-            throttle_give_back(&g->addresses, buf_as_span(&twin->address));
+    if (hold_refusal(g, s)) {
+        pthread_mutex_unlock(&g->lock);
+        return;
+    }
+
+    struct secret **open = find_open(g, s);
+
+    if (*open == s)
+        *open = s->next_open;
+    for (; s != NULL; s = next_twin) {
+        next_twin = s->next_twin;
+        s->next_twin = NULL;
+        s->ok = ok;
+        if (ok && s->has_taken_try) {
+            throttle_give_back(&g->users, buf_as_span(&s->user));
+            throttle_give_back(&g->addresses, buf_as_span(&s->address));
+        }
+        if (!hold_refusal(g, s)) {
+            s->next_twin = due;
+            due = s;
         }
     }
     pthread_mutex_unlock(&g->lock);
-    for (struct secret *next_twin; s != NULL; s = next_twin) {
-        next_twin = s->next_twin;
-        s->ok = ok;
-        s->done(s);
+    for (; due != NULL; due = next_twin) {
+        next_twin = due->next_twin;
+        due->done(due);
     }
 }
 
 /* ---- the threads ---- */
 
-static void settle_check(struct guard *g, struct secret *s)
+static void run(struct guard *g, struct secret *s)
 {
+    struct span password = buf_as_span(&s->password);
+
+    if (s->task == SECRET_HASH) {
+        s->ok = secret_hash(password, s->is_quick, s->hash);
+        return;
+    }
+    /* An unknown user costs a slow hash too: under load, it is refused as late as a person is. */
+    s->ok = secret_check(password, span_of(s->known ? s->hash : ""));
     if (s->ok)
         proven_add(&g->proven, s->mark);
     pthread_mutex_lock(&g->lock);
@@ -132,36 +178,25 @@ static void settle_check(struct guard *g, struct secret *s)
     pthread_mutex_unlock(&g->lock);
 }
 
-/* A wrong random password is checked again in the slow queue, as if its user were unknown.
- * Otherwise the quick refusal would reveal that the user exists. Returns true if S is queued. */
-static bool delay_refusal(struct guard *g, struct secret *s)
+/* Waits until the first task of Q is due, or the guard ends. Needs the lock. */
+static void wait_for_task(struct queue *q)
 {
-    pthread_mutex_lock(&g->lock);
-    s->is_quick = s->known = false;
+    struct guard *g = q->guard;
 
-    bool is_taken = !g->ending && !queue_is_full(&g->slow);
+    while (!g->ending) {
+        if (q->first == NULL) {
+            pthread_cond_wait(&q->more, &g->lock);
+            continue;
+        }
 
-    if (is_taken)
-        queue_add(&g->slow, s);
-    pthread_mutex_unlock(&g->lock);
-    return is_taken;
-}
+        uint64_t due_ns = q == &g->refusals ? secret_of(q->first)->refusal_ns : 0;
+        struct timespec due = {.tv_sec = (time_t)(due_ns / NS_PER_S),
+                               .tv_nsec = (long)(due_ns % NS_PER_S)};
 
-/* Returns false if S is not finished, and belongs to another thread now. */
-static bool run(struct guard *g, struct secret *s)
-{
-    struct span password = buf_as_span(&s->password);
-
-    if (s->task == SECRET_HASH) {
-        s->ok = secret_hash(password, s->is_quick, s->hash);
-        return true;
+        if (clock_mono_ns(&clock_system) >= due_ns)
+            return;
+        (void)pthread_cond_clockwait(&q->more, &g->lock, CLOCK_MONOTONIC, &due);
     }
-    /* also for a user that is not there: the answer must not tell by its time */
-    s->ok = secret_check(password, span_of(s->known ? s->hash : ""));
-    if (!s->ok && s->is_quick && delay_refusal(g, s))
-        return false;
-    settle_check(g, s);
-    return true;
 }
 
 /* SKIP: it is to be given back as it is. */
@@ -170,12 +205,11 @@ static struct secret *next(struct queue *q, bool *skip)
     struct guard *g = q->guard;
 
     pthread_mutex_lock(&g->lock);
-    while (q->first == NULL && !g->ending)
-        pthread_cond_wait(&q->more, &g->lock);
+    wait_for_task(q);
 
     struct mail *m = q->first;
 
-    *skip = g->ending;
+    *skip = g->ending || q == &g->refusals;
     if (m != NULL) {
         q->first = m->next;
         if (q->first == NULL)
@@ -184,7 +218,7 @@ static struct secret *next(struct queue *q, bool *skip)
         m->next = NULL;
     }
     pthread_mutex_unlock(&g->lock);
-    return m != NULL ? CP_CONTAINER_OF(m, struct secret, mail) : NULL;
+    return secret_of(m);
 }
 
 static void *guard_main(void *arg)
@@ -194,8 +228,9 @@ static void *guard_main(void *arg)
     bool skip;
 
     while ((s = next(q, &skip)) != NULL) {
-        if (skip || run(q->guard, s))
-            finish(q->guard, s);
+        if (!skip)
+            run(q->guard, s);
+        finish(q->guard, s);
     }
     return NULL;
 }
@@ -218,11 +253,14 @@ int guard_new(struct guard **out, struct err *e)
     pthread_mutex_init(&g->lock, NULL);
     queue_init(&g->slow, g, LIMIT_SECRETS);
     queue_init(&g->quick, g, LIMIT_QUICK_SECRETS);
+    queue_init(&g->refusals, g, UINT_MAX); /* at most one for each connection */
     throttle_init(&g->users, LIMIT_WRONG_BY_USER, LIMIT_WRONG_USER_MS * (uint64_t)NS_PER_MS);
     throttle_init(&g->addresses, LIMIT_WRONG_BY_ADDRESS,
                   LIMIT_WRONG_ADDRESS_MS * (uint64_t)NS_PER_MS);
-    for (unsigned want = threads_wanted() + 1; g->n_threads < want; g->n_threads++) {
-        struct queue *q = g->n_threads == 0 ? &g->quick : &g->slow;
+    for (unsigned want = threads_wanted() + 2; g->n_threads < want; g->n_threads++) {
+        struct queue *q = g->n_threads == 0   ? &g->quick
+                          : g->n_threads == 1 ? &g->refusals
+                                              : &g->slow;
         int rc = pthread_create(&g->threads[g->n_threads], NULL, guard_main, q);
 
         if (rc != 0) {
@@ -240,6 +278,7 @@ void guard_end(struct guard *g)
     g->ending = true;
     pthread_cond_broadcast(&g->slow.more);
     pthread_cond_broadcast(&g->quick.more);
+    pthread_cond_broadcast(&g->refusals.more);
     pthread_mutex_unlock(&g->lock);
 }
 
@@ -255,9 +294,10 @@ void guard_free(struct guard *g)
         return;
     guard_end(g);
     guard_join(g);
-    CP_ASSERT(g->slow.first == NULL && g->quick.first == NULL);
+    CP_ASSERT(g->slow.first == NULL && g->quick.first == NULL && g->refusals.first == NULL);
     pthread_cond_destroy(&g->slow.more);
     pthread_cond_destroy(&g->quick.more);
+    pthread_cond_destroy(&g->refusals.more);
     pthread_mutex_destroy(&g->lock);
     explicit_bzero(&g->proven, sizeof(g->proven));
     mem_free(g);
@@ -325,7 +365,7 @@ static bool take_task(struct guard *g, struct secret *s)
     /* An admitted check keeps its place, also if another worker has filled the queue since. */
     if (!s->has_taken_try && queue_is_full(queue_of(g, s)))
         return false;
-    queue_add(queue_of(g, s), s);
+    queue_insert(queue_of(g, s), queue_of(g, s)->last, s);
     if (open != NULL)
         *open = s;
     return true;
@@ -335,6 +375,7 @@ bool guard_ask(struct guard *g, struct secret *s)
 {
     CP_ASSERT(s->done != NULL);
     s->mail.next = NULL;
+    s->refusal_ns = clock_mono_ns(&clock_system) + GUARD_REFUSAL_MS * (uint64_t)NS_PER_MS;
     prepare(g, s);
     pthread_mutex_lock(&g->lock);
 

@@ -1,7 +1,11 @@
 /* guard: proves passwords and hashes new ones, on a few threads of its own (bcrypt takes some 50 ms
  * of a processor); remembers what was proven; and keeps those who guess from using them up.
  * Random passwords have their own queue and thread. So a fleet that signs in after a restart does
- * not delay people, and their slow hashes do not delay the fleet. Any thread. */
+ * not delay people, and their slow hashes do not delay the fleet. Any thread.
+ *
+ * The time of a refusal must not reveal whether the user exists, or what kind of password it has.
+ * So each refusal comes GUARD_REFUSAL_MS after its guard_ask, or when its check ends if that is
+ * later. */
 #pragma once
 
 #include "base/buf.h"
@@ -9,6 +13,8 @@
 #include "base/mailbox.h"
 #include "base/proto/limits.h"
 #include "data/auth/proven.h"
+
+#define GUARD_REFUSAL_MS 250 /* several slow hashes */
 
 struct guard;
 
@@ -32,6 +38,7 @@ struct secret {
     /* The guard's own, for a CHECK. */
     struct proven_mark mark;
     bool has_taken_try;
+    uint64_t refusal_ns;      /* monotonic: it is not refused before */
     struct secret *next_open; /* among the checks that wait or are under way */
     struct secret *next_twin; /* among the equal checks that share the outcome of the first */
 };

@@ -1,4 +1,5 @@
 /* Headers, hashes, what was proven, who has tried too often; and the decision itself. */
+#include "base/clock.h"
 #include "base/mem.h"
 #include "data/auth/basic.h"
 #include "data/auth/grant.h"
@@ -9,6 +10,7 @@
 
 #include <check.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -234,6 +236,21 @@ static unsigned guard_threads(void)
     return n < 1 ? 1 : n > 4 ? 4 : (unsigned)n;
 }
 
+/* A slow thread gives a right password back itself, and stays in on_done. */
+static void hold_the_slow_threads(struct guard *g, struct crowd *c)
+{
+    for (unsigned i = 0; i < guard_threads(); i++) {
+        struct secret *s = check_of(span_make(&i, sizeof(i)), SPAN("U*U"), SPAN("0"));
+
+        s->owner = c;
+        ck_assert(guard_ask(g, s));
+    }
+    pthread_mutex_lock(&c->lock);
+    while (c->came_back < guard_threads())
+        pthread_cond_wait(&c->came, &c->lock);
+    pthread_mutex_unlock(&c->lock);
+}
+
 /* LIMIT_SECRETS wait beside those under way; one more is refused, and all come back. */
 START_TEST(a_full_guard)
 {
@@ -247,12 +264,7 @@ START_TEST(a_full_guard)
     pthread_cond_init(&c.came, NULL);
     pthread_cond_init(&c.go, NULL);
     ck_assert_int_eq(guard_new(&g, &e), 0);
-    for (unsigned i = 0; i < busy; i++)
-        ck_assert(ask(g, &c));
-    pthread_mutex_lock(&c.lock);
-    while (c.came_back < busy) /* then no thread is left that could take one */
-        pthread_cond_wait(&c.came, &c.lock);
-    pthread_mutex_unlock(&c.lock);
+    hold_the_slow_threads(g, &c);
     for (unsigned i = 0; i < LIMIT_SECRETS; i++)
         ck_assert(ask(g, &c));
     ck_assert(!ask(g, &c));
@@ -267,8 +279,8 @@ START_TEST(a_full_guard)
         pthread_cond_wait(&c.came, &c.lock);
     pthread_mutex_unlock(&c.lock);
     guard_stats(g, &stats);
-    ck_assert_uint_eq(stats.wrong, taken);
-    ck_assert_uint_eq(stats.right, 0);
+    ck_assert_uint_eq(stats.wrong, LIMIT_SECRETS);
+    ck_assert_uint_eq(stats.right, busy);
     guard_free(g);
     pthread_cond_destroy(&c.came);
     pthread_cond_destroy(&c.go);
@@ -298,12 +310,7 @@ START_TEST(equal_checks_share_one_outcome)
     unsigned busy = guard_threads(), each = 4 * LIMIT_SECRETS;
 
     ck_assert_int_eq(guard_new(&g, &e), 0);
-    for (unsigned i = 0; i < busy; i++)
-        ck_assert(ask(g, &c));
-    pthread_mutex_lock(&c.lock);
-    while (c.came_back < busy)
-        pthread_cond_wait(&c.came, &c.lock);
-    pthread_mutex_unlock(&c.lock);
+    hold_the_slow_threads(g, &c);
     for (unsigned i = 0; i < each; i++) {
         join_crowd(g, &c, SPAN("U*U"));
         join_crowd(g, &c, SPAN("an old one"));
@@ -317,22 +324,12 @@ START_TEST(equal_checks_share_one_outcome)
         pthread_cond_wait(&c.came, &c.lock);
     pthread_mutex_unlock(&c.lock);
     guard_stats(g, &stats);
-    ck_assert_uint_eq(c.right, _i ? 0 : each);
-    ck_assert_uint_eq(stats.right, _i ? 0 : 1);
-    ck_assert_uint_eq(stats.wrong, _i ? busy : busy + 1);
+    ck_assert_uint_eq(c.right, _i ? busy : busy + each);
+    ck_assert_uint_eq(stats.right, _i ? busy : busy + 1);
+    ck_assert_uint_eq(stats.wrong, _i ? 0 : 1);
     guard_free(g);
 }
 END_TEST
-
-static void hold_the_slow_threads(struct guard *g, struct crowd *c)
-{
-    for (unsigned i = 0; i < guard_threads(); i++)
-        ck_assert(ask(g, c));
-    pthread_mutex_lock(&c->lock);
-    while (c->came_back < guard_threads())
-        pthread_cond_wait(&c->came, &c->lock);
-    pthread_mutex_unlock(&c->lock);
-}
 
 static void let_come_back(struct crowd *c, unsigned count)
 {
@@ -346,7 +343,7 @@ static void let_come_back(struct crowd *c, unsigned count)
 
 #define CROWD {PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, PTHREAD_COND_INITIALIZER, 0, 0, 0, 0, true}
 
-/* The wrong one is asked first, but then waits among the slow ones, as an unknown name does. */
+/* The wrong one too: it needs no slow thread. */
 START_TEST(random_passwords_pass_the_slow_ones)
 {
     struct crowd slow = CROWD, quick = CROWD;
@@ -363,13 +360,56 @@ START_TEST(random_passwords_pass_the_slow_ones)
         s->owner = &quick;
         ck_assert(guard_ask(g, s));
     }
-    let_come_back(&quick, 1);
-    guard_stats(g, &stats);
-    ck_assert_uint_eq(stats.right, 1);
-    ck_assert_uint_eq(stats.waiting, 1);
-    let_come_back(&slow, guard_threads());
     let_come_back(&quick, 2);
+    guard_stats(g, &stats);
+    ck_assert_uint_eq(stats.wrong, 1);
+    ck_assert_uint_eq(stats.waiting, 0);
+    let_come_back(&slow, guard_threads());
     ck_assert_uint_eq(quick.right, 1);
+    guard_free(g);
+}
+END_TEST
+
+struct timed {
+    uint64_t asked_ms, refused_ms;
+    sem_t refused;
+};
+
+static void on_refused(struct secret *s)
+{
+    struct timed *t = s->owner;
+
+    t->refused_ms = clock_mono_ms();
+    secret_free(s);
+    sem_post(&t->refused);
+}
+
+/* An unknown user, a chosen password and a generated one. The second check joins the first. */
+START_TEST(no_refusal_comes_before_its_time)
+{
+    struct timed times[2];
+    struct guard *g;
+    struct err e;
+    char hash[LIMIT_HASH_BYTES + 1] = "";
+
+    ck_assert(_i == 0 || secret_hash(SPAN("right"), _i == 2, hash));
+    ck_assert_int_eq(guard_new(&g, &e), 0);
+    for (unsigned i = 0; i < 2; i++) {
+        struct secret *s = check_of(SPAN("web"), SPAN("wrong"), SPAN("1"));
+
+        memcpy(s->hash, hash, sizeof(hash));
+        s->known = _i > 0;
+        s->owner = &times[i];
+        s->done = on_refused;
+        sem_init(&times[i].refused, 0, 0);
+        times[i].asked_ms = clock_mono_ms();
+        ck_assert(guard_ask(g, s));
+        clock_sleep_ms(GUARD_REFUSAL_MS / 5);
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        ck_assert_int_eq(sem_wait(&times[i].refused), 0);
+        ck_assert_uint_ge(times[i].refused_ms - times[i].asked_ms, GUARD_REFUSAL_MS);
+    }
     guard_free(g);
 }
 END_TEST
@@ -389,7 +429,7 @@ START_TEST(an_admitted_check_keeps_its_place)
         ck_assert(ask(g, &c));
     ck_assert(guard_ask(g, s));
     let_come_back(&c, guard_threads() + LIMIT_SECRETS + 1);
-    ck_assert_uint_eq(c.right, 1);
+    ck_assert_uint_eq(c.right, guard_threads() + 1);
     guard_free(g);
 }
 END_TEST
@@ -416,7 +456,7 @@ START_TEST(a_fleet_behind_one_address_is_not_accused_of_guessing)
     }
     ck_assert_int_eq(answer, GUARD_FULL);
     let_come_back(&c, guard_threads() + taken);
-    ck_assert_uint_eq(c.right, taken);
+    ck_assert_uint_eq(c.right, guard_threads() + taken);
     guard_free(g);
 }
 END_TEST
@@ -434,17 +474,18 @@ START_TEST(an_ending_guard)
     pthread_cond_init(&c.came, NULL);
     pthread_cond_init(&c.go, NULL);
     ck_assert_int_eq(guard_new(&g, &e), 0);
+    hold_the_slow_threads(g, &c);
     for (unsigned i = 0; i < 32; i++)
         ck_assert(ask(g, &c));
     guard_end(g);
     pthread_mutex_lock(&c.lock);
     c.hold = false;
     pthread_cond_broadcast(&c.go);
-    while (c.done < 32)
+    while (c.done < guard_threads() + 32)
         pthread_cond_wait(&c.came, &c.lock);
     pthread_mutex_unlock(&c.lock);
     guard_stats(g, &stats);
-    ck_assert_uint_le(stats.wrong, 4); /* those that were under way */
+    ck_assert_uint_eq(stats.wrong, 0);
     ck_assert(!ask(g, &c));
     guard_free(g);
     pthread_cond_destroy(&c.came);
@@ -502,6 +543,7 @@ int main(void)
     tcase_add_test(tc, all_users_stay_proven);
     tcase_add_test(tc, random_passwords_pass_the_slow_ones);
     tcase_add_test(tc, a_fleet_behind_one_address_is_not_accused_of_guessing);
+    tcase_add_loop_test(tc, no_refusal_comes_before_its_time, 0, 3);
     tcase_add_test(tc, an_admitted_check_keeps_its_place);
     tcase_add_test(tc, an_ending_guard);
     tcase_add_test(tc, tries_of_names_and_addresses);
