@@ -38,7 +38,7 @@ static int open_part(const char *part, struct err *e)
     if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         rc = err_set(e, ERR_LOCKED, "another backup is writing %s; wait for it", part);
     else if (is_left && !is_own(fd, part))
-        rc = err_set(e, ERR_FOREIGN, "%s is in the way; remove it", part);
+        rc = err_set(e, ERR_FOREIGN, "%s is in the way; move it away", part);
     else if (ftruncate(fd, 0) != 0)
         rc = err_sys(e, errno, "empty %s", part);
     if (rc != 0)

@@ -8,8 +8,8 @@
 #include <stddef.h>
 
 #define LOG_WHAT_TO_DO                                                                             \
-    "restore this member from a backup, or remove it from the cluster and add it again with an "   \
-    "empty data directory"
+    "move this member's data away; then remove it from the cluster and add it again, or, if no "   \
+    "other member has the data, restore a backup"
 
 /* What the log holds, gathered while it is read. */
 struct log_entries {

@@ -10,8 +10,8 @@
 #include <inttypes.h>
 
 #define WHAT_TO_DO                                                                                 \
-    "restore this member from a backup, or remove it from the cluster and add it again with an "   \
-    "empty data directory"
+    "move this member's data away; then remove it from the cluster and add it again, or, if no "   \
+    "other member has the data, restore a backup"
 
 #define BAD_AMONG_GOOD "a bad record, with good ones behind it"
 

@@ -106,6 +106,25 @@ static int first_link(const char *member, const char *wal, const char *target, s
     return rv == 0 ? make_link(member, wal, target, e) : rv;
 }
 
+/* The log is in NOW, and WAL leads there. Segments of different logs have the same names, so only a
+ * TARGET without a log may be advised. */
+static int advise_move(const char *now, const char *wal, const char *target, struct err *e)
+{
+    struct content c;
+    int rv = look(target, &c, e);
+    if (rv != 0)
+        return rv;
+    if (c.segments)
+        return err_set(e, ERR_USAGE,
+                       "the log is in %s, and --wal-dir %s has another: move the files in "
+                       "--wal-dir away, or leave the flag out",
+                       now, target);
+    return err_set(e, ERR_USAGE,
+                   "the log is in %s, not in --wal-dir %s: leave the flag out, or, to move it, "
+                   "mv %s/* %s && %s %s",
+                   now, target, now, target, is_link(wal) ? "rm" : "rmdir", wal);
+}
+
 /* WAL is a directory, and not the one that is meant. */
 static int instead_of(const char *member, const char *wal, const char *target, struct err *e)
 {
@@ -114,10 +133,7 @@ static int instead_of(const char *member, const char *wal, const char *target, s
     if (rv != 0)
         return rv;
     if (c.segments || c.others)
-        return err_set(e, ERR_USAGE,
-                       "the log is in %s, not in --wal-dir %s: leave the flag out, or, to move it, "
-                       "mv %s/* %s && rmdir %s",
-                       wal, target, wal, target, wal);
+        return advise_move(wal, wal, target, e);
     if (rmdir(wal) < 0)
         return err_sys(e, errno, "remove %s", wal);
     return first_link(member, wal, target, e);
@@ -147,12 +163,8 @@ static int lead_to(const char *member, const char *wal, const char *target, stru
     if (now == NULL)
         rv = err_sys(e, errno, "look at %s", wal);
     else if (strcmp(now, target) != 0)
-        rv = S_ISLNK(st.st_mode)
-                 ? err_set(e, ERR_USAGE,
-                           "the log is in %s, not in --wal-dir %s: leave the flag out, or, to move "
-                           "it, mv %s/* %s && rm %s",
-                           now, target, now, target, wal)
-                 : instead_of(member, wal, target, e);
+        rv = S_ISLNK(st.st_mode) ? advise_move(now, wal, target, e)
+                                 : instead_of(member, wal, target, e);
     free(now);
     return rv;
 }

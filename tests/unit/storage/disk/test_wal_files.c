@@ -209,7 +209,7 @@ START_TEST(cut_within_the_head)
     faultio_put(r.io, path, bytes, 95);
     mem_free(path);
     mem_free(bytes);
-    expect(&r, ERR_CORRUPT, "restore this member from a backup");
+    expect(&r, ERR_CORRUPT, "move this member's data away");
 }
 END_TEST
 
