@@ -12,8 +12,10 @@
 
 void health_handle(const struct api_call *call, struct api_result *out)
 {
-    if (engine_has_quorum(call->api->engine) && !engine_is_loading(call->api->engine) &&
-        api_is_ready(call) && !api_awaits_accounts(call))
+    struct engine_figures f;
+    engine_figures(call->api->engine, &f);
+    if (f.troubles == 0 && engine_has_quorum(call->api->engine) &&
+        !engine_is_loading(call->api->engine) && api_is_ready(call) && !api_awaits_accounts(call))
         api_fixed(&out->reply, 200, API_TYPE_TEXT, SPAN("{\"health\":\"true\"}"));
     else
         api_fixed(&out->reply, 503, API_TYPE_TEXT_NOSNIFF, SPAN("{\"health\":\"false\"}\n"));
@@ -42,6 +44,8 @@ static const char *say_not_called(const struct api *a, struct buf *words)
 static const char *leader_problem(const struct api_call *call, struct buf *words)
 {
     const struct api *a = call->api;
+    if (engine_has_other_data(a->engine))
+        return API_OTHER_DATA;
     if (engine_is_loading(a->engine))
         return "this member is loading the leader's snapshot";
     if (engine_has_quorum(a->engine) && !api_is_ready(call))
@@ -51,6 +55,16 @@ static const char *leader_problem(const struct api_call *call, struct buf *words
     if (a->not_called != NULL && a->not_called(a->peers))
         return say_not_called(a, words);
     return "no leader is known: are most of the other members reachable?";
+}
+
+/* Returns NULL if there is none. */
+static const char *log_problem(const struct engine_figures *f)
+{
+    if (f->troubles & TROUBLE_LOG_GONE)
+        return "files of the log are gone: run copse backup, then copse status";
+    if (f->troubles & TROUBLE_DISK_HANGS)
+        return "the disk hangs: check it with dmesg and iostat";
+    return f->log_full ? "no room for the log: make room on the disk of the data directory" : NULL;
 }
 
 /* VALUE NULL: any. */
@@ -96,13 +110,12 @@ void livez_handle(const struct api_call *call, struct api_result *out)
 
 void readyz_handle(const struct api_call *call, struct api_result *out)
 {
-    static const char full[] = "no room for the log: make room on the disk of the data directory";
     struct buf *b = &out->reply.body, words = {0};
     struct engine_figures f;
     engine_figures(call->api->engine, &f);
     bool well = check(call, "serving", NULL, b);
     well &= check(call, "leader", leader_problem(call, &words), b);
-    well &= check(call, "log_space", f.log_full ? full : NULL, b);
+    well &= check(call, "log_space", log_problem(&f), b);
     conclude(call, "readyz", well, &out->reply);
     buf_fini(&words);
 }

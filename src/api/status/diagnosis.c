@@ -47,7 +47,8 @@ static void explain_refusal(const struct survey *s, enum peer_refusal refusal, s
     if (refusal == REFUSAL_OTHER) {
         p->kind = "refused";
         buf_lit(&p->message, " runs, but refuses calls from ");
-        buf_lit(&p->remedy, "Search the log for peer.refused, which has the reason.");
+        buf_lit(&p->remedy, "Search the log for peer.refused, which has the reason. Give copse "
+                            "status the addresses of all members.");
     } else {
         p->kind = "certificate_refused";
         buf_printf(&p->message, " runs, but %s ",
@@ -70,7 +71,13 @@ static void offer_command(const struct survey *s, const struct survey_member *m,
 
 static void check_state(const struct survey *s, const struct survey_member *m, struct problem *p)
 {
-    if (m->refusal != REFUSAL_NONE) {
+    if (m->refusal == REFUSAL_TWIN) {
+        p->kind = "twin";
+        buf_lit(&p->message, " runs twice: two processes call with its id");
+        buf_lit(&p->remedy, "Stop the one that does not listen at ");
+        roll_join_urls(&p->remedy, m->row->info.peer_urls, m->row->info.n_peer_urls, ",");
+        buf_lit(&p->remedy, ". The other members log the addresses as peer.twin.");
+    } else if (m->refusal != REFUSAL_NONE) {
         explain_refusal(s, m->refusal, p);
     } else if (m->only_calls) {
         p->kind = "address";
@@ -105,6 +112,67 @@ static void check_state(const struct survey *s, const struct survey_member *m, s
     }
 }
 
+/* Names the members that are not known to share the trouble. */
+static void add_other_side(struct buf *b, const struct survey *s)
+{
+    size_t start = b->len;
+    for (const struct survey_member *m = s->members; m < s->members + s->roll.n; m++) {
+        if (m->troubles & TROUBLE_OTHER_DATA)
+            continue;
+        if (b->len > start)
+            buf_lit(b, ", ");
+        add_name(b, m);
+    }
+    if (b->len == start)
+        buf_lit(b, "the other members");
+}
+
+static void check_data(const struct survey *s, const struct survey_member *m, struct problem *p)
+{
+    if (!(m->troubles & TROUBLE_OTHER_DATA))
+        return;
+    p->kind = "other_data";
+    buf_lit(&p->message, " serves no requests, because its data differs from that of ");
+    add_other_side(&p->message, s);
+    if (m->troubles & TROUBLE_OTHER_FOUNDING)
+        buf_lit(&p->message, ": the cluster was founded twice, or restored in part");
+    else
+        buf_lit(&p->message, ": it has applied writes that their leader does not have");
+    buf_lit(&p->remedy, "Compare both sides with copse dump. To keep the data of ");
+    add_other_side(&p->remedy, s);
+    buf_lit(&p->remedy, ": stop ");
+    add_name(&p->remedy, m);
+    buf_printf(&p->remedy,
+               ", move its data away, run copse member remove %" PRIx64
+               ", and add it again. To keep its data: stop all members, move the data of the "
+               "others away, start it with --force-new-cluster, and add them again.",
+               m->row->id);
+}
+
+static void check_log(const struct survey *s, const struct survey_member *m, struct problem *p)
+{
+    if (m->troubles & TROUBLE_DISK_HANGS) {
+        p->kind = "disk_hangs";
+        buf_lit(&p->message, " stores no writes, because its disk hangs");
+        buf_lit(&p->remedy,
+                "Check the disk with dmesg and iostat. Stop no other member meanwhile.");
+    } else if (m->troubles & TROUBLE_LOG_GONE) {
+        p->kind = "log_gone";
+        buf_lit(&p->message, " has lost files of its log: a restart would lose its data");
+        buf_lit(
+            &p->remedy,
+            "If they were moved, move them back. Otherwise run copse backup NEW-FILE first. Then ");
+        if (s->voters_up >= s->majority)
+            buf_printf(&p->remedy,
+                       "run copse member remove %" PRIx64
+                       ", move the rest of its data away, and add it again.",
+                       m->row->id);
+        else
+            buf_lit(&p->remedy, "start any member that is down, and ask again. If none is down, "
+                                "restore that backup.");
+    }
+}
+
 static void check_memory(const struct member_report *r, struct problem *p)
 {
     uint64_t percent = r->data_bytes * 100 / num_max(r->data_limit_bytes, 1);
@@ -122,7 +190,7 @@ static void check_memory(const struct member_report *r, struct problem *p)
 
 static void check_disk(const struct member_report *r, struct problem *p)
 {
-    if (r->log_full)
+    if (r->log_full && !(r->troubles & TROUBLE_LOG_GONE))
         buf_lit(&p->message, " has no disk space left for its log");
     else if (num_excess(r->disk_free_bytes, r->data_bytes) < DIAGNOSIS_DISK_BYTES)
         buf_printf(&p->message, " has only %" PRIu64 " MiB of free disk space",
@@ -158,6 +226,8 @@ static void check_leader(const struct survey *s, struct problem *p)
     buf_lit(&p->message, "there is no leader");
     if (s->voters_up >= s->majority)
         buf_lit(&p->remedy, "Wait for the election. If it does not end, check the members' logs.");
+    else if (s->voters_failing > 0)
+        buf_lit(&p->remedy, "Start any member that is down, and mend those that are failing.");
     else if (s->refused > 0)
         buf_lit(&p->remedy, "Members refuse each other. Mend that first: no data is lost.");
     else
@@ -239,6 +309,8 @@ static void add_verdict(struct buf *b, const struct survey *s)
         buf_lit(b, "no leader, so writes fail");
     else if (s->unknown > 0)
         buf_printf(b, "%u unknown", s->unknown);
+    else if (s->voters_failing > 0 && s->voters_up < s->majority)
+        buf_lit(b, "too few can store writes");
     else if (s->voters_up > s->majority)
         buf_printf(b, "%u can fail without stopping writes", s->voters_up - s->majority);
     else
@@ -281,6 +353,10 @@ void diagnosis_make(struct diagnosis *d, const struct survey *s)
         report(&d->problems, m, &p);
         if (!m->status.has_report)
             continue;
+        check_data(s, m, &p);
+        report(&d->problems, m, &p);
+        check_log(s, m, &p);
+        report(&d->problems, m, &p);
         check_memory(&m->status.report, &p);
         report(&d->problems, m, &p);
         check_disk(&m->status.report, &p);

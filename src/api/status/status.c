@@ -45,7 +45,7 @@ static void add_member(struct buf *b, const struct survey *s, const struct surve
     static const char *const states[] = {
         [SURVEY_UNKNOWN] = "unknown",     [SURVEY_UP] = "up",
         [SURVEY_STARTING] = "starting",   [SURVEY_UNREACHABLE] = "unreachable",
-        [SURVEY_UNSTARTED] = "unstarted",
+        [SURVEY_UNSTARTED] = "unstarted", [SURVEY_FAILING] = "failing",
     };
     const struct member_report *r = &m->status.report;
     bool known = m->status.has_report;
@@ -84,6 +84,8 @@ static void status_handle(const struct api_call *call, struct api_result *out)
     add_number(b, "total", s.roll.n);
     add_id(b, "self", s.self);
     add_id(b, "leader", s.leader);
+    buf_lit(b, ",\"startTime\":");
+    jsonw_time(b, s.start_ns);
     buf_lit(b, ",\"members\":[");
     for (unsigned i = 0; i < s.roll.n; i++) {
         api_json_comma(b);

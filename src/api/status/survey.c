@@ -16,7 +16,11 @@ static struct survey_member look_at(struct engine *e, const struct roll_row *row
     struct survey_member m = {.row = row, .unreachable_s = REPORT_UNKNOWN};
     engine_member_status(e, row->id, &m.status);
     if (m.status.reach == MEMBER_UP) {
-        m.state = SURVEY_UP;
+        m.troubles = m.status.has_report ? m.status.report.troubles : 0;
+        bool is_full = m.status.has_report && m.status.report.log_full;
+        m.state = is_full || m.troubles != 0 ? SURVEY_FAILING : SURVEY_UP;
+        if (m.troubles != 0) /* what it has applied says nothing about what it stores */
+            m.status.lag = REPORT_UNKNOWN;
         return m;
     }
     m.status.has_report = false;
@@ -54,13 +58,20 @@ void survey_take(struct survey *s, const struct api_call *call)
     *s = (struct survey){.api = api,
                          .self = own.member_id,
                          .leader = engine_has_quorum(e) ? own.leader_id : 0,
+                         .start_ns = own.start_ns,
                          .wall_ns = clock_wall_ns(&clock_system)};
     roll_read(&s->roll, e);
     for (unsigned i = 0; i < s->roll.n; i++) {
         struct survey_member *m = &s->members[i];
         *m = look_at(e, &s->roll.rows[i], s->wall_ns);
-        if (m->state != SURVEY_UP && api->refusal != NULL)
+        if (api->refusal != NULL)
             m->refusal = api->refusal(api->peers, m->row->id);
+        if (m->refusal == REFUSAL_TWIN) {
+            m->state = SURVEY_FAILING;
+            m->unreachable_s = REPORT_UNKNOWN;
+        } else if (m->status.reach == MEMBER_UP) {
+            m->refusal = REFUSAL_NONE;
+        }
         m->only_calls = m->status.awaits_call && api->connected_ns != NULL &&
                         api->connected_ns(api->peers, m->row->id) == 0;
         s->refused += m->refusal != REFUSAL_NONE;
@@ -68,12 +79,13 @@ void survey_take(struct survey *s, const struct api_call *call)
         s->unknown += m->state == SURVEY_UNKNOWN;
         s->voters += !m->status.standby;
         s->voters_up += !m->status.standby && m->state == SURVEY_UP;
+        s->voters_failing += !m->status.standby && m->state == SURVEY_FAILING;
         if (m->row->id == s->leader && m->state == SURVEY_UNREACHABLE)
             s->leader = 0;
     }
     s->majority = s->voters / 2 + 1;
     /* With a long election timeout, a leader notices late that its followers are frozen. */
-    if (s->leader == s->self && s->voters_up + s->unknown < s->majority)
+    if (s->leader == s->self && s->voters_up + s->voters_failing + s->unknown < s->majority)
         s->leader = 0;
     if (s->leader != 0)
         find_starting(s, call);

@@ -8,6 +8,7 @@ enum survey_state {
     SURVEY_UNKNOWN,
     SURVEY_UP,
     SURVEY_STARTING, /* it follows the leader, but clients cannot use it yet */
+    SURVEY_FAILING,  /* it runs, but cannot be relied on to store writes */
     SURVEY_UNREACHABLE,
     SURVEY_UNSTARTED,
 };
@@ -16,9 +17,10 @@ struct survey_member {
     const struct roll_row *row;
     enum survey_state state;
     enum peer_refusal refusal;
+    unsigned troubles;           /* bits of enum member_trouble */
     bool only_calls;             /* it reaches this member, which does not reach it */
     uint64_t unreachable_s;      /* or REPORT_UNKNOWN */
-    struct member_status status; /* has no report and no lag unless it is up or starting */
+    struct member_status status; /* has no report and no lag unless it is heard */
 };
 
 struct survey {
@@ -26,10 +28,10 @@ struct survey {
     struct roll roll;
     struct survey_member members[LIMIT_MEMBERS]; /* roll.n of them, sorted by name */
     unsigned up, unknown, refused;
-    unsigned voters, voters_up, majority;
+    unsigned voters, voters_up, voters_failing, majority;
     uint64_t self;
     uint64_t leader; /* 0 if there is none that can commit */
-    int64_t wall_ns;
+    int64_t wall_ns, start_ns;
 };
 
 /* Free the roll afterwards. */

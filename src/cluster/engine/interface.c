@@ -158,6 +158,11 @@ bool engine_has_quorum(struct engine *e)
     return member_reports_have_quorum(&e->reports, leadership_leader(&e->leadership, &since_ns));
 }
 
+bool engine_has_other_data(const struct engine *e)
+{
+    return (atomic_load(&e->env.troubles) & TROUBLE_OTHER_DATA) != 0;
+}
+
 bool engine_is_loading(const struct engine *e)
 {
     return atomic_load(&e->install.unloaded);
@@ -213,6 +218,24 @@ void engine_measured(struct engine *e, uint64_t memory_bytes, uint64_t disk_free
     atomic_store(&e->published.certificate_end_s, certificate_end_s);
 }
 
+void engine_check_files(struct engine *e)
+{
+    uint64_t index = metric_get(&e->published.figures[FIGURE_SNAPSHOT_INDEX]);
+    if (wal_check_files(e->env.wal, index) && !snapshot_check_file(&e->snapshots, index))
+        engine_poke(e);
+}
+
+static uint8_t own_troubles(const struct engine *e)
+{
+    unsigned troubles = atomic_load(&e->env.troubles);
+    int log_trouble = atomic_load(&e->env.log_trouble);
+    if (log_trouble == ERR_LOG_GONE)
+        troubles |= TROUBLE_LOG_GONE;
+    else if (log_trouble == 0 && e->env.wal != NULL && wal_check_hang(e->env.wal))
+        troubles |= TROUBLE_DISK_HANGS;
+    return (uint8_t)troubles;
+}
+
 static struct member_report own_report(const struct engine *e)
 {
     const struct published *p = &e->published;
@@ -223,7 +246,7 @@ static struct member_report own_report(const struct engine *e)
                               .certificate_end_s = atomic_load(&p->certificate_end_s),
                               .log_full = atomic_load(&e->env.log_trouble) != 0,
                               .memory_exhausted = memory_is_exhausted(e->env.memory),
-                              .troubles = (uint8_t)atomic_load(&e->env.troubles)};
+                              .troubles = own_troubles(e)};
     if (e->env.memory != NULL) {
         snprintf(r.version, sizeof(r.version), "%s", e->conf.version);
         r.memory_limit_bytes = e->env.memory->limit_bytes;
@@ -385,7 +408,8 @@ void engine_figures(struct engine *e, struct engine_figures *out)
     out->data_limit_bytes = own.data_limit_bytes;
     out->queue = atomic_load_explicit(&e->box.count, memory_order_relaxed);
     out->oldest_pin_ms = look_at_pins(e, clock_mono_ns(e->conf.clock) / NS_PER_MS);
-    out->log_full = atomic_load_explicit(&e->env.log_trouble, memory_order_relaxed) != 0;
+    out->log_full = own.log_full;
+    out->troubles = own.troubles;
     out->snapshot = &e->snapshots.duration;
     out->log = wal_figures(e->env.wal);
 }

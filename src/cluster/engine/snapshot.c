@@ -14,6 +14,8 @@
 #include "storage/disk/snapfile.h"
 
 #include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define PIECE_BYTES   ((size_t)128 << 10) /* rendered before it is written */
 #define RETRY_MS      10000
@@ -158,6 +160,24 @@ static void run(struct job *job)
     j->dump = NULL;
 }
 
+bool snapshot_check_file(struct snapshotter *s, uint64_t index)
+{
+    const struct datadir *dir = s->conf->dir;
+    struct snapfile_list list;
+    struct err err;
+    /* If the folder cannot be made again, the next snapshot fails and says so. */
+    if (mkdir(dir->snap, 0700) == 0 && diskio_sync_dir(s->conf->io, dir->member, &err) != 0)
+        (void)rmdir(dir->snap);
+    int rv = snapfile_find(s->conf->io, dir->snap, &list, &err);
+    bool is_lost = rv == 0 && index > (list.n > 0 ? list.v[0].index : 0);
+    snapfile_list_fini(&list);
+    if (is_lost && atomic_exchange(&s->lost_index, index) != index)
+        log_warn("snapshot.gone", LOG_S("dir", dir->snap), LOG_U("index", index),
+                 LOG_S("effect", "copse writes another"),
+                 LOG_S("do", "do not stop this member before it logs snapshot.taken"));
+    return !is_lost;
+}
+
 /* ---- the engine ---- */
 
 /* On disk are three snapshots while one is written, and up to three intervals of log: four times
@@ -190,14 +210,21 @@ void snapshot_cancel(struct snapshotter *s)
         atomic_store(&s->job->stop, true);
 }
 
-/* Not while the time is a guess: a start from the snapshot would never go back before it. */
+static bool is_newest_lost(const struct snapshotter *s)
+{
+    return s->newest.index != 0 && atomic_load(&s->lost_index) == s->newest.index;
+}
+
+/* Not while the time is a guess: a start from the snapshot would never go back before it. Nor while
+ * the log is gone: the directory may hold other data by now. */
 static bool due(const struct snapshotter *s)
 {
     return s->job == NULL && s->env->now_ms >= s->retry_ms &&
-           (s->wanted || consensus_snapshot_owed(s->env->consensus) ||
+           (s->wanted || is_newest_lost(s) || consensus_snapshot_owed(s->env->consensus) ||
             (s->state->index - s->newest.index >= s->conf->snapshot_count &&
              s->log->payload_bytes - s->log_bytes >= s->bytes / 2)) &&
-           cluster_time_known(s->env->time) != 0;
+           cluster_time_known(s->env->time) != 0 &&
+           atomic_load(&s->env->log_trouble) != ERR_LOG_GONE;
 }
 
 void snapshot_turn(struct snapshotter *s)
@@ -205,6 +232,8 @@ void snapshot_turn(struct snapshotter *s)
     struct snapshot_mark mark;
     const struct version *v;
     int pin;
+    if (is_newest_lost(s))
+        consensus_snapshot_lost(s->env->consensus);
     /* One that takes its time, and may be of too long ago, makes way for the one that is owed. */
     if (s->job != NULL && !s->job->owed && consensus_snapshot_owed(s->env->consensus))
         snapshot_cancel(s);
@@ -252,6 +281,7 @@ static void set_newest(struct snapshotter *s, const struct snapshot_mark *mark, 
                        uint64_t log_bytes, uint64_t data_bytes)
 {
     s->wanted = false;
+    atomic_store(&s->lost_index, 0);
     s->retry_ms = 0;
     s->data_bytes_before = s->data_bytes;
     s->data_bytes = data_bytes;

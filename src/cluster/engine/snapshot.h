@@ -40,6 +40,7 @@ struct snapshotter {
     bool lacks_pin;              /* one is due, but readers hold all pins */
     uint64_t retry_ms;           /* after a failure: not before this */
     uint64_t failed;             /* since the start */
+    _Atomic uint64_t lost_index; /* snapshot_check_file has missed this one; 0: none */
     struct histogram duration;   /* any thread reads */
 };
 
@@ -64,5 +65,8 @@ void snapshot_installed(struct snapshotter *s, const struct snapshot_mark *mark,
 void snapshot_stop(struct snapshotter *s);
 void snapshot_drop(struct mail *mail);
 
+/* Any thread. Looks for the file of the newest one, which is at INDEX. Returns false if it is gone:
+ * the next turn then writes another. */
+bool snapshot_check_file(struct snapshotter *s, uint64_t index);
 /* Any thread, when there is a new one: removes all but the newest, and one to fall back to. */
 void snapshot_purge(const struct engine_conf *conf);

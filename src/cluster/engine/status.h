@@ -54,6 +54,7 @@ struct engine_figures {
     uint64_t oldest_pin_ms; /* for how long the oldest reader has kept an old version */
     uint64_t memory_limit_bytes, data_limit_bytes;
     bool log_full;
+    unsigned troubles; /* bits of enum member_trouble */
     /* valid until engine_stop */
     const struct histogram *snapshot;
     const struct wal_figures *log;
@@ -96,6 +97,10 @@ void engine_member_status(struct engine *e, uint64_t id, struct member_status *o
 /* What the server has measured, for this member's own report. */
 void engine_measured(struct engine *e, uint64_t memory_bytes, uint64_t disk_free_bytes,
                      int64_t certificate_end_s);
+/* Looks whether the log and the newest snapshot are still on the disk, which may take a while. */
+void engine_check_files(struct engine *e);
+/* This member's data differs from the cluster's, so it must serve none of it. */
+bool engine_has_other_data(const struct engine *e);
 /* A leader is known, and neither it nor half of the voters have closed their connections. */
 bool engine_has_quorum(struct engine *e);
 /* True while the tree is freed to make room for the leader's snapshot. Ask after store_pin, and do

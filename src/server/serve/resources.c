@@ -16,6 +16,7 @@
 #define LIBRARY_BYTES      (64 * MIB) /* of address space */
 #define SMALL_LIMIT_BYTES  (512 * MIB)
 #define MAPPED_BLOCK_BYTES (256 * 1024)
+#define FILES_MS           1000
 #define TRIM_PERCENT       80
 #define TRIM_GROWTH_BYTES  (8 * MIB) /* or a quarter, if that is more */
 #define REST_PER_TRIM      20 /* trimming blocks other threads: a twentieth of the time at most */
@@ -124,5 +125,9 @@ uint64_t resources_measure(struct resources *r, struct engine *engine, const str
     engine_measured(engine, resident_bytes > 0 ? resident_bytes : REPORT_UNKNOWN,
                     num_min(disk_free_bytes(dir->wal), disk_free_bytes(dir->snap)),
                     certificate_end_s(secure));
+    if (clock_mono_ms() >= r->files_ms) {
+        r->files_ms = clock_mono_ms() + FILES_MS;
+        engine_check_files(engine);
+    }
     return resident_bytes > r->memory.limit_bytes / 3 ? NS_PER_S / 10 : NS_PER_S;
 }

@@ -20,6 +20,8 @@ static const struct {
     {EPERM, "give the user that copse runs as this directory and all in it"},
     {EMFILE, "raise the limit of open files (ulimit -n, LimitNOFILE=)"},
     {ENFILE, "the whole system has too many open files: raise fs.file-max"},
+    {-ERR_LOG_GONE, "do not stop this member before you have saved the data with copse backup; "
+                    "copse status has the next steps"},
     {EISDIR, "a foreign file is in the way: move it away"},
     {ENOTDIR, "a foreign file is in the way: move it away, or give another "
               "--data-dir"},
@@ -42,7 +44,7 @@ const char *disk_advice_for_log(int code)
 bool disk_is_full(int code)
 {
     return code == -ENOSPC || code == -EDQUOT || code == -EROFS || code == -EMFILE ||
-           code == -ENFILE;
+           code == -ENFILE || code == ERR_LOG_GONE;
 }
 
 void disk_advise(struct err *e)

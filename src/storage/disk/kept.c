@@ -2,9 +2,11 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "storage/disk/advice.h"
 
 #include <errno.h>
+#include <sys/stat.h>
 
 void kept_init(struct kept *k)
 {
@@ -25,7 +27,7 @@ void kept_add(struct kept *k, uint64_t sequence, uint64_t first_index)
     pthread_mutex_lock(&k->lock);
     k->v = mem_grow(k->v, k->n, sizeof(*k->v));
     CP_ASSERT(k->n == 0 || k->v[k->n - 1].sequence + 1 == sequence);
-    k->v[k->n++] = (struct kept_segment){sequence, first_index};
+    k->v[k->n++] = (struct kept_segment){.sequence = sequence, .first_index = first_index};
     pthread_mutex_unlock(&k->lock);
 }
 
@@ -47,6 +49,7 @@ int kept_publish(struct kept *k, const struct diskio *io, const char *dir, struc
 static bool oldest(struct kept *k, uint64_t index, struct kept_segment *out)
 {
     pthread_mutex_lock(&k->lock);
+    k->unneeded_index = num_max(k->unneeded_index, index);
     bool can_go = k->n > 1 && k->v[1].first_index - 1 <= index;
     if (can_go)
         *out = k->v[0];
@@ -103,4 +106,40 @@ int kept_purge(struct kept *k, const struct diskio *io, const char *dir, uint64_
     }
     k->purge_trouble = 0;
     return 0;
+}
+
+/* Returns NULL for a segment that may be purged, or has been. */
+static struct kept_segment *find_needed_locked(struct kept *k, uint64_t sequence)
+{
+    size_t first = 0;
+    while (first + 1 < k->n && k->v[first + 1].first_index - 1 <= k->unneeded_index)
+        first++;
+    return sequence >= k->v[first].sequence ? &k->v[sequence - k->v[0].sequence] : NULL;
+}
+
+bool kept_is_missing(struct kept *k, const char *dir, uint64_t snapshot_index)
+{
+    bool is_missing = false;
+    pthread_mutex_lock(&k->lock);
+    k->unneeded_index = num_max(k->unneeded_index, snapshot_index);
+    for (struct kept_segment *s = &k->v[k->n - 1]; s != NULL && !is_missing;) {
+        struct stat st;
+        uint64_t sequence = s->sequence;
+        char *path = segment_path(dir, sequence, s->first_index);
+        pthread_mutex_unlock(&k->lock); /* the log thread must not wait for this call */
+        int errnum = stat(path, &st) == 0 ? 0 : errno;
+        mem_free(path);
+        pthread_mutex_lock(&k->lock);
+        s = find_needed_locked(k, sequence);
+        is_missing = s != NULL && (errnum == ENOENT || errnum == ENOTDIR);
+        /* Some file systems keep an inode number only while the file is open. */
+        if (errnum == 0 && s != NULL && s == &k->v[k->n - 1]) {
+            if (s->inode == 0)
+                s->inode = st.st_ino;
+            is_missing = s->inode != st.st_ino;
+        }
+        s = find_needed_locked(k, sequence - 1);
+    }
+    pthread_mutex_unlock(&k->lock);
+    return is_missing;
 }

@@ -9,6 +9,7 @@
 
 struct kept_segment {
     uint64_t sequence, first_index;
+    ino_t inode; /* as kept_is_missing first saw it while it was the last; otherwise 0 */
 };
 
 struct kept {
@@ -16,6 +17,7 @@ struct kept {
     pthread_mutex_t lock;
     struct kept_segment *v; /* in order; owned */
     size_t n;
+    uint64_t unneeded_index; /* a snapshot holds the entries up to this one */
     /* The system reports a failed write of the directory to one sync only. While this is held, that
      * is the sync which makes the name of a new segment durable, and not one after a removal. */
     pthread_mutex_t dir_sync;
@@ -34,3 +36,6 @@ int kept_publish(struct kept *k, const struct diskio *io, const char *dir, struc
  * the next call tries again. Any one thread at a time. */
 int kept_purge(struct kept *k, const struct diskio *io, const char *dir, uint64_t index,
                size_t *removed) CP_MUST_CHECK;
+/* Returns true if a segment with entries after SNAPSHOT_INDEX does not exist, or if another file
+ * has taken the place of the last one. Other errors do not count. Any thread. */
+bool kept_is_missing(struct kept *k, const char *dir, uint64_t snapshot_index);

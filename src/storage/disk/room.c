@@ -20,7 +20,11 @@ void room_fini(struct room *r)
 
 static void log_change(const struct room *r, int trouble, uint64_t bytes)
 {
-    if (trouble != 0)
+    if (trouble == ERR_LOG_GONE)
+        log_error("wal.gone", LOG_S("dir", r->dir), LOG_S("reason", err_text(trouble)),
+                  LOG_S("effect", "writes are refused, reads go on; a restart loses the data"),
+                  LOG_S("do", disk_advice_for_log(trouble)));
+    else if (trouble != 0)
         log_error("wal.no_room", LOG_S("dir", r->dir), LOG_S("reason", err_text(trouble)),
                   LOG_U("needs_bytes", bytes), LOG_S("effect", "writes are refused, reads go on"),
                   LOG_S("do", disk_advice_for_log(trouble)));
@@ -32,9 +36,9 @@ void room_note(struct room *r, enum room_use use, int trouble, uint64_t bytes)
 {
     pthread_mutex_lock(&r->lock);
     r->troubles[use] = trouble;
-    int now = r->troubles[ROOM_TO_WRITE];
-    if (now == 0)
-        now = r->troubles[ROOM_FOR_SEGMENT];
+    int now = 0;
+    for (unsigned i = 0; now == 0 && i < ROOM_USES; i++)
+        now = r->troubles[i];
     if (now != r->told) {
         r->told = now;
         log_change(r, now, bytes);

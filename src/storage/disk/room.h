@@ -1,11 +1,12 @@
-/* room: whether the disk has room for the log. Two threads find out, the one that writes and the
- * one that makes segments; the owner is told when it changes for both together. Private to disk. */
+/* room: whether the disk has room for the log. Three threads find out: one looks for the files, one
+ * writes, and one makes segments. The owner is told when the result changes. Private to disk. */
 #pragma once
 
 #include <pthread.h>
 #include <stdint.h>
 
-enum room_use { ROOM_TO_WRITE, ROOM_FOR_SEGMENT, ROOM_USES };
+/* The first one that is in trouble is told. */
+enum room_use { ROOM_IN_PLACE, ROOM_TO_WRITE, ROOM_FOR_SEGMENT, ROOM_USES };
 
 struct room {
     const char *dir;                       /* borrowed; for messages */

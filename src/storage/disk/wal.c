@@ -48,6 +48,9 @@ struct wal {
     /* Atomic: the log thread stores (release) under lock, everybody loads (acquire). */
     _Atomic uint64_t durable;
     struct wal_figures figures; /* the log thread writes, everybody reads */
+    _Atomic uint64_t busy_ms;   /* since when the log thread has waited for the disk, or 0 */
+    _Atomic uint64_t hang_ms;   /* the busy_ms that was last logged as a hang */
+    atomic_bool checks_files;   /* the owner calls wal_check_files */
     /* Log thread only. */
     struct buf writing;
     size_t written; /* of it */
@@ -182,6 +185,9 @@ static int write_durably(struct wal *w)
     metric_count(&w->figures.written_bytes, n);
     if (!s->temporary)
         return 0;
+    /* A rename that fails would end the process, which may hold the only copy of the data. */
+    if (atomic_load(&w->checks_files) && !wal_check_files(w, 0))
+        return ERR_LOG_GONE;
     return disk_full_or_die(s->path, "rename",
                             kept_publish(&w->kept, io, w->dir, s, w->placed.first_index));
 }
@@ -219,6 +225,7 @@ static void want_next(struct wal *w)
 static bool write_batch(struct wal *w)
 {
     while (w->written < w->writing.len && !w->dropping) {
+        atomic_store_explicit(&w->busy_ms, clock_mono_ms(), memory_order_relaxed);
         if (w->placed.bytes == 0)
             place_records(w);
         int rv = w->placed.bytes > 0 ? write_placed(w) : 0;
@@ -259,6 +266,7 @@ bool wal_step(struct wal *w)
         pthread_mutex_unlock(&w->lock);
     }
     bool done = w->writing.len > 0 && write_batch(w);
+    atomic_store_explicit(&w->busy_ms, 0, memory_order_relaxed);
     call_back(w);
     return done;
 }
@@ -493,4 +501,24 @@ const struct wal_figures *wal_figures(const struct wal *w)
 void wal_purge(struct wal *w, uint64_t index)
 {
     spare_purge(w->spare, index);
+}
+
+bool wal_check_hang(struct wal *w)
+{
+    uint64_t now_ms = clock_mono_ms(), busy_ms = atomic_load(&w->busy_ms);
+    if (busy_ms == 0 || now_ms < busy_ms + WAL_HANG_S * UINT64_C(1000))
+        return false;
+    if (atomic_exchange(&w->hang_ms, busy_ms) != busy_ms)
+        log_error("wal.hangs", LOG_S("dir", w->dir), LOG_U("seconds", (now_ms - busy_ms) / 1000),
+                  LOG_S("effect", "this member stores no writes"),
+                  LOG_S("do", "check the disk with dmesg and iostat, and stop no other member"));
+    return true;
+}
+
+bool wal_check_files(struct wal *w, uint64_t snapshot_index)
+{
+    bool is_missing = kept_is_missing(&w->kept, w->dir, snapshot_index);
+    atomic_store(&w->checks_files, true);
+    room_note(&w->room, ROOM_IN_PLACE, is_missing ? ERR_LOG_GONE : 0, 0);
+    return !is_missing;
 }

@@ -47,6 +47,8 @@ struct wal;
 #define WAL_PENDING_BYTES ((size_t)64 << 20)
 /* Of a record, at most, beside its payload. */
 #define WAL_RECORD_BYTES 48u
+/* Records have waited so long, and none became durable: the disk hangs. */
+#define WAL_HANG_S 10
 /* Of the process, when a write or sync failed: EX_IOERR. */
 #define WAL_EXIT_CODE 74
 
@@ -133,6 +135,14 @@ bool wal_spare_step(struct wal *w);
  * latest in wal_close. Give the index of the oldest snapshot that is to be of use, or a lower one
  * for slow followers; that snapshot must be durable. Any thread. */
 void wal_purge(struct wal *w, uint64_t index);
+
+/* Returns true while the disk hangs. The first call that finds so logs it. Never waits for the
+ * disk. Any thread. */
+bool wal_check_hang(struct wal *w);
+/* Looks whether a restart from the snapshot at SNAPSHOT_INDEX would find the log. If not, it
+ * returns false, and `space` is told ERR_LOG_GONE until the files are back. The open segment still
+ * takes records, because a backup needs a leader. Only for diskio_system. Any thread. */
+bool wal_check_files(struct wal *w, uint64_t snapshot_index);
 
 /* ---- looking into a log without being its owner ---- */
 

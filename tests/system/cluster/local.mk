@@ -87,3 +87,8 @@ PLAIN_TESTS += %D%/memory_limit.py
 # what members know of each other
 dist_check_SCRIPTS += %D%/reports.py
 PLAIN_TESTS += %D%/reports.py
+# files that vanish under a running member, and a disk that hangs
+dist_check_SCRIPTS += %D%/vanished.py %D%/hung_disk.py
+TESTS += %D%/vanished.py
+PLAIN_TESTS += %D%/hung_disk.py
+EXTRA_DIST += %D%/hold_syncs.c

@@ -124,6 +124,11 @@ bool engine_has_quorum(struct engine *e)
     return e->leader;
 }
 
+bool engine_has_other_data(const struct engine *e)
+{
+    return (e->own_status.report.troubles & TROUBLE_OTHER_DATA) != 0;
+}
+
 bool engine_is_loading(const struct engine *e)
 {
     return e->loading;
@@ -144,6 +149,7 @@ void engine_figures(struct engine *e, struct engine_figures *out)
 {
     *out =
         (struct engine_figures){.log_full = e->log_full, .snapshot = &e->histogram, .log = &e->log};
+    out->troubles = e->own_status.report.troubles;
 }
 
 bool engine_decides_alone(const struct engine *e)

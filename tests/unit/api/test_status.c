@@ -102,6 +102,31 @@ START_TEST(a_member_is_starting_until_clients_can_use_it)
 }
 END_TEST
 
+START_TEST(a_member_that_cannot_store_writes_is_not_up)
+{
+    publish_other();
+    struct member_report *r = &engine.other_status.report;
+    r->log_full = true;
+    ck_assert(says("1 of 2 members up; too few can store writes") && says("\"failing\""));
+    r->troubles = TROUBLE_LOG_GONE;
+    ck_assert(says("ab has lost files of its log") && !says("no disk space"));
+    r->log_full = false;
+    r->troubles = TROUBLE_DISK_HANGS;
+    ck_assert(says("1 of 2 members up") && says("its disk hangs") && says("\"lag\":null"));
+}
+END_TEST
+
+START_TEST(both_sides_of_a_mismatch_are_named)
+{
+    publish_other();
+    engine.other_status.report.troubles = TROUBLE_OTHER_HISTORY;
+    ck_assert(says("ab serves no requests") && says("copse member remove ab,"));
+    engine.other_status.report.troubles = 0;
+    engine.own_status.report.troubles = TROUBLE_OTHER_FOUNDING;
+    ck_assert(says("differs from that of ab: the cluster was founded twice"));
+}
+END_TEST
+
 Suite *status_suite(void)
 {
     Suite *s = suite_create("status");
@@ -112,6 +137,8 @@ Suite *status_suite(void)
     tcase_add_test(t, lag_and_versions);
     tcase_add_test(t, only_voters_count_for_the_majority);
     tcase_add_test(t, a_member_is_starting_until_clients_can_use_it);
+    tcase_add_test(t, a_member_that_cannot_store_writes_is_not_up);
+    tcase_add_test(t, both_sides_of_a_mismatch_are_named);
     suite_add_tcase(s, t);
     return s;
 }
