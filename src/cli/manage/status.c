@@ -1,13 +1,9 @@
-/* copse status: shows GET /v2/status. All endpoints are asked at once, so that a frozen member does
- * not delay the others. */
-#include "base/clock.h"
+/* copse status: shows GET /v2/status. */
 #include "base/num.h"
 #include "cli/common/preview.h"
 #include "cli/common/print.h"
-#include "cli/httpc/http_many.h"
 #include "cli/manage/commands.h"
-
-#define PATIENCE_NS (3 * (int64_t)NS_PER_S / 2)
+#include "cli/manage/status_fetch.h"
 
 enum column { NAME, ROLE, STATE, LAG, RELEASE, MEMORY, DISK, COLUMNS };
 
@@ -22,65 +18,6 @@ static const struct {
     {"MEMORY", "memoryBytes"},
     {"FREE DISK", "diskFreeBytes"},
 };
-
-static struct http_many *ask_all(const struct session *s)
-{
-    const struct client_request request = {.method = "GET", .path = SPAN("/v2/status")};
-    const struct client *c = &s->client;
-    struct http_many *calls = http_many_new_servers(c->http, (unsigned)c->endpoints.count);
-    int64_t patience_ns = opts_get(s->global, "timeout")->set ? c->header_timeout_ns : PATIENCE_NS;
-
-    for (size_t i = 0; i < c->endpoints.count; i++) {
-        struct http_exchange *x = http_many_idle(calls);
-
-        x->call.deadline_ns = http_deadline_ns(patience_ns);
-        client_begin(c, &c->endpoints.items[i], &request, calls, x);
-    }
-    return calls;
-}
-
-/* Returns the status in a response, or NULL after adding the reason to `f`. */
-static json_t *take_status(struct http_exchange *x, struct fail *f)
-{
-    if (x->rc != 0) {
-        buf_printf(&f->text, "\n%s: %s", x->call.endpoint, buf_cstr(&x->fail.text));
-        return NULL;
-    }
-
-    json_t *root = json_loadb(x->reply.body.ptr, x->reply.body.len, JSON_ALLOW_NUL, NULL);
-
-    if (x->reply.status == 200 && node_text(root, "verdict").len > 0)
-        return root;
-    json_decref(root);
-    buf_printf(&f->text, "\n%s: HTTP status %d", x->call.endpoint, x->reply.status);
-    if (x->reply.status == 404)
-        buf_lit(&f->text, ": it is etcd, or a copse that is too old. Use cluster-health");
-    if (x->reply.status < 500) /* otherwise it is a proxy that reaches no member */
-        f->connection = false;
-    return NULL;
-}
-
-/* A member that is cut off knows least, so one that has a leader is preferred. */
-static json_t *fetch_status(const struct session *s, struct fail *f)
-{
-    struct http_many *calls = ask_all(s);
-    struct http_exchange *x;
-    json_t *best = NULL;
-
-    buf_lit(&f->text, "no member tells its status");
-    f->connection = true;
-    while (node_text(best, "leader").len == 0 && (x = http_many_wait(calls)) != NULL) {
-        json_t *status = take_status(x, f);
-        bool is_better = best == NULL || node_text(status, "leader").len > 0 ||
-                         node_number(status, "up") > node_number(best, "up");
-
-        json_decref(is_better ? best : status);
-        if (is_better)
-            best = status;
-    }
-    http_many_free(calls);
-    return best;
-}
 
 /* Without a member, the cell is the heading. */
 static void add_cell(struct buf *out, const json_t *member, enum column column)
@@ -166,7 +103,7 @@ enum exit_status status_run(struct session *s, const struct opts *o)
         return result;
 
     struct fail f = {0};
-    json_t *status = fetch_status(s, &f);
+    json_t *status = status_fetch(s, &f);
 
     result = json_is_true(json_object_get(status, "healthy")) ? EXIT_FINE : EXIT_UNHEALTHY;
     if (status == NULL)

@@ -2,9 +2,11 @@
 """copse status, and member list, while members fail."""
 import json
 import re
+import shutil
 import signal
 import sys
 
+from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, copse, free_url
@@ -79,6 +81,32 @@ def a_member_that_cannot_serve_yet_is_not_up():
         assert shows(c.all[2:], r"2 of 3 members up.*^m3 +\S+ +starting .*^m3 is starting") == 5
 
 
+def all_endpoints_must_agree():
+    with Cluster(3) as c, Member() as stranger:
+        c.start()
+        for members in [stranger, *c.all], [c.all[0], stranger]:
+            assert shows(members, r"3 of 3.*^%s is in cluster \w+ with default; but .* with m1, m2, m3$" % stranger.url) == 5
+        assert shows([stranger, Client(stranger.url + "/elsewhere")], "elsewhere responds with HTTP status 404") == 5
+        assert shows([stranger, stranger, Client(free_url())], "^1 of 1") == shows([stranger], "^1 of 1")
+
+
+def a_copy_runs_beside_the_original():
+    for size, pattern in (1, "two processes with the same member id"), (3, "^2 of 3 .*^m1 runs twice"):
+        with Cluster(size) as c:
+            c.start()
+            first = c.all[0]
+            first.stop()
+            copy = Member(top=c.top, name="copy")
+            shutil.copytree(first.data, copy.data)
+            c.start(first)
+            copy.launch("m1=" + copy.peer, "--name", "m1")
+            try:
+                assert shows(c.all[1:] or [first, copy], pattern) == 5
+            finally:
+                copy.stop()
+            shows(c.all, "^%d of %d" % (size, size))
+
+
 def other_servers_and_wrong_words():
     with Member() as m:
         assert "too old" in m.ctl("--endpoints", m.url + "/elsewhere", "status", status=4).stderr
@@ -89,4 +117,4 @@ def other_servers_and_wrong_words():
 if __name__ == "__main__":
     Member.program = plain_program()
     sys.exit(run([members_fail_one_by_one, members_go_by_their_names, a_member_that_cannot_serve_yet_is_not_up,
-                  other_servers_and_wrong_words], sys.argv[1:]))
+                  all_endpoints_must_agree, a_copy_runs_beside_the_original, other_servers_and_wrong_words], sys.argv[1:]))

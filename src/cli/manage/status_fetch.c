@@ -1,0 +1,272 @@
+#include "cli/manage/status_fetch.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "cli/common/reply.h"
+#include "cli/httpc/http_many.h"
+
+#define PATIENCE_NS (3 * (int64_t)NS_PER_S / 2)
+/* The client tries it by default, but the port may well belong to another service. */
+#define LEGACY_ENDPOINT "http://127.0.0.1:4001"
+
+struct response {
+    const char *endpoint;
+    int http_status; /* 0: there was no response */
+    struct buf cluster_id;
+    json_t *status; /* or NULL */
+    size_t allies;  /* responses that name the same cluster and members, with this one */
+};
+
+/* Adds the reason to `f` if the response has no status. */
+static void take_response(struct http_exchange *x, struct fail *f)
+{
+    struct response *r = x->user;
+
+    if (x->rc != 0) {
+        buf_printf(&f->text, "\n%s: %s", r->endpoint, buf_cstr(&x->fail.text));
+        return;
+    }
+
+    json_t *root = json_loadb(x->reply.body.ptr, x->reply.body.len, JSON_ALLOW_NUL, NULL);
+
+    r->http_status = x->reply.status;
+    if (r->http_status == 200 && node_text(root, "verdict").len > 0 &&
+        json_is_array(json_object_get(root, "problems"))) {
+        r->status = root;
+        buf_span(&r->cluster_id, buf_as_span(&x->reply.cluster_id));
+        return;
+    }
+    json_decref(root);
+    buf_printf(&f->text, "\n%s: HTTP status %d", r->endpoint, r->http_status);
+    if (r->http_status == 404)
+        buf_lit(&f->text, ": it is etcd, or a copse that is too old. Use cluster-health");
+    if (r->http_status < 500) /* otherwise it is a proxy that reaches no member */
+        f->connection = false;
+}
+
+static void ask_all(const struct session *s, struct response *responses, struct fail *f)
+{
+    const struct client_request request = {.method = "GET", .path = SPAN("/v2/status")};
+    const struct client *c = &s->client;
+    struct http_many *calls = http_many_new_servers(c->http, (unsigned)c->endpoints.count);
+    int64_t patience_ns = opts_get(s->global, "timeout")->set ? c->header_timeout_ns : PATIENCE_NS;
+
+    for (size_t i = 0; i < c->endpoints.count; i++) {
+        struct http_exchange *x = http_many_idle(calls);
+
+        responses[i].endpoint = c->endpoints.items[i].text;
+        x->user = &responses[i];
+        x->call.deadline_ns = http_deadline_ns(patience_ns);
+        client_begin(c, &c->endpoints.items[i], &request, calls, x);
+    }
+    buf_lit(&f->text, "no member tells its status");
+    f->connection = true;
+    for (struct http_exchange *x; (x = http_many_wait(calls)) != NULL;)
+        take_response(x, f);
+    http_many_free(calls);
+}
+
+/* ---- comparing ---- */
+
+static bool is_healthy(const json_t *status)
+{
+    return json_is_true(json_object_get(status, "healthy"));
+}
+
+static bool have_same(const json_t *a, const json_t *b, const char *field)
+{
+    return span_eq(node_text(a, field), node_text(b, field));
+}
+
+/* Whether an object in `list` has the same text in `field` as `item`. */
+static bool is_listed(const json_t *list, const json_t *item, const char *field)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (have_same(json_array_get(list, i), item, field))
+            return true;
+    return false;
+}
+
+static bool have_same_cluster_id(const struct response *a, const struct response *b)
+{
+    return span_eq(buf_as_span(&a->cluster_id), buf_as_span(&b->cluster_id));
+}
+
+static bool are_allies(const struct response *a, const struct response *b)
+{
+    const json_t *ours = json_object_get(a->status, "members"),
+                 *theirs = json_object_get(b->status, "members");
+
+    for (size_t i = 0; i < json_array_size(ours); i++)
+        if (!is_listed(theirs, json_array_get(ours, i), "id"))
+            return false;
+    return json_array_size(ours) == json_array_size(theirs) && have_same_cluster_id(a, b);
+}
+
+/* The cluster is the one that most endpoints name, or else the larger one. In it, a member that is
+ * cut off knows least. */
+static bool knows_more(const struct response *a, const struct response *b)
+{
+    const uint64_t ranks[][2] = {
+        {a->allies, b->allies},
+        {node_number(a->status, "total"), node_number(b->status, "total")},
+        {node_text(a->status, "leader").len > 0, node_text(b->status, "leader").len > 0},
+        {!is_healthy(a->status), !is_healthy(b->status)},
+        {node_number(a->status, "up"), node_number(b->status, "up")},
+    };
+
+    for (size_t i = 0; i < CP_COUNT(ranks); i++)
+        if (ranks[i][0] != ranks[i][1])
+            return ranks[i][0] > ranks[i][1];
+    return false;
+}
+
+static struct response *choose(struct response *responses, size_t count)
+{
+    struct response *best = NULL;
+
+    for (struct response *r = responses; r < responses + count; r++) {
+        for (size_t i = 0; i < count; i++)
+            r->allies += responses[i].status != NULL && are_allies(r, &responses[i]);
+        if (r->status != NULL && (best == NULL || knows_more(r, best)))
+            best = r;
+    }
+    return best;
+}
+
+/* ---- joining ---- */
+
+static void set_text(json_t *object, const char *field, struct span text)
+{
+    /* Only a lack of memory can fail here. */
+    (void)json_object_set_new(object, field, json_stringn_nocheck(text.ptr, text.len));
+}
+
+/* Frees `message`. */
+static void add_problem(json_t *status, struct span kind, struct buf *message, struct span remedy)
+{
+    json_t *problem = json_object();
+
+    set_text(problem, "kind", kind);
+    set_text(problem, "message", buf_as_span(message));
+    set_text(problem, "remedy", remedy);
+    (void)json_array_append_new(json_object_get(status, "problems"), problem);
+    buf_fini(message);
+}
+
+static void describe_cluster(struct buf *out, struct response *r)
+{
+    const json_t *members = json_object_get(r->status, "members");
+
+    buf_printf(out, "%s is in cluster %s with ", r->endpoint, buf_cstr(&r->cluster_id));
+    if (json_array_size(members) == 0)
+        buf_lit(out, "no known members");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+
+        buf_span(out, i > 0 ? SPAN(", ") : SPAN(""));
+        buf_span(out, node_text(member, node_text(member, "name").len > 0 ? "name" : "id"));
+    }
+}
+
+static void add_stranger(struct response *best, struct response *r)
+{
+    struct buf message = {0};
+
+    describe_cluster(&message, r);
+    buf_lit(&message, "; but ");
+    describe_cluster(&message, best);
+    if (have_same_cluster_id(best, r))
+        add_problem(best->status, SPAN("other_members"), &message,
+                    SPAN("If members have just changed, ask again. Otherwise the cluster has "
+                         "split: compare both sides with copse dump. Stop one side, move its data "
+                         "away, and add its members to the other."));
+    else
+        add_problem(best->status, SPAN("other_cluster"), &message,
+                    SPAN("Correct --endpoints. If that server should be a member, stop it and "
+                         "check its --data-dir. If the member's data is lost: move the new data "
+                         "away, remove the member, and add it again."));
+}
+
+/* Members word the same problem differently, so only new kinds are added. */
+static void add_own_problems(json_t *status, const struct response *r)
+{
+    const json_t *problems = json_object_get(r->status, "problems");
+
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        const json_t *problem = json_array_get(problems, i);
+        struct span kind = node_text(problem, "kind"), remedy = node_text(problem, "remedy");
+        struct buf message = {0};
+
+        if (is_listed(json_object_get(status, "problems"), problem, "kind"))
+            continue;
+        /* The others have a leader. Advice for a lost majority would do harm. */
+        if (span_eq(kind, SPAN("no_leader")))
+            remedy = SPAN("Other members have one. If this lasts, check that member's log.");
+        buf_printf(&message, "%s says: ", r->endpoint);
+        buf_span(&message, node_text(problem, "message"));
+        add_problem(status, kind, &message, remedy);
+    }
+}
+
+/* Adds what `r` knows to `best`. Returns true if `r` gives no reason for concern. */
+static bool join(struct response *best, struct response *r, const struct response *first)
+{
+    struct buf message = {0};
+
+    if (r->status == NULL) {
+        if (r->http_status == 0 || strcmp(r->endpoint, LEGACY_ENDPOINT) == 0)
+            return true;
+        buf_printf(&message, "%s responds with HTTP status %d, and not as a member", r->endpoint,
+                   r->http_status);
+        add_problem(best->status, SPAN("no_status"), &message,
+                    SPAN("Correct --endpoints, or check what runs at that address."));
+        return false;
+    }
+    if (!are_allies(best, r)) {
+        add_stranger(best, r);
+        return false;
+    }
+    for (const struct response *other = first; other < r; other++) {
+        if (have_same(r->status, other->status, "self") &&
+            !have_same(r->status, other->status, "startTime")) {
+            buf_printf(&message, "%s and %s are two processes with the same member id",
+                       other->endpoint, r->endpoint);
+            add_problem(best->status, SPAN("twin"), &message,
+                        SPAN("Correct --endpoints, or stop the one that is a copy."));
+            return false;
+        }
+    }
+    add_own_problems(best->status, r);
+    return is_healthy(r->status);
+}
+
+json_t *status_fetch(const struct session *s, struct fail *f)
+{
+    size_t count = s->client.endpoints.count;
+    struct response *responses = mem_zalloc(count * sizeof(*responses));
+    bool is_well = true;
+
+    ask_all(s, responses, f);
+
+    struct response *best = choose(responses, count);
+    json_t *status = best != NULL ? json_incref(best->status) : NULL;
+
+    for (size_t i = 0; best != NULL && i < count; i++)
+        is_well &= join(best, &responses[i], responses);
+    if (!is_well && is_healthy(status)) {
+        struct buf verdict = {0};
+
+        buf_lit(&verdict, "the endpoints disagree; one says: ");
+        buf_span(&verdict, node_text(status, "verdict"));
+        set_text(status, "verdict", buf_as_span(&verdict));
+        (void)json_object_set_new(status, "healthy", json_false());
+        buf_fini(&verdict);
+    }
+    for (size_t i = 0; i < count; i++) {
+        json_decref(responses[i].status);
+        buf_fini(&responses[i].cluster_id);
+    }
+    mem_free(responses);
+    return status;
+}
