@@ -27,6 +27,7 @@ struct http_call {
     bool changes;             /* sent once at most */
     bool lines;               /* a response of JSON lines is read by http_read_line */
     const char *header;       /* one more, or NULL */
+    uint64_t cluster_id;      /* if not 0, a copse of another cluster refuses the request */
     bool keeps_connection;    /* CHANGES: may use an open connection. If the server closes that
                                  one, nobody knows whether the request took effect */
     const char *user;         /* or NULL; with password, sent as Basic authentication */
