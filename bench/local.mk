@@ -1,4 +1,4 @@
-# `make bench`: copse, etcd where it is installed, and what the machine allows, side by side.
+# `make bench`: copse, etcd where it is installed, and a bare libmicrohttpd, side by side.
 # BENCH gives more options, for example BENCH='--quick --only w1,w3'. `make instructions` counts them.
 BENCH =
 EXTRA_DIST += $(wildcard $(srcdir)/bench/*)

@@ -35,35 +35,21 @@ def w1(ctx, s):
 
 def w2(ctx, s):
     for n in ctx.a.dirs:
-        file = os.path.join(ctx.scratch, f"body{n}")
         kinds = [("recursive", "recursive=true")]
-        if s.spec.kind == "tool":                   # the limit answers the same bytes
-            if not os.path.exists(file):
-                raise NA("no listing of a server to answer with")
-            node = Node(ctx, s.spec, extra=["-B", file]).start()
-        else:
-            node = s
-            if n >= 10000 and not ctx.a.quick:
-                kinds.append(("recursive sorted", "recursive=true&sorted=true"))
-            if rq(s.port, "GET", f"/v2/keys/dir{n}/k{n-1}")[0] != 200:
-                ctx.load(s, f"1 PUT /v2/keys/dir{n}/k%s value=%v", total=n)
-            st, body, _ = rq(s.port, "GET", f"/v2/keys/dir{n}?recursive=true", timeout=30)
-            try:
-                got = len(json.loads(body)["node"]["nodes"])
-            except (ValueError, KeyError, TypeError):
-                got = -1
-            if st != 200 or got != n:
-                raise NA(f"listing of {n} keys: status {st}, {got} nodes")
-            if not os.path.exists(file):
-                with open(file, "wb") as f:
-                    f.write(body)
+        if n >= 10000 and not ctx.a.quick:
+            kinds.append(("recursive sorted", "recursive=true&sorted=true"))
+        if rq(s.port, "GET", f"/v2/keys/dir{n}/k{n-1}")[0] != 200:
+            ctx.load(s, f"1 PUT /v2/keys/dir{n}/k%s value=%v", total=n)
+        st, body, _ = rq(s.port, "GET", f"/v2/keys/dir{n}?recursive=true", timeout=30)
         try:
-            for what, q in kinds:
-                r = ctx.load(node, f"1 GET /v2/keys/dir{n}?{q}", conns=8)
-                yield from thr(r, f"GET {what} dir of {n}, 8 conns")
-        finally:
-            if node is not s:
-                node.drop()
+            got = len(json.loads(body)["node"]["nodes"])
+        except (ValueError, KeyError, TypeError):
+            got = -1
+        if st != 200 or got != n:
+            raise NA(f"listing of {n} keys: status {st}, {got} nodes")
+        for what, q in kinds:
+            r = ctx.load(s, f"1 GET /v2/keys/dir{n}?{q}", conns=8)
+            yield from thr(r, f"GET {what} dir of {n}, 8 conns")
 
 
 PUT = "1 PUT /v2/keys/b/%R value=%v"
@@ -99,8 +85,6 @@ def w5(ctx, s):
 def w6(ctx, s):
     n = ctx.a.watchers
     for mode, writers in (("stream", 1), ("stream", 16), ("poll", 1), ("poll", 16)):
-        if s.spec.kind == "tool" and (mode, writers) != ("stream", 1):    # it writes one event at a time
-            continue
         c0 = s.stat()[0]
         p = subprocess.run([ctx.tool("watch"), "fan", "-a", f"127.0.0.1:{s.port}", "-b", SRC2, "-n", str(n),
                             "-p", f"/v2/keys/fan{mode}", "-m", mode, "-w", str(writers), "-d", str(ctx.a.secs)],
@@ -133,7 +117,7 @@ def w15(ctx, s):
 
 def wrk_rows(ctx, s, url, what, *options):
     for name, extra, path in (("GET", [], "/v2/keys/k"), ("PUT", ["-s", os.path.join(HERE, "load/put.lua")], "/")):
-        if s.spec.kind == "tool" and (name == "PUT") != s.spec.name.endswith("-wal"):
+        if s.spec.kind == "tool" and name == "PUT":
             continue
         c0 = s.stat()[0]
         out = subprocess.run(["wrk", "-t1", "-c64", f"-d{max(1, int(ctx.a.secs))}s", *options, *extra, url + path],
@@ -162,12 +146,7 @@ def wrk(ctx, spec):
     s = Node(ctx, spec)
     try:
         make_certificate(s)
-        http, https = f"http://127.0.0.1:{s.port}", f"https://127.0.0.1:{s.port}"
-        if spec.kind == "tool" and spec.name.startswith("mhd"):     # the limit for TLS; it speaks nothing else then
-            s.extra = ["-T", "both.pem"]
-            s.start(wait=False).wait_listening()
-            yield from wrk_rows(ctx, s, https, "TLS, kept")
-            return
+        http = f"http://127.0.0.1:{s.port}"
         if spec.kind == "etcd":
             https = f"https://127.0.0.1:{add_tls_port(ctx, s)}"
         one_key(s.start())

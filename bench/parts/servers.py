@@ -29,9 +29,6 @@ class Tools:
         "hload": ("load/hload.c", []),
         "watch": ("load/watch.c", []),
         "mhd_fixed": ("limits/mhd_fixed.c", ["-lmicrohttpd", "-lpthread"]),
-        "epoll_fixed": ("limits/epoll_fixed.c", ["-lpthread"]),
-        "fan_fixed": ("limits/fan_fixed.c", ["-lpthread"]),
-        "disk": ("limits/disk.c", []),
     }
 
     def __init__(self, scratch):
@@ -120,8 +117,6 @@ class Node:
             cmd = shlex.split(self.spec.command.format(
                 port=self.port, client=url, peer=purl, peerport=self.peer, data=self.data,
                 name=self.name, cluster=cluster, flags=" ".join(flags)))
-            if self.spec.kind == "tool":
-                cmd += self.extra
         else:
             cmd = shlex.split(self.spec.command) + flags
         if self.spec.kind == "tool":

@@ -1,5 +1,5 @@
-"""Results as a markdown table, and the limits of the disk."""
-import collections, json, os, shlex, statistics, subprocess
+"""Results as a markdown table."""
+import shlex, statistics, subprocess
 
 TITLE = {
     "w1": "GET of one small key", "w2": "recursive directory listing", "w3": "durable PUT, 1000 rotating keys",
@@ -64,20 +64,6 @@ def table(work, specs, res):
         if k == 0:
             out.append("|" + "|".join("-" * (x + 1) + ("-" if i < 2 else ":") for i, x in enumerate(wid)) + "|")
     return out
-
-
-def disk_limit(ctx):
-    """fdatasync'd appends of 200 bytes: {name: value}"""
-    out = subprocess.run([ctx.tool("disk"), os.path.join(ctx.scratch, "disk.dat"), "0.3" if ctx.a.quick else "1"],
-                         stdout=subprocess.PIPE, timeout=60, check=True).stdout.decode()
-    res = collections.OrderedDict()
-    for line in out.splitlines():
-        r = json.loads(line)
-        k = f"{r['file']} file, batch {r['batch']}"
-        res[k + ": records/s"] = r["records_s"]
-        res[k + ": sync p50 us"] = r["p50_us"]
-        res[k + ": sync p99 us"] = r["p99_us"]
-    return res
 
 
 def version(spec):
