@@ -124,7 +124,10 @@ static void on_call_end(struct call *call)
     }
     log_seldom(LOG_WARN, "proxy.no_answer", LOG_S("url", x->endpoint->url),
                LOG_S("reason", call_error(call)), LOG_S("do", "check that member: copse status"));
-    x->endpoint->back_s = x->conn.worker->now_s + ENDPOINT_LEFT_OUT_S;
+    if (call_was_not_sent(call->result))
+        x->endpoint->back_s = x->conn.worker->now_s + ENDPOINT_LEFT_OUT_S;
+    else
+        probe_start(&proxy_of(x)->probe, x->endpoints, x->endpoint);
     if (call->result == CURLE_OPERATION_TIMEDOUT)
         endpoints_put_last(x->endpoints, x->endpoint);
     fail_over(x, !call_was_not_sent(call->result));

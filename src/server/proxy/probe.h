@@ -3,6 +3,9 @@
  * over a new connection. Any response will do. Without one, the endpoint is left out for a while.
  * If it was silent, its `freezes` also goes up, and the requests that wait there give up.
  *
+ * A request whose connection breaks also starts a probe, because the request may be at fault. The
+ * member is left out only if the probe fails too.
+ *
  * One member is asked at a time. Only the worker's thread may use this. */
 #pragma once
 
@@ -18,7 +21,9 @@ struct probe {
     struct endpoint *endpoint;
 };
 
-/* Asks `endpoint`, which is one of `endpoints`, unless it was asked recently or is the only one. */
+/* Asks `endpoint`, which is one of `endpoints`, unless a probe is under way. */
+void probe_start(struct probe *probe, struct endpoints *endpoints, struct endpoint *endpoint);
+/* The same, unless it was asked recently or is the only one. */
 void probe_start_if_due(struct probe *probe, struct endpoints *endpoints,
                         struct endpoint *endpoint);
 /* Ends the call, if one is under way. */

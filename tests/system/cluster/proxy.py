@@ -119,6 +119,10 @@ def parts(text, without):
     return first, sorted(h for h in headers if h.split(":")[0] not in without), body
 
 
+def is_probe(request):
+    return request.startswith(b"GET /version ")
+
+
 def test_recorded_heads():
     """What a member got through a proxy of etcd, and what the client got."""
     reply = (b"HTTP/1.1 207 Multi-Status\r\nContent-Type: text/x\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\nX-Etcd-Index: 7\r\nX-Gone: 1\r\n"
@@ -129,13 +133,14 @@ def test_recorded_heads():
         with fronted(lambda c, _: None if fails else c.sendall(reply), mode=mode) as (p, fake):
             if case["case"] == "none left":
                 raw(p, case["sent"].encode())
+                p.knows([])
             answer = raw(p, case["sent"].encode()).decode()
             expected = case["answer"].replace("http://127.0.0.1:3002", fake.url)
             # A port may have more or fewer digits than the recorded one, and Go's server tells no length to HEAD.
             lost = ("Date", "Connection") + (("Content-Length",) if case["case"] in ("own path", "readonly, HEAD") else ())
             assert parts(answer, lost) == parts(expected, lost), (case["case"], answer)
             assert "Date: " in answer, answer
-            got = [parts(x.decode(), ("Host",) if "HTTP/1.0" in case["sent"] else ()) for x in fake.got]
+            got = [parts(x.decode(), ("Host",) if "HTTP/1.0" in case["sent"] else ()) for x in fake.got if not (fails and is_probe(x))]
             if "member_got" in case:  # Go's client adds two headers of its own
                 assert got == [parts(case["member_got"], ("Accept-Encoding",) + (("Host", "User-Agent") if "HTTP/1.0" in case["sent"] else ()))], got
             else:
@@ -154,7 +159,8 @@ def test_a_write_is_sent_once():
     with fronted(silent) as (p, bad), FakeMember(answers) as good:
         response = p.ask("POST", "/v2/keys/q", "value=1")
         assert (response.status, response.json["message"]) == (502, "httpproxy: no answer from %s; the write may have been done" % bad.url), response.text
-        assert len(bad.got) == 1, bad.got
+        p.knows([])
+        assert [is_probe(x) for x in bad.got] == [False, True], bad.got
         assert p.ask("GET", "/v2/keys/q") == (503, b'{"message":"httpproxy: zero endpoints currently available"}')
         assert p.stop() == 0
         shutil.rmtree(p.data)
@@ -166,6 +172,16 @@ def test_a_write_is_sent_once():
                 assert p.endpoints() == sorted(both.urls)
                 assert p.ask("GET", "/v2/keys/q") == (200, b"ok")
                 assert p.stop() == 0
+
+
+def test_a_bad_request_does_not_count_against_a_member():
+    def drops_bad_requests(connection, request):
+        if b"/bad" not in request:
+            connection.sendall(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\nok")
+    with fronted(drops_bad_requests) as (p, _):
+        for method in "GET", "PUT", "GET":
+            assert p.ask(method, "/v2/keys/bad").status == 502
+            assert p.ask(method, "/v2/keys/good") == (200, b"ok")
 
 
 def test_a_write_has_its_own_connection():
