@@ -12,7 +12,7 @@ quick_scripts = \
 	tests/lib/test_linear.py \
 	$(addprefix tests/system/, \
 		admin/etcd_dirs.py \
-		$(addprefix api/,auth.py backup.py copies.py counters.py life metrics.py replay.py settings.py txn.py) \
+		$(addprefix api/,auth.py backup.py copies.py counters.py life metrics.py odd_requests.py replay.py settings.py txn.py) \
 		$(addprefix cluster/,discovery_dns.py faults.py full.py proxy.py recovery.py released_data.py) \
 		$(addprefix ctl/,access.py links options.py replay.py status.py) \
 		destination/files.py \
@@ -26,9 +26,12 @@ quick_scripts = \
 		$(addprefix templates/,decrypt.py jinja.py templates.py variables.py) \
 		ui/files.py)
 
-ifneq ($(filter-out $(dist_check_SCRIPTS),$(quick_scripts)),)
-$(error tests/quick.mk names a test that does not exist: $(filter-out $(dist_check_SCRIPTS),$(quick_scripts)))
-endif
+# Not an error while make reads this file: an outdated Makefile must still be able to renew itself.
+unknown_scripts = $(filter-out $(dist_check_SCRIPTS),$(quick_scripts))
+.PHONY: quick-scripts-exist
+check-am: quick-scripts-exist
+quick-scripts-exist:
+	$(if $(unknown_scripts),$(error tests/quick.mk names a test that does not exist: $(unknown_scripts)))
 
 slow_scripts := $(filter-out $(quick_scripts),$(dist_check_SCRIPTS))
 tests_all := $(TESTS)

@@ -30,7 +30,10 @@
 #define LIMIT_HEAD_BYTES_MIN 2048
 #define LIMIT_HEAD_BYTES_MAX 1048576
 #define LIMIT_HEAD_COST      80
-/* What a reply's head finds beside the request's. */
+/* A connection's buffer is this much larger than the limit of a head. It also holds a copy of the
+ * cookies, the trailers, and the head of the response. */
+#define LIMIT_HEAD_EXTRA 5120
+/* A request that leaves less of that buffer for the head of its response gets 431. */
 #define LIMIT_HEAD_ROOM 1024
 /* Pairs of query and form together; more are 210. */
 #define LIMIT_PARAMS 4096

@@ -40,8 +40,10 @@ static void unwatch(struct listener *l)
 /* The listeners stay in the epoll set: to watch them again needs no memory, and cannot fail. */
 static void set_events(struct httpd *h, uint32_t events)
 {
-    for (unsigned i = 0; i < h->conf.n_listen; i++)
-        CP_ASSERT(!h->listeners[i].watched || watch(&h->listeners[i], EPOLL_CTL_MOD, events) == 0);
+    for (unsigned i = 0; i < h->conf.n_listen; i++) {
+        if (h->listeners[i].watched)
+            (void)watch(&h->listeners[i], EPOLL_CTL_MOD, events);
+    }
 }
 
 static void pause_accepting(struct httpd *h)

@@ -15,16 +15,16 @@
 
 size_t httpd_connection_bytes(size_t head_bytes, bool tls)
 {
-    return head_bytes + LIMIT_HEAD_ROOM + RECORDS_BYTES + (tls ? TLS_BYTES : 0);
+    return head_bytes + LIMIT_HEAD_EXTRA + RECORDS_BYTES + (tls ? TLS_BYTES : 0);
 }
 
 void conn_set_promised(struct conn *c, bool promised)
 {
     const struct httpd_conf *conf = &c->loop->server->conf;
+    size_t buffer_bytes = conf->head_bytes + LIMIT_HEAD_EXTRA;
 
     if (conf->memory != NULL && promised != c->promised)
-        atomic_fetch_add(&conf->memory->promised_bytes,
-                         promised ? conf->head_bytes : -conf->head_bytes);
+        atomic_fetch_add(&conf->memory->promised_bytes, promised ? buffer_bytes : -buffer_bytes);
     c->promised = promised;
 }
 
@@ -149,13 +149,11 @@ static void conn_free(struct conn *c)
     atomic_fetch_sub(&h->connections, 1);
     c->loop->n_sockets--;
     c->daemon->n_conns--;
-    if (c->daemon->last_seen == c)
-        c->daemon->last_seen = NULL;
     conn_set_promised(c, false);
     tls_visit_end(c->pub.tls);
     buf_fini(&c->target);
     list_del(&c->pub.place);
-    list_del(&c->in_daemon);
+    list_del(&c->coming);
     list_del(&c->unwatched);
     mem_free(c);
 }
@@ -183,10 +181,10 @@ void conn_begin(struct loop *w, const struct accepted *s, bool tls)
     c->pub.fd = s->fd;
     c->pub.since_s = w->pub.now_s;
     list_init(&c->pub.place);
-    list_init(&c->in_daemon);
+    list_init(&c->coming);
     list_init(&c->unwatched);
     conn_set_promised(c, true);
-    list_add_tail(&d->coming, &c->in_daemon);
+    list_add_tail(&d->coming, &c->coming);
     daemon_wake(d);
     /* It closes what it cannot take; if it was that far, conn_on_notify has freed C. */
     if (MHD_add_connection(d->mhd, s->fd, &s->from.any, address_bytes(&s->from)) != MHD_YES &&
@@ -197,7 +195,7 @@ void conn_begin(struct loop *w, const struct accepted *s, bool tls)
 void conn_forget_refused(struct httpd_daemon *d)
 {
     while (!list_empty(&d->coming))
-        conn_free(CP_CONTAINER_OF(d->coming.next, struct conn, in_daemon));
+        conn_free(CP_CONTAINER_OF(d->coming.next, struct conn, coming));
 }
 
 static struct conn *started(struct httpd_daemon *d, struct MHD_Connection *mhd)
@@ -205,29 +203,31 @@ static struct conn *started(struct httpd_daemon *d, struct MHD_Connection *mhd)
     int fd = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 
     LIST_FOREACH (at, &d->coming) {
-        struct conn *c = CP_CONTAINER_OF(at, struct conn, in_daemon);
+        struct conn *c = CP_CONTAINER_OF(at, struct conn, coming);
 
         if (c->pub.fd != fd)
             continue;
         c->mhd = mhd;
         list_del(at);
-        list_add_tail(&d->conns, at);
         list_add_tail(&d->worker->pub.conns, &c->pub.place);
         list_add_tail(&d->unwatched, &c->unwatched);
         if (d->tls)
             handshake_begin(c);
         return c;
     }
-    CP_NEVER("a descriptor that was not added");
+    return NULL; /* its first request closes it */
 }
 
 /* Closing it now might take answers from the client that it has not read yet: for what it sends, or
  * has sent, after them is answered with a reset. */
 static bool would_reset(const struct conn *c)
 {
-    /* After httpd_close, reading the rest would leave a blocked sender without a reset. The client
-     * of a corked response has said that it sends no more. */
-    return c->lingers || (!c->aborted && !c->corked && socket_is_busy(c->pub.fd));
+    if (c->lingers)
+        return true;
+    if (c->aborted) /* reading the rest would leave a blocked sender without a reset */
+        return false;
+    /* If nobody has asked for this end, the library may have refused a client that still sends. */
+    return !(c->is_last || c->closes || c->is_refused) || socket_is_busy(c->pub.fd);
 }
 
 /* libmicrohttpd closes its descriptor when this returns. */
@@ -287,14 +287,17 @@ void conn_tick(struct conn *c)
 {
     struct loop *w = c->loop;
 
-    if (c->aborted)
+    if (!c->aborted && framing_is_stuck(c))
+        httpd_refuse(&c->pub, MHD_HTTP_BAD_REQUEST, ": chunk extension too long");
+    if (c->aborted) { /* if the library does not read, only its time-out ends the connection */
+        (void)MHD_set_connection_option(c->mhd, MHD_CONNECTION_OPTION_TIMEOUT, 1U);
         return;
+    }
     if (c->in_handshake || c->is_refused) {
         if (w->pub.now_s - c->pub.since_s > LIMIT_HANDSHAKE_S)
             httpd_close(&c->pub);
         return;
     }
-    library_refusal_tick(c);
     if (c->paused)
         c->pub.moved_s = w->pub.now_s;
     else if (w->server->conf.idle_timeout_s > 0)

@@ -14,22 +14,36 @@
 /* A request takes up to four rounds of the library, which need not be a pass each. */
 #define ROUNDS 5
 
-#if MHD_VERSION >= 0x01000100
-#define ONE_THREAD MHD_USE_NO_THREAD_SAFETY /* saves two system calls for each resume */
-/* Nearly all checks are ours, the same for every version. At -3 the library would take a blank
- * before the colon out of a header's name without telling; -2 refuses that, and a missing Host. */
-#define STRICTNESS MHD_OPTION_CLIENT_DISCIPLINE_LVL, -2
-#else
-#define ONE_THREAD 0
-#define STRICTNESS MHD_OPTION_STRICT_FOR_CLIENT, 0
-#endif
+/* The library refuses the preface of HTTP/2 by itself, and tells only its logger. */
+static bool is_about_http_2(const char *fmt, va_list args)
+{
+    if (!span_starts(span_of(fmt), SPAN("Error processing request (HTTP response code is %u")))
+        return false;
+    va_list copy;
+    va_copy(copy, args);
+    unsigned status = va_arg(copy, unsigned);
+    va_end(copy);
+    return status == MHD_HTTP_HTTP_VERSION_NOT_SUPPORTED;
+}
 
-/* The library tells only its logger that it is about to refuse a client. */
+CP_PRINTF(2, 0)
 static void on_log(void *daemon, const char *fmt, va_list args)
 {
     struct httpd_daemon *d = daemon;
-    library_refusal_find(d, fmt, args);
+    if (is_about_http_2(fmt, args))
+        log_seldom(LOG_WARN, "http.version",
+                   LOG_S("reason", "a client does not speak HTTP/1. Clients of etcd v3 speak "
+                                   "HTTP/2, and copse serves only the v2 API"),
+                   LOG_S("do", "use copse as the client, or etcdctl with ETCDCTL_API=2"));
     log_of_library(&d->worker->server->library, fmt, args);
+}
+
+/* The services decode the target. Newer libraries would refuse a key with %00. */
+static size_t keep_escapes(void *unused, struct MHD_Connection *mhd, char *text)
+{
+    (void)unused;
+    (void)mhd;
+    return strlen(text);
 }
 
 /* conn_tick comes first. This ends what it cannot see: a short response that nobody takes. */
@@ -50,18 +64,20 @@ static struct MHD_Daemon *start_library(struct httpd_daemon *d)
     const struct httpd_conf *conf = &d->worker->server->conf;
     /* TURBO saves system calls, but would close TLS without a close_notify. */
     unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET |
-                     MHD_USE_ERROR_LOG | MHD_USE_SUPPRESS_DATE_NO_CLOCK | ONE_THREAD |
+                     MHD_USE_ERROR_LOG | MHD_USE_SUPPRESS_DATE_NO_CLOCK |
                      (d->tls ? MHD_USE_TLS : MHD_USE_TURBO);
+    if (!library_is_0_9())
+        flags |= MHD_USE_NO_THREAD_SAFETY; /* saves two system calls for each resume */
     /* clang-format off */
     return MHD_start_daemon(flags, 0, NULL, NULL, request_on_access, d,
         MHD_OPTION_EXTERNAL_LOGGER, on_log, d, /* first: the other options may complain */
         MHD_OPTION_NOTIFY_CONNECTION, conn_on_notify, d,
         MHD_OPTION_URI_LOG_CALLBACK, request_on_target, d,
         MHD_OPTION_NOTIFY_COMPLETED, request_on_completed, d,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, conf->head_bytes + LIMIT_HEAD_ROOM,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, conf->head_bytes + LIMIT_HEAD_EXTRA,
         MHD_OPTION_CONNECTION_LIMIT, UINT32_MAX / 2, /* accept.c refuses */
         MHD_OPTION_CONNECTION_TIMEOUT, timeout_s(conf),
-        STRICTNESS,
+        MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes, NULL,
         d->tls ? MHD_OPTION_HTTPS_CERT_CALLBACK : MHD_OPTION_END, tls_no_certificate,
         MHD_OPTION_END);
     /* clang-format on */
@@ -97,7 +113,6 @@ static struct httpd_daemon *daemon_new(struct loop *w, bool tls)
     list_init(&d->place);
     list_init(&d->due);
     list_init(&d->coming);
-    list_init(&d->conns);
     list_init(&d->unwatched);
     list_add_tail(&w->daemons, &d->place);
     d->mhd = start_library(d);
@@ -161,7 +176,6 @@ static void run_round(struct httpd_daemon *d)
     struct loop *w = d->worker;
     MHD_UNSIGNED_LONG_LONG wait_ms;
     list_del(&d->due);
-    d->last_seen = NULL;
     /* With another time-out than 0 it could sleep on 128 ready events. */
     (void)MHD_run_wait(d->mhd, 0);
     conn_forget_refused(d);

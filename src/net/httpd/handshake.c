@@ -6,8 +6,7 @@ static ssize_t on_read(void *conn, void *out, size_t max)
 {
     struct conn *c = conn;
     ssize_t n = recv(c->pub.fd, out, max, MSG_DONTWAIT);
-    c->daemon->last_seen = c;
-    c->has_tls_input = n > 0;
+    c->has_unread = false;
     /* Without the client's close_notify, gnutls is about to give up the session. Ours goes first.
      */
     if (n == 0)

@@ -59,7 +59,8 @@ struct httpd_conn {
     uint64_t since_s;    /* when the idle time, the request or the response began */
     uint64_t moved_s;    /* when bytes of a body last came or left; a pause counts as moving */
     uint64_t body_bytes; /* of the request, so far */
-    int refusal;         /* status, if the request was refused as malformed */
+    size_t room_bytes;   /* for the head of the response; at least LIMIT_HEAD_ROOM */
+    int refusal;         /* status, if httpd_refuse was called */
     bool input_ended;    /* the client sends no more; it may still read */
     bool timed_out;      /* closed because the client did not take its response */
 };
@@ -157,7 +158,7 @@ struct httpd_service {
     void (*on_body)(struct httpd_conn *conn, struct span bytes);
     /* The request is whole. It waits, even if the client leaves, until it is answered or closed. */
     void (*on_end)(struct httpd_conn *conn);
-    /* The response is sent, or the connection is lost. Also after a head that httpd refused. */
+    /* The response is sent, or the connection is lost, in any stage. Also after a refused head. */
     void (*on_done)(struct httpd_conn *conn);
     /* What was posted to the mailbox: a chain, oldest first. */
     void (*on_mail)(struct httpd_worker *w, struct mail *first);

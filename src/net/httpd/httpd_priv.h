@@ -6,7 +6,8 @@
  *             └─► tls_accept ─┘
  *
  * daemon.c starts and runs libmicrohttpd, whose callbacks are in connection.c and request.c. head.c
- * checks what the library has parsed, and response.c makes its responses. */
+ * checks what the library has parsed, with framing.c and room.c. response.c makes its responses.
+ * README.md lists where we rely on more than the library promises. */
 #pragma once
 
 #include "base/log.h"
@@ -20,6 +21,18 @@
 #include <sys/epoll.h>
 
 #define DEFER_ACCEPTS 256 /* in one second: see accept.c */
+
+/* Versions 0.9 and 1 have the same soname, so a program may run with a newer one than it was built
+ * with. These flags are for version 1. */
+#if MHD_VERSION < 0x01000000
+#define MHD_USE_NO_THREAD_SAFETY  (1U << 19)
+#define MHD_RF_HEAD_ONLY_RESPONSE (1U << 4)
+#endif
+
+static inline bool library_is_0_9(void)
+{
+    return MHD_get_version()[0] == '0';
+}
 
 enum phase {
     PHASE_OPEN,
@@ -70,11 +83,9 @@ struct httpd_daemon {
     struct MHD_Daemon *mhd;
     struct list place, due; /* in the lists of its worker */
     struct list coming;     /* connections that it has not begun with */
-    struct list conns;      /* the others */
-    struct list unwatched;  /* those of them that conn_watch_waiting has yet to see */
+    struct list unwatched;  /* others that conn_watch_waiting has yet to see */
     unsigned n_conns;       /* coming or not */
     bool tls;
-    struct conn *last_seen; /* in this round, if that is known: see library_refusal.c */
 };
 
 /* A worker. */
@@ -110,7 +121,7 @@ struct conn {
     struct loop *loop;
     struct httpd_daemon *daemon;
     struct MHD_Connection *mhd;
-    struct list in_daemon, unwatched; /* in the lists of its daemon */
+    struct list coming, unwatched; /* in the lists of its daemon */
     struct httpd_event event;
     uint64_t came_ms; /* when the client connected, or was done with its handshake */
     union address from;
@@ -124,15 +135,11 @@ struct conn {
     bool aborted;     /* it closes now */
     bool lingers;     /* the client may still be sending then: see linger.c */
 
-    /* For library_refusal.c. */
-    uint64_t read_before; /* without TLS: bytes that earlier requests took from the socket */
-    uint64_t read_seen;   /* all that were taken, at the last look */
-    bool had_chunks;      /* whose framing nobody counts */
-    bool has_tls_input;   /* with TLS: the library may not have parsed all that has come */
-
     /* The request. */
     struct buf target;
     uintptr_t target_end; /* in libmicrohttpd's buffer, only to be compared */
+    size_t head_bytes;    /* as they came */
+    bool has_unread;      /* at the last tick, and the library has not moved on since */
     bool http10, is_head, has_chunks, paused;
     bool is_last; /* the client has asked to close the connection after it */
     bool whole;   /* no more of it is read */
@@ -145,8 +152,7 @@ struct conn {
     enum httpd_next next;
     unsigned asked_pass; /* in which the stream last had room, or was woken */
     bool live;
-    bool idle;   /* all is sent, and the stream waits for the service */
-    bool corked; /* it leaves in one packet with the end of the connection */
+    bool idle; /* all is sent, and the stream waits for the service */
 
     struct httpd_conn pub; /* last: the service continues it */
 };
@@ -250,8 +256,23 @@ void request_tell_hangup(struct conn *c);
 
 /* head.c: refuses the head, or passes it on. Both strings are in libmicrohttpd's buffer. */
 void head_take(struct conn *c, const char *method, const char *version);
+
+/* framing.c */
+
+/* Sets the length of the body. Returns 0, or the status that refuses the request. */
+int framing_read_length(struct conn *c, struct httpd_head *head);
+/* Returns false if the library may have lost a header that matters. */
+bool framing_head_is_whole(const struct conn *c, const struct httpd_head *head,
+                           const char *version);
 /* After the body. False: what follows may be more trailers, and must not run as a request. */
-bool head_trailers_are_whole(const struct conn *c, const char *method);
+bool framing_trailers_are_whole(const struct conn *c, const char *method);
+/* Has the library copied the name of this header or trailer, because it was folded? */
+bool framing_is_copied(const char *name, const char *value);
+/* Once a second, after the library has run. Has it left input unread since the last call? */
+bool framing_is_stuck(struct conn *c);
+
+/* room.c: after the head, and after the trailers. Returns false if it has refused the request. */
+bool room_check(struct conn *c);
 
 /* response.c */
 
@@ -265,13 +286,6 @@ static inline bool response_has_unsent(const struct conn *c)
 {
     return c->pub.stage == HTTPD_RESPONDING && !c->idle;
 }
-
-/* library_refusal.c. FMT and ARGS: what libmicrohttpd logs about a connection of D. */
-void library_refusal_find(struct httpd_daemon *d, const char *fmt, va_list args) CP_PRINTF(2, 0);
-/* The request of C has ended. */
-void library_refusal_count_request(struct conn *c);
-/* Once a second. Whoever sends no more after this is not meant by a refusal. */
-void library_refusal_tick(struct conn *c);
 
 /* tls_accept.c. A client that says nothing costs a descriptor and nothing else; one that speaks
  * plain HTTP is told so. Handshakes take the processor a thousand times as long as a request: they

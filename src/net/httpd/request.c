@@ -50,6 +50,8 @@ void *request_on_target(void *daemon, const char *uri, struct MHD_Connection *mh
     (void)daemon;
     struct conn *c =
         MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    if (c == NULL)
+        return NULL;
     if (c->is_refused && !c->aborted)
         response_send_last(c, span_of(c->loop->server->conf.crowded_response));
     if (c->aborted || c->in_handshake)
@@ -103,6 +105,7 @@ enum MHD_Result request_on_access(void *daemon, struct MHD_Connection *mhd, cons
     struct conn *c = *request;
     if (c == NULL || c->aborted)
         return MHD_NO;
+    c->has_unread = false;
     if (c->suspended) /* the library offers the next chunk anyway, and keeps what is not taken */
         return MHD_YES;
     if (c->whole)
@@ -118,7 +121,7 @@ enum MHD_Result request_on_access(void *daemon, struct MHD_Connection *mhd, cons
             conn_suspend(c);
     } else if (data == NULL) { /* 0.9.75 shows the next request after a needless "100 Continue" */
         c->whole = true;
-        if (!head_trailers_are_whole(c, method))
+        if (c->has_chunks && room_check(c) && !framing_trailers_are_whole(c, method))
             c->closes = c->lingers = true;
     }
     if (c->aborted)
@@ -153,10 +156,8 @@ void request_on_completed(void *daemon, struct MHD_Connection *mhd, void **reque
     *request = NULL;
     conn_resume(c); /* otherwise the library would never free it */
     /* The library's close_notify would make a cut response look whole. */
-    bool is_cut = c->pub.stage == HTTPD_RESPONDING && why != MHD_REQUEST_TERMINATED_COMPLETED_OK;
-    if (is_cut || c->corked)
+    if (c->pub.stage == HTTPD_RESPONDING && why != MHD_REQUEST_TERMINATED_COMPLETED_OK)
         shutdown(c->pub.fd, SHUT_WR);
-    library_refusal_count_request(c);
     request_end(c);
     /* The library may have missed the client's end of input. */
     if (c->pub.input_ended || c->loop->pub.draining)

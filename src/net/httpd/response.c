@@ -3,7 +3,6 @@
 #include "base/num.h"
 #include "net/httpd/httpd_priv.h"
 
-#include <netinet/tcp.h>
 #include <time.h>
 
 /* A stream that had room within so many passes is not held up by its client. */
@@ -11,7 +10,6 @@
 /* Allocated with a streamed response that has no chunks. Chunks use the connection's buffer. */
 #define BLOCK_BYTES      16384
 #define LIVE_BLOCK_BYTES 1024
-#define PACKET_BYTES     1024 /* of a body that fits into one packet with its head */
 
 struct httpd_bytes httpd_bytes_of(struct buf *b)
 {
@@ -93,7 +91,8 @@ void httpd_refuse(struct httpd_conn *conn, int status, const char *reason)
         buf_lit(&out, "Unsupported transfer encoding");
     else
         buf_printf(&out, "%d %s%s", status, phrase, reason);
-    if (status == MHD_HTTP_URI_TOO_LONG || status == MHD_HTTP_REQUEST_HEADER_FIELDS_TOO_LARGE)
+    if (reason[0] == '\0' &&
+        (status == MHD_HTTP_URI_TOO_LONG || status == MHD_HTTP_REQUEST_HEADER_FIELDS_TOO_LARGE))
         buf_printf(&out,
                    ": request line and headers may have %zu bytes together (--max-head-bytes). A "
                    "value goes into the body: curl -X PUT URL -d value=...\n",
@@ -201,25 +200,11 @@ static struct MHD_Response *response_new(struct conn *c, const struct httpd_resp
         (void)MHD_add_response_header(m, "Transfer-Encoding", "chunked");
     else if (length == HTTPD_LENGTH_UNKNOWN)
         flags |= MHD_RF_HTTP_1_0_COMPATIBLE_STRICT;
-#if MHD_VERSION >= 0x00097701
     /* Else "Content-Length: 0" would say that the body which the client has is empty. */
-    if (r->status == MHD_HTTP_NOT_MODIFIED)
+    if (r->status == MHD_HTTP_NOT_MODIFIED && !library_is_0_9())
         flags |= MHD_RF_HEAD_ONLY_RESPONSE;
-#endif
     (void)MHD_set_response_options(m, (enum MHD_ResponseFlags)flags, MHD_RO_END);
     return m;
-}
-
-/* Many clients connect for a single request, and one packet less saves a tenth of their cost. All
- * others need TCP_NODELAY, which they have not inherited if they came before accept_begin. */
-static void set_up_socket(struct conn *c, uint64_t length)
-{
-    bool corks = c->is_last && c->pub.tls == NULL && c->next == HTTPD_END && length <= PACKET_BYTES;
-    int on = 1;
-
-    /* Fails for sockets that are not TCP's. */
-    if (setsockopt(c->pub.fd, IPPROTO_TCP, corks ? TCP_CORK : TCP_NODELAY, &on, sizeof(on)) == 0)
-        c->corked = corks;
 }
 
 static void begin(struct conn *c, const struct httpd_response *r, uint64_t length)
@@ -243,8 +228,6 @@ static void begin(struct conn *c, const struct httpd_response *r, uint64_t lengt
         return;
     }
     CP_ASSERT(c->pub.stage == HTTPD_WAITING);
-    if (!c->had_request)
-        set_up_socket(c, length);
     /* No word of chunks for HEAD: libmicrohttpd 0.9.75 would send the final one. */
     bool chunked = has_body && !c->http10 && (r->chunked || length == HTTPD_LENGTH_UNKNOWN);
     c->closes = c->closes || w->pub.draining || (length == HTTPD_LENGTH_UNKNOWN && !chunked);

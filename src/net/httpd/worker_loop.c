@@ -42,21 +42,18 @@ static int wait_ms(struct loop *w)
     return pause >= 0 && (wait < 0 || wait > pause) ? pause : wait;
 }
 
-static void look_at_clock(struct loop *w)
+static uint64_t clock_s(const struct httpd *h)
 {
-    const struct httpd *h = w->server;
     struct timespec t = {0};
-    uint64_t now_s;
 
-    if (h->conf.clock != NULL) {
-        now_s = clock_mono_ns(h->conf.clock) / NS_PER_S;
-    } else {
-        clock_gettime(CLOCK_MONOTONIC_COARSE, &t);
-        now_s = (uint64_t)t.tv_sec;
-    }
-    if (now_s == w->pub.now_s)
-        return;
-    w->pub.now_s = now_s;
+    if (h->conf.clock != NULL)
+        return clock_mono_ns(h->conf.clock) / NS_PER_S;
+    clock_gettime(CLOCK_MONOTONIC_COARSE, &t);
+    return (uint64_t)t.tv_sec;
+}
+
+static void tick(struct loop *w)
+{
     LIST_FOREACH (at, &w->pub.conns) {
         conn_tick(CP_CONTAINER_OF(at, struct conn, pub.place));
     }
@@ -143,6 +140,7 @@ static void pass(struct loop *w)
     const struct httpd_service *service = w->service;
     struct epoll_event ev[EVENTS_A_PASS];
     int wait = wait_ms(w);
+    uint64_t before_s = w->pub.now_s;
 
     if (wait != 0 && !mailbox_sleep_begin(&w->pub.mailbox))
         wait = 0;
@@ -157,7 +155,7 @@ static void pass(struct loop *w)
         e->ready(e, ev[i].events);
     }
     follow_phase(w);
-    look_at_clock(w);
+    w->pub.now_s = clock_s(w->server);
     if (service->on_pass != NULL)
         service->on_pass(&w->pub);
     take_mail(w);
@@ -166,6 +164,8 @@ static void pass(struct loop *w)
     w->passes++;
     tls_begin_next(w);
     daemons_run(w);
+    if (w->pub.now_s != before_s)
+        tick(w); /* last, so that nobody is judged before their input is read */
     linger_cut(w);
 }
 
@@ -255,7 +255,6 @@ static void worker_free(struct loop *w)
         mem_free(s);
     }
     daemons_stop(w);
-    CP_ASSERT(list_empty(&w->pub.conns));
     if (w->epoll_fd >= 0)
         close(w->epoll_fd);
     mailbox_fini(&w->pub.mailbox);

@@ -68,7 +68,6 @@ struct tls_visit {
     const struct tls_visit_ops *ops;
     void *ctx;
     int fd;
-    int alert; /* for a client whose handshake fails now */
     bool is_open;
 };
 
@@ -82,10 +81,8 @@ void tls_visit_end(struct tls_visit *v);
 bool tls_visit_is_sending(const struct tls_visit *v);
 /* Is there a rest of a record that is decrypted, and not yet taken? */
 bool tls_visit_has_input(const struct tls_visit *v);
-/* Each of these three sends as much as the socket takes. The alert says why the handshake has
- * failed; the bye says that nothing more will be sent. */
+/* Both send as much as the socket takes. The bye says that nothing more will be sent. */
 void tls_visit_send(struct tls_visit *v, struct span bytes);
-void tls_visit_send_alert(struct tls_visit *v);
 void tls_visit_bye(struct tls_visit *v);
 /* A gnutls_certificate_retrieve_function2 that has none, for a server that will not start without a
  * certificate: each session gets its own from tls_visit_begin. */

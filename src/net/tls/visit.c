@@ -13,7 +13,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define VERSION_1_2 0x0303 /* in a hello */
+#define VERSION_1_2        0x0303 /* in a hello */
+#define SUPPORTED_VERSIONS 43     /* the extension with which a hello offers TLS 1.3 */
 
 /* A list that should have been renewed still says who is out, and a lack of news shuts nobody out:
  * as etcd. */
@@ -164,15 +165,40 @@ static bool is_welcome(const struct tls_visit *v)
     return why == NULL;
 }
 
+/* libmicrohttpd ends a failed handshake without an alert. Returns ERROR. */
+static int refuse(const struct tls_visit *v, gnutls_alert_description_t alert, int error)
+{
+    (void)gnutls_alert_send(v->session, GNUTLS_AL_FATAL, alert);
+    return error;
+}
+
+static int note_extension(void *offers_1_3, unsigned id, const unsigned char *data, unsigned bytes)
+{
+    (void)data;
+    (void)bytes;
+    if (id == SUPPORTED_VERSIONS)
+        *(bool *)offers_1_3 = true;
+    return 0;
+}
+
+static bool is_too_old(const struct tls_visit *v, const gnutls_datum_t *hello)
+{
+    bool offers_1_3 = false;
+
+    if (strcmp(v->tls->conf.min_version, "TLS1.3") != 0)
+        return hello->size >= 2 && (hello->data[0] << 8 | hello->data[1]) < VERSION_1_2;
+    (void)gnutls_ext_raw_parse(&offers_1_3, note_extension, hello,
+                               GNUTLS_EXT_RAW_FLAG_TLS_CLIENT_HELLO);
+    return !offers_1_3;
+}
+
 /* The client is judged at its last message of the handshake. gnutls's own place for that leaves out
  * resumed sessions, whose certificate may be revoked by now. */
 static int on_finished(struct tls_visit *v)
 {
     if (v->set->has_authorities) {
-        if (!is_welcome(v)) {
-            v->alert = GNUTLS_A_BAD_CERTIFICATE;
-            return GNUTLS_E_CERTIFICATE_ERROR;
-        }
+        if (!is_welcome(v))
+            return refuse(v, GNUTLS_A_BAD_CERTIFICATE, GNUTLS_E_CERTIFICATE_ERROR);
         v->cn = read_cn(v->session);
     }
     v->is_open = true;
@@ -187,9 +213,8 @@ static int on_message(gnutls_session_t session, unsigned type, unsigned when, un
 
     if (incoming == 0)
         return 0;
-    if (type == GNUTLS_HANDSHAKE_CLIENT_HELLO && msg->size >= 2 &&
-        (msg->data[0] << 8 | msg->data[1]) < VERSION_1_2)
-        v->alert = GNUTLS_A_PROTOCOL_VERSION;
+    if (type == GNUTLS_HANDSHAKE_CLIENT_HELLO && when == GNUTLS_HOOK_PRE && is_too_old(v, msg))
+        return refuse(v, GNUTLS_A_PROTOCOL_VERSION, GNUTLS_E_UNSUPPORTED_VERSION_PACKET);
     if (type == GNUTLS_HANDSHAKE_KEY_UPDATE && when == GNUTLS_HOOK_POST)
         v->ops->on_new_key(v->ctx);
     if (type == GNUTLS_HANDSHAKE_FINISHED && when == GNUTLS_HOOK_POST && !v->is_open)
@@ -227,8 +252,7 @@ struct tls_visit *tls_visit_begin(struct tls *t, gnutls_session_t session, int f
                             .session = session,
                             .ops = ops,
                             .ctx = ctx,
-                            .fd = fd,
-                            .alert = GNUTLS_A_HANDSHAKE_FAILURE};
+                            .fd = fd};
     /* The credentials last: without them the session cannot finish a handshake. */
     if (gnutls_priority_set(session, t->priority) < 0 ||
         gnutls_session_ticket_enable_server(session, &t->tickets) < 0 ||
@@ -275,12 +299,6 @@ void tls_visit_send(struct tls_visit *v, struct span bytes)
             return;
         bytes = span_from(bytes, (size_t)n);
     }
-}
-
-/* The end of the socket follows both of these, and says much the same. */
-void tls_visit_send_alert(struct tls_visit *v)
-{
-    (void)gnutls_alert_send(v->session, GNUTLS_AL_FATAL, (gnutls_alert_description_t)v->alert);
 }
 
 void tls_visit_bye(struct tls_visit *v)

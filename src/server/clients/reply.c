@@ -173,9 +173,7 @@ static struct httpd_bytes take_body(struct api_reply *r)
  * its escapes may be three times as long. */
 static void check_location(const struct request *k, struct api_reply *r)
 {
-    size_t room = k->worker->server->conf.head_bytes - k->head_bytes + LIMIT_HEAD_ROOM / 2;
-
-    if (r->location.len <= room)
+    if (r->location.len <= k->conn->room_bytes - LIMIT_HEAD_ROOM / 2)
         return;
     api_reply_fini(r);
     r->status = 414;

@@ -67,9 +67,19 @@ struct span request_cert_user(const struct request *k)
     return span_of(k->conn->tls->cn);
 }
 
+void request_abandon(struct request *k)
+{
+    if (k->read != NULL)
+        atomic_store(&k->read->abandoned, true);
+    request_drop_body(k);
+    client_of(k->conn)->request = NULL;
+    k->conn = NULL;
+}
+
 void request_free(struct request *k)
 {
-    client_of(k->conn)->request = NULL;
+    if (k->conn != NULL)
+        client_of(k->conn)->request = NULL;
     if (k->listing != NULL)
         api_listing_free(k->listing);
     memory_release(&k->piece);

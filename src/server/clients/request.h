@@ -12,7 +12,7 @@ struct client {
 };
 
 struct request {
-    struct httpd_conn *conn;
+    struct httpd_conn *conn; /* NULL after request_abandon */
     struct worker *worker;
 
     /* The head. Its text is httpd's. */
@@ -22,7 +22,6 @@ struct request {
     bool same_origin;       /* a browser says that the page is this site's own */
     bool other_site;        /* or that it is of another origin */
     bool takes_events;      /* a browser wants /v2/watch as server-sent events */
-    size_t head_bytes;      /* as LIMIT_HEAD_BYTES counts */
     struct span path_query; /* without scheme and host */
     struct span host;       /* what the target names, else the header */
     struct span content_type, origin, authorization, last_event_id;
@@ -51,6 +50,8 @@ static inline struct client *client_of(struct httpd_conn *conn)
 /* Becomes the request of that client. */
 struct request *request_new(struct httpd_conn *conn);
 void request_free(struct request *k);
+/* The connection is lost while another thread has K. Free K when its mail has come. */
+void request_abandon(struct request *k);
 /* Keeps BYTES, unless the body is not needed, too large, or finds no room. */
 void request_add_body(struct request *k, struct span bytes);
 /* Frees the body, in which there may be a password. It stays counted. */

@@ -168,7 +168,6 @@ bool request_head_take(struct request *k, const struct httpd_head *head)
 
     k->method = method_of(head->method.ptr, head->method.len);
     k->http10 = head->http10;
-    k->head_bytes = head->bytes;
     k->path_query = path_of(head->target);
     for (size_t i = 0; i < head->n_headers; i++)
         take_header(k, &h, head->headers[i].name, head->headers[i].value);

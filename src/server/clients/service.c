@@ -70,6 +70,8 @@ static void on_done(struct httpd_conn *conn)
         request_metrics_reply(&worker_of(conn->worker)->metrics, COUNTED_NOT, conn->refusal, 0);
     if (c->watch != NULL)
         client_watch_done(c->watch);
+    else if (conn->stage == HTTPD_WAITING && c->request != NULL && c->request->status == 0)
+        request_abandon(c->request);
     if (c->request != NULL) {
         request_log_end(c->request);
         request_free(c->request);
@@ -108,6 +110,31 @@ static void take_events(struct delivery *d)
     mem_free(d);
 }
 
+/* Frees K and returns true if nobody waits for its response any more. */
+static bool free_abandoned(struct request *k)
+{
+    if (k->conn != NULL)
+        return false;
+    k->worker->loop.awaited--;
+    if (k->read != NULL)
+        api_read_forget(&k->read);
+    request_free(k);
+    return true;
+}
+
+static void take_written(struct proposal *p)
+{
+    if (!free_abandoned(p->owner)) {
+        answer_written(p);
+        return;
+    }
+
+    struct api_reply unsent = {0};
+
+    api_write_reply(&p, &unsent);
+    api_reply_fini(&unsent);
+}
+
 static void on_mail(struct httpd_worker *worker, struct mail *first)
 {
     struct worker *w = worker_of(worker);
@@ -118,13 +145,15 @@ static void on_mail(struct httpd_worker *worker, struct mail *first)
         next = m->next;
         switch ((enum worker_mail)m->kind) {
         case MAIL_WRITTEN:
-            answer_written(CP_CONTAINER_OF(m, struct proposal, mail));
+            take_written(CP_CONTAINER_OF(m, struct proposal, mail));
             break;
         case MAIL_CONFIRMED:
-            answer_confirmed(CP_CONTAINER_OF(m, struct quorum_read, mail));
+            if (!free_abandoned(CP_CONTAINER_OF(m, struct quorum_read, mail)->owner))
+                answer_confirmed(CP_CONTAINER_OF(m, struct quorum_read, mail));
             break;
         case MAIL_PROVED:
-            answer_proved(CP_CONTAINER_OF(m, struct secret, mail));
+            if (!free_abandoned(CP_CONTAINER_OF(m, struct secret, mail)->owner))
+                answer_proved(CP_CONTAINER_OF(m, struct secret, mail));
             break;
         case MAIL_OPENED:
             client_watch_opened(watch_of(m));

@@ -6,6 +6,7 @@ it. As etcd 3.4 does, but for what doc/from-etcd.md lists. $COPSE is the program
 """
 import os
 import re
+import signal
 import socket
 import ssl
 import subprocess
@@ -14,7 +15,7 @@ import tempfile
 
 from lib.background import Background
 from lib.client import Client
-from lib.harness import PATIENCE_S, Skipped, head_of, needs, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, answer_of, head_of, needs, run, wait_for
 from lib.member import Member, Proxy, free_url
 
 HOST = b"Host: a\r\n"
@@ -78,12 +79,18 @@ def statuses(got):
     return [int(n) for n in re.findall(rb"HTTP/1\.[01] (\d+) ", got)]
 
 
-def check(server, table, wanted, last=LAST):
-    wrong = []
+def is_refused_by_library(got):
+    """It has its own statuses and pages. Version 0.9 sends some heads twice."""
+    return b"\r\n\r\n<html>" in got and len(set(statuses(got))) == 1 and statuses(got)[0] >= 300
+
+
+def check(server, table, wanted, last=LAST, may_refuse=False):
+    """Where a refusal is WANTED, or HTTP allows one, any refusal of the library will do."""
+    wrong, may_refuse = [], may_refuse or len(wanted) == 1 and wanted[0] >= 400
     for name, data in table:
-        got = statuses(answers(server, data + last))
-        if got != wanted:
-            wrong.append("%s: %r" % (name, got))
+        got = answers(server, data + last)
+        if statuses(got) != wanted and not (may_refuse and is_refused_by_library(got)):
+            wrong.append("%s: %r" % (name, statuses(got)))
     assert not wrong, "wanted %r, got %s" % (wanted, "; ".join(wrong))
 
 
@@ -100,7 +107,7 @@ def targets():
               [200, 200])
         check(s, [(t, get(t)) for t in (b"//version", b"/v2/keys/a/../b", b"/v2/keys/a/%2e%2e/b")], [301, 200])
         check(s, [("*", get(b"*"))], [400, 200])
-        check(s, [("NUL", get(b"/v2/keys/a\0b"))], [] if NEWER else [400])
+        check(s, [("NUL", get(b"/v2/keys/a\0b"))], [] if NEWER else [400], may_refuse=True)
 
 
 def methods():
@@ -125,12 +132,11 @@ def hosts_and_headers():
                                 (b": invalid header value", (HOST + b"X: a\x01b\r\n", HOST + b"X: \x7f\r\n"))):
             for h in headers:
                 got = answers(s, get(b"/version", h) + LAST)
-                own_words = NEWER and (b"Host: " not in h or b" :" in h)
-                assert statuses(got) == [400] and (own_words or got.endswith(b"400 Bad Request" + reason)), (h, got)
+                assert statuses(got) == [400] and (is_refused_by_library(got) or got.endswith(b"400 Bad Request" + reason)), (h, got)
         check(s, [(h, get(b"/version", h)) for h in (
             b"Host:\r\n", b"Host: [::1]:2379\r\n", HOST + b"X: \xff\t~\r\n", HOST + b"X: a\r\n b\r\n", HOST + b"X: v\r\n" * 150)], [200, 200])
-        check(s, [("a bare CR", get(b"/version", HOST + b"X: a\rb\r\n"))], [200, 200] if NEWER else [400])
-        check(s, [("no colon", get(b"/version", HOST + b"foo\r\n"))], [200, 200] if NEWER else [400])
+        check(s, [("a bare CR", get(b"/version", HOST + b"X: a\rb\r\n"))], [400])
+        check(s, [("no colon", get(b"/version", HOST + b"foo\r\n"))], [400])
         check(s, [("a NUL in a name", get(b"/version", HOST + b"X\0Y: v\r\n"))], [400])
 
 
@@ -144,6 +150,7 @@ def connections_that_end():
         check(s, [("1.0", get(b"/version", b"", version=old)), ("two", get(b"/version", HOST, version=old))], [200])
         check(s, [("1.0 kept", get(b"/version", b"Connection: keep-alive\r\n", version=old))], [200, 200])
         check(s, [(v, get(b"/version", version=v)) for v in (b"HTTP/0.9", b"HTTP/2.0")], [505])
+        s.logs("http.version")
         check(s, [(v, get(b"/version", version=v)) for v in (b"http/1.1", b"HTTP/11", b"HTTP/1", b"")], [400])
 
 
@@ -155,8 +162,8 @@ def where_a_body_ends():
         s.put("/f")
         check(s, [("both", put(b"Content-Length: 5\r\n" + chunked, chunks)), ("both, turned", put(chunked + b"Content-Length: 5\r\n", chunks))],
               [200] if NEWER else [200, 200])
-        check(s, [("two that agree", put(b"Content-Length: 7\r\nContent-Length: 7\r\n", b"value=1")),
-                  ("CHUNKED", put(b"Transfer-Encoding: CHUNKED\r\n", chunks)), ("a trailer", put(chunked, chunks[:-2] + b"X: y\r\n\r\n")),
+        check(s, [("two that agree", put(b"Content-Length: 7\r\nContent-Length: 7\r\n", b"value=1"))], [200, 200], may_refuse=True)
+        check(s, [("CHUNKED", put(b"Transfer-Encoding: CHUNKED\r\n", chunks)), ("a trailer", put(chunked, chunks[:-2] + b"X: y\r\n\r\n")),
                   ("zeros", put(b"Content-Length: 07\r\n", b"value=1")), ("of GET", get(b"/version", HOST + b"Content-Length: 5\r\n") + b"abcde")],
               [200, 200])
         for coding in (b"identity", b"gzip", b"gzip, chunked", b"chunked, chunked", b"chunked, identity", b"\x0bchunked", b"",
@@ -194,7 +201,7 @@ def a_body_never_runs_as_a_request():
               put(b"Transfer-Encoding:\r\n chunked\r\n", b"%x\r\n%s\r\n0\r\n\r\n" % (len(inner), inner))]
     broken = [put(head, inner) for head in (
         b"\0" + length, b"X:\r\n\0" + length, b"X: a\r\n b\r\n\0" + length, length.replace(b"-", b"\0-"), length.replace(b":", b"\0:"),
-        b"Content-Length: 0\r\n" + length, length.replace(b": ", b": 0\0"))]
+        b"Content-Length: 0\r\n" + length, b"X: a\r" + length, b"\r" + length, length.replace(b": ", b": 0\0"))]
     with with_tls(Member()) as s, Proxy(of=[s]) as proxy:
         s.put("/kept")
         s.put("/f")
@@ -364,9 +371,34 @@ def chunks_with_extensions():
     with Member() as s:
         body = b'6;x=y\r\nvalue=\r\n3;a;b="c"\r\nabc\r\n0;last\r\n\r\n'
         got = statuses(answers(s, put(b"Transfer-Encoding: chunked\r\n", body) + LAST))
-        if got == [400] and library() == (1, 0, 1) and "\nstatic, " not in version():
+        if got == [400] and (1,) <= library() < (1, 0, 10) and "\nstatic, " not in version():
             raise Skipped("this libmicrohttpd lacks contrib/release/libmicrohttpd-chunk-extension.patch")
         assert got == [201, 200] and s.get("/f") == "abc", got
+        if NEWER:
+            check(s, [(end, put(b"Transfer-Encoding: chunked\r\n", b"7;a%svalue=1\r\n0\r\n\r\n" % end)) for end in (b"\n", b"\rb\r\n")], [400])
+
+
+def lines_that_end_in_lf_alone():
+    with Member() as s:
+        check(s, [("as from nc", put(b"Content-Length: 7\r\n", b"value=1").replace(b"\r", b""))], [201, 200])
+
+
+def a_refusal_goes_to_its_own_client():
+    """The server is stopped for a moment, so that it reads both clients in one round."""
+    with Member("--workers", "1") as s:
+        for headers in b"Cookie: " + b"c=1; " * 900 + b"d=1\r\n", b"X: 1\r\n" * 900:
+            with s.connect() as correct, s.connect() as other:
+                for c in correct, other:
+                    c.sendall(put(b"Transfer-Encoding: chunked\r\n", b"7\r\nvalue=1\r\n0\r\n\r\n"))
+                    assert answer_of(c)[0] in (200, 201)
+                s.signal(signal.SIGSTOP)
+                os.waitid(os.P_PID, s.process.pid, os.WSTOPPED)
+                correct.sendall(get(b"/version") + LAST[:30])
+                other.sendall(get(b"/version", HOST + headers))
+                s.signal(signal.SIGCONT)
+                assert (head_of(other)[0], answer_of(correct)[0]) == (431, 200)
+                correct.sendall(LAST[30:])
+                assert answer_of(correct)[0] == 200
 
 
 def the_old_flag_for_the_parser_is_accepted():
@@ -379,7 +411,7 @@ TESTS = [targets, methods, hosts_and_headers, connections_that_end, where_a_body
          answers_before_what_is_malformed, http_and_https_on_one_address, a_body_never_runs_as_a_request, refused_waits_are_counted,
          a_line_without_a_name_ends_no_head, trailers_do_not_run_as_a_request, behind_nginx_with_only_proxy_pass,
          nginx_passes_no_false_end_on, haproxy_passes_no_false_end_on, a_request_that_is_refused_twice, chunks_with_extensions,
-         the_old_flag_for_the_parser_is_accepted]
+         lines_that_end_in_lf_alone, a_refusal_goes_to_its_own_client, the_old_flag_for_the_parser_is_accepted]
 
 if __name__ == "__main__":
     sys.exit(run(TESTS, sys.argv[1:]))

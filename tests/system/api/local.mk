@@ -71,3 +71,6 @@ PLAIN_TESTS += %D%/history_model.py
 # clients that leave at any moment
 dist_check_SCRIPTS += %D%/leaving_clients.py
 TESTS += %D%/leaving_clients.py
+# odd requests beside a correct client
+dist_check_SCRIPTS += %D%/odd_requests.py
+SINGLE_THREADED_TESTS += %D%/odd_requests.py

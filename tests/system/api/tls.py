@@ -78,14 +78,14 @@ def versions_and_ciphers():
             if "no cipher match" in text:
                 print("skipped: this machine's openssl does not offer " + weak)
                 continue
-            assert "alert handshake failure" in text, (weak, text)
+            assert "New, (NONE)" in text, (weak, text)
         assert s.get() == 200
     with TlsServer("--cipher-suites", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384") as s:
-        assert "handshake failure" in s_client(s, "-tls1_2", "-cipher", "ECDHE-ECDSA-AES128-GCM-SHA256")
+        assert "New, (NONE)" in s_client(s, "-tls1_2", "-cipher", "ECDHE-ECDSA-AES128-GCM-SHA256")
         assert "TLSv1.2, Cipher is ECDHE-ECDSA-AES256-GCM-SHA384" in s_client(s, "-tls1_2")
     with TlsServer("--tls-min-version", "TLS1.3") as s:
         assert "New, TLSv1.3" in s_client(s)
-        assert "New, (NONE)" in s_client(s, "-tls1_2")
+        assert "alert protocol version" in s_client(s, "-tls1_2")
     with TlsServer("--tls-max-version", "TLS1.2") as s:
         assert "New, TLSv1.2" in s_client(s)
 
@@ -496,14 +496,14 @@ def requests_on_one_connection():
         conn.request("GET", "/v2/keys/" + "x" * 20000)  # too long: told, then closed
         assert conn.getresponse().status == 414
         conn.close()
-    # What libmicrohttpd refuses by itself gets no page of HTML.
+    # What libmicrohttpd refuses by itself is not lost to a reset.
     with TlsServer() as s:
-        for data, words in (
-                (b"GET /%s HTTP/1.1\r\nHost: a\r\n\r\n" % (b"x" * 70000), b"414 URI Too Long: request line and headers may have"),
-                (b"GET / HTTP/1.1\r\nHost: a\r\nX: %s\r\n\r\n" % (b"x" * 70000), b"431 Request Header Fields Too Large: request"),
-                (b"GET / HTTP/3.0\r\nHost: a\r\n\r\n", b"505 HTTP Version Not Supported"),
-                (b"PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: x\r\n\r\n", b"400 Bad Request"),
-                (b"PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nx\r\n", b"400 Bad Request")):
+        for data, status in (
+                (b"GET /%s HTTP/1.1\r\nHost: a\r\n\r\n" % (b"x" * 70000), 414),
+                (b"GET / HTTP/1.1\r\nHost: a\r\nX: %s\r\n\r\n" % (b"x" * 70000), 431),
+                (b"GET / HTTP/3.0\r\nHost: a\r\n\r\n", 505),
+                (b"PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: x\r\n\r\n", 400),
+                (b"PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nx\r\n", 400)):
             for before in b"", b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n":
                 with s.tls() as idle, s.tls() as c:
                     idle.sendall(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
@@ -516,7 +516,7 @@ def requests_on_one_connection():
                     got = b""
                     while part := c.recv(65536):  # to a proper end of TLS
                         got += part
-                    assert got.partition(b"\r\n\r\n")[2].startswith(words), (data[:50], got[:300])
+                    assert got.startswith(b"HTTP/1.1 %d " % status), (data[:50], got[:300])
         # requests behind one that waits for the log, and behind a watch
         with s.tls() as c:
             c.sendall(b"PUT /v2/keys/p?value=1 HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n"

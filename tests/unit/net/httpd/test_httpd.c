@@ -482,18 +482,16 @@ START_TEST(an_unchanged_body_has_no_length)
 }
 END_TEST
 
-/* As text, not as the page of libmicrohttpd. */
 static void hear_refusal(int fd)
 {
     char text[1024] = {0};
 
     for (size_t n = 0; n < sizeof(text) - 1 && recv(fd, text + n, 1, 0) == 1;)
         n++;
-    ck_assert_msg(strstr(text, "\r\n\r\n505 HTTP Version Not Supported") != NULL, "%s", text);
+    ck_assert_msg(strncmp(text, "HTTP/1.1 505", 12) == 0, "%s", text);
     close(fd);
 }
 
-/* libmicrohttpd does not say whom it refuses. */
 START_TEST(unreadable_requests_that_come_together)
 {
     int fds[] = {dial(), dial()};
@@ -545,7 +543,7 @@ START_TEST(a_last_response_says_once_that_it_is_the_last)
 }
 END_TEST
 
-/* The response is held back for the end of the connection. Stray bytes must not drop it. */
+/* Stray bytes must not drop the response. */
 START_TEST(a_single_request_gets_its_response_and_the_end)
 {
     char byte;

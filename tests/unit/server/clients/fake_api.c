@@ -2,6 +2,7 @@
 #include "fake.h"
 
 #include "base/mem.h"
+#include "server/clients/worker.h"
 
 struct api_listing {
     size_t left;
@@ -110,7 +111,6 @@ void api_handle(struct api *a, unsigned slot, const struct api_request *rq, stru
     struct span target = rq->target;
 
     (void)a;
-    (void)slot;
     *out =
         (struct api_result){.outcome = API_REPLY, .reply = {.status = 200, .type = API_TYPE_JSON}};
     out->reply.cluster_id = out->reply.has_etcd_index = out->reply.has_raft = true;
@@ -131,6 +131,10 @@ void api_handle(struct api *a, unsigned slot, const struct api_request *rq, stru
         out->listing = mem_zalloc(sizeof(*out->listing));
         out->listing->left = number(target);
         atomic_fetch_add(&listings, 1);
+    } else if (take_prefix(&target, "/close-all")) {
+        LIST_FOREACH (at, &httpd_worker(fake_server->httpd, slot)->conns) {
+            httpd_close(CP_CONTAINER_OF(at, struct httpd_conn, place));
+        }
     } else if (take_prefix(&target, "/fixed")) {
         out->reply =
             (struct api_reply){.status = 405, .type = API_TYPE_TEXT_NOSNIFF, .allow = "GET,PUT"};

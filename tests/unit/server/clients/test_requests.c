@@ -4,7 +4,6 @@
 #include "base/proto/limits.h"
 #include "test_http.h"
 
-#include <microhttpd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -403,10 +402,10 @@ START_TEST(continue_without_body)
 
     client_send(fd, "PUT /echo HTTP/1.1\r\n" HOST "Expect: 100-continue\r\n\r\n"
                     "GET /size/3 HTTP/1.1\r\n" HOST "\r\n");
-#if MHD_VERSION < 0x01000000
-    client_read_head(fd, &a);
-    ck_assert_int_eq(a.status, 100);
-#endif
+    if (http_server_library_version()[0] == '0') {
+        client_read_head(fd, &a);
+        ck_assert_int_eq(a.status, 100);
+    }
     client_read(fd, "PUT", &a);
     ck_assert_int_eq(a.status, 200);
     client_read(fd, "GET", &a);

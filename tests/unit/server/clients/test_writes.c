@@ -184,6 +184,34 @@ START_TEST(writes_one_after_the_other)
 }
 END_TEST
 
+static bool has_no_connections(void)
+{
+    struct http_server_stats stats;
+
+    http_server_stats(fake_server, &stats);
+    return stats.connections == 0;
+}
+
+START_TEST(connection_ends_while_the_engine_has_its_request)
+{
+    struct answer a = {0};
+    int fd = client_open(), other = client_open();
+
+    fake_hold(b.engine, true);
+    client_send(fd, _i == 0 ? PUT_OK : READ_ONE);
+    UNTIL(fake_waiting(b.engine) == 1);
+    client_send(other, "GET /close-all HTTP/1.1\r\nHost: x\r\n\r\n");
+    UNTIL(has_no_connections());
+    close(fd);
+    close(other);
+    fake_hold(b.engine, false);
+    fd = client_open();
+    ask(fd, "PUT", PUT_OK, 201, &a);
+    answer_fini(&a);
+    close(fd);
+}
+END_TEST
+
 static void one_worker(void)
 {
     bench_start(1, 0);
@@ -200,6 +228,7 @@ TCase *case_writes(void)
     tcase_add_test(c, client_that_leaves_a_write);
     tcase_add_test(c, quorum_read_is_answered_when_the_engine_has);
     tcase_add_test(c, client_that_leaves_a_quorum_read);
+    tcase_add_loop_test(c, connection_ends_while_the_engine_has_its_request, 0, 2);
     tcase_add_test(c, quorum_read_and_a_drain);
     tcase_add_test(c, many_connections_ready_at_once);
     tcase_add_test(c, writes_one_after_the_other);
