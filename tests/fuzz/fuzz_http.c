@@ -7,6 +7,9 @@
  *   H  R      proposals wait from now on; no longer      B     the next one is refused
  *   T         time passes: keys expire                   D     the server is closed down; the end
  *
+ * Among the bytes for a connection, 0x1f L N repeats the last L bytes 32 * N times. libmicrohttpd is
+ * not instrumented, so no coverage would lead the fuzzer to requests that fill its buffer.
+ *
  * Whatever comes: all that is sent back is HTTP, each plain request in front of anything else is
  * answered once and in order, other connections are served meanwhile, and in the end nothing is
  * left. */
@@ -16,6 +19,7 @@
 
 #include "base/listen.h"
 #include "base/log.h"
+#include "base/num.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -28,6 +32,7 @@
 #include <unistd.h>
 
 #define PIECES_MAX 64
+#define PIECE_BYTES_MAX (4 * (HEAD_BYTES + LIMIT_HEAD_EXTRA)) /* repeating ends there */
 #define CLIENTS    4
 #define PROBE      CLIENTS /* one more connection */
 #define PATIENCE_S 300     /* only a broken server takes that long */
@@ -254,10 +259,24 @@ static struct client *client_named(struct scene *s, struct span piece, size_t at
 static void say(struct scene *s, struct span piece)
 {
     struct client *c = client_named(s, piece, 0);
+    struct buf text = {0};
 
+    for (struct span rest = span_from(piece, 1); rest.len > 0;) {
+        buf_span(&text, span_cut(&rest, 0x1f));
+        if (rest.len < 2)
+            break;
+
+        size_t last = num_min((unsigned char)rest.ptr[0], text.len);
+        size_t end = num_min(text.len + last * 32 * (unsigned char)rest.ptr[1], PIECE_BYTES_MAX);
+
+        while (text.len < end)
+            buf_char(&text, text.ptr[text.len - last]);
+        rest = span_from(rest, 2);
+    }
     if (!c->opened)
         client_open(s, c);
-    client_send(c, span_from(piece, piece.len > 0 ? 1 : 0));
+    client_send(c, buf_as_span(&text));
+    buf_fini(&text);
 }
 
 static void close_down(struct scene *s)

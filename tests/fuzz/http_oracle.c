@@ -5,6 +5,7 @@
 
 #define HEAD_MAX   1024 /* of a plain request; limits have tests of their own */
 #define FIELDS_MAX 8
+#define COOKIE_MAX 16
 #define CRLF       SPAN("\r\n")
 
 static bool is_token_char(char c)
@@ -185,6 +186,8 @@ static bool take_field(struct span line, struct framing *f, struct plain_request
         out->close = fold_eq(value, "close");
         return out->close || fold_eq(value, "keep-alive");
     }
+    if (fold_eq(name, "Cookie")) /* each takes far more of the buffer than its text */
+        return value.len <= COOKIE_MAX;
     if (fold_eq(name, "Expect")) {
         f->expects++;
         return fold_eq(value, "100-continue");
