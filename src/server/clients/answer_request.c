@@ -185,6 +185,12 @@ void answer_request(struct request *k)
 
         host_refusal(&r.body, host_name(k->host));
         reply_send(k, &r);
+    } else if (k->for_other_cluster) {
+        struct api_reply r = {0};
+
+        api_error(&r, V2_RAFT_INTERNAL, SPAN("this server belongs to another cluster"), 0);
+        r.status = 503; /* nothing was done, and another address may serve the request */
+        reply_send(k, &r);
     } else if (k->crowded_out) {
         reply_unavailable(k, CAUSE_TOO_MANY);
     } else {

@@ -2,6 +2,7 @@
 #include "server/clients/request_head.h"
 
 #include "base/hex.h"
+#include "base/proto/peer_url.h"
 #include "server/clients/cors.h"
 
 #include <ctype.h>
@@ -46,6 +47,16 @@ static void add_to_list(struct buf *list, struct span value)
     buf_span(list, value);
 }
 
+/* A client and a proxy each send an id, and a reverse proxy may join them into a list. */
+static bool names_other_cluster(struct span ids, const char *own_id)
+{
+    while (ids.len > 0) {
+        if (!span_eq_nocase(peer_url_trim(span_cut(&ids, ',')), own_id))
+            return true;
+    }
+    return false;
+}
+
 static void take_header(struct request *k, struct headers *h, struct span name, struct span value)
 {
     if (IS(name, "Host")) {
@@ -70,6 +81,8 @@ static void take_header(struct request *k, struct headers *h, struct span name, 
         add_to_list(&k->if_match, value);
     } else if (IS(name, "If-None-Match")) {
         add_to_list(&k->if_none_match, value);
+    } else if (IS(name, "X-Copse-Cluster-Id")) {
+        k->for_other_cluster |= names_other_cluster(value, k->worker->server->cluster_id);
     } else if (IS(name, "Last-Event-ID")) {
         keep_first(&k->last_event_id, value);
     } else if (IS(name, "Access-Control-Request-Method")) {
