@@ -47,7 +47,8 @@ static void add_change(struct buf *b, const struct version *v, const struct txn_
     buf_char(b, '}');
 }
 
-/* Counts what this request does. A dry run counts all steps. */
+/* Counts what this request does. A dry run counts all steps, and its `remaining` tells clients
+ * whether the rollback is too large without `partial`. */
 static void add_plan(struct buf *b, const struct version *v, const struct history_request *h,
                      const struct rollback *plan)
 {
@@ -63,12 +64,13 @@ static void add_plan(struct buf *b, const struct version *v, const struct histor
     buf_printf(b, "\"treeIndex\":%" PRIu64, plan->txn.condition[0].tree);
     buf_printf(b, ",\"written\":%" PRIu64 ",\"deleted\":%" PRIu64, counted - deleted, deleted);
     buf_printf(b, ",\"skipped\":%" PRIu64 ",\"remaining\":%" PRIu64, plan->left_alone,
-               all - ops->n);
+               h->dry_run && plan->complete ? 0 : all - ops->n);
     buf_lit(b, ",\"changes\":[");
-    unsigned shown = 0;
-    for (; shown < ops->n && b->len < HISTORY_PAGE_BYTES; shown++) {
+    unsigned shown = 0, known = ops->n + (h->dry_run ? plan->later.n : 0);
+    for (; shown < known && b->len < HISTORY_PAGE_BYTES; shown++) {
         api_json_comma(b);
-        add_change(b, v, &ops->op[shown], !h->keys);
+        add_change(b, v, shown < ops->n ? &ops->op[shown] : &plan->later.op[shown - ops->n],
+                   !h->keys);
     }
     buf_printf(b, "],\"more\":%s", shown < counted ? "true" : "false");
 }
@@ -122,7 +124,7 @@ static enum v2_code judge_steps(const struct api_call *call, struct span key, ui
     const struct past_rule *rule = past_rule_of(version_past(view_version(call->view)), key);
     uint64_t bytes =
         plan->kept_bytes + (plan->written + plan->deleted) * call->view->caller.user.len;
-    uint64_t steps = 1 + (plan->written + plan->deleted) / TXN_OPS_MAX +
+    uint64_t steps = 1U + (plan->later.n > 0) + (plan->written + plan->deleted) / TXN_OPS_MAX +
                      plan->kept_bytes / (LIMIT_FORM_BYTES / 2);
     bytes += steps * plan->txn.message.len;
     for (size_t i = past_changes_until(rule, to); i < rule->n_changes; i++)
@@ -148,10 +150,10 @@ static enum v2_code judge(const struct api_call *call, const struct history_requ
         buf_printf(cause, "If-Match does not name the current ETag, \"%" PRIu64 "\"", tag);
         return V2_TEST_FAILED;
     }
-    if (plan->complete || h->dry_run)
+    if ((plan->complete && plan->later.n == 0) || h->dry_run)
         return V2_OK;
     /* Without an index, a second step would undo the first. */
-    if (h->partial && h->rollback == HISTORY_GO_BACK)
+    if (plan->complete || (h->partial && h->rollback == HISTORY_GO_BACK))
         return judge_steps(call, h->key, to, plan, cause);
     buf_printf(cause,
                "%" PRIu64 " changes do not fit into one transaction: use `copse rollback "

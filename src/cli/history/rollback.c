@@ -147,8 +147,9 @@ static json_t *apply(struct rollback *r)
         json_array_extend(changes, json_object_get(response, "changes"));
         if (remaining == 0)
             break;
-        fprintf(stderr, "back to %" PRIu64 ": %" PRIu64 " changes made, %" PRIu64 " to go\n",
-                node_number(r->planned, "to"), written + deleted, remaining);
+        if (r->in_steps)
+            fprintf(stderr, "back to %" PRIu64 ": %" PRIu64 " changes made, %" PRIu64 " to go\n",
+                    node_number(r->planned, "to"), written + deleted, remaining);
         json_decref(response);
     }
     if (response == NULL) {

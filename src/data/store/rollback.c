@@ -14,6 +14,7 @@ struct side {
 struct level {
     struct side then, now;
     size_t path_len;
+    bool is_later; /* in a directory that must first lose its ttl */
 };
 
 struct planner {
@@ -24,14 +25,29 @@ struct planner {
     struct level *levels;
     size_t depth;
     uint64_t sent_bytes, replaced_bytes; /* a transaction limits both */
+    bool is_later;                       /* as in the level of the current path */
+    bool may_write_anew, has_written_anew;
 };
+
+/* The operation for the current path does not fit. If the last one has made room for it, that one
+ * moves to the next step too: no step may remove a key that the result has. */
+static void end_step(struct planner *p)
+{
+    struct rollback *out = p->out;
+    struct txn_list *list = &out->txn.then;
+    const struct store_op *last = &list->op[list->n - 1].op;
+    struct span path = span_from(buf_as_span(&out->paths), out->paths.len - last->path.len);
+    if (list->n > 1 && last->verb == OP_DELETE && path_within(buf_as_span(&p->path), path))
+        list->n--;
+    out->complete = false;
+}
 
 /* Adds OP for the current path, where NOW stands. The first one always fits: it was written once.
  */
 static void add_op(struct planner *p, struct store_op op, const struct node *now)
 {
     struct rollback *out = p->out;
-    struct txn_list *list = &out->txn.then;
+    unsigned planned = out->txn.then.n + out->later.n;
     if (p->path.len > LIMIT_PATH_BYTES) { /* a POST has made it; no command can name it */
         out->left_alone++;
         return;
@@ -46,13 +62,13 @@ static void add_op(struct planner *p, struct store_op op, const struct node *now
     p->sent_bytes += p->path.len + op.value.len;
     p->replaced_bytes += now != NULL ? now->value_len : 0;
     bool too_large = p->sent_bytes > LIMIT_FORM_BYTES || p->replaced_bytes > LIMIT_TXN_ANSWER_BYTES;
-    if (list->n == TXN_OPS_MAX || (list->n > 0 && too_large)) {
-        out->complete = false;
+    if (out->complete && (planned == TXN_OPS_MAX || (planned > 0 && too_large)))
+        end_step(p);
+    if (!out->complete)
         return;
-    }
     op.path.len = p->path.len; /* the pointer is set when `paths` has stopped growing */
-    buf_span(&out->paths, buf_as_span(&p->path));
-    txn_list_add(list)->op = op;
+    buf_span(p->is_later ? &out->later_paths : &out->paths, buf_as_span(&p->path));
+    txn_list_add(p->is_later ? &out->later : &out->txn.then)->op = op;
 }
 
 static void open_side(struct side *side, const struct node *dir)
@@ -69,6 +85,7 @@ static void descend(struct planner *p, const struct node *then, const struct nod
     p->levels = mem_grow(p->levels, p->depth, sizeof *p->levels);
     struct level *level = &p->levels[p->depth++];
     level->path_len = p->path.len;
+    level->is_later = p->is_later;
     open_side(&level->then, then);
     open_side(&level->now, now);
 }
@@ -109,14 +126,18 @@ static const struct page *children_of(const struct node *n)
     return node_is_dir(n) && node_child_count(n) > 0 ? node_body(n)->kids : NULL;
 }
 
-/* Whether any key below the current path has changed since the directory there got its ttl. */
+/* Whether any key below the current path has changed since the directory there got its ttl.
+ * Keys with a ttl or a lease of their own do not count: they do not depend on the directory's. */
 static bool is_in_use(const struct planner *p)
 {
     for (size_t i = p->rule->n_changes; i-- > 0;) {
         const struct past_change *c = p->rule->changes[i];
         if (!path_within(past_change_path(c), buf_as_span(&p->path)))
             continue;
-        const struct node *old = past_change_replaced(c);
+        const struct node *old = past_change_replaced(c), *written = past_change_written(c);
+        if (c->path_len > p->path.len && (old == NULL || node_is_temporary(old)) &&
+            (written == NULL || node_is_temporary(written)))
+            continue;
         if (c->path_len > p->path.len || old == NULL)
             return true;
         if (!node_is_temporary(old))
@@ -141,8 +162,9 @@ static bool can_be_made_permanent(const struct planner *p, const struct node *th
 static bool can_be_written_anew(const struct planner *p, const struct node *then,
                                 const struct node *now)
 {
-    return children_of(then) != children_of(now) && node_file_count(then) < TXN_OPS_MAX &&
-           !holds_what_stays(p, then) && !holds_what_stays(p, now);
+    return p->may_write_anew && children_of(then) != children_of(now) &&
+           node_file_count(then) < TXN_OPS_MAX && !holds_what_stays(p, then) &&
+           !holds_what_stays(p, now);
 }
 
 /* Either node may be NULL. */
@@ -160,9 +182,12 @@ static void compare(struct planner *p, const struct node *then, const struct nod
         if (node_is_dir(then) && !can_be_written_anew(p, then, now)) {
             add_op(p, (struct store_op){.verb = OP_PUT, .exist = OP_EXIST_YES, .flags = OP_DIR},
                    NULL);
-            p->out->left_alone += children_of(then) != children_of(now);
+            p->is_later = true;
+            if (children_of(then) != children_of(now))
+                descend(p, then, now);
             return;
         }
+        p->has_written_anew = p->has_written_anew || node_is_dir(then);
     }
     if (now != NULL && (then == NULL || node_is_dir(then) != node_is_dir(now) ||
                         (node_is_dir(now) && node_is_temporary(now)))) {
@@ -198,6 +223,7 @@ static void compare_trees(struct planner *p, struct span key, const struct node 
                           const struct node *now)
 {
     buf_clear(&p->path);
+    p->is_later = false;
     if (!path_is_root(key))
         buf_span(&p->path, key);
     compare(p, then, now);
@@ -212,9 +238,18 @@ static void compare_trees(struct planner *p, struct span key, const struct node 
         }
         struct span name = node_key(first);
         p->path.len = level->path_len;
+        p->is_later = level->is_later;
         buf_char(&p->path, '/');
         buf_span(&p->path, name);
         compare(p, take(&level->then, name), take(&level->now, name));
+    }
+}
+
+static void point_to_paths(struct txn_list *list, const char *paths)
+{
+    for (unsigned i = 0; i < list->n; i++) {
+        list->op[i].op.path.ptr = paths;
+        paths += list->op[i].op.path.len;
     }
 }
 
@@ -223,23 +258,18 @@ static void finish_txn(struct rollback *r, struct span key, const struct node *n
     struct txn *t = &r->txn;
     t->condition[t->n_conditions++] = (struct txn_condition){
         .key = key, .asks = TXN_TREE, .tree = now != NULL ? node_tree_index(now) : 0};
-    const char *path = r->paths.ptr;
-    for (unsigned i = 0; i < t->then.n; i++) {
-        t->then.op[i].op.path.ptr = path;
-        path += t->then.op[i].op.path.len;
-    }
+    point_to_paths(&t->then, r->paths.ptr);
+    point_to_paths(&r->later, r->later_paths.ptr);
     unsigned at;
     bool apart = txn_keys_apart(&t->then, &at);
     CP_ASSERT(apart);
 }
 
-void rollback_plan_paths(struct rollback *out, const struct version *v, struct span key,
-                         const struct past_tree *past, const struct span *paths, size_t n,
-                         uint64_t kept_after)
+static void compare_paths(struct planner *p, const struct version *v, const struct past_tree *past,
+                          const struct span *paths, size_t n)
 {
-    struct planner p = {
-        .out = out, .rule = past_rule_of(version_past(v), key), .kept_after = kept_after};
-    *out = (struct rollback){.complete = true};
+    *p->out = (struct rollback){.complete = true};
+    p->sent_bytes = p->replaced_bytes = 0;
     for (const struct span *path = paths; path < paths + n; path++) {
         const struct node *then, *now = edit_node_at(version_root(v), *path);
         size_t missing;
@@ -247,9 +277,26 @@ void rollback_plan_paths(struct rollback *out, const struct version *v, struct s
             then = NULL;
         if (past_tree_is_below_temporary(past, *path) ||
             read_is_below_temporary(version_root(v), *path))
-            out->left_alone += !is_same(then, now);
+            p->out->left_alone += !is_same(then, now);
         else
-            compare_trees(&p, *path, then, now);
+            compare_trees(p, *path, then, now);
+    }
+}
+
+void rollback_plan_paths(struct rollback *out, const struct version *v, struct span key,
+                         const struct past_tree *past, const struct span *paths, size_t n,
+                         uint64_t kept_after)
+{
+    struct planner p = {.out = out,
+                        .rule = past_rule_of(version_past(v), key),
+                        .kept_after = kept_after,
+                        .may_write_anew = true};
+    compare_paths(&p, v, past, paths, n);
+    if (!out->complete && p.has_written_anew) { /* a step could end with half a directory */
+        rollback_fini(out);
+        p.may_write_anew = false;
+        compare_paths(&p, v, past, paths, n);
+        out->complete = out->complete && out->later.n == 0;
     }
     finish_txn(out, key, edit_node_at(version_root(v), key));
     buf_fini(&p.path);
@@ -270,5 +317,8 @@ bool rollback_plan(struct rollback *out, const struct version *v, struct span ke
 void rollback_fini(struct rollback *r)
 {
     txn_fini(&r->txn);
+    mem_free(r->later.op);
+    r->later = (struct txn_list){0};
     buf_fini(&r->paths);
+    buf_fini(&r->later_paths);
 }

@@ -11,13 +11,16 @@ struct rollback {
     /* Has the condition treeIndex. If not `complete`, it has the first operations, as many as fit:
      * apply it and plan again. Without operations there is nothing to write. */
     struct txn txn;
-    bool complete;
+    /* A transaction cannot both remove the ttl of a directory and change keys in it. These are the
+     * operations on such keys, only to be shown. If there are any, apply `txn` and plan again. */
+    struct txn_list later;
+    bool complete; /* false if the rollback is too large for one transaction */
     /* Of the whole rollback, complete or not: */
     uint64_t written, deleted; /* operations */
     uint64_t left_alone;       /* temporary keys that differ; a directory counts once */
     bool is_blocked;           /* one of those is permanent in one of the two states */
     uint64_t kept_bytes;       /* the size of its own changes in the history, without their user */
-    struct buf paths;          /* of the operations */
+    struct buf paths, later_paths; /* of the operations */
 };
 
 /* INDEX is from past_resolve for the same version and key. OUT borrows from KEY and from V.

@@ -113,7 +113,6 @@ def keys_that_changed_before_a_ttl_are_undone_with_it(m):
     m.put("/q/h/beat", "up&ttl=600")
     make_mistakes()
     assert "ttl or a lease: 1" in m.ctl("rollback", "--to", str(good), "/q").stderr and "ttl" not in m.node("/q/h")
-    m.ctl("rollback", "--to", str(good), "/q")
     assert values_of(m, "/q") == {**wanted, "/q/h/beat": "up"}
 
     # A service writes its keys after the ttl, and then renews the ttl.
@@ -121,6 +120,44 @@ def keys_that_changed_before_a_ttl_are_undone_with_it(m):
     m.put("/q/h/a", "2")
     m.ctl("updatedir", "--ttl", "700", "/q/h")
     assert " 0 written, 0 deleted" in m.ctl("rollback", "--to", str(good), "/q").stdout and "ttl" in m.node("/q/h")
+
+
+def a_directory_with_temporary_keys_is_undone_whole(m):
+    keep(m, "/w")
+    write(m, {"/w/h/conf": "good", "/w/h/sub/conf": "good", "/w/z": "good"})
+    good = str(m.put("/w/h/sub/beat", "up&ttl=600"))
+    wanted = values_of(m, "/w")
+    write(m, {"/w/h/conf": "bad", "/w/h/sub/conf": "bad", "/w/z": "bad"})
+    for key in "/w/h/sub", "/w/h":
+        m.ctl("updatedir", "--ttl", "600", key)
+    beat = m.put("/w/h/sub/beat", "up&ttl=600")
+    plan = m.ctl("rollback", "--dry-run", "--to", good, "/w")
+    assert plan.stdout.count('"bad" -> "good"') == 3 and not plan.stderr, plan
+    done = m.ctl("rollback", "--to", good, "/w")
+    assert "5 written, 0 deleted" in done.stdout and not done.stderr and values_of(m, "/w") == wanted, done
+    assert m.ask("GET", "/v2/keys/w?recursive=true").text.count('"ttl"') == 1 and m.node("/w/h/sub/beat")["modifiedIndex"] == beat
+
+
+def no_step_removes_a_key_that_the_result_has(m):
+    def go_back(check):
+        while m.ask("POST", "/v2/history/big?keys&partial&to=%d" % good).json["remaining"] > 0:
+            assert check()
+        assert values_of(m, "/big") == wanted
+    keep(m, "/big")
+    for name in "ab":
+        good = write(m, {"/big/%s/%04d" % (name, n): "1" for n in range(2500)})
+    wanted = values_of(m, "/big")
+    for name in "ab":
+        m.put("/big/%s/0000" % name, "bad")
+        m.ctl("updatedir", "--ttl", "600", "/big/" + name)
+    assert "--in-steps" in m.ctl("rollback", "--to", str(good), "/big", status=4).stderr
+    go_back(lambda: len(values_of(m, "/big")) == 5000)
+
+    # The last operation that fits would delete the directory that is in the place of a key.
+    *before, key = sorted(wanted)[:4096]
+    write(m, dict.fromkeys(before, "bad"))
+    m.ctl("setdir", key)
+    go_back(lambda: m.node(key))
 
 
 def a_service_in_the_place_of_a_key_stops_the_search(m):
@@ -352,7 +389,8 @@ if __name__ == "__main__":
         member.enable_accounts(ann=(["/app/*"],) * 2)
         failed = run([the_newest_change_with_an_effect_is_undone, a_write_between_plan_and_rollback,
                       making_a_key_temporary_is_undone, a_service_in_the_place_of_a_key_stops_the_search,
-                      keys_that_changed_before_a_ttl_are_undone_with_it,
+                      keys_that_changed_before_a_ttl_are_undone_with_it, a_directory_with_temporary_keys_is_undone_whole,
+                      no_step_removes_a_key_that_the_result_has,
                       a_rollback_depends_on_the_fence, an_index_in_the_place_of_the_key_is_explained,
                       the_search_for_an_effect_has_a_limit, a_refresh_is_not_kept,
                       a_ttl_above_the_rule_spares_what_was_permanent, one_change_is_undone_and_later_ones_stay,

@@ -173,6 +173,21 @@ def a_transaction_is_one_change():
             page.wait_text("db/hostdb1nameempty")
 
 
+def a_restore_goes_on_after_a_directory_has_lost_its_ttl():
+    with Member() as server:
+        assert server.ask("PUT", "/v2/history/web").status == 201
+        for key, value in ("beat", "up&ttl=600"), ("conf", "good"), ("conf", "bad"):
+            server.put("/web/h/" + key, value)
+        server.ctl("updatedir", "--ttl", "600", "/web/h")
+        with Tab(server, "#/web") as page:
+            page.wait_text("set /web/h/beat")
+            page.run("[...document.querySelectorAll('button.restore')].at(-2).click()")
+            page.wait_text("2 to write")
+            page.click("dialog button.main")
+            page.wait("!document.querySelector('dialog')")
+            assert server.get("/web/h/conf") == "good"
+
+
 def reports_are_a_table():
     rows = "[...document.querySelectorAll('#panel tr')].slice(1).map(e => e.innerText.replaceAll('\\t', ' ')).sort().join('\\n')"
     with Member() as server:
@@ -193,4 +208,4 @@ def reports_are_a_table():
 
 if __name__ == "__main__":
     sys.exit(main([files_go_up_and_down, editing_keeps_line_ends_and_warns, directories_are_made_and_paths_found, a_mistake_is_restored,
-                   a_transaction_is_one_change, reports_are_a_table], sys.argv[1:]))
+                   a_transaction_is_one_change, a_restore_goes_on_after_a_directory_has_lost_its_ttl, reports_are_a_table], sys.argv[1:]))

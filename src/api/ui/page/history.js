@@ -36,9 +36,11 @@ async function rollBack(key, query, question, verb) {
 	const write = async () => {
 		if (new Blob([message.value]).size > MESSAGE_BYTES_MAX) throw new Error(`A message can have ${MESSAGE_BYTES_MAX} bytes at most.`);
 		const body = message.value ? new URLSearchParams({message: message.value}) : undefined;
-		await json(`${path}&keys`, {method: 'POST', body, headers: {'If-Match': `"${plan.treeIndex}"`}}).catch(error => {
+		let done = await json(`${path}&keys`, {method: 'POST', body, headers: {'If-Match': `"${plan.treeIndex}"`}}).catch(error => {
 			throw error.status === 412 ? new Error('Somebody has changed this meanwhile. Cancel, and look again.') : error;
 		});
+		/* A directory has lost its ttl, and its keys follow. */
+		while (done.remaining > 0) done = await json(`${path}&keys`, {method: 'POST', body});
 	};
 	await ask(`${question} ${total ? `${plan.written} to write, ${plan.deleted} to delete.` : 'Nothing would change.'}`,
 		el('button.main', {disabled: total === 0 || plan.remaining > 0}, verb), write,
