@@ -132,18 +132,81 @@ static int check_submodule_commits(struct span directory, struct err *e)
     return rc;
 }
 
-/* A rebase that has stopped lacks its later commits, even if no file here has a conflict. */
-static int check_rebase(const char *directory, struct err *e)
+/* Reads a file of git's own into `text`. A missing one is empty. */
+static struct span read_state(struct span git_dir, const char *name, struct buf *text)
+{
+    char *path = mem_printf("%.*s/%s", (int)git_dir.len, git_dir.ptr, name);
+
+    buf_clear(text);
+    if (file_read(path, DOCUMENT_BYTES_MAX, text) != 0)
+        buf_clear(text);
+    mem_free(path);
+    return span_of(buf_cstr(text));
+}
+
+/* Counts the lines of a to-do list that change files. A command may be given by its letter. */
+static size_t count_commits(struct span list)
+{
+    static const char *const commands[] = {"pick",  "p", "reword", "r", "edit",  "e", "squash", "s",
+                                           "fixup", "f", "merge",  "m", "reset", "t", "revert"};
+    size_t count = 0;
+
+    while (list.len > 0) {
+        const char *word = span_cut(&list, '\n').ptr;
+
+        word += strspn(word, " \t");
+        for (size_t i = 0; i < CP_COUNT(commands); i++)
+            count += span_eq(span_make(word, strcspn(word, " \t\n")), span_of(commands[i]));
+    }
+    return count;
+}
+
+/* For git am and git rebase --apply. The hook after the last patch runs before git has counted that
+ * patch, but HEAD has then moved on from the commit that git has noted. */
+static bool has_patches_left(const char *directory, struct span git_dir)
+{
+    const char *const words[] = {GIT, "rev-parse", "HEAD", NULL};
+    struct buf text = {0}, head = {0};
+    long next = strtol(read_state(git_dir, "rebase-apply/next", &text).ptr, NULL, 10);
+    long last = strtol(read_state(git_dir, "rebase-apply/last", &text).ptr, NULL, 10);
+    bool has_left = next > 0 && next <= last;
+
+    if (has_left && next == last && run(directory, words, true, &head, NULL) == 0)
+        has_left =
+            span_eq(read_state(git_dir, "rebase-apply/abort-safety", &text), buf_as_span(&head));
+    buf_fini(&text);
+    buf_fini(&head);
+    return has_left;
+}
+
+/* A series of commits that has stopped lacks its later ones, even if no file here has a conflict.
+ * Git's files are still there during the hook after a rebase, but HEAD is back on its branch. */
+static int check_series(const char *directory, struct err *e)
 {
     const char *const words[] = {GIT, "rev-parse", "--absolute-git-dir", NULL};
-    struct buf line = {0};
+    const char *const branch[] = {GIT, "symbolic-ref", "HEAD", NULL};
+    struct buf line = {0}, text = {0};
     int rc = run(directory, words, false, &line, e);
     struct span git_dir = span_make(line.ptr, line.len - (line.len > 0));
+    const char *command = NULL;
 
-    if (rc == 0 && (has_entry(git_dir, "rebase-merge/stopped-sha") ||
-                    has_entry(git_dir, "rebase-apply/rebasing")))
-        rc = err_set(e, ERR_USAGE, "a rebase has stopped; run git rebase --continue, or --abort");
+    if (rc != 0) {
+        buf_fini(&line);
+        return rc;
+    }
+    if (count_commits(read_state(git_dir, "rebase-merge/git-rebase-todo", &text)) > 0 ||
+        (has_entry(git_dir, "rebase-merge/stopped-sha") &&
+         run(directory, branch, true, &text, NULL) != 0))
+        command = "rebase";
+    else if (has_patches_left(directory, git_dir))
+        command = has_entry(git_dir, "rebase-apply/rebasing") ? "rebase" : "am";
+    else if (count_commits(read_state(git_dir, "sequencer/todo", &text)) > 1) /* 1: the current */
+        command = span_starts(buf_as_span(&text), SPAN("revert")) ? "revert" : "cherry-pick";
+    if (command != NULL)
+        rc = err_set(e, ERR_USAGE, "a %s has stopped; run git %s --continue, or --abort",
+                     strcmp(command, "am") == 0 ? "series of patches" : command, command);
     buf_fini(&line);
+    buf_fini(&text);
     return rc;
 }
 
@@ -244,7 +307,7 @@ int git_add_tracked(json_t *paths, const char *real, struct span place,
     if (rc == 0)
         rc = check_submodule_commits(buf_as_span(&path), e);
     if (rc == 0)
-        rc = check_rebase(buf_cstr(&path), e);
+        rc = check_series(buf_cstr(&path), e);
     if (rc == 0 && list.len == 0)
         rc = content_refuse(span_of(real), "git does not track this; add it, or omit --git", e);
     for (struct span rest = buf_as_span(&list); rc == 0 && rest.len > 0;) {

@@ -2,6 +2,7 @@
 """checkouts.py [TEST...] - push takes what belongs to the repository: --git, --exclude, and the guards against mistakes."""
 import contextlib
 import json
+import shlex
 import shutil
 import subprocess
 import sys
@@ -157,6 +158,51 @@ def test_an_open_conflict_and_a_stopped_rebase_are_refused(r):
     git(repo, "add", "a")
     r.ctl("push", "--git", "repo", "@")
     assert stored(r.member, r.key) == {"a": "4\n", "cfg": {"b": "1", "later": "2"}}
+
+
+def diverge(repo, *commits):
+    """The branch `ours` gets the COMMITS, and `theirs` changes the file `a`."""
+    commit(repo, {"a": "1\n", "cfg": {"b": "1"}})
+    git(repo, "branch", "ours")
+    git(repo, "checkout", "-b", "theirs")
+    commit(repo, {"a": "3\n"})
+    git(repo, "checkout", "ours")
+    for files in commits:
+        commit(repo, files)
+    return git(repo, "format-patch", "-o", "../patches", "theirs").split()
+
+
+def stop(repo, *words):
+    with contextlib.suppress(subprocess.CalledProcessError):
+        git(repo, "-c", "sequence.editor=sed -i 1abreak", *words)
+
+
+def test_commits_that_remain_to_be_applied_are_refused(r):
+    repo = r.home / "repo"
+    patches = diverge(repo, {"a": "2\n"}, {"cfg": {"later": "2"}})
+    for branch, *words in (["ours", "rebase", "--exec", "false", "HEAD~2"], ["ours", "rebase", "-i", "HEAD~2"], ["ours", "rebase", "--apply", "theirs"],
+                           ["theirs", "am", *patches], ["theirs", "am", patches[0]], ["theirs", "am", *patches[::-1]],
+                           ["theirs", "cherry-pick", "..ours"]):
+        git(repo, "checkout", branch)
+        stop(repo, *words)
+        refused(r, "has stopped; run git %s --continue, or --abort" % words[0], "--git", "--delete", "repo/cfg", "@")
+        git(repo, words[0], "--abort")
+
+
+def test_the_hook_after_the_last_commit_can_push(r):
+    repo = r.home / "repo"
+    patches = diverge(repo, {"cfg": {"later": "2"}}, {"a": "2\n"})
+    for hook, start, *words in (["post-rewrite", "ours~", "rebase", "theirs"], ["post-rewrite", "ours~", "rebase", "--apply", "theirs"],
+                                ["post-rewrite", "ours", "rebase", "theirs"], ["post-applypatch", "theirs", "am", patches[0]]):
+        write(repo / ".git/hooks", {hook: "#!/bin/sh\n" + shlex.join(r.member.ctl_words("push", "--git", "--delete", "cfg", r.key))})
+        (repo / ".git/hooks" / hook).chmod(0o755)
+        git(repo, "checkout", "-B", "work", start)
+        stop(repo, *words)
+        if start == "ours":  # the last commit has a conflict
+            git(repo, "add", "a")
+            git(repo, "-c", "core.editor=true", "rebase", "--continue")
+        assert stored(r.member, r.key) == {"b": "1", "later": "2"}, (start, words)
+        r.ctl("rm", "@/later")
 
 
 def test_what_the_settings_of_git_have_changed_is_refused(r):
