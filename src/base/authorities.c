@@ -1,8 +1,10 @@
 #include "base/authorities.h"
 
-#include "base/base64.h"
 #include "base/env.h"
 #include "base/file.h"
+#include "base/log.h"
+
+#include <gnutls/x509.h>
 
 #include <dirent.h>
 #include <pthread.h>
@@ -26,6 +28,7 @@ static const char *const system_files[] = {
 static const char *const system_dirs[] = {"/etc/ssl/certs", "/etc/pki/tls/certs", NULL};
 
 static struct authorities found;
+static bool named_file_is_usable; /* SSL_CERT_FILE */
 
 static const char *first_readable(const char *const *paths)
 {
@@ -34,29 +37,46 @@ static const char *first_readable(const char *const *paths)
     return *paths;
 }
 
-/* Appends the certificates of a file that `bundle` lacks. Damaged text is left out, because libcurl
- * would refuse the whole bundle for it. */
-static void add_file(struct buf *bundle, const char *path)
+static bool is_certificate(struct span pem)
 {
-    struct buf text = {0}, der = {0};
+    const gnutls_datum_t bytes = {(unsigned char *)(uintptr_t)pem.ptr, (unsigned)pem.len};
+    gnutls_x509_crt_t certificate = NULL;
+    bool is_valid = gnutls_x509_crt_init(&certificate) == 0 &&
+                    gnutls_x509_crt_import(certificate, &bytes, GNUTLS_X509_FMT_PEM) == 0;
+
+    gnutls_x509_crt_deinit(certificate);
+    return is_valid;
+}
+
+/* Appends the certificates of a file that `bundle` lacks. Returns false, after a warning, if it has
+ * left out a damaged one: libcurl would refuse the whole bundle for it. */
+static bool add_file(struct buf *bundle, const char *path)
+{
+    struct buf text = {0};
     struct stat status;
+    bool is_whole = true;
 
     if (path == NULL || stat(path, &status) != 0 || !S_ISREG(status.st_mode) ||
         file_read(path, FILE_BYTES_MAX, &text) != 0)
         buf_clear(&text);
-    for (const char *at = buf_cstr(&text), *end;
-         (at = strstr(at, BEGIN)) != NULL && (end = strstr(at, END)) != NULL;) {
-        at += strlen(BEGIN);
+    for (const char *at = buf_cstr(&text); (at = strstr(at, BEGIN)) != NULL; at++) {
+        const char *end = strchrnul(at + strlen(BEGIN), '-');
+        bool has_end = strncmp(end, END, strlen(END)) == 0;
+        struct span block = span_make(at, (size_t)(end - at) + strlen(END));
 
-        struct span body = span_make(at, end > at ? (size_t)(end - at) : 0);
-
-        buf_clear(&der);
-        if (!span_contains(buf_as_span(bundle), body) &&
-            base64_decode(&der, body, BASE64_LENIENT) && der.len > 0)
-            buf_printf(bundle, BEGIN "%.*s" END "\n", (int)body.len, body.ptr);
+        if (has_end && span_contains(buf_as_span(bundle), block))
+            continue;
+        if (has_end && is_certificate(block))
+            buf_printf(bundle, "%.*s\n", (int)block.len, block.ptr);
+        else
+            is_whole = false;
     }
+    if (!is_whole)
+        log_warn("tls.damaged_authority", LOG_S("file", path),
+                 LOG_S("text", "a damaged certificate is skipped"),
+                 LOG_S("do", "replace or remove it"));
     buf_fini(&text);
-    buf_fini(&der);
+    return is_whole;
 }
 
 static void add_dirs(struct buf *bundle, struct span dirs)
@@ -101,10 +121,12 @@ static void find(void)
     const char *named = env_text("SSL_CERT_FILE"), *dirs = env_text("SSL_CERT_DIR");
     const char *system_file = first_readable(system_files);
     struct buf bundle = {0};
+    bool is_whole = add_file(&bundle, named);
 
-    add_file(&bundle, named);
-    if (bundle.len > 0)
-        found = (struct authorities){named, first_readable(system_dirs)};
+    named_file_is_usable = bundle.len > 0;
+    if (named_file_is_usable)
+        found = (struct authorities){is_whole ? named : keep_in_memory(buf_as_span(&bundle)),
+                                     first_readable(system_dirs)};
 #ifdef COPSE_STATIC
     else
         found.file = system_file;
@@ -132,13 +154,11 @@ struct authorities authorities_find(void)
 void authorities_explain(struct buf *out)
 {
     const char *named = env_text("SSL_CERT_FILE"), *dirs = env_text("SSL_CERT_DIR");
-    struct buf bundle = {0};
 
-    add_file(&bundle, named);
+    (void)authorities_find();
     if (named[0] != '\0')
         buf_printf(out, "; SSL_CERT_FILE is %s%s", named,
-                   bundle.len > 0 ? "" : ", which is no readable file of certificates");
+                   named_file_is_usable ? "" : ", which is no readable file of certificates");
     if (dirs[0] != '\0')
         buf_printf(out, "; SSL_CERT_DIR is %s", dirs);
-    buf_fini(&bundle);
 }

@@ -1,6 +1,7 @@
 /* The certificate authorities that the machine trusts. As in Go, they come from one file and some
  * directories. SSL_CERT_FILE replaces the file, and SSL_CERT_DIR the directories. A path that
- * cannot be read is no error, because the variables may be meant for other programs. */
+ * cannot be read is no error, because the variables may be meant for other programs. A damaged
+ * certificate is skipped, with a warning in the log. */
 #pragma once
 
 #include "base/buf.h"

@@ -4,6 +4,7 @@
 #include "base/num.h"
 #include "base/proto/v2.h"
 #include "cli/common/reply.h"
+#include "cli/httpc/http_proxy.h"
 
 #define PAUSE_MAX_S 60  /* a longer Retry-After is taken as a refusal */
 #define SPREAD_MS   250 /* so that a fleet does not come back all at once */
@@ -64,6 +65,28 @@ uint64_t refusal_pause_ms(const struct http_reply *reply, bool is_lasting)
     return pause_s * 1000 + 1 + rand_u64() % SPREAD_MS;
 }
 
+static void describe_refusal(struct buf *out, const char *endpoint, const struct http_reply *reply,
+                             struct span reason)
+{
+    bool may_use_proxy =
+        !span_starts(span_of(endpoint), SPAN("https:")) && http_proxy_for(endpoint)[0] != '\0';
+
+    /* A member gives a reason or its cluster id, and never sends a web page. */
+    if (reason.len == 0 && reply->cluster_id.len == 0 &&
+        (may_use_proxy || span_starts(buf_as_span(&reply->body), SPAN("<")))) {
+        buf_printf(out, "client: a proxy answers for %s with status %d%s", endpoint, reply->status,
+                   may_use_proxy ? ": check http_proxy and no_proxy" : "");
+        return;
+    }
+    buf_printf(out, "client: etcd member %s ", endpoint);
+    if (reason.len > 0)
+        buf_printf(out, "answers: %.*s", (int)reason.len, reason.ptr);
+    else if (reply->status == 500 || reply->status == 503)
+        buf_lit(out, "has no leader");
+    else
+        buf_printf(out, "returns server error [%s]", status_words(reply->status));
+}
+
 int refusal_of_member(const char *endpoint, const struct http_reply *reply, struct fail *f)
 {
     struct buf reason = {0};
@@ -71,13 +94,7 @@ int refusal_of_member(const char *endpoint, const struct http_reply *reply, stru
     if (reply->status / 100 != 5 || is_refusal_of_all(reply))
         return 0;
     reply_reason(reply, &reason);
-    buf_printf(&f->text, "client: etcd member %s ", endpoint);
-    if (reason.len > 0)
-        buf_printf(&f->text, "answers: %s", buf_cstr(&reason));
-    else if (reply->status == 500 || reply->status == 503)
-        buf_lit(&f->text, "has no leader");
-    else
-        buf_printf(&f->text, "returns server error [%s]", status_words(reply->status));
+    describe_refusal(&f->text, endpoint, reply, buf_as_span(&reason));
     judge_refusal(reply->status, buf_as_span(&reason), f);
     buf_fini(&reason);
     return ERR_NET;
@@ -103,7 +120,7 @@ static int refuse_long_url(const struct http_reply *reply, struct fail *f)
 static int refuse_page(const struct http_reply *reply, struct fail *f)
 {
     if (reply->status / 100 != 4 || reply->status == 404 ||
-        !span_starts(buf_as_span(&reply->body), SPAN("<")))
+        (reply->status != 407 && !span_starts(buf_as_span(&reply->body), SPAN("<"))))
         return 0;
     buf_printf(&f->text, "client: a proxy or web server refused the request with status %d%s",
                reply->status,

@@ -30,6 +30,8 @@ static void add_distrust(struct http_transfer *t, struct buf *b, const char *url
     long status = 0;
 
     curl_easy_getinfo(t->easy, CURLINFO_SSL_VERIFYRESULT, &status);
+    if (status < 0) /* an error code from reading the authorities, not a set of flags */
+        status = 0;
     if (strstr(t->words, "target host") != NULL) {
         buf_printf(b, "x509: certificate is valid for other names, not for %s",
                    t->http->tls.server_name);
@@ -147,6 +149,17 @@ int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode
 {
     if (result == CURLE_OK || (result == CURLE_SEND_ERROR && http_early_take_refusal(t)))
         return 0;
+
+    long tunnel_status = 0;
+
+    curl_easy_getinfo(t->easy, CURLINFO_HTTP_CONNECTCODE, &tunnel_status);
+    if (tunnel_status >= 300) {
+        buf_lit(&f->text, "client: a proxy answers for ");
+        add_host(&f->text, call->url);
+        buf_printf(&f->text, " with status %ld: check https_proxy and no_proxy", tunnel_status);
+        f->connection = true;
+        return ERR_NET;
+    }
     f->sent = http_is_sent(t, call, result);
     explain(t, call, result, f);
     return ERR_NET;

@@ -2,6 +2,7 @@
 """Which authorities the client trusts without --ca-file: those of the system, SSL_CERT_FILE and SSL_CERT_DIR, as in Go."""
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -9,13 +10,32 @@ import sys
 from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
 from lib.member import Member, environment
 
+WARNING = re.compile(r".* warn tls.damaged_authority file=(\S+) .*\n")
 
-def error_of(server, prefix=(), **variables):
+
+def messages_of(server, prefix=(), **variables):
+    """The error, and the files that the client warns of."""
     env = {name: value for name, value in environment().items() if not name.startswith("SSL_CERT_")}
     env.update({"SSL_CERT_" + name: value for name, value in variables.items()})
     done = subprocess.run([*prefix, *server.ctl_words("ls")], env=env, cwd=server.dir, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-    assert done.returncode == (4 if done.stderr else 0), done
-    return done.stderr
+    error = WARNING.sub("", done.stderr)
+    assert done.returncode == (4 if error else 0), done
+    return error, sorted(WARNING.findall(done.stderr))
+
+
+def error_of(server, prefix=(), **variables):
+    return messages_of(server, prefix, **variables)[0]
+
+
+def a_damaged_certificate_is_skipped_with_a_warning(server):
+    top = pathlib.Path(server.dir)
+    lines = (top / "ours/ca").read_text().splitlines(True)
+    (top / "bad").mkdir()
+    for name, text in ("bad/gap", lines[:2] + lines[3:]), ("bad/cut", lines[:3]), ("mixed", lines[:2] + lines[3:] + lines):
+        (top / name).write_text("".join(text))
+    assert messages_of(server, DIR="bad:ours") == ("", ["bad/cut", "bad/gap", "ours/damaged"])
+    assert messages_of(server, FILE="mixed") == ("", ["mixed"])
+    assert "unknown authority" in error_of(server, FILE="bad/gap", DIR="bad")
 
 
 def variables_name_authorities(server):
@@ -56,7 +76,8 @@ def main():
         os.mkfifo(top / "ours/fifo")
         server.launch()
         wait_for(lambda: error_of(server, FILE="ours/ca") == "", "a listing")
-        return run([variables_name_authorities, the_error_names_the_variables, the_system_stays_trusted], sys.argv[1:], args=[server])
+        return run([variables_name_authorities, the_error_names_the_variables, the_system_stays_trusted,
+                    a_damaged_certificate_is_skipped_with_a_warning], sys.argv[1:], args=[server])
     finally:
         server.__exit__()
 
