@@ -6,6 +6,7 @@
 #include "cli/complete.h"
 #include "cli/ctl.h"
 #include "cli/help.h"
+#include "cli/program/program.h"
 #include "server/serve/options_show.h"
 #include "server/serve/serve.h"
 #include "server/serve/version.h"
@@ -38,7 +39,7 @@ static int help(void)
     ctl_list_commands(stdout);
     printf("\ncommands that work on a data directory:\n");
     admin_list_commands(stdout);
-    printf("\noptions to talk to a member, before the command:\n");
+    printf("\noptions to talk to a member, after or before the command:\n");
     help_global_options(&options);
     fputs(buf_cstr(&options), stdout);
     buf_fini(&options);
@@ -83,8 +84,11 @@ int main(int argc, char **argv)
         return end(ctl_main(argc, argv, admin_main));
     if (strcmp(called, "etcd") == 0)
         serve_main(argc, argv);
-    if (admin_claims(argc, argv))
+    /* Both have `backup`. With an option such as --endpoints, it is the client's. */
+    if (admin_claims(argc, argv) && !(ctl_knows(word) && ctl_has_global_option(argc, argv))) {
+        program_heed_signals();
         return end(admin_main(argc, argv));
+    }
     if (strcmp(word, "serve") == 0)
         serve_main(argc - 1, argv + 1);
     if (argc == 2 && (is(word, "help", "h") || is(word, "--help", "-h")))

@@ -108,6 +108,11 @@ const struct opt_def commands_options[] = {
 };
 const size_t commands_options_count = CP_COUNT(commands_options);
 
+const struct opt_def *commands_option_named_by(const char *word)
+{
+    return word[0] == '-' ? opts_named_by(commands_options, commands_options_count, word) : NULL;
+}
+
 const struct ctl_command *commands_at(const struct ctl_command *group, size_t n)
 {
     if (group != NULL)

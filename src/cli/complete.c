@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define LINE_OPTIONS_MAX 256
+#define LS_WORDS         7
 
 /* What to offer for a value, by the name that the help gives it. The first matching row wins. */
 static const struct {
@@ -29,10 +30,11 @@ static const struct {
 /* What the words before the last one have said. */
 struct line {
     complete_next_flag *next_flag;
-    char **words;
-    int global_words;    /* how many come before the command */
+    const char **ls; /* begins a command line with the global options; has room for LS_WORDS */
+    size_t ls_count;
     const char *command; /* "" before it */
     bool wants_command, wants_topic;
+    bool takes_globals;              /* after the command */
     const struct ctl_command *group; /* whose subcommand comes next, or NULL */
     struct span arguments;           /* the rest of the usage line */
     struct opt_def options[LINE_OPTIONS_MAX];
@@ -64,6 +66,7 @@ static void enter_command(struct line *l, const char *name)
         return;
     }
     l->wants_command = c != NULL && c->subs != NULL && !l->wants_topic;
+    l->takes_globals = c != NULL && !l->wants_topic;
     l->command = name;
     l->group = c;
     if (l->wants_topic || l->wants_command)
@@ -82,11 +85,30 @@ static void enter_command(struct line *l, const char *name)
 }
 
 /* Returns the option that `word` names, or NULL. */
-static struct opt_def *find_option(struct line *l, const char *word)
+static const struct opt_def *find_option(const struct line *l, const char *word)
 {
-    const struct opt_def *found = opts_named_by(l->options, l->options_count, word);
+    const struct opt_def *own = opts_named_by(l->options, l->options_count, word);
 
-    return found != NULL ? &l->options[found - l->options] : NULL;
+    return own == NULL && l->takes_globals ? commands_option_named_by(word) : own;
+}
+
+/* Notes the option in `words[0]`. Returns it if `words[1]` is its value, and otherwise NULL. */
+static const struct opt_def *take_option(struct line *l, char **words)
+{
+    const struct opt_def *o = find_option(l, words[0]);
+    bool needs_value = o != NULL && o->kind != OPT_BOOL && strchr(words[0], '=') == NULL;
+    bool is_listed = o != commands_option_named_by(words[0]);
+
+    if (o == NULL)
+        return NULL;
+    if (is_listed && o->kind != OPT_LIST)
+        l->options[o - l->options].text = NULL; /* it is not offered again */
+    if (!is_listed || l->command[0] == '\0') {
+        l->ls[l->ls_count++] = words[0];
+        if (needs_value)
+            l->ls[l->ls_count++] = words[1];
+    }
+    return needs_value ? o : NULL;
 }
 
 /* Returns the next argument of a usage line, and removes it unless it can be repeated. */
@@ -109,17 +131,11 @@ static void print_keys(const struct line *l, const char *typed)
 
     buf_printf(&dir, "/%.*s", slash != NULL ? (int)(slash - typed) : 0, typed);
 
-    const char *ls[] = {"--output=simple", "--timeout=1s", "--total-timeout=1s", "ls", "-p",
-                        "--sort",          buf_cstr(&dir)};
-    size_t before = (size_t)l->global_words;
-    char **argv = mem_alloc((1 + before) * sizeof(*argv) + sizeof(ls));
-    char program[] = "copse";
+    const char *ls[LS_WORDS] = {"--output=simple", "--timeout=1s", "--total-timeout=1s", "ls", "-p",
+                                "--sort",          buf_cstr(&dir)};
 
-    argv[0] = program;
-    memcpy(argv + 1, l->words, before * sizeof(*argv));
-    memcpy(argv + 1 + before, ls, sizeof(ls));
-    ctl_main((int)(1 + before + CP_COUNT(ls)), argv, NULL);
-    mem_free(argv);
+    memcpy(l->ls + l->ls_count, ls, sizeof(ls));
+    ctl_main((int)(l->ls_count + LS_WORDS), (char **)(uintptr_t)l->ls, NULL);
     buf_fini(&dir);
 }
 
@@ -152,8 +168,11 @@ static void print_option_value(const struct line *l, const struct opt_def *o, co
     print_value(l, span_of(name != NULL ? name : ""), typed);
 }
 
-static void print_options(const struct line *l)
+/* Global options would bury those of the command, so they come only once a letter is typed. */
+static void print_options(struct line *l, const char *typed)
 {
+    if (l->takes_globals && typed[strspn(typed, "-")] != '\0')
+        add_options(l, commands_options, commands_options_count);
     puts("words");
     for (const struct opt_def *o = l->options; o < l->options + l->options_count; o++) {
         const char *names[] = {o->name, o->alias};
@@ -182,10 +201,12 @@ static void print_commands(const struct line *l)
 
 void complete_print(char **words, int count, complete_next_flag *next_flag)
 {
-    struct line l = {.next_flag = next_flag, .words = words, .command = "", .wants_command = true};
+    struct line l = {.next_flag = next_flag, .command = "", .wants_command = true};
     const struct opt_def *needs_value = NULL;
     bool takes_options = true;
 
+    l.ls = mem_alloc((1 + (size_t)count + LS_WORDS) * sizeof(*l.ls));
+    l.ls[l.ls_count++] = "copse";
     add_options(&l, commands_options, commands_options_count);
     add_options(&l, (struct opt_def[]){help_option, version_option}, 2);
     for (int i = 0; i < count - 1; i++) {
@@ -194,15 +215,8 @@ void complete_print(char **words, int count, complete_next_flag *next_flag)
         } else if (strcmp(words[i], "--") == 0) {
             takes_options = false;
         } else if (takes_options && words[i][0] == '-' && words[i][1] != '\0') {
-            struct opt_def *o = find_option(&l, words[i]);
-
-            if (o != NULL && o->kind != OPT_BOOL && strchr(words[i], '=') == NULL)
-                needs_value = o;
-            if (o != NULL && o->kind != OPT_LIST)
-                o->text = NULL; /* it is not offered again */
+            needs_value = take_option(&l, words + i);
         } else if (l.wants_command) {
-            if (l.command[0] == '\0')
-                l.global_words = i;
             enter_command(&l, words[i]);
         } else {
             next_argument(&l.arguments);
@@ -217,9 +231,10 @@ void complete_print(char **words, int count, complete_next_flag *next_flag)
     else if (is_option && equals != NULL && find_option(&l, typed) != NULL)
         print_option_value(&l, find_option(&l, typed), equals + 1);
     else if (is_option)
-        print_options(&l);
+        print_options(&l, typed);
     else if (l.wants_command)
         print_commands(&l);
     else
         print_value(&l, next_argument(&l.arguments), typed);
+    mem_free(l.ls);
 }

@@ -1,12 +1,14 @@
 /* ctl: from the words to the command. */
+#include "cli/ctl.h"
 #include "base/proto/compat.h"
 #include "base/spelling.h"
 #include "cli/admin/fetch_backup.h"
+#include "cli/command_line.h"
 #include "cli/commands.h"
 #include "cli/common/fence.h"
 #include "cli/common/print.h"
-#include "cli/ctl.h"
 #include "cli/help.h"
+#include "cli/program/program.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -35,30 +37,12 @@ void ctl_list_commands(FILE *out)
     }
 }
 
-/* The option of DEFS that WORD may be a slip for, or NULL. */
-static const char *near_option(const struct opt_def *defs, size_t count, const char *word)
-{
-    const char *start = word + strspn(word, "-"), *nearest = NULL;
-    struct span name = span_make(start, strcspn(start, "="));
-    unsigned least = SPELLING_BYTES;
-
-    for (size_t i = 0; i < count; i++) {
-        unsigned distance = spelling_distance(name, span_of(defs[i].name));
-
-        if (distance < least) {
-            least = distance;
-            nearest = defs[i].name;
-        }
-    }
-    return spelling_is_near(name, least) ? nearest : NULL;
-}
-
 /* Whether the first of COUNT words is a misspelt option of ours, and a command follows. */
 static bool is_slip(char **words, size_t count)
 {
     for (size_t i = 1; i < count; i++)
         if (ctl_knows(words[i]))
-            return near_option(commands_options, commands_options_count, words[0]) != NULL;
+            return command_line_is_near_global(words[0]);
     return false;
 }
 
@@ -72,8 +56,7 @@ bool ctl_claims(int argc, char **argv)
             break;
         }
 
-        const struct opt_def *def =
-            opts_named_by(commands_options, commands_options_count, argv[i]);
+        const struct opt_def *def = commands_option_named_by(argv[i]);
 
         if (def == NULL)
             return is_slip(argv + i, count - i);
@@ -84,6 +67,14 @@ bool ctl_claims(int argc, char **argv)
     if (i > 1) /* a word behind options of ours is a command, be it an unknown one */
         return true;
     return ctl_knows(argv[i]) || (is_help(argv[i]) && i + 1 < count && ctl_knows(argv[i + 1]));
+}
+
+bool ctl_has_global_option(int argc, char **argv)
+{
+    for (int i = 1; i < argc; i++)
+        if (commands_option_named_by(argv[i]) != NULL)
+            return true;
+    return false;
 }
 
 static int show(struct buf *text)
@@ -149,33 +140,6 @@ static int no_topic(const struct session *s, const struct ctl_command *group, co
     return EXIT_UNKNOWN;
 }
 
-/* The word that opts_parse has refused as unknown, or NULL. */
-static const char *unknown_option(struct buf *why)
-{
-    static const char unknown[] = "flag provided but not defined: ";
-
-    return span_starts(buf_as_span(why), SPAN(unknown)) ? buf_cstr(why) + strlen(unknown) : NULL;
-}
-
-/* Adds to WHY where the unknown option WORD belongs, or which one it may be a slip for. WORD may be
- * NULL, or point into WHY. */
-static void add_advice(const struct session *s, const struct opts *o, const char *word,
-                       struct buf *why)
-{
-    if (word == NULL)
-        return;
-
-    const char *own = near_option(o->defs, o->count, word);
-    const char *global = near_option(commands_options, commands_options_count, word);
-
-    if (s->command[0] != '\0' &&
-        opts_named_by(commands_options, commands_options_count, word) != NULL)
-        buf_lit(why, ": it stands before the command");
-    else if (!session_is_etcdctl(s) && (own != NULL || global != NULL))
-        buf_printf(why, "; did you mean --%s%s?", own != NULL ? own : global,
-                   own != NULL ? "" : ", before the command");
-}
-
 /* etcdctl prints `Incorrect Usage: WHY` and the whole HELP; SEPARATOR is ": " or ". ". */
 static int wrong_usage(const struct session *s, struct buf *why, const char *separator,
                        struct buf *help)
@@ -190,17 +154,6 @@ static int wrong_usage(const struct session *s, struct buf *why, const char *sep
         fprintf(stderr, "`%s %s%s%s%s--help` lists the options.\n", s->program, s->group,
                 s->group[0] != '\0' ? " " : "", s->command, s->command[0] != '\0' ? " " : "");
     return EXIT_ARGUMENTS;
-}
-
-/* An argument that is one too many, and looks like an option: a misspelt one, which must not be
- * passed over. NULL: none. */
-static const char *stray_option(const struct ctl_command *c, const struct opts *o)
-{
-    for (size_t i = 0; o->args_count > c->takes && i < o->args_count && i < o->dashes_at; i++) {
-        if (o->args[i][0] == '-' && o->args[i][1] != '\0')
-            return o->args[i];
-    }
-    return NULL;
 }
 
 /* With a file, fetches a backup. Otherwise passes the words on to whoever knows data directories. */
@@ -229,54 +182,22 @@ enum exit_status backup_run(struct session *s, const struct opts *o)
     return (enum exit_status)s->backup(n, (char **)(uintptr_t)words);
 }
 
-/* Returns false with the reason in WHY. Call opts_fini in both cases. */
-static bool read_options(const struct session *s, const struct ctl_command *c, char **words,
-                         size_t count, struct opts *o, struct buf *why)
-{
-    if (opts_parse(o, c->defs, c->defs_count, OPTS_ANYWHERE, words, count, why) != 0) {
-        add_advice(s, o, unknown_option(why), why);
-        return false;
-    }
-
-    const char *stray = o->help ? NULL : stray_option(c, o);
-
-    if (stray != NULL)
-        buf_printf(why, "%s is no option of this command", stray);
-    add_advice(s, o, stray, why);
-    return stray == NULL;
-}
-
 static int run_command(struct session *s, const struct ctl_command *group,
                        const struct ctl_command *c, char **words, size_t count)
 {
-    struct opt_def defs[OPTS_MAX];
     struct opts o;
     struct buf why = {0}, help = {0};
     int status;
 
     s->command = c->name;
-
-    bool is_valid = read_options(s, c, words, count, &o, &why);
-
-    /* copse also takes --output here. Only in a second reading: `set KEY -o` has the value -o. */
-    if (!is_valid && !session_is_etcdctl(s) && c->defs_count < OPTS_MAX) {
-        struct ctl_command wider = *c;
-
-        for (size_t i = 0; i < c->defs_count; i++)
-            defs[i] = c->defs[i];
-        defs[wider.defs_count++] = *opts_find(s->global, SPAN("output"));
-        wider.defs = defs;
-        opts_fini(&o);
-        buf_clear(&why);
-        is_valid = read_options(s, &wider, words, count, &o, &why);
-        s->output = opts_text(&o, "output");
-    }
-    if (!is_valid) {
+    if (!command_line_read(s, c, words, count, &o, &why)) {
         help_command(&help, s->program, group, c);
         status = wrong_usage(s, &why, ": ", &help);
     } else if (o.help) {
         help_command(&help, s->program, group, c);
         status = show(&help);
+    } else if (!command_line_check(s, c, &o)) {
+        status = EXIT_ARGUMENTS;
     } else if (c->is_no_transaction && fence_is_set()) {
         fprintf(stderr,
                 "Error:  %s cannot depend on COPSE_FENCE: it is no transaction. Unset COPSE_FENCE "
@@ -304,9 +225,10 @@ static void add_overview(const struct session *s, const struct ctl_command *grou
         help_program(help, s->program);
 }
 
-/* `help TOPIC`. TOPIC may be NULL. */
-static int run_help(const struct session *s, const struct ctl_command *group, const char *topic)
+/* `help WORDS`. WORDS ends with NULL. */
+static int run_help(const struct session *s, const struct ctl_command *group, const char **words)
 {
+    const char *topic = words[0];
     const struct ctl_command *c = topic != NULL ? commands_find(group, topic) : NULL;
     struct buf help = {0};
 
@@ -314,6 +236,8 @@ static int run_help(const struct session *s, const struct ctl_command *group, co
         add_overview(s, group, true, &help);
     else if (c == NULL)
         return no_topic(s, group, topic);
+    else if (c->subs != NULL && words[1] != NULL && !session_is_etcdctl(s))
+        return run_help(s, c, words + 1);
     else if (c->subs != NULL)
         help_group_short(&help, s->program, c);
     else
@@ -335,7 +259,7 @@ static int dispatch(struct session *s, const struct ctl_command *group, const st
         return show(&help);
     }
     if (is_help(o->args[0]))
-        return run_help(s, group, o->args[1]);
+        return run_help(s, group, o->args + 1);
 
     const struct ctl_command *c = commands_find(group, o->args[0]);
     size_t count = o->args_count - 1;
@@ -354,7 +278,7 @@ static int run_group(struct session *s, const struct ctl_command *group, char **
     int status;
 
     s->group = group->name;
-    if (opts_parse(&o, NULL, 0, OPTS_LEADING, words, count, &why) != 0) {
+    if (!command_line_read_leading(s, words, count, &o, &why)) {
         help_group(&help, s->program, group, false);
         status = wrong_usage(s, &why, ". ", &help);
     } else {
@@ -386,9 +310,8 @@ int ctl_main(int argc, char **argv, int (*backup)(int argc, char **argv))
     size_t count = argc > 1 ? (size_t)argc - 1 : 0;
     int status;
 
-    if (opts_parse(&global, commands_options, commands_options_count, OPTS_LEADING, argv + 1, count,
-                   &why) != 0) {
-        add_advice(&s, &global, unknown_option(&why), &why);
+    program_heed_signals();
+    if (!command_line_read_leading(&s, argv + 1, count, &global, &why)) {
         help_program(&help, s.program);
         status = wrong_usage(&s, &why, ". ", &help);
     } else if (global.version) {
@@ -396,7 +319,6 @@ int ctl_main(int argc, char **argv, int (*backup)(int argc, char **argv))
         printf("etcdctl version: " COMPAT_SERVER "\nAPI version: 2\n");
         status = EXIT_FINE;
     } else {
-        s.output = opts_text(&global, "output");
         status = dispatch(&s, NULL, &global, argv + 1 + count);
     }
     status = check_output(&s, status);

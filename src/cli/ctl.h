@@ -28,6 +28,8 @@ bool ctl_knows(const char *word);
  * --name n1` stays the server's, and so do options without any command. Only a slip for an
  * option of the client is ours, if a command follows. */
 bool ctl_claims(int argc, char **argv);
+/* Whether any of the words is a global option of the client. */
+bool ctl_has_global_option(int argc, char **argv);
 
 /* Writes one line a command, with what it is for, indented by two blanks. */
 void ctl_list_commands(FILE *out);

@@ -12,6 +12,15 @@ struct option_group {
     const char *names; /* with a blank between them */
 };
 
+/* What happens to more arguments than a command takes, unless the program is called etcdctl. */
+enum surplus {
+    SURPLUS_PASSED,      /* the command uses or refuses them itself */
+    SURPLUS_IGNORED,     /* with a warning: the command only reads */
+    SURPLUS_ONE_IGNORED, /* the same for one argument; more are refused */
+    SURPLUS_REFUSED,     /* unless they are empty */
+    SURPLUS_OF_VALUE,    /* the same, and the last argument is a value, which can be any text */
+};
+
 struct ctl_command {
     const char *name;
     const char *text;      /* one line */
@@ -20,6 +29,8 @@ struct ctl_command {
     const struct opt_def *defs;
     size_t defs_count;
     size_t takes; /* arguments; where there are more, none may begin with a dash */
+    enum surplus surplus;
+    bool prints_event; /* in the format of --output, so an unknown format is refused */
     ctl_run *run;
     const struct ctl_command *subs; /* of a group, which has no run of its own */
     bool is_no_transaction;         /* writes, and cannot depend on COPSE_FENCE */

@@ -89,6 +89,31 @@ static int bad_value(struct buf *why, const char *value, struct span name, bool 
     return ERR_USAGE;
 }
 
+static int read_time(const struct opt_def *def, const char *text, int64_t *ns, struct buf *why)
+{
+    if (duration_read(text, ns))
+        return 0;
+    buf_printf(why, "--%s takes a time such as %s, not ", def->name,
+               def->kind == OPT_SECONDS ? "30, 5m, 2h or 90d" : DURATION_EXAMPLES);
+    text_quote(why, span_of(text));
+    return ERR_USAGE;
+}
+
+/* Never rounds: a ttl of 0 would mean that the key stays for ever. */
+static int read_seconds(const struct opt_def *def, const char *text, int64_t *seconds,
+                        struct buf *why)
+{
+    int64_t ns;
+
+    if (read_time(def, text, &ns, why) != 0)
+        return ERR_USAGE;
+    *seconds = ns / NS_PER_S;
+    if (ns % NS_PER_S == 0 && (ns > 0 || strpbrk(text, "123456789") == NULL))
+        return 0;
+    buf_printf(why, "--%s must be a whole number of seconds, not %s", def->name, text);
+    return ERR_USAGE;
+}
+
 static int set_value(struct opts *o, const struct opt_def *def, struct span name, const char *text,
                      struct buf *why)
 {
@@ -96,7 +121,7 @@ static int set_value(struct opts *o, const struct opt_def *def, struct span name
     struct opt_value *v =
         def == &help_option || def == &version_option ? &scratch : &o->values[def - o->defs];
     bool flag = true;
-    int errnum;
+    int errnum, rc = 0;
 
     switch (def->kind) {
     case OPT_BOOL:
@@ -105,20 +130,20 @@ static int set_value(struct opts *o, const struct opt_def *def, struct span name
         v->number = flag;
         break;
     case OPT_INT:
+    case OPT_SECONDS:
         errnum = read_int(text, &v->number);
-        if (errnum != 0)
-            return bad_value(why, text, name, false, errnum == ERANGE);
+        if (errnum == EINVAL && def->kind == OPT_SECONDS && o->syntax == OPTS_COPSE)
+            rc = read_seconds(def, text, &v->number, why);
+        else if (errnum != 0)
+            rc = bad_value(why, text, name, false, errnum == ERANGE);
         break;
     case OPT_DURATION:
         if (!duration_read_go(text, &v->number))
-            return bad_value(why, text, name, false, false);
+            rc = o->syntax == OPTS_COPSE ? read_time(def, text, &v->number, why)
+                                         : bad_value(why, text, name, false, false);
         break;
     case OPT_TIME:
-        if (!duration_read(text, &v->number)) {
-            buf_printf(why, "--%s takes a time such as " DURATION_EXAMPLES ", not ", def->name);
-            text_quote(why, span_of(text));
-            return ERR_USAGE;
-        }
+        rc = read_time(def, text, &v->number, why);
         break;
     case OPT_TEXT:
         v->text = text;
@@ -131,7 +156,7 @@ static int set_value(struct opts *o, const struct opt_def *def, struct span name
     v->set = true;
     o->help = o->help || (def == &help_option && flag);
     o->version = o->version || (def == &version_option && flag);
-    return 0;
+    return rc;
 }
 
 int opts_set(struct opts *o, const struct opt_def *def, const char *text, struct buf *why)
@@ -144,7 +169,8 @@ static int no_value(struct opts *o, const struct opt_def *def, struct span name,
 {
     /* quirk: the reference puts the option in front of the arguments, so that it takes the first of
      * them; the message, where that one does not parse, is the reference's (bad options). */
-    if (o->args_count > 0 && (def->kind == OPT_INT || def->kind == OPT_DURATION)) {
+    if (o->syntax == OPTS_ETCDCTL && o->args_count > 0 &&
+        (def->kind == OPT_INT || def->kind == OPT_SECONDS || def->kind == OPT_DURATION)) {
         int64_t number;
 
         if (read_int(o->args[0], &number) != 0)
@@ -170,10 +196,10 @@ static void set_fallbacks(struct opts *o)
 }
 
 int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, enum opts_place place,
-               char **words, size_t count, struct buf *why)
+               enum opts_syntax syntax, char **words, size_t count, struct buf *why)
 {
     CP_ASSERT(defs_count <= OPTS_MAX);
-    *o = (struct opts){.defs = defs, .count = defs_count, .dashes_at = SIZE_MAX};
+    *o = (struct opts){.defs = defs, .count = defs_count, .syntax = syntax, .dashes_at = SIZE_MAX};
     o->args = mem_zalloc((count + 1) * sizeof(*o->args));
     set_fallbacks(o);
     for (struct flags f = {.next = words, .end = words + count}; flags_next(&f);) {

@@ -11,10 +11,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define OPTS_MAX 40 /* options of one command, `help` included */
+#define OPTS_MAX 56 /* options of one command, with the global ones */
 
-/* OPT_DURATION is for the options of etcdctl, and OPT_TIME for ours: see base/duration.h. */
-enum opt_kind { OPT_BOOL, OPT_INT, OPT_DURATION, OPT_TIME, OPT_TEXT, OPT_LIST };
+/* OPT_SECONDS and OPT_DURATION are for the options of etcdctl, and OPT_TIME for ours: see
+ * base/duration.h. */
+enum opt_kind { OPT_BOOL, OPT_INT, OPT_SECONDS, OPT_DURATION, OPT_TIME, OPT_TEXT, OPT_LIST };
+
+enum opts_syntax {
+    OPTS_COPSE,   /* OPT_SECONDS and OPT_DURATION can also be written as an OPT_TIME */
+    OPTS_ETCDCTL, /* OPT_SECONDS has no unit, and OPT_DURATION needs one */
+};
 
 struct opt_def {
     const char *name;
@@ -29,7 +35,7 @@ extern const struct opt_def help_option, version_option;
 
 struct opt_value {
     bool set;
-    int64_t number;     /* OPT_BOOL 0 or 1, OPT_INT, OPT_DURATION and OPT_TIME in ns */
+    int64_t number;     /* OPT_BOOL 0 or 1, OPT_INT, OPT_SECONDS; the other times in ns */
     const char *text;   /* OPT_TEXT; borrowed from the words */
     const char **items; /* OPT_LIST, in order */
     size_t items_count;
@@ -38,6 +44,7 @@ struct opt_value {
 struct opts {
     const struct opt_def *defs;
     size_t count;
+    enum opts_syntax syntax;
     struct opt_value values[OPTS_MAX];
     bool help;         /* --help or -h */
     bool version;      /* --version or -v, only where OPTS_LEADING */
@@ -54,7 +61,7 @@ enum opts_place {
 /* Parses COUNT words (kept until opts_fini). Returns 0, or ERR_USAGE with Go's message appended to
  * WHY; O is to be finished in both cases. */
 int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, enum opts_place place,
-               char **words, size_t count, struct buf *why) CP_MUST_CHECK;
+               enum opts_syntax syntax, char **words, size_t count, struct buf *why) CP_MUST_CHECK;
 void opts_fini(struct opts *o);
 
 /* Returns a copy for opts_fini, which borrows the same words. */

@@ -88,6 +88,12 @@ static void add_extended(struct buf *out, const struct event_reply *e)
     }
 }
 
+bool print_knows_format(const char *format)
+{
+    return strcmp(format, "simple") == 0 || strcmp(format, "extended") == 0 ||
+           strcmp(format, "json") == 0;
+}
+
 bool print_event(struct buf *out, const struct event_reply *e, const char *format)
 {
     if (strcmp(format, "json") == 0)

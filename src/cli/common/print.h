@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 
+bool print_knows_format(const char *format);
 /* Appends the event as FORMAT (simple, extended, json) shows it, last line end included; false for
  * a format that is none. Pure. */
 bool print_event(struct buf *out, const struct event_reply *e, const char *format);

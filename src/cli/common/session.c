@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "cli/common/dns.h"
 #include "cli/common/password.h"
+#include "cli/common/print.h"
 #include "cli/common/reply.h"
 #include "cli/httpc/tls_files.h"
 
@@ -167,6 +168,14 @@ enum exit_status session_check_output(const struct session *s)
     return session_fail_text("this command has the output formats simple and json", EXIT_ARGUMENTS);
 }
 
+void session_ignore_unknown_output(struct session *s)
+{
+    if (session_is_etcdctl(s) || print_knows_format(s->output))
+        return;
+    fprintf(stderr, "Warning: the unknown output format \"%s\" is ignored.\n", s->output);
+    s->output = "simple";
+}
+
 static void print_endpoints(const struct session *s, const char *before, const char *after)
 {
     struct buf list = {0};
@@ -216,6 +225,7 @@ enum exit_status session_open(struct session *s, bool with_sync)
 
     if (s->client.http != NULL)
         return EXIT_FINE;
+    session_ignore_unknown_output(s);
 
     int rc = read_endpoints(s, &why);
 

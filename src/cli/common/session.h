@@ -13,13 +13,14 @@ enum exit_status {
     EXIT_UNHEALTHY = 5,
     EXIT_COMMAND = 6, /* a command of pull has failed */
     EXIT_LOCK_BUSY = 75,
+    EXIT_NO_CHANGE = 75, /* within the time of watch --wait */
     EXIT_LOCK_LOST = 76,
 };
 
 struct session {
     const char *program;                  /* as help texts name it */
     const char *group, *command;          /* that runs; group is "" for most */
-    const struct opts *global;            /* of commands_options */
+    struct opts *global;                  /* of commands_options */
     const char *output;                   /* --output */
     int (*backup)(int argc, char **argv); /* see ctl_main */
     struct client client;
@@ -65,6 +66,9 @@ bool session_is_etcdctl(const struct session *s);
 
 /* For commands that print text or JSON: refuses any other --output. */
 enum exit_status session_check_output(const struct session *s) CP_MUST_CHECK;
+/* Replaces an unknown --output by the default, with a warning. session_open calls this, so a
+ * command that refuses formats does so before. */
+void session_ignore_unknown_output(struct session *s);
 bool session_wants_json(const struct session *s);
 
 /* "Error:  …" on err, as key commands say it; returns STATUS. */

@@ -318,10 +318,11 @@ static void warn_of_list(const struct member_list *list)
                 list->n, list->n - 1);
 }
 
-static enum exit_status init_run(struct session *s CP_UNUSED, const struct opts *o)
+static enum exit_status init_run(struct session *s, const struct opts *o)
 {
     int64_t days = opts_int(o, "days");
 
+    session_ignore_unknown_output(s);
     if (o->args_count < (opts_flag(o, "renew") ? 1 : 2) || strchr(o->args[0], '=') != NULL)
         return session_refuse("Give a directory and the members: copse init DIR NAME=HOST...");
     if (opts_get(o, "days")->set && (days < 1 || days > DAYS_MAX))

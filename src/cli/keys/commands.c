@@ -2,7 +2,8 @@
 
 #include "cli/common/when.h"
 
-#define TTL  {.name = "ttl", .kind = OPT_INT, .text = "key time-to-live in seconds", .fallback = "0"}
+#define TTL                                                                                        \
+    {.name = "ttl", .kind = OPT_SECONDS, .text = "key time-to-live in seconds", .fallback = "0"}
 #define SORT {.name = "sort", .kind = OPT_BOOL, .text = "returns result in sorted order"}
 #define QUORUM                                                                                     \
     {.name = "quorum", .alias = "q", .kind = OPT_BOOL, .text = "require quorum for get request"},  \
@@ -51,34 +52,43 @@ static const struct opt_def mk_defs[] = {
 };
 static const struct opt_def ttl_defs[] = {TTL};
 
+#define READS_KEY   .takes = 1, .surplus = SURPLUS_IGNORED, .prints_event = true
+#define CHANGES_KEY .takes = 1, .surplus = SURPLUS_REFUSED, .run = key_change_run
+#define SETS_VALUE                                                                                 \
+    .takes = 2, .surplus = SURPLUS_OF_VALUE, .prints_event = true, .run = key_change_run
+
 const struct ctl_command keys_commands[] = {
-    {"get", "retrieve the value of a key", "<key>", DEFS(get_defs), .takes = 1, .run = get_run},
+    {"get", "retrieve the value of a key", "<key>", DEFS(get_defs), READS_KEY, .run = get_run},
     {"set", "set the value of a key", "<key> <value>",
      "Set sets the value of a key.\n\n"
      "   When <value> begins with '-', <value> is interpreted as a flag.\n"
-     "   Insert '--' for workaround:\n\n   $ copse set -- <key> <value>",
-     DEFS(set_defs), .takes = 2, .run = key_change_run},
-    {"ls", "retrieve a directory", "[key]", DEFS(ls_defs), .takes = 1, .run = ls_run},
-    {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), .takes = 1,
-     .run = key_change_run},
-    {"mk", "make a new key with a given value", "<key> <value>", DEFS(mk_defs), .takes = 2,
-     .run = key_change_run},
+     "   Insert '--' for workaround:\n\n   $ copse set -- <key> <value>\n\n"
+     "   Under the name copse, --ttl also takes a time such as 5m or 2h.",
+     DEFS(set_defs), SETS_VALUE},
+    {"ls", "retrieve a directory", "[key]", DEFS(ls_defs), READS_KEY, .run = ls_run},
+    {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), CHANGES_KEY,
+     .prints_event = true},
+    {"mk", "make a new key with a given value", "<key> <value>", DEFS(mk_defs), SETS_VALUE},
     {"update", "update an existing key with a given value", "<key> <value>", DEFS(ttl_defs),
-     .takes = 2, .run = key_change_run},
+     SETS_VALUE},
     {"incr", "add a whole number, by default 1, to the value of a key", "<key> [number]",
-     DEFS(ttl_defs), .takes = 2, .is_no_transaction = true, .run = incr_run},
+     DEFS(ttl_defs), .takes = 2, .surplus = SURPLUS_REFUSED, .prints_event = true,
+     .is_no_transaction = true, .run = incr_run},
     {"txn", "change several keys at once, if conditions hold", "[file]",
      "Sends the JSON of the file, or of standard input, and prints the response.\n"
-     "   copse-lock(1) describes both.",
-     .takes = 1, .run = txn_run},
-    {"mkdir", "make a new directory", "<key>", DEFS(ttl_defs), .takes = 1, .run = key_change_run},
+     "   doc/api.md in /usr/share/doc/copse describes both.",
+     .takes = 1, .run = txn_run,
+     .example = "txn <<<'{\"if\": [{\"key\": \"/lead\", \"exists\": false}],\n"
+                "      \"then\": [{\"action\": \"set\", \"key\": \"/lead\", \"value\": \"a\"},\n"
+                "               {\"action\": \"set\", \"key\": \"/term\", \"value\": \"1\"}]}'"},
+    {"mkdir", "make a new directory", "<key>", DEFS(ttl_defs), CHANGES_KEY},
     {"setdir", "make a new directory, also in place of a key", "<key>",
      "If the directory exists, `copse setdir --ttl` sets its time to live. Otherwise that is an "
      "error.",
-     DEFS(ttl_defs), .takes = 1, .run = key_change_run},
+     DEFS(ttl_defs), CHANGES_KEY},
     {"updatedir", "update an existing directory", "<key>", DEFS(ttl_defs), .takes = 1,
-     .run = key_change_run},
+     .surplus = SURPLUS_ONE_IGNORED, .run = key_change_run},
     {"rmdir", "removes the key if it is an empty directory or a key-value pair", "<key>",
-     .takes = 1, .run = key_change_run},
+     CHANGES_KEY},
     {0},
 };

@@ -6,6 +6,7 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
+#include "cli/common/advice.h"
 #include "cli/common/key_request.h"
 #include "cli/common/print.h"
 #include "cli/common/when.h"
@@ -22,6 +23,8 @@
 
 /* The longest wait of one member for a majority, unless --quorum is given. */
 #define QUORUM_WAIT_S_MAX 3
+/* `ls` holds back this much output, so that it can start again if its member fails. */
+#define NAMES_HELD_BYTES ((size_t)1 << 20)
 
 static const struct key_change changes[] = {
     {"set", "set", .has_value = true},
@@ -46,6 +49,13 @@ static const struct key_change *find_change(const char *command)
     while (strcmp(c->command, command) != 0)
         c++;
     return c;
+}
+
+static enum exit_status fail_with_advice(const struct session *s, const struct fail *f)
+{
+    session_fail(f, EXIT_SERVER);
+    advice_print(s, f->code);
+    return EXIT_SERVER;
 }
 
 /* The value behind the key, or standard input to its end. */
@@ -127,7 +137,8 @@ static enum exit_status send_change(struct session *s, const struct opts *o,
         !session_is_etcdctl(s))
         status = send_change(s, o, find_change("updatedir"), key, value, out);
     else if (rc != 0)
-        status = session_fail(&f, is_transaction && rc == ERR_USAGE ? EXIT_ARGUMENTS : EXIT_SERVER);
+        status = is_transaction && rc == ERR_USAGE ? session_fail(&f, EXIT_ARGUMENTS)
+                                                   : fail_with_advice(s, &f);
     fail_fini(&f);
     return status;
 }
@@ -180,7 +191,7 @@ enum exit_status incr_run(struct session *s, const struct opts *o)
         status = session_fail_text(
             "the server does not support incr: a newer version of copse does", EXIT_SERVER);
     else
-        status = session_fail(&f, EXIT_SERVER);
+        status = fail_with_advice(s, &f);
     event_reply_fini(&e);
     key_request_fini(&r);
     fail_fini(&f);
@@ -274,6 +285,14 @@ static bool says_how_fresh(const struct opts *o)
            opts_get(o, "min-index")->set || opts_get(o, "at")->set;
 }
 
+static int begin_read(struct session *s, const struct opts *o, const char *key, struct span at,
+                      struct http_reply *reply, struct fail *f)
+{
+    if (session_is_etcdctl(s) || says_how_fresh(o))
+        return send_read(s, o, key, at, READ_AS_ASKED, reply, f);
+    return read_latest(s, o, key, reply, f);
+}
+
 /* The value as it is. A server that does not know raw sends JSON, and no tag. */
 static int take_value(struct http_reply *reply, struct fail *f)
 {
@@ -303,20 +322,24 @@ static void print_some(struct buf *text, size_t *printed)
         text->len = *printed = 0;
 }
 
-/* Prints the names while they come. The default time limit counts from the last piece. */
+/* Prints the names, and a long list while it comes. The default time limit counts from the last
+ * piece. Sets *MAY_REPEAT if the list broke off before anything was printed. */
 static int take_names(struct session *s, const struct opts *o, struct http_reply *reply,
-                      struct fail *f)
+                      bool *may_repeat, struct fail *f)
 {
     struct listed_names names = {.slash = opts_flag(o, "p"), .colour = print_may_colour()};
     struct span piece = buf_as_span(&reply->body);
     struct buf text = {0};
     size_t printed = 0;
+    bool is_held = true;
     int rc = reply_check(reply, f);
 
     if (rc == 0 && reply->stream == NULL && gojson_check(piece, &f->text))
         listed_names_take(&names, piece, &text);
     while (rc == 0 && reply->stream != NULL && !names.is_complete) {
-        print_some(&text, &printed);
+        is_held = is_held && text.len <= NAMES_HELD_BYTES;
+        if (!is_held)
+            print_some(&text, &printed);
         if (renew_time(s)) {
             rc = http_read_line(reply, s->client.deadline_ns, &piece, f);
         } else {
@@ -330,11 +353,27 @@ static int take_names(struct session *s, const struct opts *o, struct http_reply
     }
     if (rc == 0 && !names.is_complete)
         rc = reply_invalid_json(f);
-    if (text.len > printed)
+    *may_repeat = rc != 0 && reply->stream != NULL && is_held;
+    if (text.len > printed && !*may_repeat)
         print_out(&(struct buf){.ptr = text.ptr + printed, .len = text.len - printed});
     listed_names_fini(&names);
     buf_fini(&text);
     return rc;
+}
+
+static int list_names(struct session *s, const struct opts *o, const char *key, struct span at,
+                      struct http_reply *reply, struct fail *f)
+{
+    for (size_t attempts = 1;; attempts++) {
+        bool may_repeat = false;
+        int rc = begin_read(s, o, key, at, reply, f);
+
+        if (rc == 0)
+            rc = take_names(s, o, reply, &may_repeat, f);
+        if (!may_repeat || attempts >= s->client.endpoints.count || !renew_time(s))
+            return rc;
+        client_turn(&s->client);
+    }
 }
 
 /* Fills OUT, or prints a raw value or names instead. Prints the reason of a failure. */
@@ -354,19 +393,16 @@ static enum exit_status read_key(struct session *s, const struct opts *o, const 
 
     http_read_in_pieces(s->client.http, lists_names(s));
 
-    int rc = session_is_etcdctl(s) || says_how_fresh(o)
-                 ? send_read(s, o, key, buf_as_span(&at), READ_AS_ASKED, &reply, &f)
-                 : read_latest(s, o, key, &reply, &f);
+    int rc = lists_names(s) ? list_names(s, o, key, buf_as_span(&at), &reply, &f)
+                            : begin_read(s, o, key, buf_as_span(&at), &reply, &f);
 
-    if (rc == 0 && lists_names(s))
-        rc = take_names(s, o, &reply, &f);
-    else if (rc == 0)
+    if (rc == 0 && !lists_names(s))
         rc = is_raw ? take_value(&reply, &f) : reply_event(&reply, out, &f);
     if (rc == 0 && is_raw)
         print_out(&reply.body);
     http_read_in_pieces(s->client.http, false);
 
-    enum exit_status status = rc == 0 ? EXIT_FINE : session_fail(&f, EXIT_SERVER);
+    enum exit_status status = rc == 0 ? EXIT_FINE : fail_with_advice(s, &f);
 
     buf_fini(&at);
     http_reply_fini(&reply);
@@ -388,6 +424,7 @@ enum exit_status get_run(struct session *s, const struct opts *o)
         struct span name = node_text(e.node, "key");
 
         fprintf(stderr, "%.*s: is a directory\n", (int)name.len, name.ptr);
+        advice_print(s, V2_NOT_FILE);
         status = EXIT_ARGUMENTS;
     } else {
         print_show_event(&e, s->output);

@@ -86,7 +86,7 @@ const struct ctl_command manage_commands[] = {
      "The exit status is 0 if all is well, 5 if not, and 2 if no member answers.",
      .run = status_run},
     {"cluster-health", "check the health of the etcd cluster", " ", DEFS(health_defs),
-     .run = health_run},
+     .surplus = SURPLUS_IGNORED, .run = health_run},
     {"member", "manage members: list, add, remove, update", "[arguments...]", .subs = member_subs},
     {"user", "manage users: add, get, list, remove, grant, revoke, passwd", "[arguments...]",
      .subs = user_subs},

@@ -85,6 +85,12 @@ void program_die_of(int sig)
     _exit(STATUS_SIGNAL + sig); /* process 1 of a container survives its own signal */
 }
 
+void program_heed_signals(void)
+{
+    if (getpid() == 1)
+        set_fatal_action((struct sigaction){.sa_handler = program_die_of});
+}
+
 static void end_programs(int sig, const siginfo_t *info)
 {
     bool is_of_terminal = sig == SIGINT || sig == SIGQUIT || sig == SIGHUP;

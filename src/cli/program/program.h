@@ -55,5 +55,8 @@ bool program_is_told_to_stop(void);
 /* From now on a fatal signal first goes to the running programs and their descendants. With
  * `interrupt_succeeds`, the exit status after SIGINT is 0. */
 void program_supervise(bool interrupt_succeeds);
+/* Lets fatal signals end process 1 of a container like any other process. The kernel drops those
+ * that it has no handler for. Call this before a command sets its own handlers. */
+void program_heed_signals(void);
 /* Ends this process by `sig`, so that a loop in the calling shell stops at Ctrl-C. */
 CP_NORETURN void program_die_of(int sig);

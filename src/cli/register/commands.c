@@ -21,6 +21,7 @@ const struct ctl_command register_commands[] = {
      "   pass, goes after three failures in a row, and returns at the next pass. SIGTERM removes\n"
      "   the key at once. {host} in <key>, <value> or the user's name becomes the name of this\n"
      "   machine, so that each clone of a machine gets its own key.",
-     DEFS(register_defs), .takes = 2, .run = register_run, .is_no_transaction = true},
+     DEFS(register_defs), .takes = 2, .surplus = SURPLUS_OF_VALUE, .run = register_run,
+     .is_no_transaction = true},
     {0},
 };

@@ -10,6 +10,10 @@ static const struct opt_def watch_defs[] = {
      .alias = "r",
      .kind = OPT_BOOL,
      .text = "returns all values for key and child keys"},
+    {.name = "wait",
+     .kind = OPT_TIME,
+     .value_name = "time",
+     .text = "give up with status 75 after this time; with --forever, end with 0"},
 };
 static const struct opt_def exec_watch_defs[] = {
     AFTER_INDEX,
@@ -23,7 +27,8 @@ static const struct opt_def exec_watch_defs[] = {
 };
 
 const struct ctl_command watch_commands[] = {
-    {"watch", "watch a key for changes", "<key>", DEFS(watch_defs), .takes = 1, .run = watch_run},
+    {"watch", "watch a key for changes", "<key>", DEFS(watch_defs), .takes = 1,
+     .surplus = SURPLUS_IGNORED, .prints_event = true, .run = watch_run},
     {"exec-watch", "watch a key for changes and exec an executable", "<key> -- <command> [args...]",
      "The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and\n"
      "   ETCD_WATCH_MODIFIED_INDEX.",

@@ -1,13 +1,15 @@
 /* watch: see watch.h; the command that prints changes. */
+#include "cli/watch/watch.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/hash.h"
+#include "base/num.h"
 #include "base/proto/index_gap.h"
 #include "base/proto/v2.h"
-#include "cli/watch/commands.h"
+#include "cli/common/advice.h"
 #include "cli/common/key_request.h"
 #include "cli/common/print.h"
-#include "cli/watch/watch.h"
+#include "cli/watch/commands.h"
 
 #include <stdio.h>
 
@@ -179,11 +181,13 @@ static void note_begin(struct waiter *w, uint64_t index)
 }
 
 /* Half of the pause is by chance: clients of a server that comes back are not to come at once. */
-static void pause_before_next(struct outage *o)
+static void pause_before_next(const struct client *c, struct outage *o)
 {
     unsigned half = o->pause_ms / 2;
+    uint64_t left_ns =
+        c->limit_ns > 0 ? num_excess(c->limit_ns, clock_mono_ns(&clock_system)) : UINT64_MAX;
 
-    clock_sleep_ms(half + rand_u64() % (half + 1));
+    clock_sleep_ms(num_min(half + rand_u64() % (half + 1), left_ns / NS_PER_MS + 1));
     o->pause_ms = o->pause_ms * 2 < PAUSE_MAX_MS ? o->pause_ms * 2 : PAUSE_MAX_MS;
 }
 
@@ -204,13 +208,20 @@ static bool outlast(const struct session *s, const struct waiter *w, struct outa
                 f->text.ptr);
         o->told = true;
     }
-    pause_before_next(o);
-    return true;
+    pause_before_next(&s->client, o);
+    return client_has_time(&s->client);
 }
 
 static bool is_history_lost(const struct waiter *w, const struct fail *f)
 {
     return f->code == V2_EVENT_INDEX_CLEARED && w->connected && f->index >= w->next_index;
+}
+
+/* False also if the time has run out while no server could be reached: that is an error. */
+static bool has_waited_to_the_end(const struct session *s, const struct waiter *w,
+                                  const struct fail *f)
+{
+    return !client_has_time(&s->client) && (w->forever && !w->classic ? w->stream.open : f->sent);
 }
 
 enum exit_status wait_next(struct session *s, struct waiter *w, struct event_reply *out)
@@ -219,6 +230,8 @@ enum exit_status wait_next(struct session *s, struct waiter *w, struct event_rep
     struct fail f = {0};
     enum exit_status status = EXIT_FINE;
 
+    if (!client_has_time(&s->client))
+        return EXIT_NO_CHANGE;
     for (;;) {
         bool empty = false;
         int rc = w->forever && !w->classic ? next_of_stream(s, w, out, &empty, &f)
@@ -232,6 +245,10 @@ enum exit_status wait_next(struct session *s, struct waiter *w, struct event_rep
                 w->next_index = out->index + 1;
             continue;
         }
+        if (has_waited_to_the_end(s, w, &f)) {
+            status = EXIT_NO_CHANGE;
+            break;
+        }
         if (f.begun)
             note_begin(w, f.index);
         if (is_history_lost(w, &f)) {
@@ -243,6 +260,7 @@ enum exit_status wait_next(struct session *s, struct waiter *w, struct event_rep
         if (rc == ERR_NET && f.code == 0 && outlast(s, w, &outage, &f))
             continue;
         status = session_fail(&f, EXIT_SERVER);
+        advice_print(s, f.code);
         break;
     }
     fail_fini(&f);
@@ -261,6 +279,14 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
     struct waiter w = {.recursive = opts_flag(o, "recursive"),
                        .forever = opts_flag(o, "forever"),
                        .next_index = wait_first_index(opts_int(o, "after-index"))};
+    int64_t wait_ns = opts_int(o, "wait");
+
+    if (opts_get(o, "wait")->set && wait_ns == 0)
+        return session_refuse("--wait must be above 0; leave it out to wait for ever");
+    if (wait_ns > 0)
+        client_limit_time(&s->client, wait_ns);
+    w.stream.deadline_ns = s->client.limit_ns;
+
     enum exit_status status = key_begin(s, o, &w.key);
 
     client_stop_clock(&s->client);
@@ -287,5 +313,10 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
         event_reply_fini(&e);
     }
     wait_end(s, &w);
+    if (status == EXIT_NO_CHANGE && w.forever)
+        return EXIT_FINE;
+    if (status == EXIT_NO_CHANGE)
+        fprintf(stderr, "Error:  no change of %s was seen within %.10g s\n", w.key,
+                (double)wait_ns / NS_PER_S);
     return status;
 }

@@ -25,7 +25,8 @@ uint64_t wait_first_index(int64_t after_index);
 /* Waits for the next change. EXIT_FINE with OUT filled, or EXIT_SERVER, the error printed. When the
  * history no longer reaches a wait that was connected before, says so on err and goes on with the
  * keys that were changed since, as they are now: action `get`. For one that resumes, OUT->node is
- * also NULL, when all up to next_index was seen. */
+ * also NULL, when all up to next_index was seen. EXIT_NO_CHANGE, with nothing printed, means that
+ * the time limit of the client has ended the wait. */
 enum exit_status wait_next(struct session *s, struct waiter *w,
                            struct event_reply *out) CP_MUST_CHECK;
 void wait_end(struct session *s, struct waiter *w);

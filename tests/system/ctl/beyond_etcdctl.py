@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 """What the client does better under the name copse, and as before under the name etcdctl."""
+import http.server
 import json
 import os
 import subprocess
 import sys
+import threading
 
+from lib import forks
 from lib.background import Background
 from lib.client import Client
 from lib.harness import run, wait_for
-from lib.member import Member, copse, environment, free_url
+from lib.member import PATIENT, Member, copse, environment, free_url
 from lib.plain_program import plain_program
 
 
@@ -39,8 +42,7 @@ def an_unknown_option_gets_a_suggestion(m):
             ("get --qourum /k", "flag provided but not defined: -qourum; did you mean --quorum?", "get "),
             ("rm /k --recursiv", "--recursiv is no option of this command; did you mean --recursive?", "rm "),
             ("user add --generat=true x", "flag provided but not defined: -generat; did you mean --generate?", "user add "),
-            ("get --no-snyc /k", "flag provided but not defined: -no-snyc; did you mean --no-sync, before the command?", "get "),
-            ("get --no-sync /k", "flag provided but not defined: -no-sync: it stands before the command", "get "),
+            ("get --no-snyc /k", "flag provided but not defined: -no-snyc; did you mean --no-sync?", "get "),
             ("--endpionts x get /k", "flag provided but not defined: -endpionts; did you mean --endpoints?", ""),
             ("get --bogus /k", "flag provided but not defined: -bogus", "get ")):
         done = m.ctl(*words.split(), status=1)
@@ -53,8 +55,120 @@ def the_output_format_may_follow_the_command(m):
     assert json.loads(m.ctl("get", "/dash", "--output=json").stdout)["node"]["value"] == "-o"
 
 
+def global_options_may_follow_the_command(m):
+    there = ["--endpoints", m.url, *PATIENT]
+    for line in ("set @ /g 1", "set /g 1 @", "get /g @", "member @ list", "member list @", "lock /g-lock @ -- true",
+                 "backup DIR/saved @", "pull /g DIR/pulled @"):
+        words = [w for word in line.split() for w in (there if word == "@" else [word.replace("DIR", m.dir)])]
+        done = forks.run([os.environ["COPSE"], *words], environment(COPSE_ENDPOINTS=free_url()))
+        assert done.returncode == 0, done
+    assert "cURL" in m.ctl("incr", "/g", "--debug").stderr and m.get("/g") == "2"
+    assert m.ctl("lock", "/g-lock", "--", "echo", "--debug").stdout == "--debug\n"
+    assert "it stands before the command" in etcdctl(m, "get", "--no-sync", "/g").stderr
+
+
+def a_value_may_look_like_a_global_option(m):
+    for words in ["/v", "--debug"], ["-o", "json", "/v", "--no-sync"], ["/v", "-u"]:
+        assert "looks like an option" in m.ctl("set", *words).stderr and m.get("/v") == words[-1]
+    assert not m.ctl("set", "/v", "--", "--debug").stderr
+
+
+def a_write_refuses_arguments_that_it_would_ignore(m):
+    index = m.put("/z/k", "1")
+    for line in "rm -r /z", "rmdir /z/k", "mkdir /new", "setdir /new", "updatedir /z value", "incr /z/k 1":
+        assert '"/old"; nothing was changed\nRun the command once' in m.ctl(*line.split(), "/old", status=1).stderr
+    for command in "set", "mk", "update", "register":
+        assert "in quotes: 'it'\\''s me'\n" in m.ctl(command, "/z/k", "it's", "me", status=1).stderr
+    for line in "txn a", "import a", "push a /a", "pull /a a", "rollback /z", "history --keep 1d /z", "member remove a", "role add a", "auth enable":
+        m.ctl(*line.split(), "more", status=1)
+    assert m.index() == index
+    done = etcdctl(m, "set", "/z/k", "hello", "world")
+    assert (done.returncode, done.stdout, done.stderr) == (0, "hello\n", ""), done
+
+
+def harmless_arguments_get_a_warning(m):
+    index = m.put("/h/k", "1")
+    for words in (["get", "/h/k", "x"], ["ls", "/h", "x"], ["cluster-health", "x"], ["watch", "--after-index=%d" % (index - 1), "/h/k", "x"],
+                  ["updatedir", "/h", "x"], ["set", "/h/k", "2", ""], ["rm", "/h/k", ""]):
+        assert m.ctl(*words).stderr == 'Warning: too many arguments: %s ignores "%s".\n' % (words[0], words[-1])
+    assert m.index() == index + 3
+
+
+def an_unknown_format_loses_no_output(m):
+    index = m.put("/f", "1")
+    for line in "get /f", "ls", "watch /f", "set /f 2", "incr /f", "mk --in-order /queue 1", "rm /f", "status", "history /f":
+        errors = m.ctl("-o", "yaml", *line.split(), status=1).stderr
+        assert errors.startswith("Error:") and "output format" in errors and m.index() == index, errors
+    for line in "get --raw /f", "member list", "export", "mkdir /f-dir", "lock /f-lock -- true":
+        assert m.ctl("-o", "yaml", *line.split()).stderr.startswith('Warning: the unknown output format "yaml" is ignored.\n')
+    assert etcdctl(m, "-o", "yaml", "get", "/f").returncode == 0
+
+
+def times_are_written_alike_everywhere(m):
+    for ttl, seconds in ("5m", 300), ("1.5h", 5400), ("2d", 172800), ("0x100", 256):
+        assert '"ttl=%d&' % seconds in m.ctl("--debug", "set", "--ttl", ttl, "/t", "1").stderr
+    for line in "mk /t1 1", "update /t1 1", "incr /t1", "mkdir /t2", "setdir /t3", "updatedir /t3":
+        assert '"ttl=600' in m.ctl("--debug", *line.split(), "--ttl", "10m").stderr.replace("&", '"')
+    for ttl in "500ms", "0.5", "0.1ns", "1.5":
+        assert "whole number of seconds" in m.ctl("set", "--ttl", ttl, "/t", "2", status=1).stderr
+    assert m.ctl("--timeout", "600", "--total-timeout", "1d", "get", "/t").stdout == "1\n"
+    assert "negative --ttl" in m.ctl("set", "--ttl", "-5", "/t", "1").stderr
+    for line in "set --ttl 5m /t 1", "--timeout 600 get /t":
+        assert "parse error" in etcdctl(m, *line.split()).stderr
+
+
+def a_watch_has_a_time_limit(m):
+    after = "--after-index=%d" % (m.put("/w", "1") - 1)
+    assert m.ctl("watch", "--wait", "1h", after, "/w").stdout == "1\n"
+
+    def outcome(*words):
+        done = m.ctl("watch", "--wait", "300ms", *words, "/w", status=None)
+        return done.returncode, done.stdout, done.stderr
+    # On a busy machine, the time can be over before the watch has begun.
+    wait_for(lambda: outcome() == (75, "", "Error:  no change of /w was seen within 0.3 s\n"), "status 75")
+    wait_for(lambda: outcome("--forever", after) == (0, "1\n", ""), "status 0")
+    assert outcome("--forever", "--endpoints", free_url())[0] == 4
+    m.ctl("watch", "--wait", "0", "/w", status=1)
+
+
+def the_example_of_txn_works(m):
+    m.ctl("txn", input=m.ctl("txn", "--help").stdout.split("'")[1])
+    assert m.get("/lead") == "a"
+
+
+def errors_of_the_store_get_advice(m):
+    m.put("/e/k", "1")
+    for line, advice in (("rm /e", "rm -r"), ("rm --dir /e", "rm -r"), ("rmdir /e", "rm -r"), ("get /e", "copse ls"), ("get --raw /e", "copse ls"),
+                         ("set /e 1", "has no value"), ("mk /e/k 1", "copse set"), ("update /e/no 1", "copse set"), ("setdir /e", "updatedir"),
+                         ("updatedir /e/no", "mkdir"), ("set /e/k/k 1", "cannot hold"), ("set / 1", "below /")):
+        plain = etcdctl(m, *line.split())
+        first, second = m.ctl(*line.split(), status=plain.returncode).stderr.splitlines(True)
+        assert first == plain.stderr and advice in second, (line, first, second)
+    assert m.ctl("get", "/e/no", status=4).stderr.count("\n") == 1
+
+
+def a_proxy_is_not_taken_for_a_member(m):
+    class Refuser(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            self.send_error(503)
+        do_PUT = do_CONNECT = do_GET
+
+        def log_message(self, *_):
+            pass
+    with http.server.HTTPServer(("127.0.0.1", 0), Refuser) as proxy:
+        threading.Thread(target=proxy.serve_forever, args=[0.05], daemon=True).start()
+        url = "http://127.0.0.1:%d" % proxy.server_port
+        env = environment(HTTP_PROXY=url, HTTPS_PROXY=url, NO_PROXY="", no_proxy="")
+        for endpoint, advice in ("http://m.invalid:1", ": check http_proxy"), ("https://m.invalid:1", ": check https_proxy"), (url, ""):
+            errors = m.ctl("--endpoints", endpoint, "set", "/k", "1", env=env, status=4).stderr
+            assert "a proxy answers for" in errors and "status 503" + advice in errors and "may have been made" not in errors, errors
+        proxy.shutdown()
+
+
 def version_and_help_are_easy_to_find(m):
     assert copse("version") == copse("--version")
+    assert copse("help", "user", "add") == copse("user", "add", "--help")
     url, peer = free_url(), free_url()
     variables = ["COPSE_DATA_DIR=%s/bare" % m.dir, "COPSE_LISTEN_CLIENT_URLS=" + url, "COPSE_ADVERTISE_CLIENT_URLS=" + url,
                  "COPSE_LISTEN_PEER_URLS=" + peer]
@@ -83,5 +197,9 @@ if __name__ == "__main__":
         os.symlink(os.environ["COPSE"], member.dir + "/etcdctl")
         failed = run([reads_have_a_quorum, setdir_updates_a_ttl, an_unknown_option_gets_a_suggestion,
                       the_output_format_may_follow_the_command, version_and_help_are_easy_to_find,
+                      global_options_may_follow_the_command, a_value_may_look_like_a_global_option,
+                      a_write_refuses_arguments_that_it_would_ignore, harmless_arguments_get_a_warning,
+                      an_unknown_format_loses_no_output, times_are_written_alike_everywhere, a_watch_has_a_time_limit,
+                      the_example_of_txn_works, errors_of_the_store_get_advice, a_proxy_is_not_taken_for_a_member,
                       ssl_cert_file_names_the_authorities], sys.argv[1:], args=[member])
     sys.exit(failed)

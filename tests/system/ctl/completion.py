@@ -57,6 +57,9 @@ copse init st|ate/
 copse dump st|ate/
 copse restore --data-dir s|tate/
 copse restore sett|ings.yaml
+copse get --no-s|ync
+copse get -o js|on
+copse get --no-sync --endpoints URL /dir/o|ne
 copse serve --config-file sett|ings.yaml
 """.strip().splitlines()
 WITHOUT_SLASH = ["ASK get di|r/"]
@@ -91,7 +94,7 @@ def press_tab(server, shell, setup, lines):
                 read_until(b"ready>")
                 wrong = []
                 for line in lines:
-                    line = line.replace("ASK", "copse --no-sync --endpoint " + server.url).replace("DEAD", DEAD)
+                    line = line.replace("ASK", "copse --no-sync --endpoint URL").replace("URL", server.url).replace("DEAD", DEAD)
                     os.write(ours, line.split("|")[0].encode() + b"\t\x14")
                     got = read_until(b">>").split("<<")[-1]
                     if got.rstrip() != line.replace("|", "") or got.endswith("/ "):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`ls` asks only for names, and prints them while they come."""
+"""`ls` asks only for names, and prints a long list while it comes."""
 import contextlib
 import json
 import socket
@@ -12,6 +12,8 @@ from lib.released_program import released_program
 
 NAMES = ["/d/%04d %s" % (i, '"{é<\\' * 8) for i in range(3000)]
 BEGIN = b'{"action":"get","node":{"dir":true,"nodes":[{"key":"/first"}'
+LONG_NAME = b"/" + b"x" * (1 << 20)
+LONG_BEGIN = BEGIN + b',{"key":"%s"}' % LONG_NAME  # more than ls holds back
 
 
 def lists_all(server, names=NAMES):
@@ -38,34 +40,46 @@ def the_first_release_is_listed():
         lists_all(old)
 
 
-def listing(script, *options):
-    """Runs `ls`, and calls SCRIPT with the process and a function that sends it a chunk. Returns the status and the output."""
+def listing(*scripts, options=(), endpoints=1):
+    """Runs `ls`. For each request, calls the next script with the process and a function that sends it a chunk. Returns the status
+    and the output."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(PATIENCE_S)
-        words = [Member.program, *PATIENT, *options, "--no-sync", "--endpoints", "127.0.0.1:%d" % listener.getsockname()[1], "ls"]
+        urls = ",".join("http://127.0.0.1:%d/%d" % (listener.getsockname()[1], n) for n in range(endpoints))
+        words, asked = [Member.program, *PATIENT, *options, "--no-sync", "--endpoints", urls, "ls"], set()
         with subprocess.Popen(words, env=environment(), stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as ls:
-            with listener.accept()[0] as s:
-                s.settimeout(PATIENCE_S)
-                read_until(s, b"\r\n\r\n")
-                s.sendall(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
-                script(ls, lambda data: s.sendall(b"%x\r\n%s\r\n" % (len(data), data)))
+            for script in scripts:
+                with listener.accept()[0] as s:
+                    s.settimeout(PATIENCE_S)
+                    asked.add(read_until(s, b"\r\n\r\n").split()[1])
+                    s.sendall(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
+                    script(ls, lambda data: s.sendall(b"%x\r\n%s\r\n" % (len(data), data)))
+            assert len(asked) == len(scripts), asked
             out, errors = ls.communicate(timeout=PATIENCE_S)
             return ls.returncode, out, errors
 
 
 def names_are_printed_while_they_come():
     def script(ls, send):
-        send(BEGIN)
+        send(LONG_BEGIN)
         assert ls.stdout.readline() == b"/first\n"
         send(b',{"key":"/last"}]}}\n')
-    assert listing(script) == (0, b"/last\n", b"")
+    assert listing(script) == (0, LONG_NAME + b"\n/last\n", b"")
 
 
 def a_list_that_breaks_off_is_an_error():
     """Also if a proxy ends the response properly."""
-    for chunks in [BEGIN], [BEGIN, b""]:
-        status, out, errors = listing(lambda _, send, chunks=chunks: list(map(send, chunks)))
-        assert (status, out) == (4, b"/first\n") and b"the list of names is incomplete" in errors, (status, out, errors)
+    for chunks in [LONG_BEGIN], [LONG_BEGIN, b""]:
+        status, out, errors = listing(lambda _, send, chunks=chunks: list(map(send, chunks)), endpoints=2)
+        assert (status, out) == (4, b"/first\n%s\n" % LONG_NAME) and b"the list of names is incomplete" in errors, (status, errors)
+
+
+def the_next_endpoint_is_asked_while_nothing_is_printed():
+    def dies(_, send):
+        send(BEGIN + b',{"key":"/old"}')
+    assert listing(dies, dies, lambda _, send: send(BEGIN + b"]}}"), endpoints=3) == (0, b"/first\n", b"")
+    status, out, errors = listing(dies, dies, endpoints=2)
+    assert (status, out) == (4, b"") and b"the list of names is incomplete" in errors, (status, out, errors)
 
 
 def a_time_limit_ends_an_endless_list():
@@ -74,7 +88,7 @@ def a_time_limit_ends_an_endless_list():
             send(BEGIN)
             while True:
                 send(b" " * 65536)
-    status, _, errors = listing(script, "--total-timeout", "3s")
+    status, _, errors = listing(script, options=["--total-timeout", "3s"])
     assert status == 4 and b"deadline exceeded" in errors, errors
 
 
@@ -87,4 +101,5 @@ def a_slow_reader_does_not_hold_the_server_up():
 
 if __name__ == "__main__":
     sys.exit(run([only_names_are_asked_for, etcd_sends_values_too, the_first_release_is_listed, names_are_printed_while_they_come,
+                  the_next_endpoint_is_asked_while_nothing_is_printed,
                   a_list_that_breaks_off_is_an_error, a_time_limit_ends_an_endless_list, a_slow_reader_does_not_hold_the_server_up], sys.argv[1:]))

@@ -34,7 +34,7 @@ static int parse(struct opts *o, enum opts_place place, const char *const *words
 
     for (size_t i = 0; i < n; i++)
         list[i] = (char *)(uintptr_t)words[i];
-    return opts_parse(o, defs, CP_COUNT(defs), place, list, n, why);
+    return opts_parse(o, defs, CP_COUNT(defs), place, OPTS_ETCDCTL, list, n, why);
 }
 
 static const struct {
