@@ -1,13 +1,15 @@
 /* wait_for_lock: see wait_for_lock.h. */
-#include "base/num.h"
 #include "cli/lock/wait_for_lock.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/num.h"
 #include "base/proto/v2.h"
 #include "cli/common/key_request.h"
+#include "cli/common/preview.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define PAUSE_MS 500
 /* Then the lock is worth a try even without an event: the cluster may have lost its data. */
@@ -16,7 +18,7 @@
 struct waiting {
     struct session *session;
     const char *key;
-    bool has_end, synced, told;
+    bool has_end, synced, told, announced;
     bool examined, explained; /* the key that is in the way */
     uint64_t end_ns;          /* of clock_system's monotonic clock */
     int64_t ttl_ns;
@@ -82,6 +84,29 @@ static void explain_obstacle(struct waiting *w)
                     w->key, node_is_dir(e.node) ? "a directory" : "an ordinary key without a ttl");
         event_reply_fini(&e);
     }
+    fail_fini(&f);
+}
+
+/* Tells a person once why nothing happens. The value of a lock usually names its holder. */
+static void announce(struct waiting *w)
+{
+    const struct key_request request = {.method = "GET", .key = w->key};
+    struct event_reply e = {0};
+    struct fail f = {0};
+    struct buf holder = {0};
+
+    if (w->announced || is_over(w) || isatty(STDERR_FILENO) == 0)
+        return;
+    w->announced = true;
+    if (!w->explained && key_request_send(w->session, &request, &e, NULL, &f) == 0 &&
+        node_text(e.node, "value").len > 0 &&
+        node_text(e.node, "value").len <= PREVIEW_VALUE_BYTES) {
+        buf_lit(&holder, ", which is held by ");
+        preview_text(&holder, node_text(e.node, "value"));
+    }
+    fprintf(stderr, "Waiting for the lock %s%s\n", w->key, buf_cstr(&holder));
+    event_reply_fini(&e);
+    buf_fini(&holder);
     fail_fini(&f);
 }
 
@@ -171,6 +196,7 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
         } else if (f.code == V2_NODE_EXIST) {
             if (!w.examined)
                 explain_obstacle(&w);
+            announce(&w);
             wait_for_end(&w, f.index);
         } else if ((f.code != 0 && f.code != V2_NO_MEMORY) || (f.final && !f.connection)) {
             status = session_fail(&f, EXIT_SERVER);

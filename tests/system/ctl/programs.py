@@ -4,6 +4,7 @@ import contextlib
 import os
 import re
 import resource
+import select
 import signal
 import subprocess
 import sys
@@ -69,10 +70,42 @@ def inherited_children_are_no_part_of_the_job():
             os.kill(pid, signal.SIGKILL)
 
 
-def inherited_children_are_spared_if_the_group_leader_is_outside_the_pid_namespace():
+def pid_namespace():
+    """The words that run a program as process 1."""
     unshare = ["unshare", "--map-root-user", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
     if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
         raise Skipped("no PID namespace can be made here")
+    return unshare
+
+
+def process_1_ends_at_sigterm():
+    unshare = pid_namespace()
+    with Member() as m:
+        assert m.ask("POST", "/v2/leases/l", "ttl=600").status == 201
+        for line in "watch /k", "rollout --wait 1h", "lock /l -- true", "cluster-health --forever":
+            with Background([*unshare, *m.ctl_words("--debug", *line.split())]) as parent:
+                parent.says("cURL")
+                with open("/proc/{0}/task/{0}/children".format(parent.pid), encoding="ascii") as children:
+                    os.kill(int(children.read()), signal.SIGTERM)
+                assert parent.ended() == 128 + signal.SIGTERM, line
+
+
+def waiting_lock_names_the_holder_on_a_terminal():
+    with Member() as m:
+        for value, more in ("web1", b", which is held by web1"), ("%1b", b', which is held by "\\x1b"'), ("", b""):
+            assert m.ask("POST", "/v2/leases/l", "ttl=600&value=" + value).status == 201
+            assert "Waiting" not in m.ctl("lock", "--wait", "100ms", "/l", "--", "true", status=75).stderr
+            ours, its = os.openpty()
+            with open(ours, "rb") as terminal, Background(m.ctl_words("lock", "/l", "--", "true"), stderr=its) as client:
+                os.close(its)
+                wait_for(lambda: select.select([terminal], [], [], 0)[0], "a message")
+                assert terminal.readline() == b"Waiting for the lock /l%s\r\n" % more
+                m.ask("DELETE", "/v2/keys/l")
+                assert client.ended() == 0
+
+
+def inherited_children_are_spared_if_the_group_leader_is_outside_the_pid_namespace():
+    unshare = pid_namespace()
     # The child ends by itself only after it has said that it is alive.
     script = """cd "$0"; mkfifo go alive
         sh -c '(read -r _ <go; echo spared >alive) & exec "$@"' sh "$@"
@@ -207,6 +240,7 @@ def guest_with_an_exact_pattern_can_watch():
 TESTS = [stopped_job_does_not_go_on_after_the_ttl, lost_lock_ends_all_descendants, job_is_ended_with_stderr_full_and_then_closed,
          fatal_signals_end_the_whole_job, reload_signals_spare_the_workers, inherited_children_are_no_part_of_the_job,
          inherited_children_are_spared_if_the_group_leader_is_outside_the_pid_namespace,
+         process_1_ends_at_sigterm, waiting_lock_names_the_holder_on_a_terminal,
          key_in_the_way_is_named, lock_is_given_back_after_a_restart, exec_watch_leaves_no_descendants, large_value_is_left_out,
          index_file_saved_by_an_editor, guest_with_an_exact_pattern_can_watch, lock_waits_until_a_full_server_has_room]
 
