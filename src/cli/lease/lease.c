@@ -100,25 +100,22 @@ static void hold(struct lease *l, const json_t *node)
     l->many = http_many_new_servers(l->client->http, ATTEMPTS);
 }
 
-int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s, const char *value,
-               struct fail *f)
+/* Sends `form`, which it releases, and holds the lease of the response. */
+static int obtain(struct lease *l, const char *key, const char *method, struct buf *form,
+                  struct fail *f)
 {
-    struct buf form = {0};
     struct event_reply e;
 
-    *l = (struct lease){.client = c, .ttl_s = ttl_s};
     buf_printf(&l->key, "%s", key[0] != '\0' ? key : "/");
-    pair_number(&form, "ttl", (uint64_t)ttl_s);
-    pair_text(&form, "value", span_of(value));
 
     int rc = ask(l,
-                 &(struct client_request){.method = "POST",
-                                          .body = form.ptr,
-                                          .body_bytes = form.len,
+                 &(struct client_request){.method = method,
+                                          .body = form->ptr,
+                                          .body_bytes = form->len,
                                           .content_type = "application/x-www-form-urlencoded"},
                  &e, f);
 
-    buf_fini(&form);
+    buf_fini(form);
     if (rc != 0) {
         lease_fini(l);
         return rc;
@@ -126,6 +123,27 @@ int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s
     hold(l, e.node);
     event_reply_fini(&e);
     return 0;
+}
+
+int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s, const char *value,
+               struct fail *f)
+{
+    struct buf form = {0};
+
+    *l = (struct lease){.client = c, .ttl_s = ttl_s};
+    pair_number(&form, "ttl", (uint64_t)ttl_s);
+    pair_text(&form, "value", span_of(value));
+    return obtain(l, key, "POST", &form, f);
+}
+
+int lease_resume(struct lease *l, struct client *c, const char *key, int64_t ttl_s, uint64_t number,
+                 struct fail *f)
+{
+    struct buf form = {0};
+
+    *l = (struct lease){.client = c, .ttl_s = ttl_s};
+    pair_number(&form, "createdIndex", number);
+    return obtain(l, key, "PUT", &form, f);
 }
 
 /* Only the list of all leases has their times to live. Sets none if `node` is not in it. */

@@ -41,6 +41,10 @@ enum exit_status lease_check_arguments(const struct opts *o) CP_MUST_CHECK;
  * F->code if another client has it. */
 int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s, const char *value,
                struct fail *f) CP_MUST_CHECK;
+/* Renews the lease with this number, and goes on with it. `ttl_s` is the one that it was taken
+ * with. If there is no such lease any more, lease_is_gone is true of `f`. */
+int lease_resume(struct lease *l, struct client *c, const char *key, int64_t ttl_s, uint64_t number,
+                 struct fail *f) CP_MUST_CHECK;
 /* Goes on with the lease that is at `key` already, if it has this value. It keeps its time to live.
  * Fails with V2_TEST_FAILED in `f->code` for another value, and V2_NOT_A_LEASE for another kind of
  * key. Needs the right to read the key. */
@@ -48,7 +52,8 @@ int lease_take_over(struct lease *l, struct session *s, const char *key, const c
                     struct fail *f) CP_MUST_CHECK;
 /* Writes the value again after lease_take_over. A former holder that still runs then sees that the
  * lease has passed on. */
-int lease_claim(struct lease *l, struct session *s, const char *value, struct fail *f) CP_MUST_CHECK;
+int lease_claim(struct lease *l, struct session *s, const char *value,
+                struct fail *f) CP_MUST_CHECK;
 /* Deletes the key with one request, unless somebody has written it since we did. That is
  * V2_TEST_FAILED in `f->code`. Needs the right to read the key. */
 int lease_remove_unclaimed(struct lease *l, struct session *s, struct fail *f) CP_MUST_CHECK;

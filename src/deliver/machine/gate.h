@@ -8,19 +8,30 @@
  *          └───────────────────────────────────────────────────────────────────────┘
  *              the version is judged, and CMD passes; without CMD, the grace is over
  *
- * A machine whose service is down changes its files without the lock. It does not ask for the lock
- * either, because it would hold up the others for as long as it is broken. To find out whether the
+ * A machine whose service is down changes its files without the lock. To find out whether the
  * service is down, CMD runs once a second. Failures count once the service has had its start time.
+ * A failure that begins during the wait must also last GATE_OUTAGE_MS. Otherwise a short outage of
+ * a database would restart all waiting machines together.
+ *
+ * A new version may be a fix, and the last machine that serves should not restart for it first. So
+ * a machine that serves asks only after GATE_HEAD_START_MS, and an unhealthy one asks at once. That
+ * request is brief, because a broken machine must not hold up the others: it ends if the lock is
+ * taken, and otherwise after one attempt.
  *
  * A holder must give the lock back some time. So once it has reloaded, new live data wait until it
  * has the lock again. New versions wait after GATE_RELOADS_MAX reloads, unless the service fails.
- * A holder that loses the lock asks for it again, but may go back without it. */
+ * A holder that loses the lock asks for it again, but may go back without it.
+ *
+ * A pull that is stopped while keeping leaves the lock to the next one. That pull starts idle, and
+ * goes to keeping if the servers confirm that the lock with this number still exists. */
 #pragma once
 
 #include "deliver/machine/choice.h"
 #include "deliver/machine/judge.h"
 
-#define GATE_RELOADS_MAX 3
+#define GATE_RELOADS_MAX   3
+#define GATE_OUTAGE_MS     10000
+#define GATE_HEAD_START_MS 3000
 
 enum gate_state { GATE_IDLE, GATE_TESTING, GATE_WAITING, GATE_KEEPING };
 
@@ -28,29 +39,40 @@ struct gate_change {
     bool is_minor; /* live data, or a repair */
     bool is_new;   /* a trial, or the first attempt at a version */
     bool replaces_bad_files;
+    bool finds_unhealthy; /* the machine is unhealthy before the change */
 };
 
-/* Set `deferred`, and zero the rest. */
 struct gate {
     enum gate_state state;
     enum choice deferred;      /* what the last round could not deliver, or CHOICE_NONE */
     struct gate_change change; /* the last one that came to the gate */
     uint64_t request;          /* counts the times that it has asked for the lock */
-    bool is_held, is_busy;     /* by this machine; by another one */
-    bool is_waived;            /* bad files are replaced without the lock */
-    unsigned reloads;          /* since it asked for the lock */
-    unsigned failures;         /* of CMD, in a row */
-    uint64_t since_ms;         /* when the testing began */
-    uint64_t run_ms;           /* of the next run of CMD */
-    uint64_t started_ms;       /* failures count from then on */
-    uint64_t up_ms;            /* when the service counts as up; MACHINE_NEVER: not known yet */
+    struct machine_lock lock;
+    bool is_taking_over;   /* `lock` is that of the last pull, and may have expired */
+    bool is_held, is_busy; /* by this machine; by another one */
+    bool is_waived;        /* bad files are replaced without the lock */
+    unsigned reloads;      /* since it asked for the lock */
+    unsigned failures;     /* of CMD, in a row */
+    uint64_t since_ms;     /* when the testing began */
+    uint64_t ask_ms;       /* a pass from then on ends the testing */
+    uint64_t down_ms;      /* the service does not count as down before */
+    uint64_t run_ms;       /* of the next run of CMD */
+    uint64_t started_ms;   /* failures count from then on */
+    uint64_t up_ms;        /* when the service counts as up; MACHINE_NEVER: not known yet */
 };
 
 /* Names the current wish for the lock, or is 0. A new number means that the lock must be given
  * back, and taken again after those who wait. */
 static inline uint64_t gate_request(const struct gate *g)
 {
-    return g->state == GATE_WAITING || g->state == GATE_KEEPING ? g->request : 0;
+    return g->state == GATE_WAITING || g->state == GATE_KEEPING || g->is_taking_over ? g->request
+                                                                                     : 0;
+}
+
+/* The lock that the next pull would take over. */
+static inline struct machine_lock gate_kept_lock(const struct gate *g)
+{
+    return g->state == GATE_KEEPING || g->is_taking_over ? g->lock : (struct machine_lock){0};
 }
 
 static inline bool gate_is_waiting(const struct gate *g)
@@ -58,6 +80,7 @@ static inline bool gate_is_waiting(const struct gate *g)
     return g->state == GATE_TESTING || g->state == GATE_WAITING;
 }
 
+void gate_start(struct gate *g, const struct machine_rules *rules, struct machine_lock kept);
 /* Returns true if the change may be made now. */
 bool gate_enter(struct gate *g, struct gate_change change);
 /* A round has ended because gate_enter has refused this choice. */
@@ -67,7 +90,11 @@ void gate_defer(struct gate *g, const struct machine_rules *rules, enum choice c
  * Returns true if the deferred round is due. */
 bool gate_conclude(struct gate *g, bool is_judging, uint64_t now_ms);
 
-void gate_take_lock(struct gate *g, bool is_held, bool is_busy);
+/* The machine holds the lock with this number. */
+void gate_take_lock(struct gate *g, const struct machine_rules *rules,
+                    const struct machine_memory *memory, uint64_t number, uint64_t now_ms);
+/* It does not hold the lock. `is_busy` means that somebody else does. */
+void gate_miss_lock(struct gate *g, bool is_busy);
 void gate_take_delivery(struct gate *g);
 void gate_take_reload(struct gate *g, const struct machine_rules *rules,
                       const struct machine_memory *memory, uint64_t now_ms);

@@ -22,9 +22,10 @@ void judge_blame_newest(struct machine_memory *memory, uint64_t version, uint64_
     memory->suspect.why = *why;
 }
 
-void judge_blame_proven(struct machine_memory *memory)
+void judge_blame_proven(const struct judge *j, struct machine_memory *memory)
 {
-    bool is_older_than_change = memory->suspect.turns == 0 && memory->was_unhealthy;
+    bool is_older_than_change = memory->suspect.turns == 0 && memory->was_unhealthy &&
+                                j->well_before != memory->suspect.version;
 
     if (is_older_than_change && memory->suspect.index > 1)
         memory->fails_since = num_min(memory->fails_since, memory->suspect.index - 1);
@@ -34,15 +35,23 @@ void judge_blame_proven(struct machine_memory *memory)
 
 /* ---- patience ---- */
 
+static uint64_t beyond_grace_ms(const struct machine_rules *rules, uint64_t start_ms)
+{
+    /* CMD runs once a period, so the measurement is no finer than that. */
+    uint64_t whole_ms = start_ms / JUDGE_PERIOD_MS * JUDGE_PERIOD_MS;
+
+    return num_min(num_excess(whole_ms, rules->grace_ms), JUDGE_START_MAX_MS);
+}
+
 uint64_t judge_start_ms(const struct machine_rules *rules, const struct machine_memory *memory,
                         uint64_t unknown_ms)
 {
-    /* CMD runs once a period, so the measurement is no finer than that. */
-    uint64_t whole_ms = memory->start_ms / JUDGE_PERIOD_MS * JUDGE_PERIOD_MS;
+    return memory->start_ms != 0 ? beyond_grace_ms(rules, memory->start_ms) : unknown_ms;
+}
 
-    if (memory->start_ms == 0)
-        return unknown_ms;
-    return num_min(num_excess(whole_ms, rules->grace_ms), JUDGE_START_MAX_MS);
+uint64_t judge_lacking_grace_ms(const struct judge *j, const struct machine_rules *rules)
+{
+    return beyond_grace_ms(rules, num_min(j->starts_ms[0], j->starts_ms[1]));
 }
 
 static uint64_t doubled_ms(uint64_t times, uint64_t most_ms)
@@ -193,6 +202,8 @@ void judge_start(struct judge *j, const struct machine_rules *rules,
                       (standing == STANDING_PROVEN && machine_is_proven_turn(memory));
 
     *j = (struct judge){.reloaded_ms = MACHINE_NEVER};
+    if (memory->options == rules->options)
+        j->starts_ms[0] = memory->start_ms;
     judge_end_bake(j, rules, now_ms);
     if (!rules->has_health)
         return;
@@ -274,8 +285,11 @@ static enum judge_ruling rule_on_pass(struct judge *j, const struct machine_rule
     j->bake.first_pass_ms = num_min(j->bake.first_pass_ms, began_ms);
     if (needs_whole_bake(memory) && began_ms < j->bake.end_ms)
         return go_on(j, rules, began_ms);
-    if (j->needed_ms != 0)
-        memory->start_ms = j->needed_ms;
+    if (j->needed_ms != 0) {
+        j->starts_ms[1] = j->starts_ms[0] != 0 ? j->starts_ms[0] : j->needed_ms;
+        j->starts_ms[0] = memory->start_ms = j->needed_ms;
+        j->needed_ms = 0;
+    }
     if (memory->standing == STANDING_TRIAL) { /* CMD goes on until the trial is over */
         j->bake.end_ms = MACHINE_NEVER;
         plan_run(j, rules, began_ms);
@@ -319,7 +333,7 @@ static enum judge_ruling rule_on_proven(struct judge *j, const struct machine_ru
         return end_with(RULING_NONE, j, rules, began_ms);
     if (is_within_patience(j, began_ms))
         return start_over(j, rules, began_ms);
-    judge_blame_proven(memory);
+    judge_blame_proven(j, memory);
     return end_with(RULING_NEWEST_TURN, j, rules, began_ms);
 }
 

@@ -50,8 +50,10 @@ struct judge {
     uint64_t run_ms; /* when the next run is due, or when the running one began */
     bool is_running;
     uint64_t grace_end_ms;
-    uint64_t reloaded_ms; /* MACHINE_NEVER once CMD has passed after that reload */
-    uint64_t needed_ms;   /* from there to that pass, for the files in place; 0: unknown */
+    uint64_t reloaded_ms;  /* MACHINE_NEVER once CMD has passed after that reload */
+    uint64_t needed_ms;    /* from there to that pass, for the files in place; 0: unknown */
+    uint64_t starts_ms[2]; /* the last two start times with these options, the newer first */
+    uint64_t well_before;  /* the last version that has arrived while CMD passed */
     struct {
         uint64_t start_ms; /* MACHINE_NEVER: there is no bake */
         uint64_t end_ms;   /* the first run that begins from then on is the last */
@@ -96,6 +98,9 @@ void judge_start(struct judge *j, const struct machine_rules *rules,
 /* Returns the start time without the grace, or `unknown_ms` if it was never measured. */
 uint64_t judge_start_ms(const struct machine_rules *rules, const struct machine_memory *memory,
                         uint64_t unknown_ms);
+/* By how much the grace has been too short. An outage also delays a first pass, so this is the
+ * smaller of the last two measurements. */
+uint64_t judge_lacking_grace_ms(const struct judge *j, const struct machine_rules *rules);
 /* How long the bake of files with this standing is patient. */
 uint64_t judge_patience_ms(const struct machine_rules *rules, const struct machine_memory *memory,
                            enum machine_standing standing);
@@ -124,4 +129,4 @@ enum judge_ruling judge_end_run(struct judge *j, const struct machine_rules *rul
 void judge_blame_newest(struct machine_memory *memory, uint64_t version, uint64_t index,
                         const struct err *why);
 /* The turn of the proven version is over, and it has not passed. */
-void judge_blame_proven(struct machine_memory *memory);
+void judge_blame_proven(const struct judge *j, struct machine_memory *memory);

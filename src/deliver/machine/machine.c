@@ -13,6 +13,15 @@ static void prove(struct machine *m, uint64_t now_ms)
     m->round.began_ms = now_ms;
 }
 
+/* CMD has passed before the newest version is in place. So a later failure is not older than that
+ * version, even if the machine was unhealthy a moment ago. */
+static void note_health_before_change(struct machine *m)
+{
+    m->judge.well_before = m->newest.version;
+    if (m->has_clean_record)
+        m->memory.fails_since = 0;
+}
+
 static void take_probe(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
     const struct judge_run run = {event->outcome == OUTCOME_SAME ? NULL : event->why,
@@ -20,6 +29,9 @@ static void take_probe(struct machine *m, const struct machine_event *event, uin
     bool is_trial = m->memory.standing == STANDING_TRIAL;
 
     gate_count_run(&m->gate, run.why == NULL, m->judge.run_ms);
+    if (run.why == NULL && !is_trial && m->memory.version != m->newest.version &&
+        m->memory.suspect.verdict == VERDICT_NONE)
+        note_health_before_change(m);
     if (!machine_takes_read(m)) {
         judge_count_run(&m->judge, &m->rules, run);
         machine_round_advance(m, event, now_ms);
@@ -130,11 +142,27 @@ static void refuse_lock(struct machine *m, enum exit_status status, const struct
     m->round_ms = 0;
 }
 
-static void take_lock(struct machine *m, const struct machine_event *event)
+static void give_up_waiting(struct machine *m)
+{
+    struct err why = {ERR_USAGE, "the lock was not free within --command-timeout"};
+
+    if (m->holder.text[0] != '\0') {
+        err_add(&why, ": ");
+        err_add(&why, m->holder.text);
+        err_add(&why, " holds it. " REPORT_LOCK_HINT);
+    }
+    refuse_lock(m, EXIT_LOCK_BUSY, &why);
+}
+
+static void take_lock(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
     if (event->lock_request != gate_request(&m->gate))
         return;
-    gate_take_lock(&m->gate, event->outcome == OUTCOME_SAME, event->outcome == OUTCOME_BUSY);
+    if (event->outcome == OUTCOME_SAME)
+        gate_take_lock(&m->gate, &m->rules, &m->memory, event->lock_number, now_ms);
+    else
+        gate_miss_lock(&m->gate, event->outcome == OUTCOME_BUSY);
+    m->holder = event->outcome == OUTCOME_BUSY ? *event->why : (struct err){0};
     if (m->gate.state != GATE_WAITING)
         return;
     if (event->outcome == OUTCOME_UNABLE)
@@ -153,11 +181,22 @@ static uint64_t lock_wait_end_ms(const struct machine *m)
     return has_limit ? m->gate.since_ms + m->rules.lock_wait_ms : MACHINE_NEVER;
 }
 
-/* A holder keeps the lock until the newest version or the trial has passed, or is refused. */
+static bool has_read(const struct machine *m)
+{
+    return m->newest.version != 0 || m->read_failure.status != EXIT_FINE;
+}
+
+/* A holder keeps the lock until the newest version or the trial has passed, or is refused. A brief
+ * hold ends with the first verdict. After a restart, only the first round shows what is left to do.
+ */
 static bool is_judging(const struct machine *m)
 {
     const struct machine_memory *memory = &m->memory;
 
+    if (m->gate.lock.is_brief && memory->suspect.verdict != VERDICT_NONE)
+        return false;
+    if (!has_read(m))
+        return true;
     if (memory->standing == STANDING_TRIAL)
         return memory->trial.step != REPORT_STEP_PASSED;
     return memory->standing == STANDING_BAKING || machine_is_proven_turn(memory) ||
@@ -273,8 +312,7 @@ static void take_event(struct machine *m, const struct machine_event *event, uin
         if (now_ms >= ready_due_ms(m))
             machine_become_ready(m, false, now_ms);
         if (now_ms >= lock_wait_end_ms(m))
-            refuse_lock(m, EXIT_LOCK_BUSY,
-                        &(struct err){ERR_USAGE, "the lock was not free within --command-timeout"});
+            give_up_waiting(m);
         break;
     case EVENT_DONE:
         take_outcome(m, event, now_ms);
@@ -294,7 +332,7 @@ static void take_event(struct machine *m, const struct machine_event *event, uin
         take_probe(m, event, now_ms);
         break;
     case EVENT_LOCK:
-        take_lock(m, event);
+        take_lock(m, event, now_ms);
         break;
     case EVENT_HANGUP:
         take_hangup(m);
@@ -350,6 +388,7 @@ static void draw_conclusions(struct machine *m)
     conclude_trial(m);
     if (m->rules.reports && memory->fails_since == 0 && machine_is_failing(m))
         memory->fails_since = m->newest.version != 0 ? m->newest.server_index : memory->index;
+    m->has_clean_record = (m->has_clean_record || machine_is_settled(m)) && !machine_has_failed(m);
     if (machine_is_settled(m)) {
         m->index = m->newest.index;
         m->has_inputs = false; /* an idle pull holds no content */
@@ -360,7 +399,7 @@ static void draw_conclusions(struct machine *m)
 
 /* ---- the next action ---- */
 
-/* Without --health, a plain round that succeeds leaves nothing to remember. */
+/* Without --health and --lock, a round that succeeds leaves nothing to remember. */
 static bool is_remembered(const struct machine *m)
 {
     const struct machine_memory *a = &m->memory, *b = &m->remembered;
@@ -371,7 +410,7 @@ static bool is_remembered(const struct machine *m)
            a->start_ms == b->start_ms && a->suspect.verdict == b->suspect.verdict &&
            machine_takes_turns(a) == machine_takes_turns(b) &&
            a->unchecked.version == b->unchecked.version && a->trial.id == b->trial.id &&
-           a->trial.step == b->trial.step;
+           a->trial.step == b->trial.step && a->lock.number == b->lock.number;
 }
 
 static bool is_idle(const struct machine *m)
@@ -427,8 +466,7 @@ static enum machine_action next_action(struct machine *m, uint64_t now_ms)
         return ACTION_PROBE;
     }
 
-    bool has_read = m->newest.version != 0 || m->read_failure.status != EXIT_FINE;
-    bool is_done = has_read && is_idle(m) && machine_deadline_ms(m) == MACHINE_NEVER &&
+    bool is_done = has_read(m) && is_idle(m) && machine_deadline_ms(m) == MACHINE_NEVER &&
                    !gate_is_waiting(&m->gate);
 
     return m->is_stopping || (!m->rules.watches && is_done) ? ACTION_END : ACTION_WAIT;
@@ -461,6 +499,7 @@ enum machine_action machine_step(struct machine *m, const struct machine_event *
         if (machine_takes_read(m))
             conclude_lock(m, now_ms);
     } while (round_due_ms(m) <= num_min(now_ms, run_due_ms(m)));
+    m->memory.lock = gate_kept_lock(&m->gate);
     check_invariants(m);
     m->action = next_action(m, now_ms);
     return m->action;
@@ -485,7 +524,8 @@ void machine_start(struct machine *m, bool is_awaited, uint64_t now_ms)
     bool watches = m->rules.watches;
 
     m->remembered = *memory;
-    m->round.choice = m->gate.deferred = CHOICE_NONE;
+    m->round.choice = CHOICE_NONE;
+    gate_start(&m->gate, &m->rules, memory->lock);
     m->round_ms = m->retry_ms = MACHINE_NEVER;
     m->trial_contact_ms = m->trial_passed_ms = now_ms;
     m->inspect_ms = watches ? now_ms + m->rules.heartbeat_ms : MACHINE_NEVER;
@@ -493,7 +533,6 @@ void machine_start(struct machine *m, bool is_awaited, uint64_t now_ms)
     m->boot.end_ms = watches ? now_ms + MACHINE_BOOT_MS : 0;
     if (memory->options != 0 && memory->options != m->rules.options)
         forget_verdicts(m);
-    memory->options = m->rules.options;
     if (!m->rules.has_health)
         drop_health(m);
     if (memory->way_back != WAY_BACK_PROVEN)
@@ -507,6 +546,7 @@ void machine_start(struct machine *m, bool is_awaited, uint64_t now_ms)
         memory->standing == STANDING_TRIAL && machine_has_open_trial(memory) && watches;
 
     judge_start(&m->judge, &m->rules, memory, now_ms);
+    memory->options = m->rules.options;
     if (resumes_trial && m->rules.has_health)
         memory->trial.step = REPORT_STEP_TRYING;
     if (!resumes_trial && machine_has_open_trial(memory))

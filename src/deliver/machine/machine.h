@@ -72,7 +72,7 @@ struct machine_event {
         EVENT_READ_FAILED,
         EVENT_TRIAL, /* the servers have said which trial is this machine's: read.trial_id */
         EVENT_PROBED,
-        /* About `lock_request`. SAME: it holds the lock. BUSY: another one does. MISSING: it has
+        /* About `lock_request`. SAME: it holds the lock. BUSY: `why` does. MISSING: it has
          * lost the lock. UNABLE: the servers refuse it. */
         EVENT_LOCK,
         EVENT_HANGUP,
@@ -81,10 +81,10 @@ struct machine_event {
     enum machine_outcome outcome;
     const struct err *why; /* of a failure */
     enum exit_status status;
-    bool is_proven;    /* of a rendering: see machine_needs_proof */
-    bool has_no_files; /* of a rendering */
-    uint64_t lock_request;
-    uint64_t wall_s, random; /* of EVENT_PROBED: Unix time, and any random number */
+    bool is_proven;                     /* of a rendering: see machine_needs_proof */
+    bool has_no_files;                  /* of a rendering */
+    uint64_t lock_request, lock_number; /* the number is as in struct machine_lock */
+    uint64_t wall_s, random;            /* of EVENT_PROBED: Unix time, and any random number */
     struct machine_read read;
     uint64_t asked_ms;      /* when the servers were asked for the trial */
     bool has_stored_trying; /* before that */
@@ -126,11 +126,13 @@ struct machine {
     struct machine_read newest; /* the version is 0 before the first read */
     bool has_inputs;            /* the caller holds those of `newest` */
     bool is_edited, is_stopping;
+    bool has_clean_record;    /* nothing but CMD has failed since it was last settled */
     bool has_frozen_live;     /* only the saved files are left, which get no live data */
     uint64_t unstarted_trial; /* the last one that has failed before any pass */
     struct machine_failure read_failure, newest_failure;
     struct machine_failure other_failure; /* of another choice in the last round */
     struct machine_failure lock_failure;  /* for the next round that needs the lock */
+    struct err holder;                    /* of the lock, while the machine waits */
 
     struct {
         enum choice choice;         /* CHOICE_NONE: there is no round */

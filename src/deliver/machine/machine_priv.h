@@ -52,5 +52,7 @@ void machine_round_advance(struct machine *m, const struct machine_event *event,
 
 /* ---- machine_report.c ---- */
 
+/* Whether the machine is failed. */
+bool machine_has_failed(const struct machine *m);
 /* Whether the machine is failed or unhealthy. */
 bool machine_is_failing(const struct machine *m);

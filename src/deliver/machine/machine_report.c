@@ -46,7 +46,7 @@ static const char *consequence(const struct machine *m)
 static struct machine_failure explain_verdict(const struct machine *m)
 {
     struct machine_failure f = failure(EXIT_COMMAND, m->memory.suspect.why.text, consequence(m));
-    uint64_t needed_ms = judge_start_ms(&m->rules, &m->memory, 0);
+    uint64_t needed_ms = judge_lacking_grace_ms(&m->judge, &m->rules);
     struct err more;
 
     if (needed_ms > SLOW_START_MS) {
@@ -99,14 +99,14 @@ static bool is_refused_by_servers(const struct machine *m)
     return m->read_failure.status != EXIT_FINE && m->read_failure.status != EXIT_CONNECTION;
 }
 
-static bool has_failed(const struct machine *m)
+bool machine_has_failed(const struct machine *m)
 {
     return is_refused_by_servers(m) || delivery_problem(m).status != EXIT_FINE;
 }
 
 bool machine_is_failing(const struct machine *m)
 {
-    return has_failed(m) || judge_is_unhealthy(&m->judge);
+    return machine_has_failed(m) || judge_is_unhealthy(&m->judge);
 }
 
 static struct machine_failure local_problem(const struct machine *m)
@@ -141,7 +141,7 @@ static enum report_state state_of(const struct machine *m)
         return REPORT_FAILED;
     if (machine_has_open_trial(&m->memory) || m->memory.trial.step == REPORT_STEP_FAILED)
         return REPORT_TRYING;
-    if (has_failed(m))
+    if (machine_has_failed(m))
         return REPORT_FAILED;
     if (waits_for_lock(m))
         return REPORT_BEHIND;

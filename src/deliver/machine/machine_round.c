@@ -89,7 +89,7 @@ void machine_round_end(struct machine *m, uint64_t now_ms)
     /* The proven version also fails its turn if it cannot be loaded in that time. */
     if (machine_is_stuck(m) && machine_is_proven_turn(memory) &&
         !machine_has_patience(m, judge_patience_ms(&m->rules, memory, STANDING_PROVEN), now_ms)) {
-        judge_blame_proven(memory);
+        judge_blame_proven(&m->judge, memory);
         m->patience_end_ms = 0;
         m->round_ms = m->rules.watches ? now_ms : MACHINE_NEVER;
     }

@@ -198,6 +198,7 @@ static bool is_gate_open(struct machine *m)
         .is_minor = m->round.change == CHANGE_MINOR,
         .is_new = m->round.change == CHANGE_NEW && m->memory.suspect.verdict == VERDICT_NONE,
         .replaces_bad_files = m->round.before == STANDING_BAD,
+        .finds_unhealthy = judge_is_unhealthy(&m->judge),
     };
 
     return !m->rules.has_lock || !m->round.differs || m->round.is_first ||
@@ -245,6 +246,10 @@ static bool needs_probe(const struct machine *m)
 
     if (m->round.choice == CHOICE_TRIAL)
         return begins_trial(m);
+    /* A run that hangs would use up the head start. CMD runs in the round that opens the gate. */
+    if (m->rules.has_lock && m->gate.state == GATE_IDLE && judge_is_unhealthy(&m->judge) &&
+        !m->round.is_first)
+        return false;
     return m->round.change == CHANGE_NEW && m->round.differs && standing != STANDING_BAD &&
            (standing != STANDING_BAKING || m->memory.way_back != WAY_BACK_PROVEN);
 }

@@ -41,6 +41,12 @@ enum machine_verdict {
     VERDICT_AGAIN = 4, /* the newest version has its turn, or its second attempt */
 };
 
+/* The lock of --lock: see gate.h. */
+struct machine_lock {
+    uint64_t number; /* of the lease; 0: none, or it belongs to a `copse lock` around pull */
+    bool is_brief;   /* an unhealthy machine has asked for it, for one attempt */
+};
+
 struct machine_memory {
     enum machine_standing standing;
     uint64_t version, index; /* of the files in place; 0: unknown */
@@ -50,6 +56,7 @@ struct machine_memory {
     uint64_t fails_since; /* as in the report */
     /* What the proven version last needed to pass after a reload, with the grace; 0: unknown. */
     uint64_t start_ms;
+    struct machine_lock lock;
 
     /* The newest version, if it has failed a bake or a reload. */
     struct {

@@ -43,8 +43,8 @@ static void show_progress(struct agent *a, const struct report *report)
         snprintf(line.text, sizeof(line.text), "index %" PRIu64, report->index);
     else if (report != NULL && report->lock.use == REPORT_LOCK_WAITING)
         snprintf(line.text, sizeof(line.text), "waiting for the lock %.200s%s%.200s",
-                 a->settings->lock.ptr, a->holder.text[0] != '\0' ? ", held by " : "",
-                 a->holder.text);
+                 a->settings->lock.ptr, m->holder.text[0] != '\0' ? ", held by " : "",
+                 m->holder.text);
     else if (report != NULL && m->memory.standing == STANDING_TRIAL)
         snprintf(line.text, sizeof(line.text), "trial %" PRIu64 ": %s", report->trial.id,
                  report->trial.step == REPORT_STEP_PASSED ? "passed" : "trying");
@@ -81,7 +81,7 @@ static void send_report(struct agent *a, struct report *report)
     report->writer = a->writer;
     report->template = a->settings->template;
     report->lock.key = a->settings->lock.ptr;
-    report->lock.holder = report->lock.use == REPORT_LOCK_WAITING ? a->holder.text : NULL;
+    report->lock.holder = report->lock.use == REPORT_LOCK_WAITING ? a->machine.holder.text : NULL;
     report->inputs = a->inputs;
     report->inputs_count = a->settings->recipe.count;
     report_write(&text, report);
@@ -149,12 +149,10 @@ static struct machine_event probed(struct agent *a, enum prober_result result)
 /* Gives the machine an event, and performs its actions until it waits or ends. */
 static void step(struct agent *a, struct machine_event event)
 {
-    const struct gate *gate = &a->machine.gate;
-
     for (;;) {
         enum machine_action action = machine_step(&a->machine, &event, clock_mono_ms());
 
-        locker_follow(&a->locker, gate_request(gate), gate->is_held ? a->lock_number : 0);
+        locker_follow(&a->locker, &a->machine.gate);
         if (!a->machine.judge.is_running)
             prober_cancel(&a->prober);
         if (action == ACTION_WAIT || action == ACTION_END)
@@ -203,10 +201,6 @@ static void take_news(struct agent *a)
     if (news->event.kind == EVENT_READ || news->event.kind == EVENT_READ_FAILED) {
         a->read = news;
         return;
-    }
-    if (news->event.kind == EVENT_LOCK) {
-        a->lock_number = news->lock_number;
-        a->holder = news->why;
     }
     step(a, news->event);
     link_news_free(news);
@@ -279,11 +273,11 @@ static int start_threads(struct agent *a, struct session *s, struct err *e)
 
     if (rc != 0)
         return err_sys(e, -rc, "start");
-    rc = locker_start(&a->locker, s, a->settings, &a->mailbox, e);
+    rc = locker_start(&a->locker, s, a->settings, a->machine.memory.lock.number, &a->mailbox, e);
     if (rc == 0)
         rc = link_start(&a->link, s, a->settings, &a->mailbox, is_in_trial, e);
     if (rc != 0) {
-        locker_stop(&a->locker);
+        locker_stop(&a->locker, false);
         locker_fini(&a->locker);
         mailbox_fini(&a->mailbox);
     }
@@ -319,7 +313,7 @@ enum exit_status agent_stop(struct agent *a, bool is_gone)
 
     enum exit_status status = tell(a);
 
-    locker_stop(&a->locker);
+    locker_stop(&a->locker, is_interrupted && a->machine.memory.lock.number != 0);
     if (link_stop(&a->link, is_interrupted && is_gone ? LAST_REPORT_WAIT_MS : MACHINE_NEVER)) {
         if (status == EXIT_FINE && a->link.report_error.text[0] != '\0')
             status = EXIT_SERVER;

@@ -32,8 +32,7 @@ struct agent {
     bool owes_read;         /* the link waits for LINK_ALLOW_READ */
     bool has_inspected;     /* so a heartbeat is due */
     bool is_silent;         /* sends no more reports */
-    struct err holder;      /* of the lock, while the machine waits */
-    uint64_t lock_number, writer;
+    uint64_t writer;
 
     /* What was last told. */
     struct report_input inputs[LIMIT_WATCH_KEYS];

@@ -1,6 +1,7 @@
 /* The memory of a machine on disk: see kept_memory.h.
  *
- * Format 1 is that of version 1.0.0. Format 2 adds fields at the end. */
+ * Format 1 is that of version 1.0.0. Format 2 adds fields at the end. The lock has a file of its
+ * own, which exists only while the machine holds it. So an older pull can still read the rest. */
 #include "deliver/pull/kept_memory.h"
 
 #include "base/num.h"
@@ -8,6 +9,7 @@
 #include <errno.h>
 
 #define MEMORY_FILE "machine"
+#define LOCK_FILE   "lease"
 #define FORMAT      2
 
 /* Only format 1 has these. */
@@ -58,6 +60,39 @@ static void take_format_2(struct reader *r, struct machine_memory *m)
     m->trial.was_unhealthy = state_file_take_number(r, 1) != 0;
 }
 
+/* Without a file that can be read, the lock just expires. */
+static struct machine_lock read_lock(struct state_dir dir)
+{
+    struct machine_lock lock = {0};
+    struct buf bytes = {0};
+
+    if (state_file_read(dir, LOCK_FILE, &bytes, &(struct err){0}) == 0) {
+        struct reader r = {.rest = buf_as_span(&bytes)};
+
+        lock.number = state_file_take_number(&r, UINT64_MAX);
+        lock.is_brief = state_file_take_number(&r, 1) != 0;
+    }
+    buf_fini(&bytes);
+    return lock;
+}
+
+static int write_lock(struct state_dir dir, struct machine_lock lock, struct err *e)
+{
+    struct buf bytes = {0};
+
+    if (lock.number == read_lock(dir).number)
+        return 0;
+    if (lock.number == 0)
+        return state_file_remove(dir, LOCK_FILE, e);
+    state_file_add_number(&bytes, lock.number);
+    state_file_add_number(&bytes, lock.is_brief);
+
+    int rc = state_file_write(dir, LOCK_FILE, buf_as_span(&bytes), e);
+
+    buf_fini(&bytes);
+    return rc;
+}
+
 int kept_memory_read(struct state_dir dir, struct machine_memory *out, struct err *e)
 {
     struct machine_memory m = {0};
@@ -76,6 +111,7 @@ int kept_memory_read(struct state_dir dir, struct machine_memory *out, struct er
     }
     buf_fini(&bytes);
     *out = rc == 0 ? m : (struct machine_memory){0};
+    out->lock = read_lock(dir);
     return rc == -ENOENT ? 0 : rc;
 }
 
@@ -105,8 +141,10 @@ int kept_memory_write(struct state_dir dir, const struct machine_memory *memory,
     state_file_add_text(&bytes, span_of(memory->unchecked.why.text));
     state_file_add_number(&bytes, memory->trial.was_unhealthy);
 
-    int rc = state_file_write(dir, MEMORY_FILE, buf_as_span(&bytes), e);
+    int rc = write_lock(dir, memory->lock, e);
 
+    if (rc == 0)
+        rc = state_file_write(dir, MEMORY_FILE, buf_as_span(&bytes), e);
     buf_fini(&bytes);
     return rc;
 }

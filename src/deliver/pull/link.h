@@ -29,7 +29,6 @@ struct link_news {
     struct machine_event event; /* EVENT_READ, EVENT_READ_FAILED, EVENT_TRIAL or EVENT_LOCK */
     struct err why; /* of a failed read; or which key is missing, if it is the only one */
     struct inputs *real, *trial;
-    uint64_t lock_number;
 };
 
 struct link {

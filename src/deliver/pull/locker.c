@@ -26,7 +26,10 @@
 #define GIVE_BACK_NS NS_PER_S       /* for each member */
 #define IDLE_MS      300000         /* between looks at the members */
 #define NUMBER_BYTES 21
-#define REQUEST_STOP UINT64_MAX
+
+/* These requests end the thread. */
+#define REQUEST_STOP  (UINT64_MAX - 1)
+#define REQUEST_LEAVE UINT64_MAX
 
 static void tell(struct locker *l, enum machine_outcome outcome, const struct err *why)
 {
@@ -34,12 +37,12 @@ static void tell(struct locker *l, enum machine_outcome outcome, const struct er
 
     if (why != NULL)
         news->why = *why;
-    news->lock_number = l->lease.client != NULL ? l->lease.created_index : l->inherited;
     news->event = (struct machine_event){.kind = EVENT_LOCK,
                                          .outcome = outcome,
                                          .why = &news->why,
                                          .status = EXIT_SERVER,
                                          .lock_request = l->request,
+                                         .lock_number = l->lease.created_index,
                                          .asked_ms = clock_mono_ms()};
     l->has_told_held = outcome == OUTCOME_SAME;
     mailbox_post_chain(l->news, &news->mail);
@@ -157,6 +160,29 @@ static void take(struct locker *l)
     fail_fini(&f);
 }
 
+/* Renews the lock that the last pull has left. It tries again until a server says yes or no. */
+static void take_over(struct locker *l)
+{
+    struct fail f = {0};
+    bool has_servers = follow_members(l, &f);
+    uint64_t sent_ns = lease_clock_ns();
+
+    client_start_clock(&l->session.client, REQUEST_NS);
+    if (has_servers && lease_resume(&l->lease, &l->session.client, l->settings->lock.ptr, TTL_S,
+                                    l->kept, &f) == 0) {
+        l->kept = 0;
+        lock_timing_begin(&l->timing, TTL_S, sent_ns);
+        tell(l, OUTCOME_SAME, NULL);
+    } else if (lease_is_gone(&f)) {
+        l->kept = 0;
+        l->pauses = PAUSES;
+        tell(l, OUTCOME_MISSING, NULL);
+    } else {
+        take_failure(l, &f);
+    }
+    fail_fini(&f);
+}
+
 /* A machine that may write the lock, but not read it, just tries again and again. */
 static void try_to_take(struct locker *l)
 {
@@ -237,11 +263,21 @@ static void give_back(struct locker *l)
     l->given_back_ms = clock_mono_ms();
 }
 
+static void leave(struct locker *l)
+{
+    fprintf(stderr,
+            "Note: %s: the lock %s stays for about %d s, so that the next pull can take it over\n",
+            l->settings->dest, l->settings->lock.ptr, TTL_S);
+    lease_fini(&l->lease);
+}
+
 /* ---- the thread ---- */
 
 static void take_request(struct locker *l, uint64_t request)
 {
-    if (l->lease.client != NULL)
+    if (l->lease.client != NULL && request == REQUEST_LEAVE)
+        leave(l);
+    else if (l->lease.client != NULL)
         give_back(l);
     l->request = request;
     l->is_in_batch = false;
@@ -262,7 +298,7 @@ static void *run(void *arg)
 {
     struct locker *l = arg;
 
-    while (l->request != REQUEST_STOP) {
+    while (l->request < REQUEST_STOP) {
         (void)eventfd_read(l->wake_fd, &(eventfd_t){0}); /* first, so that no change is missed */
 
         uint64_t asked = atomic_load(&l->asked);
@@ -271,10 +307,12 @@ static void *run(void *arg)
             take_request(l, asked);
         else if (l->lease.client != NULL)
             renew(l);
-        else if (l->request != 0)
-            try_to_take(l);
-        else
+        else if (l->request == 0)
             rest(l);
+        else if (l->kept != 0)
+            take_over(l);
+        else
+            try_to_take(l);
     }
     return NULL;
 }
@@ -294,7 +332,7 @@ static void set_number(struct locker *l, uint64_t number)
 }
 
 int locker_start(struct locker *l, const struct session *s, const struct pull_settings *settings,
-                 struct mailbox *news, struct err *e)
+                 uint64_t kept, struct mailbox *news, struct err *e)
 {
     struct span key = buf_as_span(&settings->lock);
 
@@ -305,6 +343,7 @@ int locker_start(struct locker *l, const struct session *s, const struct pull_se
         return err_sys(e, errno, "start");
     l->settings = settings;
     l->news = news;
+    l->kept = kept;
     l->timer = lease_timer_open();
     l->inherited = num_max(lease_number_in(fence_text(), key),
                            lease_number_in(span_of(env_text(LEASE_PULL_VARIABLE)), key));
@@ -320,19 +359,21 @@ int locker_start(struct locker *l, const struct session *s, const struct pull_se
     return rc;
 }
 
-void locker_follow(struct locker *l, uint64_t request, uint64_t number)
+void locker_follow(struct locker *l, const struct gate *gate)
 {
+    uint64_t number = gate->lock.number != 0 ? gate->lock.number : l->inherited;
+
     if (l->settings == NULL)
         return;
-    set_number(l, number);
-    ask(l, request);
+    set_number(l, gate->is_held ? number : 0);
+    ask(l, gate_request(gate));
 }
 
-void locker_stop(struct locker *l)
+void locker_stop(struct locker *l, bool leaves_lock)
 {
     if (l->settings == NULL)
         return;
-    ask(l, REQUEST_STOP);
+    ask(l, leaves_lock ? REQUEST_LEAVE : REQUEST_STOP);
     CP_ASSERT(pthread_join(l->thread, NULL) == 0);
 }
 

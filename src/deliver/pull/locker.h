@@ -23,14 +23,15 @@ struct locker {
     pthread_t thread;
 
     /* From the caller to the thread. */
+    uint64_t inherited;     /* the number of the lock, if a process above this one holds it; or 0 */
     _Atomic uint64_t asked; /* the newest request */
     int wake_fd;            /* an eventfd, written after each change of `asked` */
 
     /* The thread's own, once it runs. */
     struct mailbox *news;
     struct session session;
-    uint64_t inherited; /* the number of the lock, if a process above this one holds it; or 0 */
-    uint64_t request;   /* 0: the lock is not wanted */
+    uint64_t kept;    /* the number of the lock that the last pull has left, or 0 */
+    uint64_t request; /* 0: the lock is not wanted */
     bool knows_members, is_in_batch, has_told_held;
     unsigned pauses; /* of half a second, for which the lock must still be free */
     uint64_t given_back_ms;
@@ -41,12 +42,13 @@ struct locker {
 
 /* Does nothing without --lock. Call it while there is no other thread, as it changes the
  * environment. `news` gets a struct link_news for each EVENT_LOCK; with OUTCOME_BUSY, its `why` is
- * the value of the lock. */
+ * the value of the lock. Unless `kept` is 0, the first request takes over the lock with that
+ * number. */
 int locker_start(struct locker *l, const struct session *s, const struct pull_settings *settings,
-                 struct mailbox *news, struct err *e) CP_MUST_CHECK;
-/* Follows gate_request. `number` is that of the lock while the machine holds it, and else 0. */
-void locker_follow(struct locker *l, uint64_t request, uint64_t number);
-/* Gives the lock back, and ends the thread. */
-void locker_stop(struct locker *l);
+                 uint64_t kept, struct mailbox *news, struct err *e) CP_MUST_CHECK;
+/* Follows gate_request, and tells the commands of pull whether the machine holds the lock. */
+void locker_follow(struct locker *l, const struct gate *gate);
+/* Ends the thread. It gives the lock back, or leaves it for the next pull until it expires. */
+void locker_stop(struct locker *l, bool leaves_lock);
 /* Call it once no other thread is left. */
 void locker_fini(struct locker *l);

@@ -34,6 +34,9 @@
 #define REPORT_OUTPUT_HINT                                                                         \
     "The output of a failed command is in the log of pull on that machine. With pull "             \
     "--report-output, its last line is shown here.\n"
+/* For people who have waited for a lock in vain. */
+#define REPORT_LOCK_HINT                                                                           \
+    "To free the lock, repair its holder, or stop the holder's pull or copse lock"
 
 enum report_state {
     REPORT_CURRENT, /* for the inputs at `read` */
@@ -100,7 +103,8 @@ struct report {
     uint64_t read;         /* the index of the inputs that the state is about */
     uint64_t refused;      /* the index of the inputs that the health check refused, or 0 */
     /* The index of the servers at the machine's last read before it became failed or unhealthy. It
-     * stays until the machine is current again. 0: the machine is well, or does not say. */
+     * stays until the machine is current again, or, if it was only unhealthy, healthy. 0: the
+     * machine is well, or does not say. */
     uint64_t fails_since;
     bool tries_again; /* it is failed, but its verdict on the newest version is still open */
     /* It is failed because the newest version fails its rendering or its check, or its reload if

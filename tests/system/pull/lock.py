@@ -68,8 +68,74 @@ def dead_holder_stops_the_change_until_its_pull_is_stopped():
                 m.becomes("baking", read=index, lock={"key": LOCK[1], "use": "waiting", "holder": "/status/a"})
                 assert content(m.dest) == b"good"
                 holder.terminate()
-                assert holder.ended() == -signal.SIGTERM and m.get(LOCK[1]) != "/status/a"
+                assert holder.ended() == -signal.SIGTERM and "stays for about 10 s" in holder.text()
                 m.becomes("current", index=index)
+
+
+def next_pull_takes_the_lock_over():
+    with Service() as m:
+        m.settle("good,")
+        settings = m.home / "settings.yaml"
+        settings.write_text("bake: 1h\n")
+        options = *LOCK, *SERVICE, *REPORT, "--config-file", settings.name
+        writers, numbers = set(), set()
+
+        def new_pull_holds():
+            wait_for(lambda: m.report().get("writer") not in writers, "no new pull reports")
+            writers.add(m.becomes("baking", lock={"key": LOCK[1], "use": "held"})["writer"])
+            numbers.add(m.node(LOCK[1])["createdIndex"])
+        index = m.store("new,")
+        for ending in signal.SIGTERM, signal.SIGKILL:
+            with m.watch(*options) as pull:
+                new_pull_holds()
+                pull.send_signal(ending)
+                pull.ended()
+        with m.watch(*options) as pull:
+            new_pull_holds()
+            settings.write_text("bake: 2h\n")
+            pull.send_signal(signal.SIGHUP)
+            new_pull_holds()
+            settings.write_text("bake: 0\n")
+            pull.send_signal(signal.SIGHUP)
+            m.becomes("current", index=index)
+            wait_for(lambda: m.get(LOCK[1]) is None, "the lock stays")
+        assert len(numbers) == 1 and m.loads() == "good,new,"
+
+
+def lock_of_another_holder_is_not_taken_over():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*LOCK, *SERVICE, *LONG, *REPORT):
+            m.becomes("baking", read=m.store("new,"))
+        m.ask("DELETE", "/v2/keys" + LOCK[1])
+        m.store("next,")
+        with taken(m), m.watch(*LOCK, *SERVICE, *LONG) as pull:
+            pull.says("held by somebody")
+            assert m.loads() == "good,new,"
+
+
+def waiter_sits_out_a_short_outage():
+    """Each run of the health command fails if it can remove a line from the file `outage`."""
+    with Service() as m:
+        m.settle("good,")
+        outage = m.home / "outage"
+        with taken(m), m.watch(*LOCK, *SERVICE, *SHORT, "--health", "test ! -s outage || ! sed -i 1d outage") as pull:
+            m.store("new,")
+            pull.says("waiting for the lock")
+            outage.write_text("\n" * 5)
+            wait_for(lambda: not content(outage), "the health command does not run")
+            assert m.loads() == "good,"
+
+
+def unhealthy_machine_takes_a_free_lock_for_one_attempt():
+    with Service() as m:
+        m.settle("good,")
+        (m.home / "sick").touch()
+        with m.watch(*LOCK, *SERVICE, *SHORT, *REPORT):
+            m.becomes("unhealthy")
+            m.becomes("baking", read=m.store("new,"), lock={"key": LOCK[1], "use": "held"})
+            m.becomes("failed")
+            wait_for(lambda: m.get(LOCK[1]) is None, "the lock stays")
 
 
 def holder_cannot_control_the_terminal():
@@ -104,6 +170,8 @@ def single_pull_waits_for_its_time_and_checks_first():
             m.store("new,")
             m.fails(6, "check ended with 1", *LOCK, "--check", "grep -q good {}", "--command-timeout", "0")
             m.fails(75, "the lock was not free within --command-timeout", *LOCK, "--command-timeout", "200ms")
+            wait_for(lambda: "somebody holds it. To free the lock" in m.pull(*LOCK, "--command-timeout", "1", status=75).stderr,
+                     "the holder is not named")
             (m.home / "sick").touch()
             m.pull(*LOCK, *SERVICE, "--reload", SERVICE[1] + "; rm sick", *SHORT)
         m.store("next,")
@@ -191,6 +259,8 @@ def wrong_options():
 
 TESTS = [one_machine_is_down_at_a_time, frozen_member_and_lost_majority_are_no_failure,
          dead_holder_stops_the_change_until_its_pull_is_stopped, holder_cannot_control_the_terminal, no_waiter_starves,
+         next_pull_takes_the_lock_over, lock_of_another_holder_is_not_taken_over, waiter_sits_out_a_short_outage,
+         unhealthy_machine_takes_a_free_lock_for_one_attempt,
          single_pull_waits_for_its_time_and_checks_first, nothing_waits_for_itself, rights, wrong_options,
          lock_outlasts_a_restart_of_the_server_and_returns_after_a_removal]
 

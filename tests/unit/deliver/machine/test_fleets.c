@@ -160,8 +160,20 @@ static void disturb_database(struct world *w)
     }
 }
 
+/* As an upgrade does. A canary that is stopped goes back without the lock, so it is left alone. */
+static void restart_pull(struct world *w, struct host *h)
+{
+    if (!h->is_running || machine_has_open_trial(&h->memory) ||
+        h->memory.trial.step == REPORT_STEP_FAILED)
+        return;
+    host_signal(w, h, true);
+    h->dead_until_ms = w->now_ms + world_below(w, 2000);
+}
+
 static void disturb(struct world *w)
 {
+    if (w->must_stay_up && world_below(w, 100) == 0)
+        restart_pull(w, &w->hosts[world_below(w, w->hosts_count)]);
     if (world_fault(w, 60))
         disturb_host(w, &w->hosts[world_below(w, w->hosts_count)]);
     if (world_fault(w, 1500))

@@ -48,6 +48,17 @@ START_TEST(restart_of_a_sick_machine_reports_no_health)
 }
 END_TEST
 
+START_TEST(outage_that_is_over_excuses_no_bad_change)
+{
+    h->service.sick_until_ms = MACHINE_NEVER;
+    UNTIL(h->machine.judge.row.failures > 6);
+    h->service.sick_until_ms = 0;
+    push(FLAW_HEALTH);
+    UNTIL(h->parsed.refused != 0);
+    ck_assert_uint_eq(h->parsed.fails_since, w->index);
+}
+END_TEST
+
 START_TEST(no_run_falls_into_the_grace_of_a_live_change)
 {
     set_grace(20 * S);
@@ -66,6 +77,7 @@ TCase *health_cases(void)
 
     tcase_add_test(tcase, three_failures_in_a_row_make_it_unhealthy);
     tcase_add_loop_test(tcase, restart_of_a_sick_machine_reports_no_health, 0, 2);
+    tcase_add_test(tcase, outage_that_is_over_excuses_no_bad_change);
     tcase_add_test(tcase, no_run_falls_into_the_grace_of_a_live_change);
     return tcase;
 }

@@ -161,7 +161,10 @@ START_TEST(machine_that_serves_nobody_does_without)
     h->service.sick_until_ms = MACHINE_NEVER;
     if (_i < 2)
         push(FLAW_NONE);
-    TAKES(UNTIL(has(2)), 2 * S, 4 * S);
+
+    uint64_t least_ms = _i == 2 ? GATE_OUTAGE_MS : 2 * S;
+
+    TAKES(UNTIL(has(2)), least_ms, least_ms + 2 * S);
     for (int i = 0; i < 1000; i++) {
         world_tick(w);
         ck_assert(h->lock_request == 0);

@@ -13,6 +13,7 @@ int main(void)
     suite_add_tcase(suite, boot_cases());
     suite_add_tcase(suite, trial_cases());
     suite_add_tcase(suite, lock_cases());
+    suite_add_tcase(suite, bad_days_cases());
     suite_add_tcase(suite, fleets_cases());
 
     SRunner *runner = srunner_create(suite);

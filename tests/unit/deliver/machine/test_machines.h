@@ -10,4 +10,5 @@ TCase *health_cases(void);
 TCase *boot_cases(void);
 TCase *trial_cases(void);
 TCase *lock_cases(void);
+TCase *bad_days_cases(void);
 TCase *fleets_cases(void);

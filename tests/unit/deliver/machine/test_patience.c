@@ -12,6 +12,18 @@ START_TEST(second_attempt_is_patient_with_a_slow_start)
 }
 END_TEST
 
+START_TEST(outage_is_no_reason_to_advise_a_grace)
+{
+    start_slowly(2 * S);
+    push(FLAW_NONE);
+    UNTIL(has(2));
+    h->service.sick_until_ms = w->now_ms + 12 * S;
+    UNTIL(says("--grace") || is_current());
+    ck_assert(is_current());
+    LOADED("1 2 1 2");
+}
+END_TEST
+
 /* It is down once for the first attempt and the way back, and once for the second attempt. */
 START_TEST(slow_service_takes_no_turns)
 {
@@ -179,6 +191,7 @@ TCase *patience_cases(void)
     TCase *tcase = one_machine_cases("patience");
 
     tcase_add_test(tcase, second_attempt_is_patient_with_a_slow_start);
+    tcase_add_test(tcase, outage_is_no_reason_to_advise_a_grace);
     tcase_add_loop_test(tcase, slow_service_takes_no_turns, 0, 2);
     tcase_add_test(tcase, slow_fix_passes_although_the_start_time_is_unknown);
     tcase_add_test(tcase, patience_ends_after_a_minute);

@@ -110,7 +110,8 @@ struct host {
     uint64_t trying_id, offer_id, seen_index, read_ms, ask_ms;
     bool is_stored, is_heartbeat_due, must_read;
     uint64_t lock_request, lock_asked_ms, lock_renewed_ms;
-    bool may_not_lock;
+    uint64_t lock_number; /* of its lease, or 0 */
+    bool takes_over, may_not_lock;
 
     /* On the servers. */
     struct buf stored;
@@ -136,10 +137,11 @@ struct world {
 
     struct {
         const struct host *holder; /* NULL with a later `end_ms`: another client */
-        uint64_t request, end_ms;
+        uint64_t number, end_ms;
     } lock;
-    bool has_only_changes; /* nothing else goes wrong */
-    bool must_stay_up;     /* so, once all machines serve, the lock leaves at most one down */
+    unsigned least_serving; /* at each tick, so many services run, whatever their database does */
+    bool has_only_changes;  /* and restarts of pull; nothing else goes wrong */
+    bool must_stay_up;      /* so, once all machines serve, the lock leaves at most one down */
 
     struct host hosts[HOSTS_MAX];
     unsigned hosts_count;
@@ -224,6 +226,8 @@ void world_check_step(struct world *w, struct host *h);
 /* Notes that the service has loaded the files in place. */
 void world_check_load(struct world *w, struct host *h);
 
+/* Whether its service would be healthy if the database answered. */
+bool host_serves(const struct world *w, const struct host *h);
 bool host_is_healthy(const struct world *w, const struct host *h);
 /* Switches it off for `off_ms`. At boot, its service waits until pull is ready. */
 void host_reboot(struct world *w, struct host *h, uint64_t off_ms);

@@ -49,16 +49,20 @@ static void store_report(struct world *w, struct host *h)
 
 /* ---- the service ---- */
 
-bool host_is_healthy(const struct world *w, const struct host *h)
+bool host_serves(const struct world *w, const struct host *h)
 {
     const struct service *s = &h->service;
 
     if (world_flaw(w, s->loaded) == FLAW_DIES &&
         w->now_ms >= s->loaded_ms + h->rules.grace_ms + DIES_MS)
         return false;
-    return w->now_ms >= s->up_ms && w->now_ms >= s->sick_until_ms &&
-           s->loaded.text >= s->needs_text && s->loaded.local % 2 == 0 &&
+    return w->now_ms >= s->up_ms && s->loaded.text >= s->needs_text && s->loaded.local % 2 == 0 &&
            world_flaw(w, s->loaded) != FLAW_HEALTH && world_flaw(w, s->loaded) != FLAW_RELOAD;
+}
+
+bool host_is_healthy(const struct world *w, const struct host *h)
+{
+    return host_serves(w, h) && w->now_ms >= h->service.sick_until_ms;
 }
 
 static void load(struct world *w, struct host *h)
@@ -256,8 +260,9 @@ static void follow_gate(struct world *w, struct host *h, uint64_t request)
 {
     if (request == h->lock_request)
         return;
-    if (w->lock.holder == h && w->lock.request == h->lock_request && is_connected(w, h))
+    if (w->lock.holder == h && w->lock.number == h->lock_number && is_connected(w, h))
         w->lock.end_ms = 0;
+    h->lock_number = 0;
     h->lock_request = request;
     h->lock_asked_ms = w->now_ms;
 }
@@ -285,7 +290,10 @@ static void step(struct world *w, struct host *h, struct machine_event event)
             host_kill(w, h);
             return;
         }
-        follow_gate(w, h, action == ACTION_END ? 0 : gate_request(&m->gate));
+        if (action != ACTION_END)
+            follow_gate(w, h, gate_request(&m->gate));
+        else if (!m->is_stopping || m->memory.lock.number == 0)
+            follow_gate(w, h, 0);
         world_check_step(w, h);
         if (waits) {
             make_report(h);
@@ -366,19 +374,24 @@ static void use_locker(struct world *w, struct host *h)
                                   .lock_request = h->lock_request,
                                   .asked_ms = w->now_ms};
     bool is_free = w->now_ms >= w->lock.end_ms;
-    bool is_own =
-        w->lock.holder == h && w->lock.request == h->lock_request && h->lock_renewed_ms != 0;
+    bool is_own = !is_free && w->lock.holder == h &&
+                  w->lock.number == (h->takes_over ? h->memory.lock.number : h->lock_number);
 
     if (!is_connected(w, h)) {
         if (!gate->is_held || w->now_ms < h->lock_renewed_ms + LOCK_TTL_MS)
             return;
         event.outcome = OUTCOME_MISSING;
+    } else if (h->takes_over && !is_own) {
+        h->takes_over = false;
+        event.outcome = OUTCOME_MISSING;
     } else if (is_free ? !h->may_not_lock && is_next(w, h) : is_own) {
         w->lock.holder = h;
-        w->lock.request = h->lock_request;
+        w->lock.number += is_free;
+        event.lock_number = h->lock_number = w->lock.number;
+        h->takes_over = false;
         w->lock.end_ms = w->now_ms + LOCK_TTL_MS;
         h->lock_renewed_ms = w->now_ms;
-        if (gate->is_held)
+        if (gate->is_held && !is_free)
             return;
         event.outcome = OUTCOME_SAME;
     } else if (gate->is_busy && !h->may_not_lock && w->now_ms % 5000 != 0) {
@@ -401,7 +414,8 @@ static void start(struct world *w, struct host *h)
         h->machine.memory.standing = STANDING_BAD;
     h->is_running = h->must_read = true;
     h->is_stored = false;
-    h->lock_request = h->lock_renewed_ms = 0;
+    h->lock_request = h->lock_renewed_ms = h->lock_number = 0;
+    h->takes_over = h->memory.lock.number != 0;
     h->offer_id = h->ledger.stale_ms = 0; /* a new process waits for the servers again */
     h->delivered = (struct files){0};
     buf_clear(&h->report);

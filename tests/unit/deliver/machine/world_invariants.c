@@ -161,13 +161,13 @@ static void check_pusher(struct world *w)
                      (size_t)__builtin_popcount(change->reached) <= w->pusher.settings.stages[0]);
 }
 
-static void check_lock(struct world *w)
+static void check_serving(struct world *w)
 {
-    unsigned down = 0;
+    unsigned serving = 0;
 
     for (const struct host *h = w->hosts; h < w->hosts + w->hosts_count; h++)
-        down += !host_is_healthy(w, h);
-    WORLD_ASSERT(w, down <= 1);
+        serving += host_serves(w, h);
+    WORLD_ASSERT(w, serving >= (w->must_stay_up ? w->hosts_count - 1 : w->least_serving));
 }
 
 void world_tick(struct world *w)
@@ -178,7 +178,6 @@ void world_tick(struct world *w)
         check_host(w, &w->hosts[i]);
     }
     check_pusher(w);
-    if (w->must_stay_up)
-        check_lock(w);
+    check_serving(w);
     w->now_ms += TICK_MS;
 }

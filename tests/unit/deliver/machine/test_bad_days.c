@@ -1,0 +1,170 @@
+/* Small fleets with --lock on bad days. The seed of a case chooses the size and the moments. At
+ * each tick, the world counts the machines that serve. */
+#include "one_machine.h"
+
+#define SEEDS 12
+
+static unsigned count_hosts(bool (*is_so)(const struct world *, const struct host *))
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < w->hosts_count; i++)
+        count += is_so(w, &w->hosts[i]);
+    return count;
+}
+
+static bool is_unhealthy(const struct world *world, const struct host *host)
+{
+    (void)world;
+    return host->parsed.state == REPORT_UNHEALTHY;
+}
+
+static void settle(void)
+{
+    UNTIL(count_hosts(world_seems_current) == w->hosts_count && w->now_ms >= w->lock.end_ms);
+}
+
+static void start_fleet(int seed, bool has_health)
+{
+    start_without_files();
+    w->seed = w->random = (uint64_t)seed;
+    w->hosts_count = 3 + (unsigned)world_below(w, 3);
+    h->rules.has_lock = true;
+    h->rules.has_health = has_health;
+    h->rules.grace_ms = h->service.start_ms = 6 * S + world_below(w, 15) * S;
+    for (unsigned i = 1; i < w->hosts_count; i++)
+        w->hosts[i] = *h;
+    push(FLAW_NONE);
+    settle();
+    pass(MACHINE_BOOT_MS);
+}
+
+/* Returns the machine that restarts next, a moment after its reload. */
+static struct host *await_restart(void)
+{
+    UNTIL(w->lock.holder != NULL && !host_serves(w, w->lock.holder));
+    pass(world_below(w, 3 * S));
+    return &w->hosts[w->lock.holder - w->hosts];
+}
+
+static void lose_database(uint64_t ms)
+{
+    for (unsigned i = 0; i < w->hosts_count; i++)
+        w->hosts[i].service.sick_until_ms = w->now_ms + ms;
+}
+
+START_TEST(next_pull_takes_the_lock_over)
+{
+    start_fleet(_i, _i % 3 != 0);
+    w->must_stay_up = true;
+    if (_i % 4 < 2)
+        push(FLAW_NONE);
+    else
+        change_live();
+
+    struct host *holder = await_restart();
+
+    for (int i = 0; i < 2; i++) {
+        if (_i % 2 == 0)
+            host_signal(w, holder, true);
+        else
+            host_kill(w, holder);
+        holder->dead_until_ms = w->now_ms + world_below(w, 5 * S);
+        UNTIL(holder->is_running);
+    }
+    settle();
+}
+END_TEST
+
+START_TEST(broken_holder_that_starts_late_holds_up_nobody)
+{
+    start_fleet(_i, true);
+    push(FLAW_NONE);
+
+    struct host *holder = await_restart();
+
+    holder->service.needs_text = CHANGES_MAX;
+    pass(100 * S);
+    host_signal(w, holder, true);
+    holder->dead_until_ms = w->now_ms + LOCK_TTL_MS + S;
+    TAKES(UNTIL(w->lock.holder != holder), LOCK_TTL_MS - S, LOCK_TTL_MS + S);
+    UNTIL(count_hosts(world_seems_current) == w->hosts_count - 1);
+    ck_assert(holder->lock_request == 0 && holder->memory.lock.number == 0);
+}
+END_TEST
+
+START_TEST(short_outage_restarts_no_waiting_machine)
+{
+    start_fleet(_i, true);
+    w->must_stay_up = true;
+    push(FLAW_NONE);
+    pass(S + world_below(w, 2) * world_below(w, 20 * S));
+    lose_database(3500 + world_below(w, 6 * S));
+    settle();
+}
+END_TEST
+
+START_TEST(long_outage_is_not_taken_for_an_older_failure)
+{
+    start_fleet(_i, true);
+    push(FLAW_NONE);
+    (void)await_restart();
+    lose_database(200 * S);
+    pass(190 * S);
+    for (unsigned i = 0; i < w->hosts_count; i++)
+        ck_assert_uint_eq(w->hosts[i].parsed.fails_since, w->index);
+    settle();
+}
+END_TEST
+
+/* In half of the cases, the health command of the others hangs. */
+START_TEST(machine_that_serves_takes_a_fix_last)
+{
+    start_fleet(_i, true);
+
+    uint64_t survivor = world_below(w, w->hosts_count);
+
+    for (unsigned i = 0; i < w->hosts_count; i++) {
+        if (i == survivor)
+            continue;
+        w->hosts[i].service.needs_text = 2;
+        w->hosts[i].service.run_ms = _i % 2 == 0 ? 0 : 5 * S;
+    }
+    UNTIL(count_hosts(is_unhealthy) == w->hosts_count - 1);
+    pass(world_below(w, 30 * S));
+    w->least_serving = 1;
+    push(FLAW_NONE);
+    settle();
+}
+END_TEST
+
+/* In half of the cases, its pull is restarted during that attempt. */
+START_TEST(broken_machine_has_the_lock_for_one_attempt)
+{
+    start_fleet(_i, true);
+    h->service.needs_text = CHANGES_MAX;
+    UNTIL(is_unhealthy(w, h));
+    w->least_serving = w->hosts_count - 2;
+    push(FLAW_NONE);
+    UNTIL(has(2));
+    if (_i % 2 == 1)
+        restart();
+    TAKES(UNTIL(w->lock.holder != h), h->rules.grace_ms,
+          h->rules.grace_ms + JUDGE_PATIENCE_MS + 4 * S);
+    UNTIL(h->lock_request != 0 || count_hosts(world_seems_current) == w->hosts_count - 1);
+    ck_assert_uint_eq(h->lock_request, 0);
+}
+END_TEST
+
+TCase *bad_days_cases(void)
+{
+    TCase *tcase = one_machine_cases("bad_days");
+
+    tcase_add_loop_test(tcase, next_pull_takes_the_lock_over, 0, SEEDS);
+    tcase_add_loop_test(tcase, broken_holder_that_starts_late_holds_up_nobody, 0, 2);
+    tcase_add_loop_test(tcase, short_outage_restarts_no_waiting_machine, 0, SEEDS);
+    tcase_add_loop_test(tcase, long_outage_is_not_taken_for_an_older_failure, 0, 2);
+    tcase_add_loop_test(tcase, machine_that_serves_takes_a_fix_last, 0, SEEDS);
+    tcase_add_loop_test(tcase, broken_machine_has_the_lock_for_one_attempt, 0, 4);
+    return tcase;
+}
