@@ -40,17 +40,38 @@ static const char *blocker_of(const struct canary *c, const struct fleet_machine
     return holder;
 }
 
-static void give_up_if_blocked(struct canary *c)
+/* A canary that is blocked makes way for the holder, if that can try the change. */
+static void unblock(struct canary *c)
 {
     for (size_t i = 0; i < c->chosen_count && c->phase == CANARY_TRYING; i++) {
-        const char *holder =
-            c->chosen[i]->standing == FLEET_ASKED ? blocker_of(c, c->chosen[i]) : NULL;
+        struct fleet_machine *machine = c->chosen[i];
+        const char *holder = machine->standing == FLEET_ASKED ? blocker_of(c, machine) : NULL;
 
-        if (holder != NULL) {
-            say_waiting(c, canary_give_up(c, EXIT_UNHEALTHY), c->chosen[i], holder);
-            buf_lit(&c->error, ". That machine is unhealthy: repair it, or stop its pull");
+        if (holder == NULL)
+            continue;
+        if (fleet_idle_holder(c->fleet, machine->before.lock.key) == NULL) {
+            say_waiting(c, canary_give_up(c, EXIT_UNHEALTHY), machine, holder);
+            buf_lit(&c->error,
+                    ". That machine is unhealthy: repair it, or stop its pull to free the lock");
+        } else if (canary_count_chosen(c, STANDING(FLEET_LEAVING)) < LIMIT_TXN_CONDITIONS) {
+            machine->standing = FLEET_LEAVING;
+            machine->leaves_as = FLEET_IDLE;
+            machine->absence = "makes way for the holder, which has failed";
+            buf_clear(&machine->obstacle);
         }
     }
+}
+
+/* `machine` has made way, and may be asked again later. */
+static void turn_to_holder(struct canary *c, struct fleet_machine *machine)
+{
+    struct fleet_machine *holder = fleet_idle_holder(c->fleet, machine->before.lock.key);
+
+    machine->absence = NULL;
+    machine->waits = false;
+    if (holder != NULL)
+        fleet_put_first(c->fleet, holder);
+    c->step = FLEET_BY_LOCK;
 }
 
 /* ---- the verdict ---- */
@@ -63,27 +84,45 @@ static void count_failures(struct canary *c, size_t more)
                c->failed_count == 1 ? "" : "s");
 }
 
+static void give_up_after_failure(struct canary *c)
+{
+    const char *name = "";
+
+    for (size_t i = 0; i < c->chosen_count; i++) {
+        if (c->chosen[i]->standing != FLEET_FAILED)
+            continue;
+        if (!c->chosen[i]->needs_repair) {
+            (void)canary_give_up(c, EXIT_COMMAND);
+            count_failures(c, canary_count_chosen(c, STANDING(FLEET_FAILED)));
+            return;
+        }
+        name = c->chosen[i]->name;
+    }
+    buf_printf(canary_give_up(c, EXIT_UNHEALTHY),
+               "%s had failed before the trial, and fails with the change too. If it keeps its "
+               "lock, repair it, or stop its pull",
+               name);
+}
+
 /* After a pass over all reports. */
 static void judge(struct canary *c, uint64_t now_ms)
 {
-    size_t failed = canary_count_chosen(c, STANDING(FLEET_FAILED));
-
-    if (failed > 0) {
-        (void)canary_give_up(c, EXIT_COMMAND);
-        count_failures(c, failed);
-    } else if (canary_count_chosen(c, STANDING(FLEET_LEAVING)) > 0) {
+    if (canary_count_chosen(c, STANDING(FLEET_FAILED)) > 0)
+        give_up_after_failure(c);
+    else if (canary_count_chosen(c, STANDING(FLEET_LEAVING)) == 0)
+        unblock(c);
+    if (c->phase != CANARY_TRYING)
+        return;
+    if (canary_count_chosen(c, STANDING(FLEET_LEAVING)) > 0)
         c->must_choose = true;
-    } else {
-        give_up_if_blocked(c);
-        if (c->phase == CANARY_TRYING)
-            canary_advance(c, now_ms);
-    }
+    else
+        canary_advance(c, now_ms);
 }
 
 /* A machine that has lost time waiting for its lock is no evidence against the change. */
 static void run_out_of_time(struct canary *c)
 {
-    bool is_evidence = false;
+    bool is_evidence = false, is_blocked = false;
 
     for (size_t i = 0; i < c->chosen_count; i++) {
         const struct fleet_machine *machine = c->chosen[i];
@@ -91,8 +130,12 @@ static void run_out_of_time(struct canary *c)
         if (canary_is_in(machine, PENDING))
             canary_say(&c->lines, machine, "has not passed",
                        machine->has_waited ? "it had to wait for its lock" : "");
-        is_evidence = is_evidence || (machine->standing == FLEET_TRYING && !machine->has_waited);
+        is_evidence = is_evidence || (machine->standing == FLEET_TRYING && !machine->has_waited &&
+                                      !machine->needs_repair);
+        is_blocked = is_blocked || machine->waits;
     }
+    if (is_blocked)
+        buf_lit(&c->warnings, REPORT_LOCK_HINT ".\n");
     buf_lit(canary_give_up(c, is_evidence ? EXIT_COMMAND : EXIT_UNHEALTHY),
             "the trial has not passed within the time of --wait");
 }
@@ -184,6 +227,7 @@ static void hear_trying(struct canary *c, struct fleet_machine *machine, const s
         machine->standing = FLEET_TRYING; /* after a restart, it bakes again */
     } else if (machine->standing == FLEET_TRYING) {
         machine->standing = FLEET_PASSED;
+        machine->needs_repair = false;
         canary_say(&c->lines, machine,
                    machine->before.has_health ? "passed"
                                               : "passed only check and reload: it has no --health",
@@ -220,9 +264,8 @@ static void hear_returning(struct canary *c, struct fleet_machine *machine, cons
         buf_char(&c->lines, '\n');
     } else if (blocker_of(c, machine) != NULL) {
         say_waiting(c, &c->warnings, machine, blocker_of(c, machine));
-        buf_lit(
-            &c->warnings,
-            ". That machine is unhealthy, so this one keeps the change until the lock is free\n");
+        buf_lit(&c->warnings, ". That machine is unhealthy, so this one keeps the change until the "
+                              "lock is free. " REPORT_LOCK_HINT "\n");
     } else {
         return;
     }
@@ -278,6 +321,8 @@ static void take_choice(struct canary *c, uint64_t now_ms)
         if (machine->standing == FLEET_LEAVING) {
             machine->standing = machine->leaves_as;
             canary_say(&c->lines, machine, machine->absence, buf_cstr(&machine->obstacle));
+            if (machine->standing == FLEET_IDLE)
+                turn_to_holder(c, machine);
         } else {
             c->chosen[kept++] = machine;
         }

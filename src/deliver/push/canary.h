@@ -5,7 +5,7 @@
  *
  * A trial goes through these steps. Machines of earlier steps count, and keep the change.
  *
- *     1. Unhealthy machines that hold a lock. They block all other users of that lock.
+ *     1. Failed or unhealthy machines that hold a lock. They block all other users of that lock.
  *     2. The machines of --canary-on.
  *     3. N machines of each directory of reports, where N is the first stage of --canary.
  *     4. N machines of each template.
@@ -30,8 +30,10 @@
  * are lost, no more machines try than were asked for. A machine that has begun is replaced only if
  * it declines.
  *
- * A machine that waits for its lock does not count as silent. If the holder is unhealthy and no
- * canary, the lock may never become free, so the trial ends.
+ * A machine that waits for its lock does not count as silent. If the holder fails for good, the
+ * lock may never become free. The waiting machine then becomes idle again, and the trial returns to
+ * step 1. If the holder cannot try the change, the trial ends. A holder that fails with the change
+ * too is no evidence against it.
  *
  * A pass reads the reports in the order of `chosen`, so one listing can serve all of it. */
 #pragma once

@@ -275,12 +275,31 @@ static void conclude(struct canary *c)
     c->phase = CANARY_WRITING;
 }
 
+/* For the machines from `first` on, which are about to be chosen. A canary that has passed serves
+ * too. */
+static void warn_of_last_servers(struct canary *c, size_t first)
+{
+    for (size_t i = first; i < c->chosen_count && c->phase == CANARY_TRYING; i++) {
+        const struct fleet_machine *machine = c->chosen[i];
+
+        if (fleet_serves_alone(c->fleet, machine) &&
+            count_members(&c->fleet->pools[machine->template_pool], STANDING(FLEET_PASSED)) == 0)
+            buf_printf(&c->warnings,
+                       "Warning: %s is the only healthy machine of its group, and the trial may "
+                       "restart it. "
+                       "To try a fix on an unhealthy machine, name that one with --canary-on\n",
+                       machine->name);
+    }
+}
+
 void canary_advance(struct canary *c, uint64_t now_ms)
 {
     while (has_step(c)) {
+        size_t first = c->chosen_count;
         bool is_last = fill_wave(c, now_ms);
 
         check_choice(c);
+        warn_of_last_servers(c, first);
         if (c->phase != CANARY_TRYING || canary_count_chosen(c, PENDING) > 0)
             return;
         if (is_last)

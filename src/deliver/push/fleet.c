@@ -19,6 +19,8 @@ void fleet_init(struct fleet *fleet, const char *directory, const char *cluster,
                             .touched = json_object(),
                             .read = json_object(),
                             .holders = json_object(),
+                            .serving = json_object(),
+                            .failing = json_object(),
                             .pool_positions = json_object()};
     for (size_t i = 0; i < json_array_size(operations); i++) {
         const json_t *operation = json_array_get(operations, i);
@@ -67,15 +69,20 @@ static const char *absence_of(const struct fleet *fleet, const struct report *re
     return report->inputs_count > 0 ? "runs pull without --watch" : "runs a pull that is too old";
 }
 
+static bool is_failing_holder(const struct report *report)
+{
+    return report->lock.use == REPORT_LOCK_HELD &&
+           (report->state == REPORT_FAILED || report_is_unhealthy(report));
+}
+
 void fleet_note_holder(struct fleet *fleet, struct span key, struct span text, uint64_t ttl_s)
 {
     struct report report;
 
     if (!report_parse(text, &report))
         return;
-    if (report.lock.use == REPORT_LOCK_HELD && !report.tries_again &&
-        (report.state == REPORT_FAILED || report_is_unhealthy(&report)) &&
-        !report_is_gone(&report, ttl_s) && !report_is_foreign(&report, fleet->cluster))
+    if (is_failing_holder(&report) && !report.tries_again && !report_is_gone(&report, ttl_s) &&
+        !report_is_foreign(&report, fleet->cluster))
         CP_ASSERT(json_object_set_new(fleet->holders, report.lock.key,
                                       json_stringn_nocheck(key.ptr, key.len)) == 0);
     report_fini(&report);
@@ -91,6 +98,45 @@ const char *fleet_unhealthy_holder(const struct fleet *fleet, const char *lock)
     return json_string_value(json_object_get(fleet->holders, lock));
 }
 
+struct fleet_machine *fleet_idle_holder(const struct fleet *fleet, const char *lock)
+{
+    const char *key = fleet_unhealthy_holder(fleet, lock);
+
+    for (size_t i = 0; i < fleet->count && key != NULL; i++) {
+        if (fleet->machines[i].standing == FLEET_IDLE && strcmp(fleet->machines[i].key, key) == 0)
+            return &fleet->machines[i];
+    }
+    return NULL;
+}
+
+/* The name in `serving` and `failing`. The caller frees it. */
+static char *service_of(struct span key, const struct report *report)
+{
+    struct span directory = key_set_parent(key);
+
+    return mem_printf("%.*s\n%s", (int)directory.len, directory.ptr, report->template);
+}
+
+static void count_health(struct fleet *fleet, struct span key, const struct report *report)
+{
+    json_t *counts = report_is_unhealthy(report) ? fleet->failing : fleet->serving;
+    char *service = service_of(key, report);
+    json_int_t count = json_integer_value(json_object_get(counts, service));
+
+    CP_ASSERT(json_object_set_new_nocheck(counts, service, json_integer(count + 1)) == 0);
+    mem_free(service);
+}
+
+bool fleet_serves_alone(const struct fleet *fleet, const struct fleet_machine *machine)
+{
+    char *service = service_of(span_of(machine->key), &machine->before);
+    bool is_alone = json_integer_value(json_object_get(fleet->serving, service)) == 1 &&
+                    json_object_get(fleet->failing, service) != NULL;
+
+    mem_free(service);
+    return is_alone && !machine->is_unhealthy;
+}
+
 void fleet_add_report(struct fleet *fleet, struct span key, struct span text, uint64_t ttl_s)
 {
     struct report report;
@@ -99,6 +145,8 @@ void fleet_add_report(struct fleet *fleet, struct span key, struct span text, ui
         return;
     fleet->reports++;
     fleet_note_holder(fleet, key, text, ttl_s);
+    if (!report_is_gone(&report, ttl_s) && !report_is_foreign(&report, fleet->cluster))
+        count_health(fleet, key, &report);
     if (!note_inputs(fleet, &report)) {
         report_fini(&report);
         return;
@@ -157,8 +205,10 @@ static size_t join_pool(struct fleet *fleet, struct fleet_machine *machine,
                         enum fleet_pool_kind kind, struct span subject)
 {
     static const char *const relations[] = {
-        [FLEET_BY_LOCK] = "that holds ",  [FLEET_BY_NAME] = "with the report ",
-        [FLEET_BY_DIRECTORY] = "in ",     [FLEET_BY_TEMPLATE] = "with the template ",
+        [FLEET_BY_LOCK] = "with a lock and the report ",
+        [FLEET_BY_NAME] = "with the report ",
+        [FLEET_BY_DIRECTORY] = "in ",
+        [FLEET_BY_TEMPLATE] = "with the template ",
         [FLEET_BY_INPUT] = "that reads ",
     };
     bool lacks_template = kind == FLEET_BY_TEMPLATE && subject.len == 0;
@@ -185,6 +235,13 @@ static size_t join_pool(struct fleet *fleet, struct fleet_machine *machine,
     return (size_t)(pool - fleet->pools);
 }
 
+void fleet_put_first(struct fleet *fleet, struct fleet_machine *holder)
+{
+    if (!holder->needs_repair)
+        join_pool(fleet, holder, FLEET_BY_LOCK, span_of(holder->key));
+    holder->needs_repair = true;
+}
+
 void fleet_make_pools(struct fleet *fleet)
 {
     if (fleet->count > 0)
@@ -192,10 +249,9 @@ void fleet_make_pools(struct fleet *fleet)
     for (size_t i = 0; i < fleet->count; i++) {
         struct fleet_machine *machine = &fleet->machines[i];
         const struct report *report = &machine->before;
-        const char *holder = fleet_unhealthy_holder(fleet, report->lock.key);
 
-        if (holder != NULL && strcmp(holder, machine->key) == 0)
-            join_pool(fleet, machine, FLEET_BY_LOCK, span_of(report->lock.key));
+        if (is_failing_holder(report))
+            fleet_put_first(fleet, machine);
         join_pool(fleet, machine, FLEET_BY_DIRECTORY, key_set_parent(span_of(machine->key)));
         machine->template_pool =
             join_pool(fleet, machine, FLEET_BY_TEMPLATE, span_of(report->template));
@@ -277,5 +333,7 @@ void fleet_fini(struct fleet *fleet)
     json_decref(fleet->touched);
     json_decref(fleet->read);
     json_decref(fleet->holders);
+    json_decref(fleet->serving);
+    json_decref(fleet->failing);
     json_decref(fleet->pool_positions);
 }

@@ -31,10 +31,11 @@ struct fleet_machine {
     struct report before; /* its report before the trial */
     const char *absence;  /* why it takes no part in the trial, or no longer; else NULL */
     bool is_unhealthy;    /* from `before`, or from its answer that it would keep its files */
+    bool needs_repair;    /* it fails while it holds its lock, and has not passed the trial yet */
     size_t template_pool; /* position in `pools` */
 
     enum fleet_standing standing;
-    enum fleet_standing leaves_as; /* FLEET_SAME or FLEET_UNABLE */
+    enum fleet_standing leaves_as; /* FLEET_SAME, FLEET_UNABLE, or FLEET_IDLE if it makes way */
     bool follows;                  /* chosen only for an input that the others lack */
     size_t wave;                   /* in which it was asked */
     uint64_t asked_ms;
@@ -69,7 +70,9 @@ struct fleet {
     json_t *touched, *read;  /* key sets: what the change writes, and all inputs */
     bool has_unknown_inputs; /* an older pull may read more than it says */
     json_t *holders;         /* by lock, the report's key of an unhealthy machine that holds it */
-    size_t reports;          /* all that were added, affected or not */
+    json_t *serving,
+        *failing;   /* by directory and template: how many machines are healthy, or not */
+    size_t reports; /* all that were added, affected or not */
     struct fleet_machine *machines;
     size_t count;
     struct fleet_pool *pools;
@@ -88,6 +91,12 @@ void fleet_forget_holders(struct fleet *fleet);
 void fleet_note_holder(struct fleet *fleet, struct span key, struct span text, uint64_t ttl_s);
 /* Returns the key of the report of the unhealthy machine that holds `lock`, or NULL. */
 const char *fleet_unhealthy_holder(const struct fleet *fleet, const char *lock);
+/* Returns that holder if it is a candidate that has not been asked, and else NULL. */
+struct fleet_machine *fleet_idle_holder(const struct fleet *fleet, const char *lock);
+/* Gives a holder that fails a pool of its own, which comes before all others. */
+void fleet_put_first(struct fleet *fleet, struct fleet_machine *holder);
+/* Whether it was the only healthy one of several machines with its directory and template. */
+bool fleet_serves_alone(const struct fleet *fleet, const struct fleet_machine *machine);
 /* Appends a line for the keys that the change sets and no machine reads, if there are any. */
 void fleet_name_unread(const struct fleet *fleet, struct buf *out);
 /* Call this once, after the last report. */

@@ -141,16 +141,33 @@ static void add_remark(struct buf *out, const struct rollout_machine *machine, c
 
 /* ---- all machines ---- */
 
+/* Whether it waits for a holder that fails, or that has no report here. */
+static bool is_blocked(const struct rollout_machine *machine)
+{
+    const struct rollout_machine *holder = machine->holder;
+
+    return rollout_waits(machine) && (holder == NULL || holder->state == REPORT_FAILED ||
+                                      report_is_unhealthy(&holder->report));
+}
+
 /* They go to stderr, because scripts expect one line a machine, and "current" at its end. */
 static void print_remarks(const struct rollout_states *r)
 {
     struct buf out = {0};
+    const struct rollout_machine *blocked = NULL;
 
     for (size_t i = 0; i < r->count; i++) {
         const struct rollout_machine *machine = &r->machines[i];
 
+        if (blocked == NULL && is_blocked(machine))
+            blocked = machine;
         add_remark(&out, machine, "failed its last trial: ", failed_trial_of(machine));
         add_remark(&out, machine, "does not count: ", machine->excuse);
+    }
+    if (blocked != NULL) {
+        add_between(&out, "Note: ", blocked->name, " ");
+        report_say_waiting(&out, blocked->report.lock.key, holder_of(blocked), r->directory);
+        buf_lit(&out, ". " REPORT_LOCK_HINT "\n");
     }
     if (rollout_states_count(r, REPORT_FAILED) + rollout_states_count(r, REPORT_UNHEALTHY) > 0 &&
         isatty(STDERR_FILENO))

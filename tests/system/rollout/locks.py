@@ -78,6 +78,8 @@ def test_fix_goes_to_the_holder_first():
         assert "waits for the lock" in site.ctl("rollout", "--change", str(change), "--wait", "1h", "--fail-fast", status=5).stdout
         holder, = (name for name in "ab" if "bad" in site.loaded(name))
         other = "ab".replace(holder, "")
+        assert "which %s holds. To free the lock" % holder in site.ctl("rollout", status=5).stderr
+        assert holder + " had failed before the trial" in site.push("83", *ONE, status=5)[-1] and m.get("/web/port") == "bad"
         lines = site.push("82", "--canary-on", other)
         assert [line for line in lines if line.startswith("trying")] == ["trying on " + holder, "trying on " + other], lines
         site.settles()

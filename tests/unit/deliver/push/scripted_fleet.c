@@ -65,6 +65,7 @@ static uint64_t write_report(struct machine *m, struct buf *out)
 
     snprintf(directory, sizeof(directory), "%.*s", slash != NULL ? (int)(slash - m->name) : 0,
              m->name);
+    m->is_unhealthy = m->is_unhealthy || (m->sick_ms != 0 && w.now_ms >= m->sick_ms);
     if (m->is_chosen && m->began_ms == 0 && m->lock_ms != 0 && w.now_ms >= m->lock_ms)
         m->began_ms = w.now_ms;
 
@@ -130,6 +131,22 @@ static enum canary_result choose(const struct canary *c, struct buf *text)
     return w.loses_responses && w.chooses++ % 2 == 0 && w.chooses < 12 ? CANARY_UNKNOWN : CANARY_OK;
 }
 
+static void note_holders(struct fleet *fleet, struct buf *text)
+{
+    char key[64];
+
+    fleet_forget_holders(fleet);
+    for (struct machine *m = w.machines; m < w.machines + w.count; m++) {
+        if (!m->holds)
+            continue;
+
+        uint64_t ttl_s = write_report(m, text);
+
+        snprintf(key, sizeof(key), "/status/%s", m->name);
+        fleet_note_holder(fleet, span_of(key), buf_as_span(text), ttl_s);
+    }
+}
+
 static void serve(struct canary *c, enum canary_action action, struct buf *text)
 {
     enum canary_result result = CANARY_OK;
@@ -138,6 +155,9 @@ static void serve(struct canary *c, enum canary_action action, struct buf *text)
         w.renewed_ms = w.now_ms;
         result = CANARY_UNKNOWN;
     } else if (action == CANARY_READ) {
+        if (c->reading == c->chosen[0])
+            note_holders(c->fleet, text);
+
         uint64_t ttl_s = write_report(machine_of(c->reading), text);
 
         canary_take_report(c, buf_as_span(text), ttl_s, w.now_ms);

@@ -17,6 +17,9 @@
 #define COMMON  "/cfg/all"
 #define LOCK    "/locks/app"
 #define FULL    "No space left on device"
+#define ALONE(name)                                                                                \
+    "Warning: " name " is the only healthy machine of its group, and the trial may restart it. "   \
+                     "To try a fix on an unhealthy machine, name that one with --canary-on\n"
 
 enum script {
     PASSES,
@@ -47,6 +50,7 @@ struct machine {
     bool lacks_common, lacks_health, is_single, is_gone, is_foreign;
     bool is_unhealthy;      /* its report says so, and so does its answer */
     bool has_just_got_sick; /* only its answer says so */
+    uint64_t sick_ms;       /* it becomes unhealthy then; 0: never */
     bool cannot_go_back;
     enum report_state state;
     uint64_t slow_ms; /* added to its bake, or to the time until it fails */

@@ -24,7 +24,8 @@ START_TEST(health_comes_first_and_failed_counts)
 START_TEST(an_unhealthy_machine_is_not_asked_beside_a_healthy_one)
 {
     w.settings.stages[0] = 3;
-    EXPECT(EXIT_FINE, "trying on c\nc passed only check and reload: it has no --health\n",
+    EXPECT(EXIT_FINE,
+           ALONE("c") "trying on c\nc passed only check and reload: it has no --health\n",
            {.name = "a", .is_unhealthy = true}, {.name = "b", .state = REPORT_UNHEALTHY},
            {.name = "c", .lacks_health = true});
 }
@@ -45,7 +46,8 @@ START_TEST(an_unhealthy_machine_tries_the_input_that_only_it_reads)
 {
     w.changes[1] = "/cfg/hosts";
     EXPECT(EXIT_FINE,
-           "trying on b\nb passed\ntrying on a\na was unhealthy before the change\na passed\n",
+           ALONE("b") "trying on b\nb passed\ntrying on a\na was unhealthy before the change\na "
+                      "passed\n",
            {.name = "a", .is_unhealthy = true, .own_input = "/cfg/hosts/a"}, {.name = "b"});
 }
 

@@ -3,7 +3,7 @@
 
 #define WAITS      " waits for the lock " LOCK ", which holder holds"
 #define STUCK(...) {.name = "holder", .holds = true, .is_unhealthy = true, __VA_ARGS__}
-#define ELSEWHERE  .lacks_common = true, .own_input = "/cfg/other"
+#define ELSEWHERE  .lacks_common = true, .own_input = "/cfg/other", .template = "other"
 
 START_TEST(one_that_waits_for_its_lock_is_not_silent)
 {
@@ -21,7 +21,8 @@ START_TEST(waiting_for_the_lock_is_no_evidence)
 {
     w.settings.wait_ms = 60000;
     EXPECT(EXIT_UNHEALTHY,
-           _i == 0 ? "a" WAITS "\na has not passed: it had to wait for its lock\n"
+           _i == 0 ? "a" WAITS "\na has not passed: it had to wait for its lock\n" REPORT_LOCK_HINT
+                     ".\n"
                      "the trial has not passed within the time of --wait"
                    : "a" WAITS "\ntrying on a\na has not passed: it had to wait for its lock\n"
                      "a is not back yet; it goes back by itself\n"
@@ -40,13 +41,45 @@ START_TEST(an_unhealthy_holder_is_asked_first)
            {.name = "a", .has_lock = true}, {.name = "b", .has_lock = true}, STUCK());
 }
 
+START_TEST(a_failed_holder_is_asked_first_while_its_verdict_is_open)
+{
+    EXPECT(EXIT_FINE, "trying on holder\nholder passed\n",
+           {.name = "a", .has_lock = true, .lock_ms = NEVER},
+           {.name = "holder", .holds = true, .state = REPORT_FAILED, .tries_again = true});
+}
+
+/* A canary of --canary-on is asked again afterwards. */
+START_TEST(a_holder_that_fails_during_the_wait_becomes_the_canary)
+{
+#define REPAIRED                                                                                   \
+    "a" WAITS "\na makes way for the holder, which has failed\n"                                   \
+    "trying on holder\nholder was unhealthy before the change\nholder passed\n"
+    w.settings.names = (const char *[]){"a"};
+    w.settings.names_count = (size_t)_i;
+    EXPECT(EXIT_FINE, _i == 0 ? REPAIRED : REPAIRED "trying on a\na passed\n",
+           {.name = "a", .has_lock = true, .lock_ms = 5000 + BAKE_MS},
+           {.name = "holder", .holds = true, .sick_ms = 5000});
+}
+
+START_TEST(a_holder_that_still_fails_is_no_evidence)
+{
+    EXPECT(EXIT_UNHEALTHY,
+           "trying on holder\nholder was unhealthy before the change\nholder failed: " HEALTH
+           "\nholder is back at index 57\n"
+           "holder had failed before the trial, and fails with the change too. If it keeps its "
+           "lock, repair it, or stop its pull",
+           {.name = "a", .has_lock = true}, STUCK(.script = FAILS));
+}
+
 START_TEST(any_other_unhealthy_holder_ends_it_at_once)
 {
-#define BLOCKED "a" WAITS "\na" WAITS ". That machine is unhealthy: repair it, or stop its pull"
+#define BLOCKED                                                                                    \
+    "a" WAITS "\na" WAITS                                                                          \
+    ". That machine is unhealthy: repair it, or stop its pull to free the lock"
     const struct machine holders[] = {STUCK(ELSEWHERE), STUCK(.script = IS_SAME)};
 
     EXPECT(EXIT_UNHEALTHY,
-           _i == 0 ? BLOCKED : "holder would keep its files, but is unhealthy\n" BLOCKED,
+           _i == 0 ? BLOCKED : "holder would keep its files, but is unhealthy\n" ALONE("a") BLOCKED,
            {.name = "a", .has_lock = true, .lock_ms = NEVER}, holders[_i]);
     ck_assert_uint_le(w.now_ms, 500);
 }
@@ -63,7 +96,8 @@ START_TEST(one_that_cannot_get_the_lock_to_go_back_is_not_waited_for)
     w.settings.stages[0] = 2;
     EXPECT(EXIT_COMMAND,
            "trying on a\ntrying on b\nb failed: " HEALTH "\na" WAITS "\na" WAITS
-           ". That machine is unhealthy, so this one keeps the change until the lock is free\n"
+           ". That machine is unhealthy, so this one keeps the change until the lock is "
+           "free. " REPORT_LOCK_HINT "\n"
            "b is back at index 57\nthe change failed on 1 machine",
            {.name = "a", .has_lock = true, .keeps_lock_busy = true}, {.name = "b", .script = FAILS},
            STUCK(ELSEWHERE));
@@ -88,6 +122,9 @@ TCase *locks_cases(void)
     tcase_add_loop_test(tcase, one_that_waits_for_its_lock_is_not_silent, 0, 2);
     tcase_add_loop_test(tcase, waiting_for_the_lock_is_no_evidence, 0, 2);
     tcase_add_loop_test(tcase, an_unhealthy_holder_is_asked_first, 0, 2);
+    tcase_add_test(tcase, a_failed_holder_is_asked_first_while_its_verdict_is_open);
+    tcase_add_loop_test(tcase, a_holder_that_fails_during_the_wait_becomes_the_canary, 0, 2);
+    tcase_add_test(tcase, a_holder_that_still_fails_is_no_evidence);
     tcase_add_loop_test(tcase, any_other_unhealthy_holder_ends_it_at_once, 0, 2);
     tcase_add_loop_test(tcase, an_unhealthy_holder_stops_no_trial_that_needs_no_lock, 0, 2);
     tcase_add_test(tcase, one_that_cannot_get_the_lock_to_go_back_is_not_waited_for);
