@@ -25,6 +25,7 @@ struct dump;       /* data/codec/dump.h */
 struct lease_list; /* data/store/lease_list.h */
 struct trial_list; /* cluster/state/trials.h */
 struct engine;
+struct member_table;
 struct frame; /* cluster/wire/frame.h */
 struct wire;  /* cluster/wire/transport.h */
 
@@ -45,6 +46,8 @@ struct engine_conf {
     /* Of the members that the directory knows, only this one is left: it goes on alone with the
      * data. */
     bool force_new;
+    /* Called before force_new removes any of these members. An error fails the start. May be NULL. */
+    int (*check_force)(void *ctx, const struct member_table *members, struct err *e);
     /* Not empty: as leader, this member turns accounts on if they are off. Root gets the password
      * with this hash, and guests get no rights. */
     struct span root_hash;
@@ -102,13 +105,15 @@ enum {
     MAIL_PROPOSAL = 1,
     MAIL_WATCH,
     MAIL_UNWATCH,
-    MAIL_SNAPSHOT, /* these two: its own */
+    MAIL_SNAPSHOT, /* these three: its own */
     MAIL_INSTALL,
+    MAIL_NOTE,
     MAIL_READ,
     MAIL_FRAME,
     MAIL_REFUSAL, /* a frame: to be sent */
     MAIL_LOST,
     MAIL_LEVEL,
+    MAIL_OTHER_FOUNDING,
 };
 
 /* Takes *P (NULL afterwards); false when too many wait: *P then stays. A command that not every
@@ -200,6 +205,8 @@ void engine_lost(struct engine *e, uint64_t peer);
 void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level);
 /* The stream that PEER opened last has ended. Any thread. */
 void engine_peer_closed(struct engine *e, uint64_t peer);
+/* PEER was refused because it belongs to another founding. Any thread. */
+void engine_peer_other_founding(struct engine *e, uint64_t peer);
 /* A peer says that this member was removed. Any thread. */
 void engine_removed(struct engine *e);
 

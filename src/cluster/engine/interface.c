@@ -64,12 +64,22 @@ void engine_receive(struct engine *e, struct frame *f)
     engine_ring(e);
 }
 
-void engine_lost(struct engine *e, uint64_t peer)
+static void post_news(struct engine *e, unsigned kind, uint64_t peer)
 {
     struct peer_news *news = mem_alloc(sizeof(*news));
-    *news = (struct peer_news){.mail.kind = MAIL_LOST, .id = peer};
+    *news = (struct peer_news){.mail.kind = kind, .id = peer};
     if (!mailbox_post(&e->box, &news->mail))
-        mem_free(news); /* an election timeout tells the same */
+        mem_free(news); /* the next attempt to connect tells the same */
+}
+
+void engine_lost(struct engine *e, uint64_t peer)
+{
+    post_news(e, MAIL_LOST, peer);
+}
+
+void engine_peer_other_founding(struct engine *e, uint64_t peer)
+{
+    post_news(e, MAIL_OTHER_FOUNDING, peer);
 }
 
 void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level)
