@@ -51,6 +51,10 @@ void engine_peer_closed(struct engine *e, uint64_t peer)
     e->closed = peer;
 }
 
+void engine_peer_other_founding(struct engine *e CP_UNUSED, uint64_t peer CP_UNUSED)
+{
+}
+
 void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level)
 {
     pthread_mutex_lock(&e->lock);
