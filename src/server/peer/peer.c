@@ -29,6 +29,7 @@ struct peer {
     struct peer_link *links[WIRE_PEERS];
     /* Guarded by lock: the engine is there from peer_open to peer_close. */
     struct engine *engine;
+    bool was_removed; /* a peer may say so before the engine is there */
 };
 
 /* ---- engine thread ---- */
@@ -229,6 +230,7 @@ static void on_removed(void *ctx, uint64_t by)
              LOG_S("text", "this member was removed from the cluster"),
              LOG_S("do", "to join again: copse member add, and an empty data directory"));
     pthread_mutex_lock(&p->lock);
+    p->was_removed = true;
     if (p->engine != NULL)
         engine_removed(p->engine);
     pthread_mutex_unlock(&p->lock);
@@ -277,17 +279,20 @@ static void set_engine(struct peer *p, struct engine *e)
 {
     pthread_mutex_lock(&p->lock);
     p->engine = e;
+    if (e != NULL && p->was_removed)
+        engine_removed(e);
     pthread_mutex_unlock(&p->lock);
 }
 
 int peer_open(struct peer *p, struct api *api, struct err *e)
 {
     CP_ASSERT(p->server == NULL);
+    set_engine(p, api->engine);
 
     int rc = peer_server_start(&p->server, &p->conf, api, p->streams, &p->inbound, e);
 
-    if (rc == 0)
-        set_engine(p, api->engine);
+    if (rc != 0)
+        set_engine(p, NULL);
     return rc;
 }
 
