@@ -289,7 +289,7 @@ static int go_on(struct bootstrap *b, const struct found *f, const struct option
         rv = err_set(e, ERR_FOREIGN,
                      "%s was made for member %" PRIx64 " of cluster %" PRIx64 ", and nothing is in "
                      "it yet; the flags make this member %" PRIx64 " of cluster %" PRIx64
-                     ": remove the directory, or give the flags it was made with",
+                     ": move the directory away, or give the flags it was made with",
                      o->data_dir, f->member_id, f->cluster_id, b->member_id, b->cluster_id);
     return rv;
 }

@@ -14,6 +14,7 @@
 #include "server/serve/catch_up.h"
 #include "server/serve/discover.h"
 #include "server/serve/early.h"
+#include "server/serve/force_flag.h"
 #include "server/serve/listeners.h"
 #include "server/serve/logs.h"
 #include "server/serve/metrics.h"
@@ -150,6 +151,12 @@ static void keep_founding(void *server, uint64_t id)
     buf_fini(&member_dir);
 }
 
+static int check_force(void *server, const struct member_table *members, struct err *e)
+{
+    const struct server *s = server;
+    return force_flag_check_others(&s->bootstrap, members, e);
+}
+
 /* Peer server's thread, between peer_open and peer_close. */
 static bool is_removed(void *server, uint64_t id)
 {
@@ -201,7 +208,8 @@ static int start_engine(struct server *s, struct err *e)
                                .joins = b->joins,
                                .n_founders = b->n_founders,
                                .founders = b->founders,
-                               .force_new = o->force_new_cluster,
+                               .force_new = o->force_new_cluster && !force_flag_is_spent(&s->dir),
+                               .check_force = check_force,
                                .root_hash = span_of(o->auth_root_hash),
                                .wire = peer_wire(s->peer),
                                .name = span_of(o->name),
@@ -222,7 +230,10 @@ static int start_engine(struct server *s, struct err *e)
                                .removed = on_removed,
                                .keep_founding = keep_founding,
                                .ctx = s};
-    return engine_start(&s->engine, &conf, e);
+    rv = engine_start(&s->engine, &conf, e);
+    if (rv == 0)
+        force_flag_note(&s->dir, o->force_new_cluster);
+    return rv;
 }
 
 static int start_proxy(struct server *s, const struct buf *peer_urls, struct err *e)

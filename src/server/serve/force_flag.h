@@ -1,0 +1,15 @@
+/* Guards against mistakes with --force-new-cluster. The flag counts only for the first of several
+ * starts in a row that have it, and only while no other member runs. */
+#pragma once
+
+#include "cluster/membership/member_table.h"
+#include "server/serve/bootstrap.h"
+#include "storage/disk/datadir.h"
+
+/* Returns true, and logs a warning, if the previous start had the flag. */
+bool force_flag_is_spent(const struct datadir *dir);
+/* Records whether this start had the flag. Call it once the engine has started. */
+void force_flag_note(const struct datadir *dir, bool is_given);
+/* ERR_FOREIGN if another of these members answers at its peer URL. May take some seconds. */
+int force_flag_check_others(const struct bootstrap *b, const struct member_table *members,
+                            struct err *e) CP_MUST_CHECK;
