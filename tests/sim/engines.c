@@ -1,7 +1,7 @@
 /* sim_engines: runs clusters of whole members, one seed after the other.
  *
  * Usage: sim_engines [--members N] [--plant NAME] [--seconds N] [--no-snapshots]
- *                     [-v|-vv] [--quiet] FROM TO
+ *                     [--mistakes] [-v|-vv] [--quiet] FROM TO
  * Runs the seeds FROM … TO - 1. Ends with 1 when one breaks a promise, and says how to repeat it.
  */
 #include "engines.h"
@@ -80,6 +80,17 @@ static void count_moment(uint64_t at)
         sim_fail("SPINNING %lu events within a millisecond", n);
 }
 
+void sim_run_until(uint64_t end)
+{
+    struct item it;
+    while (sim->queued > 0 && sim->queue[0].at < end && sim_pop(&it)) {
+        count_moment(it.at);
+        sim->now = it.at;
+        happen(&it);
+    }
+    sim->now = end;
+}
+
 /* All stand at the same entry in the end: something may just have expired. */
 static void run(void)
 {
@@ -135,6 +146,8 @@ static void say_how_to_repeat(void)
 {
     char line[256];
     int n = snprintf(line, sizeof(line), "repeat: sim_engines --seconds %u", sim->opt.seconds);
+    if (sim->opt.mistakes)
+        n += snprintf(line + n, sizeof(line) - (size_t)n, " --mistakes");
     if (sim->opt.members > 0)
         n += snprintf(line + n, sizeof(line) - (size_t)n, " --members %u", sim->opt.members);
     if (sim->opt.planted != PLANT_NOTHING)
@@ -159,7 +172,9 @@ static bool run_seed(uint64_t seed)
     sim->random = sim_mix(0x5eed, seed) | 1;
     alarm(HANG_S);
     bool whole = setjmp(sim->broken) == 0;
-    if (whole)
+    if (whole && sim->opt.mistakes)
+        mistakes_run();
+    else if (whole)
         run();
     else
         printf("seed %lu at %.4f s: %s\n", seed, (double)sim->now / (double)SECOND, sim->why);
@@ -184,11 +199,11 @@ static void say_totals(uint64_t failed)
         "refused), %lu without an outcome, %lu reads, %lu quorum reads, %lu watched, %lu synced, %lu expired, "
         "%lu elections, %lu crashes, %lu ends, %lu installs, %lu changes, %lu transfers, "
         "%lu times forgotten, %lu snapshots owed, %lu outdated, %lu done with leases, "
-        "%lu nights made up for\n",
+        "%lu nights made up for, %lu excluded\n",
         t->runs, failed, (double)t->virtual_ns / (double)SECOND, t->events, t->entries, t->acked,
         t->refused, t->unknown, t->reads, t->quorum_reads, t->watched, t->synced, t->expired, t->elections,
         t->crashes, t->ends, t->installs, t->changes, t->transfers, t->forgotten, t->owed,
-        t->outdated, t->leased, t->skipped);
+        t->outdated, t->leased, t->skipped, t->excluded);
 }
 
 static unsigned plant_of(const char *name)
@@ -222,6 +237,8 @@ int main(int argc, char **argv)
             sim->opt.no_snapshots = true;
         else if (strcmp(argv[i], "--plant") == 0 && i + 1 < argc)
             sim->opt.planted = plant_of(argv[++i]);
+        else if (strcmp(argv[i], "--mistakes") == 0)
+            sim->opt.mistakes = true;
         else if (strcmp(argv[i], "--quiet") == 0)
             quiet = true;
         else if (argv[i][0] == '-' && argv[i][1] == 'v')
@@ -229,6 +246,7 @@ int main(int argc, char **argv)
         else if (n < 2)
             range[n++] = strtoull(argv[i], NULL, 0);
     }
+    sim->opt.mistakes |= planted(PLANT_LINEAGE_UNTOLD);
     log_set_level(sim->opt.verbose > 1 ? LOG_DEBUG : LOG_ERROR);
     if (quiet || sim->opt.verbose == 0)
         log_set_level(LOG_ERROR + 1);

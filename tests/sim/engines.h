@@ -14,6 +14,7 @@
  *   engines_leases   holders of locks, and what a lock promises
  *   engines_members  adding and removing members
  *   engines_copies   a member that goes on from an older copy of its files
+ *   engines_mistakes runs of their own, in which an operator wipes or rolls back members
  *   engines_chaos    weather, crashes, partitions, changes of membership; the end
  *   engines_planted  mistakes, to see them found */
 #pragma once
@@ -91,6 +92,9 @@ struct sim_member {
     bool leaving; /* its removal is committed */
     bool removed; /* it knows, and is down for good */
     bool told;    /* it wants to end */
+    bool is_copy;   /* it was rolled back by engines_copies.c */
+    bool is_forced; /* it starts with --force-new-cluster */
+    uint64_t founding_id;
     struct founder founders[MEMBERS];
     bool unproven; /* its state came from a file, and no tree was compared since */
     uint64_t life;
@@ -210,7 +214,7 @@ struct sim_options {
     unsigned members; /* 0: by seed */
     unsigned planted;
     unsigned seconds;
-    bool no_snapshots;
+    bool no_snapshots, mistakes;
     int verbose;
 };
 
@@ -226,7 +230,7 @@ struct weather {
 struct totals {
     uint64_t runs, events, entries, acked, unknown, refused, reads, quorum_reads, watched, synced, expired,
         elections, crashes, installs, snapshots, changes, transfers, ends, forgotten, owed,
-        outdated, leased, skipped, virtual_ns;
+        outdated, excluded, leased, skipped, virtual_ns;
 };
 
 struct sim_world {
@@ -269,6 +273,18 @@ struct sim_world {
 
 /* The one world; the checks reach it from the callbacks of the engines. */
 extern struct sim_world *const sim;
+
+/* Whether what M does now is compared with the one true history. */
+static inline bool is_checked(const struct sim_member *m)
+{
+    return !m->muted && !sim->opt.mistakes;
+}
+
+/* engines.c */
+void sim_run_until(uint64_t end);
+
+/* engines_mistakes.c */
+void mistakes_run(void);
 
 /* engines_world.c */
 uint64_t sim_random(void);
@@ -317,6 +333,7 @@ bool members_let_in(struct sim_member *to, struct sim_member *from);
 
 /* engines_copies.c */
 void copies_reset(void);
+void copies_replace_files(struct faultio *from, struct faultio *to);
 void copies_strike(void);
 /* One was started from an older copy, and has not ended yet: nothing else strikes. */
 bool copies_pending(void);
@@ -422,6 +439,7 @@ enum planted {
     PLANT_FORGET_UNAPPLIED,
     PLANT_SNAPSHOT_NOT_OWED,
     PLANT_OUTDATED_UNTOLD,
+    PLANT_LINEAGE_UNTOLD,
     PLANTS,
 };
 extern const char *const planted_names[PLANTS];

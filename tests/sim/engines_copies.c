@@ -24,7 +24,7 @@ void copies_reset(void)
     copy.of = copy.started = 0;
 }
 
-static void copy_files(struct faultio *from, struct faultio *to)
+void copies_replace_files(struct faultio *from, struct faultio *to)
 {
     const char *path;
     size_t len;
@@ -68,7 +68,7 @@ void copies_strike(void)
             return;
         copy.files = faultio_new(0);
         copy.of = m->n;
-        copy_files(m->files, copy.files);
+        copies_replace_files(m->files, copy.files);
         return;
     }
     if (copy.started != 0 || l == NULL || l == m || !m->up || m->leaving || m->full_until != 0 ||
@@ -79,7 +79,8 @@ void copies_strike(void)
     sim_say(1, "m%u is to go on from an older copy", m->n);
     member_disk_heals(m); /* what it answers waits for the disk */
     member_crash(m->n, true);
-    copy_files(copy.files, m->files);
+    copies_replace_files(copy.files, m->files);
+    m->is_copy = true;
     copy.started = m->n;
     copy.acknowledged = match;
     copy.term = l->lead_term;
@@ -115,5 +116,4 @@ void copies_told(struct sim_member *m)
         sim_fail("OUTDATED m%u ends itself with %lu entries", m->n, m->stored_last);
     sim_say(1, "m%u was started from an older copy", m->n);
     sim->total.outdated++;
-    m->removed = true;
 }

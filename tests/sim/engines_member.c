@@ -112,6 +112,13 @@ static void on_removed(void *ctx)
     ((struct sim_member *)ctx)->told = true;
 }
 
+static void keep_founding(void *ctx, uint64_t id)
+{
+    struct sim_member *m = ctx;
+    if (!m->muted)
+        m->founding_id = id;
+}
+
 void member_create(unsigned n)
 {
     static char top[] = "d", wal[] = "d/wal", snap[] = "d/snap", file[] = "d/time";
@@ -119,8 +126,8 @@ void member_create(unsigned n)
     m->n = n;
     m->exists = true;
     m->founder = n <= sim->founders;
-    m->life = m->stored_last = m->base = 0;
-    m->up = m->slow = m->leaving = m->removed = m->told = false;
+    m->life = m->stored_last = m->base = m->founding_id = 0;
+    m->up = m->slow = m->leaving = m->removed = m->told = m->is_copy = m->is_forced = false;
     m->full_until = m->frozen_until = m->stall = 0;
     m->id = 0x1000 + n;
     m->clock = (struct clock){mono_ns, wall_ns, boot_ns, boot_id, is_synced, m};
@@ -128,7 +135,7 @@ void member_create(unsigned n)
     m->io = faultio_io(m->files);
     allocate_below = m->io.allocate;
     m->io.allocate = counting_allocate;
-    m->dir = (struct datadir){.path = top, .wal = wal, .snap = snap, .time = file};
+    m->dir = (struct datadir){.path = top, .member = top, .wal = wal, .snap = snap, .time = file};
     m->wire = wire_of(m);
     if (!sim->weather.honest_clocks)
         m->time.wall_off = (int64_t)sim_below(7200 * SECOND) - (int64_t)(3600 * SECOND);
@@ -151,6 +158,8 @@ static struct engine_conf conf_of(struct sim_member *m)
     return (struct engine_conf){.dir = &m->dir,
                                 .cluster_id = sim->cluster_id,
                                 .member_id = m->id,
+                                .founding_id = m->founding_id,
+                                .force_new = m->is_forced,
                                 .joins = !m->founder,
                                 .n_founders = n,
                                 .founders = m->founders,
@@ -170,6 +179,7 @@ static struct engine_conf conf_of(struct sim_member *m)
                                 .clock = &m->clock,
                                 .io = &m->io,
                                 .removed = on_removed,
+                                .keep_founding = keep_founding,
                                 .ctx = m,
                                 .stepped = true};
 }
@@ -381,7 +391,7 @@ static void step(struct sim_member *m)
 {
     m->step_at = NEVER;
     engine_step(m->engine);
-    if (!m->muted)
+    if (is_checked(m))
         truth_after_step(m);
 }
 
@@ -441,6 +451,11 @@ static void run(struct sim_member *m, void (*turn)(struct sim_member *m))
         return;
     }
     sim_say(1, "m%u ends itself", m->n);
+    if (m->engine->guard.has_lost_data) {
+        if (is_checked(m) && !m->is_copy)
+            sim_fail("WITHOUT-DATA m%u believes that it is", m->n);
+        m->removed = true;
+    }
     member_crash(m->n, false);
     plan_restart(m);
 }

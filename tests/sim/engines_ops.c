@@ -10,7 +10,7 @@ static uint64_t on_state(void *ctx, uint64_t term, uint64_t vote)
 static uint64_t on_entries(void *ctx, uint64_t first, const struct log_entry *entries, unsigned n)
 {
     struct sim_member *m = member_of(ctx);
-    for (unsigned i = 0; i < n && !m->muted; i++) {
+    for (unsigned i = 0; i < n && is_checked(m); i++) {
         truth_stored(m, first + i, &entries[i]);
         planted_stored(m, first + i, &entries[i]);
     }
@@ -42,18 +42,20 @@ static void on_apply(void *ctx, uint64_t index, const struct log_entry *entry)
     struct sim_member *m = member_of(ctx);
     if (planted_done(m, index))
         return;
-    if (!m->muted)
+    if (is_checked(m))
         truth_before(m, index, entry);
     m->ops->apply(ctx, index, entry);
-    if (!m->muted)
+    if (is_checked(m))
         truth_applied(m, index, entry);
 }
 
 static void on_role(void *ctx, enum consensus_role role, uint64_t term, uint64_t leader)
 {
     struct sim_member *m = member_of(ctx);
-    if (!m->muted)
+    if (is_checked(m))
         truth_role(m, role == CONSENSUS_LEADER, term);
+    m->leads = role == CONSENSUS_LEADER;
+    m->lead_term = term;
     m->ops->role(ctx, role, term, leader);
 }
 
@@ -79,7 +81,9 @@ static void on_outdated(void *ctx, uint64_t acknowledged, uint64_t last)
     (void)last;
     if (m->muted)
         return;
-    copies_told(m);
+    if (is_checked(m))
+        copies_told(m);
+    m->removed = true;
     m->muted = m->ends = true;
 }
 
@@ -122,7 +126,8 @@ int __real_consensus_start(struct consensus *c, const struct consensus_boot *boo
 int __wrap_consensus_start(struct consensus *c, const struct consensus_boot *boot, uint64_t now_ms,
                            struct err *e)
 {
-    truth_booted(sim->inside, boot);
+    if (is_checked(sim->inside))
+        truth_booted(sim->inside, boot);
     return __real_consensus_start(c, boot, now_ms, e);
 }
 
@@ -144,10 +149,10 @@ int __wrap_consensus_submit(struct consensus *c, struct log_entry *entries, unsi
                             uint64_t now_ms, uint64_t *first)
 {
     /* Noted before: a sole voter could apply them at once. */
-    if (!sim->inside->muted)
+    if (is_checked(sim->inside))
         time_submitted(sim->inside, consensus_last_index(c) + 1, n);
     int rv = __real_consensus_submit(c, entries, n, now_ms, first);
-    if (rv == 0 && !sim->inside->muted)
+    if (rv == 0 && is_checked(sim->inside))
         planted_submitted(c, &entries[0], now_ms);
     return rv;
 }
@@ -162,7 +167,7 @@ void __wrap_consensus_forget(struct consensus *c, unsigned entries, uint64_t now
     struct consensus_members now;
     uint64_t first = consensus_first_index(c);
     __real_consensus_forget(c, entries, now_ms);
-    if (consensus_first_index(c) == first || m->muted)
+    if (consensus_first_index(c) == first || !is_checked(m))
         return;
     consensus_members(c, &now);
     if (now.n != 1 || consensus_first_index(c) > m->applied + 1)
@@ -179,7 +184,7 @@ struct event *__wrap_render_event(const struct store_result *r, struct render_ti
 {
     struct event *event = __real_render_event(r, time);
     bool is_event = r->action != V2_GET && r->action != V2_RENEW; /* else only an answer */
-    if (!sim->inside->muted && is_event)
+    if (is_checked(sim->inside) && is_event)
         truth_event(sim->inside, event);
     return event;
 }
@@ -189,7 +194,7 @@ void __real_consensus_installed(struct consensus *c, uint64_t now_ms);
 
 void __wrap_consensus_installed(struct consensus *c, uint64_t now_ms)
 {
-    if (!sim->inside->muted)
+    if (is_checked(sim->inside))
         truth_adopt(sim->inside);
     __real_consensus_installed(c, now_ms);
 }

@@ -25,6 +25,7 @@ const char *const planted_names[PLANTS] = {
     [PLANT_FORGET_UNAPPLIED] = "forget-unapplied",
     [PLANT_SNAPSHOT_NOT_OWED] = "snapshot-not-owed",
     [PLANT_OUTDATED_UNTOLD] = "outdated-untold",
+    [PLANT_LINEAGE_UNTOLD] = "lineage-untold",
 };
 
 static struct frame *last_forward[MEMBERS + 1]; /* that arrived, of each member */
@@ -83,7 +84,9 @@ static bool is_reminder(const struct frame *f)
 
 bool planted_wire(struct sim_member *m, struct sim_member *to, struct frame *f)
 {
-    if (planted(PLANT_OUTDATED_UNTOLD) && is_reminder(f)) {
+    bool is_lineage = f->type == FRAME_REFUSED && f->refused.number == UINT64_MAX;
+    if ((planted(PLANT_OUTDATED_UNTOLD) && is_reminder(f)) ||
+        (planted(PLANT_LINEAGE_UNTOLD) && is_lineage)) {
         frame_free(f);
         return true;
     }

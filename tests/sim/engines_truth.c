@@ -148,8 +148,6 @@ void truth_role(struct sim_member *m, bool leads, uint64_t term)
                 term_at(m, i) != sim->truth[i].term)
                 sim_fail("LEADER-COMPLETENESS m%u term %lu index %lu", m->n, term, i);
     }
-    m->leads = leads;
-    m->lead_term = term;
 }
 
 /* ---- what is applied ---- */
@@ -386,6 +384,11 @@ void truth_after_step(struct sim_member *m)
     const struct version *v = store_pin(m->engine->state.store, READER);
     uint64_t index = version_index(v);
     store_unpin(m->engine->state.store, READER);
+    for (unsigned i = 0; i < m->engine->reports.n; i++) {
+        const struct known_peer *peer = &m->engine->reports.peers[i];
+        if (peer->has_other_history || peer->has_other_founding)
+            sim_fail("MISMATCH m%u refuses m%u", m->n, member_by_id(peer->id)->n);
+    }
     if (m->applied != m->engine->state.index)
         sim_fail("APPLIED m%u says %lu, was %lu", m->n, m->engine->state.index, m->applied);
     if (m->applied > 0 && index != sim->truth[m->applied].store_index)

@@ -172,13 +172,34 @@ static bool write_file(struct sim_member *m, const struct parcel *p)
     return rv == 0;
 }
 
+static void close_stream(const struct sim_member *from, struct sim_member *to)
+{
+    struct stream *s = stream_of(from->n, to->n);
+    if (!to->up || s->said == 0)
+        return;
+    s->said = 0;
+    engine_peer_closed(to->engine, from->id);
+    member_post(to);
+}
+
+static bool refuse_founding(const struct sim_member *from, struct sim_member *to)
+{
+    if (from->founding_id == 0 || to->founding_id == 0 || from->founding_id == to->founding_id)
+        return false;
+    close_stream(from, to);
+    engine_peer_other_founding(to->engine, from->id);
+    member_post(to);
+    return true;
+}
+
 static bool arrives(struct sim_member *to, struct stream *s, struct parcel *p)
 {
     if (p->file != NULL)
         s->sending = false;
     if (to == NULL || !to->up || s->cut || p->stream != s->epoch)
         return false;
-    if (!members_let_in(to, member_by_id(p->frame->from)))
+    struct sim_member *from = member_by_id(p->frame->from);
+    if (refuse_founding(from, to) || !members_let_in(to, from))
         return false;
     if (p->file == NULL)
         return true;
@@ -215,7 +236,8 @@ void wire_say_levels(void)
             struct sim_member *from = &sim->member[i], *to = &sim->member[k];
             const struct stream *s = stream_of(i, k);
             bool closed = i != k && (s->cut || sim->now < s->up_at);
-            if (!from->up || !to->up || closed || engine_was_removed(to->engine, from->id))
+            if (!from->up || !to->up || closed || refuse_founding(from, to) ||
+                engine_was_removed(to->engine, from->id))
                 continue;
             say_level(from, to);
             member_post(to);
@@ -270,6 +292,8 @@ void wire_member_gone(unsigned n)
         break_one(stream_of(n, i), 0, sim_chance(sim->weather.overlap_pm));
         break_one(stream_of(i, n), sim_below(200 * MS), false);
         stream_of(n, i)->sending = stream_of(i, n)->sending = false;
+        if (sim->opt.mistakes)
+            close_stream(&sim->member[n], &sim->member[i]);
         if (sim->member[i].exists && !stream_of(i, n)->cut && sim_chance(600))
             say_lost(&sim->member[i], n);
     }

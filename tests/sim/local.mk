@@ -35,6 +35,7 @@ PLAIN_TESTS += %D%/engines_more.test %D%/planted.test
 	%D%/engines_leases.c \
 	%D%/engines_member.c \
 	%D%/engines_members.c \
+	%D%/engines_mistakes.c \
 	%D%/engines_ops.c \
 	%D%/engines_planted.c \
 	%D%/engines_streams.c \

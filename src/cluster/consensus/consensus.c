@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 
+#include <endian.h>
 #include <stdlib.h>
 
 /* The shared object of Debian hides this one; the archive has it. */
@@ -67,7 +68,8 @@ struct consensus *consensus_new(const struct consensus_conf *conf, const struct 
     c->ops = *ops;
     c->ctx = ctx;
     c->fed_term = UINT64_MAX;
-    c->nothing = blob_new(0);
+    uint64_t id = htole64(consensus_leadership_id(c));
+    c->barrier_payload = blob_copy(span_make(&id, sizeof(id)));
     list_init(&c->outbox);
     log_cache_init(&c->log, 0, 0);
     member_address(conf->self, address);
@@ -96,7 +98,7 @@ void consensus_free(struct consensus *c)
         peer_message_free(m);
     }
     log_cache_fini(&c->log);
-    blob_unref(c->nothing);
+    blob_unref(c->barrier_payload);
     mem_free(c->scratch);
     mem_free(c);
 }
@@ -381,6 +383,16 @@ uint64_t consensus_leader(const struct consensus *c)
     return c->raft.state == RAFT_FOLLOWER && c->leader_term == c->raft.current_term
                ? c->raft.follower_state.current_leader.id
                : 0;
+}
+
+uint64_t consensus_leadership_id(const struct consensus *c)
+{
+    return c->conf.seed | 1;
+}
+
+uint64_t consensus_durable_term(const struct consensus *c)
+{
+    return log_cache_term(&c->log, c->raft.last_stored);
 }
 
 uint64_t consensus_last_index(const struct consensus *c)

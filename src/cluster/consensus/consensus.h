@@ -1,8 +1,8 @@
 /* consensus: libraft's pure core (raft_step, 0.22.1) behind types of our own, with a guard for each
  * of its known defects. The only file family that includes raft.h. No I/O and no clock: time comes
  * in as monotonic milliseconds, records, messages and committed entries go out through
- * consensus_ops. Owned by the engine thread. Callbacks run inside consensus_* calls and must not
- * call back into them. */
+ * consensus_ops. Owned by the engine thread. Callbacks run inside consensus_* calls and may only
+ * call those that take a const consensus. */
 #pragma once
 
 #include "base/check.h"
@@ -68,7 +68,7 @@ struct consensus_conf {
     uint64_t self;
     unsigned election_ms, heartbeat_ms, install_ms;
     unsigned max_inflight;    /* entries a follower */
-    uint64_t seed;            /* randomness of elections */
+    uint64_t seed;            /* for elections and consensus_leadership_id */
 #ifdef CONSENSUS_SWITCHES     /* some tests */
     uint64_t workarounds_off; /* bit k switches workaround k off: libraft_workarounds.h */
 #endif
@@ -159,6 +159,10 @@ void consensus_installed(struct consensus *c, uint64_t now_ms);
 enum consensus_role consensus_role(const struct consensus *c);
 uint64_t consensus_term(const struct consensus *c);
 uint64_t consensus_leader(const struct consensus *c);
+/* Tells a term that this process leads from the same term led by another process. Never 0. */
+uint64_t consensus_leadership_id(const struct consensus *c);
+/* The term of the last entry that is durable here; 0: none, or a snapshot is being installed. */
+uint64_t consensus_durable_term(const struct consensus *c);
 uint64_t consensus_last_index(const struct consensus *c);
 /* The memory that the entries after INDEX take. */
 uint64_t consensus_bytes_after(const struct consensus *c, uint64_t index);

@@ -74,7 +74,7 @@ struct consensus {
     uint64_t fed_term; /* term of the append or snapshot being answered, else the highest number */
     bool fed_announcement; /* the append gets no result: consensus_is_announcement */
 
-    struct blob *nothing; /* payload of barriers */
+    struct blob *barrier_payload; /* consensus_leadership_id, little endian */
 };
 
 /* Something that must not happen: the process must not go on. */

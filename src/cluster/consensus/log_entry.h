@@ -7,7 +7,7 @@
 
 enum entry_type {
     ENTRY_COMMAND = 1, /* data/codec/command.h */
-    ENTRY_BARRIER = 2, /* nothing: makes the entries before it committed */
+    ENTRY_BARRIER = 2, /* commits the entries before it; empty, or consensus_leadership_id */
     ENTRY_CHANGE = 3,  /* a configuration, encoded by consensus */
 };
 

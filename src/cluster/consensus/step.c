@@ -72,7 +72,7 @@ static uint64_t handle_entries(struct consensus *c, const struct raft_event *ev,
     if (u->entries.batch == &c->raft.barrier) {
         /* Its eight bytes say nothing; the memory is ours. */
         struct log_entry barrier = {
-            .term = c->raft.barrier.term, .type = ENTRY_BARRIER, .payload = c->nothing};
+            .term = c->raft.barrier.term, .type = ENTRY_BARRIER, .payload = c->barrier_payload};
         take_entries(c, u->entries.index, &barrier, 1);
         raft_free(c->raft.barrier.batch);
         return u->entries.index;
@@ -326,7 +326,7 @@ static bool submit_barrier(struct consensus *c)
     if (raft_state(&c->raft) != RAFT_LEADER || c->barrier != 0 || raft_transferee(&c->raft) != 0 ||
         !guard_on(c, GUARD_OWN_BARRIER))
         return false;
-    struct log_entry barrier = {.type = ENTRY_BARRIER, .payload = c->nothing};
+    struct log_entry barrier = {.type = ENTRY_BARRIER, .payload = c->barrier_payload};
     uint64_t index = c->log.last + 1;
     if (consensus_feed_entries(c, &barrier, 1) != 0)
         return false;

@@ -50,13 +50,21 @@ static void turn_accounts_on(struct announcement *a)
     a->accounts_again_ms = a->env->now_ms + a->env->election_ms;
 }
 
+/* The others take published URLs as proof that this member has data: see lineage_guard.h. */
+static bool should_announce(const struct announcement *a)
+{
+    const struct consensus *c = a->env->consensus;
+    return !a->known && consensus_leader(c) != 0 &&
+           (consensus_durable_term(c) > FOUNDING_TERM || consensus_sole_voter(c));
+}
+
 void announcement_turn(struct announcement *a)
 {
     const struct member_table *members = &a->state->members.table;
     uint64_t now = a->env->now_ms;
     if (lacks_accounts(a) && now >= a->accounts_again_ms)
         turn_accounts_on(a);
-    if (a->known || consensus_leader(a->env->consensus) == 0 || now < a->again_ms)
+    if (!should_announce(a) || now < a->again_ms)
         return;
     /* A member that was removed is missing from the table, too. It has nothing left to say. */
     a->known = member_was_removed(members, a->env->self);
@@ -85,6 +93,6 @@ bool announcement_is_applied(const struct announcement *a)
 
 uint64_t announcement_deadline_ms(const struct announcement *a)
 {
-    uint64_t ms = a->known || consensus_leader(a->env->consensus) == 0 ? UINT64_MAX : a->again_ms;
+    uint64_t ms = should_announce(a) ? a->again_ms : UINT64_MAX;
     return lacks_accounts(a) ? num_min(ms, a->accounts_again_ms) : ms;
 }

@@ -14,6 +14,12 @@ static struct engine *engine_of(void *ctx)
     return CP_CONTAINER_OF(ctx, struct engine, log);
 }
 
+static uint64_t log_entries(void *ctx, uint64_t first, const struct log_entry *entries, unsigned n)
+{
+    lineage_append(&engine_of(ctx)->guard.own, first, entries, n);
+    return disk_log_entries(ctx, first, entries, n);
+}
+
 /* An entry this program cannot read was committed by a newer one: going on would let this member's
  * state differ. */
 CP_NORETURN static void stop_at_unknown(const struct engine *e, uint64_t index,
@@ -58,6 +64,7 @@ static void apply(void *ctx, uint64_t index, const struct log_entry *entry)
         p = writes_committed(&e->writes, &c);
     }
     state_machine_apply(&e->state, index, entry, &c, p);
+    lineage_guard_applied(&e->guard, index);
     if (p != NULL)
         writes_queue_answer(&e->writes, p);
     e->applied_bytes += log_entry_bytes(entry->payload);
@@ -110,7 +117,7 @@ CP_NORETURN static void stop_outdated(void *ctx, uint64_t acknowledged, uint64_t
 
 const struct consensus_ops engine_consensus_ops = {
     .log_state = disk_log_state,
-    .log_entries = disk_log_entries,
+    .log_entries = log_entries,
     .log_mark = disk_log_mark,
     .log_sync = disk_log_sync,
     .send = send_message,

@@ -11,6 +11,9 @@
 #include "cluster/engine/expiry.h"
 #include "cluster/engine/startup.h"
 
+#include <stdlib.h>
+#include <unistd.h>
+
 #define RECLAIM_BUDGET 500 /* items freed a turn while requests wait */
 #define NS_NEVER       UINT64_MAX
 
@@ -24,6 +27,8 @@ static void take_proposal(struct engine *e, struct proposal *p)
     int trouble = atomic_load(&e->env.log_trouble);
     if (atomic_load(&e->env.stopping))
         writes_fail(&e->writes, p, CAUSE_STOPPED);
+    else if (lineage_guard_is_excluded(&e->guard))
+        writes_fail(&e->writes, p, CAUSE_NO_LEADER);
     else if (trouble != 0)
         writes_fail_no_room(&e->writes, p, trouble);
     else if (feature_level_hold(&e->feature_level, p))
@@ -34,6 +39,13 @@ static void take_proposal(struct engine *e, struct proposal *p)
         mail_queue_add(&e->writes.postponed, &p->mail);
     else
         writes_add(&e->writes, p);
+}
+
+/* A member that knows of its removal takes no part while its process ends. */
+static bool admit_message(struct engine *e, const struct peer_message *m)
+{
+    return !atomic_load(&e->membership_sync.told) && lineage_guard_admit(&e->guard, m) &&
+           !founding_forbids_vote(&e->founding, m);
 }
 
 static void take_frame(struct engine *e, struct frame *f)
@@ -48,14 +60,14 @@ static void take_frame(struct engine *e, struct frame *f)
             writes_no_memory(&e->writes, f);
             break;
         case FRAME_MESSAGE:
-            if (!founding_forbids_vote(&e->founding, f->message))
+            if (admit_message(e, f->message))
                 peer_messages_receive(&e->peer_messages, f, e->memory_use.pauses_log);
             break;
         case FRAME_FORWARD:
             writes_receive(&e->writes, f);
             break;
         case FRAME_REFUSED:
-            if (!founding_hear(&e->founding, f))
+            if (!founding_hear(&e->founding, f) && !lineage_guard_hear(&e->guard, f))
                 writes_refused(&e->writes, f);
             break;
         case FRAME_READ:
@@ -71,10 +83,14 @@ static void take_frame(struct engine *e, struct frame *f)
 
 static void take_peer_news(struct engine *e, struct peer_news *news)
 {
-    if (news->mail.kind == MAIL_LOST)
+    if (news->mail.kind == MAIL_LOST) {
         consensus_lost(e->env.consensus, news->id, e->env.now_ms);
-    else
+    } else if (news->mail.kind == MAIL_OTHER_FOUNDING) {
+        lineage_guard_other_founding(&e->guard, news->id);
+    } else {
         member_reports_stream(&e->reports, news->id, news->level);
+        lineage_guard_forget(&e->guard, news->id);
+    }
     if (news->level != 0)
         feature_level_check(&e->feature_level, news->id, news->level);
     mem_free(news);
@@ -99,11 +115,15 @@ static void take_mail(struct engine *e)
             break;
         case MAIL_LOST:
         case MAIL_LEVEL:
+        case MAIL_OTHER_FOUNDING:
             take_peer_news(e, CP_CONTAINER_OF(mail, struct peer_news, mail));
             break;
         case MAIL_SNAPSHOT:
             snapshot_ended(&e->snapshots, mail);
             e->memory_use.look_ms = 0;
+            break;
+        case MAIL_NOTE:
+            lineage_note_ended(&e->lineage_note, e->env.now_ms);
             break;
         case MAIL_INSTALL:
             install_ended(&e->install);
@@ -146,11 +166,38 @@ static void leave_if_removed(struct engine *e)
     writes_answer_own_removal(&e->writes);
     log_warn("member.removed", LOG_MEMBER("member", e->env.self),
              LOG_S("reason", "this member has been permanently removed from the cluster"),
-             LOG_S("do", "remove its data directory; to come back: copse member add NAME URL, and "
-                         "start with an empty one"),
+             LOG_S("do", "move its data directory away; to come back: copse member add NAME URL, "
+                         "and start with an empty one"),
              LOG_S("dir", e->conf.dir->path));
     if (e->conf.removed != NULL)
         e->conf.removed(e->conf.ctx);
+}
+
+static void end_if_data_is_lost(const struct engine *e)
+{
+    if (!e->guard.has_lost_data || atomic_load(&e->env.stopping))
+        return;
+    log_error("member.without_data", LOG_MEMBER("member", e->env.self),
+              LOG_S("dir", e->conf.dir->path),
+              LOG_S("reason", "this member has already been bootstrapped, but its data directory "
+                              "is new: it has lost its data and could vote twice"),
+              LOG_S("do", "move this directory away. Then put the member's data back, or correct "
+                          "--data-dir; or else remove the member, and add it again"));
+    _exit(EXIT_FAILURE);
+}
+
+/* An excluded member does not stand for election. */
+static uint64_t tick_deadline_ms(const struct engine *e)
+{
+    return lineage_guard_is_excluded(&e->guard) ? UINT64_MAX
+                                                : consensus_deadline_ms(e->env.consensus);
+}
+
+/* A member that decides alone applies its whole log at a start, and needs no note. */
+static uint64_t note_deadline_ms(const struct engine *e)
+{
+    return engine_decides_alone(e) ? UINT64_MAX
+                                   : lineage_note_deadline_ms(&e->lineage_note, &e->guard.own);
 }
 
 /* Frees some of what nobody needs any more. */
@@ -189,6 +236,7 @@ static void turn(struct engine *e, bool follows_log)
     if (follows_log)
         consensus_durable(env->consensus, wal_durable(env->wal), env->now_ms);
     take_mail(e);
+    end_if_data_is_lost(e);
 
     /* The writes that came go into the log, or to the leader, as one batch. */
     renewals_turn(&e->renewals);
@@ -199,10 +247,10 @@ static void turn(struct engine *e, bool follows_log)
     feature_level_turn(&e->feature_level);
     writes_submit(&e->writes, e->state.term);
 
-    if (env->now_ms >= consensus_deadline_ms(env->consensus))
+    if (env->now_ms >= tick_deadline_ms(e))
         consensus_tick(env->consensus, env->now_ms);
     membership_sync_turn(&e->membership_sync);
-    if (!leadership_turn(&e->leadership, e->log.last_lsn))
+    if (!leadership_turn(&e->leadership, e->log.last_lsn) || lineage_guard_is_excluded(&e->guard))
         end_stale_reads(e);
     if (founding_turn(&e->founding))
         peer_addresses_reconnect(&e->peer_addresses);
@@ -249,6 +297,8 @@ static void install_snapshot(struct engine *e)
     snapshot_installed(&e->snapshots, &j->mark, j->bytes);
     log_info("install.done", LOG_U("index", j->mark.index), LOG_U("bytes", j->bytes));
     install_finish(&e->install);
+    lineage_rebase(&e->guard.own, e->state.index, e->state.term, &e->guard.leader);
+    lineage_guard_applied(&e->guard, e->state.index);
     consensus_installed(e->env.consensus, e->env.now_ms);
 }
 
@@ -259,6 +309,8 @@ void engine_step(struct engine *e)
         install_snapshot(e);
     turn(e, true);
     time_notes_turn(&e->time_notes);
+    if (e->env.now_ms >= note_deadline_ms(e))
+        lineage_note_write(&e->lineage_note, &e->guard.own, e->env.now_ms);
     reclaim(e);
 }
 
@@ -281,7 +333,8 @@ uint64_t engine_deadline_ns(struct engine *e)
 {
     if (e->reclaiming || e->watches.first != NULL)
         return 0;
-    uint64_t ms = consensus_deadline_ms(e->env.consensus);
+    uint64_t ms = tick_deadline_ms(e);
+    ms = num_min(ms, note_deadline_ms(e));
     ms = num_min(ms, writes_deadline_ms(&e->writes));
     ms = num_min(ms, postponed_writes_deadline_ms(&e->writes));
     ms = num_min(ms, feature_level_deadline_ms(&e->feature_level));
@@ -314,6 +367,7 @@ static void drop_mail(struct engine *e)
             break;
         case MAIL_LOST:
         case MAIL_LEVEL:
+        case MAIL_OTHER_FOUNDING:
             mem_free(CP_CONTAINER_OF(mail, struct peer_news, mail));
             break;
         case MAIL_SNAPSHOT:
@@ -331,6 +385,7 @@ static void engine_end(struct engine *e)
     engine_step(e);
     snapshot_stop(&e->snapshots);
     install_stop(&e->install);
+    lineage_note_close(&e->lineage_note, &e->guard.own);
     drop_mail(e);
     install_finish(&e->install);
     writes_fail_queue(&e->writes, &e->feature_level.held, CAUSE_STOPPED);
@@ -439,13 +494,17 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
     e->peer_addresses =
         (struct peer_addresses){.env = env, .conf = &e->conf, .members = &e->state.members};
     e->peer_messages = (struct peer_messages){
-        .env = env, .stats = {.clock = conf->clock, .lock = PTHREAD_MUTEX_INITIALIZER}};
+        .env = env,
+        .guard = &e->guard,
+        .stats = {.clock = conf->clock, .lock = PTHREAD_MUTEX_INITIALIZER}};
     e->reports = (struct member_reports){.env = env,
                                          .members = &e->state.members,
                                          .start_ms = clock_mono_ns(conf->clock) / NS_PER_MS,
                                          .lock = PTHREAD_MUTEX_INITIALIZER};
     e->founding = (struct founding){
         .conf = &e->conf, .state = &e->state, .reports = &e->reports, .id = conf->founding_id};
+    e->guard = (struct lineage_guard){.env = env, .reports = &e->reports};
+    e->lineage_note = (struct lineage_note){.conf = &e->conf, .jobs = &e->jobs, .fd = -1};
     for (unsigned i = 0; i < conf->n_founders; i++)
         log_name_member(conf->founders[i].id, conf->founders[i].name);
     log_name_member(env->self, conf->name);
@@ -488,6 +547,8 @@ int engine_start(struct engine **out, const struct engine_conf *conf, struct err
                                     .state = &e->state,
                                     .snapshots = &e->snapshots,
                                     .notes = &e->time_notes,
+                                    .lineage_note = &e->lineage_note,
+                                    .lineage = &e->guard.own,
                                     .ops = &engine_consensus_ops};
     bool fresh;
     int rv = startup_run(&startup, &fresh, err);
@@ -499,6 +560,7 @@ int engine_start(struct engine **out, const struct engine_conf *conf, struct err
             rv = err_thread(err, rv, "the engine thread");
     }
     if (rv != 0) {
+        lineage_note_close(&e->lineage_note, &e->guard.own);
         engine_free(e);
         return rv;
     }

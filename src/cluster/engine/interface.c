@@ -170,7 +170,7 @@ bool engine_has_quorum(struct engine *e)
 
 bool engine_has_other_data(const struct engine *e)
 {
-    return (atomic_load(&e->env.troubles) & TROUBLE_OTHER_DATA) != 0;
+    return lineage_guard_is_excluded(&e->guard);
 }
 
 bool engine_is_loading(const struct engine *e)

@@ -87,6 +87,9 @@ void member_reports_heard(struct member_reports *reports, const struct frame *fr
         peer->report = *frame->report;
         reports->newest_index = num_max(reports->newest_index, peer->report.applied_index);
         peer->lag = reports->newest_index - peer->report.applied_index;
+        /* Nobody lags behind another history. The next reports set the index again. */
+        if ((peer->report.troubles & TROUBLE_OTHER_DATA) != 0 && peer->lag == 0)
+            reports->newest_index = 0;
     }
     pthread_mutex_unlock(&reports->lock);
 }

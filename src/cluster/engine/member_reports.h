@@ -19,6 +19,9 @@ struct known_peer {
     uint64_t lag;                /* when the report came */
     bool has_told_founding;      /* on its last stream, it has sent founding_id: see founding.h */
     uint64_t founding_id;
+    /* For lineage_guard.h, without the lock: */
+    uint64_t answered_term; /* of its last answer to an append, on this stream */
+    bool has_other_history, has_other_founding;
 };
 
 struct member_reports {

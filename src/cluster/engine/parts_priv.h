@@ -15,6 +15,8 @@
 #include "cluster/engine/founding.h"
 #include "cluster/engine/install_snapshot.h"
 #include "cluster/engine/leadership.h"
+#include "cluster/engine/lineage_guard.h"
+#include "cluster/engine/lineage_note.h"
 #include "cluster/engine/lost_leases.h"
 #include "cluster/engine/member_reports.h"
 #include "cluster/engine/membership_sync.h"
@@ -52,7 +54,7 @@ struct published {
 };
 
 /* MAIL_LOST: nobody listens any more where the peer was. MAIL_LEVEL: it has opened a stream, or,
- * with level 0, that stream has ended. */
+ * with level 0, that stream has ended. MAIL_OTHER_FOUNDING: its stream was refused. */
 struct peer_news {
     struct mail mail;
     uint64_t id;
@@ -84,6 +86,8 @@ struct engine {
     struct peer_messages peer_messages;
     struct member_reports reports;
     struct founding founding;
+    struct lineage_guard guard;
+    struct lineage_note lineage_note;
     struct memory_use memory_use;
     struct admission admission;
     struct mail_queue watches;  /* those that begin or end: watches.h */

@@ -5,6 +5,7 @@
 #include "cluster/engine/disk_log.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
+#include "cluster/engine/lineage_guard.h"
 #include "cluster/engine/writes.h"
 
 /* ---- out ---- */
@@ -20,8 +21,9 @@ static bool send_one(struct peer_messages *p, struct peer_message *m)
     struct frame *f = frame_new(FRAME_MESSAGE, p->env->self, to);
     f->message = m;
     m->time_ns = cluster_time_known(p->env->time);
-    bool sent = m->type == PEER_SNAPSHOT ? wire->send_snapshot(wire->ctx, to, &f)
-                                         : wire->send(wire->ctx, to, &f);
+    bool sent = lineage_guard_precede(p->guard, m) &&
+                (m->type == PEER_SNAPSHOT ? wire->send_snapshot(wire->ctx, to, &f)
+                                          : wire->send(wire->ctx, to, &f));
     if (!sent)
         frame_free(f);
     if (append)

@@ -6,9 +6,11 @@
 #include "cluster/wire/frame.h"
 
 struct engine_env;
+struct lineage_guard;
 
 struct peer_messages {
     const struct engine_env *env;
+    struct lineage_guard *guard;
     uint64_t votes_ms;           /* not before this does this member vote */
     atomic_size_t waiting_bytes; /* any thread: of frames in the mailbox, as they came */
     struct peer_stats stats;

@@ -6,6 +6,7 @@
 #include "cluster/engine/disk_log.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/force_new_cluster.h"
+#include "cluster/engine/lineage_note.h"
 #include "cluster/engine/snapshot.h"
 #include "cluster/engine/time_notes.h"
 #include "cluster/recovery/log_entries.h"
@@ -190,6 +191,7 @@ static int start(const struct startup *s, struct log_entries *r, bool *fresh, st
     s->state->replayed_index = info.fresh ? 0 : r->end.base_index + r->n;
     s->log->may_lack_room = is_alone_already(s, r);
     start_time(s, r, stamp_ns);
+    lineage_note_open(s->lineage_note, r, s->lineage);
     rv = start_consensus(s, r, err);
     s->log->replay_bytes = 0;
     if (rv != 0)

@@ -8,6 +8,8 @@
 struct engine_conf;
 struct engine_env;
 struct disk_log;
+struct lineage;
+struct lineage_note;
 struct snapshotter;
 struct state_machine;
 struct time_notes;
@@ -19,6 +21,8 @@ struct startup {
     struct state_machine *state;
     struct snapshotter *snapshots;
     struct time_notes *notes;
+    struct lineage_note *lineage_note;
+    struct lineage *lineage;
     const struct consensus_ops *ops; /* their ctx is LOG */
 };
 

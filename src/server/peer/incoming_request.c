@@ -62,6 +62,15 @@ bool incoming_request_number(const struct httpd_head *head, const char *name, ui
     return text.len <= 16 && hex_u64(text, out);
 }
 
+static void refuse_other_founding(struct incoming_request *v, uint64_t from)
+{
+    engine_peer_other_founding(server_of(v)->api->engine, from);
+    refuse(v, 412,
+           "members %" PRIx64 " and %" PRIx64 " were restored from different backups, "
+           "or the cluster was founded twice; only one side can keep its data",
+           from, server_of(v)->conf->member_id);
+}
+
 /* Who speaks, and to whom. False: the request was refused. */
 static bool check_caller(struct incoming_request *v, const struct httpd_head *head, uint64_t *from)
 {
@@ -86,10 +95,7 @@ static bool check_caller(struct incoming_request *v, const struct httpd_head *he
     else if (conf->founding_id != 0 &&
              incoming_request_number(head, PROTOCOL_H_FOUNDING, &founding_id) &&
              founding_id != conf->founding_id)
-        refuse(v, 412,
-               "members %" PRIx64 " and %" PRIx64 " were restored from different backups, "
-               "or the cluster was founded twice; only one side can keep its data",
-               *from, conf->member_id);
+        refuse_other_founding(v, *from);
     else if (conf->is_removed != NULL && conf->is_removed(conf->ctx, *from))
         refuse(v, 410, "member %" PRIx64 " was removed from the cluster", *from);
     else

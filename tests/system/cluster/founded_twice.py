@@ -45,6 +45,8 @@ def found_again(c):
     c.launch(m3)
     for m in c.all:
         m.logs(REFUSAL)
+    m3.logs("member.excluded")
+    assert m3.ask("GET", "/v2/keys/old").status >= 500
     assert not m3.is_healthy() and m1.get("/old") is None
     wait_for(lambda: "m3 runs, but refuses calls" in copse("--endpoints", ",".join(m.url for m in c.all), "status")[1], "status is silent")
     m1.insist("/new", "goes on")
@@ -81,7 +83,7 @@ def a_cluster_from_an_older_version_gets_an_id():
 
 
 def empty_members_do_not_outvote_the_data():
-    """They start first, so they cannot ask the third. It is then too slow to win the election by itself."""
+    """They start first, so they cannot ask the third. They end when they meet it."""
     with Cluster(3, "--snapshot-count", "10") as c:
         m1, m2, m3 = c.all
         fill(c)
@@ -92,11 +94,30 @@ def empty_members_do_not_outvote_the_data():
         m2.launch(c.initial(), "--election-timeout", "50000")
         wait_for(lambda: m2.try_ask("GET", "/livez").status == 200, "m2 does not start")
         m3.launch(c.initial(), "--election-timeout", "3000")
-        wait_for(lambda: m2.ask("GET", "/v2/status").json["up"] == 2, "m2 does not hear m3")
+        wait_for(lambda: m2.process.poll() is not None or m2.ask("GET", "/v2/status").json["up"] == 2, "m2 does not hear m3")
         c.launch(m1)
+        for m in m1, m2:
+            assert m.ended() == 1 and "member.without_data" in m.log() and not os.path.exists(founding_file(m))
+        assert m3.stop() == 0
+        m3.start("--force-new-cluster")
+        m3.has("/old", "x" * 1000)
+
+
+def members_may_be_restored_one_after_the_other():
+    """The first one is excluded only until the second one joins it."""
+    with Cluster(3) as c:
+        c.start()
+        backup = os.path.join(c.top, "backup")
+        assert copse("backup", "--data-dir", c.all[0].data, "--backup-dir", backup)[0] == 0
         for m in c.all:
-            m.has("/old", "x" * 1000)
-        assert len({founding_id(m) for m in c.all}) == 1
+            m.kill()
+            shutil.rmtree(m.data)
+            assert copse("restore", backup, "--data-dir", m.data, "--name", m.name, "--initial-cluster", c.initial(),
+                         "--initial-advertise-peer-urls", m.peer)[0] == 0
+            c.launch(m)
+            c.all[0].logs("member.excluded")
+        for m in c.all:
+            m.wait_healthy()
 
 
 def a_member_that_joins_gets_the_same_id():
@@ -136,5 +157,6 @@ def the_id_of_removed_data_is_forgotten():
 
 if __name__ == "__main__":
     sys.exit(run([a_cluster_from_an_older_version_gets_an_id, a_member_of_the_first_founding_is_refused,
+                  members_may_be_restored_one_after_the_other,
                   empty_members_do_not_outvote_the_data, a_member_that_joins_gets_the_same_id, the_id_of_removed_data_is_forgotten],
                  sys.argv[1:], jobs=2))

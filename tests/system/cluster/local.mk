@@ -24,9 +24,9 @@ REDUCED_TESTS += %D%/damage.py %D%/storage.py
 
 # clusters of real processes: founded, grown, shrunk, moved, lost and restored; tests/unit/cluster/engine and tests/sim show the
 # sanitizers how members change
-dist_check_SCRIPTS += %D%/members.py %D%/founded_twice.py %D%/repair.py
+dist_check_SCRIPTS += %D%/members.py %D%/founded_twice.py %D%/histories.py %D%/repair.py
 PLAIN_TESTS += %D%/members.py %D%/repair.py
-SINGLE_THREADED_TESTS += %D%/founded_twice.py
+SINGLE_THREADED_TESTS += %D%/founded_twice.py %D%/histories.py
 
 # clusters of real processes under load, and the checker of their histories
 dist_check_SCRIPTS += %D%/faults.py tests/lib/test_linear.py

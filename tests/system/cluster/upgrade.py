@@ -19,7 +19,7 @@ from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.released_program import released_program
 
-RELEASED = ["5a1ec76", "54470cf"]
+RELEASED = ["5a1ec76", "54470cf", "6389a3c"]
 
 
 class Writer(threading.Thread):
@@ -66,7 +66,7 @@ def test_one_member_at_a_time(old):
         writers = [Writer(g.all, "w%d" % i) for i in range(3)]
         try:
             new = os.environ["COPSE"]
-            for m, program in [(m, new) for m in g.all] + [(g.all[0], old), (g.all[0], new)]:
+            for m, program in [(m, new) for m in g.all] + [(m, old) for m in g.all] + [(m, new) for m in g.all]:
                 before = [len(w.acknowledged) for w in writers]
                 wait_for(lambda before=before: all(len(w.acknowledged) > n for w, n in zip(writers, before)), "no write is taken")
                 assert m.stop() == 0, m.log()[-2000:]
@@ -81,7 +81,8 @@ def test_one_member_at_a_time(old):
                 w.join()
         for m in g.all:
             check_queue(m, writers)
-        assert len({founding_id(m) for m in g.all}) == 1 and not any("peer.refused" in m.log() for m in g.all)
+        assert len({founding_id(m) for m in g.all}) == 1
+        assert not any(re.search(r"peer\.refused|peer\.other_history|member\.excluded", m.log()) for m in g.all)
         print("%d writes were acknowledged, %d had no clear answer" %
               tuple(sum(len(x) for x in lists) for lists in zip(*((w.acknowledged, w.uncertain) for w in writers))))
 
@@ -144,7 +145,8 @@ def main():
         return 77
     tests = [test_one_member_at_a_time, test_single_member_and_back]
     return (run(tests, sys.argv[1:], jobs=4, args=programs[:1]) or
-            run(tests + [test_the_level_rises_only_as_far_as_needed], sys.argv[1:], jobs=4, args=programs[1:]))
+            run(tests + [test_the_level_rises_only_as_far_as_needed], sys.argv[1:], jobs=4, args=programs[1:2]) or
+            run(tests, sys.argv[1:], jobs=4, args=programs[2:]))
 
 
 if __name__ == "__main__":
