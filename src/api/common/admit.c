@@ -156,6 +156,10 @@ static inline bool write_waits(const struct api_call *call, enum grant_need need
 static bool identify(const struct api_call *call, const struct grant_ask *ask,
                      struct api_result *out)
 {
+    if (engine_has_other_data(call->api->engine)) {
+        api_try_later(&out->reply, API_OTHER_DATA);
+        return false;
+    }
     if (api_awaits_accounts(call)) {
         bool is_current = engine_has_quorum(call->api->engine) && api_is_ready(call);
         api_try_later(&out->reply, is_current ? API_AWAITS_ACCOUNTS

@@ -115,10 +115,15 @@ struct health {
     unsigned n, started, connected; /* of the members, EXCEPT aside */
 };
 
+/* A member with other data does not vote, so it counts as not connected. */
 static uint64_t connected_ns(const struct api *a, uint64_t id)
 {
     if (id == engine_member_id(a->engine))
         return UINT64_MAX;
+    struct member_status status;
+    engine_member_status(a->engine, id, &status);
+    if (status.has_report && (status.report.troubles & TROUBLE_OTHER_DATA))
+        return 0;
     return a->connected_ns != NULL ? a->connected_ns(a->peers, id) : 0;
 }
 
