@@ -110,8 +110,8 @@ CP_NORETURN static void stop_outdated(void *ctx, uint64_t acknowledged, uint64_t
     log_error("member.outdated", LOG_U("acknowledged", acknowledged), LOG_U("has", last),
               LOG_S("dir", engine_of(ctx)->conf.dir->path),
               LOG_S("reason", "this directory is an older copy of the member's data"),
-              LOG_S("do", "put the newest data back; or remove the member, add it again and start "
-                          "it with an empty directory"));
+              LOG_S("do", "move this directory away. Then put the newest data back; or else remove "
+                          "the member, and add it again"));
     _exit(EXIT_FAILURE);
 }
 

@@ -228,7 +228,7 @@ static void on_removed(void *ctx, uint64_t by)
 
     log_warn("peer.removed", LOG_MEMBER("says", by),
              LOG_S("text", "this member was removed from the cluster"),
-             LOG_S("do", "to join again: copse member add, and an empty data directory"));
+             LOG_S("do", "to join again: move the data directory away, and run copse member add"));
     pthread_mutex_lock(&p->lock);
     p->was_removed = true;
     if (p->engine != NULL)
