@@ -52,8 +52,7 @@ int lease_take_over(struct lease *l, struct session *s, const char *key, const c
                     struct fail *f) CP_MUST_CHECK;
 /* Writes the value again after lease_take_over. A former holder that still runs then sees that the
  * lease has passed on. */
-int lease_claim(struct lease *l, struct session *s, const char *value,
-                struct fail *f) CP_MUST_CHECK;
+int lease_claim(struct lease *l, struct session *s, const char *value, struct fail *f) CP_MUST_CHECK;
 /* Deletes the key with one request, unless somebody has written it since we did. That is
  * V2_TEST_FAILED in `f->code`. Needs the right to read the key. */
 int lease_remove_unclaimed(struct lease *l, struct session *s, struct fail *f) CP_MUST_CHECK;

@@ -89,6 +89,8 @@ bool gate_conclude(struct gate *g, bool is_judging, uint64_t now_ms)
 
     if (now_ms >= g->up_ms)
         g->up_ms = 0;
+    if (has_deferred && is_open(g))
+        return true;
     if (g->state == GATE_KEEPING && !is_judging && (g->up_ms == 0 || g->lock.is_brief)) {
         give_back(g, GATE_IDLE);
         g->is_waived = false;
@@ -96,7 +98,7 @@ bool gate_conclude(struct gate *g, bool is_judging, uint64_t now_ms)
     }
     if (gate_is_waiting(g) && !has_deferred)
         give_back(g, GATE_IDLE);
-    return has_deferred && is_open(g);
+    return false;
 }
 
 void gate_take_lock(struct gate *g, const struct machine_rules *rules,

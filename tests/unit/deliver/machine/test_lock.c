@@ -98,6 +98,21 @@ START_TEST(holder_that_stays_down_keeps_the_lock_and_takes_the_fix)
 }
 END_TEST
 
+START_TEST(holder_whose_reload_fails_keeps_the_lock_over_a_restart)
+{
+    h->rules.has_health = false;
+    use_lock();
+    push(FLAW_RELOAD);
+    UNTIL(h->parsed.state == REPORT_FAILED);
+
+    uint64_t number = w->lock.number;
+
+    restart();
+    pass(100 * S);
+    ck_assert(holds() && w->lock.number == number);
+}
+END_TEST
+
 START_TEST(live_data_need_one_pass_or_the_grace)
 {
     start_slowly(8 * S);
@@ -337,6 +352,7 @@ TCase *lock_cases(void)
     tcase_add_test(tcase, check_in_place_is_repeated_under_the_lock);
     tcase_add_test(tcase, holder_keeps_the_lock_until_the_refusal_and_a_pass);
     tcase_add_loop_test(tcase, holder_that_stays_down_keeps_the_lock_and_takes_the_fix, 0, 2);
+    tcase_add_test(tcase, holder_whose_reload_fails_keeps_the_lock_over_a_restart);
     tcase_add_loop_test(tcase, live_data_need_one_pass_or_the_grace, 0, 2);
     tcase_add_loop_test(tcase, stream_of_changes_does_not_keep_the_lock, 0, 2);
     tcase_add_test(tcase, holder_does_not_leave_the_files_of_a_trial_behind);
