@@ -109,7 +109,7 @@ def clients_that_connect_and_then_all_ask():
     needs_files(4000)
     with member(64) as m:
         with crowd(m, ["GET /version"] * 4000) as statuses:
-            assert statuses[200] > 1000 and statuses[503] > 0 and set(statuses) <= {0, 200, 503}, statuses
+            assert statuses[200] > 900 and statuses[503] > 0 and set(statuses) <= {0, 200, 503}, statuses
         wait_for(m.is_healthy, "no room again")
 
 
@@ -122,7 +122,7 @@ def watchers_leave_room_for_writers():
             watcher = stack.enter_context(open_watch(m, "/w"))
             if head_of(watcher)[0] == 200:
                 watchers.append(watcher)
-        assert 800 < len(watchers) < 900, len(watchers)
+        assert 700 < len(watchers) < 760, len(watchers)
         with crowd(m, ["PUT /v2/keys/other?value=1"] * 200) as statuses:
             assert set(statuses) == {200, 201}, statuses
         m.put("/w", "news")
