@@ -69,7 +69,9 @@ static void dispatch(struct api_call *call, struct api_result *out)
         api_not_allowed(&out->reply, r->allow);
     } else if (is_foreign_write(r, call->rq)) {
         api_message(&out->reply, 403,
-                    SPAN("a web page of another origin may not write here: allow it with --cors"));
+                    SPAN("a web page of another origin may not write here: allow it with --cors. "
+                         "If it is this server's own page, the reverse proxy must pass on Host "
+                         "with its port; in nginx: proxy_set_header Host $http_host"));
     } else if (admits(r, call, out)) {
         r->handle(call, out);
         if ((r->flags & ROUTE_COUNTED) != 0 && out->outcome != API_SECRET)

@@ -126,10 +126,9 @@ void initial_cluster_fini(struct initial_cluster *f)
     *f = (struct initial_cluster){.n = 0};
 }
 
-bool initial_cluster_same_urls(const struct span *a, unsigned na, const struct span *b, unsigned nb)
+/* Whether each URL of A is in B. */
+static bool are_among(const struct span *a, unsigned na, const struct span *b, unsigned nb)
 {
-    if (na != nb)
-        return false;
     for (unsigned i = 0; i < na; i++) {
         unsigned k = 0;
         while (k < nb && !peer_url_same(a[i], b[k]))
@@ -138,6 +137,11 @@ bool initial_cluster_same_urls(const struct span *a, unsigned na, const struct s
             return false;
     }
     return true;
+}
+
+bool initial_cluster_same_urls(const struct span *a, unsigned na, const struct span *b, unsigned nb)
+{
+    return na == nb && are_among(a, na, b, nb);
 }
 
 int initial_cluster_self(const struct initial_cluster *f, const char *text, struct span name,
@@ -162,7 +166,14 @@ int initial_cluster_self(const struct initial_cluster *f, const char *text, stru
                    (int)(*self)->peer_urls[i].len, (*self)->peer_urls[i].ptr);
     for (unsigned i = 0; i < n; i++)
         buf_printf(&says, "%s%.*s", i > 0 ? "," : "", (int)advertised[i].len, advertised[i].ptr);
-    int rv = err_set(e, ERR_USAGE,
+    int rv;
+    if (are_among((*self)->peer_urls, (*self)->n_peer_urls, advertised, n))
+        rv = err_set(e, ERR_USAGE,
+                     "--initial-advertise-peer-urls has %s but missing from --initial-cluster=%s; "
+                     "make them the same",
+                     buf_cstr(&says), buf_cstr(&has));
+    else
+        rv = err_set(e, ERR_USAGE,
                      "--initial-cluster has %s but missing from --initial-advertise-peer-urls=%s; "
                      "make them the same",
                      buf_cstr(&has), buf_cstr(&says));

@@ -3,9 +3,11 @@
 #include "base/log.h"
 #include "base/mem.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #define PLANNED_MAX (3 * OPTIONS_URLS + SYSTEMD_SOCKETS)
@@ -32,6 +34,31 @@ struct plan {
 };
 
 /* ---- who wants which address ---- */
+
+static bool is_loopback(const struct listen_address *a)
+{
+    const struct sockaddr_in *v4 = (const void *)&a->at;
+    const struct sockaddr_in6 *v6 = (const void *)&a->at;
+    return a->at.ss_family == AF_INET ? ntohl(v4->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET
+                                      : IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
+}
+
+/* Debian gives the machine's own name the address 127.0.1.1. Whoever writes a number or a name with
+ * "localhost" means the loopback. */
+static void warn_of_loopback_name(const struct planned *u)
+{
+    const char *host = u->at.host;
+    if (strchr(host, ':') != NULL || inet_aton(host, &(struct in_addr){0}) != 0 ||
+        strcasestr(host, "localhost") != NULL)
+        return;
+    for (unsigned i = 0; i < u->n; i++)
+        if (!is_loopback(&u->addresses[i]))
+            return;
+    log_warn("listen.only_loopback", LOG_S("flag", u->at.flag), LOG_SPAN("url", u->url),
+             LOG_S("reason",
+                   "this name has only a loopback address here, which no other machine can reach"),
+             LOG_S("do", "listen on this machine's address or on 0.0.0.0, or correct /etc/hosts"));
+}
 
 static int plan_urls(struct plan *p, enum use use, const char *flag, const struct url_list *urls,
                      struct err *e)
@@ -245,6 +272,8 @@ int listeners_open(struct listeners *l, const struct options *o, const struct ac
         [FOR_CLIENTS] = &l->clients, [FOR_PEERS] = &l->peers, [FOR_METRICS] = &l->metrics};
     int rv = make_plan(p, l, o, given, e);
     for (unsigned i = 0; rv == 0 && i < p->n; i++) {
+        if (!p->planned[i].given)
+            warn_of_loopback_name(&p->planned[i]);
         rv = open_planned(p, &p->planned[i], false, to[p->planned[i].use], e);
         if (rv == 0)
             rv = open_planned(p, &p->planned[i], true, to[p->planned[i].use], e);

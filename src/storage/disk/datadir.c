@@ -108,6 +108,9 @@ static int take_lock(struct datadir *d, const char *path, int fd, struct err *e)
         rv = pid[0] != '\0'
                  ? err_set(e, ERR_LOCKED, "lock %s: in use by process %s" STOP_IT, path, pid)
                  : err_set(e, ERR_LOCKED, "lock %s: in use by another process" STOP_IT, path);
+    } else if (diskio_is_unsupported(rv)) {
+        err_add(e, "; this file system has no file locks: mount it with locks, or put the data on "
+                   "a local disk");
     }
     close(fd);
     return rv;
@@ -138,7 +141,7 @@ static int lock_log(struct datadir *d, struct err *e)
         return err_sys(e, errno, "lock: open %s", d->wal);
     int rv = take_lock(d, d->wal, fd, e);
     /* A network file system may lock files only. */
-    return rv == -EBADF || rv == -EINVAL || rv == -EOPNOTSUPP || rv == -ENOLCK ? 0 : rv;
+    return rv == -EBADF || diskio_is_unsupported(rv) ? 0 : rv;
 }
 
 static int name_all(struct datadir *d, const char *path, struct err *e)

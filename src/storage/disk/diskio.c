@@ -178,9 +178,19 @@ const struct diskio diskio_system = {
     .list = system_list,
 };
 
+bool diskio_is_unsupported(int code)
+{
+    return code == -EINVAL || code == -EOPNOTSUPP || code == -ENOSYS || code == -ENOLCK;
+}
+
 int diskio_sync_dir(const struct diskio *io, const char *dir, struct err *e)
 {
     int rv = io->sync_dir(io->ctx, dir);
+    if (diskio_is_unsupported(rv))
+        return err_set(e, rv,
+                       "sync directory %s: %s; this file system cannot make new files durable: put "
+                       "the data on a local disk",
+                       dir, strerror(-rv));
     return rv < 0 ? err_sys(e, -rv, "sync directory %s", dir) : 0;
 }
 

@@ -39,6 +39,8 @@ extern const struct diskio diskio_system;
 
 /* IO's sync_dir, with a message. */
 int diskio_sync_dir(const struct diskio *io, const char *dir, struct err *e) CP_MUST_CHECK;
+/* Whether CODE, the -errno of a lock or a sync, says that the file system has no such thing. */
+bool diskio_is_unsupported(int code);
 /* Where the last byte ends that is not zero, from AT to the end of the file; AT: none. 0 or -errno.
  */
 int diskio_find_end(const struct diskio *io, int fd, uint64_t at, uint64_t *end) CP_MUST_CHECK;
