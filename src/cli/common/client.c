@@ -123,12 +123,18 @@ static void describe(const struct client *c, const struct endpoint *to, const ch
     buf_fini(&line);
 }
 
+static bool is_change(const struct client_request *r)
+{
+    return strcmp(r->method, "GET") != 0;
+}
+
 void client_begin(const struct client *c, const struct endpoint *to, const struct client_request *r,
                   struct http_many *many, struct http_exchange *x)
 {
     buf_clear(&x->url);
     add_url(&x->url, to, r);
     describe(c, to, buf_cstr(&x->url), r, &x->call);
+    x->call.cluster_id = is_change(r) ? c->cluster.id : 0;
     http_many_begin(many, x);
 }
 
@@ -147,11 +153,6 @@ static int refuse_scheme(const char *url, struct fail *f)
     return ERR_NET;
 }
 
-static bool is_change(const struct client_request *r)
-{
-    return strcmp(r->method, "GET") != 0;
-}
-
 static int one_exchange(struct client *c, const struct endpoint *to, const char *url,
                         const struct client_request *r, struct http_reply *out, struct fail *f)
 {
@@ -159,6 +160,7 @@ static int one_exchange(struct client *c, const struct endpoint *to, const char 
     bool may_wait = (r->wait || c->is_patient) && !r->prompt;
     struct http_call call = {
         .changes = is_change(r),
+        .cluster_id = c->cluster.id,
         .keeps_connection = c->is_lasting,
         .deadline_ns = deadline_ns(c) < UINT64_MAX ? deadline_ns(c) : 0,
         .patience_ns = c->is_patient || !c->has_deadline ? timeout_ns : 0,
@@ -251,14 +253,19 @@ void client_turn(struct client *c)
         c->pinned = (c->pinned + 1) % c->endpoints.count;
 }
 
-/* A request that was refused has had no effect, so it can be repeated with a new password. */
+/* A request that was refused has had no effect, so it can be repeated for a new cluster, or with
+ * a new password. */
 static int ask_endpoint(struct client *c, const struct endpoint *to, const struct client_request *r,
                         struct http_reply *out, struct fail *f)
 {
     int rc = follow(c, to, r, out, f);
 
+    if (rc == 0 && client_take_new_cluster(c, out, deadline_ns(c)) && out->status == 503)
+        rc = follow(c, to, r, out, f);
     if (rc == 0 && (out->status == 401 || out->status == 429) && client_reload_password(c))
         rc = follow(c, to, r, out, f);
+    if (!f->final && client_check_cluster(c, to->text, out, f) != 0)
+        return ERR_NET;
     return rc != 0 ? rc : refusal_of_member(to->text, out, f);
 }
 

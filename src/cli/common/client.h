@@ -2,6 +2,7 @@
  * lines. */
 #pragma once
 
+#include "base/proto/followed_cluster.h"
 #include "base/span.h"
 #include "cli/common/endpoints.h"
 #include "cli/httpc/http_many.h"
@@ -14,6 +15,8 @@ struct client {
     struct endpoints given; /* that stay as the last resort; see session_find_members */
     size_t pinned; /* the endpoint that answered last */
     struct http *http;
+    struct followed_cluster cluster; /* the first one that has answered */
+    bool has_warned_of_cluster;
     int last_status; /* HTTP status of the last request; 0 if it got no usable response */
     bool debug;
     int64_t header_timeout_ns; /* of each exchange; 0 or less: none */
@@ -67,11 +70,21 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
 void client_name_refused_user(const struct client *c, const struct http_reply *reply,
                               struct fail *f);
 
+/* If REPLY is from another cluster, empties it, sets F and returns ERR_NET. Otherwise returns 0.
+ * client_do does this itself. */
+int client_check_cluster(struct client *c, const char *endpoint, struct http_reply *reply,
+                         struct fail *f) CP_MUST_CHECK;
+/* For client_do: changes to the cluster of REPLY if ours is gone, and returns whether it has. May
+ * ask all endpoints, until `deadline_ns` at most. */
+bool client_take_new_cluster(struct client *c, const struct http_reply *reply,
+                             uint64_t deadline_ns);
+
 /* The next request begins with another endpoint than the last one. */
 void client_turn(struct client *c);
 
 /* Sends R to the endpoint TO as an exchange of MANY, without redirects or other endpoints. The
- * caller has set the time limits of `x->call`. The body of R must stay until the exchange ends. */
+ * caller has set the time limits of `x->call`. The body of R must stay until the exchange ends.
+ * Another cluster refuses a change, but answers a GET. */
 void client_begin(const struct client *c, const struct endpoint *to, const struct client_request *r,
                   struct http_many *many, struct http_exchange *x);
 /* With --debug: prints the endpoints. */

@@ -23,6 +23,7 @@ static bool probe(struct session *s, const char *id, const char *base, bool *hea
     struct http_call call = {.method = "GET",
                              .url = buf_cstr(&url),
                              .endpoint = base,
+                             .cluster_id = s->client.cluster.id,
                              .header_deadline_ns = http_deadline_ns(s->client.header_timeout_ns)};
     bool network = http_do(s->client.http, &call, &reply, &f) != 0;
     bool usable = !network && reply_json(&reply, &root, &f) == 0;
