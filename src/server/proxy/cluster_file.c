@@ -2,16 +2,19 @@
 
 #include "base/durable_file.h"
 #include "base/file.h"
+#include "base/hex.h"
 #include "base/json/gojson_object.h"
 #include "base/json/jsonw.h"
 #include "storage/disk/datadir.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 
 #define BYTES_MAX 1048576
 
-int cluster_file_write(const char *data_dir, const struct span *urls, unsigned n, struct err *e)
+int cluster_file_write(const char *data_dir, uint64_t cluster_id, const struct span *urls,
+                       unsigned n, struct err *e)
 {
     struct buf text = {0}, dir = {0}, path = {0};
 
@@ -21,7 +24,7 @@ int cluster_file_write(const char *data_dir, const struct span *urls, unsigned n
             buf_char(&text, ',');
         jsonw_str(&text, urls[i]);
     }
-    buf_lit(&text, "]}\n");
+    buf_printf(&text, "],\"ClusterID\":\"%" PRIx64 "\"}\n", cluster_id);
     buf_printf(&dir, "%s/proxy", data_dir);
     buf_printf(&path, "%s/cluster", buf_cstr(&dir));
 
@@ -35,14 +38,18 @@ int cluster_file_write(const char *data_dir, const struct span *urls, unsigned n
     return rc;
 }
 
-static bool parse(struct span text, struct buf *out)
+static bool parse(struct span text, struct buf *out, uint64_t *cluster_id)
 {
+    struct span id = {0};
     struct gojson_walk urls = {0};
-    const struct gojson_field fields[] = {{"PeerURLs", .list = &urls}, {0}};
+    const struct gojson_field fields[] = {
+        {"PeerURLs", .list = &urls}, {"ClusterID", .text = &id}, {0}};
     struct buf strings = {0};
     unsigned n = 0;
     bool ok = gojson_parse(text, (struct gojson_field){.object = fields}, &strings);
 
+    if (ok && id.len > 0 && cluster_id != NULL)
+        ok = hex_u64(id, cluster_id);
     while (ok && gojson_next_item(&urls)) {
         if (n++ > 0)
             buf_char(out, ',');
@@ -54,7 +61,7 @@ static bool parse(struct span text, struct buf *out)
     return ok && n > 0;
 }
 
-int cluster_file_read(const char *data_dir, struct buf *out, struct err *e)
+int cluster_file_read(const char *data_dir, struct buf *out, uint64_t *cluster_id, struct err *e)
 {
     struct buf path = {0}, text = {0};
 
@@ -66,7 +73,7 @@ int cluster_file_read(const char *data_dir, struct buf *out, struct err *e)
         rc = ERR_NOT_FOUND;
     else if (rc < 0)
         (void)err_sys(e, -rc, "read %s", buf_cstr(&path));
-    else if (!parse(buf_as_span(&text), out))
+    else if (!parse(buf_as_span(&text), out, cluster_id))
         rc = err_set(e, ERR_CORRUPT,
                      "%s has no {\"PeerURLs\":[…]}: remove the file, and start with "
                      "--initial-cluster",

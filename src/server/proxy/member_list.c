@@ -1,22 +1,27 @@
 #include "server/proxy/member_list.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/proto/followed_cluster.h"
 #include "cluster/membership/remote_members.h"
 #include "server/proxy/cluster_file.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
 #define ASK_MS  2000L /* for the whole answer */
 #define AGAIN_S 30
-#define SOON_S  1 /* while there is no endpoint */
+#define SOON_S  1 /* while there is no endpoint, or only another cluster answers */
 
 struct asking {
     struct call call;
     struct member_list *list;
+    struct remote_members *roster; /* NULL without a usable answer */
+    uint64_t cluster_id;
 };
 
 struct member_list {
@@ -26,17 +31,29 @@ struct member_list {
     struct endpoints *endpoints, *peers; /* peers: their URLs */
     struct asking *asked;                /* one for each of peers, during a round */
     unsigned n_asked, under_way;
-    bool saved; /* the file has the URLs of peers */
+    struct followed_cluster cluster;
+    bool saved; /* the file has the URLs of peers, and the id */
 };
 
-/* ---- a round: all are asked at once, and the first answer counts ---- */
+/* ---- a round: all are asked at once, and the first answer of our cluster counts ---- */
 
-static void round_end(struct member_list *l)
+static void drop_roster(struct asking *a)
 {
-    struct itimerspec in = {.it_value.tv_sec = l->endpoints->n > 0 ? AGAIN_S : SOON_S};
+    if (a->roster != NULL)
+        remote_members_fini(a->roster);
+    mem_free(a->roster);
+    a->roster = NULL;
+}
 
-    for (unsigned i = 0; i < l->n_asked; i++)
+static void round_end(struct member_list *l, bool asks_soon)
+{
+    struct itimerspec in = {.it_value.tv_sec =
+                                asks_soon || l->endpoints->n == 0 ? SOON_S : AGAIN_S};
+
+    for (unsigned i = 0; i < l->n_asked; i++) {
+        drop_roster(&l->asked[i]);
         call_fini(&l->asked[i].call);
+    }
     mem_free(l->asked);
     l->asked = NULL;
     l->under_way = 0;
@@ -54,7 +71,7 @@ static void take_peers(struct member_list *l, const struct span *urls, unsigned 
         return;
     endpoints_unref(l->peers);
     l->peers = endpoints_new(urls, n);
-    l->saved = cluster_file_write(l->conf.data_dir, urls, n, &e) == 0;
+    l->saved = cluster_file_write(l->conf.data_dir, l->cluster.id, urls, n, &e) == 0;
     if (!l->saved)
         log_warn("proxy.cluster_not_saved", LOG_S("error", e.text),
                  LOG_S("do", "make --data-dir writable"));
@@ -87,44 +104,87 @@ static void add_urls(struct span *to, unsigned *n, const struct span *urls, unsi
     }
 }
 
-static void take_roster(struct member_list *l, const struct remote_members *r)
+static void take_roster(struct member_list *l, const struct asking *a)
 {
+    const struct remote_members *r = a->roster;
     size_t most = LIMIT_MEMBERS * COMMAND_MEMBER_URLS;
     struct span *clients = mem_alloc(2 * most * sizeof(*clients)), *peers = clients + most;
     unsigned n_clients = 0, n_peers = 0;
 
+    if (l->cluster.id != 0 && l->cluster.id != a->cluster_id)
+        log_warn("proxy.new_cluster", LOG_X("old", l->cluster.id), LOG_X("new", a->cluster_id),
+                 LOG_S("do", "unless the cluster was restored, check it: copse status"));
+    l->saved = l->saved && l->cluster.id == a->cluster_id;
+    l->cluster = (struct followed_cluster){.id = a->cluster_id};
     for (unsigned i = 0; i < r->n; i++) {
         add_urls(clients, &n_clients, r->m[i].client_urls, r->m[i].n_client_urls);
         add_urls(peers, &n_peers, r->m[i].peer_urls, r->m[i].n_peer_urls);
     }
     take_clients(l, clients, n_clients);
     take_peers(l, peers, n_peers);
-    round_end(l);
+    round_end(l, false);
     mem_free(clients);
+}
+
+/* Returns an answer of the cluster that most addresses have named, or NULL. `votes` is their
+ * number. In a tie the larger cluster wins, because a reinstalled host is alone. */
+static const struct asking *find_most_named(const struct member_list *l, unsigned *votes)
+{
+    const struct asking *best = NULL, *end = l->asked + l->n_asked;
+
+    *votes = 0;
+    for (const struct asking *a = l->asked; a < end; a++) {
+        unsigned n = 0;
+
+        if (a->roster == NULL)
+            continue;
+        for (const struct asking *b = l->asked; b < end; b++)
+            n += b->roster != NULL && b->cluster_id == a->cluster_id;
+        if (best == NULL || n > *votes || (n == *votes && a->roster->n > best->roster->n)) {
+            best = a;
+            *votes = n;
+        }
+    }
+    return best;
+}
+
+/* Our cluster has not answered in this round so far, or we have none yet. */
+static void choose_cluster(struct member_list *l)
+{
+    unsigned votes;
+    const struct asking *best = find_most_named(l, &votes);
+    bool is_first = l->cluster.id == 0;
+
+    if (l->under_way > 0 && !(is_first && votes > l->n_asked / 2))
+        return;
+    followed_cluster_miss(&l->cluster, clock_mono_ms());
+    if (best != NULL && (is_first || followed_cluster_is_gone(&l->cluster, clock_mono_ms())))
+        take_roster(l, best);
+    else
+        round_end(l, best != NULL);
 }
 
 static void on_done(struct call *c)
 {
     struct asking *a = CP_CONTAINER_OF(c, struct asking, call);
     struct member_list *l = a->list;
-    struct remote_members *r = mem_zalloc(sizeof(*r));
     struct err e = {.code = 0};
-    uint64_t cluster_id = call_header_number(c, "X-Etcd-Cluster-Id", 16);
 
     l->under_way--;
-    if (c->result == CURLE_OK && call_status(c) == 200 &&
-        remote_members_parse(r, buf_as_span(&c->body), cluster_id, &e) == 0) {
-        take_roster(l, r);
-    } else {
+    a->roster = mem_zalloc(sizeof(*a->roster));
+    a->cluster_id = call_header_number(c, "X-Etcd-Cluster-Id", 16);
+    if (c->result != CURLE_OK || call_status(c) != 200 ||
+        remote_members_parse(a->roster, buf_as_span(&c->body), a->cluster_id, &e) != 0) {
         log_seldom(LOG_WARN, "proxy.no_member_list", LOG_S("url", l->peers->all[a - l->asked].url),
                    LOG_I("status", call_status(c)),
                    LOG_S("error", c->result != CURLE_OK ? call_error(c) : e.text),
                    LOG_S("do", "check that this member runs and its peer URL is reachable"));
-        if (l->under_way == 0)
-            round_end(l);
+        drop_roster(a);
     }
-    remote_members_fini(r);
-    mem_free(r);
+    if (a->roster != NULL && l->cluster.id != 0 && member_list_accepts(l, c))
+        take_roster(l, a);
+    else
+        choose_cluster(l);
 }
 
 static void round_begin(struct member_list *l)
@@ -164,7 +224,14 @@ int member_list_new(struct member_list **out, const struct member_list_conf *con
     l->peers = endpoints_new(peer_urls, n);
     l->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
     *out = l;
-    return l->timer_fd < 0 ? err_sys(e, errno, "proxy: timer") : 0;
+    if (l->timer_fd < 0)
+        return err_sys(e, errno, "proxy: timer");
+
+    struct buf urls = {0};
+    int rc = cluster_file_read(conf->data_dir, &urls, &l->cluster.id, e);
+
+    buf_fini(&urls);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 int member_list_start(struct member_list *l, struct httpd_worker *w)
@@ -182,12 +249,32 @@ void member_list_free(struct member_list *l)
         return;
     l->conf.asked = NULL;
     if (l->asked != NULL)
-        round_end(l);
+        round_end(l, false);
     endpoints_unref(l->endpoints);
     endpoints_unref(l->peers);
     if (l->timer_fd >= 0)
         close(l->timer_fd);
     mem_free(l);
+}
+
+void member_list_name_cluster(const struct member_list *l, struct call *call)
+{
+    if (l->cluster.id != 0)
+        call_header(call, "X-Copse-Cluster-Id: %" PRIx64, l->cluster.id);
+}
+
+bool member_list_accepts(struct member_list *l, const struct call *call)
+{
+    uint64_t id = call_header_number(call, "X-Etcd-Cluster-Id", 16);
+    const char *url = "";
+
+    if (followed_cluster_accepts(&l->cluster, id, clock_mono_ms()))
+        return true;
+    curl_easy_getinfo(call->easy, CURLINFO_EFFECTIVE_URL, &url);
+    log_seldom(LOG_WARN, "proxy.other_cluster", LOG_S("url", url), LOG_X("cluster", id),
+               LOG_S("effect", "this address is skipped"),
+               LOG_S("do", "check that member: copse status"));
+    return false;
 }
 
 struct endpoints *member_list_endpoints(struct member_list *l)

@@ -1,5 +1,6 @@
 /* member_list: asks the members who is in the cluster, again and again, and keeps their peer URLs
- * in DATA-DIR/proxy/cluster for the next start. The worker's thread only. */
+ * and the cluster's id in DATA-DIR/proxy/cluster for the next start. followed_cluster.h says when
+ * the id changes. The worker's thread only. */
 #pragma once
 
 #include "base/buf.h"
@@ -23,5 +24,9 @@ int member_list_new(struct member_list **out, const struct member_list_conf *con
 /* Begins to ask. 0 or -errno. */
 int member_list_start(struct member_list *l, struct httpd_worker *w) CP_MUST_CHECK;
 void member_list_free(struct member_list *l);
+/* Adds the header that makes a copse of another cluster refuse CALL with status 503. */
+void member_list_name_cluster(const struct member_list *l, struct call *call);
+/* Notes the head of a response. Returns false if it is from another cluster. */
+bool member_list_accepts(struct member_list *l, const struct call *call);
 /* Where requests go now; borrowed until the next event. */
 struct endpoints *member_list_endpoints(struct member_list *l);

@@ -143,7 +143,7 @@ int discover_check(const struct options *o, struct err *e)
     if (strcmp(o->proxy, "off") != 0) {
         struct buf known = {0};
         struct err ignored;
-        int rv = cluster_file_read(o->data_dir, &known, &ignored);
+        int rv = cluster_file_read(o->data_dir, &known, NULL, &ignored);
         buf_fini(&known);
         return rv == 0 ? 0 : check_proxied(o, e);
     }
@@ -229,12 +229,17 @@ int discover_members(struct options *o, struct systemd *systemd, const struct ac
     int rv = bootstrap_is_member(o->data_dir, &is_member, e);
     if (rv != 0)
         return rv;
-    rv = cluster_file_read(o->data_dir, proxied, e);
+    rv = cluster_file_read(o->data_dir, proxied, NULL, e);
     if (rv == 0 && is_member)
         return err_set(e, ERR_USAGE,
                        "%s holds both a member and a proxy. Remove %s/proxy to go on as the "
                        "member, or give another --data-dir",
                        o->data_dir, o->data_dir);
+    if (rv == 0 && !wants_proxy && o->discovery[0] == '\0') /* discovery makes proxies itself */
+        log_warn("proxy.not_a_member", LOG_S("dir", o->data_dir),
+                 LOG_S("reason", "it holds a proxy, so this server stays one"),
+                 LOG_S("do", "to start a member, move the folder proxy out of that directory; to "
+                             "keep the proxy, set --proxy"));
     if (rv != ERR_NOT_FOUND)
         return rv;
     if (is_member && (is_asked_for(o) || wants_proxy))

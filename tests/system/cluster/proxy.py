@@ -534,7 +534,7 @@ def test_the_directory_decides():
         p.has("/a", "1")
         assert p.stop() == 0
         with open(os.path.join(p.data, "proxy", "cluster"), encoding="ascii") as f:
-            assert json.load(f) == {"PeerURLs": [m.peer]}
+            assert json.load(f) == {"PeerURLs": [m.peer], "ClusterID": m.ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"]}
         p.mode = "off"
         p.launch("nobody=http://127.0.0.1:%d" % refusing_port(), "--advertise-client-urls", p.url)
         p.serves()

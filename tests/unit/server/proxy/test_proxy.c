@@ -125,15 +125,20 @@ START_TEST(cluster_files)
     ck_assert(mkdtemp(dir) != NULL);
     snprintf(proxy, sizeof(proxy), "%s/proxy", dir);
     snprintf(path, sizeof(path), "%s/cluster", proxy);
-    ck_assert_int_eq(cluster_file_read(dir, &out, &e), ERR_NOT_FOUND);
-    ck_assert_int_eq(cluster_file_write(dir, urls, 3, &e), 0);
-    ck_assert_int_eq(cluster_file_read(dir, &out, &e), 0);
+    ck_assert_int_eq(cluster_file_read(dir, &out, NULL, &e), ERR_NOT_FOUND);
+    ck_assert_int_eq(cluster_file_write(dir, 0xc1, urls, 3, &e), 0);
+
+    uint64_t cluster_id = 0;
+
+    ck_assert_int_eq(cluster_file_read(dir, &out, &cluster_id, &e), 0);
+    ck_assert_uint_eq(cluster_id, 0xc1);
     ck_assert_str_eq(buf_cstr(&out), "http://a:1,http://b:2,http://c:3");
     for (size_t i = 0; i < CP_COUNT(files); i++) {
         FILE *f = fopen(path, "w");
         ck_assert(f != NULL && fputs(files[i].text, f) >= 0 && fclose(f) == 0);
         buf_clear(&out);
-        ck_assert_msg(cluster_file_read(dir, &out, &e) == files[i].rv, "%s", files[i].text);
+        ck_assert_msg(cluster_file_read(dir, &out, &cluster_id, &e) == files[i].rv, "%s",
+                      files[i].text);
         if (files[i].rv == 0)
             ck_assert_str_eq(buf_cstr(&out), files[i].urls);
     }
