@@ -11,13 +11,22 @@
 #include <string.h>
 #include <unistd.h>
 
+#define ADVICE                                                                                     \
+    "Raise the limit of the container, unit or ulimit; for a server, keep --max-memory below it\n"
+
 CP_NORETURN static void out_of_memory(size_t n)
 {
-    fprintf(stderr,
-            "copse: out of memory: the system refused %zu more bytes. Raise the limit of the "
-            "container, unit or ulimit; for a server, keep --max-memory below it\n",
-            n);
+    fprintf(stderr, "copse: out of memory: the system refused %zu more bytes. " ADVICE, n);
     _exit(EXIT_FAILURE);
+}
+
+void *mem_require(void *p)
+{
+    if (p == NULL) {
+        fputs("copse: out of memory in a library. " ADVICE, stderr);
+        _exit(EXIT_FAILURE);
+    }
+    return p;
 }
 
 void *mem_alloc(size_t n)

@@ -23,6 +23,8 @@ void *mem_dup(const void *p, size_t n);
 char *mem_strdup(const char *s);
 /* Returns the formatted text (mem_free); never NULL. */
 char *mem_printf(const char *fmt, ...) CP_PRINTF(1, 2);
+/* Returns `p`, which a library has allocated. If it is NULL, ends the process as mem_alloc does. */
+void *mem_require(void *p);
 void mem_free(void *p);
 /* Gives what is free back to the system, as far as the heap can; walks all of it. */
 void mem_trim(void);

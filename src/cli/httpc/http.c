@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/proto/libcurl_options.h"
 #include "cli/httpc/http_priv.h"
 
 #include <fcntl.h>
@@ -26,7 +27,7 @@ CURLM *http_multi_new(void)
 
     CURLM *multi = curl_multi_init();
 
-    CP_ASSERT(multi != NULL);
+    curl_multi_setopt(multi, LIBCURL_MULTI_QUICK_EXIT, 1L);
     for (int fd = 0; fd < FILES_SEEN; fd++) {
         if (!known[fd] && fcntl(fd, F_GETFD) >= 0)
             (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
@@ -38,8 +39,8 @@ static struct http_transfer *transfer_new(struct http *h)
 {
     struct http_transfer *t = mem_alloc(sizeof(*t));
 
-    *t = (struct http_transfer){.http = h, .easy = curl_easy_init(), .multi = http_multi_new()};
-    CP_ASSERT(t->easy != NULL);
+    *t = (struct http_transfer){
+        .http = h, .easy = mem_require(curl_easy_init()), .multi = http_multi_new()};
     /* Most writes open a new connection. A fleet of clients must not keep them all. */
     curl_multi_setopt(t->multi, CURLMOPT_MAXCONNECTS, 1L);
     return t;
@@ -59,8 +60,7 @@ struct http *http_new(const struct http_tls *tls)
     struct http *h = mem_alloc(sizeof(*h));
 
     curl_global_init(CURL_GLOBAL_DEFAULT);
-    *h = (struct http){.tls = *tls, .sessions = curl_share_init(), .wake_fd = -1};
-    CP_ASSERT(h->sessions != NULL);
+    *h = (struct http){.tls = *tls, .sessions = mem_require(curl_share_init()), .wake_fd = -1};
     list_init(&h->uploads);
     curl_share_setopt(h->sessions, CURLSHOPT_SHARE, CURL_LOCK_DATA_SSL_SESSION);
     return h;
@@ -201,8 +201,7 @@ static int result_of(struct http_transfer *t, const struct http_call *call, stru
     int left = 0;
     CURLMsg *m = curl_multi_info_read(t->multi, &left);
 
-    CP_ASSERT(m != NULL);
-    return http_explain(t, call, m->data.result, f);
+    return http_explain(t, call, m != NULL ? m->data.result : CURLE_FAILED_INIT, f);
 }
 
 /* Fails if it was woken. */
@@ -235,7 +234,8 @@ static int run(struct http_transfer *t, const struct http_call *call, struct fai
     int running = 1, rc = out_of_time(t, call, f);
 
     while (rc == 0) {
-        CP_ASSERT(curl_multi_perform(t->multi, &running) == CURLM_OK);
+        if (curl_multi_perform(t->multi, &running) != CURLM_OK)
+            running = 0;
         if (t->headers_done && t->has_lines)
             return 0;
         if (running == 0)
@@ -263,7 +263,10 @@ int http_do(struct http *h, const struct http_call *call, struct http_reply *out
         h->transfer = NULL;
     } else {
         http_end(t);
-        h->transfer = t;
+        if (t->multi != NULL)
+            h->transfer = t;
+        else
+            transfer_free(t);
     }
     return rc;
 }
@@ -318,7 +321,8 @@ int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *
         return 0;
     forget_read(t);
     while (rc == 0) {
-        CP_ASSERT(curl_multi_perform(t->multi, &running) == CURLM_OK);
+        if (curl_multi_perform(t->multi, &running) != CURLM_OK)
+            running = 0;
         if (t->heard)
             reply->heard_ns = clock_mono_ns(&clock_system);
         t->heard = false;

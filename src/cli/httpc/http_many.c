@@ -16,8 +16,8 @@ struct slot {
 };
 
 struct http_many {
-    bool is_dead;            /* the server no longer answers */
-    int silence_ms;          /* after which the server is checked; -1: never */
+    bool is_dead;   /* the server no longer answers */
+    int silence_ms; /* after which the server is checked; -1: never */
     struct http *http;
     CURLM *multi;
     struct slot *slots;
@@ -35,9 +35,8 @@ struct http_many *http_many_new_servers(struct http *like, unsigned connections)
     m->slots = mem_zalloc(connections * sizeof(*m->slots));
     m->count = m->running_max = connections;
     for (unsigned i = 0; i < connections; i++) {
-        m->slots[i].transfer =
-            (struct http_transfer){.http = like, .easy = curl_easy_init(), .multi = m->multi};
-        CP_ASSERT(m->slots[i].transfer.easy != NULL);
+        m->slots[i].transfer = (struct http_transfer){
+            .http = like, .easy = mem_require(curl_easy_init()), .multi = m->multi};
     }
     return m;
 }
@@ -124,6 +123,15 @@ static struct http_exchange *take_ended(struct http_many *m)
     return release(m, slot, http_explain(&slot->transfer, &x->call, msg->data.result, &x->fail));
 }
 
+/* Fails one exchange, because libcurl cannot run any. */
+static struct http_exchange *give_up(struct http_many *m)
+{
+    struct slot *slot = find_slot(m, true);
+    struct http_exchange *x = &slot->exchange;
+
+    return release(m, slot, http_explain(&slot->transfer, &x->call, CURLE_FAILED_INIT, &x->fail));
+}
+
 /* NULL: the server was silent. */
 static struct http_exchange *wait_for_end(struct http_many *m)
 {
@@ -134,7 +142,8 @@ static struct http_exchange *wait_for_end(struct http_many *m)
     while ((ended = take_ended(m)) == NULL) {
         if (m->silence_ms >= 0 && (m->is_dead || clock_mono_ms() >= end_ms))
             return NULL;
-        CP_ASSERT(curl_multi_perform(m->multi, &active) == CURLM_OK);
+        if (curl_multi_perform(m->multi, &active) != CURLM_OK)
+            return give_up(m);
         if (active == (int)m->running)
             (void)curl_multi_poll(m->multi, NULL, 0, m->silence_ms >= 0 ? m->silence_ms : WAIT_MS,
                                   NULL);
@@ -163,7 +172,8 @@ struct http_exchange *http_many_poll(struct http_many *m, const int *fds, size_t
     int active = 0;
 
     CP_ASSERT(count <= POLLED_MAX);
-    CP_ASSERT(curl_multi_perform(m->multi, &active) == CURLM_OK);
+    if (curl_multi_perform(m->multi, &active) != CURLM_OK && m->running > 0)
+        return give_up(m);
 
     struct http_exchange *ended = take_ended(m);
 

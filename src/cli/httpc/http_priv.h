@@ -26,6 +26,7 @@ struct http_transfer {
     CURLM *multi;
     char dialled[80];            /* first address tried in this exchange */
     char words[CURL_ERROR_SIZE]; /* libcurl's own, on the last failure */
+    struct buf head;             /* see response_head.h */
     bool headers_done;
     bool sends;        /* libcurl has begun to send the request */
     bool sends_once;   /* and must not begin again */
@@ -43,7 +44,8 @@ struct http_transfer {
     struct buf unread; /* what was left in it when it was closed */
 };
 
-/* A handle whose descriptors are closed in programs that we start. */
+/* A handle whose descriptors are closed in programs that we start. NULL if there are no descriptors
+ * left: libcurl then refuses each use of it, and the exchange fails. */
 CURLM *http_multi_new(void);
 
 /* Gives CALL to libcurl; what CALL points to stays until http_end. OUT as in http_do. */

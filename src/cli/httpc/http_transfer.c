@@ -1,6 +1,8 @@
 /* http_transfer: sets up one exchange for libcurl, and takes in its response. */
 #include "base/authorities.h"
 #include "base/clock.h"
+#include "base/proto/libcurl_options.h"
+#include "base/proto/response_head.h"
 #include "cli/httpc/http_priv.h"
 #include "cli/httpc/http_proxy.h"
 
@@ -33,44 +35,36 @@ static size_t take_body(char *bytes, size_t size, size_t n, void *ctx)
     return size * n;
 }
 
-/* Empty if the response has no such field. */
-static struct span field(const struct http_transfer *t, const char *name)
-{
-    struct curl_header *header;
-
-    if (curl_easy_header(t->easy, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
-        return SPAN("");
-    return span_of(header->value);
-}
-
 static void take_head(struct http_transfer *t)
 {
     struct http_reply *r = t->reply;
-    struct span type = field(t, "Content-Type");
+    struct span type = response_head_find(&t->head, "Content-Type");
     struct span media = span_cut(&type, ';'); /* a proxy may add a charset */
     bool is_ndjson = span_eq_nocase(span_cut(&media, ' '), "application/x-ndjson");
-    bool is_chunked = field(t, "Transfer-Encoding").len > 0;
+    bool is_chunked = response_head_find(&t->head, "Transfer-Encoding").len > 0;
 
     t->headers_done = true;
     t->has_lines =
         r->status == 200 && ((t->lines && is_ndjson) || (t->http->in_pieces && is_chunked));
-    buf_span(&r->pulse, field(t, "X-Copse-Pulse"));
-    buf_span(&r->lacks, field(t, "X-Copse-Lacks"));
-    buf_span(&r->at, field(t, "X-Copse-At"));
-    buf_span(&r->etcd_index, field(t, "X-Etcd-Index"));
-    buf_span(&r->cluster_id, field(t, "X-Etcd-Cluster-Id"));
-    buf_span(&r->etag, field(t, "ETag"));
-    buf_span(&r->retry_after, field(t, "Retry-After"));
-    buf_span(&r->location, field(t, "Location"));
-    buf_span(&r->warning, field(t, "Warning"));
+    buf_span(&r->pulse, response_head_find(&t->head, "X-Copse-Pulse"));
+    buf_span(&r->lacks, response_head_find(&t->head, "X-Copse-Lacks"));
+    buf_span(&r->at, response_head_find(&t->head, "X-Copse-At"));
+    buf_span(&r->etcd_index, response_head_find(&t->head, "X-Etcd-Index"));
+    buf_span(&r->cluster_id, response_head_find(&t->head, "X-Etcd-Cluster-Id"));
+    buf_span(&r->etag, response_head_find(&t->head, "ETag"));
+    buf_span(&r->retry_after, response_head_find(&t->head, "Retry-After"));
+    buf_span(&r->location, response_head_find(&t->head, "Location"));
+    buf_span(&r->warning, response_head_find(&t->head, "Warning"));
 }
 
-static size_t take_header(char *bytes CP_UNUSED, size_t size, size_t n, void *ctx)
+static size_t take_header(char *bytes, size_t size, size_t n, void *ctx)
 {
     struct http_transfer *t = ctx;
     long status = 0;
 
     t->heard = true;
+    if (!response_head_add(&t->head, span_make(bytes, size * n)))
+        return 0;
     curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
     t->reply->status = (int)status;
     if (size * n <= 2 && status >= 200 && !t->headers_done) /* the empty line */
@@ -162,7 +156,7 @@ static void set_up(struct http_transfer *t, const struct http_call *call)
     curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, (long)KEEPALIVE_S);
     curl_easy_setopt(e, CURLOPT_CONNECTTIMEOUT, DIAL_S);
     curl_easy_setopt(e, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* a server may come back elsewhere */
-    curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);        /* no waiting for a slow name lookup */
+    curl_easy_setopt(e, LIBCURL_EASY_QUICK_EXIT, 1L);
     curl_easy_setopt(e, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(e, CURLOPT_CUSTOMREQUEST, call->method);
     curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, take_body);
@@ -220,6 +214,7 @@ void http_end(struct http_transfer *t)
 {
     curl_multi_remove_handle(t->multi, t->easy);
     http_early_end(t);
+    buf_fini(&t->head);
     curl_slist_free_all(t->headers);
     curl_slist_free_all(t->connect_to);
     t->reply = NULL;

@@ -1,10 +1,14 @@
 #include "net/call/call.h"
 
 #include "base/authorities.h"
+#include "base/mem.h"
+#include "base/proto/libcurl_options.h"
+#include "base/proto/response_head.h"
 #include "net/call/slow_names.h"
 #include "net/tls/tls.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
@@ -15,9 +19,11 @@
 #define KEEPALIVE_INTERVAL_S 2L
 #define LATE_ANSWER_S        12 /* enough for two name servers that are down */
 
+static CURLcode library_result;
+
 static void start_library(void)
 {
-    CP_ASSERT(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+    library_result = curl_global_init(CURL_GLOBAL_DEFAULT);
 }
 
 /* The library is never shut down: its resolver threads may outlive their calls. */
@@ -36,6 +42,9 @@ static bool is_set(const char *s)
 int call_check_trust(const struct peer_trust *trust, struct err *e)
 {
     need_library();
+    if (library_result != CURLE_OK)
+        return err_set(e, ERR_VERSION, "libcurl cannot start: %s",
+                       curl_easy_strerror(library_result));
 
     const char *tls = curl_version_info(CURLVERSION_NOW)->ssl_version;
 
@@ -93,6 +102,13 @@ static int on_socket(void *ctx CP_UNUSED, curl_socket_t fd, curlsocktype purpose
     return CURL_SOCKOPT_OK;
 }
 
+static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
+{
+    struct call *c = ctx;
+
+    return response_head_add(&c->head, span_make(bytes, size * n)) ? size * n : 0;
+}
+
 static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
 {
     struct call *c = ctx;
@@ -118,22 +134,26 @@ static void take_name(struct call *c, const char *url)
     curl_url_cleanup(u);
 }
 
-/* The calls of one multi handle share what they are given, so it is also taken back. */
-static void set_known_addresses(struct call *c)
+/* The calls of one multi handle share what they are given, so it is also taken back. Returns false
+ * if libcurl will look a name up. */
+static bool set_known_addresses(struct call *c)
 {
     char addresses[SLOW_NAMES_ADDRESSES_BYTES];
     struct buf entry = {0};
 
     if (c->host == NULL)
-        return;
-    if (slow_names_find(c->host, addresses))
+        return true;
+
+    bool is_known = slow_names_find(c->host, addresses);
+
+    if (is_known)
         buf_printf(&entry, "%s:%s:%s", c->host, c->port, addresses);
     else
         buf_printf(&entry, "-%s:%s", c->host, c->port);
-    c->resolve = curl_slist_append(c->resolve, buf_cstr(&entry));
-    CP_ASSERT(c->resolve != NULL);
+    c->resolve = mem_require(curl_slist_append(c->resolve, buf_cstr(&entry)));
     curl_easy_setopt(c->easy, CURLOPT_RESOLVE, c->resolve);
     buf_fini(&entry);
+    return is_known;
 }
 
 static void take_result(struct call *c, CURLcode result, unsigned late_answer_s)
@@ -158,23 +178,26 @@ void call_init(struct call *c, const struct peer_trust *trust, const char *url, 
 {
     need_library();
 
-    CURL *e = curl_easy_init();
+    CURL *e = mem_require(curl_easy_init());
     struct buf whole = {0};
 
-    CP_ASSERT(e != NULL);
     *c = (struct call){.easy = e, .body_bytes_max = body_bytes_max};
     buf_printf(&whole, "%s%s", url, path);
     curl_easy_setopt(e, CURLOPT_URL, buf_cstr(&whole));
     buf_fini(&whole);
     take_name(c, url);
-    set_known_addresses(c);
+    list_init(&c->unstarted);
     curl_easy_setopt(e, CURLOPT_PRIVATE, c);
     curl_easy_setopt(e, CURLOPT_ERRORBUFFER, c->error);
+#if CURL_AT_LEAST_VERSION(7, 85, 0)
     curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, "http,https");
+#else
+    curl_easy_setopt(e, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+#endif
     curl_easy_setopt(e, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
     /* Else ending a call waits for its name look-up, and all other calls with it. */
-    curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);
+    c->waits_for_look_up = curl_easy_setopt(e, LIBCURL_EASY_QUICK_EXIT, 1L) != CURLE_OK;
     /* Ignore http_proxy and the like. */
     curl_easy_setopt(e, CURLOPT_PROXY, "");
     /* A member may come back at another address. */
@@ -186,6 +209,8 @@ void call_init(struct call *c, const struct peer_trust *trust, const char *url, 
     curl_easy_setopt(e, CURLOPT_TCP_KEEPIDLE, KEEPALIVE_IDLE_S);
     curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
     curl_easy_setopt(e, CURLOPT_SOCKOPTFUNCTION, on_socket);
+    curl_easy_setopt(e, CURLOPT_HEADERFUNCTION, on_header);
+    curl_easy_setopt(e, CURLOPT_HEADERDATA, c);
     curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(e, CURLOPT_WRITEDATA, c);
     if (strncasecmp(url, "https:", 6) == 0)
@@ -200,15 +225,16 @@ void call_header(struct call *c, const char *fmt, ...)
     va_start(args, fmt);
     int length = vasprintf(&line, fmt, args);
     va_end(args);
-    CP_ASSERT(length >= 0);
-    c->headers = curl_slist_append(c->headers, line);
-    CP_ASSERT(c->headers != NULL);
+    c->headers = mem_require(length >= 0 ? curl_slist_append(c->headers, line) : NULL);
     free(line);
     curl_easy_setopt(c->easy, CURLOPT_HTTPHEADER, c->headers);
 }
 
 void call_fini(struct call *c)
 {
+    if (c->easy == NULL)
+        return;
+    list_del(&c->unstarted);
     if (c->multi != NULL)
         (void)curl_multi_remove_handle(c->multi, c->easy);
     curl_easy_cleanup(c->easy);
@@ -216,6 +242,7 @@ void call_fini(struct call *c)
     curl_slist_free_all(c->resolve);
     curl_free(c->host);
     curl_free(c->port);
+    buf_fini(&c->head);
     buf_fini(&c->body);
     if (c->files != NULL)
         tls_let_go(c->files);
@@ -225,6 +252,7 @@ void call_fini(struct call *c)
 bool call_run(struct call *c, long timeout_ms)
 {
     curl_easy_setopt(c->easy, CURLOPT_TIMEOUT_MS, timeout_ms);
+    set_known_addresses(c);
     take_result(c, curl_easy_perform(c->easy), LATE_ANSWER_S);
     if (c->deserves_repeat) {
         set_known_addresses(c);
@@ -233,27 +261,54 @@ bool call_run(struct call *c, long timeout_ms)
     return c->result == CURLE_OK;
 }
 
-CURLM *call_multi_new(void)
+int call_multi_init(struct call_multi *m, struct err *e)
 {
     need_library();
-
-    CURLM *multi = curl_multi_init();
-
-    CP_ASSERT(multi != NULL);
-    return multi;
+    list_init(&m->unstarted);
+    errno = ENOMEM;
+    m->curl = curl_multi_init(); /* opens descriptors */
+    if (m->curl == NULL)
+        return err_sys(e, errno, "start libcurl");
+    curl_multi_setopt(m->curl, LIBCURL_MULTI_QUICK_EXIT, 1L);
+    return 0;
 }
 
-void call_start(struct call *c, CURLM *multi)
+void call_multi_fini(struct call_multi *m)
 {
-    c->multi = multi;
-    CP_ASSERT(curl_multi_add_handle(multi, c->easy) == CURLM_OK);
+    if (m->curl != NULL)
+        curl_multi_cleanup(m->curl);
 }
 
-struct call *call_next_ended(CURLM *multi)
+void call_start(struct call *c, struct call_multi *m)
 {
-    int left;
-    const CURLMsg *message = curl_multi_info_read(multi, &left);
+    bool needs_addresses = c->waits_for_look_up && c->host != NULL;
+
+    if (needs_addresses)
+        slow_names_take_over(c->host);
+    if (!set_known_addresses(c) && needs_addresses) {
+        c->result = CURLE_COULDNT_RESOLVE_HOST;
+        snprintf(c->error, sizeof(c->error), "Could not resolve host: %s", c->host);
+    } else if (curl_multi_add_handle(m->curl, c->easy) != CURLM_OK) {
+        c->result = CURLE_FAILED_INIT;
+    } else {
+        c->multi = m->curl;
+        return;
+    }
+    list_add_tail(&m->unstarted, &c->unstarted);
+}
+
+struct call *call_next_ended(struct call_multi *m)
+{
     struct call *c;
+    int left;
+
+    if (!list_empty(&m->unstarted)) {
+        c = CP_CONTAINER_OF(m->unstarted.next, struct call, unstarted);
+        list_del(&c->unstarted);
+        return c;
+    }
+
+    const CURLMsg *message = curl_multi_info_read(m->curl, &left);
 
     if (message == NULL)
         return NULL;
@@ -272,11 +327,11 @@ int call_status(const struct call *c)
 
 uint64_t call_header_number(const struct call *c, const char *name, int base)
 {
-    struct curl_header *header;
+    struct span value = response_head_find(&c->head, name);
+    char digits[32];
 
-    if (curl_easy_header(c->easy, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
-        return 0;
-    return strtoull(header->value, NULL, base);
+    snprintf(digits, sizeof(digits), "%.*s", (int)value.len, value.ptr);
+    return strtoull(digits, NULL, base);
 }
 
 const char *call_error(const struct call *c)

@@ -8,10 +8,17 @@
 #pragma once
 
 #include "base/buf.h"
+#include "base/list.h"
 #include "net/call/certificate_check.h"
 
 /* A connection ends when sent bytes stay unacknowledged for this long. */
 #define CALL_SILENCE_MS 5000
+
+/* Calls that run side by side. Must not move between call_multi_init and call_multi_fini. */
+struct call_multi {
+    CURLM *curl;
+    struct list unstarted; /* calls that failed before libcurl had them */
+};
 
 /* Must not move between call_init and call_fini. */
 struct call {
@@ -20,12 +27,22 @@ struct call {
     /* It ran out of time in its name look-up, and a new call will not need one: see slow_names.h.
      */
     bool deserves_repeat;
+    struct buf head; /* see response_head.h; unless the caller sets CURLOPT_HEADERFUNCTION */
     struct buf body; /* of the response, unless the caller sets CURLOPT_WRITEFUNCTION */
-    void (*on_end)(struct call *c); /* for a loop that has calls of several kinds */
+
+    /* For a loop that has calls of several kinds, and watches their sockets itself. */
+    void (*on_end)(struct call *c);
+    struct {
+        int epoll_fd, fd;
+        uint32_t events; /* that libcurl waits for on `fd`; 0: none */
+        bool is_paused;
+    } watch;
 
     /* Private. */
     size_t body_bytes_max;
     CURLM *multi;
+    struct list unstarted;
+    bool waits_for_look_up; /* libcurl before 7.87 cannot end the call during a name look-up */
     struct curl_slist *headers, *resolve;
     char *host, *port; /* NULL for a numeric address */
     struct tls_set *files;
@@ -49,11 +66,13 @@ void call_fini(struct call *c);
  * time. */
 bool call_run(struct call *c, long timeout_ms) CP_MUST_CHECK;
 
-/* For calls that run side by side. Free it with curl_multi_cleanup, after all of them. */
-CURLM *call_multi_new(void);
-void call_start(struct call *c, CURLM *multi);
+int call_multi_init(struct call_multi *m, struct err *e) CP_MUST_CHECK;
+/* After call_fini of all its calls. Also fine if call_multi_init has failed. */
+void call_multi_fini(struct call_multi *m);
+/* A call that cannot start has its `result` at once, and call_next_ended returns it. */
+void call_start(struct call *c, struct call_multi *m);
 /* Returns each call once after it has ended; NULL if there are no more. */
-struct call *call_next_ended(CURLM *multi);
+struct call *call_next_ended(struct call_multi *m);
 
 /* The final status of the response; 0 if none has come. */
 int call_status(const struct call *c);

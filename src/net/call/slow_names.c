@@ -14,7 +14,7 @@
 struct name {
     char host[SLOW_NAMES_HOST_BYTES];           /* does not change during a look-up */
     char addresses[SLOW_NAMES_ADDRESSES_BYTES]; /* empty: unknown */
-    bool is_slow, is_looked_up;
+    bool is_slow, is_taken_over, is_looked_up;
 };
 
 /* It is never freed: a look-up cannot be cancelled. */
@@ -103,7 +103,7 @@ bool slow_names_find(const char *host, char addresses[SLOW_NAMES_ADDRESSES_BYTES
     struct name *name = find(host);
 
     addresses[0] = '\0';
-    if (name != NULL && name->is_slow) {
+    if (name != NULL && (name->is_slow || name->is_taken_over)) {
         memcpy(addresses, name->addresses, sizeof(name->addresses));
         start_look_up(name);
     }
@@ -117,21 +117,38 @@ void slow_names_reached(const char *host, const char *address)
 
     struct name *name = find_or_add(host);
 
-    if (name != NULL && !name->is_slow) { /* otherwise a late answer may be newer */
+    /* Otherwise our own look-up may have a newer answer. */
+    if (name != NULL && !name->is_slow && !name->is_taken_over) {
         name->addresses[0] = '\0';
         add_address(name, address);
     }
     pthread_mutex_unlock(&table.lock);
 }
 
-bool slow_names_timed_out(const char *host, unsigned wait_s)
+static bool awaits_addresses(const struct name *name)
+{
+    return name != NULL && name->is_looked_up && name->addresses[0] == '\0';
+}
+
+/* Returns the name, or NULL if it was forgotten meanwhile. The caller holds the lock. */
+static struct name *wait_for_addresses(const char *host, unsigned wait_ms)
 {
     struct timespec end;
 
+    clock_gettime(CLOCK_MONOTONIC, &end);
+    end.tv_nsec += (long)wait_ms * NS_PER_MS;
+    end.tv_sec += end.tv_nsec / NS_PER_S;
+    end.tv_nsec %= NS_PER_S;
+    while (wait_ms > 0 && awaits_addresses(find(host)) &&
+           pthread_cond_clockwait(&table.answered, &table.lock, CLOCK_MONOTONIC, &end) == 0)
+        continue;
+    return find(host);
+}
+
+bool slow_names_timed_out(const char *host, unsigned wait_s)
+{
     log_seldom(LOG_WARN, "dns.slow", LOG_S("name", host),
                LOG_S("do", "check the name servers; until then the last known address is used"));
-    clock_gettime(CLOCK_MONOTONIC, &end);
-    end.tv_sec += wait_s;
     pthread_mutex_lock(&table.lock);
 
     struct name *name = find_or_add(host);
@@ -140,12 +157,27 @@ bool slow_names_timed_out(const char *host, unsigned wait_s)
         name->is_slow = true;
         start_look_up(name);
     }
-    while (wait_s > 0 && name != NULL && name->is_looked_up && name->addresses[0] == '\0' &&
-           pthread_cond_clockwait(&table.answered, &table.lock, CLOCK_MONOTONIC, &end) == 0)
-        name = find(host);
+    name = wait_for_addresses(host, wait_s * 1000);
 
     bool is_known = name != NULL && name->addresses[0] != '\0';
 
     pthread_mutex_unlock(&table.lock);
     return is_known;
+}
+
+void slow_names_take_over(const char *host)
+{
+    pthread_mutex_lock(&table.lock);
+
+    struct name *name = find_or_add(host);
+    bool is_late = false;
+
+    if (name != NULL) {
+        name->is_taken_over = true;
+        start_look_up(name);
+        is_late = !name->is_slow && awaits_addresses(wait_for_addresses(host, QUICK_MS));
+    }
+    pthread_mutex_unlock(&table.lock);
+    if (is_late)
+        (void)slow_names_timed_out(host, 0);
 }

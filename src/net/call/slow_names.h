@@ -13,7 +13,7 @@
 #define SLOW_NAMES_HOST_BYTES      256
 #define SLOW_NAMES_ADDRESSES_BYTES 256
 
-/* Returns true if `host` is slow and its addresses are known. They have the form of
+/* Returns true if `host` is slow or taken over, and its addresses are known. They have the form of
  * CURLOPT_RESOLVE. */
 bool slow_names_find(const char *host, char addresses[SLOW_NAMES_ADDRESSES_BYTES]);
 /* A call has connected to `host` at this numeric address. */
@@ -21,3 +21,7 @@ void slow_names_reached(const char *host, const char *address);
 /* A call has run out of time while it looked `host` up. Returns whether addresses are known. If
  * none are, it waits up to `wait_s` for them. */
 bool slow_names_timed_out(const char *host, unsigned wait_s);
+/* For a libcurl that cannot end a call during its look-up, so that a dead name server would block
+ * all calls. From now on only our thread looks `host` up, and each call uses the last answer. If
+ * there is none, and the name is not slow, this waits a moment for one. */
+void slow_names_take_over(const char *host);

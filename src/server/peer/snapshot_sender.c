@@ -42,7 +42,7 @@ struct snapshot_sender {
     /* Atomic: snapshot_sender_stop sets. */
     atomic_bool stop;
     /* Sender's thread only. */
-    CURLM *multi;
+    struct call_multi multi;
     struct list jobs;
 };
 
@@ -99,7 +99,7 @@ static void begin_request(struct snapshot_sender *u, struct job *j)
     outgoing_request_header(&j->request, PROTOCOL_H_BYTES, j->size);
     outgoing_request_body(&j->request, (int64_t)(j->head.len + j->size + PROTOCOL_CRC_BYTES),
                           job_read, j);
-    call_start(&j->request.call, u->multi);
+    call_start(&j->request.call, &u->multi);
 }
 
 static void job_free(struct job *j)
@@ -189,14 +189,14 @@ static void *snapshot_sender_main(void *sender)
 
     while (!atomic_load(&u->stop)) {
         take_mail(u);
-        (void)curl_multi_perform(u->multi, &running);
-        for (struct call *c; (c = call_next_ended(u->multi)) != NULL;)
+        (void)curl_multi_perform(u->multi.curl, &running);
+        for (struct call *c; (c = call_next_ended(&u->multi)) != NULL;)
             end(u, CP_CONTAINER_OF(c, struct job, request.call));
         drop_lost(u);
         if (mailbox_sleep_begin(&u->mailbox)) {
             struct curl_waitfd mail = {.fd = u->mailbox.wake_fd, .events = CURL_WAIT_POLLIN};
 
-            (void)curl_multi_poll(u->multi, &mail, 1, IDLE_MS, NULL);
+            (void)curl_multi_poll(u->multi.curl, &mail, 1, IDLE_MS, NULL);
             mailbox_sleep_end(&u->mailbox);
         }
     }
@@ -218,10 +218,11 @@ int snapshot_sender_start(struct snapshot_sender **out, const struct peer_conf *
         mem_free(u);
         return err_sys(e, -rc, "peer: eventfd");
     }
-    u->multi = call_multi_new();
-    rc = thread_start(&u->thread, "snapshot-sender", snapshot_sender_main, u, e);
+    rc = call_multi_init(&u->multi, e);
+    if (rc == 0)
+        rc = thread_start(&u->thread, "snapshot-sender", snapshot_sender_main, u, e);
     if (rc != 0) {
-        curl_multi_cleanup(u->multi);
+        call_multi_fini(&u->multi);
         mailbox_fini(&u->mailbox);
         mem_free(u);
         return rc;
@@ -237,7 +238,7 @@ void snapshot_sender_stop(struct snapshot_sender *u)
     atomic_store(&u->stop, true);
     mailbox_wake(&u->mailbox);
     pthread_join(u->thread, NULL);
-    curl_multi_cleanup(u->multi);
+    call_multi_fini(&u->multi);
     mailbox_fini(&u->mailbox);
     mem_free(u);
 }

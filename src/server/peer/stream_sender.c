@@ -45,7 +45,7 @@ struct stream_sender {
     /* Atomic: stream_sender_stop sets. */
     atomic_bool stop;
     /* Sender's thread only. */
-    CURLM *multi;
+    struct call_multi multi;
     /* epoll: streams whose peer closes, which libcurl tells only when it next sends; and the
      * sockets of links, when they have room again. */
     int events;
@@ -84,7 +84,7 @@ static void begin_request(struct stream_sender *n, struct peer_link *l)
     outgoing_request_body(&l->request, -1, peer_link_read, l);
     l->starved = l->hung = false;
     l->active = true;
-    call_start(&l->request.call, n->multi);
+    call_start(&l->request.call, &n->multi);
 }
 
 static void hang_up(struct peer_link *l)
@@ -350,9 +350,9 @@ static void turn(struct stream_sender *n, int wait_max_ms)
     n->now_ms = clock_mono_ms();
     take_mail(n);
     attend(n);
-    (void)curl_multi_perform(n->multi, &running);
+    (void)curl_multi_perform(n->multi.curl, &running);
     look_for_answers(n);
-    for (struct call *c; (c = call_next_ended(n->multi)) != NULL;)
+    for (struct call *c; (c = call_next_ended(&n->multi)) != NULL;)
         end_of_stream(n, CP_CONTAINER_OF(c, struct peer_link, request.call));
     take_hangups(n);
     write_sockets(n);
@@ -363,7 +363,7 @@ static void turn(struct stream_sender *n, int wait_max_ms)
         struct curl_waitfd fds[] = {{.fd = n->mailbox.wake_fd, .events = CURL_WAIT_POLLIN},
                                     {.fd = n->events, .events = CURL_WAIT_POLLIN}};
 
-        (void)curl_multi_poll(n->multi, fds, CP_COUNT(fds), wait, NULL);
+        (void)curl_multi_poll(n->multi.curl, fds, CP_COUNT(fds), wait, NULL);
         mailbox_sleep_end(&n->mailbox);
     }
 }
@@ -396,7 +396,7 @@ static void *stream_sender_main(void *sender)
 
 static void stream_sender_free(struct stream_sender *n)
 {
-    curl_multi_cleanup(n->multi);
+    call_multi_fini(&n->multi);
     if (n->events >= 0)
         close(n->events);
     mailbox_fini(&n->mailbox);
@@ -417,11 +417,12 @@ int stream_sender_start(struct stream_sender **out, const struct stream_sender_c
         mem_free(n);
         return err_sys(e, -rc, "peer: eventfd");
     }
-    n->multi = call_multi_new();
     n->events = epoll_create1(EPOLL_CLOEXEC);
     if (n->events < 0)
         rc = err_sys(e, errno, "peer: epoll");
     else
+        rc = call_multi_init(&n->multi, e);
+    if (rc == 0)
         rc = thread_start(&n->thread, "stream-sender", stream_sender_main, n, e);
     if (rc != 0) {
         stream_sender_free(n);

@@ -2,6 +2,8 @@
 
 #include "base/num.h"
 #include "base/proto/limits.h"
+#include "base/proto/response_head.h"
+#include "server/proxy/calls.h"
 
 /* These decide the memory of a client: CLIENT_BYTES in proxy.c. */
 #define FULL_BYTES 16384 /* from here on the member has to wait */
@@ -14,19 +16,19 @@ static void send_head(struct answer *a)
     struct httpd_response r = {
         .status = call_status(a->call), .headers = httpd_headers(a->conn), .live = true};
     uint64_t length = HTTPD_LENGTH_UNKNOWN;
-    struct curl_header *h = NULL;
+    struct span rest = buf_as_span(&a->call->head), name, value;
 
-    while ((h = curl_easy_nextheader(a->call->easy, CURLH_HEADER, -1, h)) != NULL) {
-        struct span name = span_of(h->name), value = {h->value, strcspn(h->value, "\r\n")};
-
+    while (response_head_next(&rest, &name, &value)) {
         r.has_date = r.has_date || span_eq_nocase(name, "Date");
         if (span_eq_nocase(name, "Content-Length")) {
             if (!num_u64(value, &length))
                 length = HTTPD_LENGTH_UNKNOWN;
         } else if (!request_head_is_hop(name)) {
-            buf_printf(r.headers, "%s: %.*s\r\n", h->name, (int)value.len, value.ptr);
+            buf_printf(r.headers, "%.*s: %.*s\r\n", (int)name.len, name.ptr, (int)value.len,
+                       value.ptr);
         }
     }
+    buf_fini(&a->call->head);
     a->begun = true;
     a->in_lines = a->request->is_watch && length == HTTPD_LENGTH_UNKNOWN;
     httpd_stream(a->conn, &r, length);
@@ -39,7 +41,7 @@ static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
     bool is_last = span_eq(line, SPAN("\r\n")) || span_eq(line, SPAN("\n"));
 
     a->head_bytes += line.len;
-    if (a->head_bytes > LIMIT_HEAD_BYTES_MAX)
+    if (a->head_bytes > LIMIT_HEAD_BYTES_MAX || !response_head_add(&a->call->head, line))
         return 0;
     if (is_last && !a->begun && call_status(a->call) != 0)
         send_head(a);
@@ -60,7 +62,7 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
     wake(a);
     a->paused = a->lent || a->body.len >= FULL_BYTES;
     if (a->paused)
-        return CURL_WRITEFUNC_PAUSE;
+        return calls_pause(a->call);
     buf_add(&a->body, bytes, size * n);
     return size * n;
 }
@@ -121,7 +123,7 @@ static void refill(struct answer *a)
         return;
     a->paused = false;
     /* May call on_body. */
-    if (curl_easy_pause(a->call->easy, CURLPAUSE_CONT) != CURLE_OK)
+    if (!calls_resume(a->call))
         answer_end(a, false);
 }
 

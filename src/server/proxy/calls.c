@@ -15,32 +15,41 @@
 
 struct calls {
     struct httpd_event ready;
-    CURLM *multi;
+    struct call_multi multi;
     int epoll_fd, timer_fd;
     const struct addresses *self;
 };
 
 /* ---- the loop ---- */
 
-static int on_socket(CURL *easy, curl_socket_t fd, int what, void *ctx, void *of_socket)
+/* No events: stops watching. Returns 0 or -1. */
+static int watch(int epoll_fd, int fd, uint32_t events)
+{
+    struct epoll_event ev = {.events = events, .data.fd = fd};
+
+    if (events == 0)
+        (void)epoll_ctl(epoll_fd, EPOLL_CTL_DEL, fd, NULL);
+    else if (epoll_ctl(epoll_fd, EPOLL_CTL_MOD, fd, &ev) < 0)
+        return epoll_ctl(epoll_fd, EPOLL_CTL_ADD, fd, &ev);
+    return 0;
+}
+
+static int on_socket(CURL *easy, curl_socket_t fd, int what, void *ctx, void *of_socket CP_UNUSED)
 {
     const struct calls *s = ctx;
-    struct epoll_event ev = {.data.fd = fd};
+    struct call *c = NULL; /* stays so for libcurl's own handles */
+    uint32_t events = 0;
 
-    (void)easy;
-    (void)of_socket;
-    if (what == CURL_POLL_REMOVE) {
-        (void)epoll_ctl(s->epoll_fd, EPOLL_CTL_DEL, fd, NULL);
-        return 0;
-    }
     if (what == CURL_POLL_IN || what == CURL_POLL_INOUT)
-        ev.events |= EPOLLIN;
+        events |= EPOLLIN;
     if (what == CURL_POLL_OUT || what == CURL_POLL_INOUT)
-        ev.events |= EPOLLOUT;
-    if (epoll_ctl(s->epoll_fd, EPOLL_CTL_MOD, fd, &ev) < 0 &&
-        epoll_ctl(s->epoll_fd, EPOLL_CTL_ADD, fd, &ev) < 0)
-        return -1;
-    return 0;
+        events |= EPOLLOUT;
+    curl_easy_getinfo(easy, CURLINFO_PRIVATE, &c);
+    if (c != NULL && (events != 0 || fd == c->watch.fd)) {
+        c->watch.fd = fd;
+        c->watch.events = events;
+    }
+    return watch(s->epoll_fd, fd, c != NULL && c->watch.is_paused ? 0 : events);
 }
 
 static int on_timer(CURLM *multi, long ms, void *ctx)
@@ -49,10 +58,10 @@ static int on_timer(CURLM *multi, long ms, void *ctx)
     struct itimerspec in = {.it_value = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000}};
 
     (void)multi;
-    if (ms < 0)
+    if (ms == 0 || !list_empty(&s->multi.unstarted))
+        in.it_value = (struct timespec){.tv_nsec = 1};
+    else if (ms < 0)
         in.it_value = (struct timespec){0};
-    else if (ms == 0)
-        in.it_value.tv_nsec = 1;
     return timerfd_settime(s->timer_fd, 0, &in, NULL);
 }
 
@@ -64,20 +73,17 @@ static void on_ready(struct httpd_event *e, uint32_t events)
 
     (void)events;
     for (int i = 0; i < n; i++) {
-        int fd = ev[i].data.fd, what = 0;
+        int fd = ev[i].data.fd;
         uint64_t times;
 
         if (fd == s->timer_fd) {
             (void)!read(fd, &times, sizeof(times));
-            (void)curl_multi_socket_action(s->multi, CURL_SOCKET_TIMEOUT, 0, &running);
-            continue;
+            fd = CURL_SOCKET_TIMEOUT;
         }
-        what |= (ev[i].events & EPOLLIN) != 0 ? CURL_CSELECT_IN : 0;
-        what |= (ev[i].events & EPOLLOUT) != 0 ? CURL_CSELECT_OUT : 0;
-        what |= (ev[i].events & (EPOLLERR | EPOLLHUP)) != 0 ? CURL_CSELECT_ERR : 0;
-        (void)curl_multi_socket_action(s->multi, fd, what, &running);
+        /* If it were told the events, libcurl would also read for a call that has just paused. */
+        (void)curl_multi_socket_action(s->multi.curl, fd, 0, &running);
     }
-    for (struct call *c; (c = call_next_ended(s->multi)) != NULL;)
+    for (struct call *c; (c = call_next_ended(&s->multi)) != NULL;)
         c->on_end(c);
 }
 
@@ -85,25 +91,27 @@ int calls_new(struct calls **out, const struct addresses *self, struct err *e)
 {
     struct calls *s = mem_zalloc(sizeof(*s));
     struct epoll_event ev = {.events = EPOLLIN};
+    int rc;
 
     s->self = self;
     s->ready.ready = on_ready;
     s->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     s->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
     ev.data.fd = s->timer_fd;
-    s->multi = call_multi_new();
     if (s->epoll_fd < 0 || s->timer_fd < 0 ||
-        epoll_ctl(s->epoll_fd, EPOLL_CTL_ADD, s->timer_fd, &ev) < 0) {
-        int rc = err_sys(e, errno, "proxy: epoll");
-
+        epoll_ctl(s->epoll_fd, EPOLL_CTL_ADD, s->timer_fd, &ev) < 0)
+        rc = err_sys(e, errno, "proxy: epoll");
+    else
+        rc = call_multi_init(&s->multi, e);
+    if (rc != 0) {
         calls_free(s);
         return rc;
     }
-    curl_multi_setopt(s->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
-    curl_multi_setopt(s->multi, CURLMOPT_SOCKETDATA, s);
-    curl_multi_setopt(s->multi, CURLMOPT_TIMERFUNCTION, on_timer);
-    curl_multi_setopt(s->multi, CURLMOPT_TIMERDATA, s);
-    curl_multi_setopt(s->multi, CURLMOPT_MAXCONNECTS, IDLE_MAX);
+    curl_multi_setopt(s->multi.curl, CURLMOPT_SOCKETFUNCTION, on_socket);
+    curl_multi_setopt(s->multi.curl, CURLMOPT_SOCKETDATA, s);
+    curl_multi_setopt(s->multi.curl, CURLMOPT_TIMERFUNCTION, on_timer);
+    curl_multi_setopt(s->multi.curl, CURLMOPT_TIMERDATA, s);
+    curl_multi_setopt(s->multi.curl, CURLMOPT_MAXCONNECTS, IDLE_MAX);
     *out = s;
     return 0;
 }
@@ -117,7 +125,7 @@ void calls_free(struct calls *s)
 {
     if (s == NULL)
         return;
-    curl_multi_cleanup(s->multi);
+    call_multi_fini(&s->multi);
     if (s->epoll_fd >= 0)
         close(s->epoll_fd);
     if (s->timer_fd >= 0)
@@ -152,10 +160,31 @@ static curl_socket_t open_socket(void *ctx, curlsocktype purpose, struct curl_so
 void calls_begin(struct calls *s, struct call *c, long connect_ms, void (*done)(struct call *c))
 {
     c->on_end = done;
+    c->watch.epoll_fd = s->epoll_fd;
     curl_easy_setopt(c->easy, CURLOPT_CONNECTTIMEOUT_MS, connect_ms);
     curl_easy_setopt(c->easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
     curl_easy_setopt(c->easy, CURLOPT_OPENSOCKETDATA, s->self);
-    call_start(c, s->multi);
+    call_start(c, &s->multi);
+    if (c->result != CURLE_OK)
+        (void)on_timer(s->multi.curl, 0, s);
+}
+
+/* libcurl 8.5.0 keeps asking for the events of a paused call, and then buffers or loses the rest of
+ * the response (its bug 12632). So a paused call is not watched, whatever libcurl asks for. */
+size_t calls_pause(struct call *c)
+{
+    c->watch.is_paused = true;
+    if (c->watch.events != 0)
+        (void)watch(c->watch.epoll_fd, c->watch.fd, 0);
+    return CURL_WRITEFUNC_PAUSE;
+}
+
+bool calls_resume(struct call *c)
+{
+    c->watch.is_paused = false;
+    if (c->watch.events != 0 && watch(c->watch.epoll_fd, c->watch.fd, c->watch.events) < 0)
+        return false;
+    return curl_easy_pause(c->easy, CURLPAUSE_CONT) == CURLE_OK;
 }
 
 bool call_was_not_sent(CURLcode rc)

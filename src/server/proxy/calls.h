@@ -19,5 +19,9 @@ void calls_free(struct calls *s);
 
 /* Starts C. DONE is called when it is over; it may call call_fini, and begin others. */
 void calls_begin(struct calls *s, struct call *c, long connect_ms, void (*done)(struct call *c));
+/* For the write callback of C, which must return the result. No more is read until calls_resume. */
+size_t calls_pause(struct call *c);
+/* May call the write callback. Returns false if the call cannot go on. */
+bool calls_resume(struct call *c) CP_MUST_CHECK;
 /* Could the member not be reached? False: it may have got the request. */
 bool call_was_not_sent(CURLcode rc);

@@ -1,16 +1,14 @@
 #include "test_proto.h"
 
 #include "base/proto/limits.h"
+#include "base/proto/response_head.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
 
 #include <check.h>
 #include <stdlib.h>
 
-#define S(literal)                                                                                 \
-    {                                                                                              \
-        (literal), sizeof(literal) - 1                                                             \
-    }
+#define S(literal) {(literal), sizeof(literal) - 1}
 
 #define ck_assert_span_eq(got, want, name)                                                         \
     do {                                                                                           \
@@ -261,6 +259,34 @@ START_TEST(actions)
 }
 END_TEST
 
+START_TEST(fields_of_the_last_head)
+{
+    static const char *const lines[] = {"HTTP/1.1 100 Continue\r\n",
+                                        "Early: 1\r\n",
+                                        "\r\n",
+                                        "HTTP/1.1 200 OK\r\n",
+                                        "no field\r\n",
+                                        "etag: \t a:b \n",
+                                        "ETag: second\r\n",
+                                        "Folded: a\r\n",
+                                        "\t b\r\n",
+                                        "\r\n",
+                                        "Trailer: 1\r\n"};
+    struct buf head = {0};
+
+    for (size_t i = 0; i < CP_COUNT(lines); i++)
+        ck_assert(response_head_add(&head, span_of(lines[i])));
+    ck_assert(span_eq(response_head_find(&head, "ETag"), SPAN("a:b")));
+    ck_assert(span_eq(response_head_find(&head, "Folded"), SPAN("a b")));
+    ck_assert_uint_eq(response_head_find(&head, "Early").len, 0);
+    ck_assert_uint_eq(response_head_find(&head, "Trailer").len, 0);
+    while (response_head_add(&head, SPAN("Endless: 1\r\n")))
+        continue;
+    ck_assert_uint_le(head.len, RESPONSE_HEAD_BYTES_MAX);
+    buf_fini(&head);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("proto");
@@ -274,6 +300,7 @@ int main(void)
     tcase_add_test(tc, clean_at_the_limits);
     tcase_add_loop_test(tc, codes, 0, CP_COUNT(code_rows));
     tcase_add_test(tc, actions);
+    tcase_add_test(tc, fields_of_the_last_head);
     suite_add_tcase(suite, tc);
     suite_add_tcase(suite, peer_url_case());
 

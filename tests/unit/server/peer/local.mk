@@ -6,6 +6,7 @@ endif
 %C%_test_peer_SOURCES = \
 	%D%/node.c %D%/node.h \
 	%D%/test_bytes.c \
+	%D%/test_calls.c \
 	%D%/test_names.c \
 	%D%/test_pages.c \
 	%D%/test_peer.c %D%/test_peer.h \

@@ -40,6 +40,7 @@ int main(void)
     suite_add_tcase(s, tcase_tls());
     suite_add_tcase(s, tcase_sockets());
     suite_add_tcase(s, tcase_names());
+    suite_add_tcase(s, tcase_calls());
     srunner_run_all(r, CK_NORMAL);
 
     int failed = srunner_ntests_failed(r);

@@ -14,3 +14,4 @@ TCase *tcase_pages(void);
 TCase *tcase_tls(void);
 TCase *tcase_sockets(void);
 TCase *tcase_names(void);
+TCase *tcase_calls(void);
