@@ -125,7 +125,9 @@ endif
 
 LOG_DRIVER = $(SHELL) $(top_srcdir)/tests/driver
 TEST_LOG_DRIVER = $(LOG_DRIVER)
-AM_LOG_DRIVER_FLAGS = --suite '@enable_sanitize@' --logs '$(TEST_LOGS)'
+# A quick test that hangs ends within five minutes. 0 is no limit.
+test_limit_s = $(or $(TEST_LIMIT_S),$(if $(filter quick,$(SUITE)),285,0))
+AM_LOG_DRIVER_FLAGS = --suite '@enable_sanitize@' --limit '$(test_limit_s)' --logs '$(TEST_LOGS)'
 AM_TEST_LOG_DRIVER_FLAGS = $(AM_LOG_DRIVER_FLAGS)
 
 # --- comforts -----------------------------------------------------------------------------------
