@@ -50,6 +50,17 @@ AC_DEFUN([COPSE_BUILD_KINDS], [
         [test "x$enable_sanitize" != xno], [: ${CFLAGS=-g -O1}])
 ])
 
+# The code takes size_t, long and time_t for 64 bits wide, and uses functions that only glibc has.
+AC_DEFUN([COPSE_SYSTEM], [
+  AC_MSG_CHECKING([for a 64-bit system with glibc])
+  AC_COMPILE_IFELSE([AC_LANG_PROGRAM([], [[return __LP64__;]])], [],
+    [AC_MSG_ERROR([$CC compiles for a 32-bit system, and copse needs a 64-bit one])])
+  AC_COMPILE_IFELSE([AC_LANG_PROGRAM([[#include <stdio.h>]], [[return __GLIBC__;]])], [],
+    [AC_MSG_ERROR([building copse needs glibc. With musl, as on Alpine, use the release file, which
+runs on any Linux. ./bootstrap release builds it on Debian 12 or 13])])
+  AC_MSG_RESULT([yes])
+])
+
 AC_DEFUN([COPSE_SANITIZERS], [
   AS_IF([test "x$enable_sanitize" != xno], [
     SAN_CFLAGS="-fsanitize=$enable_sanitize -fno-omit-frame-pointer -fno-sanitize-recover=all"
@@ -106,19 +117,20 @@ AC_DEFUN([COPSE_HARDENING], [
   AC_SUBST([HARD_LDFLAGS])
 ])
 
-# COPSE_LIBRARY(VARIABLE, pkg-config words, Debian package): asks, and remembers what is missing.
+# COPSE_LIBRARY(VARIABLE, module and version, Debian package): asks, and remembers what is missing.
 AC_DEFUN([COPSE_LIBRARY], [
-  PKG_CHECK_MODULES([$1], [$2], [], [copse_missing="$copse_missing
-  $2   (Debian: $3)"])
+  PKG_CHECK_MODULES([$1], [$2], [], [
+    copse_found=`$PKG_CONFIG --modversion m4_bpatsubst([$2], [ .*]) 2>/dev/null`
+    copse_missing="$copse_missing
+  need $2, found ${copse_found:-none}   (Debian and Ubuntu: $3)"])
 ])
 
 AC_DEFUN([COPSE_LIBRARIES], [
   copse_missing=
   COPSE_LIBRARY([MHD], [libmicrohttpd >= 0.9.75], [libmicrohttpd-dev])
-  COPSE_LIBRARY([RAFT], [raft >= 0.22.1 raft < 0.23],
-    [libraft-dev of Debian 13, or of bookworm-backports on Debian 12])
+  COPSE_LIBRARY([RAFT], [raft = 0.22.1], [libraft-dev, if it has that version])
   COPSE_LIBRARY([JANSSON], [jansson >= 2.13], [libjansson-dev])
-  COPSE_LIBRARY([CURL], [libcurl >= 7.87], [libcurl4-gnutls-dev])
+  COPSE_LIBRARY([CURL], [libcurl >= 7.81], [libcurl4-gnutls-dev])
   COPSE_LIBRARY([GNUTLS], [gnutls >= 3.7], [libgnutls28-dev])
   COPSE_LIBRARY([CRYPT], [libxcrypt >= 4.4], [libcrypt-dev])
   COPSE_LIBRARY([YAML], [yaml-0.1 >= 0.2], [libyaml-dev])
@@ -133,8 +145,8 @@ AC_DEFUN([COPSE_LIBRARIES], [
     [PKG_CHECK_MODULES([CHECK], [check >= 0.15], [have_check=yes], [have_check=no])])
   AM_CONDITIONAL([HAVE_CHECK], [test "x$have_check" = xyes])
   AS_IF([test -n "$copse_missing"], [AC_MSG_ERROR([missing, or not of the right version:$copse_missing
-./bootstrap deps installs all of them on Debian 12 and 13. There ./bootstrap release builds one
-file that runs on any Linux and needs none of them])])
+./bootstrap build gets all of them on Debian and Ubuntu, and elsewhere says how. On Debian 12 and 13,
+./bootstrap release builds one file that runs on any Linux and needs none of them])])
   AC_SEARCH_LIBS([pthread_create], [pthread])
   AC_SEARCH_LIBS([sqrt], [m])
 ])
