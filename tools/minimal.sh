@@ -13,8 +13,8 @@ die() {
 # minimal_begin RELEASE: is all there that is needed? Makes $work.
 minimal_begin() {
     case ${1:-} in
-    bookworm | trixie) ;;
-    *) die "the release is bookworm or trixie" ;;
+    bookworm | trixie | testing) ;;
+    *) die "the release of Debian is bookworm, trixie or testing" ;;
     esac
     [ "$(id -u)" = 0 ] || die 'only root can make a system and enter it'
     command -v debootstrap >/dev/null 2>&1 || die 'debootstrap is not installed'
@@ -85,6 +85,13 @@ inside() {
     shift
     chroot "$root_of_inside" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C.UTF-8 \
         DEBIAN_FRONTEND=noninteractive "$@"
+}
+
+minimal_install() { # ROOT PACKAGE...
+    root_of_install=$1
+    shift
+    inside "$root_of_install" apt-get -y -qq --no-install-recommends install "$@" >"$work/log" 2>&1 </dev/null ||
+        die "could not install $*: $(tail "$work/log")"
 }
 
 with_backports() { # ROOT: libraft is in there on bookworm
