@@ -25,10 +25,12 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     int (*libc)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
     void *found = dlsym(RTLD_NEXT, "getaddrinfo");
 
+    if (hints != NULL && hints->ai_family == AF_INET6) /* libcurl 8.20 asks once for each family */
+        return EAI_NONAME;
     memcpy(&libc, &found, sizeof(libc));
     if (name != NULL && strcmp(name, MOVING) == 0)
         name = atomic_fetch_add(&asked, 1) == 0 ? "127.0.0.1" : "127.0.0.2";
-    if (name != NULL && strcmp(name, STUCK) == 0) {
+    if (name != NULL && strstr(name, STUCK) != NULL) {
         stuck_lookups++;
         for (;;)
             pause();
@@ -80,12 +82,15 @@ END_TEST
 /* Neither when the call times out, nor when the member stops. */
 START_TEST(a_look_up_that_hangs_blocks_nothing)
 {
-    const struct wire_peer peers[] = {{.id = 2, .n_urls = 1, .urls = {span_of(b.url)}},
-                                      {.id = 3, .n_urls = 1, .urls = {SPAN("http://" STUCK ":1")}}};
+    const struct wire_peer peers[] = {
+        {.id = 2, .n_urls = 1, .urls = {span_of(b.url)}},
+        {.id = 3,
+         .n_urls = 2,
+         .urls = {SPAN("http://a." STUCK ":1"), SPAN("http://b." STUCK ":1")}}};
 
     node_open(&b);
     node_tell(&a, peers, 2);
-    while (stuck_lookups < 2)
+    while (stuck_lookups < 2) /* the second one begins when the first call has been given up */
         pause_ms(10);
     node_reach(&a, &b, 1);
 }
