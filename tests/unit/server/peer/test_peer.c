@@ -41,6 +41,9 @@ int main(void)
     suite_add_tcase(s, tcase_sockets());
     suite_add_tcase(s, tcase_names());
     suite_add_tcase(s, tcase_calls());
+    /* Also under a sanitizer. Without a process for each case, a failed assertion jumps out of it
+     * while its threads still use its stack, and no time limit ends a wait. */
+    srunner_set_fork_status(r, CK_FORK);
     srunner_run_all(r, CK_NORMAL);
 
     int failed = srunner_ntests_failed(r);
