@@ -206,9 +206,16 @@ static void done(const struct proposal *p, struct api_reply *reply)
 static void refused(const struct proposal *p, struct api_reply *reply)
 {
     enum member_outcome why = (enum member_outcome)p->member.outcome;
-    if (p->code != V2_OK)
+    struct span reason = buf_as_span(&p->cause);
+    if (p->code == V2_OK && why == MEMBER_FULL)
+        reason = SPAN(
+            "re-configuration failed: the cluster has too many members, or has removed too many");
+    else if (p->code == V2_OK && why == MEMBER_GONE && kind_of(p) == COMMAND_MEMBER_ADD)
+        reason =
+            SPAN("re-configuration failed: a member with these URLs was just removed; try again");
+    if (p->code != V2_OK || reason.len > 0)
         log_warn("members.refused", LOG_S("change", member_command_name(kind_of(p))),
-                 LOG_SPAN("reason", buf_as_span(&p->cause)));
+                 LOG_SPAN("reason", reason));
     if (p->code == V2_OK && why == MEMBER_URL_EXISTS)
         api_message(reply, 409, SPAN("membership: peerURL exists"));
     else if (p->code == V2_OK && why == MEMBER_EXISTS)
@@ -217,8 +224,8 @@ static void refused(const struct proposal *p, struct api_reply *reply)
         say_id(reply, 404, "No such member", p->member.id);
     else if (p->code == V2_OK && why == MEMBER_GONE && kind_of(p) == COMMAND_MEMBER_REMOVE)
         say_id(reply, 410, "Member permanently removed", p->member.id);
-    else if (p->cause.len > 0)
-        api_message(reply, 500, buf_as_span(&p->cause));
+    else if (reason.len > 0)
+        api_message(reply, 500, reason);
     else /* quirk: a removed member's new URLs */
         api_message(reply, 500, SPAN("Internal Server Error"));
 }
@@ -233,12 +240,22 @@ static void member_change_reply(struct api_write *write, struct api_reply *reply
     reply->cluster_id = true;
 }
 
+/* The id comes from the URLs and the second. A member that was added and removed within this second
+ * has used that id up. */
+static uint64_t new_id(struct engine *e, const struct command_member *m)
+{
+    for (int64_t time_s = engine_now_ns(e) / NS_PER_S;; time_s++) {
+        uint64_t id = etcd_member_id(m->peer_urls, m->n_peer_urls, SPAN(""), time_s);
+        if (!engine_is_id_used_up(e, id))
+            return id;
+    }
+}
+
 static void propose(const struct api_call *call, struct command *c, struct api_result *out)
 {
     struct command_member *m = &c->member;
     if (c->kind == COMMAND_MEMBER_ADD)
-        m->id = etcd_member_id(m->peer_urls, m->n_peer_urls, SPAN(""),
-                               engine_now_ns(call->api->engine) / NS_PER_S);
+        m->id = new_id(call->api->engine, m);
     struct api_write *write = api_propose(call, c, member_change_reply, out);
     if (write == NULL)
         return;

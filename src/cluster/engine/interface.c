@@ -215,6 +215,11 @@ unsigned engine_members(struct engine *e, struct member_ref out[LIMIT_MEMBERS])
     return known_members_list(&e->state.members, out);
 }
 
+bool engine_is_id_used_up(struct engine *e, uint64_t id)
+{
+    return known_members_is_id_used_up(&e->state.members, id);
+}
+
 bool engine_was_removed(struct engine *e, uint64_t id)
 {
     return known_members_was_removed(&e->state.members, id);

@@ -75,6 +75,8 @@ void engine_status(struct engine *e, struct engine_status *out);
 unsigned engine_members(struct engine *e, struct member_ref out[LIMIT_MEMBERS]);
 /* Was ID a member, and is it removed for good, so that nobody waits for it any more? */
 bool engine_was_removed(struct engine *e, uint64_t id);
+/* The same, but also true while that member is still leaving. */
+bool engine_is_id_used_up(struct engine *e, uint64_t id);
 
 enum member_reach {
     MEMBER_REACH_UNKNOWN, /* for two seconds after this member has started, or learnt of it */

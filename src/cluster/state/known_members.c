@@ -129,6 +129,14 @@ unsigned known_members_list(struct known_members *k, struct member_ref out[LIMIT
     return n;
 }
 
+bool known_members_is_id_used_up(struct known_members *k, uint64_t id)
+{
+    pthread_mutex_lock(&k->lock);
+    bool removed = member_was_removed(&k->table, id);
+    pthread_mutex_unlock(&k->lock);
+    return removed;
+}
+
 bool known_members_was_removed(struct known_members *k, uint64_t id)
 {
     pthread_mutex_lock(&k->lock);

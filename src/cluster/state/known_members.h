@@ -53,3 +53,5 @@ void known_members_applied(struct known_members *k, uint64_t index);
 unsigned known_members_list(struct known_members *k, struct member_ref out[LIMIT_MEMBERS]);
 /* Any thread. Was ID a member, and is it removed for good, so that nobody waits for it any more? */
 bool known_members_was_removed(struct known_members *k, uint64_t id);
+/* The same, but also true while that member is still leaving. */
+bool known_members_is_id_used_up(struct known_members *k, uint64_t id);
