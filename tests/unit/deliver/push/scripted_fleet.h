@@ -19,7 +19,7 @@
 #define FULL    "No space left on device"
 #define ALONE(name)                                                                                \
     "Warning: " name " is the only healthy machine of its group, and the trial may restart it. "   \
-                     "To try a fix on an unhealthy machine, name that one with --canary-on\n"
+    "To try a fix on an unhealthy machine, name that one with --canary-on\n"
 
 enum script {
     PASSES,
