@@ -270,9 +270,11 @@ static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
 {
     struct fail *f = &exchange->fail;
     struct event_reply e;
+    bool is_foreign =
+        client_check_cluster(l->client, exchange->call.endpoint, &exchange->reply, f) != 0;
 
     client_name_refused_user(l->client, &exchange->reply, f);
-    if (exchange->rc == 0 && take_event(&exchange->reply, &e, f) == 0) {
+    if (!is_foreign && exchange->rc == 0 && take_event(&exchange->reply, &e, f) == 0) {
         event_reply_fini(&e);
         l->failed = 0;
         return LEASE_RENEWED;
@@ -284,6 +286,9 @@ static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
     buf_span(&l->why, buf_as_span(&f->text));
     buf_span(&l->why, buf_as_span(&f->lack));
     l->failed++;
+    if (is_foreign && !lease_has_other(l) &&
+        followed_cluster_is_gone(&l->client->cluster, clock_mono_ms()))
+        return LEASE_REFUSED; /* the lease has gone with its cluster */
     return lease_is_gone(f) ? LEASE_REFUSED : LEASE_FAILED;
 }
 
