@@ -168,10 +168,15 @@ static void print_option_value(const struct line *l, const struct opt_def *o, co
     print_value(l, span_of(name != NULL ? name : ""), typed);
 }
 
-/* Global options would bury those of the command, so they come only once a letter is typed. */
+/* Global options would bury those of the command, so they come only if none of those fits. */
 static void print_options(struct line *l, const char *typed)
 {
-    if (l->takes_globals && typed[strspn(typed, "-")] != '\0')
+    struct span start = span_of(typed + strspn(typed, "-"));
+    bool wants_globals = l->takes_globals && start.len > 0;
+
+    for (size_t i = 0; i < l->options_count; i++)
+        wants_globals = wants_globals && !span_starts(span_of(l->options[i].name), start);
+    if (wants_globals)
         add_options(l, commands_options, commands_options_count);
     puts("words");
     for (const struct opt_def *o = l->options; o < l->options + l->options_count; o++) {
