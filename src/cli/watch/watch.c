@@ -206,6 +206,8 @@ static bool outlast(const struct session *s, const struct waiter *w, struct outa
         fflush(stdout);
         fprintf(stderr, "Waiting for the cluster to come back:  %.*s", (int)f->text.len,
                 f->text.ptr);
+        if (f->text.len == 0 || f->text.ptr[f->text.len - 1] != '\n')
+            fputc('\n', stderr);
         o->told = true;
     }
     pause_before_next(&s->client, o);

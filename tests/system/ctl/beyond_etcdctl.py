@@ -131,6 +131,14 @@ def a_watch_has_a_time_limit(m):
     m.ctl("watch", "--wait", "0", "/w", status=1)
 
 
+def a_watch_reports_an_outage_in_a_whole_line(_):
+    with Member() as m, Background(m.ctl_words("watch", "-f", "--after-index=%d" % (m.put("/w", "seen") - 1), "/w")) as watch:
+        watch.says("seen\n")
+        m.kill()
+        watch.says("Waiting for the cluster")
+        watch.says("\n", times=2)
+
+
 def the_example_of_txn_works(m):
     m.ctl("txn", input=m.ctl("txn", "--help").stdout.split("'")[1])
     assert m.get("/lead") == "a"
@@ -200,6 +208,7 @@ if __name__ == "__main__":
                       global_options_may_follow_the_command, a_value_may_look_like_a_global_option,
                       a_write_refuses_arguments_that_it_would_ignore, harmless_arguments_get_a_warning,
                       an_unknown_format_loses_no_output, times_are_written_alike_everywhere, a_watch_has_a_time_limit,
+                      a_watch_reports_an_outage_in_a_whole_line,
                       the_example_of_txn_works, errors_of_the_store_get_advice, a_proxy_is_not_taken_for_a_member,
                       ssl_cert_file_names_the_authorities], sys.argv[1:], args=[member])
     sys.exit(failed)
