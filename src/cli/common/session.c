@@ -278,6 +278,7 @@ void session_copy(const struct session *s, struct session *out)
     *out = *s;
     out->client = (struct client){
         .http = http_new(&tls),
+        .cluster = {.id = c->cluster.id},
         .debug = c->debug,
         .header_timeout_ns = c->header_timeout_ns,
         .is_lasting = c->is_lasting,
