@@ -47,8 +47,8 @@ static void explain_refusal(const struct survey *s, enum peer_refusal refusal, s
     if (refusal == REFUSAL_OTHER) {
         p->kind = "refused";
         buf_lit(&p->message, " runs, but refuses calls from ");
-        buf_lit(&p->remedy, "Search the log for peer.refused, which has the reason. Give copse "
-                            "status the addresses of all members.");
+        buf_lit(&p->remedy, "Search the log for peer.refused, which has the reason. Does each "
+                            "member have its own data directory?");
     } else {
         p->kind = "certificate_refused";
         buf_printf(&p->message, " runs, but %s ",
@@ -222,6 +222,9 @@ static void check_leader(const struct survey *s, struct problem *p)
 {
     if (s->leader != 0)
         return;
+    for (unsigned i = 0; i < s->roll.n; i++) /* with other data, this member ignores any leader */
+        if (s->members[i].row->id == s->self && (s->members[i].troubles & TROUBLE_OTHER_DATA))
+            return;
     p->kind = "no_leader";
     buf_lit(&p->message, "there is no leader");
     if (s->voters_up >= s->majority)

@@ -201,7 +201,7 @@ static void add_own_problems(json_t *status, const struct response *r)
         if (is_listed(json_object_get(status, "problems"), problem, "kind"))
             continue;
         /* The others have a leader. Advice for a lost majority would do harm. */
-        if (span_eq(kind, SPAN("no_leader")))
+        if (span_eq(kind, SPAN("no_leader")) && node_text(status, "leader").len > 0)
             remedy = SPAN("Other members have one. If this lasts, check that member's log.");
         buf_printf(&message, "%s says: ", r->endpoint);
         buf_span(&message, node_text(problem, "message"));
