@@ -212,6 +212,14 @@ unsigned engine_members(struct engine *e, struct member_ref out[LIMIT_MEMBERS])
     return n;
 }
 
+bool engine_is_id_used_up(struct engine *e, uint64_t id)
+{
+    pthread_mutex_lock(&e->lock);
+    bool was_removed = member_was_removed(&e->members, id);
+    pthread_mutex_unlock(&e->lock);
+    return was_removed;
+}
+
 uint64_t engine_member_id(const struct engine *e)
 {
     (void)e;

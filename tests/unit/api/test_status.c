@@ -124,6 +124,13 @@ START_TEST(both_sides_of_a_mismatch_are_named)
     engine.other_status.report.troubles = 0;
     engine.own_status.report.troubles = TROUBLE_OTHER_FOUNDING;
     ck_assert(says("differs from that of ab: the cluster was founded twice"));
+
+    const char *const refused[] = {"/v2/keys/", "/health", "/readyz"};
+    for (size_t i = 0; i < CP_COUNT(refused); i++) {
+        struct api_reply r = reply_to(&(struct api_request){.target = span_of(refused[i])});
+        ck_assert_int_eq(r.status, 503);
+        api_reply_fini(&r);
+    }
 }
 END_TEST
 
