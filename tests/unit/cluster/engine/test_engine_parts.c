@@ -1,6 +1,7 @@
 /* engine: its waiting requests and what it says while it reads, each alone. */
 #include "engine_rig.h"
 
+#include "cluster/engine/lineage.h"
 #include "cluster/engine/pending_writes.h"
 #include "cluster/recovery/read_progress.h"
 
@@ -72,6 +73,34 @@ START_TEST(progress_is_told_once_a_second)
 }
 END_TEST
 
+START_TEST(a_lineage_differs_only_where_it_is_known)
+{
+    const struct lineage own = {.n = 2, .terms = {{2, 5, 22}, {3, 10, 33}}};
+    struct lineage other = own;
+    other.terms[1].id = 44;
+    ck_assert_int_eq(lineage_compare(&own, &other, 5), LINEAGE_DIFFERENT);
+    other.terms[1].id = 0;
+    ck_assert_int_eq(lineage_compare(&own, &other, 12), LINEAGE_SAME);
+    for (uint64_t i = 0; i < LINEAGE_TERMS; i++) {
+        lineage_add_term(&other, (struct lineage_term){4 + i, 12 + i, 55});
+        ck_assert_int_eq(lineage_compare(&own, &other, 11),
+                         i + 1 < LINEAGE_TERMS ? LINEAGE_SAME : LINEAGE_UNKNOWN);
+        ck_assert_int_eq(lineage_compare(&own, &other, 12), LINEAGE_DIFFERENT);
+    }
+}
+END_TEST
+
+START_TEST(a_snapshot_takes_only_a_lineage_that_fits)
+{
+    const struct lineage leader = {.n = 3, .terms = {{2, 5, 22}, {3, 10, 33}, {4, 20, 44}}};
+    struct lineage own;
+    lineage_rebase(&own, 15, 3, &leader);
+    ck_assert(own.n == 2 && own.terms[1].id == 33);
+    lineage_rebase(&own, 15, 2, &leader);
+    ck_assert(own.n == 1 && own.terms[0].first == 15 && own.terms[0].id == 0);
+}
+END_TEST
+
 Suite *engine_parts_suite(void)
 {
     Suite *s = suite_create("engine parts");
@@ -79,6 +108,8 @@ Suite *engine_parts_suite(void)
     tcase_add_test(t, waiting_finds_by_number);
     tcase_add_test(t, a_write_that_was_held_back_times_out_at_its_own_deadline);
     tcase_add_test(t, progress_is_told_once_a_second);
+    tcase_add_test(t, a_lineage_differs_only_where_it_is_known);
+    tcase_add_test(t, a_snapshot_takes_only_a_lineage_that_fits);
     suite_add_tcase(s, t);
     return s;
 }
