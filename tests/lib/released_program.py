@@ -25,6 +25,8 @@ mv new src/copse
 """
 # What a source file has for itself: the last word of such a line, in front of what it is.
 OWN_NAME = re.compile(r"^(?:CP_\w+(?:\(.*?\))? )?(?:static|struct|enum|const|#define)\b[^\n=;({]*?\b(\w+)(?: ?[=;({\[]| \d+$|$)", re.M)
+# Each of these has a name for itself that is also in a header.
+COMPILED_ALONE = {"lease_list.c", "load_events.c", "tree_line.c"}
 
 
 def join_sources(top):
@@ -38,7 +40,7 @@ def join_sources(top):
             own = set(OWN_NAME.findall(text))
             if "/tcp.h>" in text:
                 own.add("tcp.h")  # there are two, which exclude each other
-            group = path if path.endswith("/lease_list.c") else folder  # its struct place is also in a header
+            group = path if os.path.basename(path) in COMPILED_ALONE else folder
             unit = next((u for u in units if u[0] == group and not u[1] & own), None)
             if unit is None:
                 unit = group, set(), []
