@@ -196,6 +196,13 @@ void http_begin(struct http_transfer *t, const struct http_call *call, struct ht
     t->headers = curl_slist_append(t->headers, "Accept:");
     if (call->header != NULL)
         t->headers = curl_slist_append(t->headers, call->header);
+    if (call->cluster_id != 0) {
+        char line[40];
+
+        snprintf(line, sizeof(line), "X-Copse-Cluster-Id: %llx",
+                 (unsigned long long)call->cluster_id);
+        t->headers = curl_slist_append(t->headers, line);
+    }
     t->reply = out;
     t->headers_done = t->has_lines = t->sends = t->heard = false;
     t->check_ns = clock_mono_ns(&clock_system) + call->patience_ns;

@@ -4,6 +4,7 @@
 #include "base/proto/limits.h"
 #include "base/proto/response_head.h"
 #include "server/proxy/calls.h"
+#include "server/proxy/proxy_priv.h"
 
 /* These decide the memory of a client: CLIENT_BYTES in proxy.c. */
 #define FULL_BYTES 16384 /* from here on the member has to wait */
@@ -43,8 +44,15 @@ static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
     a->head_bytes += line.len;
     if (a->head_bytes > LIMIT_HEAD_BYTES_MAX || !response_head_add(&a->call->head, line))
         return 0;
-    if (is_last && !a->begun && call_status(a->call) != 0)
-        send_head(a);
+    if (!is_last || a->begun || call_status(a->call) == 0)
+        return line.len;
+
+    const struct proxy *proxy = a->conn->worker->ctx;
+
+    a->is_foreign = !member_list_accepts(proxy->members, a->call);
+    if (a->is_foreign)
+        return 0;
+    send_head(a);
     return line.len;
 }
 

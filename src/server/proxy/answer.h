@@ -10,6 +10,7 @@ struct answer {
 
     size_t head_bytes;
     bool begun;      /* the client gets the member's head */
+    bool is_foreign; /* the head is from another cluster, so the call ends there */
     bool in_lines;   /* the body has the events of a watch */
     struct buf body; /* not sent yet from SENT on */
     size_t sent;

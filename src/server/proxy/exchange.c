@@ -76,6 +76,7 @@ static void call_endpoint(struct exchange *x)
     x->called_s = x->conn.worker->now_s;
     call_init(&x->call, &p->conf.to_clients, x->endpoint->url, "", 0);
     request_head_forward(&x->head, buf_as_span(&x->body), &x->call);
+    member_list_name_cluster(p->members, &x->call);
     answer_init(&x->answer, &x->conn, &x->call, &x->head);
     calls_begin(p->calls, &x->call, CALLS_CONNECT_MS, on_call_end);
 }
@@ -110,6 +111,12 @@ static void on_call_end(struct call *call)
 
     if (x->answer.begun) {
         answer_end(&x->answer, call->result == CURLE_OK);
+        return;
+    }
+    if (x->answer.is_foreign) {
+        x->endpoint->back_s = x->conn.worker->now_s + ENDPOINT_LEFT_OUT_S;
+        endpoints_put_last(x->endpoints, x->endpoint);
+        fail_over(x, call_status(call) != 503); /* etcd and copse 1.2.0 do not refuse it */
         return;
     }
     /* On a busy machine the proxy itself may have been too slow, and nobody else is left to ask. */

@@ -141,8 +141,9 @@ def test_recorded_heads():
             assert parts(answer, lost) == parts(expected, lost), (case["case"], answer)
             assert "Date: " in answer, answer
             got = [parts(x.decode(), ("Host",) if "HTTP/1.0" in case["sent"] else ()) for x in fake.got if not (fails and is_probe(x))]
-            if "member_got" in case:  # Go's client adds two headers of its own
-                assert got == [parts(case["member_got"], ("Accept-Encoding",) + (("Host", "User-Agent") if "HTTP/1.0" in case["sent"] else ()))], got
+            if "member_got" in case:  # Go's client adds two headers of its own, and copse one
+                sent_on = case["member_got"].replace("\r\n", "\r\nX-Copse-Cluster-Id: 5\r\n", 1)
+                assert got == [parts(sent_on, ("Accept-Encoding",) + (("Host", "User-Agent") if "HTTP/1.0" in case["sent"] else ()))], got
             else:
                 assert fails or not got, got
 

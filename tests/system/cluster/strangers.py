@@ -1,0 +1,162 @@
+#!/usr/bin/env python3
+"""Another cluster answers at a member's address. Clients and proxies stay with their own cluster, until it is gone."""
+import contextlib
+import http.server
+import os
+import shutil
+import sys
+import threading
+import time
+
+from lib.background import Background
+from lib.cluster import Cluster
+from lib.harness import run, wait_for
+from lib.member import Member, Proxy, copse
+
+GONE_S = 30
+SKIPPED = "belongs to another cluster, and is skipped"
+
+
+def reinstall(m):
+    assert m.stop() == 0
+    shutil.rmtree(m.data)
+    m.start("--initial-cluster-token", "stranger")
+
+
+def keys_of(m):
+    return [node["key"] for node in m.node("/").get("nodes", [])]
+
+
+@contextlib.contextmanager
+def three_members():
+    with Cluster(3) as g:
+        g.start()
+        g.all[0].insist("/k", "real")
+        for m in g.all:
+            m.has("/k", "real")
+            wait_for(lambda m=m: all(row["clientURLs"] for row in m.members()), "a member has no client URL")
+        yield g
+
+
+def first_asked(g, proxy):
+    url = proxy.read("/v2/config/local/proxy")["endpoints"][0]
+    return next(m for m in g.all if m.url == url)
+
+
+def meet_stranger(m, *words):
+    """Repeats a command until chance takes it to the stranger. Returns its status and output."""
+    def attempt():
+        code, text = copse("--endpoints", m.url, *words)
+        assert SKIPPED in text or (code, text) == (0, "real\n"), text
+        return SKIPPED in text and (code, text)
+    return wait_for(attempt, "the client never asks the stranger", pause_s=0.01)
+
+
+class OldStranger(http.server.BaseHTTPRequestHandler):
+    """Ignores X-Copse-Cluster-Id, as etcd does."""
+
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.wfile.write(b'HTTP/1.0 200 OK\r\nX-Etcd-Cluster-Id: bad\r\n\r\n{"action":"get","node":{"key":"/k","value":"false"}}')
+
+    do_PUT = do_GET
+
+
+def a_request_for_another_cluster_has_no_effect():
+    with Member() as m:
+        own = m.ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"]
+        for ids, status in ("bad", 503), (own + ", bad", 503), (own, 201), (own + ", " + own, 200):
+            response = m.ask("PUT", "/v2/keys/k?value=1", None, {"X-Copse-Cluster-Id": ids})
+            assert (response.status, response.headers["X-Etcd-Cluster-Id"]) == (status, own), (ids, response)
+
+
+def commands_skip_a_stranger():
+    with three_members() as g:
+        m, _, stranger = g.all
+        reinstall(stranger)
+        m.insist("/k", "real")
+        for words in ("get", "/k"), ("set", "/k", "real"):
+            code, text = meet_stranger(m, *words)
+            assert code == 0 and "real\n" in text, text
+        assert keys_of(stranger) == []
+        code, text = copse("--endpoints", m.url, "cluster-health")
+        assert code != 0 and text.count("got healthy result") == 2, text
+
+
+def a_proxy_skips_a_stranger():
+    with three_members() as g, Proxy(of=g.all) as proxy:
+        proxy.knows(g.all)
+        stranger = first_asked(g, proxy)
+        reinstall(stranger)
+        next(m for m in g.all if m is not stranger).insist("/k", "real")
+        proxy.put("/k", "real")
+        proxy.logs("proxy.other_cluster")
+        assert keys_of(stranger) == []
+        for _ in range(5):
+            with Proxy(of=g.all) as new:
+                assert new.get("/k") == "real"
+
+
+def a_stranger_that_does_not_refuse_is_not_believed():
+    with three_members() as g, Proxy(of=g.all) as proxy:
+        proxy.knows(g.all)
+        lost = first_asked(g, proxy)
+        assert lost.stop() == 0
+        m = g.running()[0]
+        m.insist("/k", "real")
+        with http.server.HTTPServer(lost.address, OldStranger) as stranger:
+            threading.Thread(target=stranger.serve_forever).start()
+            try:
+                assert proxy.ask("PUT", "/v2/keys/k", "value=twice").status == 502
+                assert proxy.get("/k") == "real"
+                code, text = meet_stranger(m, "get", "/k")
+                assert code == 0 and "real\n" in text, text
+                code, text = meet_stranger(m, "set", "/k", "real")
+                assert code != 0 and "belongs to the cluster bad" in text, text
+            finally:
+                stranger.shutdown()
+
+
+def a_new_cluster_is_taken_when_the_old_one_is_gone():
+    """Also by a proxy that restarts meanwhile, and by a client behind a proxy."""
+    with Member() as m, Proxy(of=[m]) as proxy, Proxy(of=[m]) as restarted:
+        m.put("/app/old")
+        out = os.path.join(m.dir, "out")
+        with Background(proxy.ctl_words("pull", "--watch", "/app", out)) as pull, \
+                Background(m.ctl_words("register", "--ttl", "5", "/up", "here")), \
+                Background(m.ctl_words("watch", "--forever", "--recursive", "/app")) as watch:
+            wait_for(lambda: os.path.exists(out + "/old") and m.get("/up"), "the clients do not start")
+            wait_for(lambda: m.put("/app/old") and "/app/old" in watch.text(), "the watch does not start")
+            assert restarted.stop() == 0
+            began = time.monotonic()
+            reinstall(m)
+            m.put("/app/new")
+            restarted.launch()
+            changes = [lambda: proxy.get("/app/new"), lambda: restarted.get("/app/new"), lambda: m.get("/up"),
+                       lambda: "/app/new" in watch.text(), lambda: os.path.exists(out + "/new")]
+            wait_for(lambda: any(has_changed() for has_changed in changes), "nobody takes the new cluster")
+            assert time.monotonic() - began >= GONE_S - 1
+            wait_for(lambda: all(has_changed() for has_changed in changes), "not all take the new cluster")
+            pull.says("Going on with the cluster")
+            proxy.logs("proxy.new_cluster")
+
+
+def a_cluster_without_a_leader_is_not_gone():
+    with three_members() as g, Proxy(of=g.all) as proxy:
+        m, down, stranger = g.all
+        with Background([os.environ["COPSE"], "--endpoints", m.url, "register", "--ttl", "5", "/up", "here"]) as client:
+            m.has("/up", "here")
+            assert down.stop() == 0
+            reinstall(stranger)
+            client.says(SKIPPED)
+            end = time.monotonic() + GONE_S + 10
+            wait_for(lambda: keys_of(stranger) or time.monotonic() > end, "time stands still", pause_s=1)
+            assert keys_of(stranger) == [] and "Going on" not in client.text()
+            proxy.has("/k", "real")
+            g.start(down)
+
+
+if __name__ == "__main__":
+    sys.exit(run([a_new_cluster_is_taken_when_the_old_one_is_gone, a_cluster_without_a_leader_is_not_gone,
+                  a_request_for_another_cluster_has_no_effect, commands_skip_a_stranger, a_proxy_skips_a_stranger,
+                  a_stranger_that_does_not_refuse_is_not_believed], sys.argv[1:], jobs=3))
