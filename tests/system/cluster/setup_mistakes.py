@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""A server that is set up wrongly says so, and names the remedy."""
+import os
+import subprocess
+import sys
+
+from lib.harness import Skipped, needs, run
+from lib.member import Member, Proxy, free_url
+from lib.ports import refusing_port
+
+NO_LOCKS = "int flock(int fd, int how) { errno = ENOLCK; return -1; }"
+NO_DIRECTORY_SYNC = """int fsync(int fd)
+{
+    struct stat st;
+    errno = EINVAL;
+    return fstat(fd, &st) == 0 && S_ISDIR(st.st_mode) ? -1 : 0;
+}"""
+ALL_NAMES_ARE_LOCAL = """int getaddrinfo(const char *host, const char *port, const void *hints, void *found)
+{
+    __typeof__(getaddrinfo) *real = dlsym(RTLD_NEXT, "getaddrinfo");
+    return real("127.0.0.1", port, hints, found);
+}"""
+
+
+def replacing(m, function):
+    """Returns a library that puts FUNCTION in the place of the C library's."""
+    needs("cc", "ldd")
+    if b"libc.so" not in subprocess.run(["ldd", m.program], capture_output=True, check=False).stdout:
+        raise Skipped("the program is static")
+    library = os.path.join(m.dir, "replaced.so")
+    source = "#define _GNU_SOURCE\n#include <dlfcn.h>\n#include <errno.h>\n#include <sys/stat.h>\n" + function
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library, "-ldl"], input=source.encode(), check=True)
+    return library
+
+
+def a_former_proxy_says_that_it_is_no_member():
+    with Member() as m:
+        new = Member(top=m.dir, name="new")
+        proxy = Proxy(top=m.dir, name="new", of=[m])
+        for _ in range(2):
+            with proxy:
+                proxy.knows([m])
+        assert "proxy.not_a_member" not in proxy.log()
+        m.ctl("member", "add", new.name, new.peer)
+        settings = "default=%s,new=%s" % (m.peer, new.peer), "--initial-cluster-state", "existing"
+        with new.launch(*settings):
+            new.logs("move the folder proxy out")
+        os.rename(new.data + "/proxy", m.dir + "/former-proxy")
+        with new.launch(*settings):
+            assert new.own_id() != m.own_id()
+
+
+def a_name_with_only_a_loopback_address_is_warned_of():
+    with Member() as m:
+        library = replacing(m, ALL_NAMES_ARE_LOCAL)
+        for host, warnings in ("localhost", 0), ("db1.test", 1):
+            assert m.stop() == 0
+            url = m.peer.replace("127.0.0.1", host)
+            m.launch(None, "--listen-peer-urls", url, LD_PRELOAD=library).wait_healthy()
+            assert m.log().count("listen.only_loopback") == warnings
+        assert "flag=listen-peer-urls url=" + url in m.log()
+
+
+def a_host_without_its_port_names_the_setting_of_nginx():
+    with Member() as m:
+        refusal = m.ask("POST", "/v2/txn", "{}", {"Origin": "http://site:8080", "Host": "site"})
+        assert refusal.status == 403 and "Host $http_host" in refusal.json["message"], refusal
+        assert m.ask("POST", "/v2/txn", "{}", {"Origin": "http://site:8080", "Host": "site:8080"}).status == 200
+
+
+def a_removed_url_can_be_added_again_at_once():
+    with Member("--strict-reconfig-check=false") as m:
+        member = {"peerURLs": ["http://127.0.0.1:%d" % refusing_port()]}
+        for _ in range(4):
+            added = m.ask("POST", "/v2/members", member)
+            assert added.status == 201, added
+            assert m.ask("POST", "/v2/members", member).status == 409
+            assert m.ask("DELETE", "/v2/members/" + added.json["id"]).status == 204
+
+
+def an_unfit_file_system_gets_a_remedy():
+    with Member() as m:
+        assert m.stop() == 0
+        for function, lack in (NO_LOCKS, "has no file locks"), (NO_DIRECTORY_SYNC, "cannot make new files durable"):
+            library = replacing(m, function)
+            for data in m.data, os.path.join(m.dir, lack):
+                assert m.launch(None, "--data-dir", data, LD_PRELOAD=library).ended() != 0
+                last = m.log().splitlines()[-1]
+                assert "this file system " + lack in last and "on a local disk" in last, last
+
+
+def the_flag_that_lacks_a_url_is_named():
+    with Member() as m:
+        new, more = Member(top=m.dir, name="new"), free_url()
+        assert new.launch(None, "--initial-advertise-peer-urls", new.peer + "," + more).ended() == 2
+        assert "missing from --initial-cluster=new=" + new.peer in new.log(), new.log()
+        assert new.launch("new=%s,new=%s" % (new.peer, more)).ended() == 2
+        assert "missing from --initial-advertise-peer-urls=" + new.peer in new.log(), new.log()
+
+
+if __name__ == "__main__":
+    sys.exit(run([a_former_proxy_says_that_it_is_no_member, a_name_with_only_a_loopback_address_is_warned_of,
+                  a_host_without_its_port_names_the_setting_of_nginx, a_removed_url_can_be_added_again_at_once,
+                  an_unfit_file_system_gets_a_remedy, the_flag_that_lacks_a_url_is_named], sys.argv[1:]))
