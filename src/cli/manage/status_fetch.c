@@ -112,6 +112,8 @@ static bool knows_more(const struct response *a, const struct response *b)
         {node_number(a->status, "total"), node_number(b->status, "total")},
         {node_text(a->status, "leader").len > 0, node_text(b->status, "leader").len > 0},
         {!is_healthy(a->status), !is_healthy(b->status)},
+        /* A version without this field counts failing members as up. */
+        {node_text(a->status, "startTime").len > 0, node_text(b->status, "startTime").len > 0},
         {node_number(a->status, "up"), node_number(b->status, "up")},
     };
 
