@@ -44,8 +44,8 @@ static void take_proposal(struct engine *e, struct proposal *p)
 /* A member that knows of its removal takes no part while its process ends. */
 static bool admit_message(struct engine *e, const struct peer_message *m)
 {
-    return !atomic_load(&e->membership_sync.told) && lineage_guard_admit(&e->guard, m) &&
-           !founding_forbids_vote(&e->founding, m);
+    return !membership_sync_is_dismissed(&e->membership_sync) &&
+           lineage_guard_admit(&e->guard, m) && !founding_forbids_vote(&e->founding, m);
 }
 
 static void take_frame(struct engine *e, struct frame *f)

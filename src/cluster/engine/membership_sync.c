@@ -103,6 +103,13 @@ void membership_sync_turn(struct membership_sync *s)
                  LOG_S("reason", "this member was removed"));
 }
 
+bool membership_sync_is_dismissed(const struct membership_sync *s)
+{
+    const struct consensus *c = s->env->consensus;
+    return atomic_load(&s->told) && (consensus_leader(c) == 0 || consensus_sole_voter(c) ||
+                                     member_find(&s->members->table, s->env->self) == NULL);
+}
+
 /* The others may need this member's vote until they have agreed without it: while it leads it hands
  * over, and those that are there still become voters first; afterwards it stays until the change of
  * the configuration reaches it, or a member says that it is out. */
@@ -122,7 +129,9 @@ enum membership_exit membership_sync_exit(struct membership_sync *s)
     uint64_t now = s->env->now_ms;
     bool removed =
         s->members->table.n_removed > 0 && member_was_removed(&s->members->table, s->env->self);
-    if (s->left || (!removed && !atomic_load(&s->told)))
+    if (atomic_load(&s->told) && !membership_sync_is_dismissed(s))
+        atomic_store(&s->told, false); /* the peer repeats it with each refused stream */
+    if (s->left || (!removed && !membership_sync_is_dismissed(s)))
         return MEMBERSHIP_STAY;
     if (can_go(s)) {
         s->left = true;

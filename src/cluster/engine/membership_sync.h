@@ -28,6 +28,10 @@ void membership_sync_want(struct membership_sync *s);
 /* Once a turn, before the log is flushed. */
 void membership_sync_turn(struct membership_sync *s);
 
+/* A peer says that this member was removed, and no leader still counts on it. A peer that was
+ * started with --force-new-cluster must not end a majority that has gone on without it. */
+bool membership_sync_is_dismissed(const struct membership_sync *s);
+
 enum membership_exit {
     MEMBERSHIP_STAY,
     MEMBERSHIP_ASK,   /* removed, and nobody has said so: new streams to the others will tell */

@@ -228,7 +228,8 @@ static void on_removed(void *ctx, uint64_t by)
 
     log_warn("peer.removed", LOG_MEMBER("says", by),
              LOG_S("text", "this member was removed from the cluster"),
-             LOG_S("do", "to join again: move the data directory away, and run copse member add"));
+             LOG_S("do", "if this member keeps running, the cluster has split: run copse status "
+                         "with the addresses of all members"));
     pthread_mutex_lock(&p->lock);
     p->was_removed = true;
     if (p->engine != NULL)

@@ -151,8 +151,26 @@ def removed_members_end_when_they_are_first_told():
             assert m.ended() == 0 and m.log().count("peer.removed ") == 1, m.log()
 
 
+def a_forced_member_does_not_end_a_working_majority():
+    with Cluster(3) as c:
+        m1, m2, m3 = c.all
+        c.start()
+        kill(*c.all)
+        m3.launch(c.initial(), "--force-new-cluster").wait_healthy()
+        m3.kill()
+        c.flags += ["--election-timeout", "2000"]  # they must keep their leader on a busy machine
+        c.start(m1, m2)
+        c.start(m3)
+        for m in m1, m2:
+            m.logs("peer.removed ")
+        for m in m1, m2:
+            m.insist("/goes-on", "x")
+            assert "member.removed" not in m.log()
+
+
 if __name__ == "__main__":
     sys.exit(run([an_older_copy_does_not_destroy_the_only_copy, a_member_left_out_of_a_second_restore_is_excluded,
                   a_wiped_member_does_not_elect_one_that_is_behind, a_bad_note_refuses_nobody,
-                  force_is_refused_beside_others_and_counts_once, removed_members_end_when_they_are_first_told],
+                  force_is_refused_beside_others_and_counts_once, removed_members_end_when_they_are_first_told,
+                  a_forced_member_does_not_end_a_working_majority],
                  sys.argv[1:], jobs=2))
