@@ -56,6 +56,11 @@ SINGLE_THREADED_TESTS += %D%/discovery_dns.py
 PLAIN_TESTS += %D%/discovery.py
 EXTRA_DIST += %D%/discovery.jsonl
 
+# wrong settings, and another cluster at a member's address
+dist_check_SCRIPTS += %D%/setup_mistakes.py %D%/strangers.py
+PLAIN_TESTS += %D%/setup_mistakes.py
+SINGLE_THREADED_TESTS += %D%/strangers.py
+
 # what passes requests on to members
 dist_check_SCRIPTS += %D%/proxy.py %D%/proxy_corpus.py
 SINGLE_THREADED_TESTS += %D%/proxy.py
