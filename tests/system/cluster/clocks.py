@@ -169,7 +169,8 @@ def test_restarted_with_a_wrong_clock():
         lease.check(m)
 
 
-def test_rebooted_leader_takes_the_time_of_restarted_members():
+def reboot_one_and_restart_the_others():
+    """Returns whether the rebooted member has become the leader."""
     with group_of(3, 0) as g:
         g.start()
         lease, rebooted = Lease(g.all[0], "/k"), g.leader()
@@ -181,10 +182,16 @@ def test_rebooted_leader_takes_the_time_of_restarted_members():
         rebooted.kill()
         rebooted.reboot()
         rebooted.set_clock(TTL + 200)
-        rebooted.launch(g.initial(), "--heartbeat-interval", "20", "--election-timeout", "200")  # so that it wins
+        rebooted.launch(g.initial(), "--heartbeat-interval", "20", "--election-timeout", "200")  # so it mostly wins
         g.start(*others)
         rebooted.insist("/after", "x")
+        assert rebooted.get("/k") == "x", "the key has expired early"
         lease.check_ttl(rebooted)
+        return g.leader() is rebooted
+
+
+def test_rebooted_leader_takes_the_time_of_restarted_members():
+    wait_for(reboot_one_and_restart_the_others, "the rebooted member never leads")
 
 
 def test_rolling_restart():
