@@ -97,3 +97,7 @@ dist_check_SCRIPTS += %D%/vanished.py %D%/hung_disk.py
 TESTS += %D%/vanished.py
 PLAIN_TESTS += %D%/hung_disk.py
 EXTRA_DIST += %D%/hold_syncs.c
+# one mistake of an operator, and the advice that mends it
+dist_check_SCRIPTS += %D%/mistakes.py
+PLAIN_TESTS += %D%/mistakes.py
+EXTRA_DIST += %D%/operated.py
