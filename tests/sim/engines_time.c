@@ -58,6 +58,8 @@ void __wrap_cluster_time_start(struct cluster_time *t, const struct clock *clock
     struct sim_member *m = sim->inside;
     if (found->note.at_ns == 0 || found->note.boot_id != m->time.boot_id)
         m->knows_time = false;
+    else if (!m->knows_time) /* it led by a guess, and ended before its first entry */
+        sim->jumped_at = sim->now;
     m->found_wall_offset_ns = found->wall_offset_ns;
     __real_cluster_time_start(t, clock, found);
 }
