@@ -85,7 +85,7 @@ def of_manuals():
     for page in PAGES:
         parts = re.split(r"^\.S([hs]) (.*)\n", read("man", page + ".1"), flags=re.M)
         for kind, title, text in zip(parts[1::3], parts[2::3], parts[3::3]):
-            if kind == "s":
+            if kind == "s" and title[0].islower():  # other subsections explain rules
                 options[title] = items(text)
     return options
 
