@@ -35,8 +35,9 @@ static struct shared_past *find(const struct store *store, struct span key, uint
 static struct shared_past *build_large(const struct api_call *call, struct span key, uint64_t index,
                                        struct api_result *out)
 {
-    struct shared_past past = {
-        .store = engine_store(call->api->engine), .index = index, .memory = {call->api->memory}};
+    struct shared_past past = {.store = engine_store(call->api->engine),
+                               .index = index,
+                               .memory = {.budget = call->api->memory}};
     size_t room_bytes = memory_hold_room(call->api->memory);
 
     past.tree = past_tree_new(view_version(call->view), key, index, room_bytes);

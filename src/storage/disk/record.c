@@ -5,7 +5,7 @@
 #include <endian.h>
 #include <string.h>
 
-static const char magic[8] = "copsewal";
+static const char magic[] = {'c', 'o', 'p', 's', 'e', 'w', 'a', 'l'};
 
 static void put32(uint8_t *p, uint32_t v)
 {
