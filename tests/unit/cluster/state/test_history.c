@@ -334,7 +334,7 @@ START_TEST(an_edited_snapshot_is_refused_or_harmless)
     remove_tree("/a");
     apply((struct command){.kind = COMMAND_RAISE, .raise_by = 3});
     replica_dump(member, &text);
-    char *end = strstr(buf_cstr(&text), "{\"end\"");
+    const char *end = strstr(buf_cstr(&text), "{\"end\"");
     const struct span lines = span_make(text.ptr, (size_t)(end - text.ptr));
     ck_assert(loads(lines));
     for (char *at = strstr(text.ptr, "{\"rule\""); at < end; at++) {
