@@ -5,8 +5,8 @@
 #include "server/proxy/pages.h"
 #include "server/proxy/proxy_priv.h"
 
-#define WATCH_LINGER_S 1 /* enough for an event that is ready */
-#define PROBE_AFTER_S  2 /* of waiting for a member */
+#define WATCH_LINGER_S   1    /* enough for an event that is ready */
+#define PROBE_AFTER_S    2    /* of waiting for a member */
 #define USUAL_HEAD_BYTES 2048 /* a longer head counts as a body does */
 #define HEAD_COPIES      4    /* here, in httpd and in libcurl */
 
@@ -78,7 +78,11 @@ static void call_endpoint(struct exchange *x)
     request_head_forward(&x->head, buf_as_span(&x->body), &x->call);
     member_list_name_cluster(p->members, &x->call);
     answer_init(&x->answer, &x->conn, &x->call, &x->head);
-    calls_begin(p->calls, &x->call, CALLS_CONNECT_MS, on_call_end);
+
+    bool is_last_chance = x->was_repeated && x->walk.passed == x->endpoints->n;
+
+    calls_begin(p->calls, &x->call, is_last_chance ? CALL_SILENCE_MS : CALLS_CONNECT_MS,
+                on_call_end);
 }
 
 /* False: there is no endpoint left to ask. */
