@@ -30,11 +30,14 @@ static int list_client_urls(struct client *c, struct endpoints *found, struct fa
 int client_sync(struct client *c, struct fail *f)
 {
     struct endpoints found = {0};
+    bool had_cluster = c->cluster.id != 0;
     int rc = list_client_urls(c, &found, f);
 
     c->synced_ns = clock_mono_ns(&clock_system);
-    /* A member that has just started may know none yet. */
+    /* A member that has just started may know none yet. Its cluster id does not bind us. */
     for (size_t i = 1; i < c->endpoints.count && rc == 0 && found.count == 0; i++) {
+        if (!had_cluster)
+            c->cluster.id = 0;
         client_turn(c);
         rc = list_client_urls(c, &found, f);
     }
