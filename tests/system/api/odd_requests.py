@@ -26,6 +26,7 @@ SEED, REQUESTS = int(os.environ.get("SEED", "1")), int(os.environ.get("REQUESTS"
 HEAD, PEER_HEAD, EXTRA, ROOM, ENTRY = 16384, 131072, 5120, 1024, 64
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
+TLS.options |= ssl.OP_IGNORE_UNEXPECTED_EOF  # after two refusals, the library sends no close_notify
 VERSION = b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n"
 numbers = itertools.count()
 
@@ -110,9 +111,8 @@ def status_of(url, *pieces):
             s.sendall(piece)
         socket.socket.shutdown(s, socket.SHUT_WR)
         got = b""
-        with contextlib.suppress(ssl.SSLEOFError):
-            while part := s.recv(65536):
-                got += part
+        while part := s.recv(65536):
+            got += part
     found = re.search(rb"HTTP/1\.[01] ([2-5]\d\d) ", got)
     return found and int(found[1])
 
