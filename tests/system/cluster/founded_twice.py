@@ -4,6 +4,7 @@ import os
 import shutil
 import sys
 
+from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import copse
@@ -94,7 +95,7 @@ def empty_members_do_not_outvote_the_data():
         m2.launch(c.initial(), "--election-timeout", "50000")
         wait_for(lambda: m2.try_ask("GET", "/livez").status == 200, "m2 does not start")
         m3.launch(c.initial(), "--election-timeout", "3000")
-        wait_for(lambda: m2.process.poll() is not None or m2.ask("GET", "/v2/status").json["up"] == 2, "m2 does not hear m3")
+        wait_for(lambda: not m2.is_running() or (Client(m2.url).read("/v2/status") or {}).get("up") == 2, "m2 does not hear m3")
         c.launch(m1)
         for m in m1, m2:
             assert m.ended() == 1 and "member.without_data" in m.log() and not os.path.exists(founding_file(m))
