@@ -4,11 +4,6 @@
 
 #include <sys/resource.h>
 
-static int refuse_timer(CURLM *multi CP_UNUSED, long ms CP_UNUSED, void *ctx CP_UNUSED)
-{
-    return -1;
-}
-
 START_TEST(a_call_that_libcurl_refuses_ends_with_an_error)
 {
     struct call_multi multi;
@@ -19,9 +14,11 @@ START_TEST(a_call_that_libcurl_refuses_ends_with_an_error)
     ck_assert_int_eq(call_multi_init(&multi, &e), 0);
     call_init(&dropped, &trust, "http://127.0.0.1:1", "/version", 0);
     call_init(&kept, &trust, "http://127.0.0.1:1", "/version", 0);
-    curl_multi_setopt(multi.curl, CURLMOPT_TIMERFUNCTION, refuse_timer);
+    CURLM *handle = multi.curl;
+    multi.curl = NULL; /* every version refuses a bad handle */
     call_start(&dropped, &multi);
     call_start(&kept, &multi);
+    multi.curl = handle;
     call_fini(&dropped);
     ck_assert_ptr_eq(call_next_ended(&multi), &kept);
     ck_assert_int_eq(kept.result, CURLE_FAILED_INIT);
