@@ -25,6 +25,7 @@ struct fail {
     bool sent;       /* the server may have carried out the request, or may still do so */
     bool final;      /* no other endpoint can do better, or there is no time left for it */
     bool stale;      /* a reused connection stayed silent; a new one may work */
+    bool certificate_refused; /* the server wants a client certificate, or another one */
     bool no_endpoints; /* the cluster publishes none */
     bool begun;        /* a waiting request was accepted, then cut; index is that of its head */
     int code;          /* of an answer of the key API, 0 otherwise */

@@ -15,6 +15,7 @@ struct http_transfer;
 struct http_tls {
     const char *cert_file, *key_file, *ca_file; /* "" for none; kept until http_free */
     const char *server_name; /* that certificates must name; "": the host of the URL */
+    bool unverified; /* accepts any certificate. Only for `alive`, which sends no secret */
 };
 
 struct http_call {
@@ -25,6 +26,7 @@ struct http_call {
     size_t body_bytes;
     const char *content_type; /* of the body */
     bool changes;             /* sent once at most */
+    bool direct;              /* uses no proxy, whatever the environment says */
     bool lines;               /* a response of JSON lines is read by http_read_line */
     const char *header;       /* one more, or NULL */
     uint64_t cluster_id;      /* if not 0, a copse of another cluster refuses the request */

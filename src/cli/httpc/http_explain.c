@@ -84,8 +84,11 @@ static void explain(struct http_transfer *t, const struct http_call *call, CURLc
     curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &errnum);
     if ((rc == CURLE_SEND_ERROR || rc == CURLE_RECV_ERROR) && is_certificate_refused(t, call, rc)) {
         buf_lit(&f->text, "remote error: tls: bad certificate");
+        f->certificate_refused = true;
         return;
     }
+    /* Before TLS 1.3, the server's alert ends the handshake. libcurl names it only in words. */
+    f->certificate_refused = rc == CURLE_SSL_CONNECT_ERROR && strcasestr(t->words, "certificate") != NULL;
     switch (rc) {
     case CURLE_COULDNT_CONNECT:
         buf_printf(&f->text, "dial tcp %s: connect: ", t->dialled);

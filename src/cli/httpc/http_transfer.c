@@ -92,6 +92,12 @@ static void set_tls(struct http_transfer *t, const char *url)
         curl_easy_setopt(t->easy, CURLOPT_CAINFO, t->http->tls.ca_file);
         curl_easy_setopt(t->easy, CURLOPT_CAPATH, NULL); /* else the system's would do, too */
     }
+    if (t->http->tls.unverified) {
+        curl_easy_setopt(t->easy, CURLOPT_SSL_VERIFYPEER, 0L);
+        curl_easy_setopt(t->easy, CURLOPT_SSL_VERIFYHOST, 0L);
+        curl_easy_setopt(t->easy, CURLOPT_CAINFO, NULL); /* reading them takes most of the time */
+        curl_easy_setopt(t->easy, CURLOPT_CAPATH, NULL);
+    }
 }
 
 /* Lets the certificate be checked for another name than the host's: the one that was given, or the
@@ -178,7 +184,7 @@ static void set_up(struct http_transfer *t, const struct http_call *call)
         curl_easy_setopt(e, CURLOPT_USERNAME, call->user);
         curl_easy_setopt(e, CURLOPT_PASSWORD, call->password);
     }
-    curl_easy_setopt(e, CURLOPT_PROXY, http_proxy_for(call->url));
+    curl_easy_setopt(e, CURLOPT_PROXY, call->direct ? "" : http_proxy_for(call->url));
     curl_easy_setopt(e, CURLOPT_NOPROXY, http_proxy_exceptions());
     set_tls(t, call->url);
 }

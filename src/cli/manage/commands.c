@@ -32,6 +32,12 @@ static const struct opt_def health_defs[] = {
      .kind = OPT_BOOL,
      .text = "forever check the health every 10 second until CTRL+C"},
 };
+static const struct opt_def alive_defs[] = {
+    {.name = "url-file",
+     .kind = OPT_TEXT,
+     .value_name = "file",
+     .text = "ask the server that has written its URL into this file, if there is one"},
+};
 
 static const struct ctl_command member_subs[] = {
     {"list", "enumerate existing cluster members", " ", .run = member_list_run},
@@ -87,6 +93,9 @@ const struct ctl_command manage_commands[] = {
      .run = status_run},
     {"cluster-health", "check the health of the etcd cluster", " ", DEFS(health_defs),
      .surplus = SURPLUS_IGNORED, .run = health_run},
+    {"alive", "check that a server responds, even without a leader", " ",
+     "It needs no password and no certificate. The exit status is 0 or 1.", DEFS(alive_defs),
+     .run = alive_run},
     {"member", "manage members: list, add, remove, update", "[arguments...]", .subs = member_subs},
     {"user", "manage users: add, get, list, remove, grant, revoke, passwd", "[arguments...]",
      .subs = user_subs},
