@@ -146,7 +146,7 @@ static int write_target(struct copy_conf *conf, bool restores, const char *dir, 
                         struct copy_info *info, struct err *e)
 {
     struct target to;
-    int rv = target_begin(&to, dir, log, e);
+    int rv = target_begin(&to, dir, log, restores, e);
     conf->to_wal = to.wal;
     conf->to_snap = to.snap;
     if (rv == 0)

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define DATA_PART "member.part"
@@ -19,22 +20,34 @@
 /* ---- one part ---- */
 
 struct looking {
+    const char *dir;
     const char *part; /* may be there */
+    bool ignores_old;
     char *found;
 };
+
+static bool is_old_folder(const char *dir, const char *name)
+{
+    struct stat st;
+    char *path = datadir_join(dir, name);
+    bool is_old = strncmp(name, "old-", 4) == 0 && stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+    mem_free(path);
+    return is_old;
+}
 
 /* The root of a file system of its own counts as empty. */
 static int on_name(void *arg, const char *name)
 {
     struct looking *l = arg;
-    if (l->found == NULL && strcmp(name, "lost+found") != 0 && strcmp(name, l->part) != 0)
+    if (l->found == NULL && strcmp(name, "lost+found") != 0 && strcmp(name, l->part) != 0 &&
+        !(l->ignores_old && is_old_folder(l->dir, name)))
         l->found = mem_strdup(name);
     return 0;
 }
 
-static int must_be_empty(const char *dir, const char *part, struct err *e)
+static int must_be_empty(const char *dir, const char *part, bool ignores_old, struct err *e)
 {
-    struct looking l = {.part = part};
+    struct looking l = {.dir = dir, .part = part, .ignores_old = ignores_old};
     int rv = diskio_system.list(NULL, dir, on_name, &l);
     if (rv == -ENOENT)
         rv = 0;
@@ -79,9 +92,10 @@ static int lock_part(struct target_part *p, struct err *e)
     return rv;
 }
 
-static int begin_part(struct target_part *p, const char *dir, const char *name, struct err *e)
+static int begin_part(struct target_part *p, const char *dir, const char *name, bool ignores_old,
+                      struct err *e)
 {
-    int rv = must_be_empty(dir, name, e);
+    int rv = must_be_empty(dir, name, ignores_old, e);
     p->path = datadir_join(dir, name);
     if (rv == 0)
         rv = datadir_make(p->path, e);
@@ -119,12 +133,13 @@ static void abort_part(struct target_part *p)
 
 /* ---- all of it ---- */
 
-int target_begin(struct target *t, const char *dir, const char *log, struct err *e)
+int target_begin(struct target *t, const char *dir, const char *log, bool ignores_old,
+                 struct err *e)
 {
     *t = (struct target){.dir = mem_strdup(dir), .log = log != NULL ? mem_strdup(log) : NULL};
-    int rv = begin_part(&t->data, dir, DATA_PART, e);
+    int rv = begin_part(&t->data, dir, DATA_PART, ignores_old, e);
     if (rv == 0 && log != NULL)
-        rv = begin_part(&t->apart, log, LOG_PART, e);
+        rv = begin_part(&t->apart, log, LOG_PART, false, e);
     t->snap = datadir_join(t->data.path, "snap");
     t->wal = rv == 0 && log != NULL ? mem_strdup(t->apart.path) : datadir_join(t->data.path, "wal");
     if (rv == 0)

@@ -22,8 +22,10 @@ struct target {
 };
 
 /* DIR, and LOG (NULL: within DIR), must be absent or empty. target_abort or target_commit ends it,
- * also after a failure. */
-int target_begin(struct target *t, const char *dir, const char *log, struct err *e) CP_MUST_CHECK;
+ * also after a failure. With IGNORES_OLD, DIR may hold folders named old-*: the manual tells
+ * operators to move a member's data there. */
+int target_begin(struct target *t, const char *dir, const char *log, bool ignores_old,
+                 struct err *e) CP_MUST_CHECK;
 /* On failure as target_abort. */
 int target_commit(struct target *t, struct err *e) CP_MUST_CHECK;
 /* Removes what was written. */

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """mistakes.py [TEST...] - the wrong file, or one that an editor has changed: the message names the cause."""
+import os
 import pathlib
 import shutil
 import sys
@@ -36,6 +37,28 @@ def test_edited_backup():
             assert_refused(path, m.dir, cause)
         path.write_bytes(saved)
         assert copse("verify", str(path))[0] == 0
+
+
+def test_restore_beside_old_folders():
+    with Member() as m:
+        m.put("/a", "saved")
+        assert m.stop() == 0
+        data, saved = pathlib.Path(m.data), os.path.join(m.dir, "saved")
+        assert copse("backup", "--data-dir", m.data, "--backup-dir", saved)[0] == 0
+        (data / "member").rename(data / "old-1700000000")
+        (data / "old-1700000001").mkdir()
+        kept = sorted(data.glob("old-*/**/*"))
+        restore = ["restore", saved, "--data-dir", m.data, "--initial-advertise-peer-urls", m.peer]
+        for name, make, remove in (("old-notes", pathlib.Path.touch, pathlib.Path.unlink), ("older", pathlib.Path.mkdir, pathlib.Path.rmdir)):
+            make(data / name)
+            status, text = copse(*restore)
+            assert status == 2 and "there is %s in it" % name in text, text
+            remove(data / name)
+        status, text = copse("backup", "--data-dir", saved, "--backup-dir", m.data)
+        assert status == 1 and "is not empty" in text, text
+        status, text = copse(*restore)
+        assert status == 0 and sorted(data.glob("old-*/**/*")) == kept, text
+        assert m.start().ctl("get", "/a").stdout == "saved\n"
 
 
 def test_part_of_a_directory_of_etcd():

@@ -39,7 +39,7 @@ static int begin(struct target *t, bool apart, struct err *e)
     char dir[80], log[80];
     snprintf(dir, sizeof(dir), "%s/b", top);
     snprintf(log, sizeof(log), "%s/log", top);
-    return target_begin(t, dir, apart ? log : NULL, e);
+    return target_begin(t, dir, apart ? log : NULL, false, e);
 }
 
 static void write_into(const struct target *t)
