@@ -168,7 +168,7 @@ static enum report_lock_use lock_use(const struct machine *m)
     if (m->is_stopping || m->action == ACTION_END)
         return REPORT_LOCK_IDLE;
     if (m->gate.is_held)
-        return REPORT_LOCK_HELD;
+        return m->gate.lock.is_brief ? REPORT_LOCK_IDLE : REPORT_LOCK_HELD;
     return waits_for_lock(m) ? REPORT_LOCK_WAITING : REPORT_LOCK_IDLE;
 }
 

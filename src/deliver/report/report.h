@@ -19,6 +19,9 @@
  *
  *     "state":"baking","lock":{"key":"/locks/app","use":"waiting","holder":"/status/app/h1"}
  *
+ * The use `held` means that the machine keeps the lock for as long as it fails. So a machine that
+ * has the lock for only one attempt reports no use. Those that wait for it still name it.
+ *
  * The report of a `pull --watch` has a ttl of ten years, and each heartbeat refreshes it. What the
  * ttl has lost is the time since the last heartbeat, by the clock of the servers. */
 #pragma once

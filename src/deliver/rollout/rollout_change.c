@@ -56,7 +56,8 @@ static bool waits_in_vain(const struct rollout_change *c, const struct rollout_s
 {
     const struct rollout_machine *holder = machine->holder;
 
-    if (holder != NULL && report_is_unhealthy(&holder->report) && has_given_up(r, holder))
+    if (holder != NULL && rollout_keeps_lock(holder) && report_is_unhealthy(&holder->report) &&
+        has_given_up(r, holder))
         return true;
     return rollout_waits(machine) && report_lock_is_in(machine->report.lock.key, c->fence);
 }

@@ -141,13 +141,15 @@ static void add_remark(struct buf *out, const struct rollout_machine *machine, c
 
 /* ---- all machines ---- */
 
-/* Whether it waits for a holder that fails, or that has no report here. */
+/* Whether it waits for a holder that fails and keeps the lock, or that has no report here. */
 static bool is_blocked(const struct rollout_machine *machine)
 {
     const struct rollout_machine *holder = machine->holder;
 
-    return rollout_waits(machine) && (holder == NULL || holder->state == REPORT_FAILED ||
-                                      report_is_unhealthy(&holder->report));
+    if (holder == NULL)
+        return rollout_waits(machine);
+    return rollout_keeps_lock(holder) &&
+           (holder->state == REPORT_FAILED || report_is_unhealthy(&holder->report));
 }
 
 /* They go to stderr, because scripts expect one line a machine, and "current" at its end. */

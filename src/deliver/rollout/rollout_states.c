@@ -1,6 +1,7 @@
 #include "deliver/rollout/rollout_states.h"
 
 #include "base/mem.h"
+#include "cli/tree/key_path.h"
 #include "deliver/rollout/rollout_read.h"
 
 /* Whether the machine has read the same version of `input` as rollout, or a later one. `stored` is
@@ -125,27 +126,40 @@ static void judge(const struct rollout_states *r, struct rollout_machine *machin
     find_change(r, machine);
 }
 
+/* If no report claims the lock, the holder is the machine that the waiter has seen. That machine
+ * has the lock for one attempt, has just given it back, or has left it for its next pull. */
 static void find_holders(struct rollout_states *r)
 {
-    json_t *holders = json_object();
+    json_t *by_lock = json_object(), *by_name = json_object();
 
     for (size_t i = 0; i < r->count; i++) {
         const struct rollout_machine *machine = &r->machines[i];
+        bool is_silent = machine->state == REPORT_GONE && machine->report.state != REPORT_GONE;
 
-        if (machine->report.lock.use == REPORT_LOCK_HELD && machine->state != REPORT_GONE &&
-            rollout_has_inputs(r, machine))
-            CP_ASSERT(json_object_set_new(holders, machine->report.lock.key,
+        if (is_silent || !rollout_has_inputs(r, machine))
+            continue;
+        CP_ASSERT(
+            json_object_set_new_nocheck(by_name, machine->name, json_integer((json_int_t)i)) == 0);
+        if (rollout_keeps_lock(machine))
+            CP_ASSERT(json_object_set_new(by_lock, machine->report.lock.key,
                                           json_integer((json_int_t)i)) == 0);
     }
     for (size_t i = 0; i < r->count; i++) {
         struct rollout_machine *machine = &r->machines[i];
-        const json_t *number =
-            rollout_waits(machine) ? json_object_get(holders, machine->report.lock.key) : NULL;
 
+        if (!rollout_waits(machine))
+            continue;
+
+        const json_t *number = json_object_get(by_lock, machine->report.lock.key);
+        struct span seen = span_of(machine->report.lock.holder);
+
+        if (number == NULL && key_path_is_below(seen, r->directory))
+            number = json_object_get(by_name, report_name(seen, r->directory).ptr);
         if (number != NULL)
             machine->holder = &r->machines[json_integer_value(number)];
     }
-    json_decref(holders);
+    json_decref(by_lock);
+    json_decref(by_name);
 }
 
 static void forget_machines(struct rollout_states *r)

@@ -55,6 +55,12 @@ static inline bool rollout_waits(const struct rollout_machine *machine)
            machine->state != REPORT_GONE;
 }
 
+/* Whether the machine keeps its lock for as long as it fails. */
+static inline bool rollout_keeps_lock(const struct rollout_machine *machine)
+{
+    return machine->report.lock.use == REPORT_LOCK_HELD;
+}
+
 /* Set the first four fields, and zero the rest. */
 struct rollout_states {
     struct session *session;

@@ -133,7 +133,8 @@ def unhealthy_machine_takes_a_free_lock_for_one_attempt():
         (m.home / "sick").touch()
         with m.watch(*LOCK, *SERVICE, *SHORT, *REPORT):
             m.becomes("unhealthy")
-            m.becomes("baking", read=m.store("new,"), lock={"key": LOCK[1], "use": "held"})
+            m.becomes("baking", read=m.store("new,"), lock={"key": LOCK[1]})
+            assert m.get(LOCK[1]) == "/status/m"
             m.becomes("failed")
             wait_for(lambda: m.get(LOCK[1]) is None, "the lock stays")
 

@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """locks.py [TEST...] - push --canary and rollout with real machines that share the lock of pull --lock."""
 import json
+import signal
 import sys
 
 from lib.background import Background
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member
-from system.rollout.machines import HEALTH, LOCK, RENDER, Site, hold_lock
+from system.rollout.machines import HEALTH, LOCK, RELOAD, RENDER, Site, hold_lock, waiting_rollout
 
 ONE = "--canary", "1"
 
@@ -84,6 +85,30 @@ def test_fix_goes_to_the_holder_first():
         assert [line for line in lines if line.startswith("trying")] == ["trying on " + holder, "trying on " + other], lines
         site.settles()
         assert site.loaded(other) == ["80", "82"]
+
+
+def test_broken_machine_in_its_one_attempt_fails_no_job():
+    with Member() as m, Site(m) as site:
+        start_fleet(site, "a")
+        # Once z is sick, its reload fails. The second one waits until it is released.
+        reload = RELOAD[1] + "; test -e sick || exit 0; test -e failed || touch failed hold; false"
+        site.start("z", *RENDER, *HEALTH, "--lock", LOCK, "--heartbeat", "5", "--reload", reload)
+        site.settles()
+        site.file("z", "sick").touch()
+        site.shows("z", "unhealthy")
+        site.pulls["a"].send_signal(signal.SIGSTOP)  # z is the first to ask, also on a busy machine
+        change = m.put("/web/port", "81")
+        wait_for(lambda: site.report("z")["state"] == "failed", "z does not try the change")
+        site.pulls["a"].send_signal(signal.SIGCONT)
+        wait_for(lambda: "which z holds" in site.ctl("rollout", status=5).stdout, "the holder is not named")
+        assert "To free the lock" not in site.ctl("rollout", status=5).stderr
+        with waiting_rollout(site, "--change", str(change)):
+            pass
+        push = site.start_push("82", *ONE)
+        push.says("a waits for the lock %s, which z holds\n" % LOCK)
+        site.release("z")
+        assert push.ended() == 0 and "trying on z" not in push.text(), push.text()
+        site.ctl("rollout", "--change", str(m.node("/web/port")["modifiedIndex"]), "--wait", str(PATIENCE_S))
 
 
 def test_live_data_that_keep_changing_do_not_hold_up_rollout():

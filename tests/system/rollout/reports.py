@@ -182,6 +182,18 @@ def test_waiter_is_behind_and_names_the_holder():
             assert waits.ended() == 0
 
 
+def test_only_a_holder_that_may_keep_the_lock_gets_advice():
+    with Member() as m, Site(m) as site:
+        good = dict(pull_once(site, "m"), heartbeat=3600, lock={"key": "/locks/app"})
+        store(site, "m", dict(good, state="baking", lock={"key": "/locks/app", "use": "waiting", "holder": "/status/n"}), 0)
+        failed = dict(good, state="failed", error="no")
+        for holder, age_s, has_advice in ((good, 0, False), (failed, 0, False), (dict(good, state="gone"), 0, False), (good, 86400, True),
+                                          (dict(failed, lock={"key": "/locks/app", "use": "held"}), 0, True)):
+            store(site, "n", holder, age_s)
+            done = site.ctl("rollout", status=5)
+            assert "which n holds" in done.stdout and ("To free the lock" in done.stderr) == has_advice, (holder, done)
+
+
 def test_wait_notices_a_heartbeat():
     with Member() as m, Site(m) as site:
         store(site, "m", dict(pull_once(site, "m"), heartbeat=3600), 86400)

@@ -149,7 +149,9 @@ START_TEST(broken_machine_has_the_lock_for_one_attempt)
     UNTIL(has(2));
     if (_i % 2 == 1)
         restart();
-    TAKES(UNTIL(w->lock.holder != h), h->rules.grace_ms,
+    pass(S);
+    ck_assert(w->lock.holder == h && h->parsed.lock.use == REPORT_LOCK_IDLE);
+    TAKES(UNTIL(w->lock.holder != h) + S, h->rules.grace_ms,
           h->rules.grace_ms + JUDGE_PATIENCE_MS + 4 * S);
     UNTIL(h->lock_request != 0 || count_hosts(world_seems_current) == w->hosts_count - 1);
     ck_assert_uint_eq(h->lock_request, 0);
