@@ -21,6 +21,9 @@
 # URLs that clients are told to use; required with --listen-client-urls
 #advertise-client-urls: http://localhost:2379
 
+# write a URL to this file at which this machine can ask for /livez (default none)
+#url-file: ""
+
 # URLs to listen on for other members
 #listen-peer-urls: http://localhost:2380
 

@@ -180,7 +180,9 @@ void answer_request(struct request *k)
     const char *names = k->worker->server->conf.host_names;
 
     k->begin_ns = clock_mono_ns(&clock_system);
-    if (names != NULL && k->conn->tls == NULL && !host_allowed(names, host_name(k->host))) {
+    /* /livez tells nothing, and a health check knows only an address. */
+    if (names != NULL && k->conn->tls == NULL && !host_allowed(names, host_name(k->host)) &&
+        !span_eq(k->path_query, SPAN("/livez"))) {
         struct api_reply r = {.status = 421, .type = API_TYPE_TEXT_NOSNIFF};
 
         host_refusal(&r.body, host_name(k->host));

@@ -8,17 +8,20 @@
 #include <unistd.h>
 
 #define END_SIGNAL SIGUSR1 /* from early_end, to this thread only */
+#define SLOW_S     3       /* a start that takes longer gets a stand-in */
 
 static void *early_main(void *arg)
 {
     struct early *y = arg;
     sigset_t set;
-    int sig;
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
     sigaddset(&set, END_SIGNAL);
-    if (sigwait(&set, &sig) != 0 || sig == END_SIGNAL)
+    int sig = sigtimedwait(&set, NULL, &(struct timespec){.tv_sec = SLOW_S});
+    if (sig < 0)
+        url_file_stand_in(y->url_file);
+    if ((sig < 0 && sigwait(&set, &sig) != 0) || sig == END_SIGNAL)
         return NULL;
     log_info("server.stopping", LOG_S("signal", sig == SIGTERM ? "SIGTERM" : "SIGINT"),
              LOG_S("effect", "the start is given up"));
@@ -27,8 +30,10 @@ static void *early_main(void *arg)
     _exit(EXIT_SUCCESS);
 }
 
-int early_begin(struct early *y, const struct systemd *systemd, struct err *e)
+int early_begin(struct early *y, const struct systemd *systemd, struct url_file *url_file,
+                struct err *e)
 {
+    y->url_file = url_file;
     y->systemd = systemd;
     int rv = thread_start(&y->thread, "signals", early_main, y, e);
     y->on = rv == 0;

@@ -30,6 +30,8 @@ const struct option_def options_table[] = {
     {GROUP_MEMBER, "advertise-client-urls", OPTION_STRING, AT(advertise_client_urls),
      "http://localhost:2379", "URLS",
      "URLs that clients are told to use; required with --listen-client-urls", NULL},
+    {GROUP_MEMBER, "url-file", OPTION_STRING, AT(url_file), "", "FILE",
+     "write a URL to this file at which this machine can ask for /livez (default none)", NULL},
     {GROUP_MEMBER, "listen-peer-urls", OPTION_STRING, AT(listen_peer_urls), "http://localhost:2380",
      "URLS", "URLs to listen on for other members", NULL},
     {GROUP_MEMBER, "socket-reuse-port", OPTION_BOOL, AT(socket_reuse_port), "false", NULL,

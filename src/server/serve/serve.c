@@ -24,6 +24,7 @@
 #include "server/serve/proxy_start.h"
 #include "server/serve/resources.h"
 #include "server/serve/secure.h"
+#include "server/serve/url_file.h"
 #include "server/serve/version.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/etcd_dir.h"
@@ -58,6 +59,7 @@ struct server {
     struct logs logs;
     struct systemd systemd;
     struct early early;
+    struct url_file url_file;
     struct activated activated;
     struct listeners listeners;
     struct proxy *proxy; /* not NULL: this is no member, and there is no engine */
@@ -243,6 +245,7 @@ static int start_proxy(struct server *s, const struct buf *peer_urls, struct err
     if (rv == 0) {
         discover_end(&s->options);
         early_end(&s->early);
+        url_file_write(&s->url_file, &s->listeners.clients);
         return 0;
     }
     listeners_close(&s->listeners);
@@ -309,6 +312,7 @@ static int server_start(struct server *s, struct err *e)
     warn_of_old_data(s);
     discover_end(o);
     early_end(&s->early); /* whoever is let in from here on is not cut off */
+    url_file_write(&s->url_file, &s->listeners.clients);
     s->metrics = (struct metrics){
         .clients = s->http, .logs = &s->logs, .secure = &s->secure, .peer = s->peer};
     uint64_t least_spare_bytes = memory_spare(s->resources.memory.limit_bytes, UINT64_MAX);
@@ -480,11 +484,13 @@ static int run(struct server *s, struct err *e)
     systemd_start(&s->systemd);
     systemd_tell(&s->systemd, "STATUS=reading log and snapshots");
     rv = systemd_sockets(&s->activated, e);
+    s->url_file.path = s->options.url_file;
     if (rv == 0)
-        rv = early_begin(&s->early, &s->systemd, e);
+        rv = early_begin(&s->early, &s->systemd, &s->url_file, e);
     if (rv == 0)
         rv = server_start(s, e);
     early_end(&s->early);
+    url_file_end_stand_in(&s->url_file);
     if (rv == 0) {
         options_warn(&s->options);
         log_info("server.serving", LOG_S("version", COPSE_VERSION), LOG_S("name", s->options.name),
