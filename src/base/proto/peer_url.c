@@ -244,6 +244,24 @@ bool peer_url_check(struct span s, struct buf *why)
     return true;
 }
 
+struct peer_url peer_url_split(struct span url)
+{
+    struct buf ignored = {0};
+    struct parts parts = {.opaque = false};
+    (void)parse(&(struct check){.text = url, .why = &ignored}, &parts);
+    buf_fini(&ignored);
+    struct peer_url out = {.scheme = parts.scheme, .path = parts.path};
+    size_t colon = last_of(parts.host, ':');
+    struct span host = head_of(parts.host, colon);
+    bool opens = span_starts(host, SPAN("[")), closes = host.len > 1 && host.ptr[colon - 1] == ']';
+    if (colon == parts.host.len || opens != closes)
+        return out;
+    out.host = opens ? span_make(host.ptr + 1, host.len - 2) : host;
+    out.port = span_from(url, (size_t)(host.ptr - url.ptr) + colon + 1);
+    out.in_brackets = opens;
+    return out;
+}
+
 bool peer_url_same(struct span a, struct span b)
 {
     size_t colon = first_of(a, ':');

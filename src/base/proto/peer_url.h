@@ -10,6 +10,17 @@
 struct span peer_url_trim(struct span s);
 /* True when S, trimmed, is a URL for peers; else false, and etcd's words are appended to WHY. */
 bool peer_url_check(struct span s, struct buf *why);
+
+struct peer_url {
+    struct span scheme, path;
+    struct span host; /* without brackets */
+    struct span port; /* all after the host's colon, to the end of the URL */
+    bool in_brackets;
+};
+
+/* Takes a trimmed URL apart, also one that peer_url_check refuses: in http://::1:2379 the last
+ * colon begins the port. What is not found is empty. */
+struct peer_url peer_url_split(struct span url);
 /* Trimmed URLs that name the same: the scheme in any case of letters. */
 bool peer_url_same(struct span a, struct span b);
 /* Writes the scheme of a good URL in lower case, as Go does, in place. */

@@ -304,14 +304,27 @@ static int check_force(const struct options *o, const struct found *f, struct er
                    o->data_dir);
 }
 
+/* A member that has run with such a URL keeps running. */
+static int check_advertised(const struct options *o, const struct found *f, struct err *e)
+{
+    int rv = options_check_advertised(o, e);
+    if (rv == 0 || !f->known)
+        return rv;
+    log_warn("option.bad_url", LOG_S("error", e->text),
+             LOG_S("effect", "clients or members cannot use this URL"));
+    return 0;
+}
+
 int bootstrap_check(const struct options *o, struct err *e)
 {
     struct bootstrap b = {.joins = false};
     const struct founder *self;
     struct found f;
-    int rv = look_into_log(o->data_dir, &f, e);
-    if (rv == 0)
-        rv = check_force(o, &f, e);
+    if (look_into_log(o->data_dir, &f, e) != 0)
+        return options_blame_data_dir(o, e);
+    int rv = check_force(o, &f, e);
+    if (rv == 0 && strcmp(o->proxy, "off") == 0)
+        rv = check_advertised(o, &f, e);
     if (rv == 0 && !f.filled)
         rv = discover_check(o, e);
     if (rv == 0 && !f.filled && strcmp(o->proxy, "off") == 0)
@@ -326,6 +339,8 @@ int bootstrap_begin(struct bootstrap *b, const struct options *o, struct err *e)
     struct found f;
     *b = (struct bootstrap){.trust = secure_trust(o)};
     int rv = look_into_log(o->data_dir, &f, e);
+    if (rv == 0)
+        rv = check_advertised(o, &f, e);
     if (rv != 0)
         return rv;
     if (f.known)

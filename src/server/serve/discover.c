@@ -226,10 +226,11 @@ int discover_members(struct options *o, struct systemd *systemd, const struct ac
 {
     const struct discovery_calls calls = {http_calls_ask, sleep_s, tell, systemd};
     bool is_member, wants_proxy = strcmp(o->proxy, "off") != 0;
-    int rv = bootstrap_is_member(o->data_dir, &is_member, e);
-    if (rv != 0)
-        return rv;
-    rv = cluster_file_read(o->data_dir, proxied, NULL, e);
+    if (bootstrap_is_member(o->data_dir, &is_member, e) != 0)
+        return options_blame_data_dir(o, e);
+    int rv = cluster_file_read(o->data_dir, proxied, NULL, e);
+    if (rv != 0 && rv != ERR_NOT_FOUND)
+        return options_blame_data_dir(o, e);
     if (rv == 0 && is_member)
         return err_set(e, ERR_USAGE,
                        "%s holds both a member and a proxy. Remove %s/proxy to go on as the "

@@ -27,10 +27,10 @@ struct planned {
 };
 
 struct plan {
+    const struct options *options;
     unsigned n;
     struct planned planned[PLANNED_MAX];
     bool peers_wanted; /* something was said of peers */
-    bool reuse_port;
 };
 
 /* ---- who wants which address ---- */
@@ -60,6 +60,18 @@ static void warn_of_loopback_name(const struct planned *u)
              LOG_S("do", "listen on this machine's address or on 0.0.0.0, or correct /etc/hosts"));
 }
 
+/* Completes the error of a URL. */
+static int blame(const struct plan *p, const struct planned *u, struct err *e)
+{
+    static const size_t settings[] = {
+        [FOR_CLIENTS] = offsetof(struct options, listen_client_urls),
+        [FOR_PEERS] = offsetof(struct options, listen_peer_urls),
+        [FOR_METRICS] = offsetof(struct options, listen_metrics_urls)};
+    if (e->code == -EADDRNOTAVAIL || e->code == ERR_NET)
+        err_add(e, "; in a container, listen on 0.0.0.0");
+    return options_blame(p->options, settings[u->use], e);
+}
+
 static int plan_urls(struct plan *p, enum use use, const char *flag, const struct url_list *urls,
                      struct err *e)
 {
@@ -67,11 +79,12 @@ static int plan_urls(struct plan *p, enum use use, const char *flag, const struc
         struct planned *to = &p->planned[p->n];
         to->use = use;
         to->tls = urls->tls[i];
-        to->at = (struct listen_at){urls->host[i], urls->port[i], flag, p->reuse_port};
+        to->at =
+            (struct listen_at){urls->host[i], urls->port[i], flag, p->options->socket_reuse_port};
         to->url = urls->text[i];
         int n = listen_resolve(&to->at, to->addresses, LISTEN_ADDRESSES, e);
         if (n < 0)
-            return n;
+            return blame(p, to, e);
         to->n = (unsigned)n;
         p->n++;
     }
@@ -226,7 +239,7 @@ static int open_planned(const struct plan *p, const struct planned *u, bool both
         if (both)
             add(to, fds[i], !u->tls, false);
     }
-    return n < 0 ? n : 0;
+    return n < 0 ? blame(p, u, e) : 0;
 }
 
 /* Gives whether there are any for clients. */
@@ -249,7 +262,7 @@ static int make_plan(struct plan *p, struct listeners *l, const struct options *
                      const struct activated *given, struct err *e)
 {
     int rv = 0;
-    p->reuse_port = o->socket_reuse_port;
+    p->options = o;
     /* A cluster of one that nobody told of peers: its peer port is open as etcd's is, but a second
      * one on the same machine, with client URLs of its own, starts as well. */
     p->peers_wanted = OPTIONS_GIVEN(o, listen_peer_urls) ||

@@ -14,12 +14,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define VARIABLE_BYTES 80
-
+/* COPSE_DEFAULT_ comes before COPSE_, with which it begins. */
 static const struct {
     const char *text;
     enum option_source source;
-} prefixes[] = {{"COPSE_", FROM_ENV}, {"ETCD_", FROM_ETCD_ENV}};
+} prefixes[] = {{"COPSE_DEFAULT_", FROM_PACKAGE}, {"COPSE_", FROM_ENV}, {"ETCD_", FROM_ETCD_ENV}};
 
 static bool has_field(const struct option_def *d)
 {
@@ -52,12 +51,17 @@ void options_hint(char out[OPTIONS_HINT_BYTES], struct span given, const char *p
         snprintf(out, OPTIONS_HINT_BYTES, "; did you mean %s%s?", prefix, nearest->flag);
 }
 
-bool options_given(const struct options *o, size_t offset)
+size_t options_row(size_t offset)
 {
     for (size_t i = 0; i < options_count; i++)
         if (has_field(&options_table[i]) && options_table[i].at == offset)
-            return o->from[i] != FROM_DEFAULT;
+            return i;
     CP_NEVER("a field of the table");
+}
+
+bool options_given(const struct options *o, size_t offset)
+{
+    return o->from[options_row(offset)] != FROM_DEFAULT;
 }
 
 void options_replace(char **setting, const char *value)
@@ -105,24 +109,21 @@ int options_set(struct options *o, const struct option_def *d, const char *value
         [OPTION_SIZE] = "a size, such as 4096, 16K or 64M",
         [OPTION_SECONDS] = "a time in whole seconds, such as 90, 90s or 5m",
     };
-    unsigned char *from = &o->from[d - options_table];
-    if (source < *from)
+    size_t row = (size_t)(d - options_table);
+    if (source < o->from[row]) {
+        if (strcmp(value, o->given[row]) != 0)
+            o->beaten[row] |= (unsigned char)(1U << source);
         return 0;
-    *from = (unsigned char)source;
+    }
+    o->from[row] = (unsigned char)source;
+    if (source != FROM_DEFAULT)
+        options_replace(&o->given[row], value);
     if (d->group == GROUP_REFUSED && (d->fallback == NULL || strcmp(value, d->fallback) != 0))
         return err_set(e, ERR_USAGE, "%s=%s is not supported: %s", spoken, value, d->text);
     if (has_field(d) && !store((char *)o + d->at, d->type, value))
         return err_set(e, ERR_USAGE, "invalid value \"%s\" for %s: it takes %s", value, spoken,
                        takes[d->type]);
     return 0;
-}
-
-/* COPSE_DATA_DIR for "data-dir". */
-static void variable_name(char *name, size_t room, const char *prefix, const char *flag)
-{
-    snprintf(name, room, "%s%s", prefix, flag);
-    for (char *c = name; *c != '\0'; c++)
-        *c = *c == '-' ? '_' : (char)toupper((unsigned char)*c);
 }
 
 /* Is there a variable of this prefix for D? What only etcd has is only looked for under its name.
@@ -136,22 +137,38 @@ static bool has_variable(const struct option_def *d, enum option_source prefix)
     return prefix == FROM_ETCD_ENV || has_field(d);
 }
 
-/* Empty counts as unset. */
-static int read_env(struct options *o, struct err *e)
+bool options_variable(const struct option_def *d, enum option_source source,
+                      char out[OPTIONS_VARIABLE_BYTES])
 {
-    for (size_t i = 0; i < options_count * CP_COUNT(prefixes); i++) {
-        const struct option_def *d = &options_table[i / CP_COUNT(prefixes)];
-        enum option_source source = prefixes[i % CP_COUNT(prefixes)].source;
-        char name[VARIABLE_BYTES];
-        variable_name(name, sizeof(name), prefixes[i % CP_COUNT(prefixes)].text, d->flag);
-        const char *value = has_variable(d, source) ? env_text(name) : "";
-        if (value[0] == '\0')
+    for (size_t i = 0; i < CP_COUNT(prefixes); i++) {
+        if (prefixes[i].source != source)
             continue;
-        int rv = options_set(o, d, value, source, name, e);
-        if (rv != 0)
-            return rv;
+        snprintf(out, OPTIONS_VARIABLE_BYTES, "%s%s", prefixes[i].text, d->flag);
+        for (char *c = out; *c != '\0'; c++)
+            *c = *c == '-' ? '_' : (char)toupper((unsigned char)*c);
+        return has_variable(d, source);
     }
-    return 0;
+    return false;
+}
+
+/* An empty variable counts as unset. But an empty COPSE_X removes the package's value: whoever has
+ * cleared COPSE_DATA_DIR in an older image has the data in NAME.copse. */
+static int read_variable(struct options *o, const struct option_def *d, enum option_source source,
+                         struct err *e)
+{
+    char name[OPTIONS_VARIABLE_BYTES];
+    if (source == FROM_PACKAGE && options_variable(d, FROM_ENV, name) && getenv(name) != NULL)
+        return 0;
+    const char *value = options_variable(d, source, name) ? env_text(name) : "";
+    return value[0] != '\0' ? options_set(o, d, value, source, name, e) : 0;
+}
+
+static int read_env(struct options *o, enum option_source source, struct err *e)
+{
+    int rv = 0;
+    for (size_t i = 0; rv == 0 && i < options_count; i++)
+        rv = read_variable(o, &options_table[i], source, e);
+    return rv;
 }
 
 static int unknown_flag(struct span flag, struct err *e)
@@ -174,7 +191,7 @@ static int read_flags(struct options *o, int argc, char **argv, struct err *e)
             return unknown_flag(f.name, e);
         if (d->type != OPTION_BOOL && !flags_take_value(&f))
             return err_set(e, ERR_USAGE, "flag needs an argument: -%s", d->flag);
-        char spoken[VARIABLE_BYTES];
+        char spoken[OPTIONS_VARIABLE_BYTES];
         snprintf(spoken, sizeof(spoken), "--%s", d->flag);
         int rv = options_set(o, d, f.value != NULL ? f.value : "true", FROM_FLAG, spoken, e);
         if (rv != 0)
@@ -194,9 +211,17 @@ int options_read(struct options *o, int argc, char **argv, struct err *e)
     if (rv == 0)
         rv = read_flags(o, argc, argv, e);
     if (rv == 0)
-        rv = read_env(o, e);
+        rv = read_env(o, FROM_ENV, e);
+    if (rv == 0)
+        rv = read_env(o, FROM_ETCD_ENV, e);
+    if (rv == 0)
+        rv = read_variable(o, options_find(SPAN("config-file")), FROM_PACKAGE, e);
     if (rv == 0 && o->config_file[0] != '\0')
         rv = options_read_file(o, o->config_file, e);
+    if (rv == 0)
+        rv = read_env(o, FROM_PACKAGE, e);
+    if (rv == 0)
+        options_keep_data_dir(o);
     if (rv == 0 && !o->help && !o->version && !o->print_config)
         rv = options_check(o, e);
     return rv;
@@ -204,9 +229,12 @@ int options_read(struct options *o, int argc, char **argv, struct err *e)
 
 void options_fini(struct options *o)
 {
-    for (size_t i = 0; i < options_count; i++)
+    for (size_t i = 0; i < options_count; i++) {
+        mem_free(o->given[i]);
         if (has_field(&options_table[i]) && options_table[i].type == OPTION_STRING)
             mem_free(*(char **)((char *)o + options_table[i].at));
+    }
+    mem_free(o->unused_dir);
     options_check_fini(o);
     *o = (struct options){.name = NULL};
 }
@@ -227,12 +255,11 @@ static bool is_elsewhere(struct span name)
     return false;
 }
 
-static bool is_setting(struct span name, const char *prefix, enum option_source source)
+static bool is_setting(struct span name, enum option_source source)
 {
     for (size_t i = 0; i < options_count; i++) {
-        char known[VARIABLE_BYTES];
-        variable_name(known, sizeof(known), prefix, options_table[i].flag);
-        if (has_variable(&options_table[i], source) && span_eq(name, span_of(known)))
+        char known[OPTIONS_VARIABLE_BYTES];
+        if (options_variable(&options_table[i], source, known) && span_eq(name, span_of(known)))
             return true;
     }
     return false;
@@ -241,11 +268,12 @@ static bool is_setting(struct span name, const char *prefix, enum option_source 
 static void warn_of_variable(struct span name)
 {
     for (size_t i = 0; i < CP_COUNT(prefixes); i++) {
-        char flag[VARIABLE_BYTES], hint[OPTIONS_HINT_BYTES], reason[2 * OPTIONS_HINT_BYTES];
+        char flag[OPTIONS_VARIABLE_BYTES], hint[OPTIONS_HINT_BYTES], reason[2 * OPTIONS_HINT_BYTES];
         struct span prefix = span_of(prefixes[i].text);
-        if (!span_starts(name, prefix) || is_elsewhere(name) ||
-            is_setting(name, prefixes[i].text, prefixes[i].source))
+        if (!span_starts(name, prefix))
             continue;
+        if (is_elsewhere(name) || is_setting(name, prefixes[i].source))
+            return;
         snprintf(flag, sizeof(flag), "%.*s", (int)(name.len - prefix.len), name.ptr + prefix.len);
         for (char *c = flag; *c != '\0'; c++)
             *c = *c == '_' ? '-' : (char)tolower((unsigned char)*c);
@@ -253,6 +281,7 @@ static void warn_of_variable(struct span name)
         snprintf(reason, sizeof(reason), "no flag has this name%s",
                  hint[0] != '\0' ? hint : "; copse serve --help lists them");
         log_warn("option.unknown", LOG_SPAN("variable", name), LOG_S("reason", reason));
+        return;
     }
 }
 

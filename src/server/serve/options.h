@@ -1,6 +1,6 @@
 /* options: the settings of the server: one table, where each has its flag, its environment
  * variables COPSE_X and ETCD_X, and its key in a configuration file. Precedence: flag, COPSE_X,
- * ETCD_X, file, default. */
+ * ETCD_X, file, COPSE_DEFAULT_X of a package or image, default. */
 #pragma once
 
 #include "base/err.h"
@@ -52,7 +52,11 @@ struct options {
     bool debug, enable_v2, help, version, print_config;
     unsigned char from[OPTIONS_MAX]; /* enum option_source, by row */
     bool misplaced[OPTIONS_MAX];     /* named in a section of the file where it has no meaning */
+    char *given[OPTIONS_MAX];        /* owned: the text that has won, or NULL for a default */
+    unsigned char beaten[OPTIONS_MAX]; /* one bit for each source that has lost with another text */
     /* derived */
+    char *unused_dir; /* owned, or NULL: the user's data directory, if the package's is kept */
+    unsigned char unused_dir_from; /* enum option_source */
     struct url_list listen_client, advertise_client, listen_peer, advertise_peer, listen_metrics;
 };
 
@@ -62,6 +66,8 @@ struct options {
 int options_read(struct options *o, int argc, char **argv, struct err *e) CP_MUST_CHECK;
 /* Do they make sense together? Fills in what follows from others, so print them before. */
 int options_check(struct options *o, struct err *e) CP_MUST_CHECK;
+/* Would etcd and its clients read the advertised URLs? After options_check. */
+int options_check_advertised(const struct options *o, struct err *e) CP_MUST_CHECK;
 void options_fini(struct options *o);
 /* What --discovery and --discovery-srv have found, in place of --initial-cluster and the others.
  * TOKEN and PEER_URLS may be NULL: as they are. */
@@ -70,6 +76,14 @@ int options_take_cluster(struct options *o, const char *members, const char *tok
 /* Was the setting at OFFSET of struct options given, by whatever means? */
 bool options_given(const struct options *o, size_t offset);
 #define OPTIONS_GIVEN(o, field) options_given((o), offsetof(struct options, field))
+/* Names the variable or file from which that setting comes, at the end of E. Returns E's code. */
+int options_blame(const struct options *o, size_t offset, struct err *e);
+#define OPTIONS_BLAME(o, field, e) options_blame((o), offsetof(struct options, field), (e))
+/* The same for a failure to open the data directory. Also says how to get the right to write. */
+int options_blame_data_dir(const struct options *o, struct err *e);
+/* Warns of sources that differ, of paths in quotes, and of a data directory that is not used. Call
+ * it before the start, because these may explain a failure. */
+void options_warn_of_sources(const struct options *o);
 /* One line of the log for each setting that is taken and has no effect, and for each variable of
  * the environment that looks like a setting and is none. */
 void options_warn(const struct options *o);

@@ -38,42 +38,32 @@ static void take_zone(char *address)
         memmove(percent + 1, percent + 3, strlen(percent + 3) + 1);
 }
 
-/* "http://host:port", also "http://[v6]:port", blanks around it; the texts of the errors are
- * etcd's. */
-static int parse_url(struct url_list *list, struct span given, const char *flag, struct err *e)
+/* Takes what this server can listen on; the texts of the errors are etcd's. That is more than other
+ * programs can read, so advertised URLs must also pass options_check_advertised. */
+static int add_url(struct url_list *list, struct span url, const char *flag, struct err *e)
 {
-    struct span url = peer_url_trim(given);
-    bool tls = span_starts(url, SPAN("https://"));
+    struct peer_url parts = peer_url_split(url);
+    bool tls = span_eq(parts.scheme, SPAN("https"));
     if (list->n == OPTIONS_URLS)
         return err_set(e, ERR_USAGE, "--%s: more than %d URLs", flag, OPTIONS_URLS);
-    if (!tls && !span_starts(url, SPAN("http://")))
+    if (!tls && !span_eq(parts.scheme, SPAN("http")))
         return err_set(e, ERR_USAGE, "--%s: URL scheme must be http or https: %.*s", flag,
                        (int)url.len, url.ptr);
-    struct span address = span_from(url, strlen(tls ? "https://" : "http://"));
-    if (memchr(address.ptr, '/', address.len) != NULL)
+    if (span_starts(parts.path, SPAN("/")))
         return err_set(e, ERR_USAGE, "--%s: URL must not contain a path: %.*s", flag, (int)url.len,
                        url.ptr);
-    size_t colon = address.len;
-    while (colon > 0 && address.ptr[colon - 1] != ':')
-        colon--;
-    struct span host = {address.ptr, colon > 0 ? colon - 1 : 0};
-    struct span port = span_from(address, colon);
-    bool bracket = host.len > 0 && host.ptr[0] == '[';
-    bool closed = host.len > 1 && host.ptr[host.len - 1] == ']';
-    if (colon == 0 || port.len == 0 || bracket != closed)
+    if (parts.port.len == 0)
         return err_set(e, ERR_USAGE, "--%s: URL address does not have the form \"host:port\": %.*s",
                        flag, (int)url.len, url.ptr);
-    if (!is_port(port))
+    if (!is_port(parts.port))
         return err_set(e, ERR_USAGE, "--%s: invalid port \"%.*s\" after host: %.*s", flag,
-                       (int)port.len, port.ptr, (int)url.len, url.ptr);
-    if (bracket)
-        host = span_make(host.ptr + 1, host.len - 2);
+                       (int)parts.port.len, parts.port.ptr, (int)url.len, url.ptr);
     list->text[list->n] = url;
     list->tls[list->n] = tls;
-    list->host[list->n] = copy(host);
-    if (bracket)
+    list->host[list->n] = copy(parts.host);
+    if (parts.in_brackets)
         take_zone(list->host[list->n]);
-    list->port[list->n++] = copy(port);
+    list->port[list->n++] = copy(parts.port);
     return 0;
 }
 
@@ -85,9 +75,41 @@ static int parse_urls(struct url_list *list, char *text, const char *flag, struc
         more = memchr(rest.ptr, ',', rest.len) != NULL; /* behind the last one, too */
         struct span url = span_cut(&rest, ',');
         peer_url_fold(text + (url.ptr - text), url.len);
-        rv = parse_url(list, url, flag, e);
+        rv = add_url(list, peer_url_trim(url), flag, e);
     }
     return rv;
+}
+
+/* Adds the URLs of the setting at OFFSET to LIST. */
+static int take_urls(struct options *o, size_t offset, struct url_list *list, struct err *e)
+{
+    const struct option_def *d = &options_table[options_row(offset)];
+    char *text = *(char **)((char *)o + offset);
+    if (text[0] == '\0' && d->fallback[0] == '\0')
+        return 0;
+    return parse_urls(list, text, d->flag, e) == 0 ? 0 : options_blame(o, offset, e);
+}
+
+static int check_advertised(const struct options *o, size_t offset, const struct url_list *list,
+                            struct err *e)
+{
+    struct buf why = {0};
+    for (unsigned i = 0; i < list->n; i++) {
+        if (peer_url_check(list->text[i], &why))
+            continue;
+        err_set(e, ERR_USAGE, "--%s: %s; write http://HOST:PORT, or http://[ADDRESS]:PORT for IPv6",
+                options_table[options_row(offset)].flag, buf_cstr(&why));
+        buf_fini(&why);
+        return options_blame(o, offset, e);
+    }
+    return 0;
+}
+
+int options_check_advertised(const struct options *o, struct err *e)
+{
+    int rv = check_advertised(o, AT(advertise_client_urls), &o->advertise_client, e);
+    return rv == 0 ? check_advertised(o, AT(initial_advertise_peer_urls), &o->advertise_peer, e)
+                   : rv;
 }
 
 static int check_times(const struct options *o, struct err *e)
@@ -224,19 +246,17 @@ int options_check(struct options *o, struct err *e)
     if (rv == 0)
         rv = check_cors(o, e);
     if (rv == 0)
-        rv = parse_urls(&o->listen_client, o->listen_client_urls, "listen-client-urls", e);
-    if (rv == 0 && o->listen_client_http_urls[0] != '\0')
-        rv =
-            parse_urls(&o->listen_client, o->listen_client_http_urls, "listen-client-http-urls", e);
+        rv = take_urls(o, AT(listen_client_urls), &o->listen_client, e);
     if (rv == 0)
-        rv = parse_urls(&o->advertise_client, o->advertise_client_urls, "advertise-client-urls", e);
+        rv = take_urls(o, AT(listen_client_http_urls), &o->listen_client, e);
     if (rv == 0)
-        rv = parse_urls(&o->listen_peer, o->listen_peer_urls, "listen-peer-urls", e);
+        rv = take_urls(o, AT(advertise_client_urls), &o->advertise_client, e);
     if (rv == 0)
-        rv = parse_urls(&o->advertise_peer, o->initial_advertise_peer_urls,
-                        "initial-advertise-peer-urls", e);
-    if (rv == 0 && o->listen_metrics_urls[0] != '\0')
-        rv = parse_urls(&o->listen_metrics, o->listen_metrics_urls, "listen-metrics-urls", e);
+        rv = take_urls(o, AT(listen_peer_urls), &o->listen_peer, e);
+    if (rv == 0)
+        rv = take_urls(o, AT(initial_advertise_peer_urls), &o->advertise_peer, e);
+    if (rv == 0)
+        rv = take_urls(o, AT(listen_metrics_urls), &o->listen_metrics, e);
     return rv == 0 ? options_check_tls(o, e) : rv;
 }
 

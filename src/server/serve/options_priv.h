@@ -4,6 +4,8 @@
 
 #include "server/serve/options.h"
 
+#define AT(field) offsetof(struct options, field)
+
 enum option_group {
     GROUP_MEMBER,
     GROUP_CLUSTER,
@@ -39,14 +41,24 @@ extern const struct option_def options_table[];
 extern const size_t options_count;
 
 /* Where a value comes from; a later one wins. */
-enum option_source { FROM_DEFAULT, FROM_FILE, FROM_ETCD_ENV, FROM_ENV, FROM_FLAG };
+enum option_source { FROM_DEFAULT, FROM_PACKAGE, FROM_FILE, FROM_ETCD_ENV, FROM_ENV, FROM_FLAG };
+
+#define OPTIONS_VARIABLE_BYTES 80
+/* Writes the name of D's variable in SOURCE, such as ETCD_DATA_DIR. False: it has none. */
+bool options_variable(const struct option_def *d, enum option_source source,
+                      char out[OPTIONS_VARIABLE_BYTES]);
+/* The row of the setting at OFFSET of struct options. */
+size_t options_row(size_t offset);
+/* Goes back to the package's data directory if the data is there, and not in the user's. */
+void options_keep_data_dir(struct options *o);
 
 /* Row of the table, or NULL. */
 const struct option_def *options_find(struct span flag);
 /* "; did you mean --FLAG?" with PREFIX for the dashes, or "" when no flag is like GIVEN. */
 #define OPTIONS_HINT_BYTES 128
 void options_hint(char out[OPTIONS_HINT_BYTES], struct span given, const char *prefix);
-/* Takes VALUE for D unless a better source has spoken; SPOKEN names the source in errors. */
+/* Takes VALUE for D unless a better source has spoken; SPOKEN names the source in errors. Call it
+ * for the best source first, so that a value that loses is never checked. */
 int options_set(struct options *o, const struct option_def *d, const char *value,
                 enum option_source source, const char *spoken, struct err *e) CP_MUST_CHECK;
 /* Frees the string of SETTING, and gives it a copy of VALUE. */

@@ -98,8 +98,12 @@ static void print_text(FILE *out, const char *text)
 static void print_row(const struct options *o, const struct option_def *d, FILE *out)
 {
     const void *at = (const char *)o + d->at;
-    fprintf(out, "\n# %s\n%s%s: ", d->text, o->from[d - options_table] == FROM_DEFAULT ? "#" : "",
-            d->flag);
+    enum option_source source = o->from[d - options_table];
+    char variable[OPTIONS_VARIABLE_BYTES];
+    fprintf(out, "\n# %s\n", d->text);
+    if (options_variable(d, source, variable))
+        fprintf(out, "# from %s\n", variable);
+    fprintf(out, "%s%s: ", source == FROM_DEFAULT ? "#" : "", d->flag);
     switch (d->type) {
     case OPTION_STRING:
         print_text(out, *(char *const *)at);

@@ -4,9 +4,8 @@
 
 #include "base/proto/limits.h"
 
-#define AT(field) offsetof(struct options, field)
-#define TEXT(n)   TEXT_(n)
-#define TEXT_(n)  #n
+#define TEXT(n)  TEXT_(n)
+#define TEXT_(n) #n
 
 #define PROXY_TIMES "the proxy uses etcd's default times"
 #define NO_V3       "there is no v3 API"

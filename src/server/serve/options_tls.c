@@ -94,14 +94,15 @@ int options_check_tls(struct options *o, struct err *e)
     int rv = check_handshake(o, e);
     if (rv == 0)
         rv = take_old_name(&o->client_tls, "", e);
-    if (rv == 0 && url != NULL)
-        rv = check_side(&o->client_tls, url, "", "client-crl-file", e);
+    if (rv == 0 && url != NULL && check_side(&o->client_tls, url, "", "client-crl-file", e) != 0)
+        rv = OPTIONS_BLAME(o, listen_client_urls, e);
     if (rv == 0)
         rv = take_old_name(&o->peer_tls, "peer-", e);
     if (rv == 0)
         rv = need_both(o->peer_tls.client_cert_file, o->peer_tls.client_key_file, e);
-    if (rv == 0 && peer_url != NULL)
-        rv = check_side(&o->peer_tls, peer_url, "peer-", "peer-crl-file", e);
+    if (rv == 0 && peer_url != NULL &&
+        check_side(&o->peer_tls, peer_url, "peer-", "peer-crl-file", e) != 0)
+        rv = OPTIONS_BLAME(o, listen_peer_urls, e);
     if (rv == 0 && url == NULL && find_url(&o->listen_metrics, true) != NULL)
         rv = err_set(e, ERR_USAGE,
                      "--listen-metrics-urls: https takes the certificate of the client URLs, of "

@@ -69,8 +69,8 @@ int preflight(const struct options *o, struct err *e)
     int rv = check_logs(o, e);
     if (rv == 0)
         rv = bootstrap_check(o, e);
-    if (rv == 0)
-        rv = check_directory(o->data_dir, e);
+    if (rv == 0 && check_directory(o->data_dir, e) != 0)
+        rv = options_blame_data_dir(o, e);
     if (rv == 0 && o->wal_dir[0] != '\0')
         rv = check_directory(o->wal_dir, e);
     if (rv == 0)

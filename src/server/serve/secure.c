@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "storage/disk/datadir.h"
 
+#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,8 +28,9 @@ static int make_certificate(const char *dir, const struct options *o, const stru
     for (unsigned i = 0; i < urls->n; i++)
         if (urls->tls[i])
             hosts[n++] = urls->host[i];
-    int rv = datadir_make(dir, e);
-    return rv == 0 ? tls_self_signed(dir, hosts, n, o->self_signed_years, e) : rv;
+    if (datadir_make(dir, e) != 0)
+        return options_blame_data_dir(o, e);
+    return tls_self_signed(dir, hosts, n, o->self_signed_years, e);
 }
 
 /* DATA-DIR/fixtures/NAME/FILE. */
@@ -54,7 +56,16 @@ static int open_side(struct tls **out, const struct options *o, const struct opt
                             .cipher_suites = o->cipher_suites,
                             .min_version = o->tls_min_version,
                             .max_version = o->tls_max_version};
-    return tls_new(out, &conf, e);
+    if (tls_new(out, &conf, e) == 0)
+        return 0;
+    if (e->code == -EACCES) {
+        char cure[64];
+        snprintf(cure, sizeof(cure), "; give the file to this user with chown %u", geteuid());
+        err_add(e, cure);
+    }
+    /* The https URL is why these files are needed. */
+    return t == &o->client_tls ? OPTIONS_BLAME(o, listen_client_urls, e)
+                               : OPTIONS_BLAME(o, listen_peer_urls, e);
 }
 
 static int make_side(const struct options *o, const struct url_list *urls, const char *name,

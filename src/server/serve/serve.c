@@ -259,9 +259,9 @@ static int server_start(struct server *s, struct err *e)
 {
     const struct options *o = &s->options;
     struct buf proxied = {0};
-    int rv = etcd_dir_refuse(o->data_dir, e);
-    if (rv == 0)
-        rv = waldir_settle(o->data_dir, o->wal_dir, e);
+    if (etcd_dir_refuse(o->data_dir, e) != 0)
+        return options_blame_data_dir(o, e);
+    int rv = waldir_settle(o->data_dir, o->wal_dir, e);
     if (rv == 0)
         rv = discover_members(&s->options, &s->systemd, &s->activated, &proxied, e);
     bool is_proxy = rv == 0 && proxied.len > 0;
@@ -272,8 +272,8 @@ static int server_start(struct server *s, struct err *e)
         return rv;
     if (rv == 0)
         rv = bootstrap_begin(&s->bootstrap, o, e);
-    if (rv == 0)
-        rv = datadir_open(&s->dir, o->data_dir, e);
+    if (rv == 0 && datadir_open(&s->dir, o->data_dir, e) != 0)
+        rv = options_blame_data_dir(o, e);
     if (rv != 0)
         goto forget;
     rv = secure_start(&s->secure, o, e);
@@ -479,6 +479,7 @@ static int run(struct server *s, struct err *e)
         rv = logs_start(&s->logs, &s->options, e);
     if (rv != 0)
         return rv;
+    options_warn_of_sources(&s->options);
     warn_of_few_descriptors(descriptors);
     resources_warn(&s->resources);
     systemd_start(&s->systemd);
@@ -517,6 +518,7 @@ static int print_config(struct options *o, struct err *e)
     options_print(o, f);
     CP_ASSERT(fclose(f) == 0);
     struct resources resources;
+    options_warn_of_sources(o);
     int rv = options_check(o, e);
     if (rv == 0)
         rv = resources_start(&resources, o, e);

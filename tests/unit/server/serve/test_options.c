@@ -172,6 +172,8 @@ static const struct row rows[] = {
      "invalid port \"65536\" after host: http://a:65536"},
     {"port that is no number", {"--advertise-client-urls", "http://a:b"}, "invalid port \"b\""},
     {"no port behind brackets", {"--advertise-client-urls", "http://[::1]"}, "\"host:port\""},
+    {"bracket left open", {"--advertise-client-urls", "http://[::1:1"}, "\"host:port\""},
+    {"no slashes", {"--advertise-client-urls", "http:a:1"}, "\"host:port\""},
     {"query", {"--advertise-client-urls", "http://a:1?x"}, "invalid port \"1?x\""},
     {"nothing behind a comma",
      {"--advertise-client-urls", "http://a:1,"},
@@ -418,6 +420,23 @@ START_TEST(urls_taken_apart)
 }
 END_TEST
 
+/* etcd refuses these, but a server can listen there. */
+START_TEST(loose_listen_urls)
+{
+    static const struct row row = {
+        "",
+        {"--listen-peer-urls", "http://::1:1,http://:::2,http://[fe80::1%eth0]:3,http://:4"},
+        NULL};
+    static const char *const hosts[] = {"::1", "::", "fe80::1%eth0", ""};
+    read_row(&row);
+    ck_assert_uint_eq(o.listen_peer.n, 4);
+    for (int i = 0; i < 4; i++) {
+        ck_assert_str_eq(o.listen_peer.host[i], hosts[i]);
+        ck_assert_int_eq(atoi(o.listen_peer.port[i]), i + 1);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *s = suite_create("serve");
@@ -431,6 +450,7 @@ int main(void)
     tcase_add_test(t, precedence);
     tcase_add_test(t, bools_of_yaml);
     tcase_add_test(t, urls_taken_apart);
+    tcase_add_test(t, loose_listen_urls);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_NORMAL);

@@ -1,0 +1,173 @@
+/* Tells the user where settings come from: in errors, and when sources differ. Also keeps the data
+ * of whoever has set a data directory that older packages ignored. */
+#include "server/serve/options_priv.h"
+
+#include "base/env.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "storage/disk/datadir.h"
+#include "storage/disk/diskio.h"
+#include "storage/disk/etcd_dir.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PACKAGE_DIR "COPSE_DEFAULT_DATA_DIR"
+
+/* Returns the name of the variable, the settings file or the flag. It may be in ROOM. */
+static const char *source_name(const struct options *o, size_t row, enum option_source source,
+                               char room[OPTIONS_VARIABLE_BYTES])
+{
+    if (source == FROM_FILE)
+        return o->config_file;
+    if (!options_variable(&options_table[row], source, room))
+        snprintf(room, OPTIONS_VARIABLE_BYTES, "--%s", options_table[row].flag);
+    return room;
+}
+
+/* ---- errors ---- */
+
+int options_blame(const struct options *o, size_t offset, struct err *e)
+{
+    size_t row = options_row(offset);
+    char room[OPTIONS_VARIABLE_BYTES], text[ERR_TEXT_BYTES];
+    if (o->from[row] == FROM_DEFAULT || o->from[row] == FROM_FLAG)
+        return e->code;
+    snprintf(text, sizeof(text), " (--%s comes from %s)", options_table[row].flag,
+             source_name(o, row, o->from[row], room));
+    err_add(e, text);
+    return e->code;
+}
+
+int options_blame_data_dir(const struct options *o, struct err *e)
+{
+    char cure[ERR_TEXT_BYTES] = "";
+    if (e->code == -EACCES || e->code == -EPERM)
+        snprintf(cure, sizeof(cure), "; create it if it is missing, and run chown -R %u:%u %s",
+                 geteuid(), getegid(), o->data_dir);
+    else if (e->code == -EROFS)
+        snprintf(cure, sizeof(cure), "; mount a volume there, or give the unit ReadWritePaths=%s",
+                 o->data_dir);
+    err_add(e, cure);
+    return OPTIONS_BLAME(o, data_dir, e);
+}
+
+/* ---- the data directory ---- */
+
+static int stop_at_file(void *arg CP_UNUSED, const char *name CP_UNUSED)
+{
+    return ERR_STOPPED;
+}
+
+/* A damaged store counts, and so does a link to a log whose disk is not mounted. The empty folders
+ * that a failed start leaves do not. */
+static bool holds_store(const char *dir)
+{
+    static const char *const folders[] = {"member/wal", "member/snap", "proxy"};
+    bool found = false;
+    for (size_t i = 0; !found && i < CP_COUNT(folders); i++) {
+        char *path = datadir_join(dir, folders[i]);
+        struct stat st;
+        found = lstat(path, &st) == 0 &&
+                (S_ISLNK(st.st_mode) || diskio_system.list(NULL, path, stop_at_file, NULL) != 0);
+        mem_free(path);
+    }
+    return found;
+}
+
+static bool is_same_dir(const char *a, const char *b)
+{
+    struct stat x, y;
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+/* Older packages and images set COPSE_DATA_DIR, which beat ETCD_DATA_DIR and the file. Whoever sets
+ * that variable has chosen. */
+void options_keep_data_dir(struct options *o)
+{
+    size_t row = options_row(AT(data_dir));
+    const char *dir = env_text(PACKAGE_DIR);
+    if (dir[0] == '\0' || getenv("COPSE_DATA_DIR") != NULL ||
+        (o->from[row] != FROM_FILE && o->from[row] != FROM_ETCD_ENV))
+        return;
+    if (o->data_dir[0] != '\0') { /* an empty text in the file names no directory */
+        if (!holds_store(dir) || etcd_dir_is(dir, NULL) || is_same_dir(dir, o->data_dir))
+            return;
+        o->unused_dir_from = o->from[row];
+        options_replace(&o->unused_dir, o->data_dir);
+    }
+    o->from[row] = FROM_PACKAGE;
+    options_replace(&o->data_dir, dir);
+    options_replace(&o->given[row], dir);
+}
+
+static void warn_of_unused_dir(const struct options *o)
+{
+    const char *used = o->data_dir, *unused = o->unused_dir;
+    char room[OPTIONS_VARIABLE_BYTES];
+    bool both = holds_store(unused);
+    char *remedy =
+        both ? mem_printf("choose one: set COPSE_DATA_DIR=%s or COPSE_DATA_DIR=%s", used, unused)
+             : mem_printf("to stay, set COPSE_DATA_DIR=%s. To move, stop the server, move what is "
+                          "in %s to %s, and set COPSE_DATA_DIR=%s",
+                          used, used, unused, unused);
+    log_warn("datadir.kept", LOG_S("dir", used), LOG_S("unused", unused),
+             LOG_S("source", source_name(o, options_row(AT(data_dir)), o->unused_dir_from, room)),
+             LOG_S("reason", both ? "both directories hold a store, so the package's stays in use"
+                                  : "the package's directory holds a store, so it stays in use"),
+             LOG_S("do", remedy));
+    mem_free(remedy);
+}
+
+/* ---- warnings ---- */
+
+/* Values may be secret, so they are not logged. */
+static void warn_of_losers(const struct options *o, size_t row)
+{
+    char winner[OPTIONS_VARIABLE_BYTES], loser[OPTIONS_VARIABLE_BYTES];
+    if (o->from[row] == FROM_FLAG)
+        return;
+    for (enum option_source source = FROM_FILE; source < o->from[row]; source++)
+        if ((o->beaten[row] & (1U << source)) != 0)
+            log_warn("option.overridden", LOG_S("flag", options_table[row].flag),
+                     LOG_S("winner", source_name(o, row, o->from[row], winner)),
+                     LOG_S("ignored", source_name(o, row, source, loser)),
+                     LOG_S("do", "the two differ; remove one of them"));
+}
+
+static bool takes_path(const struct option_def *d)
+{
+    return d->group < GROUP_IDLE && d->argument != NULL &&
+           (strcmp(d->argument, "DIR") == 0 || strcmp(d->argument, "FILE") == 0 ||
+            strcmp(d->argument, "WHERE") == 0);
+}
+
+static bool is_quoted(const char *text)
+{
+    size_t n = strlen(text);
+    return n >= 2 && (text[0] == '"' || text[0] == '\'') && text[n - 1] == text[0];
+}
+
+/* The quotes are not removed, because there may be data under that name already. */
+static void warn_of_quotes(const struct options *o, size_t row)
+{
+    char room[OPTIONS_VARIABLE_BYTES];
+    if (o->given[row] != NULL && takes_path(&options_table[row]) && is_quoted(o->given[row]))
+        log_warn("option.quoted", LOG_S("flag", options_table[row].flag),
+                 LOG_S("source", source_name(o, row, o->from[row], room)),
+                 LOG_S("reason", "the quotes are part of the path; docker --env-file does not "
+                                 "remove them as a shell does"),
+                 LOG_S("do", "remove the quotes, and move what was written under that name"));
+}
+
+void options_warn_of_sources(const struct options *o)
+{
+    for (size_t row = 0; row < options_count; row++) {
+        warn_of_losers(o, row);
+        warn_of_quotes(o, row);
+    }
+    if (o->unused_dir != NULL)
+        warn_of_unused_dir(o);
+}
