@@ -134,11 +134,8 @@ void peer_messages_receive(struct peer_messages *p, struct frame *f, bool paused
         return;
     }
     bool is_current = m->term >= consensus_term(p->env->consensus);
-    if (is_current && m->type == PEER_VOTE && !m->vote.pre_vote)
-        cluster_time_hear_candidate(p->env->time, m->time_ns, m->from);
-    else
-        cluster_time_hear(p->env->time, m->time_ns, m->from,
-                          is_current && (m->type == PEER_APPEND || m->type == PEER_SNAPSHOT));
+    cluster_time_hear(p->env->time, m->time_ns,
+                      is_current && (m->type == PEER_APPEND || m->type == PEER_SNAPSHOT));
     peer_stats_received(&p->stats, m, consensus_role(p->env->consensus) == CONSENSUS_LEADER);
     if (m->type == PEER_APPEND && m->append.n > 0)
         disk_log_cut(p->env, m, paused);

@@ -42,7 +42,6 @@ void cluster_time_start(struct cluster_time *t, const struct clock *clock,
     t->clock = clock;
     t->boot_id = clock_boot_id(clock);
     t->stamp_ns = 0;
-    t->told_by = 0;
     t->logged_ns = t->found_ns = found->logged_ns;
     t->awaits_sync = false;
     t->leads = false;
@@ -103,7 +102,6 @@ void cluster_time_lead(struct cluster_time *t, bool leads)
     t->heard_at = t->boot_ns;
     t->known = t->known || leads;
     t->leads = leads;
-    t->told_by = 0;
     if (leads && t->logged_ns > t->at_ns) {
         t->at_ns = t->logged_ns;
         publish(t);
@@ -115,23 +113,20 @@ void cluster_time_logged(struct cluster_time *t, int64_t stamp_ns)
     t->logged_ns = stamp_ns;
 }
 
-void cluster_time_hear(struct cluster_time *t, int64_t time_ns, uint64_t from, bool of_leader)
+void cluster_time_hear(struct cluster_time *t, int64_t time_ns, bool of_leader)
 {
     if (time_ns == 0 || t->leads)
         return;
-    if (t->known && !of_leader && (from != t->told_by || time_ns <= cluster_time_now(t)))
-        return;
-    t->told_by = of_leader ? 0 : from;
-    t->heard_ns = time_ns;
-    t->heard_at = clock_boot_ns(t->clock);
-    t->known = true;
-    t->awaits_sync = false;
-    (void)cluster_time_now(t);
-}
-
-void cluster_time_hear_candidate(struct cluster_time *t, int64_t time_ns, uint64_t from)
-{
-    cluster_time_hear(t, time_ns, from, t->known && time_ns < cluster_time_now(t));
+    if (of_leader) {
+        t->heard_ns = time_ns;
+        t->heard_at = clock_boot_ns(t->clock);
+        t->known = true;
+        t->awaits_sync = false;
+        (void)cluster_time_now(t);
+    } else if (!t->known && time_ns < cluster_time_now(t)) {
+        t->at_ns = latest(time_ns, t->stamp_ns);
+        publish(t);
+    }
 }
 
 void cluster_time_saw(struct cluster_time *t, int64_t stamp_ns)

@@ -2,8 +2,8 @@
  * the time since boot, and never jumps when a wall clock is stepped. What people are shown is this
  * time plus the wall offset, which is replicated state. The other members follow what the leader's
  * messages say, so that each of them can take over. A member that restarts within one boot still
- * knows the time. After a reboot it only guesses, until a member that knows has spoken to it, or
- * until it leads. Engine thread, except where said. */
+ * knows the time. After a reboot it only guesses, until a leader has spoken to it, or until it
+ * leads. Engine thread, except where said. */
 #pragma once
 
 #include "base/clock.h"
@@ -31,7 +31,6 @@ struct cluster_time {
     int64_t logged_ns; /* of the newest entry of the log, which may never be committed */
     int64_t heard_ns;  /* what the leader said … */
     uint64_t heard_at; /* … and when */
-    uint64_t told_by;  /* the member that said it in the leader's place, or 0 */
 };
 
 /* What a member finds on its disk when it starts. Entries of the log may never be committed, so
@@ -48,13 +47,9 @@ void cluster_time_start(struct cluster_time *t, const struct clock *clock,
                         const struct time_found *found);
 /* This member leads, or does not any more: its time counts, a guess too. */
 void cluster_time_lead(struct cluster_time *t, bool leads);
-/* A message of member FROM says TIME_NS (0: nothing). The leader of this term is always believed.
- * Another member may have been cut off. It is believed only in place of a guess by the wall clock,
- * and again if its first message proves late. */
-void cluster_time_hear(struct cluster_time *t, int64_t time_ns, uint64_t from, bool of_leader);
-/* The same for a request for a vote, which can also set the time back. The candidate may win, stamp
- * entries and reboot before it sends any. Its voters must not tell it a later time then. */
-void cluster_time_hear_candidate(struct cluster_time *t, int64_t time_ns, uint64_t from);
+/* A message says TIME_NS (0: nothing). The leader of this term is always believed. Another member
+ * may have been cut off, and be ahead. It can only set a guess back, and the time stays a guess. */
+void cluster_time_hear(struct cluster_time *t, int64_t time_ns, bool of_leader);
 /* The time now, moved on. */
 int64_t cluster_time_now(struct cluster_time *t);
 /* The time now for others to go by; 0: this is a guess. */

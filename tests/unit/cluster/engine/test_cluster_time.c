@@ -170,38 +170,40 @@ START_TEST(time_comes_from_the_leader)
     cluster_time_start(&t, &fx_fake_clock, &until_begin); /* of an entry that was replaced */
     ck_assert_int_eq(cluster_time_now(&t), BEGIN);
     ck_assert_int_eq(cluster_time_known(&t), 0);
-    cluster_time_hear(&t, 0, 1, true); /* who guesses itself says nothing */
+    cluster_time_hear(&t, 0, true); /* who guesses itself says nothing */
     ck_assert_int_eq(cluster_time_known(&t), 0);
-    cluster_time_hear(&t, 2000 * S, 2, false); /* a voter that knows will do */
-    ck_assert_int_eq(cluster_time_known(&t), 2000 * S);
-    cluster_time_hear(&t, 7000 * S, 3, false); /* but only one */
-    cluster_time_hear(&t, 2001 * S, 1, true);
+    cluster_time_hear(&t, 2001 * S, true);
     ck_assert_int_eq(cluster_time_now(&t), 2001 * S);
-    cluster_time_hear(&t, 2000 * S, 1, true); /* back, where it was ahead of the leader */
+    cluster_time_hear(&t, 2000 * S, true); /* back, where it was ahead of the leader */
     ck_assert_int_eq(cluster_time_now(&t), 2000 * S);
     cluster_time_saw(&t, 2000 * S + 1); /* but not behind a stamp */
-    cluster_time_hear(&t, 1990 * S, 1, true);
+    cluster_time_hear(&t, 1990 * S, true);
     ck_assert_int_eq(cluster_time_now(&t), 2000 * S + 1);
-    cluster_time_hear(&t, 2000 * S, 1, true);
+    cluster_time_hear(&t, 2000 * S, true);
     fx_fake.mono += 3 * (uint64_t)S;
     ck_assert_int_eq(cluster_time_now(&t), 2003 * S);
 }
 END_TEST
 
-START_TEST(a_late_first_message_is_made_up_for)
+/* It may have been cut off while the leader's time went back. */
+START_TEST(a_follower_can_only_set_a_guess_back)
 {
     struct cluster_time t = {.at_ns = 0};
     set_clock(5 * S, BEGIN);
     cluster_time_start(&t, &fx_fake_clock, &nothing);
-    cluster_time_hear(&t, 2000 * S, 2, false);
-    cluster_time_hear(&t, 2002 * S, 2, false);
-    ck_assert_int_eq(cluster_time_now(&t), 2002 * S);
-    cluster_time_hear(&t, 2001 * S, 2, false); /* this one is late */
-    cluster_time_hear(&t, 2005 * S, 3, false);
-    ck_assert_int_eq(cluster_time_now(&t), 2002 * S);
-    cluster_time_hear(&t, 1000 * S, 1, true); /* from now on only a leader counts */
-    cluster_time_hear(&t, 2003 * S, 2, false);
-    ck_assert_int_eq(cluster_time_now(&t), 1000 * S);
+    cluster_time_hear(&t, BEGIN + 5 * S, false);
+    ck_assert_int_eq(cluster_time_now(&t), BEGIN);
+    cluster_time_hear(&t, BEGIN - 5 * S, false);
+    ck_assert_int_eq(cluster_time_peek(&t), BEGIN - 5 * S);
+    cluster_time_hear(&t, BEGIN - 2 * S, false);
+    ck_assert_int_eq(cluster_time_now(&t), BEGIN - 5 * S);
+    cluster_time_saw(&t, BEGIN - 7 * S);
+    cluster_time_hear(&t, BEGIN - 9 * S, false); /* but not before a committed stamp */
+    ck_assert_int_eq(cluster_time_now(&t), BEGIN - 7 * S);
+    ck_assert_int_eq(cluster_time_known(&t), 0);
+    cluster_time_hear(&t, BEGIN + 5 * S, true); /* from now on only a leader counts */
+    cluster_time_hear(&t, BEGIN, false);
+    ck_assert_int_eq(cluster_time_known(&t), BEGIN + 5 * S);
 }
 END_TEST
 
@@ -210,11 +212,11 @@ START_TEST(time_goes_on_when_leaders_change)
     struct cluster_time t = {.at_ns = 0};
     set_clock(5 * S, BEGIN);
     cluster_time_start(&t, &fx_fake_clock, &nothing);
-    cluster_time_hear(&t, 2003 * S, 1, true);
+    cluster_time_hear(&t, 2003 * S, true);
     cluster_time_lead(&t, true);
     fx_fake.mono += (uint64_t)S;
     ck_assert_int_eq(cluster_time_now(&t), 2004 * S);
-    cluster_time_hear(&t, 8000 * S, 1, true);
+    cluster_time_hear(&t, 8000 * S, true);
     cluster_time_logged(&t, 2500 * S); /* of somebody's entry that is not committed */
     ck_assert_int_eq(cluster_time_now(&t), 2004 * S);
     cluster_time_lead(&t, false);
@@ -238,9 +240,9 @@ START_TEST(a_restart_without_a_reboot_keeps_its_own_time)
     set_clock(130 * S, BEGIN);
     cluster_time_start(&t, &fx_fake_clock, &found);
     ck_assert_int_eq(cluster_time_now(&t), BEGIN + 30 * S);
-    cluster_time_hear(&t, BEGIN + 40 * S, 2, false);
+    cluster_time_hear(&t, BEGIN + 40 * S, false);
     ck_assert_int_eq(cluster_time_now(&t), BEGIN + 30 * S);
-    cluster_time_hear(&t, BEGIN + 50 * S, 1, true);
+    cluster_time_hear(&t, BEGIN + 50 * S, true);
     ck_assert_int_eq(cluster_time_now(&t), BEGIN + 50 * S);
 }
 END_TEST
@@ -255,23 +257,9 @@ START_TEST(only_a_restart_within_one_boot_tells_its_time)
     fx_fake.boot_id = 2;
     cluster_time_start(&t, &fx_fake_clock, &found);
     ck_assert_int_eq(cluster_time_known(&t), 0);
-    cluster_time_hear(&t, BEGIN + 30 * S, 2, false);
+    cluster_time_hear(&t, BEGIN + 30 * S, false);
     cluster_time_lead(&t, true);
     ck_assert_int_eq(cluster_time_now(&t), BEGIN + 30 * S);
-}
-END_TEST
-
-START_TEST(a_voter_is_never_ahead_of_its_candidate)
-{
-    struct cluster_time t = {.at_ns = 0};
-    set_clock(5 * S, BEGIN);
-    cluster_time_start(&t, &fx_fake_clock, &nothing);
-    cluster_time_hear(&t, 2000 * S, 1, true);
-    cluster_time_hear_candidate(&t, 0, 2); /* it only guesses */
-    cluster_time_hear_candidate(&t, 2005 * S, 2);
-    ck_assert_int_eq(cluster_time_known(&t), 2000 * S);
-    cluster_time_hear_candidate(&t, 1999 * S, 3);
-    ck_assert_int_eq(cluster_time_known(&t), 1999 * S);
 }
 END_TEST
 
@@ -287,11 +275,10 @@ Suite *cluster_time_suite(void)
     tcase_add_loop_test(tc, a_night_counts_when_it_is_certain, 0, 4);
     tcase_add_test(tc, notes_lead_to_the_same_time);
     tcase_add_test(tc, time_comes_from_the_leader);
-    tcase_add_test(tc, a_late_first_message_is_made_up_for);
+    tcase_add_test(tc, a_follower_can_only_set_a_guess_back);
     tcase_add_test(tc, time_goes_on_when_leaders_change);
     tcase_add_test(tc, a_restart_without_a_reboot_keeps_its_own_time);
     tcase_add_test(tc, only_a_restart_within_one_boot_tells_its_time);
-    tcase_add_test(tc, a_voter_is_never_ahead_of_its_candidate);
     suite_add_tcase(s, tc);
     return s;
 }

@@ -391,11 +391,11 @@ START_TEST(snapshot_moves_the_time_no_further_than_its_last_stamp)
     struct buf bytes = {0};
     struct load_result r;
     expire(m, 1, 8);
-    cluster_time_hear(&m->time, START + 1000 * S, 1, true);
+    cluster_time_hear(&m->time, START + 1000 * S, true);
     dump(m, &bytes);
     load(&bytes, &r);
     ck_assert_int_eq(r.head.time_ns, START + 1000 * S);
-    cluster_time_hear(&behind->time, START + 7 * S, 1, true);
+    cluster_time_hear(&behind->time, START + 7 * S, true);
     state_machine_replace(&behind->s, &r, ended);
     ck_assert_int_eq(cluster_time_now(&behind->time), START + 8 * S);
     load_result_fini(&r);
