@@ -109,7 +109,7 @@ bool members_let_in(struct sim_member *to, struct sim_member *from)
     if (!engine_was_removed(to->engine, from->id))
         return true;
     if (from->up) {
-        engine_removed(from->engine);
+        engine_removed(from->engine, to->id);
         member_post(from);
     }
     return false;

@@ -44,8 +44,8 @@ static void take_proposal(struct engine *e, struct proposal *p)
 /* A member that knows of its removal takes no part while its process ends. */
 static bool admit_message(struct engine *e, const struct peer_message *m)
 {
-    return !membership_sync_is_dismissed(&e->membership_sync) &&
-           lineage_guard_admit(&e->guard, m) && !founding_forbids_vote(&e->founding, m);
+    return !e->membership_sync.dismissed && lineage_guard_admit(&e->guard, m) &&
+           !founding_forbids_vote(&e->founding, m);
 }
 
 static void take_frame(struct engine *e, struct frame *f)
@@ -87,6 +87,8 @@ static void take_peer_news(struct engine *e, struct peer_news *news)
         consensus_lost(e->env.consensus, news->id, e->env.now_ms);
     } else if (news->mail.kind == MAIL_OTHER_FOUNDING) {
         lineage_guard_other_founding(&e->guard, news->id);
+    } else if (news->mail.kind == MAIL_REMOVED) {
+        membership_sync_hear_removal(&e->membership_sync, news->id);
     } else {
         member_reports_stream(&e->reports, news->id, news->level);
         lineage_guard_forget(&e->guard, news->id);
@@ -116,6 +118,7 @@ static void take_mail(struct engine *e)
         case MAIL_LOST:
         case MAIL_LEVEL:
         case MAIL_OTHER_FOUNDING:
+        case MAIL_REMOVED:
             take_peer_news(e, CP_CONTAINER_OF(mail, struct peer_news, mail));
             break;
         case MAIL_SNAPSHOT:
@@ -368,6 +371,7 @@ static void drop_mail(struct engine *e)
         case MAIL_LOST:
         case MAIL_LEVEL:
         case MAIL_OTHER_FOUNDING:
+        case MAIL_REMOVED:
             mem_free(CP_CONTAINER_OF(mail, struct peer_news, mail));
             break;
         case MAIL_SNAPSHOT:

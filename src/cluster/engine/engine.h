@@ -114,6 +114,7 @@ enum {
     MAIL_LOST,
     MAIL_LEVEL,
     MAIL_OTHER_FOUNDING,
+    MAIL_REMOVED,
 };
 
 /* Takes *P (NULL afterwards); false when too many wait: *P then stays. A command that not every
@@ -207,8 +208,8 @@ void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level);
 void engine_peer_closed(struct engine *e, uint64_t peer);
 /* PEER was refused because it belongs to another founding. Any thread. */
 void engine_peer_other_founding(struct engine *e, uint64_t peer);
-/* A peer says that this member was removed. Any thread. */
-void engine_removed(struct engine *e);
+/* PEER says that this member was removed. Any thread. */
+void engine_removed(struct engine *e, uint64_t peer);
 
 /* Any thread. */
 struct store *engine_store(struct engine *e);

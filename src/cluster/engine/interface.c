@@ -94,10 +94,9 @@ void engine_peer_closed(struct engine *e, uint64_t peer)
     engine_peer_level(e, peer, 0);
 }
 
-void engine_removed(struct engine *e)
+void engine_removed(struct engine *e, uint64_t peer)
 {
-    atomic_store(&e->membership_sync.told, true);
-    mailbox_wake(&e->box);
+    post_news(e, MAIL_REMOVED, peer);
 }
 
 void engine_hand_over(struct engine *e)

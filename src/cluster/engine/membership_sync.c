@@ -103,11 +103,22 @@ void membership_sync_turn(struct membership_sync *s)
                  LOG_S("reason", "this member was removed"));
 }
 
-bool membership_sync_is_dismissed(const struct membership_sync *s)
+void membership_sync_hear_removal(struct membership_sync *s, uint64_t peer)
 {
-    const struct consensus *c = s->env->consensus;
-    return atomic_load(&s->told) && (consensus_leader(c) == 0 || consensus_sole_voter(c) ||
-                                     member_find(&s->members->table, s->env->self) == NULL);
+    uint64_t leader = consensus_leader(s->env->consensus);
+    if (s->dismissed)
+        return;
+    s->dismissed = leader == 0 || leader == peer || consensus_sole_voter(s->env->consensus) ||
+                   member_find(&s->members->table, s->env->self) == NULL;
+    if (s->dismissed)
+        log_info("peer.removed", LOG_MEMBER("says", peer),
+                 LOG_S("text", "this member was removed from the cluster"));
+    else if (s->doubted == peer) /* in an ordinary removal, the leader has spoken by now */
+        log_warn("peer.removed", LOG_MEMBER("says", peer),
+                 LOG_S("text", "this member was removed, but its leader still counts on it"),
+                 LOG_S("do", "the cluster has split: run copse status with the addresses of all "
+                             "members"));
+    s->doubted = peer;
 }
 
 /* The others may need this member's vote until they have agreed without it: while it leads it hands
@@ -117,7 +128,7 @@ static bool can_go(const struct membership_sync *s)
 {
     struct consensus_members is;
     consensus_members(s->env->consensus, &is);
-    if (atomic_load(&s->told) || !consensus_members_include(&is, s->env->self))
+    if (s->dismissed || !consensus_members_include(&is, s->env->self))
         return true;
     if (consensus_role(s->env->consensus) == CONSENSUS_LEADER)
         return s->members->table.n == 0;
@@ -129,9 +140,7 @@ enum membership_exit membership_sync_exit(struct membership_sync *s)
     uint64_t now = s->env->now_ms;
     bool removed =
         s->members->table.n_removed > 0 && member_was_removed(&s->members->table, s->env->self);
-    if (atomic_load(&s->told) && !membership_sync_is_dismissed(s))
-        atomic_store(&s->told, false); /* the peer repeats it with each refused stream */
-    if (s->left || (!removed && !membership_sync_is_dismissed(s)))
+    if (s->left || (!removed && !s->dismissed))
         return MEMBERSHIP_STAY;
     if (can_go(s)) {
         s->left = true;

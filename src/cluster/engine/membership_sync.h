@@ -2,10 +2,9 @@
  * change at a time: it removes who is not in the table any more, adds new members as standbys, and
  * makes voters of those that have caught up. It never removes itself, but hands over to a member
  * that will. Nothing of this is remembered, so the next leader goes on from what it sees. Engine
- * thread unless said. */
+ * thread only. */
 #pragma once
 
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -20,7 +19,8 @@ struct membership_sync {
     uint64_t retry_ms; /* not before */
     uint64_t ask_ms;   /* this member is removed: when it asks the others next; 0: it is not */
     bool left;         /* MEMBERSHIP_LEAVE was returned */
-    atomic_bool told;  /* a peer says that this member was removed; any thread sets */
+    bool dismissed;    /* a peer says that this member was removed, and is believed */
+    uint64_t doubted;  /* the last peer that said so, and was not believed */
 };
 
 /* There is another leader: looks again as soon as possible. */
@@ -28,9 +28,10 @@ void membership_sync_want(struct membership_sync *s);
 /* Once a turn, before the log is flushed. */
 void membership_sync_turn(struct membership_sync *s);
 
-/* A peer says that this member was removed, and no leader still counts on it. A peer that was
- * started with --force-new-cluster must not end a majority that has gone on without it. */
-bool membership_sync_is_dismissed(const struct membership_sync *s);
+/* PEER says that this member was removed. While another member leads, only that leader is believed:
+ * a peer that was started with --force-new-cluster must not end a majority that has gone on
+ * without it. The peer repeats its word with each stream that it refuses. */
+void membership_sync_hear_removal(struct membership_sync *s, uint64_t peer);
 
 enum membership_exit {
     MEMBERSHIP_STAY,

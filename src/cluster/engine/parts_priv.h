@@ -54,7 +54,8 @@ struct published {
 };
 
 /* MAIL_LOST: nobody listens any more where the peer was. MAIL_LEVEL: it has opened a stream, or,
- * with level 0, that stream has ended. MAIL_OTHER_FOUNDING: its stream was refused. */
+ * with level 0, that stream has ended. MAIL_OTHER_FOUNDING: its stream was refused. MAIL_REMOVED:
+ * it says that this member was removed. */
 struct peer_news {
     struct mail mail;
     uint64_t id;

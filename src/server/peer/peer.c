@@ -2,7 +2,6 @@
 #include "server/peer/peer.h"
 
 #include "base/clock.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/metric.h"
 #include "base/num.h"
@@ -29,7 +28,7 @@ struct peer {
     struct peer_link *links[WIRE_PEERS];
     /* Guarded by lock: the engine is there from peer_open to peer_close. */
     struct engine *engine;
-    bool was_removed; /* a peer may say so before the engine is there */
+    uint64_t removed_by; /* a peer may say so before the engine is there */
 };
 
 /* ---- engine thread ---- */
@@ -226,14 +225,10 @@ static void on_removed(void *ctx, uint64_t by)
 {
     struct peer *p = ctx;
 
-    log_warn("peer.removed", LOG_MEMBER("says", by),
-             LOG_S("text", "this member was removed from the cluster"),
-             LOG_S("do", "if this member keeps running, the cluster has split: run copse status "
-                         "with the addresses of all members"));
     pthread_mutex_lock(&p->lock);
-    p->was_removed = true;
+    p->removed_by = by;
     if (p->engine != NULL)
-        engine_removed(p->engine);
+        engine_removed(p->engine, by);
     pthread_mutex_unlock(&p->lock);
 }
 
@@ -280,8 +275,8 @@ static void set_engine(struct peer *p, struct engine *e)
 {
     pthread_mutex_lock(&p->lock);
     p->engine = e;
-    if (e != NULL && p->was_removed)
-        engine_removed(e);
+    if (e != NULL && p->removed_by != 0)
+        engine_removed(e, p->removed_by);
     pthread_mutex_unlock(&p->lock);
 }
 

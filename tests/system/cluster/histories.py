@@ -162,7 +162,7 @@ def a_forced_member_does_not_end_a_working_majority():
         c.start(m1, m2)
         c.start(m3)
         for m in m1, m2:
-            m.logs("peer.removed ")
+            m.logs("the cluster has split")
         for m in m1, m2:
             m.insist("/goes-on", "x")
             assert "member.removed" not in m.log()

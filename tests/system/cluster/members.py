@@ -307,6 +307,15 @@ def test_grown_and_shrunk():
         assert last.ask("DELETE", "/v2/members/" + leader)[0] == 410
 
 
+def test_follower_removes_itself():
+    with Cluster(3, "--election-timeout", "2000") as g:  # the leader must stay on a busy machine
+        g.start()
+        is_voter_everywhere(g, g.all)
+        gone = next(m for m in g.all if m is not g.leader())
+        assert "Removed member" in gone.ctl("member", "remove", gone.name).stdout
+        assert gone.ended() == 0 and "split" not in gone.log(), gone.log()
+
+
 def test_moved():
     """A member that is moved with its directory to another address keeps its id."""
     with Cluster(3) as g:
@@ -548,7 +557,7 @@ def test_founders_wait_for_no_election_timeout():
 
 # The longest first.
 TESTS = [test_forgotten, test_killed_while_it_joins, test_grown_and_shrunk, test_strict, test_disaster, test_older_copy, test_founded, test_restored, test_counted, test_mistakes, test_moved,
-         test_founders_wait_for_no_election_timeout]
+         test_follower_removes_itself, test_founders_wait_for_no_election_timeout]
 
 if __name__ == "__main__":
     if not os.access(os.environ.get("COPSE", ""), os.X_OK):

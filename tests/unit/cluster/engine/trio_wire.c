@@ -53,11 +53,11 @@ static void own_bytes(struct frame *f)
 }
 
 /* What the door of a peer says. */
-static void say_removed(struct trio_member *m)
+static void say_removed(struct trio_member *m, uint64_t by)
 {
     pthread_rwlock_rdlock(&m->lock);
     if (m->engine != NULL)
-        engine_removed(m->engine);
+        engine_removed(m->engine, by);
     pthread_rwlock_unlock(&m->lock);
 }
 
@@ -115,7 +115,7 @@ static bool pass(void *ctx, uint64_t to, struct frame **f)
     }
     pthread_rwlock_unlock(&m->lock);
     if (out)
-        say_removed(from);
+        say_removed(from, to);
     if (up)
         *f = NULL;
     return up;

@@ -30,7 +30,7 @@ void engine_receive(struct engine *e, struct frame *f)
     pthread_mutex_unlock(&e->lock);
 }
 
-void engine_removed(struct engine *e)
+void engine_removed(struct engine *e, uint64_t peer CP_UNUSED)
 {
     pthread_mutex_lock(&e->lock);
     e->removed++;
