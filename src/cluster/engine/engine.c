@@ -128,6 +128,9 @@ static void take_mail(struct engine *e)
         case MAIL_NOTE:
             lineage_note_ended(&e->lineage_note, e->env.now_ms);
             break;
+        case MAIL_TIME_NOTE:
+            time_notes_ended(&e->time_notes);
+            break;
         case MAIL_INSTALL:
             install_ended(&e->install);
             break;
@@ -390,6 +393,7 @@ static void engine_end(struct engine *e)
     snapshot_stop(&e->snapshots);
     install_stop(&e->install);
     lineage_note_close(&e->lineage_note, &e->guard.own);
+    time_notes_close(&e->time_notes);
     drop_mail(e);
     install_finish(&e->install);
     writes_fail_queue(&e->writes, &e->feature_level.held, CAUSE_STOPPED);
@@ -472,7 +476,8 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
         .env = env, .conf = &e->conf, .log = &e->log, .state = &e->state, .jobs = &e->jobs};
     e->install = (struct install){
         .env = env, .conf = &e->conf, .jobs = &e->jobs, .snapshots = &e->snapshots};
-    e->time_notes = (struct time_notes){.env = env, .conf = &e->conf, .state = &e->state};
+    e->time_notes =
+        (struct time_notes){.env = env, .conf = &e->conf, .state = &e->state, .jobs = &e->jobs};
     e->memory_use = (struct memory_use){.env = env,
                                         .conf = &e->conf,
                                         .state = &e->state,

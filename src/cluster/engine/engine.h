@@ -105,9 +105,10 @@ enum {
     MAIL_PROPOSAL = 1,
     MAIL_WATCH,
     MAIL_UNWATCH,
-    MAIL_SNAPSHOT, /* these three: its own */
+    MAIL_SNAPSHOT, /* these four: its own */
     MAIL_INSTALL,
     MAIL_NOTE,
+    MAIL_TIME_NOTE,
     MAIL_READ,
     MAIL_FRAME,
     MAIL_REFUSAL, /* a frame: to be sent */

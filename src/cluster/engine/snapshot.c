@@ -14,8 +14,6 @@
 #include "storage/disk/snapfile.h"
 
 #include <errno.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define PIECE_BYTES   ((size_t)128 << 10) /* rendered before it is written */
 #define RETRY_MS      10000
@@ -165,9 +163,6 @@ bool snapshot_check_file(struct snapshotter *s, uint64_t index)
     const struct datadir *dir = s->conf->dir;
     struct snapfile_list list;
     struct err err;
-    /* If the folder cannot be made again, the next snapshot fails and says so. */
-    if (mkdir(dir->snap, 0700) == 0 && diskio_sync_dir(s->conf->io, dir->member, &err) != 0)
-        (void)rmdir(dir->snap);
     int rv = snapfile_find(s->conf->io, dir->snap, &list, &err);
     bool is_lost = rv == 0 && index > (list.n > 0 ? list.v[0].index : 0);
     snapfile_list_fini(&list);

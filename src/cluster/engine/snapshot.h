@@ -66,7 +66,7 @@ void snapshot_stop(struct snapshotter *s);
 void snapshot_drop(struct mail *mail);
 
 /* Any thread. Looks for the file of the newest one, which is at INDEX. Returns false if it is gone:
- * the next turn then writes another. */
+ * the next turn then writes another. It only reads, so a frozen file system does not hold it up. */
 bool snapshot_check_file(struct snapshotter *s, uint64_t index);
 /* Any thread, when there is a new one: removes all but the newest, and one to fall back to. */
 void snapshot_purge(const struct engine_conf *conf);

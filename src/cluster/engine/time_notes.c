@@ -31,34 +31,58 @@ static bool is_outdated(const struct time_notes *n, const struct time_note *now)
     return old || now->boot_id != n->last.boot_id || moved_ns > OFFSET_NS || moved_ns < -OFFSET_NS;
 }
 
-static void write_note(struct time_notes *n, struct time_note *note)
+static void write_note(struct job *job)
 {
-    note->confirmed = cluster_time_is_confirmed(n->env->time);
-    int rv = time_file_write(&n->file, note);
-    if (rv == 0) {
-        n->last = *note;
-        return;
-    }
-    n->retry_ms = n->env->now_ms + RETRY_MS;
-    log_seldom(LOG_WARN, "time.not_noted", LOG_S("file", n->conf->dir->time),
-               LOG_S("error", strerror(-rv)));
+    struct time_notes *n = CP_CONTAINER_OF(job, struct time_notes, job);
+    n->rv = time_file_write(&n->file, &n->last);
+}
+
+static void take_note(struct time_notes *n)
+{
+    n->last = cluster_time_note(n->env->time);
+    n->last.confirmed = cluster_time_is_confirmed(n->env->time);
+}
+
+static void check_result(struct time_notes *n)
+{
+    n->due_ms = n->rv == 0 ? 0 : n->env->now_ms + RETRY_MS;
+    if (n->rv != 0)
+        log_seldom(LOG_WARN, "time.not_noted", LOG_S("file", n->conf->dir->time),
+                   LOG_S("error", strerror(-n->rv)));
 }
 
 void time_notes_turn(struct time_notes *n)
 {
     struct time_note now = cluster_time_note(n->env->time);
-    if (time_file_is_open(&n->file) && now.at_ns != 0 && n->env->now_ms >= n->retry_ms &&
-        is_outdated(n, &now))
-        write_note(n, &now);
+    if (!time_file_is_open(&n->file) || now.at_ns == 0 || n->env->now_ms < n->due_ms ||
+        (n->rv == 0 && !is_outdated(n, &now)))
+        return;
+    take_note(n);
+    n->job = (struct job){.mail.kind = MAIL_TIME_NOTE, .run = write_note};
+    n->due_ms = UINT64_MAX;
+    int rv = job_start(n->jobs, &n->job);
+    if (rv != 0) {
+        n->rv = rv;
+        check_result(n);
+    }
+}
+
+void time_notes_ended(struct time_notes *n)
+{
+    job_join(&n->job);
+    check_result(n);
 }
 
 void time_notes_close(struct time_notes *n)
 {
     if (!time_file_is_open(&n->file))
         return;
+    if (n->due_ms == UINT64_MAX)
+        time_notes_ended(n);
     if (cluster_time_known(n->env->time) != 0) {
-        struct time_note now = cluster_time_note(n->env->time);
-        write_note(n, &now);
+        take_note(n);
+        write_note(&n->job);
+        check_result(n);
     }
     time_file_close(&n->file);
 }

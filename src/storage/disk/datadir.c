@@ -39,7 +39,7 @@ static int sync_parent(const char *path, struct err *e)
 
 /* Makes one directory, durably; one that is there already is fine. So one that may not last does
  * not stay: the next try would take it for durable. */
-static int make_dir(const char *path, struct err *e)
+int datadir_make_one(const char *path, struct err *e)
 {
     if (mkdir(path, 0700) == 0) {
         int rv = sync_parent(path, e);
@@ -67,11 +67,11 @@ int datadir_make(const char *path, struct err *e)
         *s = '\0';
         struct stat st;
         if (stat(p, &st) < 0)
-            rv = make_dir(p, e);
+            rv = datadir_make_one(p, e);
         *s = '/';
     }
     mem_free(p);
-    return rv == 0 ? make_dir(path, e) : rv;
+    return rv == 0 ? datadir_make_one(path, e) : rv;
 }
 
 /* The pid that the holder wrote, as text; empty when it cannot be read. */
@@ -174,17 +174,17 @@ int datadir_open(struct datadir *d, const char *path, struct err *e)
     if (rv == 0)
         rv = datadir_make(d->path, e);
     if (rv == 0)
-        rv = make_dir(d->member, e);
+        rv = datadir_make_one(d->member, e);
     if (rv == 0)
         rv = lock_apart(d, e);
     if (rv == 0)
         rv = lock_file(d, d->lock, e);
     if (rv == 0)
-        rv = make_dir(d->wal, e);
+        rv = datadir_make_one(d->wal, e);
     if (rv == 0)
         rv = lock_log(d, e);
     if (rv == 0)
-        rv = make_dir(d->snap, e);
+        rv = datadir_make_one(d->snap, e);
     if (rv < 0) {
         err_wrap(e, "open data directory %s", path);
         disk_advise(e);

@@ -25,5 +25,7 @@ int datadir_look(struct datadir *d, const char *path, long *holder, struct err *
 /* Makes PATH and what is missing above it, mode 0700, durably. */
 #define DATADIR_DANGLING "the target of this link does not exist; create it, or mount its disk"
 int datadir_make(const char *path, struct err *e) CP_MUST_CHECK;
+/* The same, but fails if the directory above PATH is missing. */
+int datadir_make_one(const char *path, struct err *e) CP_MUST_CHECK;
 /* DIR/NAME, owned by the caller. */
 char *datadir_join(const char *dir, const char *name);

@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "storage/disk/datadir.h"
 #include "storage/disk/file_names.h"
 #include "storage/disk/pace.h"
 
@@ -129,6 +130,8 @@ int snapfile_begin(struct snapfile_writer **out, const struct diskio *io, const 
     w->temporary = path_with(dir, id, ".tmp");
     *out = NULL;
     w->fd = io->open(io->ctx, w->temporary, O_WRONLY | O_CREAT | O_EXCL, 0600);
+    if (w->fd == -ENOENT && datadir_make_one(dir, e) == 0) /* somebody has deleted the folder */
+        w->fd = io->open(io->ctx, w->temporary, O_WRONLY | O_CREAT | O_EXCL, 0600);
     if (w->fd < 0) {
         int rv = err_sys(e, -w->fd, "make %s", w->temporary);
         writer_free(w);

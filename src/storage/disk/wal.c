@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "storage/disk/advice.h"
 #include "storage/disk/kept.h"
 #include "storage/disk/replay.h"
@@ -16,6 +17,7 @@
 #include <sched.h>
 
 #define BUFFER_KEPT_BYTES ((size_t)4 << 20) /* a larger one is given back once written */
+#define PAUSE_MS          5000 /* without a check for so long, the whole process was stopped */
 
 /* Records behind what was written that have their place in the present segment. */
 struct placed {
@@ -50,6 +52,7 @@ struct wal {
     struct wal_figures figures; /* the log thread writes, everybody reads */
     _Atomic uint64_t busy_ms;   /* since when the log thread has waited for the disk, or 0 */
     _Atomic uint64_t hang_ms;   /* the busy_ms that was last logged as a hang */
+    _Atomic uint64_t checked_ms, awake_ms; /* the last wal_check_hang; the first after a pause */
     atomic_bool checks_files;   /* the owner calls wal_check_files */
     /* Log thread only. */
     struct buf writing;
@@ -506,7 +509,11 @@ void wal_purge(struct wal *w, uint64_t index)
 bool wal_check_hang(struct wal *w)
 {
     uint64_t now_ms = clock_mono_ms(), busy_ms = atomic_load(&w->busy_ms);
-    if (busy_ms == 0 || now_ms < busy_ms + WAL_HANG_S * UINT64_C(1000))
+    if (now_ms > atomic_load(&w->checked_ms) + PAUSE_MS)
+        atomic_store(&w->awake_ms, now_ms);
+    atomic_store(&w->checked_ms, now_ms);
+    if (busy_ms == 0 ||
+        now_ms < num_max(busy_ms, atomic_load(&w->awake_ms)) + WAL_HANG_S * UINT64_C(1000))
         return false;
     if (atomic_exchange(&w->hang_ms, busy_ms) != busy_ms)
         log_error("wal.hangs", LOG_S("dir", w->dir), LOG_U("seconds", (now_ms - busy_ms) / 1000),

@@ -137,7 +137,8 @@ bool wal_spare_step(struct wal *w);
 void wal_purge(struct wal *w, uint64_t index);
 
 /* Returns true while the disk hangs. The first call that finds so logs it. Never waits for the
- * disk. Any thread. */
+ * disk. Call it every second: a long pause means that the process was stopped, and does not count.
+ * Any thread. */
 bool wal_check_hang(struct wal *w);
 /* Looks whether a restart from the snapshot at SNAPSHOT_INDEX would find the log. If not, it
  * returns false, and `space` is told ERR_LOG_GONE until the files are back. The open segment still

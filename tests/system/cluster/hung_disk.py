@@ -1,37 +1,85 @@
 #!/usr/bin/env python3
-"""The disk of one member hangs, while the others go on."""
+"""The disk of a member hangs, or its file system is frozen."""
+import contextlib
+import signal
+import socket
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 from lib.cluster import Cluster
-from lib.harness import Skipped, needs, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
+
+HANG_S = 10  # WAL_HANG_S
+
+
+def launch_on_slow_disk(c, m, **variables):
+    needs("cc")
+    library = c.top + "/hold_syncs.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("hold_syncs.c")], check=True)
+    m.launch(c.initial(), LD_PRELOAD=library, HOLD_SYNCS=c.top + "/hold", HELD=c.top + "/held", **variables).wait_healthy()
+    if library not in Path("/proc/%d/maps" % m.process.pid).read_text():
+        raise Skipped("the program is linked statically")
+
+
+@contextlib.contextmanager
+def frozen_disk(c):
+    hold = Path(c.top, "hold")
+    hold.touch()
+    try:
+        yield
+    finally:
+        hold.unlink()
 
 
 def a_hung_disk_is_reported_until_it_moves():
-    needs("cc")
     with Cluster(3) as c:
-        library, hold = c.top + "/hold_syncs.so", Path(c.top, "hold")
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("hold_syncs.c")], check=True)
         first, second, hung = c.all
         c.start(first, second)
-        hung.launch(c.initial(), LD_PRELOAD=library, HOLD_SYNCS=str(hold)).wait_healthy()
-        if library not in Path("/proc/%d/maps" % hung.process.pid).read_text():
-            raise Skipped("the program is linked statically")
+        launch_on_slow_disk(c, hung)
 
         def shows(*texts):
             return all(map(first.ctl("status", status=None).stdout.count, texts))
-        hold.touch()
-        try:
+        with frozen_disk(c):
             first.insist("/k", "1")
             hung.logs("wal.hangs")
             wait_for(lambda: shows("2 of 3 members up; one more failure", "m3 stores no writes"), "status does not name the disk")
             assert [hung.ask("GET", path).status for path in ("/health", "/readyz", "/livez")] == [503, 503, 200]
-        finally:
-            hold.unlink()
         hung.wait_healthy()
         wait_for(lambda: shows("3 of 3 members up"), "the member stays failing")
 
 
+def a_frozen_file_system_does_not_stop_the_watchdog():
+    """While a key has a ttl, the member notes the time once a minute. That is the first write that waits."""
+    with Cluster(1) as c, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        m = c.all[0]
+        manager.bind(c.top + "/notify")
+        manager.settimeout(PATIENCE_S)
+        launch_on_slow_disk(c, m, NOTIFY_SOCKET=c.top + "/notify", WATCHDOG_USEC="1500000")
+        m.ctl("set", "--ttl", "3600", "/k", "1")
+        with frozen_disk(c):
+            pings = 0
+            while pings < 15:  # more than the socket can have queued
+                pings += b"WATCHDOG=1" in manager.recv(4096) and Path(c.top, "held").exists()
+
+
+def a_stopped_process_is_no_hung_disk():
+    with Cluster(3) as c:
+        first, second, stopped = c.all
+        c.start(first, second)
+        launch_on_slow_disk(c, stopped)
+        with frozen_disk(c):
+            first.insist("/k", "1")
+            wait_for(Path(c.top, "held").exists, "nothing waits for the disk")
+            stopped.signal(signal.SIGSTOP)
+            time.sleep(HANG_S + 1)
+            stopped.signal(signal.SIGCONT)
+            resumed = time.monotonic()
+            stopped.logs("wal.hangs")
+            assert time.monotonic() - resumed > HANG_S - 1, "the pause has counted"
+
+
 if __name__ == "__main__":
-    sys.exit(run([a_hung_disk_is_reported_until_it_moves], sys.argv[1:]))
+    sys.exit(run([a_frozen_file_system_does_not_stop_the_watchdog, a_hung_disk_is_reported_until_it_moves,
+                  a_stopped_process_is_no_hung_disk], sys.argv[1:], jobs=3))
