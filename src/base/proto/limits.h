@@ -119,6 +119,8 @@
 /* Seconds until a request must have begun there, and from then until it must be a stream or a
  * snapshot, or have its answer. */
 #define LIMIT_PEER_HEAD_S 10
+/* The peer URLs that a stream names; those beyond are left out. */
+#define LIMIT_PEER_URLS_BYTES 8192
 /* Members whose last stream is remembered. */
 #define LIMIT_PEER_SENDERS (2 * LIMIT_MEMBERS)
 /* A snapshot on its way in; 413 beyond. */

@@ -89,6 +89,9 @@ static void take_peer_news(struct engine *e, struct peer_news *news)
         lineage_guard_other_founding(&e->guard, news->id);
     } else if (news->mail.kind == MAIL_REMOVED) {
         membership_sync_hear_removal(&e->membership_sync, news->id);
+    } else if (news->mail.kind == MAIL_URLS) {
+        peer_addresses_hear(&e->peer_addresses, news->id, news->index,
+                            span_make(news->urls, news->urls_bytes));
     } else {
         member_reports_stream(&e->reports, news->id, news->level);
         lineage_guard_forget(&e->guard, news->id);
@@ -119,6 +122,7 @@ static void take_mail(struct engine *e)
         case MAIL_LEVEL:
         case MAIL_OTHER_FOUNDING:
         case MAIL_REMOVED:
+        case MAIL_URLS:
             take_peer_news(e, CP_CONTAINER_OF(mail, struct peer_news, mail));
             break;
         case MAIL_SNAPSHOT:
@@ -375,6 +379,7 @@ static void drop_mail(struct engine *e)
         case MAIL_LEVEL:
         case MAIL_OTHER_FOUNDING:
         case MAIL_REMOVED:
+        case MAIL_URLS:
             mem_free(CP_CONTAINER_OF(mail, struct peer_news, mail));
             break;
         case MAIL_SNAPSHOT:
@@ -436,6 +441,7 @@ static void engine_free(struct engine *e)
         consensus_free(e->env.consensus);
     state_machine_fini(&e->state);
     writes_fini(&e->writes);
+    peer_addresses_fini(&e->peer_addresses);
     mailbox_fini(&e->box);
     mem_free(e);
 }
@@ -501,7 +507,7 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
                                         .lock = PTHREAD_MUTEX_INITIALIZER,
                                         .changed = PTHREAD_COND_INITIALIZER};
     e->peer_addresses =
-        (struct peer_addresses){.env = env, .conf = &e->conf, .members = &e->state.members};
+        (struct peer_addresses){.env = env, .conf = &e->conf, .state = &e->state};
     e->peer_messages = (struct peer_messages){
         .env = env,
         .guard = &e->guard,

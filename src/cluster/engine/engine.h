@@ -116,6 +116,7 @@ enum {
     MAIL_LEVEL,
     MAIL_OTHER_FOUNDING,
     MAIL_REMOVED,
+    MAIL_URLS,
 };
 
 /* Takes *P (NULL afterwards); false when too many wait: *P then stays. A command that not every
@@ -205,6 +206,9 @@ void engine_lost(struct engine *e, uint64_t peer);
 /* PEER has opened a stream, and knows the feature levels up to LEVEL. Before what the stream
  * brings. Any thread. */
 void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level);
+/* A stream of PEER names its URLS, separated by commas, as of the log entry INDEX. Copies them. Any
+ * thread. */
+void engine_peer_urls(struct engine *e, uint64_t peer, uint64_t index, struct span urls);
 /* The stream that PEER opened last has ended. Any thread. */
 void engine_peer_closed(struct engine *e, uint64_t peer);
 /* PEER was refused because it belongs to another founding. Any thread. */

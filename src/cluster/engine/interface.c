@@ -89,6 +89,15 @@ void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level)
     mailbox_post_chain(&e->box, &news->mail);
 }
 
+void engine_peer_urls(struct engine *e, uint64_t peer, uint64_t index, struct span urls)
+{
+    struct peer_news *news = mem_alloc(sizeof(*news) + urls.len);
+    *news = (struct peer_news){
+        .mail.kind = MAIL_URLS, .id = peer, .index = index, .urls_bytes = urls.len};
+    memcpy(news->urls, urls.ptr, urls.len);
+    mailbox_post_chain(&e->box, &news->mail);
+}
+
 void engine_peer_closed(struct engine *e, uint64_t peer)
 {
     engine_peer_level(e, peer, 0);

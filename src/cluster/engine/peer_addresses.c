@@ -1,9 +1,10 @@
 #include "cluster/engine/peer_addresses.h"
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
-#include "cluster/state/known_members.h"
+#include "cluster/state/state_machine.h"
 
 struct peers {
     unsigned n;
@@ -37,7 +38,7 @@ static void add_member(struct peers *peers, const struct member *m)
  * whoever else is in that. */
 static void add_known(const struct peer_addresses *l, struct peers *peers)
 {
-    const struct member_table *t = &l->members->table;
+    const struct member_table *t = &l->state->members.table;
     struct consensus_members now;
     for (unsigned i = 0; i < t->n; i++)
         add_member(peers, &t->m[i]);
@@ -51,7 +52,7 @@ static void add_known(const struct peer_addresses *l, struct peers *peers)
 /* Newer than the table as long as it serves; then it is empty. */
 static void add_ahead(const struct peer_addresses *l, struct peers *peers)
 {
-    const struct member_table *t = &l->members->ahead;
+    const struct member_table *t = &l->state->members.ahead;
     for (unsigned i = 0; i < t->n; i++)
         add_member(peers, &t->m[i]);
     /* Who was removed votes until the configuration says so, and may be the one that is needed. */
@@ -66,7 +67,7 @@ static void add_ahead(const struct peer_addresses *l, struct peers *peers)
  * log, those in its table may all have gone since. */
 static void add_told(const struct peer_addresses *l, struct peers *peers)
 {
-    bool joining = l->conf->joins && member_find(&l->members->table, l->env->self) == NULL;
+    bool joining = l->conf->joins && member_find(&l->state->members.table, l->env->self) == NULL;
     bool all = peers->n == 0 || joining;
     for (unsigned i = 0; i < l->conf->n_founders; i++) {
         const struct founder *f = &l->conf->founders[i];
@@ -78,17 +79,78 @@ static void add_told(const struct peer_addresses *l, struct peers *peers)
     }
 }
 
+static bool has_url(const struct wire_peer *p, struct span url)
+{
+    for (unsigned i = 0; i < p->n_urls; i++)
+        if (span_eq(p->urls[i], url))
+            return true;
+    return false;
+}
+
+static bool is_plain(const struct wire_peer *p)
+{
+    for (unsigned i = 0; i < p->n_urls; i++)
+        if (!span_starts(p->urls[i], SPAN("http://")))
+            return false;
+    return true;
+}
+
+/* Never from https to http. For a member without a known URL, this member's own URLs decide. */
+static void add_named(const struct named_urls *named, const struct wire_peer *self,
+                      struct peers *peers)
+{
+    struct wire_peer *p = peer_of(peers, named->id, peers->n < CP_COUNT(peers->v));
+    if (p == NULL)
+        return;
+    bool may_be_plain = is_plain(p->n_urls > 0 ? p : self);
+    for (struct span rest = blob_span(named->urls); rest.len > 0;) {
+        struct span url = span_cut(&rest, ',');
+        bool is_allowed = span_starts(url, SPAN("https://")) ||
+                          (span_starts(url, SPAN("http://")) && may_be_plain);
+        if (is_allowed && p->n_urls < CP_COUNT(p->urls) && !has_url(p, url))
+            p->urls[p->n_urls++] = url;
+    }
+}
+
+/* Forgets what the table knows by now, and what the member ID has named. */
+static void forget_named(struct peer_addresses *l, uint64_t id)
+{
+    for (unsigned i = l->n_named; i-- > 0;) {
+        if (l->named[i].id != id && l->named[i].index > l->state->index)
+            continue;
+        blob_unref(l->named[i].urls);
+        l->named[i] = l->named[--l->n_named];
+        l->again = true;
+    }
+}
+
+void peer_addresses_hear(struct peer_addresses *l, uint64_t id, uint64_t index, struct span urls)
+{
+    forget_named(l, id);
+    if (index <= l->state->index || l->n_named == CP_COUNT(l->named))
+        return;
+    l->named[l->n_named++] = (struct named_urls){id, index, blob_copy(urls)};
+    l->again = true;
+}
+
 void peer_addresses_turn(struct peer_addresses *l)
 {
     const struct wire *wire = l->env->wire;
-    if (wire == NULL || (l->changes == l->members->changes && !l->again))
+    forget_named(l, 0);
+    if (wire == NULL || (l->changes == l->state->members.changes && !l->again))
         return;
     struct peers *peers = mem_zalloc(sizeof(*peers));
-    l->changes = l->members->changes;
+    l->changes = l->state->members.changes;
     l->again = false;
     add_known(l, peers);
     add_ahead(l, peers);
+    const struct wire_peer *listed = peer_of(peers, l->env->self, false);
+    const struct wire_peer self = listed != NULL ? *listed : (struct wire_peer){.n_urls = 0};
+    if (wire->introduce != NULL)
+        wire->introduce(wire->ctx, &self, num_max(l->state->index, l->state->members.ahead_until));
     add_told(l, peers);
+    for (unsigned i = 0; i < l->n_named; i++)
+        add_named(&l->named[i], &self, peers);
     for (unsigned i = 0; i < peers->n; i++)
         if (peers->v[i].id == l->env->self)
             peers->v[i] = peers->v[--peers->n];
@@ -100,4 +162,10 @@ void peer_addresses_reconnect(struct peer_addresses *l)
 {
     l->env->wire->peers(l->env->wire->ctx, NULL, 0);
     l->again = true;
+}
+
+void peer_addresses_fini(struct peer_addresses *l)
+{
+    while (l->n_named > 0)
+        blob_unref(l->named[--l->n_named].urls);
 }

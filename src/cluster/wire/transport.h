@@ -21,6 +21,9 @@ struct wire {
     /* Whom to talk to from now on: all members but this one, WIRE_PEERS at most. Borrows. Streams
      * to those that stay with the same URLs go on. */
     void (*peers)(void *ctx, const struct wire_peer *peers, unsigned n);
+    /* Streams that begin from now on name the URLs of SELF, which this member's list has as of the
+     * log entry INDEX. They reach the peers by engine_peer_urls. Borrows. May be NULL. */
+    void (*introduce)(void *ctx, const struct wire_peer *self, uint64_t index);
     /* Takes *F (NULL afterwards) and sends it. Frames to one peer arrive in the order they were
      * sent in, each at most once, or not at all. False: certainly not sent (no stream, or its queue
      * is full), *F stays with the caller. */

@@ -167,7 +167,8 @@ static void change_session(struct incoming_request *v, struct sender *s, uint64_
 
 static void stream_begin(struct incoming_request *v, const struct httpd_head *head, uint64_t from)
 {
-    uint64_t session, number, level;
+    uint64_t session, number, level, index;
+    struct span urls = httpd_find_header(head, PROTOCOL_H_URLS);
     struct sender *s;
 
     if (!incoming_request_number(head, PROTOCOL_H_SESSION, &session) ||
@@ -195,6 +196,9 @@ static void stream_begin(struct incoming_request *v, const struct httpd_head *he
     if (!incoming_request_number(head, PROTOCOL_H_LEVEL, &level) || level > UINT32_MAX)
         level = 1;
     engine_peer_level(server_of(v)->api->engine, from, (uint32_t)level);
+    if (urls.len > 0 && urls.len <= LIMIT_PEER_URLS_BYTES && !span_has_control(urls) &&
+        incoming_request_number(head, PROTOCOL_H_INDEX, &index))
+        engine_peer_urls(server_of(v)->api->engine, from, index, urls);
     stream_sender_call_back(server_of(v)->streams, from);
     atomic_fetch_add(&server_of(v)->inbound->streams, 1);
     v->reader = (struct frame_reader){

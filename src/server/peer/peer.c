@@ -80,6 +80,13 @@ static void on_peers(void *ctx, const struct wire_peer *peers, unsigned n)
     pthread_mutex_unlock(&p->lock);
 }
 
+static void on_introduce(void *ctx, const struct wire_peer *self, uint64_t index)
+{
+    struct peer *p = ctx;
+
+    stream_sender_introduce(p->streams, self, index);
+}
+
 static bool on_send(void *ctx, uint64_t to, struct frame **f)
 {
     struct peer *p = ctx;
@@ -250,8 +257,11 @@ int peer_new(struct peer **out, const struct peer_conf *conf, struct err *e)
     int rc;
 
     p->conf = *conf;
-    p->wire = (struct wire){
-        .peers = on_peers, .send = on_send, .send_snapshot = on_send_snapshot, .ctx = p};
+    p->wire = (struct wire){.peers = on_peers,
+                            .introduce = on_introduce,
+                            .send = on_send,
+                            .send_snapshot = on_send_snapshot,
+                            .ctx = p};
     pthread_mutex_init(&p->lock, NULL);
     rc = call_check_trust(&conf->trust, e);
     if (rc == 0)

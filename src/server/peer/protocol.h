@@ -28,6 +28,9 @@
 #define PROTOCOL_H_NUMBER  "X-Copse-Number"
 /* Of a stream: the newest feature level that the sender knows. Not there: 1. */
 #define PROTOCOL_H_LEVEL "X-Copse-Level"
+/* Of a stream: the sender's peer URLs, separated by commas, as its list of members has them at the
+ * log entry PROTOCOL_H_INDEX (cluster/engine/peer_addresses.h). Both may be missing. */
+#define PROTOCOL_H_URLS "X-Copse-Peer-Urls"
 /* Of a snapshot: the last entry it holds, and the bytes of the file. */
 #define PROTOCOL_H_INDEX "X-Copse-Index"
 #define PROTOCOL_H_TERM  "X-Copse-Term"

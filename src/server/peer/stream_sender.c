@@ -33,7 +33,8 @@ enum stream_sender_mail {
     SENDER_ADD,
     SENDER_DROP,
     SENDER_PROBE,
-    SENDER_CALL_BACK
+    SENDER_CALL_BACK,
+    SENDER_INTRODUCE
 };
 
 struct stream_sender {
@@ -52,6 +53,8 @@ struct stream_sender {
     struct list links;
     uint64_t streams; /* begun so far */
     uint64_t now_ms;
+    struct buf urls; /* of this member, for PROTOCOL_H_URLS */
+    uint64_t urls_index;
 };
 
 /* All mail but frames. */
@@ -59,6 +62,8 @@ struct order {
     struct mail mail;
     struct peer_link *link; /* SENDER_ADD, SENDER_DROP */
     uint64_t id;            /* SENDER_PROBE, SENDER_CALL_BACK */
+    struct buf urls;        /* SENDER_INTRODUCE */
+    uint64_t index;         /* SENDER_INTRODUCE */
 };
 
 static struct peer_link *find(struct stream_sender *n, uint64_t id)
@@ -81,6 +86,10 @@ static void begin_request(struct stream_sender *n, struct peer_link *l)
     outgoing_request_header(&l->request, PROTOCOL_H_SESSION, n->session);
     outgoing_request_header(&l->request, PROTOCOL_H_NUMBER, l->stream);
     outgoing_request_header(&l->request, PROTOCOL_H_LEVEL, FEATURE_LEVEL);
+    if (n->urls.len > 0) {
+        call_header(&l->request.call, PROTOCOL_H_URLS ": %s", buf_cstr(&n->urls));
+        outgoing_request_header(&l->request, PROTOCOL_H_INDEX, n->urls_index);
+    }
     outgoing_request_body(&l->request, -1, peer_link_read, l);
     l->starved = l->hung = false;
     l->active = true;
@@ -262,6 +271,13 @@ static void take_call_back(struct stream_sender *n, uint64_t id)
         l->retry_ms = l->backoff_ms = 0;
 }
 
+static void take_introduction(struct stream_sender *n, const struct order *o)
+{
+    buf_fini(&n->urls);
+    n->urls = o->urls;
+    n->urls_index = o->index;
+}
+
 static void take_order(struct stream_sender *n, struct order *o)
 {
     if (o->mail.kind == SENDER_ADD)
@@ -270,6 +286,8 @@ static void take_order(struct stream_sender *n, struct order *o)
         take_drop(o->link);
     else if (o->mail.kind == SENDER_PROBE)
         take_probe(n, o->id);
+    else if (o->mail.kind == SENDER_INTRODUCE)
+        take_introduction(n, o);
     else
         take_call_back(n, o->id);
     mem_free(o);
@@ -400,6 +418,7 @@ static void stream_sender_free(struct stream_sender *n)
     if (n->events >= 0)
         close(n->events);
     mailbox_fini(&n->mailbox);
+    buf_fini(&n->urls);
     mem_free(n);
 }
 
@@ -449,6 +468,21 @@ static void post(struct stream_sender *n, struct order order)
     struct order *copy = mem_dup(&order, sizeof(order));
 
     mailbox_post_chain(&n->mailbox, &copy->mail);
+}
+
+void stream_sender_introduce(struct stream_sender *n, const struct wire_peer *self, uint64_t index)
+{
+    struct order order = {.mail.kind = SENDER_INTRODUCE, .index = index};
+
+    for (const struct span *url = self->urls; url < self->urls + self->n_urls; url++) {
+        if (span_has_control(*url) || span_contains(*url, SPAN(",")) ||
+            order.urls.len + url->len >= LIMIT_PEER_URLS_BYTES)
+            continue;
+        if (order.urls.len > 0)
+            buf_char(&order.urls, ',');
+        buf_span(&order.urls, *url);
+    }
+    post(n, order);
 }
 
 void stream_sender_add(struct stream_sender *n, struct peer_link *l)

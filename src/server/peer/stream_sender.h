@@ -24,6 +24,8 @@ void stream_sender_stop(struct stream_sender *n);
 void stream_sender_probe(struct stream_sender *n, uint64_t id);
 /* Any thread. A stream of ID to us has begun: ID is there, and need not wait for our next try. */
 void stream_sender_call_back(struct stream_sender *n, uint64_t id);
+/* Engine thread. See `introduce` in struct wire. */
+void stream_sender_introduce(struct stream_sender *n, const struct wire_peer *self, uint64_t index);
 /* Engine thread. Takes a reference to the link, and gives it back after stream_sender_drop. */
 void stream_sender_add(struct stream_sender *n, struct peer_link *l);
 void stream_sender_drop(struct stream_sender *n, struct peer_link *l);

@@ -20,7 +20,7 @@ from lib import harness
 from lib.client import JSON
 from lib.cluster import Cluster, FAST
 from lib.harness import wait_for
-from lib.member import Member, copse
+from lib.member import Member, copse, free_url
 from lib.ports import refusing_port
 
 
@@ -351,6 +351,47 @@ def test_moved():
                  [([there.peer], [there.url])], "the table has forgotten the new URL")
 
 
+def make_leader(g, m):
+    """Restarts the leader until M leads."""
+    def leads():
+        leader = g.leader()
+        if leader is not m:
+            assert leader.stop() == 0
+            g.start(leader)
+        return leader is m
+    wait_for(leads, m.name + " does not get to lead")
+
+
+def test_returns_to_a_moved_leader():
+    with Cluster(5) as g:
+        g.start()
+        is_voter_everywhere(g, g.all)
+        first, moved, away = g.all[0], g.all[1], g.all[4]
+        assert away.stop() == 0 and moved.stop() == 0
+        moved.peer = free_url()
+        first.insist("/k", "1")
+        first.ctl("member", "update", moved.name, moved.peer)
+        g.start(moved)
+        make_leader(g, moved)
+        g.start(away)
+        away.insist("/k", "2")
+
+
+def test_returns_to_a_new_leader():
+    with Cluster(3, "--strict-reconfig-check=false") as g:
+        g.start()
+        is_voter_everywhere(g, g.all)
+        first, away = g.all[0], g.all[2]
+        assert away.stop() == 0
+        first.insist("/k", "1")
+        for _ in range(2):
+            g.add(first, g.more())
+        first.logs("members.quorum voters=5")
+        make_leader(g, g.all[-1])
+        g.start(away)
+        away.insist("/k", "2")
+
+
 def test_disaster():
     """Two of three are lost: the survivor goes on alone, and grows again."""
     with Cluster(3) as g:
@@ -556,7 +597,8 @@ def test_founders_wait_for_no_election_timeout():
 
 
 # The longest first.
-TESTS = [test_forgotten, test_killed_while_it_joins, test_grown_and_shrunk, test_strict, test_disaster, test_older_copy, test_founded, test_restored, test_counted, test_mistakes, test_moved,
+TESTS = [test_returns_to_a_moved_leader, test_returns_to_a_new_leader,
+         test_forgotten, test_killed_while_it_joins, test_grown_and_shrunk, test_strict, test_disaster, test_older_copy, test_founded, test_restored, test_counted, test_mistakes, test_moved,
          test_follower_removes_itself, test_founders_wait_for_no_election_timeout]
 
 if __name__ == "__main__":

@@ -44,6 +44,7 @@ static struct {
     unsigned n;
     uint64_t id; /* of the last one */
     unsigned n_urls;
+    char urls[100]; /* each followed by a blank */
 } told;
 
 static void on_peers(void *ctx, const struct wire_peer *peers, unsigned n)
@@ -54,6 +55,9 @@ static void on_peers(void *ctx, const struct wire_peer *peers, unsigned n)
         return;
     told.id = peers[n - 1].id;
     told.n_urls = peers[n - 1].n_urls;
+    told.urls[0] = '\0';
+    for (const struct span *url = peers[n - 1].urls; url < peers[n - 1].urls + told.n_urls; url++)
+        sprintf(strchr(told.urls, '\0'), "%.*s ", (int)url->len, url->ptr);
 }
 
 static bool take_nothing(void *ctx, uint64_t to, struct frame **f)
@@ -183,6 +187,38 @@ START_TEST(who_leaves_is_found_in_the_log)
     ck_assert_uint_eq(told.n_urls, 1);
     for (size_t i = 0; i < CP_COUNT(log); i++)
         blob_unref(log[i].payload);
+}
+END_TEST
+
+static const struct {
+    const char *known, *named;
+    bool is_newer;
+    const char *tried;
+} named_urls[] = {
+    {NULL, "http://b:1", true, "http://b:1 "},
+    {"http://a:1", "http://b:1,http://a:1,https://c:1", true, "http://a:1 http://b:1 https://c:1 "},
+    {"http://a:1", "http://b:1", false, "http://a:1 "},
+    {"http://a:1", "file:///b,,b:1", true, "http://a:1 "},
+    {"https://a:1", "http://b:1,https://c:1", true, "https://a:1 https://c:1 "},
+};
+
+START_TEST(named_urls_serve_until_the_table_is_as_new)
+{
+    struct engine *e = fx.engine;
+    struct command c = {.kind = COMMAND_MEMBER_ADD, .member.id = 2};
+    turns();
+    if (named_urls[_i].known != NULL) {
+        c.member.peer_urls[c.member.n_peer_urls++] = span_of(named_urls[_i].known);
+        struct log_entry add = {.term = 1, .type = ENTRY_COMMAND, .payload = command_encode(&c)};
+        known_members_look_ahead(&e->state.members, &add, 1, UINT64_MAX);
+        blob_unref(add.payload);
+        e->peer_addresses.again = true;
+    }
+    engine_peer_urls(e, 2, e->state.index + named_urls[_i].is_newer, span_of(named_urls[_i].named));
+    turns();
+    ck_assert_str_eq(told.urls, named_urls[_i].tried);
+    write_one("/k");
+    ck_assert_uint_eq(told.n > 0 ? told.n_urls : 0, c.member.n_peer_urls);
 }
 END_TEST
 
@@ -370,6 +406,7 @@ Suite *engine_steps_suite(void)
     tcase_set_timeout(t, 120);
     tcase_add_test(t, failed_snapshot_is_tried_again);
     tcase_add_test(t, who_leaves_is_found_in_the_log);
+    tcase_add_loop_test(t, named_urls_serve_until_the_table_is_as_new, 0, CP_COUNT(named_urls));
     tcase_add_test(t, log_of_before_the_start_counts);
     tcase_add_test(t, stop_breaks_a_snapshot_off);
     tcase_add_test(t, stop_breaks_an_install_off);

@@ -158,6 +158,6 @@ static bool pass_snapshot(void *ctx, uint64_t to, struct frame **f)
 struct wire *trio_wire(struct trio_member *m)
 {
     struct wire *wire = mem_zalloc(sizeof(*wire));
-    *wire = (struct wire){tell, pass, pass_snapshot, m};
+    *wire = (struct wire){.peers = tell, .send = pass, .send_snapshot = pass_snapshot, .ctx = m};
     return wire;
 }

@@ -51,6 +51,11 @@ void engine_peer_closed(struct engine *e, uint64_t peer)
     e->closed = peer;
 }
 
+void engine_peer_urls(struct engine *e CP_UNUSED, uint64_t peer CP_UNUSED, uint64_t index CP_UNUSED,
+                      struct span urls CP_UNUSED)
+{
+}
+
 void engine_peer_other_founding(struct engine *e CP_UNUSED, uint64_t peer CP_UNUSED)
 {
 }
