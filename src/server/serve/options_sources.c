@@ -43,14 +43,11 @@ int options_blame(const struct options *o, size_t offset, struct err *e)
 
 int options_blame_data_dir(const struct options *o, struct err *e)
 {
-    char cure[ERR_TEXT_BYTES] = "";
-    if (e->code == -EACCES || e->code == -EPERM)
-        snprintf(cure, sizeof(cure), "; create it if it is missing, and run chown -R %u:%u %s",
-                 geteuid(), getegid(), o->data_dir);
-    else if (e->code == -EROFS)
-        snprintf(cure, sizeof(cure), "; mount a volume there, or give the unit ReadWritePaths=%s",
-                 o->data_dir);
-    err_add(e, cure);
+    if (e->code == -EACCES || e->code == -EPERM) {
+        char cure[ERR_TEXT_BYTES];
+        snprintf(cure, sizeof(cure), "; run chown -R %u:%u %s", geteuid(), getegid(), o->data_dir);
+        err_add(e, cure);
+    }
     return OPTIONS_BLAME(o, data_dir, e);
 }
 

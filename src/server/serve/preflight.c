@@ -5,6 +5,7 @@
 #include "server/serve/listeners.h"
 #include "server/serve/logs.h"
 #include "server/serve/secure.h"
+#include "storage/disk/advice.h"
 #include "storage/disk/datadir.h"
 
 #include <errno.h>
@@ -39,6 +40,8 @@ static int check_directory(const char *given, struct err *e)
         rv = err_set(e, -ENOTDIR, "make directory %s: %s is a file", given, at);
     else if (access(at, W_OK | X_OK) < 0)
         rv = err_sys(e, errno, "make directory %s: write to %s", given, at);
+    if (rv == -EROFS)
+        disk_advise(e);
     mem_free(path);
     return rv;
 }

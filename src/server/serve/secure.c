@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "storage/disk/advice.h"
 #include "storage/disk/datadir.h"
 
 #include <errno.h>
@@ -28,8 +29,10 @@ static int make_certificate(const char *dir, const struct options *o, const stru
     for (unsigned i = 0; i < urls->n; i++)
         if (urls->tls[i])
             hosts[n++] = urls->host[i];
-    if (datadir_make(dir, e) != 0)
+    if (datadir_make(dir, e) != 0) {
+        disk_advise(e);
         return options_blame_data_dir(o, e);
+    }
     return tls_self_signed(dir, hosts, n, o->self_signed_years, e);
 }
 
