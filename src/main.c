@@ -2,11 +2,9 @@
  * the server, etcdctl the client. */
 #include "base/env.h"
 #include "base/name_service.h"
-#include "cli/admin/admin.h"
 #include "cli/complete.h"
 #include "cli/ctl.h"
 #include "cli/help.h"
-#include "cli/program/program.h"
 #include "server/serve/options_show.h"
 #include "server/serve/serve.h"
 #include "server/serve/version.h"
@@ -37,8 +35,6 @@ static int help(void)
         "  copse help COMMAND                 what a command does\n"
         "  copse version\n");
     ctl_list_commands(stdout);
-    printf("\ncommands that work on a data directory:\n");
-    admin_list_commands(stdout);
     printf("\noptions to talk to a member, after or before the command:\n");
     help_global_options(&options);
     fputs(buf_cstr(&options), stdout);
@@ -81,14 +77,9 @@ int main(int argc, char **argv)
         return end(0);
     }
     if (strcmp(called, "etcdctl") == 0)
-        return end(ctl_main(argc, argv, admin_main));
+        return end(ctl_main(argc, argv));
     if (strcmp(called, "etcd") == 0)
         serve_main(argc, argv);
-    /* Both have `backup`. With an option such as --endpoints, it is the client's. */
-    if (admin_claims(argc, argv) && !(ctl_knows(word) && ctl_has_global_option(argc, argv))) {
-        program_heed_signals();
-        return end(admin_main(argc, argv));
-    }
     if (strcmp(word, "serve") == 0)
         serve_main(argc - 1, argv + 1);
     if (argc == 2 && (is(word, "help", "h") || is(word, "--help", "-h")))
@@ -103,7 +94,7 @@ int main(int argc, char **argv)
         return end(0);
     }
     if (argc > 1 && (word[0] != '-' || ctl_claims(argc, argv)))
-        return end(ctl_main(argc, argv, admin_main));
+        return end(ctl_main(argc, argv));
     /* A log in another format must not begin with a line of plain text. */
     if (argc == 1 && env_text("COPSE_LOG_FORMAT")[0] == '\0' &&
         env_text("ETCD_LOG_FORMAT")[0] == '\0')

@@ -210,6 +210,13 @@ static bool drop_surplus(const struct ctl_command *c, struct opts *o)
 
 bool command_line_check(const struct session *s, const struct ctl_command *c, struct opts *o)
 {
+    for (size_t i = 0; c->is_offline && i < s->global->count; i++) {
+        if (s->global->values[i].set) {
+            fprintf(stderr, "Error:  %s asks no server, and has no option --%s\n", c->name,
+                    s->global->defs[i].name);
+            return false;
+        }
+    }
     if (session_is_etcdctl(s))
         return true;
     if (c->prints_event && !opts_flag(o, "raw") && !print_knows_format(s->output)) {

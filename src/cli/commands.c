@@ -1,5 +1,6 @@
 /* commands: see commands.h. */
 #include "cli/commands.h"
+#include "cli/admin/commands.h"
 #include "cli/copy/commands.h"
 #include "cli/history/commands.h"
 #include "cli/init/commands.h"
@@ -15,20 +16,6 @@
 #include "deliver/run/commands.h"
 
 #include <string.h>
-
-static const struct opt_def backup_defs[] = {
-    {.name = "data-dir", .kind = OPT_TEXT, .text = "Path to the etcd data dir"},
-    {.name = "wal-dir", .kind = OPT_TEXT, .text = "Path to the etcd wal dir"},
-    {.name = "backup-dir", .kind = OPT_TEXT, .text = "Path to the backup dir"},
-    {.name = "backup-wal-dir", .kind = OPT_TEXT, .text = "Path to the backup wal dir"},
-    {.name = "with-v3", .kind = OPT_BOOL, .text = "Backup v3 backend data"},
-};
-static const struct ctl_command backup_commands[] = {
-    {"backup", "backup an etcd directory", " ",
-     "With a file in place of the options, it fetches a backup from the cluster and verifies it.",
-     DEFS(backup_defs), .takes = 1, .run = backup_run},
-    {0},
-};
 
 /* The everyday ones first. A feature without a heading belongs to the one above. */
 static const struct {
@@ -48,7 +35,7 @@ static const struct {
     {init_commands, "manage the cluster and its accounts"},
     {manage_commands, NULL},
     {copy_commands, "copy between servers"},
-    {backup_commands, NULL},
+    {admin_commands, "work on a data directory"},
 };
 
 const struct opt_def commands_options[] = {

@@ -13,6 +13,5 @@ const struct ctl_command *commands_find(const struct ctl_command *group, const c
 /* Returns the heading that stands above C in `copse help`, or NULL. */
 const char *commands_heading(const struct ctl_command *c);
 
-ctl_run backup_run;
 /* Returns the global option that a word such as -o or --output=json names, or NULL. */
 const struct opt_def *commands_option_named_by(const char *word);

@@ -1,7 +1,6 @@
 #include "cli/complete.h"
 
 #include "base/mem.h"
-#include "cli/admin/command.h"
 #include "cli/commands.h"
 #include "cli/ctl.h"
 
@@ -22,6 +21,7 @@ static const struct {
     {NULL, "simple", "words\nsimple\nextended\njson"},
     {NULL, "key dir directory name=]key name=key", "keys"},
     {NULL, "file source dest out path=key FILE WHERE", "files"},
+    {NULL, "DIR|SNAPSHOT BACKUP|ETCD-DIR|SNAPSHOT", "files"},
     {NULL, "DIR", "directories"},
     {NULL, "command", "programs files keys"},
     {NULL, "args", "files keys"},
@@ -57,7 +57,6 @@ static void add_options(struct line *l, const struct opt_def *defs, size_t count
 static void enter_command(struct line *l, const char *name)
 {
     const struct ctl_command *c = commands_find(l->group, name);
-    const struct admin_command *admin = l->group == NULL ? admin_command_find(name) : NULL;
     const char *flag, *value, *text;
 
     l->options_count = 0;
@@ -66,16 +65,12 @@ static void enter_command(struct line *l, const char *name)
         return;
     }
     l->wants_command = c != NULL && c->subs != NULL && !l->wants_topic;
-    l->takes_globals = c != NULL && !l->wants_topic;
+    l->takes_globals = c != NULL && !c->is_offline && !l->wants_topic;
     l->command = name;
     l->group = c;
     if (l->wants_topic || l->wants_command)
         return;
-    if (admin != NULL) {
-        for (const struct word_option *o = admin->options; o->name != NULL; o++)
-            add_option(l, o->name, o->value, o->text);
-        l->arguments = SPAN("file");
-    } else if (c != NULL) {
+    if (c != NULL) {
         add_options(l, c->defs, c->defs_count);
         l->arguments = span_of(c->arguments);
     } else if (strcmp(name, "serve") == 0) {
@@ -135,7 +130,7 @@ static void print_keys(const struct line *l, const char *typed)
                                 "--sort",          buf_cstr(&dir)};
 
     memcpy(l->ls + l->ls_count, ls, sizeof(ls));
-    ctl_main((int)(l->ls_count + LS_WORDS), (char **)(uintptr_t)l->ls, NULL);
+    ctl_main((int)(l->ls_count + LS_WORDS), (char **)(uintptr_t)l->ls);
     buf_fini(&dir);
 }
 
@@ -165,6 +160,8 @@ static void print_option_value(const struct line *l, const struct opt_def *o, co
     /* The help of etcdctl's options calls every value "value". */
     const char *name = strstr(o->name, "-file") != NULL ? "file" : o->value_name;
 
+    if (name == NULL && strstr(o->name, "-dir") != NULL)
+        name = "DIR";
     print_value(l, span_of(name != NULL ? name : ""), typed);
 }
 
@@ -190,18 +187,12 @@ static void print_options(struct line *l, const char *typed)
 static void print_commands(const struct line *l)
 {
     const struct ctl_command *c;
-    const struct admin_command *admin;
 
     puts("words\nhelp\tshow what a command does");
-    for (size_t i = 0; (c = commands_at(l->group, i)) != NULL; i++) {
-        if (c->run != backup_run) /* it is also among the commands for data directories */
-            printf("%s\t%s\n", c->name, c->text);
-    }
-    if (l->group != NULL)
-        return;
-    for (size_t i = 0; (admin = admin_command_at(i)) != NULL; i++)
-        printf("%s\t%s\n", admin->name, admin->text);
-    puts("serve\tstart a member");
+    for (size_t i = 0; (c = commands_at(l->group, i)) != NULL; i++)
+        printf("%s\t%s\n", c->name, c->text);
+    if (l->group == NULL)
+        puts("serve\tstart a member");
 }
 
 void complete_print(char **words, int count, complete_next_flag *next_flag)

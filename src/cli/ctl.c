@@ -2,7 +2,6 @@
 #include "cli/ctl.h"
 #include "base/proto/compat.h"
 #include "base/spelling.h"
-#include "cli/admin/fetch_backup.h"
 #include "cli/command_line.h"
 #include "cli/commands.h"
 #include "cli/common/fence.h"
@@ -12,8 +11,6 @@
 
 #include <stdio.h>
 #include <string.h>
-
-#define BACKUP_WORDS_MAX 16
 
 static bool is_help(const char *word)
 {
@@ -32,8 +29,7 @@ void ctl_list_commands(FILE *out)
     for (size_t i = 0; (c = commands_at(NULL, i)) != NULL; i++) {
         if (commands_heading(c) != NULL)
             fprintf(out, "\ncommands that %s:\n", commands_heading(c));
-        if (c->run != backup_run) /* listed with the commands for data directories */
-            fprintf(out, "  %-14s  %s\n", c->name, c->text);
+        fprintf(out, "  %-14s  %s\n", c->name, c->text);
     }
 }
 
@@ -67,14 +63,6 @@ bool ctl_claims(int argc, char **argv)
     if (i > 1) /* a word behind options of ours is a command, be it an unknown one */
         return true;
     return ctl_knows(argv[i]) || (is_help(argv[i]) && i + 1 < count && ctl_knows(argv[i + 1]));
-}
-
-bool ctl_has_global_option(int argc, char **argv)
-{
-    for (int i = 1; i < argc; i++)
-        if (commands_option_named_by(argv[i]) != NULL)
-            return true;
-    return false;
 }
 
 static int show(struct buf *text)
@@ -151,35 +139,8 @@ static int wrong_usage(const struct session *s, struct buf *why, const char *sep
     buf_fini(help);
     fprintf(stderr, "%s\n", buf_cstr(why));
     if (!session_is_etcdctl(s))
-        fprintf(stderr, "`%s %s%s%s%s--help` lists the options.\n", s->program, s->group,
-                s->group[0] != '\0' ? " " : "", s->command, s->command[0] != '\0' ? " " : "");
+        session_point_to_help(s);
     return EXIT_ARGUMENTS;
-}
-
-/* With a file, fetches a backup. Otherwise passes the words on to whoever knows data directories. */
-enum exit_status backup_run(struct session *s, const struct opts *o)
-{
-    static const char *const options[] = {"--data-dir", "--wal-dir", "--backup-dir",
-                                          "--backup-wal-dir"};
-    const char *words[BACKUP_WORDS_MAX] = {s->program, "backup"};
-    int n = 2;
-
-    if (o->args_count > 0)
-        return fetch_backup_run(s, o);
-    if (s->backup == NULL)
-        return session_refuse("backup works on a data directory, which this program cannot read");
-    for (size_t i = 0; i < CP_COUNT(options); i++) {
-        const char *value = opts_text(o, options[i] + strlen("--"));
-
-        if (value[0] == '\0')
-            continue;
-        words[n++] = options[i];
-        words[n++] = value;
-    }
-    if (opts_flag(o, "with-v3"))
-        words[n++] = "--with-v3";
-    CP_ASSERT(n < BACKUP_WORDS_MAX);
-    return (enum exit_status)s->backup(n, (char **)(uintptr_t)words);
 }
 
 static int run_command(struct session *s, const struct ctl_command *group,
@@ -187,17 +148,18 @@ static int run_command(struct session *s, const struct ctl_command *group,
 {
     struct opts o;
     struct buf why = {0}, help = {0};
-    int status;
+    int status, refused = c->is_offline ? EXIT_OFFLINE_ARGUMENTS : EXIT_ARGUMENTS;
 
     s->command = c->name;
     if (!command_line_read(s, c, words, count, &o, &why)) {
         help_command(&help, s->program, group, c);
-        status = wrong_usage(s, &why, ": ", &help);
+        wrong_usage(s, &why, ": ", &help);
+        status = refused;
     } else if (o.help) {
         help_command(&help, s->program, group, c);
         status = show(&help);
     } else if (!command_line_check(s, c, &o)) {
-        status = EXIT_ARGUMENTS;
+        status = refused;
     } else if (c->is_no_transaction && fence_is_set()) {
         fprintf(stderr,
                 "Error:  %s cannot depend on COPSE_FENCE: it is no transaction. Unset COPSE_FENCE "
@@ -298,14 +260,13 @@ static int check_output(const struct session *s, int status)
     return EXIT_ARGUMENTS;
 }
 
-int ctl_main(int argc, char **argv, int (*backup)(int argc, char **argv))
+int ctl_main(int argc, char **argv)
 {
     struct opts global;
     struct session s = {.program = argc > 0 ? basename(argv[0]) : "copse",
                         .group = "",
                         .command = "",
-                        .global = &global,
-                        .backup = backup};
+                        .global = &global};
     struct buf why = {0}, help = {0};
     size_t count = argc > 1 ? (size_t)argc - 1 : 0;
     int status;

@@ -1,5 +1,5 @@
 /* ctl: the command line client, word for word what `etcdctl` says in v2 mode.
- * Knows HTTP through libcurl and JSON through jansson; nothing of the server.
+ * It runs every command but the server.
  *
  * How the program's main tells client from server, argv[0] aside:
  *   called through a link named etcdctl     ctl_main
@@ -13,9 +13,8 @@
 /* Runs the client. argv[0] is the program's name, shown in help texts without its directories;
  * behind it stand global options, the command, its options and arguments. Returns the exit status,
  * as etcdctl does; `watch`, `exec-watch` and `cluster-health --forever` may end the process
- * themselves, at SIGINT. BACKUP runs the command of that name, which works on a data directory and
- * is none of the client's: it gets "backup" as argv[1], and its options. NULL: there is none. */
-int ctl_main(int argc, char **argv, int (*backup)(int argc, char **argv));
+ * themselves, at SIGINT. */
+int ctl_main(int argc, char **argv);
 
 /* Whether WORD names a command of the client: "get" … "auth". Not "help" and not "h". */
 bool ctl_knows(const char *word);
@@ -28,8 +27,6 @@ bool ctl_knows(const char *word);
  * --name n1` stays the server's, and so do options without any command. Only a slip for an
  * option of the client is ours, if a command follows. */
 bool ctl_claims(int argc, char **argv);
-/* Whether any of the words is a global option of the client. */
-bool ctl_has_global_option(int argc, char **argv);
 
 /* Writes one line a command, with what it is for, indented by two blanks. */
 void ctl_list_commands(FILE *out);

@@ -1,6 +1,7 @@
 /* dump: log and snapshots as JSON lines, for grep and jq. */
 #include "base/mem.h"
-#include "cli/admin/command.h"
+#include "base/num.h"
+#include "cli/admin/commands.h"
 #include "cli/admin/entry.h"
 #include "cli/admin/source.h"
 #include "cluster/recovery/read_snapshot_file.h"
@@ -115,12 +116,12 @@ static int dump_snapshots(struct dumping *d, const char *dir, struct err *e)
 
 /* ---- the command ---- */
 
-static int dump_both(struct dumping *d, const struct words *w, struct err *e)
+static int dump_both(struct dumping *d, const struct opts *o, struct err *e)
 {
     struct datadir dir;
     long holder;
-    bool log = words_get(w, "log") != NULL, snapshot = words_get(w, "snapshot") != NULL;
-    int rv = datadir_look(&dir, w->argument, &holder, e);
+    bool log = opts_flag(o, "log"), snapshot = opts_flag(o, "snapshot");
+    int rv = datadir_look(&dir, o->args[0], &holder, e);
     if (rv != 0)
         return rv;
     if (snapshot || !log)
@@ -133,42 +134,22 @@ static int dump_both(struct dumping *d, const struct words *w, struct err *e)
     return rv == 0 ? last : rv;
 }
 
-static int run(const struct words *w, struct err *e)
+/* Leaves *OUT if the option is not given. */
+static int read_index(const struct opts *o, const char *name, uint64_t *out, struct err *e)
 {
-    struct dumping d = {.from = 0, .to = UINT64_MAX};
-    d.all = words_get(w, "from") == NULL && words_get(w, "to") == NULL;
-    if (w->argument == NULL)
-        err_set(e, ERR_USAGE, "which directory?");
-    if (w->argument == NULL || words_u64(w, "from", &d.from, e) != 0 ||
-        words_u64(w, "to", &d.to, e) != 0)
-        return ADMIN_USAGE;
-    int rv = dump_both(&d, w, e);
-    buf_fini(&d.out);
-    if (rv == 0)
+    if (!opts_get(o, name)->set || num_u64(span_of(opts_text(o, name)), out))
         return 0;
-    (void)fflush(stdout);
-    fprintf(stderr, "copse: dump: %s\n", e->text);
-    return ADMIN_FAILED;
+    return err_set(e, ERR_USAGE, "--%s=%s: it takes a whole number", name, opts_text(o, name));
 }
 
-static const struct word_option options[] = {
-    {"log", NULL, "only the log"},
-    {"snapshot", NULL, "only the snapshots"},
-    {"from", "INDEX", "of the log, only entries from this one on"},
-    {"to", "INDEX", "of the log, only entries up to this one"},
-    {.name = NULL},
-};
-
-const struct admin_command admin_dump = {
-    .name = "dump",
-    .usage = "dump [options] DIR",
-    .text = "log and snapshots of a data directory as lines of JSON",
-    .more =
-        "Changes nothing, and may be run while a member works on DIR. A damaged log is written up\n"
-        "to the damage, a damaged snapshot not at all.\n"
-        "Exit status: 0 success, 1 failure (damaged or not readable), 2 invalid arguments.",
-    .options = options,
-    .arguments = 1,
-    .usage_status = ADMIN_USAGE,
-    .run = run,
-};
+enum exit_status dump_run(struct session *s, const struct opts *o)
+{
+    struct dumping d = {.from = 0, .to = UINT64_MAX};
+    struct err e = {.code = 0};
+    d.all = !opts_get(o, "from")->set && !opts_get(o, "to")->set;
+    bool failed = admin_check_argument(o, "which directory?", &e) != 0 ||
+                  read_index(o, "from", &d.from, &e) != 0 || read_index(o, "to", &d.to, &e) != 0 ||
+                  dump_both(&d, o, &e) != 0;
+    buf_fini(&d.out);
+    return failed ? admin_fail(s, &e) : EXIT_FINE;
+}

@@ -3,19 +3,13 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/proto/peer_url.h"
-#include "cli/admin/command.h"
+#include "cli/admin/commands.h"
 #include "cli/admin/source.h"
 #include "cluster/membership/initial_cluster.h"
 #include "data/codec/command.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-
-static const char *text_or(const struct words *w, const char *name, const char *fallback)
-{
-    const char *text = words_get(w, name);
-    return text != NULL && text[0] != '\0' ? text : fallback;
-}
 
 /* Who the new member is, and the others. */
 struct identity {
@@ -42,12 +36,13 @@ static int take_urls(const char *text, struct span *urls, unsigned *n, struct er
     return rv;
 }
 
-static int identify(const struct words *w, struct identity *id, struct err *e)
+static int identify(const struct opts *o, struct identity *id, struct err *e)
 {
-    const char *urls_text = text_or(w, "initial-advertise-peer-urls", "http://localhost:2380");
-    const char *name = text_or(w, "name", "default"),
-               *cluster = text_or(w, "initial-cluster", NULL);
-    struct span token = span_of(text_or(w, "initial-cluster-token", "etcd-cluster"));
+    const char *urls_text =
+        admin_text_or(o, "initial-advertise-peer-urls", "http://localhost:2380");
+    const char *name = admin_text_or(o, "name", "default"),
+               *cluster = admin_text_or(o, "initial-cluster", NULL);
+    struct span token = span_of(admin_text_or(o, "initial-cluster-token", "etcd-cluster"));
     struct span urls[COMMAND_MEMBER_URLS];
     struct buf alone = {0};
     unsigned n;
@@ -69,14 +64,14 @@ static void on_damaged(const struct err *e)
     fprintf(stderr, "copse: restore: %s; the snapshot before it and the log are tried\n", e->text);
 }
 
-static int restore(const struct words *w, const struct identity *id, const char *dir,
+static int restore(const struct opts *o, const struct identity *id, const char *dir,
                    struct copy_info *info, struct err *e)
 {
     struct progress_line line;
     struct source source = {.command = "restore",
-                            .path = w->argument,
-                            .wal_dir = text_or(w, "wal-dir", NULL),
-                            .salvage = words_get(w, "salvage") != NULL,
+                            .path = o->args[0],
+                            .wal_dir = admin_text_or(o, "wal-dir", NULL),
+                            .salvage = opts_flag(o, "salvage"),
                             .line = &line};
     progress_line_begin(&line, source.command);
     int rv = source_find(&source, e);
@@ -87,67 +82,34 @@ static int restore(const struct words *w, const struct identity *id, const char 
         return err_set(e, ERR_FOREIGN,
                        "%s is the directory of one member; run copse backup --data-dir %s "
                        "--backup-dir NEW once, then restore NEW on every machine",
-                       w->argument, w->argument);
+                       o->args[0], o->args[0]);
     struct copy_conf conf = {
         .cluster_id = id->initial.cluster_id,
         .member_id = id->self->id,
-        .raise_index = source.kind != SOURCE_ETCD && words_get(w, "keep-index") == NULL,
+        .raise_index = source.kind != SOURCE_ETCD && !opts_flag(o, "keep-index"),
         .n_founders = id->initial.n,
         .founders = id->initial.founders,
         .damaged = on_damaged};
     return source_copy(&source, conf, dir, NULL, info, e);
 }
 
-static int run(const struct words *w, struct err *e)
+enum exit_status restore_run(struct session *s, const struct opts *o)
 {
     struct identity id = {.self = NULL};
     struct copy_info info;
-    struct buf dir = {0};
-    int rv = w->argument != NULL
-                 ? identify(w, &id, e)
-                 : err_set(e, ERR_USAGE, "name the backup, snapshot or directory to restore");
-    if (rv == 0) {
-        buf_printf(&dir, "%s.copse", text_or(w, "name", "default"));
-        rv = restore(w, &id, text_or(w, "data-dir", buf_cstr(&dir)), &info, e);
-    }
+    struct err e = {.code = 0};
+    char *by_name = mem_printf("%s.copse", admin_text_or(o, "name", "default"));
+    const char *dir = admin_text_or(o, "data-dir", by_name);
+    int rv = admin_check_argument(o, "name the backup, snapshot or directory to restore", &e);
+    if (rv == 0)
+        rv = identify(o, &id, &e);
+    if (rv == 0)
+        rv = restore(o, &id, dir, &info, &e);
     if (rv == 0)
         printf("restored up to entry %" PRIu64 " into %s: member %" PRIx64 " of cluster %" PRIx64
                "\n",
-               info.last_index, text_or(w, "data-dir", buf_cstr(&dir)), id.self->id,
-               id.initial.cluster_id);
-    else if (rv != ERR_USAGE)
-        fprintf(stderr, "copse: restore: %s\n", e->text);
-    buf_fini(&dir);
+               info.last_index, dir, id.self->id, id.initial.cluster_id);
+    mem_free(by_name);
     initial_cluster_fini(&id.initial);
-    return rv == 0 ? 0 : ADMIN_FAILED;
+    return rv == 0 ? EXIT_FINE : admin_fail(s, &e);
 }
-
-static const struct word_option options[] = {
-    {"data-dir", "DIR", "directory to make; empty or new (default: NAME.copse)"},
-    {"wal-dir", "DIR", "log of the backup (default: BACKUP/member/wal)"},
-    {"keep-index", NULL, "keep the index; only if the backup has the newest data"},
-    {"salvage", NULL, "read a damaged etcd log up to the damage"},
-    {"name", "NAME", "name of the new member (default: default)"},
-    {"initial-cluster", "NAME=URL,...", "all members of the new cluster (default: this one)"},
-    {"initial-cluster-token", "TOKEN", "token of the new cluster (default: etcd-cluster)"},
-    {"initial-advertise-peer-urls", "URLS", "peer URLs (default: http://localhost:2380)"},
-    {.name = NULL},
-};
-
-const struct admin_command admin_restore = {
-    .name = "restore",
-    .usage = "restore [options] BACKUP|ETCD-DIR|SNAPSHOT --data-dir DIR",
-    .text = "make a new data directory from a backup, a snapshot or etcd's data",
-    .more =
-        "For a cluster, run it for each member with its own name and URLs. Use the same backup,\n"
-        "--initial-cluster and token for all. Start each server with the flags of its restore.\n"
-        "BACKUP is the file or the directory that copse backup has written.\n"
-        "ETCD-DIR is the data directory of etcd 2.x or 3.0 to 3.5. Stop etcd first.\n"
-        "The index grows by 100000000, so that clients that have seen later changes read\n"
-        "everything again. The index of etcd's data stays.\n"
-        "Exit status: 0 success, 1 failure, 2 invalid arguments.",
-    .options = options,
-    .arguments = 1,
-    .usage_status = ADMIN_USAGE,
-    .run = run,
-};

@@ -1,7 +1,7 @@
 /* verify: reads everything in a data directory or snapshot, says what is there and whether it is
  * sound. */
 #include "base/mem.h"
-#include "cli/admin/command.h"
+#include "cli/admin/commands.h"
 #include "cli/admin/source.h"
 #include "cli/admin/wrong_source.h"
 #include "cluster/recovery/log_after_snapshot.h"
@@ -200,50 +200,25 @@ static int verify_datadir(struct verifying *v, const struct source *source, stru
     return 0;
 }
 
-static int run(const struct words *w, struct err *e)
+enum exit_status verify_run(struct session *s, const struct opts *o)
 {
     struct verifying v = {.live = false};
     struct progress_line line;
+    struct err e = {.code = 0};
     struct source source = {.command = "verify",
-                            .path = w->argument,
-                            .wal_dir = words_get(w, "wal-dir"),
-                            .salvage = words_get(w, "salvage") != NULL,
+                            .path = o->args[0],
+                            .wal_dir = admin_text_or(o, "wal-dir", NULL),
+                            .salvage = opts_flag(o, "salvage"),
                             .line = &line};
-    if (w->argument == NULL) {
-        err_set(e, ERR_USAGE, "name the directory or snapshot to verify");
-        return ADMIN_USAGE;
-    }
     progress_line_begin(&line, source.command);
-    int rv = source_find(&source, e);
+    int rv = admin_check_argument(o, "name the directory or snapshot to verify", &e);
     if (rv == 0)
-        rv = source.kind == SOURCE_COPSE ? verify_datadir(&v, &source, e)
-                                         : verify_whole(&v, &source, e);
-    if (rv == ERR_USAGE)
-        return ADMIN_USAGE;
-    if (rv != 0) {
-        fprintf(stderr, "copse: verify: %s\n", e->text);
-        return ADMIN_FAILED;
-    }
+        rv = source_find(&source, &e);
+    if (rv == 0)
+        rv = source.kind == SOURCE_COPSE ? verify_datadir(&v, &source, &e)
+                                         : verify_whole(&v, &source, &e);
+    if (rv != 0)
+        return admin_fail(s, &e);
     printf("%s\n", v.bad == 0 ? "sound" : "damaged");
-    return v.bad == 0 ? 0 : ADMIN_FAILED;
+    return v.bad == 0 ? EXIT_FINE : EXIT_FAILED;
 }
-
-static const struct word_option options[] = {
-    {"wal-dir", "DIR", "directory of the log (default: member/wal in the data directory)"},
-    {"salvage", NULL, "read a damaged etcd log up to the damage"},
-    {.name = NULL},
-};
-
-const struct admin_command admin_verify = {
-    .name = "verify",
-    .usage = "verify [options] DIR|SNAPSHOT",
-    .text = "read all of a data directory and say whether it is sound",
-    .more =
-        "DIR may also be one of etcd 2.x or 3.0 to 3.5. Changes nothing, and may be run while a\n"
-        "member works on DIR.\n"
-        "Exit status: 0 sound, 1 damaged or not readable, 2 invalid arguments.",
-    .options = options,
-    .arguments = 1,
-    .usage_status = ADMIN_USAGE,
-    .run = run,
-};

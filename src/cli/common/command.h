@@ -37,6 +37,8 @@ struct ctl_command {
     const char *example;            /* a command line, without the name of the program; or NULL */
     /* Ends with an empty row; or NULL. Options that no group names come first. */
     const struct option_group *option_groups;
+    /* Asks no server, so it refuses global options. Wrong words end with EXIT_OFFLINE_ARGUMENTS. */
+    bool is_offline;
 };
 
 #define DEFS(array) .defs = (array), .defs_count = CP_COUNT(array)

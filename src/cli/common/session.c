@@ -402,6 +402,12 @@ enum exit_status session_refuse(const char *text)
     return EXIT_ARGUMENTS;
 }
 
+void session_point_to_help(const struct session *s)
+{
+    fprintf(stderr, "`%s %s%s%s%s--help` lists the options.\n", s->program, s->group,
+            s->group[0] != '\0' ? " " : "", s->command, s->command[0] != '\0' ? " " : "");
+}
+
 void session_explain_denial(const struct session *s)
 {
     struct span lacks = buf_as_span(&s->client.lacks);

@@ -7,7 +7,9 @@
 enum exit_status {
     EXIT_FINE = 0,
     EXIT_ARGUMENTS = 1,
+    EXIT_FAILED = 1, /* of the commands on data directories; also: damaged */
     EXIT_CONNECTION = 2,
+    EXIT_OFFLINE_ARGUMENTS = 2, /* see is_offline in command.h */
     EXIT_UNKNOWN = 3,
     EXIT_SERVER = 4,
     EXIT_UNHEALTHY = 5,
@@ -18,11 +20,10 @@ enum exit_status {
 };
 
 struct session {
-    const char *program;                  /* as help texts name it */
-    const char *group, *command;          /* that runs; group is "" for most */
-    struct opts *global;                  /* of commands_options */
-    const char *output;                   /* --output */
-    int (*backup)(int argc, char **argv); /* see ctl_main */
+    const char *program;         /* as help texts name it */
+    const char *group, *command; /* that runs; group is "" for most */
+    struct opts *global;         /* of commands_options */
+    const char *output;          /* --output */
     struct client client;
 };
 
@@ -77,6 +78,8 @@ enum exit_status session_fail_text(const char *text, enum exit_status status);
 /* The bare text on err, as member, user, role and auth say it; returns EXIT_ARGUMENTS. */
 enum exit_status session_fail_bare(const struct fail *f);
 enum exit_status session_refuse(const char *text);
+/* Says on err how to get the help of the command. */
+void session_point_to_help(const struct session *s);
 /* Says on err what to do after the last request got status 401. Without a terminal, it only names a
  * missing right, and etcdctl says nothing. */
 void session_explain_denial(const struct session *s);

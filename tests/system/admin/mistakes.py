@@ -8,8 +8,9 @@ import tempfile
 
 from etcd_dirs import unpack
 
+from lib import forks
 from lib.harness import run
-from lib.member import Member, copse, free_url
+from lib.member import Member, copse, environment, free_url
 
 
 def assert_refused(source, top, cause):
@@ -59,6 +60,21 @@ def test_restore_beside_old_folders():
         status, text = copse(*restore)
         assert status == 0 and sorted(data.glob("old-*/**/*")) == kept, text
         assert m.start().ctl("get", "/a").stdout == "saved\n"
+
+
+def test_words_of_the_offline_commands():
+    with Member() as m:
+        for n in range(12):
+            m.put("/k%d" % n)
+        for line in "restore x --nmae m1", "verify @ @", "verify @ --no-sync", "-o json dump @", "dump @ --from -1", "dump @ --log=maybe":
+            assert copse(*line.replace("@", m.data).split())[0] == 2, line
+        # They read no variable of the client or the server.
+        env = environment(COPSE_ENDPOINTS="::", ETCDCTL_USERNAME="ann", COPSE_FENCE="/lock@1", COPSE_DATA_DIR="elsewhere", ETCD_NAME="other")
+        for line, text in (("verify -- @", "sound\n"), ("dump -from 010 @ --to=18446744073709551615 --log", '"index":10,'),
+                           ("backup --data-dir @ --backup-dir b1", ""), ("--no-sync backup --data-dir @ --backup-dir b2 --wal-dir= --debug", ""),
+                           ("restore b1 --keep-index=false", "into default.copse"), ("restore --name m1 b2", "into m1.copse")):
+            done = forks.run([os.environ["COPSE"], *line.replace("@", m.data).split()], env, m.dir)
+            assert done.returncode == 0 and text in done.stdout and '"index":9,' not in done.stdout, done
 
 
 def test_part_of_a_directory_of_etcd():

@@ -56,6 +56,9 @@ copse --ca-file sett|ings.yaml
 copse init st|ate/
 copse dump st|ate/
 copse restore --data-dir s|tate/
+copse backup --backup-dir s|tate/
+copse backup sett|ings.yaml
+copse verify sett|ings.yaml
 copse restore sett|ings.yaml
 copse get --no-s|ync
 copse get -o js|on

@@ -43,17 +43,6 @@ class Help:
             for sub in subs:
                 self.options["%s %s" % (name, sub)] = self.found(self.ask(name, sub, "--help"), "OPTIONS")
 
-        self.add_storage()
-
-    def add_storage(self):
-        """The commands on data directories, which have a help of their own."""
-        part = subprocess.run([COPSE, "help"], capture_output=True, text=True, check=True).stdout.split("work on a data directory:\n")[1]
-        for name in re.findall(r"^  ([a-z]+) ", part, re.M):
-            text = forks.run([COPSE, name, "--help"]).stdout
-            if name not in self.names:
-                self.names.append(name)
-            self.options[name] = set(re.findall(r"^  --([a-z0-9-]+)", text, re.M))
-
     def ask(self, *words):
         done = forks.run([self.client] + list(words))
         assert done.returncode == 0, done
@@ -68,7 +57,7 @@ class Help:
     def found(text, heading):
         parts = re.findall(r"^(?!DESCRIPTION)%s:\n((?:   .*\n)+)" % heading, text, re.M)
         rows = re.findall(r"^   (-.*?)(?:  |$)", "".join(parts), re.M)
-        return spelled(name for row in rows for name in re.findall(r"(?:^|, )(--?[A-Za-z-]+)", row))
+        return spelled(name for row in rows for name in re.findall(r"(?:^|, )(--?[A-Za-z0-9-]+)", row))
 
 
 def items(text):
@@ -121,16 +110,33 @@ def compare(count, told):
                sorted(offered("serve", "-")))
 
 
+def usage_status(command):
+    return 2 if command in ("verify", "dump", "restore") else 1
+
+
+def misuse(count, told):
+    """Every command explains itself, and names a wrong option or one that lacks its value. Both names of the program do."""
+    for program in COPSE, told.client:
+        for command in set(told.options) - {""}:
+            def ask(*words):
+                return forks.run([program, *command.split(), *words], dict(os.environ, COPSE_ENDPOINTS=DEAD))
+            what, shown = "%s %s " % (os.path.basename(program), command), ask("--help")
+            count.same(what + "--help", [0, True, ""], [shown.returncode, what + "- " in shown.stdout, shown.stderr])
+            needs_value = re.findall(r"^   -(-[a-z0-9-]+) \S.*  ", shown.stdout, re.M)
+            for option, complaint in [("-bogus", "not defined"), *((name, "needs an argument") for name in needs_value)]:
+                got = ask("-" + option)
+                count.same(what + "-" + option, [usage_status(command), True], [got.returncode, "%s: %s" % (complaint, option) in got.stderr])
+
+
 def misspell(count, told):
     """An option that is none is never passed over, wherever it stands."""
-    storage = {"verify", "dump", "backup", "restore"}
     two_words = {"set", "mk", "update", "push", "pull", "register", "member add", "member update"}
-    for command in set(told.options) - storage - {"", "exec-watch", "lock", "run"}:  # behind these stand the words of another program
+    for command in set(told.options) - {"", "exec-watch", "lock", "run"}:  # behind these stand the words of another program
         for words in ["--bogus"], ["a", "--bogus"], ["a", "b", "--bogus"], ["a", "--bogus", "b", "c"]:
             if command in two_words and words == ["a", "--bogus"]:
                 continue  # it is the second
             got = forks.run([COPSE] + command.split() + words, dict(os.environ, COPSE_ENDPOINTS=DEAD))
-            count.same(" ".join([command] + words), [1, True], [got.returncode, "-bogus" in got.stderr])
+            count.same(" ".join([command] + words), [usage_status(command), True], [got.returncode, "-bogus" in got.stderr])
 
 
 def main():
@@ -149,6 +155,7 @@ def main():
         compare(count, told)
         general = subprocess.run([COPSE, "--help"], capture_output=True, text=True, check=True).stdout.split("before the command:\n")[1]
         count.same("copse --help", sorted(told.options[""]), sorted(told.found("X:\n" + general, "X")))
+        misuse(count, told)
         misspell(count, told)
     finally:
         shutil.rmtree(links)

@@ -70,7 +70,8 @@ PATIENCE_S = 60.0
 # Options of a client: a busy machine may take longer than the two seconds of the default for any answer.
 PATIENT = ["--timeout", "%ds" % PATIENCE_S, "--total-timeout", "%ds" % (2 * PATIENCE_S)]
 # Lines of the recorded help that ours says in other words.
-REWORDED = re.compile(r"subcommands$|overall auth controls$|\$ set --|existing directory TTL$")
+REWORDED = re.compile(r"subcommands$|overall auth controls$|\$ set --|existing directory TTL$|"
+                      r"backup an etcd directory$|^etcdctl backup$|Backup v3 backend data$")
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 ROOT = {"Authorization": "Basic " + base64.b64encode(b"root:toor").decode()}
 # what a client says line by line of each member, and where it names those it knows of

@@ -1,9 +1,8 @@
-/* admin: words of a command line, lines of dump, and copies on a disk that has its troubles. */
+/* admin: lines of dump, and copies on a disk that has its troubles. */
 #include "base/log.h"
 #include "base/mem.h"
 #include "cli/admin/copy_datadir.h"
 #include "cli/admin/entry.h"
-#include "cli/admin/words.h"
 #include "cluster/consensus/consensus.h"
 #include "data/codec/command.h"
 #include "faultio.h"
@@ -15,68 +14,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* ---- words ---- */
-
-static const struct word_option options[] = {{"dir", "DIR", "a text"},
-                                             {"fast", NULL, "a switch"},
-                                             {"from", "N", "a number"},
-                                             {.name = NULL}};
-
-static const struct {
-    const char *words[5];
-    int rv;
-    const char *dir, *fast, *argument;
-    uint64_t from;
-} rows[] = {
-    {{"--dir", "x", "a"}, 0, "x", NULL, "a", 7},
-    {{"a", "-dir=x=y", "-fast"}, 0, "x=y", "true", "a", 7},
-    {{"--fast=false", "--", "--dir"}, 0, NULL, NULL, "--dir", 7},
-    {{"--from", "18446744073709551615"}, 0, NULL, NULL, NULL, UINT64_MAX},
-    {{"--dir="}, 0, "", NULL, NULL, 7},
-    {{"-"}, 0, NULL, NULL, "-", 7},
-    {{"--dir", "x", "--dir", "y"}, 0, "y", NULL, NULL, 7},
-    {{"--from", "-1"}, ERR_USAGE, NULL, NULL, NULL, 0},
-    {{"--from=18446744073709551616"}, ERR_USAGE, NULL, NULL, NULL, 0},
-    {{"--dir"}, ERR_USAGE, NULL, NULL, NULL, 0},
-    {{"--fast=maybe"}, ERR_USAGE, NULL, NULL, NULL, 0},
-    {{"--di", "x"}, ERR_USAGE, NULL, NULL, NULL, 0},
-    {{"a", "b"}, ERR_USAGE, NULL, NULL, NULL, 0},
-};
-
-START_TEST(words)
-{
-    char *argv[5];
-    int argc = 0;
-    for (; argc < 5 && rows[_i].words[argc] != NULL; argc++)
-        argv[argc] = (char *)rows[_i].words[argc];
-    struct words w;
-    struct err e = {.code = 0};
-    uint64_t from = 7;
-    int rv = words_parse(&w, options, 1, argv, argc, &e);
-    if (rv == 0)
-        rv = words_u64(&w, "from", &from, &e);
-    ck_assert_int_eq(rv, rows[_i].rv);
-    ck_assert_int_eq(e.code, rv);
-    if (rv != 0)
-        return;
-    ck_assert_pstr_eq(words_get(&w, "dir"), rows[_i].dir);
-    ck_assert_pstr_eq(words_get(&w, "fast"), rows[_i].fast);
-    ck_assert_pstr_eq(w.argument, rows[_i].argument);
-    ck_assert_uint_eq(from, rows[_i].from);
-}
-END_TEST
-
-START_TEST(help_is_asked_for)
-{
-    char *argv[] = {"-h"}, *behind[] = {"--", "--help"};
-    struct words w;
-    ck_assert_int_eq(words_parse(&w, options, 1, argv, 1, NULL), 0);
-    ck_assert(w.help);
-    ck_assert_int_eq(words_parse(&w, options, 1, behind, 2, NULL), 0);
-    ck_assert(!w.help);
-}
-END_TEST
 
 /* ---- lines ---- */
 
@@ -339,8 +276,6 @@ int main(void)
     Suite *s = suite_create("admin");
     TCase *t = tcase_create("admin");
     tcase_set_timeout(t, 120); /* a loaded machine */
-    tcase_add_loop_test(t, words, 0, (int)(sizeof(rows) / sizeof(rows[0])));
-    tcase_add_test(t, help_is_asked_for);
     tcase_add_test(t, lines_of_records);
     tcase_add_test(t, line_of_a_write);
     tcase_add_test(t, a_copy_has_another_identity);

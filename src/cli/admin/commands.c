@@ -1,0 +1,102 @@
+#include "cli/admin/commands.h"
+
+#include <stdio.h>
+
+#define SALVAGE_OPTION                                                                             \
+    {.name = "salvage", .kind = OPT_BOOL, .text = "read a damaged etcd log up to the damage"}
+#define TEXT_OPTION(option, value, help)                                                           \
+    {.name = (option), .kind = OPT_TEXT, .value_name = (value), .text = (help)}
+
+static const struct opt_def verify_defs[] = {
+    TEXT_OPTION("wal-dir", "DIR",
+                "directory of the log (default: member/wal in the data directory)"),
+    SALVAGE_OPTION,
+};
+static const struct opt_def dump_defs[] = {
+    {.name = "log", .kind = OPT_BOOL, .text = "only the log"},
+    {.name = "snapshot", .kind = OPT_BOOL, .text = "only the snapshots"},
+    TEXT_OPTION("from", "INDEX", "of the log, only entries from this one on"),
+    TEXT_OPTION("to", "INDEX", "of the log, only entries up to this one"),
+};
+static const struct opt_def backup_defs[] = {
+    TEXT_OPTION("data-dir", NULL, "Path to the etcd data dir"),
+    TEXT_OPTION("wal-dir", NULL, "Path to the etcd wal dir"),
+    TEXT_OPTION("backup-dir", NULL, "Path to the backup dir"),
+    TEXT_OPTION("backup-wal-dir", NULL, "Path to the backup wal dir"),
+    SALVAGE_OPTION,
+    {.name = "with-v3", .kind = OPT_BOOL, .text = "refused: there is no v3 data"},
+};
+static const struct opt_def restore_defs[] = {
+    TEXT_OPTION("data-dir", "DIR", "directory to make; empty or new (default: NAME.copse)"),
+    TEXT_OPTION("wal-dir", "DIR", "log of the backup (default: BACKUP/member/wal)"),
+    {.name = "keep-index",
+     .kind = OPT_BOOL,
+     .text = "keep the index; only if the backup has the newest data"},
+    SALVAGE_OPTION,
+    TEXT_OPTION("name", "NAME", "name of the new member (default: default)"),
+    TEXT_OPTION("initial-cluster", "NAME=URL,...",
+                "all members of the new cluster (default: this one)"),
+    TEXT_OPTION("initial-cluster-token", "TOKEN",
+                "token of the new cluster (default: etcd-cluster)"),
+    TEXT_OPTION("initial-advertise-peer-urls", "URLS",
+                "peer URLs (default: http://localhost:2380)"),
+};
+
+const struct ctl_command admin_commands[] = {
+    {"verify", "read all of a data directory and say whether it is sound", "DIR|SNAPSHOT",
+     "DIR may also be one of etcd 2.x or 3.0 to 3.5. Changes nothing, and may be run while a\n"
+     "   member works on DIR.\n"
+     "   Exit status: 0 sound, 1 damaged or not readable, 2 invalid arguments.",
+     DEFS(verify_defs), .takes = 1, .run = verify_run, .is_offline = true},
+    {"dump", "log and snapshots of a data directory as lines of JSON", "DIR",
+     "Changes nothing, and may be run while a member works on DIR. A damaged log is written up\n"
+     "   to the damage, a damaged snapshot not at all.\n"
+     "   Exit status: 0 success, 1 failure (damaged or not readable), 2 invalid arguments.",
+     DEFS(dump_defs), .takes = 1, .run = dump_run, .is_offline = true},
+    {"backup", "copy a data directory, or fetch a backup from the cluster", "[FILE]",
+     "With FILE, the backup comes over the network. It replaces FILE once it is verified.\n\n"
+     "   Without FILE, copies --data-dir to --backup-dir, which must be empty or new. The default\n"
+     "   of both is the current directory. If a member works on the directory, the copy holds at\n"
+     "   least all writes that were acknowledged when it began. The directory may also be one of\n"
+     "   etcd 2.x or 3.0 to 3.5: stop etcd first.\n\n"
+     "   copse restore makes a data directory from either backup.\n"
+     "   Exit status: 0 success, 1 failure or invalid arguments. With FILE also 2 if no member\n"
+     "   answers, and 4 if the cluster refuses.",
+     DEFS(backup_defs), .takes = 1, .run = backup_run},
+    {"restore", "make a new data directory from a backup, a snapshot or etcd's data",
+     "BACKUP|ETCD-DIR|SNAPSHOT",
+     "For a cluster, run it for each member with its own name and URLs. Use the same backup,\n"
+     "   --initial-cluster and token for all. Start each server with the flags of its restore.\n"
+     "   BACKUP is the file or the directory that copse backup has written.\n"
+     "   ETCD-DIR is the data directory of etcd 2.x or 3.0 to 3.5. Stop etcd first.\n"
+     "   The index grows by 100000000, so that clients that have seen later changes read\n"
+     "   everything again. The index of etcd's data stays.\n"
+     "   Exit status: 0 success, 1 failure, 2 invalid arguments.",
+     DEFS(restore_defs), .takes = 1, .run = restore_run, .is_offline = true,
+     .example = "restore monday.backup --data-dir /var/lib/copse"},
+    {0},
+};
+
+const char *admin_text_or(const struct opts *o, const char *name, const char *fallback)
+{
+    const char *text = opts_text(o, name);
+
+    return text[0] != '\0' ? text : fallback;
+}
+
+int admin_check_argument(const struct opts *o, const char *missing, struct err *e)
+{
+    if (o->args_count > 1)
+        return err_set(e, ERR_USAGE, "unexpected argument \"%s\"", o->args[1]);
+    return o->args_count == 1 ? 0 : err_set(e, ERR_USAGE, "%s", missing);
+}
+
+enum exit_status admin_fail(const struct session *s, const struct err *e)
+{
+    (void)fflush(stdout); /* the message follows the output, and the status is a failure anyway */
+    fprintf(stderr, "copse: %s: %s\n", s->command, e->text);
+    if (e->code != ERR_USAGE)
+        return EXIT_FAILED;
+    session_point_to_help(s);
+    return EXIT_OFFLINE_ARGUMENTS;
+}
