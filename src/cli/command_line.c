@@ -121,6 +121,30 @@ struct reading {
     size_t count;
 };
 
+/* etcd's client passes over a global option that follows the arguments, unless the command counts
+ * them, or a boolean option comes directly before it. To obey the option instead could send the
+ * write of an old script to another cluster. */
+static void drop_late_globals(const struct ctl_command *c, struct opts *o)
+{
+    size_t i = c->takes;
+
+    while (c->surplus != SURPLUS_PASSED && i < num_min(o->args_count, o->dashes_at)) {
+        const struct opt_def *def = commands_option_named_by(o->args[i]);
+
+        if (def == NULL || opts_follows_bool(o, i)) {
+            i++;
+            continue;
+        }
+
+        bool needs_value = def->kind != OPT_BOOL && strchr(o->args[i], '=') == NULL;
+
+        fprintf(stderr, "Warning: --%s is ignored. Put it before the command.\n", def->name);
+        opts_remove_arg(o, i);
+        if (needs_value && i < num_min(o->args_count, o->dashes_at))
+            opts_remove_arg(o, i);
+    }
+}
+
 static bool read_with(struct session *s, const struct ctl_command *c, struct reading reading,
                       char **words, size_t count, struct opts *o, struct buf *why)
 {
@@ -132,6 +156,10 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
         defs[i] = i < c->defs_count ? c->defs[i] : reading.globals[i - c->defs_count];
 
     int rc = opts_parse(o, defs, known, OPTS_ANYWHERE, syntax_of(s), words, count, why);
+
+    if (rc == 0 && session_is_etcdctl(s))
+        drop_late_globals(c, o);
+
     const char *stray = rc != 0 || o->help ? NULL : stray_option(c, o);
 
     if (rc != 0) {

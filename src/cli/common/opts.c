@@ -195,9 +195,16 @@ static void set_fallbacks(struct opts *o)
     buf_fini(&why);
 }
 
+static uint64_t bit_of_arg(size_t at)
+{
+    return at < 64 ? UINT64_C(1) << at : 0;
+}
+
 int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, enum opts_place place,
                enum opts_syntax syntax, char **words, size_t count, struct buf *why)
 {
+    char **after_bool = NULL; /* the word that follows the last boolean option */
+
     CP_ASSERT(defs_count <= OPTS_MAX);
     *o = (struct opts){.defs = defs, .count = defs_count, .syntax = syntax, .dashes_at = SIZE_MAX};
     o->args = mem_zalloc((count + 1) * sizeof(*o->args));
@@ -211,6 +218,7 @@ int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, en
         const struct opt_def *def = f.kind == FLAGS_FLAG ? find_def(o, place, f.name) : NULL;
 
         if (f.kind == FLAGS_ARGUMENT || (def == NULL && o->args_count > 0)) {
+            o->follows_bool |= f.next - 1 == after_bool ? bit_of_arg(o->args_count) : 0;
             o->args[o->args_count++] = f.word;
             f.only_arguments = f.only_arguments || place == OPTS_LEADING;
             continue;
@@ -225,6 +233,8 @@ int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, en
         }
         if (def->kind != OPT_BOOL && !flags_take_value(&f))
             return no_value(o, def, f.name, why);
+        if (f.value == NULL)
+            after_bool = f.next;
 
         int rc = set_value(o, def, f.name, f.value, why);
 
@@ -232,6 +242,23 @@ int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, en
             return rc;
     }
     return 0;
+}
+
+bool opts_follows_bool(const struct opts *o, size_t at)
+{
+    return (o->follows_bool & bit_of_arg(at)) != 0;
+}
+
+void opts_remove_arg(struct opts *o, size_t at)
+{
+    uint64_t before = bit_of_arg(at) - 1;
+
+    CP_ASSERT(at < o->args_count);
+    memmove(o->args + at, o->args + at + 1, (o->args_count - at) * sizeof(*o->args));
+    o->args_count--;
+    o->follows_bool = (o->follows_bool & before) | (o->follows_bool >> 1 & ~before);
+    if (o->dashes_at != SIZE_MAX && o->dashes_at > at)
+        o->dashes_at--;
 }
 
 struct opts opts_copy(const struct opts *o)

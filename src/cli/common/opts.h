@@ -50,7 +50,8 @@ struct opts {
     bool version;      /* --version or -v, only where OPTS_LEADING */
     const char **args; /* in the order given, without `--` */
     size_t args_count;
-    size_t dashes_at; /* arguments before `--`; SIZE_MAX without it */
+    size_t dashes_at;      /* arguments before `--`; SIZE_MAX without it */
+    uint64_t follows_bool; /* a bit for each of the first arguments: see opts_follows_bool */
 };
 
 enum opts_place {
@@ -66,6 +67,9 @@ void opts_fini(struct opts *o);
 
 /* Returns a copy for opts_fini, which borrows the same words. */
 struct opts opts_copy(const struct opts *o);
+/* Whether argument number AT directly follows a boolean option that has no `=`. */
+bool opts_follows_bool(const struct opts *o, size_t at);
+void opts_remove_arg(struct opts *o, size_t at);
 /* Returns the option of DEFS that a word such as -o or --output=json names, or NULL. */
 const struct opt_def *opts_named_by(const struct opt_def *defs, size_t count, const char *word);
 /* The option with this name or alias, or NULL. */

@@ -67,6 +67,18 @@ def global_options_may_follow_the_command(m):
     assert "it stands before the command" in etcdctl(m, "get", "--no-sync", "/g").stderr
 
 
+def etcdctl_ignores_a_late_global_option(m):
+    for line, ignored in (("set /late -5 --endpoints " + free_url(), ["endpoints"]), ("get /late --no-sync --sort", ["no-sync"]),
+                          ("get /late -o json --username=ann:secret --timeout", ["output", "username", "timeout"])):
+        done = etcdctl(m, *line.split())
+        assert (done.returncode, done.stdout) == (0, "-5\n"), done
+        assert done.stderr == "".join("Warning: --%s is ignored. Put it before the command.\n" % name for name in ignored), done
+    index = m.index()
+    # etcd's client refuses the first two as well. It would store "--no-sync" for the third.
+    for line in "rm /late -r --endpoints x", "role add late --no-sync", "set /late --no-sync 1", "rm /late --no-sync --bogus":
+        assert etcdctl(m, *line.split()).returncode == 1 and m.index() == index, line
+
+
 def a_value_may_look_like_a_global_option(m):
     for words in ["/v", "--debug"], ["-o", "json", "/v", "--no-sync"], ["/v", "-u"]:
         assert "looks like an option" in m.ctl("set", *words).stderr and m.get("/v") == words[-1]
@@ -205,7 +217,7 @@ if __name__ == "__main__":
         os.symlink(os.environ["COPSE"], member.dir + "/etcdctl")
         failed = run([reads_have_a_quorum, setdir_updates_a_ttl, an_unknown_option_gets_a_suggestion,
                       the_output_format_may_follow_the_command, version_and_help_are_easy_to_find,
-                      global_options_may_follow_the_command, a_value_may_look_like_a_global_option,
+                      global_options_may_follow_the_command, etcdctl_ignores_a_late_global_option, a_value_may_look_like_a_global_option,
                       a_write_refuses_arguments_that_it_would_ignore, harmless_arguments_get_a_warning,
                       an_unknown_format_loses_no_output, times_are_written_alike_everywhere, a_watch_has_a_time_limit,
                       a_watch_reports_an_outage_in_a_whole_line,
