@@ -207,6 +207,27 @@ static void add_as_one_word(struct buf *out, const char *const *words)
     }
 }
 
+/* Returns how many arguments the usage line of C allows. That can be more than `c->takes`. */
+static size_t most_arguments(const struct ctl_command *c)
+{
+    size_t count = 0;
+
+    for (struct span rest = span_of(c->arguments); rest.len > 0;)
+        count += span_cut(&rest, ' ').len > 0;
+    return strstr(c->arguments, "...") != NULL ? SIZE_MAX : count;
+}
+
+/* `rm /d --recursive true` means what it says. In `set /flag --no-sync true`, it is the value. */
+static void drop_surplus_true(const struct ctl_command *c, struct opts *o)
+{
+    size_t most = num_max(c->takes, most_arguments(c));
+
+    for (size_t i = o->args_count; i-- > most;) {
+        if (opts_follows_bool(o, i) && strcmp(o->args[i], "true") == 0)
+            opts_remove_arg(o, i);
+    }
+}
+
 static bool drop_surplus(const struct ctl_command *c, struct opts *o)
 {
     struct buf text = {0};
@@ -252,6 +273,7 @@ bool command_line_check(const struct session *s, const struct ctl_command *c, st
                 s->output);
         return false;
     }
+    drop_surplus_true(c, o);
     if (c->surplus != SURPLUS_PASSED && o->args_count > c->takes && !drop_surplus(c, o))
         return false;
     if (c->surplus == SURPLUS_OF_VALUE && global_among_arguments(o) != NULL)

@@ -98,6 +98,20 @@ def a_write_refuses_arguments_that_it_would_ignore(m):
     assert (done.returncode, done.stdout, done.stderr) == (0, "hello\n", ""), done
 
 
+def true_may_follow_a_boolean_option(m):
+    index = m.put("/b/k", "1")
+    for line in ("rm /b --recursive false", "rm /b --recursive=false true", "rm /b true --recursive", "rm --recursive true /b",
+                 "rm /b --recursive true true", "rm /b --recursive -- true", "rm /b --recursive true /c", "set /b/k 2 --ttl 5 true"):
+        assert "too many arguments" in m.ctl(*line.split(), status=1).stderr and m.index() == index, line
+    for line, value in ("set /flag --no-sync true", "true"), ("set /flag on --no-sync true", "on"), ("set /flag --no-sync true --no-sync true", "true"):
+        assert not m.ctl(*line.split()).stderr and m.get("/flag") == value, line
+    m.put("/true/k", "1")
+    assert "/b/k" not in m.ctl("export", "--no-sync", "true").stdout  # it is a directory here
+    for line in "ls /b --sort true -p true", "role add b --no-sync true", "rm /b --recursive true":
+        assert not m.ctl(*line.split()).stderr, line
+    m.ctl("ls", "/b", status=4)
+
+
 def harmless_arguments_get_a_warning(m):
     index = m.put("/h/k", "1")
     for words in (["get", "/h/k", "x"], ["ls", "/h", "x"], ["cluster-health", "x"], ["watch", "--after-index=%d" % (index - 1), "/h/k", "x"],
@@ -218,7 +232,7 @@ if __name__ == "__main__":
         failed = run([reads_have_a_quorum, setdir_updates_a_ttl, an_unknown_option_gets_a_suggestion,
                       the_output_format_may_follow_the_command, version_and_help_are_easy_to_find,
                       global_options_may_follow_the_command, etcdctl_ignores_a_late_global_option, a_value_may_look_like_a_global_option,
-                      a_write_refuses_arguments_that_it_would_ignore, harmless_arguments_get_a_warning,
+                      a_write_refuses_arguments_that_it_would_ignore, true_may_follow_a_boolean_option, harmless_arguments_get_a_warning,
                       an_unknown_format_loses_no_output, times_are_written_alike_everywhere, a_watch_has_a_time_limit,
                       a_watch_reports_an_outage_in_a_whole_line,
                       the_example_of_txn_works, errors_of_the_store_get_advice, a_proxy_is_not_taken_for_a_member,
