@@ -1,5 +1,5 @@
 /* copse: a member when called without a command, a client with most of them. A link named etcd is
- * the server, etcdctl the client. */
+ * the server, etcdctl the client. A first word etcd or etcdctl counts as such a link. */
 #include "base/env.h"
 #include "base/name_service.h"
 #include "cli/complete.h"
@@ -69,6 +69,12 @@ int main(int argc, char **argv)
         fprintf(stderr, "copse: open /dev/null in place of a standard stream that is closed: %s\n",
                 strerror(errno));
         return EXIT_FAILURE;
+    }
+    /* An image runs copse with the `command:` of a compose file for etcd as its words. */
+    if (argc > 1 && !is(basename(argv[0]), "etcd", "etcdctl") &&
+        is(basename(argv[1]), "etcd", "etcdctl")) {
+        argc--;
+        argv++;
     }
     const char *called = argc > 0 ? basename(argv[0]) : "copse";
     const char *word = argc > 1 ? argv[1] : "";

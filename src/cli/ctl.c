@@ -93,6 +93,7 @@ static const char *meant(const struct ctl_command *group, const char *word)
         {"show", "get"},
         {"password", "passwd"},
         {"health", "cluster-health"},
+        {"endpoint", "cluster-health"},
         {"undo", "rollback"},
         {"log", "history"},
     };
