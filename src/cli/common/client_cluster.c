@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/num.h"
+#include "cli/common/refusal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -29,8 +30,8 @@ int client_check_cluster(struct client *c, const char *endpoint, struct http_rep
     fail_clear(f);
     buf_printf(&f->text, "client: %s belongs to the cluster %" PRIx64 ", not to %" PRIx64, endpoint,
                id, c->cluster.id);
-    f->sent = reply->status != 503; /* etcd and copse 1.2.0 do not refuse the request */
-    f->connection = true;           /* no server of our cluster was reached */
+    f->sent = !refusal_is_own_503(reply); /* etcd and copse 1.2.0 do not refuse the request */
+    f->connection = true;                 /* no server of our cluster was reached */
     if (!c->has_warned_of_cluster)
         fprintf(stderr,
                 "Warning: %s belongs to another cluster, and is skipped. See what `copse status` "

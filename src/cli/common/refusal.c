@@ -21,9 +21,40 @@ static const char *status_words(int status)
     return i < CP_COUNT(words) && words[i] != NULL ? words[i] : "";
 }
 
+bool refusal_is_own_503(const struct http_reply *reply)
+{
+    /* Gateways send a `message` too, so without a cluster id only these count. */
+    static const char *const messages[] = {
+        "httpproxy: ",
+        "zero endpoints currently available",
+        "proxy: zero endpoints currently available",
+        "too many passwords wait",
+    };
+
+    if (reply->status != 503)
+        return false;
+
+    uint64_t code = reply_code(reply);
+
+    if (code == V2_RAFT_INTERNAL || code == V2_UNAUTHORIZED || code == V2_NOT_SUPPORTED ||
+        span_eq(buf_as_span(&reply->body), SPAN("too many connections\n")))
+        return true;
+
+    struct buf reason = {0};
+
+    reply_reason(reply, &reason);
+
+    bool is_own = reason.len > 0 && reply->cluster_id.len > 0;
+
+    for (size_t i = 0; i < CP_COUNT(messages); i++)
+        is_own = is_own || span_starts(buf_as_span(&reason), span_of(messages[i]));
+    buf_fini(&reason);
+    return is_own;
+}
+
 /* What an error of the server means for a change: sent, or refused for certain, perhaps by all
  * members alike. */
-static void judge_refusal(int status, struct span reason, struct fail *f)
+static void judge_refusal(const struct http_reply *reply, struct span reason, struct fail *f)
 {
     static const struct {
         const char *begin;
@@ -36,7 +67,7 @@ static void judge_refusal(int status, struct span reason, struct fail *f)
         {"unhealthy cluster", true, FAIL_OTHER},
     };
 
-    f->sent = status != 501 && status != 503 && status != 505;
+    f->sent = reply->status != 501 && reply->status != 505 && !refusal_is_own_503(reply);
     for (size_t i = 0; i < CP_COUNT(refusals); i++) {
         if (span_starts(reason, span_of(refusals[i].begin))) {
             f->sent = false;
@@ -95,7 +126,7 @@ int refusal_of_member(const char *endpoint, const struct http_reply *reply, stru
         return 0;
     reply_reason(reply, &reason);
     describe_refusal(&f->text, endpoint, reply, buf_as_span(&reason));
-    judge_refusal(reply->status, buf_as_span(&reason), f);
+    judge_refusal(reply, buf_as_span(&reason), f);
     buf_fini(&reason);
     return ERR_NET;
 }

@@ -3,6 +3,9 @@
 
 #include "cli/httpc/http.h"
 
+/* Whether REPLY is a 503 from a member or proxy of copse or etcd. They send it before they do
+ * anything. Other proxies also send 503 for a request that they have passed on. */
+bool refusal_is_own_503(const struct http_reply *reply);
 /* ERR_NET with F set for a server error, which another member may not have. Otherwise 0. */
 int refusal_of_member(const char *endpoint, const struct http_reply *reply,
                       struct fail *f) CP_MUST_CHECK;

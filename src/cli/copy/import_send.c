@@ -7,6 +7,7 @@
 #include "base/progress_line.h"
 #include "base/proto/v2.h"
 #include "cli/common/key_request.h"
+#include "cli/common/refusal.h"
 #include "cli/common/reply.h"
 #include "cli/httpc/http_many.h"
 
@@ -194,7 +195,7 @@ static void finish(struct sender *s, struct http_exchange *exchange)
         count(s, step);
     } else if (exchange->rc != 0) {
         fail_with(s, step, exchange->rc, &exchange->fail);
-    } else if (exchange->reply.status == 503 && http_many_retire(s->many)) {
+    } else if (refusal_is_own_503(&exchange->reply) && http_many_retire(s->many)) {
         s->retries[s->retry_count++] = step; /* the server allows fewer connections */
         return;
     } else {
@@ -314,7 +315,7 @@ static bool finish_batch(struct sender *s, struct http_exchange *exchange)
     }
     if (exchange->rc != 0 && exchange->fail.sent) {
         fail_with(s, batch->steps[0], exchange->rc, &exchange->fail);
-    } else if (status >= 500 && status != 503) {
+    } else if (status >= 500 && !refusal_is_own_503(&exchange->reply)) {
         int rc = reply_check(&exchange->reply, &exchange->fail);
 
         describe_status(&exchange->reply, &exchange->fail);

@@ -196,7 +196,8 @@ def a_proxy_is_not_taken_for_a_member(m):
         env = environment(HTTP_PROXY=url, HTTPS_PROXY=url, NO_PROXY="", no_proxy="")
         for endpoint, advice in ("http://m.invalid:1", ": check http_proxy"), ("https://m.invalid:1", ": check https_proxy"), (url, ""):
             errors = m.ctl("--endpoints", endpoint, "set", "/k", "1", env=env, status=4).stderr
-            assert "a proxy answers for" in errors and "status 503" + advice in errors and "may have been made" not in errors, errors
+            assert "a proxy answers for" in errors and "status 503" + advice in errors, errors
+            assert ("may have been made" in errors) == endpoint.startswith("http:"), errors  # without a tunnel, nothing was sent
         proxy.shutdown()
 
 

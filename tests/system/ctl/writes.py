@@ -20,17 +20,37 @@ CHANGES = [
     "role add new", "role remove r", "role grant r --path /k --read", "role revoke r --path /k --read",
     "auth enable", "auth disable",
 ]
+OWN_503 = [
+    (503, '{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: server stopped","index":0}'),
+    (503, '{"errorCode":110,"message":"The request requires user authentication","cause":"too many passwords wait","index":0}'),
+    (503, '{"message":"too many passwords wait to be proven, try again in a second"}'),
+    (503, '{"message":"During election"}', ("X-Etcd-Cluster-Id", "c1")),
+    (503, '{"message":"httpproxy: the proxy stops"}'),
+    (503, '{"message":"zero endpoints currently available"}'),
+    (503, "too many connections\n"),
+]
+FOREIGN_503 = [
+    (503, ""),
+    (503, "<p>Back soon</p>"),
+    (503, "<p>Back soon</p>", ("Retry-After", "0")),
+    (503, "<p>Back soon</p>", ("X-Etcd-Cluster-Id", "c1")),
+    (503, "upstream connect error or disconnect/reset before headers"),
+    (503, '{"message":"Service Unavailable"}'),
+    (503, '{"errorCode":503,"message":"Service Unavailable"}'),
+]
 
 
 class Mock(http.server.ThreadingHTTPServer):
-    """Keeps its connections, and knows a member, itself. A change is counted, and gets the answer (status, body) that all mocks
-    of a test share, or none: the connection is closed."""
+    """Keeps its connections, and knows a member, itself. A change is counted, and gets the answer (status, body, headers) that all mocks
+    of a test share, or none: the connection is closed. FIRST is another answer for the first change."""
     daemon_threads = True
+    request_queue_size = 256
 
-    def __init__(self, answer=None, seen=None):
+    def __init__(self, answer=None, seen=None, first=None):
         super().__init__(("127.0.0.1", 0), Handler)
         self.url = "http://127.0.0.1:%d" % self.server_port
         self.answer = answer
+        self.early_answers = iter([first] if first else [])
         self.seen = [] if seen is None else seen
         self.gets = []
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
@@ -46,15 +66,21 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def log_message(self, *_):  # pylint: disable=arguments-differ
         pass
 
-    def send(self, status, body):
+    def send(self, status, body, *headers):
         self.send_response(status)
+        for header in headers:
+            self.send_header(*header)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body.encode())
 
     def do_GET(self):
         self.server.gets.append(self.path)
-        if "/v2/keys/" in self.path:
+        if self.path == "/v2/txn":
+            self.send(405, "")
+        elif "/v2/keys/new" in self.path:
+            self.send(404, '{"errorCode":100,"message":"Key not found","cause":"/new","index":1}')
+        elif "/v2/keys/" in self.path:
             self.send(200, '{"action":"get","node":{"key":"/k","value":"v","modifiedIndex":1,"createdIndex":1}}')
         elif self.path == "/v2/members":
             member = {"id": ID, "name": "m0", "peerURLs": [], "clientURLs": [self.server.url]}
@@ -68,13 +94,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.server.answer is None:
             self.close_connection = True
         else:
-            self.send(*self.server.answer)
+            self.send(*next(self.server.early_answers, self.server.answer))
 
-    do_PUT = do_POST = do_DELETE = change
+    do_PUT = do_POST = do_PATCH = do_DELETE = change
 
 
-def run(words, *options):
-    return forks.run([COPSE] + PATIENT + list(options) + words.split(), input="pw\n", timeout=PATIENCE_S)
+def run(words, *options, text="pw\n"):
+    return forks.run([COPSE] + PATIENT + list(options) + words.split(), input=text, timeout=PATIENCE_S)
 
 
 def check(what, got, seen, count, text):
@@ -106,11 +132,29 @@ def answers_that_leave_it_open():
 def refused_by_one():
     """Here nothing is open: the next endpoint gets it."""
     no_room = '{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: the log has no room: No space left on device","index":0}'
-    for answer in (503, ""), (500, no_room):
+    for answer in *OWN_503, (500, no_room):
         with Mock(answer) as one, Mock(answer, one.seen) as two:
             got = run("set /k v", "--no-sync", "--endpoints", one.url + "," + two.url)
             check(answer, got, one.seen, 2, one.url)
             assert UNCERTAIN not in got.stderr, got.stderr
+
+
+def a_503_of_another_proxy_leaves_it_open():
+    for answer in FOREIGN_503:
+        with Mock(answer) as one, Mock(answer, one.seen) as two:
+            check(answer, run("incr /k", "--no-sync", "--endpoints", one.url + "," + two.url), one.seen, 1, UNCERTAIN)
+
+
+def import_repeats_only_what_was_refused():
+    """Two keys are sent one by one, and 130 in two transactions. The first request gets the 503."""
+    for count in 2, 130:
+        lines = "".join('{"key":"/new/%d","value":"v"}\n' % n for n in range(count))
+        with Mock((200, "{}"), first=FOREIGN_503[1]) as server:
+            got = run("import", "--no-sync", "--endpoints", server.url, text=lines)
+            assert got.returncode == 4 and "status 503" in got.stderr and len(server.seen) == 2, (got, server.seen)
+        with Mock((200, "{}"), first=OWN_503[-1]) as server:
+            got = run("import", "--no-sync", "--endpoints", server.url, text=lines)
+            assert got.returncode == 0 and len(server.seen) > 2, (got, server.seen)
 
 
 def member_is_down():
@@ -140,7 +184,8 @@ def main():
         print("no program at " + COPSE)
         return 77
     return harness.run([kept_connection_closed, other_endpoint, answers_that_leave_it_open, refused_by_one, member_is_down,
-                        unreachable_endpoint, long_key], sys.argv[1:])
+                        a_503_of_another_proxy_leaves_it_open, import_repeats_only_what_was_refused, unreachable_endpoint, long_key],
+                       sys.argv[1:])
 
 
 if __name__ == "__main__":
