@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #define THREADS_MAX 4
+#define WRONG_KEPT  1024 /* marks of wrong passwords; a forgotten one costs its name a try again */
+#define SPARE_TRIES 10   /* of an address: only for passwords that may be right */
 
 struct queue {
     struct guard *guard;
@@ -28,6 +30,9 @@ struct guard {
     struct secret *open;   /* the checks that are not given back yet, without their twins */
     bool ending;
     struct throttle users, addresses;
+    /* A mark covers the account's hash, so none of these applies after a change of password. */
+    struct proven_mark wrong[WRONG_KEPT];
+    unsigned next_wrong; /* the oldest, which is replaced next */
     struct guard_stats stats;
 
     unsigned n_threads; /* fixed */
@@ -121,6 +126,16 @@ static struct secret **find_open(struct guard *g, const struct secret *s)
     return link;
 }
 
+/* Needs the lock. */
+static bool was_wrong(const struct guard *g, const struct secret *s)
+{
+    bool found = false;
+
+    for (unsigned i = 0; i < WRONG_KEPT; i++)
+        found |= memcmp(&g->wrong[i], &s->mark, sizeof(s->mark)) == 0;
+    return found;
+}
+
 /* Gives S and its twins back, each at its time. A held check stays open, so that the number of
  * tries that equal checks cost does not depend on the user either. */
 static void finish(struct guard *g, struct secret *s)
@@ -169,12 +184,14 @@ static void run(struct guard *g, struct secret *s)
         return;
     }
     /* An unknown user costs a slow hash too: under load, it is refused as late as a person is. */
-    s->ok = secret_check(password, span_of(s->known ? s->hash : ""));
+    s->ok = !s->was_wrong && secret_check(password, span_of(s->known ? s->hash : ""));
     if (s->ok)
         proven_add(&g->proven, s->mark);
     pthread_mutex_lock(&g->lock);
     g->stats.right += s->ok;
     g->stats.wrong += !s->ok;
+    if (!s->ok && !s->was_wrong)
+        g->wrong[g->next_wrong++ % WRONG_KEPT] = s->mark;
     pthread_mutex_unlock(&g->lock);
 }
 
@@ -299,7 +316,7 @@ void guard_free(struct guard *g)
     pthread_cond_destroy(&g->quick.more);
     pthread_cond_destroy(&g->refusals.more);
     pthread_mutex_destroy(&g->lock);
-    explicit_bzero(&g->proven, sizeof(g->proven));
+    explicit_bzero(g, sizeof(*g));
     mem_free(g);
 }
 
@@ -329,9 +346,12 @@ static enum guard_answer take_try(struct guard *g, struct secret *s)
 
     if (queue_is_full(queue_of(g, s)))
         return GUARD_FULL;
+    s->was_wrong = was_wrong(g, s);
+    if (s->was_wrong && !throttle_has(&g->addresses, address, SPARE_TRIES + 1, now_ns))
+        return GUARD_TOO_MANY;
     if (!throttle_take(&g->addresses, address, now_ns)) /* a fleet can share one address */
         return is_open_from(g, address) ? GUARD_FULL : GUARD_TOO_MANY;
-    if (!throttle_take(&g->users, buf_as_span(&s->user), now_ns)) {
+    if (!s->was_wrong && !throttle_take(&g->users, buf_as_span(&s->user), now_ns)) {
         throttle_give_back(&g->addresses, address);
         return GUARD_TOO_MANY;
     }

@@ -38,6 +38,7 @@ struct secret {
     /* The guard's own, for a CHECK. */
     struct proven_mark mark;
     bool has_taken_try;
+    bool was_wrong;           /* an equal check has failed before */
     uint64_t refusal_ns;      /* monotonic: it is not refused before */
     struct secret *next_open; /* among the checks that wait or are under way */
     struct secret *next_twin; /* among the equal checks that share the outcome of the first */
@@ -66,7 +67,10 @@ enum guard_answer {
 };
 /* Before it is asked to do a CHECK, which costs a try; a right password costs none in the end. A
  * check that equals an open one costs neither a try nor a place: it shares that outcome. So a crowd
- * of one user can come to a member that has just started. */
+ * of one user can come to a member that has just started.
+ *
+ * A password that was wrong before costs only its address a try, and never one of the last. So
+ * programs that keep sending an old password do not lock out the new one. */
 enum guard_answer guard_admit(struct guard *g, struct secret *s);
 /* Takes S, unless false: too many wait. */
 bool guard_ask(struct guard *g, struct secret *s) CP_MUST_CHECK;

@@ -1,6 +1,7 @@
 #include "data/auth/throttle.h"
 
 #include "base/hash.h"
+#include "base/num.h"
 
 void throttle_init(struct throttle *t, unsigned tries, uint64_t back_ns)
 {
@@ -29,14 +30,20 @@ static struct throttle_who *front(struct throttle *t, uint64_t who)
     return &t->kept[0];
 }
 
+bool throttle_has(struct throttle *t, struct span who, unsigned tries, uint64_t now_ns)
+{
+    const struct throttle_who *w = front(t, hash_keyed(t->key, who));
+
+    return num_excess(w->full_ns, now_ns) + tries * t->back_ns <= t->tries * t->back_ns;
+}
+
 bool throttle_take(struct throttle *t, struct span who, uint64_t now_ns)
 {
-    struct throttle_who *w = front(t, hash_keyed(t->key, who));
-    uint64_t full_ns = w->full_ns > now_ns ? w->full_ns : now_ns;
+    struct throttle_who *w = &t->kept[0]; /* throttle_has moves WHO there */
 
-    if (full_ns + t->back_ns - now_ns > t->tries * t->back_ns)
+    if (!throttle_has(t, who, 1, now_ns))
         return false;
-    w->full_ns = full_ns + t->back_ns;
+    w->full_ns = num_max(w->full_ns, now_ns) + t->back_ns;
     return true;
 }
 

@@ -24,5 +24,7 @@ struct throttle {
 void throttle_init(struct throttle *t, unsigned tries, uint64_t back_ns);
 /* Takes a try; false: there is none left. */
 bool throttle_take(struct throttle *t, struct span who, uint64_t now_ns);
+/* Whether WHO has at least that many tries left. */
+bool throttle_has(struct throttle *t, struct span who, unsigned tries, uint64_t now_ns);
 /* It was no wrong one after all. */
 void throttle_give_back(struct throttle *t, struct span who);

@@ -124,6 +124,19 @@ def guessing_runs_out():
         assert "auth.wrong_password user=root client=127.0.0.1" in text and "guess" not in text and "no-user" not in text, text
 
 
+def an_old_password_does_not_lock_out_the_new_one():
+    with Member() as s:
+        s.put("/a/x")
+        make_accounts(s)
+        old = basic("al", SECRET + "2")
+        want(ask(s, "PUT", "/v2/auth/users/al", '{"user":"al","password":"new"}', headers=ROOT), 200, "a new password")
+        for _ in range(16):  # more than the tries, with those that come back meanwhile
+            want(ask(s, "GET", "/v2/keys/a/x", headers=old), 401, "the old password")
+        want(ask(s, "GET", "/v2/keys/a/x", headers=basic("al", "new")), 200, "the new password")
+        want(ask(s, "PUT", "/v2/auth/users/al", '{"user":"al","password":"%s2"}' % SECRET, headers=ROOT), 200, "back")
+        want(ask(s, "GET", "/v2/keys/a/x", headers=old), 200, "the old password, which is right again")
+
+
 def member_with_real_bcrypt():
     return Member(env={name: value for name, value in os.environ.items() if name != "LD_PRELOAD"})
 
@@ -255,4 +268,5 @@ def through_a_follower():
 if __name__ == "__main__":
     quick_passwords.use()
     sys.exit(run([restart_snapshot_and_backup, open_and_closed_guests, guessing_runs_out, the_longest_name_is_told, a_stop_while_passwords_wait, rights_that_are_taken_away,
-                  guests_when_auth_begins, through_a_follower, a_crowd_of_one_user_is_no_guessing], sys.argv[1:]))
+                  guests_when_auth_begins, through_a_follower, a_crowd_of_one_user_is_no_guessing,
+                  an_old_password_does_not_lock_out_the_new_one], sys.argv[1:]))

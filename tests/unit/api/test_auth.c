@@ -2,9 +2,11 @@
  * say beyond the recorded cases. */
 #include "test_api.h"
 
+#include "base/base64.h"
 #include "data/store/account.h"
 
 #include <pthread.h>
+#include <stdio.h>
 
 /* of "r" and "p", at the least cost */
 #define HASH_R "$2a$04$WUHhXETkX0fnYkrqZU3ta.djRF21twvHcAJ0pdCDDSAww0UQUwMei"
@@ -136,8 +138,8 @@ static const struct {
     [EMPTY] = {"an empty header", "", NULL},
     [USER] = {"a user", "Basic YWw6cA==", NULL},
     [ROOT] = {"root", "Basic cm9vdDpy", NULL},
-    [WRONG] = {"root with a wrong password", "Basic cm9vdDp4", NULL},
-    [UNKNOWN] = {"an unknown user", "Basic bm9ib2R5OnA=", NULL},
+    [WRONG] = {"root with a wrong password", NULL, NULL},
+    [UNKNOWN] = {"an unknown user", NULL, NULL},
     [MALFORMED] = {"no base64", "Basic !!!", NULL},
     [OTHER] = {"another scheme", "Bearer abc", NULL},
     [CERT] = {"a certificate of a user", NULL, "al"},
@@ -198,6 +200,20 @@ static const struct {
 static const enum v2_method methods[] = {V2_M_GET,    V2_M_HEAD,  V2_M_PUT,     V2_M_POST,
                                          V2_M_DELETE, V2_M_PATCH, V2_M_OPTIONS, V2_M_OTHER};
 
+/* A header with a password that nobody has tried. It is valid until the next call. */
+static struct span new_guess(const char *user)
+{
+    static unsigned guesses;
+    static char header[64];
+    char pair[32];
+    struct buf coded = {0};
+    snprintf(pair, sizeof(pair), "%s:guess%u", user, guesses++);
+    base64_encode(&coded, span_of(pair));
+    snprintf(header, sizeof(header), "Basic %s", buf_cstr(&coded));
+    buf_fini(&coded);
+    return span_of(header);
+}
+
 static struct api_request request(enum v2_method method, const char *target, enum who who)
 {
     /* addresses of their own: this test is not about floods */
@@ -207,6 +223,8 @@ static struct api_request request(enum v2_method method, const char *target, enu
         .method = method, .target = span_of(target), .address = span_make(&from, sizeof(from))};
     if (callers[who].authorization != NULL)
         rq.authorization = span_of(callers[who].authorization);
+    if (who == WRONG || who == UNKNOWN) /* the same one would be refused after 250 ms each time */
+        rq.authorization = new_guess(who == WRONG ? "root" : "nobody");
     if (callers[who].cert != NULL)
         rq.cert_user = span_of(callers[who].cert);
     return rq;
@@ -263,6 +281,7 @@ START_TEST(wrong_passwords_run_out)
     unsigned tries = 0;
     for (; status == 401 && tries < 4 * LIMIT_WRONG_BY_ADDRESS; tries++) {
         buf_clear(&body);
+        rq.authorization = new_guess("root");
         status = ask(rq, &body);
     }
     ck_assert_int_eq(status, 429);

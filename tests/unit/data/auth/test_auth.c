@@ -515,6 +515,81 @@ START_TEST(tries_of_names_and_addresses)
 }
 END_TEST
 
+/* Returns when the check has ended. HASH replaces that of check_of, unless it is NULL. */
+static enum guard_answer sign_in(struct guard *g, struct crowd *c, const char *password,
+                                 const char *hash, uint32_t address)
+{
+    struct secret *s =
+        check_of(SPAN("web"), span_of(password), span_make(&address, sizeof(address)));
+
+    s->owner = c;
+    if (hash != NULL) {
+        snprintf(s->hash, sizeof(s->hash), "%s", hash);
+        s->known = hash[0] != '\0';
+    }
+
+    enum guard_answer answer = guard_admit(g, s);
+
+    if (answer != GUARD_TAKEN) {
+        secret_free(s);
+        return answer;
+    }
+    ck_assert(guard_ask(g, s));
+    let_come_back(c, ++c->guesses);
+    return answer;
+}
+
+/* With _i, the user is unknown at first. */
+START_TEST(a_wrong_password_costs_its_name_one_try)
+{
+    struct crowd c = CROWD;
+    struct guard *g;
+    struct err e;
+    char hash[LIMIT_HASH_BYTES + 1];
+    const char *before = _i ? "" : NULL;
+
+    ck_assert_int_eq(guard_new(&g, &e), 0);
+    for (uint32_t i = 0; i < 2; i++) {
+        uint64_t asked_ms = clock_mono_ms();
+
+        ck_assert_int_eq(sign_in(g, &c, "x", before, i), GUARD_TAKEN);
+        ck_assert_uint_ge(clock_mono_ms() - asked_ms, GUARD_REFUSAL_MS);
+    }
+    for (uint32_t i = 0; i < 10 * LIMIT_WRONG_BY_USER; i++) {
+        struct secret *s = check_of(SPAN("web"), SPAN("x"), span_make(&i, sizeof(i)));
+
+        if (_i)
+            s->hash[0] = '\0';
+        ck_assert_int_eq(guard_admit(g, s), GUARD_TAKEN);
+        secret_free(s);
+    }
+    ck_assert_uint_eq(c.right, 0);
+    ck_assert(secret_hash(SPAN("x"), true, hash));
+    ck_assert_int_eq(sign_in(g, &c, "x", hash, 0), GUARD_TAKEN);
+    ck_assert_uint_eq(c.right, 1);
+    guard_free(g);
+}
+END_TEST
+
+START_TEST(a_wrong_password_costs_its_address_all_but_the_last_tries)
+{
+    struct crowd c = CROWD;
+    struct guard *g;
+    struct err e;
+    uint32_t address = 1;
+    unsigned taken = 1;
+
+    ck_assert_int_eq(guard_new(&g, &e), 0);
+    ck_assert_int_eq(sign_in(g, &c, "x", NULL, address), GUARD_TAKEN);
+    while (admit(g, SPAN("web"), span_make(&address, sizeof(address))) == GUARD_TAKEN)
+        ck_assert_uint_lt(taken++, 100 * LIMIT_WRONG_BY_ADDRESS);
+    ck_assert_uint_gt(taken, LIMIT_WRONG_BY_ADDRESS / 2);
+    ck_assert_int_eq(sign_in(g, &c, "U*U", NULL, address), GUARD_TAKEN);
+    ck_assert_uint_eq(c.right, 1);
+    guard_free(g);
+}
+END_TEST
+
 /* ---- grant ---- */
 
 START_TEST(nothing_said_is_refused)
@@ -547,6 +622,8 @@ int main(void)
     tcase_add_test(tc, an_admitted_check_keeps_its_place);
     tcase_add_test(tc, an_ending_guard);
     tcase_add_test(tc, tries_of_names_and_addresses);
+    tcase_add_loop_test(tc, a_wrong_password_costs_its_name_one_try, 0, 2);
+    tcase_add_test(tc, a_wrong_password_costs_its_address_all_but_the_last_tries);
     tcase_add_test(tc, nothing_said_is_refused);
     suite_add_tcase(s, tc);
 
