@@ -292,6 +292,12 @@ int reply_first_result(const struct http_reply *r, struct event_reply *out, stru
     return rc;
 }
 
+bool event_reply_removes(const struct event_reply *e)
+{
+    return strcmp(e->action, "delete") == 0 || strcmp(e->action, "compareAndDelete") == 0 ||
+           strcmp(e->action, "expire") == 0;
+}
+
 void event_reply_fini(struct event_reply *e)
 {
     json_decref(e->root);

@@ -59,6 +59,8 @@ int reply_line(struct span line, struct event_reply *out, struct fail *f) CP_MUS
 /* The event of a transaction's first operation. */
 int reply_first_result(const struct http_reply *r, struct event_reply *out,
                        struct fail *f) CP_MUST_CHECK;
+/* Whether the event removes its key or directory. */
+bool event_reply_removes(const struct event_reply *e);
 void event_reply_fini(struct event_reply *e);
 
 /* "" for what is no string. */

@@ -15,6 +15,10 @@ static const struct opt_def get_defs[] = {
     {.name = "raw", .kind = OPT_BOOL, .text = "print exactly the bytes of the value"},
     {.name = "min-index", .kind = OPT_INT, .text = "wait until the server has this index"},
     WHEN_OPTION("at", "read the past"),
+    {.name = "wait",
+     .kind = OPT_TIME,
+     .value_name = "time",
+     .text = "wait this long for the key to exist, and for a server"},
 };
 static const struct opt_def set_defs[] = {
     TTL,

@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/hash.h"
 #include "base/json/gojson.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
@@ -25,6 +26,10 @@
 #define QUORUM_WAIT_S_MAX 3
 /* `ls` holds back this much output, so that it can start again if its member fails. */
 #define NAMES_HELD_BYTES ((size_t)1 << 20)
+/* `get --wait` reads again after this time: a member that is cut off never sends the key. */
+#define WATCH_ROUND_NS (5 * NS_PER_S)
+/* After a failure, it pauses for one to two times this long. */
+#define WAIT_PAUSE_MS 200
 
 static const struct key_change changes[] = {
     {"set", "set", .has_value = true},
@@ -273,7 +278,10 @@ static int read_latest(struct session *s, const struct opts *o, const char *key,
                                               : "no majority of the members has confirmed this";
 
     rc = send_read(s, o, key, SPAN(""), READ_AS_ASKED, reply, f);
-    if (rc == 0)
+
+    bool waits_on = s->client.limit_ns > 0 && reply->status != 200; /* get --wait reads again */
+
+    if (rc == 0 && !waits_on)
         fprintf(stderr, "Warning: %s, so it may be out of date. See `%s status`.\n", why,
                 s->program);
     return rc;
@@ -376,7 +384,28 @@ static int list_names(struct session *s, const struct opts *o, const char *key, 
     }
 }
 
-/* Fills OUT, or prints a raw value or names instead. Prints the reason of a failure. */
+/* Fills OUT, or prints a raw value or names instead. */
+static int try_read(struct session *s, const struct opts *o, const char *key, struct span at,
+                    struct event_reply *out, struct fail *f)
+{
+    struct http_reply reply = {0};
+    bool is_raw = opts_flag(o, "raw");
+
+    http_read_in_pieces(s->client.http, lists_names(s));
+
+    int rc = lists_names(s) ? list_names(s, o, key, at, &reply, f)
+                            : begin_read(s, o, key, at, &reply, f);
+
+    if (rc == 0 && !lists_names(s))
+        rc = is_raw ? take_value(&reply, f) : reply_event(&reply, out, f);
+    if (rc == 0 && is_raw)
+        print_out(&reply.body);
+    http_read_in_pieces(s->client.http, false);
+    http_reply_fini(&reply);
+    return rc;
+}
+
+/* As try_read, and prints the reason of a failure. */
 static enum exit_status read_key(struct session *s, const struct opts *o, const char *key,
                                  struct event_reply *out)
 {
@@ -387,39 +416,117 @@ static enum exit_status read_key(struct session *s, const struct opts *o, const 
         return EXIT_ARGUMENTS;
     }
 
-    struct http_reply reply = {0};
     struct fail f = {0};
-    bool is_raw = opts_flag(o, "raw");
-
-    http_read_in_pieces(s->client.http, lists_names(s));
-
-    int rc = lists_names(s) ? list_names(s, o, key, buf_as_span(&at), &reply, &f)
-                            : begin_read(s, o, key, buf_as_span(&at), &reply, &f);
-
-    if (rc == 0 && !lists_names(s))
-        rc = is_raw ? take_value(&reply, &f) : reply_event(&reply, out, &f);
-    if (rc == 0 && is_raw)
-        print_out(&reply.body);
-    http_read_in_pieces(s->client.http, false);
-
+    int rc = try_read(s, o, key, buf_as_span(&at), out, &f);
     enum exit_status status = rc == 0 ? EXIT_FINE : fail_with_advice(s, &f);
 
     buf_fini(&at);
-    http_reply_fini(&reply);
     fail_fini(&f);
     return status;
 }
+
+/* ---- get --wait ---- */
+
+/* Waits one round for a change of KEY from *NEXT_INDEX on, and moves that on; to 0 if the server no
+ * longer knows it. Returns true if the change has written a value. That is then taken as try_read
+ * would, because the key may be gone before another read. */
+static bool await_value(struct session *s, const struct opts *o, const char *key,
+                        uint64_t *next_index, struct event_reply *out, struct fail *f)
+{
+    struct event_reply e = {0};
+    bool is_raw = opts_flag(o, "raw");
+
+    client_start_clock(&s->client, WATCH_ROUND_NS);
+    if (key_request_wait(s, key, false, *next_index, &e, NULL, f) != 0) {
+        if (f->code == V2_EVENT_INDEX_CLEARED)
+            *next_index = 0;
+        return false;
+    }
+
+    uint64_t index = node_number(e.node, "modifiedIndex");
+    struct span value = node_text(e.node, "value");
+
+    *next_index = index + 1;
+    /* An event cannot carry all bytes. */
+    if (node_is_dir(e.node) || event_reply_removes(&e) || (is_raw && node_is_binary(e.node))) {
+        event_reply_fini(&e);
+        return false;
+    }
+    if (is_raw)
+        fwrite(value.ptr, 1, value.len, stdout);
+    *out = (struct event_reply){
+        .root = e.root, .action = "get", .node = e.node, .index = num_max(e.index, index)};
+    return true;
+}
+
+/* Returns true when it has done what try_read does. Returns false, with nothing printed, when the
+ * time of the client is over, or a server has refused the read for good. */
+static bool await_key(struct session *s, const struct opts *o, const char *key,
+                      struct event_reply *out)
+{
+    struct client *c = &s->client;
+    struct fail f = {0};
+    uint64_t next_index = 0; /* stays during an outage, so that no write is missed */
+    bool is_found = false, knows_members = false;
+
+    while (!is_found && client_has_time(c)) {
+        knows_members = knows_members || session_find_members(s, &f) == 0;
+        session_start_clock(s);
+        is_found = try_read(s, o, key, SPAN(""), out, &f) == 0;
+        if (fail_is_missing(&f)) {
+            next_index = next_index > 0 ? next_index : f.index + 1;
+            is_found = await_value(s, o, key, &next_index, out, &f);
+        } else if (c->last_status == 0 || c->last_status == 429) {
+            knows_members = false;
+        } else {
+            break;
+        }
+        if (f.text.len > 0 && client_has_time(c))
+            clock_sleep_ms(WAIT_PAUSE_MS + rand_u64() % WAIT_PAUSE_MS);
+        client_stop_clock(c);
+    }
+    fail_fini(&f);
+    return is_found;
+}
+
+/* As key_begin and read_key, but after waiting for the key. */
+static enum exit_status read_key_waiting(struct session *s, const struct opts *o,
+                                         struct event_reply *out)
+{
+    if (o->args_count == 0)
+        return session_fail_text("key required", EXIT_ARGUMENTS);
+    if (opts_get(o, "at")->set)
+        return session_refuse("--at and --wait exclude each other");
+
+    enum exit_status status = session_open_lasting(s);
+
+    if (status != EXIT_FINE)
+        return status;
+    client_limit_time(&s->client, opts_int(o, "wait"));
+    if (await_key(s, o, o->args[0], out))
+        return EXIT_FINE;
+    s->client.limit_ns = 0;
+    status = session_open_with_fallback(s);
+    session_start_clock(s);
+    return status == EXIT_FINE ? read_key(s, o, o->args[0], out) : status;
+}
+
+/* ---- the commands ---- */
 
 enum exit_status get_run(struct session *s, const struct opts *o)
 {
     const char *key;
     struct event_reply e = {0};
-    enum exit_status status = key_begin(s, o, &key);
+    enum exit_status status;
 
-    if (status == EXIT_FINE)
+    if (opts_int(o, "wait") > 0)
+        status = read_key_waiting(s, o, &e);
+    else if ((status = key_begin(s, o, &key)) == EXIT_FINE)
         status = read_key(s, o, key, &e);
-    if (status != EXIT_FINE || opts_flag(o, "raw"))
+    if (status != EXIT_FINE || opts_flag(o, "raw")) {
+        event_reply_fini(&e);
         return status;
+    }
     if (node_is_dir(e.node)) {
         struct span name = node_text(e.node, "key");
 

@@ -2,10 +2,13 @@
 
 #define AFTER_INDEX                                                                                \
     {.name = "after-index", .kind = OPT_INT, .text = "watch after the given index", .fallback = "0"}
+#define DIRECTORIES                                                                                \
+    {.name = "directories", .kind = OPT_BOOL, .text = "also report the removal of a directory"}
 
 static const struct opt_def watch_defs[] = {
     {.name = "forever", .alias = "f", .kind = OPT_BOOL, .text = "forever watch a key until CTRL+C"},
     AFTER_INDEX,
+    DIRECTORIES,
     {.name = "recursive",
      .alias = "r",
      .kind = OPT_BOOL,
@@ -17,6 +20,7 @@ static const struct opt_def watch_defs[] = {
 };
 static const struct opt_def exec_watch_defs[] = {
     AFTER_INDEX,
+    DIRECTORIES,
     {.name = "index-file",
      .kind = OPT_TEXT,
      .text = "run one program at a time, and keep in this file how far it has come"},

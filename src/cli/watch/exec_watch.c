@@ -128,12 +128,12 @@ static enum exit_status run_for_each(struct session *s, struct waiter *w, const 
 
         if (status != EXIT_FINE)
             return status;
-        if (node_is_dir(e.node)) {
+        if (wait_reports(w, &e)) {
+            status = start(command, &e, index_file != NULL);
+        } else if (e.node != NULL) {
             struct span key = node_text(e.node, "key");
 
             fprintf(stderr, "Ignored dir %.*s change\n", (int)key.len, key.ptr);
-        } else if (e.node != NULL) {
-            status = start(command, &e, index_file != NULL);
         }
         event_reply_fini(&e);
         if (status != EXIT_FINE)
@@ -147,6 +147,7 @@ static enum exit_status run_for_each(struct session *s, struct waiter *w, const 
 enum exit_status exec_watch_run(struct session *s, const struct opts *o)
 {
     struct waiter w = {.recursive = opts_flag(o, "recursive"),
+                       .directories = opts_flag(o, "directories"),
                        .forever = true,
                        .next_index = wait_first_index(opts_int(o, "after-index"))};
     const char *index_file = opts_get(o, "index-file")->text;

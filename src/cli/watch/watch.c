@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/index_gap.h"
+#include "base/proto/url.h"
 #include "base/proto/v2.h"
 #include "cli/common/advice.h"
 #include "cli/common/key_request.h"
@@ -270,6 +271,26 @@ enum exit_status wait_next(struct session *s, struct waiter *w, struct event_rep
     return status;
 }
 
+bool wait_reports(const struct waiter *w, const struct event_reply *e)
+{
+    if (!node_is_dir(e->node))
+        return e->node != NULL;
+    if (!w->directories || !event_reply_removes(e))
+        return false;
+
+    /* quirk: among past events, a watch of /web2 also finds the removal of /web. */
+    struct span dir = node_text(e->node, "key");
+    struct buf key = {0};
+
+    (void)url_clean_path(&key, span_of(w->key));
+
+    bool is_beside =
+        key.len > dir.len && span_starts(buf_as_span(&key), dir) && key.ptr[dir.len] != '/';
+
+    buf_fini(&key);
+    return !is_beside;
+}
+
 void wait_end(struct session *s, struct waiter *w)
 {
     change_stream_close(s, &w->stream);
@@ -279,6 +300,7 @@ void wait_end(struct session *s, struct waiter *w)
 enum exit_status watch_run(struct session *s, const struct opts *o)
 {
     struct waiter w = {.recursive = opts_flag(o, "recursive"),
+                       .directories = opts_flag(o, "directories"),
                        .forever = opts_flag(o, "forever"),
                        .next_index = wait_first_index(opts_int(o, "after-index"))};
     int64_t wait_ns = opts_int(o, "wait");
@@ -301,8 +323,8 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
         status = wait_next(s, &w, &e);
         if (status != EXIT_FINE)
             break;
-        shown = !node_is_dir(e.node);
-        if (shown && w.recursive) {
+        shown = wait_reports(&w, &e);
+        if (shown && (w.recursive || (node_is_dir(e.node) && strcmp(s->output, "simple") == 0))) {
             struct span key = node_text(e.node, "key");
 
             printf("[%s] ", e.action);

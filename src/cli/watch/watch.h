@@ -7,6 +7,7 @@
 struct waiter {
     const char *key;
     bool recursive;
+    bool directories;    /* see wait_reports */
     bool forever;        /* a server that is gone is waited for, once it was there */
     uint64_t next_index; /* 0: from now on */
     bool connected;      /* a server has taken a wait before */
@@ -29,4 +30,7 @@ uint64_t wait_first_index(int64_t after_index);
  * the time limit of the client has ended the wait. */
 enum exit_status wait_next(struct session *s, struct waiter *w,
                            struct event_reply *out) CP_MUST_CHECK;
+/* Whether the user is told of E: of every change of a key, and with `directories` of the removal of
+ * a directory. */
+bool wait_reports(const struct waiter *w, const struct event_reply *e);
 void wait_end(struct session *s, struct waiter *w);

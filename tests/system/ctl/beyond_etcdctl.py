@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """What the client does better under the name copse, and as before under the name etcdctl."""
+import contextlib
 import http.server
 import json
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -10,8 +12,9 @@ import threading
 from lib import forks
 from lib.background import Background
 from lib.client import Client
-from lib.harness import run, wait_for
-from lib.member import PATIENT, Member, copse, environment, free_url
+from lib.cluster import Cluster
+from lib.harness import needs, run, wait_for
+from lib.member import PATIENT, Etcd, Member, Proxy, copse, environment, free_url
 from lib.plain_program import plain_program
 
 
@@ -165,6 +168,163 @@ def a_watch_reports_an_outage_in_a_whole_line(_):
         watch.says("\n", times=2)
 
 
+@contextlib.contextmanager
+def waiting_get(m, *words):
+    """A `get --wait` that has not found its key, and watches it."""
+    wait_for(lambda: m.watchers() == 0, "earlier watches stay")
+    with Background(m.ctl_words("get", "--wait", "1h", *words)) as get:
+        wait_for(lambda: m.watchers() > 0 or get.poll() is not None, "get does not watch")
+        yield get
+
+
+def result_of(client):
+    return client.ended(), client.text()
+
+
+def get_waits_for_its_key(m):
+    with waiting_get(m, "/awaited/k") as get:
+        m.put("/awaited/other")
+        m.ask("DELETE", "/v2/keys/awaited?recursive=true")
+        m.put("/awaited/k", "v")
+        assert result_of(get) == (0, "v\n")
+    for time in "1h", "1ms", "0":
+        assert m.ctl("get", "--wait", time, "/awaited/k").stdout == "v\n"
+    with waiting_get(m, "-o", "json", "/awaited/k/below") as get:  # a value is in the place of its directory
+        m.ask("DELETE", "/v2/keys/awaited/k")
+        m.put("/awaited/k/below")
+        assert result_of(get) == (0, m.ctl("get", "-o", "json", "/awaited/k/below").stdout)
+
+
+def get_waits_for_a_raw_value(m):
+    for n, value in enumerate((b"text", b"", b"\xff\0" * 200000)):
+        wait_for(lambda: m.watchers() == 0, "earlier watches stay")
+        with subprocess.Popen(m.ctl_words("get", "--raw", "--wait", "5m", "/raw/%d" % n), stdout=subprocess.PIPE, env=environment()) as get:
+            wait_for(m.watchers, "get does not watch")
+            m.ask("PUT", "/v2/keys/raw/%d?raw" % n, value)
+            assert (get.communicate()[0], get.returncode) == (value, 0)
+
+
+def get_ends_as_usual_after_its_wait(m):
+    m.put("/usual/k")
+    gone = ["--endpoints", free_url()]
+    for time, status, words in (("200ms", 4, ["/usual/none"]), ("1h", 1, ["/usual"]), ("1h", 4, ["--raw", "/usual"]), ("1h", 1, []),
+                                ("200ms", 4, [*gone, "/k"]), ("200ms", 2, [*gone, "--no-sync=false", "/k"])):
+        waited = m.ctl("get", "--wait", time, *words, status=status)
+        assert (waited.stdout, waited.stderr) == ("", m.ctl("get", *words, status=status).stderr), waited
+    assert "exclude each other" in m.ctl("get", "--wait", "1h", "--at", "1", "/usual/k", status=1).stderr
+    with waiting_get(m, "/usual/dir") as get:
+        m.ask("PUT", "/v2/keys/usual/dir", "dir=true")
+        assert get.ended() == 1 and "is a directory" in get.text()
+
+
+def get_waits_for_a_server_and_misses_no_write(_):
+    m = Member()
+    with Background([os.environ["COPSE"], "--debug", "--endpoints", m.url, "get", "--wait", "1h", "/k"]) as get:
+        get.says("start to sync", times=2)
+        with m:
+            wait_for(m.watchers, "get does not watch")
+            get.send_signal(signal.SIGSTOP)
+            m.stop()
+            m.start().put("/k", "brief")
+            m.ask("DELETE", "/v2/keys/k")
+            get.send_signal(signal.SIGCONT)
+            assert get.ended() == 0 and get.text().endswith("\nbrief\n")
+
+
+def get_waits_beyond_the_kept_events(_):
+    with Member("--history-events", "10") as m, waiting_get(m, "--debug", "/k") as get:
+        for _ in range(20):
+            index = m.put("/other")
+        m.stop()
+        m.start()
+        wait_for(lambda: int(get.text().rpartition("waitIndex=")[2].split()[0]) > index, "get keeps its old index")
+        m.put("/k", "v")
+        assert get.ended() == 0 and get.text().endswith("\nv\n")
+
+
+def get_waits_beside_a_frozen_member(_):
+    with Cluster(3) as cluster:
+        cluster.start()
+        endpoints = ",".join(m.url for m in cluster.all)
+        with Background([os.environ["COPSE"], "--endpoints", endpoints, "get", "--quorum", "--wait", "1h", "/k"]) as get:
+            frozen = wait_for(lambda: next((m for m in cluster.all if m.watchers()), None), "get does not watch")
+            frozen.signal(signal.SIGSTOP)
+            next(m for m in cluster.all if m is not frozen).insist("/k", "v")
+            assert result_of(get) == (0, "v\n")
+
+
+def remove_directories(m):
+    """Returns the option that shows these changes."""
+    after = "--after-index=%d" % m.put("/app/web/shop/port")
+    m.ask("PUT", "/v2/keys/app/web/brief", "dir=true&ttl=1")
+    wait_for(lambda: m.node("/app/web/brief") is None, "the directory does not expire")
+    m.ask("DELETE", "/v2/keys/app/web/shop?recursive=true")
+    m.ask("DELETE", "/v2/keys/app/web?recursive=true")
+    m.put("/app/web/last", "1")
+    m.put("/app/web2", "2")
+    return after
+
+
+def check_directories(client, after, scratch):
+    def handled(*options):
+        with Background(client.ctl_words("exec-watch", "-r", *options, "/app/web", "--", "sh", "-c",
+                                         "echo $ETCD_WATCH_ACTION $ETCD_WATCH_KEY; [ $ETCD_WATCH_KEY != /app/web/last ]")) as watch:
+            watch.says("set /app/web/last\n")
+            if "--directories" in options:
+                watch.says(" /app/web", times=5)
+            return [line for line in watch.text().splitlines() if not line.startswith("Ignored dir")]
+
+    changes = ["expire /app/web/brief", "delete /app/web/shop", "delete /app/web", "set /app/web/last"]
+    assert handled(after) == changes[-1:]
+    assert sorted(handled(after, "--directories")) == sorted(changes)
+    with open(scratch + "/index", "w", encoding="ascii") as f:
+        f.write("%s %s\n" % (after.partition("=")[2], client.ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"]))
+    assert handled("--index-file", scratch + "/index", "--directories") == changes
+
+    def shown(*words):
+        return client.ctl("watch", after, *words).stdout
+
+    assert shown("-r", "/app/web") == "[set] /app/web/last\n1\n"
+    assert shown("--directories", "-r", "/app/web") == "[expire] /app/web/brief\n\n"
+    assert shown("--directories", "/app/web/shop/port") == "[delete] /app/web/shop\nPrevNode.Value: \n"
+    assert json.loads(shown("--directories", "-o", "json", "app/web"))["node"]["key"] == "/app/web"
+    assert shown("--directories", "/app/web2") == "2\n"
+
+
+def watches_report_removed_directories(m):
+    check_directories(m, remove_directories(m), m.dir)
+    m.put("/live/k")
+    wait_for(lambda: m.watchers() == 0, "earlier watches stay")
+    with Background(m.ctl_words("watch", "--directories", "/live/k")) as watch:
+        wait_for(m.watchers, "the watch does not begin")
+        m.ask("DELETE", "/v2/keys/live?recursive=true")
+        assert result_of(watch) == (0, "[delete] /live\nPrevNode.Value: \n")
+
+
+def check_waits_with_accounts(m, client):
+    after = remove_directories(m)
+    m.enable_accounts(ann=(["/app/*"], []))
+    client.user = "ann:annpw"
+    check_directories(client, after, m.dir)
+    assert "110: " in client.ctl("get", "--wait", "1h", "/secret", status=4).stderr
+    assert "110: " in client.ctl("-u", "ann:wrong", "get", "--wait", "1h", "/app/k", status=4).stderr
+    with Background(client.ctl_words("--debug", "get", "--wait", "1h", "/app/k")) as get:
+        get.says("wait=true")
+        assert m.ask("PUT", "/v2/keys/app/k", "value=v", user="root:rootpw").status == 201
+        assert get.ended() == 0 and get.text().endswith("\nv\n")
+
+
+def waits_work_through_a_proxy_with_accounts(_):
+    with Member() as m, Proxy(of=[m]) as proxy:
+        check_waits_with_accounts(m, proxy)
+
+
+def waits_work_with_etcd(_):
+    needs("etcd")
+    with Etcd() as etcd:
+        check_waits_with_accounts(etcd, etcd)
+
+
 def the_example_of_txn_works(m):
     m.ctl("txn", input=m.ctl("txn", "--help").stdout.split("'")[1])
     assert m.get("/lead") == "a"
@@ -235,7 +395,10 @@ if __name__ == "__main__":
                       global_options_may_follow_the_command, etcdctl_ignores_a_late_global_option, a_value_may_look_like_a_global_option,
                       a_write_refuses_arguments_that_it_would_ignore, true_may_follow_a_boolean_option, harmless_arguments_get_a_warning,
                       an_unknown_format_loses_no_output, times_are_written_alike_everywhere, a_watch_has_a_time_limit,
-                      a_watch_reports_an_outage_in_a_whole_line,
+                      a_watch_reports_an_outage_in_a_whole_line, get_waits_for_its_key, get_waits_for_a_raw_value,
+                      get_ends_as_usual_after_its_wait, get_waits_for_a_server_and_misses_no_write, get_waits_beyond_the_kept_events,
+                      get_waits_beside_a_frozen_member, watches_report_removed_directories, waits_work_through_a_proxy_with_accounts,
+                      waits_work_with_etcd,
                       the_example_of_txn_works, errors_of_the_store_get_advice, a_proxy_is_not_taken_for_a_member,
                       ssl_cert_file_names_the_authorities], sys.argv[1:], args=[member])
     sys.exit(failed)
