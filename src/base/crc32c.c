@@ -73,3 +73,17 @@ uint32_t crc32c(uint32_t crc, const void *bytes, size_t n)
 #endif
     return crc32c_portable(crc, bytes, n);
 }
+
+uint32_t crc32c_undo(uint32_t after, const void *bytes, size_t n)
+{
+    const uint8_t *p = bytes;
+    uint32_t c = ~after;
+
+    while (n-- > 0) {
+        /* The highest bit shows whether the step forward added the polynomial. */
+        for (int bit = 0; bit < 8; bit++)
+            c = c >> 31 != 0 ? (c ^ POLYNOMIAL) << 1 | 1 : c << 1;
+        c ^= p[n];
+    }
+    return ~c;
+}

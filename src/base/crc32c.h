@@ -8,3 +8,5 @@
 uint32_t crc32c(uint32_t crc, const void *bytes, size_t n);
 /* The same by tables alone, which processors without the instruction use. */
 uint32_t crc32c_portable(uint32_t crc, const void *bytes, size_t n);
+/* Returns the CRC from which these bytes lead to AFTER. It is slow. */
+uint32_t crc32c_undo(uint32_t after, const void *bytes, size_t n);

@@ -49,8 +49,8 @@ const struct ctl_command admin_commands[] = {
      "   Exit status: 0 sound, 1 damaged or not readable, 2 invalid arguments.",
      DEFS(verify_defs), .takes = 1, .run = verify_run, .is_offline = true},
     {"dump", "log and snapshots of a data directory as lines of JSON", "DIR",
-     "Changes nothing, and may be run while a member works on DIR. A damaged log is written up\n"
-     "   to the damage, a damaged snapshot not at all.\n"
+     "Changes nothing, and may be run while a member works on DIR. Prints all that can be read\n"
+     "   of damaged files, and names the damage on standard error.\n"
      "   Exit status: 0 success, 1 failure (damaged or not readable), 2 invalid arguments.",
      DEFS(dump_defs), .takes = 1, .run = dump_run, .is_offline = true},
     {"backup", "copy a data directory, or fetch a backup from the cluster", "[FILE]",

@@ -6,8 +6,11 @@
 #include "cli/admin/source.h"
 #include "cluster/recovery/read_snapshot_file.h"
 #include "storage/disk/datadir.h"
+#include "storage/disk/salvage.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,6 +20,9 @@ struct dumping {
     uint64_t from, to;
     bool all; /* records without an index, too */
     struct buf out;
+    struct buf file;       /* of LAST */
+    struct wal_place last; /* the last record that was read */
+    bool is_incomplete;    /* something was damaged or not readable, and has been reported */
 };
 
 static int flush(struct dumping *d, size_t most, struct err *e)
@@ -27,6 +33,13 @@ static int flush(struct dumping *d, size_t most, struct err *e)
     bool whole = n == d->out.len;
     buf_clear(&d->out);
     return whole ? 0 : err_sys(e, errno, "write the output");
+}
+
+static void complain(void *ctx, const struct err *why)
+{
+    struct dumping *d = ctx;
+    fprintf(stderr, "copse: dump: %s\n", why->text);
+    d->is_incomplete = true;
 }
 
 /* ---- log ---- */
@@ -42,23 +55,73 @@ static int on_record(void *ctx, const struct wal_place *place, const struct wal_
                      struct err *e)
 {
     struct dumping *d = ctx;
+    buf_clear(&d->file);
+    buf_span(&d->file, span_of(place->file));
+    d->last = (struct wal_place){buf_cstr(&d->file), place->at, place->bytes};
     if (!wanted(d, r))
         return 0;
     entry_line(&d->out, place, r);
     return flush(d, PIECE_BYTES, e);
 }
 
-static int dump_log(struct dumping *d, const char *dir, struct err *e)
+static void ignore(void *ctx CP_UNUSED, const struct err *why CP_UNUSED)
+{
+}
+
+/* Goes on after the last record that wal_look has read. */
+static int dump_rest(struct dumping *d, const char *dir, bool is_damaged, struct err *e)
+{
+    char *file = d->last.file != NULL ? mem_strdup(d->last.file) : NULL;
+    struct salvage rest = {.dir = dir,
+                           .io = &diskio_system,
+                           .after = {file, d->last.at, d->last.bytes},
+                           .record = on_record,
+                           .skipped = is_damaged ? complain : ignore,
+                           .ctx = d};
+    int rv = salvage_log(&rest, e);
+    mem_free(file);
+    return rv;
+}
+
+static int dump_log(struct dumping *d, const char *dir, bool is_live, struct err *e)
 {
     struct wal_look look = {.dir = dir, .io = &diskio_system, .record = on_record, .ctx = d};
     struct wal_info info;
-    return wal_look(&look, &info, e);
+    int rv = wal_look(&look, &info, e);
+    if (rv == -ENOENT || ferror(stdout)) /* no log, or it was purged meanwhile: not damage */
+        return rv;
+    if (rv != 0) {
+        complain(d, e);
+        return dump_rest(d, dir, true, e);
+    }
+    if (info.torn_bytes == 0 || is_live)
+        return 0;
+    /* Damage in the very last write looks like a torn end, and good records can follow it. */
+    uint64_t at = d->last.at;
+    rv = dump_rest(d, dir, false, e);
+    if (rv == 0 && d->last.at != at)
+        fprintf(stderr,
+                "copse: dump: %s has a torn end. Its records after offset %" PRIu64
+                " are printed too, but the next start clears them.\n",
+                d->last.file, at);
+    return rv;
 }
 
 /* ---- snapshots ---- */
 
+/* Whether a redacted line of a damaged snapshot can be printed. Damage in the line of a user can
+ * hide its password hash from dump_redact. */
+static bool is_printable(struct span line)
+{
+    json_t *json = json_loadb(line.ptr, line.len, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
+    bool is_user = span_starts(line, SPAN("{\"user\":")) || json_object_get(json, "roles") != NULL;
+    bool can = json_is_object(json) && (!is_user || span_contains(line, SPAN("\"redacted\"}")));
+    json_decref(json);
+    return can;
+}
+
 /* Puts each line of the file within one that says where it stands. */
-static int dump_lines(struct dumping *d, const char *path, struct err *e)
+static int dump_lines(struct dumping *d, const char *path, bool is_damaged, struct err *e)
 {
     FILE *file = fopen(path, "re");
     struct buf line = {0};
@@ -70,9 +133,13 @@ static int dump_lines(struct dumping *d, const char *path, struct err *e)
         return err_sys(e, errno, "open snapshot %s", path);
     for (uint64_t at = 0; rv == 0 && (n = getline(&text, &room, file)) > 0; at += (uint64_t)n) {
         buf_clear(&line);
-        buf_add(&line, text, (size_t)n - 1);
+        buf_add(&line, text, (size_t)n - (text[n - 1] == '\n'));
         dump_redact(&line);
+        if (is_damaged && !is_printable(buf_as_span(&line)))
+            continue;
         entry_place(&d->out, path, at);
+        if (is_damaged)
+            buf_lit(&d->out, ",\"unverified\":true");
         buf_lit(&d->out, ",\"snapshot\":");
         buf_span(&d->out, buf_as_span(&line));
         buf_lit(&d->out, "}\n");
@@ -86,7 +153,7 @@ static int dump_lines(struct dumping *d, const char *path, struct err *e)
     return rv;
 }
 
-/* Read twice: nothing of a damaged one is written, it is no JSON, perhaps. */
+/* Reads it twice: its one checksum is at the end, and each line must say whether it holds. */
 static int dump_snapshot(struct dumping *d, const char *dir, struct snapfile_id id, struct err *e)
 {
     char *path = snapfile_path(dir, id);
@@ -94,8 +161,10 @@ static int dump_snapshot(struct dumping *d, const char *dir, struct snapfile_id 
     uint64_t bytes;
     int rv = source_check_snapshot(path, NULL, NULL, &r, &bytes, e);
     load_result_fini(&r);
-    if (rv == 0)
-        rv = dump_lines(d, path, e);
+    if (rv == ERR_CORRUPT)
+        complain(d, e);
+    if (rv == 0 || rv == ERR_CORRUPT)
+        rv = dump_lines(d, path, rv != 0, e);
     mem_free(path);
     return rv;
 }
@@ -105,13 +174,16 @@ static int dump_snapshots(struct dumping *d, const char *dir, struct err *e)
 {
     struct snapfile_list list = {0};
     int rv = snapfile_find(&diskio_system, dir, &list, e);
-    for (size_t i = list.n; rv == 0 && i-- > 0;) {
+    size_t count = rv == 0 ? list.n : 0;
+    if (rv != 0)
+        complain(d, e);
+    for (size_t i = count; !ferror(stdout) && i-- > 0;) {
         rv = dump_snapshot(d, dir, list.v[i], e);
-        if (rv == -ENOENT)
-            rv = 0; /* purged meanwhile */
+        if (rv != 0 && rv != -ENOENT && !ferror(stdout)) /* -ENOENT: purged meanwhile */
+            complain(d, e);
     }
     snapfile_list_fini(&list);
-    return rv;
+    return ferror(stdout) ? rv : 0;
 }
 
 /* ---- the command ---- */
@@ -127,7 +199,7 @@ static int dump_both(struct dumping *d, const struct opts *o, struct err *e)
     if (snapshot || !log)
         rv = dump_snapshots(d, dir.snap, e);
     if (rv == 0 && (log || !snapshot))
-        rv = dump_log(d, dir.wal, e);
+        rv = dump_log(d, dir.wal, holder != 0, e);
     struct err ignored;
     int last = flush(d, 1, rv == 0 ? e : &ignored);
     datadir_close(&dir);
@@ -151,5 +223,6 @@ enum exit_status dump_run(struct session *s, const struct opts *o)
                   read_index(o, "from", &d.from, &e) != 0 || read_index(o, "to", &d.to, &e) != 0 ||
                   dump_both(&d, o, &e) != 0;
     buf_fini(&d.out);
-    return failed ? admin_fail(s, &e) : EXIT_FINE;
+    buf_fini(&d.file);
+    return failed ? admin_fail(s, &e) : d.is_incomplete ? EXIT_FAILED : EXIT_FINE;
 }

@@ -100,8 +100,8 @@ uint32_t record_seal(uint8_t *rec, uint32_t salt, uint32_t prev, uint32_t batch,
     return check;
 }
 
-bool record_verify(const uint8_t *rec, size_t len, uint64_t at, uint32_t salt,
-                   struct record_head *head)
+/* All of record_verify but the checksum. */
+static bool is_plausible(const uint8_t *rec, size_t len, uint64_t at, struct record_head *head)
 {
     if (len < RECORD_HEAD_BYTES)
         return false;
@@ -119,9 +119,23 @@ bool record_verify(const uint8_t *rec, size_t len, uint64_t at, uint32_t salt,
         return false;
     if (head->size < 16 || head->size > RECORD_PAYLOAD_MAX || record_bytes(head->size) > len)
         return false;
-    if (head->type != WAL_ENTRY && head->size != 16)
+    return head->type == WAL_ENTRY || head->size == 16;
+}
+
+bool record_verify(const uint8_t *rec, size_t len, uint64_t at, uint32_t salt,
+                   struct record_head *head)
+{
+    return is_plausible(rec, len, at, head) &&
+           crc32c(salt, rec + 4, record_bytes(head->size) - 4) == head->check;
+}
+
+bool record_find_salt(const uint8_t *rec, size_t len, uint64_t at, uint32_t *salt)
+{
+    struct record_head head;
+    if (!is_plausible(rec, len, at, &head))
         return false;
-    return crc32c(salt, rec + 4, record_bytes(head->size) - 4) == head->check;
+    *salt = crc32c_undo(head.check, rec + 4, record_bytes(head.size) - 4);
+    return true;
 }
 
 void record_decode(const uint8_t *rec, struct wal_record *out)
@@ -212,6 +226,7 @@ enum segment_head_state segment_head_decode(const uint8_t *bytes, size_t len,
 {
     if (len < SEGMENT_HEAD_BYTES)
         return SEGMENT_SHORT;
+    head->salt = get32(bytes + HEAD_SALT);
     if (memcmp(bytes, magic, sizeof(magic)) != 0)
         return SEGMENT_ALIEN;
     head->check = get32(bytes + HEAD_CHECK);
@@ -221,7 +236,6 @@ enum segment_head_state segment_head_decode(const uint8_t *bytes, size_t len,
     if (head->version != SEGMENT_VERSION)
         return SEGMENT_NEWER;
     head->prev = get32(bytes + HEAD_PREV);
-    head->salt = get32(bytes + HEAD_SALT);
     head->cluster_id = get64(bytes + HEAD_CLUSTER);
     head->member_id = get64(bytes + HEAD_MEMBER);
     head->sequence = get64(bytes + HEAD_SEQUENCE);
@@ -231,4 +245,17 @@ enum segment_head_state segment_head_decode(const uint8_t *bytes, size_t len,
                                    .vote = get64(bytes + HEAD_VOTE)};
     head->bytes = get64(bytes + HEAD_BYTES);
     return SEGMENT_GOOD;
+}
+
+size_t segment_head_records(const struct segment_head *head, struct wal_record *out)
+{
+    const struct wal_tail *t = &head->tail;
+    size_t n = 0;
+    out[n++] =
+        (struct wal_record){.type = WAL_IDENTITY, .identity = {head->cluster_id, head->member_id}};
+    if (t->term != 0 || t->vote != 0)
+        out[n++] = (struct wal_record){.type = WAL_STATE, .state = {t->term, t->vote}};
+    if (t->last_index != 0)
+        out[n++] = (struct wal_record){.type = WAL_MARK, .mark = {t->last_index, t->last_term}};
+    return n;
 }

@@ -52,6 +52,8 @@ uint32_t record_seal(uint8_t *rec, uint32_t salt, uint32_t prev, uint32_t batch,
  * Fills HEAD. */
 bool record_verify(const uint8_t *rec, size_t len, uint64_t at, uint32_t salt,
                    struct record_head *head);
+/* Finds the salt with which record_verify would accept the record. Returns false if there is none. */
+bool record_find_salt(const uint8_t *rec, size_t len, uint64_t at, uint32_t *salt);
 /* Values of a verified record; borrows its payload. */
 void record_decode(const uint8_t *rec, struct wal_record *out);
 /* Carries TAIL over the record. */
@@ -61,5 +63,10 @@ enum segment_head_state { SEGMENT_GOOD, SEGMENT_SHORT, SEGMENT_ALIEN, SEGMENT_BA
 
 /* Writes SEGMENT_HEAD_BYTES; fills head->check and head->version. */
 void segment_head_encode(uint8_t *out, struct segment_head *head);
+/* Of a damaged head that has its full length, fills only the salt, which may be wrong. */
 enum segment_head_state segment_head_decode(const uint8_t *bytes, size_t len,
                                             struct segment_head *head);
+
+#define SEGMENT_HEAD_RECORDS 3
+/* Fills OUT with the records that stand for all earlier segments. Returns their number. */
+size_t segment_head_records(const struct segment_head *head, struct wal_record *out);

@@ -140,23 +140,11 @@ static int replay_one(struct reading *r, const struct wal_record *record, size_t
 /* What the first segment's head says stands for all segments that were removed before it. */
 static int replay_head(struct reading *r)
 {
-    const struct segment_head *h = &r->head;
-    struct wal_record record = {.type = WAL_IDENTITY};
-    record.identity.cluster_id = h->cluster_id;
-    record.identity.member_id = h->member_id;
-    int rv = replay_one(r, &record, 0);
-    if (rv == 0 && (h->tail.term != 0 || h->tail.vote != 0)) {
-        record = (struct wal_record){.type = WAL_STATE};
-        record.state.term = h->tail.term;
-        record.state.vote = h->tail.vote;
-        rv = replay_one(r, &record, 0);
-    }
-    if (rv == 0 && h->tail.last_index != 0) {
-        record = (struct wal_record){.type = WAL_MARK};
-        record.mark.index = h->tail.last_index;
-        record.mark.term = h->tail.last_term;
-        rv = replay_one(r, &record, 0);
-    }
+    struct wal_record records[SEGMENT_HEAD_RECORDS];
+    size_t n = segment_head_records(&r->head, records);
+    int rv = 0;
+    for (size_t i = 0; rv == 0 && i < n; i++)
+        rv = replay_one(r, &records[i], 0);
     return rv;
 }
 

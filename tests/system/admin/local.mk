@@ -6,3 +6,6 @@ EXTRA_DIST += %D%/etcd
 # wrong and edited files
 dist_check_SCRIPTS += %D%/mistakes.py
 SINGLE_THREADED_TESTS += %D%/mistakes.py
+# dump of damaged files
+dist_check_SCRIPTS += %D%/dump_damage.py
+SINGLE_THREADED_TESTS += %D%/dump_damage.py
