@@ -74,3 +74,6 @@ TESTS += %D%/leaving_clients.py
 # odd requests beside a correct client
 dist_check_SCRIPTS += %D%/odd_requests.py
 SINGLE_THREADED_TESTS += %D%/odd_requests.py
+# the variables of the image and the unit, and --url-file
+dist_check_SCRIPTS += %D%/packaged.py
+SINGLE_THREADED_TESTS += %D%/packaged.py
