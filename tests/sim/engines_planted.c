@@ -84,9 +84,8 @@ static bool is_reminder(const struct frame *f)
 
 bool planted_wire(struct sim_member *m, struct sim_member *to, struct frame *f)
 {
-    bool is_lineage = f->type == FRAME_REFUSED && f->refused.number == UINT64_MAX;
     if ((planted(PLANT_OUTDATED_UNTOLD) && is_reminder(f)) ||
-        (planted(PLANT_LINEAGE_UNTOLD) && is_lineage)) {
+        (planted(PLANT_LINEAGE_UNTOLD) && f->type == FRAME_LINEAGE)) {
         frame_free(f);
         return true;
     }

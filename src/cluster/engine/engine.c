@@ -67,8 +67,13 @@ static void take_frame(struct engine *e, struct frame *f)
             writes_receive(&e->writes, f);
             break;
         case FRAME_REFUSED:
-            if (!founding_hear(&e->founding, f) && !lineage_guard_hear(&e->guard, f))
-                writes_refused(&e->writes, f);
+            writes_refused(&e->writes, f);
+            break;
+        case FRAME_FOUNDING:
+            founding_hear(&e->founding, f);
+            break;
+        case FRAME_LINEAGE:
+            lineage_guard_hear(&e->guard, f);
             break;
         case FRAME_READ:
         case FRAME_READ_INDEX:

@@ -1,9 +1,5 @@
 #include "cluster/engine/founding.h"
 
-/* The id travels in the session field of a FRAME_REFUSED, under a number that no forwarded frame
- * has. Older versions ignore such a frame; a new type of frame would make them close the stream. */
-#define NO_FORWARD 0
-
 static bool has_data(const struct founding *f)
 {
     return f->state->members.table.level != 0;
@@ -17,20 +13,19 @@ void founding_tell(const struct founding *f)
     for (unsigned i = 0; i < reports->n; i++) {
         if (!reports->peers[i].open)
             continue;
-        struct frame *frame = frame_new(FRAME_REFUSED, reports->env->self, reports->peers[i].id);
-        frame->refused = (struct frame_refused){.session = f->id, .number = NO_FORWARD};
+        struct frame *frame = frame_new(FRAME_FOUNDING, reports->env->self, reports->peers[i].id);
+        frame->founding_id = f->id;
         (void)env_send(reports->env, frame); /* it is repeated with each report */
     }
 }
 
-bool founding_hear(struct founding *f, const struct frame *frame)
+void founding_hear(struct founding *f, const struct frame *frame)
 {
     struct known_peer *peer = member_reports_find(f->reports, frame->from);
-    if (frame->refused.number != NO_FORWARD || peer == NULL)
-        return false;
+    if (peer == NULL)
+        return;
     peer->has_told_founding = f->has_news = true;
-    peer->founding_id = frame->refused.session;
-    return true;
+    peer->founding_id = frame->founding_id;
 }
 
 /* Returns the id of a connected member that differs from ours, or 0. */

@@ -24,8 +24,8 @@ struct founding {
 
 /* Tells the other members the id, or that this member has data and no id. */
 void founding_tell(const struct founding *f);
-/* Takes note of what founding_tell sent. Returns false for any other FRAME_REFUSED. */
-bool founding_hear(struct founding *f, const struct frame *frame);
+/* Takes note of a FRAME_FOUNDING. */
+void founding_hear(struct founding *f, const struct frame *frame);
 /* Two members that have lost their data must not elect each other while a third one has it. */
 bool founding_forbids_vote(const struct founding *f, const struct peer_message *m);
 /* Call before writes are answered. Returns true if a member with another id is connected. That

@@ -4,12 +4,6 @@
 #include "base/mem.h"
 #include "base/num.h"
 
-/* A lineage travels as the requests of a FRAME_REFUSED, under a number that no forwarded frame has.
- * Older versions ignore such a frame. Its session field holds the flags. */
-#define LINEAGE_FRAME      UINT64_MAX
-#define FLAG_LEADS         1u /* in the last term of the lineage */
-#define FLAG_HAS_YOUR_URLS 2u
-
 _Static_assert(sizeof(struct lineage) + 64 <= LIMIT_SMALL_FRAME, "a full queue must not drop it");
 
 void lineage_guard_applied(struct lineage_guard *g, uint64_t index)
@@ -35,19 +29,19 @@ static bool tell(const struct lineage_guard *g, uint64_t to)
 {
     const struct consensus *c = g->env->consensus;
     struct lineage told = g->own;
-    uint64_t flags = has_client_urls(g->reports->members, to) ? FLAG_HAS_YOUR_URLS : 0;
-    if (consensus_role(c) == CONSENSUS_LEADER) {
-        flags |= FLAG_LEADS;
+    bool leads = consensus_role(c) == CONSENSUS_LEADER;
+    if (leads) {
         /* The first heartbeat can come before the barrier. */
         lineage_add_term(&told, (struct lineage_term){.term = consensus_term(c),
                                                       .first = consensus_last_index(c) + 1,
                                                       .id = consensus_leadership_id(c)});
     }
-    struct frame *frame = frame_new(FRAME_REFUSED, g->env->self, to);
-    frame->refused = (struct frame_refused){.session = flags,
-                                            .number = LINEAGE_FRAME,
-                                            .n = LINEAGE_NUMBERS,
-                                            .requests = mem_dup(&told, sizeof(told))};
+    struct frame *frame = frame_new(FRAME_LINEAGE, g->env->self, to);
+    frame->lineage =
+        (struct frame_lineage){.leads = leads,
+                               .has_your_urls = has_client_urls(g->reports->members, to),
+                               .n = LINEAGE_NUMBERS,
+                               .numbers = mem_dup(&told, sizeof(told))};
     return env_send(g->env, frame);
 }
 
@@ -107,25 +101,23 @@ static void judge(struct lineage_guard *g, struct known_peer *peer, const struct
 
 /* Older versions publish their URLs as soon as they know a leader's term. A member that was stopped
  * just then has lost nothing, and a leader may fill its log. */
-static bool has_lost_data(const struct lineage_guard *g, uint64_t flags)
+static bool has_lost_data(const struct lineage_guard *g, const struct frame_lineage *told)
 {
-    return (flags & FLAG_HAS_YOUR_URLS) != 0 && lineage_last_term(&g->own) <= FOUNDING_TERM &&
-           ((flags & FLAG_LEADS) == 0 || consensus_term(g->env->consensus) <= FOUNDING_TERM);
+    return told->has_your_urls && lineage_last_term(&g->own) <= FOUNDING_TERM &&
+           (!told->leads || consensus_term(g->env->consensus) <= FOUNDING_TERM);
 }
 
-bool lineage_guard_hear(struct lineage_guard *g, const struct frame *frame)
+void lineage_guard_hear(struct lineage_guard *g, const struct frame *frame)
 {
-    const struct frame_refused *body = &frame->refused;
+    const struct frame_lineage *told = &frame->lineage;
     struct known_peer *peer = member_reports_find(g->reports, frame->from);
     struct lineage theirs;
-    if (body->number != LINEAGE_FRAME || body->n < LINEAGE_NUMBERS || peer == NULL ||
-        !lineage_from_numbers(&theirs, body->requests))
-        return false;
-    if (has_lost_data(g, body->session))
+    if (told->n < LINEAGE_NUMBERS || peer == NULL || !lineage_from_numbers(&theirs, told->numbers))
+        return;
+    if (has_lost_data(g, told))
         g->has_lost_data = true;
     else
-        judge(g, peer, &theirs, (body->session & FLAG_LEADS) != 0);
-    return true;
+        judge(g, peer, &theirs, told->leads);
 }
 
 bool lineage_guard_admit(struct lineage_guard *g, const struct peer_message *m)

@@ -38,8 +38,8 @@ static inline bool lineage_guard_is_excluded(const struct lineage_guard *g)
 void lineage_guard_applied(struct lineage_guard *g, uint64_t index);
 /* Sends the lineage if it must precede `m`. Returns false if `m` must not be sent. */
 bool lineage_guard_precede(struct lineage_guard *g, const struct peer_message *m);
-/* Judges a lineage. Returns false for any other FRAME_REFUSED. */
-bool lineage_guard_hear(struct lineage_guard *g, const struct frame *frame);
+/* Judges a FRAME_LINEAGE. */
+void lineage_guard_hear(struct lineage_guard *g, const struct frame *frame);
 /* Returns false if consensus must not see `m`. */
 bool lineage_guard_admit(struct lineage_guard *g, const struct peer_message *m);
 /* A stream of this peer has opened or closed. The peer may have other data from now on. */

@@ -33,9 +33,25 @@ void frame_free(struct frame *f)
     }
     if (f->type == FRAME_REFUSED)
         mem_free(f->refused.requests);
+    if (f->type == FRAME_LINEAGE)
+        mem_free(f->lineage.numbers);
     if (f->type == FRAME_REPORT)
         mem_free(f->report);
     mem_free(f);
+}
+
+/* The frame as it travels. Borrows from F. */
+static struct frame_refused as_refused(const struct frame *f)
+{
+    if (f->type == FRAME_FOUNDING)
+        return (struct frame_refused){.session = f->founding_id, .number = NUMBER_FOUNDING};
+    if (f->type != FRAME_LINEAGE)
+        return f->refused;
+
+    const struct frame_lineage *l = &f->lineage;
+    uint64_t flags = (l->leads ? FLAG_LEADS : 0) | (l->has_your_urls ? FLAG_HAS_YOUR_URLS : 0);
+
+    return (struct frame_refused){flags, NUMBER_LINEAGE, l->n, l->numbers};
 }
 
 /* Counting. */
@@ -79,7 +95,9 @@ size_t frame_bytes(const struct frame *f)
             n += 4 + f->forward.commands[i]->len;
         return n;
     case FRAME_REFUSED:
-        return n + 20 + 8 * (size_t)f->refused.n;
+    case FRAME_FOUNDING:
+    case FRAME_LINEAGE:
+        return n + 20 + 8 * (size_t)as_refused(f).n;
     case FRAME_READ:
     case FRAME_CONFIRM:
     case FRAME_CONFIRMED:
@@ -166,6 +184,15 @@ static void put_message(char **at, const struct peer_message *m)
     }
 }
 
+static void put_refused(char **at, struct frame_refused r)
+{
+    put_u64(at, r.session);
+    put_u64(at, r.number);
+    put_u32(at, r.n);
+    for (unsigned i = 0; i < r.n; i++)
+        put_u64(at, r.requests[i]);
+}
+
 static void put_report(char **at, const struct member_report *r)
 {
     *at = mempcpy(*at, r->version, REPORT_VERSION_BYTES);
@@ -195,7 +222,7 @@ static void put_no_memory(char **at, const struct frame_no_memory *m)
 
 static void put_body(char **at, const struct frame *f)
 {
-    put_u32(at, (size_t)f->type | FRAME_FORMAT << 8);
+    put_u32(at, (size_t)(f->type < FRAME_FOUNDING ? f->type : FRAME_REFUSED) | FRAME_FORMAT << 8);
     put_u64(at, f->from);
     put_u64(at, f->to);
     switch (f->type) {
@@ -213,11 +240,9 @@ static void put_body(char **at, const struct frame *f)
             put_blob(at, f->forward.commands[i]);
         break;
     case FRAME_REFUSED:
-        put_u64(at, f->refused.session);
-        put_u64(at, f->refused.number);
-        put_u32(at, f->refused.n);
-        for (unsigned i = 0; i < f->refused.n; i++)
-            put_u64(at, f->refused.requests[i]);
+    case FRAME_FOUNDING:
+    case FRAME_LINEAGE:
+        put_refused(at, as_refused(f));
         break;
     case FRAME_READ:
         put_u64(at, f->read.session);

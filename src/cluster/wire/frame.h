@@ -1,6 +1,7 @@
 /* frame: what one member sends to another, as a value and as bytes. On the wire a frame is
  *   length u32 (of the body), CRC32C u32 (of the body), body: type u8, format u8, reserved u16 (0),
  *   from u64, to u64, then what the type carries; little endian.
+ * From 1.4.0 on, a member skips a frame whose type it does not know. Older ones close the stream.
  * Pure: knows nothing of sockets or of consensus. */
 #pragma once
 
@@ -28,6 +29,9 @@ enum frame_type {
     /* Only to members that know feature level 3: */
     FRAME_REPORT,    /* any member to any other */
     FRAME_NO_MEMORY, /* leader to follower: this write is refused for good */
+    /* These have no type byte of their own, and every version takes them (frame_priv.h): */
+    FRAME_FOUNDING = 256, /* any member to any other: its founding id */
+    FRAME_LINEAGE,        /* before a request for a vote, or a leader's first appends */
 };
 
 /* Commands are encoded and addressed (data/codec/command.h): their origin is the sender of the frame. */
@@ -66,6 +70,13 @@ struct frame_confirm {
     uint64_t term, number; /* the leader's round; come back in the answer */
 };
 
+struct frame_lineage {
+    bool leads;         /* the sender does, in the last term of the lineage */
+    bool has_your_urls; /* the sender knows client URLs of the receiver */
+    unsigned n;
+    uint64_t *numbers; /* owned */
+};
+
 struct frame {
     struct mail mail; /* of whoever owns the frame */
     enum frame_type type;
@@ -79,6 +90,8 @@ struct frame {
         struct frame_confirm confirm; /* FRAME_CONFIRM and FRAME_CONFIRMED */
         struct member_report *report; /* owned; frame_new allocates it */
         struct frame_no_memory no_memory;
+        uint64_t founding_id; /* 0: the sender has data, and no id */
+        struct frame_lineage lineage;
     };
 };
 
@@ -94,5 +107,6 @@ void frame_encode(const struct frame *f, struct buf *out);
  * come first; ERR_MALFORMED: longer than LIMIT_FRAME_BYTES. */
 int64_t frame_length(struct span bytes);
 /* BYTES is one whole frame. Gives *OUT. 0, ERR_CORRUPT (checksum), ERR_MALFORMED, ERR_VERSION
- * (type or format not known). Payloads are copied; never reads beyond BYTES. */
+ * (format or message of consensus not known), -ENOMSG (type not known: skip the frame). Payloads
+ * are copied; never reads beyond BYTES. */
 int frame_decode(struct span bytes, struct frame **out, struct err *e) CP_MUST_CHECK;

@@ -8,6 +8,8 @@
 #include "cluster/wire/frame_priv.h"
 #include "data/codec/command.h"
 
+#include <errno.h>
+
 /* ---- reading ---- */
 
 static unsigned get_small(struct reader *r, unsigned min, unsigned max)
@@ -140,14 +142,26 @@ static void get_forward(struct reader *r, struct frame_forward *out)
         out->commands[out->n++] = get_counted(r, COMMAND_HEAD_BYTES);
 }
 
-static void get_refused(struct reader *r, struct frame_refused *out)
+/* Also what travels as one: it sets the type of F. */
+static void get_refused(struct reader *r, struct frame *f)
 {
-    out->session = reader_uint(r, 8);
-    out->number = reader_uint(r, 8);
-    out->n = get_count(r, 8);
-    out->requests = out->n > 0 ? mem_alloc(out->n * sizeof(uint64_t)) : NULL;
-    for (unsigned i = 0; i < out->n; i++)
-        out->requests[i] = reader_uint(r, 8);
+    uint64_t session = reader_uint(r, 8);
+    uint64_t number = reader_uint(r, 8);
+    unsigned n = get_count(r, 8);
+    uint64_t *values = n > 0 ? mem_alloc(n * sizeof(uint64_t)) : NULL;
+
+    for (unsigned i = 0; i < n; i++)
+        values[i] = reader_uint(r, 8);
+    if (number == NUMBER_FOUNDING && n == 0) {
+        f->type = FRAME_FOUNDING;
+        f->founding_id = session;
+    } else if (number == NUMBER_LINEAGE && session <= (FLAG_LEADS | FLAG_HAS_YOUR_URLS)) {
+        f->type = FRAME_LINEAGE;
+        f->lineage = (struct frame_lineage){(session & FLAG_LEADS) != 0,
+                                            (session & FLAG_HAS_YOUR_URLS) != 0, n, values};
+    } else {
+        f->refused = (struct frame_refused){session, number, n, values};
+    }
 }
 
 static void get_report(struct reader *r, struct member_report *out)
@@ -196,7 +210,9 @@ static bool get_body(struct reader *r, struct frame *f)
         get_forward(r, &f->forward);
         return true;
     case FRAME_REFUSED:
-        get_refused(r, &f->refused);
+    case FRAME_FOUNDING:
+    case FRAME_LINEAGE:
+        get_refused(r, f);
         return true;
     case FRAME_READ:
         f->read.session = reader_uint(r, 8);
@@ -261,9 +277,11 @@ int frame_decode(struct span bytes, struct frame **out, struct err *e)
     uint64_t format = reader_uint(&r, 1);
 
     /* Before anything else is believed: a later version may have changed all that follows. */
-    if (type < FRAME_MESSAGE || type > FRAME_NO_MEMORY || format != FRAME_FORMAT)
+    if (format != FRAME_FORMAT)
         return err_set(e, ERR_VERSION, "frame of type %u, format %u: sent by a later version",
                        (unsigned)type, (unsigned)format);
+    if (type < FRAME_MESSAGE || type > FRAME_NO_MEMORY)
+        return err_set(e, -ENOMSG, "frame of type %u: sent by a later version", (unsigned)type);
     if (reader_uint(&r, 2) != 0)
         return err_set(e, ERR_MALFORMED, "frame of type %u: reserved bytes are in use",
                        (unsigned)type);

@@ -13,3 +13,11 @@
 
 #define FLAG_LOG_FULL  1u
 #define FLAG_EXHAUSTED 2u
+
+/* FRAME_FOUNDING and FRAME_LINEAGE travel as a FRAME_REFUSED, under numbers that no forwarded frame
+ * has. Its session holds the founding id, or the flags of the lineage. Its requests hold the
+ * lineage. */
+#define NUMBER_FOUNDING    0
+#define NUMBER_LINEAGE     UINT64_MAX
+#define FLAG_LEADS         1u
+#define FLAG_HAS_YOUR_URLS 2u

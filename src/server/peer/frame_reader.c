@@ -1,5 +1,6 @@
 #include "server/peer/frame_reader.h"
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/proto/limits.h"
 
@@ -11,6 +12,11 @@ static int give(struct frame_reader *in, struct span bytes, struct err *e)
     struct frame *f;
     int rc = frame_decode(bytes, &f, e);
 
+    if (rc == -ENOMSG) {
+        log_seldom(LOG_INFO, "peer.frame_skipped", LOG_MEMBER("from", in->from),
+                   LOG_S("reason", e->text));
+        return 0;
+    }
     if (rc != 0)
         return rc;
     if (f->from != in->from || f->to != in->to)

@@ -19,6 +19,6 @@ struct frame_reader {
 };
 
 /* Takes any number of bytes; 0, or why the stream must end: as frame_decode, -ENOMEM, ERR_FOREIGN
- * (of or for another member). */
+ * (of or for another member). Skips frames of a type that is not known. */
 int frame_reader_feed(struct frame_reader *in, struct span bytes, struct err *e) CP_MUST_CHECK;
 void frame_reader_fini(struct frame_reader *in);

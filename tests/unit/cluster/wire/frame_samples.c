@@ -181,6 +181,24 @@ static struct frame *a_no_memory(void)
     return f;
 }
 
+struct frame *sample_founding(void)
+{
+    struct frame *f = frame_new(FRAME_FOUNDING, FROM, TO);
+
+    f->founding_id = 77;
+    return f;
+}
+
+struct frame *sample_lineage(void)
+{
+    struct frame *f = frame_new(FRAME_LINEAGE, FROM, TO);
+    const uint64_t numbers[] = {1, UINT64_MAX, 3};
+
+    f->lineage = (struct frame_lineage){
+        .has_your_urls = true, .n = 3, .numbers = mem_dup(numbers, sizeof(numbers))};
+    return f;
+}
+
 const struct frame_sample frame_samples[FRAME_SAMPLES] = {
     {"vote", sample_vote},
     {"pre-vote", a_pre_vote},
@@ -199,6 +217,8 @@ const struct frame_sample frame_samples[FRAME_SAMPLES] = {
     {"confirmed", a_confirmed},
     {"report", a_report},
     {"no memory", a_no_memory},
+    {"founding", sample_founding},
+    {"lineage", sample_lineage},
 };
 
 _Static_assert(CP_COUNT(frame_samples) == FRAME_SAMPLES, "all of them");
@@ -282,6 +302,15 @@ void sample_check_same(const struct frame *a, const struct frame *b)
         ck_assert_uint_eq(a->refused.n, b->refused.n);
         for (unsigned i = 0; i < a->refused.n; i++)
             ck_assert_uint_eq(a->refused.requests[i], b->refused.requests[i]);
+        break;
+    case FRAME_FOUNDING:
+        ck_assert_uint_eq(a->founding_id, b->founding_id);
+        break;
+    case FRAME_LINEAGE:
+        ck_assert_int_eq(a->lineage.leads, b->lineage.leads);
+        ck_assert_int_eq(a->lineage.has_your_urls, b->lineage.has_your_urls);
+        ck_assert_uint_eq(a->lineage.n, b->lineage.n);
+        ck_assert_mem_eq(a->lineage.numbers, b->lineage.numbers, a->lineage.n * sizeof(uint64_t));
         break;
     case FRAME_READ:
         ck_assert_uint_eq(a->read.session, b->read.session);

@@ -6,7 +6,7 @@
 #define SAMPLE_FROM UINT64_C(0x8e9e05c52164694d)
 #define SAMPLE_TO   UINT64_C(0x91bc3c398fb3c146)
 
-enum { FRAME_SAMPLES = 17 };
+enum { FRAME_SAMPLES = 19 };
 
 struct frame_sample {
     const char *name;
@@ -23,6 +23,8 @@ struct frame *sample_refused(void);
 struct frame *sample_read(void);
 struct frame *sample_read_index(void);
 struct frame *sample_confirm(void);
+struct frame *sample_founding(void);
+struct frame *sample_lineage(void);
 
 extern const struct frame_sample frame_samples[FRAME_SAMPLES];
 

@@ -9,6 +9,7 @@
 
 #include <check.h>
 #include <endian.h>
+#include <errno.h>
 #include <stdlib.h>
 
 #define TYPE_AT   FRAME_HEAD_BYTES
@@ -79,6 +80,36 @@ START_TEST(layout_is_pinned)
 }
 END_TEST
 
+static void check_same_bytes(struct frame *f, struct frame_refused as)
+{
+    struct frame *refused = frame_new(FRAME_REFUSED, SAMPLE_FROM, SAMPLE_TO);
+
+    refused->refused = as;
+
+    struct buf got = encoded(f), want = encoded(refused);
+
+    ck_assert(span_eq(buf_as_span(&got), buf_as_span(&want)));
+    buf_fini(&got);
+    buf_fini(&want);
+}
+
+/* 1.3.0 and older close a stream with a type that they do not know. */
+START_TEST(founding_and_lineage_travel_as_refusals)
+{
+    const uint64_t numbers[] = {1, UINT64_MAX, 3};
+
+    check_same_bytes(sample_founding(), (struct frame_refused){.session = 77, .number = 0});
+    for (unsigned flags = 0; flags < 4; flags++) {
+        struct frame *f = sample_lineage();
+
+        f->lineage.leads = (flags & 1) != 0;
+        f->lineage.has_your_urls = (flags & 2) != 0;
+        check_same_bytes(
+            f, (struct frame_refused){flags, UINT64_MAX, 3, mem_dup(numbers, sizeof(numbers))});
+    }
+}
+END_TEST
+
 /* With a checksum that fits and without: nothing that is cut short is taken for whole. */
 START_TEST(cut_anywhere_is_refused)
 {
@@ -134,8 +165,8 @@ static const struct {
     unsigned char byte;
     int want;
 } changes[] = {
-    {"type 0", sample_read, TYPE_AT, 0, ERR_VERSION},
-    {"type beyond the last", sample_read, TYPE_AT, FRAME_NO_MEMORY + 1, ERR_VERSION},
+    {"type 0", sample_read, TYPE_AT, 0, -ENOMSG},
+    {"type beyond the last", sample_read, TYPE_AT, FRAME_NO_MEMORY + 1, -ENOMSG},
     {"format 0", sample_read, FORMAT_AT, 0, ERR_VERSION},
     {"later format", sample_read, FORMAT_AT, FRAME_FORMAT + 1, ERR_VERSION},
     {"reserved in use", sample_read, TYPE_AT + 2, 1, ERR_MALFORMED},
@@ -273,6 +304,7 @@ int main(void)
     tcase_set_timeout(t, 120);
     tcase_add_loop_test(t, comes_back_as_it_was, 0, n);
     tcase_add_test(t, layout_is_pinned);
+    tcase_add_test(t, founding_and_lineage_travel_as_refusals);
     tcase_add_loop_test(t, cut_anywhere_is_refused, 0, n);
     tcase_add_loop_test(t, a_byte_more_is_refused, 0, n);
     tcase_add_loop_test(t, a_flipped_bit_is_seen, 0, n);

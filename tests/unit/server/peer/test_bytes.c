@@ -2,8 +2,10 @@
  */
 #include "test_peer.h"
 
+#include "base/crc32c.h"
 #include "base/proto/limits.h"
 
+#include <endian.h>
 #include <unistd.h>
 
 #define STREAM "/copse/v1/stream"
@@ -35,6 +37,32 @@ static struct buf damaged(void)
 
     out.ptr[out.len - 1] ^= 1;
     return out;
+}
+
+/* A frame with another byte at that place of its body, and a checksum that fits. */
+static struct buf changed(struct frame *f, size_t at, char byte)
+{
+    struct buf out = bytes_of(f);
+
+    out.ptr[FRAME_HEAD_BYTES + at] = byte;
+
+    uint32_t crc = htole32(crc32c(0, out.ptr + FRAME_HEAD_BYTES, out.len - FRAME_HEAD_BYTES));
+
+    memcpy(out.ptr + 4, &crc, sizeof(crc));
+    return out;
+}
+
+static struct buf later_format(void)
+{
+    return changed(frame_numbered(1, 2, 2), 1, FRAME_FORMAT + 1);
+}
+
+static struct buf later_message(void)
+{
+    struct frame *f = frame_new(FRAME_MESSAGE, 1, 2);
+
+    f->message = peer_message_new(PEER_VOTE, 1, 2, 0);
+    return changed(f, 20, PEER_TIMEOUT_NOW + 1);
 }
 
 static struct buf garbage(void)
@@ -86,6 +114,8 @@ static const struct {
     struct buf (*make)(void);
 } nonsense[] = {
     {"damaged", damaged},
+    {"later format", later_format},
+    {"later message of consensus", later_message},
     {"garbage", garbage},
     {"oversize", oversize},
     {"a byte too many", one_too_many},
@@ -111,6 +141,25 @@ START_TEST(nonsense_ends_the_stream)
     ck_assert_msg(node_count(&b) == 0, "%s", nonsense[_i].name);
     buf_fini(&good);
     buf_fini(&bad);
+}
+END_TEST
+
+START_TEST(a_frame_of_a_later_type_is_skipped)
+{
+    struct buf later = changed(frame_numbered(1, 2, 9), 0, FRAME_NO_MEMORY + 1);
+    struct buf good = bytes_of(frame_numbered(1, 2, 1));
+    int fd;
+
+    node_open(&b);
+    fd = raw_stream();
+    raw_chunk(fd, later.ptr, later.len);
+    raw_chunk(fd, later.ptr, 5);
+    raw_chunk(fd, later.ptr + 5, later.len - 5);
+    raw_chunk(fd, good.ptr, good.len);
+    node_take_run(&b, 1, 1, 1);
+    close(fd);
+    buf_fini(&good);
+    buf_fini(&later);
 }
 END_TEST
 
@@ -166,6 +215,7 @@ TCase *tcase_bytes(void)
 
     tcase_add_loop_test(t, nonsense_ends_the_stream, 0, CP_COUNT(nonsense));
     tcase_add_test(t, frames_may_be_cut_anywhere);
+    tcase_add_test(t, a_frame_of_a_later_type_is_skipped);
     tcase_add_test(t, a_newer_stream_takes_the_place);
     return t;
 }
