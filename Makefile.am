@@ -107,7 +107,7 @@ include bench/local.mk
 # The compiler notes beside each object what it has read. Automake would do so too, with five more processes for each. An
 # object without such a note is compiled again.
 DEPENDENCY_CPPFLAGS = -MD -MP
-source_folders = src/ src/*/ src/*/*/ tests/*/ tests/*/*/ tests/*/*/*/
+source_folders = src/ src/*/ src/*/*/ src/*/*/*/ tests/*/ tests/*/*/ tests/*/*/*/
 compiled = $(wildcard $(patsubst %,%*.$(OBJEXT),$(source_folders)))
 noted = $(wildcard $(patsubst %,%*.d,$(source_folders)))
 -include $(filter $(compiled:.$(OBJEXT)=.d),$(noted))

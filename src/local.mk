@@ -17,8 +17,8 @@ src_copse_SOURCES = src/main.c
 src_copse_LDADD = $(CLI_ARCHIVES) $(SERVER_ARCHIVES)
 
 groups = base data storage cluster api net server cli deliver
-# $(call files_in,FOLDER,PATTERN): the files in src/FOLDER and in its subfolders.
-files_in = $(patsubst $(srcdir)/%,%,$(sort $(wildcard $(srcdir)/src/$1/$2 $(srcdir)/src/$1/*/$2)))
+# $(call files_in,FOLDER,PATTERN): the files in src/FOLDER, and in two levels of folders below it.
+files_in = $(call in_tree,src/$1/$2 src/$1/*/$2 src/$1/*/*/$2)
 EXTRA_DIST += $(call files_in,*,*.[ch]) $(call files_in,*,*.def) $(call files_in,*,*.md)
 
 # $(call library,NAME,FOLDER,SUFFIX): src/libNAME.a has an object with that suffix for each C file. It also depends on the
@@ -36,8 +36,8 @@ src/lib%.a:
 	$(AM_V_GEN)$(AR) qcs $@ $(filter %.$(OBJEXT),$^)
 src/%/.dirstamp:
 	@$(MKDIR_P) $(@D) && : >$@
-CLEANFILES += src/*.a src/*/*.$(OBJEXT) src/*/*/*.$(OBJEXT)
-DISTCLEANFILES = src/*/.dirstamp src/*/*/.dirstamp
+CLEANFILES += src/*.a src/*/*.$(OBJEXT) src/*/*/*.$(OBJEXT) src/*/*/*/*.$(OBJEXT)
+DISTCLEANFILES = src/*/.dirstamp src/*/*/.dirstamp src/*/*/*/.dirstamp
 
 # For tests that switch single workarounds of libraft off.
 src/%-switches.$(OBJEXT): src/%.c
