@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "base/num.h"
-#include "cluster/engine/engine.h"
+#include "cluster/engine/conf.h"
 #include "cluster/engine/env.h"
 #include "cluster/engine/writes.h"
 #include "cluster/membership/member_table.h"

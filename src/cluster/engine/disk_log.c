@@ -3,7 +3,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/num.h"
-#include "cluster/engine/engine.h"
+#include "cluster/engine/conf.h"
 #include "cluster/recovery/log_entries.h"
 #include "cluster/recovery/read_progress.h"
 #include "data/codec/command.h"

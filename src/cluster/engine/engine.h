@@ -6,80 +6,16 @@
 #pragma once
 
 #include "base/blob.h"
-#include "base/buf.h"
-#include "base/clock.h"
-#include "base/err.h"
-#include "base/mailbox.h"
-#include "base/memory_budget.h"
-#include "cluster/membership/initial_cluster.h"
-#include "cluster/state/proposal.h"
+#include "cluster/engine/conf.h"
+#include "cluster/engine/mail.h"
 #include "data/codec/render.h"
 #include "data/store/store.h"
-#include "data/watch/hub.h"
-#include "storage/disk/datadir.h"
-#include "storage/disk/diskio.h"
-
-#include <stdatomic.h>
 
 struct dump;       /* data/codec/dump.h */
 struct lease_list; /* data/store/lease_list.h */
 struct trial_list; /* cluster/state/trials.h */
 struct engine;
-struct member_table;
 struct frame; /* cluster/wire/frame.h */
-struct wire;  /* cluster/wire/transport.h */
-
-#define ENGINE_TRAILING 5000u
-#define ENGINE_FORGET   4096u
-
-struct engine_conf {
-    const struct datadir *dir; /* open; outlives the engine */
-    uint64_t cluster_id, member_id;
-    uint64_t founding_id; /* founding.h; 0: none yet */
-    /* The members as this one is told at its start, itself too, in any order: with joins false
-     * those of a new cluster, each of which is started with the same; else those that are there
-     * already and where to find them, until it finds itself in its own log. Outlives the engine.
-     * With joins false without effect when the directory holds a member already. */
-    bool joins;
-    unsigned n_founders;
-    const struct founder *founders;
-    /* Of the members that the directory knows, only this one is left: it goes on alone with the
-     * data. */
-    bool force_new;
-    /* Called before force_new removes any of these members. An error fails the start. May be NULL. */
-    int (*check_force)(void *ctx, const struct member_table *members, struct err *e);
-    /* Not empty: as leader, this member turns accounts on if they are off. Root gets the password
-     * with this hash, and guests get no rights. */
-    struct span root_hash;
-    const struct wire *wire; /* NULL: there are no other members, nor will there be */
-    struct span name;
-    const struct span *peer_urls, *client_urls; /* advertised */
-    unsigned n_peer_urls, n_client_urls;
-    unsigned heartbeat_ms, election_ms;
-    uint64_t snapshot_count;    /* applied entries between snapshots */
-    unsigned snapshot_trailing; /* entries kept in memory behind a snapshot, for members that
-                                   lag a little; 0: ENGINE_TRAILING */
-    unsigned forget_entries;    /* applied entries that a member alone keeps in memory, at most;
-                                   0: ENGINE_FORGET */
-    uint64_t segment_bytes;     /* of the log; 0: as storage/disk/wal.h says */
-    size_t history_events, history_bytes; /* bytes 0: no bound */
-    struct memory_budget *memory;         /* NULL: no limit, and no reports to other members */
-    const char *version;                  /* of the program, for those reports */
-    const struct clock *clock;
-    const struct diskio *io;
-    /* Engine thread, once a turn, after all done() and watch callbacks of the turn: pass on what
-     * was gathered. Watches were told of everything up to INDEX. */
-    void (*turn_end)(void *ctx, uint64_t index);
-    /* Engine thread: the cluster goes on without this member, for good; the process should end. May
-     * be NULL. */
-    void (*removed)(void *ctx);
-    /* Engine thread, once: the member has got its founding id. NULL: it never gets one. */
-    void (*keep_founding)(void *ctx, uint64_t id);
-    void *ctx;
-    /* No threads, for simulation: whoever started it calls engine_step, and wal_step,
-     * wal_spare_step and job_step for those beside it. */
-    bool stepped;
-};
 
 /* Replays the log, takes part, publishes this member's name and URLs. Returns once the member can
  * serve. */
@@ -100,52 +36,11 @@ void engine_step(struct engine *e);
 /* Stepped: when a turn is due though nothing comes, in monotonic time; UINT64_MAX: never. */
 uint64_t engine_deadline_ns(struct engine *e);
 
-/* Kinds of mail the engine takes. */
-enum {
-    MAIL_PROPOSAL = 1,
-    MAIL_WATCH,
-    MAIL_UNWATCH,
-    MAIL_SNAPSHOT, /* these four: its own */
-    MAIL_INSTALL,
-    MAIL_NOTE,
-    MAIL_TIME_NOTE,
-    MAIL_READ,
-    MAIL_FRAME,
-    MAIL_REFUSAL, /* a frame: to be sent */
-    MAIL_LOST,
-    MAIL_LEVEL,
-    MAIL_OTHER_FOUNDING,
-    MAIL_REMOVED,
-    MAIL_URLS,
-};
-
 /* Takes *P (NULL afterwards); false when too many wait: *P then stays. A command that not every
  * member knows ends with V2_NOT_SUPPORTED. */
 bool engine_propose(struct engine *e, struct proposal **p) CP_MUST_CHECK;
 
-/* A watch on its way in, later the watch itself. */
-struct watch {
-    struct mail mail;
-    void *owner;                      /* the caller's own */
-    struct subscription subscription; /* set by the caller, but for what is the hub's */
-    enum v2_code code; /* V2_OK; EVENT_INDEX_CLEARED: events are lost, all from oldest on are there;
-                          RAFT_INTERNAL: there has been no leader for long */
-    enum v2_code why_ended; /* one of the last two; set before ended() */
-    uint64_t oldest;
-    uint64_t past;                              /* events up to this index are for engine_past */
-    uint64_t etcd_index, raft_index, raft_term; /* as of the start of the watch */
-    /* Engine thread: subscribed or refused. Events behind `past` are pushed from then on. */
-    void (*opened)(struct watch *w);
-    /* Engine thread, after opened(): no push follows. It is given back by engine_unwatch all the
-     * same. */
-    void (*ended)(struct watch *w);
-    /* Engine thread, after engine_unwatch: the hub holds it no more, no push follows; gives it
-     * back. */
-    void (*closed)(struct watch *w);
-};
-
 /* subscription.after may be WATCH_FROM_NOW. False when too many wait. */
-#define WATCH_FROM_NOW UINT64_MAX
 bool engine_watch(struct engine *e, struct watch *w) CP_MUST_CHECK;
 /* Only after opened(). Never refused. Not needed for a one-shot subscription that has got its
  * event.
@@ -154,30 +49,6 @@ void engine_unwatch(struct engine *e, struct watch *w);
 
 /* Any thread: past events, as hub_past gives them. Readers can see what they tell. */
 struct event_block *engine_past(struct engine *e, uint64_t after, uint64_t *oldest);
-
-/* A read that waits until this member has what it asks for. Linearizable: everything that was
- * committed anywhere when it began. Owned by the caller, by the engine until done(). */
-struct quorum_read {
-    struct mail mail;
-    void *owner;        /* the caller's own */
-    bool is_catch_up;   /* the caller's own */
-    bool any_state;     /* min_index is all it asks for: it need not be linearizable */
-    uint64_t min_index; /* the store's index that it waits for, too; 0: any */
-    bool has_timeout;   /* else the time limit of a write */
-    uint32_t timeout_s;
-    atomic_bool abandoned; /* any thread: nobody waits for it any more. It is given back soon */
-    uint64_t deadline_ns;  /* monotonic; set by engine_read */
-    uint64_t index;        /* engine: it may run once this is applied */
-    uint64_t question;     /* engine: the number of the first one that was put after it came */
-    /* May be NULL. Engine thread, before done() with V2_OK: for engine_dump. */
-    void (*confirmed)(struct quorum_read *r);
-    void *reader; /* the caller's own, for that */
-    /* Outcome */
-    enum v2_code code; /* V2_OK, or V2_RAFT_INTERNAL with a cause */
-    struct buf cause;  /* owned by the read */
-    /* Engine thread: gives the read back. */
-    void (*done)(struct quorum_read *r);
-};
 
 /* False when too many wait. */
 bool engine_read(struct engine *e, struct quorum_read *r) CP_MUST_CHECK;

@@ -2,8 +2,8 @@
 
 #include "base/log.h"
 #include "base/proto/index_gap.h"
+#include "cluster/engine/conf.h"
 #include "cluster/engine/disk_log.h"
-#include "cluster/engine/engine.h"
 #include "cluster/engine/snapshot.h"
 #include "cluster/engine/startup.h"
 #include "cluster/state/state_machine.h"

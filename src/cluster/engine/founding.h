@@ -11,7 +11,7 @@
  * All members of one founding therefore get the same id. Engine thread only. */
 #pragma once
 
-#include "cluster/engine/engine.h"
+#include "cluster/engine/conf.h"
 #include "cluster/engine/member_reports.h"
 
 struct founding {

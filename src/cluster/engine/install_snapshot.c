@@ -2,9 +2,10 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/engine/conf.h"
 #include "cluster/engine/disk_log.h"
-#include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
+#include "cluster/engine/mail.h"
 #include "cluster/engine/snapshot.h"
 #include "cluster/recovery/read_snapshot_file.h"
 #include "cluster/state/state_machine.h"

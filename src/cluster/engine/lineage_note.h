@@ -3,8 +3,9 @@
 #pragma once
 
 #include "cluster/engine/background_job.h"
-#include "cluster/engine/engine.h"
+#include "cluster/engine/conf.h"
 #include "cluster/engine/lineage.h"
+#include "cluster/engine/mail.h"
 #include "cluster/recovery/log_entries.h"
 
 struct lineage_note {

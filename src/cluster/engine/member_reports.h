@@ -6,7 +6,8 @@
 #pragma once
 
 #include "cluster/engine/env.h"
-#include "cluster/engine/status.h"
+#include "cluster/engine/peer_status.h"
+#include "cluster/state/state_machine.h"
 
 struct known_peer {
     uint64_t id;

@@ -2,8 +2,8 @@
 
 #include "base/log.h"
 #include "base/num.h"
+#include "cluster/engine/conf.h"
 #include "cluster/engine/disk_log.h"
-#include "cluster/engine/engine.h"
 
 #define LOOK_MS            50
 #define READER_PATIENCE_MS 2000

@@ -2,7 +2,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
-#include "cluster/engine/engine.h"
+#include "cluster/engine/conf.h"
 #include "cluster/engine/env.h"
 #include "cluster/state/state_machine.h"
 

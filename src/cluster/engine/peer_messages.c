@@ -2,10 +2,11 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/engine/conf.h"
 #include "cluster/engine/disk_log.h"
-#include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
 #include "cluster/engine/lineage_guard.h"
+#include "cluster/engine/mail.h"
 #include "cluster/engine/writes.h"
 
 /* ---- out ---- */

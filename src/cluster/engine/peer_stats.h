@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/proto/limits.h"
-#include "cluster/engine/status.h"
+#include "cluster/engine/peer_status.h"
 
 #include <pthread.h>
 

@@ -1,5 +1,6 @@
 #include "cluster/engine/pending_writes.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/num.h"
 

@@ -4,7 +4,7 @@
  * due earlier; it is searched for when its time is up. */
 #pragma once
 
-#include "cluster/engine/engine.h"
+#include "cluster/engine/mail.h"
 
 struct pending_writes {
     struct proposal **slot; /* ring of cap; request r stands at r % cap */

@@ -2,8 +2,8 @@
 
 #include "base/mem.h"
 #include "base/num.h"
-#include "cluster/engine/engine.h"
 #include "cluster/engine/env.h"
+#include "cluster/engine/mail.h"
 #include "cluster/engine/writes.h"
 
 #define RETRY_MS 20

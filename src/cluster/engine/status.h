@@ -3,8 +3,8 @@
 #pragma once
 
 #include "base/memory_budget.h"
+#include "cluster/engine/peer_status.h"
 #include "cluster/state/state_machine.h"
-#include "cluster/wire/member_report.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -78,23 +78,6 @@ bool engine_was_removed(struct engine *e, uint64_t id);
 /* The same, but also true while that member is still leaving. */
 bool engine_is_id_used_up(struct engine *e, uint64_t id);
 
-enum member_reach {
-    MEMBER_REACH_UNKNOWN, /* for two seconds after this member has started, or learnt of it */
-    MEMBER_UP,
-    MEMBER_UNREACHABLE,
-};
-
-/* A member as this one sees it. */
-struct member_status {
-    enum member_reach reach;
-    int64_t since_ns; /* wall clock; not before the start of this member */
-    bool standby;     /* it has no vote yet */
-    bool older;       /* it runs a version that sends no reports */
-    bool awaits_call; /* it is connected to us, but sends no report until we connect to it */
-    uint64_t lag;     /* in log entries, or REPORT_UNKNOWN */
-    bool has_report;  /* false: everything in the report is unknown */
-    struct member_report report;
-};
 void engine_member_status(struct engine *e, uint64_t id, struct member_status *out);
 /* What the server has measured, for this member's own report. */
 void engine_measured(struct engine *e, uint64_t memory_bytes, uint64_t disk_free_bytes,
@@ -113,23 +96,8 @@ bool engine_is_loading(const struct engine *e);
  * once it has applied the log that it started with, and a new one all that came before it. */
 bool engine_is_ready(const struct engine *e, uint64_t index);
 
-/* Appends between members, as etcd counts them. */
-struct traffic_figures {
-    uint64_t count;        /* since the start */
-    double packets, bytes; /* a second; 0: none lately */
-};
-struct engine_traffic {
-    struct traffic_figures sent, received;
-};
 void engine_traffic(struct engine *e, struct engine_traffic *out);
 
-/* What the leader knows of a follower, since it leads. */
-struct follower_status {
-    uint64_t id, match;                 /* match: last entry that it is known to have */
-    uint64_t success, fail;             /* appends answered, and not sent */
-    uint64_t now_ns, least_ns, most_ns; /* from an append to its answer */
-    double mean_ms, deviation_ms;
-};
 /* Fills OUT with all other members, in the order of their ids; gives their number: none unless this
  * member leads. */
 unsigned engine_followers(struct engine *e, struct follower_status out[LIMIT_MEMBERS]);

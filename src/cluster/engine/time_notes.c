@@ -1,8 +1,9 @@
 #include "cluster/engine/time_notes.h"
 
 #include "base/log.h"
-#include "cluster/engine/engine.h"
+#include "cluster/engine/conf.h"
 #include "cluster/engine/env.h"
+#include "cluster/engine/mail.h"
 #include "cluster/state/state_machine.h"
 
 #include <string.h>

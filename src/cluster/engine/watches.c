@@ -1,6 +1,6 @@
 #include "cluster/engine/watches.h"
 
-#include "cluster/engine/engine.h"
+#include "cluster/engine/mail.h"
 #include "data/store/trial_table.h"
 
 static void open_watch(struct hub *hub, const struct watch_begin *now, struct watch *w)
