@@ -8,8 +8,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "cluster/engine/expiry.h"
-#include "cluster/engine/startup.h"
+#include "cluster/engine/disk/startup.h"
+#include "cluster/engine/time/expiry.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -6,8 +6,8 @@
 #pragma once
 
 #include "base/blob.h"
-#include "cluster/engine/conf.h"
-#include "cluster/engine/mail.h"
+#include "cluster/engine/common/conf.h"
+#include "cluster/engine/common/mail.h"
 #include "data/codec/render.h"
 #include "data/store/store.h"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/memory_budget.h"
-#include "cluster/engine/peer_status.h"
+#include "cluster/engine/common/peer_status.h"
 #include "cluster/state/state_machine.h"
 
 #include <stdbool.h>

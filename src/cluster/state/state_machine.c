@@ -449,7 +449,7 @@ static void apply_change(struct state_machine *s, const struct log_entry *entry)
 }
 
 /* Leases run on the difference of stamps within a term, so they stand still without a leader, and
- * wrong wall clocks do not matter. An idle leader supplies stamps: cluster/engine/expiry.c. */
+ * wrong wall clocks do not matter. An idle leader supplies stamps: cluster/engine/time/expiry.c. */
 static void run_clocks(struct state_machine *s, int64_t stamp_ns)
 {
     struct dump_clocks *k = &s->clocks;

@@ -6,7 +6,7 @@
  *   data/codec/command.h     its kind, how it stands in the log, and the feature level that it needs:
  *                       the engine has the cluster reach that level before the command is
  *                       written, or refuses the command with V2_NOT_SUPPORTED
- *                       (cluster/engine/feature_level.h)
+ *                       (cluster/engine/requests/feature_level.h)
  *   state_machine.c     what it does: a case in apply_command; whoever waits gets the outcome in
  *                       his struct proposal (proposal.h)
  *   state_snapshot.c    what it leaves behind, unless that is in the tree (data/codec/dump.h)
@@ -58,7 +58,7 @@ enum engine_counter {
 
 struct state_machine {
     uint64_t cluster_id;
-    uint64_t founding_id; /* cluster/engine/founding.h; 0 until the first level entry is applied */
+    uint64_t founding_id; /* cluster/engine/guards/founding.h; 0 until the first level entry is applied */
     bool was_loaded;      /* from a snapshot; founding_id is then not set any more */
     struct cluster_time *time;         /* hears of the stamps */
     const struct consensus *consensus; /* NULL while a log is only copied */

@@ -8,7 +8,7 @@
 
 #include "api/api.h"
 #include "base/list.h"
-#include "cluster/engine/mail_queue.h"
+#include "cluster/engine/common/mail_queue.h"
 #include "cluster/wire/transport.h"
 #include "server/peer/outgoing_request.h"
 

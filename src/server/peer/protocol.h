@@ -20,7 +20,7 @@
 #define PROTOCOL_H_CLUSTER "X-Copse-Cluster"
 #define PROTOCOL_H_FROM    "X-Copse-From"
 #define PROTOCOL_H_TO      "X-Copse-To"
-/* The sender's founding id (cluster/engine/founding.h), if it has one. */
+/* The sender's founding id (cluster/engine/guards/founding.h), if it has one. */
 #define PROTOCOL_H_FOUNDING "X-Copse-Restore"
 /* Of a stream: one life of the sender, and the number of the stream in it, from 1. An older one
  * than was seen is refused, so that frames never come in another order than they were sent in. */
@@ -29,7 +29,7 @@
 /* Of a stream: the newest feature level that the sender knows. Not there: 1. */
 #define PROTOCOL_H_LEVEL "X-Copse-Level"
 /* Of a stream: the sender's peer URLs, separated by commas, as its list of members has them at the
- * log entry PROTOCOL_H_INDEX (cluster/engine/peer_addresses.h). Both may be missing. */
+ * log entry PROTOCOL_H_INDEX (cluster/engine/members/peer_addresses.h). Both may be missing. */
 #define PROTOCOL_H_URLS "X-Copse-Peer-Urls"
 /* Of a snapshot: the last entry it holds, and the bytes of the file. */
 #define PROTOCOL_H_INDEX "X-Copse-Index"

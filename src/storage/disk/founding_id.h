@@ -1,4 +1,4 @@
-/* founding_id: the file that keeps a member's founding id (cluster/engine/founding.h). It is called
+/* founding_id: the file that keeps a member's founding id (cluster/engine/guards/founding.h). It is called
  * DATA-DIR/member/restore-id, because earlier versions wrote it only for a restore. */
 #pragma once
 

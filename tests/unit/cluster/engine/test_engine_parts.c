@@ -1,8 +1,8 @@
 /* engine: its waiting requests and what it says while it reads, each alone. */
 #include "engine_rig.h"
 
-#include "cluster/engine/lineage.h"
-#include "cluster/engine/pending_writes.h"
+#include "cluster/engine/guards/lineage.h"
+#include "cluster/engine/requests/pending_writes.h"
 #include "cluster/recovery/read_progress.h"
 
 START_TEST(waiting_finds_by_number)

@@ -5,7 +5,7 @@
 #include "api/watch/watch_stream.h"
 
 #include "base/mem.h"
-#include "cluster/engine/watches.h"
+#include "cluster/engine/requests/watches.h"
 #include "data/codec/render.h"
 #include "data/store/path.h"
 

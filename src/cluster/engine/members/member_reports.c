@@ -1,0 +1,236 @@
+#include "cluster/engine/members/member_reports.h"
+
+#include "base/log.h"
+#include "base/num.h"
+
+#define REPORT_MS    500
+#define SILENCE_MS   2000 /* after which a member counts as unreachable */
+#define REPORT_LEVEL 3    /* programs that know this feature level also know reports */
+
+struct known_peer *member_reports_find(struct member_reports *reports, uint64_t id)
+{
+    for (unsigned i = 0; i < reports->n; i++)
+        if (reports->peers[i].id == id)
+            return &reports->peers[i];
+    return NULL;
+}
+
+/* In a full table, the peer that has been silent longest makes way. */
+static struct known_peer *find_or_add(struct member_reports *reports, uint64_t id)
+{
+    struct known_peer *peer = member_reports_find(reports, id);
+    if (peer != NULL)
+        return peer;
+    if (reports->n < CP_COUNT(reports->peers)) {
+        peer = &reports->peers[reports->n++];
+    } else {
+        peer = &reports->peers[0];
+        for (unsigned i = 1; i < reports->n; i++)
+            if (reports->peers[i].heard_ms < peer->heard_ms)
+                peer = &reports->peers[i];
+    }
+    *peer = (struct known_peer){.id = id, .heard_ms = reports->env->now_ms};
+    return peer;
+}
+
+static bool has_closed(const struct known_peer *peer)
+{
+    return peer != NULL && peer->level != 0 && !peer->open;
+}
+
+static enum member_reach reach_of(const struct known_peer *peer, uint64_t now_ms)
+{
+    if (peer == NULL)
+        return MEMBER_REACH_UNKNOWN;
+    if (has_closed(peer) || now_ms >= peer->heard_ms + SILENCE_MS)
+        return MEMBER_UNREACHABLE;
+    return peer->open ? MEMBER_UP : MEMBER_REACH_UNKNOWN;
+}
+
+/* ---- receiving ---- */
+
+static void hear(struct known_peer *peer, uint64_t now_ms)
+{
+    if (reach_of(peer, now_ms) != MEMBER_UP)
+        peer->up_ms = now_ms;
+    peer->heard_ms = now_ms;
+}
+
+void member_reports_stream(struct member_reports *reports, uint64_t id, uint32_t level)
+{
+    uint64_t now_ms = reports->env->now_ms;
+    pthread_mutex_lock(&reports->lock);
+    struct known_peer *peer = find_or_add(reports, id);
+    if (level != 0 || reach_of(peer, now_ms) == MEMBER_UP)
+        hear(peer, now_ms);
+    peer->open = level != 0;
+    if (peer->open) {
+        peer->level = level;
+        peer->has_report = peer->has_report && level >= REPORT_LEVEL;
+        peer->lag = REPORT_UNKNOWN;
+        peer->has_told_founding = false;
+        peer->founding_id = 0;
+        reports->due_ms = 0;
+    }
+    pthread_mutex_unlock(&reports->lock);
+}
+
+void member_reports_heard(struct member_reports *reports, const struct frame *frame)
+{
+    pthread_mutex_lock(&reports->lock);
+    struct known_peer *peer = find_or_add(reports, frame->from);
+    hear(peer, reports->env->now_ms);
+    if (frame->type == FRAME_REPORT) {
+        if (peer->lag == REPORT_UNKNOWN) /* its first: ours may have found no stream yet */
+            reports->due_ms = 0;
+        peer->has_report = true;
+        peer->report = *frame->report;
+        reports->newest_index = num_max(reports->newest_index, peer->report.applied_index);
+        peer->lag = reports->newest_index - peer->report.applied_index;
+        /* Nobody lags behind another history. The next reports set the index again. */
+        if ((peer->report.troubles & TROUBLE_OTHER_DATA) != 0 && peer->lag == 0)
+            reports->newest_index = 0;
+    }
+    pthread_mutex_unlock(&reports->lock);
+}
+
+/* ---- sending ---- */
+
+static void follow_members(struct member_reports *reports, uint64_t applied_index)
+{
+    struct member_ref members[LIMIT_MEMBERS];
+    unsigned n = known_members_list(reports->members, members);
+    reports->changes = reports->members->changes;
+    pthread_mutex_lock(&reports->lock);
+    reports->newest_index = num_max(reports->newest_index, applied_index);
+    consensus_members(reports->env->consensus, &reports->configuration);
+    for (unsigned i = 0; i < n; i++) {
+        struct command_member info;
+        member_read(members[i].published, &info);
+        log_name_member(members[i].id, info.name);
+        if (members[i].id != reports->env->self)
+            (void)find_or_add(reports, members[i].id);
+        blob_unref(members[i].published);
+    }
+    pthread_mutex_unlock(&reports->lock);
+}
+
+void member_reports_send(struct member_reports *reports, const struct member_report *own)
+{
+    const struct engine_env *env = reports->env;
+    follow_members(reports, own->applied_index);
+    reports->due_ms = UINT64_MAX;
+    for (unsigned i = 0; env->memory != NULL && i < reports->n; i++) {
+        const struct known_peer *peer = &reports->peers[i];
+        if (!peer->open)
+            continue;
+        reports->due_ms = env->now_ms + REPORT_MS;
+        if (peer->level >= REPORT_LEVEL) {
+            struct frame *frame = frame_new(FRAME_REPORT, env->self, peer->id);
+            *frame->report = *own;
+            (void)env_send(env, frame); /* the next one replaces it */
+        } else if (env->now_ms >= peer->heard_ms + REPORT_MS / 2 &&
+                   peer->id != consensus_leader(env->consensus)) {
+            /* A leader sends heartbeats, and would drop a real question of ours for this one. */
+            (void)env_send(env, frame_new(FRAME_READ, env->self, peer->id));
+        }
+    }
+}
+
+/* ---- questions ---- */
+
+bool member_reports_understood(struct member_reports *reports, uint64_t id)
+{
+    const struct known_peer *peer = member_reports_find(reports, id);
+    return peer != NULL && peer->level >= REPORT_LEVEL;
+}
+
+struct memory_shortage member_reports_least_room(const struct member_reports *reports,
+                                                 uint64_t data_bytes)
+{
+    const struct engine_env *env = reports->env;
+    struct memory_shortage least = {.member = env->self,
+                                    .memory_limit_bytes = env->memory->limit_bytes,
+                                    .data_bytes = data_bytes};
+    least.data_limit_bytes = atomic_load(&env->memory->data_limit_bytes);
+    if (memory_is_exhausted(env->memory))
+        least.data_limit_bytes = num_min(least.data_limit_bytes, data_bytes);
+    for (unsigned i = 0; i < reports->n; i++) {
+        const struct known_peer *peer = &reports->peers[i];
+        uint64_t limit_bytes = peer->report.data_limit_bytes;
+        if (reach_of(peer, env->now_ms) != MEMBER_UP) /* it comes back with a fresh heap */
+            limit_bytes = memory_data_limit(peer->report.memory_limit_bytes);
+        else if (peer->report.memory_exhausted)
+            limit_bytes = num_min(limit_bytes, data_bytes);
+        if (!peer->has_report || limit_bytes >= least.data_limit_bytes ||
+            member_find(&reports->members->table, peer->id) == NULL)
+            continue;
+        least.member = peer->id;
+        least.memory_limit_bytes = peer->report.memory_limit_bytes;
+        least.data_limit_bytes = limit_bytes;
+    }
+    return least;
+}
+
+bool member_reports_have_quorum(struct member_reports *reports, uint64_t leader)
+{
+    const struct consensus_members *all = &reports->configuration;
+    unsigned voters = 0, closed = 0;
+    pthread_mutex_lock(&reports->lock);
+    for (unsigned i = 0; i < all->n; i++) {
+        if (all->m[i].role != MEMBER_VOTER)
+            continue;
+        voters++;
+        closed += has_closed(member_reports_find(reports, all->m[i].id));
+    }
+    bool has_leader = leader != 0 && !has_closed(member_reports_find(reports, leader));
+    pthread_mutex_unlock(&reports->lock);
+    return has_leader && (closed == 0 || 2 * closed < voters);
+}
+
+unsigned member_reports_voters_up(struct member_reports *reports, unsigned *voters)
+{
+    const struct consensus_members *all = &reports->configuration;
+    unsigned up = 0;
+    *voters = 0;
+    for (unsigned i = 0; i < all->n; i++) {
+        if (all->m[i].role != MEMBER_VOTER)
+            continue;
+        ++*voters;
+        up +=
+            all->m[i].id == reports->env->self ||
+            reach_of(member_reports_find(reports, all->m[i].id), reports->env->now_ms) == MEMBER_UP;
+    }
+    return up;
+}
+
+void member_reports_status(struct member_reports *reports, uint64_t id, struct member_status *out)
+{
+    const struct consensus_members *all = &reports->configuration;
+    uint64_t now_ms = clock_mono_ns(reports->env->clock) / NS_PER_MS;
+    uint64_t since_ms = reports->start_ms;
+    pthread_mutex_lock(&reports->lock);
+    const struct known_peer *peer = member_reports_find(reports, id);
+    out->reach = reach_of(peer, now_ms);
+    out->lag = REPORT_UNKNOWN;
+    out->awaits_call = peer != NULL && peer->open && peer->lag == REPORT_UNKNOWN;
+    out->standby = true;
+    for (unsigned i = 0; i < all->n; i++)
+        if (all->m[i].id == id)
+            out->standby = all->m[i].role != MEMBER_VOTER;
+    if (id == reports->env->self) {
+        out->reach = MEMBER_UP;
+        out->lag = num_excess(reports->newest_index, out->report.applied_index);
+    } else if (out->reach == MEMBER_UP) {
+        since_ms = peer->up_ms;
+        out->older = peer->level < REPORT_LEVEL;
+        out->lag = peer->lag;
+        out->has_report = peer->lag != REPORT_UNKNOWN; /* on this stream */
+        out->report = peer->report;
+    } else if (peer != NULL) {
+        since_ms = peer->heard_ms;
+    }
+    pthread_mutex_unlock(&reports->lock);
+    out->since_ns =
+        clock_wall_ns(reports->env->clock) - (int64_t)num_excess(now_ms, since_ms) * NS_PER_MS;
+}

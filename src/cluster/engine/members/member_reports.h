@@ -1,0 +1,67 @@
+/* Member reports: what this member knows about the others, with or without a leader.
+ *
+ * Twice a second every member sends its report to every other. A member is up while its stream is
+ * open and frames arrive. Older versions know no reports and would close the stream, so they are
+ * asked for a read index instead, which any member answers. Engine thread, unless marked. */
+#pragma once
+
+#include "cluster/engine/common/env.h"
+#include "cluster/engine/common/peer_status.h"
+#include "cluster/state/state_machine.h"
+
+struct known_peer {
+    uint64_t id;
+    uint32_t level;    /* the feature level that it knows; 0 before its first stream */
+    bool open;         /* its stream */
+    uint64_t heard_ms; /* its last frame or the end of its stream; at first, when it became known */
+    uint64_t up_ms;    /* since when it was heard without a gap */
+    bool has_report;
+    struct member_report report; /* stays while it is down: it has to catch up later */
+    uint64_t lag;                /* when the report came */
+    bool has_told_founding;      /* on its last stream, it has sent founding_id: see founding.h */
+    uint64_t founding_id;
+    /* For lineage_guard.h, without the lock: */
+    uint64_t answered_term; /* of its last answer to an append, on this stream */
+    bool has_other_history, has_other_founding;
+};
+
+struct member_reports {
+    const struct engine_env *env;
+    struct known_members *members;
+    uint64_t changes; /* of the members, as last seen */
+    uint64_t start_ms, due_ms;
+    pthread_mutex_t lock; /* for the rest; the engine thread reads without it */
+    struct consensus_members configuration;
+    uint64_t newest_index; /* that any member is known to have applied */
+    unsigned n;
+    struct known_peer peers[LIMIT_PEER_SENDERS];
+};
+
+/* Returns NULL for a peer that is not known. */
+struct known_peer *member_reports_find(struct member_reports *reports, uint64_t id);
+
+/* A peer that knows LEVEL has opened its stream. LEVEL 0: the stream has closed. */
+void member_reports_stream(struct member_reports *reports, uint64_t id, uint32_t level);
+/* For every frame that arrives. */
+void member_reports_heard(struct member_reports *reports, const struct frame *frame);
+
+static inline bool member_reports_due(const struct member_reports *reports)
+{
+    return reports->env->now_ms >= reports->due_ms || reports->changes != reports->members->changes;
+}
+
+/* When that is due: follows changes of members, and sends OWN to all. */
+void member_reports_send(struct member_reports *reports, const struct member_report *own);
+
+/* True if the peer knows FRAME_REPORT and FRAME_NO_MEMORY. */
+bool member_reports_understood(struct member_reports *reports, uint64_t id);
+/* The member with the least room beside DATA_BYTES, of this one and those that have reported. */
+struct memory_shortage member_reports_least_room(const struct member_reports *reports,
+                                                 uint64_t data_bytes);
+
+/* Any thread. False once the streams of LEADER, or of half the voters, have closed. */
+bool member_reports_have_quorum(struct member_reports *reports, uint64_t leader);
+/* Any thread. For this member itself, OUT->report must be filled in already. */
+void member_reports_status(struct member_reports *reports, uint64_t id, struct member_status *out);
+/* The number of voters that are up, this member included. */
+unsigned member_reports_voters_up(struct member_reports *reports, unsigned *voters);

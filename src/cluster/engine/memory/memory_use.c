@@ -1,0 +1,81 @@
+#include "cluster/engine/memory/memory_use.h"
+
+#include "base/log.h"
+#include "base/num.h"
+#include "cluster/engine/common/conf.h"
+#include "cluster/engine/disk/disk_log.h"
+
+#define LOOK_MS            50
+#define READER_PATIENCE_MS 2000
+#define WARN_AGAIN_PERCENT 70 /* the data must fall below this for another warning */
+
+void memory_use_divide(struct memory_use *use)
+{
+    struct memory_budget *budget = use->env->memory;
+    if (budget == NULL)
+        return;
+    struct store_stats store;
+    store_stats(use->state->store, &store);
+    /* Deleted data counts until the next snapshot, because a restart would load it. */
+    uint64_t data_bytes = num_max(store.data_bytes, use->snapshots->data_bytes);
+    if (atomic_load(&budget->data_limit_bytes) < memory_data_limit(budget->limit_bytes))
+        data_bytes = UINT64_MAX; /* it is full sooner than the data says */
+    atomic_store_explicit(&budget->spare_bytes, memory_spare(budget->limit_bytes, data_bytes),
+                          memory_order_relaxed);
+
+    /* Snapshots carry the events, so they have to fit into the smallest member. */
+    uint64_t least_bytes = member_reports_least_room(use->reports, data_bytes).memory_limit_bytes;
+    uint64_t event_bytes = memory_spare(least_bytes, data_bytes) / SHARE_EVENTS;
+    if (use->conf->history_bytes != 0)
+        event_bytes = num_min(event_bytes, use->conf->history_bytes);
+    hub_limit_history(use->state->hub, event_bytes);
+}
+
+static void warn_if_nearly_full(struct memory_use *use, uint64_t data_bytes, uint64_t limit_bytes)
+{
+    if (data_bytes < limit_bytes / 100 * WARN_AGAIN_PERCENT)
+        use->warned = false;
+    if (use->warned || data_bytes < limit_bytes / 100 * MEMORY_WARN_PERCENT)
+        return;
+    use->warned = true;
+    log_warn("memory.nearly_full", LOG_U("data_bytes", data_bytes),
+             LOG_U("data_limit_bytes", limit_bytes),
+             LOG_S("effect", "at the limit, writes that add data are refused"),
+             LOG_S("do", "delete keys, or raise --max-memory"));
+}
+
+/* Returns true if old versions take more than their share. */
+static bool look_at_store(struct memory_use *use, struct memory_budget *budget)
+{
+    struct store_stats store;
+    uint64_t oldest, limit_bytes = atomic_load(&budget->data_limit_bytes);
+    store_stats(use->state->store, &store);
+    warn_if_nearly_full(use, store.data_bytes, limit_bytes);
+    uint64_t share_bytes = memory_spare(budget->limit_bytes, UINT64_MAX) / SHARE_PINNED;
+    return store.memory_bytes > num_max(limit_bytes, store.data_bytes) + share_bytes &&
+           store_oldest_pin(use->state->store, &oldest);
+}
+
+void memory_use_look(struct memory_use *use)
+{
+    struct memory_budget *budget = use->env->memory;
+    uint64_t now_ms = use->env->now_ms;
+    use->look_ms = now_ms + LOOK_MS;
+    use->look_log_bytes = use->snapshots->log->payload_bytes + MEMORY_LOOK_BYTES;
+    memory_use_divide(use);
+
+    bool pinned = budget != NULL && look_at_store(use, budget);
+    uint64_t percent = snapshot_look(use->snapshots, pinned);
+    use->slows_writes = pinned || percent >= SNAPSHOT_BEHIND;
+    use->pauses_log = pinned || percent >= SNAPSHOT_FAR_BEHIND;
+
+    /* A snapshot ends by itself. Readers may never, and may leave no pin for a snapshot. */
+    if (use->snapshots->job != NULL ||
+        !(pinned || (use->slows_writes && use->snapshots->lacks_pin)))
+        use->blocked_ms = 0;
+    else if (use->blocked_ms == 0)
+        use->blocked_ms = now_ms;
+    if (budget != NULL)
+        atomic_store(&budget->wants_pins_back,
+                     use->blocked_ms != 0 && now_ms >= use->blocked_ms + READER_PATIENCE_MS);
+}

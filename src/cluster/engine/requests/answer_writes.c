@@ -1,0 +1,124 @@
+/* answer_writes: the answers of writes: those that were applied, whose time is up, or that the log
+ * has no room for. */
+#include "cluster/engine/common/env.h"
+#include "cluster/engine/requests/writes.h"
+#include "cluster/membership/member_table.h"
+#include "data/codec/command.h"
+#include "storage/disk/advice.h"
+
+/* In front of why, and what to do. A write that is in the log already may still become durable, so
+ * it is never refused: its time is up, and what became of it has to be looked at. */
+#define CAUSE_NO_ROOM "etcdserver: the log has no room: "
+#define CAUSE_IS_WAITING                                                                           \
+    "etcdserver: request timed out, and may still take effect: the log has no room: "
+#define ROOM_PATIENCE_NS (uint64_t) NS_PER_S /* in the log, without room, before it is answered */
+
+uint64_t env_write_timeout_ns(const struct engine_env *env)
+{
+    return (5000 + 2 * (uint64_t)env->election_ms) * (uint64_t)NS_PER_MS;
+}
+
+struct proposal *writes_committed(struct writes *w, const struct command *c)
+{
+    if (c->kind == COMMAND_EXPIRE && w->expiring > 0)
+        w->expiring--;
+    return c->origin == w->env->self ? pending_writes_take(&w->waiting, c->request) : NULL;
+}
+
+void writes_queue_answer(struct writes *w, struct proposal *p)
+{
+    blob_unref(p->command);
+    p->command = NULL;
+    mail_queue_add(&w->answers, &p->mail);
+}
+
+void writes_fail(struct writes *w, struct proposal *p, const char *cause)
+{
+    p->code = V2_RAFT_INTERNAL;
+    buf_clear(&p->cause);
+    buf_span(&p->cause, span_of(cause));
+    p->etcd_index = 0;
+    w->failed++;
+    writes_queue_answer(w, p);
+}
+
+void writes_answer(struct writes *w)
+{
+    if (w->answers.first != NULL)
+        w->answered = 0;
+    for (struct proposal *p; (p = writes_dequeue(&w->answers)) != NULL; w->answered++)
+        p->done(p);
+}
+
+void writes_answer_own_removal(struct writes *w)
+{
+    struct command c;
+    for (uint64_t r = w->waiting.oldest; r != w->waiting.next; r++) {
+        struct proposal *p = pending_writes_get(&w->waiting, r);
+        if (p == NULL || p->command == NULL || command_kind(p->command) != COMMAND_MEMBER_REMOVE ||
+            command_decode(blob_span(p->command), &c, NULL) != 0 || c.member.id != w->env->self)
+            continue;
+        (void)pending_writes_take(&w->waiting, r);
+        p->code = V2_OK;
+        p->member.outcome = MEMBER_DONE;
+        p->member.id = w->env->self;
+        writes_queue_answer(w, p);
+        mailbox_wake(w->env->box); /* the answers of this turn have gone */
+    }
+}
+
+static void fail_without_room(struct writes *w, struct proposal *p, const char *begin, int trouble)
+{
+    struct buf cause = {0};
+    const char *advice = disk_advice(trouble);
+    buf_printf(&cause, "%s%s%s%s", begin, err_text(trouble), advice != NULL ? "; " : "",
+               advice != NULL ? advice : "");
+    writes_fail(w, p, buf_cstr(&cause));
+    buf_fini(&cause);
+}
+
+void writes_fail_no_room(struct writes *w, struct proposal *p, int trouble)
+{
+    fail_without_room(w, p, CAUSE_NO_ROOM, trouble);
+}
+
+void writes_fail_queue(struct writes *w, struct mail_queue *q, const char *cause)
+{
+    for (struct proposal *p; (p = writes_dequeue(q)) != NULL;)
+        writes_fail(w, p, cause);
+}
+
+void writes_fail_all(struct writes *w, const char *cause)
+{
+    struct proposal *p;
+    while ((p = pending_writes_expired(&w->waiting, UINT64_MAX - 1)) != NULL)
+        writes_fail(w, p, cause);
+    writes_fail_queue(w, &w->postponed, cause);
+}
+
+/* How long before its deadline a write is answered that is in the log while that has no room:
+ * nobody knows when there will be any. */
+static uint64_t room_lead_ns(const struct writes *w)
+{
+    if (atomic_load(&w->env->log_trouble) == 0)
+        return 0;
+    return env_write_timeout_ns(w->env) - ROOM_PATIENCE_NS;
+}
+
+void writes_fail_overdue(struct writes *w)
+{
+    struct proposal *p;
+    uint64_t now_ns = w->env->now_ns;
+    int trouble = atomic_load(&w->env->log_trouble);
+    while (trouble != 0 &&
+           (p = pending_writes_expired(&w->waiting, now_ns + room_lead_ns(w))) != NULL)
+        fail_without_room(w, p, CAUSE_IS_WAITING, trouble);
+    while ((p = pending_writes_expired(&w->waiting, now_ns)) != NULL)
+        writes_fail(w, p, CAUSE_TIMEOUT);
+}
+
+uint64_t writes_overdue_ns(struct writes *w)
+{
+    uint64_t deadline = pending_writes_deadline_ns(&w->waiting), lead = room_lead_ns(w);
+    return deadline == UINT64_MAX || deadline < lead ? deadline : deadline - lead;
+}
