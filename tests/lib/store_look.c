@@ -1,6 +1,6 @@
 #include "store_look.h"
 
-#include "data/store/past_edit.h"
+#include "data/store/history/past_edit.h"
 #include "data/store/store_priv.h"
 #include "data/store/tree.h"
 

@@ -9,10 +9,10 @@
 #include "base/hash.h"
 #include "data/codec/render_past.h"
 #include "data/codec/txn.h"
+#include "data/store/history/past_tree.h"
+#include "data/store/history/rollback_change.h"
 #include "data/store/node.h"
-#include "data/store/past_tree.h"
 #include "data/store/path.h"
-#include "data/store/rollback_change.h"
 #include "data/store/walk.h"
 
 #include <inttypes.h>

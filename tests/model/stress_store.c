@@ -5,8 +5,8 @@
  *
  *   BATCHES=n   so many batches */
 #include "base/num.h"
-#include "data/store/past_rules.h"
-#include "data/store/past_tree.h"
+#include "data/store/history/past_rules.h"
+#include "data/store/history/past_tree.h"
 #include "data/store/read.h"
 #include "data/store/store_priv.h"
 #include "store_look.h"

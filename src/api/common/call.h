@@ -6,7 +6,7 @@
 #include "api/api.h"
 #include "api/common/view.h"
 #include "data/auth/grant.h"
-#include "data/store/past.h"
+#include "data/store/history/past.h"
 
 struct api_call {
     struct api *api;

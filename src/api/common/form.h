@@ -3,7 +3,7 @@
 #pragma once
 
 #include "api/common/request.h"
-#include "data/store/past.h"
+#include "data/store/history/past.h"
 
 #define FORM_NAMES(X)                                                                              \
     X(PREV_INDEX, "prevIndex")                                                                     \

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "api/common/call.h"
-#include "data/store/past_tree.h"
+#include "data/store/history/past_tree.h"
 
 struct shared_past;
 

@@ -7,7 +7,7 @@
 #include "base/num.h"
 #include "base/proto/fence_line.h"
 #include "data/codec/render_past.h"
-#include "data/store/rollback_change.h"
+#include "data/store/history/rollback_change.h"
 
 #include <inttypes.h>
 

@@ -4,8 +4,8 @@
 
 #include "api/common/request.h"
 #include "data/codec/render.h"
+#include "data/store/history/past.h"
 #include "data/store/op.h"
-#include "data/store/past.h"
 
 enum keys_kind { KEYS_READ, KEYS_WATCH, KEYS_WRITE };
 

@@ -9,7 +9,7 @@
 #include "data/codec/render_past.h"
 #include "data/codec/txn.h"
 #include "data/store/account.h"
-#include "data/store/past_keep.h"
+#include "data/store/history/past_keep.h"
 #include "data/store/read.h"
 
 /* Unpublished events keep their values twice, and the replaced nodes too. */

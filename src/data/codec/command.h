@@ -11,9 +11,9 @@
 #include "base/blob.h"
 #include "base/err.h"
 #include "data/store/account.h"
+#include "data/store/history/past_rules.h"
 #include "data/store/leases.h"
 #include "data/store/op.h"
-#include "data/store/past_rules.h"
 #include "data/store/trial_table.h"
 
 #include <stdint.h>

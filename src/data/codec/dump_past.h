@@ -11,7 +11,7 @@
  *       after all rules: the fields of struct past_gap */
 #pragma once
 
-#include "data/store/past.h"
+#include "data/store/history/past.h"
 
 /* Starts zeroed but for `past`, which may be NULL. */
 struct dump_past {

@@ -2,7 +2,7 @@
 
 #include "base/proto/limits.h"
 #include "data/codec/dump_node.h"
-#include "data/store/past_edit.h"
+#include "data/store/history/past_edit.h"
 #include "data/store/path.h"
 #include "data/store/txn.h"
 

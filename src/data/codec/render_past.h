@@ -1,7 +1,7 @@
 /* render_past: rules and kept changes as the JSON of /v2/history. */
 #pragma once
 
-#include "data/store/past_list.h"
+#include "data/store/history/past_list.h"
 
 /* Appends {"key":…,"age":…,"bytes":…,"used":…,"oldest":…}. */
 void render_past_rule(struct buf *b, const struct past_rule *rule, bool with_used);

@@ -1,6 +1,6 @@
 #include "data/store/footprint.h"
-#include "data/store/past_edit.h"
-#include "data/store/past_rules.h"
+#include "data/store/history/past_edit.h"
+#include "data/store/history/past_rules.h"
 #include "data/store/store_priv.h"
 
 #define PUBLISH_BUDGET 500 /* items freed with each publish: some 50 us */

@@ -3,8 +3,8 @@
 
 #include "base/buf.h"
 #include "data/store/draft.h"
+#include "data/store/history/past_keep.h"
 #include "data/store/lease_table.h"
-#include "data/store/past_keep.h"
 #include "data/store/pins.h"
 #include "data/store/store.h"
 #include "data/store/trial_table.h"

@@ -5,7 +5,7 @@
 #include "data/codec/load.h"
 #include "data/codec/render_past.h"
 #include "data/codec/txn.h"
-#include "data/store/rollback.h"
+#include "data/store/history/rollback.h"
 #include "store_look.h"
 
 #include <check.h>

@@ -1,4 +1,4 @@
-#include "data/store/past_tree.h"
+#include "data/store/history/past_tree.h"
 
 #include "base/crc32c.h"
 #include "data/store/edit.h"

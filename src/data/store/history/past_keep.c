@@ -1,8 +1,8 @@
-#include "data/store/past_keep.h"
+#include "data/store/history/past_keep.h"
 
 #include "data/store/edit.h"
-#include "data/store/past_edit.h"
-#include "data/store/past_rules.h"
+#include "data/store/history/past_edit.h"
+#include "data/store/history/past_rules.h"
 #include "data/store/read.h"
 #include "data/store/store_priv.h"
 #include "data/store/walk.h"

@@ -2,8 +2,8 @@
  * temporary keys are left alone. For a reader with a pinned version. */
 #pragma once
 
-#include "data/store/past_list.h"
-#include "data/store/rollback.h"
+#include "data/store/history/past_list.h"
+#include "data/store/history/rollback.h"
 
 #define ROLLBACK_CONFLICTS_SHOWN 20
 /* Transactions that seem to have an effect, and then have none. Each costs a read of the past. */

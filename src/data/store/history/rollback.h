@@ -4,7 +4,7 @@
  * becomes permanent again. For a reader with a pinned version. */
 #pragma once
 
-#include "data/store/past_tree.h"
+#include "data/store/history/past_tree.h"
 #include "data/store/txn.h"
 
 struct rollback {

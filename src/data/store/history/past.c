@@ -1,4 +1,4 @@
-#include "data/store/past.h"
+#include "data/store/history/past.h"
 
 #include "data/store/path.h"
 #include "data/store/version.h"

@@ -3,7 +3,7 @@
  * before each change: at an unchanged index nothing is published. */
 #pragma once
 
-#include "data/store/past.h"
+#include "data/store/history/past.h"
 
 enum past_verb {
     PAST_KEEP = 1,

@@ -1,4 +1,4 @@
-#include "data/store/rollback.h"
+#include "data/store/history/rollback.h"
 
 #include "data/store/edit.h"
 #include "data/store/node.h"

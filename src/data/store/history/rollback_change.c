@@ -1,4 +1,4 @@
-#include "data/store/rollback_change.h"
+#include "data/store/history/rollback_change.h"
 
 #include "base/num.h"
 #include "data/store/edit.h"

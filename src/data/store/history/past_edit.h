@@ -4,7 +4,7 @@
 #pragma once
 
 #include "data/store/draft.h"
-#include "data/store/past.h"
+#include "data/store/history/past.h"
 
 /* These return private blocks, which the caller may change. The first makes one if there is none.
  */

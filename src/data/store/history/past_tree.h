@@ -3,7 +3,7 @@
  * of changes, not on the size of the tree, and no value is copied. */
 #pragma once
 
-#include "data/store/past.h"
+#include "data/store/history/past.h"
 
 struct past_tree;
 

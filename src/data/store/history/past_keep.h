@@ -3,7 +3,7 @@
  * are one transaction, and nothing is published before its end. */
 #pragma once
 
-#include "data/store/past.h"
+#include "data/store/history/past.h"
 
 /* The log entry that is being applied. */
 struct past_entry {

@@ -1,4 +1,4 @@
-#include "data/store/past_change.h"
+#include "data/store/history/past_change.h"
 
 #include "data/store/node.h"
 #include "data/store/path.h"

@@ -1,4 +1,4 @@
-#include "data/store/past_edit.h"
+#include "data/store/history/past_edit.h"
 
 #define SLOTS_MIN 16
 

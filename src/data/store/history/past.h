@@ -10,7 +10,7 @@
 #pragma once
 
 #include "base/buf.h"
-#include "data/store/past_change.h"
+#include "data/store/history/past_change.h"
 
 #define PAST_RULES_MAX     1000
 #define PAST_AGE_S_DEFAULT (UINT64_C(30) * 86400)

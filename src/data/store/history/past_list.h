@@ -1,7 +1,7 @@
 /* past_list: the kept changes at or below a key, newest first, merged over all rules. */
 #pragma once
 
-#include "data/store/past.h"
+#include "data/store/history/past.h"
 
 struct past_list {
     const struct past *past;
