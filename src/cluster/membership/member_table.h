@@ -1,6 +1,7 @@
 /* member_table: the table of members, replicated state: who belongs to the cluster, what each has
  * published of itself, and who never may again. Consensus' own list of voters follows it
- * (cluster/engine/members/membership_sync.h). Engine thread only; copying a log uses a table of its own. */
+ * (cluster/engine/members/membership_sync.h). Engine thread only; copying a log uses a table of
+ * its own. */
 #pragma once
 
 #include "base/proto/limits.h"

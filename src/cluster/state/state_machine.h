@@ -58,7 +58,7 @@ enum engine_counter {
 
 struct state_machine {
     uint64_t cluster_id;
-    uint64_t founding_id; /* cluster/engine/guards/founding.h; 0 until the first level entry is applied */
+    uint64_t founding_id; /* engine/guards/founding.h; 0 until the first level entry is applied */
     bool was_loaded;      /* from a snapshot; founding_id is then not set any more */
     struct cluster_time *time;         /* hears of the stamps */
     const struct consensus *consensus; /* NULL while a log is only copied */

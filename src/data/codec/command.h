@@ -4,8 +4,8 @@
  * A member that meets a kind or format it does not know stops; it never skips: the trees of the
  * members would differ.
  *
- * The format is the feature level that the command needs (cluster/engine/requests/feature_level.h), so that
- * programs that do not know that level stop at it. */
+ * The format is the feature level that the command needs (engine/requests/feature_level.h),
+ * so that programs that do not know that level stop at it. */
 #pragma once
 
 #include "base/blob.h"

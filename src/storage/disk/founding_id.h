@@ -1,5 +1,5 @@
-/* founding_id: the file that keeps a member's founding id (cluster/engine/guards/founding.h). It is called
- * DATA-DIR/member/restore-id, because earlier versions wrote it only for a restore. */
+/* founding_id: the file that keeps a member's founding id (cluster/engine/guards/founding.h). It is
+ * called DATA-DIR/member/restore-id, because earlier versions wrote it only for a restore. */
 #pragma once
 
 #include "base/err.h"

@@ -1,6 +1,7 @@
 #include "cluster/engine/requests/watches.h"
 
 #include "cluster/engine/common/mail.h"
+#include "data/store/store.h"
 #include "data/store/trial_table.h"
 
 static void open_watch(struct hub *hub, const struct watch_begin *now, struct watch *w)
