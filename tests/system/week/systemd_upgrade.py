@@ -1,4 +1,4 @@
-"""The part `upgrade` of tools/try-systemd: from version 1.0.0 to the archive, with the lines of doc/operate.md."""
+"""The part `upgrade` of tools/try-systemd: from version 1.0.0 to the archive, with the lines of doc/upgrade.md."""
 import os
 import pathlib
 import re
@@ -41,8 +41,8 @@ def arrives(text):
 
 
 def upgrade(host):
-    manual = pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "operate.md").read_text(encoding="utf-8")
-    lines = re.findall(r"^    (ssh HOST (?:.*\\\n)*.*)", manual.split("\n## Upgrade\n")[1].split("\n## ")[0], re.M)
+    manual = pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "upgrade.md").read_text(encoding="utf-8")
+    lines = re.findall(r"^    (ssh HOST (?:.*\\\n)*.*)", manual.split("\n## ")[0], re.M)
     assert lines
     for line in lines:
         sh(line.replace("HOST", host))
