@@ -280,7 +280,7 @@ static void stop(struct machine *m, uint64_t now_ms)
     m->is_stopping = true;
     m->has_inputs = false; /* only the way back is left to choose */
     if (machine_is_trying(m) || is_leaving_trial(m))
-        give_up_trial(m, "pull was stopped", now_ms);
+        give_up_trial(m, REPORT_STOPPED_TEXT, now_ms);
     machine_round_cancel(m);
     judge_end_bake(&m->judge, &m->rules, now_ms);
 }

@@ -198,7 +198,7 @@ bool machine_report(const struct machine *m, struct report *out, struct err *err
 
     *error = is_refused_by_servers(m) ? m->read_failure.why : local_problem(m).why;
     if (m->is_stopping)
-        err_set(error, ERR_USAGE, "pull was stopped");
+        err_set(error, ERR_USAGE, REPORT_STOPPED_TEXT);
     *out = (struct report){
         .index = m->index,
         .error = error->text,

@@ -104,12 +104,24 @@ static void give_up_after_failure(struct canary *c)
                name);
 }
 
+/* The machine has had the change, and nobody knows its verdict. So no other machine replaces it. */
+static void give_up_if_stopped(struct canary *c)
+{
+    for (size_t i = 0; i < c->chosen_count && c->phase == CANARY_TRYING; i++) {
+        if (c->chosen[i]->standing == FLEET_STOPPED)
+            buf_printf(canary_give_up(c, EXIT_UNHEALTHY),
+                       "the pull of %s was stopped during the trial, so push again",
+                       c->chosen[i]->name);
+    }
+}
+
 /* After a pass over all reports. */
 static void judge(struct canary *c, uint64_t now_ms)
 {
     if (canary_count_chosen(c, STANDING(FLEET_FAILED)) > 0)
         give_up_after_failure(c);
-    else if (canary_count_chosen(c, STANDING(FLEET_LEAVING)) == 0)
+    give_up_if_stopped(c);
+    if (canary_count_chosen(c, STANDING(FLEET_LEAVING)) == 0)
         unblock(c);
     if (c->phase != CANARY_TRYING)
         return;
@@ -207,9 +219,13 @@ static void hear_asked(struct canary *c, struct fleet_machine *machine, const st
 static void hear_trying(struct canary *c, struct fleet_machine *machine, const struct news *news)
 {
     bool goes_on = news->step == REPORT_STEP_TRYING || news->step == REPORT_STEP_PASSED;
-
     /* After the end of the trial, the step `failed` alone only says that it is going back. */
-    if (news->error[0] != '\0' || (news->step == REPORT_STEP_FAILED && c->phase == CANARY_TRYING)) {
+    bool has_failed =
+        news->error[0] != '\0' || (news->step == REPORT_STEP_FAILED && c->phase == CANARY_TRYING);
+
+    if (has_failed && report_trial_was_stopped(&news->report.trial)) {
+        machine->standing = FLEET_STOPPED;
+    } else if (has_failed) {
         machine->standing = FLEET_FAILED;
         canary_say(&c->lines, machine, "failed", news->error);
         if (news->report.trial.hint[0] != '\0') {

@@ -6,7 +6,9 @@
 /* Sets of standings. */
 #define STANDING(name) (1U << (name))
 #define PENDING        (STANDING(FLEET_ASKED) | STANDING(FLEET_LEAVING) | STANDING(FLEET_TRYING))
-#define HAS_CHANGE     (STANDING(FLEET_TRYING) | STANDING(FLEET_PASSED) | STANDING(FLEET_FAILED))
+#define HAS_CHANGE                                                                                 \
+    (STANDING(FLEET_TRYING) | STANDING(FLEET_PASSED) | STANDING(FLEET_FAILED) |                    \
+     STANDING(FLEET_STOPPED))
 
 static inline bool canary_is_in(const struct fleet_machine *machine, unsigned standings)
 {

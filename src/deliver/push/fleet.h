@@ -18,11 +18,12 @@ enum fleet_standing {
     FLEET_LEAVING, /* to be replaced, unless it stores `trying` first */
     FLEET_TRYING,
     FLEET_PASSED,
-    FLEET_FAILED, /* and not yet back */
-    FLEET_BACK,   /* or no longer waited for: it is gone, or cannot go back */
-    FLEET_SAME,   /* replaced: its files would stay */
-    FLEET_UNABLE, /* replaced: it is silent, or declines */
-    FLEET_ABSENT, /* affected, but no candidate */
+    FLEET_FAILED,  /* and not yet back */
+    FLEET_STOPPED, /* its pull was stopped, and it is not yet back */
+    FLEET_BACK,    /* or no longer waited for: it is gone, or cannot go back */
+    FLEET_SAME,    /* replaced: its files would stay */
+    FLEET_UNABLE,  /* replaced: it is silent, or declines */
+    FLEET_ABSENT,  /* affected, but no candidate */
 };
 
 struct fleet_machine {

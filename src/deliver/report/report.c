@@ -264,6 +264,11 @@ bool report_is_unhealthy(const struct report *report)
     return report->state == REPORT_UNHEALTHY || report->unhealthy.reason[0] != '\0';
 }
 
+bool report_trial_was_stopped(const struct report_trial *trial)
+{
+    return trial->error != NULL && strcmp(trial->error, REPORT_STOPPED_TEXT) == 0;
+}
+
 bool report_lock_is_in(const char *lock, struct span fence)
 {
     struct span key;

@@ -33,6 +33,9 @@
 #define REPORT_TTL_S             (UINT64_C(10) * 365 * 86400)
 #define REPORT_MISSED_HEARTBEATS 3 /* then the machine is gone */
 #define REPORT_DIRECTORY         "/status"
+/* The `error` of a pull that was stopped, and of its trial. Readers of reports know this text, so
+ * it must not change. */
+#define REPORT_STOPPED_TEXT "pull was stopped"
 /* For people who see that a machine has failed. */
 #define REPORT_OUTPUT_HINT                                                                         \
     "The output of a failed command is in the log of pull on that machine. With pull "             \
@@ -141,6 +144,8 @@ struct report_input report_input_at(const struct report *report, size_t at);
 bool report_is_foreign(const struct report *report, const char *cluster);
 /* Whether its health check fails, in whatever state. */
 bool report_is_unhealthy(const struct report *report);
+/* Whether the machine has left the trial because its pull was stopped, which blames no change. */
+bool report_trial_was_stopped(const struct report_trial *trial);
 /* Whether `lock` is one of those in `fence`, the text of COPSE_FENCE. */
 bool report_lock_is_in(const char *lock, struct span fence);
 /* Appends "waits for the lock KEY, which NAME holds". `holder` is a report's key, any other value

@@ -49,12 +49,14 @@ static const char *input_of(const struct rollout_machine *machine)
                                                                                : NULL;
 }
 
-/* Why its last trial has failed, or NULL. A machine that declines gives a reason, too. */
+/* Why its last trial has failed, or NULL. A machine that declines or is stopped gives a reason,
+ * too. */
 static const char *failed_trial_of(const struct rollout_machine *machine)
 {
     const struct report_trial *trial = &machine->report.trial;
 
-    return trial->step != REPORT_STEP_UNHEALTHY ? trial->error : NULL;
+    return trial->step != REPORT_STEP_UNHEALTHY && !report_trial_was_stopped(trial) ? trial->error
+                                                                                    : NULL;
 }
 
 /* Who holds the lock that it waits for. The holder's own report is fresher than the waiter's. */

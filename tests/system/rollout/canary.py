@@ -41,6 +41,25 @@ def test_killed_push_ends_the_trial():
         assert m.get("/web/port") == "80"
 
 
+def test_restarted_pull_blames_no_change():
+    """It is stopped in its bake, or after it has passed."""
+    for name in "db/a", "web/a":
+        with Member() as m, Site(m) as site:
+            site.start_all("web/a", "db/a").pulls["db/a"].terminate()
+            site.pulls["db/a"].ended()
+            site.start("db/a", *RENDER, *HEALTH, "--bake", "1h")
+            site.settles()
+            push = site.start_push("81", *TWO)
+            push.says("web/a passed")
+            site.loads("db/a", "80", "81")
+            site.pulls[name].terminate()
+            site.pulls[name].ended()
+            site.start(name)
+            assert push.ended() == 5 and "the pull of %s was stopped during the trial" % name in push.text(), push.text()
+            site.settles()
+            assert site.ctl("rollout").stderr == "" and m.get("/web/port") == "80"
+
+
 def test_silent_machine_is_replaced_and_touches_nothing():
     with Member() as m, Site(m) as site:
         site.start_all("a", "b")

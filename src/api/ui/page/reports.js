@@ -155,7 +155,8 @@ function nameHolders(machines, directory) {
 export function notesOf({state, report, input, waits}) {
 	const {reason, since} = report?.unhealthy ?? {}, time = since > 0 ? ` since ${new Date(since * 1000).toLocaleString()}` : '';
 	return [input, waits, reason && (state === 'unhealthy' ? time.trim() : `unhealthy${time}: ${reason}`),
-		report?.trial.error && report.trial.step !== 'unhealthy' && `failed its last trial: ${report.trial.error}`].filter(Boolean);
+		report?.trial.error && report.trial.step !== 'unhealthy' && report.trial.error !== 'pull was stopped' &&
+			`failed its last trial: ${report.trial.error}`].filter(Boolean);
 }
 
 /* The machines that report below DIRECTORY, and for whose report WANTED is true. Trouble comes first. Null if they may not be read. */

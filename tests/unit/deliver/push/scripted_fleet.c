@@ -21,10 +21,12 @@ static struct report_trial trial_of(const struct machine *m)
 {
     uint64_t bake_ms = BAKE_MS + m->slow_ms, for_ms = w.now_ms - m->began_ms;
     uint64_t over_ms = w.ended_ms < w.overtaken_ms ? w.ended_ms : w.overtaken_ms;
-    bool has_failed = (m->script == FAILS && for_ms >= 3000 + m->slow_ms) ||
-                      (m->script == FAILS_AFTER_PASSING && for_ms >= bake_ms + 1000);
+    bool has_failed =
+        ((m->script == FAILS || m->script == IS_STOPPED) && for_ms >= 3000 + m->slow_ms) ||
+        (m->script == FAILS_AFTER_PASSING && for_ms >= bake_ms + 1000);
+    const char *error = m->script == IS_STOPPED ? "pull was stopped" : HEALTH;
     struct report_trial trial = {.id = TRIAL,
-                                 .error = has_failed ? HEALTH : "",
+                                 .error = has_failed ? error : "",
                                  .hint = m->hint,
                                  .was_unhealthy = m->is_unhealthy || m->has_just_got_sick};
 

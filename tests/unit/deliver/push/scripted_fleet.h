@@ -34,6 +34,7 @@ enum script {
     RESTARTS,      /* it bakes again after each choice */
     LEAVES,        /* goes back by itself, without an error */
     DECLINES_LATE, /* after `trying` */
+    IS_STOPPED,    /* when FAILS would fail */
 };
 
 struct machine {

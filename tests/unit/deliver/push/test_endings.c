@@ -64,6 +64,25 @@ START_TEST(failures_after_the_first_are_counted)
            {.name = "a", .script = FAILS}, {.name = "b", .script = FAILS, .slow_ms = 300});
 }
 
+START_TEST(a_stopped_pull_blames_no_change_and_is_not_replaced)
+{
+    EXPECT(EXIT_UNHEALTHY,
+           "trying on a\na is back at index 57\n"
+           "the pull of a was stopped during the trial, so push again",
+           {.name = "a", .script = IS_STOPPED}, {.name = "b"});
+}
+
+/* It is stopped at the time of the failure, or a moment later. */
+START_TEST(a_stopped_pull_neither_hides_a_failure_nor_counts_as_one)
+{
+    w.settings.stages[0] = 2;
+    EXPECT(EXIT_COMMAND,
+           "trying on a\ntrying on b\nb failed: " HEALTH "\n"
+           "a is back at index 57\nb is back at index 57\nthe change failed on 1 machine",
+           {.name = "a", .script = IS_STOPPED, .slow_ms = 300 * (uint64_t)_i},
+           {.name = "b", .script = FAILS});
+}
+
 START_TEST(a_plain_write_wins)
 {
     w.overtaken_ms = 4500;
@@ -108,6 +127,8 @@ TCase *endings_cases(void)
     tcase_add_test(tcase, a_machine_that_goes_back_by_itself_has_failed);
     tcase_add_test(tcase, a_machine_that_cannot_go_back_is_not_waited_for);
     tcase_add_test(tcase, failures_after_the_first_are_counted);
+    tcase_add_test(tcase, a_stopped_pull_blames_no_change_and_is_not_replaced);
+    tcase_add_loop_test(tcase, a_stopped_pull_neither_hides_a_failure_nor_counts_as_one, 0, 2);
     tcase_add_test(tcase, a_plain_write_wins);
     tcase_add_test(tcase, a_signal_ends_it_at_once);
     tcase_add_loop_test(tcase, an_outage_ends_it_only_if_it_lasts, 0, 2);
