@@ -18,9 +18,17 @@ static bool may_use_lock(const struct gate *g)
            g->reloads < GATE_RELOADS_MAX;
 }
 
+/* Servers that do not answer delay a machine that is down by one run of CMD. */
+static bool awaits_answer(const struct gate *g)
+{
+    return g->state == GATE_WAITING && g->lock.is_brief && !g->is_busy &&
+           g->failures == JUDGE_FAILURES_MAX;
+}
+
 static bool is_open(const struct gate *g)
 {
-    return may_use_lock(g) || is_down(g) || (g->is_waived && g->change.replaces_bad_files);
+    return may_use_lock(g) || (is_down(g) && !awaits_answer(g)) ||
+           (g->is_waived && g->change.replaces_bad_files);
 }
 
 static void give_back(struct gate *g, enum gate_state state)
@@ -55,6 +63,7 @@ bool gate_enter(struct gate *g, struct gate_change change)
     g->change = change;
     if (!is_open(g))
         return false;
+    g->may_be_fix = false;
     if (may_use_lock(g))
         g->state = GATE_KEEPING;
     else if (g->state == GATE_WAITING)
@@ -65,21 +74,20 @@ bool gate_enter(struct gate *g, struct gate_change change)
 void gate_defer(struct gate *g, const struct machine_rules *rules, enum choice choice,
                 uint64_t now_ms)
 {
-    bool may_be_fix = rules->watches && choice == CHOICE_NEWEST && g->change.is_new &&
-                      !g->change.replaces_bad_files;
-
+    g->may_be_fix = rules->watches && choice == CHOICE_NEWEST && g->change.is_new &&
+                    !g->change.replaces_bad_files;
     g->deferred = choice;
     if (g->state == GATE_IDLE) {
         g->state = GATE_TESTING;
         g->since_ms = g->run_ms = g->down_ms = now_ms;
-        g->ask_ms = may_be_fix ? now_ms + GATE_HEAD_START_MS : 0;
+        g->ask_ms = g->may_be_fix ? now_ms + GATE_HEAD_START_MS : 0;
         g->failures = 0;
     }
     if (g->state != GATE_TESTING)
         return;
     if (!rules->has_health)
         ask(g, false);
-    else if (may_be_fix && g->change.finds_unhealthy)
+    else if (g->may_be_fix && g->change.finds_unhealthy)
         ask(g, true);
 }
 
@@ -143,14 +151,26 @@ void gate_take_reload(struct gate *g, const struct machine_rules *rules,
         g->up_ms = now_ms + rules->grace_ms;
 }
 
+static void count_failure(struct gate *g, uint64_t began_ms)
+{
+    bool is_last = g->failures + 1 >= JUDGE_FAILURES_MAX;
+
+    if (began_ms < g->started_ms || (is_last && began_ms < g->down_ms))
+        return;
+    if (++g->failures != JUDGE_FAILURES_MAX || !g->may_be_fix || g->is_taking_over)
+        return;
+    if (g->state == GATE_TESTING)
+        ask(g, true);
+    else if (g->state == GATE_WAITING)
+        g->lock.is_brief = true;
+}
+
 void gate_count_run(struct gate *g, bool has_passed, uint64_t began_ms)
 {
     g->run_ms = began_ms + JUDGE_PERIOD_MS;
     g->up_ms = has_passed ? 0 : MACHINE_NEVER;
     if (!has_passed) {
-        bool is_last = g->failures + 1 >= JUDGE_FAILURES_MAX;
-
-        g->failures += began_ms >= g->started_ms && (!is_last || began_ms >= g->down_ms);
+        count_failure(g, began_ms);
         return;
     }
     g->failures = 0;

@@ -14,8 +14,9 @@
  * a database would restart all waiting machines together.
  *
  * A new version may be a fix, and the last machine that serves should not restart for it first. So
- * a machine that serves asks only after GATE_HEAD_START_MS, and an unhealthy one asks at once. That
- * request is brief, because a broken machine must not hold up the others: it ends if the lock is
+ * a machine that serves asks only after GATE_HEAD_START_MS. An unhealthy one asks at once, and any
+ * other when it finds its service down; three quick failures fit into the head start. Those
+ * requests are brief, because a broken machine must not hold up the others: they end if the lock is
  * taken, and otherwise after one attempt.
  *
  * A holder must give the lock back some time. So once it has reloaded, new live data wait until it
@@ -46,6 +47,7 @@ struct gate {
     enum gate_state state;
     enum choice deferred;      /* what the last round could not deliver, or CHOICE_NONE */
     struct gate_change change; /* the last one that came to the gate */
+    bool may_be_fix;           /* it is a new version, and has not passed the gate yet */
     uint64_t request;          /* counts the times that it has asked for the lock */
     struct machine_lock lock;
     bool is_taking_over;   /* `lock` is that of the last pull, and may have expired */

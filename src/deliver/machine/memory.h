@@ -44,7 +44,7 @@ enum machine_verdict {
 /* The lock of --lock: see gate.h. */
 struct machine_lock {
     uint64_t number; /* of the lease; 0: none, or it belongs to a `copse lock` around pull */
-    bool is_brief;   /* an unhealthy machine has asked for it, for one attempt */
+    bool is_brief;   /* a machine that is down has asked for it, for one attempt */
 };
 
 struct machine_memory {

@@ -138,6 +138,22 @@ START_TEST(machine_that_serves_takes_a_fix_last)
 }
 END_TEST
 
+START_TEST(machine_that_serves_takes_a_quick_undo_last)
+{
+    start_fleet(_i, true);
+
+    uint64_t survivor = world_below(w, w->hosts_count);
+
+    pass(world_below(w, HEARTBEAT_MS));
+    for (unsigned i = 0; i < w->hosts_count; i++)
+        w->hosts[i].service.needs_text = i == survivor ? 0 : 2;
+    pass(world_below(w, 3 * S));
+    w->least_serving = 1;
+    push(FLAW_NONE);
+    settle();
+}
+END_TEST
+
 /* In half of the cases, its pull is restarted during that attempt. */
 START_TEST(broken_machine_has_the_lock_for_one_attempt)
 {
@@ -167,6 +183,7 @@ TCase *bad_days_cases(void)
     tcase_add_loop_test(tcase, short_outage_restarts_no_waiting_machine, 0, SEEDS);
     tcase_add_loop_test(tcase, long_outage_is_not_taken_for_an_older_failure, 0, 2);
     tcase_add_loop_test(tcase, machine_that_serves_takes_a_fix_last, 0, SEEDS);
+    tcase_add_loop_test(tcase, machine_that_serves_takes_a_quick_undo_last, 0, SEEDS);
     tcase_add_loop_test(tcase, broken_machine_has_the_lock_for_one_attempt, 0, 4);
     return tcase;
 }

@@ -180,10 +180,55 @@ START_TEST(machine_that_serves_nobody_does_without)
     uint64_t least_ms = _i == 2 ? GATE_OUTAGE_MS : 2 * S;
 
     TAKES(UNTIL(has(2)), least_ms, least_ms + 2 * S);
+    ck_assert(holds() == (_i == 0));
+    if (_i == 0) /* the lock was free, so it has it for one attempt */
+        TAKES(UNTIL(!holds()), JUDGE_PATIENCE_MS, JUDGE_PATIENCE_MS + 4 * S);
     for (int i = 0; i < 1000; i++) {
         world_tick(w);
         ck_assert(h->lock_request == 0);
     }
+}
+END_TEST
+
+START_TEST(machine_that_is_down_does_not_wait_for_silent_servers)
+{
+    use_lock();
+    h->service.needs_text = 2;
+    push(FLAW_NONE);
+    UNTIL(h->machine.gate.state == GATE_TESTING);
+    w->down_until_ms = MACHINE_NEVER;
+    TAKES(UNTIL(has(2)), 2 * S, 4 * S);
+}
+END_TEST
+
+START_TEST(waiter_that_goes_down_uses_the_lock_that_it_gets)
+{
+    use_lock();
+    set_taken(true);
+    push(FLAW_NONE);
+    UNTIL(waits());
+    h->service.needs_text = 2;
+    pass(2 * S);
+    set_taken(false);
+    UNTIL(has(2));
+    pass(S);
+    ck_assert(holds());
+}
+END_TEST
+
+/* The run before the change fails, and perhaps the next two. */
+START_TEST(flaky_probe_does_not_shorten_the_hold)
+{
+    use_lock();
+    h->service.blips = (unsigned)_i;
+    push(FLAW_HEALTH);
+    UNTIL(has(2));
+    h->service.needs_text = 3;
+    for (int i = 0; i < 200; i++) {
+        pass(S);
+        ck_assert(holds());
+    }
+    ck_assert(h->parsed.lock.use == REPORT_LOCK_HELD);
 }
 END_TEST
 
@@ -357,6 +402,9 @@ TCase *lock_cases(void)
     tcase_add_loop_test(tcase, stream_of_changes_does_not_keep_the_lock, 0, 2);
     tcase_add_test(tcase, holder_does_not_leave_the_files_of_a_trial_behind);
     tcase_add_loop_test(tcase, machine_that_serves_nobody_does_without, 0, 3);
+    tcase_add_test(tcase, machine_that_is_down_does_not_wait_for_silent_servers);
+    tcase_add_test(tcase, waiter_that_goes_down_uses_the_lock_that_it_gets);
+    tcase_add_loop_test(tcase, flaky_probe_does_not_shorten_the_hold, 1, 4);
     tcase_add_test(tcase, old_failures_and_a_start_are_no_reason_to_do_without);
     tcase_add_test(tcase, service_that_starts_is_not_taken_to_be_down);
     tcase_add_test(tcase, first_files_need_no_lock);
