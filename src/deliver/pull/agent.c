@@ -180,6 +180,7 @@ static void take_read(struct agent *a)
 
     a->read = NULL;
     a->owes_read = true;
+    locker_follow_cluster(&a->locker, read->cluster_id);
     if (read->event.kind == EVENT_READ_FAILED) {
         step(a, read->event);
         link_news_free(read);

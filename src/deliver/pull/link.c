@@ -162,6 +162,7 @@ static void read_and_tell(struct link *l)
     if (status != EXIT_FINE && l->source.is_unreachable && l->settings->rules.watches)
         status = EXIT_CONNECTION; /* a cluster without a leader is an outage, too */
     l->may_read = false;
+    news->cluster_id = l->source.session->client.cluster.id;
     news->event = (struct machine_event){
         .kind = EVENT_READ_FAILED, .why = &news->why, .status = status, .asked_ms = l->asked_ms};
     if (status == EXIT_FINE) {

@@ -29,6 +29,7 @@ struct link_news {
     struct machine_event event; /* EVENT_READ, EVENT_READ_FAILED, EVENT_TRIAL or EVENT_LOCK */
     struct err why; /* of a failed read; or which key is missing, if it is the only one */
     struct inputs *real, *trial;
+    uint64_t cluster_id; /* that the link follows after a read; else 0 */
 };
 
 struct link {

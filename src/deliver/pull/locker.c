@@ -213,6 +213,16 @@ static void try_to_take(struct locker *l)
 
 /* ---- holding ---- */
 
+static void lose(struct locker *l)
+{
+    fprintf(stderr, "Warning: %s: the lock %s has expired, or was removed\n", l->settings->dest,
+            l->settings->lock.ptr);
+    lease_fini(&l->lease);
+    tell(l, OUTCOME_MISSING, NULL);
+    l->is_in_batch = false;
+    l->pauses = PAUSES;
+}
+
 /* The lock outlasts an outage of the servers. So renewals go on, also when it may be lost. */
 static void renew(struct locker *l)
 {
@@ -235,12 +245,7 @@ static void renew(struct locker *l)
         lock_timing_failed(&l->timing, lease_clock_ns(), lease_has_other(&l->lease));
         break;
     case LEASE_REFUSED:
-        fprintf(stderr, "Warning: %s: the lock %s has expired, or was removed\n", l->settings->dest,
-                l->settings->lock.ptr);
-        lease_fini(&l->lease);
-        tell(l, OUTCOME_MISSING, NULL);
-        l->is_in_batch = false;
-        l->pauses = PAUSES;
+        lose(l);
         break;
     case LEASE_NOTHING:
         break;
@@ -273,6 +278,19 @@ static void leave(struct locker *l)
 
 /* ---- the thread ---- */
 
+static void take_cluster(struct locker *l, uint64_t id)
+{
+    struct client *client = &l->session.client;
+
+    if (id == 0 || id == client->cluster.id)
+        return;
+    if (l->lease.client != NULL) /* it has gone with its cluster */
+        lose(l);
+    client->cluster = (struct followed_cluster){.id = id};
+    client->has_warned_of_cluster = false;
+    l->knows_members = false;
+}
+
 static void take_request(struct locker *l, uint64_t request)
 {
     if (l->lease.client != NULL && request == REQUEST_LEAVE)
@@ -303,6 +321,7 @@ static void *run(void *arg)
 
         uint64_t asked = atomic_load(&l->asked);
 
+        take_cluster(l, atomic_exchange(&l->link_cluster_id, 0));
         if (asked != l->request)
             take_request(l, asked);
         else if (l->lease.client != NULL)
@@ -367,6 +386,14 @@ void locker_follow(struct locker *l, const struct gate *gate)
         return;
     set_number(l, gate->is_held ? number : 0);
     ask(l, gate_request(gate));
+}
+
+void locker_follow_cluster(struct locker *l, uint64_t cluster_id)
+{
+    if (cluster_id == 0 || cluster_id == l->told_cluster_id)
+        return;
+    l->told_cluster_id = cluster_id;
+    atomic_store(&l->link_cluster_id, cluster_id);
 }
 
 void locker_stop(struct locker *l, bool leaves_lock)

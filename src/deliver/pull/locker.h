@@ -21,11 +21,13 @@ struct locker {
     const struct pull_settings *settings;
     struct buf variable; /* in the environment, for `copse lock` in the commands of pull */
     pthread_t thread;
+    uint64_t told_cluster_id;
 
     /* From the caller to the thread. */
     uint64_t inherited;     /* the number of the lock, if a process above this one holds it; or 0 */
     _Atomic uint64_t asked; /* the newest request */
-    int wake_fd;            /* an eventfd, written after each change of `asked` */
+    _Atomic uint64_t link_cluster_id; /* news of the link, until the thread takes it; or 0 */
+    int wake_fd;                      /* an eventfd, written after each change of `asked` */
 
     /* The thread's own, once it runs. */
     struct mailbox *news;
@@ -48,6 +50,9 @@ int locker_start(struct locker *l, const struct session *s, const struct pull_se
                  uint64_t kept, struct mailbox *news, struct err *e) CP_MUST_CHECK;
 /* Follows gate_request, and tells the commands of pull whether the machine holds the lock. */
 void locker_follow(struct locker *l, const struct gate *gate);
+/* Tells which cluster the inputs come from; 0 is ignored. An idle locker asks nothing, so it would
+ * begin its own wait for a cluster that is gone only when the lock is needed. */
+void locker_follow_cluster(struct locker *l, uint64_t cluster_id);
 /* Ends the thread. It gives the lock back, or leaves it for the next pull until it expires. */
 void locker_stop(struct locker *l, bool leaves_lock);
 /* Call it once no other thread is left. */

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """`copse pull --lock`."""
 import contextlib
+import shutil
 import signal
 import sys
 
@@ -229,6 +230,19 @@ def frozen_member_and_lost_majority_are_no_failure():
             assert "take the lock" not in pull.text(), pull.text()
 
 
+def new_cluster_is_waited_for_once():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*LOCK, *SERVICE, *SHORT, *REPORT) as pull:
+            m.becomes("current", index=m.store("new,"))
+            wait_for(lambda: m.get(LOCK[1]) is None, "the lock stays")
+            assert m.stop() == 0
+            shutil.rmtree(m.data)
+            m.start("--initial-cluster-token", "restored")
+            m.becomes("current", index=m.store("restored,"))
+            assert m.loads() == "good,new,restored," and pull.text().count("Going on with the cluster") == 1, pull.text()
+
+
 def rights():
     with Service() as m:
         m.settle("good,")
@@ -258,7 +272,7 @@ def wrong_options():
         assert "needs a file" in m.ctl("pull", "--format", "json", *LOCK, "/web", "-", status=1).stderr
 
 
-TESTS = [one_machine_is_down_at_a_time, frozen_member_and_lost_majority_are_no_failure,
+TESTS = [one_machine_is_down_at_a_time, new_cluster_is_waited_for_once, frozen_member_and_lost_majority_are_no_failure,
          dead_holder_stops_the_change_until_its_pull_is_stopped, holder_cannot_control_the_terminal, no_waiter_starves,
          next_pull_takes_the_lock_over, lock_of_another_holder_is_not_taken_over, waiter_sits_out_a_short_outage,
          unhealthy_machine_takes_a_free_lock_for_one_attempt,
