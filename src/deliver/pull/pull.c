@@ -50,7 +50,11 @@ static enum exit_status setup_fill(struct setup *setup, const struct pull *p)
 
     if (settings_file_read(&setup->file, p->session->global, p->opts, &e) != 0)
         return session_refuse(e.text);
-    if (strcmp(opts_text(&setup->file.global, "output"), "simple") != 0)
+
+    const char *output = opts_text(&setup->file.global, "output");
+    bool is_json = strcmp(opts_text(&setup->file.own, "format"), "json") == 0;
+
+    if (strcmp(output, "simple") != 0 && !(is_json && strcmp(output, "json") == 0))
         return session_refuse("pull has no --output; --format json delivers the keys as JSON");
     if (pull_settings_read(&setup->file.own, settings) != EXIT_FINE)
         return EXIT_ARGUMENTS;

@@ -204,9 +204,20 @@ def wrong_options():
             m.fails(1, message, *options)
         assert "needs a file" in m.ctl("pull", "--format", "json", "--watch", "/web", "-", status=1).stderr
         assert "--format json" in m.ctl("-o", "json", "pull", "/web", "dest", status=1).stderr
+        for output, wanted in ("json", "env"), ("extended", "json"):
+            assert "no --output" in m.ctl("pull", "-o", output, "--format", wanted, "/web", "-", status=1).stderr
         for words in ("rollout", "/status"), ("push", m.log_path, "/web"):
             assert "simple and json" in m.ctl("-o", "extended", *words, status=1).stderr
         assert content(m.home) == {}
+
+
+def output_json_agrees_with_format_json():
+    with Machine() as m:
+        m.store({"port": "80"})
+        text = m.ctl("pull", "--format", "json", "/web", "-").stdout
+        assert m.ctl("pull", "-o", "json", "--format", "json", "/web", "-").stdout == text
+        m.ctl("-o", "json", "pull", "--format", "json", "/web", "dest")
+        assert content(m.dest).decode() == text
 
 
 def no_right_and_no_server():
@@ -293,7 +304,7 @@ def rollout_judges_reports():
 TESTS = [rollout_judges_reports, etcd_is_refused, files_and_directories, json_and_variables, owner_and_mode, access_list_is_kept,
          content_that_cannot_be_delivered, commands_that_fail, limits_of_commands, destinations_that_are_refused,
          mount_point_and_full_disk, wrong_options, no_right_and_no_server, report_depends_on_the_fence, run_sets_variables,
-         total_timeout_ends_the_wait_for_a_silent_server]
+         total_timeout_ends_the_wait_for_a_silent_server, output_json_agrees_with_format_json]
 
 if __name__ == "__main__":
     os.umask(0o022)
