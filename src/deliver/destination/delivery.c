@@ -42,12 +42,17 @@ static void warn_of_idle_options(struct delivery *d, const struct files *files)
     const struct delivery_settings *s = d->settings;
     struct buf patterns = {0};
 
-    if (!s->warns || files->content == NULL)
+    if (files->content == NULL)
+        return;
+    /* A mount of the file goes stale now, so a script hears of it too. */
+    if (s->in_place && !files->content->is_dir && (s->warns || files->differ))
+        warn_once(d, WARN_ONE_FILE,
+                  "--in-place does nothing for a single file, and a mount of the file keeps the "
+                  "old content; mount its directory instead");
+    if (!s->warns)
         return;
     if (s->reload != NULL && strstr(s->reload, "{}") != NULL)
         warn_once(d, WARN_BRACES, "only --check replaces {}; in --reload, write the path itself");
-    if (s->in_place && !files->content->is_dir)
-        warn_once(d, WARN_ONE_FILE, "--in-place is for a directory; one file is always renamed");
     for (size_t i = 0; i < s->access.rules_count; i++) {
         const struct files_rule *rule = &s->access.rules[i];
 

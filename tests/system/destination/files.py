@@ -129,11 +129,13 @@ def decrypted_files_are_private():
 
 def options_without_effect_get_a_warning():
     words = "--reload", ": {}", "--in-place", "--mode", "*.kye=600", "--mode", "dest=600", "/web", "dest"
+    one_file = ("Warning: dest: --in-place does nothing for a single file, and a mount of the file keeps the old content; "
+                "mount its directory instead")
     with Machine() as m:
         m.store("1")
+        assert m.ctl("pull", *words).stderr.splitlines() == [one_file], "a script hears of it when the file changes"
         assert m.ctl("pull", *words).stderr == "", "cron would send mail"
-        assert on_terminal(m, *words).splitlines() == ["Warning: dest: only --check replaces {}; in --reload, write the path itself",
-                                                       "Warning: dest: --in-place is for a directory; one file is always renamed",
+        assert on_terminal(m, *words).splitlines() == [one_file, "Warning: dest: only --check replaces {}; in --reload, write the path itself",
                                                        "Warning: dest: --mode: no file matches *.kye"]
         with m.watch(*words[:-2]) as pull:
             pull.says("dest: index")
