@@ -95,6 +95,7 @@ def test_broken_machine_in_its_one_attempt_fails_no_job():
         site.start("z", *RENDER, *HEALTH, "--lock", LOCK, "--heartbeat", "5", "--reload", reload)
         site.settles()
         site.file("z", "sick").touch()
+        site.callback(site.file("z", "hold").unlink, missing_ok=True)  # so that its pull can end after a failure
         site.shows("z", "unhealthy")
         site.pulls["a"].send_signal(signal.SIGSTOP)  # z is the first to ask, also on a busy machine
         change = m.put("/web/port", "81")
