@@ -27,9 +27,7 @@ def url_file(server):
 
 
 def launch(server, cluster=None, *flags):
-    server.launch(cluster, *flags)
-    write(url_file(server), server.url + "\n")
-    return server
+    return server.launch(cluster, *flags, COPSE_DEFAULT_URL_FILE=url_file(server))
 
 
 def check(server, *words, **how):
@@ -149,6 +147,7 @@ def http_proxy_does_not_answer_for_the_local_server():
 
 def frozen_or_dead_server_fails():
     with launch(Member()) as m, Member() as other:
+        becomes_alive(m)
         m.signal(signal.SIGSTOP)
         assert check(m, "--timeout", "200ms", endpoints=other.url).returncode == 1
         assert check(m, "--timeout", "0", "--total-timeout", "200ms").returncode == 1
