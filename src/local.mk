@@ -7,16 +7,18 @@ CLUSTER_ARCHIVES = src/libcluster.a $(STORAGE_ARCHIVES)
 API_ARCHIVES = src/libapi.a $(CLUSTER_ARCHIVES)
 NET_ARCHIVES = src/libnet.a $(BASE_ARCHIVES)
 SERVER_ARCHIVES = src/libserver.a src/libnet.a $(API_ARCHIVES)
-# The table of all commands in cli calls deliver, and deliver calls what the commands share in cli.
-CLI_ARCHIVES = src/libcli.a src/libdeliver.a src/libcli.a $(CLUSTER_ARCHIVES)
+CLIENT_ARCHIVES = src/libclient.a $(BASE_ARCHIVES)
+CLI_ARCHIVES = src/libcli.a src/libclient.a $(CLUSTER_ARCHIVES)
+DELIVER_ARCHIVES = src/libdeliver.a $(CLIENT_ARCHIVES)
+COMMANDS_ARCHIVES = src/libcommands.a src/libdeliver.a $(CLI_ARCHIVES)
 # A program gets only those that it calls.
 LIBS = @LIBS@ -Wl,--as-needed $(MHD_LIBS) $(RAFT_LIBS) $(JANSSON_LIBS) $(CURL_LIBS) $(GNUTLS_LIBS) $(YAML_LIBS) $(CRYPT_LIBS)
 
 bin_PROGRAMS += src/copse
 src_copse_SOURCES = src/main.c
-src_copse_LDADD = $(CLI_ARCHIVES) $(SERVER_ARCHIVES)
+src_copse_LDADD = $(COMMANDS_ARCHIVES) $(SERVER_ARCHIVES)
 
-groups = base data storage cluster api net server cli deliver
+groups = base data storage cluster api net server client cli deliver commands
 # $(call files_in,FOLDER,PATTERN): the files in src/FOLDER, and in two levels of folders below it.
 files_in = $(call in_tree,src/$1/$2 src/$1/*/$2 src/$1/*/*/$2)
 EXTRA_DIST += $(call files_in,*,*.[ch]) $(call files_in,*,*.def) $(call files_in,*,*.md)

@@ -2,9 +2,9 @@
  * the server, etcdctl the client. A first word etcd or etcdctl counts as such a link. */
 #include "base/env.h"
 #include "base/name_service.h"
-#include "cli/complete.h"
-#include "cli/ctl.h"
-#include "cli/help.h"
+#include "commands/complete.h"
+#include "commands/ctl.h"
+#include "commands/help.h"
 #include "server/serve/options_show.h"
 #include "server/serve/serve.h"
 #include "server/serve/version.h"

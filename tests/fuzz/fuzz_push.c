@@ -1,7 +1,7 @@
 /* The readers of documents, and that of import. A source is refused with a reason, or gives a tree
  * of clean keys below the key, from which a plan can be made. */
 #include "base/proto/url.h"
-#include "cli/tree/key_path.h"
+#include "client/tree/key_path.h"
 #include "deliver/checkout/source_tree.h"
 #include "deliver/document/merge.h"
 #include "deliver/document/read.h"

@@ -1,5 +1,5 @@
 /* A line of an import: what is taken can be written, and reads back as the same. */
-#include "cli/tree/tree_line.h"
+#include "client/tree/tree_line.h"
 #include "fuzz.h"
 
 #include <stdlib.h>

@@ -89,7 +89,7 @@ endif
 
 %C%_fuzz_push_SOURCES = %D%/fuzz_push.c $(FUZZ_SOURCES)
 %C%_fuzz_push_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_push_LDADD = $(CLI_ARCHIVES)
+%C%_fuzz_push_LDADD = $(DELIVER_ARCHIVES)
 
 %C%_fuzz_request_SOURCES = %D%/fuzz_request.c $(FUZZ_SOURCES) \
 	tests/unit/api/fake_engine.c tests/unit/api/fake_engine.h \
@@ -100,7 +100,7 @@ endif
 
 %C%_fuzz_tree_line_SOURCES = %D%/fuzz_tree_line.c $(FUZZ_SOURCES)
 %C%_fuzz_tree_line_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-%C%_fuzz_tree_line_LDADD = $(CLI_ARCHIVES)
+%C%_fuzz_tree_line_LDADD = $(CLIENT_ARCHIVES)
 
 %C%_fuzz_txn_SOURCES = %D%/fuzz_txn.c $(FUZZ_SOURCES)
 %C%_fuzz_txn_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)

@@ -1,4 +1,4 @@
-# fish completion for copse. The program says what to offer: see src/cli/complete.h.
+# fish completion for copse. The program says what to offer: see src/commands/complete.h.
 
 function __copse_complete
     set -l words (commandline -opc)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/err.h"
-#include "cli/common/command.h"
+#include "client/common/command.h"
 
 extern const struct ctl_command admin_commands[];
 

@@ -2,7 +2,7 @@
 
 #include "base/file.h"
 #include "cli/admin/source.h"
-#include "cli/common/reply.h"
+#include "client/common/reply.h"
 
 #include <errno.h>
 #include <fcntl.h>

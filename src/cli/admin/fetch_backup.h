@@ -2,6 +2,6 @@
  * is always a whole backup. */
 #pragma once
 
-#include "cli/common/command.h"
+#include "client/common/command.h"
 
 ctl_run fetch_backup_run;

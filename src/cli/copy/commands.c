@@ -1,6 +1,6 @@
 #include "cli/copy/commands.h"
 
-#include "cli/common/when.h"
+#include "client/common/when.h"
 
 static const struct opt_def export_defs[] = {WHEN_OPTION("at", "export the keys as they were")};
 static const struct opt_def import_defs[] = {

@@ -1,7 +1,7 @@
 /* Commands that copy keys between servers. */
 #pragma once
 
-#include "cli/common/command.h"
+#include "client/common/command.h"
 
 extern const struct ctl_command copy_commands[];
 

@@ -3,13 +3,13 @@
 #include "base/progress_line.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
-#include "cli/common/fetch_tree.h"
-#include "cli/common/reply.h"
-#include "cli/common/when.h"
 #include "cli/copy/commands.h"
-#include "cli/tree/key_path.h"
-#include "cli/tree/listing.h"
-#include "cli/tree/tree_line.h"
+#include "client/common/fetch_tree.h"
+#include "client/common/reply.h"
+#include "client/common/when.h"
+#include "client/tree/key_path.h"
+#include "client/tree/listing.h"
+#include "client/tree/tree_line.h"
 
 #include <errno.h>
 #include <stdio.h>

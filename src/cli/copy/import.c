@@ -2,11 +2,11 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/proto/v2.h"
-#include "cli/common/fetch_tree.h"
-#include "cli/common/preview.h"
 #include "cli/copy/commands.h"
 #include "cli/copy/import_send.h"
-#include "cli/tree/import_plan.h"
+#include "client/common/fetch_tree.h"
+#include "client/common/preview.h"
+#include "client/tree/import_plan.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -6,10 +6,10 @@
 #include "base/mem.h"
 #include "base/progress_line.h"
 #include "base/proto/v2.h"
-#include "cli/common/key_request.h"
-#include "cli/common/refusal.h"
-#include "cli/common/reply.h"
-#include "cli/httpc/http_many.h"
+#include "client/common/key_request.h"
+#include "client/common/refusal.h"
+#include "client/common/reply.h"
+#include "client/httpc/http_many.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* import_send: carries out an import_plan on one server, with many requests at a time. */
 #pragma once
 
-#include "cli/common/client.h"
-#include "cli/tree/import_plan.h"
+#include "client/common/client.h"
+#include "client/tree/import_plan.h"
 
 struct import_counts {
     uint64_t written, refreshed, deleted; /* keys */

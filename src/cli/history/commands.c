@@ -1,7 +1,7 @@
 #include "cli/history/commands.h"
 
-#include "cli/common/message.h"
-#include "cli/common/when.h"
+#include "client/common/message.h"
+#include "client/common/when.h"
 
 static const struct opt_def history_defs[] = {
     {.name = "limit", .kind = OPT_INT, .text = "show at most this many changes", .fallback = "100"},

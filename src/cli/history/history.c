@@ -1,13 +1,13 @@
 /* copse history: lists the changes of a key, or changes the rule that keeps them. */
 #include "base/clock.h"
 #include "base/num.h"
-#include "cli/common/fence.h"
-#include "cli/common/preview.h"
-#include "cli/common/print.h"
-#include "cli/common/when.h"
 #include "cli/history/change_list.h"
 #include "cli/history/commands.h"
 #include "cli/history/request.h"
+#include "client/common/fence.h"
+#include "client/common/preview.h"
+#include "client/common/print.h"
+#include "client/common/when.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,13 +2,13 @@
  * repeated safely, whereas a repeated "undo the newest change" would undo the undo. */
 #include "base/num.h"
 #include "base/proto/v2.h"
-#include "cli/common/fence.h"
-#include "cli/common/message.h"
-#include "cli/common/print.h"
-#include "cli/common/when.h"
 #include "cli/history/change_list.h"
 #include "cli/history/commands.h"
 #include "cli/history/request.h"
+#include "client/common/fence.h"
+#include "client/common/message.h"
+#include "client/common/print.h"
+#include "client/common/when.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -8,6 +8,6 @@
  * settings.h make the content of the files, and folder.h writes them. */
 #pragma once
 
-#include "cli/common/command.h"
+#include "client/common/command.h"
 
 extern const struct ctl_command init_commands[];

@@ -2,11 +2,11 @@
 
 #include "base/mem.h"
 #include "base/num.h"
-#include "cli/common/password.h"
-#include "cli/common/print.h"
 #include "cli/init/certificates.h"
 #include "cli/init/folder.h"
 #include "cli/init/settings.h"
+#include "client/common/password.h"
+#include "client/common/print.h"
 #include "data/auth/secret.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "cli/init/settings.h"
 
 #include "cli/init/certificates.h"
-#include "cli/program/shell.h"
+#include "client/program/shell.h"
 
 #define EXPORT_ENDPOINTS "export COPSE_ENDPOINTS="
 

@@ -1,6 +1,6 @@
 #include "cli/keys/commands.h"
 
-#include "cli/common/when.h"
+#include "client/common/when.h"
 
 #define TTL                                                                                        \
     {.name = "ttl", .kind = OPT_SECONDS, .text = "key time-to-live in seconds", .fallback = "0"}

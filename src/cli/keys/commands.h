@@ -1,7 +1,7 @@
 /* Commands that read and change keys. */
 #pragma once
 
-#include "cli/common/command.h"
+#include "client/common/command.h"
 
 extern const struct ctl_command keys_commands[];
 

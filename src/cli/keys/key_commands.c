@@ -7,13 +7,13 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
-#include "cli/common/advice.h"
-#include "cli/common/key_request.h"
-#include "cli/common/print.h"
-#include "cli/common/when.h"
 #include "cli/keys/commands.h"
 #include "cli/keys/key_transaction.h"
-#include "cli/tree/listed_names.h"
+#include "client/common/advice.h"
+#include "client/common/key_request.h"
+#include "client/common/print.h"
+#include "client/common/when.h"
+#include "client/tree/listed_names.h"
 
 #include <limits.h>
 #include <poll.h>

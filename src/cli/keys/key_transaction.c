@@ -1,10 +1,10 @@
 /* key_transaction: see key_transaction.h. */
 #include "base/err.h"
 #include "base/json/jsonw.h"
-#include "cli/common/fence.h"
-#include "cli/common/fetch_tree.h"
-#include "cli/common/transaction.h"
 #include "cli/keys/key_transaction.h"
+#include "client/common/fence.h"
+#include "client/common/fetch_tree.h"
+#include "client/common/transaction.h"
 
 #include <string.h>
 

@@ -2,9 +2,9 @@
  * key to a lease. */
 #pragma once
 
-#include "cli/common/opts.h"
-#include "cli/common/reply.h"
-#include "cli/common/session.h"
+#include "client/common/opts.h"
+#include "client/common/reply.h"
+#include "client/common/session.h"
 
 /* What a command such as `mk` does with its key. */
 struct key_change {

@@ -3,9 +3,9 @@
 #include "base/file.h"
 #include "base/proto/limits.h"
 #include "base/saved_text.h"
-#include "cli/common/print.h"
-#include "cli/common/transaction.h"
 #include "cli/keys/commands.h"
+#include "client/common/print.h"
+#include "client/common/transaction.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* The command that holds a lock. */
 #pragma once
 
-#include "cli/common/command.h"
+#include "client/common/command.h"
 
 extern const struct ctl_command lock_commands[];
 

@@ -3,12 +3,12 @@
 #include "base/env.h"
 #include "base/err.h"
 #include "cli/lock/commands.h"
-#include "cli/common/fence.h"
-#include "cli/common/fetch_tree.h"
-#include "cli/program/program.h"
-#include "cli/lease/lease.h"
+#include "client/common/fence.h"
+#include "client/common/fetch_tree.h"
+#include "client/program/program.h"
+#include "client/lease/lease.h"
 #include "cli/lock/lock_job.h"
-#include "cli/lease/lock_timing.h"
+#include "client/lease/lock_timing.h"
 #include "cli/lock/wait_for_lock.h"
 
 #include <poll.h>

@@ -2,8 +2,8 @@
  * last one wakes us. */
 #include "cli/lock/lock_job.h"
 
-#include "cli/program/descendants.h"
-#include "cli/program/program.h"
+#include "client/program/descendants.h"
+#include "client/program/program.h"
 
 #include <errno.h>
 #include <fcntl.h>

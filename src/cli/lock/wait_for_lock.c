@@ -4,8 +4,8 @@
 #include "base/err.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
-#include "cli/common/key_request.h"
-#include "cli/common/preview.h"
+#include "client/common/key_request.h"
+#include "client/common/preview.h"
 
 #include <stdio.h>
 #include <string.h>

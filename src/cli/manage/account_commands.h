@@ -1,8 +1,8 @@
 /* What the commands for users and for roles share: requests to /v2/auth. */
 #pragma once
 
-#include "cli/common/reply.h"
 #include "cli/manage/commands.h"
+#include "client/common/reply.h"
 
 #define ACCOUNT_NEEDS_USER "Please provide a username"
 #define ACCOUNT_NEEDS_ROLE "Please provide a role name"

@@ -1,8 +1,8 @@
 /* cluster_health: each member asked for its health. */
 #include "base/clock.h"
 #include "cli/manage/commands.h"
-#include "cli/common/members.h"
-#include "cli/common/reply.h"
+#include "client/common/members.h"
+#include "client/common/reply.h"
 
 #include <stdio.h>
 #include <string.h>

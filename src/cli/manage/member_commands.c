@@ -5,8 +5,8 @@
 #include "base/proto/peer_url.h"
 #include "base/text_quote.h"
 #include "cli/manage/commands.h"
-#include "cli/common/members.h"
-#include "cli/common/reply.h"
+#include "client/common/members.h"
+#include "client/common/reply.h"
 
 #include <stdio.h>
 #include <stdlib.h>

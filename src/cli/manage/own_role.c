@@ -3,8 +3,8 @@
 #include "base/err.h"
 #include "base/json/jsonw.h"
 #include "base/proto/backup_right.h"
-#include "cli/common/fetch_tree.h"
-#include "cli/common/reply.h"
+#include "client/common/fetch_tree.h"
+#include "client/common/reply.h"
 
 /* Adds a pattern to the JSON strings in `list`, unless it is there or in the array `held`. */
 static void add_pattern(struct buf *list, struct span pattern, const json_t *held)

@@ -1,9 +1,9 @@
 /* copse status: shows GET /v2/status. */
 #include "base/num.h"
-#include "cli/common/preview.h"
-#include "cli/common/print.h"
 #include "cli/manage/commands.h"
 #include "cli/manage/status_fetch.h"
+#include "client/common/preview.h"
+#include "client/common/print.h"
 
 enum column { NAME, ROLE, STATE, LAG, RELEASE, MEMORY, DISK, COLUMNS };
 

@@ -2,8 +2,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "cli/common/reply.h"
-#include "cli/httpc/http_many.h"
+#include "client/common/reply.h"
+#include "client/httpc/http_many.h"
 
 #define PATIENCE_NS (3 * (int64_t)NS_PER_S / 2)
 /* The client tries it by default, but the port may well belong to another service. */

@@ -1,7 +1,7 @@
 /* Asks all endpoints for GET /v2/status at once, and joins their responses. */
 #pragma once
 
-#include "cli/common/session.h"
+#include "client/common/session.h"
 
 #include <jansson.h>
 

@@ -1,9 +1,9 @@
 /* user add, passwd, grant and revoke. */
 #include "base/json/jsonw.h"
 #include "base/mem.h"
-#include "cli/common/password.h"
 #include "cli/manage/account_commands.h"
 #include "cli/manage/own_role.h"
+#include "client/common/password.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* The command that keeps a key while a service is healthy. */
 #pragma once
 
-#include "cli/common/command.h"
+#include "client/common/command.h"
 
 extern const struct ctl_command register_commands[];
 

@@ -2,10 +2,10 @@
 #include "base/clock.h"
 #include "base/json/jsonw.h"
 #include "base/mem.h"
-#include "cli/common/host_name.h"
-#include "cli/program/prober.h"
 #include "cli/register/commands.h"
 #include "cli/register/registration.h"
+#include "client/common/host_name.h"
+#include "client/program/prober.h"
 
 #include <stdio.h>
 #include <sys/signalfd.h>

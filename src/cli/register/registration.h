@@ -7,8 +7,8 @@
  * once. */
 #pragma once
 
-#include "cli/lease/lease.h"
-#include "cli/lease/lock_timing.h"
+#include "client/lease/lease.h"
+#include "client/lease/lock_timing.h"
 
 struct registration {
     struct session *session;

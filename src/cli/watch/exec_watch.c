@@ -2,7 +2,7 @@
 #include "base/mem.h"
 #include "base/text_quote.h"
 #include "cli/watch/commands.h"
-#include "cli/program/program.h"
+#include "client/program/program.h"
 #include "cli/watch/index_file.h"
 #include "cli/watch/watch.h"
 

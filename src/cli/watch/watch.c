@@ -7,10 +7,10 @@
 #include "base/proto/index_gap.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
-#include "cli/common/advice.h"
-#include "cli/common/key_request.h"
-#include "cli/common/print.h"
 #include "cli/watch/commands.h"
+#include "client/common/advice.h"
+#include "client/common/key_request.h"
+#include "client/common/print.h"
 
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
 #include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "cli/program/program_job.h"
+#include "client/program/program_job.h"
 #include "deliver/document/document.h"
 #include "deliver/inputs/content.h"
 

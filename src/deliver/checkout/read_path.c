@@ -1,8 +1,8 @@
 #include "deliver/checkout/read_path.h"
 
 #include "base/file.h"
-#include "cli/common/preview.h"
-#include "cli/tree/key_path.h"
+#include "client/common/preview.h"
+#include "client/tree/key_path.h"
 #include "deliver/checkout/git.h"
 #include "deliver/document/read.h"
 

@@ -2,8 +2,8 @@
  * that becomes a key. Every directory has an entry, the top too. */
 #pragma once
 
-#include "cli/common/opts.h"
-#include "cli/tree/tree_input.h"
+#include "client/common/opts.h"
+#include "client/tree/tree_input.h"
 #include "deliver/checkout/read_path.h"
 
 /* clang-format off */

@@ -3,8 +3,8 @@
 
 #include "base/clock.h"
 #include "base/num.h"
-#include "cli/program/program.h"
-#include "cli/program/shell.h"
+#include "client/program/program.h"
+#include "client/program/shell.h"
 #include "deliver/files/files_survey.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
-#include "cli/program/system_user.h"
+#include "client/program/system_user.h"
 
 #include <stdlib.h>
 #include <unistd.h>

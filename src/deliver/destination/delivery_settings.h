@@ -1,7 +1,7 @@
 /* The options that say how content reaches its destination. */
 #pragma once
 
-#include "cli/common/opts.h"
+#include "client/common/opts.h"
 #include "deliver/files/files_access.h"
 
 /* clang-format off */

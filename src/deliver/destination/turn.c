@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
-#include "cli/program/program.h"
+#include "client/program/program.h"
 
 #include <errno.h>
 #include <fcntl.h>

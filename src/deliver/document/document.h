@@ -10,7 +10,7 @@
 #pragma once
 
 #include "base/buf.h"
-#include "cli/tree/text_store.h"
+#include "client/tree/text_store.h"
 
 /* Only the differences must fit into a transaction, so a document may be larger than one. */
 #define DOCUMENT_NODES_MAX    65536              /* below the top */

@@ -4,7 +4,7 @@
 #include "base/durable_file.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "cli/tree/key_path.h"
+#include "client/tree/key_path.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "base/text_quote.h"
-#include "cli/tree/key_path.h"
+#include "client/tree/key_path.h"
 
 #include <stdlib.h>
 

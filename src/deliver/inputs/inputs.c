@@ -4,7 +4,7 @@
 #include "base/crc32c.h"
 #include "base/hash.h"
 #include "base/mem.h"
-#include "cli/tree/key_path.h"
+#include "client/tree/key_path.h"
 
 #include <inttypes.h>
 #include <stdio.h>

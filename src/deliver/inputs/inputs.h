@@ -2,8 +2,8 @@
  * borrows nothing, so it may go to another thread. */
 #pragma once
 
-#include "cli/tree/listing.h"
-#include "cli/tree/text_store.h"
+#include "client/tree/listing.h"
+#include "client/tree/text_store.h"
 #include "deliver/inputs/content.h"
 
 #define INPUTS_CLUSTER_BYTES 33

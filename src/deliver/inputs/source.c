@@ -6,7 +6,7 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
-#include "cli/tree/key_path.h"
+#include "client/tree/key_path.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -3,7 +3,7 @@
  * can make other requests. */
 #pragma once
 
-#include "cli/common/change_stream.h"
+#include "client/common/change_stream.h"
 #include "deliver/inputs/inputs.h"
 #include "deliver/inputs/watched_keys.h"
 

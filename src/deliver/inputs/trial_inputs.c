@@ -3,8 +3,8 @@
 #include "deliver/inputs/trial_inputs.h"
 
 #include "base/mem.h"
-#include "cli/common/reply.h"
-#include "cli/tree/key_path.h"
+#include "client/common/reply.h"
+#include "client/tree/key_path.h"
 
 #include <stdlib.h>
 

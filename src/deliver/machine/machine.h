@@ -30,7 +30,7 @@
  * ACTION_WAIT. Then it sends the report, and waits for an event or for machine_deadline_ms. */
 #pragma once
 
-#include "cli/common/session.h"
+#include "client/common/session.h"
 #include "deliver/machine/choice.h"
 #include "deliver/machine/gate.h"
 #include "deliver/machine/judge.h"

@@ -2,7 +2,7 @@
 #include "deliver/pull/actions.h"
 
 #include "base/mem.h"
-#include "cli/program/program.h"
+#include "client/program/program.h"
 #include "deliver/pull/kept_memory.h"
 
 #include <errno.h>

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "base/systemd.h"
-#include "cli/program/prober.h"
+#include "client/program/prober.h"
 #include "deliver/pull/actions.h"
 #include "deliver/pull/locker.h"
 

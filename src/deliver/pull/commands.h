@@ -1,7 +1,7 @@
 /* The command that brings keys to files: pull. */
 #pragma once
 
-#include "cli/common/command.h"
+#include "client/common/command.h"
 
 extern const struct ctl_command pull_commands[];
 

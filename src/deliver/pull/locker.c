@@ -7,9 +7,9 @@
 #include "base/num.h"
 #include "base/proto/v2.h"
 #include "base/thread.h"
-#include "cli/common/fence.h"
-#include "cli/common/key_request.h"
-#include "cli/common/preview.h"
+#include "client/common/fence.h"
+#include "client/common/key_request.h"
+#include "client/common/preview.h"
 
 #include <errno.h>
 #include <inttypes.h>

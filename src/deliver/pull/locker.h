@@ -11,8 +11,8 @@
  * So the lock is not free for a second before the whole batch has had it. */
 #pragma once
 
-#include "cli/lease/lease.h"
-#include "cli/lease/lock_timing.h"
+#include "client/lease/lease.h"
+#include "client/lease/lock_timing.h"
 #include "deliver/pull/link.h"
 
 /* A zeroed locker does nothing. */

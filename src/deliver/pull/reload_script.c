@@ -2,7 +2,7 @@
 
 #include "base/env.h"
 #include "base/file.h"
-#include "cli/program/shell.h"
+#include "client/program/shell.h"
 
 #include <errno.h>
 #include <stdio.h>

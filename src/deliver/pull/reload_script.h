@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/err.h"
-#include "cli/common/opts.h"
+#include "client/common/opts.h"
 
 struct reload_script {
     struct buf text;

@@ -3,9 +3,9 @@
 #include "base/clock.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
-#include "cli/common/fence.h"
-#include "cli/common/key_request.h"
-#include "cli/common/transaction.h"
+#include "client/common/fence.h"
+#include "client/common/key_request.h"
+#include "client/common/transaction.h"
 #include "deliver/report/report.h"
 
 #define ATTEMPTS_MAX 4 /* while somebody else writes the key */

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "base/err.h"
-#include "cli/common/session.h"
+#include "client/common/session.h"
 
 #define REPORT_STORE_TWO_WRITERS                                                                   \
     "another running pull writes this report too; give each service and machine its own --report"

@@ -3,9 +3,9 @@
 
 #include "base/hash.h"
 #include "base/json/jsonw.h"
-#include "cli/common/fetch_tree.h"
-#include "cli/common/when.h"
-#include "cli/tree/key_path.h"
+#include "client/common/fetch_tree.h"
+#include "client/common/when.h"
+#include "client/tree/key_path.h"
 
 #include <limits.h>
 #include <unistd.h>

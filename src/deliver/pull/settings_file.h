@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/err.h"
-#include "cli/common/opts.h"
+#include "client/common/opts.h"
 #include "deliver/document/document.h"
 
 /* The options of a command line, and below them those of the file. */

@@ -2,10 +2,10 @@
 
 #include "base/json/jsonw.h"
 #include "base/num.h"
-#include "cli/common/line_diff.h"
-#include "cli/common/preview.h"
-#include "cli/common/print.h"
-#include "cli/tree/key_path.h"
+#include "client/common/line_diff.h"
+#include "client/common/preview.h"
+#include "client/common/print.h"
+#include "client/tree/key_path.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
-#include "cli/common/preview.h"
+#include "client/common/preview.h"
 #include "deliver/report/trial.h"
 
 #include <inttypes.h>

@@ -5,9 +5,9 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
-#include "cli/common/fence.h"
-#include "cli/program/program.h"
-#include "cli/tree/key_path.h"
+#include "client/common/fence.h"
+#include "client/program/program.h"
+#include "client/tree/key_path.h"
 #include "deliver/report/key_set.h"
 #include "deliver/report/report_wait.h"
 

@@ -3,7 +3,7 @@
 
 #include "base/num.h"
 #include "base/proto/limits.h"
-#include "cli/common/preview.h"
+#include "client/common/preview.h"
 
 #define WARNINGS_MAX 20
 

@@ -6,6 +6,6 @@
  * With --dry-run the plan goes to dry_run.h instead. With --canary, canary_run.h tries it first. */
 #pragma once
 
-#include "cli/common/command.h"
+#include "client/common/command.h"
 
 extern const struct ctl_command push_commands[];

@@ -1,9 +1,9 @@
 #include "deliver/push/dry_run.h"
 
 #include "base/json/jsonw.h"
-#include "cli/common/line_diff.h"
-#include "cli/common/preview.h"
-#include "cli/common/print.h"
+#include "client/common/line_diff.h"
+#include "client/common/preview.h"
+#include "client/common/print.h"
 
 static const struct {
     char sign;

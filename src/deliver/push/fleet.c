@@ -1,9 +1,9 @@
 #include "deliver/push/fleet.h"
 
 #include "base/mem.h"
-#include "cli/common/preview.h"
-#include "cli/common/reply.h"
-#include "cli/tree/key_path.h"
+#include "client/common/preview.h"
+#include "client/common/reply.h"
+#include "client/tree/key_path.h"
 #include "deliver/report/key_set.h"
 
 #include <stdlib.h>

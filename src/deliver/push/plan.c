@@ -4,8 +4,8 @@
 #include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/proto/limits.h"
-#include "cli/common/preview.h"
-#include "cli/tree/key_path.h"
+#include "client/common/preview.h"
+#include "client/tree/key_path.h"
 #include "deliver/document/read.h"
 
 #define OPERATIONS_MAX 4096 /* that servers take in one transaction */

@@ -2,8 +2,8 @@
  * same order, so one pass over them finds all differences. No input or output. */
 #pragma once
 
-#include "cli/common/fetch_tree.h"
-#include "cli/tree/tree_input.h"
+#include "client/common/fetch_tree.h"
+#include "client/tree/tree_input.h"
 #include "deliver/checkout/exclude.h"
 
 #include <jansson.h>

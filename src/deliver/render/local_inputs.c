@@ -4,8 +4,8 @@
 
 #include "base/mem.h"
 #include "base/proto/limits.h"
-#include "cli/common/fetch_tree.h"
-#include "cli/tree/key_path.h"
+#include "client/common/fetch_tree.h"
+#include "client/tree/key_path.h"
 #include "deliver/document/read.h"
 #include "deliver/push/plan.h"
 

@@ -3,8 +3,8 @@
 #include "base/env.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "cli/program/program.h"
-#include "cli/program/shell.h"
+#include "client/program/program.h"
+#include "client/program/shell.h"
 #include "deliver/files/files.h"
 
 #include <errno.h>

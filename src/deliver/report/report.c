@@ -3,9 +3,9 @@
 #include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/proto/fence_line.h"
-#include "cli/common/preview.h"
-#include "cli/common/reply.h"
-#include "cli/tree/key_path.h"
+#include "client/common/preview.h"
+#include "client/common/reply.h"
+#include "client/tree/key_path.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* Sleeps until a report changes, so that a reader of a large fleet need not poll. */
 #pragma once
 
-#include "cli/common/session.h"
+#include "client/common/session.h"
 
 #include <signal.h>
 

@@ -4,9 +4,9 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "base/proto/v2.h"
-#include "cli/common/key_request.h"
-#include "cli/common/preview.h"
-#include "cli/common/transaction.h"
+#include "client/common/key_request.h"
+#include "client/common/preview.h"
+#include "client/common/transaction.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
 #include "base/json/jsonw.h"
 #include "base/metric.h"
 #include "base/num.h"
-#include "cli/common/preview.h"
-#include "cli/common/print.h"
+#include "client/common/preview.h"
+#include "client/common/print.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -4,8 +4,8 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
-#include "cli/common/key_request.h"
-#include "cli/tree/key_path.h"
+#include "client/common/key_request.h"
+#include "client/tree/key_path.h"
 #include "deliver/inputs/inputs.h"
 #include "deliver/report/key_set.h"
 

@@ -1,7 +1,7 @@
 #include "deliver/rollout/rollout_states.h"
 
 #include "base/mem.h"
-#include "cli/tree/key_path.h"
+#include "client/tree/key_path.h"
 #include "deliver/rollout/rollout_read.h"
 
 /* Whether the machine has read the same version of `input` as rollout, or a later one. `stored` is

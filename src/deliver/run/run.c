@@ -1,6 +1,6 @@
 /* copse run: starts a program with the values below a key as its environment. */
 #include "base/mem.h"
-#include "cli/program/program.h"
+#include "client/program/program.h"
 #include "deliver/inputs/source.h"
 #include "deliver/run/commands.h"
 #include "deliver/templates/render.h"

@@ -1,7 +1,7 @@
 #include "deliver/templates/doubts.h"
 
 #include "base/json/jsonw.h"
-#include "cli/tree/key_path.h"
+#include "client/tree/key_path.h"
 #include "deliver/templates/nested_json.h"
 #include "deliver/templates/secrets.h"
 

@@ -5,7 +5,7 @@
  * the output, or "failed LINE REMARK", after which it ends. */
 #pragma once
 
-#include "cli/program/shell.h"
+#include "client/program/shell.h"
 #include "deliver/document/document.h"
 
 /* A zeroed struct is an empty one. */

@@ -3,7 +3,7 @@
 
 #include "base/err.h"
 #include "base/proto/limits.h"
-#include "cli/common/opts.h"
+#include "client/common/opts.h"
 
 /* One watch must cover the layers, KEY and a template. */
 #define RECIPE_LAYERS_MAX (LIMIT_WATCH_KEYS - 2)

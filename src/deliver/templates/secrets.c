@@ -3,7 +3,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/saved_text.h"
-#include "cli/program/shell.h"
+#include "client/program/shell.h"
 #include "deliver/inputs/content.h"
 
 #include <ctype.h>

@@ -1,7 +1,7 @@
 #include "deliver/templates/template.h"
 
 #include "base/mem.h"
-#include "cli/program/program.h"
+#include "client/program/program.h"
 #include "deliver/files/files.h"
 #include "deliver/inputs/content.h"
 #include "deliver/templates/doubts.h"

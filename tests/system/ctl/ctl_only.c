@@ -1,6 +1,6 @@
 /* ctl_only: the client alone as a program, so that its tests need no server of ours to be linked.
  */
-#include "cli/ctl.h"
+#include "commands/ctl.h"
 
 int main(int argc, char **argv)
 {

@@ -1,7 +1,7 @@
 # the client as a black box: on a terminal, and against the server built beside it
 SINGLE_THREADED_BINARIES += %D%/ctl_only
 %C%_ctl_only_SOURCES = %D%/ctl_only.c
-%C%_ctl_only_LDADD = $(CLI_ARCHIVES)
+%C%_ctl_only_LDADD = $(COMMANDS_ARCHIVES)
 
 # the program for many short runs
 SINGLE_THREADED_BINARIES += tests/lib/fork_server

@@ -5,5 +5,5 @@ if HAVE_CHECK
 SINGLE_THREADED_BINARIES += %D%/test_delivery
 SINGLE_THREADED_TESTS += %D%/test_delivery
 %C%_test_delivery_SOURCES = %D%/test_delivery.c
-%C%_test_delivery_LDADD = $(CLI_ARCHIVES) $(CHECK_LIBS)
+%C%_test_delivery_LDADD = $(DELIVER_ARCHIVES) $(CHECK_LIBS)
 endif

@@ -1,6 +1,6 @@
 /* The parts of pull that touch the machine, without a server: programs, the prober, delivery. */
-#include "cli/program/prober.h"
-#include "cli/program/shell.h"
+#include "client/program/prober.h"
+#include "client/program/shell.h"
 #include "deliver/destination/delivery.h"
 #include "deliver/files/files_survey.h"
 

@@ -13,5 +13,5 @@ SINGLE_THREADED_TESTS += %D%/test_ctl
 	%D%/test_print.c \
 	%D%/test_reply.c \
 	%D%/test_trial_inputs.c
-%C%_test_ctl_LDADD = $(CLI_ARCHIVES) $(CHECK_LIBS)
+%C%_test_ctl_LDADD = $(COMMANDS_ARCHIVES) $(CHECK_LIBS)
 endif

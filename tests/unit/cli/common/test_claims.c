@@ -1,6 +1,6 @@
 /* Which words are the client's. */
 #include "base/check.h"
-#include "cli/ctl.h"
+#include "commands/ctl.h"
 #include "test_ctl.h"
 
 static const struct {

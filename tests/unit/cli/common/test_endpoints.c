@@ -1,6 +1,6 @@
 /* Entries of an endpoint list, well and badly written. */
 #include "base/err.h"
-#include "cli/common/endpoints.h"
+#include "client/common/endpoints.h"
 #include "test_ctl.h"
 
 static const struct {

@@ -2,7 +2,7 @@
 #include "base/duration.h"
 #include "base/check.h"
 #include "base/text_quote.h"
-#include "cli/common/opts.h"
+#include "client/common/opts.h"
 #include "test_ctl.h"
 
 static const struct {

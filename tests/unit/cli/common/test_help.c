@@ -1,5 +1,5 @@
 /* The layout of help texts. */
-#include "cli/help.h"
+#include "commands/help.h"
 #include "test_ctl.h"
 
 static const struct ctl_command *find(const char *name)

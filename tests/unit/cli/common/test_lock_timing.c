@@ -1,6 +1,6 @@
 /* When a lock is renewed, and when its command has to end. The clock is given. */
 #include "base/clock.h"
-#include "cli/lease/lock_timing.h"
+#include "client/lease/lock_timing.h"
 #include "test_ctl.h"
 
 #define TTL_S 12

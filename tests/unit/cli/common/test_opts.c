@@ -1,7 +1,7 @@
 /* Options: how they are spelled, where they may stand, what goes wrong. Rows name the options of
  * `rm` and `set`. */
 #include "base/err.h"
-#include "cli/common/opts.h"
+#include "client/common/opts.h"
 #include "test_ctl.h"
 
 #include <string.h>

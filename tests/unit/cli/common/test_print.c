@@ -1,7 +1,7 @@
 /* Answers of the key API taken apart and printed in the three forms. */
 #include "base/err.h"
-#include "cli/common/print.h"
-#include "cli/tree/listed_names.h"
+#include "client/common/print.h"
+#include "client/tree/listed_names.h"
 #include "test_ctl.h"
 
 #define SET                                                                                        \

@@ -1,5 +1,5 @@
 /* The reason that a response gives for a failure. */
-#include "cli/common/reply.h"
+#include "client/common/reply.h"
 #include "test_ctl.h"
 
 static const struct {

@@ -1,7 +1,7 @@
 /* Tests of what is said of certificate and key files; the messages are the reference's. The keys
  * are for these tests only. */
 #include "base/err.h"
-#include "cli/httpc/tls_files.h"
+#include "client/httpc/tls_files.h"
 
 #include <check.h>
 #include <stdio.h>

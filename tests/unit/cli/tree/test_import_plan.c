@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "cli/tree/import_plan.h"
+#include "client/tree/import_plan.h"
 
 #include <unistd.h>
 

@@ -2,9 +2,9 @@
 #include "test_copytree.h"
 
 #include "base/clock.h"
-#include "cli/tree/key_path.h"
-#include "cli/tree/listing.h"
-#include "cli/tree/tree_input.h"
+#include "client/tree/key_path.h"
+#include "client/tree/listing.h"
+#include "client/tree/tree_input.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -6,5 +6,5 @@ SINGLE_THREADED_TESTS += %D%/test_machines
 	%D%/test_fleets.c %D%/test_health.c %D%/test_lock.c %D%/test_patience.c %D%/test_trial.c %D%/test_turns.c \
 	%D%/test_bad_days.c %D%/one_machine.c %D%/one_machine.h \
 	%D%/world.h %D%/world_host.c %D%/world_invariants.c %D%/world_pusher.c
-%C%_test_machines_LDADD = $(CLI_ARCHIVES) $(CHECK_LIBS)
+%C%_test_machines_LDADD = $(DELIVER_ARCHIVES) $(CHECK_LIBS)
 endif

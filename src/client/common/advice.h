@@ -1,0 +1,8 @@
+/* What to do about an error of the store, where that is obvious. */
+#pragma once
+
+#include "client/common/session.h"
+
+/* Prints a line of advice for the error CODE of the running command, if there is one. Call it after
+ * the error is printed. etcdctl gives no advice. */
+void advice_print(const struct session *s, int code);

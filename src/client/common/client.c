@@ -1,0 +1,363 @@
+/* client: see client.h. */
+#include "base/text_quote.h"
+#include "client/common/client.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/proto/url.h"
+#include "client/common/password.h"
+#include "client/common/refusal.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define REDIRECTS_MAX 10
+#define PAUSES_MAX    30 /* of one request */
+#define UNCERTAIN     "; the change may have been made: look before you repeat it"
+
+void client_start_clock(struct client *c, int64_t timeout_ns)
+{
+    c->has_deadline = true;
+    c->deadline_ns = clock_mono_ns(&clock_system) + (timeout_ns > 0 ? (uint64_t)timeout_ns : 0);
+}
+
+void client_stop_clock(struct client *c)
+{
+    c->has_deadline = false;
+}
+
+static uint64_t deadline_ns(const struct client *c)
+{
+    return num_min(c->has_deadline ? c->deadline_ns : UINT64_MAX,
+                   c->limit_ns > 0 ? c->limit_ns : UINT64_MAX);
+}
+
+void client_limit_time(struct client *c, int64_t timeout_ns)
+{
+    uint64_t end_ns = clock_mono_ns(&clock_system) + (timeout_ns > 0 ? (uint64_t)timeout_ns : 0);
+
+    c->limit_ns = c->limit_ns > 0 ? num_min(c->limit_ns, end_ns) : end_ns;
+}
+
+bool client_has_time(const struct client *c)
+{
+    return clock_mono_ns(&clock_system) < deadline_ns(c);
+}
+
+bool client_reload_password(struct client *c)
+{
+    struct buf why = {0};
+    struct stat file;
+
+    /* A pipe can be read only once. */
+    if (c->password_file == NULL || stat(c->password_file, &file) != 0 || !S_ISREG(file.st_mode))
+        return false;
+
+    char *password = password_read(c->password_file, &why);
+
+    buf_fini(&why);
+    if (password == NULL)
+        return false;
+
+    bool has_changed = strcmp(password, c->password) != 0;
+
+    mem_free(c->password);
+    c->password = password;
+    return has_changed;
+}
+
+void client_fini(struct client *c)
+{
+    endpoints_fini(&c->given);
+    buf_fini(&c->lacks);
+    endpoints_fini(&c->endpoints);
+    http_free(c->http);
+    mem_free(c->user);
+    mem_free(c->password);
+    *c = (struct client){0};
+}
+
+static void add_url(struct buf *url, const struct endpoint *to, const struct client_request *r)
+{
+    struct buf path = {0}, clean = {0};
+
+    buf_printf(&path, "%s", to->path);
+    buf_span(&path, r->path);
+    (void)url_clean_path(&clean, buf_as_span(&path));
+    if (!r->keep_slash && clean.len > 1 && clean.ptr[clean.len - 1] == '/')
+        clean.len--;
+    buf_printf(url, "%s", to->root);
+    url_escape_path(url, buf_as_span(&clean));
+    if (r->query != NULL && r->query[0] != '\0')
+        buf_printf(url, "?%s", r->query);
+    buf_fini(&path);
+    buf_fini(&clean);
+}
+
+/* Fills in what CALL takes from the request, and prints it with --debug. */
+static void describe(const struct client *c, const struct endpoint *to, const char *url,
+                     const struct client_request *r, struct http_call *call)
+{
+    struct buf line = {0};
+
+    call->method = r->method;
+    call->url = url;
+    call->endpoint = to->text;
+    call->body = r->body;
+    call->body_bytes = r->body_bytes;
+    call->content_type = r->content_type;
+    call->lines = r->lines;
+    call->header = r->header;
+    call->user = c->user;
+    call->password = c->password;
+    if (!c->debug)
+        return;
+    buf_printf(&line, "cURL Command: curl -X %s %s", r->method, url);
+    if (r->body != NULL) {
+        buf_lit(&line, " -d ");
+        text_quote(&line, span_make(r->body, r->body_bytes));
+    }
+    fprintf(stderr, "%s\n", buf_cstr(&line));
+    buf_fini(&line);
+}
+
+static bool is_change(const struct client_request *r)
+{
+    return strcmp(r->method, "GET") != 0;
+}
+
+void client_begin(const struct client *c, const struct endpoint *to, const struct client_request *r,
+                  struct http_many *many, struct http_exchange *x)
+{
+    buf_clear(&x->url);
+    add_url(&x->url, to, r);
+    describe(c, to, buf_cstr(&x->url), r, &x->call);
+    x->call.cluster_id = is_change(r) ? c->cluster.id : 0;
+    http_many_begin(many, x);
+}
+
+/* The scheme of a URL if it is none we speak, as a message; libcurl would try some of them. */
+static int refuse_scheme(const char *url, struct fail *f)
+{
+    const char *end = strstr(url, "://") != NULL ? strstr(url, "://") : strchr(url, ':');
+    struct span scheme = span_make(url, end != NULL ? (size_t)(end - url) : 0);
+
+    if (!span_eq_nocase(scheme, "http") && !span_eq_nocase(scheme, "https"))
+        buf_printf(&f->text, "unsupported protocol scheme \"%.*s\"", (int)scheme.len, url);
+    else if (strncmp(url + scheme.len, "://", 3) != 0 || strcspn(url + scheme.len + 3, "/") == 0)
+        buf_lit(&f->text, "http: no Host in request URL");
+    else
+        return 0;
+    return ERR_NET;
+}
+
+static int one_exchange(struct client *c, const struct endpoint *to, const char *url,
+                        const struct client_request *r, struct http_reply *out, struct fail *f)
+{
+    uint64_t timeout_ns = c->header_timeout_ns > 0 ? (uint64_t)c->header_timeout_ns : 0;
+    bool may_wait = (r->wait || c->is_patient) && !r->prompt;
+    struct http_call call = {
+        .changes = is_change(r),
+        .cluster_id = c->cluster.id,
+        .keeps_connection = c->is_lasting,
+        .deadline_ns = deadline_ns(c) < UINT64_MAX ? deadline_ns(c) : 0,
+        .patience_ns = c->is_patient || !c->has_deadline ? timeout_ns : 0,
+        .idles = r->wait,
+    };
+
+    describe(c, to, url, r, &call);
+    if (!may_wait)
+        call.header_deadline_ns = http_deadline_ns(c->header_timeout_ns);
+
+    int rc = refuse_scheme(url, f);
+
+    return rc != 0 ? rc : http_do(c->http, &call, out, f);
+}
+
+/* One endpoint, and wherever it points. */
+static int follow(struct client *c, const struct endpoint *to, const struct client_request *r,
+                  struct http_reply *out, struct fail *f)
+{
+    struct buf url = {0};
+    int rc = 0;
+
+    add_url(&url, to, r);
+    for (int hops = 0;; hops++) {
+        if (hops > REDIRECTS_MAX) {
+            buf_lit(&f->text, "client: too many redirects");
+            rc = ERR_NET;
+            break;
+        }
+        rc = one_exchange(c, to, buf_cstr(&url), r, out, f);
+        if (rc != 0 || out->status / 100 != 3)
+            break;
+        if (out->location.len == 0) {
+            buf_lit(&f->text, "location header not set");
+            rc = ERR_NET;
+            break;
+        }
+        buf_clear(&url);
+        buf_span(&url, buf_as_span(&out->location));
+    }
+    buf_fini(&url);
+    return rc;
+}
+
+/* Whether the server had taken the waiting request when the connection broke. */
+static bool is_begun(const struct client_request *r, const struct http_reply *reply, struct fail *f)
+{
+    f->begun = r->wait && reply->status == 200 && reply->etcd_index.len > 0 &&
+               num_u64(buf_as_span(&reply->etcd_index), &f->index);
+    return f->begun;
+}
+
+/* A header such as `299 copse "words"`. */
+static void show_warning(const struct buf *header)
+{
+    const char *from = header->len > 0 ? memchr(header->ptr, '"', header->len) : NULL;
+    const char *to = from != NULL ? memrchr(header->ptr, '"', header->len) : NULL;
+
+    if (to > from)
+        fprintf(stderr, "Warning: %.*s\n", (int)(to - from - 1), from + 1);
+}
+
+static void add_failure(const struct client *c, const struct endpoint *to, struct fail *one,
+                        size_t number, struct fail *all)
+{
+    const char *cause = buf_cstr(&one->text), *slashes = strstr(to->root, "//");
+
+    buf_printf(&all->text, "; error #%zu: %s", number, cause);
+    all->connection = all->connection && one->connection;
+    if (!fail_is_unanswered(one) && all->cause != FAIL_BUSY)
+        all->cause = one->cause;
+    if (c->is_etcdctl) { /* quirk: each cause is printed twice */
+        buf_char(&all->text, '\n');
+        buf_printf(&all->detail, "error #%zu: %s\n", number, cause);
+        return;
+    }
+    if (slashes != NULL && strstr(cause, slashes + 2) == NULL)
+        buf_printf(&all->text, " (%s)", to->text);
+    buf_clear(&all->detail);
+    buf_printf(&all->detail, "%s",
+               fail_is_unanswered(all)
+                   ? "Is the server running? Start one with `copse serve`, or name yours with "
+                     "--endpoints or COPSE_ENDPOINTS."
+                   : "Check --endpoints or COPSE_ENDPOINTS, and see what `copse status` says.");
+}
+
+void client_turn(struct client *c)
+{
+    if (c->endpoints.count > 0)
+        c->pinned = (c->pinned + 1) % c->endpoints.count;
+}
+
+/* A request that was refused has had no effect, so it can be repeated for a new cluster, or with
+ * a new password. */
+static int ask_endpoint(struct client *c, const struct endpoint *to, const struct client_request *r,
+                        struct http_reply *out, struct fail *f)
+{
+    int rc = follow(c, to, r, out, f);
+
+    if (rc == 0 && client_take_new_cluster(c, out, deadline_ns(c)) && refusal_is_own_503(out))
+        rc = follow(c, to, r, out, f);
+    if (rc == 0 && (out->status == 401 || out->status == 429) && client_reload_password(c))
+        rc = follow(c, to, r, out, f);
+    if (!f->final && client_check_cluster(c, to->text, out, f) != 0)
+        return ERR_NET;
+    return rc != 0 ? rc : refusal_of_member(to->text, out, f);
+}
+
+void client_name_refused_user(const struct client *c, const struct http_reply *reply,
+                              struct fail *f)
+{
+    if (c->user != NULL && (reply->status == 401 || reply->status == 429) && reply->lacks.len == 0)
+        buf_printf(&f->lack, ": check the password of the user %s", c->user);
+}
+
+static int take_response(struct client *c, const struct http_reply *reply, struct fail *f)
+{
+    c->last_status = reply->status;
+    buf_clear(&c->lacks);
+    buf_span(&c->lacks, buf_as_span(&reply->lacks));
+    show_warning(&reply->warning);
+    client_name_refused_user(c, reply, f);
+    return refusal_of_request(reply, f);
+}
+
+/* Whether a new connection to the same endpoint is worth trying. A short command has made its
+ * connection a moment ago, so there it is the member that is silent. */
+static bool deserves_new_connection(const struct client *c, const struct client_request *r,
+                                    const struct fail *f)
+{
+    return f->stale && !is_change(r) && (c->is_lasting || c->is_patient || r->wait);
+}
+
+/* Sets `pause_ms` if a server wants the request again after that time. */
+static int ask_in_turn(struct client *c, const struct client_request *r, struct http_reply *out,
+                       uint64_t *pause_ms, struct fail *f)
+{
+    struct fail all = {.connection = true, .cause = FAIL_SILENT};
+    size_t count = c->endpoints.count, turns = count, failures = 0;
+
+    buf_lit(&all.text, "client: etcd cluster is unavailable or misconfigured");
+    c->last_status = 0;
+    for (size_t i = 0; i < turns; i++) {
+        size_t at = (c->pinned + i) % count;
+
+        fail_clear(f);
+
+        int rc = ask_endpoint(c, &c->endpoints.items[at], r, out, f);
+
+        *pause_ms = num_max(rc == 0 ? 0 : *pause_ms, refusal_pause_ms(out, c->is_lasting));
+        if (rc == 0) {
+            c->pinned = at;
+            fail_fini(&all);
+            return take_response(c, out, f);
+        }
+        if (i == 0 && deserves_new_connection(c, r, f)) {
+            turns++; /* after the others */
+            continue;
+        }
+
+        bool uncertain = is_change(r) && f->sent;
+
+        if (uncertain)
+            buf_lit(&f->text, UNCERTAIN);
+        if (uncertain && c->is_lasting && fail_is_unanswered(f))
+            c->pinned = (at + 1) % count;
+        if (uncertain || f->final || (r->bare_failure && i + 1 == turns)) {
+            fail_fini(&all);
+            return ERR_NET;
+        }
+        add_failure(c, &c->endpoints.items[at], f, failures++, &all);
+        if (is_begun(r, out, &all)) {
+            c->pinned = (at + 1) % count;
+            break;
+        }
+    }
+    fail_fini(f);
+    *f = all;
+    return ERR_NET;
+}
+
+int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
+              struct fail *f)
+{
+    for (unsigned pauses = 0;; pauses++) {
+        uint64_t pause_ms = 0;
+        int rc = ask_in_turn(c, r, out, &pause_ms, f);
+        bool can_repeat = !(is_change(r) && f->sent) && !f->final && !f->begun;
+
+        if (pause_ms == 0 || !can_repeat || pauses == PAUSES_MAX ||
+            clock_mono_ns(&clock_system) + pause_ms * NS_PER_MS >= deadline_ns(c))
+            return rc;
+        if (!http_pause(c->http, (int)pause_ms)) {
+            fail_clear(f);
+            buf_lit(&f->text, "context canceled");
+            f->cause = FAIL_WOKEN;
+            return ERR_NET;
+        }
+    }
+}

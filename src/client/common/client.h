@@ -1,0 +1,99 @@
+/* client: requests to a cluster: endpoints in turn until one answers, redirects, time limits, debug
+ * lines. */
+#pragma once
+
+#include "base/proto/followed_cluster.h"
+#include "base/span.h"
+#include "client/common/endpoints.h"
+#include "client/httpc/http_many.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct client {
+    struct endpoints endpoints;
+    struct endpoints given; /* that stay as the last resort; see session_find_members */
+    size_t pinned; /* the endpoint that answered last */
+    struct http *http;
+    struct followed_cluster cluster; /* the first one that has answered */
+    bool has_warned_of_cluster;
+    int last_status; /* HTTP status of the last request; 0 if it got no usable response */
+    bool debug;
+    int64_t header_timeout_ns; /* of each exchange; 0 or less: none */
+    bool is_patient;           /* responses may take long: no time limit while the server lives */
+    bool is_lasting;           /* see session_open_lasting */
+    bool is_etcdctl;           /* failures are worded exactly as etcdctl words them */
+    char *user, *password;     /* or NULL */
+    const char *password_file; /* where the password is from; or NULL */
+    struct buf lacks;          /* the right that the last request lacked, if the server has said */
+    bool has_deadline;
+    uint64_t deadline_ns;
+    uint64_t limit_ns; /* no request goes on after it, whatever the clock says; 0: no limit */
+    uint64_t synced_ns; /* the time of the last client_sync */
+};
+
+struct client_request {
+    const char *method;
+    struct span path;  /* decoded, behind the endpoint; cleaned before it is sent */
+    bool keep_slash;   /* a slash at the end stays */
+    const char *query; /* encoded, without `?`; or NULL */
+    const char *body;  /* or NULL */
+    size_t body_bytes;
+    const char *content_type; /* of the body */
+    bool bare_failure;        /* a failure is told without saying that the cluster is unavailable */
+    bool wait;  /* the answer may take for ever: no time limit while the server lives. Cut after its
+                   head was there, it fails with BEGUN: who waits knows best from where to go on */
+    bool lines; /* see http_call */
+    bool prompt; /* its head must come in time, even if it waits */
+    const char *header;
+};
+
+/* Starts the time limit of a command: from now on requests fail TIMEOUT_NS later. */
+void client_start_clock(struct client *c, int64_t timeout_ns);
+void client_stop_clock(struct client *c);
+/* Lowers `limit_ns` to TIMEOUT_NS from now. */
+void client_limit_time(struct client *c, int64_t timeout_ns);
+/* Whether a request can still be made before the clock or the limit ends it. */
+bool client_has_time(const struct client *c);
+
+/* Reads the password file again, as a refused request does by itself. Returns whether the password
+ * has changed. It stays if there is no such file, or none that can be used. */
+bool client_reload_password(struct client *c);
+
+/* 0 with OUT filled (any status but 5xx), or ERR_NET with F set (cleared first). What is no GET is
+ * sent a second time only where the first cannot have had an effect; a message says so when that is
+ * not known. After Retry-After it waits and asks again, while it has time. */
+int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
+              struct fail *f) CP_MUST_CHECK;
+
+/* If the response refuses the password, names the user in `f->lack`. client_do does this itself. */
+void client_name_refused_user(const struct client *c, const struct http_reply *reply,
+                              struct fail *f);
+
+/* If REPLY is from another cluster, empties it, sets F and returns ERR_NET. Otherwise returns 0.
+ * client_do does this itself. */
+int client_check_cluster(struct client *c, const char *endpoint, struct http_reply *reply,
+                         struct fail *f) CP_MUST_CHECK;
+/* For client_do: changes to the cluster of REPLY if ours is gone, and returns whether it has. May
+ * ask all endpoints, until `deadline_ns` at most. */
+bool client_take_new_cluster(struct client *c, const struct http_reply *reply,
+                             uint64_t deadline_ns);
+
+/* The next request begins with another endpoint than the last one. */
+void client_turn(struct client *c);
+
+/* Sends R to the endpoint TO as an exchange of MANY, without redirects or other endpoints. The
+ * caller has set the time limits of `x->call`. The body of R must stay until the exchange ends.
+ * Another cluster refuses a change, but answers a GET. */
+void client_begin(const struct client *c, const struct endpoint *to, const struct client_request *r,
+                  struct http_many *many, struct http_exchange *x);
+/* With --debug: prints the endpoints. */
+void client_show_endpoints(const struct client *c);
+
+/* Asks for the members and takes their client URLs for endpoints. */
+int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;
+/* For a process that keeps running while members come and go: calls client_sync, at most twice
+ * a minute. Takes `timeout_ns` at most. After a failure the known endpoints remain. */
+void client_follow_members(struct client *c, int64_t timeout_ns);
+
+void client_fini(struct client *c);

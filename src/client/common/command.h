@@ -1,0 +1,44 @@
+/* How a feature declares its commands: as a table that ends with an empty row. */
+#pragma once
+
+#include "client/common/opts.h"
+#include "client/common/session.h"
+
+typedef enum exit_status ctl_run(struct session *s, const struct opts *o);
+
+/* Options that the help shows under one heading. */
+struct option_group {
+    const char *heading;
+    const char *names; /* with a blank between them */
+};
+
+/* What happens to more arguments than a command takes, unless the program is called etcdctl. */
+enum surplus {
+    SURPLUS_PASSED,      /* the command uses or refuses them itself */
+    SURPLUS_IGNORED,     /* with a warning: the command only reads */
+    SURPLUS_ONE_IGNORED, /* the same for one argument; more are refused */
+    SURPLUS_REFUSED,     /* unless they are empty */
+    SURPLUS_OF_VALUE,    /* the same, and the last argument is a value, which can be any text */
+};
+
+struct ctl_command {
+    const char *name;
+    const char *text;      /* one line */
+    const char *arguments; /* in the usage line */
+    const char *description;
+    const struct opt_def *defs;
+    size_t defs_count;
+    size_t takes; /* arguments; where there are more, none may begin with a dash */
+    enum surplus surplus;
+    bool prints_event; /* in the format of --output, so an unknown format is refused */
+    ctl_run *run;
+    const struct ctl_command *subs; /* of a group, which has no run of its own */
+    bool is_no_transaction;         /* writes, and cannot depend on COPSE_FENCE */
+    const char *example;            /* a command line, without the name of the program; or NULL */
+    /* Ends with an empty row; or NULL. Options that no group names come first. */
+    const struct option_group *option_groups;
+    /* Asks no server, so it refuses global options. Wrong words end with EXIT_OFFLINE_ARGUMENTS. */
+    bool is_offline;
+};
+
+#define DEFS(array) .defs = (array), .defs_count = CP_COUNT(array)

@@ -1,0 +1,58 @@
+/* dns: see dns.h. */
+#include "base/dns.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "client/common/dns.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* One of the two look-ups: when it fails, Go's words are appended to WHY. */
+static int look_up(const char *record, const char *scheme, const char *domain, bool keep,
+                   struct endpoints *out, struct buf *why)
+{
+    char name[DNS_NAME_BYTES];
+    struct dns_service *records;
+    struct buf entry = {0};
+    unsigned n;
+
+    snprintf(name, sizeof(name), "%s._tcp.%s", record, domain);
+
+    int rc = dns_services(name, &records, &n);
+
+    if (rc != 0) {
+        buf_printf(why, "lookup %s on ", name);
+        dns_add_server(why);
+        buf_printf(why, rc == ERR_MALFORMED ? ": cannot unmarshal DNS message" : ": no such host");
+    }
+    for (unsigned i = 0; rc == 0 && i < n; i++) {
+        buf_clear(&entry);
+        buf_printf(&entry, "%s://%s.:%u", scheme, records[i].host, records[i].port);
+        if (keep)
+            rc = endpoints_add(out, buf_as_span(&entry), why);
+        else
+            fprintf(stderr, "ignoring discovered insecure endpoint \"%s\"\n", buf_cstr(&entry));
+    }
+    buf_fini(&entry);
+    mem_free(records);
+    return rc;
+}
+
+int dns_discover(const char *domain, bool insecure, struct endpoints *out, struct buf *why)
+{
+    struct buf words = {0};
+    int with_tls = look_up("_etcd-client-ssl", "https", domain, true, out, &words);
+
+    if (with_tls != 0)
+        buf_lit(&words, " and ");
+
+    int without = look_up("_etcd-client", "http", domain, insecure, out, &words);
+    int rc = with_tls != 0 && without != 0 ? with_tls : 0;
+
+    if (with_tls == ERR_USAGE || without == ERR_USAGE)
+        rc = ERR_USAGE;
+    if (rc != 0)
+        buf_printf(why, "dns lookup errors: %s", buf_cstr(&words));
+    buf_fini(&words);
+    return rc;
+}

@@ -1,0 +1,205 @@
+/* endpoints: see endpoints.h. The reading of an entry is Go's url.Parse as far as entries can tell.
+ */
+#include "base/err.h"
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/proto/url.h"
+#include "base/text_quote.h"
+#include "client/common/endpoints.h"
+
+#include <ctype.h>
+#include <string.h>
+
+void endpoints_fini(struct endpoints *e)
+{
+    for (size_t i = 0; i < e->count; i++) {
+        mem_free(e->items[i].text);
+        mem_free(e->items[i].root);
+        mem_free(e->items[i].path);
+    }
+    mem_free(e->items);
+    *e = (struct endpoints){0};
+}
+
+static char *copy(struct span s)
+{
+    struct buf text = {0};
+
+    buf_span(&text, s);
+    buf_char(&text, '\0');
+    return text.ptr;
+}
+
+/* Go's message: the entry, and a reason that may end with a PART of it in quotes. */
+static int unreadable(struct buf *why, struct span entry, const char *reason, struct span part)
+{
+    buf_lit(why, "parse ");
+    text_quote(why, entry);
+    buf_printf(why, ": %s", reason);
+    if (part.len > 0)
+        text_quote(why, part);
+    return ERR_USAGE;
+}
+
+/* Length of the scheme; 0 without one, as in "localhost:2379"; SIZE_MAX for a colon at the very
+ * beginning. */
+static size_t scheme_length(struct span s)
+{
+    for (size_t i = 0; i < s.len; i++) {
+        char c = s.ptr[i];
+
+        if (c == ':' && i + 1 < s.len && isdigit((unsigned char)s.ptr[i + 1]))
+            return 0;
+        if (c == ':')
+            return i == 0 ? SIZE_MAX : i;
+        if (!isalpha((unsigned char)c) &&
+            (i == 0 || (!isdigit((unsigned char)c) && strchr("+-.", c) == NULL)))
+            return 0;
+    }
+    return 0;
+}
+
+static size_t find(struct span s, char c)
+{
+    return span_cut(&s, c).len;
+}
+
+/* `h:abc` has a bad port; `[::1]:1` is fine. */
+static int check_port(struct span entry, struct span authority, struct buf *why)
+{
+    if (span_starts(authority, SPAN("[")) && span_contains(authority, SPAN("]")))
+        span_cut(&authority, ']');
+
+    struct span port = span_from(authority, find(authority, ':'));
+
+    for (size_t i = 1; i < port.len; i++) {
+        if (!isdigit((unsigned char)port.ptr[i])) {
+            (void)unreadable(why, entry, "invalid port ", port);
+            buf_lit(why, " after host");
+            return ERR_USAGE;
+        }
+    }
+    return 0;
+}
+
+/* Divides TEXT ("scheme://authority/path") behind its scheme into root and path. */
+static int divide(struct endpoint *one, struct span entry, struct span text, size_t scheme,
+                  struct buf *why)
+{
+    struct span rest = span_from(text, scheme + 1);
+    struct span authority = {rest.ptr, 0};
+    struct buf path = {0};
+    struct span bad;
+
+    if (span_starts(rest, SPAN("//"))) {
+        rest = span_from(rest, 2);
+        authority = (struct span){rest.ptr, find(rest, '/')};
+        rest = span_from(rest, authority.len);
+        rest.len = find(rest, '?');
+    }
+
+    int rc = check_port(entry, authority, why);
+
+    if (rc == 0 && !url_unescape(&path, rest, URL_PATH, &bad))
+        rc = unreadable(why, entry, "invalid URL escape ", bad);
+    one->root = copy((struct span){text.ptr, (size_t)(authority.ptr + authority.len - text.ptr)});
+    one->path = copy(buf_as_span(&path));
+    buf_fini(&path);
+    return rc;
+}
+
+int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
+{
+    struct endpoint one = {0};
+    struct buf text = {0};
+
+    while (span_starts(entry, SPAN(" ")))
+        entry = span_from(entry, 1);
+    while (entry.len > 0 && entry.ptr[entry.len - 1] == ' ')
+        entry.len--;
+
+    size_t scheme = scheme_length(entry);
+
+    if (span_has_control(entry))
+        return unreadable(why, entry, "net/url: invalid control character in URL", SPAN(""));
+    if (scheme == SIZE_MAX)
+        return unreadable(why, entry, "missing protocol scheme", SPAN(""));
+    if (scheme == 0) {
+        scheme = 4;
+        buf_lit(&text, "http:");
+        /* An empty entry stays without a host: such a request fails, as the reference's does. */
+        if (entry.len > 0 && !span_starts(entry, SPAN("//")))
+            buf_lit(&text, "//");
+    }
+    buf_span(&text, entry);
+
+    int rc = divide(&one, entry, buf_as_span(&text), scheme, why);
+
+    one.text = copy(buf_as_span(&text));
+    buf_fini(&text);
+    e->items = mem_realloc(e->items, (e->count + 1) * sizeof(*e->items));
+    e->items[e->count++] = one;
+    return rc;
+}
+
+int endpoints_add_list(struct endpoints *e, const char *list, struct buf *why)
+{
+    struct span rest = span_of(list);
+
+    for (;;) {
+        size_t comma = find(rest, ',');
+        int rc = endpoints_add(e, (struct span){rest.ptr, comma}, why);
+
+        if (rc != 0 || comma == rest.len)
+            return rc;
+        rest = span_from(rest, comma + 1);
+    }
+}
+
+void endpoints_shuffle(struct endpoints *e)
+{
+    for (size_t i = e->count; i > 1; i--) {
+        size_t j = rand_u64() % i;
+        struct endpoint kept = e->items[i - 1];
+
+        e->items[i - 1] = e->items[j];
+        e->items[j] = kept;
+    }
+}
+
+static size_t count_text(const struct endpoints *e, const char *text)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < e->count; i++)
+        n += strcmp(e->items[i].text, text) == 0;
+    return n;
+}
+
+int endpoints_add_missing(struct endpoints *e, const struct endpoints *others, struct buf *why)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < others->count; i++) {
+        if (count_text(e, others->items[i].text) == 0)
+            rc = endpoints_add(e, span_of(others->items[i].text), why);
+    }
+    return rc;
+}
+
+bool endpoints_equal(const struct endpoints *a, const struct endpoints *b)
+{
+    if (a->count != b->count)
+        return false;
+    for (size_t i = 0; i < a->count; i++) {
+        if (count_text(a, a->items[i].text) != count_text(b, a->items[i].text))
+            return false;
+    }
+    return true;
+}
+
+void endpoints_join(const struct endpoints *e, const char *separator, struct buf *out)
+{
+    for (size_t i = 0; i < e->count; i++)
+        buf_printf(out, "%s%s", i > 0 ? separator : "", e->items[i].text);
+}

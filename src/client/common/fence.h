@@ -1,0 +1,20 @@
+/* fence: COPSE_FENCE, the locks that writes depend on. base/proto/fence_line.h has its form. */
+#pragma once
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "client/httpc/fail.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct span fence_text(void);
+bool fence_is_set(void);
+/* Whether a write has failed because one of the locks is no longer held. */
+bool fence_is_lost(const struct fail *f);
+/* Adds a lock to the environment. */
+void fence_add(struct span key, uint64_t created_index);
+/* Puts a condition for each lock before those in the array CONDITIONS. 0, or ERR_USAGE with the
+ * reason in WHY. */
+int fence_add_conditions(json_t *conditions, struct buf *why) CP_MUST_CHECK;

@@ -1,0 +1,22 @@
+/* members: the members API as a client sees it. A member is the JSON object of the answer. */
+#pragma once
+
+#include "base/check.h"
+#include "client/httpc/fail.h"
+
+#include <jansson.h>
+
+struct client;
+
+/* METHOD on /v2/members[/NAME], with PEER_URLS (a JSON array as text) or NULL. 0, or an error with
+ * F set. *ROOT (or ROOT NULL) gets the answer of GET and POST: json_decref in every case. */
+int members_ask(struct client *c, const char *method, const char *name, const char *peer_urls,
+                json_t **root, struct fail *f) CP_MUST_CHECK;
+/* All of them, as an array; else as members_ask. */
+int members_list(struct client *c, json_t **members, struct fail *f) CP_MUST_CHECK;
+
+/* "" when absent. */
+const char *member_text(const json_t *member, const char *name);
+/* Appends the URLs of a list (peerURLs, clientURLs). */
+void member_add_urls(struct buf *out, const json_t *member, const char *name,
+                     const char *separator);

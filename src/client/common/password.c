@@ -1,0 +1,105 @@
+/* password: see password.h. */
+#include "base/buf.h"
+#include "base/file.h"
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/saved_text.h"
+#include "client/common/password.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#define STATUS_INTERRUPTED 255
+#define CTRL_C             3
+
+/* Byte by byte: what stands behind the line is not ours to take. False when Ctrl-C came, on a
+ * terminal. */
+static bool read_line(struct buf *line, bool terminal)
+{
+    char c;
+
+    for (;;) {
+        ssize_t n = read(STDIN_FILENO, &c, 1);
+
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n <= 0 || c == '\n')
+            return true;
+        if (terminal && c == CTRL_C)
+            return false;
+        buf_char(line, c);
+    }
+}
+
+/* No echo, and Ctrl-C as a byte that ends the line, so that we put the terminal right before we go.
+ */
+static void silence(const struct termios *before)
+{
+    struct termios quiet = *before;
+
+    quiet.c_lflag &= ~(tcflag_t)(ECHO | ISIG);
+    quiet.c_cc[VEOL] = CTRL_C;
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet);
+}
+
+char *password_ask(const char *prompt)
+{
+    struct termios before;
+    struct buf line = {0};
+    bool terminal = tcgetattr(STDIN_FILENO, &before) == 0;
+
+    if (terminal)
+        silence(&before);
+    fputs(prompt, stdout);
+    fflush(stdout);
+
+    bool whole = read_line(&line, terminal);
+
+    if (terminal)
+        tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
+    if (!whole)
+        _exit(STATUS_INTERRUPTED);
+    fputs("\n", stdout);
+    fflush(stdout);
+    if (line.len > 0 && line.ptr[line.len - 1] == '\r')
+        line.len--;
+    buf_char(&line, '\0');
+    return line.ptr;
+}
+
+char *password_read(const char *path, struct buf *why)
+{
+    struct buf text = {0};
+    char *password = NULL;
+    int rc = file_read(path, PASSWORD_FILE_BYTES, &text);
+
+    if (rc == 0 && !saved_text_clean(&text))
+        rc = -EILSEQ;
+    while (text.len > 0 && (text.ptr[text.len - 1] == '\n' || text.ptr[text.len - 1] == '\r'))
+        text.len--;
+
+    const char *line = buf_cstr(&text);
+
+    line += strspn(line, "\r\n");
+    if (rc != 0)
+        buf_printf(why, "read password file %s: %s", path, strerror(-rc));
+    else if (line[0] == '\0' || line + strcspn(line, "\n") != text.ptr + text.len)
+        buf_printf(why, "password file %s: it must have one line, the password", path);
+    else
+        password = mem_strdup(line);
+    buf_fini(&text);
+    return password;
+}
+
+char *password_generate(void)
+{
+    char digits[33];
+
+    snprintf(digits, sizeof(digits), "%016" PRIx64 "%016" PRIx64, rand_u64(), rand_u64());
+    return mem_strdup(digits);
+}

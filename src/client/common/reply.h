@@ -1,0 +1,72 @@
+/* reply: what is inside an answer: JSON, or the words why it is not; a node of the key API. */
+#pragma once
+
+#include "base/check.h"
+#include "base/span.h"
+#include "client/httpc/fail.h"
+#include "client/httpc/http.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* How the reason begins for which a server refuses a request that may work a moment later. */
+#define REPLY_TOO_MANY "etcdserver: too many requests"
+
+/* Gives the value in *ROOT (json_decref), or ERR_MALFORMED with Go's message in F. */
+int reply_json(const struct http_reply *r, json_t **root, struct fail *f) CP_MUST_CHECK;
+/* ERR_NET, with the `message` member of the body in F, or why it cannot be read. */
+int reply_message(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
+/* Appends what an answer that is a failure gives as its reason; nothing if it is no JSON. */
+void reply_reason(const struct http_reply *r, struct buf *out);
+/* The errorCode in the body, or 0. */
+uint64_t reply_code(const struct http_reply *r);
+/* ERR_MALFORMED: the response is not one of the key API. */
+int reply_invalid_json(struct fail *f) CP_MUST_CHECK;
+/* ERR_NET: "unexpected status code N". */
+int reply_unexpected(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
+/* -ENOTSUP, with FAIL_TOO_OLD. `lack` is such as "cannot read the past". */
+int reply_too_old(const char *lack, struct fail *f) CP_MUST_CHECK;
+/* Whether the server has no such route: status 404 without an error of the API. */
+bool reply_lacks_route(const struct http_reply *r);
+/* Whether F says that a transaction's condition on `key` is false. */
+bool reply_names_condition(const struct fail *f, struct span key);
+/* Appends the header X-Copse-Lacks in words, such as "the right to read /a". */
+void reply_add_lack(struct buf *out, struct span lacks);
+
+/* 0 for a success; ERR_NET or ERR_MALFORMED with the error of the key API in F. */
+int reply_check(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
+/* The same, and gives the body as reply_json does. */
+int reply_check_json(const struct http_reply *r, json_t **root, struct fail *f) CP_MUST_CHECK;
+/* As reply_check, for a request with `at`, which older servers ignore. */
+int reply_check_past(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
+
+/* An event of the key API. */
+struct event_reply {
+    json_t *root;
+    const char *action;
+    const json_t *node, *prev_node; /* in root; prev_node may be NULL */
+    uint64_t index;                 /* X-Etcd-Index; 0 when absent */
+};
+
+/* Takes an answer of the key API apart. 0, or an error with F set. An empty body of a success is an
+ * error too; OUT->index is set then, if it is there. */
+int reply_event(const struct http_reply *r, struct event_reply *out, struct fail *f) CP_MUST_CHECK;
+/* Whether it is such a success, as a watch gets at the server's time limit. */
+bool reply_is_empty(const struct http_reply *r);
+/* A line of GET /v2/watch: 0, or the error that it is. NODE is NULL in a line that is no event. */
+int reply_line(struct span line, struct event_reply *out, struct fail *f) CP_MUST_CHECK;
+/* The event of a transaction's first operation. */
+int reply_first_result(const struct http_reply *r, struct event_reply *out,
+                       struct fail *f) CP_MUST_CHECK;
+/* Whether the event removes its key or directory. */
+bool event_reply_removes(const struct event_reply *e);
+void event_reply_fini(struct event_reply *e);
+
+/* "" for what is no string. */
+const char *json_text(const json_t *value);
+struct span node_text(const json_t *node, const char *name); /* empty when absent */
+uint64_t node_number(const json_t *node, const char *name);  /* 0 when absent */
+bool node_is_dir(const json_t *node);
+/* Whether the value has a NUL, or bytes that JSON could not carry. */
+bool node_is_binary(const json_t *node);

@@ -1,0 +1,447 @@
+/* session: see session.h. */
+#include "client/common/session.h"
+#include "base/env.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "client/common/dns.h"
+#include "client/common/password.h"
+#include "client/common/print.h"
+#include "client/common/reply.h"
+#include "client/httpc/tls_files.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* COPSE_NAME, or where that is absent or empty ETCDCTL_NAME; "" at last. */
+static const char *variable(const char *name)
+{
+    static const char *const prefixes[] = {"COPSE_", "ETCDCTL_"};
+    const char *text = "";
+
+    for (size_t i = 0; i < CP_COUNT(prefixes) && text[0] == '\0'; i++) {
+        char whole[64];
+
+        snprintf(whole, sizeof(whole), "%s%s", prefixes[i], name);
+        text = env_text(whole);
+    }
+    return text;
+}
+
+/* The option, or the variable where the option is absent or empty; "" at last. */
+static const char *option_or_env(const struct session *s, const char *option, const char *name)
+{
+    const char *text = opts_text(s->global, option);
+
+    return text[0] != '\0' ? text : variable(name);
+}
+
+/* Whether what the DNS names is trusted without a certificate for the domain. */
+static bool any_discovered(const struct session *s)
+{
+    return opts_flag(s->global, "insecure-discovery") || variable("INSECURE_DISCOVERY")[0] != '\0';
+}
+
+static int read_endpoints(struct session *s, struct buf *why)
+{
+    static const struct {
+        const char *option, *name;
+    } sources[] = {
+        {"endpoints", "ENDPOINTS"},
+        {"endpoint", "ENDPOINT"},
+        {"peers", "PEERS"},
+    };
+    const char *domain = option_or_env(s, "discovery-srv", "DISCOVERY_SRV");
+
+    if (domain[0] != '\0') {
+        int rc = dns_discover(domain, any_discovered(s), &s->client.endpoints, why);
+
+        if (rc != 0 || s->client.endpoints.count > 0)
+            return rc;
+    }
+    for (size_t i = 0; i < CP_COUNT(sources); i++) {
+        const char *list = option_or_env(s, sources[i].option, sources[i].name);
+
+        if (list[0] != '\0')
+            return endpoints_add_list(&s->client.endpoints, list, why);
+    }
+    return endpoints_add_list(&s->client.endpoints, "http://127.0.0.1:2379,http://127.0.0.1:4001",
+                              why);
+}
+
+/* COPSE_CERT_FILE and COPSE_KEY_FILE are settings of the server, too. A client beside it is given
+ * them as well, perhaps without the right to read them, and seldom needs a certificate. */
+static bool is_servers(const struct session *s)
+{
+    return option_or_env(s, "cert-file", "CLIENT_CERT_FILE")[0] == '\0' &&
+           option_or_env(s, "key-file", "CLIENT_KEY_FILE")[0] == '\0' &&
+           (env_text("COPSE_CERT_FILE")[0] != '\0' || env_text("COPSE_KEY_FILE")[0] != '\0');
+}
+
+static const char *file_of(const struct session *s, const char *option, const char *own,
+                           const char *shared)
+{
+    const char *file = option_or_env(s, option, own);
+
+    return file[0] != '\0' ? file : variable(shared);
+}
+
+/* LEFT_OUT becomes the reason why the files of the server are not taken, if they are not. */
+static struct http_tls tls_of(const struct session *s, struct buf *left_out)
+{
+    struct http_tls tls = {
+        .cert_file = file_of(s, "cert-file", "CLIENT_CERT_FILE", "CERT_FILE"),
+        .key_file = file_of(s, "key-file", "CLIENT_KEY_FILE", "KEY_FILE"),
+        .ca_file = "",
+        .server_name = any_discovered(s) ? "" : option_or_env(s, "discovery-srv", "DISCOVERY_SRV"),
+    };
+
+    if (is_servers(s) && tls_files_check(&tls, left_out) != 0)
+        tls.cert_file = tls.key_file = "";
+    tls.ca_file = file_of(s, "ca-file", "CLIENT_CA_FILE", "CA_FILE");
+    return tls;
+}
+
+int session_check_tls(const struct session *s, struct buf *why)
+{
+    struct buf left_out = {0};
+    struct http_tls tls = tls_of(s, &left_out);
+
+    buf_fini(&left_out);
+    return tls_files_check(&tls, why);
+}
+
+/* Over https a certificate may be asked for. */
+static void tell_left_out(const struct session *s, struct buf *left_out)
+{
+    bool https = false;
+
+    for (size_t i = 0; i < s->client.endpoints.count; i++)
+        https = https || strncasecmp(s->client.endpoints.items[i].root, "https:", 6) == 0;
+    if (https && left_out->len > 0)
+        fprintf(stderr,
+                "COPSE_CERT_FILE and COPSE_KEY_FILE are left out: %s; the client's own are "
+                "COPSE_CLIENT_CERT_FILE and COPSE_CLIENT_KEY_FILE\n",
+                buf_cstr(left_out));
+    buf_fini(left_out);
+}
+
+static int read_credentials(struct session *s, struct buf *why)
+{
+    const char *text = option_or_env(s, "username", "USERNAME");
+    const char *file = option_or_env(s, "password-file", "PASSWORD_FILE");
+    const char *colon = strchr(text, ':');
+
+    if (opts_get(s->global, "password-file")->set && (text[0] == '\0' || colon != NULL)) {
+        buf_lit(why, "--password-file needs --username with a name alone");
+        return ERR_USAGE;
+    }
+    if (text[0] == '\0')
+        return 0;
+    s->client.user = mem_strdup(text);
+    if (colon != NULL) {
+        s->client.user[colon - text] = '\0';
+        s->client.password = mem_strdup(colon + 1);
+    } else {
+        s->client.password_file = file[0] != '\0' ? file : NULL;
+        s->client.password = file[0] != '\0' ? password_read(file, why) : password_ask("Password: ");
+    }
+    return s->client.password != NULL ? 0 : ERR_USAGE;
+}
+
+bool session_is_etcdctl(const struct session *s)
+{
+    return strcmp(s->program, "etcdctl") == 0;
+}
+
+bool session_wants_json(const struct session *s)
+{
+    return strcmp(s->output, "json") == 0;
+}
+
+enum exit_status session_check_output(const struct session *s)
+{
+    if (session_wants_json(s) || strcmp(s->output, "simple") == 0)
+        return EXIT_FINE;
+    return session_fail_text("this command has the output formats simple and json", EXIT_ARGUMENTS);
+}
+
+void session_ignore_unknown_output(struct session *s)
+{
+    if (session_is_etcdctl(s) || print_knows_format(s->output))
+        return;
+    fprintf(stderr, "Warning: the unknown output format \"%s\" is ignored.\n", s->output);
+    s->output = "simple";
+}
+
+static void print_endpoints(const struct session *s, const char *before, const char *after)
+{
+    struct buf list = {0};
+
+    endpoints_join(&s->client.endpoints, ",", &list);
+    fprintf(stderr, "%s(%s)%s\n", before, buf_cstr(&list), after);
+    buf_fini(&list);
+}
+
+static int sync_in_time(struct session *s, struct fail *f)
+{
+    if (s->client.debug)
+        print_endpoints(s, "start to sync cluster using endpoints", "");
+    session_start_clock(s);
+
+    int rc = client_sync(&s->client, f);
+
+    client_stop_clock(&s->client);
+    return rc;
+}
+
+/* Failures other than an unreachable cluster do not stop anything: the list given is used. */
+static enum exit_status sync_endpoints(struct session *s)
+{
+    struct fail f = {0};
+    enum exit_status status = EXIT_FINE;
+    int rc = sync_in_time(s, &f);
+
+    if (rc != 0 && f.no_endpoints) {
+        print_endpoints(s,
+                        "etcd cluster has no published client endpoints.\n"
+                        "Try '--no-sync' if you want to access non-published client endpoints",
+                        ".");
+        status = session_fail(&f, EXIT_SERVER);
+    } else if (rc != 0 && f.connection) {
+        status = session_fail(&f, EXIT_CONNECTION);
+    } else if (s->client.debug) {
+        print_endpoints(s, "got endpoints", " after sync");
+    }
+    fail_fini(&f);
+    return status;
+}
+
+enum exit_status session_open(struct session *s, bool with_sync)
+{
+    struct buf why = {0};
+
+    if (s->client.http != NULL)
+        return EXIT_FINE;
+    session_ignore_unknown_output(s);
+
+    int rc = read_endpoints(s, &why);
+
+    if (rc != 0 && rc != ERR_USAGE && s->client.is_lasting) { /* session_find_members asks again */
+        buf_clear(&why);
+        rc = 0;
+    }
+    if (rc == 0)
+        rc = session_check_tls(s, &why);
+    if (rc == 0)
+        rc = read_credentials(s, &why);
+    if (rc != 0) {
+        fprintf(stderr, "%s\n", buf_cstr(&why));
+        buf_fini(&why);
+        return EXIT_ARGUMENTS;
+    }
+    buf_fini(&why);
+
+    struct buf left_out = {0};
+    struct http_tls tls = tls_of(s, &left_out);
+
+    tell_left_out(s, &left_out);
+    endpoints_shuffle(&s->client.endpoints);
+    s->client.http = http_new(&tls);
+    s->client.is_etcdctl = session_is_etcdctl(s);
+    s->client.debug = opts_flag(s->global, "debug");
+    s->client.header_timeout_ns = opts_int(s->global, "timeout");
+    if (with_sync && !opts_flag(s->global, "no-sync")) {
+        enum exit_status status = sync_endpoints(s);
+
+        if (status != EXIT_FINE)
+            return status;
+    }
+    client_show_endpoints(&s->client);
+    return EXIT_FINE;
+}
+
+enum exit_status session_open_lasting(struct session *s)
+{
+    s->client.is_lasting = true;
+    return session_open(s, false);
+}
+
+void session_copy(const struct session *s, struct session *out)
+{
+    const struct client *c = &s->client;
+    struct buf ignored = {0};
+    struct http_tls tls = tls_of(s, &ignored);
+
+    *out = *s;
+    out->client = (struct client){
+        .http = http_new(&tls),
+        .cluster = {.id = c->cluster.id},
+        .debug = c->debug,
+        .header_timeout_ns = c->header_timeout_ns,
+        .is_lasting = c->is_lasting,
+        .is_etcdctl = c->is_etcdctl,
+        .user = c->user != NULL ? mem_strdup(c->user) : NULL,
+        .password = c->password != NULL ? mem_strdup(c->password) : NULL,
+        .password_file = c->password_file,
+    };
+    CP_ASSERT(endpoints_add_missing(&out->client.endpoints, &c->endpoints, &ignored) == 0);
+    buf_fini(&ignored);
+}
+
+int session_find_members(struct session *s, struct fail *f)
+{
+    struct client *c = &s->client;
+
+    fail_clear(f);
+    if (c->endpoints.count == 0) {
+        f->connection = read_endpoints(s, &f->text) != 0;
+        if (f->connection)
+            return ERR_NET;
+        endpoints_shuffle(&c->endpoints);
+    }
+    if (opts_flag(s->global, "no-sync"))
+        return 0;
+
+    int rc = c->given.count > 0 ? 0 : endpoints_add_missing(&c->given, &c->endpoints, &f->text);
+
+    if (rc == 0)
+        rc = sync_in_time(s, f);
+    if (f->final && client_has_time(c)) /* only this step is out of time: others were not asked */
+        f->connection = false;
+    if (rc == 0 && c->debug)
+        print_endpoints(s, "got endpoints", " after sync");
+    return rc;
+}
+
+void session_follow_members(struct session *s)
+{
+    if (!opts_flag(s->global, "no-sync"))
+        client_follow_members(&s->client, opts_int(s->global, "total-timeout"));
+}
+
+enum exit_status session_open_with_fallback(struct session *s)
+{
+    struct fail f = {0};
+    enum exit_status status = session_open(s, false);
+
+    if (status == EXIT_FINE && session_find_members(s, &f) != 0 && f.connection)
+        status = session_fail(&f, EXIT_CONNECTION);
+    fail_fini(&f);
+    return status;
+}
+
+void session_limit_time(struct session *s)
+{
+    if (opts_get(s->global, "total-timeout")->set)
+        client_limit_time(&s->client, opts_int(s->global, "total-timeout"));
+}
+
+enum exit_status session_status_of(const struct fail *f)
+{
+    return fail_is_unanswered(f) ? EXIT_CONNECTION : EXIT_SERVER;
+}
+
+void session_start_clock(struct session *s)
+{
+    client_start_clock(&s->client, opts_int(s->global, "total-timeout"));
+}
+
+enum exit_status session_begin(struct session *s, const struct opts *o, size_t args,
+                               const char *wrong)
+{
+    if (o->args_count != args)
+        return session_refuse(wrong);
+
+    enum exit_status status = session_open(s, true);
+
+    if (status == EXIT_FINE)
+        session_start_clock(s);
+    return status;
+}
+
+void session_close(struct session *s)
+{
+    client_fini(&s->client);
+}
+
+static void print_err(const char *before, const struct buf *text)
+{
+    fflush(stdout);
+    fputs(before, stderr);
+    if (text->len > 0)
+        fwrite(text->ptr, 1, text->len, stderr);
+    fputc('\n', stderr);
+}
+
+enum exit_status session_fail(const struct fail *f, enum exit_status status)
+{
+    print_err("Error:  ", &f->text);
+    if (f->detail.len > 0)
+        print_err("", &f->detail);
+    return status;
+}
+
+enum exit_status session_fail_text(const char *text, enum exit_status status)
+{
+    fprintf(stderr, "Error:  %s\n", text);
+    return status;
+}
+
+enum exit_status session_fail_bare(const struct fail *f)
+{
+    print_err("", &f->text);
+    return EXIT_ARGUMENTS;
+}
+
+enum exit_status session_refuse(const char *text)
+{
+    fprintf(stderr, "%s\n", text);
+    return EXIT_ARGUMENTS;
+}
+
+void session_point_to_help(const struct session *s)
+{
+    fprintf(stderr, "`%s %s%s%s%s--help` lists the options.\n", s->program, s->group,
+            s->group[0] != '\0' ? " " : "", s->command, s->command[0] != '\0' ? " " : "");
+}
+
+void session_explain_denial(const struct session *s)
+{
+    struct span lacks = buf_as_span(&s->client.lacks);
+    struct buf text = {0};
+
+    if (isatty(STDERR_FILENO) == 0 && (lacks.len == 0 || session_is_etcdctl(s)))
+        return;
+    if (s->client.user == NULL && lacks.len == 0) {
+        fprintf(stderr, "Guests may not do this. Sign in with: %s -u NAME ...\n", s->program);
+        return;
+    }
+    if (lacks.len == 0) /* older servers do not say which */
+        buf_lit(&text, "The password is wrong, or the user lacks this right");
+    else if (s->client.user != NULL)
+        buf_printf(&text, "The password is right, but %s lacks ", s->client.user);
+    else
+        buf_lit(&text, "The user of the certificate lacks ");
+    if (lacks.len > 0)
+        reply_add_lack(&text, lacks);
+    fprintf(stderr, "%s.", buf_cstr(&text));
+    buf_fini(&text);
+    if (lacks.len == 0 || memchr(lacks.ptr, '/', lacks.len) != NULL)
+        fprintf(stderr, " A directory needs both /DIR and /DIR/*%s.",
+                strcmp(s->command, "rm") == 0 ? ", and a slash at its end: rm -r /DIR/" : "");
+    fprintf(stderr, " See the roles with: %s -u root user get %s\n", s->program,
+            s->client.user != NULL ? s->client.user : "NAME");
+}
+
+static void on_interrupt(int sig CP_UNUSED)
+{
+    _exit(EXIT_FINE);
+}
+
+void session_end_at_interrupt(void)
+{
+    signal(SIGINT, on_interrupt);
+}

@@ -1,0 +1,82 @@
+/* http: one HTTP exchange with one server over libcurl; its failures in the words of Go's net
+ * package. Connections are kept open from one exchange to the next. */
+#pragma once
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "client/httpc/fail.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct http;
+struct http_transfer;
+
+struct http_tls {
+    const char *cert_file, *key_file, *ca_file; /* "" for none; kept until http_free */
+    const char *server_name; /* that certificates must name; "": the host of the URL */
+    bool unverified; /* accepts any certificate. Only for `alive`, which sends no secret */
+};
+
+struct http_call {
+    const char *method;
+    const char *url;
+    const char *endpoint; /* as messages name it */
+    const char *body;     /* or NULL for none */
+    size_t body_bytes;
+    const char *content_type; /* of the body */
+    bool changes;             /* sent once at most */
+    bool direct;              /* uses no proxy, whatever the environment says */
+    bool lines;               /* a response of JSON lines is read by http_read_line */
+    const char *header;       /* one more, or NULL */
+    uint64_t cluster_id;      /* if not 0, a copse of another cluster refuses the request */
+    bool keeps_connection;    /* CHANGES: may use an open connection. If the server closes that
+                                 one, nobody knows whether the request took effect */
+    const char *user;         /* or NULL; with password, sent as Basic authentication */
+    const char *password;
+    uint64_t header_deadline_ns, deadline_ns; /* of the monotonic clock; 0: none */
+    uint64_t patience_ns; /* 0, or for a response that may take for ever: a server that is silent is
+                             checked (http_check.c), for the first time after so long */
+    bool idles;           /* pauses within the response are usual, so they are checked less often */
+};
+
+struct http_reply {
+    int status;
+    /* Of a call for LINES, if they are to come. It has a connection of its own, so other calls can
+     * be made meanwhile. The reply then stays where it is; finish it before http_free. */
+    struct http_transfer *stream;
+    uint64_t heard_ns; /* when bytes of it were last taken in */
+    struct buf body;
+    struct buf cluster_id, etcd_index; /* X-Etcd-…; empty when absent */
+    struct buf etag;
+    struct buf at, pulse, lacks; /* X-Copse-… */
+    struct buf location, retry_after;
+    struct buf warning; /* the header, as it came */
+};
+
+/* The deadline for a timeout that begins now. A timeout of 0 or less is none. */
+uint64_t http_deadline_ns(int64_t timeout_ns);
+
+struct http *http_new(const struct http_tls *tls);
+/* Ends the process with SIGPIPE, as a write would, when nobody reads standard output any more while
+ * an exchange waits. */
+void http_end_with_reader(struct http *h);
+/* Calls and waits for lines fail with FAIL_WOKEN while FD is readable. -1 ends that. */
+void http_wake_on(struct http *h, int fd);
+/* Sleeps. Returns false if the descriptor of http_wake_on has ended the pause early. */
+bool http_pause(const struct http *h, int pause_ms);
+/* While this is on, a chunked response with status 200 is a stream, and http_read_line returns all
+ * bytes that have arrived in place of a line. */
+void http_read_in_pieces(struct http *h, bool on);
+void http_free(struct http *h);
+/* 0, or ERR_NET with F set; OUT (zeroed or used before) is emptied first and to be finished by the
+ * caller. */
+int http_do(struct http *h, const struct http_call *call, struct http_reply *out,
+            struct fail *f) CP_MUST_CHECK;
+/* Waits for the next line of a reply with a stream, until DEADLINE_NS. 0 with *LINE, which is valid
+ * until the next call and has no newline; or ERR_NET with F set. After FAIL_SILENT and FAIL_WOKEN
+ * the stream goes on; otherwise nothing more comes. */
+int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *line,
+                   struct fail *f) CP_MUST_CHECK;
+/* Closes a stream without reading the rest. */
+void http_reply_fini(struct http_reply *r);

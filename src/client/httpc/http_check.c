@@ -1,0 +1,70 @@
+/* http_check: a server that is frozen, or whose machine hangs, keeps its connections open. So one
+ * that owes us a response is asked for its version now and then, over a new connection. */
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/num.h"
+#include "client/httpc/http_priv.h"
+
+#include <string.h>
+
+/* Both in terms of the time that a server has for the head of a response. */
+#define SILENCE 15
+#define ANSWER  3
+
+#define PATIENCE_MAX_NS (3600 * (uint64_t)NS_PER_S)
+
+static uint64_t patience_ns(const struct http_call *call)
+{
+    return num_min(call->patience_ns, PATIENCE_MAX_NS);
+}
+
+uint64_t http_silence_ns(const struct http_call *call)
+{
+    return SILENCE * patience_ns(call);
+}
+
+/* Half of the time that the call has left is kept for other servers. */
+static uint64_t answer_deadline_ns(const struct http_call *call)
+{
+    uint64_t now_ns = clock_mono_ns(&clock_system), limit_ns = ANSWER * patience_ns(call);
+
+    if (call->deadline_ns > 0)
+        limit_ns = num_min(limit_ns, num_excess(call->deadline_ns, now_ns) / 2);
+    return now_ns + limit_ns;
+}
+
+bool http_answers(const struct http *like, const struct http_call *call)
+{
+    const char *host = strstr(call->url, "://") + 3;
+    struct buf url = {0};
+
+    buf_printf(&url, "%.*s/version", (int)(host + strcspn(host, "/?") - call->url), call->url);
+
+    const struct http_call question = {
+        .method = "GET",
+        .url = buf_cstr(&url),
+        .endpoint = call->endpoint,
+        .deadline_ns = answer_deadline_ns(call),
+    };
+    struct http *h = http_new(&like->tls);
+    struct http_reply reply = {0};
+    struct fail f = {0};
+
+    http_wake_on(h, like->wake_fd);
+
+    bool answers = http_do(h, &question, &reply, &f) == 0 || f.cause == FAIL_WOKEN;
+
+    http_reply_fini(&reply);
+    fail_fini(&f);
+    http_free(h);
+    buf_fini(&url);
+    return answers;
+}
+
+int http_fail_silent(const struct http_transfer *t, const struct http_call *call, struct fail *f)
+{
+    buf_printf(&f->text, "client: endpoint %s no longer answers", call->endpoint);
+    f->cause = FAIL_SILENT;
+    f->sent = http_is_sent(t, call, CURLE_OPERATION_TIMEDOUT);
+    return ERR_NET;
+}

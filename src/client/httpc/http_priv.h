@@ -1,0 +1,70 @@
+/* http_priv: begin and end of an exchange. The caller runs the transfer between them. */
+#pragma once
+
+#include "base/list.h"
+#include "client/httpc/http.h"
+
+#include <curl/curl.h>
+
+/* Notices a server that vanished while we wait for its response, for which there may be no limit.
+ */
+#define KEEPALIVE_S 30
+
+struct http {
+    struct http_tls tls;
+    CURLSH *sessions;               /* of TLS, which a new connection resumes */
+    struct http_transfer *transfer; /* for the next call, with its connection; or NULL */
+    struct list uploads;            /* transfers with a body; see http_early.c */
+    int wake_fd;
+    bool ends_with_reader, in_pieces;
+};
+
+/* One exchange after the other. */
+struct http_transfer {
+    struct http *http;
+    CURL *easy;
+    CURLM *multi;
+    char dialled[80];            /* first address tried in this exchange */
+    char words[CURL_ERROR_SIZE]; /* libcurl's own, on the last failure */
+    struct buf head;             /* see response_head.h */
+    bool headers_done;
+    bool sends;        /* libcurl has begun to send the request */
+    bool sends_once;   /* and must not begin again */
+    bool lines;        /* the call is for lines */
+    bool has_lines;    /* and so is the response */
+    bool heard;        /* something has come since CHECK_NS was set */
+    uint64_t check_ns; /* when to check a server that is silent */
+    size_t read;       /* bytes of the body that were given as lines */
+    size_t searched;   /* and up to where no other line ends */
+    struct http_reply *reply;
+    struct curl_slist *headers, *connect_to;
+    /* For http_early.c. */
+    struct list upload;
+    int local_port;    /* of the connection; 0 before it sends */
+    struct buf unread; /* what was left in it when it was closed */
+};
+
+/* A handle whose descriptors are closed in programs that we start. NULL if there are no descriptors
+ * left: libcurl then refuses each use of it, and the exchange fails. */
+CURLM *http_multi_new(void);
+
+/* Gives CALL to libcurl; what CALL points to stays until http_end. OUT as in http_do. */
+void http_begin(struct http_transfer *t, const struct http_call *call, struct http_reply *out);
+/* The transfer ended with RESULT, which http_explain takes apart. */
+void http_end(struct http_transfer *t);
+/* 0 if there is a response; otherwise ERR_NET, and in F why not. Before http_end. */
+int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode result,
+                 struct fail *f) CP_MUST_CHECK;
+/* Parts of http_begin and http_end. */
+void http_early_begin(struct http_transfer *t, const struct http_call *call);
+void http_early_end(struct http_transfer *t);
+/* After a write has failed: whether the server had refused the request. That is the reply then. */
+bool http_early_take_refusal(struct http_transfer *t);
+/* How long the server of CALL may be silent before it is checked. */
+uint64_t http_silence_ns(const struct http_call *call);
+/* Whether the server of CALL still answers anything. True, too, if the check was woken. */
+bool http_answers(const struct http *like, const struct http_call *call);
+/* Sets F for a server that does not. Returns ERR_NET. */
+int http_fail_silent(const struct http_transfer *t, const struct http_call *call, struct fail *f);
+/* Whether the server may have got all of the request. */
+bool http_is_sent(const struct http_transfer *t, const struct http_call *call, CURLcode result);

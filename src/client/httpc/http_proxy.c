@@ -1,0 +1,81 @@
+#include "client/httpc/http_proxy.h"
+
+#include "base/span.h"
+
+#include <curl/curl.h>
+#include <stdlib.h>
+
+/* Whether the URL's host is this machine: proxies are not asked then, whatever the environment
+ * says. */
+static bool is_loopback(const char *url)
+{
+    const char *at = strstr(url, "://");
+    const char *host = at != NULL ? at + 3 : url;
+
+    return strncmp(host, "127.", 4) == 0 || strncmp(host, "[::1]", 5) == 0 ||
+           (strncmp(host, "localhost", 9) == 0 &&
+            (host[9] == ':' || host[9] == '/' || host[9] == '\0'));
+}
+
+static const char *variable(const char *name, const char *other)
+{
+    const char *text = getenv(name);
+
+    if (text == NULL || text[0] == '\0')
+        text = getenv(other);
+    return text != NULL ? text : "";
+}
+
+/* Whether ENTRY is HOST:PORT and names this host, or with a dot in front or not, a
+ * domain above it. */
+static bool names_port(struct span entry, const char *host, const char *port)
+{
+    const char *colon = memrchr(entry.ptr, ':', entry.len);
+    size_t len = colon != NULL ? (size_t)(colon - entry.ptr) : 0, host_len = strlen(host);
+
+    if (len == 0 || !span_eq(span_from(entry, len + 1), span_of(port)) || host_len < len ||
+        strncasecmp(host + host_len - len, entry.ptr, len) != 0)
+        return false;
+    return entry.ptr[0] == '.' || host_len == len || host[host_len - len - 1] == '.';
+}
+
+/* Whether an exception with a port holds for URL: libcurl knows only those without. */
+static bool is_excepted(const char *url)
+{
+    static const char separators[] = ", ";
+    CURLU *u = curl_url();
+    char *host = NULL, *port = NULL;
+    bool found = false;
+
+    if (u != NULL && curl_url_set(u, CURLUPART_URL, url, 0) == CURLUE_OK &&
+        curl_url_get(u, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
+        curl_url_get(u, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK) {
+        for (const char *at = http_proxy_exceptions(); *at != '\0' && !found;) {
+            size_t len = strcspn(at, separators);
+
+            found = names_port(span_make(at, len), host, port);
+            at += len;
+            at += strspn(at, separators);
+        }
+    }
+    curl_free(host);
+    curl_free(port);
+    curl_url_cleanup(u);
+    return found;
+}
+
+/* Not as libcurl does: no ALL_PROXY, and HTTP_PROXY counts, unless it may be a header of a request
+ * that this is a CGI program for. */
+const char *http_proxy_for(const char *url)
+{
+    if (is_loopback(url) || is_excepted(url))
+        return "";
+    if (strncasecmp(url, "https:", 6) == 0)
+        return variable("HTTPS_PROXY", "https_proxy");
+    return variable(getenv("REQUEST_METHOD") == NULL ? "HTTP_PROXY" : "http_proxy", "http_proxy");
+}
+
+const char *http_proxy_exceptions(void)
+{
+    return variable("NO_PROXY", "no_proxy");
+}

@@ -1,0 +1,403 @@
+/* lease: see lease.h. */
+#include "client/lease/lease.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/json/jsonw.h"
+#include "base/proto/fence_line.h"
+#include "base/proto/limits.h"
+#include "base/proto/v2.h"
+#include "client/common/key_request.h"
+#include "client/common/reply.h"
+#include "client/common/transaction.h"
+#include "client/httpc/http_many.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/timerfd.h>
+
+#define ATTEMPTS 6 /* one each sixth of the time to live */
+#define RETRY_MS 200
+
+uint64_t lease_clock_ns(void)
+{
+    return clock_boot_ns(&clock_system);
+}
+
+int lease_timer_open(void)
+{
+    int timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+
+    CP_ASSERT(timer >= 0);
+    return timer;
+}
+
+void lease_timer_set(int timer, uint64_t at_ns)
+{
+    struct itimerspec when = {0}; /* never */
+
+    if (at_ns != UINT64_MAX) {
+        at_ns += at_ns == 0;
+        when.it_value.tv_sec = (time_t)(at_ns / (uint64_t)NS_PER_S);
+        when.it_value.tv_nsec = (long)(at_ns % (uint64_t)NS_PER_S);
+    }
+    CP_ASSERT(timerfd_settime(timer, TFD_TIMER_ABSTIME, &when, NULL) == 0);
+}
+
+enum exit_status lease_check_arguments(const struct opts *o)
+{
+    int64_t ttl_ns = opts_int(o, "ttl");
+
+    if (ttl_ns < NS_PER_S || ttl_ns > LIMIT_LEASE_TTL_S * NS_PER_S) {
+        fprintf(stderr, "--ttl must be from 1 to %d seconds\n", LIMIT_LEASE_TTL_S);
+        return EXIT_ARGUMENTS;
+    }
+    if (ttl_ns % NS_PER_S != 0)
+        return session_refuse("--ttl must be a whole number of seconds");
+    if (strchr(o->args[0], '\n') != NULL || !jsonw_is_utf8(span_of(o->args[0])))
+        return session_refuse("the key must be one line of UTF-8");
+    return EXIT_FINE;
+}
+
+/* Reads the event of a response. 0, or an error with F set. */
+static int take_event(const struct http_reply *reply, struct event_reply *e, struct fail *f)
+{
+    if (reply_lacks_route(reply)) {
+        buf_lit(&f->text, "the server has no leases: it is etcd, or a copse that is too old");
+        f->final = true;
+        return ERR_NET;
+    }
+    return reply_event(reply, e, f);
+}
+
+static int ask(struct lease *l, const struct client_request *like, struct event_reply *e,
+               struct fail *f)
+{
+    struct client_request r = *like;
+    struct http_reply reply = {0};
+    struct buf path = {0};
+
+    buf_printf(&path, "/v2/leases%s", l->key.ptr[0] == '/' ? "" : "/");
+    buf_span(&path, buf_as_span(&l->key));
+    r.path = buf_as_span(&path);
+
+    int rc = client_do(l->client, &r, &reply, f);
+
+    if (rc == 0)
+        rc = take_event(&reply, e, f);
+    http_reply_fini(&reply);
+    buf_fini(&path);
+    return rc;
+}
+
+/* Makes `l` the lease of this node. */
+static void hold(struct lease *l, const json_t *node)
+{
+    buf_clear(&l->key);
+    buf_span(&l->key, node_text(node, "key"));
+    l->created_index = node_number(node, "createdIndex");
+    l->written_index = node_number(node, "modifiedIndex");
+    pair_number(&l->form, "createdIndex", l->created_index);
+    l->many = http_many_new_servers(l->client->http, ATTEMPTS);
+}
+
+/* Sends `form`, which it releases, and holds the lease of the response. */
+static int obtain(struct lease *l, const char *key, const char *method, struct buf *form,
+                  struct fail *f)
+{
+    struct event_reply e;
+
+    buf_printf(&l->key, "%s", key[0] != '\0' ? key : "/");
+
+    int rc = ask(l,
+                 &(struct client_request){.method = method,
+                                          .body = form->ptr,
+                                          .body_bytes = form->len,
+                                          .content_type = "application/x-www-form-urlencoded"},
+                 &e, f);
+
+    buf_fini(form);
+    if (rc != 0) {
+        lease_fini(l);
+        return rc;
+    }
+    hold(l, e.node);
+    event_reply_fini(&e);
+    return 0;
+}
+
+int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s, const char *value,
+               struct fail *f)
+{
+    struct buf form = {0};
+
+    *l = (struct lease){.client = c, .ttl_s = ttl_s};
+    pair_number(&form, "ttl", (uint64_t)ttl_s);
+    pair_text(&form, "value", span_of(value));
+    return obtain(l, key, "POST", &form, f);
+}
+
+int lease_resume(struct lease *l, struct client *c, const char *key, int64_t ttl_s, uint64_t number,
+                 struct fail *f)
+{
+    struct buf form = {0};
+
+    *l = (struct lease){.client = c, .ttl_s = ttl_s};
+    pair_number(&form, "createdIndex", number);
+    return obtain(l, key, "PUT", &form, f);
+}
+
+/* Only the list of all leases has their times to live. Sets none if `node` is not in it. */
+static int read_ttl(struct lease *l, const json_t *node, struct fail *f)
+{
+    const struct client_request list = {.method = "GET", .path = span_of("/v2/leases")};
+    struct http_reply reply = {0};
+    json_t *root = NULL, *lease;
+    size_t i;
+    int rc = client_do(l->client, &list, &reply, f);
+
+    if (rc == 0)
+        rc = reply_check_json(&reply, &root, f);
+    json_array_foreach(json_object_get(root, "leases"), i, lease)
+    {
+        if (node_number(lease, "createdIndex") == node_number(node, "createdIndex"))
+            l->ttl_s = (int64_t)node_number(lease, "ttl");
+    }
+    json_decref(root);
+    http_reply_fini(&reply);
+    return rc;
+}
+
+static int refuse(struct fail *f, int code)
+{
+    f->code = code;
+    return ERR_NET;
+}
+
+int lease_take_over(struct lease *l, struct session *s, const char *key, const char *value,
+                    struct fail *f)
+{
+    struct key_request request = {.method = "GET", .key = key};
+    struct event_reply e;
+
+    *l = (struct lease){.client = &s->client};
+    pair_bool(&request.query, "quorum", true);
+
+    int rc = key_request_send(s, &request, &e, NULL, f);
+
+    key_request_fini(&request);
+    if (rc != 0)
+        return rc;
+    if (lease_is_other_key(l->client, key))
+        rc = refuse(f, V2_NOT_A_LEASE);
+    else if (!span_eq(node_text(e.node, "value"), span_of(value)))
+        rc = refuse(f, V2_TEST_FAILED);
+    else
+        rc = read_ttl(l, e.node, f);
+    if (rc == 0 && l->ttl_s == 0)
+        rc = refuse(f, V2_KEY_NOT_FOUND);
+    if (rc == 0)
+        hold(l, e.node);
+    event_reply_fini(&e);
+    return rc;
+}
+
+int lease_claim(struct lease *l, struct session *s, const char *value, struct fail *f)
+{
+    struct key_request request = {.method = "PUT", .key = buf_cstr(&l->key), .has_form = true};
+    struct event_reply e;
+
+    pair_number(&request.query, "prevIndex", l->written_index);
+    pair_value(&request.form, span_of(value));
+
+    int rc = key_request_send(s, &request, &e, NULL, f);
+
+    key_request_fini(&request);
+    if (rc != 0)
+        return rc;
+    l->written_index = node_number(e.node, "modifiedIndex");
+    event_reply_fini(&e);
+    return 0;
+}
+
+int lease_remove_unclaimed(struct lease *l, struct session *s, struct fail *f)
+{
+    const char *key = buf_cstr(&l->key);
+    json_t *condition =
+        json_pack("{s:s, s:I}", "key", key, "modifiedIndex", (json_int_t)l->written_index);
+    json_t *removal = json_pack("{s:s, s:s}", "action", "delete", "key", key);
+    struct event_reply e;
+    int rc = transaction_send_one(s, condition, removal, &e, f);
+
+    if (rc == 0)
+        event_reply_fini(&e);
+    return rc;
+}
+
+void lease_renew(struct lease *l)
+{
+    struct client *c = l->client;
+    struct http_exchange *exchange = http_many_idle(l->many);
+    struct client_request r = {.method = "PUT",
+                               .body = l->form.ptr,
+                               .body_bytes = l->form.len,
+                               .content_type = "application/x-www-form-urlencoded"};
+    struct buf path = {0};
+
+    if (exchange == NULL)
+        return;
+    buf_lit(&path, "/v2/leases");
+    buf_span(&path, buf_as_span(&l->key));
+    r.path = buf_as_span(&path);
+    exchange->sent_ns = lease_clock_ns();
+    /* Renewals may be repeated: they need no care about being sent once. */
+    exchange->call = (struct http_call){.deadline_ns = http_deadline_ns(l->ttl_s * NS_PER_S)};
+    client_begin(c, &c->endpoints.items[c->pinned], &r, l->many, exchange);
+    buf_fini(&path);
+    client_turn(c);
+}
+
+bool lease_has_other(const struct lease *l)
+{
+    return l->failed < l->client->endpoints.count;
+}
+
+bool lease_is_gone(const struct fail *f)
+{
+    return f->code == V2_KEY_NOT_FOUND || f->code == V2_TEST_FAILED || f->code == V2_NOT_A_LEASE;
+}
+
+static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
+{
+    struct fail *f = &exchange->fail;
+    struct event_reply e;
+    bool is_foreign =
+        client_check_cluster(l->client, exchange->call.endpoint, &exchange->reply, f) != 0;
+
+    client_name_refused_user(l->client, &exchange->reply, f);
+    if (!is_foreign && exchange->rc == 0 && take_event(&exchange->reply, &e, f) == 0) {
+        event_reply_fini(&e);
+        l->failed = 0;
+        return LEASE_RENEWED;
+    }
+    if (f->code == V2_UNAUTHORIZED)
+        (void)client_reload_password(l->client); /* for the next renewal */
+    l->code = f->code;
+    buf_clear(&l->why);
+    buf_span(&l->why, buf_as_span(&f->text));
+    buf_span(&l->why, buf_as_span(&f->lack));
+    l->failed++;
+    if (is_foreign && !lease_has_other(l) &&
+        followed_cluster_is_gone(&l->client->cluster, clock_mono_ms()))
+        return LEASE_REFUSED; /* the lease has gone with its cluster */
+    return lease_is_gone(f) ? LEASE_REFUSED : LEASE_FAILED;
+}
+
+/* The server that has answered is asked first the next time. */
+static void pin(struct client *c, const char *endpoint)
+{
+    for (size_t i = 0; i < c->endpoints.count; i++) {
+        if (c->endpoints.items[i].text == endpoint)
+            c->pinned = i;
+    }
+}
+
+enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count, uint64_t *sent_ns)
+{
+    struct http_exchange *exchange = http_many_poll(l->many, fds, count);
+
+    if (exchange == NULL)
+        return LEASE_NOTHING;
+
+    enum lease_outcome outcome = judge(l, exchange);
+
+    *sent_ns = exchange->sent_ns;
+    if (outcome == LEASE_RENEWED)
+        pin(l->client, exchange->call.endpoint);
+    return outcome;
+}
+
+void lease_follow_members(struct lease *l)
+{
+    if (!http_many_is_busy(l->many)) /* a renewal under way refers to an endpoint */
+        client_follow_members(l->client, l->ttl_s * NS_PER_S / ATTEMPTS);
+}
+
+int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct fail *f)
+{
+    struct client *c = l->client;
+    struct event_reply e;
+    uint64_t end_ns = lease_clock_ns() + (uint64_t)(retry_s * NS_PER_S);
+    int rc = 0;
+
+    for (size_t i = 0; i < c->endpoints.count || lease_clock_ns() < end_ns; i++) {
+        if (i >= c->endpoints.count)
+            clock_sleep_ms(RETRY_MS);
+        client_start_clock(c, timeout_ns);
+        rc = ask(l, &(struct client_request){.method = "DELETE", .query = buf_cstr(&l->form)}, &e,
+                 f);
+        if (rc == 0) {
+            event_reply_fini(&e);
+            return 0;
+        }
+        if (lease_is_gone(f) && i > 0) { /* by an attempt without a response */
+            fail_clear(f);
+            return 0;
+        }
+        if (f->code != 0 || (f->final && (!f->connection || lease_clock_ns() >= end_ns)))
+            break;
+        client_turn(c);
+    }
+    return rc;
+}
+
+/* Tries to renew the lease with this number. Only the error code remains in `f`. */
+static void try_number(struct client *c, const char *key, uint64_t number, struct fail *f)
+{
+    struct lease l = {.client = c};
+    struct event_reply e;
+
+    buf_printf(&l.key, "/%s", key);
+    pair_number(&l.form, "createdIndex", number);
+    if (ask(&l, &(struct client_request){.method = "PUT", .query = buf_cstr(&l.form)}, &e, f) == 0)
+        event_reply_fini(&e);
+    lease_fini(&l);
+    fail_fini(f);
+}
+
+/* Renews with a number that no lease has. The list of all leases would cost much more. */
+bool lease_is_other_key(struct client *c, const char *key)
+{
+    struct fail f = {0};
+
+    try_number(c, key, UINT64_MAX, &f);
+    return f.code == V2_NOT_A_LEASE;
+}
+
+bool lease_has_ended(struct client *c, const char *key, uint64_t number)
+{
+    struct fail f = {0};
+
+    try_number(c, key, number, &f);
+    return lease_is_gone(&f);
+}
+
+uint64_t lease_number_in(struct span lines, struct span key)
+{
+    struct span name;
+    uint64_t number;
+
+    while (lines.len > 0) {
+        if (fence_line_read(span_cut(&lines, '\n'), &name, &number) && span_eq(name, key))
+            return number;
+    }
+    return 0;
+}
+
+void lease_fini(struct lease *l)
+{
+    http_many_free(l->many);
+    buf_fini(&l->key);
+    buf_fini(&l->why);
+    buf_fini(&l->form);
+    *l = (struct lease){0};
+}

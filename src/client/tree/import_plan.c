@@ -1,0 +1,357 @@
+#include "client/tree/import_plan.h"
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "client/tree/key_path.h"
+
+#include <stdlib.h>
+
+#define SAME_TIME_NS (2 * NS_PER_S)
+
+void import_plan_begin(struct import_plan *p, struct tree_input *in, bool deletes)
+{
+    *p = (struct import_plan){.in = in, .deletes = deletes};
+}
+
+void import_plan_fini(struct import_plan *p)
+{
+    for (size_t i = 0; i < PLAN_LISTS; i++)
+        mem_free(p->lists[i].steps);
+    buf_fini(&p->notes);
+    buf_fini(&p->omitted_dir);
+    buf_fini(&p->blocking_dir);
+    text_store_fini(&p->texts);
+}
+
+/* ---- what to list ---- */
+
+struct roots {
+    struct span *dirs;
+    size_t count;
+    size_t last; /* the one that had the key before */
+};
+
+static void add_root(struct roots *r, struct span dir)
+{
+    r->dirs = mem_grow(r->dirs, r->count, sizeof(*r->dirs));
+    r->dirs[r->count++] = dir;
+}
+
+static bool is_covered(struct roots *r, struct span key)
+{
+    if (r->last < r->count && key_path_is_listed(key, r->dirs[r->last]))
+        return true;
+    for (size_t i = 0; i < r->count; i++) {
+        if (key_path_is_listed(key, r->dirs[i])) {
+            r->last = i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static int by_path(const void *a, const void *b)
+{
+    return key_path_order(*(const struct span *)a, *(const struct span *)b);
+}
+
+/* Drops directories that the listing of another one shows. */
+static void drop_covered(struct roots *r)
+{
+    struct roots kept = {0};
+
+    if (r->count > 0)
+        qsort(r->dirs, r->count, sizeof(*r->dirs), by_path);
+    for (size_t i = 0; i < r->count; i++) {
+        if (!is_covered(&kept, r->dirs[i]))
+            add_root(&kept, r->dirs[i]);
+    }
+    mem_free(r->dirs);
+    *r = kept;
+}
+
+/* The length of the path up to the last name that begins with an underscore. Listings of the
+ * directories above do not show it. */
+static size_t hidden_bytes(struct span key)
+{
+    const char *at = key.len > 0 ? key.ptr + key.len : key.ptr;
+
+    while (at > key.ptr) {
+        const char *slash = memrchr(key.ptr, '/', (size_t)(at - key.ptr));
+
+        if (slash[1] == '_')
+            return (size_t)(at - key.ptr);
+        at = slash;
+    }
+    return 0;
+}
+
+/* The deepest path that contains both, or is one of them. */
+static struct span common_path(struct span a, struct span b)
+{
+    size_t n = 0, slash = 0;
+
+    while (n < a.len && n < b.len && a.ptr[n] == b.ptr[n]) {
+        if (a.ptr[n] == '/')
+            slash = n;
+        n++;
+    }
+    if ((n == a.len || a.ptr[n] == '/') && (n == b.len || b.ptr[n] == '/'))
+        slash = n;
+    return (struct span){a.ptr, slash};
+}
+
+size_t import_plan_listings(const struct import_plan *p, struct span **out)
+{
+    const struct tree_input *in = p->in;
+    struct roots r = {0};
+    struct span group = {0}; /* contains the keys since the last add_root */
+    size_t hidden = 0;
+
+    for (size_t i = 0; i < in->exported_count; i++)
+        add_root(&r, in->exported[i]);
+    drop_covered(&r);
+    for (size_t i = 0; i < in->count; i++) {
+        struct span key = tree_entry_key(&in->entries[i]);
+
+        if (is_covered(&r, key))
+            continue;
+
+        struct span common = common_path(group, key);
+        size_t bytes = hidden_bytes(key);
+
+        if (group.ptr != NULL && bytes == hidden && common.len >= hidden) {
+            group = common;
+            continue;
+        }
+        if (group.ptr != NULL)
+            add_root(&r, group);
+        group = key;
+        hidden = bytes;
+    }
+    if (group.ptr != NULL)
+        add_root(&r, group);
+    drop_covered(&r);
+    *out = r.dirs;
+    return r.count;
+}
+
+/* ---- steps ---- */
+
+static struct plan_step *add_step(struct import_plan *p, enum plan_list_name name,
+                                  enum plan_action action)
+{
+    struct plan_list *l = &p->lists[name];
+
+    l->steps = mem_grow(l->steps, l->count, sizeof(*l->steps));
+    l->steps[l->count] = (struct plan_step){.action = action};
+    return &l->steps[l->count++];
+}
+
+static void add_entry(struct import_plan *p, const struct tree_entry *e, enum plan_action action)
+{
+    bool dir = e->kind == TREE_DIR;
+    struct plan_step *s = add_step(p, dir ? PLAN_DIRS : PLAN_FILES, action);
+
+    s->entry = e;
+    s->rank = dir ? (uint32_t)key_path_depth(tree_entry_key(e)) : 0;
+}
+
+static struct plan_step *add_key(struct import_plan *p, enum plan_list_name name,
+                                 enum plan_action action, struct span key)
+{
+    struct plan_step *s = add_step(p, name, action);
+
+    s->key = text_store_add(&p->texts, key, SPAN(""));
+    s->key_bytes = key.len;
+    return s;
+}
+
+/* FILES is the list for a file; the next one is that for a directory. */
+static void add_deletion(struct import_plan *p, enum plan_list_name files,
+                         const struct listing_node *n)
+{
+    if (n->damaged_key) {
+        buf_printf(&p->notes, "not deleted, its name is not UTF-8: ");
+        buf_span(&p->notes, n->key);
+        buf_char(&p->notes, '\n');
+    } else if (n->dir) {
+        struct plan_step *s = add_key(p, files + 1, PLAN_DELETE_DIR, n->key);
+
+        s->rank = UINT32_MAX - (uint32_t)key_path_depth(n->key);
+    } else {
+        add_key(p, files, PLAN_DELETE_FILE, n->key)->modified = n->modified;
+    }
+}
+
+/* ---- what the server has ---- */
+
+/* The first entry that is not before KEY. Fast if keys come in order. */
+static size_t find(const struct import_plan *p, struct span key)
+{
+    const struct tree_entry *e = p->in->entries;
+    size_t low = 0, high = p->in->count, at = p->next;
+
+    if (at > 0 && key_path_order(tree_entry_key(&e[at - 1]), key) >= 0)
+        high = at - 1;
+    else if (at == high || key_path_order(tree_entry_key(&e[at]), key) >= 0)
+        return at;
+    else
+        low = at + 1;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (key_path_order(tree_entry_key(&e[middle]), key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* Whether KEY is in a directory that the input has completely, or, unless BELOW, is one. */
+static bool is_complete(const struct import_plan *p, struct span key, bool below)
+{
+    for (size_t i = 0; i < p->in->exported_count; i++) {
+        struct span dir = p->in->exported[i];
+
+        if (key_path_is_listed(key, dir) && (!below || key_path_is_below(key, dir)))
+            return true;
+    }
+    return false;
+}
+
+static bool may_delete(const struct import_plan *p, struct span key)
+{
+    return p->deletes && is_complete(p, key, true);
+}
+
+static int delete_blocking(struct import_plan *p, const struct listing_node *n,
+                           const struct tree_entry *e, struct buf *why)
+{
+    if (!may_delete(p, n->key)) {
+        buf_printf(why, "line %u: on the server ", e->line);
+        buf_span(why, n->key);
+        buf_printf(why, " is a %s; delete it%s", n->dir ? "directory" : "file",
+                   p->deletes ? "" : ", or use --delete");
+        return ERR_MALFORMED;
+    }
+    add_deletion(p, PLAN_BLOCKING_FILES, n);
+    if (n->dir) {
+        buf_clear(&p->blocking_dir);
+        buf_span(&p->blocking_dir, n->key);
+    }
+    return 0;
+}
+
+static bool is_same_time(const struct tree_entry *e, const struct listing_node *n)
+{
+    if (!n->has_expiration || e->expires_ns == NEVER_EXPIRES)
+        return !n->has_expiration && e->expires_ns == NEVER_EXPIRES;
+
+    int64_t more = e->expires_ns > n->expires_ns ? e->expires_ns : n->expires_ns;
+    int64_t less = e->expires_ns > n->expires_ns ? n->expires_ns : e->expires_ns;
+
+    return (uint64_t)more - (uint64_t)less < SAME_TIME_NS;
+}
+
+/* Both are files, or both are directories. */
+static void compare(struct import_plan *p, const struct listing_node *n, const struct tree_entry *e)
+{
+    bool same_value = n->dir || (!n->damaged_value && span_eq(n->value, tree_entry_value(e)));
+
+    if (!same_value)
+        add_entry(p, e, PLAN_SET);
+    else if (is_same_time(e, n))
+        p->unchanged++;
+    else if (n->dir)
+        add_entry(p, e, PLAN_SET_DIR_TIME);
+    else /* a refresh cannot remove the expiration */
+        add_entry(p, e, e->expires_ns == NEVER_EXPIRES ? PLAN_SET : PLAN_REFRESH);
+}
+
+static int plan_named(struct import_plan *p, const struct listing_node *n, struct tree_entry *e,
+                      struct buf *why)
+{
+    if (e->kind == TREE_OMITTED) {
+        buf_clear(&p->omitted_dir);
+        buf_span(&p->omitted_dir, n->key);
+        return 0;
+    }
+    if (n->dir != (e->kind == TREE_DIR))
+        return delete_blocking(p, n, e, why);
+    e->found = true;
+    compare(p, n, e);
+    return 0;
+}
+
+/* The input does not name N; the entries from AT on may be in it. */
+static int plan_unnamed(struct import_plan *p, const struct listing_node *n, size_t at,
+                        struct buf *why)
+{
+    const struct tree_input *in = p->in;
+    bool omitted = false;
+
+    while (at < in->count && in->entries[at].kind == TREE_OMITTED &&
+           key_path_is_below(tree_entry_key(&in->entries[at]), n->key)) {
+        omitted = true;
+        at++;
+    }
+
+    bool needed = at < in->count && key_path_is_below(tree_entry_key(&in->entries[at]), n->key);
+
+    if (needed && !n->dir)
+        return delete_blocking(p, n, &in->entries[at], why);
+    if (needed || omitted) {
+        /* A complete listing names the directories that expire. */
+        if (n->has_expiration && n->dir && is_complete(p, n->key, false))
+            add_key(p, PLAN_DIRS, PLAN_SET_DIR_TIME, n->key)->rank =
+                (uint32_t)key_path_depth(n->key);
+    } else if (may_delete(p, n->key)) {
+        add_deletion(p, PLAN_SURPLUS_FILES, n);
+    }
+    return 0;
+}
+
+int import_plan_node(struct import_plan *p, const struct listing_node *n, struct buf *why)
+{
+    if (n->key.len == 0 ||
+        (p->omitted_dir.len > 0 && key_path_is_below(n->key, buf_as_span(&p->omitted_dir))))
+        return 0;
+    if (p->blocking_dir.len > 0 && key_path_is_below(n->key, buf_as_span(&p->blocking_dir))) {
+        add_deletion(p, PLAN_BLOCKING_FILES, n);
+        return 0;
+    }
+
+    size_t at = find(p, n->key);
+    struct tree_entry *e = at < p->in->count ? &p->in->entries[at] : NULL;
+    bool named = e != NULL && span_eq(tree_entry_key(e), n->key) &&
+                 (!n->damaged_key || e->kind == TREE_OMITTED);
+
+    p->next = at + named;
+    return named ? plan_named(p, n, e, why) : plan_unnamed(p, n, at, why);
+}
+
+static int by_rank(const void *a, const void *b)
+{
+    const struct plan_step *x = a, *y = b;
+
+    return (x->rank > y->rank) - (x->rank < y->rank);
+}
+
+void import_plan_end(struct import_plan *p)
+{
+    for (size_t i = 0; i < p->in->count; i++) {
+        const struct tree_entry *e = &p->in->entries[i];
+
+        if (!e->found && e->kind != TREE_OMITTED)
+            add_entry(p, e, e->kind == TREE_DIR ? PLAN_MAKE_DIR : PLAN_SET);
+    }
+    for (size_t i = 0; i < PLAN_LISTS; i++) {
+        struct plan_list *l = &p->lists[i];
+
+        if (i != PLAN_FILES && l->count > 1)
+            qsort(l->steps, l->count, sizeof(*l->steps), by_rank);
+    }
+}

@@ -1,0 +1,285 @@
+#include "commands/command_line.h"
+
+#include "base/num.h"
+#include "base/spelling.h"
+#include "base/text_quote.h"
+#include "client/common/print.h"
+#include "commands/commands.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* ---- unknown options ---- */
+
+/* The option of DEFS that WORD may be a slip for, or NULL. */
+static const char *near_option(const struct opt_def *defs, size_t count, const char *word)
+{
+    const char *start = word + strspn(word, "-"), *nearest = NULL;
+    struct span name = span_make(start, strcspn(start, "="));
+    unsigned least = SPELLING_BYTES;
+
+    for (size_t i = 0; i < count; i++) {
+        unsigned distance = spelling_distance(name, span_of(defs[i].name));
+
+        if (distance < least) {
+            least = distance;
+            nearest = defs[i].name;
+        }
+    }
+    return spelling_is_near(name, least) ? nearest : NULL;
+}
+
+bool command_line_is_near_global(const char *word)
+{
+    return near_option(commands_options, commands_options_count, word) != NULL;
+}
+
+/* The word that opts_parse has refused as unknown, or NULL. */
+static const char *unknown_option(struct buf *why)
+{
+    static const char unknown[] = "flag provided but not defined: ";
+
+    return span_starts(buf_as_span(why), SPAN(unknown)) ? buf_cstr(why) + strlen(unknown) : NULL;
+}
+
+/* Adds to WHY where the unknown option WORD belongs, or which one it may be a slip for. WORD may be
+ * NULL, or point into WHY. */
+static void add_advice(const struct session *s, const struct opts *o, const char *word,
+                       struct buf *why)
+{
+    if (word == NULL)
+        return;
+
+    const char *near = near_option(o->defs, o->count, word);
+
+    if (s->command[0] != '\0' && commands_option_named_by(word) != NULL)
+        buf_lit(why, ": it stands before the command");
+    else if (!session_is_etcdctl(s) && near != NULL)
+        buf_printf(why, "; did you mean --%s?", near);
+}
+
+/* Returns the first argument before `--` that is spelt like a global option, or NULL. */
+static const char *global_among_arguments(const struct opts *o)
+{
+    for (size_t i = 0; i < num_min(o->args_count, o->dashes_at); i++) {
+        if (commands_option_named_by(o->args[i]) != NULL)
+            return o->args[i];
+    }
+    return NULL;
+}
+
+/* Returns an argument that must have been meant as an option, or NULL. A value can be any text, and
+ * so can the words of another program. */
+static const char *stray_option(const struct ctl_command *c, const struct opts *o)
+{
+    for (size_t i = 0; o->args_count > c->takes && i < o->args_count && i < o->dashes_at; i++) {
+        if (o->args[i][0] == '-' && o->args[i][1] != '\0')
+            return o->args[i];
+    }
+    if (o->syntax == OPTS_ETCDCTL || c->surplus == SURPLUS_OF_VALUE ||
+        (c->takes == SIZE_MAX && o->dashes_at == SIZE_MAX))
+        return NULL;
+    return global_among_arguments(o);
+}
+
+/* ---- reading ---- */
+
+static enum opts_syntax syntax_of(const struct session *s)
+{
+    return session_is_etcdctl(s) ? OPTS_ETCDCTL : OPTS_COPSE;
+}
+
+/* The options of O from FIRST on are global ones. */
+static void take_globals(struct session *s, const struct opts *o, size_t first)
+{
+    for (size_t i = first; i < o->count; i++) {
+        const struct opt_def *def = opts_find(s->global, span_of(o->defs[i].name));
+
+        if (o->values[i].set)
+            s->global->values[def - s->global->defs] = o->values[i];
+    }
+    s->output = opts_text(s->global, "output");
+}
+
+bool command_line_read_leading(struct session *s, char **words, size_t count, struct opts *o,
+                               struct buf *why)
+{
+    size_t known = s->group[0] != '\0' && session_is_etcdctl(s) ? 0 : commands_options_count;
+
+    if (opts_parse(o, commands_options, known, OPTS_LEADING, syntax_of(s), words, count, why) !=
+        0) {
+        add_advice(s, o, unknown_option(why), why);
+        return false;
+    }
+    take_globals(s, o, 0);
+    return true;
+}
+
+/* The global options that one attempt to read the words accepts. */
+struct reading {
+    const struct opt_def *globals;
+    size_t count;
+};
+
+/* etcd's client passes over a global option that follows the arguments, unless the command counts
+ * them, or a boolean option comes directly before it. To obey the option instead could send the
+ * write of an old script to another cluster. */
+static void drop_late_globals(const struct ctl_command *c, struct opts *o)
+{
+    size_t i = c->takes;
+
+    while (c->surplus != SURPLUS_PASSED && i < num_min(o->args_count, o->dashes_at)) {
+        const struct opt_def *def = commands_option_named_by(o->args[i]);
+
+        if (def == NULL || opts_follows_bool(o, i)) {
+            i++;
+            continue;
+        }
+
+        bool needs_value = def->kind != OPT_BOOL && strchr(o->args[i], '=') == NULL;
+
+        fprintf(stderr, "Warning: --%s is ignored. Put it before the command.\n", def->name);
+        opts_remove_arg(o, i);
+        if (needs_value && i < num_min(o->args_count, o->dashes_at))
+            opts_remove_arg(o, i);
+    }
+}
+
+static bool read_with(struct session *s, const struct ctl_command *c, struct reading reading,
+                      char **words, size_t count, struct opts *o, struct buf *why)
+{
+    struct opt_def defs[OPTS_MAX];
+    size_t known = c->defs_count + reading.count;
+
+    CP_ASSERT(known <= OPTS_MAX);
+    for (size_t i = 0; i < known; i++)
+        defs[i] = i < c->defs_count ? c->defs[i] : reading.globals[i - c->defs_count];
+
+    int rc = opts_parse(o, defs, known, OPTS_ANYWHERE, syntax_of(s), words, count, why);
+
+    if (rc == 0 && session_is_etcdctl(s))
+        drop_late_globals(c, o);
+
+    const char *stray = rc != 0 || o->help ? NULL : stray_option(c, o);
+
+    if (rc != 0) {
+        add_advice(s, o, unknown_option(why), why);
+    } else if (stray != NULL) {
+        buf_printf(why, "%s is no option of this command", stray);
+        add_advice(s, o, stray, why);
+    } else {
+        take_globals(s, o, c->defs_count);
+    }
+    o->defs = c->defs;
+    o->count = c->defs_count;
+    return rc == 0 && stray == NULL;
+}
+
+bool command_line_read(struct session *s, const struct ctl_command *c, char **words, size_t count,
+                       struct opts *o, struct buf *why)
+{
+    /* The first valid reading counts. So `set KEY -o` and `set -o json KEY -u` have a value. */
+    const struct reading readings[] = {
+        {commands_options, 0},
+        {commands_option_named_by("--output"), 1},
+        {commands_options, commands_options_count},
+    };
+
+    for (size_t i = 0; !read_with(s, c, readings[i], words, count, o, why); i++) {
+        if (session_is_etcdctl(s) || i + 1 == CP_COUNT(readings))
+            return false;
+        opts_fini(o);
+        buf_clear(why);
+    }
+    return true;
+}
+
+/* ---- what a command would drop ---- */
+
+/* Shows how a shell takes WORDS as one argument. */
+static void add_as_one_word(struct buf *out, const char *const *words)
+{
+    buf_char(out, '\'');
+    for (; *words != NULL; words++) {
+        for (const char *at = *words; *at != '\0'; at++)
+            buf_span(out, *at == '\'' ? SPAN("'\\''") : span_make(at, 1));
+        buf_char(out, words[1] != NULL ? ' ' : '\'');
+    }
+}
+
+/* Returns how many arguments the usage line of C allows. That can be more than `c->takes`. */
+static size_t most_arguments(const struct ctl_command *c)
+{
+    size_t count = 0;
+
+    for (struct span rest = span_of(c->arguments); rest.len > 0;)
+        count += span_cut(&rest, ' ').len > 0;
+    return strstr(c->arguments, "...") != NULL ? SIZE_MAX : count;
+}
+
+/* `rm /d --recursive true` means what it says. In `set /flag --no-sync true`, it is the value. */
+static void drop_surplus_true(const struct ctl_command *c, struct opts *o)
+{
+    size_t most = num_max(c->takes, most_arguments(c));
+
+    for (size_t i = o->args_count; i-- > most;) {
+        if (opts_follows_bool(o, i) && strcmp(o->args[i], "true") == 0)
+            opts_remove_arg(o, i);
+    }
+}
+
+static bool drop_surplus(const struct ctl_command *c, struct opts *o)
+{
+    struct buf text = {0};
+    size_t filled = 0;
+
+    for (size_t i = c->takes; i < o->args_count; i++) {
+        filled += o->args[i][0] != '\0';
+        buf_char(&text, ' ');
+        text_quote(&text, span_of(o->args[i]));
+    }
+    if (c->surplus == SURPLUS_IGNORED || filled <= (c->surplus == SURPLUS_ONE_IGNORED ? 1U : 0U)) {
+        fprintf(stderr, "Warning: too many arguments: %s ignores%s.\n", c->name, buf_cstr(&text));
+        o->args_count = c->takes;
+        o->args[c->takes] = NULL;
+    } else {
+        buf_lit(&text, "; nothing was changed\n");
+        if (c->surplus == SURPLUS_OF_VALUE) {
+            buf_lit(&text, "Put a value with spaces in quotes: ");
+            add_as_one_word(&text, o->args + c->takes - 1);
+        } else {
+            buf_lit(&text, "Run the command once for each key. Put a key with spaces in quotes.");
+        }
+        fprintf(stderr, "Error:  too many arguments: %s would ignore%s\n", c->name,
+                buf_cstr(&text));
+    }
+    buf_fini(&text);
+    return o->args_count == c->takes;
+}
+
+bool command_line_check(const struct session *s, const struct ctl_command *c, struct opts *o)
+{
+    for (size_t i = 0; c->is_offline && i < s->global->count; i++) {
+        if (s->global->values[i].set) {
+            fprintf(stderr, "Error:  %s asks no server, and has no option --%s\n", c->name,
+                    s->global->defs[i].name);
+            return false;
+        }
+    }
+    if (session_is_etcdctl(s))
+        return true;
+    if (c->prints_event && !opts_flag(o, "raw") && !print_knows_format(s->output)) {
+        fprintf(stderr, "Error:  unknown output format \"%s\"; use simple, extended or json\n",
+                s->output);
+        return false;
+    }
+    drop_surplus_true(c, o);
+    if (c->surplus != SURPLUS_PASSED && o->args_count > c->takes && !drop_surplus(c, o))
+        return false;
+    if (c->surplus == SURPLUS_OF_VALUE && global_among_arguments(o) != NULL)
+        fprintf(stderr, "Warning: the value looks like an option. Put an option before the key, or "
+                        "`--` before the value.\n");
+    if (opts_int(o, "ttl") < 0)
+        fprintf(stderr, "Warning: a negative --ttl is ignored.\n");
+    return true;
+}

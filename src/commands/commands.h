@@ -1,0 +1,17 @@
+/* commands: the features of the client, and the options that stand before a command. */
+#pragma once
+
+#include "client/common/command.h"
+
+extern const struct opt_def commands_options[];
+extern const size_t commands_options_count;
+
+/* Returns command number N of GROUP, or of the program if GROUP is NULL. NULL after the last. */
+const struct ctl_command *commands_at(const struct ctl_command *group, size_t n);
+/* The same by name. */
+const struct ctl_command *commands_find(const struct ctl_command *group, const char *name);
+/* Returns the heading that stands above C in `copse help`, or NULL. */
+const char *commands_heading(const struct ctl_command *c);
+
+/* Returns the global option that a word such as -o or --output=json names, or NULL. */
+const struct opt_def *commands_option_named_by(const char *word);

@@ -1,0 +1,291 @@
+/* ctl: from the words to the command. */
+#include "commands/ctl.h"
+#include "base/proto/compat.h"
+#include "base/spelling.h"
+#include "client/common/fence.h"
+#include "client/common/print.h"
+#include "client/program/program.h"
+#include "commands/command_line.h"
+#include "commands/commands.h"
+#include "commands/help.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool is_help(const char *word)
+{
+    return strcmp(word, "help") == 0 || strcmp(word, "h") == 0;
+}
+
+bool ctl_knows(const char *word)
+{
+    return commands_find(NULL, word) != NULL;
+}
+
+void ctl_list_commands(FILE *out)
+{
+    const struct ctl_command *c;
+
+    for (size_t i = 0; (c = commands_at(NULL, i)) != NULL; i++) {
+        if (commands_heading(c) != NULL)
+            fprintf(out, "\ncommands that %s:\n", commands_heading(c));
+        fprintf(out, "  %-14s  %s\n", c->name, c->text);
+    }
+}
+
+/* Whether the first of COUNT words is a misspelt option of ours, and a command follows. */
+static bool is_slip(char **words, size_t count)
+{
+    for (size_t i = 1; i < count; i++)
+        if (ctl_knows(words[i]))
+            return command_line_is_near_global(words[0]);
+    return false;
+}
+
+bool ctl_claims(int argc, char **argv)
+{
+    size_t i = 1, count = argc > 0 ? (size_t)argc : 0;
+
+    while (i < count && argv[i][0] == '-' && argv[i][1] != '\0') {
+        if (strcmp(argv[i], "--") == 0) {
+            i++;
+            break;
+        }
+
+        const struct opt_def *def = commands_option_named_by(argv[i]);
+
+        if (def == NULL)
+            return is_slip(argv + i, count - i);
+        i += def->kind == OPT_BOOL || strchr(argv[i], '=') != NULL ? 1 : 2;
+    }
+    if (i >= count)
+        return false;
+    if (i > 1) /* a word behind options of ours is a command, be it an unknown one */
+        return true;
+    return ctl_knows(argv[i]) || (is_help(argv[i]) && i + 1 < count && ctl_knows(argv[i + 1]));
+}
+
+static int show(struct buf *text)
+{
+    print_out(text);
+    buf_fini(text);
+    return EXIT_FINE;
+}
+
+/* What people type for a command of GROUP, from other programs or by a slip; NULL: no idea. */
+static const char *meant(const struct ctl_command *group, const char *word)
+{
+    static const char *const synonyms[][2] = {
+        {"put", "set"},
+        {"read", "get"},
+        {"cat", "get"},
+        {"create", "mk"},
+        {"create", "add"},
+        {"new", "add"},
+        {"list", "ls"},
+        {"ls", "list"},
+        {"dir", "ls"},
+        {"delete", "rm"},
+        {"delete", "remove"},
+        {"del", "rm"},
+        {"rm", "remove"},
+        {"remove", "rm"},
+        {"show", "get"},
+        {"password", "passwd"},
+        {"health", "cluster-health"},
+        {"endpoint", "cluster-health"},
+        {"undo", "rollback"},
+        {"log", "history"},
+    };
+    const struct ctl_command *c;
+    const char *nearest = NULL;
+    unsigned least = SPELLING_BYTES;
+
+    for (size_t i = 0; i < CP_COUNT(synonyms); i++) {
+        if (strcmp(synonyms[i][0], word) == 0 && commands_find(group, synonyms[i][1]) != NULL)
+            return synonyms[i][1];
+    }
+    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++) {
+        unsigned distance = spelling_distance(span_of(word), span_of(c->name));
+
+        if (distance < least) {
+            least = distance;
+            nearest = c->name;
+        }
+    }
+    return spelling_is_near(span_of(word), least) ? nearest : NULL;
+}
+
+static int no_topic(const struct session *s, const struct ctl_command *group, const char *topic)
+{
+    const char *other = meant(group, topic);
+
+    if (strcmp(s->program, "copse") == 0)
+        fprintf(stderr, "unknown command '%s'; `copse %s%shelp` lists the commands", topic,
+                group != NULL ? group->name : "", group != NULL ? " " : "");
+    else
+        fprintf(stderr, "No help topic for '%s'", topic);
+    fprintf(stderr, other != NULL ? "; did you mean %s?\n" : "\n", other);
+    return EXIT_UNKNOWN;
+}
+
+/* etcdctl prints `Incorrect Usage: WHY` and the whole HELP; SEPARATOR is ": " or ". ". */
+static int wrong_usage(const struct session *s, struct buf *why, const char *separator,
+                       struct buf *help)
+{
+    if (session_is_etcdctl(s)) {
+        printf("Incorrect Usage%s%s\n\n", separator, buf_cstr(why));
+        print_out(help);
+    }
+    buf_fini(help);
+    fprintf(stderr, "%s\n", buf_cstr(why));
+    if (!session_is_etcdctl(s))
+        session_point_to_help(s);
+    return EXIT_ARGUMENTS;
+}
+
+static int run_command(struct session *s, const struct ctl_command *group,
+                       const struct ctl_command *c, char **words, size_t count)
+{
+    struct opts o;
+    struct buf why = {0}, help = {0};
+    int status, refused = c->is_offline ? EXIT_OFFLINE_ARGUMENTS : EXIT_ARGUMENTS;
+
+    s->command = c->name;
+    if (!command_line_read(s, c, words, count, &o, &why)) {
+        help_command(&help, s->program, group, c);
+        wrong_usage(s, &why, ": ", &help);
+        status = refused;
+    } else if (o.help) {
+        help_command(&help, s->program, group, c);
+        status = show(&help);
+    } else if (!command_line_check(s, c, &o)) {
+        status = refused;
+    } else if (c->is_no_transaction && fence_is_set()) {
+        fprintf(stderr,
+                "Error:  %s cannot depend on COPSE_FENCE: it is no transaction. Unset COPSE_FENCE "
+                "to do it whether the lock is held or not.\n",
+                group != NULL ? group->name : c->name);
+        status = EXIT_ARGUMENTS;
+    } else {
+        status = (int)c->run(s, &o);
+        fflush(stdout);
+        if (status != EXIT_FINE && s->client.last_status == 401)
+            session_explain_denial(s);
+    }
+    buf_fini(&why);
+    opts_fini(&o);
+    return status;
+}
+
+/* GROUP is NULL for the program itself. */
+static void add_overview(const struct session *s, const struct ctl_command *group, bool as_program,
+                         struct buf *help)
+{
+    if (group != NULL)
+        help_group(help, s->program, group, as_program);
+    else
+        help_program(help, s->program);
+}
+
+/* `help WORDS`. WORDS ends with NULL. */
+static int run_help(const struct session *s, const struct ctl_command *group, const char **words)
+{
+    const char *topic = words[0];
+    const struct ctl_command *c = topic != NULL ? commands_find(group, topic) : NULL;
+    struct buf help = {0};
+
+    if (topic == NULL)
+        add_overview(s, group, true, &help);
+    else if (c == NULL)
+        return no_topic(s, group, topic);
+    else if (c->subs != NULL && words[1] != NULL && !session_is_etcdctl(s))
+        return run_help(s, c, words + 1);
+    else if (c->subs != NULL)
+        help_group_short(&help, s->program, c);
+    else
+        help_command(&help, s->program, group, c);
+    return show(&help);
+}
+
+static int run_group(struct session *s, const struct ctl_command *group, char **words,
+                     size_t count);
+
+/* O has the options before a command of GROUP. Its arguments are the words up to END. */
+static int dispatch(struct session *s, const struct ctl_command *group, const struct opts *o,
+                    char **end)
+{
+    struct buf help = {0};
+
+    if (o->help || o->args_count == 0) {
+        add_overview(s, group, false, &help);
+        return show(&help);
+    }
+    if (is_help(o->args[0]))
+        return run_help(s, group, o->args + 1);
+
+    const struct ctl_command *c = commands_find(group, o->args[0]);
+    size_t count = o->args_count - 1;
+
+    if (c == NULL)
+        return no_topic(s, group, o->args[0]);
+    if (c->subs != NULL)
+        return run_group(s, c, end - count, count);
+    return run_command(s, group, c, end - count, count);
+}
+
+static int run_group(struct session *s, const struct ctl_command *group, char **words, size_t count)
+{
+    struct opts o;
+    struct buf why = {0}, help = {0};
+    int status;
+
+    s->group = group->name;
+    if (!command_line_read_leading(s, words, count, &o, &why)) {
+        help_group(&help, s->program, group, false);
+        status = wrong_usage(s, &why, ". ", &help);
+    } else {
+        status = dispatch(s, group, &o, words + count);
+    }
+    buf_fini(&why);
+    opts_fini(&o);
+    return status;
+}
+
+/* A value that went into a full disk must not look as if it had been read. */
+static int check_output(const struct session *s, int status)
+{
+    if (status != EXIT_FINE || (fflush(stdout) == 0 && !ferror(stdout)))
+        return status;
+    fprintf(stderr, "%s: the output could not be written\n", s->program);
+    return EXIT_ARGUMENTS;
+}
+
+int ctl_main(int argc, char **argv)
+{
+    struct opts global;
+    struct session s = {.program = argc > 0 ? basename(argv[0]) : "copse",
+                        .group = "",
+                        .command = "",
+                        .global = &global};
+    struct buf why = {0}, help = {0};
+    size_t count = argc > 1 ? (size_t)argc - 1 : 0;
+    int status;
+
+    program_heed_signals();
+    if (!command_line_read_leading(&s, argv + 1, count, &global, &why)) {
+        help_program(&help, s.program);
+        status = wrong_usage(&s, &why, ". ", &help);
+    } else if (global.version) {
+        /* Scripts read the number behind these very words, whatever the program is called. */
+        printf("etcdctl version: " COMPAT_SERVER "\nAPI version: 2\n");
+        status = EXIT_FINE;
+    } else {
+        status = dispatch(&s, NULL, &global, argv + 1 + count);
+    }
+    status = check_output(&s, status);
+    session_close(&s);
+    buf_fini(&why);
+    opts_fini(&global);
+    return status;
+}

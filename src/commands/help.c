@@ -1,0 +1,164 @@
+/* help: see help.h. */
+#include "commands/help.h"
+
+#include "base/num.h"
+
+#include <string.h>
+
+/* "--output simple, -o simple" */
+static void add_spelling(struct buf *out, const struct opt_def *def)
+{
+    const char *names[2] = {def->name, def->alias};
+
+    for (size_t i = 0; i < 2 && names[i] != NULL; i++) {
+        buf_printf(out, "%s%s%s", i > 0 ? ", " : "", strlen(names[i]) > 1 ? "--" : "-", names[i]);
+        if (def->kind != OPT_BOOL)
+            buf_printf(out, " %s", def->value_name != NULL ? def->value_name : "value");
+    }
+}
+
+static size_t spelling_width(const struct opt_def *def)
+{
+    struct buf b = {0};
+
+    add_spelling(&b, def);
+
+    size_t n = b.len;
+
+    buf_fini(&b);
+    return n;
+}
+
+static void add_options(struct buf *out, const struct opt_def *const *defs, size_t count)
+{
+    size_t width = 0;
+
+    for (size_t i = 0; i < count; i++)
+        width = num_max(width, spelling_width(defs[i]));
+    for (size_t i = 0; i < count; i++) {
+        const struct opt_def *def = defs[i];
+
+        buf_lit(out, "   ");
+        add_spelling(out, def);
+        buf_printf(out, "%*s  %s", (int)(width - spelling_width(def)), "", def->text);
+        if (def->fallback != NULL)
+            buf_printf(out, def->kind == OPT_TEXT ? " (default: \"%s\")" : " (default: %s)",
+                       def->fallback);
+        buf_char(out, '\n');
+    }
+}
+
+/* Returns NULL for an option without a group. */
+static const struct option_group *group_of(const struct ctl_command *c, const struct opt_def *def)
+{
+    for (const struct option_group *g = c->option_groups; g != NULL && g->heading != NULL; g++) {
+        for (struct span rest = span_of(g->names); rest.len > 0;) {
+            if (span_eq(span_cut(&rest, ' '), span_of(def->name)))
+                return g;
+        }
+    }
+    return NULL;
+}
+
+static void add_option_group(struct buf *out, const struct ctl_command *c,
+                             const struct option_group *group)
+{
+    const struct opt_def *defs[OPTS_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < c->defs_count; i++) {
+        if (group_of(c, &c->defs[i]) == group)
+            defs[count++] = &c->defs[i];
+    }
+    if (count > 0)
+        buf_printf(out, "\n%s:\n", group != NULL ? group->heading : "OPTIONS");
+    add_options(out, defs, count);
+}
+
+static void add_commands(struct buf *out, const struct ctl_command *group)
+{
+    const struct ctl_command *c;
+    size_t width = 0;
+
+    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++)
+        width = num_max(width, strlen(c->name));
+    buf_lit(out, "\nCOMMANDS:\n");
+    for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++)
+        buf_printf(out, "   %-*s  %s\n", (int)width, c->name, c->text);
+    if (group == NULL)
+        buf_printf(out, "   %-*s  Shows a list of commands or help for one command\n", (int)width,
+                   "help, h");
+}
+
+void help_global_options(struct buf *out)
+{
+    const struct opt_def *defs[OPTS_MAX];
+    size_t n = 0;
+
+    for (; n < commands_options_count; n++)
+        defs[n] = &commands_options[n];
+    defs[n++] = &help_option;
+    defs[n++] = &version_option;
+    add_options(out, defs, n);
+}
+
+void help_program(struct buf *out, const char *program)
+{
+    buf_printf(out, "NAME:\n   %s - A simple command line client for etcd.\n\n", program);
+    buf_printf(out, "USAGE:\n   %s [global options] command [command options] [arguments...]\n\n",
+               program);
+    buf_lit(out, "VERSION:\n   " PACKAGE_VERSION "\n");
+    add_commands(out, NULL);
+    buf_lit(out, "\nGLOBAL OPTIONS:\n");
+    help_global_options(out);
+}
+
+static void add_title(struct buf *out, const char *program, const struct ctl_command *group,
+                      const struct ctl_command *c)
+{
+    const char *first = group != NULL ? group->name : "", *gap = group != NULL ? " " : "";
+
+    buf_printf(out, "NAME:\n   %s %s%s%s - %s\n\n", program, first, gap, c->name, c->text);
+    buf_printf(out, "USAGE:\n   %s %s%s%s", program, first, gap, c->name);
+}
+
+void help_command(struct buf *out, const char *program, const struct ctl_command *group,
+                  const struct ctl_command *c)
+{
+    add_title(out, program, group, c);
+    buf_printf(out, "%s %s\n", c->defs_count > 0 ? " [command options]" : "", c->arguments);
+    if (c->example != NULL)
+        buf_printf(out, "\nEXAMPLE:\n   %s %s\n", program, c->example);
+    if (c->description != NULL)
+        buf_printf(out, "\nDESCRIPTION:\n   %s\n", c->description);
+    if (c->defs_count == 0)
+        return;
+    add_option_group(out, c, NULL);
+    for (const struct option_group *g = c->option_groups; g != NULL && g->heading != NULL; g++)
+        add_option_group(out, c, g);
+    buf_lit(out, "   \n");
+}
+
+void help_group(struct buf *out, const char *program, const struct ctl_command *group,
+                bool as_program)
+{
+    const struct opt_def *defs[] = {&help_option};
+
+    add_title(out, program, NULL, group);
+    if (as_program)
+        buf_lit(out, " [global options] command [command options] [arguments...]\n\nVERSION:\n  "
+                     " " PACKAGE_VERSION "\n");
+    else
+        buf_lit(out, " command [command options] [arguments...]\n");
+    add_commands(out, group);
+    buf_printf(out, as_program ? "\nGLOBAL OPTIONS:\n" : "\nOPTIONS:\n");
+    add_options(out, defs, 1);
+    if (!as_program)
+        buf_lit(out, "   \n");
+}
+
+void help_group_short(struct buf *out, const char *program, const struct ctl_command *group)
+{
+    add_title(out, program, NULL, group);
+    buf_printf(out, " %s\n", group->arguments);
+}
