@@ -8,7 +8,7 @@
 #include "client/common/session.h"
 #include "deliver/destination/delivery_settings.h"
 #include "deliver/destination/destination.h"
-#include "deliver/destination/turn.h"
+#include "deliver/destination/directory_lock.h"
 
 /* Each attempt at content that has failed the check in place shows it to the service for a moment.
  * But the cause may be a file that is about to arrive. So the first attempts are free. Later ones

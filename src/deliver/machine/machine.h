@@ -32,8 +32,8 @@
 
 #include "client/common/session.h"
 #include "deliver/machine/choice.h"
-#include "deliver/machine/gate.h"
-#include "deliver/machine/judge.h"
+#include "deliver/machine/health_verdict.h"
+#include "deliver/machine/restart_lock.h"
 
 #define MACHINE_RETRY_MIN_MS     1000
 #define MACHINE_RETRY_MAX_MS     60000

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "client/program/program.h"
-#include "deliver/pull/kept_memory.h"
+#include "deliver/pull/saved_state_file.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -28,7 +28,7 @@
 #pragma once
 
 #include "deliver/machine/choice.h"
-#include "deliver/machine/judge.h"
+#include "deliver/machine/health_verdict.h"
 
 #define GATE_RELOADS_MAX   3
 #define GATE_OUTAGE_MS     10000

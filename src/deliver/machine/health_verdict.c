@@ -1,5 +1,5 @@
 /* When CMD runs, and who is to blame if it fails: see judge.h. */
-#include "deliver/machine/judge.h"
+#include "deliver/machine/health_verdict.h"
 
 #include "base/num.h"
 

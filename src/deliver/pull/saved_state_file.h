@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deliver/destination/state_file.h"
-#include "deliver/machine/memory.h"
+#include "deliver/machine/saved_state.h"
 
 /* Leaves `out` zeroed if there is no such file, and after a failure. */
 int kept_memory_read(struct state_dir dir, struct machine_memory *out, struct err *e) CP_MUST_CHECK;

@@ -1,5 +1,5 @@
 /* When the files may change under --lock: see gate.h. */
-#include "deliver/machine/gate.h"
+#include "deliver/machine/restart_lock.h"
 
 static bool is_down(const struct gate *g)
 {

@@ -30,7 +30,7 @@
  * same version make it unhealthy, during a bake too, and one pass ends that. */
 #pragma once
 
-#include "deliver/machine/memory.h"
+#include "deliver/machine/saved_state.h"
 
 #define JUDGE_PERIOD_MS    1000
 #define JUDGE_FAILURES_MAX 3

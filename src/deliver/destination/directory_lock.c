@@ -3,7 +3,7 @@
  * The lock is on the directory itself, so it needs no file there and works between users. It is not
  * flock, which a script may hold around pull. A directory can only have read locks. So each pull
  * sets one, and has the turn if it then finds no other. */
-#include "deliver/destination/turn.h"
+#include "deliver/destination/directory_lock.h"
 
 #include "base/clock.h"
 #include "base/hash.h"
