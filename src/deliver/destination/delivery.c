@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 /* Anybody who can read a directory can lock it, so a pull does not wait for ever. */
-#define TURN_WAIT_MS 300000
+#define LOCK_WAIT_MS 300000
 
 /* ---- warnings ---- */
 
@@ -174,9 +174,9 @@ static enum delivery_step run_command(struct delivery *d, enum delivery_step ste
         .text = step == DELIVERY_CHECK ? s->check : s->reload,
         .path = step == DELIVERY_CHECK ? d->destination.staged_path.ptr : NULL,
         .timeout_ms = s->command_timeout_ms,
-        .variables = (const char *const[]){d->turn.fd > 0 ? d->turn.variable : NULL, NULL},
+        .variables = (const char *const[]){d->lock.fd > 0 ? d->lock.variable : NULL, NULL},
         .last_line = s->keeps_last_line ? &last_line : NULL,
-        .lock = d->turn.fd,
+        .lock = d->lock.fd,
     };
     int rc = shell_run(&command, e);
 
@@ -189,19 +189,19 @@ static enum delivery_step run_command(struct delivery *d, enum delivery_step ste
 }
 
 /* A pull that neither shows unchecked content nor reloads cannot disturb another one. */
-static enum delivery_step take_turn(struct delivery *d, struct err *e)
+static enum delivery_step lock_directory(struct delivery *d, struct err *e)
 {
     struct err why;
 
     if (!d->settings->checks_in_place && d->settings->reload == NULL)
         return DELIVERY_NONE;
 
-    int rc = turn_take(&d->turn, d->destination.parent,
-                       d->turn_limit_ms > 0 ? d->turn_limit_ms : TURN_WAIT_MS, &why);
+    int rc = directory_lock_take(&d->lock, d->destination.parent,
+                                 d->lock_limit_ms > 0 ? d->lock_limit_ms : LOCK_WAIT_MS, &why);
 
-    if (rc == -EINTR || (rc == -ETIMEDOUT && d->turn_limit_ms > 0)) {
+    if (rc == -EINTR || (rc == -ETIMEDOUT && d->lock_limit_ms > 0)) {
         *e = why;
-        return DELIVERY_TURN;
+        return DELIVERY_LOCK;
     }
     if (rc != 0 && (rc == -ETIMEDOUT || d->settings->warns))
         fprintf(stderr, "Warning: %s: %s; going on all the same\n", d->settings->dest, why.text);
@@ -248,8 +248,8 @@ static enum delivery_step change_files(struct delivery *d, struct files *files, 
     enum delivery_step failed = DELIVERY_NONE;
 
     warn_of_idle_options(d, files);
-    if ((files->differ || delivery_must_reload(d)) && take_turn(d, e) != DELIVERY_NONE)
-        return DELIVERY_TURN;
+    if ((files->differ || delivery_must_reload(d)) && lock_directory(d, e) != DELIVERY_NONE)
+        return DELIVERY_LOCK;
     if (files->differ && files->content == NULL)
         failed = destination_remove(destination, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
     else if (files->differ && (failed = stage(d, files, e)) == DELIVERY_NONE)
@@ -270,7 +270,7 @@ static enum delivery_step check_files(struct delivery *d, struct files *files, s
     if (!files->differ || files->content == NULL || d->settings->check == NULL ||
         d->settings->checks_in_place)
         return DELIVERY_NONE;
-    return take_turn(d, e) == DELIVERY_NONE ? stage(d, files, e) : DELIVERY_TURN;
+    return lock_directory(d, e) == DELIVERY_NONE ? stage(d, files, e) : DELIVERY_LOCK;
 }
 
 static enum delivery_step put(struct delivery *d, const struct content *content,
@@ -318,14 +318,14 @@ enum exit_status delivery_put(struct delivery *d, const struct content *content,
     d->failed_step = put(d, content, rights, false, e);
     if (d->failed_step == DELIVERY_NONE || d->has_replaced)
         return EXIT_FINE;
-    turn_end(&d->turn);
+    directory_lock_release(&d->lock);
     return status_of(d->failed_step);
 }
 
 enum exit_status delivery_check(struct delivery *d, const struct content *content, struct err *e)
 {
     d->failed_step = put(d, content, NULL, true, e);
-    turn_end(&d->turn);
+    directory_lock_release(&d->lock);
     return status_of(d->failed_step);
 }
 
@@ -337,7 +337,7 @@ enum exit_status delivery_reload(struct delivery *d, struct err *e)
             destination_mark_reload(&d->destination, false, e) != 0)
             d->failed_step = DELIVERY_WRITE;
     }
-    turn_end(&d->turn);
+    directory_lock_release(&d->lock);
     note_delivered(d);
     return status_of(d->failed_step);
 }

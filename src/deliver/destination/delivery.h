@@ -1,7 +1,7 @@
 /* Takes content to its destination, without asking a server:
  *
- *     put:     compare -> take the turn -> stage -> check with {} -> replace -> check in place
- *     reload:  reload -> end the turn
+ *     put:     compare -> lock the directory -> stage -> check with {} -> replace -> check in place
+ *     reload:  reload -> unlock it
  */
 #pragma once
 
@@ -19,7 +19,7 @@
 
 enum delivery_step {
     DELIVERY_NONE,
-    DELIVERY_TURN,
+    DELIVERY_LOCK,
     DELIVERY_WRITE,
     DELIVERY_CHECK,
     DELIVERY_RELOAD
@@ -30,14 +30,14 @@ enum delivery_state { DELIVERY_INTACT, DELIVERY_EDITED, DELIVERY_MISSING };
 struct delivery {
     const struct delivery_settings *settings;
     struct destination destination;
-    /* For the caller to set. After this time without the turn, the step DELIVERY_TURN fails. With
+    /* For the caller to set. After this time without the lock, the step DELIVERY_LOCK fails. With
      * 0, the delivery waits for five minutes, and then goes on all the same. */
-    uint64_t turn_limit_ms;
+    uint64_t lock_limit_ms;
     /* of the last delivery */
     bool has_replaced;
     enum delivery_step failed_step;
     /* private */
-    struct turn turn;
+    struct directory_lock lock;
     struct {
         unsigned attempts; /* 0: nothing is refused */
         uint64_t hash, wait_ms, until_ms;

@@ -1,8 +1,8 @@
-/* Pulls into one directory take turns: see turn.h.
+/* One pull at a time changes a directory: see directory_lock.h.
  *
  * The lock is on the directory itself, so it needs no file there and works between users. It is not
  * flock, which a script may hold around pull. A directory can only have read locks. So each pull
- * sets one, and has the turn if it then finds no other. */
+ * sets one, and has the directory if it then finds no other. */
 #include "deliver/destination/directory_lock.h"
 
 #include "base/clock.h"
@@ -54,23 +54,23 @@ static int wait_to_take(int fd, uint64_t wait_ms)
     return errnum;
 }
 
-int turn_take(struct turn *t, int dir, uint64_t wait_ms, struct err *e)
+int directory_lock_take(struct directory_lock *l, int dir, uint64_t wait_ms, struct err *e)
 {
     const char *inherited = getenv(VARIABLE);
     struct stat status;
 
     if (fstat(dir, &status) != 0)
         return err_sys(e, errno, "look at its directory");
-    snprintf(t->variable, sizeof(t->variable), VARIABLE "=%" PRIu64 ":%" PRIu64,
+    snprintf(l->variable, sizeof(l->variable), VARIABLE "=%" PRIu64 ":%" PRIu64,
              (uint64_t)status.st_dev, (uint64_t)status.st_ino);
-    if (inherited != NULL && strcmp(inherited, t->variable + strlen(VARIABLE "=")) == 0)
+    if (inherited != NULL && strcmp(inherited, l->variable + strlen(VARIABLE "=")) == 0)
         return 0;
 
     int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int errnum = fd < 0 ? errno : wait_to_take(fd, wait_ms);
 
     if (errnum == 0) {
-        t->fd = fd;
+        l->fd = fd;
         return 0;
     }
     if (fd >= 0)
@@ -81,9 +81,9 @@ int turn_take(struct turn *t, int dir, uint64_t wait_ms, struct err *e)
     return err_sys(e, errnum, "wait for other pulls into its directory");
 }
 
-void turn_end(struct turn *t)
+void directory_lock_release(struct directory_lock *l)
 {
-    if (t->fd > 0)
-        close(t->fd);
-    *t = (struct turn){0};
+    if (l->fd > 0)
+        close(l->fd);
+    *l = (struct directory_lock){0};
 }

@@ -5,30 +5,30 @@ static bool allows_trial(const struct machine *m)
 {
     if (!m->has_inputs || m->newest.trial_id == 0)
         return false;
-    if (m->newest.trial_id == m->memory.trial.id)
-        return machine_has_open_trial(&m->memory);
+    if (m->newest.trial_id == m->saved.trial.id)
+        return machine_has_open_trial(&m->saved);
     /* A trial is compared with the files in place, so bad ones go first. If they cannot, the trial
      * may be the fix. */
-    return m->memory.standing != STANDING_BAD || machine_is_stuck(m);
+    return m->saved.standing != STANDING_BAD || machine_is_stuck(m);
 }
 
 static bool allows_newest(const struct machine *m)
 {
-    const struct machine_memory *memory = &m->memory;
+    const struct saved_state *saved = &m->saved;
     bool has_failed =
-        memory->suspect.verdict == VERDICT_AGAIN || memory->unchecked.version == m->newest.version;
+        saved->suspect.verdict == VERDICT_AGAIN || saved->unchecked.version == m->newest.version;
     bool is_before_retry = m->retry_ms != MACHINE_NEVER && m->round.began_ms < m->retry_ms;
 
     /* Live data can change often. They must not show the service bad content each time. */
-    if (has_failed && is_before_retry && memory->standing == STANDING_PROVEN)
+    if (has_failed && is_before_retry && saved->standing == STANDING_PROVEN)
         return false;
     return m->has_inputs && !machine_waits_for_boot(m, m->round.began_ms) &&
-           !machine_is_proven_turn(memory) && memory->suspect.verdict != VERDICT_REFUSED;
+           !machine_is_proven_shift(saved) && saved->suspect.verdict != VERDICT_REFUSED;
 }
 
 static bool allows_saved(const struct machine *m)
 {
-    return m->memory.standing == STANDING_BAD && m->memory.way_back != WAY_BACK_NONE;
+    return m->saved.standing == STANDING_BAD && m->saved.way_back != WAY_BACK_NONE;
 }
 
 static bool allows_proven(const struct machine *m)
@@ -37,19 +37,19 @@ static bool allows_proven(const struct machine *m)
 
     if (allows_saved(m))
         return true;
-    if (m->memory.way_back != WAY_BACK_PROVEN || !m->has_inputs)
+    if (m->saved.way_back != WAY_BACK_PROVEN || !m->has_inputs)
         return false;
     /* If it is in place, only live data are a reason to render it. And if it is also the newest
      * version, that choice has just failed with the same data. */
-    return m->memory.standing != STANDING_PROVEN ||
-           (has_new_live && m->memory.version != m->newest.version);
+    return m->saved.standing != STANDING_PROVEN ||
+           (has_new_live && m->saved.version != m->newest.version);
 }
 
 enum choice choice_next(const struct machine *m, enum choice first)
 {
     if (first <= CHOICE_TRIAL && allows_trial(m))
         return CHOICE_TRIAL;
-    if (m->memory.standing == STANDING_TRIAL) /* it becomes bad when the trial ends */
+    if (m->saved.standing == STANDING_TRIAL) /* it becomes bad when the trial ends */
         return CHOICE_NONE;
     if (first <= CHOICE_NEWEST && allows_newest(m))
         return CHOICE_NEWEST;

@@ -1,7 +1,8 @@
 /* The rules of one machine: a function from state and event to state and action. Pure.
  *
- * The rules have four parts. choice.h says which version belongs here. judge.h runs the health
- * command, CMD, and says who is to blame if it fails. gate.h says when the files may change under
+ * The rules have four parts. choice.h says which version belongs here. health_verdict.h runs the
+ * health command, CMD, and says who is to blame if it fails. restart_lock.h says when the files may
+ * change under
  * --lock. deliver/destination/way_back.h keeps on disk what going back needs. This module joins
  * them.
  *
@@ -10,7 +11,7 @@
  * not need:
  *
  *     render ─► run CMD ─► wait until `trying` is stored ─► save ─► deliver ─► reload ─► record
- *                  └─► if the gate is closed: check, and end. A new round comes when it opens
+ *                  └─► without the restart lock: check, and end. A new round comes with it
  *
  * From the delivery until the reload has succeeded, the standing of the files is bad, also on disk.
  * So the next start undoes a change that was cut off. Then the files have one of these standings:
@@ -38,7 +39,7 @@
 #define MACHINE_RETRY_MIN_MS     1000
 #define MACHINE_RETRY_MAX_MS     60000
 #define MACHINE_TRIAL_CONTACT_MS 15000 /* without a word of the servers, a trial is over */
-#define MACHINE_READY_WAIT_MS    5000  /* at boot: for a server, the turn or the lock */
+#define MACHINE_READY_WAIT_MS    5000  /* at boot: for a server or a lock */
 #define MACHINE_CHECK_HOLD_MS    30000
 #define MACHINE_BOOT_MS          60000
 
@@ -60,7 +61,7 @@ enum machine_outcome {
     OUTCOME_FAILED_IN_PLACE, /* the check has failed, and the service could see the content */
     OUTCOME_NO_LIVE_DATA,    /* the rendering has failed because a live input is empty */
     OUTCOME_UNABLE,          /* the machine's own trouble, such as a full disk */
-    OUTCOME_BUSY,            /* another pull has the turn; only before the machine is ready */
+    OUTCOME_BUSY,            /* another pull has the directory; only before the machine is ready */
     OUTCOME_INTERRUPTED,     /* by a signal, so nobody is to blame; EVENT_STOP follows */
 };
 
@@ -93,8 +94,8 @@ struct machine_event {
 enum machine_action {
     ACTION_WAIT,
     ACTION_END,
-    ACTION_PROBE,    /* start CMD; EVENT_PROBED follows unless `judge.is_running` ends first */
-    ACTION_REMEMBER, /* store `memory`, and remove a way back that it does not have */
+    ACTION_PROBE,    /* start CMD; EVENT_PROBED follows unless `health.is_running` ends first */
+    ACTION_REMEMBER, /* store `saved`, and remove a way back that it does not have */
     ACTION_INSPECT,  /* if the files are missing, read the inputs again */
     ACTION_RENDER,   /* `round.choice` */
     ACTION_CHECK,    /* what can be checked without replacing the files */
@@ -116,9 +117,9 @@ struct machine_failure {
 /* Only the files of this folder change it. */
 struct machine {
     struct machine_rules rules;
-    struct machine_memory memory, remembered;
-    struct judge judge;
-    struct gate gate;
+    struct saved_state saved, remembered;
+    struct health_verdict health;
+    struct restart_lock restart_lock;
     uint64_t way_back_version; /* 0 if the way back has not passed a bake */
     uint64_t live;             /* of the files in place; 0: unknown */
     uint64_t index;            /* of the last round that has succeeded, with its bake */
@@ -162,7 +163,7 @@ struct machine {
     enum machine_action action; /* the last one */
 };
 
-/* Zero `m`, and set `rules`, `memory`, `index` and `way_back_version` first. `is_awaited` means
+/* Zero `m`, and set `rules`, `saved`, `index` and `way_back_version` first. `is_awaited` means
  * that a service manager waits until the machine is ready. */
 void machine_start(struct machine *m, bool is_awaited, uint64_t now_ms);
 enum machine_action machine_step(struct machine *m, const struct machine_event *event,
@@ -197,7 +198,7 @@ bool machine_waits_for_boot(const struct machine *m, uint64_t now_ms);
  * must not keep a bad change for that time. */
 static inline bool machine_reports_at_once(const struct machine *m)
 {
-    return m->memory.trial.step == REPORT_STEP_FAILED && m->memory.standing == STANDING_BAD &&
+    return m->saved.trial.step == REPORT_STEP_FAILED && m->saved.standing == STANDING_BAD &&
            !m->is_stopping;
 }
 

@@ -6,8 +6,8 @@
 /* Whether the machine is in a trial that lasts, as far as it knows. */
 static inline bool machine_is_trying(const struct machine *m)
 {
-    return machine_has_open_trial(&m->memory) &&
-           (m->newest.version == 0 || m->newest.trial_id == m->memory.trial.id);
+    return machine_has_open_trial(&m->saved) &&
+           (m->newest.version == 0 || m->newest.trial_id == m->saved.trial.id);
 }
 
 static inline bool machine_has_failed_round(const struct machine *m)
@@ -18,7 +18,7 @@ static inline bool machine_has_failed_round(const struct machine *m)
 /* The last round could not replace files that must not stay. */
 static inline bool machine_is_stuck(const struct machine *m)
 {
-    return m->memory.standing == STANDING_BAD && machine_has_failed_round(m);
+    return m->saved.standing == STANDING_BAD && machine_has_failed_round(m);
 }
 
 /* ---- machine_round.c ---- */
@@ -38,7 +38,7 @@ void machine_round_begin(struct machine *m, uint64_t now_ms);
 void machine_round_go_on(struct machine *m, enum choice first, uint64_t now_ms);
 /* Plans a retry if something has failed. */
 void machine_round_end(struct machine *m, uint64_t now_ms);
-/* Ends the round, because the gate is closed. */
+/* Ends the round, because it must wait for the restart lock. */
 void machine_round_defer(struct machine *m, uint64_t now_ms);
 /* Drops the round without a failure. */
 void machine_round_postpone(struct machine *m, uint64_t due_ms);

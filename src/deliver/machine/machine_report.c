@@ -16,22 +16,22 @@ static struct machine_failure failure(enum exit_status status, const char *what,
 
 static bool is_in_second_attempt(const struct machine *m)
 {
-    return m->memory.suspect.verdict == VERDICT_AGAIN && !machine_takes_turns(&m->memory) &&
-           m->memory.standing != STANDING_PROVEN;
+    return m->saved.suspect.verdict == VERDICT_AGAIN && !machine_alternates(&m->saved) &&
+           m->saved.standing != STANDING_PROVEN;
 }
 
 /* Scripts look for the words "went back". */
 static const char *consequence(const struct machine *m)
 {
-    enum machine_verdict verdict = m->memory.suspect.verdict;
+    enum machine_verdict verdict = m->saved.suspect.verdict;
 
-    if (m->memory.way_back != WAY_BACK_PROVEN)
+    if (m->saved.way_back != WAY_BACK_PROVEN)
         return "there is no way back, so the files stay, and must still pass a bake";
-    if (machine_takes_turns(&m->memory) && m->rules.watches)
+    if (machine_alternates(&m->saved) && m->rules.watches)
         return "the old files fail too, so old and new take turns until one passes a bake";
-    if (machine_takes_turns(&m->memory))
+    if (machine_alternates(&m->saved))
         return "went back, but the old files fail too; the next pull tries the change again";
-    if (m->memory.standing == STANDING_BAD)
+    if (m->saved.standing == STANDING_BAD)
         return "going back";
     if (verdict == VERDICT_FAILED)
         return "went back, and tries the change once more when the old files have passed a bake";
@@ -45,8 +45,8 @@ static const char *consequence(const struct machine *m)
 
 static struct machine_failure explain_verdict(const struct machine *m)
 {
-    struct machine_failure f = failure(EXIT_COMMAND, m->memory.suspect.why.text, consequence(m));
-    uint64_t needed_ms = judge_lacking_grace_ms(&m->judge, &m->rules);
+    struct machine_failure f = failure(EXIT_COMMAND, m->saved.suspect.why.text, consequence(m));
+    uint64_t needed_ms = health_verdict_lacking_grace_ms(&m->health, &m->rules);
     struct err more;
 
     if (needed_ms > SLOW_START_MS) {
@@ -75,7 +75,7 @@ static bool cannot_go_back(const struct machine *m)
 {
     if (!machine_is_stuck(m) || machine_is_trying(m))
         return false;
-    return m->other_failure.status != EXIT_FINE || m->memory.trial.step == REPORT_STEP_FAILED;
+    return m->other_failure.status != EXIT_FINE || m->saved.trial.step == REPORT_STEP_FAILED;
 }
 
 /* What keeps the newest inputs from being in place and proven. The gravest comes first. */
@@ -88,7 +88,7 @@ static struct machine_failure delivery_problem(const struct machine *m)
         return failure(last->status, last->why.text, "cannot go back");
     if (m->newest_failure.status != EXIT_FINE)
         return mention_live(m, m->newest_failure);
-    if (m->memory.suspect.verdict != VERDICT_NONE && !is_in_second_attempt(m))
+    if (m->saved.suspect.verdict != VERDICT_NONE && !is_in_second_attempt(m))
         return mention_live(m, explain_verdict(m));
     return m->other_failure;
 }
@@ -106,7 +106,7 @@ bool machine_has_failed(const struct machine *m)
 
 bool machine_is_failing(const struct machine *m)
 {
-    return machine_has_failed(m) || judge_is_unhealthy(&m->judge);
+    return machine_has_failed(m) || health_verdict_is_unhealthy(&m->health);
 }
 
 static struct machine_failure local_problem(const struct machine *m)
@@ -117,9 +117,9 @@ static struct machine_failure local_problem(const struct machine *m)
         return problem;
     if (m->is_edited)
         return failure(EXIT_ARGUMENTS, "changed by hand", "the next round repairs it");
-    if (judge_is_unhealthy(&m->judge) && m->memory.standing == STANDING_PROVEN &&
-        !judge_is_baking(&m->judge))
-        return (struct machine_failure){EXIT_COMMAND, m->judge.row.why, OUTCOME_FAILED};
+    if (health_verdict_is_unhealthy(&m->health) && m->saved.standing == STANDING_PROVEN &&
+        !health_verdict_is_baking(&m->health))
+        return (struct machine_failure){EXIT_COMMAND, m->health.row.why, OUTCOME_FAILED};
     return problem;
 }
 
@@ -130,7 +130,8 @@ struct machine_failure machine_problem(const struct machine *m)
 
 static bool waits_for_lock(const struct machine *m)
 {
-    return m->gate.is_busy && (m->gate.state == GATE_WAITING || m->gate.deferred != CHOICE_NONE);
+    return m->restart_lock.is_busy && (m->restart_lock.state == RESTART_LOCK_WAITING ||
+                                       m->restart_lock.deferred != CHOICE_NONE);
 }
 
 static enum report_state state_of(const struct machine *m)
@@ -139,7 +140,7 @@ static enum report_state state_of(const struct machine *m)
         return m->rules.watches ? REPORT_GONE : REPORT_FAILED;
     if (cannot_go_back(m))
         return REPORT_FAILED;
-    if (machine_has_open_trial(&m->memory) || m->memory.trial.step == REPORT_STEP_FAILED)
+    if (machine_has_open_trial(&m->saved) || m->saved.trial.step == REPORT_STEP_FAILED)
         return REPORT_TRYING;
     if (machine_has_failed(m))
         return REPORT_FAILED;
@@ -149,17 +150,17 @@ static enum report_state state_of(const struct machine *m)
         return REPORT_EDITED;
     if (!machine_is_settled(m))
         return REPORT_BAKING;
-    return judge_is_unhealthy(&m->judge) ? REPORT_UNHEALTHY : REPORT_CURRENT;
+    return health_verdict_is_unhealthy(&m->health) ? REPORT_UNHEALTHY : REPORT_CURRENT;
 }
 
 /* The verdict is open until each version has failed once, or going back has failed. */
 static bool tries_again(const struct machine *m)
 {
-    if (machine_takes_turns(&m->memory))
+    if (machine_alternates(&m->saved))
         return false;
-    if (machine_is_proven_turn(&m->memory))
+    if (machine_is_proven_shift(&m->saved))
         return !machine_is_stuck(m);
-    return m->memory.suspect.verdict == VERDICT_AGAIN &&
+    return m->saved.suspect.verdict == VERDICT_AGAIN &&
            (m->newest_failure.status == EXIT_FINE || m->patience_end_ms != 0);
 }
 
@@ -167,8 +168,8 @@ static enum report_lock_use lock_use(const struct machine *m)
 {
     if (m->is_stopping || m->action == ACTION_END)
         return REPORT_LOCK_IDLE;
-    if (m->gate.is_held)
-        return m->gate.lock.is_brief ? REPORT_LOCK_IDLE : REPORT_LOCK_HELD;
+    if (m->restart_lock.is_held)
+        return m->restart_lock.lock.is_brief ? REPORT_LOCK_IDLE : REPORT_LOCK_HELD;
     return waits_for_lock(m) ? REPORT_LOCK_WAITING : REPORT_LOCK_IDLE;
 }
 
@@ -176,7 +177,7 @@ static bool blames_change(const struct machine *m)
 {
     enum machine_outcome outcome = m->newest_failure.outcome;
 
-    return m->memory.suspect.verdict == VERDICT_REFUSED || outcome == OUTCOME_FAILED ||
+    return m->saved.suspect.verdict == VERDICT_REFUSED || outcome == OUTCOME_FAILED ||
            outcome == OUTCOME_FAILED_IN_PLACE;
 }
 
@@ -184,17 +185,17 @@ static bool blames_change(const struct machine *m)
  * which is worth no report unless a grace or a failure comes first. */
 static bool is_worth_baking(const struct machine *m)
 {
-    const struct judge *judge = &m->judge;
+    const struct health_verdict *health = &m->health;
 
-    if (!machine_takes_read(m) || m->round_ms != MACHINE_NEVER || !judge_is_baking(judge) ||
-        m->gate.deferred != CHOICE_NONE)
+    if (!machine_takes_read(m) || m->round_ms != MACHINE_NEVER ||
+        !health_verdict_is_baking(health) || m->restart_lock.deferred != CHOICE_NONE)
         return false;
-    return m->memory.standing != STANDING_PROVEN || judge->row.failures > 0 || !judge->is_running;
+    return m->saved.standing != STANDING_PROVEN || health->row.failures > 0 || !health->is_running;
 }
 
 bool machine_report(const struct machine *m, struct report *out, struct err *error)
 {
-    const struct machine_memory *memory = &m->memory;
+    const struct saved_state *saved = &m->saved;
 
     *error = is_refused_by_servers(m) ? m->read_failure.why : local_problem(m).why;
     if (m->is_stopping)
@@ -206,21 +207,22 @@ bool machine_report(const struct machine *m, struct report *out, struct err *err
         .has_health = m->rules.has_health,
         .heartbeat_ms = m->rules.watches ? m->rules.heartbeat_ms : 0,
         .read = m->newest.index,
-        .refused = memory->suspect.verdict == VERDICT_REFUSED ? memory->suspect.index : 0,
-        .fails_since = memory->fails_since,
+        .refused = saved->suspect.verdict == VERDICT_REFUSED ? saved->suspect.index : 0,
+        .fails_since = saved->fails_since,
         .tries_again = tries_again(m),
         .blames_change = blames_change(m),
         .lock.use = lock_use(m),
     };
-    if (judge_is_unhealthy(&m->judge) || (machine_takes_turns(memory) && m->judge.row.since_s != 0))
-        out->unhealthy = (struct report_unhealthy){m->judge.row.why.text, m->judge.row.since_s};
-    if (memory->trial.step != REPORT_STEP_NONE)
+    if (health_verdict_is_unhealthy(&m->health) ||
+        (machine_alternates(saved) && m->health.row.since_s != 0))
+        out->unhealthy = (struct report_unhealthy){m->health.row.why.text, m->health.row.since_s};
+    if (saved->trial.step != REPORT_STEP_NONE)
         out->trial = (struct report_trial){
-            .id = memory->trial.id,
-            .step = memory->trial.step,
-            .error = memory->trial.why.text,
-            .was_unhealthy = memory->trial.was_unhealthy,
-            .hint = m->unstarted_trial == memory->trial.id ? GRACE_HINT : NULL,
+            .id = saved->trial.id,
+            .step = saved->trial.step,
+            .error = saved->trial.why.text,
+            .was_unhealthy = saved->trial.was_unhealthy,
+            .hint = m->unstarted_trial == saved->trial.id ? GRACE_HINT : NULL,
         };
     /* A report can arrive late, when going back has mended the network that the change had cut. So
      * a pass counts only once the servers have answered with the change in place. */

@@ -13,23 +13,23 @@ uint64_t machine_next_pause_ms(uint64_t pause_ms, uint64_t least_ms)
 void machine_hurry(struct machine *m)
 {
     m->round_ms = 0;
-    m->judge.is_running = false;
+    m->health.is_running = false;
 }
 
 void machine_abandon_files(struct machine *m, uint64_t now_ms)
 {
-    m->memory.standing = STANDING_BAD;
+    m->saved.standing = STANDING_BAD;
     m->patience_end_ms = 0;
-    judge_end_bake(&m->judge, &m->rules, now_ms);
+    health_verdict_end_bake(&m->health, &m->rules, now_ms);
     if (machine_takes_read(m)) /* else the round goes on to the next choice */
         machine_hurry(m);
 }
 
 void machine_fail_trial(struct machine *m, const char *why, uint64_t now_ms)
 {
-    m->memory.trial.step = REPORT_STEP_FAILED;
-    err_set(&m->memory.trial.why, ERR_USAGE, "%s", why);
-    if (m->memory.standing == STANDING_TRIAL || m->memory.standing == STANDING_BAD)
+    m->saved.trial.step = REPORT_STEP_FAILED;
+    err_set(&m->saved.trial.why, ERR_USAGE, "%s", why);
+    if (m->saved.standing == STANDING_TRIAL || m->saved.standing == STANDING_BAD)
         machine_abandon_files(m, now_ms);
 }
 
@@ -43,14 +43,14 @@ void machine_become_ready(struct machine *m, bool has_checked, uint64_t now_ms)
 bool machine_waits_for_boot(const struct machine *m, uint64_t now_ms)
 {
     return now_ms < m->boot.end_ms && m->newest.version != 0 &&
-           m->memory.unchecked.version == m->newest.version;
+           m->saved.unchecked.version == m->newest.version;
 }
 
 /* ---- going down the list of choices ---- */
 
 static void plan_retry(struct machine *m, uint64_t now_ms)
 {
-    bool is_bad = m->memory.standing == STANDING_BAD;
+    bool is_bad = m->saved.standing == STANDING_BAD;
     bool is_patient = now_ms < m->patience_end_ms;
     uint64_t planned_ms = m->retry_ms > m->round.began_ms ? m->retry_ms : MACHINE_NEVER;
 
@@ -58,7 +58,7 @@ static void plan_retry(struct machine *m, uint64_t now_ms)
         m->retry_ms = MACHINE_NEVER;
     } else if (!machine_has_failed_round(m)) {
         bool waits =
-            m->memory.suspect.verdict == VERDICT_AGAIN && m->memory.standing == STANDING_PROVEN;
+            m->saved.suspect.verdict == VERDICT_AGAIN && m->saved.standing == STANDING_PROVEN;
 
         m->retry_ms = waits ? planned_ms : MACHINE_NEVER;
         m->pause_ms = 0;
@@ -83,18 +83,19 @@ bool machine_has_patience(struct machine *m, uint64_t patience_ms, uint64_t now_
 
 void machine_round_end(struct machine *m, uint64_t now_ms)
 {
-    struct machine_memory *memory = &m->memory;
+    struct saved_state *saved = &m->saved;
 
     m->round.choice = CHOICE_NONE;
-    /* The proven version also fails its turn if it cannot be loaded in that time. */
-    if (machine_is_stuck(m) && machine_is_proven_turn(memory) &&
-        !machine_has_patience(m, judge_patience_ms(&m->rules, memory, STANDING_PROVEN), now_ms)) {
-        judge_blame_proven(&m->judge, memory);
+    /* The proven version also fails its shift if it cannot be loaded in that time. */
+    if (machine_is_stuck(m) && machine_is_proven_shift(saved) &&
+        !machine_has_patience(m, health_verdict_patience_ms(&m->rules, saved, STANDING_PROVEN),
+                              now_ms)) {
+        health_verdict_blame_proven(&m->health, saved);
         m->patience_end_ms = 0;
         m->round_ms = m->rules.watches ? now_ms : MACHINE_NEVER;
     }
     plan_retry(m, now_ms);
-    if (m->newest.trial_id != memory->trial.id && choice_next(m, CHOICE_TRIAL) == CHOICE_TRIAL)
+    if (m->newest.trial_id != saved->trial.id && choice_next(m, CHOICE_TRIAL) == CHOICE_TRIAL)
         m->round_ms = now_ms; /* it has waited for this round to go back */
     if (m->newest.version != 0)
         machine_become_ready(m, true, now_ms);
@@ -104,7 +105,7 @@ void machine_round_go_on(struct machine *m, enum choice first, uint64_t now_ms)
 {
     m->round.choice = choice_next(m, first);
     m->round.action = ACTION_RENDER;
-    m->round.before = m->memory.standing;
+    m->round.before = m->saved.standing;
     m->round.change = CHANGE_MINOR;
     m->round.saves = WAY_BACK_NONE;
     if (first == CHOICE_TRIAL)
@@ -118,7 +119,7 @@ void machine_round_begin(struct machine *m, uint64_t now_ms)
     m->round.began_ms = now_ms;
     m->round.last_failure = m->other_failure;
     m->round_ms = MACHINE_NEVER;
-    m->gate.deferred = CHOICE_NONE;
+    m->restart_lock.deferred = CHOICE_NONE;
     machine_round_go_on(m, CHOICE_TRIAL, now_ms);
 }
 
@@ -130,10 +131,10 @@ void machine_round_cancel(struct machine *m)
 
 void machine_round_defer(struct machine *m, uint64_t now_ms)
 {
-    gate_defer(&m->gate, &m->rules, m->round.choice, now_ms);
+    restart_lock_defer(&m->restart_lock, &m->rules, m->round.choice, now_ms);
     if (m->round.choice >= CHOICE_PROVEN && m->other_failure.status == EXIT_FINE)
         m->other_failure = m->round.last_failure; /* it stands until the way back is tried again */
-    if (m->round.choice == CHOICE_NEWEST)         /* the retry comes when the gate opens */
+    if (m->round.choice == CHOICE_NEWEST)         /* the retry comes with the restart lock */
         m->retry_ms = MACHINE_NEVER;
     else
         plan_retry(m, now_ms);

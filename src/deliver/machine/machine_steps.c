@@ -19,13 +19,13 @@ static uint64_t chosen_live(const struct machine *m)
 
 static bool begins_trial(const struct machine *m)
 {
-    return m->round.choice == CHOICE_TRIAL && m->memory.trial.id != m->newest.trial_id;
+    return m->round.choice == CHOICE_TRIAL && m->saved.trial.id != m->newest.trial_id;
 }
 
 static bool is_live_change(const struct machine *m)
 {
-    return m->memory.standing != STANDING_BAD && !begins_trial(m) &&
-           chosen_version(m) == m->memory.version && m->live != 0 && chosen_live(m) != m->live;
+    return m->saved.standing != STANDING_BAD && !begins_trial(m) &&
+           chosen_version(m) == m->saved.version && m->live != 0 && chosen_live(m) != m->live;
 }
 
 /* Without --health, only a trial is ever undone. */
@@ -36,7 +36,7 @@ static bool may_be_undone(const struct machine *m)
 
 static bool began_in_grace(const struct machine *m)
 {
-    return m->round.began_ms < m->judge.grace_end_ms;
+    return m->round.began_ms < m->health.grace_end_ms;
 }
 
 static enum machine_standing next_standing(const struct machine *m)
@@ -44,7 +44,7 @@ static enum machine_standing next_standing(const struct machine *m)
     if (m->round.change == CHANGE_MINOR)
         return m->round.before;
     if (m->round.change == CHANGE_BACK)
-        return m->memory.way_back == WAY_BACK_PROVEN ? STANDING_PROVEN : STANDING_UNOBSERVED;
+        return m->saved.way_back == WAY_BACK_PROVEN ? STANDING_PROVEN : STANDING_UNOBSERVED;
     if (m->round.choice == CHOICE_TRIAL)
         return STANDING_TRIAL;
     return m->rules.has_health ? STANDING_BAKING : STANDING_UNOBSERVED;
@@ -58,7 +58,7 @@ bool machine_needs_comparison(const struct machine *m)
 bool machine_needs_proof(const struct machine *m)
 {
     return m->round.choice == CHOICE_PROVEN ||
-           (m->round.choice == CHOICE_NEWEST && m->memory.way_back == WAY_BACK_PROVEN &&
+           (m->round.choice == CHOICE_NEWEST && m->saved.way_back == WAY_BACK_PROVEN &&
             m->newest.version == m->way_back_version && !is_live_change(m));
 }
 
@@ -79,7 +79,7 @@ static void note_failure(struct machine *m, const struct machine_event *event)
  * elsewhere: in the machine's own trouble, or in a live input that is empty without the trial. */
 static void reject_trial(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
-    struct machine_memory *memory = &m->memory;
+    struct saved_state *saved = &m->saved;
     bool is_new = begins_trial(m);
     bool is_untouched = is_new || (m->round.before != STANDING_TRIAL && m->patience_end_ms == 0);
     bool is_innocent =
@@ -87,28 +87,28 @@ static void reject_trial(struct machine *m, const struct machine_event *event, u
         (event->outcome == OUTCOME_NO_LIVE_DATA && m->newest.trial_live == m->newest.live);
 
     if (is_new)
-        memory->trial.was_unhealthy = m->judge.row.failures > 0;
-    memory->trial.id = m->newest.trial_id;
+        saved->trial.was_unhealthy = m->health.row.failures > 0;
+    saved->trial.id = m->newest.trial_id;
     machine_fail_trial(m, event->why->text, now_ms);
     if (is_untouched && is_innocent)
-        memory->trial.step = REPORT_STEP_UNHEALTHY;
+        saved->trial.step = REPORT_STEP_UNHEALTHY;
 }
 
 /* The files are as they were. */
 static void fail_choice(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
-    struct machine_memory *memory = &m->memory;
+    struct saved_state *saved = &m->saved;
     enum choice choice = m->round.choice;
 
-    memory->standing = m->round.before;
+    saved->standing = m->round.before;
     if (choice == CHOICE_TRIAL && !is_live_change(m))
         reject_trial(m, event, now_ms);
     else
         note_failure(m, event);
     if (choice == CHOICE_NEWEST && event->outcome == OUTCOME_FAILED_IN_PLACE && m->rules.watches &&
-        m->newest.version != memory->version) {
-        memory->unchecked.version = m->newest.version;
-        memory->unchecked.why = *event->why;
+        m->newest.version != saved->version) {
+        saved->unchecked.version = m->newest.version;
+        saved->unchecked.why = *event->why;
     }
     machine_round_go_on(m, choice + 1, now_ms);
 }
@@ -117,7 +117,7 @@ static void fail_choice(struct machine *m, const struct machine_event *event, ui
 static void fail_reload(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
     enum choice choice = m->round.choice;
-    uint64_t patience_ms = judge_patience_ms(&m->rules, &m->memory, next_standing(m));
+    uint64_t patience_ms = health_verdict_patience_ms(&m->rules, &m->saved, next_standing(m));
     bool has_failed_attempt = m->round.change == CHANGE_NEW && may_be_undone(m) &&
                               !machine_has_patience(m, patience_ms, now_ms);
 
@@ -127,8 +127,8 @@ static void fail_reload(struct machine *m, const struct machine_event *event, ui
         return;
     }
     if (has_failed_attempt)
-        judge_blame_newest(&m->memory, m->newest.version, m->newest.index, event->why);
-    if (has_failed_attempt && m->memory.way_back == WAY_BACK_PROVEN) {
+        health_verdict_blame_newest(&m->saved, m->newest.version, m->newest.index, event->why);
+    if (has_failed_attempt && m->saved.way_back == WAY_BACK_PROVEN) {
         m->newest_failure = (struct machine_failure){0};
         machine_abandon_files(m, now_ms);
         machine_round_go_on(m, CHOICE_PROVEN, now_ms);
@@ -151,17 +151,17 @@ static void begin_delivery(struct machine *m)
 {
     bool replaces_files = m->round.change != CHANGE_MINOR && m->round.differs && may_be_undone(m);
     bool replaces_record =
-        m->memory.standing == STANDING_BAKING && chosen_version(m) != m->memory.version;
+        m->saved.standing == STANDING_BAKING && chosen_version(m) != m->saved.version;
 
     if (replaces_files || replaces_record)
-        m->memory.standing = STANDING_BAD;
+        m->saved.standing = STANDING_BAD;
     m->round.action = ACTION_DELIVER;
 }
 
 /* The rights of the files are saved each time, since somebody may have changed them by hand. */
 static void save_or_deliver(struct machine *m)
 {
-    enum machine_standing standing = m->memory.standing;
+    enum machine_standing standing = m->saved.standing;
     bool leaves_good_files = m->round.change == CHANGE_NEW
                                  ? standing != STANDING_BAD && standing != STANDING_TRIAL
                                  : m->round.change == CHANGE_BACK && standing == STANDING_PROVEN;
@@ -175,41 +175,41 @@ static void save_or_deliver(struct machine *m)
 
 static void answer_trial(struct machine *m, uint64_t now_ms)
 {
-    struct machine_memory *memory = &m->memory;
-    bool is_same = !m->round.differs && memory->standing != STANDING_BAD;
+    struct saved_state *saved = &m->saved;
+    bool is_same = !m->round.differs && saved->standing != STANDING_BAD;
 
-    memory->trial.id = m->newest.trial_id;
-    memory->trial.step = is_same ? REPORT_STEP_SAME : REPORT_STEP_TRYING;
-    memory->trial.was_unhealthy = m->judge.row.failures > 0;
-    memory->trial.why = (struct err){0};
+    saved->trial.id = m->newest.trial_id;
+    saved->trial.step = is_same ? REPORT_STEP_SAME : REPORT_STEP_TRYING;
+    saved->trial.was_unhealthy = m->health.row.failures > 0;
+    saved->trial.why = (struct err){0};
     if (is_same) {
         machine_round_go_on(m, CHOICE_NEWEST, now_ms);
         return;
     }
-    if (memory->way_back == WAY_BACK_NONE && m->round.saves == WAY_BACK_NONE)
+    if (saved->way_back == WAY_BACK_NONE && m->round.saves == WAY_BACK_NONE)
         m->round.saves = WAY_BACK_FOR_TRIAL;
     m->patience_end_ms = 0;
     m->round.action = ACTION_WAIT;
 }
 
-static bool is_gate_open(struct machine *m)
+static bool may_change_files(struct machine *m)
 {
-    const struct gate_change change = {
+    const struct restart_lock_change change = {
         .is_minor = m->round.change == CHANGE_MINOR,
-        .is_new = m->round.change == CHANGE_NEW && m->memory.suspect.verdict == VERDICT_NONE,
+        .is_new = m->round.change == CHANGE_NEW && m->saved.suspect.verdict == VERDICT_NONE,
         .replaces_bad_files = m->round.before == STANDING_BAD,
-        .finds_unhealthy = judge_is_unhealthy(&m->judge),
+        .finds_unhealthy = health_verdict_is_unhealthy(&m->health),
     };
 
     return !m->rules.has_lock || !m->round.differs || m->round.is_first ||
-           gate_enter(&m->gate, change);
+           restart_lock_enter(&m->restart_lock, change);
 }
 
-static void pass_gate(struct machine *m, uint64_t now_ms)
+static void pass_restart_lock(struct machine *m, uint64_t now_ms)
 {
     const struct machine_failure *f = &m->lock_failure;
 
-    if (is_gate_open(m)) {
+    if (may_change_files(m)) {
         if (begins_trial(m))
             answer_trial(m, now_ms);
         else
@@ -226,14 +226,15 @@ static void pass_gate(struct machine *m, uint64_t now_ms)
 /* CMD has just run, or the grace has kept it from running. */
 static void after_probe(struct machine *m, uint64_t now_ms)
 {
-    struct machine_memory *memory = &m->memory;
+    struct saved_state *saved = &m->saved;
     bool has_run = !began_in_grace(m);
 
-    if (has_run && m->judge.row.failures == 0 && memory->way_back == WAY_BACK_NONE &&
-        memory->standing != STANDING_BAD)
+    if (has_run && m->health.row.failures == 0 && saved->way_back == WAY_BACK_NONE &&
+        saved->standing != STANDING_BAD)
         m->round.saves = WAY_BACK_PROVEN;
-    if (begins_trial(m) || judge_allows_change(&m->judge, &m->rules, memory, has_run, now_ms))
-        pass_gate(m, now_ms);
+    if (begins_trial(m) ||
+        health_verdict_allows_change(&m->health, &m->rules, saved, has_run, now_ms))
+        pass_restart_lock(m, now_ms);
     else
         machine_round_go_on(m, CHOICE_PROVEN, now_ms);
 }
@@ -242,25 +243,25 @@ static void after_probe(struct machine *m, uint64_t now_ms)
  * before them still holds. */
 static bool needs_probe(const struct machine *m)
 {
-    enum machine_standing standing = m->memory.standing;
+    enum machine_standing standing = m->saved.standing;
 
     if (m->round.choice == CHOICE_TRIAL)
         return begins_trial(m);
-    /* A run that hangs would use up the head start. CMD runs in the round that opens the gate. */
-    if (m->rules.has_lock && m->gate.state == GATE_IDLE && judge_is_unhealthy(&m->judge) &&
-        !m->round.is_first)
+    /* A run that hangs would use up the head start. CMD runs in the round that gets the lock. */
+    if (m->rules.has_lock && m->restart_lock.state == RESTART_LOCK_IDLE &&
+        health_verdict_is_unhealthy(&m->health) && !m->round.is_first)
         return false;
     return m->round.change == CHANGE_NEW && m->round.differs && standing != STANDING_BAD &&
-           (standing != STANDING_BAKING || m->memory.way_back != WAY_BACK_PROVEN);
+           (standing != STANDING_BAKING || m->saved.way_back != WAY_BACK_PROVEN);
 }
 
 static void after_rendering(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
-    enum machine_standing standing = m->memory.standing;
+    enum machine_standing standing = m->saved.standing;
     bool is_proven = m->round.choice == CHOICE_SAVED || event->is_proven;
     /* Files that were only found in place pass on no proof to a version that renders to them. */
     bool is_observed = standing != STANDING_BAD && standing != STANDING_UNOBSERVED &&
-                       (m->memory.version != 0 || is_proven);
+                       (m->saved.version != 0 || is_proven);
 
     m->round.differs = event->outcome == OUTCOME_CHANGED;
     m->round.is_first = event->has_no_files && m->index == 0 && standing == STANDING_UNOBSERVED;
@@ -280,7 +281,7 @@ static void after_rendering(struct machine *m, const struct machine_event *event
         m->round.change = is_proven ? CHANGE_BACK : CHANGE_NEW;
 
     if (!m->rules.has_health || !needs_probe(m))
-        pass_gate(m, now_ms);
+        pass_restart_lock(m, now_ms);
     else if (began_in_grace(m))
         after_probe(m, now_ms);
     else
@@ -290,8 +291,8 @@ static void after_rendering(struct machine *m, const struct machine_event *event
 /* Somebody has removed the state directory, or it is damaged. */
 static void lose_way_back(struct machine *m, uint64_t now_ms)
 {
-    m->memory.way_back = WAY_BACK_NONE;
-    m->memory.suspect.verdict = VERDICT_NONE; /* nothing else can be delivered */
+    m->saved.way_back = WAY_BACK_NONE;
+    m->saved.suspect.verdict = VERDICT_NONE; /* nothing else can be delivered */
     m->way_back_version = 0;
     machine_round_go_on(m, CHOICE_TRIAL, now_ms);
 }
@@ -300,31 +301,31 @@ static void lose_way_back(struct machine *m, uint64_t now_ms)
 
 static void after_delivery(struct machine *m, enum machine_outcome outcome, uint64_t now_ms)
 {
-    struct machine_memory *memory = &m->memory;
+    struct saved_state *saved = &m->saved;
 
     m->round.differs = outcome == OUTCOME_CHANGED;
     m->round.action = ACTION_RELOAD;
     m->is_edited = false;
-    if (m->round.change == CHANGE_MINOR && m->round.differs && memory->standing == STANDING_BAD)
+    if (m->round.change == CHANGE_MINOR && m->round.differs && saved->standing == STANDING_BAD)
         m->round.change = CHANGE_NEW; /* somebody has edited the files since the rendering */
     if (m->round.change != CHANGE_MINOR)
-        judge_end_bake(&m->judge, &m->rules, now_ms);
+        health_verdict_end_bake(&m->health, &m->rules, now_ms);
     if (m->round.choice == CHOICE_TRIAL)
-        memory->was_unhealthy = memory->was_unhealthy || memory->trial.was_unhealthy;
+        saved->was_unhealthy = saved->was_unhealthy || saved->trial.was_unhealthy;
     if (m->round.choice == CHOICE_NEWEST)
-        memory->unchecked.version = 0;
+        saved->unchecked.version = 0;
     if (!m->round.differs)
         return;
-    gate_take_delivery(&m->gate);
+    restart_lock_take_delivery(&m->restart_lock);
     /* The reload may start the service, which waits for this machine. */
     machine_become_ready(m, m->newest.version != 0, now_ms);
 }
 
 static void after_reload(struct machine *m, uint64_t now_ms)
 {
-    struct machine_memory *memory = &m->memory;
+    struct saved_state *saved = &m->saved;
     enum choice choice = m->round.choice;
-    const struct judge_change change = {
+    const struct health_verdict_change change = {
         .began_ms = m->round.began_ms,
         .patience_end_ms = m->round.change == CHANGE_NEW ? m->patience_end_ms : 0,
         .before = m->round.before,
@@ -332,23 +333,23 @@ static void after_reload(struct machine *m, uint64_t now_ms)
         .has_reloaded = m->round.differs,
     };
 
-    memory->standing = next_standing(m);
-    memory->version = chosen_version(m);
-    memory->index = choice <= CHOICE_NEWEST ? m->newest.index : 0;
+    saved->standing = next_standing(m);
+    saved->version = chosen_version(m);
+    saved->index = choice <= CHOICE_NEWEST ? m->newest.index : 0;
     m->live = chosen_live(m);
     m->has_frozen_live = m->has_frozen_live && choice == CHOICE_SAVED;
     if (choice == CHOICE_NEWEST)
         m->newest_failure = (struct machine_failure){0};
-    if (choice == CHOICE_NEWEST && memory->standing == STANDING_PROVEN)
-        memory->suspect.verdict = VERDICT_NONE;
+    if (choice == CHOICE_NEWEST && saved->standing == STANDING_PROVEN)
+        saved->suspect.verdict = VERDICT_NONE;
     if (choice == CHOICE_TRIAL && m->round.change == CHANGE_NEW)
-        memory->trial.step = m->rules.has_health ? REPORT_STEP_TRYING : REPORT_STEP_PASSED;
+        saved->trial.step = m->rules.has_health ? REPORT_STEP_TRYING : REPORT_STEP_PASSED;
     if (m->rules.has_health)
-        judge_take_change(&m->judge, &m->rules, memory, &change, now_ms);
+        health_verdict_take_change(&m->health, &m->rules, saved, &change, now_ms);
     if (m->round.differs)
-        gate_take_reload(&m->gate, &m->rules, memory, now_ms);
+        restart_lock_take_reload(&m->restart_lock, &m->rules, saved, now_ms);
     m->patience_end_ms = 0;
-    if (m->rules.has_health && choice != CHOICE_SAVED && memory->standing != STANDING_UNOBSERVED)
+    if (m->rules.has_health && choice != CHOICE_SAVED && saved->standing != STANDING_UNOBSERVED)
         m->round.action = ACTION_RECORD;
     else
         machine_round_end(m, now_ms);
@@ -357,21 +358,21 @@ static void after_reload(struct machine *m, uint64_t now_ms)
 /* Without a record, the files stay in place. A retry makes the record, or bakes again. */
 static void after_record(struct machine *m, const struct machine_event *event, uint64_t now_ms)
 {
-    struct machine_memory *memory = &m->memory;
+    struct saved_state *saved = &m->saved;
     bool proves = m->round.action == ACTION_PROVE;
 
     if (event->outcome != OUTCOME_SAME) {
         m->other_failure = (struct machine_failure){event->status, *event->why, event->outcome};
         if (proves && m->rules.watches)
-            judge_begin_bake(&m->judge, &m->rules, 0, now_ms + MACHINE_RETRY_MIN_MS);
-    } else if (proves || memory->standing == STANDING_PROVEN) {
-        memory->standing = STANDING_PROVEN;
-        memory->way_back = WAY_BACK_PROVEN;
-        m->way_back_version = memory->version;
+            health_verdict_begin_bake(&m->health, &m->rules, 0, now_ms + MACHINE_RETRY_MIN_MS);
+    } else if (proves || saved->standing == STANDING_PROVEN) {
+        saved->standing = STANDING_PROVEN;
+        saved->way_back = WAY_BACK_PROVEN;
+        m->way_back_version = saved->version;
     }
     if (proves && event->outcome == OUTCOME_SAME) {
-        memory->was_unhealthy = false;
-        memory->suspect.verdict = VERDICT_NONE;
+        saved->was_unhealthy = false;
+        saved->suspect.verdict = VERDICT_NONE;
         m->round.choice = CHOICE_NONE;
     } else {
         machine_round_end(m, now_ms);
@@ -390,7 +391,7 @@ static void take_failure(struct machine *m, const struct machine_event *event, u
         return;
     }
     if (!has_replaced)
-        m->memory.standing = m->round.before;
+        m->saved.standing = m->round.before;
     if (event->outcome == OUTCOME_BUSY)
         machine_become_ready(m, false, now_ms);
     machine_round_postpone(m, now_ms + MACHINE_RETRY_MIN_MS);
@@ -416,7 +417,7 @@ void machine_round_advance(struct machine *m, const struct machine_event *event,
         machine_round_defer(m, now_ms);
     } else if (action == ACTION_SAVE) {
         if (m->round.saves != WAY_BACK_NONE)
-            m->memory.way_back = m->round.saves;
+            m->saved.way_back = m->round.saves;
         begin_delivery(m);
     } else if (action == ACTION_DELIVER) {
         after_delivery(m, event->outcome, now_ms);

@@ -1,198 +1,202 @@
-/* When the files may change under --lock: see gate.h. */
+/* When the files may change under --lock: see restart_lock.h. */
 #include "deliver/machine/restart_lock.h"
 
-static bool is_down(const struct gate *g)
+static bool is_down(const struct restart_lock *l)
 {
-    return g->state != GATE_IDLE && g->failures >= JUDGE_FAILURES_MAX;
+    return l->state != RESTART_LOCK_IDLE && l->failures >= HEALTH_FAILURES_MAX;
 }
 
-static bool may_use_lock(const struct gate *g)
+static bool may_use_lock(const struct restart_lock *l)
 {
-    if (!g->is_held)
+    if (!l->is_held)
         return false;
-    if (g->state == GATE_WAITING) /* a failing service would keep the lock from the others */
-        return g->up_ms != MACHINE_NEVER || g->lock.is_brief;
-    if (g->change.is_minor)
-        return g->reloads == 0;
-    return !g->change.is_new || g->change.replaces_bad_files || g->failures > 0 ||
-           g->reloads < GATE_RELOADS_MAX;
+    if (l->state ==
+        RESTART_LOCK_WAITING) /* a failing service would keep the lock from the others */
+        return l->up_ms != MACHINE_NEVER || l->lock.is_brief;
+    if (l->change.is_minor)
+        return l->reloads == 0;
+    return !l->change.is_new || l->change.replaces_bad_files || l->failures > 0 ||
+           l->reloads < RESTART_LOCK_RELOADS_MAX;
 }
 
 /* Servers that do not answer delay a machine that is down by one run of CMD. */
-static bool awaits_answer(const struct gate *g)
+static bool awaits_answer(const struct restart_lock *l)
 {
-    return g->state == GATE_WAITING && g->lock.is_brief && !g->is_busy &&
-           g->failures == JUDGE_FAILURES_MAX;
+    return l->state == RESTART_LOCK_WAITING && l->lock.is_brief && !l->is_busy &&
+           l->failures == HEALTH_FAILURES_MAX;
 }
 
-static bool is_open(const struct gate *g)
+static bool is_open(const struct restart_lock *l)
 {
-    return may_use_lock(g) || (is_down(g) && !awaits_answer(g)) ||
-           (g->is_waived && g->change.replaces_bad_files);
+    return may_use_lock(l) || (is_down(l) && !awaits_answer(l)) ||
+           (l->is_waived && l->change.replaces_bad_files);
 }
 
-static void give_back(struct gate *g, enum gate_state state)
+static void give_back(struct restart_lock *l, enum restart_lock_state state)
 {
-    g->state = state;
-    g->is_held = g->is_busy = false;
+    l->state = state;
+    l->is_held = l->is_busy = false;
 }
 
-static void ask(struct gate *g, bool is_brief)
+static void ask(struct restart_lock *l, bool is_brief)
 {
-    g->state = GATE_WAITING;
-    if (!g->is_taking_over) { /* a new request would give that lock back */
-        g->request++;
-        g->lock = (struct machine_lock){.is_brief = is_brief};
+    l->state = RESTART_LOCK_WAITING;
+    if (!l->is_taking_over) { /* a new request would give that lock back */
+        l->request++;
+        l->lock = (struct machine_lock){.is_brief = is_brief};
     }
-    g->reloads = 0;
-    g->up_ms = 0;
+    l->reloads = 0;
+    l->up_ms = 0;
 }
 
-void gate_start(struct gate *g, const struct machine_rules *rules, struct machine_lock kept)
+void restart_lock_start(struct restart_lock *l, const struct machine_rules *rules,
+                        struct machine_lock kept)
 {
-    *g = (struct gate){.deferred = CHOICE_NONE};
+    *l = (struct restart_lock){.deferred = CHOICE_NONE};
     if (!rules->has_lock || kept.number == 0)
         return;
-    g->lock = kept;
-    g->is_taking_over = true;
-    g->request++;
+    l->lock = kept;
+    l->is_taking_over = true;
+    l->request++;
 }
 
-bool gate_enter(struct gate *g, struct gate_change change)
+bool restart_lock_enter(struct restart_lock *l, struct restart_lock_change change)
 {
-    g->change = change;
-    if (!is_open(g))
+    l->change = change;
+    if (!is_open(l))
         return false;
-    g->may_be_fix = false;
-    if (may_use_lock(g))
-        g->state = GATE_KEEPING;
-    else if (g->state == GATE_WAITING)
-        give_back(g, GATE_TESTING);
+    l->may_be_fix = false;
+    if (may_use_lock(l))
+        l->state = RESTART_LOCK_KEEPING;
+    else if (l->state == RESTART_LOCK_WAITING)
+        give_back(l, RESTART_LOCK_TESTING);
     return true;
 }
 
-void gate_defer(struct gate *g, const struct machine_rules *rules, enum choice choice,
-                uint64_t now_ms)
+void restart_lock_defer(struct restart_lock *l, const struct machine_rules *rules,
+                        enum choice choice, uint64_t now_ms)
 {
-    g->may_be_fix = rules->watches && choice == CHOICE_NEWEST && g->change.is_new &&
-                    !g->change.replaces_bad_files;
-    g->deferred = choice;
-    if (g->state == GATE_IDLE) {
-        g->state = GATE_TESTING;
-        g->since_ms = g->run_ms = g->down_ms = now_ms;
-        g->ask_ms = g->may_be_fix ? now_ms + GATE_HEAD_START_MS : 0;
-        g->failures = 0;
+    l->may_be_fix = rules->watches && choice == CHOICE_NEWEST && l->change.is_new &&
+                    !l->change.replaces_bad_files;
+    l->deferred = choice;
+    if (l->state == RESTART_LOCK_IDLE) {
+        l->state = RESTART_LOCK_TESTING;
+        l->since_ms = l->run_ms = l->down_ms = now_ms;
+        l->ask_ms = l->may_be_fix ? now_ms + RESTART_LOCK_HEAD_START_MS : 0;
+        l->failures = 0;
     }
-    if (g->state != GATE_TESTING)
+    if (l->state != RESTART_LOCK_TESTING)
         return;
     if (!rules->has_health)
-        ask(g, false);
-    else if (g->may_be_fix && g->change.finds_unhealthy)
-        ask(g, true);
+        ask(l, false);
+    else if (l->may_be_fix && l->change.finds_unhealthy)
+        ask(l, true);
 }
 
-bool gate_conclude(struct gate *g, bool is_judging, uint64_t now_ms)
+bool restart_lock_conclude(struct restart_lock *l, bool is_judging, uint64_t now_ms)
 {
-    bool has_deferred = g->deferred != CHOICE_NONE;
+    bool has_deferred = l->deferred != CHOICE_NONE;
 
-    if (now_ms >= g->up_ms)
-        g->up_ms = 0;
-    if (has_deferred && is_open(g))
+    if (now_ms >= l->up_ms)
+        l->up_ms = 0;
+    if (has_deferred && is_open(l))
         return true;
-    if (g->state == GATE_KEEPING && !is_judging && (g->up_ms == 0 || g->lock.is_brief)) {
-        give_back(g, GATE_IDLE);
-        g->is_waived = false;
+    if (l->state == RESTART_LOCK_KEEPING && !is_judging && (l->up_ms == 0 || l->lock.is_brief)) {
+        give_back(l, RESTART_LOCK_IDLE);
+        l->is_waived = false;
         return has_deferred;
     }
-    if (gate_is_waiting(g) && !has_deferred)
-        give_back(g, GATE_IDLE);
+    if (restart_lock_is_waiting(l) && !has_deferred)
+        give_back(l, RESTART_LOCK_IDLE);
     return false;
 }
 
-void gate_take_lock(struct gate *g, const struct machine_rules *rules,
-                    const struct machine_memory *memory, uint64_t number, uint64_t now_ms)
+void restart_lock_take_lock(struct restart_lock *l, const struct machine_rules *rules,
+                            const struct saved_state *saved, uint64_t number, uint64_t now_ms)
 {
-    if (g->is_taking_over) { /* the last pull may have reloaded just before its end */
-        g->state = GATE_KEEPING;
-        gate_take_delivery(g);
-        gate_take_reload(g, rules, memory, now_ms);
+    if (l->is_taking_over) { /* the last pull may have reloaded just before its end */
+        l->state = RESTART_LOCK_KEEPING;
+        restart_lock_take_delivery(l);
+        restart_lock_take_reload(l, rules, saved, now_ms);
     }
-    g->lock.number = number;
-    g->is_held = true;
-    g->is_busy = g->is_taking_over = false;
-    if (g->state == GATE_KEEPING)
-        g->is_waived = false;
+    l->lock.number = number;
+    l->is_held = true;
+    l->is_busy = l->is_taking_over = false;
+    if (l->state == RESTART_LOCK_KEEPING)
+        l->is_waived = false;
 }
 
-void gate_miss_lock(struct gate *g, bool is_busy)
+void restart_lock_miss_lock(struct restart_lock *l, bool is_busy)
 {
-    g->is_held = g->is_taking_over = false;
-    g->is_busy = is_busy;
-    if (g->state == GATE_KEEPING)
-        g->is_waived = true;
-    else if (g->state == GATE_WAITING && g->lock.is_brief)
-        give_back(g, GATE_TESTING);
+    l->is_held = l->is_taking_over = false;
+    l->is_busy = is_busy;
+    if (l->state == RESTART_LOCK_KEEPING)
+        l->is_waived = true;
+    else if (l->state == RESTART_LOCK_WAITING && l->lock.is_brief)
+        give_back(l, RESTART_LOCK_TESTING);
 }
 
-void gate_take_delivery(struct gate *g)
+void restart_lock_take_delivery(struct restart_lock *l)
 {
-    g->up_ms = MACHINE_NEVER;
+    l->up_ms = MACHINE_NEVER;
 }
 
-void gate_take_reload(struct gate *g, const struct machine_rules *rules,
-                      const struct machine_memory *memory, uint64_t now_ms)
+void restart_lock_take_reload(struct restart_lock *l, const struct machine_rules *rules,
+                              const struct saved_state *saved, uint64_t now_ms)
 {
-    g->reloads++;
-    g->failures = 0;
-    g->is_waived = false;
-    g->run_ms = g->down_ms = now_ms;
-    g->started_ms = now_ms + rules->grace_ms + judge_start_ms(rules, memory, JUDGE_PATIENCE_MS);
+    l->reloads++;
+    l->failures = 0;
+    l->is_waived = false;
+    l->run_ms = l->down_ms = now_ms;
+    l->started_ms =
+        now_ms + rules->grace_ms + health_verdict_start_ms(rules, saved, HEALTH_PATIENCE_MS);
     if (!rules->has_health)
-        g->up_ms = now_ms + rules->grace_ms;
+        l->up_ms = now_ms + rules->grace_ms;
 }
 
-static void count_failure(struct gate *g, uint64_t began_ms)
+static void count_failure(struct restart_lock *l, uint64_t began_ms)
 {
-    bool is_last = g->failures + 1 >= JUDGE_FAILURES_MAX;
+    bool is_last = l->failures + 1 >= HEALTH_FAILURES_MAX;
 
-    if (began_ms < g->started_ms || (is_last && began_ms < g->down_ms))
+    if (began_ms < l->started_ms || (is_last && began_ms < l->down_ms))
         return;
-    if (++g->failures != JUDGE_FAILURES_MAX || !g->may_be_fix || g->is_taking_over)
+    if (++l->failures != HEALTH_FAILURES_MAX || !l->may_be_fix || l->is_taking_over)
         return;
-    if (g->state == GATE_TESTING)
-        ask(g, true);
-    else if (g->state == GATE_WAITING)
-        g->lock.is_brief = true;
+    if (l->state == RESTART_LOCK_TESTING)
+        ask(l, true);
+    else if (l->state == RESTART_LOCK_WAITING)
+        l->lock.is_brief = true;
 }
 
-void gate_count_run(struct gate *g, bool has_passed, uint64_t began_ms)
+void restart_lock_count_run(struct restart_lock *l, bool has_passed, uint64_t began_ms)
 {
-    g->run_ms = began_ms + JUDGE_PERIOD_MS;
-    g->up_ms = has_passed ? 0 : MACHINE_NEVER;
+    l->run_ms = began_ms + HEALTH_PERIOD_MS;
+    l->up_ms = has_passed ? 0 : MACHINE_NEVER;
     if (!has_passed) {
-        count_failure(g, began_ms);
+        count_failure(l, began_ms);
         return;
     }
-    g->failures = 0;
-    g->started_ms = 0;
-    if (!gate_is_waiting(g))
+    l->failures = 0;
+    l->started_ms = 0;
+    if (!restart_lock_is_waiting(l))
         return;
-    g->down_ms = g->run_ms + GATE_OUTAGE_MS;
-    g->lock.is_brief = false;
-    if (g->state == GATE_TESTING && began_ms >= g->ask_ms)
-        ask(g, false);
+    l->down_ms = l->run_ms + RESTART_LOCK_OUTAGE_MS;
+    l->lock.is_brief = false;
+    if (l->state == RESTART_LOCK_TESTING && began_ms >= l->ask_ms)
+        ask(l, false);
 }
 
 /* A single pull stops waiting for a pass once its service is down, because it must end. */
-uint64_t gate_run_ms(const struct gate *g, const struct machine_rules *rules)
+uint64_t restart_lock_run_ms(const struct restart_lock *l, const struct machine_rules *rules)
 {
-    bool awaits_pass =
-        g->state == GATE_KEEPING && g->up_ms == MACHINE_NEVER && (rules->watches || !is_down(g));
+    bool awaits_pass = l->state == RESTART_LOCK_KEEPING && l->up_ms == MACHINE_NEVER &&
+                       (rules->watches || !is_down(l));
 
-    return rules->has_health && (gate_is_waiting(g) || awaits_pass) ? g->run_ms : MACHINE_NEVER;
+    return rules->has_health && (restart_lock_is_waiting(l) || awaits_pass) ? l->run_ms
+                                                                            : MACHINE_NEVER;
 }
 
-uint64_t gate_deadline_ms(const struct gate *g)
+uint64_t restart_lock_deadline_ms(const struct restart_lock *l)
 {
-    return g->state == GATE_KEEPING && g->up_ms != 0 ? g->up_ms : MACHINE_NEVER;
+    return l->state == RESTART_LOCK_KEEPING && l->up_ms != 0 ? l->up_ms : MACHINE_NEVER;
 }

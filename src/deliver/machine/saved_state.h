@@ -33,21 +33,21 @@ enum machine_way_back {
     WAY_BACK_FOR_TRIAL = 2, /* whatever a trial has replaced; it ends with the trial */
 };
 
-/* See judge.h. */
+/* See health_verdict.h. */
 enum machine_verdict {
     VERDICT_NONE = 0,
-    VERDICT_FAILED = 1, /* the proven version has its turn, if there is one */
+    VERDICT_FAILED = 1, /* the proven version has its shift, if there is one */
     VERDICT_REFUSED = 3,
-    VERDICT_AGAIN = 4, /* the newest version has its turn, or its second attempt */
+    VERDICT_AGAIN = 4, /* the newest version has its shift, or its second attempt */
 };
 
-/* The lock of --lock: see gate.h. */
+/* The lock of --lock: see restart_lock.h. */
 struct machine_lock {
     uint64_t number; /* of the lease; 0: none, or it belongs to a `copse lock` around pull */
     bool is_brief;   /* a machine that is down has asked for it, for one attempt */
 };
 
-struct machine_memory {
+struct saved_state {
     enum machine_standing standing;
     uint64_t version, index; /* of the files in place; 0: unknown */
     enum machine_way_back way_back;
@@ -62,7 +62,7 @@ struct machine_memory {
     struct {
         enum machine_verdict verdict;
         uint64_t version, index;
-        uint64_t turns; /* failed turns of the proven version since its last whole bake */
+        uint64_t shifts; /* failed shifts of the proven version since its last whole bake */
         struct err why;
     } suspect;
     /* The last version that has failed its check in place, or 0. */
@@ -79,19 +79,19 @@ struct machine_memory {
 };
 
 /* Whether both versions have failed, and neither has passed a bake since. */
-static inline bool machine_takes_turns(const struct machine_memory *memory)
+static inline bool machine_alternates(const struct saved_state *saved)
 {
-    return memory->suspect.verdict != VERDICT_NONE && memory->suspect.turns > 0;
+    return saved->suspect.verdict != VERDICT_NONE && saved->suspect.shifts > 0;
 }
 
 /* Whether the newest version has failed, and made way for the proven one. */
-static inline bool machine_is_proven_turn(const struct machine_memory *memory)
+static inline bool machine_is_proven_shift(const struct saved_state *saved)
 {
-    return memory->suspect.verdict == VERDICT_FAILED && memory->way_back == WAY_BACK_PROVEN;
+    return saved->suspect.verdict == VERDICT_FAILED && saved->way_back == WAY_BACK_PROVEN;
 }
 
 /* Whether the machine has begun its last trial, and has neither failed it nor left it. */
-static inline bool machine_has_open_trial(const struct machine_memory *memory)
+static inline bool machine_has_open_trial(const struct saved_state *saved)
 {
-    return memory->trial.step == REPORT_STEP_TRYING || memory->trial.step == REPORT_STEP_PASSED;
+    return saved->trial.step == REPORT_STEP_TRYING || saved->trial.step == REPORT_STEP_PASSED;
 }

@@ -45,7 +45,7 @@ static void warn_once(struct actions *a, const char *what, const char *so)
 
 void actions_take_read(struct actions *a, const struct machine *m, struct link_news *read)
 {
-    bool may_go_back = m->rules.has_health || m->memory.way_back != WAY_BACK_NONE;
+    bool may_go_back = m->rules.has_health || m->saved.way_back != WAY_BACK_NONE;
 
     link_news_free(a->newest);
     a->newest = read;
@@ -154,7 +154,7 @@ static struct machine_event render(struct actions *a, const struct machine *m)
     int rc = 0;
 
     drop_rendering(a);
-    if (m->memory.way_back != WAY_BACK_NONE)
+    if (m->saved.way_back != WAY_BACK_NONE)
         rc = find_way_back(a, choice == CHOICE_SAVED || machine_needs_proof(m));
     if (rc != 0)
         return rc == -ENOENT ? done(OUTCOME_MISSING) : unable(a);
@@ -195,7 +195,7 @@ static struct machine_event outcome_of(struct actions *a, enum exit_status statu
         event.outcome = OUTCOME_FAILED_IN_PLACE;
     if (d->failed_step == DELIVERY_WRITE)
         event.outcome = OUTCOME_UNABLE;
-    if (d->failed_step == DELIVERY_TURN)
+    if (d->failed_step == DELIVERY_LOCK)
         event.outcome = OUTCOME_BUSY;
     return event;
 }
@@ -231,7 +231,7 @@ static struct machine_event deliver(struct actions *a, const struct machine *m)
 static int save(struct actions *a, const struct machine *m)
 {
     const struct destination *destination = &a->delivery.destination;
-    int rc = way_back_save_rights(destination, m->memory.standing != STANDING_PROVEN, &a->why);
+    int rc = way_back_save_rights(destination, m->saved.standing != STANDING_PROVEN, &a->why);
 
     if (rc == 0 && m->round.saves != WAY_BACK_NONE)
         rc = way_back_save_files(destination, a->newest->real, &a->why);
@@ -247,15 +247,15 @@ static bool are_files_intact(struct actions *a, const struct machine *m)
 static struct machine_event write_way_back(struct actions *a, const struct machine *m)
 {
     const struct destination *destination = &a->delivery.destination;
-    const struct machine_memory *memory = &m->memory;
+    const struct saved_state *saved = &m->saved;
     int rc = delivery_open(&a->delivery, &a->why);
 
     if (rc == 0 && m->action == ACTION_SAVE)
         rc = save(a, m);
     else if (rc == 0 && m->action == ACTION_PROVE)
-        rc = way_back_prove(destination, memory->version, are_files_intact(a, m), &a->why);
+        rc = way_back_prove(destination, saved->version, are_files_intact(a, m), &a->why);
     else if (rc == 0)
-        rc = way_back_record(destination, memory->standing == STANDING_PROVEN, memory->version,
+        rc = way_back_record(destination, saved->standing == STANDING_PROVEN, saved->version,
                              a->content, a->inputs, &a->why);
     if (rc == 0)
         return done(OUTCOME_SAME);
@@ -269,8 +269,8 @@ static struct machine_event remember(struct actions *a, const struct machine *m)
     int rc = delivery_open(&a->delivery, &a->why);
 
     if (rc == 0)
-        rc = kept_memory_write(destination_state(destination), &m->memory, &a->why);
-    if (rc == 0 && m->memory.way_back == WAY_BACK_NONE)
+        rc = saved_state_file_write(destination_state(destination), &m->saved, &a->why);
+    if (rc == 0 && m->saved.way_back == WAY_BACK_NONE)
         rc = way_back_remove(destination, !m->rules.has_health, &a->why);
     if (rc == 0)
         return done(OUTCOME_SAME);
@@ -292,7 +292,7 @@ struct machine_event actions_perform(struct actions *a, const struct machine *m)
         return done(inspected[delivery_inspect(&a->delivery)]);
     if (m->action == ACTION_SAVE || m->action == ACTION_RECORD || m->action == ACTION_PROVE)
         return write_way_back(a, m);
-    a->delivery.turn_limit_ms = machine_is_ready(m) ? 0 : MACHINE_READY_WAIT_MS;
+    a->delivery.lock_limit_ms = machine_is_ready(m) ? 0 : MACHINE_READY_WAIT_MS;
 
     struct machine_event event;
 
@@ -343,18 +343,19 @@ int actions_open(struct actions *a, const struct pull_settings *settings, struct
     m->index = a->delivery.destination.marks.index;
 
     /* Damaged state must not keep a fix from arriving. */
-    if (kept_memory_read(destination_state(&a->delivery.destination), &m->memory, e) != 0)
+    if (saved_state_file_read(destination_state(&a->delivery.destination), &m->saved, e) != 0)
         warn_once(a, e->text, "starting without it");
     rc = way_back_read(&a->delivery.destination, &a->way_back, e);
     if (rc != 0 && rc != -ENOENT)
         warn_once(a, e->text, "there is no way back");
-    /* The file counts: the memory is written after it, and that of version 1.0.0 does not say. */
-    if (rc != 0 || m->memory.way_back == WAY_BACK_NONE || a->way_back.version != 0)
-        m->memory.way_back = rc == 0 ? WAY_BACK_PROVEN : WAY_BACK_NONE;
+    /* The file counts: the saved state is written after it, and that of version 1.0.0 does not say.
+     */
+    if (rc != 0 || m->saved.way_back == WAY_BACK_NONE || a->way_back.version != 0)
+        m->saved.way_back = rc == 0 ? WAY_BACK_PROVEN : WAY_BACK_NONE;
     m->way_back_version = a->way_back.version;
-    if (m->memory.standing != STANDING_UNOBSERVED && m->memory.version != 0 &&
+    if (m->saved.standing != STANDING_UNOBSERVED && m->saved.version != 0 &&
         delivery_is_missing(&a->delivery))
-        m->memory.standing = STANDING_BAD;
+        m->saved.standing = STANDING_BAD;
     way_back_fini(&a->way_back);
     return 0;
 }

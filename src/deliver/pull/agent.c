@@ -45,7 +45,7 @@ static void show_progress(struct agent *a, const struct report *report)
         snprintf(line.text, sizeof(line.text), "waiting for the lock %.200s%s%.200s",
                  a->settings->lock.ptr, m->holder.text[0] != '\0' ? ", held by " : "",
                  m->holder.text);
-    else if (report != NULL && m->memory.standing == STANDING_TRIAL)
+    else if (report != NULL && m->saved.standing == STANDING_TRIAL)
         snprintf(line.text, sizeof(line.text), "trial %" PRIu64 ": %s", report->trial.id,
                  report->trial.step == REPORT_STEP_PASSED ? "passed" : "trying");
     else if (report != NULL && report->trial.step == REPORT_STEP_FAILED)
@@ -54,8 +54,8 @@ static void show_progress(struct agent *a, const struct report *report)
                  report->trial.hint != NULL ? report->trial.hint : "");
     else if (delay != NULL)
         snprintf(line.text, sizeof(line.text), "%s", delay);
-    else if (report->state == REPORT_BAKING && m->memory.standing == STANDING_BAKING)
-        snprintf(line.text, sizeof(line.text), "baking index %" PRIu64, m->memory.index);
+    else if (report->state == REPORT_BAKING && m->saved.standing == STANDING_BAKING)
+        snprintf(line.text, sizeof(line.text), "baking index %" PRIu64, m->saved.index);
     else if (a->problem.text[0] == '\0')
         return;
     if (m->read_failure.status != EXIT_FINE)
@@ -112,7 +112,7 @@ static enum exit_status tell(struct agent *a)
 
     if (actions_rest(&a->actions, m, &e) != 0 && problem.status == EXIT_FINE)
         problem = (struct machine_failure){EXIT_ARGUMENTS, e, OUTCOME_FAILED};
-    if (!m->is_stopping || m->memory.standing == STANDING_BAD) /* else the signal is the cause */
+    if (!m->is_stopping || m->saved.standing == STANDING_BAD) /* else the signal is the cause */
         link_log_once(a->settings->dest, &a->problem, &problem.why);
 
     bool has_report = machine_report(m, &report, &e);
@@ -152,8 +152,8 @@ static void step(struct agent *a, struct machine_event event)
     for (;;) {
         enum machine_action action = machine_step(&a->machine, &event, clock_mono_ms());
 
-        locker_follow(&a->locker, &a->machine.gate);
-        if (!a->machine.judge.is_running)
+        locker_follow(&a->locker, &a->machine.restart_lock);
+        if (!a->machine.health.is_running)
             prober_cancel(&a->prober);
         if (action == ACTION_WAIT || action == ACTION_END)
             return;
@@ -269,12 +269,12 @@ static void drop_news(struct mail *mail)
 
 static int start_threads(struct agent *a, struct session *s, struct err *e)
 {
-    bool is_in_trial = a->machine.memory.standing == STANDING_TRIAL;
+    bool is_in_trial = a->machine.saved.standing == STANDING_TRIAL;
     int rc = mailbox_init(&a->mailbox, SIZE_MAX);
 
     if (rc != 0)
         return err_sys(e, -rc, "start");
-    rc = locker_start(&a->locker, s, a->settings, a->machine.memory.lock.number, &a->mailbox, e);
+    rc = locker_start(&a->locker, s, a->settings, a->machine.saved.lock.number, &a->mailbox, e);
     if (rc == 0)
         rc = link_start(&a->link, s, a->settings, &a->mailbox, is_in_trial, e);
     if (rc != 0) {
@@ -314,7 +314,7 @@ enum exit_status agent_stop(struct agent *a, bool is_gone)
 
     enum exit_status status = tell(a);
 
-    locker_stop(&a->locker, is_interrupted && a->machine.memory.lock.number != 0);
+    locker_stop(&a->locker, is_interrupted && a->machine.saved.lock.number != 0);
     if (link_stop(&a->link, is_interrupted && is_gone ? LAST_REPORT_WAIT_MS : MACHINE_NEVER)) {
         if (status == EXIT_FINE && a->link.report_error.text[0] != '\0')
             status = EXIT_SERVER;

@@ -265,7 +265,7 @@ static void wait_for_news(struct link *l, uint64_t end_ms)
 }
 
 /* Returns false when the thread is to end. */
-static bool take_turn(struct link *l)
+static bool take_shift(struct link *l)
 {
     for (struct mail *mail = mailbox_take(&l->orders), *next; mail != NULL; mail = next) {
         next = mail->next;
@@ -297,7 +297,7 @@ static bool take_turn(struct link *l)
 
 static void *run(void *arg)
 {
-    while (take_turn(arg))
+    while (take_shift(arg))
         continue;
     return NULL;
 }

@@ -378,14 +378,14 @@ int locker_start(struct locker *l, const struct session *s, const struct pull_se
     return rc;
 }
 
-void locker_follow(struct locker *l, const struct gate *gate)
+void locker_follow(struct locker *l, const struct restart_lock *restart_lock)
 {
-    uint64_t number = gate->lock.number != 0 ? gate->lock.number : l->inherited;
+    uint64_t number = restart_lock->lock.number != 0 ? restart_lock->lock.number : l->inherited;
 
     if (l->settings == NULL)
         return;
-    set_number(l, gate->is_held ? number : 0);
-    ask(l, gate_request(gate));
+    set_number(l, restart_lock->is_held ? number : 0);
+    ask(l, restart_lock_request(restart_lock));
 }
 
 void locker_follow_cluster(struct locker *l, uint64_t cluster_id)

@@ -48,8 +48,9 @@ struct locker {
  * number. */
 int locker_start(struct locker *l, const struct session *s, const struct pull_settings *settings,
                  uint64_t kept, struct mailbox *news, struct err *e) CP_MUST_CHECK;
-/* Follows gate_request, and tells the commands of pull whether the machine holds the lock. */
-void locker_follow(struct locker *l, const struct gate *gate);
+/* Follows restart_lock_request, and tells the commands of pull whether the machine holds the lock.
+ */
+void locker_follow(struct locker *l, const struct restart_lock *restart_lock);
 /* Tells which cluster the inputs come from; 0 is ignored. An idle locker asks nothing, so it would
  * begin its own wait for a cluster that is gone only when the lock is needed. */
 void locker_follow_cluster(struct locker *l, uint64_t cluster_id);

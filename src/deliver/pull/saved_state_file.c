@@ -1,4 +1,4 @@
-/* The memory of a machine on disk: see kept_memory.h.
+/* The saved state of a machine on disk: see saved_state_file.h.
  *
  * Format 1 is that of version 1.0.0. Format 2 adds fields at the end. The lock has a file of its
  * own, which exists only while the machine holds it. So an older pull can still read the rest. */
@@ -8,15 +8,15 @@
 
 #include <errno.h>
 
-#define MEMORY_FILE "machine"
-#define LOCK_FILE   "lease"
-#define FORMAT      2
+#define SAVED_STATE_FILE "machine"
+#define LOCK_FILE        "lease"
+#define FORMAT           2
 
 /* Only format 1 has these. */
 #define STANDING_KEPT   3 /* baking, and CMD failed before the change */
 #define VERDICT_SUSPECT 2 /* failed once, and CMD fails with the way back, too */
-/* VERDICT_AGAIN in a turn. The number of turns is not kept. */
-#define VERDICT_TURN 5
+/* VERDICT_AGAIN in a shift. The number of shifts is not kept. */
+#define VERDICT_SHIFT 5
 
 static void take_why(struct reader *r, struct err *why)
 {
@@ -25,7 +25,7 @@ static void take_why(struct reader *r, struct err *why)
     err_set(why, ERR_USAGE, "%.*s", (int)text.len, text.ptr);
 }
 
-static void take_format_1(struct reader *r, struct machine_memory *m)
+static void take_format_1(struct reader *r, struct saved_state *m)
 {
     uint64_t standing = state_file_take_number(r, STANDING_BAD);
 
@@ -34,11 +34,11 @@ static void take_format_1(struct reader *r, struct machine_memory *m)
     m->version = state_file_take_number(r, UINT64_MAX);
     m->index = state_file_take_number(r, UINT64_MAX);
 
-    uint64_t verdict = state_file_take_number(r, VERDICT_TURN);
+    uint64_t verdict = state_file_take_number(r, VERDICT_SHIFT);
 
-    m->suspect.turns = verdict == VERDICT_TURN;
+    m->suspect.shifts = verdict == VERDICT_SHIFT;
     m->suspect.verdict = verdict == VERDICT_SUSPECT ? VERDICT_FAILED
-                         : verdict == VERDICT_TURN  ? VERDICT_AGAIN
+                         : verdict == VERDICT_SHIFT ? VERDICT_AGAIN
                                                     : (enum machine_verdict)verdict;
     m->suspect.version = state_file_take_number(r, UINT64_MAX);
     m->suspect.index = state_file_take_number(r, UINT64_MAX);
@@ -48,7 +48,7 @@ static void take_format_1(struct reader *r, struct machine_memory *m)
     take_why(r, &m->trial.why);
 }
 
-static void take_format_2(struct reader *r, struct machine_memory *m)
+static void take_format_2(struct reader *r, struct saved_state *m)
 {
     m->way_back = (enum machine_way_back)state_file_take_number(r, WAY_BACK_FOR_TRIAL);
     m->was_unhealthy = state_file_take_number(r, 1) != 0;
@@ -93,11 +93,11 @@ static int write_lock(struct state_dir dir, struct machine_lock lock, struct err
     return rc;
 }
 
-int kept_memory_read(struct state_dir dir, struct machine_memory *out, struct err *e)
+int saved_state_file_read(struct state_dir dir, struct saved_state *out, struct err *e)
 {
-    struct machine_memory m = {0};
+    struct saved_state m = {0};
     struct buf bytes = {0};
-    int rc = state_file_read(dir, MEMORY_FILE, &bytes, e);
+    int rc = state_file_read(dir, SAVED_STATE_FILE, &bytes, e);
 
     if (rc == 0) {
         struct reader r = {.rest = buf_as_span(&bytes)};
@@ -107,44 +107,44 @@ int kept_memory_read(struct state_dir dir, struct machine_memory *out, struct er
         take_format_1(&r, &m);
         if (format >= 2)
             take_format_2(&r, &m);
-        rc = state_file_check_end(&r, dir, MEMORY_FILE, e);
+        rc = state_file_check_end(&r, dir, SAVED_STATE_FILE, e);
     }
     buf_fini(&bytes);
-    *out = rc == 0 ? m : (struct machine_memory){0};
+    *out = rc == 0 ? m : (struct saved_state){0};
     out->lock = read_lock(dir);
     return rc == -ENOENT ? 0 : rc;
 }
 
-int kept_memory_write(struct state_dir dir, const struct machine_memory *memory, struct err *e)
+int saved_state_file_write(struct state_dir dir, const struct saved_state *saved, struct err *e)
 {
-    bool is_turn = memory->suspect.verdict == VERDICT_AGAIN && machine_takes_turns(memory);
+    bool is_shift = saved->suspect.verdict == VERDICT_AGAIN && machine_alternates(saved);
     struct buf bytes = {0};
 
     state_file_add_number(&bytes, FORMAT);
-    state_file_add_number(&bytes, memory->standing);
-    state_file_add_number(&bytes, memory->version);
-    state_file_add_number(&bytes, memory->index);
-    state_file_add_number(&bytes, is_turn ? VERDICT_TURN : memory->suspect.verdict);
-    state_file_add_number(&bytes, memory->suspect.version);
-    state_file_add_number(&bytes, memory->suspect.index);
-    state_file_add_text(&bytes, span_of(memory->suspect.why.text));
-    state_file_add_number(&bytes, memory->trial.id);
-    state_file_add_number(&bytes, memory->trial.step);
-    state_file_add_text(&bytes, span_of(memory->trial.why.text));
+    state_file_add_number(&bytes, saved->standing);
+    state_file_add_number(&bytes, saved->version);
+    state_file_add_number(&bytes, saved->index);
+    state_file_add_number(&bytes, is_shift ? VERDICT_SHIFT : saved->suspect.verdict);
+    state_file_add_number(&bytes, saved->suspect.version);
+    state_file_add_number(&bytes, saved->suspect.index);
+    state_file_add_text(&bytes, span_of(saved->suspect.why.text));
+    state_file_add_number(&bytes, saved->trial.id);
+    state_file_add_number(&bytes, saved->trial.step);
+    state_file_add_text(&bytes, span_of(saved->trial.why.text));
 
-    state_file_add_number(&bytes, memory->way_back);
-    state_file_add_number(&bytes, memory->was_unhealthy);
-    state_file_add_number(&bytes, memory->options);
-    state_file_add_number(&bytes, memory->fails_since);
-    state_file_add_number(&bytes, num_min(memory->start_ms, UINT32_MAX));
-    state_file_add_number(&bytes, memory->unchecked.version);
-    state_file_add_text(&bytes, span_of(memory->unchecked.why.text));
-    state_file_add_number(&bytes, memory->trial.was_unhealthy);
+    state_file_add_number(&bytes, saved->way_back);
+    state_file_add_number(&bytes, saved->was_unhealthy);
+    state_file_add_number(&bytes, saved->options);
+    state_file_add_number(&bytes, saved->fails_since);
+    state_file_add_number(&bytes, num_min(saved->start_ms, UINT32_MAX));
+    state_file_add_number(&bytes, saved->unchecked.version);
+    state_file_add_text(&bytes, span_of(saved->unchecked.why.text));
+    state_file_add_number(&bytes, saved->trial.was_unhealthy);
 
-    int rc = write_lock(dir, memory->lock, e);
+    int rc = write_lock(dir, saved->lock, e);
 
     if (rc == 0)
-        rc = state_file_write(dir, MEMORY_FILE, buf_as_span(&bytes), e);
+        rc = state_file_write(dir, SAVED_STATE_FILE, buf_as_span(&bytes), e);
     buf_fini(&bytes);
     return rc;
 }

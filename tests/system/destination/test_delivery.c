@@ -146,16 +146,16 @@ START_TEST(output_reaches_the_log_also_from_a_daemon)
 }
 END_TEST
 
-START_TEST(wait_for_a_turn_is_limited)
+START_TEST(wait_for_the_directory_is_limited)
 {
     int dir = open(".", O_RDONLY | O_CLOEXEC);
-    struct turn first = {0}, second = {0};
+    struct directory_lock first = {0}, second = {0};
 
-    ck_assert_int_eq(turn_take(&first, dir, 0, &e), 0);
-    ck_assert_int_eq(turn_take(&second, dir, 20, &e), -ETIMEDOUT);
-    turn_end(&first);
-    ck_assert_int_eq(turn_take(&second, dir, 0, &e), 0);
-    turn_end(&second);
+    ck_assert_int_eq(directory_lock_take(&first, dir, 0, &e), 0);
+    ck_assert_int_eq(directory_lock_take(&second, dir, 20, &e), -ETIMEDOUT);
+    directory_lock_release(&first);
+    ck_assert_int_eq(directory_lock_take(&second, dir, 0, &e), 0);
+    directory_lock_release(&second);
     close(dir);
 }
 END_TEST
@@ -251,7 +251,7 @@ int main(void)
     tcase_add_test(all, prober_kills_a_slow_command);
     tcase_add_test(all, only_a_hangup_lets_a_command_go_on);
     tcase_add_test(all, output_reaches_the_log_also_from_a_daemon);
-    tcase_add_test(all, wait_for_a_turn_is_limited);
+    tcase_add_test(all, wait_for_the_directory_is_limited);
     tcase_add_test(all, edits_are_found);
     tcase_add_test(all, what_was_read_is_a_way_back);
     suite_add_tcase(suite, all);

@@ -89,7 +89,7 @@ START_TEST(broken_holder_that_starts_late_holds_up_nobody)
     holder->dead_until_ms = w->now_ms + LOCK_TTL_MS + S;
     TAKES(UNTIL(w->lock.holder != holder), LOCK_TTL_MS - S, LOCK_TTL_MS + S);
     UNTIL(count_hosts(world_seems_current) == w->hosts_count - 1);
-    ck_assert(holder->lock_request == 0 && holder->memory.lock.number == 0);
+    ck_assert(holder->lock_request == 0 && holder->saved.lock.number == 0);
 }
 END_TEST
 
@@ -168,7 +168,7 @@ START_TEST(broken_machine_has_the_lock_for_one_attempt)
     pass(S);
     ck_assert(w->lock.holder == h && h->parsed.lock.use == REPORT_LOCK_IDLE);
     TAKES(UNTIL(w->lock.holder != h) + S, h->rules.grace_ms,
-          h->rules.grace_ms + JUDGE_PATIENCE_MS + 4 * S);
+          h->rules.grace_ms + HEALTH_PATIENCE_MS + 4 * S);
     UNTIL(h->lock_request != 0 || count_hosts(world_seems_current) == w->hosts_count - 1);
     ck_assert_uint_eq(h->lock_request, 0);
 }

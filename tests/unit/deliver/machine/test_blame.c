@@ -59,7 +59,7 @@ START_TEST(second_attempt_waits_while_the_machine_is_sick_again)
     push(FLAW_NONE);
     UNTIL(has(2));
     h->service.blips = 3;
-    UNTIL(h->machine.memory.suspect.verdict == VERDICT_AGAIN);
+    UNTIL(h->machine.saved.suspect.verdict == VERDICT_AGAIN);
     h->service.sick_until_ms = w->now_ms + 9 * S;
     UNTIL(is_current());
     LOADED("1 2 1 2");
@@ -74,7 +74,7 @@ START_TEST(three_failures_fail_a_bake_in_a_row_or_not)
     UNTIL(has(2));
     for (int i = 0; i < 3; i++) {
         pass(2 * S);
-        ck_assert(has(2) && h->machine.judge.row.failures == 0);
+        ck_assert(has(2) && h->machine.health.row.failures == 0);
         h->service.blips = 1;
         UNTIL(h->service.blips == 0);
     }
@@ -111,7 +111,7 @@ END_TEST
 START_TEST(pass_ends_the_failures_that_were_taken_over)
 {
     push(FLAW_HEALTH);
-    UNTIL(h->machine.judge.bake.failures == 2);
+    UNTIL(h->machine.health.bake.failures == 2);
     push(FLAW_NONE);
     UNTIL(has(3));
     pass(S / 2);

@@ -12,7 +12,7 @@
 #define SEEDS_DEFAULT 200
 #define FAULTS_MS     120000
 #define CALM_MS       200000  /* longer than all pauses and the longest retry together */
-#define LIMIT_MS      1500000 /* for the longest turn, and for each machine's time with the lock */
+#define LIMIT_MS      1500000 /* for the longest shift, and for each machine's time with the lock */
 
 static uint64_t number_of(const char *variable, uint64_t fallback)
 {
@@ -126,7 +126,7 @@ static void disturb_host(struct world *w, struct host *h)
         break;
     case 10:
         h->way_back.exists = h->candidate.exists = false;
-        h->memory = (struct machine_memory){0};
+        h->saved = (struct saved_state){0};
         h->may_refuse_good = h->has_lost_state = true;
         h->ledger.excuses++;
         break;
@@ -163,8 +163,8 @@ static void disturb_database(struct world *w)
 /* As an upgrade does. A canary that is stopped goes back without the lock, so it is left alone. */
 static void restart_pull(struct world *w, struct host *h)
 {
-    if (!h->is_running || machine_has_open_trial(&h->memory) ||
-        h->memory.trial.step == REPORT_STEP_FAILED)
+    if (!h->is_running || machine_has_open_trial(&h->saved) ||
+        h->saved.trial.step == REPORT_STEP_FAILED)
         return;
     host_signal(w, h, true);
     h->dead_until_ms = w->now_ms + world_below(w, 2000);
@@ -221,8 +221,8 @@ static void run_until_all(struct world *w, bool (*is_so)(const struct world *, c
 
 static bool is_at_rest(const struct world *w, const struct host *h)
 {
-    return h->machine.gate.state == GATE_IDLE && !judge_is_baking(&h->machine.judge) &&
-           !w->pusher.is_running;
+    return h->machine.restart_lock.state == RESTART_LOCK_IDLE &&
+           !health_verdict_is_baking(&h->machine.health) && !w->pusher.is_running;
 }
 
 /* Only a way back that cannot be loaded leaves a machine cut off. Or it has no files, and somebody
@@ -234,8 +234,9 @@ static bool is_cut_off(const struct world *w, const struct host *h)
 
 static bool has_fix(const struct world *w, const struct host *h)
 {
-    return is_cut_off(w, h) || (world_has_tree(w, h) && world_seems_current(w, h) &&
-                                host_is_healthy(w, h) && h->machine.gate.state == GATE_IDLE);
+    return is_cut_off(w, h) ||
+           (world_has_tree(w, h) && world_seems_current(w, h) && host_is_healthy(w, h) &&
+            h->machine.restart_lock.state == RESTART_LOCK_IDLE);
 }
 
 /* With CMD passing on the newest version, and without faults, each machine gets there. */
@@ -249,7 +250,7 @@ static void check_end(struct world *w, struct host *h)
         (h->way_back.files.text == EDITED || world_flaw(w, h->way_back.files) != FLAW_NONE))
         return;
     if (is_cut_off(w, h)) {
-        WORLD_ASSERT(w, h->machine.memory.standing == STANDING_BAD || h->has_lost_state ||
+        WORLD_ASSERT(w, h->machine.saved.standing == STANDING_BAD || h->has_lost_state ||
                             (h->way_back.files.text == 0 && h->files.text == 0));
         return;
     }

@@ -51,7 +51,7 @@ END_TEST
 START_TEST(outage_that_is_over_excuses_no_bad_change)
 {
     h->service.sick_until_ms = MACHINE_NEVER;
-    UNTIL(h->machine.judge.row.failures > 6);
+    UNTIL(h->machine.health.row.failures > 6);
     h->service.sick_until_ms = 0;
     push(FLAW_HEALTH);
     UNTIL(h->parsed.refused != 0);
@@ -66,7 +66,7 @@ START_TEST(no_run_falls_into_the_grace_of_a_live_change)
     for (int i = 0; i < 20; i++) {
         change_live();
         pass(23 * S);
-        ck_assert_uint_eq(h->machine.judge.row.failures, 0);
+        ck_assert_uint_eq(h->machine.health.row.failures, 0);
     }
 }
 END_TEST

@@ -49,7 +49,7 @@ START_TEST(files_that_stay_need_no_lock)
     set_taken(true);
     push(FLAW_CHECK);
     UNTIL(h->parsed.state == REPORT_FAILED);
-    ck_assert(h->parsed.blames_change && h->machine.gate.request == 0);
+    ck_assert(h->parsed.blames_change && h->machine.restart_lock.request == 0);
     push(FLAW_NONE);
     UNTIL(h->parsed.state == REPORT_BEHIND);
     world_write(w, 1);
@@ -150,7 +150,7 @@ END_TEST
 START_TEST(holder_does_not_leave_the_files_of_a_trial_behind)
 {
     use_lock();
-    for (int text = 2; text <= GATE_RELOADS_MAX; text++) {
+    for (int text = 2; text <= RESTART_LOCK_RELOADS_MAX; text++) {
         push(FLAW_NONE);
         UNTIL(has(text));
     }
@@ -177,12 +177,12 @@ START_TEST(machine_that_serves_nobody_does_without)
     if (_i < 2)
         push(FLAW_NONE);
 
-    uint64_t least_ms = _i == 2 ? GATE_OUTAGE_MS : 2 * S;
+    uint64_t least_ms = _i == 2 ? RESTART_LOCK_OUTAGE_MS : 2 * S;
 
     TAKES(UNTIL(has(2)), least_ms, least_ms + 2 * S);
     ck_assert(holds() == (_i == 0));
     if (_i == 0) /* the lock was free, so it has it for one attempt */
-        TAKES(UNTIL(!holds()), JUDGE_PATIENCE_MS, JUDGE_PATIENCE_MS + 4 * S);
+        TAKES(UNTIL(!holds()), HEALTH_PATIENCE_MS, HEALTH_PATIENCE_MS + 4 * S);
     for (int i = 0; i < 1000; i++) {
         world_tick(w);
         ck_assert(h->lock_request == 0);
@@ -195,7 +195,7 @@ START_TEST(machine_that_is_down_does_not_wait_for_silent_servers)
     use_lock();
     h->service.needs_text = 2;
     push(FLAW_NONE);
-    UNTIL(h->machine.gate.state == GATE_TESTING);
+    UNTIL(h->machine.restart_lock.state == RESTART_LOCK_TESTING);
     w->down_until_ms = MACHINE_NEVER;
     TAKES(UNTIL(has(2)), 2 * S, 4 * S);
 }
@@ -237,7 +237,7 @@ START_TEST(old_failures_and_a_start_are_no_reason_to_do_without)
     use_lock();
     set_taken(true);
     h->service.sick_until_ms = MACHINE_NEVER;
-    UNTIL(h->machine.judge.row.failures > 6);
+    UNTIL(h->machine.health.row.failures > 6);
     h->service.sick_until_ms = 0;
     h->service.blips = 2;
     push(FLAW_NONE);

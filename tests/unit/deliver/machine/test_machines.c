@@ -8,7 +8,7 @@ int main(void)
     suite_add_tcase(suite, choice_cases());
     suite_add_tcase(suite, blame_cases());
     suite_add_tcase(suite, patience_cases());
-    suite_add_tcase(suite, turns_cases());
+    suite_add_tcase(suite, shifts_cases());
     suite_add_tcase(suite, health_cases());
     suite_add_tcase(suite, boot_cases());
     suite_add_tcase(suite, trial_cases());

@@ -5,7 +5,7 @@
 TCase *choice_cases(void);
 TCase *blame_cases(void);
 TCase *patience_cases(void);
-TCase *turns_cases(void);
+TCase *shifts_cases(void);
 TCase *health_cases(void);
 TCase *boot_cases(void);
 TCase *trial_cases(void);

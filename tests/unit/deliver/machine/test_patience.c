@@ -25,11 +25,11 @@ START_TEST(outage_is_no_reason_to_advise_a_grace)
 END_TEST
 
 /* It is down once for the first attempt and the way back, and once for the second attempt. */
-START_TEST(slow_service_takes_no_turns)
+START_TEST(slow_service_does_not_alternate)
 {
     start_slowly(36 * S);
     if (_i == 1) { /* as after an upgrade */
-        h->memory.start_ms = 0;
+        h->saved.start_ms = 0;
         restart();
     }
     h->ledger.down_ms = 0;
@@ -43,7 +43,7 @@ END_TEST
 
 START_TEST(slow_fix_passes_although_the_start_time_is_unknown)
 {
-    h->memory.start_ms = 0;
+    h->saved.start_ms = 0;
     restart();
     h->service.needs_text = 2;
     h->service.start_ms = 36 * S;
@@ -132,7 +132,7 @@ START_TEST(change_during_a_grace_takes_over_the_failures)
 {
     set_grace(20 * S);
     push(FLAW_HEALTH);
-    UNTIL(h->machine.judge.bake.failures == 2);
+    UNTIL(h->machine.health.bake.failures == 2);
     change_live();
     pass(5 * S);
     push(FLAW_HEALTH);
@@ -192,7 +192,7 @@ TCase *patience_cases(void)
 
     tcase_add_test(tcase, second_attempt_is_patient_with_a_slow_start);
     tcase_add_test(tcase, outage_is_no_reason_to_advise_a_grace);
-    tcase_add_loop_test(tcase, slow_service_takes_no_turns, 0, 2);
+    tcase_add_loop_test(tcase, slow_service_does_not_alternate, 0, 2);
     tcase_add_test(tcase, slow_fix_passes_although_the_start_time_is_unknown);
     tcase_add_test(tcase, patience_ends_after_a_minute);
     tcase_add_test(tcase, patience_ends_with_the_first_pass);

@@ -1,7 +1,7 @@
-/* While neither the newest nor the proven version passes, they take turns. */
+/* While neither the newest nor the proven version passes, they alternate in shifts. */
 #include "one_machine.h"
 
-START_TEST(new_password_that_comes_early_gets_another_turn)
+START_TEST(new_password_that_comes_early_gets_another_shift)
 {
     push(FLAW_HEALTH);
     UNTIL(has(2));
@@ -24,7 +24,7 @@ START_TEST(bad_change_during_an_outage_is_refused_after_it)
 }
 END_TEST
 
-START_TEST(turns_of_the_proven_version_double)
+START_TEST(shifts_of_the_proven_version_double)
 {
     set_grace(4 * S);
     h->service.sick_until_ms = MACHINE_NEVER;
@@ -32,12 +32,12 @@ START_TEST(turns_of_the_proven_version_double)
     uint64_t index = (push(FLAW_NONE), w->index), since_s = w->now_ms / S;
 
     UNTIL(has(2));
-    for (uint64_t turn_ms = 10 * S; turn_ms < 2000 * S; turn_ms *= 2) {
-        uint64_t wanted_ms = 4 * S + (turn_ms < 600 * S ? turn_ms : 600 * S);
+    for (uint64_t shift_ms = 10 * S; shift_ms < 2000 * S; shift_ms *= 2) {
+        uint64_t wanted_ms = 4 * S + (shift_ms < 600 * S ? shift_ms : 600 * S);
 
         TAKES(UNTIL(has(1)), 14 * S, 17 * S);
         pass(wanted_ms);
-        ck_assert(has(1) && h->parsed.tries_again == (turn_ms == 10 * S));
+        ck_assert(has(1) && h->parsed.tries_again == (shift_ms == 10 * S));
         TAKES(UNTIL(has(2)), 0, 3 * S);
         pass(S / 2);
         ck_assert(h->parsed.state == REPORT_FAILED && says("take turns") && !h->parsed.tries_again);
@@ -50,19 +50,19 @@ START_TEST(turns_of_the_proven_version_double)
 }
 END_TEST
 
-START_TEST(proven_version_that_dies_after_its_start_keeps_its_turn)
+START_TEST(proven_version_that_dies_after_its_start_keeps_its_shift)
 {
     push(FLAW_DIES);
     UNTIL(has(2));
     w->changes[1].flaw = FLAW_DIES;
-    for (uint64_t turn_ms = 10 * S; turn_ms < 50 * S; turn_ms *= 2) {
+    for (uint64_t shift_ms = 10 * S; shift_ms < 50 * S; shift_ms *= 2) {
         UNTIL(has(1));
-        TAKES(UNTIL(has(2)), turn_ms, turn_ms + 3 * S);
+        TAKES(UNTIL(has(2)), shift_ms, shift_ms + 3 * S);
     }
 }
 END_TEST
 
-START_TEST(versions_take_turns_if_no_reload_works)
+START_TEST(versions_alternate_if_no_reload_works)
 {
     h->service.sick_until_ms = h->service.reload_fails_until_ms = w->now_ms + 100 * S;
     push(FLAW_NONE);
@@ -87,15 +87,15 @@ START_TEST(machine_that_cannot_go_back_returns_to_a_version_that_passes)
 }
 END_TEST
 
-TCase *turns_cases(void)
+TCase *shifts_cases(void)
 {
-    TCase *tcase = one_machine_cases("turns");
+    TCase *tcase = one_machine_cases("shifts");
 
-    tcase_add_test(tcase, new_password_that_comes_early_gets_another_turn);
+    tcase_add_test(tcase, new_password_that_comes_early_gets_another_shift);
     tcase_add_test(tcase, bad_change_during_an_outage_is_refused_after_it);
-    tcase_add_test(tcase, turns_of_the_proven_version_double);
-    tcase_add_test(tcase, proven_version_that_dies_after_its_start_keeps_its_turn);
-    tcase_add_test(tcase, versions_take_turns_if_no_reload_works);
+    tcase_add_test(tcase, shifts_of_the_proven_version_double);
+    tcase_add_test(tcase, proven_version_that_dies_after_its_start_keeps_its_shift);
+    tcase_add_test(tcase, versions_alternate_if_no_reload_works);
     tcase_add_test(tcase, machine_that_cannot_go_back_returns_to_a_version_that_passes);
     return tcase;
 }

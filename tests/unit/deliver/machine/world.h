@@ -97,7 +97,7 @@ struct host {
     /* On disk. */
     struct files files;
     struct record way_back, candidate;
-    struct machine_memory memory;
+    struct saved_state saved;
     uint64_t kept_live, index;
     bool is_reload_due;
 

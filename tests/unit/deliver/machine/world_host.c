@@ -106,7 +106,7 @@ static enum machine_outcome render(struct world *w, struct host *h, bool *is_pro
     enum choice choice = m->round.choice;
     uint64_t version = choice == CHOICE_TRIAL ? m->newest.trial_version : m->newest.version;
 
-    if (m->memory.way_back != WAY_BACK_NONE && !h->way_back.exists)
+    if (m->saved.way_back != WAY_BACK_NONE && !h->way_back.exists)
         return OUTCOME_MISSING;
     if (choice == CHOICE_SAVED) {
         h->rendered = h->way_back.files;
@@ -178,23 +178,23 @@ static enum machine_outcome inspect(struct host *h)
 static void write_state(struct host *h, enum machine_action action)
 {
     const struct machine *m = &h->machine;
-    const struct record rendering = {true, m->memory.version, h->rendered};
+    const struct record rendering = {true, m->saved.version, h->rendered};
 
     if (action == ACTION_SAVE && m->round.saves != WAY_BACK_NONE) {
         h->way_back = (struct record){true, 0, h->files};
-    } else if (action == ACTION_RECORD && m->memory.standing != STANDING_PROVEN) {
+    } else if (action == ACTION_RECORD && m->saved.standing != STANDING_PROVEN) {
         h->candidate = rendering;
     } else if (action == ACTION_RECORD || action == ACTION_PROVE) {
         if (action == ACTION_RECORD)
             h->way_back = rendering;
-        else if (h->candidate.exists && h->candidate.version == m->memory.version)
+        else if (h->candidate.exists && h->candidate.version == m->saved.version)
             h->way_back = h->candidate;
-        else if (!h->way_back.exists || h->way_back.version != m->memory.version)
-            h->way_back = (struct record){true, m->memory.version, h->files};
+        else if (!h->way_back.exists || h->way_back.version != m->saved.version)
+            h->way_back = (struct record){true, m->saved.version, h->files};
         h->candidate.exists = false;
     } else if (action == ACTION_REMEMBER) {
-        h->memory = m->memory;
-        h->way_back.exists = h->way_back.exists && m->memory.way_back != WAY_BACK_NONE;
+        h->saved = m->saved;
+        h->way_back.exists = h->way_back.exists && m->saved.way_back != WAY_BACK_NONE;
         h->kept_live = h->rules.has_health || h->way_back.exists ? h->kept_live : 0;
     }
 }
@@ -203,8 +203,8 @@ static bool can_prove(const struct host *h)
 {
     const struct machine *m = &h->machine;
 
-    return (h->candidate.exists && h->candidate.version == m->memory.version) ||
-           (h->way_back.exists && h->way_back.version == m->memory.version) ||
+    return (h->candidate.exists && h->candidate.version == m->saved.version) ||
+           (h->way_back.exists && h->way_back.version == m->saved.version) ||
            (m->live != 0 && files_are_equal(h->delivered, h->files));
 }
 
@@ -256,7 +256,7 @@ static void make_report(struct host *h)
     h->report = text;
 }
 
-static void follow_gate(struct world *w, struct host *h, uint64_t request)
+static void follow_restart_lock(struct world *w, struct host *h, uint64_t request)
 {
     if (request == h->lock_request)
         return;
@@ -277,13 +277,14 @@ static void step(struct world *w, struct host *h, struct machine_event event)
 
         WORLD_ASSERT(w, i < STEPS_MAX);
         if (w->trace != NULL)
-            fprintf(
-                w->trace,
-                "%" PRIu64 " host %td: event %d outcome %d -> action %d choice %d; standing %d "
-                "version %" PRIu64 " newest %" PRIu64 " verdict %d step %d files %d gate %d%s\n",
-                w->now_ms, h - w->hosts, event.kind, event.outcome, action, m->round.choice,
-                m->memory.standing, m->memory.version, m->newest.version, m->memory.suspect.verdict,
-                m->memory.trial.step, h->files.text, m->gate.state, m->gate.is_held ? " held" : "");
+            fprintf(w->trace,
+                    "%" PRIu64 " host %td: event %d outcome %d -> action %d choice %d; standing %d "
+                    "version %" PRIu64 " newest %" PRIu64
+                    " verdict %d step %d files %d gate %d%s\n",
+                    w->now_ms, h - w->hosts, event.kind, event.outcome, action, m->round.choice,
+                    m->saved.standing, m->saved.version, m->newest.version,
+                    m->saved.suspect.verdict, m->saved.trial.step, h->files.text,
+                    m->restart_lock.state, m->restart_lock.is_held ? " held" : "");
         bool waits = action == ACTION_WAIT || action == ACTION_END;
 
         if (!waits && world_fault(w, action == ACTION_RELOAD && h->is_reload_due ? 30 : 300)) {
@@ -291,9 +292,9 @@ static void step(struct world *w, struct host *h, struct machine_event event)
             return;
         }
         if (action != ACTION_END)
-            follow_gate(w, h, gate_request(&m->gate));
-        else if (!m->is_stopping || m->memory.lock.number == 0)
-            follow_gate(w, h, 0);
+            follow_restart_lock(w, h, restart_lock_request(&m->restart_lock));
+        else if (!m->is_stopping || m->saved.lock.number == 0)
+            follow_restart_lock(w, h, 0);
         world_check_step(w, h);
         if (waits) {
             make_report(h);
@@ -366,7 +367,7 @@ static bool is_next(const struct world *w, const struct host *h)
 
 static void use_locker(struct world *w, struct host *h)
 {
-    const struct gate *gate = &h->machine.gate;
+    const struct restart_lock *restart_lock = &h->machine.restart_lock;
     struct machine_event event = {.kind = EVENT_LOCK,
                                   .outcome = h->may_not_lock ? OUTCOME_UNABLE : OUTCOME_BUSY,
                                   .why = &broken,
@@ -375,10 +376,10 @@ static void use_locker(struct world *w, struct host *h)
                                   .asked_ms = w->now_ms};
     bool is_free = w->now_ms >= w->lock.end_ms;
     bool is_own = !is_free && w->lock.holder == h &&
-                  w->lock.number == (h->takes_over ? h->memory.lock.number : h->lock_number);
+                  w->lock.number == (h->takes_over ? h->saved.lock.number : h->lock_number);
 
     if (!is_connected(w, h)) {
-        if (!gate->is_held || w->now_ms < h->lock_renewed_ms + LOCK_TTL_MS)
+        if (!restart_lock->is_held || w->now_ms < h->lock_renewed_ms + LOCK_TTL_MS)
             return;
         event.outcome = OUTCOME_MISSING;
     } else if (h->takes_over && !is_own) {
@@ -391,10 +392,10 @@ static void use_locker(struct world *w, struct host *h)
         h->takes_over = false;
         w->lock.end_ms = w->now_ms + LOCK_TTL_MS;
         h->lock_renewed_ms = w->now_ms;
-        if (gate->is_held && !is_free)
+        if (restart_lock->is_held && !is_free)
             return;
         event.outcome = OUTCOME_SAME;
-    } else if (gate->is_busy && !h->may_not_lock && w->now_ms % 5000 != 0) {
+    } else if (restart_lock->is_busy && !h->may_not_lock && w->now_ms % 5000 != 0) {
         return;
     }
     step(w, h, event);
@@ -405,17 +406,17 @@ static void use_locker(struct world *w, struct host *h)
 static void start(struct world *w, struct host *h)
 {
     h->machine = (struct machine){.rules = h->rules,
-                                  .memory = h->memory,
+                                  .saved = h->saved,
                                   .way_back_version = h->way_back.exists ? h->way_back.version : 0,
                                   .index = h->index};
-    if (!h->way_back.exists || h->memory.way_back == WAY_BACK_NONE || h->way_back.version != 0)
-        h->machine.memory.way_back = h->way_back.exists ? WAY_BACK_PROVEN : WAY_BACK_NONE;
-    if (h->files.text == 0 && h->memory.standing != STANDING_UNOBSERVED && h->memory.version != 0)
-        h->machine.memory.standing = STANDING_BAD;
+    if (!h->way_back.exists || h->saved.way_back == WAY_BACK_NONE || h->way_back.version != 0)
+        h->machine.saved.way_back = h->way_back.exists ? WAY_BACK_PROVEN : WAY_BACK_NONE;
+    if (h->files.text == 0 && h->saved.standing != STANDING_UNOBSERVED && h->saved.version != 0)
+        h->machine.saved.standing = STANDING_BAD;
     h->is_running = h->must_read = true;
     h->is_stored = false;
     h->lock_request = h->lock_renewed_ms = h->lock_number = 0;
-    h->takes_over = h->memory.lock.number != 0;
+    h->takes_over = h->saved.lock.number != 0;
     h->offer_id = h->ledger.stale_ms = 0; /* a new process waits for the servers again */
     h->delivered = (struct files){0};
     buf_clear(&h->report);
@@ -433,7 +434,7 @@ void host_signal(struct world *w, struct host *h, bool stops)
     if (!stops || !h->is_running)
         return;
     WORLD_ASSERT(w, h->machine.action == ACTION_END);
-    WORLD_ASSERT(w, h->memory.standing != STANDING_TRIAL);
+    WORLD_ASSERT(w, h->saved.standing != STANDING_TRIAL);
     if (h->report.len > 0 && is_connected(w, h))
         store_report(w, h);
     host_kill(w, h);
@@ -447,7 +448,7 @@ static void end_run(struct world *w, struct host *h)
     h->ledger.runs++;
     h->ledger.has_just_passed = passes;
     if (passes && h->ledger.passed_ms == MACHINE_NEVER)
-        h->ledger.passed_ms = h->machine.judge.run_ms;
+        h->ledger.passed_ms = h->machine.health.run_ms;
     step(w, h,
          (struct machine_event){.kind = EVENT_PROBED,
                                 .outcome = passes ? OUTCOME_SAME : OUTCOME_FAILED,
@@ -467,7 +468,7 @@ void host_tick(struct world *w, struct host *h)
         h->ledger.excuses++;
         load(w, h);
     }
-    if (h->is_running && h->machine.judge.is_running && w->now_ms >= h->probe_end_ms)
+    if (h->is_running && h->machine.health.is_running && w->now_ms >= h->probe_end_ms)
         end_run(w, h);
     if (!is_connected(w, h))
         h->must_read = true;

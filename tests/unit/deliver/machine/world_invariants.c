@@ -49,15 +49,15 @@ static void check_delivery(struct world *w, struct host *h)
         WORLD_ASSERT(w, h->machine.remembered.standing == STANDING_BAD ||
                             m->round.change == CHANGE_MINOR);
     if (is_new && m->round.choice == CHOICE_TRIAL && m->round.before != STANDING_BAD)
-        WORLD_ASSERT(w, m->memory.way_back != WAY_BACK_NONE || m->round.before == STANDING_TRIAL);
+        WORLD_ASSERT(w, m->saved.way_back != WAY_BACK_NONE || m->round.before == STANDING_TRIAL);
 }
 
 /* Only a version that the service has loaded, and that CMD has passed with, becomes proven. */
 static void check_proof(struct world *w, struct host *h)
 {
-    int text = w->changes[h->machine.memory.version].text;
+    int text = w->changes[h->machine.saved.version].text;
 
-    WORLD_ASSERT(w, w->changes[h->machine.memory.version].is_written);
+    WORLD_ASSERT(w, w->changes[h->machine.saved.version].is_written);
     if (h->service.loaded.text > 0) /* else it has booted on files that somebody had changed */
         WORLD_ASSERT(w, h->service.loaded.text == text && w->changes[text].flaw == FLAW_NONE);
     WORLD_ASSERT(w, h->ledger.passed_ms != MACHINE_NEVER);
@@ -78,8 +78,7 @@ void world_check_step(struct world *w, struct host *h)
         check_delivery(w, h);
     if (m->action == ACTION_PROVE)
         check_proof(w, h);
-    if (m->action == ACTION_RECORD && m->memory.standing == STANDING_PROVEN &&
-        m->memory.version != 0)
+    if (m->action == ACTION_RECORD && m->saved.standing == STANDING_PROVEN && m->saved.version != 0)
         h->ledger.proven_text = h->rendered.text; /* also a version with the same files */
     if (m->action == ACTION_SAVE && m->round.saves == WAY_BACK_PROVEN)
         WORLD_ASSERT(w, h->ledger.has_just_passed && !h->way_back.exists);
@@ -88,7 +87,7 @@ void world_check_step(struct world *w, struct host *h)
     if (m->action == ACTION_RELOAD && h->is_reload_due && w->must_stay_up)
         WORLD_ASSERT(w, w->lock.holder == h && w->now_ms < w->lock.end_ms);
     if (m->action == ACTION_PROBE)
-        WORLD_ASSERT(w, h->rules.has_health && w->now_ms >= m->judge.grace_end_ms);
+        WORLD_ASSERT(w, h->rules.has_health && w->now_ms >= m->health.grace_end_ms);
     if (m->action == ACTION_RELOAD && h->is_reload_due) /* the service waits for that */
         WORLD_ASSERT(w, machine_is_ready(m));
     if (h->way_back.exists && h->way_back.version != 0 && !h->has_lost_state) /* it has no edit */
@@ -116,7 +115,7 @@ void world_check_load(struct world *w, struct host *h)
     if (ledger->version != m->newest.version)
         ledger->loads = ledger->excuses = 0;
     ledger->version = m->newest.version;
-    ledger->excuses += machine_takes_turns(&m->memory);
+    ledger->excuses += machine_alternates(&m->saved);
     WORLD_ASSERT(w, ++ledger->loads <= 2 + ledger->excuses);
 }
 
@@ -127,12 +126,12 @@ static void check_host(struct world *w, struct host *h)
     struct ledger *ledger = &h->ledger;
     bool is_alive = h->is_running && w->now_ms >= h->paused_until_ms;
     bool is_current = world_seems_current(w, h) && h->rules.watches;
-    bool is_baked = !h->rules.has_health || h->machine.memory.standing == STANDING_PROVEN;
+    bool is_baked = !h->rules.has_health || h->machine.saved.standing == STANDING_PROVEN;
     bool is_on_trial = h->files.text > 0 && !w->changes[h->files.text].is_written;
     bool is_over = !world_has_trial(w) || w->trial.change != h->files.text;
-    bool is_stuck =
-        h->machine.other_failure.status != EXIT_FINE || h->has_lost_state ||
-        (gate_is_waiting(&h->machine.gate) && h->parsed.lock.use == REPORT_LOCK_WAITING);
+    bool is_stuck = h->machine.other_failure.status != EXIT_FINE || h->has_lost_state ||
+                    (restart_lock_is_waiting(&h->machine.restart_lock) &&
+                     h->parsed.lock.use == REPORT_LOCK_WAITING);
     uint64_t gone_ms = REPORT_MISSED_HEARTBEATS * h->rules.heartbeat_ms + 1000;
 
     ledger->false_ms = is_current && !(is_alive && world_has_tree(w, h) && is_baked)
@@ -143,7 +142,7 @@ static void check_host(struct world *w, struct host *h)
     ledger->sick_ms = is_current && h->rules.has_health && !host_is_healthy(w, h) && is_alive
                           ? ledger->sick_ms + TICK_MS
                           : 0;
-    WORLD_ASSERT(w, ledger->sick_ms <= gone_ms + JUDGE_FAILURES_MAX * RUN_MAX_MS);
+    WORLD_ASSERT(w, ledger->sick_ms <= gone_ms + HEALTH_FAILURES_MAX * RUN_MAX_MS);
     ledger->stale_ms =
         is_alive && is_on_trial && is_over && !is_stuck ? ledger->stale_ms + TICK_MS : 0;
     WORLD_ASSERT(w, ledger->stale_ms <=
