@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: none
 """The static program needs nothing from the machine. tools/test-release runs this, in a network of its own."""
 import hashlib
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick
 """linear.py on histories whose answer is known, and on random ones: of a true register all pass, and those of a broken one
 are found. [SEED]"""
 import random

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """dump_damage.py [TEST...] - dump prints all that can be read of damaged files, and says that they are damaged."""
 import contextlib
 import json

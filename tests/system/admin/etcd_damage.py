@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """etcd_damage.py [TEST...] - data directories of etcd that are damaged, incomplete, in use, or not what the user meant: each has a
 message with the next step. Made from what etcd has written (tests/system/admin/etcd/)."""
 import fcntl

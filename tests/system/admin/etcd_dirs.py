@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address
 """etcd_dirs.py [TEST...] - data directories that etcd 2.3 and 3.4 have written (tests/system/admin/etcd/*.tar.xz): a server on what copse
 restores of them answers as that etcd did (*.jsonl beside them)."""
 import base64

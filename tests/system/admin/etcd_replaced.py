@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """etcd_replaced.py - a running etcd 3.4 with accounts is stopped, and copse goes on with its data at the same URL. Clients that write
 and watch all the time miss nothing but the break. Skipped where there is no etcd."""
 import http.client

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """mistakes.py [TEST...] - the wrong file, or one that an editor has changed: the message names the cause."""
 import os
 import pathlib

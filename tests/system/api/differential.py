@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """The same seeded random requests to copse and to a real etcd; any difference is cut down to a short script and printed.
 
   differential.py --copse 'src/copse' [--etcd 'etcd --enable-v2'] [--seeds 1-10] [--requests 5000]

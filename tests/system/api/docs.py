@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """Documents: their console blocks give what they show, their links lead somewhere, what they name exists."""
 import concurrent.futures
 import contextlib

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """HTTP at its edges: what is malformed, ambiguous or merely odd, byte by byte, and what happens to the answers around
 it. As etcd 3.4 does, but for what doc/from-etcd.md lists. $COPSE is the program. Standard library only.
 

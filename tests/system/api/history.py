@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """/v2/history, and at=, prefix= and before= of /v2/keys. doc/history.md has the example with curl."""
 import concurrent.futures
 import json

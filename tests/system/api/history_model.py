@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """Random writes, with a full copy of the tree after each. Every read with at= and every rollback must equal its copy: on each
 member, after kill -9, after a snapshot was sent, and after backup and restore. $SEED chooses other writes."""
 import base64

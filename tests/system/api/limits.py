@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """Each limit of doc/limits.md, at it and one beyond; those of time are in slow.py. $COPSE is the
 program. Standard library only.
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """Addresses to listen on: both families behind a wildcard, and URLs that meet."""
 import shutil
 import socket

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """What all clients together may keep in the memory of the server (doc/limits.md). Sanitizers would need a GiB for this. $COPSE is the
 program. Standard library only.
 

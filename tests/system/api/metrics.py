@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address thread
 """/metrics, /livez, /readyz, --listen-metrics-urls: form and figures; and that the alerts and the
 dashboard of contrib/ speak of nothing that is not there."""
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address
 """Replays recorded requests (keys.jsonl, auth.jsonl) and compares every answer. Standard library only.
 
   replay.py --server PROGRAM     starts PROGRAM (or $COPSE) on free ports, several of them side by side

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """What surrounds a service: the manager's notify socket and watchdog, sockets that it hands over,
 logs that are moved away, settings without effect."""
 import ctypes

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """GET /v2/status and /health on every member of an idle cluster, while others are dead or frozen."""
 import signal
 import sys

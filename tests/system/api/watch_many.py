@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """GET /v2/watch on one member: what it sends to the byte, where it continues, whom it refuses, and slow clients."""
 import base64
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """What was recorded from a single etcd, asked of members of a cluster of three, leader or not: the requests of tests/system/api and
 the uses of the command line of tests/system/ctl, all of a case through the same member. So this is also the proof that what a
 member has answered is there for the next request to it.

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow address long
 """Damaged, missing, foreign and future files of a stopped member, and the program started on them: either every value is
 there, or it refuses with exit code 1 and a line that names the file and the next step. Only what begins within the very
 last write may pass for a write that was never finished, and that is said.

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """Members that find each other through a token, and the server that keeps it.
 
   COPSE=src/copse discovery.py [NAME ...]

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address
 """Members that find each other in the DNS.
 
   COPSE=src/copse discovery_dns.py [NAME ...]

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """A member of three without room, first one that follows, then the one that leads: the cluster goes on without it, and with
 it once there is room. Nothing acknowledged is lost.
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """Members with the same ids but different pasts refuse each other. Members of one founding never do."""
 import os
 import shutil

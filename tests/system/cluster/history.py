@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """Kept history in a real cluster: it is the same on all members, and outlives them.
 
   COPSE=src/copse history.py [NAME ...]

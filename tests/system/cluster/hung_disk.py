@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """The disk of a member hangs, or its file system is frozen."""
 import contextlib
 import signal

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """Clusters of real processes: founded, grown, shrunk, moved, lost and restored; and every mistake that is made on the way
 refused, with the next command.
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """Quorum reads between distant members, of which some run a released program. That one has one question under way at a
 time, and answers only the newest one of a follower.
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow thread
 """How new a read is, in clusters of real processes: minIndex and --quorum-reads.
 
   COPSE=src/copse reads.py [NAME ...]

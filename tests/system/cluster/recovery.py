@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick long
 """kill -9 at random points under load, again and again, on one data directory: after each start every acknowledged write
 is there, nothing is there that nobody sent, and the indexes go on from where they were.
 

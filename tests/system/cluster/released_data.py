@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick
 """Data directories that released programs wrote, and left at a kill -9: this program opens them, whole.
 
   COPSE=src/copse released_data.py [NAME ...]

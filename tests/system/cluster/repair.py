@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """Outages from doc/repair.md: the advice is right, and its steps work on a cluster from copse init."""
 import http.server
 import json

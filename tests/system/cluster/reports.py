@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """What members know and say about each other.
 
   reports.py [NAME ...]    all tests, or those named

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """A server that is set up wrongly says so, and names the remedy."""
 import os
 import subprocess

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """Another cluster answers at a member's address. Clients and proxies stay with their own cluster, until it is gone."""
 import contextlib
 import http.server

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """Transactions and locks in clusters of real processes whose members are killed: the history of what transactions read and
 write is linearizable, and whoever has lost a lock writes nothing under its number. $COPSE is the program. Standard library
 only.

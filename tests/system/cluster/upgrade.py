@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """A cluster of a released program becomes one of this program, member by member, while clients write; and back again.
 
   COPSE=src/copse TOP_SRCDIR=.. TOP_BUILDDIR=. upgrade.py

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow thread long
 """/v2/watch with three members. Some are killed now and then: copies that clients keep are the tree at each sync. And what a
 member says that has no leader."""
 import http.client

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """How pull reads and watches several inputs, with the least rights, also at servers of ee633a2."""
 import base64
 import contextlib

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """Name servers that are slow or not up yet. In a network of its own; skipped where none can be made."""
 import os
 import sys

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """While two clients push a repository, a live layer changes 100 times a second and members die, every round of pull sees exactly
 one push, and rounds keep coming."""
 import itertools

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """Connections that go silent, members that freeze, and URLs that cannot be reached."""
 import os
 import pathlib

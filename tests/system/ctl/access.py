@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address
 """Accounts in one command, password files, and what the client says when it is refused."""
 import os
 import pty

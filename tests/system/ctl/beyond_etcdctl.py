@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """What the client does better under the name copse, and as before under the name etcdctl."""
 import contextlib
 import http.server

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """Servers that the client finds in the DNS, the certificates they must have, and proxies of the environment. In a network of its
 own, with a name server on port 53; skipped where none can be made. Standard library and openssl; the client is $COPSE, or
 src/copse. With ETCDCTL=PROGRAM that one instead, to see that the expectations are its own."""

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """copse history, copse rollback, and --at."""
 import json
 import re

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """exec-watch --index-file beside members without GET /v2/watch, as in a cluster that is being upgraded. Standard library only;
 client and server are $COPSE, or src/copse."""
 import http.client

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """The programs that `lock` and `exec-watch` run: signals, descendants, and what is in their way."""
 import contextlib
 import os

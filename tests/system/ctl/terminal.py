@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """Asking for a password on a terminal: nothing is echoed, Ctrl-C ends with 255, the terminal is as before. Standard library
 only; the client is $CTL, or tests/system/ctl/ctl_only of the build directory."""
 import os

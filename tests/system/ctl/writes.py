@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """No change is sent twice: not when a kept connection is closed without an answer, nor when the answer leaves open what was done;
 and the client says so. Standard library only; the client is $COPSE, or src/copse."""
 import http.server

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """`copse pull` into a directory that stays: by --in-place, or because it cannot be exchanged."""
 import os
 import shutil

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """The order in which `copse pull` writes, renames and syncs. A kill cannot show a missing sync; only a power cut can. So the
 calls are noted, and two rules are checked for every file of the destination and of its state:
 

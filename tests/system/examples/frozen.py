@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """The example scripts beside members that are frozen: they accept connections and never answer. Each script turns to another
 member. Standard library only; client and server are $COPSE, or src/copse."""
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """examples/mirror: a directory that follows a tree is equal to it in the end, while mirror and the server are killed at any
 moment; and it never writes outside of it."""
 import json

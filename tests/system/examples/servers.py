@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """config-reload and nginx-upstreams work with every server of the v2 API."""
 import os
 import pathlib

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """The message of a change: its limit, its way through log and snapshot, and members that are too old for it."""
 import json
 import os

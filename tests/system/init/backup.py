@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """copse backup FILE, and the right to it."""
 import contextlib
 import fcntl

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address
 """Clusters that copse init has set up, on one machine: never open, grown, renewed and restored."""
 import contextlib
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """What copse init writes, refuses and leaves alone."""
 import glob
 import os

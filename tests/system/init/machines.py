@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """The example of doc/operate.md, as it is typed, on three machines."""
 import contextlib
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """`copse pull` is killed, or its disk fails, at each step of a round."""
 import concurrent.futures
 import errno

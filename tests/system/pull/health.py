@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address thread long
 """`copse pull --health`, and what a watching pull says of itself."""
 import json
 import os

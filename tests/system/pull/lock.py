@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address thread
 """`copse pull --lock`."""
 import contextlib
 import shutil

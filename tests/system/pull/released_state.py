@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """The state that the pull of a released version has left, in every standing. The new pull must go on from there."""
 import signal
 import sys

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """`copse pull --watch` beside other things: outages, accounts, TLS, the proxy, systemd, history and nginx."""
 import contextlib
 import http.server

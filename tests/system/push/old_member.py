@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """In a cluster with a member of the last release, push names that member, and a large import works."""
 import pathlib
 import sys

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """sending.py [TEST...] - what `copse push` changes, and what it does when others write, or the server fails or refuses."""
 import contextlib
 import http.server

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """sources.py [TEST...] - what `copse push` makes of files and directories, and which it refuses."""
 import json
 import os

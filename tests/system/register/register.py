@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address
 """copse register, and the times that it shares with lock."""
 import os
 import pathlib

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address
 """render.py [TEST...] - copse render shows the files that push and pull would make."""
 import json
 import os

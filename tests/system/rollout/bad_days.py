@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """bad_days.py [TEST...] - push --canary and rollout with real machines that are down, stuck, or have refused a change."""
 import json
 import resource

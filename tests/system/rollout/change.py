@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """change.py [TEST...] - the verdict of rollout --change, on reports that the test makes."""
 import contextlib
 import json

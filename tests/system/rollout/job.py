@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """job.py [TEST...] - the job for CI of doc/guide.md, with real machines and inside copse lock."""
 import os
 import pathlib

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """large.py [TEST...] - the requests of rollout and push --canary in a large fleet, with the rights of the guide. The test writes the reports."""
 import json
 import sys

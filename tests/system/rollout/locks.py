@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """locks.py [TEST...] - push --canary and rollout with real machines that share the lock of pull --lock."""
 import json
 import signal

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """Five nginx under a stream of requests: a wrong port that passes `nginx -t` fails requests on one of them only."""
 import json
 import shutil

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """released.py [TEST...] - pull, rollout and push beside the programs and servers of earlier releases."""
 import sys
 

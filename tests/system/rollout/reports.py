@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """reports.py [TEST...] - how pull stores its report, and what rollout makes of reports."""
 import datetime
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """documents.py [TEST...] - the types of --typed, and how pull and run merge layers."""
 import json
 import random

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address
 """jinja.py [TEST...] - Jinja templates in one python3, beside the program j2."""
 import json
 import shlex

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """services.py [TEST...] - a repository reaches real programs: nginx, HAProxy and Prometheus."""
 import json
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick address
 """templates.py [TEST...] - pull --template."""
 import json
 import shutil

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """A cluster can go back to the last release until its first trial. Skipped where git does not have that commit."""
 import os
 import sys

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: address
 """/v2/trials, and the heartbeats of reports.
 
   routes.py [NAME ...]    all tests, or those named

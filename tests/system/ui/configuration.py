@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """Configuration on the page at /ui/: files, JSON, history and rollout. Runs in headless Chromium."""
 import json
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """EventSource on /v2/watch in Debian's headless Chromium: it continues where it was, without a word of ours. Skipped where there
 is no Chromium. $COPSE is the program. Standard library only."""
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: quick
 """The files of the page at /ui/, over HTTP: types, headers, size. $COPSE is the program. Standard library only.
 
   files.py [NAME ...]    all tests, or those named

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """The screen Machines of the page at /ui/, with 1000 reports. Runs in headless Chromium."""
 import json
 import sys

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow
 """What a browser does at the server's address, and on a page of another site. The server under the name localhost is that site."""
 import contextlib
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """The page at /ui/ in Debian's headless Chromium; skipped where there is none. $COPSE is the program. Standard library only.
 
   page.py [NAME ...]        all tests, or those named

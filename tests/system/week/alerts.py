@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """The alerts and the dashboard row for machines: from the unit copse-metrics, through node_exporter, to Prometheus."""
 import contextlib
 import json

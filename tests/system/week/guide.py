@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """doc/guide.md, as it is typed. Scripts stand in for ssh and systemd here, so the sections that need the real ones are left to
 tools/try-systemd."""
 import collections

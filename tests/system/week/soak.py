@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: none
 """The cluster of week.py for a long time: a change every few seconds, and a fault every minute. It fails unless memory, open
 files, threads and disk of the members and of pull level off, and all machines are current at the end.
 

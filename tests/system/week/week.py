@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: slow long
 """The first week with copse, with only the commands that the manual shows. Each step builds on the one before.
 
     week.py [--full]
