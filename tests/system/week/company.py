@@ -58,6 +58,12 @@ OPTIONS="--health 'curl -fsS localhost:8080/ready'"
 """
 
 
+def check_manual_shows(flags):
+    manual = "".join(page.read_text() for page in pathlib.Path(os.environ["TOP_SRCDIR"], "doc").glob("*.md"))
+    missing = [flag for flag in flags if not re.search(r"[ `]%s[ `\n]" % flag, manual)]
+    assert not missing, "the manual does not show %s" % missing
+
+
 class Company:
     def __init__(self, lan, balancers, language, timing, patient=False):
         """LANGUAGE is that of the template. TIMING has lines for the settings of every pull. PATIENT is for a busy machine."""
@@ -84,8 +90,7 @@ class Company:
         lines = collections.Counter(re.sub(r"stage|prod|[\d.]+", "", line) for line in self.typed)
         own = [words for line in lines for words in re.findall(r"(?:^|[ '(])copse ([^&|;]*)", line) if words.strip()]
         flags = re.findall(r" (--?[a-z][a-z-]*)", " " + " ".join(own))
-        manual = "".join(page.read_text() for page in pathlib.Path(os.environ["TOP_SRCDIR"], "doc").glob("*.md"))
-        assert all(re.search(r"[ `]%s[ `\n]" % flag, manual) for flag in flags), flags
+        check_manual_shows(flags)
         self.typed = []
         return "lines %d, different %d, of copse %d, flags %d" % (sum(lines.values()), len(lines), len(own), len(flags))
 
