@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# suites: none
 """On ordinary days nothing fails, nothing stalls, and nothing is reported that is not so.
 
     routines.py [--jobs N] [--steps N] [--verbose] [SEED | FIRST-LAST]...
