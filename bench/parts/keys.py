@@ -9,23 +9,7 @@ from parts.run import one_key, thr
 from parts.servers import HERE, NA, SRC2, Node, rq
 
 
-def redis_bench(ctx, s, op, n, conns, what):
-    c0 = s.stat()[0]
-    out = subprocess.run(["redis-benchmark", "-h", "127.0.0.1", "-p", str(s.port), "-t", op, "-n", str(n), "-c",
-                          str(conns), "-P", "1", "-d", "64", "-r", "1000", "--csv"],
-                         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, timeout=120, check=True).stdout.decode()
-    f = [x.strip('"') for x in out.strip().splitlines()[-1].split(",")]
-    yield what + " req/s", float(f[1])
-    yield what + " p50 us", float(f[4]) * 1e3
-    yield what + " p99 us", float(f[6]) * 1e3
-    yield what + " cpu us/op", (s.stat()[0] - c0) / n * 1e6
-
-
 def w1(ctx, s):
-    if s.spec.kind == "redis":
-        yield from redis_bench(ctx, s, "get", int(60000 * ctx.a.secs), 64, "GET 64 conns")
-        yield from redis_bench(ctx, s, "get", int(10000 * ctx.a.secs), 1, "GET 1 conn")
-        return
     one_key(s)
     yield from thr(ctx.load(s, "1 GET /v2/keys/k"), "GET 64 conns")
     yield from thr(ctx.load(s, "1 GET /v2/keys/k", conns=1), "GET 1 conn")
@@ -33,40 +17,12 @@ def w1(ctx, s):
         yield from thr(ctx.load(s, "1 GET /v2/keys/k?quorum=true"), "quorum GET 64 conns")
 
 
-def w2(ctx, s):
-    for n in ctx.a.dirs:
-        kinds = [("recursive", "recursive=true")]
-        if n >= 10000 and not ctx.a.quick:
-            kinds.append(("recursive sorted", "recursive=true&sorted=true"))
-        if rq(s.port, "GET", f"/v2/keys/dir{n}/k{n-1}")[0] != 200:
-            ctx.load(s, f"1 PUT /v2/keys/dir{n}/k%s value=%v", total=n)
-        st, body, _ = rq(s.port, "GET", f"/v2/keys/dir{n}?recursive=true", timeout=30)
-        try:
-            got = len(json.loads(body)["node"]["nodes"])
-        except (ValueError, KeyError, TypeError):
-            got = -1
-        if st != 200 or got != n:
-            raise NA(f"listing of {n} keys: status {st}, {got} nodes")
-        for what, q in kinds:
-            r = ctx.load(s, f"1 GET /v2/keys/dir{n}?{q}", conns=8)
-            yield from thr(r, f"GET {what} dir of {n}, 8 conns")
-
-
 PUT = "1 PUT /v2/keys/b/%R value=%v"
 
 
 def w3(ctx, s):
-    if s.spec.kind == "redis":
-        for c, n in ((64, 15000), (1, 1500), (256, 15000)):
-            yield from redis_bench(ctx, s, "set", int(n * ctx.a.secs), c, "PUT 1 conn" if c == 1 else f"PUT {c} conns")
-        return
     for c in (64, 1, 256):
         yield from thr(ctx.load(s, PUT, conns=c), "PUT 1 conn" if c == 1 else f"PUT {c} conns")
-
-
-def w4(ctx, s):
-    ctx.load(s, PUT, total=1000)
-    yield from thr(ctx.load(s, ["9 GET /v2/keys/b/%r", "1 PUT /v2/keys/b/%r value=%v"]), "90/10 64 conns")
 
 
 def w5(ctx, s):
@@ -84,10 +40,10 @@ def w5(ctx, s):
 
 def w6(ctx, s):
     n = ctx.a.watchers
-    for mode, writers in (("stream", 1), ("stream", 16), ("poll", 1), ("poll", 16)):
+    for mode in "stream", "poll":
         c0 = s.stat()[0]
         p = subprocess.run([ctx.tool("watch"), "fan", "-a", f"127.0.0.1:{s.port}", "-b", SRC2, "-n", str(n),
-                            "-p", f"/v2/keys/fan{mode}", "-m", mode, "-w", str(writers), "-d", str(ctx.a.secs)],
+                            "-p", f"/v2/keys/fan{mode}", "-m", mode, "-d", str(ctx.a.secs)],
                            stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         if p.returncode:
             raise NA(f"watch ended with status {p.returncode}: {p.stderr.decode()[-200:].strip()}")
@@ -95,7 +51,7 @@ def w6(ctx, s):
         if r["dropped"] or r["late"] or not r["puts"]:
             raise NA(f"{mode}: {r['dropped']} watchers dropped, {r['late']} PUTs not seen by all in 10 s")
         c1 = s.stat()[0]
-        what = f"{mode}, {n} watchers, {writers} writer{'s' if writers > 1 else ''}:"
+        what = f"{mode}, {n} watchers:"
         yield what + " delivered events/s", r["events_s"]
         yield what + " PUT to delivery p50 us", r["deliver_p50_us"]
         yield what + " PUT to delivery p99 us", r["deliver_p99_us"]

@@ -1,5 +1,5 @@
 """One run of the benchmark: its directory, its servers, and load on them."""
-import json, os, shutil, subprocess, tempfile, threading
+import json, os, shutil, subprocess, tempfile
 
 from parts.servers import NA, SRC2, Ports, Tools, rq
 
@@ -45,25 +45,6 @@ class Ctx:
         if strict and "C" not in kw and r["errors"] + r["non2xx"] > r["done"] / 200:
             raise NA(f"{r['errors']} broken answers, statuses {r['status']}")
         return r
-
-    def loader(self, node_or_ports, reqs, **kw):
-        """Runs hload beside something else; returns a function that waits."""
-        box = {}
-
-        def go():
-            try:
-                box.update(self.load(node_or_ports, reqs, cpu=[], **kw))
-            except Exception as e:      # handed over to the one who waits
-                box["failed"] = e
-        t = threading.Thread(target=go)
-        t.start()
-
-        def wait():
-            t.join()
-            if "failed" in box:
-                raise NA(str(box["failed"]))
-            return box
-        return wait
 
     def close(self):
         for n in list(self.live):

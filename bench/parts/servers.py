@@ -145,11 +145,6 @@ class Node:
                 raise NoStart(str(e))
         return self
 
-    def ping(self):
-        with socket.create_connection(("127.0.0.1", self.port), 2.0) as s:
-            s.sendall(b"PING\r\n")
-            return s.recv(64).startswith(b"+PONG")
-
     def wait_listening(self):
         while self.up():
             with socket.socket() as s:
@@ -173,13 +168,9 @@ class Node:
                     continue
                 raise NA(f"server ended with status {self.proc.returncode}: {self.tail()}")
             try:
-                if self.spec.kind == "redis":
-                    if self.ping():
-                        return NOW() - self.t0
-                else:
-                    last = rq(self.port, method, path, body, 5.0)[0]
-                    if last in ok:
-                        return NOW() - self.t0
+                last = rq(self.port, method, path, body, 5.0)[0]
+                if last in ok:
+                    return NOW() - self.t0
             except (OSError, http.client.HTTPException):
                 pass
             time.sleep(0.002)
@@ -221,7 +212,7 @@ class Node:
 
 
 class Spec:
-    """A server to measure; kind is etcd (speaks v2), tool (a limit) or redis."""
+    """A server to measure; kind is etcd (speaks v2) or tool (a limit)."""
 
     def __init__(self, text, kind="etcd", only=None):
         self.name, sep, self.command = text.partition("=")

@@ -1,5 +1,5 @@
-"""Workloads about memory, disk, start and restart, on servers of their own."""
-import contextlib, json, os, select, signal, socket, ssl, statistics, subprocess, time
+"""Workloads about memory, disk and restart, on servers of their own."""
+import contextlib, json, os, select, signal, socket, ssl, subprocess, time
 
 from parts.run import one_key
 from parts.keys import PUT, add_tls_port, make_certificate
@@ -110,17 +110,6 @@ def filled(ctx, spec, n):
 
 
 def w8(ctx, spec):
-    if spec.kind == "redis":
-        n = ctx.a.keys[0]
-        s = Node(ctx, spec).start()
-        try:
-            r0 = s.stat()[1]
-            subprocess.run(["redis-cli", "-h", "127.0.0.1", "-p", str(s.port), "debug", "populate", str(n),
-                            "k" * 57, "256"], stdout=subprocess.DEVNULL, timeout=120, check=True)
-            yield f"{n} keys: RSS bytes/key", (s.stat()[1] - r0) / n
-        finally:
-            s.drop()
-        return
     for n in ctx.a.keys:
         if n >= 1000000 and ctx.round:              # long: one round is enough
             continue
@@ -167,26 +156,3 @@ def w10(ctx, spec):
                 yield f"{n} keys: restart {how} to PUT s", t2
         finally:
             s.drop()
-
-
-def w14(ctx, spec):
-    ts, tp, rss, cpu, exe = [], [], 0, 0, 0
-    for i in range(3):
-        s = Node(ctx, spec).start(wait=False)
-        try:
-            ts.append(s.wait_ready())
-            tp.append(s.wait_ready(method="PUT", path="/v2/keys/k", body="value=v"))
-            if i == 0:
-                exe = os.path.getsize(f"/proc/{s.proc.pid}/exe")
-                time.sleep(0.5)
-                c0 = s.stat()[0]
-                time.sleep(ctx.a.rest)
-                c1, rss, _ = s.stat()
-                cpu = (c1 - c0) / ctx.a.rest * 1000
-        finally:
-            s.drop()
-    yield "binary MiB", exe / 2**20
-    yield "start to first GET ms", statistics.median(ts) * 1e3
-    yield "start to first PUT ms", statistics.median(tp) * 1e3
-    yield "empty node: RSS MiB", rss / 2**20
-    yield "empty node: idle cpu ms per s", cpu

@@ -2,14 +2,10 @@
 import shlex, statistics, subprocess
 
 TITLE = {
-    "w1": "GET of one small key", "w2": "recursive directory listing", "w3": "durable PUT, 1000 rotating keys",
-    "w4": "90 % GET, 10 % PUT", "w5": "in-order POST to a queue", "w6": "events of one key to many watchers",
+    "w1": "GET of one small key", "w3": "durable PUT, 1000 rotating keys",
+    "w5": "in-order POST to a queue", "w6": "events of one key to many watchers",
     "w7": "idle long-poll watchers", "w8": "memory: 64-byte keys, 256-byte values, 100 directories",
-    "w9": "stalls while snapshots are made", "w10": "restart", "w11": "many TTLs due at once",
-    "w12": "GET with basic auth", "w13": "three nodes", "w14": "size and start", "w15": "compare-and-swap contest",
-    "w16": "GET over TLS",
-    "w17": "growth: children of a directory", "w18": "growth: connections", "w19": "growth: watchers",
-    "w20": "growth: bytes of a value", "w21": "one snapshot of many keys", "w22": "transactions and leases",
+    "w10": "restart", "w12": "GET with basic auth", "w13": "three nodes", "w15": "compare-and-swap contest",
     "w23": "idle watchers after a GET", "w24": "three nodes, 40 ms apart", "w25": "three nodes: the cost of a request",
     "wrk": "64 connections: kept, new, TLS"}
 
