@@ -40,7 +40,7 @@ def w5(ctx, s):
 
 def w6(ctx, s):
     n = ctx.a.watchers
-    for mode in "stream", "poll":
+    for mode in ["stream"] if s.spec.kind == "tool" else ["stream", "poll"]:
         c0 = s.stat()[0]
         p = subprocess.run([ctx.tool("watch"), "fan", "-a", f"127.0.0.1:{s.port}", "-b", SRC2, "-n", str(n),
                             "-p", f"/v2/keys/fan{mode}", "-m", mode, "-d", str(ctx.a.secs)],

@@ -29,6 +29,7 @@ class Tools:
         "hload": ("load/hload.c", []),
         "watch": ("load/watch.c", []),
         "mhd_fixed": ("limits/mhd_fixed.c", ["-lmicrohttpd", "-lpthread"]),
+        "mhd_streams": ("limits/mhd_streams.c", ["-lmicrohttpd", "-lpthread"]),
     }
 
     def __init__(self, scratch):
