@@ -4,6 +4,6 @@ SINGLE_THREADED_TESTS += %D%/files.py %D%/in_place.py %D%/turns.py
 if HAVE_CHECK
 SINGLE_THREADED_BINARIES += %D%/test_delivery
 SINGLE_THREADED_TESTS += %D%/test_delivery
-%C%_test_delivery_SOURCES = %D%/test_delivery.c
+%C%_test_delivery_SOURCES = tests/unit/deliver/destination/test_delivery.c
 %C%_test_delivery_LDADD = $(DELIVER_ARCHIVES) $(CHECK_LIBS)
 endif

@@ -1,6 +1,6 @@
 /* Kept history: limits, the list of changes, gaps, and damaged snapshots. What reads and rollbacks
  * return is checked by tests/model/model_history.c. */
-#include "../../../model/replica.h"
+#include "replica.h"
 
 #include "data/codec/load.h"
 #include "data/codec/render_past.h"

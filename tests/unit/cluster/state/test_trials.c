@@ -1,5 +1,5 @@
 /* Trials as entries of the log: their clock, their limit, and what a snapshot holds of them. */
-#include "../../../model/replica.h"
+#include "replica.h"
 #include "data/codec/trial.h"
 
 #include <check.h>

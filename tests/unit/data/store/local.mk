@@ -14,7 +14,7 @@ SINGLE_THREADED_TESTS += %D%/test_store %D%/test_traps
 	tests/lib/store_look.c tests/lib/store_look.h
 %C%_test_store_LDADD = $(DATA_ARCHIVES) $(CHECK_LIBS)
 
-%C%_test_traps_SOURCES = %D%/test_traps.c \
+%C%_test_traps_SOURCES = %D%/small/test_traps.c \
 	tests/lib/store_look.c tests/lib/store_look.h
 %C%_test_traps_CPPFLAGS = $(AM_CPPFLAGS) $(STORE_SMALL)
 %C%_test_traps_LDADD = src/libstore_small.a $(DATA_ARCHIVES) $(CHECK_LIBS)

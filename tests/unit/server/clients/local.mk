@@ -26,5 +26,5 @@ SINGLE_THREADED_BINARIES += %D%/test_stream
 SINGLE_THREADED_TESTS += %D%/test_stream
 REDUCED_TESTS += %D%/test_stream
 endif
-%C%_test_stream_SOURCES = %D%/test_stream.c %D%/stubs.c
+%C%_test_stream_SOURCES = %D%/stream/test_stream.c %D%/stubs.c
 %C%_test_stream_LDADD = $(SERVER_ARCHIVES) $(CHECK_LIBS)
