@@ -17,8 +17,3 @@ endif
 	%D%/test_tls.c \
 	tests/lib/shortage.c tests/lib/shortage.h
 %C%_test_peer_LDADD = $(SERVER_ARCHIVES) $(CHECK_LIBS)
-
-# figures, by hand
-EXTRA_PROGRAMS = %D%/speed
-%C%_speed_SOURCES = %D%/node.c %D%/node.h %D%/speed.c
-%C%_speed_LDADD = $(%C%_test_peer_LDADD)
