@@ -8,9 +8,6 @@ AM_CFLAGS = -std=gnu11 -pthread $(WARN_CFLAGS) $(HARD_CFLAGS) $(SAN_CFLAGS) $(CO
 AM_LDFLAGS = -pthread $(HARD_LDFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
 
 bin_PROGRAMS =
-check_PROGRAMS =
-check_SCRIPTS =
-dist_check_SCRIPTS =
 # $(call in_tree,PATTERNS): the files of the source tree that match, so that a new one needs no line here.
 in_tree = $(patsubst $(srcdir)/%,%,$(sort $(wildcard $(addprefix $(srcdir)/,$1))))
 dist_man1_MANS = $(call in_tree,man/*.1)
@@ -43,24 +40,17 @@ service_templates = $(call in_tree,contrib/systemd/*.service.in)
 $(nodist_systemdunit_DATA): $(service_templates) Makefile
 	@$(MKDIR_P) $(@D)
 	$(AM_V_GEN)sed 's|@bindir[@]|$(bindir)|' $(srcdir)/$@.in >$@
-FUZZERS =
-TESTS =
-# Tests to which no sanitizer adds anything: of documents, scripts and the build, or of code that others show it.
-# They run in the plain build only.
-PLAIN_TESTS =
-# Tests of one thread, or of threads that other tests show the thread sanitizer; and the programs that only they need.
-# The build for the thread sanitizer leaves them out.
-SINGLE_THREADED_TESTS =
-SINGLE_THREADED_BINARIES =
-# Tests of the program under load, for the thread sanitizer: the address sanitizer sees the same code in others.
-LOAD_TESTS =
-# Tests that do less under a sanitizer, whichever list they are in.
-REDUCED_TESTS =
-if !SANITIZE
-TESTS += $(PLAIN_TESTS) $(LOAD_TESTS)
+
+# What tests/tests.mk needs to know of this build.
+if HAVE_CHECK
+have_check = yes
 endif
 if SANITIZE_THREAD
-TESTS += $(LOAD_TESTS)
+sanitizer = thread
+else
+if SANITIZE
+sanitizer = address
+endif
 endif
 if SANITIZE
 SUITE = all
@@ -73,14 +63,13 @@ endif
 endif
 EXTRA_DIST = bootstrap .ci/run .clang-format .clang-tidy .commit .eslintrc.json .editorconfig LICENSE \
 	$(call in_tree,tools/* contrib/container/* contrib/debian/* contrib/release/* contrib/systemd/*.in) \
-	tests/driver tests/quick.mk tests/run-one tests/run-suite tests/run-summary tests/suites.mk
+	$(call in_tree,tests/driver tests/run-* tests/*.mk)
 CLEANFILES = $(nodist_systemdunit_DATA)
 BUILT_SOURCES =
 
 # What test scripts may rely on. Under a sanitizer a test program does not fork for each test:
 # the tools follow one process best, and a leak shows at its exit. COPSE_SANITIZE is the list of the
-# sanitizers, or "no": what runs in one thread runs with fewer seeds then. Check's time limits are there to end a test
-# that hangs. They count the time that passes: on a busy machine, four seconds of work have taken more than a minute.
+# sanitizers, or "no": what runs in one thread runs with fewer seeds then.
 # A use of freed memory is found until 16 MB more are freed: with the 256 MB of the address sanitizer, much of the time
 # goes into new pages.
 AM_TESTS_ENVIRONMENT = \
@@ -89,9 +78,7 @@ AM_TESTS_ENVIRONMENT = \
 	COPSE='$(abs_top_builddir)/src/copse$(EXEEXT)'; export COPSE; \
 	PYTHONPATH='$(abs_top_srcdir)/tests' PYTHONDONTWRITEBYTECODE=1; export PYTHONPATH PYTHONDONTWRITEBYTECODE; \
 	COPSE_SANITIZE='@enable_sanitize@'; export COPSE_SANITIZE; \
-	TESTS_SUITE='$(SUITE)'; export TESTS_SUITE; \
-	CK_DEFAULT_TIMEOUT=60; export CK_DEFAULT_TIMEOUT; \
-	CK_TIMEOUT_MULTIPLIER=10; export CK_TIMEOUT_MULTIPLIER;
+	TESTS_SUITE='$(SUITE)'; export TESTS_SUITE;
 if SANITIZE
 AM_TESTS_ENVIRONMENT += \
 	CK_FORK=no; export CK_FORK; \
@@ -101,27 +88,24 @@ AM_TESTS_ENVIRONMENT += \
 endif
 
 include src/local.mk
-include tests/local.mk
 include bench/local.mk
 
 # The compiler notes beside each object what it has read. Automake would do so too, with five more processes for each. An
 # object without such a note is compiled again.
 DEPENDENCY_CPPFLAGS = -MD -MP
-source_folders = src/ src/*/ src/*/*/ src/*/*/*/ tests/*/ tests/*/*/ tests/*/*/*/
+test_folders = tests/*/ tests/*/*/ tests/unit/*/*/ tests/unit/*/*/*/
+source_folders = src/ src/*/ src/*/*/ src/*/*/*/ $(test_folders)
 compiled = $(wildcard $(patsubst %,%*.$(OBJEXT),$(source_folders)))
 noted = $(wildcard $(patsubst %,%*.d,$(source_folders)))
 -include $(filter $(compiled:.$(OBJEXT)=.d),$(noted))
 $(filter-out $(noted:.d=.$(OBJEXT)),$(compiled)): compile-again
 compile-again:
 
-# Behind the others: they end with the shortest ones.
-if !SANITIZE_THREAD
-check_PROGRAMS += $(SINGLE_THREADED_BINARIES)
-TESTS += $(SINGLE_THREADED_TESTS)
-endif
-
-# Automake needs the whole list, and must not read this file.
--include $(srcdir)/tests/quick.mk
+# Automake writes the rules of `make check` for an empty list. This file fills the list when make runs.
+TESTS =
+-include $(srcdir)/tests/tests.mk
+CLEANFILES += $(test_folders:=*.$(OBJEXT))
+DISTCLEANFILES += $(test_folders:=.dirstamp)
 
 LOG_DRIVER = $(SHELL) $(top_srcdir)/tests/driver
 TEST_LOG_DRIVER = $(LOG_DRIVER)
@@ -133,10 +117,15 @@ AM_TEST_LOG_DRIVER_FLAGS = $(AM_LOG_DRIVER_FLAGS)
 # --- comforts -----------------------------------------------------------------------------------
 
 # Builds and runs one test, or some of its cases: make one TEST=tests/system/api/txn.py CASES='a b'
+# For unit tests, TEST is a file or a folder.
+one_file = $(filter tests/unit/%.c,$(TEST))
+one_program = $(filter $(TEST) $(TEST:/=)/test $(addsuffix test,$(dir $(one_file))),$(programs))
 one: src/copse$(EXEEXT)
 	@test -n '$(TEST)' || { echo "usage: make one TEST=tests/system/api/txn.py [CASES='NAME...']" >&2; exit 2; }
-	@test -z '$(filter $(TEST),$(check_PROGRAMS))' || $(MAKE) $(AM_MAKEFLAGS) '$(TEST)'
-	@$(AM_TESTS_ENVIRONMENT) TESTS_SUITE=all; '$(abs_top_srcdir)/tests/run-one' '$(TEST)' $(CASES)
+	@test -z '$(one_program)' || $(MAKE) $(AM_MAKEFLAGS) '$(one_program)'
+	@$(AM_TESTS_ENVIRONMENT) TESTS_SUITE=all; PATH="$$PATH:/usr/sbin:$(test_servers)/bin:$(test_servers)/sbin"; \
+	  $(if $(one_program),./$(one_program) $(notdir $(one_file)),'$(abs_top_srcdir)/$(TEST)') $(CASES)
+test_servers = $(abs_top_srcdir)/build/servers/usr
 
 dist-hook:
 	@rm -f '$(distdir)/.commit' && $(srcdir)/tools/print-commit >'$(distdir)/.commit'
@@ -164,9 +153,10 @@ endif
 
 # Each program of tests/fuzz for a while, from its corpus; what it finds stays in ./fuzz.
 FUZZ_SECONDS = 60
-fuzz: $(FUZZERS)
+fuzz:
 if FUZZ
-	@for f in $(FUZZERS); do \
+	@$(MAKE) $(AM_MAKEFLAGS) $(fuzzers)
+	@for f in $(fuzzers); do \
 	  name=$${f##*/fuzz_}; mkdir -p fuzz/$$name; \
 	  dict=$(srcdir)/tests/fuzz/fuzz_$$name.dict; \
 	  echo "fuzz: $$name for $(FUZZ_SECONDS) s"; \

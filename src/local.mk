@@ -1,22 +1,22 @@
 # Each group is one static library of all C files in its folders, so a new file or folder needs no line here.
-# GROUP_ARCHIVES is what a program needs to use a group. A unit test fails to link if its group calls one above it.
-BASE_ARCHIVES = src/libbase.a
-DATA_ARCHIVES = src/libdata.a $(BASE_ARCHIVES)
-STORAGE_ARCHIVES = src/libstorage.a $(DATA_ARCHIVES)
-CLUSTER_ARCHIVES = src/libcluster.a $(STORAGE_ARCHIVES)
-API_ARCHIVES = src/libapi.a $(CLUSTER_ARCHIVES)
-NET_ARCHIVES = src/libnet.a $(BASE_ARCHIVES)
-SERVER_ARCHIVES = src/libserver.a src/libnet.a $(API_ARCHIVES)
-CLIENT_ARCHIVES = src/libclient.a $(BASE_ARCHIVES)
-CLI_ARCHIVES = src/libcli.a src/libclient.a $(CLUSTER_ARCHIVES)
-DELIVER_ARCHIVES = src/libdeliver.a $(CLIENT_ARCHIVES)
-COMMANDS_ARCHIVES = src/libcommands.a src/libdeliver.a $(CLI_ARCHIVES)
+# GROUP_archives is what a program needs to use a group. A unit test fails to link if its group calls one above it.
+base_archives = src/libbase.a
+data_archives = src/libdata.a $(base_archives)
+storage_archives = src/libstorage.a $(data_archives)
+cluster_archives = src/libcluster.a $(storage_archives)
+api_archives = src/libapi.a $(cluster_archives)
+net_archives = src/libnet.a $(base_archives)
+server_archives = src/libserver.a src/libnet.a $(api_archives)
+client_archives = src/libclient.a $(base_archives)
+cli_archives = src/libcli.a src/libclient.a $(cluster_archives)
+deliver_archives = src/libdeliver.a $(client_archives)
+commands_archives = src/libcommands.a src/libdeliver.a $(cli_archives)
 # A program gets only those that it calls.
 LIBS = @LIBS@ -Wl,--as-needed $(MHD_LIBS) $(RAFT_LIBS) $(JANSSON_LIBS) $(CURL_LIBS) $(GNUTLS_LIBS) $(YAML_LIBS) $(CRYPT_LIBS)
 
 bin_PROGRAMS += src/copse
 src_copse_SOURCES = src/main.c
-src_copse_LDADD = $(COMMANDS_ARCHIVES) $(SERVER_ARCHIVES)
+src_copse_LDADD = $(commands_archives) $(server_archives)
 
 groups = base data storage cluster api net server client cli deliver commands
 # $(call files_in,FOLDER,PATTERN): the files in src/FOLDER, and in two levels of folders below it.
@@ -33,22 +33,24 @@ libraries = $(foreach group,$(groups),$(call library,$(group),$(group))) \
 	$(call library,consensus_switches,cluster/consensus,-switches) $(call library,store_small,data/store,-small)
 # Automake lets make expand this only as a part of a rule.
 .PHONY: $(libraries)
-src/lib%.a:
+%.a:
 	@rm -f $@
 	$(AM_V_GEN)$(AR) qcs $@ $(filter %.$(OBJEXT),$^)
-src/%/.dirstamp:
+%/.dirstamp:
 	@$(MKDIR_P) $(@D) && : >$@
 CLEANFILES += src/*.a src/*/*.$(OBJEXT) src/*/*/*.$(OBJEXT) src/*/*/*/*.$(OBJEXT)
 DISTCLEANFILES = src/*/.dirstamp src/*/*/.dirstamp src/*/*/*/.dirstamp
 
 # For tests that switch single workarounds of libraft off.
-src/%-switches.$(OBJEXT): src/%.c
+switches_archives = src/libconsensus_switches.a $(cluster_archives)
+%-switches.$(OBJEXT): %.c
 	$(AM_V_CC)$(COMPILE) -DCONSENSUS_SWITCHES -c -o $@ $<
 
 # For tests: small pages, so that they split and merge all the time; low limits; and a hook between the steps of a pin.
 # What includes headers of the store needs the same switches.
 STORE_SMALL = -DSTORE_FANOUT=4 -DSTORE_PIN_PAUSE -DLIMIT_LEASE_KEYS=5 -DLIMIT_TXN_ANSWER_BYTES=30
-src/%-small.$(OBJEXT): src/%.c
+small_archives = src/libstore_small.a $(data_archives)
+%-small.$(OBJEXT): %.c
 	$(AM_V_CC)$(COMPILE) $(STORE_SMALL) -c -o $@ $<
 
 # The page at /ui/, as it is served.

@@ -2,23 +2,7 @@
 
 #include "api/api.h"
 #include "fake_engine.h"
-
-#include <check.h>
-
-Suite *mime_suite(void);
-Suite *keys_parse_suite(void);
-Suite *route_suite(void);
-Suite *keys_suite(void);
-Suite *new_token_suite(void);
-Suite *values_suite(void);
-Suite *members_suite(void);
-Suite *stats_suite(void);
-Suite *status_suite(void);
-Suite *listing_cache_suite(void);
-Suite *auth_suite(void);
-Suite *debug_suite(void);
-Suite *backup_suite(void);
-Suite *txn_body_suite(void);
+#include "test.h"
 
 /* What the suites that need an engine ask, and its fixture. */
 extern struct engine engine;

@@ -59,6 +59,8 @@ static void teardown(void)
     api_teardown();
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = teardown);
+
 /* ---- a request, with all it has to wait for ---- */
 
 struct waiting {
@@ -230,7 +232,7 @@ static struct api_request request(enum v2_method method, const char *target, enu
     return rq;
 }
 
-START_TEST(every_route_every_caller)
+TEST(every_route_every_caller, .times = WHO_N)
 {
     enum who who = (enum who)_i;
     unsigned wrong_tries = 0;
@@ -256,9 +258,8 @@ START_TEST(every_route_every_caller)
     }
     ck_assert(who == WRONG || who == UNKNOWN || wrong_tries == 0);
 }
-END_TEST
 
-START_TEST(a_new_password_ends_the_old_one)
+TEST(a_new_password_ends_the_old_one)
 {
     struct api_request rq = request(V2_M_GET, "/v2/auth/users/al", ROOT);
     ck_assert_int_eq(ask(rq, NULL), 200);
@@ -271,9 +272,8 @@ START_TEST(a_new_password_ends_the_old_one)
     rq.authorization = SPAN("Basic cm9vdDpz");
     ck_assert_int_eq(ask(rq, NULL), 200);
 }
-END_TEST
 
-START_TEST(wrong_passwords_run_out)
+TEST(wrong_passwords_run_out)
 {
     struct api_request rq = request(V2_M_GET, "/v2/keys/a/x", WRONG);
     struct buf body = {0};
@@ -292,7 +292,6 @@ START_TEST(wrong_passwords_run_out)
         "\"too many wrong passwords, try again in a second\",\"index\":0}\n");
     buf_fini(&body);
 }
-END_TEST
 
 static void set_key(const char *value)
 {
@@ -309,7 +308,7 @@ static void revoke_then_write(void)
     set_key("secret");
 }
 
-START_TEST(a_revoked_reader_gets_no_newer_data)
+TEST(a_revoked_reader_gets_no_newer_data, .times = 2)
 {
     static const char *const targets[] = {"/v2/keys/a/x", "/v2/keys/a/"};
     set_key("old");
@@ -323,10 +322,9 @@ START_TEST(a_revoked_reader_gets_no_newer_data)
     ck_assert(!store_oldest_pin(engine.store, &pinned));
     buf_fini(&body);
 }
-END_TEST
 
 /* A limit, and one beyond. */
-START_TEST(limits_of_bodies)
+TEST(limits_of_bodies, .times = 6)
 {
     static const struct {
         const char *before;
@@ -357,9 +355,8 @@ START_TEST(limits_of_bodies)
     ck_assert_msg(rows[_i].fits ? status < 300 : status == 400, "row %d: %d", _i, status);
     buf_fini(&body);
 }
-END_TEST
 
-START_TEST(limit_of_lists)
+TEST(limit_of_lists)
 {
     for (unsigned more = 0; more < 2; more++) {
         struct buf body = {0};
@@ -373,9 +370,8 @@ START_TEST(limit_of_lists)
         buf_fini(&body);
     }
 }
-END_TEST
 
-START_TEST(enabling_warns_of_an_open_guest)
+TEST(enabling_warns_of_an_open_guest)
 {
     static const bool open[] = {false, true};
     for (unsigned i = 0; i < CP_COUNT(open); i++) {
@@ -393,22 +389,4 @@ START_TEST(enabling_warns_of_an_open_guest)
         ck_assert_int_eq(ask(request(V2_M_GET, "/v2/keys/", NONE), NULL), open[i] ? 200 : 401);
         api_reply_fini(&out.reply);
     }
-}
-END_TEST
-
-Suite *auth_suite(void)
-{
-    Suite *s = suite_create("auth");
-    TCase *tc = tcase_create("auth");
-    tcase_add_checked_fixture(tc, setup, teardown);
-    tcase_set_timeout(tc, 120);
-    tcase_add_loop_test(tc, every_route_every_caller, 0, WHO_N);
-    tcase_add_test(tc, a_new_password_ends_the_old_one);
-    tcase_add_test(tc, wrong_passwords_run_out);
-    tcase_add_loop_test(tc, a_revoked_reader_gets_no_newer_data, 0, 2);
-    tcase_add_loop_test(tc, limits_of_bodies, 0, 6);
-    tcase_add_test(tc, limit_of_lists);
-    tcase_add_test(tc, enabling_warns_of_an_open_guest);
-    suite_add_tcase(s, tc);
-    return s;
 }

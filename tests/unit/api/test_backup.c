@@ -6,6 +6,8 @@
 #include "data/store/account.h"
 #include "data/store/read.h"
 
+TEST_DEFAULTS(.setup = api_setup, .teardown = api_teardown);
+
 static const struct api_request backup = {.method = V2_M_GET, .target = SPAN("/v2/backup")};
 
 static void put(const char *path)
@@ -48,7 +50,7 @@ static void nothing_is_pinned(void)
 }
 
 /* All that was written before the read ran, and nothing that came later. */
-START_TEST(holds_the_tree)
+TEST(holds_the_tree)
 {
     struct api_result out;
     struct buf piece = {0};
@@ -77,9 +79,8 @@ START_TEST(holds_the_tree)
     api_listing_free(out.listing);
     nothing_is_pinned();
 }
-END_TEST
 
-START_TEST(request_ends_early)
+TEST(request_ends_early)
 {
     struct quorum_read *r = ask();
     r->confirmed(r);
@@ -88,9 +89,8 @@ START_TEST(request_ends_early)
     api_read_forget(&r);
     nothing_is_pinned();
 }
-END_TEST
 
-START_TEST(no_leader)
+TEST(no_leader)
 {
     struct api_result out;
     struct quorum_read *r = ask();
@@ -101,9 +101,8 @@ START_TEST(no_leader)
            "{\"errorCode\":300,\"message\":\"Raft Internal Error\",\"cause\":\"etcdserver: no "
            "leader\",\"index\":0}\n");
 }
-END_TEST
 
-START_TEST(no_pin_left)
+TEST(no_pin_left)
 {
     struct api_result out;
     int pins[STORE_LONG_PINS];
@@ -119,7 +118,6 @@ START_TEST(no_pin_left)
     for (size_t i = 0; i < CP_COUNT(pins); i++)
         store_pin_release(engine.store, pins[i]);
 }
-END_TEST
 
 static void set_accounts(enum account_verb verb)
 {
@@ -135,7 +133,7 @@ static void set_accounts(enum account_verb verb)
 #define EXPOSED "{\"message\":\"users exist and auth is off: enable it, or use copse backup --data-dir\"}"
 
 /* Before the request, and while it waits: the user may be gone again when the reply begins. */
-START_TEST(hashes_are_not_for_everybody)
+TEST(hashes_are_not_for_everybody)
 {
     struct api_result out;
     struct quorum_read *r = ask();
@@ -148,19 +146,4 @@ START_TEST(hashes_are_not_for_everybody)
     api_handle(&api, 0, &backup, &out);
     expect(&out, 403, EXPOSED);
     nothing_is_pinned();
-}
-END_TEST
-
-Suite *backup_suite(void)
-{
-    Suite *s = suite_create("backup");
-    TCase *t = tcase_create("backup");
-    tcase_add_checked_fixture(t, api_setup, api_teardown);
-    tcase_add_test(t, holds_the_tree);
-    tcase_add_test(t, request_ends_early);
-    tcase_add_test(t, no_leader);
-    tcase_add_test(t, no_pin_left);
-    tcase_add_test(t, hashes_are_not_for_everybody);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -9,6 +9,8 @@ static void teardown(void)
     log_set_level(LOG_INFO);
 }
 
+TEST_DEFAULTS(.setup = api_setup, .teardown = teardown);
+
 static void ask(const struct api_request *rq, struct api_result *out)
 {
     api_handle(&api, 0, rq, out);
@@ -45,7 +47,7 @@ static const struct {
     {"level=DEBUG", 400, WRONG_JSON, LOG_INFO, LOG_INFO},
 };
 
-START_TEST(log_level_is_set)
+TEST(log_level_is_set, .times = CP_COUNT(levels))
 {
     struct api_request rq = {
         .method = V2_M_PUT, .target = SPAN("/config/local/log"), .body = span_of(levels[_i].body)};
@@ -59,9 +61,8 @@ START_TEST(log_level_is_set)
     ck_assert_int_eq(log_level(), levels[_i].after);
     api_reply_fini(&out.reply);
 }
-END_TEST
 
-START_TEST(vars)
+TEST(vars)
 {
     struct api_request rq = {.method = V2_M_GET, .target = SPAN("/debug/vars")};
     struct api_result out;
@@ -77,10 +78,9 @@ START_TEST(vars)
     ck_assert_str_eq(text + strlen(text) - 5, "}}\n}\n");
     api_reply_fini(&out.reply);
 }
-END_TEST
 
 /* Only where clients are served, and only with the methods of etcd. */
-START_TEST(elsewhere)
+TEST(elsewhere)
 {
     static const struct {
         enum v2_method method;
@@ -102,17 +102,4 @@ START_TEST(elsewhere)
                       out.reply.status);
         api_reply_fini(&out.reply);
     }
-}
-END_TEST
-
-Suite *debug_suite(void)
-{
-    Suite *s = suite_create("debug");
-    TCase *t = tcase_create("debug");
-    tcase_add_checked_fixture(t, api_setup, teardown);
-    tcase_add_loop_test(t, log_level_is_set, 0, (int)CP_COUNT(levels));
-    tcase_add_test(t, vars);
-    tcase_add_test(t, elsewhere);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+TEST_DEFAULTS(.setup = api_setup, .teardown = api_teardown);
+
 static void handle(enum v2_method method, const char *target, const char *body,
                    struct api_result *out)
 {
@@ -40,7 +42,7 @@ static void expect(enum v2_method method, const char *target, const char *body, 
     api_reply_fini(&r);
 }
 
-START_TEST(writes_and_reads)
+TEST(writes_and_reads)
 {
     expect(V2_M_PUT, "/v2/keys/a", "value=1", 201, 1, true,
            "{\"action\":\"set\",\"node\":{\"key\":\"/a\",\"value\":\"1\",\"modifiedIndex\":1,"
@@ -67,9 +69,8 @@ START_TEST(writes_and_reads)
         "{\"action\":\"get\",\"node\":{\"dir\":true,\"nodes\":[{\"key\":\"/00000000000000000003\","
         "\"value\":\"3\",\"modifiedIndex\":3,\"createdIndex\":3}]}}\n");
 }
-END_TEST
 
-START_TEST(no_value)
+TEST(no_value)
 {
     expect(V2_M_PUT, "/v2/keys/a?noValueOnSuccess=true", "value=1", 201, 1, true,
            "{\"action\":\"set\"}\n");
@@ -82,9 +83,8 @@ START_TEST(no_value)
     expect(V2_M_POST, "/v2/keys/q?noValueOnSuccess=1", "value=2", 201, 5, true,
            "{\"action\":\"create\"}\n");
 }
-END_TEST
 
-START_TEST(errors)
+TEST(errors)
 {
     expect(V2_M_PUT, "/v2/keys/a", "value=1", 201, 1, true,
            "{\"action\":\"set\",\"node\":{\"key\":\"/a\",\"value\":\"1\",\"modifiedIndex\":1,"
@@ -100,10 +100,9 @@ START_TEST(errors)
            "{\"errorCode\":209,\"message\":\"Invalid field\","
            "\"cause\":\"\\\"wait\\\" can only be used with GET requests\",\"index\":0}\n");
 }
-END_TEST
 
 /* With other members a quorum read waits until it is confirmed, and is a plain one then. */
-START_TEST(quorum_read_is_confirmed)
+TEST(quorum_read_is_confirmed)
 {
     static const char target[] = "/v2/keys/a?quorum=true";
     struct api_result out;
@@ -126,9 +125,8 @@ START_TEST(quorum_read_is_confirmed)
     expect(V2_M_HEAD, "/v2/keys/b?quorum=true", "", 404, 1, false,
            "{\"errorCode\":100,\"message\":\"Key not found\",\"cause\":\"/b\",\"index\":1}\n");
 }
-END_TEST
 
-START_TEST(quorum_read_without_a_quorum)
+TEST(quorum_read_without_a_quorum)
 {
     struct api_result out;
     struct api_request rq = {.method = V2_M_GET, .target = SPAN("/v2/keys/a?quorum=true")};
@@ -145,9 +143,8 @@ START_TEST(quorum_read_without_a_quorum)
               "\"cause\":\"etcdserver: request timed out\",\"index\":0}\n");
     api_reply_fini(&out.reply);
 }
-END_TEST
 
-START_TEST(a_starting_member_catches_up_and_then_waits_for_min_index)
+TEST(a_starting_member_catches_up_and_then_waits_for_min_index)
 {
     const char *target = "/v2/keys/a?minIndex=1000";
     struct api_request rq = {.method = V2_M_GET, .target = span_of(target)};
@@ -163,9 +160,8 @@ START_TEST(a_starting_member_catches_up_and_then_waits_for_min_index)
     expect(V2_M_GET, "/v2/keys/a", "", 404, 0, false,
            "{\"errorCode\":100,\"message\":\"Key not found\",\"cause\":\"/a\",\"index\":0}\n");
 }
-END_TEST
 
-START_TEST(lack_of_memory_is_507_on_every_route)
+TEST(lack_of_memory_is_507_on_every_route)
 {
     static const struct {
         enum v2_method method;
@@ -188,9 +184,8 @@ START_TEST(lack_of_memory_is_507_on_every_route)
         api_reply_fini(&out.reply);
     }
 }
-END_TEST
 
-START_TEST(nothing_is_read_while_a_snapshot_loads)
+TEST(nothing_is_read_while_a_snapshot_loads)
 {
     static const char *const targets[] = {"/v2/keys/", "/v2/watch?tree=/", "/health", "/readyz"};
     engine.loading = true;
@@ -200,9 +195,8 @@ START_TEST(nothing_is_read_while_a_snapshot_loads)
         api_reply_fini(&r);
     }
 }
-END_TEST
 
-START_TEST(refused_by_consensus)
+TEST(refused_by_consensus)
 {
     struct api_result out;
     handle(V2_M_PUT, "/v2/keys/a", "value=1", &out);
@@ -218,9 +212,8 @@ START_TEST(refused_by_consensus)
               "\"cause\":\"etcdserver: request timed out\",\"index\":0}\n");
     api_reply_fini(&out.reply);
 }
-END_TEST
 
-START_TEST(watches)
+TEST(watches)
 {
     struct api_result out;
     handle(V2_M_GET, "/v2/keys/a/b/?wait=true&recursive=true&stream=true&waitIndex=7", "", &out);
@@ -246,7 +239,6 @@ START_TEST(watches)
     api_reply_fini(&out.reply);
     watch_spec_fini(&out.watch);
 }
-END_TEST
 
 static void fill(unsigned keys)
 {
@@ -270,7 +262,7 @@ static struct buf drain(struct api_listing *l)
 }
 
 /* Large listings leave in pieces, from the version that was pinned: later changes do not show. */
-START_TEST(streams_a_large_listing)
+TEST(streams_a_large_listing)
 {
     fill(2000);
     struct api_result out, head;
@@ -300,9 +292,8 @@ START_TEST(streams_a_large_listing)
     api_reply_fini(&out.reply);
     api_reply_fini(&head.reply);
 }
-END_TEST
 
-START_TEST(without_a_long_pin_renders_whole)
+TEST(without_a_long_pin_renders_whole)
 {
     fill(1000);
     struct api_result out[STORE_LONG_PINS + 1];
@@ -321,7 +312,6 @@ START_TEST(without_a_long_pin_renders_whole)
         api_listing_free(out[i].listing); /* a client that went away */
     api_listing_free(NULL);
 }
-END_TEST
 
 static void put_large(const char *target, size_t n)
 {
@@ -336,7 +326,7 @@ static void put_large(const char *target, size_t n)
     free(body);
 }
 
-START_TEST(without_a_long_pin_too_large_is_refused)
+TEST(without_a_long_pin_too_large_is_refused)
 {
     fill(1000);
     put_large("/v2/keys/large/1?noValueOnSuccess=true", LIMIT_LISTING_BYTES / 2);
@@ -361,10 +351,9 @@ START_TEST(without_a_long_pin_too_large_is_refused)
     api_listing_free(last.listing);
     api_reply_fini(&last.reply);
 }
-END_TEST
 
 /* As once the name of a role that was no text: it ended all members, and again at each start. */
-START_TEST(what_no_member_could_read_is_refused)
+TEST(what_no_member_could_read_is_refused)
 {
     struct command c = {.kind = COMMAND_STORE, .op = {.verb = OP_PUT, .path = SPAN("/a//b")}};
     struct api_result out = {0};
@@ -377,9 +366,8 @@ START_TEST(what_no_member_could_read_is_refused)
     same_text("body", buf_as_span(&out.reply.body), "{\"message\":\"Internal Server Error\"}");
     api_reply_fini(&out.reply);
 }
-END_TEST
 
-START_TEST(depth_has_an_end)
+TEST(depth_has_an_end)
 {
     size_t names = LIMIT_PATH_DEPTH;
     char *target = malloc(16 + 2 * (names + 1));
@@ -394,29 +382,4 @@ START_TEST(depth_has_an_end)
     ck_assert_int_eq(r.status, 414);
     api_reply_fini(&r);
     free(target);
-}
-END_TEST
-
-Suite *keys_suite(void)
-{
-    Suite *s = suite_create("keys");
-    TCase *t = tcase_create("requests");
-    tcase_add_checked_fixture(t, api_setup, api_teardown);
-    tcase_add_test(t, writes_and_reads);
-    tcase_add_test(t, no_value);
-    tcase_add_test(t, lack_of_memory_is_507_on_every_route);
-    tcase_add_test(t, a_starting_member_catches_up_and_then_waits_for_min_index);
-    tcase_add_test(t, nothing_is_read_while_a_snapshot_loads);
-    tcase_add_test(t, errors);
-    tcase_add_test(t, refused_by_consensus);
-    tcase_add_test(t, quorum_read_is_confirmed);
-    tcase_add_test(t, quorum_read_without_a_quorum);
-    tcase_add_test(t, watches);
-    tcase_add_test(t, streams_a_large_listing);
-    tcase_add_test(t, without_a_long_pin_renders_whole);
-    tcase_add_test(t, without_a_long_pin_too_large_is_refused);
-    tcase_add_test(t, what_no_member_could_read_is_refused);
-    tcase_add_test(t, depth_has_an_end);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -188,7 +188,7 @@ static void describe(struct buf *b, const struct keys_request *k)
         buf_printf(b, " wait_index=%lu", (unsigned long)k->wait_index);
 }
 
-START_TEST(refuses)
+TEST(refuses, .times = CP_COUNT(refusals))
 {
     const struct row *r = &refusals[_i];
     struct api_request rq = request_of(r);
@@ -201,9 +201,8 @@ START_TEST(refuses)
     same_text(what, buf_as_span(&k.cause), r->text);
     keys_request_fini(&k);
 }
-END_TEST
 
-START_TEST(means)
+TEST(means, .times = CP_COUNT(meanings))
 {
     const struct row *r = &meanings[_i];
     struct api_request rq = request_of(r);
@@ -218,9 +217,8 @@ START_TEST(means)
     buf_fini(&text);
     keys_request_fini(&k);
 }
-END_TEST
 
-START_TEST(takes_every_bool)
+TEST(takes_every_bool)
 {
     static const char *const yes[] = {"1", "t", "T", "TRUE", "true", "True"};
     static const char *const no[] = {"0", "f", "F", "FALSE", "false", "False"};
@@ -234,9 +232,8 @@ START_TEST(takes_every_bool)
         keys_request_fini(&k);
     }
 }
-END_TEST
 
-START_TEST(cuts_the_slash)
+TEST(cuts_the_slash)
 {
     static const char *const paths[][2] = {
         {"", "/"}, {"/", "/"}, {"/a", "/a"}, {"/a/", "/a"}, {"/a/b/", "/a/b"}};
@@ -249,7 +246,6 @@ START_TEST(cuts_the_slash)
         keys_request_fini(&k);
     }
 }
-END_TEST
 
 static const struct {
     const char *type;
@@ -267,7 +263,7 @@ static const struct {
     {"text/plain", true, NULL, "put value=[]"},
 };
 
-START_TEST(reads_the_body_of_forms_only)
+TEST(reads_the_body_of_forms_only, .times = CP_COUNT(bodies))
 {
     struct api_request rq = {.method = V2_M_PUT,
                              .body = bodies[_i].large ? SPAN("") : SPAN("value=1"),
@@ -287,10 +283,9 @@ START_TEST(reads_the_body_of_forms_only)
     buf_fini(&text);
     keys_request_fini(&k);
 }
-END_TEST
 
 /* Query and body count together. */
-START_TEST(pairs_have_an_end)
+TEST(pairs_have_an_end)
 {
     for (size_t over = 0; over <= 1; over++) {
         struct buf body = {0};
@@ -311,19 +306,4 @@ START_TEST(pairs_have_an_end)
         keys_request_fini(&k);
         buf_fini(&body);
     }
-}
-END_TEST
-
-Suite *keys_parse_suite(void)
-{
-    Suite *s = suite_create("keys_parse");
-    TCase *t = tcase_create("tables");
-    tcase_add_loop_test(t, refuses, 0, (int)CP_COUNT(refusals));
-    tcase_add_loop_test(t, means, 0, (int)CP_COUNT(meanings));
-    tcase_add_loop_test(t, reads_the_body_of_forms_only, 0, (int)CP_COUNT(bodies));
-    tcase_add_test(t, takes_every_bool);
-    tcase_add_test(t, cuts_the_slash);
-    tcase_add_test(t, pairs_have_an_end);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -38,6 +38,8 @@ static void teardown(void)
     api_teardown();
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = teardown);
+
 static bool is_shared(const char *target)
 {
     struct listing_cache *cache = api.listings;
@@ -61,7 +63,7 @@ static bool becomes_shared(const char *target)
     return second;
 }
 
-START_TEST(each_option_has_its_own)
+TEST(each_option_has_its_own)
 {
     static const char *const targets[] = {
         DIR,
@@ -83,19 +85,17 @@ START_TEST(each_option_has_its_own)
     }
     ck_assert(!is_shared(DIR));
 }
-END_TEST
 
 /* A listing ignores `age`, so it stands for the next parameter that somebody adds. */
-START_TEST(only_known_parameters_are_shared)
+TEST(only_known_parameters_are_shared)
 {
     ck_assert(becomes_shared(DIR));
     ck_assert(is_shared(DIR "?quorum=false&recursive=false&sorted=true&wait=false"));
     ck_assert(is_shared(DIR "?minIndex=1&timeout=1"));
     ck_assert(!becomes_shared(DIR "?age=1"));
 }
-END_TEST
 
-START_TEST(changes_and_ttl)
+TEST(changes_and_ttl)
 {
     const char *all = DIR "?recursive=true";
     ck_assert(becomes_shared(all));
@@ -108,9 +108,8 @@ START_TEST(changes_and_ttl)
     put(DIR "?dir=true&prevExist=true&ttl=5");
     ck_assert(!becomes_shared(DIR));
 }
-END_TEST
 
-START_TEST(slow_readers_count)
+TEST(slow_readers_count)
 {
     struct api_reply slow = get(DIR);
     listing_cache_free(api.listings);
@@ -122,18 +121,4 @@ START_TEST(slow_readers_count)
     ck_assert(!becomes_shared(DIR "?keys"));
     api_reply_fini(&slow);
     ck_assert(becomes_shared(DIR "?keys&raw") && !is_shared(DIR));
-}
-END_TEST
-
-Suite *listing_cache_suite(void)
-{
-    Suite *s = suite_create("listing_cache");
-    TCase *t = tcase_create("listing_cache");
-    tcase_add_checked_fixture(t, setup, teardown);
-    tcase_add_test(t, each_option_has_its_own);
-    tcase_add_test(t, only_known_parameters_are_shared);
-    tcase_add_test(t, changes_and_ttl);
-    tcase_add_test(t, slow_readers_count);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+TEST_DEFAULTS(.setup = api_setup, .teardown = api_teardown);
+
 #define ID "5c76a90ae78bcee7"
 #define MEMBER                                                                                     \
     "{\"id\":\"" ID "\",\"name\":\"m\\u003c1\\u003e\",\"peerURLs\":[\"http://a:1\","               \
@@ -108,7 +110,7 @@ static const struct {
      400, API_TYPE_JSON, MESSAGE("more than 16 URLs"), false},
 };
 
-START_TEST(members)
+TEST(members, .times = CP_COUNT(rows))
 {
     const char *what = rows[_i].target;
     engine.leader = !rows[_i].lost;
@@ -119,7 +121,6 @@ START_TEST(members)
     ck_assert(r.cluster_id && !r.has_etcd_index && !r.has_raft && r.allow == NULL);
     api_reply_fini(&r);
 }
-END_TEST
 
 /* ---- --strict-reconfig-check ---- */
 
@@ -181,7 +182,7 @@ static const struct {
     {"nobody of that id", 2, 2, {{9, 9}}, V2_M_DELETE, "/v2/members/77", 404},
 };
 
-START_TEST(strict)
+TEST(strict, .times = CP_COUNT(strict_rows))
 {
     struct streams streams = strict_rows[_i].streams;
     api.strict_reconfig = true;
@@ -194,9 +195,8 @@ START_TEST(strict)
     ck_assert_msg(r.status == strict_rows[_i].status, "%s: %d", strict_rows[_i].what, r.status);
     api_reply_fini(&r);
 }
-END_TEST
 
-START_TEST(for_peers)
+TEST(for_peers)
 {
     struct buf b = {0};
     api_members_for_peers(&engine, &b);
@@ -206,9 +206,8 @@ START_TEST(for_peers)
                      "\"clientURLs\":[\"http://c:3\",\"http://d:4\"]}]\n");
     buf_fini(&b);
 }
-END_TEST
 
-START_TEST(machines)
+TEST(machines, .times = 2)
 {
     struct api_reply r = ask(_i == 0 ? V2_M_GET : V2_M_HEAD, "/v2/machines", NULL, NULL);
     ck_assert_int_eq(r.status, 200);
@@ -217,9 +216,8 @@ START_TEST(machines)
     same_text("machines", body_of(&r), "http://c:3, http://d:4");
     api_reply_fini(&r);
 }
-END_TEST
 
-START_TEST(body_too_large)
+TEST(body_too_large)
 {
     struct api_request rq = {.method = V2_M_POST,
                              .target = SPAN("/v2/members"),
@@ -231,7 +229,6 @@ START_TEST(body_too_large)
     same_text("too large", body_of(&out.reply), MESSAGE("request body too large"));
     api_reply_fini(&out.reply);
 }
-END_TEST
 
 static const struct {
     const char *body, *message;
@@ -309,7 +306,7 @@ static const struct {
     {"{\"peerURLs\":[\"\xff\"]}", "URL scheme must be http, https, unix, or unixs: \xef\xbf\xbd"},
 };
 
-START_TEST(body)
+TEST(body, .times = CP_COUNT(bodies))
 {
     struct api_reply r = ask(V2_M_PUT, "/v2/members/1", JSON, bodies[_i].body);
     struct buf want = {0};
@@ -320,21 +317,4 @@ START_TEST(body)
     same_text(bodies[_i].body, body_of(&r), buf_cstr(&want));
     buf_fini(&want);
     api_reply_fini(&r);
-}
-END_TEST
-
-/* NULL: fine. */
-Suite *members_suite(void)
-{
-    Suite *s = suite_create("members");
-    TCase *t = tcase_create("requests");
-    tcase_add_checked_fixture(t, api_setup, api_teardown);
-    tcase_add_loop_test(t, members, 0, (int)CP_COUNT(rows));
-    tcase_add_loop_test(t, machines, 0, 2);
-    tcase_add_loop_test(t, strict, 0, (int)CP_COUNT(strict_rows));
-    tcase_add_test(t, for_peers);
-    tcase_add_test(t, body_too_large);
-    tcase_add_loop_test(t, body, 0, (int)CP_COUNT(bodies));
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -49,7 +49,7 @@ static const struct {
     {"a/b/c", false, TOO_MUCH},
 };
 
-START_TEST(parse)
+TEST(parse, .times = CP_COUNT(rows))
 {
     bool form;
     const char *wrong = mime_parse(span_of(rows[_i].value), &form);
@@ -58,22 +58,10 @@ START_TEST(parse)
                   "\"%s\": %s", rows[_i].value, wrong != NULL ? wrong : "fine");
     ck_assert_msg(form == rows[_i].form, "\"%s\": form %d", rows[_i].value, form);
 }
-END_TEST
 
-START_TEST(absent_is_no_form)
+TEST(absent_is_no_form)
 {
     bool form = true;
     ck_assert_ptr_null(mime_parse((struct span){0}, &form));
     ck_assert(!form);
-}
-END_TEST
-
-Suite *mime_suite(void)
-{
-    Suite *s = suite_create("mime");
-    TCase *t = tcase_create("parse");
-    tcase_add_loop_test(t, parse, 0, (int)CP_COUNT(rows));
-    tcase_add_test(t, absent_is_no_form);
-    suite_add_tcase(s, t);
-    return s;
 }

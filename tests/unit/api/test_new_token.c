@@ -13,6 +13,8 @@ static void setup(void)
     api.client_url = SPAN("http://a:1");
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = api_teardown);
+
 static struct api_reply ask(enum v2_method method, const char *target, const char *form)
 {
     struct api_request rq = {.method = method,
@@ -58,7 +60,7 @@ static const struct {
     {V2_M_POST, "/new", "size=0", NULL},
 };
 
-START_TEST(sizes)
+TEST(sizes, .times = CP_COUNT(rows))
 {
     struct api_reply r = ask(rows[_i].method, rows[_i].target, rows[_i].form);
     if (rows[_i].size == NULL) {
@@ -75,18 +77,16 @@ START_TEST(sizes)
     }
     api_reply_fini(&r);
 }
-END_TEST
 
-START_TEST(each_has_its_own)
+TEST(each_has_its_own)
 {
     struct api_reply a = ask(V2_M_GET, "/new", ""), b = ask(V2_M_GET, "/new", "");
     ck_assert(!span_eq(buf_as_span(&a.body), buf_as_span(&b.body)));
     api_reply_fini(&a);
     api_reply_fini(&b);
 }
-END_TEST
 
-START_TEST(no_room_in_the_mailbox)
+TEST(no_room_in_the_mailbox)
 {
     engine.full = true;
     struct api_reply r = ask(V2_M_GET, "/new", "");
@@ -94,10 +94,9 @@ START_TEST(no_room_in_the_mailbox)
     ck_assert(r.retry_after);
     api_reply_fini(&r);
 }
-END_TEST
 
 /* The second write is never done then, and the request is answered as the first was. */
-START_TEST(no_directory)
+TEST(no_directory)
 {
     engine.log_full = true;
     struct api_reply r = ask(V2_M_GET, "/new", "");
@@ -108,9 +107,8 @@ START_TEST(no_directory)
     ck_assert_uint_eq(store_index(engine.store), 0);
     api_reply_fini(&r);
 }
-END_TEST
 
-START_TEST(no_size)
+TEST(no_size)
 {
     struct api_request rq = {.method = V2_M_GET, .target = SPAN("/new")};
     struct api_result out;
@@ -121,19 +119,4 @@ START_TEST(no_size)
     api_write_reply(&out.proposal, &out.reply);
     ck_assert_int_eq(out.reply.status, 500);
     api_reply_fini(&out.reply);
-}
-END_TEST
-
-Suite *new_token_suite(void)
-{
-    Suite *s = suite_create("new_token");
-    TCase *t = tcase_create("new");
-    tcase_add_checked_fixture(t, setup, api_teardown);
-    tcase_add_loop_test(t, sizes, 0, (int)CP_COUNT(rows));
-    tcase_add_test(t, each_has_its_own);
-    tcase_add_test(t, no_room_in_the_mailbox);
-    tcase_add_test(t, no_directory);
-    tcase_add_test(t, no_size);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -70,7 +70,7 @@ static const struct {
      "{\"etcdserver\":\"3.4.23\",\"etcdcluster\":\"3.4.0\"}", "", NULL},
 };
 
-START_TEST(routes)
+TEST(routes, .times = CP_COUNT(rows))
 {
     struct engine e;
     fake_engine_init(&e);
@@ -89,9 +89,8 @@ START_TEST(routes)
     api_reply_fini(&out.reply);
     fake_engine_fini(&e);
 }
-END_TEST
 
-START_TEST(health_without_leader)
+TEST(health_without_leader)
 {
     struct engine e;
     fake_engine_init(&e);
@@ -105,9 +104,8 @@ START_TEST(health_without_leader)
     api_reply_fini(&out.reply);
     fake_engine_fini(&e);
 }
-END_TEST
 
-START_TEST(not_ready)
+TEST(not_ready)
 {
     static const struct {
         const char *target;
@@ -139,14 +137,13 @@ START_TEST(not_ready)
     }
     fake_engine_fini(&e);
 }
-END_TEST
 
 static bool not_called(void *peers)
 {
     return peers != NULL;
 }
 
-START_TEST(nobody_calls)
+TEST(nobody_calls)
 {
     struct engine e;
     fake_engine_init(&e);
@@ -165,9 +162,8 @@ START_TEST(nobody_calls)
     api_reply_fini(&out.reply);
     fake_engine_fini(&e);
 }
-END_TEST
 
-START_TEST(health_only)
+TEST(health_only)
 {
     struct engine e;
     fake_engine_init(&e);
@@ -182,9 +178,8 @@ START_TEST(health_only)
     }
     fake_engine_fini(&e);
 }
-END_TEST
 
-START_TEST(health_only_leaves_the_pin_of_a_worker)
+TEST(health_only_leaves_the_pin_of_a_worker)
 {
     struct engine e;
     fake_engine_init(&e);
@@ -198,10 +193,9 @@ START_TEST(health_only_leaves_the_pin_of_a_worker)
     api_reply_fini(&out.reply);
     fake_engine_fini(&e);
 }
-END_TEST
 
 /* Every path of up to eight bytes out of three: clean is what the cleaning leaves as it is. */
-START_TEST(clean_is_what_cleaning_leaves)
+TEST(clean_is_what_cleaning_leaves)
 {
     char s[9] = "/";
     for (unsigned len = 1; len <= sizeof s; len++) {
@@ -220,20 +214,4 @@ START_TEST(clean_is_what_cleaning_leaves)
             buf_fini(&clean);
         }
     }
-}
-END_TEST
-
-Suite *route_suite(void)
-{
-    Suite *s = suite_create("route");
-    TCase *t = tcase_create("table");
-    tcase_add_test(t, not_ready);
-    tcase_add_test(t, nobody_calls);
-    tcase_add_test(t, health_only);
-    tcase_add_test(t, health_only_leaves_the_pin_of_a_worker);
-    tcase_add_loop_test(t, routes, 0, (int)CP_COUNT(rows));
-    tcase_add_test(t, health_without_leader);
-    tcase_add_test(t, clean_is_what_cleaning_leaves);
-    suite_add_tcase(s, t);
-    return s;
 }

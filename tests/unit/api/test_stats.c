@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+TEST_DEFAULTS(.setup = api_setup, .teardown = api_teardown);
+
 #define ID "5c76a90ae78bcee7"
 
 static void expect(const char *target, int status, const char *body)
@@ -31,7 +33,7 @@ static void ask(enum v2_method method, const char *target)
     api_reply_fini(&out.reply);
 }
 
-START_TEST(store)
+TEST(store)
 {
     engine.found = 7;
     engine.missing = 8;
@@ -42,7 +44,6 @@ START_TEST(store)
            "\"compareAndSwapFail\":109,\"compareAndDeleteSuccess\":110,"
            "\"compareAndDeleteFail\":111,\"expireCount\":112,\"watchers\":113}");
 }
-END_TEST
 
 static const struct {
     enum v2_method method;
@@ -63,16 +64,15 @@ static const struct {
     {V2_M_GET, "/v2/members", 0, 0},
 };
 
-START_TEST(counts_as_read)
+TEST(counts_as_read, .times = CP_COUNT(reads))
 {
     ask(V2_M_PUT, "/v2/keys/a?value=1");
     ask(reads[_i].method, reads[_i].target);
     ck_assert_msg(engine.found == reads[_i].found, "%s", reads[_i].target);
     ck_assert_msg(engine.missing == reads[_i].missing, "%s", reads[_i].target);
 }
-END_TEST
 
-START_TEST(leader)
+TEST(leader)
 {
     expect("/v2/stats/leader", 200, "{\"leader\":\"" ID "\",\"followers\":{}}");
     engine.n_followers = 2;
@@ -93,7 +93,6 @@ START_TEST(leader)
     engine.leader = false;
     expect("/v2/stats/leader", 403, "{\"message\":\"not current leader\"}");
 }
-END_TEST
 
 static const struct {
     int64_t ns;
@@ -119,7 +118,7 @@ static const struct {
     {INT64_C(360000000000001), "100h0m0.000000001s"},
 };
 
-START_TEST(self)
+TEST(self, .times = CP_COUNT(uptimes))
 {
     char body[512];
     engine.wall_offset_ns = 7200 * NS_PER_S; /* the clock was set */
@@ -132,9 +131,8 @@ START_TEST(self)
              uptimes[_i].text);
     expect("/v2/stats/self", 200, body);
 }
-END_TEST
 
-START_TEST(self_without_leader)
+TEST(self_without_leader)
 {
     engine.leader = false;
     expect("/v2/stats/self", 200,
@@ -143,9 +141,8 @@ START_TEST(self_without_leader)
            "\"uptime\":\"2562047h47m16.854775807s\",\"startTime\":\"0001-01-01T00:00:00Z\"},"
            "\"recvAppendRequestCnt\":0,\"sendAppendRequestCnt\":0}");
 }
-END_TEST
 
-START_TEST(self_with_traffic)
+TEST(self_with_traffic)
 {
     engine.leader = false;
     engine.traffic.sent = (struct traffic_figures){.count = 7};
@@ -157,20 +154,4 @@ START_TEST(self_with_traffic)
            "\"uptime\":\"2562047h47m16.854775807s\",\"startTime\":\"0001-01-01T00:00:00Z\"},"
            "\"recvAppendRequestCnt\":300,\"recvPkgRate\":20,\"recvBandwidthRate\":1234.568,"
            "\"sendAppendRequestCnt\":7}");
-}
-END_TEST
-
-Suite *stats_suite(void)
-{
-    Suite *s = suite_create("stats");
-    TCase *t = tcase_create("requests");
-    tcase_add_checked_fixture(t, api_setup, api_teardown);
-    tcase_add_test(t, store);
-    tcase_add_loop_test(t, counts_as_read, 0, (int)CP_COUNT(reads));
-    tcase_add_test(t, leader);
-    tcase_add_loop_test(t, self, 0, (int)CP_COUNT(uptimes));
-    tcase_add_test(t, self_without_leader);
-    tcase_add_test(t, self_with_traffic);
-    suite_add_tcase(s, t);
-    return s;
 }

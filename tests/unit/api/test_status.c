@@ -15,6 +15,8 @@ static void setup(void)
     };
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = api_teardown);
+
 static void publish_other(void)
 {
     const struct command c = {
@@ -39,7 +41,7 @@ static bool finds_nothing_else(void)
     return says("\"problems\":[{\"kind\":\"even_members\"");
 }
 
-START_TEST(little_room)
+TEST(little_room)
 {
     publish_other();
     struct member_report *r = &engine.other_status.report;
@@ -51,9 +53,8 @@ START_TEST(little_room)
     r->memory_exhausted = r->log_full = true;
     ck_assert(says("ab has no memory left") && says("ab has no disk space left"));
 }
-END_TEST
 
-START_TEST(certificates)
+TEST(certificates)
 {
     publish_other();
     const int64_t day_s = 86400;
@@ -67,9 +68,8 @@ START_TEST(certificates)
     *end_s = day_s;
     ck_assert(says("ab has an expired certificate") && says("\"1970-01-02T00:00:00Z\""));
 }
-END_TEST
 
-START_TEST(lag_and_versions)
+TEST(lag_and_versions)
 {
     publish_other();
     engine.other_status.lag = DIAGNOSIS_LAG_ENTRIES;
@@ -81,18 +81,16 @@ START_TEST(lag_and_versions)
     engine.other_status = (struct member_status){.reach = MEMBER_UP, .older = true};
     ck_assert(says("ab runs an older version") && says("\"version\":null"));
 }
-END_TEST
 
-START_TEST(only_voters_count_for_the_majority)
+TEST(only_voters_count_for_the_majority)
 {
     engine.other_status.reach = MEMBER_UNREACHABLE;
     ck_assert(says("1 of 2 members up; no leader") && says("ab was added but has not started"));
     engine.other_status.standby = true;
     ck_assert(says("1 of 2 members up; one failure stops writes"));
 }
-END_TEST
 
-START_TEST(a_member_is_starting_until_clients_can_use_it)
+TEST(a_member_is_starting_until_clients_can_use_it)
 {
     ck_assert(says("1 of 2 members up") && says("ab is starting"));
     publish_other();
@@ -100,9 +98,8 @@ START_TEST(a_member_is_starting_until_clients_can_use_it)
     engine.starting = true;
     ck_assert(says("1 of 2 members up") && says("\"state\":\"starting\""));
 }
-END_TEST
 
-START_TEST(a_member_that_cannot_store_writes_is_not_up)
+TEST(a_member_that_cannot_store_writes_is_not_up)
 {
     publish_other();
     struct member_report *r = &engine.other_status.report;
@@ -114,9 +111,8 @@ START_TEST(a_member_that_cannot_store_writes_is_not_up)
     r->troubles = TROUBLE_DISK_HANGS;
     ck_assert(says("1 of 2 members up") && says("its disk hangs") && says("\"lag\":null"));
 }
-END_TEST
 
-START_TEST(both_sides_of_a_mismatch_are_named)
+TEST(both_sides_of_a_mismatch_are_named)
 {
     publish_other();
     engine.other_status.report.troubles = TROUBLE_OTHER_HISTORY;
@@ -131,21 +127,4 @@ START_TEST(both_sides_of_a_mismatch_are_named)
         ck_assert_int_eq(r.status, 503);
         api_reply_fini(&r);
     }
-}
-END_TEST
-
-Suite *status_suite(void)
-{
-    Suite *s = suite_create("status");
-    TCase *t = tcase_create("status");
-    tcase_add_checked_fixture(t, setup, api_teardown);
-    tcase_add_test(t, little_room);
-    tcase_add_test(t, certificates);
-    tcase_add_test(t, lag_and_versions);
-    tcase_add_test(t, only_voters_count_for_the_majority);
-    tcase_add_test(t, a_member_is_starting_until_clients_can_use_it);
-    tcase_add_test(t, a_member_that_cannot_store_writes_is_not_up);
-    tcase_add_test(t, both_sides_of_a_mismatch_are_named);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -53,16 +53,15 @@ static const struct {
      "then[0]: its key is, or contains, another key of the list"},
 };
 
-START_TEST(refused)
+TEST(refused, .times = CP_COUNT(refusals))
 {
     struct txn_body b;
     ck_assert_int_eq(txn_body_read(span_of(refusals[_i].body), &b), refusals[_i].code);
     same_text(refusals[_i].body, buf_as_span(&b.cause), refusals[_i].cause);
     txn_body_fini(&b);
 }
-END_TEST
 
-START_TEST(read)
+TEST(read)
 {
     struct txn_body b;
     const struct txn *t = &b.txn;
@@ -92,7 +91,6 @@ START_TEST(read)
     ck_assert_uint_eq(t->otherwise.op[0].op.flags, OP_RECURSIVE);
     txn_body_fini(&b);
 }
-END_TEST
 
 /* N items of the list NAME, each ITEM with a number in its key. */
 static enum v2_code read_many(const char *name, const char *item, unsigned n)
@@ -111,23 +109,11 @@ static enum v2_code read_many(const char *name, const char *item, unsigned n)
     return code;
 }
 
-START_TEST(limits)
+TEST(limits)
 {
     const char *op = "\"action\":\"set\"", *condition = "\"exists\":true";
     ck_assert_int_eq(read_many("then", op, TXN_OPS_MAX), V2_OK);
     ck_assert_int_eq(read_many("else", op, TXN_OPS_MAX + 1), V2_INVALID_FIELD);
     ck_assert_int_eq(read_many("if", condition, LIMIT_TXN_CONDITIONS), V2_OK);
     ck_assert_int_eq(read_many("if", condition, LIMIT_TXN_CONDITIONS + 1), V2_INVALID_FIELD);
-}
-END_TEST
-
-Suite *txn_body_suite(void)
-{
-    Suite *s = suite_create("txn_body");
-    TCase *c = tcase_create("txn_body");
-    tcase_add_loop_test(c, refused, 0, CP_COUNT(refusals));
-    tcase_add_test(c, read);
-    tcase_add_test(c, limits);
-    suite_add_tcase(s, c);
-    return s;
 }

@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+TEST_DEFAULTS(.setup = api_setup, .teardown = api_teardown);
+
 /* Sends RQ, and what follows when it is a write. */
 static struct api_reply answer(struct api_request rq)
 {
@@ -66,7 +68,7 @@ static const struct {
     {",", ETAG_UNKNOWN, 0},
 };
 
-START_TEST(tags_are_indexes)
+TEST(tags_are_indexes, .times = CP_COUNT(tags))
 {
     uint64_t index = 0;
     struct span header = {0};
@@ -76,7 +78,6 @@ START_TEST(tags_are_indexes)
     if (tags[_i].kind == ETAG_INDEX)
         ck_assert_uint_eq(index, tags[_i].index);
 }
-END_TEST
 
 /* /a has index 2, /d is a directory, /x does not exist. */
 static void make_tree(void)
@@ -104,7 +105,7 @@ static const struct {
     {V2_M_DELETE, "/v2/keys/x", "\"1\"", NULL, "prevIndex=1"},
 };
 
-START_TEST(a_header_is_its_parameter)
+TEST(a_header_is_its_parameter, .times = CP_COUNT(twins))
 {
     char target[64];
     struct buf text[2];
@@ -130,7 +131,6 @@ START_TEST(a_header_is_its_parameter)
     buf_fini(&text[0]);
     buf_fini(&text[1]);
 }
-END_TEST
 
 static const struct {
     enum v2_method method;
@@ -155,7 +155,7 @@ static const struct {
 };
 
 /* A condition that is not understood must not be left out. */
-START_TEST(unclear_conditions_are_refused)
+TEST(unclear_conditions_are_refused, .times = CP_COUNT(wrong))
 {
     char target[64];
     make_tree();
@@ -172,9 +172,8 @@ START_TEST(unclear_conditions_are_refused)
     buf_fini(&text);
     ck_assert_uint_eq(store_index(engine.store), 3);
 }
-END_TEST
 
-START_TEST(reads_only_what_is_new)
+TEST(reads_only_what_is_new)
 {
     static const char a[] =
         "200 \"2\" {\"action\":\"get\",\"node\":{\"key\":\"/a\",\"value\":\"2\","
@@ -202,10 +201,9 @@ START_TEST(reads_only_what_is_new)
         expect(rq, a);
     }
 }
-END_TEST
 
 /* The tag of a directory is that of the newest change below it, a deletion as well. */
-START_TEST(a_directory_has_a_tag)
+TEST(a_directory_has_a_tag)
 {
     struct api_request rq = {
         .method = V2_M_GET, .target = SPAN("/v2/keys/d"), .if_none_match = SPAN("\"3\"")};
@@ -226,10 +224,9 @@ START_TEST(a_directory_has_a_tag)
     ck_assert_int_eq(r.status, 403);
     api_reply_fini(&r);
 }
-END_TEST
 
 /* All bytes, those that a form would decode or split at too. */
-START_TEST(a_value_goes_up_and_down_as_it_is)
+TEST(a_value_goes_up_and_down_as_it_is)
 {
     static const char *const types[] = {FORM_TYPE, "text/plain", "multipart/form-data",
                                         "no type;;"};
@@ -252,7 +249,6 @@ START_TEST(a_value_goes_up_and_down_as_it_is)
         api_reply_fini(&r);
     }
 }
-END_TEST
 
 static const struct {
     enum v2_method method;
@@ -277,7 +273,7 @@ static const struct {
     {V2_M_DELETE, "/v2/keys/a?raw", "", "400 {\"errorCode\":209"},
 };
 
-START_TEST(raw_and_other_words)
+TEST(raw_and_other_words, .times = CP_COUNT(raws))
 {
     make_tree();
     struct buf text = text_of(answer((struct api_request){.method = raws[_i].method,
@@ -287,9 +283,8 @@ START_TEST(raw_and_other_words)
                   raws[_i].target, buf_cstr(&text));
     buf_fini(&text);
 }
-END_TEST
 
-START_TEST(a_raw_value_has_an_end)
+TEST(a_raw_value_has_an_end)
 {
     expect((struct api_request){.method = V2_M_PUT,
                                 .target = SPAN("/v2/keys/a?raw"),
@@ -298,7 +293,6 @@ START_TEST(a_raw_value_has_an_end)
            "400 {\"errorCode\":210,\"message\":\"Invalid POST form\","
            "\"cause\":\"http: POST too large\",\"index\":0}\n");
 }
-END_TEST
 
 static const struct {
     const char *target;
@@ -354,7 +348,7 @@ static const struct {
     {"/v2/keys?limit=1&recursive=true&depth=1&keys&raw", "200 \"6\" /a\n"},
 };
 
-START_TEST(parts_of_a_listing)
+TEST(parts_of_a_listing, .times = CP_COUNT(listings))
 {
     make_tree();
     put("/v2/keys/d/f/g", "value=4");
@@ -368,7 +362,6 @@ START_TEST(parts_of_a_listing)
                   listings[_i].target, buf_cstr(&text));
     buf_fini(&text);
 }
-END_TEST
 
 static const struct {
     enum v2_method method;
@@ -393,7 +386,7 @@ static const struct {
     {V2_M_GET, "?minIndex=4", true, true, WAITS_FOR_INDEX},
 };
 
-START_TEST(reads_wait_for_what_they_ask)
+TEST(reads_wait_for_what_they_ask, .times = CP_COUNT(ages))
 {
     char target[64];
     snprintf(target, sizeof target, "/v2/keys/a%s", ages[_i].query);
@@ -416,7 +409,6 @@ START_TEST(reads_wait_for_what_they_ask)
     ck_assert_int_eq(out.reply.status, 200);
     api_reply_fini(&out.reply);
 }
-END_TEST
 
 static const struct {
     const char *query;
@@ -434,7 +426,7 @@ static const struct {
     {"timeout=5", 200, 0, 0},
 };
 
-START_TEST(reads_wait_as_long_as_they_ask)
+TEST(reads_wait_as_long_as_they_ask, .times = CP_COUNT(timeouts))
 {
     char target[64], begin[64];
     snprintf(target, sizeof target, "/v2/keys/a?%s", timeouts[_i].query);
@@ -454,34 +446,4 @@ START_TEST(reads_wait_as_long_as_they_ask)
     ck_assert_msg(span_starts(buf_as_span(&text), span_of(begin)), "%s: %s", target,
                   buf_cstr(&text));
     buf_fini(&text);
-}
-END_TEST
-
-Suite *values_suite(void)
-{
-    Suite *s = suite_create("values");
-    TCase *raw = tcase_create("raw");
-    tcase_add_checked_fixture(raw, api_setup, api_teardown);
-    tcase_add_test(raw, a_value_goes_up_and_down_as_it_is);
-    tcase_add_loop_test(raw, raw_and_other_words, 0, (int)CP_COUNT(raws));
-    tcase_add_test(raw, a_raw_value_has_an_end);
-    suite_add_tcase(s, raw);
-    TCase *parts = tcase_create("listings");
-    tcase_add_checked_fixture(parts, api_setup, api_teardown);
-    tcase_add_loop_test(parts, parts_of_a_listing, 0, (int)CP_COUNT(listings));
-    suite_add_tcase(s, parts);
-    TCase *waits = tcase_create("waits");
-    tcase_add_checked_fixture(waits, api_setup, api_teardown);
-    tcase_add_loop_test(waits, reads_wait_for_what_they_ask, 0, (int)CP_COUNT(ages));
-    tcase_add_loop_test(waits, reads_wait_as_long_as_they_ask, 0, (int)CP_COUNT(timeouts));
-    suite_add_tcase(s, waits);
-    TCase *t = tcase_create("conditions");
-    tcase_add_checked_fixture(t, api_setup, api_teardown);
-    tcase_add_loop_test(t, tags_are_indexes, 0, (int)CP_COUNT(tags));
-    tcase_add_loop_test(t, a_header_is_its_parameter, 0, (int)CP_COUNT(twins));
-    tcase_add_loop_test(t, unclear_conditions_are_refused, 0, (int)CP_COUNT(wrong));
-    tcase_add_test(t, reads_only_what_is_new);
-    tcase_add_test(t, a_directory_has_a_tag);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -3,11 +3,11 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "base/mem.h"
-#include "test_base.h"
+#include "test.h"
 
 #include <pthread.h>
 
-START_TEST(span_order_is_of_unsigned_bytes)
+TEST(span_order_is_of_unsigned_bytes)
 {
     ck_assert_int_lt(span_cmp(SPAN("a"), SPAN("b")), 0);
     ck_assert_int_lt(span_cmp(SPAN("a"), SPAN("aa")), 0);
@@ -19,9 +19,8 @@ START_TEST(span_order_is_of_unsigned_bytes)
     ck_assert(!span_starts(SPAN("/a"), SPAN("/a/")));
     ck_assert(!span_eq(SPAN("a\0b"), SPAN("a\0c")));
 }
-END_TEST
 
-START_TEST(buf_grows_and_keeps)
+TEST(buf_grows_and_keeps)
 {
     struct buf b = {0};
 
@@ -39,9 +38,8 @@ START_TEST(buf_grows_and_keeps)
     ck_assert_str_eq(buf_cstr(&b), "");
     buf_fini(&b);
 }
-END_TEST
 
-START_TEST(buf_cstr_is_behind_full_buffers)
+TEST(buf_cstr_is_behind_full_buffers)
 {
     struct buf b = {0};
 
@@ -55,9 +53,8 @@ START_TEST(buf_cstr_is_behind_full_buffers)
     ck_assert_uint_eq(b.len, len);
     buf_fini(&b);
 }
-END_TEST
 
-START_TEST(buf_printf_of_any_length)
+TEST(buf_printf_of_any_length)
 {
     struct buf b = {0};
     char want[300];
@@ -78,9 +75,8 @@ START_TEST(buf_printf_of_any_length)
     }
     buf_fini(&b);
 }
-END_TEST
 
-START_TEST(buf_numbers)
+TEST(buf_numbers)
 {
     static const struct {
         uint64_t u;
@@ -107,7 +103,6 @@ START_TEST(buf_numbers)
     }
     buf_fini(&b);
 }
-END_TEST
 
 static void *unref_many(void *arg)
 {
@@ -120,7 +115,7 @@ static void *unref_many(void *arg)
     return NULL;
 }
 
-START_TEST(blob_counts_across_threads)
+TEST(blob_counts_across_threads)
 {
     struct blob *b = blob_copy(SPAN("abc\0"));
     pthread_t threads[4];
@@ -139,9 +134,8 @@ START_TEST(blob_counts_across_threads)
     ck_assert_uint_eq(empty->len, 0);
     blob_unref(empty);
 }
-END_TEST
 
-START_TEST(mem_prints)
+TEST(mem_prints)
 {
     char *text = mem_printf("%s/%0300d", "dir", 7);
 
@@ -149,9 +143,8 @@ START_TEST(mem_prints)
     ck_assert_str_eq(text + 302, "07");
     mem_free(text);
 }
-END_TEST
 
-START_TEST(mem_copies)
+TEST(mem_copies)
 {
     char *s = mem_strdup("abc");
     char *d = mem_dup("a\0c", 3);
@@ -168,9 +161,8 @@ START_TEST(mem_copies)
     mem_free(z);
     mem_free(NULL);
 }
-END_TEST
 
-START_TEST(list_keeps_order)
+TEST(list_keeps_order)
 {
     struct list head, items[3];
     size_t at = 0;
@@ -192,21 +184,4 @@ START_TEST(list_keeps_order)
     }
     ck_assert_uint_eq(at, 3);
     ck_assert(list_empty(&head));
-}
-END_TEST
-
-TCase *bytes_case(void)
-{
-    TCase *tc = tcase_create("bytes");
-
-    tcase_add_test(tc, span_order_is_of_unsigned_bytes);
-    tcase_add_test(tc, buf_grows_and_keeps);
-    tcase_add_test(tc, buf_cstr_is_behind_full_buffers);
-    tcase_add_test(tc, buf_printf_of_any_length);
-    tcase_add_test(tc, buf_numbers);
-    tcase_add_test(tc, blob_counts_across_threads);
-    tcase_add_test(tc, mem_prints);
-    tcase_add_test(tc, mem_copies);
-    tcase_add_test(tc, list_keeps_order);
-    return tc;
 }

@@ -1,7 +1,7 @@
 /* base64 and hexadecimal numbers. */
 #include "base/base64.h"
 #include "base/hex.h"
-#include "test_base.h"
+#include "test.h"
 
 static const struct {
     struct span text, bytes;
@@ -26,7 +26,7 @@ static const struct {
     {SPAN("YW-_"), SPAN(""), false, false},
 };
 
-START_TEST(base64)
+TEST(base64, .times = CP_COUNT(base64_rows))
 {
     for (int lenient = 0; lenient < 2; lenient++) {
         struct buf b = {0};
@@ -44,7 +44,6 @@ START_TEST(base64)
         buf_fini(&b);
     }
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -57,7 +56,7 @@ static const struct {
     {"@ABC", false, false, 0},   {"12af-", true, false, 0x12af},
 };
 
-START_TEST(hex)
+TEST(hex, .times = CP_COUNT(hex_rows))
 {
     uint64_t got = 4711;
 
@@ -69,23 +68,11 @@ START_TEST(hex)
                   hex_rows[_i].text);
     ck_assert_uint_eq(got, hex_rows[_i].whole ? hex_rows[_i].want : 4711);
 }
-END_TEST
 
-START_TEST(hex_of_64_bits)
+TEST(hex_of_64_bits)
 {
     uint64_t got;
 
     ck_assert(hex_u64(SPAN("00ffffffffffffffff"), &got) && got == UINT64_MAX);
     ck_assert(!hex_u64(SPAN("10000000000000000"), &got));
-}
-END_TEST
-
-TCase *codings_case(void)
-{
-    TCase *tc = tcase_create("codings");
-
-    tcase_add_loop_test(tc, base64, 0, CP_COUNT(base64_rows));
-    tcase_add_loop_test(tc, hex, 0, CP_COUNT(hex_rows));
-    tcase_add_test(tc, hex_of_64_bits);
-    return tc;
 }

@@ -1,7 +1,7 @@
 /* Files read and written as a whole. */
 #include "base/durable_file.h"
 #include "base/file.h"
-#include "test_base.h"
+#include "test.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 
 #define BYTES 40000 /* more than one read takes */
 
-START_TEST(whole_file)
+TEST(whole_file)
 {
     char path[] = "/tmp/copse-test-file-XXXXXX";
     int fd = mkstemp(path);
@@ -34,9 +34,8 @@ START_TEST(whole_file)
     buf_fini(&b);
     buf_fini(&big);
 }
-END_TEST
 
-START_TEST(durable_file_is_replaced_whole)
+TEST(durable_file_is_replaced_whole)
 {
     char path[] = "/tmp/copse-test-file-XXXXXX";
     int dir = open(mkdtemp(path), O_RDONLY | O_DIRECTORY);
@@ -65,14 +64,4 @@ START_TEST(durable_file_is_replaced_whole)
     close(fd);
     close(dir);
     buf_fini(&read);
-}
-END_TEST
-
-TCase *file_case(void)
-{
-    TCase *tc = tcase_create("file");
-
-    tcase_add_test(tc, whole_file);
-    tcase_add_test(tc, durable_file_is_replaced_whole);
-    return tc;
 }

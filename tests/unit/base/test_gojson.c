@@ -1,7 +1,7 @@
 /* What Go says about text that is not JSON. */
 #include "base/json/gojson.h"
 #include "base/json/gojson_object.h"
-#include "test_base.h"
+#include "test.h"
 
 static const struct {
     const char *text, *why;
@@ -42,7 +42,7 @@ static const struct {
     {"{} {}", "invalid character '{' after top-level value"},
 };
 
-START_TEST(message)
+TEST(message, .times = CP_COUNT(rows))
 {
     struct buf why = {0};
     bool good = gojson_check(span_of(rows[_i].text), &why);
@@ -51,9 +51,8 @@ START_TEST(message)
     ck_assert_str_eq(buf_cstr(&why), rows[_i].why != NULL ? rows[_i].why : "");
     buf_fini(&why);
 }
-END_TEST
 
-START_TEST(deep)
+TEST(deep)
 {
     struct buf text = {0}, why = {0};
 
@@ -72,7 +71,6 @@ START_TEST(deep)
     buf_fini(&text);
     buf_fini(&why);
 }
-END_TEST
 
 /* What a walk meets, in order. */
 static void walk_value(struct gojson_walk *w, struct buf *out)
@@ -115,7 +113,7 @@ static const struct {
     {"\"\xff\xc3\xa9\xe2\x82\"", "\xef\xbf\xbd\xc3\xa9\xef\xbf\xbd\xef\xbf\xbd"},
 };
 
-START_TEST(walk)
+TEST(walk, .times = CP_COUNT(walks))
 {
     struct buf got = {0}, why = {0};
     struct gojson_walk w = {span_of(walks[_i].text)};
@@ -125,9 +123,8 @@ START_TEST(walk)
     ck_assert_span_eq(buf_as_span(&got), span_of(walks[_i].met), walks[_i].text);
     buf_fini(&got);
 }
-END_TEST
 
-START_TEST(object_by_table)
+TEST(object_by_table)
 {
     struct buf strings = {0};
     struct gojson_walk list = {0};
@@ -149,16 +146,4 @@ START_TEST(object_by_table)
     ck_assert(span_eq(text, SPAN("a")) && span_eq(item, SPAN("\xef\xbf\xbd")));
     ck_assert(!gojson_next_item(&list));
     buf_fini(&strings);
-}
-END_TEST
-
-TCase *gojson_case(void)
-{
-    TCase *tc = tcase_create("gojson");
-
-    tcase_add_loop_test(tc, message, 0, sizeof(rows) / sizeof(rows[0]));
-    tcase_add_test(tc, deep);
-    tcase_add_test(tc, object_by_table);
-    tcase_add_loop_test(tc, walk, 0, sizeof(walks) / sizeof(walks[0]));
-    return tc;
 }

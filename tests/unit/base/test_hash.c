@@ -4,10 +4,10 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/crc32c.h"
-#include "test_base.h"
+#include "test.h"
 
 /* From RFC 3720 B.4 and the usual check value. */
-START_TEST(crc32c_known_values)
+TEST(crc32c_known_values)
 {
     unsigned char zeros[32] = {0}, ones[32], rising[32], falling[32];
 
@@ -35,9 +35,8 @@ START_TEST(crc32c_known_values)
         ck_assert_uint_eq(crc32c_portable(0, rows[i].bytes, rows[i].n), rows[i].want);
     }
 }
-END_TEST
 
-START_TEST(crc32c_ways_agree_at_any_cut)
+TEST(crc32c_ways_agree_at_any_cut)
 {
     unsigned char bytes[100];
 
@@ -52,10 +51,9 @@ START_TEST(crc32c_ways_agree_at_any_cut)
     }
     ck_assert_uint_ne(crc32c(0, bytes, 99), crc32c(0, bytes, 100));
 }
-END_TEST
 
 /* SipHash-1-3 with key 00…0f over the bytes 00 01 02 …. */
-START_TEST(siphash_known_values)
+TEST(siphash_known_values)
 {
     static const uint64_t key[2] = {UINT64_C(0x0706050403020100), UINT64_C(0x0f0e0d0c0b0a0908)};
     static const uint64_t want[] = {
@@ -70,17 +68,15 @@ START_TEST(siphash_known_values)
         bytes[n] = (char)n;
     }
 }
-END_TEST
 
-START_TEST(hash_has_one_key_a_process)
+TEST(hash_has_one_key_a_process)
 {
     ck_assert_uint_eq(hash_bytes(SPAN("a")), hash_bytes(span_of("a")));
     ck_assert_uint_ne(hash_bytes(SPAN("a")), hash_bytes(SPAN("a\0")));
     ck_assert_uint_ne(hash_bytes(SPAN("")), hash_bytes(SPAN("\0")));
 }
-END_TEST
 
-START_TEST(random_bytes_differ)
+TEST(random_bytes_differ)
 {
     char a[700] = {0}, b[700] = {0};
 
@@ -90,26 +86,11 @@ START_TEST(random_bytes_differ)
     ck_assert_mem_ne(a + 684, b + 684, 16);
     ck_assert_uint_ne(rand_u64(), rand_u64());
 }
-END_TEST
 
-START_TEST(clock_of_the_system)
+TEST(clock_of_the_system)
 {
     uint64_t before = clock_mono_ns(&clock_system);
 
     ck_assert_uint_le(before, clock_mono_ns(&clock_system));
     ck_assert_int_gt(clock_wall_ns(&clock_system), INT64_C(1600000000) * NS_PER_S);
-}
-END_TEST
-
-TCase *hash_case(void)
-{
-    TCase *tc = tcase_create("hash");
-
-    tcase_add_test(tc, crc32c_known_values);
-    tcase_add_test(tc, crc32c_ways_agree_at_any_cut);
-    tcase_add_test(tc, siphash_known_values);
-    tcase_add_test(tc, hash_has_one_key_a_process);
-    tcase_add_test(tc, random_bytes_differ);
-    tcase_add_test(tc, clock_of_the_system);
-    return tc;
 }

@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/rfc3339.h"
-#include "test_base.h"
+#include "test.h"
 
 #define ROW(in, out)                                                                               \
     {                                                                                              \
@@ -50,7 +50,7 @@ static const struct {
     ROW("123456789abcdef\xe2\x80\xa8", "123456789abcdef\\u2028"),
 };
 
-START_TEST(strings)
+TEST(strings, .times = CP_COUNT(string_rows))
 {
     struct buf got = {0}, want = {0};
 
@@ -61,7 +61,6 @@ START_TEST(strings)
     buf_fini(&got);
     buf_fini(&want);
 }
-END_TEST
 
 /* Another way to the same answer: by code points, a byte at a time. */
 static void slow_str(struct buf *b, struct span s)
@@ -102,7 +101,7 @@ static void slow_str(struct buf *b, struct span s)
     buf_char(b, '"');
 }
 
-START_TEST(strings_as_a_slow_writer)
+TEST(strings_as_a_slow_writer)
 {
     static const char edge[] =
         "\x7f\x80\x81\x8f\x90\x9f\xa0\xa8\xa9\xbf\xc0\xc1\xc2\xdf\xe0\xe1\xe2"
@@ -129,9 +128,8 @@ START_TEST(strings_as_a_slow_writer)
     buf_fini(&got);
     buf_fini(&want);
 }
-END_TEST
 
-START_TEST(every_byte_at_every_offset_of_a_word)
+TEST(every_byte_at_every_offset_of_a_word)
 {
     for (int byte = 0; byte < 256; byte++) {
         bool is_clean = byte >= ' ' && byte < 0x80 && strchr("\"\\<>&", byte) == NULL;
@@ -146,9 +144,8 @@ START_TEST(every_byte_at_every_offset_of_a_word)
         }
     }
 }
-END_TEST
 
-START_TEST(every_offset_of_an_escape)
+TEST(every_offset_of_an_escape)
 {
     struct buf got = {0}, want = {0};
     char text[40];
@@ -165,7 +162,6 @@ START_TEST(every_offset_of_an_escape)
     buf_fini(&got);
     buf_fini(&want);
 }
-END_TEST
 
 static const struct {
     int64_t wall_ns;
@@ -191,7 +187,7 @@ static const struct {
     {INT64_MIN, "1677-09-21T00:12:43.145224192Z"},
 };
 
-START_TEST(times)
+TEST(times, .times = CP_COUNT(time_rows))
 {
     struct buf got = {0}, want = {0};
 
@@ -201,16 +197,14 @@ START_TEST(times)
     buf_fini(&got);
     buf_fini(&want);
 }
-END_TEST
 
-START_TEST(times_read_back)
+TEST(times_read_back, .times = CP_COUNT(time_rows))
 {
     int64_t got = 1;
 
     ck_assert(rfc3339_read(span_of(time_rows[_i].want), &got));
     ck_assert_int_eq(got, time_rows[_i].wall_ns);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -233,7 +227,7 @@ static const struct {
     {"", false, 0},
 };
 
-START_TEST(times_of_others)
+TEST(times_of_others, .times = CP_COUNT(foreign_times))
 {
     int64_t got = 0;
 
@@ -241,9 +235,8 @@ START_TEST(times_of_others)
     if (foreign_times[_i].ok)
         ck_assert_int_eq(got, foreign_times[_i].wall_ns);
 }
-END_TEST
 
-START_TEST(times_with_fixed_digits)
+TEST(times_with_fixed_digits)
 {
     struct buf b = {0};
 
@@ -255,20 +248,4 @@ START_TEST(times_with_fixed_digits)
     ck_assert_str_eq(buf_cstr(&b), "2025-11-20T23:51:07.004Z 2025-11-20T23:51:07Z "
                                    "2025-11-20T23:51:07.000000000Z");
     buf_fini(&b);
-}
-END_TEST
-
-TCase *jsonw_case(void)
-{
-    TCase *tc = tcase_create("jsonw");
-
-    tcase_add_loop_test(tc, strings, 0, CP_COUNT(string_rows));
-    tcase_add_test(tc, strings_as_a_slow_writer);
-    tcase_add_test(tc, every_byte_at_every_offset_of_a_word);
-    tcase_add_test(tc, every_offset_of_an_escape);
-    tcase_add_loop_test(tc, times, 0, CP_COUNT(time_rows));
-    tcase_add_loop_test(tc, times_read_back, 0, CP_COUNT(time_rows));
-    tcase_add_loop_test(tc, times_of_others, 0, CP_COUNT(foreign_times));
-    tcase_add_test(tc, times_with_fixed_digits);
-    return tc;
 }

@@ -1,10 +1,10 @@
 /* linelog: order, a new file, a disk that takes nothing; and how much of its log a place may fill.
  */
-#include "test_base.h"
 
 #include "base/buf.h"
 #include "base/linelog.h"
 #include "base/log.h"
+#include "test.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -25,7 +25,7 @@ static void read_file(const char *path, struct buf *b)
     fclose(f);
 }
 
-START_TEST(lines_stay_in_order_over_a_reopening)
+TEST(lines_stay_in_order_over_a_reopening)
 {
     char dir[] = "/tmp/copse-linelog-XXXXXX", path[64], moved[64];
     struct linelog *l = NULL;
@@ -61,9 +61,8 @@ START_TEST(lines_stay_in_order_over_a_reopening)
     buf_fini(&rest);
     buf_fini(&want);
 }
-END_TEST
 
-START_TEST(what_cannot_be_written_is_counted)
+TEST(what_cannot_be_written_is_counted)
 {
     struct linelog *l = NULL;
     struct err e;
@@ -79,7 +78,6 @@ START_TEST(what_cannot_be_written_is_counted)
     log_set_fd(before);
     close(null);
 }
-END_TEST
 
 /* A pipe with room for a page, of which both ends are open and none is read. */
 static int make_silent_pipe(const char *path)
@@ -91,7 +89,7 @@ static int make_silent_pipe(const char *path)
     return fd;
 }
 
-START_TEST(a_pipe_that_nobody_reads_holds_nobody_up)
+TEST(a_pipe_that_nobody_reads_holds_nobody_up)
 {
     char dir[] = "/tmp/copse-linelog-XXXXXX", path[64], line[512];
     struct linelog *l = NULL;
@@ -122,9 +120,8 @@ START_TEST(a_pipe_that_nobody_reads_holds_nobody_up)
     unlink(path);
     rmdir(dir);
 }
-END_TEST
 
-START_TEST(a_log_that_nobody_reads_holds_nobody_up)
+TEST(a_log_that_nobody_reads_holds_nobody_up)
 {
     char dir[] = "/tmp/copse-log-XXXXXX", path[64], text[4096];
 
@@ -146,14 +143,13 @@ START_TEST(a_log_that_nobody_reads_holds_nobody_up)
     unlink(path);
     rmdir(dir);
 }
-END_TEST
 
 static void say(int i)
 {
     log_info("test.often", LOG_I("i", i));
 }
 
-START_TEST(a_place_may_not_fill_the_log)
+TEST(a_place_may_not_fill_the_log)
 {
     int file = memfd_create("log", MFD_CLOEXEC), before = log_set_fd(file);
     struct buf b = {0};
@@ -172,16 +168,4 @@ START_TEST(a_place_may_not_fill_the_log)
     ck_assert_uint_lt(lines, 4 * LOG_LINES_A_SECOND);
     close(file);
     buf_fini(&b);
-}
-END_TEST
-
-TCase *linelog_case(void)
-{
-    TCase *t = tcase_create("linelog");
-    tcase_add_test(t, lines_stay_in_order_over_a_reopening);
-    tcase_add_test(t, what_cannot_be_written_is_counted);
-    tcase_add_test(t, a_pipe_that_nobody_reads_holds_nobody_up);
-    tcase_add_test(t, a_log_that_nobody_reads_holds_nobody_up);
-    tcase_add_test(t, a_place_may_not_fill_the_log);
-    return t;
 }

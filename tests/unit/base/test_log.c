@@ -4,7 +4,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "test_base.h"
+#include "test.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-START_TEST(err_set_and_wrap)
+TEST(err_set_and_wrap)
 {
     struct err e;
 
@@ -30,17 +30,15 @@ START_TEST(err_set_and_wrap)
     ck_assert_str_eq(e.text, "write f: No space left on device");
     ck_assert_int_eq(e.code, -ENOSPC);
 }
-END_TEST
 
-START_TEST(err_without_a_place_passes_the_code)
+TEST(err_without_a_place_passes_the_code)
 {
     ck_assert_int_eq(err_set(NULL, ERR_FULL, "x"), ERR_FULL);
     ck_assert_int_eq(err_sys(NULL, EIO, "x"), -EIO);
     ck_assert_int_lt(err_wrap(NULL, "x"), 0);
 }
-END_TEST
 
-START_TEST(err_text_is_cut_not_overrun)
+TEST(err_text_is_cut_not_overrun)
 {
     struct err e;
     char longest[2 * ERR_TEXT_BYTES];
@@ -56,9 +54,8 @@ START_TEST(err_text_is_cut_not_overrun)
     err_sys(&e, EIO, "%s", longest);
     ck_assert_uint_eq(strlen(e.text), ERR_TEXT_BYTES - 1);
 }
-END_TEST
 
-START_TEST(err_words_for_all_codes)
+TEST(err_words_for_all_codes)
 {
     ck_assert_str_eq(err_text(ERR_CORRUPT), "damaged data");
     ck_assert_str_eq(err_text(-ENOENT), "No such file or directory");
@@ -70,7 +67,6 @@ START_TEST(err_words_for_all_codes)
 #include "base/err.def"
 #undef X
 }
-END_TEST
 
 /* Standard error goes to a file of our own between begin and end. */
 struct capture {
@@ -101,7 +97,7 @@ static void capture_end(struct capture *c, struct buf *out)
     close(c->saved);
 }
 
-START_TEST(log_line)
+TEST(log_line)
 {
     struct capture c;
     struct buf out = {0};
@@ -136,7 +132,6 @@ START_TEST(log_line)
     ck_assert_ptr_nonnull(strstr(text, "Z debug shown\n"));
     buf_fini(&out);
 }
-END_TEST
 
 static void *log_many(void *arg)
 {
@@ -148,7 +143,7 @@ static void *log_many(void *arg)
     return NULL;
 }
 
-START_TEST(log_lines_of_threads_stay_whole)
+TEST(log_lines_of_threads_stay_whole)
 {
     pthread_t threads[3];
     char names[3][80];
@@ -181,7 +176,6 @@ START_TEST(log_lines_of_threads_stay_whole)
     ck_assert_uint_eq(lines, 600);
     buf_fini(&out);
 }
-END_TEST
 
 static unsigned count_words(struct buf *b, const char *word)
 {
@@ -198,7 +192,7 @@ static const struct {
     unsigned most, period_ms;
 } sites[] = {{"often", false, LOG_LINES_A_SECOND, 1000}, {"seldom", true, 1, LOG_SELDOM_S * 1000}};
 
-START_TEST(a_period_begins_with_its_first_line)
+TEST(a_period_begins_with_its_first_line, .times = CP_COUNT(sites))
 {
     struct log_site site = {.seldom = sites[_i].seldom};
     struct capture c;
@@ -213,10 +207,9 @@ START_TEST(a_period_begins_with_its_first_line)
     ck_assert_uint_le(site.period_end_ms, clock_mono_ms() + sites[_i].period_ms);
     buf_fini(&out);
 }
-END_TEST
 
 /* As many as may be in a period, and in the next one how many were left out. */
-START_TEST(a_place_that_says_too_much_is_cut_short)
+TEST(a_place_that_says_too_much_is_cut_short, .times = CP_COUNT(sites))
 {
     static const struct log_pair none[] = {{0}};
     unsigned most = sites[_i].most;
@@ -245,7 +238,6 @@ START_TEST(a_place_that_says_too_much_is_cut_short)
         buf_fini(&out);
     }
 }
-END_TEST
 
 CP_PRINTF(2, 3)
 static void say(const struct log_library *library, const char *fmt, ...)
@@ -257,7 +249,7 @@ static void say(const struct log_library *library, const char *fmt, ...)
     va_end(args);
 }
 
-START_TEST(a_library_is_quoted)
+TEST(a_library_is_quoted)
 {
     static const char *const some[] = {"memory", "socket", NULL}, *const none[] = {NULL};
     static const struct log_library loud = {"loud.library", some}, mute = {"mute.library", none};
@@ -273,9 +265,8 @@ START_TEST(a_library_is_quoted)
     ck_assert_uint_eq(count_words(&out, "library"), 1);
     buf_fini(&out);
 }
-END_TEST
 
-START_TEST(a_broken_assertion_ends_the_process)
+TEST(a_broken_assertion_ends_the_process)
 {
     struct capture c;
     struct buf out = {0};
@@ -296,22 +287,4 @@ START_TEST(a_broken_assertion_ends_the_process)
     ck_assert_int_eq(WTERMSIG(status), SIGABRT);
     ck_assert_ptr_nonnull(strstr(buf_cstr(&out), "1 + 1 == 3\n"));
     buf_fini(&out);
-}
-END_TEST
-
-TCase *log_case(void)
-{
-    TCase *tc = tcase_create("log");
-
-    tcase_add_test(tc, err_set_and_wrap);
-    tcase_add_test(tc, err_without_a_place_passes_the_code);
-    tcase_add_test(tc, err_text_is_cut_not_overrun);
-    tcase_add_test(tc, err_words_for_all_codes);
-    tcase_add_test(tc, log_line);
-    tcase_add_test(tc, log_lines_of_threads_stay_whole);
-    tcase_add_loop_test(tc, a_period_begins_with_its_first_line, 0, CP_COUNT(sites));
-    tcase_add_loop_test(tc, a_place_that_says_too_much_is_cut_short, 0, CP_COUNT(sites));
-    tcase_add_test(tc, a_library_is_quoted);
-    tcase_add_test(tc, a_broken_assertion_ends_the_process);
-    return tc;
 }

@@ -1,7 +1,7 @@
 #include "base/mailbox.h"
 
 #include "base/mem.h"
-#include "test_base.h"
+#include "test.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -27,7 +27,7 @@ static int readable(struct mailbox *m, int timeout_ms)
     return poll(&p, 1, timeout_ms);
 }
 
-START_TEST(oldest_first)
+TEST(oldest_first)
 {
     struct mailbox m;
     struct letter letters[5] = {0};
@@ -47,9 +47,8 @@ START_TEST(oldest_first)
     ck_assert_ptr_null(mailbox_take(&m));
     mailbox_fini(&m);
 }
-END_TEST
 
-START_TEST(bounded_but_not_for_answers)
+TEST(bounded_but_not_for_answers)
 {
     struct mailbox m;
     struct letter letters[4] = {0};
@@ -65,9 +64,8 @@ START_TEST(bounded_but_not_for_answers)
     ck_assert_ptr_eq(mailbox_take(&m), &letters[2].mail);
     mailbox_fini(&m);
 }
-END_TEST
 
-START_TEST(one_ring_for_all_that_was_left)
+TEST(one_ring_for_all_that_was_left)
 {
     struct mailbox m;
     struct letter letters[3] = {0};
@@ -90,9 +88,8 @@ START_TEST(one_ring_for_all_that_was_left)
     ck_assert_int_eq(readable(&m, 0), 0);
     mailbox_fini(&m);
 }
-END_TEST
 
-START_TEST(wakes_only_sleepers)
+TEST(wakes_only_sleepers)
 {
     struct mailbox m;
     struct letter letters[3] = {0};
@@ -121,7 +118,6 @@ START_TEST(wakes_only_sleepers)
     mailbox_sleep_end(&m);
     mailbox_fini(&m);
 }
-END_TEST
 
 struct poster {
     struct mailbox *box;
@@ -157,7 +153,7 @@ static void *post_all(void *arg)
 
 /* All messages arrive, each once and each poster's in order; the taker sleeps whenever there is
  * nothing. A lost wake-up leaves it asleep for good, which the limit of the whole test finds. */
-START_TEST(nothing_lost_between_threads)
+TEST(nothing_lost_between_threads)
 {
     struct mailbox m;
     struct poster posters[POSTERS];
@@ -194,7 +190,6 @@ START_TEST(nothing_lost_between_threads)
     ck_assert_uint_eq(atomic_load(&m.count), 0);
     mailbox_fini(&m);
 }
-END_TEST
 
 struct pong {
     struct mailbox in, *out;
@@ -222,7 +217,7 @@ static void *answer_all(void *arg)
 }
 
 /* One message goes to and fro: each side sleeps, or is about to, whenever the other posts. */
-START_TEST(no_wake_up_lost_in_ping_pong)
+TEST(no_wake_up_lost_in_ping_pong)
 {
     struct mailbox box;
     struct pong pong = {.out = &box};
@@ -245,19 +240,4 @@ START_TEST(no_wake_up_lost_in_ping_pong)
     pthread_join(thread, NULL);
     mailbox_fini(&pong.in);
     mailbox_fini(&box);
-}
-END_TEST
-
-TCase *mailbox_case(void)
-{
-    TCase *tc = tcase_create("mailbox");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_test(tc, oldest_first);
-    tcase_add_test(tc, bounded_but_not_for_answers);
-    tcase_add_test(tc, one_ring_for_all_that_was_left);
-    tcase_add_test(tc, wakes_only_sleepers);
-    tcase_add_test(tc, nothing_lost_between_threads);
-    tcase_add_test(tc, no_wake_up_lost_in_ping_pong);
-    return tc;
 }

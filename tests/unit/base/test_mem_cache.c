@@ -1,6 +1,6 @@
 /* The cache of small blocks in mem.c. */
 #include "base/mem.h"
-#include "test_base.h"
+#include "test.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -16,7 +16,7 @@ static bool is_filled(const unsigned char *p, size_t n, unsigned char with)
 }
 
 /* Sizes that share a class get each other's blocks, so both directions are tried. */
-START_TEST(blocks_of_all_sizes_keep_their_bytes)
+TEST(blocks_of_all_sizes_keep_their_bytes)
 {
     static unsigned char *blocks[MEM_CACHED_BLOCK_BYTES + 20];
     const size_t count = CP_COUNT(blocks);
@@ -34,9 +34,8 @@ START_TEST(blocks_of_all_sizes_keep_their_bytes)
         }
     }
 }
-END_TEST
 
-START_TEST(a_shrunk_block_keeps_its_first_bytes)
+TEST(a_shrunk_block_keeps_its_first_bytes)
 {
     static const size_t sizes[] = {1, 100, MEM_CACHED_BLOCK_BYTES, MEM_CACHED_BLOCK_BYTES + 1,
                                    9000};
@@ -48,12 +47,11 @@ START_TEST(a_shrunk_block_keeps_its_first_bytes)
         mem_free_cached(p, sizes[i]);
     }
 }
-END_TEST
 
 #define KEPT (MEM_CACHED_CLASS_BYTES / MEM_CACHED_BLOCK_BYTES)
 
 /* The cache returns the newest block first, so the first one shows where it stopped taking them. */
-START_TEST(the_cache_keeps_blocks_up_to_its_limit)
+TEST(the_cache_keeps_blocks_up_to_its_limit, .unless = CP_ADDRESS_SANITIZER)
 {
     void *blocks[KEPT + 1];
 
@@ -74,7 +72,6 @@ START_TEST(the_cache_keeps_blocks_up_to_its_limit)
     for (size_t i = 0; i < KEPT; i++)
         mem_free_cached(blocks[i], MEM_CACHED_BLOCK_BYTES);
 }
-END_TEST
 
 /* Each block is filled with its own size. */
 static _Atomic(unsigned char *) slots[SLOTS];
@@ -102,7 +99,7 @@ static void *swap_blocks(void *unused)
     return NULL;
 }
 
-START_TEST(threads_free_the_blocks_of_others)
+TEST(threads_free_the_blocks_of_others)
 {
     pthread_t threads[THREADS];
 
@@ -113,18 +110,4 @@ START_TEST(threads_free_the_blocks_of_others)
     for (unsigned i = 0; i < SLOTS; i++)
         check_and_free(atomic_exchange(&slots[i], NULL));
     ck_assert_uint_eq(atomic_load(&damaged), 0);
-}
-END_TEST
-
-TCase *mem_cache_case(void)
-{
-    TCase *tc = tcase_create("mem_cache");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_test(tc, blocks_of_all_sizes_keep_their_bytes);
-    tcase_add_test(tc, a_shrunk_block_keeps_its_first_bytes);
-    if (!CP_ADDRESS_SANITIZER)
-        tcase_add_test(tc, the_cache_keeps_blocks_up_to_its_limit);
-    tcase_add_test(tc, threads_free_the_blocks_of_others);
-    return tc;
 }

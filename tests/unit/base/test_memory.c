@@ -1,8 +1,8 @@
 /* memory: the least of all limits that apply, wherever a system keeps them. */
-#include "test_base.h"
 
 #include "base/memory.h"
 #include "base/memory_budget.h"
+#include "test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,7 +50,7 @@ static const struct {
      64},
 };
 
-START_TEST(least_limit_counts)
+TEST(least_limit_counts, .times = CP_COUNT(rows))
 {
     char root[] = "/tmp/copse-memory-XXXXXX", command[64];
     uint64_t machine = memory_limit("/nonexistent");
@@ -64,9 +64,8 @@ START_TEST(least_limit_counts)
     snprintf(command, sizeof(command), "rm -r %s", root);
     ck_assert_int_eq(system(command), 0);
 }
-END_TEST
 
-START_TEST(the_data_limit_follows_the_resident_size)
+TEST(the_data_limit_follows_the_resident_size)
 {
     static const struct {
         uint64_t resident, data, data_limit;
@@ -82,13 +81,4 @@ START_TEST(the_data_limit_follows_the_resident_size)
         ck_assert_uint_eq(budget.data_limit_bytes / MIB, measures ? steps[i].data_limit : 744);
         ck_assert_int_eq(memory_is_exhausted(&budget), measures && steps[i].exhausted);
     }
-}
-END_TEST
-
-TCase *memory_case(void)
-{
-    TCase *t = tcase_create("memory");
-    tcase_add_test(t, the_data_limit_follows_the_resident_size);
-    tcase_add_loop_test(t, least_limit_counts, 0, sizeof(rows) / sizeof(rows[0]));
-    return t;
 }

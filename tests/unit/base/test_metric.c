@@ -1,9 +1,9 @@
 /* metric: where a time is counted, and the text of it. */
-#include "test_base.h"
 
 #include "base/metric.h"
+#include "test.h"
 
-START_TEST(bounds)
+TEST(bounds)
 {
     struct histogram h = {.sum_ns = 0};
     histogram_note(&h, 0);
@@ -17,9 +17,8 @@ START_TEST(bounds)
     ck_assert_uint_eq(metric_get(&h.n[HISTOGRAM_BOUNDS]), 1);
     ck_assert_uint_eq(metric_get(&h.sum_ns), UINT64_C(16384125002));
 }
-END_TEST
 
-START_TEST(text)
+TEST(text)
 {
     struct buf b = {0};
     struct histogram h = {.sum_ns = 0};
@@ -38,13 +37,4 @@ START_TEST(text)
     metric_seconds(&b, "z", NULL, UINT64_C(1500000000));
     ck_assert_str_eq(buf_cstr(&b), "# HELP y Help.\n# TYPE y gauge\ny 7\nz 1.500000000\n");
     buf_fini(&b);
-}
-END_TEST
-
-TCase *metric_case(void)
-{
-    TCase *t = tcase_create("metric");
-    tcase_add_test(t, bounds);
-    tcase_add_test(t, text);
-    return t;
 }

@@ -1,7 +1,7 @@
 #include "base/num.h"
 
 #include "base/check.h"
-#include "test_base.h"
+#include "test.h"
 
 static const struct {
     const char *text;
@@ -30,7 +30,7 @@ static const struct {
     {":", false, 0},
 };
 
-START_TEST(u64_from_text)
+TEST(u64_from_text, .times = CP_COUNT(u64_rows))
 {
     uint64_t got = 4711;
     bool ok = num_u64(span_of(u64_rows[_i].text), &got);
@@ -39,15 +39,13 @@ START_TEST(u64_from_text)
     ck_assert_msg(got == (ok ? u64_rows[_i].want : 4711), "\"%s\": %ju", u64_rows[_i].text,
                   (uintmax_t)got);
 }
-END_TEST
 
-START_TEST(u64_refuses_a_nul_byte)
+TEST(u64_refuses_a_nul_byte)
 {
     uint64_t got;
 
     ck_assert(!num_u64(SPAN("1\0"), &got));
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -59,21 +57,10 @@ static const struct {
     {"true ", -1}, {"01", -1},   {"on", -1},   {"tru", -1},  {"falsE", -1}, {"truee", -1},
 };
 
-START_TEST(bool_from_text)
+TEST(bool_from_text, .times = CP_COUNT(bool_rows))
 {
     bool got = false;
     bool ok = num_bool(span_of(bool_rows[_i].text), &got);
 
     ck_assert_msg((ok ? got : -1) == bool_rows[_i].want, "\"%s\"", bool_rows[_i].text);
-}
-END_TEST
-
-TCase *num_case(void)
-{
-    TCase *tc = tcase_create("num");
-
-    tcase_add_loop_test(tc, u64_from_text, 0, CP_COUNT(u64_rows));
-    tcase_add_test(tc, u64_refuses_a_nul_byte);
-    tcase_add_loop_test(tc, bool_from_text, 0, CP_COUNT(bool_rows));
-    return tc;
 }

@@ -1,6 +1,6 @@
 /* What is told of long work, on a terminal and elsewhere. */
 #include "base/progress_line.h"
-#include "test_base.h"
+#include "test.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -29,7 +29,7 @@ static void run(struct progress_line *p, char *text, size_t size)
     fclose(file);
 }
 
-START_TEST(lines)
+TEST(lines)
 {
     struct progress_line p;
     char text[200];
@@ -38,9 +38,8 @@ START_TEST(lines)
     run(&p, text, sizeof(text));
     ck_assert_str_eq(text, "copse: restore: 50 %\ncopse: restore: 100 %\n");
 }
-END_TEST
 
-START_TEST(terminal)
+TEST(terminal)
 {
     struct progress_line p;
     char text[200];
@@ -48,13 +47,4 @@ START_TEST(terminal)
     p.terminal = true;
     run(&p, text, sizeof(text));
     ck_assert_str_eq(text, "\rcopse: restore: 50 %\x1b[K\rcopse: restore: 100 %\x1b[K\r\x1b[K");
-}
-END_TEST
-
-TCase *progress_line_case(void)
-{
-    TCase *tc = tcase_create("progress_line");
-    tcase_add_test(tc, lines);
-    tcase_add_test(tc, terminal);
-    return tc;
 }

@@ -1,7 +1,7 @@
 /* URLs of members. The messages are those of etcd 3.4.23. */
-#include "test_proto.h"
 
 #include "base/proto/peer_url.h"
+#include "test.h"
 
 static const struct {
     const char *url, *message;
@@ -94,19 +94,11 @@ static const struct {
     {"http://%C3%A9:1/", "URL must not contain a path: http://%C3%A9:1/"},
 };
 
-START_TEST(url)
+TEST(url, .times = CP_COUNT(urls))
 {
     struct buf why = {0};
     bool good = peer_url_check(span_of(urls[_i].url), &why);
     ck_assert_msg(good == (urls[_i].message == NULL), "%s", urls[_i].url);
     ck_assert_str_eq(buf_cstr(&why), good ? "" : urls[_i].message);
     buf_fini(&why);
-}
-END_TEST
-
-TCase *peer_url_case(void)
-{
-    TCase *t = tcase_create("peer urls");
-    tcase_add_loop_test(t, url, 0, (int)CP_COUNT(urls));
-    return t;
 }

@@ -1,21 +1,10 @@
-#include "test_proto.h"
-
 #include "base/proto/limits.h"
 #include "base/proto/response_head.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
-
-#include <check.h>
-#include <stdlib.h>
+#include "test.h"
 
 #define S(literal) {(literal), sizeof(literal) - 1}
-
-#define ck_assert_span_eq(got, want, name)                                                         \
-    do {                                                                                           \
-        struct span got_ = (got), want_ = (want);                                                  \
-        ck_assert_msg(span_eq(got_, want_), "%s: got %.*s, want %.*s", (name), (int)got_.len,      \
-                      got_.ptr, (int)want_.len, want_.ptr);                                        \
-    } while (0)
 
 static const struct {
     struct span in;
@@ -43,7 +32,7 @@ static const struct {
     {S("%4\0"), URL_QUERY, S(""), S("%4\0")},
 };
 
-START_TEST(unescape)
+TEST(unescape, .times = CP_COUNT(unescape_rows))
 {
     struct buf got = {0};
     struct span bad = {0};
@@ -62,9 +51,8 @@ START_TEST(unescape)
     buf_fini(&got);
     buf_fini(&want);
 }
-END_TEST
 
-START_TEST(escape_as_go)
+TEST(escape_as_go)
 {
     struct buf path = {0}, query = {0}, key = {0};
     struct span all = S(" !\"#$%&'()*+,-./09:;<=>?@AZ[\\]^_`az{|}~\x7f\xc3\xa9\0\n");
@@ -88,9 +76,8 @@ START_TEST(escape_as_go)
     buf_fini(&query);
     buf_fini(&key);
 }
-END_TEST
 
-START_TEST(escape_and_back)
+TEST(escape_and_back)
 {
     struct buf escaped = {0}, back = {0};
     char all[256];
@@ -111,7 +98,6 @@ START_TEST(escape_and_back)
     buf_fini(&escaped);
     buf_fini(&back);
 }
-END_TEST
 
 static const struct {
     const char *in;
@@ -131,7 +117,7 @@ static const struct {
     {"wait&recursive=true", "wait=;recursive=true;"},
 };
 
-START_TEST(pairs)
+TEST(pairs, .times = CP_COUNT(pair_rows))
 {
     struct buf got = {0};
     struct span rest = span_of(pair_rows[_i].in);
@@ -144,7 +130,6 @@ START_TEST(pairs)
     ck_assert_str_eq(buf_cstr(&got), pair_rows[_i].pairs);
     buf_fini(&got);
 }
-END_TEST
 
 static const struct {
     const char *in, *out;
@@ -178,7 +163,7 @@ static const struct {
     {"/v2/keys/a//b/./c/../d", "/v2/keys/a/b/d"},
 };
 
-START_TEST(clean)
+TEST(clean, .times = CP_COUNT(clean_rows))
 {
     struct buf got = {0};
     struct span in = span_of(clean_rows[_i].in);
@@ -194,9 +179,8 @@ START_TEST(clean)
     ck_assert(span_starts(buf_as_span(&got), SPAN("/x")));
     buf_fini(&got);
 }
-END_TEST
 
-START_TEST(clean_at_the_limits)
+TEST(clean_at_the_limits)
 {
     struct buf deep = {0}, got = {0};
 
@@ -211,7 +195,6 @@ START_TEST(clean_at_the_limits)
     buf_fini(&deep);
     buf_fini(&got);
 }
-END_TEST
 
 /* Source: contract, keys 4. */
 static const struct {
@@ -240,16 +223,15 @@ static const struct {
     {999, 400, ""},
 };
 
-START_TEST(codes)
+TEST(codes, .times = CP_COUNT(code_rows))
 {
     enum v2_code code = (enum v2_code)code_rows[_i].code;
 
     ck_assert_str_eq(v2_message(code), code_rows[_i].message);
     ck_assert_int_eq(v2_status(code), code_rows[_i].status);
 }
-END_TEST
 
-START_TEST(actions)
+TEST(actions)
 {
     static const char *const want[] = {
         "get", "set", "create", "update", "compareAndSwap", "delete", "compareAndDelete", "expire"};
@@ -257,9 +239,8 @@ START_TEST(actions)
     for (size_t i = 0; i < CP_COUNT(want); i++)
         ck_assert_str_eq(v2_action_name((enum v2_action)i), want[i]);
 }
-END_TEST
 
-START_TEST(fields_of_the_last_head)
+TEST(fields_of_the_last_head)
 {
     static const char *const lines[] = {"HTTP/1.1 100 Continue\r\n",
                                         "Early: 1\r\n",
@@ -284,32 +265,4 @@ START_TEST(fields_of_the_last_head)
         continue;
     ck_assert_uint_le(head.len, RESPONSE_HEAD_BYTES_MAX);
     buf_fini(&head);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("proto");
-    TCase *tc = tcase_create("url and words");
-
-    tcase_add_loop_test(tc, unescape, 0, CP_COUNT(unescape_rows));
-    tcase_add_test(tc, escape_as_go);
-    tcase_add_test(tc, escape_and_back);
-    tcase_add_loop_test(tc, pairs, 0, CP_COUNT(pair_rows));
-    tcase_add_loop_test(tc, clean, 0, CP_COUNT(clean_rows));
-    tcase_add_test(tc, clean_at_the_limits);
-    tcase_add_loop_test(tc, codes, 0, CP_COUNT(code_rows));
-    tcase_add_test(tc, actions);
-    tcase_add_test(tc, fields_of_the_last_head);
-    suite_add_tcase(suite, tc);
-    suite_add_tcase(suite, peer_url_case());
-
-    SRunner *runner = srunner_create(suite);
-
-    srunner_run_all(runner, CK_NORMAL);
-
-    int failed = srunner_ntests_failed(runner);
-
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

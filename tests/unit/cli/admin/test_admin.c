@@ -8,9 +8,8 @@
 #include "faultio.h"
 #include "cluster/recovery/log_after_snapshot.h"
 #include "cluster/recovery/read_snapshot_file.h"
-#include "test_target.h"
+#include "test.h"
 
-#include <check.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,7 +37,7 @@ static struct wal_record entry(uint64_t index, enum entry_type kind, struct span
 
 #define PLACE "{\"file\":\"1.wal\",\"offset\":96,\"bytes\":40,\"record\":"
 
-START_TEST(lines_of_records)
+TEST(lines_of_records)
 {
     struct wal_record r = {.type = WAL_STATE, .state = {.term = 3, .vote = 0xab}};
     expect_line(&r, PLACE "\"state\",\"term\":3,\"vote\":\"00000000000000ab\"}\n");
@@ -55,9 +54,8 @@ START_TEST(lines_of_records)
     expect_line(&r,
                 PLACE "\"entry\",\"index\":5,\"term\":2,\"type\":\"change\",\"unknown64\":\"\"}\n");
 }
-END_TEST
 
-START_TEST(line_of_a_write)
+TEST(line_of_a_write)
 {
     struct command c = {.kind = COMMAND_STORE, .stamp_ns = 1500000000, .origin = 1, .request = 2};
     c.op = (struct store_op){.verb = OP_PUT,
@@ -78,7 +76,6 @@ START_TEST(line_of_a_write)
                       "\"ttl\":6,\"prevExist\":true,\"prevIndex\":4,\"prevValue\":\"\"}\n");
     blob_unref(b);
 }
-END_TEST
 
 /* ---- copies ---- */
 
@@ -187,7 +184,7 @@ static void check_copied(const struct diskio *io, const struct snapfile_id *id)
     mem_free(path);
 }
 
-START_TEST(a_copy_has_another_identity)
+TEST(a_copy_has_another_identity)
 {
     struct faultio *f = faultio_new(1);
     struct diskio io = faultio_io(f);
@@ -213,10 +210,9 @@ START_TEST(a_copy_has_another_identity)
     check_copied(&io, &(struct snapfile_id){.index = seen.mark, .term = seen.mark_term});
     faultio_free(f);
 }
-END_TEST
 
 /* Never a wait for room: at any size of the disk there is an end, and a reason. */
-START_TEST(a_copy_without_room_fails)
+TEST(a_copy_without_room_fails, .times = 10)
 {
     struct faultio *f = faultio_new(1);
     struct diskio io = faultio_io(f);
@@ -228,9 +224,8 @@ START_TEST(a_copy_without_room_fails)
     ck_assert_ptr_nonnull(strstr(e.text, "No space left"));
     faultio_free(f);
 }
-END_TEST
 
-START_TEST(no_log_is_no_copy)
+TEST(no_log_is_no_copy)
 {
     struct faultio *f = faultio_new(1);
     struct diskio io = faultio_io(f);
@@ -242,11 +237,10 @@ START_TEST(no_log_is_no_copy)
     ck_assert_int_lt(copy(&io, &info, &e), 0);
     faultio_free(f);
 }
-END_TEST
 
 /* ---- log and snapshot together ---- */
 
-START_TEST(reach)
+TEST(reach)
 {
     struct wal_record mark = {.type = WAL_MARK, .mark = {.index = 20, .term = 2}};
     struct wal_record e9 = entry(9, ENTRY_BARRIER, SPAN("")),
@@ -268,25 +262,8 @@ START_TEST(reach)
     r = (struct log_after_snapshot){.base_index = 10, .base_term = 2};
     ck_assert_int_eq(log_after_snapshot_record(&r, &e12, &e), ERR_CORRUPT);
 }
-END_TEST
 
-int main(void)
+BEFORE_TESTS(log_less)
 {
     log_set_level(LOG_ERROR + 1);
-    Suite *s = suite_create("admin");
-    TCase *t = tcase_create("admin");
-    tcase_set_timeout(t, 120); /* a loaded machine */
-    tcase_add_test(t, lines_of_records);
-    tcase_add_test(t, line_of_a_write);
-    tcase_add_test(t, a_copy_has_another_identity);
-    tcase_add_loop_test(t, a_copy_without_room_fails, 0, 10);
-    tcase_add_test(t, no_log_is_no_copy);
-    tcase_add_test(t, reach);
-    suite_add_tcase(s, t);
-    suite_add_tcase(s, target_cases());
-    SRunner *r = srunner_create(s);
-    srunner_run_all(r, CK_ENV);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

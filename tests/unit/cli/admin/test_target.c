@@ -1,10 +1,9 @@
 /* target: a run that was interrupted does not block the next one; one that is under way does. */
-#include "test_target.h"
 
 #include "base/check.h"
 #include "cli/admin/target.h"
+#include "test.h"
 
-#include <check.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,6 +33,8 @@ static void remove_top(void)
     ck_assert_int_eq(system(line), 0);
 }
 
+TEST_DEFAULTS(.setup = make_top, .teardown = remove_top);
+
 static int begin(struct target *t, bool apart, struct err *e)
 {
     char dir[80], log[80];
@@ -49,7 +50,7 @@ static void write_into(const struct target *t)
     ck_assert_int_eq(system(command), 0);
 }
 
-START_TEST(after_an_interruption)
+TEST(after_an_interruption, .times = 2)
 {
     struct target t;
     struct err e = {.code = 0};
@@ -92,10 +93,9 @@ START_TEST(after_an_interruption)
     close(ready[0]);
     close(ready[1]);
 }
-END_TEST
 
 /* What was moved already comes away too. */
-START_TEST(a_commit_that_fails)
+TEST(a_commit_that_fails)
 {
     struct target t;
     struct err e = {.code = 0};
@@ -104,15 +104,4 @@ START_TEST(a_commit_that_fails)
     run("mkdir b/member && touch b/member/x");
     ck_assert_int_lt(target_commit(&t, &e), 0);
     run("rm -r b/member; test -z \"$(find b log -mindepth 1)\"");
-}
-END_TEST
-
-TCase *target_cases(void)
-{
-    TCase *t = tcase_create("target");
-    tcase_add_checked_fixture(t, make_top, remove_top);
-    tcase_set_timeout(t, 120);
-    tcase_add_loop_test(t, after_an_interruption, 0, 2);
-    tcase_add_test(t, a_commit_that_fails);
-    return t;
 }

@@ -1,7 +1,7 @@
 /* Which words are the client's. */
 #include "base/check.h"
 #include "commands/ctl.h"
-#include "test_ctl.h"
+#include "test.h"
 
 static const struct {
     const char *words[8];
@@ -35,7 +35,7 @@ static const struct {
     {{"-"}, false},
 };
 
-START_TEST(claims)
+TEST(claims, .times = CP_COUNT(rows))
 {
     char *argv[10] = {(char *)(uintptr_t) "copse"};
     int argc = 1;
@@ -44,23 +44,12 @@ START_TEST(claims)
         argv[argc] = (char *)(uintptr_t)rows[_i].words[argc - 1];
     ck_assert_msg(ctl_claims(argc, argv) == rows[_i].ours, "row %d: %s", _i, argv[1]);
 }
-END_TEST
 
-START_TEST(knows_commands_only)
+TEST(knows_commands_only)
 {
     ck_assert(ctl_knows("get"));
     ck_assert(ctl_knows("cluster-health"));
     ck_assert(!ctl_knows("help"));
     ck_assert(!ctl_knows("ge"));
     ck_assert(!ctl_knows(""));
-}
-END_TEST
-
-TCase *claims_case(void)
-{
-    TCase *tc = tcase_create("claims");
-
-    tcase_add_loop_test(tc, claims, 0, CP_COUNT(rows));
-    tcase_add_test(tc, knows_commands_only);
-    return tc;
 }

@@ -1,7 +1,7 @@
 /* Entries of an endpoint list, well and badly written. */
 #include "base/err.h"
 #include "client/common/endpoints.h"
-#include "test_ctl.h"
+#include "test.h"
 
 static const struct {
     const char *entry, *text, *root, *path, *why;
@@ -23,7 +23,7 @@ static const struct {
      "parse \"http://h\\n\": net/url: invalid control character in URL"},
 };
 
-START_TEST(entry)
+TEST(entry, .times = CP_COUNT(rows))
 {
     struct endpoints e = {0};
     struct buf why = {0};
@@ -41,9 +41,8 @@ START_TEST(entry)
     endpoints_fini(&e);
     buf_fini(&why);
 }
-END_TEST
 
-START_TEST(list_and_order)
+TEST(list_and_order)
 {
     struct endpoints a = {0}, b = {0};
     struct buf text = {0};
@@ -60,14 +59,4 @@ START_TEST(list_and_order)
     endpoints_fini(&a);
     endpoints_fini(&b);
     buf_fini(&text);
-}
-END_TEST
-
-TCase *endpoint_case(void)
-{
-    TCase *tc = tcase_create("endpoint");
-
-    tcase_add_loop_test(tc, entry, 0, CP_COUNT(rows));
-    tcase_add_test(tc, list_and_order);
-    return tc;
 }

@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "base/text_quote.h"
 #include "client/common/opts.h"
-#include "test_ctl.h"
+#include "test.h"
 
 static const struct {
     struct span bytes;
@@ -19,7 +19,7 @@ static const struct {
     {{"\xed\xa0\x80", 3}, "\"\\xed\\xa0\\x80\""},
 };
 
-START_TEST(quote)
+TEST(quote, .times = CP_COUNT(quotes))
 {
     struct buf out = {0};
 
@@ -27,7 +27,6 @@ START_TEST(quote)
     ck_assert_str_eq(buf_cstr(&out), quotes[_i].quoted);
     buf_fini(&out);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -56,7 +55,7 @@ static const struct {
     {"--1", "parse error", 0},
 };
 
-START_TEST(integers)
+TEST(integers, .times = CP_COUNT(numbers))
 {
     static const struct opt_def def = {.name = "n", .kind = OPT_INT};
     struct opts o = {.defs = &def, .count = 1};
@@ -68,7 +67,6 @@ START_TEST(integers)
     ck_assert_int_eq(opts_int(&o, "n"), numbers[_i].value);
     buf_fini(&why);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -97,22 +95,11 @@ static const struct {
     {"99999999999h", false, 0},
 };
 
-START_TEST(spans_of_time)
+TEST(spans_of_time, .times = CP_COUNT(durations))
 {
     int64_t ns = 0;
 
     ck_assert_msg(duration_read_go(durations[_i].text, &ns) == durations[_i].good, "%s",
                   durations[_i].text);
     ck_assert_int_eq(ns, durations[_i].ns);
-}
-END_TEST
-
-TCase *text_case(void)
-{
-    TCase *tc = tcase_create("text");
-
-    tcase_add_loop_test(tc, quote, 0, CP_COUNT(quotes));
-    tcase_add_loop_test(tc, integers, 0, CP_COUNT(numbers));
-    tcase_add_loop_test(tc, spans_of_time, 0, CP_COUNT(durations));
-    return tc;
 }

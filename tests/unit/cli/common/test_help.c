@@ -1,6 +1,6 @@
 /* The layout of help texts. */
 #include "commands/help.h"
-#include "test_ctl.h"
+#include "test.h"
 
 static const struct ctl_command *find(const char *name)
 {
@@ -10,7 +10,7 @@ static const struct ctl_command *find(const char *name)
     return c;
 }
 
-START_TEST(of_command_with_options)
+TEST(of_command_with_options)
 {
     struct buf text = {0};
 
@@ -29,9 +29,8 @@ START_TEST(of_command_with_options)
                      "   \n");
     buf_fini(&text);
 }
-END_TEST
 
-START_TEST(with_example_and_groups)
+TEST(with_example_and_groups)
 {
     static const struct opt_def defs[] = {
         {.name = "report", .kind = OPT_BOOL, .text = "one"},
@@ -51,9 +50,8 @@ START_TEST(with_example_and_groups)
                                       "A:\n   --report  one\n   --at      three\n   \n");
     buf_fini(&text);
 }
-END_TEST
 
-START_TEST(of_command_without_options)
+TEST(of_command_without_options)
 {
     struct buf text = {0};
     const struct ctl_command *user = find("user");
@@ -63,9 +61,8 @@ START_TEST(of_command_without_options)
                                       "USAGE:\n   etcdctl user list  \n");
     buf_fini(&text);
 }
-END_TEST
 
-START_TEST(of_group)
+TEST(of_group)
 {
     struct buf text = {0};
 
@@ -79,7 +76,6 @@ START_TEST(of_group)
                      "OPTIONS:\n   --help, -h  show help\n   \n");
     buf_fini(&text);
 }
-END_TEST
 
 /* Every row can run and says what it is for; no option is named twice. */
 static void check_rows(const struct ctl_command *group)
@@ -99,20 +95,7 @@ static void check_rows(const struct ctl_command *group)
     }
 }
 
-START_TEST(table_is_whole)
+TEST(table_is_whole)
 {
     check_rows(NULL);
-}
-END_TEST
-
-TCase *help_case(void)
-{
-    TCase *tc = tcase_create("help");
-
-    tcase_add_test(tc, of_command_with_options);
-    tcase_add_test(tc, with_example_and_groups);
-    tcase_add_test(tc, of_command_without_options);
-    tcase_add_test(tc, of_group);
-    tcase_add_test(tc, table_is_whole);
-    return tc;
 }

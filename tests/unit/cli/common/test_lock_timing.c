@@ -1,7 +1,7 @@
 /* When a lock is renewed, and when its command has to end. The clock is given. */
 #include "base/clock.h"
 #include "client/lease/lock_timing.h"
-#include "test_ctl.h"
+#include "test.h"
 
 #define TTL_S 12
 #define S     (uint64_t) NS_PER_S
@@ -24,7 +24,7 @@ static enum lock_duty at(struct lock_timing *t, uint64_t after_s)
     return duty;
 }
 
-START_TEST(renews_every_third)
+TEST(renews_every_third)
 {
     struct lock_timing t = begun();
 
@@ -35,9 +35,8 @@ START_TEST(renews_every_third)
     ck_assert_int_eq(at(&t, 7), LOCK_WAIT);
     ck_assert_int_eq(at(&t, 8), LOCK_RENEW);
 }
-END_TEST
 
-START_TEST(asks_the_next_server_after_a_sixth)
+TEST(asks_the_next_server_after_a_sixth)
 {
     struct lock_timing t = begun();
 
@@ -47,9 +46,8 @@ START_TEST(asks_the_next_server_after_a_sixth)
     lock_timing_renewed(&t, BEGIN + 4 * S); /* the first one after all: counts from its sending */
     ck_assert_uint_eq(lock_timing_next(&t), BEGIN + 8 * S);
 }
-END_TEST
 
-START_TEST(asks_at_once_after_a_failure)
+TEST(asks_at_once_after_a_failure)
 {
     struct lock_timing t = begun();
 
@@ -60,9 +58,8 @@ START_TEST(asks_at_once_after_a_failure)
     ck_assert_int_eq(lock_timing_duty(&t, BEGIN + 4 * S), LOCK_WAIT);
     ck_assert_uint_eq(lock_timing_next(&t), BEGIN + 4 * S + TTL_S * S / 20);
 }
-END_TEST
 
-START_TEST(ends_without_renewals)
+TEST(ends_without_renewals)
 {
     struct lock_timing t = begun();
 
@@ -74,9 +71,8 @@ START_TEST(ends_without_renewals)
     ck_assert_int_eq(at(&t, 12), LOCK_KILL);
     ck_assert_uint_eq(lock_timing_next(&t), UINT64_MAX);
 }
-END_TEST
 
-START_TEST(ends_when_refused)
+TEST(ends_when_refused)
 {
     struct lock_timing t = begun();
 
@@ -87,9 +83,8 @@ START_TEST(ends_when_refused)
     ck_assert_int_eq(at(&t, 5), LOCK_TERMINATE);
     ck_assert_int_eq(at(&t, 6), LOCK_KILL);
 }
-END_TEST
 
-START_TEST(kills_at_once_after_a_long_pause)
+TEST(kills_at_once_after_a_long_pause)
 {
     struct lock_timing t = begun();
 
@@ -99,10 +94,9 @@ START_TEST(kills_at_once_after_a_long_pause)
     lock_timing_refused(&t, BEGIN + 100 * S);
     ck_assert_int_eq(at(&t, 100), LOCK_KILL);
 }
-END_TEST
 
 /* No renewal that succeeds counts from later than it was sent, in whatever order they end. */
-START_TEST(takes_the_latest_renewal)
+TEST(takes_the_latest_renewal)
 {
     struct lock_timing t = begun();
 
@@ -111,19 +105,4 @@ START_TEST(takes_the_latest_renewal)
     lock_timing_renewed(&t, BEGIN + 6 * S);
     lock_timing_renewed(&t, BEGIN + 4 * S);
     ck_assert_uint_eq(lock_timing_next(&t), BEGIN + 10 * S);
-}
-END_TEST
-
-TCase *lock_timing_case(void)
-{
-    TCase *c = tcase_create("lock timing");
-
-    tcase_add_test(c, renews_every_third);
-    tcase_add_test(c, asks_the_next_server_after_a_sixth);
-    tcase_add_test(c, asks_at_once_after_a_failure);
-    tcase_add_test(c, ends_without_renewals);
-    tcase_add_test(c, ends_when_refused);
-    tcase_add_test(c, kills_at_once_after_a_long_pause);
-    tcase_add_test(c, takes_the_latest_renewal);
-    return c;
 }

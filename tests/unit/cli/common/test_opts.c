@@ -2,7 +2,7 @@
  * `rm` and `set`. */
 #include "base/err.h"
 #include "client/common/opts.h"
-#include "test_ctl.h"
+#include "test.h"
 
 #include <string.h>
 
@@ -78,7 +78,7 @@ static void join_args(const struct opts *o, struct buf *out)
         buf_printf(out, "%s%s", i > 0 ? "|" : "", o->args[i]);
 }
 
-START_TEST(anywhere)
+TEST(anywhere, .times = CP_COUNT(good))
 {
     struct opts o;
     struct buf why = {0}, args = {0};
@@ -95,7 +95,6 @@ START_TEST(anywhere)
     buf_fini(&why);
     buf_fini(&args);
 }
-END_TEST
 
 static const struct {
     const char *words[WORDS];
@@ -117,7 +116,7 @@ static const struct {
     {{"--timeout", "3"}, "invalid value \"3\" for flag -timeout: parse error"},
 };
 
-START_TEST(messages)
+TEST(messages, .times = CP_COUNT(bad))
 {
     struct opts o;
     struct buf why = {0};
@@ -127,9 +126,8 @@ START_TEST(messages)
     opts_fini(&o);
     buf_fini(&why);
 }
-END_TEST
 
-START_TEST(leading_options_end_at_first_word)
+TEST(leading_options_end_at_first_word)
 {
     const char *words[WORDS] = {"-r", "get", "--dir", "-v"};
     struct opts o;
@@ -145,9 +143,8 @@ START_TEST(leading_options_end_at_first_word)
     buf_fini(&why);
     buf_fini(&args);
 }
-END_TEST
 
-START_TEST(help_and_lists)
+TEST(help_and_lists)
 {
     const char *words[WORDS] = {"--roles", "a", "u", "--roles=b,c", "-h"};
     struct opts o;
@@ -164,7 +161,6 @@ START_TEST(help_and_lists)
     opts_fini(&o);
     buf_fini(&why);
 }
-END_TEST
 
 static const struct {
     const char *words[WORDS];
@@ -176,7 +172,7 @@ static const struct {
     {{"a", "b", "/k"}, SIZE_MAX},
 };
 
-START_TEST(where_the_dashes_stand)
+TEST(where_the_dashes_stand, .times = CP_COUNT(places))
 {
     struct opts o;
     struct buf why = {0};
@@ -185,17 +181,4 @@ START_TEST(where_the_dashes_stand)
     ck_assert_uint_eq(o.dashes_at, places[_i].dashes_at);
     opts_fini(&o);
     buf_fini(&why);
-}
-END_TEST
-
-TCase *opts_case(void)
-{
-    TCase *tc = tcase_create("opts");
-
-    tcase_add_loop_test(tc, anywhere, 0, CP_COUNT(good));
-    tcase_add_loop_test(tc, messages, 0, CP_COUNT(bad));
-    tcase_add_test(tc, leading_options_end_at_first_word);
-    tcase_add_test(tc, help_and_lists);
-    tcase_add_loop_test(tc, where_the_dashes_stand, 0, CP_COUNT(places));
-    return tc;
 }

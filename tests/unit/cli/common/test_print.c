@@ -2,7 +2,7 @@
 #include "base/err.h"
 #include "client/common/print.h"
 #include "client/tree/listed_names.h"
-#include "test_ctl.h"
+#include "test.h"
 
 #define SET                                                                                        \
     "{\"action\":\"set\",\"node\":{\"key\":\"/"                                                    \
@@ -67,7 +67,7 @@ static int take(int status, const char *body, const char *index, struct event_re
     return rc;
 }
 
-START_TEST(formats)
+TEST(formats, .times = CP_COUNT(rows))
 {
     struct event_reply e;
     struct fail f = {0};
@@ -82,7 +82,6 @@ START_TEST(formats)
     buf_fini(&text);
     fail_fini(&f);
 }
-END_TEST
 
 /* The result is the same wherever the response is cut. */
 static void check_names(struct listed_names marks, const char *response, const char *lines)
@@ -101,7 +100,7 @@ static void check_names(struct listed_names marks, const char *response, const c
     }
 }
 
-START_TEST(listing)
+TEST(listing)
 {
     const struct listed_names plain = {0}, slash = {.slash = true};
 
@@ -117,7 +116,6 @@ START_TEST(listing)
                 "{\"value\":\"key\",\"key\":\"/dir\"}]}}",
                 "/d/\n/d/\"{<\\\n/dir\n");
 }
-END_TEST
 
 #define INVALID                                                                                    \
     "client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint"
@@ -139,7 +137,7 @@ static const struct {
     {200, SET "}", "nine", "strconv.ParseUint: parsing \"nine\": invalid syntax", false},
 };
 
-START_TEST(refused)
+TEST(refused, .times = CP_COUNT(refusals))
 {
     struct event_reply e;
     struct fail f = {0};
@@ -151,10 +149,9 @@ START_TEST(refused)
     ck_assert(empty == refusals[_i].empty);
     fail_fini(&f);
 }
-END_TEST
 
 /* More directories inside each other than the JSON reader takes levels. */
-START_TEST(deep_listing)
+TEST(deep_listing)
 {
     struct event_reply e;
     struct fail f = {0};
@@ -171,16 +168,4 @@ START_TEST(deep_listing)
     ck_assert_str_eq(buf_cstr(&f.text), "client: response is nested more than 2048 levels deep");
     buf_fini(&body);
     fail_fini(&f);
-}
-END_TEST
-
-TCase *print_case(void)
-{
-    TCase *tc = tcase_create("print");
-
-    tcase_add_loop_test(tc, formats, 0, sizeof(rows) / sizeof(rows[0]));
-    tcase_add_test(tc, listing);
-    tcase_add_test(tc, deep_listing);
-    tcase_add_loop_test(tc, refused, 0, sizeof(refusals) / sizeof(refusals[0]));
-    return tc;
 }

@@ -1,6 +1,6 @@
 /* The reason that a response gives for a failure. */
 #include "client/common/reply.h"
-#include "test_ctl.h"
+#include "test.h"
 
 static const struct {
     const char *body, *reason;
@@ -13,7 +13,7 @@ static const struct {
     {"no JSON", ""},
 };
 
-START_TEST(reason)
+TEST(reason, .times = CP_COUNT(rows))
 {
     struct http_reply reply = {0};
     struct buf text = {0};
@@ -23,13 +23,4 @@ START_TEST(reason)
     ck_assert_str_eq(buf_cstr(&text), rows[_i].reason);
     buf_fini(&text);
     http_reply_fini(&reply);
-}
-END_TEST
-
-TCase *reply_case(void)
-{
-    TCase *c = tcase_create("reply");
-
-    tcase_add_loop_test(c, reason, 0, (int)CP_COUNT(rows));
-    return c;
 }

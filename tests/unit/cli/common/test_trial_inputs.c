@@ -1,7 +1,7 @@
 /* The inputs that a trial makes of the real ones. */
-#include "test_ctl.h"
 
 #include "deliver/inputs/trial_inputs.h"
+#include "test.h"
 
 #define NODES_MAX 8
 
@@ -65,7 +65,7 @@ static void check_content(const struct content *top, struct span want)
     ck_assert_uint_eq(want.len, 0);
 }
 
-START_TEST(operations_change_the_tree)
+TEST(operations_change_the_tree, .times = CP_COUNT(rows))
 {
     struct trial_offer offer = {7, operations_of(span_of(rows[_i].operations))};
     struct inputs *real = inputs_new(1);
@@ -88,13 +88,4 @@ START_TEST(operations_change_the_tree)
         ck_assert_uint_eq(tried->items[0].stamp, stamp);
     }
     inputs_free(tried);
-}
-END_TEST
-
-TCase *trial_inputs_case(void)
-{
-    TCase *c = tcase_create("trial_inputs");
-
-    tcase_add_loop_test(c, operations_change_the_tree, 0, (int)CP_COUNT(rows));
-    return c;
 }

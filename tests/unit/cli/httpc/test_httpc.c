@@ -2,8 +2,8 @@
  * are for these tests only. */
 #include "base/err.h"
 #include "client/httpc/tls_files.h"
+#include "test.h"
 
-#include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -93,7 +93,7 @@ static const char *file_of(const char *text, char name[40])
     return name;
 }
 
-START_TEST(files)
+TEST(files, .times = CP_COUNT(rows))
 {
     char names[3][40];
     struct http_tls tls = {
@@ -110,9 +110,8 @@ START_TEST(files)
     ck_assert_int_eq(rc, rows[_i].why != NULL ? ERR_USAGE : 0);
     buf_fini(&why);
 }
-END_TEST
 
-START_TEST(no_files)
+TEST(no_files)
 {
     struct http_tls absent = {.cert_file = "/absent/c", .key_file = "/absent/k", .ca_file = ""};
     struct http_tls dir = {.cert_file = "", .key_file = "", .ca_file = "/"};
@@ -128,24 +127,4 @@ START_TEST(no_files)
     ck_assert_int_eq(tls_files_check(&alone, &why), ERR_USAGE);
     ck_assert_str_eq(buf_cstr(&why), "KeyFile and CertFile must both be present[key: k, cert: ]");
     buf_fini(&why);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("httpc");
-    TCase *tc = tcase_create("tls_files");
-
-    tcase_add_loop_test(tc, files, 0, CP_COUNT(rows));
-    tcase_add_test(tc, no_files);
-    suite_add_tcase(suite, tc);
-
-    SRunner *runner = srunner_create(suite);
-
-    srunner_run_all(runner, CK_NORMAL);
-
-    int failed = srunner_ntests_failed(runner);
-
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

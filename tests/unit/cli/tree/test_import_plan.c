@@ -1,9 +1,9 @@
 /* What an import does, from its input and what the server has. */
-#include "test_copytree.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/tree/import_plan.h"
+#include "test.h"
 
 #include <unistd.h>
 
@@ -113,7 +113,7 @@ static void show_steps(const struct import_plan *p, struct buf *out)
     }
 }
 
-START_TEST(steps)
+TEST(steps, .times = CP_COUNT(rows))
 {
     struct tree_input in;
     struct import_plan p;
@@ -137,7 +137,6 @@ START_TEST(steps)
     tree_input_fini(&in);
     buf_fini(&got);
 }
-END_TEST
 
 static const struct {
     const char *input, *listings;
@@ -156,7 +155,7 @@ static const struct {
     {FILE("/_h", "") FILE("/_i", "") ALL("/"), "/ /_h /_i "},
 };
 
-START_TEST(listed_directories)
+TEST(listed_directories, .times = CP_COUNT(wanted))
 {
     struct tree_input in;
     struct import_plan p;
@@ -177,14 +176,4 @@ START_TEST(listed_directories)
     import_plan_fini(&p);
     tree_input_fini(&in);
     buf_fini(&got);
-}
-END_TEST
-
-TCase *import_plan_case(void)
-{
-    TCase *t = tcase_create("import_plan");
-
-    tcase_add_loop_test(t, steps, 0, (int)CP_COUNT(rows));
-    tcase_add_loop_test(t, listed_directories, 0, (int)CP_COUNT(wanted));
-    return t;
 }

@@ -1,10 +1,10 @@
 /* Lines of export and import, both ways; the nodes of a listing; the whole input. */
-#include "test_copytree.h"
 
 #include "base/clock.h"
 #include "client/tree/key_path.h"
 #include "client/tree/listing.h"
 #include "client/tree/tree_input.h"
+#include "test.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -67,7 +67,7 @@ static const struct {
     {"{\"key\":\"/a\",\"value\":\"\xff\"}", "not UTF-8", false},
 };
 
-START_TEST(line)
+TEST(line, .times = CP_COUNT(lines))
 {
     struct buf strings = {0}, why = {0}, again = {0};
     struct tree_line l;
@@ -84,7 +84,6 @@ START_TEST(line)
     buf_fini(&why);
     buf_fini(&again);
 }
-END_TEST
 
 /* ---- listings ---- */
 
@@ -126,7 +125,7 @@ static void show(struct buf *b, const struct listing_node *n)
     buf_char(b, ' ');
 }
 
-START_TEST(nodes)
+TEST(nodes, .times = CP_COUNT(listings))
 {
     struct listing l;
     struct listing_node n;
@@ -140,7 +139,6 @@ START_TEST(nodes)
     listing_fini(&l);
     buf_fini(&got);
 }
-END_TEST
 
 /* ---- the whole input ---- */
 
@@ -161,7 +159,7 @@ static const struct {
      "/d-x ", 3},
 };
 
-START_TEST(input)
+TEST(input, .times = CP_COUNT(inputs))
 {
     struct tree_input in;
     struct buf got = {0};
@@ -183,9 +181,8 @@ START_TEST(input)
     close(ends[0]);
     buf_fini(&got);
 }
-END_TEST
 
-START_TEST(paths)
+TEST(paths)
 {
     static const char *const ordered[] = {"/", "/a", "/a/b", "/a/b/c", "/a/c", "/a!", "/a-b", "/b"};
 
@@ -205,16 +202,4 @@ START_TEST(paths)
     ck_assert(!key_path_is_listed(SPAN("/a/_b/c"), SPAN("/a")));
     ck_assert_uint_eq(key_path_depth(SPAN("/a")), 1);
     ck_assert_uint_eq(key_path_depth(SPAN("/a/b/c")), 3);
-}
-END_TEST
-
-TCase *tree_line_case(void)
-{
-    TCase *t = tcase_create("tree_line");
-
-    tcase_add_loop_test(t, line, 0, (int)CP_COUNT(lines));
-    tcase_add_loop_test(t, nodes, 0, (int)CP_COUNT(listings));
-    tcase_add_loop_test(t, input, 0, (int)CP_COUNT(inputs));
-    tcase_add_test(t, paths);
-    return t;
 }

@@ -5,11 +5,10 @@
 #include "cluster/consensus/consensus.h"
 #include "cluster/consensus/peer_message.h"
 #include "consensus_look.h"
+#include "test.h"
 
 #include <setjmp.h>
 #include <stdbool.h>
-
-#include <check.h>
 
 enum { RIG_SENT = 64 };
 
@@ -51,11 +50,3 @@ struct peer_message *rig_append(struct rig *r, uint64_t from, uint64_t to, uint6
                                 uint64_t commit);
 struct log_entry rig_command(const char *text);
 struct blob *rig_members(unsigned n, unsigned voters);
-
-Suite *consensus_suite(void);
-Suite *first_election_suite(void);
-Suite *forget_suite(void);
-Suite *guards_suite(void);
-Suite *haste_suite(void);
-Suite *log_cache_suite(void);
-Suite *outdated_suite(void);

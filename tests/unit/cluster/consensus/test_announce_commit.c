@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-START_TEST(commit_is_told_at_once)
+TEST(commit_is_told_at_once)
 {
     struct rig r;
     rig_lead(&r);
@@ -20,9 +20,8 @@ START_TEST(commit_is_told_at_once)
     ck_assert_ptr_null(rig_sent(&r, PEER_APPEND, 3));
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(commit_is_told_once)
+TEST(commit_is_told_once)
 {
     struct rig r;
     rig_lead(&r);
@@ -37,9 +36,8 @@ START_TEST(commit_is_told_once)
     ck_assert_ptr_null(rig_sent(&r, PEER_APPEND, 2));
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(followers_announce_nothing)
+TEST(followers_announce_nothing)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, 0);
@@ -50,7 +48,6 @@ START_TEST(followers_announce_nothing)
     ck_assert_uint_eq(r.n_sent, 0);
     rig_fini(&r);
 }
-END_TEST
 
 /* Member 2 of three follows member 1. */
 static void follower(struct rig *r)
@@ -71,7 +68,7 @@ static bool answers_empty_append(struct rig *r, uint64_t term, uint64_t prev_ind
     return rig_sent(r, PEER_APPEND_RESULT, 1) != NULL;
 }
 
-START_TEST(only_an_announcement_gets_no_answer)
+TEST(only_an_announcement_gets_no_answer)
 {
     struct rig r;
     follower(&r);
@@ -85,9 +82,8 @@ START_TEST(only_an_announcement_gets_no_answer)
     ck_assert(answers_empty_append(&r, 3, 4, 3)); /* a new term */
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(loss_of_the_leader_shortens_the_wait)
+TEST(loss_of_the_leader_shortens_the_wait)
 {
     struct rig r;
     follower(&r);
@@ -101,9 +97,8 @@ START_TEST(loss_of_the_leader_shortens_the_wait)
     ck_assert(rig_sent(&r, PEER_VOTE, 3)->vote.pre_vote);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(loss_of_the_leader_frees_the_vote)
+TEST(loss_of_the_leader_frees_the_vote)
 {
     struct rig r;
     follower(&r);
@@ -120,9 +115,8 @@ START_TEST(loss_of_the_leader_frees_the_vote)
     }
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(leader_that_lives_after_all_is_followed)
+TEST(leader_that_lives_after_all_is_followed)
 {
     struct rig r;
     follower(&r);
@@ -133,9 +127,8 @@ START_TEST(leader_that_lives_after_all_is_followed)
     ck_assert_uint_ge(consensus_deadline_ms(r.c) - r.now, wait);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(loss_of_another_changes_nothing)
+TEST(loss_of_another_changes_nothing)
 {
     struct rig r;
     follower(&r);
@@ -146,10 +139,9 @@ START_TEST(loss_of_another_changes_nothing)
     ck_assert_uint_eq(consensus_deadline_ms(r.c), due);
     rig_fini(&r);
 }
-END_TEST
 
 /* However many came and went: what is known of those who are there is kept. */
-START_TEST(followers_of_now_keep_their_place)
+TEST(followers_of_now_keep_their_place)
 {
     struct rig r;
     rig_lead(&r);
@@ -161,22 +153,4 @@ START_TEST(followers_of_now_keep_their_place)
     ck_assert_uint_eq(consensus_follower(r.c, 2)->snapshot, 7);
     ck_assert_uint_eq(consensus_follower(r.c, 3)->snapshot, 9);
     rig_fini(&r);
-}
-END_TEST
-
-Suite *haste_suite(void)
-{
-    Suite *s = suite_create("haste");
-    TCase *tc = tcase_create("timers that are not waited for");
-    tcase_add_test(tc, commit_is_told_at_once);
-    tcase_add_test(tc, commit_is_told_once);
-    tcase_add_test(tc, followers_of_now_keep_their_place);
-    tcase_add_test(tc, followers_announce_nothing);
-    tcase_add_test(tc, only_an_announcement_gets_no_answer);
-    tcase_add_test(tc, loss_of_the_leader_shortens_the_wait);
-    tcase_add_test(tc, loss_of_the_leader_frees_the_vote);
-    tcase_add_test(tc, leader_that_lives_after_all_is_followed);
-    tcase_add_test(tc, loss_of_another_changes_nothing);
-    suite_add_tcase(s, tc);
-    return s;
 }

@@ -2,16 +2,13 @@
 
 #include "base/mem.h"
 
-#include <stdlib.h>
-
-START_TEST(the_library_is_the_one_we_know)
+TEST(the_library_is_the_one_we_know)
 {
     struct err e;
     ck_assert_int_eq(consensus_check_library(&e), 0);
 }
-END_TEST
 
-START_TEST(members_come_back_sorted)
+TEST(members_come_back_sorted)
 {
     struct consensus_members m = {.n = 3}, back;
     m.m[0].id = UINT64_MAX;
@@ -29,9 +26,8 @@ START_TEST(members_come_back_sorted)
     ck_assert_uint_eq(back.m[2].id, UINT64_MAX);
     blob_unref(b);
 }
-END_TEST
 
-START_TEST(most_members_come_back)
+TEST(most_members_come_back)
 {
     struct consensus_members back;
     struct blob *b = rig_members(LIMIT_MEMBERS, 5);
@@ -39,11 +35,10 @@ START_TEST(most_members_come_back)
     ck_assert_uint_eq(back.n, LIMIT_MEMBERS);
     blob_unref(b);
 }
-END_TEST
 
 /* Cut anywhere, or any byte changed: refused or members that are valid, never a read past the end.
  */
-START_TEST(damaged_members_are_refused)
+TEST(damaged_members_are_refused)
 {
     struct blob *b = rig_members(3, 2);
     struct consensus_members back;
@@ -61,9 +56,8 @@ START_TEST(damaged_members_are_refused)
     }
     blob_unref(b);
 }
-END_TEST
 
-START_TEST(sole_voter_commits_when_durable)
+TEST(sole_voter_commits_when_durable)
 {
     struct rig r;
     struct log_entry batch[100];
@@ -85,9 +79,8 @@ START_TEST(sole_voter_commits_when_durable)
         blob_unref(batch[i].payload);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(followers_refuse)
+TEST(followers_refuse)
 {
     struct rig r;
     struct log_entry e = rig_command("put");
@@ -101,9 +94,8 @@ START_TEST(followers_refuse)
     blob_unref(e.payload);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(changes_go_one_at_a_time)
+TEST(changes_go_one_at_a_time)
 {
     struct rig r;
     struct consensus_members m, to;
@@ -129,9 +121,8 @@ START_TEST(changes_go_one_at_a_time)
     ck_assert_int_eq(consensus_transfer(r.c, 0, r.now), ERR_NOT_FOUND);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(votes_wait_for_the_disk)
+TEST(votes_wait_for_the_disk)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, 0);
@@ -145,10 +136,9 @@ START_TEST(votes_wait_for_the_disk)
     ck_assert(rig_sent(&r, PEER_VOTE_RESULT, 1)->vote_result.granted);
     rig_fini(&r);
 }
-END_TEST
 
 /* The first one has all of the log, too, but is gone: silent, or known to be. */
-START_TEST(who_is_gone_does_not_take_over)
+TEST(who_is_gone_does_not_take_over, .times = 2)
 {
     struct rig r;
     rig_lead(&r);
@@ -165,10 +155,9 @@ START_TEST(who_is_gone_does_not_take_over)
     ck_assert_int_eq(consensus_transfer(r.c, 0, r.now), ERR_NOT_FOUND);
     rig_fini(&r);
 }
-END_TEST
 
 /* A transfer: the vote for the next leader comes before its first word. */
-START_TEST(leader_of_the_term_before_is_none)
+TEST(leader_of_the_term_before_is_none)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, 0);
@@ -185,9 +174,8 @@ START_TEST(leader_of_the_term_before_is_none)
     ck_assert_uint_eq(consensus_leader(r.c), 3);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(malformed_appends_are_dropped)
+TEST(malformed_appends_are_dropped)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, 0);
@@ -205,9 +193,8 @@ START_TEST(malformed_appends_are_dropped)
     ck_assert_uint_eq(consensus_last_index(r.c), 2);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(install_replaces_all)
+TEST(install_replaces_all)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, 0);
@@ -228,7 +215,6 @@ START_TEST(install_replaces_all)
     ck_assert_uint_eq(rig_sent(&r, PEER_APPEND_RESULT, 1)->append_result.last_index, 50);
     rig_fini(&r);
 }
-END_TEST
 
 static const struct bad_boot {
     const char *what;
@@ -240,7 +226,7 @@ static const struct bad_boot {
     {"a log that begins with a command", 0, 0, 1},
 };
 
-START_TEST(broken_boots_are_refused)
+TEST(broken_boots_are_refused, .times = CP_COUNT(bad_boots))
 {
     const struct bad_boot *b = &bad_boots[_i];
     struct consensus_conf conf = {
@@ -262,43 +248,4 @@ START_TEST(broken_boots_are_refused)
     ck_assert_int_ne(e.text[0], '\0');
     consensus_free(c);
     blob_unref(entry.payload);
-}
-END_TEST
-
-Suite *consensus_suite(void)
-{
-    Suite *s = suite_create("consensus");
-    TCase *tc = tcase_create("members");
-    tcase_add_test(tc, the_library_is_the_one_we_know);
-    tcase_add_test(tc, members_come_back_sorted);
-    tcase_add_test(tc, most_members_come_back);
-    tcase_add_test(tc, damaged_members_are_refused);
-    suite_add_tcase(s, tc);
-    tc = tcase_create("steps");
-    tcase_add_test(tc, sole_voter_commits_when_durable);
-    tcase_add_test(tc, followers_refuse);
-    tcase_add_test(tc, changes_go_one_at_a_time);
-    tcase_add_test(tc, votes_wait_for_the_disk);
-    tcase_add_loop_test(tc, who_is_gone_does_not_take_over, 0, 2);
-    tcase_add_test(tc, leader_of_the_term_before_is_none);
-    tcase_add_test(tc, malformed_appends_are_dropped);
-    tcase_add_test(tc, install_replaces_all);
-    tcase_add_loop_test(tc, broken_boots_are_refused, 0, (int)CP_COUNT(bad_boots));
-    suite_add_tcase(s, tc);
-    return s;
-}
-
-int main(void)
-{
-    SRunner *r = srunner_create(consensus_suite());
-    srunner_add_suite(r, forget_suite());
-    srunner_add_suite(r, guards_suite());
-    srunner_add_suite(r, haste_suite());
-    srunner_add_suite(r, first_election_suite());
-    srunner_add_suite(r, log_cache_suite());
-    srunner_add_suite(r, outdated_suite());
-    srunner_run_all(r, CK_ENV);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

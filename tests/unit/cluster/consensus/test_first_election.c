@@ -15,7 +15,7 @@ static void answer(struct rig *r, uint64_t from, bool granted)
     ck_assert(rig_receive(r, m));
 }
 
-START_TEST(it_begins_when_all_founders_agree)
+TEST(it_begins_when_all_founders_agree)
 {
     struct rig r;
     found(&r, 1);
@@ -33,10 +33,9 @@ START_TEST(it_begins_when_all_founders_agree)
     ck_assert_uint_lt(r.now, start_ms + 100);
     rig_fini(&r);
 }
-END_TEST
 
 /* Member 3 is missing, or it belongs to a cluster that the others have forgotten. */
-START_TEST(a_majority_waits_for_the_election_timeout)
+TEST(a_majority_waits_for_the_election_timeout, .times = 2)
 {
     struct rig r;
     found(&r, 1);
@@ -53,18 +52,16 @@ START_TEST(a_majority_waits_for_the_election_timeout)
     ck_assert_uint_eq(consensus_term(r.c), 1);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(only_one_founder_hurries)
+TEST(only_one_founder_hurries)
 {
     struct rig r;
     found(&r, 2);
     ck_assert_uint_ge(consensus_deadline_ms(r.c), r.now + 1000);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(a_late_founder_follows_the_leader)
+TEST(a_late_founder_follows_the_leader)
 {
     struct rig r;
     found(&r, 1);
@@ -76,9 +73,8 @@ START_TEST(a_late_founder_follows_the_leader)
     ck_assert_uint_ge(consensus_deadline_ms(r.c), r.now + 900);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(a_leader_denies_the_question_and_stays)
+TEST(a_leader_denies_the_question_and_stays)
 {
     struct rig r, founder;
     rig_lead(&r);
@@ -93,18 +89,4 @@ START_TEST(a_leader_denies_the_question_and_stays)
     ck_assert_int_eq(consensus_role(r.c), CONSENSUS_LEADER);
     rig_fini(&founder);
     rig_fini(&r);
-}
-END_TEST
-
-Suite *first_election_suite(void)
-{
-    Suite *s = suite_create("first_election");
-    TCase *t = tcase_create("first_election");
-    tcase_add_test(t, it_begins_when_all_founders_agree);
-    tcase_add_loop_test(t, a_majority_waits_for_the_election_timeout, 0, 2);
-    tcase_add_test(t, only_one_founder_hurries);
-    tcase_add_test(t, a_late_founder_follows_the_leader);
-    tcase_add_test(t, a_leader_denies_the_question_and_stays);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -43,7 +43,7 @@ static const struct peer_message *refuse_all(struct rig *r)
     return NULL;
 }
 
-START_TEST(applied_and_no_more)
+TEST(applied_and_no_more)
 {
     struct rig r;
     rig_init(&r, 1, 1, 1, 0);
@@ -68,10 +68,9 @@ START_TEST(applied_and_no_more)
     ck_assert_uint_eq(consensus_applied_index(r.c), applied + 6);
     rig_fini(&r);
 }
-END_TEST
 
 /* Few entries may be large. */
-START_TEST(many_bytes_are_enough)
+TEST(many_bytes_are_enough)
 {
     struct rig r;
     rig_init(&r, 1, 1, 1, 0);
@@ -85,10 +84,9 @@ START_TEST(many_bytes_are_enough)
     ck_assert_uint_eq(consensus_first_index(r.c), consensus_applied_index(r.c) + 1);
     rig_fini(&r);
 }
-END_TEST
 
 /* A snapshot that was begun before more was forgotten counts all the same. */
-START_TEST(snapshot_behind_what_is_forgotten)
+TEST(snapshot_behind_what_is_forgotten)
 {
     struct rig r;
     struct snapshot_mark same, later;
@@ -110,10 +108,9 @@ START_TEST(snapshot_behind_what_is_forgotten)
     ck_assert(!consensus_snapshot_begin(r.c, &later));
     rig_fini(&r);
 }
-END_TEST
 
 /* With guard 30 off (0) and on (1): the core has asked for what it took for a snapshot. */
-START_TEST(others_get_a_file)
+TEST(others_get_a_file, .times = 2)
 {
     struct rig r;
     rig_init(&r, 1, 1, 1, _i == 0 ? 1u << GUARD_SNAPSHOT_MOVED : 0);
@@ -144,17 +141,4 @@ START_TEST(others_get_a_file)
     if (m != NULL)
         ck_assert_uint_eq(m->snapshot.mark->index, r.snapshot.index);
     rig_fini(&r);
-}
-END_TEST
-
-Suite *forget_suite(void)
-{
-    Suite *s = suite_create("forget");
-    TCase *tc = tcase_create("alone");
-    tcase_add_test(tc, applied_and_no_more);
-    tcase_add_test(tc, many_bytes_are_enough);
-    tcase_add_test(tc, snapshot_behind_what_is_forgotten);
-    tcase_add_loop_test(tc, others_get_a_file, 0, 2);
-    suite_add_tcase(s, tc);
-    return s;
 }

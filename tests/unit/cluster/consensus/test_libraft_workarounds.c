@@ -16,9 +16,9 @@ static uint64_t off(bool guarded, enum guard g)
 }
 
 /* Both ways: _i is 1 with the guard and 0 without. */
-#define GUARD_TEST(tc, test) tcase_add_loop_test((tc), (test), 0, 2)
+#define BOTH_WAYS 2
 
-START_TEST(stale_append_is_rejected)
+TEST(stale_append_is_rejected, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, off(_i, GUARD_STALE_RESULT));
@@ -31,7 +31,6 @@ START_TEST(stale_append_is_rejected)
     ck_assert_int_eq(answer->append_result.rejected != 0, _i);
     rig_fini(&r);
 }
-END_TEST
 
 /* The core reads memory that is not its own, and what comes of it, a signal too, hangs on what lies
  * there: so a child does it. */
@@ -50,7 +49,7 @@ static bool skips_compacted(struct rig *r)
 }
 
 /* A delayed duplicate from index 0 on, at a member that has compacted its log. */
-START_TEST(compacted_entries_are_skipped)
+TEST(compacted_entries_are_skipped, .times = BOTH_WAYS)
 {
     struct rig r;
     struct snapshot_mark mark;
@@ -75,7 +74,6 @@ START_TEST(compacted_entries_are_skipped)
     }
     rig_fini(&r);
 }
-END_TEST
 
 static struct peer_message *vote(uint64_t from, uint64_t to, uint64_t term, bool pre_vote,
                                  uint64_t last_index)
@@ -88,7 +86,7 @@ static struct peer_message *vote(uint64_t from, uint64_t to, uint64_t term, bool
 }
 
 /* A member that does not know yet that it is a voter. */
-START_TEST(standby_gives_its_vote)
+TEST(standby_gives_its_vote, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_init(&r, 3, 3, 2, off(_i, GUARD_NON_VOTER_VOTES));
@@ -98,9 +96,8 @@ START_TEST(standby_gives_its_vote)
     ck_assert_int_eq(answer != NULL && answer->vote_result.granted, _i);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(denied_pre_vote_teaches_the_term)
+TEST(denied_pre_vote_teaches_the_term, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, off(_i, GUARD_PRE_VOTE_TERM));
@@ -116,7 +113,6 @@ START_TEST(denied_pre_vote_teaches_the_term)
     ck_assert_int_eq(answer->term == 7, _i);
     rig_fini(&r);
 }
-END_TEST
 
 static void accept_appends(struct rig *r, uint64_t from)
 {
@@ -138,7 +134,7 @@ static bool change_sent(const struct rig *r)
     return false;
 }
 
-START_TEST(change_is_sent_when_durable)
+TEST(change_is_sent_when_durable, .times = BOTH_WAYS)
 {
     struct rig r;
     struct consensus_members m;
@@ -157,10 +153,9 @@ START_TEST(change_is_sent_when_durable)
     ck_assert(change_sent(&r));
     rig_fini(&r);
 }
-END_TEST
 
 /* A spare gets nothing, and so is overdue for ever: a loop that never sleeps. */
-START_TEST(leader_rests_between_ticks)
+TEST(leader_rests_between_ticks, .times = BOTH_WAYS)
 {
     struct rig r;
     struct consensus_members m;
@@ -175,7 +170,6 @@ START_TEST(leader_rests_between_ticks)
     ck_assert_int_eq(consensus_deadline_ms(r.c) > r.now, _i);
     rig_fini(&r);
 }
-END_TEST
 
 /* Returns the append that member 3 gets when a heartbeat is due. */
 static struct peer_append next_heartbeat(struct rig *r)
@@ -198,7 +192,7 @@ static void submit_one(struct rig *r)
     rig_sync(r);
 }
 
-START_TEST(entries_are_repeated_only_after_a_rejection)
+TEST(entries_are_repeated_only_after_a_rejection, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_lead(&r);
@@ -224,7 +218,6 @@ START_TEST(entries_are_repeated_only_after_a_rejection)
     ck_assert_uint_eq(append.n, 2);
     rig_fini(&r);
 }
-END_TEST
 
 /* What the core has of the heap; of the second snapshot it keeps what nobody frees. */
 static struct {
@@ -273,7 +266,7 @@ static void count_aligned_free(void *data, size_t alignment, void *p)
     count_free(data, p);
 }
 
-START_TEST(snapshot_during_an_install_is_dropped)
+TEST(snapshot_during_an_install_is_dropped, .times = BOTH_WAYS)
 {
     struct rig r;
     counted.heap = (struct raft_heap){.malloc = count_malloc,
@@ -298,10 +291,9 @@ START_TEST(snapshot_during_an_install_is_dropped)
     raft_heap_set_default();
     ck_assert_int_eq(counted.n == 0, _i);
 }
-END_TEST
 
 /* Raft is broken, and the core would take the other leader's entries as its own. */
-START_TEST(second_leader_of_a_term_ends_all)
+TEST(second_leader_of_a_term_ends_all, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_init(&r, 1, 3, 1, off(_i, GUARD_TWO_LEADERS));
@@ -312,11 +304,10 @@ START_TEST(second_leader_of_a_term_ends_all)
     r.broken = _i == 0;
     rig_fini(&r);
 }
-END_TEST
 
 /* Two changes, of which the first is committed, though nobody here knows; the second is replaced.
  * What holds then is the first. */
-START_TEST(rollback_goes_one_change_back)
+TEST(rollback_goes_one_change_back, .times = BOTH_WAYS)
 {
     struct rig r;
     struct consensus_members now;
@@ -336,9 +327,8 @@ START_TEST(rollback_goes_one_change_back)
     ck_assert_int_eq(now.n == 4, _i);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(sole_voter_leads_in_a_new_term)
+TEST(sole_voter_leads_in_a_new_term, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_init(&r, 1, 1, 1, off(_i, GUARD_SOLE_START));
@@ -346,16 +336,14 @@ START_TEST(sole_voter_leads_in_a_new_term)
     ck_assert_int_eq(consensus_term(r.c) == 2 && r.vote == 1, _i);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(leader_adds_its_barrier)
+TEST(leader_adds_its_barrier, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_init(&r, 1, 1, 1, off(_i, GUARD_OWN_BARRIER));
     ck_assert_int_eq(consensus_last_index(r.c) == 2 && consensus_settled(r.c), _i);
     rig_fini(&r);
 }
-END_TEST
 
 /* Of leader 1 to member 2, in term 2. */
 static struct peer_message *timeout_now(uint64_t last_index, uint64_t last_term)
@@ -366,7 +354,7 @@ static struct peer_message *timeout_now(uint64_t last_index, uint64_t last_term)
     return m;
 }
 
-START_TEST(hand_over_waits_for_the_disk)
+TEST(hand_over_waits_for_the_disk, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, off(_i, GUARD_EARLY_TIMEOUT_NOW));
@@ -379,10 +367,9 @@ START_TEST(hand_over_waits_for_the_disk)
     ck_assert_int_eq(rig_sent(&r, PEER_VOTE, 3) != NULL, _i);
     rig_fini(&r);
 }
-END_TEST
 
 /* What was kept is void once the log has gone on, or the leader has given up. */
-START_TEST(hand_over_too_late)
+TEST(hand_over_too_late, .times = 2)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, 0);
@@ -397,7 +384,6 @@ START_TEST(hand_over_too_late)
     ck_assert_ptr_null(rig_sent(&r, PEER_VOTE, 0));
     rig_fini(&r);
 }
-END_TEST
 
 /* The traces behind guard 14 begin with a TIMEOUT_NOW whose election fails. */
 static void failed_transfer(struct rig *r)
@@ -416,7 +402,7 @@ static void failed_transfer(struct rig *r)
     rig_sync(r);
 }
 
-START_TEST(retry_disrupts_nobody)
+TEST(retry_disrupts_nobody, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, off(_i, GUARD_RETRY_DISRUPT));
@@ -426,9 +412,8 @@ START_TEST(retry_disrupts_nobody)
     ck_assert_int_eq(!ask->vote.disrupt, _i);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(retry_begins_with_a_pre_vote)
+TEST(retry_begins_with_a_pre_vote, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, off(_i, GUARD_RETRY_PRE_VOTE));
@@ -439,9 +424,8 @@ START_TEST(retry_begins_with_a_pre_vote)
     ck_assert_int_eq(consensus_term(r.c) == 3, _i);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(pre_vote_of_an_earlier_round_does_not_count)
+TEST(pre_vote_of_an_earlier_round_does_not_count, .times = BOTH_WAYS)
 {
     struct rig r;
     rig_init(&r, 2, 3, 3, off(_i, GUARD_VOTE_RESULT));
@@ -453,30 +437,4 @@ START_TEST(pre_vote_of_an_earlier_round_does_not_count)
     ck_assert(rig_receive(&r, late));
     ck_assert_int_eq(consensus_term(r.c) == 1, _i);
     rig_fini(&r);
-}
-END_TEST
-
-Suite *guards_suite(void)
-{
-    Suite *s = suite_create("guards");
-    TCase *tc = tcase_create("one member");
-    GUARD_TEST(tc, stale_append_is_rejected);
-    GUARD_TEST(tc, compacted_entries_are_skipped);
-    GUARD_TEST(tc, standby_gives_its_vote);
-    GUARD_TEST(tc, denied_pre_vote_teaches_the_term);
-    GUARD_TEST(tc, change_is_sent_when_durable);
-    GUARD_TEST(tc, leader_rests_between_ticks);
-    GUARD_TEST(tc, entries_are_repeated_only_after_a_rejection);
-    GUARD_TEST(tc, snapshot_during_an_install_is_dropped);
-    GUARD_TEST(tc, second_leader_of_a_term_ends_all);
-    GUARD_TEST(tc, rollback_goes_one_change_back);
-    GUARD_TEST(tc, sole_voter_leads_in_a_new_term);
-    GUARD_TEST(tc, leader_adds_its_barrier);
-    GUARD_TEST(tc, hand_over_waits_for_the_disk);
-    tcase_add_loop_test(tc, hand_over_too_late, 0, 2);
-    GUARD_TEST(tc, retry_disrupts_nobody);
-    GUARD_TEST(tc, retry_begins_with_a_pre_vote);
-    GUARD_TEST(tc, pre_vote_of_an_earlier_round_does_not_count);
-    suite_add_tcase(s, tc);
-    return s;
 }

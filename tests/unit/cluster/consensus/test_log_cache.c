@@ -14,7 +14,7 @@ static void fill(struct log_cache *l, uint64_t base, uint64_t n)
     }
 }
 
-START_TEST(holds_what_was_pushed)
+TEST(holds_what_was_pushed)
 {
     struct log_cache l;
     fill(&l, 7, 1000);
@@ -30,9 +30,8 @@ START_TEST(holds_what_was_pushed)
     ck_assert_ptr_null(log_cache_get(&l, 1008));
     log_cache_fini(&l);
 }
-END_TEST
 
-START_TEST(trims_and_truncates)
+TEST(trims_and_truncates)
 {
     struct log_cache l;
     fill(&l, 0, 1000);
@@ -56,10 +55,9 @@ START_TEST(trims_and_truncates)
     ck_assert_uint_eq(log_cache_term(&l, 6), 0);
     log_cache_fini(&l);
 }
-END_TEST
 
 /* Trims, truncations and pages that come and go, held against a plain array. */
-START_TEST(pages_come_and_go)
+TEST(pages_come_and_go)
 {
     struct log_cache l;
     uint64_t random = 12345;
@@ -86,16 +84,4 @@ START_TEST(pages_come_and_go)
     }
     ck_assert_uint_gt(l.base, 5000);
     log_cache_fini(&l);
-}
-END_TEST
-
-Suite *log_cache_suite(void)
-{
-    Suite *s = suite_create("log_cache");
-    TCase *tc = tcase_create("ring");
-    tcase_add_test(tc, holds_what_was_pushed);
-    tcase_add_test(tc, trims_and_truncates);
-    tcase_add_test(tc, pages_come_and_go);
-    suite_add_tcase(s, tc);
-    return s;
 }

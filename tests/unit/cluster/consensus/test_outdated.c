@@ -10,7 +10,7 @@ static struct peer_message *rejection(struct rig *r, uint64_t from, uint64_t las
     return m;
 }
 
-START_TEST(leader_reminds_who_lost_entries)
+TEST(leader_reminds_who_lost_entries)
 {
     struct rig r;
     rig_lead(&r);
@@ -26,7 +26,6 @@ START_TEST(leader_reminds_who_lost_entries)
     ck_assert_uint_eq(m->timeout_now.last_term, 0);
     rig_fini(&r);
 }
-END_TEST
 
 /* By leader 1: member 2 has acknowledged the entries up to INDEX in TERM. */
 static struct peer_message *reminder(uint64_t term, uint64_t index)
@@ -47,7 +46,7 @@ static void follower(struct rig *r)
     rig_forget(r);
 }
 
-START_TEST(member_without_what_it_acknowledged_ends)
+TEST(member_without_what_it_acknowledged_ends, .times = 2)
 {
     struct rig r;
     follower(&r);
@@ -55,10 +54,9 @@ START_TEST(member_without_what_it_acknowledged_ends)
     ck_assert_uint_eq(r.acknowledged, 5);
     rig_fini(&r);
 }
-END_TEST
 
 /* The answer that caused it was late; or a later leader has replaced the entries. */
-START_TEST(needless_reminder_changes_nothing)
+TEST(needless_reminder_changes_nothing)
 {
     struct rig r;
     follower(&r);
@@ -69,16 +67,4 @@ START_TEST(needless_reminder_changes_nothing)
     ck_assert_int_eq(consensus_role(r.c), CONSENSUS_FOLLOWER);
     ck_assert_uint_eq(consensus_leader(r.c), 1);
     rig_fini(&r);
-}
-END_TEST
-
-Suite *outdated_suite(void)
-{
-    Suite *s = suite_create("outdated");
-    TCase *tc = tcase_create("older copies");
-    tcase_add_test(tc, leader_reminds_who_lost_entries);
-    tcase_add_loop_test(tc, member_without_what_it_acknowledged_ends, 0, 2);
-    tcase_add_test(tc, needless_reminder_changes_nothing);
-    suite_add_tcase(s, tc);
-    return s;
 }

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "cluster/engine/engine.h"
+#include "test.h"
 
-#include <check.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -82,16 +82,3 @@ void fx_watch(const char *path, uint64_t since, bool recursive);
 void fx_unwatch(void);
 /* Until N events were pushed. */
 void fx_wait_seen(unsigned n);
-
-Suite *clock_steps_suite(void);
-Suite *cluster_time_suite(void);
-Suite *engine_suite(void);
-Suite *engine_events_suite(void);
-Suite *engine_gather_suite(void);
-Suite *engine_hold_suite(void);
-Suite *engine_inbox_suite(void);
-Suite *engine_parts_suite(void);
-Suite *engine_room_suite(void);
-Suite *engine_steps_suite(void);
-Suite *renewals_suite(void);
-Suite *engine_turns_suite(void);

@@ -57,6 +57,8 @@ static void setup(void)
     turns();
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = fx_teardown);
+
 static const struct {
     const char *name;
     int64_t step_ns;
@@ -77,7 +79,7 @@ static const struct {
     {"to 1970", -BEGIN, true, true, 2, 0, 0},
 };
 
-START_TEST(steps)
+TEST(steps, .times = CP_COUNT(rows))
 {
     struct engine *e = fx.engine;
     if (rows[_i].other_use)
@@ -98,10 +100,9 @@ START_TEST(steps)
     ck_assert_msg(llabs(offset_ns - rows[_i].offset_ns) < S / 100, "%s: shown %lld ns ahead", name,
                   (long long)offset_ns);
 }
-END_TEST
 
 /* Nobody has asked for that, so the log says what it means, and what can be done. */
-START_TEST(closing_the_way_back_is_told)
+TEST(closing_the_way_back_is_told)
 {
     char line[1024];
     bool told = false;
@@ -119,10 +120,9 @@ START_TEST(closing_the_way_back_is_told)
     ck_assert(told);
     fclose(log);
 }
-END_TEST
 
 /* Writes without a TTL are no reason for the entry, also while they are on their way. */
-START_TEST(first_ttl_after_a_step)
+TEST(first_ttl_after_a_step, .times = 2)
 {
     struct engine *e = fx.engine;
     int64_t step_ns = _i == 0 ? -2 * HOUR : 2 * HOUR;
@@ -137,7 +137,6 @@ START_TEST(first_ttl_after_a_step)
     ck_assert_uint_eq(e->state.members.table.level, step_ns < 0 ? 2 : 1);
     ck_assert_int_eq(engine_wall_offset_ns(e), step_ns < 0 ? step_ns : 0);
 }
-END_TEST
 
 enum { NEVER, BEFORE, AFTER }; /* the start */
 
@@ -160,7 +159,7 @@ static const struct {
     {"NTP is gone", true, NEVER, false, true, 2, false},
 };
 
-START_TEST(after_a_night)
+TEST(after_a_night, .times = CP_COUNT(nights))
 {
     const char *name = nights[_i].name;
     fx_fake.synced = nights[_i].was_synced;
@@ -188,10 +187,9 @@ START_TEST(after_a_night)
                   (long long)((time.now_ns - before_ns - passed_ns) / S));
     ck_assert_msg(time.now_ns + time.wall_offset_ns == fx_fake.wall, "%s: shown wrong", name);
 }
-END_TEST
 
 /* Leases end by the time in which there was a leader. */
-START_TEST(leases_outlive_a_night)
+TEST(leases_outlive_a_night)
 {
     fx_fake.synced = true;
     while (!feature_level_reached(&fx.engine->feature_level, 2))
@@ -211,10 +209,9 @@ START_TEST(leases_outlive_a_night)
     pass(120 * S);
     ck_assert_uint_eq(store_next_lease_end(fx.engine->state.store), UINT64_MAX);
 }
-END_TEST
 
 /* The engine sleeps while nothing happens, but what can be seen must be right. */
-START_TEST(clock_is_looked_at)
+TEST(clock_is_looked_at)
 {
     struct engine *e = fx.engine;
     uint64_t second_ns = (uint64_t)(S + NS_PER_MS);
@@ -222,10 +219,9 @@ START_TEST(clock_is_looked_at)
     put("/k", 1000);
     ck_assert_uint_le(engine_deadline_ns(e), fx_fake.mono + second_ns);
 }
-END_TEST
 
 /* A step that is known keeps its effect over a snapshot and a restart. */
-START_TEST(offset_is_state)
+TEST(offset_is_state)
 {
     put("/k", 1000);
     fx_fake.wall += 2 * HOUR;
@@ -243,22 +239,4 @@ START_TEST(offset_is_state)
     turns();
     ck_assert_int_eq(engine_wall_offset_ns(fx.engine), 2 * HOUR);
     ck_assert_int_eq(engine_now_ns(fx.engine), now_ns + 7 * S);
-}
-END_TEST
-
-Suite *clock_steps_suite(void)
-{
-    Suite *s = suite_create("clock_steps");
-    TCase *tc = tcase_create("clock_steps");
-    tcase_add_checked_fixture(tc, setup, fx_teardown);
-    tcase_set_timeout(tc, 60);
-    tcase_add_loop_test(tc, steps, 0, CP_COUNT(rows));
-    tcase_add_test(tc, closing_the_way_back_is_told);
-    tcase_add_loop_test(tc, first_ttl_after_a_step, 0, 2);
-    tcase_add_loop_test(tc, after_a_night, 0, CP_COUNT(nights));
-    tcase_add_test(tc, leases_outlive_a_night);
-    tcase_add_test(tc, clock_is_looked_at);
-    tcase_add_test(tc, offset_is_state);
-    suite_add_tcase(s, tc);
-    return s;
 }

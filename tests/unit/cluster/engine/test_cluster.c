@@ -1,16 +1,17 @@
 /* cluster: several members in one process: elections, replication, forwarding, quorum reads. */
 #include "trio.h"
-#include "under_sanitizer.h"
 
 #include "base/mem.h"
 #include "cluster/wire/frame.h"
 #include "data/store/read.h"
 #include "storage/disk/snapfile.h"
 #include "storage/disk/wal.h"
+#include "test.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
+
+TEST_DEFAULTS(.setup = trio_three, .teardown = trio_teardown);
 
 static void three_with_short_history(void)
 {
@@ -20,16 +21,15 @@ static void three_with_short_history(void)
     trio_setup(3);
 }
 
-START_TEST(all_elect_and_replicate)
+TEST(all_elect_and_replicate)
 {
     unsigned leader = trio_leader();
     trio_put_well(leader, "/a", "1");
     for (unsigned i = 0; i < 3; i++)
         trio_await(i, "/a", "1");
 }
-END_TEST
 
-START_TEST(any_member_takes_writes)
+TEST(any_member_takes_writes)
 {
     (void)trio_leader();
     for (unsigned i = 0; i < 3; i++) {
@@ -45,9 +45,8 @@ START_TEST(any_member_takes_writes)
             trio_await(i, path, "x");
         }
 }
-END_TEST
 
-START_TEST(writes_wait_for_a_leader)
+TEST(writes_wait_for_a_leader)
 {
     unsigned leader = trio_leader(), a = (leader + 1) % 3, b = (leader + 2) % 3;
     trio_put_well(leader, "/before", "1");
@@ -64,11 +63,10 @@ START_TEST(writes_wait_for_a_leader)
     trio_await(leader, "/b", "1");
     trio_put_well(leader, "/c", "1");
 }
-END_TEST
 
 /* What is committed nobody knows at a start, the members' own URLs included: the log says where the
  * others are, if not for certain. */
-START_TEST(all_come_back_without_being_told)
+TEST(all_come_back_without_being_told)
 {
     unsigned leader = trio_leader();
     trio_put_well(leader, "/a", "1");
@@ -84,9 +82,8 @@ START_TEST(all_come_back_without_being_told)
     for (unsigned i = 0; i < 3; i++)
         trio_await(i, "/b", "1");
 }
-END_TEST
 
-START_TEST(leader_cut_off_comes_back)
+TEST(leader_cut_off_comes_back)
 {
     unsigned old = trio_leader();
     trio_cut(old, true);
@@ -96,9 +93,8 @@ START_TEST(leader_cut_off_comes_back)
     trio_await(old, "/a", "1");
     trio_put_well(old, "/b", "1");
 }
-END_TEST
 
-START_TEST(quorum_reads_on_any_member)
+TEST(quorum_reads_on_any_member)
 {
     unsigned leader = trio_leader();
     for (unsigned i = 0; i < 30; i++) {
@@ -112,7 +108,6 @@ START_TEST(quorum_reads_on_any_member)
         }
     }
 }
-END_TEST
 
 /* A busy machine makes the quick voter late, so this reads until it is not. */
 static void read_until_one_voter_is_asked(void)
@@ -127,7 +122,7 @@ static void read_until_one_voter_is_asked(void)
 }
 
 /* Whichever follower falls silent, the other one takes its place. */
-START_TEST(a_quorum_read_asks_only_a_majority)
+TEST(a_quorum_read_asks_only_a_majority)
 {
     unsigned leader = trio_leader();
     read_until_one_voter_is_asked();
@@ -138,7 +133,6 @@ START_TEST(a_quorum_read_asks_only_a_majority)
         trio_put_well((leader + i) % 3, "/back", "1");
     }
 }
-END_TEST
 
 static uint64_t index_of(unsigned member)
 {
@@ -149,7 +143,7 @@ static uint64_t index_of(unsigned member)
 }
 
 /* Not in the order in which they came, and each no sooner than its index is there. */
-START_TEST(reads_wait_for_an_index)
+TEST(reads_wait_for_an_index)
 {
     unsigned leader = trio_leader(), other = (leader + 1) % 3;
     ck_assert_int_eq(trio_read(other), V2_OK);
@@ -168,9 +162,8 @@ START_TEST(reads_wait_for_an_index)
         ck_assert_uint_ge(index_of(other), r[i].min_index);
     }
 }
-END_TEST
 
-START_TEST(reads_wait_no_longer_than_told)
+TEST(reads_wait_no_longer_than_told)
 {
     unsigned member = trio_leader();
     struct quorum_read day = {
@@ -187,7 +180,6 @@ START_TEST(reads_wait_no_longer_than_told)
     atomic_store(&day.abandoned, true);
     ck_assert_int_eq(trio_read_end(&day), V2_RAFT_INTERNAL);
 }
-END_TEST
 
 static void write_many(unsigned member, const char *dir, unsigned n)
 {
@@ -210,7 +202,7 @@ static void check_many(unsigned member, const char *dir, unsigned n)
     }
 }
 
-START_TEST(one_that_was_down_gets_a_snapshot)
+TEST(one_that_was_down_gets_a_snapshot, .setup = trio_three_with_snapshots)
 {
     unsigned leader = trio_leader(), away = (leader + 1) % 3;
     trio_put_well(leader, "/early", "1");
@@ -227,7 +219,6 @@ START_TEST(one_that_was_down_gets_a_snapshot)
     trio_await(away, "/more", "1");
     check_many(away, "/k", 100);
 }
-END_TEST
 
 /* Writes until MEMBER, which is cut off, can only be helped with a snapshot; gives the index of the
  * last one. */
@@ -245,7 +236,7 @@ static uint64_t leave_behind(unsigned member)
 }
 
 /* A member that takes none of its own, for it is away most of the time. */
-START_TEST(snapshots_of_others_do_not_pile_up)
+TEST(snapshots_of_others_do_not_pile_up, .setup = trio_three_with_snapshots)
 {
     char path[160];
     unsigned leader = trio_leader(), away = (leader + 1) % 3;
@@ -268,7 +259,6 @@ START_TEST(snapshots_of_others_do_not_pile_up)
     trio_await(away, "/k/last", "1");
     ck_assert_uint_eq(trio_snapshots(away), SNAPFILE_KEPT);
 }
-END_TEST
 
 /* The same with T, which is open there meanwhile; the member is patient, however long the disks
  * take: it would end T when it has no leader. */
@@ -286,7 +276,7 @@ static uint64_t leave_behind_a_watch(struct trio_watch *t, unsigned member)
     return last;
 }
 
-START_TEST(watch_goes_on_across_a_snapshot)
+TEST(watch_goes_on_across_a_snapshot, .setup = trio_three_with_snapshots)
 {
     static struct trio_watch t;
     unsigned away = (trio_leader() + 1) % 3;
@@ -299,9 +289,8 @@ START_TEST(watch_goes_on_across_a_snapshot)
     trio_await(away, "/k/last", "1");
     trio_unwatch(&t);
 }
-END_TEST
 
-START_TEST(watch_ends_where_history_is_lost)
+TEST(watch_ends_where_history_is_lost, .setup = three_with_short_history)
 {
     static struct trio_watch t;
     unsigned away = (trio_leader() + 1) % 3;
@@ -314,10 +303,9 @@ START_TEST(watch_ends_where_history_is_lost)
     ck_assert(trio_watch_until(&t, last + 1));
     trio_unwatch(&t);
 }
-END_TEST
 
 /* No election: the next one leads before the old one has gone. */
-START_TEST(leader_that_stops_hands_over)
+TEST(leader_that_stops_hands_over)
 {
     unsigned old = trio_leader();
     trio_put_well(old, "/a", "1");
@@ -330,10 +318,9 @@ START_TEST(leader_that_stops_hands_over)
     trio_free(p);
     engine_hand_over(trio.m[(leader + 1) % 3 == old ? (leader + 2) % 3 : (leader + 1) % 3].engine);
 }
-END_TEST
 
 /* Who has no leader for long ends its watches, and takes new ones when it has one again. */
-START_TEST(watch_without_a_leader_is_ended)
+TEST(watch_without_a_leader_is_ended)
 {
     static struct trio_watch t;
     unsigned leader = trio_leader(), away = (leader + 1) % 3;
@@ -352,7 +339,6 @@ START_TEST(watch_without_a_leader_is_ended)
     ck_assert_int_eq(t.w.code, V2_OK);
     trio_unwatch(&t);
 }
-END_TEST
 
 /* ---- one whose disk stands still ---- */
 
@@ -407,6 +393,7 @@ static void three_on_such_disks(void)
 static void let_go(void)
 {
     hold(NULL);
+    trio_teardown();
 }
 
 /* Through one of the others: on a busy machine the leader may change, so it may take several tries.
@@ -425,8 +412,11 @@ static void ask_beside(unsigned still, const struct command *c, enum v2_code wan
 
 /* It gets more than its log takes, and its engine goes on: it hears the leader, and has the rest
  * when the disk does. What is large is refused when it comes out of the log: no store has to hold
- * it, and nobody to tell of it. */
-START_TEST(follower_whose_disk_stands_still)
+ * it, and nobody to tell of it.
+ * The thread sanitizer would take longer for this than for all other cases together. It sees an
+ * engine whose disk stands still in test_engine_room.c. */
+TEST(follower_whose_disk_stands_still, .setup = three_on_such_disks, .teardown = let_go,
+     .unless = UNDER_THREAD_SANITIZER)
 {
     static struct trio_watch t;
     char *large = mem_zalloc(LARGE_BYTES);
@@ -447,48 +437,4 @@ START_TEST(follower_whose_disk_stands_still)
     hold(NULL);
     trio_await(still, "/last", "1");
     mem_free(large);
-}
-END_TEST
-
-static Suite *cluster_suite(void)
-{
-    Suite *s = suite_create("cluster");
-    TCase *t = trio_case(s, "three", trio_three);
-    tcase_add_test(t, all_elect_and_replicate);
-    tcase_add_test(t, any_member_takes_writes);
-    tcase_add_test(t, writes_wait_for_a_leader);
-    tcase_add_test(t, all_come_back_without_being_told);
-    tcase_add_test(t, leader_cut_off_comes_back);
-    tcase_add_test(t, quorum_reads_on_any_member);
-    tcase_add_test(t, a_quorum_read_asks_only_a_majority);
-    tcase_add_test(t, reads_wait_for_an_index);
-    tcase_add_test(t, reads_wait_no_longer_than_told);
-    tcase_add_test(t, leader_that_stops_hands_over);
-    tcase_add_test(t, watch_without_a_leader_is_ended);
-    t = trio_case(s, "snapshots", trio_three_with_snapshots);
-    tcase_add_test(t, one_that_was_down_gets_a_snapshot);
-    tcase_add_test(t, snapshots_of_others_do_not_pile_up);
-    tcase_add_test(t, watch_goes_on_across_a_snapshot);
-    t = trio_case(s, "short history", three_with_short_history);
-    tcase_add_test(t, watch_ends_where_history_is_lost);
-    /* It would take longer than all others together to follow such entries from member to member,
-     * and sees an engine whose disk stands still in test_engine_room.c. */
-    if (UNDER_THREAD_SANITIZER)
-        return s;
-    t = trio_case(s, "a disk stands still", three_on_such_disks);
-    tcase_add_checked_fixture(t, NULL, let_go); /* comes before the end of the trio */
-    tcase_add_test(t, follower_whose_disk_stands_still);
-    return s;
-}
-
-int main(void)
-{
-    SRunner *r = srunner_create(cluster_suite());
-    srunner_add_suite(r, cluster_members_suite());
-    srunner_add_suite(r, cluster_alone_suite());
-    srunner_add_suite(r, cluster_level_suite());
-    srunner_run_all(r, CK_ENV);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

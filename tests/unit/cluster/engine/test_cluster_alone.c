@@ -6,6 +6,8 @@
 
 #include <stdio.h>
 
+TEST_DEFAULTS(.setup = trio_three, .teardown = trio_teardown);
+
 static void one_and_one_later(void)
 {
     memset(&trio, 0, sizeof(trio));
@@ -41,7 +43,7 @@ static void stop_all(void)
 }
 
 /* Whichever it is: what was acknowledged is there, and it stays alone without being told again. */
-START_TEST(one_of_three_goes_on)
+TEST(one_of_three_goes_on, .times = 2)
 {
     unsigned leader = trio_leader(), left = (leader + (unsigned)_i) % 3;
     char value[16];
@@ -55,10 +57,9 @@ START_TEST(one_of_three_goes_on)
     trio_start(left);
     check_alone(left);
 }
-END_TEST
 
 /* Told twice, it adds nothing to its log: it is alone already. */
-START_TEST(told_again_changes_nothing)
+TEST(told_again_changes_nothing)
 {
     (void)trio_leader();
     stop_all();
@@ -74,9 +75,8 @@ START_TEST(told_again_changes_nothing)
     /* As before: the entry that a term begins with, and the write. */
     ck_assert_uint_eq(engine_raft_index(trio.m[0].engine), plain + 2);
 }
-END_TEST
 
-START_TEST(from_a_snapshot)
+TEST(from_a_snapshot, .setup = trio_three_with_snapshots)
 {
     unsigned leader = trio_leader();
     char path[16], value[16];
@@ -90,10 +90,9 @@ START_TEST(from_a_snapshot)
     check_alone(leader);
     ck_assert(trio_get(leader, "/k/59", value, sizeof(value)));
 }
-END_TEST
 
 /* It grows again. Those who were added since are not kept by another start with the flag. */
-START_TEST(grows_again)
+TEST(grows_again, .setup = one_and_one_later)
 {
     stop_all();
     start_forced(0);
@@ -107,7 +106,6 @@ START_TEST(grows_again)
     start_forced(0);
     check_alone(0);
 }
-END_TEST
 
 enum { COMERS = 300, AT_ONCE = 30 };
 
@@ -131,7 +129,7 @@ static void change_many(int kind, unsigned from)
 }
 
 /* The log speaks of many who came and went; the newest one is there still, and must go. */
-START_TEST(many_came_and_went)
+TEST(many_came_and_went, .setup = one_and_one_later)
 {
     for (unsigned from = 0; from < COMERS; from += AT_ONCE) {
         change_many(COMMAND_MEMBER_ADD, from);
@@ -145,27 +143,4 @@ START_TEST(many_came_and_went)
     stop_all();
     start_forced(0);
     check_alone(0);
-}
-END_TEST
-
-Suite *cluster_alone_suite(void)
-{
-    const struct {
-        const char *name;
-        void (*setup)(void);
-        const TTest *test;
-        int times;
-    } cases[] = {
-        {"three", trio_three, one_of_three_goes_on, 2},
-        {"three again", trio_three, told_again_changes_nothing, 1},
-        {"snapshot", trio_three_with_snapshots, from_a_snapshot, 1},
-        {"one", one_and_one_later, grows_again, 1},
-        {"one of many", one_and_one_later, many_came_and_went, 1},
-    };
-    Suite *s = suite_create("alone");
-    for (unsigned i = 0; i < CP_COUNT(cases); i++) {
-        TCase *t = trio_case(s, cases[i].name, cases[i].setup);
-        tcase_add_loop_test(t, cases[i].test, 0, cases[i].times);
-    }
-    return s;
 }

@@ -4,6 +4,8 @@
 #include "cluster/engine/status.h"
 #include "cluster/membership/member_table.h"
 
+TEST_DEFAULTS(.setup = trio_three, .teardown = trio_teardown);
+
 static struct proposal *increment(unsigned i, const char *path, const char *by)
 {
     const struct command c = {.kind = COMMAND_STORE,
@@ -22,14 +24,13 @@ static void check_increment(unsigned i, const char *by, const char *sum)
         trio_await(k, "/n", sum);
 }
 
-START_TEST(first_use_on_any_member)
+TEST(first_use_on_any_member, .times = 3)
 {
     unsigned first = (trio_leader() + (unsigned)_i) % 3;
     check_increment(first, "5", "5");
     check_increment((first + 1) % 3, "-7", "-2");
     check_increment((first + 2) % 3, "1", "-1");
 }
-END_TEST
 
 static void one(void)
 {
@@ -39,7 +40,7 @@ static void one(void)
 
 /* The index that an event gets is that of etcd: the level costs none. Alone, for members that
  * publish themselves take indexes, too. */
-START_TEST(the_step_costs_no_index)
+TEST(the_step_costs_no_index, .setup = one)
 {
     struct proposal *a = trio_put(0, "/a", "1"), *b = increment(0, "/n", "1");
     ck_assert_int_eq(a->code, V2_OK);
@@ -48,7 +49,6 @@ START_TEST(the_step_costs_no_index)
     trio_free(a);
     trio_free(b);
 }
-END_TEST
 
 /* Until member I knows the name of all. */
 static void await_names(unsigned i)
@@ -68,7 +68,7 @@ static void await_names(unsigned i)
     } while (named < trio.n);
 }
 
-START_TEST(an_old_member_keeps_it_down)
+TEST(an_old_member_keeps_it_down, .times = 3)
 {
     unsigned leader = trio_leader();
     unsigned old = (leader + (unsigned)_i) % 3;
@@ -85,15 +85,4 @@ START_TEST(an_old_member_keeps_it_down)
     trio_put_well((old + 1) % 3, "/a", "1");
     trio_say_level(old, 2);
     check_increment(leader, "1", "1");
-}
-END_TEST
-
-Suite *cluster_level_suite(void)
-{
-    Suite *s = suite_create("cluster_level");
-    TCase *t = trio_case(s, "three", trio_three);
-    tcase_add_loop_test(t, first_use_on_any_member, 0, 3);
-    tcase_add_loop_test(t, an_old_member_keeps_it_down, 0, 3);
-    tcase_add_test(trio_case(s, "one", one), the_step_costs_no_index);
-    return s;
 }

@@ -6,6 +6,8 @@
 
 #include <stdio.h>
 
+TEST_DEFAULTS(.setup = trio_three, .teardown = trio_teardown);
+
 static void one_and_two_later(void)
 {
     memset(&trio, 0, sizeof(trio));
@@ -30,7 +32,7 @@ static void add(unsigned by, unsigned n, unsigned voters)
 }
 
 /* Those who came later are worth as much as the first one: they go on without it. */
-START_TEST(one_grows_to_three)
+TEST(one_grows_to_three, .setup = one_and_two_later)
 {
     trio_put_well(0, "/a", "1");
     ck_assert(engine_decides_alone(trio.m[0].engine));
@@ -46,7 +48,6 @@ START_TEST(one_grows_to_three)
     trio_await(1, "/b", "1");
     trio_await(2, "/b", "1");
 }
-END_TEST
 
 /* More than a leader sends to one that has not answered. */
 enum { WRITES = 1200, AT_ONCE = 40 };
@@ -83,7 +84,7 @@ static unsigned with_client_urls(unsigned i)
 }
 
 /* A client that asks a member right after its start must find the others, too. */
-START_TEST(members_are_known_before_a_leader)
+TEST(members_are_known_before_a_leader)
 {
     trio_put_well(trio_leader(), "/a", "1");
     trio_await(0, "/a", "1");
@@ -94,9 +95,8 @@ START_TEST(members_are_known_before_a_leader)
     trio_start(0);
     ck_assert_uint_eq(with_client_urls(0), 3);
 }
-END_TEST
 
-START_TEST(joins_when_those_before_have_gone)
+TEST(joins_when_those_before_have_gone, .setup = one_and_two_later)
 {
     fill_log(0);
     add(0, 1, 2);
@@ -112,10 +112,9 @@ START_TEST(joins_when_those_before_have_gone)
     trio_await_voters(1, 2);
     trio_put_well(2, "/b", "1");
 }
-END_TEST
 
 /* No snapshot would be due: it is made because they come. */
-START_TEST(forgotten_and_then_others_come)
+TEST(forgotten_and_then_others_come, .setup = one_that_forgets)
 {
     char path[16];
     for (unsigned i = 0; i < 30; i++) {
@@ -138,7 +137,6 @@ START_TEST(forgotten_and_then_others_come)
     trio_start(0);
     trio_await(0, "/c", "1");
 }
-END_TEST
 
 static void remove_and_go_on(unsigned by, unsigned who)
 {
@@ -157,22 +155,20 @@ static void remove_and_go_on(unsigned by, unsigned who)
     ck_assert_int_eq(trio_change(b, COMMAND_MEMBER_REMOVE, who), MEMBER_GONE);
 }
 
-START_TEST(follower_is_removed)
+TEST(follower_is_removed)
 {
     unsigned leader = trio_leader();
     trio_put_well(leader, "/a", "1");
     remove_and_go_on((leader + 2) % 3, (leader + 1) % 3);
 }
-END_TEST
 
 /* It hands over first. */
-START_TEST(leader_is_removed)
+TEST(leader_is_removed)
 {
     unsigned leader = trio_leader();
     trio_put_well(leader, "/a", "1");
     remove_and_go_on(leader, leader);
 }
-END_TEST
 
 static void five(void)
 {
@@ -181,7 +177,7 @@ static void five(void)
 }
 
 /* The one that is down is the first voter besides the leader: they are sorted by id. */
-START_TEST(removed_leader_hands_over_to_one_that_answers)
+TEST(removed_leader_hands_over_to_one_that_answers, .setup = five)
 {
     unsigned leader = trio_leader(), down = (leader + 1) % 5;
     for (unsigned i = 0; i < 5; i++)
@@ -195,11 +191,10 @@ START_TEST(removed_leader_hands_over_to_one_that_answers)
     trio_await_voters(other, 4);
     trio_put_well(other, "/a", "1");
 }
-END_TEST
 
 /* Without a vote of its own a member that was removed asks for votes until it is told. */
 /* It is out before it hears of the entry, and answers all the same. */
-START_TEST(removes_itself)
+TEST(removes_itself)
 {
     unsigned leader = trio_leader(), n = (leader + 1) % 3;
     struct command c = {.kind = COMMAND_MEMBER_REMOVE, .member = {.id = trio.m[n].id}};
@@ -212,9 +207,8 @@ START_TEST(removes_itself)
     ck_assert(trio.m[n].removed);
     trio_free(p);
 }
-END_TEST
 
-START_TEST(removed_while_away)
+TEST(removed_while_away)
 {
     unsigned leader = trio_leader(), away = (leader + 1) % 3;
     trio_put_well(leader, "/a", "1");
@@ -227,25 +221,4 @@ START_TEST(removed_while_away)
     while (!trio.m[away].removed)
         trio_pause();
     trio_put_well(leader, "/c", "1");
-}
-END_TEST
-
-Suite *cluster_members_suite(void)
-{
-    Suite *s = suite_create("members");
-    TCase *t = trio_case(s, "added", one_and_two_later);
-    tcase_add_test(t, one_grows_to_three);
-    tcase_add_test(t, joins_when_those_before_have_gone);
-    t = trio_case(s, "after a start", trio_three);
-    tcase_add_test(t, members_are_known_before_a_leader);
-    t = trio_case(s, "forgotten", one_that_forgets);
-    tcase_add_test(t, forgotten_and_then_others_come);
-    t = trio_case(s, "removed", trio_three);
-    tcase_add_test(t, follower_is_removed);
-    tcase_add_test(t, leader_is_removed);
-    tcase_add_test(t, removes_itself);
-    tcase_add_test(t, removed_while_away);
-    t = trio_case(s, "removed from five", five);
-    tcase_add_test(t, removed_leader_hands_over_to_one_that_answers);
-    return s;
 }

@@ -32,7 +32,7 @@ static void start_as_leader(struct cluster_time *t, const struct time_found *fou
     cluster_time_lead(t, true);
 }
 
-START_TEST(steps_do_not_move_the_time)
+TEST(steps_do_not_move_the_time)
 {
     static const int64_t steps[] = {2 * HOUR, -2 * HOUR, -BEGIN, BEGIN, 61 * S, -122 * S};
     struct cluster_time t;
@@ -46,10 +46,9 @@ START_TEST(steps_do_not_move_the_time)
         ck_assert_int_eq(cluster_time_peek(&t), before_ns + 1000 * S);
     }
 }
-END_TEST
 
 /* What NTP does all the time is made up for, so slowly that no TTL notices. */
-START_TEST(small_differences_vanish)
+TEST(small_differences_vanish)
 {
     struct cluster_time t;
     for (int sign = -1; sign <= 1; sign += 2) {
@@ -62,9 +61,8 @@ START_TEST(small_differences_vanish)
         ck_assert_int_eq(cluster_time_wall_lead(&t), 0);
     }
 }
-END_TEST
 
-START_TEST(shown_time_follows_the_wall_clock)
+TEST(shown_time_follows_the_wall_clock)
 {
     struct cluster_time t;
     set_clock(5 * S, BEGIN);
@@ -77,10 +75,9 @@ START_TEST(shown_time_follows_the_wall_clock)
     fx_fake.wall = 100 * S; /* 1970: not a clock to follow */
     ck_assert_int_eq(cluster_time_wall_lead(&t), 0);
 }
-END_TEST
 
 /* A wall clock that was never set begins in 1970. v2 takes expirations before 2000 for none. */
-START_TEST(begins_after_the_year_2000)
+TEST(begins_after_the_year_2000)
 {
     struct cluster_time t;
     set_clock(5 * S, 5 * S);
@@ -89,7 +86,6 @@ START_TEST(begins_after_the_year_2000)
     fx_fake.wall = BEGIN;
     ck_assert_int_eq(cluster_time_now(&t) + cluster_time_wall_lead(&t), BEGIN);
 }
-END_TEST
 
 /* How the time goes on at a start. The last run ended at BEGIN, 100 s after a boot. */
 static const struct {
@@ -114,7 +110,7 @@ static const struct {
     {"data of an older program, clock slow", 1, 130 * S, BEGIN - HOUR, 0, false, BEGIN},
 };
 
-START_TEST(goes_on_after_a_restart)
+TEST(goes_on_after_a_restart, .times = CP_COUNT(starts))
 {
     struct cluster_time t;
     struct time_found found = {.stamp_ns = BEGIN - 50 * S,
@@ -129,10 +125,9 @@ START_TEST(goes_on_after_a_restart)
     ck_assert_msg(cluster_time_now(&t) == starts[_i].want_ns, "%s: %lld s off", starts[_i].name,
                   (long long)((cluster_time_now(&t) - starts[_i].want_ns) / S));
 }
-END_TEST
 
 /* Before a night without power and after it, the clock was synchronized or not. */
-START_TEST(a_night_counts_when_it_is_certain)
+TEST(a_night_counts_when_it_is_certain, .times = 4)
 {
     bool confirmed = (_i & 1) != 0, synced = (_i & 2) != 0;
     struct cluster_time t;
@@ -146,9 +141,8 @@ START_TEST(a_night_counts_when_it_is_certain)
     cluster_time_gave_ttl(&t, BEGIN + 1);
     ck_assert(!cluster_time_awaits_sync(&t));
 }
-END_TEST
 
-START_TEST(notes_lead_to_the_same_time)
+TEST(notes_lead_to_the_same_time)
 {
     struct cluster_time t;
     set_clock(5 * S, BEGIN);
@@ -161,9 +155,8 @@ START_TEST(notes_lead_to_the_same_time)
     start_as_leader(&t, &found);
     ck_assert_int_eq(cluster_time_now(&t), BEGIN + 540 * S);
 }
-END_TEST
 
-START_TEST(time_comes_from_the_leader)
+TEST(time_comes_from_the_leader)
 {
     struct cluster_time t = {.at_ns = 0};
     set_clock(5 * S, BEGIN - HOUR);
@@ -183,10 +176,9 @@ START_TEST(time_comes_from_the_leader)
     fx_fake.mono += 3 * (uint64_t)S;
     ck_assert_int_eq(cluster_time_now(&t), 2003 * S);
 }
-END_TEST
 
 /* It may have been cut off while the leader's time went back. */
-START_TEST(a_follower_can_only_set_a_guess_back)
+TEST(a_follower_can_only_set_a_guess_back)
 {
     struct cluster_time t = {.at_ns = 0};
     set_clock(5 * S, BEGIN);
@@ -205,9 +197,8 @@ START_TEST(a_follower_can_only_set_a_guess_back)
     cluster_time_hear(&t, BEGIN, false);
     ck_assert_int_eq(cluster_time_known(&t), BEGIN + 5 * S);
 }
-END_TEST
 
-START_TEST(time_goes_on_when_leaders_change)
+TEST(time_goes_on_when_leaders_change)
 {
     struct cluster_time t = {.at_ns = 0};
     set_clock(5 * S, BEGIN);
@@ -229,10 +220,9 @@ START_TEST(time_goes_on_when_leaders_change)
     cluster_time_saw(&t, 1);
     ck_assert_int_eq(cluster_time_now(&t), 3000 * S);
 }
-END_TEST
 
 /* The log's last entry may be replaced later. A member that was cut off may be ahead. */
-START_TEST(a_restart_without_a_reboot_keeps_its_own_time)
+TEST(a_restart_without_a_reboot_keeps_its_own_time)
 {
     struct cluster_time t = {.at_ns = 0};
     struct time_found found = {.stamp_ns = BEGIN + HOUR,
@@ -245,9 +235,8 @@ START_TEST(a_restart_without_a_reboot_keeps_its_own_time)
     cluster_time_hear(&t, BEGIN + 50 * S, true);
     ck_assert_int_eq(cluster_time_now(&t), BEGIN + 50 * S);
 }
-END_TEST
 
-START_TEST(only_a_restart_within_one_boot_tells_its_time)
+TEST(only_a_restart_within_one_boot_tells_its_time)
 {
     struct cluster_time t = {.at_ns = 0};
     struct time_found found = {.note = {1, BEGIN - 100 * S, BEGIN, false}};
@@ -260,25 +249,4 @@ START_TEST(only_a_restart_within_one_boot_tells_its_time)
     cluster_time_hear(&t, BEGIN + 30 * S, false);
     cluster_time_lead(&t, true);
     ck_assert_int_eq(cluster_time_now(&t), BEGIN + 30 * S);
-}
-END_TEST
-
-Suite *cluster_time_suite(void)
-{
-    Suite *s = suite_create("cluster_time");
-    TCase *tc = tcase_create("cluster_time");
-    tcase_add_test(tc, steps_do_not_move_the_time);
-    tcase_add_test(tc, small_differences_vanish);
-    tcase_add_test(tc, shown_time_follows_the_wall_clock);
-    tcase_add_test(tc, begins_after_the_year_2000);
-    tcase_add_loop_test(tc, goes_on_after_a_restart, 0, CP_COUNT(starts));
-    tcase_add_loop_test(tc, a_night_counts_when_it_is_certain, 0, 4);
-    tcase_add_test(tc, notes_lead_to_the_same_time);
-    tcase_add_test(tc, time_comes_from_the_leader);
-    tcase_add_test(tc, a_follower_can_only_set_a_guess_back);
-    tcase_add_test(tc, time_goes_on_when_leaders_change);
-    tcase_add_test(tc, a_restart_without_a_reboot_keeps_its_own_time);
-    tcase_add_test(tc, only_a_restart_within_one_boot_tells_its_time);
-    suite_add_tcase(s, tc);
-    return s;
 }

@@ -7,7 +7,9 @@
 
 #include <stdio.h>
 
-START_TEST(first_write_is_index_4)
+TEST_DEFAULTS(.setup = fx_setup, .teardown = fx_teardown);
+
+TEST(first_write_is_index_4)
 {
     struct proposal *p = fx_run(fx_put("/a", "1"));
     ck_assert_int_eq(p->code, V2_OK);
@@ -20,9 +22,8 @@ START_TEST(first_write_is_index_4)
     ck_assert_str_eq(value, "1");
     fx_free_done();
 }
-END_TEST
 
-START_TEST(refusal_costs_no_index)
+TEST(refusal_costs_no_index)
 {
     struct store_op op = fx_put("/a", "1");
     op.exist = OP_EXIST_YES;
@@ -33,9 +34,8 @@ START_TEST(refusal_costs_no_index)
     ck_assert_uint_eq(fx_run(fx_put("/a", "1"))->etcd_index, 4);
     fx_free_done();
 }
-END_TEST
 
-START_TEST(restart_brings_everything_back)
+TEST(restart_brings_everything_back)
 {
     char path[32], value[32];
     for (int i = 0; i < 1000; i++) {
@@ -57,9 +57,8 @@ START_TEST(restart_brings_everything_back)
     }
     fx_free_done();
 }
-END_TEST
 
-START_TEST(restart_from_snapshot_and_log)
+TEST(restart_from_snapshot_and_log)
 {
     char path[32], value[32];
     unsigned written = 0;
@@ -92,7 +91,6 @@ START_TEST(restart_from_snapshot_and_log)
     fx_start();
     fx_free_done();
 }
-END_TEST
 
 static uint64_t snapshot_index(void)
 {
@@ -103,7 +101,7 @@ static uint64_t snapshot_index(void)
 
 /* What is forgotten goes on ahead of each snapshot: that counts all the same, and only then does
  * the log on the disk become shorter. */
-START_TEST(snapshots_count_behind_what_is_forgotten)
+TEST(snapshots_count_behind_what_is_forgotten)
 {
     char path[32], value[32];
     unsigned written = 0;
@@ -131,10 +129,9 @@ START_TEST(snapshots_count_behind_what_is_forgotten)
     }
     fx_free_done();
 }
-END_TEST
 
 /* The newest snapshot is damaged: the one before it and the log bring everything back. */
-START_TEST(damaged_snapshot_is_passed_over)
+TEST(damaged_snapshot_is_passed_over)
 {
     char path[160], value[32];
     unsigned written = 0;
@@ -161,41 +158,4 @@ START_TEST(damaged_snapshot_is_passed_over)
     }
     ck_assert_uint_eq(fx_files("snap", ".bad"), 1);
     fx_free_done();
-}
-END_TEST
-
-Suite *engine_suite(void)
-{
-    Suite *s = suite_create("engine");
-    TCase *t = tcase_create("engine");
-    tcase_add_checked_fixture(t, fx_setup, fx_teardown);
-    tcase_set_timeout(t, 60);
-    tcase_add_test(t, first_write_is_index_4);
-    tcase_add_test(t, refusal_costs_no_index);
-    tcase_add_test(t, restart_brings_everything_back);
-    tcase_add_test(t, restart_from_snapshot_and_log);
-    tcase_add_test(t, snapshots_count_behind_what_is_forgotten);
-    tcase_add_test(t, damaged_snapshot_is_passed_over);
-    suite_add_tcase(s, t);
-    return s;
-}
-
-int main(void)
-{
-    SRunner *r = srunner_create(engine_suite());
-    srunner_add_suite(r, clock_steps_suite());
-    srunner_add_suite(r, cluster_time_suite());
-    srunner_add_suite(r, engine_events_suite());
-    srunner_add_suite(r, engine_gather_suite());
-    srunner_add_suite(r, engine_hold_suite());
-    srunner_add_suite(r, engine_inbox_suite());
-    srunner_add_suite(r, engine_parts_suite());
-    srunner_add_suite(r, engine_room_suite());
-    srunner_add_suite(r, engine_steps_suite());
-    srunner_add_suite(r, renewals_suite());
-    srunner_add_suite(r, engine_turns_suite());
-    srunner_run_all(r, CK_NORMAL);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? 0 : 1;
 }

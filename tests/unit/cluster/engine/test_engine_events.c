@@ -4,8 +4,9 @@
 #include "cluster/engine/status.h"
 #include "data/store/read.h"
 
+TEST_DEFAULTS(.setup = fx_setup, .teardown = fx_teardown);
 
-START_TEST(history_survives_in_the_snapshot)
+TEST(history_survives_in_the_snapshot)
 {
     unsigned written = 0;
     fx_stop();
@@ -20,9 +21,8 @@ START_TEST(history_survives_in_the_snapshot)
     fx_unwatch();
     fx_free_done();
 }
-END_TEST
 
-START_TEST(watch_sees_past_and_present)
+TEST(watch_sees_past_and_present)
 {
     fx_run(fx_put("/w/a", "1"));
     fx_run(fx_put("/w/b", "2"));
@@ -36,11 +36,10 @@ START_TEST(watch_sees_past_and_present)
     ck_assert_uint_eq(fx.n_seen, 3);
     fx_free_done();
 }
-END_TEST
 
 /* A node that is made and deleted with its directory in one batch: only watchers of names that
  * stood there are told. */
-START_TEST(watch_below_a_deleted_directory)
+TEST(watch_below_a_deleted_directory)
 {
     fx_run(fx_put("/p/q/r", "1"));
     fx_watch("/p/q/r", 0, false);
@@ -54,9 +53,8 @@ START_TEST(watch_below_a_deleted_directory)
     fx_unwatch();
     fx_free_done();
 }
-END_TEST
 
-START_TEST(expiry_comes_by_itself)
+TEST(expiry_comes_by_itself)
 {
     struct store_op op = fx_put("/t", "1");
     op.flags = OP_HAS_TTL;
@@ -70,10 +68,9 @@ START_TEST(expiry_comes_by_itself)
     ck_assert(!fx_get("/t", value, sizeof(value)));
     fx_free_done();
 }
-END_TEST
 
 /* A key that ran out while the member was down goes right after the start. */
-START_TEST(expiry_after_restart)
+TEST(expiry_after_restart)
 {
     struct store_op op = fx_put("/t", "1");
     op.flags = OP_HAS_TTL;
@@ -88,7 +85,6 @@ START_TEST(expiry_after_restart)
     fx_unwatch();
     fx_free_done();
 }
-END_TEST
 
 /* SECONDS pass by both clocks; a write lets the engine look at them. */
 static void pass_time(int64_t seconds)
@@ -113,7 +109,7 @@ static int64_t time_left(void)
 
 /* Hours up and down by the wall clock are seconds to a key: neither early nor, but for the slew of
  * a tenth, late; and a start with a wall clock in the past goes on from the log. */
-START_TEST(expiry_survives_a_stepped_clock)
+TEST(expiry_survives_a_stepped_clock)
 {
     static const int64_t steps_h[] = {5, -5, 48, -96, 1, -1};
     struct store_op op = fx_put("/t", "1");
@@ -157,21 +153,4 @@ START_TEST(expiry_survives_a_stepped_clock)
     ck_assert_int_eq(fx.seen[0]->action, V2_EXPIRE);
     fx_unwatch();
     fx_free_done();
-}
-END_TEST
-
-Suite *engine_events_suite(void)
-{
-    Suite *s = suite_create("engine events");
-    TCase *t = tcase_create("events");
-    tcase_add_checked_fixture(t, fx_setup, fx_teardown);
-    tcase_set_timeout(t, 60);
-    tcase_add_test(t, history_survives_in_the_snapshot);
-    tcase_add_test(t, watch_sees_past_and_present);
-    tcase_add_test(t, watch_below_a_deleted_directory);
-    tcase_add_test(t, expiry_comes_by_itself);
-    tcase_add_test(t, expiry_after_restart);
-    tcase_add_test(t, expiry_survives_a_stepped_clock);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -96,16 +96,17 @@ static void teardown(void)
     fx_free_done();
 }
 
-START_TEST(second_write_does_not_wait)
+TEST_DEFAULTS(.setup = setup_with_follower, .teardown = teardown);
+
+TEST(second_write_does_not_wait)
 {
     write_keys(1);
     ck_assert_uint_eq(batches, 1);
     write_keys(1);
     ck_assert_uint_eq(batches, 2);
 }
-END_TEST
 
-START_TEST(batch_goes_when_it_is_as_large_as_what_is_uncommitted)
+TEST(batch_goes_when_it_is_as_large_as_what_is_uncommitted)
 {
     write_keys(3);
     write_keys(1);
@@ -116,10 +117,9 @@ START_TEST(batch_goes_when_it_is_as_large_as_what_is_uncommitted)
     commit_what_was_sent();
     ck_assert_uint_eq(fx.n_done, 6);
 }
-END_TEST
 
 /* The commit needs the leader's sync and the follower's. Either can be the last. */
-START_TEST(batch_goes_in_the_turn_of_the_commit)
+TEST(batch_goes_in_the_turn_of_the_commit, .times = 2)
 {
     void (*const steps[])(void) = {sync_log, acknowledge};
     write_keys(3);
@@ -132,10 +132,9 @@ START_TEST(batch_goes_in_the_turn_of_the_commit)
     ck_assert_uint_eq(fx.n_done, 3);
     ck_assert_uint_eq(batches, 2);
 }
-END_TEST
 
 /* The follower is far away. A later write does not prolong the wait. */
-START_TEST(batch_goes_when_its_time_is_up)
+TEST(batch_goes_when_its_time_is_up)
 {
     write_keys(3);
     write_keys(1);
@@ -149,9 +148,8 @@ START_TEST(batch_goes_when_its_time_is_up)
     ck_assert_uint_eq(batches, 2);
     ck_assert_uint_eq(uncommitted(), 5);
 }
-END_TEST
 
-START_TEST(forwarded_write_waits_and_is_not_refused)
+TEST(forwarded_write_waits_and_is_not_refused)
 {
     const struct engine_env *env = &fx.engine->env;
     struct blob *command =
@@ -172,9 +170,8 @@ START_TEST(forwarded_write_waits_and_is_not_refused)
     commit_what_was_sent();
     ck_assert(fx_get("/far", value, sizeof(value)));
 }
-END_TEST
 
-START_TEST(waiting_write_is_answered_when_the_engine_stops)
+TEST(waiting_write_is_answered_when_the_engine_stops)
 {
     write_keys(3);
     write_keys(1);
@@ -182,31 +179,10 @@ START_TEST(waiting_write_is_answered_when_the_engine_stops)
     ck_assert_uint_eq(fx.n_done, 4);
     fx_start_on(&fx_fake_clock);
 }
-END_TEST
 
-START_TEST(sole_member_does_not_wait)
+TEST(sole_member_does_not_wait, .setup = setup_alone)
 {
     write_keys(3);
     write_keys(1);
     ck_assert_uint_eq(uncommitted(), 4);
-}
-END_TEST
-
-Suite *engine_gather_suite(void)
-{
-    Suite *s = suite_create("engine gather");
-    TCase *t = tcase_create("with a follower");
-    tcase_add_checked_fixture(t, setup_with_follower, teardown);
-    tcase_add_test(t, second_write_does_not_wait);
-    tcase_add_test(t, batch_goes_when_it_is_as_large_as_what_is_uncommitted);
-    tcase_add_loop_test(t, batch_goes_in_the_turn_of_the_commit, 0, 2);
-    tcase_add_test(t, batch_goes_when_its_time_is_up);
-    tcase_add_test(t, forwarded_write_waits_and_is_not_refused);
-    tcase_add_test(t, waiting_write_is_answered_when_the_engine_stops);
-    suite_add_tcase(s, t);
-    t = tcase_create("alone");
-    tcase_add_checked_fixture(t, setup_alone, teardown);
-    tcase_add_test(t, sole_member_does_not_wait);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -55,6 +55,8 @@ static void setup(void)
     ck_assert_uint_eq(answers, 0);
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = fx_teardown);
+
 static void turn_after_ms(uint64_t ms)
 {
     ck_assert_uint_le(engine_deadline_ns(fx.engine), fx_fake.mono + 20 * (uint64_t)NS_PER_MS);
@@ -71,7 +73,7 @@ static void await_answers(unsigned n)
     }
 }
 
-START_TEST(goes_when_it_may)
+TEST(goes_when_it_may)
 {
     char value[8];
     turn_after_ms(1400);
@@ -81,27 +83,24 @@ START_TEST(goes_when_it_may)
     await_answers(1);
     ck_assert(fx_get("/a", value, sizeof(value)));
 }
-END_TEST
 
-START_TEST(is_refused_in_the_end)
+TEST(is_refused_in_the_end)
 {
     turn_after_ms(1500);
     ck_assert_uint_eq(answers, 1);
 }
-END_TEST
 
-START_TEST(is_answered_when_the_engine_stops)
+TEST(is_answered_when_the_engine_stops)
 {
     reason = "etcdserver: server stopped";
     fx_stop();
     ck_assert_uint_eq(answers, 1);
     fx_start_on(&fx_fake_clock);
 }
-END_TEST
 
 /* The first command that needs feature level 2 is held while the level rises. It came after the turn
  * had begun, so its time seems to lie ahead. */
-START_TEST(held_while_the_level_rises)
+TEST(held_while_the_level_rises)
 {
     reason = NULL;
     await_answers(1);
@@ -110,18 +109,4 @@ START_TEST(held_while_the_level_rises)
     fx_fake.mono -= 5;
     engine_step(fx.engine);
     await_answers(2);
-}
-END_TEST
-
-Suite *engine_hold_suite(void)
-{
-    Suite *s = suite_create("engine hold");
-    TCase *t = tcase_create("objections");
-    tcase_add_checked_fixture(t, setup, fx_teardown);
-    tcase_add_test(t, goes_when_it_may);
-    tcase_add_test(t, is_refused_in_the_end);
-    tcase_add_test(t, is_answered_when_the_engine_stops);
-    tcase_add_test(t, held_while_the_level_rises);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -38,6 +38,8 @@ static void teardown(void)
         frame_free(sent[--n_sent]);
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = teardown);
+
 static uint64_t queued(void)
 {
     struct engine_figures f;
@@ -79,7 +81,7 @@ static void fill(size_t room)
     ck_assert_uint_eq(queued(), 4);
 }
 
-START_TEST(bytes_are_bounded)
+TEST(bytes_are_bounded)
 {
     enum { ROOM = LIMIT_SMALL_FRAME + 100 };
     fill(ROOM);
@@ -97,9 +99,8 @@ START_TEST(bytes_are_bounded)
     engine_receive(fx.engine, append_of(LIMIT_SMALL_FRAME + 1));
     ck_assert_uint_eq(queued(), 4);
 }
-END_TEST
 
-START_TEST(who_forwarded_is_refused)
+TEST(who_forwarded_is_refused)
 {
     fill(0);
     engine_receive(fx.engine, forward());
@@ -115,7 +116,6 @@ START_TEST(who_forwarded_is_refused)
     fill(0);
     engine_receive(fx.engine, forward()); /* the engine ends with it unsent */
 }
-END_TEST
 
 static void ask_for_vote(bool disrupt)
 {
@@ -128,7 +128,7 @@ static void ask_for_vote(bool disrupt)
 }
 
 /* Unless the leader itself wishes for another. */
-START_TEST(no_vote_right_after_a_start)
+TEST(no_vote_right_after_a_start)
 {
     fx_stop();
     fx_start_on(&fx_fake_clock);
@@ -140,18 +140,4 @@ START_TEST(no_vote_right_after_a_start)
     ask_for_vote(false);
     ck_assert_uint_eq(n_sent, 2);
     ck_assert_int_eq(sent[1]->message->type, PEER_VOTE_RESULT);
-}
-END_TEST
-
-Suite *engine_inbox_suite(void)
-{
-    Suite *s = suite_create("engine inbox");
-    TCase *t = tcase_create("bytes");
-    tcase_add_checked_fixture(t, setup, teardown);
-    tcase_set_timeout(t, 120);
-    tcase_add_test(t, bytes_are_bounded);
-    tcase_add_test(t, who_forwarded_is_refused);
-    tcase_add_test(t, no_vote_right_after_a_start);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -5,7 +5,7 @@
 #include "cluster/engine/requests/pending_writes.h"
 #include "cluster/recovery/read_progress.h"
 
-START_TEST(waiting_finds_by_number)
+TEST(waiting_finds_by_number)
 {
     struct pending_writes w;
     static struct proposal p[5000];
@@ -28,9 +28,8 @@ START_TEST(waiting_finds_by_number)
     ck_assert_uint_eq(pending_writes_deadline_ns(&w), UINT64_MAX);
     pending_writes_fini(&w);
 }
-END_TEST
 
-START_TEST(a_write_that_was_held_back_times_out_at_its_own_deadline)
+TEST(a_write_that_was_held_back_times_out_at_its_own_deadline)
 {
     static const uint64_t due_s[] = {10, 5, 11, 3, 4};
     static struct proposal p[CP_COUNT(due_s)];
@@ -54,9 +53,8 @@ START_TEST(a_write_that_was_held_back_times_out_at_its_own_deadline)
     ck_assert_uint_eq(pending_writes_deadline_ns(&w), 10 * second);
     pending_writes_fini(&w);
 }
-END_TEST
 
-START_TEST(progress_is_told_once_a_second)
+TEST(progress_is_told_once_a_second)
 {
     struct progress p;
     fx_fake.mono = 5 * (uint64_t)NS_PER_S;
@@ -71,9 +69,8 @@ START_TEST(progress_is_told_once_a_second)
     ck_assert(progress_note(&p, 1000, 0));
     ck_assert(!progress_note(&p, 1001, 0));
 }
-END_TEST
 
-START_TEST(a_lineage_differs_only_where_it_is_known)
+TEST(a_lineage_differs_only_where_it_is_known)
 {
     const struct lineage own = {.n = 2, .terms = {{2, 5, 22}, {3, 10, 33}}};
     struct lineage other = own;
@@ -88,9 +85,8 @@ START_TEST(a_lineage_differs_only_where_it_is_known)
         ck_assert_int_eq(lineage_compare(&own, &other, 12), LINEAGE_DIFFERENT);
     }
 }
-END_TEST
 
-START_TEST(a_snapshot_takes_only_a_lineage_that_fits)
+TEST(a_snapshot_takes_only_a_lineage_that_fits)
 {
     const struct lineage leader = {.n = 3, .terms = {{2, 5, 22}, {3, 10, 33}, {4, 20, 44}}};
     struct lineage own;
@@ -98,18 +94,4 @@ START_TEST(a_snapshot_takes_only_a_lineage_that_fits)
     ck_assert(own.n == 2 && own.terms[1].id == 33);
     lineage_rebase(&own, 15, 2, &leader);
     ck_assert(own.n == 1 && own.terms[0].first == 15 && own.terms[0].id == 0);
-}
-END_TEST
-
-Suite *engine_parts_suite(void)
-{
-    Suite *s = suite_create("engine parts");
-    TCase *t = tcase_create("parts");
-    tcase_add_test(t, waiting_finds_by_number);
-    tcase_add_test(t, a_write_that_was_held_back_times_out_at_its_own_deadline);
-    tcase_add_test(t, progress_is_told_once_a_second);
-    tcase_add_test(t, a_lineage_differs_only_where_it_is_known);
-    tcase_add_test(t, a_snapshot_takes_only_a_lineage_that_fits);
-    suite_add_tcase(s, t);
-    return s;
 }

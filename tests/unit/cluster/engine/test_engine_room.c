@@ -57,9 +57,11 @@ static void teardown(void)
     fx_teardown();
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = teardown);
+
 /* A write that is in the log is told that it may still come, and it does; those behind it are
  * refused, reads go on; and writes are taken again without a start once there is room. */
-START_TEST(no_room)
+TEST(no_room, .times = 3)
 {
     static const int errnums[] = {ENOSPC, EROFS, EIO};
     static const char *const words[] = {"No space left on device; free some space on this file system",
@@ -94,7 +96,6 @@ START_TEST(no_room)
     fx_unwatch();
     fx_free_done();
 }
-END_TEST
 
 /* ---- a disk that stands still ---- */
 
@@ -115,7 +116,7 @@ static void setup_still(void)
 
 /* More waits than the log takes: the engine goes on, and so do the writes once the disk does. Those
  * whose time is up by then are told so. */
-START_TEST(disk_stands_still)
+TEST(disk_stands_still, .setup = setup_still)
 {
     char *large = mem_alloc(LARGE_BYTES + 1);
     char value[16];
@@ -138,21 +139,4 @@ START_TEST(disk_stands_still)
     ck_assert(fx_get("/after", value, sizeof(value)));
     fx_free_done();
     mem_free(large);
-}
-END_TEST
-
-Suite *engine_room_suite(void)
-{
-    Suite *s = suite_create("engine room");
-    TCase *t = tcase_create("room");
-    tcase_add_checked_fixture(t, setup, teardown);
-    tcase_set_timeout(t, 60);
-    tcase_add_loop_test(t, no_room, 0, 3);
-    suite_add_tcase(s, t);
-    t = tcase_create("stands still");
-    tcase_add_checked_fixture(t, setup_still, teardown);
-    tcase_set_timeout(t, 300);
-    tcase_add_test(t, disk_stands_still);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -2,11 +2,11 @@
  * says.
  */
 #include "engine_rig.h"
-#include "under_sanitizer.h"
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/engine/parts_priv.h"
+#include "test.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -89,6 +89,8 @@ static void setup(void)
     start();
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = fx_teardown);
+
 /* All that can be done now. */
 static void turns(void)
 {
@@ -140,7 +142,7 @@ static void fill(void)
 }
 
 /* What was due stays due: nobody has to write half a snapshot more before the next try. */
-START_TEST(failed_snapshot_is_tried_again)
+TEST(failed_snapshot_is_tried_again)
 {
     fill();
     uint64_t before = figure(FIGURE_SNAPSHOT_INDEX);
@@ -155,7 +157,6 @@ START_TEST(failed_snapshot_is_tried_again)
     ck_assert_uint_gt(figure(FIGURE_SNAPSHOT_INDEX), before);
     ck_assert_uint_eq(figure(FIGURE_SNAPSHOT_FAILED), 1);
 }
-END_TEST
 
 static struct log_entry member_entry(enum command_kind kind, uint64_t id)
 {
@@ -167,7 +168,7 @@ static struct log_entry member_entry(enum command_kind kind, uint64_t id)
 
 /* Both were killed between the removal of one and the change of the configuration: that one's vote
  * is needed, and only the log says where it is. */
-START_TEST(who_leaves_is_found_in_the_log)
+TEST(who_leaves_is_found_in_the_log)
 {
     struct engine *e = fx.engine;
     struct consensus_members now;
@@ -188,7 +189,6 @@ START_TEST(who_leaves_is_found_in_the_log)
     for (size_t i = 0; i < CP_COUNT(log); i++)
         blob_unref(log[i].payload);
 }
-END_TEST
 
 static const struct {
     const char *known, *named;
@@ -202,7 +202,7 @@ static const struct {
     {"https://a:1", "http://b:1,https://c:1", true, "https://a:1 https://c:1 "},
 };
 
-START_TEST(named_urls_serve_until_the_table_is_as_new)
+TEST(named_urls_serve_until_the_table_is_as_new, .times = CP_COUNT(named_urls))
 {
     struct engine *e = fx.engine;
     struct command c = {.kind = COMMAND_MEMBER_ADD, .member.id = 2};
@@ -220,10 +220,9 @@ START_TEST(named_urls_serve_until_the_table_is_as_new)
     write_one("/k");
     ck_assert_uint_eq(told.n > 0 ? told.n_urls : 0, c.member.n_peer_urls);
 }
-END_TEST
 
 /* A member that is started often would let its log grow for ever. */
-START_TEST(log_of_before_the_start_counts)
+TEST(log_of_before_the_start_counts)
 {
     bool taken = false;
     fill();
@@ -234,11 +233,10 @@ START_TEST(log_of_before_the_start_counts)
     }
     ck_assert(taken);
 }
-END_TEST
 
 /* The one that is due has not begun when the member stops: it is broken off, and taken after the
  * next start. */
-START_TEST(stop_breaks_a_snapshot_off)
+TEST(stop_breaks_a_snapshot_off)
 {
     fill();
     static char value[1000];
@@ -261,11 +259,10 @@ START_TEST(stop_breaks_a_snapshot_off)
     turns();
     ck_assert_uint_gt(figure(FIGURE_SNAPSHOT_INDEX), before);
 }
-END_TEST
 
 /* The same for one that a leader sent: what it was read of is dropped, and nothing else happens.
  * The next start finds the file. */
-START_TEST(stop_breaks_an_install_off)
+TEST(stop_breaks_an_install_off)
 {
     fill();
     struct engine *e = fx.engine;
@@ -281,10 +278,9 @@ START_TEST(stop_breaks_an_install_off)
     start();
     ck_assert_uint_eq(fx.engine->snapshots.newest.index, mark.index);
 }
-END_TEST
 
 /* What the leader sent is durable, and only this process is short of something: that passes. */
-START_TEST(install_is_tried_again)
+TEST(install_is_tried_again)
 {
     fill();
     struct engine *e = fx.engine;
@@ -304,9 +300,8 @@ START_TEST(install_is_tried_again)
     ck_assert(e->install.job->is_loaded);
     install_finish(&e->install); /* consensus, which did not ask for it, is not told */
 }
-END_TEST
 
-START_TEST(stop_drops_an_install_that_waits)
+TEST(stop_drops_an_install_that_waits)
 {
     fill();
     struct engine *e = fx.engine;
@@ -321,10 +316,9 @@ START_TEST(stop_drops_an_install_that_waits)
     start();
     ck_assert_uint_eq(fx.engine->snapshots.newest.index, mark.index);
 }
-END_TEST
 
 /* A member looks again after an election timeout. A second announcement would cost an index. */
-START_TEST(removed_member_does_not_announce_itself)
+TEST(removed_member_does_not_announce_itself)
 {
     struct engine *e = fx.engine;
     struct state_machine state = {.members.table.level = FEATURE_LEVEL_FIRST};
@@ -335,10 +329,9 @@ START_TEST(removed_member_does_not_announce_itself)
     ck_assert_uint_eq(e->writes.batch.n, 0);
     member_table_fini(&state.members.table);
 }
-END_TEST
 
 /* So long ago that the time that is left does not fit into 64 bits: due at once. */
-START_TEST(expiry_of_long_ago_is_due)
+TEST(expiry_of_long_ago_is_due)
 {
     struct store_op op = fx_put("/a", "1");
     write_one("/a");
@@ -358,7 +351,6 @@ START_TEST(expiry_of_long_ago_is_due)
     char value[16];
     ck_assert(!fx_get("/a", value, sizeof(value)));
 }
-END_TEST
 
 static unsigned lines_with(FILE *log, const char *word)
 {
@@ -370,8 +362,9 @@ static unsigned lines_with(FILE *log, const char *word)
     return n;
 }
 
-/* It is tried again fifty times a second, for as long as the disk stands still. */
-START_TEST(log_that_is_behind_says_so_seldom)
+/* It is tried again fifty times a second, for as long as the disk stands still.
+ * The thread sanitizer would see many large entries, and no thread of the engine. */
+TEST(log_that_is_behind_says_so_seldom, .unless = UNDER_THREAD_SANITIZER)
 {
     char *large = mem_alloc(LARGE_BYTES + 1);
     unsigned n = WAL_PENDING_BYTES / LARGE_BYTES;
@@ -395,27 +388,4 @@ START_TEST(log_that_is_behind_says_so_seldom)
     fx_free_done();
     fclose(log);
     mem_free(large);
-}
-END_TEST
-
-Suite *engine_steps_suite(void)
-{
-    Suite *s = suite_create("engine steps");
-    TCase *t = tcase_create("steps");
-    tcase_add_checked_fixture(t, setup, fx_teardown);
-    tcase_set_timeout(t, 120);
-    tcase_add_test(t, failed_snapshot_is_tried_again);
-    tcase_add_test(t, who_leaves_is_found_in_the_log);
-    tcase_add_loop_test(t, named_urls_serve_until_the_table_is_as_new, 0, CP_COUNT(named_urls));
-    tcase_add_test(t, log_of_before_the_start_counts);
-    tcase_add_test(t, stop_breaks_a_snapshot_off);
-    tcase_add_test(t, stop_breaks_an_install_off);
-    tcase_add_test(t, install_is_tried_again);
-    tcase_add_test(t, stop_drops_an_install_that_waits);
-    tcase_add_test(t, removed_member_does_not_announce_itself);
-    tcase_add_test(t, expiry_of_long_ago_is_due);
-    if (!UNDER_THREAD_SANITIZER) /* many large entries, and no thread of the engine */
-        tcase_add_test(t, log_that_is_behind_says_so_seldom);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -17,6 +17,8 @@ static void setup(void)
     fx_setup_on(&io, 0);
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = fx_teardown);
+
 /* ---- who ran the turn ---- */
 
 static struct {
@@ -73,20 +75,18 @@ static bool read_here(unsigned n)
 }
 
 /* Unless the engine's own thread wakes up at that moment, which it does now and then. */
-START_TEST(whoever_brings_work_runs_the_turn)
+TEST(whoever_brings_work_runs_the_turn)
 {
     while (!read_here(1))
         continue;
     while (!read_here(TURNS_MAIL))
         continue;
 }
-END_TEST
 
-START_TEST(much_work_is_left_to_the_engine)
+TEST(much_work_is_left_to_the_engine)
 {
     ck_assert(!read_here(TURNS_MAIL + 1));
 }
-END_TEST
 
 static void on_written(struct proposal *p)
 {
@@ -117,16 +117,15 @@ static bool write_there(unsigned n)
     return strcmp(ran.name, "wal") == 0;
 }
 
-START_TEST(the_log_thread_answers_writes)
+TEST(the_log_thread_answers_writes)
 {
     while (!write_there(1))
         continue;
     while (!write_there(TURNS_MAIL))
         continue;
 }
-END_TEST
 
-START_TEST(a_large_write_is_left_to_the_engine)
+TEST(a_large_write_is_left_to_the_engine)
 {
     static char value[TURNS_MAIL_BYTES + 1];
     memset(value, 'x', TURNS_MAIL_BYTES);
@@ -142,12 +141,11 @@ START_TEST(a_large_write_is_left_to_the_engine)
     event_unref(p->event);
     mem_free(p);
 }
-END_TEST
 
 /* ---- a disk that stands still ---- */
 
 /* It holds up neither who brings a write, nor its time-out, nor reads that come after it. */
-START_TEST(nobody_waits_for_the_disk)
+TEST(nobody_waits_for_the_disk)
 {
     struct quorum_read r = {.done = on_confirmed};
     fx_stop();
@@ -174,20 +172,4 @@ START_TEST(nobody_waits_for_the_disk)
     ck_assert_int_eq(fx_run(fx_put("/a", "3"))->code, V2_OK);
     fx_free_done();
     buf_fini(&r.cause);
-}
-END_TEST
-
-Suite *engine_turns_suite(void)
-{
-    Suite *s = suite_create("engine turns");
-    TCase *t = tcase_create("turns");
-    tcase_add_checked_fixture(t, setup, fx_teardown);
-    tcase_set_timeout(t, 60);
-    tcase_add_test(t, whoever_brings_work_runs_the_turn);
-    tcase_add_test(t, much_work_is_left_to_the_engine);
-    tcase_add_test(t, the_log_thread_answers_writes);
-    tcase_add_test(t, a_large_write_is_left_to_the_engine);
-    tcase_add_test(t, nobody_waits_for_the_disk);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -71,15 +71,16 @@ static void setup(void)
     fx_fake.mono += TTL_S / 3 * (uint64_t)NS_PER_S;
 }
 
-START_TEST(the_first_one_goes_at_once)
+TEST_DEFAULTS(.setup = setup, .teardown = fx_teardown);
+
+TEST(the_first_one_goes_at_once)
 {
     leave_lease(LEASE_RENEW);
     ck_assert_uint_eq(turn_after(0), 1);
     await_answers(2);
 }
-END_TEST
 
-START_TEST(those_behind_it_go_together)
+TEST(those_behind_it_go_together)
 {
     leave_lease(LEASE_RENEW);
     ck_assert_uint_eq(turn_after(0), 1);
@@ -92,9 +93,8 @@ START_TEST(those_behind_it_go_together)
     ck_assert_uint_eq(turn_after(10 * MS), 9);
     await_answers(11);
 }
-END_TEST
 
-START_TEST(heartbeats_go_together)
+TEST(heartbeats_go_together)
 {
     for (unsigned i = 0; i < 3; i++) {
         struct proposal *p = mem_zalloc(sizeof(*p));
@@ -108,9 +108,8 @@ START_TEST(heartbeats_go_together)
     ck_assert_uint_eq(turn_after(GATHERED), 2);
     await_answers(4);
 }
-END_TEST
 
-START_TEST(many_do_not_wait)
+TEST(many_do_not_wait)
 {
     leave_lease(LEASE_RENEW);
     ck_assert_uint_eq(turn_after(0), 1);
@@ -119,9 +118,8 @@ START_TEST(many_do_not_wait)
     ck_assert_uint_eq(turn_after(0), 16);
     await_answers(18);
 }
-END_TEST
 
-START_TEST(they_go_with_another_write)
+TEST(they_go_with_another_write)
 {
     leave_lease(LEASE_RENEW);
     ck_assert_uint_eq(turn_after(0), 1);
@@ -131,9 +129,8 @@ START_TEST(they_go_with_another_write)
     ck_assert_uint_eq(turn_after(MS), 2);
     await_answers(4);
 }
-END_TEST
 
-START_TEST(a_late_one_does_not_wait)
+TEST(a_late_one_does_not_wait)
 {
     leave_lease(LEASE_RENEW);
     ck_assert_uint_eq(turn_after(0), 1);
@@ -145,9 +142,8 @@ START_TEST(a_late_one_does_not_wait)
     ck_assert_uint_eq(turn_after(0), 1);
     await_answers(4);
 }
-END_TEST
 
-START_TEST(they_are_answered_when_the_engine_stops)
+TEST(they_are_answered_when_the_engine_stops)
 {
     leave_lease(LEASE_RENEW);
     (void)turn_after(0);
@@ -157,10 +153,9 @@ START_TEST(they_are_answered_when_the_engine_stops)
     ck_assert_uint_eq(answers, 3);
     fx_start_on(&fx_fake_clock);
 }
-END_TEST
 
 /* Nobody writes, and the member restarts again and again. */
-START_TEST(a_lease_ends_in_time_despite_restarts)
+TEST(a_lease_ends_in_time_despite_restarts, .times = 3)
 {
     static const uint64_t term_ms[] = {25000, 9000, 1700};
     char value[8];
@@ -183,7 +178,6 @@ START_TEST(a_lease_ends_in_time_despite_restarts)
     }
     ck_assert_uint_ge(led_ms, TTL_S * 1000);
 }
-END_TEST
 
 #define DUE_KEYS 6000
 
@@ -212,17 +206,16 @@ static void commit(void)
     }
 }
 
-START_TEST(many_keys_expire_with_one_commit)
+TEST(many_keys_expire_with_one_commit)
 {
     write_keys("k", 3000, 1);
     ck_assert_uint_eq(turn_after(2000 * MS), 7);
     commit();
     ck_assert_uint_eq(engine_count(fx.engine, COUNT_EXPIRE), 3000);
 }
-END_TEST
 
 /* The lease is due in 23.75 s. The write that waits must not spoil the order. */
-START_TEST(a_lease_does_not_wait_for_keys_that_were_due_later)
+TEST(a_lease_does_not_wait_for_keys_that_were_due_later, .times = 2)
 {
     char value[8];
     unsigned earlier = 300 * (unsigned)_i;
@@ -237,24 +230,4 @@ START_TEST(a_lease_does_not_wait_for_keys_that_were_due_later)
     while (engine_count(fx.engine, COUNT_EXPIRE) < earlier + DUE_KEYS + 1)
         commit();
     ck_assert_uint_le(fx.engine->state.clocks.lease_ns, fx_fake.mono);
-}
-END_TEST
-
-Suite *renewals_suite(void)
-{
-    Suite *s = suite_create("renewals");
-    TCase *t = tcase_create("renewals");
-    tcase_add_checked_fixture(t, setup, fx_teardown);
-    tcase_add_test(t, the_first_one_goes_at_once);
-    tcase_add_test(t, those_behind_it_go_together);
-    tcase_add_test(t, heartbeats_go_together);
-    tcase_add_test(t, many_do_not_wait);
-    tcase_add_test(t, they_go_with_another_write);
-    tcase_add_test(t, a_late_one_does_not_wait);
-    tcase_add_test(t, they_are_answered_when_the_engine_stops);
-    tcase_add_loop_test(t, a_lease_ends_in_time_despite_restarts, 0, 3);
-    tcase_add_test(t, many_keys_expire_with_one_commit);
-    tcase_add_loop_test(t, a_lease_does_not_wait_for_keys_that_were_due_later, 0, 2);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -6,8 +6,8 @@
 #include "base/mailbox.h"
 #include "cluster/engine/engine.h"
 #include "data/codec/command.h"
+#include "test.h"
 
-#include <check.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -115,9 +115,3 @@ void trio_watch(struct trio_watch *t, unsigned i, const char *path);
 /* Until it has been told of INDEX, or was ended (false). */
 bool trio_watch_until(struct trio_watch *t, uint64_t index);
 void trio_unwatch(struct trio_watch *t);
-
-/* One more of S: SETUP, and all that runs is torn down. */
-TCase *trio_case(Suite *s, const char *name, void (*setup)(void));
-Suite *cluster_alone_suite(void);
-Suite *cluster_level_suite(void);
-Suite *cluster_members_suite(void);

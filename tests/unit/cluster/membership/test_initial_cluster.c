@@ -3,11 +3,10 @@
 #include "cluster/membership/remote_members.h"
 
 #include "base/mem.h"
+#include "test.h"
 
-#include <check.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #define THREE "m1=http://127.0.0.1:23801,m2=http://127.0.0.1:23802,m3=http://127.0.0.1:23803"
 
@@ -20,7 +19,7 @@ static struct initial_cluster parse(const char *text, const char *token)
     return f;
 }
 
-START_TEST(ids_of_etcd)
+TEST(ids_of_etcd)
 {
     struct initial_cluster f = parse("default=http://localhost:2380", "etcd-cluster");
     ck_assert_uint_eq(f.founders[0].id, UINT64_C(0x8e9e05c52164694d));
@@ -34,9 +33,8 @@ START_TEST(ids_of_etcd)
     ck_assert_uint_eq(f.cluster_id, UINT64_C(0x64d937c925e41b58));
     initial_cluster_fini(&f);
 }
-END_TEST
 
-START_TEST(order_does_not_matter)
+TEST(order_does_not_matter)
 {
     struct initial_cluster a = parse("x=http://a:1,y=http://b:1,x=http://a:2", "t");
     struct initial_cluster b = parse(" y=http://b:1, x=HTTP://a:2,x = http://a:1", "t");
@@ -47,7 +45,6 @@ START_TEST(order_does_not_matter)
     initial_cluster_fini(&a);
     initial_cluster_fini(&b);
 }
-END_TEST
 
 static const struct {
     const char *text, *error;
@@ -66,7 +63,7 @@ static const struct {
     {"x=http://a:1,x=HTTP://a:1", "has duplicate url"},
 };
 
-START_TEST(texts)
+TEST(texts, .times = CP_COUNT(wrong))
 {
     struct initial_cluster f;
     struct err e = {0};
@@ -78,7 +75,6 @@ START_TEST(texts)
                       wrong[_i].text, e.text);
     initial_cluster_fini(&f);
 }
-END_TEST
 
 /* N members, or N URLs of one. */
 static char *many(unsigned n, bool of_one)
@@ -91,7 +87,7 @@ static char *many(unsigned n, bool of_one)
     return text;
 }
 
-START_TEST(limits)
+TEST(limits, .times = 4)
 {
     static const struct {
         unsigned n;
@@ -108,10 +104,9 @@ START_TEST(limits)
     initial_cluster_fini(&f);
     mem_free(text);
 }
-END_TEST
 
 /* Two were added before either has started. */
-START_TEST(without_names)
+TEST(without_names)
 {
     struct initial_cluster f = parse("=http://a:1,=http://b:1,x=http://c:1", "t");
     ck_assert_uint_eq(f.n, 3);
@@ -119,9 +114,8 @@ START_TEST(without_names)
     ck_assert_uint_eq(f.founders[1].n_peer_urls, 1);
     initial_cluster_fini(&f);
 }
-END_TEST
 
-START_TEST(self)
+TEST(self, .times = 3)
 {
     static const struct {
         const char *name, *url, *error;
@@ -144,7 +138,6 @@ START_TEST(self)
         ck_assert_msg(rv == ERR_USAGE && strstr(e.text, rows[_i].error) != NULL, "%s", e.text);
     initial_cluster_fini(&f);
 }
-END_TEST
 
 /* ---- rosters ---- */
 
@@ -153,7 +146,7 @@ END_TEST
     "\"clientURLs\":[\"http://127.0.0.1:23792\"]},{\"id\":18446744073709551615,\"peerURLs\":"      \
     "[\"http://127.0.0.1:23801\"],\"isLearner\":false}]\n"
 
-START_TEST(an_answer_of_etcd)
+TEST(an_answer_of_etcd)
 {
     struct remote_members r;
     struct err e = {0};
@@ -167,7 +160,6 @@ START_TEST(an_answer_of_etcd)
     ck_assert_uint_eq(r.m[1].n_client_urls, 0);
     remote_members_fini(&r);
 }
-END_TEST
 
 static const char *const no_rosters[] = {
     "",
@@ -186,16 +178,15 @@ static const char *const no_rosters[] = {
     "[{\"id\":7}",
 };
 
-START_TEST(no_answer)
+TEST(no_answer, .times = CP_COUNT(no_rosters))
 {
     struct remote_members r;
     struct err e = {0};
     ck_assert_int_eq(remote_members_parse(&r, span_of(no_rosters[_i]), 7, &e), ERR_MALFORMED);
     remote_members_fini(&r);
 }
-END_TEST
 
-START_TEST(remote_members_limits)
+TEST(remote_members_limits)
 {
     struct remote_members r;
     struct err e = {0};
@@ -219,7 +210,6 @@ START_TEST(remote_members_limits)
     ck_assert_int_eq(remote_members_parse(&r, buf_as_span(&b), 7, &e), ERR_MALFORMED);
     buf_fini(&b);
 }
-END_TEST
 
 /* "ID NAME PEER-URL CLIENT-URL|-" each, hexadecimal. */
 static void add_to_roster(struct buf *b, const char *row)
@@ -269,7 +259,7 @@ static const struct {
     {"too many named", true, 7, {M1, M2}, "member count is unequal: --initial-cluster names 3"},
 };
 
-START_TEST(verdict)
+TEST(verdict, .times = CP_COUNT(verdicts))
 {
     struct initial_cluster f = parse(THREE, "tok");
     struct buf b = {0};
@@ -295,7 +285,6 @@ START_TEST(verdict)
     buf_fini(&b);
     initial_cluster_fini(&f);
 }
-END_TEST
 
 static struct remote_members remote_members_of(const char *const *rows)
 {
@@ -312,7 +301,7 @@ static struct remote_members remote_members_of(const char *const *rows)
 }
 
 /* One member may know of an addition that another one has not applied yet. */
-START_TEST(one_who_knows_is_enough)
+TEST(one_who_knows_is_enough)
 {
     struct initial_cluster f = parse(THREE, "tok");
     struct remote_members late = remote_members_of((const char *[]){M1, M3, NULL});
@@ -335,11 +324,10 @@ START_TEST(one_who_knows_is_enough)
     remote_members_fini(&knows);
     initial_cluster_fini(&f);
 }
-END_TEST
 
 /* Who was killed before its first snapshot had come, but after it had said who it is; another one
  * was removed meanwhile. */
-START_TEST(joins_again_with_its_log)
+TEST(joins_again_with_its_log)
 {
     struct initial_cluster f = parse(THREE, "tok");
     struct remote_members r =
@@ -354,29 +342,4 @@ START_TEST(joins_again_with_its_log)
         ERR_FOREIGN);
     remote_members_fini(&r);
     initial_cluster_fini(&f);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *s = suite_create("initial");
-    TCase *c = tcase_create("initial");
-    tcase_add_test(c, ids_of_etcd);
-    tcase_add_test(c, order_does_not_matter);
-    tcase_add_loop_test(c, texts, 0, (int)CP_COUNT(wrong));
-    tcase_add_loop_test(c, limits, 0, 4);
-    tcase_add_test(c, without_names);
-    tcase_add_loop_test(c, self, 0, 3);
-    tcase_add_test(c, an_answer_of_etcd);
-    tcase_add_test(c, one_who_knows_is_enough);
-    tcase_add_test(c, joins_again_with_its_log);
-    tcase_add_loop_test(c, no_answer, 0, (int)CP_COUNT(no_rosters));
-    tcase_add_test(c, remote_members_limits);
-    tcase_add_loop_test(c, verdict, 0, (int)CP_COUNT(verdicts));
-    suite_add_tcase(s, c);
-    SRunner *r = srunner_create(s);
-    srunner_run_all(r, CK_ENV);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

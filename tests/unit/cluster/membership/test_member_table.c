@@ -2,8 +2,8 @@
 #include "cluster/membership/member_table.h"
 
 #include "base/mem.h"
+#include "test.h"
 
-#include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -18,6 +18,8 @@ static void teardown(void)
 {
     member_table_fini(&t);
 }
+
+TEST_DEFAULTS(.setup = setup, .teardown = teardown);
 
 static struct command about(enum command_kind kind, uint64_t id, const char *url)
 {
@@ -56,7 +58,7 @@ static struct command publish(uint64_t id, const char *name, const char *peer, c
     return c;
 }
 
-START_TEST(a_life)
+TEST(a_life)
 {
     expect(about(COMMAND_MEMBER_ADD, 7, "http://a:1"), MEMBER_DONE, 1);
     expect_urls(7, "", "http://a:1", NULL);
@@ -71,9 +73,8 @@ START_TEST(a_life)
     ck_assert_ptr_null(member_find(&t, 7));
     ck_assert(member_was_removed(&t, 7));
 }
-END_TEST
 
-START_TEST(refusals)
+TEST(refusals)
 {
     expect(about(COMMAND_MEMBER_ADD, 7, "http://a:1"), MEMBER_DONE, 1);
     expect(about(COMMAND_MEMBER_ADD, 7, "http://b:1"), MEMBER_EXISTS, 0);
@@ -85,9 +86,8 @@ START_TEST(refusals)
     expect(publish(9, "nine", "http://n:1", "http://n:2"), MEMBER_UNKNOWN, 1);
     ck_assert_uint_eq(t.n, 2);
 }
-END_TEST
 
-START_TEST(removed_is_for_ever)
+TEST(removed_is_for_ever)
 {
     expect(about(COMMAND_MEMBER_ADD, 7, "http://a:1"), MEMBER_DONE, 1);
     expect(about(COMMAND_MEMBER_REMOVE, 7, NULL), MEMBER_DONE, 2);
@@ -97,9 +97,8 @@ START_TEST(removed_is_for_ever)
     expect(publish(7, "seven", "http://a:1", "http://c:1"), MEMBER_GONE, 1);
     expect(about(COMMAND_MEMBER_ADD, 8, "http://a:1"), MEMBER_DONE, 1); /* the URL is free again */
 }
-END_TEST
 
-START_TEST(founders_cost_nothing_more)
+TEST(founders_cost_nothing_more)
 {
     ck_assert(member_add(&t, 1));
     ck_assert(!member_add(&t, 1));
@@ -109,9 +108,8 @@ START_TEST(founders_cost_nothing_more)
     expect_urls(1, "one", "http://a:1", NULL);
     expect(c, MEMBER_EXISTS, 0);
 }
-END_TEST
 
-START_TEST(what_was_published)
+TEST(what_was_published)
 {
     struct command c = publish(3, "x", "http://a:1", "http://c:1");
     ck_assert(!member_has(&t, &c.member));
@@ -122,9 +120,8 @@ START_TEST(what_was_published)
     c.member.client_urls[0] = SPAN("http://c:2");
     ck_assert(!member_has(&t, &c.member));
 }
-END_TEST
 
-START_TEST(members_at_the_limit)
+TEST(members_at_the_limit)
 {
     char url[32];
     for (unsigned i = 1; i <= LIMIT_MEMBERS; i++) {
@@ -137,9 +134,8 @@ START_TEST(members_at_the_limit)
     expect(about(COMMAND_MEMBER_REMOVE, 5, NULL), MEMBER_DONE, 2);
     expect(about(COMMAND_MEMBER_ADD, 1000, "http://b:1"), MEMBER_DONE, 1);
 }
-END_TEST
 
-START_TEST(removed_at_the_limit)
+TEST(removed_at_the_limit)
 {
     for (uint64_t i = LIMIT_REMOVED + 1; i > 2; i--)
         ck_assert(member_forbid(&t, i));
@@ -151,10 +147,9 @@ START_TEST(removed_at_the_limit)
     ck_assert(member_was_removed(&t, 1) && !member_was_removed(&t, 2));
     ck_assert(member_was_removed(&t, LIMIT_REMOVED + 1));
 }
-END_TEST
 
 /* The last places are kept for those who are there. */
-START_TEST(everybody_can_be_removed_at_the_limit)
+TEST(everybody_can_be_removed_at_the_limit)
 {
     for (uint64_t i = LIMIT_REMOVED + 2; i > 4; i--)
         ck_assert(member_forbid(&t, i));
@@ -164,26 +159,4 @@ START_TEST(everybody_can_be_removed_at_the_limit)
     expect(about(COMMAND_MEMBER_REMOVE, 1, NULL), MEMBER_DONE, 2);
     expect(about(COMMAND_MEMBER_REMOVE, 2, NULL), MEMBER_DONE, 2);
     ck_assert(member_was_removed(&t, 1) && member_was_removed(&t, 2));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *s = suite_create("member");
-    TCase *c = tcase_create("table");
-    tcase_add_checked_fixture(c, setup, teardown);
-    tcase_add_test(c, a_life);
-    tcase_add_test(c, refusals);
-    tcase_add_test(c, removed_is_for_ever);
-    tcase_add_test(c, founders_cost_nothing_more);
-    tcase_add_test(c, what_was_published);
-    tcase_add_test(c, members_at_the_limit);
-    tcase_add_test(c, removed_at_the_limit);
-    tcase_add_test(c, everybody_can_be_removed_at_the_limit);
-    suite_add_tcase(s, c);
-    SRunner *r = srunner_create(s);
-    srunner_run_all(r, CK_ENV);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

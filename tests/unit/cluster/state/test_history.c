@@ -7,8 +7,8 @@
 #include "data/codec/txn.h"
 #include "data/store/history/rollback.h"
 #include "store_look.h"
+#include "test.h"
 
-#include <check.h>
 #include <stdio.h>
 
 #define START_NS (1800000000 * NS_PER_S) /* 2027-01-15T08:00:00Z */
@@ -29,6 +29,8 @@ static void teardown(void)
     replica_free(member);
     buf_fini(&text);
 }
+
+TEST_DEFAULTS(.setup = setup, .teardown = teardown);
 
 static const struct version *newest(void)
 {
@@ -121,7 +123,7 @@ static struct store_stats stats(void)
     return s;
 }
 
-START_TEST(rules_do_not_nest_and_are_limited)
+TEST(rules_do_not_nest_and_are_limited)
 {
     for (unsigned i = 0; i < PAST_RULES_MAX - 1; i++) {
         char key[32];
@@ -137,9 +139,8 @@ START_TEST(rules_do_not_nest_and_are_limited)
     ck_assert_int_eq(change_rule("/s", (struct past_op){.verb = PAST_OFF}), V2_NO_HISTORY);
     ck_assert_uint_eq(version_index(newest()), PAST_RULES_MAX + 1);
 }
-END_TEST
 
-START_TEST(old_changes_go_by_stamps)
+TEST(old_changes_go_by_stamps)
 {
     keep("/a", 100, 0);
     put("/a/k", "1", 0);
@@ -153,9 +154,8 @@ START_TEST(old_changes_go_by_stamps)
     ck_assert(rule()->used == 0 && past_rules_next_trim(member->state.store) == STORE_NEVER);
     ck_assert(index_at(49) == 0 && index_at(50) == 5);
 }
-END_TEST
 
-START_TEST(a_change_larger_than_the_rule_only_advances_oldest)
+TEST(a_change_larger_than_the_rule_only_advances_oldest)
 {
     keep("/a", 0, 1000);
     put_many(20);
@@ -163,9 +163,8 @@ START_TEST(a_change_larger_than_the_rule_only_advances_oldest)
     remove_tree("/a");
     ck_assert(rule()->n_changes == 0 && rule()->oldest == 22);
 }
-END_TEST
 
-START_TEST(a_refresh_is_a_change_only_if_it_adds_a_ttl)
+TEST(a_refresh_is_a_change_only_if_it_adds_a_ttl)
 {
     keep("/a", 0, 0);
     put("/a/k", "1", 0);
@@ -173,9 +172,8 @@ START_TEST(a_refresh_is_a_change_only_if_it_adds_a_ttl)
     put("/a/k", "", OP_REFRESH | OP_HAS_TTL);
     ck_assert_uint_eq(rule()->n_changes, 2);
 }
-END_TEST
 
-START_TEST(a_refresh_that_loses_a_lease_is_a_change)
+TEST(a_refresh_that_loses_a_lease_is_a_change)
 {
     keep("/a", 0, 0);
     apply((struct command){.kind = COMMAND_LEASE,
@@ -183,9 +181,8 @@ START_TEST(a_refresh_that_loses_a_lease_is_a_change)
     put("/a/lock", "", OP_REFRESH);
     ck_assert_uint_eq(rule()->n_changes, 2);
 }
-END_TEST
 
-START_TEST(the_removal_of_a_parent_is_clipped)
+TEST(the_removal_of_a_parent_is_clipped)
 {
     keep("/p/a", 0, 0);
     keep("/p/b", 0, 0);
@@ -204,9 +201,8 @@ START_TEST(the_removal_of_a_parent_is_clipped)
     const char *page = changes("/", UINT64_MAX, 1);
     ck_assert(strstr(page, "\"/p/a\"") != NULL && strstr(page, "\"/p/b\"") != NULL);
 }
-END_TEST
 
-START_TEST(times_that_a_restore_jumps_cannot_be_read)
+TEST(times_that_a_restore_jumps_cannot_be_read)
 {
     keep("/a", 0, 0);
     now_s = 10;
@@ -215,9 +211,8 @@ START_TEST(times_that_a_restore_jumps_cannot_be_read)
     expire_at(50);
     ck_assert(index_at(10) != 0 && index_at(11) == 0 && index_at(49) == 0 && index_at(60) == 102);
 }
-END_TEST
 
-START_TEST(a_large_rollback_goes_in_steps)
+TEST(a_large_rollback_goes_in_steps)
 {
     put_many(TXN_OPS_MAX + 1);
     keep("/a", 0, 0);
@@ -235,9 +230,8 @@ START_TEST(a_large_rollback_goes_in_steps)
     }
     ck_assert_uint_eq(stats().files, TXN_OPS_MAX + 1);
 }
-END_TEST
 
-START_TEST(what_expired_with_a_parent_of_the_rule_is_not_revived)
+TEST(what_expired_with_a_parent_of_the_rule_is_not_revived)
 {
     struct rollback r;
     keep("/p/a", 0, 0);
@@ -248,9 +242,8 @@ START_TEST(what_expired_with_a_parent_of_the_rule_is_not_revived)
     ck_assert(r.txn.then.n == 0 && r.left_alone == 1);
     rollback_fini(&r);
 }
-END_TEST
 
-START_TEST(memory_returns_after_a_compaction)
+TEST(memory_returns_after_a_compaction)
 {
     keep("/a", 0, 0);
     const struct store_stats empty = stats();
@@ -262,9 +255,8 @@ START_TEST(memory_returns_after_a_compaction)
     ck_assert_uint_eq(stats().data_bytes, empty.data_bytes);
     ck_assert_uint_le(stats().memory_bytes, empty.memory_bytes + 1024);
 }
-END_TEST
 
-START_TEST(history_grows_as_foreseen_unless_memory_is_full)
+TEST(history_grows_as_foreseen_unless_memory_is_full)
 {
     struct command write = put_command("/a/b/k", "1", 0);
     keep("/a", 0, 0);
@@ -281,9 +273,8 @@ START_TEST(history_grows_as_foreseen_unless_memory_is_full)
         ck_assert_uint_eq(rule()->n_changes, 2);
     }
 }
-END_TEST
 
-START_TEST(a_new_ttl_changes_the_tree_index_below_a_rule)
+TEST(a_new_ttl_changes_the_tree_index_below_a_rule)
 {
     keep("/a", 0, 0);
     put("/a/k", "1", 0);
@@ -294,7 +285,6 @@ START_TEST(a_new_ttl_changes_the_tree_index_below_a_rule)
     put("/b/k", "", OP_REFRESH | OP_HAS_TTL);
     ck_assert_uint_eq(node_tree_index(version_root(newest())), index);
 }
-END_TEST
 
 /* Gives LINES a correct last line. If they load, everything in them must be readable. */
 static bool loads(struct span lines)
@@ -325,7 +315,7 @@ static bool loads(struct span lines)
     return ok;
 }
 
-START_TEST(an_edited_snapshot_is_refused_or_harmless)
+TEST(an_edited_snapshot_is_refused_or_harmless)
 {
     keep("/a", 0, 0);
     put("/a/dd/k", "1", OP_HAS_TTL);
@@ -346,31 +336,4 @@ START_TEST(an_edited_snapshot_is_refused_or_harmless)
         *at = original;
     }
     ck_assert(!loads(span_make(text.ptr, (size_t)(strstr(text.ptr, "{\"wrote\"") - text.ptr))));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("history");
-    TCase *all = tcase_create("history");
-    tcase_add_checked_fixture(all, setup, teardown);
-    tcase_add_test(all, rules_do_not_nest_and_are_limited);
-    tcase_add_test(all, old_changes_go_by_stamps);
-    tcase_add_test(all, a_change_larger_than_the_rule_only_advances_oldest);
-    tcase_add_test(all, a_refresh_is_a_change_only_if_it_adds_a_ttl);
-    tcase_add_test(all, a_refresh_that_loses_a_lease_is_a_change);
-    tcase_add_test(all, the_removal_of_a_parent_is_clipped);
-    tcase_add_test(all, times_that_a_restore_jumps_cannot_be_read);
-    tcase_add_test(all, a_large_rollback_goes_in_steps);
-    tcase_add_test(all, what_expired_with_a_parent_of_the_rule_is_not_revived);
-    tcase_add_test(all, memory_returns_after_a_compaction);
-    tcase_add_test(all, history_grows_as_foreseen_unless_memory_is_full);
-    tcase_add_test(all, a_new_ttl_changes_the_tree_index_below_a_rule);
-    tcase_add_test(all, an_edited_snapshot_is_refused_or_harmless);
-    suite_add_tcase(suite, all);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    bool passed = srunner_ntests_failed(runner) == 0;
-    srunner_free(runner);
-    return passed ? 0 : 1;
 }

@@ -7,10 +7,9 @@
 #include "data/codec/load.h"
 #include "data/codec/txn.h"
 #include "data/store/read.h"
+#include "test.h"
 
-#include <check.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #define S     INT64_C(1000000000)
 #define START (1700000000 * S)
@@ -154,7 +153,7 @@ static bool is_there(struct machine *m, const char *key)
 
 /* ---- the clock ---- */
 
-START_TEST(ends_after_nine_eighths)
+TEST(ends_after_nine_eighths)
 {
     struct machine *m = machine_at_level_2();
     take(m, 1, 1);
@@ -166,9 +165,8 @@ START_TEST(ends_after_nine_eighths)
     ck_assert_int_eq(state_machine_next_expiry(&m->s), STORE_NEVER);
     machine_free(m);
 }
-END_TEST
 
-START_TEST(stands_still_without_a_leader)
+TEST(stands_still_without_a_leader)
 {
     struct machine *m = machine_at_level_2();
     uint64_t number = take(m, 1, 0);
@@ -184,10 +182,9 @@ START_TEST(stands_still_without_a_leader)
     ck_assert(!is_there(m, "/l"));
     machine_free(m);
 }
-END_TEST
 
 /* One batch of a leader that was paused: what comes first in the log counts. */
-START_TEST(renewed_and_due_at_once)
+TEST(renewed_and_due_at_once)
 {
     struct machine *m = machine_at_level_2();
     uint64_t number = take(m, 1, 0);
@@ -198,9 +195,8 @@ START_TEST(renewed_and_due_at_once)
     ck_assert_int_eq(renew(m, 1, 40, number), V2_KEY_NOT_FOUND);
     machine_free(m);
 }
-END_TEST
 
-START_TEST(only_its_own_number_renews)
+TEST(only_its_own_number_renews)
 {
     struct machine *m = machine_at_level_2();
     uint64_t number = take(m, 1, 0);
@@ -209,11 +205,10 @@ START_TEST(only_its_own_number_renews)
     ck_assert(!is_there(m, "/l"));
     machine_free(m);
 }
-END_TEST
 
 /* ---- what ends ---- */
 
-START_TEST(its_own_key_goes_last)
+TEST(its_own_key_goes_last)
 {
     struct machine *m = machine_at_level_2();
     uint64_t number = take(m, 1, 0);
@@ -228,10 +223,9 @@ START_TEST(its_own_key_goes_last)
     ck_assert_int_eq(m->p.event->action, V2_DELETE);
     machine_free(m);
 }
-END_TEST
 
 /* A lease that has begun to end is ended; no other one begins. */
-START_TEST(most_of_one_entry)
+TEST(most_of_one_entry)
 {
     struct machine *m = machine_at_level_2();
     take(m, 1, 0);
@@ -244,10 +238,9 @@ START_TEST(most_of_one_entry)
     ck_assert(!is_there(m, "/m"));
     machine_free(m);
 }
-END_TEST
 
 /* /v2/stats/store counts keys, however they came and went. */
-START_TEST(keys_are_counted)
+TEST(keys_are_counted)
 {
     struct machine *m = machine_at_level_2();
     uint64_t number = take(m, 1, 0);
@@ -263,12 +256,11 @@ START_TEST(keys_are_counted)
     ck_assert_uint_eq(m->s.counters[COUNT_EXPIRE], 3);
     machine_free(m);
 }
-END_TEST
 
 /* ---- what readers see ---- */
 
 /* However many events wait, an entry is published as a whole. */
-START_TEST(all_of_an_entry_or_nothing)
+TEST(all_of_an_entry_or_nothing)
 {
     struct machine *m = machine_at_level_2();
     for (unsigned i = 0; i + 2 < EVENTS_MAX; i++)
@@ -281,7 +273,6 @@ START_TEST(all_of_an_entry_or_nothing)
     store_unpin(m->s.store, 0);
     machine_free(m);
 }
-END_TEST
 
 /* ---- snapshots ---- */
 
@@ -333,7 +324,7 @@ static void expect_same(struct machine *a, struct machine *b)
 }
 
 /* The clock goes on from the last command, whatever entries stand between it and the snapshot. */
-START_TEST(snapshot_at_the_start_of_a_term)
+TEST(snapshot_at_the_start_of_a_term)
 {
     struct machine *m = machine_at_level_2();
     struct blob *nothing = blob_copy(SPAN(""));
@@ -353,7 +344,6 @@ START_TEST(snapshot_at_the_start_of_a_term)
     machine_free(same_term);
     machine_free(next_term);
 }
-END_TEST
 
 static void ended(struct subscription *s)
 {
@@ -362,7 +352,7 @@ static void ended(struct subscription *s)
 
 /* Renewals cost no index: a member that is sent a snapshot of the index that it has needs the
  * leases. */
-START_TEST(snapshot_of_the_same_index)
+TEST(snapshot_of_the_same_index)
 {
     struct machine *m = machine_at_level_2();
     uint64_t number = take(m, 1, 0);
@@ -380,10 +370,9 @@ START_TEST(snapshot_of_the_same_index)
     machine_free(m);
     machine_free(behind);
 }
-END_TEST
 
 /* The writer's time may be a guess, or have been given up since. Only stamps are certain. */
-START_TEST(snapshot_moves_the_time_no_further_than_its_last_stamp)
+TEST(snapshot_moves_the_time_no_further_than_its_last_stamp)
 {
     now_ns = 0; /* an earlier test in this process has moved it */
     struct machine *m = machine_at_level_2();
@@ -403,10 +392,9 @@ START_TEST(snapshot_moves_the_time_no_further_than_its_last_stamp)
     machine_free(m);
     machine_free(behind);
 }
-END_TEST
 
 /* What is written is of one moment, while leases are renewed, taken and ended. */
-START_TEST(many_leases_during_a_snapshot)
+TEST(many_leases_during_a_snapshot)
 {
     struct machine *m = machine_at_level_2();
     char key[16];
@@ -439,30 +427,4 @@ START_TEST(many_leases_during_a_snapshot)
     buf_fini(&want);
     buf_fini(&got);
     machine_free(m);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *s = suite_create("state");
-    TCase *c = tcase_create("leases");
-    tcase_set_timeout(c, 120);
-    tcase_add_test(c, ends_after_nine_eighths);
-    tcase_add_test(c, stands_still_without_a_leader);
-    tcase_add_test(c, renewed_and_due_at_once);
-    tcase_add_test(c, only_its_own_number_renews);
-    tcase_add_test(c, its_own_key_goes_last);
-    tcase_add_test(c, most_of_one_entry);
-    tcase_add_test(c, keys_are_counted);
-    tcase_add_test(c, all_of_an_entry_or_nothing);
-    tcase_add_test(c, snapshot_at_the_start_of_a_term);
-    tcase_add_test(c, snapshot_of_the_same_index);
-    tcase_add_test(c, snapshot_moves_the_time_no_further_than_its_last_stamp);
-    tcase_add_test(c, many_leases_during_a_snapshot);
-    suite_add_tcase(s, c);
-    SRunner *r = srunner_create(s);
-    srunner_run_all(r, CK_ENV);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -1,10 +1,9 @@
 /* Trials as entries of the log: their clock, their limit, and what a snapshot holds of them. */
-#include "replica.h"
 #include "data/codec/trial.h"
+#include "replica.h"
+#include "test.h"
 
-#include <check.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #define S      INT64_C(1000000000)
 #define REPORT "/status/lb1"
@@ -23,6 +22,8 @@ static void tear_down(void)
     buf_fini(&conditions);
     buf_fini(&operations);
 }
+
+TEST_DEFAULTS(.setup = set_up, .teardown = tear_down);
 
 /* Sets a key that is missing. Valid until the next call. */
 static struct command start_of(const char *key)
@@ -60,7 +61,7 @@ static unsigned trials_after(int64_t at_s)
     return store_trials(member->state.store)->n;
 }
 
-START_TEST(it_ends_without_a_renewal)
+TEST(it_ends_without_a_renewal)
 {
     const struct command renew = {.kind = COMMAND_TRIAL,
                                   .trial = {.verb = TRIAL_RENEW, .id = start()}};
@@ -72,9 +73,8 @@ START_TEST(it_ends_without_a_renewal)
     ck_assert_int_eq(apply_at(20, renew), V2_NO_TRIAL);
     ck_assert_uint_eq(store_trials(member->state.store)->bytes, 0);
 }
-END_TEST
 
-START_TEST(their_number_is_limited)
+TEST(their_number_is_limited)
 {
     for (int i = 0; i <= LIMIT_TRIALS; i++) {
         char key[16];
@@ -83,7 +83,6 @@ START_TEST(their_number_is_limited)
         ck_assert_int_eq(apply_at(0, start_of(key)), i < LIMIT_TRIALS ? V2_OK : V2_TOO_MANY_KEYS);
     }
 }
-END_TEST
 
 static unsigned notices;
 
@@ -95,7 +94,7 @@ static void count_notice(struct subscription *s, struct event *event)
 }
 
 /* A choice costs no index, so the second snapshot has the same tree as the first. */
-START_TEST(a_snapshot_tells_the_chosen)
+TEST(a_snapshot_tells_the_chosen)
 {
     struct replica *follower = replica_new();
     struct watcher watcher = {.path = SPAN(REPORT), .for_trials = true};
@@ -126,10 +125,9 @@ START_TEST(a_snapshot_tells_the_chosen)
     buf_fini(&again);
     buf_fini(&machines);
 }
-END_TEST
 
 /* With any one bit changed, a start is refused by the decoder, or can be applied and saved. */
-START_TEST(no_entry_does_harm)
+TEST(no_entry_does_harm)
 {
     const struct command good = start_of("/web");
     struct blob *bytes = command_encode(&good);
@@ -152,26 +150,4 @@ START_TEST(no_entry_does_harm)
         blob_unref(changed);
     }
     blob_unref(bytes);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("trials");
-    TCase *trials = tcase_create("trials");
-    SRunner *runner = srunner_create(suite);
-
-    tcase_set_timeout(trials, 120);
-    tcase_add_checked_fixture(trials, set_up, tear_down);
-    tcase_add_test(trials, it_ends_without_a_renewal);
-    tcase_add_test(trials, their_number_is_limited);
-    tcase_add_test(trials, a_snapshot_tells_the_chosen);
-    tcase_add_test(trials, no_entry_does_harm);
-    suite_add_tcase(suite, trials);
-    srunner_run_all(runner, CK_ENV);
-
-    int failed = srunner_ntests_failed(runner);
-
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -3,8 +3,7 @@
 
 #include "base/mem.h"
 #include "data/codec/command.h"
-
-#include <check.h>
+#include "test.h"
 
 #define FROM SAMPLE_FROM
 #define TO   SAMPLE_TO

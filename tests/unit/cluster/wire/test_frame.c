@@ -6,11 +6,10 @@
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "data/codec/command.h"
+#include "test.h"
 
-#include <check.h>
 #include <endian.h>
 #include <errno.h>
-#include <stdlib.h>
 
 #define TYPE_AT   FRAME_HEAD_BYTES
 #define FORMAT_AT (TYPE_AT + 1)
@@ -47,7 +46,7 @@ static int decode(struct span bytes, struct frame **out)
     return rc;
 }
 
-START_TEST(comes_back_as_it_was)
+TEST(comes_back_as_it_was, .times = FRAME_SAMPLES)
 {
     struct frame *want = frame_samples[_i].make(), *got = NULL;
     struct buf b = encoded(frame_samples[_i].make()), again;
@@ -61,9 +60,8 @@ START_TEST(comes_back_as_it_was)
     buf_fini(&again);
     buf_fini(&b);
 }
-END_TEST
 
-START_TEST(layout_is_pinned)
+TEST(layout_is_pinned)
 {
     static const char want[] = "\x24\x00\x00\x00"
                                "\x49\xfb\xee\xa4"
@@ -78,7 +76,6 @@ START_TEST(layout_is_pinned)
     ck_assert_mem_eq(b.ptr, want, b.len);
     buf_fini(&b);
 }
-END_TEST
 
 static void check_same_bytes(struct frame *f, struct frame_refused as)
 {
@@ -94,7 +91,7 @@ static void check_same_bytes(struct frame *f, struct frame_refused as)
 }
 
 /* 1.3.0 and older close a stream with a type that they do not know. */
-START_TEST(founding_and_lineage_travel_as_refusals)
+TEST(founding_and_lineage_travel_as_refusals)
 {
     const uint64_t numbers[] = {1, UINT64_MAX, 3};
 
@@ -108,10 +105,9 @@ START_TEST(founding_and_lineage_travel_as_refusals)
             f, (struct frame_refused){flags, UINT64_MAX, 3, mem_dup(numbers, sizeof(numbers))});
     }
 }
-END_TEST
 
 /* With a checksum that fits and without: nothing that is cut short is taken for whole. */
-START_TEST(cut_anywhere_is_refused)
+TEST(cut_anywhere_is_refused, .times = FRAME_SAMPLES)
 {
     struct buf b = encoded(frame_samples[_i].make());
     size_t whole = b.len;
@@ -128,9 +124,8 @@ START_TEST(cut_anywhere_is_refused)
     }
     buf_fini(&b);
 }
-END_TEST
 
-START_TEST(a_byte_more_is_refused)
+TEST(a_byte_more_is_refused, .times = FRAME_SAMPLES)
 {
     struct buf b = encoded(frame_samples[_i].make());
     struct frame *f = NULL;
@@ -141,9 +136,8 @@ START_TEST(a_byte_more_is_refused)
     ck_assert_int_eq(decode(buf_as_span(&b), &f), ERR_MALFORMED);
     buf_fini(&b);
 }
-END_TEST
 
-START_TEST(a_flipped_bit_is_seen)
+TEST(a_flipped_bit_is_seen, .times = FRAME_SAMPLES)
 {
     struct buf b = encoded(frame_samples[_i].make());
     struct frame *f = NULL;
@@ -156,7 +150,6 @@ START_TEST(a_flipped_bit_is_seen)
     }
     buf_fini(&b);
 }
-END_TEST
 
 static const struct {
     const char *name;
@@ -187,7 +180,7 @@ static const struct {
     {"neither yes nor no", sample_read_index, BODY_AT + 16, 2, ERR_MALFORMED},
 };
 
-START_TEST(impossible_values_are_refused)
+TEST(impossible_values_are_refused, .times = CP_COUNT(changes))
 {
     struct buf b = encoded(changes[_i].make());
     struct frame *f = NULL;
@@ -200,10 +193,9 @@ START_TEST(impossible_values_are_refused)
     ck_assert_msg(rc == changes[_i].want, "%s: %d", changes[_i].name, rc);
     buf_fini(&b);
 }
-END_TEST
 
 /* One more member than there may be, with the bytes for it. */
-START_TEST(too_many_members_are_refused)
+TEST(too_many_members_are_refused)
 {
     struct buf b = encoded(sample_snapshot());
     struct frame *f = NULL;
@@ -216,7 +208,6 @@ START_TEST(too_many_members_are_refused)
     ck_assert_int_eq(decode(buf_as_span(&b), &f), ERR_MALFORMED);
     buf_fini(&b);
 }
-END_TEST
 
 /* An append with one entry that makes the frame N bytes. */
 static struct frame *frame_of(size_t n)
@@ -234,7 +225,7 @@ static struct frame *frame_of(size_t n)
     return f;
 }
 
-START_TEST(largest_frame_passes)
+TEST(largest_frame_passes)
 {
     struct buf b = encoded(frame_of(LIMIT_FRAME_BYTES));
     struct frame *f = NULL;
@@ -253,9 +244,8 @@ START_TEST(largest_frame_passes)
     ck_assert_int_eq(decode(buf_as_span(&b), &f), ERR_MALFORMED);
     buf_fini(&b);
 }
-END_TEST
 
-START_TEST(an_entry_too_large_is_refused)
+TEST(an_entry_too_large_is_refused)
 {
     struct frame *f = frame_new(FRAME_MESSAGE, SAMPLE_FROM, SAMPLE_TO);
     struct peer_append *a = &sample_message(f, PEER_APPEND, 1)->append;
@@ -267,9 +257,8 @@ START_TEST(an_entry_too_large_is_refused)
     ck_assert_int_eq(decode(buf_as_span(&b), &f), ERR_MALFORMED);
     buf_fini(&b);
 }
-END_TEST
 
-START_TEST(length_waits_for_its_bytes)
+TEST(length_waits_for_its_bytes)
 {
     struct buf b = encoded(sample_read());
 
@@ -278,10 +267,9 @@ START_TEST(length_waits_for_its_bytes)
     ck_assert_int_eq(frame_length(span_make(b.ptr, 4)), (int64_t)b.len);
     buf_fini(&b);
 }
-END_TEST
 
 /* Decoded payloads stay when the bytes go. */
-START_TEST(payloads_are_copies)
+TEST(payloads_are_copies)
 {
     struct buf b = encoded(sample_append());
     struct frame *f = NULL;
@@ -291,34 +279,4 @@ START_TEST(payloads_are_copies)
     ck_assert(span_eq(blob_span(f->message->append.entries[0].payload), SPAN("new \0 value")));
     frame_free(f);
     frame_free(NULL);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *s = suite_create("frame");
-    TCase *t = tcase_create("frame");
-    SRunner *r = srunner_create(s);
-    int n = FRAME_SAMPLES;
-
-    tcase_set_timeout(t, 120);
-    tcase_add_loop_test(t, comes_back_as_it_was, 0, n);
-    tcase_add_test(t, layout_is_pinned);
-    tcase_add_test(t, founding_and_lineage_travel_as_refusals);
-    tcase_add_loop_test(t, cut_anywhere_is_refused, 0, n);
-    tcase_add_loop_test(t, a_byte_more_is_refused, 0, n);
-    tcase_add_loop_test(t, a_flipped_bit_is_seen, 0, n);
-    tcase_add_loop_test(t, impossible_values_are_refused, 0, CP_COUNT(changes));
-    tcase_add_test(t, too_many_members_are_refused);
-    tcase_add_test(t, largest_frame_passes);
-    tcase_add_test(t, an_entry_too_large_is_refused);
-    tcase_add_test(t, length_waits_for_its_bytes);
-    tcase_add_test(t, payloads_are_copies);
-    suite_add_tcase(s, t);
-    srunner_run_all(r, CK_NORMAL);
-
-    int failed = srunner_ntests_failed(r);
-
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

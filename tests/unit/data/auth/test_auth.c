@@ -7,8 +7,8 @@
 #include "data/auth/proven.h"
 #include "data/auth/secret.h"
 #include "data/auth/throttle.h"
+#include "test.h"
 
-#include <check.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdio.h>
@@ -29,7 +29,7 @@ static const struct {
     {"Basic YT=pi", NULL, NULL}, {"Basic !!!!", NULL, NULL},     {"Bearer YTpi", NULL, NULL},
 };
 
-START_TEST(basic)
+TEST(basic, .times = CP_COUNT(headers))
 {
     struct buf text = {0};
     struct span user, password;
@@ -42,7 +42,6 @@ START_TEST(basic)
     }
     basic_wipe(&text);
 }
-END_TEST
 
 /* ---- secret ---- */
 
@@ -63,15 +62,14 @@ static const struct {
     {"", "$2a$05$", false},
 };
 
-START_TEST(check_of_hashes)
+TEST(check_of_hashes, .times = CP_COUNT(hashes))
 {
     ck_assert_msg(secret_check(span_of(hashes[_i].password), span_of(hashes[_i].hash)) ==
                       hashes[_i].right,
                   "%s against %s", hashes[_i].password, hashes[_i].hash);
 }
-END_TEST
 
-START_TEST(a_hash_of_our_own)
+TEST(a_hash_of_our_own, .times = 2)
 {
     char longest[LIMIT_PASSWORD_BYTES], hash[LIMIT_HASH_BYTES];
 
@@ -84,11 +82,10 @@ START_TEST(a_hash_of_our_own)
     ck_assert(!secret_check(span_make(longest, sizeof(longest)), span_of(hash)));
     ck_assert(!secret_check(SPAN("x\0x"), span_of(hash)));
 }
-END_TEST
 
 /* ---- proven ---- */
 
-START_TEST(proven_pairs)
+TEST(proven_pairs)
 {
     struct proven *p = mem_alloc(sizeof(*p));
 
@@ -111,9 +108,8 @@ START_TEST(proven_pairs)
     ck_assert(proven_has(p, (struct proven_mark){{m.half[0], m.half[1] + PROVEN_WAYS}}));
     mem_free(p);
 }
-END_TEST
 
-START_TEST(all_users_stay_proven)
+TEST(all_users_stay_proven)
 {
     struct proven *p = mem_alloc(sizeof(*p));
     unsigned known = 0;
@@ -129,11 +125,10 @@ START_TEST(all_users_stay_proven)
     ck_assert_uint_eq(known, 10000);
     mem_free(p);
 }
-END_TEST
 
 /* ---- throttle ---- */
 
-START_TEST(throttle_at_its_limit)
+TEST(throttle_at_its_limit)
 {
     struct throttle *t = mem_alloc(sizeof(*t));
     uint64_t now = 5000;
@@ -155,7 +150,6 @@ START_TEST(throttle_at_its_limit)
     ck_assert(throttle_take(t, SPAN("a"), now + 100));
     mem_free(t);
 }
-END_TEST
 
 /* ---- guard ---- */
 
@@ -252,7 +246,7 @@ static void hold_the_slow_threads(struct guard *g, struct crowd *c)
 }
 
 /* LIMIT_SECRETS wait beside those under way; one more is refused, and all come back. */
-START_TEST(a_full_guard)
+TEST(a_full_guard)
 {
     struct crowd c = {.hold = true};
     struct guard *g;
@@ -286,7 +280,6 @@ START_TEST(a_full_guard)
     pthread_cond_destroy(&c.go);
     pthread_mutex_destroy(&c.lock);
 }
-END_TEST
 
 static void join_crowd(struct guard *g, struct crowd *c, struct span password)
 {
@@ -298,7 +291,7 @@ static void join_crowd(struct guard *g, struct crowd *c, struct span password)
 }
 
 /* Far more than the tries and the places, but only two passwords. With _i, the guard ends first. */
-START_TEST(equal_checks_share_one_outcome)
+TEST(equal_checks_share_one_outcome, .times = 2)
 {
     struct crowd c = {.lock = PTHREAD_MUTEX_INITIALIZER,
                       .came = PTHREAD_COND_INITIALIZER,
@@ -329,7 +322,6 @@ START_TEST(equal_checks_share_one_outcome)
     ck_assert_uint_eq(stats.wrong, _i ? 0 : 1);
     guard_free(g);
 }
-END_TEST
 
 static void let_come_back(struct crowd *c, unsigned count)
 {
@@ -344,7 +336,7 @@ static void let_come_back(struct crowd *c, unsigned count)
 #define CROWD {PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, PTHREAD_COND_INITIALIZER, 0, 0, 0, 0, true}
 
 /* The wrong one too: it needs no slow thread. */
-START_TEST(random_passwords_pass_the_slow_ones)
+TEST(random_passwords_pass_the_slow_ones)
 {
     struct crowd slow = CROWD, quick = CROWD;
     struct guard *g;
@@ -368,7 +360,6 @@ START_TEST(random_passwords_pass_the_slow_ones)
     ck_assert_uint_eq(quick.right, 1);
     guard_free(g);
 }
-END_TEST
 
 struct timed {
     uint64_t asked_ms, refused_ms;
@@ -385,7 +376,7 @@ static void on_refused(struct secret *s)
 }
 
 /* An unknown user, a chosen password and a generated one. The second check joins the first. */
-START_TEST(no_refusal_comes_before_its_time)
+TEST(no_refusal_comes_before_its_time, .times = 3)
 {
     struct timed times[2];
     struct guard *g;
@@ -412,9 +403,8 @@ START_TEST(no_refusal_comes_before_its_time)
     }
     guard_free(g);
 }
-END_TEST
 
-START_TEST(an_admitted_check_keeps_its_place)
+TEST(an_admitted_check_keeps_its_place)
 {
     struct crowd c = CROWD;
     struct guard *g;
@@ -432,9 +422,8 @@ START_TEST(an_admitted_check_keeps_its_place)
     ck_assert_uint_eq(c.right, guard_threads() + 1);
     guard_free(g);
 }
-END_TEST
 
-START_TEST(a_fleet_behind_one_address_is_not_accused_of_guessing)
+TEST(a_fleet_behind_one_address_is_not_accused_of_guessing)
 {
     struct crowd c = CROWD;
     struct guard *g;
@@ -459,11 +448,10 @@ START_TEST(a_fleet_behind_one_address_is_not_accused_of_guessing)
     ck_assert_uint_eq(c.right, guard_threads() + taken);
     guard_free(g);
 }
-END_TEST
 
 /* A stop does not wait until all that waits was worked off: it is given back, and no more is taken.
  */
-START_TEST(an_ending_guard)
+TEST(an_ending_guard)
 {
     struct crowd c = {.hold = true};
     struct guard *g;
@@ -492,10 +480,9 @@ START_TEST(an_ending_guard)
     pthread_cond_destroy(&c.go);
     pthread_mutex_destroy(&c.lock);
 }
-END_TEST
 
 /* Tries of one address run out whatever the names, and of one name whatever the addresses. */
-START_TEST(tries_of_names_and_addresses)
+TEST(tries_of_names_and_addresses)
 {
     struct guard *g;
     struct err e;
@@ -513,7 +500,6 @@ START_TEST(tries_of_names_and_addresses)
     ck_assert_uint_ge(n, LIMIT_WRONG_BY_USER);
     guard_free(g);
 }
-END_TEST
 
 /* Returns when the check has ended. HASH replaces that of check_of, unless it is NULL. */
 static enum guard_answer sign_in(struct guard *g, struct crowd *c, const char *password,
@@ -540,7 +526,7 @@ static enum guard_answer sign_in(struct guard *g, struct crowd *c, const char *p
 }
 
 /* With _i, the user is unknown at first. */
-START_TEST(a_wrong_password_costs_its_name_one_try)
+TEST(a_wrong_password_costs_its_name_one_try, .times = 2)
 {
     struct crowd c = CROWD;
     struct guard *g;
@@ -569,9 +555,8 @@ START_TEST(a_wrong_password_costs_its_name_one_try)
     ck_assert_uint_eq(c.right, 1);
     guard_free(g);
 }
-END_TEST
 
-START_TEST(a_wrong_password_costs_its_address_all_but_the_last_tries)
+TEST(a_wrong_password_costs_its_address_all_but_the_last_tries)
 {
     struct crowd c = CROWD;
     struct guard *g;
@@ -588,51 +573,14 @@ START_TEST(a_wrong_password_costs_its_address_all_but_the_last_tries)
     ck_assert_uint_eq(c.right, 1);
     guard_free(g);
 }
-END_TEST
 
 /* ---- grant ---- */
 
-START_TEST(nothing_said_is_refused)
+TEST(nothing_said_is_refused)
 {
     const struct caller nobody = {.kind = CALLER_NOBODY};
 
     ck_assert(!grant_allows(NULL, &nobody, &(struct grant_ask){.need = GRANT_NEVER}));
     ck_assert(!grant_allows(NULL, &nobody, &(struct grant_ask){.key = SPAN("/")}));
     ck_assert(grant_allows(NULL, &nobody, &(struct grant_ask){.need = GRANT_ROOT}));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *s = suite_create("auth");
-    TCase *tc = tcase_create("auth");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_loop_test(tc, basic, 0, CP_COUNT(headers));
-    tcase_add_loop_test(tc, check_of_hashes, 0, CP_COUNT(hashes));
-    tcase_add_loop_test(tc, a_hash_of_our_own, 0, 2);
-    tcase_add_test(tc, proven_pairs);
-    tcase_add_test(tc, throttle_at_its_limit);
-    tcase_add_test(tc, a_full_guard);
-    tcase_add_loop_test(tc, equal_checks_share_one_outcome, 0, 2);
-    tcase_add_test(tc, all_users_stay_proven);
-    tcase_add_test(tc, random_passwords_pass_the_slow_ones);
-    tcase_add_test(tc, a_fleet_behind_one_address_is_not_accused_of_guessing);
-    tcase_add_loop_test(tc, no_refusal_comes_before_its_time, 0, 3);
-    tcase_add_test(tc, an_admitted_check_keeps_its_place);
-    tcase_add_test(tc, an_ending_guard);
-    tcase_add_test(tc, tries_of_names_and_addresses);
-    tcase_add_loop_test(tc, a_wrong_password_costs_its_name_one_try, 0, 2);
-    tcase_add_test(tc, a_wrong_password_costs_its_address_all_but_the_last_tries);
-    tcase_add_test(tc, nothing_said_is_refused);
-    suite_add_tcase(s, tc);
-
-    SRunner *r = srunner_create(s);
-
-    srunner_run_all(r, CK_ENV);
-
-    int failed = srunner_ntests_failed(r);
-
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

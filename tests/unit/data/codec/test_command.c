@@ -107,7 +107,7 @@ static void check_same_account(const struct account_op *a, const struct account_
         ck_assert_msg(texts_same(a->list[i], b->list[i]), "list %u", i);
 }
 
-START_TEST(round_trip)
+TEST(round_trip, .times = CP_COUNT(rows))
 {
     const struct command *want = &rows[_i];
     struct blob *b = command_encode(want);
@@ -172,7 +172,6 @@ START_TEST(round_trip)
     }
     blob_unref(b);
 }
-END_TEST
 
 /* Each in memory of exactly its size, so that a sanitizer sees the first byte read beyond. */
 static int decode_copy(struct span bytes, struct command *c)
@@ -184,7 +183,7 @@ static int decode_copy(struct span bytes, struct command *c)
     return rc;
 }
 
-START_TEST(every_cut_is_refused)
+TEST(every_cut_is_refused, .times = CP_COUNT(rows))
 {
     struct blob *b = command_encode(&rows[_i]);
     struct command c;
@@ -201,10 +200,9 @@ START_TEST(every_cut_is_refused)
     buf_fini(&longer);
     blob_unref(b);
 }
-END_TEST
 
 /* What is on disks and wires: a change here needs a new format number. */
-START_TEST(format_1_to_the_byte)
+TEST(format_1_to_the_byte)
 {
     static const char want[] = "\x01\x01\0\0"
                                "\x08\x07\x06\x05\x04\x03\x02\x01"
@@ -252,10 +250,9 @@ START_TEST(format_1_to_the_byte)
     blob_unref(b);
     blob_unref(m);
 }
-END_TEST
 
 /* Programs that only know level 1 must stop at what they cannot apply, and at nothing else. */
-START_TEST(format_2_for_what_needs_level_2)
+TEST(format_2_for_what_needs_level_2)
 {
     const struct command level_1 = {.kind = COMMAND_LEVEL, .level = 1};
     const struct {
@@ -278,9 +275,8 @@ START_TEST(format_2_for_what_needs_level_2)
         blob_unref(b);
     }
 }
-END_TEST
 
-START_TEST(stamp_and_address)
+TEST(stamp_and_address)
 {
     struct blob *b = command_encode(&rows[0]);
     struct command c;
@@ -294,7 +290,6 @@ START_TEST(stamp_and_address)
     check_same_op(&c.op, &rows[0].op);
     blob_unref(b);
 }
-END_TEST
 
 /* One byte of a good command changed. */
 static const struct {
@@ -341,7 +336,7 @@ static const struct {
     {"accounts: a name that is no text", 10, 36, 0xff, ERR_MALFORMED},
 };
 
-START_TEST(damaged_is_refused)
+TEST(damaged_is_refused, .times = CP_COUNT(patch_rows))
 {
     struct blob *b = command_encode(&rows[patch_rows[_i].row]);
     struct command c;
@@ -357,9 +352,8 @@ START_TEST(damaged_is_refused)
     ck_assert_str_ne(e.text, "");
     blob_unref(b);
 }
-END_TEST
 
-START_TEST(path_at_the_limit_and_beyond)
+TEST(path_at_the_limit_and_beyond)
 {
     char *path = mem_alloc(LIMIT_PATH_BYTES + 1);
     struct command c = {.kind = COMMAND_STORE,
@@ -381,9 +375,8 @@ START_TEST(path_at_the_limit_and_beyond)
     blob_unref(b);
     mem_free(path);
 }
-END_TEST
 
-START_TEST(entry_at_the_limit_and_beyond)
+TEST(entry_at_the_limit_and_beyond)
 {
     size_t fixed = PATH_AT + 2; /* with the path */
     size_t most = LIMIT_ENTRY_BYTES - fixed;
@@ -402,9 +395,8 @@ START_TEST(entry_at_the_limit_and_beyond)
     blob_unref(b);
     mem_free(value);
 }
-END_TEST
 
-START_TEST(member_with_all_urls)
+TEST(member_with_all_urls)
 {
     struct command c = {.kind = COMMAND_MEMBER,
                         .member = {.id = 9,
@@ -420,21 +412,4 @@ START_TEST(member_with_all_urls)
     ck_assert_int_eq(command_decode(blob_span(b), &got, NULL), 0);
     check_same_member(&got.member, &c.member);
     blob_unref(b);
-}
-END_TEST
-
-TCase *command_case(void)
-{
-    TCase *tc = tcase_create("command");
-
-    tcase_add_loop_test(tc, round_trip, 0, CP_COUNT(rows));
-    tcase_add_loop_test(tc, every_cut_is_refused, 0, CP_COUNT(rows));
-    tcase_add_test(tc, format_1_to_the_byte);
-    tcase_add_test(tc, format_2_for_what_needs_level_2);
-    tcase_add_test(tc, stamp_and_address);
-    tcase_add_loop_test(tc, damaged_is_refused, 0, CP_COUNT(patch_rows));
-    tcase_add_test(tc, path_at_the_limit_and_beyond);
-    tcase_add_test(tc, entry_at_the_limit_and_beyond);
-    tcase_add_test(tc, member_with_all_urls);
-    return tc;
 }

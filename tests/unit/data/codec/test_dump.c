@@ -52,7 +52,7 @@ static void sample_whole(struct buf *out)
 }
 
 /* Every bit of it, turned over, is found without a store, too. */
-START_TEST(checked_without_a_store)
+TEST(checked_without_a_store)
 {
     struct buf whole = {0};
 
@@ -76,9 +76,8 @@ START_TEST(checked_without_a_store)
     }
     buf_fini(&whole);
 }
-END_TEST
 
-START_TEST(one_of_everything)
+TEST(one_of_everything)
 {
     struct buf want = {0};
     struct load_result r;
@@ -98,10 +97,9 @@ START_TEST(one_of_everything)
     }
     buf_fini(&want);
 }
-END_TEST
 
 /* What the lines say is what the store has. */
-START_TEST(the_loaded_store)
+TEST(the_loaded_store)
 {
     struct buf bytes = {0};
     struct load_result r;
@@ -153,10 +151,9 @@ START_TEST(the_loaded_store)
     load_result_fini(&r);
     buf_fini(&bytes);
 }
-END_TEST
 
 /* As many changes as a number of 32 bits can tell: it stays what a snapshot may hold. */
-START_TEST(counted_to_the_end)
+TEST(counted_to_the_end)
 {
     struct load_result r;
     struct store_result done;
@@ -175,9 +172,8 @@ START_TEST(counted_to_the_end)
     load_result_fini(&r);
     buf_fini(&lines);
 }
-END_TEST
 
-START_TEST(an_earlier_format)
+TEST(an_earlier_format)
 {
     struct load_result r;
     struct err e;
@@ -190,10 +186,9 @@ START_TEST(an_earlier_format)
     load_result_fini(&r);
     buf_fini(&lines);
 }
-END_TEST
 
 /* From feature level 2 on; below it members may be programs that read format 3 at most. */
-START_TEST(format_4)
+TEST(format_4)
 {
     static const char head[] =
         "{\"copse\":\"snapshot\",\"format\":4,\"cluster\":\"cdf818194e3a8c32\",\"index\":9,"
@@ -221,10 +216,9 @@ START_TEST(format_4)
     buf_fini(&again);
     load_result_fini(&r);
 }
-END_TEST
 
 /* No bit of a snapshot may change unnoticed, and no part may be missing or come too much. */
-START_TEST(damage)
+TEST(damage)
 {
     struct buf bytes = {0};
     struct load_result r;
@@ -254,7 +248,6 @@ START_TEST(damage)
     ck_assert_ptr_nonnull(strstr(e.text, "bytes behind the end"));
     buf_fini(&bytes);
 }
-END_TEST
 
 /* Lines whose sums are right, but that no tree of ours gives. */
 static const struct {
@@ -371,7 +364,7 @@ static const struct {
      "a history that begins"},
 };
 
-START_TEST(not_a_tree)
+TEST(not_a_tree, .times = CP_COUNT(bad))
 {
     struct load_result r;
     struct err e;
@@ -380,9 +373,8 @@ START_TEST(not_a_tree)
     ck_assert_msg(rv == ERR_CORRUPT, "%s: %d", bad[_i].name, rv);
     ck_assert_msg(strstr(e.text, bad[_i].text) != NULL, "%s: %s", bad[_i].name, e.text);
 }
-END_TEST
 
-START_TEST(from_the_future)
+TEST(from_the_future)
 {
     struct load_result r;
     struct err e;
@@ -396,10 +388,9 @@ START_TEST(from_the_future)
     ck_assert_int_eq(snap_load_open(SPAN(HEAD ROOT "{\"later\":1}\n"), &r, &e), ERR_VERSION);
     ck_assert_ptr_nonnull(strstr(e.text, "line 3 at byte 235: a kind of line"));
 }
-END_TEST
 
 /* After an error each call gives it again. */
-START_TEST(error_stays)
+TEST(error_stays)
 {
     struct load *l = load_new();
     struct load_result r;
@@ -416,9 +407,8 @@ START_TEST(error_stays)
     ck_assert_ptr_null(r.store);
     load_free(l);
 }
-END_TEST
 
-START_TEST(endless_line)
+TEST(endless_line)
 {
     struct load *l = load_new();
     struct err e;
@@ -435,10 +425,9 @@ START_TEST(endless_line)
     mem_free(zeros);
     load_free(l);
 }
-END_TEST
 
 /* A name that is not UTF-8: what it published stands encoded. */
-START_TEST(odd_member)
+TEST(odd_member)
 {
     struct command c = {
         .kind = COMMAND_MEMBER, .origin = 1, .member = {.id = 1, .name = S("\xff")}};
@@ -460,25 +449,4 @@ START_TEST(odd_member)
     blob_unref(head.members[0].published);
     buf_fini(&first);
     buf_fini(&again);
-}
-END_TEST
-
-TCase *dump_case(void)
-{
-    TCase *tc = tcase_create("dump");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_test(tc, one_of_everything);
-    tcase_add_test(tc, checked_without_a_store);
-    tcase_add_test(tc, the_loaded_store);
-    tcase_add_test(tc, counted_to_the_end);
-    tcase_add_test(tc, an_earlier_format);
-    tcase_add_test(tc, format_4);
-    tcase_add_test(tc, damage);
-    tcase_add_loop_test(tc, not_a_tree, 0, CP_COUNT(bad));
-    tcase_add_test(tc, from_the_future);
-    tcase_add_test(tc, error_stays);
-    tcase_add_test(tc, endless_line);
-    tcase_add_test(tc, odd_member);
-    return tc;
 }

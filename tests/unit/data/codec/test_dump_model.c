@@ -209,7 +209,7 @@ static void some_events(struct run *a, uint64_t *seed)
     buf_fini(&value);
 }
 
-START_TEST(random_trees)
+TEST(random_trees, .times = SNAP_TREES)
 {
     uint64_t seed = (uint64_t)_i * 7919 + 1;
     struct run a = {.store = store_new(), .now_ns = NOW};
@@ -258,10 +258,9 @@ START_TEST(random_trees)
     buf_fini(&first);
     buf_fini(&again);
 }
-END_TEST
 
 /* A snapshot is that of its version, whatever is written while it is taken. */
-START_TEST(pinned_meanwhile)
+TEST(pinned_meanwhile)
 {
     uint64_t seed = 11;
     struct run a = {.store = store_new(), .now_ns = NOW};
@@ -283,10 +282,9 @@ START_TEST(pinned_meanwhile)
     buf_fini(&want);
     buf_fini(&got);
 }
-END_TEST
 
 /* Every number of children around the edges of pages, in one directory and below each other. */
-START_TEST(page_edges)
+TEST(page_edges)
 {
     struct dump_head head = {.history_oldest = 1};
     struct store *s = store_new();
@@ -321,16 +319,4 @@ START_TEST(page_edges)
         ck_assert_int_eq(store_apply(s, &op, NOW, &res), V2_OK);
     }
     store_free(s);
-}
-END_TEST
-
-TCase *dump_model_case(void)
-{
-    TCase *tc = tcase_create("dump_model");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_loop_test(tc, random_trees, 0, SNAP_TREES);
-    tcase_add_test(tc, pinned_meanwhile);
-    tcase_add_test(tc, page_edges);
-    return tc;
 }

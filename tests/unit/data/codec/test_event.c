@@ -86,7 +86,7 @@ static const struct {
      "\"2025-11-20T23:51:04.882351443Z\",\"ttl\":-3,\"modifiedIndex\":5,\"createdIndex\":5}}\n"},
 };
 
-START_TEST(results)
+TEST(results, .times = CP_COUNT(result_rows))
 {
     struct buf got = {0};
 
@@ -94,9 +94,8 @@ START_TEST(results)
     ck_assert_span_eq(buf_as_span(&got), span_of(result_rows[_i].want), result_rows[_i].name);
     buf_fini(&got);
 }
-END_TEST
 
-START_TEST(event_of_a_result)
+TEST(event_of_a_result, .times = CP_COUNT(result_rows))
 {
     struct store_result r = result_rows[_i].result;
     struct event *e;
@@ -113,7 +112,6 @@ START_TEST(event_of_a_result)
     ck_assert_int_eq(e->replaced, r.has_prev);
     event_unref(e);
 }
-END_TEST
 
 static const struct {
     int64_t expires_ns, now_ns;
@@ -134,7 +132,7 @@ static const struct {
     {INT64_MIN, 1, "-9223372036"},
 };
 
-START_TEST(ttl)
+TEST(ttl, .times = CP_COUNT(ttl_rows))
 {
     struct store_result r = {
         .action = V2_UPDATE,
@@ -159,9 +157,8 @@ START_TEST(ttl)
     buf_fini(&got);
     buf_fini(&want);
 }
-END_TEST
 
-START_TEST(action_alone)
+TEST(action_alone)
 {
     struct buf b = {0};
 
@@ -170,7 +167,6 @@ START_TEST(action_alone)
     ck_assert_str_eq(buf_cstr(&b), "{\"action\":\"set\"}\n{\"action\":\"compareAndSwap\"}\n");
     buf_fini(&b);
 }
-END_TEST
 
 static const struct {
     enum v2_code code;
@@ -192,24 +188,11 @@ static const struct {
      "found\",\"cause\":\"/\\ufffd\\u003c\",\"index\":0}\n"},
 };
 
-START_TEST(errors)
+TEST(errors, .times = CP_COUNT(error_rows))
 {
     struct buf b = {0};
 
     render_error(&b, error_rows[_i].code, error_rows[_i].cause, error_rows[_i].index);
     ck_assert_span_eq(buf_as_span(&b), span_of(error_rows[_i].want), error_rows[_i].want);
     buf_fini(&b);
-}
-END_TEST
-
-TCase *event_case(void)
-{
-    TCase *tc = tcase_create("event");
-
-    tcase_add_loop_test(tc, results, 0, CP_COUNT(result_rows));
-    tcase_add_loop_test(tc, event_of_a_result, 0, CP_COUNT(result_rows));
-    tcase_add_loop_test(tc, ttl, 0, CP_COUNT(ttl_rows));
-    tcase_add_test(tc, action_alone);
-    tcase_add_loop_test(tc, errors, 0, CP_COUNT(error_rows));
-    return tc;
 }

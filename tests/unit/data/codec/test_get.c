@@ -134,7 +134,7 @@ static const struct {
     {"/", true, "{\"dir\":true,\"nodes\":[" A "," D_RECURSIVE "," ONLY "," Z "]}"},
 };
 
-START_TEST(listings_in_pieces_of_any_size)
+TEST(listings_in_pieces_of_any_size, .times = CP_COUNT(get_rows))
 {
     struct buf want = {0};
 
@@ -142,16 +142,14 @@ START_TEST(listings_in_pieces_of_any_size)
     check_get(tree_new(), get_rows[_i].path, get_rows[_i].recursive, buf_cstr(&want));
     buf_fini(&want);
 }
-END_TEST
 
-START_TEST(empty_root)
+TEST(empty_root)
 {
     check_get(store_new(), "/", false, "{\"action\":\"get\",\"node\":{\"dir\":true}}\n");
     check_get(store_new(), "/", true, "{\"action\":\"get\",\"node\":{\"dir\":true}}\n");
 }
-END_TEST
 
-START_TEST(file_at_once)
+TEST(file_at_once)
 {
     struct view v = view_open(tree_new(), SPAN("/d/x"));
     struct buf got = {0};
@@ -161,9 +159,8 @@ START_TEST(file_at_once)
     buf_fini(&got);
     view_close(&v);
 }
-END_TEST
 
-START_TEST(given_up_in_the_middle)
+TEST(given_up_in_the_middle)
 {
     struct view v = view_open(tree_new(), SPAN("/"));
     struct render_get *g =
@@ -177,9 +174,8 @@ START_TEST(given_up_in_the_middle)
     buf_fini(&b);
     view_close(&v);
 }
-END_TEST
 
-START_TEST(as_deep_as_a_path_can_be)
+TEST(as_deep_as_a_path_can_be)
 {
     struct store *s = store_new();
     struct buf path = {0}, want = {0}, got = {0};
@@ -209,10 +205,9 @@ START_TEST(as_deep_as_a_path_can_be)
     buf_fini(&want);
     buf_fini(&got);
 }
-END_TEST
 
 /* Many pages of children; pieces stay near what was asked for. */
-START_TEST(wide_directory)
+TEST(wide_directory)
 {
     struct store *s = store_new();
     struct buf want = {0}, piece = {0};
@@ -259,7 +254,6 @@ START_TEST(wide_directory)
     buf_fini(&want);
     buf_fini(&piece);
 }
-END_TEST
 
 static const struct {
     struct render_scope scope;
@@ -273,7 +267,7 @@ static const struct {
     {{.before = S("b")}, "/a\n"},
 };
 
-START_TEST(a_range_of_names)
+TEST(a_range_of_names, .times = CP_COUNT(ranges))
 {
     struct store *s = store_new();
     PUT("/a", "");
@@ -292,19 +286,4 @@ START_TEST(a_range_of_names)
     buf_fini(&got);
     render_get_free(g);
     view_close(&v);
-}
-END_TEST
-
-TCase *get_case(void)
-{
-    TCase *tc = tcase_create("get");
-
-    tcase_add_loop_test(tc, listings_in_pieces_of_any_size, 0, CP_COUNT(get_rows));
-    tcase_add_test(tc, empty_root);
-    tcase_add_test(tc, file_at_once);
-    tcase_add_test(tc, given_up_in_the_middle);
-    tcase_add_test(tc, as_deep_as_a_path_can_be);
-    tcase_add_test(tc, wide_directory);
-    tcase_add_loop_test(tc, a_range_of_names, 0, CP_COUNT(ranges));
-    return tc;
 }

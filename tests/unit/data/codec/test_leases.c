@@ -13,7 +13,7 @@
     "{\"lease" key ",\"c\":" c ",\"ttl\":" ttl ",\"end\":" end ",\"keys\":[" keys "]}\n"
 #define FIRST LEASE("\":\"/l\"", "3", "10", "12250000000", "")
 
-START_TEST(same_again)
+TEST(same_again)
 {
     static const char lines[] = HEAD FIRST LEASE(
         "64\":\"L/8=\"", "5", "1", "0", "{\"key\":\"/a\",\"c\":6},{\"key64\":\"L/8=\",\"c\":9}");
@@ -27,7 +27,6 @@ START_TEST(same_again)
     buf_fini(&got);
     load_result_fini(&r);
 }
-END_TEST
 
 static const struct {
     const char *name, *lines;
@@ -45,19 +44,10 @@ static const struct {
     {"behind events", HEAD "{\"event\":8,\"action\":\"set\",\"path\":\"/f\",\"json\":{}}\n" FIRST},
 };
 
-START_TEST(refused)
+TEST(refused, .times = CP_COUNT(refusals))
 {
     struct load_result r;
     struct err e;
     ck_assert_msg(snap_load_open(span_of(refusals[_i].lines), &r, &e) == ERR_CORRUPT, "%s: %s",
                   refusals[_i].name, e.text);
-}
-END_TEST
-
-TCase *leases_case(void)
-{
-    TCase *tc = tcase_create("leases");
-    tcase_add_test(tc, same_again);
-    tcase_add_loop_test(tc, refused, 0, CP_COUNT(refusals));
-    return tc;
 }

@@ -39,7 +39,7 @@ static bool unpack_copy(enum command_kind kind, struct span packed, struct txn *
     return good;
 }
 
-START_TEST(same_again)
+TEST(same_again)
 {
     struct txn *t = mem_zalloc(sizeof *t), *got = mem_alloc(sizeof *got);
     struct buf packed = {0};
@@ -58,10 +58,9 @@ START_TEST(same_again)
     txn_fini(got);
     mem_free(got);
 }
-END_TEST
 
 /* Whatever can be read is written to the same bytes. */
-START_TEST(damaged)
+TEST(damaged, .times = 2)
 {
     struct txn *t = mem_zalloc(sizeof *t);
     struct buf packed = {0};
@@ -82,10 +81,9 @@ START_TEST(damaged)
     txn_fini(t);
     mem_free(t);
 }
-END_TEST
 
 /* Applying would fail in the middle. */
-START_TEST(keys_in_each_other)
+TEST(keys_in_each_other)
 {
     struct txn *t = mem_zalloc(sizeof *t);
     struct buf packed = {0};
@@ -97,7 +95,6 @@ START_TEST(keys_in_each_other)
     txn_fini(t);
     mem_free(t);
 }
-END_TEST
 
 static enum command_kind kind_after_round_trip(const struct txn *t)
 {
@@ -109,7 +106,7 @@ static enum command_kind kind_after_round_trip(const struct txn *t)
     return kind;
 }
 
-START_TEST(large_only_if_older_programs_would_refuse_it)
+TEST(large_only_if_older_programs_would_refuse_it)
 {
     struct txn t = {0};
     unsigned at;
@@ -127,15 +124,4 @@ START_TEST(large_only_if_older_programs_would_refuse_it)
             ck_assert_int_eq(kind_after_round_trip(&t), COMMAND_LARGE_TXN);
     }
     txn_fini(&t);
-}
-END_TEST
-
-TCase *txn_case(void)
-{
-    TCase *tc = tcase_create("txn");
-    tcase_add_test(tc, same_again);
-    tcase_add_loop_test(tc, damaged, 0, 2);
-    tcase_add_test(tc, large_only_if_older_programs_would_refuse_it);
-    tcase_add_test(tc, keys_in_each_other);
-    return tc;
 }

@@ -269,7 +269,7 @@ static void change(const struct accounts **a, const struct account_op *op, struc
     }
 }
 
-START_TEST(one_after_the_other)
+TEST(one_after_the_other)
 {
     const struct accounts *a = NULL;
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
@@ -297,9 +297,8 @@ START_TEST(one_after_the_other)
     }
     accounts_unref(a);
 }
-END_TEST
 
-START_TEST(a_guest_made_closed)
+TEST(a_guest_made_closed)
 {
     const struct accounts *a = NULL;
     struct account_result r;
@@ -312,10 +311,9 @@ START_TEST(a_guest_made_closed)
     ck_assert_uint_eq(accounts_role(a, ACCOUNT_GUEST)->write.n, 0);
     accounts_unref(a);
 }
-END_TEST
 
 /* LIMIT_ACCOUNTS and LIMIT_ACCOUNT_LIST: one more is refused, and what is there stays. */
-START_TEST(limits)
+TEST(limits)
 {
     struct accounts *full = accounts_new(false);
     char name[16];
@@ -358,10 +356,9 @@ START_TEST(limits)
     mem_free((void *)(uintptr_t)one.packed.ptr);
     accounts_unref(a);
 }
-END_TEST
 
 /* A pinned version keeps the accounts it was published with. */
-START_TEST(pinned)
+TEST(pinned)
 {
     struct store *s = store_new();
     struct account_result r;
@@ -383,15 +380,4 @@ START_TEST(pinned)
     store_unpin(s, 0);
     store_unpin(s, 1);
     store_free(s);
-}
-END_TEST
-
-TCase *case_account(void)
-{
-    TCase *tc = tcase_create("account");
-    tcase_add_test(tc, one_after_the_other);
-    tcase_add_test(tc, a_guest_made_closed);
-    tcase_add_test(tc, limits);
-    tcase_add_test(tc, pinned);
-    return tc;
 }

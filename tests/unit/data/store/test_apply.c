@@ -192,7 +192,7 @@ static bool same_text(struct span s, const char *want)
     return span_eq(s, want != NULL ? span_of(want) : (struct span){0});
 }
 
-START_TEST(row)
+TEST(row, .times = CP_COUNT(rows))
 {
     struct store *s = store_new();
     uint64_t index = 0;
@@ -227,9 +227,8 @@ START_TEST(row)
     }
     store_free(s);
 }
-END_TEST
 
-START_TEST(a_post_names_its_child_by_the_index)
+TEST(a_post_names_its_child_by_the_index)
 {
     struct store *s = store_new();
     store_burn(s);
@@ -241,10 +240,9 @@ START_TEST(a_post_names_its_child_by_the_index)
     ck_assert(span_eq(r.path, SPAN("/00000000000000000004")));
     store_free(s);
 }
-END_TEST
 
 /* quirk: mkdir-prevexist */
-START_TEST(an_update_leaves_a_directorys_modified_index)
+TEST(an_update_leaves_a_directorys_modified_index)
 {
     struct store *s = store_new();
     struct store_result r;
@@ -259,11 +257,10 @@ START_TEST(an_update_leaves_a_directorys_modified_index)
     put(s, "/d/k", "2"); /* the children came through it all */
     store_free(s);
 }
-END_TEST
 
 /* The previous node of a result may be private to the draft: its value must last until the next
  * operation. */
-START_TEST(a_result_outlives_the_node_it_replaced)
+TEST(a_result_outlives_the_node_it_replaced)
 {
     struct store *s = store_new();
     char big[4000];
@@ -278,15 +275,4 @@ START_TEST(a_result_outlives_the_node_it_replaced)
     ck_assert(span_eq(r.prev.value, span_of(big)));
     ck_assert(span_eq(r.path, SPAN("/a")));
     store_free(s);
-}
-END_TEST
-
-TCase *case_apply(void)
-{
-    TCase *tc = tcase_create("apply");
-    tcase_add_loop_test(tc, row, 0, (int)CP_COUNT(rows));
-    tcase_add_test(tc, a_post_names_its_child_by_the_index);
-    tcase_add_test(tc, an_update_leaves_a_directorys_modified_index);
-    tcase_add_test(tc, a_result_outlives_the_node_it_replaced);
-    return tc;
 }

@@ -33,7 +33,7 @@ static void add_timed(struct bulk *b, const char *path, uint64_t index, int64_t 
 static const char *const widths[] = {"0",   "1",   "15",   "16",   "17",  "255",
                                      "256", "257", "4096", "4097", "9000"};
 
-START_TEST(wide_directories)
+TEST(wide_directories, .times = CP_COUNT(widths))
 {
     int width = atoi(widths[_i]);
     struct bulk *b = bulk_new(10);
@@ -62,9 +62,8 @@ START_TEST(wide_directories)
     ck_assert_uint_eq(put(s, "/00000x", "between"), 11);
     store_free(s);
 }
-END_TEST
 
-START_TEST(given_up)
+TEST(given_up)
 {
     bulk_free(NULL);
     bulk_free(bulk_new(1));
@@ -75,7 +74,6 @@ START_TEST(given_up)
     add_timed(b, "/a/f", 3, NOW);
     bulk_free(b);
 }
-END_TEST
 
 /* The new tree, with nodes older than what readers have pinned of the old one. */
 static struct store *other_store(void)
@@ -105,7 +103,7 @@ static void expect(const struct version *v, const char *path, const char *value)
                   view.value.ptr);
 }
 
-START_TEST(take_over)
+TEST(take_over)
 {
     struct store *s = store_new();
     put(s, "/d/k", "old");
@@ -158,10 +156,9 @@ START_TEST(take_over)
     store_unpin(s, 0);
     store_free(s);
 }
-END_TEST
 
 /* Before the take-over has been published. */
-START_TEST(edit_what_was_taken)
+TEST(edit_what_was_taken)
 {
     struct store *s = store_new();
     put(s, "/d/k", "old");
@@ -177,15 +174,4 @@ START_TEST(edit_what_was_taken)
     expect(store_pin(s, 0), "/t", "");
     store_unpin(s, 0);
     store_free(s);
-}
-END_TEST
-
-TCase *case_bulk(void)
-{
-    TCase *tc = tcase_create("bulk");
-    tcase_add_loop_test(tc, wide_directories, 0, sizeof widths / sizeof widths[0]);
-    tcase_add_test(tc, given_up);
-    tcase_add_test(tc, take_over);
-    tcase_add_test(tc, edit_what_was_taken);
-    return tc;
 }

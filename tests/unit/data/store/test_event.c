@@ -3,7 +3,7 @@
 
 #include "data/store/event.h"
 
-START_TEST(holds_its_bytes)
+TEST(holds_its_bytes)
 {
     struct event *e = event_new(V2_EXPIRE, 7, SPAN("/a"), SPAN("{}\n"));
     ck_assert_int_eq(e->action, V2_EXPIRE);
@@ -15,12 +15,4 @@ START_TEST(holds_its_bytes)
     ck_assert(span_eq(event_json(e), SPAN("{}\n")));
     event_unref(e);
     event_unref(NULL);
-}
-END_TEST
-
-TCase *case_event(void)
-{
-    TCase *tc = tcase_create("event");
-    tcase_add_test(tc, holds_its_bytes);
-    return tc;
 }

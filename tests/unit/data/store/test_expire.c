@@ -51,7 +51,7 @@ static const struct {
      (int64_t)((uint64_t)NOW + UINT64_C(7500000000) * UINT64_C(1000000000))},
 };
 
-START_TEST(deadline)
+TEST(deadline, .times = CP_COUNT(deadlines))
 {
     struct store *s = store_new();
     if (deadlines[_i].exist == OP_EXIST_YES)
@@ -68,9 +68,8 @@ START_TEST(deadline)
                      deadlines[_i].want_ns != 0 ? deadlines[_i].want_ns : STORE_NEVER);
     store_free(s);
 }
-END_TEST
 
-START_TEST(order_is_expiration_then_created)
+TEST(order_is_expiration_then_created)
 {
     struct store *s = store_new();
     put_ttl(s, "/late", 9, 0, OP_EXIST_ANY);
@@ -87,9 +86,8 @@ START_TEST(order_is_expiration_then_created)
     ck_assert_int_eq(store_next_expiry(s), NOW + 9 * S);
     store_free(s);
 }
-END_TEST
 
-START_TEST(a_put_replaces_the_ttl)
+TEST(a_put_replaces_the_ttl)
 {
     struct store *s = store_new();
     put_ttl(s, "/set", 1, 0, OP_EXIST_ANY);
@@ -106,9 +104,8 @@ START_TEST(a_put_replaces_the_ttl)
     ck_assert_int_eq(store_next_expiry(s), STORE_NEVER);
     store_free(s);
 }
-END_TEST
 
-START_TEST(a_directory_takes_all_below_along)
+TEST(a_directory_takes_all_below_along)
 {
     struct store *s = store_new();
     put_ttl(s, "/d", 1, OP_DIR, OP_EXIST_ANY);
@@ -124,11 +121,10 @@ START_TEST(a_directory_takes_all_below_along)
     expect(s, NOW + 100 * S, NULL);
     store_free(s);
 }
-END_TEST
 
 /* A POST makes /q and its child with one created index; a later update may give both one deadline.
  */
-START_TEST(of_equals_the_directory_goes_first)
+TEST(of_equals_the_directory_goes_first)
 {
     for (int child_first = 0; child_first < 2; child_first++) {
         struct store *s = store_new();
@@ -147,9 +143,8 @@ START_TEST(of_equals_the_directory_goes_first)
         store_free(s);
     }
 }
-END_TEST
 
-START_TEST(a_timed_directory_survives_being_copied)
+TEST(a_timed_directory_survives_being_copied)
 {
     struct store *s = store_new();
     put_ttl(s, "/x/d", 1, OP_DIR, OP_EXIST_ANY);
@@ -161,10 +156,9 @@ START_TEST(a_timed_directory_survives_being_copied)
     ck_assert_int_eq(store_next_expiry(s), STORE_NEVER);
     store_free(s);
 }
-END_TEST
 
 /* Many timers set, moved and removed at random: what comes up is always the least. */
-START_TEST(the_heap_keeps_order)
+TEST(the_heap_keeps_order)
 {
     struct store *s = store_new();
     uint64_t x = 88172645463325252u;
@@ -199,18 +193,4 @@ START_TEST(the_heap_keeps_order)
     ck_assert_uint_eq(stats.files, 0);
     store_check(s);
     store_free(s);
-}
-END_TEST
-
-TCase *case_expire(void)
-{
-    TCase *tc = tcase_create("expire");
-    tcase_add_loop_test(tc, deadline, 0, (int)CP_COUNT(deadlines));
-    tcase_add_test(tc, order_is_expiration_then_created);
-    tcase_add_test(tc, a_put_replaces_the_ttl);
-    tcase_add_test(tc, a_directory_takes_all_below_along);
-    tcase_add_test(tc, of_equals_the_directory_goes_first);
-    tcase_add_test(tc, a_timed_directory_survives_being_copied);
-    tcase_add_test(tc, the_heap_keeps_order);
-    return tc;
 }

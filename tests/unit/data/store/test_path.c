@@ -14,7 +14,7 @@ static const struct {
     {"/a b/_c/...", "a b|_c|...|", "/a b/_c", "..."},
 };
 
-START_TEST(split)
+TEST(split, .times = CP_COUNT(rows))
 {
     struct span path = span_of(rows[_i].path), rest = path, part;
     char got[64] = "";
@@ -26,21 +26,11 @@ START_TEST(split)
     if (rows[_i].parent != NULL)
         ck_assert(span_eq(path_parent(path), span_of(rows[_i].parent)));
 }
-END_TEST
 
-START_TEST(hidden)
+TEST(hidden)
 {
     ck_assert(path_hidden(SPAN("_a")));
     ck_assert(path_hidden(SPAN("_")));
     ck_assert(!path_hidden(SPAN("a_b")));
     ck_assert(!path_hidden(SPAN("")));
-}
-END_TEST
-
-TCase *case_path(void)
-{
-    TCase *tc = tcase_create("path");
-    tcase_add_loop_test(tc, split, 0, (int)CP_COUNT(rows));
-    tcase_add_test(tc, hidden);
-    return tc;
 }

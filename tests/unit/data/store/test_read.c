@@ -18,7 +18,7 @@ static const struct {
     {"/f/x", V2_NOT_DIR, "/f"},
 };
 
-START_TEST(lookup)
+TEST(lookup, .times = CP_COUNT(lookups))
 {
     struct store *s = store_new();
     put(s, "/d/k", "1");
@@ -35,9 +35,8 @@ START_TEST(lookup)
     store_unpin(s, 0);
     store_free(s);
 }
-END_TEST
 
-START_TEST(children_come_in_order)
+TEST(children_come_in_order)
 {
     struct store *s = store_new();
     for (int i = 0; i < 1000; i++) {
@@ -68,10 +67,9 @@ START_TEST(children_come_in_order)
     store_unpin(s, 3);
     store_free(s);
 }
-END_TEST
 
 /* Behind each name that is there, and each that is not. */
-START_TEST(children_behind_a_name)
+TEST(children_behind_a_name)
 {
     struct store *s = store_new();
     for (int i = 1; i < 2000; i += 2) {
@@ -105,9 +103,8 @@ START_TEST(children_behind_a_name)
     store_unpin(s, 0);
     store_free(s);
 }
-END_TEST
 
-START_TEST(an_empty_directory_and_a_file_have_no_children)
+TEST(an_empty_directory_and_a_file_have_no_children)
 {
     struct store *s = store_new();
     struct read_cursor c;
@@ -126,15 +123,4 @@ START_TEST(an_empty_directory_and_a_file_have_no_children)
     ck_assert_ptr_null(read_next(&c));
     store_unpin(s, 0);
     store_free(s);
-}
-END_TEST
-
-TCase *case_read(void)
-{
-    TCase *tc = tcase_create("read");
-    tcase_add_loop_test(tc, lookup, 0, (int)CP_COUNT(lookups));
-    tcase_add_test(tc, children_come_in_order);
-    tcase_add_test(tc, children_behind_a_name);
-    tcase_add_test(tc, an_empty_directory_and_a_file_have_no_children);
-    return tc;
 }

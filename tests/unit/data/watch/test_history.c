@@ -98,7 +98,7 @@ static const struct {
     size_t events, bytes;
 } bounds[] = {{1, 0}, {50, 0}, {256, 0}, {1000, 0}, {5000, 20000}, {5000, 50}, {700, 30000}};
 
-START_TEST(same_as_the_naive_twin)
+TEST(same_as_the_naive_twin, .times = CP_COUNT(bounds))
 {
     const char *env = getenv("SEED");
     struct twin t = {.state = env != NULL ? (unsigned)strtoul(env, NULL, 10) : 4711};
@@ -130,10 +130,9 @@ START_TEST(same_as_the_naive_twin)
     }
     free(t.all);
 }
-END_TEST
 
 /* What was read stays, whatever is dropped meanwhile. */
-START_TEST(a_block_outlives_the_history)
+TEST(a_block_outlives_the_history)
 {
     struct history y;
     uint64_t oldest;
@@ -150,16 +149,4 @@ START_TEST(a_block_outlives_the_history)
     ck_assert_uint_eq(b->n, EVENT_BLOCK);
     ck_assert_uint_eq(b->events[255]->index, 256);
     event_block_unref(b);
-}
-END_TEST
-
-Suite *history_suite(void)
-{
-    Suite *s = suite_create("history");
-    TCase *t = tcase_create("history");
-    tcase_set_timeout(t, 60);
-    tcase_add_loop_test(t, same_as_the_naive_twin, 0, (int)(sizeof bounds / sizeof *bounds));
-    tcase_add_test(t, a_block_outlives_the_history);
-    suite_add_tcase(s, t);
-    return s;
 }

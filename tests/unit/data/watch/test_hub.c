@@ -103,7 +103,7 @@ static const struct {
 
 static const char *const tree[] = {"/d", "/d/e", "/d/e/f", "/d/_h", NULL};
 
-START_TEST(who_is_told)
+TEST(who_is_told, .times = CP_COUNT(scenes))
 {
     struct hub *h = hub_new(10, 0, stands, (void *)(uintptr_t)tree);
     struct ear ear = ear_on(scenes[_i].watch, scenes[_i].recursive, false, 0);
@@ -114,9 +114,8 @@ START_TEST(who_is_told)
     ck_assert(ear.s.registered == !scenes[_i].told);
     hub_free(h);
 }
-END_TEST
 
-START_TEST(a_stream_hears_a_deletion_once)
+TEST(a_stream_hears_a_deletion_once)
 {
     struct hub *h = hub_new(10, 0, stands, (void *)(uintptr_t)tree);
     struct ear at = ear_on("/d", true, true, 0), under = ear_on("/d/e", true, true, 0);
@@ -132,9 +131,8 @@ START_TEST(a_stream_hears_a_deletion_once)
     ck_assert_uint_eq(hub_watchers(h), 1);
     hub_free(h);
 }
-END_TEST
 
-START_TEST(a_past_stream_goes_on_into_the_present)
+TEST(a_past_stream_goes_on_into_the_present)
 {
     struct hub *h = hub_new(10, 0, stands, (void *)(uintptr_t)tree);
     for (uint64_t i = 1; i <= 4; i++)
@@ -149,9 +147,8 @@ START_TEST(a_past_stream_goes_on_into_the_present)
         ck_assert_uint_eq(ear.heard[i], want[i]);
     hub_free(h);
 }
-END_TEST
 
-START_TEST(one_shot_takes_the_first_of_the_past)
+TEST(one_shot_takes_the_first_of_the_past)
 {
     struct hub *h = hub_new(10, 0, NULL, NULL);
     for (uint64_t i = 1; i <= 4; i++)
@@ -164,9 +161,8 @@ START_TEST(one_shot_takes_the_first_of_the_past)
     ck_assert_uint_eq(ear.heard[0], 2);
     hub_free(h);
 }
-END_TEST
 
-START_TEST(the_future_waits_for_its_index)
+TEST(the_future_waits_for_its_index)
 {
     struct hub *h = hub_new(10, 0, NULL, NULL);
     struct ear ear = ear_on("/a", false, false, 3);
@@ -179,9 +175,8 @@ START_TEST(the_future_waits_for_its_index)
     ck_assert_uint_eq(ear.heard[0], 4);
     hub_free(h);
 }
-END_TEST
 
-START_TEST(refresh_tells_nobody_and_takes_no_place)
+TEST(refresh_tells_nobody_and_takes_no_place)
 {
     struct hub *h = hub_new(2, 0, NULL, NULL);
     struct ear live = ear_on("/a", true, true, 0), past = ear_on("/a", true, true, 1);
@@ -200,10 +195,9 @@ START_TEST(refresh_tells_nobody_and_takes_no_place)
     ck_assert_uint_eq(late.heard[0], 2);
     hub_free(h);
 }
-END_TEST
 
 /* Only events count, not indexes. */
-START_TEST(history_ends)
+TEST(history_ends)
 {
     struct hub *h = hub_new(2, 0, NULL, NULL);
     uint64_t oldest;
@@ -232,11 +226,10 @@ START_TEST(history_ends)
     ck_assert_int_eq(subscribe_from(h, &late, &oldest), V2_OK);
     hub_free(h);
 }
-END_TEST
 
 /* Made, deleted with its directory and made again within one publish: the version before knows
  * nothing of it. */
-START_TEST(born_and_dead_in_one_publish)
+TEST(born_and_dead_in_one_publish)
 {
     static const char *const nothing[] = {NULL};
     struct hub *h = hub_new(10, 0, stands, (void *)(uintptr_t)nothing);
@@ -256,21 +249,4 @@ START_TEST(born_and_dead_in_one_publish)
     for (size_t i = 0; i < 4; i++)
         event_unref(e[i]);
     hub_free(h);
-}
-END_TEST
-
-Suite *hub_suite(void)
-{
-    Suite *s = suite_create("hub");
-    TCase *t = tcase_create("scenes");
-    tcase_add_loop_test(t, who_is_told, 0, (int)(sizeof scenes / sizeof *scenes));
-    tcase_add_test(t, a_stream_hears_a_deletion_once);
-    tcase_add_test(t, a_past_stream_goes_on_into_the_present);
-    tcase_add_test(t, one_shot_takes_the_first_of_the_past);
-    tcase_add_test(t, the_future_waits_for_its_index);
-    tcase_add_test(t, refresh_tells_nobody_and_takes_no_place);
-    tcase_add_test(t, history_ends);
-    tcase_add_test(t, born_and_dead_in_one_publish);
-    suite_add_tcase(s, t);
-    return s;
 }

@@ -230,7 +230,7 @@ static void compare(struct twin *t, unsigned seed)
     ck_assert_uint_eq(hub_watchers(t->hub), live);
 }
 
-START_TEST(same_as_the_naive_twin)
+TEST(same_as_the_naive_twin)
 {
     const char *env = getenv("SEED");
     unsigned seed = env != NULL ? (unsigned)strtoul(env, NULL, 10) : 4711;
@@ -260,15 +260,4 @@ START_TEST(same_as_the_naive_twin)
     }
     hub_free(t->hub);
     free(t);
-}
-END_TEST
-
-Suite *hub_model_suite(void)
-{
-    Suite *s = suite_create("hub-model");
-    TCase *t = tcase_create("random");
-    tcase_set_timeout(t, 60);
-    tcase_add_test(t, same_as_the_naive_twin);
-    suite_add_tcase(s, t);
-    return s;
 }

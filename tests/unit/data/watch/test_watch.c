@@ -1,7 +1,5 @@
 #include "test_watch.h"
 
-#include <stdlib.h>
-
 enum v2_code listen_from(struct hub *h, struct subscription *s, uint64_t *oldest)
 {
     *oldest = hub_oldest(h);
@@ -24,15 +22,4 @@ enum v2_code listen_from(struct hub *h, struct subscription *s, uint64_t *oldest
     ck_assert_uint_ge(s->after, hub_newest_past(h));
     ck_assert_uint_le(hub_subscribe(h, s), EVENT_BLOCK);
     return V2_OK;
-}
-
-int main(void)
-{
-    SRunner *r = srunner_create(hub_suite());
-    srunner_add_suite(r, history_suite());
-    srunner_add_suite(r, hub_model_suite());
-    srunner_run_all(r, CK_ENV);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -1,13 +1,8 @@
 #pragma once
 
 #include "data/watch/hub.h"
-
-#include <check.h>
+#include "test.h"
 
 /* As a client continues behind S->after: past events, then those that the hub pushes. Calls S->push
  * for all of them. */
 enum v2_code listen_from(struct hub *h, struct subscription *s, uint64_t *oldest);
-
-Suite *history_suite(void);
-Suite *hub_suite(void);
-Suite *hub_model_suite(void);

@@ -3,8 +3,8 @@
 #include "client/program/shell.h"
 #include "deliver/destination/delivery.h"
 #include "deliver/files/files_survey.h"
+#include "test.h"
 
-#include <check.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -27,6 +27,8 @@ static void leave_home(void)
     ck_assert_int_eq(files_remove(AT_FDCWD, home), 0);
 }
 
+TEST_DEFAULTS(.setup = enter_home, .teardown = leave_home);
+
 static void sh(const char *text)
 {
     ck_assert_msg(shell_run(&(struct shell_command){.purpose = "sh", .text = text}, &e) == 0,
@@ -44,7 +46,7 @@ static enum prober_result finish(struct prober *p)
     return result;
 }
 
-START_TEST(prober_has_the_status_and_the_last_line)
+TEST(prober_has_the_status_and_the_last_line)
 {
     static const struct {
         const char *command, *failure, *line;
@@ -71,9 +73,8 @@ START_TEST(prober_has_the_status_and_the_last_line)
     ck_assert_int_eq(prober_fd(&p), -1);
     prober_fini(&p);
 }
-END_TEST
 
-START_TEST(prober_kills_a_slow_command)
+TEST(prober_kills_a_slow_command)
 {
     struct prober p = {0};
 
@@ -83,7 +84,6 @@ START_TEST(prober_kills_a_slow_command)
     ck_assert_str_eq(p.failure.text, "health was killed after 5 s");
     prober_fini(&p);
 }
-END_TEST
 
 static void *wait_for_close(void *fd)
 {
@@ -91,7 +91,7 @@ static void *wait_for_close(void *fd)
     return NULL;
 }
 
-START_TEST(only_a_hangup_lets_a_command_go_on)
+TEST(only_a_hangup_lets_a_command_go_on)
 {
     const struct shell_command stopped = {.purpose = "sh", .text = "kill $PPID; sleep 600"};
     sigset_t all, before, taken;
@@ -114,9 +114,8 @@ START_TEST(only_a_hangup_lets_a_command_go_on)
     close(ends[0]);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
-END_TEST
 
-START_TEST(output_reaches_the_log_also_from_a_daemon)
+TEST(output_reaches_the_log_also_from_a_daemon)
 {
     struct buf output = {0}, line = {0};
     const struct shell_command command = {
@@ -144,9 +143,8 @@ START_TEST(output_reaches_the_log_also_from_a_daemon)
     buf_fini(&output);
     buf_fini(&line);
 }
-END_TEST
 
-START_TEST(wait_for_the_directory_is_limited)
+TEST(wait_for_the_directory_is_limited)
 {
     int dir = open(".", O_RDONLY | O_CLOEXEC);
     struct directory_lock first = {0}, second = {0};
@@ -158,7 +156,6 @@ START_TEST(wait_for_the_directory_is_limited)
     directory_lock_release(&second);
     close(dir);
 }
-END_TEST
 
 static const struct content tree[] = {{.key = SPAN("/web"), .is_dir = true, .count = 4},
                                       {.key = SPAN("/web/d"), .is_dir = true, .count = 2},
@@ -180,7 +177,7 @@ static enum exit_status deliver(struct delivery *d, const struct content *conten
     return status == EXIT_FINE ? delivery_reload(d, &e) : status;
 }
 
-START_TEST(edits_are_found)
+TEST(edits_are_found)
 {
     static const struct {
         const char *command;
@@ -209,9 +206,8 @@ START_TEST(edits_are_found)
     }
     destination_close(&d.destination);
 }
-END_TEST
 
-START_TEST(what_was_read_is_a_way_back)
+TEST(what_was_read_is_a_way_back)
 {
     const struct content empty = {.key = SPAN("/web"), .is_dir = true, .count = 1};
     const struct delivery_settings settings = {
@@ -238,30 +234,4 @@ START_TEST(what_was_read_is_a_way_back)
     inputs_free(nothing);
     inputs_free(before);
     destination_close(&d.destination);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("delivery");
-    TCase *all = tcase_create("delivery");
-
-    tcase_add_checked_fixture(all, enter_home, leave_home);
-    tcase_add_test(all, prober_has_the_status_and_the_last_line);
-    tcase_add_test(all, prober_kills_a_slow_command);
-    tcase_add_test(all, only_a_hangup_lets_a_command_go_on);
-    tcase_add_test(all, output_reaches_the_log_also_from_a_daemon);
-    tcase_add_test(all, wait_for_the_directory_is_limited);
-    tcase_add_test(all, edits_are_found);
-    tcase_add_test(all, what_was_read_is_a_way_back);
-    suite_add_tcase(suite, all);
-
-    SRunner *runner = srunner_create(suite);
-
-    srunner_run_all(runner, CK_NORMAL);
-
-    int failed = srunner_ntests_failed(runner);
-
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

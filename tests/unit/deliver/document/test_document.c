@@ -2,8 +2,8 @@
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "deliver/document/document.h"
+#include "test.h"
 
-#include <check.h>
 #include <stdlib.h>
 
 static const struct document_node list = {.kind = DOCUMENT_LIST}, item = {.kind = DOCUMENT_NULL};
@@ -14,7 +14,7 @@ static void assert_error(struct document *d, const char *start)
     document_fini(d);
 }
 
-START_TEST(nodes)
+TEST(nodes)
 {
     struct document d = {.place = {.origin = SPAN("/a"), .line = 7}};
 
@@ -24,9 +24,8 @@ START_TEST(nodes)
     ck_assert(!document_add(&d, item));
     assert_error(&d, "/a:7: too large");
 }
-END_TEST
 
-START_TEST(depth)
+TEST(depth)
 {
     struct document d = {.place.origin = SPAN("/a\n")};
 
@@ -36,10 +35,9 @@ START_TEST(depth)
     ck_assert(!document_add(&d, item));
     assert_error(&d, "\"/a\\n\": more than 1024 levels");
 }
-END_TEST
 
 /* The top counts as "/x", and the value as "/x/name" and its text. */
-START_TEST(bytes)
+TEST(bytes)
 {
     size_t room = DOCUMENT_BYTES_MAX - strlen("/x") - strlen("/x/name");
     char *text = mem_zalloc(room + 1);
@@ -53,25 +51,4 @@ START_TEST(bytes)
         assert_error(&d, excess == 0 ? "" : "/a:1: too large");
     }
     mem_free(text);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("document");
-    TCase *tc = tcase_create("limits");
-
-    tcase_add_test(tc, nodes);
-    tcase_add_test(tc, depth);
-    tcase_add_test(tc, bytes);
-    suite_add_tcase(suite, tc);
-
-    SRunner *runner = srunner_create(suite);
-
-    srunner_run_all(runner, CK_NORMAL);
-
-    int failed = srunner_ntests_failed(runner);
-
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -79,14 +79,14 @@ static void set_up_new(void)
     h->service.needs_text = 1;
 }
 
-static void tear_down(void)
+void one_machine_teardown(void)
 {
     for (unsigned i = 0; i < w->hosts_count; i++)
         host_fini(&w->hosts[i]);
     mem_free(w);
 }
 
-static void set_up(void)
+void one_machine_setup(void)
 {
     set_up_new();
     push(FLAW_NONE);
@@ -96,7 +96,7 @@ static void set_up(void)
 
 void start_without_files(void)
 {
-    tear_down();
+    one_machine_teardown();
     set_up_new();
 }
 
@@ -114,12 +114,4 @@ void set_grace(uint64_t grace_ms)
     h->rules.grace_ms = grace_ms;
     restart();
     pass(MACHINE_BOOT_MS);
-}
-
-TCase *one_machine_cases(const char *name)
-{
-    TCase *tcase = tcase_create(name);
-
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    return tcase;
 }

@@ -2,7 +2,7 @@
  * faults but those of the case. TRACE=1 prints each step. */
 #pragma once
 
-#include "test_machines.h"
+#include "test.h"
 #include "world.h"
 
 #include <string.h>
@@ -33,8 +33,9 @@ extern struct host *h; /* its only host */
                       taken_ms);                                                                   \
     } while (0)
 
-/* Returns an empty test case that sets the machine up. */
-TCase *one_machine_cases(const char *name);
+/* A fixture that sets the machine up. */
+void one_machine_setup(void);
+void one_machine_teardown(void);
 /* Sets it up anew, with no version at all. */
 void start_without_files(void);
 /* Sets it up anew, with a service that needs this long after each reload. */

@@ -2,6 +2,8 @@
  * each tick, the world counts the machines that serve. */
 #include "one_machine.h"
 
+TEST_DEFAULTS(.setup = one_machine_setup, .teardown = one_machine_teardown);
+
 #define SEEDS 12
 
 static unsigned count_hosts(bool (*is_so)(const struct world *, const struct host *))
@@ -53,7 +55,7 @@ static void lose_database(uint64_t ms)
         w->hosts[i].service.sick_until_ms = w->now_ms + ms;
 }
 
-START_TEST(next_pull_takes_the_lock_over)
+TEST(next_pull_takes_the_lock_over, .times = SEEDS)
 {
     start_fleet(_i, _i % 3 != 0);
     w->must_stay_up = true;
@@ -74,9 +76,8 @@ START_TEST(next_pull_takes_the_lock_over)
     }
     settle();
 }
-END_TEST
 
-START_TEST(broken_holder_that_starts_late_holds_up_nobody)
+TEST(broken_holder_that_starts_late_holds_up_nobody, .times = 2)
 {
     start_fleet(_i, true);
     push(FLAW_NONE);
@@ -91,9 +92,8 @@ START_TEST(broken_holder_that_starts_late_holds_up_nobody)
     UNTIL(count_hosts(world_seems_current) == w->hosts_count - 1);
     ck_assert(holder->lock_request == 0 && holder->saved.lock.number == 0);
 }
-END_TEST
 
-START_TEST(short_outage_restarts_no_waiting_machine)
+TEST(short_outage_restarts_no_waiting_machine, .times = SEEDS)
 {
     start_fleet(_i, true);
     w->must_stay_up = true;
@@ -102,9 +102,8 @@ START_TEST(short_outage_restarts_no_waiting_machine)
     lose_database(3500 + world_below(w, 6 * S));
     settle();
 }
-END_TEST
 
-START_TEST(long_outage_is_not_taken_for_an_older_failure)
+TEST(long_outage_is_not_taken_for_an_older_failure, .times = 2)
 {
     start_fleet(_i, true);
     push(FLAW_NONE);
@@ -115,10 +114,9 @@ START_TEST(long_outage_is_not_taken_for_an_older_failure)
         ck_assert_uint_eq(w->hosts[i].parsed.fails_since, w->index);
     settle();
 }
-END_TEST
 
 /* In half of the cases, the health command of the others hangs. */
-START_TEST(machine_that_serves_takes_a_fix_last)
+TEST(machine_that_serves_takes_a_fix_last, .times = SEEDS)
 {
     start_fleet(_i, true);
 
@@ -136,9 +134,8 @@ START_TEST(machine_that_serves_takes_a_fix_last)
     push(FLAW_NONE);
     settle();
 }
-END_TEST
 
-START_TEST(machine_that_serves_takes_a_quick_undo_last)
+TEST(machine_that_serves_takes_a_quick_undo_last, .times = SEEDS)
 {
     start_fleet(_i, true);
 
@@ -152,10 +149,9 @@ START_TEST(machine_that_serves_takes_a_quick_undo_last)
     push(FLAW_NONE);
     settle();
 }
-END_TEST
 
 /* In half of the cases, its pull is restarted during that attempt. */
-START_TEST(broken_machine_has_the_lock_for_one_attempt)
+TEST(broken_machine_has_the_lock_for_one_attempt, .times = 4)
 {
     start_fleet(_i, true);
     h->service.needs_text = CHANGES_MAX;
@@ -171,19 +167,4 @@ START_TEST(broken_machine_has_the_lock_for_one_attempt)
           h->rules.grace_ms + HEALTH_PATIENCE_MS + 4 * S);
     UNTIL(h->lock_request != 0 || count_hosts(world_seems_current) == w->hosts_count - 1);
     ck_assert_uint_eq(h->lock_request, 0);
-}
-END_TEST
-
-TCase *bad_days_cases(void)
-{
-    TCase *tcase = one_machine_cases("bad_days");
-
-    tcase_add_loop_test(tcase, next_pull_takes_the_lock_over, 0, SEEDS);
-    tcase_add_loop_test(tcase, broken_holder_that_starts_late_holds_up_nobody, 0, 2);
-    tcase_add_loop_test(tcase, short_outage_restarts_no_waiting_machine, 0, SEEDS);
-    tcase_add_loop_test(tcase, long_outage_is_not_taken_for_an_older_failure, 0, 2);
-    tcase_add_loop_test(tcase, machine_that_serves_takes_a_fix_last, 0, SEEDS);
-    tcase_add_loop_test(tcase, machine_that_serves_takes_a_quick_undo_last, 0, SEEDS);
-    tcase_add_loop_test(tcase, broken_machine_has_the_lock_for_one_attempt, 0, 4);
-    return tcase;
 }

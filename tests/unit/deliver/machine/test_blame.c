@@ -1,7 +1,9 @@
 /* Who is to blame when a bake or a reload fails. */
 #include "one_machine.h"
 
-START_TEST(two_failures_refuse_a_version)
+TEST_DEFAULTS(.setup = one_machine_setup, .teardown = one_machine_teardown);
+
+TEST(two_failures_refuse_a_version)
 {
     uint64_t index = (push(FLAW_HEALTH), w->index);
 
@@ -18,9 +20,8 @@ START_TEST(two_failures_refuse_a_version)
     LOADED("1 2 1 2 1");
     ck_assert(h->parsed.refused == index && h->parsed.fails_since == index);
 }
-END_TEST
 
-START_TEST(second_attempts_come_at_different_times)
+TEST(second_attempts_come_at_different_times)
 {
     uint64_t least_ms = MACHINE_NEVER, most_ms = 0;
 
@@ -40,9 +41,8 @@ START_TEST(second_attempts_come_at_different_times)
     }
     ck_assert(least_ms < 2 * S && most_ms > 3 * S && most_ms <= BAKE_MS + S);
 }
-END_TEST
 
-START_TEST(one_coincidence_does_not_refuse_a_version)
+TEST(one_coincidence_does_not_refuse_a_version)
 {
     push(FLAW_NONE);
     UNTIL(has(2));
@@ -52,9 +52,8 @@ START_TEST(one_coincidence_does_not_refuse_a_version)
     ck_assert(h->parsed.refused == 0 && !h->parsed.blames_change);
     UNTIL(is_current());
 }
-END_TEST
 
-START_TEST(second_attempt_waits_while_the_machine_is_sick_again)
+TEST(second_attempt_waits_while_the_machine_is_sick_again)
 {
     push(FLAW_NONE);
     UNTIL(has(2));
@@ -64,9 +63,8 @@ START_TEST(second_attempt_waits_while_the_machine_is_sick_again)
     UNTIL(is_current());
     LOADED("1 2 1 2");
 }
-END_TEST
 
-START_TEST(three_failures_fail_a_bake_in_a_row_or_not)
+TEST(three_failures_fail_a_bake_in_a_row_or_not)
 {
     h->rules.bake_ms = 20 * S;
     restart();
@@ -80,9 +78,8 @@ START_TEST(three_failures_fail_a_bake_in_a_row_or_not)
     }
     LOADED("1 2 1");
 }
-END_TEST
 
-START_TEST(failures_of_one_version_do_not_count_for_the_next)
+TEST(failures_of_one_version_do_not_count_for_the_next)
 {
     set_grace(33 * S);
     push(FLAW_NONE);
@@ -94,9 +91,8 @@ START_TEST(failures_of_one_version_do_not_count_for_the_next)
         world_tick(w);
     }
 }
-END_TEST
 
-START_TEST(stream_of_changes_does_not_keep_a_bad_version)
+TEST(stream_of_changes_does_not_keep_a_bad_version, .times = 2)
 {
     set_grace(3 * S);
     h->service.blips = (unsigned)_i;
@@ -106,9 +102,8 @@ START_TEST(stream_of_changes_does_not_keep_a_bad_version)
     }
     ck_assert_ptr_nonnull(strstr(buf_cstr(&h->ledger.history), " 1"));
 }
-END_TEST
 
-START_TEST(pass_ends_the_failures_that_were_taken_over)
+TEST(pass_ends_the_failures_that_were_taken_over)
 {
     push(FLAW_HEALTH);
     UNTIL(h->machine.health.bake.failures == 2);
@@ -119,9 +114,8 @@ START_TEST(pass_ends_the_failures_that_were_taken_over)
     UNTIL(is_current());
     LOADED("1 2 3");
 }
-END_TEST
 
-START_TEST(boot_does_not_refuse_a_second_attempt)
+TEST(boot_does_not_refuse_a_second_attempt)
 {
     push(FLAW_NONE);
     UNTIL(has(2));
@@ -133,9 +127,8 @@ START_TEST(boot_does_not_refuse_a_second_attempt)
     UNTIL(is_current());
     LOADED("1 2 1 2");
 }
-END_TEST
 
-START_TEST(last_run_of_a_bake_must_pass)
+TEST(last_run_of_a_bake_must_pass)
 {
     push(FLAW_NONE);
     UNTIL(has(2));
@@ -143,9 +136,8 @@ START_TEST(last_run_of_a_bake_must_pass)
     h->service.blips = 1;
     UNTIL(has(1));
 }
-END_TEST
 
-START_TEST(pass_of_the_proven_version_ends_the_doubt_about_it)
+TEST(pass_of_the_proven_version_ends_the_doubt_about_it)
 {
     h->service.blips = 1;
     push(FLAW_HEALTH);
@@ -156,9 +148,8 @@ START_TEST(pass_of_the_proven_version_ends_the_doubt_about_it)
     restart();
     UNTIL(h->parsed.refused != 0);
 }
-END_TEST
 
-START_TEST(failed_probe_does_not_keep_a_bad_change)
+TEST(failed_probe_does_not_keep_a_bad_change)
 {
     h->service.blips = 1;
     push(FLAW_HEALTH);
@@ -169,9 +160,8 @@ START_TEST(failed_probe_does_not_keep_a_bad_change)
     pass(LIMIT_MS);
     LOADED("1 2 1 2 1");
 }
-END_TEST
 
-START_TEST(boot_does_not_keep_a_bad_change)
+TEST(boot_does_not_keep_a_bad_change)
 {
     h->service.start_ms = 6 * S;
     host_reboot(w, h, S);
@@ -179,9 +169,8 @@ START_TEST(boot_does_not_keep_a_bad_change)
     UNTIL(h->parsed.refused != 0);
     LOADED("1 2 1 2 1");
 }
-END_TEST
 
-START_TEST(content_that_breaks_the_reload_is_refused)
+TEST(content_that_breaks_the_reload_is_refused)
 {
     unsigned reloads = h->ledger.reloads;
 
@@ -190,9 +179,8 @@ START_TEST(content_that_breaks_the_reload_is_refused)
     ck_assert(h->parsed.refused != 0 && h->files.text == 1);
     ck_assert_uint_eq(h->ledger.reloads, reloads + 4);
 }
-END_TEST
 
-START_TEST(files_from_before_are_a_way_back_only_if_they_passed)
+TEST(files_from_before_are_a_way_back_only_if_they_passed, .times = 2)
 {
     start_without_files();
     h->service.needs_text = EDITED;
@@ -202,9 +190,8 @@ START_TEST(files_from_before_are_a_way_back_only_if_they_passed)
     pass(100 * S);
     LOADED(_i == 0 ? "1 -1 1 -1" : "1");
 }
-END_TEST
 
-START_TEST(files_from_before_prove_no_version)
+TEST(files_from_before_prove_no_version)
 {
     start_without_files();
     h->service.loaded = h->files =
@@ -215,9 +202,8 @@ START_TEST(files_from_before_prove_no_version)
     world_write(w, 1);
     TAKES(UNTIL(is_current()), BAKE_MS, BAKE_MS + 2 * S);
 }
-END_TEST
 
-START_TEST(single_pull_makes_one_attempt_a_run)
+TEST(single_pull_makes_one_attempt_a_run)
 {
     h->rules.watches = false;
     push(FLAW_HEALTH);
@@ -232,9 +218,8 @@ START_TEST(single_pull_makes_one_attempt_a_run)
         LOADED("1 2 1 2 1");
     }
 }
-END_TEST
 
-START_TEST(single_pull_ends_on_a_sick_machine)
+TEST(single_pull_ends_on_a_sick_machine, .times = 2)
 {
     h->rules.watches = false;
     push(FLAW_NONE);
@@ -251,9 +236,8 @@ START_TEST(single_pull_ends_on_a_sick_machine)
     ck_assert_int_eq(machine_problem(&h->machine).status, EXIT_FINE);
     LOADED("1 2 1 2");
 }
-END_TEST
 
-START_TEST(refusal_is_forgotten)
+TEST(refusal_is_forgotten, .times = 3)
 {
     push(FLAW_HEALTH);
     UNTIL(h->parsed.refused != 0);
@@ -270,31 +254,4 @@ START_TEST(refusal_is_forgotten)
     }
     UNTIL(is_current());
     LOADED("1 2 1 2 1 2");
-}
-END_TEST
-
-TCase *blame_cases(void)
-{
-    TCase *tcase = one_machine_cases("blame");
-
-    tcase_add_test(tcase, two_failures_refuse_a_version);
-    tcase_add_test(tcase, second_attempts_come_at_different_times);
-    tcase_add_test(tcase, one_coincidence_does_not_refuse_a_version);
-    tcase_add_test(tcase, second_attempt_waits_while_the_machine_is_sick_again);
-    tcase_add_test(tcase, three_failures_fail_a_bake_in_a_row_or_not);
-    tcase_add_test(tcase, failures_of_one_version_do_not_count_for_the_next);
-    tcase_add_loop_test(tcase, stream_of_changes_does_not_keep_a_bad_version, 0, 2);
-    tcase_add_test(tcase, pass_ends_the_failures_that_were_taken_over);
-    tcase_add_test(tcase, boot_does_not_refuse_a_second_attempt);
-    tcase_add_test(tcase, last_run_of_a_bake_must_pass);
-    tcase_add_test(tcase, pass_of_the_proven_version_ends_the_doubt_about_it);
-    tcase_add_test(tcase, failed_probe_does_not_keep_a_bad_change);
-    tcase_add_test(tcase, boot_does_not_keep_a_bad_change);
-    tcase_add_test(tcase, content_that_breaks_the_reload_is_refused);
-    tcase_add_loop_test(tcase, files_from_before_are_a_way_back_only_if_they_passed, 0, 2);
-    tcase_add_test(tcase, files_from_before_prove_no_version);
-    tcase_add_test(tcase, single_pull_makes_one_attempt_a_run);
-    tcase_add_loop_test(tcase, single_pull_ends_on_a_sick_machine, 0, 2);
-    tcase_add_loop_test(tcase, refusal_is_forgotten, 0, 3);
-    return tcase;
 }

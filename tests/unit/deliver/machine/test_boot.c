@@ -1,7 +1,9 @@
 /* When a machine is ready, and which checks wait at boot. */
 #include "one_machine.h"
 
-START_TEST(it_is_ready_after_the_first_round)
+TEST_DEFAULTS(.setup = one_machine_setup, .teardown = one_machine_teardown);
+
+TEST(it_is_ready_after_the_first_round)
 {
     host_reboot(w, h, 0);
     h->service.run_ms = 2 * S;
@@ -13,9 +15,8 @@ START_TEST(it_is_ready_after_the_first_round)
     ck_assert_uint_eq(h->ledger.checks, checks + 1);
     TAKES(UNTIL(h->ledger.checks > checks + 1), 57 * S, 63 * S);
 }
-END_TEST
 
-START_TEST(early_readiness_holds_checks_in_place)
+TEST(early_readiness_holds_checks_in_place, .times = 4)
 {
     h->rules.checks_in_place = _i != 2;
     if (_i == 1)
@@ -32,9 +33,8 @@ START_TEST(early_readiness_holds_checks_in_place)
     else
         TAKES(UNTIL(has(2)), 2 * S, 4 * S);
 }
-END_TEST
 
-START_TEST(failed_check_is_not_repeated_in_the_first_minute)
+TEST(failed_check_is_not_repeated_in_the_first_minute, .times = 2)
 {
     h->rules.reports = h->rules.has_health = _i == 0;
     restart();
@@ -50,15 +50,4 @@ START_TEST(failed_check_is_not_repeated_in_the_first_minute)
     if (_i == 1)
         host_signal(w, h, false);
     TAKES(UNTIL(has(2)), _i == 1 ? 0 : 49 * S, _i == 1 ? S : 51 * S);
-}
-END_TEST
-
-TCase *boot_cases(void)
-{
-    TCase *tcase = one_machine_cases("boot");
-
-    tcase_add_test(tcase, it_is_ready_after_the_first_round);
-    tcase_add_loop_test(tcase, early_readiness_holds_checks_in_place, 0, 4);
-    tcase_add_loop_test(tcase, failed_check_is_not_repeated_in_the_first_minute, 0, 2);
-    return tcase;
 }

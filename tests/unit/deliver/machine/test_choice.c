@@ -1,7 +1,9 @@
 /* Which files are in place. */
 #include "one_machine.h"
 
-START_TEST(going_back_uses_the_newest_live_data)
+TEST_DEFAULTS(.setup = one_machine_setup, .teardown = one_machine_teardown);
+
+TEST(going_back_uses_the_newest_live_data)
 {
     push(FLAW_HEALTH);
     UNTIL(has(2));
@@ -14,9 +16,8 @@ START_TEST(going_back_uses_the_newest_live_data)
     pass(LIMIT_MS);
     LOADED("1 2 1 2 1");
 }
-END_TEST
 
-START_TEST(it_goes_back_after_a_restart_without_servers)
+TEST(it_goes_back_after_a_restart_without_servers)
 {
     push(FLAW_HEALTH);
     UNTIL(has(2));
@@ -27,9 +28,8 @@ START_TEST(it_goes_back_after_a_restart_without_servers)
     UNTIL(has(1));
     ck_assert_uint_eq(h->service.loaded.live, w->live);
 }
-END_TEST
 
-START_TEST(live_data_arrive_while_the_newest_fails)
+TEST(live_data_arrive_while_the_newest_fails, .times = 2)
 {
     push(_i == 0 ? FLAW_RENDER : FLAW_CHECK);
     UNTIL(h->parsed.state == REPORT_FAILED);
@@ -44,18 +44,16 @@ START_TEST(live_data_arrive_while_the_newest_fails)
     ck_assert_uint_le(h->ledger.checks, checks + 11); /* the bad one waits for its retry */
     LOADED("1");
 }
-END_TEST
 
-START_TEST(version_that_fails_its_check_ends_an_unproven_one)
+TEST(version_that_fails_its_check_ends_an_unproven_one)
 {
     push(FLAW_NONE);
     UNTIL(has(2));
     push(FLAW_CHECK);
     TAKES(UNTIL(has(1)), 0, S);
 }
-END_TEST
 
-START_TEST(failed_round_leaves_the_files_alone)
+TEST(failed_round_leaves_the_files_alone)
 {
     h->files.text = EDITED;
     push(FLAW_CHECK);
@@ -73,9 +71,8 @@ START_TEST(failed_round_leaves_the_files_alone)
     ck_assert_uint_eq(h->ledger.checks, checks + 1);
     ck_assert(!says("go back"));
 }
-END_TEST
 
-START_TEST(saved_files_return_if_the_rendering_is_refused)
+TEST(saved_files_return_if_the_rendering_is_refused)
 {
     push(FLAW_HEALTH);
     UNTIL(has(2));
@@ -83,9 +80,8 @@ START_TEST(saved_files_return_if_the_rendering_is_refused)
     UNTIL(has(1) && says("went back"));
     ck_assert(says("live data are not in place"));
 }
-END_TEST
 
-START_TEST(saved_files_return_if_a_local_template_has_changed)
+TEST(saved_files_return_if_a_local_template_has_changed)
 {
     h->local++;
     host_signal(w, h, false);
@@ -101,9 +97,8 @@ START_TEST(saved_files_return_if_a_local_template_has_changed)
     host_signal(w, h, false);
     TAKES(UNTIL(is_current()), BAKE_MS, BAKE_MS + S);
 }
-END_TEST
 
-START_TEST(hangup_bakes_a_local_template_also_with_new_live_data)
+TEST(hangup_bakes_a_local_template_also_with_new_live_data)
 {
     h->local++;
     w->live = ++w->index;
@@ -111,9 +106,8 @@ START_TEST(hangup_bakes_a_local_template_also_with_new_live_data)
     UNTIL(h->parsed.refused != 0);
     LOADED("1 1! 1 1! 1");
 }
-END_TEST
 
-START_TEST(edit_during_the_bake_leaves_a_way_back)
+TEST(edit_during_the_bake_leaves_a_way_back)
 {
     push(FLAW_NONE);
     UNTIL(has(2));
@@ -123,10 +117,9 @@ START_TEST(edit_during_the_bake_leaves_a_way_back)
     UNTIL(h->parsed.refused != 0);
     LOADED("1 2 3 2 3 2");
 }
-END_TEST
 
 /* The second change renders to the same files, so the bake goes on under its version. */
-START_TEST(crash_after_a_record_makes_no_edit_the_way_back)
+TEST(crash_after_a_record_makes_no_edit_the_way_back)
 {
     push(FLAW_NONE);
     UNTIL(has(2));
@@ -141,17 +134,15 @@ START_TEST(crash_after_a_record_makes_no_edit_the_way_back)
     UNTIL(is_current());
     ck_assert_int_eq(h->way_back.files.text, 2);
 }
-END_TEST
 
-START_TEST(missing_files_return_without_servers)
+TEST(missing_files_return_without_servers)
 {
     w->down_until_ms = MACHINE_NEVER;
     h->files = (struct files){0};
     TAKES(UNTIL(h->files.text == 1), 0, 30 * S);
 }
-END_TEST
 
-START_TEST(change_that_was_cut_off_is_undone)
+TEST(change_that_was_cut_off_is_undone)
 {
     h->service.reload_fails_until_ms = MACHINE_NEVER;
     h->service.blips = 1;
@@ -161,24 +152,4 @@ START_TEST(change_that_was_cut_off_is_undone)
     w->down_until_ms = MACHINE_NEVER;
     restart();
     ck_assert_int_eq(h->files.text, 1);
-}
-END_TEST
-
-TCase *choice_cases(void)
-{
-    TCase *tcase = one_machine_cases("choice");
-
-    tcase_add_test(tcase, going_back_uses_the_newest_live_data);
-    tcase_add_test(tcase, it_goes_back_after_a_restart_without_servers);
-    tcase_add_loop_test(tcase, live_data_arrive_while_the_newest_fails, 0, 2);
-    tcase_add_test(tcase, version_that_fails_its_check_ends_an_unproven_one);
-    tcase_add_test(tcase, failed_round_leaves_the_files_alone);
-    tcase_add_test(tcase, saved_files_return_if_the_rendering_is_refused);
-    tcase_add_test(tcase, saved_files_return_if_a_local_template_has_changed);
-    tcase_add_test(tcase, hangup_bakes_a_local_template_also_with_new_live_data);
-    tcase_add_test(tcase, edit_during_the_bake_leaves_a_way_back);
-    tcase_add_test(tcase, crash_after_a_record_makes_no_edit_the_way_back);
-    tcase_add_test(tcase, missing_files_return_without_servers);
-    tcase_add_test(tcase, change_that_was_cut_off_is_undone);
-    return tcase;
 }

@@ -3,7 +3,7 @@
  * FLEET_SEEDS=N runs up to that seed, and FLEET_FIRST=N from that one.
  * FLEET_SEED=N runs one, and prints each step. */
 #include "base/mem.h"
-#include "test_machines.h"
+#include "test.h"
 #include "world.h"
 
 #include <stdio.h>
@@ -304,7 +304,7 @@ static void run_fleet(struct world *w)
         host_fini(&w->hosts[i]);
 }
 
-START_TEST(fleets_stay_safe)
+TEST(fleets_stay_safe)
 {
     uint64_t only = number_of("FLEET_SEED", 0), written = 0, stopped = 0;
     uint64_t last = only != 0 ? only : number_of("FLEET_SEEDS", SEEDS_DEFAULT);
@@ -322,13 +322,4 @@ START_TEST(fleets_stay_safe)
     mem_free(w);
     printf("%" PRIu64 " trials were written, and %" PRIu64 " stopped\n", written, stopped);
     ck_assert(only != 0 || (written >= count / 2 && stopped >= count / 2));
-}
-END_TEST
-
-TCase *fleets_cases(void)
-{
-    TCase *tcase = tcase_create("fleets");
-
-    tcase_add_test(tcase, fleets_stay_safe);
-    return tcase;
 }

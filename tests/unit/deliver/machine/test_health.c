@@ -1,7 +1,9 @@
 /* The health of a machine between changes. */
 #include "one_machine.h"
 
-START_TEST(three_failures_in_a_row_make_it_unhealthy)
+TEST_DEFAULTS(.setup = one_machine_setup, .teardown = one_machine_teardown);
+
+TEST(three_failures_in_a_row_make_it_unhealthy)
 {
     h->service.blips = 2;
     pass(100 * S);
@@ -29,9 +31,8 @@ START_TEST(three_failures_in_a_row_make_it_unhealthy)
     ck_assert(h->parsed.unhealthy.reason[0] == '\0' && h->parsed.fails_since == 0);
     LOADED("1");
 }
-END_TEST
 
-START_TEST(restart_of_a_sick_machine_reports_no_health)
+TEST(restart_of_a_sick_machine_reports_no_health, .times = 2)
 {
     uint64_t index = w->index;
 
@@ -46,9 +47,8 @@ START_TEST(restart_of_a_sick_machine_reports_no_health)
     }
     ck_assert_int_eq(h->parsed.state, REPORT_UNHEALTHY);
 }
-END_TEST
 
-START_TEST(outage_that_is_over_excuses_no_bad_change)
+TEST(outage_that_is_over_excuses_no_bad_change)
 {
     h->service.sick_until_ms = MACHINE_NEVER;
     UNTIL(h->machine.health.row.failures > 6);
@@ -57,9 +57,8 @@ START_TEST(outage_that_is_over_excuses_no_bad_change)
     UNTIL(h->parsed.refused != 0);
     ck_assert_uint_eq(h->parsed.fails_since, w->index);
 }
-END_TEST
 
-START_TEST(no_run_falls_into_the_grace_of_a_live_change)
+TEST(no_run_falls_into_the_grace_of_a_live_change)
 {
     set_grace(20 * S);
     h->service.start_ms = 20 * S;
@@ -68,16 +67,4 @@ START_TEST(no_run_falls_into_the_grace_of_a_live_change)
         pass(23 * S);
         ck_assert_uint_eq(h->machine.health.row.failures, 0);
     }
-}
-END_TEST
-
-TCase *health_cases(void)
-{
-    TCase *tcase = one_machine_cases("health");
-
-    tcase_add_test(tcase, three_failures_in_a_row_make_it_unhealthy);
-    tcase_add_loop_test(tcase, restart_of_a_sick_machine_reports_no_health, 0, 2);
-    tcase_add_test(tcase, outage_that_is_over_excuses_no_bad_change);
-    tcase_add_test(tcase, no_run_falls_into_the_grace_of_a_live_change);
-    return tcase;
 }

@@ -1,6 +1,8 @@
 /* A machine with --lock. */
 #include "one_machine.h"
 
+TEST_DEFAULTS(.setup = one_machine_setup, .teardown = one_machine_teardown);
+
 static void use_lock(void)
 {
     h->rules.has_lock = true;
@@ -25,7 +27,7 @@ static bool waits(void)
     return h->parsed.lock.use == REPORT_LOCK_WAITING;
 }
 
-START_TEST(waiter_is_behind_and_delivers_what_is_newest)
+TEST(waiter_is_behind_and_delivers_what_is_newest)
 {
     use_lock();
     set_taken(true);
@@ -40,9 +42,8 @@ START_TEST(waiter_is_behind_and_delivers_what_is_newest)
     UNTIL(is_current());
     LOADED("1 3");
 }
-END_TEST
 
-START_TEST(files_that_stay_need_no_lock)
+TEST(files_that_stay_need_no_lock)
 {
     h->rules.checks_in_place = false;
     use_lock();
@@ -56,9 +57,8 @@ START_TEST(files_that_stay_need_no_lock)
     UNTIL(is_current());
     ck_assert(!waits() && h->lock_request == 0);
 }
-END_TEST
 
-START_TEST(check_in_place_is_repeated_under_the_lock)
+TEST(check_in_place_is_repeated_under_the_lock)
 {
     use_lock();
     push(FLAW_CHECK);
@@ -67,9 +67,8 @@ START_TEST(check_in_place_is_repeated_under_the_lock)
     w->changes[2].flaw = FLAW_NONE;
     UNTIL(is_current());
 }
-END_TEST
 
-START_TEST(holder_keeps_the_lock_until_the_refusal_and_a_pass)
+TEST(holder_keeps_the_lock_until_the_refusal_and_a_pass)
 {
     start_slowly(8 * S);
     use_lock();
@@ -79,9 +78,8 @@ START_TEST(holder_keeps_the_lock_until_the_refusal_and_a_pass)
     LOADED("1 2 1 2 1");
     ck_assert(host_is_healthy(w, h));
 }
-END_TEST
 
-START_TEST(holder_that_stays_down_keeps_the_lock_and_takes_the_fix)
+TEST(holder_that_stays_down_keeps_the_lock_and_takes_the_fix, .times = 2)
 {
     h->rules.has_health = _i == 0;
     use_lock();
@@ -96,9 +94,8 @@ START_TEST(holder_that_stays_down_keeps_the_lock_and_takes_the_fix)
     TAKES(UNTIL(has(3)), 0, S);
     UNTIL(!holds());
 }
-END_TEST
 
-START_TEST(holder_whose_reload_fails_keeps_the_lock_over_a_restart)
+TEST(holder_whose_reload_fails_keeps_the_lock_over_a_restart)
 {
     h->rules.has_health = false;
     use_lock();
@@ -111,9 +108,8 @@ START_TEST(holder_whose_reload_fails_keeps_the_lock_over_a_restart)
     pass(100 * S);
     ck_assert(holds() && w->lock.number == number);
 }
-END_TEST
 
-START_TEST(live_data_need_one_pass_or_the_grace)
+TEST(live_data_need_one_pass_or_the_grace, .times = 2)
 {
     start_slowly(8 * S);
     h->rules.has_health = _i == 0;
@@ -123,10 +119,9 @@ START_TEST(live_data_need_one_pass_or_the_grace)
     UNTIL(holds());
     TAKES(UNTIL(!holds()), 8 * S - TICK_MS, 9 * S);
 }
-END_TEST
 
 /* The changes are live data, or versions. */
-START_TEST(stream_of_changes_does_not_keep_the_lock)
+TEST(stream_of_changes_does_not_keep_the_lock, .times = 2)
 {
     h->service.start_ms = _i == 0 ? 8 * S : 0;
     h->rules.grace_ms = h->service.start_ms;
@@ -145,9 +140,8 @@ START_TEST(stream_of_changes_does_not_keep_the_lock)
     }
     ck_assert(h->lock_request != request && h->way_back.version > 1);
 }
-END_TEST
 
-START_TEST(holder_does_not_leave_the_files_of_a_trial_behind)
+TEST(holder_does_not_leave_the_files_of_a_trial_behind)
 {
     use_lock();
     for (int text = 2; text <= RESTART_LOCK_RELOADS_MAX; text++) {
@@ -163,9 +157,8 @@ START_TEST(holder_does_not_leave_the_files_of_a_trial_behind)
     UNTIL(has(next));
     ck_assert_uint_eq(h->lock_request, request);
 }
-END_TEST
 
-START_TEST(machine_that_serves_nobody_does_without)
+TEST(machine_that_serves_nobody_does_without, .times = 3)
 {
     use_lock();
     set_taken(_i > 0);
@@ -188,9 +181,8 @@ START_TEST(machine_that_serves_nobody_does_without)
         ck_assert(h->lock_request == 0);
     }
 }
-END_TEST
 
-START_TEST(machine_that_is_down_does_not_wait_for_silent_servers)
+TEST(machine_that_is_down_does_not_wait_for_silent_servers)
 {
     use_lock();
     h->service.needs_text = 2;
@@ -199,9 +191,8 @@ START_TEST(machine_that_is_down_does_not_wait_for_silent_servers)
     w->down_until_ms = MACHINE_NEVER;
     TAKES(UNTIL(has(2)), 2 * S, 4 * S);
 }
-END_TEST
 
-START_TEST(waiter_that_goes_down_uses_the_lock_that_it_gets)
+TEST(waiter_that_goes_down_uses_the_lock_that_it_gets)
 {
     use_lock();
     set_taken(true);
@@ -214,13 +205,12 @@ START_TEST(waiter_that_goes_down_uses_the_lock_that_it_gets)
     pass(S);
     ck_assert(holds());
 }
-END_TEST
 
 /* The run before the change fails, and perhaps the next two. */
-START_TEST(flaky_probe_does_not_shorten_the_hold)
+TEST(flaky_probe_does_not_shorten_the_hold, .times = 3)
 {
     use_lock();
-    h->service.blips = (unsigned)_i;
+    h->service.blips = (unsigned)_i + 1;
     push(FLAW_HEALTH);
     UNTIL(has(2));
     h->service.needs_text = 3;
@@ -230,9 +220,8 @@ START_TEST(flaky_probe_does_not_shorten_the_hold)
     }
     ck_assert(h->parsed.lock.use == REPORT_LOCK_HELD);
 }
-END_TEST
 
-START_TEST(old_failures_and_a_start_are_no_reason_to_do_without)
+TEST(old_failures_and_a_start_are_no_reason_to_do_without)
 {
     use_lock();
     set_taken(true);
@@ -246,9 +235,8 @@ START_TEST(old_failures_and_a_start_are_no_reason_to_do_without)
     pass(100 * S);
     LOADED("1");
 }
-END_TEST
 
-START_TEST(service_that_starts_is_not_taken_to_be_down)
+TEST(service_that_starts_is_not_taken_to_be_down)
 {
     start_slowly(8 * S);
     use_lock();
@@ -263,9 +251,8 @@ START_TEST(service_that_starts_is_not_taken_to_be_down)
     }
     ck_assert_uint_eq(h->ledger.reloads, reloads);
 }
-END_TEST
 
-START_TEST(first_files_need_no_lock)
+TEST(first_files_need_no_lock)
 {
     start_without_files();
     h->rules.has_lock = true;
@@ -276,9 +263,8 @@ START_TEST(first_files_need_no_lock)
     h->files = (struct files){0};
     UNTIL(waits());
 }
-END_TEST
 
-START_TEST(waiter_is_ready_for_systemd)
+TEST(waiter_is_ready_for_systemd)
 {
     h->rules.has_health = false;
     use_lock();
@@ -288,9 +274,8 @@ START_TEST(waiter_is_ready_for_systemd)
     TAKES(UNTIL(!h->is_booting), 0, MACHINE_READY_WAIT_MS + S);
     LOADED("1");
 }
-END_TEST
 
-START_TEST(holder_that_loses_the_lock_goes_back_and_then_waits)
+TEST(holder_that_loses_the_lock_goes_back_and_then_waits)
 {
     use_lock();
     push(FLAW_NONE);
@@ -304,10 +289,9 @@ START_TEST(holder_that_loses_the_lock_goes_back_and_then_waits)
     set_taken(false);
     UNTIL(is_current());
 }
-END_TEST
 
 /* The trial ends; pull is stopped; the servers are lost; or the last two while it waits. */
-START_TEST(canary_needs_the_lock_to_go_back_unless_it_gives_up)
+TEST(canary_needs_the_lock_to_go_back_unless_it_gives_up, .times = 5)
 {
     use_lock();
     set_taken(true);
@@ -331,9 +315,8 @@ START_TEST(canary_needs_the_lock_to_go_back_unless_it_gives_up)
         w->down_until_ms = MACHINE_NEVER;
     TAKES(UNTIL(has(1)), 0, MACHINE_TRIAL_CONTACT_MS + S);
 }
-END_TEST
 
-START_TEST(canary_that_cannot_go_back_stays_failed)
+TEST(canary_that_cannot_go_back_stays_failed)
 {
     use_lock();
     push(FLAW_HEALTH);
@@ -348,9 +331,8 @@ START_TEST(canary_that_cannot_go_back_stays_failed)
         ck_assert(says("cannot go back"));
     }
 }
-END_TEST
 
-START_TEST(without_the_right_it_fails_and_declines)
+TEST(without_the_right_it_fails_and_declines)
 {
     use_lock();
     h->may_not_lock = true;
@@ -367,9 +349,8 @@ START_TEST(without_the_right_it_fails_and_declines)
     UNTIL(is_current());
     LOADED("1 3");
 }
-END_TEST
 
-START_TEST(single_pull_waits_for_its_time)
+TEST(single_pull_waits_for_its_time)
 {
     h->rules.watches = false;
     h->rules.has_lock = true;
@@ -385,34 +366,4 @@ START_TEST(single_pull_waits_for_its_time)
     h->service.sick_until_ms = MACHINE_NEVER;
     UNTIL(h->machine.action == ACTION_END);
     ck_assert(!holds());
-}
-END_TEST
-
-TCase *lock_cases(void)
-{
-    TCase *tcase = one_machine_cases("lock");
-
-    tcase_add_test(tcase, waiter_is_behind_and_delivers_what_is_newest);
-    tcase_add_test(tcase, files_that_stay_need_no_lock);
-    tcase_add_test(tcase, check_in_place_is_repeated_under_the_lock);
-    tcase_add_test(tcase, holder_keeps_the_lock_until_the_refusal_and_a_pass);
-    tcase_add_loop_test(tcase, holder_that_stays_down_keeps_the_lock_and_takes_the_fix, 0, 2);
-    tcase_add_test(tcase, holder_whose_reload_fails_keeps_the_lock_over_a_restart);
-    tcase_add_loop_test(tcase, live_data_need_one_pass_or_the_grace, 0, 2);
-    tcase_add_loop_test(tcase, stream_of_changes_does_not_keep_the_lock, 0, 2);
-    tcase_add_test(tcase, holder_does_not_leave_the_files_of_a_trial_behind);
-    tcase_add_loop_test(tcase, machine_that_serves_nobody_does_without, 0, 3);
-    tcase_add_test(tcase, machine_that_is_down_does_not_wait_for_silent_servers);
-    tcase_add_test(tcase, waiter_that_goes_down_uses_the_lock_that_it_gets);
-    tcase_add_loop_test(tcase, flaky_probe_does_not_shorten_the_hold, 1, 4);
-    tcase_add_test(tcase, old_failures_and_a_start_are_no_reason_to_do_without);
-    tcase_add_test(tcase, service_that_starts_is_not_taken_to_be_down);
-    tcase_add_test(tcase, first_files_need_no_lock);
-    tcase_add_test(tcase, waiter_is_ready_for_systemd);
-    tcase_add_test(tcase, holder_that_loses_the_lock_goes_back_and_then_waits);
-    tcase_add_loop_test(tcase, canary_needs_the_lock_to_go_back_unless_it_gives_up, 0, 5);
-    tcase_add_test(tcase, canary_that_cannot_go_back_stays_failed);
-    tcase_add_test(tcase, without_the_right_it_fails_and_declines);
-    tcase_add_test(tcase, single_pull_waits_for_its_time);
-    return tcase;
 }

@@ -1,7 +1,9 @@
 /* How long a version may take to pass: slow starts, patience and grace. */
 #include "one_machine.h"
 
-START_TEST(second_attempt_is_patient_with_a_slow_start)
+TEST_DEFAULTS(.setup = one_machine_setup, .teardown = one_machine_teardown);
+
+TEST(second_attempt_is_patient_with_a_slow_start)
 {
     start_slowly(20 * S);
     push(FLAW_NONE);
@@ -10,9 +12,8 @@ START_TEST(second_attempt_is_patient_with_a_slow_start)
     TAKES(UNTIL(is_current()), 20 * S + BAKE_MS, 22 * S + BAKE_MS);
     LOADED("1 2 1 2");
 }
-END_TEST
 
-START_TEST(outage_is_no_reason_to_advise_a_grace)
+TEST(outage_is_no_reason_to_advise_a_grace)
 {
     start_slowly(2 * S);
     push(FLAW_NONE);
@@ -22,10 +23,9 @@ START_TEST(outage_is_no_reason_to_advise_a_grace)
     ck_assert(is_current());
     LOADED("1 2 1 2");
 }
-END_TEST
 
 /* It is down once for the first attempt and the way back, and once for the second attempt. */
-START_TEST(slow_service_does_not_alternate)
+TEST(slow_service_does_not_alternate, .times = 2)
 {
     start_slowly(36 * S);
     if (_i == 1) { /* as after an upgrade */
@@ -39,9 +39,8 @@ START_TEST(slow_service_does_not_alternate)
     LOADED("1 2 1 2");
     TAKES(h->ledger.down_ms, 72 * S, 75 * S);
 }
-END_TEST
 
-START_TEST(slow_fix_passes_although_the_start_time_is_unknown)
+TEST(slow_fix_passes_although_the_start_time_is_unknown)
 {
     h->saved.start_ms = 0;
     restart();
@@ -51,9 +50,8 @@ START_TEST(slow_fix_passes_although_the_start_time_is_unknown)
     UNTIL(is_current());
     LOADED("1 2 1 2 1 2 1 2");
 }
-END_TEST
 
-START_TEST(patience_ends_after_a_minute)
+TEST(patience_ends_after_a_minute)
 {
     start_slowly(100 * S);
     h->service.start_ms = 0;
@@ -61,9 +59,8 @@ START_TEST(patience_ends_after_a_minute)
     UNTIL(has(2));
     TAKES(UNTIL(has(1)), 60 * S, 63 * S);
 }
-END_TEST
 
-START_TEST(patience_ends_with_the_first_pass)
+TEST(patience_ends_with_the_first_pass)
 {
     h->service.blips = 1;
     push(FLAW_NONE);
@@ -72,9 +69,8 @@ START_TEST(patience_ends_with_the_first_pass)
     h->service.blips = 3;
     TAKES(UNTIL(has(1)), 2 * S, 3 * S);
 }
-END_TEST
 
-START_TEST(fix_for_a_sick_machine_has_ten_seconds)
+TEST(fix_for_a_sick_machine_has_ten_seconds)
 {
     h->service.needs_text = 2;
     h->service.start_ms = 9 * S;
@@ -82,9 +78,8 @@ START_TEST(fix_for_a_sick_machine_has_ten_seconds)
     UNTIL(is_current());
     LOADED("1 2");
 }
-END_TEST
 
-START_TEST(patient_attempt_repeats_a_reload)
+TEST(patient_attempt_repeats_a_reload)
 {
     h->service.blips = 1;
     h->service.reload_fails_until_ms = w->now_ms + 5 * S;
@@ -93,9 +88,8 @@ START_TEST(patient_attempt_repeats_a_reload)
     TAKES(UNTIL(h->files.text == 1), 12 * S, 14 * S); /* the reload has used part of the time */
     LOADED("1 2 1");
 }
-END_TEST
 
-START_TEST(change_during_a_grace_does_not_prolong_it)
+TEST(change_during_a_grace_does_not_prolong_it)
 {
     set_grace(20 * S);
     push(FLAW_NONE);
@@ -104,9 +98,8 @@ START_TEST(change_during_a_grace_does_not_prolong_it)
     push(FLAW_NONE);
     TAKES(UNTIL(is_current()), 5 * S + BAKE_MS, 6 * S + BAKE_MS);
 }
-END_TEST
 
-START_TEST(live_change_during_a_grace_does_not_prolong_it)
+TEST(live_change_during_a_grace_does_not_prolong_it)
 {
     set_grace(20 * S);
     begin_trial(FLAW_NONE);
@@ -115,9 +108,8 @@ START_TEST(live_change_during_a_grace_does_not_prolong_it)
     change_live();
     TAKES(UNTIL(has_step(REPORT_STEP_PASSED)), 5 * S + BAKE_MS, 6 * S + BAKE_MS);
 }
-END_TEST
 
-START_TEST(trial_gets_a_whole_grace)
+TEST(trial_gets_a_whole_grace)
 {
     set_grace(20 * S);
     h->service.start_ms = 20 * S;
@@ -126,9 +118,8 @@ START_TEST(trial_gets_a_whole_grace)
     begin_trial(FLAW_NONE);
     UNTIL(has_step(REPORT_STEP_PASSED));
 }
-END_TEST
 
-START_TEST(change_during_a_grace_takes_over_the_failures)
+TEST(change_during_a_grace_takes_over_the_failures)
 {
     set_grace(20 * S);
     push(FLAW_HEALTH);
@@ -143,9 +134,8 @@ START_TEST(change_during_a_grace_takes_over_the_failures)
     UNTIL(has(1));
     ck_assert_uint_eq(h->ledger.runs, runs + 1);
 }
-END_TEST
 
-START_TEST(due_run_goes_before_a_later_live_change)
+TEST(due_run_goes_before_a_later_live_change)
 {
     set_grace(4 * S);
     push(FLAW_HEALTH);
@@ -159,9 +149,8 @@ START_TEST(due_run_goes_before_a_later_live_change)
     }
     LOADED("1 2 1");
 }
-END_TEST
 
-START_TEST(live_changes_do_not_keep_a_bake_from_failing)
+TEST(live_changes_do_not_keep_a_bake_from_failing)
 {
     set_grace(4 * S);
     h->service.run_ms = 1500;
@@ -173,9 +162,8 @@ START_TEST(live_changes_do_not_keep_a_bake_from_failing)
     }
     LOADED("1 2 1");
 }
-END_TEST
 
-START_TEST(new_version_does_not_wait_for_a_run)
+TEST(new_version_does_not_wait_for_a_run)
 {
     h->service.run_ms = 5 * S;
     push(FLAW_HEALTH);
@@ -183,27 +171,4 @@ START_TEST(new_version_does_not_wait_for_a_run)
     pass(S);
     push(FLAW_NONE);
     TAKES(UNTIL(has(3)), 0, S);
-}
-END_TEST
-
-TCase *patience_cases(void)
-{
-    TCase *tcase = one_machine_cases("patience");
-
-    tcase_add_test(tcase, second_attempt_is_patient_with_a_slow_start);
-    tcase_add_test(tcase, outage_is_no_reason_to_advise_a_grace);
-    tcase_add_loop_test(tcase, slow_service_does_not_alternate, 0, 2);
-    tcase_add_test(tcase, slow_fix_passes_although_the_start_time_is_unknown);
-    tcase_add_test(tcase, patience_ends_after_a_minute);
-    tcase_add_test(tcase, patience_ends_with_the_first_pass);
-    tcase_add_test(tcase, fix_for_a_sick_machine_has_ten_seconds);
-    tcase_add_test(tcase, patient_attempt_repeats_a_reload);
-    tcase_add_test(tcase, change_during_a_grace_does_not_prolong_it);
-    tcase_add_test(tcase, live_change_during_a_grace_does_not_prolong_it);
-    tcase_add_test(tcase, trial_gets_a_whole_grace);
-    tcase_add_test(tcase, change_during_a_grace_takes_over_the_failures);
-    tcase_add_test(tcase, due_run_goes_before_a_later_live_change);
-    tcase_add_test(tcase, live_changes_do_not_keep_a_bake_from_failing);
-    tcase_add_test(tcase, new_version_does_not_wait_for_a_run);
-    return tcase;
 }

@@ -1,7 +1,9 @@
 /* While neither the newest nor the proven version passes, they alternate in shifts. */
 #include "one_machine.h"
 
-START_TEST(new_password_that_comes_early_gets_another_shift)
+TEST_DEFAULTS(.setup = one_machine_setup, .teardown = one_machine_teardown);
+
+TEST(new_password_that_comes_early_gets_another_shift)
 {
     push(FLAW_HEALTH);
     UNTIL(has(2));
@@ -12,9 +14,8 @@ START_TEST(new_password_that_comes_early_gets_another_shift)
     TAKES(UNTIL(is_current()), 7 * S + BAKE_MS, 11 * S + BAKE_MS);
     LOADED("1 2 1 2");
 }
-END_TEST
 
-START_TEST(bad_change_during_an_outage_is_refused_after_it)
+TEST(bad_change_during_an_outage_is_refused_after_it)
 {
     h->service.sick_until_ms = w->now_ms + 25 * S;
     push(FLAW_HEALTH);
@@ -22,9 +23,8 @@ START_TEST(bad_change_during_an_outage_is_refused_after_it)
     ck_assert(h->parsed.blames_change);
     LOADED("1 2 1 2 1 2 1");
 }
-END_TEST
 
-START_TEST(shifts_of_the_proven_version_double)
+TEST(shifts_of_the_proven_version_double)
 {
     set_grace(4 * S);
     h->service.sick_until_ms = MACHINE_NEVER;
@@ -48,9 +48,8 @@ START_TEST(shifts_of_the_proven_version_double)
     h->service.sick_until_ms = 0;
     UNTIL(is_current());
 }
-END_TEST
 
-START_TEST(proven_version_that_dies_after_its_start_keeps_its_shift)
+TEST(proven_version_that_dies_after_its_start_keeps_its_shift)
 {
     push(FLAW_DIES);
     UNTIL(has(2));
@@ -60,9 +59,8 @@ START_TEST(proven_version_that_dies_after_its_start_keeps_its_shift)
         TAKES(UNTIL(has(2)), shift_ms, shift_ms + 3 * S);
     }
 }
-END_TEST
 
-START_TEST(versions_alternate_if_no_reload_works)
+TEST(versions_alternate_if_no_reload_works)
 {
     h->service.sick_until_ms = h->service.reload_fails_until_ms = w->now_ms + 100 * S;
     push(FLAW_NONE);
@@ -73,9 +71,8 @@ START_TEST(versions_alternate_if_no_reload_works)
     TAKES(UNTIL(h->files.text == 2), 20 * S, 21 * S);
     UNTIL(is_current());
 }
-END_TEST
 
-START_TEST(machine_that_cannot_go_back_returns_to_a_version_that_passes)
+TEST(machine_that_cannot_go_back_returns_to_a_version_that_passes)
 {
     push(FLAW_NONE);
     UNTIL(has(2));
@@ -84,18 +81,4 @@ START_TEST(machine_that_cannot_go_back_returns_to_a_version_that_passes)
     UNTIL(says("cannot go back"));
     UNTIL(is_current());
     LOADED("1 2");
-}
-END_TEST
-
-TCase *shifts_cases(void)
-{
-    TCase *tcase = one_machine_cases("shifts");
-
-    tcase_add_test(tcase, new_password_that_comes_early_gets_another_shift);
-    tcase_add_test(tcase, bad_change_during_an_outage_is_refused_after_it);
-    tcase_add_test(tcase, shifts_of_the_proven_version_double);
-    tcase_add_test(tcase, proven_version_that_dies_after_its_start_keeps_its_shift);
-    tcase_add_test(tcase, versions_alternate_if_no_reload_works);
-    tcase_add_test(tcase, machine_that_cannot_go_back_returns_to_a_version_that_passes);
-    return tcase;
 }

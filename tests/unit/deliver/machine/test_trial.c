@@ -1,7 +1,9 @@
 /* A machine as a canary. */
 #include "one_machine.h"
 
-START_TEST(sick_machine_tries_a_fix)
+TEST_DEFAULTS(.setup = one_machine_setup, .teardown = one_machine_teardown);
+
+TEST(sick_machine_tries_a_fix)
 {
     h->service.needs_text = 2;
     h->service.start_ms = 8 * S;
@@ -12,9 +14,8 @@ START_TEST(sick_machine_tries_a_fix)
     TAKES(UNTIL(is_current()), 0, S);
     LOADED("1 2");
 }
-END_TEST
 
-START_TEST(trial_that_is_written_early_finishes_its_bake)
+TEST(trial_that_is_written_early_finishes_its_bake)
 {
     begin_trial(FLAW_NONE);
     UNTIL(has(2));
@@ -22,9 +23,8 @@ START_TEST(trial_that_is_written_early_finishes_its_bake)
     TAKES(UNTIL(is_current()), BAKE_MS - S, BAKE_MS + S);
     LOADED("1 2");
 }
-END_TEST
 
-START_TEST(trial_of_live_data_that_is_not_written_is_undone)
+TEST(trial_of_live_data_that_is_not_written_is_undone)
 {
     w->trial_live = w->live + 1;
     begin_trial(FLAW_NONE);
@@ -34,9 +34,8 @@ START_TEST(trial_of_live_data_that_is_not_written_is_undone)
     UNTIL(has_step(REPORT_STEP_BACK));
     ck_assert(h->service.loaded.live == w->live && h->way_back.files.live == w->live);
 }
-END_TEST
 
-START_TEST(trial_gets_no_second_attempt)
+TEST(trial_gets_no_second_attempt, .times = 2)
 {
     begin_trial(_i == 0 ? FLAW_HEALTH : FLAW_RELOAD);
     UNTIL(has_step(REPORT_STEP_BACK));
@@ -44,9 +43,8 @@ START_TEST(trial_gets_no_second_attempt)
     pass(100 * S);
     LOADED(_i == 0 ? "1 2 1" : "1");
 }
-END_TEST
 
-START_TEST(trial_saves_files_that_have_never_passed)
+TEST(trial_saves_files_that_have_never_passed)
 {
     start_without_files();
     h->service.sick_until_ms = MACHINE_NEVER;
@@ -64,9 +62,8 @@ START_TEST(trial_saves_files_that_have_never_passed)
     ck_assert(!h->way_back.exists);
     LOADED("1 2 1 3"); /* they are no way back for a plain change */
 }
-END_TEST
 
-START_TEST(canary_that_cannot_go_back_is_failed_and_takes_the_fix)
+TEST(canary_that_cannot_go_back_is_failed_and_takes_the_fix, .times = 2)
 {
     begin_trial(_i == 0 ? FLAW_HEALTH : FLAW_NONE);
     UNTIL(has(2));
@@ -78,9 +75,8 @@ START_TEST(canary_that_cannot_go_back_is_failed_and_takes_the_fix)
     UNTIL(has_step(REPORT_STEP_PASSED));
     LOADED("1 2 3");
 }
-END_TEST
 
-START_TEST(next_trial_is_not_compared_with_the_last_one)
+TEST(next_trial_is_not_compared_with_the_last_one)
 {
     begin_trial(FLAW_HEALTH);
     UNTIL(has(2));
@@ -88,9 +84,8 @@ START_TEST(next_trial_is_not_compared_with_the_last_one)
     UNTIL(has_step(REPORT_STEP_BACK));
     LOADED("1 2 1 2 1");
 }
-END_TEST
 
-START_TEST(revert_keeps_the_files_and_says_whether_they_are_healthy)
+TEST(revert_keeps_the_files_and_says_whether_they_are_healthy, .times = 2)
 {
     push(FLAW_HEALTH);
     UNTIL(h->parsed.refused != 0);
@@ -101,9 +96,8 @@ START_TEST(revert_keeps_the_files_and_says_whether_they_are_healthy)
     UNTIL(has_step(REPORT_STEP_SAME));
     ck_assert_int_eq(h->parsed.trial.was_unhealthy, _i);
 }
-END_TEST
 
-START_TEST(trial_is_patient_for_the_start_time)
+TEST(trial_is_patient_for_the_start_time)
 {
     start_slowly(8 * S);
     begin_trial(FLAW_NONE);
@@ -112,17 +106,15 @@ START_TEST(trial_is_patient_for_the_start_time)
         world_tick(w);
     }
 }
-END_TEST
 
-START_TEST(trial_that_never_passes_names_the_grace)
+TEST(trial_that_never_passes_names_the_grace, .times = 2)
 {
     begin_trial(_i == 0 ? FLAW_HEALTH : FLAW_DIES);
     UNTIL(has_step(REPORT_STEP_BACK));
     ck_assert_int_eq(strstr(h->parsed.trial.hint, "--grace") != NULL, _i == 0);
 }
-END_TEST
 
-START_TEST(after_its_pass_a_canary_fails_only_by_three_failures_in_a_row)
+TEST(after_its_pass_a_canary_fails_only_by_three_failures_in_a_row)
 {
     begin_trial(FLAW_NONE);
     UNTIL(has_step(REPORT_STEP_PASSED));
@@ -134,9 +126,8 @@ START_TEST(after_its_pass_a_canary_fails_only_by_three_failures_in_a_row)
     h->service.blips = 3;
     TAKES(UNTIL(has(1)), 2 * S, 3 * S);
 }
-END_TEST
 
-START_TEST(machine_that_cannot_write_declines)
+TEST(machine_that_cannot_write_declines)
 {
     h->full_until_ms = MACHINE_NEVER;
     begin_trial(FLAW_NONE);
@@ -147,24 +138,4 @@ START_TEST(machine_that_cannot_write_declines)
     UNTIL(h->parsed.state == REPORT_FAILED);
     ck_assert(!h->parsed.blames_change);
     LOADED("1");
-}
-END_TEST
-
-TCase *trial_cases(void)
-{
-    TCase *tcase = one_machine_cases("trial");
-
-    tcase_add_test(tcase, sick_machine_tries_a_fix);
-    tcase_add_test(tcase, trial_that_is_written_early_finishes_its_bake);
-    tcase_add_test(tcase, trial_of_live_data_that_is_not_written_is_undone);
-    tcase_add_loop_test(tcase, trial_gets_no_second_attempt, 0, 2);
-    tcase_add_test(tcase, trial_saves_files_that_have_never_passed);
-    tcase_add_loop_test(tcase, canary_that_cannot_go_back_is_failed_and_takes_the_fix, 0, 2);
-    tcase_add_test(tcase, next_trial_is_not_compared_with_the_last_one);
-    tcase_add_loop_test(tcase, revert_keeps_the_files_and_says_whether_they_are_healthy, 0, 2);
-    tcase_add_test(tcase, trial_is_patient_for_the_start_time);
-    tcase_add_loop_test(tcase, trial_that_never_passes_names_the_grace, 0, 2);
-    tcase_add_test(tcase, after_its_pass_a_canary_fails_only_by_three_failures_in_a_row);
-    tcase_add_test(tcase, machine_that_cannot_write_declines);
-    return tcase;
 }

@@ -4,8 +4,8 @@
 
 #include "deliver/machine/machine.h"
 #include "deliver/push/canary.h"
+#include "test.h"
 
-#include <check.h>
 #include <inttypes.h>
 
 #define HOSTS_MAX    6

@@ -2,7 +2,7 @@
 
 struct world w;
 
-static void set_up(void)
+void scripted_setup(void)
 {
     w = (struct world){.settings = {.stages = {1}, .stages_count = 1, .wait_ms = WAIT_MS},
                        .changes = {COMMON},
@@ -12,7 +12,7 @@ static void set_up(void)
                        .interrupt_ms = NEVER};
 }
 
-static void tear_down(void)
+void scripted_teardown(void)
 {
     buf_fini(&w.text);
 }
@@ -231,13 +231,4 @@ enum exit_status push(struct machine *machines, size_t count)
     fleet_fini(&fleet);
     buf_fini(&text);
     return status;
-}
-
-TCase *scripted_cases(const char *name)
-{
-    TCase *tcase = tcase_create(name);
-
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 120);
-    return tcase;
 }

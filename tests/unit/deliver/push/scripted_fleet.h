@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "deliver/push/canary.h"
-#include "test_canary.h"
+#include "test.h"
 
 #include <stdio.h>
 
@@ -72,8 +72,9 @@ extern struct world {
     struct buf text;
 } w;
 
-/* Returns an empty test case that sets `w` up. */
-TCase *scripted_cases(const char *name);
+/* A fixture that sets `w` up. */
+void scripted_setup(void);
+void scripted_teardown(void);
 /* Leaves all that push would print in w.text. */
 enum exit_status push(struct machine *machines, size_t count);
 

@@ -1,7 +1,9 @@
 /* Which machines are asked, and what is said of those that are not. */
 #include "scripted_fleet.h"
 
-START_TEST(one_of_each_directory_tries)
+TEST_DEFAULTS(.setup = scripted_setup, .teardown = scripted_teardown);
+
+TEST(one_of_each_directory_tries)
 {
     EXPECT(EXIT_FINE, "trying on db/a\ntrying on web/a\ndb/a passed\nweb/a passed\n",
            {.name = "web/a"}, {.name = "web/b"}, {.name = "db/a"}, {.name = "db/b"},
@@ -10,7 +12,7 @@ START_TEST(one_of_each_directory_tries)
     ck_assert(w.ended_ms != NEVER && w.ended_ms > w.written_ms);
 }
 
-START_TEST(health_comes_first_and_failed_counts)
+TEST(health_comes_first_and_failed_counts)
 {
     w.settings.stages[0] = 3;
     EXPECT(EXIT_FINE,
@@ -21,7 +23,7 @@ START_TEST(health_comes_first_and_failed_counts)
            {.name = "f", .is_single = true});
 }
 
-START_TEST(an_unhealthy_machine_is_not_asked_beside_a_healthy_one)
+TEST(an_unhealthy_machine_is_not_asked_beside_a_healthy_one)
 {
     w.settings.stages[0] = 3;
     EXPECT(EXIT_FINE,
@@ -30,7 +32,7 @@ START_TEST(an_unhealthy_machine_is_not_asked_beside_a_healthy_one)
            {.name = "c", .lacks_health = true});
 }
 
-START_TEST(a_fix_is_tried_where_no_healthy_machine_is_left)
+TEST(a_fix_is_tried_where_no_healthy_machine_is_left)
 {
     w.settings.stages[w.settings.stages_count++] = 2;
     EXPECT(EXIT_FINE,
@@ -42,7 +44,7 @@ START_TEST(a_fix_is_tried_where_no_healthy_machine_is_left)
            {.name = "d", .script = IS_SAME, .has_just_got_sick = true});
 }
 
-START_TEST(an_unhealthy_machine_tries_the_input_that_only_it_reads)
+TEST(an_unhealthy_machine_tries_the_input_that_only_it_reads)
 {
     w.changes[1] = "/cfg/hosts";
     EXPECT(EXIT_FINE,
@@ -51,7 +53,7 @@ START_TEST(an_unhealthy_machine_tries_the_input_that_only_it_reads)
            {.name = "a", .is_unhealthy = true, .own_input = "/cfg/hosts/a"}, {.name = "b"});
 }
 
-START_TEST(what_no_machine_reads_is_written)
+TEST(what_no_machine_reads_is_written)
 {
     w.changes[0] = "/cfg/README";
     EXPECT(EXIT_FINE,
@@ -60,7 +62,7 @@ START_TEST(what_no_machine_reads_is_written)
            {.name = "a"});
 }
 
-START_TEST(nothing_is_written_if_no_machine_reads_below_the_key)
+TEST(nothing_is_written_if_no_machine_reads_below_the_key)
 {
     w.changes[0] = "/cfg/README";
     EXPECT(EXIT_UNHEALTHY,
@@ -70,7 +72,7 @@ START_TEST(nothing_is_written_if_no_machine_reads_below_the_key)
            {.name = "too old to name its layers", .lacks_common = true});
 }
 
-START_TEST(a_directory_without_candidates_gets_a_warning)
+TEST(a_directory_without_candidates_gets_a_warning)
 {
     EXPECT(EXIT_FINE,
            "trying on web/a\nweb/a passed\n"
@@ -78,7 +80,7 @@ START_TEST(a_directory_without_candidates_gets_a_warning)
            {.name = "db/a", .is_gone = true}, {.name = "web/a"});
 }
 
-START_TEST(nothing_starts_without_a_candidate)
+TEST(nothing_starts_without_a_candidate)
 {
     EXPECT(EXIT_UNHEALTHY, "no machine can try the change: a is gone",
            {.name = "a", .is_gone = true});
@@ -87,7 +89,7 @@ START_TEST(nothing_starts_without_a_candidate)
 
 #define OTHER "Warning: no machine in /status/web/x has tried the change: web/x/a was not asked\n"
 
-START_TEST(names_pick_machines)
+TEST(names_pick_machines, .times = 7)
 {
     static const struct {
         const char *name, *lines;
@@ -109,7 +111,7 @@ START_TEST(names_pick_machines)
            {.name = "web/d", .script = DECLINES}, {.name = "web/x/a", .script = IS_SAME});
 }
 
-START_TEST(a_named_machine_is_not_called_a_directory)
+TEST(a_named_machine_is_not_called_a_directory)
 {
     w.settings.names = (const char *[]){"a"};
     w.settings.names_count = 1;
@@ -120,7 +122,7 @@ START_TEST(a_named_machine_is_not_called_a_directory)
            {.name = "a", .script = IS_SAME, .has_just_got_sick = true}, {.name = "b"});
 }
 
-START_TEST(each_template_of_a_directory_gets_a_canary)
+TEST(each_template_of_a_directory_gets_a_canary)
 {
     EXPECT(EXIT_FINE, "trying on a\na passed\ntrying on c\ntrying on e\nc passed\ne passed\n",
            {.name = "a", .template = "cache"}, {.name = "b", .template = "cache"},
@@ -128,7 +130,7 @@ START_TEST(each_template_of_a_directory_gets_a_canary)
            {.name = "f", .template = "db", .lacks_common = true, .own_input = "/cfg/db"});
 }
 
-START_TEST(a_template_that_nobody_has_tried_is_named)
+TEST(a_template_that_nobody_has_tried_is_named, .times = 2)
 {
     EXPECT(_i == 0 ? EXIT_FINE : EXIT_UNHEALTHY,
            _i == 0 ? "trying on a\na passed\n"
@@ -139,13 +141,13 @@ START_TEST(a_template_that_nobody_has_tried_is_named)
            {.name = "b", .template = "app", .is_gone = _i == 0, .script = IS_SILENT});
 }
 
-START_TEST(a_report_with_two_writers_is_no_candidate)
+TEST(a_report_with_two_writers_is_no_candidate)
 {
     EXPECT(EXIT_UNHEALTHY, "no machine can try the change: a shares its report with another pull",
            {.name = "a", .has_two_writers = true});
 }
 
-START_TEST(unread_keys_are_named_beside_a_trial)
+TEST(unread_keys_are_named_beside_a_trial)
 {
     w.changes[1] = "/cfg/hosts/a.yml";
     w.changes[2] = "/cfg/hosts/b";
@@ -153,26 +155,4 @@ START_TEST(unread_keys_are_named_beside_a_trial)
            "Warning: no machine reads /cfg/hosts/a.yml\ntrying on a\na passed\n"
            "Warning: no machine that reads /cfg/hosts/b has tried the change: b is gone\n",
            HOST("a"), HOST("b", .is_gone = true));
-}
-
-TCase *choosing_cases(void)
-{
-    TCase *tcase = scripted_cases("choosing");
-
-    tcase_add_test(tcase, one_of_each_directory_tries);
-    tcase_add_test(tcase, health_comes_first_and_failed_counts);
-    tcase_add_test(tcase, an_unhealthy_machine_is_not_asked_beside_a_healthy_one);
-    tcase_add_test(tcase, a_fix_is_tried_where_no_healthy_machine_is_left);
-    tcase_add_test(tcase, an_unhealthy_machine_tries_the_input_that_only_it_reads);
-    tcase_add_test(tcase, what_no_machine_reads_is_written);
-    tcase_add_test(tcase, nothing_is_written_if_no_machine_reads_below_the_key);
-    tcase_add_test(tcase, a_directory_without_candidates_gets_a_warning);
-    tcase_add_test(tcase, nothing_starts_without_a_candidate);
-    tcase_add_loop_test(tcase, names_pick_machines, 0, 7);
-    tcase_add_test(tcase, a_named_machine_is_not_called_a_directory);
-    tcase_add_test(tcase, each_template_of_a_directory_gets_a_canary);
-    tcase_add_loop_test(tcase, a_template_that_nobody_has_tried_is_named, 0, 2);
-    tcase_add_test(tcase, a_report_with_two_writers_is_no_candidate);
-    tcase_add_test(tcase, unread_keys_are_named_beside_a_trial);
-    return tcase;
 }

@@ -1,7 +1,9 @@
 /* Trials that fail or are cut short, and the way back. */
 #include "scripted_fleet.h"
 
-START_TEST(a_failure_ends_the_trial_on_all)
+TEST_DEFAULTS(.setup = scripted_setup, .teardown = scripted_teardown);
+
+TEST(a_failure_ends_the_trial_on_all)
 {
     EXPECT(EXIT_COMMAND,
            "trying on db/a\ntrying on web/a\nweb/a failed: " HEALTH "\n"
@@ -9,7 +11,7 @@ START_TEST(a_failure_ends_the_trial_on_all)
            {.name = "db/a"}, {.name = "web/a", .script = FAILS}, {.name = "web/b"});
 }
 
-START_TEST(a_pass_can_turn_into_a_failure)
+TEST(a_pass_can_turn_into_a_failure)
 {
     EXPECT(EXIT_COMMAND,
            "trying on db/a\ntrying on web/a\nweb/a passed\nweb/a failed: " HEALTH "\n"
@@ -17,7 +19,7 @@ START_TEST(a_pass_can_turn_into_a_failure)
            {.name = "db/a", .slow_ms = 5000}, {.name = "web/a", .script = FAILS_AFTER_PASSING});
 }
 
-START_TEST(silence_after_trying_is_no_pass)
+TEST(silence_after_trying_is_no_pass)
 {
     w.settings.wait_ms = 60000;
     EXPECT(EXIT_COMMAND,
@@ -27,7 +29,7 @@ START_TEST(silence_after_trying_is_no_pass)
     ck_assert_uint_le(w.now_ms, 60100);
 }
 
-START_TEST(a_machine_that_dies_has_failed)
+TEST(a_machine_that_dies_has_failed)
 {
     EXPECT(EXIT_COMMAND,
            "trying on a\na failed: it is gone\n"
@@ -36,7 +38,7 @@ START_TEST(a_machine_that_dies_has_failed)
            {.name = "a", .script = DIES}, {.name = "b"});
 }
 
-START_TEST(a_machine_that_goes_back_by_itself_has_failed)
+TEST(a_machine_that_goes_back_by_itself_has_failed)
 {
     EXPECT(EXIT_COMMAND,
            "trying on a\na failed: it has left the trial\na is back at index 57\n"
@@ -44,7 +46,7 @@ START_TEST(a_machine_that_goes_back_by_itself_has_failed)
            {.name = "a", .script = LEAVES}, {.name = "b"});
 }
 
-START_TEST(a_machine_that_cannot_go_back_is_not_waited_for)
+TEST(a_machine_that_cannot_go_back_is_not_waited_for)
 {
     EXPECT(EXIT_COMMAND,
            "trying on db/a\ntrying on web/a\nweb/a failed: " HEALTH "\n"
@@ -55,7 +57,7 @@ START_TEST(a_machine_that_cannot_go_back_is_not_waited_for)
     ck_assert_uint_le(w.now_ms, 5000);
 }
 
-START_TEST(failures_after_the_first_are_counted)
+TEST(failures_after_the_first_are_counted)
 {
     w.settings.stages[0] = 2;
     EXPECT(EXIT_COMMAND,
@@ -64,7 +66,7 @@ START_TEST(failures_after_the_first_are_counted)
            {.name = "a", .script = FAILS}, {.name = "b", .script = FAILS, .slow_ms = 300});
 }
 
-START_TEST(a_stopped_pull_blames_no_change_and_is_not_replaced)
+TEST(a_stopped_pull_blames_no_change_and_is_not_replaced)
 {
     EXPECT(EXIT_UNHEALTHY,
            "trying on a\na is back at index 57\n"
@@ -73,7 +75,7 @@ START_TEST(a_stopped_pull_blames_no_change_and_is_not_replaced)
 }
 
 /* It is stopped at the time of the failure, or a moment later. */
-START_TEST(a_stopped_pull_neither_hides_a_failure_nor_counts_as_one)
+TEST(a_stopped_pull_neither_hides_a_failure_nor_counts_as_one, .times = 2)
 {
     w.settings.stages[0] = 2;
     EXPECT(EXIT_COMMAND,
@@ -83,21 +85,21 @@ START_TEST(a_stopped_pull_neither_hides_a_failure_nor_counts_as_one)
            {.name = "b", .script = FAILS});
 }
 
-START_TEST(a_plain_write_wins)
+TEST(a_plain_write_wins)
 {
     w.overtaken_ms = 4500;
     EXPECT(EXIT_SERVER, "trying on a\na is back at index 57\n" CANARY_OVERTAKEN_TEXT,
            {.name = "a"});
 }
 
-START_TEST(a_signal_ends_it_at_once)
+TEST(a_signal_ends_it_at_once)
 {
     w.interrupt_ms = 4500;
     EXPECT(EXIT_SERVER, "trying on a\nthe trial was interrupted", {.name = "a"});
     ck_assert_uint_le(w.ended_ms, 4700);
 }
 
-START_TEST(an_outage_ends_it_only_if_it_lasts)
+TEST(an_outage_ends_it_only_if_it_lasts, .times = 2)
 {
     w.outage_ms = 1000;
     w.outage_end_ms = w.outage_ms + CANARY_OUTAGE_MS + 2000 * (uint64_t)_i - 1000;
@@ -108,30 +110,10 @@ START_TEST(an_outage_ends_it_only_if_it_lasts)
            {.name = "a"});
 }
 
-START_TEST(the_hint_of_a_failure_is_shown_once)
+TEST(the_hint_of_a_failure_is_shown_once)
 {
     EXPECT(EXIT_COMMAND,
            "trying on a\na failed: " HEALTH "\nNote: a says: try --grace\na is back at index 57\n"
            "the change failed on 1 machine",
            {.name = "a", .script = FAILS, .hint = "try --grace"});
-}
-
-TCase *endings_cases(void)
-{
-    TCase *tcase = scripted_cases("endings");
-
-    tcase_add_test(tcase, a_failure_ends_the_trial_on_all);
-    tcase_add_test(tcase, a_pass_can_turn_into_a_failure);
-    tcase_add_test(tcase, silence_after_trying_is_no_pass);
-    tcase_add_test(tcase, a_machine_that_dies_has_failed);
-    tcase_add_test(tcase, a_machine_that_goes_back_by_itself_has_failed);
-    tcase_add_test(tcase, a_machine_that_cannot_go_back_is_not_waited_for);
-    tcase_add_test(tcase, failures_after_the_first_are_counted);
-    tcase_add_test(tcase, a_stopped_pull_blames_no_change_and_is_not_replaced);
-    tcase_add_loop_test(tcase, a_stopped_pull_neither_hides_a_failure_nor_counts_as_one, 0, 2);
-    tcase_add_test(tcase, a_plain_write_wins);
-    tcase_add_test(tcase, a_signal_ends_it_at_once);
-    tcase_add_loop_test(tcase, an_outage_ends_it_only_if_it_lasts, 0, 2);
-    tcase_add_test(tcase, the_hint_of_a_failure_is_shown_once);
-    return tcase;
 }

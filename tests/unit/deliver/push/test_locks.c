@@ -1,11 +1,13 @@
 /* Canaries that share the lock of pull --lock. */
 #include "scripted_fleet.h"
 
+TEST_DEFAULTS(.setup = scripted_setup, .teardown = scripted_teardown);
+
 #define WAITS      " waits for the lock " LOCK ", which holder holds"
 #define STUCK(...) {.name = "holder", .holds = true, .is_unhealthy = true, __VA_ARGS__}
 #define ELSEWHERE  .lacks_common = true, .own_input = "/cfg/other", .template = "other"
 
-START_TEST(one_that_waits_for_its_lock_is_not_silent)
+TEST(one_that_waits_for_its_lock_is_not_silent, .times = 2)
 {
     EXPECT(EXIT_FINE, "a" WAITS "\ntrying on a\na passed\n",
            {.name = "a", .has_lock = true, .lock_ms = 5 * CANARY_SILENCE_MS}, {.name = "b"},
@@ -17,7 +19,7 @@ START_TEST(one_that_waits_for_its_lock_is_not_silent)
 }
 
 /* It gets the lock never, or too late for its bake. */
-START_TEST(waiting_for_the_lock_is_no_evidence)
+TEST(waiting_for_the_lock_is_no_evidence, .times = 2)
 {
     w.settings.wait_ms = 60000;
     EXPECT(EXIT_UNHEALTHY,
@@ -30,7 +32,7 @@ START_TEST(waiting_for_the_lock_is_no_evidence)
            {.name = "a", .has_lock = true, .lock_ms = _i == 0 ? NEVER : 55000});
 }
 
-START_TEST(an_unhealthy_holder_is_asked_first)
+TEST(an_unhealthy_holder_is_asked_first, .times = 2)
 {
     w.settings.names = (const char *[]){"b"};
     w.settings.names_count = (size_t)_i;
@@ -41,7 +43,7 @@ START_TEST(an_unhealthy_holder_is_asked_first)
            {.name = "a", .has_lock = true}, {.name = "b", .has_lock = true}, STUCK());
 }
 
-START_TEST(a_failed_holder_is_asked_first_while_its_verdict_is_open)
+TEST(a_failed_holder_is_asked_first_while_its_verdict_is_open)
 {
     EXPECT(EXIT_FINE, "trying on holder\nholder passed\n",
            {.name = "a", .has_lock = true, .lock_ms = NEVER},
@@ -49,7 +51,7 @@ START_TEST(a_failed_holder_is_asked_first_while_its_verdict_is_open)
 }
 
 /* A canary of --canary-on is asked again afterwards. */
-START_TEST(a_holder_that_fails_during_the_wait_becomes_the_canary)
+TEST(a_holder_that_fails_during_the_wait_becomes_the_canary, .times = 2)
 {
 #define REPAIRED                                                                                   \
     "a" WAITS "\na makes way for the holder, which has failed\n"                                   \
@@ -61,7 +63,7 @@ START_TEST(a_holder_that_fails_during_the_wait_becomes_the_canary)
            {.name = "holder", .holds = true, .sick_ms = 5000});
 }
 
-START_TEST(a_holder_that_still_fails_is_no_evidence)
+TEST(a_holder_that_still_fails_is_no_evidence)
 {
     EXPECT(EXIT_UNHEALTHY,
            "trying on holder\nholder was unhealthy before the change\nholder failed: " HEALTH
@@ -71,7 +73,7 @@ START_TEST(a_holder_that_still_fails_is_no_evidence)
            {.name = "a", .has_lock = true}, STUCK(.script = FAILS));
 }
 
-START_TEST(any_other_unhealthy_holder_ends_it_at_once)
+TEST(any_other_unhealthy_holder_ends_it_at_once, .times = 2)
 {
 #define BLOCKED                                                                                    \
     "a" WAITS "\na" WAITS                                                                          \
@@ -84,14 +86,14 @@ START_TEST(any_other_unhealthy_holder_ends_it_at_once)
     ck_assert_uint_le(w.now_ms, 500);
 }
 
-START_TEST(an_unhealthy_holder_stops_no_trial_that_needs_no_lock)
+TEST(an_unhealthy_holder_stops_no_trial_that_needs_no_lock, .times = 2)
 {
     EXPECT(EXIT_FINE, _i == 0 ? "trying on a\na passed\n" : "a would keep its files\n",
            {.name = "a", .has_lock = _i == 1, .script = _i == 0 ? PASSES : IS_SAME},
            STUCK(ELSEWHERE));
 }
 
-START_TEST(one_that_cannot_get_the_lock_to_go_back_is_not_waited_for)
+TEST(one_that_cannot_get_the_lock_to_go_back_is_not_waited_for)
 {
     w.settings.stages[0] = 2;
     EXPECT(EXIT_COMMAND,
@@ -104,7 +106,7 @@ START_TEST(one_that_cannot_get_the_lock_to_go_back_is_not_waited_for)
 }
 
 /* Also if only a later wave has such a machine. */
-START_TEST(nothing_starts_inside_the_lock_of_a_canary)
+TEST(nothing_starts_inside_the_lock_of_a_canary, .times = 2)
 {
     w.changes[0] = "/cfg/hosts";
     w.settings.fence = _i == 0 ? SPAN("/locks/deploy@3\n" LOCK "@5") : SPAN(LOCK "2@5");
@@ -113,21 +115,4 @@ START_TEST(nothing_starts_inside_the_lock_of_a_canary)
                      ", and this push runs inside it; give copse lock another key"
                    : "trying on a\na passed\ntrying on b\nb passed\n",
            HOST("a"), HOST("b", .has_lock = true));
-}
-
-TCase *locks_cases(void)
-{
-    TCase *tcase = scripted_cases("locks");
-
-    tcase_add_loop_test(tcase, one_that_waits_for_its_lock_is_not_silent, 0, 2);
-    tcase_add_loop_test(tcase, waiting_for_the_lock_is_no_evidence, 0, 2);
-    tcase_add_loop_test(tcase, an_unhealthy_holder_is_asked_first, 0, 2);
-    tcase_add_test(tcase, a_failed_holder_is_asked_first_while_its_verdict_is_open);
-    tcase_add_loop_test(tcase, a_holder_that_fails_during_the_wait_becomes_the_canary, 0, 2);
-    tcase_add_test(tcase, a_holder_that_still_fails_is_no_evidence);
-    tcase_add_loop_test(tcase, any_other_unhealthy_holder_ends_it_at_once, 0, 2);
-    tcase_add_loop_test(tcase, an_unhealthy_holder_stops_no_trial_that_needs_no_lock, 0, 2);
-    tcase_add_test(tcase, one_that_cannot_get_the_lock_to_go_back_is_not_waited_for);
-    tcase_add_loop_test(tcase, nothing_starts_inside_the_lock_of_a_canary, 0, 2);
-    return tcase;
 }

@@ -1,7 +1,9 @@
 /* Machines that are silent, decline, or would keep their files. */
 #include "scripted_fleet.h"
 
-START_TEST(those_that_have_not_begun_are_replaced)
+TEST_DEFAULTS(.setup = scripted_setup, .teardown = scripted_teardown);
+
+TEST(those_that_have_not_begun_are_replaced, .times = 2)
 {
     w.loses_responses = _i == 1;
     EXPECT(EXIT_FINE,
@@ -11,7 +13,7 @@ START_TEST(those_that_have_not_begun_are_replaced)
            {.name = "c", .script = IS_SAME}, {.name = "d"}, {.name = "e"});
 }
 
-START_TEST(one_that_begins_at_the_last_moment_stays)
+TEST(one_that_begins_at_the_last_moment_stays, .times = 2)
 {
     w.loses_responses = _i == 1;
     EXPECT(EXIT_FINE, "trying on a\na passed\n", {.name = "a", .script = BEGINS_LATE},
@@ -19,20 +21,20 @@ START_TEST(one_that_begins_at_the_last_moment_stays)
     ck_assert_uint_ge(w.written_ms, CANARY_SILENCE_MS + BAKE_MS);
 }
 
-START_TEST(one_that_restarts_at_the_last_moment_must_pass_again)
+TEST(one_that_restarts_at_the_last_moment_must_pass_again)
 {
     w.settings.stages[0] = 2;
     EXPECT(EXIT_FINE, "trying on a\na passed\nb does not answer\na passed\n",
            {.name = "a", .script = RESTARTS}, {.name = "b", .script = IS_SILENT});
 }
 
-START_TEST(it_is_written_if_all_files_would_stay)
+TEST(it_is_written_if_all_files_would_stay)
 {
     EXPECT(EXIT_FINE, "a would keep its files\nb would keep its files\n",
            {.name = "a", .script = IS_SAME}, {.name = "b", .script = IS_SAME});
 }
 
-START_TEST(a_revert_gets_past_machines_that_cannot_be_asked)
+TEST(a_revert_gets_past_machines_that_cannot_be_asked)
 {
     EXPECT(EXIT_FINE, "a would keep its files\nb does not answer\n",
            {.name = "a", .script = IS_SAME}, {.name = "b", .script = IS_SILENT},
@@ -40,7 +42,7 @@ START_TEST(a_revert_gets_past_machines_that_cannot_be_asked)
            {.name = "e", .is_unhealthy = true});
 }
 
-START_TEST(same_files_are_no_pass_on_an_unhealthy_machine)
+TEST(same_files_are_no_pass_on_an_unhealthy_machine)
 {
     EXPECT(EXIT_UNHEALTHY,
            "a would keep its files, but is unhealthy\n"
@@ -48,7 +50,7 @@ START_TEST(same_files_are_no_pass_on_an_unhealthy_machine)
            {.name = "a", .script = IS_SAME, .has_just_got_sick = true});
 }
 
-START_TEST(same_files_on_an_unhealthy_machine_excuse_no_other)
+TEST(same_files_on_an_unhealthy_machine_excuse_no_other)
 {
     EXPECT(EXIT_UNHEALTHY,
            "a would keep its files, but is unhealthy\nb does not answer\n"
@@ -57,7 +59,7 @@ START_TEST(same_files_on_an_unhealthy_machine_excuse_no_other)
            {.name = "b", .script = IS_SILENT});
 }
 
-START_TEST(an_unhealthy_directory_that_keeps_its_files_blocks_nothing)
+TEST(an_unhealthy_directory_that_keeps_its_files_blocks_nothing)
 {
     EXPECT(EXIT_FINE,
            "trying on web/a\ndb/a would keep its files, but is unhealthy\nweb/a passed\n"
@@ -66,7 +68,7 @@ START_TEST(an_unhealthy_directory_that_keeps_its_files_blocks_nothing)
            {.name = "db/a", .script = IS_SAME, .is_unhealthy = true}, {.name = "web/a"});
 }
 
-START_TEST(same_files_are_no_pass_while_a_healthy_machine_is_not_asked)
+TEST(same_files_are_no_pass_while_a_healthy_machine_is_not_asked)
 {
     w.settings = (struct canary_settings){
         .names = (const char *[]){"a"}, .names_count = 1, .wait_ms = WAIT_MS};
@@ -74,7 +76,7 @@ START_TEST(same_files_are_no_pass_while_a_healthy_machine_is_not_asked)
            {.name = "a", .script = IS_SAME}, {.name = "b"});
 }
 
-START_TEST(a_directory_of_unable_machines_stops_it)
+TEST(a_directory_of_unable_machines_stops_it)
 {
     EXPECT(EXIT_UNHEALTHY,
            "trying on web/a\ndb/a cannot try the change: " HEALTH "\nweb/a is back at index 57\n"
@@ -82,27 +84,9 @@ START_TEST(a_directory_of_unable_machines_stops_it)
            {.name = "db/a", .script = DECLINES}, {.name = "web/a"});
 }
 
-START_TEST(one_that_declines_after_trying_is_replaced)
+TEST(one_that_declines_after_trying_is_replaced, .times = 2)
 {
     w.loses_responses = _i == 1;
     EXPECT(EXIT_FINE, "trying on a\na cannot try the change: " FULL "\ntrying on b\nb passed\n",
            {.name = "a", .script = DECLINES_LATE}, {.name = "b"}, {.name = "c"});
-}
-
-TCase *replacing_cases(void)
-{
-    TCase *tcase = scripted_cases("replacing");
-
-    tcase_add_loop_test(tcase, those_that_have_not_begun_are_replaced, 0, 2);
-    tcase_add_loop_test(tcase, one_that_begins_at_the_last_moment_stays, 0, 2);
-    tcase_add_test(tcase, one_that_restarts_at_the_last_moment_must_pass_again);
-    tcase_add_test(tcase, it_is_written_if_all_files_would_stay);
-    tcase_add_test(tcase, a_revert_gets_past_machines_that_cannot_be_asked);
-    tcase_add_test(tcase, same_files_are_no_pass_on_an_unhealthy_machine);
-    tcase_add_test(tcase, same_files_on_an_unhealthy_machine_excuse_no_other);
-    tcase_add_test(tcase, an_unhealthy_directory_that_keeps_its_files_blocks_nothing);
-    tcase_add_test(tcase, same_files_are_no_pass_while_a_healthy_machine_is_not_asked);
-    tcase_add_test(tcase, a_directory_of_unable_machines_stops_it);
-    tcase_add_loop_test(tcase, one_that_declines_after_trying_is_replaced, 0, 2);
-    return tcase;
 }

@@ -1,14 +1,16 @@
 /* Stages and waves, and the limit of machines. */
 #include "scripted_fleet.h"
 
-START_TEST(stages_count_in_all)
+TEST_DEFAULTS(.setup = scripted_setup, .teardown = scripted_teardown);
+
+TEST(stages_count_in_all)
 {
     w.settings.stages[w.settings.stages_count++] = 3;
     EXPECT(EXIT_FINE, "trying on a\na passed\ntrying on b\ntrying on c\nb passed\nc passed\n",
            {.name = "a"}, {.name = "b"}, {.name = "c"}, {.name = "d"});
 }
 
-START_TEST(readers_of_other_inputs_follow)
+TEST(readers_of_other_inputs_follow)
 {
     w.changes[1] = "/cfg/hosts";
     w.changes[2] = "/cfg/certs/c/key";
@@ -19,7 +21,7 @@ START_TEST(readers_of_other_inputs_follow)
 }
 
 /* Together the waves take longer than --wait. */
-START_TEST(host_files_go_in_waves_that_double)
+TEST(host_files_go_in_waves_that_double)
 {
     w.changes[0] = "/cfg/hosts";
     w.settings.wait_ms = BAKE_MS + 1000;
@@ -32,7 +34,7 @@ START_TEST(host_files_go_in_waves_that_double)
            HOST("g"), HOST("h"), HOST("i"), HOST("j"));
 }
 
-START_TEST(a_wave_has_the_size_of_its_stage_and_its_own_template)
+TEST(a_wave_has_the_size_of_its_stage_and_its_own_template)
 {
     w.changes[0] = "/cfg/hosts";
     w.settings.stages[0] = 2;
@@ -45,7 +47,7 @@ START_TEST(a_wave_has_the_size_of_its_stage_and_its_own_template)
            HOST("y/a"), HOST("y/b"), HOST("y/c"));
 }
 
-START_TEST(named_machines_begin_together)
+TEST(named_machines_begin_together)
 {
     w.settings.names = (const char *[]){"b", "c"};
     w.settings.names_count = 2;
@@ -53,7 +55,7 @@ START_TEST(named_machines_begin_together)
            {.name = "b"}, {.name = "c"});
 }
 
-START_TEST(total_timeout_limits_all_waves)
+TEST(total_timeout_limits_all_waves)
 {
     w.changes[0] = "/cfg/hosts";
     w.settings.limit_ms = BAKE_MS + 5000;
@@ -65,7 +67,7 @@ START_TEST(total_timeout_limits_all_waves)
 }
 
 /* d was asked only for its input, so the second stage wants another reader of that. */
-START_TEST(each_stage_takes_more_readers_of_an_input)
+TEST(each_stage_takes_more_readers_of_an_input)
 {
     w.changes[1] = "/cfg/certs";
     w.settings.stages[w.settings.stages_count++] = 2;
@@ -75,7 +77,7 @@ START_TEST(each_stage_takes_more_readers_of_an_input)
 }
 
 /* Each has a directory of its own. */
-START_TEST(the_limit_of_machines_holds)
+TEST(the_limit_of_machines_holds, .times = 2)
 {
     size_t count = LIMIT_TRIAL_MACHINES + (size_t)_i;
     struct machine *machines = mem_zalloc(count * sizeof(*machines));
@@ -93,7 +95,7 @@ START_TEST(the_limit_of_machines_holds)
 }
 
 /* As with reports that are named /status/{host}/app. */
-START_TEST(directories_of_one_template_go_in_waves)
+TEST(directories_of_one_template_go_in_waves, .times = 2)
 {
     const char *template = _i == 0 ? "" : "/cfg/t";
 
@@ -108,7 +110,7 @@ START_TEST(directories_of_one_template_go_in_waves)
            {.name = "e/app", .template = template});
 }
 
-START_TEST(too_many_host_files_are_refused_before_the_first_wave)
+TEST(too_many_host_files_are_refused_before_the_first_wave, .times = 2)
 {
     size_t count = LIMIT_TRIAL_MACHINES + 1;
     struct machine *machines = mem_zalloc(count * sizeof(*machines));
@@ -127,21 +129,4 @@ START_TEST(too_many_host_files_are_refused_before_the_first_wave)
     ck_assert(_i == 1 || w.renewed_ms == 0);
     mem_free(machines);
     mem_free(inputs);
-}
-
-TCase *waves_cases(void)
-{
-    TCase *tcase = scripted_cases("waves");
-
-    tcase_add_test(tcase, stages_count_in_all);
-    tcase_add_test(tcase, readers_of_other_inputs_follow);
-    tcase_add_test(tcase, host_files_go_in_waves_that_double);
-    tcase_add_test(tcase, a_wave_has_the_size_of_its_stage_and_its_own_template);
-    tcase_add_test(tcase, named_machines_begin_together);
-    tcase_add_test(tcase, total_timeout_limits_all_waves);
-    tcase_add_test(tcase, each_stage_takes_more_readers_of_an_input);
-    tcase_add_loop_test(tcase, the_limit_of_machines_holds, 0, 2);
-    tcase_add_loop_test(tcase, directories_of_one_template_go_in_waves, 0, 2);
-    tcase_add_loop_test(tcase, too_many_host_files_are_refused_before_the_first_wave, 0, 2);
-    return tcase;
 }

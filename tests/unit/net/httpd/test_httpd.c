@@ -3,8 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/httpd/httpd.h"
-
-#include "test_httpd.h"
+#include "test.h"
 
 #include <netinet/in.h>
 #include <pthread.h>
@@ -234,6 +233,8 @@ static void teardown(void)
     close(f.listen_fd);
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = teardown);
+
 static int dial(void)
 {
     struct timeval patience = {.tv_sec = 30};
@@ -267,7 +268,7 @@ static void hear(int fd, const char *body)
 
 /* ---- tests ---- */
 
-START_TEST(a_request_meets_its_callbacks)
+TEST(a_request_meets_its_callbacks)
 {
     int fd = dial();
 
@@ -277,9 +278,8 @@ START_TEST(a_request_meets_its_callbacks)
     hear(fd, "head GET /next HTTP/1.1;end");
     close(fd);
 }
-END_TEST
 
-START_TEST(a_suspended_request_goes_on_after_mail)
+TEST(a_suspended_request_goes_on_after_mail)
 {
     int fd = dial();
 
@@ -290,10 +290,9 @@ START_TEST(a_suspended_request_goes_on_after_mail)
     hear(fd, "head GET /wait HTTP/1.1;mail;end");
     close(fd);
 }
-END_TEST
 
 /* libmicrohttpd goes on with the chunks that it has read, although the connection is suspended. */
-START_TEST(a_paused_body_holds_back_its_next_chunks)
+TEST(a_paused_body_holds_back_its_next_chunks)
 {
     int fd = dial();
 
@@ -305,10 +304,9 @@ START_TEST(a_paused_body_holds_back_its_next_chunks)
     hear(fd, "body pause;mail;body a;body b;end");
     close(fd);
 }
-END_TEST
 
 /* The reset comes while on_end runs, so libmicrohttpd learns of it in its very next round. */
-START_TEST(a_waiting_request_outlives_a_reset)
+TEST(a_waiting_request_outlives_a_reset, .times = 2)
 {
     int fds[2] = {dial(), dial()};
     struct linger reset = {.l_onoff = 1};
@@ -332,9 +330,8 @@ START_TEST(a_waiting_request_outlives_a_reset)
         usleep(1000);
     close(fds[0]);
 }
-END_TEST
 
-START_TEST(a_request_whose_body_is_skipped_can_wait)
+TEST(a_request_whose_body_is_skipped_can_wait)
 {
     int fd = dial();
 
@@ -345,7 +342,6 @@ START_TEST(a_request_whose_body_is_skipped_can_wait)
     hear(fd, "head PUT /wait HTTP/1.1;mail;end");
     close(fd);
 }
-END_TEST
 
 static void *stop(void *unused)
 {
@@ -354,7 +350,7 @@ static void *stop(void *unused)
     return NULL;
 }
 
-START_TEST(stopping_waits_for_the_mail)
+TEST(stopping_waits_for_the_mail)
 {
     pthread_t thread;
     int fd = dial();
@@ -370,9 +366,8 @@ START_TEST(stopping_waits_for_the_mail)
     f.httpd = NULL;
     close(fd);
 }
-END_TEST
 
-START_TEST(each_piece_of_a_stream_is_a_chunk)
+TEST(each_piece_of_a_stream_is_a_chunk)
 {
     int fd = dial();
 
@@ -382,9 +377,8 @@ START_TEST(each_piece_of_a_stream_is_a_chunk)
     hear(fd, "head GET /next HTTP/1.1;end");
     close(fd);
 }
-END_TEST
 
-START_TEST(one_connection_too_many_is_refused)
+TEST(one_connection_too_many_is_refused)
 {
     int fds[2] = {dial(), dial()}, third;
     char byte;
@@ -400,7 +394,6 @@ START_TEST(one_connection_too_many_is_refused)
     for (unsigned i = 0; i < 2; i++)
         close(fds[i]);
 }
-END_TEST
 
 struct said {
     int fd;
@@ -421,7 +414,7 @@ static void *say_all(void *said)
 }
 
 /* More than the server looks at in one go; each is answered, in order. */
-START_TEST(requests_that_come_together)
+TEST(requests_that_come_together)
 {
     char line[64];
     struct buf all = {0};
@@ -448,9 +441,8 @@ START_TEST(requests_that_come_together)
     buf_fini(&all);
     close(fd);
 }
-END_TEST
 
-START_TEST(what_the_library_refuses_is_closed)
+TEST(what_the_library_refuses_is_closed, .setup = setup_without_memory)
 {
     int fd = dial();
     char byte;
@@ -460,12 +452,11 @@ START_TEST(what_the_library_refuses_is_closed)
         httpd_stats(f.httpd, &s);
     close(fd);
 }
-END_TEST
 
 /* A length would be that of the body which the client has. Older versions of libmicrohttpd write
  * one.
  */
-START_TEST(an_unchanged_body_has_no_length)
+TEST(an_unchanged_body_has_no_length)
 {
     char text[1024] = {0};
     int fd = dial();
@@ -480,7 +471,6 @@ START_TEST(an_unchanged_body_has_no_length)
     hear(fd, "head GET /next HTTP/1.1;end");
     close(fd);
 }
-END_TEST
 
 static void hear_refusal(int fd)
 {
@@ -492,7 +482,7 @@ static void hear_refusal(int fd)
     close(fd);
 }
 
-START_TEST(unreadable_requests_that_come_together)
+TEST(unreadable_requests_that_come_together)
 {
     int fds[] = {dial(), dial()};
 
@@ -505,9 +495,8 @@ START_TEST(unreadable_requests_that_come_together)
     for (unsigned i = 0; i < CP_COUNT(fds); i++)
         hear_refusal(fds[i]);
 }
-END_TEST
 
-START_TEST(an_unreadable_request_beside_half_a_request)
+TEST(an_unreadable_request_beside_half_a_request)
 {
     int slow = dial(), fd = dial();
 
@@ -520,10 +509,9 @@ START_TEST(an_unreadable_request_beside_half_a_request)
     hear(slow, "head GET /slow HTTP/1.1;end");
     close(slow);
 }
-END_TEST
 
 /* One line says so, whoever ends the connection. */
-START_TEST(a_last_response_says_once_that_it_is_the_last)
+TEST(a_last_response_says_once_that_it_is_the_last)
 {
     char text[1024] = {0};
     int fd = dial();
@@ -541,10 +529,9 @@ START_TEST(a_last_response_says_once_that_it_is_the_last)
     ck_assert_msg(first != NULL && strstr(first + 1, "Connection: close") == NULL, "%s", text);
     close(fd);
 }
-END_TEST
 
 /* Stray bytes must not drop the response. */
-START_TEST(a_single_request_gets_its_response_and_the_end)
+TEST(a_single_request_gets_its_response_and_the_end, .times = 2)
 {
     char byte;
     int fd = dial();
@@ -559,51 +546,8 @@ START_TEST(a_single_request_gets_its_response_and_the_end)
     ck_assert_int_eq(recv(fd, &byte, 1, 0), 0);
     close(fd);
 }
-END_TEST
 
-static TCase *requests_case(void)
+BEFORE_TESTS(log_less)
 {
-    TCase *t = tcase_create("requests");
-
-    tcase_set_timeout(t, 120);
-    tcase_add_checked_fixture(t, setup, teardown);
-    tcase_add_test(t, a_request_meets_its_callbacks);
-    tcase_add_test(t, a_suspended_request_goes_on_after_mail);
-    tcase_add_test(t, a_paused_body_holds_back_its_next_chunks);
-    tcase_add_loop_test(t, a_waiting_request_outlives_a_reset, 0, 2);
-    tcase_add_test(t, a_request_whose_body_is_skipped_can_wait);
-    tcase_add_test(t, each_piece_of_a_stream_is_a_chunk);
-    tcase_add_test(t, stopping_waits_for_the_mail);
-    tcase_add_test(t, one_connection_too_many_is_refused);
-    tcase_add_test(t, requests_that_come_together);
-    tcase_add_test(t, an_unchanged_body_has_no_length);
-    tcase_add_test(t, unreadable_requests_that_come_together);
-    tcase_add_test(t, an_unreadable_request_beside_half_a_request);
-    tcase_add_test(t, a_last_response_says_once_that_it_is_the_last);
-    tcase_add_loop_test(t, a_single_request_gets_its_response_and_the_end, 0, 2);
-    return t;
-}
-
-int main(void)
-{
-    Suite *s = suite_create("httpd");
-
     log_set_level(LOG_ERROR);
-    suite_add_tcase(s, requests_case());
-
-    TCase *poor = tcase_create("poor");
-
-    tcase_add_checked_fixture(poor, setup_without_memory, teardown);
-    tcase_add_test(poor, what_the_library_refuses_is_closed);
-    suite_add_tcase(s, poor);
-    suite_add_tcase(s, stop_case());
-
-    SRunner *r = srunner_create(s);
-
-    srunner_run_all(r, CK_NORMAL);
-
-    int failed = srunner_ntests_failed(r);
-
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

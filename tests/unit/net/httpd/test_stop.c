@@ -4,7 +4,7 @@
 #include "net/httpd/httpd_priv.h"
 
 #include "own_tls.h"
-#include "test_httpd.h"
+#include "test.h"
 
 #include <errno.h>
 #include <gnutls/gnutls.h>
@@ -148,7 +148,7 @@ static void stop_without_waiting(int fd)
     end(fd);
 }
 
-START_TEST(not_for_a_silent_client)
+TEST(not_for_a_silent_client, .times = 2)
 {
     start(_i == 1);
 
@@ -157,7 +157,6 @@ START_TEST(not_for_a_silent_client)
     wait_for(&f.sockets);
     stop_without_waiting(fd);
 }
-END_TEST
 
 /* Nothing that the server says gets through to the client. */
 static ssize_t hear_nothing(gnutls_transport_ptr_t session, void *bytes, size_t n)
@@ -173,7 +172,7 @@ static ssize_t speak(gnutls_transport_ptr_t session, const void *bytes, size_t n
     return send(*(int *)gnutls_session_get_ptr(session), bytes, n, MSG_NOSIGNAL);
 }
 
-START_TEST(not_for_a_handshake_that_does_not_go_on)
+TEST(not_for_a_handshake_that_does_not_go_on)
 {
     gnutls_certificate_credentials_t none;
     gnutls_session_t session;
@@ -196,7 +195,6 @@ START_TEST(not_for_a_handshake_that_does_not_go_on)
     gnutls_deinit(session);
     gnutls_certificate_free_credentials(none);
 }
-END_TEST
 
 static void *stop(void *unused)
 {
@@ -215,7 +213,7 @@ static void ask(int fd)
     ck_assert_msg(strstr(response, "late") != NULL, "%s", response);
 }
 
-START_TEST(for_a_client_that_has_just_connected)
+TEST(for_a_client_that_has_just_connected)
 {
     pthread_t thread;
 
@@ -229,7 +227,6 @@ START_TEST(for_a_client_that_has_just_connected)
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
     end(fd);
 }
-END_TEST
 
 static bool is_deferring(void)
 {
@@ -252,7 +249,7 @@ static void ask_on_new_connections(unsigned count)
     }
 }
 
-START_TEST(for_a_client_that_the_kernel_holds_back)
+TEST(for_a_client_that_the_kernel_holds_back)
 {
     pthread_t thread;
 
@@ -280,17 +277,4 @@ START_TEST(for_a_client_that_the_kernel_holds_back)
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
     ck_assert(!is_deferring());
     end(fd);
-}
-END_TEST
-
-TCase *stop_case(void)
-{
-    TCase *t = tcase_create("stop");
-
-    tcase_set_timeout(t, 120);
-    tcase_add_loop_test(t, not_for_a_silent_client, 0, 2);
-    tcase_add_test(t, not_for_a_handshake_that_does_not_go_on);
-    tcase_add_test(t, for_a_client_that_has_just_connected);
-    tcase_add_test(t, for_a_client_that_the_kernel_holds_back);
-    return t;
 }

@@ -1,6 +1,7 @@
 /* client: see client.h. */
 #include "client.h"
 
+#include "base/log.h"
 #include "base/listen.h"
 #include "base/mem.h"
 
@@ -252,4 +253,9 @@ void ask(int fd, const char *method, const char *request, int status, struct ans
 void client_pause(void)
 {
     nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+}
+
+BEFORE_TESTS(log_less)
+{
+    log_set_level(LOG_ERROR);
 }

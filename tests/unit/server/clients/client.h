@@ -3,8 +3,7 @@
 #pragma once
 
 #include "fake.h"
-
-#include <check.h>
+#include "test.h"
 
 /* The running pieces of one test. */
 struct bench {

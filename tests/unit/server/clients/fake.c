@@ -2,8 +2,8 @@
 #include "fake.h"
 
 #include "base/mem.h"
+#include "test.h"
 
-#include <check.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>

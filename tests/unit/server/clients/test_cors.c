@@ -1,7 +1,7 @@
 /* Cross-origin headers: who gets them, and in which answers. */
 #include "client.h"
 #include "server/clients/cors.h"
-#include "test_http.h"
+#include "test.h"
 
 #include <unistd.h>
 
@@ -30,7 +30,7 @@ static const struct {
     {"https://b," LISTED " , c", "*", NULL},
 };
 
-START_TEST(rule)
+TEST(rule, .times = CP_COUNT(rules))
 {
     const char *origin = rules[_i].origin, *want = rules[_i].value;
     struct span got =
@@ -38,7 +38,6 @@ START_TEST(rule)
     ck_assert_int_eq(got.ptr != NULL, want != NULL);
     ck_assert(want == NULL || span_eq(got, span_of(want)));
 }
-END_TEST
 
 static const struct {
     const char *allowed, *origin, *host;
@@ -56,13 +55,12 @@ static const struct {
     {"*", "http://evil", "h:2379", false},
 };
 
-START_TEST(page)
+TEST(page, .times = CP_COUNT(pages))
 {
     ck_assert_int_eq(
         cors_is_foreign(pages[_i].allowed, span_of(pages[_i].origin), span_of(pages[_i].host)),
         pages[_i].foreign);
 }
-END_TEST
 
 static void up(void)
 {
@@ -76,6 +74,8 @@ static void down(void)
     b.cors = NULL;
 }
 
+TEST_DEFAULTS(.setup = up, .teardown = down);
+
 static const struct {
     const char *method, *target;
     int status;
@@ -85,7 +85,7 @@ static const struct {
     {"GET", "/watch/a?bad", 400}, {"GET", "/watch/a?past=1", 200},
 };
 
-START_TEST(headers)
+TEST(headers, .times = CP_COUNT(answers))
 {
     static const char *const origins[] = {"", "Origin: http://other\r\n",
                                           "oRIGIN:  " LISTED " \t\r\nOrigin: http://other\r\n"};
@@ -108,7 +108,6 @@ START_TEST(headers)
         close(fd);
     }
 }
-END_TEST
 
 static const struct {
     const char *asked;
@@ -126,7 +125,7 @@ static const struct {
      true},
 };
 
-START_TEST(preflight)
+TEST(preflight, .times = CP_COUNT(preflights))
 {
     for (size_t listed = 0; listed < 2; listed++) {
         struct answer a = {0};
@@ -148,10 +147,9 @@ START_TEST(preflight)
         close(fd);
     }
 }
-END_TEST
 
 /* The origin of one request says nothing of the next. */
-START_TEST(not_kept)
+TEST(not_kept)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -161,19 +159,4 @@ START_TEST(not_kept)
     ck_assert_ptr_null(answer_header(&a, "Access-Control-Allow-Origin"));
     answer_fini(&a);
     close(fd);
-}
-END_TEST
-
-TCase *case_cors(void)
-{
-    TCase *c = tcase_create("cors");
-
-    tcase_set_timeout(c, 60);
-    tcase_add_checked_fixture(c, up, down);
-    tcase_add_loop_test(c, rule, 0, (int)CP_COUNT(rules));
-    tcase_add_loop_test(c, page, 0, (int)CP_COUNT(pages));
-    tcase_add_loop_test(c, headers, 0, (int)CP_COUNT(answers));
-    tcase_add_loop_test(c, preflight, 0, (int)CP_COUNT(preflights));
-    tcase_add_test(c, not_kept);
-    return c;
 }

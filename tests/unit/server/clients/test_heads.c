@@ -1,9 +1,11 @@
 /* Heads that Go's server refuses and libmicrohttpd does not. */
 #include "client.h"
 #include "base/proto/limits.h"
-#include "test_http.h"
+#include "test.h"
 
 #include <unistd.h>
+
+TEST_DEFAULTS(.setup = bench_up, .teardown = bench_down);
 
 #define HOST "Host: x\r\n"
 #define CHUNKED                                                                                    \
@@ -76,7 +78,7 @@ static int status_with(const char *text, size_t at, int byte)
 }
 
 /* They are looked at by eights, and what is left one by one. */
-START_TEST(each_byte_at_each_place)
+TEST(each_byte_at_each_place)
 {
     static const char target[] = "GET /aaaaaaaaaaaaaa HTTP/1.1\r\n" HOST "\r\n";
     static const char value[] = "GET /echo HTTP/1.1\r\n" HOST "A: aaaaaaaaaaaaaa\r\n\r\n";
@@ -101,9 +103,8 @@ START_TEST(each_byte_at_each_place)
         ck_assert_int_eq(status_with(value, in_value + at, '\t'), 200);
     }
 }
-END_TEST
 
-START_TEST(head_is_checked)
+TEST(head_is_checked, .times = CP_COUNT(rows))
 {
     const struct head_row *row = &rows[_i];
     struct answer a = {0};
@@ -133,9 +134,8 @@ START_TEST(head_is_checked)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
-START_TEST(bare_reply_has_no_date)
+TEST(bare_reply_has_no_date)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -149,10 +149,9 @@ START_TEST(bare_reply_has_no_date)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* A head that does not fit is refused with a status, not in silence. */
-START_TEST(head_beyond_the_limit)
+TEST(head_beyond_the_limit)
 {
     struct answer a = {0};
     struct buf text = {0};
@@ -186,7 +185,6 @@ START_TEST(head_beyond_the_limit)
     buf_fini(&text);
     answer_fini(&a);
 }
-END_TEST
 
 static const char *const unreadable[] = {
     "GET /echo HTTP/2.0\r\n" HOST "\r\n",
@@ -196,7 +194,7 @@ static const char *const unreadable[] = {
     "PUT /echo HTTP/1.1\r\n" HOST "Transfer-Encoding: chunked\r\n\r\nxyz\r\n",
 };
 
-START_TEST(the_library_refuses_what_it_cannot_read)
+TEST(the_library_refuses_what_it_cannot_read, .times = CP_COUNT(unreadable))
 {
     struct answer a = {0};
     int idle = client_open(), fd = client_open();
@@ -212,19 +210,4 @@ START_TEST(the_library_refuses_what_it_cannot_read)
     close(fd);
     close(idle);
     answer_fini(&a);
-}
-END_TEST
-
-TCase *case_heads(void)
-{
-    TCase *c = tcase_create("heads");
-
-    tcase_set_timeout(c, 60);
-    tcase_add_checked_fixture(c, bench_up, bench_down);
-    tcase_add_test(c, each_byte_at_each_place);
-    tcase_add_loop_test(c, head_is_checked, 0, (int)CP_COUNT(rows));
-    tcase_add_loop_test(c, the_library_refuses_what_it_cannot_read, 0, (int)CP_COUNT(unreadable));
-    tcase_add_test(c, bare_reply_has_no_date);
-    tcase_add_test(c, head_beyond_the_limit);
-    return c;
 }

@@ -1,7 +1,7 @@
 /* By which names the server may be called. Rows asked of etcd 3.4.23. */
 #include "client.h"
 #include "server/clients/host.h"
-#include "test_http.h"
+#include "test.h"
 
 #include <unistd.h>
 
@@ -21,12 +21,11 @@ static const struct {
     {"", ""},
 };
 
-START_TEST(name)
+TEST(name, .times = CP_COUNT(names))
 {
     ck_assert_msg(span_eq(host_name(span_of(names[_i].host)), span_of(names[_i].name)), "%s",
                   names[_i].host);
 }
-END_TEST
 
 static const struct {
     const char *allowed, *name;
@@ -40,12 +39,11 @@ static const struct {
     {"::1", "::1", true},
 };
 
-START_TEST(rule)
+TEST(rule, .times = CP_COUNT(rules))
 {
     ck_assert_msg(host_allowed(rules[_i].allowed, span_of(rules[_i].name)) == rules[_i].fine,
                   "%s: %s", rules[_i].allowed, rules[_i].name);
 }
-END_TEST
 
 static void up(void)
 {
@@ -59,6 +57,8 @@ static void down(void)
     bench_down();
     b.cors = b.host_names = NULL;
 }
+
+TEST_DEFAULTS(.setup = up, .teardown = down);
 
 #define ABSOLUTE "GET http://evil.example:1/echo HTTP/1.1\r\nHost: a.example\r\n\r\n"
 
@@ -79,7 +79,7 @@ static const struct {
 };
 
 /* A refusal leaves the connection open, and does not say which pages may read it. */
-START_TEST(request)
+TEST(request, .times = CP_COUNT(requests))
 {
     struct answer a = {0};
     int fd = client_open();
@@ -97,10 +97,9 @@ START_TEST(request)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* Of HTTP/1.0 none need be named, and then none is allowed. */
-START_TEST(no_name)
+TEST(no_name)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -108,28 +107,12 @@ START_TEST(no_name)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* What is no text of a name goes into the answer as escapes. */
-START_TEST(refusal_quotes)
+TEST(refusal_quotes)
 {
     struct buf text = {0};
     host_refusal(&text, SPAN("a\"\\\x01\xff"));
     ck_assert_ptr_nonnull(strstr(buf_cstr(&text), "--host-whitelist \"a\\x22\\x5c\\x01\\xff\"\n"));
     buf_fini(&text);
-}
-END_TEST
-
-TCase *case_host(void)
-{
-    TCase *c = tcase_create("host");
-
-    tcase_set_timeout(c, 60);
-    tcase_add_checked_fixture(c, up, down);
-    tcase_add_loop_test(c, name, 0, (int)CP_COUNT(names));
-    tcase_add_loop_test(c, rule, 0, (int)CP_COUNT(rules));
-    tcase_add_loop_test(c, request, 0, (int)CP_COUNT(requests));
-    tcase_add_test(c, no_name);
-    tcase_add_test(c, refusal_quotes);
-    return c;
 }

@@ -1,9 +1,9 @@
 /* Listening, limits on connections, draining and stopping. */
 #include "client.h"
 #include "shortage.h"
-#include "test_http.h"
 
 #include "base/listen.h"
+#include "test.h"
 
 #include <arpa/inet.h>
 #include <pthread.h>
@@ -16,7 +16,7 @@
 #define GET_ONE "GET /size/1 HTTP/1.1\r\nHost: x\r\n\r\n"
 #define STREAM  "GET /watch/a?stream HTTP/1.1\r\nHost: x\r\n\r\n"
 
-START_TEST(port_in_use_says_what_to_do)
+TEST(port_in_use_says_what_to_do)
 {
     struct err e = {0};
     int fd;
@@ -44,9 +44,8 @@ START_TEST(port_in_use_says_what_to_do)
     ck_assert_ptr_nonnull(strstr(e.text, "listen on 127.0.0.1:not a port: "));
     bench_down();
 }
-END_TEST
 
-START_TEST(several_addresses_share_a_port)
+TEST(several_addresses_share_a_port)
 {
     struct err e = {0};
     int fds[4];
@@ -56,9 +55,8 @@ START_TEST(several_addresses_share_a_port)
     while (n > 0)
         close(fds[--n]);
 }
-END_TEST
 
-START_TEST(connections_beyond_the_limit_get_503)
+TEST(connections_beyond_the_limit_get_503)
 {
     struct answer a = {0};
     struct http_server_stats st;
@@ -86,7 +84,6 @@ START_TEST(connections_beyond_the_limit_get_503)
     answer_fini(&a);
     bench_down();
 }
-END_TEST
 
 static void *let_go(void *unused)
 {
@@ -100,7 +97,7 @@ static void *let_go(void *unused)
     return NULL;
 }
 
-START_TEST(a_lack_of_descriptors_passes)
+TEST(a_lack_of_descriptors_passes)
 {
     struct answer a = {0};
 
@@ -116,9 +113,8 @@ START_TEST(a_lack_of_descriptors_passes)
     answer_fini(&a);
     bench_down();
 }
-END_TEST
 
-START_TEST(drain_answers_writes_and_ends_watches)
+TEST(drain_answers_writes_and_ends_watches)
 {
     struct answer a = {0};
     int idle, writer, watcher, uploader;
@@ -161,10 +157,9 @@ START_TEST(drain_answers_writes_and_ends_watches)
     answer_fini(&a);
     bench_down();
 }
-END_TEST
 
 /* A client may send a request again that comes behind "Connection: close". */
-START_TEST(drain_serves_nothing_behind_its_close)
+TEST(drain_serves_nothing_behind_its_close)
 {
     struct answer a = {0};
     int idle, writer;
@@ -190,10 +185,9 @@ START_TEST(drain_serves_nothing_behind_its_close)
     answer_fini(&a);
     bench_down();
 }
-END_TEST
 
 /* Who comes while the server stops, or has come without a request yet, is told so. */
-START_TEST(drain_answers_who_has_just_come)
+TEST(drain_answers_who_has_just_come)
 {
     struct answer a = {0};
     int silent, idle, late;
@@ -217,7 +211,6 @@ START_TEST(drain_answers_who_has_just_come)
     answer_fini(&a);
     bench_down();
 }
-END_TEST
 
 /* Connects, asks and closes until nobody listens any more. Whoever got a connection got an answer.
  */
@@ -247,7 +240,7 @@ static void *knock(void *unused)
     }
 }
 
-START_TEST(no_new_connection_is_reset_at_the_end)
+TEST(no_new_connection_is_reset_at_the_end, .times = 5)
 {
     struct http_server_stats st;
     pthread_t threads[16];
@@ -263,10 +256,9 @@ START_TEST(no_new_connection_is_reset_at_the_end)
         ck_assert_int_eq((intptr_t)lost, 0);
     }
 }
-END_TEST
 
 /* The service manager keeps the socket open: the next server finds who waits there. */
-START_TEST(a_kept_socket_loses_nobody)
+TEST(a_kept_socket_loses_nobody)
 {
     struct answer a = {0};
     int fd;
@@ -284,11 +276,10 @@ START_TEST(a_kept_socket_loses_nobody)
     bench_down();
     b.listen_kept = false;
 }
-END_TEST
 
 /* The grace is over while a write waits: what the engine answers later is still delivered before
  * the end. */
-START_TEST(drain_gives_up_after_its_grace)
+TEST(drain_gives_up_after_its_grace)
 {
     struct answer a = {0};
     int fd;
@@ -306,9 +297,8 @@ START_TEST(drain_gives_up_after_its_grace)
     answer_fini(&a);
     bench_down();
 }
-END_TEST
 
-START_TEST(stop_with_clients_of_every_kind)
+TEST(stop_with_clients_of_every_kind)
 {
     struct answer a = {0};
     int fds[40];
@@ -341,9 +331,8 @@ START_TEST(stop_with_clients_of_every_kind)
         close(fds[i]);
     answer_fini(&a);
 }
-END_TEST
 
-START_TEST(new_and_stop_without_start)
+TEST(new_and_stop_without_start)
 {
     struct err e = {0};
     struct http_server *d;
@@ -353,25 +342,4 @@ START_TEST(new_and_stop_without_start)
     http_server_turn_end(d, 0);
     http_server_drain(d, 1000);
     http_server_stop(d);
-}
-END_TEST
-
-TCase *case_life(void)
-{
-    TCase *c = tcase_create("life");
-
-    tcase_set_timeout(c, 60);
-    tcase_add_test(c, port_in_use_says_what_to_do);
-    tcase_add_test(c, several_addresses_share_a_port);
-    tcase_add_test(c, connections_beyond_the_limit_get_503);
-    tcase_add_test(c, a_lack_of_descriptors_passes);
-    tcase_add_test(c, drain_answers_writes_and_ends_watches);
-    tcase_add_test(c, drain_serves_nothing_behind_its_close);
-    tcase_add_test(c, drain_answers_who_has_just_come);
-    tcase_add_loop_test(c, no_new_connection_is_reset_at_the_end, 0, 5);
-    tcase_add_test(c, a_kept_socket_loses_nobody);
-    tcase_add_test(c, drain_gives_up_after_its_grace);
-    tcase_add_test(c, stop_with_clients_of_every_kind);
-    tcase_add_test(c, new_and_stop_without_start);
-    return c;
 }

@@ -1,7 +1,7 @@
 /* What clients keep in memory follows the member's budget. */
 #include "base/memory_budget.h"
 #include "client.h"
-#include "test_http.h"
+#include "test.h"
 
 #include <unistd.h>
 
@@ -24,6 +24,8 @@ static void teardown(void)
     b.memory = NULL;
     answer_fini(&a);
 }
+
+TEST_DEFAULTS(.setup = setup, .teardown = teardown);
 
 static struct http_server_stats stats(void)
 {
@@ -52,7 +54,7 @@ static int end_write(int fd)
     return a.status;
 }
 
-START_TEST(a_write_counts_until_it_is_answered)
+TEST(a_write_counts_until_it_is_answered)
 {
     fake_hold(b.engine, true);
 
@@ -71,9 +73,8 @@ START_TEST(a_write_counts_until_it_is_answered)
     UNTIL(stats().connections == 0);
     ck_assert_int_eq(end_write(begin_write(2 * MIB)), 201); /* one always passes */
 }
-END_TEST
 
-START_TEST(a_stalled_watcher_is_closed_and_an_idle_one_stays)
+TEST(a_stalled_watcher_is_closed_and_an_idle_one_stays)
 {
     int stalled = client_open(), idle = client_open();
 
@@ -88,9 +89,8 @@ START_TEST(a_stalled_watcher_is_closed_and_an_idle_one_stays)
     close(stalled);
     close(idle);
 }
-END_TEST
 
-START_TEST(a_listing_gives_its_version_back)
+TEST(a_listing_gives_its_version_back)
 {
     int fd = client_open();
 
@@ -104,9 +104,8 @@ START_TEST(a_listing_gives_its_version_back)
     ck_assert(a.cut);
     close(fd);
 }
-END_TEST
 
-START_TEST(few_clients_get_in_without_memory)
+TEST(few_clients_get_in_without_memory)
 {
     int fds[257];
 
@@ -121,18 +120,4 @@ START_TEST(few_clients_get_in_without_memory)
     }
     for (size_t i = 0; i < CP_COUNT(fds); i++)
         close(fds[i]);
-}
-END_TEST
-
-TCase *case_memory(void)
-{
-    TCase *c = tcase_create("memory");
-
-    tcase_set_timeout(c, 60);
-    tcase_add_checked_fixture(c, setup, teardown);
-    tcase_add_test(c, a_write_counts_until_it_is_answered);
-    tcase_add_test(c, a_stalled_watcher_is_closed_and_an_idle_one_stays);
-    tcase_add_test(c, a_listing_gives_its_version_back);
-    tcase_add_test(c, few_clients_get_in_without_memory);
-    return c;
 }

@@ -2,16 +2,18 @@
 #include "base/mem.h"
 #include "client.h"
 #include "base/proto/limits.h"
-#include "test_http.h"
+#include "test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+TEST_DEFAULTS(.setup = bench_up, .teardown = bench_down);
+
 #define HOST "Host: x\r\n"
 
-START_TEST(reply_is_what_go_writes)
+TEST(reply_is_what_go_writes)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -46,10 +48,9 @@ START_TEST(reply_is_what_go_writes)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* Whether they are sent as one object or not: what differs in anything differs. */
-START_TEST(same_replies)
+TEST(same_replies)
 {
     static const struct {
         const char *target;
@@ -87,9 +88,8 @@ START_TEST(same_replies)
     for (size_t i = 0; i < CP_COUNT(fds); i++)
         close(fds[i]);
 }
-END_TEST
 
-START_TEST(target_arrives_as_sent)
+TEST(target_arrives_as_sent)
 {
     static const char *const targets[] = {"/a%2Fb",    "/a+b?v=a+b;",     "//a//b/../c", "/a#f?x=1",
                                           "/\xff\x80", "/a%00b?q=%00%zz", "/?"};
@@ -111,10 +111,9 @@ START_TEST(target_arrives_as_sent)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* libmicrohttpd would split the pairs into its pool, which they do not fit. */
-START_TEST(many_query_pairs)
+TEST(many_query_pairs)
 {
     struct answer a = {0};
     struct buf text = {0};
@@ -131,9 +130,8 @@ START_TEST(many_query_pairs)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
-START_TEST(pipelined_requests_keep_their_order)
+TEST(pipelined_requests_keep_their_order)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -161,7 +159,6 @@ START_TEST(pipelined_requests_keep_their_order)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 static const struct length_row {
     size_t n;
@@ -179,7 +176,7 @@ static void check_letters(const struct answer *a, size_t n)
     buf_fini(&want);
 }
 
-START_TEST(long_bodies_are_chunked)
+TEST(long_bodies_are_chunked, .times = CP_COUNT(lengths))
 {
     const struct length_row *row = &lengths[_i];
     struct answer a = {0};
@@ -209,9 +206,8 @@ START_TEST(long_bodies_are_chunked)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
-START_TEST(http10_keeps_alive_when_asked)
+TEST(http10_keeps_alive_when_asked)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -223,11 +219,10 @@ START_TEST(http10_keeps_alive_when_asked)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 static const size_t listings[] = {0, 1, 65536, 65537, 2000000};
 
-START_TEST(listing_comes_in_pieces)
+TEST(listing_comes_in_pieces, .times = CP_COUNT(listings))
 {
     size_t n = listings[_i];
     struct answer a = {0};
@@ -245,10 +240,9 @@ START_TEST(listing_comes_in_pieces)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* Rendering all of it for its length kept everybody else of the worker waiting. */
-START_TEST(head_of_a_listing_renders_nothing)
+TEST(head_of_a_listing_renders_nothing)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -264,9 +258,8 @@ START_TEST(head_of_a_listing_renders_nothing)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
-START_TEST(listing_of_a_client_that_leaves)
+TEST(listing_of_a_client_that_leaves)
 {
     int fd = client_open();
 
@@ -276,7 +269,6 @@ START_TEST(listing_of_a_client_that_leaves)
     client_gone(fd);
     UNTIL(fake_listings() == 0);
 }
-END_TEST
 
 static void put(int fd, const char *head, size_t n, bool chunked)
 {
@@ -322,7 +314,7 @@ static const struct body_row {
     {LIMIT_DRAIN_BYTES, true, 400, "body=0 too large\n"},
 };
 
-START_TEST(bodies_up_to_the_limit)
+TEST(bodies_up_to_the_limit, .times = CP_COUNT(bodies))
 {
     const struct body_row *row = &bodies[_i];
     struct answer a = {0};
@@ -337,9 +329,8 @@ START_TEST(bodies_up_to_the_limit)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
-START_TEST(far_too_large_is_refused_before_it_comes)
+TEST(far_too_large_is_refused_before_it_comes)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -355,9 +346,8 @@ START_TEST(far_too_large_is_refused_before_it_comes)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
-START_TEST(endless_chunks_are_answered)
+TEST(endless_chunks_are_answered)
 {
     static char chunk[65536 + 9];
     struct answer a = {0};
@@ -375,9 +365,8 @@ START_TEST(endless_chunks_are_answered)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
-START_TEST(continue_is_sent_first)
+TEST(continue_is_sent_first)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -391,11 +380,10 @@ START_TEST(continue_is_sent_first)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* libmicrohttpd 0.9.75 says "continue" to it and then shows it the bytes of the next one; 1.0 says
  * it only where a body is to come. */
-START_TEST(continue_without_body)
+TEST(continue_without_body)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -414,10 +402,9 @@ START_TEST(continue_without_body)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* Data and its end in one packet: the answer comes, and the connection does not stay. */
-START_TEST(half_closed_client_is_answered)
+TEST(half_closed_client_is_answered)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -430,11 +417,10 @@ START_TEST(half_closed_client_is_answered)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* More requests and more answers than the sockets hold, then a request that libmicrohttpd serves.
  */
-START_TEST(client_that_reads_late)
+TEST(client_that_reads_late)
 {
     enum { LATE_REQUESTS = 2500, BODY_BYTES = 2000 };
     static const char text[] = "GET /size/2000 HTTP/1.1\r\n" HOST
@@ -457,31 +443,4 @@ START_TEST(client_that_reads_late)
     ck_assert(client_at_end(fd));
     answer_fini(&a);
     close(fd);
-}
-END_TEST
-
-TCase *case_requests(void)
-{
-    TCase *c = tcase_create("requests");
-
-    tcase_set_timeout(c, 60);
-    tcase_add_checked_fixture(c, bench_up, bench_down);
-    tcase_add_test(c, reply_is_what_go_writes);
-    tcase_add_test(c, same_replies);
-    tcase_add_test(c, target_arrives_as_sent);
-    tcase_add_test(c, many_query_pairs);
-    tcase_add_test(c, pipelined_requests_keep_their_order);
-    tcase_add_loop_test(c, long_bodies_are_chunked, 0, (int)CP_COUNT(lengths));
-    tcase_add_test(c, http10_keeps_alive_when_asked);
-    tcase_add_loop_test(c, listing_comes_in_pieces, 0, (int)CP_COUNT(listings));
-    tcase_add_test(c, head_of_a_listing_renders_nothing);
-    tcase_add_test(c, listing_of_a_client_that_leaves);
-    tcase_add_loop_test(c, bodies_up_to_the_limit, 0, (int)CP_COUNT(bodies));
-    tcase_add_test(c, far_too_large_is_refused_before_it_comes);
-    tcase_add_test(c, endless_chunks_are_answered);
-    tcase_add_test(c, continue_is_sent_first);
-    tcase_add_test(c, continue_without_body);
-    tcase_add_test(c, half_closed_client_is_answered);
-    tcase_add_test(c, client_that_reads_late);
-    return c;
 }

@@ -2,7 +2,7 @@
 #include "client.h"
 #include "base/proto/limits.h"
 #include "data/store/store.h"
-#include "test_http.h"
+#include "test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +10,8 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+TEST_DEFAULTS(.setup = bench_up, .teardown = bench_down);
 
 #define GET_ONE "GET /size/1 HTTP/1.1\r\nHost: x\r\n\r\n"
 #define KEY     "/a"
@@ -38,7 +40,7 @@ static uint64_t overflows(void)
     return st.overflows;
 }
 
-START_TEST(long_poll_sends_its_head_at_once)
+TEST(long_poll_sends_its_head_at_once)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -64,9 +66,8 @@ START_TEST(long_poll_sends_its_head_at_once)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
-START_TEST(long_poll_from_history)
+TEST(long_poll_from_history)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -83,10 +84,9 @@ START_TEST(long_poll_from_history)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* The same connection, again and again; what the client sends meanwhile is kept. */
-START_TEST(long_polls_one_after_the_other)
+TEST(long_polls_one_after_the_other)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -108,10 +108,9 @@ START_TEST(long_polls_one_after_the_other)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* The next request came together with the watch: its bytes are not lost. */
-START_TEST(request_behind_a_watch)
+TEST(request_behind_a_watch)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -127,9 +126,8 @@ START_TEST(request_behind_a_watch)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
-START_TEST(refused_watch)
+TEST(refused_watch)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -147,10 +145,9 @@ START_TEST(refused_watch)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* Backups and other streams have all versions that can be kept. */
-START_TEST(large_state_without_a_free_version)
+TEST(large_state_without_a_free_version)
 {
     struct store *s = engine_store(b.engine);
     struct store_result r;
@@ -187,9 +184,8 @@ START_TEST(large_state_without_a_free_version)
     buf_fini(&value);
     answer_fini(&a);
 }
-END_TEST
 
-START_TEST(stream_delivers_in_order)
+TEST(stream_delivers_in_order)
 {
     struct answer a = {0};
     struct buf want = {0};
@@ -210,10 +206,9 @@ START_TEST(stream_delivers_in_order)
     buf_fini(&want);
     answer_fini(&a);
 }
-END_TEST
 
 /* What came in the turn that ended it is not lost. */
-START_TEST(end_comes_behind_the_events)
+TEST(end_comes_behind_the_events)
 {
     struct answer a = {0};
     struct buf want = {0};
@@ -234,11 +229,10 @@ START_TEST(end_comes_behind_the_events)
     buf_fini(&want);
     answer_fini(&a);
 }
-END_TEST
 
 /* More than the limit in one turn, and an event larger than any buffer: a client that reads gets
  * all of it. */
-START_TEST(bursts_reach_a_client_that_reads)
+TEST(bursts_reach_a_client_that_reads)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -261,9 +255,8 @@ START_TEST(bursts_reach_a_client_that_reads)
     close(fd);
     answer_fini(&a);
 }
-END_TEST
 
-START_TEST(http10_stream_is_raw)
+TEST(http10_stream_is_raw)
 {
     static const char want[] = "{\"index\":1,\"pad\":\"\"}\n";
     struct answer a = {0};
@@ -295,10 +288,9 @@ START_TEST(http10_stream_is_raw)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* As in v2: the end of the client's sending half ends the watch, cleanly. */
-START_TEST(half_close_ends_a_watch)
+TEST(half_close_ends_a_watch)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -313,10 +305,9 @@ START_TEST(half_close_ends_a_watch)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* The input ends while a write waits, before the requests behind it are read. */
-START_TEST(half_close_loses_no_answer)
+TEST(half_close_loses_no_answer)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -343,10 +334,9 @@ START_TEST(half_close_loses_no_answer)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* A client that does not read loses its queue, and where the history is gone, its connection. */
-START_TEST(slow_stream_is_cut)
+TEST(slow_stream_is_cut)
 {
     struct answer a = {0};
     unsigned sent = 0;
@@ -369,10 +359,9 @@ START_TEST(slow_stream_is_cut)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 /* Not held up by those beside them that have gone or do not read. */
-START_TEST(events_reach_those_who_read)
+TEST(events_reach_those_who_read)
 {
     enum { ROUNDS = 8, CLIENTS = 10 * ROUNDS, BYTES = 60000 };
     struct answer a = {0};
@@ -398,10 +387,9 @@ START_TEST(events_reach_those_who_read)
     UNTIL(fake_watches(b.engine) == 0 && open_watches() == 0);
     answer_fini(&a);
 }
-END_TEST
 
 /* History may be longer than the limit of live events. */
-START_TEST(long_history_is_no_overflow)
+TEST(long_history_is_no_overflow)
 {
     struct answer a = {0};
     unsigned lines = 0;
@@ -420,7 +408,6 @@ START_TEST(long_history_is_no_overflow)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 static unsigned crowd(void)
 {
@@ -430,7 +417,7 @@ static unsigned crowd(void)
     return fds.rlim_cur > 3200 ? 1000 : (unsigned)(fds.rlim_cur - 200) / 3;
 }
 
-START_TEST(crowd_comes_and_goes)
+TEST(crowd_comes_and_goes)
 {
     unsigned n = crowd();
     struct answer a = {0};
@@ -458,10 +445,9 @@ START_TEST(crowd_comes_and_goes)
     free(fds);
     answer_fini(&a);
 }
-END_TEST
 
 /* Clients that leave at every stage of opening, while events come. */
-START_TEST(clients_leave_at_any_time)
+TEST(clients_leave_at_any_time)
 {
     unsigned seed = 7;
     struct http_server_stats st;
@@ -480,31 +466,4 @@ START_TEST(clients_leave_at_any_time)
     }
     UNTIL((http_server_stats(b.server, &st), st.connections == 0 && st.watches == 0));
     UNTIL(fake_watches(b.engine) == 0);
-}
-END_TEST
-
-TCase *case_watches(void)
-{
-    TCase *c = tcase_create("watches");
-
-    tcase_set_timeout(c, 120);
-    tcase_add_checked_fixture(c, bench_up, bench_down);
-    tcase_add_test(c, long_poll_sends_its_head_at_once);
-    tcase_add_test(c, long_poll_from_history);
-    tcase_add_test(c, long_polls_one_after_the_other);
-    tcase_add_test(c, request_behind_a_watch);
-    tcase_add_test(c, refused_watch);
-    tcase_add_test(c, large_state_without_a_free_version);
-    tcase_add_test(c, stream_delivers_in_order);
-    tcase_add_test(c, end_comes_behind_the_events);
-    tcase_add_test(c, bursts_reach_a_client_that_reads);
-    tcase_add_test(c, http10_stream_is_raw);
-    tcase_add_test(c, half_close_ends_a_watch);
-    tcase_add_test(c, half_close_loses_no_answer);
-    tcase_add_test(c, slow_stream_is_cut);
-    tcase_add_test(c, events_reach_those_who_read);
-    tcase_add_test(c, long_history_is_no_overflow);
-    tcase_add_test(c, crowd_comes_and_goes);
-    tcase_add_test(c, clients_leave_at_any_time);
-    return c;
 }

@@ -1,6 +1,6 @@
 /* Writes and quorum reads: suspended until the engine has answered. */
 #include "client.h"
-#include "test_http.h"
+#include "test.h"
 
 #include <stdio.h>
 #include <sys/socket.h>
@@ -9,7 +9,7 @@
 #define PUT_OK  "PUT /write HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nok"
 #define GET_ONE "GET /size/1 HTTP/1.1\r\nHost: x\r\n\r\n"
 
-START_TEST(write_is_answered_when_the_engine_has)
+TEST(write_is_answered_when_the_engine_has)
 {
     struct answer a = {0};
     int fd = client_open(), other = client_open();
@@ -27,9 +27,8 @@ START_TEST(write_is_answered_when_the_engine_has)
     close(fd);
     close(other);
 }
-END_TEST
 
-START_TEST(full_engine_is_503)
+TEST(full_engine_is_503)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -43,11 +42,10 @@ START_TEST(full_engine_is_503)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 #define READ_ONE "GET /read/size/3 HTTP/1.1\r\nHost: x\r\n\r\n"
 
-START_TEST(quorum_read_is_answered_when_the_engine_has)
+TEST(quorum_read_is_answered_when_the_engine_has)
 {
     struct answer a = {0};
     int fd = client_open(), other = client_open();
@@ -74,9 +72,8 @@ START_TEST(quorum_read_is_answered_when_the_engine_has)
     close(fd);
     close(other);
 }
-END_TEST
 
-START_TEST(client_that_leaves_a_quorum_read)
+TEST(client_that_leaves_a_quorum_read)
 {
     struct http_server_stats st;
     int fd = client_open();
@@ -88,12 +85,11 @@ START_TEST(client_that_leaves_a_quorum_read)
     fake_hold(b.engine, false);
     UNTIL((http_server_stats(b.server, &st), st.connections == 0));
 }
-END_TEST
 
 /* What the engine gives back while the server is drained is refused: there may be no engine any
  * more.
  */
-START_TEST(quorum_read_and_a_drain)
+TEST(quorum_read_and_a_drain)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -109,9 +105,8 @@ START_TEST(quorum_read_and_a_drain)
     close(fd);
     answer_fini(&a);
 }
-END_TEST
 
-START_TEST(client_that_leaves_a_write)
+TEST(client_that_leaves_a_write)
 {
     struct http_server_stats st;
     int fds[20];
@@ -127,12 +122,11 @@ START_TEST(client_that_leaves_a_write)
     fake_hold(b.engine, false);
     UNTIL((http_server_stats(b.server, &st), st.connections == 0));
 }
-END_TEST
 
 #define MANY 200
 
 /* libmicrohttpd's own loop stops when exactly 128 connections are ready at once; ours must not. */
-START_TEST(many_connections_ready_at_once)
+TEST(many_connections_ready_at_once)
 {
     static const int counts[] = {127, 128, 129, MANY};
     struct answer a = {0};
@@ -162,9 +156,8 @@ START_TEST(many_connections_ready_at_once)
     }
     answer_fini(&a);
 }
-END_TEST
 
-START_TEST(writes_one_after_the_other)
+TEST(writes_one_after_the_other)
 {
     struct answer a = {0};
     int fd = client_open();
@@ -182,7 +175,6 @@ START_TEST(writes_one_after_the_other)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 static bool has_no_connections(void)
 {
@@ -192,7 +184,7 @@ static bool has_no_connections(void)
     return stats.connections == 0;
 }
 
-START_TEST(connection_ends_while_the_engine_has_its_request)
+TEST(connection_ends_while_the_engine_has_its_request, .times = 2)
 {
     struct answer a = {0};
     int fd = client_open(), other = client_open();
@@ -210,27 +202,10 @@ START_TEST(connection_ends_while_the_engine_has_its_request)
     answer_fini(&a);
     close(fd);
 }
-END_TEST
 
 static void one_worker(void)
 {
     bench_start(1, 0);
 }
 
-TCase *case_writes(void)
-{
-    TCase *c = tcase_create("writes");
-
-    tcase_set_timeout(c, 60);
-    tcase_add_checked_fixture(c, one_worker, bench_down);
-    tcase_add_test(c, write_is_answered_when_the_engine_has);
-    tcase_add_test(c, full_engine_is_503);
-    tcase_add_test(c, client_that_leaves_a_write);
-    tcase_add_test(c, quorum_read_is_answered_when_the_engine_has);
-    tcase_add_test(c, client_that_leaves_a_quorum_read);
-    tcase_add_loop_test(c, connection_ends_while_the_engine_has_its_request, 0, 2);
-    tcase_add_test(c, quorum_read_and_a_drain);
-    tcase_add_test(c, many_connections_ready_at_once);
-    tcase_add_test(c, writes_one_after_the_other);
-    return c;
-}
+TEST_DEFAULTS(.setup = one_worker, .teardown = bench_down);

@@ -3,8 +3,7 @@
 #pragma once
 
 #include "server/discovery/discovery.h"
-
-#include <check.h>
+#include "test.h"
 
 #define FAKE_ENTRIES 8
 #define FAKE_PAUSES  16

@@ -28,6 +28,8 @@ static void teardown(void)
     ck_assert_int_eq(rmdir(dir), 0);
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = teardown);
+
 static struct err why;
 
 /* The outcome, or the error's code. */
@@ -66,7 +68,7 @@ static void one_comes(struct fake_service *f)
     fake_service_add(f, id, value);
 }
 
-START_TEST(waits_for_the_others)
+TEST(waits_for_the_others)
 {
     service.on_wait = one_comes;
     ck_assert_int_eq(run(OWN ",n1=http://b:1,n2=http://b:2"), DISCOVERY_FOUND);
@@ -76,9 +78,8 @@ START_TEST(waits_for_the_others)
     ck_assert_uint_eq(service.n_pauses, 0);
     ck_assert(claim_is(dir, SPAN("t"), SPAN(ID)));
 }
-END_TEST
 
-START_TEST(comes_too_late)
+TEST(comes_too_late)
 {
     for (service.waits = 1; service.waits < 5; service.waits++)
         one_comes(&service);
@@ -86,10 +87,9 @@ START_TEST(comes_too_late)
     ck_assert_uint_eq(service.puts, 0);
     ck_assert_int_ne(access(file, F_OK), 0);
 }
-END_TEST
 
 /* All saw a free place at the same time. */
-START_TEST(is_overtaken)
+TEST(is_overtaken)
 {
     claim();
     for (service.waits = 1; service.waits < 4; service.waits++)
@@ -97,9 +97,8 @@ START_TEST(is_overtaken)
     fake_service_add(&service, ID, OWN);
     ck_assert_int_eq(run("n1=http://b:1,n2=http://b:2,n3=http://b:3"), DISCOVERY_FULL);
 }
-END_TEST
 
-START_TEST(goes_on_after_a_restart)
+TEST(goes_on_after_a_restart)
 {
     claim();
     fake_service_add(&service, ID, OWN);
@@ -107,16 +106,14 @@ START_TEST(goes_on_after_a_restart)
     ck_assert_int_eq(run(OWN ",n1=http://b:1,n2=http://b:2"), DISCOVERY_FOUND);
     ck_assert_uint_eq(service.puts, 0);
 }
-END_TEST
 
-START_TEST(an_answer_is_lost)
+TEST(an_answer_is_lost)
 {
     service.lose_answer = true;
     service.on_wait = one_comes;
     ck_assert_int_eq(run(OWN ",n1=http://b:1,n2=http://b:2"), DISCOVERY_FOUND);
     ck_assert_uint_eq(service.puts, 2);
 }
-END_TEST
 
 static void own_goes(struct fake_service *f)
 {
@@ -126,15 +123,14 @@ static void own_goes(struct fake_service *f)
         one_comes(f);
 }
 
-START_TEST(its_entry_is_deleted)
+TEST(its_entry_is_deleted)
 {
     service.on_wait = own_goes;
     ck_assert_int_eq(run(OWN ",n2=http://b:2,n3=http://b:3"), DISCOVERY_FOUND);
     ck_assert_uint_eq(service.puts, 2);
 }
-END_TEST
 
-START_TEST(its_data_is_lost)
+TEST(its_data_is_lost)
 {
     fake_service_add(&service, ID, OWN);
     refused("member a1 is registered already, and not from /tmp/");
@@ -143,7 +139,6 @@ START_TEST(its_data_is_lost)
     fake_service_add(&service, ID, "m2=http://a:1");
     refused("member a1 is registered already, and not from /tmp/");
 }
-END_TEST
 
 /* Another one with the same URLs came between the look and the PUT. */
 static int ask_late(void *ctx, const struct discovery_request *rq, struct discovery_reply *out,
@@ -156,13 +151,12 @@ static int ask_late(void *ctx, const struct discovery_request *rq, struct discov
     return honest.calls.ask(ctx, rq, out, e);
 }
 
-START_TEST(another_has_its_urls)
+TEST(another_has_its_urls)
 {
     service.calls.ask = ask_late;
     refused("member a1 is registered already, and not from /tmp/");
     ck_assert_int_ne(access(file, F_OK), 0);
 }
-END_TEST
 
 /* Reads are allowed, writes are not. */
 static int ask_guest(void *ctx, const struct discovery_request *rq, struct discovery_reply *out,
@@ -178,13 +172,12 @@ static int ask_guest(void *ctx, const struct discovery_request *rq, struct disco
     return honest.calls.ask(&honest, rq, out, e);
 }
 
-START_TEST(a_refused_entry_is_not_claimed)
+TEST(a_refused_entry_is_not_claimed)
 {
     service.calls.ask = ask_guest;
     refused("copse role grant guest");
     ck_assert_int_ne(access(file, F_OK), 0);
 }
-END_TEST
 
 static const struct {
     const char *size;
@@ -199,35 +192,34 @@ static const struct {
     {"3", 307, "answers with status 307"},
 };
 
-START_TEST(bad_token)
+TEST(bad_token, .times = CP_COUNT(bad_tokens))
 {
     service.size = bad_tokens[_i].size;
     service.status = bad_tokens[_i].status;
     service.unwell = service.status != 0;
     refused(bad_tokens[_i].error);
 }
-END_TEST
 
-START_TEST(two_have_one_name)
+TEST(two_have_one_name)
 {
     fake_service_add(&service, "b1", "m1=http://b:1");
     service.on_wait = one_comes;
     refused("two members are named m1");
 }
-END_TEST
 
-START_TEST(service_is_away)
+static const int statuses_away[] = {0, 429, 500};
+
+TEST(service_is_away, .times = CP_COUNT(statuses_away))
 {
     static const unsigned pauses[] = {1, 2, 4, 8, 16, 30, 30};
     service.unwell = CP_COUNT(pauses);
-    service.status = _i;
+    service.status = statuses_away[_i];
     service.size = "1";
     ck_assert_int_eq(run(OWN), DISCOVERY_FOUND);
     ck_assert_uint_eq(service.n_pauses, CP_COUNT(pauses));
     ck_assert_mem_eq(service.pauses, pauses, sizeof(pauses));
     ck_assert_uint_eq(service.told, CP_COUNT(pauses));
 }
-END_TEST
 
 static void refuse_waits(struct fake_service *f)
 {
@@ -236,14 +228,13 @@ static void refuse_waits(struct fake_service *f)
     f->unwell = 1;
 }
 
-START_TEST(pauses_begin_again)
+TEST(pauses_begin_again)
 {
     service.on_wait = refuse_waits;
     ck_assert_int_eq(run(OWN ",n1=http://b:1,n2=http://b:2"), DISCOVERY_FOUND);
     ck_assert_uint_eq(service.n_pauses, 2);
     ck_assert_uint_eq(service.pauses[1], 1);
 }
-END_TEST
 
 /* Whoever stands between ends each watch at once. */
 static int ask_without_waits(void *ctx, const struct discovery_request *rq,
@@ -257,39 +248,9 @@ static int ask_without_waits(void *ctx, const struct discovery_request *rq,
     return honest.calls.ask(ctx, rq, out, e);
 }
 
-START_TEST(watches_that_end_at_once)
+TEST(watches_that_end_at_once)
 {
     service.calls.ask = ask_without_waits;
     ck_assert_int_eq(run(OWN ",n0=http://b:0,n1=http://b:1"), DISCOVERY_FOUND);
     ck_assert_uint_eq(service.n_pauses, 2);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *s = suite_create("discovery");
-    TCase *t = tcase_create("members");
-    tcase_add_checked_fixture(t, setup, teardown);
-    tcase_add_test(t, waits_for_the_others);
-    tcase_add_test(t, comes_too_late);
-    tcase_add_test(t, is_overtaken);
-    tcase_add_test(t, goes_on_after_a_restart);
-    tcase_add_test(t, an_answer_is_lost);
-    tcase_add_test(t, its_entry_is_deleted);
-    tcase_add_test(t, its_data_is_lost);
-    tcase_add_test(t, another_has_its_urls);
-    tcase_add_test(t, a_refused_entry_is_not_claimed);
-    tcase_add_loop_test(t, bad_token, 0, (int)CP_COUNT(bad_tokens));
-    tcase_add_test(t, two_have_one_name);
-    tcase_add_loop_test(t, service_is_away, 0, 1);
-    tcase_add_loop_test(t, service_is_away, 429, 430);
-    tcase_add_loop_test(t, service_is_away, 500, 501);
-    tcase_add_test(t, pauses_begin_again);
-    tcase_add_test(t, watches_that_end_at_once);
-    suite_add_tcase(s, t);
-    SRunner *r = srunner_create(s);
-    srunner_run_all(r, CK_ENV);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

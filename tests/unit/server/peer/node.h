@@ -4,8 +4,8 @@
 
 #include "base/mem.h"
 #include "server/peer/peer.h"
+#include "test.h"
 
-#include <check.h>
 #include <pthread.h>
 
 #define CLUSTER UINT64_C(0xcdf818194e3a8c32)

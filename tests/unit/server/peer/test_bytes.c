@@ -8,6 +8,8 @@
 #include <endian.h>
 #include <unistd.h>
 
+TEST_DEFAULTS(.setup = nodes_setup, .teardown = nodes_teardown);
+
 #define STREAM "/copse/v1/stream"
 
 static const char stream_head[] =
@@ -125,7 +127,7 @@ static const struct {
 };
 
 /* What came before is delivered, the stream ends, the server stays. */
-START_TEST(nonsense_ends_the_stream)
+TEST(nonsense_ends_the_stream, .times = CP_COUNT(nonsense))
 {
     struct buf good, bad = nonsense[_i].make();
     int fd;
@@ -142,9 +144,8 @@ START_TEST(nonsense_ends_the_stream)
     buf_fini(&good);
     buf_fini(&bad);
 }
-END_TEST
 
-START_TEST(a_frame_of_a_later_type_is_skipped)
+TEST(a_frame_of_a_later_type_is_skipped)
 {
     struct buf later = changed(frame_numbered(1, 2, 9), 0, FRAME_NO_MEMORY + 1);
     struct buf good = bytes_of(frame_numbered(1, 2, 1));
@@ -161,10 +162,9 @@ START_TEST(a_frame_of_a_later_type_is_skipped)
     buf_fini(&good);
     buf_fini(&later);
 }
-END_TEST
 
 /* Every way to cut two frames into two pieces. */
-START_TEST(frames_may_be_cut_anywhere)
+TEST(frames_may_be_cut_anywhere)
 {
     struct buf two = bytes_of(frame_numbered(1, 2, 0));
     int fd;
@@ -182,9 +182,8 @@ START_TEST(frames_may_be_cut_anywhere)
     close(fd);
     buf_fini(&two);
 }
-END_TEST
 
-START_TEST(a_newer_stream_takes_the_place)
+TEST(a_newer_stream_takes_the_place)
 {
     struct buf f = bytes_of(frame_numbered(1, 2, 1));
     int old, new, late;
@@ -206,16 +205,4 @@ START_TEST(a_newer_stream_takes_the_place)
     ck_assert_uint_eq(node_count(&b), 0);
     close(new);
     buf_fini(&f);
-}
-END_TEST
-
-TCase *tcase_bytes(void)
-{
-    TCase *t = tcase_with_nodes("bytes");
-
-    tcase_add_loop_test(t, nonsense_ends_the_stream, 0, CP_COUNT(nonsense));
-    tcase_add_test(t, frames_may_be_cut_anywhere);
-    tcase_add_test(t, a_frame_of_a_later_type_is_skipped);
-    tcase_add_test(t, a_newer_stream_takes_the_place);
-    return t;
 }

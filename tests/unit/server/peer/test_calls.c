@@ -4,7 +4,7 @@
 
 #include <sys/resource.h>
 
-START_TEST(a_call_that_libcurl_refuses_ends_with_an_error)
+TEST(a_call_that_libcurl_refuses_ends_with_an_error)
 {
     struct call_multi multi;
     const struct peer_trust trust = {0};
@@ -26,10 +26,9 @@ START_TEST(a_call_that_libcurl_refuses_ends_with_an_error)
     call_fini(&kept);
     call_multi_fini(&multi);
 }
-END_TEST
 
 /* libcurl before 8.20 does without descriptors of its own. */
-START_TEST(a_lack_of_descriptors_is_named)
+TEST(a_lack_of_descriptors_is_named)
 {
     struct call_multi multi;
     struct rlimit limit;
@@ -44,14 +43,4 @@ START_TEST(a_lack_of_descriptors_is_named)
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
     ck_assert_msg(rc == 0 || strstr(e.text, "many open files") != NULL, "%s", e.text);
     call_multi_fini(&multi);
-}
-END_TEST
-
-TCase *tcase_calls(void)
-{
-    TCase *t = tcase_create("calls");
-
-    tcase_add_test(t, a_call_that_libcurl_refuses_ends_with_an_error);
-    tcase_add_test(t, a_lack_of_descriptors_is_named);
-    return t;
 }

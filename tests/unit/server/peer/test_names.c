@@ -11,6 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+TEST_DEFAULTS(.setup = nodes_setup, .teardown = nodes_teardown);
+
 #define MOVING "moving.test"
 #define STUCK  "stuck.test"
 
@@ -55,7 +57,7 @@ static int listen_at(uint32_t address, in_port_t *port)
     return fd;
 }
 
-START_TEST(each_dial_looks_the_name_up)
+TEST(each_dial_looks_the_name_up)
 {
     struct pollfd at[2] = {{.fd = -1, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
     in_port_t port;
@@ -77,10 +79,9 @@ START_TEST(each_dial_looks_the_name_up)
     close(at[0].fd);
     close(at[1].fd);
 }
-END_TEST
 
 /* Neither when the call times out, nor when the member stops. */
-START_TEST(a_look_up_that_hangs_blocks_nothing)
+TEST(a_look_up_that_hangs_blocks_nothing)
 {
     const struct wire_peer peers[] = {
         {.id = 2, .n_urls = 1, .urls = {span_of(b.url)}},
@@ -93,14 +94,4 @@ START_TEST(a_look_up_that_hangs_blocks_nothing)
     while (stuck_lookups < 2) /* the second one begins when the first call has been given up */
         pause_ms(10);
     node_reach(&a, &b, 1);
-}
-END_TEST
-
-TCase *tcase_names(void)
-{
-    TCase *t = tcase_with_nodes("names");
-
-    tcase_add_test(t, each_dial_looks_the_name_up);
-    tcase_add_test(t, a_look_up_that_hangs_blocks_nothing);
-    return t;
 }

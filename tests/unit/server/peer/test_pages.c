@@ -4,6 +4,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+TEST_DEFAULTS(.setup = nodes_setup, .teardown = nodes_teardown);
+
 #define SNIFF "Content-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n"
 
 static const struct {
@@ -25,7 +27,7 @@ static const struct {
     {"GET /health", "404 Not Found", SNIFF, "404 page not found\n"},
 };
 
-START_TEST(pages_are_as_in_etcd)
+TEST(pages_are_as_in_etcd, .times = CP_COUNT(rows))
 {
     struct buf rq = {0};
     char *reply;
@@ -44,9 +46,8 @@ START_TEST(pages_are_as_in_etcd)
     mem_free(reply);
     buf_fini(&rq);
 }
-END_TEST
 
-START_TEST(one_connection_asks_again)
+TEST(one_connection_asks_again)
 {
     static const char rq[] = "GET /version HTTP/1.1\r\nHost: x\r\n\r\n";
     char body[18];
@@ -60,14 +61,4 @@ START_TEST(one_connection_asks_again)
         ck_assert_int_eq(recv(fd, body, sizeof(body), MSG_WAITALL), sizeof(body));
     }
     close(fd);
-}
-END_TEST
-
-TCase *tcase_pages(void)
-{
-    TCase *t = tcase_with_nodes("pages");
-
-    tcase_add_loop_test(t, pages_are_as_in_etcd, 0, CP_COUNT(rows));
-    tcase_add_test(t, one_connection_asks_again);
-    return t;
 }

@@ -18,6 +18,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+TEST_DEFAULTS(.setup = nodes_setup, .teardown = nodes_teardown);
+
 #define SNAPSHOT "/copse/v1/snapshot"
 #define LARGE    (64 * 1048576u)
 #define PIECE    65536u
@@ -122,7 +124,7 @@ static long resident_max(void)
 #endif
 }
 
-START_TEST(a_file_arrives_before_its_message)
+TEST(a_file_arrives_before_its_message)
 {
     static const uint64_t sizes[] = {0, 1, PIECE, 1000001, LARGE};
     struct snapfile_id id = {.index = 100, .term = 7};
@@ -141,10 +143,9 @@ START_TEST(a_file_arrives_before_its_message)
         ck_assert_uint_eq(count_files(&b), i + 1);
     }
 }
-END_TEST
 
 /* While one is running a second is refused; afterwards it is taken. Frames overtake it. */
-START_TEST(one_at_a_time)
+TEST(one_at_a_time)
 {
     struct snapfile_id id = {.index = 5, .term = 1};
     struct frame *f;
@@ -163,11 +164,10 @@ START_TEST(one_at_a_time)
     check_message(&b, id);
     node_reach(&a, &b, 1);
 }
-END_TEST
 
 /* What has arrived is not sent again while the peer loads it, unless its process has ended or the
  * leader has a new term. */
-START_TEST(a_delivered_one_is_not_repeated)
+TEST(a_delivered_one_is_not_repeated)
 {
     const struct sent_snapshot s = {.index = 5, .term = 1, .leader_term = 2};
     struct sent_snapshot newer = s, later = s;
@@ -185,10 +185,9 @@ START_TEST(a_delivered_one_is_not_repeated)
     ck_assert(!peer_link_has_snapshot(l, &s, 1000));
     peer_link_unref(l);
 }
-END_TEST
 
 /* What cannot be sent is told in the log; the next one is. */
-START_TEST(a_missing_file_is_no_harm)
+TEST(a_missing_file_is_no_harm)
 {
     struct snapfile_id id = {.index = 5, .term = 1};
 
@@ -200,10 +199,9 @@ START_TEST(a_missing_file_is_no_harm)
     check_message(&b, (struct snapfile_id){6, 1});
     ck_assert_uint_eq(node_count(&b), 0);
 }
-END_TEST
 
 /* The receiver's process ends in the middle, and the sender's. */
-START_TEST(the_end_of_either_side_leaves_nothing)
+TEST(the_end_of_either_side_leaves_nothing)
 {
     struct snapfile_id id = {.index = 5, .term = 1};
 
@@ -226,7 +224,6 @@ START_TEST(the_end_of_either_side_leaves_nothing)
         }
     }
 }
-END_TEST
 
 static int no_room(void *ctx, int fd, const void *bytes, size_t n, uint64_t at)
 {
@@ -238,7 +235,7 @@ static int no_room(void *ctx, int fd, const void *bytes, size_t n, uint64_t at)
     return -ENOSPC;
 }
 
-START_TEST(a_full_disk_is_no_harm)
+TEST(a_full_disk_is_no_harm)
 {
     struct snapfile_id id = {.index = 5, .term = 1};
     struct diskio full = diskio_system;
@@ -261,7 +258,6 @@ START_TEST(a_full_disk_is_no_harm)
     check_message(&b, id);
     check_snapshot(&b, id, LARGE);
 }
-END_TEST
 
 /* The first piece takes longer than a stream may be silent. */
 static int stand_still(void *ctx, int fd, const void *bytes, size_t n, uint64_t at)
@@ -274,7 +270,7 @@ static int stand_still(void *ctx, int fd, const void *bytes, size_t n, uint64_t 
     return diskio_system.pwrite(diskio_system.ctx, fd, bytes, n, at);
 }
 
-START_TEST(a_slow_disk_is_waited_for)
+TEST(a_slow_disk_is_waited_for)
 {
     struct snapfile_id id = {.index = 5, .term = 1};
     static struct diskio slow; /* outlives the test, as B does */
@@ -292,7 +288,6 @@ START_TEST(a_slow_disk_is_waited_for)
     check_message(&b, id);
     check_snapshot(&b, id, LARGE);
 }
-END_TEST
 
 /* ---- raw ---- */
 
@@ -321,7 +316,7 @@ static int accept_post(const struct node *n, const char *path)
 }
 
 /* Its stream is gone, and it takes nothing more. */
-START_TEST(a_lost_receiver_is_given_up)
+TEST(a_lost_receiver_is_given_up)
 {
     struct snapfile_id id = {.index = 5, .term = 1};
 
@@ -335,7 +330,6 @@ START_TEST(a_lost_receiver_is_given_up)
     send_it(id); /* taken once the first is over */
     close(fd);
 }
-END_TEST
 
 struct snapshot_sender {
     struct buf head;
@@ -380,7 +374,7 @@ static int finish(int fd, const struct snapshot_sender *u)
 }
 
 /* A byte at a time; then each part damaged, and cut off. */
-START_TEST(only_what_is_whole_is_kept)
+TEST(only_what_is_whole_is_kept)
 {
     struct snapshot_sender u;
     struct snapfile_id id = {.index = 9, .term = 1};
@@ -425,10 +419,9 @@ START_TEST(only_what_is_whole_is_kept)
     ck_assert_uint_eq(count_files(&b), 1);
     buf_fini(&u.head);
 }
-END_TEST
 
 /* Also when it is the same one: its sender tries again before the end of the first was noticed. */
-START_TEST(the_newest_goes_on)
+TEST(the_newest_goes_on)
 {
     struct snapshot_sender u;
     int old, new;
@@ -445,9 +438,8 @@ START_TEST(the_newest_goes_on)
     check_message(&b, (struct snapfile_id){9, 1});
     buf_fini(&u.head);
 }
-END_TEST
 
-START_TEST(a_message_too_long_ends_the_connection)
+TEST(a_message_too_long_ends_the_connection)
 {
     struct snapshot_sender u;
     uint32_t length = htole32(LIMIT_SMALL_FRAME);
@@ -462,9 +454,8 @@ START_TEST(a_message_too_long_ends_the_connection)
     ck_assert_uint_eq(node_count(&b), 0);
     buf_fini(&u.head);
 }
-END_TEST
 
-START_TEST(there_is_a_largest)
+TEST(there_is_a_largest)
 {
     struct snapshot_sender u;
     int fd;
@@ -480,24 +471,4 @@ START_TEST(there_is_a_largest)
         pause_ms(1);
     close(fd);
     buf_fini(&u.head);
-}
-END_TEST
-
-TCase *tcase_snapshots(void)
-{
-    TCase *t = tcase_with_nodes("snapshots");
-
-    tcase_add_test(t, a_file_arrives_before_its_message);
-    tcase_add_test(t, one_at_a_time);
-    tcase_add_test(t, a_delivered_one_is_not_repeated);
-    tcase_add_test(t, a_missing_file_is_no_harm);
-    tcase_add_test(t, the_end_of_either_side_leaves_nothing);
-    tcase_add_test(t, a_full_disk_is_no_harm);
-    tcase_add_test(t, a_slow_disk_is_waited_for);
-    tcase_add_test(t, a_lost_receiver_is_given_up);
-    tcase_add_test(t, only_what_is_whole_is_kept);
-    tcase_add_test(t, the_newest_goes_on);
-    tcase_add_test(t, a_message_too_long_ends_the_connection);
-    tcase_add_test(t, there_is_a_largest);
-    return t;
 }

@@ -10,6 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+TEST_DEFAULTS(.setup = nodes_setup, .teardown = nodes_teardown);
+
 #define KEPT_MAX 32
 
 struct keeper {
@@ -57,7 +59,7 @@ static void close_kept(void)
 }
 
 /* A dials anew because B's stream to it ends; B then hangs up the old one. */
-START_TEST(the_end_of_an_old_stream_leaves_the_new_one)
+TEST(the_end_of_an_old_stream_leaves_the_new_one)
 {
     node_open(&a);
     node_open(&b);
@@ -76,10 +78,9 @@ START_TEST(the_end_of_an_old_stream_leaves_the_new_one)
     ck_assert_uint_eq(atomic_load(&keeper()->n), 2);
     close_kept();
 }
-END_TEST
 
 /* For the sanitizer: the event of its socket comes when the line is gone. */
-START_TEST(a_dropped_peer_may_hang_up_late)
+TEST(a_dropped_peer_may_hang_up_late)
 {
     node_open(&b);
     atomic_store(&keeper()->on, true);
@@ -91,14 +92,4 @@ START_TEST(a_dropped_peer_may_hang_up_late)
     node_meet(&a, &b);
     node_reach(&a, &b, 2);
     close_kept();
-}
-END_TEST
-
-TCase *tcase_sockets(void)
-{
-    TCase *t = tcase_with_nodes("sockets");
-
-    tcase_add_test(t, the_end_of_an_old_stream_leaves_the_new_one);
-    tcase_add_test(t, a_dropped_peer_may_hang_up_late);
-    return t;
 }

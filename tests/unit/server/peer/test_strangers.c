@@ -9,6 +9,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+TEST_DEFAULTS(.setup = nodes_setup, .teardown = nodes_teardown);
+
 #define STREAM      "/copse/v1/stream"
 #define GET_VERSION "GET /version HTTP/1.1\r\nHost: x\r\n\r\n"
 #define HEAD(wire, cluster, from, to)                                                              \
@@ -36,7 +38,7 @@ static const struct {
     {"removed", HEAD(1, cdf818194e3a8c32, 5, 2), 410, "member 5 was removed"},
 };
 
-START_TEST(strangers_are_told_why)
+TEST(strangers_are_told_why, .times = CP_COUNT(strangers))
 {
     struct buf rq = {0};
     char status[16], *reply;
@@ -56,9 +58,8 @@ START_TEST(strangers_are_told_why)
     mem_free(reply);
     buf_fini(&rq);
 }
-END_TEST
 
-START_TEST(another_cluster_gets_no_stream)
+TEST(another_cluster_gets_no_stream)
 {
     node_close(&b);
     b.cluster_id = 7;
@@ -71,7 +72,6 @@ START_TEST(another_cluster_gets_no_stream)
         pause_ms(1);
     }
 }
-END_TEST
 
 /* ---- how long they may stay ---- */
 
@@ -131,7 +131,7 @@ enum { BEGIN_MS = 50000, PATIENCE_MS = LIMIT_PEER_HEAD_S * 1000 };
 
 /* Neither silence nor a head that trickles is suffered for long, nor a body that nobody wants; a
  * stream stays, and so does who begins again after an answer. */
-START_TEST(strangers_have_limited_time)
+TEST(strangers_have_limited_time)
 {
     int silent, trickles, body, stream, again;
 
@@ -168,9 +168,8 @@ START_TEST(strangers_have_limited_time)
     ck_assert(is_open(stream));
     close(stream);
 }
-END_TEST
 
-START_TEST(a_crowd_is_kept_out)
+TEST(a_crowd_is_kept_out)
 {
     int fds[LIMIT_PEER_CONNECTIONS + 1];
 
@@ -192,16 +191,4 @@ START_TEST(a_crowd_is_kept_out)
         status = raw_status(fd);
         close(fd);
     }
-}
-END_TEST
-
-TCase *tcase_strangers(void)
-{
-    TCase *t = tcase_with_nodes("strangers");
-
-    tcase_add_loop_test(t, strangers_are_told_why, 0, CP_COUNT(strangers));
-    tcase_add_test(t, another_cluster_gets_no_stream);
-    tcase_add_test(t, strangers_have_limited_time);
-    tcase_add_test(t, a_crowd_is_kept_out);
-    return t;
 }

@@ -14,7 +14,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-START_TEST(all_come_in_order_and_once)
+TEST_DEFAULTS(.setup = nodes_setup, .teardown = nodes_teardown);
+
+TEST(all_come_in_order_and_once)
 {
     node_open(&a);
     node_open(&b);
@@ -24,9 +26,8 @@ START_TEST(all_come_in_order_and_once)
     node_take_run(&b, 1, 0, 20000);
     ck_assert_uint_eq(node_count(&b), 0);
 }
-END_TEST
 
-START_TEST(three_speak_with_each_other)
+TEST(three_speak_with_each_other)
 {
     struct node n[3];
 
@@ -51,9 +52,8 @@ START_TEST(three_speak_with_each_other)
     for (unsigned i = 0; i < 3; i++)
         node_fini(&n[i]);
 }
-END_TEST
 
-START_TEST(a_frame_of_any_size_passes)
+TEST(a_frame_of_any_size_passes)
 {
     static const size_t sizes[] = {28, 1000, 65536, 131072, 1048576, LIMIT_ENTRY_BYTES};
 
@@ -71,11 +71,10 @@ START_TEST(a_frame_of_any_size_passes)
         frame_free(got);
     }
 }
-END_TEST
 
 /* Small frames leave from this thread until the socket is full, and large ones from the sender's.
  * The rest must follow when there is room, although no further frame comes. */
-START_TEST(a_full_socket_keeps_the_order_and_goes_on)
+TEST(a_full_socket_keeps_the_order_and_goes_on, .times = 2)
 {
     enum { PAIRS = 300 };
     size_t bytes = _i == 0 ? 60000 : 70000;
@@ -101,10 +100,9 @@ START_TEST(a_full_socket_keeps_the_order_and_goes_on)
         node_take_run(&b, 1, i, 1);
     }
 }
-END_TEST
 
 /* One that cannot be sent stays with the caller, and the stream goes on. */
-START_TEST(a_frame_too_large_is_refused)
+TEST(a_frame_too_large_is_refused)
 {
     struct frame *f = frame_sized(1, 2, LIMIT_FRAME_BYTES);
 
@@ -116,9 +114,8 @@ START_TEST(a_frame_too_large_is_refused)
     frame_free(f);
     node_reach(&a, &b, 2);
 }
-END_TEST
 
-START_TEST(nothing_is_taken_for_nobody)
+TEST(nothing_is_taken_for_nobody)
 {
     struct frame *f = frame_numbered(1, 2, 1);
     struct wire_peer homeless = {.id = 2};
@@ -129,7 +126,6 @@ START_TEST(nothing_is_taken_for_nobody)
     ck_assert(!a.wire->send_snapshot(a.wire->ctx, 2, &f));
     frame_free(f);
 }
-END_TEST
 
 /* Opens a stream whose bytes nobody reads. */
 static void open_stuck_stream(struct node *from, uint64_t to, int listener, int *fd)
@@ -172,7 +168,7 @@ static size_t send_until_refused(struct node *from, uint64_t to)
 }
 
 /* What waits for a peer that reads nothing is bounded, and the others do not notice. */
-START_TEST(a_stuck_peer_costs_no_more_than_its_queue)
+TEST(a_stuck_peer_costs_no_more_than_its_queue, .times = 2)
 {
     struct listen_at at = {"127.0.0.1", "0", "listen-peer-urls", false};
     struct sockaddr_in addr;
@@ -206,9 +202,8 @@ START_TEST(a_stuck_peer_costs_no_more_than_its_queue)
     close(fd);
     close(listener);
 }
-END_TEST
 
-START_TEST(a_peer_that_comes_back_is_found)
+TEST(a_peer_that_comes_back_is_found)
 {
     node_open(&b);
     node_meet(&a, &b);
@@ -224,10 +219,9 @@ START_TEST(a_peer_that_comes_back_is_found)
     }
     node_reach(&a, &b, 100);
 }
-END_TEST
 
 /* Without any frame to it: its own stream ends, and nobody listens any more. */
-START_TEST(a_peer_that_is_gone_is_told)
+TEST(a_peer_that_is_gone_is_told)
 {
     node_open(&a);
     node_open(&b);
@@ -241,10 +235,9 @@ START_TEST(a_peer_that_is_gone_is_told)
         pause_ms(1);
     node_init(&b, 2);
 }
-END_TEST
 
 /* Before anything comes on its stream; without the header a peer is a program of level 1. */
-START_TEST(a_stream_says_the_feature_level)
+TEST(a_stream_says_the_feature_level)
 {
     node_open(&b);
     node_meet(&a, &b);
@@ -259,9 +252,8 @@ START_TEST(a_stream_says_the_feature_level)
     ck_assert_uint_eq(b.engine.level, 1);
     close(fd);
 }
-END_TEST
 
-START_TEST(a_sender_that_comes_back_is_heard)
+TEST(a_sender_that_comes_back_is_heard)
 {
     node_open(&b);
     for (uint64_t life = 0; life < 3; life++) {
@@ -270,10 +262,9 @@ START_TEST(a_sender_that_comes_back_is_heard)
         node_close(&a);
     }
 }
-END_TEST
 
 /* The first URL answers nobody, the second is right. */
-START_TEST(all_urls_are_tried)
+TEST(all_urls_are_tried)
 {
     struct node none;
 
@@ -288,11 +279,10 @@ START_TEST(all_urls_are_tried)
     none.fd = dup(b.fd);
     node_fini(&none);
 }
-END_TEST
 
 /* Streams to those who stay are not touched; a new URL is a new stream, and whoever is dropped gets
  * nothing any more. */
-START_TEST(the_list_of_peers_can_change)
+TEST(the_list_of_peers_can_change)
 {
     struct node c;
     struct frame *f = frame_numbered(1, 2, 9);
@@ -314,9 +304,8 @@ START_TEST(the_list_of_peers_can_change)
     ck_assert_uint_eq(node_count(&b), 0);
     node_fini(&c);
 }
-END_TEST
 
-START_TEST(a_removed_member_learns_it)
+TEST(a_removed_member_learns_it)
 {
     b.gone = 1;
     node_open(&a);
@@ -325,7 +314,6 @@ START_TEST(a_removed_member_learns_it)
     node_wait_removed(&a);
     ck_assert_uint_eq(node_count(&b), 0);
 }
-END_TEST
 
 /* ---- starting ---- */
 
@@ -350,7 +338,7 @@ static void limit_descriptors(rlim_t n, rlim_t *before)
 }
 
 /* With each number of descriptors that is too small. */
-START_TEST(without_descriptors_it_does_not_start)
+TEST(without_descriptors_it_does_not_start)
 {
     int rc = -1;
 
@@ -383,9 +371,8 @@ START_TEST(without_descriptors_it_does_not_start)
     }
     limit_descriptors(all, NULL);
 }
-END_TEST
 
-START_TEST(a_lack_of_descriptors_passes)
+TEST(a_lack_of_descriptors_passes)
 {
     static const char request[] = "GET /version HTTP/1.1\r\nHost: x\r\n\r\n";
 
@@ -399,28 +386,4 @@ START_TEST(a_lack_of_descriptors_passes)
     ck_assert_uint_eq(shortage_left(), 0);
     shortage_end();
     close(fd);
-}
-END_TEST
-
-TCase *tcase_streams(void)
-{
-    TCase *t = tcase_with_nodes("streams");
-
-    tcase_add_test(t, all_come_in_order_and_once);
-    tcase_add_test(t, three_speak_with_each_other);
-    tcase_add_test(t, a_frame_of_any_size_passes);
-    tcase_add_loop_test(t, a_full_socket_keeps_the_order_and_goes_on, 0, 2);
-    tcase_add_test(t, a_frame_too_large_is_refused);
-    tcase_add_test(t, nothing_is_taken_for_nobody);
-    tcase_add_loop_test(t, a_stuck_peer_costs_no_more_than_its_queue, 0, 2);
-    tcase_add_test(t, a_peer_that_comes_back_is_found);
-    tcase_add_test(t, a_peer_that_is_gone_is_told);
-    tcase_add_test(t, a_stream_says_the_feature_level);
-    tcase_add_test(t, a_sender_that_comes_back_is_heard);
-    tcase_add_test(t, all_urls_are_tried);
-    tcase_add_test(t, the_list_of_peers_can_change);
-    tcase_add_test(t, a_removed_member_learns_it);
-    tcase_add_test(t, without_descriptors_it_does_not_start);
-    tcase_add_test(t, a_lack_of_descriptors_passes);
-    return t;
 }

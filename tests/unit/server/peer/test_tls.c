@@ -47,6 +47,8 @@ static void teardown(void)
     files_remove(&other);
 }
 
+TEST_DEFAULTS(.setup = setup, .teardown = teardown);
+
 static struct tls *open_tls(const struct files *f, const char *ca, const char *cn)
 {
     struct tls_conf conf = {.side = "peer",
@@ -88,7 +90,7 @@ static long call(const struct node *n, const struct peer_trust *t, const char *h
     return status;
 }
 
-START_TEST(members_speak_over_tls)
+TEST(members_speak_over_tls)
 {
     struct tls *ta = open_tls(&own, other.cert, ""), *tb = open_tls(&other, own.cert, "");
     struct peer_trust from_a = trust(&own, other.cert), from_b = trust(&other, own.cert);
@@ -112,9 +114,8 @@ START_TEST(members_speak_over_tls)
     tls_free(ta);
     tls_free(tb);
 }
-END_TEST
 
-START_TEST(strangers_are_refused)
+TEST(strangers_are_refused)
 {
     struct node n;
 
@@ -150,9 +151,8 @@ START_TEST(strangers_are_refused)
     node_fini(&n);
     tls_free(tls);
 }
-END_TEST
 
-START_TEST(new_files_are_for_new_calls)
+TEST(new_files_are_for_new_calls)
 {
     struct node n;
 
@@ -182,9 +182,8 @@ START_TEST(new_files_are_for_new_calls)
     tls_free(tls);
     unlink(kept);
 }
-END_TEST
 
-START_TEST(stalled_handshakes_hold_nobody_up)
+TEST(stalled_handshakes_hold_nobody_up)
 {
     static const char begun[] = "\x16\x03\x01\x02";
     struct node n;
@@ -205,9 +204,8 @@ START_TEST(stalled_handshakes_hold_nobody_up)
         raw_wait_end(fds[i]);
     tls_free(tls);
 }
-END_TEST
 
-START_TEST(plain_http_is_told_of_tls)
+TEST(plain_http_is_told_of_tls)
 {
     struct node n;
     int fd;
@@ -222,19 +220,4 @@ START_TEST(plain_http_is_told_of_tls)
     close(fd);
     node_fini(&n);
     tls_free(tls);
-}
-END_TEST
-
-TCase *tcase_tls(void)
-{
-    TCase *t = tcase_create("tls");
-
-    tcase_set_timeout(t, 300);
-    tcase_add_checked_fixture(t, setup, teardown);
-    tcase_add_test(t, members_speak_over_tls);
-    tcase_add_test(t, strangers_are_refused);
-    tcase_add_test(t, new_files_are_for_new_calls);
-    tcase_add_test(t, stalled_handshakes_hold_nobody_up);
-    tcase_add_test(t, plain_http_is_told_of_tls);
-    return t;
 }

@@ -1,9 +1,9 @@
 #include "server/proxy/addresses.h"
 #include "server/proxy/cluster_file.h"
 #include "server/proxy/endpoints.h"
+#include "test.h"
 
 #include <arpa/inet.h>
-#include <check.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +12,7 @@
 
 static const struct span urls[] = {{"http://a:1", 10}, {"http://b:2", 10}, {"http://c:3", 10}};
 
-START_TEST(endpoints_come_back)
+TEST(endpoints_come_back)
 {
     struct endpoints *s = endpoints_new(urls, 3);
     struct buf text = {0};
@@ -30,9 +30,8 @@ START_TEST(endpoints_come_back)
     buf_fini(&text);
     endpoints_unref(s);
 }
-END_TEST
 
-START_TEST(an_endpoint_is_put_last_only_for_new_walks)
+TEST(an_endpoint_is_put_last_only_for_new_walks)
 {
     struct endpoints *s = endpoints_new(urls, 3);
     struct endpoints_walk begun = {0}, fresh = {0};
@@ -47,10 +46,9 @@ START_TEST(an_endpoint_is_put_last_only_for_new_walks)
     ck_assert_ptr_null(endpoints_next(s, &fresh, 0));
     endpoints_unref(s);
 }
-END_TEST
 
 /* The first member refuses connections, which costs no time. The second is frozen. */
-START_TEST(an_endpoint_is_put_last_from_any_place)
+TEST(an_endpoint_is_put_last_from_any_place)
 {
     struct endpoints *s = endpoints_new(urls, 3);
     struct endpoints_walk walk = {0};
@@ -61,7 +59,6 @@ START_TEST(an_endpoint_is_put_last_from_any_place)
     ck_assert_ptr_eq(endpoints_next(s, &walk, 0), &s->all[1]);
     endpoints_unref(s);
 }
-END_TEST
 
 static struct sockaddr_storage address(const char *host, unsigned port)
 {
@@ -89,7 +86,7 @@ static bool lead(const char *listens, const char *to, unsigned port)
     return leads;
 }
 
-START_TEST(own_addresses)
+TEST(own_addresses)
 {
     ck_assert(lead("127.0.0.1", "127.0.0.1", 2379));
     ck_assert(lead("127.0.0.1", "::ffff:127.0.0.1", 2379));
@@ -100,7 +97,6 @@ START_TEST(own_addresses)
     ck_assert(lead("::", "127.0.0.1", 2379));
     ck_assert(!lead("0.0.0.0", "127.0.0.2", 2380));
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -117,7 +113,7 @@ static const struct {
     {"{\"PeerURLs\":\"http://a:1\"}", ERR_CORRUPT, NULL},
 };
 
-START_TEST(cluster_files)
+TEST(cluster_files)
 {
     char dir[] = "/tmp/copse-proxy-XXXXXX", path[80], proxy[64];
     struct buf out = {0};
@@ -144,22 +140,4 @@ START_TEST(cluster_files)
     }
     buf_fini(&out);
     ck_assert_int_eq(unlink(path) | rmdir(proxy) | rmdir(dir), 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *s = suite_create("proxy");
-    TCase *t = tcase_create("proxy");
-    tcase_add_test(t, endpoints_come_back);
-    tcase_add_test(t, an_endpoint_is_put_last_only_for_new_walks);
-    tcase_add_test(t, an_endpoint_is_put_last_from_any_place);
-    tcase_add_test(t, own_addresses);
-    tcase_add_test(t, cluster_files);
-    suite_add_tcase(s, t);
-    SRunner *r = srunner_create(s);
-    srunner_run_all(r, CK_ENV);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed > 0;
 }

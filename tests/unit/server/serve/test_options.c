@@ -3,8 +3,8 @@
 #include "server/serve/options.h"
 
 #include "base/proto/limits.h"
+#include "test.h"
 
-#include <check.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -224,6 +224,8 @@ static void teardown(void)
     options_fini(&o);
 }
 
+TEST_DEFAULTS(.teardown = teardown);
+
 /* Reads the row into O, and checks the result. */
 static void read_row(const struct row *row)
 {
@@ -241,13 +243,12 @@ static void read_row(const struct row *row)
                       rv, e.text);
 }
 
-START_TEST(flags)
+TEST(flags, .times = CP_COUNT(rows))
 {
     read_row(&rows[_i]);
 }
-END_TEST
 
-START_TEST(environment)
+TEST(environment)
 {
     static const struct row none = {"", {NULL}, NULL}, flag = {"", {"--name=f"}, NULL};
     setenv("ETCD_NAME", "from-etcd", 1);
@@ -271,10 +272,9 @@ START_TEST(environment)
     unsetenv("COPSE_NAME");
     unsetenv("ETCD_HEARTBEAT_INTERVAL");
 }
-END_TEST
 
 /* What a refused or idle setting of etcd would be under copse's own name is nobody's. */
-START_TEST(environment_of_etcd_only)
+TEST(environment_of_etcd_only)
 {
     static const struct row none = {"", {NULL}, NULL};
     setenv("COPSE_PEERS", "a:1", 1); /* the client's */
@@ -290,7 +290,6 @@ START_TEST(environment_of_etcd_only)
     unsetenv("COPSE_HELP");
     unsetenv("ETCD_DISCOVERY_PROXY");
 }
-END_TEST
 
 struct file_row {
     const char *text;
@@ -349,13 +348,12 @@ static void read_file(const char *name, struct span text, const char *error)
     unlink(path);
 }
 
-START_TEST(config_files)
+TEST(config_files, .times = CP_COUNT(files))
 {
     read_file(files[_i].text, span_of(files[_i].text), files[_i].error);
 }
-END_TEST
 
-START_TEST(config_file_at_its_limit)
+TEST(config_file_at_its_limit)
 {
     char *text = malloc(LIMIT_CONFIG_BYTES + 1);
     memset(text, '#', LIMIT_CONFIG_BYTES + 1);
@@ -363,10 +361,9 @@ START_TEST(config_file_at_its_limit)
     read_file("beyond it", span_make(text, LIMIT_CONFIG_BYTES + 1), "/tmp/copse-options-");
     free(text);
 }
-END_TEST
 
 /* Flag, COPSE_, ETCD_, file, default. */
-START_TEST(precedence)
+TEST(precedence)
 {
     char path[] = "/tmp/copse-options-XXXXXX";
     static const char text[] = "name: file\nlisten-client-urls: ['http://a:1', 'http://b:2']\n"
@@ -395,16 +392,14 @@ START_TEST(precedence)
     unsetenv("COPSE_CONFIG_FILE");
     unlink(path);
 }
-END_TEST
 
-START_TEST(bools_of_yaml)
+TEST(bools_of_yaml)
 {
     read_file("", SPAN("debug: yes\nstrict-reconfig-check: off\n"), NULL);
     ck_assert(o.debug && !o.strict_reconfig);
 }
-END_TEST
 
-START_TEST(urls_taken_apart)
+TEST(urls_taken_apart)
 {
     static const struct row row = {
         "",
@@ -418,10 +413,9 @@ START_TEST(urls_taken_apart)
     ck_assert_str_eq(o.advertise_client.host[1], "h");
     ck_assert(span_eq(o.advertise_client.text[1], SPAN("http://h:24")));
 }
-END_TEST
 
 /* etcd refuses these, but a server can listen there. */
-START_TEST(loose_listen_urls)
+TEST(loose_listen_urls)
 {
     static const struct row row = {
         "",
@@ -434,27 +428,4 @@ START_TEST(loose_listen_urls)
         ck_assert_str_eq(o.listen_peer.host[i], hosts[i]);
         ck_assert_int_eq(atoi(o.listen_peer.port[i]), i + 1);
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *s = suite_create("serve");
-    TCase *t = tcase_create("options");
-    tcase_add_checked_fixture(t, NULL, teardown);
-    tcase_add_loop_test(t, flags, 0, (int)(sizeof(rows) / sizeof(rows[0])));
-    tcase_add_test(t, environment);
-    tcase_add_test(t, environment_of_etcd_only);
-    tcase_add_loop_test(t, config_files, 0, (int)(sizeof(files) / sizeof(files[0])));
-    tcase_add_test(t, config_file_at_its_limit);
-    tcase_add_test(t, precedence);
-    tcase_add_test(t, bools_of_yaml);
-    tcase_add_test(t, urls_taken_apart);
-    tcase_add_test(t, loose_listen_urls);
-    suite_add_tcase(s, t);
-    SRunner *r = srunner_create(s);
-    srunner_run_all(r, CK_NORMAL);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? 0 : 1;
 }

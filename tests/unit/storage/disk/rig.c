@@ -241,6 +241,11 @@ size_t rig_step(void)
     return sanitizer == NULL || strcmp(sanitizer, "no") == 0 ? 1 : 31;
 }
 
+BEFORE_TESTS(log_less)
+{
+    rig_loud();
+}
+
 void rig_quiet(void)
 {
     log_set_level(LOG_ERROR + 1);

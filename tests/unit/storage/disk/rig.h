@@ -5,8 +5,8 @@
 #include "storage/disk/wal.h"
 #include "faultfile.h"
 #include "faultio.h"
+#include "test.h"
 
-#include <check.h>
 #include <pthread.h>
 
 #define RIG_CLUSTER UINT64_C(0xc1)
@@ -72,16 +72,3 @@ void rig_loud(void);
 size_t rig_step(void);
 /* The path of the N-th segment, from 0, or NULL; valid until the next call. */
 const char *rig_segment(struct rig *r, size_t n);
-
-TCase *wal_cases(void);
-TCase *wal_files_cases(void);
-TCase *wal_damage_cases(void);
-TCase *wal_crash_cases(void);
-TCase *wal_failure_cases(void);
-TCase *wal_large_cases(void);
-TCase *wal_purge_cases(void);
-TCase *wal_purge_failure_cases(void);
-TCase *wal_look_cases(void);
-TCase *snapfile_cases(void);
-TCase *datadir_cases(void);
-TCase *waldir_cases(void);

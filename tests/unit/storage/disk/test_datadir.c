@@ -27,6 +27,8 @@ static void remove_top(void)
     ck_assert_int_eq(system(command), 0);
 }
 
+TEST_DEFAULTS(.setup = make_top, .teardown = remove_top, .unless = UNDER_THREAD_SANITIZER);
+
 static char *below(const char *name)
 {
     static char path[256];
@@ -34,7 +36,7 @@ static char *below(const char *name)
     return path;
 }
 
-START_TEST(makes_what_is_missing)
+TEST(makes_what_is_missing)
 {
     struct datadir d;
     struct err e = {0};
@@ -57,9 +59,8 @@ START_TEST(makes_what_is_missing)
     ck_assert_msg(datadir_open(&d, below("a/b/c"), &e) == 0, "%s", e.text);
     datadir_close(&d);
 }
-END_TEST
 
-START_TEST(refuses_a_second_process)
+TEST(refuses_a_second_process)
 {
     struct datadir d;
     struct err e = {0};
@@ -90,9 +91,8 @@ START_TEST(refuses_a_second_process)
     close(pipe_fds[0]);
     close(pipe_fds[1]);
 }
-END_TEST
 
-START_TEST(refuses_a_second_time)
+TEST(refuses_a_second_time)
 {
     struct datadir d, other;
     struct err e = {0};
@@ -103,10 +103,9 @@ START_TEST(refuses_a_second_time)
     ck_assert_int_eq(datadir_open(&other, below("d"), &e), 0);
     datadir_close(&other);
 }
-END_TEST
 
 /* Somebody took the lock file for a left-over. */
-START_TEST(the_log_is_locked_too)
+TEST(the_log_is_locked_too)
 {
     struct datadir d, other;
     struct err e = {0};
@@ -123,9 +122,8 @@ START_TEST(the_log_is_locked_too)
     ck_assert_int_eq(datadir_open(&other, below("d"), &e), 0);
     datadir_close(&other);
 }
-END_TEST
 
-START_TEST(a_file_is_in_the_way)
+TEST(a_file_is_in_the_way)
 {
     struct datadir d;
     struct err e = {0};
@@ -137,9 +135,8 @@ START_TEST(a_file_is_in_the_way)
     ck_assert_int_eq(datadir_open(&d, below("f/g"), &e), -ENOTDIR);
     ck_assert_int_eq(datadir_open(&d, "", &e), ERR_USAGE);
 }
-END_TEST
 
-START_TEST(no_permission)
+TEST(no_permission)
 {
     struct datadir d;
     struct err e = {0};
@@ -148,18 +145,4 @@ START_TEST(no_permission)
     ck_assert_int_eq(chmod(top, 0500), 0);
     ck_assert_int_eq(datadir_open(&d, below("d"), &e), -EACCES);
     ck_assert_msg(strstr(e.text, "Permission denied") != NULL, "%s", e.text);
-}
-END_TEST
-
-TCase *datadir_cases(void)
-{
-    TCase *c = tcase_create("datadir");
-    tcase_add_checked_fixture(c, make_top, remove_top);
-    tcase_add_test(c, makes_what_is_missing);
-    tcase_add_test(c, refuses_a_second_process);
-    tcase_add_test(c, refuses_a_second_time);
-    tcase_add_test(c, the_log_is_locked_too);
-    tcase_add_test(c, a_file_is_in_the_way);
-    tcase_add_test(c, no_permission);
-    return c;
 }

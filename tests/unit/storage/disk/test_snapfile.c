@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+TEST_DEFAULTS(.unless = UNDER_THREAD_SANITIZER);
+
 #define DIR "snap"
 /* Several syncs, many writes, and an odd end. */
 #define CONTENT_BYTES ((size_t)4500001)
@@ -111,7 +113,7 @@ static void expect_found(struct place *p, const uint64_t *indexes)
 
 #define FOUND(...) ((const uint64_t[]){__VA_ARGS__ __VA_OPT__(, ) 0})
 
-START_TEST(written_and_read)
+TEST(written_and_read)
 {
     static const size_t sizes[] = {0, 1, 262143, 262144, 2097152, CONTENT_BYTES};
     struct place p;
@@ -127,9 +129,8 @@ START_TEST(written_and_read)
         faultio_bytes(p.f, "snap/0000000000000065-000000000000000d.jsonl", &(size_t){0}));
     faultio_free(p.f);
 }
-END_TEST
 
-START_TEST(on_real_files)
+TEST(on_real_files)
 {
     char dir[] = "snap-test-XXXXXX", command[64];
     const struct diskio *io = &diskio_system;
@@ -165,9 +166,8 @@ START_TEST(on_real_files)
     snprintf(command, sizeof(command), "rmdir %s", dir);
     ck_assert_int_eq(system(command), 0);
 }
-END_TEST
 
-START_TEST(found_in_order)
+TEST(found_in_order)
 {
     struct place p;
     place_init(&p, 1);
@@ -203,9 +203,8 @@ START_TEST(found_in_order)
     ck_assert_uint_eq(faultio_files(p.f), 2 + CP_COUNT(alien));
     faultio_free(p.f);
 }
-END_TEST
 
-START_TEST(written_again)
+TEST(written_again)
 {
     struct place p;
     place_init(&p, 1);
@@ -215,9 +214,8 @@ START_TEST(written_again)
     expect_found(&p, FOUND(9));
     faultio_free(p.f);
 }
-END_TEST
 
-START_TEST(aborted)
+TEST(aborted)
 {
     struct place p;
     struct snapfile_writer *w;
@@ -235,9 +233,8 @@ START_TEST(aborted)
     ck_assert_int_eq(write_it(&p, 5, 10), 0);
     faultio_free(p.f);
 }
-END_TEST
 
-START_TEST(set_aside)
+TEST(set_aside)
 {
     struct place p;
     place_init(&p, 1);
@@ -251,9 +248,8 @@ START_TEST(set_aside)
     ck_assert(strstr(p.err.text, "rename snap/") == p.err.text);
     faultio_free(p.f);
 }
-END_TEST
 
-START_TEST(read_while_it_is_purged)
+TEST(read_while_it_is_purged)
 {
     struct place p;
     struct snapfile_reader *r;
@@ -270,9 +266,8 @@ START_TEST(read_while_it_is_purged)
     ck_assert(strstr(p.err.text, "open snap/0000000000000005-") == p.err.text);
     faultio_free(p.f);
 }
-END_TEST
 
-START_TEST(cut_while_it_is_read)
+TEST(cut_while_it_is_read)
 {
     struct place p;
     struct snapfile_reader *r;
@@ -288,7 +283,6 @@ START_TEST(cut_while_it_is_read)
     snapfile_close(r);
     faultio_free(p.f);
 }
-END_TEST
 
 /* Two snapshots are there, a third is written, then the oldest goes; the power fails with the N-th
  * change. Returns whether it failed. */
@@ -325,17 +319,16 @@ static bool lose_power_at(unsigned n, uint64_t seed)
     return failed;
 }
 
-START_TEST(power_losses)
+TEST(power_losses, .times = rig_step() == 1 ? 6 : 1)
 {
     unsigned n = 1;
     while (lose_power_at(n, (uint64_t)_i << 32 | n))
         n++;
     ck_assert_uint_gt(n, 15);
 }
-END_TEST
 
 /* Each call fails, the first time, the second, and so on; nothing that was there suffers. */
-START_TEST(failures)
+TEST(failures, .times = 9)
 {
     static const struct {
         enum fault_call call;
@@ -378,9 +371,8 @@ START_TEST(failures)
     check_it(&p, id_of(30), bytes);
     faultio_free(p.f);
 }
-END_TEST
 
-START_TEST(no_room)
+TEST(no_room)
 {
     struct place p;
     place_init(&p, 1);
@@ -392,10 +384,9 @@ START_TEST(no_room)
     check_it(&p, id_of(10), 1000);
     faultio_free(p.f);
 }
-END_TEST
 
 /* Not even the temporary file can be removed: the next start does. */
-START_TEST(left_over)
+TEST(left_over)
 {
     struct place p;
     place_init(&p, 1);
@@ -415,7 +406,6 @@ START_TEST(left_over)
     ck_assert_int_eq(write_it(&p, 30, 5), 0);
     faultio_free(p.f);
 }
-END_TEST
 
 static struct {
     struct diskio io;
@@ -431,7 +421,7 @@ static int write_and_stop(void *ctx, int fd, const void *bytes, size_t n, uint64
 }
 
 /* Large values are one piece each: a stop does not wait until the piece is written. */
-START_TEST(stopped_within_a_piece)
+TEST(stopped_within_a_piece, .times = 3) /* fast, gentle, gathered */
 {
     bool gentle = _i != 0, small = _i == 2;
     struct place p;
@@ -459,10 +449,9 @@ START_TEST(stopped_within_a_piece)
     faultio_free(p.f);
     mem_free(bytes);
 }
-END_TEST
 
 /* Two that purge at once, and a directory that is not there. */
-START_TEST(gone_already)
+TEST(gone_already)
 {
     struct place p;
     struct snapfile_list list;
@@ -475,26 +464,4 @@ START_TEST(gone_already)
     ck_assert_uint_eq(list.n, 0);
     snapfile_list_fini(&list);
     faultio_free(p.f);
-}
-END_TEST
-
-TCase *snapfile_cases(void)
-{
-    TCase *c = tcase_create("snapfile");
-    tcase_set_timeout(c, 60);
-    tcase_add_test(c, written_and_read);
-    tcase_add_test(c, on_real_files);
-    tcase_add_test(c, found_in_order);
-    tcase_add_test(c, written_again);
-    tcase_add_test(c, aborted);
-    tcase_add_test(c, set_aside);
-    tcase_add_test(c, read_while_it_is_purged);
-    tcase_add_test(c, cut_while_it_is_read);
-    tcase_add_loop_test(c, power_losses, 0, rig_step() == 1 ? 6 : 1);
-    tcase_add_loop_test(c, failures, 0, 9);
-    tcase_add_test(c, no_room);
-    tcase_add_test(c, left_over);
-    tcase_add_loop_test(c, stopped_within_a_piece, 0, 3); /* fast, gentle, gathered */
-    tcase_add_test(c, gone_already);
-    return c;
 }

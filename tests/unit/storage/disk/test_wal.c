@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-START_TEST(a_fresh_log_holds_nothing)
+TEST(a_fresh_log_holds_nothing)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -27,9 +27,8 @@ START_TEST(a_fresh_log_holds_nothing)
     ck_assert_uint_eq(r.info.torn_bytes, 0);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(every_kind_of_record_comes_back)
+TEST(every_kind_of_record_comes_back)
 {
     struct rig r;
     rig_init(&r, 1, 65536);
@@ -50,9 +49,8 @@ START_TEST(every_kind_of_record_comes_back)
     rig_records_clear(&kept);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(nothing_is_written_before_flush)
+TEST(nothing_is_written_before_flush)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -68,9 +66,8 @@ START_TEST(nothing_is_written_before_flush)
     rig_wait(&r, 2);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(sync_makes_no_callback)
+TEST(sync_makes_no_callback)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -86,9 +83,8 @@ START_TEST(sync_makes_no_callback)
     ck_assert_uint_eq(r.reports, 1);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(close_makes_all_durable)
+TEST(close_makes_all_durable)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -101,9 +97,8 @@ START_TEST(close_makes_all_durable)
     ck_assert_uint_eq(r.found.n, 1);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(segments_follow_each_other)
+TEST(segments_follow_each_other)
 {
     struct rig r;
     char payload[600];
@@ -132,9 +127,8 @@ START_TEST(segments_follow_each_other)
     rig_records_clear(&kept);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(a_record_larger_than_a_segment_makes_it_longer)
+TEST(a_record_larger_than_a_segment_makes_it_longer)
 {
     struct rig r;
     static char payload[10000];
@@ -154,7 +148,6 @@ START_TEST(a_record_larger_than_a_segment_makes_it_longer)
     rig_records_clear(&kept);
     rig_fini(&r);
 }
-END_TEST
 
 static int count_bytes(void *ctx, const struct wal_record *r, struct err *e)
 {
@@ -166,7 +159,7 @@ static int count_bytes(void *ctx, const struct wal_record *r, struct err *e)
 }
 
 /* On real files. More waits than the log takes at once: append has to flush by itself. */
-START_TEST(entries_of_the_largest_size)
+TEST(entries_of_the_largest_size)
 {
     char dir[] = "wal-test-XXXXXX";
     ck_assert_ptr_nonnull(mkdtemp(dir));
@@ -198,9 +191,8 @@ START_TEST(entries_of_the_largest_size)
     snprintf(command, sizeof(command), "rm -r %s", dir);
     ck_assert_int_eq(system(command), 0);
 }
-END_TEST
 
-START_TEST(one_writes_while_one_reports)
+TEST(one_writes_while_one_reports)
 {
     struct rig r;
     uint64_t random = 5;
@@ -216,21 +208,4 @@ START_TEST(one_writes_while_one_reports)
     }
     rig_wait(&r, 3000);
     rig_fini(&r);
-}
-END_TEST
-
-TCase *wal_cases(void)
-{
-    TCase *c = tcase_create("wal");
-    tcase_set_timeout(c, 60);
-    tcase_add_test(c, a_fresh_log_holds_nothing);
-    tcase_add_test(c, every_kind_of_record_comes_back);
-    tcase_add_test(c, nothing_is_written_before_flush);
-    tcase_add_test(c, sync_makes_no_callback);
-    tcase_add_test(c, close_makes_all_durable);
-    tcase_add_test(c, segments_follow_each_other);
-    tcase_add_test(c, a_record_larger_than_a_segment_makes_it_longer);
-    tcase_add_test(c, entries_of_the_largest_size);
-    tcase_add_test(c, one_writes_while_one_reports);
-    return c;
 }

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+TEST_DEFAULTS(.setup = rig_quiet, .teardown = rig_loud, .unless = UNDER_THREAD_SANITIZER);
+
 #define RUNS   60
 #define ROUNDS 12
 
@@ -75,7 +77,7 @@ static size_t one_life(struct rig *r, uint64_t *random, uint64_t *index)
     return n;
 }
 
-START_TEST(random_power_losses)
+TEST(random_power_losses, .times = getenv("SEED") != NULL ? 1 : RUNS / (int)rig_step())
 {
     uint64_t seed = seed_of(_i), random = seed, index = 1;
     struct rig r;
@@ -110,15 +112,4 @@ START_TEST(random_power_losses)
     }
     rig_records_clear(&before);
     rig_fini(&r);
-}
-END_TEST
-
-TCase *wal_crash_cases(void)
-{
-    TCase *c = tcase_create("wal crash");
-    tcase_add_checked_fixture(c, rig_quiet, rig_loud);
-    tcase_set_timeout(c, 120);
-    tcase_add_loop_test(c, random_power_losses, 0,
-                        getenv("SEED") != NULL ? 1 : RUNS / (int)rig_step());
-    return c;
 }

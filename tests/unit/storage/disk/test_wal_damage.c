@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+TEST_DEFAULTS(.setup = rig_quiet, .teardown = rig_loud, .unless = UNDER_THREAD_SANITIZER);
+
 struct layout {
     size_t begin[256]; /* where each record of the last segment begins */
     size_t n, batch;   /* how many; where the last write began */
@@ -55,7 +57,7 @@ static int start_with(struct rig *r, const char *path, const uint8_t *good, size
 
 static const uint8_t masks[] = {0x01, 0x80, 0xff};
 
-START_TEST(a_turned_byte_in_the_last_segment)
+TEST(a_turned_byte_in_the_last_segment)
 {
     struct rig r;
     struct layout l = {.end = 96};
@@ -96,10 +98,9 @@ START_TEST(a_turned_byte_in_the_last_segment)
     rig_records_clear(&all);
     rig_fini(&r);
 }
-END_TEST
 
 /* A length of zero, or of anything else, behind which good records stand. */
-START_TEST(a_damaged_length)
+TEST(a_damaged_length)
 {
     struct rig r;
     struct layout l = {.end = 96};
@@ -136,10 +137,9 @@ START_TEST(a_damaged_length)
     mem_free(path);
     rig_fini(&r);
 }
-END_TEST
 
 /* All before the last segment is complete, whatever it is that is missing. */
-START_TEST(a_turned_byte_in_an_earlier_segment)
+TEST(a_turned_byte_in_an_earlier_segment)
 {
     struct rig r;
     struct layout l = {.end = 96};
@@ -171,11 +171,10 @@ START_TEST(a_turned_byte_in_an_earlier_segment)
     mem_free(path);
     rig_fini(&r);
 }
-END_TEST
 
 /* A payload that is itself a piece of this log, in a torn record: nothing in it is taken for a
  * record behind. */
-START_TEST(records_within_a_torn_payload)
+TEST(records_within_a_torn_payload)
 {
     struct rig r;
     rig_init(&r, 1, 16384);
@@ -203,11 +202,10 @@ START_TEST(records_within_a_torn_payload)
     mem_free(path);
     rig_fini(&r);
 }
-END_TEST
 
 /* The same, where the piece is of a later time: a member was set back to an older state of its
  * disk, and its own later log came in as a value. */
-START_TEST(later_records_within_a_torn_payload)
+TEST(later_records_within_a_torn_payload)
 {
     struct rig r;
     rig_init(&r, 1, 16384);
@@ -239,10 +237,9 @@ START_TEST(later_records_within_a_torn_payload)
     mem_free(path);
     rig_fini(&r);
 }
-END_TEST
 
 /* Good records at the right offset of the right segment, but of another history. */
-START_TEST(a_record_of_another_chain)
+TEST(a_record_of_another_chain)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -263,7 +260,6 @@ START_TEST(a_record_of_another_chain)
     ck_assert(strstr(r.err.text, "offset 288: a record does not follow") != NULL);
     rig_fini(&r);
 }
-END_TEST
 
 /* Something larger happens to a piece of the LEN bytes: zeros, noise, what stands elsewhere.
  * Returns where it ends. */
@@ -304,7 +300,7 @@ static size_t last_batch(const uint8_t *bytes, size_t len)
 
 /* What is accepted is a front part of what was written, and all of it unless the last batch was
  * hit. */
-START_TEST(larger_damage)
+TEST(larger_damage, .times = 4)
 {
     struct rig r;
     struct layout l = {.end = 96};
@@ -347,9 +343,8 @@ START_TEST(larger_damage)
     rig_records_clear(&all);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(a_torn_end_is_said_once)
+TEST(a_torn_end_is_said_once)
 {
     struct rig r;
     char line[512] = {0};
@@ -385,21 +380,4 @@ START_TEST(a_torn_end_is_said_once)
     ck_assert_ptr_eq(strchr(line, '\n'), line + n - 1);
     fclose(f);
     rig_fini(&r);
-}
-END_TEST
-
-TCase *wal_damage_cases(void)
-{
-    TCase *c = tcase_create("wal damage");
-    tcase_add_checked_fixture(c, rig_quiet, rig_loud);
-    tcase_set_timeout(c, 120);
-    tcase_add_test(c, a_turned_byte_in_the_last_segment);
-    tcase_add_test(c, a_damaged_length);
-    tcase_add_test(c, a_turned_byte_in_an_earlier_segment);
-    tcase_add_test(c, records_within_a_torn_payload);
-    tcase_add_test(c, later_records_within_a_torn_payload);
-    tcase_add_test(c, a_record_of_another_chain);
-    tcase_add_loop_test(c, larger_damage, 0, 4);
-    tcase_add_test(c, a_torn_end_is_said_once);
-    return c;
 }

@@ -7,6 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+TEST_DEFAULTS(.setup = rig_quiet, .teardown = rig_loud, .unless = UNDER_THREAD_SANITIZER);
+
 /* What a child process does; it must not come back from it. */
 struct failing {
     const char *name;
@@ -48,7 +50,7 @@ static void run_failing(const struct failing *f, int report)
     _exit(3);
 }
 
-START_TEST(a_failure_ends_the_process)
+TEST(a_failure_ends_the_process, .times = CP_COUNT(failing))
 {
     const struct failing *f = &failing[_i];
     int pipe_fds[2], status;
@@ -71,9 +73,8 @@ START_TEST(a_failure_ends_the_process)
     if (f->call == FAULT_DATASYNC)
         ck_assert_uint_eq(last, f->n - 1);
 }
-END_TEST
 
-START_TEST(a_failure_at_start_is_an_error)
+TEST(a_failure_at_start_is_an_error, .times = 6)
 {
     static const enum fault_call calls[] = {FAULT_OPEN,   FAULT_PWRITE,   FAULT_ALLOCATE,
                                             FAULT_RENAME, FAULT_DATASYNC, FAULT_SYNC_DIR};
@@ -89,11 +90,10 @@ START_TEST(a_failure_at_start_is_an_error)
     ck_assert(r.info.records == 0);
     rig_fini(&r);
 }
-END_TEST
 
 /* A sync failed, the process ended, and the next one reads from memory what the disk does not have.
  */
-START_TEST(the_last_write_is_done_again)
+TEST(the_last_write_is_done_again)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -116,7 +116,6 @@ START_TEST(the_last_write_is_done_again)
     ck_assert_uint_eq(r.found.n, 3);
     rig_fini(&r);
 }
-END_TEST
 
 static const char payload[1000];
 
@@ -128,7 +127,7 @@ static void open_in(struct rig *r, unsigned segments)
     ck_assert_int_eq(rig_open(r), 0);
 }
 
-START_TEST(full_and_room_again)
+TEST(full_and_room_again)
 {
     struct rig r;
     open_in(&r, 1);
@@ -153,10 +152,9 @@ START_TEST(full_and_room_again)
     ck_assert_uint_eq(r.found.n, 20);
     rig_fini(&r);
 }
-END_TEST
 
 /* A file system that is read-only, or a quota, before a write needs it: as a full disk. */
-START_TEST(no_segment_for_other_reasons)
+TEST(no_segment_for_other_reasons, .times = 3)
 {
     static const int errnums[] = {EROFS, EDQUOT, EMFILE};
     struct rig r;
@@ -175,7 +173,6 @@ START_TEST(no_segment_for_other_reasons)
     rig_wait(&r, 20);
     rig_fini(&r);
 }
-END_TEST
 
 /* Files that cannot be made longer as long as the test says. */
 static struct {
@@ -206,7 +203,7 @@ static void let_grow(bool grow)
 
 /* The next segment is prepared before it is needed: until then an error holds up nobody, and what
  * passes by itself is never noticed. */
-START_TEST(an_error_matters_when_the_segment_is_due)
+TEST(an_error_matters_when_the_segment_is_due)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -241,9 +238,8 @@ START_TEST(an_error_matters_when_the_segment_is_due)
     ck_assert_uint_eq(r.found.n, 20);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(a_segment_made_ahead_is_used)
+TEST(a_segment_made_ahead_is_used)
 {
     struct rig r;
     open_in(&r, 2);
@@ -255,9 +251,8 @@ START_TEST(a_segment_made_ahead_is_used)
     rig_wait_full(&r, true);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(closed_while_full)
+TEST(closed_while_full)
 {
     struct rig r;
     open_in(&r, 1);
@@ -271,10 +266,9 @@ START_TEST(closed_while_full)
     ck_assert_uint_eq(r.found.n, 3);
     rig_fini(&r);
 }
-END_TEST
 
 /* Where nobody can wait for room. */
-START_TEST(a_start_waits_for_no_room)
+TEST(a_start_waits_for_no_room)
 {
     struct rig r;
     open_in(&r, 1);
@@ -290,9 +284,8 @@ START_TEST(a_start_waits_for_no_room)
     ck_assert_uint_eq(r.found.n, 3);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(no_room_at_all)
+TEST(no_room_at_all)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -301,10 +294,9 @@ START_TEST(no_room_at_all)
     ck_assert_uint_eq(faultio_files(r.io), 0);
     rig_fini(&r);
 }
-END_TEST
 
 /* A log that is there starts on a full disk: reads go on. */
-START_TEST(starts_while_full)
+TEST(starts_while_full)
 {
     struct rig r;
     open_in(&r, 1);
@@ -316,10 +308,9 @@ START_TEST(starts_while_full)
     ck_assert_uint_eq(r.found.n, 2);
     rig_fini(&r);
 }
-END_TEST
 
 /* Where even writing into the present segment needs room: it waits, and no start needs any. */
-START_TEST(full_and_copied_on_write)
+TEST(full_and_copied_on_write)
 {
     struct rig r;
     open_in(&r, 3);
@@ -355,25 +346,4 @@ START_TEST(full_and_copied_on_write)
     ck_assert_uint_eq(r.found.n, 2);
     ck_assert_uint_eq(r.info.torn_bytes, 0);
     rig_fini(&r);
-}
-END_TEST
-
-TCase *wal_failure_cases(void)
-{
-    TCase *c = tcase_create("wal failure");
-    tcase_add_checked_fixture(c, rig_quiet, rig_loud);
-    tcase_set_timeout(c, 60);
-    tcase_add_loop_test(c, a_failure_ends_the_process, 0, CP_COUNT(failing));
-    tcase_add_loop_test(c, a_failure_at_start_is_an_error, 0, 6);
-    tcase_add_test(c, the_last_write_is_done_again);
-    tcase_add_test(c, full_and_room_again);
-    tcase_add_loop_test(c, no_segment_for_other_reasons, 0, 3);
-    tcase_add_test(c, an_error_matters_when_the_segment_is_due);
-    tcase_add_test(c, a_segment_made_ahead_is_used);
-    tcase_add_test(c, closed_while_full);
-    tcase_add_test(c, a_start_waits_for_no_room);
-    tcase_add_test(c, no_room_at_all);
-    tcase_add_test(c, starts_while_full);
-    tcase_add_test(c, full_and_copied_on_write);
-    return c;
 }

@@ -37,17 +37,16 @@ static char *segment_copy(struct rig *r, size_t n, uint8_t **bytes, size_t *len)
     return path;
 }
 
-START_TEST(missing_in_the_middle)
+TEST(missing_in_the_middle)
 {
     struct rig r;
     make_log(&r);
     faultio_remove(r.io, rig_segment(&r, 1));
     expect(&r, ERR_CORRUPT, "segment 0000000000000002 is missing");
 }
-END_TEST
 
 /* What removal of old segments leaves: the head of the first stands for them. */
-START_TEST(missing_at_the_front)
+TEST(missing_at_the_front)
 {
     struct rig r;
     make_log(&r);
@@ -74,18 +73,16 @@ START_TEST(missing_at_the_front)
     rig_records_clear(&all);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(two_of_one_sequence)
+TEST(two_of_one_sequence)
 {
     struct rig r;
     make_log(&r);
     faultio_put(r.io, "wal/0000000000000002-00000000000000ff.wal", "", 0);
     expect(&r, ERR_CORRUPT, "two segments have the sequence 0000000000000002");
 }
-END_TEST
 
-START_TEST(renamed)
+TEST(renamed)
 {
     struct rig r;
     uint8_t *bytes;
@@ -98,27 +95,24 @@ START_TEST(renamed)
     mem_free(bytes);
     expect(&r, ERR_CORRUPT, "it was renamed");
 }
-END_TEST
 
-START_TEST(of_another_member)
+TEST(of_another_member)
 {
     struct rig r;
     make_log(&r);
     r.conf.member_id++;
     expect(&r, ERR_FOREIGN, "belongs to member 3e of cluster c1, not to member 3f of cluster c1");
 }
-END_TEST
 
-START_TEST(of_another_cluster)
+TEST(of_another_cluster)
 {
     struct rig r;
     make_log(&r);
     r.conf.cluster_id++;
     expect(&r, ERR_FOREIGN, "not to member 3e of cluster c2");
 }
-END_TEST
 
-START_TEST(any_owner_when_not_asked)
+TEST(any_owner_when_not_asked)
 {
     struct rig r;
     make_log(&r);
@@ -135,9 +129,8 @@ START_TEST(any_owner_when_not_asked)
     ck_assert_int_eq(rig_open(&r), 0);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(mixed_with_a_foreign_one)
+TEST(mixed_with_a_foreign_one)
 {
     struct rig r, other;
     uint8_t *bytes;
@@ -154,7 +147,6 @@ START_TEST(mixed_with_a_foreign_one)
     mem_free(bytes);
     expect(&r, ERR_FOREIGN, "belongs to member 77");
 }
-END_TEST
 
 static void set_version(struct rig *r, size_t n, uint32_t version)
 {
@@ -167,17 +159,16 @@ static void set_version(struct rig *r, size_t n, uint32_t version)
     memcpy(p + 12, &v, 4);
 }
 
-START_TEST(of_a_future_format)
+TEST(of_a_future_format)
 {
     struct rig r;
     make_log(&r);
     set_version(&r, 0, 2);
     expect(&r, ERR_VERSION, "format version 2, this program knows version 1");
 }
-END_TEST
 
 /* disk/README.md says how the checksum of the head is made: this pins it. */
-START_TEST(of_this_format)
+TEST(of_this_format)
 {
     struct rig r;
     make_log(&r);
@@ -185,9 +176,8 @@ START_TEST(of_this_format)
     ck_assert_int_eq(rig_open(&r), 0);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(empty)
+TEST(empty)
 {
     struct rig r;
     make_log(&r);
@@ -197,9 +187,8 @@ START_TEST(empty)
     faultio_put(r.io, rig_segment(&r, last), "", 0);
     expect(&r, ERR_CORRUPT, "damaged at offset 0: the file ends within its head");
 }
-END_TEST
 
-START_TEST(cut_within_the_head)
+TEST(cut_within_the_head)
 {
     struct rig r;
     uint8_t *bytes;
@@ -211,9 +200,8 @@ START_TEST(cut_within_the_head)
     mem_free(bytes);
     expect(&r, ERR_CORRUPT, "move this member's data away");
 }
-END_TEST
 
-START_TEST(no_log_of_ours)
+TEST(no_log_of_ours)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -221,10 +209,9 @@ START_TEST(no_log_of_ours)
     faultio_put(r.io, "wal/0000000000000000-0000000000000000.wal", etcd, sizeof(etcd));
     expect(&r, ERR_CORRUPT, "does not begin as a log of copse does");
 }
-END_TEST
 
 /* A crash while the next segment was made, or had records in it already that nobody was told of. */
-START_TEST(temporary_files_go)
+TEST(temporary_files_go)
 {
     struct rig r;
     uint8_t *bytes;
@@ -243,10 +230,9 @@ START_TEST(temporary_files_go)
     mem_free(bytes);
     rig_fini(&r);
 }
-END_TEST
 
 /* A copy that left out the zeros at the end, or more: nobody can tell. */
-START_TEST(cut_behind_a_record)
+TEST(cut_behind_a_record)
 {
     struct rig r;
     uint8_t *bytes;
@@ -269,7 +255,6 @@ START_TEST(cut_behind_a_record)
     mem_free(bytes);
     rig_fini(&r);
 }
-END_TEST
 
 static int refuse(void *ctx, const struct wal_record *r, struct err *e)
 {
@@ -277,33 +262,10 @@ static int refuse(void *ctx, const struct wal_record *r, struct err *e)
     return r->type == WAL_ENTRY ? err_set(e, ERR_MALFORMED, "a gap") : 0;
 }
 
-START_TEST(refused_by_the_reader)
+TEST(refused_by_the_reader)
 {
     struct rig r;
     make_log(&r);
     r.conf.replay = refuse;
     expect(&r, ERR_MALFORMED, "offset 136: a gap");
-}
-END_TEST
-
-TCase *wal_files_cases(void)
-{
-    TCase *c = tcase_create("wal files");
-    tcase_add_test(c, missing_in_the_middle);
-    tcase_add_test(c, missing_at_the_front);
-    tcase_add_test(c, two_of_one_sequence);
-    tcase_add_test(c, renamed);
-    tcase_add_test(c, of_another_member);
-    tcase_add_test(c, of_another_cluster);
-    tcase_add_test(c, any_owner_when_not_asked);
-    tcase_add_test(c, mixed_with_a_foreign_one);
-    tcase_add_test(c, of_a_future_format);
-    tcase_add_test(c, of_this_format);
-    tcase_add_test(c, empty);
-    tcase_add_test(c, cut_within_the_head);
-    tcase_add_test(c, no_log_of_ours);
-    tcase_add_test(c, temporary_files_go);
-    tcase_add_test(c, cut_behind_a_record);
-    tcase_add_test(c, refused_by_the_reader);
-    return c;
 }

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+TEST_DEFAULTS(.setup = rig_quiet, .teardown = rig_loud, .unless = UNDER_THREAD_SANITIZER);
+
 #define MIB ((size_t)1 << 20)
 
 static uint64_t size_of(struct rig *r, size_t n)
@@ -19,7 +21,7 @@ static uint64_t size_of(struct rig *r, size_t n)
     return len;
 }
 
-START_TEST(the_first_segments_are_short)
+TEST(the_first_segments_are_short)
 {
     struct rig r;
     char *payload = mem_zalloc(MIB / 4);
@@ -45,10 +47,9 @@ START_TEST(the_first_segments_are_short)
     mem_free(payload);
     rig_fini(&r);
 }
-END_TEST
 
 /* A disk that has room for the first segment and not for the second. */
-START_TEST(full_behind_a_short_segment)
+TEST(full_behind_a_short_segment)
 {
     struct rig r;
     char *payload = mem_zalloc(MIB / 8);
@@ -73,11 +74,10 @@ START_TEST(full_behind_a_short_segment)
     mem_free(payload);
     rig_fini(&r);
 }
-END_TEST
 
 /* Version 1.0.0 made its second to sixth segments longer. Such a segment is used to its end, so an
  * upgrade needs no more disk space. */
-START_TEST(a_segment_keeps_the_size_in_its_head)
+TEST(a_segment_keeps_the_size_in_its_head)
 {
     struct rig r;
     struct segment_head head;
@@ -107,10 +107,9 @@ START_TEST(a_segment_keeps_the_size_in_its_head)
     mem_free(payload);
     rig_fini(&r);
 }
-END_TEST
 
 /* A record has made the segment longer than its head says. The next record begins a new one. */
-START_TEST(a_long_first_segment)
+TEST(a_long_first_segment)
 {
     struct rig r;
     char *payload = mem_zalloc(MIB);
@@ -128,7 +127,6 @@ START_TEST(a_long_first_segment)
     mem_free(payload);
     rig_fini(&r);
 }
-END_TEST
 
 /* Records of all lengths up to some MiB, so that they lie across every border of reading; batches
  * of one and of many. */
@@ -150,7 +148,7 @@ static void write_all(struct rig *r, size_t entries)
     mem_free(payload);
 }
 
-START_TEST(records_across_the_pieces)
+TEST(records_across_the_pieces)
 {
     struct rig r;
     struct rig_records all = {0};
@@ -169,10 +167,9 @@ START_TEST(records_across_the_pieces)
     rig_records_clear(&all);
     rig_fini(&r);
 }
-END_TEST
 
 /* A bad record; what proves that it was durable stands many pieces behind it. */
-START_TEST(a_proof_far_behind)
+TEST(a_proof_far_behind)
 {
     struct rig r;
     char *payload = mem_zalloc(5 * MIB);
@@ -217,9 +214,8 @@ START_TEST(a_proof_far_behind)
     mem_free(payload);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(a_look_changes_nothing)
+TEST(a_look_changes_nothing)
 {
     struct rig r;
     struct wal_info info;
@@ -254,20 +250,4 @@ START_TEST(a_look_changes_nothing)
     ck_assert_uint_eq(faultio_files(r.io), last + 2);
     mem_free(copy);
     rig_fini(&r);
-}
-END_TEST
-
-TCase *wal_large_cases(void)
-{
-    TCase *c = tcase_create("wal large");
-    tcase_add_checked_fixture(c, rig_quiet, rig_loud);
-    tcase_set_timeout(c, 120);
-    tcase_add_test(c, the_first_segments_are_short);
-    tcase_add_test(c, full_behind_a_short_segment);
-    tcase_add_test(c, a_segment_keeps_the_size_in_its_head);
-    tcase_add_test(c, a_long_first_segment);
-    tcase_add_test(c, records_across_the_pieces);
-    tcase_add_test(c, a_proof_far_behind);
-    tcase_add_test(c, a_look_changes_nothing);
-    return c;
 }

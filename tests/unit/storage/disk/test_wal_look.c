@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+TEST_DEFAULTS(.unless = UNDER_THREAD_SANITIZER);
+
 /* Reads of the last segment meet, the first TIMES, a file that ends in the middle of a write: bytes
  * from AT to END are not there yet. */
 struct unfinished {
@@ -89,7 +91,7 @@ static void begin(struct rig *r, struct unfinished *u, struct wal_look *look, st
 /* Head, then records of 24 + 16 + 16 bytes. */
 #define RECORD(n) (96 + ((n)-1) * 56)
 
-START_TEST(a_write_under_way_is_read_again)
+TEST(a_write_under_way_is_read_again, .times = 2)
 {
     struct rig r;
     struct unfinished u;
@@ -101,7 +103,7 @@ START_TEST(a_write_under_way_is_read_again)
      * often as that can be, for what proves it is not read again. */
     u.at = RECORD(4) + 10;
     u.end = RECORD(5);
-    u.times = (unsigned)_i;
+    u.times = (unsigned)_i + 1;
     ck_assert_int_eq(wal_look(&look, &info, &r.err), 0);
     ck_assert_uint_eq(found.entries, 10);
     ck_assert_uint_eq(found.last, 10);
@@ -110,9 +112,8 @@ START_TEST(a_write_under_way_is_read_again)
     ck_assert_uint_eq(info.cluster_id, RIG_CLUSTER);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(damage_stays_damage)
+TEST(damage_stays_damage)
 {
     struct rig r;
     struct unfinished u;
@@ -128,9 +129,8 @@ START_TEST(damage_stays_damage)
     ck_assert_uint_eq(found.last, 3);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(the_last_write_may_be_half)
+TEST(the_last_write_may_be_half)
 {
     struct rig r;
     struct unfinished u;
@@ -147,10 +147,9 @@ START_TEST(the_last_write_may_be_half)
     ck_assert_uint_eq(info.torn_bytes, 33);
     rig_fini(&r);
 }
-END_TEST
 
 /* Names that are listed and gone when they are opened. */
-START_TEST(purged_while_it_is_read)
+TEST(purged_while_it_is_read)
 {
     struct rig r;
     struct unfinished u;
@@ -179,15 +178,4 @@ START_TEST(purged_while_it_is_read)
     ck_assert_uint_gt(found.left, 0);
     faultio_fail(r.io, FAULT_OPEN, 0, 0);
     rig_fini(&r);
-}
-END_TEST
-
-TCase *wal_look_cases(void)
-{
-    TCase *t = tcase_create("look");
-    tcase_add_loop_test(t, a_write_under_way_is_read_again, 1, 3);
-    tcase_add_test(t, damage_stays_damage);
-    tcase_add_test(t, the_last_write_may_be_half);
-    tcase_add_test(t, purged_while_it_is_read);
-    return t;
 }

@@ -8,10 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+TEST_DEFAULTS(.setup = rig_quiet, .teardown = rig_loud);
+
 #define SNAP_DIR "snap"
 
 #define RUNS   40
 #define ROUNDS 10
+#define SEEDS  (rig_step() == 1 ? 8 : 1)
 
 static const char payload[900];
 
@@ -111,7 +114,7 @@ static uint64_t first_index(struct rig *r, size_t n)
     return strtoull(path + strlen(RIG_DIR) + 18, NULL, 16);
 }
 
-START_TEST(whole_segments)
+TEST(whole_segments)
 {
     struct rig r;
     make_log(&r, 20);
@@ -137,9 +140,8 @@ START_TEST(whole_segments)
     expect_base(&r, last - 1, 60);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(while_it_grows)
+TEST(while_it_grows)
 {
     struct rig r;
     make_log(&r, 3);
@@ -162,11 +164,10 @@ START_TEST(while_it_grows)
     expect_base(&r, base, 300);
     rig_fini(&r);
 }
-END_TEST
 
 /* Entries were replaced: the third segment begins with a lower index than the second, and a removal
  * that ended between the two would leave a log that begins behind the snapshot. */
-START_TEST(replaced_entries)
+TEST(replaced_entries)
 {
     struct rig r;
     make_log(&r, 1);
@@ -190,7 +191,6 @@ START_TEST(replaced_entries)
     ck_assert_uint_eq(r.info.base_term, 5);
     rig_fini(&r);
 }
-END_TEST
 
 /* The power fails with the N-th change while a log of many segments is purged. Returns whether it
  * failed. */
@@ -219,14 +219,13 @@ static bool lose_power_at(unsigned n, uint64_t seed)
     return failed;
 }
 
-START_TEST(power_losses)
+TEST(power_losses, .times = SEEDS)
 {
     unsigned n = 1;
     while (lose_power_at(n, (uint64_t)_i << 32 | n))
         n++;
     ck_assert_uint_gt(n, 6);
 }
-END_TEST
 
 static int write_snapshot(struct rig *r, uint64_t index, struct err *e)
 {
@@ -278,16 +277,15 @@ static bool lose_power_in_a_snapshot_at(unsigned n, uint64_t seed)
     return failed;
 }
 
-START_TEST(power_losses_in_a_snapshot)
+TEST(power_losses_in_a_snapshot, .times = SEEDS)
 {
     unsigned n = 1;
     while (lose_power_in_a_snapshot_at(n, (uint64_t)_i << 32 | n))
         n++;
     ck_assert_uint_gt(n, 10);
 }
-END_TEST
 
-START_TEST(a_failed_unlink_is_no_harm)
+TEST(a_failed_unlink_is_no_harm)
 {
     struct rig r;
     make_log(&r, 30);
@@ -307,9 +305,8 @@ START_TEST(a_failed_unlink_is_no_harm)
     ck_assert_uint_gt(r.info.base_index, base);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(removed_by_hand_meanwhile)
+TEST(removed_by_hand_meanwhile)
 {
     struct rig r;
     make_log(&r, 30);
@@ -319,10 +316,9 @@ START_TEST(removed_by_hand_meanwhile)
     ck_assert_uint_gt(r.info.base_index, 20);
     rig_fini(&r);
 }
-END_TEST
 
 /* A full disk, and a purge that makes room: writes go on without anybody's help. */
-START_TEST(makes_room)
+TEST(makes_room)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -338,7 +334,6 @@ START_TEST(makes_room)
     ck_assert_uint_eq(r.found.v[r.found.n - 1].a, 12);
     rig_fini(&r);
 }
-END_TEST
 
 /* What was found is what the first DURABLE or more records of WRITTEN said. */
 static void expect_model(const struct rig_records *found, const struct rig_records *written,
@@ -410,7 +405,7 @@ static size_t one_life(struct rig *r, struct life *l)
     return n;
 }
 
-START_TEST(random_power_losses)
+TEST(random_power_losses, .times = getenv("SEED") != NULL ? 1 : RUNS / (int)rig_step())
 {
     uint64_t seed = UINT64_C(0x9a6e0000) + (unsigned)_i;
     if (getenv("SEED") != NULL)
@@ -434,24 +429,4 @@ START_TEST(random_power_losses)
     }
     rig_records_clear(&before);
     rig_fini(&r);
-}
-END_TEST
-
-TCase *wal_purge_cases(void)
-{
-    TCase *c = tcase_create("wal purge");
-    int seeds = rig_step() == 1 ? 8 : 1;
-    tcase_add_checked_fixture(c, rig_quiet, rig_loud);
-    tcase_set_timeout(c, 120);
-    tcase_add_test(c, whole_segments);
-    tcase_add_test(c, while_it_grows);
-    tcase_add_test(c, replaced_entries);
-    tcase_add_loop_test(c, power_losses, 0, seeds);
-    tcase_add_loop_test(c, power_losses_in_a_snapshot, 0, seeds);
-    tcase_add_test(c, a_failed_unlink_is_no_harm);
-    tcase_add_test(c, removed_by_hand_meanwhile);
-    tcase_add_test(c, makes_room);
-    tcase_add_loop_test(c, random_power_losses, 0,
-                        getenv("SEED") != NULL ? 1 : RUNS / (int)rig_step());
-    return c;
 }

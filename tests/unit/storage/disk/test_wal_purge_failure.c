@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <sched.h>
 
+TEST_DEFAULTS(.setup = rig_quiet, .teardown = rig_loud);
+
 #define ENTRIES_A_SEGMENT 4
 
 static const char payload[900];
@@ -90,7 +92,7 @@ static void begin(struct rig *r)
     fill(r, 1, 30);
 }
 
-START_TEST(a_failed_sync_is_tried_again)
+TEST(a_failed_sync_is_tried_again)
 {
     struct rig r;
     begin(&r);
@@ -108,11 +110,10 @@ START_TEST(a_failed_sync_is_tried_again)
     ck_assert_uint_eq(r.found.v[r.found.n - 1].a, 33);
     rig_fini(&r);
 }
-END_TEST
 
 /* The system reports a failed write of the directory once: if a removal got the report, the log
  * would acknowledge what stands in a file without a name. */
-START_TEST(no_other_sync_while_a_segment_gets_its_name)
+TEST(no_other_sync_while_a_segment_gets_its_name)
 {
     struct rig r;
     begin(&r);
@@ -126,9 +127,8 @@ START_TEST(no_other_sync_while_a_segment_gets_its_name)
     pthread_mutex_unlock(&dir.lock);
     rig_fini(&r);
 }
-END_TEST
 
-START_TEST(a_failed_close_is_no_harm)
+TEST(a_failed_close_is_no_harm)
 {
     struct rig r;
     rig_init(&r, 1, 4096);
@@ -140,16 +140,4 @@ START_TEST(a_failed_close_is_no_harm)
     ck_assert_int_eq(rig_open(&r), 0);
     ck_assert_uint_eq(r.found.n, 30);
     rig_fini(&r);
-}
-END_TEST
-
-TCase *wal_purge_failure_cases(void)
-{
-    TCase *c = tcase_create("wal purge failure");
-    tcase_add_checked_fixture(c, rig_quiet, rig_loud);
-    tcase_set_timeout(c, 60);
-    tcase_add_test(c, a_failed_sync_is_tried_again);
-    tcase_add_test(c, no_other_sync_while_a_segment_gets_its_name);
-    tcase_add_test(c, a_failed_close_is_no_harm);
-    return c;
 }

@@ -34,6 +34,8 @@ static void leave_top(void)
     ck_assert_int_eq(system(command), 0);
 }
 
+TEST_DEFAULTS(.setup = enter_top, .teardown = leave_top, .unless = UNDER_THREAD_SANITIZER);
+
 static void make(const char *command)
 {
     ck_assert_int_eq(system(command), 0);
@@ -69,7 +71,7 @@ static void open_and_close(void)
     datadir_close(&d);
 }
 
-START_TEST(link_is_made_once)
+TEST(link_is_made_once)
 {
     settled("");
     ck_assert_int_eq(access("d", F_OK), -1);
@@ -82,9 +84,8 @@ START_TEST(link_is_made_once)
     settled("");
     open_and_close();
 }
-END_TEST
 
-START_TEST(own_directory_stays)
+TEST(own_directory_stays)
 {
     open_and_close();
     settled("d/member/wal");
@@ -93,18 +94,16 @@ START_TEST(own_directory_stays)
     ck_assert(S_ISDIR(st.st_mode));
     ck_assert_int_eq(access("d/member/wal/lock", F_OK), -1);
 }
-END_TEST
 
-START_TEST(empty_log_gives_way)
+TEST(empty_log_gives_way)
 {
     make("mkdir -p d/member/wal");
     settled("x");
     ck_assert(leads_to("x"));
 }
-END_TEST
 
 /* The lock is left of a start that got no further: for a port that was taken, or no room. */
-START_TEST(after_a_start_that_failed)
+TEST(after_a_start_that_failed)
 {
     open_and_close();
     settled("x");
@@ -113,9 +112,8 @@ START_TEST(after_a_start_that_failed)
     open_and_close();
     settled("x");
 }
-END_TEST
 
-START_TEST(log_elsewhere)
+TEST(log_elsewhere)
 {
     make("mkdir -p d/member/wal z && touch d/member/wal/" SEGMENT);
     refused("x", ERR_USAGE, "the log is in d/member/wal, not in --wal-dir ");
@@ -129,19 +127,17 @@ START_TEST(log_elsewhere)
     refused("f", -ENOTDIR, "there is a file of that name");
     refused("f", -ENOTDIR, "; a foreign file is in the way: move it away");
 }
-END_TEST
 
 /* The link would lead to the directory that it is in, and its lock be that of the member. */
-START_TEST(not_into_itself)
+TEST(not_into_itself)
 {
     refused("d/member", ERR_USAGE, "give another directory");
     ck_assert_int_eq(access("d/member/wal", F_OK), -1);
     settled("d/member/wal");
     open_and_close();
 }
-END_TEST
 
-START_TEST(not_mounted)
+TEST(not_mounted)
 {
     settled("x");
     open_and_close();
@@ -159,9 +155,8 @@ START_TEST(not_mounted)
     make("touch x/" SEGMENT); /* made by hand, before there were locks */
     settled("");
 }
-END_TEST
 
-START_TEST(locked_for_others)
+TEST(locked_for_others)
 {
     struct datadir a, b;
     struct err e = {0};
@@ -173,20 +168,4 @@ START_TEST(locked_for_others)
     datadir_close(&a);
     ck_assert_int_eq(datadir_open(&b, "o", &e), 0);
     datadir_close(&b);
-}
-END_TEST
-
-TCase *waldir_cases(void)
-{
-    TCase *c = tcase_create("waldir");
-    tcase_add_checked_fixture(c, enter_top, leave_top);
-    tcase_add_test(c, link_is_made_once);
-    tcase_add_test(c, own_directory_stays);
-    tcase_add_test(c, empty_log_gives_way);
-    tcase_add_test(c, after_a_start_that_failed);
-    tcase_add_test(c, log_elsewhere);
-    tcase_add_test(c, not_into_itself);
-    tcase_add_test(c, not_mounted);
-    tcase_add_test(c, locked_for_others);
-    return c;
 }

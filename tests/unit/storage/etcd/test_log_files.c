@@ -46,7 +46,7 @@ static void teardown(struct fixture *f)
     buf_fini(&f->notes);
 }
 
-START_TEST(whole)
+TEST(whole)
 {
     struct fixture f;
     setup(&f);
@@ -59,9 +59,8 @@ START_TEST(whole)
     ck_assert_uint_eq(f.notes.len, 0);
     teardown(&f);
 }
-END_TEST
 
-START_TEST(later_entries_replace)
+TEST(later_entries_replace)
 {
     struct fixture f;
     struct protobuf last;
@@ -79,9 +78,8 @@ START_TEST(later_entries_replace)
     buf_fini(&next);
     teardown(&f);
 }
-END_TEST
 
-START_TEST(entry_within_the_snapshot_replaces_later_ones)
+TEST(entry_within_the_snapshot_replaces_later_ones)
 {
     struct fixture f;
     setup(&f);
@@ -91,9 +89,8 @@ START_TEST(entry_within_the_snapshot_replaces_later_ones)
     ck_assert_uint_eq(f.log.n, 0);
     teardown(&f);
 }
-END_TEST
 
-START_TEST(snapshot_of_a_later_term_replaces_entries)
+TEST(snapshot_of_a_later_term_replaces_entries)
 {
     struct fixture f;
     setup(&f);
@@ -105,9 +102,8 @@ START_TEST(snapshot_of_a_later_term_replaces_entries)
     ck_assert_uint_eq(f.log.n, 0);
     teardown(&f);
 }
-END_TEST
 
-START_TEST(missing_entry)
+TEST(missing_entry)
 {
     struct fixture f;
     setup(&f);
@@ -119,10 +115,9 @@ START_TEST(missing_entry)
     ck_assert_str_eq(f.e.text, "entry 1 is missing");
     teardown(&f);
 }
-END_TEST
 
 /* Cut anywhere: that is an incomplete write of the newest file, and damage in any other. */
-START_TEST(cut)
+TEST(cut)
 {
     for (size_t i = 1;; i++) {
         struct fixture f;
@@ -148,10 +143,9 @@ START_TEST(cut)
             break;
     }
 }
-END_TEST
 
 /* A sector of zeros ends the log for etcd, which then loses all behind it. */
-START_TEST(zeroed_in_the_middle)
+TEST(zeroed_in_the_middle)
 {
     struct fixture f;
     setup(&f);
@@ -161,9 +155,8 @@ START_TEST(zeroed_in_the_middle)
     ck_assert_uint_eq(f.log.n, 1);
     teardown(&f);
 }
-END_TEST
 
-START_TEST(each_byte_changed)
+TEST(each_byte_changed)
 {
     struct fixture f;
     setup(&f);
@@ -177,19 +170,4 @@ START_TEST(each_byte_changed)
         teardown(&g);
     }
     teardown(&f);
-}
-END_TEST
-
-TCase *log_case(void)
-{
-    TCase *tc = tcase_create("log");
-    tcase_add_test(tc, whole);
-    tcase_add_test(tc, later_entries_replace);
-    tcase_add_test(tc, entry_within_the_snapshot_replaces_later_ones);
-    tcase_add_test(tc, snapshot_of_a_later_term_replaces_entries);
-    tcase_add_test(tc, missing_entry);
-    tcase_add_test(tc, cut);
-    tcase_add_test(tc, zeroed_in_the_middle);
-    tcase_add_test(tc, each_byte_changed);
-    return tc;
 }

@@ -33,7 +33,7 @@ static void write(struct etcd_store *s, const char *method, struct span path, ui
     buf_fini(&r);
 }
 
-START_TEST(expiry)
+TEST(expiry)
 {
     struct etcd_store *s = etcd_store_new();
     struct buf sync = {0};
@@ -47,9 +47,8 @@ START_TEST(expiry)
     buf_fini(&sync);
     etcd_store_free(s);
 }
-END_TEST
 
-START_TEST(update_of_a_directory)
+TEST(update_of_a_directory, .times = 2)
 {
     struct etcd_store *s = etcd_store_new();
     const struct store_op version = {
@@ -65,10 +64,9 @@ START_TEST(update_of_a_directory)
     buf_fini(&update);
     etcd_store_free(s);
 }
-END_TEST
 
 /* A key that copse cannot have still takes its index. */
-START_TEST(long_key)
+TEST(long_key)
 {
     struct etcd_store *s = etcd_store_new();
     struct buf path = {0};
@@ -86,7 +84,6 @@ START_TEST(long_key)
     buf_fini(&path);
     etcd_store_free(s);
 }
-END_TEST
 
 /* Changes of members: what each costs. */
 static const struct {
@@ -109,7 +106,7 @@ static const struct {
     {0, 4, "{\"id\":4,\"peerURLs\":[\"http://c:1\"]}", 7},
 };
 
-START_TEST(members)
+TEST(members)
 {
     struct etcd_store *s = etcd_store_new();
     for (size_t i = 0; i < CP_COUNT(changes); i++) {
@@ -127,9 +124,8 @@ START_TEST(members)
     ck_assert_uint_eq(store_index(s->keys), 8);
     etcd_store_free(s);
 }
-END_TEST
 
-START_TEST(not_etcds)
+TEST(not_etcds)
 {
     struct etcd_store *s = etcd_store_new();
     struct buf bad = {0};
@@ -138,16 +134,4 @@ START_TEST(not_etcds)
     ck_assert_int_eq(replay(s, 1, &bad), ERR_CORRUPT);
     buf_fini(&bad);
     etcd_store_free(s);
-}
-END_TEST
-
-TCase *replay_case(void)
-{
-    TCase *tc = tcase_create("replay");
-    tcase_add_test(tc, expiry);
-    tcase_add_loop_test(tc, update_of_a_directory, 0, 2);
-    tcase_add_test(tc, long_key);
-    tcase_add_test(tc, members);
-    tcase_add_test(tc, not_etcds);
-    return tc;
 }

@@ -48,7 +48,7 @@ static void check_value(struct etcd_store *s, const char *path, const char *valu
 
 /* Bytes that were not UTF-8 have become U+FFFD, in names too: they stand elsewhere then, and may be
  * the same. */
-START_TEST(names_out_of_order)
+TEST(names_out_of_order)
 {
     struct etcd_store *s = etcd_store_new();
     struct err e;
@@ -67,10 +67,9 @@ START_TEST(names_out_of_order)
     store_check(s->system);
     etcd_store_free(s);
 }
-END_TEST
 
 /* Each as large as the last one that fits, and one beyond. */
-START_TEST(long_names)
+TEST(long_names)
 {
     for (size_t len = LIMIT_PATH_BYTES - 1; len <= LIMIT_PATH_BYTES; len++) {
         struct etcd_store *s = etcd_store_new();
@@ -88,14 +87,13 @@ START_TEST(long_names)
         etcd_store_free(s);
     }
 }
-END_TEST
 
 #define EVENT(action, index, rest)                                                                 \
     "{\"action\":\"" action "\",\"node\":{\"key\":\"/1/a\",\"modifiedIndex\":" index               \
     ",\"createdIndex\":1" rest "}}"
 
 /* The ring of events may begin anywhere; those of members take a place only. */
-START_TEST(events)
+TEST(events)
 {
     struct etcd_store *s = etcd_store_new();
     struct err e;
@@ -121,12 +119,11 @@ START_TEST(events)
     event_list_fini(&list);
     etcd_store_free(s);
 }
-END_TEST
 
 #define ROOT_WITH_INDEX(index)                                                                     \
     "{\"Root\":" DIR_OF("0", "\"1\":" DIR_OF("0", "")) ",\"CurrentIndex\":" index "}"
 
-START_TEST(largest_index)
+TEST(largest_index)
 {
     struct etcd_store *s = etcd_store_new();
     struct err e;
@@ -134,9 +131,8 @@ START_TEST(largest_index)
     ck_assert_uint_eq(store_index(s->keys), LIMIT_ETCD_INDEX);
     etcd_store_free(s);
 }
-END_TEST
 
-START_TEST(a_bad_node_is_named)
+TEST(a_bad_node_is_named)
 {
     struct etcd_store *s = etcd_store_new();
     struct err e;
@@ -145,7 +141,6 @@ START_TEST(a_bad_node_is_named)
     ck_assert_str_eq(e.text, "node /1/d/?f: an index beyond the store's");
     etcd_store_free(s);
 }
-END_TEST
 
 static const char *const refused[] = {
     ROOT_WITH_INDEX("9223372036854775808"),
@@ -165,21 +160,20 @@ static const char *const refused[] = {
     STORE_OF("\"a\":{\"Children\":null,\"ExpireTime\":\"soon\"}", ""),
 };
 
-START_TEST(not_etcds)
+TEST(not_etcds, .times = CP_COUNT(refused))
 {
     struct etcd_store *s = etcd_store_new();
     struct err e;
     ck_assert_int_eq(load(s, refused[_i], &e), ERR_CORRUPT);
     etcd_store_free(s);
 }
-END_TEST
 
 #define EXPIRES(children)                                                                          \
     "{\"CreatedIndex\":1,\"ModifiedIndex\":1,\"ExpireTime\":\"2026-01-01T00:00:00Z\","             \
     "\"Children\":" children "}"
 
 /* Each loss is told, with names. */
-START_TEST(losses)
+TEST(losses)
 {
     struct etcd_store *s = etcd_store_new();
     struct buf notes = {0}, json = {0}, name = {0};
@@ -209,18 +203,4 @@ START_TEST(losses)
     buf_fini(&json);
     buf_fini(&name);
     etcd_store_free(s);
-}
-END_TEST
-
-TCase *snapshot_case(void)
-{
-    TCase *tc = tcase_create("snapshot");
-    tcase_add_test(tc, names_out_of_order);
-    tcase_add_test(tc, long_names);
-    tcase_add_test(tc, events);
-    tcase_add_test(tc, largest_index);
-    tcase_add_test(tc, a_bad_node_is_named);
-    tcase_add_test(tc, losses);
-    tcase_add_loop_test(tc, not_etcds, 0, CP_COUNT(refused));
-    return tc;
 }

@@ -6,8 +6,8 @@
 #include "data/store/store_priv.h"
 #include "data/store/tree.h"
 #include "store_look.h"
+#include "test.h"
 
-#include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -72,7 +72,7 @@ static uint64_t dead(const struct store *s)
 /* Trap 1: the announced number must be that of the version read, or what was born after it is freed
  * under the reader. All ways in which publishes can fall between the loads of the first four
  * rounds. */
-START_TEST(a_pin_announces_the_version_it_reads)
+TEST(a_pin_announces_the_version_it_reads, .times = 256)
 {
     struct store *s = store_new();
     put(s, "/a", "first");
@@ -94,11 +94,10 @@ START_TEST(a_pin_announces_the_version_it_reads)
     ck_assert_uint_eq(dead(s), 0);
     store_free(s);
 }
-END_TEST
 
 /* Trap 2: without a change there is no second version of the same number, but the waiting is freed
  * all the same. */
-START_TEST(an_idle_publish_reclaims)
+TEST(an_idle_publish_reclaims)
 {
     struct store *s = store_new();
     put(s, "/d/a", "1");
@@ -118,11 +117,10 @@ START_TEST(an_idle_publish_reclaims)
     ck_assert_uint_eq(dead(s), 0);
     store_free(s);
 }
-END_TEST
 
 /* Trap 3: a removed subtree's top may be younger than what is below it, and an older pin sees only
  * the latter. */
-START_TEST(below_a_young_top_old_nodes_live_on)
+TEST(below_a_young_top_old_nodes_live_on)
 {
     struct store *s = store_new();
     put(s, "/d/e/old", "1");
@@ -138,10 +136,9 @@ START_TEST(below_a_young_top_old_nodes_live_on)
     ck_assert_uint_eq(dead(s), 0);
     store_free(s);
 }
-END_TEST
 
 /* Trap 4: a directory's modified index says nothing about its birth. */
-START_TEST(a_directory_has_a_birth_of_its_own)
+TEST(a_directory_has_a_birth_of_its_own)
 {
     struct store *s = store_new();
     struct store_op mkdir = {.verb = OP_PUT, .path = SPAN("/d"), .flags = OP_DIR};
@@ -161,11 +158,10 @@ START_TEST(a_directory_has_a_birth_of_its_own)
     store_unpin(s, 0);
     store_free(s);
 }
-END_TEST
 
 /* Trap 5: names that are prefixes of each other, in pages with few entries: no search may read
  * beyond a short name. */
-START_TEST(short_names_in_lonely_pages)
+TEST(short_names_in_lonely_pages)
 {
     struct store *s = store_new();
     char path[80] = "/d/";
@@ -196,7 +192,6 @@ START_TEST(short_names_in_lonely_pages)
     }
     store_free(s);
 }
-END_TEST
 
 /* Leaves and their entries below a page. */
 static void count_leaves(const struct page *p, unsigned *leaves, unsigned *entries)
@@ -222,7 +217,7 @@ static const struct {
 };
 
 /* Trap 6: a name beyond all of a middle leaf is not the end of the directory. */
-START_TEST(pages_are_filled)
+TEST(pages_are_filled, .times = CP_COUNT(orders))
 {
     struct store *s = store_new();
     for (unsigned i = 0; i < 997; i++) {
@@ -238,10 +233,9 @@ START_TEST(pages_are_filled)
                   orders[_i].name, leaves);
     store_free(s);
 }
-END_TEST
 
 /* A pin that becomes a long one is never missed, and frees its slot. */
-START_TEST(a_kept_pin_frees_its_slot)
+TEST(a_kept_pin_frees_its_slot)
 {
     struct store *s = store_new();
     put(s, "/a", "0");
@@ -259,9 +253,8 @@ START_TEST(a_kept_pin_frees_its_slot)
     ck_assert_uint_eq(dead(s), 0);
     store_free(s);
 }
-END_TEST
 
-START_TEST(there_are_so_many_long_pins)
+TEST(there_are_so_many_long_pins)
 {
     struct store *s = store_new();
     for (int i = 0; i < STORE_LONG_PINS; i++) {
@@ -278,10 +271,9 @@ START_TEST(there_are_so_many_long_pins)
         store_pin_release(s, i);
     store_free(s);
 }
-END_TEST
 
 /* Taking a large subtree apart is spread over as many turns as the budget asks for. */
-START_TEST(a_budget_is_kept)
+TEST(a_budget_is_kept)
 {
     struct store *s = store_new();
     for (int i = 0; i < 2000; i++) {
@@ -302,10 +294,9 @@ START_TEST(a_budget_is_kept)
     ck_assert_uint_eq(dead(s), 0);
     store_free(s);
 }
-END_TEST
 
 /* The depth of a tree is the user's: nothing may recurse over it. */
-START_TEST(deep_paths)
+TEST(deep_paths)
 {
     struct store *s = store_new();
     enum { DEPTH = 20000 };
@@ -328,11 +319,10 @@ START_TEST(deep_paths)
     store_free(s);
     free(path);
 }
-END_TEST
 
 /* Names as long as they may be, alike but for the last byte: the common prefix of a page is as
  * long. */
-START_TEST(longest_names)
+TEST(longest_names)
 {
     struct store *s = store_new();
     char *path = malloc(LIMIT_NAME_BYTES + 2);
@@ -352,11 +342,10 @@ START_TEST(longest_names)
     store_free(s);
     free(path);
 }
-END_TEST
 
 /* Each directory knows what is below it, and the largest index of an event there; a refresh leaves
  * no trace. */
-START_TEST(directories_keep_sums)
+TEST(directories_keep_sums)
 {
     struct store *s = store_new();
     struct store_result r;
@@ -383,29 +372,4 @@ START_TEST(directories_keep_sums)
     ck_assert_uint_eq(stats.files, 2);
     ck_assert_uint_eq(stats.dirs, 1);
     store_free(s);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("store traps");
-    TCase *tc = tcase_create("traps");
-    tcase_add_loop_test(tc, a_pin_announces_the_version_it_reads, 0, 256);
-    tcase_add_test(tc, an_idle_publish_reclaims);
-    tcase_add_test(tc, below_a_young_top_old_nodes_live_on);
-    tcase_add_test(tc, a_directory_has_a_birth_of_its_own);
-    tcase_add_test(tc, short_names_in_lonely_pages);
-    tcase_add_loop_test(tc, pages_are_filled, 0, (int)CP_COUNT(orders));
-    tcase_add_test(tc, a_kept_pin_frees_its_slot);
-    tcase_add_test(tc, there_are_so_many_long_pins);
-    tcase_add_test(tc, a_budget_is_kept);
-    tcase_add_test(tc, deep_paths);
-    tcase_add_test(tc, longest_names);
-    tcase_add_test(tc, directories_keep_sums);
-    suite_add_tcase(suite, tc);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

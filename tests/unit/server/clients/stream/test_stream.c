@@ -8,8 +8,8 @@
 #include "cluster/engine/requests/watches.h"
 #include "data/codec/render.h"
 #include "data/store/path.h"
+#include "test.h"
 
-#include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -443,20 +443,18 @@ static unsigned run(unsigned seed, bool reads_told_late)
     return wrong;
 }
 
-START_TEST(copy_is_the_tree_at_each_sync)
+TEST(copy_is_the_tree_at_each_sync, .times = SEEDS)
 {
     const char *env = getenv("SEED");
     unsigned seed = env != NULL ? (unsigned)strtoul(env, NULL, 10) : 100 + (unsigned)_i;
     ck_assert_msg(run(seed, false) == 0, "seed %u", seed);
 }
-END_TEST
 
 /* Who reads it behind the mail tells of events that are not there yet. */
-START_TEST(an_index_that_is_read_too_late_is_found)
+TEST(an_index_that_is_read_too_late_is_found)
 {
     ck_assert_uint_gt(run(7, true), 0);
 }
-END_TEST
 
 static void put(struct engine *e, struct span path, struct span value)
 {
@@ -471,7 +469,7 @@ static void put(struct engine *e, struct span path, struct span value)
 }
 
 /* Else the state would come for nothing, and once more. */
-START_TEST(a_shared_state_is_no_older_than_the_history)
+TEST(a_shared_state_is_no_older_than_the_history)
 {
     static char value[100000]; /* so much is not sent at once */
     struct engine *e = mem_zalloc(sizeof *e);
@@ -504,10 +502,9 @@ START_TEST(a_shared_state_is_no_older_than_the_history)
     mem_free(e);
     mem_free(c);
 }
-END_TEST
 
 /* A wait on /v2/keys for one event, which brings the end of the body with it. */
-START_TEST(a_revoked_wait)
+TEST(a_revoked_wait)
 {
     struct engine *e = mem_zalloc(sizeof *e);
     struct shared_pins pins;
@@ -531,22 +528,4 @@ START_TEST(a_revoked_wait)
     hub_free(e->hub);
     store_free(e->store);
     mem_free(e);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *s = suite_create("stream");
-    TCase *t = tcase_create("stream");
-    tcase_set_timeout(t, 120);
-    tcase_add_loop_test(t, copy_is_the_tree_at_each_sync, 0, SEEDS);
-    tcase_add_test(t, an_index_that_is_read_too_late_is_found);
-    tcase_add_test(t, a_shared_state_is_no_older_than_the_history);
-    tcase_add_test(t, a_revoked_wait);
-    suite_add_tcase(s, t);
-    SRunner *r = srunner_create(s);
-    srunner_run_all(r, CK_ENV);
-    int failed = srunner_ntests_failed(r);
-    srunner_free(r);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

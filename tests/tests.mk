@@ -1,0 +1,119 @@
+# tests.mk - finds the tests, and says which of them `make check` runs. Automake does not read this file.
+#
+#   make check              the quick tests. With a sanitizer or coverage: all tests
+#   make check SUITE=all    all tests
+#   make check SUITE=slow   all but the quick tests
+#
+# The quick tests must end within four minutes on two processors, build included, and touch every feature. A case of
+# theirs that needs an old commit or a foreign server is skipped, so its script must also run under a sanitizer.
+
+# --- C programs ---------------------------------------------------------------------------------
+
+# $(call link,TARGET,PATTERNS,ARCHIVES,SUFFIX): TARGET has an object with that suffix for each C file that matches. It
+# also depends on the source folders, so that it loses the object of a removed file. A second call adds more files.
+link = $(call link_files,$1,$(call in_tree,$2),$3,$4)
+link_files = $(eval $1: $(2:.c=$4.$(OBJEXT)) $3 $(addprefix $(abs_srcdir)/,$(sort $(dir $2)))) \
+	$(eval $(2:.c=$4.$(OBJEXT)): | $(addsuffix .dirstamp,$(sort $(dir $2))))
+# A program takes what it calls of tests/lib from this archive. For unit tests, that includes main.
+program = $(call link,$1,$2,tests/libtests.a $3,$4)$(eval programs += $1)
+not_in_library = tests/lib/fork_server.c $(if $(have_check),,tests/lib/test.c tests/lib/own_tls.c)
+$(call link,tests/libtests.a,$(filter-out $(not_in_library),$(call in_tree,tests/lib/*.c)))
+
+# Each folder of tests/unit/GROUP is one program, FOLDER/test. It links only GROUP and the groups below.
+unit_tests := $(if $(have_check),$(addsuffix test,$(sort $(dir \
+	$(call in_tree,tests/unit/*/*.c tests/unit/*/*/*.c tests/unit/*/*/*/*.c)))))
+small_store_test = tests/unit/data/store/small/test
+consensus_test = tests/unit/cluster/consensus/test
+$(foreach test,$(filter-out $(small_store_test) $(consensus_test),$(unit_tests)), \
+	$(call program,$(test),$(dir $(test))*.c,$($(word 3,$(subst /, ,$(test)))_archives)))
+ifdef have_check
+$(call program,$(small_store_test),$(dir $(small_store_test))*.c tests/lib/store_look.c,$(small_archives),-small)
+$(call program,$(consensus_test),$(dir $(consensus_test))*.c tests/lib/consensus_look.c,$(switches_archives),-switches)
+$(call link,tests/unit/server/clients/stream/test,tests/unit/server/clients/stubs.c)
+tests/unit/cli/common/test: $(commands_archives)
+$(unit_tests): LIBS += $(CHECK_LIBS)
+endif
+
+# With --enable-fuzz each fuzz_NAME.c is a fuzzer. Without, it is a test that replays corpus/NAME.
+fuzzers := $(basename $(call in_tree,tests/fuzz/fuzz_*.c))
+$(foreach fuzzer,$(fuzzers),$(call program,$(fuzzer),$(fuzzer).c $(if $(FUZZ_LDFLAGS),,tests/fuzz/replay.c),$(src_copse_LDADD)))
+$(call link,tests/fuzz/fuzz_http,tests/fuzz/http_*.c tests/unit/api/fake_engine.c)
+$(call link,tests/fuzz/fuzz_request,tests/unit/api/fake_*.c)
+$(fuzzers): AM_LDFLAGS += $(FUZZ_LDFLAGS)
+
+# The store beside naive twins, with its usual pages and with small ones.
+twin = tests/model/blocks.c tests/model/twin.c tests/lib/store_look.c
+$(call program,tests/model/model_store,tests/model/model_store.c $(twin),$(data_archives))
+$(call program,tests/model/model_store_narrow,tests/model/model_store.c $(twin),$(small_archives),-small)
+$(call program,tests/model/model_txn,tests/model/model_txn.c $(twin),$(small_archives),-small)
+$(call program,tests/model/stress_store,tests/model/stress_store.c tests/lib/store_look.c,$(small_archives),-small)
+$(call program,tests/model/model_history,tests/model/model_history.c tests/lib/replica.c $(twin), \
+	src/libstore_small.a $(cluster_archives),-small)
+# All of the small store, or the codec would pull in parts of the usual one.
+tests/model/model_history: AM_LDFLAGS += -Wl,--whole-archive,src/libstore_small.a,--no-whole-archive
+
+# A whole member on fault files: power, process and disk fail in every way.
+$(call program,tests/system/cluster/matrix,$(addprefix tests/system/cluster/,matrix*.c books.c gate.c lanes.c world.c), \
+	$(cluster_archives))
+tests/system/cluster/matrix: AM_LDFLAGS += -Wl,--wrap=_exit
+
+# The programs above are tests. Those below are run by scripts.
+c_tests := $(filter-out $(if $(FUZZ_LDFLAGS),$(fuzzers)),$(programs))
+
+# Clusters on virtual disks, wires and clocks. With --wrap the simulation sees what the parts of a member tell each other.
+$(call program,tests/sim/sim_consensus,tests/sim/sim_*.c tests/lib/consensus_look.c,$(switches_archives),-switches)
+tests/sim/sim_consensus: AM_LDFLAGS += -Wl,--wrap=raft_step
+$(call program,tests/sim/sim_engines,tests/sim/engines*.c,$(server_archives))
+tests/sim/sim_engines: LIBS += -lm
+tests/sim/sim_engines: AM_LDFLAGS += -Wl,--wrap=_exit,--wrap=rand_u64,--wrap=consensus_new,--wrap=consensus_start \
+	-Wl,--wrap=consensus_submit,--wrap=consensus_durable,--wrap=consensus_installed \
+	-Wl,--wrap=consensus_receive,--wrap=consensus_transfer,--wrap=hub_restore \
+	-Wl,--wrap=consensus_forget,--wrap=consensus_snapshot_owed \
+	-Wl,--wrap=wal_append,--wrap=render_event,--wrap=cluster_time_now,--wrap=cluster_time_start,--wrap=cluster_time_skip
+
+# The client without the server, and the whole program for many short runs.
+$(call program,tests/system/ctl/ctl_only,tests/system/ctl/ctl_only.c,$(commands_archives))
+$(call program,tests/lib/fork_server,tests/lib/fork_server.c,src/main.$(OBJEXT) $(src_copse_LDADD))
+tests/lib/fork_server: AM_LDFLAGS += -Wl,--wrap=main
+
+$(programs):
+	$(AM_V_CCLD)$(LINK) $(filter %.$(OBJEXT),$^) $(filter %.a,$+) $(LIBS)
+
+# --- suites -------------------------------------------------------------------------------------
+
+# All C tests are in the suites quick and address. These are also in the suite thread. The others have one thread, or
+# threads that the thread sanitizer sees in other tests.
+threaded = tests/model/stress_store tests/fuzz/fuzz_http $(patsubst %,tests/unit/%/test, \
+	api base cluster/engine data/auth net/httpd net/tls server/clients server/peer storage/disk)
+long = tests/system/cluster/matrix $(patsubst %,tests/unit/%/test,cluster/engine server/clients server/peer storage/disk)
+
+# WORD:TEST for each test and each of its words. A script has its words in its second line, after "# suites:".
+script_words = $(shell cd $(srcdir) && grep -I -d skip --exclude='*~' -n -m 1 '^. suites:' tests/*/* tests/*/*/* | \
+	awk -F '[: ]+' '$$2 == 2 { for (i = 5; i <= NF; i++) print $$i ":" $$1 }')
+test_words = $(eval test_words := $(script_words) $(addprefix quick:,$(c_tests)) $(addprefix address:,$(c_tests)) \
+	$(addprefix thread:,$(filter $(c_tests),$(threaded))) $(addprefix long:,$(long)))$(test_words)
+# $(call tests_with,WORDS): the tests that have one of these words.
+tests_with = $(sort $(foreach word,$1,$(patsubst $(word):%,%,$(filter $(word):%,$(test_words)))))
+misspelt = $(filter-out quick:% slow:% address:% thread:% none:% long:%,$(test_words))
+
+tests_all = $(call tests_with,$(or $(sanitizer),quick slow address thread))
+tests_quick = $(filter $(call tests_with,quick),$(tests_all))
+tests_slow = $(filter-out $(tests_quick),$(tests_all))
+# The other slow tests show nothing here that they do not show under the address sanitizer.
+tests_slow_plain = $(filter $(call tests_with,slow),$(tests_slow))
+selected = $(if $(misspelt),$(error a script names a suite that does not exist: $(misspelt))) \
+	$(or $(tests_$(SUITE)),$(error SUITE is quick, slow or all, not $(SUITE)))
+# The long tests start first, so that none is left to run alone. The other C tests are the shortest.
+TESTS = $(filter $(call tests_with,long),$(selected)) $(filter-out $(call tests_with,long) $(c_tests),$(selected)) \
+	$(filter-out $(call tests_with,long),$(filter $(c_tests),$(selected)))
+
+check-TESTS recheck: $(if $(filter thread,$(sanitizer)),$(filter $(c_tests),$(threaded)),$(programs))
+# Automake has this rule only for names that end with .test.
+tests/%.log: tests/%
+	@p='tests/$*'; $(am__check_pre) $(LOG_DRIVER) --test-name "$$f" --log-file $@ --trs-file $(@:.log=.trs) \
+	  $(am__common_driver_flags) $(AM_LOG_DRIVER_FLAGS) -- "$$tst" $(AM_TESTS_FD_REDIRECT)
+
+CLEANFILES += $(programs) tests/libtests.a
+EXTRA_DIST += $(filter-out $(c_tests),$(call tests_with,quick slow address thread none)) \
+	$(filter-out tests/released/%,$(call in_tree,$(foreach end,[ch] py sh json jsonl dict,$(test_folders:=*.$(end))))) \
+	tests/fuzz/corpus tests/system/admin/etcd tests/system/cluster/released

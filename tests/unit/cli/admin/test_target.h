@@ -1,5 +1,0 @@
-#pragma once
-
-#include <check.h>
-
-TCase *target_cases(void);
