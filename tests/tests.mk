@@ -30,7 +30,6 @@ ifdef have_check
 $(call program,$(small_store_test),$(dir $(small_store_test))*.c tests/lib/store_look.c,$(small_archives),-small)
 $(call program,$(consensus_test),$(dir $(consensus_test))*.c tests/lib/consensus_look.c,$(switches_archives),-switches)
 $(call link,tests/unit/server/clients/stream/test,tests/unit/server/clients/stubs.c)
-tests/unit/cli/common/test: $(commands_archives)
 $(unit_tests): LIBS += $(CHECK_LIBS)
 endif
 
