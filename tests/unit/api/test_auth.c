@@ -1,6 +1,6 @@
 /* Who may what: every route, every method, every kind of caller; and what the endpoints of accounts
  * say beyond the recorded cases. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "base/base64.h"
 #include "data/store/account.h"

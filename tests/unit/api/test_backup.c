@@ -1,5 +1,5 @@
 /* GET /v2/backup: what is sent, and each refusal. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "base/mem.h"
 #include "data/codec/load.h"

@@ -1,5 +1,5 @@
 /* /debug/vars and /config/local/log. Rows asked of etcd 3.4.23, but for what the log then does. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "base/log.h"
 

@@ -1,5 +1,5 @@
 /* /v2/keys from request to reply: the real store behind a fake engine. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "api/common/write.h"
 #include "base/proto/limits.h"

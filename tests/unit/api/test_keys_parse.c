@@ -1,5 +1,5 @@
 /* keys_parse by tables: what is refused and with which words; what the rest means. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "api/keys/keys_parse.h"
 #include "base/proto/limits.h"

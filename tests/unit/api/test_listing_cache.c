@@ -1,5 +1,5 @@
 /* Shared listings always equal a fresh rendering, and stay within their memory. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "api/keys/listing_cache.h"
 

@@ -1,5 +1,5 @@
 /* /v2/members and /v2/machines. The messages are those of etcd 3.4.23. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "base/json/jsonw.h"
 

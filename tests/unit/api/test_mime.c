@@ -1,5 +1,5 @@
 /* Each row was asked of etcd 3.4.23. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "api/common/mime.h"
 

@@ -1,5 +1,5 @@
 /* /new: its two writes, and what is answered when one of them fails. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "data/store/read.h"
 

@@ -1,6 +1,6 @@
 /* What is answered before any handler, and which handler gets what. Rows asked of etcd 3.4.23. */
 #include "fake_engine.h"
-#include "test_api.h"
+#include "rig.h"
 
 #include "api/target.h"
 #include "base/proto/url.h"

@@ -1,5 +1,5 @@
 /* /v2/stats. The shapes are those of etcd 3.4.23. */
-#include "test_api.h"
+#include "rig.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* /v2/status: each problem at its threshold. The other member, ab, is the one that has it. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "api/status/diagnosis.h"
 

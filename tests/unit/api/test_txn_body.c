@@ -1,5 +1,5 @@
 /* The JSON of POST /v2/txn: what it means, and each way to be refused. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "api/keys/txn_body.h"
 

@@ -1,5 +1,5 @@
 /* What /v2/keys has beyond v2: values as they are, conditions in headers, parts of listings. */
-#include "test_api.h"
+#include "rig.h"
 
 #include "api/common/etag.h"
 

@@ -3,7 +3,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/proto/limits.h"
-#include "test_codec.h"
+#include "rig.h"
 
 #define PATH_AT (COMMAND_HEAD_BYTES + 36) /* where the path of a STORE command begins */
 

@@ -4,7 +4,7 @@
 #include "data/codec/command.h"
 #include "store_look.h"
 #include "snap.h"
-#include "test_codec.h"
+#include "rig.h"
 
 #define NOW INT64_C(1763682667882351443)
 

@@ -4,7 +4,7 @@
 #include "data/codec/render.h"
 #include "store_look.h"
 #include "snap.h"
-#include "test_codec.h"
+#include "rig.h"
 
 #include <stdio.h>
 

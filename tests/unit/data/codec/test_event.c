@@ -2,7 +2,7 @@
 #include "data/codec/render.h"
 
 #include "base/clock.h"
-#include "test_codec.h"
+#include "rig.h"
 
 #define NOW      INT64_C(1763682667882351443) /* 2025-11-20T23:51:07.882351443Z */
 #define AFTER(s) (NOW + (s)*NS_PER_S)

@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "base/proto/limits.h"
-#include "test_codec.h"
+#include "rig.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* Leases in snapshots. */
 #include "snap.h"
 #include "data/store/leases.h"
-#include "test_codec.h"
+#include "rig.h"
 
 #define HEAD                                                                                       \
     "{\"copse\":\"snapshot\",\"format\":4,\"cluster\":\"cdf818194e3a8c32\",\"index\":9,"           \

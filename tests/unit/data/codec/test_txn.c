@@ -1,7 +1,7 @@
 /* Transactions as bytes. */
 #include "base/mem.h"
 #include "data/codec/txn.h"
-#include "test_codec.h"
+#include "rig.h"
 
 static void fill(struct txn *t)
 {

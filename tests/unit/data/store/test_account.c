@@ -1,5 +1,5 @@
 /* Users and roles: what each change does, costs and is refused for. */
-#include "suite.h"
+#include "rig.h"
 
 #include "base/mem.h"
 #include "base/proto/limits.h"

@@ -1,6 +1,6 @@
 /* The decision table: what each operation answers. Rows follow the recorded cases of etcd 3.4,
  * whose names they have. */
-#include "suite.h"
+#include "rig.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* Stores made at once, and a store that takes over another. */
 #include "data/store/bulk.h"
 #include "store_look.h"
-#include "suite.h"
+#include "rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Events: counted bytes. */
-#include "suite.h"
+#include "rig.h"
 
 #include "data/store/event.h"
 

@@ -1,5 +1,5 @@
 /* TTLs: what a deadline is, who goes first, what goes along. */
-#include "suite.h"
+#include "rig.h"
 #include "store_look.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* Taking paths apart. */
-#include "suite.h"
+#include "rig.h"
 
 #include "data/store/path.h"
 

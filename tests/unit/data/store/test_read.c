@@ -1,5 +1,5 @@
 /* Reading pinned versions. */
-#include "suite.h"
+#include "rig.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* The history against a naive twin: an array of all events there ever were. SEED= repeats a run. */
-#include "test_watch.h"
+#include "rig.h"
 
 #include "data/watch/history.h"
 

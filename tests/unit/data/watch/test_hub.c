@@ -1,5 +1,5 @@
 /* The hub by small scenes: each line of a table is a scene of one watcher and a few events. */
-#include "test_watch.h"
+#include "rig.h"
 
 #include <stdio.h>
 

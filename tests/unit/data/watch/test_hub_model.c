@@ -1,6 +1,6 @@
 /* The hub against a naive twin: random changes to a small tree, published in random batches, random
  * watchers. The twin knows the whole tree and compares paths name by name. SEED= repeats a run. */
-#include "test_watch.h"
+#include "rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>

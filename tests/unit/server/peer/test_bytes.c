@@ -1,6 +1,6 @@
 /* A stream as bytes: what is no frame ends it, frames come in any pieces, the newest stream counts.
  */
-#include "test_peer.h"
+#include "rig.h"
 
 #include "base/crc32c.h"
 #include "base/proto/limits.h"

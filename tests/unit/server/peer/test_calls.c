@@ -1,6 +1,6 @@
 /* Calls for which libcurl itself fails. */
 #include "net/call/call.h"
-#include "test_peer.h"
+#include "rig.h"
 
 #include <sys/resource.h>
 

@@ -1,5 +1,5 @@
 /* Names of peers, which may mean another address after a while. */
-#include "test_peer.h"
+#include "rig.h"
 
 #include <arpa/inet.h>
 #include <dlfcn.h>

@@ -1,5 +1,5 @@
 /* What the peer port answers to everybody, to the byte as etcd 3.4 does (dates aside). */
-#include "test_peer.h"
+#include "rig.h"
 
 #include <sys/socket.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 /* Snapshots between members: file to file, byte for byte, in bounded memory, and what happens when
  * one breaks off. */
-#include "test_peer.h"
+#include "rig.h"
 
 #include "base/crc32c.h"
 #include "base/metric.h"

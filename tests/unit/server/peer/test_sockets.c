@@ -1,6 +1,6 @@
 /* Sockets that libcurl closes later than the streams on them end, as it does over TLS from 8.9 on.
  * Here a duplicate keeps them open, with any version. */
-#include "test_peer.h"
+#include "rig.h"
 
 #include <dlfcn.h>
 #include <netinet/in.h>

@@ -1,5 +1,5 @@
 /* Who is not let in at the peer port, and how many may knock for how long. */
-#include "test_peer.h"
+#include "rig.h"
 
 #include "base/proto/limits.h"
 

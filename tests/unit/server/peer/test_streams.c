@@ -1,7 +1,7 @@
 /* Streams between members: order, each once, bounds, breaks. */
 #include "cluster/membership/member_table.h"
 #include "shortage.h"
-#include "test_peer.h"
+#include "rig.h"
 
 #include "base/listen.h"
 #include "base/proto/limits.h"

@@ -1,6 +1,6 @@
 /* TLS between members: who is believed to be one, by those who call and by those who are called. */
 #include "net/call/call.h"
-#include "test_peer.h"
+#include "rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "storage/etcd/log_files.h"
 #include "storage/etcd/protobuf.h"
 #include "messages.h"
-#include "test_etcd.h"
+#include "rig.h"
 
 struct fixture {
     struct buf file, notes;

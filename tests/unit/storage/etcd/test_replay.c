@@ -1,7 +1,7 @@
 /* Entries of the log: what the archives of etcd do not have. */
 #include "storage/etcd/replay.h"
 #include "messages.h"
-#include "test_etcd.h"
+#include "rig.h"
 
 #define NOW INT64_C(1790000000000000000) /* a time in 2026 */
 

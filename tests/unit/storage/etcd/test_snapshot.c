@@ -4,7 +4,7 @@
 #include "storage/etcd/etcd_store.h"
 #include "storage/etcd/summary.h"
 #include "store_look.h"
-#include "test_etcd.h"
+#include "rig.h"
 
 #define NEVER "\"ExpireTime\":\"0001-01-01T00:00:00Z\""
 #define FILE_OF(index, value)                                                                      \

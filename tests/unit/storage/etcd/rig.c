@@ -1,6 +1,6 @@
 /* etcd: its log, snapshots and requests, as bytes. tests/system/admin/etcd_dirs.py has whole directories.
  */
-#include "test_etcd.h"
+#include "rig.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "suite.h"
+#include "rig.h"
 #include "store_look.h"
 
 enum v2_code run(struct store *s, struct store_op op, struct store_result *out)

@@ -1,4 +1,4 @@
-#include "test_watch.h"
+#include "rig.h"
 
 enum v2_code listen_from(struct hub *h, struct subscription *s, uint64_t *oldest)
 {

@@ -1,4 +1,4 @@
-#include "test_peer.h"
+#include "rig.h"
 
 #include <signal.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "test_api.h"
+#include "rig.h"
 
 struct engine engine;
 struct api api;
