@@ -3,6 +3,8 @@
 
 #include "base/log.h"
 
+#include <errno.h>
+
 static void teardown(void)
 {
     api_teardown();
@@ -71,7 +73,7 @@ TEST(vars)
     ck_assert_int_eq(out.reply.type, API_TYPE_JSON_UTF8);
     const char *text = buf_cstr(&out.reply.body);
     ck_assert_msg(strncmp(text, "{\n\"cmdline\": [\"", 15) == 0, "%s", text);
-    ck_assert_ptr_nonnull(strstr(text, "test_api"));
+    ck_assert_ptr_nonnull(strstr(text, program_invocation_name));
     ck_assert_ptr_nonnull(strstr(text, "],\n\"file_descriptor_limit\": "));
     ck_assert_ptr_nonnull(strstr(text, ",\n\"raft.status\": {\"id\":\""));
     ck_assert_ptr_nonnull(strstr(text, "\"progress\":{"));
