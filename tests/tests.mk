@@ -113,6 +113,7 @@ tests/%.log: tests/%
 	  $(am__common_driver_flags) $(AM_LOG_DRIVER_FLAGS) -- "$$tst" $(AM_TESTS_FD_REDIRECT)
 
 CLEANFILES += $(programs) tests/libtests.a
-EXTRA_DIST += $(filter-out $(c_tests),$(call tests_with,quick slow address thread none)) \
+dist_check_SCRIPTS = $(filter-out $(c_tests),$(call tests_with,quick slow address thread none))
+EXTRA_DIST += $(dist_check_SCRIPTS) \
 	$(filter-out tests/released/%,$(call in_tree,$(foreach end,[ch] py sh json jsonl dict,$(test_folders:=*.$(end))))) \
 	tests/fuzz/corpus tests/system/admin/etcd tests/system/cluster/released
