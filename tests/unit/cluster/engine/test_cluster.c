@@ -114,7 +114,7 @@ static void read_until_one_voter_is_asked(void)
 {
     for (unsigned asked = 0; asked != 1;) {
         unsigned leader = trio_leader();
-        atomic_uint *questions = &trio.m[leader].frames[FRAME_CONFIRM];
+        atomic_uint *questions = &trio.m[leader].confirms;
         unsigned before = *questions;
         ck_assert_int_eq(trio_read(leader), V2_OK);
         asked = *questions - before;

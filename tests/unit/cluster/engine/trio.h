@@ -30,7 +30,7 @@ struct trio_member {
     atomic_bool knows[TRIO_MAX];  /* was told where that member is: others are not reached */
     atomic_bool cut[TRIO_MAX];    /* frames to that member are lost on the way */
     atomic_bool refuse[TRIO_MAX]; /* frames to that member are not taken */
-    atomic_uint frames[16];       /* sent, by type */
+    atomic_uint confirms;         /* how many FRAME_CONFIRM it has sent */
     atomic_bool removed;
     atomic_uint level; /* that it says it knows */
 };

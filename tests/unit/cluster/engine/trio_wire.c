@@ -102,7 +102,7 @@ static bool pass(void *ctx, uint64_t to, struct frame **f)
     struct trio_member *from = ctx, *m = by_id(to);
     if (m == NULL || !from->knows[place(m)] || from->refuse[place(m)])
         return false;
-    from->frames[(*f)->type]++;
+    from->confirms += (*f)->type == FRAME_CONFIRM;
     pthread_rwlock_rdlock(&m->lock);
     bool up = m->engine != NULL, cut = from->cut[place(m)];
     bool out = up && !cut && engine_was_removed(m->engine, from->id);
