@@ -4,10 +4,7 @@
 #include "cluster/engine/status.h"
 #include "cluster/wire/transport.h"
 #include "data/codec/command.h"
-#include "data/store/read.h"
 
-#include <dirent.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -88,30 +85,6 @@ void fx_stop(void)
     datadir_close(&fx.dir);
 }
 
-/* How many files of member/DIR end with SUFFIX. */
-unsigned fx_files(const char *dir, const char *suffix)
-{
-    char path[128];
-    unsigned n = 0;
-    snprintf(path, sizeof(path), "%s/member/%s", fx.path, dir);
-    DIR *d = opendir(path);
-    ck_assert_ptr_nonnull(d);
-    for (struct dirent *f; (f = readdir(d)) != NULL;) {
-        size_t len = strlen(f->d_name), end = strlen(suffix);
-        n += len > end && strcmp(f->d_name + len - end, suffix) == 0;
-    }
-    closedir(d);
-    return n;
-}
-
-static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *ftw)
-{
-    (void)st;
-    (void)kind;
-    (void)ftw;
-    return remove(path);
-}
-
 static void prepare(const struct diskio *io)
 {
     fx = (struct fixture){.lock = PTHREAD_MUTEX_INITIALIZER,
@@ -121,29 +94,6 @@ static void prepare(const struct diskio *io)
     snprintf(fx.path, sizeof(fx.path), "/tmp/copse-engine-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(fx.path));
     snprintf(fx.snap, sizeof(fx.snap), "%s/member/snap", fx.path);
-}
-
-static struct {
-    pthread_mutex_t lock;
-    pthread_cond_t changed;
-    bool held; /* guarded by lock */
-} syncs = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
-
-int fx_sync_later(void *ctx, int fd)
-{
-    pthread_mutex_lock(&syncs.lock);
-    while (syncs.held)
-        pthread_cond_wait(&syncs.changed, &syncs.lock);
-    pthread_mutex_unlock(&syncs.lock);
-    return diskio_system.datasync(ctx, fd);
-}
-
-void fx_hold_syncs(bool held)
-{
-    pthread_mutex_lock(&syncs.lock);
-    syncs.held = held;
-    pthread_cond_broadcast(&syncs.changed);
-    pthread_mutex_unlock(&syncs.lock);
 }
 
 void fx_setup(void)
@@ -183,11 +133,9 @@ void fx_setup_clocked(void)
 
 void fx_teardown(void)
 {
-    fx_hold_syncs(false); /* a case that failed may have left them held */
+    rig_hold_syncs(NULL); /* a case that failed may have left them held */
     fx_stop();
-    for (unsigned i = 0; i < fx.n_seen; i++)
-        event_unref(fx.seen[i]);
-    nftw(fx.path, remove_one, 8, FTW_DEPTH | FTW_PHYS);
+    rig_remove(fx.path);
 }
 
 static void on_done(struct proposal *p)
@@ -252,22 +200,6 @@ struct store_op fx_refused(const char *value)
     return op;
 }
 
-/* The value at PATH as a reader thread of slot 0 sees it; false when it is missing. */
-bool fx_get(const char *path, char *value, size_t room)
-{
-    const struct node *n;
-    size_t cause;
-    const struct version *v = store_pin(engine_store(fx.engine), 0);
-    bool found = read_find(v, span_of(path), &n, &cause) == V2_OK;
-    if (found) {
-        struct node_view view;
-        node_view(n, &view);
-        snprintf(value, room, "%.*s", (int)view.value.len, view.value.ptr);
-    }
-    store_unpin(engine_store(fx.engine), 0);
-    return found;
-}
-
 static bool takes_snapshot(void)
 {
     struct engine_figures f;
@@ -278,7 +210,7 @@ static bool takes_snapshot(void)
 void fx_write_until_snapshot(unsigned count, unsigned *written)
 {
     char path[32];
-    while (fx_files("snap", ".jsonl") < count) {
+    while (rig_files(fx.path, "snap", ".jsonl") < count) {
         snprintf(path, sizeof(path), "/s/k%u", (*written)++);
         (void)fx_run(fx_put(path, path));
         while (takes_snapshot())
@@ -286,71 +218,18 @@ void fx_write_until_snapshot(unsigned count, unsigned *written)
     }
 }
 
-static void on_push(struct subscription *s, struct event *event)
-{
-    (void)s;
-    pthread_mutex_lock(&fx.lock);
-    fx.seen[fx.n_seen++] = event_ref(event);
-    pthread_cond_signal(&fx.cond);
-    pthread_mutex_unlock(&fx.lock);
-}
-
-static void on_opened(struct watch *w)
-{
-    (void)w;
-    pthread_mutex_lock(&fx.lock);
-    fx.n_opened++;
-    pthread_cond_signal(&fx.cond);
-    pthread_mutex_unlock(&fx.lock);
-}
-
-static void on_ended(struct watch *w)
-{
-    (void)w;
-    ck_abort_msg("a watch of a member alone was ended");
-}
-
-static void on_closed(struct watch *w)
-{
-    (void)w;
-    pthread_mutex_lock(&fx.lock);
-    fx.n_closed++;
-    pthread_cond_signal(&fx.cond);
-    pthread_mutex_unlock(&fx.lock);
-}
-
 void fx_watch(const char *path, uint64_t since, bool recursive)
 {
-    fx.watcher = (struct watcher){.path = span_of(path), .recursive = recursive};
-    fx.watch = (struct watch){.subscription = {.watchers = &fx.watcher,
-                                               .n_watchers = 1,
-                                               .after = since > 0 ? since - 1 : WATCH_FROM_NOW,
-                                               .stream = true,
-                                               .push = on_push},
-                              .opened = on_opened,
-                              .ended = on_ended,
-                              .closed = on_closed};
-    ck_assert(engine_watch(fx.engine, &fx.watch));
-    engine_ring(fx.engine);
-    pthread_mutex_lock(&fx.lock);
-    while (fx.n_opened == 0)
-        pthread_cond_wait(&fx.cond, &fx.lock);
-    pthread_mutex_unlock(&fx.lock);
+    rig_watch(&fx.watch, fx.engine, path, since, recursive);
 }
 
 void fx_unwatch(void)
 {
-    engine_unwatch(fx.engine, &fx.watch);
-    pthread_mutex_lock(&fx.lock);
-    while (fx.n_closed == 0)
-        pthread_cond_wait(&fx.cond, &fx.lock);
-    pthread_mutex_unlock(&fx.lock);
+    rig_unwatch(&fx.watch);
+    ck_assert_msg(!fx.watch.ended, "a watch of a member alone was ended");
 }
 
 void fx_wait_seen(unsigned n)
 {
-    pthread_mutex_lock(&fx.lock);
-    while (fx.n_seen < n)
-        pthread_cond_wait(&fx.cond, &fx.lock);
-    pthread_mutex_unlock(&fx.lock);
+    ck_assert(rig_watch_until(&fx.watch, n, 0));
 }

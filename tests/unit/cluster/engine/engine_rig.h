@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cluster/engine/engine.h"
-#include "test.h"
+#include "rig.h"
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -20,14 +20,12 @@ struct fixture {
     pthread_cond_t cond;
     struct proposal *done[4096]; /* guarded by lock */
     unsigned n_done;
-    struct event *seen[64];
-    unsigned n_seen, n_opened, n_closed;
+    unsigned n_opened, n_closed;
     uint64_t snapshot_count, segment_bytes;
     unsigned forget_entries;
     const struct diskio *io;
     const struct wire *wire; /* not NULL: the engine takes its turns by engine_step */
-    struct watch watch;
-    struct watcher watcher;
+    struct rig_watch watch;
 };
 
 extern struct fixture fx;
@@ -46,9 +44,6 @@ extern const struct clock fx_fake_clock;
 /* A fresh member that runs, and no trace of it. */
 void fx_setup(void);
 void fx_setup_on(const struct diskio *io, uint64_t segment_bytes);
-/* A datasync for such an IO: it does not come back as long as syncs are held. */
-int fx_sync_later(void *ctx, int fd);
-void fx_hold_syncs(bool held);
 /* With other members, as far as the engine can tell; the test calls engine_step. */
 void fx_setup_stepped(const struct wire *wire);
 /* For a wire that leads nowhere. */
@@ -59,8 +54,6 @@ void fx_teardown(void);
 void fx_start(void);
 void fx_start_on(const struct clock *clock);
 void fx_stop(void);
-/* How many files of member/DIR end with SUFFIX. */
-unsigned fx_files(const char *dir, const char *suffix);
 
 struct store_op fx_put(const char *path, const char *value);
 /* One that the log takes and the store refuses: as large as need be, and costs no more. */
@@ -75,8 +68,6 @@ struct proposal *fx_run(struct store_op op);
 /* Writes until there are COUNT snapshots, and no more than that needs: it waits while one is taken.
  */
 void fx_write_until_snapshot(unsigned count, unsigned *written);
-/* The value at PATH as a reader thread of slot 0 sees it; false when it is missing. */
-bool fx_get(const char *path, char *value, size_t room);
 
 void fx_watch(const char *path, uint64_t since, bool recursive);
 void fx_unwatch(void);

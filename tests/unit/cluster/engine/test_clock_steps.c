@@ -231,7 +231,7 @@ TEST(offset_is_state)
     ck_assert_int_eq(engine_wall_offset_ns(fx.engine), 2 * HOUR);
     for (int i = 0; i < 40; i++)
         put("/many", 0);
-    ck_assert_uint_gt(fx_files("snap", ".jsonl"), 0);
+    ck_assert_uint_gt(rig_files(fx.path, "snap", ".jsonl"), 0);
     fx_stop();
     fx_fake.mono += 7 * (uint64_t)S;
     fx_fake.wall += 7 * S;

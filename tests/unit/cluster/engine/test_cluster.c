@@ -36,7 +36,8 @@ TEST(any_member_takes_writes)
         char path[16], value[16];
         snprintf(path, sizeof(path), "/from%u", i);
         trio_put_well(i, path, "x");
-        ck_assert(trio_get(i, path, value, sizeof(value))); /* who has the answer can read it */
+        /* who has the answer can read it */
+        ck_assert(rig_get(trio.m[i].engine, path, value, sizeof(value)));
     }
     for (unsigned i = 0; i < 3; i++)
         for (unsigned k = 0; k < 3; k++) {
@@ -103,7 +104,7 @@ TEST(quorum_reads_on_any_member)
         trio_put_well((leader + i) % 3, "/n", value);
         for (unsigned k = 0; k < 3; k++) {
             ck_assert_int_eq(trio_read(k), V2_OK);
-            ck_assert(trio_get(k, "/n", got, sizeof(got)));
+            ck_assert(rig_get(trio.m[k].engine, "/n", got, sizeof(got)));
             ck_assert_str_eq(got, value);
         }
     }
@@ -197,7 +198,7 @@ static void check_many(unsigned member, const char *dir, unsigned n)
     for (unsigned i = 0; i < n; i++) {
         snprintf(path, sizeof(path), "%s/%u", dir, i);
         snprintf(value, sizeof(value), "%u", i);
-        ck_assert_msg(trio_get(member, path, got, sizeof(got)), "%s", path);
+        ck_assert_msg(rig_get(trio.m[member].engine, path, got, sizeof(got)), "%s", path);
         ck_assert_str_eq(got, value);
     }
 }
@@ -262,14 +263,14 @@ TEST(snapshots_of_others_do_not_pile_up, .setup = trio_three_with_snapshots)
 
 /* The same with T, which is open there meanwhile; the member is patient, however long the disks
  * take: it would end T when it has no leader. */
-static uint64_t leave_behind_a_watch(struct trio_watch *t, unsigned member)
+static uint64_t leave_behind_a_watch(struct rig_watch *t, unsigned member)
 {
     trio_stop(member);
     trio.election_ms = 60000;
     trio_start(member);
     trio.election_ms = 0;
     trio_put_well(member, "/early", "1");
-    trio_watch(t, member, "/k");
+    rig_watch(t, trio.m[member].engine, "/k", 0, true);
     trio_cut(member, true);
     uint64_t last = leave_behind(member);
     trio_cut(member, false);
@@ -278,30 +279,30 @@ static uint64_t leave_behind_a_watch(struct trio_watch *t, unsigned member)
 
 TEST(watch_goes_on_across_a_snapshot, .setup = trio_three_with_snapshots)
 {
-    static struct trio_watch t;
+    static struct rig_watch t;
     unsigned away = (trio_leader() + 1) % 3;
     uint64_t last = leave_behind_a_watch(&t, away);
-    ck_assert(trio_watch_until(&t, last));
+    ck_assert(rig_watch_until(&t, 1, last));
     /* Each write once and in order; between them a member may have published itself. */
-    for (unsigned i = 1; i < t.n; i++)
-        ck_assert_uint_gt(t.seen[i], t.seen[i - 1]);
-    ck_assert_uint_eq(t.n, 151);
+    for (unsigned i = 1; i < t.n_seen; i++)
+        ck_assert_uint_gt(t.seen[i]->index, t.seen[i - 1]->index);
+    ck_assert_uint_eq(t.n_seen, 151);
     trio_await(away, "/k/last", "1");
-    trio_unwatch(&t);
+    rig_unwatch(&t);
 }
 
 TEST(watch_ends_where_history_is_lost, .setup = three_with_short_history)
 {
-    static struct trio_watch t;
+    static struct rig_watch t;
     unsigned away = (trio_leader() + 1) % 3;
     uint64_t last = leave_behind_a_watch(&t, away);
-    ck_assert(!trio_watch_until(&t, last));
-    trio_unwatch(&t);
+    ck_assert(!rig_watch_until(&t, 1, last));
+    rig_unwatch(&t);
     trio_await(away, "/k/last", "1");
-    trio_watch(&t, away, "/k");
+    rig_watch(&t, trio.m[away].engine, "/k", 0, true);
     trio_put_well(away, "/k/next", "1");
-    ck_assert(trio_watch_until(&t, last + 1));
-    trio_unwatch(&t);
+    ck_assert(rig_watch_until(&t, 1, last + 1));
+    rig_unwatch(&t);
 }
 
 /* No election: the next one leads before the old one has gone. */
@@ -322,34 +323,27 @@ TEST(leader_that_stops_hands_over)
 /* Who has no leader for long ends its watches, and takes new ones when it has one again. */
 TEST(watch_without_a_leader_is_ended)
 {
-    static struct trio_watch t;
+    static struct rig_watch t;
     unsigned leader = trio_leader(), away = (leader + 1) % 3;
     trio_put_well(leader, "/a", "1");
-    trio_watch(&t, away, "/");
+    rig_watch(&t, trio.m[away].engine, "/", 0, true);
     trio_cut(away, true);
-    ck_assert(!trio_watch_until(&t, UINT64_MAX));
-    trio_unwatch(&t);
-    trio_watch(&t, away, "/");
-    ck_assert_int_eq(t.w.code, V2_RAFT_INTERNAL);
-    trio_unwatch(&t);
+    ck_assert(!rig_watch_until(&t, 1, UINT64_MAX));
+    rig_unwatch(&t);
+    rig_watch(&t, trio.m[away].engine, "/", 0, true);
+    ck_assert_int_eq(t.watch.code, V2_RAFT_INTERNAL);
+    rig_unwatch(&t);
     ck_assert_int_eq(trio_read(away), V2_RAFT_INTERNAL);
     trio_cut(away, false);
     trio_put_well(away, "/b", "1");
-    trio_watch(&t, away, "/");
-    ck_assert_int_eq(t.w.code, V2_OK);
-    trio_unwatch(&t);
+    rig_watch(&t, trio.m[away].engine, "/", 0, true);
+    ck_assert_int_eq(t.watch.code, V2_OK);
+    rig_unwatch(&t);
 }
 
 /* ---- one whose disk stands still ---- */
 
 #define LARGE_BYTES ((size_t)8 << 20)
-
-static struct {
-    struct diskio io;
-    pthread_mutex_t lock;
-    pthread_cond_t changed;
-    const char *held; /* guarded by lock: nothing below it is synced */
-} disk = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
 
 /* Large writes need not be there: nothing is read again. */
 static int write_small(void *ctx, int fd, const void *bytes, size_t n, uint64_t at)
@@ -357,34 +351,14 @@ static int write_small(void *ctx, int fd, const void *bytes, size_t n, uint64_t 
     return n > LARGE_BYTES / 2 ? 0 : diskio_system.pwrite(ctx, fd, bytes, n, at);
 }
 
-static int sync_later(void *ctx, int fd)
-{
-    char name[64], path[256];
-    snprintf(name, sizeof(name), "/proc/self/fd/%d", fd);
-    ssize_t n = readlink(name, path, sizeof(path) - 1);
-    path[n > 0 ? n : 0] = '\0';
-    pthread_mutex_lock(&disk.lock);
-    while (disk.held != NULL && strncmp(path, disk.held, strlen(disk.held)) == 0)
-        pthread_cond_wait(&disk.changed, &disk.lock);
-    pthread_mutex_unlock(&disk.lock);
-    return diskio_system.datasync(ctx, fd);
-}
-
-static void hold(const char *path)
-{
-    pthread_mutex_lock(&disk.lock);
-    disk.held = path;
-    pthread_cond_broadcast(&disk.changed);
-    pthread_mutex_unlock(&disk.lock);
-}
-
 static void three_on_such_disks(void)
 {
+    static struct diskio io;
     memset(&trio, 0, sizeof(trio));
-    disk.io = diskio_system;
-    disk.io.pwrite = write_small;
-    disk.io.datasync = sync_later;
-    trio.io = &disk.io;
+    io = diskio_system;
+    io.pwrite = write_small;
+    io.datasync = rig_sync_later;
+    trio.io = &io;
     trio.election_ms = 1000; /* a turn takes its time with such entries */
     trio_setup(3);
 }
@@ -392,7 +366,7 @@ static void three_on_such_disks(void)
 /* A case that failed may have left it so, and nothing would end. */
 static void let_go(void)
 {
-    hold(NULL);
+    rig_hold_syncs(NULL);
     trio_teardown();
 }
 
@@ -418,7 +392,7 @@ static void ask_beside(unsigned still, const struct command *c, enum v2_code wan
 TEST(follower_whose_disk_stands_still, .setup = three_on_such_disks, .teardown = let_go,
      .unless = UNDER_THREAD_SANITIZER)
 {
-    static struct trio_watch t;
+    static struct rig_watch t;
     char *large = mem_zalloc(LARGE_BYTES);
     unsigned still = (trio_leader() + 1) % 3;
     const struct command refused = {.kind = COMMAND_STORE,
@@ -428,13 +402,13 @@ TEST(follower_whose_disk_stands_still, .setup = three_on_such_disks, .teardown =
                                            .value = span_make(large, LARGE_BYTES)}},
                          last = {.kind = COMMAND_STORE,
                                  .op = {.verb = OP_PUT, .path = SPAN("/last"), .value = SPAN("1")}};
-    hold(trio.m[still].path);
+    rig_hold_syncs(trio.m[still].path);
     for (unsigned i = 0; i < WAL_PENDING_BYTES / LARGE_BYTES + 2; i++)
         ask_beside(still, &refused, V2_KEY_NOT_FOUND);
     ask_beside(still, &last, V2_OK);
-    trio_watch(&t, still, "/"); /* the engine has a turn for it */
-    trio_unwatch(&t);
-    hold(NULL);
+    rig_watch(&t, trio.m[still].engine, "/", 0, true); /* the engine has a turn for it */
+    rig_unwatch(&t);
+    rig_hold_syncs(NULL);
     trio_await(still, "/last", "1");
     mem_free(large);
 }

@@ -52,7 +52,7 @@ TEST(one_of_three_goes_on, .times = 2)
     stop_all();
     start_forced(left);
     check_alone(left);
-    ck_assert(trio_get(left, "/a", value, sizeof(value)));
+    ck_assert(rig_get(trio.m[left].engine, "/a", value, sizeof(value)));
     trio_stop(left);
     trio_start(left);
     check_alone(left);
@@ -88,7 +88,7 @@ TEST(from_a_snapshot, .setup = trio_three_with_snapshots)
     stop_all();
     start_forced(leader);
     check_alone(leader);
-    ck_assert(trio_get(leader, "/k/59", value, sizeof(value)));
+    ck_assert(rig_get(trio.m[leader].engine, "/k/59", value, sizeof(value)));
 }
 
 /* It grows again. Those who were added since are not kept by another start with the flag. */

@@ -18,7 +18,7 @@ TEST(first_write_is_index_4)
                           SPAN("{\"action\":\"set\",\"node\":{\"key\":\"/a\",\"value\":\"1\"")));
     ck_assert_uint_gt(p->raft_index, 0);
     char value[16];
-    ck_assert(fx_get("/a", value, sizeof(value)));
+    ck_assert(rig_get(fx.engine, "/a", value, sizeof(value)));
     ck_assert_str_eq(value, "1");
     fx_free_done();
 }
@@ -51,7 +51,7 @@ TEST(restart_brings_everything_back)
     for (int round = 0; round < 2; round++) {
         fx_stop();
         fx_start();
-        ck_assert(fx_get("/d/k999", value, sizeof(value)));
+        ck_assert(rig_get(fx.engine, "/d/k999", value, sizeof(value)));
         ck_assert_str_eq(value, "v999");
         ck_assert_uint_eq(fx_run(fx_put("/x", "y"))->etcd_index, ++last);
     }
@@ -80,14 +80,14 @@ TEST(restart_from_snapshot_and_log)
         fx_start();
         for (unsigned i = 0; i < written; i++) {
             snprintf(path, sizeof(path), "/s/k%u", i);
-            ck_assert_msg(fx_get(path, value, sizeof(value)), "%s is gone", path);
+            ck_assert_msg(rig_get(fx.engine, path, value, sizeof(value)), "%s is gone", path);
             ck_assert_str_eq(value, path);
         }
-        ck_assert(fx_get("/ttl", value, sizeof(value)));
+        ck_assert(rig_get(fx.engine, "/ttl", value, sizeof(value)));
         ck_assert_uint_eq(fx_run(fx_put("/s/again", "y"))->etcd_index, ++last);
     }
     fx_stop(); /* or one more may be there, just before the oldest goes */
-    ck_assert_uint_le(fx_files("snap", ".jsonl"), 2);
+    ck_assert_uint_le(rig_files(fx.path, "snap", ".jsonl"), 2);
     fx_start();
     fx_free_done();
 }
@@ -113,11 +113,11 @@ TEST(snapshots_count_behind_what_is_forgotten)
         snprintf(path, sizeof(path), "/s/k%u", written);
         (void)fx_run(fx_put(path, path));
     }
-    ck_assert_uint_eq(fx_files("wal", "-0000000000000001.wal"), 1);
+    ck_assert_uint_eq(rig_files(fx.path, "wal", "-0000000000000001.wal"), 1);
     fx_stop();
     fx.snapshot_count = 20;
     fx_start();
-    while (snapshot_index() == 0 || fx_files("wal", "-0000000000000001.wal") > 0) {
+    while (snapshot_index() == 0 || rig_files(fx.path, "wal", "-0000000000000001.wal") > 0) {
         snprintf(path, sizeof(path), "/s/k%u", written++);
         (void)fx_run(fx_put(path, path));
     }
@@ -125,7 +125,7 @@ TEST(snapshots_count_behind_what_is_forgotten)
     fx_start();
     for (unsigned i = 0; i < written; i++) {
         snprintf(path, sizeof(path), "/s/k%u", i);
-        ck_assert_msg(fx_get(path, value, sizeof(value)), "%s is gone", path);
+        ck_assert_msg(rig_get(fx.engine, path, value, sizeof(value)), "%s is gone", path);
     }
     fx_free_done();
 }
@@ -154,8 +154,8 @@ TEST(damaged_snapshot_is_passed_over)
     fx_start();
     for (unsigned i = 0; i < written; i++) {
         snprintf(path, sizeof(path), "/s/k%u", i);
-        ck_assert_msg(fx_get(path, value, sizeof(value)), "%s is gone", path);
+        ck_assert_msg(rig_get(fx.engine, path, value, sizeof(value)), "%s is gone", path);
     }
-    ck_assert_uint_eq(fx_files("snap", ".bad"), 1);
+    ck_assert_uint_eq(rig_files(fx.path, "snap", ".bad"), 1);
     fx_free_done();
 }

@@ -17,7 +17,7 @@ TEST(history_survives_in_the_snapshot)
     fx_start();
     fx_watch("/s/k0", 4, false);
     fx_wait_seen(1);
-    ck_assert_uint_eq(fx.seen[0]->index, 4);
+    ck_assert_uint_eq(fx.watch.seen[0]->index, 4);
     fx_unwatch();
     fx_free_done();
 }
@@ -30,10 +30,10 @@ TEST(watch_sees_past_and_present)
     fx_run(fx_put("/w/c", "3"));
     fx_wait_seen(3);
     for (unsigned i = 0; i < 3; i++)
-        ck_assert_uint_eq(fx.seen[i]->index, 4 + i);
+        ck_assert_uint_eq(fx.watch.seen[i]->index, 4 + i);
     fx_unwatch();
     fx_run(fx_put("/w/d", "4"));
-    ck_assert_uint_eq(fx.n_seen, 3);
+    ck_assert_uint_eq(fx.watch.n_seen, 3);
     fx_free_done();
 }
 
@@ -46,10 +46,10 @@ TEST(watch_below_a_deleted_directory)
     struct store_op rm = {.verb = OP_DELETE, .flags = OP_RECURSIVE, .path = SPAN("/p")};
     fx_run(rm);
     fx_wait_seen(1);
-    ck_assert(span_eq(event_path(fx.seen[0]), SPAN("/p")));
+    ck_assert(span_eq(event_path(fx.watch.seen[0]), SPAN("/p")));
     fx_run(fx_put("/p/other", "1"));
     fx_run(rm); /* /p/q/r does not exist now */
-    ck_assert_uint_eq(fx.n_seen, 1);
+    ck_assert_uint_eq(fx.watch.n_seen, 1);
     fx_unwatch();
     fx_free_done();
 }
@@ -62,10 +62,10 @@ TEST(expiry_comes_by_itself)
     fx_watch("/t", 0, false);
     fx_run(op);
     fx_wait_seen(2);
-    ck_assert_int_eq(fx.seen[1]->action, V2_EXPIRE);
+    ck_assert_int_eq(fx.watch.seen[1]->action, V2_EXPIRE);
     char value[16];
     fx_unwatch();
-    ck_assert(!fx_get("/t", value, sizeof(value)));
+    ck_assert(!rig_get(fx.engine, "/t", value, sizeof(value)));
     fx_free_done();
 }
 
@@ -78,10 +78,9 @@ TEST(expiry_after_restart)
     fx_run(op);
     fx_stop();
     fx_start();
-    fx.n_opened = 0;
     fx_watch("/t", 5, false); /* past or present: the history is replayed too */
     fx_wait_seen(1);
-    ck_assert_int_eq(fx.seen[0]->action, V2_EXPIRE);
+    ck_assert_int_eq(fx.watch.seen[0]->action, V2_EXPIRE);
     fx_unwatch();
     fx_free_done();
 }
@@ -147,10 +146,10 @@ TEST(expiry_survives_a_stepped_clock)
     fx_watch("/t", 0, false);
     pass_time(time_left() / NS_PER_S * 9 / 10);
     ck_assert_int_gt(time_left(), 0);
-    ck_assert_uint_eq(fx.n_seen, 0);
+    ck_assert_uint_eq(fx.watch.n_seen, 0);
     pass_time(time_left() / NS_PER_S * 10 / 9 + 3);
     fx_wait_seen(1);
-    ck_assert_int_eq(fx.seen[0]->action, V2_EXPIRE);
+    ck_assert_int_eq(fx.watch.seen[0]->action, V2_EXPIRE);
     fx_unwatch();
     fx_free_done();
 }

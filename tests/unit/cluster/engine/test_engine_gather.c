@@ -168,7 +168,7 @@ TEST(forwarded_write_waits_and_is_not_refused)
     ck_assert_uint_eq(batches, 1);
     commit_what_was_sent();
     commit_what_was_sent();
-    ck_assert(fx_get("/far", value, sizeof(value)));
+    ck_assert(rig_get(fx.engine, "/far", value, sizeof(value)));
 }
 
 TEST(waiting_write_is_answered_when_the_engine_stops)

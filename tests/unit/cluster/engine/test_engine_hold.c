@@ -78,10 +78,10 @@ TEST(goes_when_it_may)
     char value[8];
     turn_after_ms(1400);
     ck_assert_uint_eq(answers, 0);
-    ck_assert(!fx_get("/a", value, sizeof(value)));
+    ck_assert(!rig_get(fx.engine, "/a", value, sizeof(value)));
     reason = NULL;
     await_answers(1);
-    ck_assert(fx_get("/a", value, sizeof(value)));
+    ck_assert(rig_get(fx.engine, "/a", value, sizeof(value)));
 }
 
 TEST(is_refused_in_the_end)

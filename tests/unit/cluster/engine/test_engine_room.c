@@ -86,13 +86,13 @@ TEST(no_room, .times = 3)
     snprintf(text, sizeof(text), "etcdserver: the log has no room: %s", words[_i]);
     ck_assert_msg(strncmp(buf_cstr(&fx.done[0]->cause), text, strlen(text)) == 0, "%s",
                   buf_cstr(&fx.done[0]->cause));
-    ck_assert(fx_get("/small", value, sizeof(value)));
-    ck_assert(!fx_get("/large", value, sizeof(value)));
+    ck_assert(rig_get(fx.engine, "/small", value, sizeof(value)));
+    ck_assert(!rig_get(fx.engine, "/large", value, sizeof(value)));
     let(false, 0);
     while (fx_run(fx_put("/after", "1"))->code != V2_OK)
         ck_assert(strstr(buf_cstr(&fx.done[0]->cause), "the log has no room") != NULL);
-    ck_assert(fx_get("/large", value, sizeof(value)));
-    ck_assert(!fx_get("/refused", value, sizeof(value)));
+    ck_assert(rig_get(fx.engine, "/large", value, sizeof(value)));
+    ck_assert(!rig_get(fx.engine, "/refused", value, sizeof(value)));
     fx_unwatch();
     fx_free_done();
 }
@@ -109,7 +109,7 @@ static void setup_still(void)
 {
     disk.io = diskio_system;
     disk.io.pwrite = write_small;
-    disk.io.datasync = fx_sync_later;
+    disk.io.datasync = rig_sync_later;
     let(false, 0);
     fx_setup_on(&disk.io, 4096);
 }
@@ -125,18 +125,18 @@ TEST(disk_stands_still, .setup = setup_still)
     large[LARGE_BYTES] = '\0';
     ck_assert_int_eq(fx_run(fx_put("/small", "1"))->code, V2_OK);
     fx_free_done();
-    fx_hold_syncs(true);
+    rig_hold_syncs("");
     for (unsigned i = 0; i < n; i++)
         fx_propose(fx_refused(large));
     fx_watch("/small", 0, false); /* the engine has a turn for it */
-    ck_assert(fx_get("/small", value, sizeof(value)));
+    ck_assert(rig_get(fx.engine, "/small", value, sizeof(value)));
     fx_unwatch();
-    fx_hold_syncs(false);
+    rig_hold_syncs(NULL);
     fx_wait_done(n);
     fx_free_done();
     while (fx_run(fx_put("/after", "1"))->code != V2_OK)
         ;
-    ck_assert(fx_get("/after", value, sizeof(value)));
+    ck_assert(rig_get(fx.engine, "/after", value, sizeof(value)));
     fx_free_done();
     mem_free(large);
 }

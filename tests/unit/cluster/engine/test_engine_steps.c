@@ -240,7 +240,7 @@ TEST(stop_breaks_a_snapshot_off)
 {
     fill();
     static char value[1000];
-    unsigned files = fx_files("snap", ".jsonl");
+    unsigned files = rig_files(fx.path, "snap", ".jsonl");
     memset(value, 'x', sizeof(value) - 1);
     while (fx.engine->snapshots.job == NULL) {
         fx_propose(fx_put("/again", value));
@@ -252,8 +252,8 @@ TEST(stop_breaks_a_snapshot_off)
         fx_free_done();
     }
     fx_stop();
-    ck_assert_uint_eq(fx_files("snap", ".jsonl"), files);
-    ck_assert_uint_eq(fx_files("snap", ".tmp"), 0);
+    ck_assert_uint_eq(rig_files(fx.path, "snap", ".jsonl"), files);
+    ck_assert_uint_eq(rig_files(fx.path, "snap", ".tmp"), 0);
     start();
     uint64_t before = figure(FIGURE_SNAPSHOT_INDEX);
     turns();
@@ -349,7 +349,7 @@ TEST(expiry_of_long_ago_is_due)
     ck_assert(fx.engine->writes.expiring);
     turns();
     char value[16];
-    ck_assert(!fx_get("/a", value, sizeof(value)));
+    ck_assert(!rig_get(fx.engine, "/a", value, sizeof(value)));
 }
 
 static unsigned lines_with(FILE *log, const char *word)

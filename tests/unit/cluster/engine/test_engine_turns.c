@@ -13,7 +13,7 @@ static struct diskio io;
 static void setup(void)
 {
     io = diskio_system;
-    io.datasync = fx_sync_later;
+    io.datasync = rig_sync_later;
     fx_setup_on(&io, 0);
 }
 
@@ -155,7 +155,7 @@ TEST(nobody_waits_for_the_disk)
     fx_start_on(&fx_fake_clock);
     ck_assert_int_eq(fx_run(fx_put("/a", "1"))->code, V2_OK);
     fx_free_done();
-    fx_hold_syncs(true);
+    rig_hold_syncs("");
     for (int i = 0; i < 3; i++) {
         fx_propose(fx_put("/a", "2"));
         engine_ring(fx.engine);
@@ -168,7 +168,7 @@ TEST(nobody_waits_for_the_disk)
     ck_assert_str_eq(buf_cstr(&fx.done[0]->cause), "etcdserver: request timed out");
     wait_for(&fx.n_opened, 1);
     fx_free_done();
-    fx_hold_syncs(false);
+    rig_hold_syncs(NULL);
     ck_assert_int_eq(fx_run(fx_put("/a", "3"))->code, V2_OK);
     fx_free_done();
     buf_fini(&r.cause);

@@ -162,7 +162,7 @@ TEST(a_lease_ends_in_time_despite_restarts, .times = 3)
     uint64_t led_ms = 0;
     leave_lease(LEASE_RENEW);
     await_answers(2);
-    while (fx_get("/l", value, sizeof value)) {
+    while (rig_get(fx.engine, "/l", value, sizeof value)) {
         ck_assert_uint_lt(led_ms, TTL_S * 1250);
         led_ms += 100;
         (void)turn_after(100 * MS);
@@ -225,7 +225,7 @@ TEST(a_lease_does_not_wait_for_keys_that_were_due_later, .times = 2)
     leave((struct command){.kind = COMMAND_STORE, .op = fx_put("/waits", "")});
     (void)turn_after(0);
     commit();
-    ck_assert(!fx_get("/l", value, sizeof(value)));
+    ck_assert(!rig_get(fx.engine, "/l", value, sizeof(value)));
     ck_assert_uint_lt(engine_count(fx.engine, COUNT_EXPIRE), DUE_KEYS);
     while (engine_count(fx.engine, COUNT_EXPIRE) < earlier + DUE_KEYS + 1)
         commit();

@@ -6,10 +6,7 @@
 #include "cluster/membership/etcd_ids.h"
 #include "cluster/membership/member_table.h"
 #include "data/codec/command.h"
-#include "data/store/read.h"
 
-#include <dirent.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -108,14 +105,6 @@ void trio_cut(unsigned i, bool cut)
             trio.m[i].cut[k] = trio.m[k].cut[i] = cut;
 }
 
-static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *ftw)
-{
-    (void)st;
-    (void)kind;
-    (void)ftw;
-    return remove(path);
-}
-
 static void make(unsigned i)
 {
     static char text[TRIO_MAX][32];
@@ -167,7 +156,7 @@ void trio_teardown(void)
     for (unsigned i = 0; i < trio.n; i++)
         trio_stop(i);
     for (unsigned i = 0; i < trio.n; i++) {
-        nftw(trio.m[i].path, remove_one, 8, FTW_DEPTH | FTW_PHYS);
+        rig_remove(trio.m[i].path);
         mem_free(trio.m[i].wire);
         pthread_rwlock_destroy(&trio.m[i].lock);
     }
@@ -353,42 +342,16 @@ enum v2_code trio_read(unsigned i)
     return trio_read_end(&r);
 }
 
-bool trio_get(unsigned i, const char *path, char *value, size_t room)
-{
-    const struct node *n;
-    size_t cause;
-    struct store *store = engine_store(trio.m[i].engine);
-    const struct version *v = store_pin(store, 0);
-    bool found = read_find(v, span_of(path), &n, &cause) == V2_OK;
-    if (found) {
-        struct node_view view;
-        node_view(n, &view);
-        snprintf(value, room, "%.*s", (int)view.value.len, view.value.ptr);
-    }
-    store_unpin(store, 0);
-    return found;
-}
-
 void trio_await(unsigned i, const char *path, const char *value)
 {
     char got[64];
-    while (!trio_get(i, path, got, sizeof(got)) || strcmp(got, value) != 0)
+    while (!rig_get(trio.m[i].engine, path, got, sizeof(got)) || strcmp(got, value) != 0)
         trio_pause();
 }
 
 unsigned trio_snapshots(unsigned i)
 {
-    char dir[128];
-    unsigned n = 0;
-    snprintf(dir, sizeof(dir), "%s/member/snap", trio.m[i].path);
-    DIR *d = opendir(dir);
-    ck_assert_ptr_nonnull(d);
-    for (struct dirent *f; (f = readdir(d)) != NULL;) {
-        size_t len = strlen(f->d_name);
-        n += len > 6 && strcmp(f->d_name + len - 6, ".jsonl") == 0;
-    }
-    closedir(d);
-    return n;
+    return rig_files(trio.m[i].path, "snap", ".jsonl");
 }
 
 void trio_await_snapshot(unsigned i)

@@ -6,7 +6,7 @@
 #include "base/mailbox.h"
 #include "cluster/engine/engine.h"
 #include "data/codec/command.h"
-#include "test.h"
+#include "rig.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -90,28 +90,9 @@ enum v2_code trio_read(unsigned i);
 /* Any read R of member I, and its end. */
 void trio_read_begin(unsigned i, struct quorum_read *r);
 enum v2_code trio_read_end(struct quorum_read *r);
-bool trio_get(unsigned i, const char *path, char *value, size_t room);
 /* Until member I has VALUE at PATH. */
 void trio_await(unsigned i, const char *path, const char *value);
 /* How many snapshots member I has. */
 unsigned trio_snapshots(unsigned i);
 /* Until member I has a snapshot. */
 void trio_await_snapshot(unsigned i);
-
-enum { TRIO_EVENTS = 1024 };
-
-/* A watch of member I, from the next event on. */
-struct trio_watch {
-    struct watch w;
-    struct watcher watcher;
-    unsigned member;
-    pthread_mutex_t lock;
-    pthread_cond_t cond;
-    bool opened, ended, closed; /* guarded by lock */
-    uint64_t seen[TRIO_EVENTS]; /* indexes */
-    unsigned n;
-};
-void trio_watch(struct trio_watch *t, unsigned i, const char *path);
-/* Until it has been told of INDEX, or was ended (false). */
-bool trio_watch_until(struct trio_watch *t, uint64_t index);
-void trio_unwatch(struct trio_watch *t);
