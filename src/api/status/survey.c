@@ -61,10 +61,11 @@ void survey_take(struct survey *s, const struct api_call *call)
                          .start_ns = own.start_ns,
                          .wall_ns = clock_wall_ns(&clock_system)};
     roll_read(&s->roll, e);
+    bool is_member = roll_find(&s->roll, s->self) != NULL;
     for (unsigned i = 0; i < s->roll.n; i++) {
         struct survey_member *m = &s->members[i];
         *m = look_at(e, &s->roll.rows[i], s->wall_ns);
-        if (api->refusal != NULL)
+        if (api->refusal != NULL && is_member) /* all refuse a member that was removed */
             m->refusal = api->refusal(api->peers, m->row->id);
         if (m->refusal == REFUSAL_TWIN) {
             m->state = SURVEY_FAILING;
@@ -74,6 +75,10 @@ void survey_take(struct survey *s, const struct api_call *call)
         }
         m->only_calls = m->status.awaits_call && api->connected_ns != NULL &&
                         api->connected_ns(api->peers, m->row->id) == 0;
+        if (m->only_calls && m->status.has_just_called) {
+            m->only_calls = false;
+            m->state = SURVEY_UNKNOWN;
+        }
         s->refused += m->refusal != REFUSAL_NONE;
         s->up += m->state == SURVEY_UP;
         s->unknown += m->state == SURVEY_UNKNOWN;

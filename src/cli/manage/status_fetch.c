@@ -103,11 +103,23 @@ static bool are_allies(const struct response *a, const struct response *b)
     return json_array_size(ours) == json_array_size(theirs) && have_same_cluster_id(a, b);
 }
 
+/* A member that joins, or was removed, is not in its own list. */
+static bool lists_itself(const struct response *r)
+{
+    const json_t *members = json_object_get(r->status, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (span_eq(node_text(json_array_get(members, i), "id"), node_text(r->status, "self")))
+            return true;
+    return false;
+}
+
 /* The cluster is the one that most endpoints name, or else the larger one. In it, a member that is
  * cut off knows least. */
 static bool knows_more(const struct response *a, const struct response *b)
 {
     const uint64_t ranks[][2] = {
+        {lists_itself(a), lists_itself(b)},
         {a->allies, b->allies},
         {node_number(a->status, "total"), node_number(b->status, "total")},
         {node_text(a->status, "leader").len > 0, node_text(b->status, "leader").len > 0},
@@ -211,6 +223,26 @@ static void add_own_problems(json_t *status, const struct response *r)
     }
 }
 
+/* `r` has other members than `best`, or is none of them. That is so for a moment after each change
+ * of members. It shows a split only if `r` has another leader. Returns true if all is well. */
+static bool join_outsider(struct response *best, struct response *r)
+{
+    struct buf message = {0};
+    bool has_leader = node_text(r->status, "leader").len > 0;
+
+    if (!have_same_cluster_id(best, r) ||
+        (has_leader && lists_itself(r) && !have_same(r->status, best->status, "leader"))) {
+        add_stranger(best, r);
+        return false;
+    }
+    if (has_leader)
+        return true;
+    buf_printf(&message, "%s has no leader, and does not know the present members", r->endpoint);
+    add_problem(best->status, SPAN("no_leader"), &message,
+                SPAN("If members have just changed, ask again. Otherwise check its log."));
+    return false;
+}
+
 /* Adds what `r` knows to `best`. Returns true if `r` gives no reason for concern. */
 static bool join(struct response *best, struct response *r, const struct response *first)
 {
@@ -225,10 +257,8 @@ static bool join(struct response *best, struct response *r, const struct respons
                     SPAN("Correct --endpoints, or check what runs at that address."));
         return false;
     }
-    if (!are_allies(best, r)) {
-        add_stranger(best, r);
-        return false;
-    }
+    if (r != best && (!are_allies(best, r) || !lists_itself(r)))
+        return join_outsider(best, r);
     for (const struct response *other = first; other < r; other++) {
         if (have_same(r->status, other->status, "self") &&
             !have_same(r->status, other->status, "startTime")) {

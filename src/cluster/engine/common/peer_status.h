@@ -15,12 +15,13 @@ enum member_reach {
 /* A member as this one sees it. */
 struct member_status {
     enum member_reach reach;
-    int64_t since_ns; /* wall clock; not before the start of this member */
-    bool standby;     /* it has no vote yet */
-    bool older;       /* it runs a version that sends no reports */
-    bool awaits_call; /* it is connected to us, but sends no report until we connect to it */
-    uint64_t lag;     /* in log entries, or REPORT_UNKNOWN */
-    bool has_report;  /* false: everything in the report is unknown */
+    int64_t since_ns;     /* wall clock; not before the start of this member */
+    bool standby;         /* it has no vote yet */
+    bool older;           /* it runs a version that sends no reports */
+    bool awaits_call;     /* it is connected to us, but sends no report until we connect to it */
+    bool has_just_called; /* so our call back may be under way */
+    uint64_t lag;         /* in log entries, or REPORT_UNKNOWN */
+    bool has_report;      /* false: everything in the report is unknown */
     struct member_report report;
 };
 

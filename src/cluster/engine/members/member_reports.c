@@ -66,6 +66,7 @@ void member_reports_stream(struct member_reports *reports, uint64_t id, uint32_t
     peer->open = level != 0;
     if (peer->open) {
         peer->level = level;
+        peer->opened_ms = now_ms;
         peer->has_report = peer->has_report && level >= REPORT_LEVEL;
         peer->lag = REPORT_UNKNOWN;
         peer->has_told_founding = false;
@@ -214,6 +215,7 @@ void member_reports_status(struct member_reports *reports, uint64_t id, struct m
     out->reach = reach_of(peer, now_ms);
     out->lag = REPORT_UNKNOWN;
     out->awaits_call = peer != NULL && peer->open && peer->lag == REPORT_UNKNOWN;
+    out->has_just_called = out->awaits_call && now_ms < peer->opened_ms + SILENCE_MS;
     out->standby = true;
     for (unsigned i = 0; i < all->n; i++)
         if (all->m[i].id == id)

@@ -15,6 +15,7 @@ struct known_peer {
     bool open;         /* its stream */
     uint64_t heard_ms; /* its last frame or the end of its stream; at first, when it became known */
     uint64_t up_ms;    /* since when it was heard without a gap */
+    uint64_t opened_ms; /* its last stream */
     bool has_report;
     struct member_report report; /* stays while it is down: it has to catch up later */
     uint64_t lag;                /* when the report came */
