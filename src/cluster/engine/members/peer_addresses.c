@@ -35,16 +35,19 @@ static void add_member(struct peers *peers, const struct member *m)
 }
 
 /* All of the table, those who were removed from it as long as they are in the configuration, and
- * whoever else is in that. */
+ * whoever else is in that. After a start the table is old, and may have members that are gone. */
 static void add_known(const struct peer_addresses *l, struct peers *peers)
 {
-    const struct member_table *t = &l->state->members.table;
+    const struct known_members *known = &l->state->members;
+    const struct member_table *t = &known->table;
     struct consensus_members now;
-    for (unsigned i = 0; i < t->n; i++)
-        add_member(peers, &t->m[i]);
-    for (unsigned i = 0; i < t->n_leaving; i++)
-        add_member(peers, &t->leaving[i]);
     consensus_members(l->env->consensus, &now);
+    for (const struct member *m = t->m; m < t->m + t->n; m++)
+        if (!member_was_removed(&known->ahead, m->id) || consensus_members_include(&now, m->id))
+            add_member(peers, m);
+    for (const struct member *m = t->leaving; m < t->leaving + t->n_leaving; m++)
+        if (known->ahead_until == 0 || consensus_members_include(&now, m->id))
+            add_member(peers, m);
     for (unsigned i = 0; i < now.n; i++)
         (void)peer_of(peers, now.m[i].id, true);
 }
@@ -61,14 +64,22 @@ static void add_ahead(const struct peer_addresses *l, struct peers *peers)
             add_member(peers, &t->leaving[i]);
 }
 
+/* One that joins was told of the members of now. Until it has come to its own place in the log,
+ * those in its table may all have gone or moved since. */
+static bool is_joining(const struct peer_addresses *l)
+{
+    const struct known_members *known = &l->state->members;
+    const struct member_table *t = known->ahead_until != 0 ? &known->ahead : &known->table;
+    return l->conf->joins && member_find(t, l->env->self) == NULL &&
+           !member_was_removed(t, l->env->self);
+}
+
 /* Where the others are, as this member was told at its start, counts for those that the table does
  * not know the URLs of: before the first entries are committed, and where nothing is in the log
- * yet. One that joins was told of the members of now: until it has come to its own place in the
- * log, those in its table may all have gone since. */
+ * yet. */
 static void add_told(const struct peer_addresses *l, struct peers *peers)
 {
-    bool joining = l->conf->joins && member_find(&l->state->members.table, l->env->self) == NULL;
-    bool all = peers->n == 0 || joining;
+    bool all = peers->n == 0;
     for (unsigned i = 0; i < l->conf->n_founders; i++) {
         const struct founder *f = &l->conf->founders[i];
         struct wire_peer *p = peer_of(peers, f->id, all && peers->n < CP_COUNT(peers->v));
@@ -142,8 +153,10 @@ void peer_addresses_turn(struct peer_addresses *l)
     struct peers *peers = mem_zalloc(sizeof(*peers));
     l->changes = l->state->members.changes;
     l->again = false;
-    add_known(l, peers);
-    add_ahead(l, peers);
+    if (!is_joining(l)) {
+        add_known(l, peers);
+        add_ahead(l, peers);
+    }
     const struct wire_peer *listed = peer_of(peers, l->env->self, false);
     const struct wire_peer self = listed != NULL ? *listed : (struct wire_peer){.n_urls = 0};
     if (wire->introduce != NULL)
