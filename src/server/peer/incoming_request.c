@@ -71,6 +71,16 @@ static void refuse_other_founding(struct incoming_request *v, uint64_t from)
            from, server_of(v)->conf->member_id);
 }
 
+/* This is how every removed member learns that it can end, so it is no warning. */
+static void dismiss(struct incoming_request *v, uint64_t from)
+{
+    char reason[REASON_BYTES];
+
+    snprintf(reason, sizeof(reason), "member %" PRIx64 " was removed from the cluster", from);
+    log_seldom(LOG_INFO, "peer.dismissed", LOG_MEMBER("peer", from));
+    incoming_request_reply(v, 410, reason);
+}
+
 /* Who speaks, and to whom. False: the request was refused. */
 static bool check_caller(struct incoming_request *v, const struct httpd_head *head, uint64_t *from)
 {
@@ -97,7 +107,7 @@ static bool check_caller(struct incoming_request *v, const struct httpd_head *he
              founding_id != conf->founding_id)
         refuse_other_founding(v, *from);
     else if (conf->is_removed != NULL && conf->is_removed(conf->ctx, *from))
-        refuse(v, 410, "member %" PRIx64 " was removed from the cluster", *from);
+        dismiss(v, *from);
     else
         return true;
     return false;
