@@ -22,6 +22,7 @@ ELECTION_S = 10  # at most twice the timeout
 HEAD_START_S = 3  # of unhealthy machines at the lock
 ATTEMPT_S = 13  # of a broken machine: 10 s to start, and three failures
 MEMBER_IS_AWAY = r"warn peer\.(down|unreachable) "
+ELECTION_REMEDIES = "Wait for the election", "Other members have one", "If members have just changed, ask again. Otherwise check"
 WATCH_SHOWS = r"\[create\] |\{"
 BROKEN_SAYS = r"dest: (health|reload) ended with 1"
 
@@ -143,7 +144,7 @@ class OrdinaryDay(OperatedCluster):
         problems = [problem for problem in status["problems"] if not is_true.get(problem["kind"])]
         for problem in problems:
             is_about_them = len(about) == len(self.all) or any(part.split()[0] in names for part in problem["message"].split(" says: "))
-            is_election = problem["remedy"].startswith("Wait for the election")  # the end of a hand-over
+            is_election = problem["remedy"].startswith(ELECTION_REMEDIES)  # the end of a hand-over
             is_expected = problem["kind"] in kinds and is_about_them or is_election and about
             if not is_expected and not self.is_told_by_previous_release(problem, status):
                 self.note("status gives a false alarm: %(kind)s: %(message)s. %(remedy)s" % problem)
@@ -218,23 +219,23 @@ class OrdinaryDay(OperatedCluster):
         logs += [(name, client, client.text()) for client, (name, _) in self.clients.items()]
         return [(name, source, text.split("\n")[self.log_marks.get(source, 0):-1]) for name, source, text in logs]
 
-    def may_log(self, name, source, line, warnings):
+    def may_log(self, name, source, line, warnings, of_previous_release):
         is_listed = any(re.search(pattern, line) for pattern in warnings)
         if source in self.clients:
             if len(set(self.clients[source][1]) & set(self.addresses)) < 2:  # it asks for the members only every 30 s
                 is_listed |= MEMBER_IS_AWAY in warnings and "cluster is unavailable" in line
             return is_listed or re.match(WATCH_SHOWS + "|dest: ", line) or name == self.broken and re.search(BROKEN_SAYS, line)
-        if any(former in line for former in self.former_ids):
+        if any(former in line for former in self.former_ids) and not of_previous_release:
             is_listed = False
         is_listed |= " log.left_out of=peer.stranger " in line  # counts repeats of a line, some seconds after it
         return "split" not in line and (re.match(r"\S+ info ", line) or is_listed and re.match(r"\S+ warn ", line))
 
-    def check_logs(self, warnings, faults_before):
+    def check_logs(self, warnings, faults_before, of_previous_release=False):
         """WARNINGS has a pattern for each warning that the step may cause."""
         news = self.news_of_step()
         for name, source, lines in news:
             for line in lines:
-                if not self.may_log(name, source, line, warnings):
+                if not self.may_log(name, source, line, warnings, of_previous_release):
                     self.note("%s logs: %s" % (name, line))
         if len(self.faults) > faults_before:
             self.print_logs()

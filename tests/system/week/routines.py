@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: none
+# suites: slow long
 """On ordinary days nothing fails, nothing stalls, and nothing is reported that is not so.
 
     routines.py [--jobs N] [--steps N] [--verbose] [SEED | FIRST-LAST]...
@@ -32,7 +32,8 @@ SHORT_RUN = "--steps", "8", "1"  # an upgrade, an undo beside a broken machine, 
 NEW_CLUSTER_ID_S = 30  # until running clients take it
 LEASE_S = 13  # until a lock from the backup has expired
 
-MEMBER_IS_REMOVED = r"warn member\.removed |warn peer\.stranger .*status=410 "
+MEMBER_IS_REMOVED = r"warn member\.removed "
+CALLS_FORMER_MEMBER = r"warn peer\.(refused|stranger) .*this is member "  # 1.3.0 does, after a start
 ALL_ARE_AWAY = r"warn http\.drain |^Error:  dest: .*(cluster is unavailable|server stopped)"
 CLUSTER_ID_IS_NEW = r"^Warning: (\S+ belongs to another cluster, and is skipped|the cluster \w+ has not answered for 30 s)"
 STEPS = []
@@ -145,6 +146,7 @@ def upgrade(day):
     if day.program != day.previous:
         day.story.append("  go back to the previous release")
         install(day, day.previous)
+        day.check_logs([MEMBER_IS_AWAY, CALLS_FORMER_MEMBER], len(day.faults), of_previous_release=True)
     day.story.append("  install this release")
     day.type("backup", "backup", "before-upgrade.jsonl", asked=day.asked())
     install(day, os.environ["COPSE"])
