@@ -29,9 +29,9 @@ enum frame_type {
     /* Only to members that know feature level 3: */
     FRAME_REPORT,    /* any member to any other */
     FRAME_NO_MEMORY, /* leader to follower: this write is refused for good */
-    /* These have no type byte of their own, and every version takes them (frame_priv.h): */
-    FRAME_FOUNDING = 256, /* any member to any other: its founding id */
-    FRAME_LINEAGE,        /* before a request for a vote, or a leader's first appends */
+    /* These stay last: they have no type byte of their own (frame_priv.h). */
+    FRAME_FOUNDING, /* any member to any other: its founding id */
+    FRAME_LINEAGE,  /* before a request for a vote, or a leader's first appends */
 };
 
 /* Commands are encoded and addressed (data/codec/command.h): their origin is the sender of the frame. */
