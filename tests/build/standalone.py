@@ -47,7 +47,7 @@ class Root:
         return done.stdout + done.stderr
 
 
-def file_is_static_and_position_independent(*_):
+def test_file_is_static_and_position_independent(*_):
     with open(FILE, "rb") as f:
         data = f.read()
     kind, headers_at = struct.unpack_from("<H14xQ", data, 16)
@@ -56,7 +56,7 @@ def file_is_static_and_position_independent(*_):
     assert kind == et_dyn and pt_interp not in [struct.unpack_from("<I", data, headers_at + i * size)[0] for i in range(count)]
 
 
-def archive_has_all_that_the_version_names(*_):
+def test_archive_has_all_that_the_version_names(*_):
     folder = os.path.dirname(FILE)
     with open(folder + "/SHA256SUMS", encoding="ascii") as f:
         sums = dict(line.split()[::-1] for line in f)
@@ -73,20 +73,7 @@ def archive_has_all_that_the_version_names(*_):
         *("share/doc/copse/libraries/%s.copyright" % library for library in libraries)}
 
 
-def server_push_and_pull_run_in_an_empty_root(scratch, _):
-    root = Root(scratch)
-    with root.member() as m:
-        root.write("/web.yaml", "port: 80\n")
-        root.copse("--endpoints", m.url, "push", "/web.yaml", "/web")
-        root.copse("--endpoints", m.url, "pull", "/web", "/web")
-        with open(root.dir + "/web/port", encoding="ascii") as f:
-            assert f.read() == "80"
-        assert "/bin/sh" in root.copse("--endpoints", m.url, "pull", "--check", "true", "/web", "/checked", status=None)
-        assert "zone" in root.copse("--endpoints", m.url, "get", "--at", "2020-01-01 12:00", "/web/port", status=None,
-                                    TZ="Europe/Berlin")
-
-
-def names_resolve_without_modules(scratch, name_server):
+def test_names_resolve_without_modules(scratch, name_server):
     root = Root(scratch)
     root.write("/etc/nsswitch.conf", "hosts: myhostname [NOTFOUND=return] resolve\n")
     root.write("/etc/hosts", "127.0.0.1 in-hosts.test\n")
@@ -100,7 +87,20 @@ def names_resolve_without_modules(scratch, name_server):
             assert root.copse("--no-sync", *words, "get", "/k") == "v\n"
 
 
-def owner_that_the_files_lack_is_asked_of_getent(scratch, _):
+def test_server_push_and_pull_run_in_an_empty_root(scratch, _):
+    root = Root(scratch)
+    with root.member() as m:
+        root.write("/web.yaml", "port: 80\n")
+        root.copse("--endpoints", m.url, "push", "/web.yaml", "/web")
+        root.copse("--endpoints", m.url, "pull", "/web", "/web")
+        with open(root.dir + "/web/port", encoding="ascii") as f:
+            assert f.read() == "80"
+        assert "/bin/sh" in root.copse("--endpoints", m.url, "pull", "--check", "true", "/web", "/checked", status=None)
+        assert "zone" in root.copse("--endpoints", m.url, "get", "--at", "2020-01-01 12:00", "/web/port", status=None,
+                                    TZ="Europe/Berlin")
+
+
+def test_owner_that_the_files_lack_is_asked_of_getent(scratch, _):
     """With the machine's own modules at hand, which would crash the program."""
     home = tempfile.mkdtemp(dir=scratch)
     for name, text in (("nsswitch.conf", "passwd: files systemd compat\ngroup: files systemd compat\n"),
@@ -117,7 +117,7 @@ def owner_that_the_files_lack_is_asked_of_getent(scratch, _):
             assert done.returncode == status and said in done.stderr, done
 
 
-def authorities_are_found_where_distributions_keep_them(scratch, _):
+def test_authorities_are_found_where_distributions_keep_them(scratch, _):
     root = Root(scratch)
     subprocess.run([os.environ["TOP_SRCDIR"] + "/tools/dev-certs", root.dir + "/certs"], check=True, capture_output=True)
     url = "https://127.0.0.1:1443"
@@ -133,13 +133,9 @@ def authorities_are_found_where_distributions_keep_them(scratch, _):
             os.unlink(root.dir + path)
 
 
-TESTS = [file_is_static_and_position_independent, archive_has_all_that_the_version_names, names_resolve_without_modules,
-         server_push_and_pull_run_in_an_empty_root, owner_that_the_files_lack_is_asked_of_getent,
-         authorities_are_found_where_distributions_keep_them]
-
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as top:
         if not own_network(top):
             print("skipped: no namespaces can be made here")
             sys.exit(77)
-        sys.exit(run(TESTS, sys.argv[1:], args=(top, NameServer())))
+        sys.exit(run(args=(top, NameServer())))

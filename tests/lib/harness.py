@@ -1,5 +1,6 @@
 """Waiting for conditions, HTTP byte by byte, and running the cases of a test."""
 import atexit
+import contextlib
 import os
 import shutil
 import socket
@@ -109,20 +110,32 @@ def open_watch(server, path, query="wait=true&stream=true", **how):
     return s
 
 
-def check_names(names, cases=()):
-    """Ends the test if one of NAMES is not among the names of its CASES."""
-    unknown = [name for name in names if name not in cases]
+def check_names(names, known=()):
+    """Ends the test if one of NAMES is not among the KNOWN names of its cases."""
+    unknown = [name for name in names if name not in known]
     if unknown:
-        sys.exit("there is no case %s. The cases are:\n  %s" % (", ".join(unknown), "\n  ".join(cases) or "none; the test runs as a whole"))
+        sys.exit("there is no case %s. The cases are:\n  %s" % (", ".join(unknown), "\n  ".join(known) or "none; the test runs as a whole"))
 
 
-def run(tests, names, jobs=1, args=()):
-    """Calls the functions of TESTS (all, or those named) with ARGS, JOBS of them side by side. Prints "N passed, N failed, N
-    skipped" and returns the exit code: 77 if all were skipped."""
-    check_names(names, [t.__name__ for t in tests])
+def cases():
+    """The functions of the running script whose names begin with test_, in the order in which they are written."""
+    return [f for name, f in vars(sys.modules["__main__"]).items() if name.startswith("test_") and f.__module__ == "__main__"]
+
+
+def name_of(test):
+    return test.__name__.removeprefix("test_")
+
+
+def run(tests=None, names=None, jobs=1, args=(), each=None):
+    """Calls the cases of the script, or TESTS, with ARGS. JOBS of them run side by side, so write the longest first. NAMES, or else
+    the command line, can choose some; test_ may be left out. If EACH is given, a case runs within `with EACH() as x`, and gets x.
+    Prints "N passed, N failed, N skipped" and returns the exit code: 77 if all were skipped."""
+    tests = cases() if tests is None else tests
+    names = [name.removeprefix("test_") for name in (sys.argv[1:] if names is None else names)]
+    check_names(names, [name_of(t) for t in tests])
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
         jobs = (jobs + 1) // 2  # with many slow members at a time, none finds the time to become leader
-    left = [t for t in reversed(tests) if not names or t.__name__ in names]
+    left = [t for t in reversed(tests) if not names or name_of(t) in names]
     passed, failed, skipped = [], [], []
 
     def work():
@@ -133,15 +146,16 @@ def run(tests, names, jobs=1, args=()):
                 return
             begin = time.monotonic()
             try:
-                test(*args)
+                with contextlib.ExitStack() as stack:
+                    test(*args, *([stack.enter_context(each())] if each else []))
                 passed.append(test)
-                sys.stdout.write("ok   %s (%.1f s)\n" % (test.__name__, time.monotonic() - begin))
+                sys.stdout.write("ok   %s (%.1f s)\n" % (name_of(test), time.monotonic() - begin))
             except Skipped as why:
                 skipped.append(test)
-                sys.stdout.write("skipped: %s: %s\n" % (test.__name__, why))
+                sys.stdout.write("skipped: %s: %s\n" % (name_of(test), why))
             except Exception as e:  # pylint: disable=broad-except  # whatever it is, this has not passed
                 failed.append(test)
-                sys.stdout.write("%sFAIL %s: %s\n" % (traceback.format_exc(), test.__name__, e or repr(e)))
+                sys.stdout.write("%sFAIL %s: %s\n" % (traceback.format_exc(), name_of(test), e or repr(e)))
             sys.stdout.flush()
     workers = [threading.Thread(target=work) for _ in range(jobs - 1)]
     for t in workers:

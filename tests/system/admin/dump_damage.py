@@ -140,5 +140,5 @@ def test_damaged_snapshot(_):
 
 if __name__ == "__main__":
     with Member() as member:
-        failed = run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], args=[Sound(member)])
+        failed = run(args=[Sound(member)])
     sys.exit(failed)

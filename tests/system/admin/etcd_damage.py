@@ -46,7 +46,7 @@ def restore(etcd_dir, *words, status=0):
         return done.stderr
 
 
-def a_cut_snapshot():
+def test_a_cut_snapshot():
     """Normal after kill -9: the one before it has all with the log."""
     with tempfile.TemporaryDirectory() as top:
         data = unpack("snapshots-3.4", top)
@@ -60,7 +60,7 @@ def a_cut_snapshot():
         assert copse("verify", data).stdout == sound  # from the log alone
 
 
-def an_incomplete_write():
+def test_an_incomplete_write():
     with tempfile.TemporaryDirectory() as top:
         data = unpack("log-3.4", top)
         log = log_of(data)
@@ -69,7 +69,7 @@ def an_incomplete_write():
         assert "%s: the last write, at offset %d, is incomplete and was ignored\n" % (log, last) in restore(data)
 
 
-def damage_in_the_log():
+def test_damage_in_the_log():
     with tempfile.TemporaryDirectory() as top:
         data = unpack("log-3.4", top)
         log = log_of(data)
@@ -87,7 +87,7 @@ def damage_in_the_log():
         assert "damaged at offset 0; entries up to 0 are readable" in restore(data, status=1)
 
 
-def a_missing_entry():
+def test_a_missing_entry():
     with tempfile.TemporaryDirectory() as top:
         data = unpack("backup-3.4", top)  # its log goes on from a snapshot
         for snapshot in glob.glob(os.path.join(data, "member", "snap", "*.snap")):
@@ -96,7 +96,7 @@ def a_missing_entry():
         assert message in restore(data, status=1)
 
 
-def a_member_of_several():
+def test_a_member_of_several():
     with tempfile.TemporaryDirectory() as top:
         data = os.path.join(unpack("cluster-3.4", top), "m1")
         error = restore(data, "--name", "a", "--initial-cluster", "a=http://localhost:2380,b=http://localhost:22380", status=1)
@@ -104,7 +104,7 @@ def a_member_of_several():
                               "NEW on every machine\n" % (data, data)), error
 
 
-def etcd_is_running():
+def test_etcd_is_running():
     with tempfile.TemporaryDirectory() as top:
         data = unpack("log-3.4", top)
         warning = "etcd is running: later writes are missing; stop it and run this again\n"
@@ -120,7 +120,7 @@ def etcd_is_running():
         assert warning not in restore(data)
 
 
-def no_v2_data():
+def test_no_v2_data():
     with tempfile.TemporaryDirectory() as top:
         data = unpack("log-3.4", top)
         log = log_of(data)
@@ -130,7 +130,7 @@ def no_v2_data():
         assert restore(data, status=1).endswith(message) and copse("verify", data, status=1).stderr.endswith(message)
 
 
-def the_directory_above():
+def test_the_directory_above():
     with tempfile.TemporaryDirectory() as top:
         unpack("log-3.4", top)
         data = unpack("backup-3.4", top)
@@ -139,7 +139,7 @@ def the_directory_above():
         assert "there is no member/wal in it" in restore(tempfile.mkdtemp(dir=top), status=1)
 
 
-def a_log_elsewhere():
+def test_a_log_elsewhere():
     with tempfile.TemporaryDirectory() as top:
         data, log = unpack("snapshots-3.4", top), os.path.join(top, "log")
         sound = copse("verify", data).stdout
@@ -153,7 +153,7 @@ def a_log_elsewhere():
         assert "/member/wal: there is no log; entries up to 82 are readable. All later" in restore(data, "--salvage")
 
 
-def a_directory_of_somebody_else():
+def test_a_directory_of_somebody_else():
     with tempfile.TemporaryDirectory() as top, open(os.environ["COPSE"], "rb") as program:
         data = unpack("log-3.4", top)
         os.chmod(top, 0o755)
@@ -166,5 +166,4 @@ def a_directory_of_somebody_else():
 
 
 if __name__ == "__main__":
-    sys.exit(run([a_cut_snapshot, an_incomplete_write, damage_in_the_log, a_missing_entry, a_member_of_several, etcd_is_running, no_v2_data,
-                  the_directory_above, a_log_elsewhere, a_directory_of_somebody_else], sys.argv[1:]))
+    sys.exit(run())

@@ -107,27 +107,27 @@ def check(name, source, top):
         check_accounts(s, want)
 
 
-def a_log_alone():
+def test_a_log_alone():
     with tempfile.TemporaryDirectory() as top:
         check("log-3.4", unpack("log-3.4", top), top)
 
 
-def snapshots_of_3_4():
+def test_snapshots_of_3_4():
     with tempfile.TemporaryDirectory() as top:
         check("snapshots-3.4", unpack("snapshots-3.4", top), top)
 
 
-def snapshots_of_2_3():
+def test_snapshots_of_2_3():
     with tempfile.TemporaryDirectory() as top:
         check("snapshots-2.3", unpack("snapshots-2.3", top), top)
 
 
-def a_backup_of_etcdctl():
+def test_a_backup_of_etcdctl():
     with tempfile.TemporaryDirectory() as top:
         check("backup-3.4", unpack("backup-3.4", top), top)
 
 
-def a_cluster():
+def test_a_cluster():
     """Through a backup of one member, restored on each machine."""
     with tempfile.TemporaryDirectory() as top:
         members = unpack("cluster-3.4", top)
@@ -145,7 +145,7 @@ def a_cluster():
             check_events(s, want)
 
 
-def a_single_snapshot():
+def test_a_single_snapshot():
     """verify reads a file as restore does."""
     with tempfile.TemporaryDirectory() as top:
         copse("restore", unpack("log-3.4", top), "--data-dir", os.path.join(top, "new"))
@@ -160,4 +160,4 @@ def a_single_snapshot():
 
 
 if __name__ == "__main__":
-    sys.exit(run([a_log_alone, snapshots_of_3_4, snapshots_of_2_3, a_backup_of_etcdctl, a_cluster, a_single_snapshot], sys.argv[1:]))
+    sys.exit(run())

@@ -59,7 +59,7 @@ def etcdctl(server, *words, user=ROOT):
     return done.stdout
 
 
-def clients_go_on():
+def test_clients_go_on():
     if shutil.which("etcd") is None or shutil.which("etcdctl") is None:
         raise Skipped("no etcd")
     with tempfile.TemporaryDirectory() as top:
@@ -144,7 +144,7 @@ def event_at(server, key, index):
     return {name: without_ttl(value) if isinstance(value, dict) else value for name, value in event.items()}
 
 
-def any_writes_come_over():
+def test_any_writes_come_over():
     """From the log and from snapshots, after kill -9: the same nodes, index and events."""
     if shutil.which("etcd") is None:
         raise Skipped("no etcd")
@@ -172,4 +172,4 @@ def any_writes_come_over():
 
 
 if __name__ == "__main__":
-    sys.exit(run([clients_go_on, any_writes_come_over], sys.argv[1:]))
+    sys.exit(run())

@@ -104,4 +104,4 @@ def test_wrong_key_file():
 
 
 if __name__ == "__main__":
-    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:]))
+    sys.exit(run())

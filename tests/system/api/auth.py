@@ -59,7 +59,7 @@ def holds(path, text):
     return False
 
 
-def restart_snapshot_and_backup():
+def test_restart_snapshot_and_backup():
     """Accounts outlive all three; a password is written nowhere, its hash not where people look."""
     with Member().launch(None, "--snapshot-count", "10", "--debug") as s:
         data, copy, again = s.data, s.dir + "/copy", s.dir + "/again"
@@ -86,7 +86,7 @@ def restart_snapshot_and_backup():
         assert "$2a$" not in s.log(), "a hash in the log of events"
 
 
-def open_and_closed_guests():
+def test_open_and_closed_guests():
     for flag, warned, status in (("open", True, 200), ("closed", False, 401)):
         with Member("--auth-guest", flag) as s:
             s.put("/a/x")
@@ -97,7 +97,7 @@ def open_and_closed_guests():
                 assert ("auth.guest_is_open" in f.read()) == warned
 
 
-def guessing_runs_out():
+def test_guessing_runs_out():
     with Member() as s:
         s.put("/a/x")
         make_accounts(s)
@@ -125,7 +125,7 @@ def guessing_runs_out():
         assert "auth.wrong_password user=root client=127.0.0.1" in text and "guess" not in text and "no-user" not in text, text
 
 
-def an_old_password_does_not_lock_out_the_new_one():
+def test_an_old_password_does_not_lock_out_the_new_one():
     with Member() as s:
         s.put("/a/x")
         make_accounts(s)
@@ -142,7 +142,7 @@ def member_with_real_bcrypt():
     return Member(env={name: value for name, value in os.environ.items() if name != "LD_PRELOAD"})
 
 
-def a_crowd_of_one_user_is_no_guessing():
+def test_a_crowd_of_one_user_is_no_guessing():
     """After a restart, all machines come at once, and their password has not been checked yet."""
     with member_with_real_bcrypt() as s:
         s.put("/a/x")
@@ -156,7 +156,7 @@ def a_crowd_of_one_user_is_no_guessing():
         assert statuses == [200] * len(crowd), statuses
 
 
-def the_longest_name_is_told():
+def test_the_longest_name_is_told():
     """An account of 256 bytes writes under its name, as any other; what it is made of breaks no line, nor a terminal."""
     with tempfile.TemporaryDirectory() as top, Member("--audit-log", os.path.join(top, "audit")) as s:
         for name in "n" * 256, 'a"b\n=\x1b[1m\x9b\u00e4':
@@ -172,7 +172,7 @@ def the_longest_name_is_told():
         assert r'user="a\"b\n=\x1b[1m\xc2\x9b\u00e4" '.replace(r"\u00e4", "\u00e4") in lines[1], lines
 
 
-def a_stop_while_passwords_wait():
+def test_a_stop_while_passwords_wait():
     """It does not last until all are proven, and breaks nothing."""
     with member_with_real_bcrypt() as s:
         make_accounts(s)
@@ -196,7 +196,7 @@ def watch_of(server, query, headers):
     return c
 
 
-def rights_that_are_taken_away():
+def test_rights_that_are_taken_away():
     """Each request is judged by the accounts of now, on an open connection too; a watch ends as a stream does when its
     right does, and tells nothing that was written afterwards."""
     json_type = {"Content-Type": "application/json"}
@@ -234,7 +234,7 @@ def rights_that_are_taken_away():
                 assert "watch.revoked" in f.read(), name
 
 
-def guests_when_auth_begins():
+def test_guests_when_auth_begins():
     """A watch of the time without accounts goes on as that of a guest, if a guest may; nobody has proven its password."""
     for flag, goes_on in (("open", True), ("closed", False)):
         with Member("--auth-guest", flag) as s:
@@ -250,7 +250,7 @@ def guests_when_auth_begins():
             unproven.close()
 
 
-def through_a_follower():
+def test_through_a_follower():
     """The same accounts on three members; each change through another one."""
     with Cluster(3, "--heartbeat-interval", "100", "--election-timeout", "1000") as cluster:
         cluster.start()
@@ -268,6 +268,4 @@ def through_a_follower():
 
 if __name__ == "__main__":
     quick_passwords.use()
-    sys.exit(run([restart_snapshot_and_backup, open_and_closed_guests, guessing_runs_out, the_longest_name_is_told, a_stop_while_passwords_wait, rights_that_are_taken_away,
-                  guests_when_auth_begins, through_a_follower, a_crowd_of_one_user_is_no_guessing,
-                  an_old_password_does_not_lock_out_the_new_one], sys.argv[1:]))
+    sys.exit(run())

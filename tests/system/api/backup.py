@@ -37,7 +37,7 @@ def shown(server):
     return re.sub(rb'"ttl":\d+', b"", body)
 
 
-def gives_the_same_server_again():
+def test_gives_the_same_server_again():
     with Member() as a, tempfile.TemporaryDirectory(prefix="copse-test-") as folder:
         for n in range(50):
             a.put("/app/%d" % n, "%%C3%%A4%d" % n)
@@ -56,7 +56,7 @@ def gives_the_same_server_again():
             assert a.ask("GET", past) == b.ask("GET", past), "the history is another one"
 
 
-def holds_what_was_acknowledged():
+def test_holds_what_was_acknowledged():
     acknowledged, stop = [], threading.Event()
 
     def write(server, number):
@@ -92,7 +92,7 @@ def holds_what_was_acknowledged():
             assert not missing, "acknowledged, and not in the backup: %s" % missing
 
 
-def cut_file_is_refused():
+def test_cut_file_is_refused():
     with Member() as a:
         for n in range(20):
             a.put("/%d" % n)
@@ -104,7 +104,7 @@ def cut_file_is_refused():
             assert done.returncode == 1, (cut[-100:], done)
 
 
-def refusals():
+def test_refusals():
     user = json.dumps({"user": "root", "password": "r"})
     with Member() as s:
         assert s.ask("PUT", "/v2/auth/users/root", user)[0] == 201
@@ -118,4 +118,4 @@ def refusals():
 
 
 if __name__ == "__main__":
-    sys.exit(run([gives_the_same_server_again, holds_what_was_acknowledged, cut_file_is_refused, refusals], sys.argv[1:]))
+    sys.exit(run())

@@ -74,7 +74,7 @@ def shown(server):
     return found
 
 
-def random_trees():
+def test_random_trees():
     for seed, (kind, other) in enumerate(kinds()):
         rng = random.Random(seed)
         with kind() as a, other() as b:
@@ -89,7 +89,7 @@ def random_trees():
                 assert (again["written"], again["refreshed"], again["deleted"]) == (0, 0, 0), again
 
 
-def hidden_directories_are_named():
+def test_hidden_directories_are_named():
     with Member() as a, Member() as b:
         put(a, "/app/_secret/x", value="1")
         put(a, "/app/y", value="2")
@@ -103,7 +103,7 @@ def hidden_directories_are_named():
         assert "Key not found" in client(a, "export", "/none", status=4)[1]
 
 
-def bytes_are_carried():
+def test_bytes_are_carried():
     """etcd cannot send them, and no server lists such names: those keys are named, and left alone."""
     for kind, _ in kinds()[:2]:
         with kind() as a, Member() as b:
@@ -118,7 +118,7 @@ def bytes_are_carried():
             assert client(b, "import", text=text)[0].startswith("0 written")
 
 
-def input_as_people_save_it():
+def test_input_as_people_save_it():
     with Member() as m:
         for key, value in ("/a/b", "é\U0001f600\r\n"), ("/a/long", "v" * 600000), ("/c", ""):
             put(m, key, value=value)
@@ -141,7 +141,7 @@ def input_as_people_save_it():
             assert m.get("/t") == encoding
 
 
-def many_keys_go_in_transactions():
+def test_many_keys_go_in_transactions():
     """Also deletions and keys with a ttl. Binary values go alone."""
     text = "".join('{"key":"/k%d","value":"%d","ttl":900}\n' % (n, n) for n in range(300)) + '{"key":"/k1b","value64":"/w=="}'
     with Member() as m:
@@ -152,7 +152,7 @@ def many_keys_go_in_transactions():
         assert (counts(out)["deleted"], requests.count("-X POST"), list(shown(m))) == (301, 3, ["/"]), out
 
 
-def the_past_is_exported():
+def test_the_past_is_exported():
     """Also after backup and restore."""
     with Member() as m:
         m.ask("PUT", "/v2/history/app")
@@ -169,7 +169,7 @@ def the_past_is_exported():
             assert exported(other, "--at", index, "/app") == then
 
 
-def only_the_rest_is_written():
+def test_only_the_rest_is_written():
     with Member() as a, Member() as b:
         for n in range(20):
             put(a, "/k%d" % n, value=n)
@@ -190,7 +190,7 @@ def only_the_rest_is_written():
         assert counts(client(b, "import", text=old)[0])["expired"] == 1
 
 
-def killed_half_way():
+def test_killed_half_way():
     """What an import leaves behind is no obstacle to the next one."""
     keys = 3000
     text = "".join('{"key":"/d%d/k%d","value":"%s"}\n' % (n % 50, n, "v" * 100) for n in range(keys)) + '{"exported":"/"}\n'
@@ -208,7 +208,7 @@ def killed_half_way():
         assert got["unchanged"] > 0 and len(shown(b)) == keys + 51, got
 
 
-def bad_input_changes_nothing():
+def test_bad_input_changes_nothing():
     """Each message says which line, and that nothing was written."""
     good = '{"key":"/new","value":"1"}\n'
     with Member() as b:
@@ -230,7 +230,7 @@ def bad_input_changes_nothing():
         assert b.index() == before
 
 
-def delete_stays_within():
+def test_delete_stays_within():
     """Only what a complete listing shows to be gone is deleted, and nothing that somebody has just written."""
     with Member() as a, Member() as b:
         put(a, "/app/x", value="1")
@@ -242,7 +242,7 @@ def delete_stays_within():
         assert b.ask("GET", "/v2/keys/app/_hidden/z")[0] == 200 and b.ask("GET", "/v2/keys/other")[0] == 200
 
 
-def refused_by_the_server():
+def test_refused_by_the_server():
     with Member() as b:
         lines = ['{"key":"/k%d","value":"1"}\n' % n for n in range(300)]
         lines[17] = '{"key":"/%s","value":"1"}\n' % ("x" * 17000)
@@ -257,14 +257,14 @@ def refused_by_the_server():
         client("http://127.0.0.1:%d" % b.port, "--username", "root:r", "import", text='{"key":"/denied","value":"1"}\n')
 
 
-def few_connections():
+def test_few_connections():
     """A server that refuses most of them gets its keys over the others."""
     text = "".join('{"key":"/k%d","value":"1"}\n' % n for n in range(2000))
     with Member("--max-connections", "20") as b:
         assert client(b, "import", text=text)[0].startswith("2000 written")
 
 
-def rights_to_one_directory():
+def test_rights_to_one_directory():
     """They suffice to copy it."""
     root = {"Authorization": "Basic cm9vdDpy"}
     for kind in {a for a, _ in kinds()}:
@@ -345,7 +345,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 MISSING = 404, {"errorCode": 100, "message": "Key not found", "cause": "/", "index": 1}
 
 
-def no_write_is_sent_twice():
+def test_no_write_is_sent_twice():
     """Kept connections end without an answer: nobody knows whether the write was made. Also through a proxy."""
     text = "".join('{"key":"/k%d","value":"1"}\n' % n for n in range(1000))
     for by_proxy in False, True:
@@ -357,14 +357,14 @@ def no_write_is_sent_twice():
             assert by_proxy == mock.seen[0].startswith(url), mock.seen[0]
 
 
-def response_without_a_body():
+def test_response_without_a_body():
     """It is complete although the connection stays open."""
     with Mock({"/v2/keys/k": MISSING}) as mock:
         mock.raw, mock.raw_closes = b"HTTP/1.1 204 No Content\r\n\r\n", False
         assert "status 204" in client(mock.url, "import", text='{"key":"/k","value":"1"}\n', status=4)[1]
 
 
-def refused_before_it_was_sent():
+def test_refused_before_it_was_sent():
     """A server may answer without reading a large value. It may then close the connection at once."""
     for lingers in True, False:
         with Mock({"/v2/keys/k": MISSING}) as mock:
@@ -376,7 +376,7 @@ def refused_before_it_was_sent():
             assert "status 413: large" in messages and len(mock.seen) == 1, (lingers, messages, mock.seen)
 
 
-def no_key_api():
+def test_no_key_api():
     """An empty copy of it would pass for a backup."""
     with Mock({"/v2/keys": (200, {"status": "up"})}) as mock:
         for command in "export", "import":
@@ -384,7 +384,7 @@ def no_key_api():
             assert out == "" and "not valid etcd cluster endpoint" in messages and not mock.seen, messages
 
 
-def keys_with_leases():
+def test_keys_with_leases():
     """They get the time that the lease is granted for. A cluster whose members are not all new has no leases."""
     tree = 200, {"node": {"dir": True, "nodes": [{"key": "/web1", "value": "", "modifiedIndex": 1},
                                                  {"key": "/web2", "value": "", "modifiedIndex": 2},
@@ -399,7 +399,7 @@ def keys_with_leases():
         client(mock.url, "export", status=4)
 
 
-def slow_listings_are_waited_for():
+def test_slow_listings_are_waited_for():
     """As long as the server says its version meanwhile."""
     asked = threading.Event()
 
@@ -420,8 +420,4 @@ def slow_listings_are_waited_for():
 
 if __name__ == "__main__":
     Member.program = plain_program()
-    sys.exit(run([random_trees, hidden_directories_are_named, bytes_are_carried, input_as_people_save_it, many_keys_go_in_transactions,
-                  the_past_is_exported, only_the_rest_is_written, killed_half_way,
-                  bad_input_changes_nothing, delete_stays_within, refused_by_the_server, few_connections, rights_to_one_directory,
-                  no_write_is_sent_twice, response_without_a_body, refused_before_it_was_sent, no_key_api,
-                  keys_with_leases, slow_listings_are_waited_for], sys.argv[1:]))
+    sys.exit(run())

@@ -29,7 +29,7 @@ def answers(sock, count):
     return found
 
 
-def no_addition_is_lost():
+def test_no_addition_is_lost():
     """Each client gets another number every time, and all of them together all numbers."""
     request = b"PATCH /v2/keys/n?raw&incr=1 HTTP/1.1\r\nHost: a\r\n\r\n"
     with Member() as server:
@@ -45,7 +45,7 @@ def no_addition_is_lost():
         assert sorted(found) == list(range(1, CLIENTS * EACH + 1)), (len(found), len(set(found)), max(found))
 
 
-def numbers_as_they_come():
+def test_numbers_as_they_come():
     big = 2 ** 63 - 1
     rows = [  # value before, number added, value after or the error
         (None, "5", "5"), (None, "-5", "-5"), ("5", "-7", "-2"), ("007", "1", "8"), ("+3", "%2B1", "4"), ("-0", "0", "0"),
@@ -68,7 +68,7 @@ def numbers_as_they_come():
                 assert answer["action"] == ("create" if before is None else "update")
 
 
-def time_to_live_stays():
+def test_time_to_live_stays():
     with Member() as server, Keys(server) as client:
         def patch(form):
             return client.ask("PATCH", "/n", form, FORM).json["node"]
@@ -79,7 +79,7 @@ def time_to_live_stays():
         assert patch(b"incr=1&ttl=2000")["expiration"] > first["expiration"]
 
 
-def what_patch_refuses():
+def test_what_patch_refuses():
     rows = [
         ("/n", b"incr=1&value=2", (), 400, 209), ("/n", b"incr=1&prevExist=true", (), 400, 209),
         ("/n", b"incr=1&prevValue=1", (), 400, 209), ("/n", b"incr=1&dir=true", (), 400, 209),
@@ -102,7 +102,7 @@ def what_patch_refuses():
         assert client.ask("GET", "/n?raw").body == b"1"
 
 
-def a_page_may_ask_for_it():
+def test_a_page_may_ask_for_it():
     """A browser asks before it sends a PATCH."""
     with Member("--cors", "http://page") as server, Keys(server) as client:
         ask = [("Origin", "http://page"), ("Access-Control-Request-Method", "PATCH")]
@@ -113,5 +113,4 @@ def a_page_may_ask_for_it():
 
 
 if __name__ == "__main__":
-    sys.exit(run([no_addition_is_lost, numbers_as_they_come, time_to_live_stays, what_patch_refuses, a_page_may_ask_for_it],
-                 sys.argv[1:]))
+    sys.exit(run())

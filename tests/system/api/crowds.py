@@ -51,7 +51,7 @@ def status_of(client):
         return 0
 
 
-def reads_of_the_past():
+def test_reads_of_the_past():
     def fill(value):
         for n in range(5):
             sets = [{"action": "set", "key": "/app/%d/%d/addr" % (n, i), "value": value} for i in range(4000)]
@@ -76,7 +76,7 @@ def reads_of_the_past():
             assert m.ask("GET", path % at).body.count(b'"old') == 20000
 
 
-def copies_of_a_large_value():
+def test_copies_of_a_large_value():
     read = {"action": "get", "key": "/d/large"}
     with member() as m:
         m.put("/d/a", "x" * 70000)
@@ -96,7 +96,7 @@ def copies_of_a_large_value():
             wait_for(lambda request=request: LARGE in m.try_ask(*request).text, "no room again")
 
 
-def lists_of_leases():
+def test_lists_of_leases():
     with member() as m, Client(m.url, keep=True) as client:
         for n in range(200):
             assert client.ask("POST", "/v2/leases/%s%d" % ("l" * 12000, n), "ttl=9999").status == 201
@@ -105,7 +105,7 @@ def lists_of_leases():
         assert len(wait_for(lambda: m.read("/v2/leases"), "no room again")["leases"]) == 200
 
 
-def clients_that_connect_and_then_all_ask():
+def test_clients_that_connect_and_then_all_ask():
     """The buffer of a connection is touched only by its first request."""
     needs_files(4000)
     with member(64) as m:
@@ -114,7 +114,7 @@ def clients_that_connect_and_then_all_ask():
         wait_for(m.is_healthy, "no room again")
 
 
-def watchers_leave_room_for_writers():
+def test_watchers_leave_room_for_writers():
     """They are more than one daemon of libmicrohttpd takes. The further daemons end after them."""
     needs_files(1400)
     with member(64) as m, contextlib.ExitStack() as stack:
@@ -135,5 +135,4 @@ def watchers_leave_room_for_writers():
 
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    sys.exit(run([reads_of_the_past, copies_of_a_large_value, lists_of_leases, clients_that_connect_and_then_all_ask,
-                  watchers_leave_room_for_writers], sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

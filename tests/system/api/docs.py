@@ -48,11 +48,11 @@ def check_links(documents):
     assert seen > 3
 
 
-def links_lead_somewhere():
+def test_links_lead_somewhere():
     check_links(DOCUMENTS)
 
 
-def installed_links_lead_somewhere():
+def test_installed_links_lead_somewhere():
     env = {k: v for k, v in os.environ.items() if not k.startswith("MAKE")}
     with tempfile.TemporaryDirectory(prefix="copse-install-") as root:
         done = subprocess.run(["make", "-C", os.environ["TOP_BUILDDIR"], "install-data", "DESTDIR=" + root], env=env, text=True,
@@ -61,7 +61,7 @@ def installed_links_lead_somewhere():
         check_links(glob.glob(os.path.join(root, "**", "*.md"), recursive=True))
 
 
-def named_files_exist():
+def test_named_files_exist():
     """What a document names as `doc/x`, `examples/y` ... is in the tree; what it names as page(1) is in man/."""
     for path in DOCUMENTS:
         text = re.sub(r"^```.*?^```", "", read(path), flags=re.M | re.S)
@@ -76,7 +76,7 @@ def named_files_exist():
             assert os.path.exists(os.path.join(TOP, "man", name + ".1")), (path, name)
 
 
-def tour_is_true():
+def test_tour_is_true():
     """It names each group and folder of src/, and the files that it names are there."""
     tour = read(os.path.join(TOP, "doc", "tour.md"))
     for folder in glob.glob("*/*/", root_dir=os.path.join(TOP, "src")):
@@ -86,7 +86,7 @@ def tour_is_true():
         assert os.path.exists(os.path.join(TOP, "src", name)) or os.path.exists(os.path.join(TOP, name)), name
 
 
-def warnings_say_what_to_do():
+def test_warnings_say_what_to_do():
     """Each warning and error of the server has a remedy, or is in repair.md. All that is listed there exists."""
     source = "".join(map(read, glob.glob(os.path.join(TOP, "src", "**", "*.c"), recursive=True)))
     listed = set(re.findall(r"`([a-z]+\.[a-z_]+)`", read(os.path.join(TOP, "doc", "repair.md")).split("## Server messages")[1]))
@@ -127,7 +127,7 @@ def run_page(path):
         return len(steps), wrong
 
 
-def pages_give_what_they_say():
+def test_pages_give_what_they_say():
     seen = 0
     with concurrent.futures.ThreadPoolExecutor(2) as pool:  # they mostly wait
         ran = list(pool.map(run_page, DOCUMENTS))
@@ -139,7 +139,7 @@ def pages_give_what_they_say():
     assert seen > 8
 
 
-def all_flags_of_etcd_are_known():
+def test_all_flags_of_etcd_are_known():
     def flags(*words):
         done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S)
         return set(re.findall(r"^ *--([a-z0-9-]+)", done.stdout, re.M))
@@ -150,5 +150,4 @@ def all_flags_of_etcd_are_known():
 
 
 if __name__ == "__main__":
-    sys.exit(run([links_lead_somewhere, installed_links_lead_somewhere, named_files_exist, tour_is_true, warnings_say_what_to_do,
-                  all_flags_of_etcd_are_known, pages_give_what_they_say], sys.argv[1:]))
+    sys.exit(run())

@@ -95,7 +95,7 @@ def check(server, table, wanted, last=LAST, may_refuse=False):
     assert not wrong, "wanted %r, got %s" % (wanted, "; ".join(wrong))
 
 
-def targets():
+def test_targets():
     with Member() as s:
         s.put("/a")
         check(s, [(t, get(t)) for t in (
@@ -111,7 +111,7 @@ def targets():
         check(s, [("NUL", get(b"/v2/keys/a\0b"))], [] if NEWER else [400], may_refuse=True)
 
 
-def methods():
+def test_methods():
     with Member() as s:
         for method in b"get", b"FOO", b"PATCH", b"TRACE", b"PRI", b"M" * 2000:
             check(s, [(method[:8], get(b"/v2/keys/", method=method)), (method[:8], get(b"/version", method=method))], [405, 200])
@@ -124,7 +124,7 @@ def methods():
         assert statuses(answers(s, get(b"/version") + b"WORD\r\n\r\n")) == [200]
 
 
-def hosts_and_headers():
+def test_hosts_and_headers():
     with Member() as s:
         for reason, headers in ((b": missing required Host header", (b"", b"X: Host\r\n")),
                                 (b": too many Host headers", (HOST + HOST, HOST + b"hOST: b\r\n")),
@@ -141,7 +141,7 @@ def hosts_and_headers():
         check(s, [("a NUL in a name", get(b"/version", HOST + b"X\0Y: v\r\n"))], [400])
 
 
-def connections_that_end():
+def test_connections_that_end():
     with Member() as s:
         for h in b"close", b"x, Close", b"keep-alive\r\nConnection: close":
             check(s, [(h, get(b"/version", HOST + b"Connection: " + h + b"\r\n"))], [200])
@@ -155,7 +155,7 @@ def connections_that_end():
         check(s, [(v, get(b"/version", version=v)) for v in (b"http/1.1", b"HTTP/11", b"HTTP/1", b"")], [400])
 
 
-def where_a_body_ends():
+def test_where_a_body_ends():
     """What one side takes for a body must not be a request to the other."""
     chunks = b"7\r\nvalue=1\r\n0\r\n\r\n"
     chunked = b"Transfer-Encoding: chunked\r\n"
@@ -189,13 +189,13 @@ def with_tls(server):
     return server
 
 
-def http_and_https_on_one_address():
+def test_http_and_https_on_one_address():
     with with_tls(Member()) as s:
         assert statuses(answers(s, put(b"Content-Length: 7\r\n", b"value=1") + LAST, tls=True)) == [201, 200]
         assert s.get("/f") == "1"
 
 
-def a_body_never_runs_as_a_request():
+def test_a_body_never_runs_as_a_request():
     inner = get(b"/v2/keys/kept", method=b"DELETE")
     length = b"Content-Length: %d\r\n" % len(inner)
     folded = [put(length.replace(b": ", b":\r\n "), inner), put(length.replace(b": ", b":\n\t"), inner),
@@ -220,7 +220,7 @@ def a_body_never_runs_as_a_request():
 FALSE_ENDS = b"\0\n", b":\n", b"X: y\n\0\r\n", b"X: y\n\0\0\n"
 
 
-def a_line_without_a_name_ends_no_head():
+def test_a_line_without_a_name_ends_no_head():
     """It is skipped or refused. The body stays a body."""
     if not NEWER:
         raise Skipped("libmicrohttpd 0.9 has this fault: see doc/security.md")
@@ -255,15 +255,15 @@ def passes_no_false_end_on(command, configuration):
                 assert (status, s.get("/kept"), s.node("/f")) == (400, "x", None), (line, status)
 
 
-def nginx_passes_no_false_end_on():
+def test_nginx_passes_no_false_end_on():
     passes_no_false_end_on("nginx -p . -c conf -e stderr".split(), lambda port, s: NGINX % (port, s.url))
 
 
-def haproxy_passes_no_false_end_on():
+def test_haproxy_passes_no_false_end_on():
     passes_no_false_end_on("haproxy -f conf".split(), lambda port, s: HAPROXY % (port, s.port))
 
 
-def trailers_do_not_run_as_a_request():
+def test_trailers_do_not_run_as_a_request():
     start = put(b"Transfer-Encoding: chunked\r\n", b"7\r\nvalue=1\r\n0\r\n")
     inner = get(b"/v2/keys/kept?a:b", method=b"DELETE")
     with with_tls(Member()) as s, Proxy(of=[s]) as proxy:
@@ -277,7 +277,7 @@ def trailers_do_not_run_as_a_request():
                 assert statuses(answers(server, start + lines + b"\r\n" + LAST, tls=tls)) == [200, 200], lines
 
 
-def behind_nginx_with_only_proxy_pass():
+def test_behind_nginx_with_only_proxy_pass():
     needs("nginx")
     with Member() as s, Proxy(of=[s]) as proxy:
         for server in s, proxy:
@@ -296,7 +296,7 @@ def behind_nginx_with_only_proxy_pass():
                         assert got.status == status, (site, got)
 
 
-def refused_waits_are_counted():
+def test_refused_waits_are_counted():
     with Member("--max-watchers", "1") as s, s.connect() as first:
         first.sendall(get(b"/v2/keys/w?wait=true"))
         assert statuses(first.recv(4096)) == [200]
@@ -304,7 +304,7 @@ def refused_waits_are_counted():
         assert 'etcd_http_failed_total{code="503",method="GET"} 1\n' in s.ask("GET", "/metrics").text
 
 
-def expectations():
+def test_expectations():
     with Member() as s:
         s.put("/f")
         check(s, [("continue", put(b"Content-Length: 7\r\nExpect: 100-Continue\r\n", b"value=1"))],
@@ -314,7 +314,7 @@ def expectations():
         check(s, [("too long", put(b"Content-Length: 70000000\r\nExpect: 100-continue\r\n"))], [400], b"")
 
 
-def half_closed():
+def test_half_closed():
     with with_tls(Member()) as s:
         s.put("/f")
         assert statuses(answers(s, get(b"/version"), half=True)) == [200]
@@ -326,7 +326,7 @@ def half_closed():
             assert statuses(got) == [200] * 5 and b'"value":"x"' in got and b'"action":"sync"' in got, got
 
 
-def answers_before_what_is_malformed():
+def test_answers_before_what_is_malformed():
     """Each request before it has its answer, whole, however large it is and however much lies behind."""
     rest = b"x" * 300000
     bad = {
@@ -356,7 +356,7 @@ def answers_before_what_is_malformed():
                 assert before == "write" or got.count(b"v") >= 3000000, where
 
 
-def a_request_that_is_refused_twice():
+def test_a_request_that_is_refused_twice():
     """The library then closes the connection, and does not report the end of the request."""
     twice = [put(b"Cookie: a=%s\r\nContent-Length: seven\r\n" % (b"v" * n)) for n in (9000, 16000, 100000)]
     if NEWER:
@@ -368,7 +368,7 @@ def a_request_that_is_refused_twice():
                 assert statuses(answers(server, LAST)) == [200]
 
 
-def chunks_with_extensions():
+def test_chunks_with_extensions():
     with Member() as s:
         body = b'6;x=y\r\nvalue=\r\n3;a;b="c"\r\nabc\r\n0;last\r\n\r\n'
         got = statuses(answers(s, put(b"Transfer-Encoding: chunked\r\n", body) + LAST))
@@ -379,12 +379,12 @@ def chunks_with_extensions():
             check(s, [(end, put(b"Transfer-Encoding: chunked\r\n", b"7;a%svalue=1\r\n0\r\n\r\n" % end)) for end in (b"\n", b"\rb\r\n")], [400])
 
 
-def lines_that_end_in_lf_alone():
+def test_lines_that_end_in_lf_alone():
     with Member() as s:
         check(s, [("as from nc", put(b"Content-Length: 7\r\n", b"value=1").replace(b"\r", b""))], [201, 200])
 
 
-def a_refusal_goes_to_its_own_client():
+def test_a_refusal_goes_to_its_own_client():
     """The server is stopped for a moment, so that it reads both clients in one round."""
     with Member("--workers", "1") as s:
         for headers in b"Cookie: " + b"c=1; " * 900 + b"d=1\r\n", b"X: 1\r\n" * 900:
@@ -402,17 +402,11 @@ def a_refusal_goes_to_its_own_client():
                 assert answer_of(correct)[0] == 200
 
 
-def the_old_flag_for_the_parser_is_accepted():
+def test_the_old_flag_for_the_parser_is_accepted():
     with Member("--libmicrohttpd-only") as s:
         s.put("/a")
         s.logs("option.no_effect flag=libmicrohttpd-only")
 
 
-TESTS = [targets, methods, hosts_and_headers, connections_that_end, where_a_body_ends, expectations, half_closed,
-         answers_before_what_is_malformed, http_and_https_on_one_address, a_body_never_runs_as_a_request, refused_waits_are_counted,
-         a_line_without_a_name_ends_no_head, trailers_do_not_run_as_a_request, behind_nginx_with_only_proxy_pass,
-         nginx_passes_no_false_end_on, haproxy_passes_no_false_end_on, a_request_that_is_refused_twice, chunks_with_extensions,
-         lines_that_end_in_lf_alone, a_refusal_goes_to_its_own_client, the_old_flag_for_the_parser_is_accepted]
-
 if __name__ == "__main__":
-    sys.exit(run(TESTS, sys.argv[1:]))
+    sys.exit(run())

@@ -35,7 +35,7 @@ def counts(result):
     return [result[name] for name in ("written", "deleted", "skipped", "remaining")]
 
 
-def rules():
+def test_rules():
     with Member() as server:
         before = server.put("/app/k", "x" * 1000)
         assert history(server, "GET", "/app") == {"rules": [], "changes": [], "more": False}
@@ -60,7 +60,7 @@ def rules():
         assert history(server, "DELETE", "/app") == {"rule": None} and history(server, "GET", "/app")["rules"] == []
 
 
-def mistakes_change_nothing():
+def test_mistakes_change_nothing():
     with Member() as server:
         keep(server)
         index = server.put("/app/k")
@@ -79,7 +79,7 @@ def mistakes_change_nothing():
         assert history(server, "POST", "/app", headers={"If-Match": '"%d"' % index})["undone"] == index
 
 
-def changes_and_their_users():
+def test_changes_and_their_users():
     with Member() as server, Proxy(of=[server]) as proxy:
         server.enable_accounts(ann=(["/app/*"], ["/app/*"]), guest=(["/app/db/*"], []))
         ann, guest = Client(proxy.url, "ann:annpw"), Client(proxy.url)
@@ -99,7 +99,7 @@ def changes_and_their_users():
         assert history(ann, "GET", "/app")["changes"][0]["user"] == "ann"
 
 
-def reads_by_index_and_time():
+def test_reads_by_index_and_time():
     with Member() as server, concurrent.futures.ThreadPoolExecutor() as pool:
         keep(server)
         first, second = server.put("/app/k", "1&ttl=600"), server.put("/app/k", "2")
@@ -116,7 +116,7 @@ def reads_by_index_and_time():
         assert future.result() == "3"
 
 
-def expiry_is_a_change():
+def test_expiry_is_a_change():
     with Member() as server:
         keep(server)
         index = server.put("/app/k", "brief&ttl=1")
@@ -126,7 +126,7 @@ def expiry_is_a_change():
         assert counts(history(server, "POST", "/app", "to=%d" % (server.index() - 1))) == [0, 0, 1, 0]
 
 
-def ranges_of_names():
+def test_ranges_of_names():
     with Member() as server:
         def check(when):
             for query, names in (("prefix=a", "a ab ac"), ("before=/app/ac", "a ab"), ("prefix=a&after=/app/a&limit=1", "ab"),
@@ -142,7 +142,7 @@ def ranges_of_names():
         assert error_of(server, "GET", "/v2/keys/app?prefix=a/b") == error_of(server, "GET", "/v2/keys/app?before=/b") == 209
 
 
-def rollback_spares_temporary_keys():
+def test_rollback_spares_temporary_keys():
     with Member() as server:
         keep(server)
         server.put("/app/ended", "x&ttl=600")
@@ -157,7 +157,7 @@ def rollback_spares_temporary_keys():
         assert history(server, "POST", "/app")["undone"] == done["index"] and server.get("/app/k") == "new"
 
 
-def rollback_in_steps():
+def test_rollback_in_steps():
     with Member() as server:
         put_many(server, ["/app/k%d" % i for i in range(4096)])
         server.put("/app/last")
@@ -170,7 +170,7 @@ def rollback_in_steps():
         assert steps == [[4096, 0, 0, 1], [1, 0, 0, 0]] and len(server.node("/app")["nodes"]) == 4097, steps
 
 
-def rollback_skips_a_key_too_long_to_name():
+def test_rollback_skips_a_key_too_long_to_name():
     with Member("--max-head-bytes", "32768") as server:
         keep(server)
         server.put("/app/k", "old")
@@ -179,7 +179,7 @@ def rollback_skips_a_key_too_long_to_name():
         assert counts(history(server, "POST", "/app")) == [1, 0, 1, 0] and server.get("/app/k") == "old"
 
 
-def a_dry_run_is_not_audited():
+def test_a_dry_run_is_not_audited():
     with tempfile.TemporaryDirectory() as top:
         with Member("--audit-log", top + "/audit", "--log-format", "json") as server:
             keep(server)
@@ -190,7 +190,7 @@ def a_dry_run_is_not_audited():
         assert [(line.get("action"), line.get("key")) for line in lines if line["method"] == "POST"] == [("delete", "/app")]
 
 
-def compaction_during_a_large_read():
+def test_compaction_during_a_large_read():
     value = "x" * (1 << 20)
     with Member() as server:
         keep(server)
@@ -204,8 +204,4 @@ def compaction_during_a_large_read():
 
 
 if __name__ == "__main__":
-    sys.exit(run([rules, mistakes_change_nothing, changes_and_their_users, reads_by_index_and_time,
-                  expiry_is_a_change, ranges_of_names,
-                  rollback_spares_temporary_keys, rollback_in_steps, rollback_skips_a_key_too_long_to_name,
-                  a_dry_run_is_not_audited,
-                  compaction_during_a_large_read], sys.argv[1:], jobs=2))
+    sys.exit(run(jobs=2))

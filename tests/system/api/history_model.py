@@ -98,7 +98,7 @@ def settle(members):
         m.insist("/elsewhere", "x")
 
 
-def past_equals_copies():
+def test_past_equals_copies():
     with Cluster(3, "--snapshot-count", "500", "--election-timeout", "2000") as cluster:
         cluster.start()
         settle(cluster.all)
@@ -138,4 +138,4 @@ def past_equals_copies():
 
 
 if __name__ == "__main__":
-    sys.exit(run([past_equals_copies], sys.argv[1:]))
+    sys.exit(run())

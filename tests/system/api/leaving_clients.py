@@ -63,20 +63,20 @@ def come_and_leave(server, connect):
     server.put("/k")
 
 
-def without_tls():
+def test_without_tls():
     with TlsServer() as server:
         come_and_leave(server, server.connect)
         wait_for(lambda: server.connections() == 1, "the connections do not end")
 
 
-def over_tls():
+def test_over_tls():
     with TlsServer() as server:
         context = server.context()
         come_and_leave(server, lambda: server.tls(context))
         wait_for(lambda: server.connections() == 1, "the connections do not end")
 
 
-def through_the_proxy():
+def test_through_the_proxy():
     server = TlsServer()
     server.flags += ["--advertise-client-urls", server.url]
     with server, Proxy(of=[server]) as proxy:
@@ -87,6 +87,6 @@ def through_the_proxy():
 if __name__ == "__main__":
     try:
         make(os.path.join(here, "ours"))
-        sys.exit(run([without_tls, over_tls, through_the_proxy], sys.argv[1:]))
+        sys.exit(run())
     finally:
         remove_certificates()

@@ -62,7 +62,7 @@ def headers_head(size, count):
     return b"GET /version HTTP/1.1\r\nHost: a\r\n" + b"".join(lines) + b"\r\n"
 
 
-def heads():
+def test_heads():
     for flags, limit in ([], HEAD), (["--max-head-bytes", "2048"], 2048), (["--max-head-bytes", "1048576"], 1048576):
         with Member(*flags) as s:
             at = 404 if limit - len("/v2/keys") < PATH else 414  # no such key, or longer than a key can be
@@ -76,7 +76,7 @@ def heads():
                 same(answer_to(s, headers_head(3 * limit, count)), 431, "%d headers, three times that" % count)
 
 
-def too_long_says_what_to_do():
+def test_too_long_says_what_to_do():
     """Beyond the buffer of the connection, libmicrohttpd refuses with a page of its own."""
     with Member() as s, contextlib.ExitStack() as stack:
         for i in range(5):  # others on the same worker, and one in the middle of its head
@@ -103,7 +103,7 @@ def too_long_says_what_to_do():
         same(head_of(c)[0], 200, "a head that came in pieces")
 
 
-def heads_never_meet_silence():
+def test_heads_never_meet_silence():
     with Member() as s:
         for size in range(HEAD - 700, HEAD + 6300, 61):
             want = 404 if size <= HEAD else 431
@@ -113,7 +113,7 @@ def heads_never_meet_silence():
             same(got, 200 if size <= HEAD else 431, "headers of %d" % size)
 
 
-def a_long_target_that_is_redirected():
+def test_a_long_target_that_is_redirected():
     with Member() as s:
         for n in 1000, 5000, 8000, HEAD - 200:
             for byte in b"k", b"\xc3":
@@ -124,7 +124,7 @@ def a_long_target_that_is_redirected():
 # ---- keys, forms, bodies
 
 
-def keys():
+def test_keys():
     with Member("--max-head-bytes", "65536") as s:
         longest = "/" + "k" * (PATH - 1)
         same(s.ask("PUT", "/v2/keys" + longest, "value=x")[0], 201, "path at the limit")
@@ -148,7 +148,7 @@ def keys():
         same(s.ask("GET", "/v2/keys/?recursive=true")[0], 200)
 
 
-def parameters():
+def test_parameters():
     with Member("--max-head-bytes", "65536") as s:
         path = "/v2/keys/p"
         same(s.ask("PUT", path, "a=b&" * (PARAMS - 1) + "value=v")[0], 201, "form at the limit")
@@ -162,7 +162,7 @@ def parameters():
         same(s.ask("PUT", path, "&" * 3 * PARAMS + "value=v")[0], 200, "nothing between two & is no parameter")
 
 
-def bodies():
+def test_bodies():
     with Member() as s:
         path, name = "/v2/keys/b", len("value=")
         status, body = s.ask("PUT", path, "value=" + "v" * (FORM - name))
@@ -198,7 +198,7 @@ def bodies():
         same(len(json.loads(s.ask("GET", path)[1])["node"]["value"]), FORM - name, "the key is as it was")
 
 
-def replies_in_little_memory():
+def test_replies_in_little_memory():
     """In a container of 64 MB they may have a quarter of that, but one is always possible."""
     with tempfile.TemporaryDirectory() as d:
         for name in "memory.max", "memory/memory.limit_in_bytes":
@@ -223,7 +223,7 @@ def replies_in_little_memory():
 # ---- how many
 
 
-def connections():
+def test_connections():
     count = 20
     with Member("--max-connections", str(count)) as s:
         open_ones = []
@@ -248,7 +248,7 @@ def connections():
             c.close()
 
 
-def few_descriptors():
+def test_few_descriptors():
     """However many clients there are, the log finds one for its next file."""
     for limit in 64, 110:
         def limit_files():
@@ -268,7 +268,7 @@ def few_descriptors():
                 c.close()
 
 
-def connections_that_watch():
+def test_connections_that_watch():
     """A watch keeps its place among the connections, whatever becomes of its socket, and gives it back once."""
     count = 8
     with Member("--max-connections", str(count)) as s:
@@ -307,7 +307,7 @@ def connections_that_watch():
         writer.close()
 
 
-def watchers():
+def test_watchers():
     count = 5
     with Member("--max-watchers", str(count)) as s:
         open_ones = [open_watch(s, "/w") for _ in range(count)]
@@ -338,7 +338,7 @@ def watchers():
             c.close()
 
 
-def watches_at_once():
+def test_watches_at_once():
     """Many ask at one moment, of all workers: no more get one than may."""
     count = 20
     with Member("--max-watchers", str(count)) as s:
@@ -351,7 +351,7 @@ def watches_at_once():
             c.close()
 
 
-def history():
+def test_history():
     """The index a watch may begin at: events and bytes, and always the newest event."""
 
     def first_of(s, index):
@@ -379,8 +379,5 @@ def history():
         same(first_of(s, first), first, "no bound in bytes")
 
 
-TESTS = [heads, too_long_says_what_to_do, heads_never_meet_silence, a_long_target_that_is_redirected, keys, parameters, bodies, replies_in_little_memory,
-         connections, few_descriptors, connections_that_watch, watchers, watches_at_once, history]
-
 if __name__ == "__main__":
-    sys.exit(run(TESTS, sys.argv[1:]))
+    sys.exit(run())

@@ -37,7 +37,7 @@ def started(port, *flags):
     return s
 
 
-def a_wildcard_is_both_families():
+def test_a_wildcard_is_both_families():
     for urls in "http://0.0.0.0:P/", "http://[::]:P/", "http://0.0.0.0:P/,http://[::]:P/", "http://[::]:P/,http://127.0.0.1:P/":
         if not has_ipv6() and "," in urls:
             continue
@@ -47,7 +47,7 @@ def a_wildcard_is_both_families():
             assert "listen.one_family" not in s.log()
 
 
-def the_other_family_may_be_taken():
+def test_the_other_family_may_be_taken():
     if not has_ipv6():
         return
     with socket.socket(socket.AF_INET6) as other:
@@ -60,7 +60,7 @@ def the_other_family_may_be_taken():
             assert "listen.one_family host=0.0.0.0 port=%d not=IPv6" % port in s.log(), s.log()
 
 
-def the_same_address_twice_is_one():
+def test_the_same_address_twice_is_one():
     one = "http://127.0.0.1:P/"
     for flags in ((one + "," + one,), ("http://0.0.0.0:P/," + one,), (one + ",http://0.0.0.0:P/",),
                   (one, "--listen-metrics-urls", one), ("http://0.0.0.0:P/", "--listen-metrics-urls", one)):
@@ -73,7 +73,7 @@ def the_same_address_twice_is_one():
         s.put("/a")
 
 
-def what_cannot_work_is_named():
+def test_what_cannot_work_is_named():
     one = "http://127.0.0.1:P/"
     for flags in ((one, "--listen-peer-urls", "http://0.0.0.0:P/"), (one, "--listen-metrics-urls", "http://0.0.0.0:P/"),
                   (one, "--listen-peer-urls", one)):
@@ -89,5 +89,4 @@ def what_cannot_work_is_named():
 
 
 if __name__ == "__main__":
-    sys.exit(run([a_wildcard_is_both_families, the_other_family_may_be_taken, the_same_address_twice_is_one,
-                  what_cannot_work_is_named], sys.argv[1:]))
+    sys.exit(run())

@@ -15,7 +15,7 @@ from lib.harness import answer_of, ended, head_of, open_watch, run, wait_for
 from lib.member import Member
 
 
-def bodies_together():
+def test_bodies_together():
     """What all clients send at a time has a bound: the one beyond it is told, and others are served."""
     together, small, each = 268435456, 65536, FORM - 1000
     with Member() as s, contextlib.ExitStack() as stack:
@@ -38,7 +38,7 @@ def bodies_together():
         wait_for(lambda: s.ask("PUT", "/v2/keys/b", "value=" + "v" * each)[0] == 200, "room again")
 
 
-def replies_together():
+def test_replies_together():
     """What is kept for clients that do not read has the same bound. That they are cut is in slow.py."""
     together, each = 268435456, 3000000
     with Member() as s, contextlib.ExitStack() as stack:
@@ -64,7 +64,7 @@ def replies_together():
         same("http.library" in s.log(), False, "in the log")
 
 
-def free_memory_is_returned_at_growth():
+def test_free_memory_is_returned_at_growth():
     """Abandoned uploads leave gaps between the watchers that stay. A larger one does not fit there, and must not come on top."""
     def upload(body_bytes):
         c = stack.enter_context(s.connect())
@@ -85,4 +85,4 @@ def free_memory_is_returned_at_growth():
 
 
 if __name__ == "__main__":
-    sys.exit(run([bodies_together, replies_together, free_memory_is_returned_at_growth], sys.argv[1:]))
+    sys.exit(run())

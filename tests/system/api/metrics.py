@@ -48,7 +48,7 @@ def scrape(server):
     return parse(body.decode())[0]
 
 
-def figures_follow_requests():
+def test_figures_follow_requests():
     with Member() as s:
         before = scrape(s)
         s.put("/a")
@@ -83,7 +83,7 @@ def figures_follow_requests():
         assert abs(time.time() - after["process_start_time_seconds", None]) < 3600
 
 
-def refused_hosts_are_named():
+def test_refused_hosts_are_named():
     with Member("--host-whitelist", "127.0.0.1") as s:
         assert s.ask("GET", "/v2/keys/", headers={"Host": "evil.example"})[0] == 421
         assert s.ask("GET", "/v2/keys/")[0] == 200
@@ -92,7 +92,7 @@ def refused_hosts_are_named():
         assert ("copse_http_replies_total", 'code="other"') not in after
 
 
-def watches_are_counted():
+def test_watches_are_counted():
     with Member() as s:
         w = open_watch(s, "/w")
         wait_for(lambda: scrape(s)["etcd_debugging_store_watchers", None] == 1, "a watch that is counted")
@@ -104,7 +104,7 @@ def watches_are_counted():
         w.close()
 
 
-def well():
+def test_well():
     with Member() as s:
         assert s.ask("GET", "/livez") == (200, b"ok\n")
         assert s.ask("GET", "/readyz") == (200, b"ok\n")
@@ -116,7 +116,7 @@ def well():
         assert s.ask("PUT", "/livez")[0] == 405
 
 
-def load_balancers_may_ask_with_head():
+def test_load_balancers_may_ask_with_head():
     with Member() as s:
         for path in "/health", "/livez", "/readyz", "/readyz?verbose":
             answers = []
@@ -126,7 +126,7 @@ def load_balancers_may_ask_with_head():
             assert answers[0] == answers[1], answers
 
 
-def own_address():
+def test_own_address():
     port = free_port()
     with Member("--listen-metrics-urls", "http://127.0.0.1:%d" % port) as s:
         clients = s.port
@@ -143,7 +143,7 @@ def own_address():
         assert s.ask("GET", "/version")[0] == 200
 
 
-def contrib_names_what_is_there():
+def test_contrib_names_what_is_there():
     with Member() as s:
         s.ask("GET", "/v2/keys/none")
         body = s.ask("GET", "/metrics")[1].decode()
@@ -166,7 +166,7 @@ def contrib_names_what_is_there():
             subprocess.run(["promtool", "check", "rules", rules], check=True, stdout=subprocess.DEVNULL)
 
 
-def promtool_accepts_the_metrics_of_peers():
+def test_promtool_accepts_the_metrics_of_peers():
     needs("promtool")
     with Cluster(2) as g:
         g.start()
@@ -176,6 +176,4 @@ def promtool_accepts_the_metrics_of_peers():
 
 
 if __name__ == "__main__":
-    sys.exit(run([figures_follow_requests, refused_hosts_are_named, watches_are_counted, well,
-                  load_balancers_may_ask_with_head, own_address,
-                  contrib_names_what_is_there, promtool_accepts_the_metrics_of_peers], sys.argv[1:]))
+    sys.exit(run())

@@ -181,7 +181,7 @@ def listen_with_tls(server):
     return urls
 
 
-def to_the_client_urls():
+def test_to_the_client_urls():
     for head_limit in HEAD, 2048:
         member = Member("--workers", "1", "--max-head-bytes", str(head_limit))
         urls = listen_with_tls(member)
@@ -189,7 +189,7 @@ def to_the_client_urls():
             bears_odd_requests(member, member, urls, head_limit)
 
 
-def to_the_peer_urls():
+def test_to_the_peer_urls():
     member = Member()
     urls = [member.peer, free_url().replace("http:", "https:")]
     member.flags += ["--peer-auto-tls", "--listen-peer-urls", ",".join(urls)]
@@ -197,7 +197,7 @@ def to_the_peer_urls():
         bears_odd_requests(member, member, urls, PEER_HEAD, has_keys=False)
 
 
-def to_the_proxy():
+def test_to_the_proxy():
     with Member() as member:
         proxy = Proxy(of=[member])
         urls = listen_with_tls(proxy)
@@ -205,7 +205,7 @@ def to_the_proxy():
             bears_odd_requests(proxy, member, urls, HEAD)
 
 
-def the_largest_write_has_room_for_its_response():
+def test_the_largest_write_has_room_for_its_response():
     """Searches for the size at which each kind is refused, and tries the sizes after it."""
     def is_served(url, name, size):
         write = Write()
@@ -225,7 +225,7 @@ def the_largest_write_has_room_for_its_response():
         is_answered_or_not_made(member, results)
 
 
-def the_cookies_of_a_browser_are_served():
+def test_the_cookies_of_a_browser_are_served():
     browser = {"Header-Name-%d" % i: "x" * 35 for i in range(12)}
     with Member() as member, Proxy(of=[member]) as proxy:
         member.put("/a")
@@ -237,7 +237,7 @@ def the_cookies_of_a_browser_are_served():
         assert refusal.status == 431 and "cookies, or raise --max-head-bytes" in refusal.text, refusal
 
 
-def a_chunk_line_that_fills_the_buffer_ends_its_connection():
+def test_a_chunk_line_that_fills_the_buffer_ends_its_connection():
     """The client stays, and the time limit is far away."""
     member, write = Member("--idle-timeout", "1h"), Write()
     urls = listen_with_tls(member)
@@ -249,7 +249,7 @@ def a_chunk_line_that_fills_the_buffer_ends_its_connection():
         comes_to_rest(member)
 
 
-def a_handshake_that_waits_costs_no_time():
+def test_a_handshake_that_waits_costs_no_time():
     member, hello = Member(), ssl.MemoryBIO()
     secure = Client(listen_with_tls(member)[1])
     with contextlib.suppress(ssl.SSLWantReadError):
@@ -268,7 +268,7 @@ def a_handshake_that_waits_costs_no_time():
         wait_for(rests_before_the_time_limit, "it rests only after the handshake has timed out")
 
 
-def a_refusal_before_any_callback_is_not_lost_to_a_reset():
+def test_a_refusal_before_any_callback_is_not_lost_to_a_reset():
     with Member() as member, connect(member.url) as s:
         s.sendall(b"GET /".ljust(HEAD + EXTRA, b"k"))
         assert s.recv(1, socket.MSG_PEEK)
@@ -278,7 +278,4 @@ def a_refusal_before_any_callback_is_not_lost_to_a_reset():
 
 
 if __name__ == "__main__":
-    sys.exit(run([to_the_client_urls, to_the_peer_urls, to_the_proxy, the_largest_write_has_room_for_its_response,
-                  the_cookies_of_a_browser_are_served, a_chunk_line_that_fills_the_buffer_ends_its_connection,
-                  a_handshake_that_waits_costs_no_time, a_refusal_before_any_callback_is_not_lost_to_a_reset],
-                 sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

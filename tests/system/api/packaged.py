@@ -122,7 +122,7 @@ class Packaged(Member):
 
 # ---- what the user sets is what runs ----
 
-def defaults_serve_and_count_as_given():
+def test_defaults_serve_and_count_as_given():
     with Packaged() as s:
         assert " option." not in s.serve()
         assert os.path.isdir(s.data + "/member") and noted_url(s.url_file) == "http://127.0.0.1:2379"
@@ -134,7 +134,7 @@ def defaults_serve_and_count_as_given():
         assert log.count("option.unknown") == 1 and "did you mean --data-dir?" in log, log
 
 
-def variables_of_etcd_turn_tls_on():
+def test_variables_of_etcd_turn_tls_on():
     with Packaged() as s:
         files = s.init()
         pair, url = (files + "/cert.pem", files + "/key.pem"), "https://127.0.0.1:2379"
@@ -144,7 +144,7 @@ def variables_of_etcd_turn_tls_on():
         assert status_of(s.url, "/v2/keys/a", "PUT") in (0, 400) and status_of(url, "/v2/keys/a", "PUT") == 0
 
 
-def the_file_of_init_turns_tls_on():
+def test_the_file_of_init_turns_tls_on():
     with Packaged() as s:
         s.popen["cwd"] = files = s.init()
         assert "option.overridden" not in s.serve("--config-file", "copse.yaml")
@@ -154,20 +154,20 @@ def the_file_of_init_turns_tls_on():
         assert lives(s.url_file) and os.path.isdir(s.data + "/member")
 
 
-def the_data_goes_to_the_users_directory():
+def test_the_data_goes_to_the_users_directory():
     for in_file in False, True:
         with Packaged() as s:
             log = s.serve(*s.file("data-dir: " + s.mine)) if in_file else s.serve(ETCD_DATA_DIR=s.mine)
             assert os.listdir(s.data) == [] and os.path.isdir(s.mine + "/member") and "datadir.kept" not in log, log
 
 
-def clients_get_the_users_url():
+def test_clients_get_the_users_url():
     with Packaged() as s:
         s.serve(ETCD_ADVERTISE_CLIENT_URLS="http://a.test:2379")
         wait_for(lambda: s.wait_healthy().members()[0]["clientURLs"] == ["http://a.test:2379"], "the URL is not published")
 
 
-def the_file_beats_the_defaults_however_it_is_named():
+def test_the_file_beats_the_defaults_however_it_is_named():
     with Packaged() as s:
         path = s.file("heartbeat-interval: 50\ndata-dir: ''\n")[1]
         for prefix in "COPSE_", "ETCD_", "COPSE_DEFAULT_":
@@ -176,7 +176,7 @@ def the_file_beats_the_defaults_however_it_is_named():
             assert "option.overridden" not in shown and "datadir.kept" not in shown, shown
 
 
-def sources_that_differ_are_named():
+def test_sources_that_differ_are_named():
     with Packaged() as s:
         file = s.file("heartbeat-interval: secret1\nname: same\nelection-timeout: 2000\n")
         log = s.serve(*file, "--election-timeout", "1000", COPSE_HEARTBEAT_INTERVAL="50", ETCD_HEARTBEAT_INTERVAL="secret2",
@@ -186,7 +186,7 @@ def sources_that_differ_are_named():
         assert "secret" not in log, log
 
 
-def a_path_in_quotes_is_explained():
+def test_a_path_in_quotes_is_explained():
     with Packaged() as s:
         log = s.serve(ETCD_DATA_DIR='"/etcd-data"', ETCD_INITIAL_CLUSTER_TOKEN='"no path"')
         assert log.count("option.quoted") == 1 and "flag=data-dir source=ETCD_DATA_DIR" in log and "--env-file" in log, log
@@ -194,7 +194,7 @@ def a_path_in_quotes_is_explained():
         assert "option.quoted flag=cert-file" in s.log(), s.log()
 
 
-def errors_name_the_source_and_the_cure():
+def test_errors_name_the_source_and_the_cure():
     with Packaged() as s:
         files = s.init()
         os.chmod(files + "/key.pem", 0)
@@ -226,7 +226,7 @@ def errors_name_the_source_and_the_cure():
             assert libc.umount(read_only.encode()) == 0
 
 
-def an_advertised_url_must_be_readable():
+def test_an_advertised_url_must_be_readable():
     bad = "http://::1:2379"
     with Packaged() as s:
         for flag in "--advertise-client-urls", "--initial-advertise-peer-urls":
@@ -239,7 +239,7 @@ def an_advertised_url_must_be_readable():
 
 # ---- an upgrade ----
 
-def an_upgrade_keeps_its_data():
+def test_an_upgrade_keeps_its_data():
     with Packaged() as s:
         s.store("/old", COPSE_DATA_DIR=s.data, ETCD_DATA_DIR=s.mine)  # as the earlier packages ran
         file = s.file("data-dir: " + s.mine)
@@ -257,7 +257,7 @@ def an_upgrade_keeps_its_data():
         assert "datadir.kept" not in s.serve(ETCD_DATA_DIR=s.mine) and s.has("/old")
 
 
-def two_stores_are_named_and_the_user_can_choose():
+def test_two_stores_are_named_and_the_user_can_choose():
     with Packaged() as s:
         s.store("/old")
         s.store("/mine", COPSE_DATA_DIR="", ETCD_DATA_DIR=s.mine)
@@ -266,13 +266,13 @@ def two_stores_are_named_and_the_user_can_choose():
             assert "datadir." not in s.serve(*flags, ETCD_DATA_DIR=s.mine, **variables) and s.has("/mine")
 
 
-def a_cleared_variable_keeps_its_directory():
+def test_a_cleared_variable_keeps_its_directory():
     with Packaged() as s:
         s.serve(COPSE_DATA_DIR="")
         assert os.listdir(s.data) == ["default.copse"]
 
 
-def a_log_that_is_not_mounted_counts_as_a_store():
+def test_a_log_that_is_not_mounted_counts_as_a_store():
     with Packaged() as s:
         s.serve(ETCD_WAL_DIR=s.dir + "/wal")
         s.stop()
@@ -281,14 +281,14 @@ def a_log_that_is_not_mounted_counts_as_a_store():
         assert "datadir.kept" in s.log() and not os.path.exists(s.mine), s.log()
 
 
-def the_unit_sets_only_defaults():
+def test_the_unit_sets_only_defaults():
     unit = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd/copse.service.in").read_text(encoding="utf-8")
     assert re.findall(r"^Environment=(.*)", unit, re.M) == ["COPSE_DEFAULT_DATA_DIR=/var/lib/copse"]
 
 
 # ---- the health check ----
 
-def the_noted_url_can_be_called():
+def test_the_noted_url_can_be_called():
     with Packaged() as s:
         for urls, noted in (("http://[::]:4001", r"http://127\.0\.0\.1:4001"), ("http://:4001", r"http://127\.0\.0\.1:4001"),
                             ("http://0.0.0.0:0", r"http://127\.0\.0\.1:[1-9]\d*"),
@@ -298,7 +298,7 @@ def the_noted_url_can_be_called():
         assert "url_file.not_written" in s.serve("--url-file", s.dir + "/absent/url") and status_of(s.url, "/livez") == 200
 
 
-def a_member_lives_without_the_others():
+def test_a_member_lives_without_the_others():
     """Their names do not resolve yet. Accounts and the list of names do not keep the check out."""
     with Packaged() as s:
         s.serve("--name", "a", "--initial-advertise-peer-urls", "http://absent.test:2380", "--auth-root-hash", ROOT_HASH,
@@ -308,7 +308,7 @@ def a_member_lives_without_the_others():
         assert status_of(s.url, "/version") == status_of(s.url, "/livez/../version") == 421
 
 
-def a_member_lives_while_discovery_waits():
+def test_a_member_lives_while_discovery_waits():
     with Packaged() as s:
         names.unwell = True
         try:
@@ -323,7 +323,7 @@ def a_member_lives_while_discovery_waits():
         assert noted_url(s.url_file) == s.url and lives(s.url_file) and status_of(stand_in, "/livez") == 0
 
 
-def a_proxy_lives_without_members():
+def test_a_proxy_lives_without_members():
     p = Proxy()
     url_file = p.dir + "/url"
     try:
@@ -340,10 +340,4 @@ if __name__ == "__main__":
             sys.exit(77)
         names = NameServer()
         names.missing.add("absent.test")
-        sys.exit(run([defaults_serve_and_count_as_given, variables_of_etcd_turn_tls_on, the_file_of_init_turns_tls_on,
-                      the_data_goes_to_the_users_directory, clients_get_the_users_url, the_file_beats_the_defaults_however_it_is_named,
-                      sources_that_differ_are_named, a_path_in_quotes_is_explained, errors_name_the_source_and_the_cure,
-                      an_advertised_url_must_be_readable, an_upgrade_keeps_its_data, two_stores_are_named_and_the_user_can_choose,
-                      a_cleared_variable_keeps_its_directory, a_log_that_is_not_mounted_counts_as_a_store, the_unit_sets_only_defaults,
-                      the_noted_url_can_be_called, a_member_lives_without_the_others, a_member_lives_while_discovery_waits,
-                      a_proxy_lives_without_members], sys.argv[1:]))
+        sys.exit(run())

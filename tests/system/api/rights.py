@@ -80,7 +80,7 @@ def check(client, *names):
         assert b"secret" not in response.body or names[0] in ("root", "below", "reader", "all"), (names, path, response)
 
 
-def every_route_and_caller():
+def test_every_route_and_caller():
     with Member() as server:
         assert server.ask("PUT", "/v2/history/pub").status == 201
         server.put("/pub/deep/_token", "secret")
@@ -98,4 +98,4 @@ def every_route_and_caller():
 
 
 if __name__ == "__main__":
-    sys.exit(run([every_route_and_caller], sys.argv[1:]))
+    sys.exit(run())

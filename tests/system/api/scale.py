@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 
-from lib.harness import PATIENCE_S, head_of, open_watch, read_until, run, wait_for
+from lib.harness import PATIENCE_S, cases, head_of, open_watch, read_until, run, wait_for
 from lib.member import Member
 
 FULL = "--full" in sys.argv[1:]
@@ -46,7 +46,7 @@ def memory_of(server, opened, before):
     return (server.resident_kib() - before) / len(opened)
 
 
-def watchers_cut():
+def test_watchers_cut():
     """Watchers opened and cut: descriptors and memory return, again and again."""
     count = descriptors_for(5000 if FULL else 2000)
     with Member() as s:
@@ -130,7 +130,7 @@ def rate(server, seconds):
     return sum(w.count for w in writers) / (time.monotonic() - begin)
 
 
-def idle_watchers():
+def test_idle_watchers():
     """Memory of an idle watcher; writes go on beside all of them, and each still hears."""
     seconds = 4 if FULL else 0.1
     with Member() as s:
@@ -153,7 +153,7 @@ def idle_watchers():
             c.close()
 
 
-def keys_due_together():
+def test_keys_due_together():
     """Keys that are due in the same second: each goes with one event, nothing else stands still."""
     count = 100000 if FULL else 3000
     ttl = 25 if FULL else 3
@@ -252,7 +252,7 @@ def put_many(server, count, ttl):
         t.join()
 
 
-def storm():
+def test_storm():
     """Clients that subscribe with the index after the last they heard, over and over, while others write: each index
     of their key reaches each of them exactly once, in order, by long poll and by stream."""
     writes = 10000 if FULL else 100  # of each writer, at least
@@ -331,9 +331,7 @@ class Poller(threading.Thread):
             self.wrong = "%s of %d: %r" % (self.kind, self.key, e)
 
 
-TESTS = [watchers_cut, idle_watchers, keys_due_together, storm]
-
 if __name__ == "__main__":
     names = [a for a in sys.argv[1:] if a != "--full"]
     # The thread sanitizer sees in the storm all threads that meet in the others.
-    sys.exit(run([storm] if SANITIZED and not names else TESTS, names))
+    sys.exit(run([test_storm] if SANITIZED and not names else cases(), names))

@@ -86,7 +86,7 @@ class Manager:
         shutil.rmtree(self.dir)
 
 
-def ready_when_serving():
+def test_ready_when_serving():
     for abstract in False, True:
         m = Manager(abstract)
         with Member(env=m.env) as s:
@@ -97,7 +97,7 @@ def ready_when_serving():
         m.close()
 
 
-def watchdog_is_fed():
+def test_watchdog_is_fed():
     m = Manager()
     m.env["WATCHDOG_USEC"] = "300000"
     with Member(env=m.env):
@@ -106,7 +106,7 @@ def watchdog_is_fed():
     m.close()
 
 
-def a_failed_start_is_told():
+def test_a_failed_start_is_told():
     m = Manager()
     with Member() as s:
         data = os.path.join(s.dir, "data")
@@ -117,7 +117,7 @@ def a_failed_start_is_told():
     m.close()
 
 
-def a_start_is_given_up():
+def test_a_start_is_given_up():
     # A snapshot that nobody writes into: whoever reads it stands there.
     with tempfile.TemporaryDirectory() as top:
         snap = os.path.join(top, "member", "snap")
@@ -151,7 +151,7 @@ def a_start_is_given_up():
             s.put("/a", "1")
 
 
-def quiet_without_a_manager():
+def test_quiet_without_a_manager():
     with Member() as s:
         assert "systemd" not in s.log()
     with Member(env=dict(os.environ, NOTIFY_SOCKET="/nonexistent/socket")) as s:
@@ -182,7 +182,7 @@ def listening():
     return s
 
 
-def sockets_are_taken():
+def test_sockets_are_taken():
     clients, metrics = listening(), listening()
     server, numbers = handed_over("copse.socket:metrics", clients, metrics)
     server.port = clients.getsockname()[1]
@@ -202,7 +202,7 @@ def sockets_are_taken():
         s.close()
 
 
-def sockets_given_get_keepalive():
+def test_sockets_given_get_keepalive():
     """Of clients whose machine has vanished nothing is heard. Times that the unit has set stay."""
     plain, timed = listening(), listening()
     timed.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
@@ -229,13 +229,13 @@ def forbid_to_ask_for_the_clock():
         raise OSError(ctypes.get_errno(), "prctl")
 
 
-def a_strict_unit_goes_on_working():
+def test_a_strict_unit_goes_on_working():
     if platform.machine() == "x86_64":  # the numbers of system calls are its own
         with Member(preexec_fn=forbid_to_ask_for_the_clock) as s:
             assert s.ask("PUT", "/v2/keys/a", "value=1&ttl=100")[0] == 201
 
 
-def audit_names_what_the_response_leaves_out():
+def test_audit_names_what_the_response_leaves_out():
     with tempfile.TemporaryDirectory() as d:
         path = os.path.join(d, "audit")
         with Member("--audit-log", path, "--log-format", "json") as s:
@@ -250,7 +250,7 @@ def audit_names_what_the_response_leaves_out():
             assert got == [("set", "/a", 4), ("set", "/a", 5), ("update", "/a", 6)], got
 
 
-def logs_move():
+def test_logs_move():
     with tempfile.TemporaryDirectory() as d:
         access, audit, own = (os.path.join(d, n) for n in ("access", "audit", "own"))
         with Member("--access-log", access, "--audit-log", audit, "--log-outputs", own,
@@ -295,7 +295,7 @@ def logs_move():
                         assert "secret" not in f.read(), name
 
 
-def a_pipe_that_nobody_reads():
+def test_a_pipe_that_nobody_reads():
     """It holds up neither clients nor a stop, whichever logs go there."""
     with tempfile.TemporaryDirectory() as d:
         path = os.path.join(d, "pipe")
@@ -310,7 +310,7 @@ def a_pipe_that_nobody_reads():
         os.close(pipe)
 
 
-def logs_move_under_load():
+def test_logs_move_under_load():
     """Each write is one line of the audit log, in whichever file, but for those that are counted as dropped."""
     with tempfile.TemporaryDirectory() as d:
         audit, own = os.path.join(d, "audit"), os.path.join(d, "own")
@@ -339,7 +339,7 @@ def logs_move_under_load():
             print("     %d writes, %d lines dropped" % (len(load.acknowledged), dropped))
 
 
-def stop_under_load_loses_nothing():
+def test_stop_under_load_loses_nothing():
     """What was acknowledged is there afterwards; nobody who waits, sends slowly or reads nothing holds it up."""
     with Member() as s:
         s.put("/w")
@@ -364,7 +364,7 @@ def stop_under_load_loses_nothing():
         assert s.ask("GET", "/v2/keys/half")[0] == 404
 
 
-def handed_over_sockets_lose_nobody():
+def test_handed_over_sockets_lose_nobody():
     """The manager keeps the socket: who connects while the server restarts is served by the next one."""
     clients = listening()
     waiting = None
@@ -385,7 +385,7 @@ def handed_over_sockets_lose_nobody():
     clients.close()
 
 
-def standard_streams_may_be_closed():
+def test_standard_streams_may_be_closed():
     with Member(prefix=("sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh")) as s:
         s.put("/a")
         with open(os.path.join(s.dir, "data", "member", "lock")) as lock:
@@ -393,7 +393,7 @@ def standard_streams_may_be_closed():
         assert [os.readlink("/proc/%d/fd/%d" % (s.process.pid, n)) for n in range(3)] == ["/dev/null"] * 3
 
 
-def settings_without_effect_are_told():
+def test_settings_without_effect_are_told():
     env = dict(os.environ, ETCD_MAX_WALS="5", ETCD_NOSUCH="1", COPSE_ENDPOINTS="http://x:1", COPSE_FENCE="/lock@1")
     env.pop("COPSE_SANITIZE", None)
     with Member("--pre-vote", env=env) as s:
@@ -405,7 +405,7 @@ def settings_without_effect_are_told():
         assert any("option.unknown variable=ETCD_NOSUCH" in line for line in lines), lines
 
 
-def only_known_names_are_answered():
+def test_only_known_names_are_answered():
     with Member("--host-whitelist", "a.example,127.0.0.1") as s:
         assert s.ask("GET", "/version", headers={"Host": "a.example:1"})[0] == 200
         status, body = s.ask("PUT", "/v2/keys/a", "value=x", {"Host": "evil.example"})
@@ -413,7 +413,7 @@ def only_known_names_are_answered():
         assert s.ask("GET", "/v2/keys/a")[0] == 404
 
 
-def the_log_may_stand_apart():
+def test_the_log_may_stand_apart():
     def tool(*words):
         return forks.run([os.environ["COPSE"]] + list(words), timeout=PATIENCE_S)
 
@@ -454,10 +454,4 @@ def the_log_may_stand_apart():
 
 
 if __name__ == "__main__":
-    sys.exit(run([ready_when_serving, watchdog_is_fed, a_failed_start_is_told, a_start_is_given_up,
-                  quiet_without_a_manager, a_strict_unit_goes_on_working, sockets_are_taken, sockets_given_get_keepalive,
-                  audit_names_what_the_response_leaves_out, logs_move, a_pipe_that_nobody_reads, logs_move_under_load,
-                  stop_under_load_loses_nothing, handed_over_sockets_lose_nobody,
-                  standard_streams_may_be_closed, settings_without_effect_are_told, only_known_names_are_answered,
-                  the_log_may_stand_apart],
-                 sys.argv[1:]))
+    sys.exit(run())

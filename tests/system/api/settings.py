@@ -62,7 +62,7 @@ def serve(*words, env=None):
                           capture_output=True, text=True, timeout=PATIENCE_S, check=False)
 
 
-def flags_of_etcd_are_taken():
+def test_flags_of_etcd_are_taken():
     with Member("--experimental-enable-lease-checkpoint-persist", "--unsafe-no-fsync", "--socket-reuse-address",
                 "--v2-deprecation=write-only", "--client-cert-file=x", env=dict(os.environ, ETCD_RAFT_READ_TIMEOUT="5s", ETCD_DATA_DRI="x")) as s:
         wait_for(lambda: "server.serving" in s.log(), "the end of the start")
@@ -72,7 +72,7 @@ def flags_of_etcd_are_taken():
                                 "socket-reuse-address", "unsafe-no-fsync", "v2-deprecation"], told
 
 
-def files_of_etcd_are_taken():
+def test_files_of_etcd_are_taken():
     with tempfile.TemporaryDirectory() as top:
         path = os.path.join(top, "etcd.yaml")
         with open(path, "w") as f:
@@ -82,7 +82,7 @@ def files_of_etcd_are_taken():
             assert "flag=max-wals reason=\"it stands in a section" in s.log(), s.log()
 
 
-def clients_are_served_at_http_urls():
+def test_clients_are_served_at_http_urls():
     port = free_port()
     with Member("--listen-client-http-urls", "http://127.0.0.1:%d" % port) as s:
         s.put("/a", "1")
@@ -90,7 +90,7 @@ def clients_are_served_at_http_urls():
         assert s.ask("GET", "/v2/keys/a")[0] == 200
 
 
-def ports_are_shared():
+def test_ports_are_shared():
     port = free_port()
     with socket.socket() as other:
         other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
@@ -106,7 +106,7 @@ def ports_are_shared():
             s.put("/a")
 
 
-def large_logs_are_set_aside():
+def test_large_logs_are_set_aside():
     with tempfile.TemporaryDirectory() as top:
         log = os.path.join(top, "copse.log")
         old = [os.path.join(top, "copse-2020-01-0%dT00-00-00.000.log" % day) for day in (1, 2, 3)]
@@ -135,7 +135,7 @@ def make_etcd_dir(path, head):
         f.write(head)
 
 
-def directories_of_etcd_are_named():
+def test_directories_of_etcd_are_named():
     with tempfile.TemporaryDirectory() as top:
         for i, head in enumerate(ETCD_LOGS):
             old = os.path.join(top, "old%d.etcd" % i)
@@ -154,7 +154,7 @@ def directories_of_etcd_are_named():
         assert done.returncode == 1 and "belongs to etcd" in done.stderr, done
 
 
-def a_start_beside_data_of_etcd_says_so():
+def test_a_start_beside_data_of_etcd_says_so():
     with tempfile.TemporaryDirectory() as top:
         make_etcd_dir(os.path.join(top, "default.etcd"), ETCD_LOGS[0])
         for told in 1, 0:  # the second start has data of its own
@@ -163,7 +163,7 @@ def a_start_beside_data_of_etcd_says_so():
                 assert s.log().count("datadir.etcd_beside etcd=%s/default.etcd" % top) == told, s.log()
 
 
-def print_config_refuses_what_a_start_refuses():
+def test_print_config_refuses_what_a_start_refuses():
     with tempfile.TemporaryDirectory() as top:
         data = ["--data-dir", top + "/d"]
         link = os.path.join(top, "link")
@@ -189,7 +189,7 @@ def print_config_refuses_what_a_start_refuses():
         assert done.returncode == 0 and "\nname: m\n" in done.stdout and os.listdir(top) == ["link"], done
 
 
-def a_full_device_is_told():
+def test_a_full_device_is_told():
     for flag in "--version", "--help", "--print-config":
         with open("/dev/full", "w") as full:
             done = subprocess.run([os.environ["COPSE"], "serve", flag], stdout=full, stderr=subprocess.PIPE, text=True,
@@ -206,7 +206,7 @@ def few_threads(top):
     resource.setrlimit(resource.RLIMIT_NPROC, (1, 1))  # before setuid, other processes of that user would make exec fail
 
 
-def a_limit_of_threads_is_named():
+def test_a_limit_of_threads_is_named():
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
         return  # it has threads of its own
     with tempfile.TemporaryDirectory() as top, open(os.environ["COPSE"], "rb") as program:
@@ -228,7 +228,7 @@ def forbid_clone3():
     assert prctl(set_seccomp, as_filter, struct.pack("HP", len(steps), ctypes.addressof(code)), 0, 0) == 0
 
 
-def a_seccomp_filter_is_named():
+def test_a_seccomp_filter_is_named():
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
         return  # it has threads of its own
     m = Member(preexec_fn=forbid_clone3)
@@ -243,7 +243,4 @@ def a_seccomp_filter_is_named():
 
 
 if __name__ == "__main__":
-    sys.exit(run([flags_of_etcd_are_taken, files_of_etcd_are_taken, clients_are_served_at_http_urls, ports_are_shared,
-                  large_logs_are_set_aside, directories_of_etcd_are_named, a_start_beside_data_of_etcd_says_so,
-                  print_config_refuses_what_a_start_refuses, a_full_device_is_told, a_limit_of_threads_is_named,
-                  a_seccomp_filter_is_named], sys.argv[1:]))
+    sys.exit(run())

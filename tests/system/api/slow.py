@@ -63,7 +63,7 @@ def trickle(connections, patience_s=60):
         time.sleep(0.05)
 
 
-def slow_requests():
+def test_slow_requests():
     with Member("--idle-timeout", "2") as s:
         others = Others(s)
         others.start()
@@ -114,7 +114,7 @@ def slow_requests():
         steady.close()
 
 
-def halves_with_an_end():
+def test_halves_with_an_end():
     """A request that is not whole, and the end of the input with it: nobody waits for the rest."""
     with Member("--idle-timeout", "3600") as s:
         s.put("/a")
@@ -148,7 +148,7 @@ def halves_with_an_end():
             c.close()
 
 
-def slow_readers():
+def test_slow_readers():
     """A large listing, a large value and a watch whose clients stop reading, and a listing and a value that are read in drops."""
     with Member("--idle-timeout", "1") as s:
         for i in range(24):
@@ -229,7 +229,7 @@ class Reader(threading.Thread):
         self.ended = True
 
 
-def stuck_watches():
+def test_stuck_watches():
     """Fewer events than a watch may have undelivered, and then silence: the client that reads nothing is cut, the one
     that has read all is not."""
     with Member("--idle-timeout", "2") as s:
@@ -252,7 +252,5 @@ def stuck_watches():
             quiet.close()
 
 
-TESTS = [halves_with_an_end, slow_requests, slow_readers, stuck_watches]
-
 if __name__ == "__main__":
-    sys.exit(run(TESTS, sys.argv[1:]))
+    sys.exit(run())

@@ -49,7 +49,7 @@ def lose_two(cluster, first, lose):
     return first, second
 
 
-def dead_members():
+def test_dead_members():
     with Cluster(3) as cluster:
         cluster.start()
         all_are_up(cluster)
@@ -60,7 +60,7 @@ def dead_members():
         all_are_up(cluster)
 
 
-def frozen_members():
+def test_frozen_members():
     with Cluster(3) as cluster:
         cluster.start()
         all_are_up(cluster)
@@ -70,4 +70,4 @@ def frozen_members():
 
 
 if __name__ == "__main__":
-    sys.exit(run([dead_members, frozen_members], sys.argv[1:], jobs=2))
+    sys.exit(run(jobs=2))

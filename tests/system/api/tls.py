@@ -4,6 +4,7 @@
 who does not and is told why, new files while requests run, and clients that stall. Needs no network."""
 import base64
 import contextlib
+import functools
 import http.client
 import json
 import os
@@ -51,7 +52,7 @@ def s_client(server, *args):
 # ---- who gets in
 
 
-def both_side_by_side():
+def test_both_side_by_side():
     with TlsServer() as s:
         url = "https://localhost:%d" % s.tls_port
         s.put("/plain", "1")
@@ -67,7 +68,7 @@ def both_side_by_side():
         assert code == 60 and "name" in why, (code, why)
 
 
-def versions_and_ciphers():
+def test_versions_and_ciphers():
     with TlsServer() as s:
         assert "New, TLSv1.3" in s_client(s)
         assert "New, TLSv1.2" in s_client(s, "-tls1_2")
@@ -91,7 +92,7 @@ def versions_and_ciphers():
         assert "New, TLSv1.2" in s_client(s)
 
 
-def certificates_of_clients():
+def test_certificates_of_clients():
     with TlsServer("--trusted-ca-file", ca(), "--client-crl-file", os.path.join(here, "ours", "crl.pem"),
                    "--client-cert-auth") as s:
         for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
@@ -118,7 +119,7 @@ def certificates_of_clients():
         assert s.lines("tls.plain_url")
 
 
-def allowed_host():
+def test_allowed_host():
     for flag, names, want in (("hostname", "localhost", True), ("hostname", "other.example", False),
                               ("hostname", "other.example, localhost", True), ("cn", "other", False), ("cn", "other,root", True)):
         with TlsServer("--trusted-ca-file", ca(), "--client-cert-allowed-" + flag, names) as s:
@@ -126,7 +127,7 @@ def allowed_host():
             assert answer == 200 if want else is_refused(answer), (names, answer)
 
 
-def certificate_is_user():
+def test_certificate_is_user():
     """Without a password, and only with --client-cert-auth."""
     for flags, known in (([], False), (["--client-cert-auth"], True)):
         with TlsServer("--trusted-ca-file", ca(), *flags) as s:
@@ -147,7 +148,7 @@ def certificate_is_user():
                 assert head_of(c)[0] == 401
 
 
-def watches_of_certificates():
+def test_watches_of_certificates():
     """What rights_that_are_taken_away of auth.py is for users with passwords: a watch of a certificate's user ends with its
     right, and tells nothing that was written afterwards. A new password is none of its business."""
     changes = {
@@ -200,7 +201,7 @@ def watches_of_certificates():
             assert bool(s.lines("watch.revoked")) != goes_on, name
 
 
-def audit_names_certificates():
+def test_audit_names_certificates():
     """Where they are users, and no password says otherwise."""
     for n, (flags, names) in enumerate((([], [None, None, "other"]), (["--client-cert-auth"], ["root", "copse-peer", "other"]))):
         audit = os.path.join(here, "audit%d" % n)
@@ -220,7 +221,7 @@ def audit_names_certificates():
             assert [line.get("user") for line in lines] == names, lines
 
 
-def command_line():
+def test_command_line():
     with TlsServer("--trusted-ca-file", ca()) as s:
         to = ["--endpoints", "https://127.0.0.1:%d" % s.tls_port]
         cert, key = certs("client")
@@ -242,7 +243,7 @@ def command_line():
         assert code != 0 and "x509: certificate has expired or is not yet valid: current time 20" in why, (code, why)
 
 
-def variables_of_the_server():
+def test_variables_of_the_server():
     """A client beside the server is given the names of its files, and cannot read them: it goes on without."""
     with TlsServer() as s:
         env = dict(os.environ, COPSE_CERT_FILE=certs("server")[0], COPSE_KEY_FILE="/absent/key")
@@ -256,7 +257,7 @@ def variables_of_the_server():
 # ---- the wrong protocol
 
 
-def plain_http_to_tls():
+def test_plain_http_to_tls():
     with TlsServer() as s:
         status = curl("http://127.0.0.1:%d/version" % s.tls_port)
         assert status[0] == 0 and status[1] == "Client sent an HTTP request to an HTTPS server.\n", status
@@ -267,7 +268,7 @@ def plain_http_to_tls():
         assert s.get() == 200
 
 
-def tls_to_plain_http():
+def test_tls_to_plain_http():
     with TlsServer() as s:
         hellos = []
         for _ in range(4):
@@ -311,7 +312,7 @@ def serial(path):
     return out.stdout.decode().strip().partition("=")[2]
 
 
-def reload_under_load():
+def test_reload_under_load():
     with TlsServer(server=own_files()) as s:
         stop, failures, counts = threading.Event(), [], []
 
@@ -359,7 +360,7 @@ def reload_under_load():
         watch.close()
 
 
-def broken_files():
+def test_broken_files():
     with TlsServer(server=own_files()) as s:
         before = shown(s)
         with open(s.key, "w", encoding="ascii") as f:
@@ -387,7 +388,7 @@ def revocation_list(authority, *how):
     return path
 
 
-def revoked_later():
+def test_revoked_later():
     directory = tempfile.mkdtemp(dir=here)
     crl, trusted = os.path.join(directory, "crl.pem"), os.path.join(directory, "ca.pem")
     shutil.copy(ca("others"), trusted)
@@ -422,7 +423,7 @@ def revoked_later():
         wait_for(lambda: s.get(s.context(certs("client"))) == 200, "the new authority")
 
 
-def overdue_revocation_lists():
+def test_overdue_revocation_lists():
     """They go on counting, at the start and when they are read again."""
     for dates in (("20200101000000Z", "20200201000000Z"), ("20990101000000Z", "20990201000000Z")):
         crl = revocation_list("ours", "-crl_lastupdate", dates[0], "-crl_nextupdate", dates[1])
@@ -435,7 +436,7 @@ def overdue_revocation_lists():
             assert not s.lines("tls.reload"), s.lines("tls.reload")
 
 
-def certificate_of_its_own():
+def test_certificate_of_its_own():
     directory = tempfile.mkdtemp(dir=here)
     port, serials, peer = free_port(), [], "http://127.0.0.1:%d" % free_port()
     for days in ("first", "second"):
@@ -452,13 +453,13 @@ def certificate_of_its_own():
     assert serials[0] == serials[1], serials
 
 
-def expiry_is_told():
+def test_expiry_is_told():
     for authority, name, event in (("soon", "server", "tls.expires"), ("ours", "expired", "tls.expired")):
         with TlsServer(server=certs(name, authority)) as s:
             assert s.lines(event), s.lines("server.serving")
 
 
-def starts_that_are_refused():
+def test_starts_that_are_refused():
     cert, key = certs("server")
     version_1 = os.path.join(here, "version-1.pem")
     with open(cert) as file, open(version_1, "w") as out:
@@ -483,7 +484,7 @@ def starts_that_are_refused():
 # ---- requests
 
 
-def requests_on_one_connection():
+def test_requests_on_one_connection():
     with TlsServer() as s:
         conn = http.client.HTTPSConnection("localhost", s.tls_port, timeout=PATIENCE_S, context=s.context())
         value = "v" * 1_000_000
@@ -535,96 +536,7 @@ def requests_on_one_connection():
             assert b'"value":"2"' in rest and rest.count(b"HTTP/1.1 200 OK") == 2, rest
 
 
-def watches_and_hang_ups():
-    with TlsServer() as s:
-        streams = []
-        for _ in range(8):
-            c = s.tls()
-            c.sendall(b"GET /v2/keys/w?wait=true&stream=true HTTP/1.1\r\nHost: a\r\n\r\n")
-            assert head_of(c)[0] == 200
-            streams.append(c)
-        wait_for(lambda: s.watchers() == 8, "the watches")
-        s.put("/w", "hello")
-        for c in streams:
-            read_until(c, b"hello")
-        for n, c in enumerate(streams[:6]):
-            if n < 2:
-                c.close()
-            elif n < 4:
-                c.shutdown(socket.SHUT_WR)  # half
-            else:
-                c.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1\0\0\0\0\0\0\0")  # reset
-                c.close()
-        wait_for(lambda: s.watchers() == 2, "the end of those whose clients left")
-        s.put("/w", "again")
-        for c in streams[6:]:
-            read_until(c, b"again")
-    for c in streams[6:]:
-        while c.recv(65536):
-            pass  # ended with the server
-        c.close()
-
-
-def many_connections():
-    with TlsServer() as s:
-        context = s.context()
-        with contextlib.ExitStack() as stack:
-            conns = [stack.enter_context(s.tls(context)) for _ in range(1000)]
-            for round_ in range(2):
-                for c in conns:
-                    c.sendall(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
-                for c in conns:
-                    assert answer_of(c)[0] == 200, round_
-
-
-# ---- clients that stall
-
-
-def half_open_handshakes():
-    """Nobody has to wait for them. tls_clients.py shows that none is cut to make room."""
-    for name, number, sent in (("without a word", 1100, b""), ("behind the first message", 300, hello())):
-        with TlsServer("--workers", "1") as s, contextlib.ExitStack() as stack:
-            for _ in range(number):
-                stack.enter_context(socket.create_connection(("127.0.0.1", s.tls_port), timeout=PATIENCE_S)).sendall(sent)
-            assert s.ask("GET", "/version")[0] == 200, name
-            assert s.get() == 200, name
-
-
-def is_cut(c):
-    """Has the server closed it? Takes nothing that another look would need."""
-    c.setblocking(False)  # with a time-out Python would wait, whatever the flags say
-    try:
-        while True:
-            if not c.recv(65536):
-                return True
-    except BlockingIOError:
-        return False
-    except OSError:
-        return True
-    finally:
-        c.settimeout(PATIENCE_S)
-
-
-def stalled_handshakes_end(stack=contextlib.ExitStack(), begun=[]):
-    """LIMIT_HANDSHAKE_S: by themselves. It takes that long, so it is called first and last."""
-    if not begun:
-        s = stack.enter_context(TlsServer("--idle-timeout", "3600"))
-        message = hello()
-        stalled = [stack.enter_context(socket.create_connection(("127.0.0.1", s.tls_port), timeout=PATIENCE_S))
-                   for _ in range(12)]
-        for n, c in enumerate(stalled):
-            c.sendall(message[:len(message) * (n % 3) // 2])
-        # One that is through may be silent for longer than that.
-        begun.append((stalled, stack.enter_context(s.tls())))
-        return
-    stalled, quiet = begun[0]
-    with stack:
-        wait_for(lambda: all(is_cut(c) for c in stalled), "an end to the stalled handshakes")
-        quiet.sendall(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
-        assert head_of(quiet)[0] == 200
-
-
-def stopping_resets_nobody():
+def test_stopping_resets_nobody():
     """Whoever can connect while the server stops gets an answer, beside handshakes that do not go on. A client that a busy machine
     holds up is one of those."""
     answers, lost = [], []
@@ -663,11 +575,96 @@ def stopping_resets_nobody():
     assert not lost and set(answers) <= {200, 503}, (lost[:5], set(answers))
 
 
-TESTS = (stalled_handshakes_end, both_side_by_side, versions_and_ciphers, certificates_of_clients, allowed_host,
-         certificate_is_user, watches_of_certificates, audit_names_certificates, command_line, variables_of_the_server,
-         plain_http_to_tls, tls_to_plain_http, reload_under_load, broken_files,
-         revoked_later, overdue_revocation_lists, certificate_of_its_own, expiry_is_told, starts_that_are_refused, requests_on_one_connection,
-         stopping_resets_nobody, watches_and_hang_ups, many_connections, half_open_handshakes, stalled_handshakes_end)
+def test_watches_and_hang_ups():
+    with TlsServer() as s:
+        streams = []
+        for _ in range(8):
+            c = s.tls()
+            c.sendall(b"GET /v2/keys/w?wait=true&stream=true HTTP/1.1\r\nHost: a\r\n\r\n")
+            assert head_of(c)[0] == 200
+            streams.append(c)
+        wait_for(lambda: s.watchers() == 8, "the watches")
+        s.put("/w", "hello")
+        for c in streams:
+            read_until(c, b"hello")
+        for n, c in enumerate(streams[:6]):
+            if n < 2:
+                c.close()
+            elif n < 4:
+                c.shutdown(socket.SHUT_WR)  # half
+            else:
+                c.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1\0\0\0\0\0\0\0")  # reset
+                c.close()
+        wait_for(lambda: s.watchers() == 2, "the end of those whose clients left")
+        s.put("/w", "again")
+        for c in streams[6:]:
+            read_until(c, b"again")
+    for c in streams[6:]:
+        while c.recv(65536):
+            pass  # ended with the server
+        c.close()
+
+
+def test_many_connections():
+    with TlsServer() as s:
+        context = s.context()
+        with contextlib.ExitStack() as stack:
+            conns = [stack.enter_context(s.tls(context)) for _ in range(1000)]
+            for round_ in range(2):
+                for c in conns:
+                    c.sendall(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
+                for c in conns:
+                    assert answer_of(c)[0] == 200, round_
+
+
+# ---- clients that stall
+
+
+def test_half_open_handshakes():
+    """Nobody has to wait for them. tls_clients.py shows that none is cut to make room."""
+    for name, number, sent in (("without a word", 1100, b""), ("behind the first message", 300, hello())):
+        with TlsServer("--workers", "1") as s, contextlib.ExitStack() as stack:
+            for _ in range(number):
+                stack.enter_context(socket.create_connection(("127.0.0.1", s.tls_port), timeout=PATIENCE_S)).sendall(sent)
+            assert s.ask("GET", "/version")[0] == 200, name
+            assert s.get() == 200, name
+
+
+def is_cut(c):
+    """Has the server closed it? Takes nothing that another look would need."""
+    c.setblocking(False)  # with a time-out Python would wait, whatever the flags say
+    try:
+        while True:
+            if not c.recv(65536):
+                return True
+    except BlockingIOError:
+        return False
+    except OSError:
+        return True
+    finally:
+        c.settimeout(PATIENCE_S)
+
+
+@functools.cache
+def stall_handshakes():
+    """Returns what closes everything, the stalled connections, and one that is through its handshake."""
+    stack = contextlib.ExitStack()
+    s = stack.enter_context(TlsServer("--idle-timeout", "3600"))
+    message = hello()
+    stalled = [stack.enter_context(socket.create_connection(("127.0.0.1", s.tls_port), timeout=PATIENCE_S)) for _ in range(12)]
+    for n, c in enumerate(stalled):
+        c.sendall(message[:len(message) * (n % 3) // 2])
+    return stack, stalled, stack.enter_context(s.tls())
+
+
+def test_stalled_handshakes_end():
+    """After LIMIT_HANDSHAKE_S, which passes while the other cases run. One that is through may be silent for longer."""
+    stack, stalled, quiet = stall_handshakes()
+    with stack:
+        wait_for(lambda: all(is_cut(c) for c in stalled), "an end to the stalled handshakes")
+        quiet.sendall(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
+        assert head_of(quiet)[0] == 200
+
 
 if __name__ == "__main__":
     if not shutil.which("openssl") or not shutil.which("curl"):
@@ -677,6 +674,8 @@ if __name__ == "__main__":
         make(os.path.join(here, "ours"))
         make(os.path.join(here, "others"), "server=s client=c later=later")
         make(os.path.join(here, "soon"), "server=s", 5)
-        sys.exit(run(TESTS, sys.argv[1:]))
+        if not sys.argv[1:]:
+            stall_handshakes()
+        sys.exit(run())
     finally:
         remove_certificates()

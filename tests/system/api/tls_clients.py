@@ -23,7 +23,7 @@ HANDSHAKE_S = 10
 ALERT = b"\x15"
 
 
-def a_fleet_connects_at_once():
+def test_a_fleet_connects_at_once():
     """800 have sent a part of their hello, and 300 are in their handshake. Only the time limit may cut them."""
     with TlsServer("--workers", "1") as s, contextlib.ExitStack() as stack:
         message, begun = hello(), time.monotonic()
@@ -39,7 +39,7 @@ def a_fleet_connects_at_once():
         assert kept > len(fleet) or time.monotonic() - begun > HANDSHAKE_S - 1, kept
 
 
-def handshakes_are_charged_as_connections():
+def test_handshakes_are_charged_as_connections():
     """There is no room for 1025. The others get an alert, and room when some have left."""
     with TlsServer("--workers", "1", "--max-memory", "64M") as s:
         with contextlib.ExitStack() as stack:
@@ -53,7 +53,7 @@ def handshakes_are_charged_as_connections():
         wait_for(lambda: s.get() == 200, "there is no room again")
 
 
-def one_too_many_gets_503():
+def test_one_too_many_gets_503():
     def few_files():
         resource.setrlimit(resource.RLIMIT_NOFILE, (200, 200))
 
@@ -113,7 +113,7 @@ class GnutlsClient:
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
 
 
-def a_request_beside_a_warning_counts():
+def test_a_request_beside_a_warning_counts():
     with TlsServer() as s:
         for n, (version, steps) in enumerate([(b"1.3", "put cancel"), (b"1.2", "put cancel"), (b"1.2", "put renegotiate")]):
             c, key = GnutlsClient(s, version), "/k%d" % n
@@ -124,7 +124,7 @@ def a_request_beside_a_warning_counts():
             c.socket.close()
 
 
-def a_request_right_after_a_new_key_counts():
+def test_a_request_right_after_a_new_key_counts():
     with TlsServer() as s:
         c = GnutlsClient(s, b"1.3")
         with c.socket:
@@ -139,7 +139,7 @@ def a_request_right_after_a_new_key_counts():
             wait_for(lambda: s.node("/second"), "the write after the new key")
 
 
-def a_proxy_uses_its_certificate_without_an_https_url():
+def test_a_proxy_uses_its_certificate_without_an_https_url():
     files = "--cert-file", certs("server")[0], "--key-file", certs("server")[1]
     with Member(*files) as m, Proxy(*files, of=[m]) as p, Proxy(*files, "--client-cert-auth", "--trusted-ca-file", ca(), of=[m]) as q:
         m.logs("option.no_effect flag=cert-file")
@@ -147,7 +147,7 @@ def a_proxy_uses_its_certificate_without_an_https_url():
         assert "option.no_effect" not in p.log(), p.log()
 
 
-def a_host_with_an_underscore_is_served():
+def test_a_host_with_an_underscore_is_served():
     with TlsServer() as s:
         for version in ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3:
             context, session = s.context(), None
@@ -168,7 +168,7 @@ def certificate_of(subject):
     return files
 
 
-def the_last_common_name_counts_as_written():
+def test_the_last_common_name_counts_as_written():
     subjects = {r"/CN=ann\+ci": "ann+ci", "/CN=Doe, John": "Doe, John", "/CN=Users/O=x/CN=ann": "ann", r'/CN=#a\\0"<é>;': r'#a\0"<é>;'}
     for subject, name in subjects.items():
         with TlsServer("--trusted-ca-file", ca(), "--client-cert-allowed-cn", name) as s:
@@ -181,7 +181,7 @@ def the_last_common_name_counts_as_written():
             assert s.get(s.context(certificate_of(subject)), "/v2/keys/a") == status, subject
 
 
-def a_client_of_v3_is_named():
+def test_a_client_of_v3_is_named():
     with Member() as m, Proxy(of=[m]) as p:
         for server in m, p:
             for _ in range(3):
@@ -194,10 +194,6 @@ def a_client_of_v3_is_named():
                 assert answer.status == 404 and ("the etcd v2 API" in answer.text) == names_v2, answer
 
 
-TESTS = [a_fleet_connects_at_once, handshakes_are_charged_as_connections, one_too_many_gets_503, a_request_beside_a_warning_counts,
-         a_request_right_after_a_new_key_counts, a_proxy_uses_its_certificate_without_an_https_url,
-         a_host_with_an_underscore_is_served, the_last_common_name_counts_as_written, a_client_of_v3_is_named]
-
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     if not shutil.which("openssl"):
@@ -205,6 +201,6 @@ if __name__ == "__main__":
         sys.exit(77)
     try:
         make(os.path.join(here, "ours"), "server=copse-server")
-        sys.exit(run(TESTS, sys.argv[1:]))
+        sys.exit(run())
     finally:
         remove_certificates()

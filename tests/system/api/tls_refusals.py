@@ -120,7 +120,7 @@ def passers_by(message):
         leaves_behind_hello(message, reset) for reset in (False, True)]
 
 
-def without_certificates():
+def test_without_certificates():
     with TlsServer() as s:
         context = s.context()
         clients = passers_by(hello()) + [old_version(hello(v)) for v in (ssl.TLSVersion.TLSv1, ssl.TLSVersion.TLSv1_1)]
@@ -129,7 +129,7 @@ def without_certificates():
         assert s.get() == 200
 
 
-def with_certificates():
+def test_with_certificates():
     with TlsServer("--trusted-ca-file", ca(), "--client-crl-file", os.path.join(here, "ours", "crl.pem"),
                    "--client-cert-auth") as s:
         clients = passers_by(hello()) + [old_version(hello(ssl.TLSVersion.TLSv1))]
@@ -148,6 +148,6 @@ if __name__ == "__main__":
     try:
         make(os.path.join(here, "ours"))
         make(os.path.join(here, "others"), "client=c")
-        sys.exit(run((without_certificates, with_certificates), sys.argv[1:]))
+        sys.exit(run())
     finally:
         remove_certificates()

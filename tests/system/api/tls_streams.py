@@ -100,133 +100,7 @@ class Client:
         raise AssertionError("a proper end after %r" % rest[-100:])
 
 
-def requests_however_cut(s):
-    with Client(s) as c:  # a packet for each byte
-        for byte in c.records(put(b"cut/bytes", b"one")):
-            c.socket.sendall(bytes([byte]))
-        assert b'"value":"one"' in answer_of(c)[2]
-    with Client(s) as c:  # a record for each byte, and more of them than one turn reads
-        c.send(*(bytes([byte]) for byte in put(b"cut/records", b"r" * 20000)))
-        assert answer_of(c)[0] == 201
-        assert value_of(s, "cut/records") == "r" * 20000
-
-
-def requests_of_each_size(s):
-    """Around the sizes of buffers and records. Another request follows at once."""
-    for size in (edge + more for edge in (4096, 16384, 32768, 65536) for more in (-1, 0, 1)):
-        value = LARGE[:2 * size - len(put(b"sized", b"v" * size))]
-        with Client(s) as c:
-            c.send(put(b"sized", value.encode()) + get(b"/version", CLOSE))
-            answers = c.rest()
-        assert answers.count(b"HTTP/1.1 20") == 2 and b"etcdserver" in answers[-200:], (size, answers[-200:])
-        assert value_of(s, "sized") == value, size
-
-
-def many_requests_at_once(s):
-    """Each is answered once and in order."""
-    requests = [get(b"/v2/keys/absent%d/%s" % (n, b"x" * 300)) for n in range(400)]
-    with Client(s) as c:
-        c.send(b"".join(requests) + get(b"/version", CLOSE))
-        causes = [part.partition(b'"')[0] for part in c.rest().split(b'"cause":"')[1:]]
-    assert causes == [b"/absent%d" % n for n in range(400)], causes
-
-
-def unusual_requests_after_others(s):
-    with Client(s) as c:
-        c.send(get(b"/version"))
-        assert answer_of(c)[0] == 200
-        head, _, body = put(b"expected", b"1", b"Expect: 100-continue\r\n").partition(b"\r\n\r\n")
-        c.send(head + b"\r\n\r\n")
-        assert head_of(c)[0] == 100
-        c.send(body)
-        assert answer_of(c)[0] == 201
-        c.send(b"PUT /v2/keys/chunks HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\n"
-               b"Transfer-Encoding: chunked\r\n\r\n", b"6\r\nvalue=\r\n", b"2\r\nab\r\n0\r\n\r\n")
-        assert b'"value":"ab"' in answer_of(c)[2]
-
-
-def a_refusal_reaches_nobody_else(s):
-    """The library reads a large record in parts, and refuses what is in the second. Others are being answered meanwhile."""
-    padded = get(b"/version", b"X: %s\r\n" % (b"x" * 3000))
-    with Client(s) as other:
-        for _ in range(30):
-            with Client(s) as c:
-                c.send(padded)
-                assert answer_of(c)[0] == 200
-                other.send(get(b"/version") * 20)
-                c.send(padded * 4 + b"GET / HTTP/3.0\r\n\r\n")
-                assert c.rest().count(b"HTTP/1.1 505 ") == 1
-            assert [answer_of(other)[0] for _ in range(20)] == [200] * 20
-
-
-def clients_that_end_first(s):
-    """With the end of TLS, or only of the socket. A whole request is answered, and half of one does not run."""
-    for version in VERSIONS:
-        for bye in True, False:
-            for request, whole in (put(b"whole", b"12"), True), (put(b"half", b"12")[:-1], False):
-                with Client(s, version) as c:
-                    c.send(request, bye=bye)
-                    if not bye:
-                        c.socket.shutdown(socket.SHUT_WR)
-                    answer = c.rest()
-                assert (b'"value":"12"' in answer) == whole, (version, bye, answer)
-    assert value_of(s, "half") is None
-
-
-def damaged_records(s):
-    with Client(s) as c:
-        c.send(get(b"/version"))
-        assert answer_of(c)[0] == 200
-        record = c.records(put(b"damaged", b"1"))
-        c.socket.sendall(record[:-1] + bytes([record[-1] ^ 1]))
-        assert c.rest() == b""
-    assert value_of(s, "damaged") is None
-
-
-def refusal_reaches_a_client_that_sends_on(s):
-    with Client(s) as c:
-        c.send(put(b"huge", b"").replace(b"Length: 6", b"Length: 900000000"), LARGE.encode())
-        answer = c.rest()
-    assert answer.startswith(b"HTTP/1.1 4"), answer
-
-
-def large_responses_to_a_late_reader(s):
-    """The sockets fill up meanwhile. HTTP/1.0 has no chunks, and ends the connection."""
-    s.put("/large", LARGE)
-    with Client(s, receive_bytes=65536) as c:
-        c.send(get(b"/v2/keys/large").replace(b"HTTP/1.1", b"HTTP/1.0"))
-        assert s.get() == 200
-        assert json.loads(c.rest().partition(b"\r\n\r\n")[2])["node"]["value"] == LARGE
-
-
-def streams_to_a_late_reader(s):
-    values = ["%d-%s" % (n, LARGE[:size]) for n, size in enumerate((1, 5000, 20000, 300000) * 5)]
-    with Client(s, receive_bytes=4096) as c:
-        c.send(get(b"/v2/keys/stream?wait=true&stream=true").replace(b"HTTP/1.1", b"HTTP/1.0"))
-        assert head_of(c)[0] == 200
-        for value in values:
-            s.put("/stream", value)
-        s.ask("DELETE", "/v2/keys/stream")
-        lines = read_until(c, b'"action":"delete"').split(b"\n")[:len(values)]
-        assert [json.loads(line)["node"]["value"] for line in lines] == values
-
-
-def new_keys_and_protocol_names(s):
-    """Python cannot ask for new keys. Lines of one letter are commands for openssl."""
-    with subprocess.Popen(["openssl", "s_client", "-connect", "127.0.0.1:%d" % s.tls_port, "-alpn", "h2,http/1.1"], bufsize=0,
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as client:
-        said = b""
-        for line, wanted in ((get(b"/version"), b"etcdcluster"), (b"K\n", b"KEYUPDATE"),
-                             (get(b"/v2/keys/none"), b"Key not found")):
-            client.stdin.write(line)
-            while wanted not in said:
-                part = client.stdout.read(65536)
-                assert part, said[-500:]
-                said += part
-        assert b"ALPN protocol: http/1.1" in said, said
-
-
-def slow_clients_are_cut(_):
+def test_slow_clients_are_cut(_):
     """A response that is cut has no proper end. No descriptor stays behind."""
     with TlsServer("--idle-timeout", "1") as s, contextlib.ExitStack() as stack:
         before = s.descriptors()
@@ -246,7 +120,133 @@ def slow_clients_are_cut(_):
         assert value_of(s, "half") is None
 
 
-def watchers_that_leave(_):
+def test_requests_however_cut(s):
+    with Client(s) as c:  # a packet for each byte
+        for byte in c.records(put(b"cut/bytes", b"one")):
+            c.socket.sendall(bytes([byte]))
+        assert b'"value":"one"' in answer_of(c)[2]
+    with Client(s) as c:  # a record for each byte, and more of them than one turn reads
+        c.send(*(bytes([byte]) for byte in put(b"cut/records", b"r" * 20000)))
+        assert answer_of(c)[0] == 201
+        assert value_of(s, "cut/records") == "r" * 20000
+
+
+def test_requests_of_each_size(s):
+    """Around the sizes of buffers and records. Another request follows at once."""
+    for size in (edge + more for edge in (4096, 16384, 32768, 65536) for more in (-1, 0, 1)):
+        value = LARGE[:2 * size - len(put(b"sized", b"v" * size))]
+        with Client(s) as c:
+            c.send(put(b"sized", value.encode()) + get(b"/version", CLOSE))
+            answers = c.rest()
+        assert answers.count(b"HTTP/1.1 20") == 2 and b"etcdserver" in answers[-200:], (size, answers[-200:])
+        assert value_of(s, "sized") == value, size
+
+
+def test_many_requests_at_once(s):
+    """Each is answered once and in order."""
+    requests = [get(b"/v2/keys/absent%d/%s" % (n, b"x" * 300)) for n in range(400)]
+    with Client(s) as c:
+        c.send(b"".join(requests) + get(b"/version", CLOSE))
+        causes = [part.partition(b'"')[0] for part in c.rest().split(b'"cause":"')[1:]]
+    assert causes == [b"/absent%d" % n for n in range(400)], causes
+
+
+def test_unusual_requests_after_others(s):
+    with Client(s) as c:
+        c.send(get(b"/version"))
+        assert answer_of(c)[0] == 200
+        head, _, body = put(b"expected", b"1", b"Expect: 100-continue\r\n").partition(b"\r\n\r\n")
+        c.send(head + b"\r\n\r\n")
+        assert head_of(c)[0] == 100
+        c.send(body)
+        assert answer_of(c)[0] == 201
+        c.send(b"PUT /v2/keys/chunks HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\n"
+               b"Transfer-Encoding: chunked\r\n\r\n", b"6\r\nvalue=\r\n", b"2\r\nab\r\n0\r\n\r\n")
+        assert b'"value":"ab"' in answer_of(c)[2]
+
+
+def test_a_refusal_reaches_nobody_else(s):
+    """The library reads a large record in parts, and refuses what is in the second. Others are being answered meanwhile."""
+    padded = get(b"/version", b"X: %s\r\n" % (b"x" * 3000))
+    with Client(s) as other:
+        for _ in range(30):
+            with Client(s) as c:
+                c.send(padded)
+                assert answer_of(c)[0] == 200
+                other.send(get(b"/version") * 20)
+                c.send(padded * 4 + b"GET / HTTP/3.0\r\n\r\n")
+                assert c.rest().count(b"HTTP/1.1 505 ") == 1
+            assert [answer_of(other)[0] for _ in range(20)] == [200] * 20
+
+
+def test_clients_that_end_first(s):
+    """With the end of TLS, or only of the socket. A whole request is answered, and half of one does not run."""
+    for version in VERSIONS:
+        for bye in True, False:
+            for request, whole in (put(b"whole", b"12"), True), (put(b"half", b"12")[:-1], False):
+                with Client(s, version) as c:
+                    c.send(request, bye=bye)
+                    if not bye:
+                        c.socket.shutdown(socket.SHUT_WR)
+                    answer = c.rest()
+                assert (b'"value":"12"' in answer) == whole, (version, bye, answer)
+    assert value_of(s, "half") is None
+
+
+def test_damaged_records(s):
+    with Client(s) as c:
+        c.send(get(b"/version"))
+        assert answer_of(c)[0] == 200
+        record = c.records(put(b"damaged", b"1"))
+        c.socket.sendall(record[:-1] + bytes([record[-1] ^ 1]))
+        assert c.rest() == b""
+    assert value_of(s, "damaged") is None
+
+
+def test_refusal_reaches_a_client_that_sends_on(s):
+    with Client(s) as c:
+        c.send(put(b"huge", b"").replace(b"Length: 6", b"Length: 900000000"), LARGE.encode())
+        answer = c.rest()
+    assert answer.startswith(b"HTTP/1.1 4"), answer
+
+
+def test_large_responses_to_a_late_reader(s):
+    """The sockets fill up meanwhile. HTTP/1.0 has no chunks, and ends the connection."""
+    s.put("/large", LARGE)
+    with Client(s, receive_bytes=65536) as c:
+        c.send(get(b"/v2/keys/large").replace(b"HTTP/1.1", b"HTTP/1.0"))
+        assert s.get() == 200
+        assert json.loads(c.rest().partition(b"\r\n\r\n")[2])["node"]["value"] == LARGE
+
+
+def test_streams_to_a_late_reader(s):
+    values = ["%d-%s" % (n, LARGE[:size]) for n, size in enumerate((1, 5000, 20000, 300000) * 5)]
+    with Client(s, receive_bytes=4096) as c:
+        c.send(get(b"/v2/keys/stream?wait=true&stream=true").replace(b"HTTP/1.1", b"HTTP/1.0"))
+        assert head_of(c)[0] == 200
+        for value in values:
+            s.put("/stream", value)
+        s.ask("DELETE", "/v2/keys/stream")
+        lines = read_until(c, b'"action":"delete"').split(b"\n")[:len(values)]
+        assert [json.loads(line)["node"]["value"] for line in lines] == values
+
+
+def test_new_keys_and_protocol_names(s):
+    """Python cannot ask for new keys. Lines of one letter are commands for openssl."""
+    with subprocess.Popen(["openssl", "s_client", "-connect", "127.0.0.1:%d" % s.tls_port, "-alpn", "h2,http/1.1"], bufsize=0,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as client:
+        said = b""
+        for line, wanted in ((get(b"/version"), b"etcdcluster"), (b"K\n", b"KEYUPDATE"),
+                             (get(b"/v2/keys/none"), b"Key not found")):
+            client.stdin.write(line)
+            while wanted not in said:
+                part = client.stdout.read(65536)
+                assert part, said[-500:]
+                said += part
+        assert b"ALPN protocol: http/1.1" in said, said
+
+
+def test_watchers_that_leave(_):
     with TlsServer() as s:
         before = s.descriptors()
         for how in "close", "half", "reset":
@@ -262,7 +262,7 @@ def watchers_that_leave(_):
             wait_for(lambda: s.watchers() == 0 and s.descriptors() <= before, "the end of the watch and its sockets")
 
 
-def watches_end_with_the_server(_):
+def test_watches_end_with_the_server(_):
     """Their last chunk arrives, and then the proper end of TLS."""
     with contextlib.ExitStack() as stack:
         with TlsServer() as s:
@@ -272,7 +272,7 @@ def watches_end_with_the_server(_):
         assert c.rest() == b"0\r\n\r\n"
 
 
-def certificate_is_user_in_each_request(_):
+def test_certificate_is_user_in_each_request(_):
     with TlsServer("--trusted-ca-file", ca(), "--client-cert-auth") as s:
         assert s.ask("PUT", "/v2/auth/users/root", '{"user":"root","password":"p"}', {"Content-Type": "application/json"})[0] == 201
         assert s.ask("PUT", "/v2/auth/enable")[0] == 200
@@ -283,7 +283,7 @@ def certificate_is_user_in_each_request(_):
                     assert answer_of(c)[0] == status, who
 
 
-def a_connection_takes_one_file(_):
+def test_a_connection_takes_one_file(_):
     with TlsServer() as s, contextlib.ExitStack() as stack:
         wait_for(lambda: s.connections() == 1, "the end of earlier connections")
         before = s.descriptors()
@@ -294,12 +294,6 @@ def a_connection_takes_one_file(_):
         wait_for(lambda: s.descriptors() <= before + 20, "one file for each")
 
 
-TESTS = (slow_clients_are_cut, requests_however_cut, requests_of_each_size, many_requests_at_once,
-         unusual_requests_after_others, a_refusal_reaches_nobody_else, clients_that_end_first, damaged_records,
-         refusal_reaches_a_client_that_sends_on, large_responses_to_a_late_reader, streams_to_a_late_reader,
-         new_keys_and_protocol_names, watchers_that_leave, watches_end_with_the_server, certificate_is_user_in_each_request,
-         a_connection_takes_one_file)
-
 if __name__ == "__main__":
     if not shutil.which("openssl"):
         print("skipped: openssl is needed")
@@ -307,7 +301,7 @@ if __name__ == "__main__":
     try:
         make(os.path.join(here, "ours"))
         with TlsServer() as shared:
-            code = run(TESTS, sys.argv[1:], jobs=4, args=(shared,))
+            code = run(jobs=4, args=(shared,))
         sys.exit(code)
     finally:
         remove_certificates()

@@ -55,7 +55,7 @@ def expect_error(got, status, code, cause):
     assert (got[0], got[1].get("errorCode"), got[1].get("cause", "")) == (status, code, cause), got
 
 
-def all_or_nothing():
+def test_all_or_nothing():
     with Member() as server:
         server.put("/a", "1")
         before = server.index()
@@ -74,7 +74,7 @@ def all_or_nothing():
         assert got == (200, {"succeeded": False, "results": []}) and not exists(server, "/d"), got
 
 
-def events_come_as_if_written_one_by_one():
+def test_events_come_as_if_written_one_by_one():
     with Member() as server:
         first = server.index() + 1
         assert txn(server, then=[write("/a/1"), write("/a/2", ttl=600), write("/b")])[0] == 200
@@ -84,7 +84,7 @@ def events_come_as_if_written_one_by_one():
             assert status == 200 and event["action"] == "set" and event["node"]["key"] == key, event
 
 
-def a_whole_tree_at_once():
+def test_a_whole_tree_at_once():
     with Member() as server:
         keys = [write("/web/k%d" % i) for i in range(4097)]
         missing = [{"key": "/web", "treeIndex": 0}]
@@ -98,13 +98,13 @@ def a_whole_tree_at_once():
         assert txn(server, if_=[binary])[0] == 200 and txn(server, if_=unchanged)[0] == 412
 
 
-def body_as_editors_save_it():
+def test_body_as_editors_save_it():
     with Member() as server:
         body = '\ufeff\r\n{"then": [ \r\n\r\n{"action": "set", "key": "/a", "value": "1"}]}  \r\n\r\n'
         assert server.ask("POST", "/v2/txn", body).status == 200 and server.get("/a") == "1"
 
 
-def bad_requests():
+def test_bad_requests():
     with Member() as server:
         status, body = server.ask("POST", "/v2/txn", "{")
         expect_error((status, json.loads(body)), 400, 210, "unexpected end of JSON input")
@@ -122,7 +122,7 @@ def bad_requests():
         expect_error(lease(server, "POST", "/", ttl=1), 400, 107, "/")
 
 
-def who_has_a_lease():
+def test_who_has_a_lease():
     with Member() as server:
         first = take(server, "/l", value="me")
         expect_error(lease(server, "POST", "/l", ttl=5), 412, 105, "/l")
@@ -141,7 +141,7 @@ def who_has_a_lease():
         assert leases(server) == []
 
 
-def bound_keys():
+def test_bound_keys():
     with Member() as server:
         number = take(server, "/host")
         assert txn(server, then=[write("/a", lease="/host"), write("/b", lease="/host"),
@@ -157,7 +157,7 @@ def bound_keys():
         expect_error(txn(server, then=[write("/a", lease="/b")]), 400, 602, "/b")
 
 
-def key_of_a_lease_is_deleted():
+def test_key_of_a_lease_is_deleted():
     """Its bound keys follow, however the key goes. The next holder never sees them."""
     with Member() as server:
         take(server, "/other")
@@ -177,7 +177,7 @@ def key_of_a_lease_is_deleted():
         assert [x["key"] for x in leases(server)] == ["/other", "/l"]
 
 
-def limits():
+def test_limits():
     with Member() as server:
         take(server, "/l")
         for i in range(0, 500, 125):
@@ -197,7 +197,7 @@ def limits():
         assert txn(server, then=reads[:1])[0] == 200
 
 
-def leases_end():
+def test_leases_end():
     """Not before their time is up. How soon after that, the clocks of a busy machine decide."""
     with Member() as server:
         def bind():
@@ -212,7 +212,7 @@ def leases_end():
         assert event["node"]["modifiedIndex"] == last + 2 and not exists(server, "/a"), event
 
 
-def pages_of_others():
+def test_pages_of_others():
     with Member("--cors", "http://friend") as server:
         own = "http://127.0.0.1:%d" % server.port
         for path, body in (("/v2/txn", "{}"), ("/v2/leases/l", "ttl=5"), ("/v2/keys/web", "value=1"), ("/new", "size=3"),
@@ -232,7 +232,7 @@ def pages_of_others():
         assert server.ask("PUT", "/v2/keys/k?value=1", None, {"Origin": "http://site"})[0] == 201
 
 
-def rights():
+def test_rights():
     """Reading for conditions and `get`, writing for all else, in both lists."""
     with Member() as server:
         def as_user(*request):
@@ -259,7 +259,7 @@ def rights():
             assert (status != 401) == allowed, (body, status)
 
 
-def audited():
+def test_audited():
     """One line for each key that is written."""
     with tempfile.TemporaryDirectory() as top, \
             Member("--audit-log", os.path.join(top, "audit"), "--log-format", "json") as server:
@@ -278,7 +278,7 @@ def audited():
                        ("/v2/leases/l", "/l", "delete", "done")], got
 
 
-def killed():
+def test_killed():
     """Leases and what is bound to them come back, from the log and from snapshots."""
     with Member("--snapshot-count", "20") as server:
         want = []
@@ -300,6 +300,4 @@ def killed():
 
 
 if __name__ == "__main__":
-    sys.exit(run((all_or_nothing, events_come_as_if_written_one_by_one, bad_requests, who_has_a_lease, bound_keys,
-                  key_of_a_lease_is_deleted, limits, leases_end, pages_of_others, rights, audited, killed,
-                  body_as_editors_save_it, a_whole_tree_at_once), sys.argv[1:]))
+    sys.exit(run())

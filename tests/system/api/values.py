@@ -38,7 +38,7 @@ class Keys(Client):
         return super().ask(method, "/v2/keys" + path, iter([body]) if chunked else body, fields)
 
 
-def values_go_up_and_down():
+def test_values_go_up_and_down():
     seed = random.randrange(1 << 32)
     bytes_of = random.Random(seed).randbytes
     with Member() as server, Keys(server) as client:
@@ -60,7 +60,7 @@ def values_go_up_and_down():
         assert response.status == 400 and b'"errorCode":210' in response.body, (response.status, response.body[:200])
 
 
-def the_client_stores_large_files():
+def test_the_client_stores_large_files():
     """It sends a form, in which most bytes of a binary file could take three."""
     value = "é%&+;= \n\0".encode() * 400_000
     with Member() as server, Keys(server) as client:
@@ -70,7 +70,7 @@ def the_client_stores_large_files():
         assert client.ask("GET", "/v?raw").body == value
 
 
-def headers_arrive():
+def test_headers_arrive():
     """What they mean is tested with the API alone."""
     with Member() as server, Keys(server) as client:
         assert client.ask("PUT", "/a?raw", b"1", [("If-None-Match", "*")])[0] == 201
@@ -86,7 +86,7 @@ def headers_arrive():
         assert client.ask("GET", "/a?raw").body == b"3"  # the headers of a request do not stay for the next
 
 
-def an_upload_cannot_be_resumed():
+def test_an_upload_cannot_be_resumed():
     """curl -C sends only the tail."""
     with Member() as server, Proxy(of=[server]) as proxy:
         server.put("/a", "0123456789")
@@ -96,7 +96,7 @@ def an_upload_cannot_be_resumed():
         assert server.get("/a") == "0123456789"
 
 
-def pages_can_read_tags():
+def test_pages_can_read_tags():
     """A browser shows a page of another origin only the headers that it is told to."""
     expose, origin = "Access-Control-Expose-Headers", [("Origin", "http://page")]
     with Member("--cors", "http://page") as server, Keys(server) as client:
@@ -154,7 +154,7 @@ def all_nodes(node):
         yield from all_nodes(n)
 
 
-def listings_are_parts_of_the_tree():
+def test_listings_are_parts_of_the_tree():
     seed = random.randrange(1 << 32)
     rnd = random.Random(seed)
     with Member() as server:
@@ -187,7 +187,7 @@ def listings_are_parts_of_the_tree():
                 assert got == wanted, (seed, path, query, got, wanted)
 
 
-def pages_while_others_write():
+def test_pages_while_others_write():
     """A key that exists all the time is on exactly one page, and pages are in order."""
     with Member() as server, Keys(server) as client:
         stays = ["/p/%04d" % i for i in range(0, 2000, 2)]
@@ -220,7 +220,7 @@ def pages_while_others_write():
             writer.join()
 
 
-def an_ignored_body_gets_a_warning():
+def test_an_ignored_body_gets_a_warning():
     with Member() as server:
         for body in ({"port": 80}, '{"port":80}'):  # curl --json, and curl -d
             server.put("/k", "old")
@@ -232,7 +232,7 @@ def an_ignored_body_gets_a_warning():
             assert response.status < 300 and "Warning" not in response.headers, (path, body)
 
 
-def shared_listings_are_never_stale():
+def test_shared_listings_are_never_stale():
     """Readers on several workers, while a transaction gives all keys the next number."""
     def read_and_write(writes):
         with Client(server.url, server.user, keep=True) as client:
@@ -252,7 +252,4 @@ def shared_listings_are_never_stale():
 
 
 if __name__ == "__main__":
-    tests = [values_go_up_and_down, the_client_stores_large_files, headers_arrive, pages_can_read_tags,
-             listings_are_parts_of_the_tree, pages_while_others_write, an_ignored_body_gets_a_warning,
-             shared_listings_are_never_stale, an_upload_cannot_be_resumed]
-    sys.exit(run(tests, sys.argv[1:]))
+    sys.exit(run())

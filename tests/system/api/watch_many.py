@@ -104,7 +104,7 @@ def resets(server):
     return {x.split('"')[1]: int(x.split()[-1]) for x in metric(server, "copse_watch_resets_total{")}
 
 
-def server_sent_events():
+def test_server_sent_events():
     """Each line has the index to remember, but none of the state, and Last-Event-ID wins over the URL."""
     with Member() as s:
         first = s.put("/e/a", "1")
@@ -130,7 +130,7 @@ def server_sent_events():
         live.close()
 
 
-def where_it_continues():
+def test_where_it_continues():
     with Member("--history-events", "5") as s:
         old = s.put("/c/a")
         s.put("/c/_h/b")
@@ -165,7 +165,7 @@ def where_it_continues():
         classic.close()
 
 
-def refusals():
+def test_refusals():
     """Every one before the stream starts."""
     with Member("--max-watchers", "1") as s:
         for query, code, message in (
@@ -202,7 +202,7 @@ def basic(user):
     return {"Authorization": "Basic " + base64.b64encode(("%s:pw" % user).encode()).decode()}
 
 
-def rights():
+def test_rights():
     """A slash at the end counts, as on /v2/keys. A right that is revoked while events wait ends the stream without them."""
     with Member() as s:
         s.put("/app/a")
@@ -247,7 +247,7 @@ def rights():
         idle.close()
 
 
-def time_outs():
+def test_time_outs():
     """None ends early, at whatever moment it begins, while the server is woken by others."""
     with Member() as s:
         took = []
@@ -287,12 +287,12 @@ def slow_client(s, connect):
     slow.close()
 
 
-def slow_clients():
+def test_slow_clients():
     with Member(*LONG_HISTORY) as s:
         slow_client(s, lambda: s.connect(receive_bytes=4096))
 
 
-def cut_in_the_state():
+def test_cut_in_the_state():
     """A slow client that asked for changes only gets the state when the history has moved on. Cut within, it starts anew."""
     with Member("--history-events", "10") as s:
         for i in range(20):
@@ -341,7 +341,7 @@ def resume_beside_others(s, connect):
             thread.join()
 
 
-def over_tls():
+def test_over_tls():
     if not shutil.which("openssl"):
         raise Skipped("no openssl")
     import tls_server  # it makes a directory
@@ -360,7 +360,7 @@ def over_tls():
         tls_server.remove_certificates()
 
 
-def shutdown():
+def test_shutdown():
     """The last line says up to where all was sent. The change of just before may be behind that."""
     with Member() as s:
         streams = [Stream(s, "tree=/s&since=now"), Stream(s, "tree=/s", EVENTS)]
@@ -380,7 +380,5 @@ def shutdown():
         stream.close()
 
 
-TESTS = [server_sent_events, where_it_continues, refusals, rights, time_outs, slow_clients, cut_in_the_state, over_tls, shutdown]
-
 if __name__ == "__main__":
-    sys.exit(run(TESTS, sys.argv[1:]))
+    sys.exit(run())

@@ -269,7 +269,7 @@ def main():
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
         print("skipped: libfaketime does not go together with the sanitizers")
         return 77
-    return harness.run([f for name, f in sorted(globals().items()) if name.startswith("test_")], sys.argv[1:], jobs=4)
+    return harness.run(jobs=4)
 
 
 if __name__ == "__main__":

@@ -376,7 +376,4 @@ def test_a_token_of_etcd_discovery():
 
 
 if __name__ == "__main__":
-    sys.exit(harness.run([test_recorded_members, test_members_of_etcd, test_three_of_four, test_six_at_once, test_killed_while_waiting,
-                        test_what_cannot_start_takes_no_place, test_the_service_has_accounts, test_a_strange_service, test_over_tls,
-                        test_the_service_goes_away, test_the_manager_is_told, test_a_token_on_etcd,
-                        test_a_token_of_etcd_discovery], sys.argv[1:], jobs=4))
+    sys.exit(harness.run(jobs=4))

@@ -100,7 +100,7 @@ def main():
             print("skipped: no network of its own")
             return 77
         # one after the other: they share the name server
-        return harness.run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=1, args=[NameServer()])
+        return harness.run(args=[NameServer()])
     finally:
         shutil.rmtree(scratch)
 

@@ -337,115 +337,7 @@ def replace(cluster, load, times):
 
 # ---- tests ----
 
-def leaders_are_killed(seed, full):
-    with running(3) as c:
-        under_load(c, seed, kill, 5 if full else 1, slice(1))
-
-
-def followers_are_killed(seed, full):
-    with running(3) as c:
-        under_load(c, seed, kill, 5 if full else 1, slice(1, 2))
-
-
-def a_leader_is_frozen(seed, full):
-    with running(3) as c:
-        under_load(c, seed, freeze_leader, 5 if full else 1)
-
-
-def a_leader_is_cut_off(seed, full):
-    with running(3, proxied=True) as c:
-        under_load(c, seed, cut_leader, 5 if full else 1)
-
-
-def one_direction_is_cut(seed, full):
-    with running(3, proxied=True) as c:
-        under_load(c, seed, cut_one_way, 5 if full else 1)
-
-
-def upgrades_roll(seed, full):
-    with running(3) as c:
-        under_load(c, seed, upgrade, 3 if full else 1)
-
-
-def members_are_replaced(seed, full):
-    with running(3, flags=["--strict-reconfig-check=false"]) as c:
-        under_load(c, seed, replace, 1)
-
-
-def five_are_cut_in_two(seed, full):
-    with running(5, proxied=True) as c:
-        under_load(c, seed, cut_in_two, 3 if full else 1)
-
-
-def two_of_five_are_killed(seed, full):
-    with running(5) as c:
-        under_load(c, seed, kill, 3 if full else 1, slice(2))
-
-
-def a_lagging_member_gets_a_snapshot(seed, full):
-    """Down while more is written than the others keep."""
-    def disturb(cluster, load):
-        leader, late = leader_first(cluster)[:2]
-        late.kill()
-        for i in range(600):
-            assert call(leader.port, "PUT", "/v2/keys/fill/%d" % (i % 50), {"value": "x" * 1000})[0] in (200, 201)
-        compact_log(cluster.running())
-        load.wait_writes(20)
-        cluster.launch(late)
-        late.logs("snapshot.received")
-        wait_ready(cluster)
-
-    with running(3, flags=["--snapshot-count", "100"]) as c:
-        under_load(c, seed, disturb)
-
-
-def a_member_behind_a_slow_link_catches_up(seed, full):
-    """What it lacks takes many heartbeats to arrive. The leader must not repeat that with each of them."""
-    count, value = 1100, "x" * 1000
-    with running(3, proxied=True, flags=["--election-timeout", "2000"]) as c:
-        leader, late = leader_first(c)[:2]
-        late.kill()
-        for i in range(count):
-            leader.insist("/fill/%d" % (i % 50), value)
-        late.proxy.delay_s = 0.05
-        c.launch(late)
-        wait_ready(c)
-        received = re.findall(r"^etcd_network_peer_received_bytes_total\S+ (\d+)", late.ask("GET", "/metrics").text, re.M)
-        assert 1 < sum(map(int, received)) / (count * len(value)) < 5, received
-
-
-def any_order_of_start_and_stop(seed, full):
-    draw = random.Random(seed)
-    with Cluster(3) as cluster:
-        cluster.launch(cluster.all[0])  # alone: it waits
-        wait_for(lambda: cluster.all[0].read("/version"), "a lonely member that answers")
-        assert not cluster.all[0].is_healthy()
-        cluster.launch(*cluster.all[1:])
-        wait_ready(cluster)
-        assert call(cluster.all[0].port, "PUT", "/v2/keys/r/a", {"value": "1"})[0] == 201
-        for _ in range(3 if full else 1):
-            order = draw.sample(cluster.all, 3)
-            for m in order:
-                assert m.stop() == 0
-            for m in draw.sample(order, 3):
-                cluster.launch(m)
-            wait_ready(cluster)
-            assert wait_same(cluster)["node"]["nodes"][0]["value"] == "1"
-
-
-def without_quorum_nothing_is_written(seed, full):
-    with running(3) as c:
-        call(c.all[0].port, "PUT", "/v2/keys/r/a", {"value": "1"})
-        for m in c.all[1:]:
-            m.kill()
-        status, body = call(c.all[0].port, "PUT", "/v2/keys/r/a", {"value": "2"}, timeout=60)
-        assert (status, body["errorCode"]) == (500, 300), (status, body)
-        assert call(c.all[0].port, "GET", "/v2/keys/r/a")[1]["node"]["value"] == "1"
-        c.launch(*c.all[1:])
-        wait_ready(c)
-
-
-def the_tool_for_three_members(seed, full):
+def test_the_tool_for_three_members(seed, full):
     """tools/dev-cluster: finds what ./bootstrap has built, starts, finds its data again, cleans."""
     top = tempfile.mkdtemp(prefix="copse-faults-")
     os.makedirs(os.path.join(top, "build", "src"))
@@ -498,7 +390,118 @@ def the_tool_for_three_members(seed, full):
         shutil.rmtree(top, ignore_errors=True)
 
 
-def time_to_write_again(seed, full):
+def test_members_are_replaced(seed, full):
+    with running(3, flags=["--strict-reconfig-check=false"]) as c:
+        under_load(c, seed, replace, 1)
+
+
+def test_a_leader_is_cut_off(seed, full):
+    with running(3, proxied=True) as c:
+        under_load(c, seed, cut_leader, 5 if full else 1)
+
+
+def test_any_order_of_start_and_stop(seed, full):
+    draw = random.Random(seed)
+    with Cluster(3) as cluster:
+        cluster.launch(cluster.all[0])  # alone: it waits
+        wait_for(lambda: cluster.all[0].read("/version"), "a lonely member that answers")
+        assert not cluster.all[0].is_healthy()
+        cluster.launch(*cluster.all[1:])
+        wait_ready(cluster)
+        assert call(cluster.all[0].port, "PUT", "/v2/keys/r/a", {"value": "1"})[0] == 201
+        for _ in range(3 if full else 1):
+            order = draw.sample(cluster.all, 3)
+            for m in order:
+                assert m.stop() == 0
+            for m in draw.sample(order, 3):
+                cluster.launch(m)
+            wait_ready(cluster)
+            assert wait_same(cluster)["node"]["nodes"][0]["value"] == "1"
+
+
+def test_a_leader_is_frozen(seed, full):
+    with running(3) as c:
+        under_load(c, seed, freeze_leader, 5 if full else 1)
+
+
+def test_a_member_behind_a_slow_link_catches_up(seed, full):
+    """What it lacks takes many heartbeats to arrive. The leader must not repeat that with each of them."""
+    count, value = 1100, "x" * 1000
+    with running(3, proxied=True, flags=["--election-timeout", "2000"]) as c:
+        leader, late = leader_first(c)[:2]
+        late.kill()
+        for i in range(count):
+            leader.insist("/fill/%d" % (i % 50), value)
+        late.proxy.delay_s = 0.05
+        c.launch(late)
+        wait_ready(c)
+        received = re.findall(r"^etcd_network_peer_received_bytes_total\S+ (\d+)", late.ask("GET", "/metrics").text, re.M)
+        assert 1 < sum(map(int, received)) / (count * len(value)) < 5, received
+
+
+def test_upgrades_roll(seed, full):
+    with running(3) as c:
+        under_load(c, seed, upgrade, 3 if full else 1)
+
+
+def test_a_lagging_member_gets_a_snapshot(seed, full):
+    """Down while more is written than the others keep."""
+    def disturb(cluster, load):
+        leader, late = leader_first(cluster)[:2]
+        late.kill()
+        for i in range(600):
+            assert call(leader.port, "PUT", "/v2/keys/fill/%d" % (i % 50), {"value": "x" * 1000})[0] in (200, 201)
+        compact_log(cluster.running())
+        load.wait_writes(20)
+        cluster.launch(late)
+        late.logs("snapshot.received")
+        wait_ready(cluster)
+
+    with running(3, flags=["--snapshot-count", "100"]) as c:
+        under_load(c, seed, disturb)
+
+
+def test_leaders_are_killed(seed, full):
+    with running(3) as c:
+        under_load(c, seed, kill, 5 if full else 1, slice(1))
+
+
+QUICK = harness.cases()  # the cases below run only with --full, or by name
+
+
+def test_five_are_cut_in_two(seed, full):
+    with running(5, proxied=True) as c:
+        under_load(c, seed, cut_in_two, 3 if full else 1)
+
+
+def test_followers_are_killed(seed, full):
+    with running(3) as c:
+        under_load(c, seed, kill, 5 if full else 1, slice(1, 2))
+
+
+def test_one_direction_is_cut(seed, full):
+    with running(3, proxied=True) as c:
+        under_load(c, seed, cut_one_way, 5 if full else 1)
+
+
+def test_two_of_five_are_killed(seed, full):
+    with running(5) as c:
+        under_load(c, seed, kill, 3 if full else 1, slice(2))
+
+
+def test_without_quorum_nothing_is_written(seed, full):
+    with running(3) as c:
+        call(c.all[0].port, "PUT", "/v2/keys/r/a", {"value": "1"})
+        for m in c.all[1:]:
+            m.kill()
+        status, body = call(c.all[0].port, "PUT", "/v2/keys/r/a", {"value": "2"}, timeout=60)
+        assert (status, body["errorCode"]) == (500, 300), (status, body)
+        assert call(c.all[0].port, "GET", "/v2/keys/r/a")[1]["node"]["value"] == "1"
+        c.launch(*c.all[1:])
+        wait_ready(c)
+
+
+def test_time_to_write_again(seed, full):
     """20 kills of the leader with the defaults, under load: how long until a write that began after the kill is acknowledged.
     The times are figures, no test; what was acknowledged is one."""
     times = []
@@ -517,17 +520,6 @@ def time_to_write_again(seed, full):
           "none lost" % (statistics.median(times), min(times), max(times), load.written))
 
 
-# The longest first.
-QUICK = [the_tool_for_three_members, members_are_replaced, a_leader_is_cut_off, any_order_of_start_and_stop, a_leader_is_frozen,
-         a_member_behind_a_slow_link_catches_up, upgrades_roll, a_lagging_member_gets_a_snapshot, leaders_are_killed]
-SLOW = [five_are_cut_in_two, followers_are_killed, one_direction_is_cut, two_of_five_are_killed, without_quorum_nothing_is_written,
-        time_to_write_again]
-
-
-# Under the thread sanitizer: the tool is a script, and upgrades_roll stops and starts members as the other does, under load.
-UNDER_LOAD = [test for test in QUICK if test not in (the_tool_for_three_members, any_order_of_start_and_stop)]
-
-
 def main():
     # Whoever runs the tests may ignore it (a job in the background), which programs would inherit.
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -539,10 +531,11 @@ def main():
     if "COPSE" not in os.environ:
         sys.exit("COPSE names no program")
     print("seed", args.seed)
+    # Under the thread sanitizer: the tool is a script, and upgrades_roll stops and starts members as the other does, under load.
+    under_threads = [test for test in QUICK if test not in (test_the_tool_for_three_members, test_any_order_of_start_and_stop)]
     # Some side by side, since they mostly wait; figures want to be alone.
-    quick = QUICK if os.environ.get("COPSE_SANITIZE", "no") == "no" else UNDER_LOAD
-    return harness.run(QUICK + SLOW if args.full or args.names else quick, args.names, 1 if args.full else 3,
-                     (args.seed, args.full))
+    quick = QUICK if os.environ.get("COPSE_SANITIZE", "no") == "no" else under_threads
+    return harness.run(harness.cases() if args.full or args.names else quick, args.names, 1 if args.full else 3, (args.seed, args.full))
 
 
 if __name__ == "__main__":

@@ -57,13 +57,7 @@ def found_again(c):
     assert code == 0 and '"/old"' in text and '"/new"' not in text, text
 
 
-def a_member_of_the_first_founding_is_refused():
-    with Cluster(3, "--snapshot-count", "10") as c:
-        fill(c)
-        found_again(c)
-
-
-def a_cluster_from_an_older_version_gets_an_id():
+def test_a_cluster_from_an_older_version_gets_an_id():
     """Its logs no longer reach back to the founding. A member that is down may have an id, so the others wait for it."""
     with Cluster(3, "--snapshot-count", "10") as c:
         m1, m2, m3 = c.all
@@ -84,7 +78,30 @@ def a_cluster_from_an_older_version_gets_an_id():
         found_again(c)
 
 
-def empty_members_do_not_outvote_the_data():
+def test_a_member_of_the_first_founding_is_refused():
+    with Cluster(3, "--snapshot-count", "10") as c:
+        fill(c)
+        found_again(c)
+
+
+def test_members_may_be_restored_one_after_the_other():
+    """The first one is excluded only until the second one joins it."""
+    with Cluster(3) as c:
+        c.start()
+        backup = os.path.join(c.top, "backup")
+        assert copse("backup", "--data-dir", c.all[0].data, "--backup-dir", backup)[0] == 0
+        for m in c.all:
+            m.kill()
+            shutil.rmtree(m.data)
+            assert copse("restore", backup, "--data-dir", m.data, "--name", m.name, "--initial-cluster", c.initial(),
+                         "--initial-advertise-peer-urls", m.peer)[0] == 0
+            c.launch(m)
+            c.all[0].logs("member.excluded")
+        for m in c.all:
+            m.wait_healthy()
+
+
+def test_empty_members_do_not_outvote_the_data():
     """They start first, so they cannot ask the third. They end when they meet it."""
     with Cluster(3, "--snapshot-count", "10") as c:
         m1, m2, m3 = c.all
@@ -105,24 +122,7 @@ def empty_members_do_not_outvote_the_data():
         m3.has("/old", "x" * 1000)
 
 
-def members_may_be_restored_one_after_the_other():
-    """The first one is excluded only until the second one joins it."""
-    with Cluster(3) as c:
-        c.start()
-        backup = os.path.join(c.top, "backup")
-        assert copse("backup", "--data-dir", c.all[0].data, "--backup-dir", backup)[0] == 0
-        for m in c.all:
-            m.kill()
-            shutil.rmtree(m.data)
-            assert copse("restore", backup, "--data-dir", m.data, "--name", m.name, "--initial-cluster", c.initial(),
-                         "--initial-advertise-peer-urls", m.peer)[0] == 0
-            c.launch(m)
-            c.all[0].logs("member.excluded")
-        for m in c.all:
-            m.wait_healthy()
-
-
-def a_member_that_joins_gets_the_same_id():
+def test_a_member_that_joins_gets_the_same_id():
     """With data of an older version, from a backup, and after a restore. One that starts from a snapshot cannot hand out the
     first entries, from which the new member would derive another id."""
     for source in "log", "snapshot", "backup", "restore":
@@ -145,7 +145,7 @@ def a_member_that_joins_gets_the_same_id():
             assert founding_id(c.all[1]) == founding_id(m), source
 
 
-def the_id_of_removed_data_is_forgotten():
+def test_the_id_of_removed_data_is_forgotten():
     with Cluster(1) as c:
         m, = c.all
         c.start()
@@ -158,7 +158,4 @@ def the_id_of_removed_data_is_forgotten():
 
 
 if __name__ == "__main__":
-    sys.exit(run([a_cluster_from_an_older_version_gets_an_id, a_member_of_the_first_founding_is_refused,
-                  members_may_be_restored_one_after_the_other,
-                  empty_members_do_not_outvote_the_data, a_member_that_joins_gets_the_same_id, the_id_of_removed_data_is_forgotten],
-                 sys.argv[1:], jobs=2))
+    sys.exit(run(jobs=2))

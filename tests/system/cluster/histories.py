@@ -47,7 +47,7 @@ def check_excluded(c, m, key):
     assert m.get(key) == "x" and m.get("/goes-on") is None
 
 
-def an_older_copy_does_not_destroy_the_only_copy():
+def test_an_older_copy_does_not_destroy_the_only_copy():
     with Cluster(3) as c:
         m1, m2, m3 = c.all
         c.start()
@@ -61,7 +61,7 @@ def an_older_copy_does_not_destroy_the_only_copy():
         check_excluded(c, m1, "/only")
 
 
-def a_member_left_out_of_a_second_restore_is_excluded():
+def test_a_member_left_out_of_a_second_restore_is_excluded():
     """Both sides usually have the same term, and snapshots hide its barrier."""
     with Cluster(3, "--snapshot-count", "10") as c:
         m1, m2, m3 = c.all
@@ -82,7 +82,7 @@ def a_member_left_out_of_a_second_restore_is_excluded():
         check_excluded(c, m3, "/only")
 
 
-def a_wiped_member_does_not_elect_one_that_is_behind():
+def test_a_wiped_member_does_not_elect_one_that_is_behind():
     with Cluster(3) as c:
         m1, m2, m3 = c.all
         c.start()
@@ -99,7 +99,7 @@ def a_wiped_member_does_not_elect_one_that_is_behind():
         m2.has("/only", "x")
 
 
-def a_bad_note_refuses_nobody():
+def test_a_bad_note_refuses_nobody():
     with Cluster(3) as c:
         m1, m2, m3 = c.all
         c.start()
@@ -120,7 +120,7 @@ def a_bad_note_refuses_nobody():
         assert not any("other_history" in m.log() or "member.excluded" in m.log() for m in c.all)
 
 
-def force_is_refused_beside_others_and_counts_once():
+def test_force_is_refused_beside_others_and_counts_once():
     with Cluster(2) as c:
         m1, m2 = c.all
         c.start()
@@ -141,7 +141,7 @@ def force_is_refused_beside_others_and_counts_once():
         assert m1.log().count("member.force_ignored") == 1
 
 
-def removed_members_end_when_they_are_first_told():
+def test_removed_members_end_when_they_are_first_told():
     with Cluster(3) as c:
         m1, m2, m3 = c.all
         c.start()
@@ -152,7 +152,7 @@ def removed_members_end_when_they_are_first_told():
             assert m.ended() == 0 and m.log().count("peer.removed ") == 1, m.log()
 
 
-def a_forced_member_does_not_end_a_working_majority():
+def test_a_forced_member_does_not_end_a_working_majority():
     with Cluster(3) as c:
         m1, m2, m3 = c.all
         c.start()
@@ -170,8 +170,4 @@ def a_forced_member_does_not_end_a_working_majority():
 
 
 if __name__ == "__main__":
-    sys.exit(run([an_older_copy_does_not_destroy_the_only_copy, a_member_left_out_of_a_second_restore_is_excluded,
-                  a_wiped_member_does_not_elect_one_that_is_behind, a_bad_note_refuses_nobody,
-                  force_is_refused_beside_others_and_counts_once, removed_members_end_when_they_are_first_told,
-                  a_forced_member_does_not_end_a_working_majority],
-                 sys.argv[1:], jobs=2))
+    sys.exit(run(jobs=2))

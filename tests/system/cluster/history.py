@@ -129,6 +129,4 @@ def test_overwrites_go_on_and_keep_within_the_memory():
 
 
 if __name__ == "__main__":
-    sys.exit(run([test_a_change_can_be_undone_after_everything, test_an_idle_leader_trims_by_age,
-                  test_the_log_has_users_from_the_first_rule_on, test_overwrites_go_on_and_keep_within_the_memory],
-                 sys.argv[1:], jobs=2))
+    sys.exit(run(jobs=2))

@@ -34,7 +34,21 @@ def frozen_disk(c):
         hold.unlink()
 
 
-def a_hung_disk_is_reported_until_it_moves():
+def test_a_frozen_file_system_does_not_stop_the_watchdog():
+    """While a key has a ttl, the member notes the time once a minute. That is the first write that waits."""
+    with Cluster(1) as c, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        m = c.all[0]
+        manager.bind(c.top + "/notify")
+        manager.settimeout(PATIENCE_S)
+        launch_on_slow_disk(c, m, NOTIFY_SOCKET=c.top + "/notify", WATCHDOG_USEC="1500000")
+        m.ctl("set", "--ttl", "3600", "/k", "1")
+        with frozen_disk(c):
+            pings = 0
+            while pings < 15:  # more than the socket can have queued
+                pings += b"WATCHDOG=1" in manager.recv(4096) and Path(c.top, "held").exists()
+
+
+def test_a_hung_disk_is_reported_until_it_moves():
     with Cluster(3) as c:
         first, second, hung = c.all
         c.start(first, second)
@@ -51,21 +65,7 @@ def a_hung_disk_is_reported_until_it_moves():
         wait_for(lambda: shows("3 of 3 members up"), "the member stays failing")
 
 
-def a_frozen_file_system_does_not_stop_the_watchdog():
-    """While a key has a ttl, the member notes the time once a minute. That is the first write that waits."""
-    with Cluster(1) as c, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
-        m = c.all[0]
-        manager.bind(c.top + "/notify")
-        manager.settimeout(PATIENCE_S)
-        launch_on_slow_disk(c, m, NOTIFY_SOCKET=c.top + "/notify", WATCHDOG_USEC="1500000")
-        m.ctl("set", "--ttl", "3600", "/k", "1")
-        with frozen_disk(c):
-            pings = 0
-            while pings < 15:  # more than the socket can have queued
-                pings += b"WATCHDOG=1" in manager.recv(4096) and Path(c.top, "held").exists()
-
-
-def a_stopped_process_is_no_hung_disk():
+def test_a_stopped_process_is_no_hung_disk():
     with Cluster(3) as c:
         first, second, stopped = c.all
         c.start(first, second)
@@ -82,5 +82,4 @@ def a_stopped_process_is_no_hung_disk():
 
 
 if __name__ == "__main__":
-    sys.exit(run([a_frozen_file_system_does_not_stop_the_watchdog, a_hung_disk_is_reported_until_it_moves,
-                  a_stopped_process_is_no_hung_disk], sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

@@ -42,7 +42,7 @@ def replace(g, member, program):
     start_known(g, member)
 
 
-def an_upgrade_can_be_undone_until_the_first_use(old):
+def test_an_upgrade_can_be_undone_until_the_first_use(old):
     with Cluster(3) as g:
         a, b, c = g.all
         for m in g.all:
@@ -73,7 +73,7 @@ def an_upgrade_can_be_undone_until_the_first_use(old):
         assert increment(b) == (200, 4)
 
 
-def a_member_comes_back_as_an_old_program(old):
+def test_a_member_comes_back_as_an_old_program(old):
     """It was away when the level rose. It must not go on with data that it does not know, and loses nothing."""
     with Cluster(3) as g:
         start_known(g)
@@ -93,7 +93,7 @@ def a_member_comes_back_as_an_old_program(old):
         assert increment(late) == (200, 2)
 
 
-def a_raw_upload_can_be_safe(old):
+def test_a_raw_upload_can_be_safe(old):
     """An old member would store an empty value; it refuses what has no type."""
     for program, status in (old, 400), (NEW, 201):
         with Cluster(1) as g:
@@ -103,7 +103,7 @@ def a_raw_upload_can_be_safe(old):
             assert g.all[0].get("/k") == (None if program == old else "value")
 
 
-def an_old_member_gets_a_snapshot_of_a_new_leader(old):
+def test_an_old_member_gets_a_snapshot_of_a_new_leader(old):
     with Cluster(3, "--snapshot-count", "50") as g:
         late = g.all[2]
         late.program = old
@@ -121,7 +121,7 @@ def an_old_member_gets_a_snapshot_of_a_new_leader(old):
         assert {increment(m) for m in g.all[:2]} == {(503, "m3")}
 
 
-def no_addition_is_lost_while_the_level_rises(old):
+def test_no_addition_is_lost_while_the_level_rises(old):
     """Clients begin before all members are new, and the leader stops when the level has just risen."""
     with Cluster(3) as g:
         g.all[2].program = old
@@ -164,9 +164,7 @@ def main():
     if old is None:
         print("skipped: git does not have commit " + RELEASED)
         return 77
-    return run([an_upgrade_can_be_undone_until_the_first_use, a_member_comes_back_as_an_old_program,
-                a_raw_upload_can_be_safe, an_old_member_gets_a_snapshot_of_a_new_leader,
-                no_addition_is_lost_while_the_level_rises], sys.argv[1:], 2, args=[old])
+    return run(jobs=2, args=[old])
 
 
 if __name__ == "__main__":

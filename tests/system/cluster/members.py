@@ -46,6 +46,283 @@ def announced(member):
     return sum(e.get("command") == "member" or e.get("command") == "level" and e["level"] == 1 for e in entries)
 
 
+def make_leader(g, m):
+    """Restarts the leader until M leads."""
+    def leads():
+        leader = g.leader()
+        if leader is not m:
+            assert leader.stop() == 0
+            g.start(leader)
+        return leader is m
+    wait_for(leads, m.name + " does not get to lead")
+
+
+def test_returns_to_a_moved_leader():
+    with Cluster(5) as g:
+        g.start()
+        is_voter_everywhere(g, g.all)
+        first, moved, away = g.all[0], g.all[1], g.all[4]
+        assert away.stop() == 0 and moved.stop() == 0
+        moved.peer = free_url()
+        first.insist("/k", "1")
+        first.ctl("member", "update", moved.name, moved.peer)
+        g.start(moved)
+        make_leader(g, moved)
+        g.start(away)
+        away.insist("/k", "2")
+
+
+def test_returns_to_a_new_leader():
+    with Cluster(3, "--strict-reconfig-check=false") as g:
+        g.start()
+        is_voter_everywhere(g, g.all)
+        first, away = g.all[0], g.all[2]
+        assert away.stop() == 0
+        first.insist("/k", "1")
+        for _ in range(2):
+            g.add(first, g.more())
+        first.logs("members.quorum voters=5")
+        make_leader(g, g.all[-1])
+        g.start(away)
+        away.insist("/k", "2")
+
+
+def test_forgotten():
+    """A member alone keeps little of its log in memory: those who come get a snapshot, which nobody had made before; also when
+    it is killed meanwhile."""
+    with Cluster(1) as g:
+        a = g.all[0]
+        g.start()
+        for i in range(12):
+            a.insist("/large/%d" % i, "%d" % i * (512 << 10))
+        assert "snapshot.taken" not in a.log()
+        a.kill()
+        g.start(a)
+        a.insist("/small", "1")
+        b, c = g.more(), g.more()
+        g.add(a, b)
+        is_voter_everywhere(g, [a, b])
+        assert a.log().count("snapshot.taken") == 1 and b.log().count("install.done") == 1, a.log() + b.log()
+        b.insist("/small", "2")
+        code, text = ctl(a, "member", "add", c.name, c.peer)
+        assert code == 0, text
+        a.kill()
+        g.start(a)
+        a.insist("/small", "3")
+        c.launch(text.split("ETCD_INITIAL_CLUSTER=\"")[1].split("\"")[0], "--initial-cluster-state", "existing", *g.flags)
+        wait_for(c.is_healthy, "m3 finds no leader")
+        is_voter_everywhere(g, g.all)
+        for m in g.all:
+            m.has("/small", "3")
+        trees = [m.ask("GET", "/v2/keys/?recursive=true&sorted=true").json for m in g.all]
+        assert trees[0] == trees[1] == trees[2] and len(trees[0]["node"]["nodes"]) == 2
+        assert trees[0]["node"]["nodes"][0]["nodes"][1]["value"] == "1" * (512 << 10), "a value is not what it was"
+        assert sum(m.log().count("snapshot.taken") for m in g.all) <= 2, "snapshots are made again and again"
+
+
+def test_killed_while_it_joins():
+    """What one that joins has of the log names none but members who have gone since: started again, it asks those of today."""
+    with Cluster(1) as g:
+        a = g.all[0]
+        g.start()
+        writers = [threading.Thread(target=lambda n=n: [a.insist("/k/%d-%d" % (n, i), "v") for i in range(750)]) for n in range(4)]
+        for w in writers:
+            w.start()
+        for w in writers:
+            w.join()
+        b, c = g.more(), g.more()
+        code, text = ctl(a, "member", "add", b.name, b.peer)
+        assert code == 0, text
+        joins = ["--initial-cluster-state", "existing"] + g.flags
+        b.launch("%s=%s,%s=%s" % (a.name, a.peer, b.name, b.peer), *joins)
+        wait_for(lambda: "members.quorum voters=2" in b.log(), "it is not promoted")
+        code, text = ctl(b, "member", "remove", a.own_id())
+        assert code == 0 and a.ended() == 0, text
+        wait_for(b.is_healthy, "it does not lead alone")
+        code, text = ctl(b, "member", "add", c.name, c.peer)
+        assert code == 0, text
+        words = "%s=%s,%s=%s" % (b.name, b.peer, c.name, c.peer)
+        c.launch(words, *joins)
+        wait_for(lambda: c.try_ask("GET", "/v2/keys/k")[0] == 200, "it is sent nothing")
+        c.kill()  # with the first of many entries, most likely
+        c.launch(words, *joins)
+        c.has("/k/3-749", "v")
+
+
+def test_grown_and_shrunk():
+    """One becomes three by members that are added while it works; they are removed again, the leader too."""
+    with Cluster(1) as g:
+        a = g.all[0]
+        g.start()
+        for i in range(50):
+            a.insist("/k/%d" % i, "v%d" % i)
+        index, before = a.index(), announced(a)
+        b, c = g.more(), g.more()
+        g.add(a, b)
+        wait_for(lambda: a.index() == index + 1 + announced(a) - before, "one index to add, one for each announcement")
+        g.add(b, c)
+        for m in (b, c):
+            m.has("/k/49", "v49")
+        is_voter_everywhere(g, g.all)
+        wait_for(lambda: all("members.quorum voters=3" in m.log() for m in g.all), "not all were promoted")
+        # any one may fail now
+        a.kill()
+        b.insist("/alive", "yes")
+        g.start(a)
+        a.has("/alive", "yes")
+        # errors, to the byte
+        # (with a URL more: the same one in the second it was added in makes the same id, and another error)
+        response = a.ask("POST", "/v2/members", json.dumps({"peerURLs": [b.peer, "http://127.0.0.1:1"]}), JSON)
+        assert (response.status, response.text) == (409, '{"message":"membership: peerURL exists"}'), (response.status, response.text)
+        response = a.ask("DELETE", "/v2/members/123")
+        assert (response.status, response.text) == (404, '{"message":"No such member: 123"}'), (response.status, response.text)
+        # the leader goes
+        leader = wait_for(a.leader, "there is no leader")
+        gone = [m for m in g.all if m.own_id() == leader][0]
+        left = [m for m in g.all if m is not gone]
+        before = gone.index()
+        # not through the one that goes, which may end before it can answer
+        code, text = ctl(left[0], "--no-sync", "member", "remove", leader)
+        assert code == 0 and "Removed member %s from cluster" % leader in text, text
+        assert gone.ended() == 0, "a removed member does not end well: " + gone.log()
+        assert "permanently removed" in gone.log()
+        wait_for(lambda: left[0].leader() not in (None, leader), "no new leader")
+        assert left[0].index() == before + 2, "a removal costs two indexes"
+        response = left[0].ask("DELETE", "/v2/members/" + leader)
+        assert (response.status, response.text) == (410, '{"message":"Member permanently removed: %s"}' % leader), (response.status, response.text)
+        # it cannot come back with what it has
+        gone.launch(g.initial(), *g.flags)
+        assert gone.ended() == 0
+        # and one more: the last goes on alone
+        last, second = left
+        code, text = ctl(last, "--no-sync", "member", "remove", second.own_id())
+        assert code == 0, text
+        assert second.ended() == 0
+        last.insist("/alone", "yes")
+        assert len(last.members()) == 1
+        # removed ids and the table survive
+        assert last.stop() == 0
+        g.start(last)
+        assert last.ask("DELETE", "/v2/members/" + leader)[0] == 410
+
+
+def test_strict():
+    """With the check that is on by default, what could cost the quorum is refused."""
+    with Cluster(2, "--strict-reconfig-check") as g:
+        a, b = g.all
+        g.start()
+        is_voter_everywhere(g, g.all)
+        new, another = ("http://127.0.0.1:%d" % refusing_port() for _ in range(2))
+        body = json.dumps({"peerURLs": [new]})
+        id_of_b, losses = b.own_id(), a.log().count("peer.down")
+        b.kill()
+        wait_for(lambda: a.log().count("peer.down") > losses, "it does not notice")
+        # one of two is away: the other cannot be sure of anything; and nobody could commit it
+        response = a.ask("POST", "/v2/members", body, JSON)
+        assert (response.status, response.text) == (500, '{"message":"unhealthy cluster: a member is not connected (--strict-reconfig-check)"}'), (response.status, response.text)
+        code, text = ctl(a, "--no-sync", "member", "add", "c", new)
+        assert code == 1 and "answers: unhealthy cluster: a member is not connected" in text, text
+        assert "not connected" in a.log(), a.log()
+        g.start(b)
+        # after 5 s with each other it is allowed
+        wait_for(lambda: a.ask("POST", "/v2/members", body, JSON)[0] == 201, "a healthy cluster takes no member")
+        # one that has not started: no other may come, it may go again
+        assert a.ask("POST", "/v2/members", json.dumps({"peerURLs": [another]}), JSON)[0] == 500
+        id_of_new = [m["id"] for m in a.members() if m["name"] == ""][0]
+        assert a.ask("DELETE", "/v2/members/" + id_of_new)[0] == 204
+        assert [m["id"] for m in a.members() if m["id"] == id_of_b]
+
+
+def test_disaster():
+    """Two of three are lost: the survivor goes on alone, and grows again."""
+    with Cluster(3) as g:
+        g.start()
+        a, b, c = g.all
+        is_voter_everywhere(g, g.all)
+        for i in range(20):
+            b.insist("/k/%d" % i, "v%d" % i)
+        c.has("/k/19", "v19")
+        before = {m["name"]: m["id"] for m in c.members()}
+        index = c.index()
+        for m in g.all:
+            m.kill()
+        c.launch(g.initial(), "--force-new-cluster", *g.flags)
+        wait_for(c.is_healthy, "the survivor does not lead")
+        c.has("/k/19", "v19")
+        # The others may have had more, which clients have seen: they read everything anew.
+        assert c.index() >= index + 100000000
+        response = c.ask("GET", "/v2/keys/k?recursive=true&wait=true&waitIndex=%d" % (index + 1))
+        assert response.status == 400 and response.json["errorCode"] == 401, response.text
+        assert [m["id"] for m in c.members()] == [before["m3"]], c.members()
+        assert c.ask("DELETE", "/v2/members/" + before["m1"])[0] == 410
+        c.insist("/alone", "yes")
+        assert c.stop() == 0
+        c.launch(g.initial(), *g.flags)  # without the flag
+        wait_for(c.is_healthy, "the survivor does not start again")
+        c.has("/alone", "yes")
+        shutil.rmtree(a.data)
+        g.add(c, a)
+        a.has("/k/0", "v0")
+        a.has("/alone", "yes")
+        # one of those that were lost is found again: it is told that it does not belong
+        b.launch(g.initial(), *g.flags)
+        assert b.ended() == 0, b.log()
+        c.insist("/end", "yes")
+        a.has("/end", "yes")
+
+
+def test_older_copy():
+    """A member that is started from an older copy of its data ends, and says why; one whose copy is not older goes on."""
+    with Cluster(3) as g:
+        g.start()
+        is_voter_everywhere(g, g.all)
+        leader = wait_for(g.all[0].leader, "there is no leader")
+        a = [m for m in g.all if m.own_id() == leader][0]
+        b = [m for m in g.all if m is not a][0]
+        a.insist("/a", "1")
+        b.has("/a", "1")
+        older = b.data + ".older"
+        b.kill()
+        shutil.copytree(b.data, older)
+        g.start(b)
+        a.insist("/b", "2")
+        b.has("/b", "2")
+        newest = b.data + ".newest"
+
+        def kill_and_keep():
+            b.kill()
+            shutil.rmtree(newest, ignore_errors=True)
+            shutil.copytree(b.data, newest)
+        kill_and_keep()
+
+        def is_up_to_date():
+            try:
+                return b.ask("GET", "/v2/keys/b")[0] == 200
+            except (OSError, http.client.HTTPException):
+                return False
+
+        def ends():
+            """Unless it was killed before it acknowledged, or another member has just come to lead: then it catches up, and
+            acknowledges what the copy made before lacks."""
+            shutil.rmtree(b.data)
+            shutil.copytree(older, b.data)
+            b.launch(g.initial(), *g.flags)
+            wait_for(lambda: b.process.poll() is not None or is_up_to_date(), "it goes on with what it has")
+            if b.process.poll() is None:
+                kill_and_keep()
+                return False
+            return b.ended() == 1
+        wait_for(ends, "it does not end")
+        assert "member.outdated" in b.log() and "older copy" in b.log(), b.log()
+        assert any("consensus.follower_outdated" in m.log() for m in g.all), "the leader says nothing"
+        # it was behind honestly
+        shutil.rmtree(b.data)
+        shutil.copytree(newest, b.data)
+        a.insist("/c", "3")
+        g.start(b)
+        b.has("/c", "3")
+
+
 def speaks_of_peers(member, others):
     """etcd's metrics of the ways between a leader and the others, and promtool finds nothing in them."""
     def sample(text, name, *ids):
@@ -109,6 +386,52 @@ def test_founded():
         for m in g.all:
             m.has("/by-m3", "m3")
         a.insist("/again", "yes")
+
+
+def test_restored():
+    """A backup becomes a new cluster of three, whose members agree on everything."""
+    with Cluster(1) as old:
+        old.start()
+        m = old.all[0]
+        for i in range(30):
+            m.insist("/k/%d" % i, "v%d" % i)
+        m.insist("/k/0", "last")
+        index = m.index()
+        backup = os.path.join(old.top, "backup")
+        code, text = copse("backup", "--data-dir", m.data, "--backup-dir", backup)
+        assert code == 0, text
+        with Cluster(3) as g:
+            for n in g.all:
+                code, text = copse("restore", backup, "--data-dir", n.data, "--name", n.name, "--initial-cluster", g.initial(),
+                                   "--initial-cluster-token", "new", "--initial-advertise-peer-urls", n.peer)
+                assert code == 0, text
+                assert copse("verify", n.data)[0] == 0
+            g.flags = g.flags + ["--initial-cluster-token", "new"]
+            before = announced(g.all[0])
+            g.start()
+            is_voter_everywhere(g, g.all)
+            for n in g.all:
+                n.has("/k/0", "last")
+                node = n.ask("GET", "/v2/keys/k/29").json["node"]
+                assert node == m.ask("GET", "/v2/keys/k/29").json["node"], node
+            wait_for(lambda: g.all[0].index() == index + 100000000 + announced(g.all[0]) - before, "an index for each announcement")
+            g.all[1].insist("/new", "yes")
+            g.all[2].has("/new", "yes")
+            assert g.all[0].ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"] != m.ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"]
+            # one of another backup, of the same length, does not come in
+            other = g.all[2]
+            assert other.stop() == 0
+            shutil.rmtree(other.data)
+            m.insist("/k/0", "later")
+            code, text = copse("backup", "--data-dir", m.data, "--backup-dir", backup + "2")
+            assert code == 0, text
+            code, text = copse("restore", backup + "2", "--data-dir", other.data, "--name", other.name, "--initial-cluster", g.initial(),
+                               "--initial-cluster-token", "new", "--initial-advertise-peer-urls", other.peer)
+            assert code == 0, text
+            other.launch(g.initial(), *g.flags)
+            wait_for(lambda: "restored from different backups" in other.log(), "it is not refused")
+            assert not other.is_healthy() and other.get("/new") is None
+            g.all[0].insist("/goes-on", "yes")
 
 
 def test_counted():
@@ -222,101 +545,6 @@ def test_mistakes():
         g.start(b)
 
 
-def test_killed_while_it_joins():
-    """What one that joins has of the log names none but members who have gone since: started again, it asks those of today."""
-    with Cluster(1) as g:
-        a = g.all[0]
-        g.start()
-        writers = [threading.Thread(target=lambda n=n: [a.insist("/k/%d-%d" % (n, i), "v") for i in range(750)]) for n in range(4)]
-        for w in writers:
-            w.start()
-        for w in writers:
-            w.join()
-        b, c = g.more(), g.more()
-        code, text = ctl(a, "member", "add", b.name, b.peer)
-        assert code == 0, text
-        joins = ["--initial-cluster-state", "existing"] + g.flags
-        b.launch("%s=%s,%s=%s" % (a.name, a.peer, b.name, b.peer), *joins)
-        wait_for(lambda: "members.quorum voters=2" in b.log(), "it is not promoted")
-        code, text = ctl(b, "member", "remove", a.own_id())
-        assert code == 0 and a.ended() == 0, text
-        wait_for(b.is_healthy, "it does not lead alone")
-        code, text = ctl(b, "member", "add", c.name, c.peer)
-        assert code == 0, text
-        words = "%s=%s,%s=%s" % (b.name, b.peer, c.name, c.peer)
-        c.launch(words, *joins)
-        wait_for(lambda: c.try_ask("GET", "/v2/keys/k")[0] == 200, "it is sent nothing")
-        c.kill()  # with the first of many entries, most likely
-        c.launch(words, *joins)
-        c.has("/k/3-749", "v")
-
-
-def test_grown_and_shrunk():
-    """One becomes three by members that are added while it works; they are removed again, the leader too."""
-    with Cluster(1) as g:
-        a = g.all[0]
-        g.start()
-        for i in range(50):
-            a.insist("/k/%d" % i, "v%d" % i)
-        index, before = a.index(), announced(a)
-        b, c = g.more(), g.more()
-        g.add(a, b)
-        wait_for(lambda: a.index() == index + 1 + announced(a) - before, "one index to add, one for each announcement")
-        g.add(b, c)
-        for m in (b, c):
-            m.has("/k/49", "v49")
-        is_voter_everywhere(g, g.all)
-        wait_for(lambda: all("members.quorum voters=3" in m.log() for m in g.all), "not all were promoted")
-        # any one may fail now
-        a.kill()
-        b.insist("/alive", "yes")
-        g.start(a)
-        a.has("/alive", "yes")
-        # errors, to the byte
-        # (with a URL more: the same one in the second it was added in makes the same id, and another error)
-        response = a.ask("POST", "/v2/members", json.dumps({"peerURLs": [b.peer, "http://127.0.0.1:1"]}), JSON)
-        assert (response.status, response.text) == (409, '{"message":"membership: peerURL exists"}'), (response.status, response.text)
-        response = a.ask("DELETE", "/v2/members/123")
-        assert (response.status, response.text) == (404, '{"message":"No such member: 123"}'), (response.status, response.text)
-        # the leader goes
-        leader = wait_for(a.leader, "there is no leader")
-        gone = [m for m in g.all if m.own_id() == leader][0]
-        left = [m for m in g.all if m is not gone]
-        before = gone.index()
-        # not through the one that goes, which may end before it can answer
-        code, text = ctl(left[0], "--no-sync", "member", "remove", leader)
-        assert code == 0 and "Removed member %s from cluster" % leader in text, text
-        assert gone.ended() == 0, "a removed member does not end well: " + gone.log()
-        assert "permanently removed" in gone.log()
-        wait_for(lambda: left[0].leader() not in (None, leader), "no new leader")
-        assert left[0].index() == before + 2, "a removal costs two indexes"
-        response = left[0].ask("DELETE", "/v2/members/" + leader)
-        assert (response.status, response.text) == (410, '{"message":"Member permanently removed: %s"}' % leader), (response.status, response.text)
-        # it cannot come back with what it has
-        gone.launch(g.initial(), *g.flags)
-        assert gone.ended() == 0
-        # and one more: the last goes on alone
-        last, second = left
-        code, text = ctl(last, "--no-sync", "member", "remove", second.own_id())
-        assert code == 0, text
-        assert second.ended() == 0
-        last.insist("/alone", "yes")
-        assert len(last.members()) == 1
-        # removed ids and the table survive
-        assert last.stop() == 0
-        g.start(last)
-        assert last.ask("DELETE", "/v2/members/" + leader)[0] == 410
-
-
-def test_follower_removes_itself():
-    with Cluster(3, "--election-timeout", "2000") as g:  # the leader must stay on a busy machine
-        g.start()
-        is_voter_everywhere(g, g.all)
-        gone = next(m for m in g.all if m is not g.leader())
-        assert "Removed member" in gone.ctl("member", "remove", gone.name).stdout
-        assert gone.ended() == 0 and "split" not in gone.log(), gone.log()
-
-
 def test_moved():
     """A member that is moved with its directory to another address keeps its id."""
     with Cluster(3) as g:
@@ -352,241 +580,13 @@ def test_moved():
                  [([there.peer], [there.url])], "the table has forgotten the new URL")
 
 
-def make_leader(g, m):
-    """Restarts the leader until M leads."""
-    def leads():
-        leader = g.leader()
-        if leader is not m:
-            assert leader.stop() == 0
-            g.start(leader)
-        return leader is m
-    wait_for(leads, m.name + " does not get to lead")
-
-
-def test_returns_to_a_moved_leader():
-    with Cluster(5) as g:
+def test_follower_removes_itself():
+    with Cluster(3, "--election-timeout", "2000") as g:  # the leader must stay on a busy machine
         g.start()
         is_voter_everywhere(g, g.all)
-        first, moved, away = g.all[0], g.all[1], g.all[4]
-        assert away.stop() == 0 and moved.stop() == 0
-        moved.peer = free_url()
-        first.insist("/k", "1")
-        first.ctl("member", "update", moved.name, moved.peer)
-        g.start(moved)
-        make_leader(g, moved)
-        g.start(away)
-        away.insist("/k", "2")
-
-
-def test_returns_to_a_new_leader():
-    with Cluster(3, "--strict-reconfig-check=false") as g:
-        g.start()
-        is_voter_everywhere(g, g.all)
-        first, away = g.all[0], g.all[2]
-        assert away.stop() == 0
-        first.insist("/k", "1")
-        for _ in range(2):
-            g.add(first, g.more())
-        first.logs("members.quorum voters=5")
-        make_leader(g, g.all[-1])
-        g.start(away)
-        away.insist("/k", "2")
-
-
-def test_disaster():
-    """Two of three are lost: the survivor goes on alone, and grows again."""
-    with Cluster(3) as g:
-        g.start()
-        a, b, c = g.all
-        is_voter_everywhere(g, g.all)
-        for i in range(20):
-            b.insist("/k/%d" % i, "v%d" % i)
-        c.has("/k/19", "v19")
-        before = {m["name"]: m["id"] for m in c.members()}
-        index = c.index()
-        for m in g.all:
-            m.kill()
-        c.launch(g.initial(), "--force-new-cluster", *g.flags)
-        wait_for(c.is_healthy, "the survivor does not lead")
-        c.has("/k/19", "v19")
-        # The others may have had more, which clients have seen: they read everything anew.
-        assert c.index() >= index + 100000000
-        response = c.ask("GET", "/v2/keys/k?recursive=true&wait=true&waitIndex=%d" % (index + 1))
-        assert response.status == 400 and response.json["errorCode"] == 401, response.text
-        assert [m["id"] for m in c.members()] == [before["m3"]], c.members()
-        assert c.ask("DELETE", "/v2/members/" + before["m1"])[0] == 410
-        c.insist("/alone", "yes")
-        assert c.stop() == 0
-        c.launch(g.initial(), *g.flags)  # without the flag
-        wait_for(c.is_healthy, "the survivor does not start again")
-        c.has("/alone", "yes")
-        shutil.rmtree(a.data)
-        g.add(c, a)
-        a.has("/k/0", "v0")
-        a.has("/alone", "yes")
-        # one of those that were lost is found again: it is told that it does not belong
-        b.launch(g.initial(), *g.flags)
-        assert b.ended() == 0, b.log()
-        c.insist("/end", "yes")
-        a.has("/end", "yes")
-
-
-def test_restored():
-    """A backup becomes a new cluster of three, whose members agree on everything."""
-    with Cluster(1) as old:
-        old.start()
-        m = old.all[0]
-        for i in range(30):
-            m.insist("/k/%d" % i, "v%d" % i)
-        m.insist("/k/0", "last")
-        index = m.index()
-        backup = os.path.join(old.top, "backup")
-        code, text = copse("backup", "--data-dir", m.data, "--backup-dir", backup)
-        assert code == 0, text
-        with Cluster(3) as g:
-            for n in g.all:
-                code, text = copse("restore", backup, "--data-dir", n.data, "--name", n.name, "--initial-cluster", g.initial(),
-                                   "--initial-cluster-token", "new", "--initial-advertise-peer-urls", n.peer)
-                assert code == 0, text
-                assert copse("verify", n.data)[0] == 0
-            g.flags = g.flags + ["--initial-cluster-token", "new"]
-            before = announced(g.all[0])
-            g.start()
-            is_voter_everywhere(g, g.all)
-            for n in g.all:
-                n.has("/k/0", "last")
-                node = n.ask("GET", "/v2/keys/k/29").json["node"]
-                assert node == m.ask("GET", "/v2/keys/k/29").json["node"], node
-            wait_for(lambda: g.all[0].index() == index + 100000000 + announced(g.all[0]) - before, "an index for each announcement")
-            g.all[1].insist("/new", "yes")
-            g.all[2].has("/new", "yes")
-            assert g.all[0].ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"] != m.ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"]
-            # one of another backup, of the same length, does not come in
-            other = g.all[2]
-            assert other.stop() == 0
-            shutil.rmtree(other.data)
-            m.insist("/k/0", "later")
-            code, text = copse("backup", "--data-dir", m.data, "--backup-dir", backup + "2")
-            assert code == 0, text
-            code, text = copse("restore", backup + "2", "--data-dir", other.data, "--name", other.name, "--initial-cluster", g.initial(),
-                               "--initial-cluster-token", "new", "--initial-advertise-peer-urls", other.peer)
-            assert code == 0, text
-            other.launch(g.initial(), *g.flags)
-            wait_for(lambda: "restored from different backups" in other.log(), "it is not refused")
-            assert not other.is_healthy() and other.get("/new") is None
-            g.all[0].insist("/goes-on", "yes")
-
-
-def test_older_copy():
-    """A member that is started from an older copy of its data ends, and says why; one whose copy is not older goes on."""
-    with Cluster(3) as g:
-        g.start()
-        is_voter_everywhere(g, g.all)
-        leader = wait_for(g.all[0].leader, "there is no leader")
-        a = [m for m in g.all if m.own_id() == leader][0]
-        b = [m for m in g.all if m is not a][0]
-        a.insist("/a", "1")
-        b.has("/a", "1")
-        older = b.data + ".older"
-        b.kill()
-        shutil.copytree(b.data, older)
-        g.start(b)
-        a.insist("/b", "2")
-        b.has("/b", "2")
-        newest = b.data + ".newest"
-
-        def kill_and_keep():
-            b.kill()
-            shutil.rmtree(newest, ignore_errors=True)
-            shutil.copytree(b.data, newest)
-        kill_and_keep()
-
-        def is_up_to_date():
-            try:
-                return b.ask("GET", "/v2/keys/b")[0] == 200
-            except (OSError, http.client.HTTPException):
-                return False
-
-        def ends():
-            """Unless it was killed before it acknowledged, or another member has just come to lead: then it catches up, and
-            acknowledges what the copy made before lacks."""
-            shutil.rmtree(b.data)
-            shutil.copytree(older, b.data)
-            b.launch(g.initial(), *g.flags)
-            wait_for(lambda: b.process.poll() is not None or is_up_to_date(), "it goes on with what it has")
-            if b.process.poll() is None:
-                kill_and_keep()
-                return False
-            return b.ended() == 1
-        wait_for(ends, "it does not end")
-        assert "member.outdated" in b.log() and "older copy" in b.log(), b.log()
-        assert any("consensus.follower_outdated" in m.log() for m in g.all), "the leader says nothing"
-        # it was behind honestly
-        shutil.rmtree(b.data)
-        shutil.copytree(newest, b.data)
-        a.insist("/c", "3")
-        g.start(b)
-        b.has("/c", "3")
-
-
-def test_strict():
-    """With the check that is on by default, what could cost the quorum is refused."""
-    with Cluster(2, "--strict-reconfig-check") as g:
-        a, b = g.all
-        g.start()
-        is_voter_everywhere(g, g.all)
-        new, another = ("http://127.0.0.1:%d" % refusing_port() for _ in range(2))
-        body = json.dumps({"peerURLs": [new]})
-        id_of_b, losses = b.own_id(), a.log().count("peer.down")
-        b.kill()
-        wait_for(lambda: a.log().count("peer.down") > losses, "it does not notice")
-        # one of two is away: the other cannot be sure of anything; and nobody could commit it
-        response = a.ask("POST", "/v2/members", body, JSON)
-        assert (response.status, response.text) == (500, '{"message":"unhealthy cluster: a member is not connected (--strict-reconfig-check)"}'), (response.status, response.text)
-        code, text = ctl(a, "--no-sync", "member", "add", "c", new)
-        assert code == 1 and "answers: unhealthy cluster: a member is not connected" in text, text
-        assert "not connected" in a.log(), a.log()
-        g.start(b)
-        # after 5 s with each other it is allowed
-        wait_for(lambda: a.ask("POST", "/v2/members", body, JSON)[0] == 201, "a healthy cluster takes no member")
-        # one that has not started: no other may come, it may go again
-        assert a.ask("POST", "/v2/members", json.dumps({"peerURLs": [another]}), JSON)[0] == 500
-        id_of_new = [m["id"] for m in a.members() if m["name"] == ""][0]
-        assert a.ask("DELETE", "/v2/members/" + id_of_new)[0] == 204
-        assert [m["id"] for m in a.members() if m["id"] == id_of_b]
-
-
-def test_forgotten():
-    """A member alone keeps little of its log in memory: those who come get a snapshot, which nobody had made before; also when
-    it is killed meanwhile."""
-    with Cluster(1) as g:
-        a = g.all[0]
-        g.start()
-        for i in range(12):
-            a.insist("/large/%d" % i, "%d" % i * (512 << 10))
-        assert "snapshot.taken" not in a.log()
-        a.kill()
-        g.start(a)
-        a.insist("/small", "1")
-        b, c = g.more(), g.more()
-        g.add(a, b)
-        is_voter_everywhere(g, [a, b])
-        assert a.log().count("snapshot.taken") == 1 and b.log().count("install.done") == 1, a.log() + b.log()
-        b.insist("/small", "2")
-        code, text = ctl(a, "member", "add", c.name, c.peer)
-        assert code == 0, text
-        a.kill()
-        g.start(a)
-        a.insist("/small", "3")
-        c.launch(text.split("ETCD_INITIAL_CLUSTER=\"")[1].split("\"")[0], "--initial-cluster-state", "existing", *g.flags)
-        wait_for(c.is_healthy, "m3 finds no leader")
-        is_voter_everywhere(g, g.all)
-        for m in g.all:
-            m.has("/small", "3")
-        trees = [m.ask("GET", "/v2/keys/?recursive=true&sorted=true").json for m in g.all]
-        assert trees[0] == trees[1] == trees[2] and len(trees[0]["node"]["nodes"]) == 2
-        assert trees[0]["node"]["nodes"][0]["nodes"][1]["value"] == "1" * (512 << 10), "a value is not what it was"
-        assert sum(m.log().count("snapshot.taken") for m in g.all) <= 2, "snapshots are made again and again"
+        gone = next(m for m in g.all if m is not g.leader())
+        assert "Removed member" in gone.ctl("member", "remove", gone.name).stdout
+        assert gone.ended() == 0 and "split" not in gone.log(), gone.log()
 
 
 def test_founders_wait_for_no_election_timeout():
@@ -597,12 +597,7 @@ def test_founders_wait_for_no_election_timeout():
         g.all[0].insist("/a", "1")
 
 
-# The longest first.
-TESTS = [test_returns_to_a_moved_leader, test_returns_to_a_new_leader,
-         test_forgotten, test_killed_while_it_joins, test_grown_and_shrunk, test_strict, test_disaster, test_older_copy, test_founded, test_restored, test_counted, test_mistakes, test_moved,
-         test_follower_removes_itself, test_founders_wait_for_no_election_timeout]
-
 if __name__ == "__main__":
     if not os.access(os.environ.get("COPSE", ""), os.X_OK):
         sys.exit("COPSE names no program")
-    sys.exit(harness.run(TESTS, sys.argv[1:], jobs=4))
+    sys.exit(harness.run(jobs=4))

@@ -172,4 +172,4 @@ def test_sizes():
 
 
 if __name__ == "__main__":
-    sys.exit(run([test for name, test in list(globals().items()) if name.startswith("test_")], sys.argv[1:]))
+    sys.exit(run())

@@ -257,4 +257,4 @@ def snapshots_deleted_while_running(c, m):
 
 
 if __name__ == "__main__":
-    sys.exit(run(MISTAKES, sys.argv[1:], jobs=4))
+    sys.exit(run(MISTAKES, jobs=4))

@@ -57,11 +57,11 @@ def check_reads(leader_program, follower_program):
                 reader.result()
 
 
-def a_released_leader_serves_new_followers(released):
+def test_a_released_leader_serves_new_followers(released):
     check_reads(released, os.environ["COPSE"])
 
 
-def a_new_leader_serves_released_followers(released):
+def test_a_new_leader_serves_released_followers(released):
     check_reads(os.environ["COPSE"], released)
 
 
@@ -70,5 +70,4 @@ if __name__ == "__main__":
     if program_path is None:
         print("skipped: git does not have commit " + RELEASED)
         sys.exit(77)
-    sys.exit(run([a_released_leader_serves_new_followers, a_new_leader_serves_released_followers], sys.argv[1:], jobs=2,
-                 args=[program_path]))
+    sys.exit(run(jobs=2, args=[program_path]))

@@ -687,4 +687,4 @@ def test_etcd_in_front():
 if __name__ == "__main__":
     Proxy.program = Seeker.program = Member.program
     Member.program = plain_program()
-    sys.exit(harness.run([f for n, f in sorted(globals().items()) if n.startswith("test_")], sys.argv[1:], jobs=3))
+    sys.exit(harness.run(jobs=3))

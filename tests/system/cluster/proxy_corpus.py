@@ -37,4 +37,4 @@ def test_in_front_of_etcd():
 
 if __name__ == "__main__":
     quick_passwords.use()
-    sys.exit(harness.run([test_in_front_of_a_member, test_in_front_of_etcd], sys.argv[1:], jobs=4))
+    sys.exit(harness.run(jobs=4))

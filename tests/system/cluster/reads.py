@@ -27,7 +27,7 @@ def get(port, query, out):
     out.append((status, body["node"]["value"] if status == 200 else body["cause"]))
 
 
-def a_paused_member_answers_when_it_has_the_index():
+def test_a_paused_member_answers_when_it_has_the_index():
     with running(3) as c:
         leader = c.leader()
         paused = next(m for m in c.all if m is not leader)
@@ -54,7 +54,7 @@ def heal(c):
         m.proxy.heal()
 
 
-def a_member_without_the_index_does_not_answer():
+def test_a_member_without_the_index_does_not_answer():
     with running(3, proxied=True) as c:
         leader = c.leader()
         lonely = next(m for m in c.all if m is not leader)
@@ -70,29 +70,7 @@ def a_member_without_the_index_does_not_answer():
         wait_for(lambda: call(lonely.port, "GET", "/v2/keys/k?minIndex=%d" % index)[0] == 200, "the index")
 
 
-def the_client_passes_over_a_member_that_is_cut_off():
-    def read(members, *words, status=0):
-        return members[0].ctl("--timeout", "2s", "--endpoints", ",".join(m.url for m in members), *words, status=status)
-    with running(3, proxied=True) as c:
-        leader = c.leader()
-        lonely = next(m for m in c.all if m is not leader)
-        leader.put("/k", "old")
-        lonely.has("/k", "old")
-        cut_off(c, lonely)
-        leader.insist("/k", "new")
-        done = read([lonely], "get", "/k")
-        assert done.stdout == "old\n" and done.stderr.startswith("Warning: no majority"), done
-        assert read([lonely], "get", "--quorum", "/k", status=4).stdout == ""
-
-        def has_passed_it():
-            """The client shuffles the endpoints. On a busy machine the leader can be late, too."""
-            done = read([lonely, leader], "--debug", "get", "/k")
-            assert done.stdout == "new\n" or "Warning: no majority" in done.stderr, done
-            return lonely.url + "/v2/keys" in done.stderr and "Warning" not in done.stderr
-        wait_for(has_passed_it, "a read that begins with the member that is cut off")
-
-
-def a_leader_that_was_just_cut_off_does_not_answer():
+def test_a_leader_that_was_just_cut_off_does_not_answer():
     with running(3, proxied=True, flags=["--quorum-reads"]) as c:
         old = c.leader()
         others = [m for m in c.all if m is not old]
@@ -130,7 +108,7 @@ def sockets_of(member):
     return count
 
 
-def who_leaves_or_stops_waits_no_longer():
+def test_who_leaves_or_stops_waits_no_longer():
     """A read may wait for a day: neither its connection nor the end of the server may."""
     with Cluster(1) as g:
         g.start()
@@ -147,7 +125,7 @@ def who_leaves_or_stops_waits_no_longer():
             assert member.stop() == 0
 
 
-def a_watch_from_an_index_that_does_not_exist_is_reset():
+def test_a_watch_from_an_index_that_does_not_exist_is_reset():
     """The member asks the leader first whether it is only behind."""
     with Cluster(3) as g:
         g.start()
@@ -156,7 +134,7 @@ def a_watch_from_an_index_that_does_not_exist_is_reset():
             assert response.status == 200 and response.text.startswith('{"action":"reset","index":0}\n'), (member.name, response.status, response.text)
 
 
-def requests_with_quorum_reads():
+def test_requests_with_quorum_reads():
     """Some of what was recorded from etcd, asked of a member that does not lead; corpora.py has all of it."""
     with Cluster(3, "--quorum-reads") as g:
         g.start()
@@ -175,7 +153,7 @@ def refuses(member, *paths):
     assert member.ask("GET", "/health").status == member.ask("GET", "/readyz").status == 503
 
 
-def a_restarted_member_does_not_go_back_to_its_snapshot():
+def test_a_restarted_member_does_not_go_back_to_its_snapshot():
     """Until a leader speaks, it has applied nothing of its log."""
     with Cluster(3) as g:
         g.start()
@@ -201,7 +179,7 @@ def a_restarted_member_does_not_go_back_to_its_snapshot():
         assert first.get("/k") == "acknowledged", "a member that has caught up needs no leader"
 
 
-def a_new_member_does_not_say_that_keys_are_missing():
+def test_a_new_member_does_not_say_that_keys_are_missing():
     with Cluster(1) as g:
         g.start()
         first, new, wrong = g.all[0], g.more(), free_url()
@@ -222,7 +200,7 @@ def a_new_member_does_not_say_that_keys_are_missing():
         assert new.url in new.ask("GET", "/v2/machines").text
 
 
-def a_client_asks_on_if_a_member_knows_no_urls():
+def test_a_client_asks_on_if_a_member_knows_no_urls():
     with Cluster(3) as alone, Cluster(1) as g:
         founder = alone.all[0]
         alone.launch(founder)
@@ -233,11 +211,29 @@ def a_client_asks_on_if_a_member_knows_no_urls():
             assert copse("--endpoints", founder.url + "," + g.all[0].url, "get", "/k") == (0, "v\n")
 
 
+def test_the_client_passes_over_a_member_that_is_cut_off():
+    def read(members, *words, status=0):
+        return members[0].ctl("--timeout", "2s", "--endpoints", ",".join(m.url for m in members), *words, status=status)
+    with running(3, proxied=True) as c:
+        leader = c.leader()
+        lonely = next(m for m in c.all if m is not leader)
+        leader.put("/k", "old")
+        lonely.has("/k", "old")
+        cut_off(c, lonely)
+        leader.insist("/k", "new")
+        done = read([lonely], "get", "/k")
+        assert done.stdout == "old\n" and done.stderr.startswith("Warning: no majority"), done
+        assert read([lonely], "get", "--quorum", "/k", status=4).stdout == ""
+
+        def has_passed_it():
+            """The client shuffles the endpoints. On a busy machine the leader can be late, too."""
+            done = read([lonely, leader], "--debug", "get", "/k")
+            assert done.stdout == "new\n" or "Warning: no majority" in done.stderr, done
+            return lonely.url + "/v2/keys" in done.stderr and "Warning" not in done.stderr
+        wait_for(has_passed_it, "a read that begins with the member that is cut off")
+
+
 if __name__ == "__main__":
     if "COPSE" not in os.environ:
         sys.exit("COPSE names no program")
-    sys.exit(harness.run([a_paused_member_answers_when_it_has_the_index, a_member_without_the_index_does_not_answer,
-                        a_leader_that_was_just_cut_off_does_not_answer, who_leaves_or_stops_waits_no_longer,
-                        a_watch_from_an_index_that_does_not_exist_is_reset, requests_with_quorum_reads,
-                        a_restarted_member_does_not_go_back_to_its_snapshot, a_new_member_does_not_say_that_keys_are_missing,
-                        a_client_asks_on_if_a_member_knows_no_urls, the_client_passes_over_a_member_that_is_cut_off], sys.argv[1:], 3))
+    sys.exit(harness.run(jobs=3))

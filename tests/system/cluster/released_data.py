@@ -125,7 +125,7 @@ def test_three(top):
 def main():
     scratch = tempfile.mkdtemp(prefix="copse-released-")
     try:
-        tests = [test_one, test_three]
+        tests = harness.cases()
         if not own_network(scratch):
             print("no network of its own: the cluster is left out")
             tests.remove(test_three)
@@ -134,7 +134,7 @@ def main():
             top = os.path.join(scratch, os.path.basename(archive))
             os.mkdir(top)
             subprocess.run(["tar", "-xJf", archive, "-C", top], check=True)
-            status |= harness.run(tests, sys.argv[1:], jobs=4, args=[top])
+            status |= harness.run(tests, jobs=4, args=[top])
         return status
     finally:
         shutil.rmtree(scratch)

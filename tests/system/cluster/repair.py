@@ -31,42 +31,6 @@ def move(m):
     return "%s has the peer URL %s in its settings, but the cluster knows it at %s" % (m.name, m.peer, old)
 
 
-def a_single_member_on_a_new_address():
-    with Member() as m:
-        warning = move(m)
-        m.start().logs(warning)
-        command = re.search(r"copse (member update .*)", status_says(m, warning, status=0)).group(1)
-        m.ctl(*command.split())
-        assert "peer URL" not in m.ctl("status").stdout
-
-
-def members_on_new_addresses():
-    with Cluster(3) as c:
-        m1, m2, m3 = c.all
-        c.start()
-        wait_for(lambda: all(x["clientURLs"] for m in c.all for x in m.members()), "the members do not know each other")
-        initial, old = c.initial(), m3.peer
-        move(m3)
-        m3.launch(initial)
-        status_says(m1, "m3 runs, but cannot be reached at %s\n  Check its network. If it has moved: copse member update" % old)
-        warning = move(m1)
-        move(m2)
-        for m in m1, m2:
-            m.launch(initial)
-        assert "All addresses have changed" in status_says(m1, warning)
-        m1.logs(warning)
-
-
-def without_a_leader_no_change_of_members_is_advised():
-    with Cluster(3) as c:
-        m1, m2, m3 = c.all
-        c.start()
-        m3.kill()
-        status_says(m1, "If it is lost: copse member remove")
-        m2.kill()
-        assert "member remove" not in status_says(m1, "no leader")
-
-
 def add_again(p, name):
     m, = p.init(name)
     p.says(re.search(r"copse member add .*", p.printed).group(), "Added member")
@@ -96,7 +60,7 @@ def go_on_alone(p, survivor, *lost):
     assert "member.alone" not in survivor.log()
 
 
-def the_majority_is_lost_after_init():
+def test_the_majority_is_lost_after_init():
     with Prod() as p:
         m1, m2, m3 = p.init("m1", "m2", "m3")
         for m in p.all:
@@ -108,7 +72,43 @@ def the_majority_is_lost_after_init():
         joined.has("/a", "1")
 
 
-def a_slow_response_is_not_blamed_on_the_majority():
+def test_members_on_new_addresses():
+    with Cluster(3) as c:
+        m1, m2, m3 = c.all
+        c.start()
+        wait_for(lambda: all(x["clientURLs"] for m in c.all for x in m.members()), "the members do not know each other")
+        initial, old = c.initial(), m3.peer
+        move(m3)
+        m3.launch(initial)
+        status_says(m1, "m3 runs, but cannot be reached at %s\n  Check its network. If it has moved: copse member update" % old)
+        warning = move(m1)
+        move(m2)
+        for m in m1, m2:
+            m.launch(initial)
+        assert "All addresses have changed" in status_says(m1, warning)
+        m1.logs(warning)
+
+
+def test_a_single_member_on_a_new_address():
+    with Member() as m:
+        warning = move(m)
+        m.start().logs(warning)
+        command = re.search(r"copse (member update .*)", status_says(m, warning, status=0)).group(1)
+        m.ctl(*command.split())
+        assert "peer URL" not in m.ctl("status").stdout
+
+
+def test_without_a_leader_no_change_of_members_is_advised():
+    with Cluster(3) as c:
+        m1, m2, m3 = c.all
+        c.start()
+        m3.kill()
+        status_says(m1, "If it is lost: copse member remove")
+        m2.kill()
+        assert "member remove" not in status_says(m1, "no leader")
+
+
+def test_a_slow_response_is_not_blamed_on_the_majority():
     class Slow(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             if "quorum=true" in self.path and stalls:
@@ -139,5 +139,4 @@ def a_slow_response_is_not_blamed_on_the_majority():
 
 
 if __name__ == "__main__":
-    sys.exit(run([the_majority_is_lost_after_init, members_on_new_addresses, a_single_member_on_a_new_address,
-                  without_a_leader_no_change_of_members_is_advised, a_slow_response_is_not_blamed_on_the_majority], sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

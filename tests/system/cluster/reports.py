@@ -64,4 +64,4 @@ def test_an_older_member_is_seen_without_reports():
 
 
 if __name__ == "__main__":
-    sys.exit(run([test for name, test in list(globals().items()) if name.startswith("test_")], sys.argv[1:]))
+    sys.exit(run())

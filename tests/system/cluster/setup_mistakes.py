@@ -34,7 +34,7 @@ def replacing(m, function):
     return library
 
 
-def a_former_proxy_says_that_it_is_no_member():
+def test_a_former_proxy_says_that_it_is_no_member():
     with Member() as m:
         new = Member(top=m.dir, name="new")
         proxy = Proxy(top=m.dir, name="new", of=[m])
@@ -51,7 +51,7 @@ def a_former_proxy_says_that_it_is_no_member():
             assert new.own_id() != m.own_id()
 
 
-def a_name_with_only_a_loopback_address_is_warned_of():
+def test_a_name_with_only_a_loopback_address_is_warned_of():
     with Member() as m:
         library = replacing(m, ALL_NAMES_ARE_LOCAL)
         for host, warnings in ("localhost", 0), ("db1.test", 1):
@@ -62,14 +62,14 @@ def a_name_with_only_a_loopback_address_is_warned_of():
         assert "flag=listen-peer-urls url=" + url in m.log()
 
 
-def a_host_without_its_port_names_the_setting_of_nginx():
+def test_a_host_without_its_port_names_the_setting_of_nginx():
     with Member() as m:
         refusal = m.ask("POST", "/v2/txn", "{}", {"Origin": "http://site:8080", "Host": "site"})
         assert refusal.status == 403 and "Host $http_host" in refusal.json["message"], refusal
         assert m.ask("POST", "/v2/txn", "{}", {"Origin": "http://site:8080", "Host": "site:8080"}).status == 200
 
 
-def a_removed_url_can_be_added_again_at_once():
+def test_a_removed_url_can_be_added_again_at_once():
     with Member("--strict-reconfig-check=false") as m:
         member = {"peerURLs": ["http://127.0.0.1:%d" % refusing_port()]}
         for _ in range(4):
@@ -79,7 +79,7 @@ def a_removed_url_can_be_added_again_at_once():
             assert m.ask("DELETE", "/v2/members/" + added.json["id"]).status == 204
 
 
-def an_unfit_file_system_gets_a_remedy():
+def test_an_unfit_file_system_gets_a_remedy():
     with Member() as m:
         assert m.stop() == 0
         for function, lack in (NO_LOCKS, "has no file locks"), (NO_DIRECTORY_SYNC, "cannot make new files durable"):
@@ -90,7 +90,7 @@ def an_unfit_file_system_gets_a_remedy():
                 assert "this file system " + lack in last and "on a local disk" in last, last
 
 
-def the_flag_that_lacks_a_url_is_named():
+def test_the_flag_that_lacks_a_url_is_named():
     with Member() as m:
         new, more = Member(top=m.dir, name="new"), free_url()
         assert new.launch(None, "--initial-advertise-peer-urls", new.peer + "," + more).ended() == 2
@@ -100,6 +100,4 @@ def the_flag_that_lacks_a_url_is_named():
 
 
 if __name__ == "__main__":
-    sys.exit(run([a_former_proxy_says_that_it_is_no_member, a_name_with_only_a_loopback_address_is_warned_of,
-                  a_host_without_its_port_names_the_setting_of_nginx, a_removed_url_can_be_added_again_at_once,
-                  an_unfit_file_system_gets_a_remedy, the_flag_that_lacks_a_url_is_named], sys.argv[1:]))
+    sys.exit(run())

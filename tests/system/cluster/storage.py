@@ -9,6 +9,7 @@ Each test has a directory of its own. Prints the seed and "N passed, N failed". 
 """
 import argparse
 import base64
+import contextlib
 import hashlib
 import json
 import os
@@ -19,13 +20,12 @@ import struct
 import sys
 import tempfile
 import threading
-import traceback
 import urllib.parse
 
 import recovery
 
 from lib import forks, harness
-from lib.harness import check_names
+from lib.harness import run
 from lib.ports import refusing_port
 
 ODD = {"empty": b"", "quotes": b'"\\/\n\t\x01', "wide": "\u00fc\u2028\U0001f600".encode(), "broken": b"\xff\xfe\xc3",
@@ -67,10 +67,10 @@ def crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-class Case:
-    def __init__(self, name, rand):
-        self.top = tempfile.mkdtemp(prefix="copse-storage-%s-" % name)
-        self.rand = rand
+class Case(contextlib.AbstractContextManager):
+    def __init__(self, rand, flips):
+        self.top = tempfile.mkdtemp(prefix="copse-storage-")
+        self.rand, self.flips = rand, flips
         self.members = []
 
     def path(self, *parts):
@@ -110,7 +110,7 @@ class Case:
         d = self.path(data, "member", kind)
         return [os.path.join(d, f) for f in sorted(os.listdir(d)) if f.endswith((".wal", ".jsonl"))]
 
-    def end(self):
+    def __exit__(self, *_):
         for m in self.members:
             if m.is_running():
                 m.kill()
@@ -536,24 +536,8 @@ def main():
     parser.add_argument("--flips", type=int, default=12 if os.environ.get("COPSE_SANITIZE", "no") == "no" else 2)
     parser.add_argument("names", nargs="*")
     a = parser.parse_args()
-    check_names(a.names, [n[5:] for n in globals() if n.startswith("test_")])
     print("seed %d" % a.seed)
-    passed = failed = 0
-    for name, test in [(n[5:], t) for n, t in globals().items() if n.startswith("test_")]:
-        if a.names and name not in a.names:
-            continue
-        c = Case(name, random.Random(a.seed))
-        c.flips = a.flips
-        try:
-            test(c)
-            passed += 1
-        except Exception as e:  # each failure is told, and the next test runs
-            failed += 1
-            print("%s%s: %s: %s" % (traceback.format_exc(), name, type(e).__name__, e))
-        finally:
-            c.end()
-    print("%d passed, %d failed" % (passed, failed))
-    return 1 if failed else 0
+    return run(names=a.names, each=lambda: Case(random.Random(a.seed), a.flips))
 
 
 if __name__ == "__main__":

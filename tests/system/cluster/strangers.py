@@ -63,62 +63,7 @@ class OldStranger(http.server.BaseHTTPRequestHandler):
     do_PUT = do_GET
 
 
-def a_request_for_another_cluster_has_no_effect():
-    with Member() as m:
-        own = m.ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"]
-        for ids, status in ("bad", 503), (own + ", bad", 503), (own, 201), (own + ", " + own, 200):
-            response = m.ask("PUT", "/v2/keys/k?value=1", None, {"X-Copse-Cluster-Id": ids})
-            assert (response.status, response.headers["X-Etcd-Cluster-Id"]) == (status, own), (ids, response)
-
-
-def commands_skip_a_stranger():
-    with three_members() as g:
-        m, _, stranger = g.all
-        reinstall(stranger)
-        m.insist("/k", "real")
-        for words in ("get", "/k"), ("set", "/k", "real"):
-            code, text = meet_stranger(m, *words)
-            assert code == 0 and "real\n" in text, text
-        assert keys_of(stranger) == []
-        code, text = copse("--endpoints", m.url, "cluster-health")
-        assert code != 0 and text.count("got healthy result") == 2, text
-
-
-def a_proxy_skips_a_stranger():
-    with three_members() as g, Proxy(of=g.all) as proxy:
-        proxy.knows(g.all)
-        stranger = first_asked(g, proxy)
-        reinstall(stranger)
-        next(m for m in g.all if m is not stranger).insist("/k", "real")
-        proxy.put("/k", "real")
-        proxy.logs("proxy.other_cluster")
-        assert keys_of(stranger) == []
-        for _ in range(5):
-            with Proxy(of=g.all) as new:
-                assert new.get("/k") == "real"
-
-
-def a_stranger_that_does_not_refuse_is_not_believed():
-    with three_members() as g, Proxy(of=g.all) as proxy:
-        proxy.knows(g.all)
-        lost = first_asked(g, proxy)
-        assert lost.stop() == 0
-        m = g.running()[0]
-        m.insist("/k", "real")
-        with http.server.HTTPServer(lost.address, OldStranger) as stranger:
-            threading.Thread(target=stranger.serve_forever).start()
-            try:
-                assert proxy.ask("PUT", "/v2/keys/k", "value=twice").status == 502
-                assert proxy.get("/k") == "real"
-                code, text = meet_stranger(m, "get", "/k")
-                assert code == 0 and "real\n" in text, text
-                code, text = meet_stranger(m, "set", "/k", "real")
-                assert code != 0 and "belongs to the cluster bad" in text, text
-            finally:
-                stranger.shutdown()
-
-
-def a_new_cluster_is_taken_when_the_old_one_is_gone():
+def test_a_new_cluster_is_taken_when_the_old_one_is_gone():
     """Also by a proxy that restarts meanwhile, and by a client behind a proxy."""
     with Member() as m, Proxy(of=[m]) as proxy, Proxy(of=[m]) as restarted:
         m.put("/app/old")
@@ -142,7 +87,7 @@ def a_new_cluster_is_taken_when_the_old_one_is_gone():
             proxy.logs("proxy.new_cluster")
 
 
-def a_cluster_without_a_leader_is_not_gone():
+def test_a_cluster_without_a_leader_is_not_gone():
     with three_members() as g, Proxy(of=g.all) as proxy:
         m, down, stranger = g.all
         with Background([os.environ["COPSE"], "--endpoints", m.url, "register", "--ttl", "5", "/up", "here"]) as client:
@@ -157,7 +102,60 @@ def a_cluster_without_a_leader_is_not_gone():
             g.start(down)
 
 
+def test_a_request_for_another_cluster_has_no_effect():
+    with Member() as m:
+        own = m.ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"]
+        for ids, status in ("bad", 503), (own + ", bad", 503), (own, 201), (own + ", " + own, 200):
+            response = m.ask("PUT", "/v2/keys/k?value=1", None, {"X-Copse-Cluster-Id": ids})
+            assert (response.status, response.headers["X-Etcd-Cluster-Id"]) == (status, own), (ids, response)
+
+
+def test_commands_skip_a_stranger():
+    with three_members() as g:
+        m, _, stranger = g.all
+        reinstall(stranger)
+        m.insist("/k", "real")
+        for words in ("get", "/k"), ("set", "/k", "real"):
+            code, text = meet_stranger(m, *words)
+            assert code == 0 and "real\n" in text, text
+        assert keys_of(stranger) == []
+        code, text = copse("--endpoints", m.url, "cluster-health")
+        assert code != 0 and text.count("got healthy result") == 2, text
+
+
+def test_a_proxy_skips_a_stranger():
+    with three_members() as g, Proxy(of=g.all) as proxy:
+        proxy.knows(g.all)
+        stranger = first_asked(g, proxy)
+        reinstall(stranger)
+        next(m for m in g.all if m is not stranger).insist("/k", "real")
+        proxy.put("/k", "real")
+        proxy.logs("proxy.other_cluster")
+        assert keys_of(stranger) == []
+        for _ in range(5):
+            with Proxy(of=g.all) as new:
+                assert new.get("/k") == "real"
+
+
+def test_a_stranger_that_does_not_refuse_is_not_believed():
+    with three_members() as g, Proxy(of=g.all) as proxy:
+        proxy.knows(g.all)
+        lost = first_asked(g, proxy)
+        assert lost.stop() == 0
+        m = g.running()[0]
+        m.insist("/k", "real")
+        with http.server.HTTPServer(lost.address, OldStranger) as stranger:
+            threading.Thread(target=stranger.serve_forever).start()
+            try:
+                assert proxy.ask("PUT", "/v2/keys/k", "value=twice").status == 502
+                assert proxy.get("/k") == "real"
+                code, text = meet_stranger(m, "get", "/k")
+                assert code == 0 and "real\n" in text, text
+                code, text = meet_stranger(m, "set", "/k", "real")
+                assert code != 0 and "belongs to the cluster bad" in text, text
+            finally:
+                stranger.shutdown()
+
+
 if __name__ == "__main__":
-    sys.exit(run([a_new_cluster_is_taken_when_the_old_one_is_gone, a_cluster_without_a_leader_is_not_gone,
-                  a_request_for_another_cluster_has_no_effect, commands_skip_a_stranger, a_proxy_skips_a_stranger,
-                  a_stranger_that_does_not_refuse_is_not_believed], sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

@@ -108,16 +108,6 @@ def status_says(member, *messages):
     return wait_for(says, "the status does not say %s" % (messages,))
 
 
-def test_status_names_refused_certificates():
-    """Each shows a stranger's certificate when it calls. Both run, so nobody is told to start one or to give up on it."""
-    with group_of(2, *flags("ours"), *for_calls("others", "peer")) as g:
-        g.launch()
-        status = status_says(g.all[0], "m2 runs, but refuses the certificate of m1")
-        assert "clientAuth" in status and "Start" not in status and "force-new-cluster" not in status, status
-        g.all[1].kill()
-        status_says(g.all[0], "m2 has been unreachable", "force-new-cluster")
-
-
 def test_strangers():
     """Another authority, another common name, none at all: such a founder finds no leader, and the others go on."""
     with group_of(3, *flags("ours"), "--peer-cert-allowed-cn", "copse-peer") as g:
@@ -174,6 +164,16 @@ def test_revoked():
         shutil.rmtree(c.data, ignore_errors=True)
         g.start(c)
         each_writes(g.all)
+
+
+def test_status_names_refused_certificates():
+    """Each shows a stranger's certificate when it calls. Both run, so nobody is told to start one or to give up on it."""
+    with group_of(2, *flags("ours"), *for_calls("others", "peer")) as g:
+        g.launch()
+        status = status_says(g.all[0], "m2 runs, but refuses the certificate of m1")
+        assert "clientAuth" in status and "Start" not in status and "force-new-cluster" not in status, status
+        g.all[1].kill()
+        status_says(g.all[0], "m2 has been unreachable", "force-new-cluster")
 
 
 def test_new_certificates():
@@ -236,10 +236,6 @@ def test_broken_files():
         each_writes(g.all)
 
 
-TESTS = [test_with_an_authority, test_another_certificate_for_calls, test_of_their_own, test_strangers, test_revoked,
-         test_status_names_refused_certificates,
-         test_new_certificates, test_broken_files]
-
 if __name__ == "__main__":
     if not shutil.which("openssl"):
         print("skipped: openssl is needed")
@@ -247,6 +243,6 @@ if __name__ == "__main__":
     try:
         make("ours", "peer=copse-peer client=root revoked=copse-peer")
         make("others", "peer=copse-peer")
-        sys.exit(harness.run(TESTS, sys.argv[1:], jobs=2))
+        sys.exit(harness.run(jobs=2))
     finally:
         shutil.rmtree(here)

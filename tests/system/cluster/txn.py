@@ -75,7 +75,7 @@ class Pairs(Load):
             self._note(register, Op(begin, None, kind, value, old if kind == "swap" else None), 0)
 
 
-def pairs_are_linearizable(seed):
+def test_pairs_are_linearizable(seed):
     """As one register each: the checker knows no others."""
     with running(3) as cluster:
         load = Pairs(cluster, seed)
@@ -146,7 +146,7 @@ def events_of(m, last):
     answer.close()
 
 
-def nobody_writes_without_the_lock(seed):
+def test_nobody_writes_without_the_lock(seed):
     with running(3, flags=["--history-events", "1000000"]) as cluster:
         with Holders(cluster, seed) as load:
             kill_some(cluster, load)
@@ -166,12 +166,10 @@ def nobody_writes_without_the_lock(seed):
                 assert event["node"]["value"] == str(holder), "%s holds the lock, seed %d: %s" % (holder, seed, event)
 
 
-TESTS = (pairs_are_linearizable, nobody_writes_without_the_lock)
-
 if __name__ == "__main__":
     parser = argparse.ArgumentParser()
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     parser.add_argument("names", nargs="*")
     chosen = parser.parse_args()
     print("seed %d" % chosen.seed)
-    sys.exit(run(TESTS, chosen.names, 1, (chosen.seed,)))
+    sys.exit(run(names=chosen.names, args=(chosen.seed,)))

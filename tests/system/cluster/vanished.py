@@ -19,7 +19,7 @@ def refuses_writes(m):
     assert "has lost files of its log" in wait_for(lambda: m.ctl("status", status=None).stdout, "no status")
 
 
-def a_lost_snapshot_is_written_again():
+def test_a_lost_snapshot_is_written_again():
     """A restored member has its data only in the snapshot."""
     with Member() as m:
         m.put("/k", "kept")
@@ -35,7 +35,7 @@ def a_lost_snapshot_is_written_again():
         assert m.start().get("/k") == "kept"
 
 
-def a_replaced_log_stops_writes_until_it_is_back():
+def test_a_replaced_log_stops_writes_until_it_is_back():
     with Member() as m:
         m.put("/k", "kept")
         segment, = glob.glob(m.data + "/member/wal/*.wal")
@@ -49,7 +49,7 @@ def a_replaced_log_stops_writes_until_it_is_back():
         assert m.start().get("/k") == "later"
 
 
-def an_older_segment_counts_too():
+def test_an_older_segment_counts_too():
     with Member() as m:
         for _ in range(3):
             m.put("/k", "x" * 500000)
@@ -57,7 +57,7 @@ def an_older_segment_counts_too():
         refuses_writes(m)
 
 
-def a_full_segment_does_not_end_the_member():
+def test_a_full_segment_does_not_end_the_member():
     with Member() as m:
         m.put("/k", "x" * 900000)
         wait_for(lambda: glob.glob(m.data + "/member/wal/*.tmp"), "no segment is prepared")
@@ -67,7 +67,7 @@ def a_full_segment_does_not_end_the_member():
         m.ctl("backup", m.dir + "/backup")
 
 
-def a_backup_works_after_all_directories_are_deleted():
+def test_a_backup_works_after_all_directories_are_deleted():
     with Cluster(3) as c:
         c.start()
         for m in c.all:
@@ -82,5 +82,4 @@ def a_backup_works_after_all_directories_are_deleted():
 
 
 if __name__ == "__main__":
-    sys.exit(run([a_lost_snapshot_is_written_again, a_replaced_log_stops_writes_until_it_is_back, an_older_segment_counts_too,
-                  a_full_segment_does_not_end_the_member, a_backup_works_after_all_directories_are_deleted], sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

@@ -76,7 +76,7 @@ def stay_away(copies, g, alive):
     alive.append(g.all[0])
 
 
-def copies_are_the_tree():
+def test_copies_are_the_tree():
     """Only the first member has a long history: at the others, whoever was away for long gets the state again."""
     with Cluster(3) as g:
         flags = {m: ["--snapshot-count", "300", "--history-events", "100000" if m is g.all[0] else "60"] for m in g.all}
@@ -125,7 +125,7 @@ def watch(member, query, headers=None):
     return member.stream("/v2/watch?" + query, headers)
 
 
-def without_a_leader():
+def test_without_a_leader():
     """Open streams end with an error as their last line, so that the client tries another member. New ones get it, too."""
     with Cluster(3, "--history-events", "1") as g:
         g.start()
@@ -159,4 +159,4 @@ def without_a_leader():
 
 
 if __name__ == "__main__":
-    sys.exit(harness.run([copies_are_the_tree, without_a_leader], sys.argv[1:], jobs=4))
+    sys.exit(harness.run(jobs=4))

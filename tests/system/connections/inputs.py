@@ -73,13 +73,7 @@ def follows_with_the_least_rights(m, address):
     assert "/r/other: 110: " in m.ctl("pull", "--layer", "x=/r/other", "--optional", "/r/other", "/r/base", "dest", status=4).stderr
 
 
-def least_rights_through_the_proxy():
-    with Machine() as m, Proxy(of=[m], program=m.program) as proxy:
-        proxy.serves()
-        follows_with_the_least_rights(m, proxy.address)
-
-
-def least_rights_at_a_released_server():
+def test_least_rights_at_a_released_server():
     program = released_program("ee633a2")
     if program is None:
         raise Skipped("git does not have ee633a2")
@@ -87,7 +81,35 @@ def least_rights_at_a_released_server():
         follows_with_the_least_rights(m, m.address)
 
 
-def nested_inputs_the_root_and_the_past():
+def test_least_rights_through_the_proxy():
+    with Machine() as m, Proxy(of=[m], program=m.program) as proxy:
+        proxy.serves()
+        follows_with_the_least_rights(m, proxy.address)
+
+
+def test_changed_password_is_read_again():
+    with Machine() as m:
+        m.enable_accounts(ann=(["/web"], []))
+        m.store("1")
+        file = m.home / "password"
+        file.write_text("annpw\n")
+        user = "-u", "ann", "--password-file", str(file)
+        with watch(m, m.url, "/web", user=user) as pull, \
+                Background([os.environ["COPSE"], *PATIENT, "--endpoints", m.url, *user, "watch", "--forever", "/web"]) as watcher:
+            wait_for(lambda: m.watchers() == 2, "they do not watch")
+            file.write_text("second\n")
+            m.ask("PUT", "/v2/auth/users/ann", {"user": "ann", "password": "second"})
+            m.store("two")
+            arrives(m, b"two")
+            watcher.says("two")
+            m.ask("PUT", "/v2/auth/users/ann", {"user": "ann", "password": "third"})  # now the file comes last
+            pull.says("110: ")
+            file.write_text("third\n")
+            m.store("3")
+            arrives(m, b"3")
+
+
+def test_nested_inputs_the_root_and_the_past():
     with Machine() as m:
         m.ctl("history", "--keep", "1d", "/")
         index = store(m, {"/web/a": BINARY, "/web/d/b": b"1", "/web-x": b"2"})
@@ -99,7 +121,7 @@ def nested_inputs_the_root_and_the_past():
         assert content(m.dest) == {"a": BINARY, "b": b"1", "d": {"b": b"1"}} and done.stdout == "dest: index %d\n" % index
 
 
-def binary_value_that_changes_before_each_request():
+def test_binary_value_that_changes_before_each_request():
     with Machine() as m:
         written = []
 
@@ -115,7 +137,7 @@ def binary_value_that_changes_before_each_request():
                 assert status == 0 and got == dict.fromkeys(names, got["a"]) and got["a"] in written, (text, got)
 
 
-def rounds_over_tls_need_no_new_connection():
+def test_rounds_over_tls_need_no_new_connection():
     needs("openssl")
     def is_reported(index):
         wait_for(lambda: json.loads(m.get("/status/m") or "{}").get("index") == index, "no report")
@@ -138,28 +160,6 @@ def rounds_over_tls_need_no_new_connection():
         assert copse(*words, "set", "/large", "v" * 100000)[0] == 0 and len(m.get("/large")) == 100000  # it asks first
 
 
-def changed_password_is_read_again():
-    with Machine() as m:
-        m.enable_accounts(ann=(["/web"], []))
-        m.store("1")
-        file = m.home / "password"
-        file.write_text("annpw\n")
-        user = "-u", "ann", "--password-file", str(file)
-        with watch(m, m.url, "/web", user=user) as pull, \
-                Background([os.environ["COPSE"], *PATIENT, "--endpoints", m.url, *user, "watch", "--forever", "/web"]) as watcher:
-            wait_for(lambda: m.watchers() == 2, "they do not watch")
-            file.write_text("second\n")
-            m.ask("PUT", "/v2/auth/users/ann", {"user": "ann", "password": "second"})
-            m.store("two")
-            arrives(m, b"two")
-            watcher.says("two")
-            m.ask("PUT", "/v2/auth/users/ann", {"user": "ann", "password": "third"})  # now the file comes last
-            pull.says("110: ")
-            file.write_text("third\n")
-            m.store("3")
-            arrives(m, b"3")
-
-
 def on_a_terminal(words):
     ours, its = pty.openpty()
     text = []
@@ -177,7 +177,7 @@ def on_a_terminal(words):
     return b"".join(text).decode()
 
 
-def missing_right_is_named_on_a_terminal():
+def test_missing_right_is_named_on_a_terminal():
     with Machine() as m:
         m.enable_accounts(ann=(["/web", "/web/*"], ["/web/a"]))
         store(m, {"/web/a": b"1"})
@@ -197,10 +197,6 @@ def missing_right_is_named_on_a_terminal():
         assert "X-Copse-Lacks" not in m.ask("GET", "/v2/keys/db").headers
 
 
-TESTS = [least_rights_at_a_released_server, least_rights_through_the_proxy, changed_password_is_read_again,
-         nested_inputs_the_root_and_the_past, binary_value_that_changes_before_each_request, rounds_over_tls_need_no_new_connection,
-         missing_right_is_named_on_a_terminal]
-
 if __name__ == "__main__":
     quick_passwords.use()
-    sys.exit(run(TESTS, sys.argv[1:], jobs=4))
+    sys.exit(run(jobs=4))

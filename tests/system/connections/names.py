@@ -27,18 +27,7 @@ class LateSocket:
         threading.Timer(LATE_S if is_slow else 0, self.real.sendto, (answer, to)).start()
 
 
-def proxy_uses_the_last_known_address(names):
-    m = Machine()
-    m.flags += ["--advertise-client-urls", m.url.replace("127.0.0.1", "client.example.test")]
-    with m, Proxy(of=[m]) as proxy:
-        proxy.insist("/k", "0")
-        names.socket.slow.append("client.example.test")
-        for value in "123":
-            proxy.put("/k", value)
-        assert m.get("/k") == "3"
-
-
-def members_use_the_late_answer(names):
+def test_members_use_the_late_answer(names):
     class Named(Member):
         def words(self, cluster, flags):
             named = [word.replace("127.0.0.1", "peer.example.test") for word in (cluster, self.peer)]
@@ -49,7 +38,18 @@ def members_use_the_late_answer(names):
         cluster.all[0].logs("dns.slow")
 
 
-def watch_waits_for_discovery(names):
+def test_proxy_uses_the_last_known_address(names):
+    m = Machine()
+    m.flags += ["--advertise-client-urls", m.url.replace("127.0.0.1", "client.example.test")]
+    with m, Proxy(of=[m]) as proxy:
+        proxy.insist("/k", "0")
+        names.socket.slow.append("client.example.test")
+        for value in "123":
+            proxy.put("/k", value)
+        assert m.get("/k") == "3"
+
+
+def test_watch_waits_for_discovery(names):
     with Machine() as m:
         m.store("1")
         words = os.environ["COPSE"], *PATIENT, "--insecure-discovery", "--discovery-srv", "example.test", "pull"
@@ -68,8 +68,7 @@ def main():
             return 77
         names = NameServer()
         names.socket = LateSocket(names.socket)
-        return run([members_use_the_late_answer, proxy_uses_the_last_known_address, watch_waits_for_discovery], sys.argv[1:], jobs=3,
-                   args=[names])
+        return run(jobs=3, args=[names])
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ RECORD = 'echo $(cat dest/a dest/d/b dest/c dest/e dest/_* | tr -cd "a-z0-9\\n")
 PUSHES_A_PHASE = 4
 
 
-def every_round_sees_one_push():
+def test_every_round_sees_one_push():
     with Cluster(3) as cluster:
         cluster.start()
         top, urls = pathlib.Path(cluster.top), ",".join(m.url for m in cluster.all)
@@ -68,4 +68,4 @@ def every_round_sees_one_push():
 
 
 if __name__ == "__main__":
-    sys.exit(run([every_round_sees_one_push], sys.argv[1:]))
+    sys.exit(run())

@@ -33,141 +33,7 @@ def arrives(m, value):
     wait_for(lambda: content(m.dest) == value.encode(), "the change does not arrive")
 
 
-def firewall_forgets_the_connections():
-    """First the one that the watch takes over from the read, then those of the watch and of the reads."""
-    def forget_after_the_first_read(data):
-        if not relay.forgotten:
-            relay.forget()
-        return data
-    with Machine() as m, Relay(m.address, forget_after_the_first_read) as relay:
-        m.store("1")
-        with watch(m, [relay]):
-            arrives(m, "1")
-            wait_for(m.watchers, "pull does not watch")
-            arrives(m, "2")
-            relay.forget()
-            arrives(m, "3")
-
-
-def read_leaves_a_dead_connection_although_the_server_answers():
-    def forget_after_the_members(data):
-        relay.forgotten = 1
-        return data
-    m = Machine()
-    with Relay(m.address, forget_after_the_members) as relay:
-        m.flags += ["--advertise-client-urls", relay.url]
-        with m:
-            m.store("1")
-            wait_for(lambda: copse(*IMPATIENT, "--endpoints", relay.url, "pull", "/web", str(m.dest))[0] == 0, "pull fails")
-            assert content(m.dest) == b"1"
-
-
-def content_type_with_a_charset():
-    with Machine() as m, Relay(m.address, lambda data: data.replace(b"/x-ndjson", b"/X-NDJSON ; charset=utf-8")) as relay:
-        with watch(m, [relay]):
-            arrives(m, "1")
-            wait_for(m.watchers, "pull does not watch")
-            arrives(m, "2")
-
-
-def watch_and_reports_leave_a_frozen_member():
-    with Machine() as m, Relay(m.address) as one, Relay(m.address) as other:
-        m.store("1")
-        with watch(m, [one, other], "--report", "/status/m"):
-            frozen = wait_for(lambda: next((relay for relay in (one, other) if relay.count("/v2/watch")), None), "pull does not watch")
-            frozen.freeze()
-            index = m.store("2")
-            wait_for(lambda: '"index":%d,' % index in (m.get("/status/m") or ""), "no report")
-            assert (other if frozen is one else one).count("/v2/watch")
-
-
-def pulse_is_announced_and_sent():
-    with Machine() as m:
-        since = m.store("1")
-        assert "X-Copse-Pulse" not in m.ask("GET", "/v2/watch?key=/web&timeout=0").headers
-        with m.stream("/v2/watch?key=/web&pulse=true&since=%d" % since) as lines:
-            assert lines.headers["X-Copse-Pulse"] == "4" and lines.readline() == b'{"action":"sync","index":%d}\n' % since
-        assert m.ask("GET", "/v2/watch?key=/web&pulse=often").json["errorCode"] == 209
-
-
-def busy_member_is_asked_again():
-    body = b'{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: too many requests"}'
-    refusal = b"HTTP/1.1 503 x\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
-    with Machine() as m, Relay(m.address, lambda data: refusal if relay.accepted <= 2 else data) as relay:
-        m.store({"a": "1"})
-        status, text = copse("--endpoints", relay.url, "--no-sync", "pull", "--layer", "b=/web/a", "/web", str(m.dest))
-        assert status == 0 and content(m.dest) == {"a": b"1", "b": b"1"}, text
-
-
-def client_waits_when_the_server_says_retry_after():
-    body = b'{"errorCode":110,"message":"The request requires user authentication","cause":"try again in a second"}'
-    with Machine() as m:
-        m.store("1")
-        for status in 503, 429:
-            refusal = b"HTTP/1.1 %d x\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (status, len(body), body)
-            with Relay(m.address, lambda data, refusal=refusal: refusal if relay.accepted == 1 else data) as relay:
-                assert copse("--endpoints", relay.url, "--no-sync", "set", "/k", "v") == (0, "v\n") and relay.count("PUT") == 2
-            with Relay(m.address, lambda data, refusal=refusal: refusal) as relay:
-                code, text = copse("--total-timeout", "1s", "--endpoints", relay.url, "--no-sync", "set", "/k", "v")
-                assert code != 0 and relay.count("PUT") <= 1, text
-            with Relay(m.address, lambda data, refusal=refusal: refusal if relay.accepted == 1 else data) as relay, \
-                 Background(m.ctl_words("--endpoints", relay.url, "pull", "--watch", "/web", "dest"), cwd=m.home) as pull:
-                arrives(m, str(status))
-                assert "try again" not in pull.text(), pull.text()
-
-
-def refusal_that_comes_just_before_a_write():
-    """strace holds each write back, so the server's reset arrives while libcurl is about to write."""
-    slowly = "strace", "-e", "trace=sendto", "-e", "inject=sendto:delay_enter=300000"
-    if not shutil.which("strace") or subprocess.run([*slowly, "true"], capture_output=True, check=False).returncode != 0:
-        raise Skipped("strace is not installed, or may not trace")
-    with socket.create_server(("127.0.0.1", 0)) as server, tempfile.TemporaryFile() as value:
-        value.write(b"v" * 8000000)
-        value.seek(0)
-        url = "http://127.0.0.1:%d" % server.getsockname()[1]
-        with Background([*slowly, plain_program(), *PATIENT, "--no-sync", "--endpoints", url, "set", "/k"], stdin=value,
-                        env=environment(ASAN_OPTIONS="detect_leaks=0")) as client:
-            with server.accept()[0] as connection:
-                client.says("sendto(", 3)
-                connection.sendall(b'HTTP/1.1 413 x\r\nContent-Length: 23\r\n\r\n{"message":"too large"}')
-            assert client.ended() == 4 and "too large" in client.text(), client.text()
-
-
-def commands(m):
-    (m.home / "web.yaml").write_text("a: 2\n")
-    return (("push", str(m.home / "web.yaml"), "/web"), ("pull", "/web", str(m.dest)), ("run", "/web", "--", "true"),
-            ("history", "/web"), ("rollback", "/web"))
-
-
-def silent_server_is_status_2():
-    """With an hour for each request, only the total limit can end them in time."""
-    with Machine() as m, socket.create_server(("127.0.0.1", 0)) as silent:
-        url = "http://127.0.0.1:%d" % silent.getsockname()[1]
-        for words in *commands(m), ("rollout", "/status"):
-            for limits in ("--timeout", "1h", "--total-timeout", "100ms"), ("--timeout", "20ms"):
-                status, text = copse(*limits, "--endpoints", url, *words)
-                assert status == 2, (words, limits, status, text)
-
-
-def unreachable_server_is_named_once_with_advice():
-    class HangsUp(socketserver.StreamRequestHandler):
-        def handle(self):
-            for _ in iter(self.rfile.readline, b"\r\n"):  # with unread bytes, the close would be a reset
-                pass
-    dead = "127.0.0.1:%d" % refusing_port()
-    with socketserver.TCPServer(("127.0.0.1", 0), HangsUp) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        broken = "%s:%d" % server.server_address
-        results = [(addresses, wanted, *copse("--endpoints", ",".join("http://" + a for a in addresses), "get", "/k"))
-                   for addresses, wanted in (([dead], 2), ([dead, broken], 4))]
-        server.shutdown()
-    for addresses, wanted, status, text in results:
-        first, advice = text.splitlines()
-        assert status == wanted and "etcd cluster is unavailable or misconfigured; error #0: " in first, (status, text)
-        assert "--endpoints" in advice and all(text.count(words) == 1 for words in ("connection refused", *addresses)), text
-
-
-def running_clients_learn_of_new_members():
+def test_running_clients_learn_of_new_members():
     """They were given only the first member, which is gone in the end. One register is unhealthy meanwhile."""
     with Cluster(1) as cluster:
         cluster.start()
@@ -197,7 +63,115 @@ def running_clients_learn_of_new_members():
             second.has("/always", "v")
 
 
-def given_endpoint_is_used_if_the_advertised_one_is_out_of_reach():
+def test_client_waits_when_the_server_says_retry_after():
+    body = b'{"errorCode":110,"message":"The request requires user authentication","cause":"try again in a second"}'
+    with Machine() as m:
+        m.store("1")
+        for status in 503, 429:
+            refusal = b"HTTP/1.1 %d x\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (status, len(body), body)
+            with Relay(m.address, lambda data, refusal=refusal: refusal if relay.accepted == 1 else data) as relay:
+                assert copse("--endpoints", relay.url, "--no-sync", "set", "/k", "v") == (0, "v\n") and relay.count("PUT") == 2
+            with Relay(m.address, lambda data, refusal=refusal: refusal) as relay:
+                code, text = copse("--total-timeout", "1s", "--endpoints", relay.url, "--no-sync", "set", "/k", "v")
+                assert code != 0 and relay.count("PUT") <= 1, text
+            with Relay(m.address, lambda data, refusal=refusal: refusal if relay.accepted == 1 else data) as relay, \
+                 Background(m.ctl_words("--endpoints", relay.url, "pull", "--watch", "/web", "dest"), cwd=m.home) as pull:
+                arrives(m, str(status))
+                assert "try again" not in pull.text(), pull.text()
+
+
+def test_unreachable_server_is_named_once_with_advice():
+    class HangsUp(socketserver.StreamRequestHandler):
+        def handle(self):
+            for _ in iter(self.rfile.readline, b"\r\n"):  # with unread bytes, the close would be a reset
+                pass
+    dead = "127.0.0.1:%d" % refusing_port()
+    with socketserver.TCPServer(("127.0.0.1", 0), HangsUp) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        broken = "%s:%d" % server.server_address
+        results = [(addresses, wanted, *copse("--endpoints", ",".join("http://" + a for a in addresses), "get", "/k"))
+                   for addresses, wanted in (([dead], 2), ([dead, broken], 4))]
+        server.shutdown()
+    for addresses, wanted, status, text in results:
+        first, advice = text.splitlines()
+        assert status == wanted and "etcd cluster is unavailable or misconfigured; error #0: " in first, (status, text)
+        assert "--endpoints" in advice and all(text.count(words) == 1 for words in ("connection refused", *addresses)), text
+
+
+def test_firewall_forgets_the_connections():
+    """First the one that the watch takes over from the read, then those of the watch and of the reads."""
+    def forget_after_the_first_read(data):
+        if not relay.forgotten:
+            relay.forget()
+        return data
+    with Machine() as m, Relay(m.address, forget_after_the_first_read) as relay:
+        m.store("1")
+        with watch(m, [relay]):
+            arrives(m, "1")
+            wait_for(m.watchers, "pull does not watch")
+            arrives(m, "2")
+            relay.forget()
+            arrives(m, "3")
+
+
+def test_watch_and_reports_leave_a_frozen_member():
+    with Machine() as m, Relay(m.address) as one, Relay(m.address) as other:
+        m.store("1")
+        with watch(m, [one, other], "--report", "/status/m"):
+            frozen = wait_for(lambda: next((relay for relay in (one, other) if relay.count("/v2/watch")), None), "pull does not watch")
+            frozen.freeze()
+            index = m.store("2")
+            wait_for(lambda: '"index":%d,' % index in (m.get("/status/m") or ""), "no report")
+            assert (other if frozen is one else one).count("/v2/watch")
+
+
+def test_pulse_is_announced_and_sent():
+    with Machine() as m:
+        since = m.store("1")
+        assert "X-Copse-Pulse" not in m.ask("GET", "/v2/watch?key=/web&timeout=0").headers
+        with m.stream("/v2/watch?key=/web&pulse=true&since=%d" % since) as lines:
+            assert lines.headers["X-Copse-Pulse"] == "4" and lines.readline() == b'{"action":"sync","index":%d}\n' % since
+        assert m.ask("GET", "/v2/watch?key=/web&pulse=often").json["errorCode"] == 209
+
+
+def test_read_leaves_a_dead_connection_although_the_server_answers():
+    def forget_after_the_members(data):
+        relay.forgotten = 1
+        return data
+    m = Machine()
+    with Relay(m.address, forget_after_the_members) as relay:
+        m.flags += ["--advertise-client-urls", relay.url]
+        with m:
+            m.store("1")
+            wait_for(lambda: copse(*IMPATIENT, "--endpoints", relay.url, "pull", "/web", str(m.dest))[0] == 0, "pull fails")
+            assert content(m.dest) == b"1"
+
+
+def test_content_type_with_a_charset():
+    with Machine() as m, Relay(m.address, lambda data: data.replace(b"/x-ndjson", b"/X-NDJSON ; charset=utf-8")) as relay:
+        with watch(m, [relay]):
+            arrives(m, "1")
+            wait_for(m.watchers, "pull does not watch")
+            arrives(m, "2")
+
+
+def commands(m):
+    (m.home / "web.yaml").write_text("a: 2\n")
+    return (("push", str(m.home / "web.yaml"), "/web"), ("pull", "/web", str(m.dest)), ("run", "/web", "--", "true"),
+            ("history", "/web"), ("rollback", "/web"))
+
+
+def test_silent_server_is_status_2():
+    """With an hour for each request, only the total limit can end them in time."""
+    with Machine() as m, socket.create_server(("127.0.0.1", 0)) as silent:
+        url = "http://127.0.0.1:%d" % silent.getsockname()[1]
+        for words in *commands(m), ("rollout", "/status"):
+            for limits in ("--timeout", "1h", "--total-timeout", "100ms"), ("--timeout", "20ms"):
+                status, text = copse(*limits, "--endpoints", url, *words)
+                assert status == 2, (words, limits, status, text)
+
+
+def test_given_endpoint_is_used_if_the_advertised_one_is_out_of_reach():
     with Machine("--advertise-client-urls", free_url()) as m:
         m.ctl("history", "--keep", "1d", "/web")
         m.store({"a": "1"})
@@ -207,11 +181,31 @@ def given_endpoint_is_used_if_the_advertised_one_is_out_of_reach():
         assert content(m.dest) == {"a": b"2"} and m.get("/web/a") == "1"
 
 
-TESTS = [running_clients_learn_of_new_members, client_waits_when_the_server_says_retry_after,
-         unreachable_server_is_named_once_with_advice,
-         firewall_forgets_the_connections, watch_and_reports_leave_a_frozen_member, pulse_is_announced_and_sent,
-         read_leaves_a_dead_connection_although_the_server_answers, content_type_with_a_charset, silent_server_is_status_2,
-         given_endpoint_is_used_if_the_advertised_one_is_out_of_reach, busy_member_is_asked_again, refusal_that_comes_just_before_a_write]
+def test_busy_member_is_asked_again():
+    body = b'{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: too many requests"}'
+    refusal = b"HTTP/1.1 503 x\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
+    with Machine() as m, Relay(m.address, lambda data: refusal if relay.accepted <= 2 else data) as relay:
+        m.store({"a": "1"})
+        status, text = copse("--endpoints", relay.url, "--no-sync", "pull", "--layer", "b=/web/a", "/web", str(m.dest))
+        assert status == 0 and content(m.dest) == {"a": b"1", "b": b"1"}, text
+
+
+def test_refusal_that_comes_just_before_a_write():
+    """strace holds each write back, so the server's reset arrives while libcurl is about to write."""
+    slowly = "strace", "-e", "trace=sendto", "-e", "inject=sendto:delay_enter=300000"
+    if not shutil.which("strace") or subprocess.run([*slowly, "true"], capture_output=True, check=False).returncode != 0:
+        raise Skipped("strace is not installed, or may not trace")
+    with socket.create_server(("127.0.0.1", 0)) as server, tempfile.TemporaryFile() as value:
+        value.write(b"v" * 8000000)
+        value.seek(0)
+        url = "http://127.0.0.1:%d" % server.getsockname()[1]
+        with Background([*slowly, plain_program(), *PATIENT, "--no-sync", "--endpoints", url, "set", "/k"], stdin=value,
+                        env=environment(ASAN_OPTIONS="detect_leaks=0")) as client:
+            with server.accept()[0] as connection:
+                client.says("sendto(", 3)
+                connection.sendall(b'HTTP/1.1 413 x\r\nContent-Length: 23\r\n\r\n{"message":"too large"}')
+            assert client.ended() == 4 and "too large" in client.text(), client.text()
+
 
 if __name__ == "__main__":
-    sys.exit(run(TESTS, sys.argv[1:], jobs=7))
+    sys.exit(run(jobs=7))

@@ -26,7 +26,35 @@ def as_root(m, *words, **how):
     return m.ctl("-u", "root:rootpw", *words, **how)
 
 
-def one_command_gives_a_job_its_directories(m):
+def test_a_user_gets_one_more_right(m):
+    as_root(m, "user", "add", "h4:pw", "--read", "/web")
+    as_root(m, "user", "add", "h5:pw")
+    said = as_root(m, "user", "add", "h4", "--read", "/db", "--generate", status=1).stderr
+    assert "user grant --read DIR --write DIR h4" in said and "remove" not in said, said
+    for user in "h4", "h5":
+        for words in "--read /web --read /db", "--read /web --write /db", "--read /web --write /db":
+            assert as_root(m, "user", "grant", user, *words.split()).stdout == "User %s updated\n" % user
+        assert as_root(m, "role", "get", user).stdout.split() == f"Role: {user} KV Read: /db /db/* /web /web/* KV Write: /db /db/*".split()
+        m.ctl("-u", user + ":pw", "set", "/db/" + user, "1")
+
+
+def test_a_grant_gives_no_rights_by_surprise(m):
+    as_root(m, "user", "add", "h6:pw")
+    as_root(m, "role", "add", "h6")
+    for words, text in (("h6 --read /a", "Role h6 already exists"), ("h7 --read /a", "User h7 does not exist"),
+                        ("root --read /a", "meaning of its own"), ("h6 --read /a --roles h6", "in another command")):
+        assert text in as_root(m, "user", "grant", *words.split(), status=1).stderr, words
+    assert as_root(m, "user", "get", "h6").stdout.split() == ["User:", "h6", "Roles:"]
+    as_root(m, "role", "get", "h7", status=1)
+
+
+def test_pull_names_the_user_of_a_wrong_password(m):
+    assert "check the password of the user stranger" in m.ctl("-u", "stranger:wrong", "pull", "/db", m.dir + "/never", status=4).stderr
+    with Background(m.ctl_words("-u", "stranger:wrong", "pull", "--watch", "/db", m.dir + "/never")) as pull:
+        pull.says("check the password of the user stranger")
+
+
+def test_one_command_gives_a_job_its_directories(m):
     printed = as_root(m, "user", "add", "ci", "--write", "app/", "--read", "/shared", "--read", "/app", "--generate").stdout
     assert re.fullmatch("[0-9a-f]{32}\n", printed), printed
     assert as_root(m, "role", "get", "ci").stdout.split() == "Role: ci KV Read: /app /app/* /shared /shared/* KV Write: /app /app/*".split()
@@ -39,35 +67,7 @@ def one_command_gives_a_job_its_directories(m):
     assert as_root(m, "user", "add", "other", "--generate").stdout != printed
 
 
-def a_user_gets_one_more_right(m):
-    as_root(m, "user", "add", "h4:pw", "--read", "/web")
-    as_root(m, "user", "add", "h5:pw")
-    said = as_root(m, "user", "add", "h4", "--read", "/db", "--generate", status=1).stderr
-    assert "user grant --read DIR --write DIR h4" in said and "remove" not in said, said
-    for user in "h4", "h5":
-        for words in "--read /web --read /db", "--read /web --write /db", "--read /web --write /db":
-            assert as_root(m, "user", "grant", user, *words.split()).stdout == "User %s updated\n" % user
-        assert as_root(m, "role", "get", user).stdout.split() == f"Role: {user} KV Read: /db /db/* /web /web/* KV Write: /db /db/*".split()
-        m.ctl("-u", user + ":pw", "set", "/db/" + user, "1")
-
-
-def a_grant_gives_no_rights_by_surprise(m):
-    as_root(m, "user", "add", "h6:pw")
-    as_root(m, "role", "add", "h6")
-    for words, text in (("h6 --read /a", "Role h6 already exists"), ("h7 --read /a", "User h7 does not exist"),
-                        ("root --read /a", "meaning of its own"), ("h6 --read /a --roles h6", "in another command")):
-        assert text in as_root(m, "user", "grant", *words.split(), status=1).stderr, words
-    assert as_root(m, "user", "get", "h6").stdout.split() == ["User:", "h6", "Roles:"]
-    as_root(m, "role", "get", "h7", status=1)
-
-
-def pull_names_the_user_of_a_wrong_password(m):
-    assert "check the password of the user stranger" in m.ctl("-u", "stranger:wrong", "pull", "/db", m.dir + "/never", status=4).stderr
-    with Background(m.ctl_words("-u", "stranger:wrong", "pull", "--watch", "/db", m.dir + "/never")) as pull:
-        pull.says("check the password of the user stranger")
-
-
-def nothing_that_exists_is_changed(m):
+def test_nothing_that_exists_is_changed(m):
     as_root(m, "role", "add", "taken")
     before = [as_root(m, kind, "list").stdout for kind in ("user", "role")]
     for words, text in (("ann --generate", "User ann already exists"), ("taken:pw --read /a", "role remove taken"),
@@ -77,13 +77,13 @@ def nothing_that_exists_is_changed(m):
     assert [as_root(m, kind, "list").stdout for kind in ("user", "role")] == before
 
 
-def a_role_is_changed_through_a_member_that_lags(m):
+def test_a_role_is_changed_through_a_member_that_lags(m):
     with Mock((200, '{"role":"new"}')) as lagging:  # a read does not find that role
         assert m.ctl("--endpoints", lagging.url, "role", "revoke", "--path", "/*", "--readwrite", "new").stdout == "Role new updated\n"
     assert as_root(m, "role", "grant", "--path", "/a", "--read", "none", status=1).stderr == "auth: Role none does not exist.\n"
 
 
-def password_files_as_people_save_them(m):
+def test_password_files_as_people_save_them(m):
     for content in b"annpw", b"\xef\xbb\xbfannpw\r\n\r\n", "annpw\r\n".encode("utf-16"), b"annpw".ljust(4096, b"\n"):
         m.ctl("ls", env=environment(COPSE_USERNAME="ann", COPSE_PASSWORD_FILE=save(m, content)))
     for content in b"", b"annpw\nmore\n", b"annpw\0", b"annpw".ljust(4097, b"\n"):
@@ -92,16 +92,7 @@ def password_files_as_people_save_them(m):
     assert "needs --username" in m.ctl("--password-file", save(m, b"annpw"), "ls", status=1).stderr
 
 
-def a_new_password_is_generated(m):
-    as_root(m, "user", "add", "bob:old", "--read", "/bob")
-    as_root(m, "set", "/bob", "1")
-    printed = as_root(m, "user", "passwd", "--generate", "bob").stdout
-    assert re.fullmatch("[0-9a-f]{32}\n", printed) and m.ctl("-u", "bob:" + printed.strip(), "get", "/bob").stdout == "1\n"
-    assert "does not exist" in as_root(m, "user", "passwd", "--generate", "bbo", status=1).stderr
-    assert "bbo" not in as_root(m, "user", "list").stdout
-
-
-def only_generated_passwords_get_the_quick_hash(m):
+def test_only_generated_passwords_get_the_quick_hash(m):
     as_root(m, "user", "add", "made", "--generate")
     as_root(m, "user", "add", "chosen:" + "0" * 32)
     as_root(m, "user", "add", "renewed:pw")
@@ -111,7 +102,16 @@ def only_generated_passwords_get_the_quick_hash(m):
     assert m.ask("PUT", "/v2/auth/users/made?random=true", {"user": "made", "password": "x" * 31}, user="root:rootpw").status == 400
 
 
-def a_missing_right_is_named_in_scripts_and_logs(m):
+def test_a_new_password_is_generated(m):
+    as_root(m, "user", "add", "bob:old", "--read", "/bob")
+    as_root(m, "set", "/bob", "1")
+    printed = as_root(m, "user", "passwd", "--generate", "bob").stdout
+    assert re.fullmatch("[0-9a-f]{32}\n", printed) and m.ctl("-u", "bob:" + printed.strip(), "get", "/bob").stdout == "1\n"
+    assert "does not exist" in as_root(m, "user", "passwd", "--generate", "bbo", status=1).stderr
+    assert "bbo" not in as_root(m, "user", "list").stdout
+
+
+def test_a_missing_right_is_named_in_scripts_and_logs(m):
     assert "The password is right, but ann lacks the right to write /k." in m.ctl("-u", "ann:annpw", "set", "/k", "1", status=4).stderr
     assert "lacks" not in m.ctl("-u", "ann:wrong", "set", "/k", "1", status=4).stderr
     as_root(m, "user", "add", "web1:pw", "--read", "/web")
@@ -119,7 +119,7 @@ def a_missing_right_is_named_in_scripts_and_logs(m):
         pull.says("the user lacks the right to read /db")
 
 
-def a_refusal_is_explained_on_a_terminal(m):
+def test_a_refusal_is_explained_on_a_terminal(m):
     for words, hint in ("set /k 1", b"-u NAME"), ("-u ann:annpw set /k 1", b"user get ann"), ("-u ann:annpw rm -r /d", b"rm -r /DIR/"):
         words = words.split()
         done = subprocess.run([m.dir + "/etcdctl", *m.ctl_words(*words)[1:]], capture_output=True, check=False)
@@ -131,7 +131,7 @@ def a_refusal_is_explained_on_a_terminal(m):
             assert b"110" in terminal.readline() and hint in terminal.readline()
 
 
-def an_empty_file_is_a_value(m):
+def test_an_empty_file_is_a_value(m):
     words = m.ctl_words("-u", "root:rootpw", "set", "/empty")
     assert b"value required" in subprocess.run(words, input=b"", capture_output=True, check=False).stderr
     with open(save(m, b""), "rb") as empty:
@@ -139,13 +139,13 @@ def an_empty_file_is_a_value(m):
     assert as_root(m, "get", "--raw", "/empty").stdout == ""
 
 
-def the_page_of_a_proxy_is_named_by_its_status(m):
+def test_the_page_of_a_proxy_is_named_by_its_status(m):
     with Mock((413, "<html><title>413 Request Entity Too Large</title></html>")) as proxy:
         said = m.ctl("--endpoints", proxy.url, "set", "/k", "1", status=4).stderr
     assert "413" in said and "json" not in said, said
 
 
-def etcdctl_has_the_version_of_etcd(m):
+def test_etcdctl_has_the_version_of_etcd(m):
     shown = subprocess.check_output([m.dir + "/etcdctl", "--version"], text=True)
     assert shown == "etcdctl version: %s\nAPI version: 2\n" % m.read("/version")["etcdserver"]
 
@@ -156,11 +156,5 @@ if __name__ == "__main__":
         member.enable_accounts(ann=(["/*"], []))
         member.user = None
         os.symlink(os.environ["COPSE"], member.dir + "/etcdctl")
-        failed = run([a_user_gets_one_more_right, a_grant_gives_no_rights_by_surprise, pull_names_the_user_of_a_wrong_password,
-                      one_command_gives_a_job_its_directories, nothing_that_exists_is_changed,
-                      a_role_is_changed_through_a_member_that_lags, password_files_as_people_save_them,
-                      only_generated_passwords_get_the_quick_hash,
-                      a_new_password_is_generated, a_missing_right_is_named_in_scripts_and_logs,
-                      a_refusal_is_explained_on_a_terminal, an_empty_file_is_a_value, the_page_of_a_proxy_is_named_by_its_status,
-                      etcdctl_has_the_version_of_etcd], sys.argv[1:], args=[member])
+        failed = run(args=[member])
     sys.exit(failed)

@@ -28,30 +28,19 @@ def error_of(server, prefix=(), **variables):
     return messages_of(server, prefix, **variables)[0]
 
 
-def a_damaged_certificate_is_skipped_with_a_warning(server):
-    top = pathlib.Path(server.dir)
-    lines = (top / "ours/ca").read_text().splitlines(True)
-    (top / "bad").mkdir()
-    for name, text in ("bad/gap", lines[:2] + lines[3:]), ("bad/cut", lines[:3]), ("mixed", lines[:2] + lines[3:] + lines):
-        (top / name).write_text("".join(text))
-    assert messages_of(server, DIR="bad:ours") == ("", ["bad/cut", "bad/gap", "ours/damaged"])
-    assert messages_of(server, FILE="mixed") == ("", ["mixed"])
-    assert "unknown authority" in error_of(server, FILE="bad/gap", DIR="bad")
-
-
-def variables_name_authorities(server):
+def test_variables_name_authorities(server):
     for variables in ({"DIR": "ours"}, {"DIR": "missing:others::ours"}, {"FILE": "ours/ca", "DIR": "missing"},
                       {"FILE": "others/ca", "DIR": "ours"}, {"FILE": "others", "DIR": "ours"}):
         assert error_of(server, **variables) == "", variables
 
 
-def the_error_names_the_variables(server):
+def test_the_error_names_the_variables(server):
     assert "unknown authority; SSL_CERT_FILE is ours, which is no readable file" in error_of(server, FILE="ours")
     assert "unknown authority; SSL_CERT_FILE is others/ca; SSL_CERT_DIR is others" in error_of(server, FILE="others/ca", DIR="others")
     assert "SSL_CERT" not in error_of(server)
 
 
-def the_system_stays_trusted(server):
+def test_the_system_stays_trusted(server):
     """In a mount namespace, our authority is the system's."""
     needs("unshare")
     prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind system /etc/ssl/certs && exec "$@"', "sh"]
@@ -60,6 +49,17 @@ def the_system_stays_trusted(server):
     for variables in {}, {"FILE": "others"}, {"FILE": "missing"}, {"FILE": "ours/damaged"}, {"FILE": "others/ca"}, {"DIR": "others"}:
         assert error_of(server, prefix, **variables) == "", variables
     assert "unknown authority" in error_of(server, prefix, FILE="others/ca", DIR="others")
+
+
+def test_a_damaged_certificate_is_skipped_with_a_warning(server):
+    top = pathlib.Path(server.dir)
+    lines = (top / "ours/ca").read_text().splitlines(True)
+    (top / "bad").mkdir()
+    for name, text in ("bad/gap", lines[:2] + lines[3:]), ("bad/cut", lines[:3]), ("mixed", lines[:2] + lines[3:] + lines):
+        (top / name).write_text("".join(text))
+    assert messages_of(server, DIR="bad:ours") == ("", ["bad/cut", "bad/gap", "ours/damaged"])
+    assert messages_of(server, FILE="mixed") == ("", ["mixed"])
+    assert "unknown authority" in error_of(server, FILE="bad/gap", DIR="bad")
 
 
 def main():
@@ -77,8 +77,7 @@ def main():
         os.mkfifo(top / "ours/fifo")
         server.launch()
         wait_for(lambda: error_of(server, FILE="ours/ca") == "", "a listing")
-        return run([variables_name_authorities, the_error_names_the_variables, the_system_stays_trusted,
-                    a_damaged_certificate_is_skipped_with_a_warning], sys.argv[1:], args=[server])
+        return run(args=[server])
     finally:
         server.__exit__()
 

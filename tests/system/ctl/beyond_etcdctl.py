@@ -23,7 +23,7 @@ def etcdctl(m, *words):
     return subprocess.run([m.dir + "/etcdctl", *m.ctl_words(*words)[1:]], capture_output=True, text=True, env=environment(), check=False)
 
 
-def reads_have_a_quorum(m):
+def test_reads_have_a_quorum(m):
     m.put("/read", "v")
     for command in "get", "ls":
         assert "quorum=true" in m.ctl("--debug", command, "/read").stderr
@@ -32,7 +32,7 @@ def reads_have_a_quorum(m):
         assert "quorum=true&recursive=false&sorted=false\n" in m.ctl("--debug", command, "--consistent", "/read").stderr
 
 
-def setdir_updates_a_ttl(m):
+def test_setdir_updates_a_ttl(m):
     lock = m.put("/lock")
     m.put("/dir/k", "v")
     for ttl, variables in (600, {}), (6000, {"COPSE_FENCE": "/lock@%d" % lock}):
@@ -41,7 +41,7 @@ def setdir_updates_a_ttl(m):
     assert "102: " in m.ctl("setdir", "/dir", status=4).stderr and "102: " in etcdctl(m, "setdir", "--ttl", "600", "/dir").stderr
 
 
-def an_unknown_option_gets_a_suggestion(m):
+def test_an_unknown_option_gets_a_suggestion(m):
     for words, first, command in (
             ("get --qourum /k", "flag provided but not defined: -qourum; did you mean --quorum?", "get "),
             ("rm /k --recursiv", "--recursiv is no option of this command; did you mean --recursive?", "rm "),
@@ -53,13 +53,24 @@ def an_unknown_option_gets_a_suggestion(m):
         assert (done.stdout, done.stderr) == ("", "%s\n`copse %s--help` lists the options.\n" % (first, command)), done
 
 
-def the_output_format_may_follow_the_command(m):
+def test_the_output_format_may_follow_the_command(m):
     assert json.loads(m.ctl("status", "-o", "json", status=None).stdout)["total"] == 1
     m.ctl("set", "/dash", "-o")
     assert json.loads(m.ctl("get", "/dash", "--output=json").stdout)["node"]["value"] == "-o"
 
 
-def global_options_may_follow_the_command(m):
+def test_version_and_help_are_easy_to_find(m):
+    assert copse("version") == copse("--version")
+    assert copse("help", "user", "add") == copse("user", "add", "--help")
+    url, peer = free_url(), free_url()
+    variables = ["COPSE_DATA_DIR=%s/bare" % m.dir, "COPSE_LISTEN_CLIENT_URLS=" + url, "COPSE_ADVERTISE_CLIENT_URLS=" + url,
+                 "COPSE_LISTEN_PEER_URLS=" + peer]
+    with Background(["env", *variables, Member.program]) as server:
+        server.says("`copse help` lists the other commands")
+        wait_for(Client(url).is_healthy, "the server")
+
+
+def test_global_options_may_follow_the_command(m):
     there = ["--endpoints", m.url, *PATIENT]
     for line in ("set @ /g 1", "set /g 1 @", "get /g @", "member @ list", "member list @", "lock /g-lock @ -- true",
                  "backup DIR/saved @", "pull /g DIR/pulled @"):
@@ -71,7 +82,7 @@ def global_options_may_follow_the_command(m):
     assert "it stands before the command" in etcdctl(m, "get", "--no-sync", "/g").stderr
 
 
-def etcdctl_ignores_a_late_global_option(m):
+def test_etcdctl_ignores_a_late_global_option(m):
     for line, ignored in (("set /late -5 --endpoints " + free_url(), ["endpoints"]), ("get /late --no-sync --sort", ["no-sync"]),
                           ("get /late -o json --username=ann:secret --timeout", ["output", "username", "timeout"])):
         done = etcdctl(m, *line.split())
@@ -83,13 +94,13 @@ def etcdctl_ignores_a_late_global_option(m):
         assert etcdctl(m, *line.split()).returncode == 1 and m.index() == index, line
 
 
-def a_value_may_look_like_a_global_option(m):
+def test_a_value_may_look_like_a_global_option(m):
     for words in ["/v", "--debug"], ["-o", "json", "/v", "--no-sync"], ["/v", "-u"]:
         assert "looks like an option" in m.ctl("set", *words).stderr and m.get("/v") == words[-1]
     assert not m.ctl("set", "/v", "--", "--debug").stderr
 
 
-def a_write_refuses_arguments_that_it_would_ignore(m):
+def test_a_write_refuses_arguments_that_it_would_ignore(m):
     index = m.put("/z/k", "1")
     for line in "rm -r /z", "rmdir /z/k", "mkdir /new", "setdir /new", "updatedir /z value", "incr /z/k 1":
         assert '"/old"; nothing was changed\nRun the command once' in m.ctl(*line.split(), "/old", status=1).stderr
@@ -102,7 +113,7 @@ def a_write_refuses_arguments_that_it_would_ignore(m):
     assert (done.returncode, done.stdout, done.stderr) == (0, "hello\n", ""), done
 
 
-def true_may_follow_a_boolean_option(m):
+def test_true_may_follow_a_boolean_option(m):
     index = m.put("/b/k", "1")
     for line in ("rm /b --recursive false", "rm /b --recursive=false true", "rm /b true --recursive", "rm --recursive true /b",
                  "rm /b --recursive true true", "rm /b --recursive -- true", "rm /b --recursive true /c", "set /b/k 2 --ttl 5 true"):
@@ -116,7 +127,7 @@ def true_may_follow_a_boolean_option(m):
     m.ctl("ls", "/b", status=4)
 
 
-def harmless_arguments_get_a_warning(m):
+def test_harmless_arguments_get_a_warning(m):
     index = m.put("/h/k", "1")
     for words in (["get", "/h/k", "x"], ["ls", "/h", "x"], ["cluster-health", "x"], ["watch", "--after-index=%d" % (index - 1), "/h/k", "x"],
                   ["updatedir", "/h", "x"], ["set", "/h/k", "2", ""], ["rm", "/h/k", ""]):
@@ -124,7 +135,7 @@ def harmless_arguments_get_a_warning(m):
     assert m.index() == index + 3
 
 
-def an_unknown_format_loses_no_output(m):
+def test_an_unknown_format_loses_no_output(m):
     index = m.put("/f", "1")
     for line in "get /f", "ls", "watch /f", "set /f 2", "incr /f", "mk --in-order /queue 1", "rm /f", "status", "history /f":
         errors = m.ctl("-o", "yaml", *line.split(), status=1).stderr
@@ -134,7 +145,7 @@ def an_unknown_format_loses_no_output(m):
     assert etcdctl(m, "-o", "yaml", "get", "/f").returncode == 0
 
 
-def times_are_written_alike_everywhere(m):
+def test_times_are_written_alike_everywhere(m):
     for ttl, seconds in ("5m", 300), ("1.5h", 5400), ("2d", 172800), ("0x100", 256):
         assert '"ttl=%d&' % seconds in m.ctl("--debug", "set", "--ttl", ttl, "/t", "1").stderr
     for line in "mk /t1 1", "update /t1 1", "incr /t1", "mkdir /t2", "setdir /t3", "updatedir /t3":
@@ -147,7 +158,7 @@ def times_are_written_alike_everywhere(m):
         assert "parse error" in etcdctl(m, *line.split()).stderr
 
 
-def a_watch_has_a_time_limit(m):
+def test_a_watch_has_a_time_limit(m):
     after = "--after-index=%d" % (m.put("/w", "1") - 1)
     assert m.ctl("watch", "--wait", "1h", after, "/w").stdout == "1\n"
 
@@ -161,7 +172,7 @@ def a_watch_has_a_time_limit(m):
     m.ctl("watch", "--wait", "0", "/w", status=1)
 
 
-def a_watch_reports_an_outage_in_a_whole_line(_):
+def test_a_watch_reports_an_outage_in_a_whole_line(_):
     with Member() as m, Background(m.ctl_words("watch", "-f", "--after-index=%d" % (m.put("/w", "seen") - 1), "/w")) as watch:
         watch.says("seen\n")
         m.kill()
@@ -182,7 +193,7 @@ def result_of(client):
     return client.ended(), client.text()
 
 
-def get_waits_for_its_key(m):
+def test_get_waits_for_its_key(m):
     with waiting_get(m, "/awaited/k") as get:
         m.put("/awaited/other")
         m.ask("DELETE", "/v2/keys/awaited?recursive=true")
@@ -196,7 +207,7 @@ def get_waits_for_its_key(m):
         assert result_of(get) == (0, m.ctl("get", "-o", "json", "/awaited/k/below").stdout)
 
 
-def get_waits_for_a_raw_value(m):
+def test_get_waits_for_a_raw_value(m):
     for n, value in enumerate((b"text", b"", b"\xff\0" * 200000)):
         wait_for(lambda: m.watchers() == 0, "earlier watches stay")
         with subprocess.Popen(m.ctl_words("get", "--raw", "--wait", "5m", "/raw/%d" % n), stdout=subprocess.PIPE, env=environment()) as get:
@@ -205,7 +216,7 @@ def get_waits_for_a_raw_value(m):
             assert (get.communicate()[0], get.returncode) == (value, 0)
 
 
-def get_ends_as_usual_after_its_wait(m):
+def test_get_ends_as_usual_after_its_wait(m):
     m.put("/usual/k")
     gone = ["--endpoints", free_url()]
     for time, status, words in (("200ms", 4, ["/usual/none"]), ("1h", 1, ["/usual"]), ("1h", 4, ["--raw", "/usual"]), ("1h", 1, []),
@@ -218,7 +229,7 @@ def get_ends_as_usual_after_its_wait(m):
         assert get.ended() == 1 and "is a directory" in get.text()
 
 
-def get_waits_for_a_server_and_misses_no_write(_):
+def test_get_waits_for_a_server_and_misses_no_write(_):
     m = Member()
     with Background([os.environ["COPSE"], "--debug", "--endpoints", m.url, "get", "--wait", "1h", "/k"]) as get:
         get.says("start to sync", times=2)
@@ -232,7 +243,7 @@ def get_waits_for_a_server_and_misses_no_write(_):
             assert get.ended() == 0 and get.text().endswith("\nbrief\n")
 
 
-def get_waits_beyond_the_kept_events(_):
+def test_get_waits_beyond_the_kept_events(_):
     with Member("--history-events", "10") as m, waiting_get(m, "--debug", "/k") as get:
         for _ in range(20):
             index = m.put("/other")
@@ -243,7 +254,7 @@ def get_waits_beyond_the_kept_events(_):
         assert get.ended() == 0 and get.text().endswith("\nv\n")
 
 
-def get_waits_beside_a_frozen_member(_):
+def test_get_waits_beside_a_frozen_member(_):
     with Cluster(3) as cluster:
         cluster.start()
         endpoints = ",".join(m.url for m in cluster.all)
@@ -292,7 +303,7 @@ def check_directories(client, after, scratch):
     assert shown("--directories", "/app/web2") == "2\n"
 
 
-def watches_report_removed_directories(m):
+def test_watches_report_removed_directories(m):
     check_directories(m, remove_directories(m), m.dir)
     m.put("/live/k")
     wait_for(lambda: m.watchers() == 0, "earlier watches stay")
@@ -315,23 +326,23 @@ def check_waits_with_accounts(m, client):
         assert get.ended() == 0 and get.text().endswith("\nv\n")
 
 
-def waits_work_through_a_proxy_with_accounts(_):
+def test_waits_work_through_a_proxy_with_accounts(_):
     with Member() as m, Proxy(of=[m]) as proxy:
         check_waits_with_accounts(m, proxy)
 
 
-def waits_work_with_etcd(_):
+def test_waits_work_with_etcd(_):
     needs("etcd")
     with Etcd() as etcd:
         check_waits_with_accounts(etcd, etcd)
 
 
-def the_example_of_txn_works(m):
+def test_the_example_of_txn_works(m):
     m.ctl("txn", input=m.ctl("txn", "--help").stdout.split("'")[1])
     assert m.get("/lead") == "a"
 
 
-def errors_of_the_store_get_advice(m):
+def test_errors_of_the_store_get_advice(m):
     m.put("/e/k", "1")
     for line, advice in (("rm /e", "rm -r"), ("rm --dir /e", "rm -r"), ("rmdir /e", "rm -r"), ("get /e", "copse ls"), ("get --raw /e", "copse ls"),
                          ("set /e 1", "has no value"), ("mk /e/k 1", "copse set"), ("update /e/no 1", "copse set"), ("setdir /e", "updatedir"),
@@ -342,7 +353,7 @@ def errors_of_the_store_get_advice(m):
     assert m.ctl("get", "/e/no", status=4).stderr.count("\n") == 1
 
 
-def a_proxy_is_not_taken_for_a_member(m):
+def test_a_proxy_is_not_taken_for_a_member(m):
     class Refuser(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -362,18 +373,7 @@ def a_proxy_is_not_taken_for_a_member(m):
         proxy.shutdown()
 
 
-def version_and_help_are_easy_to_find(m):
-    assert copse("version") == copse("--version")
-    assert copse("help", "user", "add") == copse("user", "add", "--help")
-    url, peer = free_url(), free_url()
-    variables = ["COPSE_DATA_DIR=%s/bare" % m.dir, "COPSE_LISTEN_CLIENT_URLS=" + url, "COPSE_ADVERTISE_CLIENT_URLS=" + url,
-                 "COPSE_LISTEN_PEER_URLS=" + peer]
-    with Background(["env", *variables, Member.program]) as server:
-        server.says("`copse help` lists the other commands")
-        wait_for(Client(url).is_healthy, "the server")
-
-
-def ssl_cert_file_names_the_authorities(m):
+def test_ssl_cert_file_names_the_authorities(m):
     certs = m.dir + "/certs/"
     subprocess.run([os.environ["TOP_SRCDIR"] + "/tools/dev-certs", certs], check=True, capture_output=True)
     secure = Member("--cert-file", certs + "server.pem", "--key-file", certs + "server-key.pem", top=m.dir, name="secure")
@@ -391,15 +391,5 @@ if __name__ == "__main__":
     Member.program = plain_program()
     with Member() as member:
         os.symlink(os.environ["COPSE"], member.dir + "/etcdctl")
-        failed = run([reads_have_a_quorum, setdir_updates_a_ttl, an_unknown_option_gets_a_suggestion,
-                      the_output_format_may_follow_the_command, version_and_help_are_easy_to_find,
-                      global_options_may_follow_the_command, etcdctl_ignores_a_late_global_option, a_value_may_look_like_a_global_option,
-                      a_write_refuses_arguments_that_it_would_ignore, true_may_follow_a_boolean_option, harmless_arguments_get_a_warning,
-                      an_unknown_format_loses_no_output, times_are_written_alike_everywhere, a_watch_has_a_time_limit,
-                      a_watch_reports_an_outage_in_a_whole_line, get_waits_for_its_key, get_waits_for_a_raw_value,
-                      get_ends_as_usual_after_its_wait, get_waits_for_a_server_and_misses_no_write, get_waits_beyond_the_kept_events,
-                      get_waits_beside_a_frozen_member, watches_report_removed_directories, waits_work_through_a_proxy_with_accounts,
-                      waits_work_with_etcd,
-                      the_example_of_txn_works, errors_of_the_store_get_advice, a_proxy_is_not_taken_for_a_member,
-                      ssl_cert_file_names_the_authorities], sys.argv[1:], args=[member])
+        failed = run(args=[member])
     sys.exit(failed)

@@ -109,18 +109,18 @@ def press_tab(server, shell, setup, lines):
                 os.close(ours)
 
 
-def bash(server):
+def test_bash(server):
     press_tab(server, ["bash", "--norc"], f"""PS1='ready> '; source {SCRIPTS}/bash/copse
         bind -x '"\\C-t": echo "<<$READLINE_LINE>>"; READLINE_LINE='""", LINES + WITHOUT_SLASH)
 
 
-def zsh(server):
+def test_zsh(server):
     press_tab(server, ["zsh", "-f"], f"""PS1='ready> '; fpath=({SCRIPTS}/zsh $fpath); autoload compinit; compinit -u -D
         show() {{ print -r "<<$BUFFER>>"; BUFFER=; }}; zle -N show; bindkey '^T' show
         unsetopt auto_remove_slash""", LINES + WITHOUT_SLASH)
 
 
-def fish(server):
+def test_fish(server):
     press_tab(server, ["fish", "--no-config"], f"""function fish_prompt; echo 'ready> '; end; source {SCRIPTS}/fish/copse.fish
         set fish_autosuggestion_enabled 0; bind \\ct 'echo "<<"(commandline)">>"; commandline ""'""", LINES)
 
@@ -129,7 +129,7 @@ def main():
     with Member() as server:
         for key in "/dir/one", "/dir/two%20words", "/dir/a:b", "/k":
             Api(server.url).ask("PUT", "/v2/keys" + key, "value=1")
-        return run([bash, zsh, fish], sys.argv[1:], args=(server,))
+        return run(args=(server,))
 
 
 if __name__ == "__main__":

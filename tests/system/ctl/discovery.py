@@ -50,7 +50,7 @@ def certificates(scratch):
     return os.path.join(scratch, "domain", "ca.pem")
 
 
-def discovered_over_tls(scratch, names):
+def test_discovered_over_tls(scratch, names):
     """The certificate has to be for the domain, or with --insecure-discovery for the host."""
     authority = certificates(scratch)
     for name, options, good in (("domain", [], True), ("host", [], False), ("host", ["--insecure-discovery"], True),
@@ -68,7 +68,7 @@ def discovered_over_tls(scratch, names):
             assert (got.returncode == 0) == (name == "host"), (name, got)
 
 
-def proxies(*_):
+def test_proxies(*_):
     """The proxy answers as a server does, and sees whole URLs."""
     with Mock() as proxy, Mock() as server:
         for variables, asked in (({"http_proxy": proxy.url}, True), ({"HTTP_PROXY": proxy.url}, True), ({"ALL_PROXY": proxy.url}, False),
@@ -93,7 +93,7 @@ def main():
         if not own_network(scratch):
             print("skipped: no network of its own")
             return 77
-        return harness.run([discovered_over_tls, proxies], sys.argv[1:], args=(scratch, NameServer()))
+        return harness.run(args=(scratch, NameServer()))
     finally:
         shutil.rmtree(scratch)
 

@@ -21,7 +21,7 @@ def ask(*words, text=b""):
     return got.returncode, got.stdout, got.stderr
 
 
-def frozen_from_the_start():
+def test_frozen_from_the_start():
     """Endpoints are tried in random order: with three frozen ones the first is seldom the good one."""
     with resume.Bench() as b:
         frozen = [b.link() for _ in range(3)]
@@ -41,7 +41,7 @@ def frozen_from_the_start():
                 raise Failure("%s: %r" % (words, client.text))
 
 
-def frozen_while_it_waits():
+def test_frozen_while_it_waits():
     with resume.Bench() as b:
         links = [b.link(), b.link()]
         client = b.client([link.url for link in links], *IMPATIENT, "watch", "/k")
@@ -74,7 +74,7 @@ class Slow(http.server.BaseHTTPRequestHandler):
         self.wfile.write(text)
 
 
-def silent_but_alive():
+def test_silent_but_alive():
     """Such as a proxy that keeps a head back until there is a body."""
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Slow) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
@@ -84,7 +84,7 @@ def silent_but_alive():
         raise Failure("seen: %r" % (got,))
 
 
-def no_other_member():
+def test_no_other_member():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         url = "http://127.0.0.1:%d" % silent.getsockname()[1]
         for words, text in (("watch", "/k"), b""), (("watch", "--forever", "/k"), b""), (("exec-watch", "/k", "--", "true"), b""), \
@@ -94,12 +94,5 @@ def no_other_member():
                 raise Failure("%s: %r" % (words, got))
 
 
-CASES = [
-    ("frozen from the start", frozen_from_the_start),
-    ("frozen while a command waits", frozen_while_it_waits),
-    ("silent, but alive", silent_but_alive),
-    ("no other member", no_other_member),
-]
-
 if __name__ == "__main__":
-    sys.exit(resume.main(CASES))
+    sys.exit(resume.main())

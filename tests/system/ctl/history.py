@@ -14,7 +14,7 @@ from system.ctl.writes import Mock
 TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
 
 
-def a_mistake_is_found_and_undone(m):
+def test_a_mistake_is_found_and_undone(m):
     for key in "db/host", "db/name", "db/_password":
         m.put("/app/" + key, "db1")
     m.put("/app/port", "80")
@@ -38,7 +38,7 @@ def a_mistake_is_found_and_undone(m):
     assert m.ctl("history", "--off", "/app").stdout == "/app keeps no history\n"
 
 
-def times_and_ages(m):
+def test_times_and_ages(m):
     assert "for 1 day 12 hours, up to 1.5 MiB" in m.ctl("history", "--keep", "1d12h", "--max-bytes", "1536K", "/t").stdout
     m.put("/t/k", "old")
     east = environment(TZ="EAST-5:30")
@@ -56,7 +56,7 @@ def times_and_ages(m):
         assert "takes an index" in m.ctl("rollback", "--to=" + when, "/t", status=1).stderr
 
 
-def long_binary_and_odd_values(m):
+def test_long_binary_and_odd_values(m):
     m.ctl("history", "--keep", "1h", "/v")
     lines = ["line %d\n" % n for n in range(50)]
     m.put("/v/text", "".join(lines))
@@ -75,7 +75,7 @@ def long_binary_and_odd_values(m):
     assert m.ask("GET", "/v2/keys/v/%1b?raw").body == b"\xff\0" and m.get("/v/service") == "up"
 
 
-def more_than_one_transaction(m):
+def test_more_than_one_transaction(m):
     m.ctl("history", "--keep", "1h", "/many")
     for part in "ab":
         assert m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/many/%s%d" % (part, n), "value": "1"} for n in range(2100)]}).status == 200
@@ -92,7 +92,7 @@ def more_than_one_transaction(m):
     assert "4200 written" in done.stdout and "to go" in done.stderr and len(m.node("/many")["nodes"]) == 4200, done
 
 
-def wrong_words_and_old_servers(m):
+def test_wrong_words_and_old_servers(m):
     for words in "", "/a /b", "--keep 0 /a", "--keep 1ms /a", "--keep 1d --off /a", "--max-bytes 1M /a", "--limit 0 /a", "--off --diff /a":
         m.ctl("history", *words.split(), status=1)
     m.ctl("rollback", "", status=1)
@@ -107,6 +107,5 @@ if __name__ == "__main__":
     Member.program = plain_program()
     with Member() as member, Proxy(of=[member]) as proxy:
         proxy.enable_accounts(ann=(["/app", "/app/*"],) * 2, ci=(["/app/*"],) * 2)
-        failed = run([a_mistake_is_found_and_undone, times_and_ages, long_binary_and_odd_values, more_than_one_transaction,
-                      wrong_words_and_old_servers], sys.argv[1:], args=[proxy])
+        failed = run(args=[proxy])
     sys.exit(failed)

@@ -164,201 +164,7 @@ def lost(client, pid, why):
     assert has_ended(pid)
 
 
-def no_answer_when_taking():
-    with Bench() as b:
-        b.links[0].is_mute = True
-        client = b.client("--timeout", "1s", "lock", "--ttl", str(SHORT), "/lock", "--", "echo", "done")
-        first = wait_for(b.created, "the key that is made without an answer")
-        client.await_lines(0, 1)
-        assert client.text["out"] == b"" and client.process.poll() is None, client.text
-        wait_for(lambda: b.created() != first, "the end of that key")
-        b.links[0].mend()
-        status, out, err = client.finish()
-        assert (status, out) == (0, b"done\n") and b"Waiting for the cluster" in err, (status, out, err)
-
-
-def wait_is_over():
-    with Bench() as b:
-        _, pid = b.holder(LONG)
-        for seconds, said in ("0", ""), ("1", "Error:  the lock /lock was not free within 1 s\n"):
-            assert b.ask("lock", "--wait", seconds, "/lock", "--", "echo", "done") == (75, "", said)
-        assert not has_ended(pid)
-        b.links[0].cut()
-        status, out, err = b.ask("lock", "--wait", "0", "/lock", "--", "echo", "done")
-        assert (status, out) == (75, "") and "Waiting" not in err and "Error:  " in err, (status, out, err)
-
-
-def waits_at_another_member():
-    """One that is cut off never says that the lock is free. Whoever waits there asks the next one, without trying to take the lock."""
-    with Bench() as b:
-        def stats():
-            return b.member.ask("GET", "/v2/stats/store").json
-
-        b.links.append(Link(b.member.url))
-        number = b.member.ask("POST", "/v2/leases/lock", "ttl=600").json["node"]["createdIndex"]
-        client = b.client("lock", "--ttl", str(SHORT), "/lock", "--", "echo", "done")
-        wait_for(lambda: stats()["watchers"] == 1, "one that waits")
-        used, other = sorted(b.links, key=lambda link: not link.pairs)
-        used.is_mute = True
-        wait_for(lambda: other.pairs, "a question to the other one")
-        assert b.member.ask("DELETE", "/v2/leases/lock?createdIndex=%d" % number)[0] == 200
-        status, out, err = client.finish()
-        assert (status, out) == (0, b"done\n"), (status, out, err)
-        assert stats()["createFail"] == 1, stats()
-
-
-def members_are_replaced():
-    """The one that was known at first may go in the end. If its successor starts too slowly, the lock is lost: then again."""
-    with Bench() as b:
-        def advertise(link):
-            b.group.flags[:] = ["--advertise-client-urls", link.url]
-            b.member.stop()
-            b.group.start()
-
-        def is_followed():
-            first, second = Link(b.member.url), Link(b.member.url)
-            b.links += [first, second]
-            advertise(first)
-            env = dict(os.environ, COPSE_ENDPOINTS=first.url)
-            client = Running([COPSE, "lock", "--ttl", str(SHORT), "/lock", "--", "sh", "-c", STUBBORN], env, "/", None)
-            b.clients.append(client)
-            client.await_lines(1, 0)
-            advertise(second)
-            wait_for(lambda: second.renewals or client.process.poll() is not None, "a renewal at the new URL")
-            return second.renewals
-
-        wait_for(is_followed, "a lock that is held over a restart")
-
-
-def connection_is_lost():
-    with Bench() as b:
-        client, pid = b.holder(LONG)
-        b.links[0].cut(for_good=False)
-        b.await_renewals(2)
-        assert client.process.poll() is None and not has_ended(pid)
-
-
-def server_is_restarted():
-    with Bench() as b:
-        client, pid = b.holder(LONG)
-        number = b.created()
-        b.member.kill()
-        b.group.start()
-        b.await_renewals(2)
-        assert b.created() == number and client.process.poll() is None and not has_ended(pid)
-
-
-def leader_is_new():
-    with Bench(3) as b:
-        client, pid = b.holder(LONG)
-        number = b.created()
-        leader = b.group.leader()
-        old = leader.own_id()
-        leader.process.send_signal(signal.SIGSTOP)
-        b.member = next(m for m in b.group.all if m is not leader)
-        wait_for(lambda: b.member.leader() not in (None, old), "another leader")
-        b.await_renewals(2)
-        assert b.created() == number and client.process.poll() is None and not has_ended(pid), (number, client.text)
-        leader.process.send_signal(signal.SIGCONT)
-
-
-def server_hangs():
-    """The next one is asked while the first one is silent."""
-    with Bench(3) as b:
-        client, pid = b.holder(LONG)
-        b.await_renewals(1)
-        used = next(link for link in b.links if link.renewals)
-        used.is_mute = True
-        b.await_renewals(2)
-        assert client.process.poll() is None and not has_ended(pid)
-
-
-def nobody_answers():
-    with Bench() as b:
-        client, pid = b.holder(SHORT)
-        b.links[0].cut()
-        lost(client, pid, b"no renewal in time")
-
-
-def renewal_is_refused():
-    with Bench() as b:
-        client, pid = b.holder(LONG)
-        b.member.ask("DELETE", "/v2/keys/lock")
-        lost(client, pid, b"100: Key not found")
-
-
-def lock_is_overwritten():
-    """A plain key has taken its place: the client does not take that away."""
-    with Bench() as b:
-        client, pid = b.holder(LONG)
-        b.member.insist("/lock", "mine")
-        lost(client, pid, b"/lock")
-        assert b.member.get("/lock") == "mine"
-
-
-def client_is_frozen():
-    with Bench() as b:
-        client, pid = b.holder(LONG)
-        fence = "/lock@%d" % b.created()
-        assert b.ask("set", "/k", "1", fence=fence) == (0, "1\n", "")
-        client.process.send_signal(signal.SIGSTOP)
-        _, other = b.holder(LONG)  # waits until the lock has expired
-        assert not has_ended(pid)
-        status, _, err = b.ask("set", "/k", "2", fence=fence)
-        assert status == 4 and "101: Compare failed (/lock [" in err, (status, err)
-        client.process.send_signal(signal.SIGCONT)
-        lost(client, pid, b"")
-        assert b.member.get("/k") == "1" and not has_ended(other)
-
-
-def client_is_killed():
-    with Bench() as b:
-        client, pid = b.holder(LONG)
-        fence = "/lock@%d" % b.created()
-        client.kill()
-        wait_for(lambda: has_ended(pid), "the end of the command")
-        b.holder(LONG)
-        assert b.ask("rm", "/lock", fence=fence)[0] == 4
-
-
-def signals_are_passed_on():
-    """The lock is kept until the command has ended, and all that it started."""
-    command = "(trap 'echo told; read x <%s; echo done; exit' %s; echo $$; while :; do sleep 0.05; done); echo never"
-    for sig in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
-        with tempfile.TemporaryDirectory() as scratch, Bench() as b:
-            pipe = os.path.join(scratch, "pipe")
-            os.mkfifo(pipe)
-            client, _ = b.holder(LONG, command % (pipe, sig.name[3:]))
-            client.process.send_signal(sig)
-            client.await_lines(2, 0)
-            b.await_renewals(1)
-            assert b.created()
-            with open(pipe, "w", encoding="ascii") as f:
-                f.write("\n")
-            status, out, _ = client.finish()
-            assert status == -sig and out.splitlines()[1:] == [b"told", b"done"], (status, out)
-            assert b.created() is None
-
-
-def status_is_that_of_the_command():
-    with Bench() as b:
-        assert b.ask("lock", "--wait", str(2 ** 63 - 1), "/lock", "--", "sh", "-c", "exit 7")[0] == 7
-        assert b.created() is None
-        assert b.ask("lock", "/lock", "--", "sh", "-c", "kill -9 $$")[0] == -signal.SIGKILL
-        status, _, err = b.ask("lock", "/lock", "--", "no-such-program")
-        assert status == 127 and "no-such-program: No such file or directory" in err, (status, err)
-        assert b.ask("lock", "/lock", "--", "/etc/passwd")[0] == 126
-        assert b.created() is None
-
-
-def files_are_not_passed_on():
-    """Except those that we were given."""
-    with Bench() as b:
-        status, out, err = b.ask("lock", "/lock", "--", "sh", "-c", "ls /proc/$$/fd")
-        assert (status, out.split()) == (0, ["0", "1", "2"]), (status, out, err)
-
-
-def fenced_commands():
+def test_fenced_commands():
     """They do and say what they do without a fence."""
     rows = [
         (["set", "/d/a", "1"], (0, "1\n")),
@@ -397,7 +203,201 @@ def fenced_commands():
         assert status == 1 and 'not "nonsense"' in err, (status, err)
 
 
-def lock_within_a_lock():
+def test_signals_are_passed_on():
+    """The lock is kept until the command has ended, and all that it started."""
+    command = "(trap 'echo told; read x <%s; echo done; exit' %s; echo $$; while :; do sleep 0.05; done); echo never"
+    for sig in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
+        with tempfile.TemporaryDirectory() as scratch, Bench() as b:
+            pipe = os.path.join(scratch, "pipe")
+            os.mkfifo(pipe)
+            client, _ = b.holder(LONG, command % (pipe, sig.name[3:]))
+            client.process.send_signal(sig)
+            client.await_lines(2, 0)
+            b.await_renewals(1)
+            assert b.created()
+            with open(pipe, "w", encoding="ascii") as f:
+                f.write("\n")
+            status, out, _ = client.finish()
+            assert status == -sig and out.splitlines()[1:] == [b"told", b"done"], (status, out)
+            assert b.created() is None
+
+
+def test_client_is_frozen():
+    with Bench() as b:
+        client, pid = b.holder(LONG)
+        fence = "/lock@%d" % b.created()
+        assert b.ask("set", "/k", "1", fence=fence) == (0, "1\n", "")
+        client.process.send_signal(signal.SIGSTOP)
+        _, other = b.holder(LONG)  # waits until the lock has expired
+        assert not has_ended(pid)
+        status, _, err = b.ask("set", "/k", "2", fence=fence)
+        assert status == 4 and "101: Compare failed (/lock [" in err, (status, err)
+        client.process.send_signal(signal.SIGCONT)
+        lost(client, pid, b"")
+        assert b.member.get("/k") == "1" and not has_ended(other)
+
+
+def test_client_is_killed():
+    with Bench() as b:
+        client, pid = b.holder(LONG)
+        fence = "/lock@%d" % b.created()
+        client.kill()
+        wait_for(lambda: has_ended(pid), "the end of the command")
+        b.holder(LONG)
+        assert b.ask("rm", "/lock", fence=fence)[0] == 4
+
+
+def test_server_hangs():
+    """The next one is asked while the first one is silent."""
+    with Bench(3) as b:
+        client, pid = b.holder(LONG)
+        b.await_renewals(1)
+        used = next(link for link in b.links if link.renewals)
+        used.is_mute = True
+        b.await_renewals(2)
+        assert client.process.poll() is None and not has_ended(pid)
+
+
+def test_leader_is_new():
+    with Bench(3) as b:
+        client, pid = b.holder(LONG)
+        number = b.created()
+        leader = b.group.leader()
+        old = leader.own_id()
+        leader.process.send_signal(signal.SIGSTOP)
+        b.member = next(m for m in b.group.all if m is not leader)
+        wait_for(lambda: b.member.leader() not in (None, old), "another leader")
+        b.await_renewals(2)
+        assert b.created() == number and client.process.poll() is None and not has_ended(pid), (number, client.text)
+        leader.process.send_signal(signal.SIGCONT)
+
+
+def test_server_is_restarted():
+    with Bench() as b:
+        client, pid = b.holder(LONG)
+        number = b.created()
+        b.member.kill()
+        b.group.start()
+        b.await_renewals(2)
+        assert b.created() == number and client.process.poll() is None and not has_ended(pid)
+
+
+def test_connection_is_lost():
+    with Bench() as b:
+        client, pid = b.holder(LONG)
+        b.links[0].cut(for_good=False)
+        b.await_renewals(2)
+        assert client.process.poll() is None and not has_ended(pid)
+
+
+def test_members_are_replaced():
+    """The one that was known at first may go in the end. If its successor starts too slowly, the lock is lost: then again."""
+    with Bench() as b:
+        def advertise(link):
+            b.group.flags[:] = ["--advertise-client-urls", link.url]
+            b.member.stop()
+            b.group.start()
+
+        def is_followed():
+            first, second = Link(b.member.url), Link(b.member.url)
+            b.links += [first, second]
+            advertise(first)
+            env = dict(os.environ, COPSE_ENDPOINTS=first.url)
+            client = Running([COPSE, "lock", "--ttl", str(SHORT), "/lock", "--", "sh", "-c", STUBBORN], env, "/", None)
+            b.clients.append(client)
+            client.await_lines(1, 0)
+            advertise(second)
+            wait_for(lambda: second.renewals or client.process.poll() is not None, "a renewal at the new URL")
+            return second.renewals
+
+        wait_for(is_followed, "a lock that is held over a restart")
+
+
+def test_no_answer_when_taking():
+    with Bench() as b:
+        b.links[0].is_mute = True
+        client = b.client("--timeout", "1s", "lock", "--ttl", str(SHORT), "/lock", "--", "echo", "done")
+        first = wait_for(b.created, "the key that is made without an answer")
+        client.await_lines(0, 1)
+        assert client.text["out"] == b"" and client.process.poll() is None, client.text
+        wait_for(lambda: b.created() != first, "the end of that key")
+        b.links[0].mend()
+        status, out, err = client.finish()
+        assert (status, out) == (0, b"done\n") and b"Waiting for the cluster" in err, (status, out, err)
+
+
+def test_waits_at_another_member():
+    """One that is cut off never says that the lock is free. Whoever waits there asks the next one, without trying to take the lock."""
+    with Bench() as b:
+        def stats():
+            return b.member.ask("GET", "/v2/stats/store").json
+
+        b.links.append(Link(b.member.url))
+        number = b.member.ask("POST", "/v2/leases/lock", "ttl=600").json["node"]["createdIndex"]
+        client = b.client("lock", "--ttl", str(SHORT), "/lock", "--", "echo", "done")
+        wait_for(lambda: stats()["watchers"] == 1, "one that waits")
+        used, other = sorted(b.links, key=lambda link: not link.pairs)
+        used.is_mute = True
+        wait_for(lambda: other.pairs, "a question to the other one")
+        assert b.member.ask("DELETE", "/v2/leases/lock?createdIndex=%d" % number)[0] == 200
+        status, out, err = client.finish()
+        assert (status, out) == (0, b"done\n"), (status, out, err)
+        assert stats()["createFail"] == 1, stats()
+
+
+def test_wait_is_over():
+    with Bench() as b:
+        _, pid = b.holder(LONG)
+        for seconds, said in ("0", ""), ("1", "Error:  the lock /lock was not free within 1 s\n"):
+            assert b.ask("lock", "--wait", seconds, "/lock", "--", "echo", "done") == (75, "", said)
+        assert not has_ended(pid)
+        b.links[0].cut()
+        status, out, err = b.ask("lock", "--wait", "0", "/lock", "--", "echo", "done")
+        assert (status, out) == (75, "") and "Waiting" not in err and "Error:  " in err, (status, out, err)
+
+
+def test_nobody_answers():
+    with Bench() as b:
+        client, pid = b.holder(SHORT)
+        b.links[0].cut()
+        lost(client, pid, b"no renewal in time")
+
+
+def test_renewal_is_refused():
+    with Bench() as b:
+        client, pid = b.holder(LONG)
+        b.member.ask("DELETE", "/v2/keys/lock")
+        lost(client, pid, b"100: Key not found")
+
+
+def test_lock_is_overwritten():
+    """A plain key has taken its place: the client does not take that away."""
+    with Bench() as b:
+        client, pid = b.holder(LONG)
+        b.member.insist("/lock", "mine")
+        lost(client, pid, b"/lock")
+        assert b.member.get("/lock") == "mine"
+
+
+def test_status_is_that_of_the_command():
+    with Bench() as b:
+        assert b.ask("lock", "--wait", str(2 ** 63 - 1), "/lock", "--", "sh", "-c", "exit 7")[0] == 7
+        assert b.created() is None
+        assert b.ask("lock", "/lock", "--", "sh", "-c", "kill -9 $$")[0] == -signal.SIGKILL
+        status, _, err = b.ask("lock", "/lock", "--", "no-such-program")
+        assert status == 127 and "no-such-program: No such file or directory" in err, (status, err)
+        assert b.ask("lock", "/lock", "--", "/etc/passwd")[0] == 126
+        assert b.created() is None
+
+
+def test_files_are_not_passed_on():
+    """Except those that we were given."""
+    with Bench() as b:
+        status, out, err = b.ask("lock", "/lock", "--", "sh", "-c", "ls /proc/$$/fd")
+        assert (status, out.split()) == (0, ["0", "1", "2"]), (status, out, err)
+
+
+def test_lock_within_a_lock():
     with Bench() as b:
         options = " ".join(["--no-sync", *PATIENT])
         inner = '"$0" %s lock /b -- sh -c \'echo "$COPSE_FENCE"; "$0" %s set /k 1\' "$0"' % (options, options)
@@ -406,7 +406,7 @@ def lock_within_a_lock():
         assert status == 0 and len(lines) == 3 and lines[0].startswith("/a@") and lines[1].startswith("/b@"), (status, out, err)
 
 
-def key_with_a_lease():
+def test_key_with_a_lease():
     with Bench() as b:
         client, _ = b.holder(LONG, "echo $$; exec sleep 600")
         assert b.ask("set", "--lease", "lock/", "/bound", "1") == (0, "1\n", "")
@@ -418,7 +418,7 @@ def key_with_a_lease():
         assert status == 4 and "100: Key not found (/lock)" in err, (status, err)
 
 
-def transaction_of_a_file():
+def test_transaction_of_a_file():
     with tempfile.TemporaryDirectory() as scratch, Bench() as b:
         path = os.path.join(scratch, "txn")
 
@@ -468,7 +468,7 @@ def read_terminal(terminal, wanted, shown=b""):
     return shown.partition(wanted)[2]
 
 
-def terminal_is_the_commands():
+def test_terminal_is_the_commands():
     """The command reads from it, Ctrl-Z stops the job, `fg` continues it, and Ctrl-C ends it and the script."""
     script = """"$COPSE" --no-sync lock --ttl %d /lock -- sh -c 'read x; echo "got $x by $$."; while read x; do :; done'
         echo stopped; fg >/dev/null; echo "not ended: $?" """ % (10 * LONG)
@@ -494,15 +494,9 @@ def terminal_is_the_commands():
             os.close(terminal)
 
 
-# The longest first.
-TESTS = [fenced_commands, signals_are_passed_on, client_is_frozen, client_is_killed, server_hangs, leader_is_new, server_is_restarted,
-         connection_is_lost, members_are_replaced, no_answer_when_taking, waits_at_another_member, wait_is_over, nobody_answers, renewal_is_refused,
-         lock_is_overwritten, status_is_that_of_the_command, files_are_not_passed_on, lock_within_a_lock, key_with_a_lease,
-         transaction_of_a_file, terminal_is_the_commands]
-
 if __name__ == "__main__":
     # Whoever runs the tests may ignore these (a job in the background, nohup), which programs would inherit.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGHUP, signal.SIG_DFL)
     Member.program = plain_program()
-    sys.exit(harness.run(TESTS, sys.argv[1:], jobs=12))  # they wait for renewals
+    sys.exit(harness.run(jobs=12))  # they wait for renewals

@@ -22,20 +22,20 @@ def lists_all(server, names=NAMES):
     assert server.ctl("ls", "-r", "-p", "--sort").stdout.splitlines() == ["/d/", *names]
 
 
-def only_names_are_asked_for():
+def test_only_names_are_asked_for():
     with Member() as server, Proxy(of=[server]) as proxy:
         lists_all(proxy)
         assert "keys=true" in server.ctl("--debug", "ls").stderr
         assert '"value":"{' in server.ctl("-o", "json", "ls", "/d").stdout
 
 
-def etcd_sends_values_too():
+def test_etcd_sends_values_too():
     needs("etcd")
     with Etcd() as server:
         lists_all(server, NAMES[:100])
 
 
-def the_first_release_is_listed():
+def test_the_first_release_is_listed():
     with Member(program=released_program("5a1ec76")) as old:
         old.program = Member.program  # for the client
         lists_all(old)
@@ -60,7 +60,7 @@ def listing(*scripts, options=(), endpoints=1):
             return ls.returncode, out, errors
 
 
-def names_are_printed_while_they_come():
+def test_names_are_printed_while_they_come():
     def script(ls, send):
         send(LONG_BEGIN)
         assert ls.stdout.readline() == b"/first\n"
@@ -68,14 +68,14 @@ def names_are_printed_while_they_come():
     assert listing(script) == (0, LONG_NAME + b"\n/last\n", b"")
 
 
-def a_list_that_breaks_off_is_an_error():
+def test_a_list_that_breaks_off_is_an_error():
     """Also if a proxy ends the response properly."""
     for chunks in [LONG_BEGIN], [LONG_BEGIN, b""]:
         status, out, errors = listing(lambda _, send, chunks=chunks: list(map(send, chunks)), endpoints=2)
         assert (status, out) == (4, b"/first\n%s\n" % LONG_NAME) and b"the list of names is incomplete" in errors, (status, errors)
 
 
-def the_next_endpoint_is_asked_while_nothing_is_printed():
+def test_the_next_endpoint_is_asked_while_nothing_is_printed():
     def dies(_, send):
         send(BEGIN + b',{"key":"/old"}')
     assert listing(dies, dies, lambda _, send: send(BEGIN + b"]}}"), endpoints=3) == (0, b"/first\n", b"")
@@ -83,7 +83,7 @@ def the_next_endpoint_is_asked_while_nothing_is_printed():
     assert (status, out) == (4, b"") and b"the list of names is incomplete" in errors, (status, out, errors)
 
 
-def a_time_limit_ends_an_endless_list():
+def test_a_time_limit_ends_an_endless_list():
     def script(_, send):
         with contextlib.suppress(ConnectionError):
             send(BEGIN)
@@ -93,7 +93,7 @@ def a_time_limit_ends_an_endless_list():
     assert status == 4 and b"deadline exceeded" in errors, errors
 
 
-def a_slow_reader_does_not_hold_the_server_up():
+def test_a_slow_reader_does_not_hold_the_server_up():
     """Nobody reads the output until the server has sent more than all buffers between them hold."""
     name = b"/" + b"x" * 1000
     status, out, _ = listing(lambda _, send: send(BEGIN + b',{"key":"%s"}' % name * 50000 + b"]}}"))
@@ -101,6 +101,4 @@ def a_slow_reader_does_not_hold_the_server_up():
 
 
 if __name__ == "__main__":
-    sys.exit(run([only_names_are_asked_for, etcd_sends_values_too, the_first_release_is_listed, names_are_printed_while_they_come,
-                  the_next_endpoint_is_asked_while_nothing_is_printed,
-                  a_list_that_breaks_off_is_an_error, a_time_limit_ends_an_endless_list, a_slow_reader_does_not_hold_the_server_up], sys.argv[1:]))
+    sys.exit(run())

@@ -60,7 +60,7 @@ def words_for(path, last):
             "echo $ETCD_WATCH_ACTION $ETCD_WATCH_VALUE; [ $ETCD_WATCH_VALUE != $0 ]", last]
 
 
-def only_old_ones():
+def test_only_old_ones():
     """The state comes first, then each change; after a pause those that were missed, or the state if the history is too short."""
     with resume.Bench("--history-events", "10") as b, OldMember(b.api.address) as old, tempfile.TemporaryDirectory() as scratch:
         path = os.path.join(scratch, "index")
@@ -85,7 +85,7 @@ def only_old_ones():
         expect("19", "get 19")
 
 
-def another_member():
+def test_another_member():
     with resume.Bench() as b, OldMember(b.api.address) as old, tempfile.TemporaryDirectory() as scratch:
         b.set("/d/a", "one")
         for n in range(5):  # the first endpoint is chosen at random
@@ -96,10 +96,5 @@ def another_member():
             raise Failure("asked: %r" % old.asked)
 
 
-CASES = [
-    ("only old members", only_old_ones),
-    ("another member is newer", another_member),
-]
-
 if __name__ == "__main__":
-    sys.exit(resume.main(CASES))
+    sys.exit(resume.main())

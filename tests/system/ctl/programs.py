@@ -36,104 +36,7 @@ def await_state(pids, state):
     wait_for(lambda: all(state_of(pid) == state for pid in pids), "processes are not in state " + state)
 
 
-def lost_lock_ends_all_descendants():
-    with Member() as m, lock(m, f"(trap '' TERM; setsid {WORKER} &); {FAMILY}", 12) as client:
-        pids = workers(client, 4)
-        m.ask("DELETE", "/v2/keys/l")
-        assert client.ended() == 76 and {state_of(pid) for pid in pids} == {"Z"}
-
-
-def fatal_signals_end_the_whole_job():
-    with Member() as m:
-        for sig in signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGUSR1, signal.SIGPIPE, signal.SIGRTMIN:
-            with lock(m, FAMILY) as client:
-                pids = workers(client)
-                client.send_signal(sig)
-                assert client.ended() == -sig and {state_of(pid) for pid in pids} == {"Z"}, sig
-            assert m.node("/l") is None
-
-
-def reload_signals_spare_the_workers():
-    with Member() as m, lock(m, f"trap 'echo reload' HUP USR1 USR2; {WORKER} & while :; do sleep 0.1; done") as client:
-        pid, = workers(client, 1)
-        for count, sig in enumerate((signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2), 1):
-            client.send_signal(sig)
-            client.says("reload", count)
-        assert state_of(pid) != "Z" and m.node("/l")
-
-
-def inherited_children_are_no_part_of_the_job():
-    with Member() as m:
-        words = m.ctl_words("lock", "--ttl", "600", "/l", "--", "sh", "-c", "kill -9 $$")
-        with Background(["sh", "-c", 'sleep 600 & echo pid $!; exec "$@"', "sh", *words]) as client:
-            assert client.ended() == -signal.SIGKILL
-            pid, = workers(client, 1)
-            os.kill(pid, signal.SIGKILL)
-
-
-def pid_namespace():
-    """The words that run a program as process 1."""
-    unshare = ["unshare", "--map-root-user", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
-    if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
-        raise Skipped("no PID namespace can be made here")
-    return unshare
-
-
-def process_1_ends_at_sigterm():
-    unshare = pid_namespace()
-    with Member() as m:
-        assert m.ask("POST", "/v2/leases/l", "ttl=600").status == 201
-        for line in "watch /k", "rollout --wait 1h", "lock /l -- true", "cluster-health --forever":
-            with Background([*unshare, *m.ctl_words("--debug", *line.split())]) as parent:
-                parent.says("cURL")
-                with open("/proc/{0}/task/{0}/children".format(parent.pid), encoding="ascii") as children:
-                    os.kill(int(children.read()), signal.SIGTERM)
-                assert parent.ended() == 128 + signal.SIGTERM, line
-
-
-def waiting_lock_names_the_holder_on_a_terminal():
-    with Member() as m:
-        for value, more in ("web1", b", which is held by web1"), ("%1b", b', which is held by "\\x1b"'), ("", b""):
-            assert m.ask("POST", "/v2/leases/l", "ttl=600&value=" + value).status == 201
-            assert "Waiting" not in m.ctl("lock", "--wait", "100ms", "/l", "--", "true", status=75).stderr
-            ours, its = os.openpty()
-            with open(ours, "rb") as terminal, Background(m.ctl_words("lock", "/l", "--", "true"), stderr=its) as client:
-                os.close(its)
-                wait_for(lambda: select.select([terminal], [], [], 0)[0], "a message")
-                assert terminal.readline() == b"Waiting for the lock /l%s\r\n" % more
-                m.ask("DELETE", "/v2/keys/l")
-                assert client.ended() == 0
-
-
-def inherited_children_are_spared_if_the_group_leader_is_outside_the_pid_namespace():
-    unshare = pid_namespace()
-    # The child ends by itself only after it has said that it is alive.
-    script = """cd "$0"; mkfifo go alive
-        sh -c '(read -r _ <go; echo spared >alive) & exec "$@"' sh "$@"
-        echo >go; cat alive"""
-    with Member() as m:
-        words = m.ctl_words("lock", "--ttl", "600", "/l", "--", "sh", "-c", "kill -9 $$")
-        with Background([*unshare, "sh", "-c", script, m.dir, *words]) as client:
-            client.says("spared")
-
-
-def job_is_ended_with_stderr_full_and_then_closed():
-    reader, writer = os.pipe()
-    os.set_blocking(writer, False)
-    with contextlib.suppress(BlockingIOError):
-        while True:
-            os.write(writer, bytes(4096))
-    os.set_blocking(writer, True)
-    with Member() as m, lock(m, FAMILY, 12, stderr=writer) as client:
-        os.close(writer)
-        pids = workers(client)
-        m.ask("DELETE", "/v2/keys/l")
-        await_state(pids, "Z")
-        os.close(reader)
-        assert client.ended() == 76
-
-
-def stopped_job_does_not_go_on_after_the_ttl():
+def test_stopped_job_does_not_go_on_after_the_ttl():
     command = f"trap '' TERM; trap 'echo continued' CONT; setsid {WORKER} & wait"
     # Its own session, so that no terminal is involved. The shell keeps its process group from being an orphan, which would not stop.
     with Member() as m:
@@ -150,7 +53,104 @@ def stopped_job_does_not_go_on_after_the_ttl():
             assert "continued\n" not in shell.text() and state_of(pids[0]) == "Z"
 
 
-def key_in_the_way_is_named():
+def test_lost_lock_ends_all_descendants():
+    with Member() as m, lock(m, f"(trap '' TERM; setsid {WORKER} &); {FAMILY}", 12) as client:
+        pids = workers(client, 4)
+        m.ask("DELETE", "/v2/keys/l")
+        assert client.ended() == 76 and {state_of(pid) for pid in pids} == {"Z"}
+
+
+def test_job_is_ended_with_stderr_full_and_then_closed():
+    reader, writer = os.pipe()
+    os.set_blocking(writer, False)
+    with contextlib.suppress(BlockingIOError):
+        while True:
+            os.write(writer, bytes(4096))
+    os.set_blocking(writer, True)
+    with Member() as m, lock(m, FAMILY, 12, stderr=writer) as client:
+        os.close(writer)
+        pids = workers(client)
+        m.ask("DELETE", "/v2/keys/l")
+        await_state(pids, "Z")
+        os.close(reader)
+        assert client.ended() == 76
+
+
+def test_fatal_signals_end_the_whole_job():
+    with Member() as m:
+        for sig in signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGUSR1, signal.SIGPIPE, signal.SIGRTMIN:
+            with lock(m, FAMILY) as client:
+                pids = workers(client)
+                client.send_signal(sig)
+                assert client.ended() == -sig and {state_of(pid) for pid in pids} == {"Z"}, sig
+            assert m.node("/l") is None
+
+
+def test_reload_signals_spare_the_workers():
+    with Member() as m, lock(m, f"trap 'echo reload' HUP USR1 USR2; {WORKER} & while :; do sleep 0.1; done") as client:
+        pid, = workers(client, 1)
+        for count, sig in enumerate((signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2), 1):
+            client.send_signal(sig)
+            client.says("reload", count)
+        assert state_of(pid) != "Z" and m.node("/l")
+
+
+def test_inherited_children_are_no_part_of_the_job():
+    with Member() as m:
+        words = m.ctl_words("lock", "--ttl", "600", "/l", "--", "sh", "-c", "kill -9 $$")
+        with Background(["sh", "-c", 'sleep 600 & echo pid $!; exec "$@"', "sh", *words]) as client:
+            assert client.ended() == -signal.SIGKILL
+            pid, = workers(client, 1)
+            os.kill(pid, signal.SIGKILL)
+
+
+def test_inherited_children_are_spared_if_the_group_leader_is_outside_the_pid_namespace():
+    unshare = pid_namespace()
+    # The child ends by itself only after it has said that it is alive.
+    script = """cd "$0"; mkfifo go alive
+        sh -c '(read -r _ <go; echo spared >alive) & exec "$@"' sh "$@"
+        echo >go; cat alive"""
+    with Member() as m:
+        words = m.ctl_words("lock", "--ttl", "600", "/l", "--", "sh", "-c", "kill -9 $$")
+        with Background([*unshare, "sh", "-c", script, m.dir, *words]) as client:
+            client.says("spared")
+
+
+def pid_namespace():
+    """The words that run a program as process 1."""
+    unshare = ["unshare", "--map-root-user", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
+    if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
+        raise Skipped("no PID namespace can be made here")
+    return unshare
+
+
+def test_process_1_ends_at_sigterm():
+    unshare = pid_namespace()
+    with Member() as m:
+        assert m.ask("POST", "/v2/leases/l", "ttl=600").status == 201
+        for line in "watch /k", "rollout --wait 1h", "lock /l -- true", "cluster-health --forever":
+            with Background([*unshare, *m.ctl_words("--debug", *line.split())]) as parent:
+                parent.says("cURL")
+                with open("/proc/{0}/task/{0}/children".format(parent.pid), encoding="ascii") as children:
+                    os.kill(int(children.read()), signal.SIGTERM)
+                assert parent.ended() == 128 + signal.SIGTERM, line
+
+
+def test_waiting_lock_names_the_holder_on_a_terminal():
+    with Member() as m:
+        for value, more in ("web1", b", which is held by web1"), ("%1b", b', which is held by "\\x1b"'), ("", b""):
+            assert m.ask("POST", "/v2/leases/l", "ttl=600&value=" + value).status == 201
+            assert "Waiting" not in m.ctl("lock", "--wait", "100ms", "/l", "--", "true", status=75).stderr
+            ours, its = os.openpty()
+            with open(ours, "rb") as terminal, Background(m.ctl_words("lock", "/l", "--", "true"), stderr=its) as client:
+                os.close(its)
+                wait_for(lambda: select.select([terminal], [], [], 0)[0], "a message")
+                assert terminal.readline() == b"Waiting for the lock /l%s\r\n" % more
+                m.ask("DELETE", "/v2/keys/l")
+                assert client.ended() == 0
+
+
+def test_key_in_the_way_is_named():
     with Member() as m:
         m.put("/d/key")
         m.put("/expires", "x&ttl=600")
@@ -166,7 +166,7 @@ def key_in_the_way_is_named():
             assert client.ended() == 7
 
 
-def lock_is_given_back_after_a_restart():
+def test_lock_is_given_back_after_a_restart():
     with Member() as m:
         with Background(m.ctl_words("--debug", "lock", "--ttl", "600", "/l", "--", "sh", "-c", "echo started; cat"),
                         stdin=subprocess.PIPE) as client:
@@ -178,20 +178,7 @@ def lock_is_given_back_after_a_restart():
             assert client.ended() == 0 and m.node("/l") is None
 
 
-def lock_waits_until_a_full_server_has_room():
-    with Member("--max-memory", "64M") as m:
-        for size in 500000, 20000:
-            while m.ask("POST", "/v2/keys/fill?noValueOnSuccess=true", "value=" + "x" * size).status == 201:
-                pass
-        words = "--value", "x" * 30000, "/l", "--", "true"
-        assert "Not enough memory" in m.ctl("lock", "--wait", "0", *words, status=75).stderr
-        with Background(m.ctl_words("lock", *words)) as client:
-            client.says("Not enough memory")
-            m.ask("DELETE", "/v2/keys/fill?recursive=true")
-            assert client.ended() == 0
-
-
-def exec_watch_leaves_no_descendants():
+def test_exec_watch_leaves_no_descendants():
     with Member() as m:
         m.put("/before")
         after = ["--after-index", str(m.put("/k") - 1)]
@@ -204,7 +191,7 @@ def exec_watch_leaves_no_descendants():
                 await_state(pids, "Z")
 
 
-def large_value_is_left_out():
+def test_large_value_is_left_out():
     most = 32 * resource.getpagesize() - len("ETCD_WATCH_VALUE=\0")
     with Member() as m:
         for name, value in ("a", "x" * most), ("b", "x" * (most + 1)), ("c", "end"):
@@ -214,7 +201,7 @@ def large_value_is_left_out():
         assert done.stdout == "set %d\n0\nset 3\n" % most and '"/d/b" is too large' in done.stderr, done
 
 
-def index_file_saved_by_an_editor():
+def test_index_file_saved_by_an_editor():
     with Member() as m:
         index = m.put("/k")
         line = "%d %s" % (index, m.ask("DELETE", "/v2/keys/k").headers["X-Etcd-Cluster-Id"])
@@ -227,7 +214,7 @@ def index_file_saved_by_an_editor():
             assert done.stdout == out and (out or "is no index file" in done.stderr), (text, done)
 
 
-def guest_with_an_exact_pattern_can_watch():
+def test_guest_with_an_exact_pattern_can_watch():
     with Member() as m:
         m.put("/pub/a")
         m.enable_accounts(guest=(["/pub"], []))
@@ -238,12 +225,18 @@ def guest_with_an_exact_pattern_can_watch():
                 client.says("/pub/b\n")
 
 
-TESTS = [stopped_job_does_not_go_on_after_the_ttl, lost_lock_ends_all_descendants, job_is_ended_with_stderr_full_and_then_closed,
-         fatal_signals_end_the_whole_job, reload_signals_spare_the_workers, inherited_children_are_no_part_of_the_job,
-         inherited_children_are_spared_if_the_group_leader_is_outside_the_pid_namespace,
-         process_1_ends_at_sigterm, waiting_lock_names_the_holder_on_a_terminal,
-         key_in_the_way_is_named, lock_is_given_back_after_a_restart, exec_watch_leaves_no_descendants, large_value_is_left_out,
-         index_file_saved_by_an_editor, guest_with_an_exact_pattern_can_watch, lock_waits_until_a_full_server_has_room]
+def test_lock_waits_until_a_full_server_has_room():
+    with Member("--max-memory", "64M") as m:
+        for size in 500000, 20000:
+            while m.ask("POST", "/v2/keys/fill?noValueOnSuccess=true", "value=" + "x" * size).status == 201:
+                pass
+        words = "--value", "x" * 30000, "/l", "--", "true"
+        assert "Not enough memory" in m.ctl("lock", "--wait", "0", *words, status=75).stderr
+        with Background(m.ctl_words("lock", *words)) as client:
+            client.says("Not enough memory")
+            m.ask("DELETE", "/v2/keys/fill?recursive=true")
+            assert client.ended() == 0
+
 
 if __name__ == "__main__":
     # Whoever runs the tests may ignore these, which programs would inherit.
@@ -252,4 +245,4 @@ if __name__ == "__main__":
         signal.signal(ignored, signal.SIG_DFL)
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     Member.program = plain_program()
-    sys.exit(run(TESTS, sys.argv[1:], jobs=8))
+    sys.exit(run(jobs=8))

@@ -15,7 +15,7 @@ import threading
 import time
 from urllib.parse import parse_qs, urlencode, urlsplit
 
-from lib.harness import check_names
+from lib.harness import run
 from system.ctl.replay import Api, Failure, PATIENCE_S, PATIENT, Running, plain_program
 
 from lib.member import Member
@@ -158,7 +158,7 @@ def expect(client, out, err=b"", status=0, sig=signal.SIGINT):
         raise Failure("seen: %r\nwanted: %r" % (got, (status, out, err)))
 
 
-def cut_between_changes():
+def test_cut_between_changes():
     with Bench() as b:
         link = b.link()
         client = b.client([link.url], "watch", "--forever", "/k")
@@ -175,7 +175,7 @@ def cut_between_changes():
         expect(client, b"one\ntwo\nthree\nfour\n", WAITING)
 
 
-def cut_before_the_first_change():
+def test_cut_before_the_first_change():
     with Bench() as b:
         link = b.link()
         b.set("/d/k", "before")
@@ -188,7 +188,7 @@ def cut_before_the_first_change():
         expect(client, b"[set] /d/k\none\n[set] /d/k\ntwo\n", WAITING)
 
 
-def other_endpoint():
+def test_other_endpoint():
     with Bench() as b:
         links = [b.link(), b.link()]
         client = b.client([link.url for link in links], "watch", "--forever", "/k")
@@ -202,7 +202,7 @@ def other_endpoint():
         expect(client, b"one\ntwo\n")
 
 
-def other_endpoint_once():
+def test_other_endpoint_once():
     """A watch for one change resumes as well, where there is another endpoint."""
     with Bench() as b:
         links = [b.link(), b.link()]
@@ -216,7 +216,7 @@ def other_endpoint_once():
             raise Failure("seen: %r" % (got,))
 
 
-def only_endpoint_once():
+def test_only_endpoint_once():
     """A watch for one change ends with 4 where there is none, as the reference does."""
     with Bench() as b:
         link = b.link()
@@ -228,7 +228,7 @@ def only_endpoint_once():
             raise Failure("seen: %r" % (got,))
 
 
-def history_does_not_reach():
+def test_history_does_not_reach():
     with Bench("--history-events", "10") as b:
         link = b.link()
         client = b.client([link.url], "watch", "--forever", "/k")
@@ -264,7 +264,7 @@ class Scripted(http.server.BaseHTTPRequestHandler):
             self.complete.wait()
 
 
-def cut_in_the_state():
+def test_cut_in_the_state():
     """The next stream begins at the same index, as the server may have the changes by then, but not at one that was lost. Then
     older keys are shown as well, also when a restored server has raised its index."""
     gap = 100000000
@@ -296,7 +296,7 @@ def cut_in_the_state():
             raise Failure("asked for %r, seen: %r" % (handler.since, got))
 
 
-def server_restarted():
+def test_server_restarted():
     with Bench() as b:
         client = b.client([b.server.url], "watch", "--forever", "/k", "--after-index", str(b.api.index()))
         b.set("/k", "one")
@@ -308,7 +308,7 @@ def server_restarted():
         expect(client, b"one\ntwo\n", WAITING)
 
 
-def exec_watch_resumes():
+def test_exec_watch_resumes():
     with Bench() as b:
         link = b.link()
         client = b.client([link.url], "exec-watch", "sh", "-c", "echo $ETCD_WATCH_ACTION $ETCD_WATCH_VALUE", "/k")
@@ -323,7 +323,7 @@ def exec_watch_resumes():
         expect(client, b"set one\nset two\n", WAITING)
 
 
-def index_file():
+def test_index_file():
     """Each change is handled at least once, in order: where a run has failed the next one begins."""
     with Bench() as b, tempfile.TemporaryDirectory(prefix="copse-ctl-index-") as scratch:
         path = os.path.join(scratch, "index")
@@ -346,7 +346,7 @@ def index_file():
             raise Failure("after SIGKILL: %r" % (got,))
 
 
-def index_file_of_another():
+def test_index_file_of_another():
     with Bench() as b, tempfile.TemporaryDirectory(prefix="copse-ctl-index-") as scratch:
         path = os.path.join(scratch, "index")
         b.set("/k", "one")
@@ -374,7 +374,7 @@ def children_of(pid):
     return found
 
 
-def programs_are_reaped():
+def test_programs_are_reaped():
     with Bench() as b:
         link = b.link()
         client = b.client([link.url], "exec-watch", "sh", "-c", "echo $ETCD_WATCH_VALUE", "/k")
@@ -405,7 +405,19 @@ def signal_is_passed_on(sig, status):
             raise Failure("seen: %r" % (got,))
 
 
-def member_that_hangs():
+def test_sigterm_is_passed_on():
+    signal_is_passed_on(signal.SIGTERM, -signal.SIGTERM)
+
+
+def test_sighup_is_passed_on():
+    signal_is_passed_on(signal.SIGHUP, -signal.SIGHUP)
+
+
+def test_sigint_is_passed_on():
+    signal_is_passed_on(signal.SIGINT, 0)
+
+
+def test_member_that_hangs():
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))
         silent.listen()
@@ -420,7 +432,7 @@ def member_that_hangs():
         raise Failure("seen: %r" % (got,))
 
 
-def output_that_is_lost():
+def test_output_that_is_lost():
     with Bench() as b, open("/dev/full", "wb") as full:
         b.set("/k", "one")
         for words in ("get", "/k"), ("ls", "/"), ("watch", "--forever", "--after-index", "1", "/k"), ("cluster-health", "--forever"):
@@ -430,7 +442,7 @@ def output_that_is_lost():
                 raise Failure("%s: %r" % (words[0], got))
 
 
-def reader_has_gone():
+def test_reader_has_gone():
     """As in `copse watch --forever /k | head -1`: a watch ends without waiting for a change that nobody will read."""
     with Bench() as b:
         for words in ("--forever", "/k"), ("/k",):
@@ -446,55 +458,15 @@ def reader_has_gone():
                 raise Failure("%r: status %d" % (words, status))
 
 
-CASES = [
-    ("cut between two changes", cut_between_changes),
-    ("cut before the first change", cut_before_the_first_change),
-    ("another endpoint takes over", other_endpoint),
-    ("another endpoint takes over a watch for one change", other_endpoint_once),
-    ("a watch for one change with one endpoint", only_endpoint_once),
-    ("the history does not reach", history_does_not_reach),
-    ("cut in the state", cut_in_the_state),
-    ("the server is killed and comes back", server_restarted),
-    ("exec-watch resumes", exec_watch_resumes),
-    ("exec-watch keeps how far it has come", index_file),
-    ("exec-watch with the index of another cluster, or of none", index_file_of_another),
-    ("exec-watch reaps its programs", programs_are_reaped),
-    ("exec-watch passes SIGTERM on", lambda: signal_is_passed_on(signal.SIGTERM, -signal.SIGTERM)),
-    ("exec-watch passes SIGHUP on", lambda: signal_is_passed_on(signal.SIGHUP, -signal.SIGHUP)),
-    ("a member that hangs is not well", member_that_hangs),
-    ("output that is lost is told of", output_that_is_lost),
-    ("a reader that has gone", reader_has_gone),
-    ("exec-watch passes SIGINT on", lambda: signal_is_passed_on(signal.SIGINT, 0)),
-]
-
-
-def run(name, case, failed):
-    try:
-        case()
-    except Exception as failure:  # pylint: disable=broad-except  # whatever it is, the case has not passed
-        failed.append(name)
-        print("FAIL %s: %r" % (name, failure))
-
-
-def main(cases):
+def main():
     # Whoever runs the tests may ignore these (a job in the background, nohup), which programs would inherit.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGHUP, signal.SIG_DFL)
     if not os.access(COPSE, os.X_OK):
         print("no program at " + COPSE)
         return 77
-    check_names(sys.argv[1:], [name for name, _ in cases])
-    cases = [(name, case) for name, case in cases if name in sys.argv[1:] or not sys.argv[1:]]
-    failed = []
-    jobs = [threading.Thread(target=run, args=(name, case, failed)) for name, case in cases]
-    for at in range(0, len(jobs), 4):
-        for job in jobs[at:at + 4]:
-            job.start()
-        for job in jobs[at:at + 4]:
-            job.join()
-    print("%d passed, %d failed" % (len(cases) - len(failed), len(failed)))
-    return 1 if failed else 0
+    return run(jobs=4)
 
 
 if __name__ == "__main__":
-    sys.exit(main(CASES))
+    sys.exit(main())

@@ -28,7 +28,7 @@ def shows(members, pattern):
     return seen[0]
 
 
-def members_fail_one_by_one():
+def test_members_fail_one_by_one():
     with Cluster(3) as c:
         c.start()
         shows(c.all, r"3 of 3.*^NAME +ROLE +STATE +LAG +VERSION +MEMORY +FREE DISK\n(m\d +(leader|follower) +up +0 +\d\S+ +\S+ MiB of [^\n]+B\n){3}")
@@ -47,7 +47,7 @@ def members_fail_one_by_one():
         frozen.kill()
 
 
-def members_go_by_their_names():
+def test_members_go_by_their_names():
     with Cluster(3, "--strict-reconfig-check=false") as c:
         c.start()
         first, second, third = c.all
@@ -74,7 +74,7 @@ def members_go_by_their_names():
         assert "has no name until it has started" in first.ctl("member", "remove", "m4", status=1).stderr
 
 
-def a_member_that_cannot_serve_yet_is_not_up():
+def test_a_member_that_cannot_serve_yet_is_not_up():
     """One that waits for accounts stays in that state, since the others do not turn them on."""
     with Cluster(3) as c:
         c.start(*c.all[:2])
@@ -82,7 +82,7 @@ def a_member_that_cannot_serve_yet_is_not_up():
         assert shows(c.all[2:], r"2 of 3 members up.*^m3 +\S+ +starting .*^m3 is starting") == 5
 
 
-def all_endpoints_must_agree():
+def test_all_endpoints_must_agree():
     with Cluster(3) as c, Member() as stranger:
         c.start()
         for members in [stranger, *c.all], [c.all[0], stranger]:
@@ -91,7 +91,7 @@ def all_endpoints_must_agree():
         assert shows([stranger, stranger, Client(free_url())], "^1 of 1") == shows([stranger], "^1 of 1")
 
 
-def a_copy_runs_beside_the_original():
+def test_a_copy_runs_beside_the_original():
     for size, pattern in (1, "two processes with the same member id"), (3, "^2 of 3 .*^m1 runs twice"):
         with Cluster(size) as c:
             c.start()
@@ -108,7 +108,7 @@ def a_copy_runs_beside_the_original():
             shows(c.all, "^%d of %d" % (size, size))
 
 
-def other_servers_and_wrong_words():
+def test_other_servers_and_wrong_words():
     with Member() as m:
         assert "too old" in m.ctl("--endpoints", m.url + "/elsewhere", "status", status=4).stderr
         m.ctl("status", "now", status=1)
@@ -117,5 +117,4 @@ def other_servers_and_wrong_words():
 
 if __name__ == "__main__":
     Member.program = plain_program()
-    sys.exit(run([members_fail_one_by_one, members_go_by_their_names, a_member_that_cannot_serve_yet_is_not_up,
-                  all_endpoints_must_agree, a_copy_runs_beside_the_original, other_servers_and_wrong_words], sys.argv[1:]))
+    sys.exit(run())

@@ -16,7 +16,7 @@ from lib.ports import free_port
 TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
 
 
-def a_write_works_after_a_kill():
+def test_a_write_works_after_a_kill():
     section = (TOP / "README.md").read_text().split("## Three members")[1].split("\n## ")[0]
     steps = page.steps_of(section.replace("```sh-session", "```console"))
     ports = [free_port(2) for _ in range(3)]
@@ -38,4 +38,4 @@ def a_write_works_after_a_kill():
 
 
 if __name__ == "__main__":
-    sys.exit(run([a_write_works_after_a_kill], sys.argv[1:]))
+    sys.exit(run())

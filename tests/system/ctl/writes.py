@@ -108,20 +108,20 @@ def check(what, got, seen, count, text):
     assert got.returncode != 0 and text in got.stderr and len(seen) == count, "%s: status %d, %r, sent: %s" % (what, got.returncode, got.stderr, seen)
 
 
-def kept_connection_closed():
+def test_kept_connection_closed():
     """The members are asked for first, on the connection that the change could take as well."""
     for words in CHANGES:
         with Mock() as server:
             check(words, run(words, "--endpoints", server.url), server.seen, 1, UNCERTAIN)
 
 
-def other_endpoint():
+def test_other_endpoint():
     with Mock() as one, Mock(seen=one.seen) as two:
         for n, words in enumerate(CHANGES, 1):
             check(words, run(words, "--no-sync", "--endpoints", one.url + "," + two.url), one.seen, n, UNCERTAIN)
 
 
-def answers_that_leave_it_open():
+def test_answers_that_leave_it_open():
     timed_out = '{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: request timed out","index":0}'
     for answer in (500, timed_out), (502, ""), (504, ""):
         with Mock(answer) as one, Mock(answer, one.seen) as two:
@@ -130,7 +130,7 @@ def answers_that_leave_it_open():
             assert answer[1] != timed_out or "etcdserver: request timed out" in got.stderr, got.stderr
 
 
-def refused_by_one():
+def test_refused_by_one():
     """Here nothing is open: the next endpoint gets it."""
     no_room = '{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: the log has no room: No space left on device","index":0}'
     for answer in *OWN_503, (500, no_room):
@@ -140,13 +140,13 @@ def refused_by_one():
             assert UNCERTAIN not in got.stderr, got.stderr
 
 
-def a_503_of_another_proxy_leaves_it_open():
+def test_a_503_of_another_proxy_leaves_it_open():
     for answer in FOREIGN_503:
         with Mock(answer) as one, Mock(answer, one.seen) as two:
             check(answer, run("incr /k", "--no-sync", "--endpoints", one.url + "," + two.url), one.seen, 1, UNCERTAIN)
 
 
-def import_repeats_only_what_was_refused():
+def test_import_repeats_only_what_was_refused():
     """Two keys are sent one by one, and 130 in two transactions. The first request gets the 503."""
     for count in 2, 130:
         lines = "".join('{"key":"/new/%d","value":"v"}\n' % n for n in range(count))
@@ -158,7 +158,7 @@ def import_repeats_only_what_was_refused():
             assert got.returncode == 0 and len(server.seen) > 2, (got, server.seen)
 
 
-def member_is_down():
+def test_member_is_down():
     """The reason is told, and not that there is no leader. The others would say the same."""
     why = "unhealthy cluster: a member is not connected"
     with Mock((500, '{"message":"%s"}' % why)) as one, Mock(one.answer, one.seen) as two:
@@ -166,7 +166,7 @@ def member_is_down():
         assert (got.returncode, got.stderr.partition(" answers: ")[2], len(one.seen)) == (1, why + "\n", 1), (got, one.seen)
 
 
-def unreachable_endpoint():
+def test_unreachable_endpoint():
     made = '{"action":"create","node":{"key":"/k","value":"v","modifiedIndex":1,"createdIndex":1}}'
     with Mock((201, made)) as server:
         for n in range(1, 9):  # the order is by chance
@@ -174,7 +174,7 @@ def unreachable_endpoint():
             assert (got.returncode, got.stdout, len(server.seen)) == (0, "v\n", n), (got, server.seen)
 
 
-def long_key():
+def test_long_key():
     with Mock((414, "<html>")) as server:
         got = run("set /k v", "--endpoints", server.url)
         assert (got.returncode, got.stdout) == (4, "") and "the URL is too long for the server (status 414)" in got.stderr, got
@@ -184,9 +184,7 @@ def main():
     if not os.access(COPSE, os.X_OK):
         print("no program at " + COPSE)
         return 77
-    return harness.run([kept_connection_closed, other_endpoint, answers_that_leave_it_open, refused_by_one, member_is_down,
-                        a_503_of_another_proxy_leaves_it_open, import_repeats_only_what_was_refused, unreachable_endpoint, long_key],
-                       sys.argv[1:])
+    return harness.run()
 
 
 if __name__ == "__main__":

@@ -30,7 +30,7 @@ def on_terminal(m, *words):
         return b"".join(iter(shown.readline, b"end\r\n")).decode()
 
 
-def braces_in_every_kind_of_quotes():
+def test_braces_in_every_kind_of_quotes():
     forms = ['cat {}/a', 'cat "{}/a"', "cat '{}/a'", "cat '{}'/a", 'cat "{}"/a', 'echo "$(cat \'{}/a\')"', 'echo "$( (cat "{}/a") )"',
              'echo "`cat {}/a`"', ': "\'" \\\'; cat {}/a', ": # it's\ncat {}/a", "f() { cat {}/a; }; f x", 'cat "$(cat <<E\n{}/a\nE\n)"']
     forms += ['sh -c "cat {}/a"', "sh -ec 'cat <{}/a'", 'eval "cat {}/a"', 'sh -c "cd $(echo /) && cat {}/a"', 'echo "$(sh -c "cat {}/a")"',
@@ -44,7 +44,7 @@ def braces_in_every_kind_of_quotes():
             assert done.stdout == "CHANGEME\n" * len(checks) and not name.exists() and not (m.home / "run").exists(), done
 
 
-def check_that_saves_the_file_anew():
+def test_check_that_saves_the_file_anew():
     anew = "cp -r dest copy; rm -r dest; mv copy dest"
     with Machine() as m:
         for old, bad, check in ((None, b"bad", "sed -i s/x/y/ dest"), (b"old", b"bad", "sed -i s/x/y/ dest"), (b"old", b"bad", "rm dest"),
@@ -59,7 +59,7 @@ def check_that_saves_the_file_anew():
                 m.fails(6, "check ended with 1", "--check", check + "; false")
 
 
-def unchanged_files_are_linked_and_safe_from_checks():
+def test_unchanged_files_are_linked_and_safe_from_checks():
     with Machine() as m:
         same = m.dest / "d/same"
         m.store({"a": "0", "d": {"same": "1", "mode": "2"}})
@@ -79,7 +79,7 @@ def unchanged_files_are_linked_and_safe_from_checks():
         assert content(same) == b"X" and mode(m.dest / "d/mode") == 0o666, "what a passing check has done is delivered"
 
 
-def inherited_acl_does_not_widen_a_mode():
+def test_inherited_acl_does_not_widen_a_mode():
     entries = (1, 7, -1), (2, 5, os.getuid()), (4, 5, -1), (16, 5, -1), (32, 0, -1)
     acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
     with Machine() as m:
@@ -101,7 +101,7 @@ def inherited_acl_does_not_widen_a_mode():
         assert os.getxattr(m.dest / "d", DEFAULT_ACL) == acl and ACL in os.listxattr(m.dest / "d/c") and ACL not in os.listxattr(m.dest / "b")
 
 
-def modes_by_pattern():
+def test_modes_by_pattern():
     with Machine() as m:
         def modes(*options):
             m.pull(*(word for option in options for word in ("--mode", option)))
@@ -118,7 +118,7 @@ def modes_by_pattern():
         m.fails(1, "at most 64", *["--mode", "a=600"] * 65)
 
 
-def decrypted_files_are_private():
+def test_decrypted_files_are_private():
     with Machine() as m:
         m.store({"a": "1", "b.crt": "2"})
         m.pull()
@@ -128,7 +128,7 @@ def decrypted_files_are_private():
             assert [mode(m.dest / name) for name in ("", "a", "b.crt")] == wanted
 
 
-def options_without_effect_get_a_warning():
+def test_options_without_effect_get_a_warning():
     words = "--reload", ": {}", "--in-place", "--mode", "*.kye=600", "--mode", "dest=600", "/web", "dest"
     one_file = ("Warning: dest: --in-place does nothing for a single file, and a mount of the file keeps the old content; "
                 "mount its directory instead")
@@ -144,7 +144,7 @@ def options_without_effect_get_a_warning():
             assert pull.text().count("Warning") == 3
 
 
-def changes_follow_a_link_in_the_path():
+def test_changes_follow_a_link_in_the_path():
     with Machine() as m:
         for name in "r1", "r2":
             (m.home / name).mkdir()
@@ -162,7 +162,7 @@ def is_all_comments(state):
     return all(re.fullmatch(rb"(#[ -\[\]-~]*\n)*", path.read_bytes()) for path in state.rglob("*") if path.is_file())
 
 
-def state_is_comments_and_survives_a_group():
+def test_state_is_comments_and_survives_a_group():
     with Machine() as m:
         state = m.home / ".dest.copse"
         m.store({"a\nListen 80": "1"})
@@ -176,7 +176,7 @@ def state_is_comments_and_survives_a_group():
                 state.chmod(0o770)
 
 
-def state_of_the_first_release_is_converted():
+def test_state_of_the_first_release_is_converted():
     """As it was left at rest, and by a pull that was killed during a check in place."""
     def make(path, tree):
         if isinstance(tree, dict):
@@ -205,7 +205,7 @@ def state_of_the_first_release_is_converted():
         assert content(m.dest) == other
 
 
-def missing_shell_is_named():
+def test_missing_shell_is_named():
     with Machine() as m:
         m.store("1")
         hide = 'mount -t tmpfs none "$(dirname "$(realpath /bin/sh)")" && exec "$@"'
@@ -216,11 +216,6 @@ def missing_shell_is_named():
             assert pull.ended() == 6 and "check needs /bin/sh, which is missing" in pull.text()
 
 
-TESTS = [braces_in_every_kind_of_quotes, check_that_saves_the_file_anew, unchanged_files_are_linked_and_safe_from_checks,
-         inherited_acl_does_not_widen_a_mode, modes_by_pattern, decrypted_files_are_private, options_without_effect_get_a_warning,
-         changes_follow_a_link_in_the_path, state_is_comments_and_survives_a_group, state_of_the_first_release_is_converted,
-         missing_shell_is_named]
-
 if __name__ == "__main__":
     os.umask(0o022)
-    sys.exit(run(TESTS, sys.argv[1:], jobs=4))
+    sys.exit(run(jobs=4))

@@ -15,7 +15,7 @@ SECOND = {"same": b"1", "changed": b"6", "new": {"a": b"7", "empty": {}}, "file"
 NOTICE = "its files are replaced one by one"
 
 
-def directory_stays():
+def test_directory_stays():
     with Machine() as m:
         m.store(FIRST)
         m.pull("--in-place", *RELOAD)
@@ -30,7 +30,7 @@ def directory_stays():
         assert m.dest.stat().st_ino == inode and [(m.dest / name).stat().st_mode & 0o777 for name in ("", "same")] == [0o750, 0o640]
 
 
-def undoing_keeps_the_files_of_others():
+def test_undoing_keeps_the_files_of_others():
     with Machine() as m:
         m.store(FIRST)
         m.pull()
@@ -58,15 +58,15 @@ def changes_by_itself(mount, dest):
         assert [content(m.home / name) for name in ("first", "refused", "second")] == [FIRST, FIRST, SECOND]
 
 
-def directory_of_an_image():
+def test_directory_of_an_image():
     changes_by_itself("mount -t overlay -o lowerdir=image,upperdir=upper,workdir=work,redirect_dir=off overlay root", "root/conf")
 
 
-def mount_point():
+def test_mount_point():
     changes_by_itself("mount -t tmpfs none root && mkdir root/lost+found", "root")
 
 
-def volume_of_another_user():
+def test_volume_of_another_user():
     if os.geteuid() != 0 or not shutil.which("setpriv"):
         raise Skipped("needs root and setpriv")
     with Machine() as m:
@@ -88,5 +88,4 @@ def volume_of_another_user():
 
 if __name__ == "__main__":
     os.umask(0o022)
-    sys.exit(run([directory_stays, undoing_keeps_the_files_of_others, directory_of_an_image, mount_point, volume_of_another_user],
-                 sys.argv[1:], jobs=4))
+    sys.exit(run(jobs=4))

@@ -29,7 +29,35 @@ def waits_for_its_turn(m, pull):
     wait_for(is_waiting, "pull does not wait")
 
 
-def good_file_waits_for_the_check_of_a_bad_one():
+def test_refused_content_is_tried_again_soon():
+    with Machine() as m:
+        index = m.store("names a certificate")
+        (m.home / "elsewhere").mkdir()
+        with m.watch("--check", "echo checking; test -e elsewhere/certificate") as pull:
+            pull.says("not tried again in the first minute")
+            pull.send_signal(signal.SIGHUP)
+            pull.says("checking", 2)
+            (m.home / "elsewhere/certificate").touch()
+            pull.says("index %d" % index)
+
+
+def test_refused_content_then_waits_for_a_neighbour():
+    with Machine() as m:
+        m.store("bad")
+        with m.watch("--render", "echo rendering >&2; cat", "--check", "echo checking; test -e neighbour") as pull:
+            pull.says("first minute")
+            pull.send_signal(signal.SIGHUP)
+            pull.says("checking", 2)
+            for rounds in range(2, 11):
+                pull.says("rendering", rounds)
+                m.store("bad")
+            checks = pull.text().count("checking")
+            assert 6 <= checks < rounds - 1 and content(m.dest) is None  # on a busy machine, the first wait may be over
+            (m.home / "neighbour").touch()
+            pull.says("index %d" % m.store("bad"))
+
+
+def test_good_file_waits_for_the_check_of_a_bad_one():
     with Machine() as m:
         m.store({"bad": "bad", "good": "good"})
         with start(m, "--check", HOLD + "; false", "/web/bad", "bad") as first:
@@ -46,7 +74,7 @@ def good_file_waits_for_the_check_of_a_bad_one():
                 assert (first.ended(), second.ended()) == (6, 0)
 
 
-def reload_of_a_killed_pull_keeps_the_turn():
+def test_reload_of_a_killed_pull_keeps_the_turn():
     with Machine() as m:
         m.store("1")
         with start(m, "--reload", "(%s; touch ended) & wait" % HOLD, "/web", "dest") as first:
@@ -61,7 +89,7 @@ def reload_of_a_killed_pull_keeps_the_turn():
                 assert second.ended() == 0
 
 
-def turn_is_not_kept_by_what_a_reload_starts():
+def test_turn_is_not_kept_by_what_a_reload_starts():
     with Machine() as m:
         m.store("1")
         inner = shlex.join(m.ctl_words("pull", "--reload", "true", "/web", "inner"))
@@ -74,34 +102,5 @@ def turn_is_not_kept_by_what_a_reload_starts():
         assert content(m.home / "inner") == content(m.home / "other") == b"1"
 
 
-def refused_content_is_tried_again_soon():
-    with Machine() as m:
-        index = m.store("names a certificate")
-        (m.home / "elsewhere").mkdir()
-        with m.watch("--check", "echo checking; test -e elsewhere/certificate") as pull:
-            pull.says("not tried again in the first minute")
-            pull.send_signal(signal.SIGHUP)
-            pull.says("checking", 2)
-            (m.home / "elsewhere/certificate").touch()
-            pull.says("index %d" % index)
-
-
-def refused_content_then_waits_for_a_neighbour():
-    with Machine() as m:
-        m.store("bad")
-        with m.watch("--render", "echo rendering >&2; cat", "--check", "echo checking; test -e neighbour") as pull:
-            pull.says("first minute")
-            pull.send_signal(signal.SIGHUP)
-            pull.says("checking", 2)
-            for rounds in range(2, 11):
-                pull.says("rendering", rounds)
-                m.store("bad")
-            checks = pull.text().count("checking")
-            assert 6 <= checks < rounds - 1 and content(m.dest) is None  # on a busy machine, the first wait may be over
-            (m.home / "neighbour").touch()
-            pull.says("index %d" % m.store("bad"))
-
-
 if __name__ == "__main__":
-    sys.exit(run([refused_content_is_tried_again_soon, refused_content_then_waits_for_a_neighbour, good_file_waits_for_the_check_of_a_bad_one,
-                  reload_of_a_killed_pull_keeps_the_turn, turn_is_not_kept_by_what_a_reload_starts], sys.argv[1:], jobs=5))
+    sys.exit(run(jobs=5))

@@ -123,25 +123,25 @@ def changes(m, content_of, *options):
     m.has_seen("overwrite ~/marks", "rename ~/candidate ~/way-back", "rename ~/rights.new ~/rights", "remove ~/way-back")
 
 
-def file(library):
+def test_file(library):
     with Noted(library) as m:
         changes(m, str)
         m.has_seen("rename ~/new/dest dest", "rename ~/old dest", "rename dest ~/new/dest")
 
 
-def directory(library):
+def test_directory(library):
     with Noted(library) as m:
         changes(m, tree_of)
         m.has_seen("rename ~/new/dest dest", "rename ~/names.new ~/names")
 
 
-def directory_in_place(library):
+def test_directory_in_place(library):
     with Noted(library) as m:
         changes(m, tree_of, "--in-place")
         m.has_seen("remove dest/d/one", "create ~/old")
 
 
-def live_inputs(library):
+def test_live_inputs(library):
     with Noted(library) as m:
         for value in "12":
             m.store({"a": value}, "/pool")
@@ -153,4 +153,4 @@ if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as scratch:
         built, source = scratch + "/note_calls.so", os.path.join(os.path.dirname(__file__), "note_calls.c")
         subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", built, source], check=True)
-        sys.exit(run([file, directory, directory_in_place, live_inputs], sys.argv[1:], jobs=4, args=[built]))
+        sys.exit(run(jobs=4, args=[built]))

@@ -85,7 +85,7 @@ def once(copy, *urls):
     return r.returncode, r.stderr.decode()
 
 
-def both_are_killed():
+def test_both_are_killed():
     with Cluster(1) as g, tempfile.TemporaryDirectory() as scratch:
         server, copy = g.all[0], os.path.join(scratch, "copy")
         flags = ["--history-events", "50"]
@@ -128,7 +128,7 @@ def both_are_killed():
         assert files(copy) == tree(server)
 
 
-def nothing_outside_is_touched():
+def test_nothing_outside_is_touched():
     with Cluster(1) as g, tempfile.TemporaryDirectory() as scratch:
         server, copy, outside = g.all[0], os.path.join(scratch, "copy"), os.path.join(scratch, "outside")
         server.launch(g.initial())
@@ -162,7 +162,7 @@ def nothing_outside_is_touched():
         assert once(copy, server.url)[0] == 0 and files(copy) == {}
 
 
-def without_a_leader():
+def test_without_a_leader():
     """What one member still has may be old: nobody gets it for a new copy."""
     with Cluster(3) as g, tempfile.TemporaryDirectory() as scratch:
         g.start()
@@ -178,7 +178,7 @@ def without_a_leader():
             mirror.kill()
 
 
-def signs_in_and_keeps_bytes():
+def test_signs_in_and_keeps_bytes():
     with Member() as m:
         m.put("/t/a", "%FF%00")
         m.enable_accounts(ann=(["/t/*"], []))
@@ -191,4 +191,4 @@ def signs_in_and_keeps_bytes():
 
 
 if __name__ == "__main__":
-    sys.exit(harness.run([both_are_killed, nothing_outside_is_touched, without_a_leader, signs_in_and_keeps_bytes], sys.argv[1:], jobs=4))
+    sys.exit(harness.run(jobs=4))

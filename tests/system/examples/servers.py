@@ -34,12 +34,12 @@ def files_follow_keys(m, *more_values):
             loads(b"upstream web {\n    server %s;\n}\n" % address.encode())
 
 
-def this_version():
+def test_this_version():
     with Member() as m:
         files_follow_keys(m, b"\xff", b"\xfe", bytes(range(256)))
 
 
-def first_release():
+def test_first_release():
     program = released_program("5a1ec76")
     if program is None:
         raise Skipped("git does not have the first release")
@@ -47,7 +47,7 @@ def first_release():
         files_follow_keys(m)
 
 
-def etcd():
+def test_etcd():
     if Etcd.program is None:
         raise Skipped("etcd is not installed")
     with Etcd() as m:
@@ -55,4 +55,4 @@ def etcd():
 
 
 if __name__ == "__main__":
-    sys.exit(run([this_version, first_release, etcd], sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

@@ -25,7 +25,7 @@ def messages(m, key):
     return [change.get("message") for change in m.read("/v2/history%s?quorum=true" % key)["changes"]]
 
 
-def a_message_is_kept_in_log_and_snapshot():
+def test_a_message_is_kept_in_log_and_snapshot():
     with Member() as m:
         for key in "/a", "/b":
             assert m.ask("PUT", "/v2/history" + key).status == 201
@@ -62,7 +62,7 @@ def a_message_is_kept_in_log_and_snapshot():
             assert restored.read("/v2/history")["rules"] == m.read("/v2/history")["rules"]
 
 
-def a_member_that_is_too_old_is_named():
+def test_a_member_that_is_too_old_is_named():
     program = released_program("ee633a2")
     if program is None:
         raise Skipped("git does not have commit ee633a2")
@@ -89,4 +89,4 @@ def a_member_that_is_too_old_is_named():
 
 
 if __name__ == "__main__":
-    sys.exit(run([a_message_is_kept_in_log_and_snapshot, a_member_that_is_too_old_is_named], sys.argv[1:], jobs=2))
+    sys.exit(run(jobs=2))

@@ -53,7 +53,7 @@ def on_terminal(m, *words):
     return client.returncode, re.sub(TIME, "TIME", shown.decode().replace("\r\n", "\n"))
 
 
-def the_newest_change_with_an_effect_is_undone(m):
+def test_the_newest_change_with_an_effect_is_undone(m):
     keep(m, "/a")
     m.put("/a/beat", "up&ttl=600")
     assert "nothing to undo" in m.ctl("rollback", "/a", status=4).stderr
@@ -71,111 +71,7 @@ def the_newest_change_with_an_effect_is_undone(m):
     assert values_of(m, "/a") == {"/a/p": "80", "/a/beat": "still up"}
 
 
-def making_a_key_temporary_is_undone(m):
-    keep(m, "/m")
-    assert m.ask("POST", "/v2/leases/m-lease", "ttl=600").status == 201
-    write(m, {"/m/k": "v", "/m/dir/k": "v"})
-    mistakes = ["set --ttl 600 /m/k bad", "set --ttl 600 /m/k v", "update --ttl 600 /m/k v", "set --lease /m-lease /m/k bad",
-                "set --lease /m-lease /m/k v", "setdir --ttl 600 /m/k", "updatedir --ttl 600 /m/dir"]
-    for mistake in mistakes:
-        for option in None, "--change", "--to":
-            good = m.put("/m/other", str(m.index()))
-            wanted = values_of(m, "/m")
-            m.ctl(*mistake.split())
-            words = [option, str(good + (option == "--change"))] if option else []
-            assert not m.ctl("rollback", *words, "/m").stderr, (mistake, option)
-            assert values_of(m, "/m") == wanted and "ttl" not in m.ask("GET", "/v2/keys/m?recursive=true").text, (mistake, option)
-    # A second rollback cannot bring the ttl back, and must not take an earlier change.
-    assert "the newest change, %d, cannot be undone" % m.index() in m.ctl("rollback", "/m", status=4).stderr
-    first = m.put("/m/k", "bad&ttl=600")
-    m.put("/m/k", "worse&ttl=600")
-    assert m.ctl("rollback", "/m").stdout.startswith("undid %d: 1 written" % first)
-    m.ctl("set", "--lease", "/m-lease", "/m/k", "v")
-    m.ask("DELETE", "/v2/keys/m-lease")
-    wait_for(lambda: not m.node("/m/k"), "the end of the bound key")
-    m.ctl("rollback", "/m")
-    assert values_of(m, "/m") == wanted
-
-
-def keys_that_changed_before_a_ttl_are_undone_with_it(m):
-    keep(m, "/q")
-    good = write(m, {"/q/h/old": "1", "/q/h/sub/k": "1", "/q/h/gone": "1"})
-    wanted = values_of(m, "/q")
-
-    def make_mistakes():
-        write(m, {"/q/h/a": "1", "/q/h/sub/k": "2", "/q/h/gone": None})
-        for ttl in "500", "600":
-            m.ctl("updatedir", "--ttl", ttl, "/q/h")
-    make_mistakes()
-    assert not m.ctl("rollback", "--to", str(good), "/q").stderr
-    assert values_of(m, "/q") == wanted and "ttl" not in m.ask("GET", "/v2/keys/q?recursive=true").text
-
-    good = m.index()
-    m.put("/q/h/beat", "up&ttl=600")
-    make_mistakes()
-    assert "ttl or a lease: 1" in m.ctl("rollback", "--to", str(good), "/q").stderr and "ttl" not in m.node("/q/h")
-    assert values_of(m, "/q") == {**wanted, "/q/h/beat": "up"}
-
-    # A service writes its keys after the ttl, and then renews the ttl.
-    make_mistakes()
-    m.put("/q/h/a", "2")
-    m.ctl("updatedir", "--ttl", "700", "/q/h")
-    assert " 0 written, 0 deleted" in m.ctl("rollback", "--to", str(good), "/q").stdout and "ttl" in m.node("/q/h")
-
-
-def a_directory_with_temporary_keys_is_undone_whole(m):
-    keep(m, "/w")
-    write(m, {"/w/h/conf": "good", "/w/h/sub/conf": "good", "/w/z": "good"})
-    good = str(m.put("/w/h/sub/beat", "up&ttl=600"))
-    wanted = values_of(m, "/w")
-    write(m, {"/w/h/conf": "bad", "/w/h/sub/conf": "bad", "/w/z": "bad"})
-    for key in "/w/h/sub", "/w/h":
-        m.ctl("updatedir", "--ttl", "600", key)
-    beat = m.put("/w/h/sub/beat", "up&ttl=600")
-    plan = m.ctl("rollback", "--dry-run", "--to", good, "/w")
-    assert plan.stdout.count('"bad" -> "good"') == 3 and not plan.stderr, plan
-    done = m.ctl("rollback", "--to", good, "/w")
-    assert "5 written, 0 deleted" in done.stdout and not done.stderr and values_of(m, "/w") == wanted, done
-    assert m.ask("GET", "/v2/keys/w?recursive=true").text.count('"ttl"') == 1 and m.node("/w/h/sub/beat")["modifiedIndex"] == beat
-
-
-def no_step_removes_a_key_that_the_result_has(m):
-    def go_back(check):
-        while m.ask("POST", "/v2/history/big?keys&partial&to=%d" % good).json["remaining"] > 0:
-            assert check()
-        assert values_of(m, "/big") == wanted
-    keep(m, "/big")
-    for name in "ab":
-        good = write(m, {"/big/%s/%04d" % (name, n): "1" for n in range(2500)})
-    wanted = values_of(m, "/big")
-    for name in "ab":
-        m.put("/big/%s/0000" % name, "bad")
-        m.ctl("updatedir", "--ttl", "600", "/big/" + name)
-    assert "--in-steps" in m.ctl("rollback", "--to", str(good), "/big", status=4).stderr
-    go_back(lambda: len(values_of(m, "/big")) == 5000)
-
-    # The last operation that fits would delete the directory that is in the place of a key.
-    *before, key = sorted(wanted)[:4096]
-    write(m, dict.fromkeys(before, "bad"))
-    m.ctl("setdir", key)
-    go_back(lambda: m.node(key))
-
-
-def a_service_in_the_place_of_a_key_stops_the_search(m):
-    keep(m, "/n")
-    write(m, {"/n/lock": "permanent", "/n/dir/k": "1"})
-    good = m.put("/n/other", "good")
-    removal = write(m, {"/n/lock": None})
-    assert m.ask("POST", "/v2/leases/n/lock", "ttl=600&value=me").status == 201
-    assert "the newest change, %d, cannot be undone" % removal in m.ctl("rollback", "/n", status=4).stderr
-    m.ctl("updatedir", "--ttl", "600", "/n/dir")
-    m.put("/n/dir/k", "up")
-    assert "the newest change, %d, cannot be undone" % (m.index() - 1) in m.ctl("rollback", "/n", status=4).stderr
-    assert "ttl or a lease: 2" in m.ctl("rollback", "--to", str(good), "/n").stderr
-    assert values_of(m, "/n") == {"/n/lock": "me", "/n/dir/k": "up", "/n/other": "good"}
-
-
-def a_write_between_plan_and_rollback(m):
+def test_a_write_between_plan_and_rollback(m):
     """After a heartbeat the same change is undone. After another change, nothing is."""
     class Relay(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
@@ -201,7 +97,111 @@ def a_write_between_plan_and_rollback(m):
     assert values_of(m, "/b") == {"/b/p": "bad", "/b/beat": "up", "/b/other": "1"}
 
 
-def a_rollback_depends_on_the_fence(m):
+def test_making_a_key_temporary_is_undone(m):
+    keep(m, "/m")
+    assert m.ask("POST", "/v2/leases/m-lease", "ttl=600").status == 201
+    write(m, {"/m/k": "v", "/m/dir/k": "v"})
+    mistakes = ["set --ttl 600 /m/k bad", "set --ttl 600 /m/k v", "update --ttl 600 /m/k v", "set --lease /m-lease /m/k bad",
+                "set --lease /m-lease /m/k v", "setdir --ttl 600 /m/k", "updatedir --ttl 600 /m/dir"]
+    for mistake in mistakes:
+        for option in None, "--change", "--to":
+            good = m.put("/m/other", str(m.index()))
+            wanted = values_of(m, "/m")
+            m.ctl(*mistake.split())
+            words = [option, str(good + (option == "--change"))] if option else []
+            assert not m.ctl("rollback", *words, "/m").stderr, (mistake, option)
+            assert values_of(m, "/m") == wanted and "ttl" not in m.ask("GET", "/v2/keys/m?recursive=true").text, (mistake, option)
+    # A second rollback cannot bring the ttl back, and must not take an earlier change.
+    assert "the newest change, %d, cannot be undone" % m.index() in m.ctl("rollback", "/m", status=4).stderr
+    first = m.put("/m/k", "bad&ttl=600")
+    m.put("/m/k", "worse&ttl=600")
+    assert m.ctl("rollback", "/m").stdout.startswith("undid %d: 1 written" % first)
+    m.ctl("set", "--lease", "/m-lease", "/m/k", "v")
+    m.ask("DELETE", "/v2/keys/m-lease")
+    wait_for(lambda: not m.node("/m/k"), "the end of the bound key")
+    m.ctl("rollback", "/m")
+    assert values_of(m, "/m") == wanted
+
+
+def test_a_service_in_the_place_of_a_key_stops_the_search(m):
+    keep(m, "/n")
+    write(m, {"/n/lock": "permanent", "/n/dir/k": "1"})
+    good = m.put("/n/other", "good")
+    removal = write(m, {"/n/lock": None})
+    assert m.ask("POST", "/v2/leases/n/lock", "ttl=600&value=me").status == 201
+    assert "the newest change, %d, cannot be undone" % removal in m.ctl("rollback", "/n", status=4).stderr
+    m.ctl("updatedir", "--ttl", "600", "/n/dir")
+    m.put("/n/dir/k", "up")
+    assert "the newest change, %d, cannot be undone" % (m.index() - 1) in m.ctl("rollback", "/n", status=4).stderr
+    assert "ttl or a lease: 2" in m.ctl("rollback", "--to", str(good), "/n").stderr
+    assert values_of(m, "/n") == {"/n/lock": "me", "/n/dir/k": "up", "/n/other": "good"}
+
+
+def test_keys_that_changed_before_a_ttl_are_undone_with_it(m):
+    keep(m, "/q")
+    good = write(m, {"/q/h/old": "1", "/q/h/sub/k": "1", "/q/h/gone": "1"})
+    wanted = values_of(m, "/q")
+
+    def make_mistakes():
+        write(m, {"/q/h/a": "1", "/q/h/sub/k": "2", "/q/h/gone": None})
+        for ttl in "500", "600":
+            m.ctl("updatedir", "--ttl", ttl, "/q/h")
+    make_mistakes()
+    assert not m.ctl("rollback", "--to", str(good), "/q").stderr
+    assert values_of(m, "/q") == wanted and "ttl" not in m.ask("GET", "/v2/keys/q?recursive=true").text
+
+    good = m.index()
+    m.put("/q/h/beat", "up&ttl=600")
+    make_mistakes()
+    assert "ttl or a lease: 1" in m.ctl("rollback", "--to", str(good), "/q").stderr and "ttl" not in m.node("/q/h")
+    assert values_of(m, "/q") == {**wanted, "/q/h/beat": "up"}
+
+    # A service writes its keys after the ttl, and then renews the ttl.
+    make_mistakes()
+    m.put("/q/h/a", "2")
+    m.ctl("updatedir", "--ttl", "700", "/q/h")
+    assert " 0 written, 0 deleted" in m.ctl("rollback", "--to", str(good), "/q").stdout and "ttl" in m.node("/q/h")
+
+
+def test_a_directory_with_temporary_keys_is_undone_whole(m):
+    keep(m, "/w")
+    write(m, {"/w/h/conf": "good", "/w/h/sub/conf": "good", "/w/z": "good"})
+    good = str(m.put("/w/h/sub/beat", "up&ttl=600"))
+    wanted = values_of(m, "/w")
+    write(m, {"/w/h/conf": "bad", "/w/h/sub/conf": "bad", "/w/z": "bad"})
+    for key in "/w/h/sub", "/w/h":
+        m.ctl("updatedir", "--ttl", "600", key)
+    beat = m.put("/w/h/sub/beat", "up&ttl=600")
+    plan = m.ctl("rollback", "--dry-run", "--to", good, "/w")
+    assert plan.stdout.count('"bad" -> "good"') == 3 and not plan.stderr, plan
+    done = m.ctl("rollback", "--to", good, "/w")
+    assert "5 written, 0 deleted" in done.stdout and not done.stderr and values_of(m, "/w") == wanted, done
+    assert m.ask("GET", "/v2/keys/w?recursive=true").text.count('"ttl"') == 1 and m.node("/w/h/sub/beat")["modifiedIndex"] == beat
+
+
+def test_no_step_removes_a_key_that_the_result_has(m):
+    def go_back(check):
+        while m.ask("POST", "/v2/history/big?keys&partial&to=%d" % good).json["remaining"] > 0:
+            assert check()
+        assert values_of(m, "/big") == wanted
+    keep(m, "/big")
+    for name in "ab":
+        good = write(m, {"/big/%s/%04d" % (name, n): "1" for n in range(2500)})
+    wanted = values_of(m, "/big")
+    for name in "ab":
+        m.put("/big/%s/0000" % name, "bad")
+        m.ctl("updatedir", "--ttl", "600", "/big/" + name)
+    assert "--in-steps" in m.ctl("rollback", "--to", str(good), "/big", status=4).stderr
+    go_back(lambda: len(values_of(m, "/big")) == 5000)
+
+    # The last operation that fits would delete the directory that is in the place of a key.
+    *before, key = sorted(wanted)[:4096]
+    write(m, dict.fromkeys(before, "bad"))
+    m.ctl("setdir", key)
+    go_back(lambda: m.node(key))
+
+
+def test_a_rollback_depends_on_the_fence(m):
     m.ctl("history", "--keep", "1d", "/app")
     m.put("/app/fenced", "good")
     for option in [], ["--change"], ["--to"]:
@@ -219,12 +219,12 @@ def a_rollback_depends_on_the_fence(m):
     write(m, {"/app": None})
 
 
-def an_index_in_the_place_of_the_key_is_explained(m):
+def test_an_index_in_the_place_of_the_key_is_explained(m):
     for words, status in (["86"], 4), (["86", "/web"], 1):
         assert "`copse rollback --change 86 KEY`" in m.ctl("rollback", *words, status=status).stderr
 
 
-def the_search_for_an_effect_has_a_limit(m):
+def test_the_search_for_an_effect_has_a_limit(m):
     keep(m, "/s")
     m.put("/s/p", "80")
     assert m.ask("PUT", "/v2/keys/s/service", "dir=true&ttl=600").status == 201
@@ -234,7 +234,7 @@ def the_search_for_an_effect_has_a_limit(m):
     assert "no change of /s after index %d" % (removals[0] - 1) in m.ctl("rollback", "/s", status=4).stderr
 
 
-def a_refresh_is_not_kept(m):
+def test_a_refresh_is_not_kept(m):
     keep(m, "/status")
     m.put("/status/lb1", "report&ttl=315360000")
     kept = m.read("/v2/history/status")
@@ -243,7 +243,7 @@ def a_refresh_is_not_kept(m):
     assert m.read("/v2/history/status") == kept
 
 
-def a_ttl_above_the_rule_spares_what_was_permanent(m):
+def test_a_ttl_above_the_rule_spares_what_was_permanent(m):
     m.put("/p/a/older", "1")
     keep(m, "/p/a")
     permanent = m.put("/p/a/k", "1")
@@ -257,7 +257,7 @@ def a_ttl_above_the_rule_spares_what_was_permanent(m):
     assert values_of(m, "/p") == {"/p/a/older": "1", "/p/a/k": "1"}
 
 
-def one_change_is_undone_and_later_ones_stay(m):
+def test_one_change_is_undone_and_later_ones_stay(m):
     keep(m, "/web")
     write(m, {"/web/port": "80", "/web/db/host": "db1", "/web/same": "1", "/web/name": "a"})
     last = write(m, {"/web/port": "81", "/web/db": None, "/web/new/k": "1", "/web/same": "1", "/elsewhere": "1"})
@@ -278,7 +278,7 @@ def one_change_is_undone_and_later_ones_stay(m):
     assert m.ask("POST", "/v2/history/web?change=5&to=5").json["errorCode"] == 209
 
 
-def later_changes_of_the_same_keys_are_named(m):
+def test_later_changes_of_the_same_keys_are_named(m):
     m.ctl("history", "--keep", "1d", "/app")
     mine = write(m, {"/app/%d" % n: "mine" for n in range(22)})
     theirs = write(m, {"/app/1": "theirs", "/app/other": "1"}, user="ann:annpw")
@@ -291,7 +291,7 @@ def later_changes_of_the_same_keys_are_named(m):
     assert (refusal["errorCode"], len(refusal["conflicts"])) == (101, 20) and "21 later changes" in refusal["cause"], refusal
 
 
-def undo_agrees_with_a_model(m):
+def test_undo_agrees_with_a_model(m):
     """The keys of the change get their old values, unless a later change has touched one. All other values stay."""
     draw = random.Random(int(os.environ.get("COPSE_SEED", "1")))
     keep(m, "/r")
@@ -316,7 +316,7 @@ def undo_agrees_with_a_model(m):
     assert undone > 10, undone
 
 
-def a_terminal_shows_transactions(m):
+def test_a_terminal_shows_transactions(m):
     keep(m, "/t")
     many = write(m, {"/t/%02d" % n: "1" for n in range(21)})
     single = m.put("/t/00", "2")
@@ -333,7 +333,7 @@ def a_terminal_shows_transactions(m):
     assert re.sub(TIME, "TIME", m.ctl("history", "--messages", "/t").stdout) == shown
 
 
-def an_index_inside_a_transaction_is_in_doubt(m):
+def test_an_index_inside_a_transaction_is_in_doubt(m):
     keep(m, "/i")
     before = m.put("/i/a", "old")
     after = write(m, {"/i/a": "new", "/i/b": "new", "/i/c": "new"})
@@ -357,7 +357,7 @@ def an_index_inside_a_transaction_is_in_doubt(m):
     assert done.stdout == "old\n" and "Warning: --at %s is in the future" % tomorrow in done.stderr, done
 
 
-def a_time_has_one_meaning(m):
+def test_a_time_has_one_meaning(m):
     keep(m, "/z")
     m.put("/z/k", "1")
     berlin = "CET-1CEST,M3.5.0,M10.5.0/3"
@@ -388,13 +388,5 @@ if __name__ == "__main__":
     quick_passwords.use()
     with Member() as member:
         member.enable_accounts(ann=(["/app/*"],) * 2)
-        failed = run([the_newest_change_with_an_effect_is_undone, a_write_between_plan_and_rollback,
-                      making_a_key_temporary_is_undone, a_service_in_the_place_of_a_key_stops_the_search,
-                      keys_that_changed_before_a_ttl_are_undone_with_it, a_directory_with_temporary_keys_is_undone_whole,
-                      no_step_removes_a_key_that_the_result_has,
-                      a_rollback_depends_on_the_fence, an_index_in_the_place_of_the_key_is_explained,
-                      the_search_for_an_effect_has_a_limit, a_refresh_is_not_kept,
-                      a_ttl_above_the_rule_spares_what_was_permanent, one_change_is_undone_and_later_ones_stay,
-                      later_changes_of_the_same_keys_are_named, undo_agrees_with_a_model, a_terminal_shows_transactions,
-                      an_index_inside_a_transaction_is_in_doubt, a_time_has_one_meaning], sys.argv[1:], args=[member])
+        failed = run(args=[member])
     sys.exit(failed)

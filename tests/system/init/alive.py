@@ -69,21 +69,21 @@ def load_balancer(status):
             thread.join()
 
 
-def needs_no_leader():
+def test_needs_no_leader():
     with Cluster(3) as c:
         m = launch(c.all[0], c.initial())
         becomes_alive(m)
         assert not m.is_healthy()
 
 
-def needs_no_account():
+def test_needs_no_account():
     with launch(Member()) as m:
         m.enable_accounts()
         becomes_alive(m)
         becomes_alive(m, COPSE_USERNAME="root", COPSE_PASSWORD_FILE="/missing", COPSE_CLIENT_CA_FILE="/missing")
 
 
-def sends_no_password():
+def test_sends_no_password():
     with load_balancer(401) as (url, requests):
         assert alive(endpoints=url, COPSE_USERNAME="root").returncode == 0  # and does not ask for one
         assert alive(endpoints=url, COPSE_USERNAME="root:secret").returncode == 0
@@ -92,7 +92,7 @@ def sends_no_password():
         assert [(path, headers["Authorization"]) for path, headers in requests] == [("/livez", None)] * 3
 
 
-def only_alive_trusts_any_certificate():
+def test_only_alive_trusts_any_certificate():
     with Cluster(1) as c:
         m = c.all[0]
         m.url = m.url.replace("http:", "https:")
@@ -103,7 +103,7 @@ def only_alive_trusts_any_certificate():
             assert code != 0 and "x509: certificate" in text, text
 
 
-def demand_for_a_certificate_counts():
+def test_demand_for_a_certificate_counts():
     with Cluster(1) as c:
         m, files = c.all[0], os.path.join(c.top, "prod")
         assert copse("init", files, "m1=127.0.0.1")[0] == 0
@@ -117,12 +117,12 @@ def demand_for_a_certificate_counts():
             assert m.stop() == 0 and check(m).returncode == 1
 
 
-def other_failures_of_tls_do_not_count():
+def test_other_failures_of_tls_do_not_count():
     with Member() as m:
         assert alive(endpoints=m.url.replace("http:", "https:")).returncode == 1
 
 
-def refusal_of_the_local_server_counts():
+def test_refusal_of_the_local_server_counts():
     with Cluster(1) as c:
         m = launch(c.all[0], None, "--host-whitelist", "db.example.com")
         becomes_alive(m)
@@ -134,19 +134,19 @@ def refusal_of_the_local_server_counts():
         assert done.returncode == 1 and url + ": HTTP status 503" in done.stderr, done
 
 
-def proxy_is_alive_without_members():
+def test_proxy_is_alive_without_members():
     with Cluster(1) as c:
         proxy = c.more(Proxy)
         becomes_alive(launch(proxy, "m1=" + c.all[0].peer))
 
 
-def http_proxy_does_not_answer_for_the_local_server():
+def test_http_proxy_does_not_answer_for_the_local_server():
     with load_balancer(502) as (url, requests), tempfile.NamedTemporaryFile() as f:
         write(f.name, NOBODY.replace("127.0.0.1", "LOCALHOST"))  # in this spelling, other commands use the proxy
         assert alive("--url-file", f.name, HTTP_PROXY=url, NO_PROXY="", no_proxy="").returncode == 1 and not requests
 
 
-def frozen_or_dead_server_fails():
+def test_frozen_or_dead_server_fails():
     with launch(Member()) as m, Member() as other:
         becomes_alive(m)
         m.signal(signal.SIGSTOP)
@@ -161,7 +161,7 @@ def frozen_or_dead_server_fails():
         becomes_alive(launch(m))
 
 
-def endpoints_are_asked_without_a_url():
+def test_endpoints_are_asked_without_a_url():
     with Member() as m:
         assert check(m, endpoints=m.url).returncode == 0 and check(m).returncode == 1
         write(url_file(m), "")
@@ -169,7 +169,7 @@ def endpoints_are_asked_without_a_url():
         assert check(m, "--endpoints", m.url).returncode == 0
 
 
-def wrong_file_is_named():
+def test_wrong_file_is_named():
     with Member() as m:
         for text, message in (("nonsense\n", "does not begin with a URL"), ("http://a:b\n", "invalid port"), ("x" * 5000, "File too large")):
             write(url_file(m), text)
@@ -180,7 +180,4 @@ def wrong_file_is_named():
 
 
 if __name__ == "__main__":
-    sys.exit(run([needs_no_leader, needs_no_account, sends_no_password, only_alive_trusts_any_certificate, demand_for_a_certificate_counts,
-                  other_failures_of_tls_do_not_count, refusal_of_the_local_server_counts, proxy_is_alive_without_members,
-                  http_proxy_does_not_answer_for_the_local_server, frozen_or_dead_server_fails, endpoints_are_asked_without_a_url,
-                  wrong_file_is_named], sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

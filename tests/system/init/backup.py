@@ -22,7 +22,7 @@ def read(path):
         return f.read()
 
 
-def is_verified_and_restores(m):
+def test_is_verified_and_restores(m):
     path = os.path.join(m.dir, "first")
     with open(path + ".part", "wb", opener=lambda name, flags: os.open(name, flags, 0o600)) as left:
         left.write(b"x" * 10_000_000)
@@ -38,7 +38,7 @@ def is_verified_and_restores(m):
         assert restored.ask("GET", "/v2/keys/binary?raw", user=m.user).body == BINARY
 
 
-def has_a_right_of_its_own(m):
+def test_has_a_right_of_its_own(m):
     password = m.ctl("user", "add", "nightly", "--backup", "--generate").stdout.strip()
     nightly, path = "nightly:" + password, os.path.join(m.dir, "second")
     m.ctl("-u", nightly, "backup", path)
@@ -57,7 +57,7 @@ def has_a_right_of_its_own(m):
     assert Client(m.url).ask("GET", "/v2/backup").status == 401
 
 
-def a_bad_one_replaces_nothing(m):
+def test_a_bad_one_replaces_nothing(m):
     whole, path = m.ask("GET", "/v2/backup").body, os.path.join(m.dir, "third")
     bodies = [whole[:whole.rindex(b"\n", 0, -1) + 1], whole.replace(b"hello", b"jello"), b""]
 
@@ -77,7 +77,7 @@ def a_bad_one_replaces_nothing(m):
     assert read(path) == before and not os.path.exists(path + ".part")
 
 
-def total_timeout_ends_the_transfer(m):
+def test_total_timeout_ends_the_transfer(m):
     path = os.path.join(m.dir, "fourth")
 
     class Endless(http.server.BaseHTTPRequestHandler):
@@ -92,7 +92,7 @@ def total_timeout_ends_the_transfer(m):
     assert not os.path.exists(path) and not os.path.exists(path + ".part")
 
 
-def wrong_words(m):
+def test_wrong_words(m):
     for words, text in ((["-"], "regular file"), ([m.dir], "regular file"), (["a", "b"], "one file"), (["a", "--data-dir", m.data], "either"),
                         ([os.path.join(m.dir, "no", "a")], "No such file")):
         assert text in m.ctl("backup", *words, status=1, cwd=m.dir).stderr
@@ -106,6 +106,5 @@ if __name__ == "__main__":
         member.put("/a", "hello")
         assert member.ask("PUT", "/v2/keys/binary?raw", BINARY, {}).status == 201
         member.enable_accounts(reader=(["*"], []))
-        STATUS = run([is_verified_and_restores, has_a_right_of_its_own, a_bad_one_replaces_nothing, total_timeout_ends_the_transfer,
-                      wrong_words], sys.argv[1:], args=[member])
+        STATUS = run(args=[member])
     sys.exit(STATUS)

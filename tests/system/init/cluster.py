@@ -70,7 +70,7 @@ class Prod(contextlib.ExitStack):
         wait_for(lambda: text in self.shell(command).stdout, "%s does not say %s" % (command, text), pause_s=0.2)
 
 
-def never_open():
+def test_never_open():
     with Prod() as p:
         m1, m2, m3 = p.init("m1", "m2", "m3")
         with Guest(m3.url, p.tls) as guest:
@@ -111,49 +111,7 @@ def never_open():
         assert p.shell("copse user list").stdout == "root\n"
 
 
-def shown_certificate(m):
-    with socket.create_connection(m.address, PATIENCE_S) as s, m.tls_context.wrap_socket(s, server_hostname="127.0.0.1") as tls:
-        return tls.getpeercert()["serialNumber"]
-
-
-def certificates_are_accepted_and_renewed():
-    with Prod() as p:
-        m, = p.init("m1")
-        shutil.copy(p.path("ca.pem"), os.path.join(p.top, "first-ca.pem"))
-        # The variables of the client must not become settings of a server that starts in the same shell.
-        assert "\nca-file:" not in p.shell('cd prod/m1 && "$COPSE" serve --config-file copse.yaml --print-config').stdout
-        m.start().insist("/a", "1")
-        first = shown_certificate(m)
-        assert copse("init", "--renew", p.path())[0] == 0
-        wait_for(lambda: shown_certificate(m) != first, "the new certificate is not taken up")  # with the first ca.pem
-        assert p.shell("copse get /a").stdout == "1\n"
-        for program, words in (("curl", "-fs --noproxy '*' --cacert first-ca.pem -u %s %s/v2/keys/a" % (p.root, m.url)),
-                               ("etcdctl", "%s --ca-file first-ca.pem -u %s --endpoints %s get /a" % (" ".join(PATIENT), p.root, m.url))):
-            needs(program)
-            done = p.shell("ETCDCTL_API=2 %s %s" % (program, words))
-            assert done.returncode == 0, done
-
-
-def a_client_is_no_member():
-    if not shutil.which("openssl"):
-        raise Skipped("no openssl")
-    with Prod() as p:
-        m, = p.init("m1")
-        m.start()
-        done = p.shell("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out cert.pem -subj /CN=root "
-                       "-CA prod/ca.pem -CAkey prod/admin/ca-key.pem -addext basicConstraints=CA:false -addext extendedKeyUsage=clientAuth")
-        assert done.returncode == 0, done
-
-        def peer_status(folder):
-            tls = ssl.create_default_context(cafile=p.path("ca.pem"))
-            if folder:
-                tls.load_cert_chain(os.path.join(folder, "cert.pem"), os.path.join(folder, "key.pem"))
-            return Client(m.peer, tls=tls).try_ask("GET", "/members").status
-        assert [peer_status(folder) for folder in (p.top, None, m.folder)] == [0, 0, 200]
-        m.logs("its common name is not the allowed one")
-
-
-def restored_data_is_closed():
+def test_restored_data_is_closed():
     """The backup is of an open server, where somebody has made root and has let guests in."""
     with Prod() as p, Member() as old:
         old.put("/a", "1")
@@ -180,7 +138,63 @@ def restored_data_is_closed():
             p.says("copse backup new.jsonl", "1 key,")
 
 
-def a_leader_without_the_flag_opens_no_other_member():
+def shown_certificate(m):
+    with socket.create_connection(m.address, PATIENCE_S) as s, m.tls_context.wrap_socket(s, server_hostname="127.0.0.1") as tls:
+        return tls.getpeercert()["serialNumber"]
+
+
+def test_certificates_are_accepted_and_renewed():
+    with Prod() as p:
+        m, = p.init("m1")
+        shutil.copy(p.path("ca.pem"), os.path.join(p.top, "first-ca.pem"))
+        # The variables of the client must not become settings of a server that starts in the same shell.
+        assert "\nca-file:" not in p.shell('cd prod/m1 && "$COPSE" serve --config-file copse.yaml --print-config').stdout
+        m.start().insist("/a", "1")
+        first = shown_certificate(m)
+        assert copse("init", "--renew", p.path())[0] == 0
+        wait_for(lambda: shown_certificate(m) != first, "the new certificate is not taken up")  # with the first ca.pem
+        assert p.shell("copse get /a").stdout == "1\n"
+        for program, words in (("curl", "-fs --noproxy '*' --cacert first-ca.pem -u %s %s/v2/keys/a" % (p.root, m.url)),
+                               ("etcdctl", "%s --ca-file first-ca.pem -u %s --endpoints %s get /a" % (" ".join(PATIENT), p.root, m.url))):
+            needs(program)
+            done = p.shell("ETCDCTL_API=2 %s %s" % (program, words))
+            assert done.returncode == 0, done
+
+
+def test_a_client_is_no_member():
+    if not shutil.which("openssl"):
+        raise Skipped("no openssl")
+    with Prod() as p:
+        m, = p.init("m1")
+        m.start()
+        done = p.shell("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out cert.pem -subj /CN=root "
+                       "-CA prod/ca.pem -CAkey prod/admin/ca-key.pem -addext basicConstraints=CA:false -addext extendedKeyUsage=clientAuth")
+        assert done.returncode == 0, done
+
+        def peer_status(folder):
+            tls = ssl.create_default_context(cafile=p.path("ca.pem"))
+            if folder:
+                tls.load_cert_chain(os.path.join(folder, "cert.pem"), os.path.join(folder, "key.pem"))
+            return Client(m.peer, tls=tls).try_ask("GET", "/members").status
+        assert [peer_status(folder) for folder in (p.top, None, m.folder)] == [0, 0, 200]
+        m.logs("its common name is not the allowed one")
+
+
+def test_data_of_an_open_server_is_named():
+    with Prod() as p:
+        m1, m2, _ = p.init("m1", "m2", "m3")
+        with Member("--data-dir", m1.data) as old:
+            old.put("/a", "1")
+        m1.start().logs("member.alone")
+        m1.stop()
+        shutil.move(os.path.join(m1.data, "member"), p.top)
+        m2.launch()
+        m1.start().stop()
+        m1.start()
+        assert m1.log().count("member.alone") == 1 and "member.alone" not in m2.log() and m1.ask("GET", "/v2/keys/a").status == 404
+
+
+def test_a_leader_without_the_flag_opens_no_other_member():
     with Cluster(3) as c:
         m1, m2, m3 = c.all
         c.start(m1, m2)
@@ -190,7 +204,7 @@ def a_leader_without_the_flag_opens_no_other_member():
         try_everything(m3.url, None)
 
 
-def accounts_turned_on_by_hand_hold_after_a_start():
+def test_accounts_turned_on_by_hand_hold_after_a_start():
     """Until it hears from a leader, neither a member that restarts nor one that is late knows that accounts are on."""
     with Cluster(3) as c:
         m1, m2, late = c.all
@@ -214,21 +228,5 @@ def accounts_turned_on_by_hand_hold_after_a_start():
         wait_for(lambda: m1.ask("GET", "/v2/keys/by-guest?quorum=true").status == 404, "the guest has written")
 
 
-def data_of_an_open_server_is_named():
-    with Prod() as p:
-        m1, m2, _ = p.init("m1", "m2", "m3")
-        with Member("--data-dir", m1.data) as old:
-            old.put("/a", "1")
-        m1.start().logs("member.alone")
-        m1.stop()
-        shutil.move(os.path.join(m1.data, "member"), p.top)
-        m2.launch()
-        m1.start().stop()
-        m1.start()
-        assert m1.log().count("member.alone") == 1 and "member.alone" not in m2.log() and m1.ask("GET", "/v2/keys/a").status == 404
-
-
 if __name__ == "__main__":
-    sys.exit(run([never_open, restored_data_is_closed, certificates_are_accepted_and_renewed, a_client_is_no_member, data_of_an_open_server_is_named,
-                  a_leader_without_the_flag_opens_no_other_member, accounts_turned_on_by_hand_hold_after_a_start], sys.argv[1:],
-                 jobs=3))
+    sys.exit(run(jobs=3))

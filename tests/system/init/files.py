@@ -40,7 +40,7 @@ def lasts(top, name, days):
     return subprocess.run(words, cwd=top, capture_output=True, check=False).returncode == 0
 
 
-def a_new_cluster(top):
+def test_a_new_cluster(top):
     done = init(top, "p", "m1=10.0.0.1", "m2=[FD00:0::2]:3000", "m3=DB3.example.com:4000:5000")
     assert not done.stderr and "/var/lib/copse/member" in done.stdout and "--renew --days 825" in done.stdout, done
     assert ("\n  ssh 10.0.0.1 install -d /etc/copse && scp -r p/m1/. 10.0.0.1:/etc/copse/ && "
@@ -68,7 +68,7 @@ def a_new_cluster(top):
     assert lasts(top, "p/m1/cert.pem", 29) and not lasts(top, "p/m1/cert.pem", 31) and lasts(top, "p/ca.pem", 3652)
 
 
-def mistakes_leave_nothing_behind(top):
+def test_mistakes_leave_nothing_behind(top):
     for words, text in [
             ("", "Give a directory"), ("a=h b=i", "Give a directory"), ("p", "Give a directory"), ("p h", "NAME=HOST"), ("p a=", "NAME=HOST"),
             ("p a=https://h", "NAME=HOST"), ("p a=h:x", "NAME=HOST"), ("p a=[::1]:1:2:3", "NAME=HOST"), ("p a=[::1]1", "NAME=HOST"),
@@ -89,7 +89,7 @@ def mistakes_leave_nothing_behind(top):
     assert "is not empty" in init(top, ".", "a=h", status=1).stderr
 
 
-def later_runs_overwrite_only_certificates(top):
+def test_later_runs_overwrite_only_certificates(top):
     init(top, "p", "a=h")
     os.mkdir(os.path.join(top, "p", "c"))
     before = contents(top)
@@ -128,7 +128,7 @@ def days_of(top, member):
     return (end - start + 1) / 86400
 
 
-def hosts_and_days_are_kept(top):
+def test_hosts_and_days_are_kept(top):
     if not shutil.which("openssl"):
         raise Skipped("no openssl")
     assert "Apple" not in init(top, "p", "a=h:1,DB_1.example.com,[::1]", "--extra-hosts", "lb,10.0.0.9", "--days", "825").stdout
@@ -147,7 +147,7 @@ def hosts_and_days_are_kept(top):
         assert hosts_of(top, "c") == hosts
 
 
-def other_authorities_are_kept(top):
+def test_other_authorities_are_kept(top):
     if not shutil.which("openssl"):
         raise Skipped("no openssl")
     init(top, "p", "a=h", "b=i", "c=j")
@@ -170,7 +170,7 @@ def other_authorities_are_kept(top):
     openssl(top, "verify -CAfile second.pem p/a/cert.pem p/d/cert.pem")
 
 
-def addition_names_the_new_endpoints(top):
+def test_addition_names_the_new_endpoints(top):
     init(top, "p", "a=h")
     env = pathlib.Path(top, "p/admin/env")
     env.write_text(env.read_text("ascii") + "export MINE=kept", "ascii")
@@ -179,7 +179,7 @@ def addition_names_the_new_endpoints(top):
     assert said == "https://h:2379,https://i:4379 root kept\n" and env.stat().st_mode & 0o777 == 0o600
 
 
-def later_lines_of_env_see_the_endpoints(top):
+def test_later_lines_of_env_see_the_endpoints(top):
     init(top, "p", "a=h")
     env = pathlib.Path(top, "p/admin/env")
     env.write_text(env.read_text("ascii") + "MINE=$COPSE_ENDPOINTS\n", "ascii")
@@ -187,7 +187,7 @@ def later_lines_of_env_see_the_endpoints(top):
     assert subprocess.check_output(f'. {env} && echo "$MINE"', shell=True, text=True) == "https://h:2379,https://i:2379\n"
 
 
-def odd_directories_are_quoted(top):
+def test_odd_directories_are_quoted(top):
     name = "it's $(a) b:c"
     sign_in = next(line for line in init(top, name + "/", "a=h").stdout.splitlines() if "admin/env" in line)
     done = subprocess.run(sign_in.replace("copse status", 'cd / && cat "$COPSE_PASSWORD_FILE" "$COPSE_CLIENT_CA_FILE"'), shell=True, cwd=top,
@@ -195,17 +195,6 @@ def odd_directories_are_quoted(top):
     assert done.stdout == contents(top)[name + "/admin/password"] + contents(top)[name + "/ca.pem"]
 
 
-def in_new_directory(case):
-    def test():
-        with tempfile.TemporaryDirectory(prefix="copse-init-") as top:
-            case(top)
-    test.__name__ = case.__name__
-    return test
-
-
 if __name__ == "__main__":
     os.umask(0o077)
-    CASES = [a_new_cluster, mistakes_leave_nothing_behind, later_runs_overwrite_only_certificates, hosts_and_days_are_kept,
-             other_authorities_are_kept, addition_names_the_new_endpoints, later_lines_of_env_see_the_endpoints,
-             odd_directories_are_quoted]
-    sys.exit(run([in_new_directory(case) for case in CASES], sys.argv[1:]))
+    sys.exit(run(each=lambda: tempfile.TemporaryDirectory(prefix="copse-init-")))

@@ -15,7 +15,7 @@ from lib.lan import Impossible, Lan
 HOSTS = {"10.0.0.1": "10.0.0.1", "10.0.0.2": "10.0.0.2", "db3.example.com": "10.0.0.3"}
 
 
-def the_example_works_as_typed(lan):
+def test_the_example_works_as_typed(lan):
     page = pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "operate.md").read_text(encoding="utf-8")
     init, copy, status = (re.search(r"^    (%s[^#\n]*)" % start, page, re.M).group(1).strip() for start in ("copse init", r"ssh \S+ install", r"\. prod"))
     printed = lan.must(init)
@@ -43,7 +43,7 @@ def main():
         except Impossible as why:
             print("skipped: cannot make three machines: %s" % why)
             return 77
-        return run([the_example_works_as_typed], sys.argv[1:], args=[lan])
+        return run(args=[lan])
 
 
 if __name__ == "__main__":

@@ -29,7 +29,32 @@ def unit(m, *options):
             manager.close()  # a full socket must not hold up the stop
 
 
-def it_is_ready_between_the_check_and_the_reload():
+def test_it_is_ready_without_a_server_and_then_holds_its_checks():
+    with Service() as m:
+        m.store("good,")
+        m.stop()
+        with unit(m, *CHECK, "--render", "echo rendering >&2; tr -dc a-z") as (pull, becomes_ready, _):
+            becomes_ready()
+            m.start()
+            pull.says("rendering")
+            pull.says("waits")
+            pull.send_signal(signal.SIGHUP)
+            pull.says("index")
+
+
+def test_it_is_ready_without_its_turn():
+    with Service() as m:
+        m.store("good,")
+        with Background(m.ctl_words("pull", "--command-timeout", "0", "--reload", HOLD, "/web", "other"), cwd=m.home) as other:
+            other.says("holding")
+            with unit(m, "--reload", "true", *REPORT) as (_, becomes_ready, _):
+                becomes_ready()
+                assert content(m.dest) is None
+                (m.home / "go").touch()
+                m.becomes("current")
+
+
+def test_it_is_ready_between_the_check_and_the_reload():
     with Service() as m:
         m.store("good,")
         with unit(m, "--check", HOLD, "--reload", "until test -e started; do sleep 0.05; done", *REPORT) as (pull, becomes_ready, manager):
@@ -44,32 +69,7 @@ def it_is_ready_between_the_check_and_the_reload():
             m.becomes("current")
 
 
-def it_is_ready_without_a_server_and_then_holds_its_checks():
-    with Service() as m:
-        m.store("good,")
-        m.stop()
-        with unit(m, *CHECK, "--render", "echo rendering >&2; tr -dc a-z") as (pull, becomes_ready, _):
-            becomes_ready()
-            m.start()
-            pull.says("rendering")
-            pull.says("waits")
-            pull.send_signal(signal.SIGHUP)
-            pull.says("index")
-
-
-def it_is_ready_without_its_turn():
-    with Service() as m:
-        m.store("good,")
-        with Background(m.ctl_words("pull", "--command-timeout", "0", "--reload", HOLD, "/web", "other"), cwd=m.home) as other:
-            other.says("holding")
-            with unit(m, "--reload", "true", *REPORT) as (_, becomes_ready, _):
-                becomes_ready()
-                assert content(m.dest) is None
-                (m.home / "go").touch()
-                m.becomes("current")
-
-
-def change_that_has_failed_its_check_is_not_shown_to_a_starting_service():
+def test_change_that_has_failed_its_check_is_not_shown_to_a_starting_service():
     with Service() as m:
         m.store("good,")
         m.pull()
@@ -88,6 +88,4 @@ def change_that_has_failed_its_check_is_not_shown_to_a_starting_service():
 
 
 if __name__ == "__main__":
-    sys.exit(run([it_is_ready_without_a_server_and_then_holds_its_checks, it_is_ready_without_its_turn,
-                  it_is_ready_between_the_check_and_the_reload, change_that_has_failed_its_check_is_not_shown_to_a_starting_service],
-                 sys.argv[1:], jobs=4))
+    sys.exit(run(jobs=4))

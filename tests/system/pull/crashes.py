@@ -26,63 +26,6 @@ def pull_with_fault(library, words, home, step, error=0, **more):
     return subprocess.run(words, env=env, cwd=home, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
 
 
-def refused_content_is_undone_without_a_server(library):
-    no_server = [os.environ["COPSE"], *PATIENT, "--endpoints", free_url(), "pull", "/web", "dest"]
-    tree, other = {"a": b"old", "b": b"old", "c": b"same"}, {"a": b"bad", "b": {"d": b"bad"}, "c": b"same"}
-    for old, bad, *options in (None, b"bad"), (b"old", b"bad"), ({"a": b"old"}, {"b": b"bad"}), (tree, other, "--in-place"):
-        with Machine() as m:
-            if old:
-                m.store(old)
-                m.pull(*RELOAD)
-            m.replace(bad)
-            words = m.ctl_words("pull", *options, "--check", "false", *RELOAD, "/web", "dest")
-            m.ctl("pull", *options, "--check", "false", "/web", "dest", status=6)  # so that all later rounds have the same steps
-            seen = []
-            for step in itertools.count(1):
-                done = pull_with_fault(library, words, m.home, step)
-                seen.append(content(m.dest))
-                assert forks.run(no_server, environment(), str(m.home)).returncode == 2
-                assert (options or seen[-1] in (old, bad)) and content(m.dest) == old, done
-                if done.returncode != -signal.SIGKILL:
-                    break
-            m.replace(old or b"first")
-            m.pull(*RELOAD)
-            assert done.returncode == 6 and bad in seen and m.reloads() == 1, (done, seen)
-
-
-def no_reload_is_forgotten(library):
-    for error, is_dir, *how in ((0, False, "--check", "true {}"), (errno.ENOSPC, False, "--check", "true"), (errno.EIO, True, "--check", "true"),
-                                (0, True, "--in-place")):
-        with Machine() as m:
-            errors = ""
-            for step in itertools.count(1):
-                old, new = content(m.dest), {str(step): b"x"} if is_dir else b"%d" % step
-                options = *how, "--reload", "echo %d >reloaded" % step
-                m.replace(new)
-                done = pull_with_fault(library, m.ctl_words("pull", *options, "/web", "dest"), m.home, step, error)
-                errors += done.stderr
-                assert content(m.dest) in (old, new) or "--in-place" in how and content(m.dest) == {**old, **new}, done
-                if "step: " not in done.stderr:
-                    break
-                assert done.returncode == (1 if error else -signal.SIGKILL) or "step: linkat" in done.stderr, done
-                m.pull(*options)
-                assert content(m.dest) == new and content(m.home / "reloaded") == b"%d\n" % step, done
-            assert "step: renameat2" in errors
-
-
-def file_system_without_exchange_and_links(library):
-    with Machine() as m:
-        def pull(key, check):
-            words = m.ctl_words("pull", "--check", check, key, os.path.basename(key))
-            return pull_with_fault(library, words, m.home, 0, PLAIN_FILE_SYSTEM="1")
-        for old, new in (None, b"1"), (b"1", b"2"):
-            m.store({"f": new, "d": {"a": new, "same": b"0"}})
-            assert pull("/web/f", "false").returncode == pull("/web/d", "false").returncode == 6
-            assert content(m.home / "f") == content(m.home / "d/a") == old
-            assert pull("/web/f", "true").stderr == "" and ("one by one" in pull("/web/d", "true").stderr) == bool(old)
-            assert content(m.home / "f") == new and content(m.home / "d") == {"a": new, "same": b"0"}
-
-
 def tree_of(version):
     """Versions differ in every value, and in one name."""
     return {"a": version, "d": {"b": version, version: version}}
@@ -92,7 +35,7 @@ def lines_of(version):
     return ["./a:" + version, "./d/b:" + version, "./d/%s:%s" % (version, version)]
 
 
-def every_reload_sees_one_pushed_tree(library):
+def test_every_reload_sees_one_pushed_tree(library):
     """Two clients push and members die. One pull is killed at each step, and another one watches."""
     with Cluster(3, member=Machine) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
         cluster.start()
@@ -155,9 +98,65 @@ def every_reload_sees_one_pushed_tree(library):
             assert lines == lines_of(lines[0].partition(":")[2]), lines
 
 
+def test_refused_content_is_undone_without_a_server(library):
+    no_server = [os.environ["COPSE"], *PATIENT, "--endpoints", free_url(), "pull", "/web", "dest"]
+    tree, other = {"a": b"old", "b": b"old", "c": b"same"}, {"a": b"bad", "b": {"d": b"bad"}, "c": b"same"}
+    for old, bad, *options in (None, b"bad"), (b"old", b"bad"), ({"a": b"old"}, {"b": b"bad"}), (tree, other, "--in-place"):
+        with Machine() as m:
+            if old:
+                m.store(old)
+                m.pull(*RELOAD)
+            m.replace(bad)
+            words = m.ctl_words("pull", *options, "--check", "false", *RELOAD, "/web", "dest")
+            m.ctl("pull", *options, "--check", "false", "/web", "dest", status=6)  # so that all later rounds have the same steps
+            seen = []
+            for step in itertools.count(1):
+                done = pull_with_fault(library, words, m.home, step)
+                seen.append(content(m.dest))
+                assert forks.run(no_server, environment(), str(m.home)).returncode == 2
+                assert (options or seen[-1] in (old, bad)) and content(m.dest) == old, done
+                if done.returncode != -signal.SIGKILL:
+                    break
+            m.replace(old or b"first")
+            m.pull(*RELOAD)
+            assert done.returncode == 6 and bad in seen and m.reloads() == 1, (done, seen)
+
+
+def test_no_reload_is_forgotten(library):
+    for error, is_dir, *how in ((0, False, "--check", "true {}"), (errno.ENOSPC, False, "--check", "true"), (errno.EIO, True, "--check", "true"),
+                                (0, True, "--in-place")):
+        with Machine() as m:
+            errors = ""
+            for step in itertools.count(1):
+                old, new = content(m.dest), {str(step): b"x"} if is_dir else b"%d" % step
+                options = *how, "--reload", "echo %d >reloaded" % step
+                m.replace(new)
+                done = pull_with_fault(library, m.ctl_words("pull", *options, "/web", "dest"), m.home, step, error)
+                errors += done.stderr
+                assert content(m.dest) in (old, new) or "--in-place" in how and content(m.dest) == {**old, **new}, done
+                if "step: " not in done.stderr:
+                    break
+                assert done.returncode == (1 if error else -signal.SIGKILL) or "step: linkat" in done.stderr, done
+                m.pull(*options)
+                assert content(m.dest) == new and content(m.home / "reloaded") == b"%d\n" % step, done
+            assert "step: renameat2" in errors
+
+
+def test_file_system_without_exchange_and_links(library):
+    with Machine() as m:
+        def pull(key, check):
+            words = m.ctl_words("pull", "--check", check, key, os.path.basename(key))
+            return pull_with_fault(library, words, m.home, 0, PLAIN_FILE_SYSTEM="1")
+        for old, new in (None, b"1"), (b"1", b"2"):
+            m.store({"f": new, "d": {"a": new, "same": b"0"}})
+            assert pull("/web/f", "false").returncode == pull("/web/d", "false").returncode == 6
+            assert content(m.home / "f") == content(m.home / "d/a") == old
+            assert pull("/web/f", "true").stderr == "" and ("one by one" in pull("/web/d", "true").stderr) == bool(old)
+            assert content(m.home / "f") == new and content(m.home / "d") == {"a": new, "same": b"0"}
+
+
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as scratch:
         built, source = scratch + "/fail_at_step.so", os.path.join(os.path.dirname(__file__), "fail_at_step.c")
         subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", built, source], check=True)
-        sys.exit(run([every_reload_sees_one_pushed_tree, refused_content_is_undone_without_a_server, no_reload_is_forgotten,
-                      file_system_without_exchange_and_links], sys.argv[1:], jobs=4, args=[built]))
+        sys.exit(run(jobs=4, args=[built]))

@@ -24,52 +24,43 @@ http {
 """
 
 
-def edit_during_the_bake_is_no_part_of_the_way_back():
+def test_bad_change_that_arrives_at_boot_is_not_kept():
+    """The service is down when the change comes. One failed run before the change looks the same."""
     with Service() as m:
-        m.store("good,")
+        m.settle("good,")
         (m.home / "sick").touch()
-        with m.watch(*SERVICE, *SHORT, *REPORT):
-            m.becomes("baking")
-            m.dest.write_text("edited,")
-            (m.home / "sick").unlink()
-            wait_for(lambda: m.report()["index"], "the bake does not pass")
-            m.store("bad,")
+        m.store("bad,")
+        with m.watch(*SERVICE, "--reload", SERVICE[1] + "; rm -f sick", *SHORT, *REPORT):
             m.becomes("failed", REFUSED)
             assert m.loads() == "good,bad,good,bad,good,"
 
 
-def files_that_were_put_back_by_hand_are_reloaded():
+def test_slow_service_gets_its_change_and_a_hint():
+    """After each reload, the first four runs fail."""
+    slow = "--reload", SERVICE[1] + "; : >runs", "--health", "echo >>runs; test $(wc -l <runs) -gt 4", "--bake", "3"
     with Service() as m:
         m.settle("good,")
-        with m.watch(*SERVICE, "--health", "test ! -e judge || ! grep -q bad loaded", *LONG, *REPORT):
-            m.becomes("baking", read=m.store("bad,"))
-            m.dest.write_text("good,")
-            (m.home / "judge").touch()
-            m.becomes("failed", WENT_BACK)
-            assert m.loads() == "good,bad,good,"
+        (m.home / "runs").write_text("\n" * 4)
+        with m.watch(*slow, *REPORT) as pull:
+            m.becomes("current", index=m.store("new,"))
+            assert m.loads() == "good,new,good,new," and "s to pass, so try --grace " in pull.text()
 
 
-def going_back_restores_modes_and_owners():
-    def rights():
-        return {str(p.relative_to(m.dest)): (p.stat().st_mode & 0o7777, p.stat().st_uid, p.stat().st_gid) for p in m.dest.rglob("*")}
-    service = "--health", "! grep -qs bad dest/conf", *SHORT
-    good = {"conf": b"good", "private": {"password": bytes(range(256))}}
+def test_current_means_healthy_now():
     with Service() as m:
-        m.store(good)
-        m.pull(*service)
-        (m.dest / "private/password").chmod(0o600)
-        (m.dest / "private").chmod(0o750)
-        if os.geteuid() == 0:
-            os.chown(m.dest / "private/password", 1234, 5678)
-        before = rights()
-        m.replace({"conf": "bad"})
-        assert WENT_BACK in m.pull(*service, "--reload", "! grep -q bad dest/conf || chmod 666 dest/conf", status=6).stderr
-        assert content(m.dest) == good and rights() == before
-        m.pull(*service, "--mode", "password=640", status=6)
-        assert content(m.dest) == good and rights() == {**before, "private/password": (0o640, *before["private/password"][1:])}
+        index = m.settle("good,")
+        with m.watch(*SERVICE, *SHORT, *REPORT, "--heartbeat", "200ms") as pull:
+            m.becomes("current", heartbeat=0.2)
+            (m.home / "sick").touch()
+            report = m.becomes("unhealthy", "health ended with 1", index=index)
+            assert report["unhealthy"]["reason"] == "health ended with 1" and report["unhealthy"]["since"] > 1e9
+            assert report["fails_since"] >= index
+            pull.says("Error:  dest: health ended with 1")
+            (m.home / "sick").unlink()
+            assert not {"unhealthy", "fails_since"} & set(m.becomes("current")) and m.loads() == "good,"
 
 
-def retired_backend_does_not_block_the_way_back():
+def test_retired_backend_does_not_block_the_way_back():
     """nginx -t refuses a backend whose file is gone, as it refuses a name that no longer resolves."""
     if not all(map(shutil.which, ("nginx", "jq", "curl"))):
         raise Skipped("nginx, jq or curl is not installed")
@@ -104,7 +95,41 @@ def retired_backend_does_not_block_the_way_back():
                 serves(200, "new")
 
 
-def newest_live_data_outlast_a_restart_without_servers():
+def test_edit_during_the_bake_is_no_part_of_the_way_back():
+    with Service() as m:
+        m.store("good,")
+        (m.home / "sick").touch()
+        with m.watch(*SERVICE, *SHORT, *REPORT):
+            m.becomes("baking")
+            m.dest.write_text("edited,")
+            (m.home / "sick").unlink()
+            wait_for(lambda: m.report()["index"], "the bake does not pass")
+            m.store("bad,")
+            m.becomes("failed", REFUSED)
+            assert m.loads() == "good,bad,good,bad,good,"
+
+
+def test_going_back_restores_modes_and_owners():
+    def rights():
+        return {str(p.relative_to(m.dest)): (p.stat().st_mode & 0o7777, p.stat().st_uid, p.stat().st_gid) for p in m.dest.rglob("*")}
+    service = "--health", "! grep -qs bad dest/conf", *SHORT
+    good = {"conf": b"good", "private": {"password": bytes(range(256))}}
+    with Service() as m:
+        m.store(good)
+        m.pull(*service)
+        (m.dest / "private/password").chmod(0o600)
+        (m.dest / "private").chmod(0o750)
+        if os.geteuid() == 0:
+            os.chown(m.dest / "private/password", 1234, 5678)
+        before = rights()
+        m.replace({"conf": "bad"})
+        assert WENT_BACK in m.pull(*service, "--reload", "! grep -q bad dest/conf || chmod 666 dest/conf", status=6).stderr
+        assert content(m.dest) == good and rights() == before
+        m.pull(*service, "--mode", "password=640", status=6)
+        assert content(m.dest) == good and rights() == {**before, "private/password": (0o640, *before["private/password"][1:])}
+
+
+def test_newest_live_data_outlast_a_restart_without_servers():
     with Service() as m:
         m.store({"a": "1"}, "/pool")
         m.settle({"v": "good"}, *LIVE)
@@ -119,7 +144,7 @@ def newest_live_data_outlast_a_restart_without_servers():
             wait_for(lambda: content(m.home / "loaded") == b"v:good,pool:a:2\n", "it does not go back with the newest live data")
 
 
-def saved_files_return_when_a_local_template_is_to_blame():
+def test_saved_files_return_when_a_local_template_is_to_blame():
     template = "--render", "cat template; tr -dc 0-9"
     with Service() as m:
         (m.home / "template").write_text("good")
@@ -135,18 +160,7 @@ def saved_files_return_when_a_local_template_is_to_blame():
             assert content(m.dest) == b"mended2"
 
 
-def local_template_is_found_out_although_live_data_have_changed():
-    template = "--live", "pool=/pool", "--render", "cat template; tr -dc 0-9"
-    with Service() as m:
-        (m.home / "template").write_text("good")
-        m.store({"a": "1"}, "/pool")
-        m.settle({"v": "1"}, *template)
-        (m.home / "template").write_text("bad")
-        m.store({"a": "2"}, "/pool")
-        assert "get no live data" in m.pull(*SERVICE, *SHORT, *template, status=6).stderr and m.loads() == "good11bad12good11"
-
-
-def whole_tree_can_be_a_way_back():
+def test_whole_tree_can_be_a_way_back():
     with Service() as m:
         def pull(status):
             m.ctl("pull", "--health", "! grep -qs bad dest/web/v", *SHORT, "/", "dest", status=status)
@@ -157,43 +171,7 @@ def whole_tree_can_be_a_way_back():
         assert content(m.dest) == {"web": {"v": b"good"}}
 
 
-def bad_change_that_arrives_at_boot_is_not_kept():
-    """The service is down when the change comes. One failed run before the change looks the same."""
-    with Service() as m:
-        m.settle("good,")
-        (m.home / "sick").touch()
-        m.store("bad,")
-        with m.watch(*SERVICE, "--reload", SERVICE[1] + "; rm -f sick", *SHORT, *REPORT):
-            m.becomes("failed", REFUSED)
-            assert m.loads() == "good,bad,good,bad,good,"
-
-
-def slow_service_gets_its_change_and_a_hint():
-    """After each reload, the first four runs fail."""
-    slow = "--reload", SERVICE[1] + "; : >runs", "--health", "echo >>runs; test $(wc -l <runs) -gt 4", "--bake", "3"
-    with Service() as m:
-        m.settle("good,")
-        (m.home / "runs").write_text("\n" * 4)
-        with m.watch(*slow, *REPORT) as pull:
-            m.becomes("current", index=m.store("new,"))
-            assert m.loads() == "good,new,good,new," and "s to pass, so try --grace " in pull.text()
-
-
-def current_means_healthy_now():
-    with Service() as m:
-        index = m.settle("good,")
-        with m.watch(*SERVICE, *SHORT, *REPORT, "--heartbeat", "200ms") as pull:
-            m.becomes("current", heartbeat=0.2)
-            (m.home / "sick").touch()
-            report = m.becomes("unhealthy", "health ended with 1", index=index)
-            assert report["unhealthy"]["reason"] == "health ended with 1" and report["unhealthy"]["since"] > 1e9
-            assert report["fails_since"] >= index
-            pull.says("Error:  dest: health ended with 1")
-            (m.home / "sick").unlink()
-            assert not {"unhealthy", "fails_since"} & set(m.becomes("current")) and m.loads() == "good,"
-
-
-def stop_during_a_reload_blames_no_version():
+def test_stop_during_a_reload_blames_no_version():
     with Service() as m:
         m.settle("good,")
         options = *SERVICE, "--reload", SERVICE[1] + "; ! grep -q bad dest || test -e go || sleep 600", *SHORT, *REPORT
@@ -207,7 +185,7 @@ def stop_during_a_reload_blames_no_version():
             assert m.loads() == "good," + "bad,good," * 3
 
 
-def deleted_files_return_at_a_start_without_servers():
+def test_deleted_files_return_at_a_start_without_servers():
     with Service() as m:
         m.settle("good,")
         m.stop()
@@ -216,7 +194,7 @@ def deleted_files_return_at_a_start_without_servers():
         assert content(m.dest) == b"good,"
 
 
-def empty_live_input_is_not_the_fault_of_a_trial():
+def test_empty_live_input_is_not_the_fault_of_a_trial():
     with Service() as m:
         m.store({"web": {"v": "1"}, "pool": {"a": "1"}}, "")
         with m.watch(*SERVICE, *SHORT, *REPORT, *LIVE):
@@ -229,20 +207,34 @@ def empty_live_input_is_not_the_fault_of_a_trial():
             assert "the live input is empty" in text and "failed" not in text.splitlines()[0], text
 
 
-def failed_check_names_an_empty_live_input():
+def test_files_that_were_put_back_by_hand_are_reloaded():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*SERVICE, "--health", "test ! -e judge || ! grep -q bad loaded", *LONG, *REPORT):
+            m.becomes("baking", read=m.store("bad,"))
+            m.dest.write_text("good,")
+            (m.home / "judge").touch()
+            m.becomes("failed", WENT_BACK)
+            assert m.loads() == "good,bad,good,"
+
+
+def test_local_template_is_found_out_although_live_data_have_changed():
+    template = "--live", "pool=/pool", "--render", "cat template; tr -dc 0-9"
+    with Service() as m:
+        (m.home / "template").write_text("good")
+        m.store({"a": "1"}, "/pool")
+        m.settle({"v": "1"}, *template)
+        (m.home / "template").write_text("bad")
+        m.store({"a": "2"}, "/pool")
+        assert "get no live data" in m.pull(*SERVICE, *SHORT, *template, status=6).stderr and m.loads() == "good11bad12good11"
+
+
+def test_failed_check_names_an_empty_live_input():
     with Service() as m:
         m.store({"v": "1"})
         done = m.pull(*LIVE, "--optional", "/pool", "--check", "grep -q pool:. {}", status=6)
         assert 'check ended with 1; "/pool": the live input is empty' in done.stderr
 
 
-TESTS = [bad_change_that_arrives_at_boot_is_not_kept, slow_service_gets_its_change_and_a_hint, current_means_healthy_now,
-         retired_backend_does_not_block_the_way_back, edit_during_the_bake_is_no_part_of_the_way_back,
-         going_back_restores_modes_and_owners, newest_live_data_outlast_a_restart_without_servers,
-         saved_files_return_when_a_local_template_is_to_blame, whole_tree_can_be_a_way_back, stop_during_a_reload_blames_no_version,
-         deleted_files_return_at_a_start_without_servers, empty_live_input_is_not_the_fault_of_a_trial,
-         files_that_were_put_back_by_hand_are_reloaded, local_template_is_found_out_although_live_data_have_changed,
-         failed_check_names_an_empty_live_input]
-
 if __name__ == "__main__":
-    sys.exit(run(TESTS, sys.argv[1:], jobs=8))
+    sys.exit(run(jobs=8))

@@ -16,25 +16,15 @@ from system.pull.machine import REPORT, content
 from system.pull.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
 
 
-def bad_change_is_refused_until_an_input_changes_or_sighup_comes():
+def test_slow_run_has_failed():
     with Service() as m:
-        good = m.settle("good,")
-        with m.watch(*SERVICE, *SHORT, *REPORT) as pull:
-            bad = m.store("bad,")
-            m.becomes("failed", REFUSED, index=good, refused=bad)
-            assert m.loads() == "good,bad,good,bad,good," and content(m.dest) == b"good," and "probed" not in json.dumps(m.report())
-        m.ask("DELETE", "/v2/keys/status/m")
-        assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr
-        with m.watch(*SERVICE, *SHORT, *REPORT, "--report-output") as pull:
-            m.becomes("failed", REFUSED, refused=bad)
-            assert m.loads().count("bad") == 2
-            pull.send_signal(signal.SIGHUP)
-            m.becomes("failed", "health ended with 1: probed; went back, and refuses")
-            assert m.loads() == "good," + "bad,good," * 4
-            m.becomes("current", index=m.store("fixed,"))
+        m.settle("good,")
+        m.store("slow,")
+        assert "5 s" in m.pull(*SERVICE, "--health", "grep -q good loaded || sleep 600", *SHORT, status=6).stderr
+        assert m.loads() == "good,slow,good,"
 
 
-def three_failures_end_a_bake_in_a_row_or_not():
+def test_three_failures_end_a_bake_in_a_row_or_not():
     with Service() as m:
         m.settle("good,")
         m.store("flaky,")
@@ -44,53 +34,7 @@ def three_failures_end_a_bake_in_a_row_or_not():
         assert content(m.home / "runs") == b"\n" * 5 and m.loads() == "good,flaky,good,"
 
 
-def slow_run_has_failed():
-    with Service() as m:
-        m.settle("good,")
-        m.store("slow,")
-        assert "5 s" in m.pull(*SERVICE, "--health", "grep -q good loaded || sleep 600", *SHORT, status=6).stderr
-        assert m.loads() == "good,slow,good,"
-
-
-def grace_comes_first_and_a_change_does_not_wait_for_it():
-    with Service() as m:
-        good = m.settle("good,")
-        with m.watch(*SERVICE, "--grace", "1h", *REPORT):
-            m.becomes("baking", index=good, read=m.store("one,"))
-            wait_for(lambda: m.loads() == "good,one,", "no reload")
-            probes = m.probes()
-            m.store("two,")
-            wait_for(lambda: m.loads() == "good,one,two,", "the change waits")
-            assert m.probes() == probes and m.report()["index"] == good
-
-
-def baking_is_reported_only_once_the_change_is_in_place():
-    with Service() as m:
-        m.settle("good,")
-        with m.watch(*SERVICE, "--reload", SERVICE[1] + "; while test -e hold; do sleep 0.1; done", "--command-timeout", "0",
-                     "--grace", "1h", *REPORT):
-            wait_for(lambda: m.report().get("heartbeat"), "the watching pull does not report")
-            before = m.becomes("current")
-            (m.home / "hold").touch()
-            index = m.store("new,")
-            wait_for(lambda: m.loads() == "good,new,", "no reload")
-            during_reload = m.report()
-            (m.home / "hold").unlink()
-            assert during_reload == before, "the health check before the change counts as a bake"
-            m.becomes("baking", read=index)
-
-
-def single_pull_makes_the_second_attempt_in_its_next_run():
-    with Service() as m:
-        m.settle("good,")
-        m.store("bad,")
-        assert "went back, and the next pull tries" in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,"
-        for _ in range(2):
-            assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,bad,good,"
-        m.pull(*SERVICE, *SHORT, "--health", "true")  # another option forgets the refusal
-
-
-def innocent_change_is_retried_only_while_health_passes():
+def test_innocent_change_is_retried_only_while_health_passes():
     with Service() as m:
         m.settle("good,")
         with m.watch(*SERVICE, "--reload", SERVICE[1] + " && { test -e once || touch once sick; }", *SHORT, *REPORT):
@@ -104,23 +48,7 @@ def innocent_change_is_retried_only_while_health_passes():
             assert m.loads() == "good,new,good,new,"
 
 
-def reload_that_fails_once_gets_a_second_attempt():
-    with Service() as m:
-        m.settle("good,")
-        with m.watch(*SERVICE, "--reload", "{ test -e once || ! touch once; } && " + SERVICE[1], *SHORT, *REPORT) as pull:
-            m.becomes("current", index=m.store("new,"))
-            assert m.loads() == "good,good,new," and "reload ended with 1; went back" in pull.text()
-
-
-def content_that_breaks_the_reload_is_refused():
-    with Service() as m:
-        good = m.settle("good,")
-        with m.watch(*SERVICE, "--reload", SERVICE[1] + " && grep -q good dest", *SHORT, *REPORT):
-            m.becomes("failed", "reload ended with 1; went back, and refuses", index=good, refused=m.store("new,"))
-            assert m.loads() == "good,new,good,new,good,"
-
-
-def single_pull_on_a_sick_machine_tries_each_version_once():
+def test_single_pull_on_a_sick_machine_tries_each_version_once():
     with Service() as m:
         good = m.settle("good,")
         (m.home / "sick").touch()
@@ -135,7 +63,7 @@ def single_pull_on_a_sick_machine_tries_each_version_once():
             assert m.loads() == "good,new,good,new,"
 
 
-def password_that_comes_early_gets_another_turn():
+def test_password_that_comes_early_gets_another_turn():
     with Service() as m:
         m.settle("old,")
         (m.home / "password").write_text("old,")
@@ -151,7 +79,7 @@ def password_that_comes_early_gets_another_turn():
             wait_for(accepts, "the new version does not pass")
 
 
-def two_pulls_with_one_report_notice_it():
+def test_two_pulls_with_one_report_notice_it():
     for rights in ["/web", "/status/m"], ["/web"]:
         with Service() as m:
             m.store("one")
@@ -171,22 +99,7 @@ def two_pulls_with_one_report_notice_it():
                 assert "two_writers" not in m.becomes("current")
 
 
-def trouble_with_the_directory_for_templates_blames_no_change():
-    with Service() as m:
-        m.store({"web": {"v": "1"}, "template": "text"}, "")
-        scratch = m.home / "scratch"
-        scratch.mkdir()
-        with m.watch("--template", "/template", "--render", "! grep -q bad && echo fine", *REPORT, env=environment(TMPDIR=str(scratch))):
-            m.becomes("current", template="/template")
-            scratch.rmdir()
-            m.store({"v": "2"})
-            m.becomes("failed", "need a writable $TMPDIR", blames_change=False)
-            scratch.mkdir()
-            m.store({"v": "bad"})
-            m.becomes("failed", "render ended with 1", blames_change=True)
-
-
-def state_that_cannot_be_written_is_named():
+def test_state_that_cannot_be_written_is_named():
     with Service() as m:
         m.settle("good,")
         state = m.home.resolve() / ".dest.copse"
@@ -202,7 +115,60 @@ def state_that_cannot_be_written_is_named():
         assert m.loads() == "good,"
 
 
-def first_version_stays_until_it_passes():
+def test_trouble_with_the_directory_for_templates_blames_no_change():
+    with Service() as m:
+        m.store({"web": {"v": "1"}, "template": "text"}, "")
+        scratch = m.home / "scratch"
+        scratch.mkdir()
+        with m.watch("--template", "/template", "--render", "! grep -q bad && echo fine", *REPORT, env=environment(TMPDIR=str(scratch))):
+            m.becomes("current", template="/template")
+            scratch.rmdir()
+            m.store({"v": "2"})
+            m.becomes("failed", "need a writable $TMPDIR", blames_change=False)
+            scratch.mkdir()
+            m.store({"v": "bad"})
+            m.becomes("failed", "render ended with 1", blames_change=True)
+
+
+def test_bad_change_is_refused_until_an_input_changes_or_sighup_comes():
+    with Service() as m:
+        good = m.settle("good,")
+        with m.watch(*SERVICE, *SHORT, *REPORT) as pull:
+            bad = m.store("bad,")
+            m.becomes("failed", REFUSED, index=good, refused=bad)
+            assert m.loads() == "good,bad,good,bad,good," and content(m.dest) == b"good," and "probed" not in json.dumps(m.report())
+        m.ask("DELETE", "/v2/keys/status/m")
+        assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr
+        with m.watch(*SERVICE, *SHORT, *REPORT, "--report-output") as pull:
+            m.becomes("failed", REFUSED, refused=bad)
+            assert m.loads().count("bad") == 2
+            pull.send_signal(signal.SIGHUP)
+            m.becomes("failed", "health ended with 1: probed; went back, and refuses")
+            assert m.loads() == "good," + "bad,good," * 4
+            m.becomes("current", index=m.store("fixed,"))
+
+
+def test_grace_comes_first_and_a_change_does_not_wait_for_it():
+    with Service() as m:
+        good = m.settle("good,")
+        with m.watch(*SERVICE, "--grace", "1h", *REPORT):
+            m.becomes("baking", index=good, read=m.store("one,"))
+            wait_for(lambda: m.loads() == "good,one,", "no reload")
+            probes = m.probes()
+            m.store("two,")
+            wait_for(lambda: m.loads() == "good,one,two,", "the change waits")
+            assert m.probes() == probes and m.report()["index"] == good
+
+
+def test_reload_that_fails_once_gets_a_second_attempt():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*SERVICE, "--reload", "{ test -e once || ! touch once; } && " + SERVICE[1], *SHORT, *REPORT) as pull:
+            m.becomes("current", index=m.store("new,"))
+            assert m.loads() == "good,good,new," and "reload ended with 1; went back" in pull.text()
+
+
+def test_first_version_stays_until_it_passes():
     with Service() as m:
         (m.home / "sick").touch()
         index = m.store("first,")
@@ -213,15 +179,7 @@ def first_version_stays_until_it_passes():
             assert m.loads() == "first,"
 
 
-def fix_for_a_sick_machine_is_no_failure():
-    with Service() as m:
-        m.store("fix,")
-        with m.watch(*SERVICE, "--health", "echo >>probes; grep -qs fix loaded", *LONG, *REPORT) as pull:
-            wait_for(lambda: m.probes() > 2, "no bake")
-            assert m.becomes("baking")["error"] == "" and "Error" not in pull.text()
-
-
-def files_from_before_the_first_round_are_a_way_back():
+def test_files_from_before_the_first_round_are_a_way_back():
     with Service() as m:
         m.dest.write_bytes(b"by hand\xff,")
         m.store("bad,")
@@ -233,7 +191,7 @@ def files_from_before_the_first_round_are_a_way_back():
         assert content(m.dest) is None
 
 
-def live_change_restarts_no_bake_and_lifts_no_refusal():
+def test_live_change_restarts_no_bake_and_lifts_no_refusal():
     live = "--live", "pool=/pool", "--render", "tr -d ' \n\"{}'; echo"
     with Service() as m:
         m.store({"a": "1"}, "/pool")
@@ -254,7 +212,7 @@ def live_change_restarts_no_bake_and_lifts_no_refusal():
             assert m.loads().count("bad") == 2
 
 
-def killed_during_the_bake_it_goes_back_without_a_server():
+def test_killed_during_the_bake_it_goes_back_without_a_server():
     with Service() as m:
         m.settle("good,")
         m.store("bad,")
@@ -266,23 +224,7 @@ def killed_during_the_bake_it_goes_back_without_a_server():
             wait_for(lambda: m.loads() == "good,bad,good,", "it does not go back")
 
 
-def edit_does_not_replace_a_lost_record():
-    with Service() as m:
-        m.settle("good,")
-        m.store("next,")
-        with m.watch(*SERVICE, "--grace", "1h") as pull:
-            pull.says("baking")
-        state = m.home / ".dest.copse"
-        way_back = content(state / "way-back")
-        (state / "candidate").unlink()
-        m.dest.write_text("by hand,")
-        m.stop()
-        with m.watch(*SERVICE, "--health", "echo >>runs", "--bake", "0"):
-            wait_for(lambda: len(content(m.home / "runs") or b"") > 1, "it does not bake again")
-        assert content(state / "way-back") == way_back
-
-
-def killed_during_the_reload_it_begins_again():
+def test_killed_during_the_reload_it_begins_again():
     with Service() as m:
         m.settle("good,")
         m.store("bad,")
@@ -291,7 +233,7 @@ def killed_during_the_reload_it_begins_again():
         assert WENT_BACK in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,good,bad,good,"
 
 
-def without_health_nothing_is_kept_and_damage_is_no_obstacle():
+def test_without_health_nothing_is_kept_and_damage_is_no_obstacle():
     with Service() as m:
         state = m.home / ".dest.copse"
         m.store("plain,")
@@ -308,18 +250,7 @@ def without_health_nothing_is_kept_and_damage_is_no_obstacle():
         assert content(m.dest) == b"bad," and "way-back" not in content(state)
 
 
-def removed_state_gets_a_new_way_back():
-    with Service() as m:
-        m.store("good,")
-        with m.watch(*SERVICE, *SHORT, *REPORT):
-            m.becomes("current")
-            shutil.rmtree(m.home / ".dest.copse")
-            m.store("bad,")
-            m.becomes("failed", REFUSED)
-            assert m.loads() == "good,bad,good,bad,good,"
-
-
-def heartbeat_sees_edits_and_a_stop_is_reported():
+def test_heartbeat_sees_edits_and_a_stop_is_reported():
     with Service() as m:
         index = m.store("one")
         with m.watch(*REPORT, "--heartbeat", "100ms") as pull:
@@ -344,7 +275,7 @@ def heartbeat_sees_edits_and_a_stop_is_reported():
             assert m.report("/status/other")["error"] and pull.poll() is None
 
 
-def switched_link_moves_the_destination():
+def test_switched_link_moves_the_destination():
     with Service() as m:
         for name in "r1", "r2":
             (m.home / name).mkdir()
@@ -358,7 +289,7 @@ def switched_link_moves_the_destination():
             assert (content(m.home / "r1/dest"), content(m.home / "r2/dest")) == (b"one", b"two")
 
 
-def hangup_of_a_terminal_ends_it():
+def test_hangup_of_a_terminal_ends_it():
     with Service() as m:
         m.store("one")
         outer, inner = pty.openpty()
@@ -376,7 +307,7 @@ def hangup_of_a_terminal_ends_it():
                 os.close(inner)
 
 
-def settings_come_from_a_file():
+def test_settings_come_from_a_file():
     with Service() as m:
         def write(text):
             (m.home / "web.yaml").write_text(text, newline="")
@@ -419,7 +350,7 @@ def settings_come_from_a_file():
             wait_for(lambda: content(m.home / "other") == b"a=2\nb=2\n", "the new settings are not read")
 
 
-def wrong_options():
+def test_wrong_options():
     with Service() as m:
         for *options, message in (("--grace", "1", "needs --health"), ("--heartbeat", "1", "needs --watch"), ("--health", "", "is empty"),
                                   ("--report-output", "needs --report"), ("--watch", "--heartbeat", "99ms", "at least 100ms"),
@@ -428,18 +359,74 @@ def wrong_options():
         assert "needs a file" in m.ctl("pull", "--format", "json", "--health", "true", "/web", "-", status=1).stderr
 
 
-TESTS = [slow_run_has_failed, three_failures_end_a_bake_in_a_row_or_not, innocent_change_is_retried_only_while_health_passes,
-         single_pull_on_a_sick_machine_tries_each_version_once, password_that_comes_early_gets_another_turn,
-         two_pulls_with_one_report_notice_it, state_that_cannot_be_written_is_named,
-         trouble_with_the_directory_for_templates_blames_no_change, bad_change_is_refused_until_an_input_changes_or_sighup_comes,
-         grace_comes_first_and_a_change_does_not_wait_for_it, reload_that_fails_once_gets_a_second_attempt, first_version_stays_until_it_passes,
-         files_from_before_the_first_round_are_a_way_back, live_change_restarts_no_bake_and_lifts_no_refusal,
-         killed_during_the_bake_it_goes_back_without_a_server, killed_during_the_reload_it_begins_again,
-         without_health_nothing_is_kept_and_damage_is_no_obstacle, heartbeat_sees_edits_and_a_stop_is_reported,
-         switched_link_moves_the_destination, hangup_of_a_terminal_ends_it, settings_come_from_a_file, wrong_options,
-         removed_state_gets_a_new_way_back, edit_does_not_replace_a_lost_record, fix_for_a_sick_machine_is_no_failure,
-         content_that_breaks_the_reload_is_refused, single_pull_makes_the_second_attempt_in_its_next_run,
-         baking_is_reported_only_once_the_change_is_in_place]
+def test_removed_state_gets_a_new_way_back():
+    with Service() as m:
+        m.store("good,")
+        with m.watch(*SERVICE, *SHORT, *REPORT):
+            m.becomes("current")
+            shutil.rmtree(m.home / ".dest.copse")
+            m.store("bad,")
+            m.becomes("failed", REFUSED)
+            assert m.loads() == "good,bad,good,bad,good,"
+
+
+def test_edit_does_not_replace_a_lost_record():
+    with Service() as m:
+        m.settle("good,")
+        m.store("next,")
+        with m.watch(*SERVICE, "--grace", "1h") as pull:
+            pull.says("baking")
+        state = m.home / ".dest.copse"
+        way_back = content(state / "way-back")
+        (state / "candidate").unlink()
+        m.dest.write_text("by hand,")
+        m.stop()
+        with m.watch(*SERVICE, "--health", "echo >>runs", "--bake", "0"):
+            wait_for(lambda: len(content(m.home / "runs") or b"") > 1, "it does not bake again")
+        assert content(state / "way-back") == way_back
+
+
+def test_fix_for_a_sick_machine_is_no_failure():
+    with Service() as m:
+        m.store("fix,")
+        with m.watch(*SERVICE, "--health", "echo >>probes; grep -qs fix loaded", *LONG, *REPORT) as pull:
+            wait_for(lambda: m.probes() > 2, "no bake")
+            assert m.becomes("baking")["error"] == "" and "Error" not in pull.text()
+
+
+def test_content_that_breaks_the_reload_is_refused():
+    with Service() as m:
+        good = m.settle("good,")
+        with m.watch(*SERVICE, "--reload", SERVICE[1] + " && grep -q good dest", *SHORT, *REPORT):
+            m.becomes("failed", "reload ended with 1; went back, and refuses", index=good, refused=m.store("new,"))
+            assert m.loads() == "good,new,good,new,good,"
+
+
+def test_single_pull_makes_the_second_attempt_in_its_next_run():
+    with Service() as m:
+        m.settle("good,")
+        m.store("bad,")
+        assert "went back, and the next pull tries" in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,"
+        for _ in range(2):
+            assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,bad,good,"
+        m.pull(*SERVICE, *SHORT, "--health", "true")  # another option forgets the refusal
+
+
+def test_baking_is_reported_only_once_the_change_is_in_place():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*SERVICE, "--reload", SERVICE[1] + "; while test -e hold; do sleep 0.1; done", "--command-timeout", "0",
+                     "--grace", "1h", *REPORT):
+            wait_for(lambda: m.report().get("heartbeat"), "the watching pull does not report")
+            before = m.becomes("current")
+            (m.home / "hold").touch()
+            index = m.store("new,")
+            wait_for(lambda: m.loads() == "good,new,", "no reload")
+            during_reload = m.report()
+            (m.home / "hold").unlink()
+            assert during_reload == before, "the health check before the change counts as a bake"
+            m.becomes("baking", read=index)
+
 
 if __name__ == "__main__":
-    sys.exit(run(TESTS, sys.argv[1:], jobs=8))
+    sys.exit(run(jobs=8))

@@ -47,7 +47,7 @@ def all_report(m, names, **fields):
     wait_for(lambda: all(fields.items() <= m.report("/status/" + name).items() for name in names), "not all have %r" % fields)
 
 
-def one_machine_is_down_at_a_time():
+def test_one_machine_is_down_at_a_time():
     with Service() as m:
         m.store("good")
         with fleet(m, "abc"):
@@ -56,7 +56,38 @@ def one_machine_is_down_at_a_time():
             wait_for(lambda: m.get(LOCK[1]) is None, "the lock stays")
 
 
-def dead_holder_stops_the_change_until_its_pull_is_stopped():
+def test_new_cluster_is_waited_for_once():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*LOCK, *SERVICE, *SHORT, *REPORT) as pull:
+            m.becomes("current", index=m.store("new,"))
+            wait_for(lambda: m.get(LOCK[1]) is None, "the lock stays")
+            assert m.stop() == 0
+            shutil.rmtree(m.data)
+            m.start("--initial-cluster-token", "restored")
+            m.becomes("current", index=m.store("restored,"))
+            assert m.loads() == "good,new,restored," and pull.text().count("Going on with the cluster") == 1, pull.text()
+
+
+def test_frozen_member_and_lost_majority_are_no_failure():
+    with Cluster(3, member=Service) as cluster:
+        cluster.start()
+        m, *others = cluster.all
+        m.settle("good,")
+        with m.watch(*LOCK, *SERVICE, *SHORT, *REPORT) as pull:
+            with taken(m):
+                m.store("new,")
+                pull.says("waiting for the lock")
+                for other in others:
+                    other.signal(signal.SIGSTOP)
+                wait_for(lambda: not m.is_healthy(), "it does not notice the loss of the majority")
+                others[0].signal(signal.SIGCONT)
+            wait_for(lambda: m.loads() == "good,new,", "the change does not arrive")
+            others[1].signal(signal.SIGCONT)
+            assert "take the lock" not in pull.text(), pull.text()
+
+
+def test_dead_holder_stops_the_change_until_its_pull_is_stopped():
     with Service() as m:
         m.store("good")
         with m.watch(*LOCK, "--health", "test ! -e a.dead", "--reload", "grep -q good a || touch a.dead", *SHORT,
@@ -74,7 +105,30 @@ def dead_holder_stops_the_change_until_its_pull_is_stopped():
                 m.becomes("current", index=index)
 
 
-def next_pull_takes_the_lock_over():
+def test_holder_cannot_control_the_terminal():
+    with Service() as m:
+        m.settle("good,")
+        m.store("new,")
+        m.ctl("set", "--ttl", "600", LOCK[1], "a\x1b[2J")
+        with m.watch(*LOCK, *SERVICE, *SHORT) as waiter:
+            waiter.says(r'held by "a\x1b[2J"')
+
+
+def test_no_waiter_starves():
+    with Service() as m:
+        m.store({"web": {"v": "1"}, "pool": {"n": "0"}}, "")
+        with contextlib.ExitStack() as stack:
+            for name in "abcd":
+                stack.enter_context(m.watch(*LOCK, "--live", "pool=/pool", "--format", "json", "--grace", "100ms",
+                                            "--reload", "printf %s >>reloads" % name, dest=name))
+
+            def all_had_three():
+                m.store({"n": str(m.index())}, "/pool")
+                return all(m.loads().count(name) > 3 for name in "abcd")
+            wait_for(all_had_three, "a machine starves")
+
+
+def test_next_pull_takes_the_lock_over():
     with Service() as m:
         m.settle("good,")
         settings = m.home / "settings.yaml"
@@ -104,7 +158,7 @@ def next_pull_takes_the_lock_over():
         assert len(numbers) == 1 and m.loads() == "good,new,"
 
 
-def lock_of_another_holder_is_not_taken_over():
+def test_lock_of_another_holder_is_not_taken_over():
     with Service() as m:
         m.settle("good,")
         with m.watch(*LOCK, *SERVICE, *LONG, *REPORT):
@@ -116,7 +170,7 @@ def lock_of_another_holder_is_not_taken_over():
             assert m.loads() == "good,new,"
 
 
-def waiter_sits_out_a_short_outage():
+def test_waiter_sits_out_a_short_outage():
     """Each run of the health command fails if it can remove a line from the file `outage`."""
     with Service() as m:
         m.settle("good,")
@@ -129,7 +183,7 @@ def waiter_sits_out_a_short_outage():
             assert m.loads() == "good,"
 
 
-def unhealthy_machine_takes_a_free_lock_for_one_attempt():
+def test_unhealthy_machine_takes_a_free_lock_for_one_attempt():
     with Service() as m:
         m.settle("good,")
         (m.home / "sick").touch()
@@ -141,30 +195,7 @@ def unhealthy_machine_takes_a_free_lock_for_one_attempt():
             wait_for(lambda: m.get(LOCK[1]) is None, "the lock stays")
 
 
-def holder_cannot_control_the_terminal():
-    with Service() as m:
-        m.settle("good,")
-        m.store("new,")
-        m.ctl("set", "--ttl", "600", LOCK[1], "a\x1b[2J")
-        with m.watch(*LOCK, *SERVICE, *SHORT) as waiter:
-            waiter.says(r'held by "a\x1b[2J"')
-
-
-def no_waiter_starves():
-    with Service() as m:
-        m.store({"web": {"v": "1"}, "pool": {"n": "0"}}, "")
-        with contextlib.ExitStack() as stack:
-            for name in "abcd":
-                stack.enter_context(m.watch(*LOCK, "--live", "pool=/pool", "--format", "json", "--grace", "100ms",
-                                            "--reload", "printf %s >>reloads" % name, dest=name))
-
-            def all_had_three():
-                m.store({"n": str(m.index())}, "/pool")
-                return all(m.loads().count(name) > 3 for name in "abcd")
-            wait_for(all_had_three, "a machine starves")
-
-
-def single_pull_waits_for_its_time_and_checks_first():
+def test_single_pull_waits_for_its_time_and_checks_first():
     with Service() as m:
         m.store("good,")
         with taken(m):
@@ -182,7 +213,7 @@ def single_pull_waits_for_its_time_and_checks_first():
         assert m.loads() == "good,new,next," and m.get(LOCK[1]) is None
 
 
-def nothing_waits_for_itself():
+def test_nothing_waits_for_itself():
     with Service() as m:
         m.settle("good,")
         m.store("one,")
@@ -199,52 +230,7 @@ def nothing_waits_for_itself():
         assert content(m.dest) == b"two,"
 
 
-def lock_outlasts_a_restart_of_the_server_and_returns_after_a_removal():
-    with Service() as m:
-        m.settle("good,")
-        with m.watch(*LOCK, *SERVICE, *LONG, *REPORT) as pull:
-            m.becomes("baking", read=m.store("new,"))
-            number = m.node(LOCK[1])["createdIndex"]
-            m.stop()
-            m.start()
-            assert m.node(LOCK[1])["createdIndex"] == number
-            m.ask("DELETE", "/v2/keys" + LOCK[1])
-            pull.says("the lock /locks/web has expired, or was removed")
-            m.has(LOCK[1], "/status/m")
-
-
-def frozen_member_and_lost_majority_are_no_failure():
-    with Cluster(3, member=Service) as cluster:
-        cluster.start()
-        m, *others = cluster.all
-        m.settle("good,")
-        with m.watch(*LOCK, *SERVICE, *SHORT, *REPORT) as pull:
-            with taken(m):
-                m.store("new,")
-                pull.says("waiting for the lock")
-                for other in others:
-                    other.signal(signal.SIGSTOP)
-                wait_for(lambda: not m.is_healthy(), "it does not notice the loss of the majority")
-                others[0].signal(signal.SIGCONT)
-            wait_for(lambda: m.loads() == "good,new,", "the change does not arrive")
-            others[1].signal(signal.SIGCONT)
-            assert "take the lock" not in pull.text(), pull.text()
-
-
-def new_cluster_is_waited_for_once():
-    with Service() as m:
-        m.settle("good,")
-        with m.watch(*LOCK, *SERVICE, *SHORT, *REPORT) as pull:
-            m.becomes("current", index=m.store("new,"))
-            wait_for(lambda: m.get(LOCK[1]) is None, "the lock stays")
-            assert m.stop() == 0
-            shutil.rmtree(m.data)
-            m.start("--initial-cluster-token", "restored")
-            m.becomes("current", index=m.store("restored,"))
-            assert m.loads() == "good,new,restored," and pull.text().count("Going on with the cluster") == 1, pull.text()
-
-
-def rights():
+def test_rights():
     with Service() as m:
         m.settle("good,")
         m.store("bad,")
@@ -262,7 +248,7 @@ def rights():
             m.becomes("failed", REFUSED)
 
 
-def wrong_options():
+def test_wrong_options():
     with Service() as m:
         for *options, message in (("--lock", "/web/lock", "must be outside /web"), ("--lock", "/", "a key of its own"),
                                   ("--lock", "/status", *REPORT, "a key of its own"), ("--lock", "", "is empty")):
@@ -273,12 +259,19 @@ def wrong_options():
         assert "needs a file" in m.ctl("pull", "--format", "json", *LOCK, "/web", "-", status=1).stderr
 
 
-TESTS = [one_machine_is_down_at_a_time, new_cluster_is_waited_for_once, frozen_member_and_lost_majority_are_no_failure,
-         dead_holder_stops_the_change_until_its_pull_is_stopped, holder_cannot_control_the_terminal, no_waiter_starves,
-         next_pull_takes_the_lock_over, lock_of_another_holder_is_not_taken_over, waiter_sits_out_a_short_outage,
-         unhealthy_machine_takes_a_free_lock_for_one_attempt,
-         single_pull_waits_for_its_time_and_checks_first, nothing_waits_for_itself, rights, wrong_options,
-         lock_outlasts_a_restart_of_the_server_and_returns_after_a_removal]
+def test_lock_outlasts_a_restart_of_the_server_and_returns_after_a_removal():
+    with Service() as m:
+        m.settle("good,")
+        with m.watch(*LOCK, *SERVICE, *LONG, *REPORT) as pull:
+            m.becomes("baking", read=m.store("new,"))
+            number = m.node(LOCK[1])["createdIndex"]
+            m.stop()
+            m.start()
+            assert m.node(LOCK[1])["createdIndex"] == number
+            m.ask("DELETE", "/v2/keys" + LOCK[1])
+            pull.says("the lock /locks/web has expired, or was removed")
+            m.has(LOCK[1], "/status/m")
+
 
 if __name__ == "__main__":
-    sys.exit(run(TESTS, sys.argv[1:], jobs=8))
+    sys.exit(run(jobs=8))

@@ -17,7 +17,37 @@ from system.pull.machine import RELOAD, REPORT, Machine, content
 AWKWARD = "a b\n'\"\\ $(touch x) `touch x` $HOME é\x1b[2J"
 
 
-def files_and_directories():
+def test_rollout_judges_reports():
+    def report(index, error="", key="/web"):
+        return json.dumps({"key": key, "index": index, "error": error})
+    with Machine() as m:
+        assert "no reports" in m.ctl("rollout", "/status", status=5).stderr
+        index = m.store({"a": "1"})
+        m.store({"a": report(index), "b": report(0), "c\n": report(1, "\x1b[2J"), "d/e": "{", "f": report(1, key="/gone")}, "/status")
+        assert m.ctl("rollout", "--wait", "0.3", "/status", status=5).stdout.splitlines() == [
+            "a %d current" % index, "b 0 behind (/web has changed)", r'"c\n" 1 failed: "\x1b[2J"',
+            "d/e 0 failed: this is not a report of pull", "f 1 behind (/gone has changed)"]
+        assert json.loads(m.ctl("-o", "json", "rollout", "/status/a").stdout) == \
+            {"name": "a", "index": index, "state": "current", "error": ""}
+        with Background(m.ctl_words("--debug", "rollout", "--wait", "600", "/status/b")) as rollout:
+            rollout.says("/v2/watch")
+            m.kill()
+            m.start()
+            m.store({"a": "later than the start of rollout"})
+            m.store(report(index), "/status/b")
+            assert rollout.ended() == 0 and "b %d current\n" % index in rollout.text()
+
+
+def test_etcd_is_refused():
+    if not Etcd.program:
+        raise Skipped("etcd is not installed")
+    with Etcd() as etcd:
+        etcd.put("/web/a")
+        done = etcd.ctl("pull", "--format", "json", "/web", "-", status=4)
+        assert "etcd" in done.stderr and done.stdout == "", done
+
+
+def test_files_and_directories():
     tree = {"a": bytes(range(256)), "a-b": b"", "_hidden": b"x" * 300000, "d": {"é\n": b"1", "empty": {}}, "n" * 255: b"2"}
     with Machine() as m:
         for count, wanted in enumerate((tree, {"a": {"now": b"a directory"}, "d": b"a file"}), 1):
@@ -33,7 +63,7 @@ def files_and_directories():
         assert content(m.home / ".dest.copse/new") == {}
 
 
-def json_and_variables():
+def test_json_and_variables():
     with Machine() as m:
         m.store({"list": {str(n): str(n) for n in range(12)}, "gap": {"0": "a", "2": "b"}, "zero": {"00": "c"}, "e": {}, "v": AWKWARD})
         wanted = {"e": {}, "gap": {"0": "a", "2": "b"}, "list": [str(n) for n in range(12)], "v": AWKWARD, "zero": {"00": "c"}}
@@ -49,7 +79,7 @@ def json_and_variables():
             assert shown.readline() == b'v="a b\r\n' and "é\\x1b[2J".encode() in shown.readline()
 
 
-def owner_and_mode():
+def test_owner_and_mode():
     with Machine() as m:
         def modes():
             return [(m.dest / name).stat().st_mode & 0o7777 for name in ("d", "d/a", "b")]
@@ -76,7 +106,7 @@ def owner_and_mode():
         assert (m.dest / "b").stat()[4:6] == (7, 8)
 
 
-def access_list_is_kept():
+def test_access_list_is_kept():
     entries = (1, 6, -1), (2, 4, os.getuid()), (4, 0, -1), (16, 4, -1), (32, 0, -1)
     acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
     with Machine() as m:
@@ -90,7 +120,7 @@ def access_list_is_kept():
         assert content(m.dest) == b"new" and os.getxattr(m.dest, "system.posix_acl_access") == acl
 
 
-def content_that_cannot_be_delivered():
+def test_content_that_cannot_be_delivered():
     env = "--format", "env"
     with Machine() as m:
         m.fails(4, "Key not found")
@@ -113,7 +143,7 @@ def content_that_cannot_be_delivered():
         assert content(m.dest) == {}
 
 
-def commands_that_fail():
+def test_commands_that_fail():
     for old, new, path in (b"old", b"new", ""), ({"a": b"old"}, {"b": b"new"}, "/b"):
         with Machine() as m:
             index = m.store(old)
@@ -136,7 +166,7 @@ def commands_that_fail():
             assert m.reloads() == 2, "the reload stays due"
 
 
-def limits_of_commands():
+def test_limits_of_commands():
     with Machine() as m:
         m.store("x" * 200000)
         m.fails(6, "render ended with 1", "--render", "echo half; false")
@@ -150,7 +180,7 @@ def limits_of_commands():
         wait_for(lambda: [state_of(int(pid)) for pid in pids] == ["Z", "Z"], "children are left")
 
 
-def destinations_that_are_refused():
+def test_destinations_that_are_refused():
     with Machine() as m:
         m.store({"d": {"a": "1"}})
         outside = m.home / "outside"
@@ -182,7 +212,7 @@ def destinations_that_are_refused():
         assert content(outside) == {}
 
 
-def mount_point_and_full_disk():
+def test_mount_point_and_full_disk():
     with Machine() as m:
         m.store({"small": "1", "large": "x" * 200000})
         m.dest.mkdir()
@@ -195,7 +225,7 @@ def mount_point_and_full_disk():
             shell.says("No space left on device\n1 1\n")
 
 
-def wrong_options():
+def test_wrong_options():
     with Machine() as m:
         for *options, message in (("--report", "web//x", "outside /web"), ("--report", "/web/", "outside /web"),
                                   ("--format", "yaml", "json or env"), ("--format", "env", "--render", "cat", "exclude"),
@@ -212,16 +242,7 @@ def wrong_options():
         assert content(m.home) == {}
 
 
-def output_json_agrees_with_format_json():
-    with Machine() as m:
-        m.store({"port": "80"})
-        text = m.ctl("pull", "--format", "json", "/web", "-").stdout
-        assert m.ctl("pull", "-o", "json", "--format", "json", "/web", "-").stdout == text
-        m.ctl("-o", "json", "pull", "--format", "json", "/web", "dest")
-        assert content(m.dest).decode() == text
-
-
-def no_right_and_no_server():
+def test_no_right_and_no_server():
     with Machine() as m:
         def all_fail(status, message):
             m.fails(status, message)
@@ -238,15 +259,7 @@ def no_right_and_no_server():
         all_fail(2, "connection refused")
 
 
-def total_timeout_ends_the_wait_for_a_silent_server():
-    with socket.create_server(("127.0.0.1", 0)) as silent:
-        options = "--no-sync", "--endpoints", "127.0.0.1:%d" % silent.getsockname()[1], "--timeout", "1h", "--total-timeout", "100ms"
-        for words in ("push", __file__, "/web"), ("pull", "--format", "env", "/web", "-"), ("rollout", "/status"):
-            status, text = copse(*options, *words)
-            assert status == 2 and "deadline exceeded" in text, (words, status, text)
-
-
-def report_depends_on_the_fence():
+def test_report_depends_on_the_fence():
     with Machine() as m:
         index = m.store("1")
         m.pull(*REPORT, env=environment(COPSE_FENCE="/web@%d" % (index + 1)), status=4)
@@ -255,16 +268,7 @@ def report_depends_on_the_fence():
         m.reports(index)
 
 
-def etcd_is_refused():
-    if not Etcd.program:
-        raise Skipped("etcd is not installed")
-    with Etcd() as etcd:
-        etcd.put("/web/a")
-        done = etcd.ctl("pull", "--format", "json", "/web", "-", status=4)
-        assert "etcd" in done.stderr and done.stdout == "", done
-
-
-def run_sets_variables():
+def test_run_sets_variables():
     with Machine() as m:
         m.store({"a": {"b": AWKWARD}, "path": "/nowhere", "z": "x" * (131072 - 3)})
         done = m.ctl("run", "--upcase", "/web", "--", "printenv", "A_B", "PATH", "KEPT", env=environment(A_B="old", KEPT="1"))
@@ -281,32 +285,23 @@ def run_sets_variables():
         m.ctl("run", "--allow-empty", "/web", "--", "true")
 
 
-def rollout_judges_reports():
-    def report(index, error="", key="/web"):
-        return json.dumps({"key": key, "index": index, "error": error})
+def test_total_timeout_ends_the_wait_for_a_silent_server():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        options = "--no-sync", "--endpoints", "127.0.0.1:%d" % silent.getsockname()[1], "--timeout", "1h", "--total-timeout", "100ms"
+        for words in ("push", __file__, "/web"), ("pull", "--format", "env", "/web", "-"), ("rollout", "/status"):
+            status, text = copse(*options, *words)
+            assert status == 2 and "deadline exceeded" in text, (words, status, text)
+
+
+def test_output_json_agrees_with_format_json():
     with Machine() as m:
-        assert "no reports" in m.ctl("rollout", "/status", status=5).stderr
-        index = m.store({"a": "1"})
-        m.store({"a": report(index), "b": report(0), "c\n": report(1, "\x1b[2J"), "d/e": "{", "f": report(1, key="/gone")}, "/status")
-        assert m.ctl("rollout", "--wait", "0.3", "/status", status=5).stdout.splitlines() == [
-            "a %d current" % index, "b 0 behind (/web has changed)", r'"c\n" 1 failed: "\x1b[2J"',
-            "d/e 0 failed: this is not a report of pull", "f 1 behind (/gone has changed)"]
-        assert json.loads(m.ctl("-o", "json", "rollout", "/status/a").stdout) == \
-            {"name": "a", "index": index, "state": "current", "error": ""}
-        with Background(m.ctl_words("--debug", "rollout", "--wait", "600", "/status/b")) as rollout:
-            rollout.says("/v2/watch")
-            m.kill()
-            m.start()
-            m.store({"a": "later than the start of rollout"})
-            m.store(report(index), "/status/b")
-            assert rollout.ended() == 0 and "b %d current\n" % index in rollout.text()
+        m.store({"port": "80"})
+        text = m.ctl("pull", "--format", "json", "/web", "-").stdout
+        assert m.ctl("pull", "-o", "json", "--format", "json", "/web", "-").stdout == text
+        m.ctl("-o", "json", "pull", "--format", "json", "/web", "dest")
+        assert content(m.dest).decode() == text
 
-
-TESTS = [rollout_judges_reports, etcd_is_refused, files_and_directories, json_and_variables, owner_and_mode, access_list_is_kept,
-         content_that_cannot_be_delivered, commands_that_fail, limits_of_commands, destinations_that_are_refused,
-         mount_point_and_full_disk, wrong_options, no_right_and_no_server, report_depends_on_the_fence, run_sets_variables,
-         total_timeout_ends_the_wait_for_a_silent_server, output_json_agrees_with_format_json]
 
 if __name__ == "__main__":
     os.umask(0o022)
-    sys.exit(run(TESTS, sys.argv[1:], jobs=4))
+    sys.exit(run(jobs=4))

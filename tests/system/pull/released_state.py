@@ -37,36 +37,7 @@ def heals(m, loads):
         assert m.loads() == loads and "Warning" not in pull.text(), (m.loads(), pull.text())
 
 
-def unobserved(*programs):
-    for program in programs:
-        with Service() as m:
-            m.store("good,")
-            with old_pull(m, program, *SERVICE[:2]) as pull:
-                assert pull.ended() == 0
-            heals(m, "good,bad,good,bad,good,")
-
-
-def proven_with_live_data(old, *_):
-    with Service() as m:
-        m.store({"web": {"v": "good"}, "pool": {"a": "1"}}, "")
-        old_run(m, old, *LIVE)
-        m.store({"web": {"v": "bad"}, "pool": {"a": "2"}}, "")
-        m.pull(*SERVICE, *SHORT, *LIVE, status=6)
-        assert m.loads().split() == ["v:good,pool:a:1", "v:bad,pool:a:2", "v:good,pool:a:2"]
-
-
-def baking(old, *_):
-    for value, loads in ("bad,", "good,bad,good,bad,good,"), ("new,", "good,new,bad,new,bad,new,"):
-        with Service() as m:
-            proven(m, old)
-            m.store(value)
-            with old_pull(m, old, "--watch", *SERVICE, "--grace", "1h") as pull:
-                pull.says("baking")
-                wait_for(lambda m=m, value=value: m.loads().endswith(value), "no reload")
-            heals(m, loads)
-
-
-def kept(old, *_):
+def test_kept(old, *_):
     """1.0.0 keeps a bad change for good if one run of the health check fails before it."""
     with Service() as m:
         proven(m, old)
@@ -77,33 +48,7 @@ def kept(old, *_):
         heals(m, "good,bad,good,bad,good,")
 
 
-def refused(old, *_):
-    with Service() as m:
-        proven(m, old)
-        m.store("bad,")
-        old_run(m, old, status=6)
-        heals(m, "good,bad,good,")
-
-
-def suspect(old, *_):
-    with Service() as m:
-        proven(m, old)
-        m.store("new,")
-        old_run(m, old, "--reload", SERVICE[1] + "; touch sick", status=6)
-        (m.home / "sick").unlink()
-        heals(m, "good,new,good,new,bad,new,bad,new,")
-
-
-def cut_off(old, *_):
-    with Service() as m:
-        proven(m, old)
-        m.store("bad,")
-        old_run(m, old, "--reload", "kill -9 $PPID", status=-signal.SIGKILL)
-        assert content(m.dest) == b"bad,"
-        heals(m, "good,good,bad,good,bad,good,")
-
-
-def in_a_trial(old, *_):
+def test_in_a_trial(old, *_):
     for health in SERVICE[2:], ():
         with Service() as m:
             m.store("good,")
@@ -122,7 +67,62 @@ def in_a_trial(old, *_):
                 assert m.becomes("current") and "Warning" not in pull.text()
 
 
-def kept_by_its_verdict(*programs):
+def test_baking(old, *_):
+    for value, loads in ("bad,", "good,bad,good,bad,good,"), ("new,", "good,new,bad,new,bad,new,"):
+        with Service() as m:
+            proven(m, old)
+            m.store(value)
+            with old_pull(m, old, "--watch", *SERVICE, "--grace", "1h") as pull:
+                pull.says("baking")
+                wait_for(lambda m=m, value=value: m.loads().endswith(value), "no reload")
+            heals(m, loads)
+
+
+def test_unobserved(*programs):
+    for program in programs:
+        with Service() as m:
+            m.store("good,")
+            with old_pull(m, program, *SERVICE[:2]) as pull:
+                assert pull.ended() == 0
+            heals(m, "good,bad,good,bad,good,")
+
+
+def test_proven_with_live_data(old, *_):
+    with Service() as m:
+        m.store({"web": {"v": "good"}, "pool": {"a": "1"}}, "")
+        old_run(m, old, *LIVE)
+        m.store({"web": {"v": "bad"}, "pool": {"a": "2"}}, "")
+        m.pull(*SERVICE, *SHORT, *LIVE, status=6)
+        assert m.loads().split() == ["v:good,pool:a:1", "v:bad,pool:a:2", "v:good,pool:a:2"]
+
+
+def test_refused(old, *_):
+    with Service() as m:
+        proven(m, old)
+        m.store("bad,")
+        old_run(m, old, status=6)
+        heals(m, "good,bad,good,")
+
+
+def test_suspect(old, *_):
+    with Service() as m:
+        proven(m, old)
+        m.store("new,")
+        old_run(m, old, "--reload", SERVICE[1] + "; touch sick", status=6)
+        (m.home / "sick").unlink()
+        heals(m, "good,new,good,new,bad,new,bad,new,")
+
+
+def test_cut_off(old, *_):
+    with Service() as m:
+        proven(m, old)
+        m.store("bad,")
+        old_run(m, old, "--reload", "kill -9 $PPID", status=-signal.SIGKILL)
+        assert content(m.dest) == b"bad,"
+        heals(m, "good,good,bad,good,bad,good,")
+
+
+def test_kept_by_its_verdict(*programs):
     """1.1.0 keeps a bad change for good if the proven version fails too."""
     with Service() as m:
         proven(m, programs[2])
@@ -133,7 +133,7 @@ def kept_by_its_verdict(*programs):
         heals(m, "good,bad,good,bad,good,bad,good,")
 
 
-def second_attempt_in_both_directions(*programs):
+def test_second_attempt_in_both_directions(*programs):
     """Each of the two programs goes on from the state of the other."""
     for first, second in (programs[2], Service.program), (Service.program, programs[2]):
         with Service() as m:
@@ -144,7 +144,7 @@ def second_attempt_in_both_directions(*programs):
             heals(m, "good,bad,good,bad,good,")
 
 
-def old_clients_beside_a_lock(*programs):
+def test_old_clients_beside_a_lock(*programs):
     """The push and the rollout of 1.1.0 wait for a machine that waits."""
     with Service() as m:
         def old(*words):
@@ -170,5 +170,4 @@ if __name__ == "__main__":
     if None in released:
         print("skipped: git does not have the released commits")
         sys.exit(77)
-    sys.exit(run([kept, in_a_trial, baking, unobserved, proven_with_live_data, refused, suspect, cut_off,
-                  kept_by_its_verdict, second_attempt_in_both_directions, old_clients_beside_a_lock], sys.argv[1:], jobs=8, args=released))
+    sys.exit(run(jobs=8, args=released))

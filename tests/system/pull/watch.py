@@ -33,7 +33,16 @@ http {
 """
 
 
-def outlasts_the_server_and_the_key():
+def test_no_leader():
+    with Cluster(2, member=Machine) as cluster:
+        cluster.start()
+        m, other = cluster.all
+        m.insist("/web", "1")
+        other.kill()
+        m.fails(4, "etcdserver")
+
+
+def test_outlasts_the_server_and_the_key():
     with Machine() as m:
         m.stop()
         with m.watch(*RELOAD, *REPORT) as pull:
@@ -57,7 +66,7 @@ def outlasts_the_server_and_the_key():
             assert pull.ended() == 0
 
 
-def failed_reload_is_retried_and_logged_once():
+def test_failed_reload_is_retried_and_logged_once():
     with Machine() as m:
         index = m.store("1")
         with m.watch("--reload", "echo >>reloads; test $(wc -l <reloads) = 3", *REPORT) as pull:
@@ -65,7 +74,7 @@ def failed_reload_is_retried_and_logged_once():
             assert pull.text() == "Error:  dest: reload ended with 1\ndest: index %d\n" % index and m.index() == index + 2
 
 
-def signal_during_a_check_restores_the_old_content():
+def test_signal_during_a_check_restores_the_old_content():
     with Machine() as m:
         m.dest.write_text("old")
         m.store("new")
@@ -76,64 +85,11 @@ def signal_during_a_check_restores_the_old_content():
             wait_for(lambda: state_of(int(pull.text().split()[0])) == "Z", "the check goes on")
 
 
-def goes_on_with_a_closed_log():
+def test_goes_on_with_a_closed_log():
     with Machine() as m, m.watch(*REPORT, stdout=subprocess.PIPE) as pull:
         pull.stdout.close()
         for value in "12":
             m.reports(m.store(value))
-
-
-def no_leader():
-    with Cluster(2, member=Machine) as cluster:
-        cluster.start()
-        m, other = cluster.all
-        m.insist("/web", "1")
-        other.kill()
-        m.fails(4, "etcdserver")
-
-
-def outage_of_several_members_is_logged_once():
-    class NoLeader(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            self.send_response_only(503)
-            self.end_headers()
-    with http.server.HTTPServer(("127.0.0.1", 0), NoLeader) as server, tempfile.TemporaryDirectory() as home:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        members = "http://127.0.0.1:{0}/a,http://127.0.0.1:{0}/b".format(server.server_port)
-        with Background([os.environ["COPSE"], *PATIENT, "--debug", "--endpoints", members,
-                         "pull", "--watch", "--interval", "0", *REPORT, "/web", home + "/dest"]) as pull:
-            pull.says("/v2/keys/web", 6)
-            assert pull.text().count("dest: client: ") == 1
-        server.shutdown()
-
-
-def returns_to_the_given_endpoint_when_all_members_have_moved():
-    def advertises(url):
-        m.start("--listen-client-urls", m.url + "," + url, "--advertise-client-urls", url)
-        wait_for(lambda: m.members()[0]["clientURLs"] == [url], "the member does not publish its URL")
-    m = Machine()
-    advertises(free_url())
-    with m, Background([os.environ["COPSE"], *PATIENT, "--endpoints", m.url,
-                        "pull", "--watch", "--interval", "0", *REPORT, "/web", str(m.dest)]):
-        m.reports(m.store("1"))
-        m.stop()
-        advertises(free_url())
-        m.reports(m.store("2"))
-
-
-def frozen_member_does_not_use_up_the_total_timeout():
-    """The advertised URL is always tried first."""
-    with socket.create_server(("127.0.0.1", 0)) as frozen:
-        url = "http://127.0.0.1:%d" % frozen.getsockname()[1]
-        with Machine("--advertise-client-urls", url) as m:
-            m.store("1")
-
-            def passes_over():  # a busy machine may miss the short timeout
-                status, text = copse("--debug", "--endpoints", m.url, "--timeout", "200ms", "--total-timeout", "1h",
-                                     "pull", "/web", str(m.dest))
-                return status == 0 and url + "/v2/keys/web" in text
-            wait_for(passes_over, "pull does not turn to the next endpoint")
-            assert content(m.dest) == b"1"
 
 
 def follows(m, first, second, *connection):
@@ -148,12 +104,12 @@ def follows(m, first, second, *connection):
         assert content(m.dest) == second and "Error" not in pull.text()
 
 
-def accounts_through_the_proxy():
+def test_accounts_through_the_proxy():
     with Machine() as m, Proxy(of=[m], program=m.program) as proxy:
         follows(m, {"_a": b"1"}, {"_a": b"\xff" * 100000}, "--endpoints", proxy.url)
 
 
-def accounts_over_tls():
+def test_accounts_over_tls():
     needs("openssl")
     m, url = Machine(), free_url().replace("http", "https")
     cert, key = m.dir + "/cert", m.dir + "/key"
@@ -164,7 +120,7 @@ def accounts_over_tls():
         follows(m, b"1", b"\xff", "--endpoints", url, "--ca-file", cert)
 
 
-def systemd_unit_is_ready_after_the_first_round():
+def test_systemd_unit_is_ready_after_the_first_round():
     """With NAME.conf, and with NAME.yaml."""
     unit = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd/copse-pull@.service.in").read_text()
     reload = "echo $NOTIFY_SOCKET >>reloads"
@@ -183,7 +139,7 @@ def systemd_unit_is_ready_after_the_first_round():
                 wait_for(lambda: content(m.home / "reloads") == b"\n", "no reload, or it has the socket")
 
 
-def rollback_reaches_every_pull_with_one_reload():
+def test_rollback_reaches_every_pull_with_one_reload():
     first, wrong = {"a": bytes(range(256)), "_b": b"1\r\n", "c": b"2"}, {"a": b"wrong", "d": b"3"}
     names = "one", "two", "three"
     with Machine() as m, contextlib.ExitStack() as pulls:
@@ -210,7 +166,7 @@ def rollback_reaches_every_pull_with_one_reload():
         arrives(first, 3)
 
 
-def nginx_follows_pushes_and_survives_a_broken_one():
+def test_nginx_follows_pushes_and_survives_a_broken_one():
     if not shutil.which("nginx") or not shutil.which("jq"):
         raise Skipped("nginx or jq is not installed")
     front, a, b = (free_url()[len("http://"):] for _ in range(3))
@@ -241,11 +197,49 @@ def nginx_follows_pushes_and_survives_a_broken_one():
                 serves("b")
 
 
-TESTS = [no_leader, outlasts_the_server_and_the_key, failed_reload_is_retried_and_logged_once,
-         signal_during_a_check_restores_the_old_content, goes_on_with_a_closed_log, accounts_through_the_proxy, accounts_over_tls,
-         systemd_unit_is_ready_after_the_first_round, rollback_reaches_every_pull_with_one_reload,
-         nginx_follows_pushes_and_survives_a_broken_one, outage_of_several_members_is_logged_once,
-         returns_to_the_given_endpoint_when_all_members_have_moved, frozen_member_does_not_use_up_the_total_timeout]
+def test_outage_of_several_members_is_logged_once():
+    class NoLeader(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response_only(503)
+            self.end_headers()
+    with http.server.HTTPServer(("127.0.0.1", 0), NoLeader) as server, tempfile.TemporaryDirectory() as home:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        members = "http://127.0.0.1:{0}/a,http://127.0.0.1:{0}/b".format(server.server_port)
+        with Background([os.environ["COPSE"], *PATIENT, "--debug", "--endpoints", members,
+                         "pull", "--watch", "--interval", "0", *REPORT, "/web", home + "/dest"]) as pull:
+            pull.says("/v2/keys/web", 6)
+            assert pull.text().count("dest: client: ") == 1
+        server.shutdown()
+
+
+def test_returns_to_the_given_endpoint_when_all_members_have_moved():
+    def advertises(url):
+        m.start("--listen-client-urls", m.url + "," + url, "--advertise-client-urls", url)
+        wait_for(lambda: m.members()[0]["clientURLs"] == [url], "the member does not publish its URL")
+    m = Machine()
+    advertises(free_url())
+    with m, Background([os.environ["COPSE"], *PATIENT, "--endpoints", m.url,
+                        "pull", "--watch", "--interval", "0", *REPORT, "/web", str(m.dest)]):
+        m.reports(m.store("1"))
+        m.stop()
+        advertises(free_url())
+        m.reports(m.store("2"))
+
+
+def test_frozen_member_does_not_use_up_the_total_timeout():
+    """The advertised URL is always tried first."""
+    with socket.create_server(("127.0.0.1", 0)) as frozen:
+        url = "http://127.0.0.1:%d" % frozen.getsockname()[1]
+        with Machine("--advertise-client-urls", url) as m:
+            m.store("1")
+
+            def passes_over():  # a busy machine may miss the short timeout
+                status, text = copse("--debug", "--endpoints", m.url, "--timeout", "200ms", "--total-timeout", "1h",
+                                     "pull", "/web", str(m.dest))
+                return status == 0 and url + "/v2/keys/web" in text
+            wait_for(passes_over, "pull does not turn to the next endpoint")
+            assert content(m.dest) == b"1"
+
 
 if __name__ == "__main__":
-    sys.exit(run(TESTS, sys.argv[1:], jobs=8))
+    sys.exit(run(jobs=8))

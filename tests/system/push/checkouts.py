@@ -311,4 +311,4 @@ if __name__ == "__main__":
     if not shutil.which("git"):
         print("skipped: git is not installed")
         sys.exit(77)
-    main(globals())
+    main()

@@ -14,7 +14,7 @@ from lib.released_program import released_program
 RELEASED = "54470cf"
 
 
-def old_member_is_named(program):
+def test_old_member_is_named(program):
     with Cluster(2, "--election-timeout", "1000") as cluster:
         new, old = cluster.all
         old.program = program
@@ -27,7 +27,7 @@ def old_member_is_named(program):
             assert (requests.count("-X POST"), requests.count("-X PUT")) == (2, 0), requests[-500:]
 
 
-def the_default_message_is_dropped(_):
+def test_the_default_message_is_dropped(_):
     """That release takes a push, but no message."""
     with Cluster(2, "--election-timeout", "1000") as cluster:
         cluster.all[1].program = released_program("ee633a2")
@@ -45,4 +45,4 @@ if __name__ == "__main__":
     if released is None:
         print("skipped: git does not have commit " + RELEASED)
         sys.exit(77)
-    sys.exit(run([old_member_is_named, the_default_message_is_dropped], sys.argv[1:], args=[released]))
+    sys.exit(run(args=[released]))

@@ -229,4 +229,4 @@ def test_etcd_is_refused():
 
 if __name__ == "__main__":
     Member.program = plain_program()
-    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

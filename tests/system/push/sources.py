@@ -267,5 +267,5 @@ def test_round_trips(m):
 
 if __name__ == "__main__":
     with Member(program=plain_program()) as member:
-        status = run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], args=[member])
+        status = run(args=[member])
     sys.exit(status)

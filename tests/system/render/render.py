@@ -320,4 +320,4 @@ if __name__ == "__main__":
     if not shutil.which("jq"):
         print("skipped: jq is not installed")
         raise SystemExit(77)
-    main(globals())
+    main()

@@ -112,4 +112,4 @@ def test_only_the_reload_signs_in_as_the_machine(_):
 
 
 if __name__ == "__main__":
-    main(globals())
+    main()

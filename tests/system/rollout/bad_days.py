@@ -117,4 +117,4 @@ def test_machine_that_cannot_write_declines_and_blames_no_change():
 
 
 if __name__ == "__main__":
-    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=5))
+    sys.exit(run(jobs=5))

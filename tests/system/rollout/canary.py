@@ -322,4 +322,4 @@ def test_what_is_refused_before_a_trial():
 
 if __name__ == "__main__":
     Member.program = plain_program()
-    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=10))
+    sys.exit(run(jobs=10))

@@ -258,4 +258,4 @@ def test_index_must_be_that_of_a_change():
 
 if __name__ == "__main__":
     Member.program = plain_program()
-    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=4))
+    sys.exit(run(jobs=4))

@@ -65,4 +65,4 @@ if __name__ == "__main__":
     if not shutil.which("jq"):
         print("skipped: jq is not installed")
         sys.exit(77)
-    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

@@ -113,4 +113,4 @@ def test_push_follows_100_canaries_of_5000_hosts_with_few_requests():
 
 
 if __name__ == "__main__":
-    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=2))
+    sys.exit(run(jobs=2))

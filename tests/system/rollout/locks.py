@@ -127,4 +127,4 @@ def test_live_data_that_keep_changing_do_not_hold_up_rollout():
 
 
 if __name__ == "__main__":
-    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=5))
+    sys.exit(run(jobs=5))

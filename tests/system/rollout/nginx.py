@@ -40,7 +40,7 @@ def start_balancer(site, name, backend):
     return front
 
 
-def wrong_port_stops_at_one_machine():
+def test_wrong_port_stops_at_one_machine():
     old, new, wrong = (free_port() for _ in range(3))
     errors, done = [], threading.Event()
 
@@ -74,4 +74,4 @@ if __name__ == "__main__":
     if not all(map(shutil.which, ("nginx", "jq", "curl"))):
         print("skipped: nginx, jq or curl is not installed")
         sys.exit(77)
-    sys.exit(run([wrong_port_stops_at_one_machine], sys.argv[1:]))
+    sys.exit(run())

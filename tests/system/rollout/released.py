@@ -12,7 +12,7 @@ from system.rollout.machines import HEALTH, LOCK, RENDER, TEMPLATED, Site, hold_
 RELEASED = "ee633a2", "6890be6", "ab427a2"  # without trials, with them, and without locks
 
 
-def old_clients_beside_new_ones(old, *_):
+def test_old_clients_beside_new_ones(old, *_):
     def old_rollout(*options, status=0):
         return site.ctl("rollout", *options, "/status", program=old, status=status).stdout.splitlines()
     with Member() as m, Site(m) as site:
@@ -27,7 +27,7 @@ def old_clients_beside_new_ones(old, *_):
         assert " failed: " in old_rollout(status=5)[1]
 
 
-def new_clients_with_an_old_server(old, *_):
+def test_new_clients_with_an_old_server(old, *_):
     with Member(program=old) as m, Site(m) as site:
         site.start("a", *RENDER, *HEALTH, "--heartbeat", "200ms")
         site.shows("a", "current")
@@ -43,7 +43,7 @@ def new_clients_with_an_old_server(old, *_):
         assert site.loaded("a") == ["80", "81"]
 
 
-def old_member_of_a_cluster_is_named(old, *_):
+def test_old_member_of_a_cluster_is_named(old, *_):
     with Cluster(2, "--election-timeout", "1000") as cluster:
         new, other = cluster.all
         other.program = old
@@ -55,7 +55,7 @@ def old_member_of_a_cluster_is_named(old, *_):
                 assert other.name in line and "too old" in line and "nothing was written" in line, line
 
 
-def new_push_and_rollout_with_a_mixed_fleet(_, old, _later):
+def test_new_push_and_rollout_with_a_mixed_fleet(_, old, _later):
     with Member() as m, Site(m) as site:
         site.start("a", program=old)
         site.start_all("b")
@@ -71,7 +71,7 @@ def new_push_and_rollout_with_a_mixed_fleet(_, old, _later):
             site.ctl("rollout", "--change", str(change), "--wait", str(PATIENCE_S), "/status/" + name, status=6)
 
 
-def old_push_and_rollout_with_a_mixed_fleet(_, old, _later):
+def test_old_push_and_rollout_with_a_mixed_fleet(_, old, _later):
     def old_push(port, *options, status=0):
         return site.ctl(*site.push_words(port, *options), program=old, status=status).stdout.splitlines()
 
@@ -97,7 +97,7 @@ def old_push_and_rollout_with_a_mixed_fleet(_, old, _later):
         assert " failed: " in old_rollout("--wait", "1h", "/status/a", status=5)[0]
 
 
-def pull_without_locks_beside_one_that_has_them(*released):
+def test_pull_without_locks_beside_one_that_has_them(*released):
     with Member() as m, Site(m) as site:
         m.put("/template")
         site.start("a", *HEALTH, *TEMPLATED, "/template", program=released[2])
@@ -123,6 +123,4 @@ if __name__ == "__main__":
     if None in released:
         print("skipped: git does not have the commits %s, %s and %s" % RELEASED)
         sys.exit(77)
-    sys.exit(run([old_clients_beside_new_ones, new_clients_with_an_old_server, old_member_of_a_cluster_is_named,
-                  new_push_and_rollout_with_a_mixed_fleet, old_push_and_rollout_with_a_mixed_fleet,
-                  pull_without_locks_beside_one_that_has_them], sys.argv[1:], jobs=6, args=released))
+    sys.exit(run(jobs=6, args=released))

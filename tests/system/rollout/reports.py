@@ -330,4 +330,4 @@ def test_states_of_a_real_machine():
 
 if __name__ == "__main__":
     Member.program = plain_program()
-    sys.exit(run([f for n, f in globals().items() if n.startswith("test_")], sys.argv[1:], jobs=6))
+    sys.exit(run(jobs=6))

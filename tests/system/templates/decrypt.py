@@ -127,4 +127,4 @@ def test_plain_text_is_only_in_the_destination(r):
 
 
 if __name__ == "__main__":
-    main(globals())
+    main()

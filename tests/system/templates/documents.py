@@ -280,4 +280,4 @@ def test_warnings_go_to_a_terminal_or_once_to_the_log(r):
 
 
 if __name__ == "__main__":
-    main(globals())
+    main()

@@ -250,4 +250,4 @@ def test_a_python_that_dies_or_hangs_fails_the_round(r):
 
 
 if __name__ == "__main__":
-    main(globals())
+    main()

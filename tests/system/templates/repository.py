@@ -1,5 +1,6 @@
 """What the tests of layers share: each case has its own keys and files, on one server."""
 import base64
+import contextlib
 import json
 import os
 import pathlib
@@ -95,13 +96,8 @@ class Repository:
                               capture_output=True).stdout
 
 
-def main(names):
-    """Runs the cases among `names`, each with a new repository."""
-    def case(test):
-        def with_repository(member):
-            test(Repository(member))
-        with_repository.__name__ = test.__name__
-        return with_repository
+def main():
+    """Runs the cases of the script, each with a new repository."""
     with Member(program=plain_program()) as member:
-        status = run([case(f) for name, f in names.items() if name.startswith("test_")], sys.argv[1:], jobs=4, args=[member])
+        status = run(jobs=4, each=lambda: contextlib.nullcontext(Repository(member)))
     sys.exit(status)

@@ -65,7 +65,7 @@ def push(r, files):
     assert r.ctl("push", "--delete", "repo", "/cfg").stderr == ""
 
 
-def nginx_with_jinja_age_and_an_account():
+def test_nginx_with_jinja_age_and_an_account():
     needs("nginx", "j2", "age", "age-keygen", "openssl")
     with Member() as m:
         r, port = Repository(m), free_port()
@@ -103,7 +103,7 @@ def nginx_with_jinja_age_and_an_account():
         assert (forbidden.returncode, forbidden.stdout) == (4, b""), forbidden
 
 
-def haproxy_with_jq():
+def test_haproxy_with_jq():
     needs("haproxy", "jq")
     with Member() as m:
         r, port = Repository(m), free_port()
@@ -118,7 +118,7 @@ def haproxy_with_jq():
             assert proxy.ask("GET", "/version").headers["X-Version"] == "1.10"
 
 
-def prometheus_accepts_merged_layers():
+def test_prometheus_accepts_merged_layers():
     needs("promtool")
     with Member() as m:
         r = Repository(m)
@@ -129,4 +129,4 @@ def prometheus_accepts_merged_layers():
 
 
 if __name__ == "__main__":
-    sys.exit(run([nginx_with_jinja_age_and_an_account, haproxy_with_jq, prometheus_accepts_merged_layers], sys.argv[1:], jobs=3))
+    sys.exit(run(jobs=3))

@@ -111,4 +111,4 @@ def test_a_changed_template_is_delivered_and_a_signal_leaves_nothing(r):
 
 
 if __name__ == "__main__":
-    main(globals())
+    main()

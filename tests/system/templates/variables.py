@@ -89,4 +89,4 @@ def test_a_layer_named_env_production_is_a_document(r):
 
 
 if __name__ == "__main__":
-    main(globals())
+    main()

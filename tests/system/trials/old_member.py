@@ -13,7 +13,7 @@ from lib.released_program import released_program
 RELEASED = "ee633a2"
 
 
-def only_the_first_trial_closes_the_way_back(released):
+def test_only_the_first_trial_closes_the_way_back(released):
     def replace(program):
         assert other.stop() == 0
         other.program = program
@@ -46,4 +46,4 @@ if __name__ == "__main__":
     if program_path is None:
         print("skipped: git does not have commit " + RELEASED)
         sys.exit(77)
-    sys.exit(run([only_the_first_trial_closes_the_way_back], sys.argv[1:], args=[program_path]))
+    sys.exit(run(args=[program_path]))

@@ -33,7 +33,7 @@ def upload(page, path, content):
     page.click("dialog button.main")
 
 
-def files_go_up_and_down():
+def test_files_go_up_and_down():
     with Member() as server, Tab(server) as page:
         path, binary = pathlib.Path(server.dir, "logo"), bytes(range(256))
         page.wait_text("No keys yet")
@@ -55,7 +55,7 @@ def files_go_up_and_down():
         assert server.node("/logo")["ttl"] > 0
 
 
-def editing_keeps_line_ends_and_warns():
+def test_editing_keeps_line_ends_and_warns():
     with Member() as server:
         put(server, "/ini", "a\r\nb\r\n")
         put(server, "/json", '{"b":1,"2":[],"b":"x\\", {"}')
@@ -77,7 +77,7 @@ def editing_keeps_line_ends_and_warns():
             wait_for(lambda: raw(server, "/json").endswith(b"},"), "the broken value")
 
 
-def directories_are_made_and_paths_found():
+def test_directories_are_made_and_paths_found():
     with Member() as server:
         first = [{"action": "set", "key": "/app/db/a%d" % n, "value": "1"} for n in range(600)]  # more than one page
         assert server.ask("POST", "/v2/txn", {"then": first}).status == 200
@@ -94,7 +94,7 @@ def directories_are_made_and_paths_found():
             page.wait(NAMES + " === 'app/,db/,host db1'")
 
 
-def a_mistake_is_restored():
+def test_a_mistake_is_restored():
     with Member() as server:
         put(server, "/app/conf", "a\nport 80\nb\nc\n")
         put(server, "/app/db/host", "<img src=x>")
@@ -133,7 +133,7 @@ def a_mistake_is_restored():
             assert server.get("/app/n") == "meanwhile"
 
 
-def a_transaction_is_one_change():
+def test_a_transaction_is_one_change():
     def write(values, **fields):
         then = [{"action": "set", "key": "/web/" + name, "value": value} for name, value in values.items()]
         return int(server.ask("POST", "/v2/txn", {"then": then, **fields}).headers["X-Etcd-Index"])
@@ -174,7 +174,7 @@ def a_transaction_is_one_change():
             page.wait_text("db/hostdb1nameempty")
 
 
-def a_restore_goes_on_after_a_directory_has_lost_its_ttl():
+def test_a_restore_goes_on_after_a_directory_has_lost_its_ttl():
     with Member() as server:
         assert server.ask("PUT", "/v2/history/web").status == 201
         for key, value in ("beat", "up&ttl=600"), ("conf", "good"), ("conf", "bad"):
@@ -189,7 +189,7 @@ def a_restore_goes_on_after_a_directory_has_lost_its_ttl():
             assert server.get("/web/h/conf") == "good"
 
 
-def reports_are_a_table():
+def test_reports_are_a_table():
     rows = "[...document.querySelectorAll('#panel tr')].slice(1).map(e => e.innerText.replaceAll('\\t', ' ')).sort().join('\\n')"
     with Member() as server:
         def pull(name, *words):
@@ -208,5 +208,4 @@ def reports_are_a_table():
 
 
 if __name__ == "__main__":
-    sys.exit(main([files_go_up_and_down, editing_keeps_line_ends_and_warns, directories_are_made_and_paths_found, a_mistake_is_restored,
-                   a_transaction_is_one_change, a_restore_goes_on_after_a_directory_has_lost_its_ttl, reports_are_a_table], sys.argv[1:]))
+    sys.exit(main())

@@ -25,7 +25,7 @@ def source(name):
         return f.read()
 
 
-def files_are_served_as_they_are():
+def test_files_are_served_as_they_are():
     with Member() as server:
         for name in os.listdir(SOURCE):
             path = "/ui/" + name.replace("index.html", "")
@@ -40,7 +40,7 @@ def files_are_served_as_they_are():
             assert (response.status, response.headers["Content-Length"], response.body) == (200, str(len(source(name))), b""), response.headers.items()
 
 
-def other_requests_are_refused():
+def test_other_requests_are_refused():
     with Member() as server:
         response = server.ask("GET", "/ui")
         assert (response.status, response.headers["Location"]) == (301, "ui/"), (response.status, response.headers.items())  # relative, for proxies
@@ -49,12 +49,12 @@ def other_requests_are_refused():
         assert "Content-Security-Policy" not in server.ask("GET", "/version").headers
 
 
-def files_are_small():
+def test_files_are_small():
     sizes = {name: len(source(name)) for name in os.listdir(SOURCE)}
     assert sum(sizes.values()) <= BYTES_MAX, "%d bytes, %d are allowed: %s" % (sum(sizes.values()), BYTES_MAX, sizes)
 
 
-def addresses_are_relative():
+def test_addresses_are_relative():
     """Behind a proxy, the page may be below a prefix."""
     for name in os.listdir(SOURCE):
         text = source(name).decode()
@@ -64,7 +64,5 @@ def addresses_are_relative():
         assert not re.search(r"""fetch\(['"`]/|https?://(?!www\.w3\.org/)""", text), name
 
 
-TESTS = [files_are_served_as_they_are, other_requests_are_refused, files_are_small, addresses_are_relative]
-
 if __name__ == "__main__":
-    sys.exit(run(TESTS, sys.argv[1:]))
+    sys.exit(run())

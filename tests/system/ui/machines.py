@@ -45,7 +45,7 @@ def agree(page, server, summary):
     return rows
 
 
-def a_fleet_is_judged_as_rollout_does():
+def test_a_fleet_is_judged_as_rollout_does():
     with Member() as server:
         put(server, "/web/port", "80")
         outdated = report(server, "/web")
@@ -96,7 +96,7 @@ def a_fleet_is_judged_as_rollout_does():
             page.wait_text("There are no reports in /elsewhere.")
 
 
-def what_cannot_be_read_is_not_current():
+def test_what_cannot_be_read_is_not_current():
     with Member() as server:
         for key in "/web/port", "/secret/key":
             put(server, key, "1")
@@ -114,7 +114,7 @@ def what_cannot_be_read_is_not_current():
             look_at(page, "signed-in")
 
 
-def header_and_rows_tell_of_trouble():
+def test_header_and_rows_tell_of_trouble():
     with Member() as server:
         put(server, "/web/port", "80")
         fine = report(server, "/web")
@@ -135,7 +135,7 @@ def header_and_rows_tell_of_trouble():
             page.wait("document.querySelector('#failing').hidden && %s === %s" % (dot, green))
 
 
-def waiter_names_the_lock_and_its_holder():
+def test_waiter_names_the_lock_and_its_holder():
     with Member() as server:
         put(server, "/web/port", "80")
         baking = report(server, "/web", state="baking")
@@ -150,7 +150,7 @@ def waiter_names_the_lock_and_its_holder():
             page.wait_text("b: waits for the lock /locks/app, which a holds")
 
 
-def files_of_5000_hosts_take_few_requests():
+def test_files_of_5000_hosts_take_few_requests():
     with Member() as server:
         fleet = Fleet(server, 5000)
         put(server, fleet.file("h0001"), "with a ttl", ttl=3600)
@@ -165,7 +165,7 @@ def files_of_5000_hosts_take_few_requests():
             assert {url.split("?")[0].split("/web/hosts/")[1] for url in asked} == {"", "h0001.yaml/"}, asked
 
 
-def odd_report_hides_no_other():
+def test_odd_report_hides_no_other():
     with Member() as server:
         put(server, "/web/port", "80")
         fine = report(server, "/web")
@@ -179,5 +179,4 @@ def odd_report_hides_no_other():
 
 
 if __name__ == "__main__":
-    sys.exit(main([a_fleet_is_judged_as_rollout_does, what_cannot_be_read_is_not_current, header_and_rows_tell_of_trouble,
-                   waiter_names_the_lock_and_its_holder, files_of_5000_hosts_take_few_requests, odd_report_hides_no_other], sys.argv[1:]))
+    sys.exit(main())

@@ -22,7 +22,7 @@ def visit(page, address):
     page.wait("location.href === %s && !!document.body" % json.dumps(address))
 
 
-def the_root_leads_to_the_page():
+def test_the_root_leads_to_the_page():
     with Member() as server, Tab(server) as page:
         visit(page, server.url + "/version")
         page.go(server.url + "/")
@@ -30,7 +30,7 @@ def the_root_leads_to_the_page():
         assert server.ask("GET", "/")[0] == 404
 
 
-def a_form_writes_only_where_it_may():
+def test_a_form_writes_only_where_it_may():
     with Member() as server, Tab(server, expected=("status of 4",)) as page:
         for site, text in ("localhost", "allow it with --cors"), ("127.0.0.1", '"action":"create"'):
             assert server.ask("GET", "/v2/keys/web")[0] == 404
@@ -42,4 +42,4 @@ def a_form_writes_only_where_it_may():
 
 
 if __name__ == "__main__":
-    sys.exit(main([the_root_leads_to_the_page, a_form_writes_only_where_it_may], sys.argv[1:]))
+    sys.exit(main())

@@ -18,7 +18,7 @@ from lib.harness import wait_for
 from lib.member import Member
 
 
-def screens_fit():
+def test_screens_fit():
     """All screens, light and dark, wide and narrow: nothing is wider than the window."""
     with Member() as server:
         fill(server)
@@ -32,7 +32,7 @@ def screens_fit():
                     assert page.run("document.documentElement.scrollWidth") == width, (at, width)
 
 
-def rows_follow_the_server():
+def test_rows_follow_the_server():
     with Member() as server:
         with Tab(server) as page:
             page.wait_text("No keys yet")
@@ -52,7 +52,7 @@ def rows_follow_the_server():
             page.wait_text("No keys yet")
 
 
-def keyboard_does_everything():
+def test_keyboard_does_everything():
     with Member() as server:
         fill(server)
         with Tab(server) as page:
@@ -91,7 +91,7 @@ def keyboard_does_everything():
             page.wait_text("1 of 1 member")
 
 
-def nothing_is_overwritten_unseen():
+def test_nothing_is_overwritten_unseen():
     with Member() as server:
         put(server, "/k", "old", ttl=100)
         with Tab(server, "#/k") as one, Tab(server, "#/k") as two:
@@ -127,7 +127,7 @@ def nothing_is_overwritten_unseen():
             two.wait("document.querySelector('pre')?.textContent === 'old two'")
 
 
-def directories_are_deleted_by_name():
+def test_directories_are_deleted_by_name():
     with Member() as server:
         fill(server)
         with Tab(server, "#/services", width=390) as page:  # narrow: below the tree
@@ -141,7 +141,7 @@ def directories_are_deleted_by_name():
         assert server.ask("GET", "/v2/keys/services")[0] == 404
 
 
-def buttons_stay_in_place():
+def test_buttons_stay_in_place():
     """The history of a directory arrives after its buttons. Somebody may be about to press one."""
     place = "document.querySelector('button.danger').getBoundingClientRect().top"
     with Member() as server:
@@ -154,7 +154,7 @@ def buttons_stay_in_place():
                 assert page.run(place) == with_history, width
 
 
-def values_are_only_text():
+def test_values_are_only_text():
     """What somebody stores cannot run in the page, and what is no text cannot be damaged."""
     attack = "<img src=x onerror=\"document.title='attacked'\">"
     with Member() as server:
@@ -209,7 +209,7 @@ def request(method, key, value=""):
         "Content-Length: %d\r\n\r\n%s" % (method, key, len(body), body)
 
 
-def many_keys_and_writes():
+def test_many_keys_and_writes():
     with Member() as server:
         write_many(server, [request("PUT", "/many/%06d" % i, str(i)) for i in range(20000)])
         with Tab(server, "#/many") as page:
@@ -246,7 +246,7 @@ def is_same(known, true):
     return known.keys() == true.keys() and all(is_same(known[name], true[name]) for name in true)
 
 
-def tree_matches_after_races():
+def test_tree_matches_after_races():
     """Directories are read, again and again, while others write and delete what is in them."""
     seed = random.randrange(1 << 32)
     rng = random.Random(seed)
@@ -278,7 +278,7 @@ def tree_matches_after_races():
             wait_for(lambda: is_same(json.loads(page.run(KNOWN)), true), "the page knows the same tree as the server")
 
 
-def late_events_bring_nothing_back():
+def test_late_events_bring_nothing_back():
     """A directory was deleted and made again. The page reads the new one before it gets the events of the old one."""
     with Member() as server:
         events = [{"action": "set", "node": put(server, "/d/old", "1")},
@@ -290,7 +290,7 @@ def late_events_bring_nothing_back():
             assert json.loads(page.run(KNOWN)) == {"d": {"new": "2"}}
 
 
-def filter_finds_what_was_not_read():
+def test_filter_finds_what_was_not_read():
     with Member() as server:
         fill(server)
         write_many(server, [request("PUT", "/many/%d/item-%d" % (i, i), "x") for i in range(101)], 8)
@@ -307,7 +307,7 @@ def filter_finds_what_was_not_read():
             page.wait("!!document.querySelector('.more')", "it says that there are more")
 
 
-def arrows_reach_every_key():
+def test_arrows_reach_every_key():
     """Also after a click on something else, behind a first page, and far down."""
     deep = "/z" + "/deep" * 40
     with Member() as server:
@@ -335,7 +335,7 @@ def arrows_reach_every_key():
             page.wait("document.querySelector('[aria-selected=true] .name')?.clientWidth > 30", "a name at level 41 is readable")
 
 
-def text_has_contrast():
+def test_text_has_contrast():
     """4.9 to 1 or more, wherever there is text."""
     contrast = """(() => {
         const part = v => v <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4;
@@ -379,12 +379,7 @@ def make_picture():
             page.picture(sys.argv[2])
 
 
-TESTS = [screens_fit, rows_follow_the_server, keyboard_does_everything, nothing_is_overwritten_unseen,
-         directories_are_deleted_by_name, buttons_stay_in_place, values_are_only_text, many_keys_and_writes,
-         tree_matches_after_races, late_events_bring_nothing_back, filter_finds_what_was_not_read,
-         arrows_reach_every_key, text_has_contrast]
-
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--picture"]:
-        sys.exit(main([make_picture]))
-    sys.exit(main(TESTS, sys.argv[1:]))
+        sys.exit(main([make_picture], []))
+    sys.exit(main())

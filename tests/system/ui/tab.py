@@ -77,11 +77,11 @@ def look_at(page, name):
             page.picture("%s/%s-%d.png" % (os.environ["PICTURES"], name, width))
 
 
-def main(tests, names=()):
-    """Runs the tests with one browser for all."""
+def main(*tests_and_names):
+    """As harness.run, with one browser for all."""
     global BROWSER
     if not find_program():
         print("skipped: there is no chromium-headless-shell here; Debian has it")
         return 77
     with Browser() as BROWSER:
-        return harness.run(tests, names)
+        return harness.run(*tests_and_names)

@@ -22,25 +22,7 @@ HIDE = """Object.defineProperty(document, 'hidden', {get: () => window.isHidden,
 SHOW = "window.isHidden = false; document.dispatchEvent(new Event('visibilitychange'))"
 
 
-def background_tabs_are_silent():
-    """Browsers allow six connections to a server."""
-    with Member() as server:
-        put(server, "/k", "1")
-        tabs = []
-        for _ in range(10):
-            tabs.append(Tab(server))
-            tab = tabs[-1]
-            tab.page.wait_text("Choose a key")
-            tab.page.run(HIDE)
-        wait_for(lambda: server.watchers() == 0, "no stream stays open")
-        put(server, "/k2", "2")
-        tabs[0].page.run(SHOW)
-        tabs[0].page.wait_text("k2")
-        for tab in tabs:
-            tab.__exit__(None)
-
-
-def a_tab_is_shown_while_it_loads():
+def test_a_tab_is_shown_while_it_loads():
     """The stream that begins then belongs to a tree that the page is about to drop. Its events must not count for the next tree."""
     with Member() as server:
         put(server, "/k", "1")
@@ -69,7 +51,7 @@ def a_tab_is_shown_while_it_loads():
             page.wait_text("k2")
 
 
-def changes_are_shown_without_frames():
+def test_changes_are_shown_without_frames():
     """A browser may give no animation frames to a tab that it calls visible."""
     with Member() as server:
         put(server, "/k", "1")
@@ -81,7 +63,7 @@ def changes_are_shown_without_frames():
             page.wait_text("k2")
 
 
-def a_loading_page_claims_nothing():
+def test_a_loading_page_claims_nothing():
     """It says neither that there are no keys, nor that it is live."""
     below_rows = "getComputedStyle(document.getElementById('rows'), '::after').content"
     with Member() as server:
@@ -99,7 +81,105 @@ def a_loading_page_claims_nothing():
             page.wait("!document.getElementById('live').hidden")
 
 
-def failures_are_shown():
+def test_background_tabs_are_silent():
+    """Browsers allow six connections to a server."""
+    with Member() as server:
+        put(server, "/k", "1")
+        tabs = []
+        for _ in range(10):
+            tabs.append(Tab(server))
+            tab = tabs[-1]
+            tab.page.wait_text("Choose a key")
+            tab.page.run(HIDE)
+        wait_for(lambda: server.watchers() == 0, "no stream stays open")
+        put(server, "/k2", "2")
+        tabs[0].page.run(SHOW)
+        tabs[0].page.wait_text("k2")
+        for tab in tabs:
+            tab.__exit__(None)
+
+
+def sign_in(page, user, password):
+    page.type(user)
+    page.press("Tab")
+    page.type(password)
+    page.press("Enter")
+
+
+def test_hidden_tabs_ask_nothing():
+    """Though the time of what they show is over."""
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/app/late") as page:
+            page.wait_text("Members")
+            show_short_lived(server, page, "/app/late", "x", "expires in")
+            page.run(HIDE)
+            known = len(page.addresses)
+            wait_for(lambda: server.ask("GET", "/v2/keys/app/late")[0] == 404, "the key expires")
+            page.run("""(async () => { window.ticks = 0; setInterval(() => { window.ticks++; }, 1000); })()""")
+            page.wait("window.ticks >= 3")
+            assert page.addresses[known:] == [], page.addresses[known:]
+            page.run(SHOW)
+            page.wait_text("There is no such key any more.")
+
+
+def test_a_late_frame_asks_nothing():
+    """The frame that draws the last event comes after the tab is hidden."""
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/app/motd") as page:
+            page.wait_text("No history is kept")
+            page.run(HIDE)
+            known = len(page.addresses)
+            event = server.ask("PUT", "/v2/keys/app/motd", "value=%FF")[1]  # the panel reads a binary value by itself
+            page.run("""(async () => {
+                (await import('./tree.js')).receive(%s);
+                (await import('./keys.js')).countDown(); // draws as a frame does
+            })()""" % json.dumps(json.loads(event)))
+            page.wait("!document.getElementById('rows').textContent.includes('Maintenance')")
+            assert page.addresses[known:] == [], page.addresses[known:]
+            page.run(SHOW)
+            page.wait_text("This is binary")
+
+
+def test_a_late_panel_asks_nothing():
+    """The tab is hidden while the panel waits for the server."""
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/app/motd") as page:
+            change_requests(page, "/keys/services?keys&depth=0", """
+                const response = await real(path, options);
+                await new Promise(resolve => { window.goOn = resolve; });
+                return response;""")
+            page.wait_text("No history is kept")
+            go(page, "/services")
+            page.wait("!!window.goOn")
+            page.run(HIDE)
+            known = len(page.addresses)
+            page.run("goOn()")
+            page.wait_text("4 keys")
+            assert page.addresses[known:] == [], page.addresses[known:]
+            page.run(SHOW)
+            page.wait_text("No history is kept")
+
+
+def test_refreshed_keys_count_on_out_of_sight():
+    with Member() as server:
+        for i in range(100):
+            put(server, "/k%02d" % i, "x")
+
+        with Tab(server, "#/k99") as page:
+            page.wait_text("created")
+
+            def is_refreshed():
+                show_short_lived(server, page, "/k99", "x", "expires in")
+                page.run("document.getElementById('tree').scrollTop = 0")
+                return server.ask("PUT", "/v2/keys/k99", "refresh=true&ttl=300")[0] == 200  # no event
+            wait_for(is_refreshed, "the key expires before it is refreshed")
+            page.wait("parseInt(document.querySelector('#panel .ttl')?.textContent.match(/\\d+/)) > 20")
+
+
+def test_failures_are_shown():
     with Cluster(3) as group:
         group.start()
         leader = group.leader()
@@ -131,14 +211,57 @@ def failures_are_shown():
             page.wait("document.querySelector('pre')?.textContent === '2' && !document.getElementById('bar').textContent")
 
 
-def sign_in(page, user, password):
-    page.type(user)
-    page.press("Tab")
-    page.type(password)
-    page.press("Enter")
+def change_requests(page, word, script):
+    """From the next load on, SCRIPT runs before each request with WORD in its address. Loads the page again."""
+    page.command("Page.addScriptToEvaluateOnNewDocument", source="""{
+        const real = fetch;
+        window.isChanged = true;
+        window.fetch = async (path, options) => {
+            if (path.includes(%s)) { %s }
+            return real(path, options);
+        };
+    }""" % (json.dumps(word), script))
+    page.wait_text("Members")
+    page.command("Page.reload")
+    page.wait("window.isChanged")
 
 
-def users_sign_in_without_a_leader():
+def test_a_slow_link_shows_no_other_key():
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/app/motd") as page:
+            change_requests(page, "/keys/app/?", "await new Promise(resolve => { window.goOn = resolve; });")
+            page.wait("!!window.goOn && !!document.querySelector('.row')")
+            assert page.run("document.getElementById('panel').textContent") == ""
+            page.run("goOn()")
+            page.wait_text("created")
+
+
+def test_a_failed_read_is_tried_again():
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/services") as page:
+            change_requests(page, "depth=0", "if (!window.hasFailed) { window.hasFailed = true; throw new TypeError('cut off'); }")
+            page.wait("window.hasFailed")
+            page.wait_text("4 keys")
+
+
+def test_other_data_replaces_what_is_shown():
+    """A server that begins anew has smaller indexes than the page has seen."""
+    with Member() as server:
+        fill(server)
+        put(server, "/app/version", "9")
+        with Tab(server, "#/app/version", expected=("Failed to load", "Failed to fetch", "network error")) as page:
+            page.wait("document.querySelector('pre')?.textContent === '9'")
+            server.stop()
+            shutil.rmtree(server.data)
+            server.start()
+            put(server, "/app/version", "new")
+            page.wait("document.querySelector('pre')?.textContent === 'new'")
+            page.wait("[...document.querySelectorAll('.row .name')].map(e => e.textContent).join() === 'app/,version'")
+
+
+def test_users_sign_in_without_a_leader():
     with Cluster(3, "--auth-guest=closed") as group:
         group.start()
         m, *others = group.all
@@ -153,7 +276,7 @@ def users_sign_in_without_a_leader():
             page.wait_text("a/")
 
 
-def users_see_what_they_may():
+def test_users_see_what_they_may():
     root = {"Authorization": "Basic " + base64.b64encode(b"root:pw").decode()}
     with Member("--auth-guest=closed") as server:
         fill(server)
@@ -207,134 +330,5 @@ def users_see_what_they_may():
         assert server.read("/ui/rights")["read"] == [] and server.ask("GET", "/ui/rights", user="alice:wrong").status == 401
 
 
-def hidden_tabs_ask_nothing():
-    """Though the time of what they show is over."""
-    with Member() as server:
-        fill(server)
-        with Tab(server, "#/app/late") as page:
-            page.wait_text("Members")
-            show_short_lived(server, page, "/app/late", "x", "expires in")
-            page.run(HIDE)
-            known = len(page.addresses)
-            wait_for(lambda: server.ask("GET", "/v2/keys/app/late")[0] == 404, "the key expires")
-            page.run("""(async () => { window.ticks = 0; setInterval(() => { window.ticks++; }, 1000); })()""")
-            page.wait("window.ticks >= 3")
-            assert page.addresses[known:] == [], page.addresses[known:]
-            page.run(SHOW)
-            page.wait_text("There is no such key any more.")
-
-
-def a_late_frame_asks_nothing():
-    """The frame that draws the last event comes after the tab is hidden."""
-    with Member() as server:
-        fill(server)
-        with Tab(server, "#/app/motd") as page:
-            page.wait_text("No history is kept")
-            page.run(HIDE)
-            known = len(page.addresses)
-            event = server.ask("PUT", "/v2/keys/app/motd", "value=%FF")[1]  # the panel reads a binary value by itself
-            page.run("""(async () => {
-                (await import('./tree.js')).receive(%s);
-                (await import('./keys.js')).countDown(); // draws as a frame does
-            })()""" % json.dumps(json.loads(event)))
-            page.wait("!document.getElementById('rows').textContent.includes('Maintenance')")
-            assert page.addresses[known:] == [], page.addresses[known:]
-            page.run(SHOW)
-            page.wait_text("This is binary")
-
-
-def a_late_panel_asks_nothing():
-    """The tab is hidden while the panel waits for the server."""
-    with Member() as server:
-        fill(server)
-        with Tab(server, "#/app/motd") as page:
-            change_requests(page, "/keys/services?keys&depth=0", """
-                const response = await real(path, options);
-                await new Promise(resolve => { window.goOn = resolve; });
-                return response;""")
-            page.wait_text("No history is kept")
-            go(page, "/services")
-            page.wait("!!window.goOn")
-            page.run(HIDE)
-            known = len(page.addresses)
-            page.run("goOn()")
-            page.wait_text("4 keys")
-            assert page.addresses[known:] == [], page.addresses[known:]
-            page.run(SHOW)
-            page.wait_text("No history is kept")
-
-
-def refreshed_keys_count_on_out_of_sight():
-    with Member() as server:
-        for i in range(100):
-            put(server, "/k%02d" % i, "x")
-
-        with Tab(server, "#/k99") as page:
-            page.wait_text("created")
-
-            def is_refreshed():
-                show_short_lived(server, page, "/k99", "x", "expires in")
-                page.run("document.getElementById('tree').scrollTop = 0")
-                return server.ask("PUT", "/v2/keys/k99", "refresh=true&ttl=300")[0] == 200  # no event
-            wait_for(is_refreshed, "the key expires before it is refreshed")
-            page.wait("parseInt(document.querySelector('#panel .ttl')?.textContent.match(/\\d+/)) > 20")
-
-
-def change_requests(page, word, script):
-    """From the next load on, SCRIPT runs before each request with WORD in its address. Loads the page again."""
-    page.command("Page.addScriptToEvaluateOnNewDocument", source="""{
-        const real = fetch;
-        window.isChanged = true;
-        window.fetch = async (path, options) => {
-            if (path.includes(%s)) { %s }
-            return real(path, options);
-        };
-    }""" % (json.dumps(word), script))
-    page.wait_text("Members")
-    page.command("Page.reload")
-    page.wait("window.isChanged")
-
-
-def a_slow_link_shows_no_other_key():
-    with Member() as server:
-        fill(server)
-        with Tab(server, "#/app/motd") as page:
-            change_requests(page, "/keys/app/?", "await new Promise(resolve => { window.goOn = resolve; });")
-            page.wait("!!window.goOn && !!document.querySelector('.row')")
-            assert page.run("document.getElementById('panel').textContent") == ""
-            page.run("goOn()")
-            page.wait_text("created")
-
-
-def a_failed_read_is_tried_again():
-    with Member() as server:
-        fill(server)
-        with Tab(server, "#/services") as page:
-            change_requests(page, "depth=0", "if (!window.hasFailed) { window.hasFailed = true; throw new TypeError('cut off'); }")
-            page.wait("window.hasFailed")
-            page.wait_text("4 keys")
-
-
-def other_data_replaces_what_is_shown():
-    """A server that begins anew has smaller indexes than the page has seen."""
-    with Member() as server:
-        fill(server)
-        put(server, "/app/version", "9")
-        with Tab(server, "#/app/version", expected=("Failed to load", "Failed to fetch", "network error")) as page:
-            page.wait("document.querySelector('pre')?.textContent === '9'")
-            server.stop()
-            shutil.rmtree(server.data)
-            server.start()
-            put(server, "/app/version", "new")
-            page.wait("document.querySelector('pre')?.textContent === 'new'")
-            page.wait("[...document.querySelectorAll('.row .name')].map(e => e.textContent).join() === 'app/,version'")
-
-
-TESTS = [a_tab_is_shown_while_it_loads, changes_are_shown_without_frames, a_loading_page_claims_nothing,
-         background_tabs_are_silent, hidden_tabs_ask_nothing, a_late_frame_asks_nothing, a_late_panel_asks_nothing,
-         refreshed_keys_count_on_out_of_sight, failures_are_shown,
-         a_slow_link_shows_no_other_key, a_failed_read_is_tried_again, other_data_replaces_what_is_shown,
-         users_sign_in_without_a_leader, users_see_what_they_may]
-
 if __name__ == "__main__":
-    sys.exit(main(TESTS, sys.argv[1:]))
+    sys.exit(main())

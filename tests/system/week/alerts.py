@@ -40,7 +40,7 @@ def query(prometheus, expression):
     return [result["metric"] for result in response.json["data"]["result"]] if response.status == 200 else []
 
 
-def the_alert_fires_and_ends():
+def test_the_alert_fires_and_ends():
     with contextlib.ExitStack() as stack:
         member = stack.enter_context(Member())
         top = pathlib.Path(member.dir)
@@ -84,14 +84,14 @@ def check_timeline(series, *expected):
     subprocess.run(["promtool", "test", "rules", "/dev/stdin"], input=json.dumps({"rule_files": [str(RULES)], "tests": [test]}), text=True, check=True)
 
 
-def the_alerts_wait_as_long_as_they_say():
+def test_the_alerts_wait_as_long_as_they_say():
     """The machine is not current from minute 1 to minute 14. The file is last written at minute 20."""
     check_timeline({'copse_rollout_machine_current{machine="web1"}': "1 0x13 1x20", "copse_rollout_timestamp_seconds": "0+60x20 1200x20"},
                    ("CopseMachineNotCurrent", 10, 0), ("CopseMachineNotCurrent", 11, 1), ("CopseMachineNotCurrent", 15, 0),
                    ("CopseRolloutStale", 25, 0), ("CopseRolloutStale", 26, 1), ("CopseRolloutMissing", 30, 0))
 
 
-def vanished_series_raise_an_alert():
+def test_vanished_series_raise_an_alert():
     """The file for /status is away from minute 21 to minute 200. That for /other stays."""
     check_timeline({'copse_rollout_machine_current{machine="web1"}': "0x20 stale",
                     "copse_rollout_timestamp_seconds": "0+60x20 stale _x179 12060+60x10",
@@ -101,14 +101,14 @@ def vanished_series_raise_an_alert():
     check_timeline({'up{job="copse"}': "1x30"}, ("CopseRolloutMissing", 30, 0), ("CopseNoMachines", 30, 0))
 
 
-def a_directory_without_machines_raises_an_alert():
+def test_a_directory_without_machines_raises_an_alert():
     check_timeline({'copse_rollout_machines{state="current"}': "0x20", 'copse_rollout_machines{state="behind"}': "1x20",
                     'copse_rollout_machines{state="current",reports="/stauts"}': "0x20",
                     'copse_rollout_machines{state="behind",reports="/stauts"}': "0x20"},
                    ("CopseNoMachines", 9, 0), ("CopseNoMachines", 10, 1), ('CopseNoMachines reports="/stauts"', 10, 1))
 
 
-def the_name_of_the_job_does_not_matter():
+def test_the_name_of_the_job_does_not_matter():
     check_timeline({'up{job="copse"}': "0x20", 'up{job="etcd"}': "0x20", 'up{job="node"}': "0x20", 'up{job="store"}': "1x4 0x15",
                     'copse_build_info{job="store"}': "1x4 stale"},
                    ("CopseDown", 2, 2), ('CopseDown job="etcd"', 2, 1), ('CopseDown job="store"', 20, 1), ('CopseDown job="node"', 20, 0))
@@ -121,5 +121,4 @@ if __name__ == "__main__":
     if not all(map(shutil.which, ("prometheus", "promtool", "prometheus-node-exporter"))):
         print("skipped: Prometheus or node_exporter is not installed")
         sys.exit(77)
-    sys.exit(run([the_alert_fires_and_ends, the_alerts_wait_as_long_as_they_say, vanished_series_raise_an_alert,
-                  a_directory_without_machines_raises_an_alert, the_name_of_the_job_does_not_matter], sys.argv[1:]))
+    sys.exit(run())

@@ -74,7 +74,7 @@ def without_section(text, heading):
     return text
 
 
-def the_guide_works_as_typed(lan):
+def test_the_guide_works_as_typed(lan):
     text = read_guide()
     for heading in NEED_SYSTEMD:
         text = without_section(text, heading)
@@ -100,7 +100,7 @@ def main():
         except Impossible as why:
             print("skipped: %s" % why)
             return 77
-        return run([the_guide_works_as_typed], sys.argv[1:], args=[lan])
+        return run(args=[lan])
 
 
 if __name__ == "__main__":

@@ -171,7 +171,7 @@ def restore(company):
     wait_for(lambda: {get(company, BALANCERS["prod/lb1"], "/") for _ in BACKENDS} == {"app2"}, "app1 stays in use", pause_s=0.3)
 
 
-def the_first_week(company):
+def test_the_first_week(company):
     try:
         for step in (set_up, deliver, change_and_undo, lose_the_leader, replace_a_member, change_passwords, renew_certificates,
                      reboot_without_servers, restore):
@@ -193,7 +193,7 @@ def main():
         except Impossible as why:
             print("skipped: %s" % why)
             return 77
-        return run([the_first_week], [] if full else sys.argv[1:], args=[company])
+        return run(names=[] if full else sys.argv[1:], args=[company])
 
 
 if __name__ == "__main__":
