@@ -10,7 +10,7 @@ import sys
 import tarfile
 import tempfile
 
-from lib.harness import PATIENCE_S, run
+from lib.harness import PATIENCE_S, Skipped, run
 from lib.member import PATIENT, Member, environment
 from lib.own_network import NameServer, own_network
 
@@ -136,6 +136,5 @@ def test_authorities_are_found_where_distributions_keep_them(scratch, _):
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as top:
         if not own_network(top):
-            print("skipped: no namespaces can be made here")
-            sys.exit(77)
+            raise Skipped("no namespaces can be made here")
         sys.exit(run(args=(top, NameServer())))

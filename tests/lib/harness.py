@@ -16,11 +16,21 @@ atexit.register(threads.end_all, PATIENCE_S)
 
 
 class Skipped(Exception):
-    """Raised by a case that cannot run here. Its text says why."""
+    """Raised by a case that cannot run here. Outside a case, it skips the whole script. Its text says why."""
+
+
+def end_script(kind, error, trace):
+    if kind is Skipped:
+        print("skipped: %s" % error)
+        sys.exit(77)
+    sys.__excepthook__(kind, error, trace)
+
+
+sys.excepthook = end_script
 
 
 def needs(*programs):
-    """Skips the case unless all these programs are installed."""
+    """Skips the case, or the script, unless all these programs are installed."""
     for program in programs:
         if not shutil.which(program):
             raise Skipped("%s is not installed" % program)

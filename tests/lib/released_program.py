@@ -1,11 +1,20 @@
-"""The program of an earlier commit, built from git. Standard library only."""
+"""The programs of earlier releases, built from git.
+
+  python3 -m lib.released_program [--commit] VERSION    prints the path of the program, or only the commit
+"""
 import fcntl
 import os
 import re
 import shutil
 import subprocess
+import sys
 
 from lib.harness import Skipped
+
+# The oldest first. Three commits call themselves 0.1.0; they know the cluster levels 1, 2 and 4.
+RELEASES = {"0.1a": "5a1ec76", "0.1b": "54470cf", "0.1c": "ee633a2", "1.0.0": "6890be6", "1.1.0": "ab427a2", "1.2.0": "6389a3c",
+            "1.3.0": "85ec416"}
+NEWEST = list(RELEASES)[-1]
 
 SOURCES = """set -e
 rm -rf "$2"
@@ -58,8 +67,9 @@ def run(script, *words):
     assert done.returncode == 0, done.stdout.decode("utf-8", "replace")[-3000:]
 
 
-def released_program(commit):
-    """Its path; None where git does not have the commit. Built once for each build directory."""
+def released_program(version):
+    """Its path. Built once for each build directory. Raises Skipped where git does not have the commit."""
+    commit = RELEASES[version]
     if os.environ.get("TESTS_SUITE") == "quick":
         raise Skipped("the quick tests build no old commit")
     top, build = (os.path.abspath(os.environ[name]) for name in ("TOP_SRCDIR", "TOP_BUILDDIR"))
@@ -67,7 +77,7 @@ def released_program(commit):
     program = os.path.join(here, "src", "copse")
     if not shutil.which("git") or subprocess.run(["git", "-C", top, "cat-file", "-e", commit + "^{commit}"],
                                                  stderr=subprocess.DEVNULL, check=False).returncode != 0:
-        return None
+        raise Skipped("git does not have commit " + commit)
     os.makedirs(os.path.dirname(here), exist_ok=True)
     with open(here + ".lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # another test may be building it
@@ -76,3 +86,7 @@ def released_program(commit):
             join_sources(here)
             run(BUILD, here, build)
     return program
+
+
+if __name__ == "__main__":
+    print(RELEASES[sys.argv[2]] if sys.argv[1] == "--commit" else released_program(sys.argv[1]))

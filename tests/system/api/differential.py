@@ -23,6 +23,7 @@ import time
 from urllib.parse import quote, urlencode
 
 from lib.client import Client, ERRORS
+from lib.harness import Skipped
 from lib.member import Etcd, Member
 
 HEADERS = ("Content-Type", "X-Etcd-Index", "Allow", "Location")
@@ -378,12 +379,10 @@ def main():
     p.add_argument("--requests", type=int, default=1000)
     a = p.parse_args()
     if not shutil.which(a.etcd):
-        print("skipped: no etcd on this machine, nothing to compare with")
-        sys.exit(77)
+        raise Skipped("no etcd on this machine, nothing to compare with")
     version = subprocess.run([a.etcd, "--version"], stdout=subprocess.PIPE).stdout
     if b"etcd Version: 3.4." not in version:
-        print("skipped: the contract is that of etcd 3.4, this is another")
-        sys.exit(77)
+        raise Skipped("the contract is that of etcd 3.4, this is another")
     first, _, last = a.seeds.partition("-")
     ok, bad = 0, 0
     with Member(program=a.copse) as ours, Etcd(program=a.etcd) as theirs:

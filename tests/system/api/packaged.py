@@ -18,7 +18,7 @@ import tempfile
 import urllib.parse
 
 from lib.client import Client
-from lib.harness import PATIENCE_S, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.member import Member, Proxy, environment, free_url
 from lib.own_network import NameServer, own_network
 
@@ -336,8 +336,7 @@ def test_a_proxy_lives_without_members():
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as scratch:
         if not own_network(scratch):
-            print("skipped: no network of its own")
-            sys.exit(77)
+            raise Skipped("no network of its own")
         names = NameServer()
         names.missing.add("absent.test")
         sys.exit(run())

@@ -21,7 +21,7 @@ import time
 from tls_server import TlsServer, ca, certs, hello, here, make, remove_certificates
 
 from lib import forks
-from lib.harness import PATIENCE_S, answer_of, ended, head_of, read_until, run, wait_for
+from lib.harness import PATIENCE_S, answer_of, ended, head_of, needs, read_until, run, wait_for
 from lib.member import Member
 from lib.ports import free_port
 
@@ -667,9 +667,7 @@ def test_stalled_handshakes_end():
 
 
 if __name__ == "__main__":
-    if not shutil.which("openssl") or not shutil.which("curl"):
-        print("skipped: openssl and curl are needed")
-        sys.exit(77)
+    needs("openssl", "curl")
     try:
         make(os.path.join(here, "ours"))
         make(os.path.join(here, "others"), "server=s client=c later=later")

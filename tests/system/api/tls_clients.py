@@ -6,7 +6,6 @@ import contextlib
 import ctypes
 import os
 import resource
-import shutil
 import socket
 import ssl
 import subprocess
@@ -15,7 +14,7 @@ import time
 
 from tls_server import TlsServer, ca, certs, hello, here, make, remove_certificates
 
-from lib.harness import PATIENCE_S, answer_of, head_of, run, wait_for
+from lib.harness import PATIENCE_S, answer_of, head_of, needs, run, wait_for
 from lib.member import Member, Proxy
 
 GET = b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n"
@@ -196,9 +195,7 @@ def test_a_client_of_v3_is_named():
 
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    if not shutil.which("openssl"):
-        print("skipped: openssl is needed")
-        sys.exit(77)
+    needs("openssl")
     try:
         make(os.path.join(here, "ours"), "server=copse-server")
         sys.exit(run())

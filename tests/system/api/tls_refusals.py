@@ -3,14 +3,13 @@
 """tls_refusals.py [TEST...] - thousands of TLS clients that do not get in, or leave in the middle. The server goes on,
 keeps none of their sockets, and says little of them. Needs no network."""
 import os
-import shutil
 import socket
 import ssl
 import sys
 import threading
 import time
 
-from lib.harness import PATIENCE_S, run, wait_for
+from lib.harness import PATIENCE_S, needs, run, wait_for
 from tls_server import TlsServer, ca, certs, hello, here, make, remove_certificates
 
 ROUNDS = 6  # each has every kind of client once, in each thread
@@ -142,9 +141,7 @@ def test_with_certificates():
 
 
 if __name__ == "__main__":
-    if not shutil.which("openssl"):
-        print("skipped: openssl is needed")
-        sys.exit(77)
+    needs("openssl")
     try:
         make(os.path.join(here, "ours"))
         make(os.path.join(here, "others"), "client=c")

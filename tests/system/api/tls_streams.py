@@ -5,7 +5,6 @@ their end. Needs no network."""
 import contextlib
 import json
 import os
-import shutil
 import socket
 import ssl
 import subprocess
@@ -13,7 +12,7 @@ import sys
 
 from tls_server import TlsServer, ca, certs, here, make, remove_certificates
 
-from lib.harness import PATIENCE_S, answer_of, head_of, read_until, run, wait_for
+from lib.harness import PATIENCE_S, answer_of, head_of, needs, read_until, run, wait_for
 
 CLOSE = b"Connection: close\r\n"
 VERSIONS = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3
@@ -295,9 +294,7 @@ def test_a_connection_takes_one_file(_):
 
 
 if __name__ == "__main__":
-    if not shutil.which("openssl"):
-        print("skipped: openssl is needed")
-        sys.exit(77)
+    needs("openssl")
     try:
         make(os.path.join(here, "ours"))
         with TlsServer() as shared:

@@ -18,7 +18,7 @@ import time
 
 from lib import harness
 from lib.cluster import Cluster
-from lib.harness import wait_for
+from lib.harness import Skipped, wait_for
 from lib.member import Member
 
 LIBRARY = (glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") + [None])[0]
@@ -264,11 +264,9 @@ def test_all_members_off_for_a_night():
 
 def main():
     if LIBRARY is None:
-        print("skipped: libfaketime is not installed")
-        return 77
+        raise Skipped("libfaketime is not installed")
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
-        print("skipped: libfaketime does not go together with the sanitizers")
-        return 77
+        raise Skipped("libfaketime does not go together with the sanitizers")
     return harness.run(jobs=4)
 
 

@@ -15,7 +15,7 @@ from discovery import Seeker, seekers
 
 from lib import harness
 from lib.cluster import FAST
-from lib.harness import wait_for
+from lib.harness import Skipped, wait_for
 from lib.member import PATIENT, environment
 from lib.own_network import NameServer, own_network
 
@@ -97,8 +97,7 @@ def main():
     scratch = tempfile.mkdtemp(prefix="copse-discovery-dns-")
     try:
         if not own_network(scratch):
-            print("skipped: no network of its own")
-            return 77
+            raise Skipped("no network of its own")
         # one after the other: they share the name server
         return harness.run(args=[NameServer()])
     finally:

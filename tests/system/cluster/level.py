@@ -17,7 +17,6 @@ from lib.harness import run, wait_for
 from lib.member import free_url
 from lib.released_program import released_program
 
-RELEASED = "5a1ec76"
 NEW = os.environ.get("COPSE")
 
 
@@ -160,11 +159,7 @@ def test_no_addition_is_lost_while_the_level_rises(old):
 
 
 def main():
-    old = released_program(RELEASED)
-    if old is None:
-        print("skipped: git does not have commit " + RELEASED)
-        return 77
-    return run(jobs=2, args=[old])
+    return run(jobs=2, args=[released_program("0.1a")])
 
 
 if __name__ == "__main__":

@@ -14,7 +14,6 @@ from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.released_program import released_program
 
-RELEASED = "ee633a2"
 DELAY_S = 0.01
 READERS = 3  # of each member
 READS = 15
@@ -66,8 +65,4 @@ def test_a_new_leader_serves_released_followers(released):
 
 
 if __name__ == "__main__":
-    program_path = released_program(RELEASED)
-    if program_path is None:
-        print("skipped: git does not have commit " + RELEASED)
-        sys.exit(77)
-    sys.exit(run(jobs=2, args=[program_path]))
+    sys.exit(run(jobs=2, args=[released_program("0.1c")]))

@@ -8,7 +8,7 @@ import signal
 import sys
 
 from lib.cluster import Cluster
-from lib.harness import Skipped, run, wait_for
+from lib.harness import run, wait_for
 from lib.released_program import released_program
 
 
@@ -45,9 +45,7 @@ def test_messages_name_members_and_are_not_repeated():
 def test_an_older_member_is_seen_without_reports():
     with Cluster(3, "--election-timeout", "2000") as cluster:
         *newer, old = cluster.all
-        old.program = released_program("54470cf")
-        if old.program is None:
-            raise Skipped("git does not have commit 54470cf")
+        old.program = released_program("0.1b")
         cluster.start(*newer)
         cluster.start(old)
 

@@ -15,7 +15,7 @@ import tempfile
 
 from lib import harness
 from lib.cluster import Cluster
-from lib.harness import wait_for
+from lib.harness import needs, wait_for
 
 TOOL = os.path.join(os.environ.get("TOP_SRCDIR", os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")),
                     "tools", "dev-certs")
@@ -237,9 +237,7 @@ def test_broken_files():
 
 
 if __name__ == "__main__":
-    if not shutil.which("openssl"):
-        print("skipped: openssl is needed")
-        sys.exit(77)
+    needs("openssl")
     try:
         make("ours", "peer=copse-peer client=root revoked=copse-peer")
         make("others", "peer=copse-peer")

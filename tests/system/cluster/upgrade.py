@@ -17,10 +17,8 @@ from founded_twice import founding_id
 from level import replace, start_known
 
 from lib.cluster import Cluster
-from lib.harness import run, wait_for
-from lib.released_program import released_program
-
-RELEASED = ["5a1ec76", "54470cf", "6389a3c"]
+from lib.harness import cases, run, wait_for
+from lib.released_program import NEWEST, released_program
 
 
 class Writer(threading.Thread):
@@ -140,14 +138,11 @@ def test_the_level_rises_only_as_far_as_needed(old):
 
 
 def main():
-    programs = [released_program(commit) for commit in RELEASED]
-    if None in programs:
-        print("skipped: git does not have the commits " + " and ".join(RELEASED))
-        return 77
-    tests = [test_one_member_at_a_time, test_single_member_and_back]
-    return (run(tests, sys.argv[1:], jobs=4, args=programs[:1]) or
-            run(tests + [test_the_level_rises_only_as_far_as_needed], sys.argv[1:], jobs=4, args=programs[1:2]) or
-            run(tests, sys.argv[1:], jobs=4, args=programs[2:]))
+    for version in "0.1a", "0.1b", "1.2.0", NEWEST:
+        tests = [test for test in cases() if version == "0.1b" or test is not test_the_level_rises_only_as_far_as_needed]
+        if status := run(tests, jobs=4, args=[released_program(version)]):
+            return status
+    return 0
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: address
-"""How pull reads and watches several inputs, with the least rights, also at servers of ee633a2."""
+"""How pull reads and watches several inputs, with the least rights, also at servers of 0.1.0."""
 import base64
 import contextlib
 import json
@@ -13,7 +13,7 @@ import threading
 from lib import quick_passwords
 from lib.background import Background
 from lib.client import Client
-from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
+from lib.harness import PATIENCE_S, needs, run, wait_for
 from lib.member import PATIENT, Proxy, copse, environment, free_url
 from lib.released_program import released_program
 from system.connections.relay import Relay
@@ -74,10 +74,7 @@ def follows_with_the_least_rights(m, address):
 
 
 def test_least_rights_at_a_released_server():
-    program = released_program("ee633a2")
-    if program is None:
-        raise Skipped("git does not have ee633a2")
-    with Machine(program=program) as m:
+    with Machine(program=released_program("0.1c")) as m:
         follows_with_the_least_rights(m, m.address)
 
 

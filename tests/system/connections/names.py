@@ -8,7 +8,7 @@ import threading
 
 from lib.background import Background
 from lib.cluster import Cluster
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import PATIENT, Member, Proxy
 from lib.own_network import NameServer, own_network, packed
 from system.pull.machine import Machine, content
@@ -64,8 +64,7 @@ def test_watch_waits_for_discovery(names):
 def main():
     with tempfile.TemporaryDirectory() as scratch:
         if not own_network(scratch):
-            print("skipped: no network of its own")
-            return 77
+            raise Skipped("no network of its own")
         names = NameServer()
         names.socket = LateSocket(names.socket)
         return run(jobs=3, args=[names])

@@ -14,6 +14,7 @@ from writes import Mock
 
 TOP = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 from lib import harness
+from lib.harness import Skipped
 from lib.own_network import NameServer, own_network
 
 CLIENT = os.environ.get("ETCDCTL") or os.path.abspath(os.environ.get("COPSE", "src/copse"))
@@ -86,13 +87,11 @@ def test_proxies(*_):
 
 def main():
     if not os.access(CLIENT, os.X_OK) or not shutil.which("openssl"):
-        print("skipped: %s and openssl are needed" % CLIENT)
-        return 77
+        raise Skipped("%s and openssl are needed" % CLIENT)
     scratch = tempfile.mkdtemp(prefix="copse-ctl-discovery-")
     try:
         if not own_network(scratch):
-            print("skipped: no network of its own")
-            return 77
+            raise Skipped("no network of its own")
         return harness.run(args=(scratch, NameServer()))
     finally:
         shutil.rmtree(scratch)

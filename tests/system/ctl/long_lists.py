@@ -36,7 +36,7 @@ def test_etcd_sends_values_too():
 
 
 def test_the_first_release_is_listed():
-    with Member(program=released_program("5a1ec76")) as old:
+    with Member(program=released_program("0.1a")) as old:
         old.program = Member.program  # for the client
         lists_all(old)
 

@@ -8,7 +8,7 @@ import signal
 import sys
 import termios
 
-from lib.harness import check_names
+from lib.harness import Skipped, check_names
 from system.ctl.replay import DEAD
 
 CTL = os.environ.get("CTL", "tests/system/ctl/ctl_only")
@@ -88,8 +88,7 @@ def main():
         for fd in pty.openpty():
             os.close(fd)
     except OSError as error:
-        print("skipped: this system has no terminals to give: %s" % error)
-        return 77
+        raise Skipped("this system has no terminals to give: %s" % error)
     check_names(sys.argv[1:])
     failed = 0
     for row in ROWS:

@@ -40,10 +40,7 @@ def test_this_version():
 
 
 def test_first_release():
-    program = released_program("5a1ec76")
-    if program is None:
-        raise Skipped("git does not have the first release")
-    with Member(program=program) as m:
+    with Member(program=released_program("0.1a")) as m:
         files_follow_keys(m)
 
 

@@ -6,7 +6,7 @@ import os
 import sys
 
 from lib.cluster import Cluster
-from lib.harness import Skipped, run, wait_for
+from lib.harness import run, wait_for
 from lib.member import Member, copse
 from lib.released_program import released_program
 
@@ -63,9 +63,7 @@ def test_a_message_is_kept_in_log_and_snapshot():
 
 
 def test_a_member_that_is_too_old_is_named():
-    program = released_program("ee633a2")
-    if program is None:
-        raise Skipped("git does not have commit ee633a2")
+    program = released_program("0.1c")
     with Cluster(2) as cluster:
         new, old = cluster.all
         old.program = program

@@ -9,7 +9,7 @@ import ssl
 import sys
 
 from guest import Guest
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.lan import Impossible, Lan
 
 HOSTS = {"10.0.0.1": "10.0.0.1", "10.0.0.2": "10.0.0.2", "db3.example.com": "10.0.0.3"}
@@ -41,8 +41,7 @@ def main():
             for host, address in HOSTS.items():
                 lan.add(host, address)
         except Impossible as why:
-            print("skipped: cannot make three machines: %s" % why)
-            return 77
+            raise Skipped("cannot make three machines: %s" % why)
         return run(args=[lan])
 
 

@@ -6,7 +6,7 @@ import sys
 
 from lib.background import Background
 from lib.harness import run, wait_for
-from lib.released_program import released_program
+from lib.released_program import NEWEST, released_program
 from system.pull.machine import REPORT, content
 from system.pull.service import REFUSED, SERVICE, SHORT, Service
 
@@ -135,7 +135,7 @@ def test_kept_by_its_verdict(*programs):
 
 def test_second_attempt_in_both_directions(*programs):
     """Each of the two programs goes on from the state of the other."""
-    for first, second in (programs[2], Service.program), (Service.program, programs[2]):
+    for first, second in [(old, Service.program)[::way] for old in programs[2:] for way in (1, -1)]:
         with Service() as m:
             proven(m, first)
             m.store("bad,")
@@ -166,8 +166,5 @@ def test_old_clients_beside_a_lock(*programs):
 
 
 if __name__ == "__main__":
-    released = [released_program(commit) for commit in ("6890be6", "ee633a2", "ab427a2")]
-    if None in released:
-        print("skipped: git does not have the released commits")
-        sys.exit(77)
+    released = [released_program(version) for version in ("1.0.0", "0.1c", "1.1.0", NEWEST)]
     sys.exit(run(jobs=8, args=released))

@@ -6,11 +6,11 @@ import json
 import shlex
 import shutil
 import subprocess
-import sys
 
 from system.templates.repository import main
 from system.push.sources import stored
 
+from lib.harness import needs
 from lib.member import Member
 from lib.plain_program import plain_program
 
@@ -308,7 +308,5 @@ def test_a_push_to_the_root_cannot_empty_the_store(r):
 
 
 if __name__ == "__main__":
-    if not shutil.which("git"):
-        print("skipped: git is not installed")
-        sys.exit(77)
+    needs("git")
     main()

@@ -11,8 +11,6 @@ from lib.cluster import Cluster
 from lib.harness import run
 from lib.released_program import released_program
 
-RELEASED = "54470cf"
-
 
 def test_old_member_is_named(program):
     with Cluster(2, "--election-timeout", "1000") as cluster:
@@ -30,7 +28,7 @@ def test_old_member_is_named(program):
 def test_the_default_message_is_dropped(_):
     """That release takes a push, but no message."""
     with Cluster(2, "--election-timeout", "1000") as cluster:
-        cluster.all[1].program = released_program("ee633a2")
+        cluster.all[1].program = released_program("0.1c")
         cluster.start()
         repo = pathlib.Path(cluster.all[0].dir, "repo")
         commit(repo, {"a": "1"})
@@ -41,8 +39,4 @@ def test_the_default_message_is_dropped(_):
 
 
 if __name__ == "__main__":
-    released = released_program(RELEASED)
-    if released is None:
-        print("skipped: git does not have commit " + RELEASED)
-        sys.exit(77)
-    sys.exit(run(args=[released]))
+    sys.exit(run(args=[released_program("0.1b")]))

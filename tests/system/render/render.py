@@ -317,7 +317,5 @@ def test_wrong_options(r):
 
 
 if __name__ == "__main__":
-    if not shutil.which("jq"):
-        print("skipped: jq is not installed")
-        raise SystemExit(77)
+    needs("jq")
     main()

@@ -4,12 +4,11 @@
 import os
 import pathlib
 import shlex
-import shutil
 import signal
 import sys
 
 from lib.background import Background
-from lib.harness import run
+from lib.harness import needs, run
 from lib.member import Member
 from system.rollout.machines import RENDER, Site
 
@@ -62,7 +61,5 @@ def test_machine_that_is_switched_off_undoes_nothing():
 
 
 if __name__ == "__main__":
-    if not shutil.which("jq"):
-        print("skipped: jq is not installed")
-        sys.exit(77)
+    needs("jq")
     sys.exit(run(jobs=3))

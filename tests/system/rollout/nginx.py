@@ -2,14 +2,13 @@
 # suites: slow
 """Five nginx under a stream of requests: a wrong port that passes `nginx -t` fails requests on one of them only."""
 import json
-import shutil
 import sys
 import threading
 import time
 
 from lib.background import Background
 from lib.client import Client
-from lib.harness import run, wait_for
+from lib.harness import needs, run, wait_for
 from lib.member import Member
 from lib.ports import free_port
 from system.rollout.machines import Site
@@ -71,7 +70,5 @@ def test_wrong_port_stops_at_one_machine():
 
 
 if __name__ == "__main__":
-    if not all(map(shutil.which, ("nginx", "jq", "curl"))):
-        print("skipped: nginx, jq or curl is not installed")
-        sys.exit(77)
+    needs("nginx", "jq", "curl")
     sys.exit(run())

@@ -6,10 +6,10 @@ import sys
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member
-from lib.released_program import released_program
+from lib.released_program import NEWEST, released_program
 from system.rollout.machines import HEALTH, LOCK, RENDER, TEMPLATED, Site, hold_lock
 
-RELEASED = "ee633a2", "6890be6", "ab427a2"  # without trials, with them, and without locks
+RELEASED = "0.1c", "1.0.0", "1.1.0", NEWEST  # without trials, with them, without locks, and with them
 
 
 def test_old_clients_beside_new_ones(old, *_):
@@ -55,7 +55,7 @@ def test_old_member_of_a_cluster_is_named(old, *_):
                 assert other.name in line and "too old" in line and "nothing was written" in line, line
 
 
-def test_new_push_and_rollout_with_a_mixed_fleet(_, old, _later):
+def test_new_push_and_rollout_with_a_mixed_fleet(_, old, *_later):
     with Member() as m, Site(m) as site:
         site.start("a", program=old)
         site.start_all("b")
@@ -71,7 +71,7 @@ def test_new_push_and_rollout_with_a_mixed_fleet(_, old, _later):
             site.ctl("rollout", "--change", str(change), "--wait", str(PATIENCE_S), "/status/" + name, status=6)
 
 
-def test_old_push_and_rollout_with_a_mixed_fleet(_, old, _later):
+def test_old_push_and_rollout_with_a_mixed_fleet(_, old, *_later):
     def old_push(port, *options, status=0):
         return site.ctl(*site.push_words(port, *options), program=old, status=status).stdout.splitlines()
 
@@ -97,6 +97,21 @@ def test_old_push_and_rollout_with_a_mixed_fleet(_, old, _later):
         assert " failed: " in old_rollout("--wait", "1h", "/status/a", status=5)[0]
 
 
+def test_the_newest_release_in_every_role(*released):
+    old = released[-1]
+    with Member(program=old) as m, Site(m) as site:
+        site.start("a", *RENDER, *HEALTH, program=old)
+        site.start_all("b")
+        site.settles()
+        for program, port in (None, "81"), (old, "82"):
+            for name in "ab":
+                lines = site.ctl(*site.push_words("bad", "--canary-on", name), program=program, status=6).stdout.splitlines()
+                assert lines[:2] == ["trying on " + name, name + " failed: health ended with 1"], lines
+                site.settles()
+            assert {"a passed", "b passed"} < set(site.ctl(*site.push_words(port, "--canary", "2"), program=program).stdout.splitlines())
+            site.ctl("rollout", "--change", str(m.node("/web/port")["modifiedIndex"]), "--wait", str(PATIENCE_S), program=program)
+
+
 def test_pull_without_locks_beside_one_that_has_them(*released):
     with Member() as m, Site(m) as site:
         m.put("/template")
@@ -119,8 +134,5 @@ def test_pull_without_locks_beside_one_that_has_them(*released):
 
 
 if __name__ == "__main__":
-    released = [released_program(commit) for commit in RELEASED]
-    if None in released:
-        print("skipped: git does not have the commits %s, %s and %s" % RELEASED)
-        sys.exit(77)
+    released = [released_program(version) for version in RELEASED]
     sys.exit(run(jobs=6, args=released))

@@ -10,8 +10,6 @@ from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.released_program import released_program
 
-RELEASED = "ee633a2"
-
 
 def test_only_the_first_trial_closes_the_way_back(released):
     def replace(program):
@@ -42,8 +40,4 @@ def test_only_the_first_trial_closes_the_way_back(released):
 
 
 if __name__ == "__main__":
-    program_path = released_program(RELEASED)
-    if program_path is None:
-        print("skipped: git does not have commit " + RELEASED)
-        sys.exit(77)
-    sys.exit(run(args=[program_path]))
+    sys.exit(run(args=[released_program("0.1c")]))

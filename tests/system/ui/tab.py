@@ -6,6 +6,7 @@ import urllib.parse
 from browser import Browser, find_program
 
 from lib import harness
+from lib.harness import Skipped
 
 CONFIG = '{"db":{"host":"10.0.0.7","pool":20},"features":["search","export"],"debug":false}'
 KEYS = {"/app/config": CONFIG, "/app/motd": "Maintenance on Sunday, 06:00 to 07:00 UTC", "/app/version": "8",
@@ -81,7 +82,6 @@ def main(*tests_and_names):
     """As harness.run, with one browser for all."""
     global BROWSER
     if not find_program():
-        print("skipped: there is no chromium-headless-shell here; Debian has it")
-        return 77
+        raise Skipped("there is no chromium-headless-shell here; Debian has it")
     with Browser() as BROWSER:
         return harness.run(*tests_and_names)

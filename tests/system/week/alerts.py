@@ -6,14 +6,13 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import urllib.parse
 
 from lib.background import Background
 from lib.client import Client
-from lib.harness import run, wait_for
+from lib.harness import needs, run, wait_for
 from lib.lan import script_of
 from lib.member import Member, environment, free_url
 from lib.page import write_patient_copse
@@ -118,7 +117,5 @@ def test_the_name_of_the_job_does_not_matter():
 
 
 if __name__ == "__main__":
-    if not all(map(shutil.which, ("prometheus", "promtool", "prometheus-node-exporter"))):
-        print("skipped: Prometheus or node_exporter is not installed")
-        sys.exit(77)
+    needs("prometheus", "promtool", "prometheus-node-exporter")
     sys.exit(run())

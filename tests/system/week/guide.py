@@ -12,7 +12,7 @@ import sys
 import threading
 
 from lib import page, quick_passwords
-from lib.harness import PATIENCE_S, run
+from lib.harness import PATIENCE_S, Skipped, run
 from lib.lan import Impossible, Lan, script_of
 
 HOSTS = {"m1": "10.0.0.1", "m2": "10.0.0.2", "m3": "10.0.0.3",
@@ -84,8 +84,7 @@ def test_the_guide_works_as_typed(lan):
 def main():
     missing = [name for name in ("nginx", "age", "git", "jq", "curl", "openssl") if not shutil.which(name)]
     if missing:
-        print("skipped: not installed: " + ", ".join(missing))
-        return 77
+        raise Skipped("not installed: " + ", ".join(missing))
     quick_passwords.use()
     with Lan("".join("%s %s\n" % (address, host) for host, address in HOSTS.items())) as lan:
         (lan.top / "bin/copse").unlink()
@@ -98,8 +97,7 @@ def main():
             for host, address in HOSTS.items():
                 (lan.add(host, address).dir / "lib/nginx").mkdir()
         except Impossible as why:
-            print("skipped: %s" % why)
-            return 77
+            raise Skipped(why)
         return run(args=[lan])
 
 

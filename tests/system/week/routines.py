@@ -24,10 +24,9 @@ import traceback
 from lib.background import Background
 from lib.harness import Skipped, run
 from lib.member import copse, free_url
-from lib.released_program import released_program
+from lib.released_program import NEWEST, released_program
 from system.week.ordinary_day import ELECTION_S, MACHINES, MEMBER_IS_AWAY, OrdinaryDay
 
-PREVIOUS_RELEASE = "85ec416"
 SHORT_RUN = "--steps", "8", "1"  # an upgrade, an undo beside a broken machine, changes of members, and a restore
 NEW_CLUSTER_ID_S = 30  # until running clients take it
 LEASE_S = 13  # until a lock from the backup has expired
@@ -235,9 +234,7 @@ def restart_a_canary(day):
 def walk(seed, options):
     chance = random.Random(seed)
     order = chance.sample(STEPS, len(STEPS))
-    previous = released_program(PREVIOUS_RELEASE)
-    if previous is None:
-        raise Skipped("git does not have the previous release")
+    previous = released_program(NEWEST)
     with OrdinaryDay(chance, previous) as day:
         if chance.random() < 0.3:
             order.sort(key=lambda routine: routine is not upgrade)

@@ -22,6 +22,7 @@ import sys
 import threading
 import time
 
+from lib.harness import Skipped
 from lib.lan import Impossible, Lan
 from system.week import week
 from system.week.company import BALANCERS, CI, MEMBERS, ROOT, Company
@@ -186,8 +187,7 @@ def main():
         try:
             company = Company(lan, BALANCERS, "jq", "bake: 1\n")
         except Impossible as why:
-            print("skipped: %s" % why)
-            return 77
+            raise Skipped(why)
         try:
             grown = soak(company, options)
         except Exception:

@@ -12,7 +12,7 @@ import ssl
 import sys
 
 from lib import quick_passwords
-from lib.harness import run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.lan import Impossible, Lan
 from system.week.company import BACKENDS, BALANCERS, CI, MEMBERS, ROOT, Company
 
@@ -191,8 +191,7 @@ def main():
             company = Company(lan, BALANCERS, "j2", "") if full else \
                 Company(lan, ("prod/lb1", "prod/lb2", "stage/lb5"), "jq", "interval: 0\nbake: 100ms\n", patient=True)
         except Impossible as why:
-            print("skipped: %s" % why)
-            return 77
+            raise Skipped(why)
         return run(names=[] if full else sys.argv[1:], args=[company])
 
 
