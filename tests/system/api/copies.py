@@ -2,7 +2,6 @@
 # suites: quick address
 """`export` and `import`: trees copied between copse and etcd, in both directions; an import that is killed, refused or cut; and
 what --delete must leave alone."""
-import http.server
 import json
 import os
 import pathlib
@@ -17,6 +16,7 @@ from urllib.parse import quote, urlencode, urlsplit
 from lib import forks
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Etcd, Member, copse
+from lib.mock import Mock
 from lib.plain_program import plain_program
 
 COPSE = os.environ.get("COPSE")
@@ -287,59 +287,38 @@ def test_rights_to_one_directory():
 # ---- servers that are none
 
 
-class Mock(http.server.ThreadingHTTPServer):
+class Pages(Mock):
     """Answers with PAGES, by path; changes are counted, and after CHANGES of them the connection is closed without an answer."""
-    daemon_threads = True
-    request_queue_size = 1024  # all connections are made at once
+    keeps_connections = True
 
     def __init__(self, pages, changes=0):
-        super().__init__(("127.0.0.1", 0), Handler)
-        self.url = "http://127.0.0.1:%d" % self.server_port
         self.pages, self.changes, self.seen = pages, changes, []
-        self.raw = None  # what a change gets instead
-        self.raw_closes, self.reads = True, True  # whether the connection ends then; whether the body is read before
+        self.raw, self.raw_closes = None, True  # what a change gets instead; whether the connection ends then
         self.ended = threading.Event()  # until it is set, the connection stays open after RAW
         self.ended.set()
         self.lock = threading.Lock()
-        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+        super().__init__()
 
-    def __exit__(self, *_):
-        self.shutdown()
-        self.server_close()
-
-
-class Handler(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-
-    def log_message(self, *_):  # pylint: disable=arguments-differ
-        pass
-
-    def send(self, status, body):
-        self.send_response(status)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body.encode())
-
-    def do_GET(self):
-        status, body = self.server.pages.get(urlsplit(self.path).path.rstrip("/"), (404, "404 page not found\n"))
-        self.send(status, json.dumps(body) if not isinstance(body, str) else body)
-
-    def do_PUT(self):
-        if self.server.reads:
-            self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        with self.server.lock:
-            self.server.seen.append(self.path)
-            lost = len(self.server.seen) > self.server.changes
-        if self.server.raw is not None:
-            for at in range(0, len(self.server.raw), 7):
-                self.wfile.write(self.server.raw[at:at + 7])
-                self.wfile.flush()
-            self.server.ended.wait(PATIENCE_S)
-            self.close_connection = self.server.raw_closes
+    def answer(self, request):
+        if request.command == "GET":
+            status, body = self.pages.get(urlsplit(request.path).path.rstrip("/"), (404, "404 page not found\n"))
+            request.reply(status, json.dumps(body) if not isinstance(body, str) else body)
+            return
+        if request.command != "PUT":
+            request.send_error(501)
+            return
+        with self.lock:
+            self.seen.append(request.path)
+            lost = len(self.seen) > self.changes
+        if self.raw is not None:
+            for at in range(0, len(self.raw), 7):
+                request.wfile.write(self.raw[at:at + 7])
+            self.ended.wait(PATIENCE_S)
+            request.close_connection = self.raw_closes
         elif lost:
-            self.close_connection = True
+            request.close_connection = True
         else:
-            self.send(201, '{"action":"set","node":{}}')
+            request.reply(201, '{"action":"set","node":{}}')
 
 
 MISSING = 404, {"errorCode": 100, "message": "Key not found", "cause": "/", "index": 1}
@@ -349,7 +328,7 @@ def test_no_write_is_sent_twice():
     """Kept connections end without an answer: nobody knows whether the write was made. Also through a proxy."""
     text = "".join('{"key":"/k%d","value":"1"}\n' % n for n in range(1000))
     for by_proxy in False, True:
-        with Mock({"/v2/keys": MISSING}, changes=500) as mock:
+        with Pages({"/v2/keys": MISSING}, changes=500) as mock:
             url = "http://behind.invalid:2379" if by_proxy else mock.url
             _, messages = client(url, "import", text=text, status=4, env=dict(os.environ, HTTP_PROXY=mock.url))
             assert "closed the connection without an answer" in messages and " of 1000 lines done; " in messages, messages
@@ -359,7 +338,7 @@ def test_no_write_is_sent_twice():
 
 def test_response_without_a_body():
     """It is complete although the connection stays open."""
-    with Mock({"/v2/keys/k": MISSING}) as mock:
+    with Pages({"/v2/keys/k": MISSING}) as mock:
         mock.raw, mock.raw_closes = b"HTTP/1.1 204 No Content\r\n\r\n", False
         assert "status 204" in client(mock.url, "import", text='{"key":"/k","value":"1"}\n', status=4)[1]
 
@@ -367,8 +346,8 @@ def test_response_without_a_body():
 def test_refused_before_it_was_sent():
     """A server may answer without reading a large value. It may then close the connection at once."""
     for lingers in True, False:
-        with Mock({"/v2/keys/k": MISSING}) as mock:
-            mock.raw, mock.reads = b"HTTP/1.1 413 x\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlarge", False
+        with Pages({"/v2/keys/k": MISSING}) as mock:
+            mock.raw, mock.reads_bodies = b"HTTP/1.1 413 x\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlarge", False
             if lingers:
                 mock.ended.clear()
             _, messages = client(mock.url, "import", text='{"key":"/k","value":"%s"}\n' % ("v" * 8000000), status=4)
@@ -378,7 +357,7 @@ def test_refused_before_it_was_sent():
 
 def test_no_key_api():
     """An empty copy of it would pass for a backup."""
-    with Mock({"/v2/keys": (200, {"status": "up"})}) as mock:
+    with Pages({"/v2/keys": (200, {"status": "up"})}) as mock:
         for command in "export", "import":
             out, messages = client(mock.url, command, text='{"key":"/k","value":"1"}\n', status=4)
             assert out == "" and "not valid etcd cluster endpoint" in messages and not mock.seen, messages
@@ -390,7 +369,7 @@ def test_keys_with_leases():
                                                  {"key": "/web2", "value": "", "modifiedIndex": 2},
                                                  {"key": "/x", "value": "", "modifiedIndex": 3}]}}
     leases = 200, {"leases": [{"key": "/web2", "createdIndex": 2, "ttl": 30, "keys": ["/x"]}]}
-    with Mock({"/v2/keys": tree, "/v2/leases": leases}) as mock:
+    with Pages({"/v2/keys": tree, "/v2/leases": leases}) as mock:
         lines = [json.loads(line) for line in exported(mock.url).splitlines()]
         assert [line.get("ttl") for line in lines] == [None, 30, 30, None], lines
         mock.pages["/v2/leases"] = 503, {"errorCode": 601, "message": "x", "cause": "m2", "index": 0}
@@ -403,17 +382,16 @@ def test_slow_listings_are_waited_for():
     """As long as the server says its version meanwhile."""
     asked = threading.Event()
 
-    class Slow(Handler):
-        def do_GET(self):
-            if self.path == "/version":
+    class Slow(Pages):
+        def answer(self, request):
+            if request.path == "/version":
                 asked.set()
-            elif self.path.startswith("/v2/keys"):
+            elif request.path.startswith("/v2/keys"):
                 asked.wait(PATIENCE_S)
-            super().do_GET()
+            super().answer(request)
 
     tree = 200, {"node": {"dir": True, "nodes": [{"key": "/x", "value": "1", "modifiedIndex": 1}]}}
-    with Mock({"/v2/keys": tree, "/version": (200, "{}")}) as mock:
-        mock.RequestHandlerClass = Slow
+    with Slow({"/v2/keys": tree, "/version": (200, "{}")}) as mock:
         assert '"/x"' in client(mock.url, "--timeout", "2s", "--total-timeout", "2s", "export")[0]
     assert asked.is_set()
 

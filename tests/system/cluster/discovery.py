@@ -7,7 +7,6 @@
 What needs a real etcd, or etcd-discovery, is skipped without one.
 """
 import http.client
-import http.server
 import json
 import os
 import shutil
@@ -22,6 +21,7 @@ from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import Skipped, wait_for
 from lib.member import Etcd, Member, copse
+from lib.mock import Mock
 from lib.ports import free_port
 
 RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "discovery.jsonl")
@@ -226,46 +226,29 @@ def test_the_service_has_accounts():
         are_a_cluster([m])
 
 
-class StrangeService(http.server.ThreadingHTTPServer):
+class StrangeService(Mock):
     """Has places for one member. Its lists have LIST_BYTES, and it loses the answer to the first PUT."""
-    daemon_threads = True
 
     def __init__(self, list_bytes):
-        super().__init__(("127.0.0.1", 0), StrangeAnswer)
-        self.url = "http://127.0.0.1:%d/t" % self.server_port
         self.list_bytes, self.puts, self.entries = list_bytes, [], {}
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        super().__init__()
+        self.url += "/t"
 
-
-class StrangeAnswer(http.server.BaseHTTPRequestHandler):
-    def log_message(self, *_):  # pylint: disable=arguments-differ
-        pass
-
-    def answer(self, status, node):
-        body = json.dumps({"action": "get", "node": node}).encode()
-        if "nodes" in node:
-            body = body.ljust(self.server.list_bytes)
-        self.send_response(status)
-        self.send_header("Content-Length", str(len(body)))
-        self.send_header("X-Etcd-Index", "7")
-        self.end_headers()
-        self.wfile.write(body)
-
-    def do_GET(self):  # pylint: disable=invalid-name
-        if "_config/size" in self.path:
-            self.answer(200, {"key": "/t/_config/size", "value": "1"})
+    def answer(self, request):
+        def reply(status, node, size=0):
+            request.reply(status, json.dumps({"action": "get", "node": node}).ljust(size), ("X-Etcd-Index", 7))
+        path = request.path.partition("?")[0]
+        if request.command == "PUT":
+            self.puts.append(path)
+            known = path in self.entries
+            self.entries[path] = urllib.parse.parse_qs(request.body.decode())["value"][0]
+            if known:
+                reply(412, {})
+        elif "_config/size" in path:
+            reply(200, {"key": "/t/_config/size", "value": "1"})
         else:
-            self.answer(200, {"key": "/t", "dir": True, "nodes": [{"key": k, "value": v, "createdIndex": 7} for k, v in self.server.entries.items()]})
-
-    def do_PUT(self):  # pylint: disable=invalid-name
-        value = urllib.parse.parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())["value"][0]
-        path = self.path.partition("?")[0]
-        self.server.puts.append(path)
-        known = path in self.server.entries
-        self.server.entries[path] = value
-        if known:
-            self.answer(412, {})
-        self.close_connection = True
+            nodes = [{"key": k, "value": v, "createdIndex": 7} for k, v in self.entries.items()]
+            reply(200, {"key": "/t", "dir": True, "nodes": nodes}, self.list_bytes)
 
 
 def test_a_strange_service():
@@ -276,12 +259,10 @@ def test_a_strange_service():
             m.launch(s.url)
             m.logs('discovery.retry reason="the answer has more than 1048576 bytes"')
             assert m.stop() == 0 and not s.puts
-            s.shutdown()
         with StrangeService(1 << 20) as s:
             m.launch(s.url)
             are_a_cluster([m])
             assert len(s.puts) == 2 and "discovery.retry" in m.log(), (s.puts, m.log())
-            s.shutdown()
 
 
 def test_over_tls():

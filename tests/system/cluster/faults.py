@@ -33,7 +33,7 @@ from lib.harness import wait_for
 from lib.linear import Op, is_linearizable
 from lib.member import Member
 from lib.ports import free_port
-from lib.proxy import Proxy
+from lib.relay import Relay
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -55,13 +55,13 @@ class Separable(Member):
     def __init__(self, *flags, **how):
         outside, inside = free_port(), free_port()
         super().__init__(*flags, "--listen-peer-urls", "http://127.0.0.1:%d" % inside, **how)
-        self.peer, self.proxy = "http://127.0.0.1:%d" % outside, Proxy(outside, inside)
+        self.peer, self.proxy = "http://127.0.0.1:%d" % outside, Relay(("127.0.0.1", inside), port=outside)
 
     def __exit__(self, *what):
         try:
             super().__exit__(*what)
         finally:
-            self.proxy.stop()
+            self.proxy.close()
 
 
 @contextlib.contextmanager

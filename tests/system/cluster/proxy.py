@@ -23,6 +23,7 @@ from lib import harness
 from lib.cluster import Cluster, FAST
 from lib.harness import Skipped, wait_for
 from lib.member import Etcd, Member, Proxy, copse
+from lib.mock import Listener
 from lib.plain_program import plain_program
 from lib.ports import free_port, refusing_port
 
@@ -53,49 +54,31 @@ def test_requests_of_each_kind():
         replay(p.url, *(w for c in KINDS for w in ("--case", c)))
 
 
-class FakeMember:
+class FakeMember(Listener):
     """Peer URL and client URL in one. ANSWER gets the socket and the bytes of a request, which are kept in GOT; the connection
     is closed behind it."""
 
     def __init__(self, answer, urls=()):
         self.answer, self.got, self.urls = answer, [], list(urls)
-        self.listener = socket.create_server(("127.0.0.1", 0), backlog=100)
-        self.url = "http://127.0.0.1:%d" % self.listener.getsockname()[1]
-        threading.Thread(target=self.serve, daemon=True).start()
+        super().__init__()
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-
-    def serve(self):
-        while True:
-            try:
-                connection = self.listener.accept()[0]
-            except OSError:
+    def serve(self, connection):
+        request = b""
+        while b"\r\n\r\n" not in request:
+            more = connection.recv(65536)
+            if not more:
                 return
-            threading.Thread(target=self.work, args=(connection,), daemon=True).start()
-
-    def work(self, connection):
-        with connection, contextlib.suppress(ConnectionError):
-            request = b""
-            while b"\r\n\r\n" not in request:
-                more = connection.recv(65536)
-                if not more:
-                    return
-                request += more
-            head, _, body = request.partition(b"\r\n\r\n")
-            length = [int(line.split(b":")[1]) for line in head.split(b"\r\n") if line.lower().startswith(b"content-length:")]
-            while length and len(body) < length[0]:
-                body += connection.recv(65536)
-            if request.startswith(b"GET /members "):
-                text = json.dumps([{"id": 7, "name": "m", "peerURLs": [self.url], "clientURLs": self.urls or [self.url]}])
-                connection.sendall(b"HTTP/1.1 200 OK\r\nX-Etcd-Cluster-Id: 5\r\nContent-Length: %d\r\n\r\n%s" % (len(text), text.encode()))
-                return
-            self.got.append(head + b"\r\n\r\n" + body)
-            self.answer(connection, self.got[-1])
+            request += more
+        head, _, body = request.partition(b"\r\n\r\n")
+        length = [int(line.split(b":")[1]) for line in head.split(b"\r\n") if line.lower().startswith(b"content-length:")]
+        while length and len(body) < length[0]:
+            body += connection.recv(65536)
+        if request.startswith(b"GET /members "):
+            text = json.dumps([{"id": 7, "name": "m", "peerURLs": [self.url], "clientURLs": self.urls or [self.url]}])
+            connection.sendall(b"HTTP/1.1 200 OK\r\nX-Etcd-Cluster-Id: 5\r\nContent-Length: %d\r\n\r\n%s" % (len(text), text.encode()))
+            return
+        self.got.append(head + b"\r\n\r\n" + body)
+        self.answer(connection, self.got[-1])
 
 
 @contextlib.contextmanager

@@ -1,17 +1,16 @@
 #!/usr/bin/env python3
 # suites: slow long
 """Outages from doc/repair.md: the advice is right, and its steps work on a cluster from copse init."""
-import http.server
 import json
 import os
 import re
 import shutil
 import sys
-import threading
 
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, free_url
+from lib.mock import Mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "init"))
 from cluster import Prod
@@ -109,33 +108,23 @@ def test_without_a_leader_no_change_of_members_is_advised():
 
 
 def test_a_slow_response_is_not_blamed_on_the_majority():
-    class Slow(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            if "quorum=true" in self.path and stalls:
-                stalls.pop()
-                self.rfile.read()  # until the client gives up
-                return
-            self.send_response(200)
-            self.end_headers()
-            self.wfile.write(json.dumps({"action": "get", "node": {"key": "/k", "value": "v"}}).encode())
-
-        def log_message(self, *_):
-            pass
+    def answer(request):
+        if "quorum=true" in request.path and stalls:
+            stalls.pop()
+            request.rfile.read()  # until the client gives up
+        else:
+            request.reply(200, json.dumps({"action": "get", "node": {"key": "/k", "value": "v"}}))
 
     def warning_after(n):
         stalls[:] = [True] * n
-        done = client.ctl("--timeout", "1s", "--endpoints", "http://127.0.0.1:%d" % server.server_port, "get", "/k", status=None)
+        done = client.ctl("--timeout", "1s", "--endpoints", server.url, "get", "/k", status=None)
         assert "no majority" not in done.stderr, done
         return done.stderr if done.stdout == "v\n" else "no value"
     stalls = []
-    with Cluster(1) as c, http.server.ThreadingHTTPServer(("127.0.0.1", 0), Slow) as server:
+    with Cluster(1) as c, Mock(answer) as server:
         client = c.all[0]
-        threading.Thread(target=server.serve_forever, args=[0.05]).start()
-        try:
-            wait_for(lambda: warning_after(1) == "", "a second read is not enough")
-            wait_for(lambda: "too slow to confirm" in warning_after(2), "no warning")
-        finally:
-            server.shutdown()
+        wait_for(lambda: warning_after(1) == "", "a second read is not enough")
+        wait_for(lambda: "too slow to confirm" in warning_after(2), "no warning")
 
 
 if __name__ == "__main__":

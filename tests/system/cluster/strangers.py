@@ -2,17 +2,16 @@
 # suites: address
 """Another cluster answers at a member's address. Clients and proxies stay with their own cluster, until it is gone."""
 import contextlib
-import http.server
 import os
 import shutil
 import sys
-import threading
 import time
 
 from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, Proxy, copse
+from lib.mock import Mock
 
 GONE_S = 30
 SKIPPED = "belongs to another cluster, and is skipped"
@@ -53,14 +52,9 @@ def meet_stranger(m, *words):
     return wait_for(attempt, "the client never asks the stranger", pause_s=0.01)
 
 
-class OldStranger(http.server.BaseHTTPRequestHandler):
+def answer_as_old_stranger(request):
     """Ignores X-Copse-Cluster-Id, as etcd does."""
-
-    def do_GET(self):
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        self.wfile.write(b'HTTP/1.0 200 OK\r\nX-Etcd-Cluster-Id: bad\r\n\r\n{"action":"get","node":{"key":"/k","value":"false"}}')
-
-    do_PUT = do_GET
+    request.reply(200, '{"action":"get","node":{"key":"/k","value":"false"}}', ("X-Etcd-Cluster-Id", "bad"))
 
 
 def test_a_new_cluster_is_taken_when_the_old_one_is_gone():
@@ -144,17 +138,13 @@ def test_a_stranger_that_does_not_refuse_is_not_believed():
         assert lost.stop() == 0
         m = g.running()[0]
         m.insist("/k", "real")
-        with http.server.HTTPServer(lost.address, OldStranger) as stranger:
-            threading.Thread(target=stranger.serve_forever).start()
-            try:
-                assert proxy.ask("PUT", "/v2/keys/k", "value=twice").status == 502
-                assert proxy.get("/k") == "real"
-                code, text = meet_stranger(m, "get", "/k")
-                assert code == 0 and "real\n" in text, text
-                code, text = meet_stranger(m, "set", "/k", "real")
-                assert code != 0 and "belongs to the cluster bad" in text, text
-            finally:
-                stranger.shutdown()
+        with Mock(answer_as_old_stranger, lost.port):
+            assert proxy.ask("PUT", "/v2/keys/k", "value=twice").status == 502
+            assert proxy.get("/k") == "real"
+            code, text = meet_stranger(m, "get", "/k")
+            assert code == 0 and "real\n" in text, text
+            code, text = meet_stranger(m, "set", "/k", "real")
+            assert code != 0 and "belongs to the cluster bad" in text, text
 
 
 if __name__ == "__main__":

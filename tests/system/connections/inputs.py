@@ -15,8 +15,8 @@ from lib.background import Background
 from lib.client import Client
 from lib.harness import PATIENCE_S, needs, run, wait_for
 from lib.member import PATIENT, Proxy, copse, environment, free_url
+from lib.relay import Relay
 from lib.released_program import released_program
-from system.connections.relay import Relay
 from system.pull.machine import Machine, content
 
 BINARY = bytes(range(256))

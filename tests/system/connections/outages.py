@@ -5,19 +5,18 @@ import os
 import pathlib
 import shutil
 import socket
-import socketserver
 import subprocess
 import sys
 import tempfile
-import threading
 
 from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import Skipped, run, wait_for
 from lib.member import PATIENT, copse, environment, free_url
+from lib.mock import Mock
 from lib.plain_program import plain_program
 from lib.ports import refusing_port
-from system.connections.relay import Relay
+from lib.relay import Relay
 from system.pull.machine import Machine, content
 
 IMPATIENT = "--timeout", "400ms"
@@ -81,17 +80,11 @@ def test_client_waits_when_the_server_says_retry_after():
 
 
 def test_unreachable_server_is_named_once_with_advice():
-    class HangsUp(socketserver.StreamRequestHandler):
-        def handle(self):
-            for _ in iter(self.rfile.readline, b"\r\n"):  # with unread bytes, the close would be a reset
-                pass
     dead = "127.0.0.1:%d" % refusing_port()
-    with socketserver.TCPServer(("127.0.0.1", 0), HangsUp) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        broken = "%s:%d" % server.server_address
+    with Mock(lambda request: None) as hangs_up:
+        broken = "127.0.0.1:%d" % hangs_up.port
         results = [(addresses, wanted, *copse("--endpoints", ",".join("http://" + a for a in addresses), "get", "/k"))
                    for addresses, wanted in (([dead], 2), ([dead, broken], 4))]
-        server.shutdown()
     for addresses, wanted, status, text in results:
         first, advice = text.splitlines()
         assert status == wanted and "etcd cluster is unavailable or misconfigured; error #0: " in first, (status, text)

@@ -12,7 +12,7 @@ from lib.background import Background
 from lib.harness import PATIENCE_S, run
 from lib.member import Member, environment
 from lib.plain_program import plain_program
-from system.ctl.writes import Mock
+from system.ctl.writes import MockMember
 
 
 def save(m, content):
@@ -78,7 +78,7 @@ def test_nothing_that_exists_is_changed(m):
 
 
 def test_a_role_is_changed_through_a_member_that_lags(m):
-    with Mock((200, '{"role":"new"}')) as lagging:  # a read does not find that role
+    with MockMember((200, '{"role":"new"}')) as lagging:  # a read does not find that role
         assert m.ctl("--endpoints", lagging.url, "role", "revoke", "--path", "/*", "--readwrite", "new").stdout == "Role new updated\n"
     assert as_root(m, "role", "grant", "--path", "/a", "--read", "none", status=1).stderr == "auth: Role none does not exist.\n"
 
@@ -140,7 +140,7 @@ def test_an_empty_file_is_a_value(m):
 
 
 def test_the_page_of_a_proxy_is_named_by_its_status(m):
-    with Mock((413, "<html><title>413 Request Entity Too Large</title></html>")) as proxy:
+    with MockMember((413, "<html><title>413 Request Entity Too Large</title></html>")) as proxy:
         said = m.ctl("--endpoints", proxy.url, "set", "/k", "1", status=4).stderr
     assert "413" in said and "json" not in said, said
 

@@ -2,13 +2,11 @@
 # suites: address
 """What the client does better under the name copse, and as before under the name etcdctl."""
 import contextlib
-import http.server
 import json
 import os
 import signal
 import subprocess
 import sys
-import threading
 
 from lib import forks
 from lib.background import Background
@@ -16,6 +14,7 @@ from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import needs, run, wait_for
 from lib.member import PATIENT, Etcd, Member, Proxy, copse, environment, free_url
+from lib.mock import Mock
 from lib.plain_program import plain_program
 
 
@@ -354,23 +353,13 @@ def test_errors_of_the_store_get_advice(m):
 
 
 def test_a_proxy_is_not_taken_for_a_member(m):
-    class Refuser(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            self.send_error(503)
-        do_PUT = do_CONNECT = do_GET
-
-        def log_message(self, *_):
-            pass
-    with http.server.HTTPServer(("127.0.0.1", 0), Refuser) as proxy:
-        threading.Thread(target=proxy.serve_forever, args=[0.05], daemon=True).start()
-        url = "http://127.0.0.1:%d" % proxy.server_port
+    with Mock(lambda request: request.send_error(503)) as proxy:
+        url = proxy.url
         env = environment(HTTP_PROXY=url, HTTPS_PROXY=url, NO_PROXY="", no_proxy="")
         for endpoint, advice in ("http://m.invalid:1", ": check http_proxy"), ("https://m.invalid:1", ": check https_proxy"), (url, ""):
             errors = m.ctl("--endpoints", endpoint, "set", "/k", "1", env=env, status=4).stderr
             assert "a proxy answers for" in errors and "status 503" + advice in errors, errors
             assert ("may have been made" in errors) == endpoint.startswith("http:"), errors  # without a tunnel, nothing was sent
-        proxy.shutdown()
 
 
 def test_ssl_cert_file_names_the_authorities(m):

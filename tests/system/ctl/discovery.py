@@ -10,7 +10,7 @@ import subprocess
 import sys
 import tempfile
 
-from writes import Mock
+from writes import MockMember
 
 TOP = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 from lib import harness
@@ -20,16 +20,16 @@ from lib.own_network import NameServer, own_network
 CLIENT = os.environ.get("ETCDCTL") or os.path.abspath(os.environ.get("COPSE", "src/copse"))
 
 
-class TlsMock(Mock):
+class TlsMock(MockMember):
     def __init__(self, scratch, name):
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.context.load_cert_chain("%s/%s/server.pem" % (scratch, name), "%s/%s/server-key.pem" % (scratch, name))
         super().__init__()
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain("%s/%s/server.pem" % (scratch, name), "%s/%s/server-key.pem" % (scratch, name))
-        self.socket = context.wrap_socket(self.socket, server_side=True)
         self.url = self.url.replace("http:", "https:")
 
-    def handle_error(self, request, client_address):
-        pass  # a client that does not like the certificate
+    def serve(self, connection):
+        with self.context.wrap_socket(connection, server_side=True) as secured:
+            super().serve(secured)
 
 
 def run(*words, **variables):
@@ -57,7 +57,7 @@ def test_discovered_over_tls(scratch, names):
     for name, options, good in (("domain", [], True), ("host", [], False), ("host", ["--insecure-discovery"], True),
                                 ("domain", ["--insecure-discovery"], False)):
         with TlsMock(scratch, name) as server:
-            names.records = {"_etcd-client-ssl._tcp.example.test": [(server.server_port, "m1.example.test")]}
+            names.records = {"_etcd-client-ssl._tcp.example.test": [(server.port, "m1.example.test")]}
             got = run("--no-sync", "--ca-file", authority, "--discovery-srv", "example.test", *options, "get", "/k")
             assert (got.returncode == 0 and got.stdout == "v\n") == good, (name, options, got)
             wanted = "m1.example.test" if options else "example.test"
@@ -65,22 +65,22 @@ def test_discovered_over_tls(scratch, names):
             if good:  # what the member publishes is held against the same name
                 got = run("--ca-file", authority, "--discovery-srv", "example.test", *options, "get", "/k")
                 assert (got.returncode, got.stdout) == (0, "v\n"), (name, options, got)
-            got = run("--no-sync", "--ca-file", authority, "--endpoints", "https://m1.example.test.:%d" % server.server_port, "get", "/k")
+            got = run("--no-sync", "--ca-file", authority, "--endpoints", "https://m1.example.test.:%d" % server.port, "get", "/k")
             assert (got.returncode == 0) == (name == "host"), (name, got)
 
 
 def test_proxies(*_):
     """The proxy answers as a server does, and sees whole URLs."""
-    with Mock() as proxy, Mock() as server:
+    with MockMember() as proxy, MockMember() as server:
         for variables, asked in (({"http_proxy": proxy.url}, True), ({"HTTP_PROXY": proxy.url}, True), ({"ALL_PROXY": proxy.url}, False),
                                  ({"all_proxy": proxy.url}, False), ({"HTTPS_PROXY": proxy.url}, False),
                                  ({"HTTP_PROXY": proxy.url, "http_proxy": "http://127.0.0.1:1"}, True),
                                  ({"HTTP_PROXY": proxy.url, "NO_PROXY": "example.test"}, False),
-                                 ({"HTTP_PROXY": proxy.url, "NO_PROXY": "a.test:1, example.test:%d" % server.server_port}, False),
-                                 ({"HTTP_PROXY": proxy.url, "NO_PROXY": ".m1.example.test:%d" % server.server_port}, True),
+                                 ({"HTTP_PROXY": proxy.url, "NO_PROXY": "a.test:1, example.test:%d" % server.port}, False),
+                                 ({"HTTP_PROXY": proxy.url, "NO_PROXY": ".m1.example.test:%d" % server.port}, True),
                                  ({"HTTP_PROXY": proxy.url, "NO_PROXY": "example.test:1"}, True)):
             del proxy.gets[:], server.gets[:]
-            got = run("--no-sync", "--endpoints", "http://m1.example.test:%d" % server.server_port, "get", "/k", **variables)
+            got = run("--no-sync", "--endpoints", "http://m1.example.test:%d" % server.port, "get", "/k", **variables)
             assert (got.returncode, got.stdout) == (0, "v\n"), (variables, got)
             assert (len(proxy.gets), len(server.gets)) == (int(asked), int(not asked)), (variables, proxy.gets, server.gets)
 

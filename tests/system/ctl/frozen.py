@@ -2,13 +2,13 @@
 # suites: address
 """Members that are frozen: they accept connections and never answer. A command that waits turns to another member, or ends with
 a message. Standard library only; client and server are $COPSE, or src/copse."""
-import http.server
 import json
 import socket
 import subprocess
 import sys
 import threading
 
+from lib.mock import Mock
 from system.ctl.replay import Failure, PATIENCE_S
 import resume
 
@@ -26,7 +26,7 @@ def test_frozen_from_the_start():
     with resume.Bench() as b:
         frozen = [b.link() for _ in range(3)]
         for link in frozen:
-            link.frozen = True
+            link.freeze()
         urls = [link.url for link in frozen] + [b.server.url]
         index = str(b.api.index())
         b.set("/k", "one")
@@ -46,41 +46,27 @@ def test_frozen_while_it_waits():
         links = [b.link(), b.link()]
         client = b.client([link.url for link in links], *IMPATIENT, "watch", "/k")
         links[0].await_watches(1, links[1])
-        next(link for link in links if link.watches).frozen = True
+        next(link for link in links if link.watches).freeze()
         b.set("/k", "one")
         got = client.finish()
         if got != (0, b"one\n", b""):
             raise Failure("seen: %r" % (got,))
 
 
-class Slow(http.server.BaseHTTPRequestHandler):
-    """Answers a wait, without a head before, when it was asked for its version meanwhile."""
-    checked = threading.Event()
-
-    def log_message(self, *_):  # pylint: disable=arguments-differ
-        pass
-
-    def do_GET(self):
-        if self.path == "/version":
-            self.checked.set()
-        else:
-            self.checked.wait(PATIENCE_S)
-        node = {"key": "/k", "value": "one", "modifiedIndex": 2, "createdIndex": 2}
-        text = json.dumps({"action": "set", "node": node}).encode()
-        self.send_response(200)
-        self.send_header("X-Etcd-Index", "1")
-        self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text)
-
-
 def test_silent_but_alive():
     """Such as a proxy that keeps a head back until there is a body."""
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Slow) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        got = ask("--endpoints", "http://127.0.0.1:%d" % server.server_port, "watch", "/k")
-        server.shutdown()
-    if got != (0, b"one\n", b"") or not Slow.checked.is_set():
+    checked = threading.Event()
+
+    def answer(request):
+        """A wait gets its head only after the question for the version."""
+        if request.path == "/version":
+            checked.set()
+        checked.wait(PATIENCE_S)
+        node = {"key": "/k", "value": "one", "modifiedIndex": 2, "createdIndex": 2}
+        request.reply(200, json.dumps({"action": "set", "node": node}), ("X-Etcd-Index", 1))
+    with Mock(answer) as server:
+        got = ask("--endpoints", server.url, "watch", "/k")
+    if got != (0, b"one\n", b"") or not checked.is_set():
         raise Failure("seen: %r" % (got,))
 
 

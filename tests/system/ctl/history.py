@@ -9,7 +9,7 @@ from lib import quick_passwords
 from lib.harness import run, wait_for
 from lib.member import Member, Proxy, environment
 from lib.plain_program import plain_program
-from system.ctl.writes import Mock
+from system.ctl.writes import MockMember
 
 TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
 
@@ -98,7 +98,7 @@ def test_wrong_words_and_old_servers(m):
     m.ctl("rollback", "", status=1)
     m.ctl("history", "--off", "/a", env=environment(COPSE_FENCE="/l@1"), status=1)
     assert "too old" in m.ctl("--endpoints", m.url + "/elsewhere", "history", "/a", status=4).stderr
-    with Mock() as old:
+    with MockMember() as old:
         assert "cannot read the past" in m.ctl("--endpoints", old.url, "get", "--at", "5", "/k", status=4).stderr
 
 

@@ -7,12 +7,9 @@ Also what COPSE_FENCE does to the other commands, and who has the terminal. Stan
 import json
 import os
 import pty
-import select
 import signal
-import socket
 import sys
 import tempfile
-import threading
 
 from system.ctl.replay import PATIENT, Running
 
@@ -22,70 +19,22 @@ from lib.forks import environment
 from lib.harness import wait_for
 from lib.member import Member
 from lib.plain_program import plain_program
+from lib.relay import Relay
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 LONG, SHORT = 15, 4  # times to live: one that a busy machine does not exceed, and one that is to be exceeded
 STUBBORN = "trap '' TERM; echo $$; exec sleep 600"
 
 
-class Link:
-    """Passes connections on to a server, and counts its renewals of locks."""
+class Link(Relay):
+    """Counts the renewals of locks. While it is mute, it drops all responses."""
+    renewals, is_mute = 0, False
 
-    def __init__(self, url):
-        self.target = ("127.0.0.1", int(url.rpartition(":")[2]))
-        self.renewals, self.is_up, self.is_mute = 0, True, False
-        self.lock, self.pairs = threading.Lock(), []
-        self.socket = socket.create_server(("127.0.0.1", 0))
-        self.url = "http://127.0.0.1:%d" % self.socket.getsockname()[1]
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        while True:
-            try:
-                client, _ = self.socket.accept()
-            except OSError:
-                return
-            threading.Thread(target=self.pass_on, args=(client,), daemon=True).start()
-
-    def pass_on(self, client):
-        with client, socket.socket() as server:
-            with self.lock:
-                if not self.is_up:
-                    return
-                self.pairs.append((client, server))
-            try:
-                server.connect(self.target)
-                while True:
-                    for s in select.select([client, server], [], [])[0]:
-                        data = s.recv(65536)
-                        if not data:
-                            return
-                        if s is server and self.is_mute:
-                            continue
-                        self.renewals += s is server and b'"action":"renew"' in data
-                        (server if s is client else client).sendall(data)
-            except (OSError, ValueError):
-                return
-
-    def cut(self, for_good=True):
-        """All connections break; new ones are closed at once, if that is to last."""
-        with self.lock:
-            self.is_up = not for_good
-            pairs, self.pairs = self.pairs, []
-        for pair in pairs:
-            for s in pair:
-                try:
-                    s.shutdown(socket.SHUT_RDWR)
-                except OSError:
-                    pass
-
-    def mend(self):
-        self.is_up, self.is_mute = True, False
-
-    def close(self):
-        self.socket.shutdown(socket.SHUT_RDWR)  # close alone does not wake accept
-        self.socket.close()
-        self.cut()
+    def rewrite(self, data):
+        if self.is_mute:
+            return b""
+        self.renewals += b'"action":"renew"' in data
+        return data
 
 
 class Bench:
@@ -99,7 +48,7 @@ class Bench:
         self.group.__enter__()
         try:
             self.group.start()
-            self.links = [Link(m.url) for m in self.group.all]
+            self.links = [Link(m.address) for m in self.group.all]
         except BaseException:
             self.group.__exit__(*sys.exc_info())
             raise
@@ -285,7 +234,7 @@ def test_server_is_restarted():
 def test_connection_is_lost():
     with Bench() as b:
         client, pid = b.holder(LONG)
-        b.links[0].cut(for_good=False)
+        b.links[0].break_connections()
         b.await_renewals(2)
         assert client.process.poll() is None and not has_ended(pid)
 
@@ -299,7 +248,7 @@ def test_members_are_replaced():
             b.group.start()
 
         def is_followed():
-            first, second = Link(b.member.url), Link(b.member.url)
+            first, second = Link(b.member.address), Link(b.member.address)
             b.links += [first, second]
             advertise(first)
             env = dict(os.environ, COPSE_ENDPOINTS=first.url)
@@ -321,7 +270,7 @@ def test_no_answer_when_taking():
         client.await_lines(0, 1)
         assert client.text["out"] == b"" and client.process.poll() is None, client.text
         wait_for(lambda: b.created() != first, "the end of that key")
-        b.links[0].mend()
+        b.links[0].is_mute = False
         status, out, err = client.finish()
         assert (status, out) == (0, b"done\n") and b"Waiting for the cluster" in err, (status, out, err)
 
@@ -332,13 +281,13 @@ def test_waits_at_another_member():
         def stats():
             return b.member.ask("GET", "/v2/stats/store").json
 
-        b.links.append(Link(b.member.url))
+        b.links.append(Link(b.member.address))
         number = b.member.ask("POST", "/v2/leases/lock", "ttl=600").json["node"]["createdIndex"]
         client = b.client("lock", "--ttl", str(SHORT), "/lock", "--", "echo", "done")
         wait_for(lambda: stats()["watchers"] == 1, "one that waits")
-        used, other = sorted(b.links, key=lambda link: not link.pairs)
+        used, other = sorted(b.links, key=lambda link: not link.accepted)
         used.is_mute = True
-        wait_for(lambda: other.pairs, "a question to the other one")
+        wait_for(lambda: other.accepted, "a question to the other one")
         assert b.member.ask("DELETE", "/v2/leases/lock?createdIndex=%d" % number)[0] == 200
         status, out, err = client.finish()
         assert (status, out) == (0, b"done\n"), (status, out, err)

@@ -2,57 +2,35 @@
 # suites: address
 """exec-watch --index-file beside members without GET /v2/watch, as in a cluster that is being upgraded. Standard library only;
 client and server are $COPSE, or src/copse."""
+import contextlib
 import http.client
-import http.server
 import os
 import sys
 import tempfile
-import threading
 
 import resume
+from lib.harness import wait_for
+from lib.mock import Mock
 from system.ctl.replay import Failure
 
 
-class OldMember:
+class OldMember(Mock):
     """Passes GET requests on to the server, except for the route it does not have."""
 
     def __init__(self, address):
-        asked = self.asked = []
+        self.target, self.asked = address, []
+        super().__init__()
 
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def log_message(self, *_):  # pylint: disable=arguments-differ
-                pass
-
-            def do_GET(self):
-                asked.append(self.path)
-                if self.path.startswith("/v2/watch"):
-                    self.send_error(404)
-                    return
-                connection = http.client.HTTPConnection(*address)
-                connection.request("GET", self.path)
-                response = connection.getresponse()
-                self.send_response(response.status)
-                for name, value in response.getheaders():
-                    if name.startswith("X-Etcd-"):
-                        self.send_header(name, value)
-                self.end_headers()
-                self.wfile.flush()
-                try:
-                    self.wfile.write(response.read())
-                except BrokenPipeError:
-                    pass  # the client was ended while it waited
-                connection.close()
-
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.url = "http://127.0.0.1:%d" % self.server.server_port
-        threading.Thread(target=self.server.serve_forever, args=(0.01,), daemon=True).start()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.server.shutdown()
-        self.server.socket.close()
+    def answer(self, request):
+        self.asked.append(request.path)
+        if request.path.startswith("/v2/watch"):
+            request.send_error(404)
+            return
+        with contextlib.closing(http.client.HTTPConnection(*self.target)) as connection:
+            connection.request("GET", request.path)
+            response = connection.getresponse()
+            request.reply(response.status, None, *(pair for pair in response.getheaders() if pair[0].startswith("X-Etcd-")))
+            request.wfile.write(response.read())
 
 
 def words_for(path, last):
@@ -74,7 +52,7 @@ def test_only_old_ones():
         b.set("/d/e/b", "two")
         client = b.client([old.url], *words_for(path, "three"))
         client.await_lines(2, 0)
-        resume.wait_until(lambda: "wait=true" in old.asked[-1], "a wait")
+        wait_for(lambda: "wait=true" in old.asked[-1], "a wait")
         b.set("/d/a", "three")
         got = client.finish()
         if got != (1, b"get one\nget two\nset three\n", b""):

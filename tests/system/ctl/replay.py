@@ -43,13 +43,12 @@ one whose words come several times. A step that is `alone` needs a cluster of on
 import argparse
 import base64
 import http.client
+import itertools
 import json
 import os
 import re
-import select
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -60,8 +59,10 @@ from urllib.parse import quote, urlsplit
 from lib import forks, quick_passwords
 from lib.client import Client, ERRORS
 from lib.member import Member
+from lib.mock import Mock
 from lib.plain_program import plain_program
 from lib.ports import refusing_port
+from lib.relay import Relay
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 DEAD_PORT = refusing_port()
@@ -129,95 +130,24 @@ class Api(Client):
                 self.ask("DELETE", "/v2/keys%s?recursive=true" % quote(node["key"]))
 
 
-class Relay(threading.Thread):
-    """Passes bytes between a watching client and the server, so that we see when the server has the watch: it sends the
-    head of the answer at once."""
-
-    def __init__(self, address):
-        super().__init__(daemon=True)
-        self.target = address
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.url = "http://127.0.0.1:%d" % self.listener.getsockname()[1]
-        self.waiting = threading.Event()
-
-    def run(self):
-        while True:
-            try:
-                client, _ = self.listener.accept()
-            except OSError:
-                return
-            threading.Thread(target=self.pass_on, args=(client,), daemon=True).start()
-
-    def pass_on(self, client):
-        asked = False
-        with client, socket.create_connection(self.target) as server:
-            while True:
-                ready, _, _ = select.select([client, server], [], [])
-                for s in ready:
-                    try:
-                        data = s.recv(65536)
-                    except OSError:
-                        return
-                    if not data:
-                        return
-                    asked = asked or (s is client and (b"wait=true" in data or b"/v2/watch?" in data))
-                    (server if s is client else client).sendall(data)
-                    if asked and s is server:
-                        self.waiting.set()
-
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)  # close alone does not wake accept
-        self.listener.close()
-
-
-class Scripted(threading.Thread):
+class Scripted(Mock):
     """A server that gives each connection the next of its replies."""
 
     def __init__(self, replies):
-        super().__init__(daemon=True)
-        self.replies, self.served = replies, 0
-        self.lock = threading.Lock()
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.url = "http://127.0.0.1:%d" % self.listener.getsockname()[1]
+        self.replies, self.served = replies, itertools.count()
+        super().__init__()
 
-    def run(self):
-        while True:
-            try:
-                conn, _ = self.listener.accept()
-            except OSError:
-                return
-            threading.Thread(target=self.serve, args=(conn,), daemon=True).start()
-
-    def serve(self, conn):
-        with conn:
-            request = conn.makefile("rb")
-            head = []
-            while True:
-                line = request.readline()
-                if line in (b"\r\n", b""):
-                    break
-                head.append(line.decode("latin-1"))
-            if not head:
-                return
-            length = [h.split(":")[1] for h in head if h.lower().startswith("content-length:")]
-            request.read(int(length[0]) if length else 0)
-            with self.lock:
-                status, headers, body = self.replies[min(self.served, len(self.replies) - 1)]
-                self.served += 1
-            if status < 0:
-                return
-            if status == 0:  # until the client gives up
-                conn.recv(1)
-                return
-            body = body.replace("<self>", self.url).encode()
-            reason = http.client.responses.get(status, "Odd")
-            lines = ["HTTP/1.1 %d %s" % (status, reason), "Content-Length: %d" % len(body), "Connection: close"]
-            lines += ["%s: %s" % (name, value.replace("<self>", self.url)) for name, value in headers.items()]
-            conn.sendall("\r\n".join(lines).encode() + b"\r\n\r\n" + body)
-
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)  # close alone does not wake accept
-        self.listener.close()
+    def answer(self, request):
+        status, headers, body = self.replies[min(next(self.served), len(self.replies) - 1)]
+        if status == 0:  # until the client gives up
+            request.rfile.read(1)
+        if status <= 0:
+            return
+        body = body.replace("<self>", self.url).encode()
+        reason = http.client.responses.get(status, "Odd")
+        lines = ["HTTP/1.1 %d %s" % (status, reason), "Content-Length: %d" % len(body), "Connection: close"]
+        lines += ["%s: %s" % (name, value.replace("<self>", self.url)) for name, value in headers.items()]
+        request.wfile.write("\r\n".join(lines).encode() + b"\r\n\r\n" + body)
 
 
 class Running:
@@ -415,12 +345,12 @@ class Player:
             self.running[step["start"]] = self.command(step, self.api.url)
             return
         relay = Relay(self.api.address)
-        relay.start()
         self.relays.append(relay)
         # Without --no-sync the client would leave the relay for what the members publish.
         client = self.running[step["start"]] = self.command(dict(step, run=["--no-sync"] + step["run"]), relay.url)
         end = time.monotonic() + PATIENCE_S
-        while not relay.waiting.wait(0.01) and client.process.poll() is None:
+        while not relay.watches and client.process.poll() is None:
+            time.sleep(0.01)
             if time.monotonic() > end:
                 raise Failure("the server never began to answer the watch")
 
@@ -475,8 +405,7 @@ class Player:
             for _ in range(step.get("times", 1)):
                 self.api.ask(method, self.fill(path), form)
         elif "serve" in step:
-            server = self.scripted[step["serve"]] = Scripted(json.loads(self.fill(json.dumps(step["replies"]))))
-            server.start()
+            self.scripted[step["serve"]] = Scripted(json.loads(self.fill(json.dumps(step["replies"]))))
         elif "start" in step:
             self.start(step)
         elif "end" in step:

@@ -2,111 +2,26 @@
 # suites: address long
 """Watches that lose their connection: no change is missed, or it is said that some were. Also what becomes of the
 programs that exec-watch runs, of who asks a server that hangs for its health, and of output that nobody takes. Standard library only; client and server are $COPSE, or src/copse."""
-import http.server
 import json
 import os
-import select
 import signal
 import socket
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 from urllib.parse import parse_qs, urlencode, urlsplit
 
-from lib.harness import run
+from lib.harness import run, wait_for
 from system.ctl.replay import Api, Failure, PATIENCE_S, PATIENT, Running, plain_program
 
 from lib.member import Member
+from lib.mock import Mock
+from lib.relay import Relay
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 WAITING = b"Waiting for the cluster to come back:"
 LOST = b"are no longer known"
-
-
-def wait_until(condition, what):
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        time.sleep(0.02)
-        if time.monotonic() > end:
-            raise Failure("not seen: " + what)
-
-
-class Link:
-    """Passes connections on to the server as long as it is up. Down, it refuses them, and its port stays its own."""
-
-    def __init__(self, address):
-        self.target, self.up, self.frozen = address, True, False
-        self.socket = socket.socket()
-        self.socket.bind(("127.0.0.1", 0))
-        self.socket.listen()
-        self.url = "http://127.0.0.1:%d" % self.socket.getsockname()[1]
-        self.pairs, self.watches = [], 0
-        self.changed = threading.Condition()
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        while True:
-            try:
-                client, _ = self.socket.accept()
-            except OSError:
-                return
-            with self.changed:
-                if not self.up:
-                    client.close()
-                    continue
-                server = socket.create_connection(self.target)
-                self.pairs.append((client, server))
-            threading.Thread(target=self.pass_on, args=(client, server), daemon=True).start()
-
-    def pass_on(self, client, server):
-        asked = False
-        try:
-            while True:
-                for s in select.select([client, server], [], [])[0]:
-                    data = s.recv(65536)
-                    if not data:
-                        return
-                    if self.frozen:
-                        continue
-                    asked = asked or (s is client and (b"wait=true" in data or b"/v2/watch?" in data))
-                    (server if s is client else client).sendall(data)
-                    if asked and s is server:
-                        with self.changed:
-                            self.watches += 1
-                            self.changed.notify_all()
-                        asked = False
-        except (OSError, ValueError):
-            return
-        finally:
-            for s in (client, server):
-                s.close()
-
-    def cut(self):
-        """All connections break; new ones are closed at once until mend."""
-        with self.changed:
-            self.up = False
-            pairs, self.pairs = self.pairs, []
-        for pair in pairs:
-            for s in pair:
-                try:
-                    s.shutdown(socket.SHUT_RDWR)
-                except OSError:
-                    pass
-
-    def mend(self):
-        with self.changed:
-            self.up = True
-
-    def await_watches(self, count, *others):
-        """Until that many watches have been taken by the server, here and at the others."""
-        wait_until(lambda: self.watches + sum(o.watches for o in others) >= count, "a watch at the server")
-
-    def close(self):
-        self.socket.shutdown(socket.SHUT_RDWR)  # close alone does not wake accept
-        self.socket.close()
-        self.cut()
 
 
 class Bench:
@@ -130,7 +45,7 @@ class Bench:
         os.rmdir(self.scratch)
 
     def link(self):
-        self.links.append(Link(self.api.address))
+        self.links.append(Relay(self.api.address))
         return self.links[-1]
 
     def client(self, endpoints, *words):
@@ -169,7 +84,7 @@ def test_cut_between_changes():
         b.set("/other", "x")
         b.set("/k", "two", "three")
         await_text(client, "err", WAITING)
-        link.mend()
+        link.heal()
         link.await_watches(2)
         b.set("/k", "four")
         expect(client, b"one\ntwo\nthree\nfour\n", WAITING)
@@ -184,7 +99,7 @@ def test_cut_before_the_first_change():
         link.cut()
         b.set("/d/k", "one", "two")
         await_text(client, "err", WAITING)
-        link.mend()
+        link.heal()
         expect(client, b"[set] /d/k\none\n[set] /d/k\ntwo\n", WAITING)
 
 
@@ -194,8 +109,7 @@ def test_other_endpoint():
         client = b.client([link.url for link in links], "watch", "--forever", "/k")
         links[0].await_watches(1, links[1])
         used = links[0] if links[0].watches > 0 else links[1]
-        with used.changed:
-            used.up = False
+        used.is_cut = True  # new connections end at once
         b.set("/other", "x")
         used.cut()
         b.set("/k", "one", "two")
@@ -239,29 +153,26 @@ def test_history_does_not_reach():
         b.set("/k", "missed", "state")
         b.set("/other", *map(str, range(20)))
         await_text(client, "err", WAITING)
-        link.mend()
+        link.heal()
         client.await_lines(2, 0)
         b.set("/k", "two")
         expect(client, b"one\nstate\ntwo\n", LOST)
 
 
-class Scripted(http.server.BaseHTTPRequestHandler):
+class Scripted(Mock):
     """Gives each stream the next of SCRIPT: the server's index, and lines. Then it is cut off, but not the last one."""
-    script, since, complete = [], [], None
 
-    def log_message(self, *_):  # pylint: disable=arguments-differ
-        pass
+    def __init__(self, script):
+        self.script, self.since = script, []
+        super().__init__()
 
-    def do_GET(self):
-        self.since.append(parse_qs(urlsplit(self.path).query)["since"][0])
+    def answer(self, request):
+        self.since.append(parse_qs(urlsplit(request.path).query)["since"][0])
         index, lines = self.script.pop(0)
-        self.send_response(200)
-        for name, value in ("Content-Type", "application/x-ndjson"), ("X-Etcd-Cluster-Id", "c"), ("X-Etcd-Index", index):
-            self.send_header(name, str(value))
-        self.end_headers()
-        self.wfile.write("".join(json.dumps(line) + "\n" for line in lines).encode())
+        request.reply(200, None, ("Content-Type", "application/x-ndjson"), ("X-Etcd-Cluster-Id", "c"), ("X-Etcd-Index", index))
+        request.wfile.write("".join(json.dumps(line) + "\n" for line in lines).encode())
         if not self.script:
-            self.complete.wait()
+            request.rfile.read()  # until the client leaves
 
 
 def test_cut_in_the_state():
@@ -280,20 +191,13 @@ def test_cut_in_the_state():
             ([(10, sync(10)), (30, state(20)), (30, state(20) + sync(30)), (30, sync(31))], ["now", "10", "10", "30"], b"20\n20\n"),
             ([(99, sync(99)), (50, state(7)), (50, state(7) + sync(50)), (50, sync(51))], ["now", "99", "0", "50"], b"7\n7\n"),
             ([(99, sync(99)), (gap + 90, state(7) + sync(gap + 90)), (gap + 90, sync(gap + 90))], ["now", "99", str(gap + 90)], b"7\n")):
-        handler = type("Handler", (Scripted,), {"script": script, "since": [], "complete": threading.Event()})
-        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server, tempfile.TemporaryDirectory() as scratch:
-            threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-            url = "http://127.0.0.1:%d" % server.server_port
-            client = Running([COPSE, "--no-sync", "--endpoints", url, "watch", "--forever", "/k"], {}, scratch, None)
-            end = time.monotonic() + PATIENCE_S
-            while script and time.monotonic() < end:
-                time.sleep(0.01)
+        with Scripted(script) as server, tempfile.TemporaryDirectory() as scratch:
+            client = Running([COPSE, "--no-sync", "--endpoints", server.url, "watch", "--forever", "/k"], {}, scratch, None)
+            wait_for(lambda: not server.script, "the last stream")
             client.process.send_signal(signal.SIGINT)
             got = client.finish()
-            handler.complete.set()
-            server.shutdown()
-        if handler.since != since or got[1] != out or got[2].count(LOST) != 1:
-            raise Failure("asked for %r, seen: %r" % (handler.since, got))
+        if server.since != since or got[1] != out or got[2].count(LOST) != 1:
+            raise Failure("asked for %r, seen: %r" % (server.since, got))
 
 
 def test_server_restarted():
@@ -316,7 +220,7 @@ def test_exec_watch_resumes():
         link.cut()
         b.set("/k", "one")
         await_text(client, "err", WAITING)
-        link.mend()
+        link.heal()
         client.await_lines(1, 0)
         link.await_watches(2)
         b.set("/k", "two")

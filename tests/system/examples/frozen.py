@@ -10,6 +10,7 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 EXAMPLES = os.path.join(HERE, "..", "..", "..", "examples")
+from lib.harness import wait_for
 from system.ctl import resume
 from system.ctl.replay import PATIENCE_S
 
@@ -60,7 +61,7 @@ class Script:
             self.scratch.cleanup()
 
     def expect(self, wanted):
-        resume.wait_until(lambda: self.text("out").strip() == wanted, "%r in %r" % (wanted, self.process.args))
+        wait_for(lambda: self.text("out").strip() == wanted, "%r in %r" % (wanted, self.process.args))
 
 
 def frozen_from_the_start(*words):
@@ -68,7 +69,7 @@ def frozen_from_the_start(*words):
     with resume.Bench() as b:
         links = [b.link() for _ in range(3)]
         for link in links:
-            link.frozen = True
+            link.freeze()
         b.set("/k", "done")
         b.set("/services/s/a", "done")
         b.set("/queue/1", "done")
@@ -83,7 +84,7 @@ def frozen_while_it_waits(key, *words):
         with Script([link.url for link in links], *words) as script:
             script.expect("one")
             links[0].await_watches(1, links[1])
-            next(link for link in links if link.watches).frozen = True
+            next(link for link in links if link.watches).freeze()
             b.set(key, "two")
             script.expect("two")
 
@@ -92,9 +93,9 @@ def no_other_member(*words):
     """It says so."""
     with resume.Bench() as b:
         link = b.link()
-        link.frozen = True
+        link.freeze()
         with Script([link.url], *words) as script:
-            resume.wait_until(lambda: link.url in script.text("err"), "a message of " + words[0])
+            wait_for(lambda: link.url in script.text("err"), "a message of " + words[0])
 
 
 def one_try_reaches_every_member():
@@ -102,7 +103,7 @@ def one_try_reaches_every_member():
     with resume.Bench() as b:
         links = [b.link() for _ in range(5)]
         for link in links:
-            link.frozen = True
+            link.freeze()
         done = b.server.ctl("--endpoints", ",".join(link.url for link in links), "--timeout", "400ms", "--debug",
                             "lock", "--wait", "0", "/l", "--", "true", status=75)
         assert all(done.stderr.count("POST %s/v2/leases/l" % link.url) == 1 for link in links), done.stderr

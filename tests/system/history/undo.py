@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick address
 """Which change a rollback takes, --change, history on a terminal, and points in the past that are in doubt."""
-import http.server
 import json
 import os
 import pty
@@ -9,12 +8,12 @@ import random
 import re
 import subprocess
 import sys
-import threading
 import time
 
 from lib import quick_passwords
 from lib.harness import run, wait_for
 from lib.member import Member, environment
+from lib.mock import Mock
 
 TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
 
@@ -73,27 +72,19 @@ def test_the_newest_change_with_an_effect_is_undone(m):
 
 def test_a_write_between_plan_and_rollback(m):
     """After a heartbeat the same change is undone. After another change, nothing is."""
-    class Relay(http.server.BaseHTTPRequestHandler):
-        def do_POST(self):
-            response = m.ask("POST", self.path, headers={name: self.headers[name] for name in ["If-Match"] if name in self.headers})
-            if between:
-                m.put(*between.pop())
-            self.send_response(response.status)
-            self.end_headers()
-            self.wfile.write(response.body)
-
-        def log_message(self, *_):
-            pass
+    def pass_on(request):
+        response = m.ask("POST", request.path, headers={name: request.headers[name] for name in ["If-Match"] if name in request.headers})
+        if between:
+            m.put(*between.pop())
+        request.reply(response.status, response.body)
     keep(m, "/b")
     m.put("/b/p", "80")
-    with http.server.HTTPServer(("127.0.0.1", 0), Relay) as relay:
-        threading.Thread(target=relay.serve_forever, args=[0.05], daemon=True).start()
-        words = ["--endpoints", "http://127.0.0.1:%d" % relay.server_port, "rollback", "/b"]
+    with Mock(lambda request: pass_on(request) if request.command == "POST" else request.send_error(501)) as relay:
+        words = ["--endpoints", relay.url, "rollback", "/b"]
         bad, between = m.put("/b/p", "bad"), [("/b/beat", "up&ttl=600")]
         assert m.ctl(*words).stdout.startswith("undid %d: 1 written" % bad)
         bad, between = m.put("/b/p", "bad"), [("/b/other", "1")]
         assert "give --change %d" % bad in m.ctl(*words, status=4).stderr
-        relay.shutdown()
     assert values_of(m, "/b") == {"/b/p": "bad", "/b/beat": "up", "/b/other": "1"}
 
 

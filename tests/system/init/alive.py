@@ -2,18 +2,17 @@
 # suites: address
 """copse alive, the health check of the container image. tools/try-container tries it in the image."""
 import contextlib
-import http.server
 import os
 import signal
 import ssl
 import sys
 import tempfile
-import threading
 
 from lib import forks
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import PATIENT, Member, Proxy, copse, environment, free_url
+from lib.mock import Mock
 from lib.ports import refusing_port
 
 NOBODY = "http://127.0.0.1:%d" % refusing_port()
@@ -51,22 +50,11 @@ def load_balancer(status):
     """Responds with STATUS to everything. Yields its URL, and a list of the paths and headers that it has got."""
     requests = []
 
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            requests.append((self.path, self.headers))
-            self.send_error(status)
-
-        def log_message(self, *_):
-            pass
-
-    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
-        thread = threading.Thread(target=server.serve_forever, args=(0.02,))
-        thread.start()
-        try:
-            yield "http://127.0.0.1:%d" % server.server_port, requests
-        finally:
-            server.shutdown()
-            thread.join()
+    def answer(request):
+        requests.append((request.path, request.headers))
+        request.send_error(status)
+    with Mock(answer) as server:
+        yield server.url, requests
 
 
 def test_needs_no_leader():

@@ -1,19 +1,18 @@
 #!/usr/bin/env python3
 # suites: address
 """copse backup FILE, and the right to it."""
-import contextlib
 import fcntl
-import http.server
 import os
 import select
 import sys
-import threading
 
 from lib.client import Client
 from lib.harness import run
 from lib.member import Member, Proxy, copse, environment
+from lib.mock import Mock
 from lib.ports import refusing_port
 
+HEAD = b"HTTP/1.0 200 OK\r\nContent-Type: application/x-ndjson\r\n\r\n"
 BINARY = bytes(range(256)) * 4096
 
 
@@ -60,18 +59,11 @@ def test_has_a_right_of_its_own(m):
 def test_a_bad_one_replaces_nothing(m):
     whole, path = m.ask("GET", "/v2/backup").body, os.path.join(m.dir, "third")
     bodies = [whole[:whole.rindex(b"\n", 0, -1) + 1], whole.replace(b"hello", b"jello"), b""]
-
-    class Damaging(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):  # pylint: disable=invalid-name
-            self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: application/x-ndjson\r\n\r\n" + bodies.pop())
     m.ctl("backup", path)
     before = read(path)
-    with http.server.HTTPServer(("127.0.0.1", 0), Damaging) as server:
-        while bodies:
-            answering = threading.Thread(target=server.handle_request, daemon=True)
-            answering.start()
-            done = m.ctl("--endpoints", "http://127.0.0.1:%d" % server.server_port, "backup", path, status=4)
-            answering.join()
+    for body in bodies:
+        with Mock(lambda request: request.wfile.write(HEAD + body)) as server:
+            done = m.ctl("--endpoints", server.url, "backup", path, status=4)
             assert "cannot be verified" in done.stderr and not done.stdout, done
     m.ctl("--endpoints", "http://127.0.0.1:%d" % refusing_port(), "backup", path, status=2)
     assert read(path) == before and not os.path.exists(path + ".part")
@@ -80,15 +72,12 @@ def test_a_bad_one_replaces_nothing(m):
 def test_total_timeout_ends_the_transfer(m):
     path = os.path.join(m.dir, "fourth")
 
-    class Endless(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):  # pylint: disable=invalid-name
-            with contextlib.suppress(OSError):
-                self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: application/x-ndjson\r\n\r\n")
-                while not select.select([self.connection], [], [], 0.01)[0]:
-                    self.wfile.write(b"{}\n")
-    with http.server.HTTPServer(("127.0.0.1", 0), Endless) as server:
-        threading.Thread(target=server.handle_request, daemon=True).start()
-        m.ctl("--endpoints", "http://127.0.0.1:%d" % server.server_port, "--total-timeout", "300ms", "backup", path, status=2)
+    def never_end(request):
+        request.wfile.write(HEAD)
+        while not select.select([request.connection], [], [], 0.01)[0]:
+            request.wfile.write(b"{}\n")
+    with Mock(never_end) as server:
+        m.ctl("--endpoints", server.url, "--total-timeout", "300ms", "backup", path, status=2)
     assert not os.path.exists(path) and not os.path.exists(path + ".part")
 
 

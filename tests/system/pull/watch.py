@@ -2,7 +2,6 @@
 # suites: address
 """`copse pull --watch` beside other things: outages, accounts, TLS, the proxy, systemd, history and nginx."""
 import contextlib
-import http.server
 import os
 import pathlib
 import shlex
@@ -12,13 +11,13 @@ import socket
 import subprocess
 import sys
 import tempfile
-import threading
 
 from lib.background import Background, state_of
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
 from lib.member import PATIENT, Proxy, copse, environment, free_url
+from lib.mock import Mock
 from system.pull.machine import RELOAD, REPORT, Machine, content
 
 NGINX = """daemon off; pid nginx.pid; error_log stderr; events {}
@@ -198,18 +197,12 @@ def test_nginx_follows_pushes_and_survives_a_broken_one():
 
 
 def test_outage_of_several_members_is_logged_once():
-    class NoLeader(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            self.send_response_only(503)
-            self.end_headers()
-    with http.server.HTTPServer(("127.0.0.1", 0), NoLeader) as server, tempfile.TemporaryDirectory() as home:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        members = "http://127.0.0.1:{0}/a,http://127.0.0.1:{0}/b".format(server.server_port)
+    with Mock(lambda request: request.reply(503)) as server, tempfile.TemporaryDirectory() as home:
+        members = "{0}/a,{0}/b".format(server.url)
         with Background([os.environ["COPSE"], *PATIENT, "--debug", "--endpoints", members,
                          "pull", "--watch", "--interval", "0", *REPORT, "/web", home + "/dest"]) as pull:
             pull.says("/v2/keys/web", 6)
             assert pull.text().count("dest: client: ") == 1
-        server.shutdown()
 
 
 def test_returns_to_the_given_endpoint_when_all_members_have_moved():

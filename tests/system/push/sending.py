@@ -2,19 +2,18 @@
 # suites: address
 """sending.py [TEST...] - what `copse push` changes, and what it does when others write, or the server fails or refuses."""
 import contextlib
-import http.server
 import json
 import os
 import pty
 import subprocess
 import sys
-import threading
 
 from sources import save, stored
 
 from lib.client import Response
 from lib.harness import Skipped, needs, run
 from lib.member import Etcd, Member, Proxy, environment, free_url
+from lib.mock import Mock
 from lib.plain_program import plain_program
 from system.rollout.machines import on_a_terminal
 
@@ -27,29 +26,15 @@ def push(m, tree, *flags, through=(), **how):
 def relay(m, on_transaction):
     """Gives the options of a client that reaches M through it. ON_TRANSACTION gets a function that passes the request on, and returns
     the response, or None to drop the connection."""
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def log_message(self, *_):
-            pass
-
-        def answer(self, response):
-            if response:
-                self.send_response(response.status)
-                for name in "ETag", "X-Etcd-Index":
-                    self.send_header(name, response.headers.get(name, ""))
-                self.end_headers()
-                self.wfile.write(response.body)
-
-        def do_GET(self):
-            self.answer(m.ask("GET", self.path, headers=dict(self.headers)))
-
-        def do_POST(self):
-            body = self.rfile.read(int(self.headers["Content-Length"]))
-            self.answer(on_transaction(lambda: m.ask("POST", self.path, body)))
-
-    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        yield "--endpoints", "http://127.0.0.1:%d" % server.server_port
-        server.shutdown()
+    def answer(request):
+        if request.command == "GET":
+            response = m.ask("GET", request.path, headers=dict(request.headers))
+        else:
+            response = on_transaction(lambda: m.ask(request.command, request.path, request.body))
+        if response:
+            request.reply(response.status, response.body, *((name, response.headers.get(name, "")) for name in ("ETag", "X-Etcd-Index")))
+    with Mock(answer) as server:
+        yield "--endpoints", server.url
 
 
 def test_only_differences_are_written():
@@ -158,17 +143,9 @@ def test_clear_refusals_are_final():
 
 
 def test_outage_ends_with_the_outcome():
-    class Leaderless(http.server.BaseHTTPRequestHandler):
-        def log_message(self, *_):
-            pass
-
-        def do_GET(self):
-            self.send_error(500)
-    with Member() as m, http.server.HTTPServer(("127.0.0.1", 0), Leaderless) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        text = push(m, {"a": "1"}, through=["--no-sync", "--endpoints", "http://127.0.0.1:%d" % server.server_port], status=4).stderr
+    with Member() as m, Mock(lambda request: request.send_error(500)) as server:
+        text = push(m, {"a": "1"}, through=["--no-sync", "--endpoints", server.url], status=4).stderr
         assert text.endswith("; nothing was written\n") and text.count("error #0") == 1, text
-        server.shutdown()
 
 
 def test_fence():

@@ -10,8 +10,7 @@ from lib.cluster import Cluster
 from lib.harness import needs, run, wait_for
 from lib.member import Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
-from lib.ports import free_port
-from lib.proxy import Proxy as Link
+from lib.relay import Relay
 from system.rollout.machines import HEALTH, OUTPUT_HINT, RELOAD, RENDER, TEMPLATED, Site, on_a_terminal, pull_once, store
 
 ONE = "--canary", "1"
@@ -77,11 +76,9 @@ def test_silent_machine_is_replaced_and_touches_nothing():
 
 def test_machine_that_is_cut_off_goes_back_and_is_not_replaced():
     with Member() as m, Site(m) as site:
-        port = free_port()
-        link = Link(port, m.port)
-        site.callback(link.stop)
+        link = site.enter_context(Relay(m.address))
         reload = "%s; while test -e stay && grep -q 80 dest; do sleep 0.1; done" % RELOAD[1]
-        site.start("db/a", *RENDER, *HEALTH, "--reload", reload, connection=("--no-sync", "--endpoints", "http://127.0.0.1:%d" % port))
+        site.start("db/a", *RENDER, *HEALTH, "--reload", reload, connection=("--no-sync", "--endpoints", link.url))
         site.start_all("db/b")
         site.hold("db/a")
         site.file("db/a", "stay").touch()

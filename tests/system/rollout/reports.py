@@ -9,12 +9,12 @@ import signal
 import socket
 import subprocess
 import sys
-import threading
 import time
 import urllib.parse
 
 from lib.harness import run, wait_for
 from lib.member import Member, copse, environment
+from lib.mock import Mock
 from lib.plain_program import plain_program
 from system.rollout.machines import HEALTH, OUTPUT_HINT, RENDER, TTL_S, Site, on_a_terminal, pull_once, rollout, store, waiting_rollout
 
@@ -229,38 +229,20 @@ def test_terminal_gets_progress_and_a_summary():
         wait_for(shows_progress, "there is no progress")
 
 
-class Delay(socket.socket):
+class Delay(Mock):
     """Passes requests on to a server, but keeps the first write back, as a frozen member does."""
 
     def __init__(self, server):
-        super().__init__()
         self.server, self.kept = server, None
-        self.bind(("127.0.0.1", 0))
-        self.listen()
-        self.url = "http://127.0.0.1:%d" % self.getsockname()[1]
-        self.thread = threading.Thread(target=self.serve)
-        self.thread.start()
+        super().__init__()
 
-    def __exit__(self, *_):
-        self.shutdown(socket.SHUT_RDWR)
-        self.thread.join()
-        self.close()
-
-    def serve(self):
-        try:
-            while True:
-                with self.accept()[0] as client, client.makefile("rb") as request:
-                    method, path, _ = request.readline().decode().split()
-                    headers = dict(line.decode().strip().split(": ", 1) for line in iter(request.readline, b"\r\n"))
-                    body = request.read(int(headers.pop("Content-Length", 0)))
-                    if self.kept is None and b"error" in body:
-                        self.kept = method, path, body, headers
-                        continue
-                    response = self.server.ask(method, path, body or None, headers)
-                    head = "".join("%s: %s\r\n" % pair for pair in response.headers.items() if pair[0].startswith(("X-", "ETag")))
-                    client.sendall(("HTTP/1.0 %d\r\n%s\r\n" % (response.status, head)).encode() + response.body)
-        except OSError:
-            pass  # closed
+    def answer(self, request):
+        passed = request.command, request.path, request.body or None, dict(request.headers)
+        if self.kept is None and b"error" in request.body:
+            self.kept = passed
+            return
+        response = self.server.ask(*passed)
+        request.reply(response.status, response.body, *(pair for pair in response.headers.items() if pair[0].startswith(("X-", "ETag"))))
 
 
 def test_late_report_does_not_land_over_a_newer_one():
