@@ -1,15 +1,17 @@
 #!/usr/bin/env python3
 # suites: quick address thread
 """GET /v2/backup: a server restored from it is the same again, also when it was asked for under load; a cut file is refused."""
+import itertools
 import json
 import os
 import re
 import sys
 import tempfile
-import threading
 
 from lib import forks
+from lib.client import Client
 from lib.harness import PATIENCE_S, run, wait_for
+from lib.loop import Loop, looping
 from lib.member import Member
 
 COPSE = os.environ.get("COPSE")
@@ -57,34 +59,19 @@ def test_gives_the_same_server_again():
 
 
 def test_holds_what_was_acknowledged():
-    acknowledged, stop = [], threading.Event()
+    acknowledged = []
 
-    def write(server, number):
-        conn = server.connection()
-        n = 0
-        while not stop.is_set():
-            key = "/w%d/%d" % (number, n)
-            conn.request("PUT", "/v2/keys" + key, "value=" + "v" * 500, {"Content-Type": "application/x-www-form-urlencoded"})
-            answer = conn.getresponse()
-            answer.read()
-            assert answer.status == 201, answer.status
-            acknowledged.append(key)
-            n += 1
-        conn.close()
+    def write(client, keys):
+        key = next(keys)
+        assert client.ask("PUT", "/v2/keys" + key, "value=" + "v" * 500).status == 201
+        acknowledged.append(key)
 
     with Member() as a, tempfile.TemporaryDirectory(prefix="copse-test-") as folder:
-        writers = [threading.Thread(target=write, args=(a, n)) for n in range(WRITERS)]
-        for w in writers:
-            w.start()
-        try:
+        with looping(Loop(write, Client(a.url, keep=True), map(("/w%d/{}" % n).format, itertools.count())) for n in range(WRITERS)):
             wait_for(lambda: len(acknowledged) > WRITES, "writes")
             before = list(acknowledged)
             response = a.ask("GET", "/v2/backup")
             wait_for(lambda: len(acknowledged) > len(before) + WRITES, "writes beside the backup")
-        finally:
-            stop.set()
-            for w in writers:
-                w.join()
         assert response.status == 200, response.status
         with again(response.body, folder) as b:
             found = b.ask("GET", "/v2/keys/?recursive=true")[1].decode()

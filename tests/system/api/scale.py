@@ -13,7 +13,9 @@ import sys
 import threading
 import time
 
+from lib.client import Client
 from lib.harness import PATIENCE_S, cases, head_of, open_watch, read_until, run, wait_for
+from lib.loop import Loop, looping
 from lib.member import Member
 
 FULL = "--full" in sys.argv[1:]
@@ -69,64 +71,40 @@ def test_watchers_cut():
         assert "ASAN_OPTIONS" in os.environ or peaks[-1] < peaks[0] * 1.3 + 4096, "memory grows: %r KiB" % peaks
 
 
-class Writer(threading.Thread):
-    """PUTs on one connection until it is stopped."""
+class Writer(Loop):
+    """PUTs on one connection."""
 
-    def __init__(self, server, path, value="x", pause_s=0):
-        super().__init__(daemon=True)
-        self.conn = server.connection()
-        self.path, self.body = "/v2/keys" + path, "value=" + value
-        self.stop, self.slowest, self.count, self.wrong, self.index = threading.Event(), 0, 0, None, 0
-        self.indexes, self.pause_s = [], pause_s
+    def __init__(self, server, path, pause_s=0):
+        super().__init__()
+        self.client, self.path, self.pause_s = Client(server.url, keep=True), path, pause_s
+        self.slowest, self.indexes = 0, []
 
-    def put(self):
+    def ask(self):
+        self.indexes.append(self.client.put(self.path))
+
+    def step(self):
         begin = time.monotonic()
-        self.conn.request("PUT", self.path, self.body, {"Content-Type": "application/x-www-form-urlencoded"})
-        answer = self.conn.getresponse()
-        body = answer.read()
-        assert answer.status in (200, 201), (answer.status, body)
+        self.ask()
         self.slowest = max(self.slowest, time.monotonic() - begin)
-        self.count += 1
-        self.indexes.append(int(MODIFIED.search(body).group(1)))
+        if self.pause_s:
+            time.sleep(self.pause_s)
 
     def run(self):
-        try:
-            while not self.stop.is_set():
-                self.put()
-                if self.pause_s:
-                    time.sleep(self.pause_s)
-        except Exception as e:
-            self.wrong = repr(e)
-
-    def finish(self):
-        self.stop.set()
-        self.join()
-        self.conn.close()
-        assert self.wrong is None, self.wrong
+        with self.client:
+            super().run()
 
 
 class Reader(Writer):
-    """GETs, likewise."""
-
-    def put(self):
-        begin = time.monotonic()
-        self.conn.request("GET", self.path)
-        answer = self.conn.getresponse()
-        answer.read()
-        assert answer.status == 200, answer.status
-        self.slowest = max(self.slowest, time.monotonic() - begin)
-        self.count += 1
+    def ask(self):
+        response = self.client.ask("GET", "/v2/keys" + self.path)
+        assert response.status == 200, response
 
 
 def rate(server, seconds):
     """Writes a second of four clients."""
-    writers = [Writer(server, "/busy/%d" % i) for i in range(4)]
     begin = time.monotonic()
-    for w in writers:
-        w.start()
-    time.sleep(seconds)
-    for w in writers:
-        w.finish()
+    with looping(Writer(server, "/busy/%d" % i) for i in range(4)) as writers:
+        time.sleep(seconds)
     return sum(w.count for w in writers) / (time.monotonic() - begin)
 
 
@@ -196,11 +174,8 @@ def test_keys_due_together():
         put_many(s, count, ttl)
         others = [Writer(s, "/other", pause_s=PAUSE_S), Reader(s, "/other", pause_s=PAUSE_S)]
         s.put("/other")
-        for o in others:
-            o.start()
-        listener.join(PATIENCE_S * 3)
-        for o in others:
-            o.finish()
+        with looping(others):
+            listener.join(PATIENCE_S * 3)
         assert not wrong, wrong[:3]
         assert len(heard) == count, "%d of %d" % (len(heard), count)
         assert s.ask("GET", "/v2/keys/due?recursive=true")[1].count(b'"value"') == 0
@@ -266,16 +241,16 @@ def test_storm():
                 pollers.append(Poller(s, k, start[k] + 1, ("poll", "stream", "dir")[n % 3]))
         for t in writers + pollers:
             t.start()
-        wait_for(lambda: any(t.wrong for t in writers + pollers) or min(w.count for w in writers) >= writes, "all have written")
+        wait_for(lambda: any(t.error for t in writers + pollers) or min(w.count for w in writers) >= writes, "all have written")
         for w in writers:
             w.finish()
         last = {k: sorted(i for w in writers for i in w.indexes if w.path.endswith("/%d" % k)) for k in range(keys)}
         for p in pollers:
             want = last[p.key]
-            wait_for(lambda: p.wrong or p.heard and p.heard[-1] >= want[-1], "poller of %d hears the end" % p.key)
-            assert p.wrong is None, p.wrong
+            wait_for(lambda: p.error or p.heard and p.heard[-1] >= want[-1], "poller of %d hears the end" % p.key)
+            assert p.error is None, "%s of %d: %r" % (p.kind, p.key, p.error)
         for p in pollers:
-            p.stop.set()
+            p.stop()
         for k in range(keys):  # what is heard last lets them look at stop
             s.put("/storm/%d" % k, "end")
         for p in pollers:
@@ -288,14 +263,14 @@ def test_storm():
             sum(w.count for w in writers), keys, len(pollers), sum(len(p.heard) for p in pollers)))
 
 
-class Poller(threading.Thread):
+class Poller(Loop):
     """Subscribes with waitIndex = last + 1 again and again. Kinds: a long poll; a stream that is cut after a few
     events and taken up again; a recursive long poll of the directory, of which it keeps what is of its key."""
 
     def __init__(self, server, key, since, kind):
-        super().__init__(daemon=True)
-        self.server, self.key, self.since, self.kind = server, key, since, kind
-        self.heard, self.wrong, self.stop = [], None, threading.Event()
+        super().__init__()
+        self.key, self.since, self.kind = key, since, kind
+        self.heard, self.conn = [], server.connection()
         self.own = b'"key":"/storm/%d"' % key
 
     def take(self, line):
@@ -305,30 +280,21 @@ class Poller(threading.Thread):
         if self.own in line:
             self.heard.append(index)
 
-    def run(self):
-        conn = None
-        try:
-            while not self.stop.is_set():
-                if conn is None:
-                    conn = self.server.connection()
-                path = "/v2/keys/storm" + ("?recursive=true" if self.kind == "dir" else "/%d?" % self.key)
-                path += "&wait=true&waitIndex=%d" % self.since + ("&stream=true" if self.kind == "stream" else "")
-                conn.request("GET", path)
-                answer = conn.getresponse()
-                assert answer.status == 200, (answer.status, answer.read())
-                if self.kind == "stream":
-                    for _ in range(20):
-                        line = answer.readline()
-                        assert line, "the stream ended"
-                        self.take(line)
-                        if self.stop.is_set():
-                            break
-                    conn.close()
-                    conn = None
-                else:
-                    self.take(answer.read())
-        except Exception as e:
-            self.wrong = "%s of %d: %r" % (self.kind, self.key, e)
+    def step(self):
+        path = "/v2/keys/storm" + ("?recursive=true" if self.kind == "dir" else "/%d?" % self.key)
+        self.conn.request("GET", path + "&wait=true&waitIndex=%d" % self.since + ("&stream=true" if self.kind == "stream" else ""))
+        answer = self.conn.getresponse()
+        assert answer.status == 200, (answer.status, answer.read())
+        if self.kind != "stream":
+            self.take(answer.read())
+            return
+        for _ in range(20):
+            line = answer.readline()
+            assert line, "the stream ended"
+            self.take(line)
+            if self.stops:
+                break
+        self.conn.close()  # the next request opens it again
 
 
 if __name__ == "__main__":

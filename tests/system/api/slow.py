@@ -13,6 +13,7 @@ import threading
 import time
 
 from lib.harness import ended, head_of, open_watch, read_until, run, wait_for
+from lib.loop import Loop
 from lib.member import Member
 
 FORM_TYPE = b"Content-Type: application/x-www-form-urlencoded\r\n"
@@ -22,26 +23,10 @@ def same(got, want, where=""):
     assert got == want, "%sexpected %r, got %r" % (where and where + ": ", want, got)
 
 
-class Others(threading.Thread):
-    """Clients that go on meanwhile: each request must be answered."""
-
-    def __init__(self, server):
-        super().__init__(daemon=True)
-        self.server, self.stop, self.answers, self.wrong = server, threading.Event(), 0, None
-
-    def run(self):
-        try:
-            while not self.stop.is_set():
-                self.server.put("/others", "x")
-                assert self.server.ask("GET", "/v2/keys/others")[0] == 200
-                self.answers += 1
-        except Exception as e:
-            self.wrong = repr(e)
-
-    def finish(self):
-        self.stop.set()
-        self.join()
-        assert self.wrong is None and self.answers > 0, "others were hurt: %s" % self.wrong
+def go_on(server):
+    """What other clients do meanwhile: each request must be answered."""
+    server.put("/others", "x")
+    assert server.ask("GET", "/v2/keys/others")[0] == 200
 
 
 def trickle(connections, patience_s=60):
@@ -65,7 +50,7 @@ def trickle(connections, patience_s=60):
 
 def test_slow_requests():
     with Member("--idle-timeout", "2") as s:
-        others = Others(s)
+        others = Loop(go_on, s)
         others.start()
         put = b"PUT /v2/keys/slow HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n" + FORM_TYPE + b"\r\nvalue="
         chunked = b"PUT /v2/keys/slow HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n" + FORM_TYPE + b"\r\n"
@@ -107,6 +92,7 @@ def test_slow_requests():
             assert ended(c), "%r" % piece
             c.close()
         others.finish()
+        assert others.count > 0
         assert not select.select([quiet], [], [], 0)[0], "a quiet watch is not slow"
         s.put("/quiet")
         read_until(quiet, b'"/quiet"')  # it is alive
@@ -155,7 +141,7 @@ def test_slow_readers():
             s.put("/large/%d" % i, "v" * 1000000)
         s.put("/value", "v" * 10000000)
         before = s.descriptors()
-        others = Others(s)
+        others = Loop(go_on, s)
         others.start()
         readers = []
         for path in "/large?recursive=true", "/value":
@@ -189,6 +175,7 @@ def test_slow_readers():
 
         wait_for(all_cut, "slow readers are cut: %d descriptors, before %d" % (s.descriptors(), before))
         others.finish()
+        assert others.count > 0
         wait_for(lambda: all_cut(passing=0), "the last slow readers are cut")
         # the end of what they got is no end of an answer: none takes half a listing for a whole one
         for c in readers:

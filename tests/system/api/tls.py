@@ -21,7 +21,9 @@ import time
 from tls_server import TlsServer, ca, certs, hello, here, make, remove_certificates
 
 from lib import forks
+from lib.client import Client
 from lib.harness import PATIENCE_S, answer_of, ended, head_of, needs, read_until, run, wait_for
+from lib.loop import Loop, looping
 from lib.member import Member
 from lib.ports import free_port
 
@@ -314,47 +316,20 @@ def serial(path):
 
 def test_reload_under_load():
     with TlsServer(server=own_files()) as s:
-        stop, failures, counts = threading.Event(), [], []
+        def ask(client):
+            assert client.ask("GET", "/v2/keys/").status == 200
 
-        def load(new_each_time):
-            context, count = s.context(), 0
-            conn = None
-            while not stop.is_set():
-                try:
-                    if conn is None:
-                        conn = http.client.HTTPSConnection("localhost", s.tls_port, timeout=PATIENCE_S, context=context)
-                    conn.request("GET", "/v2/keys/")
-                    answer = conn.getresponse()
-                    answer.read()
-                    if answer.status != 200:
-                        raise http.client.HTTPException("status %d" % answer.status)
-                    count += 1
-                    if new_each_time:
-                        conn.close()
-                        conn = None
-                except (OSError, http.client.HTTPException) as e:
-                    failures.append(repr(e))
-                    return
-            counts.append(count)
-
-        threads = [threading.Thread(target=load, args=(n % 2 == 0,)) for n in range(4)]
+        clients = [Client("https://localhost:%d" % s.tls_port, keep=n % 2, tls=s.context()) for n in range(4)]
         watch = s.tls()
         watch.sendall(b"GET /v2/keys/w?wait=true HTTP/1.1\r\nHost: a\r\n\r\n")
         assert head_of(watch)[0] == 200
-        for t in threads:
-            t.start()
-        try:
+        with looping(Loop(ask, client) for client in clients) as loops:
             for n, name in enumerate(("peer", "server", "peer")):
                 swap(s, name)
                 if n == 0:
                     s.process.send_signal(signal.SIGHUP)  # the others are found without
                 wait_for(lambda name=name: shown(s) == serial(certs(name)[0]), "the new certificate")
-        finally:
-            stop.set()
-            for t in threads:
-                t.join()
-        assert not failures, failures
-        assert len(counts) == len(threads) and min(counts) > 0, counts
+        assert all(loop.count for loop in loops)
         s.put("/w", "there")
         read_until(watch, b"there")  # the same connection all the while
         watch.close()

@@ -12,13 +12,13 @@ import os
 import random
 import subprocess
 import sys
-import threading
 from urllib.parse import quote
 
 from edges import NEWER
 
 from lib.client import Client
 from lib.harness import PATIENCE_S, run
+from lib.loop import Loop, looping
 from lib.member import Member, Proxy
 
 MIB = 1 << 20
@@ -193,18 +193,13 @@ def test_pages_while_others_write():
         stays = ["/p/%04d" % i for i in range(0, 2000, 2)]
         for key in stays:
             client.ask("PUT", key + "?raw", b"")
-        ended = threading.Event()
+        rnd = random.Random(1)
 
-        def write():
-            rnd = random.Random(1)
-            with Keys(server) as other:
-                while not ended.is_set():
-                    key = "/p/%04d" % rnd.randrange(1, 2000, 2)
-                    other.ask(rnd.choice(["PUT", "DELETE"]), key, b"")
+        def write(other):
+            key = "/p/%04d" % rnd.randrange(1, 2000, 2)
+            other.ask(rnd.choice(["PUT", "DELETE"]), key, b"")
 
-        writer = threading.Thread(target=write)
-        writer.start()
-        try:
+        with Keys(server) as other, looping([Loop(write, other)]):
             for limit in (1, 7, 100, 999):
                 seen, after = [], ""
                 while True:
@@ -215,9 +210,6 @@ def test_pages_while_others_write():
                     after = page[-1]
                 assert seen == sorted(set(seen)), limit
                 assert set(stays) <= set(seen), (limit, set(stays) - set(seen))
-        finally:
-            ended.set()
-            writer.join()
 
 
 def test_an_ignored_body_gets_a_warning():

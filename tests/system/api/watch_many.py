@@ -12,6 +12,7 @@ import threading
 import time
 
 from lib.harness import Skipped, run, wait_for
+from lib.loop import Loop, looping
 from lib.member import Member
 
 BIG = 6000000  # bytes; more than the buffers of two sockets take while the client does not read
@@ -321,24 +322,11 @@ def resume_beside_others(s, connect):
     begin = s.index()
     write_many(s, "/resume", 256 + 128)  # a block of the history, and much of the next one
     end = s.index()
-    stops = threading.Event()
-
-    def ask():
-        while not stops.is_set():
-            s.ask("GET", "/health")
-
-    others = [threading.Thread(target=ask) for _ in range(6)]
-    for thread in others:
-        thread.start()
-    try:
+    with looping(Loop(s.ask, "GET", "/health") for _ in range(6)):
         for _ in range(30):
             stream = Stream(s, "tree=/resume&since=%d" % begin, sock=connect())
             same([stream.event()["node"]["modifiedIndex"] for _ in range(end - begin)], list(range(begin + 1, end + 1)))
             stream.close()
-    finally:
-        stops.set()
-        for thread in others:
-            thread.join()
 
 
 def test_over_tls():

@@ -6,48 +6,38 @@ it once there is room. Nothing acknowledged is lost.
   COPSE=src/copse filled.py
 
 As full.py: where no small file systems can be mounted, the test is skipped with the reason. Standard library only."""
-import http.client
 import os
 import sys
-import threading
 
 import full
 
 from lib.cluster import Cluster
 from lib.harness import wait_for
+from lib.loop import Loop, looping
 from lib.member import copse
 
 
-class Writer(threading.Thread):
-    """Writes keys of its own through a member, one after the other, until told to end."""
+class Writer(Loop):
+    """Writes keys of its own through a member, one after the other."""
 
     def __init__(self, number, member):
-        super().__init__(daemon=True)
-        self.number, self.member = number, member
-        self.known, self.refusals, self.wrong, self.ended = {}, [], None, False
+        super().__init__()
+        self.number, self.member, self.known, self.refusals = number, member, {}, []
 
-    def run(self):
-        try:
-            i = 0
-            while not self.ended:
-                i += 1
-                key, value = "/w%d/%d" % (self.number, i), "%d." % i + "x" * 300
-                response = self.member.ask("PUT", "/v2/keys" + key, "value=" + value)
-                if response.status == 201:
-                    self.known[key] = value
-                elif response.status == 500 and response.json["errorCode"] == 300:
-                    self.refusals.append(response.json["cause"])
-                else:
-                    self.wrong = "%s: %s" % (response.status, response.text)
-                    return
-        except (OSError, http.client.HTTPException, ValueError) as e:
-            self.wrong = repr(e)
+    def step(self):
+        key, value = "/w%d/%d" % (self.number, self.count), "%d." % self.count + "x" * 300
+        response = self.member.ask("PUT", "/v2/keys" + key, "value=" + value)
+        if response.status == 201:
+            self.known[key] = value
+        else:
+            assert response.status == 500 and response.json["errorCode"] == 300, response
+            self.refusals.append(response.json["cause"])
 
     def more(self, n):
         """N more acknowledged writes."""
         goal = len(self.known) + n
-        wait_for(lambda: self.wrong or len(self.known) >= goal, "%d writes through %s" % (n, self.member.name))
-        assert self.wrong is None, self.wrong
+        wait_for(lambda: self.error or len(self.known) >= goal, "%d writes through %s" % (n, self.member.name))
+        assert self.error is None, repr(self.error)
 
 
 def tree(member):
@@ -77,19 +67,13 @@ def inside(top):
         for i, m in enumerate(g.all):
             m.data = os.path.join(top, str(i + 1), "data")
         g.start()
-        writers = [Writer(i, m) for i, m in enumerate(g.all)]
-        for w in writers:
-            w.start()
-        for leads in (False, True):
-            leader = wait_for(g.all[0].leader, "there is no leader")
-            victim = [m for m in g.all if (m.own_id() == leader) == leads][0]
-            fill(g, victim, writers, full.Filler(os.path.dirname(victim.data)))
+        with looping(Writer(i, m) for i, m in enumerate(g.all)) as writers:
+            for leads in (False, True):
+                leader = wait_for(g.all[0].leader, "there is no leader")
+                victim = [m for m in g.all if (m.own_id() == leader) == leads][0]
+                fill(g, victim, writers, full.Filler(os.path.dirname(victim.data)))
         known, refusals = {}, []
         for w in writers:
-            w.ended = True
-        for w in writers:
-            w.join()
-            assert w.wrong is None, w.wrong
             known.update(w.known)
             refusals += w.refusals
         assert refusals and all("no room" in r or "timed out" in r for r in refusals), set(refusals)

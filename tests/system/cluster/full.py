@@ -11,12 +11,12 @@ import os
 import subprocess
 import sys
 import tempfile
-import threading
 
 import recovery
 
 from lib import harness
 from lib.harness import check_names
+from lib.loop import Loop
 
 ROOM_MIB = 48  # for the data, of which the log takes 5 at first and 16 soon
 INSIDE = "COPSE_TEST_INSIDE"
@@ -67,32 +67,25 @@ class Filler:
         os.remove(self.path)
 
 
-class Writer(threading.Thread):
-    """Writes new keys until it is refused, or told to end. known: what was acknowledged; open: what may be there or not."""
+class Writer(Loop):
+    """Writes new keys until it is refused. known: what was acknowledged; open: what may be there or not."""
 
     def __init__(self, member, number, size):
-        super().__init__(daemon=True)
+        super().__init__()
         self.member, self.number, self.size = member, number, size
-        self.known, self.open, self.refusal, self.wrong = {}, {}, None, None
+        self.known, self.open, self.refusal = {}, {}, None
 
-    def run(self):
-        try:
-            i = 0
-            while self.refusal is None:
-                key, value = "/w%d/%d" % (self.number, i), "%d-" % i + "x" * self.size
-                response = self.member.ask("PUT", "/v2/keys" + key, "value=" + value)
-                if response.status == 201:
-                    self.known[key] = value
-                elif response.status == 500 and response.json["errorCode"] == 300:
-                    self.refusal = response.json["cause"]
-                    if "may still take effect" in self.refusal:
-                        self.open[key] = value
-                else:
-                    self.wrong = "%s: %s" % (response.status, response.json)
-                    return
-                i += 1
-        except Exception as e:
-            self.wrong = repr(e)
+    def step(self):
+        key, value = "/w%d/%d" % (self.number, self.count), "%d-" % self.count + "x" * self.size
+        response = self.member.ask("PUT", "/v2/keys" + key, "value=" + value)
+        if response.status == 201:
+            self.known[key] = value
+            return
+        assert response.status == 500 and response.json["errorCode"] == 300, response
+        self.refusal = response.json["cause"]
+        if "may still take effect" in self.refusal:
+            self.open[key] = value
+        self.stop()
 
 
 def round_of(member, filler, keep, size, known, maybe):
@@ -104,7 +97,7 @@ def round_of(member, filler, keep, size, known, maybe):
         w.start()
     for w in writers:
         w.join(120)
-        assert w.wrong is None and w.refusal is not None, w.wrong or "a writer is neither taken nor refused"
+        assert w.error is None and w.refusal is not None, w.error or "a writer is neither taken nor refused"
         assert "the log has no room: No space left on device" in w.refusal, w.refusal
         known.update(w.known)
         maybe.update(w.open)

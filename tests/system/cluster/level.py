@@ -10,10 +10,10 @@ import http.client
 import os
 import re
 import sys
-import threading
 
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
+from lib.loop import Loop, looping
 from lib.member import free_url
 from lib.released_program import released_program
 
@@ -125,34 +125,26 @@ def test_no_addition_is_lost_while_the_level_rises(old):
     with Cluster(3) as g:
         g.all[2].program = old
         g.start()
-        known, open_ends, enough = [], [], threading.Event()
+        known, open_ends = [], []
 
-        def add(n):
-            while not enough.is_set():
-                try:
-                    status, body = g.all[n % 3].ask("PATCH", "/v2/keys/n?raw", "incr=1")
-                except ConnectionRefusedError:
-                    continue  # this member is away: nothing was sent
-                except (OSError, http.client.HTTPException):
-                    status = 0
-                if status in (200, 201):
-                    known.append(int(body))
-                elif status not in (405, 503):
-                    open_ends.append(status)
-        clients = [threading.Thread(target=add, args=(n,)) for n in range(6)]
-        for client in clients:
-            client.start()
-        try:
+        def add(m):
+            try:
+                status, body = m.ask("PATCH", "/v2/keys/n?raw", "incr=1")
+            except ConnectionRefusedError:
+                return  # this member is away: nothing was sent
+            except (OSError, http.client.HTTPException):
+                status = 0
+            if status in (200, 201):
+                known.append(int(body))
+            elif status not in (405, 503):
+                open_ends.append(status)
+        with looping(Loop(add, m) for m in 2 * g.all):
             replace(g, g.all[2], NEW)
             wait_for(lambda: known, "no addition is taken")
             leader = g.leader()
             replace(g, leader, NEW)
             before = len(known)
             wait_for(lambda: len(known) > before + 20, "no addition is taken any more")
-        finally:
-            enough.set()
-            for client in clients:
-                client.join()
         total = int(g.all[0].ask("GET", "/v2/keys/n?quorum=true").json["node"]["value"])
         assert len(set(known)) == len(known), "a number was given twice"
         assert len(known) <= total <= len(known) + len(open_ends), (len(known), total, len(open_ends))

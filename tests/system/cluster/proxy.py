@@ -22,6 +22,7 @@ from discovery import Seeker, ask, listens, new_token, registered
 from lib import harness
 from lib.cluster import Cluster, FAST
 from lib.harness import Skipped, wait_for
+from lib.loop import Loop, looping
 from lib.member import Etcd, Member, Proxy, copse
 from lib.mock import Listener
 from lib.plain_program import plain_program
@@ -321,25 +322,16 @@ def test_members_killed_under_load():
         members = g.all[:]
         p = proxy_of(g)
         p.knows(members)
-        statuses, stop = [], threading.Event()
-
-        def post():
-            while not stop.is_set():
-                statuses.append(p.ask("POST", "/v2/keys/q", "value=1")[0])
-        threads = [threading.Thread(target=post) for _ in range(4)]
-        for t in threads:
-            t.start()
-        for m in members:
-            done = statuses.count(201)
-            wait_for(lambda n=done: statuses.count(201) > n + 20, "no write is answered")
-            m.kill()
-            done = statuses.count(201)
-            wait_for(lambda n=done: statuses.count(201) > n + 20, "no write is answered without %s" % m.name)
-            m.launch(g.initial(), *g.flags)
-            wait_for(m.is_healthy, "%s does not come back" % m.name)
-        stop.set()
-        for t in threads:
-            t.join()
+        statuses = []
+        with looping(Loop(lambda: statuses.append(p.ask("POST", "/v2/keys/q", "value=1")[0])) for _ in range(4)):
+            for m in members:
+                done = statuses.count(201)
+                wait_for(lambda n=done: statuses.count(201) > n + 20, "no write is answered")
+                m.kill()
+                done = statuses.count(201)
+                wait_for(lambda n=done: statuses.count(201) > n + 20, "no write is answered without %s" % m.name)
+                m.launch(g.initial(), *g.flags)
+                wait_for(m.is_healthy, "%s does not come back" % m.name)
         unsure = len(statuses) - statuses.count(201) - statuses.count(503)
         there = wait_for(lambda: count(members[0].url, "/q"), "no entries")
         assert statuses.count(201) <= there <= statuses.count(201) + unsure, (there, {s: statuses.count(s) for s in set(statuses)})

@@ -11,6 +11,7 @@ import argparse
 import base64
 import contextlib
 import hashlib
+import itertools
 import json
 import os
 import random
@@ -19,13 +20,13 @@ import shutil
 import struct
 import sys
 import tempfile
-import threading
 import urllib.parse
 
 import recovery
 
 from lib import forks, harness
 from lib.harness import run
+from lib.loop import Loop, looping
 from lib.ports import refusing_port
 
 ODD = {"empty": b"", "quotes": b'"\\/\n\t\x01', "wide": "\u00fc\u2028\U0001f600".encode(), "broken": b"\xff\xfe\xc3",
@@ -313,20 +314,11 @@ def test_foreign_and_future(c):
 def test_live(c):
     m = c.member("data", "--snapshot-count", "200")
     c.fill(m, 20)
-    acked, over, wrong = {}, threading.Event(), []
 
-    def write(number):
-        i = 0
-        while not over.is_set() and not wrong:
-            value = b"%d" % i * c.rand.choice((1, 50, 2000))
-            if put(m, "/w%d/k%d" % (number, i % 50), value) not in (200, 201):
-                wrong.append("a write failed")
-            acked[number] = i
-            i += 1
-    writers = [threading.Thread(target=write, args=(n,)) for n in range(4)]
-    for w in writers:
-        w.start()
-    try:
+    def write(number, serials):
+        i = next(serials)
+        assert put(m, "/w%d/k%d" % (number, i % 50), b"%d" % i * c.rand.choice((1, 50, 2000))) in (200, 201), "a write failed"
+    with looping(Loop(write, n, itertools.count()) for n in range(4)):
         for i in range(c.flips // 2):
             out = expect(["verify", c.path("data")], 0, "live: process %d" % m.process.pid)
             assert out.endswith("sound\n"), out
@@ -337,11 +329,6 @@ def test_live(c):
             found = re.search(r"to (\d+) from the log", expect(["verify", b], 0)) or \
                 re.search(r"entries 1 to (\d+)", expect(["verify", b], 0))
             assert int(found.group(1)) >= index, "the backup ends before what was acknowledged"
-    finally:
-        over.set()
-        for w in writers:
-            w.join()
-    assert not wrong, wrong
     expect(["restore", c.path("b%d" % i), "--data-dir", c.path("new")], 0)
     n = c.member("new")
     assert nodes(n)["nodes"], "nothing is there"

@@ -6,43 +6,37 @@
 
 Skipped where git does not have the released commit, as in an unpacked tarball.
 """
-import http.client
 import os
 import re
 import sys
-import threading
 
 from clocks import Lease
 from founded_twice import founding_id
 from level import replace, start_known
 
+from lib.client import ERRORS
 from lib.cluster import Cluster
 from lib.harness import cases, run, wait_for
+from lib.loop import Loop, looping
 from lib.released_program import NEWEST, released_program
 
 
-class Writer(threading.Thread):
+class Writer(Loop):
     """Appends its own values to /queue, through one member after the other."""
 
     def __init__(self, members, name):
         super().__init__()
-        self.members, self.prefix = members, name
-        self.acknowledged, self.uncertain = [], []
-        self.enough = False
-        self.start()
+        self.members, self.prefix, self.acknowledged, self.uncertain = members, name, [], []
 
-    def run(self):
-        n = 0
-        while not self.enough:
-            value = "%s-%d" % (self.prefix, n)
-            n += 1
-            try:
-                status = self.members[n % len(self.members)].ask("POST", "/v2/keys/queue", "value=" + value)[0]
-            except ConnectionRefusedError:
-                continue  # this member is away: nothing was sent
-            except (OSError, http.client.HTTPException):
-                status = 0
-            (self.acknowledged if status == 201 else self.uncertain).append(value)
+    def step(self):
+        value = "%s-%d" % (self.prefix, self.count)
+        try:
+            status = self.members[self.count % len(self.members)].ask("POST", "/v2/keys/queue", "value=" + value)[0]
+        except ConnectionRefusedError:
+            return  # this member is away: nothing was sent
+        except ERRORS:
+            status = 0
+        (self.acknowledged if status == 201 else self.uncertain).append(value)
 
 
 def check_queue(member, writers):
@@ -62,8 +56,7 @@ def test_one_member_at_a_time(old):
             m.program = old
         g.start()
         lease = Lease(g.all[0], "/lease")
-        writers = [Writer(g.all, "w%d" % i) for i in range(3)]
-        try:
+        with looping(Writer(g.all, "w%d" % i) for i in range(3)) as writers:
             new = os.environ["COPSE"]
             for m, program in [(m, new) for m in g.all] + [(m, old) for m in g.all] + [(m, new) for m in g.all]:
                 before = [len(w.acknowledged) for w in writers]
@@ -73,11 +66,6 @@ def test_one_member_at_a_time(old):
                 g.start(m)
                 for other in g.all:
                     lease.check_ttl(other)
-        finally:
-            for w in writers:
-                w.enough = True
-            for w in writers:
-                w.join()
         for m in g.all:
             check_queue(m, writers)
         assert len({founding_id(m) for m in g.all}) == 1

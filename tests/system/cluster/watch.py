@@ -7,12 +7,12 @@ import json
 import math
 import random
 import sys
-import threading
 import time
 
 from lib import harness
 from lib.cluster import Cluster
 from lib.harness import wait_for
+from lib.loop import Loop
 from lib.watch_copy import WatchCopy, compare
 
 NAMES = ["a", "b", "_h", "c/d", "c/e", "c/_i/j", "f/g/h"]
@@ -24,10 +24,10 @@ def port_of(member):
     return int(member.url.rsplit(":", 1)[1])
 
 
-class Writer(threading.Thread):
+class Writer(Loop):
     def __init__(self, members, seed):
-        super().__init__(daemon=True)
-        self.members, self.random, self.stops, self.written = members, random.Random(seed), False, {}
+        super().__init__()
+        self.members, self.random, self.written = members, random.Random(seed), {}
         self.most = math.inf  # writes, until somebody says otherwise
 
     def write(self):
@@ -44,16 +44,15 @@ class Writer(threading.Thread):
             event = response.json
             self.written[event["node"]["modifiedIndex"]] = event
 
-    def run(self):
-        while not self.stops:
-            if len(self.written) >= self.most:
-                time.sleep(0.01)
-                continue
-            try:
-                self.write()
-                time.sleep(self.random.random() * 0.01)
-            except (OSError, http.client.HTTPException):
-                time.sleep(0.05)
+    def step(self):
+        if len(self.written) >= self.most:
+            time.sleep(0.01)
+            return
+        try:
+            self.write()
+            time.sleep(self.random.random() * 0.01)
+        except (OSError, http.client.HTTPException):
+            time.sleep(0.05)
 
 
 def all_events(member, since):
@@ -108,8 +107,7 @@ def test_copies_are_the_tree():
         stay_away(copies, g, alive)
         wait_for(lambda: any(copy.failure for copy in copies) or sum(len(copy.syncs) for copy in copies) > 50, "enough syncs")
         for w in writers:
-            w.stops = True
-            w.join()
+            w.finish()
         last = max(max(w.written) for w in writers)
         wait_for(lambda: all(m.index() >= last for m in g.all), "all members have everything")
         for copy in copies:

@@ -2,6 +2,7 @@
 # suites: slow
 """examples/mirror: a directory that follows a tree is equal to it in the end, while mirror and the server are killed at any
 moment; and it never writes outside of it."""
+import contextlib
 import json
 import os
 import random
@@ -9,13 +10,14 @@ import signal
 import subprocess
 import sys
 import tempfile
-import threading
+import time
 import urllib.parse
 
 from lib import harness
 from lib.client import ERRORS
 from lib.cluster import Cluster
 from lib.harness import wait_for
+from lib.loop import Loop
 from lib.ports import free_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -58,22 +60,20 @@ def stored_index(copy):
         return -1
 
 
-class Writer(threading.Thread):
-    """Random changes until it is told to stop."""
+class Writer(Loop):
+    """Makes random changes."""
 
     def __init__(self, member):
-        super().__init__(daemon=True)
-        self.member, self.random, self.stops, self.done = member, random.Random(1), threading.Event(), 0
+        super().__init__()
+        self.member, self.random, self.done = member, random.Random(1), 0
 
-    def run(self):
-        while not self.stops.wait(0.002):
-            key = "/v2/keys/t/" + urllib.parse.quote(self.random.choice(NAMES))
-            method, query, body = self.random.choice([("PUT", "", "value=%d" % self.done)] * 3 + [("PUT", "?dir=true", "")] +
-                                                     [("DELETE", "?recursive=true", None)] * 2)
-            try:
-                self.done += self.member.ask(method, key + query, body)[0] in (200, 201)
-            except ERRORS:
-                pass  # it was killed
+    def step(self):
+        time.sleep(0.002)
+        key = "/v2/keys/t/" + urllib.parse.quote(self.random.choice(NAMES))
+        method, query, body = self.random.choice([("PUT", "", "value=%d" % self.done)] * 3 + [("PUT", "?dir=true", "")] +
+                                                 [("DELETE", "?recursive=true", None)] * 2)
+        with contextlib.suppress(*ERRORS):  # it was killed
+            self.done += self.member.ask(method, key + query, body)[0] in (200, 201)
 
 
 def start(copy, *words):
@@ -109,13 +109,12 @@ def test_both_are_killed():
                     if turn % 4:
                         wait_for(lambda: writer.done > done + 100, "more changes than the history has")
                     mirror = start(copy, server.url)
-            writer.stops.set()
-            writer.join()
+            writer.finish()
             wait_for(lambda: files(copy) == tree(server), "the directory is the tree")
             mirror.send_signal(signal.SIGTERM)
             assert mirror.wait() == 0
         finally:
-            writer.stops.set()
+            writer.stop()
             mirror.kill()
             mirror.wait()
         server.ask("PUT", "/v2/keys/t/late/x", "value=1")
