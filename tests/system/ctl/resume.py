@@ -362,14 +362,14 @@ def test_reader_has_gone():
                 raise Failure("%r: status %d" % (words, status))
 
 
-def main():
+def main(tests=None):
     # Whoever runs the tests may ignore these (a job in the background, nohup), which programs would inherit.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGHUP, signal.SIG_DFL)
     if not os.access(COPSE, os.X_OK):
         print("no program at " + COPSE)
         return 77
-    return run(jobs=4)
+    return run(tests, jobs=4)
 
 
 if __name__ == "__main__":

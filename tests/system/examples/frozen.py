@@ -10,7 +10,7 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 EXAMPLES = os.path.join(HERE, "..", "..", "..", "examples")
-from lib.harness import wait_for
+from lib.harness import cases, wait_for
 from system.ctl import resume
 from system.ctl.replay import PATIENCE_S
 
@@ -77,7 +77,8 @@ def frozen_from_the_start(*words):
             script.expect("done")
 
 
-def frozen_while_it_waits(key, *words):
+def frozen_while_it_waits(*words):
+    key = "/k" if words == RELOAD else "/services/s/a"
     with resume.Bench() as b:
         links = [b.link(), b.link()]
         b.set(key, "one")
@@ -98,7 +99,7 @@ def no_other_member(*words):
             wait_for(lambda: link.url in script.text("err"), "a message of " + words[0])
 
 
-def one_try_reaches_every_member():
+def test_one_try_reaches_every_member():
     """work-queue claims its jobs in this way."""
     with resume.Bench() as b:
         links = [b.link() for _ in range(5)]
@@ -110,7 +111,10 @@ def one_try_reaches_every_member():
 
 
 def case(function, *words):
-    return words[0] + ": " + function.__name__.replace("_", " "), lambda: function(*words)
+    def test():
+        function(*words)
+    test.__name__ = words[0].replace("-", "_") + "_" + function.__name__
+    return test
 
 
 RELOAD = "config-reload", "/k", "out", "true"
@@ -118,7 +122,6 @@ PRINT = "sh", "-c", "printf done >out"
 UPSTREAMS = "nginx-upstreams", "s", "conf", "sh", "-c", "sed -n 's/^ *server \\(.*\\);/\\1/p' conf | tr -d '\\n' >out"
 
 CASES = [
-    ("lock --wait 0 asks every member", one_try_reaches_every_member),
     case(frozen_from_the_start, *RELOAD),
     case(frozen_from_the_start, *UPSTREAMS),
     case(frozen_from_the_start, "leader", "l", "me", *PRINT),
@@ -131,9 +134,9 @@ CASES = [
     case(no_other_member, "lock", "l", *PRINT),
     case(no_other_member, "scheduler", "s", "1", *PRINT),
     case(no_other_member, "work-queue", "URLS", "work", "true"),
-    (RELOAD[0] + ": frozen while it waits", lambda: frozen_while_it_waits("/k", *RELOAD)),
-    (UPSTREAMS[0] + ": frozen while it waits", lambda: frozen_while_it_waits("/services/s/a", *UPSTREAMS)),
+    case(frozen_while_it_waits, *RELOAD),
+    case(frozen_while_it_waits, *UPSTREAMS),
 ]
 
 if __name__ == "__main__":
-    sys.exit(resume.main(CASES))
+    sys.exit(resume.main(cases() + CASES))

@@ -13,7 +13,7 @@ SCRIPT = """window.lines = []
             new EventSource("/v2/watch?tree=/s&since=now").onmessage = e => lines.push([+e.lastEventId, JSON.parse(e.data)]); 0"""
 
 
-def it_continues():
+def test_it_continues():
     """Without a leader it gets errors, which must not stop it; then its member is killed. No event is missed or comes again."""
     with Cluster(3) as g:
         g.start()
@@ -41,4 +41,4 @@ def it_continues():
 
 
 if __name__ == "__main__":
-    sys.exit(tab.main([it_continues], sys.argv[1:]))
+    sys.exit(tab.main())
