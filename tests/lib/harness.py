@@ -3,6 +3,7 @@ import atexit
 import contextlib
 import os
 import shutil
+import signal
 import socket
 import sys
 import threading
@@ -34,6 +35,13 @@ def needs(*programs):
     for program in programs:
         if not shutil.which(program):
             raise Skipped("%s is not installed" % program)
+
+
+def restore_signals():
+    """Whoever runs the tests may ignore these (a job in the background, nohup), which programs would inherit."""
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    for number in signal.SIGHUP, signal.SIGQUIT, signal.SIGTSTP:
+        signal.signal(number, signal.SIG_DFL)
 
 
 def wait_for(condition, what, patience_s=PATIENCE_S, pause_s=None):

@@ -41,12 +41,6 @@ def crc32c(data, crc=0):
     return crc ^ 0xFFFFFFFF
 
 
-def values(member):
-    have = {}
-    recovery.flatten(member.ask("GET", "/v2/keys/?recursive=true").json["node"], have)
-    return have
-
-
 # ---- what is done to a copy; each is given its top directory
 
 def flip(name, at, bit):
@@ -147,7 +141,7 @@ class Base:
         harness.wait_for(two, "there are no two snapshots")
         for i in range(3):
             member.ask("PUT", "/v2/keys/last", "value=%d" % i)
-        self.expected = values(member)
+        self.expected = recovery.values(member)
         member.stop()
 
     def files(self, kind):
@@ -285,7 +279,7 @@ def judge(base, top, may, texts):
         if may in ("sound", "torn") or code != 1 or os.path.join(top, "data") not in said or not STEPS.search(said):
             return "%s; %s" % (e, said), True
         return next(("does not say %r: %s" % (t, said) for t in texts if t not in said), None), True
-    have, said = values(member), member.tail()
+    have, said = recovery.values(member), member.tail()
     code = member.stop()
     if may == "refused":
         return "it started: " + said, False

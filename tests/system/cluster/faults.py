@@ -29,7 +29,7 @@ from lib import harness
 from lib.client import Client, JSON
 from lib.cluster import Cluster, FAST
 from lib.compaction import compact_log
-from lib.harness import wait_for
+from lib.harness import restore_signals, wait_for
 from lib.linear import Op, is_linearizable
 from lib.member import Member
 from lib.ports import free_port
@@ -521,8 +521,7 @@ def test_time_to_write_again(seed, full):
 
 
 def main():
-    # Whoever runs the tests may ignore it (a job in the background), which programs would inherit.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
+    restore_signals()
     p = argparse.ArgumentParser()
     p.add_argument("--full", action="store_true")
     p.add_argument("--seed", type=int, default=random.randrange(1 << 32))

@@ -10,6 +10,7 @@ import os
 import sys
 
 import full
+import recovery
 
 from lib.cluster import Cluster
 from lib.harness import wait_for
@@ -38,12 +39,6 @@ class Writer(Loop):
         goal = len(self.known) + n
         wait_for(lambda: self.error or len(self.known) >= goal, "%d writes through %s" % (n, self.member.name))
         assert self.error is None, repr(self.error)
-
-
-def tree(member):
-    found = {}
-    full.recovery.flatten(member.ask("GET", "/v2/keys/?recursive=true").json["node"], found)
-    return found
 
 
 def fill(g, victim, writers, filler):
@@ -79,7 +74,7 @@ def inside(top):
         assert refusals and all("no room" in r or "timed out" in r for r in refusals), set(refusals)
         for m in g.all:
             def lost(m=m):
-                have = tree(m)
+                have = recovery.values(m)
                 return [k for k, v in known.items() if have.get(k) != v]
             wait_for(lambda lost=lost: not lost(), "%s has lost some of %d" % (m.name, len(known)))
             assert m.stop() == 0

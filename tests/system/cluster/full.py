@@ -102,7 +102,7 @@ def round_of(member, filler, keep, size, known, maybe):
         known.update(w.known)
         maybe.update(w.open)
     # Nothing but writes is concerned.
-    have = tree(member)
+    have = recovery.values(member)
     assert all(have.get(k) == v for k, v in known.items()), "an acknowledged value cannot be read"
     assert member.ask("GET", "/health")[0] == 200
     past = member.ask("GET", "/v2/keys/watched?wait=true&waitIndex=1")
@@ -122,12 +122,6 @@ def round_of(member, filler, keep, size, known, maybe):
         line = w.readline()
         assert b'"value":"again"' in line, line
         w.close()
-
-
-def tree(member):
-    have = {}
-    recovery.flatten(member.ask("GET", "/v2/keys/?recursive=true").json["node"], have)
-    return have
 
 
 class Watched(recovery.Lone):
@@ -154,7 +148,7 @@ class Chunks:
 
 
 def check(member, known, maybe):
-    have = tree(member)
+    have = recovery.values(member)
     for k, v in known.items():
         assert have.get(k) == v, "%s is lost" % k
     for k, v in maybe.items():

@@ -103,6 +103,12 @@ def flatten(node, out):
             out[n["key"]] = n["value"]
 
 
+def values(member):
+    found = {}
+    flatten(member.ask("GET", "/v2/keys/?recursive=true").json["node"], found)
+    return found
+
+
 def compare(member, writers):
     """Holds the tree against what the writers know; settles what was on its way. Gives what is wrong."""
     have = {}

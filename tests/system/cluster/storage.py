@@ -23,6 +23,7 @@ import tempfile
 import urllib.parse
 
 import recovery
+from damage import crc32c
 
 from lib import forks, harness
 from lib.harness import run
@@ -57,15 +58,6 @@ def state_of(top):
             data = b"" if os.path.isdir(full) else open(full, "rb").read()
             found.append((full, os.stat(full).st_mtime_ns, hashlib.sha256(data).hexdigest()))
     return sorted(found)
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 class Case(contextlib.AbstractContextManager):

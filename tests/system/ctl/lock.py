@@ -14,9 +14,10 @@ import tempfile
 from system.ctl.replay import PATIENT, Running
 
 from lib import harness
+from lib.background import state_of
 from lib.cluster import Cluster
 from lib.forks import environment
-from lib.harness import wait_for
+from lib.harness import restore_signals, wait_for
 from lib.member import Member
 from lib.plain_program import plain_program
 from lib.relay import Relay
@@ -97,20 +98,11 @@ class Bench:
         wait_for(lambda: sum(link.renewals for link in self.links) >= before + count, "renewals")
 
 
-def has_ended(pid):
-    """Nobody may be there to reap it."""
-    try:
-        with open("/proc/%d/stat" % pid, encoding="latin-1") as stat:
-            return stat.read().rpartition(")")[2].split()[0] == "Z"
-    except (FileNotFoundError, ProcessLookupError):
-        return True
-
-
 def lost(client, pid, why):
     """The client ends its command, and says that the lock is lost."""
     status, _, err = client.finish()
     assert status == 76 and b"lost the lock /lock" in err and why in err, (status, err)
-    assert has_ended(pid)
+    assert state_of(pid) == "Z"
 
 
 def test_fenced_commands():
@@ -178,12 +170,12 @@ def test_client_is_frozen():
         assert b.ask("set", "/k", "1", fence=fence) == (0, "1\n", "")
         client.process.send_signal(signal.SIGSTOP)
         _, other = b.holder(LONG)  # waits until the lock has expired
-        assert not has_ended(pid)
+        assert state_of(pid) != "Z"
         status, _, err = b.ask("set", "/k", "2", fence=fence)
         assert status == 4 and "101: Compare failed (/lock [" in err, (status, err)
         client.process.send_signal(signal.SIGCONT)
         lost(client, pid, b"")
-        assert b.member.get("/k") == "1" and not has_ended(other)
+        assert b.member.get("/k") == "1" and state_of(other) != "Z"
 
 
 def test_client_is_killed():
@@ -191,7 +183,7 @@ def test_client_is_killed():
         client, pid = b.holder(LONG)
         fence = "/lock@%d" % b.created()
         client.kill()
-        wait_for(lambda: has_ended(pid), "the end of the command")
+        wait_for(lambda: state_of(pid) == "Z", "the end of the command")
         b.holder(LONG)
         assert b.ask("rm", "/lock", fence=fence)[0] == 4
 
@@ -204,7 +196,7 @@ def test_server_hangs():
         used = next(link for link in b.links if link.renewals)
         used.is_mute = True
         b.await_renewals(2)
-        assert client.process.poll() is None and not has_ended(pid)
+        assert client.process.poll() is None and state_of(pid) != "Z"
 
 
 def test_leader_is_new():
@@ -217,7 +209,7 @@ def test_leader_is_new():
         b.member = next(m for m in b.group.all if m is not leader)
         wait_for(lambda: b.member.leader() not in (None, old), "another leader")
         b.await_renewals(2)
-        assert b.created() == number and client.process.poll() is None and not has_ended(pid), (number, client.text)
+        assert b.created() == number and client.process.poll() is None and state_of(pid) != "Z", (number, client.text)
         leader.process.send_signal(signal.SIGCONT)
 
 
@@ -228,7 +220,7 @@ def test_server_is_restarted():
         b.member.kill()
         b.group.start()
         b.await_renewals(2)
-        assert b.created() == number and client.process.poll() is None and not has_ended(pid)
+        assert b.created() == number and client.process.poll() is None and state_of(pid) != "Z"
 
 
 def test_connection_is_lost():
@@ -236,7 +228,7 @@ def test_connection_is_lost():
         client, pid = b.holder(LONG)
         b.links[0].break_connections()
         b.await_renewals(2)
-        assert client.process.poll() is None and not has_ended(pid)
+        assert client.process.poll() is None and state_of(pid) != "Z"
 
 
 def test_members_are_replaced():
@@ -299,7 +291,7 @@ def test_wait_is_over():
         _, pid = b.holder(LONG)
         for seconds, said in ("0", ""), ("1", "Error:  the lock /lock was not free within 1 s\n"):
             assert b.ask("lock", "--wait", seconds, "/lock", "--", "echo", "done") == (75, "", said)
-        assert not has_ended(pid)
+        assert state_of(pid) != "Z"
         b.links[0].cut()
         status, out, err = b.ask("lock", "--wait", "0", "/lock", "--", "echo", "done")
         assert (status, out) == (75, "") and "Waiting" not in err and "Error:  " in err, (status, out, err)
@@ -444,8 +436,6 @@ def test_terminal_is_the_commands():
 
 
 if __name__ == "__main__":
-    # Whoever runs the tests may ignore these (a job in the background, nohup), which programs would inherit.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
-    signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    restore_signals()
     Member.program = plain_program()
     sys.exit(harness.run(jobs=12))  # they wait for renewals

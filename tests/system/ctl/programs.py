@@ -11,7 +11,7 @@ import subprocess
 import sys
 
 from lib.background import Background, state_of
-from lib.harness import Skipped, run, wait_for
+from lib.harness import Skipped, restore_signals, run, wait_for
 from lib.member import Member
 from lib.plain_program import plain_program
 
@@ -239,10 +239,7 @@ def test_lock_waits_until_a_full_server_has_room():
 
 
 if __name__ == "__main__":
-    # Whoever runs the tests may ignore these, which programs would inherit.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
-    for ignored in signal.SIGHUP, signal.SIGQUIT, signal.SIGTSTP:
-        signal.signal(ignored, signal.SIG_DFL)
+    restore_signals()
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     Member.program = plain_program()
     sys.exit(run(jobs=8))

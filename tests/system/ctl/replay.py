@@ -58,6 +58,7 @@ from urllib.parse import quote, urlsplit
 
 from lib import forks, quick_passwords
 from lib.client import Client, ERRORS
+from lib.harness import restore_signals
 from lib.member import Member
 from lib.mock import Mock
 from lib.plain_program import plain_program
@@ -528,9 +529,7 @@ def play_on_own(left, ctl, program, tally, verbose):
 
 
 def main():
-    # Whoever runs the tests may ignore these (a job in the background, nohup), which programs would inherit.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
-    signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    restore_signals()
     ap = argparse.ArgumentParser()
     ap.add_argument("--copse", default=os.environ.get("COPSE", "src/copse"))
     ap.add_argument("--ctl")

@@ -4,11 +4,10 @@
 only; the client is $CTL, or tests/system/ctl/ctl_only of the build directory."""
 import os
 import pty
-import signal
 import sys
 import termios
 
-from lib.harness import Skipped, check_names
+from lib.harness import Skipped, check_names, restore_signals
 from system.ctl.replay import DEAD
 
 CTL = os.environ.get("CTL", "tests/system/ctl/ctl_only")
@@ -78,9 +77,7 @@ def wrong(row):
 
 
 def main():
-    # Whoever runs the tests may ignore these (a job in the background, nohup), which programs would inherit.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
-    signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    restore_signals()
     if not os.access(CTL, os.X_OK):
         print("no client at " + CTL)
         return 1
