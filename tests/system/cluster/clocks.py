@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: slow
 """Wall clocks that are wrong and are set while servers run: a key lives as long as its TTL says, and `expiration` is that of
 the corrected clock.
 

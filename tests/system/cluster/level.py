@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: slow
 """What needs every member to know it: clusters of a released program and this one.
 
   COPSE=src/copse TOP_SRCDIR=.. TOP_BUILDDIR=. level.py [NAME ...]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: slow
 """Outages from doc/repair.md: the advice is right, and its steps work on a cluster from copse init."""
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: address long
 """What the client does better under the name copse, and as before under the name etcdctl."""
 import contextlib
 import json

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address long
+# suites: address
 """Watches that lose their connection: no change is missed, or it is said that some were. Also what becomes of the
 programs that exec-watch runs, of who asks a server that hangs for its health, and of output that nobody takes. Standard library only; client and server are $COPSE, or src/copse."""
 import json
