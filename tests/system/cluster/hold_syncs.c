@@ -1,5 +1,5 @@
-/* For LD_PRELOAD: a frozen file system. While the file exists that HOLD_SYNCS names, no call returns that writes to
- * a data directory. A call that waits creates the file that HELD names. */
+/* For LD_PRELOAD: a frozen file system. While the file exists that HOLD_SYNCS names, no call
+ * returns that writes to a data directory. A call that waits creates the file that HELD names. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
