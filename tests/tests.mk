@@ -93,14 +93,15 @@ test_words = $(eval test_words := $(script_words) $(addprefix quick:,$(c_tests))
 	$(addprefix thread:,$(filter $(c_tests),$(threaded))) $(addprefix long:,$(long)))$(test_words)
 # $(call tests_with,WORDS): the tests that have one of these words.
 tests_with = $(sort $(foreach word,$1,$(patsubst $(word):%,%,$(filter $(word):%,$(test_words)))))
-misspelt = $(filter-out quick:% slow:% address:% thread:% none:% long:%,$(test_words))
+misspelt = $(strip $(filter-out quick:% slow:% address:% thread:% none:% long:%,$(test_words)) \
+	$(if $(have_check),$(filter-out $(programs),$(threaded) $(long))))
 
 tests_all = $(call tests_with,$(or $(sanitizer),quick slow address thread))
 tests_quick = $(filter $(call tests_with,quick),$(tests_all))
 tests_slow = $(filter-out $(tests_quick),$(tests_all))
 # The other slow tests show nothing here that they do not show under the address sanitizer.
 tests_slow_plain = $(filter $(call tests_with,slow),$(tests_slow))
-selected = $(if $(misspelt),$(error a script names a suite that does not exist: $(misspelt))) \
+selected = $(if $(misspelt),$(error there is no such suite or program: $(misspelt))) \
 	$(or $(tests_$(SUITE)),$(error SUITE is quick, slow or all, not $(SUITE)))
 # The long tests start first, so that none is left to run alone. The other C tests are the shortest.
 TESTS = $(filter $(call tests_with,long),$(selected)) $(filter-out $(call tests_with,long) $(c_tests),$(selected)) \
