@@ -1,4 +1,6 @@
-/* rig: a log on files in memory, what was appended to it, and what the last start read back. */
+/* rig: a log on files in memory, what was appended to it, and what the last start read back.
+ * SEED=n repeats one random run. The thread sanitizer runs only some files of this folder: they
+ * show it all threads of the log. */
 #pragma once
 
 #include "base/mem.h"
