@@ -69,9 +69,8 @@ def test_named_files_exist():
             assert os.path.exists(os.path.join(TOP, name)) or re.search("[A-Z]{4}", name), (path, name)
         for name in re.findall(r"\b(copse[\w.-]*)\(([1-8])\)", text):
             assert os.path.exists(os.path.join(TOP, "man", "%s.%s" % name)), (path, name)
-        for folder, case in re.findall(r"TEST=(tests/unit/[\w/]+)/\w+ CASES=(\w+)", text):
-            sources = "".join(map(read, glob.glob(os.path.join(TOP, folder, "*.c"))))
-            assert 'tcase_create("%s")' % case in sources, (path, case)
+        for file, case in re.findall(r"TEST=(tests/unit/\S+\.c) CASES=(\w+)", text):
+            assert re.search(r"^TEST\(%s\b" % case, read(os.path.join(TOP, file)), re.M), (path, case)
         for name in re.findall(r"\bman (copse[a-z-]*)", text):
             assert os.path.exists(os.path.join(TOP, "man", name + ".1")), (path, name)
 

@@ -18,9 +18,10 @@ import threading
 import urllib.request
 
 from lib import harness
-from lib.client import JSON
+from lib.client import JSON, Client
 from lib.cluster import Cluster, FAST
 from lib.harness import wait_for
+from lib.loop import Loop, looping
 from lib.member import Member, copse, free_url
 from lib.ports import refusing_port
 
@@ -543,6 +544,41 @@ def test_mistakes():
         code, text = copse(*words)
         assert code == 1 and "give another --data-dir" in text, text
         g.start(b)
+
+
+def test_a_removed_follower_finishes_its_writes():
+    """Each write is done, or is refused so that the client can send it elsewhere."""
+    with Cluster(3, "--election-timeout", "2000") as g:
+        g.start()
+        is_voter_everywhere(g, g.all)
+        leader, statuses = g.leader(), set()
+        gone = next(m for m in g.all if m is not leader)
+        writer = Client(gone.url)
+        with looping(Loop(lambda: statuses.add(writer.try_ask("POST", "/v2/keys/queue", "value=x").status)) for _ in range(3)):
+            wait_for(lambda: 201 in statuses, "no write is taken")
+            leader.ctl("member", "remove", gone.name)
+            assert gone.ended() == 0
+        assert 500 not in statuses, statuses
+
+
+def test_former_members_are_not_called():
+    """The log names them when it is applied from its beginning: after a start, and by a new member."""
+    with Cluster(3) as g:
+        g.start()
+        is_voter_everywhere(g, g.all)
+        first, second, gone = g.all
+        former_id = gone.own_id()
+        first.ctl("member", "remove", gone.name)
+        assert gone.ended() == 0
+        second.logs("members.quorum voters=2")
+        g.all.remove(gone)
+        assert second.stop() == 0
+        before = len(second.log())
+        g.start(second)
+        second.insist("/k", "1")
+        g.add(first, g.more())
+        for log in second.log()[before:], g.all[-1].log():
+            assert "peer=" + former_id not in log, log
 
 
 def test_moved():

@@ -108,6 +108,16 @@ def test_a_copy_runs_beside_the_original():
             shows(c.all, "^%d of %d" % (size, size))
 
 
+def test_a_member_that_joins_is_no_split():
+    with Cluster(3) as c:
+        c.start()
+        shows(c.all, "^3 of 3")
+        new = c.more()
+        wait_for(lambda: c.all[0].ctl("member", "add", new.name, new.peer, status=None).returncode == 0, "it is not added")
+        new.launch(c.initial(), "--initial-cluster-state", "existing", "--listen-peer-urls", free_url())  # so it stays without data
+        assert shows(c.all, r"\A(?!.*split).*has no leader, and does not know the present members") == 5
+
+
 def test_other_servers_and_wrong_words():
     with Member() as m:
         assert "too old" in m.ctl("--endpoints", m.url + "/elsewhere", "status", status=4).stderr

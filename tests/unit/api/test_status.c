@@ -82,6 +82,21 @@ TEST(lag_and_versions)
     ck_assert(says("ab runs an older version") && says("\"version\":null"));
 }
 
+static uint64_t not_connected(void *peers CP_UNUSED, uint64_t id CP_UNUSED)
+{
+    return 0;
+}
+
+TEST(a_member_that_has_just_called_may_still_be_called_back)
+{
+    publish_other();
+    api.connected_ns = not_connected;
+    engine.other_status.awaits_call = engine.other_status.has_just_called = true;
+    ck_assert(says("ab has not been heard from yet") && !says("member update"));
+    engine.other_status.has_just_called = false;
+    ck_assert(says("ab runs, but cannot be reached at http://ab:1"));
+}
+
 TEST(only_voters_count_for_the_majority)
 {
     engine.other_status.reach = MEMBER_UNREACHABLE;
