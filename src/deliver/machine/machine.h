@@ -2,9 +2,8 @@
  *
  * The rules have four parts. choice.h says which version belongs here. health_verdict.h runs the
  * health command, CMD, and says who is to blame if it fails. restart_lock.h says when the files may
- * change under
- * --lock. deliver/destination/way_back.h keeps on disk what going back needs. This module joins
- * them.
+ * change under --lock. deliver/destination/way_back.h keeps on disk what going back needs. This
+ * module joins them.
  *
  * Files change only in a round. An event never says what the next round is to do. It changes what
  * is known, and makes a round due. The round asks for a choice, and skips the steps that it does
