@@ -148,8 +148,8 @@ static bool is_blocked(const struct rollout_machine *machine)
 {
     const struct rollout_machine *holder = machine->holder;
 
-    if (holder == NULL)
-        return rollout_waits(machine);
+    if (holder == NULL) /* one that has just lost the race for the lock knows no holder yet */
+        return rollout_waits(machine) && has_text(machine->report.lock.holder);
     return rollout_keeps_lock(holder) &&
            (holder->state == REPORT_FAILED || report_is_unhealthy(&holder->report));
 }

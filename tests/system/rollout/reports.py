@@ -193,6 +193,9 @@ def test_only_a_holder_that_may_keep_the_lock_gets_advice():
             store(site, "n", holder, age_s)
             done = site.ctl("rollout", status=5)
             assert "which n holds" in done.stdout and ("To free the lock" in done.stderr) == has_advice, (holder, done)
+        store(site, "n", good, 0)
+        store(site, "m", dict(good, state="baking", lock={"key": "/locks/app", "use": "waiting"}), 0)  # it has just lost the race
+        assert "To free the lock" not in site.ctl("rollout", status=5).stderr
 
 
 def test_wait_notices_a_heartbeat():
