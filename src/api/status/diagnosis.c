@@ -251,7 +251,7 @@ bool diagnosis_has_moved(const struct api *api, struct buf *message, struct buf 
     for (const struct roll_row *row = roll.rows; has_moved && row < roll.rows + roll.n; row++) {
         struct member_status other;
         engine_member_status(api->engine, row->id, &other);
-        has_moved = row == self || other.reach != MEMBER_UP;
+        has_moved = row == self || other.reach == MEMBER_UNREACHABLE;
     }
     if (has_moved) {
         buf_printf(message, "%.*s has the peer URL ", (int)self->info.name.len,

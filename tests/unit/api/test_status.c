@@ -97,6 +97,19 @@ TEST(a_member_that_has_just_called_may_still_be_called_back)
     ck_assert(says("ab runs, but cannot be reached at http://ab:1"));
 }
 
+/* It learns of the update from the others. */
+TEST(a_moved_member_waits_for_the_others_before_it_warns)
+{
+    const struct span url = SPAN("http://new:1");
+    publish_other();
+    api.peer_urls = &url;
+    api.n_peer_urls = 1;
+    engine.other_status.reach = MEMBER_REACH_UNKNOWN;
+    ck_assert(!says("in its settings"));
+    engine.other_status.reach = MEMBER_UNREACHABLE;
+    ck_assert(says("has the peer URL http://new:1 in its settings"));
+}
+
 TEST(only_voters_count_for_the_majority)
 {
     engine.other_status.reach = MEMBER_UNREACHABLE;
