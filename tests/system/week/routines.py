@@ -33,7 +33,7 @@ LEASE_S = 13  # until a lock from the backup has expired
 
 MEMBER_IS_REMOVED = r"warn member\.removed "
 CALLS_FORMER_MEMBER = r"warn peer\.(refused|stranger) .*this is member "  # 1.3.0 does, after a start
-ALL_ARE_AWAY = r"warn http\.drain |^Error:  dest: .*(cluster is unavailable|server stopped)"
+ALL_ARE_AWAY = r"warn (http\.drain|leader\.missed) |^Error:  dest: .*(cluster is unavailable|server stopped)"
 CLUSTER_ID_IS_NEW = r"^Warning: (\S+ belongs to another cluster, and is skipped|the cluster \w+ has not answered for 30 s)"
 STEPS = []
 

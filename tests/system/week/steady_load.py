@@ -10,6 +10,7 @@ from lib.harness import wait_for
 
 AT_ONCE_S = 4  # less than any time-out of the members, so whatever takes longer has waited for one
 CALM_PAUSE_S, HURRIED_PAUSE_S = 0.7, 0.04  # between writes
+JOBS_PER_PROCESSOR = 4  # as in ./bootstrap check
 RESTORE_JUMP = 100_000_000
 
 
@@ -45,7 +46,10 @@ class IdleClock(Repeater):
         self.path, self.now_s = path, 0
 
     def turn(self):
-        self.now_s += self.pause_s
+        with open("/proc/loadavg", encoding="ascii") as f:
+            runnable = int(f.read().split()[3].split("/")[0])
+        # The scheduler favours a thread that sleeps, so a long queue slows commands more than it slows this clock.
+        self.now_s += self.pause_s / max(1, runnable / (JOBS_PER_PROCESSOR * os.cpu_count()))
         end = time.thread_time() + 0.001
         while time.thread_time() < end:
             pass
