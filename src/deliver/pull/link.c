@@ -191,8 +191,12 @@ static void store_report(struct link *l)
     struct err e = {0};
     bool was_stored = l->store.is_stored;
     int rc = report_store_write(&l->store, &e);
+    /* A member that stops may close the connection just as it is used. The next try will tell. */
+    bool may_be_restart =
+        rc == ERR_NET && rules->watches && !l->is_stopping && l->report_pause_ms == 0;
 
-    if (rc == 0 || !l->source.is_unreachable) /* otherwise the read has told of the outage */
+    /* If the servers are unreachable, the read has told of the outage. */
+    if (rc == 0 || !(l->source.is_unreachable || may_be_restart))
         link_log_once(l->settings->dest, &l->report_error, &e);
     e = (struct err){0};
     if (l->store.has_rival)

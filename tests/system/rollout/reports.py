@@ -15,6 +15,7 @@ import urllib.parse
 from lib.harness import run, wait_for
 from lib.member import Member, copse, environment
 from lib.mock import Mock
+from lib.relay import Relay
 from lib.plain_program import plain_program
 from system.rollout.machines import HEALTH, OUTPUT_HINT, RENDER, TTL_S, Site, on_a_terminal, pull_once, rollout, store, waiting_rollout
 
@@ -261,6 +262,21 @@ def test_late_report_does_not_land_over_a_newer_one():
                     index = m.put("/web/port", port)
                     assert pull_once(site, user, env=environment(**variables))["index"] == index
                     assert m.ask(*delay.kept).status == 412 and site.report(user)["index"] == index
+
+
+def test_one_closed_connection_is_no_error():
+    """A member that stops may close a connection just as the report is sent."""
+    closed = []
+
+    def close_once(response):
+        if b'"action":"create"' in response and not closed:
+            closed.append(True)
+            raise ConnectionResetError
+        return response
+    with Member() as m, Site(m) as site, Relay(m.address, close_once) as relay:
+        pull = site.start("m", connection=("--no-sync", "--endpoints", relay.url))
+        wait_for(lambda: closed and relay.count("PUT /v2/keys/status/m") > 1, "the report is not written again")
+        assert "Error" not in pull.text(), pull.text()
 
 
 def test_fence_needs_no_right_to_read_the_report():
