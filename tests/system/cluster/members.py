@@ -48,13 +48,18 @@ def announced(member):
 
 
 def make_leader(g, m):
-    """Restarts the leader until M leads."""
+    """A hand-over may never choose M. So the others start again with a longer election timeout, until M has won an election."""
+    others = [other for other in g.running() if other is not m]
+
     def leads():
-        leader = g.leader()
-        if leader is not m:
-            assert leader.stop() == 0
-            g.start(leader)
-        return leader is m
+        if g.leader() is not m:
+            for other in others:
+                other.kill()
+            for other in others:
+                other.launch(g.initial(), *g.flags, "--election-timeout", "4000")
+            for member in g.running():
+                member.wait_healthy()
+        return g.leader() is m
     wait_for(leads, m.name + " does not get to lead")
 
 
