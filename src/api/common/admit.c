@@ -160,10 +160,6 @@ static bool identify(const struct api_call *call, const struct grant_ask *ask,
         api_try_later(&out->reply, API_OTHER_DATA);
         return false;
     }
-    if (engine_is_leaving(call->api->engine)) {
-        api_try_later(&out->reply, API_LEAVING);
-        return false;
-    }
     if (api_awaits_accounts(call)) {
         bool is_current = engine_has_quorum(call->api->engine) && api_is_ready(call);
         api_try_later(&out->reply, is_current ? API_AWAITS_ACCOUNTS

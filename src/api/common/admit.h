@@ -22,5 +22,4 @@ bool api_may(const struct api_call *call, const struct grant_ask *ask);
 /* The same for the key with a slash at its end, as the patterns for a directory have it. */
 bool api_may_inside(const struct api_call *call, struct grant_ask ask);
 
-#define API_LEAVING    "this member was removed from the cluster"
 #define API_OTHER_DATA "this member's data differs from the cluster's: run copse status"

@@ -46,8 +46,6 @@ static const char *leader_problem(const struct api_call *call, struct buf *words
     const struct api *a = call->api;
     if (engine_has_other_data(a->engine))
         return API_OTHER_DATA;
-    if (engine_is_leaving(a->engine))
-        return API_LEAVING;
     if (engine_is_loading(a->engine))
         return "this member is loading the leader's snapshot";
     if (engine_has_quorum(a->engine) && !api_is_ready(call))

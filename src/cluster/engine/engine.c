@@ -173,8 +173,6 @@ static void publish_state(struct engine *e)
 
 static void leave_if_removed(struct engine *e)
 {
-    if (membership_sync_is_removed(&e->membership_sync))
-        atomic_store(&e->published.is_leaving, true);
     enum membership_exit exit = membership_sync_exit(&e->membership_sync);
     if (exit == MEMBERSHIP_ASK)
         peer_addresses_reconnect(&e->peer_addresses);
@@ -508,8 +506,7 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
         (struct quorum_reads){.env = env, .session = rand_u64(), .look_ns = UINT64_MAX};
     e->announcement = (struct announcement){
         .env = env, .conf = &e->conf, .state = &e->state, .writes = &e->writes};
-    e->membership_sync =
-        (struct membership_sync){.env = env, .members = &e->state.members, .reports = &e->reports};
+    e->membership_sync = (struct membership_sync){.env = env, .members = &e->state.members};
     e->leadership = (struct leadership){.env = env,
                                         .reports = &e->reports,
                                         .lock = PTHREAD_MUTEX_INITIALIZER,

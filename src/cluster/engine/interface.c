@@ -181,11 +181,6 @@ bool engine_has_other_data(const struct engine *e)
     return lineage_guard_is_excluded(&e->guard);
 }
 
-bool engine_is_leaving(const struct engine *e)
-{
-    return atomic_load_explicit(&e->published.is_leaving, memory_order_relaxed);
-}
-
 bool engine_is_loading(const struct engine *e)
 {
     return atomic_load(&e->install.unloaded);

@@ -86,8 +86,6 @@ void engine_measured(struct engine *e, uint64_t memory_bytes, uint64_t disk_free
 void engine_check_files(struct engine *e);
 /* This member's data differs from the cluster's, so it must serve none of it. */
 bool engine_has_other_data(const struct engine *e);
-/* This member has applied its own removal. It ends soon, and must take no new request. */
-bool engine_is_leaving(const struct engine *e);
 /* A leader is known, and neither it nor half of the voters have closed their connections. */
 bool engine_has_quorum(struct engine *e);
 /* True while the tree is freed to make room for the leader's snapshot. Ask after store_pin, and do

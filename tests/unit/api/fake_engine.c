@@ -124,11 +124,6 @@ bool engine_has_quorum(struct engine *e)
     return e->leader;
 }
 
-bool engine_is_leaving(const struct engine *e CP_UNUSED)
-{
-    return false;
-}
-
 bool engine_has_other_data(const struct engine *e)
 {
     return (e->own_status.report.troubles & TROUBLE_OTHER_DATA) != 0;

@@ -1,19 +1,15 @@
 #include "cluster/engine/members/membership_sync.h"
 
 #include "base/log.h"
-#include "base/num.h"
 #include "cluster/engine/common/env.h"
-#include "cluster/engine/members/member_reports.h"
 #include "cluster/state/known_members.h"
 
-#define RETRY_MS     20
-#define GRACE_MAX_MS 1000
+#define RETRY_MS 20
 
 void membership_sync_want(struct membership_sync *s)
 {
     s->wanted = true;
     s->retry_ms = 0;
-    s->drop_ms = s->env->now_ms + num_min(s->env->election_ms / 2, GRACE_MAX_MS);
 }
 
 static bool change(struct membership_sync *s, const struct consensus_members *to, const char *what,
@@ -30,9 +26,7 @@ static bool remove_one(struct membership_sync *s, const struct consensus_members
 {
     for (unsigned i = 0; i < is->n; i++) {
         uint64_t id = is->m[i].id;
-        const struct known_peer *peer = member_reports_find(s->reports, id);
-        if (id == s->env->self || member_find(&s->members->table, id) != NULL ||
-            (peer != NULL && peer->open && s->env->now_ms < s->drop_ms))
+        if (id == s->env->self || member_find(&s->members->table, id) != NULL)
             continue;
         struct consensus_members to = *is;
         to.m[i] = to.m[--to.n];
@@ -109,11 +103,6 @@ void membership_sync_turn(struct membership_sync *s)
                  LOG_S("reason", "this member was removed"));
 }
 
-bool membership_sync_is_removed(const struct membership_sync *s)
-{
-    return s->members->table.n_removed > 0 && member_was_removed(&s->members->table, s->env->self);
-}
-
 void membership_sync_hear_removal(struct membership_sync *s, uint64_t peer)
 {
     uint64_t leader = consensus_leader(s->env->consensus);
@@ -149,7 +138,9 @@ static bool can_go(const struct membership_sync *s)
 enum membership_exit membership_sync_exit(struct membership_sync *s)
 {
     uint64_t now = s->env->now_ms;
-    if (s->left || (!membership_sync_is_removed(s) && !s->dismissed))
+    bool removed =
+        s->members->table.n_removed > 0 && member_was_removed(&s->members->table, s->env->self);
+    if (s->left || (!removed && !s->dismissed))
         return MEMBERSHIP_STAY;
     if (can_go(s)) {
         s->left = true;

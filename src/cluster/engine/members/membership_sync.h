@@ -1,8 +1,7 @@
 /* membership_sync: makes consensus' configuration follow the table of members. The leader makes one
  * change at a time: it removes who is not in the table any more, adds new members as standbys, and
  * makes voters of those that have caught up. It never removes itself, but hands over to a member
- * that will. A removed member that runs stays for a moment, to learn the outcome of the writes that
- * it has forwarded. Nothing of this is remembered, so the next leader goes on from what it sees. Engine
+ * that will. Nothing of this is remembered, so the next leader goes on from what it sees. Engine
  * thread only. */
 #pragma once
 
@@ -11,16 +10,13 @@
 
 struct engine_env;
 struct known_members;
-struct member_reports;
 
 struct membership_sync {
     const struct engine_env *env;
     const struct known_members *members;
-    struct member_reports *reports;
     uint64_t changes;  /* those of members that were looked at */
     bool wanted;       /* the configuration may differ from the table */
     uint64_t retry_ms; /* not before */
-    uint64_t drop_ms;  /* a removed member that runs stays until then */
     uint64_t ask_ms;   /* this member is removed: when it asks the others next; 0: it is not */
     bool left;         /* MEMBERSHIP_LEAVE was returned */
     bool dismissed;    /* a peer says that this member was removed, and is believed */
@@ -32,8 +28,6 @@ void membership_sync_want(struct membership_sync *s);
 /* Once a turn, before the log is flushed. */
 void membership_sync_turn(struct membership_sync *s);
 
-/* Whether this member has applied its own removal. */
-bool membership_sync_is_removed(const struct membership_sync *s);
 /* PEER says that this member was removed. While another member leads, only that leader is believed:
  * a peer that was started with --force-new-cluster must not end a majority that has gone on
  * without it. The peer repeats its word with each stream that it refuses. */
