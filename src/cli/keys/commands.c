@@ -56,10 +56,16 @@ static const struct opt_def mk_defs[] = {
 };
 static const struct opt_def ttl_defs[] = {TTL};
 
-#define READS_KEY   .takes = 1, .surplus = SURPLUS_IGNORED, .prints_event = true
-#define CHANGES_KEY .takes = 1, .surplus = SURPLUS_REFUSED, .run = key_change_run
-#define SETS_VALUE                                                                                 \
-    .takes = 2, .surplus = SURPLUS_OF_VALUE, .prints_event = true, .run = key_change_run
+#define READS_KEY .takes = 1, .surplus = SURPLUS_IGNORED, .prints_event = true
+#define CHANGES(...)                                                                               \
+    .run = key_change_run, .variant = &(const struct key_change)                                   \
+    {                                                                                              \
+        __VA_ARGS__                                                                                \
+    }
+#define CHANGES_KEY(...) .takes = 1, .surplus = SURPLUS_REFUSED, CHANGES(__VA_ARGS__)
+#define SETS_VALUE(action)                                                                         \
+    .takes = 2, .surplus = SURPLUS_OF_VALUE, .prints_event = true,                                 \
+    CHANGES(action, .has_value = true)
 
 const struct ctl_command keys_commands[] = {
     {"get", "retrieve the value of a key", "<key>", DEFS(get_defs), READS_KEY, .run = get_run},
@@ -68,13 +74,14 @@ const struct ctl_command keys_commands[] = {
      "   When <value> begins with '-', <value> is interpreted as a flag.\n"
      "   Insert '--' for workaround:\n\n   $ copse set -- <key> <value>\n\n"
      "   Under the name copse, --ttl also takes a time such as 5m or 2h.",
-     DEFS(set_defs), SETS_VALUE},
+     DEFS(set_defs), SETS_VALUE("set")},
     {"ls", "retrieve a directory", "[key]", DEFS(ls_defs), READS_KEY, .run = ls_run},
-    {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), CHANGES_KEY,
+    {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), CHANGES_KEY(.action = "delete"),
      .prints_event = true},
-    {"mk", "make a new key with a given value", "<key> <value>", DEFS(mk_defs), SETS_VALUE},
+    {"mk", "make a new key with a given value", "<key> <value>", DEFS(mk_defs),
+     SETS_VALUE("create")},
     {"update", "update an existing key with a given value", "<key> <value>", DEFS(ttl_defs),
-     SETS_VALUE},
+     SETS_VALUE("update")},
     {"incr", "add a whole number, by default 1, to the value of a key", "<key> [number]",
      DEFS(ttl_defs), .takes = 2, .surplus = SURPLUS_REFUSED, .prints_event = true,
      .is_no_transaction = true, .run = incr_run},
@@ -85,14 +92,15 @@ const struct ctl_command keys_commands[] = {
      .example = "txn <<<'{\"if\": [{\"key\": \"/lead\", \"exists\": false}],\n"
                 "      \"then\": [{\"action\": \"set\", \"key\": \"/lead\", \"value\": \"a\"},\n"
                 "               {\"action\": \"set\", \"key\": \"/term\", \"value\": \"1\"}]}'"},
-    {"mkdir", "make a new directory", "<key>", DEFS(ttl_defs), CHANGES_KEY},
+    {"mkdir", "make a new directory", "<key>", DEFS(ttl_defs),
+     CHANGES_KEY("create", .is_dir = true)},
     {"setdir", "make a new directory, also in place of a key", "<key>",
      "If the directory exists, `copse setdir --ttl` sets its time to live. Otherwise that is an "
      "error.",
-     DEFS(ttl_defs), CHANGES_KEY},
+     DEFS(ttl_defs), CHANGES_KEY("set", .is_dir = true)},
     {"updatedir", "update an existing directory", "<key>", DEFS(ttl_defs), .takes = 1,
-     .surplus = SURPLUS_ONE_IGNORED, .run = key_change_run},
+     .surplus = SURPLUS_ONE_IGNORED, CHANGES("update", .is_dir = true)},
     {"rmdir", "removes the key if it is an empty directory or a key-value pair", "<key>",
-     CHANGES_KEY},
+     CHANGES_KEY("delete", .is_dir = true)},
     {0},
 };

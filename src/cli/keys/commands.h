@@ -3,6 +3,12 @@
 
 #include "client/common/command.h"
 
+/* What a command such as `mk` does with its key: the `variant` of key_change_run. */
+struct key_change {
+    const char *action; /* as a transaction names it */
+    bool has_value, is_dir;
+};
+
 extern const struct ctl_command keys_commands[];
 
 ctl_run get_run, key_change_run, ls_run, incr_run, txn_run;

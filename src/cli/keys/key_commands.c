@@ -31,29 +31,9 @@
 /* After a failure, it pauses for one to two times this long. */
 #define WAIT_PAUSE_MS 200
 
-static const struct key_change changes[] = {
-    {"set", "set", .has_value = true},
-    {"update", "update", .has_value = true},
-    {"mk", "create", .has_value = true},
-    {"setdir", "set", .is_dir = true},
-    {"updatedir", "update", .is_dir = true},
-    {"mkdir", "create", .is_dir = true},
-    {"rm", "delete", .is_dir = false},
-    {"rmdir", "delete", .is_dir = true},
-};
-
 static bool does(const struct key_change *c, const char *action)
 {
     return strcmp(c->action, action) == 0;
-}
-
-static const struct key_change *find_change(const char *command)
-{
-    const struct key_change *c = changes;
-
-    while (strcmp(c->command, command) != 0)
-        c++;
-    return c;
 }
 
 static enum exit_status fail_with_advice(const struct session *s, const struct fail *f)
@@ -110,7 +90,9 @@ static int change_key(struct session *s, const struct opts *o, const struct key_
 {
     bool removes = does(c, "delete"), in_order = opts_flag(o, "in-order");
     struct key_request r = {
-        .method = removes ? "DELETE" : in_order ? "POST" : "PUT",
+        .method = removes    ? "DELETE"
+                  : in_order ? "POST"
+                             : "PUT",
         .key = key,
         .has_form = !removes,
         .bare_failure = removes || (does(c, "create") && !in_order),
@@ -129,8 +111,8 @@ static int change_key(struct session *s, const struct opts *o, const struct key_
 }
 
 static enum exit_status send_change(struct session *s, const struct opts *o,
-                                    const struct key_change *c, const char *key,
-                                    struct span value, struct event_reply *out)
+                                    const struct key_change *c, const char *key, struct span value,
+                                    struct event_reply *out)
 {
     struct fail f = {0};
     bool is_transaction = key_transaction_is_needed(o);
@@ -138,9 +120,9 @@ static enum exit_status send_change(struct session *s, const struct opts *o,
                             : change_key(s, o, c, key, value, out, &f);
     enum exit_status status = EXIT_FINE;
 
-    if (f.code == V2_NOT_FILE && strcmp(c->command, "setdir") == 0 && opts_int(o, "ttl") > 0 &&
+    if (f.code == V2_NOT_FILE && does(c, "set") && c->is_dir && opts_int(o, "ttl") > 0 &&
         !session_is_etcdctl(s))
-        status = send_change(s, o, find_change("updatedir"), key, value, out);
+        status = send_change(s, o, &(struct key_change){"update", .is_dir = true}, key, value, out);
     else if (rc != 0)
         status = is_transaction && rc == ERR_USAGE ? session_fail(&f, EXIT_ARGUMENTS)
                                                    : fail_with_advice(s, &f);
@@ -148,9 +130,19 @@ static enum exit_status send_change(struct session *s, const struct opts *o,
     return status;
 }
 
+static const struct key_change *change_of_command(const struct session *s)
+{
+    const struct ctl_command *c = keys_commands;
+
+    while (c->name != NULL && strcmp(c->name, s->command) != 0)
+        c++;
+    CP_ASSERT(c->variant != NULL);
+    return c->variant;
+}
+
 enum exit_status key_change_run(struct session *s, const struct opts *o)
 {
-    const struct key_change *c = find_change(s->command);
+    const struct key_change *c = change_of_command(s);
     const char *key;
     struct buf value = {0};
     struct event_reply e;

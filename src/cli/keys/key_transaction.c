@@ -1,7 +1,7 @@
 /* key_transaction: see key_transaction.h. */
+#include "cli/keys/key_transaction.h"
 #include "base/err.h"
 #include "base/json/jsonw.h"
-#include "cli/keys/key_transaction.h"
 #include "client/common/fence.h"
 #include "client/common/fetch_tree.h"
 #include "client/common/transaction.h"

@@ -2,16 +2,10 @@
  * key to a lease. */
 #pragma once
 
+#include "cli/keys/commands.h"
 #include "client/common/opts.h"
 #include "client/common/reply.h"
 #include "client/common/session.h"
-
-/* What a command such as `mk` does with its key. */
-struct key_change {
-    const char *command;
-    const char *action; /* as a transaction names it */
-    bool has_value, is_dir;
-};
 
 /* Whether the key API cannot do it. */
 bool key_transaction_is_needed(const struct opts *o);

@@ -32,6 +32,7 @@ struct ctl_command {
     enum surplus surplus;
     bool prints_event; /* in the format of --output, so an unknown format is refused */
     ctl_run *run;
+    const void *variant;            /* for a run that several commands share; or NULL */
     const struct ctl_command *subs; /* of a group, which has no run of its own */
     bool is_no_transaction;         /* writes, and cannot depend on COPSE_FENCE */
     const char *example;            /* a command line, without the name of the program; or NULL */
