@@ -1,0 +1,78 @@
+"""Reads the procedures of the manual: numbered steps that a test types on the hosts that they name.
+
+    <!-- procedure NAME -->
+    1. **On `m1`, after `copse init`**, wait until the member is up:
+
+       ```sh
+       copse status
+       ```
+
+The last bold phrase before a block of `sh` names its hosts, and after commas its conditions. If the text before the block says
+"wait until", the block is repeated until it succeeds. A step without a block links to another procedure. The procedure ends
+at the first line that is neither indented nor a step."""
+import dataclasses
+import re
+import textwrap
+
+PROCEDURE = re.compile(r"^<!-- procedure (\S+) -->\n((?:(?:\d+\. .*| .*|)\n)+)", re.M)
+FENCE = re.compile(r"^ +```(\w*)\n(.*?)^ +```\n", re.M | re.S)
+
+
+@dataclasses.dataclass
+class Block:
+    hosts: str
+    conditions: list
+    waits: bool
+    command: str  # empty in a step that only links to another procedure
+
+
+@dataclasses.dataclass
+class Step:
+    number: int
+    blocks: list
+    links: list
+
+
+def place_of(prose):
+    """Returns the hosts and the conditions of the last bold phrase, or None."""
+    phrases = re.findall(r"\*\*[Oo]n (.+?)[:,.]?\*\*", prose)
+    return phrases[-1].split(", ") if phrases else None
+
+
+def step_of(number, text):
+    *parts, rest = FENCE.split(text)
+    blocks, place, prose = [], None, ""
+    for before, language, content in zip(parts[::3], parts[1::3], parts[2::3]):
+        prose += " ".join(before.split()) + " "
+        if language == "sh":
+            place = place_of(prose) or place
+            assert place, "step %d names no host: %s" % (number, prose)
+            blocks.append(Block(place[0], place[1:], "wait until" in prose.lower(), textwrap.dedent(content)))
+            prose = ""
+    links = re.findall(r"\]\(([^)]+)\)", text)
+    if not blocks:
+        assert links, "step %d has neither a command nor a link: %s" % (number, text)
+        hosts, *conditions = place_of(prose + " ".join(rest.split())) or ["your computer"]
+        blocks.append(Block(hosts, conditions, False, ""))
+    return Step(number, blocks, links)
+
+
+def procedures_of(text):
+    """Returns the steps of each procedure of a page, by its name."""
+    procedures = {}
+    for name, body in PROCEDURE.findall(text):
+        _, *parts = re.split(r"^(\d+)\. ", body, flags=re.M)
+        steps = [step_of(int(number), step) for number, step in zip(parts[::2], parts[1::2])]
+        assert steps and [step.number for step in steps] == list(range(1, len(steps) + 1)), "%s is not numbered from 1" % name
+        assert name not in procedures, name
+        procedures[name] = steps
+    return procedures
+
+
+def procedure_below(text, anchor):
+    """Returns the name of the first procedure in the section that a link to ANCHOR leads to, or None."""
+    for heading, section in re.findall(r"^#+ (.*)\n((?:(?!#+ ).*\n)*)", text, re.M):
+        found = PROCEDURE.search(section)
+        if found and re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") == anchor:
+            return found.group(1)
+    return None
