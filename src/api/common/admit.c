@@ -10,20 +10,11 @@
 
 #include <arpa/inet.h>
 
-struct claiming {
-    const struct api_call *call;
-    const struct accounts *accounts;
-    struct buf text; /* of the header; holds the password */
-    struct span user, password, hash;
-    struct caller caller;
-};
-
-/* What the guard has said of just this pair. */
-static bool is_answered(const struct claiming *c)
+/* Whether S is the guard's verdict on just this claim. The account may have changed meanwhile. */
+static bool is_answered(const struct secret *s, const struct guard_claim *c)
 {
-    const struct secret *s = c->call->rq->secret;
     return s != NULL && s->task == SECRET_CHECK && span_eq(buf_as_span(&s->user), c->user) &&
-           span_eq(buf_as_span(&s->password), c->password);
+           span_eq(buf_as_span(&s->password), c->password) && span_eq(span_of(s->hash), c->hash);
 }
 
 /* As http gives addresses: four bytes, or the first eight of IPv6. */
@@ -39,46 +30,11 @@ static const char *address_text(struct span address, char out[INET6_ADDRSTRLEN])
 }
 
 /* The name only of a user that there is: of another it may be a password in the wrong place. */
-static void tell_wrong(const struct claiming *c)
+static void tell_wrong(const struct guard_claim *c)
 {
     char text[INET6_ADDRSTRLEN];
     log_warn("auth.wrong_password", LOG_SPAN("user", c->hash.len > 0 ? c->user : SPAN("")),
-             LOG_S("client", address_text(c->call->rq->address, text)));
-}
-
-/* Sets the caller, who stays nobody if the password is wrong. Returns false if the guard has to
- * prove it first. A header that claims something never falls back to guest. */
-static bool look_at_password(struct claiming *c)
-{
-    struct guard *guard = c->call->api->guard;
-    if (!basic_parse(c->call->rq->authorization, &c->text, &c->user, &c->password) || guard == NULL)
-        return true;
-    const struct user *u = accounts_user(c->accounts, c->user);
-    c->hash = u != NULL ? u->hash : SPAN("");
-    bool right = c->hash.len > 0 && guard_knows(guard, c->user, c->password, c->hash);
-    if (!right) {
-        if (!is_answered(c))
-            return false;
-        /* what was proven was the hash of then */
-        const struct secret *s = c->call->rq->secret;
-        right = s->ok && span_eq(span_of(s->hash), c->hash);
-    }
-    if (!right)
-        tell_wrong(c);
-    else if (u != NULL)
-        c->caller = (struct caller){.kind = CALLER_USER, .user = u->name};
-    return true;
-}
-
-static bool look(struct claiming *c)
-{
-    const struct api_request *rq = c->call->rq;
-    if (rq->authorization.len > 0)
-        return look_at_password(c);
-    c->caller.kind = CALLER_GUEST;
-    if (rq->cert_user.ptr != NULL && accounts_user(c->accounts, rq->cert_user) != NULL)
-        c->caller = (struct caller){.kind = CALLER_USER, .user = rq->cert_user};
-    return true;
+             LOG_S("client", address_text(c->address, text)));
 }
 
 /* As v2 words it: errors of /v2/keys have a form of their own. */
@@ -103,23 +59,37 @@ static void slow_down(const struct grant_ask *ask, enum guard_answer answer,
     reply->retry_after = true;
 }
 
-/* Takes the password to the guard. */
-static void prove(const struct claiming *c, const struct grant_ask *ask, struct api_result *out)
+/* If the caller is nobody, `out` has a refusal, or a check for the guard. */
+static struct caller check_password(const struct api_call *call, const struct accounts *accounts,
+                                    const struct grant_ask *ask, struct api_result *out)
 {
-    struct secret *s = secret_new(SECRET_CHECK, c->password);
-    CP_ASSERT(c->hash.len <= LIMIT_HASH_BYTES);
-    memcpy(s->hash, c->hash.ptr, c->hash.len);
-    s->known = c->hash.len > 0;
-    buf_span(&s->user, c->user);
-    buf_span(&s->address, c->call->rq->address);
-    enum guard_answer answer = guard_admit(c->call->api->guard, s);
-    if (answer != GUARD_TAKEN) {
-        secret_free(s);
-        slow_down(ask, answer, &out->reply);
-        return;
+    const struct api_request *rq = call->rq;
+    struct guard_claim claim = {.address = rq->address};
+    struct caller caller = {.kind = CALLER_NOBODY};
+    struct buf text = {0}; /* holds the password */
+    if (call->api->guard == NULL ||
+        !basic_parse(rq->authorization, &text, &claim.user, &claim.password)) {
+        basic_wipe(&text);
+        refuse(ask, SPAN(API_NOT_ADMITTED), &out->reply);
+        return caller;
     }
-    out->secret = s;
-    out->outcome = API_SECRET;
+    const struct user *u = accounts_user(accounts, claim.user);
+    claim.hash = u != NULL ? u->hash : SPAN("");
+    bool has_verdict = is_answered(rq->secret, &claim);
+    enum guard_answer answer =
+        has_verdict ? GUARD_PROVEN : guard_admit(call->api->guard, &claim, &out->secret);
+    if (answer == GUARD_TAKEN) {
+        out->outcome = API_SECRET;
+    } else if (answer != GUARD_PROVEN) {
+        slow_down(ask, answer, &out->reply);
+    } else if (u == NULL || (has_verdict && !rq->secret->ok)) {
+        tell_wrong(&claim);
+        refuse(ask, SPAN(API_NOT_ADMITTED), &out->reply);
+    } else {
+        caller = (struct caller){.kind = CALLER_USER, .user = u->name};
+    }
+    basic_wipe(&text);
+    return caller;
 }
 
 bool api_awaits_accounts(const struct api_call *call)
@@ -172,14 +142,15 @@ static bool identify(const struct api_call *call, const struct grant_ask *ask,
     const struct accounts *accounts = version_accounts(view_version(call->view));
     if (!accounts_enabled(accounts) || call->view->caller.kind != CALLER_NOBODY)
         return true;
-    struct claiming c = {.call = call, .accounts = accounts};
-    if (!look(&c))
-        prove(&c, ask, out);
-    else if (c.caller.kind == CALLER_NOBODY)
-        refuse(ask, SPAN(API_NOT_ADMITTED), &out->reply);
-    basic_wipe(&c.text);
-    call->view->caller = c.caller;
-    return c.caller.kind != CALLER_NOBODY;
+    struct caller *caller = &call->view->caller;
+    struct span cert_user = call->rq->cert_user;
+    if (call->rq->authorization.len > 0) /* a header that claims something never means guest */
+        *caller = check_password(call, accounts, ask, out);
+    else if (cert_user.ptr != NULL && accounts_user(accounts, cert_user) != NULL)
+        *caller = (struct caller){.kind = CALLER_USER, .user = cert_user};
+    else
+        *caller = (struct caller){.kind = CALLER_GUEST};
+    return caller->kind != CALLER_NOBODY;
 }
 
 bool api_identify(const struct api_call *call, struct api_result *out)

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "data/auth/basic.h"
 #include "data/auth/secret.h"
 #include "data/auth/throttle.h"
@@ -12,7 +13,6 @@
 
 #define THREADS_MAX 4
 #define WRONG_KEPT  1024 /* marks of wrong passwords; a forgotten one costs its name a try again */
-#define SPARE_TRIES 10   /* of an address: only for passwords that may be right */
 
 struct queue {
     struct guard *guard;
@@ -22,14 +22,16 @@ struct queue {
 };
 
 struct guard {
-    struct proven proven;
+    struct proven proven;  /* passwords */
+    struct proven clients; /* the addresses that have logged in under each name */
 
     pthread_mutex_t lock; /* guards what follows; never held during a task */
     struct queue slow, quick;
     struct queue refusals; /* wrong passwords that wait for their time; the earliest is first */
     struct secret *open;   /* the checks that are not given back yet, without their twins */
     bool ending;
-    struct throttle users, addresses;
+    struct throttle users; /* by name, and by the mark of each client that has logged in */
+    struct throttle addresses;
     /* A mark covers the account's hash, so none of these applies after a change of password. */
     struct proven_mark wrong[WRONG_KEPT];
     unsigned next_wrong; /* the oldest, which is replaced next */
@@ -92,29 +94,26 @@ static void queue_insert(struct queue *q, struct mail **link, struct secret *s)
     pthread_cond_signal(&q->more);
 }
 
-/* Returns true if S is a refusal whose time has not come. It then belongs to another thread. */
-static bool hold_refusal(struct guard *g, struct secret *s)
+static void queue_refusal(struct guard *g, struct secret *s)
 {
     struct mail **link = &g->refusals.first;
 
-    if (s->task != SECRET_CHECK || s->ok || g->ending ||
-        clock_mono_ns(&clock_system) >= s->refusal_ns)
-        return false;
     while (*link != NULL && secret_of(*link)->refusal_ns < s->refusal_ns)
         link = &(*link)->next;
     queue_insert(&g->refusals, link, s);
+}
+
+/* Returns true if S is a refusal whose time has not come. It then belongs to another thread. */
+static bool hold_refusal(struct guard *g, struct secret *s)
+{
+    if (s->task != SECRET_CHECK || s->ok || g->ending ||
+        clock_mono_ns(&clock_system) >= s->refusal_ns)
+        return false;
+    queue_refusal(g, s);
     return true;
 }
 
 /* ---- equal checks ---- */
-
-static void prepare(const struct guard *g, struct secret *s)
-{
-    if (s->task == SECRET_CHECK)
-        s->is_quick = secret_is_quick(s->hash);
-    s->mark =
-        proven_mark(&g->proven, buf_as_span(&s->user), buf_as_span(&s->password), span_of(s->hash));
-}
 
 /* The link to the open check that equals S, or the end of the list. Needs the lock. */
 static struct secret **find_open(struct guard *g, const struct secret *s)
@@ -134,6 +133,23 @@ static bool was_wrong(const struct guard *g, const struct secret *s)
     for (unsigned i = 0; i < WRONG_KEPT; i++)
         found |= memcmp(&g->wrong[i], &s->mark, sizeof(s->mark)) == 0;
     return found;
+}
+
+/* Whose tries S uses in the throttle of users. The mark is secret, so no name can equal it. */
+static struct span tries_of(struct span user, const struct proven_mark *client, bool has_logged_in)
+{
+    return has_logged_in ? span_make(client, sizeof(*client)) : user;
+}
+
+/* Needs the lock. */
+static void log_in(struct guard *g, const struct secret *s)
+{
+    proven_add(&g->clients, s->client);
+    if (!s->has_taken_try)
+        return;
+    throttle_give_back(&g->users, tries_of(buf_as_span(&s->user), &s->client, s->has_logged_in));
+    if (!s->has_logged_in)
+        throttle_give_back(&g->addresses, buf_as_span(&s->address));
 }
 
 /* Gives S and its twins back, each at its time. A held check stays open, so that the number of
@@ -157,10 +173,8 @@ static void finish(struct guard *g, struct secret *s)
         next_twin = s->next_twin;
         s->next_twin = NULL;
         s->ok = ok;
-        if (ok && s->has_taken_try) {
-            throttle_give_back(&g->users, buf_as_span(&s->user));
-            throttle_give_back(&g->addresses, buf_as_span(&s->address));
-        }
+        if (ok && s->task == SECRET_CHECK)
+            log_in(g, s);
         if (!hold_refusal(g, s)) {
             s->next_twin = due;
             due = s;
@@ -184,13 +198,13 @@ static void run(struct guard *g, struct secret *s)
         return;
     }
     /* An unknown user costs a slow hash too: under load, it is refused as late as a person is. */
-    s->ok = !s->was_wrong && secret_check(password, span_of(s->known ? s->hash : ""));
+    s->ok = secret_check(password, span_of(s->hash));
     if (s->ok)
         proven_add(&g->proven, s->mark);
     pthread_mutex_lock(&g->lock);
     g->stats.right += s->ok;
     g->stats.wrong += !s->ok;
-    if (!s->ok && !s->was_wrong)
+    if (!s->ok)
         g->wrong[g->next_wrong++ % WRONG_KEPT] = s->mark;
     pthread_mutex_unlock(&g->lock);
 }
@@ -267,6 +281,7 @@ int guard_new(struct guard **out, struct err *e)
     struct guard *g = mem_zalloc(sizeof(*g));
 
     proven_init(&g->proven);
+    proven_init(&g->clients);
     pthread_mutex_init(&g->lock, NULL);
     queue_init(&g->slow, g, LIMIT_SECRETS);
     queue_init(&g->quick, g, LIMIT_QUICK_SECRETS);
@@ -278,11 +293,11 @@ int guard_new(struct guard **out, struct err *e)
         struct queue *q = g->n_threads == 0   ? &g->quick
                           : g->n_threads == 1 ? &g->refusals
                                               : &g->slow;
-        int rc = pthread_create(&g->threads[g->n_threads], NULL, guard_main, q);
+        int rv = thread_start(&g->threads[g->n_threads], "passwords", guard_main, q, e);
 
-        if (rc != 0) {
+        if (rv != 0) {
             guard_free(g);
-            return err_thread(e, rc, "a thread for passwords");
+            return rv;
         }
     }
     *out = g;
@@ -322,11 +337,6 @@ void guard_free(struct guard *g)
 
 /* ---- asking ---- */
 
-bool guard_knows(struct guard *g, struct span user, struct span password, struct span hash)
-{
-    return proven_has(&g->proven, proven_mark(&g->proven, user, password, hash));
-}
-
 /* Whether a check from this address is still open. If it succeeds, the address gets a try back.
  * Needs the lock. */
 static bool is_open_from(const struct guard *g, struct span address)
@@ -338,34 +348,67 @@ static bool is_open_from(const struct guard *g, struct span address)
     return s != NULL;
 }
 
-/* Needs the lock. */
-static enum guard_answer take_try(struct guard *g, struct secret *s)
+/* The limits for an address that has not logged in under the name. Needs the lock. */
+static enum guard_answer limit_stranger(const struct guard *g, struct span address, bool is_quick,
+                                        uint64_t now_ns)
 {
-    uint64_t now_ns = clock_mono_ns(&clock_system);
-    struct span address = buf_as_span(&s->address);
-
-    if (queue_is_full(queue_of(g, s)))
+    if (queue_is_full(is_quick ? &g->quick : &g->slow))
         return GUARD_FULL;
-    s->was_wrong = was_wrong(g, s);
-    if (s->was_wrong && !throttle_has(&g->addresses, address, SPARE_TRIES + 1, now_ns))
-        return GUARD_TOO_MANY;
-    if (!throttle_take(&g->addresses, address, now_ns)) /* a fleet can share one address */
+    if (!throttle_has(&g->addresses, address, now_ns)) /* a fleet can share one address */
         return is_open_from(g, address) ? GUARD_FULL : GUARD_TOO_MANY;
-    if (!s->was_wrong && !throttle_take(&g->users, buf_as_span(&s->user), now_ns)) {
-        throttle_give_back(&g->addresses, address);
-        return GUARD_TOO_MANY;
-    }
-    s->has_taken_try = true;
     return GUARD_TAKEN;
 }
 
-enum guard_answer guard_admit(struct guard *g, struct secret *s)
+static struct secret *check_new(const struct guard_claim *claim)
 {
-    prepare(g, s);
+    struct secret *s = secret_new(SECRET_CHECK, claim->password);
+
+    CP_ASSERT(claim->hash.len <= LIMIT_HASH_BYTES);
+    memcpy(s->hash, claim->hash.ptr, claim->hash.len);
+    buf_span(&s->user, claim->user);
+    buf_span(&s->address, claim->address);
+    return s;
+}
+
+enum guard_answer guard_admit(struct guard *g, const struct guard_claim *claim,
+                              struct secret **check)
+{
+    struct proven_mark mark = proven_mark(&g->proven, claim->user, claim->password, claim->hash);
+    bool is_proven = proven_has(&g->proven, mark), is_quick = secret_is_quick(claim->hash);
+
+    if (is_quick && is_proven)
+        return GUARD_PROVEN;
+
+    struct proven_mark client = proven_mark(&g->clients, claim->user, claim->address, claim->hash);
+    bool has_logged_in = proven_has(&g->clients, client);
+    struct span tries = tries_of(claim->user, &client, has_logged_in);
+    uint64_t now_ns = clock_mono_ns(&clock_system);
+
     pthread_mutex_lock(&g->lock);
 
-    enum guard_answer answer = *find_open(g, s) != NULL ? GUARD_TAKEN : take_try(g, s);
+    enum guard_answer answer =
+        has_logged_in ? GUARD_TAKEN : limit_stranger(g, claim->address, is_quick, now_ns);
 
+    if (answer == GUARD_TAKEN && !throttle_has(&g->users, tries, now_ns))
+        answer = GUARD_TOO_MANY;
+    if (answer == GUARD_TAKEN && is_proven) {
+        answer = GUARD_PROVEN;
+        if (!has_logged_in)
+            proven_add(&g->clients, client);
+    } else if (answer == GUARD_TAKEN) {
+        struct secret *s = *check = check_new(claim);
+
+        s->is_quick = is_quick;
+        s->mark = mark;
+        s->client = client;
+        s->has_logged_in = has_logged_in;
+        s->was_wrong = was_wrong(g, s);
+        s->has_taken_try = !s->was_wrong && *find_open(g, s) == NULL;
+        if (s->has_taken_try)
+            throttle_take(&g->users, tries, now_ns);
+        if (s->has_taken_try && !has_logged_in)
+            throttle_take(&g->addresses, claim->address, now_ns);
+    }
     g->stats.refused += answer == GUARD_FULL;
     g->stats.throttled += answer == GUARD_TOO_MANY;
     pthread_mutex_unlock(&g->lock);
@@ -375,6 +418,12 @@ enum guard_answer guard_admit(struct guard *g, struct secret *s)
 /* Needs the lock. */
 static bool take_task(struct guard *g, struct secret *s)
 {
+    if (s->was_wrong) {
+        g->stats.wrong++;
+        queue_refusal(g, s);
+        return true;
+    }
+
     struct secret **open = s->task == SECRET_CHECK ? find_open(g, s) : NULL;
 
     if (open != NULL && *open != NULL) {
@@ -383,7 +432,7 @@ static bool take_task(struct guard *g, struct secret *s)
         return true;
     }
     /* An admitted check keeps its place, also if another worker has filled the queue since. */
-    if (!s->has_taken_try && queue_is_full(queue_of(g, s)))
+    if (s->task == SECRET_HASH && queue_is_full(queue_of(g, s)))
         return false;
     queue_insert(queue_of(g, s), queue_of(g, s)->last, s);
     if (open != NULL)
@@ -396,7 +445,6 @@ bool guard_ask(struct guard *g, struct secret *s)
     CP_ASSERT(s->done != NULL);
     s->mail.next = NULL;
     s->refusal_ns = clock_mono_ns(&clock_system) + GUARD_REFUSAL_MS * (uint64_t)NS_PER_MS;
-    prepare(g, s);
     pthread_mutex_lock(&g->lock);
 
     bool taken = !g->ending && take_task(g, s);

@@ -25,18 +25,19 @@ struct secret {
     struct mail mail; /* the caller's, and the guard's while it has the task */
     void *owner;      /* the caller's own */
     enum secret_task task;
-    bool is_quick;       /* the password is random. For a CHECK, the guard sets this */
-    bool known;          /* CHECK: there is such a user; of another one no password is right */
-    struct buf user;     /* CHECK: who it is said to be */
-    struct buf address;  /* CHECK: where from */
-    struct buf password; /* wiped by secret_free */
-    char hash[LIMIT_HASH_BYTES + 1]; /* CHECK: the account's; HASH: the outcome */
+    bool is_quick;                   /* the password is random. For a CHECK, the guard sets this */
+    struct buf user;                 /* CHECK: who it is said to be */
+    struct buf address;              /* CHECK: where from */
+    struct buf password;             /* wiped by secret_free */
+    char hash[LIMIT_HASH_BYTES + 1]; /* CHECK: the account's, if any; HASH: the outcome */
     bool ok;
     /* A thread of the guard's: gives the task back. */
     void (*done)(struct secret *s);
 
     /* The guard's own, for a CHECK. */
-    struct proven_mark mark;
+    struct proven_mark mark;   /* of user, password and hash */
+    struct proven_mark client; /* of user, address and hash */
+    bool has_logged_in;        /* the client had proven the password before it asked */
     bool has_taken_try;
     bool was_wrong;           /* an equal check has failed before */
     uint64_t refusal_ns;      /* monotonic: it is not refused before */
@@ -57,21 +58,33 @@ void guard_join(struct guard *g);
 /* Every task has been given back. NULL is fine. */
 void guard_free(struct guard *g);
 
-/* Whether this pair was proven before. */
-bool guard_knows(struct guard *g, struct span user, struct span password, struct span hash);
+/* Who a request says it is. */
+struct guard_claim {
+    struct span user, password, address;
+    struct span hash; /* the account's, or empty if there is no such user */
+};
 
 enum guard_answer {
+    GUARD_PROVEN, /* the password is right */
     GUARD_TAKEN,
-    GUARD_TOO_MANY, /* wrong passwords, from this user's name or this address */
+    GUARD_TOO_MANY, /* wrong passwords for this name, or from this address */
     GUARD_FULL,     /* tasks wait already, in all or from this address */
 };
-/* Before it is asked to do a CHECK, which costs a try; a right password costs none in the end. A
- * check that equals an open one costs neither a try nor a place: it shares that outcome. So a crowd
- * of one user can come to a member that has just started.
+/* With GUARD_TAKEN, *CHECK is a task to pass to guard_ask.
  *
- * A password that was wrong before costs only its address a try, and never one of the last. So
- * programs that keep sending an old password do not lock out the new one. */
-enum guard_answer guard_admit(struct guard *g, struct secret *s);
+ * A new password costs a try, which comes back if the password is right. A repeated one costs none,
+ * whether it is proven, known to be wrong, or being checked. So a crowd of one user can come to a
+ * member that has just started, and programs with an old password do not lock out the new one.
+ *
+ * An address that has logged in under a name has its own tries for it, and no other limit, so that
+ * a guesser elsewhere cannot shut it out. Any other address needs one of its own tries, one of
+ * those that all such addresses share for the name, and a place in the queue.
+ *
+ * The limits are applied before the password is looked at. Otherwise the answer would tell the
+ * right password from the others at any rate. Only a proven random password is exempt, because it
+ * cannot be guessed. */
+enum guard_answer guard_admit(struct guard *g, const struct guard_claim *claim,
+                              struct secret **check);
 /* Takes S, unless false: too many wait. */
 bool guard_ask(struct guard *g, struct secret *s) CP_MUST_CHECK;
 

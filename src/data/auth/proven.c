@@ -3,11 +3,8 @@
 #include "base/hash.h"
 #include "data/auth/basic.h"
 
-#include <string.h>
-
 void proven_init(struct proven *p)
 {
-    memset(p, 0, sizeof(*p));
     rand_bytes(p->key, sizeof(p->key));
 }
 

@@ -26,6 +26,7 @@ struct proven {
     } set[PROVEN_SETS];
 };
 
+/* P is zeroed already. Its pages stay untouched, so a server without accounts needs none. */
 void proven_init(struct proven *p);
 struct proven_mark proven_mark(const struct proven *p, struct span user, struct span password,
                                struct span hash);

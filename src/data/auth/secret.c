@@ -38,9 +38,9 @@ bool secret_is_hash(struct span text)
            cost <= COST_MAX && hash[6] == '$' && strspn(hash + 7, DIGITS) == text.len - 7;
 }
 
-bool secret_is_quick(const char *hash)
+bool secret_is_quick(struct span hash)
 {
-    return secret_is_hash(span_of(hash)) && strncmp(hash + 4, "04", 2) == 0;
+    return hash.len == strlen(NOBODY) && span_starts(span_from(hash, 3), SPAN("$04$"));
 }
 
 static void wipe(struct crypt_data *d)

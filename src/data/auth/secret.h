@@ -12,6 +12,6 @@ bool secret_hash(struct span password, bool is_random, char out[LIMIT_HASH_BYTES
 /* Whether TEXT has the form of a hash. Quick. */
 bool secret_is_hash(struct span text);
 /* Whether HASH has the cost of a random password. */
-bool secret_is_quick(const char *hash);
+bool secret_is_quick(struct span hash);
 /* Whether HASH was made of PASSWORD. Takes its time in any case, also for a hash that is none. */
 bool secret_check(struct span password, struct span hash);

@@ -7,18 +7,27 @@ void throttle_init(struct throttle *t, unsigned tries, uint64_t back_ns)
 {
     t->tries = tries;
     t->back_ns = back_ns;
+    t->full_ns = 0;
     t->n = 0;
     rand_bytes(t->key, sizeof(t->key));
+}
+
+/* Returns the place of WHO, or t->n. */
+static unsigned find(const struct throttle *t, uint64_t who)
+{
+    unsigned at = 0;
+
+    while (at < t->n && t->kept[at].who != who)
+        at++;
+    return at;
 }
 
 /* Moves WHO, kept or new, to the front. */
 static struct throttle_who *front(struct throttle *t, uint64_t who)
 {
     struct throttle_who found = {.who = who};
-    unsigned at = 0;
+    unsigned at = find(t, who);
 
-    while (at < t->n && t->kept[at].who != who)
-        at++;
     if (at < t->n)
         found = t->kept[at];
     else if (t->n < THROTTLE_KEPT)
@@ -30,29 +39,28 @@ static struct throttle_who *front(struct throttle *t, uint64_t who)
     return &t->kept[0];
 }
 
-bool throttle_has(struct throttle *t, struct span who, unsigned tries, uint64_t now_ns)
+bool throttle_has(const struct throttle *t, struct span who, uint64_t now_ns)
 {
-    const struct throttle_who *w = front(t, hash_keyed(t->key, who));
+    if (now_ns >= t->full_ns) /* the usual case, in which a request needs no search */
+        return true;
 
-    return num_excess(w->full_ns, now_ns) + tries * t->back_ns <= t->tries * t->back_ns;
+    unsigned at = find(t, hash_keyed(t->key, who));
+
+    return at == t->n || num_excess(t->kept[at].full_ns, now_ns) <= (t->tries - 1) * t->back_ns;
 }
 
-bool throttle_take(struct throttle *t, struct span who, uint64_t now_ns)
+void throttle_take(struct throttle *t, struct span who, uint64_t now_ns)
 {
-    struct throttle_who *w = &t->kept[0]; /* throttle_has moves WHO there */
+    struct throttle_who *w = front(t, hash_keyed(t->key, who));
 
-    if (!throttle_has(t, who, 1, now_ns))
-        return false;
     w->full_ns = num_max(w->full_ns, now_ns) + t->back_ns;
-    return true;
+    t->full_ns = num_max(t->full_ns, w->full_ns);
 }
 
 void throttle_give_back(struct throttle *t, struct span who)
 {
-    uint64_t name = hash_keyed(t->key, who);
+    unsigned at = find(t, hash_keyed(t->key, who));
 
-    for (unsigned i = 0; i < t->n; i++) {
-        if (t->kept[i].who == name && t->kept[i].full_ns >= t->back_ns)
-            t->kept[i].full_ns -= t->back_ns;
-    }
+    if (at < t->n)
+        t->kept[at].full_ns = num_excess(t->kept[at].full_ns, t->back_ns);
 }

@@ -3,6 +3,7 @@
 """Accounts over a member's life: restart, snapshot, backup; what is written of secrets, and where; guests; guessing; and
 a cluster of three, asked through a follower."""
 import base64
+import itertools
 import os
 import socket
 import subprocess
@@ -112,8 +113,8 @@ def test_guessing_runs_out():
         assert all(headers["Retry-After"] == "1" for status, headers in answers if status == 429), answers
         for c in guesses:
             c.close()
-        want(ask(s, "GET", "/v2/keys/a/x", headers=ROOT), 200, "who was proven before")
         figures = ask(s, "GET", "/metrics").body.decode()
+        wait_for(lambda: ask(s, "GET", "/v2/keys/a/x", headers=ROOT).status == 200, "a try to come back")
         assert 'copse_auth_passwords_total{outcome="right"} 1\n' in figures, figures
         assert 'copse_auth_passwords_total{outcome="wrong"} %d\n' % wrong in figures, figures
         assert "copse_auth_throttled_total %d\n" % late in figures, figures
@@ -123,6 +124,26 @@ def test_guessing_runs_out():
         with open(os.path.join(s.dir, "log")) as f:
             text = f.read()
         assert "auth.wrong_password user=root client=127.0.0.1" in text and "guess" not in text and "no-user" not in text, text
+
+
+def test_a_password_in_use_cannot_be_guessed_at_any_rate():
+    with Member() as s:
+        s.put("/a/x")
+        make_accounts(s)
+        want(ask(s, "GET", "/v2/keys/a/x", headers=ROOT), 200, "root")
+        numbers = itertools.count()
+
+        def right_password_after_guesses():
+            guesses = [s.connect() for _ in range(GUESSES)]
+            for c in guesses:
+                c.sendall(("GET /v2/keys/a/x HTTP/1.1\r\nHost: a\r\nAuthorization: %s\r\n\r\n" %
+                           basic("root", "guess%d" % next(numbers))["Authorization"]).encode())
+            for c in guesses:
+                head_of(c)
+                c.close()
+            return ask(s, "GET", "/v2/keys/a/x", headers=ROOT).status
+
+        wait_for(lambda: right_password_after_guesses() == 429, "the right password to be refused too")
 
 
 def test_an_old_password_does_not_lock_out_the_new_one():

@@ -263,8 +263,6 @@ TEST(a_new_password_ends_the_old_one)
 {
     struct api_request rq = request(V2_M_GET, "/v2/auth/users/al", ROOT);
     ck_assert_int_eq(ask(rq, NULL), 200);
-    ck_assert(guard_knows(api.guard, SPAN("root"), SPAN("r"),
-                          accounts_user(store_accounts(engine.store), SPAN("root"))->hash));
     struct api_request put = request(V2_M_PUT, "/v2/auth/users/root", ROOT);
     put.body = SPAN("{\"user\":\"root\",\"password\":\"s\"}");
     ck_assert_int_eq(ask(put, NULL), 200);

@@ -76,7 +76,7 @@ TEST(a_hash_of_our_own, .times = 2)
     memset(longest, 'x', sizeof(longest));
     ck_assert(secret_hash(span_make(longest, sizeof(longest)), _i, hash));
     ck_assert(strncmp(hash, _i ? "$2a$04$" : "$2a$10$", 7) == 0);
-    ck_assert(secret_is_quick(hash) == _i);
+    ck_assert(secret_is_quick(span_of(hash)) == _i);
     ck_assert(secret_check(span_make(longest, sizeof(longest)), span_of(hash)));
     longest[sizeof(longest) - 1] = 'y';
     ck_assert(!secret_check(span_make(longest, sizeof(longest)), span_of(hash)));
@@ -87,7 +87,7 @@ TEST(a_hash_of_our_own, .times = 2)
 
 TEST(proven_pairs)
 {
-    struct proven *p = mem_alloc(sizeof(*p));
+    struct proven *p = mem_zalloc(sizeof(*p));
 
     proven_init(p);
 
@@ -111,7 +111,7 @@ TEST(proven_pairs)
 
 TEST(all_users_stay_proven)
 {
-    struct proven *p = mem_alloc(sizeof(*p));
+    struct proven *p = mem_zalloc(sizeof(*p));
     unsigned known = 0;
 
     proven_init(p);
@@ -128,6 +128,14 @@ TEST(all_users_stay_proven)
 
 /* ---- throttle ---- */
 
+static bool take(struct throttle *t, struct span who, uint64_t now_ns)
+{
+    if (!throttle_has(t, who, now_ns))
+        return false;
+    throttle_take(t, who, now_ns);
+    return true;
+}
+
 TEST(throttle_at_its_limit)
 {
     struct throttle *t = mem_alloc(sizeof(*t));
@@ -135,19 +143,24 @@ TEST(throttle_at_its_limit)
 
     throttle_init(t, 3, 100);
     for (int i = 0; i < 3; i++)
-        ck_assert(throttle_take(t, SPAN("a"), now));
-    ck_assert(!throttle_take(t, SPAN("a"), now));
-    ck_assert(throttle_take(t, SPAN("b"), now));
-    ck_assert(!throttle_take(t, SPAN("a"), now + 99));
-    ck_assert(throttle_take(t, SPAN("a"), now + 100));
-    ck_assert(!throttle_take(t, SPAN("a"), now + 100));
+        ck_assert(take(t, SPAN("a"), now));
+    ck_assert(!take(t, SPAN("a"), now));
+    ck_assert(take(t, SPAN("b"), now));
+    ck_assert(!take(t, SPAN("a"), now + 99));
+    ck_assert(take(t, SPAN("a"), now + 100));
+    ck_assert(!take(t, SPAN("a"), now + 100));
     throttle_give_back(t, SPAN("a"));
-    ck_assert(throttle_take(t, SPAN("a"), now + 100));
+    ck_assert(take(t, SPAN("a"), now + 100));
+
+    /* asking costs nothing, so it must not make the throttle forget anybody */
+    for (uint32_t i = 0; i < THROTTLE_KEPT; i++)
+        ck_assert(throttle_has(t, span_make(&i, sizeof(i)), now + 100));
+    ck_assert(!throttle_has(t, SPAN("a"), now + 100));
 
     /* of more than are kept, the one that was quiet longest is forgotten */
     for (uint32_t i = 0; i < THROTTLE_KEPT; i++)
-        ck_assert(throttle_take(t, span_make(&i, sizeof(i)), now + 100));
-    ck_assert(throttle_take(t, SPAN("a"), now + 100));
+        ck_assert(take(t, span_make(&i, sizeof(i)), now + 100));
+    ck_assert(take(t, SPAN("a"), now + 100));
     mem_free(t);
 }
 
@@ -177,49 +190,62 @@ static void on_done(struct secret *s)
     secret_free(s);
 }
 
-/* The hash is that of "U*U". */
-static struct secret *check_of(struct span user, struct span password, struct span address)
-{
-    struct secret *s = secret_new(SECRET_CHECK, password);
+#define RIGHT         "U*U"
+#define HASH_OF_RIGHT "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"
 
-    buf_span(&s->user, user);
-    buf_span(&s->address, address);
-    memcpy(s->hash, "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW", 61);
-    s->known = true;
-    s->done = on_done;
-    return s;
+static struct guard_claim claim_of(struct span user, struct span password, struct span address)
+{
+    return (struct guard_claim){user, password, address, SPAN(HASH_OF_RIGHT)};
 }
 
-/* A wrong password that nobody has tried before. */
-static struct secret *new_guess(struct crowd *c)
+/* A check that is admitted starts, and comes back to C. */
+static enum guard_answer start(struct guard *g, struct crowd *c, struct guard_claim claim)
 {
-    char password[32];
+    struct secret *s;
+    enum guard_answer answer = guard_admit(g, &claim, &s);
 
-    snprintf(password, sizeof(password), "guess%u", c->guesses++);
-
-    struct secret *s = check_of(SPAN("guesser"), span_of(password), SPAN("0"));
-
-    s->owner = c;
-    return s;
+    if (answer == GUARD_TAKEN) {
+        s->owner = c;
+        s->done = on_done;
+        ck_assert(guard_ask(g, s));
+    }
+    return answer;
 }
 
+/* A wrong password, for a name and from an address that are new too. */
 static bool ask(struct guard *g, struct crowd *c)
 {
-    struct secret *s = new_guess(c);
-    bool taken = guard_ask(g, s);
+    char text[32];
 
-    if (!taken)
-        secret_free(s);
-    return taken;
+    snprintf(text, sizeof(text), "guess%u", c->guesses++);
+    return start(g, c, claim_of(span_of(text), span_of(text), span_of(text))) == GUARD_TAKEN;
+}
+
+static bool ask_for_hash(struct guard *g, struct crowd *c)
+{
+    struct secret *s = secret_new(SECRET_HASH, SPAN("x"));
+
+    s->owner = c;
+    s->done = on_done;
+    if (guard_ask(g, s))
+        return true;
+    secret_free(s);
+    return false;
+}
+
+/* The check never starts, so a try that it has taken does not come back. */
+static enum guard_answer admit_claim(struct guard *g, struct guard_claim claim)
+{
+    struct secret *s = NULL;
+    enum guard_answer answer = guard_admit(g, &claim, &s);
+
+    secret_free(s);
+    return answer;
 }
 
 static enum guard_answer admit(struct guard *g, struct span user, struct span address)
 {
-    struct secret *s = check_of(user, SPAN("x"), address);
-    enum guard_answer answer = guard_admit(g, s);
-
-    secret_free(s);
-    return answer;
+    return admit_claim(g, claim_of(user, SPAN("x"), address));
 }
 
 /* Half of the processors, one to four. */
@@ -234,10 +260,11 @@ static unsigned guard_threads(void)
 static void hold_the_slow_threads(struct guard *g, struct crowd *c)
 {
     for (unsigned i = 0; i < guard_threads(); i++) {
-        struct secret *s = check_of(span_make(&i, sizeof(i)), SPAN("U*U"), SPAN("0"));
+        uint64_t name = i;
 
-        s->owner = c;
-        ck_assert(guard_ask(g, s));
+        ck_assert_int_eq(
+            start(g, c, claim_of(span_make(&name, sizeof(name)), SPAN(RIGHT), SPAN("0"))),
+            GUARD_TAKEN);
     }
     pthread_mutex_lock(&c->lock);
     while (c->came_back < guard_threads())
@@ -261,7 +288,7 @@ TEST(a_full_guard)
     hold_the_slow_threads(g, &c);
     for (unsigned i = 0; i < LIMIT_SECRETS; i++)
         ck_assert(ask(g, &c));
-    ck_assert(!ask(g, &c));
+    ck_assert(!ask_for_hash(g, &c));
     guard_stats(g, &stats);
     ck_assert_uint_eq(stats.waiting, LIMIT_SECRETS);
     ck_assert_uint_eq(stats.refused, 1);
@@ -283,11 +310,7 @@ TEST(a_full_guard)
 
 static void join_crowd(struct guard *g, struct crowd *c, struct span password)
 {
-    struct secret *s = check_of(SPAN("web"), password, SPAN("1"));
-
-    s->owner = c;
-    ck_assert_int_eq(guard_admit(g, s), GUARD_TAKEN);
-    ck_assert(guard_ask(g, s));
+    ck_assert_int_eq(start(g, c, claim_of(SPAN("web"), password, SPAN("1"))), GUARD_TAKEN);
 }
 
 /* Far more than the tries and the places, but only two passwords. With _i, the guard ends first. */
@@ -346,11 +369,12 @@ TEST(random_passwords_pass_the_slow_ones)
     ck_assert_int_eq(guard_new(&g, &e), 0);
     hold_the_slow_threads(g, &slow);
     for (unsigned i = 0; i < 2; i++) {
-        struct secret *s = check_of(SPAN("web"), i == 0 ? SPAN("wrong") : SPAN("right"), SPAN("1"));
+        char hash[LIMIT_HASH_BYTES + 1];
+        struct guard_claim claim = claim_of(SPAN("web"), span_of(i ? "right" : "wrong"), SPAN("1"));
 
-        ck_assert(secret_hash(SPAN("right"), true, s->hash));
-        s->owner = &quick;
-        ck_assert(guard_ask(g, s));
+        ck_assert(secret_hash(SPAN("right"), true, hash));
+        claim.hash = span_of(hash);
+        ck_assert_int_eq(start(g, &quick, claim), GUARD_TAKEN);
     }
     let_come_back(&quick, 2);
     guard_stats(g, &stats);
@@ -386,10 +410,10 @@ TEST(no_refusal_comes_before_its_time, .times = 3)
     ck_assert(_i == 0 || secret_hash(SPAN("right"), _i == 2, hash));
     ck_assert_int_eq(guard_new(&g, &e), 0);
     for (unsigned i = 0; i < 2; i++) {
-        struct secret *s = check_of(SPAN("web"), SPAN("wrong"), SPAN("1"));
+        struct guard_claim claim = {SPAN("web"), SPAN("wrong"), SPAN("1"), span_of(hash)};
+        struct secret *s;
 
-        memcpy(s->hash, hash, sizeof(hash));
-        s->known = _i > 0;
+        ck_assert_int_eq(guard_admit(g, &claim, &s), GUARD_TAKEN);
         s->owner = &times[i];
         s->done = on_refused;
         sem_init(&times[i].refused, 0, 0);
@@ -409,12 +433,14 @@ TEST(an_admitted_check_keeps_its_place)
     struct crowd c = CROWD;
     struct guard *g;
     struct err e;
-    struct secret *s = check_of(SPAN("web"), SPAN("U*U"), SPAN("1"));
+    struct guard_claim claim = claim_of(SPAN("web"), SPAN(RIGHT), SPAN("1"));
+    struct secret *s;
 
-    s->owner = &c;
     ck_assert_int_eq(guard_new(&g, &e), 0);
     hold_the_slow_threads(g, &c);
-    ck_assert_int_eq(guard_admit(g, s), GUARD_TAKEN);
+    ck_assert_int_eq(guard_admit(g, &claim, &s), GUARD_TAKEN);
+    s->owner = &c;
+    s->done = on_done;
     for (unsigned i = 0; i < LIMIT_SECRETS; i++)
         ck_assert(ask(g, &c));
     ck_assert(guard_ask(g, s));
@@ -433,16 +459,8 @@ TEST(a_fleet_behind_one_address_is_not_accused_of_guessing)
 
     ck_assert_int_eq(guard_new(&g, &e), 0);
     hold_the_slow_threads(g, &c);
-    for (; answer == GUARD_TAKEN; taken += answer == GUARD_TAKEN) {
-        struct secret *s = check_of(span_make(&taken, sizeof(taken)), SPAN("U*U"), SPAN("1"));
-
-        s->owner = &c;
-        answer = guard_admit(g, s);
-        if (answer == GUARD_TAKEN)
-            ck_assert(guard_ask(g, s));
-        else
-            secret_free(s);
-    }
+    for (; answer == GUARD_TAKEN; taken += answer == GUARD_TAKEN)
+        answer = start(g, &c, claim_of(span_make(&taken, sizeof(taken)), SPAN(RIGHT), SPAN("1")));
     ck_assert_int_eq(answer, GUARD_FULL);
     let_come_back(&c, guard_threads() + taken);
     ck_assert_uint_eq(c.right, guard_threads() + taken);
@@ -474,7 +492,7 @@ TEST(an_ending_guard)
     pthread_mutex_unlock(&c.lock);
     guard_stats(g, &stats);
     ck_assert_uint_eq(stats.wrong, 0);
-    ck_assert(!ask(g, &c));
+    ck_assert(!ask_for_hash(g, &c));
     guard_free(g);
     pthread_cond_destroy(&c.came);
     pthread_cond_destroy(&c.go);
@@ -501,76 +519,147 @@ TEST(tries_of_names_and_addresses)
     guard_free(g);
 }
 
-/* Returns when the check has ended. HASH replaces that of check_of, unless it is NULL. */
-static enum guard_answer sign_in(struct guard *g, struct crowd *c, const char *password,
-                                 const char *hash, uint32_t address)
+static struct guard_claim web_says(const char *password, const char *hash, const uint32_t *address)
 {
-    struct secret *s =
-        check_of(SPAN("web"), span_of(password), span_make(&address, sizeof(address)));
+    return (struct guard_claim){SPAN("web"), span_of(password),
+                                span_make(address, sizeof(*address)), span_of(hash)};
+}
 
-    s->owner = c;
-    if (hash != NULL) {
-        snprintf(s->hash, sizeof(s->hash), "%s", hash);
-        s->known = hash[0] != '\0';
-    }
+/* Returns when the check has ended. */
+static enum guard_answer log_in(struct guard *g, struct crowd *c, const char *password,
+                                const char *hash, uint32_t address)
+{
+    enum guard_answer answer = start(g, c, web_says(password, hash, &address));
 
-    enum guard_answer answer = guard_admit(g, s);
-
-    if (answer != GUARD_TAKEN) {
-        secret_free(s);
-        return answer;
-    }
-    ck_assert(guard_ask(g, s));
-    let_come_back(c, ++c->guesses);
+    if (answer == GUARD_TAKEN)
+        let_come_back(c, ++c->guesses);
     return answer;
 }
 
 /* With _i, the user is unknown at first. */
-TEST(a_wrong_password_costs_its_name_one_try, .times = 2)
+TEST(a_repeated_wrong_password_costs_no_try, .times = 2)
 {
     struct crowd c = CROWD;
     struct guard *g;
     struct err e;
     char hash[LIMIT_HASH_BYTES + 1];
-    const char *before = _i ? "" : NULL;
+    const char *before = _i ? "" : HASH_OF_RIGHT;
+    uint32_t address = 0;
 
     ck_assert_int_eq(guard_new(&g, &e), 0);
     for (uint32_t i = 0; i < 2; i++) {
         uint64_t asked_ms = clock_mono_ms();
 
-        ck_assert_int_eq(sign_in(g, &c, "x", before, i), GUARD_TAKEN);
+        ck_assert_int_eq(log_in(g, &c, "x", before, i), GUARD_TAKEN);
         ck_assert_uint_ge(clock_mono_ms() - asked_ms, GUARD_REFUSAL_MS);
     }
-    for (uint32_t i = 0; i < 10 * LIMIT_WRONG_BY_USER; i++) {
-        struct secret *s = check_of(SPAN("web"), SPAN("x"), span_make(&i, sizeof(i)));
-
-        if (_i)
-            s->hash[0] = '\0';
-        ck_assert_int_eq(guard_admit(g, s), GUARD_TAKEN);
-        secret_free(s);
-    }
+    for (uint32_t i = 0; i < 10 * LIMIT_WRONG_BY_ADDRESS; i++)
+        ck_assert_int_eq(admit_claim(g, web_says("x", before, &address)), GUARD_TAKEN);
     ck_assert_uint_eq(c.right, 0);
     ck_assert(secret_hash(SPAN("x"), true, hash));
-    ck_assert_int_eq(sign_in(g, &c, "x", hash, 0), GUARD_TAKEN);
+    ck_assert_int_eq(log_in(g, &c, "x", hash, address), GUARD_TAKEN);
     ck_assert_uint_eq(c.right, 1);
     guard_free(g);
 }
 
-TEST(a_wrong_password_costs_its_address_all_but_the_last_tries)
+/* Guesses from ADDRESS, and tries the right password after each guess. Returns the answer to it as
+ * soon as it is refused. Tries come back with time, so a single attempt would not do. */
+static enum guard_answer guess_until_refused(struct guard *g, const char *hash, uint32_t address)
+{
+    enum guard_answer answer = GUARD_PROVEN;
+
+    for (unsigned i = 0; i < 100 * LIMIT_WRONG_BY_USER && answer == GUARD_PROVEN; i++) {
+        (void)admit_claim(g, web_says("x", hash, &address));
+        answer = admit_claim(g, web_says(RIGHT, hash, &address));
+    }
+    return answer;
+}
+
+TEST(a_chosen_password_in_use_is_refused_beyond_the_limit)
 {
     struct crowd c = CROWD;
     struct guard *g;
     struct err e;
-    uint32_t address = 1;
-    unsigned taken = 1;
+    uint32_t own = 0, other = 1;
+    enum guard_answer answer = GUARD_PROVEN;
 
     ck_assert_int_eq(guard_new(&g, &e), 0);
-    ck_assert_int_eq(sign_in(g, &c, "x", NULL, address), GUARD_TAKEN);
-    while (admit(g, SPAN("web"), span_make(&address, sizeof(address))) == GUARD_TAKEN)
-        ck_assert_uint_lt(taken++, 100 * LIMIT_WRONG_BY_ADDRESS);
-    ck_assert_uint_gt(taken, LIMIT_WRONG_BY_ADDRESS / 2);
-    ck_assert_int_eq(sign_in(g, &c, "U*U", NULL, address), GUARD_TAKEN);
-    ck_assert_uint_eq(c.right, 1);
+    ck_assert_int_eq(log_in(g, &c, RIGHT, HASH_OF_RIGHT, own), GUARD_TAKEN);
+
+    /* Strangers share their tries, and do not use those of the address that has logged in. */
+    for (; other < 100 * LIMIT_WRONG_BY_USER && answer == GUARD_PROVEN; other += 2) {
+        uint32_t next = other + 1;
+
+        (void)admit_claim(g, web_says("x", HASH_OF_RIGHT, &other));
+        answer = admit_claim(g, web_says(RIGHT, HASH_OF_RIGHT, &next));
+    }
+    ck_assert_int_eq(answer, GUARD_TOO_MANY);
+    ck_assert_int_eq(log_in(g, &c, RIGHT, HASH_OF_RIGHT, own), GUARD_PROVEN);
+
+    ck_assert_int_eq(guess_until_refused(g, HASH_OF_RIGHT, own), GUARD_TOO_MANY);
+    guard_free(g);
+}
+
+TEST(a_proven_random_password_always_passes)
+{
+    struct crowd c = CROWD;
+    struct guard *g;
+    struct err e;
+    char hash[LIMIT_HASH_BYTES + 1];
+
+    ck_assert(secret_hash(SPAN(RIGHT), true, hash));
+    ck_assert_int_eq(guard_new(&g, &e), 0);
+    ck_assert_int_eq(log_in(g, &c, RIGHT, hash, 0), GUARD_TAKEN);
+    for (uint32_t address = 0; address < 2; address++)
+        ck_assert_int_eq(guess_until_refused(g, hash, address), GUARD_PROVEN);
+    guard_free(g);
+}
+
+/* A 503 that only wrong passwords get would be a free guess. */
+TEST(a_full_queue_does_not_tell_the_right_password)
+{
+    struct crowd first = CROWD, c = CROWD;
+    struct guard *g;
+    struct err e;
+    uint32_t own = 0, other = 1;
+
+    ck_assert_int_eq(guard_new(&g, &e), 0);
+    ck_assert_int_eq(log_in(g, &first, RIGHT, HASH_OF_RIGHT, own), GUARD_TAKEN);
+    hold_the_slow_threads(g, &c);
+    for (unsigned i = 0; i < LIMIT_SECRETS; i++)
+        ck_assert(ask(g, &c));
+    ck_assert_int_eq(admit_claim(g, web_says("x", HASH_OF_RIGHT, &other)), GUARD_FULL);
+    ck_assert_int_eq(admit_claim(g, web_says(RIGHT, HASH_OF_RIGHT, &other)), GUARD_FULL);
+    ck_assert_int_eq(admit_claim(g, web_says(RIGHT, HASH_OF_RIGHT, &own)), GUARD_PROVEN);
+    ck_assert_int_eq(guess_until_refused(g, HASH_OF_RIGHT, own), GUARD_TOO_MANY);
+    let_come_back(&c, guard_threads() + LIMIT_SECRETS);
+    guard_free(g);
+}
+
+TEST(an_address_without_tries_keeps_the_names_it_has_logged_in_under)
+{
+    struct crowd c = CROWD;
+    struct guard *g;
+    struct err e;
+    uint32_t own = 0, other = 1;
+    enum guard_answer answer = GUARD_PROVEN;
+
+    ck_assert_int_eq(guard_new(&g, &e), 0);
+    ck_assert_int_eq(log_in(g, &c, RIGHT, HASH_OF_RIGHT, own), GUARD_TAKEN);
+    for (uint32_t i = 0; i < 100 * LIMIT_WRONG_BY_ADDRESS; i++) {
+        (void)admit(g, span_make(&i, sizeof(i)), span_make(&own, sizeof(own)));
+        ck_assert_int_eq(admit_claim(g, web_says(RIGHT, HASH_OF_RIGHT, &own)), GUARD_PROVEN);
+    }
+    /* Another address, which would log in if a try came back just in time. */
+    for (; other < 10 && answer == GUARD_PROVEN; other++) {
+        for (uint32_t i = 0; i < 2 * LIMIT_WRONG_BY_ADDRESS; i++) {
+            uint32_t name[] = {other, i};
+
+            (void)admit(g, span_make(name, sizeof(name)), span_make(&other, sizeof(other)));
+        }
+        answer = admit_claim(g, web_says(RIGHT, HASH_OF_RIGHT, &other));
+    }
+    ck_assert_int_eq(answer, GUARD_TOO_MANY);
     guard_free(g);
 }
 
