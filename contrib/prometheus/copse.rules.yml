@@ -20,6 +20,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} knows no leader: writes fail, reads may be stale"
           description: "Are most members up, and can they reach each other on their peer URLs?"
+      # A lost leader and a full disk make /health fail too, but they have alerts of their own.
+      - alert: CopseUnhealthy
+        expr: copse_healthy == 0 unless (etcd_server_has_leader == 0 or copse_disk_full == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} runs, but its /health fails"
+          description: "/readyz on that member gives the reason, such as a disk that hangs. See also copse status."
       - alert: CopseLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total[15m]) > 3
         labels:
@@ -80,7 +89,14 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} connections, more than 80 % of what it takes"
-          description: "Raise --max-connections and the limit of file descriptors, or find the client that leaks them."
+          description: "Raise --max-connections, --max-memory or the limit of file descriptors, or find the client that leaks them."
+      - alert: CopseWatchesRefused
+        expr: increase(copse_http_watches_refused_total[5m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} refuses new watches"
+          description: "Raise --max-memory, or --max-watchers if it is set; or find the client that leaks watches."
       - alert: CopseSlowWatchers
         expr: increase(copse_http_watches_overflowed_total[15m]) > 0
         labels:

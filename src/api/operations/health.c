@@ -10,12 +10,17 @@
 
 #include <inttypes.h>
 
-void health_handle(const struct api_call *call, struct api_result *out)
+bool health_is_good(const struct api_call *call)
 {
     struct engine_figures f;
     engine_figures(call->api->engine, &f);
-    if (f.troubles == 0 && engine_has_quorum(call->api->engine) &&
-        !engine_is_loading(call->api->engine) && api_is_ready(call) && !api_awaits_accounts(call))
+    return f.troubles == 0 && engine_has_quorum(call->api->engine) &&
+           !engine_is_loading(call->api->engine) && api_is_ready(call) && !api_awaits_accounts(call);
+}
+
+void health_handle(const struct api_call *call, struct api_result *out)
+{
+    if (health_is_good(call))
         api_fixed(&out->reply, 200, API_TYPE_TEXT, SPAN("{\"health\":\"true\"}"));
     else
         api_fixed(&out->reply, 503, API_TYPE_TEXT_NOSNIFF, SPAN("{\"health\":\"false\"}\n"));

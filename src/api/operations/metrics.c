@@ -200,6 +200,7 @@ void metrics_handle(const struct api_call *call, struct api_result *out)
     struct buf *b = &out->reply.body;
     struct engine_figures f;
     engine_figures(e, &f);
+    metric_gauge(b, "copse_healthy", "1 if /health succeeds.", health_is_good(call));
     server(b, e, &f);
     followers(b, e);
     disk(b, &f);

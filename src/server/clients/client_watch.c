@@ -366,6 +366,7 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
         httpd_close_after_response(k->conn);
     if (!fits || others >= w->server->conf.watchers_max) {
         atomic_fetch_sub_explicit(&w->server->watches, 1, memory_order_relaxed);
+        atomic_fetch_add_explicit(&w->server->refused_watches, 1, memory_order_relaxed);
         watch_spec_fini(spec);
         reply_unavailable(k, "etcdserver: too many watches");
         return;

@@ -35,6 +35,21 @@ static size_t connections_that_fit(const struct http_server *s)
     return memory_share(s->conf.memory, SHARE_CONNECTIONS) / s->connection_bytes;
 }
 
+static size_t watches_that_fit(const struct http_server *s)
+{
+    return connections_that_fit(s) / 4 * 3;
+}
+
+size_t http_server_connections_limit(const struct http_server *s)
+{
+    return num_min(s->conf.connections_max, connections_that_fit(s));
+}
+
+size_t http_server_watches_limit(const struct http_server *s)
+{
+    return num_min(num_min(s->conf.watchers_max, s->conf.connections_max), watches_that_fit(s));
+}
+
 bool http_server_is_full(const struct http_server *s, unsigned connections)
 {
     size_t fit = connections_that_fit(s);
@@ -46,7 +61,7 @@ bool http_server_is_full(const struct http_server *s, unsigned connections)
 
 bool http_server_fits_watch(const struct http_server *s, unsigned watches)
 {
-    if (watches < connections_that_fit(s) / 4 * 3 &&
+    if (watches < watches_that_fit(s) &&
         (watches < WRITERS_WITHOUT_MEMORY || !memory_is_exhausted(s->conf.memory)))
         return true;
     log_seldom(LOG_WARN, "http.crowded", LOG_S("effect", "new watches are refused"),

@@ -124,12 +124,15 @@ static void add_connections(struct buf *b, struct http_server *server)
     http_server_stats(server, &s);
     metric_gauge(b, "copse_http_connections", "Client connections that are open.", s.connections);
     metric_gauge(b, "copse_http_connections_limit", "How many there may be.",
-                 server->conf.connections_max);
+                 http_server_connections_limit(server));
     metric_counter(b, "copse_http_connections_refused_total",
                    "Client connections refused because there were too many.", s.refused);
     metric_gauge(b, "copse_http_watches", "Watches that have a client.", s.watches);
     metric_gauge(b, "copse_http_watches_limit", "How many there may be.",
-                 server->conf.watchers_max);
+                 http_server_watches_limit(server));
+    metric_counter(b, "copse_http_watches_refused_total",
+                   "Watches refused because of --max-watchers, or for lack of memory.",
+                   atomic_load_explicit(&server->refused_watches, memory_order_relaxed));
     metric_counter(b, "copse_http_watches_overflowed_total",
                    "How often events for a watch were dropped because its client was too slow.",
                    s.overflows);

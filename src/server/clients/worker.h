@@ -97,7 +97,7 @@ struct http_server {
     atomic_uint watches;         /* watches that have a client */
     atomic_size_t stalled_bytes; /* kept for watchers that do not read */
     atomic_size_t bodies;        /* of requests and replies, see LIMIT_BODIES_BYTES */
-    atomic_uint_fast64_t overflows;
+    atomic_uint_fast64_t overflows, refused_watches;
     atomic_uint_fast64_t resets[RESET_REASONS];
     struct shared_pins shared_pins;
 
@@ -113,6 +113,9 @@ static inline struct worker *worker_of(struct httpd_worker *loop)
 
 /* http_server.c */
 
+/* How many there may be now, by the flags and by the memory that the data leaves free. */
+size_t http_server_connections_limit(const struct http_server *s);
+size_t http_server_watches_limit(const struct http_server *s);
 /* Is there no memory for another connection beside these? */
 bool http_server_is_full(const struct http_server *s, unsigned connections);
 /* Is there memory for another watch beside these? */

@@ -68,6 +68,8 @@ static void send_metrics(struct exchange *x, struct proxy *p)
     metric_gauge(&b, "copse_proxy_endpoints", "Client URLs of members that are known.",
                  member_list_endpoints(p->members)->n);
     metric_gauge(&b, "copse_http_connections", "Open connections of clients.", s.connections);
+    metric_gauge(&b, "copse_http_connections_limit", "How many there may be.",
+                 p->conf.connections_max);
     p->conf.metrics(p->conf.metrics_ctx, &b);
     respond(x, 200, "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n",
             httpd_bytes_of(&b));

@@ -122,7 +122,7 @@ static int prepare(struct proxy *p, struct err *e)
                                .listen_kept = conf->listen_kept,
                                .n_listen = conf->n_listen,
                                .tls = conf->tls,
-                               .connections_max = clients_max(conf),
+                               .connections_max = conf->connections_max,
                                .descriptors_kept = DESCRIPTORS_NOT_CLIENTS,
                                .idle_timeout_s = conf->idle_timeout_s,
                                .answers_last = true,
@@ -153,6 +153,7 @@ int proxy_start(struct proxy **out, const struct proxy_conf *conf, struct err *e
 
     p->begin.kind = 1;
     p->conf = *conf;
+    p->conf.connections_max = clients_max(conf);
     sem_init(&p->asked, 0, 0);
     addresses_take(&p->own, conf->listen_fds, conf->n_listen);
     addresses_take(&p->metrics, conf->metrics_fds, conf->n_metrics);

@@ -104,8 +104,23 @@ def test_watches_are_counted():
         w.close()
 
 
+def test_refused_watches_are_counted():
+    with Member("--max-watchers", "1") as s, open_watch(s, "/w"):
+        wait_for(lambda: s.watchers() == 1, "the first watch")
+        assert s.ask("GET", "/v2/keys/w?wait=true").status == 503
+        m = scrape(s)
+        assert m["copse_http_watches_limit", None] == m["copse_http_watches_refused_total", None] == 1
+
+
+def test_limits_follow_the_memory():
+    with Member("--max-memory", "64M") as s:
+        m = scrape(s)
+        assert 0 < m["copse_http_watches_limit", None] < m["copse_http_connections_limit", None] < 4000, m
+
+
 def test_well():
     with Member() as s:
+        assert scrape(s)["copse_healthy", None] == 1
         assert s.ask("GET", "/livez") == (200, b"ok\n")
         assert s.ask("GET", "/readyz") == (200, b"ok\n")
         assert s.ask("GET", "/readyz?verbose") == (

@@ -107,6 +107,19 @@ def test_a_directory_without_machines_raises_an_alert():
                    ("CopseNoMachines", 9, 0), ("CopseNoMachines", 10, 1), ('CopseNoMachines reports="/stauts"', 10, 1))
 
 
+def test_a_failing_member_raises_one_alert():
+    """The disk of a hangs, b has no leader, the disk of c is full, and d restarts."""
+    check_timeline({'copse_healthy{instance="a"}': "0x9", 'copse_healthy{instance="b"}': "0x9", 'copse_healthy{instance="c"}': "0x9",
+                    'copse_healthy{instance="d"}': "1x4 0 1x4", 'etcd_server_has_leader{instance="a"}': "1x9",
+                    'etcd_server_has_leader{instance="b"}': "0x9", 'copse_disk_full{instance="c"}': "1x9"},
+                   ("CopseUnhealthy", 5, 1), ('CopseUnhealthy instance="a"', 5, 1))
+
+
+def test_refused_watches_raise_an_alert():
+    check_timeline({"copse_http_watches_refused_total": "0x4 3x15"},
+                   ("CopseWatchesRefused", 4, 0), ("CopseWatchesRefused", 5, 1), ("CopseWatchesRefused", 15, 0))
+
+
 def test_the_name_of_the_job_does_not_matter():
     check_timeline({'up{job="copse"}': "0x20", 'up{job="etcd"}': "0x20", 'up{job="node"}': "0x20", 'up{job="store"}': "1x4 0x15",
                     'copse_build_info{job="store"}': "1x4 stale"},
