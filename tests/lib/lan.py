@@ -80,7 +80,7 @@ def script_of(unit):
     """Takes the name of the instance, and a file for its process id."""
     shell = {"Environment": "export %s", "EnvironmentFile": "test ! -e %s || . %s", "ExecStartPre": 'eval "%s"',
              "ExecStart": 'eval "exec %s"', "StateDirectory": "mkdir -p /var/lib/%s"}
-    settings = [s for s in re.findall(r"^(\w+)=[-+]?(.*)", unit, re.M) if s[0] in shell]
+    settings = [s for s in re.findall(r"^(\w+)=[-+]?(.*)", unit.replace("\\\n", " "), re.M) if s[0] in shell]
     text = 'echo $$ >"$2"; set -a\n'
     for name, value in sorted(settings, key=lambda s: s[0].startswith("Exec")):
         for old, new in ("@bindir@/", ""), ("%i", "$1"), ("$$", "\\$"), ('"', '\\"'):

@@ -286,6 +286,13 @@ def test_the_unit_sets_only_defaults():
     assert re.findall(r"^Environment=(.*)", unit, re.M) == ["COPSE_DEFAULT_DATA_DIR=/var/lib/copse"]
 
 
+def test_the_unit_lets_the_c_library_fall_back_from_clone3():
+    """The filter of an old systemd does not know that call. After any error but ENOSYS, no thread can be started."""
+    units = [path.read_text(encoding="utf-8") for path in pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd").glob("*.service.in")]
+    errors = [re.findall(r"^SystemCallErrorNumber=(.*)", unit, re.M) for unit in units if "\nSystemCallFilter=" in unit]
+    assert errors and all(found == ["ENOSYS"] for found in errors), errors
+
+
 # ---- the health check ----
 
 def test_the_noted_url_can_be_called():
