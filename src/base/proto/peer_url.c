@@ -270,6 +270,16 @@ bool peer_url_same(struct span a, struct span b)
            span_eq(span_from(a, colon), span_from(b, colon));
 }
 
+bool peer_url_is_loopback(const char *url)
+{
+    const char *at = strstr(url, "://");
+    const char *host = at != NULL ? at + 3 : url;
+
+    return strncmp(host, "127.", 4) == 0 || strncmp(host, "[::1]", 5) == 0 ||
+           (strncmp(host, "localhost", 9) == 0 &&
+            (host[9] == ':' || host[9] == '/' || host[9] == '\0'));
+}
+
 void peer_url_fold(char *url, size_t n)
 {
     for (size_t i = 0; i < n && url[i] != ':'; i++)

@@ -318,6 +318,15 @@ static void warn_of_list(const struct member_list *list)
                 list->n, list->n - 1);
 }
 
+static void print_outgrowing(const struct init *in)
+{
+    struct buf step = {0};
+
+    settings_step_outgrow(&step, &in->list, in->folder.path);
+    fputs(buf_cstr(&step), stderr);
+    buf_fini(&step);
+}
+
 static enum exit_status init_run(struct session *s, const struct opts *o)
 {
     int64_t days = opts_int(o, "days");
@@ -341,6 +350,8 @@ static enum exit_status init_run(struct session *s, const struct opts *o)
         rc = folder_write(&in->folder, &e);
     if (rc == 0 && in->list.n > in->known)
         warn_of_list(&in->list);
+    if (rc == 0 && in->known == 1 && in->list.n > 1 && !session_is_etcdctl(s))
+        print_outgrowing(in);
     if (rc == 0)
         print_out(&in->steps);
     folder_close(&in->folder);

@@ -175,6 +175,23 @@ void settings_steps_found(struct buf *out, const struct member_list *list, const
     buf_lit(out, " safe: it has the authority's key and root's password.\n");
 }
 
+void settings_step_outgrow(struct buf *out, const struct member_list *list, const char *dir)
+{
+    static const char edit[] = "sed -i '/^initial-cluster-state:/s/new/existing/' ";
+    const struct planned_member *m = &list->members[0];
+
+    buf_printf(out,
+               "First tell %s that it is no longer alone. Otherwise it would found a second, empty "
+               "cluster\nif it lost its data. To wipe all members and begin again, set the state "
+               "back to new.\n\n  %s",
+               m->name, edit);
+    add_path(out, dir, m->name, "copse.yaml\n");
+    if (is_service(list, m))
+        buf_printf(out, "  ssh %s \"%s/etc/copse/copse.yaml && systemctl restart copse\"\n",
+                   m->host, edit);
+    buf_char(out, '\n');
+}
+
 void settings_steps_join(struct buf *out, const struct member_list *list, size_t first,
                          const char *dir)
 {

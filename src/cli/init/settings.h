@@ -21,3 +21,5 @@ void settings_steps_found(struct buf *out, const struct member_list *list, const
 void settings_steps_join(struct buf *out, const struct member_list *list, size_t first,
                          const char *dir);
 void settings_steps_renew(struct buf *out, const struct member_list *list, const char *dir);
+/* The step that comes before settings_steps_join if the first member has been the only one. */
+void settings_step_outgrow(struct buf *out, const struct member_list *list, const char *dir);

@@ -113,6 +113,63 @@ static void print_addition(const json_t *members, const char *id, const char *na
     buf_fini(&line);
 }
 
+/* Returns the member's first peer URL that other machines can reach, or else its first one. */
+static const char *best_peer_url(const json_t *member)
+{
+    json_t *urls = json_object_get(member, "peerURLs"), *url;
+    size_t i;
+
+    json_array_foreach(urls, i, url)
+    {
+        if (!peer_url_is_loopback(json_text(url)))
+            return json_text(url);
+    }
+    return json_text(json_array_get(urls, 0));
+}
+
+/* A server with default settings has a loopback peer URL, and a new member has one too if it gets
+ * only the printed variables. */
+static void warn_of_loopback(const json_t *members)
+{
+    const char *local = NULL, *remote = NULL;
+    json_t *m;
+    size_t i;
+
+    json_array_foreach(members, i, m)
+    {
+        const char *url = best_peer_url(m);
+
+        if (peer_url_is_loopback(url))
+            local = url;
+        else
+            remote = url;
+    }
+    if (local != NULL && remote != NULL)
+        fprintf(stderr,
+                "Warning: a member at %s cannot reach the loopback address %s from another host. "
+                "Give each member its own address in --listen-peer-urls, "
+                "--initial-advertise-peer-urls, --listen-client-urls and --advertise-client-urls. "
+                "Then run `copse member update ID URL`, and correct ETCD_INITIAL_CLUSTER.\n",
+                remote, local);
+}
+
+/* Adds what the printed variables leave out. ID is that of the new member. */
+static void advise_on_addition(const json_t *members, const char *id)
+{
+    const json_t *first = json_array_get(members, 0);
+
+    if (strcmp(member_text(first, "id"), id) == 0)
+        first = json_array_get(members, 1);
+    fflush(stdout);
+    warn_of_loopback(members);
+    if (json_array_size(members) == 2)
+        fprintf(stderr,
+                "Note: %s is no longer alone. Make sure that its settings have "
+                "initial-cluster-state: existing, or COPSE_INITIAL_CLUSTER_STATE=existing. "
+                "Otherwise it would found a second, empty cluster if it lost its data.\n",
+                member_text(first, "name"));
+}
+
 enum exit_status member_add_run(struct session *s, const struct opts *o)
 {
     json_t *added = NULL, *all = NULL;
@@ -138,6 +195,8 @@ enum exit_status member_add_run(struct session *s, const struct opts *o)
         print_addition(all, id, o->args[0]);
     else
         status = session_fail_bare(&f);
+    if (rc == 0 && !session_is_etcdctl(s))
+        advise_on_addition(all, id);
     json_decref(added);
     json_decref(all);
     buf_fini(&urls);

@@ -1,21 +1,10 @@
 #include "client/httpc/http_proxy.h"
 
+#include "base/proto/peer_url.h"
 #include "base/span.h"
 
 #include <curl/curl.h>
 #include <stdlib.h>
-
-/* Whether the URL's host is this machine: proxies are not asked then, whatever the environment
- * says. */
-static bool is_loopback(const char *url)
-{
-    const char *at = strstr(url, "://");
-    const char *host = at != NULL ? at + 3 : url;
-
-    return strncmp(host, "127.", 4) == 0 || strncmp(host, "[::1]", 5) == 0 ||
-           (strncmp(host, "localhost", 9) == 0 &&
-            (host[9] == ':' || host[9] == '/' || host[9] == '\0'));
-}
 
 static const char *variable(const char *name, const char *other)
 {
@@ -68,7 +57,8 @@ static bool is_excepted(const char *url)
  * that this is a CGI program for. */
 const char *http_proxy_for(const char *url)
 {
-    if (is_loopback(url) || is_excepted(url))
+    /* This machine is never reached through a proxy, whatever the environment says. */
+    if (peer_url_is_loopback(url) || is_excepted(url))
         return "";
     if (strncasecmp(url, "https:", 6) == 0)
         return variable("HTTPS_PROXY", "https_proxy");

@@ -139,8 +139,7 @@ int remote_members_may_join(const struct remote_members *r, struct span from,
     if (r->n != f->n)
         return err_set(e, ERR_FOREIGN,
                        "member count is unequal: --initial-cluster names %u, the cluster has %u; "
-                       "name just its members, as copse member list shows them. After copse init, "
-                       "that setting is in copse.yaml",
+                       "name just its members, as copse member list shows them",
                        f->n, r->n);
     return 0;
 }

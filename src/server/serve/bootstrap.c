@@ -17,6 +17,7 @@
 
 #define JOIN_PATIENCE_MS 20000 /* for the members that know a new one */
 #define JOIN_RETRY_MS    500
+#define TO_BEGIN_AGAIN   "if you wiped all members to begin again, set initial-cluster-state to new"
 
 /* What the log says. */
 struct found {
@@ -100,7 +101,13 @@ static int take_flags(struct bootstrap *b, const struct options *o, const struct
         rv = initial_cluster_self(&b->initial, text, span_of(o->name), o->advertise_peer.text,
                                   o->advertise_peer.n, self, e);
     buf_fini(&alone);
-    return rv;
+    return rv == 0 ? 0 : OPTIONS_BLAME(o, initial_cluster, e);
+}
+
+bool bootstrap_would_found_alone(const struct bootstrap *b, const struct options *o)
+{
+    return b->initial.n == 1 && strcmp(o->initial_cluster_state, "new") == 0 &&
+           o->discovery[0] == '\0' && o->discovery_srv[0] == '\0';
 }
 
 /* ---- the others ---- */
@@ -161,15 +168,16 @@ static int ask_until(struct bootstrap *b, const struct founder *self, struct joi
             return err_set(e, ERR_USAGE,
                            "--initial-cluster-state=existing: --initial-cluster names no other "
                            "member to ask; on one of them: copse member add NAME URL, and start "
-                           "with what that prints");
+                           "with what that prints; " TO_BEGIN_AGAIN);
         if (clock_mono_ns(&clock_system) >= end_ns)
             return err_set(e, ERR_NET,
                            "cannot fetch cluster info from peer urls: %s; start those members "
-                           "first, or mend --initial-cluster",
+                           "first, or mend --initial-cluster; " TO_BEGIN_AGAIN,
                            answers[0].err.text);
         if (!said)
             log_warn("bootstrap.waiting", LOG_S("reason", "no member of the cluster answers"),
-                     LOG_S("error", answers[0].err.text));
+                     LOG_S("error", answers[0].err.text),
+                     LOG_S("do", "start the other members, or check the network; " TO_BEGIN_AGAIN));
         said = true;
         clock_sleep_ms(JOIN_RETRY_MS);
     }
@@ -227,6 +235,19 @@ static int join(struct bootstrap *b, const struct founder *self, uint64_t log_of
     return 0;
 }
 
+/* For a member whose log has no entry. An error names where --initial-cluster comes from, because a
+ * variable that was left from an earlier repair wins over the settings file. */
+static int found_or_join(struct bootstrap *b, const struct options *o, const struct founder *self,
+                         uint64_t log_of, struct err *e)
+{
+    int rv = strcmp(o->initial_cluster_state, "new") == 0 ? found(b, self, e)
+                                                          : join(b, self, log_of, e);
+    if (rv == 0)
+        return 0;
+    OPTIONS_BLAME(o, initial_cluster, e);
+    return OPTIONS_BLAME(o, initial_cluster_state, e);
+}
+
 static bool lists(const struct remote_members *r, uint64_t id)
 {
     for (unsigned i = 0; i < r->n; i++)
@@ -264,7 +285,7 @@ static int ask_neighbours(struct bootstrap *b, const struct found *f, const stru
     answers_free(answers);
     if (rv == 0 && b->remote.n > 0)
         join_those_of_roster(b);
-    return rv;
+    return rv == 0 ? 0 : OPTIONS_BLAME(o, initial_cluster, e);
 }
 
 /* The directory wins over the flags, which may be out of date by now; they count when nothing has
@@ -283,8 +304,7 @@ static int go_on(struct bootstrap *b, const struct found *f, const struct option
                    : err_set(e, ERR_USAGE, "%s: nothing is in %s yet", ignored.text, o->data_dir);
     if (f->filled)
         return ask_neighbours(b, f, o, self, e);
-    int rv = strcmp(o->initial_cluster_state, "new") == 0 ? found(b, self, e)
-                                                          : join(b, self, f->member_id, e);
+    int rv = found_or_join(b, o, self, f->member_id, e);
     if (rv == 0 && (b->cluster_id != f->cluster_id || b->member_id != f->member_id))
         rv = err_set(e, ERR_FOREIGN,
                      "%s was made for member %" PRIx64 " of cluster %" PRIx64 ", and nothing is in "
@@ -298,10 +318,11 @@ static int check_force(const struct options *o, const struct found *f, struct er
 {
     if (!o->force_new_cluster || f->known)
         return 0;
-    return err_set(e, ERR_USAGE,
-                   "--force-new-cluster goes on with the data of a member, and there is none "
-                   "in %s: give its --data-dir, or leave the flag out",
-                   o->data_dir);
+    err_set(e, ERR_USAGE,
+            "--force-new-cluster goes on with the data of a member, and there is none in %s: give "
+            "its --data-dir, or leave the flag out",
+            o->data_dir);
+    return OPTIONS_BLAME(o, force_new_cluster, e);
 }
 
 /* A member that has run with such a URL keeps running. */
@@ -351,9 +372,7 @@ int bootstrap_begin(struct bootstrap *b, const struct options *o, struct err *e)
         rv = take_flags(b, o, &self, e);
     if (rv == 0) /* whoever has removed the log may have left this file */
         rv = founding_id_remove(o->data_dir, e);
-    if (rv != 0)
-        return rv;
-    return strcmp(o->initial_cluster_state, "new") == 0 ? found(b, self, e) : join(b, self, 0, e);
+    return rv == 0 ? found_or_join(b, o, self, 0, e) : rv;
 }
 
 void bootstrap_end(struct bootstrap *b)

@@ -30,5 +30,7 @@ int bootstrap_check(const struct options *o, struct err *e) CP_MUST_CHECK;
 int bootstrap_is_member(const char *data_dir, bool *is, struct err *e) CP_MUST_CHECK;
 /* This member as the only one: NAME=URL,... */
 void bootstrap_alone(const struct options *o, struct buf *out);
+/* Whether a start without data would found a cluster of one. Call it after bootstrap_begin. */
+bool bootstrap_would_found_alone(const struct bootstrap *b, const struct options *o);
 /* After engine_stop. */
 void bootstrap_end(struct bootstrap *b);

@@ -65,6 +65,7 @@ struct server {
     struct proxy *proxy; /* not NULL: this is no member, and there is no engine */
     uint64_t turns;      /* of the engine, when the watchdog was last told */
     bool has_moved;      /* member.moved was logged */
+    bool has_outgrown;   /* member.would_found was logged */
 };
 
 /* Each connection is a descriptor. */
@@ -94,6 +95,25 @@ static void warn_of_old_data(const struct server *s)
                                  "run, so --initial-cluster is ignored"),
                  LOG_S("do", "to join the members that it names, stop this server, move the "
                              "folder member out of that directory, and start again"));
+}
+
+/* The first member of a cluster that has grown still has the settings of a single server. Nothing
+ * in them names another member, so after the loss of its data it would have nobody to ask. */
+static void warn_of_outgrown_settings(struct server *s)
+{
+    struct engine_figures f;
+
+    if (s->engine == NULL || s->has_outgrown ||
+        !bootstrap_would_found_alone(&s->bootstrap, &s->options))
+        return;
+    engine_figures(s->engine, &f);
+    s->has_outgrown = f.now[FIGURE_VOTERS] + f.now[FIGURE_STANDBYS] > 1;
+    if (s->has_outgrown)
+        log_warn("member.would_found",
+                 LOG_S("reason", "the cluster has other members, but this one was started with the "
+                                 "settings of a single server. If it lost its data, it would found "
+                                 "a second, empty cluster"),
+                 LOG_S("do", "set initial-cluster-state to existing in its settings"));
 }
 
 static void warn_of_new_address(struct server *s)
@@ -310,6 +330,7 @@ static int server_start(struct server *s, struct err *e)
         goto stop_http;
     (void)resources_measure(&s->resources, s->engine, &s->dir, &s->secure);
     warn_of_old_data(s);
+    warn_of_outgrown_settings(s);
     discover_end(o);
     early_end(&s->early); /* whoever is let in from here on is not cut off */
     url_file_write(&s->url_file, &s->listeners.clients);
@@ -446,6 +467,7 @@ static int next_end(struct server *s, const sigset_t *set)
         looked_ns = clock_mono_ns(&s->clock);
         tell_manager(s);
         warn_of_new_address(s);
+        warn_of_outgrown_settings(s);
         secure_refresh(&s->secure, sig == SIGHUP);
         logs_rotate(&s->logs);
         if (sig != SIGHUP)

@@ -2,11 +2,13 @@
 # suites: slow
 """A server that is set up wrongly says so, and names the remedy."""
 import os
+import pathlib
+import re
 import subprocess
 import sys
 
-from lib.harness import Skipped, needs, run
-from lib.member import Member, Proxy, free_url
+from lib.harness import PATIENCE_S, Skipped, needs, run
+from lib.member import Member, Proxy, environment, free_url
 from lib.ports import refusing_port
 
 NO_LOCKS = "int flock(int fd, int how) { errno = ENOLCK; return -1; }"
@@ -49,6 +51,43 @@ def test_a_former_proxy_says_that_it_is_no_member():
         os.rename(new.data + "/proxy", m.dir + "/former-proxy")
         with new.launch(*settings):
             assert new.own_id() != m.own_id()
+
+
+def test_a_member_that_is_no_longer_alone_is_told_not_to_found():
+    with Member() as m:
+        new = Member(top=m.dir, name="new")
+        added = m.ctl("member", "add", new.name, new.peer)
+        assert "Note: default is no longer alone" in added.stderr and "Warning" not in added.stderr and "alone" not in added.stdout, added
+        with new.launch("default=%s,new=%s" % (m.peer, new.peer), "--initial-cluster-state", "existing"):
+            m.logs("member.would_found")
+            for state, warnings in ("existing", 1), ("new", 2):
+                assert m.stop() == 0
+                assert m.start("--initial-cluster-state", state).log().count("member.would_found") == warnings
+            assert "member.would_found" not in new.log()
+            assert m.ctl("member", "add", "third", free_url(), status=None).stderr.count("alone") == 0
+
+
+def test_members_that_were_all_wiped_are_told_how_to_begin_again():
+    with Member() as m:
+        wiped = Member("--initial-cluster-state", "existing", top=m.dir, name="wiped")
+        assert wiped.launch().ended() == 2 and "set initial-cluster-state to new" in wiped.log()
+        wiped.launch("wiped=%s,gone=http://127.0.0.1:%d" % (wiped.peer, refusing_port())).logs("bootstrap.waiting")
+        wiped.kill()
+        assert re.search("bootstrap.waiting .* do=.*set initial-cluster-state to new", wiped.log()), wiped.log()
+
+
+def test_a_variable_from_an_earlier_repair_is_named():
+    with Member() as m:
+        new = Member(top=m.dir, name="new")
+        m.ctl("member", "add", new.name, new.peer)
+        pathlib.Path(m.dir, "copse.yaml").write_text("initial-cluster: default=%s,new=%s\n" % (m.peer, new.peer), encoding="ascii")
+        words = [m.program, "serve", "--config-file", "copse.yaml", "--name", "new", "--initial-advertise-peer-urls", new.peer]
+        for stale, reason in (("default=%s,new=%s,old=http://127.0.0.1:%d" % (m.peer, new.peer, refusing_port()), "member count is unequal"),
+                              ("default=" + m.peer, "couldn't find local name")):
+            done = subprocess.run(words, cwd=m.dir, env=environment(ETCD_INITIAL_CLUSTER=stale, ETCD_INITIAL_CLUSTER_STATE="existing"),
+                                  capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+            error = done.stderr.splitlines()[-1]
+            assert reason in error and "(--initial-cluster comes from ETCD_INITIAL_CLUSTER)" in error and "copse.yaml" not in error, done
 
 
 def test_a_name_with_only_a_loopback_address_is_warned_of():

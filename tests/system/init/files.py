@@ -179,6 +179,16 @@ def test_addition_names_the_new_endpoints(top):
     assert said == "https://h:2379,https://i:4379 root kept\n" and env.stat().st_mode & 0o777 == 0o600
 
 
+def test_a_single_member_is_told_that_it_gets_company(top):
+    assert "alone" not in init(top, "p", "a=h").stderr
+    done = init(top, "p", "b=i", "c=j")
+    here, there = re.findall(r"^  (.*)", done.stderr, re.M)
+    subprocess.run(here, shell=True, cwd=top, check=True)
+    assert "\ninitial-cluster-state: existing\n" in contents(top)["p/a/copse.yaml"] and "sed" not in done.stdout.split()
+    assert there == 'ssh h "%s && systemctl restart copse"' % here.replace("p/a/", "/etc/copse/")
+    assert "alone" not in init(top, "p", "d=k").stderr + init(top, "p", "--renew").stderr
+
+
 def test_later_lines_of_env_see_the_endpoints(top):
     init(top, "p", "a=h")
     env = pathlib.Path(top, "p/admin/env")

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow
-"""The example of doc/operate.md, as it is typed, on three machines."""
+"""Members that the unit starts on machines of their own: the example of doc/operate.md as it is typed, and two mistakes."""
 import contextlib
 import os
 import pathlib
@@ -11,6 +11,7 @@ import sys
 from guest import Guest
 from lib.harness import Skipped, run, wait_for
 from lib.lan import Impossible, Lan
+from lib.member import PATIENT
 
 HOSTS = {"10.0.0.1": "10.0.0.1", "10.0.0.2": "10.0.0.2", "db3.example.com": "10.0.0.3"}
 
@@ -30,8 +31,42 @@ def test_the_example_works_as_typed(lan):
             guest.has_tried()
         wait_for(lambda: lan.sh(status).stdout.startswith("3 of 3 members up"), "not all are up", pause_s=0.2)
         wait_for(lambda: lan.sh(". prod/admin/env && copse set /a 1 && copse ls").stdout == "1\n/a\n", "root cannot write", pause_s=0.2)
-    for host, machine in lan.machines.items():
-        assert lan.sh("ssh %s systemctl stop copse" % host).returncode == 0, machine.log("copse")
+    for host in HOSTS:
+        assert lan.sh("ssh %s systemctl stop copse" % host).returncode == 0, lan.machines[host].log("copse")
+
+
+def test_the_unit_warns_of_settings_that_it_does_not_read(lan):
+    def restart_warns():
+        lan.must("ssh 10.0.0.4 'systemctl stop copse && rm -f /var/lib/units/copse.log && systemctl start copse'")
+        wait_for(lambda: "server.serving" in machine.log("copse"), "the server does not start")
+        return "/etc/copse/copse.yaml is not read" in machine.log("copse")
+
+    machine = lan.machines["10.0.0.4"]
+    assert not restart_warns()
+    lan.must("ssh 10.0.0.4 'mkdir -p /etc/copse /etc/default && echo name: from-file >/etc/copse/copse.yaml'")
+    assert restart_warns() and "from-file" not in machine.log("copse")
+    remedy = re.search(r"add (\S+) to (\S+),", machine.log("copse"))
+    lan.must("ssh 10.0.0.4 'echo %s >>%s'" % remedy.groups())
+    assert not restart_warns() and "name=from-file" in machine.log("copse")
+
+
+def test_a_server_with_default_settings_is_told_how_to_grow(lan):
+    def start(host, *settings):
+        flags = ("LISTEN_PEER_URLS", 2380), ("INITIAL_ADVERTISE_PEER_URLS", 2380), ("LISTEN_CLIENT_URLS", 2379), ("ADVERTISE_CLIENT_URLS", 2379)
+        lines = ["COPSE_%s=http://%s:%d" % (flag, host, port) for flag, port in flags] + list(settings)
+        lan.write(host + "/etc/default/copse", "\n".join(lines) + "\n")
+        lan.must("ssh %s systemctl restart copse" % host)
+
+    lan.must("ssh 10.0.0.5 systemctl start copse")
+    wait_for(lambda: lan.sh("ssh 10.0.0.5 copse set /a 1").returncode == 0, "the server does not start", pause_s=0.2)
+    added = lan.sh("ssh 10.0.0.5 copse %s member add m2 http://10.0.0.6:2380" % " ".join(PATIENT))
+    assert added.returncode == 0 and "http://10.0.0.6:2380 cannot reach the loopback address http://localhost:2380" in added.stderr, added
+    start("10.0.0.5")
+    client = "copse --endpoints http://10.0.0.5:2379 "
+    wait_for(lambda: lan.sh(client + "member update default http://10.0.0.5:2380").returncode == 0, "no update", pause_s=0.2)
+    start("10.0.0.6", *added.stdout.replace("localhost", "10.0.0.5").splitlines()[2:])
+    wait_for(lambda: lan.sh(client + "status").stdout.startswith("2 of 2 members up"), "m2 does not join", pause_s=0.2)
+    assert "loopback" not in lan.sh(client + "member add m3 http://10.0.0.7:2380").stderr
 
 
 def main():
@@ -40,8 +75,10 @@ def main():
             lan.connect()
             for host, address in HOSTS.items():
                 lan.add(host, address)
+            for host in "10.0.0.4", "10.0.0.5", "10.0.0.6":
+                lan.add(host)
         except Impossible as why:
-            raise Skipped("cannot make three machines: %s" % why)
+            raise Skipped("cannot make the machines: %s" % why)
         return run(args=[lan])
 
 
