@@ -191,6 +191,30 @@ static void write_txn(void)
     txn_fini(&t);
 }
 
+/* Gives a directory a ttl or removes it, or replaces the directory with one that has a single key.
+ */
+static void write_directory(void)
+{
+    const struct copy *c = &m.copy[m.n - 1];
+    const struct key key = c->node[draw(c->n)].path;
+    struct span dir = path_is_root(key_span(&key)) ? SPAN("/") : path_parent(key_span(&key));
+    struct txn t = {0};
+    uint32_t ttl = draw(3) > 0 ? OP_HAS_TTL : 0u;
+    unsigned at;
+    txn_list_add(&t.then)->op =
+        draw(4) == 0 ? (struct store_op){.verb = OP_DELETE, .flags = OP_RECURSIVE, .path = dir}
+                     : (struct store_op){.verb = OP_PUT,
+                                         .exist = OP_EXIST_YES,
+                                         .flags = OP_DIR | ttl,
+                                         .ttl_s = 40,
+                                         .path = dir};
+    if (t.then.op[0].op.verb == OP_DELETE)
+        txn_list_add(&t.then)->op = (struct store_op){.verb = OP_PUT, .path = key_span(&key)};
+    if (!path_is_root(dir) && txn_keys_apart(&t.then, &at))
+        commit_txn(&t);
+    txn_fini(&t);
+}
+
 static void take_lease(void)
 {
     struct key key = draw_key(3);
@@ -343,6 +367,20 @@ static bool is_below_restored(const struct copy *then, const struct copy *before
     return false;
 }
 
+/* Whether N was written into a directory with a ttl, and has been temporary from then until LAST.
+ */
+static bool belongs_to_service(const struct copied *n, const struct copy *last)
+{
+    struct span path = key_span(&n->path);
+    const struct copy *c = last;
+    if (n->dir || m.refreshes)
+        return false;
+    for (; c->index >= n->modified; c--)
+        if (!is_temporary(c, path_parent(path), path))
+            return false;
+    return is_temporary(c, path_parent(path), path);
+}
+
 /* The last entry has rolled KEY back to THEN. */
 static void compare_rollback(struct span key, const struct copy *then)
 {
@@ -354,6 +392,8 @@ static void compare_rollback(struct span key, const struct copy *then)
             bool stayed = is_same(find(after, path), find(before, path));
             if (path_below(key, path))
                 continue;
+            REQUIRE(stayed || all[k] != before || all[k]->node[i].temporary ||
+                    !belongs_to_service(&all[k]->node[i], before));
             if (path_within(path, key) && was_made_temporary(then, before, path, key))
                 REQUIRE(stayed || is_same(find(after, path), find(then, path)));
             else if (is_below_restored(then, before, path, key))
@@ -377,6 +417,35 @@ static bool had_temporary_parent(const struct past_rule *rule, const struct copy
     return false;
 }
 
+static const struct copied *find_permanent(const struct copy *c, struct span path, struct span key)
+{
+    return is_temporary(c, path, key) ? NULL : find(c, path);
+}
+
+/* Whether DIR came into being only because a temporary key was put below it. */
+static bool was_made_for_temporary(const struct copied *dir)
+{
+    const struct copy *made = copy_at(dir->created - 1) + 1;
+    struct span path = key_span(&dir->path);
+    return dir->dir && (holds_temporary(made, path) || is_temporary(made, path, path));
+}
+
+/* A plain rollback has chosen the entry that led to UNDONE. So the later entries, taken together,
+ * have changed nothing that is permanent. */
+static void check_nothing_is_passed_over(struct span key, const struct copy *undone)
+{
+    const struct copy *both[] = {undone, &m.copy[m.n - 1]};
+    for (size_t k = 0; k < CP_COUNT(both); k++) {
+        for (const struct copied *n = both[k]->node; n < both[k]->node + both[k]->n; n++) {
+            struct span path = key_span(&n->path);
+            const struct copied *then = find_permanent(both[0], path, key);
+            const struct copied *now = find_permanent(both[1], path, key);
+            REQUIRE(!path_within(path, key) || is_same(then, now) ||
+                    (then == NULL && was_made_for_temporary(now)));
+        }
+    }
+}
+
 static void choose_newest(const struct version *v, struct span key, uint64_t *index)
 {
     struct rollback_change r = {.tree_bytes_max = SIZE_MAX};
@@ -384,6 +453,8 @@ static void choose_newest(const struct version *v, struct span key, uint64_t *in
     if (rollback_change_newest(&r, v, key, &cause) == V2_OK) {
         REQUIRE(r.plan.txn.then.n > 0);
         *index = r.before;
+        if (!had_temporary_parent(past_rule_of(version_past(v), key), copy_at(r.before)))
+            check_nothing_is_passed_over(key, copy_at(r.before) + 1);
     }
     rollback_fini(&r.plan);
     buf_fini(&cause);
@@ -414,6 +485,15 @@ static void roll_back(void)
         rollback_fini(&r);
     }
     store_pin_release(m.leader->state.store, pin);
+}
+
+/* Only plans, so that every state is tried. */
+static void try_newest(void)
+{
+    struct key key = draw_key(draw(4));
+    uint64_t index;
+    choose_newest(store_pin(m.leader->state.store, READER), key_span(&key), &index);
+    store_unpin(m.leader->state.store, READER);
 }
 
 /* ---- members ---- */
@@ -455,8 +535,10 @@ static void disturb_follower(void)
 static void step(void)
 {
     uint64_t kind = draw(100);
-    if (kind < 45)
+    if (kind < 37)
         write_key();
+    else if (kind < 45)
+        write_directory();
     else if (kind < 65)
         write_txn();
     else if (kind < 68)
@@ -487,6 +569,7 @@ static void run_seed(uint64_t seed)
     take_copy(false);
     for (unsigned i = 0; i < STEPS; i++) {
         step();
+        try_newest();
         read_past_of(m.leader);
         read_past_of(m.follower);
         read_past(m.slow); /* whatever has been compacted since */

@@ -128,6 +128,28 @@ def test_a_service_in_the_place_of_a_key_stops_the_search(m):
     assert values_of(m, "/n") == {"/n/lock": "me", "/n/dir/k": "up", "/n/other": "good"}
 
 
+def test_what_cannot_be_undone_is_not_passed_over(m):
+    service = "set --ttl 600 KEY/h/w1 up"
+    histories = [  # what was there, the newest change and what followed, the key to roll back
+        ("mkdir KEY/h", "updatedir --ttl 600 KEY/h; set KEY/h/w1 up", ""),
+        ("", "mkdir KEY/h; " + service, ""),
+        ("set KEY/h none", "rm KEY/h; " + service, ""),
+        (service, "rm -r KEY/h", ""),
+        ("set KEY/h/k 1", "updatedir --ttl 600 KEY/h; set KEY/h/k 2; updatedir KEY/h", "/h/k"),
+        ("set KEY/h/k 1", "updatedir --ttl 600 KEY/h; replace", "/h/k"),
+    ]
+    for n, (before, newest, below) in enumerate(histories):
+        key = "/blocked%d" % n
+        keep(m, key)
+        for command in filter(None, [before, "set KEY/port 8080", *newest.split("; ")]):
+            if command == "replace":
+                write(m, {key + "/h": None, key + "/h/k": "2"})
+            else:
+                m.ctl(*command.replace("KEY", key).split())
+        index = m.index()
+        assert "cannot be undone" in m.ctl("rollback", key + below, status=4).stderr and m.index() == index, newest
+
+
 def test_keys_that_changed_before_a_ttl_are_undone_with_it(m):
     keep(m, "/q")
     good = write(m, {"/q/h/old": "1", "/q/h/sub/k": "1", "/q/h/gone": "1"})

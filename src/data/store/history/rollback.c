@@ -19,6 +19,7 @@ struct level {
 
 struct planner {
     struct rollback *out;
+    const struct version *version;
     const struct past_rule *rule;
     uint64_t kept_after;
     struct buf path; /* of the nodes that are compared; empty for the root */
@@ -126,19 +127,27 @@ static const struct page *children_of(const struct node *n)
     return node_is_dir(n) && node_child_count(n) > 0 ? node_body(n)->kids : NULL;
 }
 
+/* Whether the change concerns only a key with a ttl or a lease of its own. The copy of a written
+ * node is tied also by a directory above it, so the present node has to tell. */
+static bool is_temporary_by_itself(const struct planner *p, const struct past_change *c)
+{
+    const struct node *old = past_change_replaced(c);
+    const struct node *now = edit_node_at(version_root(p->version), past_change_path(c));
+    return (old == NULL || node_is_temporary(old)) && (now == NULL || node_is_temporary(now));
+}
+
 /* Whether any key below the current path has changed since the directory there got its ttl.
  * Keys with a ttl or a lease of their own do not count: they do not depend on the directory's. */
 static bool is_in_use(const struct planner *p)
 {
     for (size_t i = p->rule->n_changes; i-- > 0;) {
         const struct past_change *c = p->rule->changes[i];
-        if (!path_within(past_change_path(c), buf_as_span(&p->path)))
+        bool is_below = c->path_len > p->path.len;
+        if (!path_within(past_change_path(c), buf_as_span(&p->path)) ||
+            (is_below && is_temporary_by_itself(p, c)))
             continue;
-        const struct node *old = past_change_replaced(c), *written = past_change_written(c);
-        if (c->path_len > p->path.len && (old == NULL || node_is_temporary(old)) &&
-            (written == NULL || node_is_temporary(written)))
-            continue;
-        if (c->path_len > p->path.len || old == NULL)
+        const struct node *old = past_change_replaced(c);
+        if (is_below || old == NULL)
             return true;
         if (!node_is_temporary(old))
             return false;
@@ -167,6 +176,13 @@ static bool can_be_written_anew(const struct planner *p, const struct node *then
            !holds_what_stays(p, now);
 }
 
+/* Whether the directory at the current path exists only because a key was written below it. */
+static bool is_implicit(const struct planner *p, const struct node *dir)
+{
+    const struct past_change *c = past_change_at(p->rule, dir->created);
+    return c != NULL && c->path_len > p->path.len;
+}
+
 /* Either node may be NULL. */
 static void compare(struct planner *p, const struct node *then, const struct node *now)
 {
@@ -192,6 +208,7 @@ static void compare(struct planner *p, const struct node *then, const struct nod
     if (now != NULL && (then == NULL || node_is_dir(then) != node_is_dir(now) ||
                         (node_is_dir(now) && node_is_temporary(now)))) {
         if (node_is_dir(now) && holds_what_stays(p, now)) {
+            p->out->is_blocked = p->out->is_blocked || then != NULL || !is_implicit(p, now);
             descend(p, NULL, now);
             return;
         }
@@ -201,12 +218,14 @@ static void compare(struct planner *p, const struct node *then, const struct nod
     }
     if (then == NULL)
         return;
-    if (!node_is_dir(then))
+    if (!node_is_dir(then)) {
         add_op(p, (struct store_op){.verb = OP_PUT, .value = node_value(then)}, now);
-    else if (now == NULL && node_child_count(then) == 0)
+    } else if (now == NULL && node_child_count(then) == 0) {
         add_op(p, (struct store_op){.verb = OP_PUT, .flags = OP_DIR}, NULL);
-    else
+    } else { /* a missing directory returns only with a permanent key in it */
+        p->out->is_blocked = p->out->is_blocked || now == NULL;
         descend(p, then, now);
+    }
 }
 
 /* Returns the next child if it has that name, or NULL. */
@@ -265,21 +284,23 @@ static void finish_txn(struct rollback *r, struct span key, const struct node *n
     CP_ASSERT(apart);
 }
 
-static void compare_paths(struct planner *p, const struct version *v, const struct past_tree *past,
-                          const struct span *paths, size_t n)
+static void compare_paths(struct planner *p, const struct past_tree *past, const struct span *paths,
+                          size_t n)
 {
+    const struct node *root = version_root(p->version);
     *p->out = (struct rollback){.complete = true};
     p->sent_bytes = p->replaced_bytes = 0;
     for (const struct span *path = paths; path < paths + n; path++) {
-        const struct node *then, *now = edit_node_at(version_root(v), *path);
+        const struct node *then, *now = edit_node_at(root, *path);
         size_t missing;
         if (past_tree_find(past, *path, &then, &missing) != V2_OK)
             then = NULL;
-        if (past_tree_is_below_temporary(past, *path) ||
-            read_is_below_temporary(version_root(v), *path))
+        if (past_tree_is_below_temporary(past, *path) || read_is_below_temporary(root, *path)) {
             p->out->left_alone += !is_same(then, now);
-        else
+            p->out->is_blocked = true;
+        } else {
             compare_trees(p, *path, then, now);
+        }
     }
 }
 
@@ -288,14 +309,15 @@ void rollback_plan_paths(struct rollback *out, const struct version *v, struct s
                          uint64_t kept_after)
 {
     struct planner p = {.out = out,
+                        .version = v,
                         .rule = past_rule_of(version_past(v), key),
                         .kept_after = kept_after,
                         .may_write_anew = true};
-    compare_paths(&p, v, past, paths, n);
+    compare_paths(&p, past, paths, n);
     if (!out->complete && p.has_written_anew) { /* a step could end with half a directory */
         rollback_fini(out);
         p.may_write_anew = false;
-        compare_paths(&p, v, past, paths, n);
+        compare_paths(&p, past, paths, n);
         out->complete = out->complete && out->later.n == 0;
     }
     finish_txn(out, key, edit_node_at(version_root(v), key));

@@ -18,8 +18,10 @@ struct rollback {
     /* Of the whole rollback, complete or not: */
     uint64_t written, deleted; /* operations */
     uint64_t left_alone;       /* temporary keys that differ; a directory counts once */
-    bool is_blocked;           /* one of those is permanent in one of the two states */
     uint64_t kept_bytes;       /* the size of its own changes in the history, without their user */
+    /* For a plan without operations: a permanent node differs too, but temporary ones prevent its
+     * return. */
+    bool is_blocked;
     struct buf paths, later_paths; /* of the operations */
 };
 

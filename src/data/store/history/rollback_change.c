@@ -21,8 +21,9 @@ static bool may_have_effect(const struct version *v, const struct past_item *ite
         return is_permanent;
     if (written == NULL || node_is_timed(written) || node_is_dir(written) != node_is_dir(old))
         return true;
-    return !node_is_tied(written) &&
-           (!is_permanent || !span_eq(node_value(old), node_value(written)));
+    if (node_is_tied(written))
+        return is_permanent;
+    return !is_permanent || !span_eq(node_value(old), node_value(written));
 }
 
 /* Fails as past_resolve does if no state before INDEX is kept. */
@@ -67,8 +68,9 @@ enum v2_code rollback_change_newest(struct rollback_change *out, const struct ve
         return V2_OK;
     if (out->plan.is_blocked) {
         buf_printf(cause,
-                   "the newest change, %" PRIu64 ", cannot be undone, because a key has gained or "
-                   "lost a ttl or a lease. Correct that key yourself. To undo an earlier change, "
+                   "the newest change, %" PRIu64
+                   ", cannot be undone, because it conflicts with a ttl or a "
+                   "lease. Correct the keys yourself. To undo an earlier change, "
                    "use `copse rollback --change INDEX`",
                    out->undone);
         return V2_EVENT_INDEX_CLEARED;

@@ -24,7 +24,7 @@ struct rollback_change {
  * V2_EVENT_INDEX_CLEARED means that there is nothing to undo. V2_NO_MEMORY has no text. */
 
 /* Takes the newest transaction at or below KEY that has something to undo. The plan is that of
- * rollback_plan for OUT->before. The search ends at a transaction that has made a key temporary or
+ * rollback_plan for OUT->before. The search ends at a transaction that has changed something
  * permanent, even if that cannot be undone: the caller does not mean an earlier one. */
 enum v2_code rollback_change_newest(struct rollback_change *out, const struct version *v,
                                     struct span key, struct buf *cause);
