@@ -1,0 +1,195 @@
+#!/usr/bin/env python3
+# suites: quick address
+"""Each route, and each part of a transaction, with exactly one permission missing. The caller has every weaker permission in its
+place. A route or a parameter that the source has and these tables lack fails the test, so that somebody decides what it needs."""
+import collections
+import os
+import pathlib
+import re
+import sys
+
+from lib import quick_passwords
+from lib.client import Client
+from lib.harness import run
+from lib.member import Member
+
+LATER = "2200-01-01T00:00:00Z"
+API = pathlib.Path(os.environ["TOP_SRCDIR"], "src", "api")
+
+# `needs` has words such as read:/a, write:/a/*, backup and root. Without one of them, the status is 401 or the body lacks `shows`.
+Row = collections.namedtuple("Row", "method path needs body shows", defaults=(None, b""))
+
+PUBLIC = ["/ui/", "/ui/rights", "/v2/members", "/v2/machines", "/v2/stats/self", "/v2/stats/store", "/v2/stats/leader", "/version",
+          "/debug/vars", "/health", "/livez", "/readyz", "/metrics", "/v2/status", "/v2/auth/enable"]
+TRIAL = {"if": [{"key": "/try", "treeIndex": 0}, {"key": "/c", "exists": False}], "message": "why",
+         "then": [{"action": "set", "key": "/try/a", "value": "tried"}]}
+OF_TRIAL = "read:/try read:/c write:/try/a"
+
+
+def transaction_rows():
+    for field in {"exists": True}, {"value": "v"}, {"value64": "dg=="}, {"createdIndex": 1}, {"modifiedIndex": 1}, {"treeIndex": 1}:
+        yield {"if": [{"key": "/a", "exists": False}, {"key": "/b", **field}]}, "read:/a read:/b"
+    for branch in "then", "else":
+        for step, needs in [({"action": "get"}, "read:/b"), ({"action": "set"}, "write:/b"), ({"action": "create"}, "write:/b"),
+                            ({"action": "update"}, "write:/b"), ({"action": "set", "dir": True}, "write:/b"),
+                            ({"action": "delete"}, "write:/b"), ({"action": "delete", "dir": True}, "write:/b"),
+                            ({"action": "delete", "recursive": True}, "write:/b*"),
+                            ({"action": "set", "lease": "/lock"}, "write:/b write:/lock"),
+                            ({"action": "create", "lease": "/lock"}, "write:/b write:/lock")]:
+            yield {branch: [{"action": "set", "key": "/a"}, {"key": "/b", **step}]}, "write:/a " + needs
+
+
+ROWS = [
+    *(Row("GET", path, "") for path in PUBLIC),
+    Row("GET", "/v2/keys/dir", "read:/dir"),
+    Row("HEAD", "/v2/keys/dir", "read:/dir"),
+    Row("GET", "/v2/keys/dir?wait=true&timeout=0", "read:/dir"),
+    Row("GET", "/v2/keys/dir?wait=true&timeout=0&recursive=true", "read:/dir*"),
+    Row("PUT", "/v2/keys/a", "write:/a", "value=1"),
+    Row("PUT", "/v2/keys/a", "write:/a", "refresh=true&ttl=600"),
+    Row("PUT", "/v2/keys/a", "write:/a", "value=1&prevValue=0"),
+    Row("PUT", "/v2/keys/a?raw", "write:/a", "1"),
+    Row("PATCH", "/v2/keys/a", "write:/a", "incr=1"),
+    Row("POST", "/v2/keys/queue", "write:/queue", "value=1"),
+    Row("DELETE", "/v2/keys/a", "write:/a"),
+    Row("DELETE", "/v2/keys/queue?recursive=true", "write:/queue*"),
+    Row("GET", "/v2/watch?key=/a&key=/b&tree=/dir&timeout=0", "read:/a read:/b read:/dir*"),
+    *(Row("POST", "/v2/txn", needs, body) for body, needs in transaction_rows()),
+    Row("POST", "/v2/leases/other", "write:/other", "ttl=600"),
+    Row("PUT", "/v2/leases/other", "write:/other", "createdIndex=1"),
+    Row("DELETE", "/v2/leases/other?createdIndex=1", "write:/other"),
+    Row("GET", "/v2/leases", "read:/lock", shows=b"/lock"),
+    Row("GET", "/v2/leases", "read:/lock read:/bound", shows=b"/bound"),
+    Row("GET", "/v2/history/dir", "read:/dir/*"),
+    Row("POST", "/v2/history/dir", "read:/dir/* write:/dir/*", "dryRun"),
+    Row("POST", "/v2/history/dir", "read:/dir/* write:/dir/* read:/lock", "to=$CHANGE&fence=$FENCE"),
+    Row("PUT", "/v2/history/dir", "root"),
+    Row("DELETE", "/v2/history/dir?before=1", "root"),
+    Row("POST", "/v2/trials", OF_TRIAL, TRIAL),
+    Row("PUT", "/v2/trials/$TRIAL", OF_TRIAL),
+    Row("PUT", "/v2/trials/$TRIAL", OF_TRIAL + " read:/status/m read:/d",
+        {"machines": ["/status/m"], "if": [*TRIAL["if"], {"key": "/d", "exists": False}]}),
+    Row("DELETE", "/v2/trials/$TRIAL", OF_TRIAL),
+    Row("GET", "/v2/trials", "read:/try", shows=b"/try"),
+    Row("GET", "/v2/trials", "read:/try read:/status/m", shows=b"/status/m"),
+    Row("GET", "/v2/trials", "read:/try*", shows=b"why"),
+    Row("GET", "/v2/trials/offer?report=/status/m&key=/try", "read:/try read:/try/a write:/status/m", shows=b"tried"),
+    Row("GET", "/v2/backup", "backup"),
+    *(Row(method, "/new", "write:/_etcd/registry/*") for method in ("GET", "PUT", "POST")),
+    Row("POST", "/v2/members", "root", {}),
+    Row("PUT", "/v2/members/1", "root", {}),
+    Row("DELETE", "/v2/members/1", "root"),
+    *(Row(method, "/v2/auth/%s/nobody" % kind, "root") for kind in ("users", "roles") for method in ("GET", "PUT", "DELETE")),
+    Row("GET", "/v2/auth/users/ann", "root"),
+    Row("PUT", "/v2/auth/users/ann", "root", {"user": "ann", "grant": ["ann"]}),
+    Row("PUT", "/config/local/log", "root", {"Level": "INFO"}),
+    Row("PUT", "/v2/auth/enable", "root"),
+    Row("DELETE", "/v2/auth/enable", "root"),  # the last, because root succeeds
+]
+
+# What each parameter needs in the listing of a directory. One that reaches more than the visible children needs a pattern with a
+# star, and `admit` in src/api/keys/keys.c must name it.
+NEED_A_STAR = ["recursive=true", "depth=2", "hidden"]
+NEED_THE_KEY = ["sorted=true", "dir=true", "quorum=true", "stream=true", "wait=true&timeout=0", "waitIndex=1", "raw&keys", "keys",
+                "depth=1", "limit=9", "after=/dir/0", "before=/dir/z", "prefix=_", "prefix=s", "minIndex=1", "timeout=1", "at=" + LATER]
+NOT_FOR_LISTINGS = ["prevIndex=1", "prevValue=1", "prevExist=true", "noValueOnSuccess=true", "ttl=1", "refresh=false", "value=1", "incr=1",
+                    "createdIndex=1", "to=1", "dryRun", "partial", "age=1", "bytes=1", "change=1", "fence=1", "message=1"]
+
+
+def source(pattern):
+    return "".join(path.read_text(encoding="utf-8") for path in API.glob(pattern))
+
+
+def test_each_route_has_a_row():
+    routes = re.findall(r'\{\s*"(/[^"]*)",\s+\w+,\s+ACCESS_\w+,([^,]*),', source("*/*.c"))
+    assert len(routes) == source("*/*.c").count("ACCESS_"), "a table of routes has a form that this test cannot read"
+
+    def route_of(row):
+        return max((path for path, _ in routes if re.match(re.escape(path) + "($|[/?])", row.path)), key=len)
+
+    have = {(route_of(row), row.method) for row in ROWS}
+    for path, flags in routes:
+        methods = ["GET", "PUT", "DELETE"] if "ANY_METHOD" in flags else re.findall(r"ROUTE_(GET|PUT|POST|DELETE|PATCH)\b", flags)
+        for method in methods:
+            assert (path, method) in have, "ROWS lacks %s %s" % (method, path)
+
+
+def test_each_parameter_is_decided():
+    names = set(re.findall(r'X\(\w+, "(\w+)"\)', source("common/form.h")))
+    decided = {re.match(r"\w+", query).group() for query in NEED_A_STAR + NEED_THE_KEY + NOT_FOR_LISTINGS}
+    assert names == decided, "decide which permission these need in a listing: %s" % (names ^ decided)
+
+
+def weaker_than(need):
+    """All that comes close to NEED, and must not do in its place."""
+    if ":" not in need:
+        return ["read:*", "write:*"] + (["backup"] if need == "root" else [])
+    verb, pattern = need.split(":")
+    key = pattern.rstrip("/*")
+    near = [key, key + "/"] if pattern.endswith("*") else [key + "x*", key + "/x*"]
+    return ["write:*" if verb == "read" else "read:*", "backup", *(verb + ":" + path for path in ["/", *near])]
+
+
+class Server(Member):
+    """Has something for each row to find. The user ann has the role ann."""
+
+    def __enter__(self):
+        super().__enter__()
+        assert self.ask("PUT", "/v2/history/dir").status == 201
+        self.put("/dir/sub/deep", "secret")
+        self.put("/dir/_hidden", "secret")
+        self.lock = self.ask("POST", "/v2/leases/lock", "ttl=600").json["node"]["createdIndex"]
+        assert self.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/bound", "lease": "/lock"}]}).status == 200
+        self.enable_accounts(ann=([], []))
+        return self
+
+    def ask_with(self, needs, row):
+        """As ann, with only these permissions."""
+        patterns = {verb: sorted({need.split(":")[1] for need in needs if need.startswith(verb + ":")}) for verb in ("read", "write")}
+        patterns["read"] += ["copse:backup"] * ("backup" in needs)
+        assert self.ask("DELETE", "/v2/auth/roles/ann").status == 200
+        assert self.ask("PUT", "/v2/auth/roles/ann", {"role": "ann", "permissions": {"kv": patterns}}).status == 201
+        path, body = row.path, row.body
+        if path.startswith("/v2/trials"):
+            path = path.replace("$TRIAL", str(self.new_trial()))
+        if isinstance(body, str) and "$CHANGE" in body:
+            body = body.replace("$CHANGE", str(self.put("/dir/a", "1"))).replace("$FENCE", "/lock@%d" % self.lock)
+            self.put("/dir/a", "2")
+        return Client(self.url, self.user if "root" in needs else "ann:annpw").ask(row.method, path, body)
+
+    def new_trial(self):
+        for old in self.ask("GET", "/v2/trials").json["trials"]:
+            self.ask("DELETE", "/v2/trials/%d" % old["id"])
+        number = self.ask("POST", "/v2/trials", TRIAL).json["id"]
+        assert self.ask("PUT", "/v2/trials/%d" % number, {"machines": ["/status/m"], "if": TRIAL["if"]}).status == 200
+        return number
+
+    def check(self, row):
+        needs = row.needs.split()
+        for missing in needs:
+            got = self.ask_with([need for need in needs if need != missing] + weaker_than(missing), row)
+            assert got.status == 401 or (row.shows and row.shows not in got.body), ("admitted without " + missing, row, got)
+        got = self.ask_with(needs, row)
+        assert got.status != 401 and row.shows in got.body, (row, got)
+        return got
+
+
+def test_each_permission_is_needed():
+    with Server() as server:
+        for row in ROWS:
+            server.check(row)
+
+
+def test_a_listing_shows_only_visible_children_without_a_star():
+    with Server() as server:
+        for query in NEED_A_STAR:
+            assert b"secret" in server.check(Row("GET", "/v2/keys/dir?" + query, "read:/dir*")).body, query
+        for query in NEED_THE_KEY + NOT_FOR_LISTINGS:
+            got = server.ask_with(["read:/dir"], Row("GET", "/v2/keys/dir?" + query, ""))
+            assert got.status == 200 or (got.status == 400 and query in NOT_FOR_LISTINGS), (query, got)
+            assert not re.search(rb"secret|deep|_hidden", got.body), (query, got)
+
+
+if __name__ == "__main__":
+    quick_passwords.use()
+    sys.exit(run())
