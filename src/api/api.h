@@ -49,7 +49,6 @@ struct api {
      * ready. A server begins with API_NOT_CAUGHT_UP, and takes the index of its first linearizable
      * read. */
     _Atomic uint64_t caught_up_index;
-    atomic_bool is_catching_up; /* such a read is under way */
 };
 
 enum api_outcome {

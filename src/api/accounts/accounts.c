@@ -13,9 +13,7 @@
 
 #include <stdlib.h>
 
-#define GUEST_IS_ROOT                                                                              \
-    "299 copse \"whoever sends no password may read or write every key: revoke it from the role "  \
-    "guest, or start members with --auth-guest=closed\""
+#define GUEST_IS_ROOT "299 copse \"" GRANT_OPEN_GUEST_EFFECT ": " GRANT_OPEN_GUEST_REMEDY "\""
 
 static const struct accounts *accounts_of(const struct api_call *call)
 {
@@ -352,9 +350,8 @@ static void warn_of_guest(const struct proposal *p, struct api_reply *reply)
     if (!grant_guest_is_root(p->account.after))
         return;
     reply->warning = GUEST_IS_ROOT;
-    log_warn("auth.guest_is_open",
-             LOG_S("effect", "whoever sends no password may read or write every key"),
-             LOG_S("do", "revoke it from the role guest, or start with --auth-guest=closed"));
+    log_warn("auth.guest_is_open", LOG_S("effect", GRANT_OPEN_GUEST_EFFECT),
+             LOG_S("do", GRANT_OPEN_GUEST_REMEDY));
 }
 
 static void done(const struct api_write *write, struct api_reply *reply)

@@ -91,22 +91,13 @@ static bool read_number(struct span query, const char *name, uint64_t *number,
 
 /* ---- the start ---- */
 
-/* Returns the first operation that writes, or NULL. */
-static const struct store_op *first_write(const struct txn_list *l)
-{
-    for (unsigned i = 0; i < l->n; i++)
-        if (l->op[i].op.verb != OP_GET)
-            return &l->op[i].op;
-    return NULL;
-}
-
 /* Finds the key that the trial reserves, so that no other trial can use it. Usually this is the key
  * of the first "treeIndex" condition, such as /web. But a caller who may write only /web/a must not
  * block all of /web, so such a trial reserves only the key of its first write. */
 static bool find_key(const struct api_call *call, const struct txn *t, struct span *key,
                      struct api_result *out)
 {
-    const struct store_op *write = first_write(&t->then);
+    const struct store_op *write = txn_first_write(&t->then);
     unsigned first = 0;
 
     if (t->has_otherwise || write == NULL)

@@ -4,6 +4,7 @@
 #include "api/routes.h"
 #include "api/status/diagnosis.h"
 #include "base/json/jsonw.h"
+#include "data/store/read.h"
 
 #include <inttypes.h>
 
@@ -91,7 +92,11 @@ static void status_handle(const struct api_call *call, struct api_result *out)
         api_json_comma(b);
         add_member(b, &s, &s.members[i]);
     }
-    buf_printf(b, "],\"problems\":[%s]}\n", buf_cstr(&d.problems));
+    buf_printf(b, "],\"problems\":[%s]", buf_cstr(&d.problems));
+    /* This is no problem, because some clusters are meant to be open. */
+    if (grant_guest_writes_all(version_accounts(view_version(call->view))))
+        add_text(b, "warning", GRANT_OPEN_GUEST_EFFECT ": " GRANT_OPEN_GUEST_REMEDY);
+    buf_lit(b, "}\n");
     out->reply.status = 200;
     out->reply.type = API_TYPE_JSON;
     out->reply.cluster_id = true;

@@ -92,6 +92,16 @@ static void show(const json_t *status)
     buf_fini(&out);
 }
 
+static void show_warning(struct span text)
+{
+    struct buf line = {0};
+
+    preview_text(&line, text);
+    if (line.len > 0)
+        fprintf(stderr, "Warning: %s\n", buf_cstr(&line));
+    buf_fini(&line);
+}
+
 enum exit_status status_run(struct session *s, const struct opts *o)
 {
     enum exit_status result =
@@ -112,6 +122,8 @@ enum exit_status status_run(struct session *s, const struct opts *o)
         print_json(status);
     else
         show(status);
+    if (!session_is_etcdctl(s))
+        show_warning(node_text(status, "warning"));
     json_decref(status);
     fail_fini(&f);
     return result;

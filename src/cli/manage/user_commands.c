@@ -37,7 +37,7 @@ static char *ask_new_password(struct session *s)
     return password;
 }
 
-/* quirk: for a user that is not there, this makes one and fails with an empty message, since the
+/* quirk: for a user that is not there, etcdctl makes one and fails with an empty message, since the
  * answer is 201 and not 200 (users and roles). */
 enum exit_status user_password_run(struct session *s, const struct opts *o)
 {
@@ -50,8 +50,9 @@ enum exit_status user_password_run(struct session *s, const struct opts *o)
 
     bool generates = opts_flag(o, "generate");
 
-    /* A misspelt name must not make a user whose password nobody has seen. */
-    if (generates && account_ask(s, "GET", "users", o->args[0], NULL, VALUE, NULL, &f) != 0)
+    /* A misspelt name must not make a user. */
+    if ((generates || !session_is_etcdctl(s)) &&
+        account_ask(s, "GET", "users", o->args[0], NULL, VALUE, NULL, &f) != 0)
         return account_end(ERR_NET, &f, "", "", "");
 
     char *password = generates ? password_generate() : ask_new_password(s);

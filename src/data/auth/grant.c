@@ -81,3 +81,10 @@ bool grant_guest_is_root(const struct accounts *a)
     return accounts_enabled(a) &&
            (grant_allows(a, &guest, &read) || grant_allows(a, &guest, &write));
 }
+
+bool grant_guest_writes_all(const struct accounts *a)
+{
+    const struct grant_ask write = {.need = GRANT_WRITE, .key = SPAN("/"), .recursive = true};
+
+    return accounts_enabled(a) && guest_allows(a, &write);
+}

@@ -321,3 +321,17 @@ void listeners_close(struct listeners *l)
     close_set(&l->peers);
     close_set(&l->metrics);
 }
+
+bool listeners_peer_port_is_open(const struct listeners *l, const struct options *o)
+{
+    for (unsigned i = 0; i < l->peers.n; i++) {
+        struct listen_address a = {0};
+        socklen_t bytes = sizeof(a.at);
+        if (l->peers.tls[i] && o->peer_tls.ca_file[0] != '\0')
+            continue;
+        if (getsockname(l->peers.fds[i], (struct sockaddr *)&a.at, &bytes) == 0 &&
+            a.at.ss_family != AF_UNIX && !is_loopback(&a))
+            return true;
+    }
+    return false;
+}

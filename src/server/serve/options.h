@@ -64,6 +64,9 @@ struct options {
  * with one line that says what is wrong and what to do. help, version and print_config are only
  * noted, and nothing is checked for them. */
 int options_read(struct options *o, int argc, char **argv, struct err *e) CP_MUST_CHECK;
+/* After options_read has succeeded: overwrites the values of secret flags, because /debug/vars and
+ * ps show the command line to everybody. */
+void options_hide_secrets(int argc, char **argv);
 /* Do they make sense together? Fills in what follows from others, so print them before. */
 int options_check(struct options *o, struct err *e) CP_MUST_CHECK;
 /* Would etcd and its clients read the advertised URLs? After options_check. */

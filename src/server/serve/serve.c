@@ -51,6 +51,7 @@ struct server {
     struct resources resources;
     struct engine *engine;
     struct api api;
+    struct catch_up catch_up;
     struct guard *guard;
     struct http_server *http;
     struct peer *peer;
@@ -358,6 +359,8 @@ static int server_start(struct server *s, struct err *e)
                           .caught_up_index = API_NOT_CAUGHT_UP};
     if (OPTIONS_GIVEN(o, initial_advertise_peer_urls))
         s->api.n_peer_urls = o->advertise_peer.n;
+    s->catch_up.api = &s->api;
+    s->catch_up.peer_port_is_open = listeners_peer_port_is_open(&s->listeners, o);
     rv = metrics_start(&s->metrics, o, &s->listeners.metrics, &s->api, e);
     if (rv != 0)
         goto stop_engine;
@@ -454,7 +457,7 @@ static int next_end(struct server *s, const sigset_t *set)
     for (;;) {
         uint64_t ns = num_excess(look_ns, clock_mono_ns(&s->clock) - looked_ns);
         if (s->engine != NULL) {
-            catch_up_in_background(&s->api);
+            catch_up_in_background(&s->catch_up);
             ns = num_min(ns, resources_measure(&s->resources, s->engine, &s->dir, &s->secure));
         }
         const struct timespec wait = {.tv_sec = (time_t)(ns / (uint64_t)NS_PER_S),
@@ -488,9 +491,10 @@ static void wait_for_end(struct server *s, const sigset_t *set)
 }
 
 /* From the settings to the end. */
-static int run(struct server *s, struct err *e)
+static int run(struct server *s, int argc, char **argv, struct err *e)
 {
     sigset_t ends;
+    options_hide_secrets(argc, argv);
     unsigned descriptors = descriptors_raise();
     s->clock = clock_system;
     if (!clock_may_ask_sync())
@@ -566,7 +570,7 @@ void serve_main(int argc, char **argv)
     else if (s.options.print_config)
         rv = print_config(&s.options, &e);
     else
-        rv = run(&s, &e);
+        rv = run(&s, argc, argv, &e);
     bool written = ferror(stdout) == 0;
     if ((fclose(stdout) != 0 || !written) && rv == 0)
         rv = err_set(&e, -EIO, "the output could not be written");

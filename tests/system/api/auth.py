@@ -4,7 +4,9 @@
 a cluster of three, asked through a follower."""
 import base64
 import itertools
+import json
 import os
+import shlex
 import socket
 import subprocess
 import sys
@@ -14,7 +16,7 @@ from lib import quick_passwords
 from lib.client import FORM
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, head_of, read_until, run, wait_for
-from lib.member import Member, copse
+from lib.member import PATIENT, Member, copse
 
 SECRET = "correct-horse-battery"
 GUESSES = 40  # more than a name has, fewer than may wait
@@ -96,6 +98,61 @@ def test_open_and_closed_guests():
             want(ask(s, "GET", "/v2/keys/a/x"), status, "guest")
             with open(os.path.join(s.dir, "log")) as f:
                 assert ("auth.guest_is_open" in f.read()) == warned
+
+
+def restart_and_catch_up(s, *flags):
+    """Returns the log of this run. A write that has passed the engine comes after the read with which it catches up."""
+    assert s.stop() == 0
+    before = len(s.log())
+    s.start(*flags)
+    want(ask(s, "PUT", "/v2/keys/k", "value=1", headers=ROOT), 200, "a write")
+    return lambda: s.log()[before:]
+
+
+def test_an_open_guest_is_named_until_the_advice_is_followed():
+    with Member() as s:
+        s.put("/k")
+        advice = make_accounts(s).headers["Warning"].split(": run copse ")[1].rstrip('"')
+        log = restart_and_catch_up(s)
+        wait_for(lambda: "auth.guest_is_open" in log(), "the warning of the start")
+        assert advice in log() and "auth.peer_port_is_open" not in log(), log()
+        code, text = copse("--endpoints", s.url, "status")
+        assert code == 0 and "Warning: whoever" in text and advice in text, text
+        assert copse("--endpoints", s.url, *shlex.split(advice.replace("-u root", "-u root:" + SECRET)))[0] == 0
+        want(ask(s, "GET", "/v2/keys/k"), 401, "guest")
+        assert "Warning" not in copse("--endpoints", s.url, "status")[1]
+        assert "auth.guest_is_open" not in restart_and_catch_up(s)()
+
+
+def test_secret_flags_are_hidden():
+    secret = "$2b$04$WUHhXETkX0fnYkrqZU3ta.djRF21twvHcAJ0pdCDDSAww0UQUwMei"  # of "r"
+    for flags in ("--auth-root-hash", secret), ("-auth-root-hash=" + secret,):
+        with Member(*flags) as s:
+            words = json.loads(ask(s, "GET", "/debug/vars").body)["cmdline"]
+            assert words[-len(flags):] == [word.replace(secret, "*" * len(secret)) for word in flags] and s.peer in words, words
+            wait_for(lambda: ask(s, "GET", "/v2/keys/", headers=basic("root", "r")).status == 200, "root to log in")
+
+
+def test_no_text_reaches_the_log_without_permission_to_write():
+    with Member("--auth-guest", "closed") as s:
+        s.put("/a/x")
+        make_accounts(s)
+        for headers, steps in ({}, []), (basic("al", SECRET + "2"), [{"action": "get", "key": "/a/x"}]):
+            before = ask(s, "GET", "/v2/keys/", headers=ROOT).headers
+            got = want(s.ask("POST", "/v2/txn", json.dumps({"then": steps, "message": "graffiti"}), headers), 200, "a transaction")
+            body = json.loads(got.body)
+            assert body["succeeded"] and len(body["results"]) == len(steps) and "not kept" in body["warning"], body
+            assert got.headers["X-Etcd-Index"] == before["X-Etcd-Index"], got.headers.items()
+            assert steps or got.headers["X-Raft-Index"] == before["X-Raft-Index"], got.headers.items()
+        assert not holds(s.data, "graffiti")
+
+
+def test_passwd_creates_no_user():
+    with Member() as s:
+        done = subprocess.run([COPSE, "--endpoints", s.url, *PATIENT, "user", "passwd", "typo"], input="new\n", capture_output=True,
+                              text=True, check=False)
+        assert done.returncode == 1 and "typo does not exist" in done.stderr, done
+        want(ask(s, "GET", "/v2/auth/users/typo"), 404, "the misspelt user")
 
 
 def test_guessing_runs_out():

@@ -429,3 +429,14 @@ TEST(loose_listen_urls)
         ck_assert_int_eq(atoi(o.listen_peer.port[i]), i + 1);
     }
 }
+
+TEST(secret_flags_are_overwritten)
+{
+    char name[] = "--discovery", joined[] = "-discovery=http://a/token", url[] = "http://a/token";
+    char *words[] = {"copse", "--debug", "--name", name, joined, "--discovery", url};
+
+    options_hide_secrets(CP_COUNT(words), words);
+    ck_assert_str_eq(name, "--discovery");
+    ck_assert_str_eq(joined, "-discovery=**************");
+    ck_assert_str_eq(url, "**************");
+}

@@ -1,0 +1,55 @@
+#!/usr/bin/env python3
+# suites: address
+"""A member with accounts warns if other machines can call its peer port without a certificate. It listens on all addresses for
+that, so the test has a network of its own."""
+import os
+import subprocess
+import sys
+import tempfile
+
+from lib.harness import Skipped, run, wait_for
+from lib.member import Member
+from lib.own_network import own_network
+
+
+def warns(scheme, host, *flags, accounts=True):
+    server = Member()
+    server.peer = server.peer.replace("http", scheme)
+    server.flags = ["--listen-peer-urls", server.peer.replace("127.0.0.1", host), *flags]
+    with server:
+        if accounts:
+            server.enable_accounts()
+            # The member logs this just before the warning in question.
+            assert server.ask("PUT", "/v2/auth/roles/guest", {"role": "guest", "grant": {"kv": {"write": ["/*"]}}}).status == 200
+        assert server.stop() == 0
+        server.start()
+        wait_for(lambda: not accounts or "auth.guest_is_open" in server.log(), "the member does not catch up")
+        server.put("/after")
+        assert server.stop() == 0
+        return "auth.peer_port_is_open" in server.log()
+
+
+def test_http():
+    assert warns("http", "0.0.0.0")
+    assert not warns("http", "127.0.0.1")
+    assert not warns("http", "0.0.0.0", accounts=False)
+
+
+def test_https():
+    with tempfile.TemporaryDirectory() as top:
+        subprocess.run([os.path.join(os.environ["TOP_SRCDIR"], "tools", "dev-certs"), top], capture_output=True, check=True,
+                       env=dict(os.environ, DEV_CERTS="peer=copse-peer"))
+        files = "--peer-cert-file", top + "/peer.pem", "--peer-key-file", top + "/peer-key.pem"
+        assert warns("https", "0.0.0.0", *files)
+        assert not warns("https", "0.0.0.0", *files, "--peer-trusted-ca-file", top + "/ca.pem")
+
+
+def main():
+    with tempfile.TemporaryDirectory() as scratch:
+        if not own_network(scratch):
+            raise Skipped("no network of its own")
+        return run()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
