@@ -71,6 +71,9 @@ def test_named_files_exist():
             assert os.path.exists(os.path.join(TOP, "man", "%s.%s" % name)), (path, name)
         for file, case in re.findall(r"TEST=(tests/unit/\S+\.c) CASES=(\w+)", text):
             assert re.search(r"^TEST\(%s\b" % case, read(os.path.join(TOP, file)), re.M), (path, case)
+        for file, cases in re.findall(r"`(tests/\S+\.py)`: ((?:`\w+`(?:, )?)+)", text):
+            for case in re.findall(r"\w+", cases):
+                assert "\ndef test_%s(" % case in read(os.path.join(TOP, file)), (path, file, case)
         for name in re.findall(r"\bman (copse[a-z-]*)", text):
             assert os.path.exists(os.path.join(TOP, "man", name + ".1")), (path, name)
 
